@@ -28,7 +28,7 @@ include src/command/local.mk
 include src/store/local.mk
 include src/tree/local.mk
 include src/machine/local.mk
-include src/amend/local.mk
+include src/batch/local.mk
 include src/archive/local.mk
 include src/fsck/local.mk
 include src/backup/local.mk
@@ -42,8 +42,8 @@ include src/hosts/local.mk
 include src/past/local.mk
 include src/relay/local.mk
 include src/observer/local.mk
-include src/stem/local.mk
-include src/founding/local.mk
+include src/logbase/local.mk
+include src/bootstrap/local.mk
 include src/group/local.mk
 include src/lease/local.mk
 include src/catchup/local.mk
@@ -53,7 +53,7 @@ include src/session/local.mk
 include src/status/local.mk
 include src/attach/local.mk
 include src/caller/local.mk
-include src/kernel/local.mk
+include src/kview/local.mk
 include src/replay/local.mk
 include src/requests/local.mk
 include src/files/local.mk
@@ -61,10 +61,10 @@ include src/locks/local.mk
 include src/govdir/local.mk
 include src/mount/local.mk
 include src/ctl/local.mk
-include src/cli/local.mk
+include src/govcommon/local.mk
 include src/gov/local.mk
-include src/admin/local.mk
-include src/changes/local.mk
+include src/govhosts/local.mk
+include src/govhistory/local.mk
 include man/local.mk
 include examples/local.mk
 include tests/local.mk

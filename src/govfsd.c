@@ -34,10 +34,10 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/watchdog.h"
+#include "bootstrap/bootstrap.h"
 #include "caller/caller.h"
 #include "ctl/ctl.h"
 #include "engine/engine_group.h"
-#include "founding/founding.h"
 #include "importer.h"
 #include "leap.h"
 #include "mount/mount.h"
@@ -52,7 +52,7 @@
 
 struct daemon {
 	uv_loop_t loop;
-	struct host host; /* as it was started */
+	struct this_host host; /* as it was started */
 	struct engine *engine;
 	struct relay *relay;
 	struct session *session;
@@ -459,13 +459,13 @@ on_told(void *arg, unsigned told)
 static int
 begin_with_backup(const struct group_conf *group)
 {
-	struct founding f = {.state_dir = group->dir, .member = group->self};
+	struct bootstrap f = {.state_dir = group->dir, .member = group->self};
 
 	memcpy(f.cluster, group->cluster, sizeof(f.cluster));
 	for (unsigned i = 0; i < group->n_members; i++)
 		if (group->members[i].id == group->self)
 			f.address = group->members[i].address;
-	return f.address == NULL ? 0 : founding_begin(&f);
+	return f.address == NULL ? 0 : bootstrap_begin(&f);
 }
 
 static int
@@ -523,7 +523,7 @@ find_place(struct daemon *d, const struct options *opt, const struct group_conf 
 
 /* A stop that came when a restart had begun: the mount waits for nobody. */
 static int
-unmount(struct host *h, const struct options *opt)
+unmount(struct this_host *h, const struct options *opt)
 {
 	struct group_conf group = {0};
 

@@ -15,8 +15,8 @@
 
 #include "backup/import.h"
 #include "base/log.h"
+#include "bootstrap/bootstrap.h"
 #include "engine/engine.h"
-#include "founding/founding.h"
 #include "tree/tree.h"
 
 static struct {
@@ -77,7 +77,7 @@ leap_tick(struct engine *engine, const char *state_dir)
 	if (leap.over || meta.level < LEVEL_LEAP)
 		return;
 	leap.req = (struct engine_req){.command = {.kind = COMMAND_leap,
-	    .size = founding_leap(rev, time_ns)}, .done = on_done, .owner = &leap};
+	    .size = bootstrap_leap(rev, time_ns)}, .done = on_done, .owner = &leap};
 	engine_stamp(engine, &leap.req.command);
 	leap.asks = engine_submit(engine, &leap.req) == 0;
 }

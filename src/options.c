@@ -24,9 +24,9 @@
 #include "observer/observer.h"
 #include "tree/tree.h"
 
-static int identify(struct host *, struct group_conf *ret);
-static int list_members(struct host *, struct group_conf *ret);
-static int list_known(const struct host *, const struct roster *,
+static int identify(struct this_host *, struct group_conf *ret);
+static int list_members(struct this_host *, struct group_conf *ret);
+static int list_known(const struct this_host *, const struct roster *,
     struct group_conf *ret);
 
 static int
@@ -136,7 +136,7 @@ resolve_above(const char *path, char ret[PATH_MAX])
 }
 
 int
-host_mountpoint(struct host *h, const struct options *opt, bool taken)
+host_mountpoint(struct this_host *h, const struct options *opt, bool taken)
 {
 	char place[PATH_MAX];
 	int err = resolve_above(opt->mountpoint != NULL ? opt->mountpoint
@@ -230,7 +230,7 @@ host_join(const struct options *opt)
 
 /* What needs no mount, and no log of its own: -t does it beside a daemon. */
 int
-host_configure(struct host *h, const struct options *opt,
+host_configure(struct this_host *h, const struct options *opt,
     struct group_conf *ret)
 {
 	char why[4096];
@@ -260,7 +260,7 @@ host_configure(struct host *h, const struct options *opt,
 }
 
 int
-host_prove(struct host *h, struct group_conf *ret)
+host_prove(struct this_host *h, struct group_conf *ret)
 {
 	int err = host_key_load(h->state, &h->key);
 
@@ -278,7 +278,7 @@ host_prove(struct host *h, struct group_conf *ret)
 
 /* Who this host is, and among whom. */
 static int
-identify(struct host *h, struct group_conf *ret)
+identify(struct this_host *h, struct group_conf *ret)
 {
 	struct conf *c = &h->conf;
 	struct identity id;
@@ -325,7 +325,7 @@ identify(struct host *h, struct group_conf *ret)
  * configured, and without a list the host is a group of its own.
  */
 static int
-list_members(struct host *h, struct group_conf *ret)
+list_members(struct this_host *h, struct group_conf *ret)
 {
 	struct group_member_conf *m = ret->members;
 	const struct conf *c = &h->conf;
@@ -359,7 +359,7 @@ list_members(struct host *h, struct group_conf *ret)
 
 /* Where they are this host's configuration may know better: they may have moved. */
 static int
-list_known(const struct host *h, const struct roster *known, struct group_conf *ret)
+list_known(const struct this_host *h, const struct roster *known, struct group_conf *ret)
 {
 	const struct conf *c = &h->conf;
 
@@ -395,7 +395,7 @@ list_known(const struct host *h, const struct roster *known, struct group_conf *
 }
 
 int
-host_engine(struct host *h, const struct group_conf *group, struct engine **ret)
+host_engine(struct this_host *h, const struct group_conf *group, struct engine **ret)
 {
 	const struct conf *c = &h->conf;
 	const struct roster_host *self = roster_find(&h->known, group->self);
@@ -419,7 +419,7 @@ host_engine(struct host *h, const struct group_conf *group, struct engine **ret)
 }
 
 bool
-host_compare(const struct host *h, struct engine *engine)
+host_compare(const struct this_host *h, struct engine *engine)
 {
 	struct store_txn *txn = store_begin(engine_store(engine), STORE_READ);
 	struct tree_meta meta;

@@ -24,7 +24,7 @@ struct options {
 	const char *takes; /* ... and can it take over?  NULL: not asked */
 };
 
-struct host {
+struct this_host {
 	struct conf conf;
 	char conf_path[PATH_MAX];  /* absolute; "": there is no such file */
 	char state[PATH_MAX];	   /* absolute */
@@ -42,16 +42,16 @@ int host_join(const struct options *);
 int options_parse(int argc, char **argv, struct options *ret);
 /* What needs no mount, and no log of its own: -t does it beside a daemon.  0 or
  * -errno, as the next.  The loop is the caller's to add. */
-int host_configure(struct host *, const struct options *,
+int host_configure(struct this_host *, const struct options *,
     struct group_conf *ret);
 /* Its key; a host of a release without keys gets one. */
-int host_prove(struct host *, struct group_conf *);
+int host_prove(struct this_host *, struct group_conf *);
 /* The engine of a member of the group, or of a host that observes. */
-int host_engine(struct host *, const struct group_conf *, struct engine **ret);
+int host_engine(struct this_host *, const struct group_conf *, struct engine **ret);
 /* With what the tree keeps, which was set when it began: says what is not used.  False:
  * there is no tree yet. */
-bool host_compare(const struct host *, struct engine *);
+bool host_compare(const struct this_host *, struct engine *);
 /* A directory to mount at; taken: our mount is there already. */
-int host_mountpoint(struct host *, const struct options *, bool taken);
+int host_mountpoint(struct this_host *, const struct options *, bool taken);
 
 #endif

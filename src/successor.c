@@ -62,7 +62,7 @@ on_tried(uv_process_t *trial, int64_t status, int sig)
 #define TAKES_BYTES (2 * PATH_MAX + 32)
 
 static void
-takes_print(const struct host *h, int format, char ret[TAKES_BYTES])
+takes_print(const struct this_host *h, int format, char ret[TAKES_BYTES])
 {
 	snprintf(ret, TAKES_BYTES, "--takes=%d:%s:%s", format, h->state,
 	    h->mountpoint);
@@ -89,7 +89,7 @@ can_write(const char *state)
 }
 
 static bool
-would(const struct host *h, const char *takes)
+would(const struct this_host *h, const char *takes)
 {
 	char same[TAKES_BYTES];
 	int format = atoi(takes);
@@ -109,7 +109,7 @@ would(const struct host *h, const char *takes)
 }
 
 int
-successor_test(struct host *h, const struct options *opt)
+successor_test(struct this_host *h, const struct options *opt)
 {
 	struct group_conf group = {0};
 
@@ -123,7 +123,7 @@ successor_test(struct host *h, const struct options *opt)
 }
 
 int
-successor_try(uv_loop_t *loop, const struct host *h, void (*cb)(void *, enum successor),
+successor_try(uv_loop_t *loop, const struct this_host *h, void (*cb)(void *, enum successor),
     void *arg)
 {
 	uv_stdio_container_t stdio[3];

@@ -24,11 +24,11 @@ void successor_init(char **argv);
 enum successor { WOULD, WOULD_NOT, MISCONFIGURED = 3 /* 2 is of who is misused */ };
 /* Would it start, with the configuration as it is now, and take over from us, who
  * are that host?  It says itself why not.  One at a time. */
-int successor_try(uv_loop_t *, const struct host *,
+int successor_try(uv_loop_t *, const struct this_host *,
     void (*cb)(void *arg, enum successor), void *arg);
 /* That is us, called with --test: is the configuration sound, and can we take over from who
  * has asked with --takes?  main's value. */
-int successor_test(struct host *, const struct options *);
+int successor_test(struct this_host *, const struct options *);
 /* Returns only if that fails, when it is too late to go on. */
 int successor_exec(const struct mount_taken *, int control, const struct buf *state);
 /* Leaves all to the service manager, for the daemon that it starts next. */

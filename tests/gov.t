@@ -13,14 +13,14 @@ rev_of() { getfattr --absolute-names --only-values -n gov.rev "$1"; }
 # ---- put, cat ----
 ok 'put writes a file' gov put "$a/config/f" <<< one
 is "$(gov cat --strict "$b/config/f")" one \
-    'U2: what returned on one host is in a strict cat on another'
+    'what returned on one host is in a strict cat on another'
 r=$(rev_of "$a/config/f")
 is "$(gov put --print-rev "$a/config/f" <<< two)" $((r + 1)) \
     'put is one revision and prints it'
 is "$(gov put --print-rev "$a/config/f" <<< two)" $((r + 1)) \
     'F5: the same bytes again are none'
 out=$(gov put --if-rev "$r" "$b/config/f" <<< three)
-is "$?" 4 'U7: an old revision is a conflict: exit 4'
+is "$?" 4 'an old revision is a conflict: exit 4'
 is "$out" "conflict: $b/config/f is at revision $((r + 1))" \
     'and it says where the file is now'
 is "$(gov put --if-rev "$r" --json "$b/config/f" <<< three | jq -r .error)" \
@@ -212,13 +212,13 @@ like "$(cat "$tmp/out")" "$a/config/f: Stale file handle: ?*" \
 is "$(gov why --json "$a/config/f" | jq -r .error)" ESTALE 'why --json'
 head -c 2000000 /dev/zero > "$a/config/large" 2> "$tmp/err"
 like "$(gov why "$a/config/large")" '*: File too large: ?*' \
-    'U37: why a write was too much, of a file not born yet'
+    'why a write was too much, of a file not born yet'
 gov put "$a/config/larger" < "$tmp/big" 2> "$tmp/err"
 like "$(cat "$tmp/err")" "*larger: File too large*gov: ?*max_file*" \
-    'U37: put says why by itself'
+    'put says why by itself'
 mkfifo "$a/config/fifo" 2> "$tmp/err"
 like "$(gov why "$a/config/fifo")" '*: Operation not permitted: ?*' \
-    'U37: why there is no FIFO'
+    'why there is no FIFO'
 ln -s "$a/config" "$tmp/link"
 ok 'why: through a symbolic link to the tree' gov why "$tmp/link/f" > "$tmp/out"
 

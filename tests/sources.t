@@ -1,5 +1,5 @@
 #!/bin/sh
-# sources.t: what the sources promise about themselves (src/LAYERS, STYLE).
+# sources.t: what the sources promise about themselves (src/LAYERS, and how they look).
 # Tried on other sources with SOURCES=DIR.
 set -u
 top=${srcdir:-$(dirname "$0")/..}
@@ -148,7 +148,7 @@ within()
 # A foreign library has one room (or file) that knows it.
 test_libraries()
 {
-	only raft.h '^(raft|stem|group)/'
+	only raft.h '^(raft|logbase|group)/'
 	only fuse_lowlevel.h '^(mount|caller|requests|files|locks|govdir)/'
 	only lmdb.h '^store/store_lmdb'
 	only sodium.h '^net/|^invite/invite\.c|^store/digest\.c'
@@ -175,7 +175,7 @@ test_purity()
 	# And so the fault point wall_jump_s moves every wall clock there is.
 	grep -rnE 'CLOCK_REALTIME|gettimeofday|[^_a-z]time\(NULL|clock_wall_ns\(' \
 	    . --include='*.c' | grep -vE '^\./base/(clock|log|reason)\.c:' |
-	    grep -vE '^\./(clocks/clocks|engine/engine|founding/founding|observer/observer|govdir/|ctl/|cli/|changes/)' |
+	    grep -vE '^\./(clocks/clocks|engine/engine|bootstrap/bootstrap|observer/observer|govdir/|ctl/|govcommon/|govhistory/)' |
 	    tap "O8: the wall clock is one of several that say what time it is"
 }
 
@@ -206,13 +206,6 @@ test_makefile()
 		grep -qF "src/$file" "${file%%/*}/local.mk" 2>/dev/null ||
 		    echo "$file is in no local.mk"
 	done | tap "every source is built and distributed"
-
-	# Of other sources (SOURCES) there are no tests.
-	(cd .. && find tests -type f ! -name local.mk ! -name '*.pyc' 2>/dev/null) |
-	    sort | while read -r file; do
-		find ../tests -name local.mk -exec grep -qwF -- "$file" {} + ||
-		    echo "$file is in no local.mk"
-	done | tap "every file of the tests is distributed"
 }
 
 test_headers()

@@ -13,7 +13,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -22,15 +21,15 @@
 #define DIRECTORY "checkpoints"
 #define UNFINISHED "unfinished"
 
-static int open_dir(const char *state_dir);
+static int open_checkpoints(const char *state_dir);
 static int write_file(int dir_fd, struct store_txn *, struct archive_header *,
     struct archive_progress *);
 static int wait_for_disk(int fd);
-static int list(int dir_fd, struct checkpoint ret[CHECKPOINTS_KEPT],
+static int list_checkpoints(int dir_fd, struct checkpoint ret[CHECKPOINTS_KEPT],
     uint64_t *ret_older);
 
 static void
-name_of(uint64_t index, char ret[24])
+checkpoint_name(uint64_t index, char ret[24])
 {
 	snprintf(ret, 24, "%016" PRIx64, index);
 }
@@ -45,12 +44,12 @@ checkpoints_path(const char *state_dir, uint64_t index, char ret[LIMIT_PATH])
 int
 checkpoints_list(const char *state_dir, struct checkpoint ret[CHECKPOINTS_KEPT])
 {
-	int dir_fd = open_dir(state_dir), n;
+	int dir_fd = open_checkpoints(state_dir), n;
 	uint64_t older;
 
 	if (dir_fd < 0)
 		return dir_fd == -ENOENT ? 0 : dir_fd;
-	n = list(dir_fd, ret, &older);
+	n = list_checkpoints(dir_fd, ret, &older);
 	(void)close(dir_fd);
 	return n;
 }
@@ -67,21 +66,21 @@ checkpoints_make(const char *state_dir, struct store_txn *txn,
 	snprintf(path, sizeof(path), "%s/" DIRECTORY, state_dir);
 	if (mkdir(path, 0700) != 0 && errno != EEXIST)
 		err = -errno;
-	dir_fd = err != 0 ? err : open_dir(state_dir);
+	dir_fd = err != 0 ? err : open_checkpoints(state_dir);
 	if (dir_fd < 0) {
 		store_abort(txn);
 		return dir_fd;
 	}
 	err = write_file(dir_fd, txn, header, progress);
-	name_of(header->index, name);
+	checkpoint_name(header->index, name);
 	if (err == 0 && (renameat(dir_fd, UNFINISHED, dir_fd, name) != 0 ||
 	    fsync(dir_fd) != 0))
 		err = -errno;
 	if (err != 0)
 		(void)unlinkat(dir_fd, UNFINISHED, 0);
 	/* What can't be removed today is, another time. */
-	while (err == 0 && list(dir_fd, kept, &older) > 0 && older != 0) {
-		name_of(older, name);
+	while (err == 0 && list_checkpoints(dir_fd, kept, &older) > 0 && older != 0) {
+		checkpoint_name(older, name);
 		if (unlinkat(dir_fd, name, 0) != 0)
 			break;
 	}
@@ -92,12 +91,12 @@ checkpoints_make(const char *state_dir, struct store_txn *txn,
 int
 checkpoints_adopt(const char *state_dir, uint64_t index)
 {
-	int dir_fd = open_dir(state_dir), err = 0;
+	int dir_fd = open_checkpoints(state_dir), err = 0;
 	char name[24];
 
 	if (dir_fd < 0)
 		return dir_fd;
-	name_of(index, name);
+	checkpoint_name(index, name);
 	if (renameat(dir_fd, "incoming", dir_fd, name) != 0 ||
 	    fsync(dir_fd) != 0)
 		err = -errno;
@@ -106,7 +105,7 @@ checkpoints_adopt(const char *state_dir, uint64_t index)
 }
 
 static int
-open_dir(const char *state_dir)
+open_checkpoints(const char *state_dir)
 {
 	char path[LIMIT_PATH];
 	int fd;
@@ -159,7 +158,7 @@ wait_for_disk(int fd)
 
 /* *ret_older is one that is not among them; 0: there is none. */
 static int
-list(int dir_fd, struct checkpoint ret[CHECKPOINTS_KEPT], uint64_t *ret_older)
+list_checkpoints(int dir_fd, struct checkpoint ret[CHECKPOINTS_KEPT], uint64_t *ret_older)
 {
 	int fd = openat(dir_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	DIR *dir = fd < 0 ? NULL : fdopendir(fd);

@@ -49,7 +49,7 @@ static int header_parse(struct archive *, const uint8_t *head,
 static int read_block(struct archive *);
 static int block_parse(struct archive *, const struct archive_block *);
 static int read_end(struct archive *, const struct archive_block *);
-static int read_all(struct archive *, void *, size_t len);
+static int read_exactly(struct archive *, void *, size_t len);
 static int room(struct archive *, uint8_t **, size_t *cap, size_t len);
 static int wrong(struct archive *, int err, uint64_t offset, const char *fmt,
     ...) __attribute__((format(printf, 4, 5)));
@@ -176,11 +176,11 @@ read_header(struct archive *a)
 	struct reader r;
 	int err;
 
-	err = read_all(a, head, ARCHIVE_HEADER_LEN);
+	err = read_exactly(a, head, ARCHIVE_HEADER_LEN);
 	if (err == 0)
 		err = header_parse(a, head, &members_len);
 	if (err == 0)
-		err = read_all(a, head + ARCHIVE_HEADER_LEN, members_len + 8);
+		err = read_exactly(a, head + ARCHIVE_HEADER_LEN, members_len + 8);
 	if (err != 0)
 		return err;
 	a->sum = archive_sum(0, slice_of(head, ARCHIVE_HEADER_LEN + members_len),
@@ -240,14 +240,14 @@ read_block(struct archive *a)
 	int err;
 
 	a->block_at = a->offset;
-	err = read_all(a, head, sizeof(head));
+	err = read_exactly(a, head, sizeof(head));
 	if (err != 0)
 		return err;
 	if (!archive_block_head(head, &b))
 		return wrong(a, -EUCLEAN, a->block_at, "this block is damaged");
 	err = room(a, &a->packed, &a->packed_cap, b.packed_len);
 	if (err == 0)
-		err = read_all(a, a->packed, b.packed_len);
+		err = read_exactly(a, a->packed, b.packed_len);
 	if (err != 0)
 		return err;
 	a->sum = archive_sum(a->sum, slice_of(head, ARCHIVE_SUMMED_LEN),
@@ -319,7 +319,7 @@ read_end(struct archive *a, const struct archive_block *b)
 }
 
 static int
-read_all(struct archive *a, void *to, size_t len)
+read_exactly(struct archive *a, void *to, size_t len)
 {
 	uint8_t *ptr = to;
 

@@ -33,7 +33,7 @@
 #endif
 
 static int
-configure(int fs, int fuse_fd)
+configure_fuse(int fs, int fuse_fd)
 {
 	char number[16];
 
@@ -80,7 +80,7 @@ attach_new(const char *mountpoint, int fuse_fd, int *ret_private_fd)
 	fs = fsopen("fuse", FSOPEN_CLOEXEC);
 	if (fs < 0)
 		return -errno;
-	err = configure(fs, fuse_fd);
+	err = configure_fuse(fs, fuse_fd);
 	if (err == 0) {
 		fd = fsmount(fs, FSMOUNT_CLOEXEC,
 		    MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV);
@@ -136,7 +136,7 @@ attach_end(const char *mountpoint)
 
 /* mountinfo(5) writes space, tab, newline and backslash as \ooo. */
 static void
-unescape(char *s)
+unescape_path(char *s)
 {
 	char *to = s;
 
@@ -170,7 +170,7 @@ attach_id(const char *mountpoint)
 	while (getline(&line, &cap, f) > 0) {
 		if (sscanf(line, "%d %*d %*s %*s %4095s", &id, path) != 2)
 			continue;
-		unescape(path);
+		unescape_path(path);
 		if (strcmp(path, mountpoint) != 0)
 			continue;
 		type = strstr(line, " - ");

@@ -5,7 +5,6 @@
 
 #include "backup/crew.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -38,7 +37,7 @@ struct crew {
 	char failed[LIMIT_NAME + 1];
 };
 
-static void *work(void *);
+static void *make_files(void *);
 static struct job *job_new(int dir, const char *name, const struct load_entry *);
 
 struct crew *
@@ -52,7 +51,7 @@ crew_new(void)
 	(void)pthread_cond_init(&c->added, NULL);
 	(void)pthread_cond_init(&c->done, NULL);
 	while (c->n_threads < N_THREADS &&
-	    pthread_create(&c->threads[c->n_threads], NULL, work, c) == 0)
+	    pthread_create(&c->threads[c->n_threads], NULL, make_files, c) == 0)
 		c->n_threads++;
 	if (c->n_threads > 0)
 		return c;
@@ -100,7 +99,7 @@ crew_add(struct crew *c, int dir, const char *name, const struct load_entry *e,
 }
 
 static struct slice
-copy(uint8_t **to, struct slice from)
+keep_slice(uint8_t **to, struct slice from)
 {
 	struct slice s = slice_of(*to, from.len);
 
@@ -122,15 +121,15 @@ job_new(int dir, const char *name, const struct load_entry *e)
 	*j = (struct job){.dir = dir, .entry = *e};
 	(void)snprintf(j->name, sizeof(j->name), "%s", name);
 	to = j->bytes;
-	j->entry.content = copy(&to, e->content);
-	j->entry.xattrs = copy(&to, e->xattrs);
-	j->entry.pax.link = copy(&to, e->pax.link);
+	j->entry.content = keep_slice(&to, e->content);
+	j->entry.xattrs = keep_slice(&to, e->xattrs);
+	j->entry.pax.link = keep_slice(&to, e->pax.link);
 	j->entry.pax.path = SLICE_EMPTY;
 	return j;
 }
 
 static void *
-work(void *crew)
+make_files(void *crew)
 {
 	struct crew *c = crew;
 	struct job *j;

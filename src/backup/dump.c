@@ -10,7 +10,6 @@
 
 #include <sys/stat.h>
 
-#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -23,7 +22,7 @@
 #include "tree/tree.h"
 
 /* A directory on the way, and the newest name in it that was looked at. */
-struct level {
+struct dump_level {
 	uint64_t ino;
 	struct tree_life life;
 	struct slice name;
@@ -32,7 +31,7 @@ struct level {
 };
 
 /* Where a file with several names came first. */
-struct seen {
+struct linked_file {
 	uint64_t ino;
 	uint64_t dir;
 	struct slice name;
@@ -44,30 +43,30 @@ struct dump {
 	struct tree_meta meta;
 	struct dump_conf conf;
 	struct sum *sum;
-	struct seen *seen;
+	struct linked_file *seen;
 	struct buf path, link, records;
 	uint64_t n_entries;
 	unsigned depth; /* levels in use; 0: the root has not been entered */
 	bool done;
 	int error;
-	struct level levels[LIMIT_DEPTH + 2];
+	struct dump_level levels[LIMIT_DEPTH + 2];
 };
 
-static void head(struct dump *, struct buf *);
-static void tail(struct dump *, struct buf *, size_t from);
+static void write_head(struct dump *, struct buf *);
+static void write_tail(struct dump *, struct buf *, size_t from);
 static void step(struct dump *, struct buf *);
-static void visit(struct dump *, struct buf *, const struct level *,
+static void visit(struct dump *, struct buf *, const struct dump_level *,
     const struct tree_name *);
-static void enter(struct dump *, uint64_t ino, const struct tree_life *);
-static void find_mortal(struct dump *, struct level *, struct slice after);
-static bool is_momentary(const struct level *, struct slice name,
+static void push_dir(struct dump *, uint64_t ino, const struct tree_life *);
+static void find_mortal(struct dump *, struct dump_level *, struct slice after);
+static bool is_momentary(const struct dump_level *, struct slice name,
     const struct attr *, const struct tree_life *);
 static void find_first(struct dump *, const struct attr *,
-    const struct level *);
-static void path_of(struct dump *, const struct seen *);
-static void put(struct dump *, struct buf *, const struct attr *,
+    const struct dump_level *);
+static void put_first_path(struct dump *, const struct linked_file *);
+static void put_entry(struct dump *, struct buf *, const struct attr *,
     const struct tree_life *above, const struct tree_life *);
-static void put_xattrs(struct dump *, uint64_t ino);
+static void record_xattrs(struct dump *, uint64_t ino);
 static void put_life(struct dump *, const struct tree_life *above,
     const struct tree_life *);
 
@@ -101,7 +100,7 @@ dump_open(struct store_txn *txn, const struct dump_conf *conf, struct dump **ret
 void
 dump_close(struct dump *d)
 {
-	struct seen *s, *next;
+	struct linked_file *s, *next;
 
 	if (d == NULL)
 		return;
@@ -135,7 +134,7 @@ dump_more(struct dump *d, struct buf *out, size_t enough)
 	size_t from = out->len;
 
 	if (d->n_entries == 0)
-		head(d, out);
+		write_head(d, out);
 	while (d->depth > 0 && d->error == 0 && out->len - from < enough)
 		step(d, out);
 	if (d->error == 0)
@@ -145,14 +144,14 @@ dump_more(struct dump *d, struct buf *out, size_t enough)
 	if (d->error != 0)
 		return d->error;
 	if (d->depth == 0 && !d->done)
-		tail(d, out, from);
+		write_tail(d, out, from);
 	else
 		sum_add(d->sum, out->ptr + from, out->len - from);
 	return buf_error(out) != 0 ? buf_error(out) : !d->done;
 }
 
 static void
-head(struct dump *d, struct buf *out)
+write_head(struct dump *d, struct buf *out)
 {
 	struct pax p = {.type = PAX_GLOBAL, .path = slice_str(FORMAT_HEAD_NAME),
 	    .mtime_ns = d->conf.now_ns};
@@ -172,14 +171,14 @@ head(struct dump *d, struct buf *out)
 	}
 	(void)tree_life_get(d->txn, TREE_ROOT, &life);
 	buf_raw(&d->path, ".", 1);
-	put(d, out, &root, &none, &life);
+	put_entry(d, out, &root, &none, &life);
 	buf_reset(&d->path);
-	enter(d, TREE_ROOT, &life);
+	push_dir(d, TREE_ROOT, &life);
 }
 
 /* The hash is of all that stands before it, in this very header, too. */
 static void
-tail(struct dump *d, struct buf *out, size_t from)
+write_tail(struct dump *d, struct buf *out, size_t from)
 {
 	struct pax p = {.type = PAX_DIR, .path = slice_str(".")};
 	char text[160], zeros[FORMAT_SUM + 1], sum[FORMAT_SUM + 1];
@@ -212,7 +211,7 @@ tail(struct dump *d, struct buf *out, size_t from)
 static void
 step(struct dump *d, struct buf *out)
 {
-	struct level *l = &d->levels[d->depth - 1];
+	struct dump_level *l = &d->levels[d->depth - 1];
 	struct tree_name n;
 
 	d->path.len = l->path_len;
@@ -231,7 +230,7 @@ step(struct dump *d, struct buf *out)
 }
 
 static void
-visit(struct dump *d, struct buf *out, const struct level *l,
+visit(struct dump *d, struct buf *out, const struct dump_level *l,
     const struct tree_name *n)
 {
 	struct tree_life life = {0};
@@ -247,27 +246,27 @@ visit(struct dump *d, struct buf *out, const struct level *l,
 	buf_reset(&d->link);
 	if (!S_ISDIR(a.mode) && a.nlink > 1)
 		find_first(d, &a, l);
-	put(d, out, &a, &l->life, &life);
+	put_entry(d, out, &a, &l->life, &life);
 	if (S_ISDIR(a.mode))
-		enter(d, n->ino, &life);
+		push_dir(d, n->ino, &life);
 }
 
 static void
-enter(struct dump *d, uint64_t ino, const struct tree_life *life)
+push_dir(struct dump *d, uint64_t ino, const struct tree_life *life)
 {
-	struct level *l = &d->levels[d->depth];
+	struct dump_level *l = &d->levels[d->depth];
 
 	if (d->depth == LIMIT_DEPTH + 2) {
 		d->error = -EUCLEAN;
 		return;
 	}
 	d->depth++;
-	*l = (struct level){.ino = ino, .life = *life, .path_len = d->path.len};
+	*l = (struct dump_level){.ino = ino, .life = *life, .path_len = d->path.len};
 	find_mortal(d, l, SLICE_EMPTY);
 }
 
 static void
-find_mortal(struct dump *d, struct level *l, struct slice after)
+find_mortal(struct dump *d, struct dump_level *l, struct slice after)
 {
 	uint64_t dir, session;
 	struct slice name;
@@ -280,7 +279,7 @@ find_mortal(struct dump *d, struct level *l, struct slice after)
 
 /* True of this moment only: who holds it, or is there. */
 static bool
-is_momentary(const struct level *l, struct slice name, const struct attr *a,
+is_momentary(const struct dump_level *l, struct slice name, const struct attr *a,
     const struct tree_life *life)
 {
 	if (l->ino == TREE_ROOT && slice_eq(name, slice_str("nodes")))
@@ -291,13 +290,13 @@ is_momentary(const struct level *l, struct slice name, const struct attr *a,
 
 /* d->link says where the file came first, unless that is here. */
 static void
-find_first(struct dump *d, const struct attr *a, const struct level *l)
+find_first(struct dump *d, const struct attr *a, const struct dump_level *l)
 {
-	struct seen *s;
+	struct linked_file *s;
 
 	HASH_FIND(hh, d->seen, &a->ino, sizeof(a->ino), s);
 	if (s != NULL) {
-		path_of(d, s);
+		put_first_path(d, s);
 		return;
 	}
 	s = malloc(sizeof(*s));
@@ -305,12 +304,12 @@ find_first(struct dump *d, const struct attr *a, const struct level *l)
 		d->error = -ENOMEM;
 		return;
 	}
-	*s = (struct seen){.ino = a->ino, .dir = l->ino, .name = l->name};
+	*s = (struct linked_file){.ino = a->ino, .dir = l->ino, .name = l->name};
 	HASH_ADD(hh, d->seen, ino, sizeof(s->ino), s);
 }
 
 static void
-path_of(struct dump *d, const struct seen *s)
+put_first_path(struct dump *d, const struct linked_file *s)
 {
 	struct slice names[LIMIT_DEPTH + 2] = {s->name};
 	uint64_t dir = s->dir;
@@ -332,7 +331,7 @@ path_of(struct dump *d, const struct seen *s)
 
 /* An entry for d->path; d->link: where the same file came first. */
 static void
-put(struct dump *d, struct buf *out, const struct attr *a,
+put_entry(struct dump *d, struct buf *out, const struct attr *a,
     const struct tree_life *above, const struct tree_life *life)
 {
 	struct pax p = {.type = S_ISDIR(a->mode) ? PAX_DIR : PAX_FILE,
@@ -349,7 +348,7 @@ put(struct dump *d, struct buf *out, const struct attr *a,
 		p.link = tree_content(d->txn, a->ino);
 	} else {
 		put_life(d, above, life);
-		put_xattrs(d, a->ino);
+		record_xattrs(d, a->ino);
 	}
 	if (p.type == PAX_FILE)
 		content = tree_content(d->txn, a->ino);
@@ -363,7 +362,7 @@ put(struct dump *d, struct buf *out, const struct attr *a,
 }
 
 static void
-put_xattrs(struct dump *d, uint64_t ino)
+record_xattrs(struct dump *d, uint64_t ino)
 {
 	struct slice name = SLICE_EMPTY, value;
 	char key[sizeof(FORMAT_XATTR) + 3 * LIMIT_XATTR_NAME], *to;

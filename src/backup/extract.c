@@ -38,18 +38,17 @@ struct extract {
 	char why[LIMIT_PATH + 80];
 };
 
-static int fail(struct extract *, struct slice path, int err);
 static int wait_for(struct extract *, const unsigned *pending);
-static int leave(struct extract *);
-static int go_to(struct extract *, struct slice path, struct slice *ret_name);
-static int enter(struct extract *, struct slice path, const char *name,
+static int leave_dir(struct extract *);
+static int go_to_dir(struct extract *, struct slice path, struct slice *ret_name);
+static int open_new_dir(struct extract *, struct slice path, const char *name,
     const struct load_entry *);
-static int put_link(struct extract *, struct slice to, const char *name);
-static int put_file(int dir, const char *name, const struct load_entry *);
-static int put_symlink(int dir, const char *name, const struct load_entry *);
-static int put_xattrs(int fd, const struct load_entry *, char *late,
+static int make_link(struct extract *, struct slice to, const char *name);
+static int make_file(int dir, const char *name, const struct load_entry *);
+static int make_symlink(int dir, const char *name, const struct load_entry *);
+static int set_xattrs(int fd, const struct load_entry *, char *late,
     size_t late_size);
-static int put_owner(int fd, const struct pax *);
+static int give_owner(int fd, const struct pax *);
 static void times_of(const struct pax *, struct timespec ret[2]);
 
 struct extract *
@@ -94,7 +93,7 @@ extract_why(const struct extract *x)
 }
 
 static int
-fail(struct extract *x, struct slice path, int err)
+fail_at(struct extract *x, struct slice path, int err)
 {
 	if (err < 0)
 		snprintf(x->why, sizeof(x->why), "%.*s: %s", path.len == 0 ? 1 :
@@ -113,19 +112,19 @@ extract_put(struct extract *x, const struct load_entry *e, struct slice path,
 
 	if (path.len == 0) {
 		x->dirs[0].pax = e->pax;
-		return fail(x, path, put_xattrs(x->dirs[0].fd, e,
+		return fail_at(x, path, set_xattrs(x->dirs[0].fd, e,
 		    x->dirs[0].lifetime, sizeof(x->dirs[0].lifetime)));
 	}
-	err = go_to(x, path, &last);
+	err = go_to_dir(x, path, &last);
 	if (err != 0)
 		return err;
 	snprintf(name, sizeof(name), "%.*s", (int)last.len,
 	    (const char *)last.ptr);
 	if (e->pax.type == PAX_DIR)
-		return fail(x, path, enter(x, path, name, e));
+		return fail_at(x, path, open_new_dir(x, path, name, e));
 	if (e->pax.type == PAX_LINK) {
 		err = wait_for(x, NULL); /* for the file itself */
-		return err != 0 ? err : fail(x, path, put_link(x, link, name));
+		return err != 0 ? err : fail_at(x, path, make_link(x, link, name));
 	}
 	crew_add(x->crew, x->dirs[x->depth - 1].fd, name, e,
 	    &x->dirs[x->depth - 1].n_pending);
@@ -139,7 +138,7 @@ wait_for(struct extract *x, const unsigned *pending)
 	char name[LIMIT_NAME + 1] = "";
 	int err = crew_wait(x->crew, pending, name);
 
-	return fail(x, slice_str(name), err);
+	return fail_at(x, slice_str(name), err);
 }
 
 int
@@ -148,13 +147,13 @@ extract_finish(struct extract *x)
 	int err = 0;
 
 	while (x->depth > 0 && err == 0)
-		err = leave(x);
+		err = leave_dir(x);
 	return err;
 }
 
 /* Out of directories until the one that path is in: those left are full. */
 static int
-go_to(struct extract *x, struct slice path, struct slice *ret_name)
+go_to_dir(struct extract *x, struct slice path, struct slice *ret_name)
 {
 	const char *start = path.ptr, *slash = memrchr(start, '/', path.len);
 	struct slice dir = slice_of(start, slash != NULL ? slash - start : 0);
@@ -162,8 +161,8 @@ go_to(struct extract *x, struct slice path, struct slice *ret_name)
 
 	while (!slice_eq(buf_slice(&x->path), dir)) {
 		if (x->depth == 1)
-			return fail(x, path, -ENOENT);
-		err = leave(x);
+			return fail_at(x, path, -ENOENT);
+		err = leave_dir(x);
 		if (err != 0)
 			return err;
 	}
@@ -173,7 +172,7 @@ go_to(struct extract *x, struct slice path, struct slice *ret_name)
 }
 
 static int
-enter(struct extract *x, struct slice path, const char *name,
+open_new_dir(struct extract *x, struct slice path, const char *name,
     const struct load_entry *e)
 {
 	struct open_dir *d = &x->dirs[x->depth];
@@ -191,12 +190,12 @@ enter(struct extract *x, struct slice path, const char *name,
 	x->depth++;
 	buf_reset(&x->path);
 	buf_raw(&x->path, path.ptr, path.len);
-	return put_xattrs(d->fd, e, d->lifetime, sizeof(d->lifetime));
+	return set_xattrs(d->fd, e, d->lifetime, sizeof(d->lifetime));
 }
 
 /* The innermost directory is full. */
 static int
-leave(struct extract *x)
+leave_dir(struct extract *x)
 {
 	struct open_dir *d = &x->dirs[x->depth - 1];
 	size_t len = strlen(d->lifetime);
@@ -211,14 +210,14 @@ leave(struct extract *x)
 	    fsetxattr(d->fd, FORMAT_LIFETIME, d->lifetime, len, 0) == -1)
 		err = -errno;
 	if (err == 0 && d->pax.type == PAX_DIR)
-		err = put_owner(d->fd, &d->pax);
+		err = give_owner(d->fd, &d->pax);
 	/* The caller's was made by the caller. */
 	if (err == 0 && d->pax.type == PAX_DIR && x->depth == 0 &&
 	    fchmod(d->fd, d->pax.mode) == -1)
 		err = -errno;
 	if (err == 0 && d->pax.type == PAX_DIR && futimens(d->fd, times) == -1)
 		err = -errno;
-	(void)fail(x, buf_slice(&x->path), err);
+	(void)fail_at(x, buf_slice(&x->path), err);
 	if (x->depth > 0) {
 		close(d->fd);
 		x->path.len = x->dirs[x->depth - 1].path_len;
@@ -229,7 +228,7 @@ leave(struct extract *x)
 /* Its directory is walked to without a symbolic link: there may be one to
  * anywhere by now. */
 static int
-put_link(struct extract *x, struct slice to, const char *name)
+make_link(struct extract *x, struct slice to, const char *name)
 {
 	int dir = dup(x->dirs[0].fd), next, err;
 	char part[LIMIT_NAME + 1];
@@ -261,8 +260,8 @@ int
 extract_node(int dir, const char *name, const struct load_entry *e)
 {
 	if (e->pax.type == PAX_SYMLINK)
-		return put_symlink(dir, name, e);
-	return e->pax.type == PAX_FILE ? put_file(dir, name, e) : -EINVAL;
+		return make_symlink(dir, name, e);
+	return e->pax.type == PAX_FILE ? make_file(dir, name, e) : -EINVAL;
 }
 
 int
@@ -281,7 +280,7 @@ extract_content(int fd, const struct load_entry *e)
  * commit.  Attributes are not; a lifetime has to be there before the file ends with
  * its descriptor. */
 static int
-put_file(int dir, const char *name, const struct load_entry *e)
+make_file(int dir, const char *name, const struct load_entry *e)
 {
 	int fd, err;
 
@@ -290,18 +289,18 @@ put_file(int dir, const char *name, const struct load_entry *e)
 	    e->pax.mode & 0777);
 	if (fd == -1)
 		return -errno;
-	err = put_xattrs(fd, e, NULL, 0);
+	err = set_xattrs(fd, e, NULL, 0);
 	if (err == 0)
 		err = extract_content(fd, e);
 	if (err == 0)
-		err = put_owner(fd, &e->pax);
+		err = give_owner(fd, &e->pax);
 	if (close(fd) == -1 && err == 0)
 		err = -errno;
 	return err;
 }
 
 static int
-put_symlink(int dir, const char *name, const struct load_entry *e)
+make_symlink(int dir, const char *name, const struct load_entry *e)
 {
 	char target[LIMIT_SYMLINK + 1];
 	struct timespec times[2];
@@ -320,7 +319,7 @@ put_symlink(int dir, const char *name, const struct load_entry *e)
 
 /* What was just made is ours, with 0777 of its mode. */
 static int
-put_owner(int fd, const struct pax *p)
+give_owner(int fd, const struct pax *p)
 {
 	if ((p->uid != geteuid() || p->gid != getegid()) &&
 	    fchown(fd, p->uid, p->gid) == -1)
@@ -337,7 +336,7 @@ put_owner(int fd, const struct pax *p)
  * to late.
  */
 static int
-put_xattrs(int fd, const struct load_entry *e, char *late, size_t late_size)
+set_xattrs(int fd, const struct load_entry *e, char *late, size_t late_size)
 {
 	struct slice xattrs = e->xattrs, value;
 	char name[LIMIT_XATTR_NAME + 1];

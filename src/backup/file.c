@@ -41,11 +41,11 @@ struct outfile {
 	char buf[PIECE];
 };
 
-static ssize_t fill(struct infile *);
+static ssize_t read_more(struct infile *);
 static int compress_some(struct outfile *, const void *, size_t len,
     ZSTD_EndDirective);
 static int open_special(const char *path, int *ret_fd);
-static int make_temp(struct outfile *, const char *path);
+static int make_temp_file(struct outfile *, const char *path);
 static int sync_dir(const char *path);
 
 int
@@ -65,7 +65,7 @@ infile_open(const char *path, struct infile **ret)
 		f->size = st.st_size;
 	/* Enough to know it by, from a pipe, too. */
 	f->in.src = f->buf;
-	while (n >= 0 && f->in.size < sizeof(zstd_magic) && (n = fill(f)) > 0)
+	while (n >= 0 && f->in.size < sizeof(zstd_magic) && (n = read_more(f)) > 0)
 		continue;
 	if (n >= 0 && f->in.size >= sizeof(zstd_magic) &&
 	    memcmp(f->buf, zstd_magic, sizeof(zstd_magic)) == 0 &&
@@ -81,7 +81,7 @@ infile_open(const char *path, struct infile **ret)
 
 /* Behind what is there. */
 static ssize_t
-fill(struct infile *f)
+read_more(struct infile *f)
 {
 	ssize_t n;
 
@@ -106,7 +106,7 @@ infile_read(void *infile, void *buf, size_t len)
 	while (out.pos == 0) {
 		if (f->in.pos == f->in.size) {
 			f->in.pos = f->in.size = 0;
-			n = fill(f);
+			n = read_more(f);
 			/* What zstd still has may need no more bytes. */
 			if (n < 0 || (n == 0 && !f->open_frame))
 				return n;
@@ -164,7 +164,7 @@ outfile_open(const char *path, bool compress, struct outfile **ret)
 	} else {
 		err = open_special(path, &f->fd);
 		if (err == 0 && f->fd == -1)
-			err = make_temp(f, path);
+			err = make_temp_file(f, path);
 	}
 	if (err == 0 && compress) {
 		f->zstd = ZSTD_createCStream();
@@ -223,7 +223,7 @@ open_special(const char *path, int *ret_fd)
 
 /* Beside it, since only there can it be renamed. */
 static int
-make_temp(struct outfile *f, const char *path)
+make_temp_file(struct outfile *f, const char *path)
 {
 	const char *name = strrchr(path, '/');
 
@@ -328,6 +328,24 @@ outfile_abort(struct outfile *f)
 	free(f);
 }
 
+int
+outfile_copy(int from, const char *path)
+{
+	struct outfile *f = NULL;
+	char buf[PIECE];
+	ssize_t n = 0;
+	int err = outfile_open(path, false, &f);
+
+	while (err == 0 && (n = read(from, buf, sizeof(buf))) > 0)
+		err = outfile_write(f, buf, (size_t)n);
+	if (err == 0 && n == -1)
+		err = -errno;
+	if (err == 0)
+		return outfile_commit(f);
+	outfile_abort(f);
+	return err;
+}
+
 /* ---- a directory of them ---- */
 
 #define D "[0-9]"
@@ -345,7 +363,7 @@ file_name(time_t when, char ret[FILE_NAME_BYTES])
 }
 
 static int
-has_name(const struct dirent *d)
+is_backup_name(const struct dirent *d)
 {
 	return fnmatch(name_pattern, d->d_name, 0) == 0;
 }
@@ -353,7 +371,7 @@ has_name(const struct dirent *d)
 /* Where others may write, too, they can make files with names of the future: those neither
  * count nor go. */
 static bool
-is_alike(int dir, const char *name, const struct stat *newest)
+is_our_backup(int dir, const char *name, const struct stat *newest)
 {
 	struct stat st;
 
@@ -374,10 +392,10 @@ file_rotate(const char *newest, unsigned long keep)
 
 	free(path);
 	if (dir == -1 || fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == -1 ||
-	    (n = scandirat(dir, ".", &list, has_name, alphasort)) == -1)
+	    (n = scandirat(dir, ".", &list, is_backup_name, alphasort)) == -1)
 		err = -errno;
 	for (int i = n - 1; i >= 0; i--) {
-		if (err == 0 && is_alike(dir, list[i]->d_name, &st) && ++n_kept > keep &&
+		if (err == 0 && is_our_backup(dir, list[i]->d_name, &st) && ++n_kept > keep &&
 		    unlinkat(dir, list[i]->d_name, 0) == -1 && errno != ENOENT)
 			err = -errno;
 		free(list[i]);

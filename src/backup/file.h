@@ -28,6 +28,8 @@ int outfile_write(struct outfile *, const void *, size_t len);
 /* Each ends it, whatever the answer; 0: it has its name. */
 int outfile_commit(struct outfile *);
 void outfile_abort(struct outfile *); /* NULL is fine */
+/* All that is left to read, uncompressed. */
+int outfile_copy(int from, const char *path);
 
 /* A directory of backups: their names tell when they were made, and sort by it. */
 enum { FILE_NAME_BYTES = 64 };

@@ -20,7 +20,6 @@
 
 #include <inttypes.h>
 #include <stddef.h>
-#include <stdint.h>
 
 #define FORMAT_HEAD_NAME "pax_global_header"
 #define FORMAT_HEAD "govfs backup 1, cluster %s, revision %" PRIu64 ", seconds %" PRIu64

@@ -25,8 +25,7 @@
 static int unpack(int stage, const char *backup, struct load_facts *);
 static int take_root(int root, const char *backup);
 static int move_all(int from, int to);
-static int merge(int from, int to);
-static int move(int from, const char *name, int to);
+static int move_name(int from, const char *name, int to);
 
 static int
 leave_facts(const struct load_facts *facts, const char *state_dir)
@@ -46,26 +45,13 @@ leave_facts(const struct load_facts *facts, const char *state_dir)
 int
 import_leave(const char *backup, const struct load_facts *facts, const char *state_dir)
 {
-	char path[LIMIT_PATH], buf[1 << 16];
-	struct outfile *out;
-	ssize_t n = 0;
-	int err, fd;
+	char path[LIMIT_PATH];
+	int fd = open(backup, O_RDONLY | O_CLOEXEC), err;
 
-	fd = open(backup, O_RDONLY | O_CLOEXEC);
 	if (fd == -1)
 		return -errno;
 	(void)snprintf(path, sizeof(path), "%s/" IMPORT_NAME, state_dir);
-	err = outfile_open(path, false, &out);
-	if (err == 0) {
-		while (err == 0 && (n = read(fd, buf, sizeof(buf))) > 0)
-			err = outfile_write(out, buf, (size_t)n);
-		if (n == -1)
-			err = -errno;
-		if (err == 0)
-			err = outfile_commit(out);
-		else
-			outfile_abort(out);
-	}
+	err = outfile_copy(fd, path);
 	(void)close(fd);
 	return err != 0 ? err : leave_facts(facts, state_dir);
 }
@@ -180,7 +166,7 @@ move_all(int from, int to)
 		return -errno;
 	while (err == 0 && (d = readdir(list)) != NULL)
 		if (strcmp(d->d_name, ".") != 0 && strcmp(d->d_name, "..") != 0)
-			err = move(from, d->d_name, to);
+			err = move_name(from, d->d_name, to);
 	(void)closedir(list);
 	return err;
 }
@@ -188,7 +174,7 @@ move_all(int from, int to)
 /* One that an earlier try has brought keeps its time: an empty directory in it is put
  * there once more. */
 static int
-merge(int from, int to)
+merge_dirs(int from, int to)
 {
 	struct stat a, b;
 	int err;
@@ -206,7 +192,7 @@ merge(int from, int to)
 /* rename(2) puts a directory in the place of an empty one, as a new tree has them.
  * Where somebody was faster, what is in it goes beside what he made. */
 static int
-move(int from, const char *name, int to)
+move_name(int from, const char *name, int to)
 {
 	const int how = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
 	int a, b, err;
@@ -220,7 +206,7 @@ move(int from, const char *name, int to)
 	if (a != -1 && b != -1 && renameat(from, name, to, name) == 0)
 		err = 0;
 	else if (a != -1 && b != -1)
-		err = errno == ENOTEMPTY || errno == EEXIST ? merge(a, b) : -errno;
+		err = errno == ENOTEMPTY || errno == EEXIST ? merge_dirs(a, b) : -errno;
 	else {
 		log_warn("import: %s was made here before: that stays", name);
 		err = 0;

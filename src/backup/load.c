@@ -29,14 +29,13 @@ struct load {
 	char why[200];
 };
 
-static int fail(struct load *, int err, const char *fmt, ...)
+static int fail_load(struct load *, int err, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
-static int take(struct load *, void *, size_t len);
-static int take_padded(struct load *, struct buf *, uint64_t len);
+static int take_input(struct load *, void *, size_t len);
 static int take_records(struct load *, const struct pax *);
-static int head(struct load *);
-static int tail(struct load *, struct slice hash);
-static int entry(struct load *, struct load_entry *);
+static int read_head(struct load *);
+static int read_tail(struct load *, struct slice hash);
+static int read_entry(struct load *, struct load_entry *);
 static bool find_tail(struct load *, struct slice *ret_hash);
 static bool clean_path(struct pax *);
 
@@ -90,11 +89,11 @@ load_next(struct load *l, struct load_entry *ret)
 		return l->error;
 	buf_reset(&l->records);
 	for (;;) {
-		err = take(l, l->block, PAX_BLOCK);
+		err = take_input(l, l->block, PAX_BLOCK);
 		if (err != 0)
 			return err;
 		if (!pax_parse(l->block, &p))
-			return fail(l, -EBADMSG, l->has_head ?
+			return fail_load(l, -EBADMSG, l->has_head ?
 			    "it is damaged at byte %" PRIu64 :
 			    "it is no backup of govfs", l->at - PAX_BLOCK);
 		sum_add(l->sum, l->block, PAX_BLOCK);
@@ -102,21 +101,21 @@ load_next(struct load *l, struct load_entry *ret)
 			break;
 		err = take_records(l, &p);
 		if (err == 0 && p.type == PAX_GLOBAL)
-			err = head(l);
+			err = read_head(l);
 		else if (err == 0 && find_tail(l, &hash))
-			return tail(l, hash);
+			return read_tail(l, hash);
 		if (err != 0)
 			return err;
 		sum_add(l->sum, l->records.ptr, l->records.len);
 		if (p.type == PAX_GLOBAL)
 			buf_reset(&l->records);
 	}
-	return l->has_head ? entry(l, ret) :
-	    fail(l, -EBADMSG, "it is a tar file, but no backup of govfs");
+	return l->has_head ? read_entry(l, ret) :
+	    fail_load(l, -EBADMSG, "it is a tar file, but no backup of govfs");
 }
 
 static int
-fail(struct load *l, int err, const char *fmt, ...)
+fail_load(struct load *l, int err, const char *fmt, ...)
 {
 	va_list ap;
 
@@ -127,7 +126,7 @@ fail(struct load *l, int err, const char *fmt, ...)
 }
 
 static int
-take(struct load *l, void *to, size_t len)
+take_input(struct load *l, void *to, size_t len)
 {
 	size_t got = 0;
 	ssize_t n;
@@ -135,11 +134,11 @@ take(struct load *l, void *to, size_t len)
 	for (; got < len; got += n) {
 		n = l->read(l->arg, (char *)to + got, len - got);
 		if (n < 0)
-			return fail(l, n, "it can't be read after byte %" PRIu64
+			return fail_load(l, n, "it can't be read after byte %" PRIu64
 			    ": %s", l->at + got, n == -EBADMSG ?
 			    "its compressed data are damaged" : strerror(-n));
 		if (n == 0)
-			return fail(l, -EBADMSG, l->at + got == 0 ? "it is empty" :
+			return fail_load(l, -EBADMSG, l->at + got == 0 ? "it is empty" :
 			    "it is cut off after byte %" PRIu64, l->at + got);
 	}
 	l->at += len;
@@ -155,14 +154,14 @@ take_padded(struct load *l, struct buf *to, uint64_t len)
 
 	buf_reset(to);
 	if (padded > to->max)
-		return fail(l, -EBADMSG, "it is damaged at byte %" PRIu64 ": more "
+		return fail_load(l, -EBADMSG, "it is damaged at byte %" PRIu64 ": more "
 		    "than govfs can hold", l->at);
 	if (padded == 0)
 		return 0;
 	p = buf_grow(to, padded);
 	if (p == NULL)
-		return fail(l, -ENOMEM, "there is no memory for it");
-	return take(l, p, padded);
+		return fail_load(l, -ENOMEM, "there is no memory for it");
+	return take_input(l, p, padded);
 }
 
 /* They stay in l->records with their padding, which is part of the hash. */
@@ -173,13 +172,13 @@ take_records(struct load *l, const struct pax *p)
 
 	for (size_t i = p->size; err == 0 && i < l->records.len; i++)
 		if (l->records.ptr[i] != 0)
-			err = fail(l, -EBADMSG, "it is damaged before byte %"
+			err = fail_load(l, -EBADMSG, "it is damaged before byte %"
 			    PRIu64, l->at);
 	return err;
 }
 
 static int
-head(struct load *l)
+read_head(struct load *l)
 {
 	struct slice left = buf_slice(&l->records), key, value;
 	unsigned version = 0;
@@ -187,12 +186,12 @@ head(struct load *l)
 
 	if (!pax_next(&left, &key, &value) || l->has_head ||
 	    !slice_eq(key, slice_str("comment")))
-		return fail(l, -EBADMSG, "it is a tar file, but no backup of govfs");
+		return fail_load(l, -EBADMSG, "it is a tar file, but no backup of govfs");
 	snprintf(text, sizeof(text), "%.*s", (int)value.len,
 	    (const char *)value.ptr);
 	if (sscanf(text, FORMAT_HEAD_READ, &version, l->facts.cluster,
 	    &l->facts.rev, &l->facts.time_s) != 4)
-		return fail(l, -EBADMSG, version > 1 ? "it is of a newer govfs" :
+		return fail_load(l, -EBADMSG, version > 1 ? "it is of a newer govfs" :
 		    "it is a tar file, but no backup of govfs");
 	l->has_head = true;
 	return 0;
@@ -223,7 +222,7 @@ find_tail(struct load *l, struct slice *ret_hash)
 
 /* What is behind the hash has but one right content. */
 static int
-tail(struct load *l, struct slice hash)
+read_tail(struct load *l, struct slice hash)
 {
 	static const uint8_t zeros[PAX_BLOCK];
 	char sum[FORMAT_SUM + 1];
@@ -232,13 +231,13 @@ tail(struct load *l, struct slice hash)
 	sum_add(l->sum, l->records.ptr, (const uint8_t *)hash.ptr - l->records.ptr);
 	sum_print(l->sum, sum);
 	if (!slice_eq(hash, slice_str(sum)))
-		return fail(l, -EBADMSG, "it is damaged: its checksum is not that "
+		return fail_load(l, -EBADMSG, "it is damaged: its checksum is not that "
 		    "of its content");
-	if (take(l, l->block, PAX_BLOCK) != 0)
+	if (take_input(l, l->block, PAX_BLOCK) != 0)
 		return l->error;
 	n = memcmp(l->block, l->root, PAX_BLOCK);
 	for (int i = 0; i < 2 && n == 0; i++) {
-		if (take(l, l->block, PAX_BLOCK) != 0)
+		if (take_input(l, l->block, PAX_BLOCK) != 0)
 			return l->error;
 		n = memcmp(l->block, zeros, PAX_BLOCK);
 	}
@@ -246,13 +245,13 @@ tail(struct load *l, struct slice hash)
 	while (n == 0 && (n = l->read(l->arg, l->block, PAX_BLOCK)) > 0)
 		n = memcmp(l->block, zeros, n);
 	if (n != 0)
-		return fail(l, -EBADMSG, "it is damaged at its end");
+		return fail_load(l, -EBADMSG, "it is damaged at its end");
 	l->done = true;
 	return 0;
 }
 
 static int
-entry(struct load *l, struct load_entry *ret)
+read_entry(struct load *l, struct load_entry *ret)
 {
 	struct slice left, key, value;
 	struct load_entry e = {.xattrs = buf_slice(&l->records)};
@@ -261,7 +260,7 @@ entry(struct load *l, struct load_entry *ret)
 	for (left = e.xattrs; good && pax_next(&left, &key, &value);)
 		good = pax_apply(&e.pax, key, value);
 	if (!good || !clean_path(&e.pax))
-		return fail(l, -EBADMSG, "it is damaged before byte %" PRIu64,
+		return fail_load(l, -EBADMSG, "it is damaged before byte %" PRIu64,
 		    l->at);
 	if (take_padded(l, &l->content, e.pax.size) != 0)
 		return l->error;
@@ -299,12 +298,6 @@ clean_path(struct pax *p)
 	return true;
 }
 
-static int
-digit(char c)
-{
-	return c == 'D' ? '=' : '%';
-}
-
 bool
 load_xattr(struct slice *xattrs, char ret_name[LIMIT_XATTR_NAME + 1],
     struct slice *ret_value)
@@ -321,7 +314,7 @@ load_xattr(struct slice *xattrs, char ret_name[LIMIT_XATTR_NAME + 1],
 		for (from += skip; from < end && len < LIMIT_XATTR_NAME; len++) {
 			bool coded = end - from >= 3 && from[0] == '%';
 
-			ret_name[len] = coded ? digit(from[2]) : *from;
+			ret_name[len] = !coded ? *from : from[2] == 'D' ? '=' : '%';
 			from += coded ? 3 : 1;
 		}
 		ret_name[len] = '\0';

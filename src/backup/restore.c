@@ -48,10 +48,6 @@ struct restore {
 	char why[LIMIT_PATH + 200];
 };
 
-static int fail(struct restore *, const char *fmt, ...)
-    __attribute__((format(printf, 2, 3)));
-static bool is_below(const struct restore *, struct slice path, struct slice *ret);
-static struct outside *find_outside(struct restore *, struct slice path);
 static int put_alone(struct restore *, const struct load_entry *);
 static int put_below(struct restore *, const struct load_entry *, struct slice);
 static const char *find_living(int dir, const char *name);
@@ -97,8 +93,8 @@ restore_why(const struct restore *r)
 	return r->why;
 }
 
-static int
-fail(struct restore *r, const char *fmt, ...)
+static int __attribute__((format(printf, 2, 3)))
+fail_restore(struct restore *r, const char *fmt, ...)
 {
 	va_list ap;
 	int n;
@@ -114,7 +110,7 @@ fail(struct restore *r, const char *fmt, ...)
 /* ---- what is meant ---- */
 
 static bool
-is_below(const struct restore *r, struct slice path, struct slice *ret)
+is_meant_path(const struct restore *r, struct slice path, struct slice *ret)
 {
 	const char *p = path.ptr;
 	size_t len = r->what_len;
@@ -143,19 +139,19 @@ restore_look(void *restore, const struct load_entry *e)
 	struct slice rel, link = e->pax.link;
 	struct outside *o;
 
-	if (!is_below(r, e->pax.path, &rel))
+	if (!is_meant_path(r, e->pax.path, &rel))
 		return 0;
 	if (rel.len == 0) {
 		r->type = e->pax.type;
 		r->found = true;
 	}
-	if (e->pax.type != PAX_LINK || is_below(r, link, &rel) ||
+	if (e->pax.type != PAX_LINK || is_meant_path(r, link, &rel) ||
 	    find_outside(r, link) != NULL)
 		return 0;
 	o = calloc(1, sizeof(*o));
 	if (o == NULL || (o->path = strndup(link.ptr, link.len)) == NULL) {
 		free(o);
-		return fail(r, "%s", strerror(ENOMEM));
+		return fail_restore(r, "%s", strerror(ENOMEM));
 	}
 	snprintf(o->name, sizeof(o->name), ".gov-link-%u", r->n_outside++);
 	HASH_ADD_KEYPTR(hh, r->outside, o->path, link.len, o);
@@ -185,7 +181,7 @@ open_above(struct restore *r, const char *mount, const char *slash)
 /* Its name can't be foreseen, and a directory is ours: who may write to the one above could
  * have put another there, to have what was in the backup. */
 static int
-make_temp(struct restore *r)
+make_temp_name(struct restore *r)
 {
 	uint64_t number;
 	struct stat st;
@@ -213,24 +209,24 @@ restore_begin(struct restore *r, const char *mount)
 	int err;
 
 	if (!r->found)
-		return fail(r, "this is not in the backup; tar -tf lists what is");
+		return fail_restore(r, "this is not in the backup; tar -tf lists what is");
 	r->name = slash != NULL ? slash + 1 : r->what;
 	err = open_above(r, mount, slash);
 	if (err != 0)
-		return fail(r, "the directory that it was in: %s%s",
+		return fail_restore(r, "the directory that it was in: %s%s",
 		    strerror(-err), err == -ENOENT ?
 		    "; restore that, or make it" : "");
 	living = find_living(r->dir, r->name);
 	if (living != NULL)
-		return fail(r, "%s in it stands for a running program or a host, "
+		return fail_restore(r, "%s in it stands for a running program or a host, "
 		    "and would go; restore what is beside it, one by one", living);
-	err = make_temp(r);
+	err = make_temp_name(r);
 	if (err != 0)
-		return fail(r, "%s", strerror(-err));
+		return fail_restore(r, "%s", strerror(-err));
 	if (r->type != PAX_DIR)
 		return 0;
 	r->extract = extract_open(r->temp_dir);
-	return r->extract != NULL ? 0 : fail(r, "%s", strerror(ENOMEM));
+	return r->extract != NULL ? 0 : fail_restore(r, "%s", strerror(ENOMEM));
 }
 
 /* To put another directory in its place would end what such a file says.  NULL:
@@ -272,7 +268,7 @@ restore_put(void *restore, const struct load_entry *e)
 	struct outside *o;
 	struct slice rel;
 
-	if (is_below(r, e->pax.path, &rel)) {
+	if (is_meant_path(r, e->pax.path, &rel)) {
 		if (r->type == PAX_DIR)
 			return put_below(r, e, rel);
 		return r->type == PAX_LINK ? 0 : put_alone(r, e);
@@ -290,14 +286,14 @@ put_below(struct restore *r, const struct load_entry *e, struct slice rel)
 	struct slice link = SLICE_EMPTY;
 	struct outside *o;
 
-	if (e->pax.type == PAX_LINK && !is_below(r, e->pax.link, &link)) {
+	if (e->pax.type == PAX_LINK && !is_meant_path(r, e->pax.link, &link)) {
 		o = find_outside(r, e->pax.link);
 		if (o == NULL)
-			return fail(r, "the backup is another one than a moment ago");
+			return fail_restore(r, "the backup is another one than a moment ago");
 		link = slice_str(o->name);
 	}
 	return extract_put(r->extract, e, rel, link) == 0 ? 0 :
-	    fail(r, "%s", extract_why(r->extract));
+	    fail_restore(r, "%s", extract_why(r->extract));
 }
 
 /* All but its content is as it was. */
@@ -360,7 +356,7 @@ put_alone(struct restore *r, const struct load_entry *e)
 		err = -errno;
 	if (!r->done)
 		err = extract_node(r->dir, r->temp, e);
-	return err == 0 ? 0 : fail(r, "%s", strerror(-err));
+	return err == 0 ? 0 : fail_restore(r, "%s", strerror(-err));
 }
 
 int
@@ -372,7 +368,7 @@ restore_publish(struct restore *r)
 		for (o = r->outside; o != NULL; o = o->hh.next)
 			unlinkat(r->temp_dir, o->name, 0);
 		if (extract_finish(r->extract) != 0)
-			return fail(r, "%s", extract_why(r->extract));
+			return fail_restore(r, "%s", extract_why(r->extract));
 	}
 	if (r->done || renameat2(r->dir, r->temp, r->dir, r->name,
 	    RENAME_EXCHANGE) == 0)
@@ -380,7 +376,7 @@ restore_publish(struct restore *r)
 	if (errno == ENOENT && renameat2(r->dir, r->temp, r->dir, r->name,
 	    RENAME_NOREPLACE) == 0)
 		return 0;
-	return fail(r, "%s", strerror(errno));
+	return fail_restore(r, "%s", strerror(errno));
 }
 
 int
@@ -392,6 +388,6 @@ restore_clean(struct restore *r)
 	r->extract = NULL;
 	if (r->dir != -1 && *r->temp != '\0')
 		err = extract_remove(r->dir, r->temp);
-	return err == 0 ? 0 : fail(r, "%s, beside it, is left over: %s", r->temp,
+	return err == 0 ? 0 : fail_restore(r, "%s, beside it, is left over: %s", r->temp,
 	    strerror(-err));
 }

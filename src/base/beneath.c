@@ -26,7 +26,7 @@ beneath_open(int dir, const char *path, int flags)
 
 /* By its number: the name may be another's by now. */
 static int
-read_file(int fd, struct buf *ret)
+read_opened(int fd, struct buf *ret)
 {
 	char link[32], block[1 << 16];
 	ssize_t n;
@@ -55,7 +55,7 @@ beneath_read(int dir, const char *path, struct stat *ret_st, struct buf *ret)
 	if (fstat(fd, ret_st) == -1) {
 		err = -errno;
 	} else if (S_ISREG(ret_st->st_mode)) {
-		err = read_file(fd, ret);
+		err = read_opened(fd, ret);
 	} else if (S_ISLNK(ret_st->st_mode)) {
 		n = readlinkat(fd, "", target, sizeof(target));
 		err = n == -1 ? -errno : 0;

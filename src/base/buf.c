@@ -8,6 +8,8 @@
 #include <assert.h>
 #include <endian.h>
 #include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 enum { CAP_FIRST = 64 }; /* most commands and frames start small */
@@ -119,6 +121,20 @@ buf_slice32(struct buf *b, struct slice s)
 		b->error = -EMSGSIZE;
 	buf_u32(b, (uint32_t)s.len);
 	buf_raw(b, s.ptr, s.len);
+}
+
+void
+buf_printf(struct buf *b, const char *fmt, ...)
+{
+	char text[256];
+	va_list ap;
+	int n;
+
+	va_start(ap, fmt);
+	n = vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	assert(n >= 0 && (size_t)n < sizeof(text));
+	buf_raw(b, text, (size_t)n);
 }
 
 void

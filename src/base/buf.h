@@ -34,6 +34,8 @@ void buf_u64(struct buf *, uint64_t);
 void buf_raw(struct buf *, const void *, size_t);
 void buf_slice16(struct buf *, struct slice); /* u16 length, bytes */
 void buf_slice32(struct buf *, struct slice); /* u32 length, bytes */
+/* As printf(3), up to 255 bytes. */
+void buf_printf(struct buf *, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void buf_pad(struct buf *, size_t align);     /* zeros up to a multiple */
 uint8_t *buf_grow(struct buf *, size_t len);  /* NULL on failure; len added */
 bool buf_reserve(struct buf *, size_t len);   /* memory for what is added next */

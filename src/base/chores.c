@@ -17,12 +17,12 @@
 /* Beside what the daemon does for all: a machine that is busy has them wait. */
 #define NICE 5
 
-static void dispatch(struct chores *);
-static struct chore *next_of(struct chores *);
-static void work(struct worker *);
-static void done(struct worker *);
+static void begin_next(struct chores *);
+static struct chore *next_chore(struct chores *);
+static void chore_work(struct worker *);
+static void chore_done(struct worker *);
 static void close_idle(struct chores *);
-static void on_closed(uv_handle_t *);
+static void hand_closed(uv_handle_t *);
 
 int
 chores_open(struct chores *all, uv_loop_t *loop)
@@ -52,25 +52,25 @@ chores_add(struct chores *all, struct chore *c)
 			c->round = other->round + 1;
 	}
 	LL_APPEND(all->waiting, c);
-	dispatch(all);
+	begin_next(all);
 }
 
 static void
-dispatch(struct chores *all)
+begin_next(struct chores *all)
 {
 	struct chore *c;
 
 	for (unsigned i = 0; i < all->n_hands; i++) {
 		struct chore_hand *h = &all->hands[i];
 
-		if (h->chore != NULL || (c = next_of(all)) == NULL)
+		if (h->chore != NULL || (c = next_chore(all)) == NULL)
 			continue;
 		LL_DELETE(all->waiting, c);
 		if (c->round > all->round)
 			all->round = c->round;
 		h->chore = c;
 		c->begin(c);
-		worker_begin(&h->worker, work, done);
+		worker_begin(&h->worker, chore_work, chore_done);
 	}
 }
 
@@ -85,7 +85,7 @@ has_hand(const struct chores *all, uint32_t uid)
 }
 
 static struct chore *
-next_of(struct chores *all)
+next_chore(struct chores *all)
 {
 	struct chore *c, *best = NULL;
 
@@ -97,23 +97,23 @@ next_of(struct chores *all)
 }
 
 static void
-work(struct worker *w)
+chore_work(struct worker *w)
 {
 	struct chore_hand *h = container_of(w, struct chore_hand, worker);
 
 	h->chore->work(h->chore);
 }
 
-/* Who goes on asks for his next one in done(): others come first. */
+/* Who goes on asks for his next one in c->done(): others come first. */
 static void
-done(struct worker *w)
+chore_done(struct worker *w)
 {
 	struct chore_hand *h = container_of(w, struct chore_hand, worker);
 	struct chores *all = h->chores;
 	struct chore *c = h->chore;
 
 	h->chore = NULL;
-	dispatch(all);
+	begin_next(all);
 	c->done(c);
 	if (all->closed != NULL)
 		close_idle(all);
@@ -136,11 +136,11 @@ close_idle(struct chores *all)
 	}
 	assert(all->waiting == NULL);
 	for (unsigned i = 0, n = all->n_hands; i < n; i++)
-		worker_close(&all->hands[i].worker, on_closed);
+		worker_close(&all->hands[i].worker, hand_closed);
 }
 
 static void
-on_closed(uv_handle_t *h)
+hand_closed(uv_handle_t *h)
 {
 	struct chores *all = h->data;
 

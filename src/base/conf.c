@@ -48,7 +48,7 @@ struct parse {
 static int read_file(const char *path, char *ret, size_t len);
 static int parse_text(struct parse *, char *ret_why, size_t why_len);
 static char *next_line(char *ret, int len, void *parse);
-static int take(void *parse, const char *section, const char *name,
+static int take_line(void *parse, const char *section, const char *name,
     const char *value);
 static void take_member(struct parse *, const char *name, const char *value);
 static const struct conf_key *find_key(const char *section, const char *name);
@@ -59,7 +59,7 @@ static int unquote(char *);
 static void check_whole(struct parse *);
 static int check_listen(const struct conf *, const struct conf_member *,
     char *ret_why, size_t why_len);
-static void complain(struct parse *, const char *fmt, ...)
+static void parse_fail(struct parse *, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* name is "" if this host's own would not do. */
@@ -169,17 +169,14 @@ parse_text(struct parse *p, char *ret_why, size_t why_len)
 	ini_max_line = LIMIT_PATH + 64;
 	ini_allow_multiline = false;
 	ini_inline_comment_prefixes = (char *)(uintptr_t) "";
-	line = ini_parse_stream(next_line, p, take, p);
-	if (p->err != 0) {
-		(void)snprintf(ret_why, why_len, "%s", p->why);
-		return p->err;
-	}
-	if (line != 0) {
+	line = ini_parse_stream(next_line, p, take_line, p);
+	if (p->err == 0 && line != 0) {
 		(void)snprintf(ret_why, why_len,
 		    "%s:%d: neither [section] nor key = value", p->path, line);
 		return -EINVAL;
 	}
-	check_whole(p);
+	if (p->err == 0)
+		check_whole(p);
 	if (p->err != 0)
 		(void)snprintf(ret_why, why_len, "%s", p->why);
 	return p->err;
@@ -196,7 +193,7 @@ next_line(char *ret, int len, void *parse)
 		return NULL;
 	p->line++;
 	if (n + 2 > (size_t)len) {
-		complain(p, "the line is too long");
+		parse_fail(p, "the line is too long");
 		return NULL;
 	}
 	memcpy(ret, p->next, n);
@@ -206,7 +203,7 @@ next_line(char *ret, int len, void *parse)
 }
 
 static int
-take(void *parse, const char *section, const char *name, const char *given)
+take_line(void *parse, const char *section, const char *name, const char *given)
 {
 	struct parse *p = parse;
 	const struct conf_key *key = find_key(section, name);
@@ -217,15 +214,15 @@ take(void *parse, const char *section, const char *name, const char *given)
 	if ((key == NULL || key->type != CONF_PATH ||
 		access(value, F_OK) != 0) &&
 	    unquote(value) != 0)
-		complain(p, "a quote is not closed, or text stands behind it");
+		parse_fail(p, "a quote is not closed, or text stands behind it");
 	else if (strcasecmp(section, "members") == 0)
 		take_member(p, name, value);
 	else if (key == NULL)
 		complain_of_key(p, section, name);
 	else if (p->seen[key - keys])
-		complain(p, "%s is given twice", name);
+		parse_fail(p, "%s is given twice", name);
 	else if (conf_value_set(&p->conf, key, value) != 0)
-		complain(p, "%s must be %s, not `%s'", name,
+		parse_fail(p, "%s must be %s, not `%s'", name,
 		    conf_value_kind(key), value);
 	else
 		p->seen[key - keys] = true;
@@ -243,16 +240,16 @@ complain_of_key(struct parse *p, const char *section, const char *name)
 			other = &keys[i];
 	}
 	if (section[0] == '\0')
-		complain(p, "%s stands before any section: put a line [%s] "
+		parse_fail(p, "%s stands before any section: put a line [%s] "
 		    "above it", name, other != NULL ? other->section :
 		    "members");
 	else if (!known_section(section))
-		complain(p, "there is no section [%s]", section);
+		parse_fail(p, "there is no section [%s]", section);
 	else if (other != NULL)
-		complain(p, "[%s] has no key %s: it belongs below [%s]",
+		parse_fail(p, "[%s] has no key %s: it belongs below [%s]",
 		    section, name, other->section);
 	else
-		complain(p, "[%s] has no key %s", section, name);
+		parse_fail(p, "[%s] has no key %s", section, name);
 }
 
 /* Takes away quotes around it, and a comment behind a blank. */
@@ -289,30 +286,30 @@ take_member(struct parse *p, const char *name, const char *value)
 	uint16_t port;
 
 	if (conf_value_name(name, m.name) != 0) {
-		complain(p, "`%s' cannot be a host's name", name);
+		parse_fail(p, "`%s' cannot be a host's name", name);
 		return;
 	}
 	if (sscanf(value, "%16s %63s %c", id, address, &more) != 2 ||
 	    hex_parse_u64(id, &m.id) != 0 || m.id == 0 ||
 	    conf_split_address(address, NULL, 0, &port) != 0 || port == 0) {
-		complain(p, "a member is NAME = HEXID ADDRESS:PORT");
+		parse_fail(p, "a member is NAME = HEXID ADDRESS:PORT");
 		return;
 	}
 	if (p->conf.n_members == LIMIT_MEMBERS) {
-		complain(p, "a group has at most %d members", LIMIT_MEMBERS);
+		parse_fail(p, "a group has at most %d members", LIMIT_MEMBERS);
 		return;
 	}
 	if (conf_member(&p->conf, m.id) != NULL) {
-		complain(p, "two members cannot have one id");
+		parse_fail(p, "two members cannot have one id");
 		return;
 	}
 	for (unsigned i = 0; i < p->conf.n_members; i++) {
 		if (strcmp(p->conf.members[i].name, m.name) == 0) {
-			complain(p, "two members cannot be called %s", m.name);
+			parse_fail(p, "two members cannot be called %s", m.name);
 			return;
 		}
 		if (strcasecmp(p->conf.members[i].address, address) == 0) {
-			complain(p, "%s and %s cannot both be at %s",
+			parse_fail(p, "%s and %s cannot both be at %s",
 			    p->conf.members[i].name, m.name, address);
 			return;
 		}
@@ -404,15 +401,15 @@ check_whole(struct parse *p)
 		    keys[i].offset == offsetof(struct conf, max_file);
 	}
 	if (c->name[0] == '\0')
-		complain(p, "this host's name will not do: set name in [host]");
+		parse_fail(p, "this host's name will not do: set name in [host]");
 	/* Two lost heartbeats are no reason for an election. */
 	else if (c->heartbeat_ms > c->election_ms / 3)
-		complain(p, "heartbeat_ms must be at most a third of "
+		parse_fail(p, "heartbeat_ms must be at most a third of "
 			    "election_ms");
 	for (unsigned i = 0; i < c->n_members; i++) {
 		if (strcmp(c->members[i].name, c->name) == 0 &&
 		    check_listen(c, &c->members[i], text, sizeof(text)) != 0)
-			complain(p, "%s", text);
+			parse_fail(p, "%s", text);
 	}
 }
 
@@ -464,7 +461,7 @@ check_listen(const struct conf *c, const struct conf_member *self,
 
 /* The first complaint is the one to tell; line 0 is the file as a whole. */
 static void
-complain(struct parse *p, const char *fmt, ...)
+parse_fail(struct parse *p, const char *fmt, ...)
 {
 	va_list ap;
 	int n;

@@ -23,7 +23,7 @@ struct pids {
 
 /* Without memory some are left out: those that ask ask again. */
 static void
-add(struct pids *all, pid_t pid)
+add_pid(struct pids *all, pid_t pid)
 {
 	pid_t *more;
 
@@ -54,7 +54,7 @@ add_children(struct pids *all, pid_t parent)
 		    (int)parent, d->d_name);
 		f = *d->d_name != '.' ? fopen(path, "re") : NULL;
 		while (f != NULL && fscanf(f, "%d", &pid) == 1)
-			add(all, pid);
+			add_pid(all, pid);
 		if (f != NULL)
 			fclose(f);
 	}
@@ -68,7 +68,7 @@ find_all(pid_t first)
 	struct pids all = { 0 };
 
 	if (first != 0)
-		add(&all, first);
+		add_pid(&all, first);
 	add_children(&all, getpid());
 	for (size_t i = 0; i < all.n && i < PIDS_MAX; i++)
 		add_children(&all, all.pid[i]);

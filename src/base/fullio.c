@@ -15,54 +15,59 @@ enum { NEW_BYTES = 64 }; /* more than any such name */
 static int write_new(int dir_fd, const char *name, const void *from, size_t len,
     char ret_new[NEW_BYTES]);
 
+/* By what a system call has answered; `nothing` is what it means that it did nothing. */
+static int
+count_done(size_t *done, ssize_t n, int nothing)
+{
+	if (n < 0)
+		return errno == EINTR ? 0 : -errno;
+	*done += (size_t)n;
+	return n == 0 ? nothing : 0;
+}
+
 int
 full_pread(int fd, void *to, size_t len, uint64_t offset)
 {
-	for (size_t done = 0; done < len;) {
-		ssize_t n = pread(fd, (char *)to + done, len - done,
-		    (off_t)(offset + done));
+	int err = 0;
 
-		if (n == 0)
-			return -EUCLEAN;
-		if (n < 0 && errno != EINTR)
-			return -errno;
-		if (n > 0)
-			done += (size_t)n;
-	}
-	return 0;
+	for (size_t done = 0; err == 0 && done < len;)
+		err = count_done(&done, pread(fd, (char *)to + done, len - done,
+		    (off_t)(offset + done)), -EUCLEAN);
+	return err;
 }
 
 int
 full_pwrite(int fd, const void *from, size_t len, uint64_t offset)
 {
-	for (size_t done = 0; done < len;) {
-		ssize_t n = pwrite(fd, (const char *)from + done, len - done,
-		    (off_t)(offset + done));
+	int err = 0;
 
-		if (n == 0)
-			return -EIO;
-		if (n < 0 && errno != EINTR)
-			return -errno;
-		if (n > 0)
-			done += (size_t)n;
-	}
-	return 0;
+	for (size_t done = 0; err == 0 && done < len;)
+		err = count_done(&done, pwrite(fd, (const char *)from + done, len - done,
+		    (off_t)(offset + done)), -EIO);
+	return err;
 }
 
 int
 full_write(int fd, const void *from, size_t len)
 {
-	for (size_t done = 0; done < len;) {
-		ssize_t n = write(fd, (const char *)from + done, len - done);
+	int err = 0;
 
-		if (n == 0)
-			return -EIO;
-		if (n < 0 && errno != EINTR)
-			return -errno;
-		if (n > 0)
-			done += (size_t)n;
-	}
-	return 0;
+	for (size_t done = 0; err == 0 && done < len;)
+		err = count_done(&done, write(fd, (const char *)from + done, len - done), -EIO);
+	return err;
+}
+
+ssize_t
+full_load(int dir_fd, const char *path, void *to, size_t size)
+{
+	int fd = openat(dir_fd, path, O_RDONLY | O_CLOEXEC);
+	ssize_t n = fd < 0 ? -1 : read(fd, to, size);
+
+	if (n < 0)
+		n = -errno;
+	if (fd >= 0)
+		(void)close(fd);
+	return n;
 }
 
 int

@@ -28,35 +28,27 @@ static const char joining_text[] =
     "This host was let into its cluster, and has nothing of its log yet.  When it has\n"
     "this file goes.\n";
 
-static size_t print(const struct identity *, char ret[TEXT_BYTES]);
-static int parse(const char *text, struct identity *ret);
-static int choose(struct identity *);
-static bool all_zero(const uint8_t *, size_t);
+static size_t print_identity(const struct identity *, char ret[TEXT_BYTES]);
+static int parse_identity(const char *text, struct identity *ret);
+static int choose_ids(struct identity *);
 
 int
 identity_load(const char *state_dir, struct identity *ret)
 {
 	char raw[TYPED_BYTES], text[TYPED_BYTES];
 	struct identity id = {0};
-	int dir_fd, fd, err;
+	int dir_fd = open(state_dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	size_t len;
 	ssize_t n;
 
-	dir_fd = open(state_dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (dir_fd < 0)
 		return -errno;
-	fd = openat(dir_fd, "identity", O_RDONLY | O_CLOEXEC);
-	err = fd < 0 ? -errno : 0;
+	n = full_load(dir_fd, "identity", raw, sizeof(raw));
 	(void)close(dir_fd);
-	if (err != 0)
-		return err;
-	n = read(fd, raw, sizeof(raw));
-	err = n < 0 ? -errno : 0;
-	(void)close(fd);
-	if (err != 0)
-		return err;
+	if (n < 0)
+		return (int)n;
 	if (text_decode(slice_of(raw, (size_t)n), text, sizeof(text),
-		&len) != 0 || parse(text, &id) != 0 || id.member == 0)
+		&len) != 0 || parse_identity(text, &id) != 0 || id.member == 0)
 		return -EUCLEAN;
 	*ret = id;
 	return 0;
@@ -97,7 +89,7 @@ identity_create(const char *state_dir, struct identity *io)
 	if (dir_fd < 0)
 		return dir_fd;
 	err = faccessat(dir_fd, "identity", F_OK, 0) == 0 ? -EEXIST
-							   : choose(&id);
+							   : choose_ids(&id);
 	/* Nobody is a founder by what a failed try has left. */
 	if (err == 0 && !id.founder && unlinkat(dir_fd, "founder", 0) != 0 &&
 	    errno != ENOENT)
@@ -106,7 +98,7 @@ identity_create(const char *state_dir, struct identity *io)
 		err = full_replace(dir_fd, "founder", founder_text,
 		    sizeof(founder_text) - 1);
 	if (err == 0)
-		err = full_create(dir_fd, "identity", text, print(&id, text));
+		err = full_create(dir_fd, "identity", text, print_identity(&id, text));
 	(void)close(dir_fd);
 	if (err == 0)
 		*io = id;
@@ -173,7 +165,9 @@ identity_joined(const char *state_dir)
 bool
 identity_has_cluster(const struct identity *id)
 {
-	return !all_zero(id->cluster, sizeof(id->cluster));
+	static const uint8_t none[sizeof(id->cluster)];
+
+	return memcmp(id->cluster, none, sizeof(none)) != 0;
 }
 
 int
@@ -189,7 +183,7 @@ identity_new_cluster(struct identity *io)
 }
 
 static int
-choose(struct identity *id)
+choose_ids(struct identity *id)
 {
 	int err = identity_new_cluster(id);
 
@@ -204,7 +198,7 @@ choose(struct identity *id)
 }
 
 static size_t
-print(const struct identity *id, char ret[TEXT_BYTES])
+print_identity(const struct identity *id, char ret[TEXT_BYTES])
 {
 	char cluster[2 * sizeof(id->cluster) + 1];
 
@@ -215,7 +209,7 @@ print(const struct identity *id, char ret[TEXT_BYTES])
 
 /* All digits and nothing else; blanks and lines as a person left them. */
 static int
-parse(const char *text, struct identity *ret)
+parse_identity(const char *text, struct identity *ret)
 {
 	char cluster[33], member[17], more;
 
@@ -225,14 +219,4 @@ parse(const char *text, struct identity *ret)
 	if (hex_parse(cluster, ret->cluster, sizeof(ret->cluster)) != 0)
 		return -EINVAL;
 	return hex_parse_u64(member, &ret->member);
-}
-
-static bool
-all_zero(const uint8_t *bytes, size_t len)
-{
-	for (size_t i = 0; i < len; i++) {
-		if (bytes[i] != 0)
-			return false;
-	}
-	return true;
 }

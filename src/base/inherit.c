@@ -17,7 +17,7 @@
 static bool has; /* inherit_take() found one */
 
 static void
-take(struct inherited *to, size_t n, const char *name, size_t len, int fd)
+take_fd(struct inherited *to, size_t n, const char *name, size_t len, int fd)
 {
 	(void)fcntl(fd, F_SETFD, FD_CLOEXEC);
 	for (size_t i = 0; i < n; i++)
@@ -42,7 +42,7 @@ inherit_take(struct inherited *to, size_t n)
 	if (pid != NULL && fds != NULL && name != NULL && atoi(pid) == getpid())
 		for (int fd = FIRST; fd < FIRST + atoi(fds); fd++) {
 			len = strcspn(name, ":");
-			take(to, n, name, len, fd);
+			take_fd(to, n, name, len, fd);
 			name += len + (name[len] == ':');
 		}
 	(void)unsetenv("LISTEN_PID");

@@ -168,11 +168,11 @@
 #define LIMIT_RECORD_BYTES (UINT64_C(32) << 20)
 /* One command that changes many files: what is made, changed or removed, each a change of
  * 1.3 KiB on every host at once; ... */
-#define LIMIT_AMENDED 4096
+#define LIMIT_BATCHED 4096
 /* ... the names that it looks at, at some microseconds each while all others wait; and
  * what it writes, for which blocks of the disk are kept (LIMIT_STORE_ROOM). */
-#define LIMIT_AMEND_NAMES 65536
-#define LIMIT_AMEND_BYTES (UINT64_C(16) << 20)
+#define LIMIT_BATCH_NAMES 65536
+#define LIMIT_BATCH_BYTES (UINT64_C(16) << 20)
 /* A cluster that begins with the tree of another, or of a backup, begins so many revisions
  * later, and so many more for each second since then: as fast as hosts make them.  So it has
  * none that the other one has made since, or a third that has begun with the same. */

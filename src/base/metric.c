@@ -7,9 +7,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdatomic.h>
-#include <stdio.h>
 
 /*
  * Values below 2^SUB_BITS have a bucket each; above, each power of two is cut
@@ -41,9 +39,7 @@ static struct histogram histograms[N_METRICS]; /* untouched pages cost none */
 
 static unsigned bucket_of(uint64_t ns);
 static uint64_t bucket_middle(unsigned idx);
-static void print(struct buf *, const char *fmt, ...)
-    __attribute__((format(printf, 2, 3)));
-static void print_time(struct buf *, enum metric);
+static void print_quantiles(struct buf *, enum metric);
 
 void
 metric_add(enum metric m, int64_t n)
@@ -112,20 +108,20 @@ metric_print(struct buf *b)
 		const char *unit = infos[m].kind == METRIC_TIME ? "_seconds"
 								: "";
 
-		print(b, "# HELP govfs_%s%s %s\n", infos[m].name, unit,
+		buf_printf(b, "# HELP govfs_%s%s %s\n", infos[m].name, unit,
 		    infos[m].text);
-		print(b, "# TYPE govfs_%s%s %s\n", infos[m].name, unit,
+		buf_printf(b, "# TYPE govfs_%s%s %s\n", infos[m].name, unit,
 		    kinds[infos[m].kind]);
 		if (infos[m].kind == METRIC_TIME)
-			print_time(b, m);
+			print_quantiles(b, m);
 		else
-			print(b, "govfs_%s %" PRId64 "\n", infos[m].name,
+			buf_printf(b, "govfs_%s %" PRId64 "\n", infos[m].name,
 			    metric_get(m));
 	}
 }
 
 static void
-print_time(struct buf *b, enum metric m)
+print_quantiles(struct buf *b, enum metric m)
 {
 	static const struct {
 		unsigned permille;
@@ -138,29 +134,15 @@ print_time(struct buf *b, enum metric m)
 	for (unsigned i = 0; i < sizeof(quantiles) / sizeof(quantiles[0]);
 	     i++) {
 		ns = metric_quantile(m, quantiles[i].permille);
-		print(b,
+		buf_printf(b,
 		    "govfs_%s_seconds{quantile=\"%s\"} %" PRIu64 ".%09" PRIu64
 		    "\n",
 		    name, quantiles[i].label, ns / 1000000000, ns % 1000000000);
 	}
 	ns = atomic_load_explicit(&histograms[m].sum_ns, memory_order_relaxed);
-	print(b, "govfs_%s_seconds_sum %" PRIu64 ".%09" PRIu64 "\n", name,
+	buf_printf(b, "govfs_%s_seconds_sum %" PRIu64 ".%09" PRIu64 "\n", name,
 	    ns / 1000000000, ns % 1000000000);
-	print(b, "govfs_%s_seconds_count %" PRId64 "\n", name, metric_get(m));
-}
-
-static void
-print(struct buf *b, const char *fmt, ...)
-{
-	char line[256];
-	va_list ap;
-	int n;
-
-	va_start(ap, fmt);
-	n = vsnprintf(line, sizeof(line), fmt, ap);
-	va_end(ap);
-	assert(n >= 0 && (size_t)n < sizeof(line));
-	buf_raw(b, line, (size_t)n);
+	buf_printf(b, "govfs_%s_seconds_count %" PRId64 "\n", name, metric_get(m));
 }
 
 static unsigned

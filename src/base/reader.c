@@ -7,7 +7,7 @@
 
 #include <endian.h>
 
-static void take(struct reader *, void *ret, size_t len);
+static void take_bytes(struct reader *, void *ret, size_t len);
 
 void
 reader_init(struct reader *r, struct slice s)
@@ -23,7 +23,7 @@ reader_u8(struct reader *r)
 {
 	uint8_t value = 0;
 
-	take(r, &value, sizeof(value));
+	take_bytes(r, &value, sizeof(value));
 	return value;
 }
 
@@ -32,7 +32,7 @@ reader_u16(struct reader *r)
 {
 	uint16_t value = 0;
 
-	take(r, &value, sizeof(value));
+	take_bytes(r, &value, sizeof(value));
 	return le16toh(value);
 }
 
@@ -41,7 +41,7 @@ reader_u32(struct reader *r)
 {
 	uint32_t value = 0;
 
-	take(r, &value, sizeof(value));
+	take_bytes(r, &value, sizeof(value));
 	return le32toh(value);
 }
 
@@ -50,7 +50,7 @@ reader_u64(struct reader *r)
 {
 	uint64_t value = 0;
 
-	take(r, &value, sizeof(value));
+	take_bytes(r, &value, sizeof(value));
 	return le64toh(value);
 }
 
@@ -59,7 +59,7 @@ reader_be64(struct reader *r)
 {
 	uint64_t value = 0;
 
-	take(r, &value, sizeof(value));
+	take_bytes(r, &value, sizeof(value));
 	return be64toh(value);
 }
 
@@ -128,7 +128,7 @@ reader_done(const struct reader *r)
 }
 
 static void
-take(struct reader *r, void *ret, size_t len)
+take_bytes(struct reader *r, void *ret, size_t len)
 {
 	struct slice s = reader_raw(r, len);
 

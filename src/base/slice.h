@@ -31,6 +31,15 @@ slice_str(const char *s)
 	return (struct slice){s, strlen(s)};
 }
 
+/* The same bytes in memory of the caller, which has room for them. */
+static inline struct slice
+slice_copy(void *to, struct slice from)
+{
+	if (from.len != 0)
+		memcpy(to, from.ptr, from.len);
+	return slice_of(to, from.len);
+}
+
 /* memcmp(3) order, a prefix before what it is a prefix of. */
 static inline int
 slice_cmp(struct slice a, struct slice b)
@@ -47,6 +56,14 @@ static inline bool
 slice_eq(struct slice a, struct slice b)
 {
 	return a.len == b.len && slice_cmp(a, b) == 0;
+}
+
+static inline bool
+slice_begins(struct slice s, const char *with)
+{
+	size_t len = strlen(with);
+
+	return s.len >= len && memcmp(s.ptr, with, len) == 0;
 }
 
 #endif

@@ -5,7 +5,6 @@
 
 #include "base/watchdog.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
@@ -16,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/busy.h"
+#include "base/fullio.h"
 #include "base/log.h"
 
 /* For what the end does on its way: none of it may keep the process alive. */
@@ -26,7 +26,7 @@ static pthread_t watched;
 static _Atomic unsigned signs;
 static _Atomic bool armed;
 
-static void *watch(void *);
+static void *watch_loop(void *);
 static void bite(void);
 static void read_line(const char *path, const char *key, char *ret, size_t len);
 
@@ -43,7 +43,7 @@ watchdog_start(const struct watchdog_conf *c)
 	(void)sigfillset(&all);
 	(void)sigdelset(&all, SIGALRM);
 	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
-	err = pthread_create(&thread, NULL, watch, NULL);
+	err = pthread_create(&thread, NULL, watch_loop, NULL);
 	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (err == 0)
 		(void)pthread_detach(thread);
@@ -67,7 +67,7 @@ watchdog_arm(bool on)
 }
 
 static void *
-watch(void *arg)
+watch_loop(void *arg)
 {
 	unsigned seen = atomic_load(&signs), now, missed = 0;
 
@@ -111,11 +111,8 @@ static void
 read_line(const char *path, const char *key, char *ret, size_t len)
 {
 	char text[4096], *at;
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	ssize_t n = fd < 0 ? -1 : read(fd, text, sizeof(text) - 1);
+	ssize_t n = full_load(AT_FDCWD, path, text, sizeof(text) - 1);
 
-	if (fd >= 0)
-		(void)close(fd);
 	text[n > 0 ? n : 0] = '\0';
 	at = strstr(text, key);
 	at = at == NULL ? text : at + strlen(key);

@@ -6,7 +6,6 @@
 #include "base/when.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 

@@ -11,9 +11,9 @@
 
 #include "base/container.h"
 
-static void end(struct worker *);
-static void run(void *);
-static void on_back(uv_async_t *);
+static void end_thread(struct worker *);
+static void run_worker(void *);
+static void worker_back(uv_async_t *);
 
 int
 worker_open(struct worker *w, uv_loop_t *loop, int nice)
@@ -24,16 +24,16 @@ worker_open(struct worker *w, uv_loop_t *loop, int nice)
 		return err;
 	w->nice = nice;
 	w->work = w->done = NULL;
-	err = uv_thread_create(&w->thread, run, w);
+	err = uv_thread_create(&w->thread, run_worker, w);
 	if (err != 0) {
 		uv_sem_destroy(&w->begun);
 		return err;
 	}
-	err = uv_async_init(loop, &w->back, on_back);
+	err = uv_async_init(loop, &w->back, worker_back);
 	if (err == 0)
 		uv_unref((uv_handle_t *)&w->back);
 	else
-		end(w);
+		end_thread(w);
 	return err;
 }
 
@@ -50,13 +50,13 @@ worker_begin(struct worker *w, void (*work)(struct worker *), void (*done)(struc
 void
 worker_close(struct worker *w, uv_close_cb closed)
 {
-	end(w);
+	end_thread(w);
 	uv_close((uv_handle_t *)&w->back, closed);
 }
 
 /* Woken without work it ends. */
 static void
-end(struct worker *w)
+end_thread(struct worker *w)
 {
 	assert(w->work == NULL);
 	uv_sem_post(&w->begun);
@@ -65,7 +65,7 @@ end(struct worker *w)
 }
 
 static void
-run(void *arg)
+run_worker(void *arg)
 {
 	struct worker *w = arg;
 
@@ -81,7 +81,7 @@ run(void *arg)
 }
 
 static void
-on_back(uv_async_t *back)
+worker_back(uv_async_t *back)
 {
 	struct worker *w = container_of(back, struct worker, back);
 

@@ -25,10 +25,19 @@
 #include "base/log.h"
 #include "caller/caller_internal.h"
 
-static bool
-slurp(int dirfd, const char *path, char *buf, size_t size)
+int
+proc_open(pid_t pid, const char *file)
 {
-	int fd = openat(dirfd, path, O_RDONLY | O_CLOEXEC);
+	char path[NAME_MAX + 32];
+
+	snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, file);
+	return open(path, O_RDONLY | O_CLOEXEC);
+}
+
+bool
+proc_read(pid_t pid, const char *file, char *buf, size_t size)
+{
+	int fd = pid > 0 ? proc_open(pid, file) : -1;
 	ssize_t n;
 
 	if (fd < 0)
@@ -41,60 +50,84 @@ slurp(int dirfd, const char *path, char *buf, size_t size)
 	return true;
 }
 
-bool
-proc_read(pid_t pid, const char *file, char *buf, size_t size)
+uint64_t
+proc_number(const char *text, const char *key, int base, uint64_t otherwise)
 {
-	char path[NAME_MAX + 32];
+	const char *at = strstr(text, key);
 
-	snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, file);
-	return pid > 0 && slurp(AT_FDCWD, path, buf, size);
+	return at == NULL ? otherwise : strtoull(at + strlen(key), NULL, base);
 }
 
 /* Mostly a process has one thread: /proc is for those that have more. */
 pid_t
 caller_process(pid_t tid)
 {
-	char status[512], *at;
+	char status[512];
 
-	if (tid > 0 && tgkill(tid, tid, 0) == 0)
+	if ((tid > 0 && tgkill(tid, tid, 0) == 0) ||
+	    !proc_read(tid, "status", status, sizeof status))
 		return tid;
-	if (!proc_read(tid, "status", status, sizeof status))
-		return tid;
-	at = strstr(status, "\nTgid:");
-	return at == NULL ? tid : (pid_t)strtol(at + 6, NULL, 10);
+	return (pid_t)proc_number(status, "\nTgid:", 10, (uint64_t)tid);
+}
+
+/* 0: unknown. */
+static pid_t
+parent_of(pid_t tid)
+{
+	char status[512];
+
+	return !proc_read(tid, "status", status, sizeof status)
+	    ? 0
+	    : (pid_t)proc_number(status, "\nPPid:", 10, 0);
 }
 
 bool
 caller_was_run_by(pid_t process, pid_t by)
 {
-	char status[512], *at;
-
 	for (int n = 0; n < LIMIT_GENERATIONS && process > 1; n++) {
-		if (!proc_read(process, "status", status, sizeof status))
-			return false;
-		at = strstr(status, "\nPPid:");
-		process = at == NULL ? 0 : (pid_t)strtol(at + 6, NULL, 10);
+		process = parent_of(process);
 		if (process == by)
 			return by > 0;
 	}
 	return false;
 }
 
+pid_t
+caller_awaited_by(pid_t tid)
+{
+	pid_t parent = parent_of(tid);
+	char wchan[64];
+
+	return proc_read(parent, "wchan", wchan, sizeof wchan) &&
+		(strcmp(wchan, "do_wait") == 0 || strcmp(wchan, "0") == 0)
+	    ? parent
+	    : 0;
+}
+
+void
+caller_comm(pid_t tid, char ret[LIMIT_COMM])
+{
+	if (!proc_read(tid, "comm", ret, LIMIT_COMM))
+		ret[0] = '\0';
+	ret[strcspn(ret, "\n")] = '\0';
+	for (char *c = ret; *c != '\0'; c++)
+		if (*c == '/' || *c < ' ')
+			*c = '?';
+	if (ret[0] == '\0' || strcmp(ret, ".") == 0 || strcmp(ret, "..") == 0)
+		memcpy(ret, "?", 2);
+}
+
 bool
 caller_killed(pid_t tid)
 {
-	char status[4096], *at;
-	uint64_t kill_bit = UINT64_C(1) << (SIGKILL - 1);
+	char status[4096];
+	uint64_t pending;
 
 	if (!proc_read(tid, "status", status, sizeof status))
 		return tid > 0; /* gone already */
-	for (const char *key = "\nSigPnd:";; key = "\nShdPnd:") {
-		at = strstr(status, key);
-		if (at != NULL && (strtoull(at + 8, NULL, 16) & kill_bit) != 0)
-			return true;
-		if (key[1] == 'S' && key[2] == 'h')
-			return false;
-	}
+	pending = proc_number(status, "\nSigPnd:", 16, 0) |
+	    proc_number(status, "\nShdPnd:", 16, 0);
+	return (pending >> (SIGKILL - 1) & 1) != 0;
 }
 
 /*

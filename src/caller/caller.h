@@ -25,6 +25,13 @@ void callers_free(struct callers *); /* NULL is fine; the loop runs no more */
 /* caller.c */
 pid_t caller_process(pid_t tid); /* thread group id; tid itself if unknown */
 bool caller_was_run_by(pid_t process, pid_t by); /* or by one that was */
+/*
+ * Its parent, if that does nothing but wait for its end, or is about to.  `mkdir d
+ * || : ; echo > d/f` asks a child to make the directory, and then looks itself.
+ * 0: it sleeps elsewhere, maybe in a call that has the directory's lock.
+ */
+pid_t caller_awaited_by(pid_t tid);
+void caller_comm(pid_t tid, char ret[LIMIT_COMM]); /* as the name of a file; or "?" */
 bool caller_killed(pid_t tid);	 /* SIGKILL is pending */
 bool caller_dying(pid_t tid);	 /* exiting because of a fatal signal, and has
 				  * given up its descriptors */

@@ -29,8 +29,11 @@ struct callers {
 };
 
 /* caller.c */
+int proc_open(pid_t, const char *file);
 /* A short file of /proc/PID, with a NUL behind it. */
 bool proc_read(pid_t, const char *file, char *buf, size_t size);
+/* The number behind the key in such a text. */
+uint64_t proc_number(const char *text, const char *key, int base, uint64_t otherwise);
 
 /* descriptors.c, for the runners of errand.c */
 struct descriptor {
@@ -61,7 +64,7 @@ struct who *who_new(struct slice program, struct slice environment, bool root,
 /* Of what such a one has said. */
 struct who *who_of(struct slice program, struct slice user, struct slice message);
 
-/* errand.c: a question that another process asks; the first member of what it is
+/* errand.c: a question that another process asks; embedded in what it is
  * about.  Both are the same program on one host: structs travel as they are. */
 enum errand_kind { ERRAND_LOOK = 1, ERRAND_WHO };
 struct errand_answer {

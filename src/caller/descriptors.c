@@ -14,24 +14,14 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/limits.h"
 #include "caller/caller_internal.h"
 
-static uint64_t
-number_after(const char *text, const char *key, int base, uint64_t otherwise)
-{
-	const char *at = strstr(text, key);
-
-	return at == NULL ? otherwise : strtoull(at + strlen(key), NULL, base);
-}
-
 /* False: it is closed by now. */
 static bool
-describe(pid_t pid, const char *number, struct descriptor *ret)
+read_descriptor(pid_t pid, const char *number, struct descriptor *ret)
 {
 	char file[NAME_MAX + 8], text[512];
 
@@ -40,17 +30,17 @@ describe(pid_t pid, const char *number, struct descriptor *ret)
 		return false;
 	*ret = (struct descriptor){
 	    .number = atoi(number),
-	    .flags = (unsigned)number_after(text, "flags:", 8, O_PATH),
-	    .position = number_after(text, "pos:", 10, 0),
-	    .mount_id = (int)number_after(text, "mnt_id:", 10, 0),
-	    .ino = number_after(text, "ino:", 10, 0),
+	    .flags = (unsigned)proc_number(text, "flags:", 8, O_PATH),
+	    .position = proc_number(text, "pos:", 10, 0),
+	    .mount_id = (int)proc_number(text, "mnt_id:", 10, 0),
+	    .ino = proc_number(text, "ino:", 10, 0),
 	};
 	return true;
 }
 
-/* The mode of its link says so, for a third of what fdinfo costs. */
+/* The mode of its link says so, which is less to read than fdinfo. */
 static bool
-may_write(int dir, const char *number, bool reads)
+is_writable(int dir, const char *number, bool reads)
 {
 	struct stat st;
 
@@ -61,7 +51,7 @@ may_write(int dir, const char *number, bool reads)
 
 /* From the lowest number on, where shells put copies. */
 static void
-read_next(struct descriptors *d)
+read_next_descriptor(struct descriptors *d)
 {
 	const struct dirent *e = NULL;
 
@@ -71,8 +61,8 @@ read_next(struct descriptors *d)
 		closedir(d->dir);
 		d->dir = NULL;
 	} else if (isdigit((unsigned char)e->d_name[0]) &&
-	    may_write(dirfd(d->dir), e->d_name, d->reads) &&
-	    describe(d->process, e->d_name, &d->is[d->n])) {
+	    is_writable(dirfd(d->dir), e->d_name, d->reads) &&
+	    read_descriptor(d->process, e->d_name, &d->is[d->n])) {
 		d->n++;
 	}
 }
@@ -81,7 +71,7 @@ const struct descriptor *
 descriptors_at(struct descriptors *d, int i)
 {
 	while (i >= d->n && d->dir != NULL)
-		read_next(d);
+		read_next_descriptor(d);
 	return i < d->n ? &d->is[i] : NULL;
 }
 

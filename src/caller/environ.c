@@ -15,7 +15,7 @@
 
 /* As getenv(3) finds it; NULL: not there. */
 static struct slice
-value_of(struct slice environment, const char *name)
+env_value(struct slice environment, const char *name)
 {
 	const char *at = environment.ptr, *end;
 	size_t left = environment.len, len, name_len = strlen(name);
@@ -36,15 +36,15 @@ value_of(struct slice environment, const char *name)
 static struct slice
 user_behind(struct slice environment)
 {
-	struct slice user = value_of(environment, "SUDO_USER");
+	struct slice user = env_value(environment, "SUDO_USER");
 
 	if (user.len == 0)
-		user = value_of(environment, "DOAS_USER");
+		user = env_value(environment, "DOAS_USER");
 	return slice_eq(user, slice_str("root")) ? SLICE_EMPTY : user;
 }
 
 static struct slice
-add_line(char **text, struct slice bytes, size_t max)
+add_who_line(char **text, struct slice bytes, size_t max)
 {
 	struct slice line = slice_of(*text, line_clean(bytes, *text, max));
 
@@ -61,9 +61,9 @@ who_of(struct slice program, struct slice user, struct slice message)
 	assert(who != NULL);
 	text = who->text;
 	who->n_refs = 1;
-	who->program = add_line(&text, program, LIMIT_COMM - 1);
-	who->user = add_line(&text, user, LIMIT_USER);
-	who->message = add_line(&text, message, LIMIT_MESSAGE);
+	who->program = add_who_line(&text, program, LIMIT_COMM - 1);
+	who->user = add_who_line(&text, user, LIMIT_USER);
+	who->message = add_who_line(&text, message, LIMIT_MESSAGE);
 	return who;
 }
 
@@ -74,7 +74,7 @@ who_new(struct slice program, struct slice environment, bool root,
 	struct slice user = root ? user_behind(environment) : SLICE_EMPTY;
 
 	return who_of(program, user.len > 0 ? user : login,
-	    value_of(environment, "GOV_MESSAGE"));
+	    env_value(environment, "GOV_MESSAGE"));
 }
 
 static struct slice

@@ -47,7 +47,7 @@ struct errands {
 
 static void hand_out(struct errands *);
 static void on_clock(uv_timer_t *);
-static void on_answer(uv_poll_t *, int status, int events);
+static void on_runner_answer(uv_poll_t *, int status, int events);
 
 struct errands *
 errands_new(uv_loop_t *loop)
@@ -118,7 +118,7 @@ on_forked(uv_process_t *process, int64_t status, int sig)
 }
 
 static int
-run(struct errands *k, int theirs)
+spawn_runner(struct errands *k, int theirs)
 {
 	char name[] = "govfs-errands", flag[] = ERRANDS_OPTION;
 	char *args[] = {name, flag, NULL};
@@ -154,7 +154,7 @@ runner_new(struct errands *k)
 	    clock_now_ns() - k->failed_ns < NS_PER_S) ||
 	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0)
 		return NULL;
-	err = run(k, fds[1]);
+	err = spawn_runner(k, fds[1]);
 	(void)close(fds[1]);
 	if (err != 0) {
 		log_error("caller: what /proc tells can't be asked: %s", strerror(-err));
@@ -168,7 +168,7 @@ runner_new(struct errands *k)
 	r->fd = fds[0];
 	uv_poll_init(k->loop, &r->poll, r->fd);
 	r->poll.data = r;
-	uv_poll_start(&r->poll, UV_READABLE, on_answer);
+	uv_poll_start(&r->poll, UV_READABLE, on_runner_answer);
 	uv_unref((uv_handle_t *)&r->poll);
 	LL_PREPEND(k->runners, r);
 	k->n_runners++;
@@ -176,7 +176,7 @@ runner_new(struct errands *k)
 }
 
 static void
-on_closed(uv_handle_t *poll)
+on_runner_closed(uv_handle_t *poll)
 {
 	struct runner *r = poll->data;
 
@@ -192,7 +192,7 @@ runner_end(struct runner *r)
 	LL_DELETE(k->runners, r);
 	k->n_runners--;
 	k->failed_ns = clock_now_ns();
-	uv_close((uv_handle_t *)&r->poll, on_closed);
+	uv_close((uv_handle_t *)&r->poll, on_runner_closed);
 }
 
 /* One who has nothing to do; if all who could are stuck, another. */
@@ -231,7 +231,7 @@ hand_out(struct errands *k)
 
 /* -1: there is none. */
 static ssize_t
-take_answer(struct runner *r, struct errand_answer *a)
+recv_answer(struct runner *r, struct errand_answer *a)
 {
 	union {
 		struct cmsghdr head;
@@ -256,13 +256,13 @@ take_answer(struct runner *r, struct errand_answer *a)
 }
 
 static void
-on_answer(uv_poll_t *poll, int status, int events)
+on_runner_answer(uv_poll_t *poll, int status, int events)
 {
 	struct runner *r = poll->data;
 	struct errands *k = r->all;
 	struct errand *e = r->at;
 	struct errand_answer a;
-	ssize_t n = take_answer(r, &a);
+	ssize_t n = recv_answer(r, &a);
 
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return;

@@ -20,30 +20,31 @@
 
 #include <utlist.h>
 
+#include "base/container.h"
 #include "base/limits.h"
 #include "caller/caller_internal.h"
 
 /* The looks as they are here: what they point to is nothing to the runner. */
-struct question {
+struct look_question {
 	enum errand_kind kind; /* ERRAND_LOOK */
 	int n;
 	struct look looks[];
 };
 /* What is asked meanwhile, or is more than that, waits for the next visit. */
 #define MAX_LOOKS \
-	((int)((LIMIT_ERRAND_BYTES - sizeof(struct question)) / sizeof(struct look)))
+	((int)((LIMIT_ERRAND_BYTES - sizeof(struct look_question)) / sizeof(struct look)))
 
 struct visit {
-	struct errand errand; /* first */
+	struct errand errand;
 	struct callers *callers;
 	pid_t process;
 	struct look *looks;
-	struct question *question;
+	struct look_question *question;
 	struct visit *next; /* callers->visits */
 };
 
 static void visit_if_due(struct callers *, pid_t);
-static void on_back(struct errand *, struct errand_answer *);
+static void on_visited(struct errand *, struct errand_answer *);
 
 void
 look_begin(struct callers *all, struct look *l)
@@ -79,7 +80,7 @@ visit_if_due(struct callers *all, pid_t process)
 		DL_APPEND(v->looks, l);
 		v->question->looks[v->question->n++] = *l;
 	}
-	v->errand = (struct errand){.back = on_back, .question = v->question,
+	v->errand = (struct errand){.back = on_visited, .question = v->question,
 	    .size = sizeof *v->question + (size_t)n * sizeof *l,
 	    .patience_ms = LIMIT_LOOK_MS, .uid = UINT32_MAX};
 	v->callers = all;
@@ -89,9 +90,9 @@ visit_if_due(struct callers *all, pid_t process)
 }
 
 static void
-on_back(struct errand *e, struct errand_answer *a)
+on_visited(struct errand *e, struct errand_answer *a)
 {
-	struct visit *v = (struct visit *)e;
+	struct visit *v = container_of(e, struct visit, errand);
 	struct look *l, *next;
 	size_t i = 0;
 
@@ -108,17 +109,17 @@ on_back(struct errand *e, struct errand_answer *a)
 
 /* ---- the runner's work ---- */
 
-struct seen {
-	const struct question *question;
+struct look_seen {
+	const struct look_question *question;
 	struct descriptors *known; /* what has been read */
 };
 
-static bool still_open(struct seen *, const struct look *, const struct suspect *);
+static bool still_open(struct look_seen *, const struct look *, const struct suspect *);
 
 void
 look_answer(const void *question, struct errand_answer *ret)
 {
-	struct seen s = {.question = question};
+	struct look_seen s = {.question = question};
 	struct descriptors *d, *next;
 	const struct look *l;
 
@@ -135,7 +136,7 @@ look_answer(const void *question, struct errand_answer *ret)
 
 /* Read once for all looks, as far as they need it. */
 static struct descriptors *
-known(struct seen *s, pid_t process)
+known_table(struct look_seen *s, pid_t process)
 {
 	struct descriptors *d;
 	bool reads = false;
@@ -197,13 +198,13 @@ may_be(const struct look *l, pid_t process, const struct descriptor *d)
  * is inherited keeps its number, and shares the rest.
  */
 static bool
-inherited(struct seen *s, const struct look *l, const struct descriptor *is)
+inherited(struct look_seen *s, const struct look *l, const struct descriptor *is)
 {
 	struct descriptors *theirs;
 	const struct descriptor *d;
 
 	for (int i = 0; i < l->n_relatives; i++) {
-		theirs = known(s, l->relatives[i]);
+		theirs = known_table(s, l->relatives[i]);
 		for (int j = 0; (d = descriptors_at(theirs, j)) != NULL; j++) {
 			if (d->number == is->number && d->flags == is->flags &&
 			    d->position == is->position &&
@@ -216,7 +217,7 @@ inherited(struct seen *s, const struct look *l, const struct descriptor *is)
 
 /* Has it more descriptors of the node than those of other handles? */
 static bool
-still_open(struct seen *s, const struct look *l, const struct suspect *suspect)
+still_open(struct look_seen *s, const struct look *l, const struct suspect *suspect)
 {
 	struct descriptors *own;
 	const struct descriptor *d;
@@ -224,7 +225,7 @@ still_open(struct seen *s, const struct look *l, const struct suspect *suspect)
 
 	if (suspect->process <= 0)
 		return false;
-	own = known(s, suspect->process);
+	own = known_table(s, suspect->process);
 	for (int i = 0; (d = descriptors_at(own, i)) != NULL; i++)
 		if (may_be(l, own->process, d) && !inherited(s, l, d) &&
 		    ++n > suspect->n_other_handles)

@@ -36,11 +36,11 @@ struct process {
 };
 
 static struct process *process_of(struct callers *, pid_t);
-static bool begin(struct process *);
+static bool watch_pidfd(struct process *);
 static bool is_dead(const struct process *);
 static void on_death(uv_poll_t *, int status, int events);
-static void tell(struct process *);
-static void on_closed(uv_handle_t *);
+static void tell_watches(struct process *);
+static void on_process_closed(uv_handle_t *);
 
 struct process_watch *
 process_watch(struct callers *all, pid_t pid, void (*dead)(void *), void *arg)
@@ -72,7 +72,7 @@ process_of(struct callers *all, pid_t pid)
 	p = calloc(1, sizeof *p);
 	assert(p != NULL);
 	*p = (struct process){.callers = all, .pid = pid};
-	if (!begin(p)) {
+	if (!watch_pidfd(p)) {
 		free(p);
 		return NULL;
 	}
@@ -82,7 +82,7 @@ process_of(struct callers *all, pid_t pid)
 
 /* False: it is gone. */
 static bool
-begin(struct process *p)
+watch_pidfd(struct process *p)
 {
 	p->pidfd = (int)syscall(SYS_pidfd_open, p->pid, 0);
 	if (p->pidfd < 0)
@@ -107,19 +107,19 @@ process_tick(struct callers *all)
 	struct process *p, *next;
 
 	HASH_ITER (hh, all->processes, p, next)
-		if (p->pidfd < 0 && !begin(p))
-			tell(p);
+		if (p->pidfd < 0 && !watch_pidfd(p))
+			tell_watches(p);
 }
 
 static void
 on_death(uv_poll_t *poll, int status, int events)
 {
-	tell(poll->data);
+	tell_watches(poll->data);
 }
 
 /* Each ends its watch, and the last one the process. */
 static void
-tell(struct process *p)
+tell_watches(struct process *p)
 {
 	struct process_watch *w, *next;
 
@@ -151,11 +151,11 @@ process_unwatch(struct process_watch *w)
 	if (p->pidfd < 0)
 		free(p);
 	else
-		uv_close((uv_handle_t *)&p->poll, on_closed);
+		uv_close((uv_handle_t *)&p->poll, on_process_closed);
 }
 
 static void
-on_closed(uv_handle_t *handle)
+on_process_closed(uv_handle_t *handle)
 {
 	struct process *p = handle->data;
 

@@ -7,7 +7,6 @@
 #include "config.h"
 
 #include <assert.h>
-#include <fcntl.h>
 #include <linux/kcmp.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -16,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/container.h"
 #include "base/limits.h"
 #include "caller/caller_internal.h"
 
@@ -45,30 +45,30 @@ struct program {
 	UT_hash_handle hh;
 };
 
-struct question {
+struct who_question {
 	enum errand_kind kind; /* ERRAND_WHO */
 	pid_t tid;
 	uint32_t uid;
 };
 
 /* What the runner says, with those two descriptors, as far as they could be opened. */
-struct answer {
+struct who_said {
 	struct running is;
 	bool has_name, has_memory;
 	size_t program, user, message; /* lengths of what is in text, in that order */
 	char text[LIMIT_COMM + LIMIT_USER + LIMIT_MESSAGE];
 };
 
-struct asked {
-	struct errand errand; /* first */
+struct who_errand {
+	struct errand errand;
 	struct callers *callers;
-	struct question question;
+	struct who_question question;
 };
 
-static void ask(struct callers *, pid_t tid, uint32_t uid);
-static void on_back(struct errand *, struct errand_answer *);
+static void ask_program(struct callers *, pid_t tid, uint32_t uid);
+static void on_program(struct errand *, struct errand_answer *);
 static bool still_runs(struct running *, uint64_t now_ns);
-static void forget(struct callers *, struct program *);
+static void forget_program(struct callers *, struct program *);
 
 void
 who_listen(struct callers *all, void (*known)(void *, pid_t), void *arg)
@@ -78,7 +78,7 @@ who_listen(struct callers *all, void (*known)(void *, pid_t), void *arg)
 }
 
 static struct program *
-find(struct callers *all, pid_t tid)
+find_program(struct callers *all, pid_t tid)
 {
 	struct program *p;
 
@@ -89,7 +89,7 @@ find(struct callers *all, pid_t tid)
 bool
 who_known(struct callers *all, pid_t tid, uint32_t uid)
 {
-	struct program *p = find(all, tid);
+	struct program *p = find_program(all, tid);
 	uint64_t now_ns = clock_now_ns();
 
 	if (p != NULL && p->who == NULL)
@@ -101,17 +101,17 @@ who_known(struct callers *all, pid_t tid, uint32_t uid)
 		return true;
 	}
 	if (p != NULL)
-		forget(all, p);
+		forget_program(all, p);
 	if (tid <= 0 || !errand_welcome(all, uid))
 		return true; /* that nothing is to be known */
-	ask(all, tid, uid);
+	ask_program(all, tid, uid);
 	return false;
 }
 
 struct who *
 who_get(struct callers *all, pid_t tid)
 {
-	const struct program *p = find(all, tid);
+	const struct program *p = find_program(all, tid);
 	char name[64];
 
 	if (p != NULL && p->who != NULL)
@@ -137,28 +137,28 @@ who_unref(struct who *who)
 }
 
 static void
-ask(struct callers *all, pid_t tid, uint32_t uid)
+ask_program(struct callers *all, pid_t tid, uint32_t uid)
 {
-	struct asked *q = calloc(1, sizeof *q);
+	struct who_errand *q = calloc(1, sizeof *q);
 	struct program *p = calloc(1, sizeof *p);
 
 	assert(q != NULL && p != NULL);
 	if (HASH_COUNT(all->programs) >= LIMIT_PROGRAMS)
-		forget(all, all->programs); /* the first that was asked */
+		forget_program(all, all->programs); /* the first that was asked */
 	p->tid = tid;
 	p->is.name_fd = p->is.memory_fd = -1;
 	HASH_ADD(hh, all->programs, tid, sizeof p->tid, p);
 	q->callers = all;
-	q->question = (struct question){ERRAND_WHO, tid, uid};
-	q->errand = (struct errand){.back = on_back, .question = &q->question,
+	q->question = (struct who_question){ERRAND_WHO, tid, uid};
+	q->errand = (struct errand){.back = on_program, .question = &q->question,
 	    .size = sizeof q->question, .patience_ms = LIMIT_WHO_MS, .uid = uid};
 	errand_begin(all, &q->errand);
 }
 
 static void
-take_answer(struct program *p, struct errand_answer *a)
+take_program(struct program *p, struct errand_answer *a)
 {
-	const struct answer *is = (const void *)a->bytes;
+	const struct who_said *is = (const void *)a->bytes;
 	const char *user = is->text + is->program, *message = user + is->user;
 	unsigned i = 0;
 
@@ -172,33 +172,27 @@ take_answer(struct program *p, struct errand_answer *a)
 }
 
 static void
-on_back(struct errand *e, struct errand_answer *a)
+on_program(struct errand *e, struct errand_answer *a)
 {
-	struct asked *q = (struct asked *)e;
-	struct program *p = find(q->callers, q->question.tid);
+	struct who_errand *q = container_of(e, struct who_errand, errand);
+	struct program *p = find_program(q->callers, q->question.tid);
 
 	if (p != NULL && p->who == NULL && a == NULL)
-		forget(q->callers, p); /* the next change asks again */
+		forget_program(q->callers, p); /* the next change asks again */
 	else if (p != NULL && p->who == NULL)
-		take_answer(p, a);
+		take_program(p, a);
 	q->callers->known(q->callers->known_arg, q->question.tid);
 	free(q);
 }
 
 static void
-let_go(struct running *r)
-{
-	if (r->name_fd >= 0)
-		close(r->name_fd);
-	if (r->memory_fd >= 0)
-		close(r->memory_fd);
-}
-
-static void
-forget(struct callers *all, struct program *p)
+forget_program(struct callers *all, struct program *p)
 {
 	HASH_DEL(all->programs, p);
-	let_go(&p->is);
+	if (p->is.name_fd >= 0)
+		close(p->is.name_fd);
+	if (p->is.memory_fd >= 0)
+		close(p->is.memory_fd);
 	who_unref(p->who);
 	free(p);
 }
@@ -209,11 +203,11 @@ who_stop(struct callers *all)
 	struct program *p, *next;
 
 	HASH_ITER (hh, all->programs, p, next)
-		forget(all, p);
+		forget_program(all, p);
 }
 
 static bool
-same_name(const struct running *r)
+has_same_name(const struct running *r)
 {
 	char name[sizeof r->name];
 
@@ -234,7 +228,7 @@ still_runs(struct running *r, uint64_t now_ns)
 	char byte;
 
 	if (!r->alone || now_ns - r->named_ns > NAME_NS) {
-		if (!same_name(r))
+		if (!has_same_name(r))
 			return false;
 		r->named_ns = now_ns;
 	}
@@ -243,20 +237,11 @@ still_runs(struct running *r, uint64_t now_ns)
 
 /* ---- the runner's work ---- */
 
-static int
-open_proc(pid_t tid, const char *file)
-{
-	char path[64];
-
-	snprintf(path, sizeof path, "/proc/%d/%s", (int)tid, file);
-	return open(path, O_RDONLY | O_CLOEXEC);
-}
-
 /* Most have a few KiB; free() it. */
 static struct slice
 read_environment(pid_t tid)
 {
-	int fd = open_proc(tid, "environ");
+	int fd = proc_open(tid, "environ");
 	size_t size = LIMIT_ENVIRON / 16, len = 0;
 	char *buf = malloc(size);
 	ssize_t n;
@@ -280,7 +265,7 @@ read_environment(pid_t tid)
  * kernel keeps that number, which pam_loginuid(8) has set, over everything.
  */
 static struct slice
-find_login(pid_t tid, unsigned long uid, char *buf, size_t size)
+find_login(pid_t tid, uint64_t uid, char *buf, size_t size)
 {
 	struct passwd pw, *found = NULL;
 	char text[32];
@@ -297,14 +282,6 @@ find_login(pid_t tid, unsigned long uid, char *buf, size_t size)
 	return slice_str(buf);
 }
 
-static unsigned long
-number_after(const char *status, const char *key, unsigned long otherwise)
-{
-	const char *at = strstr(status, key);
-
-	return at == NULL ? otherwise : strtoul(at + strlen(key), NULL, 10);
-}
-
 static bool
 is_alone(const struct running *r, pid_t tid, pid_t process, pid_t parent)
 {
@@ -313,7 +290,7 @@ is_alone(const struct running *r, pid_t tid, pid_t process, pid_t parent)
 }
 
 static void
-put_who(struct answer *a, struct who *who)
+put_who(struct who_said *a, struct who *who)
 {
 	a->program = who->program.len;
 	a->user = who->user.len;
@@ -322,32 +299,31 @@ put_who(struct answer *a, struct who *who)
 	who_unref(who);
 }
 
-/* Each call of these is 1 to 4 us for who waits. */
 void
 who_answer(const void *question, struct errand_answer *ret)
 {
-	const struct question *q = question;
-	struct answer *a = (void *)ret->bytes;
+	const struct who_question *q = question;
+	struct who_said *a = (void *)ret->bytes;
 	char status[512] = "", name[64] = "", buf[1024];
 	struct slice environment, program;
-	unsigned long uid;
+	uint64_t uid;
 	pid_t process;
 
 	_Static_assert(sizeof *a <= sizeof ret->bytes, "there is place for it");
-	*a = (struct answer){.is.memory_fd = open_proc(q->tid, "pagemap"),
-	    .is.name_fd = open_proc(q->tid, "comm")};
+	*a = (struct who_said){.is.memory_fd = proc_open(q->tid, "pagemap"),
+	    .is.name_fd = proc_open(q->tid, "comm")};
 	if (a->is.name_fd >= 0)
 		a->is.name_len = read(a->is.name_fd, a->is.name, sizeof a->is.name);
 	program = slice_of(a->is.name, a->is.name_len > 0 ? (size_t)a->is.name_len : 0);
 	(void)proc_read(q->tid, "status", status, sizeof status);
-	process = (pid_t)number_after(status, "\nTgid:\t", (unsigned long)q->tid);
+	process = (pid_t)proc_number(status, "\nTgid:\t", 10, (uint64_t)q->tid);
 	if (process != q->tid && proc_read(process, "comm", name, sizeof name))
 		program = slice_str(name); /* a thread may have one of its own */
 	a->is.named_ns = clock_now_ns();
 	a->is.alone = is_alone(&a->is, q->tid, process,
-	    (pid_t)number_after(status, "\nPPid:\t", 0));
+	    (pid_t)proc_number(status, "\nPPid:\t", 10, 0));
 	/* The first of four is the real one. */
-	uid = number_after(status, "\nUid:\t", q->uid);
+	uid = proc_number(status, "\nUid:\t", 10, q->uid);
 	environment = read_environment(q->tid);
 	put_who(a, who_new(program, environment, uid == 0,
 	    find_login(q->tid, uid, buf, sizeof buf)));

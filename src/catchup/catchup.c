@@ -13,10 +13,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "archive/checkpoints.h"
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/fullio.h"
+#include "base/limits.h"
 #include "base/log.h"
 
 /* What has come and isn't on the disk; what is asked for counts as well. */
@@ -31,27 +31,26 @@
 #define RETRY_MS 5000
 
 static bool open_file(struct catchup *);
-static void ask(struct catchup *);
-static void ask_again(struct catchup *);
+static void ask_pieces_anew(struct catchup *);
 static bool other_file(struct catchup *, uint64_t index, uint64_t size);
 static void begin_at(struct catchup *, const struct archive_part *);
-static void keep(struct catchup *);
+static void keep_pieces(struct catchup *);
 static void keep_work(uv_work_t *);
-static int look(struct catchup *);
+static int look_at_left(struct catchup *);
 static int write_more(struct catchup *);
-static int whole(struct catchup *);
+static int verify_whole(struct catchup *);
 static void keep_done(uv_work_t *, int);
-static void go_on(struct catchup *);
-static void damaged(struct catchup *);
-static void silent(struct catchup *);
+static void go_on_from_left(struct catchup *);
+static void block_damaged(struct catchup *);
+static void giver_silent(struct catchup *);
 static void ask_another(struct catchup *);
 static uint64_t another_member(struct catchup *);
-static void arrived(struct catchup *);
-static void give_up(struct catchup *, const char *what, int err);
-static void finish(struct catchup *);
+static void file_arrived(struct catchup *);
+static void give_transfer_up(struct catchup *, const char *what, int err);
+static void end_transfer(struct catchup *);
 static void clear_up(struct catchup *);
 static uint64_t index_of_left(struct catchup *);
-static const char *name_of(struct catchup *, uint64_t member);
+static const char *host_name(struct catchup *, uint64_t member);
 
 static void
 incoming(const struct catchup *c, char ret[sizeof(c->dir) + 32])
@@ -69,14 +68,14 @@ catchup_begin(struct catchup *c, uint64_t leader, uint64_t have)
 	c->have = have;
 	if (c->leader == 0) {
 		log_info("engine: this host gets a checkpoint of %s's",
-		    name_of(c, leader));
+		    host_name(c, leader));
 		if (!open_file(c))
 			return;
 	}
 	c->leader = c->from = leader;
 	c->n_bad = 0;
 	if (!c->resumes)
-		ask_again(c);
+		ask_pieces_anew(c);
 }
 
 /* What an earlier process has left in it is looked at first. */
@@ -105,13 +104,13 @@ open_file(struct catchup *c)
 	share_begin(&c->share);
 	c->resumes = c->size > 0;
 	if (c->resumes)
-		keep(c);
+		keep_pieces(c);
 	return true;
 }
 
 /* As much as the link, the disk and what is known of the pieces allow. */
 static void
-ask(struct catchup *c)
+ask_pieces(struct catchup *c)
 {
 	uint64_t now = clock_now_ns();
 	struct catchup_ask piece = {.index = c->index, .have = c->have};
@@ -133,12 +132,12 @@ ask(struct catchup *c)
 
 /* What was under way is lost, or of no use. */
 static void
-ask_again(struct catchup *c)
+ask_pieces_anew(struct catchup *c)
 {
 	c->heard_ns = clock_now_ns();
 	c->step = 0;
 	share_lost(&c->share);
-	ask(c);
+	ask_pieces(c);
 }
 
 void
@@ -151,9 +150,9 @@ catchup_tick(struct catchup *c)
 	if (c->leader == 0 || c->busy || now - c->heard_ns < AGAIN_MS * NS_PER_MS)
 		return;
 	if (++c->n_again > PATIENCE && c->from != c->leader)
-		silent(c);
+		giver_silent(c);
 	else
-		ask_again(c);
+		ask_pieces_anew(c);
 }
 
 void
@@ -187,8 +186,8 @@ catchup_piece(struct catchup *c, uint64_t member, struct reader *r)
 		return; /* no memory: again in a second */
 	}
 	c->come += bytes.len;
-	keep(c);
-	ask(c);
+	keep_pieces(c);
+	ask_pieces(c);
 }
 
 /* The first, or that one is gone there: all begins anew. */
@@ -206,8 +205,8 @@ other_file(struct catchup *c, uint64_t index, uint64_t size)
 	if (first)
 		return true;
 	log_info("engine: %s has another one by now: it comes from the start",
-	    name_of(c, c->from));
-	ask_again(c);
+	    host_name(c, c->from));
+	ask_pieces_anew(c);
 	return false;
 }
 
@@ -236,7 +235,7 @@ catchup_percent(const struct catchup *c)
 
 /* The thread takes all that is there. */
 static void
-keep(struct catchup *c)
+keep_pieces(struct catchup *c)
 {
 	struct buf came = c->came;
 
@@ -254,18 +253,18 @@ keep_work(uv_work_t *work)
 {
 	struct catchup *c = work->data;
 
-	c->status = c->resumes ? look(c) : write_more(c);
+	c->status = c->resumes ? look_at_left(c) : write_more(c);
 	if (c->resumes)
 		return;
 	if (c->status == 0)
 		c->status = archive_part_look(c->fd, c->written, &c->part);
 	if (c->status == 0 && c->written == c->size)
-		c->status = c->part.good == c->size ? whole(c) : -EUCLEAN;
+		c->status = c->part.good == c->size ? verify_whole(c) : -EUCLEAN;
 }
 
 /* Where the last process has ended there is no block. */
 static int
-look(struct catchup *c)
+look_at_left(struct catchup *c)
 {
 	uint64_t end = 0;
 	int err = 0;
@@ -306,7 +305,7 @@ write_more(struct catchup *c)
 
 /* Its blocks are right: is what they say? */
 static int
-whole(struct catchup *c)
+verify_whole(struct catchup *c)
 {
 	int err = fsync(c->fd) != 0 || lseek(c->fd, 0, SEEK_SET) != 0 ? -errno :
 	    archive_open(c->fd, "incoming", &c->archive);
@@ -325,29 +324,29 @@ keep_done(uv_work_t *work, int status)
 	buf_reset(&c->writing);
 	if (c->closed) {
 		archive_close(c->archive);
-		finish(c);
+		end_transfer(c);
 		c->closed_cb(c->closed_arg);
 	} else if (c->resumes) {
-		go_on(c);
+		go_on_from_left(c);
 	} else if (c->archive != NULL && c->status == 0) {
-		arrived(c);
+		file_arrived(c);
 	} else if (c->archive != NULL) {
 		snprintf(why, sizeof(why), "%s", archive_why(c->archive));
-		give_up(c, why, c->status);
+		give_transfer_up(c, why, c->status);
 	} else if (c->status == -EUCLEAN) {
-		damaged(c);
+		block_damaged(c);
 	} else if (c->status != 0) {
-		give_up(c, "a checkpoint can't be kept", c->status);
+		give_transfer_up(c, "a checkpoint can't be kept", c->status);
 	} else {
 		if (c->came.len > 0)
-			keep(c);
-		ask(c);
+			keep_pieces(c);
+		ask_pieces(c);
 	}
 }
 
 /* From where the last process has ended; one that is too old is none. */
 static void
-go_on(struct catchup *c)
+go_on_from_left(struct catchup *c)
 {
 	struct archive_part part = c->part;
 
@@ -361,16 +360,16 @@ go_on(struct catchup *c)
 		log_info("engine: %d %% of it are here already",
 		    catchup_percent(c));
 	if (c->come > 0 && c->come == c->size)
-		keep(c);
+		keep_pieces(c);
 	else
-		ask_again(c);
+		ask_pieces_anew(c);
 }
 
 /* On its way, perhaps; else on that host's disk, and another one may have the same. */
 static void
-damaged(struct catchup *c)
+block_damaged(struct catchup *c)
 {
-	const char *from = name_of(c, c->from);
+	const char *from = host_name(c, c->from);
 	struct archive_part part = c->part;
 	uint64_t index = c->index;
 
@@ -388,19 +387,19 @@ damaged(struct catchup *c)
 	c->n_bad = 1;
 	c->bad_at = part.good;
 	c->bad_from = c->from;
-	ask_again(c);
+	ask_pieces_anew(c);
 }
 
 /* A member has no checkpoint, or is gone. */
 static void
-silent(struct catchup *c)
+giver_silent(struct catchup *c)
 {
 	if (c->n_bad > 0 && c->bad_at == c->part.good) {
 		ask_another(c);
 		return;
 	}
 	c->from = c->leader;
-	ask_again(c);
+	ask_pieces_anew(c);
 }
 
 static void
@@ -410,15 +409,15 @@ ask_another(struct catchup *c)
 	c->from = another_member(c);
 	c->n_bad++;
 	if (c->from != 0) {
-		ask_again(c);
+		ask_pieces_anew(c);
 		return;
 	}
 	/* The leader makes a newer one when it is asked for that. */
 	c->from = c->leader;
 	c->have = c->index + 1;
 	begin_at(c, &(struct archive_part){0});
-	ask_again(c);
-	give_up(c, "no host has a checkpoint that is whole", -EUCLEAN);
+	ask_pieces_anew(c);
+	give_transfer_up(c, "no host has a checkpoint that is whole", -EUCLEAN);
 }
 
 /* Each of them once; 0: nobody is left. */
@@ -436,7 +435,7 @@ another_member(struct catchup *c)
 }
 
 static void
-arrived(struct catchup *c)
+file_arrived(struct catchup *c)
 {
 	struct archive *a;
 
@@ -446,31 +445,31 @@ arrived(struct catchup *c)
 	if (lseek(c->fd, 0, SEEK_SET) != 0 ||
 	    archive_open(c->fd, "incoming", &a) != 0) {
 		archive_close(a);
-		give_up(c, "a checkpoint can't be read", -EIO);
+		give_transfer_up(c, "a checkpoint can't be read", -EIO);
 		return;
 	}
 	archive_take_fd(a);
 	c->fd = -1;
-	finish(c);
+	end_transfer(c);
 	c->ops->arrived(c->ctx, a);
 }
 
 static void
-give_up(struct catchup *c, const char *what, int err)
+give_transfer_up(struct catchup *c, const char *what, int err)
 {
 	if (err != c->told)
 		log_warn("engine: %s: %s; trying again", what, strerror(-err));
 	c->told = err;
 	c->retry_ns = clock_now_ns() + RETRY_MS * NS_PER_MS;
 	archive_close(c->archive);
-	finish(c);
+	end_transfer(c);
 	catchup_remove(c);
 }
 
 /* ---- the end ---- */
 
 static void
-finish(struct catchup *c)
+end_transfer(struct catchup *c)
 {
 	if (c->fd >= 0)
 		(void)close(c->fd);
@@ -481,7 +480,7 @@ finish(struct catchup *c)
 }
 
 static const char *
-name_of(struct catchup *c, uint64_t member)
+host_name(struct catchup *c, uint64_t member)
 {
 	return c->ops->name(c->ctx, member);
 }
@@ -496,7 +495,7 @@ catchup_close(struct catchup *c, void (*cb)(void *), void *arg)
 	if (c->busy)
 		return;
 	if (c->leader != 0)
-		finish(c);
+		end_transfer(c);
 	cb(arg);
 }
 

@@ -57,7 +57,7 @@ struct catchup {
 	uint64_t come;	 /* so much of it, without a gap */
 	uint64_t kept;	 /* and so much on the disk */
 	size_t step;	 /* bytes of a piece; 0: not known yet */
-	struct share share;
+	struct link_share share;
 	uint64_t heard_ns; /* when the last one came, or was asked for again */
 	unsigned n_again;  /* how often, since one came */
 	uint64_t bad_at;   /* a block that came damaged n_bad times, first from... */

@@ -19,7 +19,7 @@
 /* So far ahead the disk reads, so that the loop needn't wait for it. */
 #define AHEAD_BYTES (2u << 20)
 
-static int choose(struct give *, uint64_t index);
+static int choose_checkpoint(struct give *, uint64_t index);
 static size_t read_piece(int fd, uint64_t size, uint64_t offset, uint8_t *to);
 
 int
@@ -33,7 +33,7 @@ give_piece(struct give *g, struct reader *asked, struct buf *out)
 	if (!reader_done(asked))
 		return -EBADMSG;
 	/* Of use a while ago, it may be in vain by now. */
-	if (choose(g, index < have ? 0 : index) != 0 || g->index < have)
+	if (choose_checkpoint(g, index < have ? 0 : index) != 0 || g->index < have)
 		return -ENOENT;
 	g->asked_ns = clock_now_ns();
 	if (g->index != index)
@@ -52,7 +52,7 @@ give_piece(struct give *g, struct reader *asked, struct buf *out)
 
 /* That one if it is still there, else the newest. */
 static int
-choose(struct give *g, uint64_t index)
+choose_checkpoint(struct give *g, uint64_t index)
 {
 	struct checkpoint kept[CHECKPOINTS_KEPT];
 	int fd, n, i = 0;

@@ -14,12 +14,11 @@
 #include "base/limits.h"
 #include "base/log.h"
 
-static void work(struct jump *, uv_work_cb);
-static void fill(uv_work_t *);
-static void filled(uv_work_t *, int);
-static void failed(struct jump *);
-static void leave(uv_work_t *);
-static void left(uv_work_t *, int);
+static void begin_work(struct jump *, uv_work_cb);
+static void fill_next(uv_work_t *);
+static void next_filled(uv_work_t *, int);
+static void free_next(uv_work_t *);
+static void next_freed(uv_work_t *, int);
 
 void
 jump_begin(struct jump *j, struct archive *a)
@@ -27,7 +26,7 @@ jump_begin(struct jump *j, struct archive *a)
 	assert(!jump_running(j));
 	j->archive = a;
 	j->status = replica_next_open(j->replica, a, &j->next);
-	work(j, j->status == 0 ? fill : leave);
+	begin_work(j, j->status == 0 ? fill_next : free_next);
 }
 
 bool
@@ -37,17 +36,17 @@ jump_may_begin(const struct jump *j)
 }
 
 static void
-work(struct jump *j, uv_work_cb what)
+begin_work(struct jump *j, uv_work_cb what)
 {
 	j->work.data = j;
-	j->filling = what == fill;
-	if (uv_queue_work(j->loop, &j->work, what, what == fill ? filled : left) !=
+	j->filling = what == fill_next;
+	if (uv_queue_work(j->loop, &j->work, what, what == fill_next ? next_filled : next_freed) !=
 	    0)
 		abort(); /* only without a callback */
 }
 
 static void
-fill(uv_work_t *w)
+fill_next(uv_work_t *w)
 {
 	struct jump *j = w->data;
 
@@ -56,7 +55,7 @@ fill(uv_work_t *w)
 
 /* It has cost the others a transfer, and the next try may end no better. */
 static void
-failed(struct jump *j)
+fill_failed(struct jump *j)
 {
 	const char *why = archive_why(j->archive);
 
@@ -69,7 +68,7 @@ failed(struct jump *j)
 
 /* Its last user closes the old store, which takes a moment, too. */
 static void
-filled(uv_work_t *w, int status)
+next_filled(uv_work_t *w, int status)
 {
 	struct jump *j = w->data;
 	const struct archive_header *header = archive_header(j->archive);
@@ -77,20 +76,20 @@ filled(uv_work_t *w, int status)
 	if (j->closed != NULL) {
 		j->status = -ECANCELED;
 	} else if (j->status != 0) {
-		failed(j);
+		fill_failed(j);
 	} else if (header->index < replica_index(j->replica)) {
 		log_info("engine: the log has come meanwhile");
 	} else if (replica_next_ready(j->replica, j->next)) {
 		j->ready(j->ctx, header, j->next);
 	} else {
-		work(j, fill);
+		begin_work(j, fill_next);
 		return;
 	}
-	work(j, leave);
+	begin_work(j, free_next);
 }
 
 static void
-leave(uv_work_t *w)
+free_next(uv_work_t *w)
 {
 	struct jump *j = w->data;
 
@@ -100,7 +99,7 @@ leave(uv_work_t *w)
 }
 
 static void
-left(uv_work_t *w, int status)
+next_freed(uv_work_t *w, int status)
 {
 	struct jump *j = w->data;
 

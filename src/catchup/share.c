@@ -17,19 +17,19 @@
 /* Busy hosts answer late, too.  But a queue has all of so many behind it. */
 #define LATE_PIECES 16
 
-static void look(struct share *);
-static void find_base(struct share *);
+static void judge_queue(struct link_share *);
+static void find_base(struct link_share *);
 
 void
-share_begin(struct share *s)
+share_begin(struct link_share *s)
 {
-	*s = (struct share){.may = 1};
+	*s = (struct link_share){.may = 1};
 	find_base(s);
 }
 
 /* Those that are under way were not alone. */
 static void
-find_base(struct share *s)
+find_base(struct link_share *s)
 {
 	s->kept = s->may;
 	s->may = 1;
@@ -38,7 +38,7 @@ find_base(struct share *s)
 }
 
 void
-share_lost(struct share *s)
+share_lost(struct link_share *s)
 {
 	s->n = s->n_old = 0;
 	s->may = s->kept != 0 ? s->kept : s->may;
@@ -46,20 +46,20 @@ share_lost(struct share *s)
 }
 
 bool
-share_may(const struct share *s)
+share_may(const struct link_share *s)
 {
 	return s->n < s->may;
 }
 
 void
-share_asked(struct share *s, uint64_t now_ns)
+share_asked(struct link_share *s, uint64_t now_ns)
 {
 	assert(s->n < SHARE_PIECES);
 	s->asked_ns[(s->first + s->n++) % SHARE_PIECES] = now_ns;
 }
 
 void
-share_came(struct share *s, uint64_t now_ns)
+share_came(struct link_share *s, uint64_t now_ns)
 {
 	uint64_t took_ns = now_ns - s->asked_ns[s->first];
 
@@ -83,11 +83,11 @@ share_came(struct share *s, uint64_t now_ns)
 		find_base(s);
 		return;
 	}
-	look(s);
+	judge_queue(s);
 }
 
 static void
-look(struct share *s)
+judge_queue(struct link_share *s)
 {
 	uint64_t queue_ns;
 

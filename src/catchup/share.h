@@ -14,7 +14,7 @@
 
 enum { SHARE_PIECES = 128 };
 
-struct share {
+struct link_share {
 	uint64_t asked_ns[SHARE_PIECES]; /* of those under way: a ring */
 	unsigned first, n;
 	unsigned may;	     /* at a time */
@@ -28,12 +28,12 @@ struct share {
 	unsigned kept;	     /* `may`, while it is found out; else 0 */
 };
 
-void share_begin(struct share *);
+void share_begin(struct link_share *);
 /* What was under way is lost. */
-void share_lost(struct share *);
+void share_lost(struct link_share *);
 /* May one more be asked for? */
-bool share_may(const struct share *);
-void share_asked(struct share *, uint64_t now_ns);
-void share_came(struct share *, uint64_t now_ns); /* the one asked for first */
+bool share_may(const struct link_share *);
+void share_asked(struct link_share *, uint64_t now_ns);
+void share_came(struct link_share *, uint64_t now_ns); /* the one asked for first */
 
 #endif

@@ -22,12 +22,12 @@
 #define TIME_MAX (INT64_MAX - (INT64_C(1) << 60))
 
 static void forget_strangers(struct clocks *);
-static void warn(struct clocks *, uint64_t now_ns);
+static void warn_if_apart(struct clocks *, uint64_t now_ns);
 
 /* ---- without clock, group or store ---- */
 
 static int64_t
-bounded(uint64_t ns)
+bounded_ns(uint64_t ns)
 {
 	return ns < TIME_MAX ? (int64_t)ns : TIME_MAX;
 }
@@ -43,11 +43,11 @@ clocks_heard(struct clocks *c, uint64_t host, uint64_t wall_ns, uint64_t now_ns)
 		return;
 	if (i == c->n)
 		c->n++;
-	c->said[i] = (struct clock){host, bounded(wall_ns) - bounded(now_ns)};
+	c->said[i] = (struct clock){host, bounded_ns(wall_ns) - bounded_ns(now_ns)};
 }
 
 static int
-compare(const void *a, const void *b)
+clock_cmp(const void *a, const void *b)
 {
 	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
 
@@ -60,11 +60,11 @@ compare(const void *a, const void *b)
  * it is slow, or not set yet.
  */
 static int64_t
-middle(int64_t *clocks, unsigned n, int64_t tree)
+middle_clock(int64_t *clocks, unsigned n, int64_t tree)
 {
 	int64_t low, high;
 
-	qsort(clocks, n, sizeof(*clocks), compare);
+	qsort(clocks, n, sizeof(*clocks), clock_cmp);
 	low = clocks[(n - 1) / 2];
 	high = clocks[n / 2];
 	return low < tree - APART_NS && high >= tree - APART_NS ? high : low;
@@ -81,12 +81,12 @@ int64_t
 clocks_own_ahead(const struct clocks *c, uint64_t wall_ns, uint64_t now_ns,
     uint64_t tree_ns)
 {
-	int64_t all[LIMIT_MEMBERS + 1], now = bounded(now_ns), own = bounded(wall_ns);
+	int64_t all[LIMIT_MEMBERS + 1], now = bounded_ns(now_ns), own = bounded_ns(wall_ns);
 
 	for (unsigned i = 0; i < c->n; i++)
 		all[i] = c->said[i].zero_ns + now;
 	all[c->n] = own;
-	return clocks_apart(own - middle(all, c->n + 1, bounded(tree_ns)));
+	return clocks_apart(own - middle_clock(all, c->n + 1, bounded_ns(tree_ns)));
 }
 
 /* ---- of this host ---- */
@@ -108,7 +108,7 @@ own_ahead(const struct clocks *c)
 uint64_t
 clocks_time_ns(const struct clocks *c)
 {
-	int64_t time = bounded(clock_wall_ns()) - own_ahead(c);
+	int64_t time = bounded_ns(clock_wall_ns()) - own_ahead(c);
 
 	return time > 0 ? (uint64_t)time : 0;
 }
@@ -120,7 +120,7 @@ clocks_ahead_ns(const struct clocks *c, uint64_t host)
 		return own_ahead(c);
 	for (unsigned i = 0; i < c->n; i++) {
 		if (c->said[i].host == host)
-			return clocks_apart(c->said[i].zero_ns + bounded(clock_now_ns()) -
+			return clocks_apart(c->said[i].zero_ns + bounded_ns(clock_now_ns()) -
 			    (int64_t)clocks_time_ns(c));
 	}
 	return 0;
@@ -132,7 +132,7 @@ clocks_tick(struct clocks *c)
 	uint64_t now = clock_now_ns();
 
 	forget_strangers(c);
-	warn(c, now);
+	warn_if_apart(c, now);
 	if (now - c->told_ns >= TELL_MS * NS_PER_MS)
 		clocks_tell(c);
 }
@@ -150,7 +150,7 @@ forget_strangers(struct clocks *c)
 }
 
 static void
-warn(struct clocks *c, uint64_t now_ns)
+warn_if_apart(struct clocks *c, uint64_t now_ns)
 {
 	int64_t ahead_ns = own_ahead(c);
 

@@ -6,7 +6,6 @@
 #include "command/command.h"
 
 #include <errno.h>
-#include <sys/stat.h>
 
 void
 apply_add(struct buf *b, const struct apply_item *i)

@@ -40,21 +40,48 @@ static const struct kind_info kinds[] = {
 };
 #define N_KINDS (sizeof(kinds) / sizeof(kinds[0]))
 
-static uint32_t flags_allowed(enum command_kind);
-static size_t data_max(enum command_kind);
-static bool name_valid(enum command_kind, struct slice);
+/* What F_* stand for, in the order in which they are encoded. */
+static const struct field {
+	uint32_t bit;
+	enum { U32, U64, NAME, DATA } type;
+	size_t offset;
+} layout[] = {
+#define FIELD(bit, type, member) {bit, type, offsetof(struct command, member)}
+	FIELD(F_DIR, U64, dir),
+	FIELD(F_NAME, NAME, name),
+	FIELD(F_NODE, U64, node),
+	FIELD(F_DIR2, U64, dir2),
+	FIELD(F_NAME2, NAME, name2),
+	FIELD(F_NODE2, U64, node2),
+	FIELD(F_INO, U64, ino),
+	FIELD(F_MODE, U32, mode),
+	FIELD(F_OWNER, U32, uid),
+	FIELD(F_OWNER, U32, gid),
+	FIELD(F_FLAGS, U32, flags),
+	FIELD(F_SIZE, U64, size),
+	FIELD(F_TIMES, U64, atime_ns),
+	FIELD(F_TIMES, U64, mtime_ns),
+	FIELD(F_EXPECT, U64, expect),
+	FIELD(F_DATA, DATA, data),
+	FIELD(F_LOCKING, U64, lock.owner),
+	FIELD(F_LOCKING, U64, lock.handle),
+	FIELD(F_LOCKING, U64, lock.start),
+	FIELD(F_LOCKING, U64, lock.end),
+	FIELD(F_LOCKING, U32, lock.pid),
+	FIELD(F_TOKEN, U64, token),
+#undef FIELD
+};
+#define LAYOUT_END (layout + sizeof(layout) / sizeof(layout[0]))
+
 static bool patch_valid(struct slice data);
 static bool fill_valid(const struct command *);
 static bool restore_valid(struct slice data);
 static bool apply_valid(struct slice data);
 static bool author_valid(const struct author *);
-static bool author_known(const struct author *);
 static void encode_stamp(struct buf *, const struct stamp *);
 static void encode_fields(struct buf *, const struct command *);
 static void decode_stamp(struct reader *, struct stamp *);
 static void decode_fields(struct reader *, struct command *);
-static void encode_lock(struct buf *, const struct lock_spec *);
-static void decode_lock(struct reader *, struct lock_spec *);
 
 const char *
 command_name(enum command_kind kind)
@@ -391,105 +418,53 @@ decode_stamp(struct reader *r, struct stamp *s)
 static void
 encode_fields(struct buf *b, const struct command *c)
 {
-	uint32_t fields = command_fields(c->kind);
+	uint32_t has = command_fields(c->kind);
 
-	if (fields & F_DIR)
-		buf_u64(b, c->dir);
-	if (fields & F_NAME)
-		buf_slice16(b, c->name);
-	if (fields & F_NODE)
-		buf_u64(b, c->node);
-	if (fields & F_DIR2)
-		buf_u64(b, c->dir2);
-	if (fields & F_NAME2)
-		buf_slice16(b, c->name2);
-	if (fields & F_NODE2)
-		buf_u64(b, c->node2);
-	if (fields & F_INO)
-		buf_u64(b, c->ino);
-	if (fields & F_MODE)
-		buf_u32(b, c->mode);
-	if (fields & F_OWNER) {
-		buf_u32(b, c->uid);
-		buf_u32(b, c->gid);
+	for (const struct field *f = layout; f < LAYOUT_END; f++) {
+		const void *at = (const char *)c + f->offset;
+
+		if ((has & f->bit) == 0)
+			continue;
+		switch (f->type) {
+		case U32:
+			buf_u32(b, *(const uint32_t *)at);
+			break;
+		case U64:
+			buf_u64(b, *(const uint64_t *)at);
+			break;
+		case NAME:
+			buf_slice16(b, *(const struct slice *)at);
+			break;
+		case DATA:
+			buf_slice32(b, *(const struct slice *)at);
+			break;
+		}
 	}
-	if (fields & F_FLAGS)
-		buf_u32(b, c->flags);
-	if (fields & F_SIZE)
-		buf_u64(b, c->size);
-	if (fields & F_TIMES) {
-		buf_u64(b, c->atime_ns);
-		buf_u64(b, c->mtime_ns);
-	}
-	if (fields & F_EXPECT)
-		buf_u64(b, c->expect);
-	if (fields & F_DATA)
-		buf_slice32(b, c->data);
-	if (fields & F_LOCKING)
-		encode_lock(b, &c->lock);
-	if (fields & F_TOKEN)
-		buf_u64(b, c->token);
 }
 
 static void
 decode_fields(struct reader *r, struct command *c)
 {
-	uint32_t fields = command_fields(c->kind);
+	uint32_t has = command_fields(c->kind);
 
-	if (fields & F_DIR)
-		c->dir = reader_u64(r);
-	if (fields & F_NAME)
-		c->name = reader_slice16(r, LIMIT_NAME);
-	if (fields & F_NODE)
-		c->node = reader_u64(r);
-	if (fields & F_DIR2)
-		c->dir2 = reader_u64(r);
-	if (fields & F_NAME2)
-		c->name2 = reader_slice16(r, LIMIT_NAME);
-	if (fields & F_NODE2)
-		c->node2 = reader_u64(r);
-	if (fields & F_INO)
-		c->ino = reader_u64(r);
-	if (fields & F_MODE)
-		c->mode = reader_u32(r);
-	if (fields & F_OWNER) {
-		c->uid = reader_u32(r);
-		c->gid = reader_u32(r);
+	for (const struct field *f = layout; f < LAYOUT_END; f++) {
+		void *at = (char *)c + f->offset;
+
+		if ((has & f->bit) == 0)
+			continue;
+		switch (f->type) {
+		case U32:
+			*(uint32_t *)at = reader_u32(r);
+			break;
+		case U64:
+			*(uint64_t *)at = reader_u64(r);
+			break;
+		case NAME:
+			*(struct slice *)at = reader_slice16(r, LIMIT_NAME);
+			break;
+		case DATA:
+			*(struct slice *)at = reader_slice32(r, data_max(c->kind));
+			break;
+		}
 	}
-	if (fields & F_FLAGS)
-		c->flags = reader_u32(r);
-	if (fields & F_SIZE)
-		c->size = reader_u64(r);
-	if (fields & F_TIMES) {
-		c->atime_ns = reader_u64(r);
-		c->mtime_ns = reader_u64(r);
-	}
-	if (fields & F_EXPECT)
-		c->expect = reader_u64(r);
-	if (fields & F_DATA)
-		c->data = reader_slice32(r, data_max(c->kind));
-	if (fields & F_LOCKING)
-		decode_lock(r, &c->lock);
-	if (fields & F_TOKEN)
-		c->token = reader_u64(r);
-}
-
-static void
-encode_lock(struct buf *b, const struct lock_spec *l)
-{
-	buf_u64(b, l->owner);
-	buf_u64(b, l->handle);
-	buf_u64(b, l->start);
-	buf_u64(b, l->end);
-	buf_u32(b, l->pid);
-}
-
-static void
-decode_lock(struct reader *r, struct lock_spec *l)
-{
-	l->owner = reader_u64(r);
-	l->handle = reader_u64(r);
-	l->start = reader_u64(r);
-	l->end = reader_u64(r);
-	l->pid = reader_u32(r);
 }

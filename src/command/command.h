@@ -38,7 +38,7 @@ enum command_object {
 	ON_PAST,     /* what was in a node */
 	ON_HOST,     /* who is one, and where */
 	ON_CLUSTER,  /* what holds for all hosts */
-	ON_MANY,     /* by commands of one change each (amend/amend.h) */
+	ON_MANY,     /* by commands of one change each (batch/batch.h) */
 };
 
 /* Bits for command.def; encoded in this order. */
@@ -74,7 +74,7 @@ enum command_field {
  * 3: member, invite, join, allow, voters.
  * 4: all members' keys are there, and on each one's disk: hosts talk to nobody who
  * doesn't prove to be one of them (engine/members.h).
- * 5: authors; history; fill.
+ * 5: authors; history, gov.keep; fill.
  * 6: each thing by a name of its own below.
  * LEVEL_CLOCK: live; what is kept and expires goes by how long the tree has lived
  * (tree_meta), and not by its time.
@@ -201,7 +201,7 @@ struct command {
 	uint64_t node2;	   /* rename: what name2 resolved to; 0: absent */
 	uint64_t ino;	   /* the new node's number, of the session's range;
 			    * restore, apply: the first of
-			    * LIMIT_AMENDED */
+			    * LIMIT_BATCHED */
 	uint32_t mode;	   /* type and permission bits, umask applied */
 	uint32_t uid, gid; /* setattr, fill; birth, if BIRTH_OWNER */
 	uint32_t flags;	   /* enum command_flag */
@@ -275,6 +275,8 @@ int apply_next(struct reader *, struct apply_item *ret); /* as restore_next() */
 
 /* Is it a path from the root, without a slash before it, "." or ".."? */
 bool path_valid(struct slice path);
+/* The first name of any path, which it loses; empty: there are no more. */
+struct slice path_next(struct slice *path);
 
 /*
  * One log entry: commands that travel together.  Header {format, group, n,

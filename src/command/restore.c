@@ -34,6 +34,22 @@ path_valid(struct slice path)
 	}
 }
 
+struct slice
+path_next(struct slice *path)
+{
+	const char *p = path->ptr;
+	struct slice name;
+	size_t len = 0;
+
+	while (path->len > 0 && *p == '/')
+		*path = slice_of(++p, path->len - 1);
+	while (len < path->len && p[len] != '/')
+		len++;
+	name = slice_of(p, len);
+	*path = slice_of(p + len, path->len - len);
+	return name;
+}
+
 int
 restore_next(struct reader *r, uint64_t *ret_rev, struct slice *ret_path)
 {

@@ -6,23 +6,19 @@
  */
 #include "config.h"
 
-#include <sys/stat.h>
-
-#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/busy.h"
 #include "base/clock.h"
 #include "base/container.h"
 #include "base/fault.h"
 #include "base/metric.h"
-#include "base/reason.h"
 #include "ctl/ctl_internal.h"
+#include "ctl/tell.h"
 #include "past/past.h"
-#include "tree/tree.h"
 
 /* Fills reply, or answers 1: it will call ctl_reply() itself. */
 typedef int	answer_fn(struct ctl_client *, json_t *request, json_t *reply);
@@ -44,9 +40,6 @@ static const struct answer {
 #include "base/request.def"
 #undef REQUEST
 };
-
-static void	set_id(json_t *, const char *key, uint64_t id);
-static json_t  *members(struct ctl *, const struct status *);
 
 void
 ctl_answer(struct ctl_client *c, const char *line, size_t len)
@@ -106,6 +99,19 @@ ctl_error(int err, const char *text)
 	return reply;
 }
 
+int
+ctl_refuse(json_t *reply, int err, const char *fmt, ...)
+{
+	char text[256];
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	json_object_set_new(reply, "text", json_string(text));
+	return err;
+}
+
 static void
 set_id(json_t *obj, const char *key, uint64_t id)
 {
@@ -115,21 +121,16 @@ set_id(json_t *obj, const char *key, uint64_t id)
 	json_object_set_new(obj, key, json_string(hex));
 }
 
-/* Bytes that may not be UTF-8 (names, other rooms' text) are shown with ?. */
 void
 set_text(json_t *obj, const char *key, const char *bytes, size_t len)
 {
-	json_t *text = json_stringn(bytes, len);
-	char *copy;
+	json_object_set_new(obj, key, tell_text(slice_of(bytes, len)));
+}
 
-	if (text == NULL && (copy = strndup(bytes, len)) != NULL) {
-		for (char *p = copy; *p != '\0'; p++)
-			if ((unsigned char)*p >= 0x80)
-				*p = '?';
-		text = json_string(copy);
-		free(copy);
-	}
-	json_object_set_new(obj, key, text);
+void
+set_int(json_t *obj, const char *key, json_int_t n)
+{
+	json_object_set_new(obj, key, json_integer(n));
 }
 
 static json_t *
@@ -170,70 +171,8 @@ set_trouble(json_t *reply, const struct engine_status *st)
 	set_remedy(reply, st);
 }
 
-static int
-answer_status(struct ctl_client *c, json_t *request, json_t *reply)
-{
-	uint64_t now_s = engine_time_ns(c->ctl->engine) / NS_PER_S;
-	struct status st;
-
-	status_take(&c->ctl->source, &st);
-	json_object_set_new(reply, "name", json_string(st.name));
-	set_id(reply, "id", st.id);
-	if (c->ctl->source.conf != NULL && *c->ctl->source.conf != '\0')
-		set_text(reply, "config", c->ctl->source.conf,
-		    strlen(c->ctl->source.conf));
-	json_object_set_new(reply, "health", json_string(st.health));
-	json_object_set_new(reply, "since_s",
-	    json_integer((clock_now_ns() - st.mount.since_ns) / NS_PER_S));
-	json_object_set_new(reply, "role", json_string(st.engine.role));
-	json_object_set_new(reply, "leader",
-	    json_string(st.engine.leader_name));
-	set_id(reply, "leader_id", st.engine.leader);
-	json_object_set_new(reply, "term", json_integer(st.engine.term));
-	json_object_set_new(reply, "commit", json_integer(st.engine.commit));
-	json_object_set_new(reply, "applied", json_integer(st.engine.applied));
-	json_object_set_new(reply, "rev", json_integer(st.engine.rev));
-	json_object_set_new(reply, "replayed", json_integer(st.mount.cursor));
-	json_object_set_new(reply, "voters", json_integer(st.engine.n_voters));
-	json_object_set_new(reply, "alive", json_integer(st.engine.n_alive));
-	json_object_set_new(reply, "lag_us",
-	    json_integer(st.mount.lag_ns / 1000));
-	json_object_set_new(reply, "lag_p50_us", json_integer(
-	    metric_quantile(METRIC_replay_lag_time, 500) / 1000));
-	json_object_set_new(reply, "lag_p99_us", json_integer(
-	    metric_quantile(METRIC_replay_lag_time, 990) / 1000));
-	json_object_set_new(reply, "clock_ahead_ms",
-	    json_integer(st.clock_ahead_ns / (int64_t)NS_PER_MS));
-	json_object_set_new(reply, "tree_ahead_ms",
-	    json_integer(st.tree_ahead_ns / NS_PER_MS));
-	json_object_set_new(reply, "time_ms", json_integer((json_int_t)
-	    (engine_tree_time_ns(c->ctl->engine) / NS_PER_MS)));
-	if (st.engine.catching_up)
-		json_object_set_new(reply, "catching_up",
-		    json_integer(st.engine.got));
-	set_trouble(reply, &st.engine);
-	if (c->ctl->backup.time_s != 0) {
-		json_object_set_new(reply, "backup_rev",
-		    json_integer(c->ctl->backup.rev));
-		json_object_set_new(reply, "backup_age_s",
-		    json_integer(now_s < c->ctl->backup.time_s ? 0 :
-			now_s - c->ctl->backup.time_s));
-	}
-	if (st.mount.mountpoint != NULL)
-		set_text(reply, "mountpoint", st.mount.mountpoint,
-		    strlen(st.mount.mountpoint));
-	if (st.engine.checkpoint != 0)
-		json_object_set_new(reply, "checkpoint",
-		    newest_checkpoint(&st.engine));
-	set_history(c->ctl, reply);
-	json_object_set_new(reply, "members", members(c->ctl, &st));
-	json_object_set_new(reply, "observers", observers(c->ctl, &st));
-	status_keys(c->ctl, &st, reply);
-	return 0;
-}
-
 static json_t *
-members(struct ctl *ctl, const struct status *st)
+tell_members(struct ctl *ctl, const struct status *st)
 {
 	struct store_txn *txn = store_begin(engine_store(ctl->engine),
 	    STORE_READ);
@@ -248,17 +187,68 @@ members(struct ctl *ctl, const struct status *st)
 		json_object_set_new(o, "address", json_string(m->address));
 		json_object_set_new(o, "role", json_string(m->role));
 		json_object_set_new(o, "alive", json_boolean(m->alive));
-		json_object_set_new(o, "applied", json_integer(m->applied));
-		json_object_set_new(o, "rev", json_integer(m->rev));
-		json_object_set_new(o, "replayed", json_integer(m->replayed));
-		json_object_set_new(o, "clock_ahead_ms",
-		    json_integer(m->clock_ahead_ns / (int64_t)NS_PER_MS));
+		set_int(o, "applied", m->applied);
+		set_int(o, "rev", m->rev);
+		set_int(o, "replayed", m->replayed);
+		set_int(o, "clock_ahead_ms", m->clock_ahead_ns / (int64_t)NS_PER_MS);
 		set_told(o, txn, m->name, "state");
 		set_told(o, txn, m->name, "labels");
 		json_array_append_new(list, o);
 	}
 	store_abort(txn);
 	return list;
+}
+
+static int
+answer_status(struct ctl_client *c, json_t *request, json_t *reply)
+{
+	uint64_t now_s = engine_time_ns(c->ctl->engine) / NS_PER_S;
+	struct status st;
+
+	status_take(&c->ctl->source, &st);
+	json_object_set_new(reply, "name", json_string(st.name));
+	set_id(reply, "id", st.id);
+	if (c->ctl->source.conf != NULL && *c->ctl->source.conf != '\0')
+		set_text(reply, "config", c->ctl->source.conf,
+		    strlen(c->ctl->source.conf));
+	json_object_set_new(reply, "health", json_string(st.health));
+	set_int(reply, "since_s", (clock_now_ns() - st.mount.since_ns) / NS_PER_S);
+	json_object_set_new(reply, "role", json_string(st.engine.role));
+	json_object_set_new(reply, "leader",
+	    json_string(st.engine.leader_name));
+	set_id(reply, "leader_id", st.engine.leader);
+	set_int(reply, "term", st.engine.term);
+	set_int(reply, "commit", st.engine.commit);
+	set_int(reply, "applied", st.engine.applied);
+	set_int(reply, "rev", st.engine.rev);
+	set_int(reply, "replayed", st.mount.cursor);
+	set_int(reply, "voters", st.engine.n_voters);
+	set_int(reply, "alive", st.engine.n_alive);
+	set_int(reply, "lag_us", st.mount.lag_ns / 1000);
+	set_int(reply, "lag_p50_us", metric_quantile(METRIC_replay_lag_time, 500) / 1000);
+	set_int(reply, "lag_p99_us", metric_quantile(METRIC_replay_lag_time, 990) / 1000);
+	set_int(reply, "clock_ahead_ms", st.clock_ahead_ns / (int64_t)NS_PER_MS);
+	set_int(reply, "tree_ahead_ms", st.tree_ahead_ns / NS_PER_MS);
+	set_int(reply, "time_ms", engine_tree_time_ns(c->ctl->engine) / NS_PER_MS);
+	if (st.engine.catching_up)
+		set_int(reply, "catching_up", st.engine.got);
+	set_trouble(reply, &st.engine);
+	if (c->ctl->backup.time_s != 0) {
+		set_int(reply, "backup_rev", c->ctl->backup.rev);
+		set_int(reply, "backup_age_s", now_s < c->ctl->backup.time_s ? 0 :
+		    now_s - c->ctl->backup.time_s);
+	}
+	if (st.mount.mountpoint != NULL)
+		set_text(reply, "mountpoint", st.mount.mountpoint,
+		    strlen(st.mount.mountpoint));
+	if (st.engine.checkpoint != 0)
+		json_object_set_new(reply, "checkpoint",
+		    newest_checkpoint(&st.engine));
+	set_history(c->ctl, reply);
+	json_object_set_new(reply, "members", tell_members(c->ctl, &st));
+	json_object_set_new(reply, "observers", observers(c->ctl, &st));
+	status_keys(c->ctl, &st, reply);
+	return 0;
 }
 
 /* {"name":..., "value":N} sets one; without a name all are listed. */
@@ -272,16 +262,12 @@ answer_fault(struct ctl_client *c, json_t *request, json_t *reply)
 
 	if (name == NULL) {
 		for (f = 0; f < N_FAULTS; f++)
-			json_object_set_new(reply, fault_name(f),
-			    json_integer(fault_get(f)));
+			set_int(reply, fault_name(f), fault_get(f));
 		return 0;
 	}
 	err = fault_parse(name, &f);
-	if (err != 0) {
-		json_object_set_new(reply, "text",
-		    json_string("there is no fault point of that name"));
-		return err;
-	}
+	if (err != 0)
+		return ctl_refuse(reply, err, "there is no fault point of that name");
 	if (!json_is_integer(value))
 		return -EINVAL;
 	fault_set(f, json_integer_value(value));
@@ -327,7 +313,7 @@ answer_dump(struct ctl_client *c, json_t *request, json_t *reply)
 }
 
 static void
-barrier_done(struct engine_barrier *b, int err)
+barrier_reached(struct engine_barrier *b, int err)
 {
 	struct ctl_client *c = container_of(b, struct ctl_client, barrier);
 	json_t *reply = json_pack("{s:b}", "ok", 1);
@@ -336,8 +322,7 @@ barrier_done(struct engine_barrier *b, int err)
 	if (err != 0)
 		ctl_set_error(reply, err, NULL);
 	else
-		json_object_set_new(reply, "rev",
-		    json_integer(engine_rev(c->ctl->engine)));
+		set_int(reply, "rev", engine_rev(c->ctl->engine));
 	ctl_reply(c, reply);
 }
 
@@ -347,7 +332,7 @@ answer_barrier(struct ctl_client *c, json_t *request, json_t *reply)
 {
 	int err;
 
-	c->barrier = (struct engine_barrier){ .done = barrier_done };
+	c->barrier = (struct engine_barrier){ .done = barrier_reached };
 	c->barrier_pending = true;
 	err = engine_barrier(c->ctl->engine, &c->barrier);
 	if (err != 0)
@@ -367,11 +352,10 @@ checkpoint_done(struct engine_checkpoint *made, int err)
 		ctl_set_error(reply, err, err == -EUCLEAN ? "this host's store is "
 		    "damaged: its log says what to do" : NULL);
 	} else {
-		json_object_set_new(reply, "index", json_integer(made->index));
-		json_object_set_new(reply, "rev", json_integer(made->rev));
-		json_object_set_new(reply, "bytes", json_integer(made->bytes));
-		json_object_set_new(reply, "took_ms",
-		    json_integer(made->took_ns / NS_PER_MS));
+		set_int(reply, "index", made->index);
+		set_int(reply, "rev", made->rev);
+		set_int(reply, "bytes", made->bytes);
+		set_int(reply, "took_ms", made->took_ns / NS_PER_MS);
 	}
 	ctl_reply(c, reply);
 }

@@ -10,7 +10,6 @@
 #include "config.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,16 +39,16 @@ struct backup {
 	bool sending; /* the loop sends it */
 };
 
-static void look(struct chore *);
+static void begin_part(struct chore *);
 static void make_part(struct chore *);
 static void send_part(struct chore *);
-static void on_sent(uv_write_t *, int status);
-static void make_next(struct stream *);
-static bool tick(struct stream *);
-static void end(struct stream *);
+static void on_part_sent(uv_write_t *, int status);
+static void make_next_part(struct stream *);
+static bool tick_backup(struct stream *);
+static void end_backup(struct stream *);
 static void backup_free(struct backup *);
-static void state_dir(const struct ctl *, char ret[LIMIT_PATH]);
-static int keep(const struct ctl *, const struct ctl_backup *);
+static void state_path(const struct ctl *, const char *name, char ret[LIMIT_PATH]);
+static int save_backup_time(const struct ctl *, const struct ctl_backup *);
 
 int
 answer_backup(struct ctl_client *c, json_t *request, json_t *reply)
@@ -64,39 +63,34 @@ answer_backup(struct ctl_client *c, json_t *request, json_t *reply)
 		return -ENOMEM;
 	if (c->ctl->n_backups >= LIMIT_BACKUPS) {
 		free(s);
-		json_object_set_new(reply, "text", json_string("this host is "
-		    "making other backups: wait for them"));
-		return -EBUSY;
+		return ctl_refuse(reply, -EBUSY, "this host is making other backups: wait for "
+		    "them");
 	}
-	state_dir(c->ctl, dir);
+	state_path(c->ctl, ".", dir);
 	if (identity_load(dir, &id) == 0)
 		memcpy(conf.cluster, id.cluster, sizeof(conf.cluster));
 	err = dump_open(store_begin(engine_store(c->ctl->engine), STORE_READ),
 	    &conf, &s->dump);
 	if (err != 0) {
 		free(s);
-		if (err == -ENOENT)
-			json_object_set_new(reply, "text", json_string("this "
-			    "host has no tree yet"));
-		return err;
+		return err == -ENOENT ? ctl_refuse(reply, err, "this host has no tree yet") : err;
 	}
 	buf_init(&s->part, 2 * LIMIT_FILE_MAX);
 	s->client = c;
-	s->chore = (struct chore){.uid = c->uid, .begin = look, .work = make_part,
+	s->chore = (struct chore){.uid = c->uid, .begin = begin_part, .work = make_part,
 	    .done = send_part};
 	s->began_ns = clock_now_ns();
-	s->stream = (struct stream){make_next, tick, end};
+	s->stream = (struct stream){make_next_part, tick_backup, end_backup};
 	c->stream = &s->stream;
 	c->ctl->n_backups++;
-	json_object_set_new(reply, "rev", json_integer(dump_rev(s->dump)));
-	json_object_set_new(reply, "seconds",
-	    json_integer(conf.now_ns / NS_PER_S));
-	json_object_set_new(reply, "nodes", json_integer(dump_nodes(s->dump)));
+	set_int(reply, "rev", dump_rev(s->dump));
+	set_int(reply, "seconds", conf.now_ns / NS_PER_S);
+	set_int(reply, "nodes", dump_nodes(s->dump));
 	return 0;
 }
 
 static void
-make_next(struct stream *stream)
+make_next_part(struct stream *stream)
 {
 	struct backup *s = container_of(stream, struct backup, stream);
 
@@ -108,7 +102,7 @@ make_next(struct stream *stream)
 
 /* All parts are of one moment, that of the request. */
 static void
-look(struct chore *chore)
+begin_part(struct chore *chore)
 {
 	struct backup *s = container_of(chore, struct backup, chore);
 
@@ -138,14 +132,14 @@ send_part(struct chore *chore)
 	if (s->more < 0)
 		log_error("ctl: a backup has ended early: %s", strerror(-s->more));
 	if (s->more < 0 || uv_write(&s->write, (uv_stream_t *)&s->client->pipe,
-	    &buf, 1, on_sent) != 0)
+	    &buf, 1, on_part_sent) != 0)
 		ctl_close(s->client);
 	else
 		s->sending = true;
 }
 
 static void
-on_sent(uv_write_t *write, int status)
+on_part_sent(uv_write_t *write, int status)
 {
 	struct backup *s = container_of(write, struct backup, write);
 
@@ -155,11 +149,11 @@ on_sent(uv_write_t *write, int status)
 	else if (status != 0 || s->more == 0)
 		ctl_close(s->client);
 	else
-		make_next(&s->stream);
+		make_next_part(&s->stream);
 }
 
 static bool
-tick(struct stream *stream)
+tick_backup(struct stream *stream)
 {
 	struct backup *s = container_of(stream, struct backup, stream);
 	bool idle = ++s->client->n_idle > LIMIT_BACKUP_IDLE;
@@ -172,7 +166,7 @@ tick(struct stream *stream)
 }
 
 static void
-end(struct stream *stream)
+end_backup(struct stream *stream)
 {
 	struct backup *s = container_of(stream, struct backup, stream);
 
@@ -192,18 +186,18 @@ backup_free(struct backup *s)
 
 /* ---- when it was ---- */
 
-/* Where the socket is. */
+/* Beside the socket. */
 static void
-state_dir(const struct ctl *ctl, char ret[LIMIT_PATH])
+state_path(const struct ctl *ctl, const char *name, char ret[LIMIT_PATH])
 {
 	const char *slash = strrchr(ctl->path, '/');
 
-	snprintf(ret, LIMIT_PATH, "%.*s", slash != NULL ?
-	    (int)(slash - ctl->path) : 1, slash != NULL ? ctl->path : ".");
+	snprintf(ret, LIMIT_PATH, "%.*s%s", slash != NULL ? (int)(slash + 1 - ctl->path) : 0,
+	    ctl->path, name);
 }
 
 static void
-remember(struct ctl *ctl, const struct ctl_backup *b)
+set_backup_time(struct ctl *ctl, const struct ctl_backup *b)
 {
 	ctl->backup = *b;
 	metric_set(METRIC_backup_time, b->time_s);
@@ -212,18 +206,17 @@ remember(struct ctl *ctl, const struct ctl_backup *b)
 void
 backup_load(struct ctl *ctl)
 {
-	char path[LIMIT_PATH + 16], dir[LIMIT_PATH];
+	char path[LIMIT_PATH];
 	struct ctl_backup b;
 	FILE *f;
 
-	state_dir(ctl, dir);
-	snprintf(path, sizeof(path), "%s/backup", dir);
+	state_path(ctl, "backup", path);
 	f = fopen(path, "re");
 	if (f == NULL)
 		return;
 	if (fscanf(f, "revision %" SCNu64 "\nseconds %" SCNu64, &b.rev,
 	    &b.time_s) == 2)
-		remember(ctl, &b);
+		set_backup_time(ctl, &b);
 	(void)fclose(f);
 }
 
@@ -239,22 +232,21 @@ answer_backed_up(struct ctl_client *c, json_t *request, json_t *reply)
 
 	if (json_integer_value(rev) <= 0 || json_integer_value(seconds) <= 0)
 		return -EINVAL;
-	err = keep(c->ctl, &b);
+	err = save_backup_time(c->ctl, &b);
 	if (err == 0)
-		remember(c->ctl, &b);
+		set_backup_time(c->ctl, &b);
 	return err;
 }
 
 static int
-keep(const struct ctl *ctl, const struct ctl_backup *b)
+save_backup_time(const struct ctl *ctl, const struct ctl_backup *b)
 {
-	char path[LIMIT_PATH + 16], temp[LIMIT_PATH + 16], dir[LIMIT_PATH];
+	char path[LIMIT_PATH], temp[LIMIT_PATH];
 	int err = 0;
 	FILE *f;
 
-	state_dir(ctl, dir);
-	snprintf(path, sizeof(path), "%s/backup", dir);
-	snprintf(temp, sizeof(temp), "%s/backup.new", dir);
+	state_path(ctl, "backup", path);
+	state_path(ctl, "backup.new", temp);
 	f = fopen(temp, "we");
 	if (f == NULL)
 		return -errno;

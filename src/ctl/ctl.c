@@ -21,7 +21,7 @@
 #include "base/log.h"
 #include "ctl/ctl_internal.h"
 
-static void	on_tick(uv_timer_t *);
+static void	on_second(uv_timer_t *);
 static void	on_chores_closed(void *);
 static void	on_alloc(uv_handle_t *, size_t, uv_buf_t *);
 static void	on_read(uv_stream_t *, ssize_t, const uv_buf_t *);
@@ -59,7 +59,7 @@ ctl_open(uv_loop_t *loop, const char *path, int taken, const struct status_sourc
 	ctl->timer.data = ctl;
 	err = uv_timer_init(loop, &ctl->timer);
 	assert(err == 0);
-	err = uv_timer_start(&ctl->timer, on_tick, 1000, 1000);
+	err = uv_timer_start(&ctl->timer, on_second, 1000, 1000);
 	assert(err == 0);
 	ctl->n_open = N_OWN;
 	err = chores_open(&ctl->chores, loop);
@@ -162,7 +162,7 @@ on_chores_closed(void *ctl)
 
 /* Ticks, not time: after a stall of ours everybody's request comes first. */
 static void
-on_tick(uv_timer_t *timer)
+on_second(uv_timer_t *timer)
 {
 	struct ctl *ctl = timer->data;
 	struct ctl_client *c, *next;
@@ -340,7 +340,7 @@ ctl_close(struct ctl_client *c)
 	if (c->asking != NULL)
 		asking_leave(c->asking);
 	if (c->query != NULL)
-		query_leave(c->query);
+		c->query->client = NULL;
 	c->asking = NULL;
 	c->digesting = NULL;
 	c->query = NULL;

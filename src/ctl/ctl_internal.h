@@ -95,11 +95,15 @@ void ctl_send(struct ctl_client *, char * /* takes; NULL is fine */, size_t len)
 json_t *ctl_error(int err, const char *text); /* NULL: the errno's */
 /* The answer is that; text NULL: as it says already, or the errno's. */
 void ctl_set_error(json_t *reply, int err, const char *text);
+/* A sentence for who asks, before that; returns err. */
+int ctl_refuse(json_t *reply, int err, const char *fmt, ...)
+    __attribute__((format(printf, 3, 4)));
 void ctl_close(struct ctl_client *); /* again is harmless */
 void ctl_closed(struct ctl *); /* one of n_open */
 
 /* Text of which nobody knows whether it is UTF-8. */
 void set_text(json_t *, const char *key, const char *bytes, size_t);
+void set_int(json_t *, const char *key, json_int_t);
 
 /* query.c: what a thread looks up in the store. */
 struct query {
@@ -118,7 +122,6 @@ struct query {
 };
 typedef int query_fn(struct query *, struct slice *ret_bytes);
 int query_begin(struct ctl_client *, query_fn *, json_t *request, json_t *reply); /* 1, or -errno */
-void query_leave(struct query *); /* its client goes */
 
 /* why.c */
 int answer_why(struct ctl_client *, json_t *request, json_t *reply);

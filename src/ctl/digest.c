@@ -25,8 +25,8 @@ struct digesting {
 	char why[256]; /* where err is not 0 */
 };
 
-static void look(uv_work_t *);
-static void looked(uv_work_t *, int status);
+static void compute_digest(uv_work_t *);
+static void send_digest(uv_work_t *, int status);
 
 int
 answer_digest(struct ctl_client *c, json_t *request, json_t *reply)
@@ -40,7 +40,7 @@ answer_digest(struct ctl_client *c, json_t *request, json_t *reply)
 	d->txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
 	store_careful(d->txn);
 	d->work.data = d;
-	if (uv_queue_work(c->pipe.loop, &d->work, look, looked) != 0) {
+	if (uv_queue_work(c->pipe.loop, &d->work, compute_digest, send_digest) != 0) {
 		store_abort(d->txn);
 		free(d);
 		return -ENOMEM;
@@ -51,7 +51,7 @@ answer_digest(struct ctl_client *c, json_t *request, json_t *reply)
 }
 
 static void
-look(uv_work_t *work)
+compute_digest(uv_work_t *work)
 {
 	struct digesting *d = work->data;
 
@@ -71,7 +71,7 @@ look(uv_work_t *work)
 }
 
 static void
-looked(uv_work_t *work, int status)
+send_digest(uv_work_t *work, int status)
 {
 	struct digesting *d = work->data;
 	struct ctl *ctl = d->ctl;

@@ -16,12 +16,9 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <utlist.h>
 
-#include "base/clock.h"
 #include "base/container.h"
 #include "base/when.h"
 #include "ctl/ctl_internal.h"
@@ -57,30 +54,25 @@ struct feed {
 	bool mark;	   /* he hears now where we are, whatever there is */
 };
 
-static int	begin(struct feed *, json_t *reply);
+static int	begin_feed(struct feed *, json_t *reply);
 static void	caught_up(struct engine_barrier *, int err);
-static void	make_next(struct stream *);
-static bool	tick(struct stream *);
-static void	end(struct stream *);
-static void	look(struct chore *);
+static void	make_next_lines(struct stream *);
+static bool	tick_feed(struct stream *);
+static void	end_feed(struct stream *);
+static void	begin_lines(struct chore *);
 static void	make_lines(struct chore *);
 static void	send_lines(struct chore *);
-static void	on_sent(uv_write_t *, int status);
-static void	on_turn(struct engine_subscriber *);
-static void	settle(struct feed *);
+static void	on_lines_sent(uv_write_t *, int status);
+static void	settle_feed(struct feed *);
 static void	feed_free(struct feed *);
 
 /* ---- where it begins ---- */
 
 static char *
-text_of(const json_t *value)
+since_text(const json_t *value)
 {
-	char *ret = NULL;
-
-	if (!json_is_integer(value))
-		return json_is_string(value) ? strdup(json_string_value(value)) : NULL;
-	return asprintf(&ret, "%" JSON_INTEGER_FORMAT, json_integer_value(value)) == -1 ?
-	    NULL : ret;
+	return json_is_string(value) ? strdup(json_string_value(value)) :
+	    json_is_integer(value) ? json_dumps(value, JSON_ENCODE_ANY) : NULL;
 }
 
 int
@@ -88,7 +80,6 @@ answer_feed(struct ctl_client *c, json_t *request, json_t *reply)
 {
 	struct feed *f = calloc(1, sizeof(*f));
 	char path[LIMIT_PATH];
-	uv_os_fd_t fd;
 	size_t len = 0;
 	int err;
 
@@ -96,24 +87,22 @@ answer_feed(struct ctl_client *c, json_t *request, json_t *reply)
 		return -ENOMEM;
 	buf_init(&f->lines, LINES_BYTES);
 	f->client = c;
-	f->chore = (struct chore){.uid = c->uid, .begin = look, .work = make_lines,
+	f->chore = (struct chore){.uid = c->uid, .begin = begin_lines, .work = make_lines,
 	    .done = send_lines};
-	f->stream = (struct stream){make_next, tick, end};
+	f->stream = (struct stream){make_next_lines, tick_feed, end_feed};
 	c->stream = &f->stream;
-	f->since = text_of(json_object_get(request, "since"));
+	f->since = since_text(json_object_get(request, "since"));
 	f->ends = json_is_true(json_object_get(request, "ends"));
 	(void)history_get_path(request, "path", path, sizeof(path), &len);
 	f->below = len < sizeof(path) ? strndup(path, len) : NULL;
 	err = f->since == NULL || f->below == NULL ? -EINVAL :
-	    uv_fileno((uv_handle_t *)&c->pipe, &fd);
-	if (err == 0)
-		err = sight_of_peer(fd, &f->tell.sight);
+	    history_sight(c, &f->tell.sight);
 	if (err == 0) {
 		f->tell.below = slice_str(f->below + strspn(f->below, "/"));
 		while (f->tell.below.len > 0 &&
 		    ((const char *)f->tell.below.ptr)[f->tell.below.len - 1] == '/')
 			f->tell.below.len--;
-		err = begin(f, reply);
+		err = begin_feed(f, reply);
 	}
 	if (err < 0) {
 		c->stream = NULL;
@@ -122,34 +111,20 @@ answer_feed(struct ctl_client *c, json_t *request, json_t *reply)
 	return err;
 }
 
-/* A sentence for who asks, and what it means for him. */
-static int __attribute__((format(printf, 3, 4)))
-refuse(json_t *reply, int err, const char *fmt, ...)
-{
-	char text[256];
-	va_list ap;
-
-	va_start(ap, fmt);
-	vsnprintf(text, sizeof(text), fmt, ap);
-	va_end(ap);
-	json_object_set_new(reply, "text", json_string(text));
-	return err;
-}
-
 static int
 refuse_gap(json_t *reply, uint64_t rev, uint64_t oldest)
 {
-	json_object_set_new(reply, "oldest", json_integer((json_int_t)oldest));
+	set_int(reply, "oldest", oldest);
 	if (rev == 0)
-		return refuse(reply, -ENODATA, "what came then is not kept any more: the "
+		return ctl_refuse(reply, -ENODATA, "what came then is not kept any more: the "
 		    "oldest revision to go on from is %" PRIu64, oldest);
-	return refuse(reply, -ENODATA, "what came after revision %" PRIu64 " is not kept "
+	return ctl_refuse(reply, -ENODATA, "what came after revision %" PRIu64 " is not kept "
 	    "any more: the oldest one to go on from is %" PRIu64, rev, oldest);
 }
 
 /* The revision that a text means; false: none. */
 static bool
-find_rev(struct engine *engine, struct store_txn *txn, const char *text, uint64_t *ret)
+find_since(struct engine *engine, struct store_txn *txn, const char *text, uint64_t *ret)
 {
 	uint64_t now_ns = engine_time_ns(engine), at_ns;
 	struct tree_meta meta;
@@ -182,14 +157,14 @@ find_begin(struct feed *f, struct store_txn *txn, json_t *reply)
 	char text[200];
 
 	if (oldest == 0 || !tree_meta_get(txn, &meta))
-		return refuse(reply, -EAGAIN, "there is no history yet: it begins when all "
+		return ctl_refuse(reply, -EAGAIN, "there is no history yet: it begins when all "
 		    "hosts of the cluster have a release that keeps it");
-	if (!find_rev(f->client->ctl->engine, txn, f->since, &rev))
-		return refuse(reply, -ENOENT, "%s is no revision, tag or time", f->since);
+	if (!find_since(f->client->ctl->engine, txn, f->since, &rev))
+		return ctl_refuse(reply, -ENOENT, "%s is no revision, tag or time", f->since);
 	if (rev < oldest)
 		return refuse_gap(reply, rev, oldest);
 	if (history_gap(txn, rev, text, sizeof(text)))
-		return refuse(reply, -ENODATA, "%s", text);
+		return ctl_refuse(reply, -ENODATA, "%s", text);
 	f->told = rev;
 	return rev <= meta.rev ? 0 : 1;
 }
@@ -210,7 +185,7 @@ drop_gone(struct feeds *feeds)
 }
 
 static int
-join(struct feed *f, json_t *reply)
+join_feeds(struct feed *f, json_t *reply)
 {
 	struct ctl *ctl = f->client->ctl;
 	struct ctl_client *c = f->client;
@@ -218,25 +193,25 @@ join(struct feed *f, json_t *reply)
 	if (ctl->feeds.n >= LIMIT_CTL_FEEDS / 2)
 		drop_gone(&ctl->feeds);
 	if (!place_for(ctl, c->uid, c->privileged, true))
-		return refuse(reply, -EAGAIN, "%u others watch on this host already, more "
+		return ctl_refuse(reply, -EAGAIN, "%u others watch on this host already, more "
 		    "can't", ctl->feeds.n);
 	LL_PREPEND(ctl->feeds.first, f);
 	ctl->feeds.n++;
 	c->stays = true;
 	f->joined = true;
-	json_object_set_new(reply, "rev", json_integer((json_int_t)f->told));
+	set_int(reply, "rev", f->told);
 	return 0;
 }
 
 static int
 refuse_behind(struct feed *f, json_t *reply)
 {
-	return refuse(reply, -EAGAIN, "this host has not come to revision %" PRIu64
+	return ctl_refuse(reply, -EAGAIN, "this host has not come to revision %" PRIu64
 	    " yet, and can't reach a majority", f->told);
 }
 
 static int
-begin(struct feed *f, json_t *reply)
+begin_feed(struct feed *f, json_t *reply)
 {
 	struct engine *engine = f->client->ctl->engine;
 	struct engine_barrier *b = &f->client->barrier;
@@ -245,7 +220,7 @@ begin(struct feed *f, json_t *reply)
 
 	store_abort(txn);
 	if (err <= 0)
-		return err == 0 ? join(f, reply) : err;
+		return err == 0 ? join_feeds(f, reply) : err;
 	/* After a crash a host may be behind what it has told. */
 	*b = (struct engine_barrier){.done = caught_up};
 	f->client->barrier_pending = true;
@@ -269,12 +244,12 @@ caught_up(struct engine_barrier *b, int err)
 	c->barrier_pending = false;
 	err = err != 0 ? refuse_behind(f, reply) : find_begin(f, txn, reply);
 	if (err == 1 && tree_meta_get(txn, &meta))
-		err = refuse(reply, -ENODATA, "this tree has come to revision %" PRIu64
+		err = ctl_refuse(reply, -ENODATA, "this tree has come to revision %" PRIu64
 		    ", and %" PRIu64 " is of another one, or of what a backup has replaced",
 		    meta.rev, f->told);
 	store_abort(txn);
 	if (err == 0)
-		err = join(f, reply);
+		err = join_feeds(f, reply);
 	if (err != 0) {
 		ctl_set_error(reply, err, NULL);
 		c->stream = NULL;
@@ -286,7 +261,7 @@ caught_up(struct engine_barrier *b, int err)
 /* ---- on and on ---- */
 
 static void
-make_next(struct stream *stream)
+make_next_lines(struct stream *stream)
 {
 	struct feed *f = container_of(stream, struct feed, stream);
 
@@ -297,7 +272,7 @@ make_next(struct stream *stream)
 }
 
 static void
-look(struct chore *chore)
+begin_lines(struct chore *chore)
 {
 	struct feed *f = container_of(chore, struct feed, chore);
 
@@ -306,7 +281,7 @@ look(struct chore *chore)
 }
 
 static void
-add_line(struct feed *f, json_t *o /* takes */)
+add_json(struct feed *f, json_t *o /* takes */)
 {
 	char *text = json_dumps(o, JSON_COMPACT);
 
@@ -330,7 +305,7 @@ add_records(struct feed *f)
 	if (f->last) {
 		o = json_pack("{s:b, s:s}", "ok", 0, "error", "ENODATA");
 		(void)refuse_gap(o, f->told, oldest);
-		add_line(f, o);
+		add_json(f, o);
 	}
 	for (unsigned i = 0; f->more && i < PART_RECORDS && f->lines.len < PART_BYTES; i++) {
 		rev = record_after(f->txn, f->told);
@@ -339,7 +314,7 @@ add_records(struct feed *f)
 			rev = meta.rev;
 		o = f->more ? tell_record(f->txn, rev, &f->tell) : NULL;
 		if (o != NULL)
-			add_line(f, o);
+			add_json(f, o);
 		f->told = rev;
 	}
 }
@@ -362,7 +337,7 @@ add_mark(struct feed *f)
 	struct engine_status st;
 
 	engine_status(f->client->ctl->engine, &st);
-	add_line(f, json_pack("{s:I, s:b}", "at", (json_int_t)f->told, "current",
+	add_json(f, json_pack("{s:I, s:b}", "at", (json_int_t)f->told, "current",
 	    st.health == ENGINE_OK));
 	f->mark = false;
 }
@@ -374,7 +349,7 @@ send_now(struct feed *f)
 
 	f->n_silent = 0;
 	f->sending = buf_error(&f->lines) == 0 && uv_write(&f->write,
-	    (uv_stream_t *)&f->client->pipe, &buf, 1, on_sent) == 0;
+	    (uv_stream_t *)&f->client->pipe, &buf, 1, on_lines_sent) == 0;
 	if (!f->sending)
 		ctl_close(f->client);
 }
@@ -397,11 +372,11 @@ send_lines(struct chore *chore)
 	if (f->lines.len > 0 || buf_error(&f->lines) != 0)
 		send_now(f);
 	else
-		settle(f);
+		settle_feed(f);
 }
 
 static void
-on_sent(uv_write_t *write, int status)
+on_lines_sent(uv_write_t *write, int status)
 {
 	struct feed *f = container_of(write, struct feed, write);
 
@@ -411,7 +386,7 @@ on_sent(uv_write_t *write, int status)
 	else if (status != 0 || f->last)
 		ctl_close(f->client);
 	else
-		settle(f);
+		settle_feed(f);
 }
 
 /* ---- nothing to tell, and news ---- */
@@ -428,7 +403,7 @@ has_news(struct feed *f, struct store_txn *txn, uint64_t rev)
 
 /* There may be more by now: who isn't idle is not woken. */
 static void
-settle(struct feed *f)
+settle_feed(struct feed *f)
 {
 	struct store_txn *txn = store_begin(engine_store(f->client->ctl->engine), STORE_READ);
 	struct tree_meta meta;
@@ -436,12 +411,12 @@ settle(struct feed *f)
 	f->idle = !f->more && tree_meta_get(txn, &meta) && !has_news(f, txn, meta.rev);
 	store_abort(txn);
 	if (!f->idle)
-		make_next(&f->stream);
+		make_next_lines(&f->stream);
 }
 
 /* One look for all who wait. */
 static void
-on_turn(struct engine_subscriber *sub)
+on_feeds_turn(struct engine_subscriber *sub)
 {
 	struct feeds *feeds = container_of(sub, struct feeds, subscriber);
 	struct store_txn *txn;
@@ -454,7 +429,7 @@ on_turn(struct engine_subscriber *sub)
 	if (tree_meta_get(txn, &meta)) {
 		LL_FOREACH (feeds->first, f) {
 			if (f->idle && has_news(f, txn, meta.rev))
-				make_next(&f->stream);
+				make_next_lines(&f->stream);
 		}
 	}
 	store_abort(txn);
@@ -462,18 +437,18 @@ on_turn(struct engine_subscriber *sub)
 
 /* Who is stopped may be so for days: nothing is kept for him but his place. */
 static bool
-tick(struct stream *stream)
+tick_feed(struct stream *stream)
 {
 	struct feed *f = container_of(stream, struct feed, stream);
 
 	f->mark = ++f->n_silent >= LIMIT_CTL_FEED_MARK;
 	if (f->mark && f->idle)
-		make_next(stream);
+		make_next_lines(stream);
 	return false;
 }
 
 static void
-end(struct stream *stream)
+end_feed(struct stream *stream)
 {
 	struct feed *f = container_of(stream, struct feed, stream);
 	struct feeds *feeds = &f->client->ctl->feeds;
@@ -500,7 +475,7 @@ feed_free(struct feed *f)
 void
 feeds_open(struct ctl *ctl)
 {
-	ctl->feeds.subscriber.turn = on_turn;
+	ctl->feeds.subscriber.turn = on_feeds_turn;
 	engine_subscribe(ctl->engine, &ctl->feeds.subscriber);
 }
 

@@ -31,8 +31,8 @@ struct health {
 
 /* host: whom it is about, or "" */
 static void __attribute__((format(printf, 6, 7)))
-add(struct health *h, enum level level, const char *code, const char *host, const char *remedy,
-    const char *fmt, ...)
+add_finding(struct health *h, enum level level, const char *code, const char *host,
+    const char *remedy, const char *fmt, ...)
 {
 	char text[512];
 	va_list ap;
@@ -72,18 +72,20 @@ look_majority(struct health *h)
 	const char *remedy = majority_remedy(e);
 
 	if (e->removed)
-		add(h, CRITICAL, "removed", h->st.name, "gov join, with another state directory",
+		add_finding(h, CRITICAL, "removed", h->st.name,
+		    "gov join, with another state directory",
 		    "%s is no host of its cluster any more", h->st.name);
 	else if (e->health == ENGINE_SUSPENDED)
-		add(h, WARNING, "no-leader", h->st.name, "wait: it takes seconds, or is critical "
-		    "then", "%s waits for a leader, and changes wait with it", h->st.name);
+		add_finding(h, WARNING, "no-leader", h->st.name,
+		    "wait: it takes seconds, or is critical then",
+		    "%s waits for a leader, and changes wait with it", h->st.name);
 	else if (e->refused && e->disk != NULL && e->disk_is_fine)
-		add(h, CRITICAL, "refused", h->st.name, "see that the others know it: gov "
+		add_finding(h, CRITICAL, "refused", h->st.name, "see that the others know it: gov "
 		    "members, on one of them", "%s: %s", h->st.name, e->disk);
 	else if (remedy != NULL && (e->disk == NULL || e->disk_is_fine)) /* else: look_disk */
-		add(h, CRITICAL, "no-majority", h->st.name, remedy, "%s hears %u of %u voters and "
-		    "has no leader: nothing can be changed", h->st.name, e->n_alive,
-		    e->n_voters);
+		add_finding(h, CRITICAL, "no-majority", h->st.name, remedy,
+		    "%s hears %u of %u voters and has no leader: nothing can be changed",
+		    h->st.name, e->n_alive, e->n_voters);
 }
 
 static void
@@ -95,15 +97,15 @@ look_voters(struct health *h)
 		const struct engine_member *m = &h->st.members[i];
 
 		if (!m->alive)
-			add(h, WARNING, "host-down", m->name, "start govfsd there; if it is lost "
-			    "for good, gov member remove", "%s (%s) isn't heard", m->name,
-			    m->role);
+			add_finding(h, WARNING, "host-down", m->name,
+			    "start govfsd there; if it is lost for good, gov member remove",
+			    "%s (%s) isn't heard", m->name, m->role);
 	}
 	if (e->health == ENGINE_OK && h->st.n_members > 1 &&
 	    e->n_alive <= e->n_voters / 2 + 1)
-		add(h, WARNING, "no-spare", "", "have three hosts or more that vote and are up: "
-		    "gov members", "%u of %u voters are up: one more failure stops all changes",
-		    e->n_alive, e->n_voters);
+		add_finding(h, WARNING, "no-spare", "", "have three hosts or more that vote and "
+		    "are up: gov members", "%u of %u voters are up: one more failure stops all "
+		    "changes", e->n_alive, e->n_voters);
 }
 
 /* Who has stopped in order may have done so for good reason. */
@@ -126,8 +128,9 @@ look_observers(struct health *h)
 			state = tree_content(h->txn, node);
 		if (slice_eq(state, slice_str("lost\n")) ||
 		    slice_eq(state, slice_str("suspended\n")))
-			add(h, WARNING, "host-down", m.name, "start govfsd there; if it is lost "
-			    "for good, gov member remove", "%s (observer) isn't heard", m.name);
+			add_finding(h, WARNING, "host-down", m.name,
+			    "start govfsd there; if it is lost for good, gov member remove",
+			    "%s (observer) isn't heard", m.name);
 	}
 }
 
@@ -135,14 +138,16 @@ static void
 look_lag(struct health *h)
 {
 	if (h->st.engine.catching_up || h->st.mount.lagging)
-		add(h, WARNING, "lagging", h->st.name, "wait; if it stays so, see what keeps this "
-		    "machine busy", "%s shows changes late", h->st.name);
+		add_finding(h, WARNING, "lagging", h->st.name,
+		    "wait; if it stays so, see what keeps this machine busy",
+		    "%s shows changes late", h->st.name);
 	for (unsigned i = 0; i < h->st.n_members; i++) {
 		const struct engine_member *m = &h->st.members[i];
 
 		if (m->alive && m->replayed + BEHIND < h->st.engine.rev)
-			add(h, WARNING, "lagging", m->name, "wait; if it stays so, see what keeps "
-			    "that machine busy", "%s is %llu revisions behind", m->name,
+			add_finding(h, WARNING, "lagging", m->name,
+			    "wait; if it stays so, see what keeps that machine busy",
+			    "%s is %llu revisions behind", m->name,
 			    (unsigned long long)(h->st.engine.rev - m->replayed));
 	}
 }
@@ -153,8 +158,8 @@ add_clock(struct health *h, const char *host, int64_t ahead_ns)
 	int64_t ahead_s = ahead_ns / (int64_t)NS_PER_S;
 
 	if (ahead_ns != 0)
-		add(h, WARNING, "clock", host, "set it, and have it kept right, as by chrony",
-		    "%s's clock is %lld s %s most others', whose time counts", host,
+		add_finding(h, WARNING, "clock", host, "set it, and have it kept right, as by "
+		    "chrony", "%s's clock is %lld s %s most others', whose time counts", host,
 		    (long long)(ahead_s < 0 ? -ahead_s : ahead_s),
 		    ahead_ns > 0 ? "ahead of" : "behind");
 }
@@ -168,9 +173,9 @@ look_clocks(struct health *h)
 			add_clock(h, h->st.members[i].name, h->st.members[i].clock_ahead_ns);
 	}
 	if (h->st.tree_ahead_ns != 0)
-		add(h, WARNING, "time", "", "see that all clocks are right, and wait: it goes on "
-		    "when they are there", "the tree's time is %llu s ahead, since a clock was",
-		    (unsigned long long)(h->st.tree_ahead_ns / NS_PER_S));
+		add_finding(h, WARNING, "time", "", "see that all clocks are right, and wait: it "
+		    "goes on when they are there", "the tree's time is %llu s ahead, since a "
+		    "clock was", (unsigned long long)(h->st.tree_ahead_ns / NS_PER_S));
 }
 
 /* Of this host: each knows its own. */
@@ -181,14 +186,15 @@ look_disk(struct health *h)
 	struct statvfs fs;
 
 	if (e->disk != NULL && !e->disk_is_fine)
-		add(h, CRITICAL, "disk", h->st.name, "mend it, or make room; the log of govfsd "
-		    "has more", "%s: %s", h->st.name, e->disk);
+		add_finding(h, CRITICAL, "disk", h->st.name,
+		    "mend it, or make room; the log of govfsd has more", "%s: %s", h->st.name,
+		    e->disk);
 	else if (statvfs(h->ctl->path, &fs) == 0 &&
 	    fs.f_bavail < fs.f_blocks / 100 * LEFT_PERCENT &&
 	    (uint64_t)fs.f_bavail * fs.f_frsize >> 20 < DISK_LEFT_MIB)
-		add(h, WARNING, "disk-low", h->st.name, "make room where the state directory is",
-		    "%s has %llu MiB left on its disk", h->st.name,
-		    (unsigned long long)fs.f_bavail * fs.f_frsize >> 20);
+		add_finding(h, WARNING, "disk-low", h->st.name,
+		    "make room where the state directory is", "%s has %llu MiB left on its disk",
+		    h->st.name, (unsigned long long)fs.f_bavail * fs.f_frsize >> 20);
 }
 
 static void
@@ -201,8 +207,8 @@ look_quota(struct health *h)
 		return;
 	if (m.bytes > m.settings.tree_bytes / 100 * most ||
 	    m.n_inodes > m.settings.tree_inodes / 100 * most)
-		add(h, WARNING, "tree-full", "", "remove what nobody needs: new files will be "
-		    "refused", "the tree has %llu of %llu MiB, and %llu of %llu files",
+		add_finding(h, WARNING, "tree-full", "", "remove what nobody needs: new files "
+		    "will be refused", "the tree has %llu of %llu MiB, and %llu of %llu files",
 		    (unsigned long long)m.bytes >> 20,
 		    (unsigned long long)m.settings.tree_bytes >> 20,
 		    (unsigned long long)m.n_inodes, (unsigned long long)m.settings.tree_inodes);
@@ -217,8 +223,9 @@ look_copy(struct health *h)
 	const char *twin = links == NULL ? NULL : net_twin(links, &first);
 
 	if (twin != NULL && first)
-		add(h, WARNING, "copy", h->st.name, "there, gov join with a new code", "another "
-		    "machine, at %s, has %s's key, and nobody listens to it", twin, h->st.name);
+		add_finding(h, WARNING, "copy", h->st.name, "there, gov join with a new code",
+		    "another machine, at %s, has %s's key, and nobody listens to it", twin,
+		    h->st.name);
 }
 
 /* What is most urgent first. */
@@ -240,8 +247,8 @@ answer_health(struct ctl_client *c, json_t *request, json_t *reply)
 	json_object_set_new(reply, "level", json_string(h.critical ? "critical" :
 	    json_array_size(h.findings) > 0 ? "warning" : "ok"));
 	json_object_set_new(reply, "name", json_string(h.st.name));
-	json_object_set_new(reply, "alive", json_integer(h.st.engine.n_alive));
-	json_object_set_new(reply, "voters", json_integer(h.st.engine.n_voters));
+	set_int(reply, "alive", h.st.engine.n_alive);
+	set_int(reply, "voters", h.st.engine.n_voters);
 	json_object_set_new(reply, "findings", h.findings);
 	return 0;
 }

@@ -7,7 +7,6 @@
 #include "config.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
 #include "base/buf.h"
 #include "base/clock.h"
@@ -19,7 +18,7 @@
 #include "past/record.h"
 #include "tree/tree.h"
 
-struct asked {
+struct log_query {
 	const struct sight *sight;
 	struct store_txn *txn;
 	struct follow at;
@@ -91,7 +90,7 @@ add_touched(struct touched *list, unsigned *n, uint64_t dir, struct slice name)
 
 /* Is it what the log was asked of, or below that? */
 static bool
-concerns(const struct asked *a, uint64_t rev, const struct touched *t)
+concerns_path(const struct log_query *a, uint64_t rev, const struct touched *t)
 {
 	struct tree_name entry;
 	bool is = a->at.dir == 0;
@@ -108,7 +107,7 @@ concerns(const struct asked *a, uint64_t rev, const struct touched *t)
 
 /* The names that it touched, as far as the client may know them; NULL: none. */
 static json_t *
-names_of(const struct asked *a, struct record *r, unsigned *ret_n)
+names_of(const struct log_query *a, struct record *r, unsigned *ret_n)
 {
 	struct touched list[2 * LIMIT_RECORD_OPS];
 	json_t *names = json_array(), *one;
@@ -124,7 +123,7 @@ names_of(const struct asked *a, struct record *r, unsigned *ret_n)
 		struct history_name was = {r->rev - 1, list[i].dir, list[i].name};
 		struct history_name is = {r->rev, list[i].dir, list[i].name};
 
-		if (!concerns(a, r->rev, &list[i]))
+		if (!concerns_path(a, r->rev, &list[i]))
 			continue;
 		if (!a->all && history_is_passing(a->txn, &is, is.dir == a->at.dir &&
 		    slice_eq(is.name, slice_of(a->at.name, a->at.name_len))))
@@ -145,7 +144,7 @@ names_of(const struct asked *a, struct record *r, unsigned *ret_n)
 }
 
 static json_t *
-tell(const struct asked *a, struct record *r)
+tell_change(const struct log_query *a, struct record *r)
 {
 	unsigned n;
 	json_t *names = names_of(a, r, &n), *o;
@@ -164,7 +163,7 @@ tell(const struct asked *a, struct record *r)
 }
 
 static bool
-is_wanted(const struct asked *a, const struct record *r)
+matches_author(const struct log_query *a, const struct record *r)
 {
 	if (a->host != NULL && !slice_eq(r->host_name, slice_str(a->host)))
 		return false;
@@ -176,7 +175,7 @@ is_wanted(const struct asked *a, const struct record *r)
 
 /* False: there are no more. */
 static bool
-fill(struct asked *a, size_t limit, json_t *list)
+fill_page(struct log_query *a, size_t limit, json_t *list)
 {
 	uint64_t until = clock_now_ns() + LIMIT_TURN_MS * NS_PER_MS, rev;
 	struct record r;
@@ -186,7 +185,7 @@ fill(struct asked *a, size_t limit, json_t *list)
 		rev = follow_next(a->txn, &a->at);
 		if (!record_get(a->txn, rev, &r) || r.time_ns < a->since_ns)
 			return false;
-		one = is_wanted(a, &r) ? tell(a, &r) : NULL;
+		one = matches_author(a, &r) ? tell_change(a, &r) : NULL;
 		if (one != NULL)
 			json_array_append_new(list, one);
 	}
@@ -195,7 +194,7 @@ fill(struct asked *a, size_t limit, json_t *list)
 
 /* Of a directory that he can't read he doesn't learn, either, which names it hasn't. */
 static bool
-may_ask(const struct asked *a, bool found)
+may_ask(const struct log_query *a, bool found)
 {
 	uint64_t oldest = past_oldest(a->txn), since = a->at.since;
 
@@ -206,7 +205,7 @@ may_ask(const struct asked *a, bool found)
 }
 
 static int
-begin(struct asked *a, json_t *request, json_t *reply)
+begin_page(struct log_query *a, json_t *request, json_t *reply)
 {
 	const char *at = json_string_value(json_object_get(request, "at"));
 	uint64_t until = (uint64_t)json_integer_value(json_object_get(request, "until_ns"));
@@ -223,16 +222,12 @@ begin(struct asked *a, json_t *request, json_t *reply)
 	if (past_oldest(a->txn) == 0)
 		return history_rev(a->txn, request, "rev", reply, &rev);
 	found = follow_path(a->txn, slice_of(path, len), &a->at);
-	if (!may_ask(a, found)) {
-		json_object_set_new(reply, "text", json_string(
-		    "who may not read that directory isn't told what was in it"));
-		return -EACCES;
-	}
-	if (!found) {
-		json_object_set_new(reply, "text", json_string(
-		    "nothing of that name is there, or was as far as is kept"));
-		return -ENOENT;
-	}
+	if (!may_ask(a, found))
+		return ctl_refuse(reply, -EACCES, "who may not read that directory isn't told "
+		    "what was in it");
+	if (!found)
+		return ctl_refuse(reply, -ENOENT, "nothing of that name is there, or was as far "
+		    "as is kept");
 	if (until != 0)
 		follow_until(&a->at, past_rev_at(a->txn, until) + 1);
 	if (rev != 0)
@@ -252,7 +247,7 @@ query_log(struct query *q, struct slice *ret_bytes)
 	json_t *request = q->request, *list = json_array();
 	json_t *uid = json_object_get(request, "uid");
 	json_int_t limit = json_integer_value(json_object_get(request, "limit"));
-	struct asked a = {
+	struct log_query a = {
 		.sight = &q->sight,
 		.txn = q->txn,
 		.since_ns = (uint64_t)json_integer_value(json_object_get(request, "since_ns")),
@@ -262,9 +257,9 @@ query_log(struct query *q, struct slice *ret_bytes)
 		.all = json_is_true(json_object_get(request, "all")),
 		.n_names = (unsigned)json_integer_value(json_object_get(request, "names")),
 	};
-	int err = begin(&a, request, q->reply);
+	int err = begin_page(&a, request, q->reply);
 
-	if (err == 0 && fill(&a, limit > 0 && limit < LIMIT_LOG_PAGE ? (size_t)limit :
+	if (err == 0 && fill_page(&a, limit > 0 && limit < LIMIT_LOG_PAGE ? (size_t)limit :
 	    LIMIT_LOG_PAGE, list))
 		json_object_set_new(q->reply, "at", cursor(&a.at));
 	json_object_set_new(q->reply, "changes", list);
@@ -289,10 +284,10 @@ query_revision(struct query *q, struct slice *ret_bytes)
 	if (history_gap(txn, rev, text, sizeof(text)))
 		json_object_set_new(reply, "text", json_string(text));
 	else if (past_has(txn, rev))
-		json_object_set_new(reply, "rev", json_integer((json_int_t)rev));
+		set_int(reply, "rev", rev);
 	(void)tree_meta_get(txn, &meta);
-	json_object_set_new(reply, "oldest", json_integer((json_int_t)past_oldest(txn)));
-	json_object_set_new(reply, "newest", json_integer((json_int_t)meta.rev));
+	set_int(reply, "oldest", past_oldest(txn));
+	set_int(reply, "newest", meta.rev);
 	return 0;
 }
 
@@ -312,7 +307,6 @@ query_content(struct query *q, struct slice *ret_bytes)
 		err = past_content(q->txn, ino, ret_bytes);
 	}
 	if (err == 0)
-		json_object_set_new(q->reply, "bytes",
-		    json_integer((json_int_t)ret_bytes->len));
+		set_int(q->reply, "bytes", ret_bytes->len);
 	return err;
 }

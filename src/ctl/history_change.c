@@ -14,7 +14,7 @@
 
 /* Older releases know no such command: there is none before all hosts have this one. */
 static int
-find_rev(struct ctl_client *c, json_t *request, json_t *reply, uint64_t *ret)
+find_kept_rev(struct ctl_client *c, json_t *request, json_t *reply, uint64_t *ret)
 {
 	struct store_txn *txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
 	int err = history_rev(txn, request, "rev", reply, ret);
@@ -30,7 +30,7 @@ answer_note(struct ctl_client *c, json_t *request, json_t *reply)
 	json_t *text = json_object_get(request, "text");
 	struct command command = {.kind = COMMAND_note};
 	char line[LIMIT_MESSAGE];
-	int err = find_rev(c, request, reply, &command.expect);
+	int err = find_kept_rev(c, request, reply, &command.expect);
 
 	if (err != 0 || !json_is_string(text))
 		return err != 0 ? err : -EINVAL;
@@ -48,27 +48,22 @@ answer_tag(struct ctl_client *c, json_t *request, json_t *reply)
 	char name[LIMIT_NAME];
 	uint64_t old;
 	size_t len;
-	int err = 0;
+	bool there;
+	int err;
 
 	if (!history_get_path(request, "name", name, sizeof(name), &len) || len == 0 ||
-	    memchr(name, '/', len) != NULL || !line_valid(slice_of(name, len))) {
-		json_object_set_new(reply, "text", json_string(
-		    "a tag is a line of text without slashes"));
-		return -EINVAL;
-	}
+	    memchr(name, '/', len) != NULL || !line_valid(slice_of(name, len)))
+		return ctl_refuse(reply, -EINVAL, "a tag is a line of text without slashes");
 	command.name = slice_of(name, len);
 	if (json_object_get(request, "rev") != NULL) {
-		err = find_rev(c, request, reply, &command.expect);
+		err = find_kept_rev(c, request, reply, &command.expect);
 		return err != 0 ? err : ctl_submit(c, &command);
 	}
 	txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
-	if (!past_tag(txn, command.name, &old))
-		err = -ENOENT;
+	there = past_tag(txn, command.name, &old);
 	store_abort(txn);
-	if (err == 0)
-		return ctl_submit(c, &command);
-	json_object_set_new(reply, "text", json_string("there is no tag of that name"));
-	return err;
+	return there ? ctl_submit(c, &command) :
+	    ctl_refuse(reply, -ENOENT, "there is no tag of that name");
 }
 
 int

@@ -46,7 +46,7 @@ next_at(struct store_txn *txn, uint64_t rev, uint64_t dir, struct slice after,
 
 /* Of a directory: or anything below it. */
 static bool
-has_changed(const struct compared *c, uint64_t ino)
+has_node_changed(const struct compared *c, uint64_t ino)
 {
 	uint64_t old = c->from < c->to ? c->from : c->to, new = c->from + c->to - old;
 	struct attr now;
@@ -78,7 +78,7 @@ find_origin(const struct compared *c, const struct history_name *is, struct foll
 }
 
 static bool
-is_dir(const struct compared *c, uint64_t ino)
+is_dir_now(const struct compared *c, uint64_t ino)
 {
 	struct attr a;
 	bool ret;
@@ -97,10 +97,10 @@ add_name(const struct compared *c, struct slice name, uint64_t was, uint64_t is,
 	struct follow f;
 	json_t *o;
 
-	if (was == is && !has_changed(c, is))
+	if (was == is && !has_node_changed(c, is))
 		return;
 	/* Those of a directory that was moved are found one by one. */
-	if (was == 0 && !is_dir(c, is) && find_origin(c, &b, &f, &origin))
+	if (was == 0 && !is_dir_now(c, is) && find_origin(c, &b, &f, &origin))
 		a = origin;
 	o = history_tell(c->sight, c->txn, &a, &b);
 	if (o != NULL)
@@ -177,7 +177,7 @@ compare_path(const struct compared *c, struct slice path, json_t *list)
 		is.rev = 0;
 	if (!in_a && !find_origin(c, &is, &f, &was))
 		was.rev = 0;
-	if (a == b && !has_changed(c, b))
+	if (a == b && !has_node_changed(c, b))
 		return 0;
 	o = history_tell(c->sight, c->txn, &was, &is);
 	if (o == NULL)

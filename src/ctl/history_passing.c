@@ -29,7 +29,8 @@ is_moment(struct store_txn *txn, uint64_t from, uint64_t to)
 }
 
 static bool
-find(struct store_txn *txn, const struct history_name *n, uint64_t rev, struct tree_name *ret)
+find_name_at(struct store_txn *txn, const struct history_name *n, uint64_t rev,
+    struct tree_name *ret)
 {
 	bool found;
 
@@ -100,8 +101,8 @@ history_is_passing(struct store_txn *txn, const struct history_name *n, bool is_
 	struct tree_name it;
 	uint64_t until = n->rev;
 
-	if (!find(txn, n, n->rev, &it)) {
-		if (!find(txn, n, n->rev - 1, &it) || is_given_again(txn, n, n->rev))
+	if (!find_name_at(txn, n, n->rev, &it)) {
+		if (!find_name_at(txn, n, n->rev - 1, &it) || is_given_again(txn, n, n->rev))
 			return true;
 	} else if (is_unfinished(txn, &it, n->rev,
 	    past_node_next(txn, it.ino, n->rev))) {
@@ -122,12 +123,12 @@ history_settle(struct store_txn *txn, struct history_name *was)
 	struct past_name last;
 	struct tree_name it;
 
-	if (find(txn, was, was->rev, &it)) {
+	if (find_name_at(txn, was, was->rev, &it)) {
 		if (!is_unfinished(txn, &it, was->rev, rev))
 			return;
 		was->rev = it.rev - 1;
 	}
-	if (!find(txn, was, was->rev, &it) &&
+	if (!find_name_at(txn, was, was->rev, &it) &&
 	    past_name_before(txn, was->dir, was->name, was->rev, &last) &&
 	    is_moment(txn, last.until, rev) && past_has(txn, last.until - 1))
 		was->rev = last.until - 1;

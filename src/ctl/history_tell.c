@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/clock.h"
 #include "base/hex.h"
@@ -14,7 +13,6 @@
 #include "ctl/history.h"
 #include "ctl/tell.h"
 #include "past/past.h"
-#include "past/record.h"
 #include "tree/tree.h"
 
 int
@@ -46,32 +44,9 @@ history_get_path(json_t *obj, const char *key, char *ret, size_t size, size_t *r
 	return true;
 }
 
-/* Its path as the transaction shows it, from the end of the buffer on. */
-static bool
-path_of(struct store_txn *txn, uint64_t dir, struct slice name, char buf[LIMIT_PATH],
-    struct slice *ret)
-{
-	char *p = buf + LIMIT_PATH;
-
-	for (unsigned i = 0; i <= LIMIT_DEPTH; i++) {
-		if (name.len + 1 > (size_t)(p - buf))
-			return false;
-		p -= name.len;
-		memcpy(p, name.ptr, name.len);
-		if (dir == TREE_ROOT) {
-			*ret = slice_of(p, (size_t)(buf + LIMIT_PATH - p));
-			return true;
-		}
-		*--p = '/';
-		if (!tree_backlink_next(txn, dir, 0, SLICE_EMPTY, &dir, &name))
-			return false;
-	}
-	return false;
-}
-
 /* NULL: it is no text.  Many readers of JSON refuse a NUL in one. */
 static json_t *
-text_of(struct slice s)
+text_or_null(struct slice s)
 {
 	return s.len == 0 ? json_string("") : memchr(s.ptr, '\0', s.len) != NULL ? NULL :
 	    json_stringn(s.ptr, s.len);
@@ -79,10 +54,10 @@ text_of(struct slice s)
 
 /* What isn't text as getfattr(1) shows it. */
 static json_t *
-value_of(struct slice value)
+xattr_text(struct slice value)
 {
 	char hex[2 + 2 * LIMIT_XATTR_VALUE + 1] = "0x";
-	json_t *text = text_of(value);
+	json_t *text = text_or_null(value);
 
 	if (text != NULL || value.len > LIMIT_XATTR_VALUE)
 		return text;
@@ -99,7 +74,7 @@ attributes(struct store_txn *txn, uint64_t ino)
 
 	while (tree_xattr_next(txn, ino, name, &name, &value)) {
 		snprintf(text, sizeof(text), "%.*s", (int)name.len, (const char *)name.ptr);
-		json_object_set_new(list, text, value_of(value));
+		json_object_set_new(list, text, xattr_text(value));
 	}
 	return list;
 }
@@ -108,7 +83,7 @@ attributes(struct store_txn *txn, uint64_t ino)
 static void
 set_content(json_t *o, struct slice content)
 {
-	json_t *text = content.len > LIMIT_LOG_CONTENT ? NULL : text_of(content);
+	json_t *text = content.len > LIMIT_LOG_CONTENT ? NULL : text_or_null(content);
 
 	if (text != NULL)
 		json_object_set_new(o, "content", text);
@@ -177,7 +152,8 @@ history_tell(const struct sight *s, struct store_txn *txn, const struct history_
 			continue;
 		past_look(txn, n->rev);
 		one = side(s, txn, n->rev, n->dir, n->name);
-		if (one != NULL && path_of(txn, n->dir, n->name, buf, &path)) {
+		if (one != NULL &&
+		    tell_find_path(txn, n->dir, n->name, buf, sizeof(buf) - 1, &path)) {
 			tell_moved(o, path);
 			json_object_set(o, sides[i].key, one);
 			any = true;
@@ -220,16 +196,13 @@ history_rev(struct store_txn *txn, json_t *request, const char *key, json_t *rep
 	}
 	(void)tree_meta_get(txn, &meta);
 	if (oldest == 0)
-		snprintf(text, sizeof(text), "there is no history yet: it begins when all "
+		return ctl_refuse(reply, -ENOENT, "there is no history yet: it begins when all "
 		    "hosts have this release");
-	else if (gap)
-		; /* said */
-	else if (rev > meta.rev)
-		snprintf(text, sizeof(text), "there is no revision %" PRIu64 " yet: the newest "
-		    "is %" PRIu64, rev, meta.rev);
-	else
-		snprintf(text, sizeof(text), "revision %" PRIu64 " is not kept any more: the "
-		    "oldest is %" PRIu64, rev, oldest);
-	json_object_set_new(reply, "text", json_string(text));
-	return -ENOENT;
+	if (gap)
+		return ctl_refuse(reply, -ENOENT, "%s", text);
+	if (rev > meta.rev)
+		return ctl_refuse(reply, -ENOENT, "there is no revision %" PRIu64 " yet: the "
+		    "newest is %" PRIu64, rev, meta.rev);
+	return ctl_refuse(reply, -ENOENT, "revision %" PRIu64 " is not kept any more: the oldest "
+	    "is %" PRIu64, rev, oldest);
 }

@@ -16,7 +16,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <stdlib.h>
 #include <unistd.h>
 #include <utlist.h>
 
@@ -24,13 +23,13 @@
 #include "ctl/ctl_internal.h"
 
 static void on_knock(uv_poll_t *, int status, int events);
-static void begin(struct ctl *, int fd);
+static void admit_client(struct ctl *, int fd);
 
 /* ---- the socket ---- */
 
 /* What a crash has left there goes. */
 static int
-listen_at(const char *path)
+bind_socket(const char *path)
 {
 	struct sockaddr_un sun = {.sun_family = AF_UNIX};
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), err;
@@ -60,7 +59,7 @@ door_open(struct ctl *ctl, uv_loop_t *loop, int taken)
 		taken = -1;
 	}
 	if (taken < 0)
-		ctl->listens = listen_at(ctl->path);
+		ctl->listens = bind_socket(ctl->path);
 	if (ctl->listens < 0)
 		return ctl->listens;
 	/* Who may ask what is decided by the peer's credentials. */
@@ -90,7 +89,7 @@ on_knock(uv_poll_t *door, int status, int events)
 	int fd = accept4(ctl->listens, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
 	if (fd >= 0) {
-		begin(ctl, fd);
+		admit_client(ctl, fd);
 	} else if (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS) {
 		log_warn("ctl: cannot accept a client: %s, it has to wait", strerror(errno));
 		uv_poll_stop(door); /* until the next tick */
@@ -107,7 +106,7 @@ is_alike(const struct ctl_client *a, bool privileged, bool stays)
 }
 
 static unsigned
-count(const struct ctl *ctl, const struct ctl_client *like)
+count_places(const struct ctl *ctl, const struct ctl_client *like)
 {
 	const struct ctl_client *c;
 	unsigned n = 0;
@@ -128,7 +127,7 @@ find_one(struct ctl *ctl, uid_t uid, bool privileged, bool stays, unsigned mine)
 	LL_FOREACH (ctl->clients, c) {
 		if (!is_alike(c, privileged, stays))
 			continue;
-		n = count(ctl, c);
+		n = count_places(ctl, c);
 		/* Two who have the same would take each other's for ever. */
 		if (c->busy ? n <= mine + 1 : n <= mine && c->uid != uid)
 			continue;
@@ -159,7 +158,7 @@ place_for(struct ctl *ctl, uid_t uid, bool privileged, bool stays)
 
 /* Takes fd. */
 static void
-begin(struct ctl *ctl, int fd)
+admit_client(struct ctl *ctl, int fd)
 {
 	static const char full[] = "{\"ok\":false,\"error\":\"EAGAIN\",\"text\":\"too many "
 	    "ask this daemon at once: try again\"}\n";

@@ -10,9 +10,9 @@
 #include "base/container.h"
 #include "ctl/history.h"
 
-static void begin(struct chore *);
-static void work(struct chore *);
-static void done(struct chore *);
+static void begin_reading(struct chore *);
+static void make_answer(struct chore *);
+static void send_answer(struct chore *);
 
 int
 query_begin(struct ctl_client *c, query_fn *answer, json_t *request, json_t *reply)
@@ -27,7 +27,8 @@ query_begin(struct ctl_client *c, query_fn *answer, json_t *request, json_t *rep
 		free(q);
 		return err;
 	}
-	q->chore = (struct chore){.uid = c->uid, .begin = begin, .work = work, .done = done};
+	q->chore = (struct chore){.uid = c->uid, .begin = begin_reading, .work = make_answer,
+	    .done = send_answer};
 	q->now_ns = engine_time_ns(c->ctl->engine);
 	q->ctl = c->ctl;
 	q->client = c;
@@ -39,14 +40,8 @@ query_begin(struct ctl_client *c, query_fn *answer, json_t *request, json_t *rep
 	return 1;
 }
 
-void
-query_leave(struct query *q)
-{
-	q->client = NULL;
-}
-
 static void
-begin(struct chore *chore)
+begin_reading(struct chore *chore)
 {
 	struct query *q = container_of(chore, struct query, chore);
 
@@ -56,7 +51,7 @@ begin(struct chore *chore)
 
 /* All of it here, also the text: what is long takes a while to write. */
 static void
-work(struct chore *chore)
+make_answer(struct chore *chore)
 {
 	struct query *q = container_of(chore, struct query, chore);
 	struct slice bytes = SLICE_EMPTY;
@@ -74,7 +69,7 @@ work(struct chore *chore)
 }
 
 static void
-done(struct chore *chore)
+send_answer(struct chore *chore)
 {
 	struct query *q = container_of(chore, struct query, chore);
 

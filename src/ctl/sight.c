@@ -16,7 +16,7 @@
 #include "tree/tree.h"
 
 static int
-find_groups(int fd, struct sight *s)
+find_peer_groups(int fd, struct sight *s)
 {
 	socklen_t len = 0;
 
@@ -46,7 +46,7 @@ sight_of_peer(int fd, struct sight *ret)
 	ret->uid = cred.uid;
 	ret->gid = cred.gid;
 	ret->all = cred.uid == 0 || cred.uid == geteuid();
-	err = ret->all ? 0 : find_groups(fd, ret);
+	err = ret->all ? 0 : find_peer_groups(fd, ret);
 	if (err != 0)
 		sight_fini(ret);
 	return err;
@@ -60,8 +60,8 @@ sight_fini(struct sight *s)
 	s->n_groups = 0;
 }
 
-static bool
-may(const struct sight *s, const struct attr *a, uint32_t bits)
+bool
+sight_may(const struct sight *s, const struct attr *a, uint32_t bits)
 {
 	bool in_group = a->gid == s->gid;
 
@@ -73,13 +73,13 @@ may(const struct sight *s, const struct attr *a, uint32_t bits)
 
 /* The node itself, and all directories above it, as the transaction shows them. */
 static bool
-is_open(const struct sight *s, struct store_txn *txn, uint64_t node, uint32_t bits)
+is_way_open(const struct sight *s, struct store_txn *txn, uint64_t node, uint32_t bits)
 {
 	struct slice name;
 	struct attr a;
 
 	for (unsigned i = 0; i <= LIMIT_DEPTH; i++) {
-		if (!tree_node_get(txn, node, &a) || !may(s, &a, bits))
+		if (!tree_node_get(txn, node, &a) || !sight_may(s, &a, bits))
 			return false;
 		if (node == TREE_ROOT)
 			return true;
@@ -122,10 +122,10 @@ sight_reads(const struct sight *s, struct store_txn *txn, uint64_t rev, uint64_t
 	past_look(txn, rev);
 	if (tree_node_get(txn, node, &a) && S_ISDIR(a.mode))
 		bits |= S_IXOTH;
-	ret = is_open(s, txn, node, bits);
+	ret = is_way_open(s, txn, node, bits);
 	if (ret) {
 		now = still_there(txn, rev, node);
-		ret = is_open(s, txn, now, now == node ? bits : S_IXOTH);
+		ret = is_way_open(s, txn, now, now == node ? bits : S_IXOTH);
 	}
 	past_look(txn, 0);
 	return ret;

@@ -26,9 +26,9 @@ enum { PATH_BYTES = 16 * LIMIT_PATH };
  * memory on its way, and with its reader. */
 enum { OPS_BYTES = 1 << 20 };
 
-struct place {
+struct rev_path {
 	uint64_t dir, rev; /* in which the path is that */
-	size_t at; /* in bytes, where the path begins; PATH_BYTES: there is none */
+	struct slice path; /* in bytes; empty: there is none */
 	char bytes[PATH_BYTES];
 };
 
@@ -42,45 +42,38 @@ static const char *const ops[] = {
 
 /* ---- places ---- */
 
-static struct slice
-path_of(const struct place *p)
+bool
+tell_find_path(struct store_txn *txn, uint64_t dir, struct slice name, char *buf, size_t size,
+    struct slice *ret)
 {
-	return slice_of(p->bytes + p->at, PATH_BYTES - p->at);
-}
+	char *end = buf + size, *p = end;
 
-static bool
-put_before(struct place *p, struct slice name)
-{
-	size_t more = name.len + (p->at < PATH_BYTES);
-
-	if (p->at < more)
-		return false;
-	if (p->at < PATH_BYTES)
-		p->bytes[--p->at] = '/';
-	p->at -= name.len;
-	memcpy(p->bytes + p->at, name.ptr, name.len);
+	for (;;) {
+		if (name.len + (p < end) > (size_t)(p - buf))
+			return false;
+		if (p < end)
+			*--p = '/';
+		p -= name.len;
+		memcpy(p, name.ptr, name.len);
+		if (dir == TREE_ROOT)
+			break;
+		if (!tree_backlink_next(txn, dir, 0, SLICE_EMPTY, &dir, &name))
+			return false;
+	}
+	*ret = slice_of(p, (size_t)(end - p));
 	return true;
 }
 
 /* Where that name was after a revision, at which the transaction looks then. */
 static bool
-find_place(struct store_txn *txn, uint64_t rev, uint64_t dir, struct slice name,
-    struct place *ret)
+find_path_at(struct store_txn *txn, uint64_t rev, uint64_t dir, struct slice name,
+    struct rev_path *ret)
 {
-	struct slice next = name;
-	bool ok = dir != 0;
-
 	past_look(txn, rev);
 	ret->dir = dir;
 	ret->rev = rev;
-	ret->at = PATH_BYTES;
-	ok = ok && put_before(ret, next);
-	while (ok && dir != TREE_ROOT)
-		ok = tree_backlink_next(txn, dir, 0, SLICE_EMPTY, &dir, &next) &&
-		    put_before(ret, next);
-	if (!ok)
-		ret->at = PATH_BYTES;
-	return ok;
+	ret->path = SLICE_EMPTY;
+	return dir != 0 && tell_find_path(txn, dir, name, ret->bytes, PATH_BYTES, &ret->path);
 }
 
 /* Is `path` that place, or below it? */
@@ -92,34 +85,44 @@ is_within(struct slice path, struct slice place)
 }
 
 static bool
-is_asked_for(const struct tell *t, const struct place *p, bool moves)
+is_asked_for(const struct tell *t, const struct rev_path *p, bool moves)
 {
-	struct slice path = path_of(p);
+	struct slice path = p->path;
 
 	return t->below.len == 0 || is_within(path, t->below) ||
 	    (moves && path.len > 0 && is_within(t->below, path));
 }
 
+json_t *
+tell_text(struct slice bytes)
+{
+	json_t *text = json_stringn(bytes.len > 0 ? bytes.ptr : "", bytes.len);
+	char *copy;
+
+	if (text != NULL || (copy = strndup(bytes.ptr, bytes.len)) == NULL)
+		return text;
+	for (char *p = copy; *p != '\0'; p++)
+		if ((unsigned char)*p >= 0x80)
+			*p = '?';
+	text = json_string(copy);
+	free(copy);
+	return text;
+}
+
 void
 tell_path(json_t *o, const char *key, struct slice path)
 {
-	char hex_key[32], *copy;
-	json_t *text = json_stringn(path.len > 0 ? path.ptr : "", path.len);
+	json_t *text = tell_text(path);
+	char hex_key[32], *hex;
+	bool exact = slice_eq(path, slice_of(json_string_value(text), json_string_length(text)));
 
-	if (text != NULL || (copy = malloc(2 * path.len + 1)) == NULL) {
-		json_object_set_new(o, key, text);
+	json_object_set_new(o, key, text);
+	if (exact || (hex = malloc(2 * path.len + 1)) == NULL)
 		return;
-	}
-	for (size_t i = 0; i < path.len; i++) {
-		copy[i] = ((const char *)path.ptr)[i];
-		if ((unsigned char)copy[i] >= 0x80)
-			copy[i] = '?';
-	}
-	json_object_set_new(o, key, json_stringn(copy, path.len));
-	hex_print(path.ptr, path.len, copy);
+	hex_print(path.ptr, path.len, hex);
 	snprintf(hex_key, sizeof(hex_key), "%s_hex", key);
-	json_object_set_new(o, hex_key, json_string(copy));
-	free(copy);
+	json_object_set_new(o, hex_key, json_string(hex));
+	free(hex);
 }
 
 /* ---- operations ---- */
@@ -153,24 +156,24 @@ set_versions(struct store_txn *txn, uint64_t rev, const struct record_op *op, js
 /* Both places of an operation: where something is, and was.  Those that may not be told
  * have no path. */
 static void
-find_places(struct store_txn *txn, uint64_t rev, const struct record_op *op,
-    const struct tell *t, struct place places[2])
+find_paths(struct store_txn *txn, uint64_t rev, const struct record_op *op,
+    const struct tell *t, struct rev_path places[2])
 {
 	bool moves = op->kind == CHANGE_RENAME || op->kind == CHANGE_EXCHANGE;
 	bool goes = op->kind == CHANGE_UNLINK || op->kind == CHANGE_RMDIR;
 
-	places[1].at = PATH_BYTES;
+	places[1].path = SLICE_EMPTY;
 	if (moves) {
-		find_place(txn, rev, op->dir2, op->name2, &places[0]);
-		find_place(txn, rev - 1, op->dir, op->name, &places[1]);
-	} else if (!find_place(txn, goes ? rev - 1 : rev, op->dir, op->name, &places[0]) &&
+		find_path_at(txn, rev, op->dir2, op->name2, &places[0]);
+		find_path_at(txn, rev - 1, op->dir, op->name, &places[1]);
+	} else if (!find_path_at(txn, goes ? rev - 1 : rev, op->dir, op->name, &places[0]) &&
 	    goes) {
-		find_place(txn, rev, op->dir, op->name, &places[0]); /* its directory is new */
+		find_path_at(txn, rev, op->dir, op->name, &places[0]); /* its directory is new */
 	}
 	for (int i = 0; i < 2; i++) {
-		if (places[i].at < PATH_BYTES &&
+		if (places[i].path.len > 0 &&
 		    !sight_reads(&t->sight, txn, places[i].rev, places[i].dir))
-			places[i].at = PATH_BYTES;
+			places[i].path = SLICE_EMPTY;
 	}
 }
 
@@ -178,7 +181,7 @@ find_places(struct store_txn *txn, uint64_t rev, const struct record_op *op,
  * there are more than that. */
 static bool
 find_names(struct store_txn *txn, uint64_t rev, uint64_t node, const struct tell *t,
-    struct place *p, json_t *ret)
+    struct rev_path *p, json_t *ret)
 {
 	struct slice name = SLICE_EMPTY;
 	uint64_t dir = 0;
@@ -188,11 +191,11 @@ find_names(struct store_txn *txn, uint64_t rev, uint64_t node, const struct tell
 		past_look(txn, rev);
 		if (!tree_backlink_next(txn, node, dir, name, &dir, &name))
 			return true;
-		if (!find_place(txn, rev, dir, name, p) || !is_asked_for(t, p, false) ||
+		if (!find_path_at(txn, rev, dir, name, p) || !is_asked_for(t, p, false) ||
 		    !sight_reads(&t->sight, txn, rev, dir))
 			continue;
 		one = json_object();
-		tell_path(one, "path", path_of(p));
+		tell_path(one, "path", p->path);
 		json_array_append_new(ret, one);
 	}
 	return false;
@@ -201,7 +204,7 @@ find_names(struct store_txn *txn, uint64_t rev, uint64_t node, const struct tell
 /* Its paths; false: it isn't for who asks. */
 static bool
 set_paths(struct store_txn *txn, uint64_t rev, const struct record_op *op,
-    const struct tell *t, struct place places[2], json_t *o, unsigned *n_left)
+    const struct tell *t, struct rev_path places[2], json_t *o, unsigned *n_left)
 {
 	bool moves = op->kind == CHANGE_RENAME || op->kind == CHANGE_EXCHANGE;
 	json_t *names;
@@ -219,22 +222,22 @@ set_paths(struct store_txn *txn, uint64_t rev, const struct record_op *op,
 		json_decref(names);
 		return json_object_get(o, "path") != NULL;
 	}
-	find_places(txn, rev, op, t, places);
-	if (places[0].at == PATH_BYTES && places[1].at == PATH_BYTES)
+	find_paths(txn, rev, op, t, places);
+	if (places[0].path.len == 0 && places[1].path.len == 0)
 		return t->sight.all && t->below.len == 0;
 	if (!is_asked_for(t, &places[0], moves) && !is_asked_for(t, &places[1], moves))
 		return false;
-	if (places[0].at < PATH_BYTES)
-		tell_path(o, "path", path_of(&places[0]));
-	if (places[1].at < PATH_BYTES)
-		tell_path(o, "old_path", path_of(&places[1]));
+	if (places[0].path.len > 0)
+		tell_path(o, "path", places[0].path);
+	if (places[1].path.len > 0)
+		tell_path(o, "old_path", places[1].path);
 	return true;
 }
 
 /* NULL: it isn't for who asks. */
 static json_t *
 tell_op(struct store_txn *txn, uint64_t rev, const struct record_op *op,
-    const struct tell *t, struct place places[2], unsigned *n_left)
+    const struct tell *t, struct rev_path places[2], unsigned *n_left)
 {
 	char mode[8];
 	json_t *o;
@@ -257,7 +260,7 @@ tell_op(struct store_txn *txn, uint64_t rev, const struct record_op *op,
 /* ---- records ---- */
 
 static json_t *
-text_of(struct slice s)
+text_or_mark(struct slice s)
 {
 	json_t *text = json_stringn(s.len > 0 ? s.ptr : "", s.len);
 
@@ -274,14 +277,14 @@ head_of(const struct record *r)
 	strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&seconds, &tm));
 	return json_pack("{s:I, s:s, s:I, s:o, s:I, s:o, s:o, s:o}", "rev",
 	    (json_int_t)r->rev, "time", text, "time_ns", (json_int_t)r->time_ns, "host",
-	    text_of(r->host_name), "uid", (json_int_t)r->uid, "user", text_of(r->user),
-	    "program", text_of(r->program), "message", text_of(r->message));
+	    text_or_mark(r->host_name), "uid", (json_int_t)r->uid, "user", text_or_mark(r->user),
+	    "program", text_or_mark(r->program), "message", text_or_mark(r->message));
 }
 
 json_t *
 tell_record(struct store_txn *txn, uint64_t rev, const struct tell *t)
 {
-	struct place *places = malloc(2 * sizeof(*places));
+	struct rev_path *places = malloc(2 * sizeof(*places));
 	json_t *list = json_array(), *ret = NULL, *o;
 	unsigned n_left = 0;
 	size_t bytes = 0;
@@ -294,10 +297,10 @@ tell_record(struct store_txn *txn, uint64_t rev, const struct tell *t)
 	n_left = r.n_ops;
 	while (bytes < OPS_BYTES && record_op(&r, &op)) {
 		n_left--;
-		places[0].at = places[1].at = PATH_BYTES;
+		places[0].path = places[1].path = SLICE_EMPTY;
 		o = tell_op(txn, rev, &op, t, places, &n_left);
 		if (o != NULL)
-			bytes += path_of(&places[0]).len + path_of(&places[1]).len;
+			bytes += places[0].path.len + places[1].path.len;
 		json_array_append_new(list, o);
 	}
 	past_look(txn, 0);

@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -22,23 +23,12 @@
 #include "past/versions.h"
 #include "tree/tree.h"
 
-/* The search permission that the peer would need for the name itself. */
-static bool
-may_search(const struct sight *s, const struct attr *dir)
-{
-	if (s->all)
-		return true;
-	if (dir->uid == s->uid)
-		return dir->mode & S_IXUSR;
-	return dir->mode & (dir->gid == s->gid ? S_IXGRP : S_IXOTH);
-}
-
 /*
  * Walks to the last name of path, which need not exist.  0: *ret_dir and
  * *ret_name are set, *ret_node is 0 if absent.  The name points into path.
  */
 static int
-walk(const struct sight *s, struct store_txn *txn, const char *path,
+walk_to_name(const struct sight *s, struct store_txn *txn, const char *path,
     uint64_t *ret_dir, struct slice *ret_name, uint64_t *ret_node)
 {
 	struct tree_name entry = { .ino = TREE_ROOT };
@@ -50,7 +40,7 @@ walk(const struct sight *s, struct store_txn *txn, const char *path,
 	    path += strspn(path, "/")) {
 		if (!tree_node_get(txn, node, &attr) || !S_ISDIR(attr.mode))
 			return -ENOENT;
-		if (!may_search(s, &attr))
+		if (!s->all && !sight_may(s, &attr, S_IXOTH))
 			return -EACCES;
 		name = slice_of(path, strcspn(path, "/"));
 		path += name.len;
@@ -65,6 +55,18 @@ walk(const struct sight *s, struct store_txn *txn, const char *path,
 	return 0;
 }
 
+/* Says so. */
+static bool __attribute__((format(printf, 2, 3)))
+give_reason(struct reason *ret, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(ret->text, sizeof(ret->text), fmt, ap);
+	va_end(ap);
+	return true;
+}
+
 /* Nothing failed at the path itself; what keeps this host from changing? */
 static bool
 general_reason(struct ctl *ctl, struct reason *ret)
@@ -76,17 +78,14 @@ general_reason(struct ctl *ctl, struct reason *ret)
 		(clock_now_ns() - st.since_ns) };
 	if (st.disk != NULL) {
 		ret->err = -EROFS;
-		snprintf(ret->text, sizeof(ret->text), "%s", st.disk);
-		return true;
+		return give_reason(ret, "%s", st.disk);
 	}
 	if (st.health == ENGINE_OK)
 		return false;
 	ret->err = -EROFS;
-	snprintf(ret->text, sizeof(ret->text), "there is no leader with a "
-	    "majority: %u of %u voters are heard from; changes %s",
-	    st.n_alive, st.n_voters, st.health == ENGINE_SUSPENDED ?
-	    "wait" : "are refused until it is back");
-	return true;
+	return give_reason(ret, "there is no leader with a majority: %u of %u voters are heard "
+	    "from; changes %s", st.n_alive, st.n_voters,
+	    st.health == ENGINE_SUSPENDED ? "wait" : "are refused until it is back");
 }
 
 /* The revision that a name in .gov/rev or .gov/at leads to; 0: none, and the reason. */
@@ -100,27 +99,27 @@ past_rev(uint64_t now, struct store_txn *txn, bool by_time, const char *name,
 
 	tree_meta_get(txn, &meta);
 	if (by_time && !when_parse(name, now, &at)) {
-		snprintf(ret->text, sizeof(ret->text), "this is no time: write "
-		    "2026-12-01T10:00, yesterday, or 30m for half an hour ago");
+		give_reason(ret, "this is no time: write 2026-12-01T10:00, yesterday, or 30m for "
+		    "half an hour ago");
 	} else if (by_time && at > now) {
-		snprintf(ret->text, sizeof(ret->text), "that time is still to come");
+		give_reason(ret, "that time is still to come");
 	} else if (by_time) {
 		rev = past_rev_at(txn, at);
 	} else if (!past_tag(txn, slice_str(name), &rev)) {
 		rev = strtoull(name, &end, 10);
 		if (*end != '\0')
-			snprintf(ret->text, sizeof(ret->text), "no revision has that name");
+			give_reason(ret, "no revision has that name");
 		else if (rev > meta.rev)
-			snprintf(ret->text, sizeof(ret->text), "there is no such revision "
-			    "yet: the newest is %" PRIu64, meta.rev);
+			give_reason(ret, "there is no such revision yet: the newest is %" PRIu64,
+			    meta.rev);
 	}
 	if (history_gap(txn, rev, ret->text, sizeof(ret->text)))
 		return 0;
 	if (rev != 0 && past_has(txn, rev))
 		return rev;
 	if (ret->text[0] == '\0')
-		snprintf(ret->text, sizeof(ret->text), "that is not kept any more: the "
-		    "oldest revision there is has the number %" PRIu64, oldest);
+		give_reason(ret, "that is not kept any more: the oldest revision there is has "
+		    "the number %" PRIu64, oldest);
 	return 0;
 }
 
@@ -133,9 +132,8 @@ content_reason(struct store_txn *txn, uint64_t node, struct reason *ret)
 	ret->err = past_content(txn, node, &content);
 	if (ret->err == 0)
 		return reason_find(0, SLICE_EMPTY, node, ret) && ret->err == -EACCES;
-	snprintf(ret->text, sizeof(ret->text), "what it had then is not kept any more; how "
-	    "long that is, the attribute gov.keep of its directory says");
-	return true;
+	return give_reason(ret, "what it had then is not kept any more; how long that is, the "
+	    "attribute gov.keep of its directory says");
 }
 
 /* Below .gov/of: a path, and the number of a version. */
@@ -150,19 +148,15 @@ version_reason(struct store_txn *txn, const char *path, struct reason *ret)
 
 	if (past_place(txn, slice_str(path), &place))
 		return false;
-	if (name == NULL || !past_place(txn, file, &place)) {
-		snprintf(ret->text, sizeof(ret->text), "nothing had that path since revision "
-		    "%" PRIu64 ", the oldest that is kept", past_oldest(txn));
-		return true;
-	}
+	if (name == NULL || !past_place(txn, file, &place))
+		return give_reason(ret, "nothing had that path since revision %" PRIu64 ", the "
+		    "oldest that is kept", past_oldest(txn));
 	n = past_versions(txn, file, all, LIMIT_VERSIONS);
 	while (v < all + n && v->rev != strtoull(name + 1, NULL, 10))
 		v++;
-	if (v == all + n) {
-		snprintf(ret->text, sizeof(ret->text), "that is no revision which has changed "
-		    "it: its directory lists those");
-		return true;
-	}
+	if (v == all + n)
+		return give_reason(ret, "that is no revision which has changed it: its directory "
+		    "lists those");
 	past_look(txn, v->look);
 	return content_reason(txn, v->ino, ret);
 }
@@ -171,18 +165,15 @@ version_reason(struct store_txn *txn, const char *path, struct reason *ret)
 static bool
 nothing_is_there(struct store_txn *txn, struct reason *ret)
 {
-	if (past_oldest(txn) == 0) {
-		snprintf(ret->text, sizeof(ret->text), "there is no history yet: it begins when "
-		    "all hosts run a release that keeps it");
-		return true;
-	}
+	if (past_oldest(txn) == 0)
+		return give_reason(ret, "there is no history yet: it begins when all hosts run a "
+		    "release that keeps it");
 	if ((uint64_t)metric_get(METRIC_old_nodes) < LIMIT_OLD_NODES)
 		return false;
 	ret->err = -ENFILE;
-	snprintf(ret->text, sizeof(ret->text), "this host's kernel remembers %u files of the "
-	    "past, as many as it may: echo 2 > /proc/sys/vm/drop_caches has it forget them",
+	return give_reason(ret, "this host's kernel remembers %u files of the past, as many as "
+	    "it may: echo 2 > /proc/sys/vm/drop_caches has it forget them",
 	    (unsigned)LIMIT_OLD_NODES);
-	return true;
 }
 
 static bool
@@ -219,18 +210,15 @@ past_reason(const struct sight *s, uint64_t now_ns, struct store_txn *txn,
 	if (rev == 0)
 		return true;
 	past_look(txn, rev);
-	if (walk(s, txn, path + len, &dir, &last, &node) != 0)
+	if (walk_to_name(s, txn, path + len, &dir, &last, &node) != 0)
 		return false;
-	if (node == 0) {
-		snprintf(ret->text, sizeof(ret->text), "there was no such name after "
-		    "revision %" PRIu64, rev);
-		return true;
-	}
+	if (node == 0)
+		return give_reason(ret, "there was no such name after revision %" PRIu64, rev);
 	return content_reason(txn, node, ret);
 }
 
 static void
-tell(json_t *reply, bool known, const struct reason *r)
+tell_reason(json_t *reply, bool known, const struct reason *r)
 {
 	json_object_set_new(reply, "known", json_boolean(known));
 	if (!known)
@@ -238,7 +226,7 @@ tell(json_t *reply, bool known, const struct reason *r)
 	json_object_set_new(reply, "error",
 	    json_string(strerrorname_np(-r->err)));
 	json_object_set_new(reply, "meaning", json_string(strerror(-r->err)));
-	json_object_set_new(reply, "at_ns", json_integer(r->at_ns));
+	set_int(reply, "at_ns", r->at_ns);
 	set_text(reply, "text", r->text, strlen(r->text));
 }
 
@@ -250,7 +238,7 @@ query_why(struct query *q, struct slice *ret_bytes)
 	struct reason r;
 
 	path += strspn(path, "/");
-	tell(q->reply, past_reason(&q->sight, q->now_ns, q->txn, path, &r), &r);
+	tell_reason(q->reply, past_reason(&q->sight, q->now_ns, q->txn, path, &r), &r);
 	return 0;
 }
 
@@ -258,7 +246,7 @@ int
 answer_why(struct ctl_client *c, json_t *request, json_t *reply)
 {
 	const char *path = json_string_value(json_object_get(request, "path"));
-	const struct sight sight = {.all = c->privileged, .uid = c->uid, .gid = c->gid};
+	struct sight sight;
 	struct slice name;
 	struct store_txn *txn;
 	struct engine_status st;
@@ -271,9 +259,13 @@ answer_why(struct ctl_client *c, json_t *request, json_t *reply)
 		return -EINVAL;
 	if (is_past(path + strspn(path, "/")))
 		return query_begin(c, query_why, request, reply);
+	err = history_sight(c, &sight);
+	if (err != 0)
+		return err;
 	txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
-	err = walk(&sight, txn, path, &dir, &name, &node);
+	err = walk_to_name(&sight, txn, path, &dir, &name, &node);
 	store_abort(txn);
+	sight_fini(&sight);
 	if (err != 0 && err != -ENOENT)
 		return err;
 	known = err == 0 && reason_find(dir, name, node, &r);
@@ -281,7 +273,7 @@ answer_why(struct ctl_client *c, json_t *request, json_t *reply)
 	engine_status(c->ctl->engine, &st);
 	if (!known || (r.err == -EROFS && st.disk != NULL))
 		known = general_reason(c->ctl, &r);
-	tell(reply, known, &r);
+	tell_reason(reply, known, &r);
 	if (known && r.err == -EROFS)
 		set_remedy(reply, &st);
 	return 0;

@@ -7,12 +7,14 @@
 
 #include <sys/resource.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/fault.h"
 #include "base/log.h"
 #include "base/metric.h"
 #include "tree/tree.h"
@@ -153,7 +155,10 @@ checkpoint_adopt(struct checkpointer *c, uint64_t index)
 int
 checkpoint_ask(struct checkpointer *c, struct engine_checkpoint *req)
 {
-	int err = c->running ? 0 : begin(c);
+	int err;
+
+	assert(!c->answers); /* or who asks again would be answered at once, for ever */
+	err = c->running ? 0 : begin(c);
 
 	if (err == 0)
 		TAILQ_INSERT_TAIL(&c->waiting, req, link);
@@ -255,6 +260,7 @@ make(void *arg)
 	if (atomic_load(&c->progress.stop)) /* which didn't know it */
 		(void)setpriority(PRIO_PROCESS, (id_t)gettid(), 0);
 	c->status = checkpoints_make(c->dir, c->txn, &c->header, &c->progress);
+	uv_sleep((unsigned)fault_get(FAULT_checkpoint_delay_ms));
 	c->took_ns = clock_now_ns() - c->began_ns;
 	atomic_store(&c->ended, true);
 }
@@ -314,6 +320,7 @@ answer(struct checkpointer *c, int err)
 {
 	struct engine_checkpoint *req;
 
+	c->answers = true;
 	while ((req = TAILQ_FIRST(&c->waiting)) != NULL) {
 		TAILQ_REMOVE(&c->waiting, req, link);
 		req->index = c->header.index;
@@ -322,6 +329,7 @@ answer(struct checkpointer *c, int err)
 		req->took_ns = c->took_ns;
 		req->done(req, err);
 	}
+	c->answers = false;
 }
 
 static void

@@ -41,6 +41,7 @@ struct checkpointer {
 	uint64_t began_ns, took_ns;
 	uint64_t log_before; /* log_bytes when it began */
 	TAILQ_HEAD(, engine_checkpoint) waiting; /* who asked for it */
+	bool answers;	     /* calls them */
 };
 
 /* Before the log is read: what is there already. */

@@ -88,7 +88,8 @@ struct engine_barrier {
 
 /* A checkpoint that somebody waits for. */
 struct engine_checkpoint {
-	/* 0: the rest is valid; -EUCLEAN: the store is damaged; or of the disk. */
+	/* 0: the rest is valid; -EUCLEAN: the store is damaged; or of the disk.  It asks for
+	 * no other one. */
 	void (*done)(struct engine_checkpoint *, int err);
 	uint64_t index, rev; /* the newest that is in it */
 	uint64_t bytes, took_ns;

@@ -6,12 +6,10 @@
 #include "engine/members.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <stdio.h>
 
 #include "base/clock.h"
 #include "base/conf.h"
-#include "base/container.h"
 #include "base/log.h"
 #include "engine/engine_internal.h"
 #include "engine/guests.h"
@@ -20,7 +18,7 @@
 #include "net/net.h"
 #include "tree/tree.h"
 
-static void observe(struct members *);
+static bool may_go_on(struct members *, bool refused, bool is_in_list);
 static void let_go(struct members *, const struct roster *);
 static bool anybody_leaves(const struct roster *);
 static void take(struct members *, struct roster *);
@@ -28,7 +26,6 @@ static bool is_complete(struct members *, const struct roster *);
 static void say_proven(struct members *, const struct group_member_conf *);
 static void use(struct members *, const struct roster *);
 static void say_own(struct members *, const struct roster *);
-static void said_own(struct engine_req *, const struct outcome *);
 
 void
 members_open(struct members *m)
@@ -38,6 +35,7 @@ members_open(struct members *m)
 	int err;
 
 	m->changed = true;
+	m->own = (struct own){.engine = m->engine, .dir = conf->dir, .again = &m->changed};
 	if (conf->key == NULL)
 		return;
 	err = roster_load(conf->dir, &m->saved);
@@ -75,32 +73,6 @@ is_stranger(struct members *m)
 	return m->strange_ns != 0 && now - m->strange_ns > LIMIT_STRANGE_S * NS_PER_S;
 }
 
-static size_t
-data_of(const uint8_t key[32], const char *address, uint8_t ret[32 + 64])
-{
-	memcpy(ret, key, 32);
-	memcpy(ret + 32, address, strlen(address));
-	return 32 + strlen(address);
-}
-
-/* Where a host is, for all. */
-static void
-say(struct members *m, const struct roster_host *h)
-{
-	if (m->saying)
-		return;
-	m->said = *h;
-	m->own = (struct engine_req){.done = said_own, .owner = m,
-	    .command = {.kind = COMMAND_member,
-		.name = slice_str(m->said.name),
-		.node = h->id,
-		.data = slice_of(m->data, data_of(h->key, h->address, m->data))}};
-	engine_stamp(m->engine, &m->own.command);
-	m->saying = engine_submit(m->engine, &m->own) == 0;
-	m->changed = m->changed || !m->saying;
-	m->said_ns = clock_now_ns();
-}
-
 /* Who is reached where he says, and not where the others think: he may not find the leader,
  * and the leader not him.  This host may be the only one that knows it, and moves next. */
 static void
@@ -119,8 +91,8 @@ say_moved(struct members *m)
 			snprintf(h->met, sizeof(h->met), "%s", place);
 			(void)roster_save(group_conf(m->group)->dir, &m->saved);
 		}
-		if (clock_now_ns() - m->said_ns >= NS_PER_S)
-			say(m, &moved); /* one after the other */
+		if (clock_now_ns() - m->own.said_ns >= NS_PER_S)
+			own_say(&m->own, &moved); /* one after the other */
 	}
 }
 
@@ -201,7 +173,7 @@ void
 members_tick(struct members *m, uint32_t level)
 {
 	const struct group_conf *conf = group_conf(m->group);
-	bool seals = level >= LEVEL_SEALED && !m->sealed, strange = is_stranger(m);
+	bool seals = level >= LEVEL_SEALED && !m->sealed, strange = is_stranger(m), old;
 	struct roster r;
 	int err;
 
@@ -216,21 +188,16 @@ members_tick(struct members *m, uint32_t level)
 	    (m->all && !m->changed && !seals && !strange))
 		return;
 	take(m, &r);
-	if (r.at_ns < m->saved.at_ns) {
-		m->changed = false; /* a tree that comes from long ago: it goes on */
-		return;
-	}
-	if (m->sealed && (strange || members_observes(m, conf->self))) {
-		observe(m);
-		if (clock_now_ns() < m->turns_ns || roster_find(&r, conf->self) == NULL)
-			return;
-		/* It leads, maybe, and sees to it that another one can. */
-	} else if (m->sealed && roster_find(&r, conf->self) == NULL) {
-		log_error("engine: this host was removed from its cluster");
-		group_hold(m->group, true);
+	/* A tree that comes from long ago goes on, unless nobody talks to this host. */
+	old = r.at_ns < m->saved.at_ns;
+	if (old && !strange) {
 		m->changed = false;
 		return;
 	}
+	if (m->sealed && !may_go_on(m, strange, roster_find(&r, conf->self) != NULL))
+		return;
+	if (old)
+		return;
 	let_go(m, &r);
 	if (!m->sealed && !is_complete(m, &r))
 		return;
@@ -251,36 +218,65 @@ members_tick(struct members *m, uint32_t level)
 		    "in from now on");
 }
 
-/*
- * Its part is another one.  It leaves the group when nobody counts on its vote any more,
- * while its links are there for what is under way: the next govfsd follows the others.
- * Or they have heard of that before this host, and don't listen to it.
- */
-static void
-observe(struct members *m)
+/* Its links are there for what is under way until nobody counts on its vote any more; or
+ * they have heard of that before this host, and don't listen to it. */
+static bool
+is_needed(struct members *m)
 {
-	const struct group_conf *conf = group_conf(m->group);
-	struct roster r = m->saved;
 	unsigned n;
 
-	if (clock_now_ns() < m->turns_ns || group_term_led(m->group) != 0 ||
-	    group_links(m->group) == NULL || (group_counts_on(m->group, conf->self) &&
-	    group_refused_by(m->group, &n) == 0))
-		return;
-	for (unsigned i = 0; i < r.n; i++)
-		r.hosts[i].observes = r.hosts[i].id == conf->self;
-	if (roster_save(conf->dir, &r) != 0)
-		return; /* at the next tick */
-	log_info("engine: this host observes from now on: it has no vote");
-	m->turns_ns = clock_now_ns() + LIMIT_TURN_AGAIN_S * NS_PER_S;
-	(void)raise(SIGHUP);
+	return group_term_led(m->group) != 0 || group_links(m->group) == NULL ||
+	    (group_counts_on(m->group, engine_self(m->engine)) &&
+	    group_refused_by(m->group, &n) == 0);
+}
+
+/* What this host is to be, as the tree says; false: it is none there. */
+static bool
+find_own_part(const struct members *m, enum host_part *ret)
+{
+	struct store_txn *txn = store_begin(m->engine->store, STORE_READ);
+	struct tree_member t;
+	bool listed = tree_member_get(txn, engine_self(m->engine), &t);
+
+	store_abort(txn);
+	if (listed)
+		*ret = tree_member_part(&t);
+	return listed;
+}
+
+/* As a host of the group, whose list it is among. */
+static bool
+may_go_on(struct members *m, bool refused, bool is_in_list)
+{
+	struct part_view v = {.in_group = true, .refused = refused, .needed = is_needed(m)};
+
+	v.listed = find_own_part(m, &v.part);
+	switch (part_next(&v)) {
+	case PART_STAYS:
+		return true;
+	case PART_TURNS:
+		if (!own_turns(&m->own)) {
+			struct roster r = m->saved;
+
+			own_turn(&m->own, &r, true);
+		}
+		return !own_turns(&m->own) && is_in_list;
+	case PART_WAITS: /* it leads, maybe, and sees to it that another one can */
+		return is_in_list;
+	case PART_OUT:
+		break;
+	}
+	log_error("engine: this host was removed from its cluster");
+	group_hold(m->group, true);
+	m->changed = false;
+	return false;
 }
 
 static bool
 anybody_leaves(const struct roster *r)
 {
 	for (unsigned i = 0; i < r->n; i++) {
-		if (r->hosts[i].leaves)
+		if (r->hosts[i].part == PART_OBSERVES || r->hosts[i].part == PART_LEAVES)
 			return true;
 	}
 	return false;
@@ -326,9 +322,7 @@ take(struct members *m, struct roster *ret)
 			continue;
 		ret->n++;
 		*h = guests_host(id, &t);
-		h->leaves = t.leaves || t.observes;
-		h->turns = t.observes;
-		h->drains = t.drains;
+		h->part = tree_member_part(&t);
 		if (id == group_conf(m->group)->self)
 			take_own(m, h);
 		else
@@ -368,7 +362,7 @@ say_proven(struct members *m, const struct group_member_conf *host)
 		memcpy(key, conf->key->shown, sizeof(key));
 	else if (!net_peer_proven(group_links(m->group), host->id, key))
 		return;
-	c.data = slice_of(data, data_of(key, host->address, data));
+	c.data = slice_of(data, own_data(key, host->address, data));
 	(void)propose_now(m->propose, &c, 1); /* or at the next tick */
 }
 
@@ -423,9 +417,7 @@ use(struct members *m, const struct roster *r)
 
 		list[i].id = r->hosts[i].id;
 		list[i].fixed = conf != NULL && conf->fixed;
-		list[i].leaves = r->hosts[i].leaves;
-		list[i].turns = r->hosts[i].turns;
-		list[i].drains = r->hosts[i].drains;
+		list[i].part = r->hosts[i].part;
 		zone_of(txn, r->hosts[i].name, list[i].zone, sizeof(list[i].zone));
 		memcpy(list[i].name, r->hosts[i].name, sizeof(list[i].name));
 		memcpy(list[i].address, r->hosts[i].address, sizeof(list[i].address));
@@ -453,7 +445,7 @@ let_go(struct members *m, const struct roster *r)
 		    .node = r->hosts[i].id,
 		    .flags = MEMBER_GONE};
 
-		if (r->hosts[i].leaves && !group_has(m->group, r->hosts[i].id))
+		if (r->hosts[i].part == PART_LEAVES && !group_has(m->group, r->hosts[i].id))
 			(void)propose_now(m->propose, &c, 1);
 	}
 }
@@ -473,27 +465,7 @@ say_own(struct members *m, const struct roster *r)
 
 	store_abort(txn);
 	if (!same)
-		say(m, there);
-}
-
-static void
-said_own(struct engine_req *req, const struct outcome *outcome)
-{
-	struct members *m = container_of(req, struct members, own);
-
-	m->saying = false;
-	m->changed = true; /* is it so now? */
-}
-
-bool
-members_observes(const struct members *m, uint64_t host)
-{
-	struct store_txn *txn = store_begin(m->engine->store, STORE_READ);
-	struct tree_member t;
-	bool observes = tree_member_get(txn, host, &t) && t.observes;
-
-	store_abort(txn);
-	return observes;
+		own_say(&m->own, there);
 }
 
 bool

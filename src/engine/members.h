@@ -10,6 +10,7 @@
 #define ENGINE_MEMBERS_H
 
 #include "engine/engine.h"
+#include "engine/own.h"
 #include "engine/propose.h"
 #include "net/roster.h"
 
@@ -24,13 +25,7 @@ struct members {
 	bool all;    /* there is one for each host, on this host's disk */
 	bool sealed; /* links without are refused */
 	struct roster saved;
-	struct engine_req own; /* where this host is, or another one, on its way into the tree */
-	bool saying;
-	struct roster_host said; /* that one, */
-	uint8_t data[32 + 64];	 /* the command's, */
-	uint64_t said_ns;	 /* and when that was */
-	/* This host is to observe: another govfsd begins with that, or is asked again then. */
-	uint64_t turns_ns;
+	struct own own;
 	uint64_t keys_ns;    /* when the others were told of the keys */
 	uint64_t strange_ns; /* since when the others have no such member; 0: they have */
 };
@@ -39,8 +34,6 @@ struct members {
 void members_open(struct members *);
 /* level: of the tree */
 void members_tick(struct members *, uint32_t level);
-/* Does it follow others, and have no part in the group? */
-bool members_observes(const struct members *, uint64_t host);
 /* Is it believed that those are the other one's commands?  Of who follows, or did a
  * moment ago; but not where it may change some places only itself: others' rights would
  * be its own. */

@@ -32,18 +32,6 @@ bounds(uint32_t uid, uint64_t all)
 	    all - all / LIMIT_ROOT_PART};
 }
 
-static void
-note_handles(struct files *fs, uint32_t uid, unsigned n, uint64_t dir,
-    struct slice name, uint64_t ino)
-{
-	struct bounds most = bounds(uid, LIMIT_HANDLES);
-
-	reason_note(dir, name, ino, -ENFILE, "too many files are open on this "
-	    "host, %u by uid %u, who may have %" PRIu64 ", and %u in all, of %"
-	    PRIu64 "; close some first", n, uid, most.own, fs->n_handles,
-	    most.all);
-}
-
 struct account *
 account_take(struct files *fs, fuse_req_t req, uint64_t dir, struct slice name,
     uint64_t ino)
@@ -56,7 +44,10 @@ account_take(struct files *fs, fuse_req_t req, uint64_t dir, struct slice name,
 	HASH_FIND(hh, fs->accounts, &uid, sizeof uid, a);
 	n = a == NULL ? 0 : a->n_handles;
 	if (n >= most.own || fs->n_handles >= most.all) {
-		note_handles(fs, uid, n, dir, name, ino);
+		reason_note(dir, name, ino, -ENFILE, "too many files are open on this "
+		    "host, %u by uid %u, who may have %" PRIu64 ", and %u in all, of %"
+		    PRIu64 "; close some first", n, uid, most.own, fs->n_handles,
+		    most.all);
 		reply_errno(req, -ENFILE);
 		return NULL;
 	}

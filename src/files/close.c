@@ -14,6 +14,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 
+#include "base/container.h"
 #include "base/log.h"
 #include "files/files_internal.h"
 
@@ -51,7 +52,7 @@ flush_close(struct files *fs, fuse_req_t req, struct handle *h, uint64_t owner)
 		h->guest = process;
 	if (n == 0 && caller_dying(f->tid)) {
 		close_killed(fs, h, process);
-		fs->conf.free_ranges(fs->conf.arg, h, owner);
+		fs->conf.free_ranges(fs->locks, h, owner);
 	} else {
 		commit_closed(f, h, owner, process, n);
 		free_ranges(fs, h, owner);
@@ -173,7 +174,7 @@ find_relatives(struct look *l, const struct handle *h, pid_t process)
 static void
 on_looked(struct look *look, bool open)
 {
-	struct doubt *d = (struct doubt *)look;
+	struct doubt *d = container_of(look, struct doubt, look);
 	struct files *fs = d->flusher->files;
 	struct handle *h = d->handle;
 

@@ -10,22 +10,17 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
-#include "base/clock.h"
+#include "base/container.h"
 #include "base/ioctl.h"
-#include "base/metric.h"
 #include "base/reader.h"
 #include "files/files_internal.h"
 
-static void cut_before(struct files *, const struct draft *);
-static void fill_create(struct files *, struct pending *, struct draft *);
-static void fill_write(struct files *, struct pending *, struct draft *);
-static void take_draft(struct files *, struct pending *, struct draft *);
-static void fill_parts(struct files *, struct pending *, struct draft *);
+static void fill_create(struct files *, struct submission *, struct draft *);
+static void fill_write(struct files *, struct submission *, struct draft *);
+static void take_draft(struct files *, struct submission *, struct draft *);
+static void fill_parts(struct files *, struct submission *, struct draft *);
 static void fill_given(struct command *, const struct given *);
 
 bool
@@ -91,7 +86,7 @@ has_parts(struct slice content, struct slice patch)
  * what this host happens to show: the leader is asked first.
  */
 static bool
-may_refresh(struct files *fs, const struct pending *p)
+may_refresh(struct files *fs, const struct submission *p)
 {
 	const struct command *c = &p->ereq.command;
 	struct store_txn *t;
@@ -100,7 +95,7 @@ may_refresh(struct files *fs, const struct pending *p)
 	if ((c->kind != COMMAND_write && c->kind != COMMAND_patch) ||
 	    ((c->flags & WRITE_EXPECT) != 0 && !p->draft->sent.cut) ||
 	    (c->flags & WRITE_KEEP_MTIME) != 0 ||
-	    !requests_is_ttl(fs->rq, c->node))
+	    requests_life(fs->rq, c->node) != LIFE_TTL)
 		return false;
 	t = requests_view(fs->rq);
 	equal = c->kind == COMMAND_write
@@ -113,21 +108,17 @@ may_refresh(struct files *fs, const struct pending *p)
 static void
 on_current(struct engine_barrier *barrier, int err)
 {
-	struct pending *p = (struct pending *)((char *)barrier -
-	    offsetof(struct pending, barrier));
+	struct submission *p = container_of(barrier, struct submission, barrier);
 	struct files *fs = p->arg;
 	struct outcome outcome = {0};
-	struct store_txn *t;
 
 	p->draft->asks = false;
 	if (err != 0 || !may_refresh(fs, p)) {
-		pending_submit(p, &p->draft->cred);
+		submission_send(p, &p->draft->cred);
 		return;
 	}
 	file_refresh(fs, p->ereq.command.node, &outcome.err);
-	t = requests_view(fs->rq);
-	tree_node_get(t, p->ereq.command.node, &outcome.attr);
-	store_abort(t);
+	(void)requests_node(fs->rq, p->ereq.command.node, &outcome.attr);
 	commit_finish(p, &outcome);
 }
 
@@ -153,7 +144,7 @@ commit_start(struct files *fs, struct draft *d)
 {
 	const struct knode *node = d->file->node;
 	bool creates = node->is_deferred && !node->creating;
-	struct pending *p;
+	struct submission *p;
 
 	assert(d->commit == NULL);
 	if (file_dead(node) || (node->is_deferred && node->displaced &&
@@ -175,7 +166,7 @@ commit_start(struct files *fs, struct draft *d)
 		flush_answer(fs, d, d->failed);
 		return;
 	}
-	p = pending_new(fs->rq, fs, NULL, COMMAND_write, commit_finish);
+	p = submission_new(fs->rq, fs, NULL, COMMAND_write, commit_finish);
 	p->is_told = true;
 	p->draft = d;
 	p->ino = node->ino;
@@ -194,7 +185,7 @@ commit_start(struct files *fs, struct draft *d)
 	d->asks = may_refresh(fs, p) &&
 	    engine_barrier(fs->engine, &p->barrier) == 0;
 	if (!d->asks)
-		pending_submit(p, &d->cred);
+		submission_send(p, &d->cred);
 }
 
 /*
@@ -235,7 +226,7 @@ fill_times(struct command *c, const struct draft *draft)
 }
 
 static void
-fill_create(struct files *fs, struct pending *p, struct draft *draft)
+fill_create(struct files *fs, struct submission *p, struct draft *draft)
 {
 	struct command *c = &p->ereq.command;
 	const struct knode *node = draft->file->node;
@@ -244,7 +235,7 @@ fill_create(struct files *fs, struct pending *p, struct draft *draft)
 	c->kind = COMMAND_birth;
 	c->token = draft->token;
 	c->dir = p->parent = d->dir;
-	pending_name(p, d->name, NULL);
+	submission_name(p, d->name, NULL);
 	/* A displaced node's number stays dead in this kernel, and one of an
 	 * ended session is refused by the machine. */
 	c->ino = node->ino;
@@ -267,7 +258,7 @@ fill_create(struct files *fs, struct pending *p, struct draft *draft)
 }
 
 static void
-fill_write(struct files *fs, struct pending *p, struct draft *d)
+fill_write(struct files *fs, struct submission *p, struct draft *d)
 {
 	struct command *c = &p->ereq.command;
 	const struct knode *node = d->file->node;
@@ -299,7 +290,7 @@ fill_write(struct files *fs, struct pending *p, struct draft *d)
  * them it would be in the place of what others append (F3).
  */
 static void
-leave_tail(struct pending *p, struct draft *d, struct buf *ret)
+leave_tail(struct submission *p, struct draft *d, struct buf *ret)
 {
 	buf_init(ret, LIMIT_FILE_MAX);
 	if (d->tail == 0 || p->ereq.command.kind != COMMAND_patch)
@@ -315,7 +306,7 @@ leave_tail(struct pending *p, struct draft *d, struct buf *ret)
  * begins a new draft from it.
  */
 static void
-take_draft(struct files *fs, struct pending *p, struct draft *d)
+take_draft(struct files *fs, struct submission *p, struct draft *d)
 {
 	bool adds = !d->whole;
 	struct version *v;
@@ -348,7 +339,7 @@ take_draft(struct files *fs, struct pending *p, struct draft *d)
 
 /* Paid for as long as it is under way. */
 static void
-fill_parts(struct files *fs, struct pending *p, struct draft *d)
+fill_parts(struct files *fs, struct submission *p, struct draft *d)
 {
 	const struct version *v = p->version;
 	const struct parts *parts = &d->parts;

@@ -7,15 +7,16 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/container.h"
 #include "base/metric.h"
 #include "files/files_internal.h"
 
 static bool created(struct files *, const struct knode *,
     const struct engine_applied *);
-static bool kernel_knows(const struct pending *, const struct outcome *);
-static void committed(struct files *, struct pending *,
+static bool kernel_knows(const struct submission *, const struct outcome *);
+static void note_committed(struct files *, struct submission *,
     const struct outcome *);
-static void failed(struct files *, struct pending *, int err);
+static void note_failed(struct files *, struct submission *, int err);
 
 /*
  * Before the view moves: a deferred create has made its file, or become a write to
@@ -24,9 +25,7 @@ static void failed(struct files *, struct pending *, int err);
 bool
 commit_applied(struct files *fs, const struct engine_applied *a)
 {
-	struct pending *p = (struct pending *)((char *)a->req -
-	    offsetof(struct pending, ereq));
-	const struct knode *node = p->node;
+	const struct knode *node = container_of(a->req, struct submission, ereq)->node;
 
 	if (a->command->kind != COMMAND_birth || node == NULL)
 		return true;
@@ -88,7 +87,7 @@ commit_late(struct files *fs, const struct engine_applied *a)
 }
 
 void
-commit_finish(struct pending *p, const struct outcome *outcome)
+commit_finish(struct submission *p, const struct outcome *outcome)
 {
 	struct files *fs = p->arg;
 	struct draft *d = p->draft;
@@ -106,7 +105,7 @@ commit_finish(struct pending *p, const struct outcome *outcome)
 		/* Sent while the create was on its way to another file. */
 		draft_restore(fs, d, p->version);
 		version_drop(fs, d->account, p->version);
-		pending_free(p);
+		submission_free(p);
 		commit_start(fs, d);
 		return;
 	}
@@ -115,13 +114,13 @@ commit_finish(struct pending *p, const struct outcome *outcome)
 	else if (err == -ENOENT && !node->is_deferred)
 		err = commit_removed(d, p->ereq.command.flags & WRITE_EXPECT);
 	if (err == 0)
-		committed(fs, p, outcome);
+		note_committed(fs, p, outcome);
 	else
-		failed(fs, p, err);
+		note_failed(fs, p, err);
 	if (!kernel_knows(p, outcome))
 		kview_invalidate(fs->kview, node->ino);
 	version_drop(fs, d->account, p->version);
-	pending_free(p);
+	submission_free(p);
 	flush_answer(fs, d, err);
 }
 
@@ -133,7 +132,7 @@ commit_finish(struct pending *p, const struct outcome *outcome)
  * asynchronous WRITE, which the kernel notes before we hear of it.
  */
 static bool
-kernel_knows(const struct pending *p, const struct outcome *outcome)
+kernel_knows(const struct submission *p, const struct outcome *outcome)
 {
 	const struct change *c;
 
@@ -170,7 +169,7 @@ commit_known(struct file *f, pid_t process, const struct outcome *outcome)
 
 /* Is the content another than the draft: does it have others' parts, too? */
 static bool
-has_others(const struct pending *p, const struct outcome *outcome)
+has_others(const struct submission *p, const struct outcome *outcome)
 {
 	const struct draft *d = p->draft;
 
@@ -185,7 +184,7 @@ has_others(const struct pending *p, const struct outcome *outcome)
  * unlinked; and where that has nothing of others, he knows it all (F4).
  */
 static void
-move_on(struct files *fs, const struct pending *p, bool others, uint64_t rev)
+move_on(struct files *fs, const struct submission *p, bool others, uint64_t rev)
 {
 	const struct draft *d = p->draft;
 	struct handle *h;
@@ -204,7 +203,7 @@ move_on(struct files *fs, const struct pending *p, bool others, uint64_t rev)
 }
 
 static void
-committed(struct files *fs, struct pending *p, const struct outcome *outcome)
+note_committed(struct files *fs, struct submission *p, const struct outcome *outcome)
 {
 	struct draft *d = p->draft;
 	uint64_t rev = outcome->attr.ino != 0 ? outcome->attr.rev : 0;
@@ -241,7 +240,7 @@ committed(struct files *fs, struct pending *p, const struct outcome *outcome)
 }
 
 static void
-failed(struct files *fs, struct pending *p, int err)
+note_failed(struct files *fs, struct submission *p, int err)
 {
 	struct draft *d = p->draft;
 	bool written_since = d->generation > p->draft_generation + d->sent.more;

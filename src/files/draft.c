@@ -11,16 +11,14 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "files/files_internal.h"
-#include "tree/tree.h"
 
-static int begin(struct files *, struct handle *);
-static void lay(struct files *, struct handle *);
-static int absorb(struct files *, struct draft *);
-static int extend(struct files *, struct draft *, uint64_t size);
-static void touched(struct files *, struct handle *);
+static int begin_whole(struct files *, struct handle *);
+static void lay_draft(struct files *, struct handle *);
+static int absorb_tail(struct files *, struct draft *);
+static int extend_draft(struct files *, struct draft *, uint64_t size);
+static void note_written(struct files *, struct handle *);
 
 static bool
 same_credentials(const struct credentials *a, const struct credentials *b)
@@ -144,18 +142,27 @@ draft_write(struct files *fs, struct handle *h, const char *bytes, size_t size,
 
 	if (off + size > files_max_size(fs))
 		return -EFBIG;
-	err = begin(fs, h);
+	err = begin_whole(fs, h);
 	if (err == 0 && off + size > d->bytes.len - d->tail)
-		err = absorb(fs, d);
+		err = absorb_tail(fs, d);
 	if (err == 0)
-		err = extend(fs, d, off + size);
+		err = extend_draft(fs, d, off + size);
 	if (err == 0)
 		err = parts_add(fs, d->account, &d->parts, off, off + size);
 	if (err != 0)
 		return err;
 	memcpy(d->bytes.ptr + off, bytes, size);
-	touched(fs, h);
+	note_written(fs, h);
 	return 0;
+}
+
+static uint64_t
+whole_size(struct files *fs, const struct draft *d)
+{
+	if (d->whole)
+		return d->bytes.len;
+	return (d->base != NULL ? d->base->size : file_attr(fs, d->file).size) +
+	    draft_sent(d).len + d->bytes.len;
 }
 
 int
@@ -167,18 +174,18 @@ draft_append(struct files *fs, struct handle *h, const char *bytes, size_t size)
 	int err = 0;
 
 	if (d->given.set != 0) /* that goes with parts */
-		err = begin(fs, h);
+		err = begin_whole(fs, h);
 	else
-		lay(fs, h);
+		lay_draft(fs, h);
 	if (err != 0)
 		return err;
-	end = draft_size(fs, d);
+	end = whole_size(fs, d);
 	if (end + size > files_max_size(fs))
 		return -EFBIG;
 	if (!account_may_hold(fs, d->account, size))
 		return -ENOSPC;
 	if (!adds)
-		err = absorb(fs, d);
+		err = absorb_tail(fs, d);
 	if (err == 0 && !adds && d->whole)
 		err = parts_add(fs, d->account, &d->parts, end, end + size);
 	if (err != 0)
@@ -189,7 +196,7 @@ draft_append(struct files *fs, struct handle *h, const char *bytes, size_t size)
 	account_hold(fs, d->account, size);
 	d->tail += adds ? size : 0;
 	d->parts.added = true;
-	touched(fs, h);
+	note_written(fs, h);
 	return 0;
 }
 
@@ -208,10 +215,10 @@ draft_truncate(struct files *fs, struct handle *h, uint64_t size)
 		buf_reset(&d->bytes);
 		d->whole = true;
 	} else {
-		err = begin(fs, h);
+		err = begin_whole(fs, h);
 	}
 	if (err == 0 && size > d->bytes.len)
-		err = absorb(fs, d);
+		err = absorb_tail(fs, d);
 	if (err != 0)
 		return err;
 	if (size == 0) {
@@ -225,22 +232,13 @@ draft_truncate(struct files *fs, struct handle *h, uint64_t size)
 	} else if (size > d->bytes.len) {
 		d->parts.size = (uint32_t)size;
 	}
-	err = extend(fs, d, size);
+	err = extend_draft(fs, d, size);
 	if (err != 0)
 		return err;
 	account_let_go(fs, d->account, d->bytes.len - (size_t)size);
 	d->bytes.len = (size_t)size;
-	touched(fs, h);
+	note_written(fs, h);
 	return 0;
-}
-
-uint64_t
-draft_size(struct files *fs, const struct draft *d)
-{
-	if (d->whole)
-		return d->bytes.len;
-	return (d->base != NULL ? d->base->size : file_attr(fs, d->file).size) +
-	    draft_sent(d).len + d->bytes.len;
 }
 
 bool
@@ -320,16 +318,17 @@ draft_restore(struct files *fs, struct draft *d, struct version *sent)
 
 /*
  * It lies on what the handle shows: on what is committed, unless it goes over what was
- * read (F4).  Where too much is held, on nothing: it is judged by what is there.
+ * read (F4), and its process has written nothing since.  Where too much is held, on
+ * nothing: it is judged by what is there.
  */
 static void
-lay(struct files *fs, struct handle *h)
+lay_draft(struct files *fs, struct handle *h)
 {
 	struct draft *d = h->draft;
 
 	if (d->base != NULL || d->whole)
 		return;
-	if (!h->has_read)
+	if (!h->has_read || (h->pin != NULL && h->pin->rev < h->base_rev))
 		handle_refresh(fs, h);
 	if (!handle_pin(fs, h))
 		return;
@@ -339,13 +338,13 @@ lay(struct files *fs, struct handle *h)
 
 /* What is written anywhere needs the whole content. */
 static int
-begin(struct files *fs, struct handle *h)
+begin_whole(struct files *fs, struct handle *h)
 {
 	struct draft *d = h->draft;
 
 	if (d->cutter == h && !d->dirty) /* others have written since: not any more */
 		d->whole = d->parts.all = true;
-	lay(fs, h);
+	lay_draft(fs, h);
 	return draft_fill(fs, d);
 }
 
@@ -375,7 +374,7 @@ draft_fill(struct files *fs, struct draft *d)
 
 /* What was appended stays where it is, from now on. */
 static int
-absorb(struct files *fs, struct draft *d)
+absorb_tail(struct files *fs, struct draft *d)
 {
 	size_t end = d->bytes.len, tail = d->tail;
 
@@ -384,7 +383,7 @@ absorb(struct files *fs, struct draft *d)
 }
 
 static int
-extend(struct files *fs, struct draft *d, uint64_t size)
+extend_draft(struct files *fs, struct draft *d, uint64_t size)
 {
 	uint8_t *zeros;
 	size_t by;
@@ -403,7 +402,7 @@ extend(struct files *fs, struct draft *d, uint64_t size)
 }
 
 static void
-touched(struct files *fs, struct handle *h)
+note_written(struct files *fs, struct handle *h)
 {
 	struct draft *d = h->draft;
 

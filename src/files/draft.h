@@ -88,7 +88,7 @@ struct draft {
 	uint64_t n_committed;	/* generation that was committed */
 	struct flush *flushes;	/* who waits for it */
 	/* The commit under way. */
-	struct pending *commit; /* NULL: there is none */
+	struct submission *commit; /* NULL: there is none */
 	bool asks;		/* it isn't sent yet: see may_refresh() */
 	struct sent {
 		struct parts parts; /* what the draft was: parts, */

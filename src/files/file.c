@@ -5,6 +5,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 
 #include "base/carry.h"
@@ -26,6 +27,12 @@ files_new(const struct files_conf *conf)
 	fs->heir.inherit = past_inherit;
 	store_attach(engine_store(fs->engine), &fs->heir);
 	return fs;
+}
+
+void
+files_set_locks(struct files *fs, struct locks *locks)
+{
+	fs->locks = locks;
 }
 
 /* Drafts and handles die with the process. */
@@ -104,13 +111,11 @@ file_handles(const struct knode *node)
 struct attr
 file_attr(struct files *fs, const struct file *f)
 {
-	struct store_txn *t = requests_view(fs->rq);
-	struct attr attr = {0};
+	struct attr attr;
 
-	if (!tree_node_get(t, kview_real(fs->kview, f->node->ino), &attr))
-		attr = (struct attr){0};
-	store_abort(t);
-	return attr;
+	return requests_node(fs->rq, kview_real(fs->kview, f->node->ino), &attr)
+	    ? attr
+	    : (struct attr){0};
 }
 
 static void
@@ -153,7 +158,7 @@ files_carried(struct files *fs)
 			if (d->dirty)
 				flush_keep(fs, d);
 	free(fs->versions.at);
-	fs->versions.at = NULL;
+	memset(&fs->versions, 0, sizeof fs->versions); /* the next process counts anew */
 }
 
 void
@@ -188,17 +193,12 @@ files_max_size(struct files *fs)
 bool
 file_refresh(struct files *fs, uint64_t ino, int *ret_err)
 {
-	struct store_txn *t;
 	struct attr attr;
-	bool is_file;
 
-	if (!requests_is_ttl(fs->rq, ino))
+	/* A directory says what those in it get. */
+	if (requests_life(fs->rq, ino) != LIFE_TTL || !requests_node(fs->rq, ino, &attr) ||
+	    S_ISDIR(attr.mode))
 		return false;
-	t = requests_view(fs->rq);
-	is_file = tree_node_get(t, ino, &attr) && !S_ISDIR(attr.mode);
-	store_abort(t);
-	if (!is_file)
-		return false; /* it says what those in it get */
 	*ret_err = session_refresh(fs->session, ino);
 	return true;
 }

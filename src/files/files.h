@@ -13,15 +13,16 @@
 #include "files/version.h"
 #include "requests/requests.h"
 
+struct locks;
+
 struct files_conf {
 	uv_loop_t *loop;
 	struct requests *rq;
 	struct callers *callers;
 	/* Byte ranges that this owner has locked there are free from now on. */
-	void (*free_ranges)(void *arg, struct handle *, uint64_t owner);
+	void (*free_ranges)(struct locks *, struct handle *, uint64_t owner);
 	/* Does the file stand for who has it open?  NULL: does any? */
-	bool (*is_held)(void *arg, const struct knode *);
-	void *arg;
+	bool (*is_held)(struct locks *, const struct knode *);
 };
 
 /*
@@ -44,6 +45,7 @@ struct file {
 };
 
 struct files *files_new(const struct files_conf *);
+void files_set_locks(struct files *, struct locks *); /* before the first request */
 void files_free(struct files *); /* NULL is fine */
 /* The number of the visible mount: who has a file open is looked for there. */
 void files_mounted(struct files *, int mount_id);
@@ -88,8 +90,7 @@ struct listing {
 	struct buf names;
 };
 struct listing *listing_begin(struct files *, struct handle *);
-void listing_add(struct listing *, uint64_t ino, uint32_t mode,
-    const char *name);
+void listing_add(void *listing, const char *name, uint64_t ino, uint32_t mode);
 bool listing_hold(struct files *, struct handle *);
 void listing_free(struct files *, struct handle *);
 

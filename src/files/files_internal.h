@@ -21,6 +21,7 @@ struct files {
 	struct engine *engine;
 	struct session *session;
 	struct kview *kview;
+	struct locks *locks;  /* that conf's calls are for */
 	int mount_id;	      /* of the visible mount */
 	struct file *known;   /* those that the kernel view has */
 	struct handle *handles[LIMIT_HANDLES];
@@ -52,7 +53,7 @@ struct flusher {
 	struct handle *handle; /* that it is about; NULL: the file */
 	size_t written;	      /* WRITE: its bytes; 0: no WRITE */
 	uint64_t frees;	      /* the byte ranges of that owner then; 0: none */
-	struct pending *then; /* submitted behind them; NULL: none */
+	struct submission *then; /* submitted behind them; NULL: none */
 	bool in_any_case;     /* also when they fail */
 	unsigned n_flushes;   /* that it waits for */
 	int err;	      /* the first of theirs */
@@ -115,7 +116,6 @@ bool flush_has_written(const struct draft *, uint64_t owner);
 /* draft.c */
 struct draft *draft_new(const struct handle *);
 void draft_take(struct draft *, struct handle *); /* it is that handle's, too */
-uint64_t draft_size(struct files *, const struct draft *);
 void draft_set_dirty(struct files *, struct draft *, bool);
 void draft_drop(struct files *, struct draft *);
 int draft_fill(struct files *, struct draft *); /* it is to be the whole content */
@@ -138,7 +138,7 @@ bool commit_needed(const struct draft *);
 void commit_start(struct files *, struct draft *);
 /* What a commit comes to whose file has no name any more. */
 int commit_removed(const struct draft *, bool expected);
-void commit_finish(struct pending *, const struct outcome *); /* committed.c */
+void commit_finish(struct submission *, const struct outcome *); /* committed.c */
 
 /* version.c */
 struct version *version_of_draft(struct draft *); /* takes its bytes */

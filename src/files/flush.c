@@ -7,18 +7,13 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/log.h"
 #include "base/reason.h"
 #include "files/files_internal.h"
-#include "tree/tree.h"
 
 static void conclude(struct flusher *);
-static void on_interrupt(fuse_req_t, void *);
 
 void
 flush_sync(struct files *fs, fuse_req_t req, struct handle *h, size_t written)
@@ -59,7 +54,7 @@ wait_for_file(struct flusher *f, uint64_t ino)
 }
 
 void
-flush_then(struct files *fs, struct pending *p, uint64_t ino, uint64_t ino2)
+flush_then(struct files *fs, struct submission *p, uint64_t ino, uint64_t ino2)
 {
 	struct flusher *f = flusher_new(fs, p->req, NULL);
 
@@ -70,7 +65,7 @@ flush_then(struct files *fs, struct pending *p, uint64_t ino, uint64_t ino2)
 }
 
 void
-flush_then_lock(struct files *fs, struct pending *p, struct handle *h,
+flush_then_lock(struct files *fs, struct submission *p, struct handle *h,
     bool frees)
 {
 	struct flusher *f = flusher_new(fs, p->req, NULL);
@@ -120,10 +115,6 @@ flusher_wait(struct flusher *f, struct draft *d)
 		commit_start(f->files, d);
 }
 
-/*
- * Commands of one session keep their order: what is submitted next comes behind
- * a commit that has been sent, usually in the same entry.
- */
 void
 flusher_follow(struct flusher *f, struct draft *d)
 {
@@ -136,7 +127,7 @@ flusher_follow(struct flusher *f, struct draft *d)
 
 /* Its handles whose RELEASE has come have waited for the commit; it goes with the last. */
 static void
-release(struct files *fs, const struct draft *d)
+release_handles(struct files *fs, const struct draft *d)
 {
 	struct handle *h, *next;
 
@@ -171,7 +162,7 @@ flush_answer(struct files *fs, struct draft *d, int err)
 	if (again)
 		commit_start(fs, d);
 	else
-		release(fs, d);
+		release_handles(fs, d);
 }
 
 int
@@ -192,16 +183,15 @@ flusher_end(struct flusher *f, int err)
 {
 	if (f->err == 0)
 		f->err = err;
-	if (--f->n_flushes == 0) {
+	if (--f->n_flushes == 0)
 		conclude(f);
-	} else if (f->req != NULL) {
-		fuse_req_interrupt_func(f->req, on_interrupt, f);
-	}
+	else if (f->req != NULL)
+		request_note_interrupt(f->req, &f->interrupted);
 }
 
 /* A command that is not to be is answered as if it had been refused. */
 static void
-refuse(struct pending *p, int err)
+refuse_command(struct submission *p, int err)
 {
 	/* Fenced: an ESTALE has nothing to do with names. */
 	const struct outcome outcome = {.err = err, .fenced = true};
@@ -216,36 +206,27 @@ static void
 conclude(struct flusher *f)
 {
 	struct files *fs = f->files;
-	struct pending *then = f->then;
+	struct submission *then = f->then;
 
 	DL_DELETE(fs->flushers, f);
 	if (f->req != NULL)
 		fuse_req_interrupt_func(f->req, NULL, NULL);
 	if (f->frees != 0) {
-		fs->conf.free_ranges(fs->conf.arg, f->handle, f->frees);
+		fs->conf.free_ranges(fs->locks, f->handle, f->frees);
 		f->handle->n_locking--;
 		handle_idle(fs, f->handle);
 	} else if (then != NULL && f->err != 0 && !f->in_any_case) {
-		refuse(then, f->err);
+		refuse_command(then, f->err);
 	} else if (then != NULL) {
 		/* Its create may have become a write to another's file. */
 		then->ereq.command.node = kview_real(fs->kview, then->ino);
-		pending_submit(then, NULL);
+		submission_send(then, NULL);
 	} else if (f->req != NULL && f->err == 0 && f->written > 0) {
 		reply_write(f->req, f->written);
 	} else if (f->req != NULL) {
 		reply_errno(f->req, f->err);
 	}
 	free(f);
-}
-
-static void
-on_interrupt(fuse_req_t req, void *arg)
-{
-	struct flusher *f = arg;
-
-	f->interrupted = true;
-	f->files->rq->interrupts = true;
 }
 
 /*
@@ -258,16 +239,12 @@ commit_interrupts(struct files *fs)
 	struct flusher *f, *next;
 
 	DL_FOREACH_SAFE (fs->flushers, f, next) {
-		if (!f->interrupted)
+		if (!f->interrupted || !request_is_killed(fs->rq, f->tid))
 			continue;
-		if (!caller_killed(f->tid)) {
-			fs->rq->resisting = true;
-			continue;
-		}
 		f->interrupted = false;
 		fuse_req_interrupt_func(f->req, NULL, NULL);
 		if (f->then != NULL) /* (EINTR is what a lock may be told) */
-			refuse(f->then, -EIO);
+			refuse_command(f->then, -EIO);
 		else
 			reply_errno(f->req, -EINTR);
 		f->then = NULL;

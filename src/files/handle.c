@@ -14,7 +14,7 @@
 #include "base/reason.h"
 #include "files/files_internal.h"
 
-static void gone(struct files *, struct handle *);
+static void end_handle(struct files *, struct handle *);
 
 struct handle *
 handle_new(struct files *fs, struct account *account, uint64_t ino, int flags)
@@ -33,9 +33,7 @@ handle_new(struct files *fs, struct account *account, uint64_t ino, int flags)
 	h->ino = ino;
 	h->flags = flags;
 	h->reads = (flags & O_ACCMODE) != O_WRONLY;
-	/* O_TRUNC counts as data, whatever else the handle is for. */
-	h->writes = (flags & O_ACCMODE) != O_RDONLY ||
-	    (flags & O_TRUNC) != 0;
+	h->writes = handle_will_write(flags);
 	buf_init(&h->text, LIMIT_GOV_TEXT);
 	if (!kview_is_outside(ino)) {
 		h->node = kview_use(fs->kview, ino);
@@ -71,7 +69,6 @@ file_dead(const struct knode *node)
 	return node->own_attr && node->attr.nlink == 0 && node->alias == 0;
 }
 
-/* The session that its locks were taken in is over, or may be. */
 bool
 handle_lost(struct files *fs, const struct handle *h)
 {
@@ -111,12 +108,12 @@ handle_idle(struct files *fs, struct handle *h)
 {
 	if (h->released && (h->draft == NULL || h->draft->commit == NULL) &&
 	    h->n_locking == 0)
-		gone(fs, h);
+		end_handle(fs, h);
 }
 
 /* The handle's end.  Without handles nobody will commit a deferred create. */
 static void
-gone(struct files *fs, struct handle *h)
+end_handle(struct files *fs, struct handle *h)
 {
 	const struct knode *node = h->node;
 	const struct deferred *d = node->deferred;

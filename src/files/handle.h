@@ -4,6 +4,7 @@
 #ifndef FILES_HANDLE_H
 #define FILES_HANDLE_H
 
+#include <fcntl.h>
 #include <fuse_lowlevel.h>
 #include <utlist.h>
 
@@ -66,6 +67,12 @@ bool file_dead(const struct knode *);
 /* The session that its locks were taken in is over, or may be. */
 bool handle_lost(struct files *, const struct handle *);
 #define HELPER_FH UINT64_MAX /* the replay helper's; has no handle */
+/* O_TRUNC counts as data, whatever else the handle is for. */
+static inline bool
+handle_will_write(int flags)
+{
+	return (flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC) != 0;
+}
 
 /* flush.c: when a draft becomes a commit */
 void flush_close(struct files *, fuse_req_t, struct handle *, uint64_t owner);
@@ -77,11 +84,11 @@ void flush_last(struct files *, struct handle *); /* a RELEASE begins */
  * written to them here; where that can't be committed, its caller is told so,
  * and nothing happens.
  */
-void flush_then(struct files *, struct pending *, uint64_t ino,
+void flush_then(struct files *, struct submission *, uint64_t ino,
     uint64_t ino2 /* or 0 */);
 /* Submits what changes or frees a lock on the handle's file, behind what its
  * process has written there.  To be told of a failure: flush_owed(). */
-void flush_then_lock(struct files *, struct pending *, struct handle *,
+void flush_then_lock(struct files *, struct submission *, struct handle *,
     bool frees);
 int flush_owed(struct handle *); /* 0, or an errno that is told once */
 /* Its draft has grown. */

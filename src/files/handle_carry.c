@@ -4,10 +4,6 @@
  */
 #include "config.h"
 
-#include <assert.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "base/carry.h"
 #include "files/files_internal.h"
 
@@ -129,10 +125,8 @@ handle_ref_carry(struct files *fs, struct carry *c, struct handle **h)
 void
 handles_carry(struct files *fs, struct carry *c)
 {
-	struct handle *h = NULL;
-	uint64_t ino;
-	uint32_t idx, generation, uid;
-	int flags;
+	struct handle *h = NULL, one;
+	uint32_t uid;
 
 	for (uint32_t i = 0;; i++) {
 		while (!carry_reads(c) && i < LIMIT_HANDLES &&
@@ -142,25 +136,20 @@ handles_carry(struct files *fs, struct carry *c)
 			h = i < LIMIT_HANDLES ? fs->handles[i] : NULL;
 		if (!carry_more(c, h != NULL))
 			break;
-		if (h != NULL) {
-			ino = h->ino;
-			idx = h->idx;
-			generation = h->generation;
-			uid = h->account->uid;
-			flags = h->flags;
-		}
-		carry_u64(c, &ino);
-		carry_u32(c, &idx);
-		carry_u32(c, &generation);
+		one = h != NULL ? *h : (struct handle){0};
+		uid = h != NULL ? h->account->uid : 0;
+		carry_u64(c, &one.ino);
+		carry_u32(c, &one.idx);
+		carry_u32(c, &one.generation);
 		carry_u32(c, &uid);
-		carry_int(c, &flags);
+		carry_int(c, &one.flags);
 		if (carry_reads(c)) {
-			if (ino == 0 || idx >= LIMIT_HANDLES ||
-			    fs->handles[idx] != NULL)
+			if (one.ino == 0 || one.idx >= LIMIT_HANDLES ||
+			    fs->handles[one.idx] != NULL)
 				carry_damaged();
-			fs->next_handle = idx;
-			h = handle_new(fs, account_add(fs, uid), ino, flags);
-			h->generation = generation;
+			fs->next_handle = one.idx;
+			h = handle_new(fs, account_add(fs, uid), one.ino, one.flags);
+			h->generation = one.generation;
 		}
 		handle_carry(fs, c, h);
 		h = NULL;

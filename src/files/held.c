@@ -42,7 +42,7 @@ held_is_shown(struct files *fs, const struct draft *d, uint64_t owner)
 {
 	const struct file *f = d->file;
 
-	return fs->conf.is_held(fs->conf.arg, f->node) ||
+	return fs->conf.is_held(fs->locks, f->node) ||
 	    ((f->has_flock || f->has_ranges) && find_lock(fs, f, d, owner));
 }
 

@@ -7,7 +7,6 @@
 #include "config.h"
 
 #include <assert.h>
-#include <fcntl.h>
 #include <stdlib.h>
 
 #include "base/clock.h"
@@ -32,7 +31,7 @@ flush_keep(struct files *fs, struct draft *d)
 
 	if (d->kept_ns != 0 || (!d->parts.added && !draft_only_given(d) && !d->signs &&
 	    !d->file->has_flock && !d->file->has_ranges &&
-	    !fs->conf.is_held(fs->conf.arg, NULL)))
+	    !fs->conf.is_held(fs->locks, NULL)))
 		return;
 	if (k == NULL) {
 		k = fs->kept = calloc(1, sizeof *k);

@@ -22,8 +22,10 @@ listing_begin(struct files *fs, struct handle *h)
 }
 
 void
-listing_add(struct listing *l, uint64_t ino, uint32_t mode, const char *name)
+listing_add(void *listing, const char *name, uint64_t ino, uint32_t mode)
 {
+	struct listing *l = listing;
+
 	if (l->n == l->cap) {
 		l->cap = l->cap == 0 ? 64 : 2 * l->cap;
 		l->entries = realloc(l->entries, l->cap * sizeof *l->entries);
@@ -75,11 +77,8 @@ listing_carry(struct files *fs, struct carry *c, struct handle *h)
 
 	if (!carry_more(c, l != NULL))
 		return;
-	if (l == NULL) {
-		l = h->listing = calloc(1, sizeof *l);
-		assert(l != NULL);
-		buf_init(&l->names, UINT32_MAX);
-	}
+	if (l == NULL)
+		l = listing_begin(fs, h);
 	e = carry_reads(c) ? NULL : l->entries;
 	while (carry_more(c, e != NULL && e < l->entries + l->n)) {
 		if (e != NULL) {
@@ -93,7 +92,7 @@ listing_carry(struct files *fs, struct carry *c, struct handle *h)
 		carry_u32(c, &mode);
 		carry_text(c, name, sizeof name);
 		if (carry_reads(c))
-			listing_add(l, ino, mode, name);
+			listing_add(l, name, ino, mode);
 	}
 	if (carry_reads(c)) {
 		l->bytes = l->cap * sizeof *l->entries + l->names.cap;

@@ -24,7 +24,7 @@ counted(const struct parts *p)
 
 /* Room for one more; -ENOSPC: too much is held. */
 static int
-grow(struct files *fs, struct account *account, struct parts *p)
+grow_parts(struct files *fs, struct account *account, struct parts *p)
 {
 	unsigned cap = p->cap == 0 ? PARTS_FREE : 2 * p->cap;
 	size_t before = counted(p);
@@ -63,7 +63,7 @@ parts_add(struct files *fs, struct account *account, struct parts *p,
 			p->all = true;
 			return 0;
 		}
-		err = grow(fs, account, p);
+		err = grow_parts(fs, account, p);
 		if (err != 0)
 			return err;
 	}

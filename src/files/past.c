@@ -19,6 +19,7 @@
 
 #include "base/carry.h"
 #include "base/clock.h"
+#include "base/container.h"
 #include "base/metric.h"
 #include "files/files_internal.h"
 
@@ -34,10 +35,8 @@ struct past {
 	UT_hash_handle hh;
 };
 
-static void add(struct files *, struct past *);
-
 static struct past *
-newest(const struct files *fs, uint64_t ino)
+newest_past(const struct files *fs, uint64_t ino)
 {
 	struct past *p;
 
@@ -48,7 +47,7 @@ newest(const struct files *fs, uint64_t ino)
 struct version *
 past_find(const struct files *fs, uint64_t ino, uint64_t rev)
 {
-	struct past *p = newest(fs, ino);
+	struct past *p = newest_past(fs, ino);
 
 	while (p != NULL && p->version->rev != rev)
 		p = p->older;
@@ -56,32 +55,40 @@ past_find(const struct files *fs, uint64_t ino, uint64_t rev)
 }
 
 static void
-count(struct files *fs, uint64_t bytes)
+count_past(struct files *fs, uint64_t bytes)
 {
 	fs->past_bytes = bytes;
 	metric_set(METRIC_past_bytes, (int64_t)bytes);
+}
+
+static void
+add_past(struct files *fs, struct past what)
+{
+	struct past *p = malloc(sizeof *p);
+
+	assert(p != NULL);
+	*p = what;
+	p->older = newest_past(fs, p->ino);
+	if (p->older != NULL)
+		HASH_DEL(fs->past, p->older);
+	HASH_ADD(hh, fs->past, ino, sizeof p->ino, p);
+	if (p->passing)
+		DL_APPEND(fs->passing, p);
+	count_past(fs, fs->past_bytes + p->version->size);
 }
 
 void
 past_inherit(struct machine_heir *heir, const struct attr *old,
     struct slice content, uint64_t rev)
 {
-	struct files *fs = (struct files *)((char *)heir -
-	    offsetof(struct files, heir));
+	struct files *fs = container_of(heir, struct files, heir);
 	const struct knode *node = kview_find(fs->kview, old->ino);
-	struct past *p;
 
 	if (node != NULL)
 		file_get(fs, node)->rewritten_ns = clock_now_ns();
-	if (fs->past_bytes + content.len > LIMIT_PAST_BYTES)
-		return;
-	p = calloc(1, sizeof *p);
-	assert(p != NULL);
-	p->ino = old->ino;
-	p->until = rev;
-	p->version = version_keep(fs, old, content);
-	p->passing = true;
-	add(fs, p);
+	if (fs->past_bytes + content.len <= LIMIT_PAST_BYTES)
+		add_past(fs, (struct past){.ino = old->ino, .until = rev, .passing = true,
+		    .version = version_keep(fs, old, content)});
 }
 
 void
@@ -89,7 +96,6 @@ past_written(struct files *fs, struct draft *d)
 {
 	const struct knode *node = d->file->node;
 	struct attr attr = node->attr;
-	struct past *p;
 
 	if (d->file->handles->next == NULL ||
 	    fs->past_bytes + d->bytes.len > LIMIT_PAST_BYTES)
@@ -99,32 +105,17 @@ past_written(struct files *fs, struct draft *d)
 	kview_set_attr(fs->kview, &attr);
 	kview_invalidate(fs->kview, node->ino);
 	past_forget(fs, node->ino);
-	p = calloc(1, sizeof *p);
-	assert(p != NULL);
-	p->ino = node->ino;
-	p->version = version_keep(fs, &attr, buf_slice(&d->bytes));
-	add(fs, p);
+	add_past(fs, (struct past){.ino = node->ino,
+	    .version = version_keep(fs, &attr, buf_slice(&d->bytes))});
 	draft_drop(fs, d);
 	d->file->rewritten_ns = clock_now_ns();
 	file_written(d->file, d->process, attr.rev - 1, attr.rev);
 }
 
 static void
-add(struct files *fs, struct past *p)
+drop_past(struct files *fs, struct past *p)
 {
-	p->older = newest(fs, p->ino);
-	if (p->older != NULL)
-		HASH_DEL(fs->past, p->older);
-	HASH_ADD(hh, fs->past, ino, sizeof p->ino, p);
-	if (p->passing)
-		DL_APPEND(fs->passing, p);
-	count(fs, fs->past_bytes + p->version->size);
-}
-
-static void
-drop(struct files *fs, struct past *p)
-{
-	struct past *newer = newest(fs, p->ino);
+	struct past *newer = newest_past(fs, p->ino);
 
 	if (newer == p) {
 		HASH_DEL(fs->past, p);
@@ -137,7 +128,7 @@ drop(struct files *fs, struct past *p)
 	}
 	if (p->passing)
 		DL_DELETE(fs->passing, p);
-	count(fs, fs->past_bytes - p->version->size);
+	count_past(fs, fs->past_bytes - p->version->size);
 	version_let_go(p->version);
 	free(p);
 }
@@ -155,7 +146,7 @@ past_pass(struct files *fs)
 		node = kview_find(fs->kview, p->ino);
 		if (node == NULL || !node->own_attr ||
 		    node->attr.rev != p->version->rev) {
-			drop(fs, p);
+			drop_past(fs, p);
 		} else if (node->attr.nlink == 0) {
 			DL_DELETE(fs->passing, p);
 			p->passing = false;
@@ -166,12 +157,12 @@ past_pass(struct files *fs)
 void
 past_forget(struct files *fs, uint64_t ino)
 {
-	struct past *p = newest(fs, ino), *older;
+	struct past *p = newest_past(fs, ino), *older;
 
 	for (; p != NULL; p = older) {
 		older = p->older;
 		if (!p->passing)
-			drop(fs, p);
+			drop_past(fs, p);
 	}
 }
 
@@ -197,22 +188,16 @@ past_target(struct files *fs, uint64_t ino, char ret[LIMIT_SYMLINK + 1])
 }
 
 static void
-one_carry(struct files *fs, struct carry *c, struct past *p)
+past_content_carry(struct files *fs, struct carry *c, const struct past *p)
 {
-	struct past read = {0}, *new;
+	struct past one = p != NULL ? *p : (struct past){0};
 
-	if (p == NULL)
-		p = &read;
-	carry_u64(c, &p->ino);
-	carry_u64(c, &p->until);
-	carry_bool(c, &p->passing);
-	p->version = version_kept_carry(fs, c, p->version);
-	if (!carry_reads(c) || p->version == NULL || p->ino == 0)
-		return;
-	new = malloc(sizeof *new);
-	assert(new != NULL);
-	*new = read;
-	add(fs, new);
+	carry_u64(c, &one.ino);
+	carry_u64(c, &one.until);
+	carry_bool(c, &one.passing);
+	one.version = version_kept_carry(fs, c, one.version);
+	if (carry_reads(c) && one.version != NULL && one.ino != 0)
+		add_past(fs, one);
 }
 
 /* Those of a node oldest first, and so are all that pass. */
@@ -226,12 +211,12 @@ past_carry(struct files *fs, struct carry *c)
 		for (; of != NULL; of = of->older)
 			if (!of->passing) {
 				(void)carry_more(c, true);
-				one_carry(fs, c, of);
+				past_content_carry(fs, c, of);
 			}
 	}
 	p = carry_reads(c) ? NULL : fs->passing;
 	while (carry_more(c, p != NULL)) {
-		one_carry(fs, c, p);
+		past_content_carry(fs, c, p);
 		p = p != NULL ? p->next : NULL;
 	}
 }

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "files/files_internal.h"
-#include "tree/tree.h"
 
 bool
 handle_pin(struct files *fs, struct handle *h)
@@ -49,7 +48,7 @@ file_written(struct file *f, pid_t process, uint64_t before, uint64_t rev)
  * only grown (tail -f).
  */
 static void
-grow(struct files *fs, struct handle *h, uint64_t off)
+read_growth(struct files *fs, struct handle *h, uint64_t off)
 {
 	struct version *newer, *old = h->pin;
 
@@ -67,7 +66,6 @@ grow(struct files *fs, struct handle *h, uint64_t off)
 	}
 }
 
-/* The part of [off, off + size) that bytes at `at` provide. */
 size_t
 read_part(uint64_t at, size_t len, uint64_t off, size_t size, size_t *ret_from)
 {
@@ -116,7 +114,7 @@ is_touched(const struct handle *h)
  * stopped reads on in the same version.
  */
 static int
-committed(struct files *fs, struct handle *h, const struct read *r, pid_t process,
+read_committed(struct files *fs, struct handle *h, const struct read *r, pid_t process,
     struct slice *ret)
 {
 	bool reads_on = r->off != 0 && r->off == h->read_to;
@@ -128,7 +126,7 @@ committed(struct files *fs, struct handle *h, const struct read *r, pid_t proces
 		handle_refused(fs, h, -ENOMEM);
 		return -ENOMEM;
 	}
-	grow(fs, h, r->off);
+	read_growth(fs, h, r->off);
 	*ret = slice_of(h->pin->bytes, h->pin->size);
 	return 0;
 }
@@ -140,7 +138,7 @@ read_parts(struct files *fs, struct handle *h, const struct read *r,
 	struct asker who = {h->draft, 0, caller_was_run_by, credentials_in_group};
 	bool own = h->draft != NULL && h->draft->dirty;
 	size_t at = 0, begin, n;
-	struct view v = {0};
+	struct shown_base v = {0};
 	struct shown s;
 	int n_iov = 0, err = 0;
 
@@ -153,7 +151,7 @@ read_parts(struct files *fs, struct handle *h, const struct read *r,
 		(void)requests_attr(fs->rq, h->ino, &v.attr);
 	}
 	if (!own || !h->draft->whole)
-		err = committed(fs, h, r, who.process, &v.content);
+		err = read_committed(fs, h, r, who.process, &v.content);
 	if (err != 0)
 		return err;
 	shown(&v, h->file->drafts, &who, &s);
@@ -178,7 +176,7 @@ file_shown(struct files *fs, fuse_req_t req, uint64_t ino, const struct handle *
 	const struct knode *node = kview_find(fs->kview, ino);
 	struct asker who = {NULL, 0, caller_was_run_by, credentials_in_group};
 	const struct draft *all = NULL;
-	struct view v;
+	struct shown_base v;
 
 	if (!requests_attr(fs->rq, ino, &v.attr))
 		return false;

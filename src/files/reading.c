@@ -92,6 +92,8 @@ reading_waits(const struct handle *h)
 bool
 reading_changed(const struct handle *h)
 {
+	if (h->draft != NULL && h->draft->dirty)
+		return false; /* it reads its own */
 	return h->file->rewritten_ns != 0 && clock_now_ns() -
 	    h->file->rewritten_ns < LIMIT_READ_MS * NS_PER_MS;
 }

@@ -10,15 +10,15 @@
 #include "files/version.h"
 #include "machine/machine.h"
 
-static const struct draft *find(const struct view *, const struct draft *all,
+static const struct draft *find_draft(const struct shown_base *, const struct draft *all,
     const struct asker *);
 static void shown_attr(const struct draft *, const struct asker *, struct attr *);
 
 void
-shown(const struct view *v, const struct draft *all, const struct asker *who,
+shown(const struct shown_base *v, const struct draft *all, const struct asker *who,
     struct shown *ret)
 {
-	const struct draft *d = find(v, all, who);
+	const struct draft *d = find_draft(v, all, who);
 
 	*ret = (struct shown){.own = d, .attr = v->attr, .parts = {v->content}};
 	if (d == NULL)
@@ -36,7 +36,7 @@ shown(const struct view *v, const struct draft *all, const struct asker *who,
 
 /* Not one that is closed: what was written meanwhile would go with it. */
 static const struct draft *
-find(const struct view *v, const struct draft *all, const struct asker *who)
+find_draft(const struct shown_base *v, const struct draft *all, const struct asker *who)
 {
 	const struct draft *d;
 

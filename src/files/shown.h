@@ -13,7 +13,7 @@
 #include "tree/tree.h"
 
 /* Without drafts. */
-struct view {
+struct shown_base {
 	struct attr attr;     /* as this kernel is shown them */
 	struct slice content; /* what who asks has pinned; for attributes its length
 			       * is enough */
@@ -34,7 +34,7 @@ struct shown {
 };
 
 /* A function of these alone. */
-void shown(const struct view *, const struct draft *all, const struct asker *,
+void shown(const struct shown_base *, const struct draft *all, const struct asker *,
     struct shown *ret);
 
 void given_to(struct attr *, const struct given *);

@@ -50,7 +50,7 @@ version_share(struct version *v, struct account *a)
 }
 
 static void
-unused(struct version *v)
+free_unused(struct version *v)
 {
 	if (v->shares != NULL || v->kept)
 		return;
@@ -77,7 +77,7 @@ version_drop(struct files *fs, struct account *a, struct version *v)
 	fs->held_bytes -= v->size;
 	if (v->file != NULL && v->file->version == v)
 		v->file->version = NULL;
-	unused(v);
+	free_unused(v);
 }
 
 struct version *
@@ -95,7 +95,7 @@ version_of_draft(struct draft *d)
 }
 
 static struct version *
-copy(struct slice content, uint64_t rev)
+copy_content(struct slice content, uint64_t rev)
 {
 	struct version *v = calloc(1, sizeof *v);
 
@@ -117,7 +117,7 @@ version_keep(struct files *fs, const struct attr *attr, struct slice content)
 	struct version *v = file == NULL ? NULL : file->version;
 
 	if (v == NULL || v->rev != attr->rev)
-		v = copy(content, attr->rev);
+		v = copy_content(content, attr->rev);
 	v->kept = true;
 	return v;
 }
@@ -126,7 +126,7 @@ void
 version_let_go(struct version *v)
 {
 	v->kept = false;
-	unused(v);
+	free_unused(v);
 }
 
 /* The revision of the content that the handle is to show; committed has ino 0
@@ -147,7 +147,7 @@ rev_for(struct files *fs, struct store_txn *t, const struct handle *h,
 /* The one that is there already, or a copy that nobody has yet; NULL: this host
  * hasn't that content any more. */
 static struct version *
-find(struct files *fs, struct store_txn *t, const struct handle *h)
+find_content(struct files *fs, struct store_txn *t, const struct handle *h)
 {
 	const struct knode *node = h->node;
 	uint64_t ino = node->alias != 0 ? node->alias : node->ino, rev;
@@ -160,12 +160,12 @@ find(struct files *fs, struct store_txn *t, const struct handle *h)
 	if (v != NULL && v->rev == rev)
 		return v;
 	if (attr.ino != 0 && attr.rev == rev)
-		return copy(tree_content(t, ino), rev);
+		return copy_content(tree_content(t, ino), rev);
 	v = past_find(fs, ino, rev);
 	if (v != NULL)
 		return v;
 	/* Beyond what is kept: sooner too new than none. */
-	return attr.ino != 0 || rev == 0 ? copy(tree_content(t, ino), attr.rev)
+	return attr.ino != 0 || rev == 0 ? copy_content(tree_content(t, ino), attr.rev)
 					 : NULL;
 }
 
@@ -173,7 +173,7 @@ int
 version_get(struct files *fs, struct handle *h, struct version **ret)
 {
 	struct store_txn *t = requests_view(fs->rq);
-	struct version *v = find(fs, t, h);
+	struct version *v = find_content(fs, t, h);
 
 	store_abort(t);
 	if (v == NULL)
@@ -181,7 +181,7 @@ version_get(struct files *fs, struct handle *h, struct version **ret)
 	if (share_of(v, h->account) == NULL && v->size > 0 &&
 	    !(v->shares == NULL ? account_may_hold(fs, h->account, v->size)
 				: account_may_share(h->account, v->size))) {
-		unused(v);
+		free_unused(v);
 		return -ENOMEM;
 	}
 	if (v->shares == NULL) {

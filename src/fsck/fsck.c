@@ -53,14 +53,12 @@ static void read_checkpoint(struct found *, int i);
 static int read_store(struct found *);
 static void store_look(const char *dir, int to);
 static int store_ask(const char *dir, struct store_found *ret);
-static bool goes_on(const struct found *, uint64_t index);
-static bool has_other(const struct found *, int but);
 static void judge_log(struct found *);
 static void judge_damaged_log(struct found *);
 static int leave_word(struct found *);
 static void judge_checkpoint(struct found *, int i);
 static void judge_store(struct found *);
-static void say(struct found *, const char *what, enum fsck_verdict,
+static void say_verdict(struct found *, const char *what, enum fsck_verdict,
     const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 
 int
@@ -286,12 +284,12 @@ static void
 judge_log(struct found *f)
 {
 	if (f->has_log && f->log_good)
-		say(f, "log", FSCK_GOOD, "entries %" PRIu64 " to %" PRIu64,
+		say_verdict(f, "log", FSCK_GOOD, "entries %" PRIu64 " to %" PRIu64,
 		    f->first, f->last);
 	else if (f->has_log || (f->has_store && f->store.applied > 0))
 		judge_damaged_log(f);
 	else
-		say(f, "log", FSCK_GOOD, "there is none yet");
+		say_verdict(f, "log", FSCK_GOOD, "there is none yet");
 }
 
 /* The newest tree that a start can have without the log. */
@@ -324,22 +322,22 @@ judge_damaged_log(struct found *f)
 	err = wal_salvage(dir, tree + 1, NULL, NULL, &s);
 	left = err == 0 ? s.last : tree;
 	if (left == 0) {
-		say(f, "log", FSCK_WRONG, "damaged, %s; " FROM_OTHERS, why);
+		say_verdict(f, "log", FSCK_WRONG, "damaged, %s; " FROM_OTHERS, why);
 		return;
 	}
 	if (s.seen > left)
 		snprintf(lost, sizeof(lost), "the changes of entries %" PRIu64
 		    " to %" PRIu64 " are lost", left + 1, s.seen);
 	if (!f->fsck->repair || (s.seen > left && !f->fsck->accept_loss))
-		say(f, "log", FSCK_WRONG, "damaged, %s; where there are others this "
+		say_verdict(f, "log", FSCK_WRONG, "damaged, %s; where there are others this "
 		    "host takes their tree at its next start; one that is alone has "
 		    "all up to entry %" PRIu64 ", %s: --repair%s has it go on behind "
 		    "that", why, left, lost, s.seen > left ? " --accept-loss" : "");
 	else if ((err = leave_word(f)) != 0)
-		say(f, "log", FSCK_WRONG, "damaged, %s, and %s/" WAL_ANEW " can't be "
+		say_verdict(f, "log", FSCK_WRONG, "damaged, %s, and %s/" WAL_ANEW " can't be "
 		    "written: %s", why, f->fsck->state_dir, strerror(-err));
 	else
-		say(f, "log", FSCK_MENDED, "it was damaged, %s; the next start keeps it "
+		say_verdict(f, "log", FSCK_MENDED, "it was damaged, %s; the next start keeps it "
 		    "aside, and begins a new one behind entry %" PRIu64 ", %s", why,
 		    left, lost);
 }
@@ -368,19 +366,19 @@ judge_checkpoint(struct found *f, int i)
 	checkpoints_path(f->fsck->state_dir, f->kept[i].index, path);
 	snprintf(what, sizeof(what), "checkpoint %016" PRIx64, f->kept[i].index);
 	if (f->whole[i])
-		say(f, what, FSCK_GOOD, "whole, up to entry %" PRIu64,
+		say_verdict(f, what, FSCK_GOOD, "whole, up to entry %" PRIu64,
 		    f->kept[i].index);
 	else if (!has_other(f, i))
-		say(f, what, FSCK_WRONG, "damaged, %s; it stays, since nothing else "
+		say_verdict(f, what, FSCK_WRONG, "damaged, %s; it stays, since nothing else "
 		    "here leads to the tree", f->why[i]);
 	else if (!f->fsck->repair)
-		say(f, what, FSCK_WRONG, "damaged, %s; nothing is lost with it: "
+		say_verdict(f, what, FSCK_WRONG, "damaged, %s; nothing is lost with it: "
 		    "--repair removes it", f->why[i]);
 	else if (unlink(path) != 0)
-		say(f, what, FSCK_WRONG, "damaged, and can't be removed: %s",
+		say_verdict(f, what, FSCK_WRONG, "damaged, and can't be removed: %s",
 		    strerror(errno));
 	else
-		say(f, what, FSCK_MENDED, "removed, it was damaged: %s", f->why[i]);
+		say_verdict(f, what, FSCK_MENDED, "removed, it was damaged: %s", f->why[i]);
 }
 
 static void
@@ -390,35 +388,35 @@ judge_store(struct found *f)
 	int dir_fd;
 
 	if (!f->has_store && (!f->has_log || f->anew || has_other(f, -1))) {
-		say(f, "tree", FSCK_GOOD, "the next start builds it anew");
+		say_verdict(f, "tree", FSCK_GOOD, "the next start builds it anew");
 	} else if (!f->has_store) {
-		say(f, "tree", FSCK_WRONG, "nothing here leads to it; " FROM_OTHERS);
+		say_verdict(f, "tree", FSCK_WRONG, "nothing here leads to it; " FROM_OTHERS);
 	} else if (f->store.good && (goes_on(f, f->store.applied) ||
 	    !f->has_log || !f->log_good)) {
-		say(f, "tree", FSCK_GOOD, "sound, revision %" PRIu64 ", entry %"
+		say_verdict(f, "tree", FSCK_GOOD, "sound, revision %" PRIu64 ", entry %"
 		    PRIu64, f->store.rev, f->store.applied);
 	} else if (f->store.good) {
-		say(f, "tree", FSCK_WRONG, "sound, up to entry %" PRIu64 ", from "
+		say_verdict(f, "tree", FSCK_WRONG, "sound, up to entry %" PRIu64 ", from "
 		    "which the log doesn't go on; " FROM_OTHERS,
 		    f->store.applied);
 	} else if (!f->anew && !has_other(f, -1)) {
-		say(f, "tree", FSCK_WRONG, "damaged, %s; it stays, since nothing "
+		say_verdict(f, "tree", FSCK_WRONG, "damaged, %s; it stays, since nothing "
 		    "else here leads to it", f->store.why);
 	} else if (!f->fsck->repair) {
-		say(f, "tree", FSCK_WRONG, "damaged, %s; nothing is lost with it: "
+		say_verdict(f, "tree", FSCK_WRONG, "damaged, %s; nothing is lost with it: "
 		    "--repair has the next start build it anew", f->store.why);
 	} else {
 		snprintf(dir, sizeof(dir), "%s/store", f->fsck->state_dir);
 		dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 		trust_clear(dir_fd);
 		(void)close(dir_fd);
-		say(f, "tree", FSCK_MENDED, "it was damaged, %s; the next start "
+		say_verdict(f, "tree", FSCK_MENDED, "it was damaged, %s; the next start "
 		    "builds it anew", f->store.why);
 	}
 }
 
 static void
-say(struct found *f, const char *what, enum fsck_verdict verdict,
+say_verdict(struct found *f, const char *what, enum fsck_verdict verdict,
     const char *fmt, ...)
 {
 	char text[ARCHIVE_WHY_BYTES + 512];

@@ -10,7 +10,6 @@
 #include <fnmatch.h>
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -18,6 +17,7 @@
 #include "backup/file.h"
 #include "base/clock.h"
 #include "base/limits.h"
+#include "fsck/fsck.h"
 #include "gov/tarfile.h"
 #include "gov/whole.h"
 
@@ -34,14 +34,14 @@ struct transfer {
 
 static int	backup_run(const struct gov_args *);
 static int	verify(const struct gov_args *, const char *path);
-static int	make(const struct gov_args *, const char *path, bool is_dir,
+static int	make_backup(const struct gov_args *, const char *path, bool is_dir,
 		    uint64_t n_keep);
 static int	make_once(const struct gov_place *, const char *path, bool is_dir,
 		    struct transfer *, struct load_facts *);
-static int	begin(const char *path, bool is_dir, time_t, struct transfer *);
-static int	receive(struct transfer *, uint64_t n_nodes,
+static int	open_backup(const char *path, bool is_dir, time_t, struct transfer *);
+static int	receive_backup(struct transfer *, uint64_t n_nodes,
 		    struct load_facts *);
-static ssize_t	take(void *, void *, size_t);
+static ssize_t	take_received(void *, void *, size_t);
 static void	tell_daemon(const struct gov_place *, const struct load_facts *);
 static const char *bad_name(const char *path);
 
@@ -79,7 +79,7 @@ backup_run(const struct gov_args *args)
 	bool is_dir;
 
 	if (args->value[OPT_VERIFY] != NULL)
-		return whole_is(path) ? whole_verify(args, path) : verify(args, path);
+		return fsck_is_archive(path) ? whole_verify(args, path) : verify(args, path);
 	if (keep != NULL && (!gov_parse_rev(keep, &n_keep) || n_keep == 0))
 		return gov_usage("--keep %s: not a number above 0", keep);
 	is_dir = stat(path, &st) == 0 && S_ISDIR(st.st_mode);
@@ -90,7 +90,7 @@ backup_run(const struct gov_args *args)
 		    "directory", path) : whole_make(args, args->value[OPT_MOUNT], path);
 	if (!is_dir && (why = bad_name(path)) != NULL)
 		return gov_usage("%s: %s", path, why);
-	return make(args, path, is_dir, n_keep);
+	return make_backup(args, path, is_dir, n_keep);
 }
 
 /* The name says what it is: tar(1) believes it. */
@@ -114,17 +114,13 @@ verify(const struct gov_args *args, const char *path)
 	struct load_facts facts;
 	int code = tarfile_read(path, NULL, NULL, &facts);
 
-	if (code != EXIT_OK)
-		return code;
-	if (args->json)
-		gov_print_json(tarfile_json(path, &facts));
-	else
-		tarfile_print(path, &facts);
-	return EXIT_OK;
+	if (code == EXIT_OK)
+		tarfile_tell(args, path, &facts);
+	return code;
 }
 
 static int
-make(const struct gov_args *args, const char *path, bool is_dir, uint64_t n_keep)
+make_backup(const struct gov_args *args, const char *path, bool is_dir, uint64_t n_keep)
 {
 	static struct transfer t;
 	struct load_facts facts;
@@ -145,10 +141,7 @@ make(const struct gov_args *args, const char *path, bool is_dir, uint64_t n_keep
 	gov_place_fini(&place);
 	if (code != EXIT_OK || strcmp(path, "-") == 0)
 		return code;
-	if (args->json)
-		gov_print_json(tarfile_json(t.path, &facts));
-	else
-		tarfile_print(t.path, &facts);
+	tarfile_tell(args, t.path, &facts);
 	/* Old ones go only where there is a new one. */
 	if (n_keep > 0 && (err = file_rotate(t.path, n_keep)) != 0)
 		return gov_fail("%s: an old backup: %s", path, strerror(-err));
@@ -165,9 +158,9 @@ make_once(const struct gov_place *place, const char *path, bool is_dir, struct t
 	*t = (struct transfer){ 0 };
 	t->fd = gov_stream(place, json_pack("{s:s}", "request", "backup"), &reply);
 	if (t->fd != -1)
-		code = begin(path, is_dir, gov_int(reply, "seconds"), t);
+		code = open_backup(path, is_dir, gov_int(reply, "seconds"), t);
 	if (code == EXIT_OK)
-		code = receive(t, gov_int(reply, "nodes"), ret);
+		code = receive_backup(t, gov_int(reply, "nodes"), ret);
 	json_decref(reply);
 	if (code != EXIT_OK)
 		outfile_abort(t->out);
@@ -178,7 +171,7 @@ make_once(const struct gov_place *place, const char *path, bool is_dir, struct t
 
 /* The file; in a directory it is named after the time of what it holds. */
 static int
-begin(const char *path, bool is_dir, time_t when, struct transfer *t)
+open_backup(const char *path, bool is_dir, time_t when, struct transfer *t)
 {
 	char name[FILE_NAME_BYTES] = "";
 	int err;
@@ -193,10 +186,10 @@ begin(const char *path, bool is_dir, time_t when, struct transfer *t)
 }
 
 static int
-receive(struct transfer *t, uint64_t n_nodes, struct load_facts *ret)
+receive_backup(struct transfer *t, uint64_t n_nodes, struct load_facts *ret)
 {
 	uint64_t until_ns = clock_now_ns() + LIMIT_BACKUP_IDLE * NS_PER_S;
-	struct load *load = load_open(take, t);
+	struct load *load = load_open(take_received, t);
 	struct load_entry e;
 	bool again;
 	int err;
@@ -222,7 +215,7 @@ receive(struct transfer *t, uint64_t n_nodes, struct load_facts *ret)
 
 /* Whatever comes is in the file before it is looked at. */
 static ssize_t
-take(void *transfer, void *to, size_t len)
+take_received(void *transfer, void *to, size_t len)
 {
 	struct transfer *t = transfer;
 	ssize_t n;

@@ -12,13 +12,11 @@
 #include <unistd.h>
 
 #include "base/buf.h"
-#include "base/limits.h"
 #include "gov/gov.h"
 
 static int	cat_run(const struct gov_args *);
 static int	cat_one(const struct gov_args *, const char *);
 static int	barrier_for(const struct gov_args *, const char *);
-static int	read_file(const char *, struct buf *);
 static int	print_file_json(const char *, struct buf *);
 
 enum { OPT_STRICT };
@@ -51,14 +49,17 @@ static int
 cat_one(const struct gov_args *args, const char *path)
 {
 	struct buf data;
-	int err, code = EXIT_OK;
+	int fd, err, code = EXIT_OK;
 
 	if (args->value[OPT_STRICT] != NULL)
 		code = barrier_for(args, path);
 	if (code != EXIT_OK)
 		return code;
 	buf_init(&data, 64u << 20);
-	err = read_file(path, &data);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	err = fd == -1 ? -errno : gov_read(fd, &data);
+	if (fd != -1)
+		close(fd);
 	if (err != 0)
 		code = gov_fail_errno(path, err);
 	else if (args->json)
@@ -74,14 +75,12 @@ cat_one(const struct gov_args *args, const char *path)
 static int
 barrier_for(const struct gov_args *args, const char *path)
 {
-	struct gov_place place;
 	char *copy, *dir;
 	uint64_t rev;
 	int err;
 
-	if (!gov_find(args, path, &place))
+	if (!gov_is_in_tree(args, path))
 		return EXIT_FAILED;
-	gov_place_fini(&place);
 	dir = copy = strdup(path);
 	if (copy == NULL)
 		return gov_fail_errno(path, -ENOMEM);
@@ -92,28 +91,6 @@ barrier_for(const struct gov_args *args, const char *path)
 	    strcmp(dir, ".") != 0);
 	free(copy);
 	return err == 0 ? EXIT_OK : gov_fail_barrier(path, err);
-}
-
-/* To the end of file, whatever its size is said to be (govfs-consistency(7)
- * F1). */
-static int
-read_file(const char *path, struct buf *ret)
-{
-	char block[65536];
-	ssize_t n;
-	int fd, err = 0;
-
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd == -1)
-		return -errno;
-	while (err == 0 && (n = read(fd, block, sizeof(block))) != 0) {
-		if (n > 0)
-			buf_raw(ret, block, n);
-		else if (errno != EINTR)
-			err = -errno;
-	}
-	close(fd);
-	return err != 0 ? err : buf_error(ret);
 }
 
 /* "content" when it is text; base64 of what isn't would need a library: hex. */

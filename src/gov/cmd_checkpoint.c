@@ -27,10 +27,8 @@ checkpoint_run(const struct gov_args *args)
 	if (!gov_find(args, args->argc > 0 ? args->argv[0] : NULL, &place))
 		return EXIT_FAILED;
 	/* A big tree takes longer than any other answer. */
-	if (gov_attend(&place, &code)) {
-		gov_place_fini(&place);
+	if (gov_attend(&place, &code))
 		return code;
-	}
 	reply = gov_request(&place, json_pack("{s:s}", "request",
 	    "checkpoint"));
 	gov_place_fini(&place);

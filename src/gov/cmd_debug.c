@@ -12,20 +12,20 @@
 
 static int	debug_run(const struct gov_args *);
 static json_t  *fault_request(const struct gov_args *);
-static int	print_fault(const struct gov_args *, json_t *);
-static int	print_digest(const struct gov_args *, json_t *);
-static int	print_text(const struct gov_args *, json_t *);
+static void	print_fault(json_t *);
+static void	print_digest(json_t *);
+static void	print_reply_text(json_t *);
 
 /* PATH is the mount whose daemon is asked; the operands follow the name. */
 static const struct topic {
 	const char *name;
 	int max_args;
-	int (*print)(const struct gov_args *, json_t *);
+	void (*print)(json_t *);
 } topics[] = {
 	{ "digest", 0, print_digest },
-	{ "dump", 0, print_text },
+	{ "dump", 0, print_reply_text },
 	{ "fault", 2, print_fault },
-	{ "metrics", 0, print_text },
+	{ "metrics", 0, print_reply_text },
 };
 
 enum { OPT_MOUNT };
@@ -46,6 +46,7 @@ debug_run(const struct gov_args *args)
 {
 	const struct topic *t = NULL;
 	json_t *request, *reply;
+	int code = EXIT_OK;
 
 	for (size_t i = 0; i < sizeof(topics) / sizeof(*t); i++)
 		if (strcmp(topics[i].name, args->argv[0]) == 0)
@@ -58,7 +59,16 @@ debug_run(const struct gov_args *args)
 	reply = gov_ask(args, args->value[OPT_MOUNT], request);
 	if (reply == NULL)
 		return EXIT_FAILED;
-	return t->print(args, reply);
+	/* A tree that contradicts itself is a failure for scripts too. */
+	if (t->print == print_digest && strcmp(gov_str(reply, "check"), "ok") != 0)
+		code = EXIT_FAILED;
+	if (args->json) {
+		gov_print_json(reply);
+		return code;
+	}
+	t->print(reply);
+	json_decref(reply);
+	return code;
 }
 
 static json_t *
@@ -82,48 +92,25 @@ fault_request(const struct gov_args *args)
 }
 
 /* Setting one says nothing; listing shows all. */
-static int
-print_fault(const struct gov_args *args, json_t *reply)
+static void
+print_fault(json_t *reply)
 {
 	const char *name;
 	json_t *value;
 
-	if (args->json) {
-		gov_print_json(reply);
-		return EXIT_OK;
-	}
 	json_object_foreach(reply, name, value)
-		printf("%s %lld\n", name,
-		    (long long)json_integer_value(value));
-	json_decref(reply);
-	return EXIT_OK;
+		printf("%s %lld\n", name, (long long)json_integer_value(value));
 }
 
-/* A tree that contradicts itself is a failure for scripts too. */
-static int
-print_digest(const struct gov_args *args, json_t *reply)
+static void
+print_digest(json_t *reply)
 {
-	int code = strcmp(gov_str(reply, "check"), "ok") == 0 ? EXIT_OK :
-	    EXIT_FAILED;
-
-	if (args->json) {
-		gov_print_json(reply);
-		return code;
-	}
 	printf("%lld %s %s\n", gov_int(reply, "rev"), gov_str(reply, "digest"),
 	    gov_str(reply, "check"));
-	json_decref(reply);
-	return code;
 }
 
-static int
-print_text(const struct gov_args *args, json_t *reply)
+static void
+print_reply_text(json_t *reply)
 {
-	if (args->json) {
-		gov_print_json(reply);
-		return EXIT_OK;
-	}
 	fputs(gov_str(reply, "text"), stdout);
-	json_decref(reply);
-	return EXIT_OK;
 }

@@ -12,7 +12,7 @@
 #include "gov/gov.h"
 
 static int	fsck_main(const struct gov_args *);
-static void	print(void *, const char *, enum fsck_verdict, const char *);
+static void	print_verdict(void *, const char *, enum fsck_verdict, const char *);
 
 enum { OPT_REPAIR, OPT_ACCEPT_LOSS };
 
@@ -40,7 +40,7 @@ fsck_main(const struct gov_args *args)
 	const struct fsck fsck = { .state_dir = args->argv[0],
 		.repair = args->value[OPT_REPAIR] != NULL,
 		.accept_loss = args->value[OPT_ACCEPT_LOSS] != NULL,
-		.say = print,
+		.say = print_verdict,
 		.ctx = (void *)(uintptr_t)args };
 	int worst;
 
@@ -55,7 +55,7 @@ fsck_main(const struct gov_args *args)
 }
 
 static void
-print(void *ctx, const char *what, enum fsck_verdict verdict, const char *text)
+print_verdict(void *ctx, const char *what, enum fsck_verdict verdict, const char *text)
 {
 	static const char *const words[] = { [FSCK_GOOD] = "good",
 		[FSCK_MENDED] = "mended", [FSCK_WRONG] = "wrong" };

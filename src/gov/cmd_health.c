@@ -12,7 +12,7 @@
 #include "gov/gov.h"
 
 static int	health_run(const struct gov_args *);
-static void	print(const json_t *);
+static void	print_findings(const json_t *);
 
 enum { WARNING = 1, CRITICAL = 2, UNKNOWN = 3 };
 
@@ -44,13 +44,13 @@ health_run(const struct gov_args *args)
 		gov_print_json(reply);
 		return code;
 	}
-	print(reply);
+	print_findings(reply);
 	json_decref(reply);
 	return code;
 }
 
 static void
-print(const json_t *reply)
+print_findings(const json_t *reply)
 {
 	const json_t *findings = json_object_get(reply, "findings");
 	const json_t *first = json_array_get(findings, 0);

@@ -9,7 +9,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -17,6 +16,7 @@
 #include "base/conf.h"
 #include "base/hex.h"
 #include "base/identity.h"
+#include "fsck/fsck.h"
 #include "gov/gov.h"
 #include "gov/tarfile.h"
 #include "gov/whole.h"
@@ -25,7 +25,6 @@
 
 static int	init_run(const struct gov_args *);
 static int	made_before(const struct gov_args *, const char *state);
-static bool	wants_conf(const struct gov_args *);
 static const char *conf_path(const struct gov_args *);
 static int	identity_from(const struct gov_args *, struct identity *);
 static int	conf_write(const struct gov_args *, const char *,
@@ -36,7 +35,7 @@ static int	was_lost(const char *conf);
 static int	make_key(const char *state);
 static int	check_dir(const char *state);
 static int	leave_backup(const char *from, const char *state);
-static int	report(const struct gov_args *, const struct identity *,
+static int	print_new_host(const struct gov_args *, const struct identity *,
 		    const char *state);
 
 enum { OPT_CONF, OPT_NAME, OPT_LISTEN, OPT_CLUSTER, OPT_MEMBERS, OPT_ID,
@@ -89,7 +88,7 @@ init_run(const struct gov_args *args)
 		code = check_dir(state);
 	import_forget(state); /* what a try that failed has left */
 	whole_forget(state);
-	if (code == EXIT_OK && from != NULL && whole_is(from) &&
+	if (code == EXIT_OK && from != NULL && fsck_is_archive(from) &&
 	    args->value[OPT_MEMBERS] != NULL)
 		code = gov_usage("--members: with its history a tree is one host's at first: "
 		    "the others come by gov invite and gov join");
@@ -108,7 +107,7 @@ init_run(const struct gov_args *args)
 	if (code == EXIT_OK)
 		code = make_key(state);
 	if (code == EXIT_OK)
-		code = report(args, &id, state);
+		code = print_new_host(args, &id, state);
 	if (code == EXIT_OK) {
 		(void)gov_start_host(state);
 		return code;
@@ -183,7 +182,7 @@ leave_backup(const char *from, const char *state)
 
 	if (stat(from, &st) == 0 && !S_ISREG(st.st_mode))
 		return gov_usage("%s: say --from FILE: a backup, which is read twice", from);
-	if (whole_is(from))
+	if (fsck_is_archive(from))
 		return whole_leave(from, state);
 	if (tarfile_read(from, NULL, NULL, &facts) != EXIT_OK)
 		return EXIT_FAILED;
@@ -242,7 +241,7 @@ identity_from(const struct gov_args *args, struct identity *ret)
 
 /* "a=1f@10.0.0.1:7440,b=..." as the lines of [members]. */
 static void
-print_members(FILE *f, const char *list)
+print_conf_members(FILE *f, const char *list)
 {
 	size_t n, name, id;
 
@@ -278,7 +277,7 @@ print_conf(const struct gov_args *args, const struct identity *id, FILE *f)
 		fprintf(f, "\n[cluster]\nid = %s\n", hex);
 	}
 	if (args->value[OPT_MEMBERS] != NULL)
-		print_members(f, args->value[OPT_MEMBERS]);
+		print_conf_members(f, args->value[OPT_MEMBERS]);
 	return fflush(f) == EOF || fsync(fileno(f)) == -1 ? -errno : 0;
 }
 
@@ -365,7 +364,7 @@ conf_check(const char *path, struct identity *id)
 }
 
 static int
-report(const struct gov_args *args, const struct identity *id,
+print_new_host(const struct gov_args *args, const struct identity *id,
     const char *state)
 {
 	char cluster[2 * sizeof(id->cluster) + 1], member[17];

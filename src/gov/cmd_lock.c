@@ -150,7 +150,7 @@ on_alarm(int number)
 }
 
 static int
-make_dir(const struct target *t)
+make_lock_dir(const struct target *t)
 {
 	uint64_t rev;
 
@@ -166,7 +166,7 @@ make_dir(const struct target *t)
 static int
 try_lock(const struct target *t, int how, int *ret)
 {
-	int fd, err = make_dir(t);
+	int fd, err = make_lock_dir(t);
 
 	if (err != 0)
 		return err;
@@ -248,7 +248,7 @@ find_holder(const struct target *t, const struct gov_args *args, char *ret, size
 
 /* 0, or what to exit with. */
 static int
-take(const struct target *t, const struct gov_args *args, int *ret)
+take_lock(const struct target *t, const struct gov_args *args, int *ret)
 {
 	struct sigaction action = {.sa_handler = on_alarm};
 	const char *seconds = args->value[OPTION_WAIT];
@@ -287,20 +287,9 @@ run_locked(const struct target *t, const struct gov_args *args)
 	if (!parse_steps(how != NULL ? how : KILL_DEFAULT, &steps))
 		return gov_usage("--kill=%s: signals and waits, as in %s", how,
 		    KILL_DEFAULT);
-	code = take(t, args, &fd);
+	code = take_lock(t, args, &fd);
 	return code != 0 ? code :
 	    guard_run(t->path, fd, args->argv + 1, &steps);
-}
-
-/* Elsewhere it would be a lock of this host alone, and no lease. */
-static bool
-in_govfs(const char *path, const struct gov_args *args)
-{
-	struct gov_place place;
-	bool found = gov_find(args, path, &place);
-
-	gov_place_fini(&place);
-	return found;
 }
 
 static int
@@ -308,7 +297,8 @@ lock_run(const struct gov_args *args)
 {
 	const struct target t = {.path = args->argv[0]};
 
-	if (!in_govfs(t.path, args))
+	/* Elsewhere it would be a lock of this host alone, and no lease. */
+	if (!gov_is_in_tree(args, t.path))
 		return EXIT_FAILED;
 	return run_locked(&t, args);
 }
@@ -324,7 +314,7 @@ elect_run(const struct gov_args *args)
 		return gov_usage("elect '%s': a name, not a path",
 		    args->argv[0]);
 	t.mount = mount != NULL ? mount : GOV_MOUNT_DEFAULT;
-	if (!in_govfs(t.mount, args))
+	if (!gov_is_in_tree(args, t.mount))
 		return EXIT_FAILED;
 	snprintf(dir, sizeof dir, "%s/locks/elect", t.mount);
 	snprintf(path, sizeof path, "%s/%s", dir, args->argv[0]);

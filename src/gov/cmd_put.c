@@ -27,9 +27,8 @@ struct condition {
 };
 
 static int	put_run(const struct gov_args *);
-static int	read_all(struct buf *);
 static int	make_parents(const char *);
-static int	put_file(const char *, const struct condition *, struct slice,
+static int	put_content(const char *, const struct condition *, struct slice,
 		    uint64_t *);
 static int	put_failed(const struct gov_args *, const char *, int);
 
@@ -63,7 +62,6 @@ put_run(const struct gov_args *args)
 	const char *token = args->value[OPT_TOKEN];
 	struct condition only = { .if_rev = if_rev != NULL };
 	uint64_t rev;
-	struct gov_place place;
 	struct buf data;
 	json_t *obj;
 	int err;
@@ -75,20 +73,19 @@ put_run(const struct gov_args *args)
 		return gov_usage("--token %s: not a token", token);
 	/* All of it before the file is touched: a broken pipe writes nothing. */
 	buf_init(&data, LIMIT_FILE_MAX);
-	err = read_all(&data);
+	err = gov_read(STDIN_FILENO, &data);
 	if (err != 0) {
 		buf_fini(&data);
-		return gov_fail_errno("standard input", err);
+		return gov_fail_errno("standard input", err == -EMSGSIZE ? -EFBIG : err);
 	}
-	if (!gov_find(args, path, &place)) {
+	if (!gov_is_in_tree(args, path)) {
 		buf_fini(&data);
 		return EXIT_FAILED;
 	}
-	gov_place_fini(&place);
 	if (args->value[OPT_PARENTS] != NULL)
 		err = make_parents(path);
 	if (err == 0)
-		err = put_file(path, &only, buf_slice(&data), &rev);
+		err = put_content(path, &only, buf_slice(&data), &rev);
 	buf_fini(&data);
 	if (err != 0)
 		return put_failed(args, path, err);
@@ -101,25 +98,6 @@ put_run(const struct gov_args *args)
 		printf("%" PRIu64 "\n", rev);
 	}
 	return EXIT_OK;
-}
-
-static int
-read_all(struct buf *data)
-{
-	char block[65536];
-	ssize_t n;
-
-	while ((n = read(STDIN_FILENO, block, sizeof(block))) != 0) {
-		if (n == -1 && errno == EINTR)
-			continue;
-		if (n == -1)
-			return -errno;
-		buf_raw(data, block, n);
-		if (buf_error(data) != 0)
-			return buf_error(data) == -EMSGSIZE ? -EFBIG :
-			    buf_error(data);
-	}
-	return 0;
 }
 
 static int
@@ -148,7 +126,7 @@ make_parents(const char *path)
  * conditional on.
  */
 static int
-open_file(const char *path, bool if_rev, uint64_t expect)
+open_target(const char *path, bool if_rev, uint64_t expect)
 {
 	int flags = O_WRONLY | O_CLOEXEC;
 	struct stat st;
@@ -166,13 +144,13 @@ open_file(const char *path, bool if_rev, uint64_t expect)
 }
 
 static int
-put_file(const char *path, const struct condition *only, struct slice data,
+put_content(const char *path, const struct condition *only, struct slice data,
     uint64_t *ret_rev)
 {
 	uint64_t never = GOVFS_EXPECT_NEVER, shown = 0;
 	int fd, err = 0;
 
-	fd = open_file(path, only->if_rev, only->rev);
+	fd = open_target(path, only->if_rev, only->rev);
 	if (fd < 0)
 		return fd;
 	if (only->if_rev && ioctl(fd, GOVFS_IOC_EXPECT, &only->rev) == -1)

@@ -10,16 +10,15 @@
 #include <sys/stat.h>
 
 #include "backup/restore.h"
-#include "changes/restore.h"
-#include "gov/remembered.h"
 #include "gov/tarfile.h"
+#include "govhistory/restore.h"
 
 static int	restore_run(const struct gov_args *);
-static int	restore(const struct gov_args *, const struct gov_place *, const char *from,
+static int	restore_backup(const struct gov_args *, const struct gov_place *, const char *from,
 		    struct load_facts *);
 
 static void	on_signal(int);
-static int	put(void *, const struct load_entry *);
+static int	put_uninterrupted(void *, const struct load_entry *);
 
 static volatile sig_atomic_t interrupted; /* by that signal */
 
@@ -47,13 +46,12 @@ static int
 restore_run(const struct gov_args *args)
 {
 	const char *path = args->argv[0], *from = args->value[OPT_FROM];
-	struct restore how = {.to = args->value[OPT_TO],
+	struct restore_how how = {.to = args->value[OPT_TO],
 	    .dry_run = args->value[OPT_DRY_RUN] != NULL,
 	    .parts = args->value[OPT_PARTS] != NULL};
 	struct load_facts facts;
 	struct gov_place place;
 	struct stat st;
-	size_t len;
 	int code;
 
 	if (from == NULL)
@@ -62,16 +60,13 @@ restore_run(const struct gov_args *args)
 		return gov_usage("say --from FILE: a backup, which is read twice");
 	if (how.to != NULL || how.dry_run || how.parts || args->argc != 1)
 		return gov_usage("of a backup one path comes back, as it is there");
-	if (!gov_find(args, path, &place))
-		return EXIT_FAILED;
-	for (len = strlen(place.rel); len > 0 && place.rel[len - 1] == '/';)
-		place.rel[--len] = '\0';
-	code = len != 0 ? restore(args, &place, from, &facts) :
-	    gov_usage("%s: the root stays where it is: restore what is in it, one "
-	    "by one", path);
+	code = restore_find(args, path, &place);
+	if (code != EXIT_OK)
+		return code;
+	code = restore_backup(args, &place, from, &facts);
 	gov_place_fini(&place);
 	if (code == EXIT_OK && args->json)
-		gov_print_json(tarfile_json(path, &facts));
+		tarfile_tell(args, path, &facts);
 	else if (code == EXIT_OK)
 		gov_print("%s: as it was at revision %llu", path,
 		    (unsigned long long)facts.rev);
@@ -84,7 +79,7 @@ is_done(const struct gov_args *args, const struct gov_place *place, const char *
     const struct load_facts *facts)
 {
 	char rev[24];
-	const struct restore how = {.to = rev, .tries = true};
+	const struct restore_how how = {.to = rev, .tries = true};
 
 	snprintf(rev, sizeof(rev), "%llu", (unsigned long long)facts->rev);
 	return remembered(place, from, facts) && interrupted == 0 &&
@@ -104,20 +99,20 @@ say_from(const struct gov_args *args, const char *from)
 }
 
 static int
-bring_back(struct restore *r, const struct gov_place *place, const char *from,
+extract_backup(struct restore *r, const struct gov_place *place, const char *from,
     struct load_facts *ret)
 {
 	int code = restore_begin(r, place->mount) == 0 ? EXIT_OK : EXIT_FAILED;
 
 	if (code == EXIT_OK)
-		code = tarfile_read(from, put, r, ret);
+		code = tarfile_read(from, put_uninterrupted, r, ret);
 	if (code == EXIT_OK && interrupted == 0 && restore_publish(r) != 0)
 		code = EXIT_FAILED;
 	return code;
 }
 
 static int
-restore(const struct gov_args *args, const struct gov_place *place, const char *from,
+restore_backup(const struct gov_args *args, const struct gov_place *place, const char *from,
     struct load_facts *ret)
 {
 	static const int signals[] = { SIGINT, SIGTERM, SIGHUP };
@@ -135,7 +130,7 @@ restore(const struct gov_args *args, const struct gov_place *place, const char *
 	}
 	code = tarfile_read(from, restore_look, r, ret);
 	if (code == EXIT_OK && !is_done(args, place, from, ret))
-		code = bring_back(r, place, from, ret);
+		code = extract_backup(r, place, from, ret);
 	if (*restore_why(r) != '\0')
 		gov_fail("%s", restore_why(r));
 	if (restore_clean(r) != 0)
@@ -156,7 +151,7 @@ on_signal(int number)
 }
 
 static int
-put(void *r, const struct load_entry *e)
+put_uninterrupted(void *r, const struct load_entry *e)
 {
 	return interrupted != 0 ? -1 : restore_put(r, e);
 }

@@ -13,7 +13,7 @@ static int	status_run(const struct gov_args *);
 static int	health_code(const char *);
 static void	print_without_key(const json_t *);
 static void	print_clocks(const json_t *);
-static void	print_health(const json_t *);
+static void	print_summary(const json_t *);
 static void	print_backup(const json_t *);
 static void	print_history(const json_t *);
 static int	print_hosts(const json_t *);
@@ -41,7 +41,7 @@ status_run(const struct gov_args *args)
 		gov_print_json(st);
 		return code;
 	}
-	print_health(st);
+	print_summary(st);
 	print_backup(st);
 	print_history(st);
 	if (print_hosts(st) != EXIT_OK)
@@ -67,7 +67,7 @@ health_code(const char *health)
 }
 
 static void
-print_health(const json_t *st)
+print_summary(const json_t *st)
 {
 	const char *leader = gov_str(st, "leader");
 	const char *sick = gov_str(st, "disk");

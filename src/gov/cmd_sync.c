@@ -9,7 +9,7 @@
 #include "gov/gov.h"
 
 static int	sync_run(const struct gov_args *);
-static int	barrier(const struct gov_place *, uint64_t *ret_rev);
+static int	ask_barrier(const struct gov_place *, uint64_t *ret_rev);
 
 const struct cmd cmd_sync = {
 	.name = "sync",
@@ -31,12 +31,10 @@ sync_run(const struct gov_args *args)
 
 	if (!gov_find(args, by_mount ? path : NULL, &place))
 		return EXIT_FAILED;
-	if (gov_attend(&place, &code)) {
-		gov_place_fini(&place);
+	if (gov_attend(&place, &code))
 		return code;
-	}
 	if (!by_mount)
-		code = barrier(&place, &rev);
+		code = ask_barrier(&place, &rev);
 	else if ((err = gov_barrier(path, &rev)) != 0)
 		code = gov_fail_barrier(path, err);
 	gov_place_fini(&place);
@@ -50,7 +48,7 @@ sync_run(const struct gov_args *args)
 }
 
 static int
-barrier(const struct gov_place *place, uint64_t *ret_rev)
+ask_barrier(const struct gov_place *place, uint64_t *ret_rev)
 {
 	json_t *reply = gov_request(place,
 	    json_pack("{s:s}", "request", "barrier"));

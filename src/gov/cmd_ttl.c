@@ -26,7 +26,6 @@ static int
 ttl_run(const struct gov_args *args)
 {
 	const char *path = args->argv[0], *ttl = args->argv[1];
-	struct gov_place place;
 	char value[280];
 	json_t *obj;
 	ssize_t n;
@@ -38,9 +37,8 @@ ttl_run(const struct gov_args *args)
 		path = args->argv[1];
 		ttl = args->argv[0];
 	}
-	if (!gov_find(args, path, &place))
+	if (!gov_is_in_tree(args, path))
 		return EXIT_FAILED;
-	gov_place_fini(&place);
 	if (args->argc == 2) {
 		snprintf(value, sizeof value, "ttl=%s", ttl);
 		err = setxattr(path, "gov.lifetime", value, strlen(value), 0) ==

@@ -25,12 +25,12 @@
 #define MOVE_MS 100
 
 static int	watch_run(const struct gov_args *);
-static int	watch_operands(struct watch *, char **paths, int n);
-static int	watch_on(struct watch *);
-static bool	read_events(struct watch *);
-static void	look_again(struct watch *, const char *home);
-static void	print_json(const char *event, const char *path, uint64_t rev);
-static void	print_text(const char *event, const char *path, uint64_t rev);
+static int	watch_operands(struct watcher *, char **paths, int n);
+static int	watch_on(struct watcher *);
+static bool	read_events(struct watcher *);
+static void	look_at_operands(struct watcher *, const char *home);
+static void	print_event_json(const char *event, const char *path, uint64_t rev);
+static void	print_event(const char *event, const char *path, uint64_t rev);
 
 enum { OPT_COUNT, OPT_ESCAPE, OPT_SINCE, OPT_PROGRESS };
 
@@ -60,7 +60,7 @@ static struct {
 static int
 watch_run(const struct gov_args *args)
 {
-	static struct watch w;
+	static struct watcher w;
 	const char *count = args->value[OPT_COUNT];
 	const char *since = args->value[OPT_SINCE];
 	int code;
@@ -88,7 +88,7 @@ watch_run(const struct gov_args *args)
 }
 
 static int
-watch_operands(struct watch *w, char **paths, int n)
+watch_operands(struct watcher *w, char **paths, int n)
 {
 	struct operand *op;
 	size_t len;
@@ -112,7 +112,7 @@ watch_operands(struct watch *w, char **paths, int n)
 
 /* Until all has been printed, or nobody reads it any more. */
 static int
-watch_on(struct watch *w)
+watch_on(struct watcher *w)
 {
 	char *home = getcwd(NULL, 0);
 	struct pollfd p[] = {
@@ -136,7 +136,7 @@ watch_on(struct watch *w)
 		if (p[0].revents != 0 && !read_events(w))
 			return gov_fail("inotify: %s", strerror(errno));
 		if (p[1].revents != 0)
-			look_again(w, home);
+			look_at_operands(w, home);
 	}
 	return EXIT_OK;
 }
@@ -144,7 +144,7 @@ watch_on(struct watch *w)
 /* Something was mounted, or unmounted.  Where we were started may be in another
  * mount now. */
 static void
-look_again(struct watch *w, const char *home)
+look_at_operands(struct watcher *w, const char *home)
 {
 	if (home != NULL && chdir(home) == -1)
 		home = NULL; /* not there yet: the next time */
@@ -153,7 +153,7 @@ look_again(struct watch *w, const char *home)
 }
 
 static bool
-read_events(struct watch *w)
+read_events(struct watcher *w)
 {
 	_Alignas(struct inotify_event) char block[65536];
 	const struct inotify_event *ev;
@@ -177,7 +177,7 @@ read_events(struct watch *w)
 }
 
 uint64_t
-watch_tell(struct watch *w, uint32_t mask, const char *path)
+watch_tell(struct watcher *w, uint32_t mask, const char *path)
 {
 	/* "CLOSE_WRITE,CLOSE", the library would say. */
 	const char *event = mask & IN_CLOSE_WRITE
@@ -190,14 +190,14 @@ watch_tell(struct watch *w, uint32_t mask, const char *path)
 	if (output.left != UINT64_MAX)
 		output.left--;
 	if (output.json)
-		print_json(event, path, rev);
+		print_event_json(event, path, rev);
 	else
-		print_text(event, path, rev);
+		print_event(event, path, rev);
 	return rev;
 }
 
 static void
-print_json(const char *event, const char *path, uint64_t rev)
+print_event_json(const char *event, const char *path, uint64_t rev)
 {
 	json_t *obj = json_pack("{s:s}", "event", event);
 
@@ -208,7 +208,7 @@ print_json(const char *event, const char *path, uint64_t rev)
 }
 
 static void
-print_text(const char *event, const char *path, uint64_t rev)
+print_event(const char *event, const char *path, uint64_t rev)
 {
 	char number[24] = "-";
 

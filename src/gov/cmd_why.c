@@ -21,7 +21,7 @@
 #include "gov/gov.h"
 
 static int	why_run(const struct gov_args *);
-static json_t  *ask(const struct gov_args *, const char *path);
+static json_t  *ask_why(const struct gov_args *, const char *path);
 static bool	is_known(const json_t *);
 static json_t  *refusal(const struct gov_place *, bool *ret_closed);
 static json_t  *refusal_there(char *path);
@@ -40,7 +40,7 @@ static int
 why_run(const struct gov_args *args)
 {
 	const char *path = args->argv[0], *modes;
-	json_t *reply = ask(args, path);
+	json_t *reply = ask_why(args, path);
 	char when[32] = "";
 	struct tm tm;
 	time_t at;
@@ -75,7 +75,7 @@ int
 gov_fail_why(const struct gov_args *args, const char *path, int err)
 {
 	int code = gov_fail_errno(path, err);
-	json_t *reply = ask(args, path);
+	json_t *reply = ask_why(args, path);
 
 	/* What failed there before, in another way, is no reason for this. */
 	if (is_known(reply) &&
@@ -89,7 +89,7 @@ gov_fail_why(const struct gov_args *args, const char *path, int err)
 
 /* NULL: that failed, which has been said. */
 static json_t *
-ask(const struct gov_args *args, const char *path)
+ask_why(const struct gov_args *args, const char *path)
 {
 	struct gov_place place;
 	json_t *request, *reply = NULL, *modes;
@@ -176,7 +176,7 @@ name_or(const char *name, unsigned id, char to[64])
 }
 
 static const char *
-name_of(uid_t uid, char to[64])
+user_name(uid_t uid, char to[64])
 {
 	const struct passwd *p = getpwuid(uid);
 
@@ -194,7 +194,7 @@ refuses(const char *path, const char *what)
 		return NULL;
 	g = getgrgid(st.st_gid);
 	return json_sprintf("%s belongs to %s and group %s, with mode %04o: "
-	    "%s may not %s", path, name_of(st.st_uid, owner),
+	    "%s may not %s", path, user_name(st.st_uid, owner),
 	    name_or(g != NULL ? g->gr_name : NULL, st.st_gid, group),
-	    st.st_mode & 07777, name_of(geteuid(), caller), what);
+	    st.st_mode & 07777, user_name(geteuid(), caller), what);
 }

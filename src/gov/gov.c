@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <getopt.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 static const struct cmd *const cmds[] = {
@@ -26,7 +25,7 @@ enum { OPT_FIRST = 256, OPT_STATE = 512, OPT_JSON, OPT_HELP };
 
 static void	print_help(FILE *);
 static void	print_cmd_help(FILE *, const struct cmd *);
-static int	parse(const struct cmd *, int, char **, struct gov_args *);
+static int	parse_options(const struct cmd *, int, char **, struct gov_args *);
 
 int
 main(int argc, char **argv)
@@ -53,7 +52,7 @@ main(int argc, char **argv)
 	for (size_t i = 0; i < N_CMDS; i++) {
 		if (strcmp(cmds[i]->name, argv[1]) != 0)
 			continue;
-		code = parse(cmds[i], argc - 1, argv + 1, &args);
+		code = parse_options(cmds[i], argc - 1, argv + 1, &args);
 		if (code >= 0)
 			return code == EXIT_USAGE && cmds[i]->misused != 0 ?
 			    cmds[i]->misused : code;
@@ -76,7 +75,7 @@ main(int argc, char **argv)
 
 /* Turns the command's own options into getopt's; -1: go on and run it. */
 static int
-parse(const struct cmd *cmd, int argc, char **argv, struct gov_args *ret)
+parse_options(const struct cmd *cmd, int argc, char **argv, struct gov_args *ret)
 {
 	struct option longs[GOV_OPTIONS_MAX + 4] = { 0 };
 	char shorts[2 * GOV_OPTIONS_MAX + 4] = "h";

@@ -3,13 +3,13 @@
  *
  * Each cmd_NAME.c exports one const struct cmd; gov.c has the table, parses
  * the options and prints the help from it.  Those about the cluster's hosts are in
- * admin, those about what was in changes.
+ * govhosts, those about what was in govhistory.
  */
 #ifndef GOV_GOV_H
 #define GOV_GOV_H
 
-#include "admin/admin.h"
-#include "changes/changes.h"
+#include "govhistory/govhistory.h"
+#include "govhosts/govhosts.h"
 
 extern const struct cmd cmd_backup, cmd_cat, cmd_checkpoint, cmd_debug, cmd_elect,
     cmd_fsck, cmd_health, cmd_init, cmd_lock, cmd_put, cmd_restore, cmd_status,

@@ -41,14 +41,14 @@
  * Asks how long the lock surely lasts, in a thread: a daemon that is stopped
  * doesn't answer, and what it said last holds meanwhile.
  */
-struct lease {
+struct lock_lease {
 	int fd;
 	_Atomic uint64_t until_ns; /* clock_now_ns(); 0: lost */
 };
 
-struct guard {
+struct lock_guard {
 	const struct guard_steps *steps;
-	struct lease lease;
+	struct lock_lease lease;
 	int front;	   /* a socket; it ends with the front */
 	pid_t front_pid;
 	pid_t command;	   /* 0: it has ended, with that code: */
@@ -65,7 +65,7 @@ struct guard {
 };
 
 /* What somebody has sent to the front. */
-struct order {
+struct sent_signal {
 	int signal;
 	bool is_terminal; /* it was for the whole process group */
 	pid_t sender;
@@ -73,27 +73,27 @@ struct order {
 
 static int	front_run(pid_t, int guard);
 static void	pass_on(int signals, int guard, bool *ret_was_interrupted);
-static int	guard_main(struct guard *, char **, const sigset_t *);
-static pid_t	spawn(const struct guard *, char **, const sigset_t *);
-static void	hear_front(struct guard *);
-static void	reap(struct guard *);
-static void	watch_over(struct guard *, int child_fd);
-static void	take_steps(struct guard *);
-static uint64_t	left_ms(const struct lease *);
-static void	look(struct lease *);
-static void    *look_again(void *);
+static int	guard_main(struct lock_guard *, char **, const sigset_t *);
+static pid_t	start_command(const struct lock_guard *, char **, const sigset_t *);
+static void	hear_front(struct lock_guard *);
+static void	reap(struct lock_guard *);
+static void	watch_over(struct lock_guard *, int child_fd);
+static void	take_steps(struct lock_guard *);
+static uint64_t	left_ms(const struct lock_lease *);
+static void	ask_lease(struct lock_lease *);
+static void    *follow_lease(void *);
 
 int
 guard_run(const char *path, int lock_fd, char **command,
     const struct guard_steps *steps)
 {
-	struct guard g = { .steps = steps, .front_pid = getpid(),
+	struct lock_guard g = { .steps = steps, .front_pid = getpid(),
 		.lease.fd = lock_fd };
 	sigset_t all, before;
 	int ends[2];
 	pid_t pid;
 
-	look(&g.lease);
+	ask_lease(&g.lease);
 	if (left_ms(&g.lease) == 0)
 		return gov_fail("%s: the lock is lost already: this host is cut "
 		    "off", path);
@@ -158,23 +158,23 @@ static void
 pass_on(int signals, int guard, bool *ret_was_interrupted)
 {
 	struct signalfd_siginfo got;
-	struct order order;
+	struct sent_signal sent;
 
 	if (read(signals, &got, sizeof(got)) != sizeof(got) ||
 	    got.ssi_signo == SIGCHLD)
 		return;
-	order = (struct order){ .signal = (int)got.ssi_signo,
+	sent = (struct sent_signal){ .signal = (int)got.ssi_signo,
 		.is_terminal = got.ssi_code == SI_KERNEL,
 		.sender = (pid_t)got.ssi_pid };
-	if (order.signal == SIGINT && order.is_terminal)
+	if (sent.signal == SIGINT && sent.is_terminal)
 		*ret_was_interrupted = true;
-	send(guard, &order, sizeof(order), MSG_NOSIGNAL | MSG_DONTWAIT);
+	send(guard, &sent, sizeof(sent), MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
 /* ---- the guard ---- */
 
 static int
-guard_main(struct guard *g, char **command, const sigset_t *mask)
+guard_main(struct lock_guard *g, char **command, const sigset_t *mask)
 {
 	int terminal = open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC);
 	sigset_t child;
@@ -183,13 +183,13 @@ guard_main(struct guard *g, char **command, const sigset_t *mask)
 	g->in_job = terminal >= 0;
 	close(terminal);
 	family_begin();
-	g->command = spawn(g, command, mask);
+	g->command = start_command(g, command, mask);
 	if (g->command == -1)
 		return gov_fail("fork: %s", strerror(errno));
 	/* What is sent to the job is not for us, and a job that no shell looks after
 	 * must not be stopped: it would be, if we were in its session. */
 	setsid();
-	if (pthread_create(&looks, NULL, look_again, &g->lease) != 0)
+	if (pthread_create(&looks, NULL, follow_lease, &g->lease) != 0)
 		g->lease.until_ns = 0;
 	sigemptyset(&child);
 	sigaddset(&child, SIGCHLD);
@@ -204,7 +204,7 @@ guard_main(struct guard *g, char **command, const sigset_t *mask)
 }
 
 static pid_t
-spawn(const struct guard *g, char **command, const sigset_t *mask)
+start_command(const struct lock_guard *g, char **command, const sigset_t *mask)
 {
 	char token[24] = "";
 	ssize_t n = fgetxattr(g->lease.fd, "gov.token", token,
@@ -234,7 +234,7 @@ spawn(const struct guard *g, char **command, const sigset_t *mask)
 /* Until the command has ended; without the lock, until all have whom the steps
  * can end. */
 static void
-watch_over(struct guard *g, int child_fd)
+watch_over(struct lock_guard *g, int child_fd)
 {
 	struct signalfd_siginfo info;
 	struct pollfd p[] = {
@@ -259,7 +259,7 @@ watch_over(struct guard *g, int child_fd)
 }
 
 static void
-reap(struct guard *g)
+reap(struct lock_guard *g)
 {
 	int status;
 	pid_t pid;
@@ -288,11 +288,11 @@ reap(struct guard *g)
 
 /* A signal that it got, or the end of it. */
 static void
-hear_front(struct guard *g)
+hear_front(struct lock_guard *g)
 {
-	struct order order;
+	struct sent_signal sent;
 
-	if (recv(g->front, &order, sizeof(order), 0) != sizeof(order)) {
+	if (recv(g->front, &sent, sizeof(sent), 0) != sizeof(sent)) {
 		close(g->front);
 		g->front = -1;
 		g->kills = true;
@@ -300,9 +300,9 @@ hear_front(struct guard *g)
 	}
 	/* In one process group the command got it, too, or has sent it. */
 	if (g->command == 0 || (g->in_job &&
-	    (order.is_terminal || family_has(order.sender))))
+	    (sent.is_terminal || family_has(sent.sender))))
 		return;
-	switch (order.signal) {
+	switch (sent.signal) {
 	case SIGCONT:
 		if (!g->is_stopped)
 			break;
@@ -312,10 +312,10 @@ hear_front(struct guard *g)
 	case SIGQUIT:
 	case SIGTERM:
 	case SIGTSTP:
-		family_signal(g->command, order.signal, getpgid(g->command));
+		family_signal(g->command, sent.signal, getpgid(g->command));
 		break;
 	default:
-		kill(g->command, order.signal);
+		kill(g->command, sent.signal);
 	}
 }
 
@@ -324,7 +324,7 @@ hear_front(struct guard *g)
  * should.  What has not been sent when the end is near is sent then.
  */
 static void
-take_steps(struct guard *g)
+take_steps(struct lock_guard *g)
 {
 	uint64_t now = clock_now_ns(), left = left_ms(&g->lease);
 	pid_t refuses;
@@ -355,7 +355,7 @@ take_steps(struct guard *g)
 /* ---- the lease ---- */
 
 static void
-look(struct lease *l)
+ask_lease(struct lock_lease *l)
 {
 	uint64_t begun_ns = clock_now_ns(), ns;
 
@@ -366,19 +366,19 @@ look(struct lease *l)
 }
 
 static void *
-look_again(void *arg)
+follow_lease(void *arg)
 {
-	struct lease *l = arg;
+	struct lock_lease *l = arg;
 
 	while (l->until_ns != 0) {
 		poll(NULL, 0, LOOK_MS);
-		look(l);
+		ask_lease(l);
 	}
 	return NULL;
 }
 
 static uint64_t
-left_ms(const struct lease *l)
+left_ms(const struct lock_lease *l)
 {
 	uint64_t until_ns = l->until_ns, now = clock_now_ns();
 

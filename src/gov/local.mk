@@ -19,7 +19,7 @@ gov_SOURCES += \
 	src/gov/guard.c \
 	src/gov/guard.h \
 	src/gov/operand.c \
-	src/gov/remembered.c src/gov/remembered.h \
+	src/gov/remembered.c \
 	src/gov/tarfile.c \
 	src/gov/tarfile.h \
 	src/gov/watch.c \

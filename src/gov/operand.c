@@ -20,15 +20,15 @@
 
 #include "gov/gov.h"
 
-static void	follow(struct watch *, struct operand *);
-static void	add_step(struct watch *, struct operand *, const char *path,
+static void	follow_way(struct watcher *, struct operand *);
+static void	add_step(struct watcher *, struct operand *, const char *path,
 		    size_t at, size_t stop);
 static size_t	follow_link(char *path, size_t at, size_t stop,
 		    unsigned *n_links);
-static bool	is_in_govfs(const char *path);
-static void	end(struct watch *, struct operand *, uint32_t mask);
+static bool	has_revisions(const char *path);
+static void	end_operand(struct watcher *, struct operand *, uint32_t mask);
 static void	set_away(struct operand *, bool away);
-static void	meet(struct watch *, struct operand *, bool is_dir, uint32_t mask,
+static void	meet_operand(struct watcher *, struct operand *, bool is_dir, uint32_t mask,
 		    bool unsure);
 
 /* What is left of a path, behind what a link in it leads to. */
@@ -37,18 +37,18 @@ static void	meet(struct watch *, struct operand *, bool is_dir, uint32_t mask,
 #define LINKS_MAX 40
 
 int
-operand_open(struct watch *w, struct operand *op)
+operand_open(struct watcher *w, struct operand *op)
 {
 	struct stat st;
 	int wd;
 
-	follow(w, op);
+	follow_way(w, op);
 	if (stat(op->path, &st) == -1)
 		return -errno;
 	wd = watch_inode(w, op->path, WATCH_ALL);
 	if (wd < 0)
 		return wd;
-	op->in_govfs = is_in_govfs(op->path);
+	op->in_govfs = has_revisions(op->path);
 	op->top = watch_add(NULL, op->path, S_ISDIR(st.st_mode));
 	if (op->top->is_dir)
 		watch_enter(w, op->top, false);
@@ -62,9 +62,9 @@ operand_open(struct watch *w, struct operand *op)
 
 /* Each name is looked at after its directory is watched. */
 static void
-follow(struct watch *w, struct operand *op)
+follow_way(struct watcher *w, struct operand *op)
 {
-	struct step *old = op->steps;
+	struct waypoint *old = op->steps;
 	unsigned n_old = op->n_steps, n_links = 0;
 	char path[WAY_MAX];
 	size_t at = 0, stop;
@@ -86,18 +86,18 @@ follow(struct watch *w, struct operand *op)
 
 /* Of the last directory more counts than who has the name. */
 static void
-add_step(struct watch *w, struct operand *op, const char *path, size_t at,
+add_step(struct watcher *w, struct operand *op, const char *path, size_t at,
     size_t stop)
 {
 	bool is_last = path[stop + strspn(path + stop, "/")] == '\0';
 	char *dir = strndup(path, at), *name = strndup(path + at, stop - at);
-	struct step *steps = reallocarray(op->steps, op->n_steps + 1,
+	struct waypoint *steps = reallocarray(op->steps, op->n_steps + 1,
 	    sizeof(*steps));
 
 	if (dir == NULL || name == NULL || steps == NULL)
 		exit(gov_fail("no memory"));
 	op->steps = steps;
-	op->steps[op->n_steps++] = (struct step){
+	op->steps[op->n_steps++] = (struct waypoint){
 		.wd = watch_inode(w, at > 0 ? dir : ".", IN_ONLYDIR |
 		    (is_last ? WATCH_ALL : WATCH_NAMES)),
 		.name = name,
@@ -136,7 +136,7 @@ operand_needs(const struct operand *op, int wd)
 
 /* Those of .gov have no revision, but know what one is. */
 static bool
-is_in_govfs(const char *path)
+has_revisions(const char *path)
 {
 	uint64_t rev;
 	int err = gov_file_rev(path, &rev);
@@ -158,13 +158,13 @@ belongs_to_govfs(const struct operand *op)
 			len--;
 		path[len] = '\0';
 	}
-	return is_in_govfs(len > 0 ? path : ".");
+	return has_revisions(len > 0 ? path : ".");
 }
 
 /* ---- what happens ---- */
 
 void
-operand_event(struct watch *w, struct operand *op,
+operand_event(struct watcher *w, struct operand *op,
     const struct inotify_event *ev)
 {
 	unsigned i = op->n_steps;
@@ -179,7 +179,7 @@ operand_event(struct watch *w, struct operand *op,
 	} else if (op->top == NULL) {
 		return;
 	} else if (ev->mask & (IN_DELETE | IN_MOVED_FROM)) {
-		end(w, op, ev->mask & IN_DELETE ? IN_DELETE_SELF : IN_MOVE_SELF);
+		end_operand(w, op, ev->mask & IN_DELETE ? IN_DELETE_SELF : IN_MOVE_SELF);
 	} else if (i == op->n_steps && !op->top->is_dir) {
 		op->top->rev = watch_tell(w, ev->mask, op->path);
 		op->told = ev->mask;
@@ -191,7 +191,7 @@ operand_event(struct watch *w, struct operand *op,
  * What is done by another name of the file comes from the file alone.
  */
 void
-operand_self(struct watch *w, struct node *top, uint32_t mask)
+operand_self(struct watcher *w, struct watch_node *top, uint32_t mask)
 {
 	struct operand *op = w->operands;
 	uint32_t told;
@@ -203,7 +203,7 @@ operand_self(struct watch *w, struct node *top, uint32_t mask)
 	if (mask == told)
 		return;
 	if (mask & (IN_DELETE_SELF | IN_MOVE_SELF)) {
-		end(w, op, mask);
+		end_operand(w, op, mask);
 		return;
 	}
 	watch_tell(w, mask, watch_path(w, top, top->is_dir ? "" : NULL));
@@ -212,9 +212,9 @@ operand_self(struct watch *w, struct node *top, uint32_t mask)
 }
 
 static void
-end(struct watch *w, struct operand *op, uint32_t mask)
+end_operand(struct watcher *w, struct operand *op, uint32_t mask)
 {
-	struct node *top = op->top;
+	struct watch_node *top = op->top;
 
 	watch_tell(w, mask, watch_path(w, top, top->is_dir ? "" : NULL));
 	op->top = NULL;
@@ -232,14 +232,14 @@ set_away(struct operand *op, bool away)
 }
 
 void
-operand_look(struct watch *w, struct operand *op, uint32_t mask, bool unsure)
+operand_look(struct watcher *w, struct operand *op, uint32_t mask, bool unsure)
 {
 	struct stat st;
 	bool is_there;
 
-	follow(w, op);
+	follow_way(w, op);
 	is_there = stat(op->path, &st) == 0 &&
-	    (!op->in_govfs || is_in_govfs(op->path));
+	    (!op->in_govfs || has_revisions(op->path));
 	if (!is_there && op->in_govfs && !belongs_to_govfs(op)) {
 		set_away(op, true); /* what is known of it stays */
 		return;
@@ -247,14 +247,14 @@ operand_look(struct watch *w, struct operand *op, uint32_t mask, bool unsure)
 	set_away(op, false);
 	if (op->top != NULL &&
 	    (!is_there || op->top->is_dir != S_ISDIR(st.st_mode)))
-		end(w, op, IN_DELETE_SELF);
+		end_operand(w, op, IN_DELETE_SELF);
 	if (is_there)
-		meet(w, op, S_ISDIR(st.st_mode), mask, unsure);
+		meet_operand(w, op, S_ISDIR(st.st_mode), mask, unsure);
 }
 
 /* There is something: is it what is known? */
 static void
-meet(struct watch *w, struct operand *op, bool is_dir, uint32_t mask,
+meet_operand(struct watcher *w, struct operand *op, bool is_dir, uint32_t mask,
     bool unsure)
 {
 	uint64_t rev = 0;

@@ -1,12 +1,10 @@
 /*
- * remembered.c: see remembered.h.
+ * remembered.c: is what a backup has in the tree's own history?
  *
  * That a revision has the same number says little: it may be another cluster's, or the log
  * was lost since.  So both are compared.
  */
 #include "config.h"
-
-#include "gov/remembered.h"
 
 #include <fcntl.h>
 #include <fts.h>
@@ -56,7 +54,7 @@ is_same(const struct load_entry *e, const struct stat *st, struct slice content)
 }
 
 static int
-compare(void *arg, const struct load_entry *e)
+compare_entry(void *arg, const struct load_entry *e)
 {
 	struct both *b = arg;
 	struct slice path = e->pax.path;
@@ -80,7 +78,7 @@ compare(void *arg, const struct load_entry *e)
 }
 
 static unsigned
-count(const struct gov_place *place, uint64_t rev)
+count_remembered(const struct gov_place *place, uint64_t rev)
 {
 	char path[PATH_MAX], *const paths[] = {path, NULL};
 	unsigned n = 0;
@@ -106,8 +104,8 @@ remembered(const struct gov_place *place, const char *backup, const struct load_
 
 	if (b.root == -1)
 		return false;
-	same = tarfile_read(backup, compare, &b, &again) == EXIT_OK && b.n > 0 &&
-	    b.n == count(place, facts->rev);
+	same = tarfile_read(backup, compare_entry, &b, &again) == EXIT_OK && b.n > 0 &&
+	    b.n == count_remembered(place, facts->rev);
 	close(b.root);
 	return same;
 }

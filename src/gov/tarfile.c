@@ -5,7 +5,6 @@
 
 #include "gov/tarfile.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,8 +18,6 @@
 #define PROGRESS_MS 200
 
 static bool progress_shown;
-
-static void time_text(uint64_t seconds, char ret[32]);
 
 int
 tarfile_read(const char *path, tarfile_each_fn *each, void *arg,
@@ -82,33 +79,6 @@ tarfile_progress_end(void)
 	progress_shown = false;
 }
 
-json_t *
-tarfile_json(const char *path, const struct load_facts *f)
-{
-	json_t *o = json_object();
-	char when[32];
-
-	time_text(f->time_s, when);
-	gov_json_set_path(o, path);
-	json_object_set_new(o, "cluster", json_string(f->cluster));
-	json_object_set_new(o, "rev", json_integer(f->rev));
-	json_object_set_new(o, "time", json_string(when));
-	json_object_set_new(o, "entries", json_integer(f->n_entries));
-	json_object_set_new(o, "bytes", json_integer(f->bytes));
-	return o;
-}
-
-void
-tarfile_print(const char *path, const struct load_facts *f)
-{
-	char when[32];
-
-	time_text(f->time_s, when);
-	gov_print("%s: revision %" PRIu64 " of cluster %s, %s, %" PRIu64 " entries, "
-	    "%" PRIu64 " bytes", path, f->rev, f->cluster, when, f->n_entries,
-	    f->bytes);
-}
-
 static void
 time_text(uint64_t seconds, char ret[32])
 {
@@ -118,4 +88,26 @@ time_text(uint64_t seconds, char ret[32])
 	if (gmtime_r(&t, &tm) == NULL ||
 	    strftime(ret, 32, "%Y-%m-%dT%H:%M:%SZ", &tm) == 0)
 		*ret = '\0';
+}
+
+void
+tarfile_tell(const struct gov_args *args, const char *path, const struct load_facts *f)
+{
+	char when[32];
+	json_t *o;
+
+	time_text(f->time_s, when);
+	if (!args->json) {
+		gov_print("%s: revision %" PRIu64 " of cluster %s, %s, %" PRIu64 " entries, "
+		    "%" PRIu64 " bytes", path, f->rev, f->cluster, when, f->n_entries, f->bytes);
+		return;
+	}
+	o = json_object();
+	gov_json_set_path(o, path);
+	json_object_set_new(o, "cluster", json_string(f->cluster));
+	json_object_set_new(o, "rev", json_integer(f->rev));
+	json_object_set_new(o, "time", json_string(when));
+	json_object_set_new(o, "entries", json_integer(f->n_entries));
+	json_object_set_new(o, "bytes", json_integer(f->bytes));
+	gov_print_json(o);
 }

@@ -20,31 +20,29 @@
 struct watched {
 	UT_hash_handle hh;
 	int wd;
-	struct node *nodes; /* by twin */
+	struct watch_node *nodes; /* by twin */
 };
 
-static void	list(struct watch *, struct node *, bool tell);
-static void	found(struct watch *, struct node *, const char *, bool is_dir,
+static void	list_dir(struct watcher *, struct watch_node *, bool tell);
+static void	found_name(struct watcher *, struct watch_node *, const char *, bool is_dir,
 		    bool tell);
 static int64_t	ctime_ns(const char *);
-static bool	is_changed(const struct node *, const char *path);
-static void	tell_names(struct watch *, struct node *);
-static void	tell_empty(struct watch *, struct node *);
-static void	tell_gone(struct watch *, struct node *);
-static bool	is_told(struct watch *, const struct node *, unsigned i);
-static void	on_name(struct watch *, struct node *,
+static bool	is_changed(const struct watch_node *, const char *path);
+static void	tell_gone(struct watcher *, struct watch_node *);
+static bool	is_path_told(struct watcher *, const struct watch_node *, unsigned i);
+static void	on_name_event(struct watcher *, struct watch_node *,
 		    const struct inotify_event *);
-static void	on_created(struct watch *, struct node *, struct node *,
+static void	on_created(struct watcher *, struct watch_node *, struct watch_node *,
 		    const struct inotify_event *);
-static void	on_left(struct watch *, struct node *, struct node *,
+static void	on_left(struct watcher *, struct watch_node *, struct watch_node *,
 		    const struct inotify_event *);
-static void	on_arrived(struct watch *, struct node *, struct node *,
+static void	on_arrived(struct watcher *, struct watch_node *, struct watch_node *,
 		    const struct inotify_event *);
 
 /* ---- nodes ---- */
 
 static void
-attach(struct node *parent, struct node *n, const char *name)
+attach(struct watch_node *parent, struct watch_node *n, const char *name)
 {
 	free(n->name);
 	n->name = strdup(name);
@@ -56,17 +54,17 @@ attach(struct node *parent, struct node *n, const char *name)
 }
 
 static void
-detach(struct node *n)
+detach(struct watch_node *n)
 {
 	if (n->parent != NULL)
 		HASH_DEL(n->parent->names, n);
 	n->parent = NULL;
 }
 
-struct node *
-watch_add(struct node *parent, const char *name, bool is_dir)
+struct watch_node *
+watch_add(struct watch_node *parent, const char *name, bool is_dir)
 {
-	struct node *n = calloc(1, sizeof(*n));
+	struct watch_node *n = calloc(1, sizeof(*n));
 
 	if (n == NULL)
 		exit(gov_fail("no memory"));
@@ -76,10 +74,10 @@ watch_add(struct node *parent, const char *name, bool is_dir)
 	return n;
 }
 
-static struct node *
-find(const struct node *dir, const char *name)
+static struct watch_node *
+find_known(const struct watch_node *dir, const char *name)
 {
-	struct node *n;
+	struct watch_node *n;
 
 	HASH_FIND_STR(dir->names, name, n);
 	return n;
@@ -87,9 +85,9 @@ find(const struct node *dir, const char *name)
 
 /* What does not fit is cut off: no call takes such a path. */
 static size_t
-put_path(const struct node *n, char *path, size_t size)
+put_node_path(const struct watch_node *n, char *path, size_t size)
 {
-	size_t len = n->parent != NULL ? put_path(n->parent, path, size) : 0;
+	size_t len = n->parent != NULL ? put_node_path(n->parent, path, size) : 0;
 
 	if (len > 0 && len < size - 1 && path[len - 1] != '/')
 		path[len++] = '/';
@@ -98,19 +96,19 @@ put_path(const struct node *n, char *path, size_t size)
 }
 
 const char *
-watch_path(struct watch *w, const struct node *n, const char *name)
+watch_path(struct watcher *w, const struct watch_node *n, const char *name)
 {
-	const struct node last = { .parent = (struct node *)(uintptr_t)n,
+	const struct watch_node last = { .parent = (struct watch_node *)(uintptr_t)n,
 		.name = (char *)(uintptr_t)name };
 
-	put_path(name != NULL ? &last : n, w->path, sizeof(w->path));
+	put_node_path(name != NULL ? &last : n, w->path, sizeof(w->path));
 	return w->path;
 }
 
 /* ---- watches ---- */
 
 static struct watched *
-watched_find(const struct watch *w, int wd)
+watched_find(const struct watcher *w, int wd)
 {
 	struct watched *at;
 
@@ -119,7 +117,7 @@ watched_find(const struct watch *w, int wd)
 }
 
 int
-watch_inode(struct watch *w, const char *path, uint32_t mask)
+watch_inode(struct watcher *w, const char *path, uint32_t mask)
 {
 	int wd = inotify_add_watch(w->fd, path, mask | IN_MASK_ADD);
 
@@ -135,7 +133,7 @@ watch_inode(struct watch *w, const char *path, uint32_t mask)
 }
 
 void
-watch_release(struct watch *w, int wd)
+watch_release(struct watcher *w, int wd)
 {
 	if (wd < 0 || watched_find(w, wd) != NULL)
 		return;
@@ -147,7 +145,7 @@ watch_release(struct watch *w, int wd)
 
 /* The node has that watch from now on; -1: none. */
 static void
-set_wd(struct watch *w, struct node *n, int wd)
+set_wd(struct watcher *w, struct watch_node *n, int wd)
 {
 	struct watched *at = watched_find(w, n->wd);
 	int old = n->wd;
@@ -175,7 +173,7 @@ set_wd(struct watch *w, struct node *n, int wd)
 }
 
 bool
-watch_look(struct watch *w, struct node *n)
+watch_look(struct watcher *w, struct watch_node *n)
 {
 	uint32_t mask = WATCH_ALL | (n->is_dir ? IN_ONLYDIR : 0) |
 	    (n->parent != NULL ? IN_DONT_FOLLOW : 0);
@@ -189,9 +187,9 @@ watch_look(struct watch *w, struct node *n)
 }
 
 void
-watch_drop(struct watch *w, struct node *n)
+watch_drop(struct watcher *w, struct watch_node *n)
 {
-	struct node *below, *next;
+	struct watch_node *below, *next;
 
 	HASH_ITER(hh, n->names, below, next)
 		watch_drop(w, below);
@@ -208,22 +206,22 @@ watch_drop(struct watch *w, struct node *n)
  * comes as well.
  */
 void
-watch_enter(struct watch *w, struct node *dir, bool tell)
+watch_enter(struct watcher *w, struct watch_node *dir, bool tell)
 {
-	struct node *n, *next;
+	struct watch_node *n, *next;
 
 	watch_look(w, dir);
-	list(w, dir, tell);
+	list_dir(w, dir, tell);
 	HASH_ITER(hh, dir->names, n, next)
 		if (n->is_dir)
 			watch_enter(w, n, tell);
 }
 
 static void
-list(struct watch *w, struct node *dir, bool tell)
+list_dir(struct watcher *w, struct watch_node *dir, bool tell)
 {
 	uint64_t round = ++w->round;
-	struct node *n, *next;
+	struct watch_node *n, *next;
 	struct dirent *d;
 	struct stat st;
 	bool is_dir, is_whole;
@@ -238,7 +236,7 @@ list(struct watch *w, struct node *dir, bool tell)
 		if (d->d_type == DT_UNKNOWN &&
 		    lstat(watch_path(w, dir, d->d_name), &st) == 0)
 			is_dir = S_ISDIR(st.st_mode);
-		found(w, dir, d->d_name, is_dir, tell);
+		found_name(w, dir, d->d_name, is_dir, tell);
 	}
 	is_whole = errno == 0; /* its daemon may have died meanwhile */
 	closedir(stream);
@@ -248,10 +246,10 @@ list(struct watch *w, struct node *dir, bool tell)
 }
 
 static void
-found(struct watch *w, struct node *dir, const char *name, bool is_dir,
+found_name(struct watcher *w, struct watch_node *dir, const char *name, bool is_dir,
     bool tell)
 {
-	struct node *n = find(dir, name);
+	struct watch_node *n = find_known(dir, name);
 
 	if (n != NULL && n->is_dir != is_dir) {
 		tell_gone(w, n);
@@ -283,7 +281,7 @@ ctime_ns(const char *path)
 
 /* By its time also when it was only refreshed: that is told in vain, once. */
 static bool
-is_changed(const struct node *n, const char *path)
+is_changed(const struct watch_node *n, const char *path)
 {
 	uint64_t rev;
 
@@ -294,9 +292,9 @@ is_changed(const struct node *n, const char *path)
 
 /* All that is known to be in a directory, which nobody has heard of yet. */
 static void
-tell_names(struct watch *w, struct node *dir)
+tell_names(struct watcher *w, struct watch_node *dir)
 {
-	struct node *n, *next;
+	struct watch_node *n, *next;
 
 	HASH_ITER(hh, dir->names, n, next) {
 		n->early = true;
@@ -307,16 +305,16 @@ tell_names(struct watch *w, struct node *dir)
 }
 
 static void
-tell_empty(struct watch *w, struct node *dir)
+tell_empty(struct watcher *w, struct watch_node *dir)
 {
-	struct node *n, *next;
+	struct watch_node *n, *next;
 
 	HASH_ITER(hh, dir->names, n, next)
 		tell_gone(w, n);
 }
 
 static void
-tell_gone(struct watch *w, struct node *n)
+tell_gone(struct watcher *w, struct watch_node *n)
 {
 	tell_empty(w, n);
 	watch_tell(w, IN_DELETE | (n->is_dir ? IN_ISDIR : 0),
@@ -327,11 +325,11 @@ tell_gone(struct watch *w, struct node *n)
 /* ---- events ---- */
 
 /* The i-th node with that watch; NULL: there are less. */
-static struct node *
-twin(const struct watch *w, int wd, unsigned i)
+static struct watch_node *
+twin(const struct watcher *w, int wd, unsigned i)
 {
 	const struct watched *at = watched_find(w, wd);
-	struct node *n = at != NULL ? at->nodes : NULL;
+	struct watch_node *n = at != NULL ? at->nodes : NULL;
 
 	while (n != NULL && i-- > 0)
 		n = n->twin;
@@ -339,7 +337,7 @@ twin(const struct watch *w, int wd, unsigned i)
 }
 
 static bool
-is_below(const struct node *n, const struct node *dir)
+is_node_below(const struct watch_node *n, const struct watch_node *dir)
 {
 	while (n != NULL && n != dir)
 		n = n->parent;
@@ -347,9 +345,9 @@ is_below(const struct node *n, const struct node *dir)
 }
 
 void
-watch_event(struct watch *w, const struct inotify_event *ev)
+watch_event(struct watcher *w, const struct inotify_event *ev)
 {
-	struct node *n;
+	struct watch_node *n;
 
 	if (ev->mask & IN_IGNORED) {
 		while ((n = twin(w, ev->wd, 0)) != NULL)
@@ -362,11 +360,11 @@ watch_event(struct watch *w, const struct inotify_event *ev)
 	/* By number: what one hears may be the end of another. */
 	for (unsigned i = 0; (n = twin(w, ev->wd, i)) != NULL; i++) {
 		/* It has been found where it comes later, below what moves now. */
-		if (w->moving != NULL && is_below(n, w->moving))
+		if (w->moving != NULL && is_node_below(n, w->moving))
 			continue;
-		w->mute = is_told(w, n, i);
+		w->mute = is_path_told(w, n, i);
 		if (ev->len > 0)
-			on_name(w, n, ev);
+			on_name_event(w, n, ev);
 		else if (n->parent == NULL)
 			operand_self(w, n, ev->mask);
 		else if (!(ev->mask & IN_UNMOUNT))
@@ -378,7 +376,7 @@ watch_event(struct watch *w, const struct inotify_event *ev)
 /* Has one of the i nodes before it the same path?  One operand may be below
  * another. */
 static bool
-is_told(struct watch *w, const struct node *n, unsigned i)
+is_path_told(struct watcher *w, const struct watch_node *n, unsigned i)
 {
 	char *path = i > 0 ? strdup(watch_path(w, n, NULL)) : NULL;
 	bool ret = false;
@@ -390,9 +388,9 @@ is_told(struct watch *w, const struct node *n, unsigned i)
 }
 
 static void
-on_name(struct watch *w, struct node *dir, const struct inotify_event *ev)
+on_name_event(struct watcher *w, struct watch_node *dir, const struct inotify_event *ev)
 {
-	struct node *n = find(dir, ev->name);
+	struct watch_node *n = find_known(dir, ev->name);
 	uint64_t rev;
 
 	if ((ev->mask & IN_CREATE) && n != NULL && n->early) {
@@ -408,14 +406,14 @@ on_name(struct watch *w, struct node *dir, const struct inotify_event *ev)
 		on_left(w, dir, n, ev);
 	else if (n != NULL && (ev->mask & IN_DELETE))
 		watch_drop(w, n);
-	n = find(dir, ev->name);
+	n = find_known(dir, ev->name);
 	if (n != NULL && rev != 0)
 		n->rev = rev;
 }
 
 /* n: it has been found already, and nobody was told. */
 static void
-on_created(struct watch *w, struct node *dir, struct node *n,
+on_created(struct watcher *w, struct watch_node *dir, struct watch_node *n,
     const struct inotify_event *ev)
 {
 	if (n != NULL) {
@@ -433,7 +431,7 @@ on_created(struct watch *w, struct node *dir, struct node *n,
  * is in it.)
  */
 static void
-on_left(struct watch *w, struct node *dir, struct node *n,
+on_left(struct watcher *w, struct watch_node *dir, struct watch_node *n,
     const struct inotify_event *ev)
 {
 	struct stat st;
@@ -443,9 +441,9 @@ on_left(struct watch *w, struct node *dir, struct node *n,
 		/* Of two that change places each leaves after the other has come. */
 		if (n != NULL)
 			watch_drop(w, n);
-		found(w, dir, ev->name, S_ISDIR(st.st_mode), true);
+		found_name(w, dir, ev->name, S_ISDIR(st.st_mode), true);
 		if (S_ISDIR(st.st_mode))
-			watch_enter(w, find(dir, ev->name), true);
+			watch_enter(w, find_known(dir, ev->name), true);
 	} else if (n != NULL && n->is_dir) {
 		detach(n);
 		attach(NULL, n, w->path);
@@ -457,9 +455,9 @@ on_left(struct watch *w, struct node *dir, struct node *n,
 }
 
 void
-watch_moved_away(struct watch *w)
+watch_moved_away(struct watcher *w)
 {
-	struct node *n = w->moving;
+	struct watch_node *n = w->moving;
 
 	w->moving = NULL;
 	if (n != NULL)
@@ -468,7 +466,7 @@ watch_moved_away(struct watch *w)
 
 /* n: what had that name, or has been found there already. */
 static void
-on_arrived(struct watch *w, struct node *dir, struct node *n,
+on_arrived(struct watcher *w, struct watch_node *dir, struct watch_node *n,
     const struct inotify_event *ev)
 {
 	bool was_entered = n != NULL && n->names != NULL;

@@ -14,7 +14,6 @@
 
 #include <limits.h>
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 #include <uthash.h>
 
@@ -23,11 +22,11 @@
 	(WATCH_NAMES | IN_MODIFY | IN_CLOSE_WRITE | IN_ATTRIB | \
 	    IN_DELETE_SELF | IN_MOVE_SELF)
 
-struct node {
+struct watch_node {
 	UT_hash_handle hh;   /* in the names of its parent */
-	struct node *parent; /* NULL: its name is a whole path */
-	struct node *names;  /* of a directory: what is known to be in it */
-	struct node *twin;   /* the next with the same wd, by another path */
+	struct watch_node *parent; /* NULL: its name is a whole path */
+	struct watch_node *names;  /* of a directory: what is known to be in it */
+	struct watch_node *twin;   /* the next with the same wd, by another path */
 	char *name;	     /* owned */
 	uint64_t rev;	     /* of a file's content, as last told; or 0: */
 	int64_t ctime_ns;    /* when it was found; the kernel has that at hand */
@@ -38,7 +37,7 @@ struct node {
 };
 
 /* A name on the way to an operand: who replaces it replaces the operand. */
-struct step {
+struct waypoint {
 	int wd;	    /* of the directory that it is in */
 	char *name; /* owned */
 };
@@ -46,8 +45,8 @@ struct step {
 /* What was asked for. */
 struct operand {
 	const char *path;
-	struct node *top;  /* what is there; NULL: nothing */
-	struct step *steps;
+	struct watch_node *top;  /* what is there; NULL: nothing */
+	struct waypoint *steps;
 	unsigned n_steps;
 	uint32_t told;	   /* the event that its directory has just told of it */
 	bool in_govfs;	   /* what is there and isn't in govfs, isn't it */
@@ -56,13 +55,13 @@ struct operand {
 
 struct watched;
 
-struct watch {
+struct watcher {
 	int fd; /* inotify's */
 	struct operand *operands;
 	unsigned n_operands;
 	struct watched *watched; /* the nodes, by wd */
 	uint64_t round;		 /* counts what looks at some nodes once each */
-	struct node *moving;	 /* a directory between its two events, or NULL */
+	struct watch_node *moving;	 /* a directory between its two events, or NULL */
 	uint32_t cookie;	 /* of those events */
 	bool full;		 /* the kernel has refused to watch more */
 	bool mute;		 /* what happens is told already */
@@ -78,42 +77,42 @@ int watch_since(const struct gov_args *, const char *since, uint64_t left, bool 
 
 /* Says what has happened, and returns the revision that the file has now, or 0.
  * The path may be watch_path()'s. */
-uint64_t watch_tell(struct watch *, uint32_t mask, const char *path);
+uint64_t watch_tell(struct watcher *, uint32_t mask, const char *path);
 
 /* ---- watch.c: directories, and what is in them ---- */
 
-struct node *watch_add(struct node *parent, const char *name, bool is_dir);
+struct watch_node *watch_add(struct watch_node *parent, const char *name, bool is_dir);
 /* Forgets it and all below it. */
-void watch_drop(struct watch *, struct node *);
+void watch_drop(struct watcher *, struct watch_node *);
 /* Watches what has its path now; true: that is not what had it before. */
-bool watch_look(struct watch *, struct node *);
+bool watch_look(struct watcher *, struct watch_node *);
 /* Watches a directory and all below it.  What differs from what is known is told,
  * or only learnt. */
-void watch_enter(struct watch *, struct node *, bool tell);
+void watch_enter(struct watcher *, struct watch_node *, bool tell);
 /* An event, for all paths that lead to where it happened. */
-void watch_event(struct watch *, const struct inotify_event *);
+void watch_event(struct watcher *, const struct inotify_event *);
 /* A directory that has arrived nowhere has left. */
-void watch_moved_away(struct watch *);
+void watch_moved_away(struct watcher *);
 /* The path of a name in a directory, or with NULL of the node itself; valid until
  * the next call. */
-const char *watch_path(struct watch *, const struct node *, const char *name);
+const char *watch_path(struct watcher *, const struct watch_node *, const char *name);
 /* inotify_add_watch(2), and says so when the kernel takes no more. */
-int watch_inode(struct watch *, const char *path, uint32_t mask);
+int watch_inode(struct watcher *, const char *path, uint32_t mask);
 /* Ends that unless somebody still needs it. */
-void watch_release(struct watch *, int wd);
+void watch_release(struct watcher *, int wd);
 
 /* ---- operand.c: what was asked for, and the way to it ---- */
 
 /* 0, or a negative errno: there is nothing to watch. */
-int operand_open(struct watch *, struct operand *);
+int operand_open(struct watcher *, struct operand *);
 /* Something has happened on the way: that event, or with 0 nobody knows what.
  * unsure: events may have been lost. */
-void operand_look(struct watch *, struct operand *, uint32_t mask, bool unsure);
+void operand_look(struct watcher *, struct operand *, uint32_t mask, bool unsure);
 /* An event, if it is one of a name on the way. */
-void operand_event(struct watch *, struct operand *,
+void operand_event(struct watcher *, struct operand *,
     const struct inotify_event *);
 /* An event of what is there, by its own watch. */
-void operand_self(struct watch *, struct node *top, uint32_t mask);
+void operand_self(struct watcher *, struct watch_node *top, uint32_t mask);
 /* Does the way need that watch? */
 bool operand_needs(const struct operand *, int wd);
 

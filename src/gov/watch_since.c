@@ -10,11 +10,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <pwd.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -28,7 +26,7 @@
 
 enum { GO_ON = -2 };
 
-struct feed {
+struct feed_reader {
 	struct gov_place place;
 	const char *since; /* as it was given, until there is an answer */
 	uint64_t last;	   /* all up to that revision is known */
@@ -40,16 +38,16 @@ struct feed {
 	bool current; /* the host hears of what others change */
 };
 
-static int	ask(struct feed *, int *ret_fd);
-static int	refused(struct feed *, json_t *reply);
-static int	follow(struct feed *, int fd);
-static int	take_lines(struct feed *);
-static int	take(struct feed *, json_t *line);
+static int	ask_feed(struct feed_reader *, int *ret_fd);
+static int	feed_refused(struct feed_reader *, json_t *reply);
+static int	follow_feed(struct feed_reader *, int fd);
+static int	take_lines(struct feed_reader *);
+static int	take_feed_line(struct feed_reader *, json_t *line);
 
 int
 watch_since(const struct gov_args *args, const char *since, uint64_t left, bool progress)
 {
-	struct feed f = { .since = since, .left = left, .progress = progress,
+	struct feed_reader f = { .since = since, .left = left, .progress = progress,
 		.current = true };
 	struct pollfd out = { .fd = STDOUT_FILENO };
 	int code = GO_ON, fd;
@@ -62,9 +60,9 @@ watch_since(const struct gov_args *args, const char *since, uint64_t left, bool 
 	buf_init(&f.lines, SIZE_MAX);
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	while (code == GO_ON) {
-		code = ask(&f, &fd);
+		code = ask_feed(&f, &fd);
 		if (code == GO_ON && fd >= 0) {
-			code = follow(&f, fd);
+			code = follow_feed(&f, fd);
 			close(fd);
 		}
 		if (code == GO_ON && poll(&out, 1, AGAIN_MS) > 0)
@@ -76,7 +74,7 @@ watch_since(const struct gov_args *args, const char *since, uint64_t left, bool 
 }
 
 static void
-say_mark(struct feed *f, uint64_t rev)
+say_mark(struct feed_reader *f, uint64_t rev)
 {
 	f->last = rev;
 	if (!f->progress || (f->told != 0 && rev <= f->told))
@@ -87,7 +85,7 @@ say_mark(struct feed *f, uint64_t rev)
 
 /* *ret_fd -1: there is nobody, try again. */
 static int
-ask(struct feed *f, int *ret_fd)
+ask_feed(struct feed_reader *f, int *ret_fd)
 {
 	json_t *request = json_pack("{s:s}", "request", "feed");
 	json_t *reply = NULL;
@@ -103,7 +101,7 @@ ask(struct feed *f, int *ret_fd)
 		return code;
 	}
 	if (!json_is_true(json_object_get(reply, "ok"))) {
-		code = refused(f, reply);
+		code = feed_refused(f, reply);
 		close(*ret_fd);
 		*ret_fd = -1;
 	} else {
@@ -121,7 +119,7 @@ ask(struct feed *f, int *ret_fd)
 }
 
 static int
-refused(struct feed *f, json_t *reply)
+feed_refused(struct feed_reader *f, json_t *reply)
 {
 	const char *error = gov_str(reply, "error"), *text = gov_str(reply, "text");
 
@@ -141,7 +139,7 @@ refused(struct feed *f, json_t *reply)
 
 /* More of what the daemon says; false: it has ended. */
 static bool
-receive(struct feed *f, int fd)
+receive_lines(struct feed_reader *f, int fd)
 {
 	static char block[1 << 16];
 	ssize_t n;
@@ -156,7 +154,7 @@ receive(struct feed *f, int fd)
 
 /* Until the daemon has gone, or all has been said. */
 static int
-follow(struct feed *f, int fd)
+follow_feed(struct feed_reader *f, int fd)
 {
 	struct pollfd p[] = {
 		{ .fd = fd, .events = POLLIN },
@@ -174,7 +172,7 @@ follow(struct feed *f, int fd)
 			return EXIT_OK; /* nobody reads it any more */
 		if (n == 0)
 			why = "doesn't answer";
-		else if (!receive(f, fd))
+		else if (!receive_lines(f, fd))
 			why = "has ended";
 		else
 			code = take_lines(f);
@@ -188,7 +186,7 @@ follow(struct feed *f, int fd)
 
 /* What is left at the end is the begin of a line. */
 static int
-take_lines(struct feed *f)
+take_lines(struct feed_reader *f)
 {
 	char *at = (char *)f->lines.ptr, *end = at + f->lines.len, *nl;
 	int code = GO_ON;
@@ -196,7 +194,7 @@ take_lines(struct feed *f)
 	while (code == GO_ON && at < end && (nl = memchr(at, '\n', end - at)) != NULL) {
 		json_t *line = json_loadb(at, nl - at, 0, NULL);
 
-		code = take(f, line);
+		code = take_feed_line(f, line);
 		json_decref(line);
 		at = nl + 1;
 	}
@@ -219,7 +217,7 @@ name_user(json_t *change)
 }
 
 static void
-say_current(struct feed *f, bool current)
+say_current(struct feed_reader *f, bool current)
 {
 	if (current != f->current)
 		gov_fail(current ? "this host hears the others again" :
@@ -228,13 +226,13 @@ say_current(struct feed *f, bool current)
 }
 
 static int
-take(struct feed *f, json_t *line)
+take_feed_line(struct feed_reader *f, json_t *line)
 {
 	if (json_object_get(line, "at") != NULL) {
 		say_current(f, json_is_true(json_object_get(line, "current")));
 		say_mark(f, (uint64_t)gov_int(line, "at"));
 	} else if (json_is_false(json_object_get(line, "ok"))) {
-		return refused(f, line);
+		return feed_refused(f, line);
 	} else if (line == NULL) {
 		return gov_fail("the daemon says what can't be read");
 	} else {

@@ -16,11 +16,8 @@
 #include <unistd.h>
 
 #include "backup/file.h"
+#include "bootstrap/bootstrap.h"
 #include "fsck/fsck.h"
-#include "founding/founding.h"
-
-static int	copy(const char *from, const char *to);
-static int	report(const struct gov_args *, const char *, const struct fsck_archive *);
 
 /* On a host that is cut off a backup is welcome, too: maybe there is no other.  But
  * nobody should believe that it is of today. */
@@ -39,10 +36,16 @@ whole_catch_up(const struct gov_place *place)
 	return there;
 }
 
-bool
-whole_is(const char *path)
+static int
+copy_archive(const char *from, const char *to)
 {
-	return fsck_is_archive(path);
+	int fd = open(from, O_RDONLY | O_CLOEXEC), err;
+
+	if (fd == -1)
+		return gov_fail("%s: %s", from, strerror(errno));
+	err = outfile_copy(fd, to);
+	close(fd);
+	return err == 0 ? EXIT_OK : gov_fail("%s: %s", to, outfile_why(err));
 }
 
 /* The host makes a checkpoint now, and keeps it: that is the file. */
@@ -56,80 +59,23 @@ whole_make(const struct gov_args *args, const char *mount, const char *path)
 
 	if (!gov_find(args, mount, &place))
 		return EXIT_FAILED;
-	if (gov_attend(&place, &code)) {
-		gov_place_fini(&place);
+	if (gov_attend(&place, &code))
 		return code;
-	}
 	(void)whole_catch_up(&place);
 	reply = gov_request(&place, json_pack("{s:s}", "request", "checkpoint"));
 	if (reply != NULL) {
 		snprintf(from, sizeof(from), "%.*s/checkpoints/%016llx",
 		    (int)(strrchr(place.control, '/') - place.control), place.control,
 		    (unsigned long long)gov_int(reply, "index"));
-		code = copy(from, path);
+		code = copy_archive(from, path);
 	}
 	json_decref(reply);
 	gov_place_fini(&place);
 	return code != EXIT_OK || strcmp(path, "-") == 0 ? code : whole_verify(args, path);
 }
 
-int
-whole_verify(const struct gov_args *args, const char *path)
-{
-	struct fsck_archive facts;
-	char why[1024];
-
-	if (fsck_archive(path, &facts, why, sizeof(why)) != 0)
-		return gov_fail("%s", why);
-	return report(args, path, &facts);
-}
-
-int
-whole_leave(const char *path, const char *state)
-{
-	struct fsck_archive facts;
-	char to[PATH_MAX], why[1024];
-
-	if (fsck_archive(path, &facts, why, sizeof(why)) != 0)
-		return gov_fail("%s", why);
-	snprintf(to, sizeof(to), "%s/" FOUNDING_NAME, state);
-	return copy(path, to);
-}
-
-void
-whole_forget(const char *state)
-{
-	char path[PATH_MAX];
-
-	snprintf(path, sizeof(path), "%s/" FOUNDING_NAME, state);
-	(void)unlink(path);
-}
-
 static int
-copy(const char *from, const char *to)
-{
-	static char buf[1 << 16];
-	struct outfile *out = NULL;
-	int fd = open(from, O_RDONLY | O_CLOEXEC), err;
-	ssize_t n = 0;
-
-	if (fd == -1)
-		return gov_fail("%s: %s", from, strerror(errno));
-	err = outfile_open(to, false, &out);
-	while (err == 0 && (n = read(fd, buf, sizeof(buf))) > 0)
-		err = outfile_write(out, buf, n);
-	if (err == 0 && n == -1)
-		err = -errno;
-	close(fd);
-	if (err == 0)
-		err = outfile_commit(out);
-	else
-		outfile_abort(out);
-	return err == 0 ? EXIT_OK : gov_fail("%s: %s", to, outfile_why(err));
-}
-
-static int
-report(const struct gov_args *args, const char *path, const struct fsck_archive *facts)
+print_archive(const struct gov_args *args, const char *path, const struct fsck_archive *facts)
 {
 	time_t when = (time_t)facts->time_s;
 	struct stat st = { 0 };
@@ -146,4 +92,36 @@ report(const struct gov_args *args, const char *path, const struct fsck_archive 
 		printf("%s: revision %llu of %s with its history, %.1f MiB, whole\n", path,
 		    (unsigned long long)facts->rev, text, (double)st.st_size / (1 << 20));
 	return EXIT_OK;
+}
+
+int
+whole_verify(const struct gov_args *args, const char *path)
+{
+	struct fsck_archive facts;
+	char why[1024];
+
+	if (fsck_archive(path, &facts, why, sizeof(why)) != 0)
+		return gov_fail("%s", why);
+	return print_archive(args, path, &facts);
+}
+
+int
+whole_leave(const char *path, const char *state)
+{
+	struct fsck_archive facts;
+	char to[PATH_MAX], why[1024];
+
+	if (fsck_archive(path, &facts, why, sizeof(why)) != 0)
+		return gov_fail("%s", why);
+	snprintf(to, sizeof(to), "%s/" BOOTSTRAP_NAME, state);
+	return copy_archive(path, to);
+}
+
+void
+whole_forget(const char *state)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/" BOOTSTRAP_NAME, state);
+	(void)unlink(path);
 }

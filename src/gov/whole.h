@@ -11,7 +11,6 @@
 
 /* Before any backup: has the host now what others have?  If not, it says so. */
 bool whole_catch_up(const struct gov_place *);
-bool whole_is(const char *path);
 /* Each prints what came of it, and returns EXIT_*. */
 int whole_make(const struct gov_args *, const char *mount, const char *path);
 int whole_verify(const struct gov_args *, const char *path);

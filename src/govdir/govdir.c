@@ -32,8 +32,7 @@ static const struct fixed {
     [GOV_OF] = {"of", S_IFDIR | 0555, false},
 };
 
-static uint64_t lookup(struct govdir *, uint64_t dir, const char *name);
-static bool is_fixed(uint64_t ino, enum gov_fixed *ret);
+static uint64_t find_ino(struct govdir *, uint64_t dir, const char *name);
 static void make_text(struct govdir *, uint64_t ino, struct buf *);
 
 const char *
@@ -92,7 +91,7 @@ govdir_attr(struct govdir *g, uint64_t ino, struct stat *ret)
 
 /* The kernel asks for those of each directory on the way to the past: they stay. */
 static double
-attr_timeout(uint64_t ino)
+gov_timeout(uint64_t ino)
 {
 	return ino == GOV_INO || gov_is_gate(ino) ? FOR_EVER : 0;
 }
@@ -105,12 +104,11 @@ govdir_reply_attr(struct govdir *g, fuse_req_t req, uint64_t ino)
 	if (gov_is_old(ino))
 		gov_old_reply_attr(g, req, ino);
 	else if (govdir_attr(g, ino, &st))
-		fuse_reply_attr(req, &st, attr_timeout(ino));
+		fuse_reply_attr(req, &st, gov_timeout(ino));
 	else
 		reply_errno(req, -ENOENT);
 }
 
-/* False: it is a name of the tree. */
 bool
 govdir_lookup(struct govdir *g, fuse_req_t req, uint64_t dir, const char *name,
     bool helper)
@@ -125,7 +123,7 @@ govdir_lookup(struct govdir *g, fuse_req_t req, uint64_t dir, const char *name,
 		gov_old_lookup(g, req, dir, name);
 		return true;
 	}
-	e.ino = lookup(g, dir, name);
+	e.ino = find_ino(g, dir, name);
 	if (e.ino == 0 || !govdir_attr(g, e.ino, &e.attr)) {
 		reply_errno(req, -ENOENT);
 		return true;
@@ -135,7 +133,7 @@ govdir_lookup(struct govdir *g, fuse_req_t req, uint64_t dir, const char *name,
 	/* The tree's names come and go. */
 	if (!passing && (!gov_is_twin(e.ino) || e.ino == gov_ino(GOV_LOCKS)))
 		e.entry_timeout = FOR_EVER;
-	e.attr_timeout = attr_timeout(e.ino);
+	e.attr_timeout = gov_timeout(e.ino);
 	gov_remember(g, e.ino, passing);
 	if (fuse_reply_entry(req, &e) == -ENOENT)
 		govdir_forget(g, e.ino, 1);
@@ -143,7 +141,7 @@ govdir_lookup(struct govdir *g, fuse_req_t req, uint64_t dir, const char *name,
 }
 
 static uint64_t
-lookup(struct govdir *g, uint64_t dir, const char *name)
+find_ino(struct govdir *g, uint64_t dir, const char *name)
 {
 	struct store_txn *t;
 	uint64_t ino;
@@ -165,30 +163,17 @@ lookup(struct govdir *g, uint64_t dir, const char *name)
 }
 
 void
-govdir_open(struct govdir *g, fuse_req_t req, uint64_t ino, bool helper,
-    struct fuse_file_info *fi)
+govdir_open(struct govdir *g, fuse_req_t req, uint64_t ino, struct fuse_file_info *fi)
 {
 	struct account *account;
 	struct handle *h;
-	int err;
 
 	if (gov_is_old(ino)) {
 		gov_old_open(g, req, ino, fi);
 		return;
 	}
-	fi->direct_io = 1;
-	fi->noflush = 1;
-	if (helper) {
-		err = replay_enact_node(g->rq->replay, ino);
-		fi->fh = HELPER_FH;
-		if (err != 0)
-			reply_errno(req, err);
-		else
-			fuse_reply_open(req, fi);
-		return;
-	}
-	if ((fi->flags & O_ACCMODE) != O_RDONLY ||
-	    (fi->flags & O_TRUNC) != 0) {
+	fi->direct_io = fi->noflush = 1;
+	if (handle_will_write(fi->flags)) {
 		reply_errno(req, -EPERM);
 		return;
 	}
@@ -268,9 +253,7 @@ govdir_readlink(struct govdir *g, fuse_req_t req, uint64_t ino)
 }
 
 int
-govdir_walk(struct govdir *g, uint64_t dir, struct walk *w,
-    void (*each)(void *arg, const char *name, uint64_t ino, uint32_t mode),
-    void *arg)
+govdir_walk(struct govdir *g, uint64_t dir, struct walk *w, gov_each_fn *each, void *arg)
 {
 	struct store_txn *t;
 	bool more;

@@ -16,6 +16,9 @@
 
 struct govdir;
 
+/* Told of a name; mode 0: its node tells. */
+typedef void gov_each_fn(void *arg, const char *name, uint64_t ino, uint32_t mode);
+
 /* state_dir: absolute, lasts; .gov/control points into it. */
 struct govdir *govdir_new(struct requests *, struct files *,
     const struct status_source *, const char *state_dir);
@@ -23,11 +26,11 @@ void govdir_free(struct govdir *);
 /* clock_now_ns() when this host's health became what it is. */
 uint64_t govdir_since_ns(const struct govdir *);
 
+/* Answers; false: it is a name of the tree. */
 bool govdir_lookup(struct govdir *, fuse_req_t, uint64_t dir, const char *name,
     bool helper);
 void govdir_reply_attr(struct govdir *, fuse_req_t, uint64_t ino);
-void govdir_open(struct govdir *, fuse_req_t, uint64_t ino, bool helper,
-    struct fuse_file_info *);
+void govdir_open(struct govdir *, fuse_req_t, uint64_t ino, struct fuse_file_info *);
 /* Makes the handle's text if that has to be made; false: it is too much. */
 bool govdir_read(struct govdir *, struct handle *, uint64_t off);
 /* Whoever waits in poll(2) asks again. */
@@ -37,9 +40,7 @@ void govdir_poll(struct govdir *, fuse_req_t, struct handle *,
 void govdir_readlink(struct govdir *, fuse_req_t, uint64_t ino);
 /* Calls for each name in a directory; 1: this part is over, and there may be more.
  * -ESTALE: it went. */
-int govdir_walk(struct govdir *, uint64_t dir, struct walk *,
-    void (*each)(void *arg, const char *name, uint64_t ino, uint32_t mode),
-    void *arg);
+int govdir_walk(struct govdir *, uint64_t dir, struct walk *, gov_each_fn *each, void *arg);
 
 /* The past alone.  0, or why this directory can't be listed. */
 int govdir_opendir(struct govdir *, fuse_req_t, uint64_t ino, struct fuse_file_info *);

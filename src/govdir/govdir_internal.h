@@ -137,8 +137,7 @@ uint64_t gov_locks_lookup(struct store_txn *, uint64_t dir, struct slice name);
 bool gov_locks_attr(struct store_txn *, uint64_t ino, struct stat *ret);
 void gov_locks_text(struct store_txn *, uint64_t ino, struct buf *);
 bool gov_locks_walk(struct store_txn *, uint64_t dir, struct walk *,
-    void (*each)(void *arg, const char *name, uint64_t ino, uint32_t mode),
-    void *arg);
+    gov_each_fn *each, void *arg);
 /* From .gov/locks on, beginning with a slash; false: it has none. */
 bool gov_locks_path(struct store_txn *, uint64_t ino, char *ret, size_t size);
 
@@ -163,19 +162,15 @@ bool gov_old_crowded(const struct govdir *);
 void gov_old_free(struct govdir *);
 
 /* rev.c: .gov/rev and .gov/at */
-/* The transaction looks at its revision from now on; NULL: that isn't kept. */
-const struct gov_old *gov_old_look(struct govdir *, struct store_txn *, uint64_t ino);
 void gov_old_lookup(struct govdir *, fuse_req_t, uint64_t dir, const char *name);
 void gov_old_reply_attr(struct govdir *, fuse_req_t, uint64_t ino);
 void gov_old_open(struct govdir *, fuse_req_t, uint64_t ino, struct fuse_file_info *);
 void gov_old_readlink(struct govdir *, fuse_req_t, uint64_t ino);
 /* Of a directory as it was. */
 bool gov_old_names(struct govdir *, struct store_txn *, const struct gov_old *in,
-    struct walk *,
-    void (*each)(void *arg, const char *name, uint64_t ino, uint32_t mode), void *arg);
+    struct walk *, gov_each_fn *each, void *arg);
 int gov_old_walk(struct govdir *, uint64_t dir, struct walk *,
-    void (*each)(void *arg, const char *name, uint64_t ino, uint32_t mode),
-    void *arg);
+    gov_each_fn *each, void *arg);
 
 /* of.c: .gov/of */
 bool gov_of_find(struct govdir *, struct store_txn *, const struct gov_old *in,
@@ -183,8 +178,7 @@ bool gov_of_find(struct govdir *, struct store_txn *, const struct gov_old *in,
 bool gov_of_attr(struct store_txn *, const struct gov_old *, struct attr *ret);
 bool gov_of_allows(struct store_txn *, const struct gov_old *, fuse_req_t);
 bool gov_of_walk(struct govdir *, struct store_txn *, const struct gov_old *in,
-    struct walk *,
-    void (*each)(void *arg, const char *name, uint64_t ino, uint32_t mode), void *arg);
+    struct walk *, gov_each_fn *each, void *arg);
 
 /* allows.c: may its caller read it?  The transaction looks at its revision. */
 bool gov_old_allows(struct store_txn *, const struct gov_old *, fuse_req_t);

@@ -9,10 +9,8 @@
  */
 #include "config.h"
 
-#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -21,12 +19,12 @@
 #include "tree/tree.h"
 
 static bool has_twin(struct store_txn *, uint64_t ino, struct attr *ret);
-static uint64_t number_of(const struct attr *, uint64_t alias);
-static void text_of(struct store_txn *, struct buf *, uint64_t node);
-static void line_of(struct store_txn *, struct buf *,
+static uint64_t twin_number(const struct attr *, uint64_t alias);
+static void print_locks(struct store_txn *, struct buf *, uint64_t node);
+static void print_lock(struct store_txn *, struct buf *,
     const struct tree_lock *);
 static bool nameless(struct store_txn *, uint64_t node);
-static bool climb(struct store_txn *, uint64_t *ino, uint64_t dir, struct walk *,
+static bool climb_to(struct store_txn *, uint64_t *ino, uint64_t dir, struct walk *,
     struct slice *ret_name);
 
 /*
@@ -52,11 +50,11 @@ gov_locks_lookup(struct store_txn *t, uint64_t dir, struct slice name)
 			return 0;
 		alias = GOV_ALIAS;
 	}
-	return has_twin(t, found.ino, &attr) ? number_of(&attr, alias) : 0;
+	return has_twin(t, found.ino, &attr) ? twin_number(&attr, alias) : 0;
 }
 
 static uint64_t
-number_of(const struct attr *attr, uint64_t alias)
+twin_number(const struct attr *attr, uint64_t alias)
 {
 	return gov_twin(attr->ino) | (S_ISDIR(attr->mode) ? alias : 0);
 }
@@ -97,17 +95,17 @@ gov_locks_text(struct store_txn *t, uint64_t ino, struct buf *b)
 	uint64_t node = 0;
 
 	if (ino != GOV_NAMELESS) {
-		text_of(t, b, gov_twin_of(ino));
+		print_locks(t, b, gov_twin_of(ino));
 		return;
 	}
 	while (tree_lock_node_next(t, node, &node))
 		if (nameless(t, node))
-			text_of(t, b, node);
+			print_locks(t, b, node);
 }
 
 /* One line each, waiters in their order behind the holders. */
 static void
-text_of(struct store_txn *t, struct buf *b, uint64_t node)
+print_locks(struct store_txn *t, struct buf *b, uint64_t node)
 {
 	struct tree_lock l;
 
@@ -115,7 +113,7 @@ text_of(struct store_txn *t, struct buf *b, uint64_t node)
 		for (uint64_t at = 0; tree_lock_next(t, node, at, &l);
 		    at = l.ordinal)
 			if (l.waits == (waits == 1))
-				line_of(t, b, &l);
+				print_lock(t, b, &l);
 }
 
 /* A program chooses its comm: what would look like another word, or another
@@ -133,7 +131,7 @@ escape(const char *comm, char ret[4 * LIMIT_COMM])
 }
 
 static void
-line_of(struct store_txn *t, struct buf *b, const struct tree_lock *l)
+print_lock(struct store_txn *t, struct buf *b, const struct tree_lock *l)
 {
 	struct tree_session owner;
 	char comm[4 * LIMIT_COMM];
@@ -160,8 +158,7 @@ line_of(struct store_txn *t, struct buf *b, const struct tree_lock *l)
 /* By the nodes that have locks: many may lead to one name. */
 bool
 gov_locks_walk(struct store_txn *t, uint64_t dir, struct walk *w,
-    void (*each)(void *arg, const char *name, uint64_t ino, uint32_t mode),
-    void *arg)
+    gov_each_fn *each, void *arg)
 {
 	uint64_t child, of = gov_twin_of(dir);
 	struct slice name;
@@ -175,11 +172,11 @@ gov_locks_walk(struct store_txn *t, uint64_t dir, struct walk *w,
 		}
 		child = w->node;
 		w->n += of == TREE_ROOT && nameless(t, child);
-		if (!climb(t, &child, of, w, &name) || !has_twin(t, child, &attr))
+		if (!climb_to(t, &child, of, w, &name) || !has_twin(t, child, &attr))
 			continue;
 		walk_to(w, name);
 		if (walk_tell(w))
-			each(arg, w->last, number_of(&attr, dir & GOV_ALIAS), attr.mode);
+			each(arg, w->last, twin_number(&attr, dir & GOV_ALIAS), attr.mode);
 	}
 	return true;
 }
@@ -196,7 +193,7 @@ nameless(struct store_txn *t, uint64_t node)
 /* From a node up to what is directly in dir, and is called *ret_name there.  It ends where
  * that is, even without steps. */
 static bool
-climb(struct store_txn *t, uint64_t *ino, uint64_t dir, struct walk *w,
+climb_to(struct store_txn *t, uint64_t *ino, uint64_t dir, struct walk *w,
     struct slice *ret_name)
 {
 	uint64_t parent;

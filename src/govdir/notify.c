@@ -14,10 +14,10 @@
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/carry.h"
 #include "base/clock.h"
+#include "base/container.h"
 #include "govdir/govdir_internal.h"
 #include "tree/tree.h"
 
@@ -37,13 +37,9 @@ struct gov_node {
 	UT_hash_handle hh;
 };
 
-static struct gov_node *node_find(struct govdir *, uint64_t ino);
-static struct gov_node *node_get(struct govdir *, uint64_t ino);
-static void node_release(struct govdir *, struct gov_node *);
 static void locks_changed(struct govdir *, uint64_t node);
-static void notify(struct govdir *);
-static void wake_pollers(struct gov_node *);
-static bool path_of(struct govdir *, uint64_t ino, struct notification *ret);
+static void notify_watchers(struct govdir *);
+static bool find_watch_path(struct govdir *, uint64_t ino, struct notification *ret);
 static void on_notified(struct notification *);
 
 struct govdir *
@@ -86,7 +82,7 @@ govdir_free(struct govdir *g)
 /* ---- what the kernel knows ---- */
 
 static struct gov_node *
-node_find(struct govdir *g, uint64_t ino)
+find_gov_node(struct govdir *g, uint64_t ino)
 {
 	struct gov_node *n;
 
@@ -95,9 +91,9 @@ node_find(struct govdir *g, uint64_t ino)
 }
 
 static struct gov_node *
-node_get(struct govdir *g, uint64_t ino)
+get_gov_node(struct govdir *g, uint64_t ino)
 {
-	struct gov_node *n = node_find(g, ino);
+	struct gov_node *n = find_gov_node(g, ino);
 
 	if (n != NULL)
 		return n;
@@ -112,7 +108,7 @@ node_get(struct govdir *g, uint64_t ino)
 }
 
 static void
-node_release(struct govdir *g, struct gov_node *n)
+release_gov_node(struct govdir *g, struct gov_node *n)
 {
 	if (n->n_lookup > 0 || n->queued || n->notifying || n->pollers != NULL)
 		return;
@@ -122,9 +118,9 @@ node_release(struct govdir *g, struct gov_node *n)
 }
 
 static bool
-known(struct govdir *g, uint64_t ino)
+is_looked_at(struct govdir *g, uint64_t ino)
 {
-	struct gov_node *n = node_find(g, ino);
+	struct gov_node *n = find_gov_node(g, ino);
 
 	return n != NULL && n->n_lookup > n->n_passing;
 }
@@ -132,7 +128,7 @@ known(struct govdir *g, uint64_t ino)
 void
 gov_remember(struct govdir *g, uint64_t ino, bool passing)
 {
-	struct gov_node *n = node_get(g, ino);
+	struct gov_node *n = get_gov_node(g, ino);
 
 	n->n_lookup++;
 	n->n_passing += passing;
@@ -141,7 +137,7 @@ gov_remember(struct govdir *g, uint64_t ino, bool passing)
 void
 govdir_forget(struct govdir *g, uint64_t ino, uint64_t n)
 {
-	struct gov_node *node = node_find(g, ino);
+	struct gov_node *node = find_gov_node(g, ino);
 
 	if (gov_is_old(ino))
 		gov_old_forget(g, ino, n);
@@ -150,13 +146,13 @@ govdir_forget(struct govdir *g, uint64_t ino, uint64_t n)
 	node->n_lookup -= n < node->n_lookup ? n : node->n_lookup;
 	if (node->n_passing > node->n_lookup)
 		node->n_passing = node->n_lookup;
-	node_release(g, node);
+	release_gov_node(g, node);
 }
 
 uint64_t
 gov_changed_ns(struct govdir *g, uint64_t ino)
 {
-	struct gov_node *n = node_find(g, ino);
+	struct gov_node *n = find_gov_node(g, ino);
 
 	for (enum gov_fixed i = 0; i < N_GOV_FIXED; i++)
 		if (gov_ino(i) == ino)
@@ -168,13 +164,13 @@ gov_changed_ns(struct govdir *g, uint64_t ino)
 /* ---- what has changed ---- */
 
 static void
-changed(struct govdir *g, uint64_t ino, uint64_t dir)
+note_changed(struct govdir *g, uint64_t ino, uint64_t dir)
 {
 	struct gov_node *n;
 
-	if (!known(g, ino) && !known(g, dir))
+	if (!is_looked_at(g, ino) && !is_looked_at(g, dir))
 		return;
-	n = node_get(g, ino);
+	n = get_gov_node(g, ino);
 	n->changed_seq = ++g->seq;
 	n->changed_ns = clock_wall_ns();
 	if (n->queued)
@@ -187,7 +183,7 @@ static void
 changed_fixed(struct govdir *g, enum gov_fixed i)
 {
 	g->changed_ns[i] = clock_wall_ns();
-	changed(g, gov_ino(i), GOV_INO);
+	note_changed(g, gov_ino(i), GOV_INO);
 }
 
 void
@@ -219,9 +215,9 @@ locks_changed(struct govdir *g, uint64_t node)
 		return;
 	t = requests_view(g->rq);
 	if (tree_backlink_next(t, node, 0, SLICE_EMPTY, &dir, &name))
-		changed(g, gov_twin(node), gov_twin(dir));
+		note_changed(g, gov_twin(node), gov_twin(dir));
 	else
-		changed(g, GOV_NAMELESS, gov_ino(GOV_LOCKS));
+		note_changed(g, GOV_NAMELESS, gov_ino(GOV_LOCKS));
 	store_abort(t);
 }
 
@@ -234,7 +230,7 @@ govdir_turn(struct govdir *g)
 		g->rev = rev;
 		changed_fixed(g, GOV_VERSION);
 	}
-	notify(g);
+	notify_watchers(g);
 }
 
 /*
@@ -268,7 +264,7 @@ govdir_look(struct govdir *g)
 	if (health || lives)
 		changed_fixed(g, GOV_SESSIONS);
 	g->state = now;
-	notify(g);
+	notify_watchers(g);
 }
 
 /* ---- who is told ---- */
@@ -276,7 +272,7 @@ govdir_look(struct govdir *g)
 bool
 gov_has_changed(struct govdir *g, const struct handle *h)
 {
-	struct gov_node *n = node_find(g, h->ino);
+	struct gov_node *n = find_gov_node(g, h->ino);
 
 	return n != NULL && n->changed_seq > h->seen_seq;
 }
@@ -287,7 +283,7 @@ gov_poll_wait(struct govdir *g, struct handle *h, struct fuse_pollhandle *ph)
 	if (h->ph != NULL)
 		fuse_pollhandle_destroy(h->ph);
 	else
-		DL_APPEND(node_get(g, h->ino)->pollers, h);
+		DL_APPEND(get_gov_node(g, h->ino)->pollers, h);
 	h->ph = ph;
 }
 
@@ -300,9 +296,9 @@ govdir_released(struct govdir *g, struct handle *h)
 		return;
 	fuse_pollhandle_destroy(h->ph);
 	h->ph = NULL;
-	n = node_find(g, h->ino);
+	n = find_gov_node(g, h->ino);
 	DL_DELETE(n->pollers, h);
-	node_release(g, n);
+	release_gov_node(g, n);
 }
 
 static void
@@ -324,7 +320,7 @@ govdir_wake(struct govdir *g)
 }
 
 static void
-notify(struct govdir *g)
+notify_watchers(struct govdir *g)
 {
 	uint64_t now;
 	struct gov_node *n, *next;
@@ -344,56 +340,54 @@ notify(struct govdir *g)
 		DL_DELETE(g->changed, n);
 		n->queued = false;
 		wake_pollers(n);
-		if (path_of(g, n->ino, &n->event)) {
+		if (find_watch_path(g, n->ino, &n->event)) {
 			n->notifying = true;
 			replay_notify(g->rq->replay, &n->event);
 		} else {
-			node_release(g, n);
+			release_gov_node(g, n);
 		}
 	}
 }
 
 /* False: it has no path that the helper could take. */
 static bool
-path_of(struct govdir *g, uint64_t ino, struct notification *ret)
+find_watch_path(struct govdir *g, uint64_t ino, struct notification *ret)
 {
-	int len = snprintf(ret->path, sizeof ret->path, ".gov");
 	struct store_txn *t;
 	bool found;
+	int len;
 
 	ret->ino = ino;
 	ret->done = on_notified;
 	ret->is_dir = ino == gov_ino(GOV_LOCKS);
 	if (gov_is_twin(ino) && ino != GOV_NAMELESS) {
-		len += snprintf(ret->path + len, sizeof ret->path -
-		    (size_t)len, "/%s", gov_fixed_name(GOV_LOCKS));
+		len = snprintf(ret->path, sizeof ret->path, ".gov/%s",
+		    gov_fixed_name(GOV_LOCKS));
 		t = requests_view(g->rq);
 		found = gov_locks_path(t, ino, ret->path + len,
 		    sizeof ret->path - (size_t)len);
 		store_abort(t);
 		return found;
 	}
-	snprintf(ret->path + len, sizeof ret->path - (size_t)len, "/%s",
-	    ino == GOV_NAMELESS ? "locks/" GOV_REMOVED
-				: gov_fixed_name((enum gov_fixed)(ino &
-				      ~GOV_INO)));
+	snprintf(ret->path, sizeof ret->path, ".gov/%s", ino == GOV_NAMELESS
+		? "locks/" GOV_REMOVED
+		: gov_fixed_name((enum gov_fixed)(ino & ~GOV_INO)));
 	return true;
 }
 
 static void
 on_notified(struct notification *event)
 {
-	struct gov_node *n = (struct gov_node *)((char *)event -
-	    offsetof(struct gov_node, event));
+	struct gov_node *n = container_of(event, struct gov_node, event);
 
 	n->notifying = false;
-	node_release(n->govdir, n);
+	release_gov_node(n->govdir, n);
 }
 
 /* ---- for the next process ---- */
 
 static void
-node_carry(struct govdir *g, struct carry *c, struct gov_node *n)
+gov_node_carry(struct govdir *g, struct carry *c, struct gov_node *n)
 {
 	bool untold = n->queued || n->notifying;
 
@@ -423,10 +417,10 @@ govdir_carry(struct govdir *g, struct carry *c)
 		ino = n != NULL ? n->ino : 0;
 		carry_u64(c, &ino);
 		if (carry_reads(c))
-			n = node_get(g, ino);
+			n = get_gov_node(g, ino);
 		else
 			wake_pollers(n);
-		node_carry(g, c, n);
+		gov_node_carry(g, c, n);
 		n = carry_reads(c) ? NULL : n->hh.next;
 	}
 }

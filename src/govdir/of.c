@@ -83,7 +83,7 @@ find_version(const struct gov_versions *v, const char *name, struct gov_old *ret
 
 /* The path of a name there, which stays until the next one. */
 static const char *
-join(struct govdir *g, const char *path, const char *name)
+join_path(struct govdir *g, const char *path, const char *name)
 {
 	int len = snprintf(g->path, sizeof g->path, "%s/%s", path, name);
 
@@ -105,7 +105,7 @@ gov_of_find(struct govdir *g, struct store_txn *t, const struct gov_old *in, con
 		return false;
 	if (!S_ISDIR(attr.mode))
 		return find_version(versions_of(g, t, in->path, &place), name, ret);
-	ret->path = join(g, in->path, name);
+	ret->path = join_path(g, in->path, name);
 	found = ret->path != NULL && past_place(t, slice_str(ret->path), &place);
 	past_look(t, 0);
 	return found;
@@ -140,8 +140,7 @@ gov_of_allows(struct store_txn *t, const struct gov_old *o, fuse_req_t req)
 }
 
 static void
-each_version(struct govdir *g, const struct gov_versions *v,
-    void (*each)(void *arg, const char *name, uint64_t ino, uint32_t mode), void *arg)
+each_version(struct govdir *g, const struct gov_versions *v, gov_each_fn *each, void *arg)
 {
 	int digits = v->n > 0 ? snprintf(NULL, 0, "%" PRIu64, v->at[0].rev) : 0;
 	struct gov_old o = {.kind = OLD_VERSION};
@@ -174,7 +173,7 @@ is_removed(struct store_txn *t, uint64_t dir, struct slice name)
 /* Names of now, and of what was removed; of these no more than so many are looked at:
  * spools have had a million. */
 static bool
-next_name(struct store_txn *t, uint64_t dir, struct walk *w, bool *ret_gone)
+next_of_name(struct store_txn *t, uint64_t dir, struct walk *w, bool *ret_gone)
 {
 	struct slice name = slice_str(w->last);
 	struct tree_name now;
@@ -193,7 +192,7 @@ next_name(struct store_txn *t, uint64_t dir, struct walk *w, bool *ret_gone)
  * .gov goes on into all versions of all files. */
 bool
 gov_of_walk(struct govdir *g, struct store_txn *t, const struct gov_old *in, struct walk *w,
-    void (*each)(void *arg, const char *name, uint64_t ino, uint32_t mode), void *arg)
+    gov_each_fn *each, void *arg)
 {
 	struct gov_old o = {.kind = OLD_OF};
 	struct past_place place;
@@ -208,9 +207,9 @@ gov_of_walk(struct govdir *g, struct store_txn *t, const struct gov_old *in, str
 	}
 	past_look(t, 0);
 	while (walk_step(w)) {
-		if (!next_name(t, place.ino, w, &gone))
+		if (!next_of_name(t, place.ino, w, &gone))
 			return false;
-		o.path = join(g, in->path, w->last);
+		o.path = join_path(g, in->path, w->last);
 		if (o.path != NULL && (!gone || is_removed(t, place.ino, slice_str(w->last))))
 			each(arg, w->last, gov_old_number(g, &o), S_IFDIR);
 	}

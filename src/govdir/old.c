@@ -18,7 +18,7 @@
 #include "govdir/govdir_internal.h"
 
 static bool
-same(const struct gov_old *a, const struct gov_old *b)
+is_same_old(const struct gov_old *a, const struct gov_old *b)
 {
 	return a->kind == b->kind && a->rev == b->rev && a->node == b->node &&
 	    (a->path == NULL || strcmp(a->path, b->path) == 0);
@@ -26,7 +26,7 @@ same(const struct gov_old *a, const struct gov_old *b)
 
 /* As splitmix64 ends: each bit of what goes in changes half of those that come out. */
 static uint64_t
-mix(uint64_t x)
+mix_bits(uint64_t x)
 {
 	x = (x ^ x >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
 	x = (x ^ x >> 27) * UINT64_C(0x94d049bb133111eb);
@@ -45,15 +45,15 @@ gov_old_find(struct govdir *g, uint64_t ino)
 uint64_t
 gov_old_number(struct govdir *g, const struct gov_old *of)
 {
-	uint64_t x = mix(mix(of->rev + ((uint64_t)of->kind << 60)) + of->node);
+	uint64_t x = mix_bits(mix_bits(of->rev + ((uint64_t)of->kind << 60)) + of->node);
 	const struct gov_old *o;
 
 	for (const char *p = of->path; p != NULL && *p != '\0'; p++)
-		x = mix(x + (uint8_t)*p);
+		x = mix_bits(x + (uint8_t)*p);
 	/* With a million of them, once in two million runs another has it. */
 	do
 		o = gov_old_find(g, GOV_OLD | (x++ & GOV_OLD_BITS));
-	while (o != NULL && !same(o, of));
+	while (o != NULL && !is_same_old(o, of));
 	return GOV_OLD | ((x - 1) & GOV_OLD_BITS);
 }
 
@@ -87,7 +87,7 @@ gov_old_remember(struct govdir *g, const struct gov_old *of)
 }
 
 static void
-drop(struct govdir *g, struct gov_old *o)
+drop_old(struct govdir *g, struct gov_old *o)
 {
 	HASH_DEL(g->old, o);
 	metric_set(METRIC_old_nodes, HASH_COUNT(g->old));
@@ -105,7 +105,7 @@ gov_old_forget(struct govdir *g, uint64_t ino, uint64_t n)
 		return;
 	o->n_lookup -= n < o->n_lookup ? n : o->n_lookup;
 	if (o->n_lookup == 0)
-		drop(g, o);
+		drop_old(g, o);
 }
 
 bool
@@ -120,7 +120,7 @@ gov_old_free(struct govdir *g)
 	struct gov_old *o, *next;
 
 	HASH_ITER (hh, g->old, o, next)
-		drop(g, o);
+		drop_old(g, o);
 	free(g->versions);
 }
 

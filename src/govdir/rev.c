@@ -29,7 +29,7 @@ static const struct gov_old of_root = {.kind = OLD_OF, .path = ""};
 
 /* The revision that a text says; false: it is no number, as one writes it. */
 static bool
-number(const char *text, uint64_t *ret)
+parse_rev(const char *text, uint64_t *ret)
 {
 	char again[24];
 
@@ -46,7 +46,7 @@ find_rev(struct store_txn *t, const char *name, struct gov_old *ret)
 	struct past_gap gap;
 	uint64_t rev;
 
-	if (number(name, &rev)) {
+	if (parse_rev(name, &rev)) {
 		*ret = (struct gov_old){.kind = OLD_NODE, .rev = rev, .node = TREE_ROOT};
 		return past_has(t, rev) && !past_gap(t, rev, &gap);
 	}
@@ -87,8 +87,9 @@ find_name(struct store_txn *t, const struct gov_old *dir, const char *name,
 	return true;
 }
 
-const struct gov_old *
-gov_old_look(struct govdir *g, struct store_txn *t, uint64_t ino)
+/* The transaction looks at its revision from now on; NULL: that isn't kept. */
+static const struct gov_old *
+look_back(struct govdir *g, struct store_txn *t, uint64_t ino)
 {
 	const struct gov_old *o = gov_old_find(g, ino);
 
@@ -103,7 +104,7 @@ gov_old_look(struct govdir *g, struct store_txn *t, uint64_t ino)
 uint64_t
 govdir_look_back(struct govdir *g, fuse_req_t req, struct store_txn *t, uint64_t ino)
 {
-	const struct gov_old *o = gov_old_look(g, t, ino);
+	const struct gov_old *o = look_back(g, t, ino);
 
 	return o == NULL || o->node == 0 || !gov_old_allows(t, o, req) ? 0 : o->node;
 }
@@ -157,7 +158,7 @@ void
 gov_old_reply_attr(struct govdir *g, fuse_req_t req, uint64_t ino)
 {
 	struct store_txn *t = requests_view(g->rq);
-	const struct gov_old *o = gov_old_look(g, t, ino);
+	const struct gov_old *o = look_back(g, t, ino);
 	struct stat st;
 	bool found = o != NULL && attr_of(g, t, o, &st);
 
@@ -182,7 +183,7 @@ find_in_gate(struct govdir *g, struct store_txn *t, uint64_t dir, const char *na
 }
 
 static bool
-find(struct govdir *g, struct store_txn *t, uint64_t dir, const char *name,
+find_entry(struct govdir *g, struct store_txn *t, uint64_t dir, const char *name,
     struct fuse_entry_param *ret, struct gov_old *ret_old)
 {
 	const struct gov_old *in;
@@ -194,7 +195,7 @@ find(struct govdir *g, struct store_txn *t, uint64_t dir, const char *name,
 	if (gov_is_gate(dir)) {
 		found = find_in_gate(g, t, dir, name, ret_old);
 	} else {
-		in = gov_old_look(g, t, dir);
+		in = look_back(g, t, dir);
 		found = in != NULL && (in->kind == OLD_OF ?
 		    gov_of_find(g, t, in, name, ret_old) : find_name(t, in, name, ret_old));
 		if (in != NULL && in->kind == OLD_NODE)
@@ -217,7 +218,7 @@ gov_old_lookup(struct govdir *g, fuse_req_t req, uint64_t dir, const char *name)
 	struct store_txn *t = requests_view(g->rq);
 	struct fuse_entry_param e;
 	struct gov_old o;
-	bool found = find(g, t, dir, name, &e, &o);
+	bool found = find_entry(g, t, dir, name, &e, &o);
 
 	store_abort(t);
 	if (!found || (gov_old_crowded(g) && gov_old_find(g, e.ino) == NULL)) {
@@ -239,7 +240,7 @@ govdir_entry(struct govdir *g, uint64_t dir, const char *name, struct fuse_entry
 	if (!gov_is_old(dir) || gov_old_crowded(g))
 		return false;
 	t = requests_view(g->rq);
-	found = find(g, t, dir, name, ret, &o);
+	found = find_entry(g, t, dir, name, ret, &o);
 	store_abort(t);
 	if (found)
 		gov_old_remember(g, &o);
@@ -249,7 +250,7 @@ govdir_entry(struct govdir *g, uint64_t dir, const char *name, struct fuse_entry
 /* Only links, so that no walk through .gov goes on into the past. */
 static bool
 each_rev(struct govdir *g, struct store_txn *t, struct walk *w,
-    void (*each)(void *arg, const char *name, uint64_t ino, uint32_t mode), void *arg)
+    gov_each_fn *each, void *arg)
 {
 	struct gov_old o = {.kind = OLD_LINK};
 	struct slice name;
@@ -265,8 +266,7 @@ each_rev(struct govdir *g, struct store_txn *t, struct walk *w,
 
 /* The same, of times that one may type. */
 static bool
-each_time(struct govdir *g, struct store_txn *t,
-    void (*each)(void *arg, const char *name, uint64_t ino, uint32_t mode), void *arg)
+each_time(struct govdir *g, struct store_txn *t, gov_each_fn *each, void *arg)
 {
 	static const char *const names[] = {"1h", "today", "yesterday", "1w"};
 	struct gov_old o;
@@ -279,7 +279,7 @@ each_time(struct govdir *g, struct store_txn *t,
 
 bool
 gov_old_names(struct govdir *g, struct store_txn *t, const struct gov_old *in, struct walk *w,
-    void (*each)(void *arg, const char *name, uint64_t ino, uint32_t mode), void *arg)
+    gov_each_fn *each, void *arg)
 {
 	struct gov_old o = *in;
 	struct slice name;
@@ -299,11 +299,10 @@ gov_old_names(struct govdir *g, struct store_txn *t, const struct gov_old *in, s
 }
 
 int
-gov_old_walk(struct govdir *g, uint64_t dir, struct walk *w,
-    void (*each)(void *arg, const char *name, uint64_t ino, uint32_t mode), void *arg)
+gov_old_walk(struct govdir *g, uint64_t dir, struct walk *w, gov_each_fn *each, void *arg)
 {
 	struct store_txn *t = requests_view(g->rq);
-	const struct gov_old *in = gov_old_look(g, t, dir);
+	const struct gov_old *in = look_back(g, t, dir);
 	int more = 0;
 
 	if (dir == gov_ino(GOV_REV))
@@ -327,7 +326,7 @@ static int
 may_open(struct govdir *g, fuse_req_t req, uint64_t ino)
 {
 	struct store_txn *t = requests_view(g->rq);
-	const struct gov_old *o = gov_old_look(g, t, ino);
+	const struct gov_old *o = look_back(g, t, ino);
 	struct slice content;
 	int err = -ESTALE;
 
@@ -361,7 +360,7 @@ gov_old_open(struct govdir *g, fuse_req_t req, uint64_t ino, struct fuse_file_in
 {
 	int err = -EROFS;
 
-	if ((fi->flags & O_ACCMODE) == O_RDONLY && (fi->flags & O_TRUNC) == 0)
+	if (!handle_will_write(fi->flags))
 		err = may_open(g, req, ino);
 	if (err != 0) {
 		reply_errno(req, err);
@@ -377,7 +376,7 @@ void
 govdir_read_old(struct govdir *g, fuse_req_t req, uint64_t ino, size_t size, uint64_t off)
 {
 	struct store_txn *t = requests_view(g->rq);
-	const struct gov_old *o = gov_old_look(g, t, ino);
+	const struct gov_old *o = look_back(g, t, ino);
 	struct slice content;
 	int err = o == NULL ? -ESTALE : past_content(t, o->node, &content);
 
@@ -395,7 +394,7 @@ void
 gov_old_readlink(struct govdir *g, fuse_req_t req, uint64_t ino)
 {
 	struct store_txn *t = requests_view(g->rq);
-	const struct gov_old *o = gov_old_look(g, t, ino);
+	const struct gov_old *o = look_back(g, t, ino);
 	char path[LIMIT_PATH];
 	struct slice target = SLICE_EMPTY;
 	int err = 0;

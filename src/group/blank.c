@@ -173,7 +173,7 @@ void
 blank_up(struct group *g, struct member *m)
 {
 	if (g->started && (g->step.guard.blank || g->step.guard.founder ||
-	    g->stem_index != 0))
+	    g->logbase_index != 0))
 		tell(g, m, g->step.guard.blank);
 }
 
@@ -302,6 +302,14 @@ blank_text(struct group *g)
 	if (!g->started || !g->step.guard.blank || g->step.guard.founder_id != 0 ||
 	    group_leader(g) != NULL)
 		return NULL;
+	for (unsigned i = 0; i < g->n_members; i++) {
+		if (!g->members[i].stranger)
+			continue;
+		snprintf(text, size, "[members] in this host's govfs.conf is not that of %s: "
+		    "its log says what differs, and gov status --json there has every host",
+		    g->members[i].conf.name);
+		return text;
+	}
 	len = (size_t)snprintf(text, size, "%s", g->blank.known ?
 	    "this host's log was made anew, and it has no vote before it has "
 	    "what the others have" :

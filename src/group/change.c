@@ -38,15 +38,13 @@ look_at(struct group *g, struct member *m)
 	uint64_t silent = clock_now_ns() - (m->heard_ns != 0 ? m->heard_ns : g->led_ns);
 
 	return (struct role_host){.id = m->conf.id,
-	    .member = !m->conf.leaves,
-	    .turns = m->conf.turns,
+	    .part = m->conf.part,
 	    .role = role_of(&r->configuration, compat_server(r, m->conf.id)),
 	    .self = m->self,
 	    .alive = m->self || (m->up && member_is_alive(g, m)),
 	    .whole = !member_is_standby(g, m) && (m->self ||
 		has + ALMOST > r->commit_index),
 	    .gone = !m->self && silent > LIMIT_REPLACE_S * NS_PER_S,
-	    .drains = m->conf.drains,
 	    .zone = m->conf.zone};
 }
 
@@ -61,6 +59,7 @@ look(struct group *g, struct role_host ret[2 * LIMIT_MEMBERS])
 	for (unsigned i = 0; i < c->n && n < 2 * LIMIT_MEMBERS; i++) {
 		if (member_find(g, c->servers[i].id) == NULL)
 			ret[n++] = (struct role_host){.id = c->servers[i].id,
+			    .part = PART_LEAVES,
 			    .role = role_of(c, i)};
 	}
 	return n;
@@ -206,8 +205,8 @@ change_leader(struct group *g, uint64_t id)
 		    !member_votes(g, m) || (id != 0 && id != m->conf.id))
 			continue;
 		/* One that is drained only where there is no other. */
-		if (best == NULL || (match > best_match && !m->conf.drains) ||
-		    (best->conf.drains && !m->conf.drains)) {
+		if (best == NULL || (m->conf.part != PART_DRAINS &&
+		    (match > best_match || best->conf.part == PART_DRAINS))) {
 			best = m;
 			best_match = match;
 		}

@@ -181,7 +181,7 @@ static int
 log_use(struct group *g, struct wal_recovery *found, uint64_t applied)
 {
 	uint64_t upto;
-	int err = stem_open(g, found);
+	int err = logbase_open(g, found);
 
 	if (err == -EUCLEAN)
 		return quarantine(g, "entries are missing in the log, and "
@@ -244,8 +244,8 @@ core_start(struct group *g)
 	g->fsm = (struct raft_fsm){.version = 1,
 	    .data = g,
 	    .apply = fsm_apply,
-	    .snapshot = stem_snapshot,
-	    .restore = stem_restore};
+	    .snapshot = logbase_snapshot,
+	    .restore = logbase_restore};
 	rv = blank_open(g, &gc);
 	if (rv != 0)
 		return rv;
@@ -354,7 +354,7 @@ group_tick(struct group *g)
 	if (g->closing)
 		return;
 	readindex_tick(g);
-	stem_tick(g);
+	logbase_tick(g);
 	heal_tick(g);
 	disk_tick(g);
 	blank_tick(g);
@@ -475,7 +475,7 @@ group_begin_at(struct group *g, uint64_t index, uint64_t term, struct slice memb
 	else if (g->io.last_index > index)
 		err = blank_forget(g); /* it may have acknowledged what goes */
 	if (err == 0)
-		err = stem_begin(g, index, term, members);
+		err = logbase_begin(g, index, term, members);
 	if (err != 0 && !g->started) {
 		wal_stop(g->wal, NULL, NULL);
 		g->wal = NULL;
@@ -483,7 +483,7 @@ group_begin_at(struct group *g, uint64_t index, uint64_t term, struct slice memb
 	if (err != 0)
 		return err;
 	g->begins = true;
-	g->stem_index = index;
+	g->logbase_index = index;
 	if (g->started)
 		raft_close(&g->step.raft, core_closed);
 	else
@@ -496,7 +496,7 @@ group_begin_at(struct group *g, uint64_t index, uint64_t term, struct slice memb
 static void
 begin_again(struct group *g)
 {
-	uint64_t index = g->stem_index;
+	uint64_t index = g->logbase_index;
 	int err;
 
 	g->begins = g->held = false;

@@ -18,6 +18,7 @@
 #include "base/limits.h"
 #include "base/reader.h"
 #include "group/frame.h"
+#include "roles/part.h"
 
 struct group;
 struct group_read; /* a question to the leader, until its end */
@@ -29,9 +30,7 @@ struct group_member_conf {
 	char name[64];	  /* host name, unique in the group */
 	char address[64]; /* host:port that the others dial */
 	bool fixed; /* by this host's own configuration: it knows better */
-	bool leaves; /* it is to have no part in the group any more */
-	bool turns;  /* ... but goes itself, as soon as it has no vote */
-	bool drains; /* it isn't to vote for now */
+	enum host_part part; /* that it is to have */
 	char zone[32]; /* "": it doesn't say */
 };
 

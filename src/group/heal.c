@@ -62,7 +62,7 @@ heal_log(struct group *g, uint64_t term)
 
 	g->mends = false; /* it isn't tried again before the next start */
 	if (err == 0)
-		err = stem_put_aside(g->conf.dir);
+		err = logbase_put_aside(g->conf.dir);
 	if (err == 0)
 		err = log_begin(g, &found);
 	if (err == 0)

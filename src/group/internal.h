@@ -9,12 +9,12 @@
 
 #include <sys/queue.h>
 
-#include "raft/compat.h"
 #include "group/group.h"
-#include "raft/step.h"
 #include "group/services.h"
+#include "logbase/logbase.h"
 #include "net/net.h"
-#include "stem/stem.h"
+#include "raft/compat.h"
+#include "raft/step.h"
 #include "wal/wal.h"
 
 /* A frame of AppendEntries, unless one entry is longer. */
@@ -142,14 +142,14 @@ struct group {
 	char quarantine[256];	/* "" : none */
 	bool mends;		/* group_mends() */
 	uint64_t healing_ns;	/* when a checkpoint was asked for last */
-	uint64_t stem_index;	/* the log may begin behind it */
+	uint64_t logbase_index;	/* the log may begin behind it */
 	uint64_t release;	/* and soon behind this one; or 0 */
 	uint64_t release_term;
 	uint64_t forget;	/* group_forget() */
-	struct buf resume;	/* the core's last snapshot, as a stem; empty: none */
+	struct buf resume;	/* the core's last snapshot, as a logbase; empty: none */
 	bool held;		/* no entries are taken */
 	uint64_t begun_ns;	/* when it was begun anew last */
-	bool begins;		/* the log is being begun anew, behind stem_index */
+	bool begins;		/* the log is being begun anew, behind logbase_index */
 	char full[512];		/* the last disk_trouble(), where it is our disk */
 	struct raft_change change; /* of the group's members, while changing */
 	bool changing;
@@ -258,16 +258,16 @@ void io_peer_down(struct group *, struct member *, int err);
 bool io_notice(struct group *);	 /* tells followers of a new commit; false: no news */
 void io_notice_deliver(struct group *); /* tell the core, as a follower */
 
-/* stem.c */
-int stem_snapshot(struct raft_fsm *, struct raft_buffer *[], unsigned *);
-int stem_restore(struct raft_fsm *, struct raft_buffer *);
-int stem_cut(struct group *, const struct raft_snapshot *); /* 0 or RAFT_* */
-/* Finishes what stem_begin() began; what is left of the log, into *found. */
-int stem_open(struct group *, struct wal_recovery *found);
+/* logbase.c */
+int logbase_snapshot(struct raft_fsm *, struct raft_buffer *[], unsigned *);
+int logbase_restore(struct raft_fsm *, struct raft_buffer *);
+int logbase_cut(struct group *, const struct raft_snapshot *); /* 0 or RAFT_* */
+/* Finishes what logbase_begin() began; what is left of the log, into *found. */
+int logbase_open(struct group *, struct wal_recovery *found);
 /* When the log is opened next, it begins behind that entry.  Durable. */
-int stem_begin(struct group *, uint64_t index, uint64_t term, struct slice members);
-void stem_tick(struct group *);
-void stem_frame(struct group *, struct member *, struct reader *);
+int logbase_begin(struct group *, uint64_t index, uint64_t term, struct slice members);
+void logbase_tick(struct group *);
+void logbase_frame(struct group *, struct member *, struct reader *);
 
 /* resume.c: for the govfsd that takes this one's place */
 void resume_note(struct group *, const struct raft_snapshot *);

@@ -48,7 +48,7 @@ io_init(struct group *g)
 	struct io *io = &g->io;
 
 	STAILQ_INIT(&io->writes);
-	buf_init(&g->resume, WAL_STEM_BYTES);
+	buf_init(&g->resume, WAL_LOGBASE_BYTES);
 	io_peer_init(g);
 	io->clock_real_ns = clock_now_ns();
 	io->clock_ms = io->clock_real_ns / NS_PER_MS;
@@ -63,7 +63,7 @@ io_fini(struct group *g)
 		STAILQ_REMOVE_HEAD(&g->io.writes, link);
 		free(w);
 	}
-	stem_snapshot_free(g->io.log.snapshot);
+	logbase_snapshot_free(g->io.log.snapshot);
 	for (size_t i = 0; i < g->io.log.n; i++)
 		raft_free(g->io.log.entries[i].buf.base);
 	raft_free(g->io.log.entries);
@@ -289,9 +289,9 @@ io_carry_out(struct group *g)
 			    RAFT_NOCONNECTION;
 			break;
 		case STEP_PUT:
-			status = stem_cut(g, u->snapshot);
+			status = logbase_cut(g, u->snapshot);
 			break;
-		case STEP_GET: /* stem_tick() tells that member */
+		case STEP_GET: /* logbase_tick() tells that member */
 			status = RAFT_BUSY;
 			break;
 		}

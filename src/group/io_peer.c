@@ -323,6 +323,8 @@ io_notice_deliver(struct group *g)
 		io->notice_index_term)
 		return;
 	m = member_find(g, io->notice_from);
+	if (m == NULL) /* no host any more, by an entry before that one */
+		return;
 	msg.server_id = m->conf.id;
 	msg.server_address = m->conf.address;
 	msg.append_entries.term = io->notice_term;

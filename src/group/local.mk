@@ -11,5 +11,5 @@ libgovfs_a_SOURCES += src/group/io_peer.c
 libgovfs_a_SOURCES += src/group/member.c
 libgovfs_a_SOURCES += src/group/readindex.c
 libgovfs_a_SOURCES += src/group/resume.c
-libgovfs_a_SOURCES += src/group/stem.c
+libgovfs_a_SOURCES += src/group/logbase.c
 libgovfs_a_SOURCES += src/group/services.c src/group/services.h

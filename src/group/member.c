@@ -349,7 +349,7 @@ net_frame(void *ctx, uint64_t peer, uint8_t type, struct slice payload)
 		blank_frame(g, m, &r);
 		break;
 	case FRAME_BEHIND:
-		stem_frame(g, m, &r);
+		logbase_frame(g, m, &r);
 		break;
 	case FRAME_FULL:
 		m->full = reader_u8(&r) != 0 && reader_done(&r);

@@ -20,16 +20,16 @@
 #include "base/reader.h"
 #include "group/internal.h"
 
-enum { RESUME_BYTES = sizeof(uint64_t) + WAL_STEM_BYTES };
+enum { RESUME_BYTES = sizeof(uint64_t) + WAL_LOGBASE_BYTES };
 
 void
 resume_note(struct group *g, const struct raft_snapshot *s)
 {
-	const struct stem stem = {
+	const struct logbase logbase = {
 	    .index = s->index, .term = s->term, .conf_index = s->configuration_index};
 
 	buf_reset(&g->resume);
-	if (stem_encode(&stem, &s->configuration, &g->resume) != 0)
+	if (logbase_encode(&logbase, &s->configuration, &g->resume) != 0)
 		buf_reset(&g->resume);
 }
 
@@ -86,21 +86,21 @@ resume_take(struct group *g, const struct wal_recovery *found, uint64_t applied)
 	struct raft_snapshot *snapshot;
 	struct reader r;
 	struct slice text;
-	struct stem s;
+	struct logbase s;
 	uint64_t first;
 
 	buf_reset(&g->resume);
 	reader_init(&r, slice_of(bytes, left(g, bytes)));
 	first = reader_u64(&r);
 	text = reader_rest(&r);
-	if (!reader_ok(&r) || stem_decode(text, &s) != 0 || s.begins ||
-	    first < g->io.log.first || first > s.index + 1 || s.index < g->stem_index ||
+	if (!reader_ok(&r) || logbase_decode(text, &s) != 0 || s.begins ||
+	    first < g->io.log.first || first > s.index + 1 || s.index < g->logbase_index ||
 	    s.index > applied || s.index > found->last_index)
 		return;
-	snapshot = stem_snapshot_new(&s);
+	snapshot = logbase_snapshot_new(&s);
 	if (snapshot == NULL)
 		return;
-	stem_snapshot_free(g->io.log.snapshot);
+	logbase_snapshot_free(g->io.log.snapshot);
 	g->io.log.snapshot = snapshot;
 	g->io.log.first = first;
 	resume_note(g, snapshot);

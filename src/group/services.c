@@ -141,7 +141,10 @@ group_frame(struct group *g)
 int
 group_send(struct group *g, uint64_t member, enum group_frame type)
 {
-	return frame_send(g, member_find(g, member), type, &g->io.frame);
+	struct member *m = member_find(g, member);
+
+	/* It may have been removed since it asked. */
+	return m == NULL ? -ENOTCONN : frame_send(g, m, type, &g->io.frame);
 }
 
 int

@@ -23,7 +23,7 @@
 #define GREETING (4 + 2 + 16)
 
 static int
-listen_at(const char *address)
+listen_at_address(const char *address)
 {
 	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
 	char host[CONF_ADDRESS_BYTES], service[8];
@@ -80,7 +80,7 @@ bool
 callers_find(const char *listen, uint8_t ret_cluster[16])
 {
 	uint64_t end_ns = clock_now_ns() + WAIT_MS * NS_PER_MS;
-	int fd = listen_at(listen);
+	int fd = listen_at_address(listen);
 	bool found = false;
 
 	while (fd >= 0 && !found && is_ready(fd, end_ns)) {

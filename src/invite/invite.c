@@ -317,7 +317,7 @@ patience_ms(int err)
 
 /* Each of them once.  What one has said is worth more than that another isn't reached. */
 static int
-ask_all(const struct invite *i, const struct newcomer *who, struct roster *ret,
+ask_each(const struct invite *i, const struct newcomer *who, struct roster *ret,
     char ret_address[64], char *why, size_t why_len)
 {
 	char one[64], text[512];
@@ -345,7 +345,7 @@ invite_ask(const struct invite *i, const struct newcomer *who, struct roster *re
 	int err;
 
 	for (;; (void)poll(NULL, 0, AGAIN_MS)) {
-		err = ask_all(i, who, ret, ret_address, why, why_len);
+		err = ask_each(i, who, ret, ret_address, why, why_len);
 		if (clock_now_ns() - began >= patience_ms(err) * NS_PER_MS)
 			return err;
 	}

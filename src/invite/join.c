@@ -19,14 +19,14 @@
 #include "net/key.h"
 
 static int
-failed(char *why, size_t why_len, const char *what, int err)
+fail_errno(char *why, size_t why_len, const char *what, int err)
 {
 	snprintf(why, why_len, "%s: %s", what, strerror(-err));
 	return err;
 }
 
 static int
-refused(char *why, size_t why_len, const char *path, const char *what)
+refuse_value(char *why, size_t why_len, const char *path, const char *what)
 {
 	snprintf(why, why_len, "%s: %s", path, what);
 	return -EINVAL;
@@ -45,15 +45,15 @@ read_conf(const struct join *j, const struct invite *invite, struct conf *ret, c
 		return err == -ENOENT ? 0 : err;
 	if (ret->has_cluster && memcmp(ret->cluster, invite->cluster,
 	    sizeof(ret->cluster)) != 0)
-		return refused(why, why_len, j->conf, "id in [cluster] is that of another "
+		return refuse_value(why, why_len, j->conf, "id in [cluster] is that of another "
 		    "cluster than the code's: remove that line if this host is to leave it");
-	return ret->n_members == 0 ? 0 : refused(why, why_len, j->conf, "[members] says "
+	return ret->n_members == 0 ? 0 : refuse_value(why, why_len, j->conf, "[members] says "
 	    "with whom a new cluster begins: remove it, who joins is told who the others are");
 }
 
 /* Others have to find it there: who listens everywhere is asked where he comes from. */
 static int
-find_place(const struct join *j, const struct conf *c, struct joined *ret,
+find_own_address(const struct join *j, const struct conf *c, struct joined *ret,
     char ret_listen[CONF_ADDRESS_BYTES], char *why, size_t why_len)
 {
 	const char *listen = j->listen != NULL ? j->listen : c->has_listen ? c->listen :
@@ -61,13 +61,13 @@ find_place(const struct join *j, const struct conf *c, struct joined *ret,
 	uint16_t port;
 
 	if (conf_value_name(j->name != NULL ? j->name : c->name, ret->name) != 0)
-		return refused(why, why_len, j->name != NULL ? j->name : c->name,
+		return refuse_value(why, why_len, j->name != NULL ? j->name : c->name,
 		    "a host's name has letters, digits, `.', `_' and `-', and 63 of them at "
 		    "most: --name gives it another one");
 	if (listen[0] != ':' && conf_split_address(listen, NULL, 0, &port) != 0)
-		return refused(why, why_len, listen, "not ADDRESS:PORT");
+		return refuse_value(why, why_len, listen, "not ADDRESS:PORT");
 	if (strlen(listen) >= CONF_ADDRESS_BYTES || strcmp(strrchr(listen, ':'), ":0") == 0)
-		return refused(why, why_len, listen, "others can't find this host there: "
+		return refuse_value(why, why_len, listen, "others can't find this host there: "
 		    "--listen ADDRESS:PORT says where");
 	snprintf(ret_listen, CONF_ADDRESS_BYTES, "%s", conf_is_anywhere(listen) ?
 	    strrchr(listen, ':') : listen);
@@ -77,7 +77,7 @@ find_place(const struct join *j, const struct conf *c, struct joined *ret,
 
 /* A key of an earlier try is used again. */
 static int
-prepare(const char *state, struct host_key *ret, char *why, size_t why_len)
+prepare_state(const char *state, struct host_key *ret, char *why, size_t why_len)
 {
 	struct identity there;
 	int err = identity_load(state, &there);
@@ -89,11 +89,11 @@ prepare(const char *state, struct host_key *ret, char *why, size_t why_len)
 		return -EEXIST;
 	}
 	if (mkdir(state, 0711) != 0 && errno != EEXIST)
-		return failed(why, why_len, state, -errno);
+		return fail_errno(why, why_len, state, -errno);
 	err = host_key_load(state, ret);
 	if (err == -ENOENT)
 		err = host_key_make(state, ret);
-	return err == 0 ? 0 : failed(why, why_len, "its key", err);
+	return err == 0 ? 0 : fail_errno(why, why_len, "its key", err);
 }
 
 static bool
@@ -113,7 +113,7 @@ write_conf(const struct join *j, const uint8_t cluster[16], const char *shared,
     struct joined *ret)
 {
 	char id[33];
-	int fd;
+	int fd, err;
 
 	if (strcmp(j->conf, CONF_DEFAULT_PATH) == 0)
 		mkdir("/etc/govfs", 0755);
@@ -129,15 +129,16 @@ write_conf(const struct join *j, const uint8_t cluster[16], const char *shared,
 	    "[host]\nname = %s\nlisten = %s\n", id, ret->name, ret->address) < 0 ||
 	    (j->state != NULL && dprintf(fd, "state = %s\n", j->state) < 0) ||
 	    (shared[0] != '\0' && dprintf(fd, "\n[cluster]\n%s", shared) < 0)) {
+		err = -errno;
 		(void)close(fd);
-		return -errno;
+		return err;
 	}
 	return close(fd) == 0 ? 0 : -errno;
 }
 
 /* The identity last: with it this is a host. */
 static int
-settle(const char *state, const struct invite *invite, uint64_t id,
+become_host(const char *state, const struct invite *invite, uint64_t id,
     const struct roster *others)
 {
 	struct identity self = {.member = id};
@@ -168,9 +169,9 @@ join_cluster(const struct join *j, struct joined *ret, char *why, size_t why_len
 	}
 	err = read_conf(j, &invite, &there, why, why_len);
 	if (err == 0)
-		err = find_place(j, &there, ret, listen, why, why_len);
+		err = find_own_address(j, &there, ret, listen, why, why_len);
 	if (err == 0)
-		err = prepare(ret->state, &key, why, why_len);
+		err = prepare_state(ret->state, &key, why, why_len);
 	if (err != 0)
 		return err;
 	/* The same when it asks again, after an answer that was lost. */
@@ -183,7 +184,7 @@ join_cluster(const struct join *j, struct joined *ret, char *why, size_t why_len
 	conf_shared_take(others.shared, shared);
 	err = j->conf == NULL ? 0 : write_conf(j, invite.cluster, shared, ret);
 	if (err != 0)
-		return failed(why, why_len, j->conf, err);
-	err = settle(ret->state, &invite, ret->id, &others);
-	return err == 0 ? 0 : failed(why, why_len, ret->state, err);
+		return fail_errno(why, why_len, j->conf, err);
+	err = become_host(ret->state, &invite, ret->id, &others);
+	return err == 0 ? 0 : fail_errno(why, why_len, ret->state, err);
 }

@@ -161,7 +161,7 @@ uint64_t
 lease_renewed_ns(struct lease *l, uint64_t session)
 {
 	const struct watch *w = &l->watch;
-	const struct watch_session *s = watch_session_find(&l->watch, session);
+	const struct expiring *s = watch_session_find(&l->watch, session);
 	uint64_t left;
 
 	if (w->term == 0 || s == NULL)

@@ -28,15 +28,12 @@ struct lease_renewal {
 	int err;		   /* what is to be answered, if we led */
 };
 
-static void move(struct lease_renewal *, struct renewal_list *);
 static void renewal_free(struct renewals *, struct lease_renewal *);
-static void end(struct renewals *, struct lease_renewal *, int err);
-static void end_all(struct renewals *, struct renewal_list *, int err);
 static int send_to(struct renewals *, uint64_t leader, struct lease_renewal *);
-static int arrive(struct renewals *, struct lease_renewal *, struct reader *);
-static void ask(struct renewals *);
-static int verdict(struct renewals *, struct lease_renewal *);
-static void confirmed(void *, int err);
+static int take_renewal(struct renewals *, struct lease_renewal *, struct reader *);
+static void ask_majority(struct renewals *);
+static int verdict_on(struct renewals *, struct lease_renewal *);
+static void leadership_confirmed(void *, int err);
 static void recv_renew(struct renewals *, uint64_t member, struct reader *);
 static void recv_reply(struct renewals *, uint64_t member, struct reader *);
 
@@ -92,7 +89,7 @@ renew_cancel(struct renewals *rs, struct lease_renewal *r)
 }
 
 static void
-move(struct lease_renewal *r, struct renewal_list *to)
+move_renewal(struct lease_renewal *r, struct renewal_list *to)
 {
 	TAILQ_REMOVE(r->list, r, link);
 	r->list = to;
@@ -109,7 +106,7 @@ renewal_free(struct renewals *rs, struct lease_renewal *r)
 }
 
 static void
-answer(struct renewals *rs, uint64_t member, uint64_t id, int err)
+answer_host(struct renewals *rs, uint64_t member, uint64_t id, int err)
 {
 	struct buf *b = group_frame(rs->group);
 
@@ -119,15 +116,15 @@ answer(struct renewals *rs, uint64_t member, uint64_t id, int err)
 }
 
 static void
-end(struct renewals *rs, struct lease_renewal *r, int err)
+finish_renewal(struct renewals *rs, struct lease_renewal *r, int err)
 {
 	if (r->from != 0) {
-		answer(rs, r->from, r->id, err);
+		answer_host(rs, r->from, r->id, err);
 		renewal_free(rs, r);
 		return;
 	}
 	r->err = err;
-	move(r, &rs->answered);
+	move_renewal(r, &rs->answered);
 	group_wake(rs->group);
 }
 
@@ -146,12 +143,12 @@ answer_own(struct renewals *rs)
 }
 
 static void
-end_all(struct renewals *rs, struct renewal_list *list, int err)
+finish_renewals(struct renewals *rs, struct renewal_list *list, int err)
 {
 	struct lease_renewal *r;
 
 	while ((r = TAILQ_FIRST(list)) != NULL)
-		end(rs, r, err);
+		finish_renewal(rs, r, err);
 }
 
 /* ---- from here to the leader ---- */
@@ -164,16 +161,16 @@ renew_turn(struct renewals *rs)
 
 	while ((r = TAILQ_FIRST(&rs->fresh)) != NULL) {
 		if (rs->watch->term != 0) {
-			move(r, &rs->arrived);
-			r->err = arrive(rs, r, NULL);
+			move_renewal(r, &rs->arrived);
+			r->err = take_renewal(rs, r, NULL);
 		} else if (!group_connected(rs->group, leader) ||
 		    send_to(rs, leader, r) != 0) {
-			end(rs, r, -EAGAIN);
+			finish_renewal(rs, r, -EAGAIN);
 		} else {
-			move(r, &rs->sent);
+			move_renewal(r, &rs->sent);
 		}
 	}
-	ask(rs);
+	ask_majority(rs);
 	answer_own(rs);
 }
 
@@ -199,7 +196,7 @@ renew_tick(struct renewals *rs)
 
 	while ((r = TAILQ_FIRST(&rs->sent)) != NULL &&
 	    now - r->since_ns > WAIT_MS * NS_PER_MS)
-		end(rs, r, -EAGAIN);
+		finish_renewal(rs, r, -EAGAIN);
 }
 
 void
@@ -218,9 +215,9 @@ renew_leader(struct renewals *rs)
 		for (r = TAILQ_FIRST(lists[i]); r != NULL; r = next) {
 			next = TAILQ_NEXT(r, link);
 			if (r->from != 0)
-				end(rs, r, -EAGAIN);
+				finish_renewal(rs, r, -EAGAIN);
 			else
-				move(r, &rs->fresh);
+				move_renewal(r, &rs->fresh);
 		}
 	}
 	group_wake(rs->group);
@@ -232,10 +229,10 @@ renew_fail(struct renewals *rs)
 	if (rs->confirm != NULL)
 		group_read_cancel(rs->group, rs->confirm);
 	rs->confirm = NULL;
-	end_all(rs, &rs->fresh, -EROFS);
-	end_all(rs, &rs->sent, -EROFS);
-	end_all(rs, &rs->arrived, -EROFS);
-	end_all(rs, &rs->confirming, -EROFS);
+	finish_renewals(rs, &rs->fresh, -EROFS);
+	finish_renewals(rs, &rs->sent, -EROFS);
+	finish_renewals(rs, &rs->arrived, -EROFS);
+	finish_renewals(rs, &rs->confirming, -EROFS);
 	answer_own(rs);
 }
 
@@ -251,9 +248,9 @@ watches(const struct renewals *rs)
 
 /* theirs: the nodes, still in the frame.  What to answer if we still lead. */
 static int
-arrive(struct renewals *rs, struct lease_renewal *r, struct reader *theirs)
+take_renewal(struct renewals *rs, struct lease_renewal *r, struct reader *theirs)
 {
-	struct watch_session *s = watch_session_find(rs->watch, r->session);
+	struct expiring *s = watch_session_find(rs->watch, r->session);
 	uint64_t time_ns;
 	int err = 0;
 
@@ -276,7 +273,7 @@ arrive(struct renewals *rs, struct lease_renewal *r, struct reader *theirs)
 }
 
 static void
-ask(struct renewals *rs)
+ask_majority(struct renewals *rs)
 {
 	struct lease_renewal *r;
 
@@ -284,16 +281,16 @@ ask(struct renewals *rs)
 	    !group_leads(rs->group) ||
 	    (TAILQ_EMPTY(&rs->arrived) && !watch_is_due(rs->watch)))
 		return;
-	rs->confirm = group_confirm(rs->group, confirmed, rs);
+	rs->confirm = group_confirm(rs->group, leadership_confirmed, rs);
 	if (rs->confirm == NULL)
 		return;
 	rs->asked_ns = rs->watch->clock_ns;
 	while ((r = TAILQ_FIRST(&rs->arrived)) != NULL)
-		move(r, &rs->confirming);
+		move_renewal(r, &rs->confirming);
 }
 
 static void
-confirmed(void *ctx, int err)
+leadership_confirmed(void *ctx, int err)
 {
 	struct renewals *rs = ctx;
 	struct lease_renewal *r;
@@ -305,15 +302,15 @@ confirmed(void *ctx, int err)
 	if (err == 0)
 		rs->watch->confirmed_ns = rs->asked_ns;
 	while ((r = TAILQ_FIRST(&rs->confirming)) != NULL)
-		end(rs, r, err != 0 ? -EAGAIN : verdict(rs, r));
+		finish_renewal(rs, r, err != 0 ? -EAGAIN : verdict_on(rs, r));
 	group_wake(rs->group);
 }
 
 /* Everything committed when it arrived is published here by now. */
 static int
-verdict(struct renewals *rs, struct lease_renewal *r)
+verdict_on(struct renewals *rs, struct lease_renewal *r)
 {
-	struct watch_session *s = watch_session_find(rs->watch, r->session);
+	struct expiring *s = watch_session_find(rs->watch, r->session);
 
 	if (s == NULL)
 		return -ESTALE;
@@ -345,14 +342,14 @@ recv_renew(struct renewals *rs, uint64_t member, struct reader *reader)
 		return;
 	if (!watches(rs) || rs->n_theirs >= LIMIT_RENEWALS ||
 	    (r = malloc(sizeof(*r))) == NULL) {
-		answer(rs, member, got.id, -EAGAIN);
+		answer_host(rs, member, got.id, -EAGAIN);
 		return;
 	}
 	*r = got;
 	rs->n_theirs++;
 	r->list = &rs->arrived;
 	TAILQ_INSERT_TAIL(r->list, r, link);
-	r->err = arrive(rs, r, reader);
+	r->err = take_renewal(rs, r, reader);
 	group_wake(rs->group);
 }
 
@@ -372,5 +369,5 @@ recv_reply(struct renewals *rs, uint64_t member, struct reader *reader)
 	/* Who answers was the leader when we sent it: see renew_leader(). */
 	if (r == NULL || member != group_leader_id(rs->group))
 		return;
-	end(rs, r, err == 0 ? 0 : err == ESTALE ? -ESTALE : -EAGAIN);
+	finish_renewal(rs, r, err == 0 ? 0 : err == ESTALE ? -ESTALE : -EAGAIN);
 }

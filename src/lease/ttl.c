@@ -10,7 +10,7 @@
 
 #include <stdlib.h>
 
-static void place(struct ttl_table *, size_t, struct ttl_file *);
+static void heap_set(struct ttl_table *, size_t, struct ttl_file *);
 static void sift_up(struct ttl_table *, size_t);
 static void sift_down(struct ttl_table *, size_t);
 
@@ -114,7 +114,7 @@ ttl_arm(struct ttl_table *t, struct ttl_file *n)
 			abort();
 	}
 	n->due_ns = n->expiry_ns;
-	place(t, t->n_heap++, n);
+	heap_set(t, t->n_heap++, n);
 	sift_up(t, n->heap_idx);
 }
 
@@ -130,7 +130,7 @@ ttl_disarm(struct ttl_table *t, struct ttl_file *n)
 	last = t->heap[--t->n_heap];
 	if (last == n)
 		return;
-	place(t, i, last);
+	heap_set(t, i, last);
 	sift_up(t, i);
 	sift_down(t, last->heap_idx);
 }
@@ -150,7 +150,7 @@ ttl_first(struct ttl_table *t, uint64_t until)
 }
 
 static void
-place(struct ttl_table *t, size_t i, struct ttl_file *n)
+heap_set(struct ttl_table *t, size_t i, struct ttl_file *n)
 {
 	t->heap[i] = n;
 	n->heap_idx = i;
@@ -163,8 +163,8 @@ sift_up(struct ttl_table *t, size_t i)
 
 	for (; i > 0 && t->heap[(i - 1) / 2]->due_ns > n->due_ns;
 	     i = (i - 1) / 2)
-		place(t, i, t->heap[(i - 1) / 2]);
-	place(t, i, n);
+		heap_set(t, i, t->heap[(i - 1) / 2]);
+	heap_set(t, i, n);
 }
 
 static void
@@ -179,8 +179,8 @@ sift_down(struct ttl_table *t, size_t i)
 			child++;
 		if (t->heap[child]->due_ns >= n->due_ns)
 			break;
-		place(t, i, t->heap[child]);
+		heap_set(t, i, t->heap[child]);
 		i = child;
 	}
-	place(t, i, n);
+	heap_set(t, i, n);
 }

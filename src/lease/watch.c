@@ -30,12 +30,10 @@
 
 struct batch;
 
-static void sessions_read(struct watch *, struct store_txn *);
-static void delays_read(struct watch *, struct store_txn *);
-static struct watch_delay *delay_find(struct watch *, uint64_t, uint64_t);
+static void lists_read(struct watch *, struct store_txn *);
 static void node_read(struct watch *, struct store_txn *, uint64_t node);
 static void node_arm(struct watch *, uint64_t node, uint64_t ttl_ms);
-static void note(struct watch *, uint64_t node);
+static void node_changed(struct watch *, uint64_t node);
 static void log_proposed(const struct command *);
 static void collect_sessions(struct watch *, struct batch *);
 static void collect_delays(struct watch *, struct batch *);
@@ -53,8 +51,8 @@ void
 watch_fini(struct watch *w)
 {
 	ttl_fini(&w->files);
-	free(w->sessions);
-	free(w->delays);
+	free(w->sessions.ptr);
+	free(w->delays.ptr);
 	free(w->changed);
 }
 
@@ -91,9 +89,7 @@ watch_begin(struct watch *w, uint64_t term)
 	w->term = term;
 	w->confirmed_ns = w->clock_ns;
 	ending_init(&w->ending, w->ending.group);
-	sessions_read(w, txn);
-	delays_read(w, txn);
-	w->stale = false;
+	lists_read(w, txn);
 	while (tree_life_next(txn, node, &node, &life)) {
 		if (life.kind == LIFE_TTL && tree_node_get(txn, node, &attr) &&
 		    !S_ISDIR(attr.mode))
@@ -101,14 +97,14 @@ watch_begin(struct watch *w, uint64_t term)
 	}
 	store_abort(txn);
 	log_debug("lease: watching %zu sessions and %zu ttl files",
-	    w->n_sessions, w->files.n_heap);
+	    w->sessions.n, w->files.n_heap);
 }
 
 void
 watch_end(struct watch *w)
 {
 	w->term = 0;
-	w->n_sessions = w->n_delays = 0;
+	w->sessions.n = w->delays.n = 0;
 	ttl_unwatch(&w->files);
 }
 
@@ -128,8 +124,8 @@ watch_applied(struct watch *w, const struct command *c,
 
 		if (ch->kind == CHANGE_GRANT || ch->kind == CHANGE_LOCKS)
 			continue;
-		note(w, ch->node);
-		note(w, ch->node2);
+		node_changed(w, ch->node);
+		node_changed(w, ch->node2);
 	}
 	if (c->kind == COMMAND_expire && w->term != 0)
 		ending_applied(&w->ending, out);
@@ -143,7 +139,7 @@ watch_applied(struct watch *w, const struct command *c,
 }
 
 static void
-note(struct watch *w, uint64_t node)
+node_changed(struct watch *w, uint64_t node)
 {
 	if (node == 0 || (w->term == 0 && ttl_find(&w->files, node) == NULL))
 		return;
@@ -161,92 +157,72 @@ watch_follow(struct watch *w)
 	if (w->n_changed == 0 && (w->term == 0 || !w->stale))
 		return;
 	txn = store_begin(w->store, STORE_READ);
-	if (w->term != 0 && w->stale) {
-		sessions_read(w, txn);
-		delays_read(w, txn);
-		w->stale = false;
-	}
+	if (w->term != 0 && w->stale)
+		lists_read(w, txn);
 	for (size_t i = 0; i < w->n_changed; i++)
 		node_read(w, txn, w->changed[i]);
 	w->n_changed = 0;
 	store_abort(txn);
 }
 
-/* New ones get a full ttl, others keep what they have. */
-static void
-sessions_read(struct watch *w, struct store_txn *txn)
+static struct expiring *
+expiring_find(const struct expiring_list *l, uint64_t id, uint64_t ordinal)
 {
-	struct tree_session ts = {0};
-	size_t n = 0;
-
-	for (size_t i = 0; i < w->n_sessions; i++)
-		w->sessions[i].seen = false;
-	while (tree_session_next(txn, ts.id, &ts)) {
-		struct watch_session *s = watch_session_find(w, ts.id);
-
-		if (s != NULL) {
-			s->seen = true;
-			continue;
-		}
-		if (w->n_sessions == w->cap_sessions)
-			w->sessions = bigger(w->sessions, &w->cap_sessions,
-			    sizeof(*s));
-		s = &w->sessions[w->n_sessions++];
-		*s = (struct watch_session){.id = ts.id, .host = ts.host,
-		    .suspended = ts.suspended, .seen = true};
-		s->ttl_ns = (ts.ttl_ms != 0 ? ts.ttl_ms : SESSION_TTL_MS) *
-		    NS_PER_MS;
-		s->expiry_ns = w->clock_ns + s->ttl_ns;
-	}
-	for (size_t i = 0; i < w->n_sessions; i++) {
-		if (w->sessions[i].seen)
-			w->sessions[n++] = w->sessions[i];
-	}
-	w->n_sessions = n;
-}
-
-/* The same for locks that outlive a lost session. */
-static void
-delays_read(struct watch *w, struct store_txn *txn)
-{
-	struct tree_lock lock = {0};
-	uint64_t node = 0;
-	size_t n = 0;
-
-	for (size_t i = 0; i < w->n_delays; i++)
-		w->delays[i].seen = false;
-	while (tree_lock_delayed_next(txn, node, lock.ordinal, &node, &lock)) {
-		struct watch_delay *d = delay_find(w, node, lock.ordinal);
-
-		if (d != NULL) {
-			d->seen = true;
-			continue;
-		}
-		if (w->n_delays == w->cap_delays)
-			w->delays = bigger(w->delays, &w->cap_delays,
-			    sizeof(*d));
-		w->delays[w->n_delays++] = (struct watch_delay){
-		    .node = node,
-		    .ordinal = lock.ordinal,
-		    .expiry_ns = w->clock_ns + lock.delay_ms * NS_PER_MS,
-		    .seen = true};
-	}
-	for (size_t i = 0; i < w->n_delays; i++) {
-		if (w->delays[i].seen)
-			w->delays[n++] = w->delays[i];
-	}
-	w->n_delays = n;
-}
-
-static struct watch_delay *
-delay_find(struct watch *w, uint64_t node, uint64_t ordinal)
-{
-	for (size_t i = 0; i < w->n_delays; i++) {
-		if (w->delays[i].node == node &&
-		    w->delays[i].ordinal == ordinal)
-			return &w->delays[i];
+	for (size_t i = 0; i < l->n; i++) {
+		if (l->ptr[i].id == id && l->ptr[i].ordinal == ordinal)
+			return &l->ptr[i];
 	}
 	return NULL;
+}
+
+/* A new one gets a full ttl, others keep what they have. */
+static void
+expiring_see(const struct watch *w, struct expiring_list *l, const struct expiring *there)
+{
+	struct expiring *s = expiring_find(l, there->id, there->ordinal);
+
+	if (s == NULL) {
+		if (l->n == l->cap)
+			l->ptr = bigger(l->ptr, &l->cap, sizeof(*s));
+		s = &l->ptr[l->n++];
+		*s = *there;
+		s->expiry_ns = w->clock_ns + s->ttl_ns;
+	}
+	s->seen = true;
+}
+
+static void
+drop_unseen(struct expiring_list *l)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < l->n; i++) {
+		if (!l->ptr[i].seen)
+			continue;
+		l->ptr[n] = l->ptr[i];
+		l->ptr[n++].seen = false;
+	}
+	l->n = n;
+}
+
+static void
+lists_read(struct watch *w, struct store_txn *txn)
+{
+	struct tree_session ts = {0};
+	struct tree_lock lock = {0};
+	uint64_t node = 0;
+
+	while (tree_session_next(txn, ts.id, &ts))
+		expiring_see(w, &w->sessions, &(struct expiring){.id = ts.id,
+		    .suspended = ts.suspended,
+		    .ttl_ns = (ts.ttl_ms != 0 ? ts.ttl_ms : SESSION_TTL_MS) * NS_PER_MS});
+	while (tree_lock_delayed_next(txn, node, lock.ordinal, &node, &lock))
+		expiring_see(w, &w->delays, &(struct expiring){.id = node,
+		    .ordinal = lock.ordinal,
+		    .ttl_ns = lock.delay_ms * NS_PER_MS});
+	drop_unseen(&w->sessions);
+	drop_unseen(&w->delays);
+	w->stale = false;
 }
 
 /* A commit is a refresh; it may also have given or taken a ttl, or the node. */
@@ -279,14 +255,10 @@ node_arm(struct watch *w, uint64_t node, uint64_t ttl_ms)
 	ttl_arm(&w->files, n);
 }
 
-struct watch_session *
+struct expiring *
 watch_session_find(struct watch *w, uint64_t id)
 {
-	for (size_t i = 0; i < w->n_sessions; i++) {
-		if (w->sessions[i].id == id)
-			return &w->sessions[i];
-	}
-	return NULL;
+	return expiring_find(&w->sessions, id, 0);
 }
 
 bool
@@ -307,29 +279,27 @@ watch_refresh(struct watch *w, uint64_t node, uint64_t wall_ns)
 
 /* ---- what has expired ---- */
 
+static bool
+has_due(const struct watch *w, const struct expiring_list *l)
+{
+	for (size_t i = 0; i < l->n; i++) {
+		const struct expiring *s = &l->ptr[i];
+
+		if (!s->proposed && s->expiry_ns <= w->clock_ns &&
+		    s->expiry_ns > w->confirmed_ns)
+			return true;
+	}
+	return false;
+}
+
 /* Is there anybody to ask a majority for? */
 bool
 watch_is_due(struct watch *w)
 {
 	struct ttl_file *n = ttl_first(&w->files, w->clock_ns);
 
-	if (n != NULL && n->expiry_ns > w->confirmed_ns)
-		return true;
-	for (size_t i = 0; i < w->n_sessions; i++) {
-		struct watch_session *s = &w->sessions[i];
-
-		if (!s->proposed && s->expiry_ns <= w->clock_ns &&
-		    s->expiry_ns > w->confirmed_ns)
-			return true;
-	}
-	for (size_t i = 0; i < w->n_delays; i++) {
-		struct watch_delay *d = &w->delays[i];
-
-		if (!d->proposed && d->expiry_ns <= w->clock_ns &&
-		    d->expiry_ns > w->confirmed_ns)
-			return true;
-	}
-	return false;
+	return (n != NULL && n->expiry_ns > w->confirmed_ns) || has_due(w, &w->sessions) ||
+	    has_due(w, &w->delays);
 }
 
 struct batch {
@@ -405,7 +375,7 @@ batch_add(struct batch *b, enum command_kind kind, uint64_t node,
 /* Two renewals in a row have not come: they are sent each third of a ttl.  It
  * is only told (nodes/), so nobody needs to be asked whether we lead. */
 static bool
-is_silent(const struct watch *w, const struct watch_session *s)
+is_silent(const struct watch *w, const struct expiring *s)
 {
 	return s->expiry_ns <= w->clock_ns + s->ttl_ns / 3;
 }
@@ -413,8 +383,8 @@ is_silent(const struct watch *w, const struct watch_session *s)
 static void
 collect_sessions(struct watch *w, struct batch *b)
 {
-	for (size_t i = 0; i < w->n_sessions && b->n < BATCH_COMMANDS; i++) {
-		struct watch_session *s = &w->sessions[i];
+	for (size_t i = 0; i < w->sessions.n && b->n < BATCH_COMMANDS; i++) {
+		struct expiring *s = &w->sessions.ptr[i];
 
 		if (s->proposed)
 			continue;
@@ -433,11 +403,11 @@ collect_sessions(struct watch *w, struct batch *b)
 static void
 collect_delays(struct watch *w, struct batch *b)
 {
-	for (size_t i = 0; i < w->n_delays && b->n < BATCH_COMMANDS; i++) {
-		struct watch_delay *d = &w->delays[i];
+	for (size_t i = 0; i < w->delays.n && b->n < BATCH_COMMANDS; i++) {
+		struct expiring *d = &w->delays.ptr[i];
 
 		if (!d->proposed && d->expiry_ns <= w->confirmed_ns)
-			batch_add(b, COMMAND_delay_end, d->node, d->ordinal,
+			batch_add(b, COMMAND_delay_end, d->id, d->ordinal,
 			    &d->proposed);
 	}
 }

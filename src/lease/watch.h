@@ -15,21 +15,21 @@
 #include "lease/ttl.h"
 #include "store/store.h"
 
-struct watch_session {
-	uint64_t id, host;
+/* A session, or a lock that stays for a while after its holder was lost. */
+struct expiring {
+	uint64_t id;	    /* the session's, or the lock's node */
+	uint64_t ordinal;   /* the lock's there; 0 */
 	uint64_t ttl_ns;
 	uint64_t expiry_ns; /* the watch's clock */
 	bool proposed;	    /* its end is in our log: no way back */
-	bool suspended;	    /* so is that it is silent */
-	bool heard;	    /* renewed since that, as far as we know */
+	bool suspended;	    /* so is that it is silent; only of a session */
+	bool heard;	    /* renewed since that, as far as we know; likewise */
 	bool seen;	    /* in the store, while that is walked */
 };
 
-/* A lock that stays for a while after its holder was lost. */
-struct watch_delay {
-	uint64_t node, ordinal;
-	uint64_t expiry_ns;  /* the watch's clock */
-	bool proposed, seen; /* as above */
+struct expiring_list {
+	struct expiring *ptr;
+	size_t n, cap;
 };
 
 struct watch {
@@ -39,10 +39,7 @@ struct watch {
 	uint64_t clock_ns;
 	uint64_t looked_ns;   /* clock_now_ns() when that was moved */
 	uint64_t confirmed_ns; /* we surely led at that moment of the clock */
-	struct watch_session *sessions;
-	size_t n_sessions, cap_sessions;
-	struct watch_delay *delays;
-	size_t n_delays, cap_delays;
+	struct expiring_list sessions, delays;
 	bool stale;	      /* the store has others, of these two */
 	struct ttl_table files;
 	struct ending ending; /* of those that have expired; set by who leads */
@@ -62,7 +59,7 @@ void watch_applied(struct watch *, const struct command *,
 void watch_follow(struct watch *);
 
 uint64_t watch_clock(struct watch *); /* moves it */
-struct watch_session *watch_session_find(struct watch *, uint64_t id);
+struct expiring *watch_session_find(struct watch *, uint64_t id);
 /* At that time since the epoch.  False: its removal is under way.  One that has no ttl is
  * refreshed too. */
 bool watch_refresh(struct watch *, uint64_t node, uint64_t wall_ns);

@@ -12,10 +12,8 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "base/carry.h"
-#include "base/clock.h"
 #include "base/log.h"
 #include "locks/locks_internal.h"
 #include "tree/tree.h"
@@ -36,37 +34,18 @@ struct life {
 	UT_hash_handle hh; /* by ino */
 };
 
-static void end(void *life);
-static void forget(struct life *);
-static void look(struct life *);
-static void bring_back(struct life *);
-static void returned(struct pending *, const struct outcome *);
-
-static bool
-tree_life_of(struct locks *ls, uint64_t ino, struct tree_life *ret)
-{
-	struct store_txn *t = requests_view(ls->rq);
-	bool found = tree_life_get(t, ino, ret);
-
-	store_abort(t);
-	return found && ret->kind != LIFE_FOREVER;
-}
-
-static bool
-life_is(struct locks *ls, uint64_t ino, enum life_kind kind)
-{
-	struct tree_life life;
-
-	return tree_life_of(ls, ino, &life) && life.kind == kind;
-}
+static void end_life(void *life);
+static void forget_life(struct life *);
+static void read_life(struct life *);
+static void remake_file(struct life *);
+static void returned(struct submission *, const struct outcome *);
 
 bool
 life_at_once(struct locks *ls, uint64_t dir)
 {
-	struct tree_life life;
+	enum life_kind kind = requests_life(ls->rq, dir);
 
-	return tree_life_of(ls, dir, &life) &&
-	    (life.kind == LIFE_OPEN || life.kind == LIFE_PROCESS);
+	return kind == LIFE_OPEN || kind == LIFE_PROCESS;
 }
 
 static struct life *
@@ -116,7 +95,7 @@ holder_of(const struct knode *node, pid_t process)
 
 /* setfattr(1) speaks for the process that made the file, while we know it. */
 static pid_t
-process_of(const struct knode *node, pid_t process)
+maker_of(const struct knode *node, pid_t process)
 {
 	struct handle *h;
 
@@ -126,21 +105,16 @@ process_of(const struct knode *node, pid_t process)
 	return process;
 }
 
-/*
- * A node has got its lifetime: by being made in a directory that says so, or by
- * setxattr.  Its holder is watched from now on.
- */
 void
 life_begin(struct locks *ls, uint64_t ino, pid_t process, bool explicit_kind)
 {
 	const struct knode *node = kview_find(ls->rq->kview, ino);
 	uint64_t real = kview_real(ls->rq->kview, ino);
-	struct tree_life tl;
+	enum life_kind kind = requests_life(ls->rq, real);
 	struct store_txn *t;
 	struct life *l;
 
-	if (ls->rq->stopping || !tree_life_of(ls, real, &tl) ||
-	    (tl.kind != LIFE_OPEN && tl.kind != LIFE_PROCESS))
+	if (ls->rq->stopping || (kind != LIFE_OPEN && kind != LIFE_PROCESS))
 		return;
 	if (node == NULL)
 		lock_reap(ls, ino); /* its maker didn't wait for it */
@@ -149,26 +123,26 @@ life_begin(struct locks *ls, uint64_t ino, pid_t process, bool explicit_kind)
 	l = calloc(1, sizeof *l);
 	assert(l != NULL);
 	l->locks = ls;
-	l->kind = tl.kind;
+	l->kind = kind;
 	l->node = node;
 	l->explicit_kind = explicit_kind;
 	buf_init(&l->content, LIMIT_FILE_MAX);
 	(void)kview_use(ls->rq->kview, ino);
 	life_add(ls, l);
-	look(l);
+	read_life(l);
 	t = requests_view(ls->rq);
 	kview_name_of(ls->rq->kview, t, ino, &l->dir, l->name);
 	store_abort(t);
 	if (l->kind == LIFE_OPEN) {
 		l->handle = holder_of(node, process);
 		if (l->handle == NULL)
-			end(l); /* nobody has it open */
+			end_life(l); /* nobody has it open */
 		return;
 	}
-	l->process = process_watch(ls->callers, process_of(node, process), end,
+	l->process = process_watch(ls->callers, maker_of(node, process), end_life,
 	    l);
 	if (l->process == NULL)
-		end(l); /* gone already */
+		end_life(l); /* gone already */
 }
 
 /* The last close of a handle. */
@@ -178,22 +152,22 @@ life_released(struct locks *ls, struct handle *h)
 	struct life *l = life_of(ls, h->node);
 
 	if (l != NULL && l->handle == h)
-		end(l);
+		end_life(l);
 }
 
 /* The holder is gone, so the file goes. */
 static void
-end(void *life)
+end_life(void *life)
 {
 	struct life *l = life;
 	struct locks *ls = l->locks;
 
 	lock_reap(ls, l->ino);
-	forget(l);
+	forget_life(l);
 }
 
 static void
-forget(struct life *l)
+forget_life(struct life *l)
 {
 	struct locks *ls = l->locks;
 	const struct knode *node = l->node;
@@ -208,7 +182,7 @@ forget(struct life *l)
 
 /* What it is in the committed tree, from which its end will take it. */
 static void
-look(struct life *l)
+read_life(struct life *l)
 {
 	struct store_txn *t = requests_view(l->locks->rq);
 	uint64_t rev = l->attr.rev;
@@ -229,17 +203,17 @@ look(struct life *l)
 /* Other than by the end of a session, a file goes for good; it may also get
  * another lifetime, or name. */
 static void
-follow(struct life *l, const struct change *c, bool session_ends)
+follow_change(struct life *l, const struct change *c, bool session_ends)
 {
 	const struct attr *now = c->node == l->ino ? &c->attr : &c->attr2;
 
 	if (now->nlink == 0) {
 		if (!session_ends)
-			forget(l);
+			forget_life(l);
 		return;
 	}
-	if (!life_is(l->locks, l->ino, l->kind)) {
-		forget(l);
+	if (requests_life(l->locks->rq, l->ino) != l->kind) {
+		forget_life(l);
 		return;
 	}
 	if ((c->kind == CHANGE_RENAME || c->kind == CHANGE_EXCHANGE) &&
@@ -250,7 +224,7 @@ follow(struct life *l, const struct change *c, bool session_ends)
 		l->dir = c->dir;
 		memcpy(l->name, c->name, sizeof l->name);
 	}
-	look(l);
+	read_life(l);
 }
 
 /*
@@ -258,7 +232,7 @@ follow(struct life *l, const struct change *c, bool session_ends)
  * that was to stand for him must not outlive him.
  */
 static void
-unclaimed(struct locks *ls, const struct engine_applied *a)
+end_unclaimed(struct locks *ls, const struct engine_applied *a)
 {
 	const struct command *c = a->command;
 
@@ -282,7 +256,7 @@ life_applied(struct locks *ls, const struct engine_applied *a)
 	struct life *l, *other;
 
 	if (a->req == NULL)
-		unclaimed(ls, a);
+		end_unclaimed(ls, a);
 	for (unsigned i = 0; ls->lives != NULL && i < a->outcome->n_changes;
 	    i++) {
 		c = &a->outcome->changes[i];
@@ -291,9 +265,9 @@ life_applied(struct locks *ls, const struct engine_applied *a)
 		l = life_find(ls, c->node);
 		other = life_find(ls, c->node2);
 		if (l != NULL)
-			follow(l, c, session_ends);
+			follow_change(l, c, session_ends);
 		if (other != NULL && other != l)
-			follow(other, c, session_ends);
+			follow_change(other, c, session_ends);
 	}
 }
 
@@ -301,7 +275,7 @@ void
 life_stop(struct locks *ls)
 {
 	while (ls->lives != NULL)
-		forget(ls->lives);
+		forget_life(ls->lives);
 }
 
 /* A new session: what the old one took with it, and still has its holder. */
@@ -309,42 +283,35 @@ void
 life_session_ready(struct locks *ls)
 {
 	struct life *l, *next;
-	struct store_txn *t;
 	struct attr attr;
-	bool there;
 
-	HASH_ITER (hh, ls->lives, l, next) {
-		t = requests_view(ls->rq);
-		there = tree_node_get(t, l->ino, &attr);
-		store_abort(t);
-		if (!there)
-			bring_back(l);
-	}
+	HASH_ITER (hh, ls->lives, l, next)
+		if (!requests_node(ls->rq, l->ino, &attr))
+			remake_file(l);
 }
 
 static void
-bring_back(struct life *l)
+remake_file(struct life *l)
 {
 	struct locks *ls = l->locks;
-	struct pending *p;
+	struct submission *p;
 	struct command *c;
 	struct credentials cred = {.uid = l->attr.uid, .gid = l->attr.gid};
 	struct store_txn *t = requests_view(ls->rq);
-	struct tree_name taken;
-	bool free_name = !tree_name_get(t, l->dir, slice_str(l->name), &taken);
+	bool taken = kview_committed(t, l->dir, slice_str(l->name)) != 0;
 
 	store_abort(t);
-	if (!free_name) {
+	if (taken) {
 		log_warn("mount: %s: not made again: the name is another's",
 		    l->name);
-		forget(l);
+		forget_life(l);
 		return;
 	}
-	p = pending_new(ls->rq, ls, NULL, COMMAND_birth, returned);
+	p = submission_new(ls->rq, ls, NULL, COMMAND_birth, returned);
 	c = &p->ereq.command;
 	p->parent = c->dir = l->dir;
 	p->ino = l->node->ino;
-	pending_name(p, l->name, NULL);
+	submission_name(p, l->name, NULL);
 	c->ino = session_new_ino(ls->rq->session);
 	c->mode = l->attr.mode;
 	c->flags = BIRTH_OWNER;
@@ -353,15 +320,32 @@ bring_back(struct life *l)
 	buf_raw(&p->data, l->content.ptr, l->content.len);
 	c->data = buf_slice(&p->data);
 	log_info("mount: %s: made again under the new session", l->name);
-	pending_submit(p, &cred);
+	submission_send(p, &cred);
 }
 
 static void
-set_kind(struct locks *ls, uint64_t node, enum life_kind kind,
-    const struct credentials *cred);
+on_lifetime_set(struct submission *p, const struct outcome *outcome)
+{
+	submission_free(p);
+}
 
 static void
-returned(struct pending *p, const struct outcome *outcome)
+set_lifetime(struct locks *ls, uint64_t node, enum life_kind kind,
+    const struct credentials *cred)
+{
+	struct submission *p = submission_new(ls->rq, ls, NULL, COMMAND_setxattr,
+	    on_lifetime_set);
+
+	submission_name(p, "gov.lifetime", NULL);
+	buf_raw(&p->data, kind == LIFE_OPEN ? "open" : "process",
+	    kind == LIFE_OPEN ? 4 : 7);
+	p->ereq.command.node = node;
+	p->ereq.command.data = buf_slice(&p->data);
+	submission_send(p, cred);
+}
+
+static void
+returned(struct submission *p, const struct outcome *outcome)
 {
 	struct locks *ls = p->arg;
 	struct life *l = life_find(ls, kview_real(ls->rq->kview, p->ino));
@@ -373,44 +357,23 @@ returned(struct pending *p, const struct outcome *outcome)
 		kview_set_alias(ls->rq->kview, p->ino, outcome->ino);
 		life_add(ls, l);
 		if (l->explicit_kind)
-			set_kind(ls, outcome->ino, l->kind, &cred);
-		look(l);
+			set_lifetime(ls, outcome->ino, l->kind, &cred);
+		read_life(l);
 	} else if (outcome->err == 0) {
 		/* Its holder went meanwhile, and so does it. */
-		set_kind(ls, outcome->ino, LIFE_OPEN, &cred);
+		set_lifetime(ls, outcome->ino, LIFE_OPEN, &cred);
 		lock_reap(ls, outcome->ino);
 	} else {
 		log_warn("mount: %s: not made again: %s", p->name,
 		    strerror(-outcome->err));
 	}
-	pending_free(p);
-}
-
-static void
-kind_set(struct pending *p, const struct outcome *outcome)
-{
-	pending_free(p);
-}
-
-static void
-set_kind(struct locks *ls, uint64_t node, enum life_kind kind,
-    const struct credentials *cred)
-{
-	struct pending *p = pending_new(ls->rq, ls, NULL, COMMAND_setxattr,
-	    kind_set);
-
-	pending_name(p, "gov.lifetime", NULL);
-	buf_raw(&p->data, kind == LIFE_OPEN ? "open" : "process",
-	    kind == LIFE_OPEN ? 4 : 7);
-	p->ereq.command.node = node;
-	p->ereq.command.data = buf_slice(&p->data);
-	pending_submit(p, cred);
+	submission_free(p);
 }
 
 /* ---- for the next process ---- */
 
 static void
-one_carry(struct locks *ls, struct carry *c, struct life *l)
+life_carry(struct locks *ls, struct carry *c, struct life *l)
 {
 	uint64_t ino = l->node != NULL ? l->node->ino : 0;
 	uint32_t kind = l->kind;
@@ -433,9 +396,9 @@ one_carry(struct locks *ls, struct carry *c, struct life *l)
 	life_add(ls, l);
 	if (l->kind != LIFE_PROCESS)
 		return;
-	l->process = process_watch(ls->callers, pid, end, l);
+	l->process = process_watch(ls->callers, pid, end_life, l);
 	if (l->process == NULL)
-		end(l); /* meanwhile */
+		end_life(l); /* meanwhile */
 }
 
 void
@@ -449,7 +412,7 @@ lives_carry(struct locks *ls, struct carry *c)
 			assert(l != NULL);
 			buf_init(&l->content, LIMIT_FILE_MAX);
 		}
-		one_carry(ls, c, l);
+		life_carry(ls, c, l);
 		l = carry_reads(c) ? NULL : l->hh.next;
 	}
 }

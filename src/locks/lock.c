@@ -9,26 +9,21 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/carry.h"
 #include "base/clock.h"
 #include "locks/locks_internal.h"
-#include "tree/tree.h"
 
-static void locked(struct pending *, const struct outcome *);
+static void locked(struct submission *, const struct outcome *);
 static void granted(struct lock_wait *);
 static void note_held(struct lock_wait *);
-static void unlock_reply(struct pending *, const struct outcome *);
+static void unlock_reply(struct submission *, const struct outcome *);
 static void ask_anew(struct locks *);
 static void lock_park(struct locks *, fuse_req_t, struct handle *,
     uint64_t node, uint64_t seq, uint64_t want);
 static void lock_go_on(void *locks, const struct parked *);
 static void lock_give_up(void *locks, const struct parked *);
-static void on_interrupt(fuse_req_t, void *);
 
 struct locks *
 locks_new(struct requests *rq, struct files *files, struct callers *callers)
@@ -39,6 +34,7 @@ locks_new(struct requests *rq, struct files *files, struct callers *callers)
 	ls->rq = rq;
 	ls->files = files;
 	ls->callers = callers;
+	files_set_locks(files, ls);
 	park_calls(rq, PARKED_LOCK, &(const struct parked_calls){
 	    .go_on = lock_go_on, .give_up = lock_give_up, .arg = ls});
 	return ls;
@@ -63,43 +59,23 @@ locks_at_rest(const struct locks *ls)
 	return ls->looks == NULL;
 }
 
-static void
-comm_of(pid_t tid, char ret[16])
-{
-	char path[64];
-	FILE *f;
-
-	snprintf(path, sizeof path, "/proc/%d/comm", (int)tid);
-	f = fopen(path, "re");
-	if (f == NULL || fgets(ret, 16, f) == NULL)
-		snprintf(ret, 16, "?");
-	if (f != NULL)
-		fclose(f);
-	ret[strcspn(ret, "\n")] = '\0';
-	for (char *c = ret; *c != '\0'; c++)
-		if (*c == '/' || *c < ' ')
-			*c = '?';
-	if (ret[0] == '\0' || strcmp(ret, ".") == 0 || strcmp(ret, "..") == 0)
-		snprintf(ret, 16, "?");
-}
-
 void
-lock_ask(struct locks *ls, fuse_req_t req, struct handle *h, uint32_t flags,
-    const struct lock_spec *spec)
+lock_ask(struct locks *ls, fuse_req_t req, struct handle *h, enum command_kind kind,
+    uint32_t flags, const struct lock_spec *spec)
 {
-	bool frees = spec->pid == 0;
-	struct pending *p;
+	bool frees = kind == COMMAND_unlock;
+	struct submission *p;
 
 	if (!frees && !requests_writable(ls->rq)) {
 		reply_errno(req, -EROFS);
 		return;
 	}
-	p = pending_new(ls->rq, ls, req, frees ? COMMAND_unlock : COMMAND_lock,
+	p = submission_new(ls->rq, ls, req, kind,
 	    frees ? unlock_reply : locked);
 	p->handle = h;
 	p->ino = h->ino;
 	if (!frees)
-		comm_of(p->tid, p->name);
+		caller_comm(p->tid, p->name);
 	p->ereq.command.name = slice_str(p->name);
 	p->ereq.command.node = kview_real(ls->rq->kview, h->ino);
 	p->ereq.command.flags = flags;
@@ -113,7 +89,7 @@ lock_ask(struct locks *ls, fuse_req_t req, struct handle *h, uint32_t flags,
 }
 
 static void
-locked(struct pending *p, const struct outcome *outcome)
+locked(struct submission *p, const struct outcome *outcome)
 {
 	struct locks *ls = p->arg;
 	struct handle *h = p->handle;
@@ -134,7 +110,7 @@ locked(struct pending *p, const struct outcome *outcome)
 		/* Its create became, a moment ago, a write to another's file. */
 		if (outcome->err == 0)
 			lock_give_back(ls, c->node, c->stamp.session, now.seq);
-		lock_ask(ls, req, h, c->flags, &c->lock);
+		lock_ask(ls, req, h, c->kind, c->flags, &c->lock);
 	} else if (outcome->err == 0 && outcome->value != 0 &&
 	    now.session != 0) {
 		granted(&now);
@@ -145,7 +121,7 @@ locked(struct pending *p, const struct outcome *outcome)
 		w->since_ns = clock_now_ns();
 		h->n_locking++;
 		DL_APPEND(ls->waits, w);
-		fuse_req_interrupt_func(req, on_interrupt, w);
+		request_note_interrupt(req, &w->interrupted);
 		if (w->session == 0 && session_ready(ls->rq->session))
 			ask_anew(ls);
 	} else {
@@ -156,11 +132,10 @@ locked(struct pending *p, const struct outcome *outcome)
 							 : outcome->err);
 		handle_idle(ls->files, h);
 	}
-	pending_free(p);
+	submission_free(p);
 	unlock_tick(ls, clock_now_ns());
 }
 
-/* Shown when the replay has caught up; given back if that can't be. */
 static void
 granted(struct lock_wait *w)
 {
@@ -184,7 +159,7 @@ note_held(struct lock_wait *w)
 		h->has_ranges = h->file->has_ranges = true;
 	if ((w->flags & LOCK_FLOCK) == 0 && !h->writes)
 		lock_pid_watch(w->locks, h, w->spec.owner,
-		    (pid_t)w->spec.pid);
+		    (pid_t)w->spec.pid, false);
 }
 
 /* A grant goes on when its taker can see all that came before, or not at all. */
@@ -262,15 +237,6 @@ locks_applied(struct locks *ls, const struct engine_applied *a)
 }
 
 static void
-on_interrupt(fuse_req_t req, void *arg)
-{
-	struct lock_wait *w = arg;
-
-	w->interrupted = true;
-	w->locks->rq->interrupts = true;
-}
-
-static void
 wait_end(struct locks *ls, struct lock_wait *w, int err)
 {
 	fuse_req_interrupt_func(w->req, NULL, NULL);
@@ -300,8 +266,9 @@ locks_interrupts(struct locks *ls)
  * through that handle waits on in the next session, at the queue's end.
  */
 void
-locks_session_lost(struct locks *ls, uint64_t session)
+locks_session_lost(void *locks, uint64_t session)
 {
+	struct locks *ls = locks;
 	struct lock_wait *w, *next;
 
 	DL_FOREACH_SAFE (ls->waits, w, next) {
@@ -326,7 +293,7 @@ ask_anew(struct locks *ls)
 		fuse_req_interrupt_func(w->req, NULL, NULL);
 		DL_DELETE(ls->waits, w);
 		w->handle->n_locking--;
-		lock_ask(ls, w->req, w->handle, w->flags, &w->spec);
+		lock_ask(ls, w->req, w->handle, COMMAND_lock, w->flags, &w->spec);
 		free(w);
 	}
 }
@@ -341,7 +308,7 @@ locks_session_ready(struct locks *ls)
 /* ---- freeing ---- */
 
 static void
-unlock_reply(struct pending *p, const struct outcome *outcome)
+unlock_reply(struct submission *p, const struct outcome *outcome)
 {
 	struct locks *ls = p->arg;
 	struct handle *h = p->handle;
@@ -354,7 +321,7 @@ unlock_reply(struct pending *p, const struct outcome *outcome)
 		unlock_new(ls, COMMAND_unlock, c->node, c->flags, &c->lock);
 	reply_errno(p->req, flush_owed(h));
 	handle_idle(ls->files, h);
-	pending_free(p);
+	submission_free(p);
 	unlock_tick(ls, clock_now_ns());
 }
 
@@ -386,7 +353,7 @@ wait_carry(struct locks *ls, struct carry *c, struct lock_wait *w)
 	w->locks = ls;
 	w->handle->n_locking++;
 	ls->rq->interrupts |= w->interrupted;
-	fuse_req_interrupt_func(w->req, on_interrupt, w);
+	request_note_interrupt(w->req, &w->interrupted);
 }
 
 /* Granted, and not told yet: it is when the replay has come so far. */

@@ -32,11 +32,10 @@ struct lock_look {
 	struct lock_look *prev, *next;
 };
 
-static void ask(struct lock_look *);
+static void ask_leader(struct lock_look *);
 static void on_known(struct engine_barrier *, int err);
-static void on_interrupt(fuse_req_t, void *);
-static void look(struct lock_look *);
-static void end(struct lock_look *, int err);
+static void find_conflict(struct lock_look *);
+static void answer_look(struct lock_look *, int err);
 
 void
 lock_look(struct locks *ls, fuse_req_t req, uint64_t ino,
@@ -49,9 +48,9 @@ lock_look(struct locks *ls, fuse_req_t req, uint64_t ino,
 	    .tid = fuse_req_ctx(req)->pid, .ino = ino,
 	    .since_ns = clock_now_ns(), .flock = *flock, .spec = *spec};
 	DL_APPEND(ls->looks, l);
-	fuse_req_interrupt_func(req, on_interrupt, l);
+	request_note_interrupt(req, &l->interrupted);
 	commit_deferred(ls->files, ino);
-	ask(l);
+	ask_leader(l);
 }
 
 /* No signal ends it on a disk, where it doesn't wait; only a kill does. */
@@ -61,35 +60,22 @@ lock_look_interrupts(struct locks *ls)
 	struct lock_look *l, *next;
 
 	DL_FOREACH_SAFE (ls->looks, l, next) {
-		if (!l->interrupted)
+		if (!l->interrupted || !request_is_killed(ls->rq, l->tid))
 			continue;
-		if (!caller_killed(l->tid)) {
-			ls->rq->resisting = true;
-			continue;
-		}
 		engine_barrier_cancel(ls->rq->engine, &l->barrier);
-		end(l, -EINTR);
+		answer_look(l, -EINTR);
 	}
 }
 
 static void
-on_interrupt(fuse_req_t req, void *arg)
-{
-	struct lock_look *l = arg;
-
-	l->interrupted = true;
-	l->locks->rq->interrupts = true;
-}
-
-static void
-ask(struct lock_look *l)
+ask_leader(struct lock_look *l)
 {
 	int err;
 
 	l->barrier = (struct engine_barrier){.done = on_known};
 	err = engine_barrier(l->locks->rq->engine, &l->barrier);
 	if (err != 0)
-		end(l, err);
+		answer_look(l, err);
 }
 
 static void
@@ -104,18 +90,18 @@ on_known(struct engine_barrier *barrier, int err)
 		lock_is_freeing(ls, kview_real(ls->rq->kview, l->ino),
 		    l->since_ns))) {
 		if (clock_now_ns() - l->since_ns < LIMIT_PARK_MS * NS_PER_MS) {
-			ask(l);
+			ask_leader(l);
 			return;
 		}
 		err = -EIO;
 	}
 	if (err == 0)
-		look(l);
-	end(l, err);
+		find_conflict(l);
+	answer_look(l, err);
 }
 
 static void
-look(struct lock_look *l)
+find_conflict(struct lock_look *l)
 {
 	struct locks *ls = l->locks;
 	struct store_txn *t = requests_view(ls->rq);
@@ -142,7 +128,7 @@ look(struct lock_look *l)
 }
 
 static void
-end(struct lock_look *l, int err)
+answer_look(struct lock_look *l, int err)
 {
 	fuse_req_interrupt_func(l->req, NULL, NULL);
 	if (err == 0)

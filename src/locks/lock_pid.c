@@ -25,14 +25,17 @@ struct lock_pid {
 	struct lock_pid *prev, *next;
 };
 
-static void died(void *lock_pid);
-static void forget(struct lock_pid *);
+static void on_pid_dead(void *lock_pid);
+static void forget_pid(struct lock_pid *);
 
 void
-lock_pid_watch(struct locks *ls, struct handle *h, uint64_t owner, pid_t pid)
+lock_pid_watch(struct locks *ls, struct handle *h, uint64_t owner, pid_t pid,
+    bool is_process)
 {
 	struct lock_pid *l;
 
+	if (pid <= 0)
+		return; /* it can't be seen from here: its last close is the end */
 	DL_FOREACH (ls->pids, l)
 		if (l->handle == h && l->owner == owner)
 			return;
@@ -41,10 +44,11 @@ lock_pid_watch(struct locks *ls, struct handle *h, uint64_t owner, pid_t pid)
 	l->locks = ls;
 	l->handle = h;
 	l->owner = owner;
+	l->is_process = is_process;
 	DL_APPEND(ls->pids, l);
-	l->process = process_watch(ls->callers, pid, died, l);
+	l->process = process_watch(ls->callers, pid, on_pid_dead, l);
 	if (l->process == NULL)
-		died(l);
+		on_pid_dead(l);
 }
 
 void
@@ -64,56 +68,49 @@ lock_pid_released(struct locks *ls, struct handle *h)
 
 	DL_FOREACH_SAFE (ls->pids, l, next)
 		if (l->handle == h)
-			forget(l);
+			forget_pid(l);
 }
 
 void
 lock_pid_stop(struct locks *ls)
 {
 	while (ls->pids != NULL)
-		forget(ls->pids);
+		forget_pid(ls->pids);
 }
 
 /* What has died meanwhile is noticed when the watch begins. */
 void
 lock_pids_carry(struct locks *ls, struct carry *c)
 {
-	struct lock_pid *l = carry_reads(c) ? NULL : ls->pids;
-	struct handle *h;
-	uint64_t owner;
-	bool is_process;
+	struct lock_pid *l = carry_reads(c) ? NULL : ls->pids, one;
 	int pid;
 
 	while (carry_more(c, l != NULL)) {
-		h = l != NULL ? l->handle : NULL;
-		owner = l != NULL ? l->owner : 0;
-		is_process = l != NULL && l->is_process;
-		pid = l != NULL ? process_id(l->process) : 0;
-		handle_ref_carry(ls->files, c, &h);
-		carry_u64(c, &owner);
-		carry_bool(c, &is_process);
+		one = l != NULL ? *l : (struct lock_pid){0};
+		pid = process_id(one.process);
+		handle_ref_carry(ls->files, c, &one.handle);
+		carry_u64(c, &one.owner);
+		carry_bool(c, &one.is_process);
 		carry_int(c, &pid);
-		l = l != NULL ? l->next : NULL;
+		l = one.next;
 		if (!carry_reads(c))
 			continue;
-		lock_pid_watch(ls, h, owner, pid);
-		if (is_process)
-			lock_pid_seen(ls, h, owner);
+		lock_pid_watch(ls, one.handle, one.owner, pid, one.is_process);
 	}
 }
 
 static void
-died(void *lock_pid)
+on_pid_dead(void *lock_pid)
 {
 	struct lock_pid *l = lock_pid;
 
 	if (l->is_process)
 		lock_flushed(l->locks, l->handle, l->owner);
-	forget(l);
+	forget_pid(l);
 }
 
 static void
-forget(struct lock_pid *l)
+forget_pid(struct lock_pid *l)
 {
 	DL_DELETE(l->locks->pids, l);
 	process_unwatch(l->process);

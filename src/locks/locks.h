@@ -21,16 +21,16 @@ void locks_tick(struct locks *, uint64_t now_ns); /* now and then */
 bool locks_at_rest(const struct locks *); /* nobody waits for the leader */
 void locks_applied(struct locks *, const struct engine_applied *);
 void locks_replayed(struct locks *); /* some of what was applied */
-void locks_session_lost(struct locks *, uint64_t session);
+void locks_session_lost(void *locks, uint64_t session); /* session_on_lost() */
 void locks_session_ready(struct locks *);
 void locks_interrupts(struct locks *);
 /* For the process that serves this mount next. */
 struct carry;
 void locks_carry(struct locks *, struct carry *);
 
-/* lock.c: takes it, or frees it, where spec has no pid; answers. */
-void lock_ask(struct locks *, fuse_req_t, struct handle *, uint32_t flags,
-    const struct lock_spec *);
+/* lock.c: COMMAND_lock takes it, COMMAND_unlock frees it; answers. */
+void lock_ask(struct locks *, fuse_req_t, struct handle *, enum command_kind,
+    uint32_t flags, const struct lock_spec *);
 /* lock_look.c: F_GETLK; answers when that is known */
 void lock_look(struct locks *, fuse_req_t, uint64_t ino,
     const struct lock_spec *, const struct flock *);
@@ -47,7 +47,8 @@ void lock_pid_seen(struct locks *, struct handle *, uint64_t owner);
 bool life_at_once(struct locks *, uint64_t dir);
 /* Does the file stand for who has it open?  NULL: does any? */
 bool life_held(struct locks *, const struct knode *);
-/* A node has got its lifetime: its holder is watched from now on. */
+/* A node has got its lifetime, by its directory or by setxattr(2): its holder is watched
+ * from now on. */
 void life_begin(struct locks *, uint64_t ino, pid_t process,
     bool explicit_kind);
 

@@ -39,7 +39,6 @@ struct lock_wait {
 
 /* Something to free, until the machine has done it. */
 struct unlock {
-	struct locks *locks;
 	enum command_kind kind; /* unlock, lock_cancel, lock_pass, reap */
 	uint64_t session;	/* whose locks; they end with it */
 	uint64_t node, expect;
@@ -72,7 +71,8 @@ void lock_look_interrupts(struct locks *);
 void lock_turns(struct locks *, uint64_t now_ns);
 
 /* lock_pid.c: a range was taken through a handle without FLUSH */
-void lock_pid_watch(struct locks *, struct handle *, uint64_t owner, pid_t);
+void lock_pid_watch(struct locks *, struct handle *, uint64_t owner, pid_t,
+    bool is_process /* known to be its, as READ has told */);
 void lock_pid_released(struct locks *, struct handle *);
 void lock_pid_stop(struct locks *);
 void lock_pids_carry(struct locks *, struct carry *);

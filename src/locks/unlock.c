@@ -21,7 +21,7 @@
 static void reap_next(struct locks *);
 static bool may_reap(const struct locks *);
 static void unlock_try(struct locks *, struct unlock *);
-static void unlock_done(struct pending *, const struct outcome *);
+static void unlock_done(struct submission *, const struct outcome *);
 static void unlock_free(struct locks *, struct unlock *);
 
 struct unlock *
@@ -31,7 +31,6 @@ unlock_new(struct locks *ls, enum command_kind kind, uint64_t node,
 	struct unlock *u = calloc(1, sizeof *u);
 
 	assert(u != NULL);
-	u->locks = ls;
 	u->kind = kind;
 	u->session = session_id(ls->rq->session);
 	u->since_ns = clock_now_ns();
@@ -92,8 +91,7 @@ will_free(struct locks *ls, uint64_t node, uint64_t owner)
 	return false;
 }
 
-/* A close by this owner: its byte ranges on the file go (POSIX).  Most who close
- * a file that was locked once have none. */
+/* Most who close a file that was locked once have no ranges. */
 void
 lock_flushed(struct locks *ls, struct handle *h, uint64_t owner)
 {
@@ -107,7 +105,6 @@ lock_flushed(struct locks *ls, struct handle *h, uint64_t owner)
 	unlock_tick(ls, clock_now_ns());
 }
 
-/* The last close of the open file. */
 void
 lock_released(struct locks *ls, struct handle *h, bool flock_release,
     uint64_t owner)
@@ -147,10 +144,7 @@ reap_next(struct locks *ls)
 		DL_DELETE(ls->reaps, u);
 		DL_APPEND(ls->unlocks, u);
 		ls->n_reaping++;
-		if (u->session == session_id(ls->rq->session))
-			unlock_try(ls, u);
-		else
-			unlock_free(ls, u);
+		unlock_try(ls, u);
 	}
 }
 
@@ -171,13 +165,20 @@ locks_replayed(struct locks *ls)
 	reap_next(ls);
 }
 
+/* What a session held ended with it. */
 static void
 unlock_try(struct locks *ls, struct unlock *u)
 {
 	struct credentials root = {0};
-	struct pending *p = pending_new(ls->rq, ls, NULL, u->kind, unlock_done);
-	struct command *c = &p->ereq.command;
+	struct submission *p;
+	struct command *c;
 
+	if (u->session != session_id(ls->rq->session)) {
+		unlock_free(ls, u);
+		return;
+	}
+	p = submission_new(ls->rq, ls, NULL, u->kind, unlock_done);
+	c = &p->ereq.command;
 	p->unlock = u;
 	DL_DELETE(ls->unlocks, u);
 	DL_APPEND(ls->freeing, u);
@@ -185,11 +186,11 @@ unlock_try(struct locks *ls, struct unlock *u)
 	c->expect = u->expect;
 	c->flags = u->flags;
 	c->lock = u->spec;
-	pending_submit(p, &root);
+	submission_send(p, &root);
 }
 
 static void
-unlock_done(struct pending *p, const struct outcome *outcome)
+unlock_done(struct submission *p, const struct outcome *outcome)
 {
 	struct locks *ls = p->arg;
 	struct unlock *u = p->unlock;
@@ -201,7 +202,7 @@ unlock_done(struct pending *p, const struct outcome *outcome)
 	u->again_ns = clock_now_ns() + RETRY_NS;
 	if (!again)
 		unlock_free(ls, u);
-	pending_free(p);
+	submission_free(p);
 	reap_next(ls);
 }
 
@@ -213,7 +214,6 @@ unlock_free(struct locks *ls, struct unlock *u)
 	free(u);
 }
 
-/* What was asked for, and nobody waits for or has been told of. */
 void
 lock_give_back(struct locks *ls, uint64_t node, uint64_t session, uint64_t seq)
 {
@@ -229,16 +229,10 @@ void
 unlock_tick(struct locks *ls, uint64_t now_ns)
 {
 	struct unlock *u, *next;
-	uint64_t session = session_id(ls->rq->session);
 
-	DL_FOREACH_SAFE (ls->unlocks, u, next) {
-		if (u->again_ns > now_ns)
-			continue;
-		if (u->session == session)
+	DL_FOREACH_SAFE (ls->unlocks, u, next)
+		if (u->again_ns <= now_ns)
 			unlock_try(ls, u);
-		else
-			unlock_free(ls, u); /* they ended with it */
-	}
 	reap_next(ls);
 }
 
@@ -255,7 +249,7 @@ spec_carry(struct carry *c, struct lock_spec *s)
 }
 
 static void
-unlock_carry(struct locks *ls, struct carry *c, struct unlock *u)
+unlock_carry(struct carry *c, struct unlock *u)
 {
 	uint32_t kind = u->kind;
 
@@ -267,7 +261,6 @@ unlock_carry(struct locks *ls, struct carry *c, struct unlock *u)
 	carry_u32(c, &u->flags);
 	spec_carry(c, &u->spec);
 	carry_u64(c, &u->since_ns);
-	u->locks = ls;
 }
 
 void
@@ -278,11 +271,11 @@ unlocks_carry(struct locks *ls, struct carry *c)
 	for (unsigned i = 0; !carry_reads(c) && i < 3; i++)
 		DL_FOREACH (lists[i], u)
 			if (carry_more(c, true))
-				unlock_carry(ls, c, u);
+				unlock_carry(c, u);
 	while (carry_more(c, false)) {
 		u = calloc(1, sizeof *u);
 		assert(u != NULL);
-		unlock_carry(ls, c, u);
+		unlock_carry(c, u);
 		if (u->kind == COMMAND_reap)
 			DL_APPEND(ls->reaps, u);
 		else

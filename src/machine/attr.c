@@ -5,7 +5,6 @@
 
 #include <sys/stat.h>
 
-#include <assert.h>
 #include <errno.h>
 #include <unistd.h>
 
@@ -19,19 +18,19 @@ enum {
 	TIMES_NOW = SETATTR_ATIME_NOW | SETATTR_MTIME_NOW,
 };
 
-static int set_owner(struct step *, const struct attr *old, struct attr *now);
-static int set_mode(struct step *, const struct attr *old, struct attr *now);
-static int set_times(struct step *, const struct attr *old, struct attr *now);
+static int set_owner(struct machine_step *, const struct attr *old, struct attr *now);
+static int set_mode(struct machine_step *, const struct attr *old, struct attr *now);
+static int set_times(struct machine_step *, const struct attr *old, struct attr *now);
 static bool same_owner(const struct attr *, const struct attr *);
-static int xattr_node(struct step *, struct attr *ret);
-static bool is_gov_name(struct slice name);
-static int gov_node(struct step *, const struct attr *);
-static bool gov_value_valid(const struct step *);
+static int xattr_node(struct machine_step *, struct attr *ret);
+static bool is_gov_xattr(const struct machine_step *, struct slice name);
+static int gov_node(struct machine_step *, const struct attr *);
+static bool gov_value_valid(const struct machine_step *);
 static bool has_dots(struct slice path);
-static unsigned xattr_count(struct step *, uint64_t ino);
+static unsigned xattr_count(struct machine_step *, uint64_t ino);
 
-void
-attr_commit(struct step *s, const struct attr *old, struct attr *now)
+struct change *
+attr_commit(struct machine_step *s, const struct attr *old, struct attr *now)
 {
 	struct change *ch = step_change(s, CHANGE_ATTR);
 
@@ -42,11 +41,12 @@ attr_commit(struct step *s, const struct attr *old, struct attr *now)
 	ch->node = old->ino;
 	ch->old = *old;
 	ch->attr = *now;
-	step_answer(s, now);
+	(void)step_answer(s, now);
+	return ch;
 }
 
 int
-attr_set(struct step *s)
+attr_set(struct machine_step *s)
 {
 	const struct command *c = s->c;
 	struct attr old, now;
@@ -65,12 +65,9 @@ attr_set(struct step *s)
 	if (err != 0)
 		return err;
 	times = old.atime_ns != now.atime_ns || old.mtime_ns != now.mtime_ns;
-	if (!times && old.mode == now.mode && same_owner(&old, &now)) {
-		step_answer(s, &old);
-		return 0;
-	}
-	attr_commit(s, &old, &now);
-	ch = &s->out->changes[s->out->n_changes - 1];
+	if (!times && old.mode == now.mode && same_owner(&old, &now))
+		return step_answer(s, &old);
+	ch = attr_commit(s, &old, &now);
 	ch->times_only = old.mode == now.mode && same_owner(&old, &now);
 	ch->atime_set = c->flags & (SETATTR_ATIME | SETATTR_ATIME_NOW);
 	ch->mtime_set = c->flags & (SETATTR_MTIME | SETATTR_MTIME_NOW);
@@ -79,7 +76,7 @@ attr_set(struct step *s)
 
 /* chown(2): root gives away; an owner may choose among his groups. */
 static int
-set_owner(struct step *s, const struct attr *old, struct attr *now)
+set_owner(struct machine_step *s, const struct attr *old, struct attr *now)
 {
 	const struct command *c = s->c;
 	const struct stamp *st = &c->stamp;
@@ -102,7 +99,7 @@ set_owner(struct step *s, const struct attr *old, struct attr *now)
 }
 
 static int
-set_mode(struct step *s, const struct attr *old, struct attr *now)
+set_mode(struct machine_step *s, const struct attr *old, struct attr *now)
 {
 	const struct command *c = s->c;
 
@@ -120,7 +117,7 @@ set_mode(struct step *s, const struct attr *old, struct attr *now)
 
 /* utimensat(2): who may write may set both to now; the rest is the owner's. */
 static int
-set_times(struct step *s, const struct attr *old, struct attr *now)
+set_times(struct machine_step *s, const struct attr *old, struct attr *now)
 {
 	const struct command *c = s->c;
 	uint32_t asked = c->flags & (TIMES_GIVEN | TIMES_NOW);
@@ -153,7 +150,7 @@ same_owner(const struct attr *a, const struct attr *b)
 }
 
 int
-attr_xattr_set(struct step *s)
+attr_xattr_set(struct machine_step *s)
 {
 	const struct command *c = s->c;
 	struct attr old, now;
@@ -174,10 +171,8 @@ attr_xattr_set(struct step *s)
 		return step_refuse(s, -ENODATA, "the attribute is absent");
 	if (c->data.len > LIMIT_XATTR_VALUE)
 		return step_refuse(s, -E2BIG, "the value is too long");
-	if (exists && slice_eq(value, c->data)) {
-		step_answer(s, &old);
-		return 0;
-	}
+	if (exists && slice_eq(value, c->data))
+		return step_answer(s, &old);
 	if (!exists && xattr_count(s, old.ino) >= LIMIT_XATTRS)
 		return step_refuse(s, -ENOSPC,
 		    "the file has too many attributes");
@@ -201,7 +196,7 @@ attr_xattr_set(struct step *s)
 }
 
 int
-attr_xattr_remove(struct step *s)
+attr_xattr_remove(struct machine_step *s)
 {
 	const struct command *c = s->c;
 	struct attr old, now;
@@ -226,20 +221,21 @@ attr_xattr_remove(struct step *s)
 
 /* The node of an attribute that the caller may change; xattr(7). */
 static int
-xattr_node(struct step *s, struct attr *ret)
+xattr_node(struct machine_step *s, struct attr *ret)
 {
 	const struct command *c = s->c;
-	static const char user[] = "user.";
-	size_t len = sizeof(user) - 1;
 
 	if (!tree_node_get(s->txn, c->node, ret))
 		return step_refuse(s, -ENOENT, "the file has been removed");
-	if (is_gov_name(c->name))
+	if (is_gov_xattr(s, c->name))
 		return gov_node(s, ret);
-	if (c->name.len < len || memcmp(c->name.ptr, user, len) != 0)
+	if (slice_eq(c->name, slice_str("gov.keep")))
+		return step_refuse(s, -EOPNOTSUPP, "there is no history yet: it begins when "
+		    "all hosts of the cluster have this release");
+	if (!slice_begins(c->name, "user."))
 		return step_refuse(s, -EOPNOTSUPP,
 		    "only attributes named user.* can be set");
-	if (c->name.len == len)
+	if (c->name.len == strlen("user."))
 		return step_refuse(s, -EINVAL, "the attribute has no name");
 	if (!S_ISREG(ret->mode) && !S_ISDIR(ret->mode))
 		return step_refuse(s, -EPERM,
@@ -254,18 +250,18 @@ xattr_node(struct step *s, struct attr *ret)
 	return 0;
 }
 
-/* What can be set of those that govfs gives a meaning. */
+/* What can be set of those that govfs gives a meaning, by all hosts alike. */
 static bool
-is_gov_name(struct slice name)
+is_gov_xattr(const struct machine_step *s, struct slice name)
 {
 	return slice_eq(name, slice_str("gov.lifetime")) ||
 	    slice_eq(name, slice_str("gov.guard")) ||
 	    slice_eq(name, slice_str("gov.lock_delay")) ||
-	    slice_eq(name, slice_str("gov.keep"));
+	    (slice_eq(name, slice_str("gov.keep")) && step_level(s, LEVEL_HISTORY));
 }
 
 static int
-gov_node(struct step *s, const struct attr *a)
+gov_node(struct machine_step *s, const struct attr *a)
 {
 	if (!S_ISREG(a->mode) && !S_ISDIR(a->mode))
 		return step_refuse(s, -EPERM,
@@ -277,7 +273,7 @@ gov_node(struct step *s, const struct attr *a)
 }
 
 static bool
-gov_value_valid(const struct step *s)
+gov_value_valid(const struct machine_step *s)
 {
 	const struct command *c = s->c;
 	uint64_t ms;
@@ -299,29 +295,24 @@ gov_value_valid(const struct step *s)
 static bool
 has_dots(struct slice path)
 {
-	const char *p = path.ptr, *end = p + path.len, *slash;
+	struct slice name;
 
-	for (; p < end; p = slash + 1) {
-		slash = memchr(p, '/', (size_t)(end - p));
-		if (slash == NULL)
-			slash = end;
-		if ((slash - p == 1 || slash - p == 2) &&
-		    memcmp(p, "..", (size_t)(slash - p)) == 0)
-			return true;
-	}
-	return false;
+	do
+		name = path_next(&path);
+	while (name.len > 0 && !slice_eq(name, slice_str(".")) &&
+	    !slice_eq(name, slice_str("..")));
+	return name.len > 0;
 }
 
 static unsigned
-xattr_count(struct step *s, uint64_t ino)
+xattr_count(struct machine_step *s, uint64_t ino)
 {
 	struct slice name = SLICE_EMPTY, value;
 	char copy[LIMIT_XATTR_NAME];
 	unsigned n = 0;
 
 	while (tree_xattr_next(s->txn, ino, name, &name, &value)) {
-		memcpy(copy, name.ptr, name.len);
-		name.ptr = copy;
+		name = slice_copy(copy, name);
 		n++;
 	}
 	return n;

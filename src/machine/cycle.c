@@ -19,7 +19,7 @@ struct waiter {
 	bool seen; /* is in the walk */
 };
 
-struct walk {
+struct cycle_walk {
 	struct waiter *waiters; /* of byte ranges, in the whole tree; by owner */
 	unsigned n, cap;
 	unsigned *todo;		/* indexes, in the order they were reached */
@@ -28,25 +28,25 @@ struct walk {
 	bool holders;		/* nobody waits for who waits himself */
 };
 
-static bool waits(struct step *, const struct lockset *, const struct tree_lock *owner);
-static void collect(struct step *, struct walk *);
+static bool is_waiting(struct machine_step *, const struct lockset *,
+    const struct tree_lock *owner);
+static void collect_waiters(struct machine_step *, struct cycle_walk *);
 static int by_owner(const void *, const void *);
-static unsigned first_of(const struct walk *, const struct tree_lock *owner);
-static bool reach(struct walk *, const struct lockset *, const struct tree_lock *blocked);
+static bool reach(struct cycle_walk *, const struct lockset *, const struct tree_lock *blocked);
 
 bool
-lock_cycle(struct step *s, const struct lockset *set,
+lock_cycle(struct machine_step *s, const struct lockset *set,
     const struct tree_lock *want, bool holders)
 {
-	struct walk w = {.want = want, .holders = holders};
+	struct cycle_walk w = {.want = want, .holders = holders};
 	const struct lockset *at;
 	struct lockset other = {0};
 	bool cycle;
 
 	/* Mostly it is one holder, who waits for nobody. */
-	if (holders && set->n_held == 1 && !waits(s, set, &set->locks[0]))
+	if (holders && set->n_held == 1 && !is_waiting(s, set, &set->locks[0]))
 		return false;
-	collect(s, &w);
+	collect_waiters(s, &w);
 	cycle = reach(&w, set, want);
 	for (unsigned i = 0; !cycle && i < w.n_todo &&
 	    i < LIMIT_DEADLOCK_WALK; i++) {
@@ -66,7 +66,7 @@ lock_cycle(struct step *s, const struct lockset *set,
 }
 
 static bool
-waits(struct step *s, const struct lockset *set, const struct tree_lock *owner)
+is_waiting(struct machine_step *s, const struct lockset *set, const struct tree_lock *owner)
 {
 	uint64_t node = 0, ordinal = 0;
 	struct tree_lock l;
@@ -83,7 +83,7 @@ waits(struct step *s, const struct lockset *set, const struct tree_lock *owner)
 }
 
 static void
-collect(struct step *s, struct walk *w)
+collect_waiters(struct machine_step *s, struct cycle_walk *w)
 {
 	uint64_t node = 0, ordinal = 0;
 	struct tree_lock l;
@@ -124,7 +124,7 @@ by_owner(const void *a, const void *b)
 
 /* Where an owner's waits begin, if there are any. */
 static unsigned
-first_of(const struct walk *w, const struct tree_lock *owner)
+first_of(const struct cycle_walk *w, const struct tree_lock *owner)
 {
 	struct waiter key = {.lock = *owner};
 	unsigned low = 0, high = w->n, middle;
@@ -142,7 +142,7 @@ first_of(const struct walk *w, const struct tree_lock *owner)
 
 /* Goes on to the waits of whoever blocks; true: one of them is the asker. */
 static bool
-reach(struct walk *w, const struct lockset *set,
+reach(struct cycle_walk *w, const struct lockset *set,
     const struct tree_lock *blocked)
 {
 	for (unsigned i = 0; i < set->n; i++) {

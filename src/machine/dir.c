@@ -12,10 +12,10 @@
 #include "machine/machine.h"
 #include "machine/step.h"
 
-static int get_name(struct step *, struct attr *ret_dir, struct attr *ret);
+static int get_name(struct machine_step *, struct attr *ret_dir, struct attr *ret);
 
 int
-dir_may_name(struct step *s, uint64_t dir, struct slice name, bool fresh,
+dir_may_name(struct machine_step *s, uint64_t dir, struct slice name, bool fresh,
     struct attr *ret_dir)
 {
 	struct tree_life life;
@@ -42,7 +42,7 @@ dir_may_name(struct step *s, uint64_t dir, struct slice name, bool fresh,
 }
 
 void
-dir_make_name(struct step *s, struct attr *dir, struct slice name,
+dir_make_name(struct machine_step *s, struct attr *dir, struct slice name,
     const struct attr *node, struct change *ch)
 {
 	struct tree_name n = {.ino = node->ino, .rev = s->rev};
@@ -58,7 +58,7 @@ dir_make_name(struct step *s, struct attr *dir, struct slice name,
 }
 
 void
-dir_take_name(struct step *s, struct attr *dir, struct slice name,
+dir_take_name(struct machine_step *s, struct attr *dir, struct slice name,
     const struct attr *old, struct attr *now, enum change_kind kind)
 {
 	struct change *ch = step_change(s, kind);
@@ -88,7 +88,7 @@ dir_set_name(char to[LIMIT_NAME + 1], struct slice name)
 }
 
 int
-dir_mkdir(struct step *s)
+dir_mkdir(struct machine_step *s)
 {
 	const struct command *c = s->c;
 	struct attr dir, a;
@@ -96,7 +96,7 @@ dir_mkdir(struct step *s)
 
 	err = dir_may_name(s, c->dir, c->name, true, &dir);
 	if (err == 0)
-		err = step_may_be_born(s, &dir);
+		err = step_may_be_born(s);
 	if (err != 0)
 		return err;
 	if (dir.nlink >= LIMIT_LINKS)
@@ -108,12 +108,11 @@ dir_mkdir(struct step *s)
 	a = step_new_node(s, &dir, S_IFDIR | (c->mode & 01777), c->ino);
 	dir_make(s, &dir, c->name, &a);
 	life_inherit(s, &dir, &a, true);
-	step_answer(s, &a);
-	return 0;
+	return step_answer(s, &a);
 }
 
 void
-dir_make(struct step *s, struct attr *dir, struct slice name, struct attr *a)
+dir_make(struct machine_step *s, struct attr *dir, struct slice name, struct attr *a)
 {
 	struct change *ch = step_change(s, CHANGE_MKDIR);
 
@@ -125,7 +124,7 @@ dir_make(struct step *s, struct attr *dir, struct slice name, struct attr *a)
 }
 
 int
-dir_symlink(struct step *s)
+dir_symlink(struct machine_step *s)
 {
 	const struct command *c = s->c;
 	struct change *ch;
@@ -134,7 +133,7 @@ dir_symlink(struct step *s)
 
 	err = dir_may_name(s, c->dir, c->name, true, &dir);
 	if (err == 0)
-		err = step_may_be_born(s, &dir);
+		err = step_may_be_born(s);
 	if (err == 0)
 		err = step_bytes(s, 0, c->data.len);
 	if (err != 0)
@@ -149,12 +148,11 @@ dir_symlink(struct step *s)
 	ch->attr = a;
 	dir_make_name(s, &dir, c->name, &a, ch);
 	life_inherit(s, &dir, &a, true);
-	step_answer(s, &a);
-	return 0;
+	return step_answer(s, &a);
 }
 
 int
-dir_link(struct step *s)
+dir_link(struct machine_step *s)
 {
 	const struct command *c = s->c;
 	struct attr dir, old, now;
@@ -185,14 +183,13 @@ dir_link(struct step *s)
 	ch->attr = now;
 	dir_make_name(s, &dir, c->name, &now, ch);
 	life_linked(s, dir.ino, c->name);
-	step_answer(s, &now);
-	return 0;
+	return step_answer(s, &now);
 }
 
 /* The victim may be another than the caller's kernel showed: POSIX says only
  * that some file of that name goes. */
 int
-dir_unlink(struct step *s)
+dir_unlink(struct machine_step *s)
 {
 	struct attr dir, old, now;
 	int err;
@@ -207,13 +204,12 @@ dir_unlink(struct step *s)
 	now = old;
 	now.nlink--;
 	dir_take_name(s, &dir, s->c->name, &old, &now, CHANGE_UNLINK);
-	step_answer(s, &now);
-	life_emptied(s, dir.ino);
-	return 0;
+	life_let_go(s, dir.ino);
+	return step_answer(s, &now);
 }
 
 int
-dir_rmdir(struct step *s)
+dir_rmdir(struct machine_step *s)
 {
 	struct attr dir, old, now;
 	int err;
@@ -235,23 +231,20 @@ dir_rmdir(struct step *s)
 	now = old;
 	now.nlink = 0;
 	dir_take_name(s, &dir, s->c->name, &old, &now, CHANGE_RMDIR);
-	step_answer(s, &now);
-	life_emptied(s, dir.ino);
-	return 0;
+	life_let_go(s, dir.ino);
+	return step_answer(s, &now);
 }
 
 static int
-get_name(struct step *s, struct attr *ret_dir, struct attr *ret)
+get_name(struct machine_step *s, struct attr *ret_dir, struct attr *ret)
 {
 	const struct command *c = s->c;
-	struct tree_name n;
 	int err;
 
 	err = step_dir(s, c->dir, ret_dir);
 	if (err != 0)
 		return err;
-	if (!tree_name_get(s->txn, c->dir, c->name, &n) ||
-	    !tree_node_get(s->txn, n.ino, ret))
+	if (!tree_lookup(s->txn, c->dir, c->name, ret))
 		return step_refuse(s, -ENOENT, "the name is gone");
 	return 0;
 }

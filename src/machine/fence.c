@@ -7,8 +7,6 @@
  */
 #include "config.h"
 
-#include <sys/stat.h>
-
 #include <errno.h>
 
 #include "machine/life.h"
@@ -22,30 +20,28 @@ struct fence {
 	bool refused;
 };
 
-static int update(struct step *, uint64_t ino);
-static int change_names(struct step *, const struct command *);
-static int change_name(struct step *, uint64_t dir, struct slice name,
+static int fence_node(struct machine_step *, uint64_t ino);
+static int fence_names(struct machine_step *, const struct command *);
+static int fence_name(struct machine_step *, uint64_t dir, struct slice name,
     bool replaces);
-static bool any_guards(struct step *);
-static int check(struct step *, const struct fence *, uint64_t ino);
-static void look(struct step *, uint64_t ino, struct fence *);
-static void look_above(struct step *, uint64_t ino, struct fence *);
-static void look_up(struct step *, uint64_t dir, struct fence *);
-static bool holds(struct step *, uint64_t node);
-static uint64_t find(struct step *, uint64_t dir, struct slice name);
-static bool is_gov_name(struct slice name);
+static bool any_guards(struct machine_step *);
+static int refuse_fenced(struct machine_step *, const struct fence *, uint64_t ino);
+static void note_guard(struct machine_step *, uint64_t ino, struct fence *);
+static void note_guards_above(struct machine_step *, uint64_t ino, struct fence *);
+static void note_guards_of_path(struct machine_step *, uint64_t dir, struct fence *);
+static bool holds_lock(struct machine_step *, uint64_t node);
 
 int
-fence_check(struct step *s)
+fence_check(struct machine_step *s)
 {
 	const struct command *c = s->c;
 
 	switch (command_object(c->kind)) {
 	case ON_NODE:
-		return (command_fields(c->kind) & F_NAME) && is_gov_name(c->name) ? 0 :
-		    update(s, c->node);
+		return (command_fields(c->kind) & F_NAME) && slice_begins(c->name, "gov.") ? 0 :
+		    fence_node(s, c->node);
 	case ON_NAME:
-		return change_names(s, c);
+		return fence_names(s, c);
 	case ON_NONE:
 	case ON_LOCK:
 	case ON_PAST:
@@ -58,23 +54,23 @@ fence_check(struct step *s)
 }
 
 static int
-change_names(struct step *s, const struct command *c)
+fence_names(struct machine_step *s, const struct command *c)
 {
 	bool replaces = c->kind == COMMAND_birth ? !(c->flags & WRITE_EXPECT) :
 	    c->kind == COMMAND_rename && (c->flags & RENAME_FLAG_EXCHANGE);
 	int err;
 
 	/* Opening what exists is no change. */
-	if (c->kind == COMMAND_create && find(s, c->dir, c->name) != 0)
+	if (c->kind == COMMAND_create && tree_name_ino(s->txn, c->dir, c->name) != 0)
 		return 0;
-	err = change_name(s, c->dir, c->name, replaces);
+	err = fence_name(s, c->dir, c->name, replaces);
 	if (err != 0 || c->kind != COMMAND_rename)
 		return err;
-	return change_name(s, c->dir2, c->name2, !(c->flags & RENAME_FLAG_NOREPLACE));
+	return fence_name(s, c->dir2, c->name2, !(c->flags & RENAME_FLAG_NOREPLACE));
 }
 
 static int
-update(struct step *s, uint64_t ino)
+fence_node(struct machine_step *s, uint64_t ino)
 {
 	struct fence f = {0};
 
@@ -82,16 +78,16 @@ update(struct step *s, uint64_t ino)
 		return step_refuse(s, -EPERM,
 		    "the file stands for something on another host");
 	if (any_guards(s)) {
-		look(s, ino, &f);
-		look_above(s, ino, &f);
+		note_guard(s, ino, &f);
+		note_guards_above(s, ino, &f);
 	}
-	return check(s, &f, ino);
+	return refuse_fenced(s, &f, ino);
 }
 
 static int
-change_name(struct step *s, uint64_t dir, struct slice name, bool replaces)
+fence_name(struct machine_step *s, uint64_t dir, struct slice name, bool replaces)
 {
-	uint64_t ino = find(s, dir, name);
+	uint64_t ino = tree_name_ino(s->txn, dir, name);
 	struct fence f = {0};
 
 	if (ino != 0 && replaces && life_is_others(s, ino))
@@ -99,14 +95,14 @@ change_name(struct step *s, uint64_t dir, struct slice name, bool replaces)
 		    "the file stands for something on another host");
 	if (any_guards(s)) {
 		if (ino != 0)
-			look(s, ino, &f);
-		look_up(s, dir, &f);
+			note_guard(s, ino, &f);
+		note_guards_of_path(s, dir, &f);
 	}
-	return check(s, &f, ino);
+	return refuse_fenced(s, &f, ino);
 }
 
 static int
-check(struct step *s, const struct fence *f, uint64_t ino)
+refuse_fenced(struct machine_step *s, const struct fence *f, uint64_t ino)
 {
 	uint64_t token = s->c->token;
 
@@ -123,7 +119,7 @@ check(struct step *s, const struct fence *f, uint64_t ino)
 }
 
 static bool
-any_guards(struct step *s)
+any_guards(struct machine_step *s)
 {
 	struct tree_locks all;
 
@@ -133,7 +129,7 @@ any_guards(struct step *s)
 
 /* The node's own guard. */
 static void
-look(struct step *s, uint64_t ino, struct fence *f)
+note_guard(struct machine_step *s, uint64_t ino, struct fence *f)
 {
 	struct slice path;
 	uint64_t node;
@@ -144,11 +140,11 @@ look(struct step *s, uint64_t ino, struct fence *f)
 	if (!f->guarded)
 		f->nearest = node;
 	f->guarded = true;
-	f->refused = f->refused || node == 0 || !holds(s, node);
+	f->refused = f->refused || node == 0 || !holds_lock(s, node);
 }
 
 static void
-look_above(struct step *s, uint64_t ino, struct fence *f)
+note_guards_above(struct machine_step *s, uint64_t ino, struct fence *f)
 {
 	uint8_t copy[LIMIT_NAME];
 	struct slice name = SLICE_EMPTY;
@@ -156,23 +152,22 @@ look_above(struct step *s, uint64_t ino, struct fence *f)
 
 	for (unsigned i = 0; i < NAMES_MAX && tree_backlink_next(s->txn, ino,
 	    dir, name, &dir, &name); i++) {
-		memcpy(copy, name.ptr, name.len);
-		name.ptr = copy;
-		look_up(s, dir, f);
+		name = slice_copy(copy, name);
+		note_guards_of_path(s, dir, f);
 	}
 }
 
 static void
-look_up(struct step *s, uint64_t dir, struct fence *f)
+note_guards_of_path(struct machine_step *s, uint64_t dir, struct fence *f)
 {
 	for (unsigned i = 0; i <= LIMIT_DEPTH && dir != 0; i++) {
-		look(s, dir, f);
+		note_guard(s, dir, f);
 		dir = tree_parent(s->txn, dir);
 	}
 }
 
 static bool
-holds(struct step *s, uint64_t node)
+holds_lock(struct machine_step *s, uint64_t node)
 {
 	uint64_t token = s->c->token, newest = tree_lock_token(s->txn, node);
 	struct tree_lock l;
@@ -186,18 +181,4 @@ holds(struct step *s, uint64_t node)
 			return true;
 	}
 	return false;
-}
-
-static uint64_t
-find(struct step *s, uint64_t dir, struct slice name)
-{
-	struct tree_name n;
-
-	return tree_name_get(s->txn, dir, name, &n) ? n.ino : 0;
-}
-
-static bool
-is_gov_name(struct slice name)
-{
-	return name.len >= 4 && memcmp(name.ptr, "gov.", 4) == 0;
 }

@@ -5,7 +5,6 @@
 
 #include <sys/stat.h>
 
-#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -14,47 +13,43 @@
 #include "machine/machine.h"
 #include "machine/step.h"
 
-static int birth_new(struct step *, struct attr *dir);
-static int birth_owner(struct step *, const struct attr *dir);
-static int get_regular(struct step *, uint64_t ino, struct attr *ret);
-static bool writable(const struct step *, const struct attr *);
-static int may_write(struct step *, const struct attr *);
-static int commit(struct step *, const struct attr *old, bool append);
-static int commit_joined(struct step *, const struct attr *old,
+static int birth_new(struct machine_step *, struct attr *dir);
+static int birth_owner(struct machine_step *, const struct attr *dir);
+static int get_regular(struct machine_step *, uint64_t ino, struct attr *ret);
+static int refuse_unwritable(struct machine_step *, const struct attr *);
+static int commit_data(struct machine_step *, const struct attr *old, bool append);
+static int commit_joined(struct machine_step *, const struct attr *old,
     struct slice joined);
-static int commit_nothing(struct step *, const struct attr *old);
-static int commit_content(struct step *, const struct attr *old,
+static int commit_nothing(struct machine_step *, const struct attr *old);
+static int commit_content(struct machine_step *, const struct attr *old,
     struct slice content, bool only_grew);
 static void keep_times(const struct command *, struct attr *);
 static uint8_t *content_memory(size_t len);
-static int too_big(struct step *);
+static int too_big(struct machine_step *);
 
 int
-file_create(struct step *s)
+file_create(struct machine_step *s)
 {
 	const struct command *c = s->c;
-	struct tree_name n;
 	struct change *ch;
 	struct attr dir, a;
 	int err;
 
 	if (!(c->flags & CREATE_EXCL) && !step_is_gov(c->dir, c->name) &&
-	    tree_name_get(s->txn, c->dir, c->name, &n) &&
-	    tree_node_get(s->txn, n.ino, &a)) {
+	    tree_lookup(s->txn, c->dir, c->name, &a)) {
 		if (S_ISDIR(a.mode))
 			return step_refuse(s, -EISDIR,
 			    "a directory has the name");
 		if (S_ISLNK(a.mode))
 			return step_refuse(s, -ELOOP, "a link has the name");
-		step_answer(s, &a);
-		return 0;
+		return step_answer(s, &a);
 	}
 	if ((c->mode & S_IFMT) != 0 && !S_ISREG(c->mode))
 		return step_refuse(s, -EPERM, "only regular files can be made");
 	/* No stale-name check: parking what follows the CREATE keeps it fresh. */
 	err = dir_may_name(s, c->dir, c->name, false, &dir);
 	if (err == 0)
-		err = step_may_be_born(s, &dir);
+		err = step_may_be_born(s);
 	if (err != 0)
 		return err;
 	a = step_new_node(s, &dir, S_IFREG | (c->mode & 07777), c->ino);
@@ -64,23 +59,20 @@ file_create(struct step *s)
 	ch->attr = a;
 	dir_make_name(s, &dir, c->name, &a, ch);
 	life_inherit(s, &dir, &a, c->flags & CREATE_EXCL);
-	step_answer(s, &a);
-	return 0;
+	return step_answer(s, &a);
 }
 
 int
-file_birth(struct step *s)
+file_birth(struct machine_step *s)
 {
 	const struct command *c = s->c;
-	struct tree_name n;
 	struct attr dir, a;
 	int err;
 
 	err = step_dir(s, c->dir, &dir);
 	if (err != 0)
 		return err;
-	if (!tree_name_get(s->txn, c->dir, c->name, &n) ||
-	    !tree_node_get(s->txn, n.ino, &a))
+	if (!tree_lookup(s->txn, c->dir, c->name, &a))
 		return birth_new(s, &dir);
 	if (c->flags & WRITE_EXPECT)
 		return step_refuse(s, -ESTALE,
@@ -91,11 +83,11 @@ file_birth(struct step *s)
 	if (S_ISLNK(a.mode))
 		return step_refuse(s, -ELOOP,
 		    "a link has taken the new file's name");
-	return commit(s, &a, c->flags & BIRTH_APPEND);
+	return commit_data(s, &a, c->flags & BIRTH_APPEND);
 }
 
 static int
-birth_new(struct step *s, struct attr *dir)
+birth_new(struct machine_step *s, struct attr *dir)
 {
 	const struct command *c = s->c;
 	struct attr a;
@@ -105,7 +97,7 @@ birth_new(struct step *s, struct attr *dir)
 		return too_big(s);
 	err = dir_may_name(s, c->dir, c->name, false, dir);
 	if (err == 0)
-		err = step_may_be_born(s, dir);
+		err = step_may_be_born(s);
 	if (err == 0)
 		err = birth_owner(s, dir);
 	if (err == 0)
@@ -120,12 +112,11 @@ birth_new(struct step *s, struct attr *dir)
 	keep_times(c, &a);
 	file_make(s, dir, c->name, &a, c->data);
 	life_inherit(s, dir, &a, c->flags & WRITE_EXPECT);
-	step_answer(s, &a);
-	return 0;
+	return step_answer(s, &a);
 }
 
 void
-file_make(struct step *s, struct attr *dir, struct slice name, struct attr *a,
+file_make(struct machine_step *s, struct attr *dir, struct slice name, struct attr *a,
     struct slice content)
 {
 	struct change *ch = step_change(s, CHANGE_CREATE);
@@ -141,7 +132,7 @@ file_make(struct step *s, struct attr *dir, struct slice name, struct attr *a,
 
 /* chown(2) of a file not born yet, by the rules of attr.c. */
 static int
-birth_owner(struct step *s, const struct attr *dir)
+birth_owner(struct machine_step *s, const struct attr *dir)
 {
 	const struct command *c = s->c;
 	const struct stamp *st = &c->stamp;
@@ -155,7 +146,7 @@ birth_owner(struct step *s, const struct attr *dir)
 }
 
 int
-file_write(struct step *s)
+file_write(struct machine_step *s)
 {
 	const struct command *c = s->c;
 	struct attr old;
@@ -167,12 +158,12 @@ file_write(struct step *s)
 	if ((c->flags & WRITE_EXPECT) && old.rev != c->expect)
 		return step_refuse(s, -ESTALE,
 		    "the file has changed since it was read");
-	return commit(s, &old, c->kind == COMMAND_append);
+	return commit_data(s, &old, c->kind == COMMAND_append);
 }
 
 /* What others have written beside it meanwhile stays. */
 int
-file_patch(struct step *s)
+file_patch(struct machine_step *s)
 {
 	const struct command *c = s->c;
 	struct slice content, bytes;
@@ -187,7 +178,7 @@ file_patch(struct step *s)
 		err = step_refuse(s, -ESTALE,
 		    "the file has changed since it was read");
 	if (err == 0)
-		err = may_write(s, &old);
+		err = refuse_unwritable(s, &old);
 	if (err != 0)
 		return err;
 	size = old.size;
@@ -209,7 +200,7 @@ file_patch(struct step *s)
 }
 
 int
-file_truncate(struct step *s)
+file_truncate(struct machine_step *s)
 {
 	const struct command *c = s->c;
 	uint64_t size = c->size;
@@ -223,13 +214,11 @@ file_truncate(struct step *s)
 		return err;
 	if (size > s->meta.settings.max_file)
 		return too_big(s);
-	err = may_write(s, &old);
+	err = refuse_unwritable(s, &old);
 	if (err != 0)
 		return err;
-	if (size == old.size) {
-		step_answer(s, &old);
-		return 0;
-	}
+	if (size == old.size)
+		return step_answer(s, &old);
 	content = tree_content(s->txn, old.ino);
 	copy = content_memory(size);
 	if (content.len != 0)
@@ -241,7 +230,7 @@ file_truncate(struct step *s)
 }
 
 static int
-get_regular(struct step *s, uint64_t ino, struct attr *ret)
+get_regular(struct machine_step *s, uint64_t ino, struct attr *ret)
 {
 	if (!tree_node_get(s->txn, ino, ret))
 		return step_refuse(s, -ENOENT, "the file has been removed");
@@ -255,7 +244,7 @@ get_regular(struct step *s, uint64_t ino, struct attr *ret)
 /* govfs-consistency(7) S2: the owner passes, and the handle that made the
  * file. */
 static bool
-writable(const struct step *s, const struct attr *a)
+is_writable(const struct machine_step *s, const struct attr *a)
 {
 	const struct command *c = s->c;
 	bool commits = c->kind == COMMAND_write ||
@@ -266,16 +255,16 @@ writable(const struct step *s, const struct attr *a)
 }
 
 static int
-may_write(struct step *s, const struct attr *a)
+refuse_unwritable(struct machine_step *s, const struct attr *a)
 {
-	if (writable(s, a))
+	if (is_writable(s, a))
 		return 0;
 	return step_refuse(s, -EACCES, "the file's mode doesn't allow writing");
 }
 
 /* The command's data replaces what is there, or goes behind it. */
 static int
-commit(struct step *s, const struct attr *old, bool append)
+commit_data(struct machine_step *s, const struct attr *old, bool append)
 {
 	const struct command *c = s->c;
 	struct slice content = tree_content(s->txn, old->ino);
@@ -288,11 +277,9 @@ commit(struct step *s, const struct attr *old, bool append)
 		return too_big(s);
 	same = append ? c->data.len == 0 : slice_eq(content, c->data);
 	/* Of two hosts that make the same file both succeed. */
-	if (same && c->kind == COMMAND_birth && !writable(s, old)) {
-		step_answer(s, old);
-		return 0;
-	}
-	err = may_write(s, old);
+	if (same && c->kind == COMMAND_birth && !is_writable(s, old))
+		return step_answer(s, old);
+	err = refuse_unwritable(s, old);
 	if (err != 0)
 		return err;
 	if (same)
@@ -312,7 +299,7 @@ commit(struct step *s, const struct attr *old, bool append)
 }
 
 static int
-commit_joined(struct step *s, const struct attr *old, struct slice joined)
+commit_joined(struct machine_step *s, const struct attr *old, struct slice joined)
 {
 	struct slice content = tree_content(s->txn, old->ino);
 	bool begins_so = content.len == 0 ||
@@ -326,18 +313,15 @@ commit_joined(struct step *s, const struct attr *old, struct slice joined)
 /* govfs-consistency(7) F5: equal bytes make no revision, unless other times
  * are asked. */
 static int
-commit_nothing(struct step *s, const struct attr *old)
+commit_nothing(struct machine_step *s, const struct attr *old)
 {
 	struct attr now = *old;
 	struct change *ch;
 
 	keep_times(s->c, &now);
-	if (now.mtime_ns == old->mtime_ns && now.atime_ns == old->atime_ns) {
-		step_answer(s, old);
-		return 0;
-	}
-	attr_commit(s, old, &now);
-	ch = &s->out->changes[s->out->n_changes - 1];
+	if (now.mtime_ns == old->mtime_ns && now.atime_ns == old->atime_ns)
+		return step_answer(s, old);
+	ch = attr_commit(s, old, &now);
 	ch->times_only = true;
 	ch->mtime_set = now.mtime_ns != old->mtime_ns;
 	ch->atime_set = now.atime_ns != old->atime_ns;
@@ -345,7 +329,7 @@ commit_nothing(struct step *s, const struct attr *old)
 }
 
 static int
-commit_content(struct step *s, const struct attr *old, struct slice content,
+commit_content(struct machine_step *s, const struct attr *old, struct slice content,
     bool only_grew)
 {
 	struct attr now;
@@ -355,12 +339,11 @@ commit_content(struct step *s, const struct attr *old, struct slice content,
 	if (err != 0)
 		return err;
 	file_replace(s, old, content, only_grew, &now);
-	step_answer(s, &now);
-	return 0;
+	return step_answer(s, &now);
 }
 
 void
-file_replace(struct step *s, const struct attr *old, struct slice content,
+file_replace(struct machine_step *s, const struct attr *old, struct slice content,
     bool only_grew, struct attr *ret)
 {
 	struct change *ch = step_change(s, CHANGE_CONTENT);
@@ -409,7 +392,7 @@ content_memory(size_t len)
 }
 
 static int
-too_big(struct step *s)
+too_big(struct machine_step *s)
 {
 	return step_refuse(s, -EFBIG, "the file would pass max_file");
 }

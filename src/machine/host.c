@@ -20,30 +20,27 @@
 enum { ID_DIGITS = 16, TIME_TEXT = 72 };
 
 /* A host's directory, and the numbers for what is made in it. */
-struct place {
-	struct step *step;
+struct host_dir {
+	struct machine_step *step;
 	struct attr dir;
 	uint64_t next_ino;
 };
 
-static bool facts_valid(struct slice facts);
-static const char *obstacle(struct step *, const struct machine_session *);
-static const char *no_file(struct step *, uint64_t dir, struct slice name);
-static bool find(struct step *, uint64_t dir, struct slice name,
-    struct attr *ret);
-static bool find_place(struct step *, struct slice name, struct attr *ret);
-static uint64_t owner_of(struct step *, uint64_t dir);
-static void enter(struct place *, struct slice name);
-static void put(struct place *, struct slice name, struct slice text);
-static void update(struct step *, uint64_t dir, const char *name,
+static const char *obstacle(struct machine_step *, const struct tree_session *);
+static const char *no_file(struct machine_step *, uint64_t dir, struct slice name);
+static bool find_host_dir(struct machine_step *, const char *name, struct attr *ret);
+static uint64_t owner_of(struct machine_step *, uint64_t dir);
+static void enter_dir(struct host_dir *, struct slice name);
+static void write_fact(struct host_dir *, struct slice name, struct slice text);
+static void update_file(struct machine_step *, uint64_t dir, const char *name,
     const char *text);
-static void print_time(uint64_t ns, char ret[TIME_TEXT]);
+static void print_iso_time(uint64_t ns, char ret[TIME_TEXT]);
 
 /* Whoever sees `state` finds the rest: it comes last. */
 void
-host_begin(struct step *s, const struct machine_session *session)
+host_begin(struct machine_step *s, const struct tree_session *session)
 {
-	struct place p = {.step = s, .next_ino = (session->range << 32) +
+	struct host_dir p = {.step = s, .next_ino = (session->range << 32) +
 	    TREE_NODES_FIRST};
 	char id[ID_DIGITS + 2], since[TIME_TEXT];
 	struct slice name;
@@ -59,37 +56,37 @@ host_begin(struct step *s, const struct machine_session *session)
 	if (!tree_node_get(s->txn, TREE_ROOT, &p.dir))
 		return;
 	s->aside = true;
-	enter(&p, slice_str("nodes"));
-	enter(&p, session->name);
+	enter_dir(&p, slice_str("nodes"));
+	enter_dir(&p, slice_str(session->name));
 	snprintf(id, sizeof(id), "%0*" PRIx64 "\n", ID_DIGITS, session->host);
-	put(&p, slice_str("id"), slice_str(id));
+	write_fact(&p, slice_str("id"), slice_str(id));
 	for (reader_init(&r, s->c->data); reader_left(&r) != 0;) {
 		name = reader_slice16(&r, LIMIT_NAME);
-		put(&p, name, reader_slice16(&r, LIMIT_HOST_FACTS_BYTES));
+		write_fact(&p, name, reader_slice16(&r, LIMIT_HOST_FACTS_BYTES));
 	}
-	print_time(s->now_ns, since);
-	put(&p, slice_str("since"), slice_str(since));
-	put(&p, slice_str("state"), slice_str("online\n"));
+	print_iso_time(s->now_ns, since);
+	write_fact(&p, slice_str("since"), slice_str(since));
+	write_fact(&p, slice_str("state"), slice_str("online\n"));
 	s->aside = false;
 }
 
 void
-host_state(struct step *s, const struct machine_session *session,
+host_state(struct machine_step *s, const struct tree_session *session,
     const char *state)
 {
 	struct attr dir, file;
 	char since[TIME_TEXT];
 
-	if (!find_place(s, session->name, &dir) ||
+	if (!find_host_dir(s, session->name, &dir) ||
 	    owner_of(s, dir.ino) != session->host ||
-	    !find(s, dir.ino, slice_str("state"), &file) ||
+	    !tree_lookup(s->txn, dir.ino, slice_str("state"), &file) ||
 	    !S_ISREG(file.mode) ||
 	    slice_eq(tree_content(s->txn, file.ino), slice_str(state)))
 		return;
-	print_time(s->now_ns, since);
+	print_iso_time(s->now_ns, since);
 	s->aside = true;
-	update(s, dir.ino, "since", since);
-	update(s, dir.ino, "state", state);
+	update_file(s, dir.ino, "since", since);
+	update_file(s, dir.ino, "state", state);
 	s->aside = false;
 }
 
@@ -115,7 +112,7 @@ facts_valid(struct slice facts)
 
 /* Everything is asked before anything is changed: NULL, or why not. */
 static const char *
-obstacle(struct step *s, const struct machine_session *session)
+obstacle(struct machine_step *s, const struct tree_session *session)
 {
 	static const char *const own[] = {"id", "since", "state"};
 	const char *why = NULL;
@@ -125,12 +122,12 @@ obstacle(struct step *s, const struct machine_session *session)
 
 	if (!facts_valid(s->c->data))
 		return "the host's facts are no files";
-	if (!find(s, TREE_ROOT, slice_str("nodes"), &nodes))
+	if (!tree_lookup(s->txn, TREE_ROOT, slice_str("nodes"), &nodes))
 		return NULL;
 	s->out->ino = nodes.ino;
 	if (!S_ISDIR(nodes.mode))
 		return "nodes is no directory";
-	if (!find(s, nodes.ino, session->name, &dir))
+	if (!tree_lookup(s->txn, nodes.ino, slice_str(session->name), &dir))
 		return NULL;
 	s->out->ino = dir.ino;
 	if (!S_ISDIR(dir.mode))
@@ -148,44 +145,35 @@ obstacle(struct step *s, const struct machine_session *session)
 }
 
 static const char *
-no_file(struct step *s, uint64_t dir, struct slice name)
+no_file(struct machine_step *s, uint64_t dir, struct slice name)
 {
 	struct attr a;
 
-	if (!find(s, dir, name, &a) || S_ISREG(a.mode))
+	if (!tree_lookup(s->txn, dir, name, &a) || S_ISREG(a.mode))
 		return NULL;
 	s->out->ino = a.ino;
 	return "one of the names that it needs there is no regular file's";
 }
 
 static bool
-find(struct step *s, uint64_t dir, struct slice name, struct attr *ret)
-{
-	struct tree_name n;
-
-	return tree_name_get(s->txn, dir, name, &n) &&
-	    tree_node_get(s->txn, n.ino, ret);
-}
-
-static bool
-find_place(struct step *s, struct slice name, struct attr *ret)
+find_host_dir(struct machine_step *s, const char *name, struct attr *ret)
 {
 	struct attr nodes;
 
-	return find(s, TREE_ROOT, slice_str("nodes"), &nodes) &&
-	    find(s, nodes.ino, name, ret);
+	return tree_lookup(s->txn, TREE_ROOT, slice_str("nodes"), &nodes) &&
+	    tree_lookup(s->txn, nodes.ino, slice_str(name), ret);
 }
 
 /* The member id that was written there; 0: none, anybody's. */
 static uint64_t
-owner_of(struct step *s, uint64_t dir)
+owner_of(struct machine_step *s, uint64_t dir)
 {
 	char digits[ID_DIGITS + 1] = "";
 	struct slice text;
 	struct attr file;
 	uint64_t id;
 
-	if (!find(s, dir, slice_str("id"), &file) || !S_ISREG(file.mode))
+	if (!tree_lookup(s->txn, dir, slice_str("id"), &file) || !S_ISREG(file.mode))
 		return 0;
 	text = tree_content(s->txn, file.ino);
 	if (text.len < ID_DIGITS)
@@ -198,11 +186,11 @@ owner_of(struct step *s, uint64_t dir)
 
 /* Down into a directory, made if absent. */
 static void
-enter(struct place *p, struct slice name)
+enter_dir(struct host_dir *p, struct slice name)
 {
 	struct attr dir;
 
-	if (!find(p->step, p->dir.ino, name, &dir)) {
+	if (!tree_lookup(p->step->txn, p->dir.ino, name, &dir)) {
 		dir = step_new_node(p->step, &p->dir, S_IFDIR | 0755,
 		    p->next_ino++);
 		dir_make(p->step, &p->dir, name, &dir);
@@ -211,12 +199,12 @@ enter(struct place *p, struct slice name)
 }
 
 static void
-put(struct place *p, struct slice name, struct slice text)
+write_fact(struct host_dir *p, struct slice name, struct slice text)
 {
-	struct step *s = p->step;
+	struct machine_step *s = p->step;
 	struct attr a;
 
-	if (!find(s, p->dir.ino, name, &a)) {
+	if (!tree_lookup(s->txn, p->dir.ino, name, &a)) {
 		a = step_new_node(s, &p->dir, S_IFREG | 0644, p->next_ino++);
 		file_make(s, &p->dir, name, &a, text);
 	} else if (!slice_eq(tree_content(s->txn, a.ino), text)) {
@@ -226,18 +214,18 @@ put(struct place *p, struct slice name, struct slice text)
 
 /* A file that somebody has taken away stays away until the next session. */
 static void
-update(struct step *s, uint64_t dir, const char *name, const char *text)
+update_file(struct machine_step *s, uint64_t dir, const char *name, const char *text)
 {
 	struct attr a;
 
-	if (find(s, dir, slice_str(name), &a) && S_ISREG(a.mode))
+	if (tree_lookup(s->txn, dir, slice_str(name), &a) && S_ISREG(a.mode))
 		file_replace(s, &a, slice_str(text), false, &a);
 }
 
 /* The entry's time as ISO 8601, in UTC: gmtime(3) would ask the host's TZ about
  * leap seconds.  Days are counted in years that begin with March. */
 static void
-print_time(uint64_t ns, char ret[TIME_TEXT])
+print_iso_time(uint64_t ns, char ret[TIME_TEXT])
 {
 	uint64_t s = ns / UINT64_C(1000000000), days = s / 86400 + 719468;
 	unsigned era = (unsigned)(days / 146097), day = days % 146097;

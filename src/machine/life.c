@@ -12,28 +12,26 @@
 
 #include <sys/stat.h>
 
-#include <assert.h>
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
-static bool is_another_place(struct step *, uint64_t from, uint64_t to);
-static bool takes_place(struct step *, uint64_t ino, uint64_t from);
-static unsigned count_below(struct step *, uint64_t dir, unsigned max);
-static void inherit_anew(struct step *, const struct attr *node,
+static bool is_another_place(struct machine_step *, uint64_t from, uint64_t to);
+static bool takes_place(struct machine_step *, uint64_t ino, uint64_t from);
+static unsigned count_below(struct machine_step *, uint64_t dir, unsigned max);
+static void inherit_anew(struct machine_step *, const struct attr *node,
     uint64_t from, uint64_t to, bool claims);
-static bool is_locked(struct step *, uint64_t ino);
-static void doom(struct step *, uint64_t ino, const struct tree_life *);
-static void remove_names(struct step *, uint64_t ino);
-static void remove_name(struct step *, uint64_t dir, struct slice name,
+static bool is_locked(struct machine_step *, uint64_t ino);
+static void doom(struct machine_step *, uint64_t ino, const struct tree_life *);
+static void remove_names(struct machine_step *, uint64_t ino);
+static void remove_one_name(struct machine_step *, uint64_t dir, struct slice name,
     const struct attr *old);
-static void end_nodes(struct step *, uint64_t session);
-static void end_names(struct step *, uint64_t session);
-static bool parse(struct slice text, struct tree_life *ret);
+static void end_nodes(struct machine_step *, uint64_t session);
+static void end_names(struct machine_step *, uint64_t session);
+static bool parse_lifetime(struct slice text, struct tree_life *ret);
 static bool same_life(const struct tree_life *, const struct tree_life *);
 
 int
-life_room(struct step *s, enum life_kind kind)
+life_room(struct machine_step *s, enum life_kind kind)
 {
 	if (kind >= LIFE_SESSION && tree_life_count(s->txn,
 	    s->c->stamp.session) >= LIMIT_SESSION_NODES)
@@ -43,7 +41,7 @@ life_room(struct step *s, enum life_kind kind)
 }
 
 void
-life_inherit(struct step *s, const struct attr *dir, const struct attr *node,
+life_inherit(struct machine_step *s, const struct attr *dir, const struct attr *node,
     bool claims)
 {
 	const struct stamp *st = &s->c->stamp;
@@ -67,7 +65,7 @@ life_inherit(struct step *s, const struct attr *dir, const struct attr *node,
 }
 
 int
-life_may_move(struct step *s, const struct attr *node, uint64_t from,
+life_may_move(struct machine_step *s, const struct attr *node, uint64_t from,
     uint64_t to)
 {
 	struct tree_life life = {0};
@@ -84,7 +82,7 @@ life_may_move(struct step *s, const struct attr *node, uint64_t from,
 }
 
 void
-life_moved(struct step *s, const struct attr *node, uint64_t from, uint64_t to)
+life_moved(struct machine_step *s, const struct attr *node, uint64_t from, uint64_t to)
 {
 	if (step_level(s, 2) && is_another_place(s, from, to))
 		inherit_anew(s, node, from, to, true);
@@ -92,7 +90,7 @@ life_moved(struct step *s, const struct attr *node, uint64_t from, uint64_t to)
 
 /* Does a file made in one directory live otherwise than one made in the other? */
 static bool
-is_another_place(struct step *s, uint64_t from, uint64_t to)
+is_another_place(struct machine_step *s, uint64_t from, uint64_t to)
 {
 	struct tree_life a = {0}, b = {0};
 
@@ -107,7 +105,7 @@ is_another_place(struct step *s, uint64_t from, uint64_t to)
  * names that were claimed.)
  */
 static bool
-takes_place(struct step *s, uint64_t ino, uint64_t from)
+takes_place(struct machine_step *s, uint64_t ino, uint64_t from)
 {
 	struct tree_life own, there;
 
@@ -119,7 +117,7 @@ takes_place(struct step *s, uint64_t ino, uint64_t from)
 
 /* Nodes below a directory, counted up to max. */
 static unsigned
-count_below(struct step *s, uint64_t dir, unsigned max)
+count_below(struct machine_step *s, uint64_t dir, unsigned max)
 {
 	struct slice name = SLICE_EMPTY;
 	char copy[LIMIT_NAME];
@@ -128,8 +126,7 @@ count_below(struct step *s, uint64_t dir, unsigned max)
 	unsigned found = 0;
 
 	while (found < max && tree_name_next(s->txn, dir, name, &name, &n)) {
-		memcpy(copy, name.ptr, name.len);
-		name.ptr = copy;
+		name = slice_copy(copy, name);
 		found++;
 		if (tree_node_get(s->txn, n.ino, &a) && S_ISDIR(a.mode))
 			found += count_below(s, n.ino, max - found);
@@ -141,7 +138,7 @@ count_below(struct step *s, uint64_t dir, unsigned max)
  * `process` file needs a holder, which what has moved has not, so it stays as
  * long as the host's session. */
 static void
-inherit_anew(struct step *s, const struct attr *node, uint64_t from,
+inherit_anew(struct machine_step *s, const struct attr *node, uint64_t from,
     uint64_t to, bool claims)
 {
 	struct tree_life was = {0}, now = {0};
@@ -155,8 +152,7 @@ inherit_anew(struct step *s, const struct attr *node, uint64_t from,
 	/* Those below first: they are compared with what it gave them. */
 	while (S_ISDIR(node->mode) &&
 	    tree_name_next(s->txn, node->ino, name, &name, &n)) {
-		memcpy(copy, name.ptr, name.len);
-		name.ptr = copy;
+		name = slice_copy(copy, name);
 		if (tree_node_get(s->txn, n.ino, &a))
 			inherit_anew(s, &a, node->ino, to, false);
 	}
@@ -171,12 +167,11 @@ inherit_anew(struct step *s, const struct attr *node, uint64_t from,
 	if (claims || same_life(&was, &now))
 		return; /* the move itself tells of the one that moved */
 	a = *node;
-	attr_commit(s, node, &a);
-	s->out->changes[s->out->n_changes - 1].aside = true;
+	attr_commit(s, node, &a)->aside = true;
 }
 
 void
-life_linked(struct step *s, uint64_t dir, struct slice name)
+life_linked(struct machine_step *s, uint64_t dir, struct slice name)
 {
 	struct tree_life life;
 
@@ -187,7 +182,7 @@ life_linked(struct step *s, uint64_t dir, struct slice name)
 /* Refused only where the leader is to ask again: what else stands in the way
  * is a change, which begins another ttl. */
 int
-life_expire(struct step *s)
+life_expire(struct machine_step *s)
 {
 	const struct command *c = s->c;
 	struct tree_life life;
@@ -204,7 +199,7 @@ life_expire(struct step *s)
 }
 
 int
-life_reap(struct step *s)
+life_reap(struct machine_step *s)
 {
 	const struct command *c = s->c;
 	struct tree_life life;
@@ -218,14 +213,14 @@ life_reap(struct step *s)
 }
 
 void
-life_session_end(struct step *s, uint64_t session)
+life_session_end(struct machine_step *s, uint64_t session)
 {
 	end_names(s, session);
 	end_nodes(s, session);
 }
 
 void
-life_unlocked(struct step *s, uint64_t node)
+life_let_go(struct machine_step *s, uint64_t node)
 {
 	struct tree_life life;
 
@@ -233,17 +228,8 @@ life_unlocked(struct step *s, uint64_t node)
 		doom(s, node, &life);
 }
 
-void
-life_emptied(struct step *s, uint64_t dir)
-{
-	struct tree_life life;
-
-	if (tree_life_get(s->txn, dir, &life) && life.doomed)
-		doom(s, dir, &life);
-}
-
 int
-life_set(struct step *s, const struct attr *old)
+life_set(struct machine_step *s, const struct attr *old)
 {
 	const struct command *c = s->c;
 	struct tree_life was = {0}, life = {0};
@@ -251,7 +237,7 @@ life_set(struct step *s, const struct attr *old)
 	bool exists;
 	int err;
 
-	if (c->kind == COMMAND_setxattr && !parse(c->data, &life))
+	if (c->kind == COMMAND_setxattr && !parse_lifetime(c->data, &life))
 		return step_refuse(s, -EINVAL, "a lifetime is forever, "
 		    "ttl=100ms to ttl=365d, session, open or process");
 	if (life_is_others(s, old->ino))
@@ -268,10 +254,8 @@ life_set(struct step *s, const struct attr *old)
 	if (!exists && (c->kind == COMMAND_removexattr ||
 	    (c->flags & XATTR_FLAG_REPLACE)))
 		return step_refuse(s, -ENODATA, "the attribute is absent");
-	if (same_life(&was, &life)) {
-		step_answer(s, old);
-		return 0;
-	}
+	if (same_life(&was, &life))
+		return step_answer(s, old);
 	err = life_room(s, life.kind);
 	if (err != 0)
 		return err;
@@ -284,7 +268,7 @@ life_set(struct step *s, const struct attr *old)
 }
 
 bool
-life_is_others(struct step *s, uint64_t ino)
+life_is_others(struct machine_step *s, uint64_t ino)
 {
 	struct tree_life life;
 
@@ -293,7 +277,7 @@ life_is_others(struct step *s, uint64_t ino)
 }
 
 static bool
-is_locked(struct step *s, uint64_t ino)
+is_locked(struct machine_step *s, uint64_t ino)
 {
 	struct tree_lock l;
 
@@ -302,7 +286,7 @@ is_locked(struct step *s, uint64_t ino)
 
 /* Its owner is gone: it goes now, or with what keeps it. */
 static void
-doom(struct step *s, uint64_t ino, const struct tree_life *life)
+doom(struct machine_step *s, uint64_t ino, const struct tree_life *life)
 {
 	struct tree_life doomed = *life;
 	struct attr a;
@@ -320,7 +304,7 @@ doom(struct step *s, uint64_t ino, const struct tree_life *life)
 }
 
 static void
-remove_names(struct step *s, uint64_t ino)
+remove_names(struct machine_step *s, uint64_t ino)
 {
 	uint8_t copy[LIMIT_NAME];
 	struct slice name;
@@ -328,14 +312,12 @@ remove_names(struct step *s, uint64_t ino)
 	uint64_t dir;
 
 	while (tree_node_get(s->txn, ino, &a) &&
-	    tree_backlink_next(s->txn, ino, 0, SLICE_EMPTY, &dir, &name)) {
-		memcpy(copy, name.ptr, name.len);
-		remove_name(s, dir, slice_of(copy, name.len), &a);
-	}
+	    tree_backlink_next(s->txn, ino, 0, SLICE_EMPTY, &dir, &name))
+		remove_one_name(s, dir, slice_copy(copy, name), &a);
 }
 
 static void
-remove_name(struct step *s, uint64_t dir_ino, struct slice name,
+remove_one_name(struct machine_step *s, uint64_t dir_ino, struct slice name,
     const struct attr *old)
 {
 	bool is_dir = S_ISDIR(old->mode), aside = s->aside;
@@ -347,13 +329,13 @@ remove_name(struct step *s, uint64_t dir_ino, struct slice name,
 	now.nlink = is_dir ? 0 : now.nlink - 1;
 	dir_take_name(s, &dir, name, old, &now,
 	    is_dir ? CHANGE_RMDIR : CHANGE_UNLINK);
-	life_emptied(s, dir_ino);
+	life_let_go(s, dir_ino);
 	s->aside = aside;
 }
 
 /* In the order of their numbers; a directory goes with the last in it. */
 static void
-end_nodes(struct step *s, uint64_t session)
+end_nodes(struct machine_step *s, uint64_t session)
 {
 	struct tree_life life;
 	uint64_t ino = 0;
@@ -366,7 +348,7 @@ end_nodes(struct step *s, uint64_t session)
 
 /* A name of a link goes alone; the last one takes the node with it. */
 static void
-end_names(struct step *s, uint64_t session)
+end_names(struct machine_step *s, uint64_t session)
 {
 	struct tree_life doomed = {.kind = LIFE_SESSION, .doomed = true};
 	struct slice name = SLICE_EMPTY;
@@ -376,8 +358,7 @@ end_names(struct step *s, uint64_t session)
 	struct attr a;
 
 	while (tree_name_life_next(s->txn, dir, name, &dir, &name, &of)) {
-		memcpy(copy, name.ptr, name.len);
-		name.ptr = copy;
+		name = slice_copy(copy, name);
 		if (of != session ||
 		    !tree_name_get(s->txn, dir, name, &n) ||
 		    !tree_node_get(s->txn, n.ino, &a))
@@ -386,13 +367,13 @@ end_names(struct step *s, uint64_t session)
 			tree_life_put(s->txn, n.ino, &doomed);
 			tree_name_life_del(s->txn, dir, name);
 		} else {
-			remove_name(s, dir, name, &a);
+			remove_one_name(s, dir, name, &a);
 		}
 	}
 }
 
 static bool
-parse(struct slice text, struct tree_life *ret)
+parse_lifetime(struct slice text, struct tree_life *ret)
 {
 	static const struct {
 		const char *name;
@@ -401,8 +382,7 @@ parse(struct slice text, struct tree_life *ret)
 		{"forever", LIFE_FOREVER}, {"session", LIFE_SESSION},
 		{"open", LIFE_OPEN}, {"process", LIFE_PROCESS},
 	};
-	static const char ttl[] = "ttl=";
-	size_t len = sizeof(ttl) - 1;
+	const size_t len = strlen("ttl=");
 	uint64_t ms;
 
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
@@ -411,7 +391,7 @@ parse(struct slice text, struct tree_life *ret)
 			return true;
 		}
 	}
-	if (text.len <= len || memcmp(text.ptr, ttl, len) != 0 ||
+	if (!slice_begins(text, "ttl=") ||
 	    !step_duration(slice_of((const char *)text.ptr + len,
 	    text.len - len), &ms) ||
 	    ms < LIMIT_TTL_MIN_MS || ms > LIMIT_TTL_MAX_MS)

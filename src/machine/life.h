@@ -7,10 +7,10 @@
 #include "machine/step.h"
 
 /* May the session own one more, made in or moved to such a lifetime? */
-int life_room(struct step *, enum life_kind);
+int life_room(struct machine_step *, enum life_kind);
 /* A node was made in a directory.  `claims`: by O_EXCL, mkdir, symlink or a birth
  * on condition, the ways to take a name; only those inherit `session`. */
-void life_inherit(struct step *, const struct attr *dir,
+void life_inherit(struct machine_step *, const struct attr *dir,
     const struct attr *node, bool claims);
 /*
  * A node has moved to another directory.  A lifetime belongs to the place: what
@@ -18,24 +18,23 @@ void life_inherit(struct step *, const struct attr *dir,
  * is below a directory.  First ask: -EXDEV where that would be too much for one
  * command, so that who moves copies instead, as mv(1) does.
  */
-int life_may_move(struct step *, const struct attr *node, uint64_t from,
+int life_may_move(struct machine_step *, const struct attr *node, uint64_t from,
     uint64_t to);
-void life_moved(struct step *, const struct attr *node, uint64_t from,
+void life_moved(struct machine_step *, const struct attr *node, uint64_t from,
     uint64_t to);
 /* A name was made by link(2): it alone may end with the session. */
-void life_linked(struct step *, uint64_t dir, struct slice name);
-int life_expire(struct step *);
-int life_reap(struct step *);
-void life_session_end(struct step *, uint64_t session);
-/* The last lock of a node is gone; the last name in a directory may be. */
-void life_unlocked(struct step *, uint64_t node);
-void life_emptied(struct step *, uint64_t dir);
+void life_linked(struct machine_step *, uint64_t dir, struct slice name);
+int life_expire(struct machine_step *);
+int life_reap(struct machine_step *);
+void life_session_end(struct machine_step *, uint64_t session);
+/* The last lock of a node is gone, or the last name in a directory may be. */
+void life_let_go(struct machine_step *, uint64_t node);
 /* The xattr gov.lifetime is set or removed. */
-int life_set(struct step *, const struct attr *old);
+int life_set(struct machine_step *, const struct attr *old);
 /* Does it stand for something on another host? */
-bool life_is_others(struct step *, uint64_t ino);
+bool life_is_others(struct machine_step *, uint64_t ino);
 
 /* fence.c: may this session write there?  Guards, tokens and owners. */
-int fence_check(struct step *);
+int fence_check(struct machine_step *);
 
 #endif

@@ -11,23 +11,21 @@
 #include <assert.h>
 #include <errno.h>
 
-static struct tree_lock asked(const struct step *);
-static enum lock_block stands_against(const struct step *,
-    const struct lockset *, const struct tree_lock *want);
-static int take_flock(struct step *, struct lockset *, const struct tree_lock *want);
-static int take_range(struct step *, struct lockset *, const struct tree_lock *want);
-static int refuse_room(struct step *);
-static int refuse_held(struct step *);
-static void free_rows(struct step *, struct lockset *);
-static bool splits_too_much(struct step *, const struct lockset *);
-static void give_back(struct step *, struct lockset *, unsigned i);
-static void end_rows(struct step *, struct lockset *, uint64_t session, uint32_t delay_ms);
+static struct tree_lock asked_lock(const struct machine_step *);
+static int take_flock(struct machine_step *, struct lockset *, const struct tree_lock *want);
+static int take_range(struct machine_step *, struct lockset *, const struct tree_lock *want);
+static int refuse_room(struct machine_step *);
+static int refuse_held(struct machine_step *);
+static void free_rows(struct machine_step *, struct lockset *);
+static bool splits_too_much(struct machine_step *, const struct lockset *);
+static void give_lock_back(struct machine_step *, struct lockset *, unsigned i);
+static void end_rows(struct machine_step *, struct lockset *, uint64_t session, uint32_t delay_ms);
 
 int
-lock_take(struct step *s)
+lock_take(struct machine_step *s)
 {
 	const struct command *c = s->c;
-	struct tree_lock want = asked(s);
+	struct tree_lock want = asked_lock(s);
 	struct lockset set;
 	struct attr a;
 	int err;
@@ -44,7 +42,7 @@ lock_take(struct step *s)
 }
 
 static struct tree_lock
-asked(const struct step *s)
+asked_lock(const struct machine_step *s)
 {
 	const struct command *c = s->c;
 	struct tree_lock l = {
@@ -69,7 +67,7 @@ asked(const struct step *s)
 /* Whoever doesn't wait is refused by holders alone, as on a disk: the order of
  * the queue is for those who stand in it. */
 static enum lock_block
-stands_against(const struct step *s, const struct lockset *set,
+stands_against(const struct machine_step *s, const struct lockset *set,
     const struct tree_lock *want)
 {
 	enum lock_block block = lockset_blocked(set, want);
@@ -85,7 +83,7 @@ stands_against(const struct step *s, const struct lockset *set,
  * kinder than Linux.
  */
 static int
-take_flock(struct step *s, struct lockset *set, const struct tree_lock *want)
+take_flock(struct machine_step *s, struct lockset *set, const struct tree_lock *want)
 {
 	struct tree_lock *own = lockset_flock(set, want);
 	enum lock_block block = stands_against(s, set, want);
@@ -114,7 +112,7 @@ take_flock(struct step *s, struct lockset *set, const struct tree_lock *want)
 }
 
 static int
-take_range(struct step *s, struct lockset *set, const struct tree_lock *want)
+take_range(struct machine_step *s, struct lockset *set, const struct tree_lock *want)
 {
 	enum lock_block block = stands_against(s, set, want);
 	bool may_wait = s->c->flags & LOCK_WAIT;
@@ -139,20 +137,20 @@ take_range(struct step *s, struct lockset *set, const struct tree_lock *want)
 }
 
 static int
-refuse_room(struct step *s)
+refuse_room(struct machine_step *s)
 {
 	return step_refuse(s, -ENOLCK, "there are too many locks");
 }
 
 static int
-refuse_held(struct step *s)
+refuse_held(struct machine_step *s)
 {
 	return step_refuse(s, -EAGAIN,
 	    "another holds the lock, or came earlier");
 }
 
 int
-lock_free(struct step *s)
+lock_free(struct machine_step *s)
 {
 	struct lockset set;
 	int err = 0;
@@ -169,10 +167,10 @@ lock_free(struct step *s)
 }
 
 static void
-free_rows(struct step *s, struct lockset *set)
+free_rows(struct machine_step *s, struct lockset *set)
 {
 	const struct command *c = s->c;
-	struct tree_lock who = asked(s);
+	struct tree_lock who = asked_lock(s);
 	bool by_handle = (c->flags & UNLOCK_HANDLE) && c->lock.handle != 0;
 
 	for (unsigned i = 0; i < set->n_held;) {
@@ -193,10 +191,10 @@ free_rows(struct step *s, struct lockset *set)
 
 /* A hole in the middle of a range makes it two. */
 static bool
-splits_too_much(struct step *s, const struct lockset *set)
+splits_too_much(struct machine_step *s, const struct lockset *set)
 {
 	const struct command *c = s->c;
-	struct tree_lock who = asked(s);
+	struct tree_lock who = asked_lock(s);
 	struct tree_locks all;
 
 	tree_locks_get(s->txn, &all);
@@ -215,7 +213,7 @@ splits_too_much(struct step *s, const struct lockset *set)
 }
 
 int
-lock_cancel(struct step *s)
+lock_cancel(struct machine_step *s)
 {
 	const struct command *c = s->c;
 	struct lockset set;
@@ -231,7 +229,7 @@ lock_cancel(struct step *s)
 		else if (l->waits || l->prior == PRIOR_NONE)
 			lockset_remove(s, &set, i);
 		else
-			give_back(s, &set, i++);
+			give_lock_back(s, &set, i++);
 	}
 	lockset_grant(s, &set);
 	lockset_close(s, &set);
@@ -240,7 +238,7 @@ lock_cancel(struct step *s)
 
 /* As it was before; shared, if exclusive is another's business by now. */
 static void
-give_back(struct step *s, struct lockset *set, unsigned i)
+give_lock_back(struct machine_step *s, struct lockset *set, unsigned i)
 {
 	struct tree_lock *l = &set->locks[i], was = *l;
 
@@ -257,7 +255,7 @@ give_back(struct step *s, struct lockset *set, unsigned i)
 }
 
 int
-lock_pass(struct step *s)
+lock_pass(struct machine_step *s)
 {
 	const struct command *c = s->c;
 	struct lockset set;
@@ -279,7 +277,7 @@ lock_pass(struct step *s)
 }
 
 int
-lock_delay_end(struct step *s)
+lock_delay_end(struct machine_step *s)
 {
 	struct lockset set;
 
@@ -297,7 +295,7 @@ lock_delay_end(struct step *s)
 }
 
 void
-lock_session_end(struct step *s, uint64_t session, bool lost)
+lock_session_end(struct machine_step *s, uint64_t session, bool lost)
 {
 	struct lockset set;
 	uint64_t node = 0;
@@ -315,7 +313,7 @@ lock_session_end(struct step *s, uint64_t session, bool lost)
 /* With a delay a lock stays, nobody's: what its holder has begun may still be
  * on its way to wherever the lock guards. */
 static void
-end_rows(struct step *s, struct lockset *set, uint64_t session,
+end_rows(struct machine_step *s, struct lockset *set, uint64_t session,
     uint32_t delay_ms)
 {
 	for (unsigned i = 0; i < set->n;) {

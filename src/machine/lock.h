@@ -16,8 +16,8 @@ struct lockset {
 	bool dirty;		 /* the store was changed too */
 	bool disordered;	 /* the store has another order */
 };
-void lockset_open(struct step *, uint64_t node, struct lockset *);
-void lockset_close(struct step *, struct lockset *);
+void lockset_open(struct machine_step *, uint64_t node, struct lockset *);
+void lockset_close(struct machine_step *, struct lockset *);
 /* Who stands against it: nobody, only who came earlier, a holder. */
 enum lock_block { BLOCK_NOBODY, BLOCK_QUEUE, BLOCK_HOLDER };
 enum lock_block lockset_blocked(const struct lockset *,
@@ -29,34 +29,34 @@ bool lockset_blocks(const struct lockset *, const struct tree_lock *l,
 struct tree_lock *lockset_flock(const struct lockset *,
     const struct tree_lock *owner);
 /* Is there room for what one lock may add, here and in the tree? */
-bool lockset_room(struct step *, const struct lockset *,
+bool lockset_room(struct machine_step *, const struct lockset *,
     const struct tree_lock *want);
-void lockset_queue(struct step *, struct lockset *, const struct tree_lock *);
+void lockset_queue(struct machine_step *, struct lockset *, const struct tree_lock *);
 /* Makes it a holder, in place of what its owner held there; the token. */
-uint64_t lockset_hold(struct step *, struct lockset *,
+uint64_t lockset_hold(struct machine_step *, struct lockset *,
     const struct tree_lock *);
 /* Grants the i-th, which waits; tells CHANGE_GRANT. */
-void lockset_let(struct step *, struct lockset *, unsigned i);
+void lockset_let(struct machine_step *, struct lockset *, unsigned i);
 /* Grants whoever waits and may. */
-void lockset_grant(struct step *, struct lockset *);
-void lockset_remove(struct step *, struct lockset *, unsigned i);
+void lockset_grant(struct machine_step *, struct lockset *);
+void lockset_remove(struct machine_step *, struct lockset *, unsigned i);
 /* Puts anew what was changed in place; neither `waits` nor `ordinal`. */
-void lockset_put(struct step *, struct lockset *, unsigned i);
+void lockset_put(struct machine_step *, struct lockset *, unsigned i);
 /* Takes [start, end] out of the owner's held byte ranges. */
-void lockset_cut(struct step *, struct lockset *,
+void lockset_cut(struct machine_step *, struct lockset *,
     const struct tree_lock *owner, uint64_t start, uint64_t end);
 
 /* cycle.c: would waiting for whoever blocks it be waiting for oneself?  With
  * holders, only what those wait for from each other makes a cycle. */
-bool lock_cycle(struct step *, const struct lockset *,
+bool lock_cycle(struct machine_step *, const struct lockset *,
     const struct tree_lock *want, bool holders);
 
 /* lock.c */
-int lock_take(struct step *);
-int lock_free(struct step *);
-int lock_cancel(struct step *);
-int lock_pass(struct step *);
-int lock_delay_end(struct step *);
-void lock_session_end(struct step *, uint64_t session, bool lost);
+int lock_take(struct machine_step *);
+int lock_free(struct machine_step *);
+int lock_cancel(struct machine_step *);
+int lock_pass(struct machine_step *);
+int lock_delay_end(struct machine_step *);
+void lock_session_end(struct machine_step *, uint64_t session, bool lost);
 
 #endif

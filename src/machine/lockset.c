@@ -13,22 +13,21 @@
 #include "machine/life.h"
 #include "machine/lock.h"
 
-static void drop(void *kept);
-static struct tree_lock *place(struct lockset *, unsigned i);
-static void insert(struct step *, struct lockset *, const struct tree_lock *);
-static void make_final(struct step *, struct lockset *, const struct tree_lock *owner);
-static bool absorb(struct step *, struct lockset *, unsigned *i);
-static void hold_range(struct step *, struct lockset *, const struct tree_lock *);
+static void free_lockset(void *kept);
+static struct tree_lock *make_place(struct lockset *, unsigned i);
+static void insert_lock(struct machine_step *, struct lockset *, const struct tree_lock *);
+static void make_final(struct machine_step *, struct lockset *, const struct tree_lock *owner);
+static bool join_range(struct machine_step *, struct lockset *, unsigned *i);
+static void hold_range(struct machine_step *, struct lockset *, const struct tree_lock *);
 static const struct tree_lock *own_range(const struct lockset *,
     const struct tree_lock *owner, uint64_t start, uint64_t end);
-static bool waits_for(const struct lockset *, const struct tree_lock *waiter,
+static bool waits_for_owner(const struct lockset *, const struct tree_lock *waiter,
     const struct tree_lock *owner);
 static bool is_own_range(const struct tree_lock *,
     const struct tree_lock *owner, uint64_t start, uint64_t end);
-static void count(struct step *, int n);
 
 void
-lockset_open(struct step *s, uint64_t node, struct lockset *set)
+lockset_open(struct machine_step *s, uint64_t node, struct lockset *set)
 {
 	struct lockset *kept = store_take(s->txn);
 	struct tree_lock l;
@@ -41,19 +40,19 @@ lockset_open(struct step *s, uint64_t node, struct lockset *set)
 	free(set->locks);
 	*set = (struct lockset){.node = node};
 	while (tree_lock_held_next(s->txn, node, n, &of, &l) && of == node) {
-		*place(set, set->n) = l;
+		*make_place(set, set->n) = l;
 		set->n_held++;
 		n = l.ordinal;
 	}
 	n = 0;
 	while (tree_lock_waiter_next(s->txn, node, n, &of, &l) && of == node) {
-		*place(set, set->n) = l;
+		*make_place(set, set->n) = l;
 		n = l.ordinal;
 	}
 }
 
 void
-lockset_close(struct step *s, struct lockset *set)
+lockset_close(struct machine_step *s, struct lockset *set)
 {
 	struct lockset *kept = malloc(sizeof(*kept));
 	struct attr a;
@@ -65,19 +64,19 @@ lockset_close(struct step *s, struct lockset *set)
 		if (set->n == 0 && !tree_node_get(s->txn, set->node, &a))
 			tree_lock_token_put(s->txn, set->node, 0);
 		else if (set->n == 0)
-			life_unlocked(s, set->node);
+			life_let_go(s, set->node);
 	}
 	*kept = *set;
 	kept->dirty = false;
 	if (set->disordered)
-		drop(kept);
+		free_lockset(kept);
 	else
-		store_keep(s->txn, kept, drop); /* the next mostly wants it, too */
+		store_keep(s->txn, kept, free_lockset); /* the next mostly wants it, too */
 	*set = (struct lockset){0};
 }
 
 static void
-drop(void *kept)
+free_lockset(void *kept)
 {
 	struct lockset *set = kept;
 
@@ -105,7 +104,7 @@ lockset_blocks(const struct lockset *set, const struct tree_lock *l,
 	if (!l->waits)
 		return true;
 	return (want->ordinal == 0 || l->ordinal < want->ordinal) &&
-	    !waits_for(set, l, want);
+	    !waits_for_owner(set, l, want);
 }
 
 struct tree_lock *
@@ -120,7 +119,7 @@ lockset_flock(const struct lockset *set, const struct tree_lock *owner)
 }
 
 bool
-lockset_room(struct step *s, const struct lockset *set,
+lockset_room(struct machine_step *s, const struct lockset *set,
     const struct tree_lock *want)
 {
 	struct tree_locks all;
@@ -137,17 +136,17 @@ lockset_room(struct step *s, const struct lockset *set,
 }
 
 void
-lockset_queue(struct step *s, struct lockset *set, const struct tree_lock *want)
+lockset_queue(struct machine_step *s, struct lockset *set, const struct tree_lock *want)
 {
 	struct tree_lock l = *want;
 
 	l.waits = l.waited = true;
 	l.since_ns = s->now_ns;
-	insert(s, set, &l);
+	insert_lock(s, set, &l);
 }
 
 uint64_t
-lockset_hold(struct step *s, struct lockset *set, const struct tree_lock *want)
+lockset_hold(struct machine_step *s, struct lockset *set, const struct tree_lock *want)
 {
 	struct tree_lock l = *want, *own;
 	struct tree_locks all;
@@ -162,7 +161,7 @@ lockset_hold(struct step *s, struct lockset *set, const struct tree_lock *want)
 		own = lockset_flock(set, &l);
 		if (own != NULL)
 			lockset_remove(s, set, (unsigned)(own - set->locks));
-		insert(s, set, &l);
+		insert_lock(s, set, &l);
 	} else {
 		make_final(s, set, &l);
 		hold_range(s, set, &l);
@@ -171,7 +170,7 @@ lockset_hold(struct step *s, struct lockset *set, const struct tree_lock *want)
 }
 
 void
-lockset_let(struct step *s, struct lockset *set, unsigned i)
+lockset_let(struct machine_step *s, struct lockset *set, unsigned i)
 {
 	struct tree_lock l = set->locks[i];
 	struct change *ch;
@@ -188,7 +187,7 @@ lockset_let(struct step *s, struct lockset *set, unsigned i)
 }
 
 void
-lockset_grant(struct step *s, struct lockset *set)
+lockset_grant(struct machine_step *s, struct lockset *set)
 {
 	for (unsigned i = set->n_held; i < set->n;) {
 		if (lockset_blocked(set, &set->locks[i]) != BLOCK_NOBODY) {
@@ -202,11 +201,15 @@ lockset_grant(struct step *s, struct lockset *set)
 }
 
 void
-lockset_remove(struct step *s, struct lockset *set, unsigned i)
+lockset_remove(struct machine_step *s, struct lockset *set, unsigned i)
 {
+	struct tree_locks all;
+
 	assert(i < set->n);
 	tree_lock_del(s->txn, set->node, &set->locks[i]);
-	count(s, -1);
+	tree_locks_get(s->txn, &all);
+	all.n--;
+	tree_locks_put(s->txn, &all);
 	set->n--;
 	if (i < set->n_held)
 		set->n_held--;
@@ -216,7 +219,7 @@ lockset_remove(struct step *s, struct lockset *set, unsigned i)
 }
 
 void
-lockset_put(struct step *s, struct lockset *set, unsigned i)
+lockset_put(struct machine_step *s, struct lockset *set, unsigned i)
 {
 	assert(i < set->n);
 	tree_lock_put(s->txn, set->node, &set->locks[i]);
@@ -224,7 +227,7 @@ lockset_put(struct step *s, struct lockset *set, unsigned i)
 }
 
 void
-lockset_cut(struct step *s, struct lockset *set,
+lockset_cut(struct machine_step *s, struct lockset *set,
     const struct tree_lock *owner, uint64_t start, uint64_t end)
 {
 	struct tree_lock right;
@@ -242,7 +245,7 @@ lockset_cut(struct step *s, struct lockset *set,
 		if (l->start < start && l->end > end) {
 			l->end = start - 1;
 			lockset_put(s, set, i);
-			insert(s, set, &right);
+			insert_lock(s, set, &right);
 			return; /* ranges of one owner don't overlap */
 		}
 		if (l->start < start) {
@@ -259,7 +262,7 @@ lockset_cut(struct step *s, struct lockset *set,
 
 /* Room for one more, at i. */
 static struct tree_lock *
-place(struct lockset *set, unsigned i)
+make_place(struct lockset *set, unsigned i)
 {
 	if (set->n == set->cap) {
 		set->cap = set->cap != 0 ? 2 * set->cap : 8;
@@ -276,23 +279,22 @@ place(struct lockset *set, unsigned i)
 
 /* Ordinal 0: it comes now. */
 static void
-insert(struct step *s, struct lockset *set, const struct tree_lock *lock)
+insert_lock(struct machine_step *s, struct lockset *set, const struct tree_lock *lock)
 {
 	struct tree_lock l = *lock;
 	struct tree_locks all;
 	unsigned i = l.waits ? set->n : set->n_held;
 
-	if (l.ordinal == 0) {
-		tree_locks_get(s->txn, &all);
+	tree_locks_get(s->txn, &all);
+	if (l.ordinal == 0)
 		l.ordinal = ++all.ordinal;
-		tree_locks_put(s->txn, &all);
-	}
+	all.n++;
+	tree_locks_put(s->txn, &all);
 	set->disordered |= i > 0 && set->locks[i - 1].waits == l.waits &&
 	    set->locks[i - 1].ordinal > l.ordinal;
-	*place(set, i) = l;
+	*make_place(set, i) = l;
 	set->n_held += !l.waits;
 	tree_lock_put(s->txn, set->node, &l);
-	count(s, 1);
 	set->dirty = true;
 }
 
@@ -302,7 +304,7 @@ insert(struct step *s, struct lockset *set, const struct tree_lock *lock)
  * is enough for what fcntl(2) calls one lock.
  */
 static void
-make_final(struct step *s, struct lockset *set, const struct tree_lock *owner)
+make_final(struct machine_step *s, struct lockset *set, const struct tree_lock *owner)
 {
 	for (unsigned i = 0; i < set->n_held; i++) {
 		struct tree_lock *l = &set->locks[i];
@@ -315,14 +317,14 @@ make_final(struct step *s, struct lockset *set, const struct tree_lock *owner)
 			l->seq = 0;
 			lockset_put(s, set, i);
 		}
-		while (absorb(s, set, &i))
+		while (join_range(s, set, &i))
 			;
 	}
 }
 
 /* Makes one row of the i-th and another that touches it. */
 static bool
-absorb(struct step *s, struct lockset *set, unsigned *i)
+join_range(struct machine_step *s, struct lockset *set, unsigned *i)
 {
 	struct tree_lock *l = &set->locks[*i];
 
@@ -344,7 +346,7 @@ absorb(struct step *s, struct lockset *set, unsigned *i)
 
 /* In pieces, each with what its owner held there before. */
 static void
-hold_range(struct step *s, struct lockset *set, const struct tree_lock *want)
+hold_range(struct machine_step *s, struct lockset *set, const struct tree_lock *want)
 {
 	const struct tree_lock *own;
 	struct tree_lock l = *want;
@@ -363,7 +365,7 @@ hold_range(struct step *s, struct lockset *set, const struct tree_lock *want)
 			    PRIOR_SHARED;
 			lockset_cut(s, set, want, l.start, l.end);
 		}
-		insert(s, set, &l);
+		insert_lock(s, set, &l);
 		if (l.end == want->end)
 			return;
 		pos = l.end + 1;
@@ -389,7 +391,7 @@ own_range(const struct lockset *set, const struct tree_lock *owner,
 }
 
 static bool
-waits_for(const struct lockset *set, const struct tree_lock *waiter,
+waits_for_owner(const struct lockset *set, const struct tree_lock *waiter,
     const struct tree_lock *owner)
 {
 	for (unsigned i = 0; i < set->n_held; i++) {
@@ -406,14 +408,4 @@ is_own_range(const struct tree_lock *l, const struct tree_lock *owner,
 {
 	return !l->is_flock && tree_locks_same_owner(l, owner) &&
 	    l->start <= end && start <= l->end;
-}
-
-static void
-count(struct step *s, int n)
-{
-	struct tree_locks all;
-
-	tree_locks_get(s->txn, &all);
-	all.n += (uint64_t)n;
-	tree_locks_put(s->txn, &all);
 }

@@ -11,30 +11,30 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "amend/amend.h"
+#include "batch/batch.h"
+#include "hosts/hosts.h"
 #include "machine/life.h"
 #include "machine/lock.h"
-#include "hosts/hosts.h"
 #include "machine/step.h"
 #include "past/recorder.h"
 #include "tree/tree.h"
 
-static void step_init(struct step *, struct store_txn *,
+static void step_init(struct machine_step *, struct store_txn *,
     const struct command *, uint64_t time_ns, struct outcome *);
-static void live(struct step *, uint64_t time_ns);
-static void format(struct step *, uint64_t time_ns);
-static void format_dir(struct step *, struct attr *root, const char *name,
+static void live_on(struct machine_step *, uint64_t time_ns);
+static void format(struct machine_step *, uint64_t time_ns);
+static void format_dir(struct machine_step *, struct attr *root, const char *name,
     uint64_t ino);
-static int dispatch(struct step *);
-static int change_many(struct step *);
-static void step_fini(struct step *);
+static int handle_command(struct machine_step *);
+static int change_many(struct machine_step *);
+static void step_fini(struct machine_step *);
 
 void
 machine_apply(struct store_txn *txn, const struct command *c,
     uint64_t time_ns, struct outcome *ret)
 {
 	struct recorder recorder;
-	struct step s;
+	struct machine_step s;
 	bool records;
 
 	outcome_init(ret);
@@ -45,11 +45,11 @@ machine_apply(struct store_txn *txn, const struct command *c,
 	if (c->kind == COMMAND_session_open) {
 		ret->err = session_begin(&s);
 	} else if (c->stamp.session == 0 && command_sender(c->kind) != BY_SESSION) {
-		ret->err = dispatch(&s);
+		ret->err = handle_command(&s);
 	} else if (session_enter(&s) == SESSION_NEW) {
 		ret->err = fence_check(&s);
 		if (ret->err == 0)
-			ret->err = dispatch(&s);
+			ret->err = handle_command(&s);
 		session_leave(&s);
 	}
 	if (records && s.changed)
@@ -78,22 +78,22 @@ machine_access(const struct attr *a, const struct stamp *st, int mask)
 }
 
 static void
-step_init(struct step *s, struct store_txn *txn, const struct command *c,
+step_init(struct machine_step *s, struct store_txn *txn, const struct command *c,
     uint64_t time_ns, struct outcome *out)
 {
-	*s = (struct step){.txn = txn, .c = c, .out = out};
+	*s = (struct machine_step){.txn = txn, .c = c, .out = out};
 	if (!tree_meta_get(txn, &s->meta))
 		format(s, time_ns);
 	s->rev = s->meta.rev + 1;
 	s->now_ns = time_ns > s->meta.time_ns ? time_ns : s->meta.time_ns + 1;
 	s->lived_ns = s->now_ns;
 	if (s->meta.level >= LEVEL_CLOCK)
-		live(s, time_ns);
+		live_on(s, time_ns);
 }
 
 /* Entries' times may go ahead, come back, and go on from there. */
 static void
-live(struct step *s, uint64_t time_ns)
+live_on(struct machine_step *s, uint64_t time_ns)
 {
 	const uint64_t most = LIMIT_LIVED_STEP_S * UINT64_C(1000000000);
 	uint64_t passed = time_ns > s->meta.clock_ns ? time_ns - s->meta.clock_ns : 0;
@@ -114,7 +114,7 @@ proposed_max_file(const struct command *c)
 }
 
 static void
-format(struct step *s, uint64_t time_ns)
+format(struct machine_step *s, uint64_t time_ns)
 {
 	struct attr root = {
 		.ino = TREE_ROOT, .mode = S_IFDIR | 0755, .nlink = 2,
@@ -149,25 +149,20 @@ format(struct step *s, uint64_t time_ns)
 }
 
 static void
-format_dir(struct step *s, struct attr *root, const char *name, uint64_t ino)
+format_dir(struct machine_step *s, struct attr *root, const char *name, uint64_t ino)
 {
-	struct change *ch = step_change(s, CHANGE_MKDIR);
 	struct attr a = *root;
 
 	a.ino = ino;
-	a.nlink = 2;
-	tree_node_put(s->txn, &a);
 	s->meta.n_inodes++;
-	ch->node = ino;
-	ch->attr = a;
-	dir_make_name(s, root, slice_str(name), &a, ch);
+	dir_make(s, root, slice_str(name), &a);
 	s->changed = false; /* the command itself has not done anything yet */
 }
 
 static int
-dispatch(struct step *s)
+handle_command(struct machine_step *s)
 {
-	static int (*const handlers[])(struct step *) = {
+	static int (*const handlers[])(struct machine_step *) = {
 		[COMMAND_level] = member_change,
 		[COMMAND_live] = member_change,
 		[COMMAND_member] = member_change,
@@ -223,7 +218,7 @@ dispatch(struct step *s)
 static int
 carry_out(void *arg, const struct command *c)
 {
-	struct step *s = arg;
+	struct machine_step *s = arg;
 	const struct command *whole = s->c;
 	bool changed = s->changed;
 	int err;
@@ -232,19 +227,19 @@ carry_out(void *arg, const struct command *c)
 	s->changed = false;
 	err = fence_check(s);
 	if (err == 0)
-		err = dispatch(s);
+		err = handle_command(s);
 	s->c = whole;
 	s->changed = s->changed || changed;
 	return err;
 }
 
 static int
-change_many(struct step *s)
+change_many(struct machine_step *s)
 {
-	const struct amend_machine machine = {carry_out, s};
+	const struct batch_machine machine = {carry_out, s};
 	struct tree_meta meta = s->meta;
 	const char *why;
-	int err = amend(s->txn, s->c, &machine, &why);
+	int err = batch_carry_out(s->txn, s->c, &machine, &why);
 
 	if (err == 0)
 		return 0;
@@ -256,7 +251,7 @@ change_many(struct step *s)
 }
 
 static void
-step_fini(struct step *s)
+step_fini(struct machine_step *s)
 {
 	assert(!s->changed || s->out->err == 0);
 	if (s->changed) {

@@ -13,7 +13,7 @@
 #include "past/recorder.h"
 
 static int
-raise_level(struct step *s)
+raise_level(struct machine_step *s)
 {
 	if (s->c->size <= s->meta.level)
 		return 0;
@@ -28,7 +28,7 @@ raise_level(struct step *s)
 
 /* The revision that it makes is the first one. */
 static int
-leap(struct step *s)
+leap_to(struct machine_step *s)
 {
 	if (s->meta.level < LEVEL_LEAP || s->c->size < s->rev || s->c->size > LIMIT_REVISION)
 		return -EINVAL;
@@ -40,7 +40,7 @@ leap(struct step *s)
 
 /* Nothing is kept for longer, so more makes no difference, and the sum has room. */
 static int
-pause(struct step *s)
+live_through(struct machine_step *s)
 {
 	const uint64_t most = LIMIT_KEEP_DAYS_MAX * UINT64_C(86400000000000);
 
@@ -52,7 +52,7 @@ pause(struct step *s)
 }
 
 int
-member_change(struct step *s)
+member_change(struct machine_step *s)
 {
 	const char *why = NULL;
 	int err;
@@ -61,9 +61,9 @@ member_change(struct step *s)
 	case COMMAND_level:
 		return raise_level(s);
 	case COMMAND_leap:
-		return leap(s);
+		return leap_to(s);
 	case COMMAND_live:
-		return pause(s);
+		return live_through(s);
 	case COMMAND_note:
 	case COMMAND_tag:
 	case COMMAND_forget:

@@ -5,7 +5,6 @@
 
 #include <sys/stat.h>
 
-#include <assert.h>
 #include <errno.h>
 #include <unistd.h>
 
@@ -21,27 +20,27 @@ struct side {
 	struct attr old, node;	  /* what has the name, before and after */
 };
 
-static int side_get(struct step *, uint64_t dir, struct slice name,
+static int side_get(struct machine_step *, uint64_t dir, struct slice name,
     struct side *);
-static int is_as_seen(struct step *, const struct side *from,
+static int is_as_seen(struct machine_step *, const struct side *from,
     const struct side *to);
-static int is_permitted(struct step *, const struct side *from,
+static int is_permitted(struct machine_step *, const struct side *from,
     const struct side *to);
-static int is_possible(struct step *, const struct side *from,
+static int is_possible(struct machine_step *, const struct side *from,
     const struct side *to);
-static int lives_may_move(struct step *, const struct side *from,
+static int lives_may_move(struct machine_step *, const struct side *from,
     const struct side *to);
-static bool too_deep(struct step *, uint64_t ino, uint64_t from, uint64_t to);
-static unsigned height(struct step *, uint64_t dir, unsigned max);
-static void apply_names(struct step *, struct side *from, struct side *to);
-static void apply_dirs(struct step *, struct side *from, struct side *to);
-static void report(struct step *, const struct side *from,
+static bool too_deep(struct machine_step *, uint64_t ino, uint64_t from, uint64_t to);
+static unsigned height(struct machine_step *, uint64_t dir, unsigned max);
+static void apply_names(struct machine_step *, struct side *from, struct side *to);
+static void apply_dirs(struct machine_step *, struct side *from, struct side *to);
+static void tell_rename(struct machine_step *, const struct side *from,
     const struct side *to);
 static bool is_dir(const struct side *);
-static bool is_exchange(const struct step *);
+static bool is_exchange(const struct machine_step *);
 
 int
-dir_rename(struct step *s)
+dir_rename(struct machine_step *s)
 {
 	const struct command *c = s->c;
 	struct side from, to;
@@ -54,10 +53,8 @@ dir_rename(struct step *s)
 		err = is_as_seen(s, &from, &to);
 	if (err != 0)
 		return err;
-	if (to.exists && to.old.ino == from.old.ino) {
-		step_answer(s, &from.old); /* rename(2): nothing happens */
-		return 0;
-	}
+	if (to.exists && to.old.ino == from.old.ino)
+		return step_answer(s, &from.old); /* rename(2): nothing happens */
 	err = is_permitted(s, &from, &to);
 	if (err == 0)
 		err = is_possible(s, &from, &to);
@@ -67,28 +64,25 @@ dir_rename(struct step *s)
 		return err;
 	apply_names(s, &from, &to);
 	apply_dirs(s, &from, &to);
-	report(s, &from, &to);
+	tell_rename(s, &from, &to);
 	life_moved(s, &from.node, from.dir.ino, to.dir.ino);
 	if (is_exchange(s))
 		life_moved(s, &to.node, to.dir.ino, from.dir.ino);
-	step_answer(s, &from.node);
-	life_emptied(s, from.dir.ino);
-	return 0;
+	life_let_go(s, from.dir.ino);
+	return step_answer(s, &from.node);
 }
 
 static int
-side_get(struct step *s, uint64_t dir, struct slice name, struct side *ret)
+side_get(struct machine_step *s, uint64_t dir, struct slice name, struct side *ret)
 {
 	struct side side = {.name = name};
-	struct tree_name n;
 	int err;
 
 	err = step_dir(s, dir, &side.dir_old);
 	if (err != 0)
 		return err;
 	side.dir = side.dir_old;
-	side.exists = tree_name_get(s->txn, dir, name, &n) &&
-	    tree_node_get(s->txn, n.ino, &side.old);
+	side.exists = tree_lookup(s->txn, dir, name, &side.old);
 	side.node = side.old;
 	*ret = side;
 	return 0;
@@ -97,7 +91,7 @@ side_get(struct step *s, uint64_t dir, struct slice name, struct side *ret)
 /* Do both names still mean what the caller's kernel resolved them to?  Files
  * in the way of files may differ; so may one be where it showed none. */
 static int
-is_as_seen(struct step *s, const struct side *from, const struct side *to)
+is_as_seen(struct machine_step *s, const struct side *from, const struct side *to)
 {
 	const struct command *c = s->c;
 
@@ -133,7 +127,7 @@ is_as_seen(struct step *s, const struct side *from, const struct side *to)
 }
 
 static int
-is_permitted(struct step *s, const struct side *from, const struct side *to)
+is_permitted(struct machine_step *s, const struct side *from, const struct side *to)
 {
 	const struct stamp *st = &s->c->stamp;
 	bool moves = from->dir.ino != to->dir.ino;
@@ -147,27 +141,21 @@ is_permitted(struct step *s, const struct side *from, const struct side *to)
 	if (err != 0)
 		return err;
 	/* A directory that moves has its ".." rewritten. */
-	if (moves && is_dir(from) && machine_access(&from->old, st, W_OK) != 0)
-		return step_refuse(s, -EACCES,
-		    "the directory itself is not writable");
-	if (moves && is_exchange(s) && is_dir(to) &&
-	    machine_access(&to->old, st, W_OK) != 0)
+	if (moves && ((is_dir(from) && machine_access(&from->old, st, W_OK) != 0) ||
+	    (is_exchange(s) && is_dir(to) && machine_access(&to->old, st, W_OK) != 0)))
 		return step_refuse(s, -EACCES,
 		    "the directory itself is not writable");
 	return 0;
 }
 
 static int
-is_possible(struct step *s, const struct side *from, const struct side *to)
+is_possible(struct machine_step *s, const struct side *from, const struct side *to)
 {
 	bool exchange = is_exchange(s), moves = from->dir.ino != to->dir.ino;
 
-	if (is_dir(from) && tree_is_ancestor(s->txn, from->old.ino,
-	    to->dir.ino))
-		return step_refuse(s, -EINVAL,
-		    "a directory cannot move below itself");
-	if (exchange && is_dir(to) && tree_is_ancestor(s->txn, to->old.ino,
-	    from->dir.ino))
+	if ((is_dir(from) && tree_is_ancestor(s->txn, from->old.ino, to->dir.ino)) ||
+	    (exchange && is_dir(to) &&
+	    tree_is_ancestor(s->txn, to->old.ino, from->dir.ino)))
 		return step_refuse(s, -EINVAL,
 		    "a directory cannot move below itself");
 	if (!exchange && to->exists && is_dir(from) && !is_dir(to))
@@ -181,12 +169,8 @@ is_possible(struct step *s, const struct side *from, const struct side *to)
 			return step_refuse(s, -ENOTEMPTY,
 			    "a directory with names cannot be replaced");
 	}
-	if (moves && is_dir(from) && !is_dir(to) &&
-	    to->dir.nlink >= LIMIT_LINKS)
-		return step_refuse(s, -EMLINK,
-		    "the directory has too many subdirectories");
-	if (moves && exchange && is_dir(to) && !is_dir(from) &&
-	    from->dir.nlink >= LIMIT_LINKS)
+	if (moves && ((is_dir(from) && !is_dir(to) && to->dir.nlink >= LIMIT_LINKS) ||
+	    (exchange && is_dir(to) && !is_dir(from) && from->dir.nlink >= LIMIT_LINKS)))
 		return step_refuse(s, -EMLINK,
 		    "the directory has too many subdirectories");
 	if ((is_dir(from) && too_deep(s, from->old.ino, from->dir.ino,
@@ -198,7 +182,7 @@ is_possible(struct step *s, const struct side *from, const struct side *to)
 }
 
 static int
-lives_may_move(struct step *s, const struct side *from, const struct side *to)
+lives_may_move(struct machine_step *s, const struct side *from, const struct side *to)
 {
 	int err = life_may_move(s, &from->old, from->dir.ino, to->dir.ino);
 
@@ -209,7 +193,7 @@ lives_may_move(struct step *s, const struct side *from, const struct side *to)
 
 /* Would something below ino be too deep when it moves? */
 static bool
-too_deep(struct step *s, uint64_t ino, uint64_t from, uint64_t to)
+too_deep(struct machine_step *s, uint64_t ino, uint64_t from, uint64_t to)
 {
 	unsigned old_depth, new_depth, most = step_depth(s);
 
@@ -227,7 +211,7 @@ too_deep(struct step *s, uint64_t ino, uint64_t from, uint64_t to)
 
 /* Levels of directories below dir, counted up to max. */
 static unsigned
-height(struct step *s, uint64_t dir, unsigned max)
+height(struct machine_step *s, uint64_t dir, unsigned max)
 {
 	struct slice name = SLICE_EMPTY;
 	char copy[LIMIT_NAME];
@@ -240,8 +224,7 @@ height(struct step *s, uint64_t dir, unsigned max)
 	left = a.nlink - 2; /* its directories, among names of all kinds */
 	while (left > 0 && best < max &&
 	    tree_name_next(s->txn, dir, name, &name, &n)) {
-		memcpy(copy, name.ptr, name.len);
-		name.ptr = copy;
+		name = slice_copy(copy, name);
 		if (!tree_node_get(s->txn, n.ino, &a) || !S_ISDIR(a.mode))
 			continue;
 		left--;
@@ -253,7 +236,7 @@ height(struct step *s, uint64_t dir, unsigned max)
 }
 
 static void
-apply_names(struct step *s, struct side *from, struct side *to)
+apply_names(struct machine_step *s, struct side *from, struct side *to)
 {
 	struct tree_name moved = {.ino = from->old.ino, .rev = s->rev};
 	struct tree_name back = {.ino = to->old.ino, .rev = s->rev};
@@ -279,7 +262,7 @@ apply_names(struct step *s, struct side *from, struct side *to)
 }
 
 static void
-apply_dirs(struct step *s, struct side *from, struct side *to)
+apply_dirs(struct machine_step *s, struct side *from, struct side *to)
 {
 	struct attr *to_dir = from->dir.ino == to->dir.ino ? &from->dir :
 	    &to->dir;
@@ -301,7 +284,7 @@ apply_dirs(struct step *s, struct side *from, struct side *to)
 }
 
 static void
-report(struct step *s, const struct side *from, const struct side *to)
+tell_rename(struct machine_step *s, const struct side *from, const struct side *to)
 {
 	struct change *ch = step_change(s,
 	    is_exchange(s) ? CHANGE_EXCHANGE : CHANGE_RENAME);
@@ -331,7 +314,7 @@ is_dir(const struct side *side)
 }
 
 static bool
-is_exchange(const struct step *s)
+is_exchange(const struct machine_step *s)
 {
 	return s->c->flags & RENAME_FLAG_EXCHANGE;
 }

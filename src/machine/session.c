@@ -10,7 +10,6 @@
  */
 #include "config.h"
 
-#include <assert.h>
 #include <errno.h>
 
 #include "machine/life.h"
@@ -23,13 +22,12 @@ enum {
 	ENDED_MAX = 16, /* no leader delays a host's command over so many */
 	RANGE_BITS = 32,
 	TTL_MS_DEFAULT = 10000,
-	SESSION_LEN = 4 * 8 + 1 + 2 + LIMIT_NAME,
 	HOST_LEN = 8 + 1 + ENDED_MAX * 8,
 	OUTCOMES_EACH = 8, /* seqs of one key */
 	OUTCOME_LEN = 1 + 4 + 3 * 8 + 8 + SCHEMA_ATTR_LEN,
 };
 
-struct host {
+struct host_sessions {
 	uint64_t session;	   /* 0: none now */
 	uint8_t n_ended;
 	uint64_t ended[ENDED_MAX]; /* oldest first */
@@ -41,32 +39,30 @@ enum end {
 	END_REPLACED, /* lost, and its host is back already */
 };
 
-static void end(struct step *, const struct machine_session *, enum end);
-static void advance(struct step *, const struct machine_session *);
-static bool session_get(struct step *, uint64_t id, struct machine_session *);
-static void session_put(struct step *, const struct machine_session *);
-static void host_get(struct step *, uint64_t id, struct host *ret);
-static void host_put(struct step *, uint64_t id, const struct host *);
-static bool host_has_ended(const struct host *, uint64_t session);
-static bool outcome_get(struct step *, uint64_t session, uint64_t seq,
+static void end_session(struct machine_step *, const struct tree_session *, enum end);
+static void advance_window(struct machine_step *, const struct tree_session *);
+static void host_get(struct machine_step *, uint64_t id, struct host_sessions *ret);
+static void host_put(struct machine_step *, uint64_t id, const struct host_sessions *);
+static bool host_has_ended(const struct host_sessions *, uint64_t session);
+static bool outcome_get(struct machine_step *, uint64_t session, uint64_t seq,
     struct outcome *ret);
-static void outcome_put(struct step *, uint64_t session, uint64_t seq,
+static void outcome_put(struct machine_step *, uint64_t session, uint64_t seq,
     const struct outcome *);
-static void outcomes_del(struct step *, const struct machine_session *,
+static void outcomes_del(struct machine_step *, const struct tree_session *,
     uint64_t below);
-static struct slice outcomes(struct step *, uint64_t session, uint64_t seq);
+static struct slice outcomes(struct machine_step *, uint64_t session, uint64_t seq);
 static size_t outcome_find(struct slice all, uint64_t seq, size_t *ret_len);
 
 int
-session_begin(struct step *s)
+session_begin(struct machine_step *s)
 {
 	const struct command *c = s->c;
-	struct machine_session session, old;
-	struct host host;
+	struct tree_session session, old;
+	struct host_sessions host;
 
 	if (c->node == 0)
 		return step_refuse(s, -EINVAL, "a session needs an id");
-	if (session_get(s, c->node, &session)) {
+	if (tree_session_get(s->txn, c->node, &session)) {
 		if (session.host != c->stamp.host)
 			return step_refuse(s, -EINVAL,
 			    "the session is another host's");
@@ -79,19 +75,19 @@ session_begin(struct step *s)
 		    "the session has ended");
 	if (s->meta.next_range > UINT32_MAX)
 		return step_refuse(s, -ENOSPC, "no inode numbers are left");
-	if (session_get(s, host.session, &old)) {
-		end(s, &old, slice_eq(old.name, c->name) ? END_REPLACED :
+	if (tree_session_get(s->txn, host.session, &old)) {
+		end_session(s, &old, slice_eq(slice_str(old.name), c->name) ? END_REPLACED :
 		    END_LOST);
 		host_get(s, c->stamp.host, &host);
 	}
-	session = (struct machine_session){
+	session = (struct tree_session){
 		.id = c->node, .host = c->stamp.host,
 		.range = s->meta.next_range++, .done_below = 1,
 		.ttl_ms = c->expect != 0 ? c->expect : TTL_MS_DEFAULT,
-		.name = c->name,
 	};
+	dir_set_name(session.name, c->name);
 	host.session = c->node;
-	session_put(s, &session);
+	tree_session_put(s->txn, &session);
 	host_put(s, c->stamp.host, &host);
 	s->meta_changed = true;
 	s->out->value = session.range << RANGE_BITS;
@@ -100,46 +96,43 @@ session_begin(struct step *s)
 }
 
 int
-session_finish(struct step *s)
+session_finish(struct machine_step *s)
 {
 	const struct command *c = s->c;
 	bool closed = c->kind == COMMAND_session_close;
-	struct machine_session session;
+	struct tree_session session;
 
-	if (session_get(s, closed ? c->stamp.session : c->node, &session))
-		end(s, &session, closed ? END_CLOSED : END_LOST);
+	if (tree_session_get(s->txn, closed ? c->stamp.session : c->node, &session))
+		end_session(s, &session, closed ? END_CLOSED : END_LOST);
 	return 0;
 }
 
 int
-session_suspend(struct step *s)
+session_suspend(struct machine_step *s)
 {
 	bool suspended = s->c->kind == COMMAND_suspend;
-	struct machine_session session;
-	uint8_t name[LIMIT_NAME];
+	struct tree_session session;
 
-	if (!session_get(s, s->c->node, &session) ||
+	if (!tree_session_get(s->txn, s->c->node, &session) ||
 	    session.suspended == suspended)
 		return 0;
-	memcpy(name, session.name.ptr, session.name.len);
-	session.name.ptr = name;
 	session.suspended = suspended;
-	session_put(s, &session);
+	tree_session_put(s->txn, &session);
 	host_state(s, &session, suspended ? "suspended\n" : "online\n");
 	return 0;
 }
 
 bool
-session_of_host(struct step *s, uint64_t id)
+session_of_host(struct machine_step *s, uint64_t id)
 {
-	struct host host;
+	struct host_sessions host;
 
 	host_get(s, id, &host);
 	return host.session != 0;
 }
 
 void
-session_granted(struct step *s, uint64_t session, uint64_t seq, uint64_t token)
+session_granted(struct machine_step *s, uint64_t session, uint64_t seq, uint64_t token)
 {
 	struct outcome out = {0};
 
@@ -150,13 +143,13 @@ session_granted(struct step *s, uint64_t session, uint64_t seq, uint64_t token)
 }
 
 bool
-session_forestall(struct step *s, uint64_t seq)
+session_forestall(struct machine_step *s, uint64_t seq)
 {
 	struct outcome out = {0}, interrupted = {.err = -EINTR};
 	const struct stamp *st = &s->c->stamp;
-	struct machine_session session;
+	struct tree_session session;
 
-	if (!session_get(s, st->session, &session) ||
+	if (!tree_session_get(s->txn, st->session, &session) ||
 	    seq == 0 || seq == st->seq || seq < session.done_below ||
 	    seq - session.done_below >= LIMIT_WINDOW ||
 	    outcome_get(s, st->session, seq, &out))
@@ -166,13 +159,13 @@ session_forestall(struct step *s, uint64_t seq)
 }
 
 enum session_entry
-session_enter(struct step *s)
+session_enter(struct machine_step *s)
 {
 	const struct stamp *st = &s->c->stamp;
-	struct machine_session session;
+	struct tree_session session;
 	uint64_t done_below;
 
-	if (st->session == 0 || !session_get(s, st->session, &session)) {
+	if (st->session == 0 || !tree_session_get(s->txn, st->session, &session)) {
 		s->out->err = step_refuse(s, -OUTCOME_ESESSION,
 		    "the session is unknown or has ended");
 		return SESSION_REFUSED;
@@ -188,12 +181,12 @@ session_enter(struct step *s)
 		return SESSION_ANSWERED;
 	s->range = session.range << RANGE_BITS;
 	if (st->done_below > session.done_below)
-		advance(s, &session);
+		advance_window(s, &session);
 	return SESSION_NEW;
 }
 
 void
-session_leave(struct step *s)
+session_leave(struct machine_step *s)
 {
 	const struct stamp *st = &s->c->stamp;
 
@@ -205,18 +198,16 @@ session_leave(struct step *s)
 }
 
 static void
-end(struct step *s, const struct machine_session *session, enum end how)
+end_session(struct machine_step *s, const struct tree_session *session, enum end how)
 {
-	struct host host;
-	struct key k;
+	struct host_sessions host;
 
 	if (how != END_REPLACED)
 		host_state(s, session, how == END_LOST ? "lost\n" : "left\n");
 	if (session->id == s->c->stamp.session)
 		s->session_ended = true;
 	outcomes_del(s, session, UINT64_MAX);
-	store_del(s->txn, schema_prefix(&k, FAMILY_SESSION, 1, session->id,
-	    0));
+	schema_del(s->txn, FAMILY_SESSION, session->id, 0);
 	host_get(s, session->host, &host);
 	if (host.n_ended == ENDED_MAX) {
 		memmove(host.ended, host.ended + 1,
@@ -232,70 +223,24 @@ end(struct step *s, const struct machine_session *session, enum end how)
 
 /* The session's outcomes below the command's done_below are not asked for. */
 static void
-advance(struct step *s, const struct machine_session *session)
+advance_window(struct machine_step *s, const struct tree_session *session)
 {
-	struct machine_session now = *session;
+	struct tree_session now = *session;
 
 	now.done_below = s->c->stamp.done_below;
-	session_put(s, &now);
+	tree_session_put(s->txn, &now);
 	outcomes_del(s, session, now.done_below);
 }
 
-static bool
-session_get(struct step *s, uint64_t id, struct machine_session *ret)
-{
-	struct machine_session session = {.id = id};
-	struct slice value;
-	struct reader r;
-	struct key k;
-
-	if (!store_get(s->txn, schema_prefix(&k, FAMILY_SESSION, 1, id, 0),
-	    &value))
-		return false;
-	reader_init(&r, value);
-	session.host = reader_u64(&r);
-	session.range = reader_u64(&r);
-	session.done_below = reader_u64(&r);
-	session.ttl_ms = reader_u64(&r);
-	session.suspended = reader_u8(&r) != 0;
-	session.name = reader_slice16(&r, LIMIT_NAME);
-	if (!reader_done(&r))
-		return false;
-	*ret = session;
-	return true;
-}
-
 static void
-session_put(struct step *s, const struct machine_session *session)
+host_get(struct machine_step *s, uint64_t id, struct host_sessions *ret)
 {
-	uint8_t bytes[SESSION_LEN];
-	struct buf b = schema_value(bytes, sizeof(bytes));
-	struct key k;
-
-	buf_u64(&b, session->host);
-	buf_u64(&b, session->range);
-	buf_u64(&b, session->done_below);
-	buf_u64(&b, session->ttl_ms);
-	buf_u8(&b, session->suspended);
-	buf_slice16(&b, session->name);
-	assert(buf_error(&b) == 0);
-	store_put(s->txn, schema_prefix(&k, FAMILY_SESSION, 1, session->id, 0),
-	    buf_slice(&b));
-}
-
-static void
-host_get(struct step *s, uint64_t id, struct host *ret)
-{
-	struct host host = {0};
-	struct slice value;
+	struct host_sessions host = {0};
 	struct reader r;
-	struct key k;
 
 	*ret = host;
-	if (!store_get(s->txn, schema_prefix(&k, FAMILY_HOST, 1, id, 0),
-	    &value))
+	if (!schema_get(s->txn, FAMILY_HOST, id, 0, &r))
 		return;
-	reader_init(&r, value);
 	host.session = reader_u64(&r);
 	host.n_ended = reader_u8(&r);
 	if (host.n_ended > ENDED_MAX)
@@ -307,23 +252,20 @@ host_get(struct step *s, uint64_t id, struct host *ret)
 }
 
 static void
-host_put(struct step *s, uint64_t id, const struct host *host)
+host_put(struct machine_step *s, uint64_t id, const struct host_sessions *host)
 {
 	uint8_t bytes[HOST_LEN];
 	struct buf b = schema_value(bytes, sizeof(bytes));
-	struct key k;
 
 	buf_u64(&b, host->session);
 	buf_u8(&b, host->n_ended);
 	for (unsigned i = 0; i < host->n_ended; i++)
 		buf_u64(&b, host->ended[i]);
-	assert(buf_error(&b) == 0);
-	store_put(s->txn, schema_prefix(&k, FAMILY_HOST, 1, id, 0),
-	    buf_slice(&b));
+	schema_put(s->txn, FAMILY_HOST, id, 0, &b);
 }
 
 static bool
-host_has_ended(const struct host *host, uint64_t session)
+host_has_ended(const struct host_sessions *host, uint64_t session)
 {
 	for (unsigned i = 0; i < host->n_ended; i++) {
 		if (host->ended[i] == session)
@@ -333,7 +275,7 @@ host_has_ended(const struct host *host, uint64_t session)
 }
 
 static bool
-outcome_get(struct step *s, uint64_t session, uint64_t seq,
+outcome_get(struct machine_step *s, uint64_t session, uint64_t seq,
     struct outcome *ret)
 {
 	struct slice all = outcomes(s, session, seq);
@@ -365,14 +307,13 @@ outcome_get(struct step *s, uint64_t session, uint64_t seq,
 
 /* Behind the others of its key; one that was there before goes. */
 static void
-outcome_put(struct step *s, uint64_t session, uint64_t seq,
+outcome_put(struct machine_step *s, uint64_t session, uint64_t seq,
     const struct outcome *out)
 {
 	uint8_t bytes[OUTCOMES_EACH * OUTCOME_LEN];
 	struct buf b = schema_value(bytes, sizeof(bytes));
 	struct slice all = outcomes(s, session, seq);
 	size_t len, at = outcome_find(all, seq, &len);
-	struct key k;
 
 	buf_raw(&b, all.ptr, at);
 	if (len != 0)
@@ -386,38 +327,31 @@ outcome_put(struct step *s, uint64_t session, uint64_t seq,
 	buf_u64(&b, out->attr.ino);
 	if (out->attr.ino != 0)
 		schema_attr_put(&b, &out->attr);
-	assert(buf_error(&b) == 0);
-	store_put(s->txn, schema_prefix(&k, FAMILY_OUTCOME, 2, session,
-	    seq / OUTCOMES_EACH), buf_slice(&b));
+	schema_put(s->txn, FAMILY_OUTCOME, session, seq / OUTCOMES_EACH, &b);
 }
 
 /* Keys whose every seq is below: none was ever kept beyond the window. */
 static void
-outcomes_del(struct step *s, const struct machine_session *session,
+outcomes_del(struct machine_step *s, const struct tree_session *session,
     uint64_t below)
 {
 	uint64_t group = session->done_below / OUTCOMES_EACH;
 	uint64_t end_group = below / OUTCOMES_EACH;
-	struct key k;
 
 	if (end_group - group > LIMIT_WINDOW / OUTCOMES_EACH + 1)
 		end_group = group + LIMIT_WINDOW / OUTCOMES_EACH + 1;
 	for (; group < end_group; group++)
-		store_del(s->txn, schema_prefix(&k, FAMILY_OUTCOME, 2,
-		    session->id, group));
+		schema_del(s->txn, FAMILY_OUTCOME, session->id, group);
 }
 
 /* Those kept under the key of one; borrowed. */
 static struct slice
-outcomes(struct step *s, uint64_t session, uint64_t seq)
+outcomes(struct machine_step *s, uint64_t session, uint64_t seq)
 {
-	struct slice value;
-	struct key k;
+	struct reader r;
 
-	if (!store_get(s->txn, schema_prefix(&k, FAMILY_OUTCOME, 2, session,
-	    seq / OUTCOMES_EACH), &value))
-		return SLICE_EMPTY;
-	return value;
+	return schema_get(s->txn, FAMILY_OUTCOME, session, seq / OUTCOMES_EACH, &r) ?
+	    reader_rest(&r) : SLICE_EMPTY;
 }
 
 /* Where it is among them, and how long; len 0: it isn't. */

@@ -13,25 +13,26 @@
 
 #include "machine/machine.h"
 
-static void remove_node(struct step *, const struct attr *);
+static void remove_node(struct machine_step *, const struct attr *);
 
 int
-step_refuse(struct step *s, int err, const char *reason)
+step_refuse(struct machine_step *s, int err, const char *reason)
 {
 	assert(err < 0 && !s->changed);
 	s->out->reason = reason;
 	return err;
 }
 
-void
-step_answer(struct step *s, const struct attr *a)
+int
+step_answer(struct machine_step *s, const struct attr *a)
 {
 	s->out->ino = a->ino;
 	s->out->attr = *a;
+	return 0;
 }
 
 struct change *
-step_change(struct step *s, enum change_kind kind)
+step_change(struct machine_step *s, enum change_kind kind)
 {
 	struct change *ch = outcome_add(s->out, kind);
 
@@ -42,7 +43,7 @@ step_change(struct step *s, enum change_kind kind)
 }
 
 void
-step_name_of(struct step *s, uint64_t ino, struct change *ch)
+step_name_of(struct machine_step *s, uint64_t ino, struct change *ch)
 {
 	struct slice name;
 
@@ -69,7 +70,7 @@ step_owner(const struct stamp *st, const struct attr *a)
 }
 
 int
-step_dir(struct step *s, uint64_t dir, struct attr *ret)
+step_dir(struct machine_step *s, uint64_t dir, struct attr *ret)
 {
 	if (!tree_node_get(s->txn, dir, ret))
 		return step_refuse(s, -ENOENT,
@@ -80,7 +81,7 @@ step_dir(struct step *s, uint64_t dir, struct attr *ret)
 }
 
 int
-step_may_make(struct step *s, const struct attr *dir)
+step_may_make(struct machine_step *s, const struct attr *dir)
 {
 	if (machine_access(dir, &s->c->stamp, W_OK | X_OK) != 0)
 		return step_refuse(s, -EACCES,
@@ -89,7 +90,7 @@ step_may_make(struct step *s, const struct attr *dir)
 }
 
 int
-step_may_remove(struct step *s, const struct attr *dir,
+step_may_remove(struct machine_step *s, const struct attr *dir,
     const struct attr *victim)
 {
 	int err = step_may_make(s, dir);
@@ -104,7 +105,7 @@ step_may_remove(struct step *s, const struct attr *dir,
 }
 
 void
-step_touch_dir(struct step *s, struct attr *dir)
+step_touch_dir(struct machine_step *s, struct attr *dir)
 {
 	dir->mtime_ns = dir->ctime_ns = s->now_ns;
 	dir->rev = dir->attr_rev = s->rev;
@@ -113,7 +114,7 @@ step_touch_dir(struct step *s, struct attr *dir)
 }
 
 int
-step_may_be_born(struct step *s, const struct attr *dir)
+step_may_be_born(struct machine_step *s)
 {
 	uint64_t ino = s->c->ino;
 	struct attr a;
@@ -132,7 +133,7 @@ step_may_be_born(struct step *s, const struct attr *dir)
 }
 
 struct attr
-step_new_node(struct step *s, const struct attr *dir, uint32_t mode,
+step_new_node(struct machine_step *s, const struct attr *dir, uint32_t mode,
     uint64_t ino)
 {
 	const struct stamp *st = &s->c->stamp;
@@ -157,7 +158,7 @@ step_new_node(struct step *s, const struct attr *dir, uint32_t mode,
 }
 
 void
-step_lose_name(struct step *s, const struct attr *old, const struct attr *now)
+step_lose_name(struct machine_step *s, const struct attr *old, const struct attr *now)
 {
 	if (now->nlink == 0) {
 		remove_node(s, old);
@@ -168,7 +169,7 @@ step_lose_name(struct step *s, const struct attr *old, const struct attr *now)
 }
 
 static void
-remove_node(struct step *s, const struct attr *a)
+remove_node(struct machine_step *s, const struct attr *a)
 {
 	struct slice name, value;
 	uint8_t copy[LIMIT_XATTR_NAME];
@@ -177,8 +178,7 @@ remove_node(struct step *s, const struct attr *a)
 	step_count_guard(s, a->ino, -1);
 	while (tree_xattr_next(s->txn, a->ino, SLICE_EMPTY, &name, &value)) {
 		s->meta.bytes -= tree_xattr_bytes(name, value);
-		memcpy(copy, name.ptr, name.len);
-		tree_xattr_del(s->txn, a->ino, slice_of(copy, name.len));
+		tree_xattr_del(s->txn, a->ino, slice_copy(copy, name));
 	}
 	if (!S_ISDIR(a->mode)) {
 		step_give_up(s, a);
@@ -193,7 +193,7 @@ remove_node(struct step *s, const struct attr *a)
 }
 
 void
-step_give_up(struct step *s, const struct attr *old)
+step_give_up(struct machine_step *s, const struct attr *old)
 {
 	struct machine_heir *heir = store_attached(s->txn);
 
@@ -212,7 +212,7 @@ machine_written_mode(uint32_t mode, bool in_group)
 }
 
 uint32_t
-step_drop_privileges(const struct step *s, const struct attr *a)
+step_drop_privileges(const struct machine_step *s, const struct attr *a)
 {
 	const struct stamp *st = &s->c->stamp;
 
@@ -226,7 +226,7 @@ step_is_gov(uint64_t dir, struct slice name)
 }
 
 int
-step_bytes(struct step *s, uint64_t old_size, uint64_t new_size)
+step_bytes(struct machine_step *s, uint64_t old_size, uint64_t new_size)
 {
 	uint64_t quota = s->meta.settings.tree_bytes;
 
@@ -240,7 +240,7 @@ step_bytes(struct step *s, uint64_t old_size, uint64_t new_size)
 }
 
 uint32_t
-step_lock_delay_ms(struct step *s, uint64_t node)
+step_lock_delay_ms(struct machine_step *s, uint64_t node)
 {
 	struct slice value;
 	uint64_t ms;
@@ -279,7 +279,7 @@ step_duration(struct slice text, uint64_t *ret_ms)
 }
 
 void
-step_count_guard(struct step *s, uint64_t ino, int n)
+step_count_guard(struct machine_step *s, uint64_t ino, int n)
 {
 	struct tree_locks all;
 	struct slice path;

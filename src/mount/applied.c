@@ -3,8 +3,8 @@
  */
 #include "config.h"
 
+#include "base/container.h"
 #include "mount/mount_internal.h"
-#include "tree/tree.h"
 
 /*
  * Both names were committed as the same node already, so nothing has happened; this
@@ -25,7 +25,7 @@ renamed_to_itself(struct mount *m, const struct command *c, uint64_t ino)
 /* A request of ours: the kernel learns of the change by its answer. */
 static void
 applied_here(struct mount *m, const struct engine_applied *a,
-    const struct pending *p)
+    const struct submission *p)
 {
 	const struct change *c;
 	struct store_txn *t = NULL; /* most need none */
@@ -67,14 +67,13 @@ applied_here(struct mount *m, const struct engine_applied *a,
 }
 
 void
-applied(struct engine_subscriber *sub, const struct engine_applied *a)
+mount_applied(struct engine_subscriber *sub, const struct engine_applied *a)
 {
-	struct mount *m = (struct mount *)((char *)sub -
-	    offsetof(struct mount, subscriber));
+	struct mount *m = container_of(sub, struct mount, subscriber);
 	bool has_content = a->command->kind == COMMAND_birth ||
 	    a->command->kind == COMMAND_restore || a->command->kind == COMMAND_apply ||
 	    a->command->kind == COMMAND_session_open;
-	const struct pending *ours = pending_told(m->rq, a->req);
+	const struct submission *ours = submission_told(m->rq, a->req);
 	bool told;
 	const struct change *c;
 	struct store_txn *t;
@@ -102,10 +101,9 @@ applied(struct engine_subscriber *sub, const struct engine_applied *a)
 }
 
 void
-jumped(struct engine_subscriber *sub, const struct change *change)
+mount_jumped(struct engine_subscriber *sub, const struct change *change)
 {
-	struct mount *m = (struct mount *)((char *)sub -
-	    offsetof(struct mount, subscriber));
+	struct mount *m = container_of(sub, struct mount, subscriber);
 
 	if (change != NULL)
 		replay_jump(m->replay, change);

@@ -11,27 +11,23 @@
 #include "base/metric.h"
 #include "mount/mount_internal.h"
 
+#define OPCODE(name) [FUSE_##name] = #name
+
 /* For who is held up by it (base/busy.h). */
 static const char *
-name_of(uint32_t opcode)
+request_name(uint32_t opcode)
 {
 	static const char *const names[] = {
-	    [FUSE_LOOKUP] = "LOOKUP", [FUSE_FORGET] = "FORGET", [FUSE_GETATTR] = "GETATTR",
-	    [FUSE_SETATTR] = "SETATTR", [FUSE_READLINK] = "READLINK",
-	    [FUSE_SYMLINK] = "SYMLINK", [FUSE_MKNOD] = "MKNOD", [FUSE_MKDIR] = "MKDIR",
-	    [FUSE_UNLINK] = "UNLINK", [FUSE_RMDIR] = "RMDIR", [FUSE_RENAME] = "RENAME",
-	    [FUSE_LINK] = "LINK", [FUSE_OPEN] = "OPEN", [FUSE_READ] = "READ",
-	    [FUSE_WRITE] = "WRITE", [FUSE_STATFS] = "STATFS", [FUSE_RELEASE] = "RELEASE",
-	    [FUSE_FSYNC] = "FSYNC", [FUSE_SETXATTR] = "SETXATTR",
-	    [FUSE_GETXATTR] = "GETXATTR", [FUSE_LISTXATTR] = "LISTXATTR",
-	    [FUSE_REMOVEXATTR] = "REMOVEXATTR", [FUSE_FLUSH] = "FLUSH",
-	    [FUSE_OPENDIR] = "OPENDIR", [FUSE_READDIR] = "READDIR",
-	    [FUSE_RELEASEDIR] = "RELEASEDIR", [FUSE_GETLK] = "GETLK",
-	    [FUSE_SETLK] = "SETLK", [FUSE_SETLKW] = "SETLKW", [FUSE_CREATE] = "CREATE",
-	    [FUSE_INTERRUPT] = "INTERRUPT", [FUSE_IOCTL] = "IOCTL", [FUSE_POLL] = "POLL",
-	    [FUSE_BATCH_FORGET] = "BATCH_FORGET", [FUSE_FALLOCATE] = "FALLOCATE",
-	    [FUSE_READDIRPLUS] = "READDIRPLUS", [FUSE_RENAME2] = "RENAME2",
-	    [FUSE_LSEEK] = "LSEEK", [FUSE_COPY_FILE_RANGE] = "COPY_FILE_RANGE",
+	    OPCODE(LOOKUP), OPCODE(FORGET), OPCODE(GETATTR), OPCODE(SETATTR),
+	    OPCODE(READLINK), OPCODE(SYMLINK), OPCODE(MKNOD), OPCODE(MKDIR),
+	    OPCODE(UNLINK), OPCODE(RMDIR), OPCODE(RENAME), OPCODE(LINK), OPCODE(OPEN),
+	    OPCODE(READ), OPCODE(WRITE), OPCODE(STATFS), OPCODE(RELEASE), OPCODE(FSYNC),
+	    OPCODE(SETXATTR), OPCODE(GETXATTR), OPCODE(LISTXATTR), OPCODE(REMOVEXATTR),
+	    OPCODE(FLUSH), OPCODE(OPENDIR), OPCODE(READDIR), OPCODE(RELEASEDIR),
+	    OPCODE(GETLK), OPCODE(SETLK), OPCODE(SETLKW), OPCODE(CREATE),
+	    OPCODE(INTERRUPT), OPCODE(IOCTL), OPCODE(POLL), OPCODE(BATCH_FORGET),
+	    OPCODE(FALLOCATE), OPCODE(READDIRPLUS), OPCODE(RENAME2), OPCODE(LSEEK),
+	    OPCODE(COPY_FILE_RANGE),
 	};
 	const char *name = opcode < sizeof(names) / sizeof(*names) ? names[opcode] : NULL;
 
@@ -78,7 +74,7 @@ device_take(struct mount *m)
 				m->conf.gone(m->conf.arg);
 			return;
 		}
-		busy(name_of(((const struct fuse_in_header *)m->fbuf.mem)->opcode));
+		busy(request_name(((const struct fuse_in_header *)m->fbuf.mem)->opcode));
 		metric_add(METRIC_fuse_requests, 1);
 		one_shot_void(m);
 		if (!early_keep(m))
@@ -105,7 +101,7 @@ device_interrupted(struct mount *m)
 	early_interrupts(m);
 	if (m->rested_all)
 		return; /* the next one is told */
-	pending_interrupts(m->rq);
+	submission_interrupts(m->rq);
 	commit_interrupts(m->files);
 	locks_interrupts(m->locks);
 	park_interrupts(m->rq);

@@ -30,9 +30,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/clock.h"
 #include "base/ioctl.h"
-#include "mount/handover.h"
+#include "mount/mount_internal.h"
 
 struct early {
 	struct early *prev, *next;
@@ -72,13 +71,10 @@ static bool
 has_author(const struct fuse_in_header *in)
 {
 	const void *arg = in + 1;
-	uint32_t flags;
 
 	switch (in->opcode) {
 	case FUSE_OPEN:
-		flags = ((const struct fuse_open_in *)arg)->flags;
-		return (flags & O_ACCMODE) != O_RDONLY ||
-		    (flags & O_TRUNC) != 0;
+		return handle_will_write((int)((const struct fuse_open_in *)arg)->flags);
 	case FUSE_IOCTL:
 		return ((const struct fuse_ioctl_in *)arg)->cmd == GOVFS_IOC_RESTORE;
 	case FUSE_SETATTR:
@@ -94,7 +90,7 @@ has_author(const struct fuse_in_header *in)
 }
 
 static bool
-changes(const struct fuse_in_header *in)
+needs_session(const struct fuse_in_header *in)
 {
 	const void *arg = in + 1;
 
@@ -117,12 +113,20 @@ is_unknown(struct mount *m, const struct fuse_in_header *in)
 	    !who_known(m->callers, (pid_t)in->pid, in->uid);
 }
 
+/* libfuse hasn't heard of the request. */
+static void
+refuse_early(struct mount *m, const struct fuse_in_header *in, int err)
+{
+	const struct fuse_out_header out = {.len = sizeof out, .error = err,
+	    .unique = in->unique};
+
+	(void)!write(m->fuse_fd, &out, sizeof out); /* or he is gone */
+}
+
 /* True: its caller walks there again. */
 static bool
 sent_again(struct mount *m, const struct fuse_in_header *in)
 {
-	const struct fuse_out_header out = {.len = sizeof out,
-	    .error = -ESTALE, .unique = in->unique};
 	enum command_kind kind = changes_name(in);
 	struct tid *t;
 
@@ -134,7 +138,7 @@ sent_again(struct mount *m, const struct fuse_in_header *in)
 	t->stale_op = kind;
 	t->stale_dir = t->early_dir = in->nodeid;
 	kview_invalidate(m->kview, in->nodeid);
-	(void)!write(m->fuse_fd, &out, sizeof out); /* or he is gone */
+	refuse_early(m, in, -ESTALE);
 	return true;
 }
 
@@ -168,15 +172,6 @@ interrupts(struct mount *m, const struct fuse_in_header *in)
 	return false;
 }
 
-static void
-refuse(struct mount *m, const struct fuse_in_header *in)
-{
-	const struct fuse_out_header out = {.len = sizeof out, .error = -EINTR,
-	    .unique = in->unique};
-
-	(void)!write(m->fuse_fd, &out, sizeof out); /* or he is gone */
-}
-
 static bool
 keep_for_next(struct mount *m, const struct fuse_in_header *in)
 {
@@ -185,7 +180,7 @@ keep_for_next(struct mount *m, const struct fuse_in_header *in)
 	/* A thread of ours, in getaddrinfo(3): /etc/hosts may lead here.  It ends
 	 * before the next daemon begins. */
 	if (in->pid != 0 && tgkill(getpid(), (pid_t)in->pid, 0) == 0)
-		refuse(m, in);
+		refuse_early(m, in, -EINTR);
 	else
 		early_add(m, in, false);
 	return true;
@@ -206,7 +201,7 @@ early_keep(struct mount *m)
 		return keep_for_next(m, in);
 	if (kview_is_outside(in->nodeid))
 		return false;
-	if (unknown ? !is_unknown(m, in) : (!asks(m, in) && !changes(in)) ||
+	if (unknown ? !is_unknown(m, in) : (!asks(m, in) && !needs_session(in)) ||
 		!requests_expect_session(m->rq))
 		return false;
 	if (!unknown && sent_again(m, in))
@@ -240,7 +235,7 @@ early_add(struct mount *m, const struct fuse_in_header *in, bool interrupted)
 }
 
 static void
-process(struct mount *m, struct early *e)
+process_early(struct mount *m, struct early *e)
 {
 	struct {
 		struct fuse_in_header in;
@@ -260,7 +255,7 @@ process(struct mount *m, struct early *e)
 
 /* The first that waits for a session; or, if there is a tid, for who that is. */
 static struct early *
-first(const struct mount *m, pid_t tid)
+first_early(const struct mount *m, pid_t tid)
 {
 	struct early *e;
 
@@ -276,11 +271,11 @@ early_resume(struct mount *m)
 {
 	struct early *e;
 
-	while (!m->rests && (e = first(m, 0)) != NULL &&
+	while (!m->rests && (e = first_early(m, 0)) != NULL &&
 	    !requests_expect_session(m->rq)) {
 		e->unknown = is_unknown(m, &e->in);
 		if (!e->unknown)
-			process(m, e);
+			process_early(m, e);
 	}
 }
 
@@ -292,19 +287,10 @@ early_known(void *mount, pid_t tid)
 
 	if (m->rests)
 		return; /* who takes over asks for himself */
-	while ((e = first(m, tid)) != NULL)
-		process(m, e);
+	while ((e = first_early(m, tid)) != NULL)
+		process_early(m, e);
 	device_interrupted(m);
 	replay_pump(m->replay);
-}
-
-static void
-drop(struct mount *m, struct early *e)
-{
-	refuse(m, &e->in);
-	DL_DELETE(m->early, e);
-	m->early_bytes -= e->len;
-	free(e);
 }
 
 /* Who is being killed doesn't wait: without a session he is refused. */
@@ -314,14 +300,17 @@ early_interrupts(struct mount *m)
 	struct early *e, *next;
 
 	DL_FOREACH_SAFE (m->early, e, next) {
-		if (!e->interrupted || e->unknown)
+		if (!e->interrupted || e->unknown ||
+		    !request_is_killed(m->rq, (pid_t)e->in.pid))
 			continue;
-		if (!caller_killed((pid_t)e->in.pid))
-			m->rq->resisting = true;
-		else if (m->rests)
-			drop(m, e);
-		else
-			process(m, e);
+		if (!m->rests) {
+			process_early(m, e);
+			continue;
+		}
+		refuse_early(m, &e->in, -EINTR);
+		DL_DELETE(m->early, e);
+		m->early_bytes -= e->len;
+		free(e);
 	}
 }
 

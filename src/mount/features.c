@@ -8,7 +8,6 @@
 
 #include <errno.h>
 #include <linux/fuse.h>
-#include <string.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -21,7 +20,7 @@
 #define FEATURES2 (UINT32_C(1) << 4) /* DIRECT_IO_ALLOW_MMAP */
 
 static ssize_t
-take(int fd, void *bytes, size_t size, void *arg)
+read_request(int fd, void *bytes, size_t size, void *arg)
 {
 	struct mount *m = ((struct requests *)arg)->mount;
 	ssize_t n = read(fd, bytes, size);
@@ -40,7 +39,7 @@ take(int fd, void *bytes, size_t size, void *arg)
 }
 
 static ssize_t
-give(int fd, struct iovec *iov, int n, void *arg)
+write_answer(int fd, struct iovec *iov, int n, void *arg)
 {
 	struct mount *m = ((struct requests *)arg)->mount;
 	const struct fuse_out_header *out = iov[0].iov_base;
@@ -68,7 +67,7 @@ give(int fd, struct iovec *iov, int n, void *arg)
 int
 features_begin(struct mount *m)
 {
-	const struct fuse_custom_io io = {.read = take, .writev = give};
+	const struct fuse_custom_io io = {.read = read_request, .writev = write_answer};
 
 	return fuse_session_custom_io(m->rq->se, &io, m->fuse_fd) == 0 ? 0 :
 									 -EIO;

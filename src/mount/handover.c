@@ -14,16 +14,13 @@
 #include "config.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <linux/fuse.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/carry.h"
 #include "base/clock.h"
-#include "base/log.h"
-#include "mount/handover.h"
+#include "mount/mount_internal.h"
 
 /* How often it is looked whether all is at rest. */
 #define REST_MS 1
@@ -57,7 +54,7 @@ rest(struct mount *m, bool rests)
 
 /* All goes on as it was. */
 static void
-give_up(struct mount *m)
+give_up_rest(struct mount *m)
 {
 	rest(m, false);
 	replay_halt(m->replay, false);
@@ -71,7 +68,7 @@ on_look(uv_timer_t *timer)
 	struct mount *m = timer->data;
 
 	if (m->rest_ns == 0) {
-		give_up(m);
+		give_up_rest(m);
 		return;
 	}
 	if (!replay_halted(m->replay)) {
@@ -80,7 +77,7 @@ on_look(uv_timer_t *timer)
 		rest(m, false);
 		/* Others change more than this host can show. */
 		if (clock_now_ns() - m->rest_ns > LIMIT_REST_MS * NS_PER_MS)
-			give_up(m);
+			give_up_rest(m);
 		else
 			replay_pump(m->replay);
 		return;
@@ -130,7 +127,7 @@ on_helper_stopped(void *arg)
  * been heard yet.
  */
 static void
-ask_again(struct mount *m, struct parked *p)
+ask_next_daemon(struct mount *m, struct parked *p)
 {
 	struct {
 		struct fuse_in_header in;
@@ -144,43 +141,44 @@ ask_again(struct mount *m, struct parked *p)
 			char name[LIMIT_NAME + 1];
 		};
 	} ask = {0};
+	static const uint32_t opcodes[N_PARKED_KINDS] = {
+	    [PARKED_OPEN] = FUSE_OPEN, [PARKED_OPENDIR] = FUSE_OPENDIR,
+	    [PARKED_GETATTR] = FUSE_GETATTR, [PARKED_SYNC] = FUSE_GETXATTR,
+	    [PARKED_LOOKUP] = FUSE_LOOKUP,
+	};
 	size_t len = 0;
 	struct waiting w;
 	struct tid *tid;
 
-	if (p->kind != PARKED_LOCK)
-		request_take(m->rq, p->req, &w);
+	assert(p->kind != PARKED_LOCK); /* grants_carry() */
+	request_take(m->rq, p->req, &w);
+	request_header(&w, opcodes[p->kind], p->kind == PARKED_SYNC ? TREE_ROOT : p->ino,
+	    &ask.in);
 	switch (p->kind) {
 	case PARKED_OPEN:
 	case PARKED_OPENDIR:
-		request_header(&w,
-		    p->kind == PARKED_OPEN ? FUSE_OPEN : FUSE_OPENDIR, p->ino,
-		    &ask.in);
 		ask.open.flags = (uint32_t)p->handle->flags;
 		len = sizeof ask.open;
 		handle_free(m->files, p->handle);
 		break;
 	case PARKED_GETATTR:
-		request_header(&w, FUSE_GETATTR, p->ino, &ask.in);
 		len = sizeof ask.getattr;
 		tid = tid_of(m->rq, p->tid);
 		tid->oneshot_ino = p->ino;
 		tid->oneshot_want = p->want;
 		break;
 	case PARKED_SYNC:
-		request_header(&w, FUSE_GETXATTR, TREE_ROOT, &ask.in);
 		ask.getxattr.arg.size = (uint32_t)p->size;
 		memcpy(ask.getxattr.name, "gov.sync", sizeof "gov.sync");
 		len = sizeof ask.getxattr;
 		break;
 	case PARKED_LOOKUP:
-		request_header(&w, FUSE_LOOKUP, p->ino, &ask.in);
 		len = strlen(p->name) + 1;
 		memcpy(ask.name, p->name, len);
 		break;
-	case PARKED_LOCK: /* grants_carry() */
+	case PARKED_LOCK:
 	case N_PARKED_KINDS:
-		return;
+		break;
 	}
 	ask.in.len = (uint32_t)(sizeof ask.in + len);
 	early_add(m, &ask.in, p->interrupted);
@@ -219,7 +217,7 @@ mount_hand_over(struct mount *m, struct mount_taken *to)
 	DL_FOREACH_SAFE (m->rq->parked, p, next) {
 		if (p->kind == PARKED_LOCK)
 			continue;
-		ask_again(m, p);
+		ask_next_daemon(m, p);
 		DL_DELETE(m->rq->parked, p);
 		free(p);
 	}

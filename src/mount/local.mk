@@ -2,7 +2,7 @@ libgovfs_a_SOURCES += \
 	src/mount/applied.c \
 	src/mount/early.c \
 	src/mount/features.c \
-	src/mount/handover.c src/mount/handover.h \
+	src/mount/handover.c \
 	src/mount/mount.c src/mount/mount.h \
 	src/mount/mount_internal.h \
 	src/mount/op_copy.c \

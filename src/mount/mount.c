@@ -10,16 +10,13 @@
 #include <fcntl.h>
 #include <linux/fuse.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "attach/attach.h"
 #include "base/clock.h"
+#include "base/container.h"
 #include "base/log.h"
-#include "base/metric.h"
 #include "mount/mount_internal.h"
-#include "mount/handover.h"
-#include "tree/tree.h"
 
 /* How often bounds of parked requests are looked at, while there are any. */
 #define TICK_MS 100
@@ -71,12 +68,11 @@ static const struct fuse_lowlevel_ops ops = {
 };
 
 static struct requests *requests_begin(struct mount *);
-static int session_begin(struct mount *);
-static int session_take(struct mount *);
+static int open_device(struct mount *);
+static int take_device(struct mount *);
 static void on_requests(uv_poll_t *, int status, int events);
 static void on_mounts(uv_poll_t *, int status, int events);
 static void on_tick(uv_timer_t *);
-static void on_session_lost(void *, uint64_t session);
 static void on_session_ready(void *);
 static void on_turn(struct engine_subscriber *);
 static void on_status(struct engine_subscriber *, const struct engine_status *);
@@ -86,8 +82,6 @@ static void on_invalidate(void *, uint64_t ino);
 static void on_dir_renamed(void *);
 static enum replay_wait on_content(void *, uint64_t ino);
 static void on_content_moved(void *, uint64_t ino);
-static void on_ranges_freed(void *, struct handle *, uint64_t owner);
-static bool is_held(void *, const struct knode *);
 
 int
 mount_open(const struct mount_conf *conf, struct mount **ret)
@@ -112,12 +106,12 @@ mount_open(const struct mount_conf *conf, struct mount **ret)
 	m->rq = requests_begin(m);
 	m->files = files_new(&(const struct files_conf){.loop = conf->loop,
 	    .rq = m->rq, .callers = m->callers,
-	    .free_ranges = on_ranges_freed, .is_held = is_held, .arg = m});
+	    .free_ranges = lock_flushed, .is_held = life_held});
 	m->locks = locks_new(m->rq, m->files, m->callers);
 	m->gov = govdir_new(m->rq, m->files, &(const struct status_source){
 	    .engine = conf->engine, .mount = mount_status, .arg = m},
 	    conf->state_dir);
-	err = conf->taken != NULL ? session_take(m) : session_begin(m);
+	err = conf->taken != NULL ? take_device(m) : open_device(m);
 	if (err != 0)
 		return err;
 	uv_poll_init(conf->loop, &m->poll, m->fuse_fd);
@@ -133,12 +127,12 @@ mount_open(const struct mount_conf *conf, struct mount **ret)
 	uv_idle_init(conf->loop, &m->reads);
 	m->timer.data = m->reads.data = m;
 	mount_tick(m);
-	m->subscriber.applied = applied;
-	m->subscriber.jumped = jumped;
+	m->subscriber.applied = mount_applied;
+	m->subscriber.jumped = mount_jumped;
 	m->subscriber.turn = on_turn;
 	m->subscriber.status = on_status;
 	engine_subscribe(conf->engine, &m->subscriber);
-	session_on_lost(conf->session, on_session_lost, m);
+	session_on_lost(conf->session, locks_session_lost, m->locks);
 	session_on_ready(conf->session, on_session_ready, m);
 	rc.kview = m->kview;
 	rc.mount_fd = m->private_fd;
@@ -181,7 +175,7 @@ requests_begin(struct mount *m)
 }
 
 static int
-session_new(struct mount *m)
+new_fuse_session(struct mount *m)
 {
 	char name[] = "govfsd", *argv[] = {name, NULL};
 	struct fuse_args args = FUSE_ARGS_INIT(1, argv);
@@ -192,9 +186,9 @@ session_new(struct mount *m)
 }
 
 static int
-session_take(struct mount *m)
+take_device(struct mount *m)
 {
-	int err = session_new(m);
+	int err = new_fuse_session(m);
 
 	if (err != 0)
 		return err;
@@ -207,12 +201,12 @@ session_take(struct mount *m)
 }
 
 static int
-session_begin(struct mount *m)
+open_device(struct mount *m)
 {
 	int err = attach_clear_dead(m->conf.mountpoint);
 
 	if (err == 0)
-		err = session_new(m);
+		err = new_fuse_session(m);
 	if (err != 0)
 		return err;
 	m->fuse_fd = open("/dev/fuse", O_RDWR | O_CLOEXEC | O_NONBLOCK);
@@ -253,8 +247,7 @@ on_requests(uv_poll_t *poll, int status, int events)
 	struct mount *m = poll->data;
 
 	device_take(m);
-	if (m->rq->parked != NULL)
-		park_release(m->rq); /* some wait for others to close a file */
+	park_release(m->rq); /* some wait for others to close a file */
 }
 
 void
@@ -291,22 +284,12 @@ on_tick(uv_timer_t *timer)
 	m->rq->interrupts |= m->rq->resisting;
 	device_interrupted(m);
 	locks_tick(m->locks, clock_now_ns());
-	if (m->rq->parked != NULL)
-		park_expire(m->rq, clock_now_ns());
-	if (m->rq->parked != NULL)
-		park_release(m->rq);
+	park_expire(m->rq, clock_now_ns());
+	park_release(m->rq);
 	process_tick(m->callers);
 	govdir_look(m->gov);
 	replay_pump(m->replay);
 	files_measure(m->files);
-}
-
-static void
-on_session_lost(void *arg, uint64_t session)
-{
-	const struct mount *m = arg;
-
-	locks_session_lost(m->locks, session);
 }
 
 static void
@@ -321,8 +304,7 @@ on_session_ready(void *arg)
 static void
 on_turn(struct engine_subscriber *sub)
 {
-	struct mount *m = (struct mount *)((char *)sub -
-	    offsetof(struct mount, subscriber));
+	struct mount *m = container_of(sub, struct mount, subscriber);
 
 	reply_release(m->rq);
 	govdir_turn(m->gov);
@@ -332,8 +314,7 @@ on_turn(struct engine_subscriber *sub)
 static void
 on_status(struct engine_subscriber *sub, const struct engine_status *status)
 {
-	struct mount *m = (struct mount *)((char *)sub -
-	    offsetof(struct mount, subscriber));
+	struct mount *m = container_of(sub, struct mount, subscriber);
 
 	govdir_look(m->gov);
 	replay_pump(m->replay);
@@ -393,22 +374,6 @@ on_content_moved(void *arg, uint64_t ino)
 	reading_moved(m->files, ino);
 }
 
-static void
-on_ranges_freed(void *arg, struct handle *h, uint64_t owner)
-{
-	const struct mount *m = arg;
-
-	lock_flushed(m->locks, h, owner);
-}
-
-static bool
-is_held(void *arg, const struct knode *node)
-{
-	const struct mount *m = arg;
-
-	return life_held(m->locks, node);
-}
-
 struct mount *
 mount_of(fuse_req_t req)
 {
@@ -438,7 +403,7 @@ mount_status(void *mount, struct status_mount *ret)
 }
 
 static void
-on_closed(uv_handle_t *handle)
+on_mount_closed(uv_handle_t *handle)
 {
 	struct mount *m = handle->data;
 
@@ -454,10 +419,10 @@ on_replay_stopped(void *arg)
 
 	locks_stop(m->locks);
 	m->n_closing = 4;
-	uv_close((uv_handle_t *)&m->poll, on_closed);
-	uv_close((uv_handle_t *)&m->mounts, on_closed);
-	uv_close((uv_handle_t *)&m->timer, on_closed);
-	uv_close((uv_handle_t *)&m->reads, on_closed);
+	uv_close((uv_handle_t *)&m->poll, on_mount_closed);
+	uv_close((uv_handle_t *)&m->mounts, on_mount_closed);
+	uv_close((uv_handle_t *)&m->timer, on_mount_closed);
+	uv_close((uv_handle_t *)&m->reads, on_mount_closed);
 }
 
 void

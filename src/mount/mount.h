@@ -1,7 +1,7 @@
 /*
  * mount.h: /gov itself, the kernel's requests and what they mean.
  *
- * One request is one look at the kernel view (kernel/kview.h) or one command.  All is
+ * One request is one look at the kernel view (kview/kview.h) or one command.  All is
  * answered on the loop thread; what needs Raft, or must not be seen before the
  * replay has caught up, is a reply kept for later, never a thread that waits.
  * src/README walks a write and a lock through the rooms.

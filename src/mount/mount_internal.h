@@ -71,7 +71,6 @@ void device_interrupted(struct mount *);
 
 /* op_dir.c: one listing, which may take long, in turns by user */
 void dir_read_next(struct mount *);
-void dir_on_idle(uv_idle_t *);
 
 /* early.c */
 /* Is the request that has arrived to wait?  Then it is taken. */
@@ -81,6 +80,11 @@ void early_resume(struct mount *); /* what need not wait any more */
 bool early_is_full(const struct mount *);
 void early_interrupts(struct mount *);
 void early_known(void *m, pid_t tid); /* who_listen() */
+
+/* handover.c: the new process, from INIT on; and what the kernel was told since */
+void handover_begin(struct mount *, struct carry *);
+void handover_end(struct mount *, struct carry *);
+void early_carry(struct mount *, struct carry *);
 
 /* op_*.c: the kernel's requests */
 void op_init(void *, struct fuse_conn_info *);
@@ -116,7 +120,6 @@ void op_fallocate(fuse_req_t, fuse_ino_t, int, off_t, off_t,
     struct fuse_file_info *);
 void op_poll(fuse_req_t, fuse_ino_t, struct fuse_file_info *,
     struct fuse_pollhandle *);
-void op_bmap(fuse_req_t, fuse_ino_t, size_t, uint64_t); /* handover.c */
 void op_ioctl(fuse_req_t, fuse_ino_t, unsigned, void *,
     struct fuse_file_info *, unsigned, const void *, size_t, size_t);
 void op_flock(fuse_req_t, fuse_ino_t, struct fuse_file_info *, int);
@@ -163,7 +166,7 @@ void open_give_up(void *m, const struct parked *);
 void lookup_go_on(void *m, const struct parked *);
 void sync_go_on(void *m, const struct parked *);
 /* applied.c */
-void applied(struct engine_subscriber *, const struct engine_applied *);
-void jumped(struct engine_subscriber *, const struct change *);
+void mount_applied(struct engine_subscriber *, const struct engine_applied *);
+void mount_jumped(struct engine_subscriber *, const struct change *);
 
 #endif

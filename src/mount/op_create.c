@@ -3,19 +3,16 @@
  */
 #include "config.h"
 
-#include <assert.h>
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/clock.h"
 #include "machine/machine.h"
 #include "mount/mount_internal.h"
 #include "tree/tree.h"
 
-static void finish_create(struct pending *, const struct outcome *);
+static void finish_create(struct submission *, const struct outcome *);
 static void reply_created(struct mount *, fuse_req_t, struct handle *,
     struct fuse_file_info *);
 
@@ -33,7 +30,7 @@ existing(struct mount *m, fuse_req_t req, const struct attr *attr, int flags)
 		return -ELOOP;
 	if ((flags & O_ACCMODE) != O_WRONLY)
 		mask |= R_OK;
-	if ((flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC) != 0)
+	if (handle_will_write(flags))
 		mask |= W_OK;
 	credentials_of(req, &cred);
 	credentials_stamp(m->conf.engine, &cred, &about);
@@ -116,10 +113,9 @@ op_create(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 	bool helper;
 	struct mount *m = op_begin(req, &helper);
 	struct store_txn *t;
-	struct tree_name c = {0};
 	struct attr attr;
 	struct account *account;
-	struct pending *p;
+	struct submission *p;
 	uint64_t ino;
 	bool there;
 
@@ -134,8 +130,8 @@ op_create(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 	}
 	t = requests_view(m->rq);
 	ino = kview_lookup(m->kview, t, dir, slice_str(name));
-	if (ino == 0 && tree_name_get(t, dir, slice_str(name), &c))
-		ino = c.ino;
+	if (ino == 0)
+		ino = kview_committed(t, dir, slice_str(name));
 	there = ino != 0 && kview_attr(m->kview, t, ino, &attr);
 	store_abort(t);
 	if (there && (fi->flags & O_EXCL) != 0) {
@@ -160,49 +156,44 @@ op_create(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 	account = account_take(m->files, req, dir, slice_str(name), 0);
 	if (account == NULL)
 		return;
-	p = pending_new(m->rq, m, req, COMMAND_create, finish_create);
+	p = submission_new(m->rq, m, req, COMMAND_create, finish_create);
 	p->account = account;
 	p->parent = dir;
-	pending_name(p, name, NULL);
+	submission_name(p, name, NULL);
 	p->fi = *fi;
 	p->ereq.command.dir = dir;
 	p->ereq.command.ino = session_new_ino(m->conf.session);
 	p->ereq.command.mode = S_IFREG | (mode & 07777);
 	p->ereq.command.flags = fi->flags & O_EXCL ? CREATE_EXCL : 0;
-	pending_submit(p, NULL);
+	submission_send(p, NULL);
 }
 
 static void
-finish_create(struct pending *p, const struct outcome *outcome)
+finish_create(struct submission *p, const struct outcome *outcome)
 {
 	struct mount *m = p->arg;
-	fuse_req_t req = p->req;
-	struct fuse_file_info fi = p->fi;
-	struct attr attr = outcome->attr;
-	char name[LIMIT_NAME + 1];
-	uint64_t dir = p->parent, ino = p->ereq.command.ino;
+	uint64_t ino = p->ereq.command.ino;
 	int err = outcome->err;
 	struct handle *h;
 
-	memcpy(name, p->name, sizeof name);
 	if (err == 0 && outcome->ino == ino) {
-		h = open_new(m, req, p->account, ino, fi.flags);
+		h = open_new(m, p->req, p->account, ino, p->fi.flags);
 		p->account = NULL;
 		h->creator = true;
 		(void)open_pin(m, h); /* if not now, when it is read */
-		reply_created(m, req, h, &fi);
+		reply_created(m, p->req, h, &p->fi);
 		life_begin(m->locks, ino, caller_process(p->tid), false);
 	} else if (err == 0) {
 		account_drop(m->files, p->account); /* of the right file, or none */
 		p->account = NULL;
-		create_existing(m, req, dir, name, &attr, &fi);
+		create_existing(m, p->req, p->parent, p->name, &outcome->attr, &p->fi);
 	} else if (err == -EISDIR || err == -ELOOP) {
-		reply_stale(m->rq, req, COMMAND_create, dir, err);
+		reply_stale(m->rq, p->req, COMMAND_create, p->parent, err);
 	} else {
-		reply_errno(req, err);
+		reply_errno(p->req, err);
 	}
 	account_drop(m->files, p->account);
-	pending_free(p);
+	submission_free(p);
 }
 
 /*
@@ -214,14 +205,12 @@ static void
 reply_created(struct mount *m, fuse_req_t req, struct handle *h,
     struct fuse_file_info *fi)
 {
-	struct store_txn *t = requests_view(m->rq);
 	struct fuse_entry_param e;
 	struct attr attr = {0};
 	struct tid *tid;
 	uint64_t want = m->rq->revealed;
 
-	kview_attr(m->kview, t, h->ino, &attr);
-	store_abort(t);
+	(void)requests_attr(m->rq, h->ino, &attr);
 	draft_join(m->files, h, fuse_req_ctx(req)->pid);
 	if (attr.rev > want)
 		want = attr.rev;

@@ -10,13 +10,12 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "base/busy.h"
-#include "mount/handover.h"
+#include "mount/mount_internal.h"
 
 /* He asks for a listing, and then for the first of it. */
 struct dir_reader {
@@ -59,18 +58,11 @@ op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	open_wait(m, req, h, fi, PARKED_OPENDIR, m->rq->revealed);
 }
 
-/* Its mode is looked up when it is told: that of 100,000 names takes 50 ms, in which
- * nobody else is served. */
+/* Its mode is looked up when it is told: those of all at once would hold up everybody. */
 static void
 list_one(void *arg, const char *name, uint64_t ino)
 {
-	listing_add(arg, ino, 0, name);
-}
-
-static void
-list_gov(void *arg, const char *name, uint64_t ino, uint32_t mode)
-{
-	listing_add(arg, ino, mode, name);
+	listing_add(arg, name, ino, 0);
 }
 
 static void
@@ -81,8 +73,8 @@ list_dots(struct mount *m, struct store_txn *t, struct handle *h)
 	uint64_t parent = h->ino;
 
 	kview_name_of(m->kview, t, h->ino, &parent, name);
-	listing_add(l, h->ino, S_IFDIR, ".");
-	listing_add(l, parent, S_IFDIR, "..");
+	listing_add(l, ".", h->ino, S_IFDIR);
+	listing_add(l, "..", parent, S_IFDIR);
 }
 
 /* 1: there is more of it.  -ENOMEM: it would be too much, and there is none. */
@@ -97,7 +89,7 @@ listing_take(struct mount *m, struct handle *h, struct dir_reader *r)
 	r->begun = true;
 	r->walk.steps = LIMIT_TURN_NAMES;
 	if (kview_is_outside(h->ino))
-		more = govdir_walk(m->gov, h->ino, &r->walk, list_gov, h->listing);
+		more = govdir_walk(m->gov, h->ino, &r->walk, listing_add, h->listing);
 	else
 		more = kview_walk(m->kview, t, h->ino, &r->walk, list_one, h->listing);
 	store_abort(t);
@@ -175,6 +167,18 @@ reply_page(struct mount *m, fuse_req_t req, struct handle *h, size_t size, off_t
 	free(page);
 }
 
+/* At the end, and before another process goes on here, nothing more is asked. */
+static void
+on_idle(uv_idle_t *idle)
+{
+	struct mount *m = idle->data;
+
+	if (uv_is_active((uv_handle_t *)&m->poll))
+		device_take(m);
+	else
+		dir_read_next(m);
+}
+
 static void
 read_dir(fuse_req_t req, size_t size, off_t off, struct fuse_file_info *fi,
     bool plus)
@@ -195,7 +199,7 @@ read_dir(fuse_req_t req, size_t size, off_t off, struct fuse_file_info *fi,
 	assert(r != NULL);
 	*r = (struct dir_reader){.req = req, .fi = *fi, .size = size, .off = off, .plus = plus};
 	LL_APPEND(m->readers, r);
-	uv_idle_start(&m->reads, dir_on_idle);
+	uv_idle_start(&m->reads, on_idle);
 }
 
 void
@@ -231,18 +235,6 @@ dir_read_next(struct mount *m)
 		handle_refused(m->files, h, more);
 	walk_end(&r->walk);
 	free(r);
-}
-
-/* At the end, and before another process goes on here, nothing more is asked. */
-void
-dir_on_idle(uv_idle_t *idle)
-{
-	struct mount *m = idle->data;
-
-	if (uv_is_active((uv_handle_t *)&m->poll))
-		device_take(m);
-	else
-		dir_read_next(m);
 }
 
 void

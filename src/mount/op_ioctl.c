@@ -11,24 +11,18 @@
 #include "base/clock.h"
 #include "base/ioctl.h"
 #include "mount/mount_internal.h"
-#include "tree/tree.h"
 
 static uint64_t
 version_of(struct mount *m, const struct handle *h)
 {
-	struct store_txn *t;
 	struct attr attr;
-	uint64_t rev = h->base_rev;
 
-	if (rev != 0 && h->writes)
-		return rev;
+	if (h->base_rev != 0 && h->writes)
+		return h->base_rev;
 	if (h->pin != NULL)
 		return h->pin->rev;
-	t = requests_view(m->rq);
-	if (tree_node_get(t, kview_real(m->kview, h->ino), &attr))
-		rev = attr.rev;
-	store_abort(t);
-	return rev;
+	return requests_node(m->rq, kview_real(m->kview, h->ino), &attr) ? attr.rev
+									 : h->base_rev;
 }
 
 static void

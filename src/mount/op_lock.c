@@ -37,20 +37,19 @@ op_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, int op)
 	struct handle *h = lock_handle(m, req, ino, fi);
 	struct lock_spec spec = {.owner = fi->lock_owner, .end = UINT64_MAX};
 	uint32_t flags = LOCK_FLOCK;
+	bool frees = (op & ~LOCK_NB) == LOCK_UN;
 
 	if (h == NULL)
 		return;
 	spec.handle = handle_fh(h);
-	if ((op & ~LOCK_NB) == LOCK_UN) {
-		lock_ask(m->locks, req, h, flags, &spec);
-		return;
+	if (!frees) {
+		if ((op & ~LOCK_NB) == LOCK_EX)
+			flags |= LOCK_EXCLUSIVE;
+		if ((op & LOCK_NB) == 0)
+			flags |= LOCK_WAIT;
+		spec.pid = (uint32_t)caller_process(fuse_req_ctx(req)->pid);
 	}
-	if ((op & ~LOCK_NB) == LOCK_EX)
-		flags |= LOCK_EXCLUSIVE;
-	if ((op & LOCK_NB) == 0)
-		flags |= LOCK_WAIT;
-	spec.pid = (uint32_t)caller_process(fuse_req_ctx(req)->pid);
-	lock_ask(m->locks, req, h, flags, &spec);
+	lock_ask(m->locks, req, h, frees ? COMMAND_unlock : COMMAND_lock, flags, &spec);
 }
 
 static struct lock_spec
@@ -89,9 +88,10 @@ op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 			spec.pid = (uint32_t)caller_process(
 			    fuse_req_ctx(req)->pid);
 	} else {
-		spec.pid = 0; /* means: unlock, see lock_ask() */
+		spec.pid = 0;
 	}
-	lock_ask(m->locks, req, h, flags, &spec);
+	lock_ask(m->locks, req, h, l->l_type == F_UNLCK ? COMMAND_unlock : COMMAND_lock, flags,
+	    &spec);
 }
 
 void

@@ -8,10 +8,7 @@
  */
 #include "config.h"
 
-#include <assert.h>
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -19,7 +16,7 @@
 #include "mount/mount_internal.h"
 #include "tree/tree.h"
 
-static void finish(struct pending *, const struct outcome *);
+static void finish_name(struct submission *, const struct outcome *);
 
 /* Every name operation begins so; ino: of LINK, what gets the name.  NULL: it
  * was the helper's and is answered: the view moves to what the queue says. */
@@ -95,25 +92,25 @@ may_make(struct mount *m, fuse_req_t req, uint64_t dir, const char *name)
 }
 
 /* ino: what the name is, as far as the kernel knows, or what is to be linked. */
-static struct pending *
+static struct submission *
 name_command(struct mount *m, fuse_req_t req, enum command_kind kind,
     uint64_t dir, const char *name, uint64_t ino)
 {
-	struct pending *p = pending_new(m->rq, m, req, kind, finish);
+	struct submission *p = submission_new(m->rq, m, req, kind, finish_name);
 
 	p->parent = p->ereq.command.dir = dir;
 	p->ino = ino;
-	pending_name(p, name, NULL);
+	submission_name(p, name, NULL);
 	p->ereq.command.node = kview_real(m->kview, ino);
 	return p;
 }
 
 /* A new node: mkdir, symlink, mknod.  NULL: already answered. */
-static struct pending *
+static struct submission *
 creation(struct mount *m, fuse_req_t req, enum command_kind kind, uint64_t dir,
     const char *name, mode_t mode)
 {
-	struct pending *p;
+	struct submission *p;
 
 	if (!may_make(m, req, dir, name))
 		return NULL;
@@ -128,7 +125,7 @@ op_mknod(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
     dev_t dev)
 {
 	struct mount *m = begin_entry(req, dir, name, 0);
-	struct pending *p;
+	struct submission *p;
 
 	if (m == NULL)
 		return;
@@ -142,21 +139,21 @@ op_mknod(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 	if (p == NULL)
 		return;
 	p->ereq.command.flags = CREATE_EXCL;
-	pending_submit(p, NULL);
+	submission_send(p, NULL);
 }
 
 void
 op_mkdir(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode)
 {
 	struct mount *m = begin_entry(req, dir, name, 0);
-	struct pending *p;
+	struct submission *p;
 
 	if (m == NULL)
 		return;
 	p = creation(m, req, COMMAND_mkdir, dir, name,
 	    S_IFDIR | (mode & 07777));
 	if (p != NULL)
-		pending_submit(p, NULL);
+		submission_send(p, NULL);
 }
 
 void
@@ -164,7 +161,7 @@ op_symlink(fuse_req_t req, const char *target, fuse_ino_t dir,
     const char *name)
 {
 	struct mount *m = begin_entry(req, dir, name, 0);
-	struct pending *p;
+	struct submission *p;
 
 	if (m == NULL)
 		return;
@@ -177,7 +174,7 @@ op_symlink(fuse_req_t req, const char *target, fuse_ino_t dir,
 		return;
 	buf_raw(&p->data, target, strlen(target));
 	p->ereq.command.data = buf_slice(&p->data);
-	pending_submit(p, NULL);
+	submission_send(p, NULL);
 }
 
 void
@@ -234,7 +231,7 @@ op_unlink(fuse_req_t req, fuse_ino_t dir, const char *name)
 	}
 	if (drop_deferred(m, req, dir, name, ino))
 		return;
-	pending_submit(name_command(m, req, COMMAND_unlink, dir, name, ino),
+	submission_send(name_command(m, req, COMMAND_unlink, dir, name, ino),
 	    NULL);
 }
 
@@ -262,7 +259,7 @@ op_rmdir(fuse_req_t req, fuse_ino_t dir, const char *name)
 		reply_errno(req, -ENOTEMPTY);
 		return;
 	}
-	pending_submit(name_command(m, req, COMMAND_rmdir, dir, name, ino),
+	submission_send(name_command(m, req, COMMAND_rmdir, dir, name, ino),
 	    NULL);
 }
 
@@ -278,7 +275,7 @@ op_rename(fuse_req_t req, fuse_ino_t dir, const char *name, fuse_ino_t dir2,
     const char *name2, unsigned flags)
 {
 	struct mount *m = begin_removal(req, dir, name, dir2, name2);
-	struct pending *p;
+	struct submission *p;
 	uint64_t ino, ino2;
 
 	if (m == NULL)
@@ -304,7 +301,7 @@ op_rename(fuse_req_t req, fuse_ino_t dir, const char *name, fuse_ino_t dir2,
 	 * missed if the rename were refused. */
 	commit_deferred(m->files, ino2);
 	p = name_command(m, req, COMMAND_rename, dir, name, ino);
-	pending_name(p, name, name2);
+	submission_name(p, name, name2);
 	p->ereq.command.dir2 = dir2;
 	p->ereq.command.node2 = kview_real(m->kview, ino2);
 	p->ereq.command.flags = rename_flags(flags);
@@ -321,7 +318,7 @@ makes_name(const struct command *c)
 /* What the call says where a name is, time and again, not as its kernel shows it
  * when it asks. */
 static int
-natural(struct mount *m, const struct command *c)
+natural_error(struct mount *m, const struct command *c)
 {
 	struct tree_name from, to;
 	struct store_txn *t;
@@ -345,7 +342,7 @@ natural(struct mount *m, const struct command *c)
 }
 
 static void
-finish(struct pending *p, const struct outcome *outcome)
+finish_name(struct submission *p, const struct outcome *outcome)
 {
 	const struct command *c = &p->ereq.command;
 	uint64_t dir = c->kind == COMMAND_rename ? c->dir2 : c->dir;
@@ -353,7 +350,7 @@ finish(struct pending *p, const struct outcome *outcome)
 	/* The stale-name check: it changed after what this kernel was told. */
 	if (outcome->err == -ESTALE && !outcome->fenced)
 		reply_stale(p->rq, p->req, c->kind, dir,
-		    natural(p->arg, c));
+		    natural_error(p->arg, c));
 	else if (outcome->err == -EEXIST)
 		reply_exists(p->rq, p->req, dir);
 	else if (outcome->err != 0 || !makes_name(c))
@@ -361,5 +358,5 @@ finish(struct pending *p, const struct outcome *outcome)
 	else
 		reply_made(p->rq, p->req,
 		    p->ino != 0 ? p->ino : outcome->ino);
-	pending_free(p);
+	submission_free(p);
 }

@@ -3,22 +3,17 @@
  */
 #include "config.h"
 
-#include <assert.h>
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/clock.h"
 #include "mount/mount_internal.h"
 #include "tree/tree.h"
 
 static void ask_for_name(struct mount *, fuse_req_t, uint64_t dir,
     const char *name);
 static bool lookup_early(struct mount *, struct store_txn *, uint64_t dir,
-    struct slice name, struct attr *ret);
-static void reply_looked_up(struct mount *, fuse_req_t,
-    struct fuse_entry_param *);
+    struct slice name, struct fuse_entry_param *ret);
 
 /*
  * O_TRUNC has the kernel ask for security.capability each time.  Only an inode
@@ -68,12 +63,10 @@ lookup_dots(struct mount *m, struct store_txn *t, uint64_t dir,
 static void
 lookup_stage(struct mount *m, fuse_req_t req)
 {
-	struct store_txn *t = requests_view(m->rq);
 	struct fuse_entry_param e;
 	struct attr attr;
 
-	kview_attr(m->kview, t, KVIEW_STAGE, &attr);
-	store_abort(t);
+	(void)requests_attr(m->rq, KVIEW_STAGE, &attr);
 	reply_entry_of(m->rq, &attr, &e);
 	e.entry_timeout = 0;
 	reply_remember(m->rq, req, &e);
@@ -109,11 +102,8 @@ op_lookup(fuse_req_t req, fuse_ino_t dir, const char *name)
 		ino = kview_lookup(m->kview, t, dir, slice_str(name));
 	if (ino != 0 && kview_attr(m->kview, t, ino, &attr))
 		file_entry(m->files, req, &attr, &e);
-	else if (ino == 0 && !helper &&
-	    lookup_early(m, t, dir, slice_str(name), &attr)) {
-		reply_entry_of(m->rq, &attr, &e);
-		e.entry_timeout = 0;
-	}
+	else if (ino == 0 && !helper)
+		(void)lookup_early(m, t, dir, slice_str(name), &e);
 	store_abort(t);
 	if (helper && e.ino == 0)
 		e.entry_timeout = 0; /* who looks meanwhile waits for it */
@@ -124,19 +114,9 @@ op_lookup(fuse_req_t req, fuse_ino_t dir, const char *name)
 	if (!helper)
 		tid_looked_up(m->rq, fuse_req_ctx(req)->pid, dir, name,
 		    e.ino);
-	reply_looked_up(m, req, &e);
+	reply_entry(m->rq, req, &e);
 	if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
 		kview_reach(m->kview, e.ino); /* names below it are kept */
-}
-
-/* ino 0: there is no such name. */
-static void
-reply_looked_up(struct mount *m, fuse_req_t req, struct fuse_entry_param *e)
-{
-	if (e->ino != 0)
-		reply_remember(m->rq, req, e);
-	if (fuse_reply_entry(req, e) == -ENOENT && e->ino != 0)
-		kview_forget(m->kview, e->ino, 1); /* the caller is gone */
 }
 
 /* -o strict: is the name still absent?  Waits for Raft, not for the cursor. */
@@ -166,21 +146,17 @@ lookup_go_on(void *mount, const struct parked *p)
 	struct attr attr;
 	bool to_come = false;
 
-	if (ino != 0 && kview_attr(m->kview, t, ino, &attr)) {
+	if (ino != 0 && kview_attr(m->kview, t, ino, &attr))
 		file_entry(m->files, p->req, &attr, &e);
-	} else if (ino == 0 && lookup_early(m, t, p->ino, name, &attr)) {
-		reply_entry_of(m->rq, &attr, &e);
-		e.entry_timeout = 0;
-	} else {
-		to_come = ino == 0 && kview_committed(t, p->ino, name) != 0;
-	}
+	else if (ino == 0 && !lookup_early(m, t, p->ino, name, &e))
+		to_come = kview_committed(t, p->ino, name) != 0;
 	store_abort(t);
 	if (to_come) {
 		reply_to_come(m->rq, p->req, p->ino);
 		return;
 	}
 	tid_looked_up(m->rq, p->tid, p->ino, p->name, e.ino);
-	reply_looked_up(m, p->req, &e);
+	reply_entry(m->rq, p->req, &e);
 }
 
 /*
@@ -191,21 +167,24 @@ lookup_go_on(void *mount, const struct parked *p)
  */
 static bool
 lookup_early(struct mount *m, struct store_txn *t, uint64_t dir,
-    struct slice name, struct attr *ret)
+    struct slice name, struct fuse_entry_param *ret)
 {
 	struct tree_name c;
+	struct attr attr;
 
 	if (name.len == 0 || name.len > LIMIT_NAME ||
 	    !tree_name_get(t, dir, name, &c) ||
-	    !tree_node_get(t, c.ino, ret) || (S_ISDIR(ret->mode) &&
+	    !tree_node_get(t, c.ino, &attr) || (S_ISDIR(attr.mode) &&
 		!(m->conf.strict && kview_is_to_be_made(m->kview, &c))))
 		return false;
 	requests_reveal(m->rq, engine_rev(m->conf.engine));
+	reply_entry_of(m->rq, &attr, ret);
+	ret->entry_timeout = 0;
 	return true;
 }
 
 static void
-forget(struct mount *m, uint64_t ino, uint64_t n)
+forget_node(struct mount *m, uint64_t ino, uint64_t n)
 {
 	if (kview_is_outside(ino))
 		govdir_forget(m->gov, ino, n);
@@ -216,7 +195,7 @@ forget(struct mount *m, uint64_t ino, uint64_t n)
 void
 op_forget(fuse_req_t req, fuse_ino_t ino, uint64_t n)
 {
-	forget(mount_of(req), ino, n);
+	forget_node(mount_of(req), ino, n);
 	fuse_reply_none(req);
 }
 
@@ -224,7 +203,7 @@ void
 op_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_data *f)
 {
 	for (size_t i = 0; i < count; i++)
-		forget(mount_of(req), f[i].ino, f[i].nlookup);
+		forget_node(mount_of(req), f[i].ino, f[i].nlookup);
 	fuse_reply_none(req);
 }
 

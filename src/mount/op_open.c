@@ -7,12 +7,10 @@
 
 #include "base/clock.h"
 #include "mount/mount_internal.h"
-#include "tree/tree.h"
 
 /* A directory renamed that recently may have moved under a path walk. */
 #define RENAME_NS (20 * NS_PER_MS)
 
-/* A handle with its opener's credentials. */
 struct handle *
 open_new(struct mount *m, fuse_req_t req, struct account *account /* takes */,
     uint64_t ino, int flags)
@@ -39,7 +37,6 @@ open_pin(struct mount *m, struct handle *h)
 	return h->pin != NULL;
 }
 
-/* A handle on a file that is there; NULL: its caller has been told why not. */
 struct handle *
 open_handle(struct mount *m, fuse_req_t req, uint64_t dir, struct slice name,
     uint64_t ino, int flags)
@@ -58,38 +55,28 @@ open_handle(struct mount *m, fuse_req_t req, uint64_t dir, struct slice name,
 	return NULL;
 }
 
-static bool
+static void
 open_by_helper(struct mount *m, fuse_req_t req, uint64_t ino,
     struct fuse_file_info *fi)
 {
 	int err = replay_enact_node(m->replay, ino);
 
-	if (err != 0) {
-		reply_errno(req, err);
-		return true;
-	}
 	fi->fh = HELPER_FH;
-	fi->direct_io = 1;
-	fi->noflush = 1;
-	fuse_reply_open(req, fi);
-	return true;
+	fi->direct_io = fi->noflush = 1;
+	if (err != 0)
+		reply_errno(req, err);
+	else
+		fuse_reply_open(req, fi);
 }
 
 /* Removed, but this kernel has not been told: it must walk again then. */
 static bool
-gone_from_c(struct mount *m, const struct knode *node)
+is_removed_unseen(struct mount *m, const struct knode *node)
 {
-	struct store_txn *t;
 	struct attr attr;
-	bool there;
 
-	if (node->is_deferred || kview_is_plain(m->kview, node))
-		return false;
-	t = requests_view(m->rq);
-	there = tree_node_get(t, node->alias != 0 ? node->alias : node->ino,
-	    &attr);
-	store_abort(t);
-	return !there;
+	return !node->is_deferred && !kview_is_plain(m->kview, node) &&
+	    !requests_node(m->rq, kview_real(m->kview, node->ino), &attr);
 }
 
 void
@@ -99,15 +86,14 @@ op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	struct mount *m = op_begin(req, &helper);
 	uint64_t want = m->rq->revealed;
 	struct handle *h;
-	bool writes = (fi->flags & O_ACCMODE) != O_RDONLY ||
-	    (fi->flags & O_TRUNC) != 0;
+	bool writes = handle_will_write(fi->flags);
 
-	if (kview_is_outside(ino)) {
-		govdir_open(m->gov, req, ino, helper, fi);
-		return;
-	}
 	if (helper) {
 		open_by_helper(m, req, ino, fi);
+		return;
+	}
+	if (kview_is_outside(ino)) {
+		govdir_open(m->gov, req, ino, fi);
 		return;
 	}
 	if (writes && !requests_writable(m->rq)) {
@@ -119,7 +105,7 @@ op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		return;
 	if (h->pin != NULL && h->pin->rev > want)
 		want = h->pin->rev;
-	else if (writes && gone_from_c(m, h->node))
+	else if (writes && is_removed_unseen(m, h->node))
 		want = engine_rev(m->conf.engine);
 	open_wait(m, req, h, fi, PARKED_OPEN, want);
 }

@@ -3,10 +3,7 @@
  */
 #include "config.h"
 
-#include <string.h>
-
 #include "mount/mount_internal.h"
-#include "tree/tree.h"
 
 void
 op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off,

@@ -16,7 +16,7 @@
 #include "past/past.h"
 
 static void
-answer(fuse_req_t req, int err, uint64_t rev, const char *why)
+reply_restore(fuse_req_t req, int err, uint64_t rev, const char *why)
 {
 	struct govfs_restore r = {.err = err, .rev = rev};
 
@@ -25,68 +25,69 @@ answer(fuse_req_t req, int err, uint64_t rev, const char *why)
 }
 
 static void
-finish(struct pending *p, const struct outcome *outcome)
+finish_restore(struct submission *p, const struct outcome *outcome)
 {
 	if (p->req != NULL)
-		answer(p->req, outcome->err, outcome->rev, outcome->reason);
-	pending_free(p);
+		reply_restore(p->req, outcome->err, outcome->rev, outcome->reason);
+	submission_free(p);
 }
 
 static void
-submit(struct mount *m, fuse_req_t req, const struct command *asked)
+submit_batch(struct mount *m, fuse_req_t req, const struct command *asked)
 {
-	struct pending *p;
+	struct submission *p;
 	struct command *c;
 
 	if (!requests_know(m->rq, LEVEL_HISTORY)) {
-		answer(req, -EOPNOTSUPP, 0, "there is no history yet: it begins when all hosts "
-		    "of the cluster have this release");
+		reply_restore(req, -EOPNOTSUPP, 0, "there is no history yet: it begins when all "
+		    "hosts of the cluster have this release");
 		return;
 	}
-	p = pending_new(m->rq, m, req, asked->kind, finish);
+	p = submission_new(m->rq, m, req, asked->kind, finish_restore);
 	p->is_told = false;
 	c = &p->ereq.command;
-	c->ino = session_new_inos(m->conf.session, LIMIT_AMENDED);
+	c->ino = session_new_inos(m->conf.session, LIMIT_BATCHED);
 	c->flags = asked->flags;
 	c->expect = asked->expect;
 	buf_raw(&p->data, asked->data.ptr, asked->data.len);
 	c->data = buf_slice(&p->data);
 	if (c->ino != 0 && command_valid(c)) {
-		pending_submit(p, NULL);
+		submission_send(p, NULL);
 		return;
 	}
 	if (c->ino == 0)
-		answer(req, -EROFS, 0, "this host can't change anything now: gov status says why");
+		reply_restore(req, -EROFS, 0,
+		    "this host can't change anything now: gov status says why");
 	else
-		answer(req, -EINVAL, 0, "that is no path in the tree");
-	pending_free(p);
+		reply_restore(req, -EINVAL, 0, "that is no path in the tree");
+	submission_free(p);
 }
 
 static void
-restore(struct mount *m, fuse_req_t req, const struct govfs_restore *asked)
+restore_paths(struct mount *m, fuse_req_t req, const struct govfs_restore *asked)
 {
 	struct command c = {.kind = COMMAND_restore, .flags = asked->flags};
 
 	if (asked->len <= sizeof(asked->paths))
 		c.data = slice_of(asked->paths, asked->len);
-	submit(m, req, &c);
+	submit_batch(m, req, &c);
 }
 
 /* Who has opened the directory pays for it until it is applied, or closed. */
 static void
-drop(struct mount *m, struct handle *h)
+drop_pieces(struct mount *m, struct handle *h)
 {
 	account_let_go(m->files, h->account, h->text.len);
 	buf_reuse(&h->text, 0);
 }
 
 static void
-take(struct mount *m, fuse_req_t req, struct handle *h, const struct govfs_piece *piece)
+take_piece(struct mount *m, fuse_req_t req, struct handle *h, const struct govfs_piece *piece)
 {
 	int err = 0;
 
 	if (piece->at == 0)
-		drop(m, h);
+		drop_pieces(m, h);
 	if (piece->at != h->text.len || piece->len > sizeof(piece->bytes))
 		err = -EINVAL;
 	else if (h->text.len + piece->len > LIMIT_FILE_MAX)
@@ -106,13 +107,13 @@ take(struct mount *m, fuse_req_t req, struct handle *h, const struct govfs_piece
 }
 
 static void
-apply(struct mount *m, fuse_req_t req, struct handle *h, const struct govfs_apply *asked)
+apply_pieces(struct mount *m, fuse_req_t req, struct handle *h, const struct govfs_apply *asked)
 {
 	struct command c = {.kind = COMMAND_apply, .expect = asked->since,
 	    .data = buf_slice(&h->text)};
 
-	submit(m, req, &c);
-	drop(m, h);
+	submit_batch(m, req, &c);
+	drop_pieces(m, h);
 }
 
 bool
@@ -123,15 +124,15 @@ restore_ioctl(struct mount *m, fuse_req_t req, struct handle *h, unsigned cmd, c
 	struct store_txn *txn;
 
 	if (cmd == GOVFS_IOC_RESTORE && in_size == sizeof(struct govfs_restore)) {
-		restore(m, req, in);
+		restore_paths(m, req, in);
 		return true;
 	}
 	if (cmd == GOVFS_IOC_PIECE && in_size == sizeof(struct govfs_piece)) {
-		take(m, req, h, in);
+		take_piece(m, req, h, in);
 		return true;
 	}
 	if (cmd == GOVFS_IOC_APPLY && in_size == sizeof(struct govfs_apply)) {
-		apply(m, req, h, in);
+		apply_pieces(m, req, h, in);
 		return true;
 	}
 	if (cmd != GOVFS_IOC_BEFORE || in_size != sizeof(before))

@@ -8,13 +8,12 @@
 
 #include "base/clock.h"
 #include "mount/mount_internal.h"
-#include "tree/tree.h"
 
 #define FUSE_SET_ATTR_TIMES \
 	(FUSE_SET_ATTR_ATIME | FUSE_SET_ATTR_MTIME | FUSE_SET_ATTR_CTIME | \
 	    FUSE_SET_ATTR_ATIME_NOW | FUSE_SET_ATTR_MTIME_NOW)
 
-static void finish_setattr(struct pending *, const struct outcome *);
+static void finish_setattr(struct submission *, const struct outcome *);
 
 static uint64_t
 ns_of(struct timespec ts)
@@ -58,12 +57,7 @@ setattr_local(struct mount *m, fuse_req_t req, const struct knode *node,
 	uint64_t now = engine_time_ns(m->conf.engine);
 
 	draft_take_back(node, c->flags);
-	if (c->flags & SETATTR_MODE)
-		a.mode = (a.mode & S_IFMT) | c->mode;
-	if (c->flags & SETATTR_UID)
-		a.uid = c->uid;
-	if (c->flags & SETATTR_GID)
-		a.gid = c->gid;
+	given_to(&a, &(const struct given){c->flags, c->mode, c->uid, c->gid});
 	if (c->flags & (SETATTR_UID | SETATTR_GID))
 		kview_set_owner(m->kview, node->ino);
 	if (c->flags & (SETATTR_ATIME | SETATTR_ATIME_NOW))
@@ -90,7 +84,7 @@ static void
 setattr_size(struct mount *m, fuse_req_t req, struct handle *h, uint64_t ino,
     uint64_t size)
 {
-	struct pending *p;
+	struct submission *p;
 	int err;
 
 	if (h == NULL)
@@ -107,11 +101,11 @@ setattr_size(struct mount *m, fuse_req_t req, struct handle *h, uint64_t ino,
 	}
 	commit_deferred(m->files, ino);
 	commit_given(m->files, ino);
-	p = pending_new(m->rq, m, req, COMMAND_truncate, finish_setattr);
+	p = submission_new(m->rq, m, req, COMMAND_truncate, finish_setattr);
 	p->ino = ino;
 	p->ereq.command.node = kview_real(m->kview, ino);
 	p->ereq.command.size = size;
-	pending_submit(p, NULL);
+	submission_send(p, NULL);
 }
 
 void
@@ -123,7 +117,7 @@ op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int set,
 	struct handle *h = handle_get(m->files, fi);
 	const struct knode *node = kview_find(m->kview, ino);
 	struct command c = {.kind = COMMAND_setattr};
-	struct pending *p;
+	struct submission *p;
 	int err;
 
 	if (helper) {
@@ -170,11 +164,11 @@ op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int set,
 		return;
 	}
 	draft_take_back(node, c.flags);
-	p = pending_new(m->rq, m, req, COMMAND_setattr, finish_setattr);
+	p = submission_new(m->rq, m, req, COMMAND_setattr, finish_setattr);
 	p->ino = ino;
 	c.node = kview_real(m->kview, ino);
 	p->ereq.command = c;
-	pending_submit(p, NULL);
+	submission_send(p, NULL);
 }
 
 /*
@@ -184,7 +178,7 @@ op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int set,
  * before the removal.)
  */
 static bool
-goes_on_removed(struct mount *m, const struct pending *p, const struct outcome *outcome)
+goes_on_removed(struct mount *m, const struct submission *p, const struct outcome *outcome)
 {
 	const struct knode *node = kview_find(m->kview, p->ino);
 
@@ -194,7 +188,7 @@ goes_on_removed(struct mount *m, const struct pending *p, const struct outcome *
 }
 
 static void
-finish_setattr(struct pending *p, const struct outcome *outcome)
+finish_setattr(struct submission *p, const struct outcome *outcome)
 {
 	struct mount *m = p->arg;
 	const struct knode *node = kview_find(p->rq->kview, p->ino);
@@ -202,7 +196,7 @@ finish_setattr(struct pending *p, const struct outcome *outcome)
 	if (goes_on_removed(m, p, outcome)) {
 		kview_part(m->kview, p->ino);
 		setattr_local(m, p->req, node, &p->ereq.command);
-		pending_free(p);
+		submission_free(p);
 		return;
 	}
 	if (node != NULL && node->file != NULL && outcome->err == 0 &&
@@ -212,5 +206,5 @@ finish_setattr(struct pending *p, const struct outcome *outcome)
 		reply_errno(p->req, outcome->err);
 	else
 		file_reply(m->files, p->req, p->ino, NULL, true);
-	pending_free(p);
+	submission_free(p);
 }

@@ -6,7 +6,6 @@
 #include <errno.h>
 
 #include "mount/mount_internal.h"
-#include "tree/tree.h"
 
 /* Its lock is lost (L4); but EIO would say of its last commit that it was not done,
  * and of that nobody knows (O5). */

@@ -24,7 +24,7 @@
 /* The longest is a host's name. */
 #define VALUE_LEN (LIMIT_NAME + 1)
 
-static void finish_xattr(struct pending *, const struct outcome *);
+static void finish_xattr(struct submission *, const struct outcome *);
 
 static bool
 starts(const char *s, const char *prefix)
@@ -61,21 +61,42 @@ reply_value(fuse_req_t req, const void *value, size_t len, size_t size)
 		fuse_reply_buf(req, value, len);
 }
 
+static bool
+settable(const char *name)
+{
+	return starts(name, "user.") || strcmp(name, "gov.lifetime") == 0 ||
+	    strcmp(name, "gov.guard") == 0 || strcmp(name, "gov.keep") == 0 ||
+	    strcmp(name, "gov.lock_delay") == 0;
+}
+
+static void
+reply_stored(fuse_req_t req, struct store_txn *t, uint64_t node, const char *name, size_t size)
+{
+	struct slice value;
+
+	if (tree_xattr_get(t, node, slice_str(name), &value))
+		reply_value(req, value.ptr, value.len, size);
+	else
+		reply_errno(req, -ENODATA);
+}
+
+static void
+reply_number(fuse_req_t req, uint64_t n, size_t size)
+{
+	char text[24];
+
+	reply_value(req, text, (size_t)snprintf(text, sizeof text, "%" PRIu64, n), size);
+}
+
 static void
 get_rev(struct mount *m, fuse_req_t req, uint64_t ino, size_t size)
 {
-	struct store_txn *t = requests_view(m->rq);
 	struct attr attr;
-	char text[24];
-	bool found = kview_attr(m->kview, t, ino, &attr);
 
-	store_abort(t);
-	if (!found || attr.rev == 0) {
+	if (requests_attr(m->rq, ino, &attr) && attr.rev != 0)
+		reply_number(req, attr.rev, size);
+	else
 		reply_errno(req, -ENODATA);
-		return;
-	}
-	snprintf(text, sizeof text, "%" PRIu64, attr.rev);
-	reply_value(req, text, strlen(text), size);
 }
 
 static void
@@ -116,7 +137,7 @@ age_ms(struct mount *m, uint64_t ino, const struct attr *attr)
 }
 
 static bool
-owner_of(struct store_txn *t, uint64_t session, struct tree_session *ret)
+find_owner(struct store_txn *t, uint64_t session, struct tree_session *ret)
 {
 	return session != 0 && tree_session_next(t, session - 1, ret) &&
 	    ret->id == session;
@@ -156,7 +177,7 @@ life_value(struct mount *m, struct store_txn *t, uint64_t ino,
 		return true;
 	}
 	if (strcmp(name, "gov.owner") == 0) {
-		if (!owner_of(t, life.session, &owner))
+		if (!find_owner(t, life.session, &owner))
 			return false;
 		snprintf(text, VALUE_LEN, "%s", owner.name);
 		return true;
@@ -175,37 +196,19 @@ life_value(struct mount *m, struct store_txn *t, uint64_t ino,
 }
 
 static void
-get_life(struct mount *m, fuse_req_t req, uint64_t ino, const char *name,
-    size_t size)
+get_value(struct mount *m, fuse_req_t req, uint64_t ino, const char *name, size_t size)
 {
 	struct store_txn *t = requests_view(m->rq);
-	struct slice value;
 	char text[VALUE_LEN];
-
-	if (life_value(m, t, ino, name, text))
-		reply_value(req, text, strlen(text), size);
-	else if (tree_xattr_get(t, ino, slice_str(name), &value))
-		reply_value(req, value.ptr, value.len, size);
-	else
-		reply_errno(req, -ENODATA);
-	store_abort(t);
-}
-
-static void
-get_user(struct mount *m, fuse_req_t req, uint64_t ino, const char *name,
-    size_t size)
-{
-	struct store_txn *t = requests_view(m->rq);
-	struct slice value;
 	struct attr attr;
 
 	/* Never cached by the kernel: what is committed, and that reveals it. */
-	if (tree_node_get(t, ino, &attr))
+	if (settable(name) && tree_node_get(t, ino, &attr))
 		requests_reveal(m->rq, attr.attr_rev);
-	if (tree_xattr_get(t, ino, slice_str(name), &value))
-		reply_value(req, value.ptr, value.len, size);
+	if (starts(name, "gov.") && life_value(m, t, ino, name, text))
+		reply_value(req, text, strlen(text), size);
 	else
-		reply_errno(req, -ENODATA);
+		reply_stored(req, t, ino, name, size);
 	store_abort(t);
 }
 
@@ -215,19 +218,15 @@ get_old(struct mount *m, fuse_req_t req, uint64_t ino, const char *name, size_t 
 {
 	struct store_txn *t = requests_view(m->rq);
 	uint64_t node = govdir_look_back(m->gov, req, t, ino);
-	struct slice value;
 	struct attr attr;
-	char text[24];
 
 	if (node != 0 && strcmp(name, "gov.rev") == 0 && tree_node_get(t, node, &attr) &&
-	    attr.rev != 0) {
-		snprintf(text, sizeof text, "%" PRIu64, attr.rev);
-		reply_value(req, text, strlen(text), size);
-	} else if (node != 0 && tree_xattr_get(t, node, slice_str(name), &value)) {
-		reply_value(req, value.ptr, value.len, size);
-	} else {
+	    attr.rev != 0)
+		reply_number(req, attr.rev, size);
+	else if (node != 0)
+		reply_stored(req, t, node, name, size);
+	else
 		reply_errno(req, -ENODATA);
-	}
 	store_abort(t);
 }
 
@@ -235,16 +234,7 @@ get_old(struct mount *m, fuse_req_t req, uint64_t ino, const char *name, size_t 
 void
 sync_go_on(void *mount, const struct parked *p)
 {
-	char text[24];
-	int n = snprintf(text, sizeof text, "%" PRIu64,
-	    replay_cursor(p->rq->replay));
-
-	if (p->size == 0)
-		fuse_reply_xattr(p->req, (size_t)n);
-	else if (p->size < (size_t)n)
-		reply_errno(p->req, -ERANGE);
-	else
-		fuse_reply_buf(p->req, text, (size_t)n);
+	reply_number(p->req, replay_cursor(p->rq->replay), p->size);
 }
 
 void
@@ -259,8 +249,6 @@ op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 		get_old(m, req, ino, name, size);
 	else if (helper || (kview_is_outside(ino) && !starts(name, "system.")))
 		reply_errno(req, -ENODATA);
-	else if (starts(name, "user."))
-		get_user(m, req, kview_real(m->kview, ino), name, size);
 	else if (strcmp(name, "gov.sync") == 0 && size == 0)
 		fuse_reply_xattr(req, 20); /* digits of any revision */
 	else if (strcmp(name, "gov.sync") == 0)
@@ -270,8 +258,8 @@ op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 		get_rev(m, req, kview_real(m->kview, ino), size);
 	else if (strcmp(name, "gov.error") == 0)
 		get_error(m, req, ino, size);
-	else if (starts(name, "gov."))
-		get_life(m, req, kview_real(m->kview, ino), name, size);
+	else if (starts(name, "user.") || starts(name, "gov."))
+		get_value(m, req, kview_real(m->kview, ino), name, size);
 	else if (starts(name, "system."))
 		reply_errno(req, -EOPNOTSUPP);
 	else
@@ -299,20 +287,12 @@ op_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 	buf_fini(&names);
 }
 
-static bool
-settable(const char *name)
-{
-	return starts(name, "user.") || strcmp(name, "gov.lifetime") == 0 ||
-	    strcmp(name, "gov.guard") == 0 || strcmp(name, "gov.keep") == 0 ||
-	    strcmp(name, "gov.lock_delay") == 0;
-}
-
-static struct pending *
-change(fuse_req_t req, uint64_t ino, const char *name, enum command_kind kind)
+static struct submission *
+change_xattr(fuse_req_t req, uint64_t ino, const char *name, enum command_kind kind)
 {
 	bool helper;
 	struct mount *m = op_begin(req, &helper);
-	struct pending *p;
+	struct submission *p;
 
 	name = meant(m, ino, name, kind == COMMAND_setxattr);
 	if (kview_is_outside(ino) || !settable(name)) {
@@ -329,9 +309,9 @@ change(fuse_req_t req, uint64_t ino, const char *name, enum command_kind kind)
 		return NULL;
 	}
 	commit_deferred(m->files, ino);
-	p = pending_new(m->rq, m, req, kind, finish_xattr);
+	p = submission_new(m->rq, m, req, kind, finish_xattr);
 	p->ino = ino;
-	pending_name(p, name, NULL);
+	submission_name(p, name, NULL);
 	p->ereq.command.node = kview_real(m->kview, ino);
 	return p;
 }
@@ -340,13 +320,13 @@ void
 op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name,
     const char *value, size_t size, int flags)
 {
-	struct pending *p;
+	struct submission *p;
 
 	if (size > LIMIT_XATTR_VALUE) {
 		reply_errno(req, -E2BIG);
 		return;
 	}
-	p = change(req, ino, name, COMMAND_setxattr);
+	p = change_xattr(req, ino, name, COMMAND_setxattr);
 	if (p == NULL)
 		return;
 	buf_raw(&p->data, value, size);
@@ -355,20 +335,20 @@ op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name,
 		p->ereq.command.flags |= XATTR_FLAG_CREATE;
 	if (flags & XATTR_REPLACE)
 		p->ereq.command.flags |= XATTR_FLAG_REPLACE;
-	pending_submit(p, NULL);
+	submission_send(p, NULL);
 }
 
 void
 op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name)
 {
-	struct pending *p = change(req, ino, name, COMMAND_removexattr);
+	struct submission *p = change_xattr(req, ino, name, COMMAND_removexattr);
 
 	if (p != NULL)
-		pending_submit(p, NULL);
+		submission_send(p, NULL);
 }
 
 static void
-finish_xattr(struct pending *p, const struct outcome *outcome)
+finish_xattr(struct submission *p, const struct outcome *outcome)
 {
 	struct mount *m = p->arg;
 	struct command *c = &p->ereq.command;
@@ -377,12 +357,12 @@ finish_xattr(struct pending *p, const struct outcome *outcome)
 	    kview_real(m->kview, p->ino) != c->node) {
 		/* Its create, a moment ago, became a write to another's file. */
 		c->node = kview_real(m->kview, p->ino);
-		pending_submit(p, NULL);
+		submission_send(p, NULL);
 		return;
 	}
 	reply_errno(p->req, outcome->err);
 	if (outcome->err == 0 && p->ereq.command.kind == COMMAND_setxattr &&
 	    strcmp(p->name, "gov.lifetime") == 0)
 		life_begin(m->locks, p->ino, caller_process(p->tid), true);
-	pending_free(p);
+	submission_free(p);
 }

@@ -25,10 +25,9 @@
 enum { KIND_FRAMES, KIND_BULK, KIND_FEED };
 
 static int next_frame(struct net_channel *, struct net_frame *);
-static int take_sealed(struct net_channel *);
+static int unseal_record(struct net_channel *);
 static bool begins_sealed(const struct net_channel *);
 static int parse_hello(struct net_channel *, struct slice);
-static int make_room(struct net_bytes *, size_t);
 
 void
 net_channel_init(struct net_channel *ch, const struct net_hello *self,
@@ -96,14 +95,10 @@ static size_t
 frame_need(const struct net_channel *ch)
 {
 	struct slice s = bytes_of(&ch->in);
-	const uint8_t *p = s.ptr;
-	size_t len;
+	struct reader r;
 
-	if (s.len < NET_FRAME_HEADER)
-		return NET_FRAME_HEADER;
-	len = (size_t)p[0] | (size_t)p[1] << 8 | (size_t)p[2] << 16 |
-	    (size_t)p[3] << 24;
-	return NET_FRAME_HEADER + len;
+	reader_init(&r, s);
+	return NET_FRAME_HEADER + (s.len < NET_FRAME_HEADER ? 0 : (size_t)reader_u32(&r));
 }
 
 static size_t
@@ -167,7 +162,7 @@ net_channel_next(struct net_channel *ch, struct net_frame *ret)
 		return -EPROTO;
 	do {
 		got = next_frame(ch, ret);
-	} while (got == 0 && (got = take_sealed(ch)) == 1);
+	} while (got == 0 && (got = unseal_record(ch)) == 1);
 	ch->dead = got < 0;
 	return got;
 }
@@ -215,7 +210,7 @@ begins_sealed(const struct net_channel *ch)
 
 /* 1: a message or record was taken; 0: none is all there. */
 static int
-take_sealed(struct net_channel *ch)
+unseal_record(struct net_channel *ch)
 {
 	struct secure *s = &ch->secure;
 	size_t used, len;

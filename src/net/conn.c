@@ -19,10 +19,7 @@
 #include "base/log.h"
 #include "base/metric.h"
 
-/* A connection that can't be opened, or stops acknowledging, is given up: the
- * first while libuv would still wait for minutes, the second as well.  Until its address
- * is known it hasn't begun: a resolver whose first server is gone takes 5 s. */
-#define OPEN_MS 2000
+/* A connection that stops acknowledging is given up, while libuv would wait for minutes. */
 #define USER_TIMEOUT_MS 5000
 /* Of one name, which are tried in turn. */
 #define N_ADDRESSES 16
@@ -34,7 +31,6 @@
 
 static struct net_conn *conn_new(struct net *, bool dialled);
 static void conn_tune(struct net_conn *);
-static void drop_oldest(struct net *);
 static void conn_connect(struct net_conn *, const struct sockaddr *);
 static void conn_resolved(void *, const struct addrinfo *, int);
 static void conn_connected(uv_connect_t *, int);
@@ -64,6 +60,7 @@ net_conn_dial(struct net *net, struct peer *peer, bool bulk)
 	c->sealed = net_dials_sealed(net, peer, bulk);
 	*(bulk ? &peer->bulk_out : &peer->out) = c;
 	if (lookup_is_address(peer->host, peer->port, &addr)) {
+		c->deadline_ns = net_place_deadline_ns(peer);
 		conn_connect(c, (const struct sockaddr *)&addr);
 		return;
 	}
@@ -95,7 +92,7 @@ conn_new(struct net *net, bool dialled)
 		memcpy(c->self.key, net->key->shown, sizeof(c->self.key));
 	buf_init(&c->queue, LIMIT_PEER_QUEUE);
 	buf_init(&c->flight, LIMIT_PEER_QUEUE);
-	c->deadline_ns = clock_now_ns() + OPEN_MS * NS_PER_MS;
+	c->deadline_ns = clock_now_ns() + NET_OPEN_MS * NS_PER_MS;
 	DL_PREPEND(net->conns, c);
 	net->n_handles++;
 	return c;
@@ -122,7 +119,7 @@ conn_resolved(void *ctx, const struct addrinfo *all, int err)
 		a = a->ai_next != NULL ? a->ai_next : all;
 	if (a != NULL)
 		memcpy(to, a->ai_addr, a->ai_addrlen);
-	c->deadline_ns = clock_now_ns() + OPEN_MS * NS_PER_MS;
+	c->deadline_ns = net_place_deadline_ns(c->peer);
 	conn_connect(c, (const struct sockaddr *)to);
 	net_schedule(c->net);
 }

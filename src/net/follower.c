@@ -8,8 +8,6 @@
 #include <errno.h>
 #include <utlist.h>
 
-#include "base/clock.h"
-
 static void close_older(struct net_conn *);
 
 void

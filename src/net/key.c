@@ -27,17 +27,12 @@ host_key_load(const char *state_dir, struct host_key *ret)
 	char path[4096], text[TEXT_BYTES + 1] = "", secret[HEX + 1], shown[HEX + 1];
 	uint8_t seed[NOISE_KEY], there[NOISE_KEY];
 	ssize_t n;
-	int fd, err;
+	int err;
 
 	snprintf(path, sizeof(path), "%s/key", state_dir);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return -errno;
-	n = read(fd, text, TEXT_BYTES);
-	err = n < 0 ? -errno : 0;
-	(void)close(fd);
-	if (err != 0)
-		return err;
+	n = full_load(AT_FDCWD, path, text, TEXT_BYTES);
+	if (n < 0)
+		return (int)n;
 	err = sscanf(text, " secret = %64s public = %64s", secret, shown) != 2 ||
 	    hex_parse(secret, seed, sizeof(seed)) != 0 ||
 	    hex_parse(shown, there, sizeof(there)) != 0 || from_seed(seed, ret) != 0 ||

@@ -11,7 +11,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -25,9 +24,9 @@ static int listen_on_one(struct net *, const struct addrinfo *all);
 static int open_socket(const struct addrinfo *);
 static void warn_of_loopback(const struct net *);
 static void listen_ready(uv_stream_t *, int);
-static void found(void *, const struct addrinfo *, int);
+static void name_resolved(void *, const struct addrinfo *, int);
 static bool is_here(const struct net *);
-static void left(uv_handle_t *);
+static void listener_closed(uv_handle_t *);
 
 int
 net_listen_first(struct net *net, const char *addr)
@@ -159,17 +158,17 @@ net_listen_due(struct net *net, uint64_t now_ns)
 	if (l->lookup != NULL || l->leaves || (l->listens && is_here(net)))
 		return;
 	if (!l->listens) {
-		l->lookup = lookup_start(net->loop, l->host, l->port, found, net);
+		l->lookup = lookup_start(net->loop, l->host, l->port, name_resolved, net);
 		return;
 	}
 	log_info("net: the address of %s isn't this host's any more", l->host);
 	l->listens = false;
 	l->leaves = true;
-	uv_close((uv_handle_t *)&l->tcp, left);
+	uv_close((uv_handle_t *)&l->tcp, listener_closed);
 }
 
 static void
-found(void *ctx, const struct addrinfo *all, int err)
+name_resolved(void *ctx, const struct addrinfo *all, int err)
 {
 	struct net *net = ctx;
 	struct net_listener *l = &net->listener;
@@ -205,7 +204,7 @@ is_here(const struct net *net)
 }
 
 static void
-left(uv_handle_t *h)
+listener_closed(uv_handle_t *h)
 {
 	struct net *net = h->data;
 

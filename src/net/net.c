@@ -23,7 +23,7 @@
 #define BULK_IDLE_MS 2000
 
 static void before_poll(uv_prepare_t *);
-static int enqueue(struct net_conn *, uint8_t type, const struct slice *,
+static int enqueue_frame(struct net_conn *, uint8_t type, const struct slice *,
     size_t n, size_t max);
 static uint64_t due_ns(const struct net_conn *);
 static void timer_fired(uv_timer_t *);
@@ -31,7 +31,7 @@ static void dial_due(struct net *, uint64_t now_ns);
 static void give_up_due(struct net *, uint64_t now_ns);
 static void handle_closed(uv_handle_t *);
 static void peer_free(struct peer *);
-static bool dropped(enum fault, const struct peer *);
+static bool is_dropped(enum fault, const struct peer *);
 
 int
 net_open(uv_loop_t *loop, const struct net_conf *conf, struct net **ret)
@@ -187,7 +187,7 @@ net_peer_move(struct net *net, uint64_t id, const char *addr)
 }
 
 static size_t
-length(const struct slice *slices, size_t n)
+frame_len(const struct slice *slices, size_t n)
 {
 	size_t len = 0;
 
@@ -203,19 +203,19 @@ net_send(struct net *net, uint64_t id, uint8_t type, const struct slice *slices,
 	struct peer *peer = net_peer_find(net, id);
 	struct net_conn *c = peer == NULL ? NULL : peer->out;
 
-	if (length(slices, n) > LIMIT_FRAME)
+	if (frame_len(slices, n) > LIMIT_FRAME)
 		return -EMSGSIZE;
 	if (c == NULL || !c->open)
 		return -ENOTCONN;
-	return enqueue(c, type, slices, n, LIMIT_PEER_QUEUE);
+	return enqueue_frame(c, type, slices, n, LIMIT_PEER_QUEUE);
 }
 
 int
 net_tell(struct net_conn *c, uint8_t type, const struct slice *slices, size_t n)
 {
-	if (length(slices, n) > LIMIT_FRAME)
+	if (frame_len(slices, n) > LIMIT_FRAME)
 		return -EMSGSIZE;
-	return c->closing ? -ENOTCONN : enqueue(c, type, slices, n, LIMIT_PEER_QUEUE);
+	return c->closing ? -ENOTCONN : enqueue_frame(c, type, slices, n, LIMIT_PEER_QUEUE);
 }
 
 int
@@ -224,7 +224,7 @@ net_send_bulk(struct net *net, uint64_t id, uint8_t type,
 {
 	struct peer *peer = net_peer_find(net, id);
 
-	if (length(slices, n) > LIMIT_BULK_FRAME)
+	if (frame_len(slices, n) > LIMIT_BULK_FRAME)
 		return -EMSGSIZE;
 	if (peer == NULL || net->stopping)
 		return -ENOTCONN;
@@ -237,17 +237,17 @@ net_send_bulk(struct net *net, uint64_t id, uint8_t type,
 		    BULK_IDLE_MS * NS_PER_MS;
 	else
 		net_schedule(net);
-	return enqueue(peer->bulk_out, type, slices, n, LIMIT_BULK_QUEUE);
+	return enqueue_frame(peer->bulk_out, type, slices, n, LIMIT_BULK_QUEUE);
 }
 
 static int
-enqueue(struct net_conn *c, uint8_t type, const struct slice *slices, size_t n,
+enqueue_frame(struct net_conn *c, uint8_t type, const struct slice *slices, size_t n,
     size_t max)
 {
-	size_t len = length(slices, n), before;
+	size_t len = frame_len(slices, n), before;
 
 	assert(type != 0);
-	if (dropped(FAULT_net_drop_out, c->peer))
+	if (is_dropped(FAULT_net_drop_out, c->peer))
 		return 0;
 	if (len + NET_FRAME_HEADER + net_conn_queued(c) > max) {
 		metric_add(METRIC_net_dropped, 1);
@@ -458,7 +458,7 @@ net_frame(struct net_conn *c, const struct net_frame *frame)
 		net_twin_heard(c);
 		return;
 	}
-	if (taken != NULL && !dropped(FAULT_net_drop_in, c->peer))
+	if (taken != NULL && !is_dropped(FAULT_net_drop_in, c->peer))
 		taken(net->ctx, c->peer->id, frame->type, frame->payload);
 }
 
@@ -466,7 +466,7 @@ net_frame(struct net_conn *c, const struct net_frame *frame)
 void
 net_heard(struct net_conn *c)
 {
-	if (!c->self.bulk && !c->waits && !dropped(FAULT_net_drop_in, c->peer))
+	if (!c->self.bulk && !c->waits && !is_dropped(FAULT_net_drop_in, c->peer))
 		c->peer->heard_ns = clock_now_ns();
 }
 
@@ -506,7 +506,7 @@ net_lost(struct net_conn *c, int err)
 }
 
 static bool
-dropped(enum fault fault, const struct peer *peer)
+is_dropped(enum fault fault, const struct peer *peer)
 {
 	int64_t value = fault_get(fault);
 

@@ -23,6 +23,11 @@ struct outage {
 /* By whose word a host is somewhere; the later ones are newer as a rule. */
 enum net_place { NET_PLACE_FIRST, NET_PLACE_MOVED, NET_PLACE_SAID, NET_PLACES };
 
+/* A connection that isn't open by then is given up: libuv would still wait for minutes.
+ * Until its address is known it hasn't begun: a resolver whose first server is gone takes
+ * 5 s. */
+#define NET_OPEN_MS 2000
+
 /* Frames of the mesh itself; each begins with a number that is no group's. */
 enum { NET_TWIN = 254, NET_SELF, NET_NO_GROUP = 0xffff };
 
@@ -162,6 +167,7 @@ int net_place_set(struct net *, struct peer *, enum net_place, const char *addr)
 /* It calls: it is where it was, and no other place is waited for. */
 void net_place_alive(struct peer *);
 void net_place_lost(struct peer *, bool was_reached); /* the next is tried, if it wasn't */
+uint64_t net_place_deadline_ns(const struct peer *); /* of a connection there, from now */
 void net_say_self(struct net_conn *);
 int net_hear_self(struct net_conn *, struct slice payload);
 

@@ -12,22 +12,47 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/reader.h"
 
-static void
-use(struct peer *peer, unsigned which)
+/* RFC 8305 waits 250 before it tries another address. */
+#define OPEN_THERE_MS 300
+
+static bool
+is_tried(const struct peer *peer, const char *addr)
 {
 	char host[CONF_ADDRESS_BYTES];
 	uint16_t port;
 
-	(void)conf_split_address(peer->places[which], host, sizeof(host), &port);
+	return conf_split_address(addr, host, sizeof(host), &port) == 0 &&
+	    peer->port == port && strcmp(peer->host, host) == 0;
+}
+
+static void
+use_place(struct peer *peer, unsigned which)
+{
 	peer->place = which;
-	if (peer->port == port && strcmp(peer->host, host) == 0)
+	if (is_tried(peer, peer->places[which]))
 		return;
-	memcpy(peer->host, host, sizeof(host));
-	peer->port = port;
+	(void)conf_split_address(peer->places[which], peer->host, sizeof(peer->host),
+	    &peer->port);
 	peer->found.ss_family = AF_UNSPEC;
+}
+
+uint64_t
+net_place_deadline_ns(const struct peer *peer)
+{
+	const char *says = peer->places[NET_PLACE_SAID];
+	/* He talks to us, and says that he is elsewhere: here he answers soon or never. */
+	bool elsewhere = peer->in != NULL && says[0] != '\0' &&
+	    peer->n_missed[peer->place] == 0 && !is_tried(peer, says);
+	unsigned missed = peer->n_missed[peer->place];
+	/* A lost SYN is sent again after 1 s (RFC 6298), and then after 2: dialling anew
+	 * is sooner.  On a slow link the third attempt has its time. */
+	uint64_t open_ms = missed < 2 ? NET_OPEN_MS >> (2 - missed) : NET_OPEN_MS;
+
+	return clock_now_ns() + (elsewhere ? OPEN_THERE_MS : open_ms) * NS_PER_MS;
 }
 
 int
@@ -40,17 +65,21 @@ net_place_set(struct net *net, struct peer *peer, enum net_place which, const ch
 	if (err != 0 || strcmp(peer->places[which], addr) == 0)
 		return err;
 	snprintf(peer->places[which], CONF_ADDRESS_BYTES, "%s", addr);
-	if (strcmp(peer->places[peer->place], addr) == 0 && peer->port != 0)
-		return 0; /* it is tried there */
-	/* It is reached, or may be: what a host says is its own view. */
-	if ((peer->out != NULL && peer->out->open) ||
-	    (which == NET_PLACE_SAID && peer->n_missed[peer->place] == 0))
+	if (is_tried(peer, addr) || (peer->out != NULL && peer->out->open))
 		return 0;
-	use(peer, which);
+	/* It may be reached by another's word: what a host says is its own view. */
+	if (which == NET_PLACE_SAID && peer->place != which &&
+	    peer->n_missed[peer->place] == 0) {
+		if (peer->out != NULL && peer->out->lookup == NULL)
+			peer->out->deadline_ns = net_place_deadline_ns(peer);
+		net_schedule(net);
+		return 0;
+	}
+	if (peer->out != NULL) /* it goes on to the next place */
+		net_conn_close(peer->out, -ECONNABORTED);
+	use_place(peer, which);
 	peer->reached = NET_PLACES; /* it isn't there any more */
 	peer->dial_at_ns = 0;
-	if (peer->out != NULL)
-		net_conn_close(peer->out, -ECONNABORTED);
 	net_schedule(net);
 	return 0;
 }
@@ -63,7 +92,7 @@ net_peer_met(struct net *net, uint64_t id, const char *addr)
 	if (peer == NULL || net_place_set(net, peer, NET_PLACE_SAID, addr) != 0)
 		return;
 	peer->reached = NET_PLACE_SAID;
-	use(peer, NET_PLACE_SAID);
+	use_place(peer, NET_PLACE_SAID);
 }
 
 void
@@ -76,7 +105,7 @@ net_place_alive(struct peer *peer)
 		return;
 	if (tried != NULL)
 		net_conn_close(tried, -ECONNABORTED);
-	use(peer, peer->reached);
+	use_place(peer, peer->reached);
 }
 
 void
@@ -93,7 +122,7 @@ net_place_lost(struct peer *peer, bool was_reached)
 	do
 		next = (next + 1) % NET_PLACES;
 	while (peer->places[next][0] == '\0');
-	use(peer, next);
+	use_place(peer, next);
 }
 
 const char *
@@ -145,7 +174,7 @@ net_say_self(struct net_conn *c)
 
 /* A port alone: he is where he comes from. */
 static void
-moved(struct net_conn *c, const char *address)
+peer_moved(struct net_conn *c, const char *address)
 {
 	char host[48], whole[CONF_ADDRESS_BYTES];
 
@@ -177,6 +206,6 @@ net_hear_self(struct net_conn *c, struct slice payload)
 	if (!net_twin_judge(c) || (!c->peer->has_key && c->net->only_sealed) || text.len == 0)
 		return 0;
 	memcpy(address, text.ptr, text.len);
-	moved(c, address);
+	peer_moved(c, address);
 	return 0;
 }

@@ -13,14 +13,15 @@
 #include "base/buf.h"
 #include "base/conf.h"
 #include "base/limits.h"
+#include "roles/part.h"
 
 struct roster_host {
 	uint64_t id;
 	uint8_t key[32]; /* Ed25519, public */
 	char name[64], address[64];
 	char met[64]; /* where it was met since it has moved; "": it has not */
-	bool observes; /* it follows others, and doesn't vote: this host alone */
-	bool leaves, turns, drains; /* not in the file */
+	bool observes; /* it follows others, and has no part in the group: this host alone */
+	enum host_part part; /* that it is to have; not in the file */
 };
 
 struct roster {

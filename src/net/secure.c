@@ -14,13 +14,11 @@
 
 #define GREETING (4 + 2 + 16)
 
-static void greet(const struct secure *, struct buf *);
-static int greeted(struct secure *, struct slice, struct buf *reply);
-static int hear_invite(struct secure *, struct slice);
-static bool is_welcome(const struct secure *);
-static int shake(struct secure *, struct slice, struct buf *reply);
-static void say(struct secure *, struct buf *);
-static void count(struct noise_cipher *);
+static void put_greeting(const struct secure *, struct buf *);
+static int take_greeting(struct secure *, struct slice, struct buf *reply);
+static int take_handshake(struct secure *, struct slice, struct buf *reply);
+static void say_handshake(struct secure *, struct buf *);
+static void rekey_if_due(struct noise_cipher *);
 
 void
 secure_init(struct secure *s, const struct secure_self *self, bool dials)
@@ -30,12 +28,12 @@ secure_init(struct secure *s, const struct secure_self *self, bool dials)
 
 	*s = (struct secure){.self = self, .dials = dials};
 	prologue = (struct buf){.ptr = bytes, .cap = sizeof(bytes), .max = sizeof(bytes)};
-	greet(s, &prologue);
+	put_greeting(s, &prologue);
 	noise_begin(&s->noise, dials, &self->pair, self->psk, buf_slice(&prologue));
 }
 
 static void
-greet(const struct secure *s, struct buf *out)
+put_greeting(const struct secure *s, struct buf *out)
 {
 	buf_u32(out, SECURE_MAGIC);
 	buf_u16(out, SECURE_VERSION);
@@ -45,14 +43,14 @@ greet(const struct secure *s, struct buf *out)
 void
 secure_begin(struct secure *s, struct buf *out)
 {
-	greet(s, out);
-	say(s, out);
+	put_greeting(s, out);
+	say_handshake(s, out);
 }
 
 /* Our message of the handshake, as long as its header says.  The first one says which
  * invitation there is, which tells nobody else anything. */
 static void
-say(struct secure *s, struct buf *out)
+say_handshake(struct secure *s, struct buf *out)
 {
 	size_t at = out->len + SECURE_HEADER, len;
 	bool tells = s->invite != 0 && s->noise.n_messages == 0;
@@ -69,13 +67,12 @@ say(struct secure *s, struct buf *out)
 size_t
 secure_need(const struct secure *s, struct slice from)
 {
-	const uint8_t *p = from.ptr;
+	struct reader r;
 
 	if (!s->greeted)
 		return GREETING;
-	if (from.len < SECURE_HEADER)
-		return SECURE_HEADER;
-	return SECURE_HEADER + ((size_t)p[0] | (size_t)p[1] << 8);
+	reader_init(&r, from);
+	return SECURE_HEADER + (size_t)reader_u16(&r);
 }
 
 int
@@ -93,22 +90,22 @@ secure_next(struct secure *s, struct slice from, size_t *ret_used, uint8_t *to,
 		return 0;
 	*ret_used = need;
 	if (!s->greeted)
-		return greeted(s, slice_of(from.ptr, need), reply);
+		return take_greeting(s, slice_of(from.ptr, need), reply);
 	message = slice_of((const uint8_t *)from.ptr + SECURE_HEADER,
 	    need - SECURE_HEADER);
 	if (!s->open)
-		return shake(s, message, reply);
+		return take_handshake(s, message, reply);
 	err = noise_open(&s->in, message.ptr, message.len, to);
 	if (err != 0)
 		return err;
-	count(&s->in);
+	rekey_if_due(&s->in);
 	*ret_len = message.len - NOISE_TAG;
 	return 0;
 }
 
 /* Who is of another cluster learns whose this one is. */
 static int
-greeted(struct secure *s, struct slice from, struct buf *reply)
+take_greeting(struct secure *s, struct slice from, struct buf *reply)
 {
 	struct reader r;
 	uint32_t magic;
@@ -121,7 +118,7 @@ greeted(struct secure *s, struct slice from, struct buf *reply)
 	if (magic != SECURE_MAGIC)
 		return -EPROTO;
 	if (!s->dials)
-		greet(s, reply);
+		put_greeting(s, reply);
 	if (version != SECURE_VERSION)
 		return -EPROTO;
 	s->greeted = true;
@@ -155,7 +152,7 @@ hear_invite(struct secure *s, struct slice said)
 }
 
 static int
-shake(struct secure *s, struct slice message, struct buf *reply)
+take_handshake(struct secure *s, struct slice message, struct buf *reply)
 {
 	uint8_t said[SECURE_OPENING];
 	size_t len;
@@ -167,7 +164,7 @@ shake(struct secure *s, struct slice message, struct buf *reply)
 	if (err == 0 && s->noise.n_messages > 1 && !is_welcome(s))
 		err = -EACCES;
 	if (err == 0 && s->noise.n_messages < 3) {
-		say(s, reply);
+		say_handshake(s, reply);
 		err = buf_error(reply);
 	}
 	if (err != 0 || s->noise.n_messages < 3)
@@ -194,13 +191,13 @@ secure_seal(struct secure *s, struct buf *out, const struct slice *pieces, size_
 		buf_u16(out, (uint16_t)(part + NOISE_TAG));
 		noise_seal_pieces(&s->out, &from, part, out->ptr + out->len);
 		out->len += part + NOISE_TAG;
-		count(&s->out);
+		rekey_if_due(&s->out);
 		len -= part;
 	}
 }
 
 static void
-count(struct noise_cipher *c)
+rekey_if_due(struct noise_cipher *c)
 {
 	if (c->n % LIMIT_SEALED == 0)
 		noise_rekey(c);

@@ -56,7 +56,7 @@ net_twin_judge(struct net_conn *c)
 }
 
 static void
-tell(struct net_conn *c, bool first, const char *other)
+tell_of_twin(struct net_conn *c, bool first, const char *other)
 {
 	struct slice payload;
 	struct buf b;
@@ -89,8 +89,8 @@ net_twin_heard(struct net_conn *c)
 		return;
 	(void)net_conn_from(peer->in, here);
 	(void)net_conn_from(c, there);
-	tell(c, false, here);
-	tell(peer->in, true, there);
+	tell_of_twin(c, false, here);
+	tell_of_twin(peer->in, true, there);
 	if (c->told_ns == 0)
 		log_warn("net: two machines say that they are %s, with one key: one at %s, "
 		    "which was here first and goes on, and one at %s, which nobody listens "

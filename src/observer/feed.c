@@ -112,7 +112,7 @@ feed_tick(struct observer *o)
 		leave(o, NULL, 0);
 	}
 	/* It can't be heard, or has lost the others for longer than they need. */
-	if (upstream_is_silent(&o->upstream, now))
+	if (upstream_is_silent(&o->upstream, o->up, now))
 		leave(o, NULL, 0);
 	if (o->upstream.host == 0)
 		find_another(o);
@@ -255,6 +255,7 @@ feed_follow(struct observer *o)
 {
 	struct buf *b = feed_begin(o);
 
+	o->behind = 0; /* or it is told again */
 	replica_publish(o->base.replica);
 	o->said_level = engine_level_known(&o->base.engine);
 	buf_u32(b, o->said_level);
@@ -268,7 +269,8 @@ on_down(void *ctx, uint64_t host, int err)
 	struct observer *o = ctx;
 
 	log_debug("observer: the link to who feeds this host is lost: %s", strerror(-err));
-	o->up = o->fed = false; /* dialled again at once; silent, another one is */
+	o->up = o->fed = false; /* dialled again at once; if that is in vain, another one is */
+	o->upstream.heard_ns = clock_now_ns();
 }
 
 static void
@@ -303,7 +305,8 @@ on_frame(void *ctx, uint64_t host, uint8_t type, struct slice payload)
 		take_entries(o, payload);
 		break;
 	case RELAY_BEHIND:
-		backend_behind(o, o->upstream.host, reader_u64(&r));
+		o->behind = reader_u64(&r);
+		backend_behind(o, o->upstream.host, o->behind);
 		break;
 	case RELAY_STATUS:
 		take_status(o, &r);

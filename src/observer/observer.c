@@ -80,6 +80,8 @@ observer_open(const struct observer_conf *conf, struct engine **ret)
 	o->health = ENGINE_SUSPENDED;
 	o->since_ns = o->lost_ns = clock_now_ns();
 	o->members_changed = true;
+	o->place = (struct own){.engine = &o->base.engine, .dir = o->conf.dir,
+	    .again = &o->members_changed};
 	err = open_all(o);
 	if (err != 0) {
 		log_error("observer: cannot open %s: %s", conf->dir, strerror(-err));

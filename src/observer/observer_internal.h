@@ -5,6 +5,7 @@
 #define OBSERVER_OBSERVER_INTERNAL_H
 
 #include "engine/backend.h"
+#include "engine/own.h"
 #include "lease/watch.h"
 #include "net/net.h"
 #include "observer/observer.h"
@@ -63,6 +64,7 @@ struct observer {
 	struct renewals_list fresh, sent;
 
 	/* whole.c: a tree that comes as one. */
+	uint64_t behind;	    /* who feeds this host has only entries after that one; 0 */
 	int disk_error;
 	uint64_t disk_ns;	    /* when it was tried last */
 
@@ -76,9 +78,7 @@ struct observer {
 	bool copy;		    /* that one was there first: this one gives up */
 	unsigned n_refused;	    /* hosts that don't know this one, since it was fed */
 	enum net_refusal refused;   /* by the last one */
-	uint64_t turns_ns;	    /* it turns into a member of the group, until then */
-	struct engine_req own_place; /* where this host is, on its way into the tree */
-	bool saying;
+	struct own place; /* this host, in the list */
 	char text[1024];
 	bool closing;		    /* nothing is under way any more */
 };

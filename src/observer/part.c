@@ -4,53 +4,59 @@
 #include "config.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <stdio.h>
 
 #include "base/clock.h"
-#include "base/container.h"
-#include "base/identity.h"
 #include "base/log.h"
 #include "engine/guests.h"
-#include "net/key.h"
 #include "net/net.h"
 #include "observer/observer_internal.h"
 #include "tree/tree.h"
 
-static void keep_hosts(struct observer *);
-static void vote(struct observer *);
+static void list(const struct observer *, uint64_t one, bool may_vote, struct roster *ret);
+static int save(struct observer *);
 static void say_place(struct observer *, const struct tree_member *);
-static void said_place(struct engine_req *, const struct outcome *);
 
 void
 part_tick(struct observer *o)
 {
+	struct part_view v = {0};
 	struct store_txn *txn;
 	struct tree_member m;
-	bool there, old;
+	struct roster r;
+	bool old;
 
 	/* What the tree had when this host was off may not be so any more. */
-	if (!o->members_changed || clock_now_ns() < o->turns_ns || !o->fed ||
+	if (!o->members_changed || own_turns(&o->place) || !o->fed ||
 	    replica_index(o->base.replica) < o->told.commit)
 		return;
 	o->members_changed = false;
 	txn = store_begin(o->base.engine.store, STORE_READ);
 	/* It has joined later than what it has so far. */
 	old = tree_members_ns(txn) < o->conf.known->at_ns;
-	there = tree_member_get(txn, o->conf.self, &m);
+	v.listed = tree_member_get(txn, o->conf.self, &m);
 	store_abort(txn);
 	if (old)
 		return;
-	if (!there && !o->removed)
+	if (v.listed)
+		v.part = tree_member_part(&m);
+	else if (!o->removed)
 		log_error("observer: this host was removed from its cluster");
-	o->removed = !there;
-	if (!there)
-		return;
-	keep_hosts(o);
-	if (m.observes)
+	o->removed = !v.listed;
+	switch (part_next(&v)) {
+	case PART_TURNS:
+		list(o, o->conf.self, false, &r);
+		own_turn(&o->place, &r, false);
+		break;
+	case PART_STAYS:
+		if (save(o) != 0)
+			o->members_changed = true; /* at the next tick */
 		say_place(o, &m);
-	else
-		vote(o);
+		break;
+	case PART_WAITS:
+	case PART_OUT:
+		break;
+	}
 }
 
 /* One that is to observe may still lead the group, until another one can. */
@@ -81,15 +87,13 @@ list(const struct observer *o, uint64_t one, bool may_vote, struct roster *ret)
 	store_abort(txn);
 }
 
-/* Whom to ask after a start without a store, and what this host is then. */
+/* Whom to ask after a start without a store, and that this host observes. */
 static int
-save(struct observer *o, bool observes)
+save(struct observer *o)
 {
 	struct roster r;
 
-	list(o, o->conf.self, observes, &r);
-	for (unsigned i = 0; i < r.n; i++)
-		r.hosts[i].observes = observes && r.hosts[i].id == o->conf.self;
+	list(o, o->conf.self, true, &r);
 	return roster_save(o->conf.dir, &r);
 }
 
@@ -102,57 +106,17 @@ part_hosts(void *ctx, uint64_t newcomer, struct roster *ret)
 	snprintf(ret->shared, sizeof(ret->shared), "%s", o->conf.shared);
 }
 
-static void
-keep_hosts(struct observer *o)
-{
-	if (save(o, true) != 0)
-		o->members_changed = true; /* at the next tick */
-}
-
-/* Another govfsd takes part in the group, with nothing of its log yet. */
-static void
-vote(struct observer *o)
-{
-	if (save(o, false) != 0 || identity_joins(o->conf.dir) != 0) {
-		o->members_changed = true;
-		return;
-	}
-	log_info("observer: this host may vote from now on");
-	o->turns_ns = clock_now_ns() + LIMIT_TURN_AGAIN_S * NS_PER_S;
-	o->members_changed = true; /* should that one not begin */
-	(void)raise(SIGHUP);
-}
-
 /* Its configuration is where it is known first that it has moved. */
 static void
 say_place(struct observer *o, const struct tree_member *there)
 {
-	static uint8_t data[NET_KEY + 64];
-	size_t len = strlen(o->conf.address);
+	struct roster_host h = guests_host(o->conf.self, there);
 
-	if (o->saying || (strcmp(there->address, o->conf.address) == 0 &&
-	    strcmp(there->name, o->conf.name) == 0))
+	if (strcmp(there->address, o->conf.address) == 0 && strcmp(there->name, o->conf.name) == 0)
 		return;
-	memcpy(data, there->key, NET_KEY);
-	memcpy(data + NET_KEY, o->conf.address, len);
-	o->own_place = (struct engine_req){.done = said_place, .owner = o,
-	    .command = {.kind = COMMAND_member,
-		.name = slice_str(o->base.engine.name),
-		.node = o->conf.self,
-		.data = slice_of(data, NET_KEY + len)}};
-	engine_stamp(&o->base.engine, &o->own_place.command);
-	o->saying = engine_submit(&o->base.engine, &o->own_place) == 0;
-	o->members_changed = o->members_changed || !o->saying;
-}
-
-static void
-said_place(struct engine_req *req, const struct outcome *outcome)
-{
-	struct observer *o = container_of(req, struct observer, own_place);
-
-	o->saying = false;
-	if (outcome->err == -ETIMEDOUT || outcome->err == -EROFS)
-		o->members_changed = true;
+	snprintf(h.name, sizeof(h.name), "%s", o->conf.name);
+	snprintf(h.address, sizeof(h.address), "%s", o->conf.address);
+	own_say(&o->place, &h);
 }
 
 /* One alone may not have heard yet that this host has joined. */

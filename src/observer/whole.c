@@ -36,6 +36,9 @@ whole_tick(struct observer *o)
 	uint64_t now = clock_now_ns();
 
 	backend_tick(&o->base);
+	/* That is said once, and may have come while nothing could be begun. */
+	if (o->behind != 0)
+		backend_behind(o, o->upstream.host, o->behind);
 	if (o->disk_error == 0 || now - o->disk_ns < LIMIT_DISK_PROBE_MS * NS_PER_MS)
 		return;
 	/* What couldn't be kept comes again: if that can't be either, this is told again. */

@@ -11,7 +11,7 @@
 #include "tree/tree.h"
 
 static int
-note(struct store_txn *txn, const struct command *c, struct tree_past *past,
+note_revision(struct store_txn *txn, const struct command *c, struct tree_past *past,
     const char **ret_why)
 {
 	struct slice places;
@@ -41,8 +41,7 @@ count_tags(struct store_txn *txn)
 	uint64_t rev;
 
 	for (; past_tag_next(txn, name, &name, &rev); n++) {
-		memcpy(copy, name.ptr, name.len);
-		name.ptr = copy;
+		name = slice_copy(copy, name);
 	}
 	return n;
 }
@@ -59,7 +58,7 @@ is_number(struct slice name)
 }
 
 static int
-tag(struct store_txn *txn, const struct command *c, const char **ret_why)
+tag_revision(struct store_txn *txn, const struct command *c, const char **ret_why)
 {
 	uint8_t bytes[8];
 	struct buf b = schema_value(bytes, sizeof(bytes));
@@ -95,7 +94,7 @@ tag(struct store_txn *txn, const struct command *c, const char **ret_why)
 
 /* Its owner may, as long as it is there. */
 static int
-forget(struct store_txn *txn, const struct command *c, struct tree_past *past,
+forget_contents(struct store_txn *txn, const struct command *c, struct tree_past *past,
     const char **ret_why)
 {
 	struct attr a;
@@ -115,11 +114,11 @@ past_change(struct store_txn *txn, const struct command *c, struct tree_meta *me
 {
 	switch (c->kind) {
 	case COMMAND_note:
-		return note(txn, c, &meta->past, ret_why);
+		return note_revision(txn, c, &meta->past, ret_why);
 	case COMMAND_tag:
-		return tag(txn, c, ret_why);
+		return tag_revision(txn, c, ret_why);
 	case COMMAND_forget:
-		return forget(txn, c, &meta->past, ret_why);
+		return forget_contents(txn, c, &meta->past, ret_why);
 	default:
 		return -EINVAL;
 	}

@@ -5,12 +5,13 @@
 
 #include "past/follow.h"
 
+#include "command/command.h"
 #include "past/past_internal.h"
 #include "tree/tree.h"
 
 /* Old values of a name are in the order of revisions; some say that nobody had it. */
 static bool
-taken(struct store_txn *txn, uint64_t dir, struct slice name, uint64_t rev, bool after,
+taken_name(struct store_txn *txn, uint64_t dir, struct slice name, uint64_t rev, bool after,
     struct past_name *ret)
 {
 	struct slice key, from, found, of, value;
@@ -36,14 +37,14 @@ bool
 past_name_before(struct store_txn *txn, uint64_t dir, struct slice name, uint64_t rev,
     struct past_name *ret)
 {
-	return taken(txn, dir, name, rev, false, ret);
+	return taken_name(txn, dir, name, rev, false, ret);
 }
 
 bool
 past_name_after(struct store_txn *txn, uint64_t dir, struct slice name, uint64_t rev,
     struct past_name *ret)
 {
-	return taken(txn, dir, name, rev, true, ret);
+	return taken_name(txn, dir, name, rev, true, ret);
 }
 
 uint64_t
@@ -58,7 +59,7 @@ past_node_next(struct store_txn *txn, uint64_t ino, uint64_t rev)
 /* ---- where it begins ---- */
 
 static void
-go_to(struct follow *f, uint64_t node, uint64_t dir, struct slice name, uint64_t since)
+go_to_name(struct follow *f, uint64_t node, uint64_t dir, struct slice name, uint64_t since)
 {
 	f->node = node;
 	f->dir = dir;
@@ -69,23 +70,19 @@ go_to(struct follow *f, uint64_t node, uint64_t dir, struct slice name, uint64_t
 
 /* A name in f->node, as it is at that revision (0: now), or was last before. */
 static bool
-enter(struct store_txn *txn, struct slice name, uint64_t *at, struct follow *f)
+enter_name(struct store_txn *txn, struct slice name, uint64_t *at, struct follow *f)
 {
 	uint64_t dir = f->node;
 	struct tree_name entry;
 	struct past_name last = {0};
-	bool there;
 
-	past_look(txn, *at);
-	there = tree_name_get(txn, dir, name, &entry);
-	past_look(txn, 0);
-	if (there) {
-		go_to(f, entry.ino, dir, name, entry.rev);
+	if (past_name_get(txn, *at, dir, name, &entry)) {
+		go_to_name(f, entry.ino, dir, name, entry.rev);
 		return true;
 	}
 	if (!past_name_before(txn, dir, name, *at == 0 ? UINT64_MAX >> 8 : *at, &last))
 		return false;
-	go_to(f, last.ino, dir, name, last.since);
+	go_to_name(f, last.ino, dir, name, last.since);
 	*at = last.until - 1;
 	return true;
 }
@@ -93,17 +90,13 @@ enter(struct store_txn *txn, struct slice name, uint64_t *at, struct follow *f)
 bool
 follow_path(struct store_txn *txn, struct slice path, struct follow *ret)
 {
-	const char *p = path.ptr, *end = p + path.len, *name;
+	struct slice name;
 	uint64_t at = 0;
 
 	*ret = (struct follow){.node = TREE_ROOT, .before = UINT64_MAX};
-	while (p < end) {
-		for (name = p; p < end && *p != '/';)
-			p++;
-		if (p > name && (p - name > LIMIT_NAME ||
-		    !enter(txn, slice_of(name, (size_t)(p - name)), &at, ret)))
+	while ((name = path_next(&path)).len > 0) {
+		if (name.len > LIMIT_NAME || !enter_name(txn, name, &at, ret))
 			return false;
-		p += p < end;
 	}
 	/* That it went is the last thing that has happened to it. */
 	ret->before = at == 0 ? UINT64_MAX : at + 2;
@@ -134,7 +127,7 @@ earlier_name(struct store_txn *txn, struct follow *f)
 	had = tree_backlink_next(txn, f->node, 0, SLICE_EMPTY, &dir, &name) &&
 	    tree_name_get(txn, dir, name, &entry) && entry.rev < f->since;
 	if (had)
-		go_to(f, f->node, dir, name, entry.rev);
+		go_to_name(f, f->node, dir, name, entry.rev);
 	past_look(txn, 0);
 	return had;
 }
@@ -186,30 +179,23 @@ follow_name(struct store_txn *txn, uint64_t rev, uint64_t dir, struct slice name
     struct follow *ret)
 {
 	struct tree_name entry;
-	bool found;
 
 	*ret = (struct follow){.before = rev + 1};
-	past_look(txn, rev);
-	found = tree_name_get(txn, dir, name, &entry);
-	past_look(txn, 0);
-	if (found)
-		go_to(ret, entry.ino, dir, name, entry.rev);
-	return found;
+	if (!past_name_get(txn, rev, dir, name, &entry))
+		return false;
+	go_to_name(ret, entry.ino, dir, name, entry.rev);
+	return true;
 }
 
 bool
 follow_back_to(struct store_txn *txn, uint64_t rev, struct follow *f)
 {
 	struct tree_name entry;
-	bool found;
 
 	while (f->since > rev) {
 		if (!go_back(txn, f))
 			return false;
 	}
-	past_look(txn, rev);
-	found = tree_name_get(txn, f->dir, slice_of(f->name, f->name_len), &entry) &&
+	return past_name_get(txn, rev, f->dir, slice_of(f->name, f->name_len), &entry) &&
 	    entry.ino == f->node;
-	past_look(txn, 0);
-	return found;
 }

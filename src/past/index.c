@@ -6,13 +6,7 @@
 #include "past/past_internal.h"
 
 static uint64_t
-newest(struct store_txn *txn)
-{
-	return record_last(txn, UINT64_MAX);
-}
-
-static uint64_t
-number_of(struct slice nodes, size_t i)
+ino_at(struct slice nodes, size_t i)
 {
 	uint64_t ino;
 
@@ -24,7 +18,7 @@ static bool
 has_node(const struct record *r, uint64_t ino)
 {
 	for (size_t i = 0; i < r->nodes.len / sizeof(ino); i++)
-		if (number_of(r->nodes, i) == ino)
+		if (ino_at(r->nodes, i) == ino)
 			return true;
 	return false;
 }
@@ -51,7 +45,7 @@ copy_nodes(const struct record *r, struct buf *ret, size_t *ret_n_itself)
 }
 
 static void
-add(struct store_txn *txn, struct tree_past *past, uint64_t block, const struct record *r)
+index_rows(struct store_txn *txn, struct tree_past *past, uint64_t block, const struct record *r)
 {
 	struct slice key, value;
 	size_t n_itself;
@@ -60,7 +54,7 @@ add(struct store_txn *txn, struct tree_past *past, uint64_t block, const struct 
 
 	copy_nodes(r, &nodes, &n_itself);
 	for (size_t i = 0; i < nodes.len / sizeof(uint64_t); i++) {
-		uint64_t ino = number_of(buf_slice(&nodes), i);
+		uint64_t ino = ino_at(buf_slice(&nodes), i);
 
 		key = schema_prefix(&k, FAMILY_RECORD_NODE, 2, ino, ITSELF | block);
 		if (store_get(txn, key, &value))
@@ -85,11 +79,11 @@ index_begin_block(struct store_txn *txn, struct tree_past *past, uint64_t rev)
 		return;
 	for (at = block * PAST_BLOCK; record_next(txn, at == 0 ? 0 : at - 1, &r);
 	    at = r.rev + 1)
-		add(txn, past, block, &r);
+		index_rows(txn, past, block, &r);
 }
 
 static void
-del(struct store_txn *txn, struct tree_past *past, uint64_t ino, uint64_t block)
+del_row(struct store_txn *txn, struct tree_past *past, uint64_t ino, uint64_t block)
 {
 	struct slice key, value;
 	struct key k;
@@ -110,8 +104,8 @@ index_del(struct store_txn *txn, struct tree_past *past, const struct record *r)
 
 	copy_nodes(r, &nodes, &n_itself);
 	for (size_t i = 0; i < nodes.len / sizeof(uint64_t); i++) {
-		del(txn, past, number_of(buf_slice(&nodes), i), block);
-		del(txn, past, number_of(buf_slice(&nodes), i), ITSELF | block);
+		del_row(txn, past, ino_at(buf_slice(&nodes), i), block);
+		del_row(txn, past, ino_at(buf_slice(&nodes), i), ITSELF | block);
 	}
 	buf_fini(&nodes);
 }
@@ -141,7 +135,7 @@ bool
 index_node_after(struct store_txn *txn, uint64_t ino, uint64_t rev, bool with_content,
     struct slice *ret, uint64_t *ret_rev)
 {
-	uint64_t last = newest(txn), block = (rev + 1) / PAST_BLOCK, of;
+	uint64_t last = record_last(txn, UINT64_MAX), block = (rev + 1) / PAST_BLOCK, of;
 	struct slice key, value;
 	struct key k;
 
@@ -191,7 +185,7 @@ block_before(struct store_txn *txn, uint64_t ino, uint64_t block, uint64_t itsel
 uint64_t
 record_before(struct store_txn *txn, uint64_t ino, uint64_t rev)
 {
-	uint64_t last = newest(txn), found = 0, block, other;
+	uint64_t last = record_last(txn, UINT64_MAX), found = 0, block, other;
 
 	if (rev > last / PAST_BLOCK * PAST_BLOCK)
 		found = before_in_block(txn, last / PAST_BLOCK, ino, rev);

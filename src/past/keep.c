@@ -23,7 +23,7 @@ static bool parse_item(const char **, const char *end, struct past_keep *);
 
 /* "30d", "100 versions", "64M", several of them with blanks or commas between, or 0. */
 static bool
-parse(struct slice text, struct past_keep *ret)
+parse_keep(struct slice text, struct past_keep *ret)
 {
 	const char *p = text.ptr, *end = p + text.len;
 	bool any = false;
@@ -91,7 +91,7 @@ past_keep_valid(struct slice text)
 {
 	struct past_keep keep;
 
-	return parse(text, &keep);
+	return parse_keep(text, &keep);
 }
 
 bool
@@ -103,7 +103,7 @@ past_keep_of(struct store_txn *txn, struct slice dirs, struct past_keep *ret)
 	for (size_t i = 0; i < dirs.len / sizeof(dir); i++) {
 		memcpy(&dir, (const uint8_t *)dirs.ptr + i * sizeof(dir), sizeof(dir));
 		if (tree_xattr_get(txn, dir, slice_str("gov.keep"), &value) &&
-		    parse(value, ret))
+		    parse_keep(value, ret))
 			return true;
 	}
 	*ret = (struct past_keep){.ns = LIMIT_KEEP_DAYS * DAY_NS};
@@ -112,47 +112,28 @@ past_keep_of(struct store_txn *txn, struct slice dirs, struct past_keep *ret)
 
 /* ---- what goes ---- */
 
-static uint64_t
-number(struct slice value)
-{
-	struct reader r;
-
-	reader_init(&r, value);
-	return reader_u64(&r);
-}
-
-static void
-put_number(struct store_txn *txn, struct slice key, uint64_t n)
-{
-	uint8_t bytes[8];
-	struct buf b = schema_value(bytes, sizeof(bytes));
-
-	buf_u64(&b, n);
-	store_put(txn, key, buf_slice(&b));
-}
-
 /* The next old content of a file after that revision, of those that are counted. */
 static bool
 next_counted(struct store_txn *txn, uint64_t ino, uint64_t rev, uint64_t *ret_rev,
     uint64_t *ret_bytes)
 {
 	struct slice key, value;
+	struct reader r;
 	struct key k;
 	uint64_t of;
 
 	if (!store_seek(txn, schema_prefix(&k, FAMILY_PAST_SIZE, 2, ino, rev), true, &key,
 	    &value) || !schema_parse(key, FAMILY_PAST_SIZE, &of, ret_rev, NULL) || of != ino)
 		return false;
-	*ret_bytes = number(value);
+	reader_init(&r, value);
+	*ret_bytes = reader_u64(&r);
 	return true;
 }
 
 static void
 drop_content(struct store_txn *txn, struct tree_past *past, uint64_t ino, uint64_t rev)
 {
-	struct key k;
-
-	store_del(txn, schema_prefix(&k, FAMILY_PAST_SIZE, 2, ino, rev));
+	schema_del(txn, FAMILY_PAST_SIZE, ino, rev);
 	record_strip(txn, past, rev, ino);
 }
 
@@ -177,17 +158,14 @@ void
 past_keep_apply(struct store_txn *txn, struct tree_past *past, const struct past_keep *keep,
     uint64_t ino, uint64_t rev, uint64_t bytes, uint64_t lived_ns)
 {
-	struct key k;
-
 	if (keep->versions != 0 || keep->bytes != 0) {
-		put_number(txn, schema_prefix(&k, FAMILY_PAST_SIZE, 2, ino, rev), bytes);
+		schema_put_number(txn, FAMILY_PAST_SIZE, ino, rev, bytes);
 		limit_versions(txn, past, ino, keep);
 	}
 	if (keep->ns > past->keep_ns)
 		past->keep_ns = keep->ns;
 	if (keep->ns != past->keep_ns) /* or else it goes with its record */
-		put_number(txn, schema_prefix(&k, FAMILY_PAST_END, 2, lived_ns + keep->ns,
-		    ino), rev);
+		schema_put_number(txn, FAMILY_PAST_END, lived_ns + keep->ns, ino, rev);
 }
 
 void
@@ -206,13 +184,15 @@ drop_ended(struct store_txn *txn, struct tree_past *past, uint64_t lived_ns)
 {
 	struct slice key, value;
 	uint64_t at, ino, rev;
+	struct reader r;
 	struct key k;
 
 	if (!store_seek(txn, schema_prefix(&k, FAMILY_PAST_END, 0, 0, 0), false, &key,
 	    &value) || !schema_parse(key, FAMILY_PAST_END, &at, &ino, NULL) || at > lived_ns)
 		return false;
-	rev = number(value);
-	store_del(txn, schema_prefix(&k, FAMILY_PAST_END, 2, at, ino));
+	reader_init(&r, value);
+	rev = reader_u64(&r);
+	schema_del(txn, FAMILY_PAST_END, at, ino);
 	drop_content(txn, past, ino, rev);
 	return true;
 }

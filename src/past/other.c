@@ -7,6 +7,7 @@
 
 #include <sys/stat.h>
 
+#include "command/command.h"
 #include "past/record.h"
 #include "tree/tree.h"
 
@@ -53,10 +54,8 @@ there_until(struct store_txn *txn, struct slice path, uint64_t at)
 	for (unsigned i = 0; i < TURNS_MAX && past_has(txn, at);) {
 		slash = memchr(name, '/', (size_t)(end - name));
 		one = slice_of(name, (size_t)((slash == NULL ? end : slash) - name));
-		past_look(txn, at);
-		if (!tree_name_get(txn, dir, one, &n))
+		if (!past_name_get(txn, at, dir, one, &n))
 			n.ino = 0;
-		past_look(txn, 0);
 		if (n.ino != 0 && slash == NULL)
 			return at;
 		if (n.ino != 0) {
@@ -169,7 +168,7 @@ past_before(struct store_txn *txn, struct slice path, uint64_t found)
 	while (at > 0 && name[at - 1] != '/')
 		at--;
 	dir = tree_lookup_path(txn, slice_of(name, at));
-	if (!tree_meta_get(txn, &meta))
+	if (!path_valid(path) || !tree_meta_get(txn, &meta))
 		return 0;
 	if (dir == 0 || !tree_name_get(txn, dir, slice_of(name + at, path.len - at), &n) ||
 	    !tree_node_get(txn, n.ino, &a))

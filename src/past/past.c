@@ -28,6 +28,18 @@ past_look(struct store_txn *txn, uint64_t rev)
 	store_see(txn, rev == 0 ? NULL : &lens, rev);
 }
 
+bool
+past_name_get(struct store_txn *txn, uint64_t rev, uint64_t dir, struct slice name,
+    struct tree_name *ret)
+{
+	bool found;
+
+	past_look(txn, rev);
+	found = tree_name_get(txn, dir, name, ret);
+	past_look(txn, 0);
+	return found;
+}
+
 struct slice
 past_key(struct key *k, struct slice key, uint64_t rev)
 {

@@ -19,6 +19,10 @@
  * 0: the present again. */
 void past_look(struct store_txn *, uint64_t rev);
 
+/* tree_name_get() after that revision; 0: now.  The transaction shows the present. */
+struct tree_name;
+bool past_name_get(struct store_txn *, uint64_t rev, uint64_t dir, struct slice name,
+    struct tree_name *ret);
 /* The next name in a directory that something has, or had at any time, and what it was after
  * that revision; 0: nothing.  Who looks at that one alone may have to pass a million newer
  * names at once.  The transaction shows the present. */

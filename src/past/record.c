@@ -8,7 +8,6 @@
 
 #include "past/past_internal.h"
 
-#include <assert.h>
 #include <stdlib.h>
 
 #include "tree/tree.h"
@@ -16,7 +15,7 @@
 enum { BIT_ASIDE = 1 };
 
 static struct slice
-key_of(struct key *k, uint64_t rev)
+record_key(struct key *k, uint64_t rev)
 {
 	return schema_prefix(k, FAMILY_RECORD, 1, rev, 0);
 }
@@ -82,7 +81,7 @@ record_value_next(struct reader *r, uint64_t *ret_ino, struct slice *ret)
 }
 
 static void
-encode(struct buf *b, const struct record *r, struct slice ops)
+encode_record(struct buf *b, const struct record *r, struct slice ops)
 {
 	buf_init(b, SIZE_MAX);
 	buf_slice32(b, r->values); /* first: most readers look for one of them */
@@ -113,15 +112,15 @@ record_put(struct store_txn *txn, struct tree_past *past, const struct record *r
 
 	index_begin_block(txn, past, r->rev);
 	past->newest = r->rev;
-	encode(&b, r, ops);
-	key = key_of(&k, r->rev);
+	encode_record(&b, r, ops);
+	key = record_key(&k, r->rev);
 	store_append(txn, key, buf_slice(&b), NULL);
 	past->bytes += key.len + b.len + PAST_ROW;
 	buf_fini(&b);
 }
 
 static bool
-parse(struct slice value, uint64_t rev, struct record *ret)
+parse_record(struct slice value, uint64_t rev, struct record *ret)
 {
 	struct reader r;
 
@@ -149,19 +148,19 @@ record_get(struct store_txn *txn, uint64_t rev, struct record *ret)
 	struct slice value;
 	struct key k;
 
-	return store_get(txn, key_of(&k, rev), &value) && parse(value, rev, ret);
+	return store_get(txn, record_key(&k, rev), &value) && parse_record(value, rev, ret);
 }
 
 /* One is another now, in the same place. */
 static void
-replace(struct store_txn *txn, struct tree_past *past, const struct record *r)
+replace_record(struct store_txn *txn, struct tree_past *past, const struct record *r)
 {
 	struct slice key, old;
 	struct buf b;
 	struct key k;
 
-	encode(&b, r, slice_of(r->ops.ptr, reader_left(&r->ops)));
-	key = key_of(&k, r->rev);
+	encode_record(&b, r, slice_of(r->ops.ptr, reader_left(&r->ops)));
+	key = record_key(&k, r->rev);
 	if (store_get(txn, key, &old))
 		past->bytes += b.len - old.len;
 	store_put(txn, key, buf_slice(&b));
@@ -177,7 +176,7 @@ record_annotate(struct store_txn *txn, struct tree_past *past, uint64_t rev,
 	if (!record_get(txn, rev, &r))
 		return;
 	r.message = message;
-	replace(txn, past, &r);
+	replace_record(txn, past, &r);
 }
 
 void
@@ -200,7 +199,7 @@ record_strip(struct store_txn *txn, struct tree_past *past, uint64_t rev, uint64
 	if (buf_error(&values) != 0)
 		abort();
 	r.values = buf_slice(&values);
-	replace(txn, past, &r);
+	replace_record(txn, past, &r);
 	buf_fini(&values);
 }
 
@@ -211,10 +210,9 @@ drop_sizes(struct store_txn *txn, const struct record *r)
 	struct reader values;
 	struct slice value;
 	uint64_t ino;
-	struct key k;
 
 	for (reader_init(&values, r->values); record_value_next(&values, &ino, &value);)
-		store_del(txn, schema_prefix(&k, FAMILY_PAST_SIZE, 2, ino, r->rev));
+		schema_del(txn, FAMILY_PAST_SIZE, ino, r->rev);
 }
 
 static void
@@ -240,7 +238,7 @@ record_del(struct store_txn *txn, struct tree_past *past, uint64_t rev)
 	struct buf copy;
 	struct key k;
 
-	key = key_of(&k, rev);
+	key = record_key(&k, rev);
 	if (!store_get(txn, key, &value))
 		return;
 	buf_init(&copy, SIZE_MAX);
@@ -249,7 +247,7 @@ record_del(struct store_txn *txn, struct tree_past *past, uint64_t rev)
 		abort();
 	past->bytes -= key.len + copy.len + PAST_ROW;
 	store_del(txn, key);
-	if (parse(buf_slice(&copy), rev, &r)) {
+	if (parse_record(buf_slice(&copy), rev, &r)) {
 		for (reader_init(&keys, r.keys); reader_left(&keys) > 0 && reader_ok(&keys);)
 			drop_row(txn, past, reader_slice16(&keys, STORE_KEY_MAX), rev);
 		drop_sizes(txn, &r);
@@ -264,8 +262,8 @@ record_next(struct store_txn *txn, uint64_t rev, struct record *ret)
 	struct slice key, value;
 	struct key k;
 
-	return store_seek(txn, key_of(&k, rev), true, &key, &value) &&
-	    schema_parse(key, FAMILY_RECORD, &rev, NULL, NULL) && parse(value, rev, ret);
+	return store_seek(txn, record_key(&k, rev), true, &key, &value) &&
+	    schema_parse(key, FAMILY_RECORD, &rev, NULL, NULL) && parse_record(value, rev, ret);
 }
 
 uint64_t
@@ -275,7 +273,7 @@ record_last(struct store_txn *txn, uint64_t before)
 	struct key k;
 	uint64_t rev;
 
-	return store_seek_back(txn, key_of(&k, before), &key, &value) &&
+	return store_seek_back(txn, record_key(&k, before), &key, &value) &&
 	    schema_parse(key, FAMILY_RECORD, &rev, NULL, NULL) ? rev : 0;
 }
 

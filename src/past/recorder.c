@@ -10,15 +10,16 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/container.h"
 #include "past/past_internal.h"
 #include "tree/tree.h"
 
 /* So many saved keys are compared with each new one; of more the store is asked. */
 enum { KEYS_COMPARED = 8 };
 
-static void changing(struct store_watcher *, struct slice key, const struct slice *value);
+static void note_change(struct store_watcher *, struct slice key, const struct slice *value);
 static bool is_saved(const struct recorder *, struct slice key);
-static void save(struct recorder *, struct slice key, uint64_t dir, struct slice head,
+static void save_value(struct recorder *, struct slice key, uint64_t dir, struct slice head,
     struct slice value);
 static void save_content(struct recorder *, struct slice key, uint64_t ino,
     struct slice value);
@@ -26,7 +27,7 @@ static void save_content(struct recorder *, struct slice key, uint64_t ino,
 void
 recorder_begin(struct recorder *r, struct store_txn *txn, uint64_t rev)
 {
-	r->watcher.changing = changing;
+	r->watcher.changing = note_change;
 	r->txn = txn;
 	r->rev = rev;
 	r->n_saved = 0;
@@ -55,7 +56,7 @@ static void
 save_once(struct recorder *r, struct slice key, struct slice head, struct slice value)
 {
 	if (!is_saved(r, key))
-		save(r, key, 0, head, value);
+		save_value(r, key, 0, head, value);
 }
 
 /* All names and attributes of a node: as they are, or, of one that wasn't there for
@@ -112,7 +113,7 @@ note_life(struct recorder *r, uint64_t ino, bool begins)
 		save_content(r, key, ino, value);
 	key = schema_prefix(&k, FAMILY_NODE, 1, ino, 0);
 	if (a.attr_rev != r->rev && store_get(r->txn, key, &value))
-		save(r, key, 0, SLICE_EMPTY, value);
+		save_value(r, key, 0, SLICE_EMPTY, value);
 	save_rows(r, ino, true);
 }
 
@@ -123,7 +124,7 @@ note_name(struct recorder *r, struct slice key, struct slice old)
 
 	reader_init(&in, old);
 	if (!is_mortal(r, reader_u64(&in)))
-		save(r, key, 0, SLICE_EMPTY, old);
+		save_value(r, key, 0, SLICE_EMPTY, old);
 }
 
 static void
@@ -136,7 +137,7 @@ note_backlink(struct recorder *r, struct slice key, uint64_t ino)
 	r->left = ino;
 	r->left_dir = dir;
 	if (!is_mortal(r, ino))
-		save(r, key, 0, SLICE_EMPTY, SLICE_EMPTY);
+		save_value(r, key, 0, SLICE_EMPTY, SLICE_EMPTY);
 }
 
 /* What this very command has made, or changed before, says so itself. */
@@ -149,15 +150,15 @@ note_node(struct recorder *r, struct slice key, uint64_t ino, struct slice old)
 	if (!tree_node_get(r->txn, ino, &a) || is_mortal(r, ino))
 		return;
 	if (is_node && a.attr_rev != r->rev)
-		save(r, key, 0, SLICE_EMPTY, old);
+		save_value(r, key, 0, SLICE_EMPTY, old);
 	else if (!is_node && a.rev != r->rev)
 		save_content(r, key, ino, old);
 }
 
 static void
-changing(struct store_watcher *watcher, struct slice key, const struct slice *value)
+note_change(struct store_watcher *watcher, struct slice key, const struct slice *value)
 {
-	struct recorder *r = (struct recorder *)watcher;
+	struct recorder *r = container_of(watcher, struct recorder, watcher);
 	static const uint8_t absent = 0, present = 1;
 	uint8_t family = *(const uint8_t *)key.ptr;
 	struct slice old;
@@ -190,13 +191,13 @@ changing(struct store_watcher *watcher, struct slice key, const struct slice *va
 	else if (family == FAMILY_BACKLINK)
 		note_backlink(r, key, ino);
 	else if (!is_mortal(r, ino))
-		save(r, key, 0, slice_of(was ? &present : &absent, 1),
+		save_value(r, key, 0, slice_of(was ? &present : &absent, 1),
 		    was ? old : SLICE_EMPTY);
 }
 
 /* A directory, and those above it; 0: none.  No command moves those of its own places. */
 static struct slice
-above(struct recorder *r, uint64_t dir)
+dirs_above(struct recorder *r, uint64_t dir)
 {
 	if (dir == 0)
 		return SLICE_EMPTY;
@@ -220,16 +221,16 @@ save_content(struct recorder *r, struct slice key, uint64_t ino, struct slice va
 
 	if (!tree_backlink_next(r->txn, ino, 0, SLICE_EMPTY, &dir, &name))
 		dir = r->left == ino ? r->left_dir : 0;
-	if (!past_keep_of(r->txn, above(r, dir), &keep))
+	if (!past_keep_of(r->txn, dirs_above(r, dir), &keep))
 		dir = 0;
 	if (keep.ns != 0 && r->saved.len + value.len <= LIMIT_RECORD_BYTES)
-		save(r, key, dir, SLICE_EMPTY, value);
+		save_value(r, key, dir, SLICE_EMPTY, value);
 }
 
 /* ---- what was saved ---- */
 
 static void
-save(struct recorder *r, struct slice key, uint64_t dir, struct slice head,
+save_value(struct recorder *r, struct slice key, uint64_t dir, struct slice head,
     struct slice value)
 {
 	struct buf *b = &r->saved;
@@ -368,7 +369,8 @@ limit_contents(struct recorder *r, struct tree_past *past, uint64_t lived_ns)
 
 	for (reader_init(&in, buf_slice(&r->saved)); saved_next(&in, &s);) {
 		if ((ino = node_of(s.key, FAMILY_CONTENT)) == 0 ||
-		    (!past_keep_of(r->txn, above(r, s.dir), &keep) && keep.ns == past->keep_ns))
+		    (!past_keep_of(r->txn, dirs_above(r, s.dir), &keep) &&
+		    keep.ns == past->keep_ns))
 			continue;
 		past_keep_apply(r->txn, past, &keep, ino, r->rev, s.value.len,
 		    lived_ns);
@@ -376,13 +378,13 @@ limit_contents(struct recorder *r, struct tree_past *past, uint64_t lived_ns)
 }
 
 static void
-add(struct buf *nodes, struct slice more)
+add_nodes(struct buf *nodes, struct slice more)
 {
 	buf_raw(nodes, more.ptr, more.len);
 }
 
 static int
-by_number(const void *a, const void *b)
+by_ino(const void *a, const void *b)
 {
 	const uint64_t *x = a, *y = b;
 
@@ -401,7 +403,7 @@ add_names(struct recorder *r, const struct change *ch, struct buf *nodes)
 		return;
 	while (tree_backlink_next(r->txn, ch->node, dir, name, &dir, &name)) {
 		if (dir != last)
-			add(nodes, above(r, dir));
+			add_nodes(nodes, dirs_above(r, dir));
 		last = dir;
 	}
 }
@@ -422,16 +424,16 @@ find_nodes(struct recorder *r, const struct outcome *out, struct buf *ret)
 		if (ch->node2 != 0)
 			buf_u64(ret, ch->node2);
 		if (ch->dir != last)
-			add(ret, above(r, ch->dir));
+			add_nodes(ret, dirs_above(r, ch->dir));
 		if (ch->dir2 != 0 && ch->dir2 != ch->dir)
-			add(ret, above(r, ch->dir2));
+			add_nodes(ret, dirs_above(r, ch->dir2));
 		add_names(r, ch, ret);
 		last = ch->dir;
 	}
 	if (buf_error(ret) != 0)
 		abort();
 	nodes = (uint64_t *)(void *)ret->ptr;
-	qsort(nodes, ret->len / sizeof(*nodes), sizeof(*nodes), by_number);
+	qsort(nodes, ret->len / sizeof(*nodes), sizeof(*nodes), by_ino);
 	for (size_t i = 0; i < ret->len / sizeof(*nodes); i++) {
 		if (n == 0 || nodes[i] != nodes[n - 1])
 			nodes[n++] = nodes[i];
@@ -462,8 +464,7 @@ recorder_end(struct recorder *r, const struct command *c, const struct outcome *
 		find_nodes(r, out, &nodes);
 		record_ops(out, &ops, &record.n_ops);
 		if (c->stamp.session != 0 &&
-		    tree_session_next(r->txn, c->stamp.session - 1, &session) &&
-		    session.id == c->stamp.session)
+		    tree_session_get(r->txn, c->stamp.session, &session))
 			record.host_name = slice_str(session.name);
 		record.keys = buf_slice(&r->keys);
 		record.values = buf_slice(&r->values);

@@ -5,25 +5,10 @@
 
 #include "past/versions.h"
 
+#include "command/command.h"
 #include "past/follow.h"
 #include "past/past_internal.h"
 #include "tree/tree.h"
-
-static struct slice
-next_part(struct slice *path)
-{
-	const char *p = path->ptr;
-	struct slice part;
-	size_t len = 0;
-
-	while (path->len > 0 && *p == '/')
-		*path = slice_of(++p, path->len - 1);
-	while (len < path->len && p[len] != '/')
-		len++;
-	part = slice_of(p, len);
-	*path = slice_of(p + len, path->len - len);
-	return part;
-}
 
 /* The newest place up to that revision. */
 static bool
@@ -37,7 +22,7 @@ place_before(struct store_txn *txn, struct slice path, uint64_t at, struct past_
 		past_look(txn, at);
 		*ret = (struct past_place){.ino = TREE_ROOT, .at = at};
 		for (rest = path;; ret->ino = found.ino) {
-			name = next_part(&rest);
+			name = path_next(&rest);
 			if (name.len == 0)
 				return true;
 			if (name.len > LIMIT_NAME ||
@@ -55,7 +40,7 @@ place_before(struct store_txn *txn, struct slice path, uint64_t at, struct past_
 }
 
 static uint64_t
-newest(struct store_txn *txn)
+newest_rev(struct store_txn *txn)
 {
 	struct tree_meta meta = {0};
 
@@ -66,7 +51,7 @@ newest(struct store_txn *txn)
 bool
 past_place(struct store_txn *txn, struct slice path, struct past_place *ret)
 {
-	bool found = place_before(txn, path, newest(txn), ret);
+	bool found = place_before(txn, path, newest_rev(txn), ret);
 
 	past_look(txn, 0);
 	return found;
@@ -74,7 +59,7 @@ past_place(struct store_txn *txn, struct slice path, struct past_place *ret)
 
 /* ---- versions ---- */
 
-struct list {
+struct version_list {
 	struct past_version *at;
 	unsigned n, max;
 	uint64_t oldest;
@@ -82,7 +67,7 @@ struct list {
 
 /* One content under two names, one after the other, is one version: the older. */
 static void
-add(struct list *l, struct past_version v)
+add_version(struct version_list *l, struct past_version v)
 {
 	struct past_version *last = l->n > 0 ? &l->at[l->n - 1] : NULL;
 
@@ -93,7 +78,7 @@ add(struct list *l, struct past_version v)
 }
 
 static void
-add_contents(struct store_txn *txn, const struct past_place *p, struct list *l)
+add_contents(struct store_txn *txn, const struct past_place *p, struct version_list *l)
 {
 	struct past_version v = {.ino = p->ino};
 	uint64_t at = p->at;
@@ -106,14 +91,14 @@ add_contents(struct store_txn *txn, const struct past_place *p, struct list *l)
 		v.made = a.rev;
 		v.rev = a.rev > p->since ? a.rev : p->since;
 		v.look = v.rev > l->oldest ? v.rev : l->oldest;
-		add(l, v);
+		add_version(l, v);
 		at = a.rev - 1;
 	} while (a.rev > p->since && a.rev > l->oldest && l->n < l->max);
 }
 
 /* The path of a node where the transaction looks; false: it has none. */
 static bool
-path_of(struct store_txn *txn, uint64_t ino, char path[LIMIT_PATH], struct slice *ret)
+path_of_node(struct store_txn *txn, uint64_t ino, char path[LIMIT_PATH], struct slice *ret)
 {
 	size_t at = LIMIT_PATH;
 	struct slice name;
@@ -135,11 +120,11 @@ unsigned
 past_versions(struct store_txn *txn, struct slice path, struct past_version *ret,
     unsigned max)
 {
-	struct list l = {.at = ret, .max = max, .oldest = past_oldest(txn)};
+	struct version_list l = {.at = ret, .max = max, .oldest = past_oldest(txn)};
 	char earlier[LIMIT_PATH];
 	struct past_place p;
 	uint64_t at, ino;
-	bool there = place_before(txn, path, newest(txn), &p);
+	bool there = place_before(txn, path, newest_rev(txn), &p);
 
 	while (there && l.n < max) {
 		add_contents(txn, &p, &l);
@@ -151,7 +136,7 @@ past_versions(struct store_txn *txn, struct slice path, struct past_version *ret
 		if (there)
 			continue;
 		past_look(txn, at);
-		there = path_of(txn, ino, earlier, &path) && place_before(txn, path, at, &p);
+		there = path_of_node(txn, ino, earlier, &path) && place_before(txn, path, at, &p);
 	}
 	past_look(txn, 0);
 	return l.n;

@@ -10,6 +10,7 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+#include <utlist.h>
 
 #include "base/container.h"
 #include "raft/compat.h"
@@ -22,7 +23,6 @@ static int io_start(struct raft_io *, unsigned, raft_io_tick_cb,
     raft_io_recv_cb);
 static raft_time io_time(struct raft_io *);
 static int io_random(struct raft_io *, int, int);
-static void on_tick(struct raft_io *inner);
 static bool timer_expired(const struct guard *);
 static void timer_hold(struct guard *);
 static void barrier_submit(struct guard *);
@@ -284,7 +284,7 @@ guard_op_new(struct guard *g, enum guard_op_kind kind)
 	}
 	op->guard = g;
 	op->kind = kind;
-	guard_op_link(&g->ops, op);
+	DL_PREPEND(g->ops, op);
 	return op;
 }
 
@@ -295,38 +295,15 @@ guard_op_free(struct guard_op *op)
 		op->guard->n_appends--;
 	if (op->kind == GUARD_OP_PUT)
 		raft_configuration_close(&op->snapshot.configuration);
-	guard_op_unlink(&op->guard->ops, op);
+	DL_DELETE(op->guard->ops, op);
 	free(op);
 }
 
 bool
 guard_op_any_cut(const struct guard *g)
 {
-	const struct guard_op *op;
-
-	for (op = g->ops; op != NULL; op = op->next)
+	for (const struct guard_op *op = g->ops; op != NULL; op = op->next)
 		if (op->cut)
 			return true;
 	return false;
-}
-
-void
-guard_op_link(struct guard_op **list, struct guard_op *op)
-{
-	op->prev = NULL;
-	op->next = *list;
-	if (op->next != NULL)
-		op->next->prev = op;
-	*list = op;
-}
-
-void
-guard_op_unlink(struct guard_op **list, struct guard_op *op)
-{
-	if (op->prev != NULL)
-		op->prev->next = op->next;
-	else
-		*list = op->next;
-	if (op->next != NULL)
-		op->next->prev = op->prev;
 }

@@ -55,7 +55,7 @@ static struct guard_told *told_of(struct guard *, raft_id);
 static raft_term newest_term(const struct guard *, raft_id but);
 static bool take_newest_term(struct guard *);
 static void blank_end(struct guard *);
-static void meet(struct guard *, raft_id founder);
+static void meet_founder(struct guard *, raft_id founder);
 static bool log_is_older(const struct guard_told *known,
     const struct guard_told *told);
 
@@ -149,7 +149,6 @@ void
 guard_told(struct guard *g, const struct guard_told *told)
 {
 	struct guard_told *t;
-	unsigned i;
 
 	if (!g->started || !guard_on(g, GUARD_BLANK))
 		return;
@@ -158,14 +157,14 @@ guard_told(struct guard *g, const struct guard_told *told)
 	if (told->log && told->last_index >= g->first_index &&
 	    guard_term_of(g, told->last_index) == told->last_term)
 		compat_progress_found(g->raft, told->id, told->last_index);
-	for (i = 0; i < LIMIT_MEMBERS && told->log; i++)
+	for (unsigned i = 0; i < LIMIT_MEMBERS && told->log; i++)
 		if (g->held[i].id == told->id &&
 		    g->held[i].result.last_log_index > told->last_index)
 			g->held[i].id = 0;
 	if (!g->blank || (t = told_of(g, told->id)) == NULL)
 		return;
 	if (told->founder)
-		meet(g, told->id);
+		meet_founder(g, told->id);
 	else if (told->blank && g->founder_id == told->id)
 		g->founder_id = 0; /* it has forgotten that itself */
 	t->id = told->id;
@@ -194,7 +193,7 @@ log_is_older(const struct guard_told *known, const struct guard_told *told)
 
 /* Without it on disk it is as if we had not been told: we will be again. */
 static void
-meet(struct guard *g, raft_id founder)
+meet_founder(struct guard *g, raft_id founder)
 {
 	if (g->founder_id != founder && (g->conf.met == NULL ||
 	    g->conf.met(g->conf.ctx, founder) == 0))
@@ -278,9 +277,7 @@ heard_enough(const struct guard *g)
 static bool
 begun(const struct guard *g)
 {
-	const struct guard_told *t;
-
-	for (t = g->told; t < g->told + LIMIT_MEMBERS; t++)
+	for (const struct guard_told *t = g->told; t < g->told + LIMIT_MEMBERS; t++)
 		if (t->id != 0 && t->log && t->last_index > 1)
 			return true;
 	return g->raft->last_stored > 1;
@@ -290,9 +287,7 @@ begun(const struct guard *g)
 static bool
 has_all(const struct guard *g, raft_index index, raft_term term)
 {
-	const struct guard_told *t;
-
-	for (t = g->told; t < g->told + LIMIT_MEMBERS; t++)
+	for (const struct guard_told *t = g->told; t < g->told + LIMIT_MEMBERS; t++)
 		if (t->id != 0 && t->log && (t->last_term > term ||
 		    (t->last_term == term && t->last_index > index)))
 			return false;
@@ -302,10 +297,9 @@ has_all(const struct guard *g, raft_index index, raft_term term)
 static raft_term
 newest_term(const struct guard *g, raft_id but)
 {
-	const struct guard_told *t;
 	raft_term term = 0;
 
-	for (t = g->told; t < g->told + LIMIT_MEMBERS; t++)
+	for (const struct guard_told *t = g->told; t < g->told + LIMIT_MEMBERS; t++)
 		if (t->id != 0 && t->id != but && t->term > term)
 			term = t->term;
 	return term;

@@ -10,7 +10,6 @@
 #include "raft/guard_internal.h"
 
 #include <assert.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "raft/compat.h"
@@ -24,7 +23,6 @@ static int io_set_vote(struct raft_io *, raft_id);
 static int io_append(struct raft_io *, struct raft_io_append *,
     const struct raft_entry *, unsigned, raft_io_append_cb);
 static void append_done(struct raft_io_append *, int status);
-static void appends_cut(struct guard *, raft_index);
 static int io_truncate(struct raft_io *, raft_index);
 static int io_put(struct raft_io *, unsigned, struct raft_io_snapshot_put *,
     const struct raft_snapshot *, raft_io_snapshot_put_cb);
@@ -67,7 +65,6 @@ io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     struct raft_entry **entries, size_t *n)
 {
 	struct guard *g = guard_of(io);
-	size_t i;
 	int rv;
 
 	rv = g->inner->load(g->inner, term, voted_for, snapshot, start_index,
@@ -80,7 +77,7 @@ io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
 	if (*snapshot != NULL)
 		guard_terms_snapshot(g, (*snapshot)->index, (*snapshot)->term,
 		    0);
-	for (i = 0; i < *n; i++)
+	for (size_t i = 0; i < *n; i++)
 		guard_terms_append(g, (*entries)[i].term);
 	guard_member_load(g, *snapshot, *start_index, *entries, *n);
 	if (guard_on(g, GUARD_BATCH) && load_unshare(*entries, *n) != 0)
@@ -100,9 +97,8 @@ static int
 load_unshare(struct raft_entry *entries, size_t n)
 {
 	void *batch = NULL, *own;
-	size_t i;
 
-	for (i = 0; i < n; i++) {
+	for (size_t i = 0; i < n; i++) {
 		if (entries[i].batch == NULL)
 			continue;
 		if (entries[i].batch != batch) {
@@ -126,11 +122,10 @@ io_append(struct raft_io *io, struct raft_io_append *req,
 {
 	struct guard *g = guard_of(io);
 	struct guard_op *op;
-	unsigned i;
 	int rv;
 
 	guard_blank_lead(g);
-	for (i = 0; i < n && guard_on(g, GUARD_ALIGN); i++)
+	for (unsigned i = 0; i < n && guard_on(g, GUARD_ALIGN); i++)
 		assert(entries[i].buf.len > 0 && entries[i].buf.len % 8 == 0);
 	op = guard_op_new(g, GUARD_OP_APPEND);
 	if (op == NULL)
@@ -141,7 +136,7 @@ io_append(struct raft_io *io, struct raft_io_append *req,
 	op->cb.append = cb;
 	op->inner.append.data = op;
 	g->n_appends++;
-	for (i = 0; i < n; i++)
+	for (unsigned i = 0; i < n; i++)
 		guard_terms_append(g, entries[i].term);
 	if (g->failed)
 		return 0;
@@ -188,9 +183,7 @@ append_done(struct raft_io_append *req, int status)
 static void
 appends_cut(struct guard *g, raft_index index)
 {
-	struct guard_op *op;
-
-	for (op = g->ops; op != NULL; op = op->next)
+	for (struct guard_op *op = g->ops; op != NULL; op = op->next)
 		if (op->kind == GUARD_OP_APPEND && op->index + op->n > index)
 			op->cut = true;
 }

@@ -10,9 +10,9 @@
 
 #include "raft/guard_internal.h"
 
-#include <endian.h>
 #include <string.h>
 
+#include "base/reader.h"
 #include "raft/compat.h"
 
 static int conf_copy(const struct raft_configuration *,
@@ -33,7 +33,6 @@ guard_member_load(struct guard *g, const struct raft_snapshot *snapshot,
 	raft_index covered = 1; /* entry 1 is the same everywhere */
 	const struct raft_entry *known = NULL;
 	raft_index known_index = 0;
-	size_t i;
 
 	if (g->conf.commit > covered)
 		covered = g->conf.commit;
@@ -46,7 +45,7 @@ guard_member_load(struct guard *g, const struct raft_snapshot *snapshot,
 			conf_keep(g, &conf, snapshot->configuration_index);
 	}
 	g->newest_conf_index = 0;
-	for (i = 0; i < n; i++) {
+	for (size_t i = 0; i < n; i++) {
 		if (entries[i].type != RAFT_CHANGE)
 			continue;
 		if (g->newest_conf_index != 0) {
@@ -204,11 +203,10 @@ static int
 conf_copy(const struct raft_configuration *conf, struct raft_configuration *ret)
 {
 	const struct raft_server *s;
-	unsigned i;
 	int rv;
 
 	raft_configuration_init(ret);
-	for (i = 0; i < conf->n; i++) {
+	for (unsigned i = 0; i < conf->n; i++) {
 		s = &conf->servers[i];
 		rv = raft_configuration_add(ret, s->id, s->address, s->role);
 		if (rv != 0) {
@@ -224,33 +222,24 @@ int
 guard_member_decode(const struct raft_buffer *buf,
     struct raft_configuration *ret)
 {
-	const char *at = buf->base, *end = at + buf->len, *nul;
-	uint64_t id, n;
-	int role;
+	struct reader r;
+	bool valid;
 
 	raft_configuration_init(ret);
-	if (buf->len < 1 + sizeof(n) || at[0] != 1)
-		return RAFT_MALFORMED;
-	memcpy(&n, at + 1, sizeof(n));
-	n = le64toh(n);
-	at += 1 + sizeof(n);
-	for (; n > 0; n--) {
-		if ((size_t)(end - at) < sizeof(id))
-			goto malformed;
-		memcpy(&id, at, sizeof(id));
-		id = le64toh(id);
-		at += sizeof(id);
-		nul = memchr(at, '\0', (size_t)(end - at));
-		if (nul == NULL || nul + 1 == end || id == 0)
-			goto malformed;
-		role = (unsigned char)nul[1];
-		if (raft_configuration_add(ret, id, at, role) != 0)
-			goto malformed;
-		at = nul + 2;
+	reader_init(&r, slice_of(buf->base, buf->len));
+	valid = reader_u8(&r) == 1;
+	for (uint64_t n = reader_u64(&r); valid && n > 0; n--) {
+		uint64_t id = reader_u64(&r);
+		const char *address = (const char *)r.ptr;
+		uint8_t role;
+
+		(void)reader_raw(&r, strnlen(address, reader_left(&r)) + 1);
+		role = reader_u8(&r);
+		valid = reader_ok(&r) && id != 0 &&
+		    raft_configuration_add(ret, id, address, role) == 0;
 	}
-	if (ret->n > 0)
+	if (valid && ret->n > 0)
 		return 0;
-malformed:
 	raft_configuration_close(ret);
 	return RAFT_MALFORMED;
 }

@@ -39,7 +39,5 @@ struct guard_op *guard_op_new(struct guard *, enum guard_op_kind);
 void guard_op_free(struct guard_op *); /* unlinks from guard->ops */
 /* An append is under way whose entries the log has lost meanwhile. */
 bool guard_op_any_cut(const struct guard *);
-void guard_op_link(struct guard_op **list, struct guard_op *);
-void guard_op_unlink(struct guard_op **list, struct guard_op *);
 
 #endif

@@ -7,7 +7,6 @@
 
 #include "raft/guard_internal.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "raft/compat.h"
@@ -37,7 +36,7 @@ static void append_verify(struct guard *, const struct raft_append_entries *);
 static raft_index append_conflict(const struct guard *,
     const struct raft_append_entries *);
 static raft_index majority_index(const struct guard *, raft_id, raft_index);
-static void deliver(struct guard *, struct raft_message *);
+static void deliver_message(struct guard *, struct raft_message *);
 static void message_free(struct raft_message *);
 
 /* The inner io's receive callback. */
@@ -79,7 +78,7 @@ guard_recv(struct raft_io *inner, struct raft_message *msg)
 		break;
 	}
 	if (pass) {
-		deliver(g, msg);
+		deliver_message(g, msg);
 	} else {
 		g->stats.dropped++;
 		message_free(msg);
@@ -89,7 +88,7 @@ guard_recv(struct raft_io *inner, struct raft_message *msg)
 
 /* COMMIT: the core compares answers with its own last stored entry only. */
 static void
-deliver(struct guard *g, struct raft_message *msg)
+deliver_message(struct guard *g, struct raft_message *msg)
 {
 	struct raft *r = g->raft;
 	const struct raft_append_entries_result *result;
@@ -171,9 +170,8 @@ static bool
 entries_valid(const struct raft_append_entries *args)
 {
 	const struct raft_entry *e;
-	unsigned i;
 
-	for (i = 0; i < args->n_entries; i++) {
+	for (unsigned i = 0; i < args->n_entries; i++) {
 		e = &args->entries[i];
 		if (e->buf.len == 0 || e->buf.len % 8 != 0 || e->term == 0)
 			return false;
@@ -288,11 +286,10 @@ append_conflict(const struct guard *g, const struct raft_append_entries *args)
 {
 	raft_index index;
 	raft_term term;
-	unsigned i;
 
 	if (!prev_matches(g, args))
 		return 0;
-	for (i = 0; i < args->n_entries; i++) {
+	for (unsigned i = 0; i < args->n_entries; i++) {
 		index = args->prev_log_index + 1 + i;
 		term = guard_term_of(g, index);
 		if (term != 0 && term != args->entries[i].term)
@@ -444,9 +441,7 @@ static bool
 result_hold(struct guard *g, raft_id from,
     const struct raft_append_entries_result *result)
 {
-	struct guard_held *h;
-
-	for (h = g->held; h < g->held + LIMIT_MEMBERS; h++) {
+	for (struct guard_held *h = g->held; h < g->held + LIMIT_MEMBERS; h++) {
 		if (h->id != 0 && h->id != from)
 			continue;
 		h->id = from;
@@ -463,12 +458,11 @@ guard_release_held(struct guard *g)
 	struct raft *r = g->raft;
 	struct raft_message msg;
 	struct guard_held h;
-	unsigned i;
 
 	if (r->state != RAFT_LEADER ||
 	    guard_term_of(g, r->last_stored) != r->current_term)
 		return;
-	for (i = 0; i < LIMIT_MEMBERS; i++) {
+	for (unsigned i = 0; i < LIMIT_MEMBERS; i++) {
 		h = g->held[i];
 		g->held[i].id = 0;
 		if (h.id == 0 || r->state != RAFT_LEADER ||
@@ -479,7 +473,7 @@ guard_release_held(struct guard *g)
 		msg.server_id = h.id;
 		msg.server_address = "";
 		msg.append_entries_result = h.result;
-		deliver(g, &msg);
+		deliver_message(g, &msg);
 	}
 }
 

@@ -23,13 +23,11 @@ static void runs_trim(struct guard *, raft_index);
 uint64_t
 guard_term_of(const struct guard *g, uint64_t index)
 {
-	unsigned i;
-
 	if (index != 0 && index == g->snap_index)
 		return g->snap_term;
 	if (index > g->last_index)
 		return 0;
-	for (i = g->n_runs; i > 0; i--)
+	for (unsigned i = g->n_runs; i > 0; i--)
 		if (g->runs[i - 1].first <= index)
 			return g->runs[i - 1].term;
 	return 0;

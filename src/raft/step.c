@@ -7,7 +7,6 @@
 
 #include <assert.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "raft/compat.h"
 #include "raft/guard_internal.h"
@@ -31,7 +30,6 @@ static int io_get(struct raft_io *, struct raft_io_snapshot_get *,
     raft_io_snapshot_get_cb);
 static raft_time io_time(struct raft_io *);
 static int io_random(struct raft_io *, int, int);
-static struct step_update *update_new(struct raft_io *, enum step_kind);
 
 int
 step_init(struct step *s, raft_id id, const char *address,

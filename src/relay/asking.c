@@ -6,18 +6,16 @@
  */
 #include "config.h"
 
-#include <errno.h>
 #include <stdlib.h>
 
 #include "base/container.h"
-#include "engine/propose.h"
 #include "hosts/hosts.h"
 #include "relay/relay_internal.h"
 
 enum kind { SUBMIT, READ, RENEW };
 
-struct asking {
-	TAILQ_ENTRY(asking) link;
+struct relayed {
+	TAILQ_ENTRY(relayed) link;
 	struct relay *relay;
 	struct follower *from; /* NULL: it has gone */
 	enum kind kind;
@@ -32,16 +30,16 @@ struct asking {
 };
 
 static bool is_believed(struct follower *, const struct command *);
-static void submitted(struct engine_req *, const struct outcome *);
+static void was_submitted(struct engine_req *, const struct outcome *);
 static void was_read(struct engine_barrier *, int err);
-static void renewed(struct engine_renewal *, int err);
+static void was_renewed(struct engine_renewal *, int err);
 
 /* NULL: there is no room for more; who asks does so again. */
-static struct asking *
-begin(struct follower *f, enum kind kind, uint64_t id, size_t len)
+static struct relayed *
+relayed_new(struct follower *f, enum kind kind, uint64_t id, size_t len)
 {
-	size_t size = sizeof(struct asking) + len;
-	struct asking *a = f->relay->asking_bytes + size > LIMIT_FEED_ASKED ? NULL :
+	size_t size = sizeof(struct relayed) + len;
+	struct relayed *a = f->relay->asking_bytes + size > LIMIT_FEED_ASKED ? NULL :
 	    calloc(1, size);
 
 	if (a == NULL)
@@ -57,7 +55,7 @@ begin(struct follower *f, enum kind kind, uint64_t id, size_t len)
 }
 
 static void
-end(struct asking *a)
+relayed_free(struct relayed *a)
 {
 	TAILQ_REMOVE(&a->relay->asking, a, link);
 	a->relay->asking_bytes -= a->size;
@@ -66,7 +64,7 @@ end(struct asking *a)
 
 /* What it waits for has been sent to it before. */
 static void
-answer(struct asking *a, enum relay_frame type, int err)
+answer_follower(struct relayed *a, enum relay_frame type, int err)
 {
 	struct follower *f = a->from;
 	struct buf *b;
@@ -91,21 +89,21 @@ asking_submit(struct follower *f, struct reader *r)
 		return false;
 	while (n-- > 0) {
 		struct slice bytes = reader_slice32(r, LIMIT_COMMAND);
-		struct asking *a = reader_ok(r) ? begin(f, SUBMIT, 0, bytes.len) : NULL;
+		struct relayed *a = reader_ok(r) ? relayed_new(f, SUBMIT, 0, bytes.len) : NULL;
 
 		if (a == NULL)
 			return reader_ok(r);
 		memcpy(a->bytes, bytes.ptr, bytes.len);
-		a->submit = (struct engine_req){.done = submitted, .owner = a,
+		a->submit = (struct engine_req){.done = was_submitted, .owner = a,
 		    .relayed = true};
 		if (command_decode(slice_of(a->bytes, bytes.len), &a->submit.command) != 0 ||
 		    command_sender(a->submit.command.kind) == BY_LEADER) {
-			end(a);
+			relayed_free(a);
 			return false;
 		}
 		if (!is_believed(f, &a->submit.command) ||
 		    engine_submit(f->relay->engine, &a->submit) != 0)
-			end(a);
+			relayed_free(a);
 	}
 	return reader_done(r);
 }
@@ -123,9 +121,9 @@ is_believed(struct follower *f, const struct command *c)
 }
 
 static void
-submitted(struct engine_req *req, const struct outcome *outcome)
+was_submitted(struct engine_req *req, const struct outcome *outcome)
 {
-	end(container_of(req, struct asking, submit));
+	relayed_free(container_of(req, struct relayed, submit));
 }
 
 /* ---- questions ---- */
@@ -134,7 +132,7 @@ bool
 asking_read(struct follower *f, struct reader *r)
 {
 	uint64_t id = reader_u64(r);
-	struct asking *a = reader_done(r) ? begin(f, READ, id, 0) : NULL;
+	struct relayed *a = reader_done(r) ? relayed_new(f, READ, id, 0) : NULL;
 	int err;
 
 	if (a == NULL)
@@ -149,10 +147,10 @@ asking_read(struct follower *f, struct reader *r)
 static void
 was_read(struct engine_barrier *b, int err)
 {
-	struct asking *a = container_of(b, struct asking, read);
+	struct relayed *a = container_of(b, struct relayed, read);
 
-	answer(a, RELAY_READ_REPLY, err);
-	end(a);
+	answer_follower(a, RELAY_READ_REPLY, err);
+	relayed_free(a);
 }
 
 /* ---- renewals ---- */
@@ -162,12 +160,12 @@ asking_renew(struct follower *f, struct reader *r)
 {
 	uint64_t id = reader_u64(r), session = reader_u64(r);
 	uint32_t n = reader_u32(r);
-	struct asking *a;
+	struct relayed *a;
 	int err;
 
 	if (n > LIMIT_RENEW_NODES || reader_left(r) != n * sizeof(uint64_t))
 		return false;
-	a = begin(f, RENEW, id, n * sizeof(uint64_t));
+	a = relayed_new(f, RENEW, id, n * sizeof(uint64_t));
 	if (a == NULL)
 		return true;
 	for (uint32_t i = 0; i < n; i++)
@@ -175,20 +173,20 @@ asking_renew(struct follower *f, struct reader *r)
 	a->renew = (struct engine_renewal){.session = session,
 	    .nodes = a->bytes,
 	    .n_nodes = n,
-	    .done = renewed};
+	    .done = was_renewed};
 	err = engine_renew(f->relay->engine, &a->renew);
 	if (err != 0)
-		renewed(&a->renew, err);
+		was_renewed(&a->renew, err);
 	return true;
 }
 
 static void
-renewed(struct engine_renewal *renewal, int err)
+was_renewed(struct engine_renewal *renewal, int err)
 {
-	struct asking *a = container_of(renewal, struct asking, renew);
+	struct relayed *a = container_of(renewal, struct relayed, renew);
 
-	answer(a, RELAY_RENEW_REPLY, err);
-	end(a);
+	answer_follower(a, RELAY_RENEW_REPLY, err);
+	relayed_free(a);
 }
 
 /* ---- the end ---- */
@@ -197,7 +195,7 @@ renewed(struct engine_renewal *renewal, int err)
 void
 asking_end(struct relay *r, struct follower *f)
 {
-	struct asking *a, *next;
+	struct relayed *a, *next;
 
 	for (a = TAILQ_FIRST(&r->asking); a != NULL; a = next) {
 		next = TAILQ_NEXT(a, link);
@@ -213,6 +211,6 @@ asking_end(struct relay *r, struct follower *f)
 			engine_barrier_cancel(r->engine, &a->read);
 		else
 			engine_renew_cancel(r->engine, &a->renew);
-		end(a);
+		relayed_free(a);
 	}
 }

@@ -10,7 +10,7 @@
 
 enum { FIRST_CAP = 256 };
 
-static bool grow(struct backlog *);
+static bool grow_ring(struct backlog *);
 
 void
 backlog_init(struct backlog *b, uint64_t index)
@@ -38,7 +38,7 @@ backlog_add(struct backlog *b, uint64_t index, uint64_t term, struct slice bytes
 	struct backlog_entry *e = malloc(sizeof(*e) + bytes.len);
 
 	assert(index > b->last);
-	if (e == NULL || (b->end - b->first == b->cap && !grow(b))) {
+	if (e == NULL || (b->end - b->first == b->cap && !grow_ring(b))) {
 		free(e);
 		backlog_forget(b, index);
 		return false;
@@ -53,7 +53,7 @@ backlog_add(struct backlog *b, uint64_t index, uint64_t term, struct slice bytes
 }
 
 static bool
-grow(struct backlog *b)
+grow_ring(struct backlog *b)
 {
 	struct backlog more = *b;
 

@@ -29,7 +29,7 @@
 #define AWAY_MS 2000
 
 static void look_who_observes(struct relay *);
-static void went(struct relay *, uint32_t level);
+static void note_gone(struct relay *, uint32_t level);
 static void on_applied(struct engine_subscriber *, const struct engine_applied *);
 static void on_jumped(struct engine_subscriber *, const struct change *);
 static void on_status(struct engine_subscriber *, const struct engine_status *);
@@ -43,8 +43,9 @@ static void *on_up(void *, uint64_t id, struct net_conn *);
 static void on_frame(void *, uint8_t type, struct slice);
 static void on_drained(void *);
 static void on_down(void *);
-static void follow(struct follower *, struct reader *);
-static void fetch(struct follower *, struct reader *);
+static void recv_follow(struct follower *, struct reader *);
+static void recv_fetch(struct follower *, struct slice asked);
+static bool give(struct follower *, struct slice asked);
 static void make_newer(struct relay *);
 static void on_made(struct engine_checkpoint *, int err);
 static void tell_status(struct relay *);
@@ -61,8 +62,6 @@ int
 relay_open(struct engine *e, const char *state_dir, struct relay **ret)
 {
 	struct relay *r = calloc(1, sizeof(*r));
-	struct store_txn *txn;
-	struct tree_applied applied = {0};
 
 	if (r == NULL)
 		return -ENOMEM;
@@ -80,13 +79,10 @@ relay_open(struct engine *e, const char *state_dir, struct relay **ret)
 	buf_init(&r->frame, LIMIT_FRAME);
 	LIST_INIT(&r->followers);
 	TAILQ_INIT(&r->asking);
-	txn = store_begin(engine_store(e), STORE_READ);
-	tree_applied_get(txn, &applied);
-	store_abort(txn);
-	backlog_init(&r->backlog, applied.index);
+	backlog_init(&r->backlog, tree_applied_index(engine_store(r->engine)));
 	look_who_observes(r);
 	if (r->wanted)
-		went(r, LEVEL_NEWEST - 1);
+		note_gone(r, LEVEL_NEWEST - 1);
 	engine_subscribe(e, &r->subscriber);
 	engine_set_tap(e, &r->tap);
 	if (engine_links(e) != NULL)
@@ -121,8 +117,7 @@ relay_close(struct relay *r)
 
 /* ---- what is passed on ---- */
 
-/* Where nobody observes nothing is kept for them.  The last one may vote from now on,
- * and has to hear of that. */
+/* Where nobody observes nothing is kept for them. */
 static void
 look_who_observes(struct relay *r)
 {
@@ -157,16 +152,11 @@ static void
 on_jumped(struct engine_subscriber *s, const struct change *c)
 {
 	struct relay *r = container_of(s, struct relay, subscriber);
-	struct tree_applied applied = {0};
-	struct store_txn *txn;
 	struct follower *f;
 
 	if (c != NULL)
 		return;
-	txn = store_begin(engine_store(r->engine), STORE_READ);
-	tree_applied_get(txn, &applied);
-	store_abort(txn);
-	backlog_forget(&r->backlog, applied.index);
+	backlog_forget(&r->backlog, tree_applied_index(engine_store(r->engine)));
 	look_who_observes(r);
 	LIST_FOREACH(f, &r->followers, link)
 		f->next = 0; /* relay_feed() tells them */
@@ -403,6 +393,7 @@ on_up(void *ctx, uint64_t id, struct net_conn *conn)
 		return f;
 	}
 	r->n_followers++;
+	r->wanted = true; /* it may vote from now on, and hasn't heard of that */
 	r->changed = true;
 	log_debug("relay: member %016llx follows", (unsigned long long)id);
 	return f;
@@ -416,7 +407,7 @@ on_down(void *follower)
 
 	r->n_followers -= !f->sent_away;
 	if (f->level != 0)
-		went(r, f->level);
+		note_gone(r, f->level);
 	asking_end(r, f);
 	LIST_REMOVE(f, link);
 	free(f);
@@ -424,7 +415,7 @@ on_down(void *follower)
 
 /* An older release follows somebody else in a moment, or is upgraded. */
 static void
-went(struct relay *r, uint32_t level)
+note_gone(struct relay *r, uint32_t level)
 {
 	uint64_t now = clock_now_ns();
 
@@ -462,7 +453,7 @@ on_frame(void *follower, uint8_t type, struct slice payload)
 	reader_init(&r, payload);
 	switch ((enum relay_frame)type) {
 	case RELAY_FOLLOW:
-		follow(f, &r);
+		recv_follow(f, &r);
 		break;
 	case RELAY_SUBMIT:
 		sense = asking_submit(f, &r);
@@ -474,7 +465,7 @@ on_frame(void *follower, uint8_t type, struct slice payload)
 		sense = asking_renew(f, &r);
 		break;
 	case RELAY_FETCH:
-		fetch(f, &r);
+		recv_fetch(f, payload);
 		break;
 	default:
 		break;
@@ -487,7 +478,7 @@ on_frame(void *follower, uint8_t type, struct slice payload)
 }
 
 static void
-follow(struct follower *f, struct reader *r)
+recv_follow(struct follower *f, struct reader *r)
 {
 	uint32_t level = reader_u32(r);
 	uint64_t has;
@@ -504,33 +495,55 @@ follow(struct follower *f, struct reader *r)
 }
 
 static void
-fetch(struct follower *f, struct reader *asked)
+recv_fetch(struct follower *f, struct slice asked)
 {
-	struct relay *r = f->relay;
-	int err = give_piece(&r->give, asked, relay_begin(r));
-
-	if (err == 0)
-		relay_tell(f, RELAY_PIECE, &r->frame);
-	else if (err == -ENOENT)
-		make_newer(r);
+	f->waits = !give(f, asked) && asked.len == sizeof(f->fetch);
+	if (!f->waits)
+		return;
+	memcpy(f->fetch, asked.ptr, sizeof(f->fetch));
+	make_newer(f->relay);
 }
 
-/* It asks again until there is one. */
+/* False: there is none that is new enough. */
+static bool
+give(struct follower *f, struct slice asked)
+{
+	struct relay *r = f->relay;
+	struct reader reader;
+	int err;
+
+	reader_init(&reader, asked);
+	err = give_piece(&r->give, &reader, relay_begin(r));
+	if (err == 0)
+		relay_tell(f, RELAY_PIECE, &r->frame);
+	return err != -ENOENT;
+}
+
+/* For a tenth of the time at most, where that is long. */
 static void
 make_newer(struct relay *r)
 {
-	uint64_t now = clock_now_ns();
+	uint64_t now = clock_now_ns(), pause = 10 * r->newer.took_ns;
 
-	if (r->makes || (r->made_ns != 0 &&
-	    now - r->made_ns < LIMIT_CHECKPOINT_WANT_S * NS_PER_S))
-		return;
+	if (pause > LIMIT_CHECKPOINT_WANT_S * NS_PER_S)
+		pause = LIMIT_CHECKPOINT_WANT_S * NS_PER_S;
+	if (r->makes || now - r->made_ns < pause)
+		return; /* they ask again */
 	r->newer = (struct engine_checkpoint){.done = on_made};
 	r->made_ns = now;
 	r->makes = engine_checkpoint(r->engine, &r->newer) == 0;
 }
 
+/* Who needs a newer one still asks again: here none can be begun. */
 static void
 on_made(struct engine_checkpoint *req, int err)
 {
-	container_of(req, struct relay, newer)->makes = false;
+	struct relay *r = container_of(req, struct relay, newer);
+	struct follower *f;
+
+	r->makes = false;
+	LIST_FOREACH(f, &r->followers, link) {
+		if (f->waits && err == 0)
+			f->waits = !give(f, slice_of(f->fetch, sizeof(f->fetch)));
+	}
 }

@@ -23,9 +23,11 @@ struct follower {
 	uint32_t level;	   /* that it and its own followers know; 0: not said yet */
 	uint64_t next;	   /* place in the backlog */
 	uint64_t since_ns;
+	bool waits;	   /* for a checkpoint that is being made: it has asked this */
+	uint8_t fetch[3 * sizeof(uint64_t)];
 };
 
-struct asking; /* a question or command of a follower's, on its way */
+struct relayed; /* a question or command of a follower's, on its way */
 
 struct relay {
 	struct engine *engine;
@@ -37,7 +39,7 @@ struct relay {
 	struct give give;
 	struct engine_checkpoint newer; /* for who needs one, while it is made */
 	bool makes;
-	uint64_t made_ns;
+	uint64_t made_ns; /* when it was asked for */
 	LIST_HEAD(, follower) followers;
 	unsigned n_followers; /* that stay */
 	unsigned n_named;     /* times that they were named to others */
@@ -49,7 +51,7 @@ struct relay {
 	uint64_t told_ns, status_ns;
 	struct buf frame;
 	uint64_t made_from, made_to; /* places of the entries that are in it; or equal */
-	TAILQ_HEAD(asking_list, asking) asking;
+	TAILQ_HEAD(relayed_list, relayed) asking;
 	size_t asking_bytes;
 };
 

@@ -11,6 +11,9 @@
 /* Between two rounds in which everybody was asked: doubled up to the second. */
 #define ROUND_MS 100
 #define ROUND_MAX_MS 3200
+/* One that is near is reached within that, also while another govfsd takes over there; in
+ * the next round they may all be far. */
+#define REACHED_MS 400
 /* Who is sent away asks all others within that, though some are silent. */
 #define INSISTS_MS 30000
 
@@ -96,9 +99,11 @@ upstream_heard(struct upstream *u, uint64_t now_ns)
 }
 
 bool
-upstream_is_silent(const struct upstream *u, uint64_t now_ns)
+upstream_is_silent(const struct upstream *u, bool reached, uint64_t now_ns)
 {
-	return u->host != 0 && now_ns - u->heard_ns > LIMIT_FEED_SILENT_MS * NS_PER_MS;
+	uint64_t ms = reached || u->n_rounds > 0 ? LIMIT_FEED_SILENT_MS : REACHED_MS;
+
+	return u->host != 0 && now_ns - u->heard_ns > ms * NS_PER_MS;
 }
 
 unsigned

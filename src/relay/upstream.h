@@ -59,7 +59,8 @@ struct upstream_away {
 uint64_t upstream_next(struct upstream *, const struct upstream_host *, unsigned n,
     uint64_t now_ns, uint32_t random);
 void upstream_heard(struct upstream *, uint64_t now_ns); /* it feeds this host */
-bool upstream_is_silent(const struct upstream *, uint64_t now_ns);
+/* It isn't reached, or says nothing, for too long. */
+bool upstream_is_silent(const struct upstream *, bool reached, uint64_t now_ns);
 /* So many it feeds at most; has it more, as when it leads now, one after the other is to
  * find another host. */
 unsigned upstream_most(const struct upstream_place *);

@@ -31,9 +31,6 @@ create_op(const struct op *op)
 	return op->change.attr.size > 0 ? HELPER_CREATE : HELPER_CREATE_EMPTY;
 }
 
-/*
- * Sends a queued change to the helper, or finds that there is nothing to tell.
- */
 enum begun
 replay_begin(struct replay *r, struct store_txn *t, struct op *op)
 {

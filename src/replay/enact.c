@@ -13,7 +13,6 @@
 #include "base/log.h"
 #include "base/metric.h"
 #include "replay/replay_internal.h"
-#include "tree/tree.h"
 
 /* How often an operation is tried where the helper has died of something: nothing
  * has crossed then. */

@@ -19,7 +19,7 @@ struct merge {
 };
 
 static struct merge *
-find(const struct replay *r, uint64_t ino)
+find_merge(const struct replay *r, uint64_t ino)
 {
 	struct merge *m;
 
@@ -28,9 +28,9 @@ find(const struct replay *r, uint64_t ino)
 }
 
 static struct merge *
-get(struct replay *r, uint64_t ino)
+get_merge(struct replay *r, uint64_t ino)
 {
-	struct merge *m = find(r, ino);
+	struct merge *m = find_merge(r, ino);
 
 	if (m != NULL)
 		return m;
@@ -57,7 +57,7 @@ drop_unused(struct replay *r, struct merge *m)
 void
 merge_into(struct replay *r, struct op *op)
 {
-	struct merge *m = get(r, op->change.node);
+	struct merge *m = get_merge(r, op->change.node);
 
 	if (m->newest != NULL) {
 		m->newest->superseded = true;
@@ -75,12 +75,12 @@ merge_is_silent(struct replay *r, const struct op *op)
 	struct merge *m;
 
 	if (!op->superseded || node->paged) { /* the pages go by an event */
-		m = find(r, op->change.node);
+		m = find_merge(r, op->change.node);
 		if (m != NULL)
 			m->silent_ns = 0;
 		return false;
 	}
-	m = get(r, op->change.node);
+	m = get_merge(r, op->change.node);
 	if (m->silent_ns == 0)
 		m->silent_ns = now;
 	if (now - m->silent_ns < LIMIT_REPLAY_SILENT_MS * NS_PER_MS)
@@ -112,7 +112,7 @@ merge_until(struct replay *r, const struct op *op)
 void
 merge_not(struct replay *r, uint64_t ino)
 {
-	struct merge *m = ino == 0 ? NULL : find(r, ino);
+	struct merge *m = ino == 0 ? NULL : find_merge(r, ino);
 
 	if (m == NULL)
 		return;
@@ -123,7 +123,7 @@ merge_not(struct replay *r, uint64_t ino)
 void
 merge_done(struct replay *r, const struct op *op)
 {
-	struct merge *m = find(r, op->change.node);
+	struct merge *m = find_merge(r, op->change.node);
 
 	if (m == NULL)
 		return;
@@ -138,7 +138,7 @@ merge_done(struct replay *r, const struct op *op)
 void
 merge_carry(struct replay *r, struct carry *c, struct op *op)
 {
-	struct merge *m = find(r, op->change.node);
+	struct merge *m = find_merge(r, op->change.node);
 	bool newest = m != NULL && m->newest == op;
 	uint64_t silent_ns = m != NULL ? m->silent_ns : 0;
 
@@ -146,7 +146,7 @@ merge_carry(struct replay *r, struct carry *c, struct op *op)
 	carry_u64(c, &silent_ns);
 	if (!carry_reads(c) || (!newest && silent_ns == 0))
 		return;
-	m = get(r, op->change.node);
+	m = get_merge(r, op->change.node);
 	m->silent_ns = silent_ns;
 	if (newest)
 		m->newest = op;

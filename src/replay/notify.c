@@ -1,5 +1,5 @@
 /*
- * n.c: notifying watchers of nodes that are outside of the tree.
+ * notify.c: notifying watchers of nodes that are outside of the tree.
  */
 #include "config.h"
 

@@ -14,8 +14,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include <utlist.h>
-
+#include "base/buf.h"
 #include "replay/replay_internal.h"
 #include "tree/tree.h"
 
@@ -30,27 +29,31 @@ struct place {
 	char name[LIMIT_NAME + 1];
 };
 
+/* A name that the kernel is shown otherwise than it is committed. */
+struct mismatch {
+	struct replay *r;
+	struct kview *kv;
+	struct store_txn *t;
+	struct op *op;	      /* whose turn it is */
+	struct place here;    /* that name */
+	uint64_t shown, committed; /* the nodes that have it; 0: none */
+};
+
 enum home { HOME_NONE, HOME_FOUND, HOME_UNREACHABLE };
 
-static bool nobody_sees(struct replay *, struct store_txn *, uint64_t dir,
-    uint64_t k, uint64_t c);
-static enum reconciled replace_name(struct replay *, struct store_txn *,
-    struct op *, uint64_t k, uint64_t c);
-static enum reconciled remove_name(struct replay *, struct store_txn *,
-    struct op *, uint64_t k);
-static enum reconciled empty(struct replay *, struct store_txn *, struct op *,
-    uint64_t dir);
-static enum reconciled make_name(struct replay *, struct store_txn *,
-    struct op *, uint64_t c);
-static enum reconciled stage(struct replay *, struct store_txn *, struct op *,
-    uint64_t node, const struct place *from);
-static enum reconciled take(struct replay *, struct store_txn *, struct op *,
-    uint64_t node, const struct place *from, const struct place *to);
-static void freshen(struct replay *, struct store_txn *, uint64_t node);
-static enum home home_of(struct replay *, struct store_txn *, uint64_t node,
-    struct place *ret);
-static bool is_attached(struct replay *, struct store_txn *, uint64_t dir);
-static void step_move(struct replay *, struct store_txn *, enum change_kind,
+static bool nobody_sees(const struct mismatch *);
+static enum reconciled replace_name(const struct mismatch *);
+static enum reconciled remove_name(const struct mismatch *);
+static enum reconciled empty_dir(const struct mismatch *);
+static enum reconciled make_name(const struct mismatch *);
+static enum reconciled stage_node(const struct mismatch *, uint64_t node,
+    const struct place *from);
+static enum reconciled move_node(const struct mismatch *, uint64_t node,
+    const struct place *from, const struct place *to);
+static void freshen_node(const struct mismatch *, uint64_t node);
+static enum home home_of_shown(const struct mismatch *, struct place *ret);
+static bool is_attached(const struct mismatch *, uint64_t dir);
+static void step_move(const struct mismatch *, enum change_kind,
     const struct place *from, const struct place *to);
 
 enum reconciled
@@ -59,47 +62,48 @@ reconcile_step(struct replay *r, struct store_txn *t, struct op *op)
 	struct kview *kv = r->conf.kview;
 	struct slice name = slice_str(op->change.name);
 	uint64_t dir = op->change.dir;
-	uint64_t k = kview_lookup(kv, t, dir, name);
-	uint64_t c = kview_committed(t, dir, name);
+	struct mismatch m = {.r = r, .kv = kv, .t = t, .op = op, .here.dir = dir,
+	    .shown = kview_lookup(kv, t, dir, name),
+	    .committed = kview_committed(t, dir, name)};
 	const struct knode *node;
 	struct attr parent;
 
-	if (k == c)
+	if (m.shown == m.committed)
 		return RECONCILE_EQUAL;
+	memcpy(m.here.name, op->change.name, sizeof m.here.name);
 	if (op->force && op->goes == 0)
-		op->goes = k;
+		op->goes = m.shown;
 	/* What is committed there now may lead to what others of the changes
 	 * that wait have made: the last one of this name sees to it. */
-	if ((!op->force || k == 0 || k != op->goes) &&
+	if ((!op->force || m.shown == 0 || m.shown != op->goes) &&
 	    kview_is_expected(kv, dir, name))
 		return RECONCILE_EQUAL;
 	if (!kview_attr(kv, t, dir, &parent) || parent.nlink == 0) {
-		kview_set(kv, t, dir, name, c); /* out of anyone's reach */
+		kview_set(kv, t, dir, name, m.committed); /* out of anyone's reach */
 		return RECONCILE_EQUAL;
 	}
 	if (!op->force && kview_equal(kv, t, dir, name))
 		return RECONCILE_EQUAL;
-	if (nobody_sees(r, t, dir, k, c)) {
-		freshen(r, t, c);
-		kview_set(kv, t, dir, name, c);
+	if (nobody_sees(&m)) {
+		freshen_node(&m, m.committed);
+		kview_set(kv, t, dir, name, m.committed);
 		return RECONCILE_EQUAL;
 	}
-	if (!is_attached(r, t, dir) && !tree_node_get(t, dir, &parent)) {
+	if (!is_attached(&m, dir) && !tree_node_get(t, dir, &parent)) {
 		/* It went with the directory that it was in, and never comes back. */
-		kview_set(kv, t, dir, name, c);
+		kview_set(kv, t, dir, name, m.committed);
 		return RECONCILE_EQUAL;
 	}
-	if (op->tries++ >= RECONCILE_TRIES || !is_attached(r, t, dir))
+	if (op->tries++ >= RECONCILE_TRIES || !is_attached(&m, dir))
 		return RECONCILE_LATER;
-	if (k == 0)
-		return make_name(r, t, op, c);
-	node = kview_find(kv, k);
+	if (m.shown == 0)
+		return make_name(&m);
+	node = kview_find(kv, m.shown);
 	if (node != NULL && node->is_deferred) {
 		replay_displace(r, node, dir, op->change.name);
 		return RECONCILE_STEP;
 	}
-	return c == 0 ? remove_name(r, t, op, k)
-		      : replace_name(r, t, op, k, c);
+	return m.committed == 0 ? remove_name(&m) : replace_name(&m);
 }
 
 /*
@@ -141,71 +145,43 @@ replay_displace(struct replay *r, const struct knode *node, uint64_t dir,
  * and somebody may have been where that is.
  */
 static bool
-nobody_sees(struct replay *r, struct store_txn *t, uint64_t dir, uint64_t k,
-    uint64_t c)
+nobody_sees(const struct mismatch *m)
 {
-	struct kview *kv = r->conf.kview;
 	struct attr attr;
 
-	if (kview_reached(kv, dir) || kview_reached(kv, k) ||
-	    kview_reached(kv, c))
+	if (kview_reached(m->kv, m->here.dir) || kview_reached(m->kv, m->shown) ||
+	    kview_reached(m->kv, m->committed))
 		return false;
-	if (c != 0 && kview_attr(kv, t, c, &attr) && S_ISDIR(attr.mode) &&
-	    (kview_has_name(kv, t, c) || kview_is_below(kv, t, dir, c)))
+	if (m->committed != 0 && kview_attr(m->kv, m->t, m->committed, &attr) &&
+	    S_ISDIR(attr.mode) && (kview_has_name(m->kv, m->t, m->committed) ||
+	    kview_is_below(m->kv, m->t, m->here.dir, m->committed)))
 		return false;
-	return k == 0 || !kview_attr(kv, t, k, &attr) ||
-	    !S_ISDIR(attr.mode) ||
-	    (!tree_node_get(t, k, &attr) && kview_empty(kv, t, k));
+	return m->shown == 0 || !kview_attr(m->kv, m->t, m->shown, &attr) ||
+	    !S_ISDIR(attr.mode) || (!tree_node_get(m->t, m->shown, &attr) &&
+	    kview_empty(m->kv, m->t, m->shown));
 }
 
 static bool
-is_attached(struct replay *r, struct store_txn *t, uint64_t dir)
+is_attached(const struct mismatch *m, uint64_t dir)
 {
-	return kview_is_below(r->conf.kview, t, dir, TREE_ROOT) ||
-	    kview_is_below(r->conf.kview, t, dir, KVIEW_STAGE);
-}
-
-struct child_list {
-	char (*names)[LIMIT_NAME + 1];
-	unsigned n, cap;
-};
-
-static void
-collect(void *arg, const char *name, uint64_t ino)
-{
-	struct child_list *l = arg;
-
-	if (l->n == l->cap) {
-		l->cap = l->cap == 0 ? 16 : 2 * l->cap;
-		l->names = realloc(l->names, l->cap * sizeof *l->names);
-		assert(l->names != NULL);
-	}
-	memcpy(l->names[l->n++], name, strlen(name) + 1);
+	return kview_is_below(m->kv, m->t, dir, TREE_ROOT) ||
+	    kview_is_below(m->kv, m->t, dir, KVIEW_STAGE);
 }
 
 static uint64_t
-shown(struct replay *r, struct store_txn *t, const struct place *p)
+shown_at(const struct mismatch *m, const struct place *p)
 {
-	return kview_lookup(r->conf.kview, t, p->dir, slice_str(p->name));
+	return kview_lookup(m->kv, m->t, p->dir, slice_str(p->name));
 }
 
 static uint64_t
-wanted(struct store_txn *t, const struct place *p)
+committed_at(const struct mismatch *m, const struct place *p)
 {
-	return kview_committed(t, p->dir, slice_str(p->name));
+	return kview_committed(m->t, p->dir, slice_str(p->name));
 }
 
 static struct place
-place_of(const struct op *op)
-{
-	struct place p = {.dir = op->change.dir};
-
-	memcpy(p.name, op->change.name, sizeof p.name);
-	return p;
-}
-
-static struct place
-staged(uint64_t node)
+staged_place(uint64_t node)
 {
 	struct place p = {.dir = KVIEW_STAGE};
 
@@ -213,22 +189,19 @@ staged(uint64_t node)
 	return p;
 }
 
-/* Where the kernel has the node; false: nowhere. */
+/* Where the kernel has the node that is to get the name; false: nowhere. */
 static bool
-find(struct replay *r, struct store_txn *t, const struct op *op, uint64_t node,
-    struct place *ret)
+find_committed(const struct mismatch *m, struct place *ret)
 {
-	struct kview *kv = r->conf.kview;
-
-	*ret = staged(node);
-	if (shown(r, t, ret) == node)
+	*ret = staged_place(m->committed);
+	if (shown_at(m, ret) == m->committed)
 		return true;
-	while (kview_name_of(kv, t, node, &ret->dir, ret->name)) {
-		if (is_attached(r, t, ret->dir))
+	while (kview_name_of(m->kv, m->t, m->committed, &ret->dir, ret->name)) {
+		if (is_attached(m, ret->dir))
 			return true;
 		/* In what is not made yet: no kernel has it. */
-		kview_set(kv, t, ret->dir, slice_str(ret->name), 0);
-		replay_push_reconcile(r, op->rev, ret->dir, ret->name, false,
+		kview_set(m->kv, m->t, ret->dir, slice_str(ret->name), 0);
+		replay_push_reconcile(m->r, m->op->rev, ret->dir, ret->name, false,
 		    false);
 	}
 	return false;
@@ -237,28 +210,27 @@ find(struct replay *r, struct store_txn *t, const struct op *op, uint64_t node,
 /* That name first; ours is looked at again then.  Where we are catching up both
  * have the same turn. */
 static enum reconciled
-after(struct replay *r, const struct op *op, const struct place *p)
+reconcile_before(const struct mismatch *m, const struct place *p)
 {
-	struct kview *kv = r->conf.kview;
 	struct slice name = slice_str(p->name);
-	bool lags = kview_lags(kv, p->dir, name);
+	bool lags = kview_lags(m->kv, p->dir, name);
 
-	return (lags || !kview_is_expected(kv, p->dir, name)) &&
-		replay_reconcile_first(r, op->rev, p->dir, p->name, lags)
+	return (lags || !kview_is_expected(m->kv, p->dir, name)) &&
+		replay_reconcile_first(m->r, m->op->rev, p->dir, p->name, lags)
 	    ? RECONCILE_STEP
 	    : RECONCILE_LATER;
 }
 
-/* Nothing is lost when that name of it is. */
+/* Nothing is lost when the node that is shown loses this name. */
 static bool
-may_go(struct replay *r, struct store_txn *t, uint64_t node,
-    const struct place *p)
+may_lose_name(const struct mismatch *m)
 {
 	struct place other;
 	struct attr attr;
 
-	return !tree_node_get(t, node, &attr) || kview_other_name(r->conf.kview,
-	    t, node, p->dir, slice_str(p->name), &other.dir, other.name);
+	return !tree_node_get(m->t, m->shown, &attr) ||
+	    kview_other_name(m->kv, m->t, m->shown, m->here.dir,
+		slice_str(m->here.name), &other.dir, other.name);
 }
 
 /*
@@ -267,134 +239,139 @@ may_go(struct replay *r, struct store_txn *t, uint64_t node,
  * new node comes there when it is whole.
  */
 static enum reconciled
-replace_name(struct replay *r, struct store_txn *t, struct op *op, uint64_t k,
-    uint64_t c)
+replace_name(const struct mismatch *m)
 {
-	struct kview *kv = r->conf.kview;
-	struct place here = place_of(op), from;
+	const struct place *here = &m->here;
 	struct attr old, new;
+	struct place from;
 	bool found, over;
 
-	if (!kview_attr(kv, t, k, &old) || !tree_node_get(t, c, &new))
+	if (!kview_attr(m->kv, m->t, m->shown, &old) ||
+	    !tree_node_get(m->t, m->committed, &new))
 		return RECONCILE_LATER;
-	if (kview_is_below(kv, t, here.dir, c) ||
-	    kview_is_below(kv, t, here.dir, k))
+	if (kview_is_below(m->kv, m->t, here->dir, m->committed) ||
+	    kview_is_below(m->kv, m->t, here->dir, m->shown))
 		return RECONCILE_LATER; /* what is between moves out */
-	found = find(r, t, op, c, &from);
-	if (found && from.dir != KVIEW_STAGE && wanted(t, &from) == k) {
+	found = find_committed(m, &from);
+	if (found && from.dir != KVIEW_STAGE && committed_at(m, &from) == m->shown) {
 		/* So has somebody elsewhere. */
-		step_move(r, t, CHANGE_EXCHANGE, &here, &from);
+		step_move(m, CHANGE_EXCHANGE, here, &from);
 		return RECONCILE_STEP;
 	}
-	over = !S_ISDIR(old.mode) && !S_ISDIR(new.mode) &&
-	    may_go(r, t, k, &here);
+	over = !S_ISDIR(old.mode) && !S_ISDIR(new.mode) && may_lose_name(m);
 	if (!found || (from.dir != KVIEW_STAGE &&
-	    (!over || wanted(t, &from) != 0)))
-		return stage(r, t, op, c, found ? &from : NULL);
-	step_move(r, t, over ? CHANGE_RENAME : CHANGE_EXCHANGE,
-	    over ? &from : &here, over ? &here : &from);
+	    (!over || committed_at(m, &from) != 0)))
+		return stage_node(m, m->committed, found ? &from : NULL);
+	step_move(m, over ? CHANGE_RENAME : CHANGE_EXCHANGE, over ? &from : here,
+	    over ? here : &from);
 	return RECONCILE_STEP;
 }
 
 /* A node is shown under the name, and nothing is committed there. */
 static enum reconciled
-remove_name(struct replay *r, struct store_txn *t, struct op *op, uint64_t k)
+remove_name(const struct mismatch *m)
 {
-	struct kview *kv = r->conf.kview;
-	struct change step = {.kind = CHANGE_UNLINK, .dir = op->change.dir,
-	    .node = k};
-	struct place here = place_of(op), home;
+	struct change step = {.kind = CHANGE_UNLINK, .dir = m->here.dir,
+	    .node = m->shown};
 	struct attr attr = {0}, c;
 	const struct knode *there;
+	struct place home;
 
-	switch (home_of(r, t, k, &home)) {
+	switch (home_of_shown(m, &home)) {
 	case HOME_FOUND:
-		if (kview_is_expected(kv, home.dir, slice_str(home.name)))
+		if (kview_is_expected(m->kv, home.dir, slice_str(home.name)))
 			return RECONCILE_LATER;
-		there = kview_find(kv, shown(r, t, &home));
+		there = kview_find(m->kv, shown_at(m, &home));
 		if (there != NULL && !kview_is_ghost(there))
-			return after(r, op, &home);
+			return reconcile_before(m, &home);
 		if (there != NULL)
-			replay_displace(r, there, home.dir, home.name);
+			replay_displace(m->r, there, home.dir, home.name);
 		else
-			step_move(r, t, CHANGE_RENAME, &here, &home);
+			step_move(m, CHANGE_RENAME, &m->here, &home);
 		return RECONCILE_STEP;
 	case HOME_UNREACHABLE:
 		/* Its new parent is on its way into the view, most likely. */
-		if (op->rounds < PATIENCE || here.dir == KVIEW_STAGE)
+		if (m->op->rounds < PATIENCE || m->here.dir == KVIEW_STAGE)
 			return RECONCILE_LATER;
-		return stage(r, t, op, k, &here);
+		return stage_node(m, m->shown, &m->here);
 	case HOME_NONE:
 		break;
 	}
-	memcpy(step.name, op->change.name, sizeof step.name);
-	if (kview_attr(kv, t, k, &attr) && !tree_node_get(t, k, &c)) {
+	memcpy(step.name, m->here.name, sizeof step.name);
+	if (kview_attr(m->kv, m->t, m->shown, &attr) &&
+	    !tree_node_get(m->t, m->shown, &c)) {
 		step.attr = attr;
 		step.attr.nlink = 0;
 	}
-	if (!S_ISDIR(attr.mode)) {
-		replay_send(r, &step, HELPER_UNLINK, step.dir, step.name, 0,
-		    "", false);
-		return RECONCILE_STEP;
-	}
-	if (!kview_empty(kv, t, k))
-		return empty(r, t, op, k);
-	step.kind = CHANGE_RMDIR;
-	replay_send(r, &step, HELPER_RMDIR, step.dir, step.name, 0, "", false);
+	if (S_ISDIR(attr.mode) && !kview_empty(m->kv, m->t, m->shown))
+		return empty_dir(m);
+	if (S_ISDIR(attr.mode))
+		step.kind = CHANGE_RMDIR;
+	replay_send(m->r, &step, S_ISDIR(attr.mode) ? HELPER_RMDIR : HELPER_UNLINK,
+	    step.dir, step.name, 0, "", false);
 	return RECONCILE_STEP;
+}
+
+/* Each with its NUL. */
+static void
+collect_name(void *names, const char *name, uint64_t ino)
+{
+	buf_raw(names, name, strlen(name) + 1);
 }
 
 /* What is in a directory goes before it. */
 static enum reconciled
-empty(struct replay *r, struct store_txn *t, struct op *op, uint64_t dir)
+empty_dir(const struct mismatch *m)
 {
-	struct child_list l = {0};
 	enum reconciled how = RECONCILE_STEP;
+	const char *name;
+	struct buf names;
 
-	kview_each(r->conf.kview, t, dir, collect, &l);
-	for (unsigned i = 0; i < l.n; i++)
-		if (!op->opened)
-			replay_push_reconcile(r, op->rev, dir, l.names[i],
-			    true, true);
-		else if (!replay_reconcile_first(r, op->rev, dir, l.names[i],
-		    true))
+	buf_init(&names, SIZE_MAX);
+	kview_each(m->kv, m->t, m->shown, collect_name, &names);
+	assert(buf_error(&names) == 0);
+	for (size_t at = 0; at < names.len; at += strlen(name) + 1) {
+		name = (char *)names.ptr + at;
+		if (!m->op->opened)
+			replay_push_reconcile(m->r, m->op->rev, m->shown, name, true,
+			    true);
+		else if (!replay_reconcile_first(m->r, m->op->rev, m->shown, name, true))
 			how = RECONCILE_LATER;
-	op->opened = true;
-	free(l.names);
+	}
+	m->op->opened = true;
+	buf_fini(&names);
 	return how;
 }
 
 /* A node is committed under a name that is shown as free. */
 static enum reconciled
-make_name(struct replay *r, struct store_txn *t, struct op *op, uint64_t c)
+make_name(const struct mismatch *m)
 {
-	struct kview *kv = r->conf.kview;
 	enum helper_op how = HELPER_MKNOD;
-	struct place here = place_of(op), from;
-	struct change step = {.dir = here.dir, .node = c};
-	struct attr attr;
+	struct change step = {.kind = CHANGE_CREATE, .dir = m->here.dir,
+	    .node = m->committed};
+	struct place from;
 
-	if (!tree_node_get(t, c, &attr))
+	if (!tree_node_get(m->t, m->committed, &step.attr))
 		return RECONCILE_LATER;
-	if (find(r, t, op, c, &from)) {
-		if (S_ISDIR(attr.mode) && kview_is_below(kv, t, here.dir, c))
+	if (find_committed(m, &from)) {
+		if (S_ISDIR(step.attr.mode) &&
+		    kview_is_below(m->kv, m->t, m->here.dir, m->committed))
 			return RECONCILE_LATER; /* what is between moves out */
-		return take(r, t, op, c, &from, &here);
+		return move_node(m, m->committed, &from, &m->here);
 	}
-	memcpy(step.name, here.name, sizeof step.name);
-	step.attr = attr;
-	step.kind = CHANGE_CREATE;
-	if (S_ISDIR(attr.mode)) {
+	memcpy(step.name, m->here.name, sizeof step.name);
+	if (S_ISDIR(step.attr.mode)) {
 		step.kind = CHANGE_MKDIR;
 		how = HELPER_MKDIR;
-	} else if (S_ISLNK(attr.mode)) {
+	} else if (S_ISLNK(step.attr.mode)) {
 		step.kind = CHANGE_SYMLINK;
 		how = HELPER_SYMLINK;
-	} else if (attr.size > 0) {
+	} else if (step.attr.size > 0) {
 		how = HELPER_CREATE;
 	}
-	kview_lag_made(kv, c);
-	replay_send(r, &step, how, step.dir, step.name, 0, "", false);
+	kview_lag_made(m->kv, m->committed);
+	replay_send(m->r, &step, how, step.dir, step.name, 0, "", false);
 	return RECONCILE_STEP;
 }
 
@@ -403,74 +380,70 @@ make_name(struct replay *r, struct store_txn *t, struct op *op, uint64_t c)
  * shown nowhere: it comes there as it is, the kernel finds it when it is moved on.
  */
 static enum reconciled
-stage(struct replay *r, struct store_txn *t, struct op *op, uint64_t node,
-    const struct place *from)
+stage_node(const struct mismatch *m, uint64_t node, const struct place *from)
 {
-	struct place to = staged(node);
+	struct place to = staged_place(node);
 
-	if (shown(r, t, &to) != 0) /* left there by others: it goes home */
-		return after(r, op, &to);
-	replay_push_reconcile(r, op->rev, to.dir, to.name, true, false);
+	if (shown_at(m, &to) != 0) /* left there by others: it goes home */
+		return reconcile_before(m, &to);
+	replay_push_reconcile(m->r, m->op->rev, to.dir, to.name, true, false);
 	if (from != NULL)
-		return take(r, t, op, node, from, &to);
-	kview_set(r->conf.kview, t, to.dir, slice_str(to.name), node);
+		return move_node(m, node, from, &to);
+	kview_set(m->kv, m->t, to.dir, slice_str(to.name), node);
 	return RECONCILE_STEP;
 }
 
 /* The node leaves a name that is to be free, and keeps one that isn't until that
  * is replaced, too. */
 static enum reconciled
-take(struct replay *r, struct store_txn *t, struct op *op, uint64_t node,
-    const struct place *from, const struct place *to)
+move_node(const struct mismatch *m, uint64_t node, const struct place *from,
+    const struct place *to)
 {
-	uint64_t next = wanted(t, from);
+	uint64_t next = committed_at(m, from);
 	struct attr attr = {0};
 
-	kview_attr(r->conf.kview, t, node, &attr);
+	kview_attr(m->kv, m->t, node, &attr);
 	if (next != 0 && next != node && S_ISDIR(attr.mode) &&
-	    op->rounds < PATIENCE && op->tries < RECONCILE_TRIES / 2)
-		return after(r, op, from);
-	step_move(r, t, next != 0 && !S_ISDIR(attr.mode) ? CHANGE_LINK
-							 : CHANGE_RENAME,
+	    m->op->rounds < PATIENCE && m->op->tries < RECONCILE_TRIES / 2)
+		return reconcile_before(m, from);
+	step_move(m, next != 0 && !S_ISDIR(attr.mode) ? CHANGE_LINK : CHANGE_RENAME,
 	    from, to);
 	return RECONCILE_STEP;
 }
 
 /* Who finds it in its new place finds what it has there. */
 static void
-freshen(struct replay *r, struct store_txn *t, uint64_t node)
+freshen_node(const struct mismatch *m, uint64_t node)
 {
-	const struct knode *known = kview_find(r->conf.kview, node);
+	const struct knode *known = kview_find(m->kv, node);
 	struct change step = {.kind = CHANGE_CONTENT, .node = node};
 
 	if (known == NULL || !known->own_attr || known->is_deferred ||
-	    !tree_node_get(t, node, &step.attr) ||
+	    !tree_node_get(m->t, node, &step.attr) ||
 	    step.attr.attr_rev <= known->attr.attr_rev)
 		return;
-	kview_move(r->conf.kview, t, &step);
-	if (kview_known(r->conf.kview, node))
-		kview_invalidate(r->conf.kview, node);
+	kview_move(m->kv, m->t, &step);
+	if (kview_known(m->kv, node))
+		kview_invalidate(m->kv, node);
 }
 
 /* Where the node is committed and not shown: it can be moved there. */
 static enum home
-home_of(struct replay *r, struct store_txn *t, uint64_t node,
-    struct place *ret)
+home_of_shown(const struct mismatch *m, struct place *ret)
 {
-	struct kview *kv = r->conf.kview;
 	struct slice name = SLICE_EMPTY;
 	enum home answer = HOME_NONE;
 	uint64_t dir = 0;
 	struct attr attr;
 
-	while (tree_backlink_next(t, node, dir, name, &dir, &name)) {
-		if (kview_lookup(kv, t, dir, name) == node)
+	while (tree_backlink_next(m->t, m->shown, dir, name, &dir, &name)) {
+		if (kview_lookup(m->kv, m->t, dir, name) == m->shown)
 			continue;
 		/* A directory the kernel cannot reach yet is no home, nor is
 		 * one that is still below it. */
-		if (!kview_attr(kv, t, dir, &attr) || attr.nlink == 0 ||
-		    !is_attached(r, t, dir) ||
-		    kview_is_below(kv, t, dir, node)) {
+		if (!kview_attr(m->kv, m->t, dir, &attr) || attr.nlink == 0 ||
+		    !is_attached(m, dir) ||
+		    kview_is_below(m->kv, m->t, dir, m->shown)) {
 			answer = HOME_UNREACHABLE;
 			continue;
 		}
@@ -484,20 +457,18 @@ home_of(struct replay *r, struct store_txn *t, uint64_t node,
 
 /* Renames, exchanges or links within the view. */
 static void
-step_move(struct replay *r, struct store_txn *t, enum change_kind kind,
-    const struct place *from, const struct place *to)
+step_move(const struct mismatch *m, enum change_kind kind, const struct place *from,
+    const struct place *to)
 {
-	struct kview *kv = r->conf.kview;
-	struct change step = {.kind = kind};
+	struct change step = {.kind = kind, .node = shown_at(m, from)};
 	struct attr c;
 
-	step.node = shown(r, t, from);
-	freshen(r, t, step.node);
-	kview_attr(kv, t, step.node, &step.attr);
+	freshen_node(m, step.node);
+	kview_attr(m->kv, m->t, step.node, &step.attr);
 	if (kind == CHANGE_LINK) {
 		step.dir = to->dir;
 		memcpy(step.name, to->name, sizeof step.name);
-		replay_send(r, &step, HELPER_LINK, from->dir, from->name,
+		replay_send(m->r, &step, HELPER_LINK, from->dir, from->name,
 		    to->dir, to->name, false);
 		return;
 	}
@@ -505,15 +476,15 @@ step_move(struct replay *r, struct store_txn *t, enum change_kind kind,
 	step.dir2 = to->dir;
 	memcpy(step.name, from->name, sizeof step.name);
 	memcpy(step.name2, to->name, sizeof step.name2);
-	step.node2 = shown(r, t, to);
+	step.node2 = shown_at(m, to);
 	if (kind == CHANGE_EXCHANGE) {
-		freshen(r, t, step.node2);
-		kview_attr(kv, t, step.node2, &step.attr2);
-	} else if (step.node2 != 0 && !tree_node_get(t, step.node2, &c)) {
-		kview_attr(kv, t, step.node2, &step.attr2);
+		freshen_node(m, step.node2);
+		kview_attr(m->kv, m->t, step.node2, &step.attr2);
+	} else if (step.node2 != 0 && !tree_node_get(m->t, step.node2, &c)) {
+		kview_attr(m->kv, m->t, step.node2, &step.attr2);
 		step.attr2.nlink = 0;
 	}
-	replay_send(r, &step,
+	replay_send(m->r, &step,
 	    kind == CHANGE_EXCHANGE ? HELPER_EXCHANGE : HELPER_RENAME,
 	    from->dir, from->name, to->dir, to->name, false);
 }

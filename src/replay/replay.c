@@ -6,10 +6,8 @@
 #include "replay/replay.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include <utlist.h>
 
@@ -25,19 +23,18 @@
 #define RECONCILE_PAUSE_MS 5
 
 static bool has_room(const struct replay *);
-static void lag(struct replay *, const struct change *);
-static bool show(struct replay *);
+static void lag_behind(struct replay *, const struct change *);
+static bool show_content(struct replay *);
 static bool catch_up(struct replay *);
 static void reconcile(struct replay *, struct store_txn *, struct op *);
 static void content_moved(struct replay *, const struct change *);
-static struct op *first(struct replay *);
-static bool put_off(const struct op *);
+static struct op *first_op(struct replay *);
 static uint64_t delayed_until(const struct op *);
-static bool delayed(struct replay *, struct op *, bool idle);
+static bool delay_op(struct replay *, struct op *, bool idle);
 static void on_delay(uv_timer_t *);
 static void cursor_update(struct replay *);
 static void take_out(struct replay *, struct op *);
-static void pop(struct replay *, struct op *);
+static void pop_op(struct replay *, struct op *);
 
 int
 replay_open(const struct replay_conf *conf, struct replay **ret)
@@ -125,7 +122,7 @@ replay_push(struct replay *r, const struct change *change, bool has_content)
 	if (r->behind_rev == 0)
 		log_info("replay: %u changes wait, later ones by what they "
 			 "touch", r->n_queued);
-	lag(r, change);
+	lag_behind(r, change);
 }
 
 void
@@ -136,11 +133,11 @@ replay_jump(struct replay *r, const struct change *change)
 	    leads_to(r, change->dir))
 		return;
 	merge_not(r, change->node);
-	lag(r, change);
+	lag_behind(r, change);
 }
 
 static void
-lag(struct replay *r, const struct change *change)
+lag_behind(struct replay *r, const struct change *change)
 {
 	struct store_txn *t;
 
@@ -161,41 +158,38 @@ has_room(const struct replay *r)
 	return r->halting || r->n_queued < (few > 0 ? few : LIMIT_REPLAY_QUEUE);
 }
 
-static uint64_t
-waits_since(const struct replay *r)
-{
-	return r->behind_ns != 0 ? r->behind_ns : clock_now_ns();
-}
-
-/* The change is expected already. */
-void
-replay_add(struct replay *r, const struct change *change, bool has_content)
+static struct op *
+new_op(struct replay *r, enum op_kind kind, uint64_t rev)
 {
 	struct op *op = calloc(1, sizeof *op);
 
 	assert(op != NULL);
-	op->kind = OP_CHANGE;
-	op->rev = change->rev;
-	op->queued_ns = waits_since(r);
+	op->kind = kind;
+	op->rev = rev;
+	op->queued_ns = r->behind_ns != 0 ? r->behind_ns : clock_now_ns();
+	r->n_queued++;
+	r->n_in_vain = 0;
+	return op;
+}
+
+void
+replay_add(struct replay *r, const struct change *change, bool has_content)
+{
+	struct op *op = new_op(r, OP_CHANGE, change->rev);
+
 	op->change = *change;
 	op->has_content = has_content;
 	if (change->kind == CHANGE_CONTENT && change->old.ino != 0)
 		merge_into(r, op);
 	DL_APPEND(r->queue, op);
-	r->n_queued++;
-	r->n_in_vain = 0;
 }
 
 void
 replay_push_reconcile(struct replay *r, uint64_t rev, uint64_t dir,
     const char *name, bool force, bool at_head)
 {
-	struct op *op = calloc(1, sizeof *op);
+	struct op *op = new_op(r, OP_RECONCILE, rev);
 
-	assert(op != NULL);
-	op->kind = OP_RECONCILE;
-	op->rev = rev;
-	op->queued_ns = waits_since(r);
 	op->change.dir = dir;
 	op->force = force;
 	memcpy(op->change.name, name, strlen(name) + 1);
@@ -203,8 +197,6 @@ replay_push_reconcile(struct replay *r, uint64_t rev, uint64_t dir,
 		DL_PREPEND(r->queue, op);
 	else
 		DL_APPEND(r->queue, op);
-	r->n_queued++;
-	r->n_in_vain = 0;
 }
 
 bool
@@ -258,12 +250,13 @@ replay_pump(struct replay *r)
 			uv_timer_start(&r->delay, on_delay, 0, 0);
 			break;
 		}
-		if (show(r))
+		if (show_content(r))
 			continue;
 		if (r->in_flight)
 			break;
-		op = first(r);
-		idle = op == NULL || put_off(op) || r->n_in_vain >= r->n_queued;
+		op = first_op(r);
+		idle = op == NULL || r->n_in_vain >= r->n_queued ||
+		    (op->not_before_ns != 0 && op->not_before_ns > clock_now_ns());
 		if (idle && catch_up(r))
 			continue;
 		if (r->notifications != NULL && helper_ready(r) &&
@@ -271,7 +264,7 @@ replay_pump(struct replay *r)
 			notification_begin(r);
 			break;
 		}
-		if (op == NULL || !helper_ready(r) || delayed(r, op, idle))
+		if (op == NULL || !helper_ready(r) || delay_op(r, op, idle))
 			break;
 		wait = readers_wait(r, op);
 		if (wait == REPLAY_LATER)
@@ -298,7 +291,7 @@ replay_pump(struct replay *r)
  * they go by the helper's open.
  */
 static bool
-show(struct replay *r)
+show_content(struct replay *r)
 {
 	struct kview *kv = r->conf.kview;
 	struct op *op = r->queue;
@@ -361,7 +354,7 @@ catch_up(struct replay *r)
 			kview_expect(kv, &c);
 			replay_add(r, &c, false);
 		}
-		kview_lag_settle(kv, t, c.node);
+		kview_settle_attr(kv, t, c.node);
 		if (how == LAG_SELF && kview_known(kv, c.node))
 			kview_invalidate(kv, c.node);
 	}
@@ -404,12 +397,6 @@ replay_oldest_ns(const struct replay *r)
 	return op == NULL ? r->behind_ns : op->queued_ns;
 }
 
-pid_t
-replay_pid(const struct replay *r)
-{
-	return helper_pid(r);
-}
-
 /*
  * One step towards what is committed, or a pause: where a local request is in the
  * way the helper would only spin.
@@ -422,7 +409,7 @@ reconcile(struct replay *r, struct store_txn *t, struct op *op)
 	r->n_in_vain = 0;
 	switch (reconcile_step(r, t, op)) {
 	case RECONCILE_EQUAL:
-		pop(r, op);
+		pop_op(r, op);
 		break;
 	case RECONCILE_STEP:
 		break;
@@ -454,7 +441,6 @@ content_moved(struct replay *r, const struct change *c)
 	r->wakes = true;
 }
 
-/* The kernel has been told, or need not be: nothing more comes of it. */
 void
 replay_finish(struct replay *r, struct store_txn *t, struct op *op)
 {
@@ -464,7 +450,7 @@ replay_finish(struct replay *r, struct store_txn *t, struct op *op)
 	if (!op->shown)
 		content_moved(r, &op->change);
 	r->wakes |= op->shown; /* who waits for events */
-	pop(r, op);
+	pop_op(r, op);
 }
 
 /*
@@ -493,14 +479,14 @@ replay_cross(struct replay *r, struct store_txn *t, struct op *op)
 	}
 	uint64_t nodes[] = {c->node, c->node2, c->dir, c->dir2};
 	for (unsigned i = 0; i < 4; i++)
-		if (nodes[i] != 0 && kview_known(r->conf.kview, nodes[i]))
+		if (kview_known(r->conf.kview, nodes[i]))
 			kview_invalidate(r->conf.kview, nodes[i]);
 	free(op);
 }
 
 /* The oldest operation; those put off let the others pass. */
 static struct op *
-first(struct replay *r)
+first_op(struct replay *r)
 {
 	struct op *op = r->queue;
 	uint64_t now = 0;
@@ -521,12 +507,6 @@ first(struct replay *r)
 	return op;
 }
 
-static bool
-put_off(const struct op *op)
-{
-	return op->not_before_ns != 0 && op->not_before_ns > clock_now_ns();
-}
-
 static uint64_t
 delayed_until(const struct op *op)
 {
@@ -539,7 +519,7 @@ delayed_until(const struct op *op)
 
 /* idle: nothing has come of any of them, though their time may have. */
 static bool
-delayed(struct replay *r, struct op *op, bool idle)
+delay_op(struct replay *r, struct op *op, bool idle)
 {
 	uint64_t until = op->shown ? merge_until(r, op) : delayed_until(op), now;
 
@@ -590,7 +570,7 @@ take_out(struct replay *r, struct op *op)
 }
 
 static void
-pop(struct replay *r, struct op *op)
+pop_op(struct replay *r, struct op *op)
 {
 	take_out(r, op);
 	free(op);

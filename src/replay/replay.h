@@ -19,7 +19,7 @@
 #include <uv.h>
 
 #include "engine/engine.h"
-#include "kernel/kview.h"
+#include "kview/kview.h"
 #include "replay/protocol.h"
 
 struct replay;

@@ -18,7 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "kernel/kview.h"
+#include "kview/kview.h"
 #include "replay/protocol.h"
 
 /* A file handle as fuse_encode_fh() makes it: fs/fuse/inode.c. */
@@ -28,12 +28,16 @@ struct fuse_handle {
 };
 #define FUSE_HANDLE_TYPE 0x81
 
+/* How a file is opened whose content has changed. */
+#define REWRITE (O_WRONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC)
+
+static const struct timespec modified[2] = {{0, UTIME_OMIT}, {0, UTIME_NOW}};
 static int root_fd, stage_fd = -1;
 
 static int enact(const struct helper_request *, uint32_t *step);
 static int enact_content(int dir, const char *name, uint32_t *step);
 static int enact_shown(int dir, const char *name, uint32_t *step);
-static int open_dir(uint64_t ino);
+static int open_node_dir(uint64_t ino);
 
 int
 replay_child(void)
@@ -71,7 +75,6 @@ enact_one(const struct helper_request *r, int d, int d2, uint32_t *step)
 {
 	static const struct timespec
 	    both[2] = {{0, UTIME_NOW}, {0, UTIME_NOW}},
-	    modified[2] = {{0, UTIME_OMIT}, {0, UTIME_NOW}},
 	    accessed[2] = {{0, UTIME_NOW}, {0, UTIME_OMIT}};
 	int fd;
 
@@ -87,8 +90,7 @@ enact_one(const struct helper_request *r, int d, int d2, uint32_t *step)
 		if (mknodat(d, r->name, S_IFREG | (r->mode & 07777), 0) != 0)
 			return -1;
 		*step = 1;
-		fd = openat(d, r->name,
-		    O_WRONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
+		fd = openat(d, r->name, REWRITE);
 		if (fd >= 0)
 			close(fd);
 		return 0;
@@ -132,11 +134,11 @@ enact(const struct helper_request *r, uint32_t *step)
 
 	if (r->op == HELPER_NOTIFY || r->op == HELPER_NOTIFY_DIR)
 		return enact_one(r, root_fd, -1, step) != 0 ? -errno : 0;
-	d = r->name[0] == '\0' ? root_fd : open_dir(r->dir);
+	d = r->name[0] == '\0' ? root_fd : open_node_dir(r->dir);
 	if (d < 0)
 		return -errno;
 	if (r->name2[0] != '\0') {
-		d2 = open_dir(r->dir2);
+		d2 = open_node_dir(r->dir2);
 		if (d2 < 0)
 			err = -errno;
 	}
@@ -161,11 +163,9 @@ enact(const struct helper_request *r, uint32_t *step)
 static int
 enact_content(int d, const char *name, uint32_t *step)
 {
-	static const struct timespec
-	    modified[2] = {{0, UTIME_OMIT}, {0, UTIME_NOW}};
 	int fd, err;
 
-	fd = openat(d, name, O_WRONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
+	fd = openat(d, name, REWRITE);
 	if (fd < 0 && (errno == EAGAIN || errno == ETXTBSY))
 		return utimensat(d, name, modified, AT_SYMLINK_NOFOLLOW);
 	if (fd < 0)
@@ -183,21 +183,19 @@ enact_content(int d, const char *name, uint32_t *step)
 static int
 enact_shown(int d, const char *name, uint32_t *step)
 {
-	static const struct timespec
-	    modified[2] = {{0, UTIME_OMIT}, {0, UTIME_NOW}};
 	int fd;
 
 	if (utimensat(d, name, modified, AT_SYMLINK_NOFOLLOW) != 0)
 		return -1;
 	*step += 1;
-	fd = openat(d, name, O_WRONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
+	fd = openat(d, name, REWRITE);
 	if (fd >= 0)
 		close(fd);
 	return 0;
 }
 
 static int
-open_dir(uint64_t ino)
+open_node_dir(uint64_t ino)
 {
 	struct fuse_handle h = {
 	    .head = {.handle_bytes = 12, .handle_type = FUSE_HANDLE_TYPE},

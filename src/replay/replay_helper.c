@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "base/busy.h"
-#include "base/clock.h"
 #include "base/log.h"
 #include "replay/replay_internal.h"
 
@@ -34,7 +33,7 @@ static void on_exit_of_helper(uv_process_t *, int64_t status, int sig);
 static void on_restart(uv_timer_t *);
 
 static int
-spawn(struct replay *r)
+spawn_helper(struct replay *r)
 {
 	struct helper *h = r->helper;
 	uv_stdio_container_t stdio[5];
@@ -85,7 +84,7 @@ helper_start(struct replay *r)
 	r->helper = h;
 	uv_timer_init(r->conf.loop, &h->restart);
 	h->restart.data = r;
-	err = spawn(r);
+	err = spawn_helper(r);
 	if (err != 0)
 		log_error("replay: cannot start the helper: %s",
 		    strerror(-err));
@@ -99,7 +98,7 @@ helper_ready(const struct replay *r)
 }
 
 pid_t
-helper_pid(const struct replay *r)
+replay_pid(const struct replay *r)
 {
 	return r->helper != NULL && r->helper->alive ? r->helper->process.pid
 						     : 0;
@@ -118,7 +117,7 @@ helper_send(struct replay *r, const struct helper_request *req)
 }
 
 static void
-drain(struct replay *r)
+drain_answers(struct replay *r)
 {
 	struct helper *h = r->helper;
 	struct helper_answer answer;
@@ -138,7 +137,7 @@ on_readable(uv_poll_t *poll, int status, int events)
 	struct replay *r = poll->data;
 
 	busy("replaying changes");
-	drain(r);
+	drain_answers(r);
 	replay_pump(r);
 }
 
@@ -161,7 +160,7 @@ on_exit_of_helper(uv_process_t *process, int64_t status, int sig)
 	struct replay *r = process->data;
 	struct helper *h = r->helper;
 
-	drain(r);
+	drain_answers(r);
 	h->alive = h->ready = false;
 	uv_poll_stop(&h->poll);
 	uv_close((uv_handle_t *)&h->poll, on_poll_closed);
@@ -174,7 +173,7 @@ on_exit_of_helper(uv_process_t *process, int64_t status, int sig)
 }
 
 static void
-on_stopped(uv_handle_t *handle)
+on_helper_closed(uv_handle_t *handle)
 {
 	struct replay *r = handle->data;
 	struct helper *h = r->helper;
@@ -191,12 +190,12 @@ on_restart(uv_timer_t *timer)
 	struct replay *r = timer->data;
 
 	if (r->stopping) {
-		uv_close((uv_handle_t *)timer, on_stopped);
+		uv_close((uv_handle_t *)timer, on_helper_closed);
 		return;
 	}
 	if (r->in_flight)
 		replay_answered(r, -EINTR, 0);
-	if (spawn(r) != 0)
+	if (spawn_helper(r) != 0)
 		uv_timer_start(timer, on_restart, 1000, 0);
 }
 

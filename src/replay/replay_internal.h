@@ -62,7 +62,6 @@ struct replay {
 	bool stopping;
 	void (*stop_cb)(void *);
 	void *stop_arg;
-	unsigned n_closing;
 };
 
 /* Tries of one operation before the names are left to reconcile.c. */
@@ -133,7 +132,6 @@ void replay_displace(struct replay *, const struct knode *, uint64_t dir,
 int helper_start(struct replay *);
 bool helper_ready(const struct replay *);
 void helper_send(struct replay *, const struct helper_request *);
-pid_t helper_pid(const struct replay *);
 void helper_stop(struct replay *, void (*cb)(struct replay *));
 
 #endif

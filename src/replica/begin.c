@@ -16,11 +16,9 @@
 #include "tree/tree.h"
 
 static int open_store(const char *dir, struct store **ret);
-static int open_empty(const char *dir, struct store **io);
-static uint64_t applied_in(struct store *);
-static int load(const char *dir, const uint8_t cluster[16],
+static int load_checkpoint(const char *dir, const uint8_t cluster[16],
     const struct checkpoint *, struct store **io);
-static int use(const char *dir, int fd, const char *path,
+static int use_archive(const char *dir, int fd, const char *path,
     const uint8_t cluster[16], struct store **io);
 
 /*
@@ -37,12 +35,12 @@ replica_begin(const char *dir, const uint8_t cluster[16], struct store **ret)
 
 	if (err != 0)
 		return err;
-	applied = applied_in(*ret);
+	applied = tree_applied_index(*ret);
 	n = checkpoints_list(dir, kept);
 	if (n <= 0 || kept[0].index <= applied)
 		return n < 0 ? n : 0;
 	for (int i = 0; i < n && kept[i].index > applied; i++) {
-		err = load(dir, cluster, &kept[i], ret);
+		err = load_checkpoint(dir, cluster, &kept[i], ret);
 		if (*ret == NULL || (err != -EUCLEAN && err != -EMEDIUMTYPE && err != -EIO &&
 		    err != -ENOENT))
 			return err;
@@ -74,20 +72,9 @@ open_empty(const char *dir, struct store **io)
 	return open_store(dir, io);
 }
 
-static uint64_t
-applied_in(struct store *s)
-{
-	struct store_txn *txn = store_begin(s, STORE_READ);
-	struct tree_applied applied;
-
-	tree_applied_get(txn, &applied);
-	store_abort(txn);
-	return applied.index;
-}
-
 /* Logged; -EUCLEAN, -EMEDIUMTYPE or of the disk: another one may do. */
 static int
-load(const char *dir, const uint8_t cluster[16], const struct checkpoint *c,
+load_checkpoint(const char *dir, const uint8_t cluster[16], const struct checkpoint *c,
     struct store **io)
 {
 	char path[LIMIT_PATH];
@@ -100,7 +87,7 @@ load(const char *dir, const uint8_t cluster[16], const struct checkpoint *c,
 		log_error("replica: %s: %s", path, strerror(-err));
 		return err;
 	}
-	err = use(dir, fd, path, cluster, io);
+	err = use_archive(dir, fd, path, cluster, io);
 	(void)close(fd);
 	return err;
 }
@@ -108,7 +95,7 @@ load(const char *dir, const uint8_t cluster[16], const struct checkpoint *c,
 /* An old tree is better than none: it stays until the other one is known to be whole.
  * Where there is none the first look at it is enough. */
 static int
-use(const char *dir, int fd, const char *path, const uint8_t cluster[16],
+use_archive(const char *dir, int fd, const char *path, const uint8_t cluster[16],
     struct store **io)
 {
 	uint64_t began_ns = clock_now_ns();
@@ -121,7 +108,7 @@ use(const char *dir, int fd, const char *path, const uint8_t cluster[16],
 		archive_close(a);
 		return -EMEDIUMTYPE;
 	}
-	if (err == 0 && applied_in(*io) != 0) {
+	if (err == 0 && tree_applied_index(*io) != 0) {
 		err = archive_verify(a, &progress);
 		if (err == 0)
 			err = open_empty(dir, io);

@@ -13,6 +13,7 @@
 
 #include "base/reader.h"
 #include "base/watchdog.h"
+#include "machine/machine.h"
 #include "replica/replica_internal.h"
 #include "tree/schema.h"
 #include "tree/tree.h"
@@ -24,9 +25,9 @@ struct told {
 	void *ctx;
 };
 
-static int take(struct replica *, struct replica_next *);
+static int take_store(struct replica *, struct replica_next *);
 static void tell_differences(const struct told *, struct slice keys);
-static void tell(const struct told *, struct slice key);
+static void tell_key(const struct told *, struct slice key);
 static void tell_name(const struct told *, uint64_t dir, struct slice name);
 static void tell_node(const struct told *, uint64_t ino);
 static bool by_others(const struct attr *old, const struct attr *new);
@@ -37,7 +38,7 @@ replica_jump(struct replica *r, struct replica_next *n,
 {
 	struct told t = {.changed = changed, .ctx = ctx, .rev = r->rev + 1,
 	    .old = n->old};
-	int err = take(r, n);
+	int err = take_store(r, n);
 
 	if (err != 0)
 		return err;
@@ -52,7 +53,7 @@ replica_jump(struct replica *r, struct replica_next *n,
 
 /* Ended between the two renames, this host has none, and begins with a checkpoint. */
 static int
-take(struct replica *r, struct replica_next *n)
+take_store(struct replica *r, struct replica_next *n)
 {
 	char path[LIMIT_PATH], old[LIMIT_PATH];
 
@@ -75,14 +76,14 @@ tell_differences(const struct told *t, struct slice keys)
 
 	reader_init(&r, keys);
 	while (reader_left(&r) > 0 && reader_ok(&r)) {
-		tell(t, reader_slice16(&r, STORE_KEY_MAX));
+		tell_key(t, reader_slice16(&r, STORE_KEY_MAX));
 		if (++n % 4096 == 0)
 			watchdog_alive();
 	}
 }
 
 static void
-tell(const struct told *t, struct slice key)
+tell_key(const struct told *t, struct slice key)
 {
 	struct slice name;
 	uint64_t a;
@@ -93,18 +94,10 @@ tell(const struct told *t, struct slice key)
 		tell_node(t, a);
 }
 
-static uint64_t
-named(struct store_txn *txn, uint64_t dir, struct slice name)
-{
-	struct tree_name n;
-
-	return tree_name_get(txn, dir, name, &n) ? n.ino : 0;
-}
-
 static void
 tell_name(const struct told *t, uint64_t dir, struct slice name)
 {
-	uint64_t was = named(t->old, dir, name), is = named(t->new, dir, name);
+	uint64_t was = tree_name_ino(t->old, dir, name), is = tree_name_ino(t->new, dir, name);
 	struct change c = {.rev = t->rev, .dir = dir};
 
 	if (was == is)
@@ -134,15 +127,31 @@ tell_name(const struct told *t, uint64_t dir, struct slice name)
 	}
 }
 
-/* One that has come or gone is told of by its names. */
+/* As the machine does. */
+static void
+leave_content(const struct told *t, const struct attr *old)
+{
+	struct machine_heir *heir = store_attached(t->new);
+
+	if (heir != NULL && !S_ISDIR(old->mode))
+		heir->inherit(heir, old, tree_content(t->old, old->ino), t->rev);
+}
+
+/* One that has come or gone is told of by its names: but who has it open, or finds it
+ * under one of them until then, reads it. */
 static void
 tell_node(const struct told *t, uint64_t ino)
 {
 	struct change c = {.rev = t->rev, .node = ino};
 	struct slice name;
+	bool stays;
 
-	if (!tree_node_get(t->old, ino, &c.old) ||
-	    !tree_node_get(t->new, ino, &c.attr))
+	if (!tree_node_get(t->old, ino, &c.old))
+		return;
+	stays = tree_node_get(t->new, ino, &c.attr);
+	if (!stays || c.attr.rev != c.old.rev)
+		leave_content(t, &c.old);
+	if (!stays)
 		return;
 	if (tree_backlink_next(t->new, ino, 0, SLICE_EMPTY, &c.dir, &name))
 		memcpy(c.name, name.ptr, name.len);

@@ -8,7 +8,6 @@
 #include "config.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "replica/replica_internal.h"
@@ -22,12 +21,12 @@ struct pairs {
 	bool more;
 };
 
-static int load(struct replica_next *);
-static int compare(struct replica_next *);
+static int load_archive(struct replica_next *);
+static int compare_stores(struct replica_next *);
 static void pairs_begin(struct pairs *, struct store_txn *);
 static void pairs_next(struct pairs *);
 static int pairs_cmp(const struct pairs *, const struct pairs *);
-static bool concerns(struct replica_next *, const struct pairs *old,
+static bool concerns_watchers(struct replica_next *, const struct pairs *old,
     const struct pairs *new, int cmp);
 static bool had(struct store_txn *, uint64_t ino);
 
@@ -65,9 +64,9 @@ replica_next_ready(struct replica *r, struct replica_next *n)
 int
 replica_next_fill(struct replica_next *n)
 {
-	int err = n->store == NULL ? load(n) : 0;
+	int err = n->store == NULL ? load_archive(n) : 0;
 
-	return err != 0 ? err : compare(n);
+	return err != 0 ? err : compare_stores(n);
 }
 
 void
@@ -91,7 +90,7 @@ replica_next_free(struct replica_next *n)
 }
 
 static int
-load(struct replica_next *n)
+load_archive(struct replica_next *n)
 {
 	struct store *s;
 	int err = store_remove_lmdb(n->path);
@@ -105,7 +104,7 @@ load(struct replica_next *n)
 }
 
 static int
-compare(struct replica_next *n)
+compare_stores(struct replica_next *n)
 {
 	struct store_txn *txn = store_begin(n->store, STORE_READ);
 	struct pairs old, new;
@@ -119,7 +118,7 @@ compare(struct replica_next *n)
 	while ((old.more || new.more) && !atomic_load(&n->progress.stop)) {
 		cmp = pairs_cmp(&old, &new);
 		if ((cmp != 0 || !slice_eq(old.value, new.value)) &&
-		    concerns(n, &old, &new, cmp))
+		    concerns_watchers(n, &old, &new, cmp))
 			buf_slice16(&n->differ, cmp <= 0 ? old.key : new.key);
 		if (cmp <= 0)
 			pairs_next(&old);
@@ -158,7 +157,7 @@ pairs_cmp(const struct pairs *a, const struct pairs *b)
 }
 
 static bool
-concerns(struct replica_next *n, const struct pairs *old, const struct pairs *new,
+concerns_watchers(struct replica_next *n, const struct pairs *old, const struct pairs *new,
     int cmp)
 {
 	struct slice key = cmp <= 0 ? old->key : new->key, name;
@@ -166,7 +165,7 @@ concerns(struct replica_next *n, const struct pairs *old, const struct pairs *ne
 	uint64_t a;
 
 	if (schema_parse(key, FAMILY_NODE, &a, NULL, NULL))
-		return cmp == 0;
+		return cmp <= 0;
 	if (!schema_parse(key, FAMILY_NAME, &a, NULL, &name))
 		return false;
 	return cmp <= 0 || had(n->old, a) ||

@@ -22,7 +22,6 @@
 #include "base/metric.h"
 #include "base/watchdog.h"
 #include "machine/machine.h"
-#include "replica/replica_internal.h"
 #include "tree/tree.h"
 
 /* Commands applied in one transaction; reading a log makes many of them. */
@@ -38,8 +37,8 @@ static int state_read(struct replica *);
 static int apply_commands(struct replica *, uint64_t index, struct slice);
 static void tell_digest(struct replica *, struct slice entry);
 static struct item *item_new(struct replica *);
-static void fail(struct replica *, int err);
-static void notify(struct replica *, struct item *);
+static void commit_failed(struct replica *, int err);
+static void tell_applied(struct replica *, struct item *);
 
 int
 replica_open(const char *dir, const uint8_t cluster[16],
@@ -201,13 +200,13 @@ replica_publish(struct replica *r)
 	err = store_commit(r->txn);
 	r->txn = NULL;
 	if (err != 0) {
-		fail(r, err);
+		commit_failed(r, err);
 		return;
 	}
 	metric_time(METRIC_turn_commit_time, clock_now_ns() - began);
 	busy("telling of what was committed");
 	for (size_t i = 0; i < n; i++)
-		notify(r, &r->items[i]);
+		tell_applied(r, &r->items[i]);
 	/* Who is notified may have submitted a lot, but that only queues. */
 	assert(r->n_items == n && r->txn == NULL);
 	r->n_items = 0;
@@ -217,7 +216,7 @@ replica_publish(struct replica *r)
 
 /* Nothing of the transaction was kept, and so nobody is told. */
 static void
-fail(struct replica *r, int err)
+commit_failed(struct replica *r, int err)
 {
 	for (size_t i = 0; i < r->n_items; i++)
 		outcome_fini(&r->items[i].outcome);
@@ -236,7 +235,7 @@ replica_again(struct replica *r)
 }
 
 static void
-notify(struct replica *r, struct item *item)
+tell_applied(struct replica *r, struct item *item)
 {
 	struct replica_applied applied = {.command = &item->command,
 	    .outcome = &item->outcome,

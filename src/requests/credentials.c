@@ -26,7 +26,7 @@ static unsigned next_user;
 
 static void find_groups(fuse_req_t, struct credentials *);
 static void choose_groups(struct engine *, struct command *);
-static void remember(fuse_req_t, uint32_t uid, int n);
+static void remember_groups(fuse_req_t, uint32_t uid, int n);
 
 void
 credentials_of(fuse_req_t req, struct credentials *ret)
@@ -48,11 +48,11 @@ find_groups(fuse_req_t req, struct credentials *ret)
 	ret->n_groups = n < 0 ? 0 : n < LIMIT_GROUPS ? (uint32_t)n
 						     : LIMIT_GROUPS;
 	if (n > LIMIT_GROUPS)
-		remember(req, ret->uid, n);
+		remember_groups(req, ret->uid, n);
 }
 
 static void
-remember(fuse_req_t req, uint32_t uid, int n)
+remember_groups(fuse_req_t req, uint32_t uid, int n)
 {
 	gid_t *groups = calloc((size_t)n, sizeof *groups);
 	unsigned i = 0;

@@ -22,11 +22,8 @@
 #include "caller/caller.h"
 #include "requests/requests.h"
 
-static void proceed(struct parked *);
-static void give_up(struct parked *, int err);
+static void answer_parked(struct parked *);
 static void on_answer(struct engine_barrier *, int err);
-static void on_interrupt(fuse_req_t, void *);
-static void unpark(struct parked *);
 
 void
 park_calls(struct requests *rq, enum parked_kind kind,
@@ -87,7 +84,7 @@ park_add(const struct parked *what)
 	DL_APPEND(rq->parked, p);
 	metric_set(METRIC_parked, ++rq->n_parked);
 	metric_add(METRIC_parked_total, 1);
-	fuse_req_interrupt_func(p->req, on_interrupt, p);
+	request_note_interrupt(p->req, &p->interrupted);
 	return p;
 }
 
@@ -105,7 +102,7 @@ void
 park_look(struct parked *p)
 {
 	if (park_is_due(p))
-		proceed(p);
+		answer_parked(p);
 }
 
 void
@@ -119,7 +116,7 @@ park_release(struct requests *rq)
 
 /* Which may be the request's own caller's turn: never twice. */
 static void
-proceed(struct parked *p)
+answer_parked(struct parked *p)
 {
 	fuse_req_interrupt_func(p->req, NULL, NULL);
 	calls_of(p)->go_on(calls_of(p)->arg, p);
@@ -127,7 +124,7 @@ proceed(struct parked *p)
 }
 
 static void
-give_up(struct parked *p, int err)
+refuse_parked(struct parked *p, int err)
 {
 	fuse_req_interrupt_func(p->req, NULL, NULL);
 	tid_of(p->rq, p->tid)->stale_ino = 0; /* the next open is no retry */
@@ -150,9 +147,9 @@ park_expire(struct requests *rq, uint64_t now_ns)
 		metric_add(METRIC_parked_late, 1);
 		if (p->kind == PARKED_SYNC || p->kind == PARKED_LOCK ||
 		    (rq->strict && p->kind != PARKED_GETATTR))
-			give_up(p, -EIO);
+			refuse_parked(p, -EIO);
 		else
-			proceed(p);
+			answer_parked(p);
 	}
 }
 
@@ -167,28 +164,15 @@ park_interrupts(struct requests *rq)
 	struct parked *p, *next;
 
 	DL_FOREACH_SAFE (rq->parked, p, next) {
-		if (!p->interrupted)
+		if (!p->interrupted || !request_is_killed(rq, p->tid))
 			continue;
-		if (!caller_killed(p->tid)) {
-			rq->resisting = true;
-			continue;
-		}
 		if (p->asking)
 			engine_barrier_cancel(rq->engine, &p->barrier);
 		if (p->kind == PARKED_GETATTR)
-			proceed(p);
+			answer_parked(p);
 		else
-			give_up(p, -EINTR);
+			refuse_parked(p, -EINTR);
 	}
-}
-
-static void
-on_interrupt(fuse_req_t req, void *arg)
-{
-	struct parked *p = arg;
-
-	p->interrupted = true;
-	p->rq->interrupts = true;
 }
 
 void
@@ -200,7 +184,7 @@ park_ask(struct parked *p)
 	p->barrier.done = on_answer;
 	err = engine_barrier(p->rq->engine, &p->barrier);
 	if (err != 0)
-		give_up(p, -EIO);
+		refuse_parked(p, -EIO);
 }
 
 static void
@@ -212,7 +196,7 @@ on_answer(struct engine_barrier *barrier, int err)
 
 	p->asking = false;
 	if (err != 0) {
-		give_up(p, -EIO);
+		refuse_parked(p, -EIO);
 		return;
 	}
 	if (p->kind != PARKED_LOOKUP && p->want < rev)
@@ -221,7 +205,7 @@ on_answer(struct engine_barrier *barrier, int err)
 	if (calls_of(p)->renew != NULL)
 		err = calls_of(p)->renew(calls_of(p)->arg, p);
 	if (err != 0) {
-		give_up(p, err);
+		refuse_parked(p, err);
 		return;
 	}
 	requests_reveal(rq, rev);

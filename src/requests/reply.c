@@ -12,9 +12,8 @@
 
 #define TTL_ATTR_TIMEOUT 0.5
 
-static void reply_now(const struct reply *);
 static void reply_soon(fuse_req_t, struct reply);
-static void release(struct requests *);
+static void release_replies(struct requests *);
 
 static struct timespec
 timespec_of(uint64_t ns)
@@ -49,18 +48,6 @@ reply_stat(struct requests *rq, const struct attr *attr, struct stat *ret)
 	ret->st_ctim = timespec_of(attr->ctime_ns);
 }
 
-bool
-requests_is_ttl(struct requests *rq, uint64_t node)
-{
-	struct store_txn *t = requests_view(rq);
-	struct tree_life life;
-	bool is = tree_life_get(t, node, &life) &&
-	    life.kind == LIFE_TTL;
-
-	store_abort(t);
-	return is;
-}
-
 /*
  * 0 while a draft is dirty (its writer sees another size), and until the cursor
  * has reached what a CREATE is to wait for: any answer with a lifetime would
@@ -82,9 +69,9 @@ attr_timeout(struct requests *rq, uint64_t ino)
 		return 0;
 	kview_told(rq->kview, ino);
 	/* Refreshes of a ttl file reach us beside the log, within 1 s. */
-	return requests_is_ttl(rq, kview_real(rq->kview, ino)) ?
-	    TTL_ATTR_TIMEOUT :
-	    FOR_EVER;
+	return requests_life(rq, kview_real(rq->kview, ino)) == LIFE_TTL
+	    ? TTL_ATTR_TIMEOUT
+	    : FOR_EVER;
 }
 
 /* A refreshed file's time is soft state, outside the tree. */
@@ -141,23 +128,27 @@ reply_remember(struct requests *rq, fuse_req_t req, struct fuse_entry_param *e)
 }
 
 void
+reply_entry(struct requests *rq, fuse_req_t req, struct fuse_entry_param *e)
+{
+	if (e->ino != 0)
+		reply_remember(rq, req, e);
+	if (fuse_reply_entry(req, e) == -ENOENT && e->ino != 0)
+		kview_forget(rq->kview, e->ino, 1); /* the caller is gone */
+}
+
+void
 reply_made(struct requests *rq, fuse_req_t req, uint64_t ino)
 {
-	struct store_txn *t = requests_view(rq);
 	struct fuse_entry_param e;
 	struct attr attr;
-	bool found = kview_attr(rq->kview, t, ino, &attr);
 
-	store_abort(t);
-	if (!found) {
+	if (!requests_attr(rq, ino, &attr)) {
 		reply_errno(req, -ENOENT);
 		return;
 	}
 	reply_entry_of(rq, &attr, &e);
 	e.attr_timeout = 0;
-	reply_remember(rq, req, &e);
-	if (fuse_reply_entry(req, &e) == -ENOENT)
-		kview_forget(rq->kview, ino, 1); /* the caller is gone */
+	reply_entry(rq, req, &e);
 }
 
 void
@@ -213,12 +204,12 @@ reply_soon(fuse_req_t req, struct reply r)
 		return;
 	}
 	if (rq->n_replies == LIMIT_TURN_REPLIES)
-		release(rq);
+		release_replies(rq);
 	rq->replies[rq->n_replies++] = r;
 }
 
 static void
-release(struct requests *rq)
+release_replies(struct requests *rq)
 {
 	for (unsigned i = 0; i < rq->n_replies; i++)
 		reply_now(&rq->replies[i]);
@@ -234,7 +225,7 @@ reply_hold(struct requests *rq)
 void
 reply_release(struct requests *rq)
 {
-	release(rq);
+	release_replies(rq);
 	rq->holding = false;
 }
 

@@ -1,7 +1,5 @@
 /*
  * request_carry.c: requests that wait, from one process to the next.
- *
- * An answer needs no more than the number of its request.
  */
 #include "config.h"
 
@@ -39,7 +37,7 @@ request_header(const struct waiting *w, uint32_t opcode, uint64_t ino,
 
 /* The kernel sends BMAP for disks alone, so here it is ours. */
 static fuse_req_t
-give(struct requests *rq, const struct waiting *w, uint64_t ino)
+give_request(struct requests *rq, const struct waiting *w, uint64_t ino)
 {
 	struct {
 		struct fuse_in_header in;
@@ -74,5 +72,5 @@ request_carry(struct requests *rq, struct carry *c, fuse_req_t *req,
 	carry_u32(c, &w.gid);
 	carry_u32(c, &w.pid);
 	if (carry_reads(c))
-		*req = give(rq, &w, ino);
+		*req = give_request(rq, &w, ino);
 }

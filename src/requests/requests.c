@@ -9,6 +9,7 @@
 
 #include "base/carry.h"
 #include "base/clock.h"
+#include "caller/caller.h"
 #include "tree/tree.h"
 
 struct requests *
@@ -62,6 +63,50 @@ requests_know(struct requests *rq, uint32_t level)
 		rq->level = meta.level;
 	store_abort(t);
 	return rq->level >= level;
+}
+
+bool
+requests_node(const struct requests *rq, uint64_t node, struct attr *ret)
+{
+	struct store_txn *t = requests_view(rq);
+	bool found = tree_node_get(t, node, ret);
+
+	store_abort(t);
+	return found;
+}
+
+enum life_kind
+requests_life(const struct requests *rq, uint64_t node)
+{
+	struct store_txn *t = requests_view(rq);
+	struct tree_life life;
+	bool found = tree_life_get(t, node, &life);
+
+	store_abort(t);
+	return found ? life.kind : LIFE_FOREVER;
+}
+
+/* Called in the middle of libfuse's own work on the request: only note it. */
+static void
+on_interrupt(fuse_req_t req, void *interrupted)
+{
+	*(bool *)interrupted = true;
+	requests_of(req)->interrupts = true;
+}
+
+void
+request_note_interrupt(fuse_req_t req, bool *ret)
+{
+	fuse_req_interrupt_func(req, on_interrupt, ret);
+}
+
+bool
+request_is_killed(struct requests *rq, pid_t tid)
+{
+	bool killed = caller_killed(tid);
+
+	rq->resisting |= !killed;
+	return killed;
 }
 
 void

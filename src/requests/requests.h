@@ -14,10 +14,11 @@
 
 #include "base/buf.h"
 #include "engine/engine.h"
-#include "kernel/kview.h"
+#include "kview/kview.h"
 #include "replay/replay.h"
 #include "requests/credentials.h"
 #include "session/session.h"
+#include "tree/tree.h"
 
 struct callers;
 struct fuse_in_header;
@@ -31,14 +32,14 @@ struct who;
 #define FOR_EVER (365.0 * 86400.0)
 
 /* A request that waits for its command. */
-struct pending {
+struct submission {
 	struct engine_req ereq;
 	struct requests *rq;
 	void *arg;	      /* of who made it */
 	fuse_req_t req;	      /* NULL: nobody waits (RELEASE) */
 	pid_t tid;
 	bool interrupted;
-	void (*finish)(struct pending *, const struct outcome *);
+	void (*finish)(struct submission *, const struct outcome *);
 	uint64_t parent, ino;
 	char name[LIMIT_NAME + 1], name2[LIMIT_NAME + 1];
 	struct buf data;      /* what the command's data points to */
@@ -57,7 +58,7 @@ struct pending {
 	uint64_t draft_generation;
 	struct engine_barrier barrier; /* of a rewrite that may be a refresh */
 	struct unlock *unlock;
-	struct pending *prev, *next;
+	struct submission *prev, *next;
 };
 
 enum parked_kind { PARKED_OPEN, PARKED_OPENDIR, PARKED_GETATTR, PARKED_SYNC,
@@ -135,8 +136,8 @@ struct requests {
 	bool stopping;
 	uint64_t revealed;	/* highest revision told to a local program */
 	uint32_t level;		/* of the tree, as last looked at */
-	struct pending *pending;
-	struct pending *next_pending; /* of pending_interrupts() */
+	struct submission *pending;
+	struct submission *next_submission; /* of submission_interrupts() */
 	struct parked *parked;
 	unsigned n_parked;
 	uint64_t n_late, late_ns; /* parked ones that went on too early, and when
@@ -166,10 +167,17 @@ bool requests_expect_session(const struct requests *);
 void requests_reveal(struct requests *, uint64_t rev);
 /* Is that level of the vocabulary in use (command/command.h)? */
 bool requests_know(struct requests *, uint32_t level);
-/* Is that node's lifetime ttl?  Then what refreshes it is told beside the log. */
-bool requests_is_ttl(struct requests *, uint64_t node);
+/* Of a committed node.  LIFE_TTL: what refreshes it is told beside the log. */
+enum life_kind requests_life(const struct requests *, uint64_t node);
+/* A node as it is committed; false: it is not. */
+bool requests_node(const struct requests *, uint64_t node, struct attr *ret);
 /* The end: what waits is let go by the kernel. */
 void requests_free(struct requests *);
+
+/* From now on an interrupt is noted there, and in requests->interrupts. */
+void request_note_interrupt(fuse_req_t, bool *ret);
+/* Who is interrupted while he waits goes only if he is being killed. */
+bool request_is_killed(struct requests *, pid_t tid);
 
 /* A request without an answer: the next process gives it (request_carry.c). */
 struct carry;
@@ -199,6 +207,8 @@ void reply_made(struct requests *, fuse_req_t, uint64_t ino);
 /* The kernel will count this entry.  The attributes of a directory that is told
  * to the helper alone expire at once: see kview_reach(). */
 void reply_remember(struct requests *, fuse_req_t, struct fuse_entry_param *);
+/* ino 0: there is no such name. */
+void reply_entry(struct requests *, fuse_req_t, struct fuse_entry_param *);
 /* As this kernel is shown them, but for drafts; false: there is no such node. */
 bool requests_attr(struct requests *, uint64_t ino, struct attr *ret);
 void reply_attr(struct requests *, fuse_req_t, uint64_t ino);
@@ -257,17 +267,17 @@ void park_interrupts(struct requests *);
 void park_expire(struct requests *, uint64_t now_ns);
 
 /* submit.c */
-struct pending *pending_new(struct requests *, void *arg, fuse_req_t,
-    enum command_kind, void (*finish)(struct pending *, const struct outcome *));
-void pending_name(struct pending *, const char *name, const char *name2);
+struct submission *submission_new(struct requests *, void *arg, fuse_req_t,
+    enum command_kind, void (*finish)(struct submission *, const struct outcome *));
+void submission_name(struct submission *, const char *name, const char *name2);
 /* Stamps with the caller's credentials unless already filled, and submits;
  * what is refused at once is answered. */
-void pending_submit(struct pending *, const struct credentials *);
-void pending_free(struct pending *);
+void submission_send(struct submission *, const struct credentials *);
+void submission_free(struct submission *);
 /* That request, if the kernel learns of its outcome by an answer.  NULL: it is
  * news to the kernel: nobody's here, another room's, or no system call's. */
-const struct pending *pending_told(const struct requests *,
+const struct submission *submission_told(const struct requests *,
     const struct engine_req *);
-void pending_interrupts(struct requests *);
+void submission_interrupts(struct requests *);
 
 #endif

@@ -16,17 +16,16 @@
 #include "requests/requests.h"
 #include "caller/caller.h"
 
-static uint64_t seen(struct requests *, const struct command *);
-static void stamp_author(struct pending *);
-static void on_done(struct engine_req *, const struct outcome *);
-static void on_interrupt(fuse_req_t, void *);
+static uint64_t seen_rev(struct requests *, const struct command *);
+static void stamp_author(struct submission *);
+static void on_submission_done(struct engine_req *, const struct outcome *);
 
-struct pending *
-pending_new(struct requests *rq, void *arg, fuse_req_t req,
+struct submission *
+submission_new(struct requests *rq, void *arg, fuse_req_t req,
     enum command_kind kind,
-    void (*finish)(struct pending *, const struct outcome *))
+    void (*finish)(struct submission *, const struct outcome *))
 {
-	struct pending *p = calloc(1, sizeof *p);
+	struct submission *p = calloc(1, sizeof *p);
 
 	assert(p != NULL);
 	p->rq = rq;
@@ -36,7 +35,7 @@ pending_new(struct requests *rq, void *arg, fuse_req_t req,
 	p->tid = req == NULL ? 0 : fuse_req_ctx(req)->pid;
 	p->finish = finish;
 	p->ereq.command.kind = kind;
-	p->ereq.done = on_done;
+	p->ereq.done = on_submission_done;
 	p->ereq.owner = rq;
 	p->started_ns = clock_now_ns();
 	buf_init(&p->data, LIMIT_FILE_MAX);
@@ -45,7 +44,7 @@ pending_new(struct requests *rq, void *arg, fuse_req_t req,
 }
 
 void
-pending_name(struct pending *p, const char *name, const char *name2)
+submission_name(struct submission *p, const char *name, const char *name2)
 {
 	memcpy(p->name, name, strlen(name) + 1);
 	p->ereq.command.name = slice_str(p->name);
@@ -55,10 +54,10 @@ pending_name(struct pending *p, const char *name, const char *name2)
 	}
 }
 
-const struct pending *
-pending_told(const struct requests *rq, const struct engine_req *ereq)
+const struct submission *
+submission_told(const struct requests *rq, const struct engine_req *ereq)
 {
-	const struct pending *p = container_of(ereq, struct pending, ereq);
+	const struct submission *p = container_of(ereq, struct submission, ereq);
 
 	return ereq == NULL || ereq->owner != rq || !p->is_told
 	    ? NULL
@@ -66,10 +65,10 @@ pending_told(const struct requests *rq, const struct engine_req *ereq)
 }
 
 void
-pending_free(struct pending *p)
+submission_free(struct submission *p)
 {
-	if (p->rq->next_pending == p)
-		p->rq->next_pending = p->next;
+	if (p->rq->next_submission == p)
+		p->rq->next_submission = p->next;
 	DL_DELETE(p->rq->pending, p);
 	buf_fini(&p->data);
 	who_unref(p->who);
@@ -77,7 +76,7 @@ pending_free(struct pending *p)
 }
 
 void
-pending_submit(struct pending *p, const struct credentials *cred)
+submission_send(struct submission *p, const struct credentials *cred)
 {
 	struct requests *rq = p->rq;
 	struct outcome refused = {0};
@@ -90,20 +89,20 @@ pending_submit(struct pending *p, const struct credentials *cred)
 	}
 	credentials_stamp(rq->engine, cred, &p->ereq.command);
 	stamp_author(p);
-	p->ereq.command.stamp.seen = seen(rq, &p->ereq.command);
+	p->ereq.command.stamp.seen = seen_rev(rq, &p->ereq.command);
 	err = requests_writable(rq) ? session_submit(rq->session, &p->ereq)
 				: -EROFS;
 	if (err != 0) {
 		refused.err = err;
-		on_done(&p->ereq, &refused);
+		on_submission_done(&p->ereq, &refused);
 		return;
 	}
 	if (p->req != NULL)
-		fuse_req_interrupt_func(p->req, on_interrupt, p);
+		request_note_interrupt(p->req, &p->interrupted);
 }
 
 static uint64_t
-seen(struct requests *rq, const struct command *c)
+seen_rev(struct requests *rq, const struct command *c)
 {
 	uint64_t cursor = replay_cursor(rq->replay), rev = engine_rev(rq->engine);
 	struct store_txn *t;
@@ -120,7 +119,7 @@ seen(struct requests *rq, const struct command *c)
 
 /* Locks leave no history, and their command has the program's name anyway. */
 static void
-stamp_author(struct pending *p)
+stamp_author(struct submission *p)
 {
 	struct command *c = &p->ereq.command;
 
@@ -134,18 +133,6 @@ stamp_author(struct pending *p)
 }
 
 /*
- * Called in the middle of libfuse's own work on the request: only note it.
- */
-static void
-on_interrupt(fuse_req_t req, void *arg)
-{
-	struct pending *p = arg;
-
-	p->interrupted = true;
-	p->rq->interrupts = true;
-}
-
-/*
  * A disk answers a change with its outcome, whatever signals come, and so do we:
  * timers, children and the runtime of Go send them all the time, and nobody
  * tries mkdir(2) again.  Only who is being killed doesn't wait, nor who waits
@@ -154,26 +141,24 @@ on_interrupt(fuse_req_t req, void *arg)
  * What had to wait for its place may be answered by that, and freed.
  */
 void
-pending_interrupts(struct requests *rq)
+submission_interrupts(struct requests *rq)
 {
-	struct pending *p;
+	struct submission *p;
 	struct outcome withdrawn = {.err = -EINTR};
 
-	for (p = rq->pending; p != NULL; p = rq->next_pending) {
-		rq->next_pending = p->next;
-		if (!p->interrupted)
+	for (p = rq->pending; p != NULL; p = rq->next_submission) {
+		rq->next_submission = p->next;
+		if (!p->interrupted || (!p->gives_up && !request_is_killed(rq, p->tid)))
 			continue;
-		if (!p->gives_up && !caller_killed(p->tid))
-			rq->resisting = true;
-		else if (session_withdraw(rq->session, &p->ereq))
-			on_done(&p->ereq, &withdrawn);
+		if (session_withdraw(rq->session, &p->ereq))
+			on_submission_done(&p->ereq, &withdrawn);
 		else
 			session_abandon(rq->session, &p->ereq);
 	}
 }
 
 static const char *
-sentence(int err)
+error_sentence(int err)
 {
 	switch (err) {
 	case -EROFS:
@@ -195,9 +180,9 @@ sentence(int err)
 }
 
 static void
-on_done(struct engine_req *ereq, const struct outcome *outcome)
+on_submission_done(struct engine_req *ereq, const struct outcome *outcome)
 {
-	struct pending *p = container_of(ereq, struct pending, ereq);
+	struct submission *p = container_of(ereq, struct submission, ereq);
 	struct requests *rq = p->rq;
 
 	if (p->req != NULL)
@@ -212,6 +197,6 @@ on_done(struct engine_req *ereq, const struct outcome *outcome)
 		reason_note(p->parent, slice_str(p->name), p->ino,
 		    outcome->err, "%s", outcome->reason != NULL
 			? outcome->reason
-			: sentence(outcome->err));
+			: error_sentence(outcome->err));
 	p->finish(p, outcome);
 }

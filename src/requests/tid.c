@@ -7,10 +7,10 @@
 #include "config.h"
 
 #include <assert.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "caller/caller.h"
 #include "requests/requests.h"
 
 /* Threads remembered; the one longest not heard of makes room.  A forgotten one
@@ -81,41 +81,12 @@ tid_looked_up(struct requests *rq, pid_t who, uint64_t dir, const char *name,
 		tid->missed = mark;
 }
 
-/*
- * Its parent, if that does nothing but wait for its end, or is about to.  `mkdir d
- * || : ; echo > d/f` asks a child to make the directory, and then looks itself.
- * 0: it sleeps elsewhere, maybe in a call that has the directory's lock.
- */
-static pid_t
-waits_for(pid_t tid)
-{
-	char path[64], line[256];
-	int parent = 0;
-	FILE *f;
-
-	snprintf(path, sizeof path, "/proc/%d/status", (int)tid);
-	f = fopen(path, "re");
-	while (f != NULL && fgets(line, sizeof line, f) != NULL &&
-	    sscanf(line, "PPid: %d", &parent) != 1)
-		;
-	if (f != NULL)
-		fclose(f);
-	snprintf(path, sizeof path, "/proc/%d/wchan", parent);
-	f = parent == 0 ? NULL : fopen(path, "re");
-	if (f == NULL || fgets(line, sizeof line, f) == NULL ||
-	    (strcmp(line, "do_wait") != 0 && strcmp(line, "0") != 0))
-		parent = 0;
-	if (f != NULL)
-		fclose(f);
-	return parent;
-}
-
 void
 tid_told(struct requests *rq, pid_t tid, uint64_t dir, uint64_t rev)
 {
 	struct tid *t;
 
-	for (pid_t who = tid; who > 0; who = who == tid ? waits_for(tid) : 0) {
+	for (pid_t who = tid; who > 0; who = who == tid ? caller_awaited_by(tid) : 0) {
 		t = tid_of(rq, who);
 		t->oneshot_ino = dir;
 		t->oneshot_want = rev;

@@ -21,6 +21,19 @@ static bool should_lead_no_more(const struct view *);
 static const struct role_host *self_of(const struct view *);
 static unsigned in_zone(const struct view *, const char *zone);
 
+static bool
+is_member(const struct role_host *h)
+{
+	return h->part == PART_VOTES || h->part == PART_DRAINS;
+}
+
+/* It goes itself, when it has no vote. */
+static bool
+turns(const struct role_host *h)
+{
+	return h->part == PART_OBSERVES && h->alive;
+}
+
 unsigned
 roles_voters(unsigned n, unsigned wanted)
 {
@@ -57,8 +70,8 @@ roles_next(const struct role_host *hosts, unsigned n, unsigned wanted)
 	if (next.step != ROLES_FINE)
 		return next;
 	for (unsigned i = 0; i < n; i++) {
-		v.n_voters += hosts[i].role == ROLE_VOTER && hosts[i].member;
-		n_members += hosts[i].member;
+		v.n_voters += hosts[i].role == ROLE_VOTER && is_member(&hosts[i]);
+		n_members += is_member(&hosts[i]);
 	}
 	v.n_want = roles_voters(n_members, wanted);
 	if (should_lead_no_more(&v))
@@ -90,10 +103,10 @@ should_lead_no_more(const struct view *v)
 {
 	const struct role_host *self = self_of(v);
 
-	for (unsigned i = 0; self != NULL && self->drains && i < v->n; i++) {
+	for (unsigned i = 0; self != NULL && self->part == PART_DRAINS && i < v->n; i++) {
 		const struct role_host *h = &v->hosts[i];
 
-		if (h->role == ROLE_VOTER && h->member && h->alive && h->whole && !h->drains)
+		if (h->role == ROLE_VOTER && h->part == PART_VOTES && h->alive && h->whole)
 			return true;
 	}
 	return false;
@@ -106,18 +119,17 @@ change_group(const struct view *v)
 	for (unsigned i = 0; i < v->n; i++) {
 		const struct role_host *h = &v->hosts[i];
 
-		if (h->member || h->role == ROLE_NONE ||
-		    (h->turns && h->alive && h->role != ROLE_VOTER))
+		if (is_member(h) || h->role == ROLE_NONE || (turns(h) && h->role != ROLE_VOTER))
 			continue;
 		if (h->role == ROLE_VOTER && !roles_can_do_without(v->hosts, v->n, h->id))
 			continue;
-		return (struct role_next){h->self ? ROLES_LEAVE : h->turns && h->alive ?
-		    ROLES_STANDBY : ROLES_REMOVE, h->id};
+		return (struct role_next){h->self ? ROLES_LEAVE : turns(h) ? ROLES_STANDBY :
+		    ROLES_REMOVE, h->id};
 	}
 	for (unsigned i = 0; i < v->n; i++) {
 		const struct role_host *h = &v->hosts[i];
 
-		if (h->member && h->role < ROLE_STANDBY)
+		if (is_member(h) && h->role < ROLE_STANDBY)
 			return (struct role_next){h->role == ROLE_NONE ? ROLES_ADD :
 			    ROLES_STANDBY, h->id};
 	}
@@ -153,8 +165,8 @@ to_promote(const struct view *v)
 		const struct role_host *h = &v->hosts[i];
 		unsigned n = has_zone(h) ? in_zone(v, h->zone) : 0;
 
-		if (!h->member || h->role != ROLE_STANDBY || !h->alive || !h->whole ||
-		    h->drains || (best != NULL && n >= best_n))
+		if (h->part != PART_VOTES || h->role != ROLE_STANDBY || !h->alive ||
+		    !h->whole || (best != NULL && n >= best_n))
 			continue;
 		best = h;
 		best_n = n;
@@ -188,8 +200,8 @@ to_demote(const struct view *v, bool must)
 	for (unsigned i = 0; i < v->n; i++) {
 		const struct role_host *h = &v->hosts[i];
 		bool surplus = must && !h->self && v->n_voters > v->n_want;
-		int why = h->gone ? 5 : h->drains ? 4 : surplus && !(h->alive && h->whole) ?
-		    3 : is_crowded(v, h) ? 2 : surplus;
+		int why = h->gone ? 5 : h->part == PART_DRAINS ? 4 :
+		    surplus && !(h->alive && h->whole) ? 3 : is_crowded(v, h) ? 2 : surplus;
 
 		if (h->role == ROLE_VOTER && why > best_why &&
 		    (v->n_voters <= v->n_want ||

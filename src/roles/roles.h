@@ -15,18 +15,18 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "roles/part.h"
+
 enum role { ROLE_NONE, ROLE_SPARE, ROLE_STANDBY, ROLE_VOTER };
 
 struct role_host {
 	uint64_t id;
-	bool member;	/* the cluster knows it; else it is to go */
-	bool turns;	/* ... itself, when it has no vote */
+	enum host_part part; /* PART_LEAVES: also one that the cluster doesn't know */
 	enum role role; /* as the group has it */
 	bool self;	/* it leads */
 	bool alive;
 	bool whole;	/* it has what the leader has, or almost */
 	bool gone;	/* it hasn't been heard for long */
-	bool drains;	/* it isn't to vote */
 	const char *zone; /* where it says that it is; "" or NULL: nowhere */
 };
 

@@ -23,11 +23,10 @@
 /* Refreshed files that wait for a leader. */
 #define NODES_MAX (1u << 18)
 
-static bool dispatch(struct session *, struct flight *);
-static void beat(struct session *, uint64_t now);
-static void flush(struct session *, uint64_t now);
+static void renew_session(struct session *, uint64_t now);
+static void flush_refreshed(struct session *, uint64_t now);
 static void flight_done(struct engine_renewal *, int err);
-static void cancel(struct session *, struct flight *);
+static void cancel_flight(struct session *, struct flight *);
 static bool nodes_add(struct keep *, uint64_t node);
 static unsigned nodes_take(struct keep *, uint64_t *ret, unsigned max);
 
@@ -76,9 +75,9 @@ keep_end(struct session *s)
 	struct keep *k = &s->keep;
 
 	for (unsigned i = 0; i < KEEP_BEATS; i++)
-		cancel(s, &k->beats[i]);
+		cancel_flight(s, &k->beats[i]);
 	for (unsigned i = 0; i < KEEP_BATCHES; i++)
-		cancel(s, &k->batches[i]);
+		cancel_flight(s, &k->batches[i]);
 }
 
 void
@@ -114,9 +113,9 @@ keep_run(struct session *s)
 	if (!s->ready)
 		return 0;
 	if (now >= k->renew_ns)
-		beat(s, now);
+		renew_session(s, now);
 	if (k->nodes != NULL && now >= k->flush_ns)
-		flush(s, now);
+		flush_refreshed(s, now);
 	next = k->renew_ns;
 	if (k->deadline_ns > now && k->deadline_ns < next)
 		next = k->deadline_ns;
@@ -135,7 +134,7 @@ backoff_ns(const struct keep *k)
 }
 
 static bool
-dispatch(struct session *s, struct flight *f)
+send_renewal(struct session *s, struct flight *f)
 {
 	f->renewal.session = s->id;
 	f->renewal.nodes = f->nodes;
@@ -146,18 +145,18 @@ dispatch(struct session *s, struct flight *f)
 }
 
 static void
-beat(struct session *s, uint64_t now)
+renew_session(struct session *s, uint64_t now)
 {
 	struct keep *k = &s->keep;
 	struct flight *f = &k->beats[k->next_beat];
 
 	k->next_beat = (k->next_beat + 1) % KEEP_BEATS;
-	cancel(s, f);
-	k->renew_ns = now + (dispatch(s, f) ? k->ttl_ns / 3 : backoff_ns(k));
+	cancel_flight(s, f);
+	k->renew_ns = now + (send_renewal(s, f) ? k->ttl_ns / 3 : backoff_ns(k));
 }
 
 static void
-flush(struct session *s, uint64_t now)
+flush_refreshed(struct session *s, uint64_t now)
 {
 	struct keep *k = &s->keep;
 
@@ -174,8 +173,8 @@ flush(struct session *s, uint64_t now)
 			return;
 		f->renewal.n_nodes = nodes_take(k, f->nodes,
 		    LIMIT_RENEW_NODES);
-		if (!dispatch(s, f)) {
-			cancel(s, f);
+		if (!send_renewal(s, f)) {
+			cancel_flight(s, f);
 			return;
 		}
 	}
@@ -197,7 +196,7 @@ flight_done(struct engine_renewal *renewal, int err)
 			k->deadline_ns = deadline;
 		return;
 	}
-	cancel(s, f);
+	cancel_flight(s, f);
 	if (err == -ESTALE) {
 		log_warn("session: %016llx has ended, a new one begins",
 		    (unsigned long long)s->id);
@@ -215,7 +214,7 @@ flight_done(struct engine_renewal *renewal, int err)
 
 /* The files it carried wait again. */
 static void
-cancel(struct session *s, struct flight *f)
+cancel_flight(struct session *s, struct flight *f)
 {
 	if (f->busy)
 		engine_renew_cancel(s->engine, &f->renewal);

@@ -2,7 +2,7 @@
  * session.c: this host's session begins and ends.
  *
  * It is opened as soon as changes are possible, and anew when it was lost or the
- * cluster has ended it; session_stop() ends it for good.  requests.c gives each
+ * cluster has ended it; session_stop() ends it for good.  order.c gives each
  * request its place in it, keep.c renews it.
  */
 #include "config.h"
@@ -16,6 +16,7 @@
 #include <stdlib.h>
 
 #include "base/busy.h"
+#include "base/carry.h"
 #include "base/container.h"
 #include "base/log.h"
 #include "base/reason.h"
@@ -24,19 +25,20 @@
 /* A clean stop waits that long for its session_close. */
 #define STOP_MS 500
 
-static void forget(struct session *);
-static void gone(struct session *);
-static void untold(struct session *, const struct outcome *);
-static void opened(struct session *, uint64_t range);
+static void forget_session(struct session *);
+static void free_session(struct session *);
+static void warn_untold(struct session *, const struct outcome *);
+static void begin_session(struct session *, uint64_t range);
 static void open_done(struct engine_req *, const struct outcome *);
 static void tell_lost(struct session *);
 static void close_done(struct engine_req *, const struct outcome *);
 static void on_timer(uv_timer_t *);
 static void timer_closed(uv_handle_t *);
-static void applied(struct engine_subscriber *, const struct engine_applied *);
-static void jumped(struct engine_subscriber *, const struct change *);
-static void turn(struct engine_subscriber *);
-static void status(struct engine_subscriber *, const struct engine_status *);
+static void on_applied(struct engine_subscriber *, const struct engine_applied *);
+static void on_jumped(struct engine_subscriber *, const struct change *);
+static void on_turn(struct engine_subscriber *);
+static void on_status(struct engine_subscriber *, const struct engine_status *);
+static void carry_session(struct session *, struct carry *);
 
 static struct session *
 session_of(struct engine_subscriber *sub)
@@ -62,14 +64,14 @@ session_open(const struct session_conf *conf, struct session **ret)
 	keep_init(s, conf->ttl_ms != 0 ? conf->ttl_ms : SESSION_TTL_MS);
 	uv_timer_init(conf->loop, &s->timer);
 	s->timer.data = s;
-	s->subscriber.applied = applied;
-	s->subscriber.jumped = jumped;
-	s->subscriber.turn = turn;
-	s->subscriber.status = status;
+	s->subscriber.applied = on_applied;
+	s->subscriber.jumped = on_jumped;
+	s->subscriber.turn = on_turn;
+	s->subscriber.status = on_status;
 	engine_subscribe(s->engine, &s->subscriber);
-	forget(s);
+	forget_session(s);
 	if (conf->taken != NULL)
-		session_carry(s, conf->taken);
+		carry_session(s, conf->taken);
 	if (s->ready)
 		session_wake(s);
 	session_want(s);
@@ -83,8 +85,8 @@ session_close(struct session *s)
 	if (s == NULL)
 		return;
 	engine_unsubscribe(s->engine, &s->subscriber);
-	requests_refuse(s, -EROFS);
-	requests_give_back(s);
+	order_refuse(s, -EROFS);
+	order_give_back(s);
 	keep_end(s);
 	s->engine = NULL;
 	uv_close((uv_handle_t *)&s->timer, timer_closed);
@@ -96,12 +98,12 @@ timer_closed(uv_handle_t *h)
 	struct session *s = h->data;
 
 	s->timer_closed = true;
-	gone(s);
+	free_session(s);
 }
 
 /* The engine still answers what is under way: we go when that is done. */
 static void
-gone(struct session *s)
+free_session(struct session *s)
 {
 	if (s->engine != NULL || !s->timer_closed || s->opening || s->closing)
 		return;
@@ -120,7 +122,7 @@ session_stop(struct session *s, void (*cb)(void *), void *arg)
 	s->stop_arg = arg;
 	s->stop_ns = clock_now_ns();
 	session_wake(s);
-	if (!s->ready || session_lost(s) || requests_full(s))
+	if (!s->ready || session_lost(s) || order_full(s))
 		return;
 	c->kind = COMMAND_session_close;
 	c->stamp = (struct stamp){.session = s->id,
@@ -142,11 +144,11 @@ close_done(struct engine_req *req, const struct outcome *outcome)
 
 	s->closing = false;
 	if (s->engine == NULL) {
-		gone(s);
+		free_session(s);
 		return;
 	}
 	if (outcome->err == 0 && s->ready && req->command.stamp.session == s->id)
-		forget(s); /* ended, not lost */
+		forget_session(s); /* ended, not lost */
 	s->stop_ns = clock_now_ns();
 	session_wake(s);
 }
@@ -209,7 +211,7 @@ session_lose(struct session *s)
 	tell_lost(s); /* an earlier one that the timer has not told yet */
 	s->lost = true;
 	s->lost_id = s->id;
-	forget(s);
+	forget_session(s);
 	session_want(s);
 	session_wake(s);
 }
@@ -256,13 +258,13 @@ on_timer(uv_timer_t *timer)
 
 /* The next attempt will be under a new id: an ended one never comes back. */
 static void
-forget(struct session *s)
+forget_session(struct session *s)
 {
 	keep_end(s);
 	s->ready = false;
 	s->opened_ns = 0;
 	s->n_inos = 0;
-	requests_restart(s);
+	order_restart(s);
 	do {
 		if (getrandom(&s->id, sizeof(s->id), 0) != sizeof(s->id))
 			abort(); /* only before the kernel has booted */
@@ -305,36 +307,36 @@ open_done(struct engine_req *req, const struct outcome *outcome)
 
 	s->opening = false;
 	if (s->engine == NULL) {
-		gone(s);
+		free_session(s);
 		return;
 	}
 	if (req->command.node != s->id) {
 		session_want(s); /* forgotten meanwhile */
 	} else if (outcome->err == 0) {
 		if (outcome->reason != NULL)
-			untold(s, outcome);
-		opened(s, outcome->value);
+			warn_untold(s, outcome);
+		begin_session(s, outcome->value);
 	} else {
 		log_warn("session: cannot be opened: %s, trying again",
 		    outcome->reason != NULL ? outcome->reason
 					    : strerror(-outcome->err));
 		if (outcome->err == -OUTCOME_ESESSION)
-			forget(s);
-		/* turn() and status() try again; who waits goes with them,
+			forget_session(s);
+		/* on_turn() and on_status() try again; who waits goes with them,
 		 * unless there is nobody to wait for. */
 		if (!engine_writable(s->engine))
-			requests_refuse(s, -EROFS);
+			order_refuse(s, -EROFS);
 		else if (outcome->err == -ETIMEDOUT || outcome->err == -EROFS ||
 		    outcome->err == -EAGAIN || outcome->err == -OUTCOME_ESESSION)
 			session_want(s);
 		else
-			requests_refuse(s, -EIO);
+			order_refuse(s, -EIO);
 	}
 }
 
 /* Nothing hangs on it but who looks there. */
 static void
-untold(struct session *s, const struct outcome *outcome)
+warn_untold(struct session *s, const struct outcome *outcome)
 {
 	static const char what_to_do[] = "put it right, then restart govfsd";
 
@@ -346,13 +348,13 @@ untold(struct session *s, const struct outcome *outcome)
 }
 
 static void
-opened(struct session *s, uint64_t range)
+begin_session(struct session *s, uint64_t range)
 {
 	tell_lost(s);
 	s->ready = true;
 	keep_begin(s);
 	if (keep_late(s)) { /* nobody has heard of it: no loss to tell */
-		forget(s);
+		forget_session(s);
 		session_want(s);
 		return;
 	}
@@ -360,14 +362,14 @@ opened(struct session *s, uint64_t range)
 	s->range = range;
 	log_info("session: %016llx is open", (unsigned long long)s->id);
 	session_wake(s);
-	requests_fly(s);
+	order_fly(s);
 	if (s->on_ready != NULL)
 		s->on_ready(s->ready_arg);
 }
 
 /* Expired, or replaced by a later one of this host. */
 static bool
-ends(const struct session *s, const struct command *c)
+ends_session(const struct session *s, const struct command *c)
 {
 	if (c->kind == COMMAND_session_expire)
 		return c->node == s->id;
@@ -377,11 +379,11 @@ ends(const struct session *s, const struct command *c)
 
 /* Its end may be learnt before a request or a renewal asks. */
 static void
-applied(struct engine_subscriber *sub, const struct engine_applied *a)
+on_applied(struct engine_subscriber *sub, const struct engine_applied *a)
 {
 	struct session *s = session_of(sub);
 
-	if (s->ready && a->outcome->err == 0 && ends(s, a->command)) {
+	if (s->ready && a->outcome->err == 0 && ends_session(s, a->command)) {
 		log_warn("session: %016llx was ended, a new one begins",
 		    (unsigned long long)s->id);
 		session_lose(s);
@@ -390,7 +392,7 @@ applied(struct engine_subscriber *sub, const struct engine_applied *a)
 
 /* What has become of its locks was in commands that this host never hears of. */
 static void
-jumped(struct engine_subscriber *sub, const struct change *change)
+on_jumped(struct engine_subscriber *sub, const struct change *change)
 {
 	struct session *s = session_of(sub);
 
@@ -399,13 +401,13 @@ jumped(struct engine_subscriber *sub, const struct change *change)
 }
 
 static void
-turn(struct engine_subscriber *sub)
+on_turn(struct engine_subscriber *sub)
 {
 	session_want(session_of(sub));
 }
 
 static void
-status(struct engine_subscriber *sub, const struct engine_status *now)
+on_status(struct engine_subscriber *sub, const struct engine_status *now)
 {
 	struct session *s = session_of(sub);
 
@@ -415,5 +417,34 @@ status(struct engine_subscriber *sub, const struct engine_status *now)
 		session_wake(s);
 	}
 	if (!s->ready && !engine_writable(s->engine))
-		requests_refuse(s, -EROFS);
+		order_refuse(s, -EROFS);
+}
+
+/* ---- for the next process ---- */
+
+/* Its locks and files stay, and so does what makes retries harmless. */
+static void
+carry_session(struct session *s, struct carry *c)
+{
+	carry_bool(c, &s->ready);
+	carry_u64(c, &s->id);
+	carry_u64(c, &s->opened_ns);
+	carry_u64(c, &s->range);
+	carry_u64(c, &s->n_inos);
+	carry_u64(c, &s->next_seq);
+	carry_u64(c, &s->done_below);
+	for (unsigned i = 0; i < LIMIT_WINDOW; i++)
+		carry_bool(c, &s->answered[i]);
+	carry_bool(c, &s->lost);
+	carry_u64(c, &s->lost_id);
+	if (carry_reads(c) && s->ready)
+		keep_begin(s);
+	keep_carry(s, c);
+}
+
+void
+session_hand_over(struct session *s, struct carry *c)
+{
+	assert(s->flying == NULL && s->queue == NULL);
+	carry_session(s, c);
 }

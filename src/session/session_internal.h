@@ -1,5 +1,5 @@
 /*
- * session_internal.h: between session.c, requests.c and keep.c (renewals).
+ * session_internal.h: between session.c, order.c and keep.c (renewals).
  */
 #ifndef SESSION_INTERNAL_H
 #define SESSION_INTERNAL_H
@@ -38,8 +38,8 @@ struct keep {
 };
 
 /* One request in our care; its done is ours until then. */
-struct pending {
-	struct pending *prev, *next; /* in the queue or in flight (utlist) */
+struct order {
+	struct order *prev, *next; /* in the queue or in flight (utlist) */
 	struct session *session;
 	struct engine_req *req;
 	void (*done)(struct engine_req *, const struct outcome *); /* caller's */
@@ -60,7 +60,7 @@ struct session {
 	uint64_t range, n_inos;	    /* base of our numbers, how many we used */
 	uint64_t next_seq, done_below;
 	bool answered[LIMIT_WINDOW]; /* by seq modulo, from done_below on */
-	struct pending *queue, *flying;
+	struct order *queue, *flying;
 	unsigned n_pending;	    /* in both */
 
 	uv_timer_t timer;
@@ -85,15 +85,12 @@ void session_want(struct session *); /* opens one if that is due */
 void session_lose(struct session *); /* the cluster or the clock ended it */
 void session_wake(struct session *); /* look at the clock soon */
 
-/* requests.c */
-void requests_restart(struct session *); /* the next session counts from 1 */
-bool requests_full(const struct session *); /* none may fly until one is done */
-void requests_fly(struct session *); /* those in the queue, as many as may */
-void requests_refuse(struct session *, int err); /* those in the queue */
-void requests_give_back(struct session *); /* in flight: the engine answers */
-
-/* session_carry.c */
-void session_carry(struct session *, struct carry *);
+/* order.c */
+void order_restart(struct session *); /* the next session counts from 1 */
+bool order_full(const struct session *); /* none may fly until one is done */
+void order_fly(struct session *); /* those in the queue, as many as may */
+void order_refuse(struct session *, int err); /* those in the queue */
+void order_give_back(struct session *); /* in flight: the engine answers */
 
 /* keep.c */
 void keep_carry(struct session *, struct carry *);

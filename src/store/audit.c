@@ -20,7 +20,7 @@
 #include "store/trust.h"
 
 /* What one thread has seen; none writes into another's line of the processor's cache. */
-struct seen {
+struct audit_seen {
 	_Alignas(64) struct digest found[N_DIGESTS];
 	struct digest kept[N_DIGESTS];
 	struct digest behind; /* the one of this host's own keys */
@@ -35,14 +35,13 @@ struct audit {
 	int err;	     /* of pages_open() */
 };
 
-static int judge(const struct pages *, int err);
-static int run(struct pages *, unsigned n_threads, bool starts);
-static void count(void *, unsigned thread, struct digest_pair *, size_t n);
-static bool replicated(const struct digest_pair *);
+static int judge_pages(const struct pages *, int err);
+static int run_audit(struct pages *, unsigned n_threads, bool starts);
+static void count_pairs(void *, unsigned thread, struct digest_pair *, size_t n);
 static bool without_tail(struct digest_pair *);
-static void count_hidden(struct seen *, struct slice key, struct slice value);
-static bool agree(struct seen *, unsigned n);
-static bool same(const struct digest *, const struct digest *);
+static void count_hidden(struct audit_seen *, struct slice key, struct slice value);
+static bool agree(struct audit_seen *, unsigned n);
+static bool digests_equal(const struct digest *, const struct digest *);
 
 int
 audit_file(int dir_fd, bool *ret)
@@ -61,9 +60,9 @@ audit_file(int dir_fd, bool *ret)
 	}
 	err = pages_open(fd, PAGES_NEWEST, &pages);
 	if (err == 0)
-		err = run(pages, n < 1 ? 1 : n > PAGES_THREADS ? PAGES_THREADS : (unsigned)n,
+		err = run_audit(pages, n < 1 ? 1 : n > PAGES_THREADS ? PAGES_THREADS : (unsigned)n,
 		    true);
-	err = judge(pages, err);
+	err = judge_pages(pages, err);
 	pages_close(pages);
 	(void)close(fd);
 	*ret = err == 0;
@@ -96,9 +95,9 @@ audit_run(struct audit *a)
 	uint8_t kept[STORE_DIGEST_LEN], found[STORE_DIGEST_LEN];
 
 	if (a->err == 0 && a->pages != NULL)
-		a->err = run(a->pages, 1, false);
+		a->err = run_audit(a->pages, 1, false);
 	if (a->err != 0 || a->pages != NULL)
-		return judge(a->pages, a->err);
+		return judge_pages(a->pages, a->err);
 	store_digest(a->txn, kept);
 	store_digest_scan(a->txn, found);
 	return memcmp(kept, found, sizeof(kept)) != 0 ? -EUCLEAN : store_error(a->txn);
@@ -131,7 +130,7 @@ store_digest_scan(struct store_txn *t, uint8_t ret[STORE_DIGEST_LEN])
 
 /* What can't be read is as bad as what has changed. */
 static int
-judge(const struct pages *pages, int err)
+judge_pages(const struct pages *pages, int err)
 {
 	if (err != -EUCLEAN && err != -EIO)
 		return err;
@@ -142,21 +141,21 @@ judge(const struct pages *pages, int err)
 }
 
 static int
-run(struct pages *pages, unsigned n_threads, bool starts)
+run_audit(struct pages *pages, unsigned n_threads, bool starts)
 {
-	struct seen seen[PAGES_THREADS] = {0};
+	struct audit_seen seen[PAGES_THREADS] = {0};
 	int err;
 
 	for (unsigned i = 0; i < n_threads; i++)
 		seen[i].starts = starts;
-	err = pages_read(pages, n_threads, count, seen);
+	err = pages_read(pages, n_threads, count_pairs, seen);
 	return err != 0 || agree(seen, n_threads) ? err : -EUCLEAN;
 }
 
 static void
-count(void *ctx, unsigned thread, struct digest_pair *pairs, size_t n)
+count_pairs(void *ctx, unsigned thread, struct digest_pair *pairs, size_t n)
 {
-	struct seen *s = (struct seen *)ctx + thread;
+	struct audit_seen *s = (struct audit_seen *)ctx + thread;
 	size_t n_left = 0;
 
 	if (s->starts)
@@ -175,26 +174,20 @@ count(void *ctx, unsigned thread, struct digest_pair *pairs, size_t n)
 	for (size_t i = 0; i < n_left; i++) {
 		const struct digest_pair *p = &pairs[i];
 
-		digest_add(&s->found[replicated(p) ? DIGEST_REPLICATED : DIGEST_OWN],
+		digest_add(&s->found[is_replicated(p->key) ? DIGEST_REPLICATED : DIGEST_OWN],
 		    p->hash);
-		if (replicated(p) && p->value.len > LONG_VALUE &&
+		if (is_replicated(p->key) && p->value.len > LONG_VALUE &&
 		    memcmp(p->hash, (const uint8_t *)p->value.ptr + p->value.len,
 			DIGEST_LEN) != 0)
 			s->wrong = true;
 	}
 }
 
-static bool
-replicated(const struct digest_pair *pair)
-{
-	return *(const uint8_t *)pair->key.ptr >= STORE_REPLICATED;
-}
-
 /* A long value has its hash behind it.  False: it is longer without being that long. */
 static bool
 without_tail(struct digest_pair *pair)
 {
-	if (!replicated(pair) || pair->value.len <= LONG_VALUE)
+	if (!is_replicated(pair->key) || pair->value.len <= LONG_VALUE)
 		return true;
 	if (pair->value.len <= LONG_VALUE + DIGEST_LEN)
 		return false;
@@ -203,7 +196,7 @@ without_tail(struct digest_pair *pair)
 }
 
 static void
-count_hidden(struct seen *s, struct slice key, struct slice value)
+count_hidden(struct audit_seen *s, struct slice key, struct slice value)
 {
 	unsigned i = 0;
 
@@ -223,9 +216,9 @@ count_hidden(struct seen *s, struct slice key, struct slice value)
 /* A new store has no digest yet, which is one of nothing.  That of this host's own keys
  * counts if nobody has written since who doesn't know it (store_internal.h). */
 static bool
-agree(struct seen *seen, unsigned n)
+agree(struct audit_seen *seen, unsigned n)
 {
-	struct seen *all = &seen[0];
+	struct audit_seen *all = &seen[0];
 
 	for (unsigned i = 1; i < n; i++) {
 		all->wrong |= seen[i].wrong;
@@ -236,14 +229,14 @@ agree(struct seen *seen, unsigned n)
 		digest_add(&all->behind, seen[i].behind.bytes);
 		all->has_own |= seen[i].has_own;
 	}
-	return !all->wrong && same(&all->kept[DIGEST_REPLICATED],
+	return !all->wrong && digests_equal(&all->kept[DIGEST_REPLICATED],
 	    &all->found[DIGEST_REPLICATED]) &&
-	    (!all->has_own || !same(&all->behind, &all->kept[DIGEST_REPLICATED]) ||
-		same(&all->kept[DIGEST_OWN], &all->found[DIGEST_OWN]));
+	    (!all->has_own || !digests_equal(&all->behind, &all->kept[DIGEST_REPLICATED]) ||
+		digests_equal(&all->kept[DIGEST_OWN], &all->found[DIGEST_OWN]));
 }
 
 static bool
-same(const struct digest *a, const struct digest *b)
+digests_equal(const struct digest *a, const struct digest *b)
 {
 	return memcmp(a->bytes, b->bytes, DIGEST_LEN) == 0;
 }

@@ -30,8 +30,8 @@ struct cache {
 
 static uint16_t *slot_of(struct cache *, struct slice key);
 static uint64_t hash_of(struct slice key);
-static uint64_t mix(uint64_t hash, const uint8_t *, size_t len);
-static uint8_t *take(struct cache *, size_t len);
+static uint64_t mix_word(uint64_t hash, const uint8_t *, size_t len);
+static uint8_t *take_memory(struct cache *, size_t len);
 
 struct cache *
 cache_new(void)
@@ -80,7 +80,7 @@ cache_add(struct cache *t, const struct cached *like)
 	assert(*slot == 0);
 	if (t->n_values == VALUES_MAX || len > CACHE_VALUE_MAX)
 		return NULL;
-	copy = take(t, key_len + len);
+	copy = take_memory(t, key_len + len);
 	if (copy == NULL)
 		return NULL;
 	memcpy(copy, like->key.ptr, key_len);
@@ -107,7 +107,7 @@ cache_set(struct cache *t, struct cached *v, struct slice value)
 		return false;
 	if (value.len > room) {
 		room = room == 0 ? value.len : 2 * value.len;
-		copy = take(t, room);
+		copy = take_memory(t, room);
 		if (copy == NULL)
 			return false;
 	}
@@ -170,17 +170,17 @@ hash_of(struct slice key)
 	uint64_t hash = key.len;
 
 	for (; end - p > WORD; p += WORD)
-		hash = mix(hash, p, WORD);
+		hash = mix_word(hash, p, WORD);
 	/* The last word may begin within the one before. */
 	if (key.len >= WORD)
-		hash = mix(hash, end - WORD, WORD);
+		hash = mix_word(hash, end - WORD, WORD);
 	else
-		hash = mix(hash, p, key.len);
+		hash = mix_word(hash, p, key.len);
 	return hash * GOLDEN;
 }
 
 static inline uint64_t
-mix(uint64_t hash, const uint8_t *p, size_t len)
+mix_word(uint64_t hash, const uint8_t *p, size_t len)
 {
 	uint64_t word = 0;
 
@@ -191,7 +191,7 @@ mix(uint64_t hash, const uint8_t *p, size_t len)
 
 /* NULL: full. */
 static uint8_t *
-take(struct cache *t, size_t len)
+take_memory(struct cache *t, size_t len)
 {
 	uint8_t *ptr = t->bytes + t->n_bytes;
 

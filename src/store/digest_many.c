@@ -9,7 +9,6 @@
 
 #include "store/digest.h"
 
-#include <assert.h>
 #include <endian.h>
 
 #include "store/store.h"
@@ -57,9 +56,9 @@ struct lane {
 	size_t at;		  /* bytes of key and value that are in h or m */
 };
 
-static void begin(struct state *, unsigned lane);
-static bool fill(struct state *, unsigned lane, struct lane *);
-static void end(const struct state *, unsigned lane, uint8_t ret[DIGEST_LEN]);
+static void lane_begin(struct state *, unsigned lane);
+static bool lane_fill(struct state *, unsigned lane, struct lane *);
+static void lane_end(const struct state *, unsigned lane, uint8_t ret[DIGEST_LEN]);
 FOR_EACH_PROCESSOR static void compress(struct state *);
 
 void
@@ -76,15 +75,15 @@ digest_hash_many(struct digest_pair *pairs, size_t n)
 
 			if (l->pair == NULL && next < n) {
 				*l = (struct lane){.pair = &pairs[next++]};
-				begin(&s, i);
+				lane_begin(&s, i);
 			}
-			last[i] = l->pair != NULL && fill(&s, i, l);
+			last[i] = l->pair != NULL && lane_fill(&s, i, l);
 		}
 		compress(&s);
 		for (unsigned i = 0; i < LANES; i++) {
 			if (!last[i])
 				continue;
-			end(&s, i, lanes_at[i].pair->hash);
+			lane_end(&s, i, lanes_at[i].pair->hash);
 			lanes_at[i].pair = NULL;
 			left--;
 		}
@@ -93,7 +92,7 @@ digest_hash_many(struct digest_pair *pairs, size_t n)
 
 /* The parameters: a hash of 32 bytes, no key, no tree, and whose hash it is. */
 static void
-begin(struct state *s, unsigned lane)
+lane_begin(struct state *s, unsigned lane)
 {
 	uint64_t domain[2];
 
@@ -108,7 +107,7 @@ begin(struct state *s, unsigned lane)
 
 /* The length of the key, the key and the value, a block at a time.  True: the last. */
 static bool
-fill(struct state *s, unsigned lane, struct lane *l)
+lane_fill(struct state *s, unsigned lane, struct lane *l)
 {
 	uint64_t block[WORDS] = {0};
 	uint8_t *to = (uint8_t *)block;
@@ -142,7 +141,7 @@ fill(struct state *s, unsigned lane, struct lane *l)
 }
 
 static void
-end(const struct state *s, unsigned lane, uint8_t ret[DIGEST_LEN])
+lane_end(const struct state *s, unsigned lane, uint8_t ret[DIGEST_LEN])
 {
 	uint64_t word;
 

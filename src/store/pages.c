@@ -26,7 +26,7 @@ struct reader_thread {
 
 static int open_newest(struct pages *);
 static int read_meta(struct pages *, unsigned which, struct page_meta *ret);
-static bool follow(const struct page_meta *, const struct page_meta *);
+static bool meta_follows(const struct page_meta *, const struct page_meta *);
 static int read_tree(struct pages *, const struct page_tree *, unsigned n_threads);
 static void *read_part(void *);
 
@@ -109,7 +109,7 @@ open_newest(struct pages *p)
 		err = read_meta(p, 1, &metas[1]);
 	if (err != 0)
 		return err;
-	if (!follow(&metas[0], &metas[1]) && !follow(&metas[1], &metas[0]))
+	if (!meta_follows(&metas[0], &metas[1]) && !meta_follows(&metas[1], &metas[0]))
 		return pages_wrong(p, -EUCLEAN, 1,
 		    "it is not from the transaction before or after the other's");
 	p->meta = metas[metas[0].txnid < metas[1].txnid];
@@ -118,7 +118,7 @@ open_newest(struct pages *p)
 
 /* A new file has two of 0. */
 static bool
-follow(const struct page_meta *a, const struct page_meta *b)
+meta_follows(const struct page_meta *a, const struct page_meta *b)
 {
 	return b->txnid == a->txnid + 1 || (a->txnid == 0 && b->txnid == 0);
 }

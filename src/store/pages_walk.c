@@ -18,7 +18,7 @@ struct range {
 	struct slice from, to;
 };
 
-struct node {
+struct page_node {
 	struct node_head head;
 	struct slice key;
 	const uint8_t *value; /* or where it is */
@@ -27,7 +27,7 @@ struct node {
 /* Leaves made one after the other are neighbours: so many are read at once. */
 enum { WINDOW = 16 };
 
-struct walk {
+struct page_walk {
 	struct pages *p;
 	const struct page_tree *tree;
 	unsigned thread;
@@ -44,25 +44,26 @@ struct walk {
 	bool has_long; /* one of them is in value */
 };
 
-static int descend(struct walk *, uint64_t number, unsigned level, struct range);
-static int leaf(struct walk *, uint64_t number, const uint8_t *page, struct range);
-static int branch(struct walk *, uint64_t number, const uint8_t *page, unsigned level,
+static int walk_page(struct page_walk *, uint64_t number, unsigned level, struct range);
+static int leaf(struct page_walk *, uint64_t number, const uint8_t *page, struct range);
+static int branch(struct page_walk *, uint64_t number, const uint8_t *page, unsigned level,
     struct range);
-static bool take_part(struct walk *);
-static int read_page(struct walk *, uint64_t number, unsigned level, const uint8_t **ret);
-static int open_page(struct walk *, uint64_t number, unsigned level, const uint8_t **ret);
+static bool take_part(struct page_walk *);
+static int open_page(struct page_walk *, uint64_t number, unsigned level, const uint8_t **ret);
 static unsigned n_nodes(const uint8_t *page);
-static size_t node_at(const struct walk *, const uint8_t *page, unsigned i, struct node *ret);
-static bool before(const struct walk *, struct slice, struct slice);
-static void give(struct walk *);
-static int value_of(struct walk *, uint64_t number, const struct node *, struct slice *ret);
-static int note_free(struct walk *, uint64_t number, struct slice key, struct slice pages);
-static int note(struct walk *, uint64_t first, uint64_t n);
+static size_t node_in_page(const struct page_walk *, const uint8_t *page, unsigned i,
+    struct page_node *ret);
+static bool before(const struct page_walk *, struct slice, struct slice);
+static void give_pairs(struct page_walk *);
+static int node_value(struct page_walk *, uint64_t number, const struct page_node *,
+    struct slice *ret);
+static int note_free(struct page_walk *, uint64_t number, struct slice key, struct slice pages);
+static int note_pages(struct page_walk *, uint64_t first, uint64_t n);
 
 int
 pages_walk(struct pages *p, const struct page_tree *tree, unsigned thread)
 {
-	struct walk w = {.p = p, .tree = tree, .thread = thread};
+	struct page_walk w = {.p = p, .tree = tree, .thread = thread};
 	int err = 0;
 
 	if (tree->root == NO_PAGE)
@@ -75,7 +76,7 @@ pages_walk(struct pages *p, const struct page_tree *tree, unsigned thread)
 	if (w.pages == NULL)
 		err = pages_wrong(p, -ENOMEM, tree->root, "there is no memory");
 	else
-		err = descend(&w, tree->root, 0, (struct range){SLICE_EMPTY, SLICE_EMPTY});
+		err = walk_page(&w, tree->root, 0, (struct range){SLICE_EMPTY, SLICE_EMPTY});
 	atomic_fetch_add(&p->n_branches, w.n_branches);
 	atomic_fetch_add(&p->n_leaves, w.n_leaves);
 	atomic_fetch_add(&p->n_long, w.n_long);
@@ -87,7 +88,7 @@ pages_walk(struct pages *p, const struct page_tree *tree, unsigned thread)
 
 /* No deeper than the tree says, which is DEPTH_MAX. */
 static int
-descend(struct walk *w, uint64_t number, unsigned level, struct range range)
+walk_page(struct page_walk *w, uint64_t number, unsigned level, struct range range)
 {
 	const uint8_t *page = NULL;
 	int err;
@@ -96,7 +97,7 @@ descend(struct walk *w, uint64_t number, unsigned level, struct range range)
 		return 0;
 	err = open_page(w, number, level, &page);
 	if (err == 0 && (level >= w->part_level || w->thread == 0)) {
-		err = note(w, number, 1);
+		err = note_pages(w, number, 1);
 		*(level + 1 == w->tree->depth ? &w->n_leaves : &w->n_branches) += 1;
 	}
 	if (err != 0)
@@ -108,7 +109,7 @@ descend(struct walk *w, uint64_t number, unsigned level, struct range range)
 
 /* All come by the same parts, one by one: nobody is where no other has been. */
 static bool
-take_part(struct walk *w)
+take_part(struct page_walk *w)
 {
 	uint_fast64_t part = w->n_parts++;
 
@@ -119,19 +120,19 @@ take_part(struct walk *w)
 /* The key of a page's first child is one that nobody looks at: all before the second
  * are there. */
 static int
-branch(struct walk *w, uint64_t number, const uint8_t *page, unsigned level,
+branch(struct page_walk *w, uint64_t number, const uint8_t *page, unsigned level,
     struct range range)
 {
 	unsigned n = n_nodes(page);
 	struct range below = {.from = range.from};
-	struct node node = {0}, next = {0};
+	struct page_node node = {0}, next = {0};
 	int err = 0;
 
-	(void)node_at(w, page, 0, &node);
+	(void)node_in_page(w, page, 0, &node);
 	for (unsigned i = 0; err == 0 && i < n; i++) {
 		below.to = range.to;
 		if (i + 1 < n) {
-			(void)node_at(w, page, i + 1, &next);
+			(void)node_in_page(w, page, i + 1, &next);
 			below.to = next.key;
 			if (next.key.len == 0)
 				return pages_wrong(w->p, -EUCLEAN, number, "a key is empty");
@@ -139,7 +140,7 @@ branch(struct walk *w, uint64_t number, const uint8_t *page, unsigned level,
 		if (below.to.len != 0 && !before(w, below.from, below.to))
 			return pages_wrong(w->p, -EUCLEAN, number,
 			    "its keys are not in order");
-		err = descend(w, node.head.low | (uint64_t)node.head.high << 32, level + 1,
+		err = walk_page(w, node.head.low | (uint64_t)node.head.high << 32, level + 1,
 		    below);
 		below.from = below.to;
 		node = next;
@@ -148,15 +149,15 @@ branch(struct walk *w, uint64_t number, const uint8_t *page, unsigned level,
 }
 
 static int
-leaf(struct walk *w, uint64_t number, const uint8_t *page, struct range range)
+leaf(struct page_walk *w, uint64_t number, const uint8_t *page, struct range range)
 {
 	unsigned n = n_nodes(page);
 	struct slice last = SLICE_EMPTY, value;
-	struct node node;
+	struct page_node node;
 	int err = 0;
 
 	for (unsigned i = 0; err == 0 && i < n; i++) {
-		(void)node_at(w, page, i, &node);
+		(void)node_in_page(w, page, i, &node);
 		if (node.key.len == 0 || (i == 0 ? before(w, node.key, range.from) :
 		    !before(w, last, node.key)))
 			return pages_wrong(w->p, -EUCLEAN, number,
@@ -164,14 +165,14 @@ leaf(struct walk *w, uint64_t number, const uint8_t *page, struct range range)
 		last = node.key;
 		if (w->n == sizeof(w->pairs) / sizeof(w->pairs[0]) ||
 		    (w->has_long && node.head.high != 0))
-			give(w);
-		err = value_of(w, number, &node, &value);
+			give_pairs(w);
+		err = node_value(w, number, &node, &value);
 		if (err == 0 && w->tree->flags == TREE_NUMBERS)
 			err = note_free(w, number, node.key, value);
 		else if (err == 0)
 			w->pairs[w->n++] = (struct digest_pair){node.key, value, {0}};
 	}
-	give(w);
+	give_pairs(w);
 	w->n_pairs += n;
 	if (err == 0 && range.to.len != 0 && !before(w, last, range.to))
 		return pages_wrong(w->p, -EUCLEAN, number, "a search would miss its keys");
@@ -182,7 +183,7 @@ leaf(struct walk *w, uint64_t number, const uint8_t *page, struct range range)
 
 /* Borrowed until the next one on that level. */
 static int
-read_page(struct walk *w, uint64_t number, unsigned level, const uint8_t **ret)
+read_page(struct page_walk *w, uint64_t number, unsigned level, const uint8_t **ret)
 {
 	size_t bytes = w->p->page_bytes;
 	uint8_t *to = w->pages + level * bytes;
@@ -204,15 +205,15 @@ read_page(struct walk *w, uint64_t number, unsigned level, const uint8_t **ret)
 	return n < (ssize_t)bytes ? pages_get(w->p, number, to, bytes) : 0;
 }
 
-/* From then on node_at() stays within it. */
+/* From then on node_in_page() stays within it. */
 static int
-open_page(struct walk *w, uint64_t number, unsigned level, const uint8_t **ret)
+open_page(struct page_walk *w, uint64_t number, unsigned level, const uint8_t **ret)
 {
 	const uint8_t *page = NULL;
 	size_t bytes = w->p->page_bytes, used = 0, size;
 	bool is_leaf = level + 1 == w->tree->depth;
 	struct page_head head;
-	struct node node;
+	struct page_node node;
 	int err;
 
 	if (number < 2 || number > w->p->meta.last)
@@ -228,7 +229,7 @@ open_page(struct walk *w, uint64_t number, unsigned level, const uint8_t **ret)
 	    head.upper > bytes)
 		return pages_wrong(w->p, -EUCLEAN, number, "its parts are not where they were");
 	for (unsigned i = 0; i < n_nodes(page); i++) {
-		size = node_at(w, page, i, &node);
+		size = node_in_page(w, page, i, &node);
 		if (size == 0)
 			return pages_wrong(w->p, -EUCLEAN, number, "a part of it is outside");
 		used += size;
@@ -250,7 +251,7 @@ n_nodes(const uint8_t *page)
 
 /* Its size, rounded up to an even one; 0: it is not within the page. */
 static size_t
-node_at(const struct walk *w, const uint8_t *page, unsigned i, struct node *ret)
+node_in_page(const struct page_walk *w, const uint8_t *page, unsigned i, struct page_node *ret)
 {
 	size_t size = sizeof(ret->head), bytes = w->p->page_bytes;
 	struct page_head head;
@@ -271,7 +272,7 @@ node_at(const struct walk *w, const uint8_t *page, unsigned i, struct node *ret)
 
 /* Nothing is before an empty one. */
 static bool
-before(const struct walk *w, struct slice a, struct slice b)
+before(const struct page_walk *w, struct slice a, struct slice b)
 {
 	uint64_t x, y;
 
@@ -287,7 +288,7 @@ before(const struct walk *w, struct slice a, struct slice b)
 /* ---- what a node has ---- */
 
 static void
-give(struct walk *w)
+give_pairs(struct page_walk *w)
 {
 	if (w->n != 0)
 		w->p->take(w->p->ctx, w->thread, w->pairs, w->n);
@@ -297,7 +298,7 @@ give(struct walk *w)
 
 /* A long one may have more pages than it needs. */
 static int
-value_of(struct walk *w, uint64_t number, const struct node *node, struct slice *ret)
+node_value(struct page_walk *w, uint64_t number, const struct page_node *node, struct slice *ret)
 {
 	size_t bytes = w->p->page_bytes, len = sizeof(struct page_head) + node->head.low;
 	uint64_t first, need = (len - 1) / bytes + 1;
@@ -319,7 +320,7 @@ value_of(struct walk *w, uint64_t number, const struct node *node, struct slice 
 	memcpy(&n, &head.lower, sizeof(n));
 	if (head.number != first || head.kind != PAGE_LONG || n < need)
 		return pages_wrong(w->p, -EUCLEAN, first, "it is another one");
-	err = note(w, first, n);
+	err = note_pages(w, first, n);
 	if (err == 0 && len > w->value_room) {
 		free(w->value);
 		w->value_room = len;
@@ -337,7 +338,7 @@ value_of(struct walk *w, uint64_t number, const struct node *node, struct slice 
 
 /* Free since a transaction: their number, and then they, the last one first. */
 static int
-note_free(struct walk *w, uint64_t number, struct slice key, struct slice pages)
+note_free(struct page_walk *w, uint64_t number, struct slice key, struct slice pages)
 {
 	const uint8_t *at = pages.ptr;
 	uint64_t n, page, last = w->p->meta.last + 1, txnid = 0;
@@ -355,7 +356,7 @@ note_free(struct walk *w, uint64_t number, struct slice key, struct slice pages)
 		if (page >= last)
 			return pages_wrong(w->p, -EUCLEAN, number,
 			    "its free pages are not in order");
-		err = note(w, page, 1);
+		err = note_pages(w, page, 1);
 		last = page;
 	}
 	return err;
@@ -363,7 +364,7 @@ note_free(struct walk *w, uint64_t number, struct slice key, struct slice pages)
 
 /* Each page is one thing, once. */
 static int
-note(struct walk *w, uint64_t first, uint64_t n)
+note_pages(struct page_walk *w, uint64_t first, uint64_t n)
 {
 	uint64_t bit;
 

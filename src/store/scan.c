@@ -12,7 +12,7 @@
 #include "store/audit.h"
 
 static void
-look(uv_work_t *work)
+scan_work(uv_work_t *work)
 {
 	struct scan *s = work->data;
 
@@ -20,7 +20,7 @@ look(uv_work_t *work)
 }
 
 static void
-looked(uv_work_t *work, int status)
+scan_done(uv_work_t *work, int status)
 {
 	struct scan *s = work->data;
 
@@ -57,7 +57,7 @@ scan_tick(struct scan *s)
 	s->audit = audit_begin(s->txn);
 	s->work.data = s;
 	s->running = s->audit != NULL &&
-	    uv_queue_work(s->loop, &s->work, look, looked) == 0;
+	    uv_queue_work(s->loop, &s->work, scan_work, scan_done) == 0;
 	if (!s->running) {
 		audit_end(s->audit);
 		store_abort(s->txn);

@@ -24,20 +24,19 @@ static struct slice without_hash(struct store_txn *, struct slice key,
     struct slice raw);
 static bool found_key(struct store_txn *, struct slice key, struct slice raw,
     struct slice *ret_key, struct slice *ret_value);
-static struct cached *look(struct store_txn *, struct slice key,
+static struct cached *look_up(struct store_txn *, struct slice key,
     struct cached *unkept);
 static void subtract(struct store_txn *, struct cached *);
 static void put_through(struct store_txn *, struct cached *);
 typedef int put_fn(struct store_txn *, struct slice, struct slice, struct slice);
 static void put_hashed(struct store_txn *, struct cached *, put_fn *);
 static void write_back(struct store_txn *);
-static void forget(struct store *);
+static void forget_cached(struct store *);
 static void load_digest(struct store_txn *);
 static void count_own(struct store_txn *, struct slice key, const struct slice *value);
 static void load_own(struct store_txn *);
 static void put_digests(struct store_txn *);
-static bool check(struct store_txn *, int err);
-static bool replicated(struct slice key);
+static bool txn_check(struct store_txn *, int err);
 static void check_key(struct slice key);
 
 void
@@ -55,7 +54,7 @@ void
 store_replace(struct store *s, struct store *by)
 {
 	assert(!s->writing && !by->writing && s->ops == by->ops);
-	forget(s);
+	forget_cached(s);
 	store_drop(by);
 	cache_free(by->cache);
 	s->ops->replace(s, by);
@@ -120,7 +119,7 @@ store_commit(struct store_txn *t)
 	s->writing = false;
 	err = s->ops->commit(t);
 	if (err != 0) {
-		forget(s);
+		forget_cached(s);
 		log_error("store: commit: %s; nothing of it was kept",
 		    strerror(-err));
 	}
@@ -134,7 +133,7 @@ store_abort(struct store_txn *t)
 		return;
 	if (t->mode == STORE_WRITE) {
 		t->store->writing = false;
-		forget(t->store);
+		forget_cached(t->store);
 	}
 	t->ops->abort(t);
 }
@@ -153,7 +152,7 @@ store_careful(struct store_txn *t)
 
 /* Nothing can be found any more. */
 static bool
-failed(const struct store_txn *t)
+txn_failed(const struct store_txn *t)
 {
 	if (t->error != 0 && t->mode == STORE_READ && !t->careful)
 		log_fatal("store: it can't be read: %s; the next start looks at all of it",
@@ -176,8 +175,8 @@ store_get(struct store_txn *t, struct slice key, struct slice *ret)
 		t->lens = lens;
 		return found;
 	}
-	if (t->mode == STORE_WRITE && replicated(key)) {
-		v = look(t, key, &unkept);
+	if (t->mode == STORE_WRITE && is_replicated(key)) {
+		v = look_up(t, key, &unkept);
 		if (v == NULL || !v->present)
 			return false;
 		*ret = v->value;
@@ -186,7 +185,7 @@ store_get(struct store_txn *t, struct slice key, struct slice *ret)
 	if (!get_raw(t, key, &raw))
 		return false;
 	value = without_hash(t, key, raw);
-	if (failed(t))
+	if (txn_failed(t))
 		return false;
 	*ret = value;
 	return true;
@@ -203,7 +202,7 @@ store_seek(struct store_txn *t, struct slice from, bool after,
 	assert(from.len <= STORE_KEY_MAX);
 	if (atomic_load_explicit(&t->interrupted, memory_order_relaxed))
 		t->error = -EINTR;
-	if (failed(t))
+	if (txn_failed(t))
 		return false;
 	if (lens != NULL) {
 		t->lens = NULL;
@@ -215,7 +214,7 @@ store_seek(struct store_txn *t, struct slice from, bool after,
 		from = first_visible;
 		after = false;
 	}
-	return check(t, t->ops->seek(t, from, after, &key, &raw)) &&
+	return txn_check(t, t->ops->seek(t, from, after, &key, &raw)) &&
 	    found_key(t, key, raw, ret_key, ret_value);
 }
 
@@ -226,8 +225,8 @@ store_seek_back(struct store_txn *t, struct slice before, struct slice *ret_key,
 	struct slice key, raw;
 
 	assert(before.len <= STORE_KEY_MAX);
-	return !failed(t) &&
-	    check(t, t->ops->seek_back(t, before, &key, &raw)) &&
+	return !txn_failed(t) &&
+	    txn_check(t, t->ops->seek_back(t, before, &key, &raw)) &&
 	    slice_cmp(key, first_visible) >= 0 && found_key(t, key, raw, ret_key, ret_value);
 }
 
@@ -239,7 +238,7 @@ found_key(struct store_txn *t, struct slice key, struct slice raw, struct slice 
 	const struct cached *kept;
 	struct slice value = without_hash(t, key, raw);
 
-	if (failed(t))
+	if (txn_failed(t))
 		return false;
 	if (t->mode == STORE_WRITE && (kept = cache_find(t->cache, key)) != NULL)
 		value = kept->value;
@@ -258,15 +257,15 @@ store_put(struct store_txn *t, struct slice key, struct slice value)
 	assert(t->mode == STORE_WRITE && t->lens == NULL);
 	if (t->error != 0)
 		return;
-	if (t->watcher != NULL && replicated(key))
+	if (t->watcher != NULL && is_replicated(key))
 		t->watcher->changing(t->watcher, key, &value);
-	if (!replicated(key)) {
+	if (!is_replicated(key)) {
 		count_own(t, key, &value);
 		if (t->error == 0)
-			(void)check(t, t->ops->put(t, key, value, SLICE_EMPTY));
+			(void)txn_check(t, t->ops->put(t, key, value, SLICE_EMPTY));
 		return;
 	}
-	v = look(t, key, &unkept);
+	v = look_up(t, key, &unkept);
 	if (v == NULL || (v->present && slice_eq(v->value, value)))
 		return;
 	replaces = v->present;
@@ -293,7 +292,7 @@ put_aside(struct store_txn *t, struct slice key, struct slice value, const uint8
 	struct cached *kept, added = {.key = key, .value = value};
 
 	check_key(key);
-	assert(t->mode == STORE_WRITE && replicated(key));
+	assert(t->mode == STORE_WRITE && is_replicated(key));
 	if (t->error != 0)
 		return;
 	kept = cache_find(t->cache, key);
@@ -343,10 +342,10 @@ store_del(struct store_txn *t, struct slice key)
 
 	check_key(key);
 	assert(t->mode == STORE_WRITE && t->lens == NULL);
-	if (t->watcher != NULL && replicated(key))
+	if (t->watcher != NULL && is_replicated(key))
 		t->watcher->changing(t->watcher, key, NULL);
-	if (replicated(key)) {
-		v = look(t, key, &unkept);
+	if (is_replicated(key)) {
+		v = look_up(t, key, &unkept);
 		if (v == NULL || !v->present)
 			return;
 		subtract(t, v);
@@ -357,7 +356,7 @@ store_del(struct store_txn *t, struct slice key)
 		count_own(t, key, NULL);
 	}
 	if (t->error == 0)
-		(void)check(t, t->ops->del(t, key));
+		(void)txn_check(t, t->ops->del(t, key));
 }
 
 void
@@ -373,9 +372,9 @@ get_raw(struct store_txn *t, struct slice key, struct slice *ret)
 {
 	struct slice raw;
 
-	if (failed(t))
+	if (txn_failed(t))
 		return false;
-	if (!check(t, t->ops->get(t, key, &raw)))
+	if (!txn_check(t, t->ops->get(t, key, &raw)))
 		return false;
 	*ret = raw;
 	return true;
@@ -385,7 +384,7 @@ get_raw(struct store_txn *t, struct slice key, struct slice *ret)
 static struct slice
 without_hash(struct store_txn *t, struct slice key, struct slice raw)
 {
-	if (!replicated(key) || raw.len <= LONG_VALUE)
+	if (!is_replicated(key) || raw.len <= LONG_VALUE)
 		return raw;
 	if (raw.len <= LONG_VALUE + DIGEST_LEN) {
 		t->error = -EUCLEAN;
@@ -399,7 +398,7 @@ without_hash(struct store_txn *t, struct slice key, struct slice raw)
  * borrowed from the map.  NULL: the error sticks.
  */
 static struct cached *
-look(struct store_txn *t, struct slice key, struct cached *unkept)
+look_up(struct store_txn *t, struct slice key, struct cached *unkept)
 {
 	struct cached *kept;
 	struct slice raw;
@@ -458,7 +457,7 @@ put_hashed(struct store_txn *t, struct cached *v, put_fn *put)
 	if (v->value.len > LONG_VALUE)
 		tail = slice_of(v->hash, DIGEST_LEN);
 	if (t->error == 0)
-		(void)check(t, (put != NULL ? put : t->ops->put)(t,
+		(void)txn_check(t, (put != NULL ? put : t->ops->put)(t,
 		    v->key, v->value, tail));
 }
 
@@ -478,7 +477,7 @@ write_back(struct store_txn *t)
 
 /* What is known was not committed. */
 static void
-forget(struct store *s)
+forget_cached(struct store *s)
 {
 	if (s->cache != NULL)
 		cache_reset(s->cache);
@@ -539,7 +538,7 @@ load_own(struct store_txn *t)
 		return;
 	}
 	for (bool after = false; store_seek(t, key, after, &key, &value) &&
-	    !replicated(key); after = true) {
+	    !is_replicated(key); after = true) {
 		digest_hash(key, value, hash);
 		digest_add(&t->own, hash);
 	}
@@ -555,27 +554,21 @@ put_digests(struct store_txn *t)
 	own = slice_of(t->own.bytes, DIGEST_LEN);
 	replicated = slice_of(t->digest.bytes, DIGEST_LEN);
 	if (t->error == 0)
-		(void)check(t, t->ops->put(t, store_digest_keys[DIGEST_REPLICATED],
+		(void)txn_check(t, t->ops->put(t, store_digest_keys[DIGEST_REPLICATED],
 		    replicated, SLICE_EMPTY));
 	if (t->error == 0)
-		(void)check(t, t->ops->put(t, store_digest_keys[DIGEST_OWN], own,
+		(void)txn_check(t, t->ops->put(t, store_digest_keys[DIGEST_OWN], own,
 		    replicated));
 }
 
 /* -ENOENT is an answer; every other failure sticks. */
 static bool
-check(struct store_txn *t, int err)
+txn_check(struct store_txn *t, int err)
 {
 	assert(err <= 0);
 	if (err != 0 && err != -ENOENT)
 		t->error = err;
-	return !failed(t) && err == 0;
-}
-
-static bool
-replicated(struct slice key)
-{
-	return *(const uint8_t *)key.ptr >= STORE_REPLICATED;
+	return !txn_failed(t) && err == 0;
 }
 
 static void

@@ -61,6 +61,12 @@ extern const struct slice store_digest_keys[N_DIGESTS];
  */
 enum { LONG_VALUE = 128 };
 
+static inline bool
+is_replicated(struct slice key)
+{
+	return *(const uint8_t *)key.ptr >= STORE_REPLICATED;
+}
+
 struct store {
 	const struct store_ops *ops;
 	bool writing; /* a write transaction is open */

@@ -40,12 +40,11 @@ static int lmdb_put(struct store_txn *, struct slice, struct slice,
     struct slice);
 static int lmdb_append(struct store_txn *, struct slice, struct slice,
     struct slice);
-static int put(struct store_txn *, struct slice, struct slice, struct slice,
+static int put_flagged(struct store_txn *, struct slice, struct slice, struct slice,
     unsigned flags);
 static int lmdb_del(struct store_txn *, struct slice);
 static int lmdb_pages(struct store_txn *, struct pages **ret);
 static struct lmdb_txn *renew_spare(struct lmdb_home *);
-static int same_key(MDB_val, struct slice);
 static void txn_free(struct lmdb_txn *);
 static MDB_val val_of(struct slice);
 static struct slice slice_of_val(MDB_val);
@@ -70,7 +69,7 @@ const struct store_ops lmdb_ops = {
 static struct store_txn *
 lmdb_begin(struct store *base, enum store_mode mode)
 {
-	struct store_lmdb *s = (struct store_lmdb *)base;
+	struct store_lmdb *s = container_of(base, struct store_lmdb, base);
 	struct lmdb_txn *t = NULL;
 	int rc = 0;
 
@@ -134,8 +133,8 @@ renew_spare(struct lmdb_home *h)
 static int
 lmdb_commit(struct store_txn *base)
 {
-	struct store_lmdb *s = (struct store_lmdb *)base->store;
-	struct lmdb_txn *t = (struct lmdb_txn *)base;
+	struct store_lmdb *s = container_of(base->store, struct store_lmdb, base);
+	struct lmdb_txn *t = container_of(base, struct lmdb_txn, base);
 	int rc;
 
 	assert(base->mode == STORE_WRITE && t->txn != NULL);
@@ -152,7 +151,7 @@ lmdb_commit(struct store_txn *base)
 static void
 lmdb_abort(struct store_txn *base)
 {
-	struct lmdb_txn *t = (struct lmdb_txn *)base;
+	struct lmdb_txn *t = container_of(base, struct lmdb_txn, base);
 	struct lmdb_home *home = t->home;
 	struct lmdb_txn *none = NULL;
 	bool reader = base->mode == STORE_READ, kept = false;
@@ -170,7 +169,7 @@ lmdb_abort(struct store_txn *base)
 static int
 lmdb_get(struct store_txn *base, struct slice key, struct slice *ret)
 {
-	struct lmdb_txn *t = (struct lmdb_txn *)base;
+	struct lmdb_txn *t = container_of(base, struct lmdb_txn, base);
 	MDB_val k = val_of(key), v;
 	int rc;
 
@@ -184,7 +183,7 @@ static int
 lmdb_seek(struct store_txn *base, struct slice from, bool after,
     struct slice *ret_key, struct slice *ret_value)
 {
-	struct lmdb_txn *t = (struct lmdb_txn *)base;
+	struct lmdb_txn *t = container_of(base, struct lmdb_txn, base);
 	MDB_val k = val_of(from), v;
 	int rc = 0;
 
@@ -197,7 +196,7 @@ lmdb_seek(struct store_txn *base, struct slice from, bool after,
 	} else {
 		if (rc == 0)
 			rc = mdb_cursor_get(t->cursor, &k, &v, MDB_SET_RANGE);
-		if (rc == 0 && after && same_key(k, from))
+		if (rc == 0 && after && slice_eq(slice_of_val(k), from))
 			rc = mdb_cursor_get(t->cursor, &k, &v, MDB_NEXT);
 	}
 	t->at = SLICE_EMPTY;
@@ -214,7 +213,7 @@ static int
 lmdb_seek_back(struct store_txn *base, struct slice before, struct slice *ret_key,
     struct slice *ret_value)
 {
-	struct lmdb_txn *t = (struct lmdb_txn *)base;
+	struct lmdb_txn *t = container_of(base, struct lmdb_txn, base);
 	MDB_val k = val_of(before), v;
 	int rc = 0;
 
@@ -238,14 +237,14 @@ static int
 lmdb_put(struct store_txn *base, struct slice key, struct slice value,
     struct slice tail)
 {
-	return put(base, key, value, tail, 0);
+	return put_flagged(base, key, value, tail, 0);
 }
 
 static int
 lmdb_append(struct store_txn *base, struct slice key, struct slice value,
     struct slice tail)
 {
-	return put(base, key, value, tail, MDB_APPEND);
+	return put_flagged(base, key, value, tail, MDB_APPEND);
 }
 
 /*
@@ -253,10 +252,10 @@ lmdb_append(struct store_txn *base, struct slice key, struct slice value,
  * it puts: a value that was borrowed from this transaction must be out first.
  */
 static int
-put(struct store_txn *base, struct slice key, struct slice value,
+put_flagged(struct store_txn *base, struct slice key, struct slice value,
     struct slice tail, unsigned flags)
 {
-	struct lmdb_txn *t = (struct lmdb_txn *)base;
+	struct lmdb_txn *t = container_of(base, struct lmdb_txn, base);
 	uint8_t key_copy[STORE_KEY_MAX];
 	size_t len = value.len + tail.len;
 	MDB_val k, v;
@@ -282,7 +281,7 @@ put(struct store_txn *base, struct slice key, struct slice value,
 static int
 lmdb_del(struct store_txn *base, struct slice key)
 {
-	struct lmdb_txn *t = (struct lmdb_txn *)base;
+	struct lmdb_txn *t = container_of(base, struct lmdb_txn, base);
 	uint8_t key_copy[STORE_KEY_MAX];
 	MDB_val k;
 
@@ -294,17 +293,11 @@ lmdb_del(struct store_txn *base, struct slice key)
 static int
 lmdb_pages(struct store_txn *base, struct pages **ret)
 {
-	struct lmdb_txn *t = (struct lmdb_txn *)base;
+	struct lmdb_txn *t = container_of(base, struct lmdb_txn, base);
 	int fd;
 
 	(void)mdb_env_get_fd(mdb_txn_env(t->txn), &fd);
 	return pages_open(fd, mdb_txn_id(t->txn), ret);
-}
-
-static int
-same_key(MDB_val a, struct slice b)
-{
-	return slice_eq(slice_of_val(a), b);
 }
 
 static void

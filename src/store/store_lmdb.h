@@ -10,6 +10,7 @@
 #include <lmdb.h>
 #include <stdatomic.h>
 
+#include "base/container.h"
 #include "store/store_internal.h"
 
 struct lmdb_txn;

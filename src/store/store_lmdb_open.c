@@ -19,6 +19,8 @@
 #include "store/trust.h"
 #include "store/store_lmdb.h"
 
+/* Not MDB_WRITEMAP, though many writers need 15 % less CPU with it: it makes the file as long
+ * as the map, which is more than most disks have, and who copies the directory reads that. */
 #define ENV_FLAGS (MDB_NOSYNC | MDB_NOMETASYNC | MDB_NOTLS | MDB_NORDAHEAD)
 /* lock.mdb: a header, and a line of the processor's cache for each reader. */
 #define LOCK_BYTES ((2 + LIMIT_STORE_READERS) * 64)
@@ -196,7 +198,7 @@ open_dbi(struct store_lmdb *s)
 int
 lmdb_vouch(struct store *base, bool whole)
 {
-	struct store_lmdb *s = (struct store_lmdb *)base;
+	struct store_lmdb *s = container_of(base, struct store_lmdb, base);
 	int err;
 
 	if (!whole) {
@@ -212,7 +214,7 @@ lmdb_vouch(struct store *base, bool whole)
 void
 lmdb_close(struct store *base)
 {
-	struct store_lmdb *s = (struct store_lmdb *)base;
+	struct store_lmdb *s = container_of(base, struct store_lmdb, base);
 
 	if (lmdb_disk_error(s, mdb_env_sync(s->home->env, 1)) == 0 && !s->suspect)
 		(void)trust_clean(s->home->dir_fd);
@@ -223,8 +225,8 @@ lmdb_close(struct store *base)
 void
 lmdb_replace(struct store *base, struct store *with)
 {
-	struct store_lmdb *s = (struct store_lmdb *)base;
-	struct store_lmdb *by = (struct store_lmdb *)with;
+	struct store_lmdb *s = container_of(base, struct store_lmdb, base);
+	struct store_lmdb *by = container_of(with, struct store_lmdb, base);
 	struct store kept = s->base;
 	struct lmdb_home *old = s->home;
 

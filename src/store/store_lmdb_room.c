@@ -98,7 +98,7 @@ lmdb_room_disk(struct store_lmdb *s)
 bool
 lmdb_room_low(struct store *base)
 {
-	struct store_lmdb *s = (struct store_lmdb *)base;
+	struct store_lmdb *s = container_of(base, struct store_lmdb, base);
 
 	if (s->room_low)
 		lmdb_room_disk(s);

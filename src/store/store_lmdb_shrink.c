@@ -22,7 +22,7 @@
 /* LMDB has a table of its own for them; so mdb_stat(1) looks at it. */
 #define FREE_PAGES ((MDB_dbi)0)
 
-static int copy(struct lmdb_home *);
+static int copy_compact(struct lmdb_home *);
 
 static uint64_t
 free_bytes(struct store_lmdb *s)
@@ -56,7 +56,7 @@ lmdb_shrink(struct store_lmdb *s)
 	    used - free > (inherit_has() ? LIMIT_AUDIT_HANDOVER : LIMIT_AUDIT_BYTES))
 		return false;
 	watchdog_alive();
-	err = copy(s->home);
+	err = copy_compact(s->home);
 	if (err != 0) {
 		(void)unlinkat(s->home->dir_fd, "data.new", 0);
 		log_info("store: %llu MiB of its file are free, and stay there: %s",
@@ -70,7 +70,7 @@ lmdb_shrink(struct store_lmdb *s)
 
 /* Until the rename the old one counts. */
 static int
-copy(struct lmdb_home *h)
+copy_compact(struct lmdb_home *h)
 {
 	int fd = openat(h->dir_fd, "data.new", O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	int err;

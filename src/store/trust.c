@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/fullio.h"
 #include "store/store.h"
 
 /* Linux 6.8; where it is unknown the kernel answers the id that it reuses. */
@@ -28,7 +29,7 @@ enum { TEXT_BYTES = 128 };
 
 static const char clean_text[] = FORMAT "clean\n";
 
-static int describe(int dir_fd, char ret[TEXT_BYTES]);
+static int describe_boot(int dir_fd, char ret[TEXT_BYTES]);
 static int write_text(int dir_fd, const char *text);
 static int read_text(int dir_fd, const char *path, char ret[TEXT_BYTES]);
 
@@ -37,11 +38,8 @@ trust_is_whole(int dir_fd)
 {
 	char text[TEXT_BYTES], now[TEXT_BYTES];
 
-	if (read_text(dir_fd, "stamp", text) != 0)
-		return false;
-	if (strcmp(text, clean_text) == 0)
-		return true;
-	return describe(dir_fd, now) == 0 && strcmp(text, now) == 0;
+	return trust_is_clean(dir_fd) || (read_text(dir_fd, "stamp", text) == 0 &&
+	    describe_boot(dir_fd, now) == 0 && strcmp(text, now) == 0);
 }
 
 bool
@@ -56,12 +54,9 @@ int
 trust_running(int dir_fd)
 {
 	char text[TEXT_BYTES];
-	int err;
+	int err = describe_boot(dir_fd, text);
 
-	err = describe(dir_fd, text);
-	if (err != 0)
-		return err;
-	return write_text(dir_fd, text);
+	return err != 0 ? err : write_text(dir_fd, text);
 }
 
 int
@@ -78,7 +73,7 @@ trust_clear(int dir_fd)
 }
 
 static int
-describe(int dir_fd, char ret[TEXT_BYTES])
+describe_boot(int dir_fd, char ret[TEXT_BYTES])
 {
 	char boot[TEXT_BYTES];
 	struct statx st;
@@ -123,16 +118,10 @@ write_text(int dir_fd, const char *text)
 static int
 read_text(int dir_fd, const char *path, char ret[TEXT_BYTES])
 {
-	int fd = openat(dir_fd, path, O_RDONLY | O_CLOEXEC);
-	ssize_t n;
-	int err;
+	ssize_t n = full_load(dir_fd, path, ret, TEXT_BYTES - 1);
 
-	if (fd < 0)
-		return -errno;
-	n = read(fd, ret, TEXT_BYTES - 1);
-	err = n < 0 ? -errno : 0;
-	(void)close(fd);
-	if (err == 0)
-		ret[n] = '\0';
-	return err;
+	if (n < 0)
+		return (int)n;
+	ret[n] = '\0';
+	return 0;
 }

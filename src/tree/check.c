@@ -26,7 +26,7 @@
 
 #include "tree/schema.h"
 
-struct check {
+struct tree_tally {
 	struct store_txn *txn;
 	struct tree_meta meta;
 	uint64_t n_inodes, bytes; /* counted */
@@ -35,22 +35,22 @@ struct check {
 	struct finding *f;
 };
 
-typedef void check_fn(struct check *, struct slice key, struct slice value);
+typedef void check_fn(struct tree_tally *, struct slice key, struct slice value);
 
-static void walk(struct check *, enum family, check_fn *);
+static void check_family(struct tree_tally *, enum family, check_fn *);
 static check_fn check_node, check_name, check_backlink, check_content,
     check_xattr, check_tomb, check_order;
-static void check_links(struct check *, const struct attr *);
-static void check_up(struct check *, uint64_t dir);
-static uint32_t count_names(struct check *, uint64_t ino);
-static uint32_t count_subdirs(struct check *, uint64_t dir);
-static void check_sums(struct check *);
+static void check_links(struct tree_tally *, const struct attr *);
+static void check_up(struct tree_tally *, uint64_t dir);
+static uint32_t count_names(struct tree_tally *, uint64_t ino);
+static uint32_t count_subdirs(struct tree_tally *, uint64_t dir);
+static void check_sums(struct tree_tally *);
 
 int
 tree_check(struct store_txn *txn, char *ret_why, size_t why_len)
 {
 	struct finding f = {.why = ret_why, .why_len = why_len};
-	struct check c = {.txn = txn, .f = &f};
+	struct tree_tally c = {.txn = txn, .f = &f};
 	struct slice key, value;
 	struct key k;
 
@@ -62,13 +62,13 @@ tree_check(struct store_txn *txn, char *ret_why, size_t why_len)
 		tree_found(&f, "there are keys but no meta");
 		return -EUCLEAN;
 	}
-	walk(&c, FAMILY_NODE, check_node);
-	walk(&c, FAMILY_NAME, check_name);
-	walk(&c, FAMILY_BACKLINK, check_backlink);
-	walk(&c, FAMILY_CONTENT, check_content);
-	walk(&c, FAMILY_XATTR, check_xattr);
-	walk(&c, FAMILY_TOMB, check_tomb);
-	walk(&c, FAMILY_TOMB_ORDER, check_order);
+	check_family(&c, FAMILY_NODE, check_node);
+	check_family(&c, FAMILY_NAME, check_name);
+	check_family(&c, FAMILY_BACKLINK, check_backlink);
+	check_family(&c, FAMILY_CONTENT, check_content);
+	check_family(&c, FAMILY_XATTR, check_xattr);
+	check_family(&c, FAMILY_TOMB, check_tomb);
+	check_family(&c, FAMILY_TOMB_ORDER, check_order);
 	if (!f.bad)
 		check_sums(&c);
 	if (!f.bad)
@@ -78,7 +78,7 @@ tree_check(struct store_txn *txn, char *ret_why, size_t why_len)
 
 /* Other reads move what was borrowed: each key is copied before its check. */
 static void
-walk(struct check *c, enum family family, check_fn *fn)
+check_family(struct tree_tally *c, enum family family, check_fn *fn)
 {
 	uint8_t copy[STORE_KEY_MAX];
 	struct slice from, key, value;
@@ -89,15 +89,14 @@ walk(struct check *c, enum family family, check_fn *fn)
 	while (!c->f->bad && store_seek(c->txn, from, after, &key, &value)) {
 		if (*(const uint8_t *)key.ptr != family)
 			return;
-		memcpy(copy, key.ptr, key.len);
-		from = slice_of(copy, key.len);
+		from = slice_copy(copy, key);
 		after = true;
 		fn(c, from, value);
 	}
 }
 
 static void
-check_node(struct check *c, struct slice key, struct slice value)
+check_node(struct tree_tally *c, struct slice key, struct slice value)
 {
 	struct attr a;
 	uint64_t ino;
@@ -127,7 +126,7 @@ check_node(struct check *c, struct slice key, struct slice value)
 }
 
 static void
-check_links(struct check *c, const struct attr *a)
+check_links(struct tree_tally *c, const struct attr *a)
 {
 	uint32_t n_names = count_names(c, a->ino), nlink;
 	uint32_t expected = a->ino == TREE_ROOT ? 0 : 1;
@@ -148,7 +147,7 @@ check_links(struct check *c, const struct attr *a)
 }
 
 static void
-check_up(struct check *c, uint64_t dir)
+check_up(struct tree_tally *c, uint64_t dir)
 {
 	uint64_t up = dir;
 
@@ -161,7 +160,7 @@ check_up(struct check *c, uint64_t dir)
 }
 
 static uint32_t
-count_names(struct check *c, uint64_t ino)
+count_names(struct tree_tally *c, uint64_t ino)
 {
 	struct slice name = SLICE_EMPTY;
 	uint64_t dir = 0;
@@ -169,15 +168,14 @@ count_names(struct check *c, uint64_t ino)
 	uint32_t n = 0;
 
 	while (tree_backlink_next(c->txn, ino, dir, name, &dir, &name)) {
-		memcpy(copy, name.ptr, name.len);
-		name.ptr = copy;
+		name = slice_copy(copy, name);
 		n++;
 	}
 	return n;
 }
 
 static uint32_t
-count_subdirs(struct check *c, uint64_t dir)
+count_subdirs(struct tree_tally *c, uint64_t dir)
 {
 	struct slice name = SLICE_EMPTY;
 	struct tree_name entry;
@@ -186,8 +184,7 @@ count_subdirs(struct check *c, uint64_t dir)
 	uint32_t n = 0;
 
 	while (tree_name_next(c->txn, dir, name, &name, &entry)) {
-		memcpy(copy, name.ptr, name.len);
-		name.ptr = copy;
+		name = slice_copy(copy, name);
 		if (tree_node_get(c->txn, entry.ino, &a) && S_ISDIR(a.mode))
 			n++;
 	}
@@ -195,7 +192,7 @@ count_subdirs(struct check *c, uint64_t dir)
 }
 
 static void
-check_name(struct check *c, struct slice key, struct slice value)
+check_name(struct tree_tally *c, struct slice key, struct slice value)
 {
 	struct tree_name n;
 	struct slice name, nothing;
@@ -226,7 +223,7 @@ check_name(struct check *c, struct slice key, struct slice value)
 }
 
 static void
-check_backlink(struct check *c, struct slice key, struct slice value)
+check_backlink(struct tree_tally *c, struct slice key, struct slice value)
 {
 	struct slice name;
 	struct tree_name n;
@@ -239,7 +236,7 @@ check_backlink(struct check *c, struct slice key, struct slice value)
 }
 
 static void
-check_content(struct check *c, struct slice key, struct slice value)
+check_content(struct tree_tally *c, struct slice key, struct slice value)
 {
 	struct attr a;
 	uint64_t ino;
@@ -251,7 +248,7 @@ check_content(struct check *c, struct slice key, struct slice value)
 }
 
 static void
-check_xattr(struct check *c, struct slice key, struct slice value)
+check_xattr(struct tree_tally *c, struct slice key, struct slice value)
 {
 	struct slice name;
 	struct attr a;
@@ -265,7 +262,7 @@ check_xattr(struct check *c, struct slice key, struct slice value)
 }
 
 static void
-check_tomb(struct check *c, struct slice key, struct slice value)
+check_tomb(struct tree_tally *c, struct slice key, struct slice value)
 {
 	struct slice name, nothing;
 	uint64_t dir, rev;
@@ -286,7 +283,7 @@ check_tomb(struct check *c, struct slice key, struct slice value)
 }
 
 static void
-check_order(struct check *c, struct slice key, struct slice value)
+check_order(struct tree_tally *c, struct slice key, struct slice value)
 {
 	struct slice name;
 	uint64_t rev, dir;
@@ -298,13 +295,12 @@ check_order(struct check *c, struct slice key, struct slice value)
 }
 
 static void
-check_sums(struct check *c)
+check_sums(struct tree_tally *c)
 {
 	uint8_t kept[STORE_DIGEST_LEN], anew[STORE_DIGEST_LEN];
-	struct slice value;
-	struct reader r;
-	uint64_t n_tombs = 0;
-	struct key k;
+	struct reader tombs;
+	uint64_t n_tombs = schema_get(c->txn, FAMILY_TOMB_STATE, 0, 0, &tombs) ?
+	    reader_u64(&tombs) : 0;
 
 	if (c->n_inodes != c->meta.n_inodes)
 		tree_found(c->f, "%" PRIu64 " nodes, meta says %" PRIu64, c->n_inodes,
@@ -315,11 +311,6 @@ check_sums(struct check *c)
 	if (c->n_names != c->n_backlinks)
 		tree_found(c->f, "%" PRIu64 " names, %" PRIu64 " backlinks",
 		    c->n_names, c->n_backlinks);
-	if (store_get(c->txn, schema_prefix(&k, FAMILY_TOMB_STATE, 0, 0, 0),
-	    &value)) {
-		reader_init(&r, value);
-		n_tombs = reader_u64(&r);
-	}
 	if (c->n_tombs != n_tombs || c->n_orders != n_tombs)
 		tree_found(c->f, "%" PRIu64 " tombstones, %" PRIu64 " expected",
 		    c->n_tombs, n_tombs);

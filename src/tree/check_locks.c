@@ -19,36 +19,37 @@
 
 #include "tree/schema.h"
 
-struct check {
+struct lock_tally {
 	struct store_txn *txn;
 	struct tree_locks all;
-	uint64_t n, n_delayed, n_guards, n_owned; /* counted */
+	uint64_t n, n_delayed, n_owned; /* counted */
 	struct finding *f;
 };
 
-static void check_node(struct check *, uint64_t node);
-static void check_row(struct check *, uint64_t node, const struct tree_lock *);
-static void check_pair(struct check *, uint64_t node, const struct tree_lock *,
+static void check_node_locks(struct lock_tally *, uint64_t node);
+static void check_row(struct lock_tally *, uint64_t node, const struct tree_lock *);
+static void check_pair(struct lock_tally *, uint64_t node, const struct tree_lock *,
     const struct tree_lock *);
-static void check_waiter(struct check *, uint64_t node,
+static void check_waiter(struct lock_tally *, uint64_t node,
     const struct tree_lock *);
-static bool waits_for(struct check *, uint64_t node,
+static bool owner_blocks(struct lock_tally *, uint64_t node,
     const struct tree_lock *waiter, const struct tree_lock *owner);
-static void check_counts(struct check *);
-static void check_tokens(struct check *);
-static void check_lives(struct check *);
-static void check_name_lives(struct check *);
-static void check_life_counts(struct check *);
+static void check_counts(struct lock_tally *);
+static uint64_t count_keys(struct lock_tally *, enum family, struct slice name);
+static void check_tokens(struct lock_tally *);
+static void check_lives(struct lock_tally *);
+static void check_name_lives(struct lock_tally *);
+static void check_life_counts(struct lock_tally *);
 
 void
 tree_check_locks(struct store_txn *txn, struct finding *f)
 {
-	struct check c = {.txn = txn, .f = f};
+	struct lock_tally c = {.txn = txn, .f = f};
 	uint64_t node = 0;
 
 	tree_locks_get(txn, &c.all);
 	while (!f->bad && tree_lock_node_next(txn, node, &node))
-		check_node(&c, node);
+		check_node_locks(&c, node);
 	check_counts(&c);
 	check_tokens(&c);
 	check_lives(&c);
@@ -57,7 +58,7 @@ tree_check_locks(struct store_txn *txn, struct finding *f)
 }
 
 static void
-check_node(struct check *c, uint64_t node)
+check_node_locks(struct lock_tally *c, uint64_t node)
 {
 	struct tree_lock l, other;
 
@@ -78,12 +79,10 @@ check_node(struct check *c, uint64_t node)
 }
 
 static void
-check_row(struct check *c, uint64_t node, const struct tree_lock *l)
+check_row(struct lock_tally *c, uint64_t node, const struct tree_lock *l)
 {
-	struct key k;
-	struct slice nothing;
-	bool indexed = store_get(c->txn, schema_prefix(&k, FAMILY_LOCK_DELAY,
-	    2, node, l->ordinal), &nothing);
+	struct reader nothing;
+	bool indexed = schema_get(c->txn, FAMILY_LOCK_DELAY, node, l->ordinal, &nothing);
 
 	c->n++;
 	c->n_delayed += l->delay_ms != 0;
@@ -99,7 +98,7 @@ check_row(struct check *c, uint64_t node, const struct tree_lock *l)
 }
 
 static void
-check_pair(struct check *c, uint64_t node, const struct tree_lock *a,
+check_pair(struct lock_tally *c, uint64_t node, const struct tree_lock *a,
     const struct tree_lock *b)
 {
 	if (tree_locks_conflict(a, b))
@@ -110,21 +109,21 @@ check_pair(struct check *c, uint64_t node, const struct tree_lock *a,
 }
 
 static void
-check_waiter(struct check *c, uint64_t node, const struct tree_lock *w)
+check_waiter(struct lock_tally *c, uint64_t node, const struct tree_lock *w)
 {
 	struct tree_lock l;
 
 	for (uint64_t i = 0; tree_lock_next(c->txn, node, i, &l);
 	    i = l.ordinal) {
 		if (tree_locks_conflict(&l, w) && (!l.waits ||
-		    (l.ordinal < w->ordinal && !waits_for(c, node, &l, w))))
+		    (l.ordinal < w->ordinal && !owner_blocks(c, node, &l, w))))
 			return;
 	}
 	tree_found(c->f, "a waiter of %" PRIu64 " waits for nobody", node);
 }
 
 static bool
-waits_for(struct check *c, uint64_t node, const struct tree_lock *waiter,
+owner_blocks(struct lock_tally *c, uint64_t node, const struct tree_lock *waiter,
     const struct tree_lock *owner)
 {
 	struct tree_lock l;
@@ -139,50 +138,43 @@ waits_for(struct check *c, uint64_t node, const struct tree_lock *waiter,
 }
 
 static void
-check_counts(struct check *c)
+check_counts(struct lock_tally *c)
 {
-	struct slice from, key, value, name;
+	uint64_t n_guards = count_keys(c, FAMILY_XATTR, slice_str("gov.guard"));
+
+	if (c->n != c->all.n || n_guards != c->all.n_guards ||
+	    c->n_delayed != count_keys(c, FAMILY_LOCK_DELAY, SLICE_EMPTY))
+		tree_found(c->f, "%" PRIu64 " locks, %" PRIu64 " guards, %" PRIu64
+		    " delays are not as counted", c->n, n_guards, c->n_delayed);
+}
+
+/* Of a family, those with that name, which may be none. */
+static uint64_t
+count_keys(struct lock_tally *c, enum family family, struct slice name)
+{
 	uint8_t copy[STORE_KEY_MAX];
-	uint64_t n_delayed = 0;
-	bool after = false;
+	struct slice key, value, found;
+	uint64_t n = 0;
 	struct key k;
 
-	from = schema_prefix(&k, FAMILY_XATTR, 0, 0, 0);
-	while (store_seek(c->txn, from, after, &key, &value) &&
-	    schema_parse(key, FAMILY_XATTR, NULL, NULL, &name)) {
-		c->n_guards += slice_eq(name, slice_str("gov.guard"));
-		memcpy(copy, key.ptr, key.len);
-		from = slice_of(copy, key.len);
-		after = true;
+	key = schema_prefix(&k, family, 0, 0, 0);
+	while (store_seek(c->txn, key, true, &key, &value) &&
+	    schema_parse(key, family, NULL, NULL, &found)) {
+		n += slice_eq(found, name);
+		key = slice_copy(copy, key);
 	}
-	from = schema_prefix(&k, FAMILY_LOCK_DELAY, 0, 0, 0);
-	after = false;
-	while (store_seek(c->txn, from, after, &key, &value) &&
-	    schema_parse(key, FAMILY_LOCK_DELAY, NULL, NULL, NULL)) {
-		n_delayed++;
-		memcpy(copy, key.ptr, key.len);
-		from = slice_of(copy, key.len);
-		after = true;
-	}
-	if (c->n != c->all.n || c->n_guards != c->all.n_guards ||
-	    n_delayed != c->n_delayed)
-		tree_found(c->f, "%" PRIu64 " locks, %" PRIu64 " guards, %" PRIu64
-		    " delays are not as counted", c->n, c->n_guards,
-		    c->n_delayed);
+	return n;
 }
 
 static void
-check_tokens(struct check *c)
+check_tokens(struct lock_tally *c)
 {
-	struct slice key, value;
 	uint64_t node = 0;
+	struct reader token;
 	struct tree_lock l;
 	struct attr a;
-	struct key k;
 
-	while (store_seek(c->txn, schema_prefix(&k, FAMILY_LOCK_TOKEN, 1, node,
-	    0), true, &key, &value) &&
-	    schema_parse(key, FAMILY_LOCK_TOKEN, &node, NULL, NULL)) {
+	while (schema_next(c->txn, FAMILY_LOCK_TOKEN, node, &node, &token)) {
 		if (tree_lock_token(c->txn, node) > c->all.token)
 			tree_found(c->f, "a token of %" PRIu64 " is from the future",
 			    node);
@@ -193,7 +185,7 @@ check_tokens(struct check *c)
 }
 
 static void
-check_lives(struct check *c)
+check_lives(struct lock_tally *c)
 {
 	struct tree_life life;
 	struct tree_lock l;
@@ -223,7 +215,7 @@ check_lives(struct check *c)
 }
 
 static void
-check_name_lives(struct check *c)
+check_name_lives(struct lock_tally *c)
 {
 	uint8_t copy[LIMIT_NAME];
 	struct slice name = SLICE_EMPTY;
@@ -232,8 +224,7 @@ check_name_lives(struct check *c)
 
 	while (tree_name_life_next(c->txn, dir, name, &dir, &name,
 	    &session)) {
-		memcpy(copy, name.ptr, name.len);
-		name.ptr = copy;
+		name = slice_copy(copy, name);
 		c->n_owned++;
 		if (!tree_name_get(c->txn, dir, name, &n) ||
 		    !tree_session_exists(c->txn, session))
@@ -243,16 +234,13 @@ check_name_lives(struct check *c)
 }
 
 static void
-check_life_counts(struct check *c)
+check_life_counts(struct lock_tally *c)
 {
-	struct slice key, value;
 	uint64_t session = 0, sum = 0;
-	struct key k;
+	struct reader count;
 
-	while (store_seek(c->txn, schema_prefix(&k, FAMILY_LIFE_COUNT, 1,
-	    session, 0), true, &key, &value) &&
-	    schema_parse(key, FAMILY_LIFE_COUNT, &session, NULL, NULL))
-		sum += tree_life_count(c->txn, session);
+	while (schema_next(c->txn, FAMILY_LIFE_COUNT, session, &session, &count))
+		sum += reader_u64(&count);
 	if (sum != c->n_owned)
 		tree_found(c->f, "%" PRIu64 " files end with sessions, %" PRIu64
 		    " are counted", c->n_owned, sum);

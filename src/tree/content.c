@@ -12,13 +12,9 @@
 struct slice
 tree_content(struct store_txn *txn, uint64_t ino)
 {
-	struct slice value;
-	struct key k;
+	struct reader r;
 
-	if (!store_get(txn, schema_prefix(&k, FAMILY_CONTENT, 1, ino, 0),
-	    &value))
-		return SLICE_EMPTY;
-	return value;
+	return schema_get(txn, FAMILY_CONTENT, ino, 0, &r) ? reader_rest(&r) : SLICE_EMPTY;
 }
 
 void
@@ -36,7 +32,5 @@ tree_content_put(struct store_txn *txn, uint64_t ino, struct slice content)
 void
 tree_content_del(struct store_txn *txn, uint64_t ino)
 {
-	struct key k;
-
-	store_del(txn, schema_prefix(&k, FAMILY_CONTENT, 1, ino, 0));
+	schema_del(txn, FAMILY_CONTENT, ino, 0);
 }

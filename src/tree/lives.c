@@ -12,18 +12,16 @@
 enum { LIFE_LEN = 2 + 3 * 8, NAME_LIFE_LEN = 8 };
 enum { BIT_DOOMED = 1, BIT_SET = 2 };
 
-static void count(struct store_txn *, uint64_t from, uint64_t to);
+static void count_life(struct store_txn *, uint64_t from, uint64_t to);
 static void count_put(struct store_txn *, uint64_t session, uint64_t n);
-static bool decode(struct slice value, struct tree_life *ret);
+static bool parse_life(struct reader *, struct tree_life *ret);
 
 bool
 tree_life_get(struct store_txn *txn, uint64_t ino, struct tree_life *ret)
 {
-	struct slice value;
-	struct key k;
+	struct reader r;
 
-	return store_get(txn, schema_prefix(&k, FAMILY_LIFE, 1, ino, 0),
-	    &value) && decode(value, ret);
+	return schema_get(txn, FAMILY_LIFE, ino, 0, &r) && parse_life(&r, ret);
 }
 
 void
@@ -32,49 +30,37 @@ tree_life_put(struct store_txn *txn, uint64_t ino, const struct tree_life *l)
 	uint8_t bytes[LIFE_LEN];
 	struct buf b = schema_value(bytes, sizeof(bytes));
 	struct tree_life old = {0};
-	struct key k;
 
 	assert(l->kind != LIFE_FOREVER);
 	(void)tree_life_get(txn, ino, &old);
-	count(txn, old.session, l->session);
+	count_life(txn, old.session, l->session);
 	buf_u8(&b, (uint8_t)l->kind);
 	buf_u8(&b, (uint8_t)((l->doomed ? BIT_DOOMED : 0) |
 	    (l->set ? BIT_SET : 0)));
 	buf_u64(&b, l->ttl_ms);
 	buf_u64(&b, l->session);
 	buf_u64(&b, l->host);
-	assert(buf_error(&b) == 0);
-	store_put(txn, schema_prefix(&k, FAMILY_LIFE, 1, ino, 0),
-	    buf_slice(&b));
+	schema_put(txn, FAMILY_LIFE, ino, 0, &b);
 }
 
 void
 tree_life_del(struct store_txn *txn, uint64_t ino)
 {
 	struct tree_life old;
-	struct key k;
 
 	if (!tree_life_get(txn, ino, &old))
 		return;
-	count(txn, old.session, 0);
-	store_del(txn, schema_prefix(&k, FAMILY_LIFE, 1, ino, 0));
+	count_life(txn, old.session, 0);
+	schema_del(txn, FAMILY_LIFE, ino, 0);
 }
 
 bool
 tree_life_next(struct store_txn *txn, uint64_t ino, uint64_t *ret_ino,
     struct tree_life *ret)
 {
-	struct slice key, value;
-	uint64_t found;
-	struct key k;
+	struct reader r;
 
-	if (!store_seek(txn, schema_prefix(&k, FAMILY_LIFE, 1, ino, 0), true,
-	    &key, &value) ||
-	    !schema_parse(key, FAMILY_LIFE, &found, NULL, NULL) ||
-	    !decode(value, ret))
-		return false;
-	*ret_ino = found;
-	return true;
+	return schema_next(txn, FAMILY_LIFE, ino, ret_ino, &r) && parse_life(&r, ret);
 }
 
 void
@@ -86,7 +72,7 @@ tree_name_life_put(struct store_txn *txn, uint64_t dir, struct slice name,
 	struct key k;
 
 	tree_name_life_del(txn, dir, name);
-	count(txn, 0, session);
+	count_life(txn, 0, session);
 	buf_u64(&b, session);
 	store_put(txn, schema_key(&k, FAMILY_NAME_LIFE, dir, 0, name),
 	    buf_slice(&b));
@@ -103,7 +89,7 @@ tree_name_life_del(struct store_txn *txn, uint64_t dir, struct slice name)
 	    &value))
 		return;
 	reader_init(&r, value);
-	count(txn, reader_u64(&r), 0);
+	count_life(txn, reader_u64(&r), 0);
 	store_del(txn, schema_key(&k, FAMILY_NAME_LIFE, dir, 0, name));
 }
 
@@ -129,20 +115,12 @@ tree_name_life_next(struct store_txn *txn, uint64_t after_dir,
 uint64_t
 tree_life_count(struct store_txn *txn, uint64_t session)
 {
-	struct slice value;
-	struct reader r;
-	struct key k;
-
-	if (!store_get(txn, schema_prefix(&k, FAMILY_LIFE_COUNT, 1, session,
-	    0), &value))
-		return 0;
-	reader_init(&r, value);
-	return reader_u64(&r);
+	return schema_get_number(txn, FAMILY_LIFE_COUNT, session, 0);
 }
 
 /* One less of a session's, one more of another's; 0 is nobody. */
 static void
-count(struct store_txn *txn, uint64_t from, uint64_t to)
+count_life(struct store_txn *txn, uint64_t from, uint64_t to)
 {
 	if (from == to)
 		return;
@@ -155,35 +133,26 @@ count(struct store_txn *txn, uint64_t from, uint64_t to)
 static void
 count_put(struct store_txn *txn, uint64_t session, uint64_t n)
 {
-	uint8_t bytes[8];
-	struct buf b = schema_value(bytes, sizeof(bytes));
-	struct key k;
-
-	buf_u64(&b, n);
 	if (n == 0)
-		store_del(txn, schema_prefix(&k, FAMILY_LIFE_COUNT, 1, session,
-		    0));
+		schema_del(txn, FAMILY_LIFE_COUNT, session, 0);
 	else
-		store_put(txn, schema_prefix(&k, FAMILY_LIFE_COUNT, 1, session,
-		    0), buf_slice(&b));
+		schema_put_number(txn, FAMILY_LIFE_COUNT, session, 0, n);
 }
 
 static bool
-decode(struct slice value, struct tree_life *ret)
+parse_life(struct reader *r, struct tree_life *ret)
 {
 	struct tree_life l = {0};
-	struct reader r;
 	uint8_t bits;
 
-	reader_init(&r, value);
-	l.kind = (enum life_kind)reader_u8(&r);
-	bits = reader_u8(&r);
+	l.kind = (enum life_kind)reader_u8(r);
+	bits = reader_u8(r);
 	l.doomed = (bits & BIT_DOOMED) != 0;
 	l.set = (bits & BIT_SET) != 0;
-	l.ttl_ms = reader_u64(&r);
-	l.session = reader_u64(&r);
-	l.host = reader_u64(&r);
-	if (!reader_done(&r) || l.kind == LIFE_FOREVER ||
+	l.ttl_ms = reader_u64(r);
+	l.session = reader_u64(r);
+	l.host = reader_u64(r);
+	if (!reader_done(r) || l.kind == LIFE_FOREVER ||
 	    l.kind > LIFE_PROCESS)
 		return false;
 	*ret = l;

@@ -22,7 +22,7 @@ enum {
 static enum family family_of(const struct tree_lock *);
 static bool next_in(struct store_txn *, enum family, uint64_t node,
     uint64_t ordinal, uint64_t *ret_node, struct tree_lock *ret);
-static bool decode(struct slice value, struct tree_lock *ret);
+static bool parse_lock(struct slice value, struct tree_lock *ret);
 
 bool
 tree_locks_conflict(const struct tree_lock *a, const struct tree_lock *b)
@@ -153,7 +153,7 @@ tree_lock_put(struct store_txn *txn, uint64_t node, const struct tree_lock *l)
 {
 	uint8_t bytes[LOCK_LEN];
 	struct buf b = schema_value(bytes, sizeof(bytes));
-	struct key k;
+	const struct buf nothing = {0};
 
 	assert(l->ordinal != 0 && l->start <= l->end);
 	buf_u64(&b, l->session);
@@ -171,69 +171,41 @@ tree_lock_put(struct store_txn *txn, uint64_t node, const struct tree_lock *l)
 	buf_u32(&b, l->delay_ms);
 	buf_u64(&b, l->token);
 	buf_u64(&b, l->since_ns);
-	assert(buf_error(&b) == 0);
-	store_put(txn, schema_prefix(&k, family_of(l), 2, node, l->ordinal),
-	    buf_slice(&b));
+	schema_put(txn, family_of(l), node, l->ordinal, &b);
 	if (l->delay_ms != 0)
-		store_put(txn, schema_prefix(&k, FAMILY_LOCK_DELAY, 2, node,
-		    l->ordinal), SLICE_EMPTY);
+		schema_put(txn, FAMILY_LOCK_DELAY, node, l->ordinal, &nothing);
 }
 
 void
 tree_lock_del(struct store_txn *txn, uint64_t node, const struct tree_lock *l)
 {
-	struct key k;
-
-	store_del(txn, schema_prefix(&k, family_of(l), 2, node, l->ordinal));
+	schema_del(txn, family_of(l), node, l->ordinal);
 	if (l->delay_ms != 0)
-		store_del(txn, schema_prefix(&k, FAMILY_LOCK_DELAY, 2, node,
-		    l->ordinal));
+		schema_del(txn, FAMILY_LOCK_DELAY, node, l->ordinal);
 }
 
 uint64_t
 tree_lock_token(struct store_txn *txn, uint64_t node)
 {
-	struct slice value;
-	struct reader r;
-	uint64_t token;
-	struct key k;
-
-	if (!store_get(txn, schema_prefix(&k, FAMILY_LOCK_TOKEN, 1, node, 0),
-	    &value))
-		return 0;
-	reader_init(&r, value);
-	token = reader_u64(&r);
-	return reader_done(&r) ? token : 0;
+	return schema_get_number(txn, FAMILY_LOCK_TOKEN, node, 0);
 }
 
 void
 tree_lock_token_put(struct store_txn *txn, uint64_t node, uint64_t token)
 {
-	uint8_t bytes[8];
-	struct buf b = schema_value(bytes, sizeof(bytes));
-	struct key k;
-
-	if (token == 0) {
-		store_del(txn, schema_prefix(&k, FAMILY_LOCK_TOKEN, 1, node,
-		    0));
-		return;
-	}
-	buf_u64(&b, token);
-	store_put(txn, schema_prefix(&k, FAMILY_LOCK_TOKEN, 1, node, 0),
-	    buf_slice(&b));
+	if (token == 0)
+		schema_del(txn, FAMILY_LOCK_TOKEN, node, 0);
+	else
+		schema_put_number(txn, FAMILY_LOCK_TOKEN, node, 0, token);
 }
 
 void
 tree_locks_get(struct store_txn *txn, struct tree_locks *ret)
 {
 	struct tree_locks l = {0};
-	struct slice value;
 	struct reader r;
-	struct key k;
 
-	if (store_get(txn, schema_prefix(&k, FAMILY_LOCK_STATE, 0, 0, 0),
-	    &value)) {
-		reader_init(&r, value);
+	if (schema_get(txn, FAMILY_LOCK_STATE, 0, 0, &r)) {
 		l.ordinal = reader_u64(&r);
 		l.token = reader_u64(&r);
 		l.n = reader_u64(&r);
@@ -249,15 +221,12 @@ tree_locks_put(struct store_txn *txn, const struct tree_locks *l)
 {
 	uint8_t bytes[STATE_LEN];
 	struct buf b = schema_value(bytes, sizeof(bytes));
-	struct key k;
 
 	buf_u64(&b, l->ordinal);
 	buf_u64(&b, l->token);
 	buf_u64(&b, l->n);
 	buf_u64(&b, l->n_guards);
-	assert(buf_error(&b) == 0);
-	store_put(txn, schema_prefix(&k, FAMILY_LOCK_STATE, 0, 0, 0),
-	    buf_slice(&b));
+	schema_put(txn, FAMILY_LOCK_STATE, 0, 0, &b);
 }
 
 static enum family
@@ -279,7 +248,7 @@ next_in(struct store_txn *txn, enum family family, uint64_t node,
 	    &key, &value))
 		return false;
 	if (!schema_parse(key, family, &of, &number, NULL) ||
-	    !decode(value, &l))
+	    !parse_lock(value, &l))
 		return false;
 	l.ordinal = number;
 	l.waits = family == FAMILY_LOCK_WAIT;
@@ -289,7 +258,7 @@ next_in(struct store_txn *txn, enum family family, uint64_t node,
 }
 
 static bool
-decode(struct slice value, struct tree_lock *ret)
+parse_lock(struct slice value, struct tree_lock *ret)
 {
 	struct tree_lock l = {0};
 	struct slice comm;

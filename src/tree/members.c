@@ -13,7 +13,7 @@
 enum { LEAVES = 1, OBSERVES = 2, DRAINS = 4 };
 
 static void
-text_of(struct slice s, char *ret, size_t size)
+copy_text(struct slice s, char *ret, size_t size)
 {
 	assert(s.len < size);
 	if (s.len > 0)
@@ -22,21 +22,19 @@ text_of(struct slice s, char *ret, size_t size)
 }
 
 static bool
-member_of(struct slice value, struct tree_member *ret)
+member_of(struct reader *r, struct tree_member *ret)
 {
 	struct tree_member m;
 	struct slice key, name, address;
-	struct reader r;
 	uint64_t since_ns;
 	uint8_t flags;
 
-	reader_init(&r, value);
-	key = reader_raw(&r, sizeof(m.key));
-	since_ns = reader_u64(&r);
-	name = reader_slice16(&r, sizeof(m.name) - 1);
-	address = reader_slice16(&r, sizeof(m.address) - 1);
-	flags = reader_u8(&r);
-	if (!reader_done(&r))
+	key = reader_raw(r, sizeof(m.key));
+	since_ns = reader_u64(r);
+	name = reader_slice16(r, sizeof(m.name) - 1);
+	address = reader_slice16(r, sizeof(m.address) - 1);
+	flags = reader_u8(r);
+	if (!reader_done(r))
 		return false;
 	memset(&m, 0, sizeof(m)); /* they are compared as bytes */
 	m.leaves = flags & LEAVES;
@@ -44,8 +42,8 @@ member_of(struct slice value, struct tree_member *ret)
 	m.drains = flags & DRAINS;
 	m.since_ns = since_ns;
 	memcpy(m.key, key.ptr, sizeof(m.key));
-	text_of(name, m.name, sizeof(m.name));
-	text_of(address, m.address, sizeof(m.address));
+	copy_text(name, m.name, sizeof(m.name));
+	copy_text(address, m.address, sizeof(m.address));
 	*ret = m;
 	return true;
 }
@@ -53,11 +51,9 @@ member_of(struct slice value, struct tree_member *ret)
 bool
 tree_member_get(struct store_txn *txn, uint64_t id, struct tree_member *ret)
 {
-	struct slice value;
-	struct key k;
+	struct reader r;
 
-	return store_get(txn, schema_prefix(&k, FAMILY_MEMBER, 1, id, 0), &value) &&
-	    member_of(value, ret);
+	return schema_get(txn, FAMILY_MEMBER, id, 0, &r) && member_of(&r, ret);
 }
 
 void
@@ -65,10 +61,9 @@ tree_member_put(struct store_txn *txn, uint64_t id, const struct tree_member *m)
 {
 	uint8_t bytes[sizeof(*m) + 4];
 	struct buf b = schema_value(bytes, sizeof(bytes));
-	struct key k;
 
 	if (m == NULL) {
-		store_del(txn, schema_prefix(&k, FAMILY_MEMBER, 1, id, 0));
+		schema_del(txn, FAMILY_MEMBER, id, 0);
 		return;
 	}
 	buf_raw(&b, m->key, sizeof(m->key));
@@ -77,23 +72,26 @@ tree_member_put(struct store_txn *txn, uint64_t id, const struct tree_member *m)
 	buf_slice16(&b, slice_str(m->address));
 	buf_u8(&b, (m->leaves ? LEAVES : 0) | (m->observes ? OBSERVES : 0) |
 	    (m->drains ? DRAINS : 0));
-	assert(buf_error(&b) == 0);
-	store_put(txn, schema_prefix(&k, FAMILY_MEMBER, 1, id, 0), buf_slice(&b));
+	schema_put(txn, FAMILY_MEMBER, id, 0, &b);
+}
+
+enum host_part
+tree_member_part(const struct tree_member *m)
+{
+	return m->leaves ? PART_LEAVES : m->observes ? PART_OBSERVES : m->drains ?
+	    PART_DRAINS : PART_VOTES;
 }
 
 /* What concerns all is under the id that is no host's. */
 static uint64_t
 all_get(struct store_txn *txn, unsigned *ret_voters)
 {
-	struct slice value;
 	struct reader r;
-	struct key k;
 	uint64_t ns;
 
 	*ret_voters = 0;
-	if (!store_get(txn, schema_prefix(&k, FAMILY_MEMBER, 1, 0, 0), &value))
+	if (!schema_get(txn, FAMILY_MEMBER, 0, 0, &r))
 		return 0;
-	reader_init(&r, value);
 	ns = reader_u64(&r);
 	if (reader_left(&r) > 0)
 		*ret_voters = reader_u8(&r);
@@ -105,12 +103,11 @@ all_put(struct store_txn *txn, uint64_t now_ns, unsigned voters)
 {
 	uint8_t bytes[9];
 	struct buf b = schema_value(bytes, sizeof(bytes));
-	struct key k;
 
 	buf_u64(&b, now_ns);
 	if (voters != 0)
 		buf_u8(&b, (uint8_t)voters);
-	store_put(txn, schema_prefix(&k, FAMILY_MEMBER, 1, 0, 0), buf_slice(&b));
+	schema_put(txn, FAMILY_MEMBER, 0, 0, &b);
 }
 
 uint64_t
@@ -145,9 +142,12 @@ tree_voters_put(struct store_txn *txn, unsigned n)
 bool
 tree_allowed_get(struct store_txn *txn, uint64_t id, struct slice *ret)
 {
-	struct key k;
+	struct reader r;
 
-	return store_get(txn, schema_prefix(&k, FAMILY_ALLOWED, 1, id, 0), ret);
+	if (!schema_get(txn, FAMILY_ALLOWED, id, 0, &r))
+		return false;
+	*ret = reader_rest(&r);
+	return true;
 }
 
 void
@@ -161,46 +161,36 @@ tree_allowed_put(struct store_txn *txn, uint64_t id, struct slice places)
 		store_put(txn, schema_prefix(&k, FAMILY_ALLOWED, 1, id, 0), places);
 }
 
-/* The next one of a family whose keys are one number. */
-static bool
-next(struct store_txn *txn, enum family family, uint64_t id, uint64_t *ret_id,
-    struct slice *ret_value)
-{
-	struct slice key;
-	struct key k;
-
-	return store_seek(txn, schema_prefix(&k, family, 1, id, 0), true, &key,
-	    ret_value) && schema_parse(key, family, ret_id, NULL, NULL);
-}
-
 bool
 tree_allowed_next(struct store_txn *txn, uint64_t id, uint64_t *ret_id, struct slice *ret)
 {
-	return next(txn, FAMILY_ALLOWED, id, ret_id, ret);
+	struct reader r;
+
+	if (!schema_next(txn, FAMILY_ALLOWED, id, ret_id, &r))
+		return false;
+	*ret = reader_rest(&r);
+	return true;
 }
 
 bool
 tree_member_next(struct store_txn *txn, uint64_t id, uint64_t *ret_id,
     struct tree_member *ret)
 {
-	struct slice value;
+	struct reader r;
 
-	return next(txn, FAMILY_MEMBER, id, ret_id, &value) && member_of(value, ret);
+	return schema_next(txn, FAMILY_MEMBER, id, ret_id, &r) && member_of(&r, ret);
 }
 
 static bool
-invite_of(struct slice value, struct tree_invite *ret)
+invite_of(struct reader *r, struct tree_invite *ret)
 {
-	struct slice secret;
-	struct reader r;
+	struct slice secret = reader_raw(r, sizeof(ret->secret));
 
-	reader_init(&r, value);
-	secret = reader_raw(&r, sizeof(ret->secret));
-	ret->n = reader_u64(&r);
-	ret->until_ns = reader_u64(&r);
-	ret->observes = reader_left(&r) > 0 && reader_u8(&r) != 0;
-	ret->allowed = reader_rest(&r);
-	if (!reader_done(&r))
+	ret->n = reader_u64(r);
+	ret->until_ns = reader_u64(r);
+	ret->observes = reader_left(r) > 0 && reader_u8(r) != 0;
+	ret->allowed = reader_rest(r);
+	if (!reader_done(r))
 		return false;
 	memcpy(ret->secret, secret.ptr, sizeof(ret->secret));
 	return true;
@@ -209,11 +199,9 @@ invite_of(struct slice value, struct tree_invite *ret)
 bool
 tree_invite_get(struct store_txn *txn, uint64_t id, struct tree_invite *ret)
 {
-	struct slice value;
-	struct key k;
+	struct reader r;
 
-	return store_get(txn, schema_prefix(&k, FAMILY_INVITE, 1, id, 0), &value) &&
-	    invite_of(value, ret);
+	return schema_get(txn, FAMILY_INVITE, id, 0, &r) && invite_of(&r, ret);
 }
 
 void
@@ -221,7 +209,6 @@ tree_invite_put(struct store_txn *txn, uint64_t id, const struct tree_invite *i)
 {
 	uint8_t bytes[sizeof(*i) + LIMIT_ALLOWED];
 	struct buf b = schema_value(bytes, sizeof(bytes));
-	struct key k;
 
 	buf_raw(&b, i->secret, sizeof(i->secret));
 	buf_u64(&b, i->n);
@@ -230,23 +217,20 @@ tree_invite_put(struct store_txn *txn, uint64_t id, const struct tree_invite *i)
 		buf_u8(&b, i->observes);
 	if (i->allowed.len > 0)
 		buf_raw(&b, i->allowed.ptr, i->allowed.len);
-	assert(buf_error(&b) == 0);
-	store_put(txn, schema_prefix(&k, FAMILY_INVITE, 1, id, 0), buf_slice(&b));
+	schema_put(txn, FAMILY_INVITE, id, 0, &b);
 }
 
 void
 tree_invite_del(struct store_txn *txn, uint64_t id)
 {
-	struct key k;
-
-	store_del(txn, schema_prefix(&k, FAMILY_INVITE, 1, id, 0));
+	schema_del(txn, FAMILY_INVITE, id, 0);
 }
 
 bool
 tree_invite_next(struct store_txn *txn, uint64_t id, uint64_t *ret_id,
     struct tree_invite *ret)
 {
-	struct slice value;
+	struct reader r;
 
-	return next(txn, FAMILY_INVITE, id, ret_id, &value) && invite_of(value, ret);
+	return schema_next(txn, FAMILY_INVITE, id, ret_id, &r) && invite_of(&r, ret);
 }

@@ -5,8 +5,6 @@
 
 #include "tree/tree.h"
 
-#include <assert.h>
-
 #include "command/command.h"
 #include "tree/schema.h"
 
@@ -16,13 +14,10 @@ bool
 tree_meta_get(struct store_txn *txn, struct tree_meta *ret)
 {
 	struct tree_meta m = {0};
-	struct slice value;
 	struct reader r;
-	struct key k;
 
-	if (!store_get(txn, schema_prefix(&k, FAMILY_META, 0, 0, 0), &value))
+	if (!schema_get(txn, FAMILY_META, 0, 0, &r))
 		return false;
-	reader_init(&r, value);
 	m.rev = reader_u64(&r);
 	m.time_ns = reader_u64(&r);
 	m.next_range = reader_u64(&r);
@@ -54,7 +49,6 @@ tree_meta_put(struct store_txn *txn, const struct tree_meta *m)
 {
 	uint8_t bytes[META_LEN];
 	struct buf b = schema_value(bytes, sizeof(bytes));
-	struct key k;
 
 	buf_u64(&b, m->rev);
 	buf_u64(&b, m->time_ns);
@@ -76,21 +70,16 @@ tree_meta_put(struct store_txn *txn, const struct tree_meta *m)
 		buf_u64(&b, m->clock_ns);
 		buf_u64(&b, m->lived_ns);
 	}
-	assert(buf_error(&b) == 0);
-	store_put(txn, schema_prefix(&k, FAMILY_META, 0, 0, 0), buf_slice(&b));
+	schema_put(txn, FAMILY_META, 0, 0, &b);
 }
 
 void
 tree_applied_get(struct store_txn *txn, struct tree_applied *ret)
 {
 	struct tree_applied a = {0};
-	struct slice value;
 	struct reader r;
-	struct key k;
 
-	if (store_get(txn, schema_prefix(&k, FAMILY_APPLIED, 0, 0, 0),
-	    &value)) {
-		reader_init(&r, value);
+	if (schema_get(txn, FAMILY_APPLIED, 0, 0, &r)) {
 		a.index = reader_u64(&r);
 		a.term = reader_u64(&r);
 		if (!reader_done(&r))
@@ -104,11 +93,19 @@ tree_applied_put(struct store_txn *txn, const struct tree_applied *a)
 {
 	uint8_t bytes[APPLIED_LEN];
 	struct buf b = schema_value(bytes, sizeof(bytes));
-	struct key k;
 
 	buf_u64(&b, a->index);
 	buf_u64(&b, a->term);
-	assert(buf_error(&b) == 0);
-	store_put(txn, schema_prefix(&k, FAMILY_APPLIED, 0, 0, 0),
-	    buf_slice(&b));
+	schema_put(txn, FAMILY_APPLIED, 0, 0, &b);
+}
+
+uint64_t
+tree_applied_index(struct store *s)
+{
+	struct store_txn *txn = store_begin(s, STORE_READ);
+	struct tree_applied applied;
+
+	tree_applied_get(txn, &applied);
+	store_abort(txn);
+	return applied.index;
 }

@@ -14,6 +14,7 @@
 
 #include <assert.h>
 
+#include "command/command.h"
 #include "tree/schema.h"
 
 struct tombs {
@@ -36,7 +37,7 @@ static void tombs_get(struct store_txn *, struct tombs *ret);
 static void tombs_put(struct store_txn *, const struct tombs *);
 
 static bool
-parse(struct slice value, struct tree_name *ret)
+parse_name(struct slice value, struct tree_name *ret)
 {
 	struct tree_name n;
 	struct reader r;
@@ -59,7 +60,23 @@ tree_name_get(struct store_txn *txn, uint64_t dir, struct slice name,
 
 	return name.len != 0 && name.len <= LIMIT_NAME &&
 	    store_get(txn, schema_key(&k, FAMILY_NAME, dir, 0, name), &value) &&
-	    parse(value, ret);
+	    parse_name(value, ret);
+}
+
+uint64_t
+tree_name_ino(struct store_txn *txn, uint64_t dir, struct slice name)
+{
+	struct tree_name n;
+
+	return tree_name_get(txn, dir, name, &n) ? n.ino : 0;
+}
+
+bool
+tree_lookup(struct store_txn *txn, uint64_t dir, struct slice name, struct attr *ret)
+{
+	uint64_t ino = tree_name_ino(txn, dir, name);
+
+	return ino != 0 && tree_node_get(txn, ino, ret);
 }
 
 void
@@ -127,7 +144,7 @@ tree_name_next(struct store_txn *txn, uint64_t dir, struct slice after,
 	    after.len != 0, &key, &value))
 		return false;
 	if (!schema_parse(key, FAMILY_NAME, &of, NULL, &name) || of != dir ||
-	    !parse(value, ret))
+	    !parse_name(value, ret))
 		return false;
 	*ret_name = name;
 	return true;
@@ -198,22 +215,15 @@ tree_depth(struct store_txn *txn, uint64_t dir)
 uint64_t
 tree_lookup_path(struct store_txn *txn, struct slice path)
 {
-	const char *p = path.ptr, *end = p + path.len, *slash;
-	struct tree_name n = {.ino = TREE_ROOT};
+	uint64_t ino = TREE_ROOT;
+	struct slice name;
 	struct attr root;
 
 	if (!tree_node_get(txn, TREE_ROOT, &root))
 		return 0;
-	while (p < end) {
-		slash = memchr(p, '/', (size_t)(end - p));
-		if (slash == NULL)
-			slash = end;
-		if (slash != p && !tree_name_get(txn, n.ino,
-		    slice_of(p, (size_t)(slash - p)), &n))
-			return 0;
-		p = slash == end ? end : slash + 1;
-	}
-	return n.ino;
+	while (ino != 0 && (name = path_next(&path)).len > 0)
+		ino = tree_name_ino(txn, ino, name);
+	return ino;
 }
 
 static void
@@ -303,8 +313,7 @@ tomb_drop_oldest(struct store_txn *txn, struct tombs *tombs)
 	    name.len > sizeof(copy))
 		return;
 	/* Borrowed from the store, which is about to change. */
-	memcpy(copy, name.ptr, name.len);
-	name.ptr = copy;
+	name = slice_copy(copy, name);
 	store_del(txn, schema_key(&k, FAMILY_TOMB_ORDER, rev, dir, name));
 	store_del(txn, schema_key(&k, FAMILY_TOMB, dir, 0, name));
 	tombs->horizon = rev;
@@ -314,13 +323,9 @@ static void
 tombs_get(struct store_txn *txn, struct tombs *ret)
 {
 	struct tombs tombs = {0};
-	struct slice value;
 	struct reader r;
-	struct key k;
 
-	if (store_get(txn, schema_prefix(&k, FAMILY_TOMB_STATE, 0, 0, 0),
-	    &value)) {
-		reader_init(&r, value);
+	if (schema_get(txn, FAMILY_TOMB_STATE, 0, 0, &r)) {
 		tombs.n = reader_u64(&r);
 		tombs.horizon = reader_u64(&r);
 	}
@@ -332,11 +337,8 @@ tombs_put(struct store_txn *txn, const struct tombs *tombs)
 {
 	uint8_t bytes[TOMBS_LEN];
 	struct buf b = schema_value(bytes, sizeof(bytes));
-	struct key k;
 
 	buf_u64(&b, tombs->n);
 	buf_u64(&b, tombs->horizon);
-	assert(buf_error(&b) == 0);
-	store_put(txn, schema_prefix(&k, FAMILY_TOMB_STATE, 0, 0, 0),
-	    buf_slice(&b));
+	schema_put(txn, FAMILY_TOMB_STATE, 0, 0, &b);
 }

@@ -13,13 +13,10 @@ bool
 tree_node_get(struct store_txn *txn, uint64_t ino, struct attr *ret)
 {
 	struct attr a = {.ino = ino};
-	struct slice value;
 	struct reader r;
-	struct key k;
 
-	if (!store_get(txn, schema_prefix(&k, FAMILY_NODE, 1, ino, 0), &value))
+	if (!schema_get(txn, FAMILY_NODE, ino, 0, &r))
 		return false;
-	reader_init(&r, value);
 	schema_attr_get(&r, &a);
 	if (!reader_done(&r))
 		return false;
@@ -32,19 +29,14 @@ tree_node_put(struct store_txn *txn, const struct attr *a)
 {
 	uint8_t bytes[SCHEMA_ATTR_LEN];
 	struct buf b = schema_value(bytes, sizeof(bytes));
-	struct key k;
 
 	assert(a->ino != 0 && a->nlink != 0);
 	schema_attr_put(&b, a);
-	assert(buf_error(&b) == 0);
-	store_put(txn, schema_prefix(&k, FAMILY_NODE, 1, a->ino, 0),
-	    buf_slice(&b));
+	schema_put(txn, FAMILY_NODE, a->ino, 0, &b);
 }
 
 void
 tree_node_del(struct store_txn *txn, uint64_t ino)
 {
-	struct key k;
-
-	store_del(txn, schema_prefix(&k, FAMILY_NODE, 1, ino, 0));
+	schema_del(txn, FAMILY_NODE, ino, 0);
 }

@@ -95,6 +95,74 @@ schema_parse(struct slice key, enum family family, uint64_t *ret_a,
 	return true;
 }
 
+bool
+schema_get(struct store_txn *txn, enum family family, uint64_t a, uint64_t b,
+    struct reader *ret)
+{
+	struct slice value;
+	struct key k;
+
+	if (!store_get(txn, schema_key(&k, family, a, b, SLICE_EMPTY), &value))
+		return false;
+	reader_init(ret, value);
+	return true;
+}
+
+void
+schema_put(struct store_txn *txn, enum family family, uint64_t a, uint64_t b,
+    const struct buf *value)
+{
+	struct key k;
+
+	assert(buf_error(value) == 0);
+	store_put(txn, schema_key(&k, family, a, b, SLICE_EMPTY), buf_slice(value));
+}
+
+void
+schema_del(struct store_txn *txn, enum family family, uint64_t a, uint64_t b)
+{
+	struct key k;
+
+	store_del(txn, schema_key(&k, family, a, b, SLICE_EMPTY));
+}
+
+bool
+schema_next(struct store_txn *txn, enum family family, uint64_t a, uint64_t *ret_a,
+    struct reader *ret)
+{
+	struct slice key, value;
+	struct key k;
+
+	if (!store_seek(txn, schema_key(&k, family, a, 0, SLICE_EMPTY), true, &key, &value) ||
+	    !schema_parse(key, family, ret_a, NULL, NULL))
+		return false;
+	reader_init(ret, value);
+	return true;
+}
+
+uint64_t
+schema_get_number(struct store_txn *txn, enum family family, uint64_t a, uint64_t b)
+{
+	struct reader r;
+	uint64_t n;
+
+	if (!schema_get(txn, family, a, b, &r))
+		return 0;
+	n = reader_u64(&r);
+	return reader_done(&r) ? n : 0;
+}
+
+void
+schema_put_number(struct store_txn *txn, enum family family, uint64_t a, uint64_t b,
+    uint64_t n)
+{
+	uint8_t bytes[sizeof(n)];
+	struct buf value = schema_value(bytes, sizeof(bytes));
+
+	buf_u64(&value, n);
+	schema_put(txn, family, a, b, &value);
+}
+
 void
 schema_attr_put(struct buf *b, const struct attr *a)
 {

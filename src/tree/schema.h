@@ -67,6 +67,17 @@ struct slice schema_prefix(struct key *, enum family, unsigned n, uint64_t a,
 bool schema_parse(struct slice key, enum family, uint64_t *ret_a,
     uint64_t *ret_b, struct slice *ret_name);
 
+/* Values under a whole key, of families without names.  False: there is none. */
+bool schema_get(struct store_txn *, enum family, uint64_t a, uint64_t b, struct reader *ret);
+void schema_put(struct store_txn *, enum family, uint64_t a, uint64_t b, const struct buf *);
+void schema_del(struct store_txn *, enum family, uint64_t a, uint64_t b);
+/* The next one after a, of a family whose keys are one number. */
+bool schema_next(struct store_txn *, enum family, uint64_t a, uint64_t *ret_a,
+    struct reader *ret);
+/* Where the value is one number, too; 0: there is none. */
+uint64_t schema_get_number(struct store_txn *, enum family, uint64_t a, uint64_t b);
+void schema_put_number(struct store_txn *, enum family, uint64_t a, uint64_t b, uint64_t n);
+
 /* Attributes as a value; the inode number is in the key. */
 enum { SCHEMA_ATTR_LEN = 4 * 4 + 6 * 8 };
 void schema_attr_put(struct buf *, const struct attr *);

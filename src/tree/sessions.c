@@ -1,5 +1,5 @@
 /*
- * sessions.c: who has a session; machine/session.c writes them.
+ * sessions.c: who has a session.
  */
 #include "config.h"
 
@@ -7,40 +7,62 @@
 
 #include "tree/schema.h"
 
-bool
-tree_session_next(struct store_txn *txn, uint64_t id,
-    struct tree_session *ret)
-{
-	struct tree_session session = {0};
-	struct slice key, value, name;
-	struct reader r;
-	struct key k;
+enum { SESSION_LEN = 4 * 8 + 1 + 2 + LIMIT_NAME };
 
-	if (!store_seek(txn, schema_prefix(&k, FAMILY_SESSION, 1, id, 0), true,
-	    &key, &value) ||
-	    !schema_parse(key, FAMILY_SESSION, &session.id, NULL, NULL))
+static bool
+parse_session(struct reader *r, uint64_t id, struct tree_session *ret)
+{
+	struct tree_session session = {.id = id};
+	struct slice name;
+
+	session.host = reader_u64(r);
+	session.range = reader_u64(r);
+	session.done_below = reader_u64(r);
+	session.ttl_ms = reader_u64(r);
+	session.suspended = reader_u8(r) != 0;
+	name = reader_slice16(r, LIMIT_NAME);
+	if (!reader_done(r))
 		return false;
-	reader_init(&r, value);
-	session.host = reader_u64(&r);
-	(void)reader_u64(&r); /* range */
-	(void)reader_u64(&r); /* done_below */
-	session.ttl_ms = reader_u64(&r);
-	session.suspended = reader_u8(&r) != 0;
-	name = reader_slice16(&r, LIMIT_NAME);
-	if (!reader_done(&r))
-		return false;
-	memcpy(session.name, name.ptr, name.len);
-	session.name[name.len] = '\0';
+	(void)slice_copy(session.name, name);
 	*ret = session;
 	return true;
 }
 
 bool
+tree_session_get(struct store_txn *txn, uint64_t id, struct tree_session *ret)
+{
+	struct reader r;
+
+	return schema_get(txn, FAMILY_SESSION, id, 0, &r) && parse_session(&r, id, ret);
+}
+
+void
+tree_session_put(struct store_txn *txn, const struct tree_session *session)
+{
+	uint8_t bytes[SESSION_LEN];
+	struct buf b = schema_value(bytes, sizeof(bytes));
+
+	buf_u64(&b, session->host);
+	buf_u64(&b, session->range);
+	buf_u64(&b, session->done_below);
+	buf_u64(&b, session->ttl_ms);
+	buf_u8(&b, session->suspended);
+	buf_slice16(&b, slice_str(session->name));
+	schema_put(txn, FAMILY_SESSION, session->id, 0, &b);
+}
+
+bool
+tree_session_next(struct store_txn *txn, uint64_t id, struct tree_session *ret)
+{
+	struct reader r;
+
+	return schema_next(txn, FAMILY_SESSION, id, &id, &r) && parse_session(&r, id, ret);
+}
+
+bool
 tree_session_exists(struct store_txn *txn, uint64_t id)
 {
-	struct slice value;
-	struct key k;
+	struct reader r;
 
-	return store_get(txn, schema_prefix(&k, FAMILY_SESSION, 1, id, 0),
-	    &value);
+	return schema_get(txn, FAMILY_SESSION, id, 0, &r);
 }

@@ -10,6 +10,7 @@
 #define TREE_TREE_H
 
 #include "command/outcome.h"
+#include "roles/part.h"
 #include "store/store.h"
 
 #define TREE_ROOT UINT64_C(1)
@@ -63,6 +64,7 @@ struct tree_applied {
 };
 void tree_applied_get(struct store_txn *, struct tree_applied *ret); /* zeros */
 void tree_applied_put(struct store_txn *, const struct tree_applied *);
+uint64_t tree_applied_index(struct store *); /* as the store has it now */
 
 struct tree_name {
 	uint64_t ino;
@@ -74,6 +76,9 @@ void tree_node_del(struct store_txn *, uint64_t ino);
 
 bool tree_name_get(struct store_txn *, uint64_t dir, struct slice name,
     struct tree_name *ret);
+/* What has that name: 0, or false: nothing. */
+uint64_t tree_name_ino(struct store_txn *, uint64_t dir, struct slice name);
+bool tree_lookup(struct store_txn *, uint64_t dir, struct slice name, struct attr *ret);
 /* put and del keep the backlinks and, for del, a tombstone at rev. */
 void tree_name_put(struct store_txn *, uint64_t dir, struct slice name,
     const struct tree_name *);
@@ -212,10 +217,16 @@ void tree_locks_get(struct store_txn *, struct tree_locks *ret);
 void tree_locks_put(struct store_txn *, const struct tree_locks *);
 
 struct tree_session {
-	uint64_t id, host, ttl_ms;
-	bool suspended;
+	uint64_t id;
+	uint64_t host;		   /* member id of who opened it */
+	uint64_t range;		   /* ordinal of its inode range */
+	uint64_t done_below;	   /* outcomes are kept from here on */
+	uint64_t ttl_ms;	   /* it may go without a renewal for so long */
+	bool suspended;		   /* the leader has missed renewals of it */
 	char name[LIMIT_NAME + 1]; /* the host's */
 };
+bool tree_session_get(struct store_txn *, uint64_t id, struct tree_session *ret);
+void tree_session_put(struct store_txn *, const struct tree_session *);
 /* Next session after `id`; false: no more. */
 bool tree_session_next(struct store_txn *, uint64_t id,
     struct tree_session *ret);
@@ -226,13 +237,13 @@ struct tree_member {
 	uint8_t key[32];   /* Ed25519, public: who has it is this host */
 	uint64_t since_ns; /* its newest command */
 	char name[64], address[64]; /* host:port */
-	bool leaves; /* it is to be none any more */
-	bool observes; /* it has no part in the group, and never votes */
-	bool drains;   /* it isn't to vote for now */
+	/* As it was told; tree_member_part() says what follows from all of them. */
+	bool leaves, observes, drains;
 };
 bool tree_member_get(struct store_txn *, uint64_t id, struct tree_member *ret);
 /* NULL: there is none of that id any more. */
 void tree_member_put(struct store_txn *, uint64_t id, const struct tree_member *);
+enum host_part tree_member_part(const struct tree_member *);
 /* Next member after `id`; false: no more. */
 bool tree_member_next(struct store_txn *, uint64_t id, uint64_t *ret_id,
     struct tree_member *ret);

@@ -8,18 +8,15 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-
 #define IDLE_NOTE_MS 50
 
 static int open_dir(struct wal *, const char *);
-static void enqueue(struct wal *, struct wal_req *, enum wal_kind,
+static void enqueue_request(struct wal *, struct wal_req *, enum wal_kind,
     uint64_t index);
 static void forget_files(struct wal *);
 static void handle_closed(uv_handle_t *);
@@ -158,7 +155,7 @@ wal_append(struct wal *w, struct wal_req *req, const struct wal_entry *entries,
 	req->entries = entries;
 	req->n = n;
 	w->last_index += n;
-	enqueue(w, req, WAL_ENTRY, index);
+	enqueue_request(w, req, WAL_ENTRY, index);
 }
 
 void
@@ -168,7 +165,7 @@ wal_truncate(struct wal *w, struct wal_req *req, uint64_t from)
 	w->last_index = from - 1;
 	if (from < w->first_index)
 		w->first_index = from;
-	enqueue(w, req, WAL_TRUNCATE, from);
+	enqueue_request(w, req, WAL_TRUNCATE, from);
 }
 
 int
@@ -186,7 +183,7 @@ wal_begin_at(struct wal *w, uint64_t next_index)
 }
 
 static void
-enqueue(struct wal *w, struct wal_req *req, enum wal_kind kind, uint64_t index)
+enqueue_request(struct wal *w, struct wal_req *req, enum wal_kind kind, uint64_t index)
 {
 	assert(!w->stopping && req->done != NULL);
 	req->kind = kind;
@@ -262,14 +259,9 @@ handle_closed(uv_handle_t *h)
 static void
 wal_free(struct wal *w)
 {
-	int fds[] = {w->tail.fd, w->vote_fd, w->dir_fd};
-
-	for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++) {
-		if (fds[i] >= 0)
-			close(fds[i]);
-	}
-	free(w->places);
-	free(w->segments);
+	forget_files(w);
+	if (w->dir_fd >= 0)
+		close(w->dir_fd);
 	free(w->block);
 	free(w);
 }
@@ -295,18 +287,18 @@ wal_set_term_vote(struct wal *w, uint64_t term, uint64_t vote)
 }
 
 int
-wal_keep_stem(struct wal *w, struct slice stem)
+wal_keep_logbase(struct wal *w, struct slice logbase)
 {
-	assert(stem.len <= sizeof(w->slot.stem));
-	memcpy(w->slot.stem, stem.ptr, stem.len);
-	w->slot.stem_len = (uint32_t)stem.len;
+	assert(logbase.len <= sizeof(w->slot.logbase));
+	memcpy(w->slot.logbase, logbase.ptr, logbase.len);
+	w->slot.logbase_len = (uint32_t)logbase.len;
 	return wal_slot_save(w);
 }
 
 struct slice
-wal_stem(const struct wal *w)
+wal_logbase(const struct wal *w)
 {
-	return slice_of(w->slot.stem, w->slot.stem_len);
+	return slice_of(w->slot.logbase, w->slot.logbase_len);
 }
 
 uint64_t

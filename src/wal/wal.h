@@ -24,7 +24,7 @@
 
 #include "base/slice.h"
 
-#define WAL_STEM_BYTES 2048u
+#define WAL_LOGBASE_BYTES 2048u
 /* Beside the log's directory: gov fsck has found it damaged, and was told to have the
  * next start begin a new one behind what is left. */
 #define WAL_ANEW "log-anew"
@@ -88,8 +88,8 @@ int wal_open(uv_loop_t *, const struct wal_conf *, struct wal **ret,
  * *ret_bytes, which the payload points into.
  */
 int wal_peek(const char *dir, uint8_t **ret_bytes, struct wal_entry *ret);
-/* Likewise the stem, into WAL_STEM_BYTES; -ENOENT: there is none. */
-int wal_peek_stem(const char *dir, uint8_t *ret, size_t *ret_len);
+/* Likewise the logbase, into WAL_LOGBASE_BYTES; -ENOENT: there is none. */
+int wal_peek_logbase(const char *dir, uint8_t *ret, size_t *ret_len);
 /*
  * What a damaged log still has, which nobody may be using: entries from `from` on are
  * handed to fn, borrowed for the call, until one is missing.  Those of a member that has
@@ -134,13 +134,13 @@ void wal_flush(struct wal *);
 void wal_write_here(struct wal *);
 /*
  * What the caller has to know at the next start of entries that are gone: at most
- * WAL_STEM_BYTES, kept beside term and vote.  Durable on return.
+ * WAL_LOGBASE_BYTES, kept beside term and vote.  Durable on return.
  */
-int wal_keep_stem(struct wal *, struct slice);
+int wal_keep_logbase(struct wal *, struct slice);
 /* The same, and entries <= upto are in a durable checkpoint: whole segments of them
  * are recycled or removed, sooner or later.  After a restart some may still be held. */
-int wal_release(struct wal *, uint64_t upto, struct slice stem);
-struct slice wal_stem(const struct wal *); /* empty: none was ever kept */
+int wal_release(struct wal *, uint64_t upto, struct slice logbase);
+struct slice wal_logbase(const struct wal *); /* empty: none was ever kept */
 /* Goes into the next record, whoever writes it. */
 void wal_note_commit(struct wal *, uint64_t index);
 

@@ -6,9 +6,9 @@
 #include "wal/wal_format.h"
 
 #include <assert.h>
-#include <endian.h>
 #include <xxhash.h>
 
+#include "base/buf.h"
 #include "base/reader.h"
 
 #define HEADER_MAGIC 0x47535747u /* "GWSG" */
@@ -17,13 +17,11 @@
 #define FORMAT_VERSION 1
 #define HEADER_BYTES 64 /* under the checksum */
 #define SLOT_BYTES 80	/* likewise */
-#define STEM_SUM (SLOT_BYTES + 8 + 4 + WAL_STEM_BYTES + 4)
+#define LOGBASE_AT (SLOT_BYTES + 8 + 4)
+#define LOGBASE_SUM (LOGBASE_AT + WAL_LOGBASE_BYTES + 4)
 #define RECORD_SUMMED (WAL_RECORD_HEADER - 8)
 
-static uint8_t *put32(uint8_t *, uint32_t);
-static uint8_t *put64(uint8_t *, uint64_t);
-static uint64_t get64(const uint8_t *);
-static uint64_t stem_sum(const uint8_t *block);
+static uint64_t logbase_sum(const uint8_t *block);
 static bool record_begins(struct slice, uint64_t seq, size_t at);
 static uint64_t record_sum(const uint8_t *, size_t size, uint64_t prev);
 
@@ -36,19 +34,19 @@ wal_record_size(size_t payload_len)
 void
 wal_header_write(const struct wal_segment_header *h, uint8_t *block)
 {
-	uint8_t *p = block;
+	struct buf b = {.ptr = block, .cap = WAL_BLOCK, .max = WAL_BLOCK};
 
 	memset(block, 0, WAL_BLOCK);
-	p = put32(p, HEADER_MAGIC);
-	p = put32(p, FORMAT_VERSION);
-	p = put64(p, h->seq);
-	p = put64(p, h->first_index);
-	p = put64(p, h->chain);
-	memcpy(p, h->cluster, sizeof(h->cluster));
-	p = put64(p + sizeof(h->cluster), h->member);
-	p = put64(p, 0);
-	assert(p == block + HEADER_BYTES);
-	put64(p, XXH3_64bits(block, HEADER_BYTES));
+	buf_u32(&b, HEADER_MAGIC);
+	buf_u32(&b, FORMAT_VERSION);
+	buf_u64(&b, h->seq);
+	buf_u64(&b, h->first_index);
+	buf_u64(&b, h->chain);
+	buf_raw(&b, h->cluster, sizeof(h->cluster));
+	buf_u64(&b, h->member);
+	buf_u64(&b, 0);
+	assert(b.len == HEADER_BYTES);
+	buf_u64(&b, XXH3_64bits(block, HEADER_BYTES));
 }
 
 bool
@@ -81,39 +79,40 @@ wal_header_read(struct slice block, struct wal_segment_header *ret)
 void
 wal_slot_write(const struct wal_slot *s, uint8_t *block)
 {
-	uint8_t *p = block;
+	struct buf b = {.ptr = block, .cap = WAL_BLOCK, .max = WAL_BLOCK};
 
 	memset(block, 0, WAL_BLOCK);
-	p = put32(p, SLOT_MAGIC);
-	p = put32(p, FORMAT_VERSION);
-	p = put64(p, s->counter);
-	p = put64(p, s->term);
-	p = put64(p, s->vote);
-	p = put64(p, s->durable);
-	p = put64(p, s->commit);
-	p = put64(p, s->first_seq);
-	memcpy(p, s->cluster, sizeof(s->cluster));
-	p = put64(p + sizeof(s->cluster), s->member);
-	assert(p == block + SLOT_BYTES && s->stem_len <= WAL_STEM_BYTES);
-	p = put64(p, XXH3_64bits(block, SLOT_BYTES));
+	buf_u32(&b, SLOT_MAGIC);
+	buf_u32(&b, FORMAT_VERSION);
+	buf_u64(&b, s->counter);
+	buf_u64(&b, s->term);
+	buf_u64(&b, s->vote);
+	buf_u64(&b, s->durable);
+	buf_u64(&b, s->commit);
+	buf_u64(&b, s->first_seq);
+	buf_raw(&b, s->cluster, sizeof(s->cluster));
+	buf_u64(&b, s->member);
+	assert(b.len == SLOT_BYTES && s->logbase_len <= WAL_LOGBASE_BYTES);
+	buf_u64(&b, XXH3_64bits(block, SLOT_BYTES));
 	/* Behind what the first release wrote, which looks no further. */
-	p = put32(p, s->stem_len);
-	memcpy(p, s->stem, s->stem_len);
-	put64(block + STEM_SUM, stem_sum(block));
+	buf_u32(&b, s->logbase_len);
+	buf_raw(&b, s->logbase, s->logbase_len);
+	b.len = LOGBASE_SUM;
+	buf_u64(&b, logbase_sum(block));
 }
 
 static uint64_t
-stem_sum(const uint8_t *block)
+logbase_sum(const uint8_t *block)
 {
 	return XXH3_64bits_withSeed(block + SLOT_BYTES + 8,
-	    STEM_SUM - SLOT_BYTES - 8, 1);
+	    LOGBASE_SUM - SLOT_BYTES - 8, 1);
 }
 
 bool
 wal_slot_read(struct slice block, struct wal_slot *ret)
 {
 	struct wal_slot s;
-	struct slice cluster;
+	struct slice cluster, logbase;
 	uint64_t sum;
 	struct reader r;
 
@@ -134,13 +133,13 @@ wal_slot_read(struct slice block, struct wal_slot *ret)
 		return false;
 	memcpy(s.cluster, cluster.ptr, sizeof(s.cluster));
 	/* The first release left zeros there. */
-	s.stem_len = reader_u32(&r);
-	sum = get64((const uint8_t *)block.ptr + STEM_SUM);
-	if (s.stem_len > WAL_STEM_BYTES || ((s.stem_len > 0 || sum != 0) &&
-	    sum != stem_sum(block.ptr)))
+	s.logbase_len = reader_u32(&r);
+	logbase = reader_raw(&r, LOGBASE_SUM - LOGBASE_AT);
+	sum = reader_u64(&r);
+	if (!reader_ok(&r) || s.logbase_len > WAL_LOGBASE_BYTES ||
+	    ((s.logbase_len > 0 || sum != 0) && sum != logbase_sum(block.ptr)))
 		return false;
-	if (s.stem_len > 0)
-		memcpy(s.stem, reader_raw(&r, s.stem_len).ptr, s.stem_len);
+	memcpy(s.logbase, logbase.ptr, s.logbase_len);
 	*ret = s;
 	return true;
 }
@@ -149,27 +148,26 @@ uint64_t
 wal_record_write(const struct wal_record *rec, uint8_t *out)
 {
 	size_t size = wal_record_size(rec->payload.len);
-	uint8_t *p = out;
+	struct buf b = {.ptr = out, .cap = size, .max = size};
+	struct slice payload;
 	uint64_t sum;
 
 	assert(rec->payload.len <= UINT32_MAX / 2);
-	p = put32(p, RECORD_MAGIC);
-	p = put32(p, (uint32_t)rec->payload.len);
-	p = put64(p, rec->pos);
-	p = put64(p, rec->prev);
-	p = put64(p, rec->durable);
-	p = put64(p, rec->index);
-	p = put64(p, rec->term);
-	p = put64(p, rec->commit);
-	p = put64(p, (uint64_t)rec->kind | (uint64_t)rec->type << 8);
-	assert(p == out + RECORD_SUMMED);
-	p += 8;
-	if (rec->payload.len > 0)
-		memcpy(p, rec->payload.ptr, rec->payload.len);
-	memset(p + rec->payload.len, 0,
-	    size - WAL_RECORD_HEADER - rec->payload.len);
+	buf_u32(&b, RECORD_MAGIC);
+	buf_u32(&b, (uint32_t)rec->payload.len);
+	buf_u64(&b, rec->pos);
+	buf_u64(&b, rec->prev);
+	buf_u64(&b, rec->durable);
+	buf_u64(&b, rec->index);
+	buf_u64(&b, rec->term);
+	buf_u64(&b, rec->commit);
+	buf_u64(&b, (uint64_t)rec->kind | (uint64_t)rec->type << 8);
+	assert(b.len == RECORD_SUMMED);
+	payload = slice_copy(out + WAL_RECORD_HEADER, rec->payload);
+	memset(out + WAL_RECORD_HEADER + payload.len, 0,
+	    size - WAL_RECORD_HEADER - payload.len);
 	sum = record_sum(out, size, rec->prev);
-	put64(out + RECORD_SUMMED, sum);
+	buf_u64(&b, sum);
 	return sum;
 }
 
@@ -253,29 +251,4 @@ record_begins(struct slice bytes, uint64_t seq, size_t at)
 		return false;
 	reader_u32(&r);
 	return reader_u64(&r) == wal_pos(seq, at);
-}
-
-static uint8_t *
-put32(uint8_t *p, uint32_t value)
-{
-	value = htole32(value);
-	memcpy(p, &value, sizeof(value));
-	return p + sizeof(value);
-}
-
-static uint8_t *
-put64(uint8_t *p, uint64_t value)
-{
-	value = htole64(value);
-	memcpy(p, &value, sizeof(value));
-	return p + sizeof(value);
-}
-
-static uint64_t
-get64(const uint8_t *p)
-{
-	uint64_t value;
-
-	memcpy(&value, p, sizeof(value));
-	return le64toh(value);
 }

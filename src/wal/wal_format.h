@@ -77,8 +77,8 @@ struct wal_slot {
 	uint64_t first_seq; /* oldest segment still needed */
 	uint8_t cluster[16];
 	uint64_t member;
-	uint32_t stem_len;
-	uint8_t stem[WAL_STEM_BYTES]; /* the caller's */
+	uint32_t logbase_len;
+	uint8_t logbase[WAL_LOGBASE_BYTES]; /* the caller's */
 };
 
 static inline uint64_t

@@ -113,8 +113,17 @@ struct wal {
 
 /* wal_recover.c */
 int wal_recover(struct wal *, struct wal_recovery *);
+int wal_segment_add(struct wal *, uint64_t seq); /* in its place among them */
 /* All of a segment; the caller frees it. */
 int wal_file_load(struct wal *, const char *name, uint8_t **ret, size_t *ret_len);
+/* The entry at a position, borrowed until the next call.  Begins with zeros; the caller
+ * frees the segment that is in it. */
+struct wal_window {
+	uint64_t seq;
+	uint8_t *segment;
+	size_t len;
+};
+int wal_entry_at(struct wal *, struct wal_window *, uint64_t pos, struct wal_entry *ret);
 
 /* wal_file.c: plain files in the directory; 0 or a negative errno. */
 int wal_file_open(struct wal *, const char *name, int *ret_fd, size_t *ret_size);

@@ -5,7 +5,6 @@
 
 #include "wal/wal_internal.h"
 
-#include <assert.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -23,7 +22,7 @@
 #define SEGMENT_MAX (UINT64_C(1) << 32) /* offsets are 32 bits */
 
 /* While the segments are read. */
-struct scan {
+struct log_scan {
 	struct wal *w;
 	struct wal_recovery *info;
 	uint64_t chain;	 /* checksum of the last record */
@@ -34,26 +33,24 @@ struct scan {
 };
 
 static int list_files(struct wal *, struct wal_recovery *, bool had_vote);
-static int segment_add(struct wal *, uint64_t seq);
-static int segment_cmp(const void *, const void *);
 static int check_numbers(struct wal *, struct wal_recovery *);
-static int create(struct wal *);
-static int scan_segment(struct scan *, size_t idx);
-static int scan_header(struct scan *, struct wal_segment *, struct slice);
-static int scan_records(struct scan *, const struct wal_segment *,
+static int create_first(struct wal *);
+static int scan_segment(struct log_scan *, size_t idx);
+static int scan_header(struct log_scan *, struct wal_segment *, struct slice);
+static int scan_records(struct log_scan *, const struct wal_segment *,
     struct slice, size_t *ret_stop);
-static int scan_record(struct scan *, const struct wal_record *);
-static int scan_tail(struct scan *, const struct wal_segment *, struct slice,
+static int scan_record(struct log_scan *, const struct wal_record *);
+static int scan_tail(struct log_scan *, const struct wal_segment *, struct slice,
     size_t stop);
 static int tail_resume(struct wal *, struct slice, size_t stop);
-static int damage(struct wal_recovery *, const char *file, uint64_t offset,
+static int say_damage(struct wal_recovery *, const char *file, uint64_t offset,
     const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 static int write_open_record(struct wal *);
 
 int
 wal_recover(struct wal *w, struct wal_recovery *info)
 {
-	struct scan scan = {.w = w, .info = info, .next = 1, .first = 1};
+	struct log_scan scan = {.w = w, .info = info, .next = 1, .first = 1};
 	bool had_vote;
 	int err;
 
@@ -69,7 +66,7 @@ wal_recover(struct wal *w, struct wal_recovery *info)
 	    w->slot.member != w->member)
 		return -EMEDIUMTYPE;
 	if (w->n_segments == 0) {
-		err = create(w);
+		err = create_first(w);
 	} else {
 		scan.commit = w->slot.commit;
 		for (size_t i = 0; err == 0 && i < w->n_segments; i++)
@@ -109,7 +106,7 @@ list_files(struct wal *w, struct wal_recovery *info, bool had_vote)
 		} else if (strncmp(de->d_name, "wal-", 4) == 0) {
 			n = strtoul(de->d_name + 4, &end, 16);
 			if (*end == '\0' && n > 0 && n <= UINT32_MAX)
-				err = segment_add(w, n);
+				err = wal_segment_add(w, n);
 		} else if (strncmp(de->d_name, "spare-", 6) == 0) {
 			n = strtoul(de->d_name + 6, &end, 10);
 			if (n >= WAL_SPARES_MAX || *end != '\0' ||
@@ -125,30 +122,23 @@ list_files(struct wal *w, struct wal_recovery *info, bool had_vote)
 	if (err != 0)
 		return err;
 	if (w->n_segments > 0 && !had_vote)
-		return damage(info, "vote", 0, "the file is missing");
+		return say_damage(info, "vote", 0, "the file is missing");
 	return check_numbers(w, info);
 }
 
-static int
-segment_add(struct wal *w, uint64_t seq)
+int
+wal_segment_add(struct wal *w, uint64_t seq)
 {
-	struct wal_segment *s;
+	struct wal_segment *s = realloc(w->segments, (w->n_segments + 1) * sizeof(*s));
+	size_t i;
 
-	s = realloc(w->segments, (w->n_segments + 1) * sizeof(*s));
 	if (s == NULL)
 		return -ENOMEM;
 	w->segments = s;
-	s[w->n_segments++] = (struct wal_segment){.seq = seq};
+	for (i = w->n_segments++; i > 0 && s[i - 1].seq > seq; i--)
+		s[i] = s[i - 1];
+	s[i] = (struct wal_segment){.seq = seq};
 	return 0;
-}
-
-static int
-segment_cmp(const void *a, const void *b)
-{
-	uint64_t x = ((const struct wal_segment *)a)->seq;
-	uint64_t y = ((const struct wal_segment *)b)->seq;
-
-	return x < y ? -1 : x > y;
 }
 
 /* No gap from the oldest needed to the newest vouched for. */
@@ -160,8 +150,6 @@ check_numbers(struct wal *w, struct wal_recovery *info)
 	size_t n = w->n_segments, drop = 0;
 	char name[24];
 
-	if (n > 0)
-		qsort(s, n, sizeof(*s), segment_cmp);
 	/* Released, but not yet gone when the process ended. */
 	while (drop < n && s[drop].seq < want) {
 		wal_segment_name(s[drop++].seq, name);
@@ -181,12 +169,12 @@ check_numbers(struct wal *w, struct wal_recovery *info)
 	if (n == 0 && newest == 0)
 		return 0;
 	wal_segment_name(want, name);
-	return damage(info, name, 0, "the file is missing");
+	return say_damage(info, name, 0, "the file is missing");
 }
 
 /* The first segment of a new log; its chain begins at random. */
 static int
-create(struct wal *w)
+create_first(struct wal *w)
 {
 	size_t size = wal_next_size(w, 0);
 	int err;
@@ -200,7 +188,7 @@ create(struct wal *w)
 	if (err == 0)
 		err = wal_segment_begin(w, "tmp-first", size);
 	if (err == 0)
-		err = segment_add(w, 1);
+		err = wal_segment_add(w, 1);
 	if (err != 0)
 		return err;
 	w->segments[0].first_index = 1;
@@ -211,7 +199,7 @@ create(struct wal *w)
 }
 
 static int
-scan_segment(struct scan *s, size_t idx)
+scan_segment(struct log_scan *s, size_t idx)
 {
 	struct wal *w = s->w;
 	struct wal_segment *seg = &w->segments[idx];
@@ -237,7 +225,7 @@ scan_segment(struct scan *s, size_t idx)
 }
 
 static int
-scan_header(struct scan *s, struct wal_segment *seg, struct slice bytes)
+scan_header(struct log_scan *s, struct wal_segment *seg, struct slice bytes)
 {
 	struct wal *w = s->w;
 	struct wal_segment_header h;
@@ -247,7 +235,7 @@ scan_header(struct scan *s, struct wal_segment *seg, struct slice bytes)
 	wal_segment_name(seg->seq, name);
 	s->info->offset = 0;
 	if (!wal_header_read(bytes, &h) || h.seq != seg->seq)
-		return damage(s->info, name, 0, "the header is damaged");
+		return say_damage(s->info, name, 0, "the header is damaged");
 	if (memcmp(h.cluster, w->cluster, sizeof(h.cluster)) != 0 ||
 	    h.member != w->member)
 		return -EMEDIUMTYPE;
@@ -256,7 +244,7 @@ scan_header(struct scan *s, struct wal_segment *seg, struct slice bytes)
 		s->next = s->first = h.first_index;
 	} else if (h.chain != s->chain || h.first_index != s->next) {
 		wal_segment_name(seg->seq - 1, name);
-		return damage(s->info, name, stop,
+		return say_damage(s->info, name, stop,
 		    "a record is damaged, the next file goes on behind it");
 	}
 	seg->first_index = h.first_index;
@@ -264,7 +252,7 @@ scan_header(struct scan *s, struct wal_segment *seg, struct slice bytes)
 }
 
 static int
-scan_records(struct scan *s, const struct wal_segment *seg,
+scan_records(struct log_scan *s, const struct wal_segment *seg,
     struct slice bytes, size_t *ret_stop)
 {
 	struct wal_record rec;
@@ -277,7 +265,7 @@ scan_records(struct scan *s, const struct wal_segment *seg,
 		err = scan_record(s, &rec);
 		if (err == -EUCLEAN) {
 			wal_segment_name(seg->seq, name);
-			return damage(s->info, name, at,
+			return say_damage(s->info, name, at,
 			    "a record doesn't fit to those before");
 		}
 		if (err != 0)
@@ -290,7 +278,7 @@ scan_records(struct scan *s, const struct wal_segment *seg,
 }
 
 static int
-scan_record(struct scan *s, const struct wal_record *rec)
+scan_record(struct log_scan *s, const struct wal_record *rec)
 {
 	struct wal *w = s->w;
 	uint64_t *places;
@@ -334,7 +322,7 @@ scan_record(struct scan *s, const struct wal_record *rec)
 
 /* The chain ends here: is that where the log ended? */
 static int
-scan_tail(struct scan *s, const struct wal_segment *seg, struct slice bytes,
+scan_tail(struct log_scan *s, const struct wal_segment *seg, struct slice bytes,
     size_t stop)
 {
 	struct wal *w = s->w;
@@ -347,7 +335,7 @@ scan_tail(struct scan *s, const struct wal_segment *seg, struct slice bytes,
 	if (w->slot.durable > vouched)
 		vouched = w->slot.durable;
 	if (vouched > wal_pos(seg->seq, stop))
-		return damage(s->info, name, stop,
+		return say_damage(s->info, name, stop,
 		    "a record is damaged that was durable once");
 	s->info->cut_bytes = end - stop;
 	if (end > stop) {
@@ -459,7 +447,7 @@ wal_peek(const char *dir, uint8_t **ret_bytes, struct wal_entry *ret)
 }
 
 int
-wal_peek_stem(const char *dir, uint8_t *ret, size_t *ret_len)
+wal_peek_logbase(const char *dir, uint8_t *ret, size_t *ret_len)
 {
 	struct wal w = {.vote_fd = -1, .dir_fd = open(dir, O_RDONLY |
 	    O_DIRECTORY | O_CLOEXEC)};
@@ -473,12 +461,35 @@ wal_peek_stem(const char *dir, uint8_t *ret, size_t *ret_len)
 	if (w.vote_fd >= 0)
 		close(w.vote_fd);
 	close(w.dir_fd);
-	if (err == 0 && w.slot.stem_len == 0)
+	if (err == 0 && w.slot.logbase_len == 0)
 		err = -ENOENT;
 	if (err != 0)
 		return err;
-	memcpy(ret, w.slot.stem, w.slot.stem_len);
-	*ret_len = w.slot.stem_len;
+	memcpy(ret, w.slot.logbase, w.slot.logbase_len);
+	*ret_len = w.slot.logbase_len;
+	return 0;
+}
+
+int
+wal_entry_at(struct wal *w, struct wal_window *at, uint64_t pos, struct wal_entry *ret)
+{
+	struct wal_record rec;
+	char name[24];
+	int err;
+
+	if (pos >> 32 != at->seq) {
+		free(at->segment);
+		*at = (struct wal_window){.seq = pos >> 32};
+		wal_segment_name(at->seq, name);
+		err = wal_file_load(w, name, &at->segment, &at->len);
+		if (err != 0)
+			return err;
+	}
+	/* It was whole when it was found: now the disk contradicts itself. */
+	if ((uint32_t)pos >= at->len || !wal_record_read(slice_of(at->segment, at->len),
+	    at->seq, (uint32_t)pos, &rec))
+		return -EIO;
+	*ret = (struct wal_entry){.term = rec.term, .type = rec.type, .payload = rec.payload};
 	return 0;
 }
 
@@ -494,44 +505,20 @@ int
 wal_read_all(struct wal *w, uint64_t from,
     int (*fn)(void *ctx, uint64_t index, const struct wal_entry *), void *ctx)
 {
-	size_t n = (size_t)(w->last_index + 1 - w->first_index), len = 0;
-	struct wal_record rec;
+	size_t n = (size_t)(w->last_index + 1 - w->first_index);
+	struct wal_window window = {0};
 	struct wal_entry entry;
-	uint64_t seq = 0;
-	uint8_t *ptr = NULL;
-	char name[24];
 	int err = 0;
 
 	for (size_t i = 0; err == 0 && i < n; i++) {
-		uint64_t pos = w->places[i];
-
-		if (w->first_index + i < from && i + 1 < n) {
+		if (w->first_index + i < from && i + 1 < n)
 			entry = (struct wal_entry){.payload = {.len = length_of(w, i)}};
+		else
+			err = wal_entry_at(w, &window, w->places[i], &entry);
+		if (err == 0)
 			err = fn(ctx, w->first_index + i, &entry);
-			continue;
-		}
-		if (pos >> 32 != seq) {
-			seq = pos >> 32;
-			free(ptr);
-			ptr = NULL;
-			wal_segment_name(seq, name);
-			err = wal_file_load(w, name, &ptr, &len);
-			if (err != 0)
-				break;
-		}
-		/* It was whole at wal_open(): now the disk contradicts itself. */
-		if ((uint32_t)pos >= len ||
-		    !wal_record_read(slice_of(ptr, len), seq, (uint32_t)pos,
-			&rec)) {
-			err = -EIO;
-			break;
-		}
-		entry.term = rec.term;
-		entry.type = rec.type;
-		entry.payload = rec.payload;
-		err = fn(ctx, w->first_index + i, &entry);
 	}
-	free(ptr);
+	free(window.segment);
 	free(w->places);
 	w->places = NULL;
 	return err;
@@ -560,7 +547,7 @@ write_open_record(struct wal *w)
 }
 
 static int
-damage(struct wal_recovery *info, const char *file, uint64_t offset,
+say_damage(struct wal_recovery *info, const char *file, uint64_t offset,
     const char *fmt, ...)
 {
 	va_list ap;

@@ -8,7 +8,6 @@
 
 #include "wal/wal_internal.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -126,7 +125,7 @@ refill_again(uv_timer_t *timer)
  * without that is damage.
  */
 int
-wal_release(struct wal *w, uint64_t upto, struct slice stem)
+wal_release(struct wal *w, uint64_t upto, struct slice logbase)
 {
 	struct wal_slot was = w->slot;
 	unsigned keep = WAL_SPARES;
@@ -137,7 +136,7 @@ wal_release(struct wal *w, uint64_t upto, struct slice stem)
 		n++;
 	if (n > 0)
 		w->slot.first_seq = w->segments[n].seq;
-	err = wal_keep_stem(w, stem);
+	err = wal_keep_logbase(w, logbase);
 	if (err != 0) {
 		was.counter = w->slot.counter; /* the write may have reached the disk */
 		w->slot = was;

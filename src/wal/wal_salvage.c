@@ -18,19 +18,17 @@
 #define SALVAGE_GAP 65536u
 
 struct salvage {
-	struct wal w; /* its directory */
-	uint64_t *seqs; /* of the segments, in order */
-	size_t n_seqs;
+	struct wal w; /* its directory and segments */
 	uint64_t from;
 	uint64_t *places; /* positions of entries from `from` on; 0: missing */
 	size_t n_places, cap;
 	uint64_t seen;
 };
 
-static int list(struct salvage *);
+static int list_segments(struct salvage *);
 static int read_segment(struct salvage *, uint64_t seq);
-static int take(struct salvage *, const struct wal_record *);
-static int hand_over(struct salvage *,
+static int take_record(struct salvage *, const struct wal_record *);
+static int hand_over_entries(struct salvage *,
     int (*)(void *, uint64_t, const struct wal_entry *), void *, uint64_t *ret);
 
 int
@@ -44,51 +42,33 @@ wal_salvage(const char *dir, uint64_t from,
 
 	if (s.w.dir_fd < 0)
 		return -errno;
-	err = list(&s);
-	for (size_t i = 0; err == 0 && i < s.n_seqs; i++)
-		err = read_segment(&s, s.seqs[i]);
+	err = list_segments(&s);
+	for (size_t i = 0; err == 0 && i < s.w.n_segments; i++)
+		err = read_segment(&s, s.w.segments[i].seq);
 	ret->seen = s.seen;
 	if (err == 0)
-		err = hand_over(&s, fn, ctx, &ret->last);
+		err = hand_over_entries(&s, fn, ctx, &ret->last);
 	free(s.places);
-	free(s.seqs);
+	free(s.w.segments);
 	close(s.w.dir_fd);
 	return err;
 }
 
 static int
-by_number(const void *a, const void *b)
-{
-	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-	return x < y ? -1 : x > y;
-}
-
-static int
-list(struct salvage *s)
+list_segments(struct salvage *s)
 {
 	int fd = openat(s->w.dir_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
 	struct dirent *de;
-	uint64_t *seqs;
 	int err = 0;
 
 	if (dir == NULL)
 		return -errno;
 	while (err == 0 && (de = readdir(dir)) != NULL) {
-		if (strncmp(de->d_name, "wal-", 4) != 0)
-			continue;
-		seqs = realloc(s->seqs, (s->n_seqs + 1) * sizeof(*seqs));
-		if (seqs == NULL) {
-			err = -ENOMEM;
-			break;
-		}
-		s->seqs = seqs;
-		seqs[s->n_seqs++] = strtoul(de->d_name + 4, NULL, 16);
+		if (strncmp(de->d_name, "wal-", 4) == 0)
+			err = wal_segment_add(&s->w, strtoul(de->d_name + 4, NULL, 16));
 	}
 	closedir(dir);
-	if (s->n_seqs > 0)
-		qsort(s->seqs, s->n_seqs, sizeof(*s->seqs), by_number);
 	return err;
 }
 
@@ -110,7 +90,7 @@ read_segment(struct salvage *s, uint64_t seq)
 			at += 8;
 			continue;
 		}
-		err = take(s, &rec);
+		err = take_record(s, &rec);
 		at += wal_record_size(rec.payload.len);
 	}
 	free(ptr);
@@ -119,7 +99,7 @@ read_segment(struct salvage *s, uint64_t seq)
 
 /* An entry takes the place of an older one of that index, and of all behind it. */
 static int
-take(struct salvage *s, const struct wal_record *rec)
+take_record(struct salvage *s, const struct wal_record *rec)
 {
 	size_t n = rec->index >= s->from ? (size_t)(rec->index - s->from) : 0;
 	uint64_t *places;
@@ -154,41 +134,24 @@ take(struct salvage *s, const struct wal_record *rec)
 }
 
 static int
-hand_over(struct salvage *s,
+hand_over_entries(struct salvage *s,
     int (*fn)(void *, uint64_t, const struct wal_entry *), void *ctx,
     uint64_t *ret)
 {
-	struct wal_record rec;
-	uint64_t seq = 0;
-	uint8_t *ptr = NULL;
-	char name[24];
-	size_t len = 0, i;
+	struct wal_window window = {0};
+	struct wal_entry entry;
+	size_t i;
 	int err = 0;
 
 	for (i = 0; err == 0 && i < s->n_places && s->places[i] != 0; i++) {
-		uint64_t pos = s->places[i];
-		struct wal_entry entry;
-
 		if (fn == NULL)
 			continue;
-		if (pos >> 32 != seq) {
-			seq = pos >> 32;
-			free(ptr);
-			ptr = NULL;
-			wal_segment_name(seq, name);
-			err = wal_file_load(&s->w, name, &ptr, &len);
-		}
-		if (err == 0 && ((uint32_t)pos >= len ||
-		    !wal_record_read(slice_of(ptr, len), seq, (uint32_t)pos, &rec)))
-			err = -EIO;
+		err = wal_entry_at(&s->w, &window, s->places[i], &entry);
 		if (err != 0)
 			break;
-		entry = (struct wal_entry){.term = rec.term,
-		    .type = rec.type,
-		    .payload = rec.payload};
 		err = fn(ctx, s->from + i, &entry);
 	}
-	free(ptr);
+	free(window.segment);
 	*ret = s->from + i - 1;
 	return err;
 }

@@ -49,7 +49,7 @@ static bool batch_fill(struct wal *);
 static bool place_request(struct wal *, const struct wal_req *);
 static size_t request_size(const struct wal_req *);
 static size_t place_at(const struct wal *);
-static void place(struct wal *, struct wal_record *);
+static void place_record(struct wal *, struct wal_record *);
 static bool place_note(struct wal *);
 static void write_prepare(struct wal *);
 static void write_begin(struct wal *);
@@ -58,13 +58,10 @@ static void write_done(struct worker *);
 static void write_ended(struct wal *);
 static int block_write(struct wal *);
 static void block_written(struct wal *);
-static void answer(struct wal *);
-static void go_on(struct wal *);
+static void go_on_writing(struct wal *);
 static void fail_queue(struct wal *, int err);
 static void roll_begin(struct wal *, size_t need);
 static int roll_prepare(struct wal *, size_t need);
-static int roll(struct wal *);
-static void rolled(struct wal *);
 static void roll_work(struct worker *);
 static void roll_done(struct worker *);
 
@@ -97,7 +94,7 @@ on_prepare(uv_prepare_t *prepare)
 	busy("the log");
 	wal_flush(w);
 	if (w->error != 0 && !STAILQ_EMPTY(&w->queue))
-		go_on(w);
+		go_on_writing(w);
 }
 
 void
@@ -119,7 +116,7 @@ wal_write_here(struct wal *w)
 	write_prepare(w);
 	write_work(&w->writer);
 	write_ended(w);
-	go_on(w);
+	go_on_writing(w);
 }
 
 /* ---- laying out ---- */
@@ -167,7 +164,7 @@ place_request(struct wal *w, const struct wal_req *req)
 	}
 	if (!entries) {
 		assert(req->index <= t->next_index);
-		place(w, &rec);
+		place_record(w, &rec);
 		t->next_index = req->index;
 		return true;
 	}
@@ -177,7 +174,7 @@ place_request(struct wal *w, const struct wal_req *req)
 		rec.term = req->entries[i].term;
 		rec.type = req->entries[i].type;
 		rec.payload = req->entries[i].payload;
-		place(w, &rec);
+		place_record(w, &rec);
 	}
 	return true;
 }
@@ -218,17 +215,11 @@ block_len(struct wal *w)
 	return len;
 }
 
-int
-wal_block_reserve(struct wal *w, size_t len)
+static int
+block_resize(struct wal *w, size_t cap)
 {
-	size_t cap = (len + WAL_BLOCK - 1) / WAL_BLOCK * WAL_BLOCK;
-	uint8_t *block;
+	uint8_t *block = aligned_alloc(WAL_BLOCK, cap);
 
-	if (cap <= w->block_cap)
-		return 0;
-	if (cap < KEEP_BYTES && cap < 2 * w->block_cap)
-		cap = 2 * w->block_cap;
-	block = aligned_alloc(WAL_BLOCK, cap);
 	if (block == NULL)
 		return -ENOMEM;
 	if (w->fill > 0)
@@ -239,8 +230,19 @@ wal_block_reserve(struct wal *w, size_t len)
 	return 0;
 }
 
+int
+wal_block_reserve(struct wal *w, size_t len)
+{
+	size_t cap = (len + WAL_BLOCK - 1) / WAL_BLOCK * WAL_BLOCK;
+
+	if (cap <= w->block_cap)
+		return 0;
+	return block_resize(w, cap < KEEP_BYTES && cap < 2 * w->block_cap ?
+	    2 * w->block_cap : cap);
+}
+
 static void
-place(struct wal *w, struct wal_record *rec)
+place_record(struct wal *w, struct wal_record *rec)
 {
 	struct wal_tail *t = &w->tail;
 	size_t size = wal_record_size(rec->payload.len);
@@ -267,7 +269,7 @@ place_note(struct wal *w)
 
 	if (place_at(w) + NOTE_ROOM / 2 <= w->tail.size &&
 	    wal_block_reserve(w, w->fill + wal_record_size(0)) == 0) {
-		place(w, &rec);
+		place_record(w, &rec);
 		return true;
 	}
 	w->unvouched = false;
@@ -332,7 +334,7 @@ write_done(struct worker *writer)
 	}
 	write_ended(w);
 	wal_flush(w); /* the disk first */
-	go_on(w);
+	go_on_writing(w);
 }
 
 static void
@@ -342,7 +344,7 @@ on_delay(uv_timer_t *timer)
 
 	write_ended(w);
 	wal_flush(w);
-	go_on(w);
+	go_on_writing(w);
 }
 
 static void
@@ -390,22 +392,14 @@ block_written(struct wal *w)
 	memmove(w->block, w->block + w->fill - rest, rest);
 	w->fill = rest;
 	w->durable = wal_pos(t->seq, t->offset);
-	if (w->block_cap > KEEP_BYTES) {
-		uint8_t *block = aligned_alloc(WAL_BLOCK, KEEP_BYTES);
-
-		if (block != NULL) {
-			memcpy(block, w->block, rest);
-			free(w->block);
-			w->block = block;
-			w->block_cap = KEEP_BYTES;
-		}
-	}
+	if (w->block_cap > KEEP_BYTES)
+		(void)block_resize(w, KEEP_BYTES);
 }
 
 /* ---- answering ---- */
 
 static void
-answer(struct wal *w)
+answer_done(struct wal *w)
 {
 	struct wal_req *req;
 
@@ -417,9 +411,9 @@ answer(struct wal *w)
 }
 
 static void
-go_on(struct wal *w)
+go_on_writing(struct wal *w)
 {
-	answer(w);
+	answer_done(w);
 	if (w->error != 0 && w->doing == WAL_IDLE)
 		fail_queue(w, w->error);
 	wal_went_on(w);
@@ -542,13 +536,13 @@ roll_done(struct worker *writer)
 		    STAILQ_FIRST(&w->queue)->kind != WAL_ENTRY)
 			err = -EIO;
 		if (err == -ENOSPC) {
-			answer(w); /* those before it */
+			answer_done(w); /* those before it */
 			fail_queue(w, err);
 		} else {
 			w->error = err;
 		}
 	}
-	go_on(w);
+	go_on_writing(w);
 }
 
 /* ---- before there are requests ---- */
@@ -570,6 +564,6 @@ wal_write_record(struct wal *w, struct wal_record *rec)
 		err = wal_block_reserve(w, w->fill + need);
 	if (err != 0)
 		return err;
-	place(w, rec);
+	place_record(w, rec);
 	return block_write(w);
 }

@@ -241,7 +241,7 @@ ASKED: dict[str, Callable[[int], object]] = {
     'versions': lambda i: os.listdir('.gov/of/config/past/file'),
     'past': old_names,
     'names': lambda i: os.listdir('config/past/names'),
-    'texts': lambda i: [open('.gov/' + name).read() for name in ('status', 'locks')],
+    'texts': lambda i: [open('.gov/' + name).read() for name in ('health', 'metrics')],
     'sync': lambda i: os.getxattr('.', 'gov.sync'),
     'locks': lock,
 }

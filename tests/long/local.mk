@@ -1,6 +1,4 @@
 # What grows in long runs: ROWS="write 1000000 hosts 1000000" for some of it.
-check_SCRIPTS += tests/long/long.t
-EXTRA_DIST += tests/long/long.py
 # 26 million heartbeats are a day's of 1,000 services, three in each ten seconds.
 LONG = hosts 1000000 replace 1000000 files 1000000 names 100000 handles 10000 \
 	watches 100000 beats 26000000

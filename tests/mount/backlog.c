@@ -23,9 +23,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "mount/player.h"
-#include "pace.h"
-#include "tap.h"
+#include "tests/mount/player.h"
+#include "tests/pace.h"
+#include "tests/tap.h"
 #include "tree/tree.h"
 
 enum { N_DIRS = 4, MAX_NAMES = 20000 };

@@ -762,12 +762,12 @@ os.rename("count", "moved"); os.unlink("moved")
 os.close(f)
 open("count", "w").write("70\n")
 PY
-	nok "U7: exec 5<>, read, another's echo, echo >&5, fsync" bash -c '
+	nok "exec 5<>, read, another's echo, echo >&5, fsync" bash -c '
 		exec 5<>count; read -r n <&5
 		(exec 5>&-; echo 7 > count)
 		echo $((n + 1)) >&5
 		python3 -c "import os; os.fsync(5)"' 2>/dev/null
-	holds count 7 "U7: the other's content stays"
+	holds count 7 "the other's content stays"
 	cd ..
 }
 
@@ -809,7 +809,7 @@ PY
 		wait "$i" || status=1
 	done
 	result "$status" \
-	    "F1, U4: readers never see a mix, a part or nothing of a file"
+	    "F1, readers never see a mix, a part or nothing of a file"
 	cd ..
 }
 

@@ -103,6 +103,15 @@ def changed():
         while copied(fd) != b"newer" and time.monotonic() < end:
             pass
         yield copied(fd)
+def anothers():
+    """It was made and written in place by another process."""
+    subprocess.run(["sh", "-c", "printf 01234567 > $0; printf long 1<> $0", path], check=True)
+    x, y = os.open(path, RW), os.open(path, RW)
+    yield os.pread(x, 9, 0), os.pread(y, 9, 0)
+    write(b"longer text", W); os.pwrite(x, b"X", 0); yield from found(x, y)
+    os.close(x); yield from found(y)
+    os.ftruncate(y, 3); yield copied(y); yield from found(y)
+    os.close(y); yield open(path, "rb").read()
 def privileges():
     """Of who may not keep them."""
     write(b"#!"); os.chown(path, 1, 1); os.chmod(path, 0o6755)
@@ -114,7 +123,7 @@ def privileges():
 for n, answer in enumerate(globals()[name]()):
     print(n, answer)
 EOP
-for calls in two mixed cut made committed truncated shell changed privileges; do
+for calls in two mixed cut made committed truncated shell changed anothers privileges; do
 	dir=$(host 1)/config/$calls
 	mkdir -m 777 "$dir" "$tmp/$calls"
 	chmod 755 "$tmp"

@@ -24,8 +24,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "mount/player.h"
-#include "tap.h"
+#include "tests/mount/player.h"
+#include "tests/tap.h"
 #include "tree/tree.h"
 
 enum { ASK, BAD }; /* places in stage->user */

@@ -25,9 +25,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "mount/player.h"
-#include "pace.h"
-#include "tap.h"
+#include "tests/mount/player.h"
+#include "tests/pace.h"
+#include "tests/tap.h"
 #include "tree/tree.h"
 
 enum kind { EXCL, MKDIR, LINK, NOREPLACE, TURN };

@@ -31,5 +31,8 @@ is "$(stat -c %g "$a/ours/given")" 7250 "... which it has then"
 ok "so is one that isn't there yet for others" as 'exec 3> "$0"
     chgrp 7251 "$0"; echo x >&3' "$a/ours/unborn"
 is "$(stat -c %g "$a/ours/unborn")" 7251 "... which it has then"
+cp "$GOV" "$tmp/gov" # where it was built, others may have no way in
+as '"$0" why "$1"' "$tmp/gov" "$a/ours/file" > "$tmp/why" 2>&1 || :
+nok "gov why knows the groups, too" grep "may not\|EACCES\|denied" "$tmp/why"
 nok "not to another group" as 'chgrp 7000 "$0" 2> /dev/null' "$a/ours/given"
 done_testing

@@ -32,13 +32,13 @@ $(cat "$tmp/program")
 EOP
 }
 
-# ---- U2 ----
+# ---- write here, read there ----
 
 mkdir "$A/$d/app"
 echo max=10 > "$A/$d/app/limits"
 is "$(gov cat --strict "$B/$d/app/limits")" max=10 \
-    "U2: what is written here is read there at once by cat --strict"
-ok "U2: and soon by cat" \
+    "what is written here is read there at once by cat --strict"
+ok "and soon by cat" \
     wait_for 2 grep -qx max=10 "$C/$d/app/limits"
 
 # ---- births ----
@@ -196,9 +196,9 @@ for r in (A, B, C):
     assert open(f"{r}/{d}/replaced").read() == "new"
 EOP
 
-# ---- F1, U4 ----
+# ---- F1 ----
 
-python "F1, U4: other hosts never see a mix, a part or nothing" <<'EOP'
+python "F1, other hosts never see a mix, a part or nothing" <<'EOP'
 import os, subprocess, threading
 A, B, C, d = (os.environ[x] for x in "ABCd")
 path = f"{d}/big"
@@ -257,29 +257,29 @@ appends() {
 }
 appends
 
-# ---- F4, U7 ----
+# ---- F4 ----
 
 lost_update() {
 	echo 1 > "$A/$d/count"
 	sync_all
-	nok "U7: a read-modify-write over another host's commit is refused" \
+	nok "a read-modify-write over another host's commit is refused" \
 	    bash -c '
 		exec 5<>$A/$d/count; read -r n <&5
 		echo 7 > $B/$d/count
 		echo $((n + 1)) >&5
 		python3 -c "import os; os.fsync(5)"' 2>"$tmp/err"
-	like "$(cat "$tmp/err")" '*Stale file handle*' "U7: with ESTALE"
+	like "$(cat "$tmp/err")" '*Stale file handle*' "with ESTALE"
 	sync_all
 	is "$(cat "$A/$d/count" "$B/$d/count" "$C/$d/count")" $'7\n7\n7' \
-	    "U7: the other's value stays, everywhere"
+	    "the other's value stays, everywhere"
 	rev=$(getfattr --absolute-names --only-values -n gov.rev "$A/$d/count")
 	echo 8 > "$B/$d/count"
 	echo 9 > "$tmp/new"
-	exits 4 "U7: put --if-rev of an older revision exits with 4" \
+	exits 4 "put --if-rev of an older revision exits with 4" \
 	    gov put --if-rev "$rev" "$A/$d/count" \
 	    < "$tmp/new" > "$tmp/out" 2>&1
 	sync_all
-	holds "$C/$d/count" 8 "U7: and changes nothing"
+	holds "$C/$d/count" 8 "and changes nothing"
 }
 lost_update
 

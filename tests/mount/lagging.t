@@ -1,5 +1,5 @@
 #!/bin/bash
-# F6, S2, O3: what a host does to names that have changed elsewhere, before its
+# F6, O3: what a host does to names that have changed elsewhere, before its
 # own kernel has been told.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 
@@ -62,7 +62,16 @@ for k, make in enumerate((lambda p: text(p, W | C | X, b"x"), os.mkdir,
     make(f"{b}/{name}-")
     fails(lambda: os.symlink("y", f"{a}/{name}-"), errno.EEXIST)
 EOP
-python "S2: open(O_CREAT) of another's file asks for permission" <<'EOP'
+python "O3: who sees a new attribute sees what was written before it" <<'EOP'
+text(f"{b}/told", W | C, b"old"); both("told")
+for name, value in ("user.n", f"{i}"), ("gov.keep", f"{i + 1}d"), ("gov.lock_delay", f"{i + 1}s"):
+    text(f"{b}/told", W | T, name.encode())
+    os.setxattr(b, name, value.encode())
+    while name not in os.listxattr(a) or os.getxattr(a, name).decode() != value:
+        pass
+    assert open(f"{a}/told").read() == name, name
+EOP
+python "open(O_CREAT) of another's file asks for permission" <<'EOP'
 name = f"closed{n}"
 assert not os.path.exists(f"{a}/{name}")
 f = os.open(f"{b}/{name}", W | C | X, 0o600); os.write(f, b"secret")

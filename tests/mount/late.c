@@ -22,9 +22,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "mount/player.h"
-#include "pace.h"
-#include "tap.h"
+#include "tests/mount/player.h"
+#include "tests/pace.h"
+#include "tests/tap.h"
 #include "tree/tree.h"
 
 enum { OLD_LEN = 40, NEW_LEN = 6, COMMIT_MS = 20 };

@@ -176,7 +176,7 @@ nok "O6: without a majority fsync fails" \
 diag "$(tail -n 1 "$tmp/err") after $(($(pace_ms) - begin)) ms"
 like "$(tail -n 1 "$tmp/err")" '*Read-only file system*' "O6: with EROFS"
 held_once() { [ "$(metric $alone govfs_held_bytes)" = 10 ]; }
-ok "S3: both drafts are held once" wait_for 5 held_once
+ok "both drafts are held once" wait_for 5 held_once
 is "$(python3 -c 'import os; print(os.pread(3, 9, 0))')" "b'new\\n'" \
     "O6: its writer still reads it"
 ok "O6: within write_timeout" test $(($(pace_ms) - begin)) -lt 8000

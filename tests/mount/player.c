@@ -3,7 +3,7 @@
  */
 #include "config.h"
 
-#include "mount/player.h"
+#include "tests/mount/player.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -26,7 +26,7 @@
 #include "caller/caller.h"
 #include "machine/machine.h"
 #include "mount/mount.h"
-#include "pace.h"
+#include "tests/pace.h"
 #include "replay/protocol.h"
 #include "tests/fake/store_mem.h"
 #include "tree/tree.h"

@@ -20,7 +20,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tap.h"
+#include "tests/tap.h"
 
 /* The call answers anything but -1. */
 #define works(call, ...) \

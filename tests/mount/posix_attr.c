@@ -121,14 +121,14 @@ test_privileges(void)
 			is_int(as(CAROL, STAFF, change("priv", how)), 0,
 			    "%s by a member of the group", names[how]);
 			is_int(mode_of("priv"),
-			    modes[m].members, "S2: it leaves %o of mode %o",
+			    modes[m].members, "it leaves %o of mode %o",
 			    modes[m].members, was);
 			chmod("priv", was);
 			put("priv", "old content");
 			is_int(as(CAROL, CAROL, change("priv", how)), 0,
 			    "%s by others", names[how]);
 			is_int(mode_of("priv"),
-			    modes[m].others, "S2: it leaves %o of mode %o",
+			    modes[m].others, "it leaves %o of mode %o",
 			    modes[m].others, was);
 			unlink("priv");
 		}
@@ -143,20 +143,20 @@ test_permission(void)
 	put("p/f", "text");
 	is_int(as(BOB, BOB, open("p/f", O_RDONLY)), 0, "mode: others read");
 	is_int(as(BOB, BOB, open("p/f", O_WRONLY)), EACCES,
-	    "S2: others don't write");
+	    "others don't write");
 	is_int(as(BOB, BOB, open("p/new", O_WRONLY | O_CREAT, 0644)), EACCES,
-	    "S2: nor make names");
-	is_int(as(BOB, BOB, unlink("p/f")), EACCES, "S2: nor remove them");
-	is_int(as(BOB, BOB, rename("p/f", "p/g")), EACCES, "S2: nor move");
-	is_int(as(BOB, BOB, mkdir("p/d", 0755)), EACCES, "S2: mkdir");
-	is_int(as(BOB, BOB, symlink("x", "p/s")), EACCES, "S2: symlink");
-	is_int(as(BOB, BOB, chmod("p/f", 0666)), EPERM, "S2: nor chmod");
-	is_int(as(BOB, BOB, chown("p/f", BOB, BOB)), EPERM, "S2: nor chown");
-	is_int(as(BOB, BOB, truncate("p/f", 0)), EACCES, "S2: nor truncate");
+	    "nor make names");
+	is_int(as(BOB, BOB, unlink("p/f")), EACCES, "nor remove them");
+	is_int(as(BOB, BOB, rename("p/f", "p/g")), EACCES, "nor move");
+	is_int(as(BOB, BOB, mkdir("p/d", 0755)), EACCES, "mkdir");
+	is_int(as(BOB, BOB, symlink("x", "p/s")), EACCES, "symlink");
+	is_int(as(BOB, BOB, chmod("p/f", 0666)), EPERM, "nor chmod");
+	is_int(as(BOB, BOB, chown("p/f", BOB, BOB)), EPERM, "nor chown");
+	is_int(as(BOB, BOB, truncate("p/f", 0)), EACCES, "nor truncate");
 	is_int(as(BOB, BOB, utimensat(AT_FDCWD, "p/f", NULL, 0)), EACCES,
-	    "S2: nor touch");
+	    "nor touch");
 	is_int(as(BOB, BOB, setxattr("p/f", "user.x", "y", 1, 0)), EACCES,
-	    "S2: nor set attributes");
+	    "nor set attributes");
 	chmod("p", 0700);
 	is_int(as(BOB, BOB, open("p/f", O_RDONLY)), EACCES,
 	    "mode: nothing is reached through a closed directory");
@@ -213,8 +213,8 @@ test_groups(void)
 	if (pid == 0)
 		_exit(write_as_member("g") == 0 ? 0 : errno);
 	waitpid(pid, &status, 0);
-	is_int(WEXITSTATUS(status), 0, "S2: a supplementary group may write");
-	is_str(get("g"), "by a member", "S2: and its close commits");
+	is_int(WEXITSTATUS(status), 0, "a supplementary group may write");
+	is_str(get("g"), "by a member", "and its close commits");
 	mkdir("sg", 0777);
 	chown("sg", 0, STAFF);
 	chmod("sg", 02777);
@@ -251,17 +251,17 @@ test_creator(void)
 {
 	int fd = open("c", O_WRONLY | O_CREAT | O_EXCL, 0400);
 
-	is_int(write(fd, "once", 4), 4, "S2: a read-only file is filled by "
+	is_int(write(fd, "once", 4), 4, "a read-only file is filled by "
 	    "the handle that made it");
-	works(close(fd), "S2: and commits");
-	is_str(get("c"), "once", "S2: its content");
+	works(close(fd), "and commits");
+	is_str(get("c"), "once", "its content");
 	mkdir("cd", 0777);
 	chmod("cd", 0777);
 	is_int(as(BOB, BOB, ({
 		int f = open("cd/c", O_RDWR | O_CREAT, 0);
 		f < 0 || write(f, "x", 1) != 1 || close(f) != 0 ? -1 : 0;
-	})), 0, "S2: mode 0 too");
-	is_int(stat_of("cd/c").st_mode & 07777, 0, "S2: which it has then");
+	})), 0, "mode 0 too");
+	is_int(stat_of("cd/c").st_mode & 07777, 0, "which it has then");
 }
 
 static void
@@ -403,7 +403,7 @@ test_xattrs(void)
 	fails(setxattr("x", "system.foo", "x", 1, 0), EOPNOTSUPP,
 	    "F6: system.*: set");
 	is_int(as(BOB, BOB, setxattr("x", "system.foo", "x", 1, 0)), EOPNOTSUPP,
-	    "S2: by anybody");
+	    "by anybody");
 	fails(setxattr("x", "trusted.x", "x", 1, 0), EOPNOTSUPP,
 	    "xattr: trusted.*");
 	fails(setxattr("x", "security.x", "x", 1, 0), EOPNOTSUPP,

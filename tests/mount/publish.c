@@ -31,7 +31,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "random.h"
+#include "tests/random.h"
 
 enum {
 	HOSTS = 8,

@@ -23,7 +23,7 @@ R = random.Random(seed)
 names = "abcde"
 # Of the process whose turn it is, by slot:
 fds = {gov: {}, ref: {}}
-drafts = {gov: set(), ref: set()}    # that were written
+drafts = {gov: set(), ref: set()}    # that were written, or got an owner, mode or time
 readers = {gov: set(), ref: set()}    # that were read, or are copies of such
 copies = {gov: {}, ref: {}}    # each with all that are copies of one another
 C, T, A, X = os.O_CREAT, os.O_TRUNC, os.O_APPEND, os.O_EXCL
@@ -43,13 +43,16 @@ def close(root, slot):
     if f is not None:
         os.close(f)
 
-def over(root):
-    """The other process has its turn."""
+def commit(root):
     for slot in drafts[root]:
         os.fsync(fds[root][slot])
     drafts[root].clear()
+
+def over(root, is_last=False):
+    """The other process has its turn.  After the last, it is killed: with no file open (F2)."""
+    commit(root)
     for slot, f in list(fds[root].items()):
-        if fcntl.fcntl(f, fcntl.F_GETFL) & os.O_ACCMODE != W:
+        if is_last or fcntl.fcntl(f, fcntl.F_GETFL) & os.O_ACCMODE != W:
             close(root, slot)
 
 def removing(call):
@@ -90,10 +93,11 @@ def opened(at, p, slot, flags):
     root = at("")[:-1]
     close(root, slot)
     if flags & T:
+        commit(root)    # or what is written and truncated was empty before (F5)
         if os.path.exists(at(p)) and os.stat(at(p)).st_size == 0:
             flags &= ~T    # F5
     fds[root][slot] = os.open(at(p), flags, 0o600)
-    if flags & T:
+    if flags & (T | X):    # its mode comes late, too
         drafts[root].add(slot)
 
 def on_handle(call):
@@ -108,7 +112,7 @@ def draft(call):
         if slot not in fds[root]:
             return None
         ret = call(fds[root][slot], *args)
-        drafts[root].add(slot)
+        drafts[root].update(copies[root].get(slot, {slot}))
         return ret
     return run
 
@@ -159,7 +163,7 @@ def copy(at, slot, to, off):
         return None
     readers[root].update(copies[root].get(slot, {slot}))
     n = os.copy_file_range(f, g, 20000, 0, off)
-    drafts[root].add(to)
+    drafts[root].update(copies[root].get(to, {to}))
     return n
 
 def dup(at, slot, to):
@@ -213,9 +217,9 @@ calls = [    # weight, call, its arguments
     (2, on_handle(end), lambda: (slot(),)),
     (4, lambda at, slot: on_handle(lambda f: shown(at, os.fstat(f)))(at, slot),
         lambda: (slot(),)),
-    (2, on_handle(os.fchmod), lambda: (slot(), mode())),
-    (2, on_handle(os.fchown), lambda: (slot(), R.randrange(3), R.randrange(3))),
-    (2, on_handle(os.utime), lambda: (slot(), times())),
+    (2, draft(os.fchmod), lambda: (slot(), mode())),
+    (2, draft(os.fchown), lambda: (slot(), R.randrange(3), R.randrange(3))),
+    (2, draft(os.utime), lambda: (slot(), times())),
     (2, on_handle(os.fsync), lambda: (slot(),)),
 ]
 weights = [c[0] for c in calls]
@@ -231,7 +235,8 @@ def process(calls_of_it):
     while True:
         n, args = calls_of_it.recv()
         if n is None:
-            calls_of_it.send([run(root, lambda at: over(at("")[:-1]), ()) for root in (gov, ref)])
+            calls_of_it.send([run(root, lambda at, *last: over(at("")[:-1], *last), args)
+                for root in (gov, ref)])
         else:
             calls_of_it.send([run(root, calls[n][1], args) for root in (gov, ref)])
 
@@ -257,7 +262,7 @@ for step in range(steps):
         sys.exit(1)
     turn ^= n is None
 for p in processes:
-    p.send((None, ()))
+    p.send((None, (True,)))
     assert p.recv() == [None, None]
 EOP
 

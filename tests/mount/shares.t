@@ -1,6 +1,6 @@
 #!/bin/bash
 # No user takes all that a host has for open files: what everybody has together
-# is bounded, what one user has is half of it, and the last part is root's (S3).
+# is bounded, what one user has is half of it, and the last part is root's.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 
 need_mounts
@@ -110,7 +110,7 @@ is "$(act <<-'PY'
 a name: ENFILE
 is there: False
 another: $((28672 - before)) ENFILE
-less: True" "S3: one user opens half of what there is, all but root open the rest"
+less: True" "one user opens half of what there is, all but root open the rest"
 like "$(gov why "$a")" *"by uid 65533"*"close some first"* "gov why: whose"
 like "$(gov why "$a/config/all/name")" *"by uid 65534"*"close some first"* \
     "gov why: of a name that was not made"
@@ -131,7 +131,7 @@ is "$(act <<-'PY'
 	PY
 )" "128 ENOSPC
 112 ENOSPC
-16 ENOSPC" "S3: one user's drafts have half, all but root's the rest"
+16 ENOSPC" "one user's drafts have half, all but root's the rest"
 ok "nothing is counted any more" wait_for 5 idle
 
 # Content that handles show, one copy for all of a user's; it may be replaced
@@ -172,7 +172,7 @@ b'\x00'
 another: 300 None
 of both: 1048576
 not the last: 0 ENFILE
-less: 300 None" "S3: what one user's open files show has a bound, too"
+less: 300 None" "what one user's open files show has a bound, too"
 like "$(gov why "$a/config/all/file129")" *"by uid 65534"*"close some first"* \
     "gov why: whose"
 ok "nothing is counted any more" wait_for 5 idle
@@ -201,14 +201,14 @@ is "$(act <<-'PY'
 	    print('less:', refused(lambda n: os.listdir(fds[-1]))[0])
 	PY
 )" "True ENOMEM
-less: 300" "S3: listings have a bound"
+less: 300" "listings have a bound"
 like "$(gov why "$a/config/all/many")" *"by uid 65534"*"close some first"* \
     "gov why: whose"
 ok "nothing is counted any more" wait_for 5 idle
 exec 3< "$a/.gov/metrics"
 read -r _ <&3
 holds() { [ "$(metric 1 govfs_held_bytes)" -gt 1000 ]; }
-ok "S3: a text of .gov counts" wait_for 5 holds
+ok "a text of .gov counts" wait_for 5 holds
 exec 3<&-
 ok "until it is closed" wait_for 5 idle
 done_testing

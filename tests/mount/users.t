@@ -1,6 +1,6 @@
 #!/bin/bash
 # What one program does with its files, knowingly or not, harms no other: it
-# takes no memory without bound (S3), holds up neither the daemon (O7) nor its
+# takes no memory without bound, holds up neither the daemon (O7) nor its
 # end, and costs no descriptor of which others' files depend (T5).
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 
@@ -58,7 +58,7 @@ is "$(py <<-'PY'
 	for writer in writers: # nothing of it is committed
 	    os.kill(writer, 9)
 	PY
-)" "ENOSPC True" "S3: all drafts together have a bound (LIMIT_HELD_BYTES)"
+)" "ENOSPC True" "all drafts together have a bound (LIMIT_HELD_BYTES)"
 
 # What was replaced since it was opened, and what fsync has made of drafts.
 truncate -s 1M "$a/replaced"
@@ -90,7 +90,7 @@ is "$(py <<-'PY'
 	print(refused(replace)[1] > 90)
 	PY
 )" $'ENOSPC True\nENFILE\nENFILE\nTrue' \
-    "S3: so have copies of what is not committed any more"
+    "so have copies of what is not committed any more"
 like "$(gov why "$a/replaced")" *"close some first"* "gov why: what to do"
 rm "$a"/own*
 

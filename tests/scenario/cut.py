@@ -160,18 +160,18 @@ def cut_holder(which, pull, plug, how):
     keep(*rest)
     pull(host)
     begin = time.monotonic_ns()
-    winner = comes(rest, TTL * 2 + 10, 'U12 L4: %s: the next gets the lock' %
+    winner = comes(rest, TTL * 2 + 10, 'L4: %s: the next gets the lock' %
         what, lambda: seen_health(host, seen))
     entered, gone = stamps(queued[winner])[0], stamps(mine)[-1]
     lost = watch.lost_ns()
-    ok(gone < entered + lost, 'U12 L4: %s: ... %.2f s after the last sign of '
+    ok(gone < entered + lost, 'L4: %s: ... %.2f s after the last sign of '
         'the holder\'s command' % (what, (entered - gone) / 1e9))
     ok(gone - begin < TTL * 1e9 + lost, 'L4: ... which ended within the ttl '
         '(%.2f s)' % ((gone - begin) / 1e9))
     ok(entered > lease * 1e9, 'L4: ... and the lock was not free '
         'before it (%.2f s)' % ((entered - begin) / 1e9))
     ok(until(lambda: seen_health(host, seen) or 'lost' in seen, 5),
-        'U12: its health says lost', seen)
+        'its health says lost', seen)
     eq(actor('os.pwrite(fd, b"x", 0)'), 'EIO',
         'L4: %s: what goes through its lost lock is EIO' % what)
     eq(actor('flock(fd, LOCK_EX | LOCK_NB)'), 'EIO', 'L4: ... also flock')
@@ -180,7 +180,7 @@ def cut_holder(which, pull, plug, how):
     ok(leader_now(rest) in rest, 'O6: the others have a leader')
     with open(HOST[there] + '/config/during', 'w') as f:
         f.write(what)
-    eq(RUNNING[host].wait(10 * PATIENCE), 1, 'U12: gov lock says 1')
+    eq(RUNNING[host].wait(10 * PATIENCE), 1, 'gov lock says 1')
     del RUNNING[host]
     plug(host)
     ok(until(lambda: health(host) == 'ok', 20), 'O6: healed, its health is ok',

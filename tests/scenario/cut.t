@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# L1, L4, T8, O6, U12 on a real network: each host has a network namespace and
+# L1, L4, T8, O6 on a real network: each host has a network namespace and
 # an address of its own, and a port of a switch, which can be cut.
 #
 # `cut.t [TEST...]`: some of cut.py's; "all of them" as `make soak-all` does, whose

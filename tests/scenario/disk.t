@@ -50,7 +50,7 @@ for file in first last; do
 	# An early record of the file: later ones vouch for it.
 	flip "$path" 4200
 	cluster start 2
-	ok "S4: rot in the $file segment is noticed" wait_for 20 stale 2
+	ok "rot in the $file segment is noticed" wait_for 20 stale 2
 	like "$(cat "$(host 2)/.gov/health")" "*$(basename "$path")*" \
 	    "... and the file is named"
 	is "$(cat "$(host 2)/config/f7")" "content 7" \
@@ -79,7 +79,7 @@ with open(sys.argv[1], 'r+b') as f:
 PY
 cluster start 2
 exec {held}< "$(host 2)/config/f7"
-ok "S4: rot in the store is noticed" \
+ok "rot in the store is noticed" \
     wait_for 10 grep -q "store is not what was written" "$DIR/2/log"
 ok "... and what is right is shown" \
     wait_for 20 grep -qx "content 33" "$(host 2)/config/f33"

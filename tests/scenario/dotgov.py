@@ -109,13 +109,13 @@ def steady_locks():
         actor.open('locks/deploy')
     holder('flock(fd, LOCK_EX)')
     waiter.start('flock(fd, LOCK_EX)')
-    ok(waiting('locks/deploy', 1, 3), 'U9: .gov/locks of a third host shows '
+    ok(waiting('locks/deploy', 1, 3), '.gov/locks of a third host shows '
         'the waiter')
     lines = read(gov(3, 'locks/locks/deploy')).splitlines()
     eq([l.split()[:5] for l in lines],
         [['held', 'flock', 'exclusive', 'host=h1', 'pid=%d' % holder.pid],
         ['waits', 'flock', 'exclusive', 'host=h2', 'pid=%d' % waiter.pid]],
-        'U9 L6: one line for the holder, one for who waits')
+        'L6: one line for the holder, one for who waits')
     ok(' comm=python3 since=' in lines[0] and ' token=' in lines[0],
         'L6: with program, since when, and token', lines)
     found = subprocess.run(['find', gov(3, 'locks'), '-type', 'f'],
@@ -125,20 +125,20 @@ def steady_locks():
         os.stat(gov(3, 'locks/locks/deploy')).st_size == len('\n'.join(lines))
         + 1, 'a file of the size that it has')
     eq(read(gov(3, 'locks/deploy')).splitlines(), lines,
-        'U30: what is in locks/ is found without that, too')
+        'what is in locks/ is found without that, too')
     elected = Actor(HOST[1])
     os.mkdir(HOST[1] + '/locks/elect')
     elected.open('locks/elect/db-primary')
     elected('flock(fd, LOCK_EX)')
     stood = os.open(gov(2, 'locks/locks/elect'), os.O_RDONLY | os.O_DIRECTORY)
-    ok(until(lambda: locks(2, 'elect/db-primary')), 'U30: ... in directories')
+    ok(until(lambda: locks(2, 'elect/db-primary')), '... in directories')
     eq(os.readlink('/proc/self/fd/%d' % stood), gov(2, 'locks/locks/elect'),
         'L6: ... which moves nobody from the one to the other')
     os.close(stood)
     elected.end()
-    ok(until(lambda: not locks(2, 'elect/db-primary')), 'U30: it is free')
+    ok(until(lambda: not locks(2, 'elect/db-primary')), 'it is free')
     holder('flock(fd, LOCK_UN)')
-    eq(waiter.wait(), None, 'U9: the waiter enters')
+    eq(waiter.wait(), None, 'the waiter enters')
     waiter('flock(fd, LOCK_UN)')
     ok(until(lambda: read(gov(3, 'locks/locks/deploy')) == ''),
         'L6: a file that nobody locks is there, and empty')
@@ -176,7 +176,7 @@ def steady_locks_comm():
     until(lambda: locks(2, 'locks/comm'))
     lines = read(gov(2, 'locks/locks/comm')).splitlines()
     ok(len(lines) == 1 and r' comm=a\040held\040\134\040b ' in lines[0],
-        'S3: a program\'s name makes no other word', lines)
+        'a program\'s name makes no other word', lines)
 
 
 def steady_locks_private():
@@ -190,7 +190,7 @@ def steady_locks_private():
         'cat', gov(2, 'locks/config/private/lock')]
     eq(subprocess.run(cat, stdout=subprocess.DEVNULL,
         stderr=subprocess.DEVNULL).returncode, 1,
-        'S2: who may not look into a directory sees no locks of its files')
+        'who may not look into a directory sees no locks of its files')
 
 
 # ---- events ----
@@ -346,21 +346,21 @@ def cut_off():
     ok(polled.until(lambda text: look(text) == 'lost'), 'O6: a host that is '
         'cut off comes to say lost', words)
     steps = ['ok', 'suspended', 'readonly', 'lost']
-    ok(words == [w for w in steps if w in words], 'U12 O6: by suspended and '
+    ok(words == [w for w in steps if w in words], 'O6: by suspended and '
         'readonly', words)
     ok(polled.until(lambda text: {'quorum=1/3', 'leader='} <=
-        set(text.splitlines())), 'U21: it says how many are left, and that '
+        set(text.splitlines())), 'it says how many are left, and that '
         'there is no leader', polled.read())
     said = subprocess.run([GOV, 'status', HOST[host]], stdout=subprocess.PIPE,
         universal_newlines=True).stdout
     eq(said.split(':')[0], 'lost', 'gov status uses the same word')
-    modified(watch, '', 'U21: .gov/health')
+    modified(watch, '', '.gov/health')
     words.clear()
     watch.lines.clear()
     cut(host, False)
     ok(polled.until(lambda text: look(text) == 'ok'), 'O6: healed, it is ok '
         'again', words)
-    modified(watch, '', 'U21: .gov/health, healed')
+    modified(watch, '', '.gov/health, healed')
     cluster('ready', '30')
     Watch.end_all()
     return late

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# L6, O6: what .gov says, and who is woken when that changes; the stories U9,
-# U21 and U30 as far as they look there.
+# L6, O6: what .gov says, and who is woken when that changes.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need flock inotifywait python3 setpriv

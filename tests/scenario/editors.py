@@ -106,44 +106,44 @@ def begin(text):
 def test_vim():
     begin('max=10\n')
     a = Vim(A)
-    ok(a.expect(b'max=10'), 'U6: vim opens it on A', a.screen())
+    ok(a.expect(b'max=10'), 'vim opens it on A', a.screen())
     swap = os.path.dirname(B) + '/.limits.swp'
-    ok(until(lambda: os.path.exists(swap)), 'U6: its swap file is seen on B')
+    ok(until(lambda: os.path.exists(swap)), 'its swap file is seen on B')
     b = Vim(B)
     ok(b.expect(b'E325: ATTENTION') and b.expect(b'Found a swap file'),
-        'U6: B\'s vim reports a swap file', b.screen())
+        'B\'s vim reports a swap file', b.screen())
     ok(b.expect(b'E.{0,3}dit anyway') or b.expect(b'dit anyway', 1),
-        'U6: ... and asks', b.screen())
+        '... and asks', b.screen())
     b.send(b'e')
     b.expect(b'max=10', 3)
     watch, before = Watch(), revision()
     b.send(b':%s/10/20/\r:w\r')
-    ok(b.expect(b'written'), 'U6: B edits anyway, and writes', b.screen())
+    ok(b.expect(b'written'), 'B edits anyway, and writes', b.screen())
     sync_all()
-    eq([read(p) for p in (A, B, C)], ['max=20\n'] * 3, 'U6: all see B\'s')
+    eq([read(p) for p in (A, B, C)], ['max=20\n'] * 3, 'all see B\'s')
     took, events = revision() - before, watch.end()
     eq(events.count(('CLOSE_WRITE', 'limits')), 1,
-        'U6: the file has one revision for one save')
+        'the file has one revision for one save')
     print('#\tone :w of vim: %d revisions, on another host %s' % (took,
         ' '.join('%s(%s)' % event for event in events)))
     a.send(b':%s/10/30/\r:w\r')
     ok(a.expect(b'WARNING: The file has been changed since reading it'),
-        'U6: A\'s :w says that the file has been changed', a.screen())
-    ok(a.expect(b'really want to write'), 'U6: ... and asks', a.screen())
+        'A\'s :w says that the file has been changed', a.screen())
+    ok(a.expect(b'really want to write'), '... and asks', a.screen())
     a.send(b'n')
     sync_all()
-    eq(read(C), 'max=20\n', 'U6: A says no: B\'s stays')
+    eq(read(C), 'max=20\n', 'A says no: B\'s stays')
     def insists():  # past whatever prompt there is
         a.send(b'\x1b:w!\r')
         if a.expect(b'really want to write', 5):
             a.send(b'y')
         return until(lambda: read(C) == 'max=30\n', 2)
-    ok(until(insists, 20), 'U6: A insists: A\'s is there', a.screen())
+    ok(until(insists, 20), 'A insists: A\'s is there', a.screen())
     a.quit()
     b.quit()
     sync_all()
     eq(sorted(os.listdir(os.path.dirname(C))), ['limits'],
-        'U6: the editors leave nothing behind')
+        'the editors leave nothing behind')
 
 
 def test_vim_renames():
@@ -152,7 +152,7 @@ def test_vim_renames():
     held = os.open(A, os.O_RDWR)
     eq(os.read(held, 100), b'max=10\n', 'F4: an editor on A has it open')
     a = Vim(A)
-    ok(a.expect(b'max=10'), 'U6: vim, too', a.screen())
+    ok(a.expect(b'max=10'), 'vim, too', a.screen())
     swap = os.path.dirname(B) + '/.limits.swp'
     until(lambda: os.path.exists(swap))
     b = Vim(B, '--cmd', 'set backup backupcopy=no backupskip=')
@@ -161,16 +161,16 @@ def test_vim_renames():
     b.expect(b'max=10', 3)
     watch = Watch()
     b.send(b':%s/10/20/\r:w\r')
-    ok(b.expect(b'written'), 'U6: B writes, keeping the old file by a rename',
+    ok(b.expect(b'written'), 'B writes, keeping the old file by a rename',
         b.screen())
     events = watch.end()
     eq([e for e in events if e[1] in ('limits', 'limits~')],
         [('MOVED_FROM', 'limits'), ('MOVED_TO', 'limits~'),
         ('CREATE', 'limits'), ('MODIFY', 'limits'), ('CLOSE_WRITE', 'limits')],
-        'U6: seen elsewhere: the file goes, and comes with its content')
+        'seen elsewhere: the file goes, and comes with its content')
     a.send(b':%s/10/30/\r:w\r')
     ok(a.expect(b'WARNING: The file has been changed since reading it'),
-        'U6: A\'s vim looks at the name, and is told', a.screen())
+        'A\'s vim looks at the name, and is told', a.screen())
     os.pwrite(held, b'max=40\n', 0)
     os.close(held)
     sync_all()
@@ -240,13 +240,13 @@ def test_link():
     os.symlink('alice@A.77:1', HOST[1] + '/' + mark)
     sync_all()
     eq(os.readlink(HOST[2] + '/' + mark), 'alice@A.77:1',
-        'U6: on B it says who edits it')
+        'on B it says who edits it')
     try:
         os.symlink('bob@B.78:1', HOST[2] + '/' + mark)
         got = None
     except OSError as e:
         got = errno.errorcode[e.errno]
-    eq(got, 'EEXIST', 'U6: ... and nobody else marks it')
+    eq(got, 'EEXIST', '... and nobody else marks it')
     os.unlink(HOST[1] + '/' + mark)
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# U6, F4: two editors on two hosts, one file.
+# F4: two editors on two hosts, one file.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need vim ed python3 inotifywait

@@ -17,6 +17,8 @@ refused() {
 }
 id_of() { sed -n 's/^member = //p' "$(state "$1")/identity"; }
 logged() { grep -q "$2" "$DIR/$1/log"; }
+# shellcheck disable=SC2317
+says_list() { gov status --state "$(state "$1")" 2> /dev/null | grep -q "not that of h"; }
 
 # ---- one host that is to become three ----
 
@@ -54,6 +56,7 @@ is "$(stat -c %a "$(host 3)/config/app/one")" 600 "with its modes"
 
 # ---- three hosts ----
 
+wait_for 10 grep -q "is no host of it" "$(state 2)/members" # as above
 cluster kill 2
 edit 2 '/^h3 = /d'
 cluster start 2
@@ -67,6 +70,7 @@ edit 2 's/^h3 = .*/&\nd = 4f 127.0.0.4:7440/'
 cluster start 2 2> /dev/null &
 ok "a host without a log hears that its list is wrong" wait_for 10 \
     logged 2 "is not that of h1: it adds d (000000000000004f)"
+ok "gov status there says so" wait_for 10 says_list 2
 ok "it gets no vote" test -e "$(state 2)/no-vote"
 cluster kill 2
 cp "$tmp/conf" "$(cluster conf 2)"

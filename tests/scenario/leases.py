@@ -58,8 +58,8 @@ def host_dies(which):
     cluster('kill', str(host))
     got = p.wait(TTL + 10)
     expires(lease, got, watch, TTL + 2,
-        'U11 L4: the lock of a killed %s is free after its TTL' % which)
-    ok(token(here, 'locks/db') > before, 'U11 L5: with a greater token')
+        'L4: the lock of a killed %s is free after its TTL' % which)
+    ok(token(here, 'locks/db') > before, 'L5: with a greater token')
     eq(q('flock(fd, LOCK_EX | LOCK_NB)'), 'EAGAIN',
         'L4: ... for one other alone')
 
@@ -72,7 +72,7 @@ def test_host_dies():
 
 @rounds(restore)
 def test_delay():
-    """U11 with a lock-delay."""
+    """With a lock-delay."""
     path = HOST[1] + '/locks/delay'
     host = others(int(cluster('leader')))[0]
     here = others(host)[0]
@@ -90,7 +90,7 @@ def test_delay():
     cluster('kill', str(host))
     got = p.wait(TTL + 10)
     expires(lease + 1, got, watch, TTL + 1 + 2,
-        'U11: after a host has died the lock-delay comes on top')
+        'after a host has died the lock-delay comes on top')
     end_all()
     all_well()
     keep(1, 2, 3)
@@ -103,8 +103,8 @@ def test_delay():
         waiting('locks/delay', 1, here)
         watch = Watch()
         holder.kill()
-        eq(p.wait(5), None, 'U11: a process has died')
-        watch.within(500, 'U11: ... and nothing comes on top')
+        eq(p.wait(5), None, 'a process has died')
+        watch.within(500, '... and nothing comes on top')
         end_all()
 
 
@@ -199,17 +199,17 @@ def partitioned(how, which):
     leader = int(cluster('leader'))
     host = leader if which == 'leader' else others(leader)[0]
     here = others(host)[0]
-    one, two = TMP + '/u12.1', TMP + '/u12.2'
+    one, two = TMP + '/cut.1', TMP + '/cut.2'
     for path in (one, two):
         if os.path.exists(path):
             os.unlink(path)
-    first = gov_lock(host, 'locks/u12', one, 'lock', '--kill=TERM,200ms,KILL')
+    first = gov_lock(host, 'locks/cut', one, 'lock', '--kill=TERM,200ms,KILL')
     until(lambda: os.path.exists(one))
-    second = gov_lock(here, 'locks/u12', two, 'lock', '--kill=KILL')
-    waiting('locks/u12', 1, here)
+    second = gov_lock(here, 'locks/cut', two, 'lock', '--kill=KILL')
+    waiting('locks/cut', 1, here)
     time.sleep(TTL)  # it would have ended by then
     ok(first.poll() is None and not os.path.exists(two),
-        'U12: gov lock holds while its session is renewed')
+        'gov lock holds while its session is renewed')
     leading(leader)
     watch, pid = Watch(), daemon(host)
     keep(*others(host))
@@ -218,40 +218,40 @@ def partitioned(how, which):
     else:
         stop(host)
     need(until(lambda: os.path.exists(two) and read(two), TTL * 2 + 8),
-        'U12 L4: a holder that is %s (%s): the next gets the lock' % (how,
+        'L4: a holder that is %s (%s): the next gets the lock' % (how,
         which))
     entered = [float(w) for w in read(two).split()][0]
     gone, lost = last_stamp(one), watch.lost_ns() / 1e9
-    ok(gone <= entered + lost, 'U12 L4: ... when its command is dead, '
+    ok(gone <= entered + lost, 'L4: ... when its command is dead, '
         '%.2f s before' % (entered - gone))
     if 'TERM' not in read(one) and lost > 0.1:
         raise Spoiled('the command had no time to see SIGTERM')
-    ok('TERM' in read(one), 'U12: ... asked by SIGTERM first')
+    ok('TERM' in read(one), '... asked by SIGTERM first')
     if how == 'cut off':
-        ok(until(lambda: health(host) == 'lost'), 'U12: health says lost',
+        ok(until(lambda: health(host) == 'lost'), 'health says lost',
             health(host))
         cut(host, False)
     else:
         os.kill(pid, signal.SIGCONT)
-    eq(first.wait(10 * PATIENCE), 1, 'U12: gov lock says 1')
+    eq(first.wait(10 * PATIENCE), 1, 'gov lock says 1')
     second.send_signal(signal.SIGKILL)
     second.wait(60)
-    ok(until_free('locks/u12', here), 'U12: killed, gov lock takes '
+    ok(until_free('locks/cut', here), 'killed, gov lock takes '
         'its command and its lock with it')
-    ok(until(lambda: health(host) == 'ok', 10), 'U12: back in the '
+    ok(until(lambda: health(host) == 'ok', 10), 'back in the '
         'cluster, health is ok', health(host))
 
 
 def test_partitioned():
-    """U12; then a daemon that does not answer gov lock."""
+    """A lost connection; then a daemon that does not answer gov lock."""
     for how in ('cut off', 'stopped'):
         for which in ('follower', 'leader'):
             partitioned(how, which)
 
 
 @rounds(restore)
-def test_u30():
-    log = TMP + '/u30'
+def test_election():
+    log = TMP + '/elect'
     script = 'echo $GOV_TOKEN $0 $(cut -d" " -f1 /proc/uptime) >> %s; ' \
         'exec sleep 100' % log
     runs = {}
@@ -261,24 +261,24 @@ def test_u30():
         runs[i] = background(i, ['elect', '--kill=KILL', '--mount', HOST[i],
             'db-primary', '--', 'sh', '-c', script, str(i)])
         until(lambda: len(locks(1, 'locks/elect/db-primary')) == i)
-    need(until(lambda: os.path.exists(log) and read(log)), 'U30: one runs')
+    need(until(lambda: os.path.exists(log) and read(log)), 'one runs')
     first, ended = int(read(log).split()[1]), []
     rows = []
 
     def shown():
-        rows[:] = locks(others(first)[0], 'elect/db-primary')  # as U30 has it
+        rows[:] = locks(others(first)[0], 'elect/db-primary')
         return [s for s, _ in rows] == ['held', 'waits', 'waits']
 
     need(until(shown),
-        'U30: .gov/locks shows it on another host', rows)
-    eq(rows[0][1]['host'], 'h%d' % first, 'U30: ... and who it is')
-    eq(read(log).split()[0], rows[0][1]['token'], 'U30: GOV_TOKEN')
+        '.gov/locks shows it on another host', rows)
+    eq(rows[0][1]['host'], 'h%d' % first, '... and who it is')
+    eq(read(log).split()[0], rows[0][1]['token'], 'GOV_TOKEN')
     watch = Watch()
     ended.append(time.clock_gettime(time.CLOCK_BOOTTIME))
     runs[first].send_signal(signal.SIGTERM)
     need(until(lambda: len(read(log).splitlines()) == 2),
-        'U30: the next is there after a process ends')
-    watch.within(500, 'U30: ... in 0.5 s')
+        'the next is there after a process ends')
+    watch.within(500, '... in 0.5 s')
     runs[first].wait(60)
     second = int(read(log).split()[4])
     watch = Watch()
@@ -286,14 +286,14 @@ def test_u30():
     ended.append(time.clock_gettime(time.CLOCK_BOOTTIME))
     cluster('kill', str(second))
     ok(until(lambda: len(read(log).splitlines()) == 3, TTL * 2 + 8),
-        'U30: the next after a host has died')
+        'the next after a host has died')
     watch.within(1000 * (TTL * (2 + watch.leaders()) + 2),
-        'U30: ... within its TTL')
+        '... within its TTL')
     tokens = [int(w) for w in read(log).split()[0::3]]
     ok(tokens == sorted(set(tokens)), 'L5: the token has grown', tokens)
     begun = [float(w) + 0.01 for w in read(log).split()[2::3]]  # it is cut off
     ok(len(begun) == 3 and all(b >= e for b, e in zip(begun[1:], ended)),
-        'U30: none began before the last was to end', begun, ended)
+        'none began before the last was to end', begun, ended)
     for run in runs.values():
         if run.poll() is None:
             run.terminate()

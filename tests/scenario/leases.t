@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# L1, L4, L5: the locks of hosts that die, stand still or are cut off, and the
-# stories U11, U12 and U30.
+# L1, L4, L5: the locks of hosts that die, stand still or are cut off.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need python3

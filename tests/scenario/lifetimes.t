@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# T1-T8, L4: files that live as long as what they stand for, over three hosts,
-# and the stories U13 and U14.
+# T1-T8, L4: files that live as long as what they stand for, over three hosts.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need setfattr getfattr inotifywait python3
@@ -402,8 +401,8 @@ run_actors lifetimes.py present stopped
 run_actors lifetimes.py present killed
 ok "T7: unrefreshed, it goes" wait_for 5 gone_everywhere status/t7/f
 
-# ---- U13: heartbeat by touch ----
-ok "U13: gov ttl 3s DIRECTORY" gov ttl 3s "$A/status/app" > /dev/null
+# ---- heartbeat by touch ----
+ok "gov ttl 3s DIRECTORY" gov ttl 3s "$A/status/app" > /dev/null
 for i in 1 2 3; do watch $i status/app; done
 while :; do
 	now_ms > "$tmp/touched"
@@ -419,25 +418,25 @@ unchanged() {
 	sleep 4 # longer than the ttl
 	[ "$(cat "$B/.gov/version")" = "$before" ]
 }
-ok "U13 T6: touches make no revision" quietly unchanged
+ok "T6: touches make no revision" quietly unchanged
 kill $toucher
 wait $toucher 2>/dev/null
 terms=$(leaders) at=$(pace_ms)
 wait_for 5 gone_everywhere status/app/web-1
 took=$(($(pace_ms) - at))
-ok "U13 T2: it goes when the touches end, 4.5 s after the last" \
+ok "T2: it goes when the touches end, 4.5 s after the last" \
     test $took -le $((4700 + 3000 * ($(leaders) - terms)))
-ok "U13 T2: ... not before 3 s are over" \
+ok "T2: ... not before 3 s are over" \
     test $(($(now_ms) - $(cat "$tmp/touched"))) -ge 3000
 echo x > "$A/status/app/next"
 for i in 1 2 3; do
 	wait_for 2 told $i CREATE next
 	is "$(counted $i CREATE web-1) $(counted $i DELETE web-1)" "1 1" \
-	    "U13: one CREATE and one DELETE on host $i"
+	    "one CREATE and one DELETE on host $i"
 done
 unwatch
 
-# ---- U14: presence by an open descriptor ----
+# ---- presence by an open descriptor ----
 listed() { [ "$(find "$B/status/proxy" -type f | wc -l)" = "$1" ]; }
 bash -c 'exec 8> "$1/status/proxy/$(cat /proc/sys/kernel/random/uuid)"
 	setfattr -n gov.lifetime -v open /proc/self/fd/8
@@ -445,9 +444,9 @@ bash -c 'exec 8> "$1/status/proxy/$(cat /proc/sys/kernel/random/uuid)"
 	while :; do read -rt 100 <> <(:); done' - "$A" {tap_out}>&- {tap_err}>&- &
 presence=$!
 disown
-ok "U14: the others see who is present" wait_for 2 listed 1
+ok "the others see who is present" wait_for 2 listed 1
 kill -9 $presence
-ok "U14 T4: ... and who is not, 0.2 s after kill -9" soon 200 listed 0
+ok "T4: ... and who is not, 0.2 s after kill -9" soon 200 listed 0
 ok "F7: the hosts agree at the end" wait_for 5 same 1 2 3
 
 # ---- T9: a lifetime belongs to the place ----

@@ -404,7 +404,7 @@ def test_kills():
         times.sort()
         # One late of twenty, if the machine had other things to do.
         ok(times[len(times) * 19 // 20 - 1] < RELEASE_MS and times[-1] < 2000,
-            'U10 L3: %d holders of a lock by %s killed, free in %d ms at '
+            'L3: %d holders of a lock by %s killed, free in %d ms at '
             'most (median %d)' % (len(times), kind, times[-1],
             times[len(times) // 2]), times)
         end_all()
@@ -504,33 +504,33 @@ def test_leader_dies():
 
 
 @rounds(restore)
-def test_u9():
-    times = sorted(u9(fresh('u9')) for _ in range(3))
-    ok(0 <= times[1] <= 50, 'U9: B enters after A leaves: %d ms' % times[1],
+def test_deploy():
+    times = sorted(deploy(fresh('deploy')) for _ in range(3))
+    ok(0 <= times[1] <= 50, 'B enters after A leaves: %d ms' % times[1],
         times)
 
 
-def u9(log):
+def deploy(log):
     env = dict(os.environ, A=HOST[1], LOG=log, PACE=TMP + '/pace')
     one = subprocess.Popen(['sh', '-c', 'flock $A/locks/deploy sh -c '
         '"echo A in >> $LOG; until [ -e $LOG.seen ]; do sleep 0.05; done; '
         'cat $PACE > $LOG.out"'], env=env)
-    ok(until(lambda: os.path.exists(log)), 'U9: A is in')
+    ok(until(lambda: os.path.exists(log)), 'A is in')
     two = subprocess.Popen(['flock', '-w', '60', HOST[2] + '/locks/deploy',
         'cat', TMP + '/pace'], stdout=subprocess.PIPE)
-    ok(waiting('locks/deploy', 1, 3), 'U9: C shows who waits')
+    ok(waiting('locks/deploy', 1, 3), 'C shows who waits')
     rows = locks(3, 'locks/deploy')
     eq([(s, r['host'], r['comm']) for s, r in rows],
         [('held', 'h1', 'flock'), ('waits', 'h2', 'flock')],
-        'U9: ... and who holds')
+        '... and who holds')
     eq(subprocess.run(['flock', '-n', HOST[2] + '/locks/deploy',
-        'true']).returncode, 1, 'U9: flock -n is 1 while it is held')
+        'true']).returncode, 1, 'flock -n is 1 while it is held')
     third = subprocess.Popen(['flock', HOST[3] + '/locks/deploy', 'true'])
     waiting('locks/deploy', 2, 3)
     watch = Watch()
     third.send_signal(signal.SIGINT)
     third.wait(60)
-    watch.within(300, 'U9: Ctrl-C ends a wait at once')
+    watch.within(300, 'Ctrl-C ends a wait at once')
     os.close(os.open(log + '.seen', os.O_CREAT))
     entered = int(two.communicate(timeout=60)[0])
     one.wait(60)

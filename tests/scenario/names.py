@@ -101,7 +101,7 @@ def test_races():
             return
         took = time.monotonic() - begin
         ok(sorted(sum(won, [])) == list(range(RACES)),
-            'U8 F6: %d races of three hosts for a fresh name by %s: one '
+            'F6: %d races of three hosts for a fresh name by %s: one '
             'winner each' % (RACES, kind), [len(w) for w in won])
         note('won %s, %.1f s' % ([len(w) for w in won], took))
         for n in range(RACES):

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# F6, L1, U8: names as locks over three hosts, by whatever call makes them.
+# F6, L1, names as locks over three hosts, by whatever call makes them.
 #
 # NAME_RACES: how many fresh names three hosts race for, of each kind (1000).
 # NAME_ROUNDS: how often they take one name and free it (400; `make soak-all` takes

@@ -71,7 +71,7 @@ is "$(node 1 "$leader" role)" voter "role is the member's, whoever leads"
 is "$(node 1 2 labels)" '' "no labels are an empty file"
 like "$(node 1 2 since)" '20??-??-??T??:??:??Z' "since is a time"
 ok "nothing is written while nothing changes" tries 8 quiet
-nok "S2: users write no state" setpriv --reuid 65534 --clear-groups \
+nok "users write no state" setpriv --reuid 65534 --clear-groups \
     sh -c 'echo left > "$1"' _ "$A/nodes/h2/state" 2> /dev/null
 
 # ---- kill -9 ----

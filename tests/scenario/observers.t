@@ -104,7 +104,10 @@ ok "what it has missed comes by itself" wait_for 20 same 1 4
 nok "also that something has gone" test -e "$(host 4)/config/first"
 cluster kill 4
 rm -r "$(state 4)/store" "$(state 4)/checkpoints"
+mkdir -p "$(state 4)/checkpoints/incoming" # where a file is to be
 cluster start 4
+wait_for 20 grep -q "incoming: Is a directory" "$DIR/4/log"
+rmdir "$(state 4)/checkpoints/incoming"
 ok "it may lose all that it had" wait_for 20 same 1 4
 
 # ---- one follows another ----

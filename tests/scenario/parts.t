@@ -45,7 +45,20 @@ written() { # no write has failed
 }
 round=0
 
+does_observe() { on "$1" status | grep -q "^ok: h$1 is observer"; }
 patient_up 3
+
+# ---- the only one that observes isn't there when it may vote again ----
+
+writes 1
+on 1 member demote h3
+ok "one host observes" wait_for 10 does_observe 3
+cluster kill 3
+on 1 member promote h3
+cluster start 3
+ok "it votes again, while others write" wait_for 2 voting 3
+ok "no write has failed" written
+
 for n in 4 5; do is "$(cluster add)" $n "host $n joins"; done
 is "$(cluster add observer)" 6 "and one that observes"
 
@@ -104,11 +117,15 @@ ok "they vote again" wait_for 20 voting 3
 a_voter() { on 1 members | awk '$2 == "voter" { sub("h", "", $1); print $1; exit }'; }
 off=$(a_voter)
 cluster kill "$off"
+# Others have told it of a newer list than its tree has, as they do who is behind.
+on 1 member allow h6 /
+lists_newer() { ! cmp -s "$(state 1)/members" "$(state "$off")/members"; }
+wait_for 10 lists_newer
+cp "$(state 1)/members" "$(state "$off")/members"
 on 1 member demote "h$off"
 ok "who is off may be told to observe" wait_for 20 part "$off" observer
 cluster start "$off"
-does_observe() { on "$off" status | grep -q "^ok: h$off is observer"; }
-ok "and does so when it comes back" wait_for 30 does_observe
+ok "and does so when it comes back" wait_for 30 does_observe "$off"
 on 1 member promote "h$off"
 ok "until it may vote again" wait_for 20 part "$off" '(voter|standby)'
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# registry.t: U36, what registries do, as files; the same script on one host and
+# registry.t: what registries do, as files; the same script on one host and
 # on three.
 # shellcheck source=tests/lib.sh
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
@@ -25,7 +25,7 @@ conforms() { # HOSTS...
 		diag "a host lost its session, what it held is free; once more"
 		cluster ready 60
 	done
-	is $status 0 "U36: registry-conformance.sh passes on $# hosts"
+	is $status 0 "registry-conformance.sh passes on $# hosts"
 	while IFS= read -r line; do
 		case $line in
 		ok\ *) result 0 "$# hosts: ${line#* - }" ;;

@@ -10,6 +10,18 @@ mkdir "$(host 1)/config/drafts"
 ok "what was written by then goes on" python3 "$GOV_SRC/tests/scenario/drafts.py" \
     "$(host 1)/config/drafts" "$GOV_SRC/examples/cluster" "$DIR" restart 1
 
+# Each file twice, and not read before: what it shows goes from one process to the next.
+# shellcheck disable=SC2016
+ok "F1: what is open shows its file, however often another takes over" bash -euc '
+	for n in {11..19}; do echo "$n" > "$0/$n"; done
+	exec 10< "$0/11"
+	"$@" restart 1
+	for n in {11..19}; do eval "exec $n< $0/$n"; done
+	for n in {11..19}; do eval "exec $((n + 10))< $0/$n"; done
+	"$@" restart 1
+	for n in {11..19}; do [ "$(cat <&"$n")$(cat <&"$((n + 10))")" = "$n$n" ]; done' \
+    "$(host 1)/config/drafts" "$GOV_SRC/examples/cluster" "$DIR"
+
 # ---- history that is being read ----
 
 # shellcheck disable=SC2317

@@ -35,6 +35,30 @@ ok "O7: and shows it" wait_for 20 shows
 ok "O9: another one can take over then" cluster restart 1
 is "$(timeout 20 cat "$H/config/late")" late "O5: what was on its way is done"
 
+# ---- a name that is always there ----
+
+gone() { # until it shows what the others have
+	local seen
+	for _ in $(seq 1000); do
+		seen=$(cat "$H/config/d/8" 2>&1) || { diag "$seen"; return 0; }
+		[ "$seen" != 30 ] || return 1
+	done
+}
+fault 1 net_drop_out -1
+fault 1 net_drop_in -1
+for i in 10 20 30; do
+	echo "$i" > "$L/config/d/next"
+	mv "$L/config/d/next" "$L/config/d/8"
+	for j in 2 3; do gov checkpoint --state "$(state "$j")" > /dev/null; done
+done
+before=$(grep -c "gets a checkpoint" "$DIR/1/log")
+fault 1 replay_delay_ms 300
+fault 1 net_drop_out 0
+fault 1 net_drop_in 0
+nok "O10: the old file is read until the new one is shown" gone
+ok "whose tree came as a whole" [ "$(grep -c "gets a checkpoint" "$DIR/1/log")" -gt "$before" ]
+fault 1 replay_delay_ms 0
+
 # ---- who takes over goes on with the part of the log that was in memory ----
 
 size() { stat -c %s "$(host "$1")/config/large"; }

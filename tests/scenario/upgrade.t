@@ -16,7 +16,7 @@ build() {
 	rm -rf "$dir"
 	mkdir -p "$dir/src"
 	git -C "$history" archive "$2" | tar -x -C "$dir/src" &&
-	    "$dir/src/examples/build" "$dir/build" > "$dir/log" 2>&1 || {
+	    "$dir/src/examples/build" "$dir/build" CFLAGS=-O0 > "$dir/log" 2>&1 || {
 		diag "$(tail -n 5 "$dir/log")"
 		return 1
 	}

@@ -16,11 +16,11 @@
 
 #include "base/clock.h"
 #include "clocks/clocks.h"
-#include "fake/store_mem.h"
+#include "tests/fake/store_mem.h"
 #include "machine/machine.h"
 #include "past/past.h"
-#include "random.h"
-#include "seeds.h"
+#include "tests/random.h"
+#include "tests/seeds.h"
 #include "tree/tree.h"
 
 #define DAY_S 86400

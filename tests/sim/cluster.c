@@ -3,7 +3,7 @@
  */
 #include "config.h"
 
-#include "sim/cluster.h"
+#include "tests/sim/cluster.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "raft/compat.h"
-#include "sim/io.h"
+#include "tests/sim/io.h"
 
 #define HEARTBEAT_MS 100
 #define ELECTION_MS 1000

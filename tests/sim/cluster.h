@@ -16,7 +16,7 @@
 #include <stdint.h>
 
 #include "raft/step.h"
-#include "sim/disk.h"
+#include "tests/sim/disk.h"
 
 #define CLUSTER_MAX 7
 #define RAFT_MESSAGES 7 /* types, from 1 */

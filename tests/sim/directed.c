@@ -21,8 +21,8 @@
 #include <unistd.h>
 
 #include "raft/compat.h"
-#include "sim/cluster.h"
-#include "tap.h"
+#include "tests/sim/cluster.h"
+#include "tests/tap.h"
 
 struct scenario {
 	const char *bug;

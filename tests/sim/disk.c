@@ -3,7 +3,7 @@
  */
 #include "config.h"
 
-#include "sim/disk.h"
+#include "tests/sim/disk.h"
 
 #include <assert.h>
 #include <stdbool.h>

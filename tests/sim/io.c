@@ -3,7 +3,7 @@
  */
 #include "config.h"
 
-#include "sim/io.h"
+#include "tests/sim/io.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -8,7 +8,7 @@
 #ifndef TESTS_SIM_IO_H
 #define TESTS_SIM_IO_H
 
-#include "sim/cluster.h"
+#include "tests/sim/cluster.h"
 
 void io_init(struct host *); /* what is io.c's in it */
 int io_start(struct host *); /* with what the disk has; 0 or RAFT_* */

@@ -34,8 +34,8 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "replay/replay_internal.h"
-#include "sim/replay_sim.h"
-#include "tap.h"
+#include "tests/sim/replay_sim.h"
+#include "tests/tap.h"
 #include "tree/tree.h"
 
 enum { SEEDS_IN_CHECK = 200, RESTORING = 1000000, WRITING = 2000000, CPU_S = 20 };
@@ -112,7 +112,7 @@ helper_ready(const struct replay *r)
 }
 
 pid_t
-helper_pid(const struct replay *r)
+replay_pid(const struct replay *r)
 {
 	return sim.helper_alive ? 1 : 0;
 }

@@ -15,7 +15,7 @@
 
 #include <utlist.h>
 
-#include "sim/replay_kernel.h"
+#include "tests/sim/replay_kernel.h"
 #include "tree/tree.h"
 
 /* ---- what system calls have in common ---- */

@@ -16,7 +16,7 @@
 
 #include <utlist.h>
 
-#include "sim/replay_kernel.h"
+#include "tests/sim/replay_kernel.h"
 #include "tree/tree.h"
 
 enum { STACK = 128 * 1024 };

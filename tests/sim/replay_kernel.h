@@ -5,7 +5,7 @@
 #ifndef TESTS_SIM_REPLAY_KERNEL_H
 #define TESTS_SIM_REPLAY_KERNEL_H
 
-#include "sim/replay_sim.h"
+#include "tests/sim/replay_sim.h"
 
 /* How a name is looked up; of include/linux/namei.h. */
 enum { REVAL = 1, EXCL = 2, TARGET = 4 };

@@ -18,22 +18,22 @@
 
 #include "base/carry.h"
 #include "engine/engine_internal.h"
-#include "kernel/kview_internal.h"
+#include "kview/kview_internal.h"
 #include "machine/machine.h"
 #include "past/past.h"
 #include "replay/replay_internal.h"
-#include "sim/replay_sim.h"
+#include "tests/sim/replay_sim.h"
 #include "tests/fake/store_mem.h"
 #include "tree/tree.h"
 
 enum { HERE = 1, REMOTE = 9, SESSION = 7, REMOTE_SESSION = 77 };
 
-/* A command on its way; mount's struct pending is in it. */
+/* A command on its way; mount's struct submission is in it. */
 struct commit {
 	struct command c;
 	char name[SIM_NAME], name2[SIM_NAME], data[SIM_NAME];
 	struct request *request; /* NULL: another host's, or abandoned */
-	uint64_t ino;		 /* struct pending's */
+	uint64_t ino;		 /* struct submission's */
 	struct outcome outcome;
 	uint64_t rev;
 	struct commit *prev, *next;
@@ -244,9 +244,9 @@ new_ino(bool remote)
 	return m.range[remote] + ++m.n_inos[remote];
 }
 
-/* pending_submit() */
+/* submission_send() */
 static void
-pending_submit(struct commit *n)
+submission_send(struct commit *n)
 {
 	uint64_t cursor = replay_cursor(sim.replay);
 	struct store_txn *t;
@@ -397,7 +397,7 @@ op_make(struct request *r)
 		n->c.flags = CREATE_EXCL;
 	if (r->call == CALL_SYMLINK)
 		n->c.data = slice_str("to");
-	pending_submit(n);
+	submission_send(n);
 }
 
 static bool
@@ -421,7 +421,7 @@ op_remove(struct request *r)
 	else if (r->call == CALL_RMDIR && ino != 0 && has_names(ino))
 		answer(r, -ENOTEMPTY);
 	else
-		pending_submit(name_command(r, r->node, ino));
+		submission_send(name_command(r, r->node, ino));
 }
 
 /* op_rename() */
@@ -446,7 +446,7 @@ op_rename(struct request *r)
 	n->c.node2 = ino2;
 	n->c.flags = (r->flags & RENAME_NOREPLACE ? RENAME_FLAG_NOREPLACE : 0) |
 	    (r->flags & RENAME_EXCHANGE ? RENAME_FLAG_EXCHANGE : 0);
-	pending_submit(n);
+	submission_send(n);
 }
 
 /* create_existing() and reply_created(): the name is in the view from now on. */
@@ -503,7 +503,7 @@ op_create(struct request *r)
 		n->c.mode = r->mode;
 		n->c.flags = r->flags & O_EXCL ? CREATE_EXCL : 0;
 		set_names(n, r->name, "");
-		pending_submit(n);
+		submission_send(n);
 	}
 }
 
@@ -543,7 +543,7 @@ op_setattr(struct request *r)
 	n->c.flags = r->chmods ? SETATTR_MODE : 0;
 	n->c.mode = r->mode;
 	n->c.size = r->size;
-	pending_submit(n);
+	submission_send(n);
 }
 
 /* op_write(), commit_flush(), op_release() of a handle with a draft */
@@ -567,7 +567,7 @@ op_file(struct request *r)
 		n->ino = n->c.node = r->node;
 		memset(n->data, 'x', sizeof n->data);
 		n->c.data = slice_of(n->data, r->size);
-		pending_submit(n);
+		submission_send(n);
 		break;
 	default:
 		if (r->task->dirty)
@@ -985,7 +985,7 @@ remote_restore(struct commit *n)
 	n->c = (struct command){.kind = COMMAND_restore, .ino = new_ino(true),
 	    .data = slice_of(n->data, b.len)};
 	buf_fini(&b);
-	m.n_inos[true] += LIMIT_AMENDED;
+	m.n_inos[true] += LIMIT_BATCHED;
 	submit(n, true);
 }
 

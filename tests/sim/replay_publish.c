@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "sim/replay_sim.h"
+#include "tests/sim/replay_sim.h"
 #include "tree/tree.h"
 
 enum { FILE_RENAMED, FILE_EXCHANGED, DIR_EXCHANGED, LINK_FLIPPED, N_WAYS };

@@ -17,7 +17,7 @@
 #include "base/limits.h"
 #include "command/command.h"
 #include "command/outcome.h"
-#include "random.h"
+#include "tests/random.h"
 #include "replay/replay.h"
 
 #define SIM_NAME 64 /* longer than any that is made here */

@@ -27,8 +27,8 @@
 #include <unistd.h>
 
 #include "raft/compat.h"
-#include "sim/sim.h"
-#include "tap.h"
+#include "tests/sim/sim.h"
+#include "tests/tap.h"
 
 #define SEEDS_IN_CHECK 50
 #define LOSS_SEEDS (UINT64_C(1) << 24)

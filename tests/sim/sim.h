@@ -7,7 +7,7 @@
 #include "base/buf.h"
 #include "command/command.h"
 #include "command/outcome.h"
-#include "sim/cluster.h"
+#include "tests/sim/cluster.h"
 #include "store/store.h"
 
 #define SIM_CLIENTS 3

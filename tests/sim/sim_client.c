@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "sim/sim.h"
+#include "tests/sim/sim.h"
 #include "tree/tree.h"
 
 /* One entry on its way: up to two commands of different clients. */

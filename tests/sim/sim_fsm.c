@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "machine/machine.h"
-#include "sim/sim.h"
+#include "tests/sim/sim.h"
 #include "tests/fake/store_mem.h"
 #include "tree/tree.h"
 

@@ -16,9 +16,9 @@
 
 #include "base/clock.h"
 #include "base/limits.h"
-#include "random.h"
+#include "tests/random.h"
 #include "relay/upstream.h"
-#include "seeds.h"
+#include "tests/seeds.h"
 
 enum { HOSTS = 2000, VOTERS = 3, WALLED = 10, TICK_MS = 50, SEEDS_IN_CHECK = 3 };
 
@@ -151,7 +151,7 @@ tick(unsigned i)
 	struct host *h = &hosts[i];
 	unsigned n;
 
-	if (upstream_is_silent(&h->up, now_ns))
+	if (upstream_is_silent(&h->up, h->feeds_it != HOSTS, now_ns))
 		leave(i, NULL, 0);
 	if (h->up.host == 0 && upstream_next(&h->up, known, HOSTS, now_ns,
 	    (uint32_t)random_u64(&rng)) != 0)

@@ -300,7 +300,10 @@ def joined(c: Cluster, host: int, f: Fault) -> bool:
             return False
         time.sleep(f.seconds)
         told = os.path.exists('%s/%s/gov/config' % (c.directory, new))
-        c.run('remove', new)
+        until = time.monotonic() + 60
+        while os.path.exists('%s/%s' % (c.directory, new)) and \
+                time.monotonic() < until:
+            c.run('remove', new)
         return told
     finally:
         c.guest.release()
@@ -352,7 +355,9 @@ def diskless(c: Cluster, host: int, f: Fault) -> bool:
                 c.state(other)], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
                 ).returncode != 0 and time.monotonic() < until:
             time.sleep(0.2)
-        c.start(host, lambda: not os.path.exists(c.state(host) + '/no-vote'))
+        # It has them before its mount shows them (O10).
+        c.start(host, lambda: not os.path.exists(c.state(host) + '/no-vote') and
+            hears(c, host))
         return not os.path.exists(c.state(host) + '/no-vote')
 
 

@@ -14,7 +14,7 @@ import time
 from typing import Dict, List, NamedTuple, Tuple
 
 from client import Host, child
-from faults import Cluster, Fault, Happened, one
+from faults import Cluster, Fault, Happened, leads, one
 from habits import HABITS
 from probe import Wait, probe, waits
 from rounds import TMP, Round, cluster_and_hosts, say
@@ -37,6 +37,7 @@ class Thing(NamedTuple):
     fault: str
     away: bool = False   # by promise its programs may fail; with two, everybody's
     waits: float = 0.0   # s that others may wait for it
+    votes: bool = True   # else another one that is away takes the majority along
 
 
 HOSTS: Dict[str, Thing] = {
@@ -49,7 +50,7 @@ HOSTS: Dict[str, Thing] = {
     'full': Thing('disk full', True, 2),
     'clock': Thing('clock'),
     'join': Thing('join'),
-    'demote': Thing('observe'),
+    'demote': Thing('observe', votes=False),
     'lead': Thing('lead'),
     'checkpoint': Thing('checkpoint'),
 }
@@ -62,6 +63,7 @@ class Pair(Round):
             hosts: List[Host]) -> None:
         r = random.Random('%d %s %s' % (seed, *names))
         self.names, self.things = names, [THINGS[name] for name in names]
+        self.leader = r.choice(cluster.hosts) # or it would be who led the last one
         first = r.choice(cluster.hosts)
         whom = [first, r.choice((first, first, r.choice(cluster.hosts)))]
         self.waits: List[Wait] = []
@@ -82,6 +84,9 @@ class Pair(Round):
             w.error or 'returns', w.real, ', '.join(during) or 'nothing')
 
     def begin(self) -> Tuple[Dict[int, str], Dict[int, str]]:
+        until = time.monotonic() + 10
+        while self.cluster.leader() != self.leader and time.monotonic() < until:
+            leads(self.cluster, self.leader, self.faults[0]._replace(seconds=0.1))
         clients, followers = super().begin()
         for host in self.hosts:
             told = '%s/probe.%d' % (self.dir, host.number)
@@ -119,7 +124,9 @@ class Pair(Round):
     def judge_programs(self) -> None:
         away = [int(f.whom) for f, thing in zip(self.faults, self.things)
             if thing.away]
-        if len(set(away)) == 2:
+        silent = [int(f.whom) for f, thing in zip(self.faults, self.things)
+            if thing.away or not thing.votes]
+        if away and len(set(silent)) == 2:
             return  # there was no majority
         allowed = WAIT + sum(thing.waits for thing in self.things)
         self.wrong += ['host %d: %s' % (host, why)

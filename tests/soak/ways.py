@@ -111,11 +111,26 @@ class InPlace(Way):
             self.put, self.put_if, self.updated))
         how(c, c.at + '/register', c.unique())
 
+    def closed(self, run: Callable[[], None]) -> None:
+        """F2: the draft of a close that was refused stays, for the process has
+        the file open."""
+        try:
+            run()
+        except OSError as e:
+            if self.held is None:
+                raise
+            held, self.held = self.held, None
+            with suppress(OSError):
+                os.close(held)
+            raise Maybe(e.errno, 'close')
+
     def truncated(self, c: Client, path: str, value: str) -> None:
-        c.change('write', value, lambda: put(path, value, os.O_TRUNC))
+        c.change('write', value,
+            lambda: self.closed(lambda: put(path, value, os.O_TRUNC)))
 
     def synced(self, c: Client, path: str, value: str) -> None:
-        c.change('write', value, lambda: put(path, value, os.O_SYNC))
+        c.change('write', value,
+            lambda: self.closed(lambda: put(path, value, os.O_SYNC)))
 
     def kept_open(self, c: Client, path: str, value: str) -> None:
         """What fsync(2) refuses is a draft, and may be committed later."""
@@ -151,7 +166,8 @@ class InPlace(Way):
         except OSError:
             os.close(fd)
             raise
-        c.change('swap', (old, value), lambda: written(fd, value))
+        c.change('swap', (old, value),
+            lambda: self.closed(lambda: written(fd, value)))
 
 
 def gov_put(path: str, value: str, *options: str) -> None:

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "relay/backlog.h"
-#include "tap.h"
+#include "tests/tap.h"
 
 /* Entries of the log have gaps here: those of the group itself. */
 static uint64_t

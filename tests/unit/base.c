@@ -9,7 +9,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "../tap.h"
+#include "tests/tap.h"
 #include "base/busy.h"
 #include "base/buf.h"
 #include "base/carry.h"
@@ -344,13 +344,15 @@ static void
 test_busy(void)
 {
 	int64_t before = metric_get(METRIC_loop_held_time);
-	uint64_t until = clock_now_ns() + (LIMIT_TURN_MS + 1) * NS_PER_MS;
-	bool named = false;
+	uint64_t until;
+	bool named;
 
 	busy_begin(uv_default_loop());
 	busy("something long");
-	while (clock_now_ns() < until)
+	until = clock_now_ns() + (LIMIT_TURN_MS + 1) * NS_PER_MS;
+	do
 		named = strcmp(busy_with(), "something long") == 0;
+	while (clock_now_ns() < until);
 	ok(named, "what holds the loop has a name");
 	busy("something else");
 	is_int(metric_get(METRIC_loop_held_time), before + 1, "and is counted");

@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#include "../tap.h"
+#include "tests/tap.h"
 #include "base/clock.h"
 #include "clocks/clocks.h"
 

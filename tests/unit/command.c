@@ -385,7 +385,7 @@ test_mutations(void)
 		    (unsigned)entry.len + 1));
 	}
 	pass("spoilt entries are read without harm, and what is taken from "
-	    "them encodes to the same bytes (S3)");
+	    "them encodes to the same bytes");
 	buf_fini(&entry);
 	buf_fini(&one);
 }

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "../tap.h"
+#include "tests/tap.h"
 #include "base/conf.h"
 #include "base/hex.h"
 #include "base/identity.h"
@@ -255,7 +255,7 @@ test_settle(void)
 	    "another port doesn't");
 }
 
-/* S3: bytes at random never crash, and never pass half read. */
+/* bytes at random never crash, and never pass half read. */
 static void
 test_noise(void)
 {

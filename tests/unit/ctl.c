@@ -297,7 +297,7 @@ test_hostile(void)
 		say(fd, bad[i]);
 		say(fd, "\n");
 		o = hear(fd);
-		is_str(str(o, "error"), "EINVAL", "S3: no request: %s", bad[i]);
+		is_str(str(o, "error"), "EINVAL", "no request: %s", bad[i]);
 		json_decref(o);
 	}
 	close(fd);
@@ -313,7 +313,7 @@ test_hostile(void)
 		if (n == -1 && errno != EAGAIN)
 			break;
 	}
-	ok(hear(fd) == NULL, "S3: a line without an end is cut off");
+	ok(hear(fd) == NULL, "a line without an end is cut off");
 	close(fd);
 
 }
@@ -380,7 +380,7 @@ test_places(void)
 		close(two[1]);
 	}
 	crowd(0, fds, N + 1, "", 0);
-	ok(hear(fds[0]) == NULL, "S3: more than %d there cannot be: the first one goes", N);
+	ok(hear(fds[0]) == NULL, "more than %d there cannot be: the first one goes", N);
 	ok(is_answered(0), "and root is answered");
 	for (int i = 0; i <= N; i++)
 		close(fds[i]);
@@ -407,9 +407,9 @@ test_idle(void)
 	say(slow, "{\"request\":");
 	for (int i = 0; i < 100; i++) /* more answers than a socket holds */
 		say(deaf, "{\"request\":\"metrics\"}\n");
-	ok(cut_off(silent), "S3: who says nothing makes room in the end");
-	ok(cut_off(slow), "S3: so does who says half of it");
-	ok(cut_off(deaf), "S3: or does not listen");
+	ok(cut_off(silent), "who says nothing makes room in the end");
+	ok(cut_off(slow), "so does who says half of it");
+	ok(cut_off(deaf), "or does not listen");
 	o = ask("{\"request\":\"status\"}");
 	ok(is_ok(o), "who asks is answered");
 	json_decref(o);
@@ -442,7 +442,7 @@ test_rights(void)
 	say(fd, "{\"request\":\"why\",\"path\":\"private/x\"}\n");
 	o = hear(fd);
 	is_str(str(o, "error"), "EACCES",
-	    "S2: why is silent about directories that one may not enter");
+	    "why is silent about directories that one may not enter");
 	json_decref(o);
 	close(fd);
 }

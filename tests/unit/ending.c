@@ -6,8 +6,8 @@
 
 #include "engine/propose.h"
 #include "lease/ending.h"
-#include "../fake/clock.h"
-#include "../tap.h"
+#include "tests/fake/clock.h"
+#include "tests/tap.h"
 
 static const struct group_conf conf = {.self = 1, .heartbeat_ms = 50};
 static uint64_t shown[3];

@@ -236,7 +236,7 @@ test_rights(void)
 	    PRIu64 " mkdir gone<, %" PRIu64 " mkdir gone/below<, %" PRIu64
 	    " rmdir gone/below<, %" PRIu64 " rmdir gone<, %" PRIu64 " create end<", first,
 	    first + 2, first + 3, first + 4, first + 5, first + 6, last);
-	is_str(heard(fd, last), want, "S2: a user hears of the directories that he may list");
+	is_str(heard(fd, last), want, "a user hears of the directories that he may list");
 	close(fd);
 }
 

@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "group/internal.h"
 #include "group_host.h"
-#include "../tap.h"
+#include "tests/tap.h"
 
 #define LEADER 1 /* who is played; host 0 is real, host 2 is down */
 

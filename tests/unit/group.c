@@ -14,8 +14,8 @@
 #include "base/clock.h"
 #include "group_host.h"
 #include "net/net.h"
-#include "../pace.h"
-#include "../tap.h"
+#include "tests/pace.h"
+#include "tests/tap.h"
 
 #define WRITE_TIMEOUT_MS 4000 /* many elections, on a busy machine */
 #define PATIENT_MS 30000 /* where nothing is to fail for want of a leader */
@@ -484,13 +484,13 @@ test_quarantine(void)
 	    "conv=notrunc 2>/dev/null", hs.dir);
 	is_int(system(command), 0, "a byte of a log is changed");
 	host_start(&hs, 2);
-	is_str(host_answer(&hs, 2, 30000), "open", "S4: its host starts");
+	is_str(host_answer(&hs, 2, 30000), "open", "its host starts");
 	host_answer(&hs, 2, 5000); /* maybe too early for a session */
 	while (strncmp(host_ask(&hs, 2, "status"), "status follower", 15) != 0 &&
 	    clock_now_ns() < until)
 		usleep(1000);
 	ok(strncmp(hs.line, "status follower", 15) == 0,
-	    "S4: and takes the others' tree, and a new log");
+	    "and takes the others' tree, and a new log");
 	ok(hosts_equal(&hs, 10000), "O2: equal digests on all hosts");
 	is_int(commit(0, 20, 4, "v", NULL, NULL), 20, "the others go on");
 	host_kill(&hs, 2);
@@ -567,7 +567,7 @@ test_garbage(void)
 	uv_run(&loop, UV_RUN_DEFAULT);
 	uv_loop_close(&loop);
 	ok(status_becomes(0, "ok") && status_becomes(1, "ok"),
-	    "S3: random frames of a member end no host");
+	    "random frames of a member end no host");
 	is_int(commit(0, 20, 4, "w", NULL, NULL), 20, "and it commits");
 	is_int(commit(1, 20, 4, "z", NULL, NULL), 20, "and the other");
 }
@@ -667,6 +667,9 @@ main(void)
 	leader = hosts_leader(&hs, 5000);
 	if (!ok(leader >= 0, "one leads"))
 		bail_out("no leader");
+	host_ask(&hs, 0, "stranger");
+	ok(strtol(hs.line + strlen("stranger "), NULL, 10) == -ENOTCONN,
+	    "nothing goes to who was removed");
 	test_order(leader);
 	test_barrier(leader);
 	test_members();

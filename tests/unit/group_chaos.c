@@ -16,7 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "../tap.h"
+#include "tests/tap.h"
 #include "base/clock.h"
 #include "group_host.h"
 

@@ -22,7 +22,7 @@
 #include "base/log.h"
 #include "host_child.h"
 #include "tree/tree.h"
-#include "../pace.h"
+#include "tests/pace.h"
 
 #define CONFIG_DIR (TREE_ROOT + 1) /* what the machine's first command makes */
 

@@ -29,6 +29,7 @@ static void run_spoil(struct child *, char *);
 static void run_note(struct child *, char *);
 static void run_forget(struct child *, char *);
 static void run_older(struct child *, char *);
+static void run_stranger(struct child *, char *);
 
 static const struct child_command common[] = {
     {"status", run_status},
@@ -36,6 +37,7 @@ static const struct child_command common[] = {
     {"fault", run_fault},
     {"log", run_log},
     {"release", run_release},
+    {"stranger", run_stranger},
     {"spoil", run_spoil},
     {"note", run_note},
     {"forget", run_forget},
@@ -266,4 +268,14 @@ run_older(struct child *c, char *args)
 
 	group_release(h->group, noted.index, noted.term);
 	child_say(c, "older");
+}
+
+/* A frame for one that is no member any more. */
+static void
+run_stranger(struct child *c, char *args)
+{
+	const struct host *h = (struct host *)c->engine;
+
+	(void)group_frame(h->group);
+	child_say(c, "stranger %d", group_send(h->group, 4711, FRAME_NOTLEADER));
 }

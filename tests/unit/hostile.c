@@ -1,5 +1,5 @@
 /*
- * hostile.c: what a member may send without ending another (S3).
+ * hostile.c: what a member may send without ending another.
  *
  * One real host; another member is played here, which speaks the frames of the
  * group: it votes for the host and forwards what it must not, then it leads
@@ -18,8 +18,8 @@
 #include "base/clock.h"
 #include "group/internal.h"
 #include "group_host.h"
-#include "../random.h"
-#include "../tap.h"
+#include "tests/random.h"
+#include "tests/tap.h"
 
 #define PLAYED 1 /* host 0 is real, host 2 is down */
 
@@ -254,7 +254,7 @@ static void
 closes(unsigned before, const char *text)
 {
 	ok(reaches(&n_closed, before + 1) && reaches(&n_opened, before + 2),
-	    "S3: forwarded: %s: its connection is closed", text);
+	    "forwarded: %s: its connection is closed", text);
 }
 
 /* The host leads, by our vote. */
@@ -299,7 +299,7 @@ test_forwarded(void)
 		forward(self, leaders[i], SOUND, 2);
 		closes(before, command_name(leaders[i]));
 	}
-	is_int((int)last, (int)was, "S3: none of them is in the log");
+	is_int((int)last, (int)was, "none of them is in the log");
 	forward(self, COMMAND_session_open, SOUND, 2);
 	ok(reaches64(&last, was + 1), "what is sound still is taken");
 }
@@ -363,7 +363,7 @@ static void
 entry_closes(unsigned before, const char *text)
 {
 	ok(reaches(&n_closed, before + 1) && reaches(&n_opened, before + 2),
-	    "S3: an entry: %s: its connection is closed", text);
+	    "an entry: %s: its connection is closed", text);
 }
 
 static void
@@ -408,9 +408,9 @@ test_entries(void)
 	append_after(last - 1, lead_term, RAFT_BARRIER, lead_term, words, 8);
 	append_after(1, 1, RAFT_BARRIER, lead_term, words, 8);
 	heartbeat(NULL);
-	is_str(ask("count"), "count", "S3: entries in the place of committed "
+	is_str(ask("count"), "count", "entries in the place of committed "
 	    "ones end no host");
-	is_int((int)acked, (int)was, "S3: none of them is in the log");
+	is_int((int)acked, (int)was, "none of them is in the log");
 	append_command(SOUND, now);
 	ok(reaches64(&acked, was + 1), "a sound one is taken");
 	last++;
@@ -477,7 +477,7 @@ test_terms(void)
 	buf_u64(&b, UINT64_MAX);
 	send_frame(FRAME_TERM_REPLY, &b);
 	ok(reaches(&n_closed, before + 1) && reaches(&n_opened, before + 2),
-	    "S3: a term beyond all sense: its connection is closed");
+	    "a term beyond all sense: its connection is closed");
 	begin_frame(&b);
 	buf_u16(&b, 0); /* no answer wanted, no flags */
 	buf_u64(&b, UINT64_MAX);
@@ -486,7 +486,7 @@ test_terms(void)
 	buf_u16(&b, 0); /* members */
 	send_frame(FRAME_LOG, &b);
 	ok(reaches(&n_closed, before + 2) && reaches(&n_opened, before + 3),
-	    "S3: and with that of a log");
+	    "and with that of a log");
 }
 
 /* ---- anything ---- */
@@ -557,7 +557,7 @@ test_random(unsigned n)
 		if (i % 16 == 0)
 			uv_run(&loop, UV_RUN_NOWAIT);
 	}
-	is_str(ask("count"), "count", "S3: frames with absurd numbers end no "
+	is_str(ask("count"), "count", "frames with absurd numbers end no "
 	    "host");
 }
 

@@ -12,8 +12,8 @@
 
 #include "base/limits.h"
 #include "catchup/jump.h"
-#include "../fake/clock.h"
-#include "../tap.h"
+#include "tests/fake/clock.h"
+#include "tests/tap.h"
 
 static char top[] = "/tmp/jump.XXXXXX";
 static const uint8_t cluster[16] = "this one";

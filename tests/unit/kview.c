@@ -8,7 +8,7 @@
 
 #include <assert.h>
 
-#include "kernel/kview.h"
+#include "kview/kview.h"
 #include "tests/fake/store_mem.h"
 #include "tests/tap.h"
 #include "tree/tree.h"

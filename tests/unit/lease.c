@@ -15,9 +15,9 @@
 #include "base/clock.h"
 #include "lease/ttl.h"
 #include "lease_host.h"
-#include "../pace.h"
-#include "../random.h"
-#include "../tap.h"
+#include "tests/pace.h"
+#include "tests/random.h"
+#include "tests/tap.h"
 
 #define TTL_MS 2000 /* a third must outlast an election, on a busy machine */
 #define MS(ns) ((long long)(ns) / (long long)NS_PER_MS)

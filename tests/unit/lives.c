@@ -1,5 +1,5 @@
 /*
- * lives.c: govfs-consistency(7) T1 to T5, L5 and S2 in the machine: lifetimes,
+ * lives.c: govfs-consistency(7) T1 to T5 and L5 in the machine: lifetimes,
  * what ends them, guards and owners.
  */
 #include "config.h"
@@ -552,6 +552,23 @@ test_guard_paths(void)
 	end();
 }
 
+/* Hosts of the first release refuse what came later: so all do, until none is left. */
+static void
+test_keep(void)
+{
+	struct tree_meta meta;
+
+	begin();
+	is_int(set(A, CONFIG, "gov.keep", "30d"), -EOPNOTSUPP,
+	    "gov.keep waits for hosts that don't know it");
+	ok(strstr(out.reason, "all hosts") != NULL, "which is said");
+	assert(tree_meta_get(txn, &meta));
+	meta.level = LEVEL_HISTORY;
+	tree_meta_put(txn, &meta);
+	is_int(set(A, CONFIG, "gov.keep", "30d"), 0, "then it can be set");
+	end();
+}
+
 static void
 test_guard(void)
 {
@@ -705,6 +722,7 @@ main(void)
 	test_open();
 	test_guard();
 	test_guard_paths();
+	test_keep();
 	test_bounds();
 	return done_testing();
 }

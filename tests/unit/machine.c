@@ -299,7 +299,7 @@ test_content(void)
 	    "nothing is appended");
 	is_int(rev(), before, "and that is no revision");
 	is_int(put(COMMAND_write, as(BOB), f, "x", 0, 0), -EACCES,
-	    "another needs the mode at commit (S2)");
+	    "another needs the mode at commit");
 	is_int(put(COMMAND_write, as(BOB), f, "x", WRITE_CREATOR, 0), 0,
 	    "unless his handle made the file");
 	is_int(put(COMMAND_write, as(0), 1, "x", 0, 0), -EISDIR,

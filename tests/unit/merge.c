@@ -4,8 +4,8 @@
 #include "config.h"
 
 #include "replay/replay_internal.h"
-#include "../fake/clock.h"
-#include "../tap.h"
+#include "tests/fake/clock.h"
+#include "tests/tap.h"
 
 /* Of so many that wait, the oldest for so long: how long does it wait on? */
 static int

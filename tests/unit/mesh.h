@@ -10,8 +10,8 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "../pace.h"
-#include "../tap.h"
+#include "tests/pace.h"
+#include "tests/tap.h"
 #include "base/clock.h"
 #include "net/key.h"
 

@@ -574,7 +574,7 @@ test_channel(void)
 		    sum == want;
 	ok(good, "and the same from pieces of any size");
 
-	/* S3: mutated bytes end in frames or an error, never in a crash. */
+	/* mutated bytes end in frames or an error, never in a crash. */
 	for (int round = 0; round < 3000; round++) {
 		uint8_t copy[4096];
 		size_t len = out.len < sizeof(copy) ? out.len : sizeof(copy);
@@ -587,7 +587,7 @@ test_channel(void)
 		}
 		parse(copy, len, 1 + seed % 777, &sum);
 	}
-	pass("S3: mutated streams are survived");
+	pass("mutated streams are survived");
 	net_channel_fini(&ch);
 	buf_fini(&out);
 }

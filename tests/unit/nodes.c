@@ -334,18 +334,18 @@ test_limits(void)
 	is_str(text("nodes/h2/state"), "suspended\n", "and of their states");
 
 	c.node = tree_lookup_path(txn, slice_str("nodes/h2/state"));
-	is_int(apply(&c), -EACCES, "S2: users don't write them");
+	is_int(apply(&c), -EACCES, "users don't write them");
 
 	buf_reset(&facts);
 	fact("../x", "");
-	ok(open_as("h3", 300) == 0 && out.reason != NULL, "S3: no such fact");
+	ok(open_as("h3", 300) == 0 && out.reason != NULL, "no such fact");
 	buf_reset(&facts);
 	for (int i = 0; i <= LIMIT_HOST_FACTS; i++)
 		fact("x", "");
-	ok(open_as("h3", 301) == 0 && out.reason != NULL, "S3: too many");
+	ok(open_as("h3", 301) == 0 && out.reason != NULL, "too many");
 	buf_reset(&facts);
 	buf_slice16(&facts, slice_str("x"));
-	ok(open_as("h3", 302) == 0 && out.reason != NULL, "S3: half a fact");
+	ok(open_as("h3", 302) == 0 && out.reason != NULL, "half a fact");
 	is_int(tree_lookup_path(txn, slice_str("nodes/h3")), 0, "none is told");
 	end();
 }

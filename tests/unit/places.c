@@ -4,6 +4,9 @@
 #include "net/net.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <string.h>
+#include <sys/socket.h>
 
 #include "base/log.h"
 #include "mesh.h"
@@ -127,6 +130,84 @@ test_move(const char *says, const char *what)
 	end(&b);
 }
 
+/* There nobody refuses, and nobody answers: as at a host that is off.  0: any port. */
+static int
+mute(int *port)
+{
+	struct sockaddr_in there = {.sin_family = AF_INET,
+	    .sin_port = htons((uint16_t)*port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	socklen_t len = sizeof(there);
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0), on = 1;
+
+	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+	if (bind(fd, (struct sockaddr *)&there, len) != 0 || listen(fd, 8) != 0 ||
+	    getsockname(fd, (struct sockaddr *)&there, &len) != 0)
+		bail_out("port %d: %s", *port, strerror(errno));
+	*port = ntohs(there.sin_port);
+	return fd;
+}
+
+/* a tries to reach b at that socket, when b says where it is. */
+static void
+found(struct host *a, struct host *b, const struct host_key *key, int socket, const char *what)
+{
+	uint64_t began;
+
+	until(accept(socket, NULL, NULL) >= 0);
+	begin(b, 2, key, "127.0.0.1");
+	know(b, a, a->port);
+	began = pace_us();
+	ok(until(a->up && b->up), "%s", what);
+	began = pace_us() - began;
+	ok(began < 1000000, "before its old place would have had to answer");
+	diag("%u ms", (unsigned)(began / 1000));
+}
+
+static void
+test_mute(void)
+{
+	struct host_key keys[2];
+	struct host a, b = {.id = 2, .key = &keys[1]};
+	int port = 0, first = mute(&port), second;
+
+	make_key(&keys[0]);
+	make_key(&keys[1]);
+	begin(&a, 1, &keys[0], NULL);
+	know(&a, &b, port);
+	found(&a, &b, &keys[1], first, "who says that it is elsewhere is found there");
+	port = b.port;
+	end(&b);
+	until(!a.up);
+	second = mute(&port);
+	found(&a, &b, &keys[1], second, "and when it moves once more");
+	(void)close(first);
+	(void)close(second);
+	end(&a);
+	end(&b);
+}
+
+/* As over a link that has just come back: what was lost, the kernel sends again after 1 s. */
+static void
+test_again(void)
+{
+	struct host_key keys[2];
+	struct host a, b = {.id = 2, .key = &keys[1]};
+	int port = 0, socket = mute(&port), dialled = 0;
+	uint64_t began;
+
+	make_key(&keys[0]);
+	make_key(&keys[1]);
+	begin(&a, 1, &keys[0], NULL);
+	know(&a, &b, port);
+	until((dialled += accept(socket, NULL, NULL) >= 0) == 1);
+	began = pace_us();
+	ok(until((dialled += accept(socket, NULL, NULL) >= 0) == 2),
+	    "who doesn't answer is dialled anew");
+	ok(pace_us() - began < 1000000, "within a second");
+	(void)close(socket);
+	end(&a);
+}
+
 /* Its configuration says where the other one was, and its disk is lost. */
 static void
 test_lost(void)
@@ -231,6 +312,8 @@ main(void)
 	uv_loop_init(&loop);
 	test_move("127.0.0.1", "a host that has moved says where it is, and is found");
 	test_move("", "a port alone: it is where it comes from");
+	test_mute();
+	test_again();
 	test_lost();
 	test_met();
 	test_follower();

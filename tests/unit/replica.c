@@ -19,7 +19,7 @@
 
 #include "archive/checkpoints.h"
 #include "replica/replica.h"
-#include "../tap.h"
+#include "tests/tap.h"
 #include "tree/tree.h"
 
 enum { N_ENTRIES = 300, N_COMMANDS = 5, SESSION = 77 };

@@ -3,8 +3,8 @@
  */
 #include "config.h"
 
-#include "../random.h"
-#include "../tap.h"
+#include "tests/random.h"
+#include "tests/tap.h"
 #include "base/limits.h"
 #include "roles/roles.h"
 
@@ -24,7 +24,6 @@ hosts_of(const char *text, struct role_host *ret)
 		struct role_host *h = &ret[n++];
 
 		*h = (struct role_host){.id = n,
-		    .member = true,
 		    .role = (enum role)(strchr(roles, *text) - roles),
 		    .alive = true,
 		    .whole = true};
@@ -32,10 +31,9 @@ hosts_of(const char *text, struct role_host *ret)
 			h->alive = h->alive && *text != '-' && *text != 'x';
 			h->whole = h->whole && *text != '~';
 			h->gone = h->gone || *text == 'x';
-			h->member = h->member && *text != '!' && *text != '>';
-			h->turns = h->turns || *text == '>';
+			h->part = *text == '!' ? PART_LEAVES : *text == '>' ?
+			    PART_OBSERVES : *text == '=' ? PART_DRAINS : h->part;
 			h->self = h->self || *text == '*';
-			h->drains = h->drains || *text == '=';
 			h->zone = *text == 'a' ? "a" : *text == 'b' ? "b" :
 			    *text == 'c' ? "c" : h->zone;
 		}
@@ -97,6 +95,14 @@ static const struct {
 };
 
 /* Whatever the hosts are, it ends, and never with less than a majority that is up. */
+static enum host_part
+any_part(uint64_t r)
+{
+	if (r % 8 == 0)
+		return (r >> 44) % 2 != 0 ? PART_OBSERVES : PART_LEAVES;
+	return (r >> 34) % 8 == 0 ? PART_DRAINS : PART_VOTES;
+}
+
 static void
 test_any(uint64_t seed)
 {
@@ -114,16 +120,14 @@ test_any(uint64_t seed)
 		for (unsigned i = 0; i < n; i++) {
 			uint64_t r = random_u64(&rng);
 
-			h[i] = (struct role_host){.id = i + 1, .member = r % 8 != 0,
+			h[i] = (struct role_host){.id = i + 1, .part = any_part(r),
 			    .role = i == 0 ? ROLE_VOTER : (enum role)(r >> 8 & 3),
 			    .self = i == 0, .alive = i == 0 || (r >> 16) % 4 != 0,
 			    .whole = i == 0 || (r >> 24) % 4 != 0};
 			h[i].gone = !h[i].alive && (r >> 32) % 2 != 0;
-			h[i].drains = (r >> 34) % 8 == 0;
-			h[i].turns = !h[i].member && (r >> 44) % 2 != 0;
 			h[i].zone = &"\0a\0b\0c\0"[(r >> 40) % 4 * 2 % 7];
-			able = able || h[i].member;
-			lame = lame || !h[i].alive || !h[i].whole || h[i].drains;
+			able = able || h[i].part <= PART_DRAINS;
+			lame = lame || !h[i].alive || !h[i].whole || h[i].part == PART_DRAINS;
 		}
 		if (!roles_can_do_without(h, n, 0))
 			continue; /* nothing can be changed then */
@@ -139,7 +143,7 @@ test_any(uint64_t seed)
 			safe = safe && roles_can_do_without(h, n, 0);
 		}
 		ends = ends && steps < 100;
-		goes = goes && (!able || lame || next.step != ROLES_FINE || h[0].member);
+		goes = goes && (!able || lame || next.step != ROLES_FINE || h[0].part <= PART_DRAINS);
 	}
 	ok(ends, "whatever there is, it comes to an end");
 	ok(safe, "and there is always a majority that is up");

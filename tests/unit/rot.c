@@ -13,8 +13,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "../random.h"
-#include "../tap.h"
+#include "tests/random.h"
+#include "tests/tap.h"
 #include "base/clock.h"
 #include "store/audit.h"
 #include "store/store_internal.h"

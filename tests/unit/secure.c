@@ -7,8 +7,8 @@
 #include <errno.h>
 #include <sodium.h>
 
-#include "../random.h"
-#include "../tap.h"
+#include "tests/random.h"
+#include "tests/tap.h"
 #include "base/hex.h"
 #include "base/limits.h"
 #include "net/channel.h"
@@ -409,7 +409,7 @@ test_mutated(uint64_t seed)
 		carry(&a, &b, 1 + random_u64(&rng) % 200);
 		n_taken += left > 0 && b.frames.len > 0;
 	}
-	is_int(n_taken, 0, "S3: of 2000 changed streams no frame is taken");
+	is_int(n_taken, 0, "of 2000 changed streams no frame is taken");
 }
 
 static void

@@ -6,8 +6,8 @@
  */
 #include "config.h"
 
-#include "../random.h"
-#include "../tap.h"
+#include "tests/random.h"
+#include "tests/tap.h"
 #include "base/clock.h"
 #include "catchup/share.h"
 
@@ -27,7 +27,7 @@ struct seen {
 
 /* What `seconds` of it come to. */
 static struct seen
-run(struct share *s, const struct link *l, unsigned seconds, uint64_t *now)
+run(struct link_share *s, const struct link *l, unsigned seconds, uint64_t *now)
 {
 	static uint64_t due[SHARE_PIECES]; /* when those under way are here */
 	const uint64_t took = PIECE * NS_PER_S / l->bytes_s;
@@ -71,7 +71,7 @@ test_links(void)
 		const struct link l = {.bytes_s = links[i].mb_s * UINT64_C(1000000),
 		    .way_ns = links[i].way_ms * NS_PER_MS + 200000};
 		const double piece_ms = PIECE * 1e3 / (double)l.bytes_s;
-		struct share s;
+		struct link_share s;
 		struct seen seen;
 		uint64_t now = NS_PER_S;
 
@@ -90,7 +90,7 @@ test_changes(void)
 {
 	struct link l = {.bytes_s = 10000000, .way_ns = 5 * NS_PER_MS};
 	uint64_t now = NS_PER_S;
-	struct share s;
+	struct link_share s;
 	struct seen seen;
 
 	share_begin(&s);

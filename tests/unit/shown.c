@@ -13,11 +13,11 @@
 enum { MAX = 4 };
 
 /* The file: "base" of user 5, set-user-ID, changed at 100. */
-static const struct view committed = {
+static const struct shown_base committed = {
 	.attr = {.mode = S_IFREG | 04755, .uid = 5, .gid = 5, .size = 4, .mtime_ns = 100},
 	.content = {"base", 4},
 };
-static const struct view empty = {.attr = {.mode = S_IFREG | 0600, .mtime_ns = 100}};
+static const struct shown_base empty = {.attr = {.mode = S_IFREG | 0600, .mtime_ns = 100}};
 
 /*
  * A draft a word: the number of its process, then what isn't as usual: * made the file,
@@ -29,7 +29,7 @@ drafts_of(const char *text, const struct draft **through)
 {
 	static struct draft all[MAX];
 	static struct version versions[2 * MAX], *v = versions;
-	static struct pending commits[MAX];
+	static struct submission commits[MAX];
 	struct draft *list = NULL, *d = all;
 	size_t len;
 
@@ -92,7 +92,7 @@ static const struct {
 	const char *drafts;
 	pid_t process;
 	const char *finds, *what;
-	const struct view *view;
+	const struct shown_base *view;
 	uint32_t mode;	   /* 0: the file's */
 	uint64_t mtime_ns; /* 0: the file's */
 } cases[] = {
@@ -127,7 +127,7 @@ static void
 test(unsigned i)
 {
 	struct asker who = {NULL, cases[i].process, was_run_by, in_group};
-	const struct view *v = cases[i].view;
+	const struct shown_base *v = cases[i].view;
 	struct draft *all = drafts_of(cases[i].drafts, &who.through), *d;
 	uint32_t mode = cases[i].mode != 0 ? cases[i].mode : v->attr.mode & 07777;
 	uint64_t mtime_ns = cases[i].mtime_ns != 0 ? cases[i].mtime_ns : v->attr.mtime_ns;

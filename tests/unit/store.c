@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "../tap.h"
+#include "tests/tap.h"
 #include "base/clock.h"
 #include "base/limits.h"
 #include "store/audit.h"
@@ -777,22 +777,22 @@ test_rot(void)
 	if (store_commit(t) != 0)
 		bail_out("commit");
 
-	ok(spoil(file_of("data.mdb"), big, 20000), "S4: a long value rots");
+	ok(spoil(file_of("data.mdb"), big, 20000), "a long value rots");
 	t = store_begin(s, STORE_WRITE);
-	ok(!digest_right(t), "S4: the scan differs from the kept digest");
+	ok(!digest_right(t), "the scan differs from the kept digest");
 	store_put(t, slice_str("big"), slice_of(big, sizeof(big)));
-	ok(digest_right(t), "S4: and agrees when it is written again");
-	is_int(store_commit(t), 0, "S4: commit");
+	ok(digest_right(t), "and agrees when it is written again");
+	is_int(store_commit(t), 0, "commit");
 
 	ok(spoil(file_of("data.mdb"), "a value that rots", 17),
-	    "S4: a short one rots");
+	    "a short one rots");
 	t = store_begin(s, STORE_READ);
-	ok(!digest_right(t), "S4: the scan sees that too");
+	ok(!digest_right(t), "the scan sees that too");
 	store_abort(t);
 	store_close(s);
 	s = open_lmdb(MAP_BYTES);
 	t = store_begin(s, STORE_READ);
-	ok(seeks(t, "", false, NULL), "S4: the next start finds it, and uses nothing of it");
+	ok(seeks(t, "", false, NULL), "the next start finds it, and uses nothing of it");
 	store_abort(t);
 	store_close(s);
 	remove_store();
@@ -807,13 +807,13 @@ test_large(void)
 	if (truncate(file_of("data.mdb"), LIMIT_AUDIT_BYTES + 4096) != 0)
 		bail_out("truncate: %s", strerror(errno));
 	s = open_lmdb(MAP_BYTES);
-	ok(!audit_was_done(s), "S4: a very large store is served at once");
+	ok(!audit_was_done(s), "a very large store is served at once");
 	store_close(s);
 	crash_after("b");
 	s = open_lmdb(MAP_BYTES);
-	ok(audit_was_done(s), "S4: but not after a crash, which may have come of it");
+	ok(audit_was_done(s), "but not after a crash, which may have come of it");
 	store_close(s);
-	ok(kept("a") && kept("b"), "S4: all is there");
+	ok(kept("a") && kept("b"), "all is there");
 	remove_store();
 }
 

@@ -22,7 +22,7 @@ main(void)
 	ok(tid_find(&requests, 1) != NULL && tid_of(&requests, 1)->stale_op == 7,
 	    "a busy thread is remembered, however many there are");
 	ok(tid_find(&requests, 2) == NULL, "one not heard of is not");
-	ok(HASH_COUNT(requests.tids) < MANY, "S3: there is a bound");
+	ok(HASH_COUNT(requests.tids) < MANY, "there is a bound");
 	tid_free_all(&requests);
 	ok(requests.tids == NULL, "and all are forgotten in the end");
 	return done_testing();

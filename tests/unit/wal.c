@@ -12,8 +12,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "../random.h"
-#include "../tap.h"
+#include "tests/random.h"
+#include "tests/tap.h"
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/log.h"
@@ -429,7 +429,7 @@ test_segments(void)
 	must_open();
 	ok(holds(1, model.last), "and the log goes on behind it");
 
-	is_int(wal_release(wal, model.last - 20, slice_str("stem")), 0,
+	is_int(wal_release(wal, model.last - 20, slice_str("logbase")), 0,
 	    "what a checkpoint has may go");
 	ok(wal_first_index(wal) > 1 &&
 	    wal_first_index(wal) <= model.last - 19,
@@ -449,7 +449,7 @@ test_segments(void)
 	model.first = 5000;
 	model.last = 4999;
 	append(12, 10);
-	(void)wal_release(wal, 4999, slice_str("stem"));
+	(void)wal_release(wal, 4999, slice_str("logbase"));
 	stop();
 	must_open();
 	ok(holds(5000, 5009), "and is there after a restart");
@@ -649,13 +649,13 @@ test_flips(void)
 	diag("flips after a clean stop: %d named, %d healed, %d where nothing "
 	     "is", t.named, t.healed, t.unused);
 	ok(t.wrong == 0 && t.cut == 0 && t.named > 100,
-	    "S4: after a clean stop every flipped bit is named or healed");
+	    "after a clean stop every flipped bit is named or healed");
 	for (int i = 0; i < n_files; i++) {
 		image_restore(i);
-		is_int(try_open(dir), -EUCLEAN, "S4: %s missing is noticed",
+		is_int(try_open(dir), -EUCLEAN, "%s missing is noticed",
 		    files[i].name);
-		is_str(info.file, files[i].name, "S4: and named");
-		is_int(try_open(dir), -EUCLEAN, "S4: at the next try as well");
+		is_str(info.file, files[i].name, "and named");
+		is_int(try_open(dir), -EUCLEAN, "at the next try as well");
 	}
 }
 
@@ -674,7 +674,7 @@ test_flips_crashed(void)
 	     "%d taken for a torn last write", t.named, t.healed, t.unused,
 	    t.cut);
 	ok(t.wrong == 0 && t.named > 50,
-	    "S4: after a crash only the very last write may look torn");
+	    "after a crash only the very last write may look torn");
 
 	t = (struct tally){0};
 	fresh_dir("idle");
@@ -691,7 +691,7 @@ test_flips_crashed(void)
 	stop();
 	flip_files(model.last, 200, &t);
 	ok(t.wrong == 0 && t.cut == 0,
-	    "S4: once idle, no flip of an entry looks like a torn write");
+	    "once idle, no flip of an entry looks like a torn write");
 }
 
 static void
@@ -1233,7 +1233,7 @@ random_step(struct random *r)
 	case 5:
 		if (model.last > model.first)
 			(void)wal_release(wal, model.first +
-			    random_below(r, model.last - model.first), slice_str("stem"));
+			    random_below(r, model.last - model.first), slice_str("logbase"));
 		model.first = wal_first_index(wal);
 		break;
 	case 6:
@@ -1288,7 +1288,7 @@ test_random(void)
 	stop();
 }
 
-/* S3: whatever the bytes are, opening ends with an answer. */
+/* whatever the bytes are, opening ends with an answer. */
 static void
 test_mutated(void)
 {
@@ -1321,7 +1321,7 @@ test_mutated(void)
 		memcpy(f->bytes, copy, f->len);
 		free(copy);
 	}
-	ok(opened + refused == 150, "S3: 150 mutated logs are survived "
+	ok(opened + refused == 150, "150 mutated logs are survived "
 	    "(%d refused)", refused);
 }
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "../tap.h"
+#include "tests/tap.h"
 #include "base/clock.h"
 #include "base/when.h"
 

@@ -1,0 +1,182 @@
+/*
+ * batch.c: carries out what was planned: all of it, or nothing.
+ */
+#include "config.h"
+
+#include "batch/batch_internal.h"
+
+#include <sys/stat.h>
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "base/container.h"
+
+/* What the store had before each change, in their order. */
+struct undo {
+	struct store_watcher watcher, *before; /* who is told as well */
+	struct store_txn *txn;
+	struct saved {
+		struct saved *older;
+		bool was; /* there */
+		size_t key_len, value_len;
+		uint8_t bytes[];
+	} *newest;
+};
+
+static void *
+memory(size_t size)
+{
+	void *ret = calloc(1, size);
+
+	if (ret == NULL)
+		abort(); /* no memory is our end, never an outcome: hosts would differ */
+	return ret;
+}
+
+/* ---- all or nothing ---- */
+
+static void
+save_old(struct store_watcher *watcher, struct slice key, const struct slice *value)
+{
+	struct undo *u = container_of(watcher, struct undo, watcher);
+	struct slice old = SLICE_EMPTY;
+	bool was = store_get(u->txn, key, &old);
+	struct saved *s;
+
+	if (u->before != NULL)
+		u->before->changing(u->before, key, value);
+	if (was ? value != NULL && slice_eq(*value, old) : value == NULL)
+		return;
+	s = memory(sizeof(*s) + key.len + old.len);
+	s->older = u->newest;
+	s->was = was;
+	s->key_len = key.len;
+	s->value_len = old.len;
+	memcpy(s->bytes, key.ptr, key.len);
+	if (old.len != 0)
+		memcpy(s->bytes + key.len, old.ptr, old.len);
+	u->newest = s;
+}
+
+static void
+end_undo(struct undo *u, bool good)
+{
+	struct saved *s;
+
+	store_watch(u->txn, NULL);
+	while ((s = u->newest) != NULL) {
+		struct slice key = slice_of(s->bytes, s->key_len);
+
+		if (!good && s->was)
+			store_put(u->txn, key, slice_of(s->bytes + s->key_len, s->value_len));
+		else if (!good)
+			store_del(u->txn, key);
+		u->newest = s->older;
+		free(s);
+	}
+	store_watch(u->txn, u->before);
+}
+
+int
+batch_carry_out(struct store_txn *txn, const struct command *c, const struct batch_machine *machine,
+    const char **ret_why)
+{
+	struct plan plan = {.txn = txn, .whole = c, .end = &plan.first};
+	struct undo undo = {.watcher.changing = save_old, .txn = txn};
+	struct deed *d;
+	int err = c->kind == COMMAND_apply ? apply_plan(&plan) :
+	    c->kind == COMMAND_fill	   ? fill_plan(&plan) : restore_plan(&plan);
+
+	undo.before = store_watch(txn, &undo.watcher);
+	for (d = plan.first; d != NULL && err == 0; d = d->next)
+		err = machine->carry_out(machine->arg, &d->c);
+	end_undo(&undo, err == 0);
+	while ((d = plan.first) != NULL) {
+		plan.first = d->next;
+		free(d);
+	}
+	*ret_why = plan.why;
+	return err;
+}
+
+/* ---- the plan ---- */
+
+int
+plan_refuse(struct plan *p, int err, const char *why)
+{
+	p->why = why;
+	return err;
+}
+
+int
+plan_count_node(struct plan *p)
+{
+	return ++p->n_nodes <= LIMIT_BATCHED ? 0 :
+	    plan_refuse(p, -E2BIG, "too many files would change at once: take a part of them");
+}
+
+int
+plan_count_name(struct plan *p)
+{
+	return ++p->n_names <= LIMIT_BATCH_NAMES ? 0 :
+	    plan_refuse(p, -E2BIG, "the directory has too many names to look at all of them "
+	    "at once: take a part of them");
+}
+
+static struct slice
+copy_slice(uint8_t **to, struct slice from)
+{
+	struct slice ret = slice_of(*to, from.len);
+
+	if (from.len != 0)
+		memcpy(*to, from.ptr, from.len);
+	*to += from.len;
+	return ret;
+}
+
+void
+plan_add(struct plan *p, const struct command *c)
+{
+	struct deed *d = memory(sizeof(*d) + c->name.len + c->name2.len + c->data.len);
+	uint8_t *to = d->bytes;
+
+	d->c = *c;
+	d->c.stamp = p->whole->stamp;
+	d->c.stamp.seen = UINT64_MAX; /* it was planned for what is there now */
+	d->c.name = copy_slice(&to, c->name);
+	d->c.name2 = copy_slice(&to, c->name2);
+	d->c.data = copy_slice(&to, c->data);
+	*p->end = d;
+	p->end = &d->next;
+}
+
+uint64_t
+plan_number(struct plan *p)
+{
+	return p->whole->ino + p->n_born++;
+}
+
+int
+plan_remove(struct plan *p, uint64_t dir, struct slice name, const struct attr *a)
+{
+	struct command c = {.kind = S_ISDIR(a->mode) ? COMMAND_rmdir : COMMAND_unlink,
+	    .dir = dir, .name = name, .node = a->ino};
+	struct slice next = SLICE_EMPTY;
+	struct tree_name n;
+	struct tree_life life;
+	struct attr below;
+	int err = plan_count_node(p);
+
+	if (err == 0 && tree_life_get(p->txn, a->ino, &life))
+		err = plan_refuse(p, -EBUSY,
+		    "something there stands for a program that runs, or a host");
+	while (err == 0 && S_ISDIR(a->mode) &&
+	    tree_name_next(p->txn, a->ino, next, &next, &n)) {
+		if (tree_node_get(p->txn, n.ino, &below))
+			err = plan_remove(p, a->ino, next, &below);
+	}
+	if (err == 0)
+		plan_add(p, &c);
+	return err;
+}

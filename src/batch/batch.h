@@ -1,0 +1,28 @@
+/*
+ * batch.h: one command that makes many changes, in one revision.
+ *
+ * It is taken apart into commands of one change each, which the machine judges and
+ * carries out as if they had come alone: by the same rules, for the same caller.  What
+ * they are follows from the tree, and from what it was, before the first of them.
+ *
+ * A part of the machine (machine/machine.h), with the same rule: only the store, the
+ * command and its time decide.
+ */
+#ifndef BATCH_BATCH_H
+#define BATCH_BATCH_H
+
+#include "command/command.h"
+#include "store/store.h"
+
+struct batch_machine {
+	/* Carries one out: 0 or -errno, and then it has changed nothing. */
+	int (*carry_out)(void *arg, const struct command *);
+	void *arg;
+};
+
+/* 0, or -errno with a sentence, or NULL where the machine has said why: then the tree is
+ * as it was. */
+int batch_carry_out(struct store_txn *, const struct command *, const struct batch_machine *,
+    const char **ret_why);
+
+#endif

@@ -1,0 +1,50 @@
+/*
+ * batch_internal.h: what the files of this room share.
+ */
+#ifndef BATCH_BATCH_INTERNAL_H
+#define BATCH_BATCH_INTERNAL_H
+
+#include "batch/batch.h"
+#include "tree/tree.h"
+
+/* One change to be made.  Its slices point behind it. */
+struct deed {
+	struct command c;
+	struct deed *next;
+	uint8_t bytes[];
+};
+
+/* All of them, in their order. */
+struct plan {
+	struct store_txn *txn;
+	const struct command *whole; /* that it is about */
+	struct deed *first, **end;
+	uint64_t n_born;  /* numbers taken, from whole->ino on */
+	uint64_t n_nodes; /* made, changed and removed */
+	uint64_t n_names; /* looked at */
+	uint64_t bytes;	  /* of new content */
+	uint64_t compared; /* bytes, to find out that there is nothing to do */
+	struct twin *twins; /* restore.c's */
+	const char *why;
+};
+
+int plan_refuse(struct plan *, int err, const char *why);
+/* One more node, or name: -E2BIG if there are too many. */
+int plan_count_node(struct plan *);
+int plan_count_name(struct plan *);
+/* A copy of that command, with its slices and the caller's stamp, is the next. */
+void plan_add(struct plan *, const struct command *);
+uint64_t plan_number(struct plan *); /* of a new node */
+/* The name goes, with all that is below it. */
+int plan_remove(struct plan *, uint64_t dir, struct slice name, const struct attr *);
+
+/* restore.c: paths become what they were. */
+int restore_plan(struct plan *);
+
+/* apply.c: files become what comes with the command. */
+int apply_plan(struct plan *);
+
+/* fill.c: a new file gets its owner and mode with its content. */
+int fill_plan(struct plan *);
+
+#endif

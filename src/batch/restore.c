@@ -1,0 +1,566 @@
+/*
+ * restore.c: paths become what they were after some revision.
+ *
+ * What was there and what is there are compared name by name; below a directory in
+ * which nothing has changed since, nobody looks.  A file or directory that is still in
+ * its place stays itself, to who has it open or watches it, and so does one that has
+ * taken the place of another; one that was renamed within its directory moves back.
+ * What has a lifetime isn't touched.
+ */
+#include "config.h"
+
+#include "batch/batch_internal.h"
+
+#include <sys/stat.h>
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "past/past.h"
+#include "past/record.h"
+
+/* What became of a node that had several names, or has moved back. */
+struct twin {
+	uint64_t was, is;
+	bool moved;
+	struct twin *next;
+};
+
+/* A name that is to be what it was. */
+struct old_name {
+	uint64_t dir;	 /* as it is: there, or to be made */
+	uint64_t was_in; /* as it was; 0: nothing else in it comes back */
+	struct slice name;
+	uint64_t was;	 /* what had the name */
+	struct attr then;
+	bool there;	 /* then: */
+	struct attr now; /* what has it */
+};
+
+static int put_all_back(struct plan *, uint64_t rev, uint64_t was, uint64_t is);
+
+/* ---- the tree as it was ---- */
+
+static bool
+node_then(struct plan *p, uint64_t rev, uint64_t ino, struct attr *ret)
+{
+	bool found;
+
+	past_look(p->txn, rev);
+	found = tree_node_get(p->txn, ino, ret);
+	past_look(p->txn, 0);
+	return found;
+}
+
+static bool
+name_then(struct plan *p, uint64_t rev, uint64_t dir, struct slice name, uint64_t *ret)
+{
+	struct tree_name n = {0};
+	bool found = past_name_get(p->txn, rev, dir, name, &n);
+
+	*ret = n.ino;
+	return found;
+}
+
+static bool
+next_name_then(struct plan *p, uint64_t rev, uint64_t dir, struct slice after,
+    struct slice *ret_name, uint64_t *ret)
+{
+	struct tree_name n;
+	bool found;
+
+	past_look(p->txn, rev);
+	found = tree_name_next(p->txn, dir, after, ret_name, &n);
+	past_look(p->txn, 0);
+	*ret = found ? n.ino : 0;
+	return found;
+}
+
+static int
+content_then(struct plan *p, uint64_t rev, const struct attr *then, struct slice *ret)
+{
+	int err;
+
+	past_look(p->txn, rev);
+	err = past_content(p->txn, then->ino, ret);
+	past_look(p->txn, 0);
+	p->bytes += then->size;
+	if (err != 0)
+		return plan_refuse(p, err, "what was in a file then is not kept any more");
+	return p->bytes <= LIMIT_BATCH_BYTES ? 0 : plan_refuse(p, -E2BIG,
+	    "too much would be written at once: take a part of it");
+}
+
+/* ---- one node ---- */
+
+static bool
+has_xattr(struct plan *p, uint64_t rev, uint64_t ino, struct slice name, struct slice *ret)
+{
+	bool found;
+
+	past_look(p->txn, rev);
+	found = tree_xattr_get(p->txn, ino, name, ret);
+	past_look(p->txn, 0);
+	return found;
+}
+
+static bool
+next_xattr(struct plan *p, uint64_t rev, uint64_t ino, struct slice after, struct slice *ret,
+    struct slice *ret_value)
+{
+	bool found;
+
+	past_look(p->txn, rev);
+	found = tree_xattr_next(p->txn, ino, after, ret, ret_value);
+	past_look(p->txn, 0);
+	return found;
+}
+
+/* rev 0 is the present, where a node that is to be made has none. */
+static void
+put_xattrs_back(struct plan *p, uint64_t rev, uint64_t was, uint64_t is)
+{
+	struct command c = {.kind = COMMAND_removexattr, .node = is};
+	struct slice value, other;
+
+	while (next_xattr(p, 0, is, c.name, &c.name, &value)) {
+		if (!has_xattr(p, rev, was, c.name, &other))
+			plan_add(p, &c);
+	}
+	c.kind = COMMAND_setxattr;
+	c.name = SLICE_EMPTY;
+	while (next_xattr(p, rev, was, c.name, &c.name, &c.data)) {
+		if (!has_xattr(p, 0, is, c.name, &other) || !slice_eq(other, c.data))
+			plan_add(p, &c);
+	}
+}
+
+/* Times are an owner's to set; who may only write leaves them as they come. */
+static void
+put_attr_back(struct plan *p, const struct attr *then, uint64_t is, uint32_t owner)
+{
+	const struct stamp *st = &p->whole->stamp;
+	struct command c = {.kind = COMMAND_setattr, .node = is,
+	    .flags = SETATTR_UID | SETATTR_GID, .mode = then->mode, .uid = then->uid,
+	    .gid = then->gid, .atime_ns = then->atime_ns, .mtime_ns = then->mtime_ns};
+
+	if (!S_ISLNK(then->mode))
+		c.flags |= SETATTR_MODE;
+	if (st->privileged || st->uid == owner)
+		c.flags |= SETATTR_ATIME | SETATTR_MTIME;
+	plan_add(p, &c);
+}
+
+static bool
+same_attr(const struct attr *a, const struct attr *b)
+{
+	return a->mode == b->mode && a->uid == b->uid && a->gid == b->gid;
+}
+
+/* Is another file what this one was?  So it is when it was made anew, and who restores a
+ * large directory in parts, and was held up, comes by it again. */
+static bool
+is_twin(struct plan *p, uint64_t rev, const struct old_name *at)
+{
+	const struct attr *then = &at->then, *now = &at->now;
+	struct slice name = SLICE_EMPTY, value, other, was;
+	bool same;
+
+	if (now->ino == at->was || S_ISDIR(now->mode) || now->size != then->size ||
+	    now->nlink != 1 || then->nlink != 1 || now->mtime_ns != then->mtime_ns ||
+	    !same_attr(then, now) || p->compared + now->size > LIMIT_BATCH_BYTES)
+		return false;
+	p->compared += now->size;
+	past_look(p->txn, rev);
+	same = past_content(p->txn, then->ino, &was) == 0;
+	past_look(p->txn, 0);
+	same = same && slice_eq(was, tree_content(p->txn, now->ino));
+	while (same && next_xattr(p, 0, now->ino, name, &name, &value))
+		same = has_xattr(p, rev, at->was, name, &other) && slice_eq(value, other);
+	name = SLICE_EMPTY;
+	while (same && next_xattr(p, rev, at->was, name, &name, &value))
+		same = has_xattr(p, 0, now->ino, name, &other);
+	return same;
+}
+
+/* What is there becomes it. */
+static int
+change_node(struct plan *p, uint64_t rev, const struct old_name *at)
+{
+	const struct attr *then = &at->then, *now = &at->now;
+	struct command c = {.kind = COMMAND_write, .node = now->ino,
+	    .flags = WRITE_KEEP_MTIME, .mtime_ns = then->mtime_ns,
+	    .atime_ns = then->atime_ns};
+	const struct stamp *st = &p->whole->stamp;
+	int err;
+
+	if (now->ino == at->was && now->attr_rev == then->attr_rev)
+		return 0;
+	err = plan_count_node(p);
+	if (err != 0)
+		return err;
+	if (S_ISREG(now->mode) && (now->ino != at->was || now->rev != then->rev)) {
+		err = content_then(p, rev, then, &c.data);
+		if (err != 0)
+			return err;
+		plan_add(p, &c);
+	}
+	put_xattrs_back(p, rev, at->was, now->ino);
+	if (!same_attr(then, now) || st->privileged || st->uid == now->uid)
+		put_attr_back(p, then, now->ino, now->uid);
+	return 0;
+}
+
+/* It is made anew. */
+static int
+make_node(struct plan *p, uint64_t rev, struct old_name *at)
+{
+	const struct attr *then = &at->then;
+	struct command c = {.kind = COMMAND_birth, .dir = at->dir, .name = at->name,
+	    .ino = plan_number(p), .mode = then->mode, .uid = then->uid, .gid = then->gid,
+	    .flags = BIRTH_OWNER | WRITE_KEEP_MTIME | WRITE_EXPECT,
+	    .atime_ns = then->atime_ns, .mtime_ns = then->mtime_ns};
+	uint64_t is = c.ino;
+	int err = plan_count_node(p);
+
+	if (err == 0 && !S_ISDIR(then->mode))
+		err = content_then(p, rev, then, &c.data);
+	if (err != 0)
+		return err;
+	if (S_ISREG(then->mode)) {
+		c.mode |= S_IWUSR; /* for the attributes */
+	} else {
+		c.kind = S_ISDIR(then->mode) ? COMMAND_mkdir : COMMAND_symlink;
+		c.mode |= 0700;
+		c.flags = 0;
+	}
+	plan_add(p, &c);
+	if (S_ISDIR(then->mode))
+		err = put_all_back(p, rev, at->was, is);
+	put_xattrs_back(p, rev, at->was, is);
+	put_attr_back(p, then, is, p->whole->stamp.uid);
+	at->now = *then;
+	at->now.ino = is;
+	return err;
+}
+
+/* ---- what a name was ---- */
+
+static bool
+has_more_names(const struct attr *a)
+{
+	return !S_ISDIR(a->mode) && a->nlink > 1;
+}
+
+/* A name in this directory that the node has only since, and no other. */
+static bool
+was_renamed(struct plan *p, uint64_t rev, const struct old_name *at, struct slice *ret_name,
+    struct attr *ret)
+{
+	struct tree_life life;
+	uint64_t dir, other;
+
+	return at->was_in != 0 && tree_node_get(p->txn, at->was, ret) &&
+	    (S_ISDIR(ret->mode) || ret->nlink == 1) && !tree_life_get(p->txn, at->was, &life) &&
+	    tree_backlink_next(p->txn, at->was, 0, SLICE_EMPTY, &dir, ret_name) &&
+	    dir == at->dir && !name_then(p, rev, at->was_in, *ret_name, &other);
+}
+
+/* Has the directory stayed where it was, so that nothing happens to it? */
+static bool
+has_stayed(struct plan *p, uint64_t rev, uint64_t dir)
+{
+	struct slice name;
+	uint64_t up, then;
+
+	for (; dir != TREE_ROOT; dir = up) {
+		if (!tree_backlink_next(p->txn, dir, 0, SLICE_EMPTY, &up, &name) ||
+		    !name_then(p, rev, up, name, &then) || then != dir)
+			return false;
+	}
+	return true;
+}
+
+/* The same of a file with several: one that it has kept. */
+static bool
+has_another(struct plan *p, uint64_t rev, const struct old_name *at, struct attr *ret)
+{
+	struct slice name = SLICE_EMPTY;
+	uint64_t dir = 0, then;
+
+	if (!has_more_names(&at->then) || !tree_node_get(p->txn, at->was, ret))
+		return false;
+	while (tree_backlink_next(p->txn, at->was, dir, name, &dir, &name)) {
+		if (name_then(p, rev, dir, name, &then) && then == at->was &&
+		    has_stayed(p, rev, dir))
+			return true;
+	}
+	return false;
+}
+
+/* Can what has the name be what had it?  Not where it is something else as well. */
+static bool
+can_stay(const struct old_name *at)
+{
+	const struct attr *now = &at->now;
+
+	return now->ino == at->was || (!S_ISLNK(now->mode) &&
+	    (now->mode & S_IFMT) == (at->then.mode & S_IFMT) &&
+	    (S_ISDIR(now->mode) || (now->nlink == 1 && at->then.nlink == 1)));
+}
+
+static struct twin *
+find_twin(struct plan *p, uint64_t was, bool moved)
+{
+	struct twin *t = p->twins;
+
+	while (t != NULL && (t->was != was || t->moved != moved))
+		t = t->next;
+	return t;
+}
+
+static void
+add_link(struct plan *p, const struct old_name *at, uint64_t node)
+{
+	struct command c = {.kind = COMMAND_link, .node = node, .dir = at->dir,
+	    .name = at->name};
+
+	plan_add(p, &c);
+}
+
+static void
+add_twin(struct plan *p, uint64_t was, uint64_t is, bool moved)
+{
+	struct twin *t = malloc(sizeof(*t));
+
+	if (t == NULL)
+		abort();
+	*t = (struct twin){.was = was, .is = is, .moved = moved, .next = p->twins};
+	p->twins = t;
+}
+
+/* One that has the name already, or gets it without being made. */
+static bool
+reuse_node(struct plan *p, uint64_t rev, struct old_name *at)
+{
+	struct command c = {.kind = COMMAND_rename, .dir = at->dir, .dir2 = at->dir,
+	    .name2 = at->name, .flags = RENAME_FLAG_NOREPLACE};
+
+	if (at->there)
+		return true;
+	if (was_renamed(p, rev, at, &c.name, &at->now)) {
+		c.node = at->now.ino;
+		plan_add(p, &c);
+		add_twin(p, at->was, at->was, true);
+		return true;
+	}
+	if (!has_another(p, rev, at, &at->now))
+		return false;
+	add_link(p, at, at->now.ino);
+	return true;
+}
+
+static int
+put_back(struct plan *p, uint64_t rev, struct old_name *at)
+{
+	struct tree_life life;
+	struct twin *twin;
+	int err;
+
+	if (!node_then(p, rev, at->was, &at->then))
+		return 0;
+	at->there = tree_lookup(p->txn, at->dir, at->name, &at->now);
+	if (at->there && (tree_life_get(p->txn, at->now.ino, &life) || is_twin(p, rev, at)))
+		return 0;
+	twin = has_more_names(&at->then) ? find_twin(p, at->was, false) : NULL;
+	if (twin != NULL && at->there && at->now.ino == twin->is)
+		return 0;
+	if (at->there && (twin != NULL || !can_stay(at))) {
+		err = plan_remove(p, at->dir, at->name, &at->now);
+		if (err != 0)
+			return err;
+		at->there = false;
+	}
+	if (twin != NULL) {
+		add_link(p, at, twin->is);
+		return 0;
+	}
+	if (!reuse_node(p, rev, at)) {
+		err = make_node(p, rev, at);
+	} else {
+		err = S_ISDIR(at->now.mode) ? put_all_back(p, rev, at->was, at->now.ino) : 0;
+		if (err == 0)
+			err = change_node(p, rev, at);
+	}
+	if (has_more_names(&at->then))
+		add_twin(p, at->was, at->now.ino, false);
+	return err;
+}
+
+/* ---- a directory ---- */
+
+/* Does what has a name now keep it, or has it moved back from there? */
+static bool
+is_name_wanted(struct plan *p, uint64_t rev, uint64_t was, struct slice name, uint64_t now)
+{
+	struct tree_life life;
+	uint64_t ino;
+
+	return name_then(p, rev, was, name, &ino) || tree_life_get(p->txn, now, &life) ||
+	    find_twin(p, now, true) != NULL;
+}
+
+static int
+put_all_back(struct plan *p, uint64_t rev, uint64_t was, uint64_t is)
+{
+	struct old_name at = {.dir = is, .was_in = was};
+	struct slice name = SLICE_EMPTY;
+	struct tree_name n;
+	struct attr now;
+	int err = 0;
+
+	if ((p->whole->flags & RESTORE_ALONE) ||
+	    (was == is && record_before(p->txn, is, UINT64_MAX) <= rev))
+		return 0;
+	while (err == 0 && next_name_then(p, rev, was, at.name, &at.name, &at.was)) {
+		err = plan_count_name(p);
+		if (err == 0)
+			err = put_back(p, rev, &at);
+	}
+	while (err == 0 && tree_name_next(p->txn, is, name, &name, &n)) {
+		err = plan_count_name(p);
+		if (err == 0 && tree_node_get(p->txn, n.ino, &now) &&
+		    !is_name_wanted(p, rev, was, name, n.ino))
+			err = plan_remove(p, is, name, &now);
+	}
+	return err;
+}
+
+/* ---- a path ---- */
+
+/* One that another path has made already, or led through; 0: none. */
+static uint64_t
+made_dir(const struct plan *p, uint64_t dir, struct slice name)
+{
+	for (const struct deed *d = p->first; d != NULL; d = d->next) {
+		if (d->c.kind == COMMAND_mkdir && d->c.dir == dir && slice_eq(d->c.name, name))
+			return d->c.ino;
+	}
+	return 0;
+}
+
+/* A directory on the way that is gone: it is made, and nothing else in it. */
+static int
+make_parent(struct plan *p, uint64_t rev, uint64_t dir, struct slice name, uint64_t was,
+    uint64_t *ret)
+{
+	struct command c = {.kind = COMMAND_mkdir, .dir = dir, .name = name};
+	struct attr then;
+
+	if (!node_then(p, rev, was, &then))
+		return plan_refuse(p, -ENOENT, "there was nothing of that name");
+	c.ino = *ret = plan_number(p);
+	c.mode = then.mode;
+	plan_add(p, &c);
+	put_xattrs_back(p, rev, was, c.ino);
+	put_attr_back(p, &then, c.ino, p->whole->stamp.uid);
+	return plan_count_node(p);
+}
+
+/* There was nothing; what was in it goes by itself, before. */
+static int
+remove_new(struct plan *p, struct slice path)
+{
+	struct command c = {.kind = COMMAND_unlink};
+	const char *name = path.ptr;
+	size_t at = path.len;
+	struct tree_life life;
+	struct attr a;
+
+	while (at > 0 && name[at - 1] != '/')
+		at--;
+	c.dir = tree_lookup_path(p->txn, slice_of(name, at));
+	c.name = slice_of(name + at, path.len - at);
+	if (c.dir == 0 || !tree_lookup(p->txn, c.dir, c.name, &a) ||
+	    tree_life_get(p->txn, a.ino, &life))
+		return 0;
+	c.node = a.ino;
+	if (S_ISDIR(a.mode))
+		c.kind = COMMAND_rmdir;
+	plan_add(p, &c);
+	return plan_count_node(p);
+}
+
+static bool
+path_then(struct plan *p, uint64_t rev, struct slice path)
+{
+	bool found;
+
+	past_look(p->txn, rev);
+	found = tree_lookup_path(p->txn, path) != 0;
+	past_look(p->txn, 0);
+	return found;
+}
+
+static int
+restore_path(struct plan *p, uint64_t rev, struct slice path)
+{
+	struct old_name at = {.dir = TREE_ROOT};
+	uint64_t was_in = TREE_ROOT, dir;
+	struct slice rest = path;
+	struct attr a;
+	bool there;
+	int err;
+
+	if ((p->whole->flags & RESTORE_ABSENT) && tree_lookup_path(p->txn, path) != 0)
+		return plan_refuse(p, -EEXIST, "something has that name");
+	if ((p->whole->flags & RESTORE_ALONE) && !path_then(p, rev, path))
+		return remove_new(p, path);
+	for (;; at.dir = dir) {
+		at.name = path_next(&rest);
+		if (!name_then(p, rev, was_in, at.name, &at.was))
+			return plan_refuse(p, -ENOENT, "there was nothing of that name");
+		if (rest.len == 0)
+			return put_back(p, rev, &at);
+		was_in = at.was;
+		there = tree_lookup(p->txn, at.dir, at.name, &a);
+		dir = there && S_ISDIR(a.mode) ? a.ino : made_dir(p, at.dir, at.name);
+		if (dir == 0 && there)
+			return plan_refuse(p, -ENOTDIR, "what it was in is no directory any more");
+		err = dir == 0 ? make_parent(p, rev, at.dir, at.name, at.was, &dir) : 0;
+		if (err != 0)
+			return err;
+	}
+}
+
+/* What hosts say of themselves is how they are. */
+static bool
+is_of_hosts(struct slice path)
+{
+	return slice_eq(path, slice_str("nodes")) || slice_begins(path, "nodes/");
+}
+
+int
+restore_plan(struct plan *p)
+{
+	struct slice path;
+	struct reader r;
+	struct twin *t;
+	uint64_t rev;
+	int err = 0;
+
+	reader_init(&r, p->whole->data);
+	while (err == 0 && restore_next(&r, &rev, &path) > 0) {
+		if (!past_has(p->txn, rev))
+			err = plan_refuse(p, -ENODATA, "that revision is not kept");
+		else if (is_of_hosts(path))
+			err = plan_refuse(p, -EPERM, "nodes/ tells of the hosts as they are");
+		else
+			err = restore_path(p, rev, path);
+	}
+	while ((t = p->twins) != NULL) {
+		p->twins = t->next;
+		free(t);
+	}
+	return err;
+}

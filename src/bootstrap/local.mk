@@ -1,0 +1,3 @@
+libgovfs_a_SOURCES += \
+	src/bootstrap/forget.c \
+	src/bootstrap/bootstrap.c src/bootstrap/bootstrap.h

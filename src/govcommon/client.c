@@ -1,0 +1,418 @@
+/*
+ * client.c: the control socket from the other side: one line, one answer.
+ */
+#include "config.h"
+
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/hex.h"
+#include "base/limits.h"
+#include "govcommon/govcommon.h"
+
+static int	ask_once(const struct gov_place *, json_t *request, bool more, json_t **ret_reply);
+static int	send_line(int fd, json_t *request);
+static json_t  *check_reply(json_t *reply);
+
+/* Between questions of gov_attend(). */
+#define ATTEND_MS 5000
+
+/*
+ * While one govfsd takes another's place, who asks waits at its socket, or is told to ask
+ * again.  An older one just hangs up, and for a moment nobody is there; so it is after a
+ * crash.  But where nobody has been there at all, none is to be expected.
+ */
+enum { HANG_UPS = 3, ABSENT_MS = 3000, NAP_MS = 20 };
+
+struct patience {
+	uint64_t began_ns, absent_ns; /* 0: not yet */
+	unsigned n_hung;
+};
+
+/* What jansson reads from, and why it could not. */
+struct source {
+	int fd;
+	size_t most; /* bytes at a time */
+	int err;     /* negative errno; 0: it came to its end */
+};
+
+/* What was done already would be done once more, or be refused for that reason: so who
+ * hears nothing of it doesn't ask again. */
+static bool
+is_change(const json_t *request)
+{
+	static const struct { const char *name; bool once; } requests[] = {
+#define ONCE true
+#define AGAIN false
+#define REQUEST(name, who, often, by) { name, often },
+#include "base/request.def"
+#undef REQUEST
+	};
+	const char *name = gov_str(request, "request");
+
+	for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++)
+		if (strcmp(requests[i].name, name) == 0)
+			return requests[i].once;
+	return false;
+}
+
+/* Is there another daemon to ask?  err: what came of it; 0: an answer. */
+static bool
+is_replaced(struct patience *p, const json_t *request, int err, const json_t *reply)
+{
+	uint64_t now = clock_now_ns();
+
+	if (p->began_ns == 0)
+		p->began_ns = now;
+	if (now - p->began_ns > LIMIT_CTL_ANSWER_S * NS_PER_S)
+		return false;
+	if (err == 0 && json_object_get(reply, "again") == NULL)
+		return false;
+	if (err == 0 || err == -EPIPE)
+		p->absent_ns = 0;
+	if (err == 0)
+		return true;
+	if (err == -EPIPE)
+		return !is_change(request) && ++p->n_hung <= HANG_UPS;
+	if ((err != -ECONNREFUSED && err != -ENOENT) || p->n_hung == 0)
+		return false;
+	if (p->absent_ns == 0)
+		p->absent_ns = now;
+	(void)poll(NULL, 0, NAP_MS);
+	return now - p->absent_ns < ABSENT_MS * NS_PER_MS;
+}
+
+/* The connection, behind the answer; or -errno, -EPIPE where the daemon hung up. */
+static int
+ask_patiently(const struct gov_place *place, json_t *request, bool more, json_t **ret_reply)
+{
+	struct patience p = { 0 };
+	json_t *reply = NULL;
+	int fd;
+
+	for (;;) {
+		fd = ask_once(place, request, more, &reply);
+		if (!is_replaced(&p, request, fd < 0 ? fd : 0, reply))
+			break;
+		if (fd >= 0)
+			close(fd);
+		json_decref(reply);
+		reply = NULL;
+	}
+	json_decref(request);
+	if (fd >= 0)
+		*ret_reply = reply;
+	return fd;
+}
+
+json_t *
+gov_request(const struct gov_place *place, json_t *request)
+{
+	bool changes = is_change(request);
+	json_t *reply;
+	int fd = ask_patiently(place, request, false, &reply);
+
+	if (fd == -EPIPE && changes) {
+		gov_fail("%s: the daemon has ended before it answered: it may be done or "
+		    "not; to say it again does no harm", place->control);
+		exit(EXIT_UNKNOWN);
+	}
+	if (fd < 0) {
+		gov_fail_daemon(place->control, fd);
+		return NULL;
+	}
+	close(fd);
+	return check_reply(reply);
+}
+
+json_t *
+gov_ask(const struct gov_args *args, const char *path, json_t *request)
+{
+	struct gov_place place;
+	json_t *reply;
+
+	if (!gov_find(args, path, &place)) {
+		json_decref(request);
+		return NULL;
+	}
+	reply = gov_request(&place, request);
+	gov_place_fini(&place);
+	return reply;
+}
+
+/* Takes it; NULL when it was a refusal, which is printed. */
+static json_t *
+check_reply(json_t *reply)
+{
+	if (json_is_true(json_object_get(reply, "ok"))) {
+		json_object_del(reply, "ok");
+		return reply;
+	}
+	gov_fail("%s: %s", gov_str(reply, "error"), gov_str(reply, "text"));
+	json_decref(reply);
+	return NULL;
+}
+
+int
+gov_open(const struct gov_place *place, json_t *request, json_t **ret_reply)
+{
+	return ask_patiently(place, request, true, ret_reply);
+}
+
+int
+gov_stream(const struct gov_place *place, json_t *request, json_t **ret_reply)
+{
+	int fd = gov_open(place, request, ret_reply);
+
+	if (fd < 0) {
+		gov_fail_daemon(place->control, fd);
+		*ret_reply = NULL;
+		return -1;
+	}
+	*ret_reply = check_reply(*ret_reply);
+	if (*ret_reply == NULL)
+		close(fd);
+	return *ret_reply != NULL ? fd : -1;
+}
+
+int
+gov_fail_daemon(const char *control, int err)
+{
+	switch (-err) {
+	case EAGAIN: /* SO_SNDTIMEO, SO_RCVTIMEO */
+		return gov_no_answer(control);
+	case ECONNREFUSED:
+	case ENOENT:
+		return gov_fail("%s: %s (no daemon runs there)", control,
+		    strerror(-err));
+	case 0:
+	case EPIPE:
+		return gov_fail("%s: the daemon hung up", control);
+	default:
+		return gov_fail("%s: %s", control, strerror(-err));
+	}
+}
+
+static int
+dial(const char *path, bool patient)
+{
+	struct sockaddr_un sun = { .sun_family = AF_UNIX };
+	struct timeval wait = { .tv_sec = LIMIT_CTL_ANSWER_S };
+	struct timeval answer = { .tv_sec = patient ? 0 : wait.tv_sec };
+	int fd, err;
+
+	if (strlen(path) >= sizeof(sun.sun_path))
+		return -ENAMETOOLONG;
+	strcpy(sun.sun_path, path);
+	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (fd == -1)
+		return -errno;
+	/* connect(2) waits, too, for a place in the daemon's backlog. */
+	if (setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof(wait)) ||
+	    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &answer, sizeof(answer)) ||
+	    connect(fd, (struct sockaddr *)&sun, sizeof(sun)) == -1) {
+		err = -errno;
+		close(fd);
+		return err;
+	}
+	return fd;
+}
+
+static size_t
+read_some(void *buf, size_t len, void *arg)
+{
+	struct source *source = arg;
+	ssize_t n;
+
+	do
+		n = read(source->fd, buf, len < source->most ? len : source->most);
+	while (n == -1 && errno == EINTR);
+	if (n == -1)
+		source->err = -errno;
+	return n == -1 ? (size_t)-1 : (size_t)n;
+}
+
+/* What isn't whole is none: the daemon hung up.  more: what is behind the line is the
+ * caller's, so it is read byte by byte. */
+static int
+read_reply(int fd, bool more, json_t **ret)
+{
+	struct source source = { .fd = fd, .most = more ? 1 : SIZE_MAX };
+	json_t *reply = json_load_callback(read_some, &source, JSON_DISABLE_EOF_CHECK, NULL);
+	char newline;
+
+	if (reply != NULL && more)
+		(void)read_some(&newline, 1, &source);
+	if (reply != NULL)
+		*ret = reply;
+	else if (source.err == 0 || source.err == -ECONNRESET)
+		return -EPIPE;
+	return reply != NULL ? 0 : source.err;
+}
+
+/* Once; as ask_patiently(). */
+static int
+ask_once(const struct gov_place *place, json_t *request, bool more, json_t **ret_reply)
+{
+	int fd = dial(place->control, place->attended), err;
+
+	if (fd < 0)
+		return fd;
+	err = send_line(fd, request);
+	/* Who doesn't listen may have said why. */
+	if (err == 0 || err == -EPIPE)
+		err = read_reply(fd, more, ret_reply);
+	if (err == 0)
+		return fd;
+	close(fd);
+	return err;
+}
+
+static int
+send_line(int fd, json_t *request)
+{
+	char *text = json_dumps(request, JSON_COMPACT);
+	struct iovec iov[2] = { { text, text ? strlen(text) : 0 },
+		{ (char *)"\n", 1 } };
+	struct msghdr msg = { .msg_iov = iov, .msg_iovlen = 2 };
+	int err = 0;
+
+	if (text == NULL)
+		return -ENOMEM;
+	if (sendmsg(fd, &msg, MSG_NOSIGNAL) == -1)
+		err = -errno;
+	free(text);
+	shutdown(fd, SHUT_WR);
+	return err;
+}
+
+/* Whatever it says: one that is stopped says nothing. */
+static bool
+answers(const char *control)
+{
+	json_t *request = json_pack("{s:s}", "request", "status"), *reply = NULL;
+	int fd = ask_once(&(struct gov_place){ .control = (char *)(uintptr_t)control }, request,
+	    false, &reply);
+
+	if (fd >= 0)
+		close(fd);
+	json_decref(reply);
+	json_decref(request);
+	return fd != -EAGAIN;
+}
+
+/*
+ * A request that a stopped daemon has read already outlives even the end of the
+ * process that made it: so another one makes it.
+ */
+bool
+gov_attend(struct gov_place *place, int *ret_code)
+{
+	pid_t pid = fork();
+	struct pollfd p = { .events = POLLIN };
+	int status;
+
+	place->attended = pid == 0;
+	if (pid == 0)
+		prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if (pid <= 0)
+		return false;
+	p.fd = (int)syscall(SYS_pidfd_open, pid, 0);
+	while (p.fd >= 0 && poll(&p, 1, ATTEND_MS) == 0) {
+		if (!answers(place->control)) {
+			kill(pid, SIGKILL);
+			*ret_code = gov_no_answer(place->control);
+			gov_place_fini(place);
+			return true;
+		}
+	}
+	waitpid(pid, &status, 0);
+	*ret_code = WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILED;
+	gov_place_fini(place);
+	return true;
+}
+
+const char *
+gov_str(const json_t *obj, const char *key)
+{
+	const char *s = json_string_value(json_object_get(obj, key));
+
+	return s != NULL ? s : "";
+}
+
+long long
+gov_int(const json_t *obj, const char *key)
+{
+	return json_integer_value(json_object_get(obj, key));
+}
+
+void
+gov_json_set_path(json_t *obj, const char *path)
+{
+	json_t *text = json_string(path);
+	char *copy;
+
+	if (text != NULL || (copy = strdup(path)) == NULL) {
+		json_object_set_new(obj, "path", text);
+		return;
+	}
+	for (char *p = copy; *p != '\0'; p++)
+		if ((unsigned char)*p >= 0x80)
+			*p = '?';
+	json_object_set_new(obj, "path", json_string(copy));
+	json_object_set_new(obj, "path_hex", gov_json_hex(path, strlen(path)));
+	free(copy);
+}
+
+char *
+gov_json_path(const json_t *obj, const char *key)
+{
+	char *path = strdup(gov_str(obj, key)), hex_key[32];
+	const char *hex;
+
+	snprintf(hex_key, sizeof(hex_key), "%s_hex", key);
+	hex = gov_str(obj, hex_key);
+	if (*hex != '\0') {
+		free(path);
+		path = calloc(1, strlen(hex) / 2 + 1);
+		if (path != NULL && hex_parse(hex, (uint8_t *)path, strlen(hex) / 2) != 0)
+			*path = '\0';
+	}
+	if (path == NULL)
+		exit(gov_fail("no memory"));
+	return path;
+}
+
+json_t *
+gov_json_hex(const void *bytes, size_t len)
+{
+	char *hex = malloc(2 * len + 1);
+	json_t *text;
+
+	if (hex == NULL)
+		return NULL;
+	hex_print(bytes, len, hex);
+	text = json_string(hex);
+	free(hex);
+	return text;
+}
+
+void
+gov_print_json(json_t *obj)
+{
+	json_dumpf(obj, stdout, JSON_COMPACT);
+	putchar('\n');
+	json_decref(obj);
+}

@@ -1,0 +1,160 @@
+/*
+ * govcommon.h: what gov's commands have in common: how they find a daemon, ask it, and say
+ * what is wrong.
+ *
+ * Exit codes are the contract with scripts: gov(1) lists them.
+ */
+#ifndef GOVCOMMON_GOVCOMMON_H
+#define GOVCOMMON_GOVCOMMON_H
+
+#include <sys/stat.h>
+
+#include <jansson.h>
+
+#include "base/buf.h"
+
+enum {
+	EXIT_HELP = -1, /* of run() alone: print how it is used; EXIT_USAGE */
+	EXIT_OK = 0,
+	EXIT_FAILED = 1,
+	EXIT_USAGE = 2,
+	EXIT_TRIMMED = 3,  /* a revision that is no longer kept */
+	EXIT_CONFLICT = 4, /* somebody else was first */
+	EXIT_UNKNOWN = 5,  /* it may or may not have happened */
+	/* gov status, by the health of the host; the worse the higher */
+	EXIT_SUSPENDED = 6,
+	EXIT_READONLY = 7,
+	EXIT_LOST = 8,
+};
+
+enum { GOV_OPTIONS_MAX = 10 };
+
+struct gov_args {
+	const char *value[GOV_OPTIONS_MAX]; /* by index; "" for a given flag,
+					     * NULL: not given */
+	bool json;	  /* --json */
+	const char *state; /* --state DIR, NULL: not given */
+	int argc;	  /* operands */
+	char **argv;
+	char **called;	  /* main()'s argv as it was */
+};
+
+struct gov_option {
+	char letter;	   /* 0: long only; unique within a command */
+	const char *name;  /* without the dashes; NULL ends the list */
+	const char *arg;   /* what --help calls its value; NULL: none */
+	const char *help;
+};
+
+/* Of commands that change the tree: gov_say(), before they run. */
+#define GOV_OPTION_MESSAGE \
+	{ 'm', "message", "TEXT", "what is to be said of the change" }
+
+struct cmd {
+	const char *name;
+	const char *args; /* for the usage line */
+	const char *help; /* one line */
+	int min_args, max_args; /* operands; max -1: any number */
+	int misused; /* what a wrong command line exits with; 0: EXIT_USAGE */
+	struct gov_option options[GOV_OPTIONS_MAX];
+	int (*run)(const struct gov_args *); /* returns EXIT_* */
+};
+
+/* "gov: ..." on stderr; returns the code. */
+int gov_complain(int code, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/* EXIT_FAILED, unless the command has said otherwise. */
+extern int gov_failed;
+#define gov_fail(...) gov_complain(gov_failed, __VA_ARGS__)
+#define gov_usage(...) gov_complain(EXIT_USAGE, __VA_ARGS__)
+#define gov_note(...) ((void)gov_complain(EXIT_OK, __VA_ARGS__)) /* it is no failure */
+/* A line to stdout.  On a terminal what is no text in it is shown as \ooo, as in all that
+ * goes to stderr; scripts get it as it is. */
+void gov_print(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+/* gov_fail(), for the errno of a call on path: says what exit code it means. */
+int gov_fail_errno(const char *what, int err);
+/* Likewise, when a daemon has not answered for LIMIT_CTL_ANSWER_S. */
+int gov_no_answer(const char *what);
+/* A decimal revision; false: it isn't one. */
+bool gov_parse_rev(const char *, uint64_t *ret);
+
+/* find.c: which daemon a path belongs to. */
+#define GOV_MOUNT_DEFAULT "/gov"
+#define GOV_STATE_DEFAULT "/var/lib/govfs"
+struct gov_place {
+	char *mount;	/* mount point; NULL: --state was given, or no mount */
+	char *rel;	/* path below it, "" for the root; NULL without path.  From
+			 * gov_find() there is no slash at its end */
+	char *control;	/* its control socket */
+	bool attended;	/* gov_attend() looks after its daemon */
+};
+/* path may be NULL.  Prints what is wrong and returns false; ends the program
+ * where the daemon of a mount does not answer. */
+bool gov_find(const struct gov_args *, const char *path, struct gov_place *);
+bool gov_is_in_tree(const struct gov_args *, const char *path); /* that alone */
+/* The same for what may be gone: a path of this machine or, where that is in no govfs, one
+ * that begins at the tree's root.  "": the root. */
+bool gov_find_in_tree(const struct gov_args *, const char *path, struct gov_place *);
+void gov_place_fini(struct gov_place *);
+
+/* run.c: runs a program in that directory, or in ours; its exit code, or -errno. */
+int gov_run(const char *dir, const char *const argv[]);
+/* With its unit enabled, as by the package, the host of this machine starts when it has been
+ * made.  True: it runs. */
+bool gov_start_host(const char *state);
+bool gov_stop_host(const char *state); /* the same, the other way round */
+
+/* message.c: what `gov log` is to show of the changes that the command makes, if it was
+ * given.  It may begin the program anew.  Returns EXIT_*. */
+int gov_say(const struct cmd *, const struct gov_args *);
+/* The same of that text, unless something is said already. */
+int gov_say_unless(const struct gov_args *, const char *text);
+
+/* client.c: one request and its answer.  Prints what is wrong: NULL.  While another govfsd
+ * takes over it asks again; a change is never asked for twice, and where its answer is
+ * missing, the program ends with EXIT_UNKNOWN. */
+json_t *gov_request(const struct gov_place *, json_t * /* takes */);
+/* Of the daemon that gov_find() finds. */
+json_t *gov_ask(const struct gov_args *, const char *path, json_t * /* takes */);
+/* Likewise, where more comes behind the answer: the connection, or -1. */
+int gov_stream(const struct gov_place *, json_t * /* takes */,
+    json_t **ret_reply);
+/* Likewise, and says nothing: -errno, -EPIPE where the daemon hung up; the answer may be
+ * a refusal. */
+int gov_open(const struct gov_place *, json_t * /* takes */, json_t **ret_reply);
+int gov_fail_daemon(const char *control, int err); /* what gov_open() would not say */
+/* Forks.  False in the child: what that asks of the daemon may take as long as
+ * the daemon answers other questions.  True in the parent, with what to exit
+ * with, when the child has ended, or when the daemon answers nothing; the place
+ * is freed then. */
+bool gov_attend(struct gov_place *, int *ret_code);
+const char *gov_str(const json_t *, const char *key);	 /* "" if absent */
+long long gov_int(const json_t *, const char *key);	 /* 0 if absent */
+/* Sets "path", where bytes that are no UTF-8 are shown with ?, and then
+ * "path_hex" as well, which is exact. */
+void gov_json_set_path(json_t *, const char *path);
+/* The path of that key, as daemons set it, with KEY_hex likewise; "" if absent.  Owned. */
+char *gov_json_path(const json_t *, const char *key);
+/* Bytes as a JSON string of hexadecimal digits. */
+json_t *gov_json_hex(const void *, size_t len);
+/* Prints one JSON object on a line and frees it; the answer's "ok" is left out. */
+void gov_print_json(json_t * /* takes */);
+
+/* revision.c: when_parse(), by the tree's time: this host's clock may be wrong. */
+bool gov_parse_time(const struct gov_place *, const char *text, uint64_t *ret_ns);
+/* A number, a tag, or a time as base/when.h has it, also behind an @.  An exit
+ * code; it prints what is wrong. */
+int gov_revision(const struct gov_place *, const char *text, uint64_t *ret);
+/* Is it the one of these, kept or not, rather than a path? */
+bool gov_is_revision(const struct gov_place *, const char *text);
+
+/* file.c: appends all up to its end, whatever its size is said to be (govfs-consistency(7)
+ * F1); 0 or -errno. */
+int gov_read(int fd, struct buf *ret);
+/* The same of a path that has this mode; of a link its target. */
+int gov_content(const char *path, mode_t, struct buf *ret);
+/* What files of /gov say of themselves. */
+int gov_file_rev(const char *path, uint64_t *ret);	/* xattr gov.rev */
+int gov_barrier(const char *path, uint64_t *ret_rev);	/* xattr gov.sync */
+int gov_fail_barrier(const char *path, int err); /* as gov_fail_errno() */
+
+#endif

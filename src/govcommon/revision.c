@@ -1,0 +1,102 @@
+/*
+ * revision.c: what people call a revision.
+ */
+#include "config.h"
+
+#include "govcommon/govcommon.h"
+
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/when.h"
+
+/* An older daemon doesn't say what time it is there. */
+bool
+gov_parse_time(const struct gov_place *place, const char *text, uint64_t *ret_ns)
+{
+	uint64_t now = clock_wall_ns();
+	json_t *st;
+
+	if (!when_parse(text, now, ret_ns))
+		return false;
+	st = gov_request(place, json_pack("{s:s}", "request", "status"));
+	if (gov_int(st, "time_ms") > 0)
+		now = (uint64_t)gov_int(st, "time_ms") * NS_PER_MS;
+	json_decref(st);
+	return when_parse(text, now, ret_ns);
+}
+
+/* A time may have an @ before it, where there is a tag of that name. */
+static json_t *
+request_for(const struct gov_place *place, const char *text)
+{
+	json_t *request = json_pack("{s:s}", "request", "revision");
+	uint64_t n;
+
+	if (strcmp(text, "now") == 0) /* clocks of hosts may differ */
+		json_object_set_new(request, "time_ns", json_integer(INT64_MAX));
+	else if (*text != '@' && gov_parse_rev(text, &n))
+		json_object_set_new(request, "rev", json_integer((json_int_t)n));
+	else if (gov_parse_time(place, text, &n) ||
+	    (*text == '@' && gov_parse_time(place, text + 1, &n)))
+		json_object_set_new(request, "time_ns", json_integer((json_int_t)n));
+	if (*text != '@')
+		json_object_set_new(request, "name", json_string(text));
+	return request;
+}
+
+static int
+refuse_revision(const char *text, const json_t *request, const json_t *reply)
+{
+	long long oldest = gov_int(reply, "oldest"), rev = gov_int(request, "rev");
+
+	if (oldest == 0)
+		return gov_fail("there is no history yet: it begins when all hosts of the "
+		    "cluster have this release");
+	if (json_object_get(reply, "text") != NULL) {
+		gov_fail("%s", gov_str(reply, "text"));
+		return EXIT_TRIMMED;
+	}
+	if (rev > gov_int(reply, "newest"))
+		return gov_fail("%s: there is no such revision yet, the newest is %lld", text,
+		    gov_int(reply, "newest"));
+	if (rev == 0 && json_object_get(request, "time_ns") == NULL)
+		return gov_fail("%s: neither a revision, nor a tag, nor a time", text);
+	gov_fail("%s: not kept any more, the oldest revision is %lld", text, oldest);
+	return EXIT_TRIMMED;
+}
+
+int
+gov_revision(const struct gov_place *place, const char *text, uint64_t *ret)
+{
+	json_t *request = request_for(place, text), *reply;
+	int code = EXIT_FAILED;
+
+	reply = gov_request(place, json_incref(request));
+	if (reply != NULL && json_object_get(reply, "rev") != NULL) {
+		*ret = (uint64_t)gov_int(reply, "rev");
+		code = EXIT_OK;
+	} else if (reply != NULL) {
+		code = refuse_revision(text, request, reply);
+	}
+	json_decref(reply);
+	json_decref(request);
+	return code;
+}
+
+bool
+gov_is_revision(const struct gov_place *place, const char *text)
+{
+	json_t *request = request_for(place, text), *reply;
+	bool ret = json_object_get(request, "rev") != NULL ||
+	    json_object_get(request, "time_ns") != NULL;
+
+	if (ret || strchr(text, '/') != NULL) {
+		json_decref(request);
+		return ret;
+	}
+	reply = gov_request(place, request);
+	ret = json_object_get(reply, "rev") != NULL;
+	json_decref(reply);
+	return ret;
+}

@@ -1,0 +1,57 @@
+/*
+ * run.c: other programs; and the host of this machine, where the service manager runs it.
+ */
+#include "config.h"
+
+#include "govcommon/govcommon.h"
+
+#include <errno.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+int
+gov_run(const char *dir, const char *const argv[])
+{
+	posix_spawn_file_actions_t actions;
+	int status, err;
+	pid_t pid;
+
+	fflush(stdout);
+	posix_spawn_file_actions_init(&actions);
+	if (dir != NULL)
+		posix_spawn_file_actions_addchdir_np(&actions, dir);
+	err = posix_spawnp(&pid, argv[0], &actions, NULL, (char *const *)(uintptr_t)argv,
+	    environ);
+	posix_spawn_file_actions_destroy(&actions);
+	if (err != 0)
+		return -err;
+	while (waitpid(pid, &status, 0) == -1 && errno == EINTR)
+		;
+	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}
+
+/* Where govfs.service is as `verb` asks, it is to do that. */
+static bool
+systemctl(const char *state, const char *verb, const char *then)
+{
+	const char *const asks[] = {"systemctl", "-q", verb, "govfs.service", NULL};
+	const char *const does[] = {"systemctl", "-q", then, "govfs.service", NULL};
+
+	return strcmp(state, GOV_STATE_DEFAULT) == 0 && access("/run/systemd/system", F_OK) == 0 &&
+	    gov_run(NULL, asks) == 0 && gov_run(NULL, does) == 0;
+}
+
+bool
+gov_start_host(const char *state)
+{
+	return systemctl(state, "is-enabled", "start");
+}
+
+bool
+gov_stop_host(const char *state)
+{
+	return systemctl(state, "is-active", "stop");
+}

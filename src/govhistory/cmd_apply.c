@@ -1,0 +1,41 @@
+/*
+ * cmd_apply.c: several files at once, from a directory, a tar file or a patch.
+ */
+#include "config.h"
+
+#include "govhistory/draft.h"
+#include "govhistory/govhistory.h"
+
+enum { OPT_CHECK, OPT_MERGE, OPT_DRY_RUN };
+
+static int
+apply_run(const struct gov_args *args)
+{
+	const struct draft_end end = {.check = args->value[OPT_CHECK],
+	    .merge = args->value[OPT_MERGE] != NULL,
+	    .dry_run = args->value[OPT_DRY_RUN] != NULL};
+	struct tree_draft d;
+	int code = draft_begin(args, args->argv[1], &d);
+
+	if (code != EXIT_OK)
+		return code;
+	code = bring(&d, args->argv[0]);
+	if (code == EXIT_OK)
+		code = draft_publish(args, &d, &end);
+	draft_fini(&d);
+	return code;
+}
+
+const struct cmd cmd_apply = {
+	.name = "apply",
+	.args = "DIR|FILE.tar|PATCH|- TARGET",
+	.help = "change several files at once, or none",
+	.min_args = 2,
+	.max_args = 2,
+	.options = {
+		[OPT_CHECK] = { 'c', "check", "CMD", "only if this succeeds in the copy" },
+		[OPT_MERGE] = { 'm', "merge", NULL, "with what others change meanwhile" },
+		[OPT_DRY_RUN] = { 'n', "dry-run", NULL, "show what would change" },
+	},
+	.run = apply_run,
+};

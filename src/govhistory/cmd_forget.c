@@ -1,0 +1,112 @@
+/*
+ * cmd_forget.c: what was in a file that should never have been there.
+ */
+#include "config.h"
+
+#include <sys/stat.h>
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "govhistory/difference.h"
+#include "govhistory/govhistory.h"
+
+static int	forget_run(const struct gov_args *);
+
+enum { OPT_FORCE };
+
+const struct cmd cmd_forget = {
+	.name = "forget",
+	.args = "PATH",
+	.help = "forget all that was in a file before, or in all files of a directory",
+	.min_args = 1,
+	.max_args = 1,
+	.options = { [OPT_FORCE] = { 'f', "force", NULL, "don't ask" } },
+	.run = forget_run,
+};
+
+/* Each file once: a set of node numbers. */
+static void
+add_file(json_t *files, const json_t *side)
+{
+	if (side != NULL && !S_ISDIR(gov_int(side, "mode")))
+		json_object_set_new(files, gov_str(side, "node"), json_true());
+}
+
+/* All that have or had one of these names, as history has them; NULL: that failed. */
+static json_t *
+find_files(const struct gov_place *place)
+{
+	json_t *request = json_pack("{s:s, s:i}", "request", "log", "names", 512);
+	json_t *files = json_object(), *reply, *change, *name, *at = NULL;
+	size_t i, j;
+
+	gov_json_set_path(request, place->rel);
+	do {
+		reply = gov_request(place, json_incref(request));
+		if (reply == NULL) {
+			json_decref(files);
+			files = NULL;
+			break;
+		}
+		json_array_foreach(json_object_get(reply, "changes"), i, change) {
+			json_array_foreach(json_object_get(change, "names"), j, name) {
+				add_file(files, json_object_get(name, "was"));
+				add_file(files, json_object_get(name, "is"));
+			}
+		}
+		at = json_object_get(reply, "at");
+		json_object_set(request, "at", at);
+		json_decref(reply);
+	} while (at != NULL);
+	json_decref(request);
+	return files;
+}
+
+static bool
+is_meant(const struct gov_place *place, size_t n)
+{
+	char line[16] = "";
+
+	fputs("forget what was in ", stderr);
+	path_print(*place->rel != '\0' ? place->rel : "the whole tree", stderr);
+	fprintf(stderr, " before now (%zu file%s)?  Nobody can bring it back. [y/N] ", n,
+	    n == 1 ? "" : "s");
+	return fgets(line, sizeof(line), stdin) != NULL && (*line == 'y' || *line == 'Y');
+}
+
+static int
+forget_each(const struct gov_place *place, json_t *files)
+{
+	const char *node;
+	json_t *one, *reply;
+
+	json_object_foreach(files, node, one) {
+		reply = gov_request(place, json_pack("{s:s, s:s}", "request", "forget", "node",
+		    node));
+		if (reply == NULL)
+			return EXIT_FAILED;
+		json_decref(reply);
+	}
+	fputs("Forgotten. Each host's disk has it until gov checkpoint was run there twice; "
+	    "backups made before now keep it.\n", stderr);
+	return EXIT_OK;
+}
+
+static int
+forget_run(const struct gov_args *args)
+{
+	struct gov_place place;
+	json_t *files;
+	int code = EXIT_FAILED;
+
+	if (!gov_find_in_tree(args, args->argv[0], &place))
+		return code;
+	files = find_files(&place);
+	if (files != NULL && (args->value[OPT_FORCE] != NULL || !isatty(STDIN_FILENO) ||
+	    is_meant(&place, json_object_size(files))))
+		code = forget_each(&place, files);
+	json_decref(files);
+	gov_place_fini(&place);
+	return code;
+}

@@ -1,0 +1,99 @@
+/*
+ * cmd_tag.c: names of revisions.
+ */
+#include "config.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "govhistory/difference.h"
+#include "govhistory/govhistory.h"
+
+static int	tag_run(const struct gov_args *);
+
+enum { OPT_DELETE };
+
+const struct cmd cmd_tag = {
+	.name = "tag",
+	.args = "[NAME [REVISION]]",
+	.help = "name a revision, or say which one has a name; or list the names",
+	.max_args = 2,
+	.options = { [OPT_DELETE] = { 'd', "delete", NULL, "the name goes" } },
+	.run = tag_run,
+};
+
+static void
+print_tag(const struct gov_args *args, json_t *tag)
+{
+	if (args->json) {
+		gov_print_json(json_incref(tag));
+		return;
+	}
+	printf("%-7lld ", gov_int(tag, "rev"));
+	path_print(gov_str(tag, "name"), stdout);
+	putchar('\n');
+}
+
+/* All, or that one; *ret_n: how many there are of these. */
+static int
+list_tags(const struct gov_args *args, const struct gov_place *place, const char *name,
+    unsigned *ret_n)
+{
+	json_t *reply = gov_request(place, json_pack("{s:s}", "request", "tags")), *tag;
+	size_t i;
+
+	*ret_n = 0;
+	if (reply == NULL)
+		return EXIT_FAILED;
+	json_array_foreach(json_object_get(reply, "tags"), i, tag) {
+		if (name != NULL && strcmp(gov_str(tag, "name"), name) != 0)
+			continue;
+		print_tag(args, tag);
+		++*ret_n;
+	}
+	json_decref(reply);
+	return EXIT_OK;
+}
+
+/* rev_text NULL: the name goes. */
+static int
+change_tag(const struct gov_place *place, const char *name, const char *rev_text)
+{
+	json_t *request, *reply;
+	uint64_t rev = 0;
+	int code = rev_text != NULL ? gov_revision(place, rev_text, &rev) : EXIT_OK;
+
+	if (code != EXIT_OK)
+		return code;
+	request = json_pack("{s:s, s:s}", "request", "tag", "name", name);
+	if (rev_text != NULL)
+		json_object_set_new(request, "rev", json_integer((json_int_t)rev));
+	reply = gov_request(place, request);
+	json_decref(reply);
+	return reply != NULL ? EXIT_OK : EXIT_FAILED;
+}
+
+static int
+tag_run(const struct gov_args *args)
+{
+	const char *name = args->argc > 0 ? args->argv[0] : NULL;
+	bool goes = args->value[OPT_DELETE] != NULL;
+	struct gov_place place;
+	int code = EXIT_OK;
+	unsigned n = 0;
+
+	if (goes && args->argc != 1)
+		return gov_usage("gov tag -d NAME");
+	if (!gov_find_in_tree(args, "", &place))
+		return EXIT_FAILED;
+	/* Who types a name to see what it stands for doesn't mean to move it. */
+	if (args->argc < 2 && !goes)
+		code = list_tags(args, &place, name, &n);
+	if (code == EXIT_OK && name != NULL && n == 0)
+		code = change_tag(&place, name, goes ? NULL : args->argc > 1 ? args->argv[1] :
+		    "now");
+	else if (n > 0 && name != NULL)
+		gov_note("it stays there: gov tag '%s' now would move it", name);
+	gov_place_fini(&place);
+	return code;
+}

@@ -1,0 +1,286 @@
+/*
+ * draft.c: a copy of a part of the tree, and its way back.
+ */
+#include "config.h"
+
+#include "govhistory/draft.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/beneath.h"
+#include "base/ioctl.h"
+#include "base/limits.h"
+#include "command/command.h"
+#include "govhistory/govhistory.h"
+
+/* Others may be as fast as we are, but not for ever. */
+enum { MERGES_MAX = 10 };
+
+/* ---- its beginning ---- */
+
+int
+draft_fill(const struct tree_draft *d)
+{
+	const char *const argv[] = {"cp", "-a", "--", d->was, d->top, NULL};
+
+	return d->mode == 0 || gov_run(NULL, argv) == 0 ? EXIT_OK :
+	    gov_fail("%s: can't be copied", d->path);
+}
+
+int
+draft_read(const struct tree_draft *d, uint64_t rev, const char *path, struct stat *ret_st,
+    struct buf *ret)
+{
+	int root = open(d->place.mount, O_RDONLY | O_DIRECTORY | O_CLOEXEC), err;
+	char at[2 * LIMIT_PATH];
+
+	if (root == -1)
+		return -errno;
+	snprintf(at, sizeof(at), ".gov/rev/%" PRIu64 "/%s", rev, path);
+	err = beneath_read(root, at, ret_st, ret);
+	close(root);
+	return err;
+}
+
+static bool
+has_directory(const struct tree_draft *d)
+{
+	const char *slash = strrchr(d->place.rel, '/');
+	char above[LIMIT_PATH] = "";
+	struct stat st = {0};
+	struct buf none = {0};
+
+	if (slash != NULL)
+		snprintf(above, sizeof(above), "%.*s", (int)(slash - d->place.rel), d->place.rel);
+	(void)draft_read(d, d->since, above, &st, &none);
+	return S_ISDIR(st.st_mode);
+}
+
+/*
+ * What is there, and that it is the tree's: where somebody has put a link on the way, since
+ * we looked for the mount, it would be anything of this host.  A revision never changes, so
+ * that is asked once.
+ */
+static int
+look_at_path(struct tree_draft *d)
+{
+	struct stat st = {0};
+	struct buf target;
+	int err, code = EXIT_OK;
+
+	buf_init(&target, LIMIT_FILE_MAX);
+	err = draft_read(d, d->since, d->place.rel, &st, &target);
+	if (err == -ELOOP)
+		code = gov_fail("%s: there is a link on the way to it now", d->path);
+	else if (S_ISLNK(st.st_mode))
+		code = gov_usage("%s: this is a link: name what it leads to, %.*s", d->path,
+		    (int)target.len, (const char *)target.ptr);
+	else if (err == -ENOENT && !has_directory(d))
+		code = gov_fail("%s: the directory that it is to be in isn't there", d->path);
+	else if (err != 0 && err != -ENOENT && st.st_mode == 0)
+		code = gov_fail_errno(d->path, err);
+	d->mode = st.st_mode;
+	buf_fini(&target);
+	return code;
+}
+
+/* Nobody else can look into it, or put anything there. */
+static int
+make_draft_dir(struct tree_draft *d, const char *name)
+{
+	const char *tmp = getenv("TMPDIR");
+
+	if (asprintf(&d->dir, "%s/gov-%.64s.XXXXXX", tmp != NULL ? tmp : "/tmp", name) == -1)
+		d->dir = NULL;
+	else if (mkdtemp(d->dir) == NULL) {
+		gov_fail_errno(d->dir, -errno);
+		free(d->dir);
+		d->dir = NULL;
+	}
+	if (d->dir == NULL || asprintf(&d->top, "%s/%s", d->dir, name) == -1 ||
+	    asprintf(&d->aside, "%s/%s", d->dir, strcmp(name, "aside") == 0 ? "beside" :
+	    "aside") == -1 || asprintf(&d->was, "%s/.gov/rev/%" PRIu64 "/%s", d->place.mount,
+	    d->since, d->place.rel) == -1)
+		return EXIT_FAILED;
+	return mkdir(d->aside, 0700) == 0 ? EXIT_OK : gov_fail_errno(d->aside, -errno);
+}
+
+int
+draft_begin(const struct gov_args *args, const char *path, struct tree_draft *ret)
+{
+	struct tree_draft d = {.path = path};
+	const char *name;
+	int err, code;
+
+	if (!gov_find(args, path, &d.place))
+		return EXIT_FAILED;
+	name = strrchr(d.place.rel, '/');
+	name = name != NULL ? name + 1 : d.place.rel;
+	err = gov_barrier(d.place.mount, &d.since);
+	if (*name == '\0')
+		code = gov_usage("%s: not all of the tree at once: say which part", path);
+	else
+		code = err == 0 ? look_at_path(&d) : gov_fail_barrier(path, err);
+	if (code == EXIT_OK)
+		code = make_draft_dir(&d, name);
+	if (code != EXIT_OK)
+		draft_fini(&d);
+	else
+		*ret = d;
+	return code;
+}
+
+void
+draft_fini(struct tree_draft *d)
+{
+	const char *const argv[] = {"rm", "-rf", "--", d->dir, NULL};
+
+	if (d->dir != NULL)
+		gov_run(NULL, argv);
+	free(d->dir);
+	free(d->top);
+	free(d->aside);
+	free(d->was);
+	gov_place_fini(&d->place);
+}
+
+/* ---- its end ---- */
+
+/* 0, or -errno; *ret says what came of it. */
+static int
+submit_changes(const struct tree_draft *d, struct slice changes, uint64_t since,
+    struct govfs_apply *ret)
+{
+	int fd = open(d->place.mount, O_RDONLY | O_DIRECTORY | O_CLOEXEC), err = 0;
+	struct govfs_piece piece = {0};
+
+	if (fd == -1)
+		return -errno;
+	for (size_t at = 0; err == 0 && at < changes.len; at += piece.len) {
+		size_t left = changes.len - at;
+
+		piece.at = (uint32_t)at;
+		piece.len = (uint32_t)(left < sizeof(piece.bytes) ? left : sizeof(piece.bytes));
+		memcpy(piece.bytes, (const uint8_t *)changes.ptr + at, piece.len);
+		err = ioctl(fd, GOVFS_IOC_PIECE, &piece) == -1 ? -errno : 0;
+	}
+	*ret = (struct govfs_apply){.since = since};
+	if (err == 0 && ioctl(fd, GOVFS_IOC_APPLY, ret) == -1)
+		err = -errno;
+	close(fd);
+	return err;
+}
+
+static bool
+wants_merge(const struct draft_end *end)
+{
+	char line[16];
+
+	if (end->merge || !end->ask || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+		return end->merge;
+	fprintf(stderr, "Merge both? [Y/n] ");
+	return fgets(line, sizeof(line), stdin) != NULL && *line != 'n' && *line != 'N';
+}
+
+static int
+run_check(const struct tree_draft *d, const struct draft_end *end)
+{
+	const char *const argv[] = {"sh", "-c", end->check, NULL};
+	struct stat st;
+	bool is_dir;
+	int status;
+
+	if (end->check == NULL)
+		return EXIT_OK;
+	is_dir = stat(d->top, &st) == 0 && S_ISDIR(st.st_mode);
+	status = gov_run(is_dir ? d->top : d->dir, argv);
+	return status == 0 ? EXIT_OK : gov_fail("%s: nothing was changed: the check has ended "
+	    "with %d", d->path, status);
+}
+
+static int
+print_published(const struct gov_args *args, const struct tree_draft *d,
+    const struct govfs_apply *a)
+{
+	uint64_t shown;
+
+	if (a->err != 0 && *a->why == '\0')
+		return gov_fail_errno(d->path, a->err);
+	if (a->err != 0)
+		return gov_fail("%s: nothing was changed: %s", d->path, a->why);
+	(void)gov_barrier(d->place.mount, &shown);
+	if (args->json)
+		gov_print_json(json_pack("{s:I}", "rev", (json_int_t)a->rev));
+	else if (a->rev != 0)
+		printf("%s: changed in revision %" PRIu64 "\n", d->path, a->rev);
+	return EXIT_OK;
+}
+
+/* Of a link that is new, or gone, diff(1) only complains. */
+static int
+show_draft(const struct tree_draft *d)
+{
+	const char *const argv[] = {"sh", "-c",
+	    "diff -ruN --no-dereference -- \"$1\" \"$2\" 2> /dev/null", "sh", d->was, d->top, NULL};
+	struct apply_item i;
+	struct buf changes;
+	struct reader r;
+
+	buf_init(&changes, LIMIT_FILE_MAX);
+	if (!draft_compare(d, &changes))
+		return EXIT_FAILED;
+	pager_begin();
+	for (reader_init(&r, buf_slice(&changes)); apply_next(&r, &i) > 0;) {
+		if (i.what == APPLY_LINK)
+			printf("%.*s -> %.*s\n", (int)i.path.len, (const char *)i.path.ptr,
+			    (int)i.content.len, (const char *)i.content.ptr);
+	}
+	buf_fini(&changes);
+	return gov_run(NULL, argv) <= 2 ? EXIT_OK : EXIT_FAILED;
+}
+
+int
+draft_publish(const struct gov_args *args, struct tree_draft *d, const struct draft_end *end)
+{
+	struct govfs_apply a = {.err = -ESTALE};
+	uint64_t since = d->since, now;
+	struct buf changes;
+	int err, code = run_check(d, end);
+
+	if (code != EXIT_OK || end->dry_run)
+		return code != EXIT_OK ? code : show_draft(d);
+	buf_init(&changes, LIMIT_FILE_MAX);
+	for (int i = 0; i < MERGES_MAX && code == EXIT_OK && a.err == -ESTALE; i++) {
+		buf_reset(&changes);
+		if (!draft_compare(d, &changes)) {
+			code = EXIT_FAILED;
+		} else if (changes.len == 0) {
+			printf("%s: nothing to change\n", d->path);
+			a.err = 0;
+			break;
+		} else if ((err = submit_changes(d, buf_slice(&changes), since, &a)) != 0) {
+			code = gov_fail_errno(d->path, err);
+		} else if (a.err != -ESTALE) {
+			code = print_published(args, d, &a);
+		} else if (gov_barrier(d->place.mount, &now) != 0) {
+			code = EXIT_FAILED;
+		} else {
+			code = draft_merge(d, buf_slice(&changes), now, false);
+			if (wants_merge(end))
+				code = draft_merge(d, buf_slice(&changes), now, true);
+			since = now;
+			if (code == EXIT_OK)
+				code = run_check(d, end);
+		}
+	}
+	buf_fini(&changes);
+	return code;
+}

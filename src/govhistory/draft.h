@@ -1,0 +1,57 @@
+/*
+ * draft.h: files that are prepared beside the tree, and then take their place in it all
+ * together, in one revision.
+ */
+#ifndef GOVHISTORY_DRAFT_H
+#define GOVHISTORY_DRAFT_H
+
+#include <sys/stat.h>
+
+#include "base/buf.h"
+#include "govcommon/govcommon.h"
+
+struct tree_draft {
+	struct gov_place place;
+	const char *path; /* as it was given */
+	uint64_t since;	  /* the revision that it began with */
+	char *dir;	  /* a place of its own, or NULL */
+	char *top;	  /* what the path is, in there */
+	char *aside;	  /* a directory beside that, for what is on its way */
+	char *was;	  /* the same in the tree, as it was then: there no link leads to it */
+	mode_t mode;	  /* of that; 0: it is to be made */
+};
+
+struct draft_end {
+	const char *check; /* a command that must succeed there; NULL: none */
+	bool merge;	   /* with what others have changed meanwhile */
+	bool ask;	   /* whether that is to be done */
+	bool dry_run;	   /* show what would change */
+};
+
+/* An exit code, as are the next ones; it prints what is wrong. */
+int draft_begin(const struct gov_args *, const char *path, struct tree_draft *ret);
+int draft_fill(const struct tree_draft *); /* with what is there */
+int draft_publish(const struct gov_args *, struct tree_draft *, const struct draft_end *);
+void draft_fini(struct tree_draft *); /* and what is in it, unless `dir` was taken */
+
+/* What had that path of the tree after a revision; as beneath_read(). */
+int draft_read(const struct tree_draft *, uint64_t rev, const char *path, struct stat *ret_st,
+    struct buf *ret);
+
+/* draft_changes.c: all differences, as apply_add() has them.  False: says what is wrong. */
+bool draft_compare(const struct tree_draft *, struct buf *ret);
+/* draft_merge.c: what was changed since in the same files is brought into the draft.  An
+ * exit code; EXIT_CONFLICT: somebody has to look at it. */
+int draft_merge(struct tree_draft *, struct slice changes, uint64_t now, bool try);
+
+/* bring.c: what somebody has prepared elsewhere comes into a draft that is begun and not filled
+ * yet: a directory, a tar file or a patch, "-" being standard input.  An exit code; it prints
+ * what is wrong. */
+int bring(struct tree_draft *, const char *source);
+/* More than one revision may change; says so.  An exit code. */
+int bring_too_many(const char *what);
+/* patch_whole.c: does a patch have all that it speaks of?  patch(1) takes it without what is
+ * left out, and says nothing.  An exit code; it prints what is wrong. */
+int patch_whole(const char *file, const char *name);
+
+#endif

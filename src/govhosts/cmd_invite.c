@@ -1,0 +1,130 @@
+/*
+ * cmd_invite.c: a line of text by which other hosts join this cluster.
+ */
+#include "config.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "govhosts/govhosts.h"
+
+static int	invite_run(const struct gov_args *);
+
+enum { KEYS_MS = 3000, NAP_MS = 50 };
+enum { OPT_USES, OPT_EXPIRES, OPT_ADDRESS, OPT_ROLE, OPT_ALLOW };
+
+const struct cmd cmd_invite = {
+	.name = "invite",
+	.args = "",
+	.help = "print a code by which another host joins this cluster",
+	.max_args = 0,
+	.options = {
+		[OPT_USES] = { 0, "uses", "N", "it is good for N hosts, not one" },
+		[OPT_EXPIRES] = { 0, "expires", "TIME",
+		    "it ends after that, 30m or 2d, not an hour" },
+		[OPT_ADDRESS] = { 0, "address", "ADDR:PORT",
+		    "where it finds this host, if elsewhere" },
+		[OPT_ROLE] = { 0, "role", "voter|observer",
+		    "whether it may ever vote; default: voter" },
+		[OPT_ALLOW] = { 0, "allow", "PATH,...",
+		    "it may change these places, and no others" },
+	},
+	.run = invite_run,
+};
+
+/* Seconds; 0: that is no time. */
+static long long
+seconds(const char *text)
+{
+	static const struct { const char *unit; int s; } units[] = {
+		{ "", 1 }, { "s", 1 }, { "m", 60 }, { "min", 60 }, { "h", 3600 },
+		{ "d", 86400 },
+	};
+	char *end;
+	long n = strtol(text, &end, 10);
+
+	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
+		if (strcmp(end, units[i].unit) == 0 && n > 0 && n <= 365 * 86400L)
+			return (long long)n * units[i].s;
+	return 0;
+}
+
+static json_t *
+places_list(const char *text)
+{
+	json_t *list = json_array();
+
+	for (; *text != '\0'; text += strspn(text, ",")) {
+		json_array_append_new(list, json_stringn(text, strcspn(text, ",")));
+		text += strcspn(text, ",");
+	}
+	return list;
+}
+
+/* A moment after the first start of a host nobody can be invited yet. */
+static void
+wait_for_keys(const struct gov_place *place)
+{
+	bool sealed = false;
+
+	for (int ms = 0; ms < KEYS_MS && !sealed; ms += NAP_MS) {
+		json_t *st = NULL;
+		int fd = gov_open(place, json_pack("{s:s}", "request", "status"), &st);
+
+		sealed = fd < 0 || json_is_true(json_object_get(st, "sealed"));
+		json_decref(st);
+		if (fd >= 0)
+			close(fd);
+		if (!sealed)
+			(void)poll(NULL, 0, NAP_MS);
+	}
+}
+
+static int
+invite_run(const struct gov_args *args)
+{
+	const char *uses = args->value[OPT_USES], *address = args->value[OPT_ADDRESS];
+	const char *expires = args->value[OPT_EXPIRES];
+	struct gov_place place;
+	json_t *request, *reply;
+	const char *role = args->value[OPT_ROLE];
+	uint64_t n = 1;
+
+	if (uses != NULL && (!gov_parse_rev(uses, &n) || n == 0 || n > 1000))
+		return gov_usage("--uses %s: not a number from 1 to 1000", uses);
+	if (expires != NULL && seconds(expires) == 0)
+		return gov_usage("--expires %s: not a time as 30m, 2h or 7d", expires);
+	if (role != NULL && strcmp(role, "voter") != 0 && strcmp(role, "observer") != 0)
+		return gov_usage("--role %s: voter or observer", role);
+	request = json_pack("{s:s, s:I, s:I}", "request", "invite", "uses",
+	    (json_int_t)n, "expires_s", (json_int_t)(expires == NULL ? 3600 :
+	    seconds(expires)));
+	if (role != NULL && strcmp(role, "observer") == 0)
+		json_object_set_new(request, "observes", json_true());
+	if (args->value[OPT_ALLOW] != NULL)
+		json_object_set_new(request, "allow", places_list(args->value[OPT_ALLOW]));
+	if (address != NULL)
+		json_object_set_new(request, "address", json_string(address));
+	if (!gov_find(args, NULL, &place)) {
+		json_decref(request);
+		return EXIT_FAILED;
+	}
+	wait_for_keys(&place);
+	reply = gov_request(&place, request);
+	gov_place_fini(&place);
+	if (reply == NULL)
+		return EXIT_FAILED;
+	if (address == NULL && strncmp(gov_str(reply, "code"), "127.", 4) == 0)
+		fprintf(stderr, "gov: this host listens for others on this machine alone; "
+		    "`listen' in govfs.conf(5) says where\n");
+	if (args->json)
+		gov_print_json(reply);
+	else {
+		puts(gov_str(reply, "code"));
+		json_decref(reply);
+	}
+	return EXIT_OK;
+}

@@ -1,0 +1,57 @@
+/*
+ * cmd_leave.c: this host is no host of its cluster any more.
+ */
+#include "config.h"
+
+#include "govhosts/govhosts.h"
+
+#include <stdio.h>
+
+static int	leave_run(const struct gov_args *);
+
+const struct cmd cmd_leave = {
+	.name = "leave",
+	.args = "",
+	.help = "take this host out of its cluster",
+	.max_args = 0,
+	.run = leave_run,
+};
+
+/* The others don't talk to it any more, which is how it knows. */
+static bool
+says_removed(const json_t *st, const char *host)
+{
+	return json_is_true(json_object_get(st, "removed"));
+}
+
+static int
+leave_run(const struct gov_args *args)
+{
+	const char *state = args->state != NULL ? args->state : GOV_STATE_DEFAULT;
+	struct gov_place place;
+	json_t *st, *reply;
+	char host[64];
+	int code = EXIT_FAILED;
+
+	if (!gov_find(args, NULL, &place))
+		return EXIT_FAILED;
+	st = gov_request(&place, json_pack("{s:s}", "request", "status"));
+	if (st != NULL) {
+		snprintf(host, sizeof(host), "%s", gov_str(st, "name"));
+		json_decref(st);
+		reply = gov_request(&place, json_pack("{s:s, s:s}", "request", "remove",
+		    "host", host));
+		code = reply == NULL ? EXIT_FAILED : host_wait(&place, 30, says_removed, host,
+		    "is to leave, and is still needed: let it run until gov members, on another "
+		    "host, doesn't show it any more");
+		json_decref(reply);
+	}
+	gov_place_fini(&place);
+	if (code != EXIT_OK)
+		return code;
+	if (gov_stop_host(state))
+		printf("%s has left, and govfsd is stopped; %s may be removed\n", host, state);
+	else
+		printf("%s has left; stop govfsd, then %s may be removed\n", host, state);
+	return EXIT_OK;
+}

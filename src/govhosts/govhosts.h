@@ -1,0 +1,32 @@
+/*
+ * govhosts.h: gov's commands about the hosts of a cluster: they begin one, come, change
+ * their part and go.
+ */
+#ifndef GOVHOSTS_GOVHOSTS_H
+#define GOVHOSTS_GOVHOSTS_H
+
+#include <sys/types.h>
+
+#include <limits.h>
+
+#include "govcommon/govcommon.h"
+
+extern const struct cmd cmd_invite, cmd_join, cmd_leave, cmd_member,
+    cmd_members, cmd_recover, cmd_transfer;
+
+/* aside.c: the govfsd that has that control socket; <= 0: none, which was said. */
+pid_t host_pid(const char *control);
+/* By systemd, if it has started that. */
+int host_end(const char *state, pid_t);
+/* Where it is then. */
+int host_put_aside(const char *state, char ret[PATH_MAX]);
+
+/* Until gov status there is as is_so() has it, `seconds` at most; then it says `late` of that
+ * host.  EXIT_*. */
+int host_wait(const struct gov_place *, int seconds,
+    bool (*is_so)(const json_t *status, const char *host), const char *host, const char *late);
+
+/* log.c: gov log members. */
+int members_log(const struct gov_args *);
+
+#endif

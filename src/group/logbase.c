@@ -1,0 +1,264 @@
+/*
+ * stem.c: where the log begins, and what has to be known of what was before.
+ *
+ * Entries that are in checkpoints go, from the disk and from the core's memory.
+ * Their end, its term and the list of members then stay beside the log, as what
+ * libraft calls a snapshot.  It is never sent: a member that lacks entries which
+ * nobody has any more hears so from the leader (FRAME_BEHIND), and who stands
+ * above gets it a checkpoint.
+ */
+#include "config.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "group/internal.h"
+
+/* Entries between two snapshots of the core's own accord. */
+#define NEVER (1u << 30)
+#define TELL_MS 1000
+#define ANSWER_MS 200
+
+static int begin(struct group *, struct logbase *, struct wal_recovery *);
+
+/* ---- the log gets shorter ---- */
+
+void
+group_release(struct group *g, uint64_t index, uint64_t term)
+{
+	if (!g->started || g->closing || index <= g->logbase_index)
+		return;
+	g->release = index;
+	g->release_term = term; /* the memory may have forgotten that one */
+	raft_set_snapshot_threshold(&g->step.raft, 1); /* with the next entry */
+}
+
+void
+group_forget(struct group *g, uint64_t index)
+{
+	if (!g->started || g->closing)
+		return;
+	g->forget = index;
+	raft_set_snapshot_threshold(&g->step.raft, 1);
+}
+
+/* What a leader's memory may lose: the others that are here have it. */
+static uint64_t
+may_go(struct group *g)
+{
+	const struct raft *r = &g->step.raft;
+	uint64_t index = g->forget;
+
+	for (unsigned i = 0; r->state == RAFT_LEADER && i < g->n_members; i++) {
+		struct member *m = &g->members[i];
+		uint64_t has = compat_progress_match(r, m->conf.id);
+
+		if (!m->self && member_is_alive(g, m) && has < index)
+			index = has;
+	}
+	return index > g->release ? index : g->release;
+}
+
+uint64_t
+group_first(const struct group *g)
+{
+	return g->wal == NULL ? 0 : wal_first_index(g->wal);
+}
+
+/* The core asks what its memory of the log may begin with. */
+int
+logbase_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *n)
+{
+	struct group *g = fsm->data;
+	struct raft *r = &g->step.raft;
+	uint64_t last = may_go(g);
+
+	raft_set_snapshot_threshold(r, NEVER); /* until we ask again */
+	if (last > r->last_applied || (g->release == 0 &&
+	    last <= g->step.guard.first_index))
+		return RAFT_BUSY;
+	*bufs = raft_malloc(sizeof(**bufs));
+	if (*bufs == NULL)
+		return RAFT_NOMEM;
+	(*bufs)->len = sizeof(uint64_t); /* nobody reads it */
+	(*bufs)->base = raft_calloc(1, (*bufs)->len);
+	if ((*bufs)->base == NULL) {
+		raft_free(*bufs);
+		return RAFT_NOMEM;
+	}
+	*n = 1;
+	/* The last one that goes stays, so that its term is known. */
+	raft_set_snapshot_trailing(r, (unsigned)(r->last_applied - last) + 1);
+	return 0;
+}
+
+int
+logbase_cut(struct group *g, const struct raft_snapshot *s)
+{
+	const struct logbase logbase = {.index = g->release,
+	    .term = g->release_term,
+	    .conf_index = s->configuration_index};
+	struct buf b;
+	int err;
+
+	resume_note(g, s);
+	if (g->release == 0)
+		return 0; /* the memory alone */
+	buf_init(&b, WAL_LOGBASE_BYTES);
+	err = logbase_encode(&logbase, &s->configuration, &b);
+	if (err == 0)
+		err = wal_release(g->wal, logbase.index, buf_slice(&b));
+	buf_fini(&b);
+	if (err != 0) {
+		log_error("group: the log can't be cut: %s", strerror(-err));
+		return RAFT_IOERR;
+	}
+	g->logbase_index = logbase.index;
+	g->release = 0;
+	return 0;
+}
+
+/* ---- a start ---- */
+
+int
+logbase_open(struct group *g, struct wal_recovery *found)
+{
+	struct logbase s = {0};
+	int err = 0;
+
+	g->logbase_index = 0;
+	g->io.log.first = found->first_index;
+	if (wal_logbase(g->wal).len == 0)
+		return found->first_index > 1 ? -EUCLEAN : 0;
+	err = logbase_decode(wal_logbase(g->wal), &s);
+	if (err == 0 && s.begins)
+		err = begin(g, &s, found);
+	if (err != 0)
+		return err;
+	if (found->first_index > s.index + 1 || found->last_index < s.index)
+		return -EUCLEAN;
+	g->logbase_index = s.index;
+	g->io.log.snapshot = logbase_snapshot_new(&s);
+	return g->io.log.snapshot == NULL ? -ENOMEM : 0;
+}
+
+/* The log is empty before it is said to have begun: a second try does no harm. */
+static int
+begin(struct group *g, struct logbase *s, struct wal_recovery *found)
+{
+	uint8_t bytes[WAL_LOGBASE_BYTES];
+	size_t len = wal_logbase(g->wal).len;
+	int err = wal_begin_at(g->wal, s->index + 1);
+
+	if (err != 0)
+		return err;
+	found->first_index = g->io.log.first = s->index + 1;
+	found->last_index = found->commit_index = s->index;
+	memcpy(bytes, wal_logbase(g->wal).ptr, len);
+	logbase_has_begun(bytes);
+	err = wal_keep_logbase(g->wal, slice_of(bytes, len));
+	return err != 0 ? err : logbase_decode(wal_logbase(g->wal), s);
+}
+
+/* What entries up to there became is in the store. */
+int
+logbase_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
+{
+	raft_free(buf->base);
+	return 0;
+}
+
+/* ---- who is behind it ---- */
+
+void
+logbase_tick(struct group *g)
+{
+	struct buf *b = &g->io.frame;
+	uint64_t now = clock_now_ns();
+
+	if (!g->started || g->step.raft.state != RAFT_LEADER)
+		return;
+	for (unsigned i = 0; i < g->n_members; i++) {
+		struct member *m = &g->members[i];
+
+		if (m->self || !m->up || now - m->behind_ns < TELL_MS * NS_PER_MS ||
+		    !compat_progress_lacks(&g->step.raft, m->conf.id))
+			continue;
+		/* Maybe it has them after all: where its log ends tells. */
+		m->asked_log = !m->asked_log;
+		if (m->asked_log) {
+			blank_ask(g, m);
+			m->behind_ns = now - (TELL_MS - ANSWER_MS) * NS_PER_MS;
+			continue;
+		}
+		m->behind_ns = now;
+		frame_begin(g, b);
+		buf_u64(b, g->step.guard.first_index);
+		(void)frame_send(g, m, FRAME_BEHIND, b);
+	}
+}
+
+void
+logbase_frame(struct group *g, struct member *m, struct reader *r)
+{
+	uint64_t first = reader_u64(r);
+
+	/* That may have been on its way when our log was begun. */
+	if (reader_done(r) && m->leads != 0 && !g->begins &&
+	    clock_now_ns() - g->begun_ns > TELL_MS * NS_PER_MS &&
+	    (!g->started || m->leads >= g->step.raft.current_term))
+		g->ops->behind(g->ops_ctx, m->conf.id, first);
+}
+
+void
+group_configuration(struct group *g, struct buf *out)
+{
+	struct raft *r = &g->step.raft;
+	bool settled = r->configuration_uncommitted_index == 0;
+	const struct raft_configuration *c = settled ? &r->configuration :
+	    &g->step.guard.committed_conf;
+	struct raft_buffer conf;
+
+	if (!g->started || c->n == 0 || raft_configuration_encode(c, &conf) != 0)
+		return;
+	buf_reset(out);
+	buf_u64(out, settled ? *compat_conf_index(r) :
+	    g->step.guard.committed_conf_index);
+	buf_raw(out, conf.base, conf.len);
+	raft_free(conf.base);
+}
+
+int
+logbase_begin(struct group *g, uint64_t index, uint64_t term, struct slice members)
+{
+	struct logbase s = {.begins = true, .index = index, .term = term,
+	    .conf_index = 1};
+	struct raft_configuration c;
+	struct raft_buffer bytes;
+	struct reader r;
+	struct buf b;
+	int err;
+
+	if (members.len == 0 && (g->grows || g->conf.known) && g->n_members > 1) {
+		return -EUCLEAN; /* it doesn't say who votes */
+	} else if (members.len == 0) {
+		err = io_configuration(g, &c);
+	} else {
+		reader_init(&r, members);
+		s.conf_index = reader_u64(&r);
+		members = reader_rest(&r);
+		bytes.base = (void *)(uintptr_t)members.ptr;
+		bytes.len = members.len;
+		err = guard_member_decode(&bytes, &c) != 0 ? -EUCLEAN : 0;
+	}
+	buf_init(&b, WAL_LOGBASE_BYTES);
+	if (err == 0)
+		err = logbase_encode(&s, &c, &b);
+	if (err == 0)
+		err = wal_keep_logbase(g->wal, buf_slice(&b));
+	buf_fini(&b);
+	raft_configuration_close(&c);
+	return err;
+}

@@ -1,0 +1,182 @@
+/*
+ * node.c: nodes that the kernel knows, and what it was told of them.
+ */
+#include "config.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "kview/kview_internal.h"
+#include "tree/tree.h"
+
+struct kview *
+kview_new(const struct kview_conf *conf)
+{
+	struct kview *kv = calloc(1, sizeof *kv);
+
+	assert(kv != NULL);
+	kv->conf = *conf;
+	return kv;
+}
+
+struct knode *
+node_find(const struct kview *kv, uint64_t ino)
+{
+	struct knode *node;
+
+	HASH_FIND(hh, kv->nodes, &ino, sizeof ino, node);
+	return node;
+}
+
+struct knode *
+node_get(struct kview *kv, uint64_t ino)
+{
+	struct knode *node = node_find(kv, ino);
+
+	if (node != NULL)
+		return node;
+	node = calloc(1, sizeof *node);
+	assert(node != NULL && ino != 0);
+	node->ino = ino;
+	HASH_ADD(hh, kv->nodes, ino, sizeof node->ino, node);
+	return node;
+}
+
+void
+node_release(struct kview *kv, struct knode *node)
+{
+	if (node->n_lookup > 0 || node->n_pending > 0 || node->n_users > 0 ||
+	    node->names != NULL || node->children != NULL || node->to_be_made)
+		return;
+	assert(node->lags == 0 && node->n_drafts == 0);
+	HASH_DEL(kv->nodes, node);
+	kv->conf.forgotten(kv->conf.arg, node);
+	free(node);
+}
+
+const struct knode *
+kview_find(struct kview *kv, uint64_t ino)
+{
+	return node_find(kv, ino);
+}
+
+const struct knode *
+kview_use(struct kview *kv, uint64_t ino)
+{
+	struct knode *node = node_get(kv, ino);
+
+	node->n_users++;
+	return node;
+}
+
+void
+kview_unuse(struct kview *kv, uint64_t ino)
+{
+	struct knode *node = node_find(kv, ino);
+
+	assert(node != NULL && node->n_users > 0);
+	node->n_users--;
+	node_release(kv, node);
+}
+
+void
+kview_attach(struct kview *kv, uint64_t ino, struct file *file)
+{
+	node_find(kv, ino)->file = file;
+}
+
+/* ---- references and paths ---- */
+
+void
+kview_remember(struct kview *kv, uint64_t ino)
+{
+	node_get(kv, ino)->n_lookup++;
+}
+
+void
+kview_forget(struct kview *kv, uint64_t ino, uint64_t n)
+{
+	struct knode *node = node_find(kv, ino);
+
+	if (node == NULL)
+		return;
+	node->n_lookup -= n < node->n_lookup ? n : node->n_lookup;
+	if (node->n_lookup == 0)
+		node->reached = false;
+	node_release(kv, node);
+}
+
+void
+kview_reach(struct kview *kv, uint64_t ino)
+{
+	struct knode *node = node_find(kv, ino);
+
+	if (node != NULL)
+		node->reached = true;
+}
+
+bool
+kview_reached(struct kview *kv, uint64_t ino)
+{
+	struct knode *node = ino == 0 ? NULL : node_find(kv, ino);
+
+	return ino == TREE_ROOT ||
+	    (node != NULL && node->n_lookup > 0 && node->reached);
+}
+
+bool
+kview_known(struct kview *kv, uint64_t ino)
+{
+	struct knode *node = ino == 0 ? NULL : node_find(kv, ino);
+
+	/* The kernel never looks up the root, and never forgets it. */
+	return ino == TREE_ROOT || (node != NULL && node->n_lookup > 0);
+}
+
+/* ---- attributes that the kernel keeps ---- */
+
+void
+kview_told(struct kview *kv, uint64_t ino)
+{
+	struct knode *node = node_find(kv, ino);
+
+	if (node != NULL)
+		node->told = true;
+}
+
+void
+kview_invalidate(struct kview *kv, uint64_t ino)
+{
+	struct knode *node = node_find(kv, ino);
+
+	if (node != NULL)
+		node->told = false;
+	kv->conf.invalidate(kv->conf.arg, ino);
+}
+
+void
+kview_wait(struct kview *kv, uint64_t ino, uint64_t rev)
+{
+	node_find(kv, ino)->wait_rev = rev;
+}
+
+void
+kview_draft_begins(struct kview *kv, uint64_t ino)
+{
+	node_get(kv, ino)->n_drafts++;
+}
+
+void
+kview_draft_ends(struct kview *kv, uint64_t ino)
+{
+	struct knode *node = node_find(kv, ino);
+
+	assert(node != NULL && node->n_drafts > 0);
+	node->n_drafts--;
+}
+
+void
+kview_paged(struct kview *kv, uint64_t ino)
+{
+	node_find(kv, ino)->paged = true;
+}

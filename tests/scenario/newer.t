@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# A host that comes to observe needs a newer checkpoint than the one that is being made,
+# which takes long: nobody else waits for that.
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+cluster_up 1
+A=$(host 1)
+echo 1 > "$A/config/f"
+fault 1 checkpoint_delay_ms 8000
+gov checkpoint --state "$(state 1)" > /dev/null &
+making=$!
+made() { find "$(state 1)/checkpoints" -type f -size +0 | grep -q .; }
+ok "one is being made" wait_for 5 made
+echo 2 > "$A/config/f" # it lacks that
+cluster add observer > "$tmp/number" &
+adding=$!
+ok "it is there" wait "$making"
+fault 1 checkpoint_delay_ms 0
+ok "others write on" timeout 20 sh -c 'echo 3 > "$0"' "$A/config/f"
+ok "and who came has the newer one" wait "$adding"
+is "$(cat "$(host "$(cat "$tmp/number")")/config/f")" 3 "with all that was written"
+done_testing
