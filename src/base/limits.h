@@ -208,14 +208,17 @@
 /* Bytes of what all followers have submitted and asked, and nobody has answered: what is
  * more is lost, and comes again.  Some of the longest commands. */
 #define LIMIT_FEED_ASKED (UINT64_C(64) << 20)
+/* Entries are kept for the last observer for so long after it was told to vote: by then it
+ * does, or has come back. */
+#define LIMIT_BACKLOG_S 60
 /* Another govfsd was to begin with another part, and couldn't: again after so long. */
 #define LIMIT_TURN_AGAIN_S 10
 /* The others hear so often by which keys this host knows the members: 40 bytes for each,
  * and who was away waits no longer for a leader that has got another key. */
 #define LIMIT_KEYS_TOLD_S 2
 /* A majority has refused this host for that long: who has just joined is known to all
- * much sooner. */
-#define LIMIT_STRANGE_S 5
+ * much sooner.  Less than write_timeout_ms, for its programs wait meanwhile. */
+#define LIMIT_STRANGE_S 2
 /* After a change of its part a host may still speak through the one that it followed: so
  * long, on a machine that is overloaded. */
 #define LIMIT_TURNS_S 60

@@ -18,6 +18,9 @@
  *
  * While another daemon is to take over, all that comes waits here for that one, but for
  * poll(2): who asks with epoll(7) has a lock meanwhile that errands of ours may need.
+ * Changes go on waiting until that one has found a leader: from here they can be handed
+ * on to a third, from the engine they can't, and the second may be of a part that the
+ * host has lost meanwhile, so that nobody listens to it.
  */
 #include "config.h"
 
@@ -186,6 +189,13 @@ keep_for_next(struct mount *m, const struct fuse_in_header *in)
 	return true;
 }
 
+static bool
+awaits_leader(const struct mount *m, const struct fuse_in_header *in)
+{
+	return m->awaits_leader && !m->rq->stopping && needs_session(in) &&
+	    !kview_is_outside(in->nodeid);
+}
+
 bool
 early_keep(struct mount *m)
 {
@@ -201,6 +211,11 @@ early_keep(struct mount *m)
 		return keep_for_next(m, in);
 	if (kview_is_outside(in->nodeid))
 		return false;
+	if (unknown && awaits_leader(m, in) &&
+	    m->early_bytes + m->fbuf.size <= LIMIT_EARLY_BYTES) {
+		early_add(m, in, false);
+		return true;
+	}
 	if (unknown ? !is_unknown(m, in) : (!asks(m, in) && !needs_session(in)) ||
 		!requests_expect_session(m->rq))
 		return false;
@@ -253,7 +268,7 @@ process_early(struct mount *m, struct early *e)
 	free(e);
 }
 
-/* The first that waits for a session; or, if there is a tid, for who that is. */
+/* The first that waits for a session alone; or, if there is a tid, for who that is. */
 static struct early *
 first_early(const struct mount *m, pid_t tid)
 {
@@ -261,7 +276,7 @@ first_early(const struct mount *m, pid_t tid)
 
 	DL_FOREACH (m->early, e)
 		if (e->unknown == (tid != 0) &&
-		    (tid == 0 || (pid_t)e->in.pid == tid))
+		    (tid == 0 ? !awaits_leader(m, &e->in) : (pid_t)e->in.pid == tid))
 			return e;
 	return NULL;
 }

@@ -244,6 +244,10 @@ handover_begin(struct mount *m, struct carry *c)
 void
 handover_end(struct mount *m, struct carry *c)
 {
+	struct engine_status status;
+
+	engine_status(m->conf.engine, &status);
+	m->awaits_leader = status.health == ENGINE_SUSPENDED;
 	mount_carry(m, c);
 	kview_carried(m->kview);
 	files_carried(m->files);

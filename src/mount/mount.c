@@ -316,6 +316,10 @@ on_status(struct engine_subscriber *sub, const struct engine_status *status)
 {
 	struct mount *m = container_of(sub, struct mount, subscriber);
 
+	if (m->awaits_leader && status->health != ENGINE_SUSPENDED) {
+		m->awaits_leader = false;
+		early_resume(m);
+	}
 	govdir_look(m->gov);
 	replay_pump(m->replay);
 }

@@ -31,6 +31,7 @@ struct mount {
 	/* The next daemon gets what comes (handover.c); and all of it, since nothing
 	 * waits for the engine any more. */
 	bool rests, rested_all;
+	bool awaits_leader; /* it has taken over, and its engine has found none yet */
 	int fuse_fd;	 /* /dev/fuse */
 	uint64_t init_unique; /* INIT's, until it is answered; features.c */
 	uint32_t features, features2; /* of fuse_init_out.flags and flags2 */

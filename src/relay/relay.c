@@ -117,13 +117,16 @@ relay_close(struct relay *r)
 
 /* ---- what is passed on ---- */
 
-/* Where nobody observes nothing is kept for them. */
+/* Where nobody observes nothing is kept for them; but who is to vote may be told
+ * otherwise before he has heard of a leader, and then goes on where he was. */
 static void
 look_who_observes(struct relay *r)
 {
 	struct store_txn *txn = store_begin(engine_store(r->engine), STORE_READ);
 	struct tree_member m;
 
+	if (r->wanted)
+		r->wanted_ns = clock_now_ns();
 	r->wanted = r->n_followers > 0;
 	for (uint64_t id = 0; !r->wanted && tree_member_next(txn, id, &id, &m);)
 		r->wanted = m.observes && id != engine_self(r->engine);
@@ -198,7 +201,8 @@ on_entry(void *ctx, uint64_t index, uint64_t term, struct slice entry)
 
 	if (index <= r->backlog.last)
 		return;
-	if (!r->wanted)
+	if (!r->wanted && (r->wanted_ns == 0 ||
+	    clock_now_ns() - r->wanted_ns > LIMIT_BACKLOG_S * NS_PER_S))
 		backlog_forget(&r->backlog, index);
 	else if (backlog_add(&r->backlog, index, term, entry))
 		bound_backlog(r);

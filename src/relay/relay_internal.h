@@ -47,6 +47,7 @@ struct relay {
 	uint32_t gone_level;  /* the lowest of those who went lately, or may come yet */
 	uint64_t gone_ns;
 	bool wanted;	      /* the tree has hosts that observe */
+	uint64_t wanted_ns;   /* when it was last known to have any */
 	bool changed;	      /* they are to be told at once */
 	uint64_t told_ns, status_ns;
 	struct buf frame;
