@@ -76,7 +76,7 @@ static const struct group_ops group_ops = {
     .connected = on_connected,
     .leader = on_leader,
     .lost = on_lost,
-    .behind = backend_behind,
+    .behind = host_on_behind,
     .status = on_status,
     .wake = on_wake,
     .invited = on_invited,
@@ -408,6 +408,9 @@ on_frame(void *ctx, uint64_t member, enum group_frame type, struct reader *r)
 		break;
 	case FRAME_DIGEST:
 		host_check_tree(h, digests_frame(&h->digests, member, r));
+		break;
+	case FRAME_BEGIN:
+		host_begin_log(h, member, r);
 		break;
 	case FRAME_FETCH:
 		host_give(h, member, r);

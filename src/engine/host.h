@@ -33,6 +33,8 @@ struct host {
 	struct give give;
 	struct window window;
 	struct digests digests;
+	struct engine_checkpoint own; /* behind which its log is to begin, ... */
+	bool begins;		      /* ... while that is made */
 	uint64_t replayed;    /* revision, as reported */
 	bool is_shared;	      /* others use the loop, too: see on_alone() */
 	uint64_t ticked_index; /* applied at the last tick */
@@ -50,6 +52,8 @@ void host_on_digest(void *, uint64_t index, const uint8_t *);
 void host_on_failed(void *, int err); /* replica_ops.failed */
 uint64_t host_on_kept(void *);	    /* group_ops.kept */
 void host_check_tree(struct host *, bool wrong); /* as the others say */
+void host_on_behind(void *, uint64_t member, uint64_t first); /* group_ops.behind */
+void host_begin_log(struct host *, uint64_t member, struct reader *); /* FRAME_BEGIN */
 void host_give(struct host *, uint64_t member, struct reader *); /* FRAME_FETCH */
 
 #endif

@@ -8,6 +8,7 @@
 
 #include <errno.h>
 
+#include "base/container.h"
 #include "base/log.h"
 #include "engine/host.h"
 
@@ -126,6 +127,59 @@ go_on_alone(struct host *h)
 	if (err != 0)
 		log_error("engine: the log can't begin anew: %s", strerror(-err));
 }
+
+/* ---- it has observed so far ---- */
+
+static void
+on_own_made(struct engine_checkpoint *req, int err)
+{
+	struct host *h = container_of(req, struct host, own);
+	struct checkpointer *c = &h->base.checkpointer;
+	uint64_t term = err != 0 ? 0 : checkpoint_term(c, req->index);
+
+	h->begins = false;
+	if (term == 0 || h->base.stopping || req->index != replica_index(h->base.replica))
+		return; /* it is told again */
+	err = group_begin_at(h->group, req->index, term, buf_slice(&c->members));
+	if (err != 0)
+		log_warn("engine: the log can't begin anew: %s", strerror(-err));
+}
+
+/*
+ * Its tree is whole, and the leader has all entries behind it.  With another's checkpoint
+ * it would never hear of those in between, and lose its session for that.
+ *
+ * The members may be of a later entry: by either list this host has no vote.
+ */
+void
+host_begin_log(struct host *h, uint64_t member, struct reader *r)
+{
+	struct checkpointer *c = &h->base.checkpointer;
+	uint64_t has = replica_index(h->base.replica), first = reader_u64(r);
+	uint64_t since = reader_u64(r);
+	struct slice members = reader_rest(r);
+
+	if (!reader_done(r) || !group_led_by(h->group, member) || !group_conf(h->group)->joins ||
+	    has < first || h->base.differs || h->base.stopping || c->running || c->failed ||
+	    catchup_percent(&h->base.catchup) >= 0 || jump_running(&h->base.jump))
+		return;
+	buf_reset(&c->members);
+	buf_u64(&c->members, since < has ? since : has);
+	buf_raw(&c->members, members.ptr, members.len);
+	h->own = (struct engine_checkpoint){.done = on_own_made};
+	h->begins = buf_error(&c->members) == 0 && checkpoint_ask(c, &h->own) == 0;
+}
+
+void
+host_on_behind(void *ctx, uint64_t member, uint64_t first)
+{
+	struct host *h = ctx;
+
+	if (!h->begins)
+		backend_behind(h, member, first);
+}
+
+/* ---- another's checkpoint ---- */
 
 static int
 on_ask(void *ctx, uint64_t member, const struct catchup_ask *piece)

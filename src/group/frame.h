@@ -43,6 +43,8 @@ enum group_frame {
 	FRAME_CLOCK,	   /* clocks: what the sender's wall clock shows */
 	FRAME_KEYS,	   /* engine: of which time, n, {member, key}: as the sender
 			    * has them */
+	FRAME_BEGIN,	   /* engine, from a leader to who has no vote: FRAME_BEHIND's
+			    * entry, and the members; before that frame */
 };
 
 #endif

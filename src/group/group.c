@@ -501,6 +501,7 @@ begin_again(struct group *g)
 
 	g->begins = g->held = false;
 	g->begun_ns = clock_now_ns();
+	g->release = g->forget = 0; /* of the log that was */
 	if (g->step.guard.raft != NULL)
 		step_fini(&g->step);
 	memset(&g->step, 0, sizeof(g->step));

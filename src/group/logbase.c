@@ -1,11 +1,12 @@
 /*
- * stem.c: where the log begins, and what has to be known of what was before.
+ * logbase.c: where the log begins, and what has to be known of what was before.
  *
  * Entries that are in checkpoints go, from the disk and from the core's memory.
  * Their end, its term and the list of members then stay beside the log, as what
  * libraft calls a snapshot.  It is never sent: a member that lacks entries which
  * nobody has any more hears so from the leader (FRAME_BEHIND), and who stands
- * above gets it a checkpoint.
+ * above gets it a checkpoint.  One that has observed so far lacks them in its log
+ * alone: it begins that behind its own tree, once it knows the members (FRAME_BEGIN).
  */
 #include "config.h"
 
@@ -172,6 +173,21 @@ logbase_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
 
 /* ---- who is behind it ---- */
 
+static void
+tell_members(struct group *g, struct member *m)
+{
+	struct buf members;
+
+	buf_init(&members, LIMIT_ARCHIVE_MEMBERS);
+	group_configuration(g, &members);
+	frame_begin(g, &g->io.frame);
+	buf_u64(&g->io.frame, g->step.guard.first_index);
+	buf_raw(&g->io.frame, members.ptr, members.len);
+	if (members.len > 0 && buf_error(&members) == 0)
+		(void)frame_send(g, m, FRAME_BEGIN, &g->io.frame);
+	buf_fini(&members);
+}
+
 void
 logbase_tick(struct group *g)
 {
@@ -194,6 +210,8 @@ logbase_tick(struct group *g)
 			continue;
 		}
 		m->behind_ns = now;
+		if (!member_votes(g, m))
+			tell_members(g, m);
 		frame_begin(g, b);
 		buf_u64(b, g->step.guard.first_index);
 		(void)frame_send(g, m, FRAME_BEHIND, b);
