@@ -45,10 +45,7 @@ HABITS: Dict[str, Habit] = {
     'large': Habit("""head -c 1000000 /dev/urandom > $tmp/large
         cp $tmp/large .
         cmp $tmp/large large"""),
-    'list': Habit('[ "$(ls -l $mount/config/many | wc -l)" = $((NAMES + 1)) ]',
-        """mkdir -p $mount/config/many
-        cd $mount/config/many
-        [ -e $NAMES ] || seq $NAMES | xargs -P 8 -n 1000 touch"""),
+    'list': Habit('[ "$(ls -l $mount/many | wc -l)" = $((NAMES + 1)) ]'),
     'descriptors': Habit("""ulimit -n 4000
         for k in {1..1500}; do
             exec {reads}< d/$((k % 20 + 1)) {writes}<> d/$((k % 20 + 1))
@@ -123,6 +120,13 @@ def environment(state: str, mount: str, tmp: str) -> Dict[str, str]:
         for b in ('NAME', 'EMAIL')}
     return dict(os.environ, state=state, mount=mount, tmp=tmp,
         tag=os.path.basename(tmp), NAMES=os.environ.get('NAMES', '2000'), **who)
+
+
+def make_many(mount: str) -> None:
+    """What `list' lists: once, however long it takes, and not where `history' reads all."""
+    subprocess.run(['bash', '-euc', 'mkdir -p many; cd many; [ -e $0 ] || '
+        'seq $0 | xargs -P 32 -n 500 bash -c \'for f; do echo > $f; done\' -',
+        os.environ.get('NAMES', '2000')], cwd=mount, check=True)
 
 
 def wchans(group: int) -> str:

@@ -15,7 +15,7 @@ from typing import Dict, List, NamedTuple, Tuple
 
 from client import Host, child
 from faults import Cluster, Fault, Happened, leads, one
-from habits import HABITS
+from habits import HABITS, make_many
 from probe import Wait, probe, waits
 from rounds import TMP, Round, cluster_and_hosts, say
 from ways import WAYS
@@ -169,6 +169,8 @@ def main() -> None:
     cluster, hosts = cluster_and_hosts()
     pairs: List[Pair] = []
     for names in chosen(seed):
+        if 'list' in names:
+            make_many(hosts[0].mount)
         pair = Pair(names, seed, cluster, hosts)
         pairs.append(pair)
         usable = pair.run()
