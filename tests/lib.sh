@@ -126,6 +126,9 @@ loops_free() {
 
 done_testing() {
 	[ ! -d "$DIR" ] || loops_free >&2 || result 1 "nobody's request holds up all others"
+	# Where hosts are killed anyway, nobody would miss one.
+	[ ! -d "$DIR" ] || ! grep -sh "Assertion .* failed" "$DIR"/*/log >&2 ||
+	    result 1 "no daemon ends by an assertion"
 	printf '1..%d\n' "$tap_n"
 	tap_done=1
 	[ "$tap_failed" = 0 ]

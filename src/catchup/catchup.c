@@ -63,7 +63,7 @@ incoming(const struct catchup *c, char ret[sizeof(c->dir) + 32])
 void
 catchup_begin(struct catchup *c, uint64_t leader, uint64_t have)
 {
-	if (c->closed || c->leader == leader || clock_now_ns() < c->retry_ns)
+	if (c->closed || leader == 0 || c->leader == leader || clock_now_ns() < c->retry_ns)
 		return;
 	c->have = have;
 	if (c->leader == 0) {

@@ -84,7 +84,8 @@ struct catchup {
 	void *closed_arg;
 };
 
-/* This host needs one of that host's that has entry `have`, too. */
+/* This host needs one of that host's that has entry `have`, too.  Leader 0: there is nobody
+ * to ask just now; what is under way stays. */
 void catchup_begin(struct catchup *, uint64_t leader, uint64_t have);
 void catchup_tick(struct catchup *);
 void catchup_remove(struct catchup *);

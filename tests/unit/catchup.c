@@ -79,6 +79,10 @@ main(void)
 		n_before++;
 	ok(n_asked > 2 && n_before == n_asked, "it doesn't go back to the old one");
 	ok(c.index == newest, "and gets the newest");
+	answer(&c, newest, c.come);
+	catchup_begin(&c, 0, 1);
+	catchup_begin(&c, 3, 1);
+	ok(c.index == newest && c.come > 0, "what has come stays while nobody can be asked");
 	catchup_close(&c, closed, &ended);
 	uv_run(uv_default_loop(), UV_RUN_DEFAULT);
 	ok(ended, "it ends");
