@@ -67,6 +67,12 @@
 /* Nodes below a directory that moves to where files live differently: each is a
  * change in the one command. */
 #define LIMIT_MOVED_LIVES 4096
+/* Keys that one command takes away or makes of a directory that moves: each is an event for
+ * clients. */
+#define LIMIT_MOVED_KEYS 4096
+/* A sequence goes on behind the numbers that it finds, but for such: those are seconds since
+ * the epoch, and clients count with 31 bits. */
+#define LIMIT_SEQUENCE_ADOPTED 1000000000
 /* Of one host's files whose holder is gone, those whose removal is under way at once, or
  * not shown yet: what others do comes behind them, and waits 0.1 ms for each. */
 #define LIMIT_REAPS 32
@@ -427,6 +433,36 @@
 #define LIMIT_BACKUP_S 1200
 /* gov waits so long for a daemon: a digest reads a whole tree. */
 #define LIMIT_CTL_ANSWER_S 20
+/* govfs-doors that one govfsd serves: one for each protocol, and those that replace them. */
+#define LIMIT_DOORS 4
+/* What one has under way: a quarter of LIMIT_WINDOW, whose rest is the mount's; and some of
+ * the longest commands. */
+#define LIMIT_DOOR_ASKS 1024
+#define LIMIT_DOOR_ASKED (32u << 20)
+/* Changes that it hasn't taken yet: the largest that one command makes.  Behind by more, it
+ * begins anew. */
+#define LIMIT_DOOR_UNSENT (128u << 20)
+/* Its clients wait for so long for the govfsd that was said to come. */
+#define LIMIT_DOOR_DOWN_S 10
+/* Connections of one door; where all are taken, those without a session make room. */
+#define LIMIT_DOOR_CLIENTS 16384
+/* What they have sent or are to get, together; beyond, who has most is closed. */
+#define LIMIT_DOOR_MEMORY (512u << 20)
+/* A client has a session within so long, or tries another host: an election, and a margin. */
+#define LIMIT_DOOR_GREETING_S 5
+/* No request of a client is answered while so much waits for it; with the second, of events
+ * and the longest list of children, it is closed. */
+#define LIMIT_CLIENT_BUSY (256u << 10)
+#define LIMIT_CLIENT_UNSENT (64u << 20)
+/* Of one client: paths that it watches, some 200 bytes each, and those of all; operations
+ * of a multi, each up to three items of a deal; bytes of who it has proven to be. */
+#define LIMIT_CLIENT_WATCHES 100000
+#define LIMIT_DOOR_WATCH_BYTES (512u << 20)
+#define LIMIT_CLIENT_OPS 1024
+#define LIMIT_CLIENT_NAMES 4096
+/* Times that one request is decided anew, since a key was another by then: only who makes,
+ * removes or labels that very key gets in its way. */
+#define LIMIT_CLIENT_TRIES 64
 /* Reasons remembered for `gov why`, newest kept. */
 #define LIMIT_REASONS 1024
 

@@ -79,19 +79,39 @@ end_undo(struct undo *u, bool good)
 }
 
 int
+batch_all_or_none(struct store_txn *txn, int (*change)(void *), void *arg)
+{
+	struct undo undo = {.watcher.changing = save_old, .txn = txn};
+	int err;
+
+	undo.before = store_watch(txn, &undo.watcher);
+	err = change(arg);
+	end_undo(&undo, err == 0);
+	return err;
+}
+
+static int
+carry_out_plan(void *plan)
+{
+	const struct plan *p = plan;
+	int err = 0;
+
+	for (const struct deed *d = p->first; d != NULL && err == 0; d = d->next)
+		err = p->machine->carry_out(p->machine->arg, &d->c);
+	return err;
+}
+
+int
 batch_carry_out(struct store_txn *txn, const struct command *c, const struct batch_machine *machine,
     const char **ret_why)
 {
-	struct plan plan = {.txn = txn, .whole = c, .end = &plan.first};
-	struct undo undo = {.watcher.changing = save_old, .txn = txn};
+	struct plan plan = {.txn = txn, .whole = c, .machine = machine, .end = &plan.first};
 	struct deed *d;
 	int err = c->kind == COMMAND_apply ? apply_plan(&plan) :
 	    c->kind == COMMAND_fill	   ? fill_plan(&plan) : restore_plan(&plan);
 
-	undo.before = store_watch(txn, &undo.watcher);
-	for (d = plan.first; d != NULL && err == 0; d = d->next)
-		err = machine->carry_out(machine->arg, &d->c);
-	end_undo(&undo, err == 0);
+	if (err == 0)
+		err = batch_all_or_none(txn, carry_out_plan, &plan);
 	while ((d = plan.first) != NULL) {
 		plan.first = d->next;
 		free(d);

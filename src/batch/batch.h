@@ -24,5 +24,7 @@ struct batch_machine {
  * as it was. */
 int batch_carry_out(struct store_txn *, const struct command *, const struct batch_machine *,
     const char **ret_why);
+/* What change() does to the store is undone where it fails. */
+int batch_all_or_none(struct store_txn *, int (*change)(void *), void *arg);
 
 #endif

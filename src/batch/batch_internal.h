@@ -18,6 +18,7 @@ struct deed {
 struct plan {
 	struct store_txn *txn;
 	const struct command *whole; /* that it is about */
+	const struct batch_machine *machine;
 	struct deed *first, **end;
 	uint64_t n_born;  /* numbers taken, from whole->ino on */
 	uint64_t n_nodes; /* made, changed and removed */

@@ -10,6 +10,7 @@
 #include "command/command.h"
 
 #include "base/line.h"
+#include "command/deal.h"
 
 #include <sys/stat.h>
 
@@ -256,7 +257,8 @@ command_valid(const struct command *c)
 	if ((c->kind == COMMAND_patch && !patch_valid(c->data)) ||
 	    (c->kind == COMMAND_fill && !fill_valid(c)) ||
 	    (c->kind == COMMAND_restore && !restore_valid(c->data)) ||
-	    (c->kind == COMMAND_apply && !apply_valid(c->data)))
+	    (c->kind == COMMAND_apply && !apply_valid(c->data)) ||
+	    (c->kind == COMMAND_deal && deal_numbers(c->data) == 0))
 		return false;
 	if ((c->kind == COMMAND_note && !line_valid(c->data)) ||
 	    (c->kind == COMMAND_tag && !line_valid(c->name)))

@@ -75,7 +75,7 @@ enum command_field {
  * 4: all members' keys are there, and on each one's disk: hosts talk to nobody who
  * doesn't prove to be one of them (engine/members.h).
  * 5: authors; history, gov.keep; fill.
- * 6: each thing by a name of its own below.
+ * From 6 on: each thing by a name of its own below.
  * LEVEL_CLOCK: live; what is kept and expires goes by how long the tree has lived
  * (tree_meta), and not by its time.
  */
@@ -89,7 +89,8 @@ enum {
 	LEVEL_DEEP = 6,	 /* directories as deep as a path can name; a guard's path has
 			  * no `..' */
 	LEVEL_CLOCK = 6, /* live; things age by what the tree has lived through */
-	LEVEL_NEWEST = 6,
+	LEVEL_DEAL = 7,	 /* deal; gov.acl and gov.key */
+	LEVEL_NEWEST = 7,
 };
 
 enum { MEMBER_KEY = 32 }; /* bytes of a key, in the data of member and join */
@@ -201,7 +202,7 @@ struct command {
 	uint64_t node2;	   /* rename: what name2 resolved to; 0: absent */
 	uint64_t ino;	   /* the new node's number, of the session's range;
 			    * restore, apply: the first of
-			    * LIMIT_BATCHED */
+			    * LIMIT_BATCHED; deal: of deal_numbers() */
 	uint32_t mode;	   /* type and permission bits, umask applied */
 	uint32_t uid, gid; /* setattr, fill; birth, if BIRTH_OWNER */
 	uint32_t flags;	   /* enum command_flag */

@@ -16,6 +16,7 @@ outcome_init(struct outcome *o)
 void
 outcome_fini(struct outcome *o)
 {
+	buf_fini(&o->keys);
 	free(o->changes);
 	o->changes = NULL;
 	o->n_changes = 0;

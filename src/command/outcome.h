@@ -12,8 +12,8 @@
 
 #include <errno.h>
 
+#include "base/buf.h"
 #include "base/limits.h"
-#include "base/slice.h"
 
 /*
  * Two refusals that no caller of a system call gets to see; such a command was
@@ -90,6 +90,7 @@ struct outcome {
 			     * host; ino stands in the way */
 	unsigned n_changes;
 	struct change *changes; /* owned; NULL when there are none */
+	struct buf keys;	/* what has become of keys: key_event_next(), deal.h */
 };
 
 void outcome_init(struct outcome *);

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "command/deal.h"
 #include "machine/life.h"
 #include "machine/machine.h"
 #include "machine/step.h"
@@ -254,6 +255,9 @@ xattr_node(struct machine_step *s, struct attr *ret)
 static bool
 is_gov_xattr(const struct machine_step *s, struct slice name)
 {
+	for (int i = 0; i < KEY_LABELS && step_level(s, LEVEL_DEAL); i++)
+		if (slice_eq(name, slice_str(key_label_names[i])))
+			return true;
 	return slice_eq(name, slice_str("gov.lifetime")) ||
 	    slice_eq(name, slice_str("gov.guard")) ||
 	    slice_eq(name, slice_str("gov.lock_delay")) ||

@@ -17,7 +17,6 @@
 
 static bool is_another_place(struct machine_step *, uint64_t from, uint64_t to);
 static bool takes_place(struct machine_step *, uint64_t ino, uint64_t from);
-static unsigned count_below(struct machine_step *, uint64_t dir, unsigned max);
 static void inherit_anew(struct machine_step *, const struct attr *node,
     uint64_t from, uint64_t to, bool claims);
 static bool is_locked(struct machine_step *, uint64_t ino);
@@ -74,7 +73,7 @@ life_may_move(struct machine_step *s, const struct attr *node, uint64_t from,
 	    !takes_place(s, node->ino, from))
 		return 0;
 	if (S_ISDIR(node->mode) &&
-	    count_below(s, node->ino, LIMIT_MOVED_LIVES) >= LIMIT_MOVED_LIVES)
+	    step_count_below(s, node->ino, LIMIT_MOVED_LIVES) >= LIMIT_MOVED_LIVES)
 		return step_refuse(s, -EXDEV, "files live differently there, and "
 		    "the directory has too many to move at once: copy it");
 	(void)tree_life_get(s->txn, to, &life);
@@ -113,25 +112,6 @@ takes_place(struct machine_step *s, uint64_t ino, uint64_t from)
 		return !own.set && !own.doomed;
 	return !tree_life_get(s->txn, from, &there) ||
 	    there.kind == LIFE_SESSION;
-}
-
-/* Nodes below a directory, counted up to max. */
-static unsigned
-count_below(struct machine_step *s, uint64_t dir, unsigned max)
-{
-	struct slice name = SLICE_EMPTY;
-	char copy[LIMIT_NAME];
-	struct tree_name n;
-	struct attr a;
-	unsigned found = 0;
-
-	while (found < max && tree_name_next(s->txn, dir, name, &name, &n)) {
-		name = slice_copy(copy, name);
-		found++;
-		if (tree_node_get(s->txn, n.ino, &a) && S_ISDIR(a.mode))
-			found += count_below(s, n.ino, max - found);
-	}
-	return found;
 }
 
 /* The new place gives what it gives to a file that is made there; an `open` or
@@ -217,6 +197,15 @@ life_session_end(struct machine_step *s, uint64_t session)
 {
 	end_names(s, session);
 	end_nodes(s, session);
+}
+
+void
+life_end_with(struct machine_step *s, uint64_t node)
+{
+	uint64_t ino;
+
+	while ((ino = tree_life_with_first(s->txn, node)) != 0)
+		remove_names(s, ino);
 }
 
 void

@@ -27,6 +27,8 @@ void life_linked(struct machine_step *, uint64_t dir, struct slice name);
 int life_expire(struct machine_step *);
 int life_reap(struct machine_step *);
 void life_session_end(struct machine_step *, uint64_t session);
+/* That file has gone, and so do those that live with it, whatever locks they have. */
+void life_end_with(struct machine_step *, uint64_t node);
 /* The last lock of a node is gone, or the last name in a directory may be. */
 void life_let_go(struct machine_step *, uint64_t node);
 /* The xattr gov.lifetime is set or removed. */

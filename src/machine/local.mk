@@ -1,9 +1,11 @@
 libgovfs_a_SOURCES += \
 	src/machine/attr.c \
+	src/machine/deal.c \
 	src/machine/dir.c \
 	src/machine/fence.c \
 	src/machine/file.c \
 	src/machine/host.c \
+	src/machine/keys.c src/machine/keys.h \
 	src/machine/life.c src/machine/life.h \
 	src/machine/cycle.c \
 	src/machine/lock.c src/machine/lock.h \

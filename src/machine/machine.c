@@ -13,6 +13,7 @@
 
 #include "batch/batch.h"
 #include "hosts/hosts.h"
+#include "machine/keys.h"
 #include "machine/life.h"
 #include "machine/lock.h"
 #include "machine/step.h"
@@ -52,6 +53,7 @@ machine_apply(struct store_txn *txn, const struct command *c,
 			ret->err = handle_command(&s);
 		session_leave(&s);
 	}
+	keys_follow(&s);
 	if (records && s.changed)
 		recorder_end(&recorder, c, ret, s.now_ns, s.lived_ns, &s.meta);
 	else if (records)
@@ -203,6 +205,7 @@ handle_command(struct machine_step *s)
 		[COMMAND_restore] = change_many,
 		[COMMAND_apply] = change_many,
 		[COMMAND_fill] = change_many,
+		[COMMAND_deal] = change_many,
 	};
 
 	const char *why;
@@ -214,11 +217,9 @@ handle_command(struct machine_step *s)
 	return s->c->kind == COMMAND_noop ? 0 : handlers[s->c->kind](s);
 }
 
-/* One command of many, judged as if it had come alone. */
-static int
-carry_out(void *arg, const struct command *c)
+int
+step_carry_out(struct machine_step *s, const struct command *c)
 {
-	struct machine_step *s = arg;
 	const struct command *whole = s->c;
 	bool changed = s->changed;
 	int err;
@@ -234,18 +235,36 @@ carry_out(void *arg, const struct command *c)
 }
 
 static int
+carry_out(void *s, const struct command *c)
+{
+	int err = step_carry_out(s, c);
+
+	if (err == 0)
+		keys_follow(s);
+	return err;
+}
+
+static int
+carry_out_deal(void *s)
+{
+	return deal_carry_out(s);
+}
+
+static int
 change_many(struct machine_step *s)
 {
 	const struct batch_machine machine = {carry_out, s};
 	struct tree_meta meta = s->meta;
-	const char *why;
-	int err = batch_carry_out(s->txn, s->c, &machine, &why);
+	const char *why = NULL;
+	int err = s->c->kind == COMMAND_deal ? batch_all_or_none(s->txn, carry_out_deal, s) :
+	    batch_carry_out(s->txn, s->c, &machine, &why);
 
 	if (err == 0)
 		return 0;
 	s->meta = meta;
 	s->changed = false;
-	s->out->n_changes = 0;
+	s->out->n_changes = s->n_followed = 0;
+	buf_reset(&s->out->keys);
 	s->out->ino = s->out->attr.ino = 0;
 	return why == NULL ? err : step_refuse(s, err, why);
 }

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "machine/keys.h"
 #include "machine/life.h"
 #include "machine/machine.h"
 #include "machine/step.h"
@@ -188,6 +189,10 @@ lives_may_move(struct machine_step *s, const struct side *from, const struct sid
 
 	if (err == 0 && is_exchange(s))
 		err = life_may_move(s, &to->old, to->dir.ino, from->dir.ino);
+	if (err == 0)
+		err = keys_may_move(s, &from->old);
+	if (err == 0 && is_exchange(s))
+		err = keys_may_move(s, &to->old);
 	return err;
 }
 

@@ -225,6 +225,24 @@ step_is_gov(uint64_t dir, struct slice name)
 	return dir == TREE_ROOT && slice_eq(name, slice_str(".gov"));
 }
 
+unsigned
+step_count_below(struct machine_step *s, uint64_t dir, unsigned max)
+{
+	struct slice name = SLICE_EMPTY;
+	char copy[LIMIT_NAME];
+	struct tree_name n;
+	struct attr a;
+	unsigned found = 0;
+
+	while (found < max && tree_name_next(s->txn, dir, name, &name, &n)) {
+		name = slice_copy(copy, name);
+		found++;
+		if (tree_node_get(s->txn, n.ino, &a) && S_ISDIR(a.mode))
+			found += step_count_below(s, n.ino, max - found);
+	}
+	return found;
+}
+
 int
 step_bytes(struct machine_step *s, uint64_t old_size, uint64_t new_size)
 {

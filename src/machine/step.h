@@ -26,6 +26,12 @@ struct machine_step {
 	bool changed;		/* replicated, user-visible state */
 	bool aside;		/* what changes now was not asked for */
 	bool meta_changed;	/* meta without a revision: session_open */
+	/* keys.c */
+	unsigned n_followed;	/* of the outcome's changes */
+	unsigned item;		/* of a deal, that is carried out; 0 */
+	struct slice dealt;	/* the path of a key that the deal has told of itself */
+	bool adopts;		/* a directory has come whose names are to be keys */
+	unsigned n_adopted;	/* names that were looked at for that */
 };
 
 /* The handlers, one per command. */
@@ -44,6 +50,10 @@ int attr_set(struct machine_step *);
 int attr_xattr_set(struct machine_step *);
 int attr_xattr_remove(struct machine_step *);
 int member_change(struct machine_step *);
+int deal_carry_out(struct machine_step *); /* its caller undoes what fails */
+
+/* machine.c: one command of many, judged as if it had come alone. */
+int step_carry_out(struct machine_step *, const struct command *);
 
 /* session.c: exactly once. */
 enum session_entry { SESSION_NEW, SESSION_ANSWERED, SESSION_REFUSED };
@@ -109,6 +119,8 @@ void step_give_up(struct machine_step *, const struct attr *old);
 /* What writes and chowns do to set-user-ID and set-group-ID. */
 uint32_t step_drop_privileges(const struct machine_step *, const struct attr *);
 bool step_is_gov(uint64_t dir, struct slice name);
+/* Nodes below a directory, counted up to max. */
+unsigned step_count_below(struct machine_step *, uint64_t dir, unsigned max);
 /* More bytes than the quota leaves? */
 int step_bytes(struct machine_step *, uint64_t old_size, uint64_t new_size);
 

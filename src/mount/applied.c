@@ -72,7 +72,7 @@ mount_applied(struct engine_subscriber *sub, const struct engine_applied *a)
 	struct mount *m = container_of(sub, struct mount, subscriber);
 	bool has_content = a->command->kind == COMMAND_birth ||
 	    a->command->kind == COMMAND_restore || a->command->kind == COMMAND_apply ||
-	    a->command->kind == COMMAND_session_open;
+	    a->command->kind == COMMAND_deal || a->command->kind == COMMAND_session_open;
 	const struct submission *ours = submission_told(m->rq, a->req);
 	bool told;
 	const struct change *c;

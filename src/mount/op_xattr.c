@@ -66,7 +66,8 @@ settable(const char *name)
 {
 	return starts(name, "user.") || strcmp(name, "gov.lifetime") == 0 ||
 	    strcmp(name, "gov.guard") == 0 || strcmp(name, "gov.keep") == 0 ||
-	    strcmp(name, "gov.lock_delay") == 0;
+	    strcmp(name, "gov.lock_delay") == 0 || strcmp(name, "gov.acl") == 0 ||
+	    strcmp(name, "gov.key") == 0;
 }
 
 static void
@@ -153,6 +154,7 @@ life_value(struct mount *m, struct store_txn *t, uint64_t ino,
 	    [LIFE_SESSION] = "session",
 	    [LIFE_OPEN] = "open",
 	    [LIFE_PROCESS] = "process",
+	    [LIFE_WITH] = "client",
 	};
 	struct tree_life life = {.kind = LIFE_FOREVER};
 	struct tree_session owner;

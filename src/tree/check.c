@@ -10,7 +10,7 @@
  * - The sums in meta are the sums; no revision is from the future.
  * - A name is in the tree or has a tombstone, never both; tombstones, their
  *   order and their count agree.
- * - Locks and lifetimes: check_locks.c.
+ * - Locks and lifetimes: check_locks.c; keys: keys.c.
  * - The store's kept digest is the digest of its keys.
  */
 #include "config.h"
@@ -24,6 +24,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "tree/keys.h"
 #include "tree/schema.h"
 
 struct tree_tally {
@@ -73,6 +74,7 @@ tree_check(struct store_txn *txn, char *ret_why, size_t why_len)
 		check_sums(&c);
 	if (!f.bad)
 		tree_check_locks(txn, &f);
+	tree_check_keys(txn, &f);
 	return f.bad ? -EUCLEAN : 0;
 }
 

@@ -207,7 +207,8 @@ check_lives(struct lock_tally *c)
 			tree_found(c->f, "nothing keeps node %" PRIu64, ino);
 		if ((life.kind == LIFE_TTL) != (life.ttl_ms != 0) ||
 		    (life.doomed && life.session != 0) ||
-		    (life.kind >= LIFE_SESSION && !S_ISDIR(a.mode) &&
+		    (life.kind == LIFE_WITH ? !tree_node_get(c->txn, life.with, &a) :
+		    life.kind >= LIFE_SESSION && !S_ISDIR(a.mode) &&
 		    !life.doomed && life.session == 0))
 			tree_found(c->f, "the life of node %" PRIu64 " makes no sense",
 			    ino);

@@ -13,6 +13,7 @@ enum { LIFE_LEN = 2 + 3 * 8, NAME_LIFE_LEN = 8 };
 enum { BIT_DOOMED = 1, BIT_SET = 2 };
 
 static void count_life(struct store_txn *, uint64_t from, uint64_t to);
+static void count_with(struct store_txn *, uint64_t with, uint64_t ino, bool does);
 static void count_put(struct store_txn *, uint64_t session, uint64_t n);
 static bool parse_life(struct reader *, struct tree_life *ret);
 
@@ -34,12 +35,14 @@ tree_life_put(struct store_txn *txn, uint64_t ino, const struct tree_life *l)
 	assert(l->kind != LIFE_FOREVER);
 	(void)tree_life_get(txn, ino, &old);
 	count_life(txn, old.session, l->session);
+	count_with(txn, old.with, ino, false);
+	count_with(txn, l->with, ino, true);
 	buf_u8(&b, (uint8_t)l->kind);
 	buf_u8(&b, (uint8_t)((l->doomed ? BIT_DOOMED : 0) |
 	    (l->set ? BIT_SET : 0)));
 	buf_u64(&b, l->ttl_ms);
 	buf_u64(&b, l->session);
-	buf_u64(&b, l->host);
+	buf_u64(&b, l->kind == LIFE_WITH ? l->with : l->host);
 	schema_put(txn, FAMILY_LIFE, ino, 0, &b);
 }
 
@@ -51,6 +54,7 @@ tree_life_del(struct store_txn *txn, uint64_t ino)
 	if (!tree_life_get(txn, ino, &old))
 		return;
 	count_life(txn, old.session, 0);
+	count_with(txn, old.with, ino, false);
 	schema_del(txn, FAMILY_LIFE, ino, 0);
 }
 
@@ -118,6 +122,42 @@ tree_life_count(struct store_txn *txn, uint64_t session)
 	return schema_get_number(txn, FAMILY_LIFE_COUNT, session, 0);
 }
 
+uint64_t
+tree_life_with_count(struct store_txn *txn, uint64_t ino)
+{
+	return schema_get_number(txn, FAMILY_LIFE_WITH, ino, 0);
+}
+
+uint64_t
+tree_life_with_first(struct store_txn *txn, uint64_t ino)
+{
+	struct slice key, value;
+	uint64_t of, first;
+	struct key k;
+
+	return tree_life_with_count(txn, ino) > 0 &&
+	    store_seek(txn, schema_prefix(&k, FAMILY_LIFE_WITH, 2, ino, 0), true, &key, &value) &&
+	    schema_parse(key, FAMILY_LIFE_WITH, &of, &first, NULL) && of == ino ? first : 0;
+}
+
+static void
+count_with(struct store_txn *txn, uint64_t with, uint64_t ino, bool does)
+{
+	uint64_t n;
+
+	if (with == 0)
+		return;
+	n = tree_life_with_count(txn, with) + (does ? 1 : UINT64_MAX);
+	if (does)
+		schema_put_number(txn, FAMILY_LIFE_WITH, with, ino, 1);
+	else
+		schema_del(txn, FAMILY_LIFE_WITH, with, ino);
+	if (n > 0)
+		schema_put_number(txn, FAMILY_LIFE_WITH, with, 0, n);
+	else
+		schema_del(txn, FAMILY_LIFE_WITH, with, 0);
+}
+
 /* One less of a session's, one more of another's; 0 is nobody. */
 static void
 count_life(struct store_txn *txn, uint64_t from, uint64_t to)
@@ -151,9 +191,9 @@ parse_life(struct reader *r, struct tree_life *ret)
 	l.set = (bits & BIT_SET) != 0;
 	l.ttl_ms = reader_u64(r);
 	l.session = reader_u64(r);
-	l.host = reader_u64(r);
+	*(l.kind == LIFE_WITH ? &l.with : &l.host) = reader_u64(r);
 	if (!reader_done(r) || l.kind == LIFE_FOREVER ||
-	    l.kind > LIFE_PROCESS)
+	    l.kind > LIFE_WITH)
 		return false;
 	*ret = l;
 	return true;

@@ -45,6 +45,11 @@ static const struct layout layouts[] = {
 	[FAMILY_PAST_SIZE] = {true, 2, false},
 	[FAMILY_PAST_END] = {true, 2, false},
 	[FAMILY_TAG] = {true, 0, true},
+	[FAMILY_KEY] = {true, 1, true},
+	[FAMILY_CHILDREN] = {true, 1, false},
+	[FAMILY_UNADOPTED] = {true, 1, false},
+	[FAMILY_ASIDE] = {true, 1, false},
+	[FAMILY_LIFE_WITH] = {true, 2, false},
 };
 
 static struct slice build(struct key *, enum family, unsigned n, uint64_t a,

@@ -128,7 +128,7 @@ unsigned tree_depth(struct store_txn *, uint64_t dir);
  * for ever.
  */
 enum life_kind { LIFE_FOREVER, LIFE_TTL, LIFE_SESSION, LIFE_OPEN,
-	LIFE_PROCESS };
+	LIFE_PROCESS, LIFE_WITH };
 struct tree_life {
 	enum life_kind kind;
 	uint64_t ttl_ms;  /* LIFE_TTL */
@@ -136,6 +136,7 @@ struct tree_life {
 			   * with an owner was made by mkdir to be a lock */
 	uint64_t host;	  /* the owner's member id; `open` files outlive a
 			   * session and come back under the next */
+	uint64_t with;	  /* LIFE_WITH, which a deal gives: it goes with that file */
 	bool set;	  /* for this node, by gov.lifetime: not inherited,
 			   * so it stays when the node moves (level 2) */
 	bool doomed;	  /* its owner is gone; it goes with its last lock,
@@ -150,6 +151,10 @@ bool tree_life_next(struct store_txn *, uint64_t ino, uint64_t *ret_ino,
 
 /* Nodes and names that end with a session. */
 uint64_t tree_life_count(struct store_txn *, uint64_t session);
+
+/* Files that go with that one; the first of them, or 0. */
+uint64_t tree_life_with_count(struct store_txn *, uint64_t ino);
+uint64_t tree_life_with_first(struct store_txn *, uint64_t ino);
 
 /* A name that link(2) made in a directory of lifetime `session` ends with that
  * session, whatever becomes of the node; tree_name_put() of another node and

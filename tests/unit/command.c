@@ -108,6 +108,8 @@ sample(enum command_kind kind)
 		c.data = slice_of("\7\0\0\0\0\0\0\0\10\0config/a", 18);
 	if (kind == COMMAND_apply) /* remove "a" */
 		c.data = slice_of("\1\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\1\0a\0\0\0\0", 24);
+	if (kind == COMMAND_deal) /* delete "a" */
+		c.data = slice_of("\6\0\1\0a", 5);
 	if (kind == COMMAND_level)
 		c.size = LEVEL_NEWEST;
 	c.token = f & F_TOKEN ? random_u64(&random_state) : 0;

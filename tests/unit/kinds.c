@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "command/deal.h"
 #include "machine/machine.h"
 #include "tests/fake/store_mem.h"
 #include "tests/tap.h"
@@ -68,6 +69,7 @@ static const struct {
 	{"apply", ".sr.f"},
 	{"leap", "..rr."},
 	{"live", "L...."},
+	{"deal", ".sr.f"},
 };
 
 static struct store_txn *txn;
@@ -166,7 +168,11 @@ data(enum command_kind kind, const char *path, struct buf *b)
 		restore_add(b, before, slice_str(path));
 	else if (kind == COMMAND_apply)
 		apply_add(b, &item);
-	else if (kind == COMMAND_member || kind == COMMAND_join)
+	else if (kind == COMMAND_deal) {
+		deal_add(b, &(const struct deal_item){.what = DEAL_OPEN});
+		deal_add(b, &(const struct deal_item){.what = DEAL_PUT, .value = item.content,
+		    .path = slice_str(path + strlen("config/"))});
+	} else if (kind == COMMAND_member || kind == COMMAND_join)
 		return slice_str("the key that a host has at first10.0.0.1:7440");
 	else
 		return slice_str("x");
@@ -204,6 +210,8 @@ judge(enum command_kind kind, uint64_t host, const char *place, bool guarded, bo
 	c.flags = kind == COMMAND_lock ? LOCK_EXCLUSIVE :
 	    kind == COMMAND_fill ? FILL_WHOLE :
 	    kind == COMMAND_restore ? RESTORE_ALONE : 0;
+	if (kind == COMMAND_deal)
+		c.name = slice_str("config");
 	if (alone)
 		c.stamp.session = 0;
 	ret = apply(&c, &out);

@@ -1,0 +1,103 @@
+/*
+ * deal.h: keys, for the clients of other stores: what a deal asks, and what comes of it.
+ *
+ * A directory of the tree's root that a deal has opened is a *space*.  Below it each file
+ * and directory with a plain name is a *key*, whose value is the file's content, or that of
+ * KEY_VALUE in the directory.  What such clients count on belongs to the name, since editors
+ * replace files: when it was made, how often it was changed, its labels.  The machine keeps
+ * that for every command (machine/keys.c), and tells of it in the outcome.
+ *
+ * A deal is a list of items: all of them are carried out, in one revision, or none.  Who
+ * makes one has decided on a copy of the space; where that was too old, it is -ESTALE.
+ */
+#ifndef COMMAND_DEAL_H
+#define COMMAND_DEAL_H
+
+#include "base/buf.h"
+#include "base/reader.h"
+
+#define KEY_VALUE "%data"
+enum { KEY_DIGITS = 10 }; /* of a sequence's number */
+
+/* Extended attributes that go with the name, and mean nothing to the machine. */
+enum key_label { LABEL_ACL, LABEL_NAME, KEY_LABELS };
+extern const char *const key_label_names[KEY_LABELS];
+
+/* Not what editors put beside a file, nor KEY_VALUE. */
+bool key_name_valid(struct slice);
+
+struct key_facts {
+	uint64_t created, created_ns;	/* revision, and its time */
+	uint64_t modified, modified_ns; /* of its value */
+	uint64_t version;		/* times that it was modified */
+	uint64_t label_version;		/* times that LABEL_ACL was */
+	uint64_t value;			/* the file that has it; 0: none */
+	uint64_t lease;			/* the file with which it goes; 0: none */
+	uint64_t mark;			/* its maker's; 0 once it has lost its lease */
+	bool is_null;			/* its empty value is none at all, said who gave it */
+};
+void key_facts_put(struct buf *, const struct key_facts *);
+void key_facts_get(struct reader *, struct key_facts *ret);
+
+/* Of the keys right below one. */
+struct key_children {
+	uint64_t n_made; /* ever: the next number of a sequence */
+	uint64_t rev;	 /* when one came or went last; 0: never */
+};
+
+enum deal_what {
+	DEAL_OPEN = 1, /* the space is there, and more of what lies in it has become keys */
+	DEAL_GUARD,    /* it is the key made by `created', with that label_version */
+	DEAL_CREATE,
+	DEAL_PUT,      /* its next version */
+	DEAL_LABEL,    /* its next LABEL_ACL */
+	DEAL_DELETE,   /* one that has no children */
+};
+
+enum deal_flag {
+	DEAL_VERSION = 1 << 0,	/* GUARD: and that version */
+	DEAL_SEQUENCE = 1 << 1, /* CREATE: its name ends in n_made of its siblings */
+	DEAL_PRIVATE = 1 << 2,	/* CREATE, LABEL: only its owner may read the file */
+	DEAL_NULL = 1 << 3,	/* CREATE, PUT */
+	DEAL_PASSES = 1 << 4,	/* CREATE: their sequence goes on behind the number in its name */
+};
+
+/* What a kind has no use for doesn't travel. */
+struct deal_item {
+	enum deal_what what;
+	unsigned flags;
+	struct slice path;  /* from the space, which is the empty one */
+	struct slice value;
+	struct slice labels[KEY_LABELS];
+	struct slice lease; /* CREATE: the path of the key with whose file it goes */
+	uint64_t ttl_ms;    /* CREATE: its file has that lifetime */
+	uint64_t mark;
+	uint64_t created, version, label_version;
+};
+void deal_add(struct buf *, const struct deal_item *);
+/* 1: the next; 0: at the end; -EBADMSG. */
+int deal_next(struct reader *, struct deal_item *ret);
+/* How many inode numbers it may need; 0: it is no deal. */
+uint32_t deal_numbers(struct slice data);
+
+enum key_event_kind {
+	KEY_CREATED = 1,
+	KEY_MODIFIED,
+	KEY_LABELLED,	/* other labels, or another lease; without its value */
+	KEY_DELETED,	/* after all that was below it; with its path alone */
+	KEY_UNFINISHED, /* files of that space are still to become keys: DEAL_OPEN */
+};
+
+struct key_event {
+	enum key_event_kind kind;
+	unsigned item;	   /* which item of a deal did it, from 1 on, guards not counted; 0 */
+	struct slice path; /* from the tree's root */
+	struct key_facts facts;
+	struct key_children children; /* its own */
+	struct key_children siblings; /* those of its parent, by then */
+	struct slice value, labels[KEY_LABELS];
+};
+void key_event_add(struct buf *, const struct key_event *);
+int key_event_next(struct reader *, struct key_event *ret); /* as deal_next() */
+
+#endif

@@ -1,0 +1,483 @@
+/*
+ * deal.c: what a client of another store asks of the keys of a space: all of it, or nothing.
+ *
+ * Files are changed by commands of one change each, judged as any: by the host's rights, by
+ * guards and quotas.  Not by modes, since who may do what with a key is in its labels, and
+ * was decided by who sends the deal; what is made belongs to the owner of its directory.
+ *
+ * A key is a file, unless it is made without a value or has children: then it is a
+ * directory.
+ */
+#include "config.h"
+
+#include <sys/stat.h>
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "machine/keys.h"
+
+/* Files beside no key that go with its directory: what editors have left there. */
+enum { STRAYS_MAX = 256 };
+
+struct dealing {
+	struct machine_step *s;
+	const struct command *whole;
+	uint64_t n_numbers; /* taken, from whole->ino on */
+	struct key_place place;
+	struct key_held key; /* that is there */
+};
+
+static int open_space(struct dealing *);
+static int check_guard(struct dealing *, const struct deal_item *);
+static int create_key(struct dealing *, const struct deal_item *);
+static int put_key(struct dealing *, const struct deal_item *);
+static int label_key(struct dealing *, const struct deal_item *);
+static int delete_key(struct dealing *, const struct deal_item *);
+
+int
+deal_carry_out(struct machine_step *s)
+{
+	static int (*const handlers[])(struct dealing *, const struct deal_item *) = {
+	    [DEAL_GUARD] = check_guard,
+	    [DEAL_CREATE] = create_key,
+	    [DEAL_PUT] = put_key,
+	    [DEAL_LABEL] = label_key,
+	    [DEAL_DELETE] = delete_key,
+	};
+	struct deal_item item;
+	struct dealing d;
+	struct reader r;
+	unsigned n = 0;
+	int err = 0;
+
+	if (!step_level(s, LEVEL_DEAL) || !key_name_valid(s->c->name) ||
+	    !s->c->stamp.privileged)
+		return step_refuse(s, -EOPNOTSUPP, "there are no keys yet: they begin when all "
+		    "hosts of the cluster have this release");
+	d.s = s;
+	d.whole = s->c;
+	d.n_numbers = 0;
+	for (reader_init(&r, d.whole->data); err == 0 && deal_next(&r, &item) > 0;) {
+		s->item = item.what == DEAL_GUARD ? 0 : ++n;
+		err = item.what == DEAL_OPEN ? open_space(&d) : handlers[item.what](&d, &item);
+	}
+	s->item = 0;
+	return err;
+}
+
+static int
+refuse_deal(struct dealing *d, int err, const char *why)
+{
+	d->s->out->reason = why;
+	return err;
+}
+
+static int
+refuse_stale(struct dealing *d)
+{
+	return refuse_deal(d, -ESTALE, "a key has changed since the deal was made");
+}
+
+/* ---- keys ---- */
+
+/* False: there is none. */
+static bool
+find_key(struct dealing *d, struct slice path)
+{
+	struct tree_key k;
+
+	d->place.len = 0;
+	(void)place_enter(&d->place, TREE_ROOT, d->whole->name);
+	while (path.len > 0) {
+		if (!tree_key_get(d->s->txn, d->place.dir, place_name(&d->place), &k) ||
+		    k.dir == 0 || !place_enter(&d->place, k.dir, path_next(&path)))
+			return false;
+	}
+	return key_hold(d->s, &d->place, &d->key);
+}
+
+static int
+check_guard(struct dealing *d, const struct deal_item *i)
+{
+	const struct key_facts *f = &d->key.is.facts;
+
+	return find_key(d, i->path) && f->created == i->created &&
+	    f->label_version == i->label_version &&
+	    (!(i->flags & DEAL_VERSION) || f->version == i->version) ? 0 : refuse_stale(d);
+}
+
+/* ---- files ---- */
+
+/* As the owner of that node.  Keys don't follow it: what becomes of them is said here. */
+static int
+change_file(struct dealing *d, uint64_t as, struct command *c)
+{
+	struct attr owner = {0};
+	int err;
+
+	(void)tree_node_get(d->s->txn, as, &owner);
+	c->stamp = d->whole->stamp;
+	c->stamp.uid = owner.uid;
+	c->stamp.gid = owner.gid;
+	c->stamp.seen = UINT64_MAX;
+	err = step_carry_out(d->s, c);
+	d->s->n_followed = d->s->out->n_changes;
+	return err;
+}
+
+static uint32_t
+mode_of(bool is_dir, bool is_private)
+{
+	/* What is below may be anybody's to read. */
+	return is_dir ? (is_private ? 0711 : 0755) : (is_private ? 0600 : 0644);
+}
+
+static bool
+is_private(struct dealing *d, uint64_t ino)
+{
+	struct attr a;
+
+	return tree_node_get(d->s->txn, ino, &a) && (a.mode & S_IROTH) == 0;
+}
+
+/* A directory, if there is no content. */
+static int
+make_node(struct dealing *d, uint64_t dir, struct slice name, const struct slice *content,
+    bool private, struct attr *ret)
+{
+	struct command c = {.kind = content == NULL ? COMMAND_mkdir : COMMAND_birth,
+	    .dir = dir, .name = name, .ino = d->whole->ino + d->n_numbers++,
+	    .mode = mode_of(content == NULL, private)};
+	int err;
+
+	if (tree_name_ino(d->s->txn, dir, name) != 0)
+		return refuse_deal(d, -EEXIST, "something that is no key has the name");
+	if (content != NULL)
+		c.data = *content;
+	err = change_file(d, dir, &c);
+	*ret = d->s->out->attr;
+	return err;
+}
+
+static int
+remove_name(struct dealing *d, uint64_t dir, struct slice name)
+{
+	struct command c = {.kind = COMMAND_unlink, .dir = dir, .name = name};
+	struct attr a;
+
+	if (!tree_lookup(d->s->txn, dir, name, &a))
+		return 0; /* an editor has moved it aside */
+	if (S_ISDIR(a.mode))
+		c.kind = COMMAND_rmdir;
+	c.node = a.ino;
+	return change_file(d, dir, &c);
+}
+
+static int
+set_label(struct dealing *d, uint64_t ino, int label, struct slice value)
+{
+	struct command c = {.kind = value.len > 0 ? COMMAND_setxattr : COMMAND_removexattr,
+	    .node = ino, .name = slice_str(key_label_names[label]), .data = value};
+	struct slice old;
+
+	if (value.len == 0 && !tree_xattr_get(d->s->txn, ino, c.name, &old))
+		return 0;
+	return change_file(d, ino, &c);
+}
+
+static int
+set_labels(struct dealing *d, uint64_t ino, const struct slice labels[KEY_LABELS])
+{
+	int err = 0;
+
+	for (int i = 0; err == 0 && i < KEY_LABELS; i++)
+		err = set_label(d, ino, i, labels[i]);
+	return err;
+}
+
+/* What has the key's name becomes a file with that content, or a directory. */
+static int
+replace_node(struct dealing *d, const struct slice *content, struct attr *ret)
+{
+	struct tree_key *k = &d->key.is;
+	struct slice name = place_name(&d->place);
+	bool private = is_private(d, k->dir != 0 ? k->dir : k->facts.value);
+	int err = remove_name(d, d->place.dir, name);
+
+	if (err == 0)
+		err = make_node(d, d->place.dir, name, content, private, ret);
+	if (err == 0)
+		err = set_labels(d, ret->ino, k->labels);
+	if (err != 0)
+		return err;
+	if (k->dir != 0)
+		tree_children_put(d->s->txn, k->dir, NULL);
+	key_let_go(d->s, &d->place, k);
+	k->dir = content == NULL ? ret->ino : 0;
+	if (k->dir != 0)
+		tree_children_put(d->s->txn, k->dir, &(const struct key_children){0});
+	return 0;
+}
+
+/* Before its first child.  To clients nothing has happened. */
+static int
+make_room_below(struct dealing *d)
+{
+	struct tree_key *k = &d->key.is;
+	struct slice content = tree_content(d->s->txn, k->facts.value);
+	struct attr dir, file = {0};
+	struct tree_life life;
+	struct buf copy;
+	int err;
+
+	if (tree_life_get(d->s->txn, k->facts.value, &life) ||
+	    tree_life_with_count(d->s->txn, k->facts.value) > 0)
+		return refuse_deal(d, -ENOTDIR, "a key that has a lifetime, or is a lease, has no "
+		    "children");
+	buf_init(&copy, LIMIT_FILE_MAX);
+	buf_raw(&copy, content.ptr, content.len);
+	if (buf_error(&copy) != 0)
+		abort(); /* no memory is our end, never an outcome: hosts would differ */
+	content = buf_slice(&copy);
+	err = replace_node(d, NULL, &dir);
+	if (err == 0 && content.len > 0)
+		err = make_node(d, dir.ino, slice_str(KEY_VALUE), &content,
+		    is_private(d, dir.ino), &file);
+	buf_fini(&copy);
+	k->facts.value = file.ino;
+	if (err == 0)
+		tree_key_put(d->s->txn, d->place.dir, place_name(&d->place), k);
+	return err;
+}
+
+/* The key's file was changed from `first' on, and may have names that are other keys. */
+static void
+follow_links(struct dealing *d, unsigned first)
+{
+	struct attr a;
+
+	if (!tree_node_get(d->s->txn, d->key.is.facts.value, &a) || a.nlink == 1)
+		return;
+	d->s->n_followed = first;
+	d->s->item = 0;
+	d->s->dealt = slice_of(d->place.path, d->place.len);
+	keys_follow(d->s);
+	d->s->dealt = SLICE_EMPTY;
+}
+
+/* ---- the items ---- */
+
+static int
+open_space(struct dealing *d)
+{
+	struct attr dir;
+	int err = 0;
+
+	if (!find_key(d, SLICE_EMPTY)) {
+		if (!tree_lookup(d->s->txn, TREE_ROOT, d->whole->name, &dir))
+			err = make_node(d, TREE_ROOT, d->whole->name, NULL, false, &dir);
+		if (err != 0)
+			return err;
+		if (!S_ISDIR(dir.mode))
+			return refuse_deal(d, -ENOTDIR, "what has the name of the space is no "
+			    "directory");
+		key_begin_space(d->s, &d->place, &dir);
+	}
+	keys_adopt(d->s);
+	return 0;
+}
+
+/* What a new key's file is to have; kind 0: none. */
+static int
+find_life(struct dealing *d, const struct deal_item *i, struct tree_life *ret)
+{
+	*ret = (struct tree_life){.kind = i->ttl_ms != 0 ? LIFE_TTL : LIFE_FOREVER,
+	    .ttl_ms = i->ttl_ms, .set = true};
+	if (i->lease.len == 0)
+		return 0;
+	if (!find_key(d, i->lease) || d->key.is.dir != 0)
+		return refuse_stale(d);
+	ret->kind = LIFE_WITH;
+	ret->with = d->key.is.facts.value;
+	if (tree_life_with_count(d->s->txn, ret->with) >= LIMIT_SESSION_NODES)
+		return refuse_deal(d, -EDQUOT, "too many keys would end with one lease");
+	return 0;
+}
+
+/* The place becomes that of the new key. */
+static int
+find_new_place(struct dealing *d, const struct deal_item *i)
+{
+	const char *slash = i->path.len == 0 ? NULL : memrchr(i->path.ptr, '/', i->path.len);
+	size_t at = slash == NULL ? 0 : (size_t)(slash - (const char *)i->path.ptr) + 1;
+	char bytes[LIMIT_NAME + 24];
+	struct slice name = slice_copy(bytes, slice_of((const char *)i->path.ptr + at,
+	    i->path.len - at));
+	struct key_children siblings = {0};
+	struct tree_key there;
+	int err;
+
+	if (!find_key(d, slice_of(i->path.ptr, at - (at > 0))))
+		return refuse_stale(d);
+	if (d->key.is.dir == 0 && (err = make_room_below(d)) != 0)
+		return err;
+	(void)tree_children_get(d->s->txn, d->key.is.dir, &siblings);
+	if (i->flags & DEAL_SEQUENCE)
+		name.len += (size_t)snprintf(bytes + name.len, sizeof(bytes) - name.len,
+		    "%0*" PRIu64, KEY_DIGITS, siblings.n_made);
+	if (name.len > LIMIT_NAME || !key_name_valid(name) ||
+	    !place_enter(&d->place, d->key.is.dir, name))
+		return refuse_deal(d, -ENAMETOOLONG, "no key can have that path");
+	if (!tree_key_get(d->s->txn, d->place.dir, name, &there))
+		return 0;
+	return i->flags & DEAL_SEQUENCE ?
+	    refuse_deal(d, -EEXIST, "a key has the sequence's next number") : refuse_stale(d);
+}
+
+static int
+create_key(struct dealing *d, const struct deal_item *i)
+{
+	const struct key_facts facts = {.mark = i->mark, .is_null = i->flags & DEAL_NULL};
+	struct tree_life life;
+	struct attr node = {0};
+	bool is_file;
+	int err = find_life(d, i, &life);
+
+	if (err == 0)
+		err = find_new_place(d, i);
+	if (err != 0)
+		return err;
+	if (life.kind == LIFE_WITH && !tree_node_get(d->s->txn, life.with, &node))
+		return refuse_deal(d, -ENOTDIR, "no key is below its own lease");
+	(void)tree_node_get(d->s->txn, d->place.dir, &node);
+	is_file = i->value.len > 0 || life.kind != LIFE_FOREVER || node.nlink >= LIMIT_LINKS;
+	err = make_node(d, d->place.dir, place_name(&d->place), is_file ? &i->value : NULL,
+	    i->flags & DEAL_PRIVATE, &node);
+	if (err != 0)
+		return err;
+	if (life.kind != LIFE_FOREVER)
+		tree_life_put(d->s->txn, node.ino, &life);
+	if (i->flags & DEAL_PASSES)
+		key_pass_number(d->s, d->place.dir, place_name(&d->place), INT32_MAX);
+	err = set_labels(d, node.ino, i->labels);
+	if (err == 0)
+		key_begin(d->s, &d->place, &node, &facts);
+	return err;
+}
+
+/* A directory that has never had children, and has nothing else in it. */
+static bool
+is_unused(struct dealing *d)
+{
+	struct key_children c;
+
+	return d->place.dir != TREE_ROOT && d->key.is.facts.value == 0 &&
+	    tree_children_get(d->s->txn, d->key.is.dir, &c) && c.n_made == 0 &&
+	    tree_dir_empty(d->s->txn, d->key.is.dir);
+}
+
+static int
+put_key(struct dealing *d, const struct deal_item *i)
+{
+	struct tree_key *k = &d->key.is;
+	struct command write = {.kind = COMMAND_write, .data = i->value};
+	unsigned first = d->s->out->n_changes;
+	struct attr file = {0};
+	int err = 0;
+
+	if (!find_key(d, i->path))
+		return refuse_stale(d);
+	write.node = file.ino = k->facts.value;
+	if (write.node != 0)
+		err = change_file(d, write.node, &write);
+	else if (i->value.len > 0 && is_unused(d))
+		err = replace_node(d, &i->value, &file);
+	else if (i->value.len > 0)
+		err = make_node(d, k->dir, slice_str(KEY_VALUE), &i->value, is_private(d, k->dir),
+		    &file);
+	if (err != 0)
+		return err;
+	key_next_version(d->s, &d->place, k, file.ino);
+	k->facts.is_null = i->flags & DEAL_NULL;
+	key_store(d->s, &d->place, k, KEY_MODIFIED);
+	follow_links(d, first);
+	return 0;
+}
+
+static int
+set_private(struct dealing *d, uint64_t ino, bool is_dir, bool private)
+{
+	struct command c = {.kind = COMMAND_setattr, .node = ino, .flags = SETATTR_MODE,
+	    .mode = mode_of(is_dir, private)};
+
+	return ino == 0 || is_private(d, ino) == private ? 0 : change_file(d, ino, &c);
+}
+
+static int
+label_key(struct dealing *d, const struct deal_item *i)
+{
+	unsigned first = d->s->out->n_changes;
+	struct tree_key *k = &d->key.is;
+	int err;
+
+	if (!find_key(d, i->path))
+		return refuse_stale(d);
+	err = set_label(d, k->dir != 0 ? k->dir : k->facts.value, LABEL_ACL, i->labels[LABEL_ACL]);
+	if (err == 0)
+		err = set_private(d, k->dir, true, i->flags & DEAL_PRIVATE);
+	if (err == 0)
+		err = set_private(d, k->facts.value, false, i->flags & DEAL_PRIVATE);
+	if (err != 0)
+		return err;
+	k->labels[LABEL_ACL] = i->labels[LABEL_ACL];
+	k->facts.label_version++;
+	key_store(d->s, &d->place, k, KEY_LABELLED);
+	follow_links(d, first);
+	return 0;
+}
+
+/* Its value, and what editors have left. */
+static int
+remove_strays(struct dealing *d, uint64_t dir)
+{
+	char copy[LIMIT_NAME];
+	struct slice name;
+	struct tree_name n;
+	struct attr a;
+	int err = 0;
+
+	for (int i = 0; err == 0 && tree_name_next(d->s->txn, dir, SLICE_EMPTY, &name, &n); i++) {
+		if (i == STRAYS_MAX || !tree_node_get(d->s->txn, n.ino, &a) || S_ISDIR(a.mode))
+			return refuse_deal(d, -ENOTEMPTY, "its directory has what is no key");
+		err = remove_name(d, dir, slice_copy(copy, name));
+	}
+	return err;
+}
+
+/* Its files' changes are followed as anybody's: something may live with them. */
+static int
+delete_key(struct dealing *d, const struct deal_item *i)
+{
+	unsigned first = d->s->out->n_changes;
+	struct tree_key child;
+	struct slice name;
+	int err = 0;
+
+	if (!find_key(d, i->path) || (d->key.is.dir != 0 &&
+	    tree_key_next(d->s->txn, d->key.is.dir, SLICE_EMPTY, &name, &child)))
+		return refuse_stale(d);
+	key_drop(d->s, &d->place);
+	if (d->key.is.dir != 0)
+		err = remove_strays(d, d->key.is.dir);
+	if (err == 0)
+		err = remove_name(d, d->place.dir, place_name(&d->place));
+	if (err != 0)
+		return err;
+	d->s->n_followed = first;
+	d->s->item = 0;
+	keys_follow(d->s);
+	return 0;
+}

@@ -1,0 +1,54 @@
+/*
+ * keys.h: between keys.c, which has the keys of a space follow its files, and deal.c, which
+ * changes both.
+ */
+#ifndef MACHINE_KEYS_H
+#define MACHINE_KEYS_H
+
+#include "machine/step.h"
+#include "tree/keys.h"
+
+/* Where a key is, or would be. */
+struct key_place {
+	uint64_t dir;
+	size_t name_at, len;
+	char path[LIMIT_PATH]; /* from the tree's root */
+};
+struct slice place_name(const struct key_place *);
+/* It becomes that of a name in the directory that it was.  False: the path is too long. */
+bool place_enter(struct key_place *, uint64_t dir, struct slice name);
+
+/* A key whose labels stay when the store changes. */
+struct key_held {
+	struct tree_key is;
+	uint8_t bytes[KEY_LABELS][LIMIT_XATTR_VALUE];
+};
+bool key_hold(struct machine_step *, const struct key_place *, struct key_held *ret);
+
+/* The changes that were made since the last call: what lives with a file that has gone goes,
+ * too, and keys become what their files are. */
+void keys_follow(struct machine_step *);
+/* -EXDEV: it is a key with more below it than one command can take away. */
+int keys_may_move(struct machine_step *, const struct attr *node);
+
+/* What has that name becomes a key, with these of its facts: mark, is_null. */
+void key_begin(struct machine_step *, const struct key_place *, const struct attr *,
+    const struct key_facts *);
+/* The same for a directory in which there may be names already; keys_adopt() goes on. */
+void key_begin_space(struct machine_step *, const struct key_place *, const struct attr *);
+/* Some more of such names become keys. */
+void keys_adopt(struct machine_step *);
+/* The sequence of that directory goes on behind the number that a new name ends in, if that
+ * is below `most'. */
+void key_pass_number(struct machine_step *, uint64_t dir, struct slice name, uint64_t most);
+void key_next_version(struct machine_step *, const struct key_place *, struct tree_key *,
+    uint64_t value);
+/* Of its file, if that was moved aside. */
+void key_let_go(struct machine_step *, const struct key_place *, const struct tree_key *);
+/* Keeps it, and tells of it. */
+void key_store(struct machine_step *, const struct key_place *, const struct tree_key *,
+    enum key_event_kind);
+/* It is none any more, nor is what is below it; their files aren't touched. */
+void key_drop(struct machine_step *, struct key_place *);
+
+#endif
