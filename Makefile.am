@@ -9,7 +9,7 @@ AM_MAKEFLAGS_0 = --silent
 AM_CPPFLAGS = -I$(top_srcdir)/src -D_GNU_SOURCE -DFUSE_USE_VERSION=314
 AM_CFLAGS = $(GOVFS_CFLAGS) $(FUSE_CFLAGS) $(UV_CFLAGS) $(RAFT_CFLAGS) \
 	$(SODIUM_CFLAGS) $(GCRYPT_CFLAGS) $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) \
-	$(INIH_CFLAGS) $(JANSSON_CFLAGS) $(SMARTCOLS_CFLAGS)
+	$(INIH_CFLAGS) $(JANSSON_CFLAGS) $(SMARTCOLS_CFLAGS) $(OPENSSL_CFLAGS)
 
 sbin_PROGRAMS = govfsd
 bin_PROGRAMS = gov
@@ -20,6 +20,9 @@ dist_man_MANS =
 
 noinst_LIBRARIES = libgovfs.a
 libgovfs_a_SOURCES =
+# What the doors alone need, and OpenSSL with them.
+noinst_LIBRARIES += libdoors.a
+libdoors_a_SOURCES =
 COMMON_LIBS = libgovfs.a $(UV_LIBS) $(SODIUM_LIBS) $(GCRYPT_LIBS) $(XXHASH_LIBS) \
 	$(ZSTD_LIBS) $(LMDB_LIBS) $(INIH_LIBS) $(JANSSON_LIBS) -lpthread -lm
 
@@ -61,10 +64,15 @@ include src/locks/local.mk
 include src/govdir/local.mk
 include src/mount/local.mk
 include src/ctl/local.mk
+include src/doorway/local.mk
+include src/copy/local.mk
+include src/zk/local.mk
+include src/doors/local.mk
 include src/govcommon/local.mk
 include src/gov/local.mk
 include src/govhosts/local.mk
 include src/govhistory/local.mk
+include src/govimport/local.mk
 include man/local.mk
 include examples/local.mk
 include tests/local.mk

@@ -41,6 +41,7 @@ PKG_CHECK_MODULES([XXHASH], [libxxhash >= 0.8])
 PKG_CHECK_MODULES([ZSTD], [libzstd >= 1.5])
 PKG_CHECK_MODULES([INIH], [inih])
 PKG_CHECK_MODULES([JANSSON], [jansson >= 2.14])
+PKG_CHECK_MODULES([OPENSSL], [openssl >= 3.0])
 PKG_CHECK_MODULES([SMARTCOLS], [smartcols >= 2.38])
 
 # The guards of src/raft were proven against these versions and no others.

@@ -1,10 +1,10 @@
 EXTRA_DIST += examples/build examples/cluster examples/deps examples/gov.bash \
 	examples/govfs.service.in examples/govfs-backup.service.in \
-	examples/govfs-backup.timer examples/quickstart
+	examples/govfs-backup.timer examples/govfs-doors.service.in examples/quickstart
 # For users: each opens with what to type and what to see.
 EXTRA_DIST += examples/audit-git examples/audit-syslog examples/audit-syslog.service \
 	examples/cron-once examples/elect-primary examples/hosts-with \
-	examples/mailbox \
+	examples/mailbox examples/patroni \
 	examples/register-by-descriptor examples/registry-conformance.sh \
 	examples/worker-id
 
@@ -23,7 +23,7 @@ CLEANFILES += *.deb
 clean-local:
 	rm -rf deb
 
-units = examples/govfs.service examples/govfs-backup.service
+units = examples/govfs.service examples/govfs-backup.service examples/govfs-doors.service
 systemdsystemunit_DATA = $(units) examples/govfs-backup.timer
 CLEANFILES += $(units)
 

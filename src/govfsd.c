@@ -18,7 +18,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -31,12 +30,14 @@
 #include "base/clock.h"
 #include "base/container.h"
 #include "base/fault.h"
+#include "base/inherit.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/watchdog.h"
 #include "bootstrap/bootstrap.h"
 #include "caller/caller.h"
 #include "ctl/ctl.h"
+#include "doorway/doorway.h"
 #include "engine/engine_group.h"
 #include "importer.h"
 #include "leap.h"
@@ -59,6 +60,7 @@ struct daemon {
 	struct mount *mount;
 	char hidden[PATH_MAX + 16]; /* where it is mounted until a backup is in it; "" */
 	struct ctl *ctl;
+	struct doorway *doorway; /* NULL: it couldn't be opened */
 	struct mount_taken taken; /* from the daemon before this one */
 	int control;		  /* likewise, or -1 */
 	bool succeeds;		  /* there was one */
@@ -197,18 +199,6 @@ begin_pulse(struct daemon *d)
 	d->began_ns = clock_now_ns();
 }
 
-/* Who stands for a file is watched by a descriptor, and each peer needs some. */
-static void
-take_descriptors(void)
-{
-	struct rlimit limit;
-
-	if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
-		return;
-	limit.rlim_cur = limit.rlim_max;
-	(void)setrlimit(RLIMIT_NOFILE, &limit);
-}
-
 static void
 on_gone(void *arg)
 {
@@ -289,6 +279,9 @@ open_faces(struct daemon *d, const struct options *opt)
 	if (err != 0)
 		log_error("govfsd: cannot mount %s: %s", d->host.mountpoint,
 		    strerror(-err));
+	else
+		doorway_open(&(const struct doorway_conf){&d->loop, d->engine, d->session,
+		    d->host.state, mount_reveal, d->mount}, &d->doorway);
 	return err;
 }
 
@@ -321,11 +314,15 @@ on_ctl_stopped(void *arg)
 }
 
 static void
+on_doorway_stopped(void *arg)
+{
+	ctl_stop(((struct daemon *)arg)->ctl, on_ctl_stopped, arg);
+}
+
+static void
 on_mount_stopped(void *arg)
 {
-	struct daemon *d = arg;
-
-	ctl_stop(d->ctl, on_ctl_stopped, d);
+	doorway_stop(((struct daemon *)arg)->doorway, false, on_doorway_stopped, arg);
 }
 
 static void
@@ -390,12 +387,18 @@ on_ctl_rests(void *arg)
 }
 
 static void
+on_doorway_rests(void *arg)
+{
+	ctl_rest(((struct daemon *)arg)->ctl, on_ctl_rests, arg);
+}
+
+static void
 on_mount_rests(void *arg, bool rests)
 {
 	struct daemon *d = arg;
 
 	if (rests) {
-		ctl_rest(d->ctl, on_ctl_rests, d);
+		doorway_stop(d->doorway, true, on_doorway_rests, d);
 		return;
 	}
 	if (!d->gone && (d->leaves || !signals_say_end()))
@@ -564,7 +567,7 @@ main(int argc, char **argv)
 	}
 	signal(SIGPIPE, SIG_IGN);
 	umask(022);
-	take_descriptors();
+	inherit_most_descriptors(); /* who stands for a file is watched by one */
 	uv_loop_init(&d->loop);
 	busy_begin(&d->loop);
 	d->succeeds = successor_is(&d->taken, &d->control);

@@ -4,7 +4,8 @@
 . "${GOV_SRC:-$(dirname "$0")/..}/tests/lib.sh"
 
 man=$GOV_BUILD/man
-pages='gov.1 govfs.7 govfs-consistency.7 govfs-protocol.7 govfs-tree.7 govfs.conf.5 govfsd.8'
+pages='gov.1 govfs.7 govfs-consistency.7 govfs-protocol.7 govfs-tree.7 govfs.conf.5 govfsd.8
+govfs-doors.8'
 make_tmp
 cd "$GOV_SRC" || exit
 
@@ -73,9 +74,9 @@ else
 	skip "there is no $GOV"
 fi
 
-named=$(grep -rohwE '[FOTLWH][0-9]+' tests --include=*.t --include=*.c --include=*.py |
+named=$(grep -rohwE '[FOTLWHZ][0-9]+' tests --include=*.t --include=*.c --include=*.py |
     sort -u)
-for id in F{1..8} O{1..10} T{1..9} L{1..6} W{1..3} H{1..4}; do
+for id in F{1..8} O{1..10} T{1..9} L{1..6} W{1..3} H{1..4} Z{1..5}; do
 	ok "govfs-consistency(7) has the promise $id" \
 	    has govfs-consistency.7 " $id "
 	ok 'and a test names it' grep -qx "$id" <<< "$named"
@@ -98,7 +99,7 @@ if command -v shellcheck >/dev/null; then
 	ok 'the scripts are clean for shellcheck' shellcheck -x \
 	    examples/build examples/cluster examples/deps examples/quickstart \
 	    examples/gov.bash examples/audit-git examples/cron-once examples/elect-primary \
-	    examples/hosts-with examples/mailbox \
+	    examples/hosts-with examples/mailbox examples/patroni \
 	    examples/register-by-descriptor \
 	    examples/registry-conformance.sh examples/worker-id tests/run .ci/run tests/lib.sh tests/docs.t
 else

@@ -8,7 +8,8 @@
 make_tmp
 ok 'make install' make -s -C "$GOV_BUILD" install DESTDIR="$tmp/root" \
     prefix=/usr > "$tmp/out" 2>&1
-for f in sbin/govfsd bin/gov lib/systemd/system/govfs.service \
+for f in sbin/govfsd sbin/govfs-doors bin/gov lib/systemd/system/govfs.service \
+    lib/systemd/system/govfs-doors.service share/man/man8/govfs-doors.8 \
     lib/systemd/system/govfs-backup.service \
     lib/systemd/system/govfs-backup.timer \
     share/bash-completion/completions/gov share/man/man8/govfsd.8 \
@@ -18,8 +19,9 @@ for f in sbin/govfsd bin/gov lib/systemd/system/govfs.service \
 done
 units=$tmp/root/usr/lib/systemd/system
 if command -v systemd-analyze > /dev/null; then
-	for unit in govfs.service govfs-backup.service govfs-backup.timer; do
+	for unit in govfs.service govfs-backup.service govfs-backup.timer govfs-doors.service; do
 		sed "s|^ExecStart=.*/gov |ExecStart=$GOV |
+		    s|^ExecStart=.*/govfs-doors|ExecStart=$GOV_BUILD/govfs-doors|
 		    s|^ExecStart=.*/govfsd |ExecStart=$GOVFSD |" "$units/$unit" \
 		    > "$tmp/$unit"
 	done

@@ -406,6 +406,10 @@ check_whole(struct parse *p)
 	else if (c->heartbeat_ms > c->election_ms / 3)
 		parse_fail(p, "heartbeat_ms must be at most a third of "
 			    "election_ms");
+	else if (c->session_min_ms > c->session_max_ms)
+		parse_fail(p, "session_min_ms must not be more than session_max_ms");
+	else if (c->tls_certificate[0] == '\0' && (c->tls_key[0] != '\0' || c->tls_ca[0] != '\0'))
+		parse_fail(p, "tls_key and tls_ca need a tls_certificate");
 	for (unsigned i = 0; i < c->n_members; i++) {
 		if (strcmp(c->members[i].name, c->name) == 0 &&
 		    check_listen(c, &c->members[i], text, sizeof(text)) != 0)

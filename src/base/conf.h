@@ -46,6 +46,10 @@ struct conf {
 	uint8_t cluster[16];
 	uint32_t election_ms, heartbeat_ms, write_timeout_ms, session_ttl_ms;
 	uint32_t max_file;		/* bytes */
+	char zookeeper[CONF_ADDRESS_BYTES]; /* [doors]; "": none, as of the files */
+	char doors_user[CONF_NAME_BYTES];
+	uint32_t session_min_ms, session_max_ms;
+	char tls_certificate[LIMIT_PATH], tls_key[LIMIT_PATH], tls_ca[LIMIT_PATH];
 	unsigned n_members;		/* 0: a group of this host alone */
 	struct conf_member members[LIMIT_MEMBERS]; /* as in the file */
 };

@@ -74,6 +74,11 @@ conf_value_set(struct conf *conf, const struct conf_key *key, const char *value)
 			return -EINVAL;
 		strcpy(field, value);
 		return conf_split_address(value, NULL, 0, &port);
+	case CONF_DOOR:
+		if (snprintf(field, CONF_ADDRESS_BYTES, "%s%s", strchr(value, ':') == NULL ?
+		    "127.0.0.1:" : "", value) >= CONF_ADDRESS_BYTES)
+			return -EINVAL;
+		return conf_split_address(field, NULL, 0, &port);
 	case CONF_PATH:
 		if (value[0] != '/' || strlen(value) >= LIMIT_PATH)
 			return -EINVAL;
@@ -106,6 +111,7 @@ conf_value_kind(const struct conf_key *key)
 	static const char *const texts[N_CONF_TYPES] = {
 	    [CONF_NAME] = "up to 63 letters, digits, `.', `_', `-'",
 	    [CONF_ADDRESS] = "ADDRESS:PORT",
+	    [CONF_DOOR] = "PORT or ADDRESS:PORT",
 	    [CONF_PATH] = "an absolute path",
 	    [CONF_LABELS] = "words of letters, digits, `.', `_', `-', `/', `=', "
 		       "510 bytes of them",

@@ -9,6 +9,7 @@
 enum conf_type { /* as conf.def calls them */
 	CONF_NAME,
 	CONF_ADDRESS,
+	CONF_DOOR,
 	CONF_PATH,
 	CONF_LABELS,
 	CONF_LEVEL,

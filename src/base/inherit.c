@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #define FIRST 3 /* sd_listen_fds(3) */
@@ -86,4 +87,15 @@ inherit_exec(const char *path, char **argv, const struct inherited *from,
 		return -errno;
 	(void)execv(path, argv);
 	return -errno;
+}
+
+void
+inherit_most_descriptors(void)
+{
+	struct rlimit limit;
+
+	if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
+		return;
+	limit.rlim_cur = limit.rlim_max;
+	(void)setrlimit(RLIMIT_NOFILE, &limit);
 }

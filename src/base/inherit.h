@@ -23,5 +23,7 @@ bool inherit_has(void);
 /* Runs the program with them; -errno: it can't. */
 int inherit_exec(const char *path, char **argv, const struct inherited *,
     size_t n);
+/* This process may have as many as its hard limit says. */
+void inherit_most_descriptors(void);
 
 #endif

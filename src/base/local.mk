@@ -11,6 +11,7 @@ libgovfs_a_SOURCES += \
 	src/base/family.c src/base/family.h \
 	src/base/fault.c src/base/fault.def src/base/fault.h \
 	src/base/fullio.c src/base/fullio.h \
+	src/base/hash.c src/base/hash.h \
 	src/base/hex.c src/base/hex.h \
 	src/base/identity.c src/base/identity.h \
 	src/base/inherit.c src/base/inherit.h \
@@ -24,6 +25,7 @@ libgovfs_a_SOURCES += \
 	src/base/reason.c src/base/reason.h \
 	src/base/request.def \
 	src/base/slice.h \
+	src/base/stream.c src/base/stream.h \
 	src/base/text.c src/base/text.h \
 	src/base/walk.c src/base/walk.h \
 	src/base/watchdog.c src/base/watchdog.h \

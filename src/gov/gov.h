@@ -3,13 +3,14 @@
  *
  * Each cmd_NAME.c exports one const struct cmd; gov.c has the table, parses
  * the options and prints the help from it.  Those about the cluster's hosts are in
- * govhosts, those about what was in govhistory.
+ * govhosts, those about what was in govhistory, that for other stores in govimport.
  */
 #ifndef GOV_GOV_H
 #define GOV_GOV_H
 
 #include "govhistory/govhistory.h"
 #include "govhosts/govhosts.h"
+#include "govimport/govimport.h"
 
 extern const struct cmd cmd_backup, cmd_cat, cmd_checkpoint, cmd_debug, cmd_elect,
     cmd_fsck, cmd_health, cmd_init, cmd_lock, cmd_put, cmd_restore, cmd_status,

@@ -127,10 +127,8 @@ mount_open(const struct mount_conf *conf, struct mount **ret)
 	uv_idle_init(conf->loop, &m->reads);
 	m->timer.data = m->reads.data = m;
 	mount_tick(m);
-	m->subscriber.applied = mount_applied;
-	m->subscriber.jumped = mount_jumped;
-	m->subscriber.turn = on_turn;
-	m->subscriber.status = on_status;
+	m->subscriber = (struct engine_subscriber){.applied = mount_applied, .jumped = mount_jumped,
+	    .turn = on_turn, .status = on_status};
 	engine_subscribe(conf->engine, &m->subscriber);
 	session_on_lost(conf->session, locks_session_lost, m->locks);
 	session_on_ready(conf->session, on_session_ready, m);
@@ -383,6 +381,12 @@ struct mount *
 mount_of(fuse_req_t req)
 {
 	return requests_of(req)->mount;
+}
+
+void
+mount_reveal(void *mount, uint64_t rev)
+{
+	requests_reveal(((struct mount *)mount)->rq, rev);
 }
 
 void

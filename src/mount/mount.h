@@ -45,6 +45,8 @@ struct mount_taken {
 int mount_open(const struct mount_conf *, struct mount **ret);
 /* What was mounted elsewhere is mounted there from now on.  -errno: it is as it was. */
 int mount_show(struct mount *, const char *mountpoint /* outlives it */);
+/* Somebody on this host was told of that revision otherwise: who opens a file finds it. */
+void mount_reveal(void *mount, uint64_t rev);
 /* For struct status_source. */
 void mount_status(void *mount, struct status_mount *ret);
 /* Unmounts (lazily: programs may have files open), then cb on the loop. */

@@ -1,0 +1,334 @@
+/*
+ * link.c: the connection to govfsd, and what is asked by it.
+ */
+#include "config.h"
+
+#include "copy/copy_internal.h"
+
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/container.h"
+#include "base/limits.h"
+#include "base/log.h"
+
+/* Between two attempts: clients wait for the next govfsd; and nobody does. */
+#define SOON_MS 10
+#define LATER_MS 250
+
+static void dial(uv_timer_t *);
+static void on_input(struct stream *);
+static void on_drained(struct stream *);
+static void on_closed(struct stream *);
+static ssize_t send_or_drop(struct stream *, const void *, size_t);
+static void adopt(struct copy *);
+
+static const struct stream_ops stream_ops = {
+    .input = on_input,
+    .drained = on_drained,
+    .closed = on_closed,
+    .send = send_or_drop,
+};
+
+struct copy *
+copy_open(const struct copy_conf *conf)
+{
+	struct copy *c = calloc(1, sizeof(*c));
+
+	if (c == NULL)
+		log_fatal("copy: no memory");
+	c->conf = *conf;
+	c->status.health = DOORWAY_WAITS;
+	c->status.max_file = LIMIT_FILE_DEFAULT;
+	c->down_ns = clock_now_ns();
+	uv_timer_init(conf->loop, &c->again);
+	c->again.data = c;
+	uv_timer_start(&c->again, dial, 0, 0);
+	return c;
+}
+
+const struct copy_status *
+copy_status(const struct copy *c)
+{
+	return &c->status;
+}
+
+uint64_t
+copy_time_ns(const struct copy *c)
+{
+	return c->tree_ns + (clock_now_ns() - c->told_ns);
+}
+
+/* ---- it comes and goes ---- */
+
+static void
+lose(struct copy *c)
+{
+	if (!c->status.lost)
+		log_warn("copy: govfsd doesn't answer: clients are sent away until it does");
+	c->status.lost = true;
+	c->conf.status(c->conf.arg);
+}
+
+static void
+dial_later(struct copy *c)
+{
+	if (!c->status.lost && clock_now_ns() - c->down_ns > LIMIT_DOOR_DOWN_S * NS_PER_S)
+		lose(c);
+	uv_timer_start(&c->again, dial, c->status.lost ? LATER_MS : SOON_MS, 0);
+}
+
+static void
+dial(uv_timer_t *timer)
+{
+	struct copy *c = timer->data;
+	struct sockaddr_un sun = {.sun_family = AF_UNIX};
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	size_t at;
+
+	snprintf(sun.sun_path, sizeof(sun.sun_path), "%s", c->conf.socket);
+	if (fd < 0 || connect(fd, (struct sockaddr *)&sun, sizeof(sun)) != 0) {
+		if (fd >= 0)
+			(void)close(fd);
+		dial_later(c);
+		return;
+	}
+	stream_open(&c->stream, c->conf.loop, fd, &stream_ops, LIMIT_DOOR_UNSENT,
+	    LIMIT_DOOR_MEMORY);
+	c->connected = true;
+	c->said_bye = false;
+	keys_compare_begin(c);
+	at = doorway_begin(&c->stream.out, DOORWAY_HELLO);
+	buf_u32(&c->stream.out, DOORWAY_VERSION);
+	buf_slice16(&c->stream.out, slice_str(c->conf.space));
+	doorway_end(&c->stream.out, at);
+	stream_flush(&c->stream);
+}
+
+static void
+on_closed(struct stream *s)
+{
+	struct copy *c = container_of(s, struct copy, stream);
+	bool in_order = c->said_bye || c->down_ns != 0;
+	struct copy_ask *a;
+
+	c->connected = c->status.whole = false;
+	if (c->down_ns == 0)
+		c->down_ns = clock_now_ns();
+	while ((a = c->asks) != NULL) {
+		copy_cancel(c, a);
+		a->done(a, c->said_bye ? -EAGAIN : -ETIMEDOUT, SLICE_EMPTY);
+	}
+	if (!in_order)
+		lose(c);
+	dial_later(c);
+}
+
+static void
+on_drained(struct stream *s)
+{
+}
+
+/* A govfsd that has closed its end may have said BYE before: that is still to be read. */
+static ssize_t
+send_or_drop(struct stream *s, const void *bytes, size_t len)
+{
+	ssize_t n = send(s->fd, bytes, len, MSG_NOSIGNAL);
+
+	return n < 0 && (errno == EPIPE || errno == ECONNRESET) ? (ssize_t)len : n;
+}
+
+/* ---- what govfsd says ---- */
+
+static bool
+take_status(struct copy *c, struct reader *r)
+{
+	enum doorway_health was = c->status.health;
+	struct slice role;
+
+	c->status.health = reader_u8(r);
+	role = reader_slice16(r, sizeof(c->status.role) - 1);
+	c->status.role[slice_copy(c->status.role, role).len] = '\0';
+	c->tree_ns = reader_u64(r);
+	c->told_ns = clock_now_ns();
+	c->status.max_file = reader_u64(r);
+	if (c->status.health != was)
+		c->conf.status(c->conf.arg);
+	return reader_done(r);
+}
+
+static bool
+take_whole(struct copy *c, struct reader *r)
+{
+	c->status.rev = reader_u64(r);
+	keys_compare_end(c);
+	if (c->status.lost)
+		log_info("copy: govfsd answers again");
+	c->status.whole = true;
+	c->status.lost = false;
+	c->down_ns = 0;
+	c->conf.whole(c->conf.arg, c->missed);
+	return reader_done(r);
+}
+
+static struct copy_ask *
+find_ask(struct copy *c, uint64_t id)
+{
+	struct copy_ask *a;
+
+	HASH_FIND(hh, c->asks, &id, sizeof(id), a);
+	return a;
+}
+
+static bool
+take_answer(struct copy *c, struct reader *r)
+{
+	struct copy_ask *a = find_ask(c, reader_u64(r));
+	int err = -(int)(reader_u32(r) & INT16_MAX);
+	uint64_t rev = reader_u64(r);
+	struct slice why = reader_slice16(r, UINT16_MAX);
+
+	if (!reader_done(r))
+		return false;
+	c->status.rev = rev > c->status.rev ? rev : c->status.rev;
+	if (a != NULL) {
+		copy_cancel(c, a);
+		a->done(a, err, why);
+	}
+	return true;
+}
+
+static bool
+take_frame(struct copy *c, struct reader *r)
+{
+	enum doorway_frame type = reader_u8(r);
+
+	switch (type) {
+	case DOORWAY_STATUS:
+		return take_status(c, r);
+	case DOORWAY_KEYS:
+		return !c->status.whole && keys_take(c, r, NULL);
+	case DOORWAY_WHOLE:
+		return !c->status.whole && take_whole(c, r);
+	case DOORWAY_CHANGES:
+		c->status.rev = reader_u64(r);
+		return c->status.whole && keys_take(c, r, find_ask(c, reader_u64(r)));
+	case DOORWAY_ANSWER:
+		return take_answer(c, r);
+	case DOORWAY_BYE:
+		c->said_bye = true;
+		stream_close(&c->stream);
+		return true;
+	default:
+		return false;
+	}
+}
+
+static void
+on_input(struct stream *s)
+{
+	struct copy *c = container_of(s, struct copy, stream);
+	struct reader r;
+	size_t len;
+
+	while (!s->closing && (len = doorway_frame(stream_input(s), &r)) > 0) {
+		if (!take_frame(c, &r)) {
+			log_error("copy: what govfsd says makes no sense: asking for all anew");
+			stream_close(s);
+		}
+		stream_take(s, len);
+	}
+	adopt(c);
+	c->status.adopts = c->unfinished || c->adoption.id != 0;
+}
+
+/* ---- what it is asked ---- */
+
+static size_t
+begin_ask(struct copy *c, struct copy_ask *a, enum doorway_frame type)
+{
+	size_t at = doorway_begin(&c->stream.out, type);
+
+	assert(c->status.whole && a->id == 0);
+	a->id = ++c->last_id;
+	HASH_ADD(hh, c->asks, id, sizeof(a->id), a);
+	buf_u64(&c->stream.out, a->id);
+	return at;
+}
+
+void
+copy_deal(struct copy *c, struct copy_ask *a, struct slice user, struct slice message,
+    struct slice items)
+{
+	size_t at = begin_ask(c, a, DOORWAY_DEAL);
+
+	buf_slice16(&c->stream.out, user);
+	buf_slice16(&c->stream.out, message);
+	buf_raw(&c->stream.out, items.ptr, items.len);
+	doorway_end(&c->stream.out, at);
+}
+
+void
+copy_barrier(struct copy *c, struct copy_ask *a)
+{
+	doorway_end(&c->stream.out, begin_ask(c, a, DOORWAY_BARRIER));
+}
+
+void
+copy_renew(struct copy *c, struct copy_ask *a, const uint64_t *files, unsigned n)
+{
+	size_t at = begin_ask(c, a, DOORWAY_RENEW);
+
+	for (unsigned i = 0; i < n; i++)
+		buf_u64(&c->stream.out, files[i]);
+	doorway_end(&c->stream.out, at);
+}
+
+void
+copy_cancel(struct copy *c, struct copy_ask *a)
+{
+	if (a->id != 0)
+		HASH_DEL(c->asks, a);
+	a->id = 0;
+}
+
+void
+copy_flush(struct copy *c)
+{
+	if (c->connected)
+		stream_flush(&c->stream);
+}
+
+/* ---- files that are still to become keys ---- */
+
+static void
+on_adopted(struct copy_ask *a, int err, struct slice why)
+{
+	struct copy *c = container_of(a, struct copy, adoption);
+
+	c->unfinished |= err != 0;
+	if (err != 0)
+		c->adopt_ns = clock_now_ns() + NS_PER_S;
+}
+
+static void
+adopt(struct copy *c)
+{
+	uint8_t bytes[16];
+	struct buf item = {.ptr = bytes, .cap = sizeof(bytes), .max = sizeof(bytes)};
+
+	if (!c->unfinished || !c->status.whole || c->status.health != DOORWAY_OK ||
+	    c->adoption.id != 0 || clock_now_ns() < c->adopt_ns)
+		return;
+	c->unfinished = false;
+	c->adoption.done = on_adopted;
+	deal_add(&item, &(const struct deal_item){.what = DEAL_OPEN});
+	copy_deal(c, &c->adoption, SLICE_EMPTY, SLICE_EMPTY, buf_slice(&item));
+}

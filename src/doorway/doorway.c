@@ -1,0 +1,405 @@
+/*
+ * doorway.c: the socket, who is connected, and what they are told.
+ */
+#include "config.h"
+
+#include "doorway/doorway_internal.h"
+
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include <utlist.h>
+
+#include "base/busy.h"
+#include "base/container.h"
+#include "base/log.h"
+#include "base/metric.h"
+#include "tree/tree.h"
+
+/* What a door may open, and who is said to have changed it. */
+static const struct {
+	const char *space, *program;
+} spaces[] = {
+    {"zk", "zookeeper"},
+};
+
+static void on_knock(uv_poll_t *, int status, int events);
+static void on_input(struct stream *);
+static void on_drained(struct stream *);
+static void on_door_closed(struct stream *);
+static void on_second(uv_timer_t *);
+static void on_applied(struct engine_subscriber *, const struct engine_applied *);
+static void on_jumped(struct engine_subscriber *, const struct change *);
+static void on_turn(struct engine_subscriber *);
+static void on_status(struct engine_subscriber *, const struct engine_status *);
+
+static const struct stream_ops stream_ops = {
+    .input = on_input,
+    .drained = on_drained,
+    .closed = on_door_closed,
+};
+
+/* ---- the socket ---- */
+
+static int
+enter_dir(int at, const char *path, mode_t mode)
+{
+	int fd = mkdirat(at, path, mode) != 0 && errno != EEXIST ? -1 :
+	    openat(at, path, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+
+	return fd < 0 ? -errno : fd;
+}
+
+/* By the directory's descriptor, since a socket's path has 107 bytes at most. */
+static int
+listen_in(int dir)
+{
+	struct sockaddr_un sun = {.sun_family = AF_UNIX};
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), err;
+
+	if (fd < 0)
+		return -errno;
+	snprintf(sun.sun_path, sizeof(sun.sun_path), "/proc/self/fd/%d/" DOORWAY_SOCKET, dir);
+	(void)unlink(sun.sun_path);
+	if (bind(fd, (struct sockaddr *)&sun, sizeof(sun)) == 0 &&
+	    chmod(sun.sun_path, 0666) == 0 && listen(fd, LIMIT_DOORS) == 0)
+		return fd;
+	err = -errno;
+	(void)close(fd);
+	return err;
+}
+
+static int
+listen_below(const char *state_dir)
+{
+	char path[LIMIT_PATH + 16];
+	int outside, inside, fd;
+
+	snprintf(path, sizeof(path), "%s/" DOORWAY_OUTSIDE, state_dir);
+	outside = enter_dir(AT_FDCWD, path, 0700);
+	if (outside < 0)
+		return outside;
+	inside = enter_dir(outside, DOORWAY_INSIDE, 0711);
+	(void)close(outside);
+	if (inside < 0)
+		return inside;
+	fd = listen_in(inside);
+	(void)close(inside);
+	return fd;
+}
+
+void
+doorway_open(const struct doorway_conf *conf, struct doorway **ret)
+{
+	int fd = listen_below(conf->state_dir);
+	struct doorway *w = fd < 0 ? NULL : calloc(1, sizeof(*w));
+
+	if (w == NULL) {
+		if (fd >= 0)
+			(void)close(fd);
+		log_warn("doorway: %s/" DOORWAY_OUTSIDE ": %s: govfs-doors can't come in until the "
+		    "next restart", conf->state_dir, strerror(fd < 0 ? -fd : ENOMEM));
+		return;
+	}
+	w->conf = *conf;
+	w->listens = fd;
+	w->subscriber = (struct engine_subscriber){.applied = on_applied, .jumped = on_jumped,
+	    .turn = on_turn, .status = on_status};
+	engine_subscribe(conf->engine, &w->subscriber);
+	uv_poll_init(conf->loop, &w->poll, fd);
+	uv_timer_init(conf->loop, &w->second);
+	w->poll.data = w->second.data = w;
+	uv_poll_start(&w->poll, UV_READABLE, on_knock);
+	*ret = w;
+}
+
+static void
+on_knock(uv_poll_t *poll, int status, int events)
+{
+	struct doorway *w = poll->data;
+	int fd = accept4(w->listens, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	struct door *d = fd < 0 || w->n_doors == LIMIT_DOORS ? NULL : calloc(1, sizeof(*d));
+	struct ucred cred;
+	socklen_t len = sizeof(cred);
+
+	busy("a door");
+	if (!uv_is_active((uv_handle_t *)&w->second))
+		uv_timer_start(&w->second, on_second, 1000, 1000);
+	if (fd < 0 && errno != EAGAIN)
+		uv_poll_stop(poll); /* no descriptor is left: until the next second */
+	if (d == NULL || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &cred, &len) != 0) {
+		if (fd >= 0)
+			(void)close(fd);
+		free(d);
+		return;
+	}
+	d->way = w;
+	d->uid = cred.uid;
+	buf_init(&d->later, LIMIT_DOOR_UNSENT);
+	stream_open(&d->stream, w->conf.loop, fd, &stream_ops, LIMIT_DOOR_ASKED, LIMIT_DOOR_UNSENT);
+	DL_APPEND(w->doors, d);
+	metric_set(METRIC_doors, ++w->n_doors);
+}
+
+/* ---- what doors are told ---- */
+
+static enum doorway_health
+find_health(struct doorway *w, struct engine_status *ret, struct tree_meta *ret_meta)
+{
+	struct store_txn *txn = store_begin(engine_store(w->conf.engine), STORE_READ);
+
+	*ret_meta = (struct tree_meta){0};
+	(void)tree_meta_get(txn, ret_meta);
+	store_abort(txn);
+	engine_status(w->conf.engine, ret);
+	if (!engine_writable(w->conf.engine))
+		return DOORWAY_READ_ONLY;
+	if (ret->health != ENGINE_OK || !session_ready(w->conf.session))
+		return DOORWAY_WAITS;
+	return ret_meta->level >= LEVEL_DEAL ? DOORWAY_OK : DOORWAY_TOO_OLD;
+}
+
+enum doorway_health
+doorway_health(struct doorway *w)
+{
+	struct engine_status status;
+	struct tree_meta meta;
+
+	return find_health(w, &status, &meta);
+}
+
+static void
+tell_status(struct door *d)
+{
+	struct buf *out = &d->stream.out;
+	size_t at = doorway_begin(out, DOORWAY_STATUS);
+	struct engine_status status;
+	struct tree_meta meta;
+
+	buf_u8(out, (uint8_t)find_health(d->way, &status, &meta));
+	buf_slice16(out, slice_str(status.role));
+	buf_u64(out, engine_tree_time_ns(d->way->conf.engine));
+	buf_u64(out, meta.settings.max_file);
+	doorway_end(out, at);
+	stream_flush(&d->stream);
+}
+
+static void
+on_status(struct engine_subscriber *sub, const struct engine_status *status)
+{
+	struct door *d;
+
+	DL_FOREACH (container_of(sub, struct doorway, subscriber)->doors, d)
+		if (d->space != NULL)
+			tell_status(d);
+}
+
+static void
+on_second(uv_timer_t *timer)
+{
+	struct doorway *w = timer->data;
+	struct door *d;
+
+	busy("a door");
+	uv_poll_start(&w->poll, UV_READABLE, on_knock);
+	DL_FOREACH (w->doors, d) {
+		/* The store keeps what was replaced since its snapshot began. */
+		if ((d->space == NULL || d->snapshot != NULL) && ++d->n_idle > LIMIT_CTL_IDLE)
+			stream_close(&d->stream);
+		else if (d->space != NULL)
+			tell_status(d);
+	}
+	if (w->doors == NULL)
+		uv_timer_stop(timer);
+}
+
+static void
+on_applied(struct engine_subscriber *sub, const struct engine_applied *a)
+{
+	struct door *d;
+
+	if (a->outcome->keys.len == 0)
+		return;
+	DL_FOREACH (container_of(sub, struct doorway, subscriber)->doors, d) {
+		struct buf *to = d->snapshot != NULL ? &d->later : &d->stream.out;
+		size_t at;
+
+		if (d->space == NULL)
+			continue;
+		at = doorway_begin(to, DOORWAY_CHANGES);
+		buf_u64(to, a->rev);
+		buf_u64(to, door_ask_id(d, a->req));
+		buf_raw(to, a->outcome->keys.ptr, a->outcome->keys.len);
+		doorway_end(to, at);
+		if (buf_error(to) != 0 && !d->stream.closing) {
+			log_warn("doorway: govfs-doors is too far behind: it has to begin anew");
+			stream_close(&d->stream);
+		}
+	}
+}
+
+/* Nobody knows what has become of keys in between: doors come again, and get them all. */
+static void
+on_jumped(struct engine_subscriber *sub, const struct change *change)
+{
+	struct door *d;
+
+	DL_FOREACH (container_of(sub, struct doorway, subscriber)->doors, d)
+		stream_close(&d->stream);
+}
+
+static void
+on_turn(struct engine_subscriber *sub)
+{
+	struct door *d;
+
+	DL_FOREACH (container_of(sub, struct doorway, subscriber)->doors, d)
+		stream_flush(&d->stream);
+}
+
+/* One part in a turn of the loop, and as fast as the door takes them. */
+static void
+on_drained(struct stream *s)
+{
+	struct door *d = container_of(s, struct door, stream);
+
+	if (d->snapshot == NULL)
+		return;
+	busy("listing keys for a door");
+	d->n_idle = 0;
+	if (snapshot_next(d->snapshot, &s->out)) {
+		stream_yield(s);
+		return;
+	}
+	snapshot_free(d->snapshot);
+	d->snapshot = NULL;
+	buf_raw(&s->out, d->later.ptr, d->later.len);
+	buf_fini(&d->later);
+	stream_flush(s);
+}
+
+/* ---- what they say ---- */
+
+static bool
+take_hello(struct door *d, struct reader *r)
+{
+	uint32_t version = reader_u32(r);
+	struct slice space = reader_slice16(r, LIMIT_NAME);
+
+	for (size_t i = 0; i < sizeof(spaces) / sizeof(*spaces); i++) {
+		if (!reader_done(r) || version != DOORWAY_VERSION ||
+		    !slice_eq(space, slice_str(spaces[i].space)))
+			continue;
+		d->snapshot = snapshot_new(engine_store(d->way->conf.engine), spaces[i].space);
+		if (d->snapshot == NULL)
+			return false;
+		d->space = spaces[i].space;
+		d->program = spaces[i].program;
+		tell_status(d);
+		stream_yield(&d->stream);
+		return true;
+	}
+	return false;
+}
+
+static void
+on_input(struct stream *s)
+{
+	struct door *d = container_of(s, struct door, stream);
+	bool sense = true;
+	struct reader r;
+	size_t len;
+
+	busy("a door");
+	while (sense && !d->way->stops && (len = doorway_frame(stream_input(s), &r)) > 0) {
+		enum doorway_frame type = reader_u8(&r);
+
+		sense = d->space == NULL ? type == DOORWAY_HELLO && take_hello(d, &r) :
+		    d->snapshot == NULL && door_asks(d, type, &r);
+		stream_take(s, len);
+	}
+	if (!sense || (!d->way->stops && stream_input(s).len >= LIMIT_DOOR_ASKED)) {
+		log_warn("doorway: what a door says makes no sense: is govfs-doors of another "
+		    "release?  Closing its connection");
+		stream_close(s);
+	}
+	stream_flush(s);
+}
+
+/* ---- the end ---- */
+
+static void
+free_if_stopped(struct doorway *w)
+{
+	if (!w->stops || w->doors != NULL || w->n_closing > 0)
+		return;
+	engine_unsubscribe(w->conf.engine, &w->subscriber);
+	(void)close(w->listens);
+	w->stopped(w->stopped_arg);
+	free(w);
+}
+
+static void
+on_door_closed(struct stream *s)
+{
+	struct door *d = container_of(s, struct door, stream);
+	struct doorway *w = d->way;
+
+	door_forget_asks(d);
+	snapshot_free(d->snapshot);
+	buf_fini(&d->later);
+	DL_DELETE(w->doors, d);
+	metric_set(METRIC_doors, --w->n_doors);
+	free(d);
+	free_if_stopped(w);
+}
+
+static void
+on_own_closed(uv_handle_t *handle)
+{
+	struct doorway *w = handle->data;
+
+	w->n_closing--;
+	free_if_stopped(w);
+}
+
+/* One that doesn't take its last words at once has to do without them. */
+void
+door_idle(struct door *d)
+{
+	if (!d->way->stops || d->n_deals > 0 || d->stream.closing)
+		return;
+	doorway_end(&d->stream.out, doorway_begin(&d->stream.out, DOORWAY_BYE));
+	stream_flush(&d->stream);
+	stream_close(&d->stream);
+}
+
+void
+doorway_stop(struct doorway *w, bool for_next, void (*cb)(void *), void *arg)
+{
+	struct door *d;
+
+	if (w == NULL) {
+		cb(arg);
+		return;
+	}
+	w->stops = true;
+	w->stopped = cb;
+	w->stopped_arg = arg;
+	w->n_closing = 2;
+	uv_close((uv_handle_t *)&w->poll, on_own_closed);
+	uv_close((uv_handle_t *)&w->second, on_own_closed);
+	DL_FOREACH (w->doors, d) {
+		if (for_next)
+			door_idle(d);
+		else
+			stream_close(&d->stream);
+	}
+}

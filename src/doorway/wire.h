@@ -1,0 +1,78 @@
+/*
+ * wire.h: what govfs-doors and govfsd say to each other.
+ *
+ * The socket is DOORWAY_SOCKET in DOORWAY_INSIDE, in DOORWAY_OUTSIDE of the state directory.
+ * Only root gets through the outer one: a door goes there first, stays, and then gives up
+ * its privileges.
+ *
+ * A frame is {u32 length of what follows, u8 type}, then what is said here, in the words of
+ * base/buf.h.  The door says HELLO; it gets STATUS, all keys of its space, parents first,
+ * and WHOLE.  From then on it is told of each revision that changes any, and may ask; the
+ * answer comes behind all that was committed before.
+ */
+#ifndef DOORWAY_WIRE_H
+#define DOORWAY_WIRE_H
+
+#include "base/buf.h"
+#include "base/reader.h"
+
+#define DOORWAY_OUTSIDE "doors"
+#define DOORWAY_INSIDE "way"
+#define DOORWAY_SOCKET "socket"
+#define DOORWAY_VERSION 1
+
+enum doorway_frame {
+	DOORWAY_HELLO = 1, /* version, space */
+	DOORWAY_DEAL,	   /* id, user, message, items (command/deal.h) */
+	DOORWAY_BARRIER,   /* id */
+	DOORWAY_RENEW,	   /* id, files of keys that have a ttl */
+
+	DOORWAY_STATUS,	 /* enum doorway_health, role, the tree's time, max_file */
+	DOORWAY_KEYS,	 /* events */
+	DOORWAY_WHOLE,	 /* revision */
+	DOORWAY_CHANGES, /* revision, id of the deal that has made it or 0, events */
+	/* id, errno, revision, why.  EAGAIN: nothing was done, ask again later; ETIMEDOUT:
+	 * nobody knows whether it was. */
+	DOORWAY_ANSWER,
+	DOORWAY_BYE, /* another govfsd takes over: what wasn't answered wasn't done */
+};
+
+enum doorway_health {
+	DOORWAY_OK,
+	DOORWAY_WAITS,	   /* for a leader */
+	DOORWAY_READ_ONLY, /* in vain */
+	DOORWAY_TOO_OLD,   /* some host of the cluster is */
+};
+
+/* Where the frame begins, for doorway_end(). */
+static inline size_t
+doorway_begin(struct buf *b, enum doorway_frame type)
+{
+	size_t at = b->len;
+
+	buf_u32(b, 0);
+	buf_u8(b, (uint8_t)type);
+	return at;
+}
+
+static inline void
+doorway_end(struct buf *b, size_t at)
+{
+	if (buf_error(b) == 0)
+		buf_put_u32_at(b, at, (uint32_t)(b->len - at - sizeof(uint32_t)));
+}
+
+/* The bytes of the first frame, and a reader at its type.  0: it isn't all there. */
+static inline size_t
+doorway_frame(struct slice bytes, struct reader *ret)
+{
+	struct reader r;
+	struct slice frame;
+
+	reader_init(&r, bytes);
+	frame = reader_slice32(&r, UINT32_MAX);
+	reader_init(ret, frame);
+	return reader_ok(&r) ? sizeof(uint32_t) + frame.len : 0;
+}
+
+#endif

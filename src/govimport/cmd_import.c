@@ -1,0 +1,190 @@
+/*
+ * cmd_import.c: the nodes of a running ZooKeeper come here, by a door; or go back there.
+ */
+#include "config.h"
+
+#include "base/hash.h"
+#include "govimport/govimport.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/conf.h"
+#include "base/text.h"
+#include "govimport/mirror.h"
+
+enum { OPT_FOLLOW, OPT_DELETE, OPT_AUTH };
+enum { AUTH_BYTES = 4096, LOOK_MS = 200 };
+
+static int import_run(const struct gov_args *);
+
+const struct cmd cmd_import = {
+	.name = "import",
+	.args = "zookeeper://HOST[:PORT]/PATH [TO]",
+	.help = "copy a ZooKeeper's nodes to this host's door, or to another",
+	.min_args = 1,
+	.max_args = 2,
+	.options = {
+	    [OPT_FOLLOW] = {'f', "follow", NULL, "and what changes there, until interrupted"},
+	    [OPT_DELETE] = {0, "delete", NULL, "remove the nodes that it doesn't have"},
+	    [OPT_AUTH] = {0, "auth", "FILE", "log in at both by its lines user:password"},
+	},
+	.run = import_run,
+};
+
+/* A path that was told of: once, however often that was. */
+struct changed {
+	UT_hash_handle hh;
+	char path[];
+};
+
+static struct changed *changed;
+static volatile sig_atomic_t interrupted;
+
+static void
+on_told(void *arg, struct slice path)
+{
+	struct changed *c;
+
+	HASH_FIND(hh, changed, path.ptr, (unsigned)path.len, c);
+	if (c != NULL)
+		return;
+	c = calloc(1, sizeof(*c) + path.len + 1);
+	if (c == NULL)
+		exit(gov_fail("no memory"));
+	(void)slice_copy(c->path, path);
+	HASH_ADD(hh, changed, path, (unsigned)path.len, c);
+}
+
+static void
+on_signal(int sig)
+{
+	interrupted = true;
+}
+
+static void
+mirror_changed(struct mirror *m)
+{
+	struct changed *c = changed;
+
+	HASH_DEL(changed, c);
+	mirror_path(m, c->path, MIRROR_NODE);
+	free(c);
+}
+
+/* A second interrupt ends it at once. */
+static void
+follow(struct mirror *m)
+{
+	const struct sigaction once = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
+	struct pollfd events = {.fd = m->from.fd, .events = POLLIN};
+	struct reader answer;
+
+	(void)sigaction(SIGINT, &once, NULL);
+	(void)sigaction(SIGTERM, &once, NULL);
+	m->watches = true;
+	m->from.told = on_told;
+	mirror_path(m, "", MIRROR_ALL);
+	gov_note("%" PRIu64 " nodes are there; what changes follows, until this is interrupted",
+	    m->n_nodes);
+	while (!interrupted) {
+		if (changed != NULL)
+			mirror_changed(m);
+		else if (poll(&events, 1, LOOK_MS) > 0)
+			remote_listen(&m->from);
+		remote_keep(&m->from);
+		remote_keep(&m->to);
+	}
+	/* What has gone until now is known by its event alone. */
+	m->watches = false;
+	(void)remote_ask(&m->from, OP_SYNC, "");
+	(void)remote_answer(&m->from, &answer);
+	while (changed != NULL)
+		mirror_changed(m);
+}
+
+static int
+log_in(struct mirror *m, const char *path)
+{
+	char text[AUTH_BYTES], *rest = text, *line;
+	int fd = open(path, O_RDONLY | O_CLOEXEC), err = fd < 0 ? -errno : 0;
+	struct buf bytes;
+	size_t len;
+
+	buf_init(&bytes, AUTH_BYTES);
+	if (err == 0 && (err = gov_read(fd, &bytes)) == 0)
+		err = text_decode(buf_slice(&bytes), text, sizeof(text), &len);
+	if (fd >= 0)
+		(void)close(fd);
+	buf_fini(&bytes);
+	if (err != 0)
+		return gov_fail("%s: %s", path, strerror(-err));
+	while ((line = strsep(&rest, "\n")) != NULL) {
+		if (line[0] != '\0' && strchr(line, ':') == NULL)
+			return gov_fail("%s: each line is user:password", path);
+		if (line[0] == '\0')
+			continue;
+		remote_login(&m->from, slice_str(line));
+		remote_login(&m->to, slice_str(line));
+	}
+	return EXIT_OK;
+}
+
+/* The same path, at the door of this host.  NULL: it has none. */
+static char *
+own_door(const char *path)
+{
+	static struct conf conf;
+	char why[LIMIT_PATH + 256], *url;
+
+	if (conf_load(NULL, &conf, why, sizeof(why)) != 0 || conf.zookeeper[0] == '\0')
+		return NULL;
+	return asprintf(&url, "zookeeper://%s%s", conf.zookeeper, path) < 0 ? NULL : url;
+}
+
+static void
+print_counts(const struct gov_args *args, const struct mirror *m)
+{
+	if (args->json)
+		gov_print_json(json_pack("{sI sI sI sI sI sI}", "nodes", (json_int_t)m->n_nodes,
+		    "made", (json_int_t)m->n_made, "changed", (json_int_t)m->n_changed, "removed",
+		    (json_int_t)m->n_removed, "ephemeral", (json_int_t)m->n_ephemeral, "failed",
+		    (json_int_t)m->n_failed));
+	else
+		printf("%" PRIu64 " nodes: %" PRIu64 " made, %" PRIu64 " changed, %" PRIu64
+		    " removed; %" PRIu64 " ephemeral ones left out\n", m->n_nodes, m->n_made,
+		    m->n_changed, m->n_removed, m->n_ephemeral);
+}
+
+static int
+import_run(const struct gov_args *args)
+{
+	static struct mirror m;
+	const char *to = args->argv[1];
+
+	if (!remote_open(&m.from, args->argv[0]))
+		return gov_usage("%s is not zookeeper://HOST[:PORT]/PATH", args->argv[0]);
+	if (args->argc == 1 && (to = own_door(m.from.root)) == NULL)
+		return gov_fail("this host has no door: see govfs-doors(8), or say where to");
+	if (!remote_open(&m.to, to))
+		return gov_usage("%s is not zookeeper://HOST[:PORT]/PATH", to);
+	if (args->value[OPT_AUTH] != NULL && log_in(&m, args->value[OPT_AUTH]) != EXIT_OK)
+		return EXIT_FAILED;
+	m.deletes = args->value[OPT_DELETE] != NULL;
+	mirror_begin(&m);
+	if (args->value[OPT_FOLLOW] != NULL)
+		follow(&m);
+	m.n_nodes = m.n_ephemeral = m.n_failed = 0; /* all is looked at once more */
+	mirror_path(&m, "", MIRROR_LAST);
+	remote_close(&m.from);
+	remote_close(&m.to);
+	print_counts(args, &m);
+	return m.n_failed == 0 ? EXIT_OK :
+	    gov_fail("%" PRIu64 " nodes are not as they are at %s", m.n_failed, args->argv[0]);
+}

@@ -1,0 +1,466 @@
+/*
+ * client.c: one connection: its frames, and their answers in the same order.
+ *
+ * A request stays in the stream until it is answered.  One that has to wait is read again
+ * from there when that is over, in another phase; those behind it wait, too, so a read finds
+ * what the write before it has done.
+ */
+#include "config.h"
+
+#include "zk/zk_internal.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/container.h"
+#include "base/line.h"
+#include "base/log.h"
+
+/* Beside a value: its path and list.  Before a session: a greeting has 45 bytes. */
+#define FRAME_MORE (16u << 10)
+#define FRAME_NEW 1024
+/* Watches are set again in pieces of 128 KiB, and multis are as large as jute.maxbuffer. */
+#define FRAME_LEAST (1u << 20)
+/* Length, xid, zxid, error. */
+enum { AT_ERROR = 16, HEADER_BYTES = 20 };
+
+static void on_input(struct stream *);
+static void on_drained(struct stream *);
+static void on_closed(struct stream *);
+static void on_asked(struct copy_ask *, int err, struct slice why);
+static void on_dealt_key(struct copy_ask *, const struct copy_key *);
+static enum zk_error answer_request(struct client *, struct reader *);
+
+static const struct stream_ops stream_ops = {
+    .input = on_input,
+    .drained = on_drained,
+    .closed = on_closed,
+    .recv = tls_recv,
+    .send = tls_send,
+};
+
+static size_t
+frame_max(const struct zk *zk)
+{
+	return (zk->status->max_file > FRAME_LEAST ? zk->status->max_file : FRAME_LEAST) +
+	    FRAME_MORE;
+}
+
+static void
+take_address(struct client *c, const struct sockaddr_storage *from)
+{
+	const struct sockaddr_in6 *six = (const void *)from;
+	const struct sockaddr_in *four = (const void *)from;
+	struct in6_addr *a = &c->who.address;
+	char text[INET6_ADDRSTRLEN];
+
+	if (from->ss_family == AF_INET6) {
+		*a = six->sin6_addr;
+	} else {
+		*a = (struct in6_addr){.s6_addr = {[10] = 0xff, [11] = 0xff}};
+		memcpy(&a->s6_addr[12], &four->sin_addr, sizeof(four->sin_addr));
+	}
+	if (IN6_IS_ADDR_V4MAPPED(a))
+		inet_ntop(AF_INET, &a->s6_addr[12], text, sizeof(text));
+	else
+		inet_ntop(AF_INET6, a, text, sizeof(text));
+	snprintf(c->address, sizeof(c->address), "%s:%u", text,
+	    ntohs(from->ss_family == AF_INET6 ? six->sin6_port : four->sin_port));
+}
+
+void
+client_open(struct zk *zk, int fd, const struct sockaddr_storage *from)
+{
+	struct client *c = calloc(1, sizeof(*c));
+
+	if (c == NULL) {
+		(void)close(fd);
+		return;
+	}
+	c->zk = zk;
+	c->came_ns = clock_now_ns();
+	c->ask = (struct copy_ask){.done = on_asked, .changed = on_dealt_key};
+	take_address(c, from);
+	buf_init(&c->who.names, LIMIT_CLIENT_NAMES);
+	buf_init(&c->results, LIMIT_CLIENT_UNSENT);
+	stream_open(&c->stream, zk->loop, fd, &stream_ops, LIMIT_FILE_MAX + 2 * FRAME_MORE,
+	    LIMIT_CLIENT_UNSENT);
+	TAILQ_INSERT_TAIL(&zk->clients, c, link);
+	zk->n_clients++;
+}
+
+void
+client_close(struct client *c, const char *why)
+{
+	if (!c->stream.closing)
+		log_debug("zk: %s, session 0x%" PRIx64 ": closed: %s", c->address, c->session, why);
+	c->ends = true;
+	stream_close(&c->stream);
+}
+
+void
+client_end(struct client *c)
+{
+	c->ends = true;
+	stream_finish(&c->stream);
+}
+
+static void
+on_closed(struct stream *s)
+{
+	struct client *c = container_of(s, struct client, stream);
+	struct zk *zk = c->zk;
+
+	copy_cancel(zk->copy, &c->ask);
+	zk_session_leave(c);
+	watches_leave(c);
+	tls_end(c);
+	if (c->is_unsent)
+		TAILQ_REMOVE(&zk->unsent, c, unsent_link);
+	TAILQ_REMOVE(&zk->clients, c, link);
+	zk->n_clients--;
+	buf_fini(&c->who.names);
+	buf_fini(&c->results);
+	free(c);
+}
+
+size_t
+client_begin_frame(struct client *c)
+{
+	size_t at = c->stream.out.len;
+
+	jute_put_int(&c->stream.out, 0);
+	return at;
+}
+
+void
+client_end_frame(struct client *c, size_t at)
+{
+	jute_set_int(&c->stream.out, at, (int32_t)(c->stream.out.len - at - sizeof(int32_t)));
+	c->n_sent++;
+	c->zk->n_sent++;
+	if (!c->is_unsent)
+		TAILQ_INSERT_TAIL(&c->zk->unsent, c, unsent_link);
+	c->is_unsent = true;
+}
+
+/* ---- frames ---- */
+
+static void
+on_input(struct stream *s)
+{
+	struct client *c = container_of(s, struct client, stream);
+
+	zk_session_heard(c);
+	client_serve(c);
+	if (c->state == CLIENT_NEW && stream_input(s).len > FRAME_MORE)
+		client_close(c, "it says much before it has a session");
+}
+
+static void
+on_drained(struct stream *s)
+{
+	client_serve(container_of(s, struct client, stream));
+}
+
+/* Its bytes, with its length; 0: there is none to be answered. */
+static size_t
+next_frame(struct client *c, struct reader *ret)
+{
+	struct slice in = stream_input(&c->stream);
+	struct reader r;
+	uint32_t len;
+
+	reader_init(&r, in);
+	len = (uint32_t)jute_int(&r);
+	if (!reader_ok(&r))
+		return 0;
+	if (c->state == CLIENT_NEW && words_answer(c, slice_of(in.ptr, sizeof(len)))) {
+		client_end(c);
+		return 0;
+	}
+	if (len > (c->state == CLIENT_NEW ? FRAME_NEW : frame_max(c->zk))) {
+		if (c->state != CLIENT_NEW)
+			log_warn("zk: %s sends %" PRIu32 " bytes at once, and a znode has %" PRIu64
+			    " at most: closing its connection", c->address, len,
+			    c->zk->status->max_file);
+		client_close(c, "its frame is too long");
+		return 0;
+	}
+	reader_init(ret, reader_raw(&r, len));
+	return reader_ok(&r) ? sizeof(len) + len : 0;
+}
+
+static bool
+may_answer(const struct client *c, uint64_t now_ns)
+{
+	const struct copy_status *s = c->zk->status;
+
+	/* What a deal has done is told in any case. */
+	return c->phase == PHASE_DEALT || (s->whole && (!s->adopts || s->health != DOORWAY_OK) &&
+	    (c->state != CLIENT_SESSION || zk_session_is_sure(c, now_ns)));
+}
+
+static void
+end_request(struct client *c)
+{
+	struct latency *l = &c->zk->latency;
+	uint64_t took_ns = clock_now_ns() - c->began_ns;
+
+	l->min_ns = l->n++ == 0 || took_ns < l->min_ns ? took_ns : l->min_ns;
+	l->max_ns = took_ns > l->max_ns ? took_ns : l->max_ns;
+	l->sum_ns += took_ns;
+	c->phase = PHASE_FRESH;
+	c->n_tries = 0;
+	c->began_ns = 0;
+	c->n_received++;
+	c->zk->n_received++;
+}
+
+void
+client_serve(struct client *c)
+{
+	struct reader r;
+	size_t len;
+
+	c->waits = false;
+	while (!c->ends && !c->stream.closing && c->ask.id == 0 &&
+	    (c->phase == PHASE_DEALT || stream_unsent(&c->stream) < LIMIT_CLIENT_BUSY) &&
+	    (len = next_frame(c, &r)) > 0) {
+		uint64_t now = clock_now_ns();
+
+		c->began_ns = c->began_ns != 0 ? c->began_ns : now;
+		if (c->state == CLIENT_NEW && c->zk->status->lost) {
+			client_close(c, "there is no govfsd");
+		} else if (!may_answer(c, now) || (c->state == CLIENT_NEW ?
+		    zk_session_connect(c, &r) : answer_request(c, &r)) == ZK_WAITS) {
+			c->waits = c->ask.id == 0;
+			return;
+		}
+		stream_take(&c->stream, len);
+		end_request(c);
+	}
+}
+
+/* ---- what a request waits for ---- */
+
+enum zk_error
+client_barrier(struct client *c)
+{
+	c->deals = false;
+	if (c->zk->status->health == DOORWAY_OK)
+		copy_barrier(c->zk->copy, &c->ask);
+	return ZK_WAITS;
+}
+
+enum zk_error
+client_deal(struct client *c, struct slice items)
+{
+	struct slice names = buf_slice(&c->who.names), scheme, user = SLICE_EMPTY;
+	char name[LIMIT_USER], message[sizeof(c->address) + 48];
+
+	if (c->zk->status->health != DOORWAY_OK)
+		return ZK_WAITS;
+	(void)acl_who_next(&names, &scheme, &user);
+	snprintf(message, sizeof(message), "from %s, session 0x%" PRIx64, c->address, c->session);
+	c->deals = true;
+	c->asked_ns = clock_now_ns();
+	buf_reuse(&c->results, FRAME_MORE);
+	copy_deal(c->zk->copy, &c->ask, slice_of(name, line_clean(user, name, sizeof(name))),
+	    slice_str(message), items);
+	return ZK_WAITS;
+}
+
+static void
+on_dealt_key(struct copy_ask *ask, const struct copy_key *k)
+{
+	struct client *c = container_of(ask, struct client, ask);
+
+	if (!znode_put_path(&c->results, k))
+		jute_put_bytes(&c->results, SLICE_EMPTY);
+	znode_put_stat(&c->results, k);
+}
+
+/* What the tree refuses for reasons of its own. */
+static enum zk_error
+refusal_of(struct client *c, int err, struct slice why)
+{
+	uint64_t now = clock_now_ns();
+
+	if (err == 0)
+		return ZK_OK;
+	if (now - c->zk->refused_ns > NS_PER_S) {
+		c->zk->refused_ns = now;
+		log_warn("zk: %s is refused: %s: %.*s", c->address, strerror(-err), (int)why.len,
+		    why.len > 0 ? (const char *)why.ptr : "");
+	}
+	switch (err) {
+	case -EACCES:
+	case -EPERM:
+		return ZK_NO_AUTH;
+	case -EEXIST:
+		return ZK_NODE_EXISTS;
+	case -ENOTEMPTY:
+		return ZK_NOT_EMPTY;
+	case -ENOTDIR:
+		return ZK_NO_CHILDREN_FOR_EPHEMERALS;
+	case -EFBIG:
+	case -ENAMETOOLONG:
+		return ZK_BAD_ARGUMENTS;
+	default:
+		return ZK_SYSTEM_ERROR;
+	}
+}
+
+static void
+on_asked(struct copy_ask *ask, int err, struct slice why)
+{
+	struct client *c = container_of(ask, struct client, ask);
+
+	if (err == -EAGAIN) {
+		c->waits = true;
+		return;
+	}
+	/* A lost connection is how a client is told that nobody knows. */
+	if (err == -ETIMEDOUT || (err == -ESTALE && ++c->n_tries > LIMIT_CLIENT_TRIES)) {
+		client_close(c, "its request has come to no end");
+		return;
+	}
+	c->phase = c->deals && err != -ESTALE ? PHASE_DEALT : PHASE_SYNCED;
+	if (c->phase == PHASE_DEALT)
+		c->refusal = refusal_of(c, err, why);
+	client_serve(c);
+}
+
+/* ---- requests ---- */
+
+static enum zk_error
+answer_sync(struct request *rq)
+{
+	jute_put_bytes(rq->out, jute_bytes(rq->r));
+	return rq->client->phase == PHASE_FRESH ? client_barrier(rq->client) : ZK_OK;
+}
+
+/* Addresses and certificates need no word. */
+static enum zk_error
+answer_auth(struct request *rq)
+{
+	struct slice scheme, credentials;
+
+	(void)jute_int(rq->r);
+	scheme = jute_bytes(rq->r);
+	credentials = jute_bytes(rq->r);
+	if (slice_eq(scheme, slice_str("digest")))
+		return acl_who_add_digest(&rq->client->who, credentials) ? ZK_OK : ZK_AUTH_FAILED;
+	return slice_eq(scheme, slice_str("ip")) ||
+	    (slice_eq(scheme, slice_str("x509")) && rq->client->tls != NULL) ? ZK_OK :
+	    ZK_AUTH_FAILED;
+}
+
+static enum zk_error
+answer_who(struct request *rq)
+{
+	const struct client *c = rq->client;
+	struct slice names = buf_slice(&c->who.names), scheme, user;
+	size_t at = rq->out->len;
+	int32_t n = 1;
+
+	jute_put_int(rq->out, 0);
+	jute_put_bytes(rq->out, slice_str("ip"));
+	jute_put_bytes(rq->out,
+	    slice_of(c->address, (size_t)(strrchr(c->address, ':') - c->address)));
+	for (; acl_who_next(&names, &scheme, &user); n++) {
+		jute_put_bytes(rq->out, scheme);
+		jute_put_bytes(rq->out, user);
+	}
+	jute_set_int(rq->out, at, n);
+	return ZK_OK;
+}
+
+static enum zk_error
+carry_out(struct request *rq)
+{
+	bool writes = rq->client->state == CLIENT_SESSION;
+
+	switch (rq->op) {
+	case OP_PING:
+		return ZK_OK;
+	case OP_EXISTS:
+	case OP_GET_DATA:
+	case OP_GET_ACL:
+	case OP_GET_CHILDREN:
+	case OP_GET_CHILDREN2:
+		return read_node(rq);
+	case OP_MULTI_READ:
+		return read_many(rq);
+	case OP_COUNT_CHILDREN:
+		return read_count(rq);
+	case OP_GET_EPHEMERALS:
+		return read_ephemerals(rq);
+	case OP_CREATE:
+	case OP_CREATE2:
+	case OP_CREATE_CONTAINER:
+	case OP_CREATE_TTL:
+	case OP_DELETE:
+	case OP_SET_DATA:
+	case OP_SET_ACL:
+	case OP_CHECK:
+	case OP_MULTI:
+		return writes ? write_nodes(rq) : ZK_NOT_READ_ONLY;
+	case OP_SYNC:
+		return writes ? answer_sync(rq) : ZK_NOT_READ_ONLY;
+	case OP_CLOSE_SESSION:
+		return writes ? zk_session_close(rq) : ZK_OK;
+	case OP_ADD_WATCH:
+	case OP_CHECK_WATCHES:
+	case OP_REMOVE_WATCHES:
+		return watches_request(rq);
+	case OP_AUTH:
+		return answer_auth(rq);
+	case OP_SASL:
+		return ZK_AUTH_FAILED;
+	case OP_WHO_AM_I:
+		return answer_who(rq);
+	case OP_RECONFIG:
+		return ZK_RECONFIG_DISABLED;
+	default:
+		return ZK_UNIMPLEMENTED;
+	}
+}
+
+static enum zk_error
+answer_request(struct client *c, struct reader *r)
+{
+	struct request rq = {.client = c, .r = r, .out = &c->stream.out};
+	int32_t xid = jute_int(r);
+	enum zk_error err = ZK_OK;
+	bool again;
+	size_t at;
+
+	rq.op = jute_int(r);
+	again = rq.op == OP_SET_WATCHES || rq.op == OP_SET_WATCHES2;
+	if (again)
+		err = watches_again(&rq); /* what was missed comes before the answer */
+	at = client_begin_frame(c);
+	jute_put_int(rq.out, xid);
+	jute_put_long(rq.out, c->zk->status->rev);
+	jute_put_int(rq.out, ZK_OK);
+	if (!again)
+		err = carry_out(&rq);
+	if (!reader_ok(r) && c->ask.id == 0)
+		err = ZK_MARSHALLING;
+	if (err != ZK_OK && buf_error(rq.out) == 0)
+		rq.out->len = at + (err == ZK_WAITS ? 0 : HEADER_BYTES);
+	if (err == ZK_WAITS)
+		return err;
+	jute_set_int(rq.out, at + AT_ERROR, err);
+	client_end_frame(c, at);
+	if (rq.op == OP_CLOSE_SESSION || err == ZK_AUTH_FAILED || err == ZK_MARSHALLING)
+		client_end(c);
+	return err;
+}

@@ -1,0 +1,199 @@
+/*
+ * zk_internal.h: what the files of this room share.
+ */
+#ifndef ZK_INTERNAL_H
+#define ZK_INTERNAL_H
+
+#include "base/hash.h"
+#include "base/stream.h"
+#include "copy/copy.h"
+#include "zk/acl.h"
+#include "zk/jute.h"
+#include "zk/names.h"
+#include "zk/zk.h"
+
+#include <sys/queue.h>
+
+#define ZK_SPACE "zk"
+#define ZK_SESSIONS "%sessions" /* in it; no znode can be called so */
+#define ZK_VERSION "3.9.3-govfs-" PACKAGE_VERSION
+/* A key's mark: the session of an ephemeral node; without a lease, this, or a ttl in ms. */
+#define MARK_CONTAINER (UINT64_C(1) << 63)
+
+enum { PASSWORD_BYTES = 16 };
+
+TAILQ_HEAD(client_list, client);
+
+struct zk {
+	uv_loop_t *loop;
+	const struct conf *conf;
+	struct copy *copy;
+	const struct copy_status *status; /* the copy's */
+	struct ssl_ctx_st *tls;		  /* NULL: none */
+	int listens;
+	uv_poll_t poll;
+	uv_timer_t tick;
+	uv_prepare_t flush;
+	uint64_t n_ticks, began_ns;
+	struct client_list clients; /* oldest first */
+	struct client_list unsent;  /* who has something to get */
+	unsigned n_clients, n_sessions;
+	uint64_t n_received, n_sent; /* frames */
+	struct latency {
+		uint64_t n, sum_ns, min_ns, max_ns;
+	} latency; /* of requests, from when it is their turn */
+	/* session.c: one renewal is under way at a time. */
+	struct client_list to_renew, renewing;
+	struct copy_ask renewal;
+	bool renewal_failed; /* the next tick tries again */
+	/* watch.c */
+	struct watched *watched; /* uthash, by file */
+	struct watch *watches;	 /* uthash, by that and client */
+	size_t watch_bytes;
+	/* sweep.c */
+	struct copy_ask sweeping;
+	uint64_t swept_rev, sweeping_rev; /* at the last but one, and at the last */
+	uint64_t refused_ns; /* when the log was told of the last refusal */
+};
+
+/* How far the first request of a client has come. */
+enum client_phase {
+	PHASE_FRESH,
+	PHASE_SYNCED, /* the copy has all that was committed when it came */
+	PHASE_DEALT,  /* its deal has ended */
+};
+
+enum client_state { CLIENT_NEW, CLIENT_SESSION, CLIENT_READ_ONLY };
+
+struct client {
+	struct stream stream;
+	struct zk *zk;
+	TAILQ_ENTRY(client) link, unsent_link, renew_link;
+	bool is_unsent;
+	bool ends; /* nothing more is served */
+	enum client_state state;
+	struct acl_who who;
+	char address[INET6_ADDRSTRLEN + 8];
+	uint64_t came_ns, n_received, n_sent;
+	/* tls.c */
+	struct ssl_st *tls;
+	bool has_spoken, is_admitted;
+
+	/* Its first request, which stays in the stream until it is answered. */
+	enum client_phase phase;
+	bool waits; /* for the door: the tick tries again */
+	unsigned n_tries;
+	uint64_t began_ns; /* 0: it hasn't been its turn */
+	struct copy_ask ask;
+	bool deals;	    /* or it waits for a barrier */
+	uint64_t asked_ns;
+	enum zk_error refusal; /* of the deal */
+	struct buf results;    /* of that: path and stat of each node that it has left */
+
+	/* session.c */
+	uint64_t session;
+	uint8_t password[PASSWORD_BYTES];
+	uint32_t timeout_ms;
+	bool closes;		 /* it has asked for the end */
+	struct copy_key *file;	 /* of the session, as long as this connection has it */
+	uint64_t heard_ns;	 /* when bytes came last */
+	uint64_t renewed_ns;	 /* when the last renewal was sent */
+	uint64_t confirmed_ns;	 /* and the last one that the leader has */
+	struct client_list *renews; /* which of them it is in; NULL */
+
+	/* watch.c */
+	struct watch *watches; /* utlist */
+	unsigned n_watches;
+	uint64_t told;	       /* the last event that it has got */
+};
+
+struct request {
+	struct client *client;
+	enum zk_op op;
+	struct reader *r; /* behind the header */
+	struct buf *out;  /* likewise; what an error has left there doesn't count */
+};
+
+/* client.c */
+void client_open(struct zk *, int fd, const struct sockaddr_storage *);
+void client_serve(struct client *); /* as many of its requests as can be */
+void client_close(struct client *, const char *why); /* why: for debugging */
+void client_end(struct client *); /* the same, when it has got what is there for it */
+/* A frame for it: where it begins, and its end. */
+size_t client_begin_frame(struct client *);
+void client_end_frame(struct client *, size_t at);
+/* The request goes on, in another phase, when that is over.  ZK_WAITS. */
+enum zk_error client_barrier(struct client *);
+enum zk_error client_deal(struct client *, struct slice items);
+
+/* tls.c */
+bool tls_open(struct zk *); /* false: the log says why not */
+ssize_t tls_recv(struct stream *, void *, size_t);
+ssize_t tls_send(struct stream *, const void *, size_t);
+void tls_end(struct client *);
+
+/* session.c */
+enum zk_error zk_session_connect(struct client *, struct reader *); /* answers by itself */
+enum zk_error zk_session_close(struct request *);
+void zk_session_guard(const struct client *, struct buf *items); /* this connection has it */
+struct slice zk_session_file(uint64_t id, char ret[32]);
+bool zk_session_is_sure(const struct client *, uint64_t now_ns); /* it may be answered */
+void zk_session_heard(struct client *);
+void zk_session_tick(struct client *, uint64_t now_ns);
+void zk_session_renew(struct zk *);
+void zk_session_changed(struct copy_key *, enum key_event_kind); /* of any key */
+void zk_session_leave(struct client *);
+
+/* znode.c: keys as clients see them. */
+void znode_changed(struct zk *, struct copy_key *, enum key_event_kind);
+struct copy_key *znode_find(const struct zk *, struct slice file); /* NULL: they see none */
+bool znode_put_path(struct buf *, const struct copy_key *); /* false: it has none */
+void znode_put_stat(struct buf *, const struct copy_key *);
+uint64_t znode_children_rev(const struct copy_key *); /* pzxid */
+bool znode_allows(const struct copy_key *, const struct client *, unsigned rights);
+
+/* read.c */
+enum zk_error read_node(struct request *); /* exists, data, children, ACL */
+enum zk_error read_many(struct request *);
+enum zk_error read_count(struct request *);
+enum zk_error read_ephemerals(struct request *);
+
+/* write.c: create, delete, set, multi. */
+enum zk_error write_nodes(struct request *);
+
+/* decide.c */
+struct operation {
+	enum zk_op op;
+	struct slice path, data;
+	struct reader acl;
+	int32_t version, mode;
+	int64_t ttl_ms;
+};
+/* What comes of them, one after the other: ZK_OK and a deal, or the error and whose it is. */
+enum zk_error decide(struct client *, const struct operation *, unsigned n, struct buf *ret_deal,
+    unsigned *ret_failed);
+
+/* watch.c */
+enum watch_kind {
+	WATCH_DATA = 1 << 0, /* these two once */
+	WATCH_CHILDREN = 1 << 1,
+	WATCH_PERSISTENT = 1 << 2,
+	WATCH_RECURSIVE = 1 << 3,
+};
+enum zk_event { EVENT_CREATED = 1, EVENT_DELETED, EVENT_DATA, EVENT_CHILDREN };
+void watches_add(struct client *, struct slice file, enum watch_kind);
+void watches_tell(struct zk *, const struct copy_key *, enum zk_event);
+enum zk_error watches_request(struct request *); /* add, check, remove */
+enum zk_error watches_again(struct request *);   /* after a reconnect */
+bool watches_is_lasting(const struct client *);  /* one of its watches is */
+unsigned watches_count(const struct zk *);
+unsigned watches_count_paths(const struct zk *);
+void watches_leave(struct client *);
+
+/* sweep.c: containers and nodes with a ttl whose time is over. */
+void sweep(struct zk *);
+
+/* words.c: true: those four letters are a word, and it has its answer. */
+bool words_answer(struct client *, struct slice word);
+
+#endif
