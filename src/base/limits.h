@@ -460,6 +460,10 @@
 #define LIMIT_DOOR_WATCH_BYTES (512u << 20)
 #define LIMIT_CLIENT_OPS 1024
 #define LIMIT_CLIENT_NAMES 4096
+/* Writes that are under way behind a client's first: enough to fill an entry; and of all,
+ * which leave half of LIMIT_DOOR_ASKS to the first ones. */
+#define LIMIT_CLIENT_AHEAD 128
+#define LIMIT_DOOR_AHEAD 512
 /* Times that one request is decided anew, since a key was another by then: only who makes,
  * removes or labels that very key gets in its way. */
 #define LIMIT_CLIENT_TRIES 64

@@ -8,7 +8,9 @@
  * that for every command (machine/keys.c), and tells of it in the outcome.
  *
  * A deal is a list of items: all of them are carried out, in one revision, or none.  Who
- * makes one has decided on a copy of the space; where that was too old, it is -ESTALE.
+ * makes one has decided on a copy of the space; where that was too old, it is -ESTALE.  So it
+ * is if the command's `expect' is the seq of another one of its session, which hasn't been
+ * carried out before: that keeps a client's writes in their order.
  */
 #ifndef COMMAND_DEAL_H
 #define COMMAND_DEAL_H

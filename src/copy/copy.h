@@ -77,13 +77,15 @@ struct copy_key *copy_find(const struct copy *, struct slice path); /* NULL: the
 /* Each key once, parents first, from one on and below it; NULL: no more. */
 struct copy_key *copy_next(const struct copy_key *, const struct copy_key *top);
 
-/* Only while it is whole.  They leave with the next copy_flush(). */
-void copy_deal(struct copy *, struct copy_ask *, struct slice user, struct slice message,
-    struct slice items);
+/* Only while it is whole.  They leave with the next copy_flush().  A deal is -ESTALE unless
+ * `after', which is under way or NULL, is carried out before it. */
+void copy_deal(struct copy *, struct copy_ask *, const struct copy_ask *after, struct slice user,
+    struct slice message, struct slice items);
 void copy_barrier(struct copy *, struct copy_ask *);
 /* These files have a ttl: once it is done, the leader has refreshed those that were there. */
 void copy_renew(struct copy *, struct copy_ask *, const uint64_t *files, unsigned n);
 void copy_cancel(struct copy *, struct copy_ask *); /* one that isn't under way is fine */
+void copy_pass(struct copy *, struct copy_ask *from, struct copy_ask *to); /* who is told of it */
 void copy_flush(struct copy *);
 
 #endif

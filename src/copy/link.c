@@ -264,11 +264,12 @@ begin_ask(struct copy *c, struct copy_ask *a, enum doorway_frame type)
 }
 
 void
-copy_deal(struct copy *c, struct copy_ask *a, struct slice user, struct slice message,
-    struct slice items)
+copy_deal(struct copy *c, struct copy_ask *a, const struct copy_ask *after, struct slice user,
+    struct slice message, struct slice items)
 {
 	size_t at = begin_ask(c, a, DOORWAY_DEAL);
 
+	buf_u64(&c->stream.out, after != NULL ? after->id : 0);
 	buf_slice16(&c->stream.out, user);
 	buf_slice16(&c->stream.out, message);
 	buf_raw(&c->stream.out, items.ptr, items.len);
@@ -297,6 +298,15 @@ copy_cancel(struct copy *c, struct copy_ask *a)
 	if (a->id != 0)
 		HASH_DEL(c->asks, a);
 	a->id = 0;
+}
+
+void
+copy_pass(struct copy *c, struct copy_ask *from, struct copy_ask *to)
+{
+	assert(from->id != 0 && to->id == 0);
+	to->id = from->id;
+	copy_cancel(c, from);
+	HASH_ADD(hh, c->asks, id, sizeof(to->id), to);
 }
 
 void
@@ -330,5 +340,5 @@ adopt(struct copy *c)
 	c->unfinished = false;
 	c->adoption.done = on_adopted;
 	deal_add(&item, &(const struct deal_item){.what = DEAL_OPEN});
-	copy_deal(c, &c->adoption, SLICE_EMPTY, SLICE_EMPTY, buf_slice(&item));
+	copy_deal(c, &c->adoption, NULL, SLICE_EMPTY, SLICE_EMPTY, buf_slice(&item));
 }

@@ -70,6 +70,12 @@ end_ask(struct door_ask *a, int err, const char *why, bool is_applied)
 
 /* ---- deals ---- */
 
+static uint64_t *
+place_of_dealt(struct door *d, uint64_t id)
+{
+	return &d->dealt[id % (sizeof(d->dealt) / sizeof(*d->dealt))];
+}
+
 static void
 on_dealt(struct engine_req *req, const struct outcome *outcome)
 {
@@ -81,9 +87,28 @@ on_dealt(struct engine_req *req, const struct outcome *outcome)
 		err = -EAGAIN;
 	else if (err == -EIO || err == -EINTR)
 		err = -ETIMEDOUT;
+	if (err == 0)
+		*place_of_dealt(a->door, a->id) = a->id;
 	if (outcome->rev != 0)
 		conf->told(conf->arg, outcome->rev);
 	end_ask(a, err, outcome->reason, outcome->keys.len > 0);
+}
+
+/* Of one that is still under way the machine will know.  False: it can't follow that one. */
+static bool
+follow_deal(struct door_ask *a, uint64_t id)
+{
+	const struct door_ask *before = a;
+
+	if (id == 0 || *place_of_dealt(a->door, id) == id)
+		return true;
+	while (before != a->door->asks && before->id != id)
+		before = before->prev;
+	if (before->id != id || before->type != DOORWAY_DEAL)
+		return false;
+	a->deal.only_session = before->deal.command.stamp.session;
+	a->deal.command.expect = before->deal.command.stamp.seq;
+	return a->deal.command.expect != 0;
 }
 
 static int
@@ -91,6 +116,7 @@ begin_deal(struct door_ask *a, struct reader *r)
 {
 	struct door *d = a->door;
 	struct command *c = &a->deal.command;
+	uint64_t after = reader_u64(r);
 
 	*c = (struct command){.kind = COMMAND_deal, .name = slice_str(d->space),
 	    .stamp = {.uid = d->uid, .privileged = true, .author.program = slice_str(d->program)}};
@@ -99,6 +125,8 @@ begin_deal(struct door_ask *a, struct reader *r)
 	c->data = reader_rest(r);
 	if (!reader_done(r) || !command_valid(c))
 		return -EBADMSG;
+	if (!follow_deal(a, after))
+		return -ESTALE;
 	c->ino = session_new_inos(d->way->conf.session, deal_numbers(c->data));
 	a->deal.done = on_dealt;
 	a->deal.owner = d;
@@ -209,7 +237,7 @@ door_asks(struct door *d, enum doorway_frame type, struct reader *r)
 	if (err != 0 && a != NULL)
 		free_ask(a);
 	if (err != 0)
-		answer_door(d, id, -EAGAIN, NULL);
+		answer_door(d, id, err == -ESTALE ? err : -EAGAIN, NULL);
 	return err != -EBADMSG;
 }
 

@@ -35,6 +35,8 @@ struct door {
 	struct door_ask *asks;
 	unsigned n_asks, n_deals;
 	size_t asked_bytes;
+	/* The last deals that were carried out, at their id: it may not have heard yet. */
+	uint64_t dealt[2 * LIMIT_DOOR_ASKS];
 };
 
 /* doorway.c */

@@ -23,7 +23,7 @@
 
 enum doorway_frame {
 	DOORWAY_HELLO = 1, /* version, space */
-	DOORWAY_DEAL,	   /* id, user, message, items (command/deal.h) */
+	DOORWAY_DEAL,	   /* id, that of a deal it follows or 0, user, message, items */
 	DOORWAY_BARRIER,   /* id */
 	DOORWAY_RENEW,	   /* id, files of keys that have a ttl */
 

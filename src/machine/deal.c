@@ -57,6 +57,8 @@ deal_carry_out(struct machine_step *s)
 	    !s->c->stamp.privileged)
 		return step_refuse(s, -EOPNOTSUPP, "there are no keys yet: they begin when all "
 		    "hosts of the cluster have this release");
+	if (s->c->expect != 0 && !session_has_done(s, s->c->expect))
+		return step_refuse(s, -ESTALE, "the deal that it follows wasn't carried out");
 	d.s = s;
 	d.whole = s->c;
 	d.n_numbers = 0;

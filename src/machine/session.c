@@ -185,6 +185,14 @@ session_enter(struct machine_step *s)
 	return SESSION_NEW;
 }
 
+bool
+session_has_done(struct machine_step *s, uint64_t seq)
+{
+	struct outcome told = {0};
+
+	return outcome_get(s, s->c->stamp.session, seq, &told) && told.err == 0;
+}
+
 void
 session_leave(struct machine_step *s)
 {

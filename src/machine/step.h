@@ -68,6 +68,8 @@ void session_granted(struct machine_step *, uint64_t session, uint64_t seq,
  * never be applied.  False: it was, or was answered long ago. */
 bool session_forestall(struct machine_step *, uint64_t seq);
 enum session_entry session_enter(struct machine_step *);
+/* Has that command of the same session succeeded, as far as it is remembered? */
+bool session_has_done(struct machine_step *, uint64_t seq);
 void session_leave(struct machine_step *);
 
 /* host.c: nodes/, what the cluster knows of each host, as files. */

@@ -3,7 +3,7 @@
  *
  * A request stays in the stream until it is answered.  One that has to wait is read again
  * from there when that is over, in another phase; those behind it wait, too, so a read finds
- * what the write before it has done.
+ * what the write before it has done.  Only writes are begun before their turn (ahead.c).
  */
 #include "config.h"
 
@@ -117,6 +117,7 @@ on_closed(struct stream *s)
 	struct zk *zk = c->zk;
 
 	copy_cancel(zk->copy, &c->ask);
+	ahead_forget(c);
 	zk_session_leave(c);
 	watches_leave(c);
 	tls_end(c);
@@ -240,11 +241,16 @@ client_serve(struct client *c)
 		} else if (!may_answer(c, now) || (c->state == CLIENT_NEW ?
 		    zk_session_connect(c, &r) : answer_request(c, &r)) == ZK_WAITS) {
 			c->waits = c->ask.id == 0;
-			return;
+			break;
 		}
 		stream_take(&c->stream, len);
 		end_request(c);
+		ahead_advance(c);
 	}
+	if (c->ask.id != 0 && c->deals && c->file != NULL && !c->closes && !c->ends &&
+	    c->zk->status->whole && c->zk->status->health == DOORWAY_OK &&
+	    stream_unsent(&c->stream) < LIMIT_CLIENT_BUSY && (len = next_frame(c, &r)) > 0)
+		ahead_send(c, len);
 }
 
 /* ---- what a request waits for ---- */
@@ -258,21 +264,35 @@ client_barrier(struct client *c)
 	return ZK_WAITS;
 }
 
-enum zk_error
-client_deal(struct client *c, struct slice items)
+void
+client_send_deal(struct client *c, struct copy_ask *ask, const struct copy_ask *after,
+    struct slice items)
 {
 	struct slice names = buf_slice(&c->who.names), scheme, user = SLICE_EMPTY;
 	char name[LIMIT_USER], message[sizeof(c->address) + 48];
 
-	if (c->zk->status->health != DOORWAY_OK)
-		return ZK_WAITS;
 	(void)acl_who_next(&names, &scheme, &user);
 	snprintf(message, sizeof(message), "from %s, session 0x%" PRIx64, c->address, c->session);
+	copy_deal(c->zk->copy, ask, after, slice_of(name, line_clean(user, name, sizeof(name))),
+	    slice_str(message), items);
+}
+
+void
+client_await_deal(struct client *c)
+{
 	c->deals = true;
 	c->asked_ns = clock_now_ns();
+	c->began_ns = c->began_ns != 0 ? c->began_ns : c->asked_ns;
 	buf_reuse(&c->results, FRAME_MORE);
-	copy_deal(c->zk->copy, &c->ask, slice_of(name, line_clean(user, name, sizeof(name))),
-	    slice_str(message), items);
+}
+
+enum zk_error
+client_deal(struct client *c, struct slice items)
+{
+	if (c->zk->status->health == DOORWAY_OK) {
+		client_await_deal(c);
+		client_send_deal(c, &c->ask, NULL, items);
+	}
 	return ZK_WAITS;
 }
 
@@ -322,6 +342,8 @@ on_asked(struct copy_ask *ask, int err, struct slice why)
 {
 	struct client *c = container_of(ask, struct client, ask);
 
+	if (err != 0)
+		ahead_forget(c);
 	if (err == -EAGAIN) {
 		c->waits = true;
 		return;

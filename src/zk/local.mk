@@ -1,5 +1,6 @@
 libdoors_a_SOURCES += \
 	src/zk/acl.c src/zk/acl.h \
+	src/zk/ahead.c \
 	src/zk/client.c \
 	src/zk/decide.c \
 	src/zk/jute.h \

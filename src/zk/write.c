@@ -7,6 +7,10 @@
 
 #include "zk/zk_internal.h"
 
+/* Of the request at hand. */
+static struct operation operations[LIMIT_CLIENT_OPS];
+static struct buf deal = {.max = LIMIT_FILE_MAX};
+
 static bool
 is_create(enum zk_op op)
 {
@@ -48,6 +52,19 @@ parse_multi(struct reader *r, struct operation ret[LIMIT_CLIENT_OPS])
 			reader_fail(r);
 		parse_operation(r, op, &ret[n]);
 	}
+}
+
+/* Into `operations'; how many, or -1: it is malformed. */
+static int
+parse_request(struct reader *r, enum zk_op op)
+{
+	int n = 1;
+
+	if (op == OP_MULTI)
+		n = parse_multi(r, operations);
+	else
+		parse_operation(r, op, operations);
+	return reader_ok(r) ? n : -1;
 }
 
 /* Of what the deal has left, in the order of those that leave something. */
@@ -104,26 +121,36 @@ put_refusal(struct request *rq, unsigned n, unsigned failed, enum zk_error refus
 enum zk_error
 write_nodes(struct request *rq)
 {
-	static struct operation ops[LIMIT_CLIENT_OPS];
-	static struct buf deal = {.max = LIMIT_FILE_MAX};
 	struct client *c = rq->client;
+	int n = parse_request(rq->r, rq->op);
 	unsigned failed = 0;
 	enum zk_error err;
-	int n = 1;
 
-	if (rq->op == OP_MULTI)
-		n = parse_multi(rq->r, ops);
-	else
-		parse_operation(rq->r, rq->op, ops);
-	if (n < 0 || !reader_ok(rq->r))
+	if (n < 0)
 		return ZK_BAD_ARGUMENTS;
 	if (c->phase == PHASE_DEALT)
-		return c->refusal == ZK_OK ? put_results(rq, ops, (unsigned)n) :
+		return c->refusal == ZK_OK ? put_results(rq, operations, (unsigned)n) :
 		    put_refusal(rq, (unsigned)n, 0, c->refusal);
 	buf_reset(&deal);
-	err = decide(c, ops, (unsigned)n, &deal, &failed);
+	err = decide(c, operations, (unsigned)n, &deal, &failed);
 	if (err == ZK_OK)
 		return client_deal(c, buf_slice(&deal));
 	return c->phase == PHASE_FRESH ? client_barrier(c) :
 	    put_refusal(rq, (unsigned)n, failed, err);
+}
+
+bool
+write_decide(struct client *c, enum zk_op op, struct reader *r, struct slice *ret_items)
+{
+	unsigned failed;
+	int n;
+
+	if ((!is_create(op) && op != OP_DELETE && op != OP_SET_DATA && op != OP_MULTI) ||
+	    (n = parse_request(r, op)) < 0)
+		return false;
+	buf_reset(&deal);
+	if (decide(c, operations, (unsigned)n, &deal, &failed) != ZK_OK)
+		return false;
+	*ret_items = buf_slice(&deal);
+	return true;
 }

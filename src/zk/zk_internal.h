@@ -37,7 +37,7 @@ struct zk {
 	uint64_t n_ticks, began_ns;
 	struct client_list clients; /* oldest first */
 	struct client_list unsent;  /* who has something to get */
-	unsigned n_clients, n_sessions;
+	unsigned n_clients, n_sessions, n_ahead;
 	uint64_t n_received, n_sent; /* frames */
 	struct latency {
 		uint64_t n, sum_ns, min_ns, max_ns;
@@ -90,6 +90,11 @@ struct client {
 	enum zk_error refusal; /* of the deal */
 	struct buf results;    /* of that: path and stat of each node that it has left */
 
+	/* ahead.c: the writes behind that one that are under way, too. */
+	struct ahead *ahead; /* utlist */
+	unsigned n_ahead;
+	size_t ahead_len; /* of their frames */
+
 	/* session.c */
 	uint64_t session;
 	uint8_t password[PASSWORD_BYTES];
@@ -125,6 +130,15 @@ void client_end_frame(struct client *, size_t at);
 /* The request goes on, in another phase, when that is over.  ZK_WAITS. */
 enum zk_error client_barrier(struct client *);
 enum zk_error client_deal(struct client *, struct slice items);
+/* The two halves of that. */
+void client_send_deal(struct client *, struct copy_ask *, const struct copy_ask *after,
+    struct slice items);
+void client_await_deal(struct client *);
+
+/* ahead.c */
+void ahead_send(struct client *, size_t first_len); /* while the first one's deal is under way */
+void ahead_advance(struct client *); /* that was answered: the next one is the first */
+void ahead_forget(struct client *);  /* it has come to nothing, and so will they */
 
 /* tls.c */
 bool tls_open(struct zk *); /* false: the log says why not */
@@ -160,6 +174,8 @@ enum zk_error read_ephemerals(struct request *);
 
 /* write.c: create, delete, set, multi. */
 enum zk_error write_nodes(struct request *);
+/* Its deal, until the next call.  False: it is no write, or the copy refuses it. */
+bool write_decide(struct client *, enum zk_op, struct reader *, struct slice *ret_items);
 
 /* decide.c */
 struct operation {

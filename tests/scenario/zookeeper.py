@@ -192,8 +192,8 @@ def editors():
 
 @case
 def many():
-    shell('mkdir -p %s/many/q; cd %s/many/q; seq -f job-%%010g 100 2199 | xargs touch; cp -r ../q ../r'
-          % (TMP, TMP))
+    shell('mkdir -p %s/many/q; cd %s/many/q; seq -f job-%%010g 100 2199 | xargs touch; '
+          'cp -r ../q ../r' % (TMP, TMP))
     shell('mkdir -p ../config/many; for d in q r; do gov apply %s/many/$d ../config/many/$d; done;'
           'mv ../config/many many' % TMP)
     c = Client(DOORS[0])
@@ -262,7 +262,8 @@ def rights():
           refusal(alice.create, '/s', acl=[(31, 'auth', '')]), 'invalid acl')
     alice.auth('alice:secret')
     alice.create('/s', b'secret', acl=[(31, 'auth', '')])
-    check('and then who has logged in', alice.acl('/s'), [(31, 'digest', zk.digest('alice:secret'))])
+    check('and then who has logged in', alice.acl('/s'),
+          [(31, 'digest', zk.digest('alice:secret'))])
     nobody.watch('/', recursive=True)
     alice.set('/s', b'still')
     check('others are not told of it', nobody.told(), [])
@@ -321,6 +322,47 @@ def sessions():
     other.close()
 
 
+def all_at_once(c, requests):
+    sender = threading.Thread(target=lambda: [c.ask(*request) for request in requests])
+    sender.start()
+    results = [refusal(c.answer) for _ in requests]
+    sender.join()
+    return results
+
+
+@case
+def pipelines():
+    c, r = Client(DOORS[0]), random.Random(int(os.environ.get('GOV_SEED', 1)))
+    c.create('/p')
+    names = ['/p/%03d' % i for i in range(600)]
+    all_at_once(c, [(1, name, b'x', OPEN, 0) for name in names])
+    made = [c.exists(name).czxid for name in names]
+    check('Z1: writes sent at once keep their order, each with its zxid', made, sorted(set(made)))
+    requests, expected, versions = [], [], {}
+    for _ in range(1500):
+        path, op, version = '/p/r%d' % r.randrange(12), r.choice((1, 2, 5, 5)), r.randrange(-3, 2)
+        version = max(version, -1)
+        requests.append({1: (1, path, b'x', OPEN, 0), 2: (2, path, version),
+                         5: (5, path, b'y', version)}[op])
+        expected.append(('exists' if path in versions else 'ok') if op == 1 else
+                        'no node' if path not in versions else
+                        'ok' if version in (-1, versions[path]) else 'bad version')
+        if expected[-1] == 'ok':
+            before = versions.pop(path, -1)
+            versions.update({} if op == 2 else {path: before + 1})
+    check('and each finds what those before it have done', all_at_once(c, requests), expected)
+    restart = threading.Thread(target=cluster, args=('restart', '1'))
+    restart.start()
+    n = 0
+    while restart.is_alive() or n == 0:
+        n += all_at_once(c, [(5, names[0], b'', -1)] * 300).count('ok')
+    check('Z5: each is done once while govfsd is replaced',
+          (c.exists(names[0]).version, n % 300), (n, 0))
+    all_at_once(c, [(2, '/p/' + name, -1) for name in c.children('/p')] + [(2, '/p', -1)])
+    check('a parent goes behind its children', c.exists('/p'), None)
+    c.close()
+
+
 @case
 def restarts():
     c, other = Client(DOORS[0]), Client(DOORS[1])
@@ -377,7 +419,8 @@ def strangers():
     while time.monotonic() < end or n < 500:
         frame = bytearray(r.choice(samples))
         for _ in range(r.randrange(3)):
-            frame[r.randrange(len(frame))] = r.choice((0, 1, 0x7f, 0xff, ord('/'), r.randrange(256)))
+            frame[r.randrange(len(frame))] = r.choice(
+                (0, 1, 0x7f, 0xff, ord('/'), r.randrange(256)))
         n += 1
         try:
             victim = victim or Client(DOORS[0], 4000)
@@ -430,7 +473,8 @@ def tls():
         return Client(DOORS[2], wrap=lambda s: context.wrap_socket(s, server_hostname='127.0.0.1'))
     bob = as_('bob')
     bob.create('/bobs', bytes(range(256)) * 4000, acl=[(31, 'auth', '')])
-    check('a certificate says who a client is', bob.acl('/bobs'), [(31, 'x509', 'CN=bob,O=example')])
+    check('a certificate says who a client is', bob.acl('/bobs'),
+          [(31, 'x509', 'CN=bob,O=example')])
     check('a megabyte comes back by TLS', bob.get('/bobs')[0] == bytes(range(256)) * 4000)
     check('one that nobody has signed is refused', refusal(as_, 'false'), 'closed')
     check('clients on this host speak plain on the same port',

@@ -1,7 +1,7 @@
 """zookeeper_faults.py: clients that keep their sessions from door to door, and a judge.
 
 Some write, swap and read one node; the others take turns at being the leader, by an
-ephemeral node.  SEED repeats the faults.
+ephemeral node, or send many writes at once.  SEED repeats the faults.
 """
 import os
 import random
@@ -22,7 +22,7 @@ SEED = int(os.environ.get('SEED', random.randrange(10**6)))
 TIMEOUT = 1.5
 now = time.monotonic
 over = threading.Event()
-ops, terms, wrong = [], [], []
+ops, terms, wrong, told = [], [], [], []
 
 
 def check(text, good, more=''):
@@ -98,6 +98,33 @@ def use_register(s):
         except OSError:
             ops.extend(linear.Op(s.name, 0, call, linear.NEVER, f, v) for v in sent)
         time.sleep(0.02)
+
+
+def pipeline(s):
+    def run(c):
+        told.append(0)
+        for i in range(20):
+            c.ask(1, '/runs/%d.%d' % (len(told) - 1, i), b'x', zk.OPEN, 0)
+        for _ in range(20):
+            c.answer()
+            told[-1] += 1
+    while not over.is_set():
+        try:
+            s.do(run)
+            time.sleep(0.1)
+        except OSError:
+            pass
+
+
+def runs_out_of_order():
+    """Of each there is a beginning, with all that was answered."""
+    assert until(lambda: zk.word(DOORS[0], 'isro') == 'rw')
+    c = Client(DOORS[0])
+    for n, n_told in enumerate(told):
+        made = [c.exists('/runs/%d.%d' % (n, i)) for i in range(20)]
+        zxids = [stat.czxid for stat in made if stat is not None]
+        if None in made[:max(n_told, len(zxids))] or zxids != sorted(set(zxids)):
+            yield n, n_told, made
 
 
 def owns(c):
@@ -207,6 +234,7 @@ def under_faults():
                for i in range(3)]
     threads += [threading.Thread(target=guarded, args=(lead, Session('l%d' % i)))
                 for i in range(3)]
+    threads.append(threading.Thread(target=guarded, args=(pipeline, Session('p'))))
     for thread in threads:
         thread.start()
     try:
@@ -224,6 +252,8 @@ def under_faults():
         check('Z1: what clients were told has one order', why is None and len(ops) > 20, why)
     except linear.Undecided:
         print('#\tSEED=%d: undecided' % SEED)
+    broken = next(runs_out_of_order(), None)
+    check('Z1: writes sent at once are done in their order', 20 in told and not broken, broken)
     terms.sort()
     both = [(a, b) for i, a in enumerate(terms) for b in terms[i + 1:] if b[0] < min(a[1], b[1])]
     check('Z4: no two believe that they have an ephemeral node', terms and not both, both[:1])
@@ -266,6 +296,7 @@ def alone():
 
 
 assert until(lambda: Client(DOORS[0]).create('/register'))
+Client(DOORS[0]).create('/runs')
 under_faults()
 alone()
 print('done\t')
