@@ -4,7 +4,7 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 
-port=$((20000 + RANDOM % 12000))
+port=$((16000 + RANDOM % 3000)) # neither those of examples/cluster, nor another test's
 on() { # STATE COMMAND...: gov there
 	local at=$1
 	shift

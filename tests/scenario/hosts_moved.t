@@ -4,7 +4,7 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 
-port=$((20000 + RANDOM % 12000))
+port=$((12000 + RANDOM % 3000)) # neither those of examples/cluster, nor another test's
 # move I: it listens elsewhere from its next start on
 move() {
 	local conf was

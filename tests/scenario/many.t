@@ -29,7 +29,7 @@ have() { # FILE TEXT: on all hosts
 }
 
 patient_up 3
-port=$((10000 + RANDOM % 10000)) # below those of connections
+port=$((10000 + RANDOM % 1500)) # below those of connections
 mapfile -t new < <(seq 4 $((3 + n)))
 wait_for 15 invited
 ok "$n hosts join at once" joined
