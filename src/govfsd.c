@@ -149,7 +149,7 @@ tell_ready(struct daemon *d)
 		d->compared = host_compare(&d->host, d->engine);
 	/* Who waits for the tree waits for all of it. */
 	if (takes_changes && !d->stopping && !d->has_heir &&
-	    importer_busy(&d->loop, d->host.state, place(d)))
+	    importer_busy(&d->loop, d->engine, d->host.state, place(d)))
 		return;
 	if (d->stopping || (!takes_changes &&
 	    clock_now_ns() - d->began_ns < LIMIT_READY_MS * NS_PER_MS))

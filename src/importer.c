@@ -16,7 +16,10 @@
 
 #include "attach/attach.h"
 #include "backup/import.h"
+#include "base/clock.h"
 #include "base/log.h"
+#include "engine/engine.h"
+#include "tree/tree.h"
 
 static struct {
 	uv_process_t process;
@@ -79,8 +82,25 @@ on_exit(uv_process_t *process, int64_t status, int sig)
 		    "backup: the next start tries again");
 }
 
+/* A new tree takes newer attributes, as gov.keep, once all hosts have said that they know
+ * them.  One that is down is not waited for long: most backups have none. */
+static bool
+waits_for_level(struct engine *engine)
+{
+	static uint64_t since_ns;
+	struct store_txn *txn = store_begin(engine_store(engine), STORE_READ);
+	struct tree_meta meta = {0};
+
+	(void)tree_meta_get(txn, &meta);
+	store_abort(txn);
+	since_ns = since_ns != 0 ? since_ns : clock_now_ns();
+	return meta.level < LEVEL_NEWEST &&
+	    clock_now_ns() - since_ns < LIMIT_IMPORT_LEVEL_S * NS_PER_S;
+}
+
 bool
-importer_busy(uv_loop_t *loop, const char *state_dir, const char *mountpoint)
+importer_busy(uv_loop_t *loop, struct engine *engine, const char *state_dir,
+    const char *mountpoint)
 {
 	uv_stdio_container_t stdio[3];
 	char *args[] = {(char *)"govfsd", (char *)IMPORTER_OPTION,
@@ -93,8 +113,10 @@ importer_busy(uv_loop_t *loop, const char *state_dir, const char *mountpoint)
 
 	if (importer.begun)
 		return !importer.over;
-	importer.begun = true;
 	importer.over = !find(state_dir, path);
+	if (!importer.over && waits_for_level(engine))
+		return true;
+	importer.begun = true;
 	if (importer.over)
 		return false;
 	for (int i = 0; i < 3; i++)

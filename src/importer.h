@@ -9,6 +9,8 @@
 #include <stdbool.h>
 #include <uv.h>
 
+struct engine;
+
 /* What that process runs with, and its main(). */
 #define IMPORTER_OPTION "--import"
 int importer_main(const char *state_dir, const char *mountpoint);
@@ -18,7 +20,7 @@ int importer_main(const char *state_dir, const char *mountpoint);
 void importer_place(const char *state_dir, bool succeeds, char *ret, size_t len);
 /* Once changes are taken: begins, if gov init has left a backup there.  True until
  * that is over; ask again. */
-bool importer_busy(uv_loop_t *, const char *state_dir, const char *mountpoint);
+bool importer_busy(uv_loop_t *, struct engine *, const char *state_dir, const char *mountpoint);
 /* The daemon is about to end.  The next one begins anew, or this one, if it goes on
  * after all. */
 void importer_stop(void);

@@ -124,7 +124,8 @@ unpack(int stage, const char *backup, struct load_facts *ret)
 	if (err < 0)
 		log_error("import: %s: %s", backup, load_why(l));
 	else if (put != 0)
-		log_error("import: %s", extract_why(x));
+		log_error("import: %s%s", extract_why(x), put != -EOPNOTSUPP ? "" :
+		    ": for that attribute all hosts have to be up");
 	*ret = *load_facts(l);
 	load_close(l);
 	infile_close(in);

@@ -431,6 +431,9 @@
 /* And all of it in that time, over a slow line, too: 1 GiB at 1 MB/s.  The store
  * keeps what was replaced meanwhile. */
 #define LIMIT_BACKUP_S 1200
+/* A new cluster waits so long for its last host, before a backup becomes its tree: those that
+ * are started together have met by then. */
+#define LIMIT_IMPORT_LEVEL_S 10
 /* gov waits so long for a daemon: a digest reads a whole tree. */
 #define LIMIT_CTL_ANSWER_S 20
 /* govfs-doors that one govfsd serves: one for each protocol, and those that replace them. */
