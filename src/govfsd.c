@@ -249,7 +249,7 @@ open_session(struct daemon *d)
 }
 
 static int
-open_faces(struct daemon *d, const struct options *opt)
+open_faces(struct daemon *d, const struct options *opt, const struct group_conf *group)
 {
 	struct mount_conf mc = {
 	    .loop = &d->loop,
@@ -281,7 +281,7 @@ open_faces(struct daemon *d, const struct options *opt)
 		    strerror(-err));
 	else
 		doorway_open(&(const struct doorway_conf){&d->loop, d->engine, d->session,
-		    d->host.state, mount_reveal, d->mount}, &d->doorway);
+		    d->host.state, group->cluster, mount_reveal, d->mount}, &d->doorway);
 	return err;
 }
 
@@ -587,7 +587,7 @@ main(int argc, char **argv)
 	    relay_open(d->engine, d->host.state, &d->relay) != 0)
 		return 1;
 	d->starts = false;
-	if (open_faces(d, &opt) != 0)
+	if (open_faces(d, &opt, &group) != 0)
 		return 1;
 	signals_open(&d->loop, on_told, d);
 	if (d->hidden[0] == '\0')

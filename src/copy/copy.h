@@ -67,6 +67,7 @@ struct copy_status {
 	char role[16];
 	uint64_t rev; /* all up to that one was taken */
 	uint64_t max_file;
+	uint64_t cluster; /* a part of its id */
 	uint64_t n_keys, n_bytes;
 };
 

@@ -159,6 +159,7 @@ take_status(struct copy *c, struct reader *r)
 	c->tree_ns = reader_u64(r);
 	c->told_ns = clock_now_ns();
 	c->status.max_file = reader_u64(r);
+	c->status.cluster = reader_u64(r);
 	if (c->status.health != was)
 		c->conf.status(c->conf.arg);
 	return reader_done(r);

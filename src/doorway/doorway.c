@@ -187,6 +187,7 @@ tell_status(struct door *d)
 	buf_slice16(out, slice_str(status.role));
 	buf_u64(out, engine_tree_time_ns(d->way->conf.engine));
 	buf_u64(out, meta.settings.max_file);
+	buf_raw(out, d->way->conf.cluster, sizeof(uint64_t));
 	doorway_end(out, at);
 	stream_flush(&d->stream);
 }

@@ -20,6 +20,7 @@ struct doorway_conf {
 	struct engine *engine;
 	struct session *session;
 	const char *state_dir;
+	const uint8_t *cluster; /* its id, of 16 bytes */
 	/* A client is told of that revision: programs on this host are to find it, too. */
 	void (*told)(void *arg, uint64_t rev);
 	void *arg;

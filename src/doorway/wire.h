@@ -27,7 +27,7 @@ enum doorway_frame {
 	DOORWAY_BARRIER,   /* id */
 	DOORWAY_RENEW,	   /* id, files of keys that have a ttl */
 
-	DOORWAY_STATUS,	 /* enum doorway_health, role, the tree's time, max_file */
+	DOORWAY_STATUS,	 /* enum doorway_health, role, the tree's time, max_file, cluster */
 	DOORWAY_KEYS,	 /* events */
 	DOORWAY_WHOLE,	 /* revision */
 	DOORWAY_CHANGES, /* revision, id of the deal that has made it or 0, events */

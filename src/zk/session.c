@@ -142,6 +142,16 @@ zk_session_connect(struct client *c, struct reader *r)
 
 /* ---- its file ---- */
 
+/*
+ * A file that comes out of a backup, or from the cluster before this one, has another mark or
+ * none.  Its session is over: the client may believe in nodes that it has made since.
+ */
+static uint64_t
+mark_of_sessions(const struct zk *zk)
+{
+	return zk->status->cluster | MARK_SESSION;
+}
+
 static struct slice
 print_file(const struct client *c, char *ret, size_t size)
 {
@@ -230,7 +240,7 @@ begin_session(struct client *c, const struct greeting *g)
 	furnish(c->zk, &items);
 	deal_add(&items, &(const struct deal_item){.what = DEAL_CREATE, .flags = DEAL_PRIVATE,
 	    .path = zk_session_file(c->session, path), .value = print_file(c, text, sizeof(text)),
-	    .ttl_ms = c->timeout_ms});
+	    .ttl_ms = c->timeout_ms, .mark = mark_of_sessions(c->zk)});
 	return send_deal(c, &items);
 }
 
@@ -242,7 +252,8 @@ take_session(struct client *c, const struct greeting *g)
 	const struct copy_key *file = copy_find(c->zk->copy, zk_session_file(g->session, path));
 	struct buf items;
 
-	if (file == NULL || !parse_file(c, file->value) || g->password.len != sizeof(c->password) ||
+	if (file == NULL || file->facts.mark != mark_of_sessions(c->zk) ||
+	    !parse_file(c, file->value) || g->password.len != sizeof(c->password) ||
 	    CRYPTO_memcmp(g->password.ptr, c->password, sizeof(c->password)) != 0)
 		return greet(c, g, CLIENT_NEW);
 	c->session = g->session;

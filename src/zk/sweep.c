@@ -19,7 +19,7 @@ is_over(const struct zk *zk, const struct copy_key *k, uint64_t now_ns)
 {
 	const struct key_facts *f = &k->facts;
 
-	if (f->mark == 0 || f->lease != 0 || k->n_children > 0)
+	if (f->mark == 0 || (f->mark & MARK_SESSION) || f->lease != 0 || k->n_children > 0)
 		return false;
 	if (f->mark == MARK_CONTAINER)
 		return k->below.n_made > 0 && k->below.rev <= zk->swept_rev;

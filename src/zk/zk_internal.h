@@ -17,8 +17,9 @@
 #define ZK_SPACE "zk"
 #define ZK_SESSIONS "%sessions" /* in it; no znode can be called so */
 #define ZK_VERSION "3.9.3-govfs-" PACKAGE_VERSION
-/* A key's mark: the session of an ephemeral node; without a lease, this, or a ttl in ms. */
+/* A key's mark: the session of an ephemeral node; without a lease, a ttl in ms, or: */
 #define MARK_CONTAINER (UINT64_C(1) << 63)
+#define MARK_SESSION (UINT64_C(1) << 62) /* a bit: it is a session's file */
 
 enum { PASSWORD_BYTES = 16 };
 

@@ -491,6 +491,7 @@ def anew():
     check('sessions end with their space', until(lambda: refusal(c.ping) == 'closed'))
     subprocess.run([os.environ['GOV'], 'restore', '--from', TMP + '/backup.tar', B + '/zk'],
                    check=True, stdout=subprocess.DEVNULL)
+    check('Z4: and none comes back with a backup', refusal(Client, DOORS[0], of=c), 'expired')
     c = Client(DOORS[0])
     check('a backup has nodes and their ACLs, and none that is ephemeral',
           (c.get('/kept')[0], c.acl('/kept'), c.exists('/not')),
