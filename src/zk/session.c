@@ -29,6 +29,10 @@
 /* Between two refreshes of a busy client's file: less than a leader waits for one beyond
  * the ttl (lease/watch.c), with a tick. */
 #define RENEW_MS 250
+/* Between two renewals that only pings wait for: thousands of clients share a few.  Below a
+ * tick, which sends the next one. */
+#define GATHER_MS 80
+enum { PING_BYTES = 12 };
 
 struct greeting {
 	uint64_t seen_zxid, session;
@@ -347,6 +351,9 @@ zk_session_heard(struct client *c)
 {
 	c->heard_ns = clock_now_ns();
 	renew_if_due(c, c->heard_ns);
+	if (c->renews == &c->zk->to_renew && stream_input(&c->stream).len > PING_BYTES &&
+	    !zk_session_is_sure(c, c->heard_ns))
+		c->zk->gathers_ns = 0;
 }
 
 void
@@ -395,12 +402,15 @@ zk_session_renew(struct zk *zk)
 	    !zk->status->whole)
 		return;
 	now = clock_now_ns();
+	if (now < zk->gathers_ns)
+		return;
 	while (n < LIMIT_RENEW_NODES && (c = TAILQ_FIRST(&zk->to_renew)) != NULL) {
 		move_to(c, c->file != NULL ? &zk->renewing : NULL);
 		c->renewed_ns = now;
 		if (c->file != NULL)
 			files[n++] = c->file->facts.value;
 	}
+	zk->gathers_ns = TAILQ_EMPTY(&zk->to_renew) ? now + GATHER_MS * NS_PER_MS : 0;
 	zk->renewal.done = on_renewed;
 	if (n > 0)
 		copy_renew(zk->copy, &zk->renewal, files, n);

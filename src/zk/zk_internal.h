@@ -46,6 +46,7 @@ struct zk {
 	/* session.c: one renewal is under way at a time. */
 	struct client_list to_renew, renewing;
 	struct copy_ask renewal;
+	uint64_t gathers_ns; /* until then the next one waits for more */
 	bool renewal_failed; /* the next tick tries again */
 	/* watch.c */
 	struct watched *watched; /* uthash, by file */
