@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "copy/copy_internal.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include <utlist.h>
@@ -71,6 +72,7 @@ remove_key(struct copy *c, struct copy_key *top)
 	struct copy_key *k = top, *parent;
 
 	for (bool last = false; !last; k = parent) {
+		assert(k != NULL && c->keys != NULL); /* the top is still there */
 		while (k->children != NULL)
 			k = k->children;
 		c->conf.changed(c->conf.arg, k, KEY_DELETED);

@@ -5,6 +5,7 @@
 
 #include "doorway/doorway_internal.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -49,6 +50,7 @@ free_ask(struct door_ask *a)
 	struct door *d = a->door;
 
 	DL_DELETE(d->asks, a);
+	assert(d->asks != a);
 	d->n_asks--;
 	d->n_deals -= a->type == DOORWAY_DEAL;
 	d->asked_bytes -= a->size;
@@ -249,6 +251,7 @@ door_forget_asks(struct door *d)
 
 	buf_init(&d->stream.out, 0); /* answers go nowhere */
 	while ((a = d->asks) != NULL) {
+		assert(a->door == d);
 		if (a->type == DOORWAY_DEAL) {
 			session_abandon(conf->session, &a->deal); /* ends it */
 			continue;

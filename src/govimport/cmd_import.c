@@ -136,16 +136,42 @@ log_in(struct mirror *m, const char *path)
 	return EXIT_OK;
 }
 
-/* The same path, at the door of this host.  NULL: it has none. */
+/* The znode that a path of the tree is; NULL: none. */
+static const char *
+znode_of(const char *rel)
+{
+	return strcmp(rel, "zk") == 0 || strncmp(rel, "zk/", 3) == 0 ? rel + 2 : NULL;
+}
+
+/* The door of this host, with that directory of its tree or else that znode.  NULL: it was
+ * said why not. */
 static char *
-own_door(const char *path)
+own_door(const struct gov_args *args, const char *directory, const char *znode)
 {
 	static struct conf conf;
-	char why[LIMIT_PATH + 256], *url;
+	char why[LIMIT_PATH + 256], *url = NULL;
+	struct gov_place place;
+	json_t *status = NULL;
+	const char *file;
 
-	if (conf_load(NULL, &conf, why, sizeof(why)) != 0 || conf.zookeeper[0] == '\0')
+	if (!gov_find(args, directory, &place))
 		return NULL;
-	return asprintf(&url, "zookeeper://%s%s", conf.zookeeper, path) < 0 ? NULL : url;
+	if (directory != NULL && (znode = znode_of(place.rel)) == NULL)
+		gov_fail("%s: znodes are below %s/zk", directory, place.mount);
+	else
+		status = gov_request(&place, json_pack("{s:s}", "request", "status"));
+	if (status != NULL) {
+		file = gov_str(status, "config");
+		if (conf_load(*file != '\0' ? file : NULL, &conf, why, sizeof(why)) != 0)
+			gov_fail("%s", why);
+		else if (conf.zookeeper[0] == '\0')
+			gov_fail("this host has no door yet: govfs-doors(8) says how it gets one");
+		else if (asprintf(&url, "zookeeper://%s%s", conf.zookeeper, znode) < 0)
+			exit(gov_fail("no memory"));
+	}
+	json_decref(status);
+	gov_place_fini(&place);
+	return url;
 }
 
 static void
@@ -166,12 +192,13 @@ static int
 import_run(const struct gov_args *args)
 {
 	static struct mirror m;
-	const char *to = args->argv[1];
+	const char *to = args->argc > 1 ? args->argv[1] : NULL;
 
 	if (!remote_open(&m.from, args->argv[0]))
 		return gov_usage("%s is not zookeeper://HOST[:PORT]/PATH", args->argv[0]);
-	if (args->argc == 1 && (to = own_door(m.from.root)) == NULL)
-		return gov_fail("this host has no door: see govfs-doors(8), or say where to");
+	if ((to == NULL || strstr(to, "://") == NULL) &&
+	    (to = own_door(args, to, m.from.root)) == NULL)
+		return EXIT_FAILED;
 	if (!remote_open(&m.to, to))
 		return gov_usage("%s is not zookeeper://HOST[:PORT]/PATH", to);
 	if (args->value[OPT_AUTH] != NULL && log_in(&m, args->value[OPT_AUTH]) != EXIT_OK)

@@ -19,6 +19,8 @@ for _ in range(7): c.delete(c.create('/old/ids/id-', mode=SEQUENTIAL))"
 exits 2 "what is no such address is refused" gov import "$door" "$at" 2> /dev/null
 nok "a node that isn't there is said" gov import "$at/none" "$at/new" 2> "$tmp/why"
 like "$(cat "$tmp/why")" "*/none: there is no such node*" "by its name"
+nok "nodes come nowhere but below zk" gov import "$at/old" "$(host 1)/config" 2> "$tmp/why"
+like "$(cat "$tmp/why")" "*/config: znodes are below */gov/zk" "which is said"
 nok "what can't be read makes it fail" gov import "$at/old" "$at/a/new" > /dev/null 2> "$tmp/why"
 like "$(cat "$tmp/why")" "*/secret: *--auth*1 nodes*" "with the node, and what to do"
 ok "all else has come" has a/new/%data top
@@ -30,7 +32,7 @@ is "$(client "print(c.get('/a/new/null')[0], c.acl('/a/new/secret') == c.acl('/o
     c.create('/a/new/ids/id-', mode=SEQUENTIAL), c.exists('/a/new/lives'))")" \
     "None True /a/new/ids/id-0000000007 None" "null, ACLs and sequences are what they were"
 
-gov import --follow --json --auth "$tmp/auth" "$at/old" "$at/b" > "$tmp/out" 2> "$tmp/why" &
+gov import --follow --json --auth "$tmp/auth" "$at/old" "$(host 1)/zk/b" > "$tmp/out" 2> "$tmp/why" &
 following=$!
 ok "--follow says when all is there" wait_for 10 grep -q 'nodes are there' "$tmp/why"
 client "c.set('/old/secret/below', b'c'); c.create('/old/x'); c.create('/old/x/y', b'y')"
