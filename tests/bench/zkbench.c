@@ -3,6 +3,7 @@
  *
  *   zkbench leader                         ENDPOINT...
  *   zkbench put SECONDS CLIENTS CONNS      ENDPOINT...
+ *   zkbench create|read ...                the same: new nodes, or their own one
  *   zkbench get SECONDS linear|serial      ENDPOINT
  *   zkbench wake SECONDS                   FROM TO
  *   zkbench gap SECONDS                    ENDPOINT
@@ -123,6 +124,15 @@ put(struct client *c, uint64_t n)
 
 	snprintf(value, sizeof(value), "%u %llu", c->idx, (unsigned long long)n);
 	return zoo_set(c->zh, c->path, value, sizeof(value), -1);
+}
+
+static int
+create(struct client *c, uint64_t n)
+{
+	char path[80];
+
+	snprintf(path, sizeof(path), "%s/n-", c->path);
+	return make(c->zh, path, ZOO_PERSISTENT_SEQUENTIAL);
 }
 
 static int
@@ -382,7 +392,8 @@ main(int argc, char **argv)
 	sem_init(&told, 0, 0);
 	if (strcmp(what, "leader") == 0) {
 		leader(argv + 2, (unsigned)argc - 2);
-	} else if (strcmp(what, "put") == 0 && argc > 5) {
+	} else if (argc > 5 && (strcmp(what, "put") == 0 || strcmp(what, "create") == 0 ||
+	    strcmp(what, "read") == 0)) {
 		zhandle_t *conns[MAX_CLIENTS];
 		unsigned n_conns = (unsigned)atoi(argv[4]);
 
@@ -390,7 +401,7 @@ main(int argc, char **argv)
 			conns[i] = connected(argv[5 + i % ((unsigned)argc - 5)]);
 		for (unsigned i = 0; i < n; i++)
 			client_add(conns[i % n_conns]);
-		run(number, put);
+		run(number, what[0] == 'p' ? put : what[0] == 'c' ? create : get);
 	} else if (strcmp(what, "get") == 0 && argc == 5) {
 		client_add(connected(argv[4]));
 		run(number, strcmp(argv[3], "linear") == 0 ? get_linear : get);
@@ -403,7 +414,7 @@ main(int argc, char **argv)
 	} else if (strcmp(what, "keep") == 0 && argc > 4) {
 		keep(number, n, argv + 4, (unsigned)argc - 4);
 	} else {
-		die("usage: zkbench leader|put|get|wake|gap|fill|keep ...");
+		die("usage: zkbench leader|put|create|read|get|wake|gap|fill|keep ...");
 	}
 	return 0;
 }
