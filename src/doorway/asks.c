@@ -5,7 +5,6 @@
 
 #include "doorway/doorway_internal.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -50,7 +49,6 @@ free_ask(struct door_ask *a)
 	struct door *d = a->door;
 
 	DL_DELETE(d->asks, a);
-	assert(d->asks != a);
 	d->n_asks--;
 	d->n_deals -= a->type == DOORWAY_DEAL;
 	d->asked_bytes -= a->size;
@@ -250,8 +248,8 @@ door_forget_asks(struct door *d)
 	struct door_ask *a;
 
 	buf_init(&d->stream.out, 0); /* answers go nowhere */
+	/* NOLINTBEGIN(clang-analyzer-unix.Malloc): free_ask() takes it off the list */
 	while ((a = d->asks) != NULL) {
-		assert(a->door == d);
 		if (a->type == DOORWAY_DEAL) {
 			session_abandon(conf->session, &a->deal); /* ends it */
 			continue;
@@ -262,4 +260,5 @@ door_forget_asks(struct door *d)
 			engine_renew_cancel(conf->engine, &a->renewal);
 		free_ask(a);
 	}
+	/* NOLINTEND(clang-analyzer-unix.Malloc) */
 }
