@@ -379,12 +379,6 @@
  * LIMIT_REPLAY_SILENT_MS, so that newer ones come in time to be merged with it. */
 #define LIMIT_REPLAY_LATE_MS 5
 #define LIMIT_REPLAY_FEW 8
-/* In a burst that nobody watches, it is looked that often whether somebody has come.  His
- * first event is raised after the second time at the latest: hundredths of a second (W3). */
-#define LIMIT_UNHEARD_MS 60
-#define LIMIT_UNHEARD_LATE_MS 90
-/* For so long such a look says whose events may wait for the next one. */
-#define LIMIT_MARKS_MS 1000
 /* Changes and names looked at in one loop turn without a call of the helper: as
  * long as LIMIT_TURN_MS, about. */
 #define LIMIT_TURN_REPLAYS 256

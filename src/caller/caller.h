@@ -68,18 +68,6 @@ struct look {
 };
 void look_begin(struct callers *, struct look * /* takes */);
 
-/* marks.c: the nodes of a file system that somebody watches, or may. */
-enum { MARKS_BITS = 8192 };
-struct marks {
-	bool all;
-	uint8_t bits[MARKS_BITS / 8]; /* by a hash of their numbers */
-	uint64_t took_ns;	      /* of a processor, to find that out */
-};
-bool marks_have(const struct marks *, uint64_t ino);
-/* Calls once, later, with all marks that stay from now until then.  False: it doesn't. */
-bool marks_look(struct callers *, unsigned major, unsigned minor,
-    void (*looked)(void *, const struct marks *), void *arg);
-
 /*
  * who.c: who makes a change, as his program and its environment tell: the program's
  * name, SUDO_USER and GOV_MESSAGE.  Each is a line (base/line.h), and may be empty.

@@ -66,7 +66,7 @@ struct who *who_of(struct slice program, struct slice user, struct slice message
 
 /* errand.c: a question that another process asks; embedded in what it is
  * about.  Both are the same program on one host: structs travel as they are. */
-enum errand_kind { ERRAND_LOOK = 1, ERRAND_WHO, ERRAND_MARKS };
+enum errand_kind { ERRAND_LOOK = 1, ERRAND_WHO };
 struct errand_answer {
 	size_t size;
 	_Alignas(8) char bytes[LIMIT_ERRAND_ANSWER];
@@ -81,7 +81,6 @@ struct errand {
 	uint64_t began_ns;
 	unsigned patience_ms;
 	uint32_t uid; /* whose process it is about; UINT32_MAX: anybody's */
-	bool is_long; /* nobody shall wait behind it */
 	struct errand *next;
 };
 struct errands *errands_new(uv_loop_t *);
@@ -93,7 +92,6 @@ void errands_stop(struct errands *); /* the end of the daemon */
 /* errand_child.c: what a runner finds open; and what it asks. */
 #define ERRANDS_FD 3
 void look_answer(const void *question, struct errand_answer *ret);
-void marks_answer(const void *question, struct errand_answer *ret);
 void who_answer(const void *question, struct errand_answer *ret);
 
 /* who.c: the end of the daemon */

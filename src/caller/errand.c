@@ -205,7 +205,7 @@ find_runner(struct errands *k)
 	LL_FOREACH (k->runners, r) {
 		if (r->at == NULL && !r->late)
 			return r;
-		all_late &= r->late || r->at->is_long;
+		all_late &= r->late;
 	}
 	return all_late ? runner_new(k) : NULL;
 }

@@ -3,6 +3,6 @@ libgovfs_a_SOURCES += \
 	src/caller/descriptors.c \
 	src/caller/environ.c \
 	src/caller/errand.c src/caller/errand_child.c \
-	src/caller/look.c src/caller/marks.c \
+	src/caller/look.c \
 	src/caller/process.c \
 	src/caller/who.c

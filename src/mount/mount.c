@@ -133,7 +133,6 @@ mount_open(const struct mount_conf *conf, struct mount **ret)
 	session_on_lost(conf->session, locks_session_lost, m->locks);
 	session_on_ready(conf->session, on_session_ready, m);
 	rc.kview = m->kview;
-	rc.callers = m->callers;
 	rc.mount_fd = m->private_fd;
 	err = replay_open(&rc, &m->replay);
 	m->rq->replay = m->replay;

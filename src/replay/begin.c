@@ -114,10 +114,6 @@ begin_node(struct replay *r, struct store_txn *t, struct op *op)
 		metric_add(METRIC_replay_skipped, 1);
 		return BEGUN_DONE;
 	}
-	if (hearing_is_unheard(r, op, dir)) {
-		metric_add(METRIC_replay_unheard, 1);
-		return BEGUN_DONE;
-	}
 	if (c->kind == CHANGE_ATTR) {
 		what = HELPER_ATTRIB;
 		if (c->times_only && !c->atime_set)

@@ -1,7 +1,7 @@
 libgovfs_a_SOURCES += \
 	src/replay/begin.c \
 	src/replay/enact.c \
-	src/replay/hearing.c src/replay/merge.c \
+	src/replay/merge.c \
 	src/replay/notify.c \
 	src/replay/protocol.h \
 	src/replay/readers.c \

@@ -48,7 +48,6 @@ replay_open(const struct replay_conf *conf, struct replay **ret)
 	r->cursor = engine_rev(conf->engine);
 	uv_timer_init(conf->loop, &r->delay);
 	r->delay.data = r;
-	hearing_open(r);
 	err = helper_start(r);
 	if (err != 0)
 		return err; /* the daemon ends with it */
@@ -317,7 +316,6 @@ show_content(struct replay *r)
 	DL_DELETE(r->queue, op);
 	DL_APPEND(r->due, op);
 	op->shown = true;
-	hearing_shown(r, op);
 	return true;
 }
 
@@ -523,10 +521,8 @@ delayed_until(const struct op *op)
 static bool
 delay_op(struct replay *r, struct op *op, bool idle)
 {
-	uint64_t until = op->shown ? hearing_until(r, op) : delayed_until(op), now;
+	uint64_t until = op->shown ? merge_until(r, op) : delayed_until(op), now;
 
-	if (op->shown && until == 0)
-		until = merge_until(r, op);
 	if (until == 0 && !idle)
 		return false;
 	now = clock_now_ns();
@@ -537,13 +533,6 @@ delay_op(struct replay *r, struct op *op, bool idle)
 	r->n_in_vain = 0;
 	uv_timer_start(&r->delay, on_delay, (until - now) / NS_PER_MS + 1, 0);
 	return true;
-}
-
-void
-replay_soon(struct replay *r)
-{
-	if (!r->stopping && r->due != NULL)
-		uv_timer_start(&r->delay, on_delay, 0, 0);
 }
 
 static void

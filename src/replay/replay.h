@@ -22,7 +22,6 @@
 #include "kview/kview.h"
 #include "replay/protocol.h"
 
-struct callers;
 struct replay;
 
 /* When a file may get new content. */
@@ -36,7 +35,6 @@ struct replay_conf {
 	uv_loop_t *loop;
 	struct engine *engine;
 	struct kview *kview;
-	struct callers *callers; /* NULL: it isn't asked who watches */
 	int mount_fd; /* detached clone of our mount, O_PATH; borrowed */
 	/* The cursor has moved, or a content, or the queue has become empty. */
 	void (*moved)(void *arg);
@@ -93,7 +91,6 @@ void replay_pump(struct replay *);
 
 uint64_t replay_cursor(const struct replay *);
 uint64_t replay_told(const struct replay *); /* and its events were raised */
-void replay_hurry(struct replay *); /* somebody waits for that */
 unsigned replay_length(const struct replay *);
 uint64_t replay_oldest_ns(const struct replay *); /* 0: nothing waits */
 pid_t replay_pid(const struct replay *);	  /* of the helper; 0: none */

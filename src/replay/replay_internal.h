@@ -4,7 +4,6 @@
 #ifndef REPLAY_INTERNAL_H
 #define REPLAY_INTERNAL_H
 
-#include "caller/caller.h"
 #include "replay/protocol.h"
 #include "replay/replay.h"
 
@@ -18,7 +17,6 @@ struct op {
 	bool has_content;    /* CREATE with its first content */
 	bool superseded;     /* CONTENT: a newer one waits behind it */
 	bool shown;	     /* CONTENT: it is in replay->due */
-	uint64_t nth;	     /* ... as the how-manieth */
 	bool force;	     /* OP_RECONCILE: deferred creates go as well */
 	uint64_t goes;	     /* and this, even if changes of the name are to
 			      * come: what was there first; 0: not looked yet */
@@ -30,22 +28,6 @@ struct op {
 	struct op *prev, *next;
 };
 
-/* Who watches, as far as that is known; hearing.c.  Contents count as they are shown. */
-struct hearing {
-	bool can; /* be asked, about this device: */
-	unsigned major, minor;
-	struct marks marks[2]; /* of the last look, and the one before */
-	uint64_t looked_ns;    /* clock_now_ns() when that was over; 0 */
-	uint64_t cost_ns;
-	bool looks;	  /* one is under way */
-	uint64_t n_shown;
-	uint64_t asked;	  /* so many were when it began */
-	uint64_t covered; /* and when the last one did */
-	uint64_t hurried; /* events of so many wait for no look */
-	uint64_t span_ns; /* since then: */
-	unsigned n_in_span, n_unmarked, n_unmarked_before;
-};
-
 struct replay {
 	struct replay_conf conf;
 	struct op *queue;    /* utlist DL, oldest first */
@@ -54,7 +36,6 @@ struct replay {
 	struct op *aside;    /* for nodes that run: they wait for nobody else */
 	struct merge *merges; /* hash: nodes whose content is queued; merge.c */
 	bool merges_more;    /* events come late; merge.c */
-	struct hearing hearing;
 	unsigned n_queued;   /* in both */
 	unsigned n_in_vain; /* reconciled since something last came of it */
 	uint64_t cursor;
@@ -87,7 +68,6 @@ struct replay {
 #define OP_TRIES 4
 
 /* replay.c */
-void replay_soon(struct replay *); /* events that wait are looked at again */
 /* The change is expected already. */
 void replay_add(struct replay *, const struct change *, bool has_content);
 /* The kernel has been told, or need not be: nothing more comes of it. */
@@ -124,14 +104,6 @@ uint64_t merge_until(struct replay *, const struct op *);
 void merge_not(struct replay *, uint64_t ino);
 void merge_done(struct replay *, const struct op *);
 void merge_carry(struct replay *, struct carry *, struct op *);
-
-/* hearing.c */
-void hearing_open(struct replay *);
-void hearing_shown(struct replay *, struct op *);
-/* Until when the event of a content that is shown waits for a look at who watches. */
-uint64_t hearing_until(struct replay *, const struct op *);
-/* It is sure that nobody would hear of it, by that directory. */
-bool hearing_is_unheard(struct replay *, const struct op *, uint64_t dir);
 
 /* notify.c */
 bool notification_overdue(const struct notification *);

@@ -209,7 +209,5 @@ on_answer(struct engine_barrier *barrier, int err)
 		return;
 	}
 	requests_reveal(rq, rev);
-	if (p->kind == PARKED_SYNC)
-		replay_hurry(rq->replay);
 	park_look(p);
 }
