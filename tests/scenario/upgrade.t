@@ -60,6 +60,14 @@ write_no_more() {
 }
 newest=$(sed -n 's/.*LEVEL_NEWEST = \([0-9]*\),/\1/p' "$GOV_SRC/src/command/command.h")
 in_use() { grep -q "level $newest: it is in use" "$DIR/$1/log"; }
+open_door() { # on host 1; govfs.conf stays one that the old release reads
+	door=127.0.0.1:$((19000 + RANDOM % 1000))
+	printf '[doors]\nzookeeper = %s\n' "$door" > "$tmp/doors.conf"
+	"$GOV_BUILD/govfs-doors" -c "$tmp/doors.conf" --state "$(state 1)" 2> "$tmp/doors.log" \
+	    {tap_out}>&- {tap_err}>&- &
+	doors=$!
+}
+client_writes() { python3 -c "import zk; zk.Client('$door').create('/new')" 2> /dev/null; }
 sealed() { gov status --json --state "$(state "$1")" | grep -q '"sealed": *true'; }
 # The new govfsd takes the old one's place, under who has written to files.
 takes_over() {
@@ -105,6 +113,8 @@ while read -r format commit; do
 	ok "the upgraded and the old one have the same tree" wait_for 5 same 1 2 3
 	same_lines 3 "each line of the writer is there once"
 	nok "while one host is old, nothing new is in use" in_use 1
+	open_door
+	ok "and ZooKeeper's clients wait" wait_for 10 grep -q 'until all hosts' "$tmp/doors.log"
 	[ "$format" != 1 ] || like "$(gov status --state "$(state 1)")" "*missing:*h3*" \
 	    "and status says that its key is missing"
 	# Who only observes may be old as well, and counts.
@@ -120,6 +130,8 @@ while read -r format commit; do
 	fi
 	ok "with the last one the new vocabulary is" wait_for 20 in_use 3
 	ok "and links are sealed" wait_for 10 sealed 1
+	ok "and ZooKeeper's clients get in" wait_for 10 client_writes
+	kill $doors
 	write_no_more
 	sync_host "$(host 3)"
 	is "$(tree 3)" "$before" "nothing is lost or changed"

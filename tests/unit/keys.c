@@ -33,7 +33,7 @@ static unsigned n_seen;
 
 static struct store_txn *txn;
 static struct random chance;
-static uint64_t range, seq, n_inos, clock_ns;
+static uint64_t range, seq, n_inos, clock_ns, n_unanswered;
 static unsigned n_events[KEY_UNFINISHED + 1], n_deals, n_refused, n_aside, n_leased;
 static char wrong[512];
 
@@ -137,7 +137,8 @@ apply(struct command *c)
 	char why[256];
 
 	seq++;
-	c->stamp = (struct stamp){.session = SESSION, .seq = seq, .done_below = seq, .host = 1,
+	c->stamp = (struct stamp){.session = SESSION, .seq = seq,
+	    .done_below = seq > n_unanswered ? seq - n_unanswered : 1, .host = 1,
 	    .seen = UINT64_MAX, .privileged = true};
 	c->ino = range + n_inos + 1;
 	n_inos += LIMIT_BATCHED;
@@ -300,6 +301,37 @@ play(uint64_t seed, uint32_t level)
 	store_close(store);
 }
 
+static int
+deal_after(uint64_t before, const char *path)
+{
+	struct command c = {.kind = COMMAND_deal, .name = slice_str("zk"), .expect = before};
+	struct buf b;
+	int err;
+
+	buf_init(&b, LIMIT_COMMAND);
+	deal_add(&b, &(const struct deal_item){.what = DEAL_OPEN});
+	deal_add(&b, &(const struct deal_item){.what = DEAL_CREATE, .path = slice_str(path)});
+	c.data = buf_slice(&b);
+	err = apply(&c);
+	buf_fini(&b);
+	return err;
+}
+
+static void
+test_order(void)
+{
+	struct store *store = begin(LEVEL_DEAL);
+
+	n_unanswered = 4;
+	is_int(deal_after(0, "a"), 0, "a deal follows none");
+	is_int(deal_after(seq, "b"), 0, "or one that was carried out");
+	is_int(deal_after(seq + 2, "c"), -ESTALE, "Z1: none overtakes the one that it follows");
+	is_int(deal_after(seq, "d"), -ESTALE, "or goes on behind one that was refused");
+	n_unanswered = 0;
+	store_abort(txn);
+	store_close(store);
+}
+
 int
 main(int argc, char **argv)
 {
@@ -316,5 +348,6 @@ main(int argc, char **argv)
 	    n_events[KEY_DELETED]);
 	ok(n_deals > 0 && n_refused > 0 && n_events[KEY_LABELLED] > 0 && n_aside > 0 && n_leased > 0,
 	    "with deals of both ends, labels, leases, and values that were moved aside");
+	test_order();
 	return done_testing();
 }

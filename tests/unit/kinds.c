@@ -206,7 +206,7 @@ judge(enum command_kind kind, uint64_t host, const char *place, bool guarded, bo
 	    .name = slice_str(is_new || kind == COMMAND_link ? "new" : is_dir ? "d" : "f"),
 	    .dir2 = dir, .name2 = slice_str("g"), .mode = S_IFREG | 0644,
 	    .ino = range[host] + ++n_inos, .data = data(kind, path, &b),
-	    .lock.end = UINT64_MAX, .expect = rev(), .size = 1};
+	    .lock.end = UINT64_MAX, .expect = kind == COMMAND_deal ? 0 : rev(), .size = 1};
 	c.flags = kind == COMMAND_lock ? LOCK_EXCLUSIVE :
 	    kind == COMMAND_fill ? FILL_WHOLE :
 	    kind == COMMAND_restore ? RESTORE_ALONE : 0;
