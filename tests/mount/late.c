@@ -258,7 +258,7 @@ test_new(int flags)
 	if (flags != BY_MKNOD) /* which looks it up before */
 		kill(stage->daemon, SIGSTOP);
 	pid = creator(path, flags, 1);
-	ok(flags == BY_MKNOD ? process_waits(pid, "fuse_mknod", 0) : asleep(pid),
+	ok(flags == BY_MKNOD ? process_waits(pid, "vfs_create", 0) : asleep(pid),
 	    "it is being taken");
 	kill(stage->daemon, SIGSTOP);
 	hog = hog_start();
