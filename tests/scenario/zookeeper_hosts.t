@@ -81,4 +81,21 @@ try: Client(at, of=kept())
 except Expired: print('expired')")" expired 'Z4: and sessions have ended'
 	cluster down
 done
+
+rm -r "$DIR"
+cluster_up 3
+cluster zookeeper > /dev/null
+session=$(client 1 "c = Client(at); keep(c); print(hex(c.session))")
+cluster kill 2
+cluster kill 3
+wait_for 20 says 1 read-only
+ok 'a cluster is recovered' gov recover --from-this-host --yes --state "$(state 1)" \
+    > /dev/null 2>&1
+cluster down
+rm -r "$DIR"/[23]
+cluster up 1 && cluster zookeeper > /dev/null
+ok "with a session's file" test -e "$(host 1)/zk/%sessions/$session"
+is "$(client 1 "
+try: Client(at, of=kept())
+except Expired: print('expired')")" expired 'Z4: which has ended all the same'
 done_testing
