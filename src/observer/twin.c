@@ -24,6 +24,9 @@
 #define QUARREL_MS 60000
 /* One may end by what the process before this one had under way. */
 enum { LOSSES_NEW = 2, LOSSES_OLD = 10 };
+/* A copy goes on until its next tick, with a session each few milliseconds: who was first
+ * counts those as one. */
+#define ONE_LOSS_MS 100
 /* The log alone tells that the other one was there: who was first says so for an hour. */
 #define NAMED_MS 3600000
 
@@ -83,9 +86,11 @@ twin_applied(struct observer *o, const struct command *c, const struct outcome *
 	if (!r->stands)
 		return; /* this host's own, of before */
 	r->stands = false;
+	old = now - r->began_ns > OLD_MS * NS_PER_MS;
+	if (old && now - r->lost_ns < ONE_LOSS_MS * NS_PER_MS)
+		return;
 	r->n_lost = now - r->lost_ns < QUARREL_MS * NS_PER_MS ? r->n_lost + 1 : 1;
 	r->lost_ns = now;
-	old = now - r->began_ns > OLD_MS * NS_PER_MS;
 	take_place(r, c->data);
 	o->copy = r->n_lost >= (old ? LOSSES_OLD : LOSSES_NEW);
 	if (!old && !o->copy)
