@@ -51,19 +51,26 @@ static int
 choose_revision(const struct paths *p, const char *path, const char *rel, uint64_t *ret)
 {
 	struct govfs_before before = {0};
+	int err = -EIO;
 
+	/* A host that is behind would take back the change before the last. */
+	for (int i = 0; i < TRIES && err == -EIO; i++)
+		err = gov_barrier(p->place.mount, ret);
 	if (p->how->to != NULL)
 		return gov_revision(&p->place, p->how->to, ret);
+	if (err != 0)
+		return gov_fail_barrier(path, err);
 	snprintf(before.path, sizeof(before.path), "%s", rel);
 	do {
 		*ret = before.rev;
 		if (ioctl(p->fd, GOVFS_IOC_BEFORE, &before) == -1)
 			return gov_fail_errno(path, -errno);
 	} while (before.rev != *ret);
-	if (before.rev == 0)
-		return gov_fail("%s: it has never been anything else, as far as history is "
-		    "kept", path);
-	return EXIT_OK;
+	if (before.rev != 0)
+		return EXIT_OK;
+	if (gov_revision(&p->place, "now", ret) != EXIT_OK) /* it has said: no history */
+		return EXIT_FAILED;
+	return gov_fail("%s: it has never been anything else, as far as history is kept", path);
 }
 
 static int

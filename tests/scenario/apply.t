@@ -25,7 +25,7 @@ test_all()
 	ok "the hosts agree at the end" wait_for 15 same 1 2 3
 }
 
-has_history() { ! gov restore "$A/config" 2>&1 | grep -q 'no history yet'; }
+has_history() { gov restore -n --to now "$A/config" > /dev/null; }
 shows() { [ "$(cat "$1")" = "$2" ]; }
 
 test_directory()

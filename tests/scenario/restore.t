@@ -12,6 +12,7 @@ test_all()
 {
 	ok "history begins by itself" wait_for 10 has_history
 	test_file
+	test_behind
 	test_removed
 	test_directory
 	test_many
@@ -21,7 +22,7 @@ test_all()
 	ok "the hosts agree at the end" wait_for 15 same 1 2 3
 }
 
-has_history() { ! gov restore "$A/config" 2>&1 | grep -q 'no history yet'; }
+has_history() { gov restore -n --to now "$A/config" > /dev/null; }
 
 # Without a number, it is what it was before the last change.
 save() { vim -u NONE -N -es -c "%s/.*/$1/" -c wq "$A/config/app/limits" < /dev/null; }
@@ -69,6 +70,22 @@ test_file()
 }
 
 last_read() { [ "$(tail -n 1 "$tmp/read")" = "$1" ]; }
+
+test_behind()
+{
+	local leader late file
+	leader=$(cluster leader)
+	late=$((leader % 3 + 1)) file=$(host "$leader")/config/late
+	echo first > "$file"
+	echo good > "$file"
+	sync_host "$(host "$late")"
+	fault "$late" wal_sync_delay_ms 500
+	echo bad > "$file"
+	gov restore "$(host "$late")/config/late" > "$tmp/out"
+	fault "$late" wal_sync_delay_ms 0
+	sync_host "$(host "$leader")"
+	is "$(cat "$file")" good "a host that is behind takes back the last change, too"
+}
 
 test_removed()
 {
