@@ -90,6 +90,7 @@ enum {
 			  * no `..' */
 	LEVEL_CLOCK = 6, /* live; things age by what the tree has lived through */
 	LEVEL_DEAL = 7,	 /* deal; gov.acl and gov.key */
+	LEVEL_GONE = 7,	 /* who was removed doesn't come back by being said to have moved */
 	LEVEL_NEWEST = 7,
 };
 

@@ -73,6 +73,16 @@ is_barred(struct work *w, uint64_t host)
 	    *(const char *)places.ptr == '/';
 }
 
+/* An operator may.  Hosts say where they have met it, and that may come behind its removal. */
+static bool
+may_bring_back(struct work *w)
+{
+	struct tree_meta meta;
+
+	return w->c->stamp.host != w->c->node && ((w->c->flags & MEMBER_REPLACE) ||
+	    !tree_meta_get(w->txn, &meta) || meta.level < LEVEL_GONE);
+}
+
 /* What is kept of hosts is later than before; and who was removed may come back. */
 static void
 put(struct work *w, uint64_t id, const struct tree_member *m)
@@ -183,7 +193,7 @@ set_member(struct work *w)
 	}
 	if (known)
 		m = was;
-	else if (is_barred(w, c->node) && c->stamp.host == c->node)
+	else if (is_barred(w, c->node) && !may_bring_back(w))
 		return refuse(w, -EACCES, "this host was removed: gov invite on another one "
 		    "makes a code for gov join");
 	if (c->flags & MEMBER_REPLACE)

@@ -76,7 +76,7 @@ ok "and the copy of the host" wait_for 20 says "$tmp/copy" '^copy: '
 ok "the others go on" gov put "$(host 1)/config/second" <<< x
 end_copy
 wait
-on "$(state 1)" member remove h3
+ok "it is removed, wherever it was met last" gov member remove h3 --state "$(state 1)"
 ok "the host gets its place back" gov join "$(on "$(state 1)" invite)" \
     -c "$(cluster conf 3)" --state "$(state 3)" 2> "$tmp/out"
 wait_for 10 ended 3

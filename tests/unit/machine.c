@@ -1094,6 +1094,14 @@ test_members(void)
 	c.flags = MEMBER_GONE;
 	ok(apply(&c) == 0 && !tree_member_get(txn, 7, &m), "then it has gone");
 	is_int(rev(), before, "none of that is a revision");
+	is_int(apply(&(struct command){.kind = COMMAND_level, .size = LEVEL_GONE}), 0,
+	    "from LEVEL_GONE on");
+	c.flags = 0;
+	c.data = s(first);
+	ok(apply(&c) == -EACCES && !tree_member_get(txn, 7, &m),
+	    "another host's late word that it has moved doesn't bring it back");
+	c.flags = MEMBER_REPLACE;
+	ok(apply(&c) == 0 && tree_member_get(txn, 7, &m), "an operator's does");
 	end();
 }
 
