@@ -104,6 +104,13 @@ audit_run(struct audit *a)
 }
 
 void
+audit_stop(struct audit *a)
+{
+	if (a->pages != NULL)
+		pages_stop(a->pages);
+}
+
+void
 audit_end(struct audit *a)
 {
 	if (a != NULL)

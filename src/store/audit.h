@@ -22,6 +22,7 @@ struct audit;
 struct audit *audit_begin(struct store_txn *); /* NULL: there is no memory */
 /* On any thread.  As above, or another -errno: what kept it from looking. */
 int audit_run(struct audit *);
+void audit_stop(struct audit *); /* from any other one: -ECANCELED, soon */
 void audit_end(struct audit *); /* NULL is fine */
 
 #endif

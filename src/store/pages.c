@@ -95,6 +95,12 @@ pages_read(struct pages *p, unsigned n_threads, pages_pairs_fn *take, void *ctx)
 	return err;
 }
 
+void
+pages_stop(struct pages *p)
+{
+	(void)pages_wrong(p, -ECANCELED, 0, "nobody wants to know any more");
+}
+
 /* ---- where it begins ---- */
 
 /* LMDB reads both, and takes the newer one. */

@@ -41,5 +41,7 @@ const char *pages_why(const struct pages *); /* "": nothing is wrong */
 /* Reads all, with so many threads, this one among them, and gives all pairs to take().
  * 0: the pages are sound; whether the pairs are, pages.c can't know. */
 int pages_read(struct pages *, unsigned n_threads, pages_pairs_fn *take, void *ctx);
+/* From any thread: that ends within a few pages, with -ECANCELED unless it has found fault. */
+void pages_stop(struct pages *);
 
 #endif

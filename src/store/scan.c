@@ -69,6 +69,9 @@ scan_close(struct scan *s, void (*cb)(void *), void *arg)
 {
 	s->closed = cb;
 	s->closed_arg = arg;
-	if (!s->running)
+	/* Programs wait for the next daemon meanwhile, and nobody renews their session. */
+	if (s->running)
+		audit_stop(s->audit);
+	else
 		cb(arg);
 }

@@ -157,6 +157,12 @@ test_old(struct store *lmdb, struct store *mem)
 	is_int(audit_run(old), -ESTALE, "who begins too late is told so");
 	audit_end(old);
 	store_abort(t);
+	t = store_begin(lmdb, STORE_READ);
+	old = audit_begin(t);
+	audit_stop(old);
+	is_int(audit_run(old), -ECANCELED, "O9: a restart doesn't wait until all is read");
+	audit_end(old);
+	store_abort(t);
 }
 
 /* It changes this host's own keys, and leaves the digest of them that it doesn't know. */
