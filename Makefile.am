@@ -9,7 +9,8 @@ AM_MAKEFLAGS_0 = --silent
 AM_CPPFLAGS = -I$(top_srcdir)/src -D_GNU_SOURCE -DFUSE_USE_VERSION=314
 AM_CFLAGS = $(GOVFS_CFLAGS) $(FUSE_CFLAGS) $(UV_CFLAGS) $(RAFT_CFLAGS) \
 	$(SODIUM_CFLAGS) $(GCRYPT_CFLAGS) $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) \
-	$(INIH_CFLAGS) $(JANSSON_CFLAGS) $(SMARTCOLS_CFLAGS) $(OPENSSL_CFLAGS)
+	$(INIH_CFLAGS) $(JANSSON_CFLAGS) $(SMARTCOLS_CFLAGS) $(OPENSSL_CFLAGS) \
+	$(MHD_CFLAGS)
 
 sbin_PROGRAMS = govfsd
 bin_PROGRAMS = gov
@@ -53,7 +54,9 @@ include src/catchup/local.mk
 include src/clocks/local.mk
 include src/engine/local.mk
 include src/session/local.mk
+include src/reports/local.mk
 include src/status/local.mk
+include src/trace/local.mk
 include src/attach/local.mk
 include src/caller/local.mk
 include src/kview/local.mk
@@ -73,12 +76,14 @@ include src/gov/local.mk
 include src/govhosts/local.mk
 include src/govhistory/local.mk
 include src/govimport/local.mk
+include src/govtop/local.mk
+include src/web/local.mk
 include man/local.mk
 include examples/local.mk
 include tests/local.mk
 
-govfsd_SOURCES = src/govfsd.c src/importer.c src/importer.h \
+govfsd_SOURCES = src/govfsd.c src/hook.c src/hook.h src/importer.c src/importer.h \
 	src/leap.c src/leap.h \
-	src/options.c src/options.h \
+	src/options.c src/options.h src/outlets.c src/outlets.h \
 	src/signals.c src/signals.h src/successor.c src/successor.h
 govfsd_LDADD = $(COMMON_LIBS) $(FUSE_LIBS) $(RAFT_LIBS) $(SYSTEMD_LIBS)

@@ -43,6 +43,8 @@ PKG_CHECK_MODULES([INIH], [inih])
 PKG_CHECK_MODULES([JANSSON], [jansson >= 2.14])
 PKG_CHECK_MODULES([OPENSSL], [openssl >= 3.0])
 PKG_CHECK_MODULES([SMARTCOLS], [smartcols >= 2.38])
+PKG_CHECK_MODULES([NCURSES], [ncursesw >= 6])
+PKG_CHECK_MODULES([MHD], [libmicrohttpd >= 0.9.75 gnutls >= 3.7])
 
 # The guards of src/raft were proven against these versions and no others.
 PKG_CHECK_MODULES([RAFT], [raft >= 0.15])

@@ -3,10 +3,11 @@ EXTRA_DIST += examples/build examples/cluster examples/deps examples/gov.bash \
 	examples/govfs-backup.timer examples/govfs-doors.service.in examples/quickstart
 # For users: each opens with what to type and what to see.
 EXTRA_DIST += examples/audit-git examples/audit-syslog examples/audit-syslog.service \
-	examples/cron-once examples/elect-primary examples/hosts-with \
-	examples/mailbox examples/patroni \
+	examples/cron-once examples/dnsmasq.conf examples/elect-primary examples/feature-flag \
+	examples/hosts-with examples/mailbox examples/patroni \
 	examples/register-by-descriptor examples/registry-conformance.sh \
-	examples/worker-id
+	examples/reload-on-change examples/scrape-me examples/secret-for examples/worker-id \
+	$(addprefix examples/monitoring/,check_govfs dashboard.json rules.yml rules_test.yml)
 
 # govfs_VERSION_ARCH.deb, of this Debian; `examples/deps deb` has what that takes.
 EXTRA_DIST += examples/debian/build examples/debian/control examples/debian/copyright \

@@ -34,7 +34,6 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/watchdog.h"
-#include "bootstrap/bootstrap.h"
 #include "caller/caller.h"
 #include "ctl/ctl.h"
 #include "doorway/doorway.h"
@@ -45,8 +44,10 @@
 #include "mount/probe.h"
 #include "net/lookup.h"
 #include "options.h"
+#include "outlets.h"
 #include "relay/relay.h"
 #include "replay/protocol.h"
+#include "reports/reports.h"
 #include "session/session.h"
 #include "signals.h"
 #include "successor.h"
@@ -55,7 +56,9 @@ struct daemon {
 	uv_loop_t loop;
 	struct this_host host; /* as it was started */
 	struct engine *engine;
+	struct reports *reports;
 	struct relay *relay;
+	struct outlets *outlets;
 	struct session *session;
 	struct mount *mount;
 	char hidden[PATH_MAX + 16]; /* where it is mounted until a backup is in it; "" */
@@ -189,6 +192,8 @@ on_turn(struct engine_subscriber *s)
 static void
 begin_pulse(struct daemon *d)
 {
+	if (d->hidden[0] == '\0')
+		log_info("govfsd: %s is mounted", d->host.mountpoint);
 	memory_begin();
 	uv_timer_init(&d->loop, &d->pulse);
 	d->pulse.data = d;
@@ -221,33 +226,6 @@ ask_mount(void *arg, struct status_mount *ret)
 	mount_status(d->mount, ret);
 }
 
-/* The rest of what nodes/ says of a host the cluster knows itself.  The role is
- * the member's in the group, whoever leads: an election makes no commit. */
-static int
-open_session(struct daemon *d)
-{
-	const struct conf_member *m = conf_member(&d->host.conf,
-	    engine_self(d->engine));
-	char address[CONF_ADDRESS_BYTES + 1];
-	const struct session_fact facts[] = {
-	    {"address", address},
-	    {"role", d->host.observes ? "observer\n" : "voter\n"},
-	    {"version", PACKAGE_VERSION "\n"},
-	    {"labels", d->host.conf.labels},
-	};
-	struct session_conf sc = {.loop = &d->loop,
-	    .engine = d->engine,
-	    .max_file = d->host.conf.max_file,
-	    .ttl_ms = d->host.conf.session_ttl_ms,
-	    .facts = facts,
-	    .n_facts = sizeof facts / sizeof facts[0],
-	    .taken = d->succeeds ? d->taken.state : NULL};
-
-	snprintf(address, sizeof address, "%s\n",
-	    m != NULL ? m->address : d->host.conf.listen);
-	return session_open(&sc, &d->session);
-}
-
 static int
 open_faces(struct daemon *d, const struct options *opt, const struct group_conf *group)
 {
@@ -261,13 +239,15 @@ open_faces(struct daemon *d, const struct options *opt, const struct group_conf 
 	    .arg = d,
 	    .taken = d->succeeds ? &d->taken : NULL,
 	};
-	const struct status_source source = {.engine = d->engine,
+	struct status_source source = {.engine = d->engine,
 	    .mount = ask_mount, .arg = d, .conf = d->host.conf_path};
 	char path[PATH_MAX + 16];
-	int err = open_session(d);
+	int err = host_session(&d->host, &d->loop, d->engine,
+	    d->succeeds ? d->taken.state : NULL, &d->session);
 
 	if (err != 0)
 		return err;
+	d->outlets = outlets_open(&d->loop, &d->host, &source, d->reports);
 	snprintf(path, sizeof path, "%s/control", d->host.state);
 	err = ctl_open(&d->loop, path, d->control, &source, &d->ctl);
 	if (err != 0) {
@@ -275,6 +255,7 @@ open_faces(struct daemon *d, const struct options *opt, const struct group_conf 
 		return err;
 	}
 	mc.session = d->session;
+	mc.monitor = source.monitor;
 	err = mount_open(&mc, &d->mount);
 	if (err != 0)
 		log_error("govfsd: cannot mount %s: %s", d->host.mountpoint,
@@ -301,6 +282,7 @@ on_session_stopped(void *arg)
 {
 	struct daemon *d = arg;
 
+	outlets_stop(d->outlets);
 	relay_close(d->relay);
 	engine_stop(d->engine, on_engine_stopped, d);
 }
@@ -382,6 +364,7 @@ on_ctl_rests(void *arg)
 {
 	struct daemon *d = arg;
 
+	outlets_stop(d->outlets);
 	relay_close(d->relay);
 	engine_stop(d->engine, hand_over, d);
 }
@@ -458,23 +441,12 @@ on_told(void *arg, unsigned told)
 	signals_listen(false);
 }
 
-/* One with history, which gov init has left there. */
-static int
-begin_with_backup(const struct group_conf *group)
-{
-	struct bootstrap f = {.state_dir = group->dir, .member = group->self};
-
-	memcpy(f.cluster, group->cluster, sizeof(f.cluster));
-	for (unsigned i = 0; i < group->n_members; i++)
-		if (group->members[i].id == group->self)
-			f.address = group->members[i].address;
-	return f.address == NULL ? 0 : bootstrap_begin(&f);
-}
-
 static int
 end(struct daemon *d)
 {
 	mount_free(d->mount);
+	outlets_free(d->outlets);
+	reports_free(d->reports);
 	engine_free(d->engine);
 	if (lookup_waits())
 		_exit(d->status); /* exit(3) would wait for the pool's threads */
@@ -511,7 +483,7 @@ find_place(struct daemon *d, const struct options *opt, const struct group_conf 
 	int err = host_mountpoint(&d->host, opt, d->succeeds);
 
 	if (err == 0 && !d->succeeds)
-		err = begin_with_backup(group);
+		err = host_begin_with_backup(group);
 	if (err != 0)
 		return err;
 	importer_place(d->host.state, d->succeeds, d->hidden, sizeof d->hidden);
@@ -583,15 +555,14 @@ main(int argc, char **argv)
 	err = watchdog_start(&watchdog);
 	if (err != 0)
 		log_error("govfsd: no thread: %s", strerror(-err));
+	d->reports = reports_new(group.self);
 	if (err != 0 || host_engine(&d->host, &group, &d->engine) != 0 ||
-	    relay_open(d->engine, d->host.state, &d->relay) != 0)
+	    relay_open(d->engine, d->reports, d->host.state, &d->relay) != 0)
 		return 1;
 	d->starts = false;
 	if (open_faces(d, &opt, &group) != 0)
 		return 1;
 	signals_open(&d->loop, on_told, d);
-	if (d->hidden[0] == '\0')
-		log_info("govfsd: %s is mounted", d->host.mountpoint);
 	begin_pulse(d);
 	watchdog_arm(true);
 	uv_run(&d->loop, UV_RUN_DEFAULT);

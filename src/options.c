@@ -19,6 +19,7 @@
 #include "base/identity.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "bootstrap/bootstrap.h"
 #include "invite/join.h"
 #include "net/roster.h"
 #include "observer/observer.h"
@@ -431,4 +432,61 @@ host_compare(const struct this_host *h, struct engine *engine)
 		    "cluster holds %llu bytes, as when it began",
 		    h->conf.max_file, (unsigned long long)meta.settings.max_file);
 	return there;
+}
+
+int
+host_begin_with_backup(const struct group_conf *group)
+{
+	struct bootstrap f = {.state_dir = group->dir, .member = group->self};
+
+	memcpy(f.cluster, group->cluster, sizeof(f.cluster));
+	for (unsigned i = 0; i < group->n_members; i++)
+		if (group->members[i].id == group->self)
+			f.address = group->members[i].address;
+	return f.address == NULL ? 0 : bootstrap_begin(&f);
+}
+
+static bool
+facts_differ(const struct session_conf *sc)
+{
+	struct store_txn *txn = store_begin(engine_store(sc->engine), STORE_READ);
+	char path[2 * LIMIT_NAME];
+	bool differ = false;
+
+	for (const struct session_fact *f = sc->facts; f < sc->facts + sc->n_facts; f++) {
+		uint64_t node;
+
+		snprintf(path, sizeof(path), "nodes/%s/%s", engine_name(sc->engine), f->name);
+		node = tree_lookup_path(txn, slice_str(path));
+		differ |= node != 0 && !slice_eq(tree_content(txn, node), slice_str(f->text));
+	}
+	store_abort(txn);
+	return differ;
+}
+
+/* The rest of what nodes/ says of a host the cluster knows itself.  The role is
+ * the member's in the group, whoever leads: an election makes no commit. */
+int
+host_session(const struct this_host *h, uv_loop_t *loop, struct engine *engine,
+    struct carry *taken, struct session **ret)
+{
+	const struct conf_member *m = conf_member(&h->conf, engine_self(engine));
+	char address[CONF_ADDRESS_BYTES + 1];
+	const struct session_fact facts[] = {
+	    {"address", address},
+	    {"role", h->observes ? "observer\n" : "voter\n"},
+	    {"version", PACKAGE_VERSION "\n"},
+	    {"labels", h->conf.labels},
+	};
+	struct session_conf sc = {.loop = loop,
+	    .engine = engine,
+	    .max_file = h->conf.max_file,
+	    .ttl_ms = h->conf.session_ttl_ms,
+	    .facts = facts,
+	    .n_facts = sizeof facts / sizeof facts[0],
+	    .taken = taken};
+
+	snprintf(address, sizeof address, "%s\n", m != NULL ? m->address : h->conf.listen);
+	sc.facts_differ = facts_differ(&sc);
+	return session_open(&sc, ret);
 }

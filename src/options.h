@@ -12,6 +12,7 @@
 #include "engine/engine_group.h"
 #include "net/key.h"
 #include "net/roster.h"
+#include "session/session.h"
 
 struct options {
 	const char *conf_path; /* NULL: the default */
@@ -48,6 +49,11 @@ int host_configure(struct this_host *, const struct options *,
 int host_prove(struct this_host *, struct group_conf *);
 /* The engine of a member of the group, or of a host that observes. */
 int host_engine(struct this_host *, const struct group_conf *, struct engine **ret);
+/* Before that: one with history, if gov init has left it there. */
+int host_begin_with_backup(const struct group_conf *);
+/* Its session; taken: what the govfsd before this one has handed over, or NULL. */
+int host_session(const struct this_host *, uv_loop_t *, struct engine *, struct carry *taken,
+    struct session **ret);
 /* With what the tree keeps, which was set when it began: says what is not used.  False:
  * there is no tree yet. */
 bool host_compare(const struct this_host *, struct engine *);

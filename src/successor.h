@@ -17,7 +17,7 @@
 
 /* Of what is handed over.  A new format is for what an old program would misread;
  * each program reads all older ones. */
-#define SUCCESSOR_FORMAT 4
+#define SUCCESSOR_FORMAT 5
 
 /* Before anything else in main(): where is the program now? */
 void successor_init(char **argv);

@@ -5,7 +5,7 @@
 
 man=$GOV_BUILD/man
 pages='gov.1 govfs.7 govfs-consistency.7 govfs-protocol.7 govfs-tree.7 govfs.conf.5 govfsd.8
-govfs-doors.8'
+govfs-doors.8 govfs-watching.7'
 make_tmp
 cd "$GOV_SRC" || exit
 
@@ -51,6 +51,10 @@ done < <(sed -n 's/^\.Xr \(gov[a-z.-]* [0-9]\).*/\1/p' man/*.in | sort -u)
 is "$(defs METRIC base/metric.def 1 | wc -l)" \
     "$(grep -c '^METRIC(' src/base/metric.def)" 'no metric is overlooked here'
 
+# shellcheck disable=SC2046
+ok 'every alarm is in govfs-watching(7)' has govfs-watching.7 \
+    $(sed -nE 's/.*add_alarm\(h, [A-Z]*, "([a-z-]*)".*/\1/p' src/status/alarms.c)
+
 # The daemon's own table of options.
 options=$(sed -nE 's/^[[:space:]]*\{"([a-z-]+)", (no|required)_argument.*/--\1/p' \
     src/options.c)
@@ -76,7 +80,7 @@ fi
 
 named=$(grep -rohwE '[FOTLWHZ][0-9]+' tests --include=*.t --include=*.c --include=*.py |
     sort -u)
-for id in F{1..8} O{1..10} T{1..9} L{1..6} W{1..3} H{1..4} Z{1..5}; do
+for id in F{1..9} O{1..11} T{1..9} L{1..7} W{1..3} H{1..5} Z{1..5}; do
 	ok "govfs-consistency(7) has the promise $id" \
 	    has govfs-consistency.7 " $id "
 	ok 'and a test names it' grep -qx "$id" <<< "$named"
@@ -91,7 +95,8 @@ ok 'the README names the two commands' \
     grep -q 'examples/quickstart' README
 ok 'the README names tests/run' grep -q 'tests/run' README
 for e in audit-git audit-syslog cron-once elect-primary hosts-with mailbox register-by-descriptor \
-    registry-conformance.sh worker-id; do
+    registry-conformance.sh worker-id dnsmasq.conf feature-flag reload-on-change scrape-me \
+    secret-for; do
 	ok "govfs(7) names examples/$e" has govfs.7 "$e"
 done
 
@@ -100,7 +105,8 @@ if command -v shellcheck >/dev/null; then
 	    examples/build examples/cluster examples/deps examples/quickstart \
 	    examples/gov.bash examples/audit-git examples/cron-once examples/elect-primary \
 	    examples/hosts-with examples/mailbox examples/patroni \
-	    examples/register-by-descriptor \
+	    examples/register-by-descriptor examples/feature-flag examples/reload-on-change \
+	    examples/scrape-me examples/secret-for examples/monitoring/check_govfs \
 	    examples/registry-conformance.sh examples/worker-id tests/run .ci/run tests/lib.sh tests/docs.t
 else
 	skip 'there is no shellcheck'

@@ -156,7 +156,10 @@ test_libraries()
 	only openssl/ '^(zk|doors)/'
 	only ini.h '^base/conf\.c'
 	only inotifytools/ '^gov/'
-	only libsmartcols '^gov/'
+	only libsmartcols '^gov/|^govtop/sheet\.c'
+	only curses.h '^govtop/screen\.c'
+	only microhttpd.h '^web/http\.c'
+	only gnutls/ '^web/'
 }
 
 # only HEADER PATTERN: no file included HEADER but those matching PATTERN.
@@ -176,7 +179,7 @@ test_purity()
 	# And so the fault point wall_jump_s moves every wall clock there is.
 	grep -rnE 'CLOCK_REALTIME|gettimeofday|[^_a-z]time\(NULL|clock_wall_ns\(' \
 	    . --include='*.c' | grep -vE '^\./base/(clock|log|reason)\.c:' |
-	    grep -vE '^\./(clocks/clocks|engine/engine|bootstrap/bootstrap|observer/observer|govdir/|ctl/|govcommon/|govhistory/)' |
+	    grep -vE '^\./(clocks/clocks|engine/engine|bootstrap/bootstrap|observer/observer|govdir/|ctl/|govcommon/|govhistory/|web/)' |
 	    tap "O8: the wall clock is one of several that say what time it is"
 }
 

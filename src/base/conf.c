@@ -202,6 +202,15 @@ next_line(char *ret, int len, void *parse)
 	return ret;
 }
 
+/* A path may hold a `#' without quotes, if that one exists; those of a command are the
+ * shell's. */
+static bool
+is_as_it_stands(const struct conf_key *key, const char *value)
+{
+	return key != NULL && (key->type == CONF_COMMAND ||
+	    (key->type == CONF_PATH && access(value, F_OK) == 0));
+}
+
 static int
 take_line(void *parse, const char *section, const char *name, const char *given)
 {
@@ -210,10 +219,7 @@ take_line(void *parse, const char *section, const char *name, const char *given)
 	char value[LIMIT_PATH + 64]; /* as long as a line */
 
 	(void)snprintf(value, sizeof(value), "%s", given);
-	/* A path may hold a `#' without quotes, if that one exists. */
-	if ((key == NULL || key->type != CONF_PATH ||
-		access(value, F_OK) != 0) &&
-	    unquote(value) != 0)
+	if (!is_as_it_stands(key, value) && unquote(value) != 0)
 		parse_fail(p, "a quote is not closed, or text stands behind it");
 	else if (strcasecmp(section, "members") == 0)
 		take_member(p, name, value);
@@ -410,6 +416,8 @@ check_whole(struct parse *p)
 		parse_fail(p, "session_min_ms must not be more than session_max_ms");
 	else if (c->tls_certificate[0] == '\0' && (c->tls_key[0] != '\0' || c->tls_ca[0] != '\0'))
 		parse_fail(p, "tls_key and tls_ca need a tls_certificate");
+	else if (c->web_certificate[0] == '\0' && c->web_key[0] != '\0')
+		parse_fail(p, "web_key needs a web_certificate");
 	for (unsigned i = 0; i < c->n_members; i++) {
 		if (strcmp(c->members[i].name, c->name) == 0 &&
 		    check_listen(c, &c->members[i], text, sizeof(text)) != 0)

@@ -50,6 +50,10 @@ struct conf {
 	char doors_user[CONF_NAME_BYTES];
 	uint32_t session_min_ms, session_max_ms;
 	char tls_certificate[LIMIT_PATH], tls_key[LIMIT_PATH], tls_ca[LIMIT_PATH];
+	char web[CONF_ADDRESS_BYTES];	/* "": none, as of the next four */
+	char web_certificate[LIMIT_PATH], web_key[LIMIT_PATH];
+	char alarm_command[LIMIT_PATH], trace_endpoint[LIMIT_PATH];
+	uint32_t trace_one_in;
 	unsigned n_members;		/* 0: a group of this host alone */
 	struct conf_member members[LIMIT_MEMBERS]; /* as in the file */
 };

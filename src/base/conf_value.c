@@ -59,6 +59,17 @@ conf_split_address(const char *address, char *ret_host, size_t host_len,
 	return 0;
 }
 
+static bool
+is_text_of(enum conf_type type, const char *value)
+{
+	size_t scheme = strncmp(value, "http://", 7) == 0 ? 7 :
+	    strncmp(value, "https://", 8) == 0		  ? 8 : 0;
+
+	if (type == CONF_URL)
+		return scheme > 0 && value[scheme] != '\0' && strpbrk(value, " \t") == NULL;
+	return type == CONF_COMMAND || value[0] == '/';
+}
+
 int
 conf_value_set(struct conf *conf, const struct conf_key *key, const char *value)
 {
@@ -80,7 +91,9 @@ conf_value_set(struct conf *conf, const struct conf_key *key, const char *value)
 			return -EINVAL;
 		return conf_split_address(field, NULL, 0, &port);
 	case CONF_PATH:
-		if (value[0] != '/' || strlen(value) >= LIMIT_PATH)
+	case CONF_COMMAND:
+	case CONF_URL:
+		if (!is_text_of(key->type, value) || strlen(value) >= LIMIT_PATH)
 			return -EINVAL;
 		strcpy(field, value);
 		return 0;
@@ -93,6 +106,7 @@ conf_value_set(struct conf *conf, const struct conf_key *key, const char *value)
 		return hex_parse(value, field, sizeof(conf->cluster));
 	case CONF_TIME:
 	case CONF_SIZE:
+	case CONF_COUNT:
 		if (parse_number(value, key->type, &number) != 0 ||
 		    number < key->min || number > key->max)
 			return -EINVAL;
@@ -113,6 +127,8 @@ conf_value_kind(const struct conf_key *key)
 	    [CONF_ADDRESS] = "ADDRESS:PORT",
 	    [CONF_DOOR] = "PORT or ADDRESS:PORT",
 	    [CONF_PATH] = "an absolute path",
+	    [CONF_COMMAND] = "a shorter command",
+	    [CONF_URL] = "http://HOST:PORT or https://HOST:PORT",
 	    [CONF_LABELS] = "words of letters, digits, `.', `_', `-', `/', `=', "
 		       "510 bytes of them",
 	    [CONF_LEVEL] = "error, warn, info or debug",
@@ -126,9 +142,8 @@ conf_value_kind(const struct conf_key *key)
 		(void)snprintf(range, sizeof(range), "a size from %uK to %uM",
 		    key->min >> 10, key->max >> 20);
 	else
-		(void)snprintf(range, sizeof(range),
-		    "a number from %u to %u, of milliseconds", key->min,
-		    key->max);
+		(void)snprintf(range, sizeof(range), "a number from %u to %u%s", key->min,
+		    key->max, key->type == CONF_TIME ? ", of milliseconds" : "");
 	return range;
 }
 
@@ -182,6 +197,7 @@ parse_number(const char *text, enum conf_type type, uint32_t *ret)
 	    {"ms", CONF_TIME, 1},
 	    {"s", CONF_TIME, 1000},
 	    {"min", CONF_TIME, 60000},
+	    {"", CONF_COUNT, 1},
 	    {"", CONF_SIZE, 1},
 	    {"B", CONF_SIZE, 1},
 	    {"K", CONF_SIZE, 1 << 10},

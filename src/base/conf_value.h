@@ -11,11 +11,14 @@ enum conf_type { /* as conf.def calls them */
 	CONF_ADDRESS,
 	CONF_DOOR,
 	CONF_PATH,
+	CONF_COMMAND,
+	CONF_URL,
 	CONF_LABELS,
 	CONF_LEVEL,
 	CONF_CLUSTER,
 	CONF_TIME,
 	CONF_SIZE,
+	CONF_COUNT,
 	N_CONF_TYPES
 };
 

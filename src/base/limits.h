@@ -464,6 +464,59 @@
 /* Times that one request is decided anew, since a key was another by then: only who makes,
  * removes or labels that very key gets in its way. */
 #define LIMIT_CLIENT_TRIES 64
+/* Each host reports of itself that often, and passes on others' reports after that at the
+ * latest: under a second, over a few hosts.  In a cluster of more hosts than that they report
+ * less often, so that no link carries more than 40 KB a second of it. */
+#define LIMIT_REPORT_MS 500
+#define LIMIT_PASS_ON_MS 100
+#define LIMIT_REPORT_HOSTS 256
+/* A snapshot serves all who look for that long, and for 20 times as long as it took. */
+#define LIMIT_SNAPSHOT_MS 250
+/* What it lists; the rest is counted: locked files, of each so many holders and waiters,
+ * files of status/, alarms.  More than people read, and some milliseconds of work. */
+#define LIMIT_SNAPSHOT_LOCKS 200
+#define LIMIT_SNAPSHOT_LOCKERS 16
+#define LIMIT_SNAPSHOT_INSTANCES 1000
+#define LIMIT_ALARMS 256
+/* A host that doesn't show what was committed so long ago is late: more than a report is
+ * under way, and than a busy machine stalls. */
+#define LIMIT_LAG_MS 2000
+/* The last changes, of which the busiest paths are found: shares right within 5 %. */
+#define LIMIT_RECENT 512
+/* Calls that took longer than a person doesn't notice; a screen full of them. */
+#define LIMIT_SLOW_MS 100
+#define LIMIT_SLOW_CALLS 20
+/* Commands of gov that tell how far they are, and of one user but root. */
+#define LIMIT_JOBS 32
+#define LIMIT_USER_JOBS 4
+/* Frozen places, half of them for root alone: each rename of a directory looks at all.  Why,
+ * so that it fits into one reason with who and what. */
+#define LIMIT_FREEZES 64
+#define LIMIT_FREEZE_WHY 120
+/* The alarm hook is killed after that: the next change has to be told. */
+#define LIMIT_HOOK_S 60
+/* Traces.  Moments kept of each stage: a quarter of a second of the fastest log.  Changes
+ * that wait for their replay, and for how long; spans that wait for the collector; and that
+ * one's time to answer.  What is more is dropped, and counted. */
+#define LIMIT_PASSAGES 4096
+#define LIMIT_TRACED 256
+#define LIMIT_TRACED_S 10
+#define LIMIT_SPANS 4096
+#define LIMIT_COLLECTOR_S 10
+/* Revisions whose traceparent a mount knows without history: who is woken asks at once. */
+#define LIMIT_RECENT_TRACES 1024
+/* The page.  Connections, of which a browser has six; what runs for them at a time, of which
+ * each open page has one; for how long but that; what one may answer; names of a directory. */
+#define LIMIT_WEB_CONNECTIONS 256
+#define LIMIT_WEB_JOBS 96
+#define LIMIT_WEB_JOB_S 60
+#define LIMIT_WEB_ANSWER (32u << 20)
+#define LIMIT_WEB_NAMES 100000
+/* Codes that wait to be used, of all and of one user; for how long; and a login, a shift. */
+#define LIMIT_WEB_CODES 256
+#define LIMIT_WEB_USER_CODES 8
+#define LIMIT_WEB_CODE_S 900
+#define LIMIT_WEB_LOGIN_S 43200
 /* Reasons remembered for `gov why`, newest kept. */
 #define LIMIT_REASONS 1024
 

@@ -3,6 +3,7 @@ libgovfs_a_SOURCES += \
 	src/base/buf.c src/base/buf.h \
 	src/base/busy.c src/base/busy.h \
 	src/base/carry.c src/base/carry.h \
+	src/base/child.c src/base/child.h \
 	src/base/chores.c src/base/chores.h \
 	src/base/clock.c src/base/clock.h \
 	src/base/conf.c src/base/conf.def src/base/conf.h \
@@ -16,6 +17,7 @@ libgovfs_a_SOURCES += \
 	src/base/identity.c src/base/identity.h \
 	src/base/inherit.c src/base/inherit.h \
 	src/base/ioctl.h \
+	src/base/json.c src/base/json.h \
 	src/base/limits.h \
 	src/base/line.c src/base/line.h \
 	src/base/log.c src/base/log.h \
@@ -25,8 +27,11 @@ libgovfs_a_SOURCES += \
 	src/base/reason.c src/base/reason.h \
 	src/base/request.def \
 	src/base/slice.h \
+	src/base/slow.c src/base/slow.h \
+	src/base/stage.c src/base/stage.h \
 	src/base/stream.c src/base/stream.h \
 	src/base/text.c src/base/text.h \
+	src/base/traceparent.c src/base/traceparent.h \
 	src/base/walk.c src/base/walk.h \
 	src/base/watchdog.c src/base/watchdog.h \
 	src/base/when.c src/base/when.h \

@@ -19,6 +19,8 @@ enum {
 	N_BUCKETS = (64 - SUB_BITS + 1) * N_SUB,
 };
 
+_Static_assert((int)N_BUCKETS == (int)METRIC_BUCKETS, "a mark has all");
+
 struct histogram {
 	_Atomic uint64_t sum_ns;
 	_Atomic uint64_t bucket[N_BUCKETS];
@@ -74,29 +76,62 @@ metric_get(enum metric m)
 	return atomic_load_explicit(&values[m], memory_order_relaxed);
 }
 
+void
+metric_mark(enum metric m, struct metric_mark *ret)
+{
+	struct histogram *h = &histograms[m];
+
+	assert(m < N_METRICS && infos[m].kind == METRIC_TIME);
+	ret->sum_ns = atomic_load_explicit(&h->sum_ns, memory_order_relaxed);
+	for (unsigned i = 0; i < N_BUCKETS; i++)
+		ret->bucket[i] = atomic_load_explicit(&h->bucket[i], memory_order_relaxed);
+}
+
+static uint64_t
+mark_count(const struct metric_mark *mark)
+{
+	uint64_t n = 0;
+
+	for (unsigned i = 0; i < N_BUCKETS; i++)
+		n += mark->bucket[i];
+	return n;
+}
+
+static uint64_t
+mark_quantile(const struct metric_mark *mark, unsigned permille)
+{
+	uint64_t seen = 0, want = (mark_count(mark) * permille + 999) / 1000;
+
+	assert(permille <= 1000);
+	for (unsigned i = 0; i < N_BUCKETS; i++) {
+		seen += mark->bucket[i];
+		if (seen > 0 && seen >= want)
+			return bucket_middle(i);
+	}
+	return 0;
+}
+
 uint64_t
 metric_quantile(enum metric m, unsigned permille)
 {
-	struct histogram *h = &histograms[m];
-	uint64_t total = 0, seen = 0, want;
+	struct metric_mark now;
 
-	assert(m < N_METRICS && infos[m].kind == METRIC_TIME);
-	assert(permille <= 1000);
+	metric_mark(m, &now);
+	return mark_quantile(&now, permille);
+}
+
+void
+metric_since(enum metric m, const struct metric_mark *then, struct metric_since *ret)
+{
+	struct metric_mark added;
+
+	metric_mark(m, &added);
 	for (unsigned i = 0; i < N_BUCKETS; i++)
-		total += atomic_load_explicit(&h->bucket[i],
-		    memory_order_relaxed);
-	if (total == 0)
-		return 0;
-	want = (total * permille + 999) / 1000;
-	if (want == 0)
-		want = 1;
-	for (unsigned i = 0; i < N_BUCKETS; i++) {
-		seen += atomic_load_explicit(&h->bucket[i],
-		    memory_order_relaxed);
-		if (seen >= want)
-			return bucket_middle(i);
-	}
-	return bucket_middle(N_BUCKETS - 1);
+		added.bucket[i] -= then->bucket[i];
+	*ret = (struct metric_since){.n = mark_count(&added),
+	    .sum_ns = added.sum_ns - then->sum_ns,
+	    .p50_ns = mark_quantile(&added, 500),
+	    .p99_ns = mark_quantile(&added, 990)};
 }
 
 void

@@ -27,4 +27,17 @@ int64_t metric_get(enum metric);	  /* of a TIME: its count */
 uint64_t metric_quantile(enum metric, unsigned permille); /* ns; 0: none yet */
 void metric_print(struct buf *); /* Prometheus text, one line per sample */
 
+/* What a TIME had come to at some moment; zeroed: at the start. */
+enum { METRIC_BUCKETS = 976 };
+struct metric_mark {
+	uint64_t sum_ns;
+	uint64_t bucket[METRIC_BUCKETS];
+};
+/* And what has been added since. */
+struct metric_since {
+	uint64_t n, sum_ns, p50_ns, p99_ns;
+};
+void metric_mark(enum metric, struct metric_mark *ret);
+void metric_since(enum metric, const struct metric_mark *, struct metric_since *ret);
+
 #endif

@@ -129,3 +129,19 @@ when_parse(const char *text, uint64_t now_ns, uint64_t *ret_ns)
 	}
 	return ago(text, now_ns, ret_ns) || calendar(text, &tm, now_ns, ret_ns);
 }
+
+bool
+when_parse_ahead(const char *text, uint64_t now_ns, uint64_t *ret_ns)
+{
+	const uint64_t day_ns = 86400 * NS_PER_S;
+
+	if (ago(text, now_ns, ret_ns)) {
+		*ret_ns = now_ns + (now_ns - *ret_ns);
+		return *ret_ns > now_ns;
+	}
+	if (strcmp(text, "tomorrow") == 0)
+		return when_parse("today", now_ns + day_ns, ret_ns);
+	/* The last time that it is so late, a day from now. */
+	return !isalpha((unsigned char)*text) && when_parse(text, now_ns + day_ns, ret_ns) &&
+	    *ret_ns > now_ns;
+}

@@ -18,5 +18,7 @@
  *   @1764583200                     seconds since the epoch
  */
 bool when_parse(const char *text, uint64_t now_ns, uint64_t *ret_ns);
+/* A time that is still to come: 2h is from now on, 10:00 the next one; tomorrow, its midnight. */
+bool when_parse_ahead(const char *text, uint64_t now_ns, uint64_t *ret_ns);
 
 #endif

@@ -14,6 +14,7 @@
 
 #include "base/limits.h"
 #include "base/slice.h"
+#include "base/traceparent.h"
 
 /* What is remembered of them, and who is watched. */
 struct callers;
@@ -70,7 +71,7 @@ void look_begin(struct callers *, struct look * /* takes */);
 
 /*
  * who.c: who makes a change, as his program and its environment tell: the program's
- * name, SUDO_USER and GOV_MESSAGE.  Each is a line (base/line.h), and may be empty.
+ * name, SUDO_USER, GOV_MESSAGE and TRACEPARENT.  Each is a line (base/line.h), or empty.
  *
  * A program is looked at once, before its first change; it may run another, and then
  * that one is.
@@ -79,6 +80,7 @@ struct who {
 	unsigned n_refs;
 	struct slice program, user, message; /* of text */
 	char text[LIMIT_COMM + LIMIT_USER + LIMIT_MESSAGE];
+	char trace[TRACEPARENT_LEN + 1];
 };
 /* Called when a thread is known that wasn't, or has kept us waiting for too long. */
 void who_listen(struct callers *, void (*known)(void *, pid_t tid), void *arg);

@@ -63,6 +63,7 @@ struct who *who_new(struct slice program, struct slice environment, bool root,
     struct slice login);
 /* Of what such a one has said. */
 struct who *who_of(struct slice program, struct slice user, struct slice message);
+void who_trace(struct who *, struct slice traceparent); /* if that is one */
 
 /* errand.c: a question that another process asks; embedded in what it is
  * about.  Both are the same program on one host: structs travel as they are. */

@@ -61,10 +61,19 @@ who_of(struct slice program, struct slice user, struct slice message)
 	assert(who != NULL);
 	text = who->text;
 	who->n_refs = 1;
+	memset(who->trace, 0, sizeof who->trace);
 	who->program = add_who_line(&text, program, LIMIT_COMM - 1);
 	who->user = add_who_line(&text, user, LIMIT_USER);
 	who->message = add_who_line(&text, message, LIMIT_MESSAGE);
 	return who;
+}
+
+void
+who_trace(struct who *who, struct slice traceparent)
+{
+	char text[TRACEPARENT_LEN];
+
+	(void)slice_copy(who->trace, traceparent_take(traceparent, text));
 }
 
 struct who *
@@ -72,9 +81,11 @@ who_new(struct slice program, struct slice environment, bool root,
     struct slice login)
 {
 	struct slice user = root ? user_behind(environment) : SLICE_EMPTY;
-
-	return who_of(program, user.len > 0 ? user : login,
+	struct who *who = who_of(program, user.len > 0 ? user : login,
 	    env_value(environment, "GOV_MESSAGE"));
+
+	who_trace(who, env_value(environment, "TRACEPARENT"));
+	return who;
 }
 
 static struct slice
@@ -91,14 +102,18 @@ void
 who_carry(struct carry *c, struct who **who)
 {
 	const struct who nobody = {0}, *is = *who != NULL ? *who : &nobody;
-	char text[3][LIMIT_MESSAGE + 1];
-	struct slice program, user, message;
+	char text[4][LIMIT_MESSAGE + 1];
+	struct slice program, user, message, trace = SLICE_EMPTY;
 
 	if (!carry_more(c, *who != NULL))
 		return;
 	program = line_carry(c, is->program, text[0]);
 	user = line_carry(c, is->user, text[1]);
 	message = line_carry(c, is->message, text[2]);
-	if (carry_reads(c))
-		*who = who_of(program, user, message);
+	if (c->format >= 5)
+		trace = line_carry(c, slice_str(is->trace), text[3]);
+	if (!carry_reads(c))
+		return;
+	*who = who_of(program, user, message);
+	who_trace(*who, trace);
 }

@@ -57,6 +57,7 @@ struct who_said {
 	bool has_name, has_memory;
 	size_t program, user, message; /* lengths of what is in text, in that order */
 	char text[LIMIT_COMM + LIMIT_USER + LIMIT_MESSAGE];
+	char trace[TRACEPARENT_LEN];
 };
 
 struct who_errand {
@@ -168,6 +169,7 @@ take_program(struct program *p, struct errand_answer *a)
 	a->n_fds = 0; /* they are ours */
 	p->who = who_of(slice_of(is->text, is->program), slice_of(user, is->user),
 	    slice_of(message, is->message));
+	who_trace(p->who, slice_of(is->trace, sizeof is->trace));
 	p->seen_ns = clock_now_ns();
 }
 
@@ -296,6 +298,7 @@ put_who(struct who_said *a, struct who *who)
 	a->user = who->user.len;
 	a->message = who->message.len;
 	memcpy(a->text, who->text, sizeof a->text); /* where they are, in that order */
+	memcpy(a->trace, who->trace, sizeof a->trace);
 	who_unref(who);
 }
 

@@ -2,14 +2,15 @@
  * command.c: the codec of one command, driven by command.def.
  *
  * Layout: u16 kind, u8 of STAMP_*, u8 number of groups, then the stamp's fixed
- * fields, the groups, the author if there is one, and the kind's own fields in the
- * order of their bits.
+ * fields, the groups, a traceparent and the author if there are any, and the kind's own
+ * fields in the order of their bits.
  */
 #include "config.h"
 
 #include "command/command.h"
 
 #include "base/line.h"
+#include "base/traceparent.h"
 #include "command/deal.h"
 
 #include <sys/stat.h>
@@ -24,7 +25,7 @@
 #define XATTR_VALUE_ENCODED 65536
 
 /* Below LEVEL_HISTORY there was one, so that the byte was 0 or 1. */
-enum { STAMP_PRIVILEGED = 1 << 0, STAMP_AUTHOR = 1 << 1 };
+enum { STAMP_PRIVILEGED = 1 << 0, STAMP_AUTHOR = 1 << 1, STAMP_TRACE = 1 << 2 };
 
 struct kind_info {
 	const char *name; /* NULL: no such kind */
@@ -190,6 +191,9 @@ data_max(enum command_kind kind)
 		return LIMIT_HOST_FACTS_BYTES;
 	case COMMAND_note:
 		return LIMIT_MESSAGE;
+	case COMMAND_freeze:
+	case COMMAND_lock_break:
+		return LIMIT_FREEZE_WHY;
 	case COMMAND_patch:
 	case COMMAND_fill:
 		return LIMIT_FILE_MAX + LIMIT_PATCH_PIECES * PATCH_HEADER;
@@ -260,7 +264,8 @@ command_valid(const struct command *c)
 	    (c->kind == COMMAND_apply && !apply_valid(c->data)) ||
 	    (c->kind == COMMAND_deal && deal_numbers(c->data) == 0))
 		return false;
-	if ((c->kind == COMMAND_note && !line_valid(c->data)) ||
+	if (((c->kind == COMMAND_note || c->kind == COMMAND_freeze ||
+	    c->kind == COMMAND_lock_break) && !line_valid(c->data)) ||
 	    (c->kind == COMMAND_tag && !line_valid(c->name)))
 		return false;
 	/* Newer than this program: its log is not for us. */
@@ -354,7 +359,8 @@ author_valid(const struct author *a)
 {
 	return a->program.len < LIMIT_COMM && a->user.len <= LIMIT_USER &&
 	    a->message.len <= LIMIT_MESSAGE && line_valid(a->program) &&
-	    line_valid(a->user) && line_valid(a->message);
+	    line_valid(a->user) && line_valid(a->message) &&
+	    (a->trace.len == 0 || traceparent_valid(a->trace));
 }
 
 static bool
@@ -368,7 +374,8 @@ encode_stamp(struct buf *b, const struct stamp *s)
 {
 	bool known = author_known(&s->author);
 
-	buf_u8(b, (s->privileged ? STAMP_PRIVILEGED : 0) | (known ? STAMP_AUTHOR : 0));
+	buf_u8(b, (s->privileged ? STAMP_PRIVILEGED : 0) | (known ? STAMP_AUTHOR : 0) |
+	    (s->author.trace.len > 0 ? STAMP_TRACE : 0));
 	buf_u8(b, (uint8_t)s->n_groups);
 	buf_u64(b, s->session);
 	buf_u64(b, s->seq);
@@ -379,6 +386,7 @@ encode_stamp(struct buf *b, const struct stamp *s)
 	buf_u32(b, s->gid);
 	for (uint32_t i = 0; i < s->n_groups; i++)
 		buf_u32(b, s->groups[i]);
+	buf_raw(b, s->author.trace.ptr, s->author.trace.len);
 	if (!known)
 		return;
 	buf_slice16(b, s->author.program);
@@ -400,7 +408,7 @@ decode_stamp(struct reader *r, struct stamp *s)
 	s->seen = reader_u64(r);
 	s->uid = reader_u32(r);
 	s->gid = reader_u32(r);
-	if (flags > (STAMP_PRIVILEGED | STAMP_AUTHOR) ||
+	if (flags > (STAMP_PRIVILEGED | STAMP_AUTHOR | STAMP_TRACE) ||
 	    s->n_groups > LIMIT_GROUPS) {
 		s->n_groups = 0;
 		reader_fail(r);
@@ -408,6 +416,8 @@ decode_stamp(struct reader *r, struct stamp *s)
 	}
 	for (uint32_t i = 0; i < s->n_groups; i++)
 		s->groups[i] = reader_u32(r);
+	if (flags & STAMP_TRACE)
+		s->author.trace = reader_raw(r, TRACEPARENT_LEN);
 	if ((flags & STAMP_AUTHOR) == 0)
 		return;
 	s->author.program = reader_slice16(r, LIMIT_COMM - 1);

@@ -36,6 +36,7 @@ enum command_object {
 	ON_NAME,     /* one, or two */
 	ON_LOCK,
 	ON_PAST,     /* what was in a node */
+	ON_USE,	     /* who may use one */
 	ON_HOST,     /* who is one, and where */
 	ON_CLUSTER,  /* what holds for all hosts */
 	ON_MANY,     /* by commands of one change each (batch/batch.h) */
@@ -91,6 +92,9 @@ enum {
 	LEVEL_CLOCK = 6, /* live; things age by what the tree has lived through */
 	LEVEL_DEAL = 7,	 /* deal; gov.acl and gov.key */
 	LEVEL_GONE = 7,	 /* who was removed doesn't come back by being said to have moved */
+	LEVEL_STEER = 7, /* freeze, thaw, lock_break */
+	LEVEL_TRACE = 7, /* authors have a traceparent */
+	LEVEL_FACTS = 7, /* session_open of a session that is open tells its host's facts anew */
 	LEVEL_NEWEST = 7,
 };
 
@@ -165,6 +169,7 @@ struct author {
 	struct slice program; /* its comm, shorter than LIMIT_COMM */
 	struct slice user;    /* who became the uid, by sudo; up to LIMIT_USER */
 	struct slice message; /* what he says of it; up to LIMIT_MESSAGE */
+	struct slice trace;   /* base/traceparent.h; only from LEVEL_TRACE on */
 };
 
 struct stamp {
@@ -214,14 +219,16 @@ struct command {
 			    * tree; 0: default */
 	uint64_t atime_ns, mtime_ns; /* since the epoch */
 	uint64_t expect;   /* content version the writer has read; note, tag: which
-			    * revision; invite: its end,
-			    * since the epoch; join: which invitation */
+			    * revision; invite, freeze: its end,
+			    * since the epoch; join: which invitation;
+			    * lock_break: the newest token */
 	struct slice data; /* content, link target, xattr value; patch, fill:
 			    * see patch_add(); session_open: facts, each {name,
 			    * text} as buf_slice16(); member, join: key, and then
 			    * address; restore, apply: see restore_add(); invite:
 			    * secret, and then 1 for observers,
-			    * and places as allow has them, each with its NUL */
+			    * and places as allow has them, each with its NUL;
+			    * freeze, lock_break: why, a line */
 	struct lock_spec lock; /* lock, unlock; name: the holder's comm */
 	uint64_t token; /* not 0: refuse with ESTALE unless it is the newest of
 			 * the guard's lock; without gov.guard, the file's */

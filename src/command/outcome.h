@@ -68,6 +68,8 @@ struct change {
 	struct attr dir_attr, dir2_attr; /* the parents after, for names */
 	struct attr dir_old, dir2_old;	 /* the parents before, for names */
 	uint64_t session, seq; /* GRANT: of the lock command that waited */
+	uint64_t handle;       /* LOCKS, with session: through it a lock was held that
+				* is broken; 0 */
 	uint64_t token;	       /* GRANT: the fencing token */
 	bool aside; /* no system call at the proposer asked for it: it went
 		     * along with the command, and is news to his kernel too */
@@ -84,7 +86,8 @@ struct outcome {
 	uint64_t value;	 /* session_open: the range's first inode number;
 			  * lock: the fencing token, 0: it waits in the queue */
 	struct attr attr; /* of ino afterwards; attr.ino 0: none */
-	bool fenced;	 /* ESTALE because of a guard or token, not of a name */
+	bool fenced;	 /* ESTALE because of a guard or token, not of a name; EROFS
+			  * because it is frozen, not for want of a majority */
 	const char *reason; /* err != 0: one sentence, static; or NULL.  Of a
 			     * session_open: why nodes/ doesn't tell of the
 			     * host; ino stands in the way */

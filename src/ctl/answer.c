@@ -19,6 +19,7 @@
 #include "ctl/ctl_internal.h"
 #include "ctl/tell.h"
 #include "past/past.h"
+#include "status/monitor.h"
 
 /* Fills reply, or answers 1: it will call ctl_reply() itself. */
 typedef int	answer_fn(struct ctl_client *, json_t *request, json_t *reply);
@@ -112,19 +113,10 @@ ctl_refuse(json_t *reply, int err, const char *fmt, ...)
 	return err;
 }
 
-static void
-set_id(json_t *obj, const char *key, uint64_t id)
-{
-	char hex[17];
-
-	snprintf(hex, sizeof(hex), "%016" PRIx64, id);
-	json_object_set_new(obj, key, json_string(hex));
-}
-
 void
 set_text(json_t *obj, const char *key, const char *bytes, size_t len)
 {
-	json_object_set_new(obj, key, tell_text(slice_of(bytes, len)));
+	json_object_set_new(obj, key, json_of_text(slice_of(bytes, len)));
 }
 
 void
@@ -183,7 +175,7 @@ tell_members(struct ctl *ctl, const struct status *st)
 
 		o = json_object();
 		json_object_set_new(o, "host", json_string(m->name));
-		set_id(o, "id", m->id);
+		json_set_id(o, "id", m->id);
 		json_object_set_new(o, "address", json_string(m->address));
 		json_object_set_new(o, "role", json_string(m->role));
 		json_object_set_new(o, "alive", json_boolean(m->alive));
@@ -207,7 +199,7 @@ answer_status(struct ctl_client *c, json_t *request, json_t *reply)
 
 	status_take(&c->ctl->source, &st);
 	json_object_set_new(reply, "name", json_string(st.name));
-	set_id(reply, "id", st.id);
+	json_set_id(reply, "id", st.id);
 	if (c->ctl->source.conf != NULL && *c->ctl->source.conf != '\0')
 		set_text(reply, "config", c->ctl->source.conf,
 		    strlen(c->ctl->source.conf));
@@ -216,7 +208,7 @@ answer_status(struct ctl_client *c, json_t *request, json_t *reply)
 	json_object_set_new(reply, "role", json_string(st.engine.role));
 	json_object_set_new(reply, "leader",
 	    json_string(st.engine.leader_name));
-	set_id(reply, "leader_id", st.engine.leader);
+	json_set_id(reply, "leader_id", st.engine.leader);
 	set_int(reply, "term", st.engine.term);
 	set_int(reply, "commit", st.engine.commit);
 	set_int(reply, "applied", st.engine.applied);
@@ -290,8 +282,8 @@ answer_metrics(struct ctl_client *c, json_t *request, json_t *reply)
 {
 	struct buf buf;
 
-	buf_init(&buf, LIMIT_CTL_LINE * 16);
-	metric_print(&buf);
+	buf_init(&buf, LIMIT_GOV_TEXT);
+	monitor_metrics(c->ctl->source.monitor, &buf);
 	return set_buf(reply, &buf);
 }
 

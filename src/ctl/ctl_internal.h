@@ -123,19 +123,30 @@ struct query {
 typedef int query_fn(struct query *, struct slice *ret_bytes);
 int query_begin(struct ctl_client *, query_fn *, json_t *request, json_t *reply); /* 1, or -errno */
 
-/* why.c */
+/* why.c: walks to the last name of path, which need not exist.  0: *ret_dir and *ret_name
+ * are set, *ret_node is 0 if absent.  The name points into path. */
+int walk_to_name(const struct sight *, struct store_txn *, const char *path, uint64_t *ret_dir,
+    struct slice *ret_name, uint64_t *ret_node);
 int answer_why(struct ctl_client *, json_t *request, json_t *reply);
 
 /* digest.c */
 int answer_digest(struct ctl_client *, json_t *request, json_t *reply);
 void digest_leave(struct digesting *); /* its client goes */
 
-/* health.c */
+/* watching.c */
 int answer_health(struct ctl_client *, json_t *request, json_t *reply);
-/* What to do where no majority has been heard for long; NULL: nothing, one is, or was. */
-const char *majority_remedy(const struct engine_status *);
-/* That, as a key, unless something is to be mended on this host first. */
+int answer_hour(struct ctl_client *, json_t *request, json_t *reply);
+int answer_progress(struct ctl_client *, json_t *request, json_t *reply);
+int answer_snapshot(struct ctl_client *, json_t *request, json_t *reply);
+/* majority_remedy(), as a key, unless something is to be mended on this host first. */
 void set_remedy(json_t *, const struct engine_status *);
+/* What is said there, as a line (base/line.h); "" if nothing. */
+void get_line(const json_t *request, const char *key, char *ret, size_t size);
+
+/* steer.c */
+int answer_break(struct ctl_client *, json_t *request, json_t *reply);
+int answer_freeze(struct ctl_client *, json_t *request, json_t *reply);
+int answer_thaw(struct ctl_client *, json_t *request, json_t *reply);
 
 /* member.c */
 int answer_accept(struct ctl_client *, json_t *request, json_t *reply);

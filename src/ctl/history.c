@@ -155,10 +155,12 @@ tell_change(const struct log_query *a, struct record *r)
 		n = r->n_ops;
 	o = json_pack("{s:I, s:I, s:I, s:i, s:o}", "rev", (json_int_t)r->rev, "time_ns",
 	    (json_int_t)r->time_ns, "uid", (json_int_t)r->uid, "n", (int)n, "names", names);
-	tell_path(o, "host", r->host_name);
-	tell_path(o, "user", r->user);
-	tell_path(o, "program", r->program);
-	tell_path(o, "message", r->message);
+	json_set_path(o, "host", r->host_name);
+	json_set_path(o, "user", r->user);
+	json_set_path(o, "program", r->program);
+	json_set_path(o, "message", r->message);
+	if (r->trace.len > 0)
+		json_set_path(o, "traceparent", r->trace);
 	return o;
 }
 

@@ -37,7 +37,7 @@ void history_settle(struct store_txn *, struct history_name *was);
 /* Of who asks; 0 or -errno. */
 int history_sight(struct ctl_client *, struct sight *ret);
 
-/* A name or path as tell_path() sets it; false: there is none, or it is too long. */
+/* A name or path as json_set_path() sets it; false: there is none, or it is too long. */
 bool history_get_path(json_t *, const char *key, char *ret, size_t size, size_t *ret_len);
 
 /* Is it one that this cluster has never made (past_gap())?  A sentence then. */

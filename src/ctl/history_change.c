@@ -75,7 +75,7 @@ query_tags(struct query *q, struct slice *ret_bytes)
 
 	while (past_tag_next(q->txn, name, &name, &rev)) {
 		one = json_pack("{s:I}", "rev", (json_int_t)rev);
-		tell_path(one, "name", name);
+		json_set_path(one, "name", name);
 		json_array_append_new(list, one);
 	}
 	json_object_set_new(q->reply, "tags", list);

@@ -216,7 +216,7 @@ query_compare(struct query *q, struct slice *ret_bytes)
 		if (len > LIMIT_NAME)
 			err = -ENAMETOOLONG;
 		else if (list_names(&c, path, &len, list))
-			tell_path(reply, "last", slice_of(path, len));
+			json_set_path(reply, "last", slice_of(path, len));
 	} else if (err == 0) {
 		err = -EINVAL;
 	}

@@ -128,10 +128,10 @@ tell_moved(json_t *o, struct slice path)
 
 	if (history_get_path(o, "path", old, sizeof(old), &len) &&
 	    !slice_eq(slice_of(old, len), path))
-		tell_path(o, "from", slice_of(old, len));
+		json_set_path(o, "from", slice_of(old, len));
 	json_object_del(o, "path");
 	json_object_del(o, "path_hex");
-	tell_path(o, "path", path);
+	json_set_path(o, "path", path);
 }
 
 json_t *
@@ -153,7 +153,7 @@ history_tell(const struct sight *s, struct store_txn *txn, const struct history_
 		past_look(txn, n->rev);
 		one = side(s, txn, n->rev, n->dir, n->name);
 		if (one != NULL &&
-		    tell_find_path(txn, n->dir, n->name, buf, sizeof(buf) - 1, &path)) {
+		    tree_name_path(txn, n->dir, n->name, buf, sizeof(buf) - 1, &path)) {
 			tell_moved(o, path);
 			json_object_set(o, sides[i].key, one);
 			any = true;

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "ctl/ctl_internal.h"
 #include "hosts/history.h"
+#include "status/monitor.h"
 #include "tree/tree.h"
 
 /* NULL: it has no part in the group. */
@@ -83,9 +84,8 @@ set_told(json_t *obj, struct store_txn *txn, const char *host, const char *file)
 	set_text(obj, file, text, len);
 }
 
-/* How far it has come this host knows of itself alone. */
 static json_t *
-observer(const struct status *st, struct store_txn *txn, uint64_t id,
+observer(struct ctl *ctl, const struct status *st, struct store_txn *txn, uint64_t id,
     const struct tree_member *m)
 {
 	char id_text[17];
@@ -96,6 +96,7 @@ observer(const struct status *st, struct store_txn *txn, uint64_t id,
 	    m->address, "role", "observer");
 	set_told(o, txn, m->name, "state");
 	set_told(o, txn, m->name, "labels");
+	monitor_progress(ctl->source.monitor, id, o);
 	if (id != st->id)
 		return o;
 	json_object_set_new(o, "alive", json_true());
@@ -115,7 +116,7 @@ observers(struct ctl *ctl, const struct status *st)
 	/* One that observes and has heard nobody yet doesn't know who is in the group. */
 	for (uint64_t id = 0; tree_member_next(txn, id, &id, &m);)
 		if (st->n_members > 0 ? in_group(st, id) == NULL : m.observes)
-			json_array_append_new(list, observer(st, txn, id, &m));
+			json_array_append_new(list, observer(ctl, st, txn, id, &m));
 	store_abort(txn);
 	return list;
 }

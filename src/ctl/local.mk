@@ -6,7 +6,7 @@ libgovfs_a_SOURCES += \
 	src/ctl/ctl_internal.h \
 	src/ctl/digest.c \
 	src/ctl/feed.c \
-	src/ctl/health.c \
+	src/ctl/steer.c \
 	src/ctl/history.c src/ctl/history.h \
 	src/ctl/history_change.c \
 	src/ctl/history_compare.c \
@@ -20,4 +20,5 @@ libgovfs_a_SOURCES += \
 	src/ctl/sight.h \
 	src/ctl/tell.c \
 	src/ctl/tell.h \
+	src/ctl/watching.c \
 	src/ctl/why.c

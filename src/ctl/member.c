@@ -21,7 +21,7 @@ struct asking {
 	struct engine_req req;
 	struct ctl_client *client; /* NULL: it has gone */
 	uint8_t data[32 + 1 + LIMIT_ALLOWED];
-	char name[64];
+	char name[64]; /* of the host; or of who asks */
 	char code[INVITE_TEXT_BYTES]; /* "": the answer is no more than that it's done */
 };
 
@@ -46,12 +46,14 @@ answered(struct engine_req *req, const struct outcome *outcome)
 static int
 ask(struct ctl_client *c, struct asking *a)
 {
+	const struct author author = a->req.command.stamp.author;
 	int err;
 
 	a->client = c;
 	a->req.done = answered;
 	a->req.owner = a;
 	engine_stamp(c->ctl->engine, &a->req.command);
+	a->req.command.stamp.author = author;
 	a->req.command.stamp.privileged = c->privileged;
 	a->req.command.stamp.uid = c->uid;
 	a->req.command.stamp.gid = c->gid;
@@ -78,6 +80,7 @@ ctl_submit(struct ctl_client *c, const struct command *command)
 	a->req.command = *command;
 	a->req.command.name = slice_of(a->data, name.len);
 	a->req.command.data = slice_of(a->data + name.len, data.len);
+	a->req.command.stamp.author.user = slice_copy(a->name, command->stamp.author.user);
 	if (name.len > 0)
 		memcpy(a->data, name.ptr, name.len);
 	if (data.len > 0)

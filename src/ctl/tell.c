@@ -13,7 +13,6 @@
 #include <time.h>
 
 #include "base/clock.h"
-#include "base/hex.h"
 #include "past/past.h"
 #include "past/record.h"
 #include "tree/tree.h"
@@ -42,28 +41,6 @@ static const char *const ops[] = {
 
 /* ---- places ---- */
 
-bool
-tell_find_path(struct store_txn *txn, uint64_t dir, struct slice name, char *buf, size_t size,
-    struct slice *ret)
-{
-	char *end = buf + size, *p = end;
-
-	for (;;) {
-		if (name.len + (p < end) > (size_t)(p - buf))
-			return false;
-		if (p < end)
-			*--p = '/';
-		p -= name.len;
-		memcpy(p, name.ptr, name.len);
-		if (dir == TREE_ROOT)
-			break;
-		if (!tree_backlink_next(txn, dir, 0, SLICE_EMPTY, &dir, &name))
-			return false;
-	}
-	*ret = slice_of(p, (size_t)(end - p));
-	return true;
-}
-
 /* Where that name was after a revision, at which the transaction looks then. */
 static bool
 find_path_at(struct store_txn *txn, uint64_t rev, uint64_t dir, struct slice name,
@@ -73,7 +50,7 @@ find_path_at(struct store_txn *txn, uint64_t rev, uint64_t dir, struct slice nam
 	ret->dir = dir;
 	ret->rev = rev;
 	ret->path = SLICE_EMPTY;
-	return dir != 0 && tell_find_path(txn, dir, name, ret->bytes, PATH_BYTES, &ret->path);
+	return dir != 0 && tree_name_path(txn, dir, name, ret->bytes, PATH_BYTES, &ret->path);
 }
 
 /* Is `path` that place, or below it? */
@@ -91,38 +68,6 @@ is_asked_for(const struct tell *t, const struct rev_path *p, bool moves)
 
 	return t->below.len == 0 || is_within(path, t->below) ||
 	    (moves && path.len > 0 && is_within(t->below, path));
-}
-
-json_t *
-tell_text(struct slice bytes)
-{
-	json_t *text = json_stringn(bytes.len > 0 ? bytes.ptr : "", bytes.len);
-	char *copy;
-
-	if (text != NULL || (copy = strndup(bytes.ptr, bytes.len)) == NULL)
-		return text;
-	for (char *p = copy; *p != '\0'; p++)
-		if ((unsigned char)*p >= 0x80)
-			*p = '?';
-	text = json_string(copy);
-	free(copy);
-	return text;
-}
-
-void
-tell_path(json_t *o, const char *key, struct slice path)
-{
-	json_t *text = tell_text(path);
-	char hex_key[32], *hex;
-	bool exact = slice_eq(path, slice_of(json_string_value(text), json_string_length(text)));
-
-	json_object_set_new(o, key, text);
-	if (exact || (hex = malloc(2 * path.len + 1)) == NULL)
-		return;
-	hex_print(path.ptr, path.len, hex);
-	snprintf(hex_key, sizeof(hex_key), "%s_hex", key);
-	json_object_set_new(o, hex_key, json_string(hex));
-	free(hex);
 }
 
 /* ---- operations ---- */
@@ -195,7 +140,7 @@ find_names(struct store_txn *txn, uint64_t rev, uint64_t node, const struct tell
 		    !sight_reads(&t->sight, txn, rev, dir))
 			continue;
 		one = json_object();
-		tell_path(one, "path", p->path);
+		json_set_path(one, "path", p->path);
 		json_array_append_new(ret, one);
 	}
 	return false;
@@ -228,9 +173,9 @@ set_paths(struct store_txn *txn, uint64_t rev, const struct record_op *op,
 	if (!is_asked_for(t, &places[0], moves) && !is_asked_for(t, &places[1], moves))
 		return false;
 	if (places[0].path.len > 0)
-		tell_path(o, "path", places[0].path);
+		json_set_path(o, "path", places[0].path);
 	if (places[1].path.len > 0)
-		tell_path(o, "old_path", places[1].path);
+		json_set_path(o, "old_path", places[1].path);
 	return true;
 }
 
@@ -273,12 +218,16 @@ head_of(const struct record *r)
 	time_t seconds = (time_t)(r->time_ns / NS_PER_S);
 	char text[32];
 	struct tm tm;
+	json_t *o;
 
 	strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&seconds, &tm));
-	return json_pack("{s:I, s:s, s:I, s:o, s:I, s:o, s:o, s:o}", "rev",
+	o = json_pack("{s:I, s:s, s:I, s:o, s:I, s:o, s:o, s:o}", "rev",
 	    (json_int_t)r->rev, "time", text, "time_ns", (json_int_t)r->time_ns, "host",
 	    text_or_mark(r->host_name), "uid", (json_int_t)r->uid, "user", text_or_mark(r->user),
 	    "program", text_or_mark(r->program), "message", text_or_mark(r->message));
+	if (r->trace.len > 0)
+		json_object_set_new(o, "traceparent", text_or_mark(r->trace));
+	return o;
 }
 
 json_t *

@@ -13,9 +13,7 @@
 #ifndef CTL_TELL_H
 #define CTL_TELL_H
 
-#include <jansson.h>
-
-#include "base/slice.h"
+#include "base/json.h"
 #include "ctl/sight.h"
 
 struct tell {
@@ -28,15 +26,5 @@ struct tell {
 /* The record of that revision; NULL: there is none, or nothing in it that may be told.
  * Leaves the transaction at the present. */
 json_t *tell_record(struct store_txn *, uint64_t rev, const struct tell *);
-
-/* Bytes that may be no UTF-8: others are shown with ? then. */
-json_t *tell_text(struct slice);
-/* The path of a name as the transaction shows it, in the end of that buffer.  False: none
- * leads there, or it is longer. */
-bool tell_find_path(struct store_txn *, uint64_t dir, struct slice name, char *buf, size_t size,
-    struct slice *ret);
-/* Sets a name or path.  Where it is no UTF-8, other bytes are shown with ?, and KEY_hex
- * is exact. */
-void tell_path(json_t *, const char *key, struct slice);
 
 #endif

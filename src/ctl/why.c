@@ -21,13 +21,9 @@
 #include "ctl/history.h"
 #include "past/past.h"
 #include "past/versions.h"
-#include "tree/tree.h"
+#include "tree/freezes.h"
 
-/*
- * Walks to the last name of path, which need not exist.  0: *ret_dir and
- * *ret_name are set, *ret_node is 0 if absent.  The name points into path.
- */
-static int
+int
 walk_to_name(const struct sight *s, struct store_txn *txn, const char *path,
     uint64_t *ret_dir, struct slice *ret_name, uint64_t *ret_node)
 {
@@ -86,6 +82,19 @@ general_reason(struct ctl *ctl, struct reason *ret)
 	return give_reason(ret, "there is no leader with a majority: %u of %u voters are heard "
 	    "from; changes %s", st.n_alive, st.n_voters,
 	    st.health == ENGINE_SUSPENDED ? "wait" : "are refused until it is back");
+}
+
+/* Also where nothing has been tried yet: who asks is about to. */
+static bool
+frozen_reason(struct store_txn *txn, uint64_t node, uint64_t now_ns, struct reason *ret)
+{
+	struct tree_freeze f;
+
+	if (tree_freezes(txn) == 0 || !tree_frozen(txn, node, now_ns, &f))
+		return false;
+	*ret = (struct reason){ .err = -EROFS, .at_ns = clock_wall_ns() };
+	tree_freeze_tell(txn, &f, now_ns, ret->text, sizeof(ret->text));
+	return true;
 }
 
 /* The revision that a name in .gov/rev or .gov/at leads to; 0: none, and the reason. */
@@ -251,7 +260,7 @@ answer_why(struct ctl_client *c, json_t *request, json_t *reply)
 	struct store_txn *txn;
 	struct engine_status st;
 	struct reason r;
-	uint64_t dir, node;
+	uint64_t dir, node, now_ns = engine_tree_time_ns(c->ctl->engine);
 	bool known;
 	int err;
 
@@ -264,11 +273,12 @@ answer_why(struct ctl_client *c, json_t *request, json_t *reply)
 		return err;
 	txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
 	err = walk_to_name(&sight, txn, path, &dir, &name, &node);
+	known = err == 0 && (frozen_reason(txn, node != 0 ? node : dir, now_ns, &r) ||
+	    reason_find(dir, name, node, &r));
 	store_abort(txn);
 	sight_fini(&sight);
 	if (err != 0 && err != -ENOENT)
 		return err;
-	known = err == 0 && reason_find(dir, name, node, &r);
 	/* That there is no majority has a cause, where a disk is in trouble. */
 	engine_status(c->ctl->engine, &st);
 	if (!known || (r.err == -EROFS && st.disk != NULL))

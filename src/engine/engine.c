@@ -318,6 +318,13 @@ engine_level_known(struct engine *e)
 	return theirs < LEVEL_NEWEST ? theirs : LEVEL_NEWEST;
 }
 
+void
+engine_send_reports(struct engine *e, struct slice said)
+{
+	if (e->ops->send_reports != NULL)
+		e->ops->send_reports(e, said);
+}
+
 struct net *
 engine_links(struct engine *e)
 {
@@ -349,6 +356,13 @@ engine_pass_digest(struct engine *e, uint64_t index, const uint8_t *digest)
 {
 	if (e->tap != NULL)
 		e->tap->digest(e->tap->ctx, index, digest);
+}
+
+void
+engine_pass_reports(struct engine *e, struct slice said)
+{
+	if (e->tap != NULL)
+		e->tap->reports(e->tap->ctx, said);
 }
 
 void

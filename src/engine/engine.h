@@ -76,6 +76,7 @@ struct engine_req {
 	bool relayed;		/* of another host, which has bounds of its own */
 	void *engine_data;	/* the backend's */
 	void *session_data;	/* the session's, while it is under way */
+	uint64_t asked_ns;	/* clock_now_ns() when a program called; 0: none has */
 	uint64_t submitted_ns;	/* the backend's */
 };
 
@@ -142,6 +143,8 @@ struct engine_tap {
 	void (*refreshed)(void *ctx, struct slice);
 	/* Now and then: what the tree was after that entry. */
 	void (*digest)(void *ctx, uint64_t index, const uint8_t *);
+	/* What other hosts say of themselves (reports/reports.h), not of who follows this one. */
+	void (*reports)(void *ctx, struct slice);
 	void (*turn)(void *ctx); /* all of that, and answers, may leave together */
 	/* The newest level of the vocabulary that each of them knows (command/command.h). */
 	uint32_t (*level)(void *ctx);
@@ -151,6 +154,8 @@ struct engine_tap {
 void engine_set_tap(struct engine *, const struct engine_tap *);
 /* The newest level that this release and all who follow it know. */
 uint32_t engine_level_known(struct engine *);
+/* The other way: to the other hosts of the group, or to the one that this host follows. */
+void engine_send_reports(struct engine *, struct slice);
 /* Who follows this host comes by them.  NULL: there are none any more. */
 struct net *engine_links(struct engine *);
 /* The hosts by which this one follows the group, the nearest first; none: it is in it. */

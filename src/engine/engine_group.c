@@ -160,6 +160,15 @@ report_replayed(struct engine *engine, uint64_t rev)
 	group_report(h->group, engine->rev, rev);
 }
 
+static void
+send_reports(struct engine *engine, struct slice said)
+{
+	struct group *g = ((struct host *)engine)->group;
+
+	buf_raw(group_frame(g), said.ptr, said.len);
+	group_send_all(g, FRAME_REPORTS);
+}
+
 static struct net *
 links(struct engine *engine)
 {
@@ -194,6 +203,7 @@ static const struct engine_ops engine_ops = {
     .members = members,
     .writable = writable,
     .report_replayed = report_replayed,
+    .send_reports = send_reports,
     .links = links,
     .stop = backend_stop,
     .free = close_host,

@@ -27,6 +27,7 @@ struct engine_ops {
 	unsigned (*members)(struct engine *, struct engine_member *, unsigned);
 	bool (*writable)(struct engine *);
 	void (*report_replayed)(struct engine *, uint64_t);
+	void (*send_reports)(struct engine *, struct slice);	 /* or NULL */
 	struct net *(*links)(struct engine *);			 /* or NULL */
 	unsigned (*path)(struct engine *, uint64_t *);		 /* or NULL */
 	void (*stop)(struct engine *, void (*)(void *), void *);
@@ -52,6 +53,7 @@ void engine_publish_status(struct engine *);
 void engine_pass_entry(struct engine *, uint64_t index, uint64_t term, struct slice);
 void engine_pass_refreshed(struct engine *, struct slice);
 void engine_pass_digest(struct engine *, uint64_t index, const uint8_t *);
+void engine_pass_reports(struct engine *, struct slice);
 void engine_pass_turn(struct engine *);
 
 #endif

@@ -406,6 +406,9 @@ on_frame(void *ctx, uint64_t member, enum group_frame type, struct reader *r)
 	case FRAME_KEYS:
 		members_told_keys(&h->members, member, r);
 		break;
+	case FRAME_REPORTS:
+		engine_pass_reports(&h->base.engine, reader_rest(r));
+		break;
 	case FRAME_DIGEST:
 		host_check_tree(h, digests_frame(&h->digests, member, r));
 		break;

@@ -16,7 +16,7 @@ static bool created(struct files *, const struct knode *,
 static bool kernel_knows(const struct submission *, const struct outcome *);
 static void note_committed(struct files *, struct submission *,
     const struct outcome *);
-static void note_failed(struct files *, struct submission *, int err);
+static void note_failed(struct files *, struct submission *, int err, bool fenced);
 
 /*
  * Before the view moves: a deferred create has made its file, or become a write to
@@ -116,7 +116,7 @@ commit_finish(struct submission *p, const struct outcome *outcome)
 	if (err == 0)
 		note_committed(fs, p, outcome);
 	else
-		note_failed(fs, p, err);
+		note_failed(fs, p, err, outcome->fenced);
 	if (!kernel_knows(p, outcome))
 		kview_invalidate(fs->kview, node->ino);
 	version_drop(fs, d->account, p->version);
@@ -240,7 +240,7 @@ note_committed(struct files *fs, struct submission *p, const struct outcome *out
 }
 
 static void
-note_failed(struct files *fs, struct submission *p, int err)
+note_failed(struct files *fs, struct submission *p, int err, bool fenced)
 {
 	struct draft *d = p->draft;
 	bool written_since = d->generation > p->draft_generation + d->sent.more;
@@ -253,7 +253,7 @@ note_failed(struct files *fs, struct submission *p, int err)
 		d->lost_seq = p->ereq.command.stamp.seq;
 	}
 	/* Surely not applied: fsync or close may try it again. */
-	if (err == -EROFS || err == -EINTR || err == -EAGAIN) {
+	if ((err == -EROFS && !fenced) || err == -EINTR || err == -EAGAIN) {
 		draft_restore(fs, d, p->version);
 		d->sent.early = d->cut_behind = false;
 		flush_keep(fs, d);

@@ -66,6 +66,7 @@ void handle_free(struct files *, struct handle *);
 bool file_dead(const struct knode *);
 /* The session that its locks were taken in is over, or may be. */
 bool handle_lost(struct files *, const struct handle *);
+#define HANDLE_BROKEN UINT64_MAX /* as lock_session: somebody has taken its locks away */
 #define HELPER_FH UINT64_MAX /* the replay helper's; has no handle */
 /* O_TRUNC counts as data, whatever else the handle is for. */
 static inline bool

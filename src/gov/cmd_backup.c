@@ -130,6 +130,8 @@ make_backup(const struct gov_args *args, const char *path, bool is_dir, uint64_t
 
 	if (!gov_find(args, args->value[OPT_MOUNT], &place))
 		return EXIT_FAILED;
+	gov_job_begin(&place, "backup");
+	gov_job_step("writes the tree");
 	newest = whole_catch_up(&place);
 	for (int i = 0; i < TRIES && code == AGAIN; i++)
 		code = make_once(&place, path, is_dir, &t, &facts);

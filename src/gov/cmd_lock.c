@@ -29,6 +29,7 @@
 #define KILL_DEFAULT "TERM,2s,KILL"
 
 enum { OPTION_KILL, OPTION_WAIT, OPTION_NOBLOCK, OPTION_MOUNT };
+enum { OPTION_BREAK = OPTION_MOUNT, OPTION_TOKEN, OPTION_WHY };
 
 static int lock_run(const struct gov_args *);
 static int elect_run(const struct gov_args *);
@@ -43,11 +44,16 @@ static int elect_run(const struct gov_args *);
 
 const struct cmd cmd_lock = {
 	.name = "lock",
-	.args = "PATH -- CMD [ARG...]",
+	.args = "PATH -- CMD [ARG...] | --break PATH",
 	.help = "run a command while holding a lock of the cluster",
-	.min_args = 2,
+	.min_args = 1,
 	.max_args = -1,
-	.options = {LOCK_OPTIONS},
+	.options = {
+		LOCK_OPTIONS,
+		[OPTION_BREAK] = {0, "break", NULL, "take it from who holds it; the next gets it"},
+		[OPTION_TOKEN] = {0, "token", "N", "with --break: only from who has that token"},
+		[OPTION_WHY] = {'m', "why", "TEXT", "with --break: for gov log members"},
+	},
 	.run = lock_run,
 };
 
@@ -297,6 +303,11 @@ lock_run(const struct gov_args *args)
 {
 	const struct target t = {.path = args->argv[0]};
 
+	if (args->value[OPTION_BREAK] != NULL)
+		return args->argc != 1 ? EXIT_HELP :
+		    break_lock(args, args->value[OPTION_TOKEN], args->value[OPTION_WHY]);
+	if (args->argc < 2 || args->value[OPTION_TOKEN] != NULL || args->value[OPTION_WHY] != NULL)
+		return EXIT_HELP;
 	/* Elsewhere it would be a lock of this host alone, and no lease. */
 	if (!gov_is_in_tree(args, t.path))
 		return EXIT_FAILED;

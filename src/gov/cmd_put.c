@@ -17,6 +17,7 @@
 #include "base/fullio.h"
 #include "base/ioctl.h"
 #include "base/limits.h"
+#include "base/traceparent.h"
 #include "gov/gov.h"
 
 /* What the commit is conditional on. */
@@ -32,7 +33,7 @@ static int	put_content(const char *, const struct condition *, struct slice,
 		    uint64_t *);
 static int	put_failed(const struct gov_args *, const char *, int);
 
-enum { OPT_IF_REV, OPT_TOKEN, OPT_MESSAGE, OPT_PARENTS, OPT_PRINT_REV };
+enum { OPT_IF_REV, OPT_TOKEN, OPT_MESSAGE, OPT_PARENTS, OPT_PRINT_REV, OPT_TRACEPARENT };
 
 const struct cmd cmd_put = {
 	.name = "put",
@@ -50,9 +51,25 @@ const struct cmd cmd_put = {
 		    "make the directories above it" },
 		[OPT_PRINT_REV] = { 0, "print-rev", NULL,
 		    "print the revision that this made" },
+		[OPT_TRACEPARENT] = { 0, "traceparent", "TEXT",
+		    "the trace that it is a part of, as TRACEPARENT" },
 	},
 	.run = put_run,
 };
+
+static int
+say_trace(const struct gov_args *args)
+{
+	const char *text = args->value[OPT_TRACEPARENT];
+	char clean[TRACEPARENT_LEN];
+
+	if (text == NULL)
+		return EXIT_OK;
+	if (traceparent_take(slice_str(text), clean).len == 0)
+		return gov_usage("--traceparent %s: not as W3C has it, which is as "
+		    "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01", text);
+	return gov_begin_with(args, "TRACEPARENT", text);
+}
 
 static int
 put_run(const struct gov_args *args)
@@ -71,6 +88,9 @@ put_run(const struct gov_args *args)
 	if (token != NULL &&
 	    (!gov_parse_rev(token, &only.token) || only.token == 0))
 		return gov_usage("--token %s: not a token", token);
+	err = say_trace(args);
+	if (err != EXIT_OK)
+		return err;
 	/* All of it before the file is touched: a broken pipe writes nothing. */
 	buf_init(&data, LIMIT_FILE_MAX);
 	err = gov_read(STDIN_FILENO, &data);

@@ -104,6 +104,7 @@ extract_backup(struct restore *r, const struct gov_place *place, const char *fro
 {
 	int code = restore_begin(r, place->mount) == 0 ? EXIT_OK : EXIT_FAILED;
 
+	gov_job_step("brings its files back");
 	if (code == EXIT_OK)
 		code = tarfile_read(from, put_uninterrupted, r, ret);
 	if (code == EXIT_OK && interrupted == 0 && restore_publish(r) != 0)
@@ -128,6 +129,8 @@ restore_backup(const struct gov_args *args, const struct gov_place *place, const
 		if (signal(signals[i], on_signal) == SIG_IGN)
 			signal(signals[i], SIG_IGN); /* nohup(1) */
 	}
+	gov_job_begin(place, "restore");
+	gov_job_step("reads the backup");
 	code = tarfile_read(from, restore_look, r, ret);
 	if (code == EXIT_OK && !is_done(args, place, from, ret))
 		code = extract_backup(r, place, from, ret);

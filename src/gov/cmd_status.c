@@ -29,11 +29,17 @@ const struct cmd cmd_status = {
 static int
 status_run(const struct gov_args *args)
 {
+	struct gov_place place;
 	json_t *st;
 	int code;
 
-	st = gov_ask(args, args->argc > 0 ? args->argv[0] : NULL,
-	    json_pack("{s:s}", "request", "status"));
+	if (!gov_find(args, args->argc > 0 ? args->argv[0] : NULL, &place))
+		return EXIT_FAILED;
+	st = gov_request(&place, json_pack("{s:s}", "request", "status"));
+	if (st != NULL && args->json) /* an older daemon has none */
+		json_object_update_missing_new(st, gov_try(&place, json_pack("{s:s}", "request",
+		    "snapshot")));
+	gov_place_fini(&place);
 	if (st == NULL)
 		return EXIT_FAILED;
 	code = health_code(gov_str(st, "health"));

@@ -5,19 +5,47 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
+#include "base/clock.h"
+#include "base/when.h"
 #include "gov/gov.h"
 
 static int	sync_run(const struct gov_args *);
 static int	ask_barrier(const struct gov_place *, uint64_t *ret_rev);
+
+enum { OPT_ALL, OPT_WITHIN };
+#define WITHIN_DEFAULT "10s"
 
 const struct cmd cmd_sync = {
 	.name = "sync",
 	.args = "[DIRECTORY]",
 	.help = "wait until everything committed before is visible here",
 	.max_args = 1,
+	.options = {
+		[OPT_ALL] = { 'a', "all", NULL, "on all hosts that are up; names the others" },
+		[OPT_WITHIN] = { 'w', "within", "TIME", "with --all: give up after that, not "
+		    WITHIN_DEFAULT },
+	},
 	.run = sync_run,
 };
+
+/* A bare number counts seconds, as that of gov lock --wait. */
+static bool
+parse_within(const char *text, uint64_t *ret_ns)
+{
+	const uint64_t some_ns = 1000000000 * NS_PER_S;
+	char seconds[32];
+
+	snprintf(seconds, sizeof(seconds), "%ss", text);
+	if (strpbrk(text, "smhdw") == NULL)
+		text = seconds;
+	if (text[strspn(text, "0123456789smhdw")] != '\0' ||
+	    !when_parse_ahead(text, some_ns, ret_ns))
+		return false;
+	*ret_ns += clock_now_ns() - some_ns;
+	return true;
+}
 
 static int
 sync_run(const struct gov_args *args)
@@ -25,10 +53,16 @@ sync_run(const struct gov_args *args)
 	/* With --state alone there is no mount: the daemon's store is the view. */
 	bool by_mount = args->argc > 0 || args->state == NULL;
 	const char *path = args->argc > 0 ? args->argv[0] : GOV_MOUNT_DEFAULT;
+	const char *within = args->value[OPT_WITHIN];
+	bool all = args->value[OPT_ALL] != NULL;
+	uint64_t rev, until_ns;
 	struct gov_place place;
-	uint64_t rev;
 	int err, code = EXIT_OK;
 
+	if (within != NULL && !all)
+		return EXIT_HELP;
+	if (!parse_within(within != NULL ? within : WITHIN_DEFAULT, &until_ns))
+		return gov_usage("--within %s: not a duration, as 10s or 2m", within);
 	if (!gov_find(args, by_mount ? path : NULL, &place))
 		return EXIT_FAILED;
 	if (gov_attend(&place, &code))
@@ -37,8 +71,10 @@ sync_run(const struct gov_args *args)
 		code = ask_barrier(&place, &rev);
 	else if ((err = gov_barrier(path, &rev)) != 0)
 		code = gov_fail_barrier(path, err);
+	if (code == EXIT_OK && all)
+		code = sync_everywhere(args, &place, rev, until_ns);
 	gov_place_fini(&place);
-	if (code != EXIT_OK)
+	if (code != EXIT_OK || all)
 		return code;
 	if (args->json)
 		gov_print_json(json_pack("{s:I}", "rev", (json_int_t)rev));

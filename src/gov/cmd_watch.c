@@ -6,6 +6,8 @@
  */
 #include "config.h"
 
+#include <sys/xattr.h>
+
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -17,6 +19,7 @@
 
 #include <inotifytools/inotifytools.h>
 
+#include "base/traceparent.h"
 #include "gov/gov.h"
 #include "gov/watch.h"
 
@@ -200,10 +203,14 @@ static void
 print_event_json(const char *event, const char *path, uint64_t rev)
 {
 	json_t *obj = json_pack("{s:s}", "event", event);
+	char trace[TRACEPARENT_LEN];
+	ssize_t n = lgetxattr(path, "user.traceparent", trace, sizeof(trace));
 
 	gov_json_set_path(obj, path);
 	if (rev != 0)
 		json_object_set_new(obj, "rev", json_integer(rev));
+	if (n > 0)
+		json_object_set_new(obj, "traceparent", json_stringn(trace, (size_t)n));
 	gov_print_json(obj);
 }
 

@@ -3,7 +3,8 @@
  *
  * Each cmd_NAME.c exports one const struct cmd; gov.c has the table, parses
  * the options and prints the help from it.  Those about the cluster's hosts are in
- * govhosts, those about what was in govhistory, that for other stores in govimport.
+ * govhosts, those about what was in govhistory, that for other stores in govimport, the live
+ * screen in govtop.
  */
 #ifndef GOV_GOV_H
 #define GOV_GOV_H
@@ -11,10 +12,17 @@
 #include "govhistory/govhistory.h"
 #include "govhosts/govhosts.h"
 #include "govimport/govimport.h"
+#include "govtop/govtop.h"
 
 extern const struct cmd cmd_backup, cmd_cat, cmd_checkpoint, cmd_debug, cmd_elect,
-    cmd_fsck, cmd_health, cmd_init, cmd_lock, cmd_put, cmd_restore, cmd_status,
-    cmd_sync, cmd_ttl, cmd_watch, cmd_why;
+    cmd_freeze, cmd_fsck, cmd_health, cmd_init, cmd_lock, cmd_put, cmd_restore, cmd_status,
+    cmd_sync, cmd_thaw, cmd_ttl, cmd_watch, cmd_web, cmd_why;
+
+/* cmd_freeze.c: of the first operand; token and why may be NULL.  An exit code. */
+int break_lock(const struct gov_args *, const char *token, const char *why);
+/* everywhere.c: waits until that time of clock_now_ns(), and says what came of it. */
+int sync_everywhere(const struct gov_args *, const struct gov_place *, uint64_t rev,
+    uint64_t until_ns);
 
 /* cmd_why.c: gov_fail_errno(), and what the daemon says of that failure. */
 int gov_fail_why(const struct gov_args *, const char *path, int err);

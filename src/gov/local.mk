@@ -1,8 +1,9 @@
-gov_SOURCES += \
+gov_SOURCES = \
 	src/gov/cmd_backup.c \
 	src/gov/cmd_cat.c \
 	src/gov/cmd_checkpoint.c \
 	src/gov/cmd_debug.c \
+	src/gov/cmd_freeze.c \
 	src/gov/cmd_fsck.c \
 	src/gov/cmd_health.c \
 	src/gov/cmd_init.c \
@@ -13,7 +14,9 @@ gov_SOURCES += \
 	src/gov/cmd_sync.c \
 	src/gov/cmd_ttl.c \
 	src/gov/cmd_watch.c \
+	src/gov/cmd_web.c \
 	src/gov/cmd_why.c \
+	src/gov/everywhere.c \
 	src/gov/gov.c \
 	src/gov/gov.h \
 	src/gov/guard.c \
@@ -27,4 +30,4 @@ gov_SOURCES += \
 	src/gov/whole.h \
 	src/gov/watch.h \
 	src/gov/watch_since.c
-gov_LDADD = $(COMMON_LIBS) $(SMARTCOLS_LIBS) $(INOTIFYTOOLS_LIBS)
+gov_LDADD = libgovcommon.a $(COMMON_LIBS) $(SMARTCOLS_LIBS) $(NCURSES_LIBS) $(INOTIFYTOOLS_LIBS)

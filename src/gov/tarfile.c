@@ -58,6 +58,7 @@ tarfile_progress(const char *what, uint64_t done, uint64_t total)
 	static uint64_t shown_ns;
 	uint64_t now = clock_now_ns();
 
+	gov_job_count(done, total);
 	if (shown_ns == 0)
 		shown_ns = now; /* what is soon done needs none */
 	if (now - shown_ns < PROGRESS_MS * NS_PER_MS || !isatty(STDERR_FILENO))

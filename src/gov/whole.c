@@ -61,12 +61,15 @@ whole_make(const struct gov_args *args, const char *mount, const char *path)
 		return EXIT_FAILED;
 	if (gov_attend(&place, &code))
 		return code;
+	gov_job_begin(&place, "backup");
+	gov_job_step("waits for a checkpoint");
 	(void)whole_catch_up(&place);
 	reply = gov_request(&place, json_pack("{s:s}", "request", "checkpoint"));
 	if (reply != NULL) {
 		snprintf(from, sizeof(from), "%.*s/checkpoints/%016llx",
 		    (int)(strrchr(place.control, '/') - place.control), place.control,
 		    (unsigned long long)gov_int(reply, "index"));
+		gov_job_step("copies it, and reads the copy");
 		code = copy_archive(from, path);
 	}
 	json_decref(reply);

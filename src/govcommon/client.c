@@ -138,6 +138,23 @@ gov_request(const struct gov_place *place, json_t *request)
 }
 
 json_t *
+gov_try(const struct gov_place *place, json_t *request)
+{
+	json_t *reply = NULL;
+	int fd = ask_once(place, request, false, &reply);
+
+	json_decref(request);
+	if (fd >= 0)
+		close(fd);
+	if (json_is_true(json_object_get(reply, "ok"))) {
+		json_object_del(reply, "ok");
+		return reply;
+	}
+	json_decref(reply);
+	return NULL;
+}
+
+json_t *
 gov_ask(const struct gov_args *args, const char *path, json_t *request)
 {
 	struct gov_place place;
@@ -412,7 +429,7 @@ gov_json_hex(const void *bytes, size_t len)
 void
 gov_print_json(json_t *obj)
 {
-	json_dumpf(obj, stdout, JSON_COMPACT);
+	json_dumpf(obj, stdout, JSON_COMPACT | JSON_REAL_PRECISION(10));
 	putchar('\n');
 	json_decref(obj);
 }

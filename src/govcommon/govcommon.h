@@ -109,10 +109,25 @@ int gov_say(const struct cmd *, const struct gov_args *);
 /* The same of that text, unless something is said already. */
 int gov_say_unless(const struct gov_args *, const char *text);
 
+/* The same for another variable of the environment. */
+int gov_begin_with(const struct gov_args *, const char *variable, const char *text);
+
+/* person.c: the user's name; of root, that behind sudo(8). */
+const char *gov_person(void);
+
+/* job.c: from now on, and after a second, gov top shows that this command runs, at which
+ * step, and how much of that is done; total 0: not known.  Texts are static.  Without the
+ * first the others do nothing. */
+void gov_job_begin(const struct gov_place *, const char *what);
+void gov_job_step(const char *step);
+void gov_job_count(uint64_t done, uint64_t total);
+
 /* client.c: one request and its answer.  Prints what is wrong: NULL.  While another govfsd
  * takes over it asks again; a change is never asked for twice, and where its answer is
  * missing, the program ends with EXIT_UNKNOWN. */
 json_t *gov_request(const struct gov_place *, json_t * /* takes */);
+/* Once, and says nothing: NULL, whatever is wrong.  On any thread. */
+json_t *gov_try(const struct gov_place *, json_t * /* takes */);
 /* Of the daemon that gov_find() finds. */
 json_t *gov_ask(const struct gov_args *, const char *path, json_t * /* takes */);
 /* Likewise, where more comes behind the answer: the connection, or -1. */

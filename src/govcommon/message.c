@@ -25,29 +25,37 @@ message_of(const struct cmd *cmd, const struct gov_args *args)
 	return NULL;
 }
 
-static int
-say_message(const struct gov_args *args, const char *text)
+int
+gov_begin_with(const struct gov_args *args, const char *variable, const char *text)
 {
+	const char *said = getenv(variable);
 	char program[PATH_MAX];
 	ssize_t n;
 
-	if (strlen(text) > LIMIT_MESSAGE)
-		return gov_usage("a message has no more than %d bytes", LIMIT_MESSAGE);
+	if (said != NULL && strcmp(said, text) == 0)
+		return EXIT_OK;
 	n = readlink("/proc/self/exe", program, sizeof(program) - 1);
-	if (n > 0 && setenv("GOV_MESSAGE", text, 1) == 0) {
+	if (n > 0 && setenv(variable, text, 1) == 0) {
 		program[n] = '\0';
 		execv(program, args->called);
 	}
-	return gov_fail("the message can't be told: %s", strerror(errno));
+	return gov_fail("%s can't be told: %s", variable, strerror(errno));
+}
+
+static int
+say_message(const struct gov_args *args, const char *text)
+{
+	if (strlen(text) > LIMIT_MESSAGE)
+		return gov_usage("a message has no more than %d bytes", LIMIT_MESSAGE);
+	return gov_begin_with(args, "GOV_MESSAGE", text);
 }
 
 int
 gov_say(const struct cmd *cmd, const struct gov_args *args)
 {
-	const char *text = message_of(cmd, args), *said = getenv("GOV_MESSAGE");
+	const char *text = message_of(cmd, args);
 
-	return text == NULL || (said != NULL && strcmp(said, text) == 0) ? EXIT_OK :
-	    say_message(args, text);
+	return text == NULL ? EXIT_OK : say_message(args, text);
 }
 
 int

@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "govdir/govdir_internal.h"
+#include "status/alarms.h"
 #include "tree/tree.h"
 
 static const struct fixed {
@@ -30,6 +31,8 @@ static const struct fixed {
     [GOV_REV] = {"rev", S_IFDIR | 0555, false},
     [GOV_AT] = {"at", S_IFDIR | 0555, false},
     [GOV_OF] = {"of", S_IFDIR | 0555, false},
+    [GOV_ALARMS] = {"alarms", S_IFDIR | 0555, false},
+    [GOV_SNAPSHOT] = {"snapshot", S_IFREG | 0444, false},
 };
 
 static uint64_t find_ino(struct govdir *, uint64_t dir, const char *name);
@@ -62,6 +65,8 @@ govdir_attr(struct govdir *g, uint64_t ino, struct stat *ret)
 	memset(ret, 0, sizeof *ret);
 	if (is_fixed(ino, &i)) {
 		ret->st_mode = fixed[i].mode;
+	} else if (gov_is_alarm(ino)) {
+		gov_alarms_attr(g, ino, ret);
 	} else {
 		t = requests_view(g->rq);
 		found = gov_is_twin(ino) && gov_locks_attr(t, ino, ret);
@@ -69,7 +74,7 @@ govdir_attr(struct govdir *g, uint64_t ino, struct stat *ret)
 	}
 	if (!found)
 		return false;
-	changed = gov_changed_ns(g, ino);
+	changed = gov_is_alarm(ino) ? 0 : gov_changed_ns(g, ino);
 	if (changed > (uint64_t)ret->st_mtim.tv_sec * NS_PER_S +
 		(uint64_t)ret->st_mtim.tv_nsec) {
 		ret->st_mtim.tv_sec = (time_t)(changed / NS_PER_S);
@@ -130,8 +135,9 @@ govdir_lookup(struct govdir *g, fuse_req_t req, uint64_t dir, const char *name,
 	}
 	/* The helper, on its way to where it stages.  Who looks comes here, too. */
 	passing = helper && e.ino == GOV_INO;
-	/* The tree's names come and go. */
-	if (!passing && (!gov_is_twin(e.ino) || e.ino == gov_ino(GOV_LOCKS)))
+	/* The tree's names come and go, and so do alarms. */
+	if (!passing && !gov_is_alarm(e.ino) &&
+	    (!gov_is_twin(e.ino) || e.ino == gov_ino(GOV_LOCKS)))
 		e.entry_timeout = FOR_EVER;
 	e.attr_timeout = gov_timeout(e.ino);
 	gov_remember(g, e.ino, passing);
@@ -150,6 +156,8 @@ find_ino(struct govdir *g, uint64_t dir, const char *name)
 		return GOV_INO;
 	if (strcmp(name, ".") == 0)
 		return dir;
+	if (dir == gov_ino(GOV_ALARMS))
+		return gov_alarms_lookup(g, name);
 	if (gov_is_twin(dir) && strlen(name) <= LIMIT_NAME) {
 		t = requests_view(g->rq);
 		ino = gov_locks_lookup(t, dir, slice_str(name));
@@ -195,6 +203,9 @@ make_text(struct govdir *g, uint64_t ino, struct buf *ret)
 
 	if (is_fixed(ino, &i)) {
 		gov_text(g, i, ret);
+	} else if (gov_is_alarm(ino)) {
+		if (gov_alarm(g, ino) != NULL)
+			alarm_print(gov_alarm(g, ino), ret);
 	} else {
 		t = requests_view(g->rq);
 		gov_locks_text(t, ino, ret);
@@ -219,7 +230,7 @@ govdir_read(struct govdir *g, struct handle *h, uint64_t off)
 		return false;
 	}
 	account_hold(g->files, h->account, h->text.len);
-	if (!is_fixed(h->ino, &i) || fixed[i].reveals)
+	if (is_fixed(h->ino, &i) ? fixed[i].reveals : !gov_is_alarm(h->ino))
 		requests_reveal(g->rq, engine_rev(g->rq->engine));
 	return true;
 }
@@ -265,6 +276,10 @@ govdir_walk(struct govdir *g, uint64_t dir, struct walk *w, gov_each_fn *each, v
 		more = gov_locks_walk(t, dir, w, each, arg);
 		store_abort(t);
 		return more;
+	}
+	if (dir == gov_ino(GOV_ALARMS)) {
+		gov_alarms_walk(g, each, arg);
+		return 0;
 	}
 	for (enum gov_fixed i = GOV_ROOT + 1; i < N_GOV_FIXED; i++)
 		each(arg, fixed[i].name, gov_ino(i), fixed[i].mode);

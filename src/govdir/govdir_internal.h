@@ -29,10 +29,13 @@
 /* A node of the past: GOV_ALIAS without GOV_TWIN, and a number of its own. */
 #define GOV_OLD (GOV_INO | GOV_ALIAS)
 #define GOV_OLD_BITS (GOV_ALIAS - 1)
+/* A file of .gov/alarms: with neither of those, and a number below that bit. */
+#define GOV_ALARM_BIT (UINT64_C(1) << 60)
+#define GOV_ALARM (GOV_INO | GOV_ALARM_BIT)
 
 enum gov_fixed { GOV_ROOT, GOV_VERSION, GOV_HEALTH, GOV_LEADER, GOV_MEMBERS,
 	GOV_METRICS, GOV_LOCKS, GOV_SESSIONS, GOV_CONTROL, GOV_REV, GOV_AT, GOV_OF,
-	N_GOV_FIXED };
+	GOV_ALARMS, GOV_SNAPSHOT, N_GOV_FIXED };
 /* Those whose changes are handed over: all of the first release. */
 #define N_GOV_CARRIED GOV_REV
 
@@ -68,6 +71,12 @@ gov_is_gate(uint64_t ino)
 	return ino == gov_ino(GOV_REV) || ino == gov_ino(GOV_AT) || ino == gov_ino(GOV_OF);
 }
 
+static inline bool
+gov_is_alarm(uint64_t ino)
+{
+	return (ino & (GOV_ALARM | GOV_TWIN | GOV_ALIAS)) == GOV_ALARM;
+}
+
 /* Is it of the past? */
 static inline bool
 gov_is_old(uint64_t ino)
@@ -98,6 +107,7 @@ struct gov_state {
 	const char *role;
 	uint64_t leader;	/* member id; 0: unknown */
 	uint64_t alive;		/* bits, in the order of the members */
+	uint64_t alarms;	/* their generation */
 	bool disk_bad;
 };
 
@@ -130,6 +140,13 @@ const char *gov_fixed_name(enum gov_fixed);
 void gov_print(struct buf *, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 void gov_text(struct govdir *, enum gov_fixed, struct buf *);
+
+/* alarms.c: .gov/alarms */
+struct alarm;
+uint64_t gov_alarms_lookup(struct govdir *, const char *name); /* 0: there is none */
+const struct alarm *gov_alarm(struct govdir *, uint64_t ino);  /* NULL: it is over */
+void gov_alarms_attr(struct govdir *, uint64_t ino, struct stat *ret);
+void gov_alarms_walk(struct govdir *, gov_each_fn *each, void *arg);
 
 /* locks.c: .gov/locks */
 /* 0: there is no such twin. */

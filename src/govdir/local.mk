@@ -1,4 +1,5 @@
 libgovfs_a_SOURCES += \
+	src/govdir/alarms.c \
 	src/govdir/allows.c \
 	src/govdir/govdir.c src/govdir/govdir.h \
 	src/govdir/govdir_internal.h \

@@ -19,6 +19,7 @@
 #include "base/clock.h"
 #include "base/container.h"
 #include "govdir/govdir_internal.h"
+#include "status/monitor.h"
 #include "tree/tree.h"
 
 /* One node of .gov that the kernel knows, or whose watchers are to be notified. */
@@ -156,8 +157,8 @@ gov_changed_ns(struct govdir *g, uint64_t ino)
 
 	for (enum gov_fixed i = 0; i < N_GOV_FIXED; i++)
 		if (gov_ino(i) == ino)
-			return i == GOV_METRICS ? clock_wall_ns()
-						: g->changed_ns[i];
+			return i == GOV_METRICS || i == GOV_SNAPSHOT ? clock_wall_ns() :
+			    g->changed_ns[i];
 	return n != NULL ? n->changed_ns : g->changed_ns[GOV_LOCKS];
 }
 
@@ -247,7 +248,8 @@ govdir_look(struct govdir *g)
 
 	status_take(&g->status, &st);
 	now = (struct gov_state){.health = st.health, .role = st.engine.role,
-	    .leader = st.engine.leader, .disk_bad = st.engine.disk != NULL};
+	    .leader = st.engine.leader, .disk_bad = st.engine.disk != NULL,
+	    .alarms = monitor_alarms(g->status.monitor)->generation};
 	for (unsigned i = 0; i < st.n_members; i++)
 		now.alive |= (uint64_t)st.members[i].alive << i;
 	leads = now.leader != was->leader || now.role != was->role;
@@ -263,6 +265,8 @@ govdir_look(struct govdir *g)
 		changed_fixed(g, GOV_MEMBERS);
 	if (health || lives)
 		changed_fixed(g, GOV_SESSIONS);
+	if (now.alarms != was->alarms)
+		changed_fixed(g, GOV_ALARMS);
 	g->state = now;
 	notify_watchers(g);
 }
@@ -359,7 +363,7 @@ find_watch_path(struct govdir *g, uint64_t ino, struct notification *ret)
 
 	ret->ino = ino;
 	ret->done = on_notified;
-	ret->is_dir = ino == gov_ino(GOV_LOCKS);
+	ret->is_dir = ino == gov_ino(GOV_LOCKS) || ino == gov_ino(GOV_ALARMS);
 	if (gov_is_twin(ino) && ino != GOV_NAMELESS) {
 		len = snprintf(ret->path, sizeof ret->path, ".gov/%s",
 		    gov_fixed_name(GOV_LOCKS));

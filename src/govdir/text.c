@@ -8,8 +8,8 @@
 #include <stdio.h>
 
 #include "base/clock.h"
-#include "base/metric.h"
 #include "govdir/govdir_internal.h"
+#include "status/monitor.h"
 #include "tree/tree.h"
 
 void
@@ -74,7 +74,15 @@ print_members(struct govdir *g, const struct status *st, struct buf *b)
 static void
 print_metrics(struct govdir *g, const struct status *st, struct buf *b)
 {
-	metric_print(b);
+	monitor_metrics(g->status.monitor, b);
+}
+
+static void
+print_snapshot(struct govdir *g, const struct status *st, struct buf *b)
+{
+	struct slice text = monitor_snapshot(g->status.monitor, false);
+
+	buf_raw(b, text.ptr, text.len);
 }
 
 /*
@@ -138,6 +146,7 @@ gov_text(struct govdir *g, enum gov_fixed i, struct buf *b)
 	    [GOV_MEMBERS] = print_members,
 	    [GOV_METRICS] = print_metrics,
 	    [GOV_SESSIONS] = print_sessions,
+	    [GOV_SNAPSHOT] = print_snapshot,
 	};
 
 	struct status st;

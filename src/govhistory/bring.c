@@ -27,6 +27,7 @@ struct tree_copy {
 	bool counts; /* it changes nothing: is it too much? */
 	unsigned n;  /* files that change, as far as it knows */
 	uint64_t bytes; /* in them */
+	unsigned n_brought;
 	char path[PATH_MAX]; /* of the name at hand, for messages */
 };
 
@@ -146,8 +147,10 @@ walk_name(struct tree_copy *c, int from, int to, const char *name)
 	}
 	if (S_ISDIR(new.st_mode))
 		return bring_dir(c, from, to, name, there);
-	if (!c->counts)
+	if (!c->counts) {
+		gov_job_count(++c->n_brought, 0);
 		err = bring_name(c, from, to, name);
+	}
 	return err == 0 || refuse_source(c, strerror(-err));
 }
 

@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/when.h"
 #include "govhistory/difference.h"
 #include "govhistory/govhistory.h"
@@ -95,6 +96,8 @@ print_change(struct log *l, const json_t *change, const struct differences *d)
 	print_names(l, d, gov_int(change, "n"));
 	if (*message != '\0')
 		printf("  # %s", message);
+	if (*gov_str(change, "traceparent") != '\0')
+		printf("  [%s]", gov_str(change, "traceparent"));
 	putchar('\n');
 }
 
@@ -103,9 +106,10 @@ static void
 print_change_json(struct log *l, const json_t *change, const struct differences *d)
 {
 	time_t at = (time_t)(gov_int(change, "time_ns") / (long long)NS_PER_S);
-	static const char *const same[] = {"host", "uid", "user", "program", "message", "n"};
+	static const char *const same[] = {"host", "uid", "user", "program", "message", "n",
+	    "traceparent"};
 	json_t *o = json_object(), *list = json_array();
-	char when[32] = "";
+	char when[32] = "", who[128];
 	struct tm tm;
 
 	if (gmtime_r(&at, &tm) != NULL)
@@ -114,6 +118,8 @@ print_change_json(struct log *l, const json_t *change, const struct differences 
 	json_object_set_new(o, "time", json_string(when));
 	for (size_t i = 0; i < sizeof(same) / sizeof(*same); i++)
 		json_object_set(o, same[i], json_object_get(change, same[i]));
+	change_user(change, who, sizeof(who));
+	json_set_text(o, "who", who);
 	for (size_t i = 0; i < d->n; i++)
 		json_array_append_new(list, difference_json(&l->place, &d->at[i]));
 	json_object_set_new(o, "changes", list);

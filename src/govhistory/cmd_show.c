@@ -63,6 +63,8 @@ print_head(const json_t *change)
 	printf("Date:    %s\nHost:    %s\nUser:    %s\n", when, gov_str(change, "host"), user);
 	if (*gov_str(change, "program") != '\0')
 		printf("Program: %s\n", gov_str(change, "program"));
+	if (*gov_str(change, "traceparent") != '\0')
+		printf("Trace:   %s\n", gov_str(change, "traceparent"));
 	if (*gov_str(change, "message") != '\0')
 		printf("\n    %s\n", gov_str(change, "message"));
 	putchar('\n');

@@ -164,15 +164,18 @@ submit_changes(const struct tree_draft *d, struct slice changes, uint64_t since,
 
 	if (fd == -1)
 		return -errno;
+	gov_job_step("hands over what has changed");
 	for (size_t at = 0; err == 0 && at < changes.len; at += piece.len) {
 		size_t left = changes.len - at;
 
+		gov_job_count(at, changes.len);
 		piece.at = (uint32_t)at;
 		piece.len = (uint32_t)(left < sizeof(piece.bytes) ? left : sizeof(piece.bytes));
 		memcpy(piece.bytes, (const uint8_t *)changes.ptr + at, piece.len);
 		err = ioctl(fd, GOVFS_IOC_PIECE, &piece) == -1 ? -errno : 0;
 	}
 	*ret = (struct govfs_apply){.since = since};
+	gov_job_step("waits for its revision");
 	if (err == 0 && ioctl(fd, GOVFS_IOC_APPLY, ret) == -1)
 		err = -errno;
 	close(fd);
@@ -200,6 +203,7 @@ run_check(const struct tree_draft *d, const struct draft_end *end)
 
 	if (end->check == NULL)
 		return EXIT_OK;
+	gov_job_step("runs the check");
 	is_dir = stat(d->top, &st) == 0 && S_ISDIR(st.st_mode);
 	status = gov_run(is_dir ? d->top : d->dir, argv);
 	return status == 0 ? EXIT_OK : gov_fail("%s: nothing was changed: the check has ended "

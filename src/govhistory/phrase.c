@@ -200,6 +200,7 @@ difference_json(const struct gov_place *place, const struct difference *d)
 		json_object_set_new(o, "added", json_integer((json_int_t)added));
 		json_object_set_new(o, "removed", json_integer((json_int_t)removed));
 	}
+	json_object_set(o, "before", json_object_get(d->was, "at"));
 	if (d->is != NULL) {
 		snprintf(mode, sizeof(mode), "%04llo", gov_int(d->is, "mode") & 07777);
 		json_object_set_new(o, "mode", json_string(mode));

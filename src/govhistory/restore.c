@@ -90,6 +90,8 @@ add_path(struct paths *p, const struct gov_args *args, unsigned i)
 			return code;
 		}
 		p->place = place;
+		gov_job_begin(&place, "restore");
+		gov_job_step("looks for what was");
 	}
 	if (strcmp(p->place.mount, place.mount) != 0)
 		gov_fail("%s: this is in another tree than %s", path, args->argv[0]);
@@ -185,11 +187,12 @@ static void
 restore_each(struct paths *p, uint64_t rev, const char *const *names, size_t n,
     struct govfs_restore *r)
 {
-	size_t most = RESTORE_PATHS, i;
+	size_t most = RESTORE_PATHS, i, total = n;
 	struct buf all;
 
 	buf_init(&all, sizeof(r->paths));
 	while (n > 0 && r->err == 0) {
+		gov_job_count(total - n, total);
 		buf_reset(&all);
 		for (i = 0; i < n && i < most &&
 		    all.len + RESTORE_ITEM + strlen(names[i]) <= sizeof(r->paths); i++)
@@ -251,8 +254,11 @@ restore_parts(struct paths *p, unsigned i, struct govfs_restore *r)
 	}
 	qsort(new, n_new, sizeof(*new), from_below);
 	qsort(dirs, n_dirs, sizeof(*dirs), from_below);
+	gov_job_step("brings back what was there");
 	restore_each(p, p->revs[i], was, n_was, r);
+	gov_job_step("removes what is new");
 	restore_each(p, p->revs[i], new, n_new, r);
+	gov_job_step("sets the directories' times");
 	restore_each(p, p->revs[i], dirs, n_dirs, r);
 	free(was);
 	differences_fini(&d);
@@ -267,6 +273,7 @@ restore_operands(const struct gov_args *args, struct paths *p)
 
 	if (buf_error(&p->all) != 0)
 		return gov_usage("too many paths at once: name the directory that they are in");
+	gov_job_step("waits for its revision");
 	submit_paths(p, &p->all, p->how->absent ? RESTORE_ABSENT : 0, &r);
 	if (r.err == -E2BIG && p->how->parts) {
 		for (unsigned i = 0; i < (unsigned)args->argc && (i == 0 || r.err == 0); i++) {

@@ -45,6 +45,7 @@ enum group_frame {
 			    * has them */
 	FRAME_BEGIN,	   /* engine, from a leader to who has no vote: FRAME_BEHIND's
 			    * entry, and the members; before that frame */
+	FRAME_REPORTS,	   /* engine: of the sender, and of those who follow it */
 };
 
 #endif

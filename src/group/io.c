@@ -17,6 +17,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/metric.h"
+#include "base/stage.h"
 #include "group/internal.h"
 
 enum { WRITE_APPEND, WRITE_TRUNCATE };
@@ -29,6 +30,7 @@ struct io_write {
 	bool queued;	  /* the log has it */
 	uint64_t index;	  /* of the first entry; from where to truncate */
 	struct step_update *update; /* the core waits for its end; or NULL */
+	uint64_t began_ns; /* when the log got it */
 	size_t n;
 	struct wal_entry entries[];
 };
@@ -385,6 +387,7 @@ static void
 write_submit(struct group *g, struct io_write *w)
 {
 	w->queued = true;
+	w->began_ns = clock_now_ns();
 	g->io.n_writes++;
 	wal_note_commit(g->wal, g->step.raft.commit_index);
 	if (w->kind == WRITE_TRUNCATE) {
@@ -428,6 +431,8 @@ write_done(struct wal_req *req, int status)
 	}
 	assert(w == STAILQ_FIRST(&g->io.writes));
 	STAILQ_REMOVE_HEAD(&g->io.writes, link);
+	if (w->kind == WRITE_APPEND)
+		stage_passed(STAGE_DISK, w->index, w->index + w->n - 1, w->began_ns);
 	io_clock(g);
 	if (w->update != NULL)
 		step_done(&g->step, w->update, 0, NULL);

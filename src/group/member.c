@@ -341,6 +341,7 @@ net_frame(void *ctx, uint64_t peer, uint8_t type, struct slice payload)
 	case FRAME_CLOCK:
 	case FRAME_KEYS:
 	case FRAME_BEGIN:
+	case FRAME_REPORTS:
 		g->ops->frame(g->ops_ctx, peer, type, &r);
 		break;
 	case FRAME_GOSSIP:

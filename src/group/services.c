@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
+#include "base/stage.h"
 #include "group/internal.h"
 
 /* An entry that the core has: not applied yet, nor given up. */
@@ -17,7 +18,7 @@ struct proposal {
 	SLIST_ENTRY(proposal) link;
 	struct group *group;
 	uint32_t n;
-	uint64_t began_ns;
+	uint64_t index, began_ns;
 };
 
 static void proposal_ended(struct raft_apply *, int, void *);
@@ -105,6 +106,7 @@ group_propose(struct group *g, struct slice entry, uint32_t n)
 		return -EAGAIN;
 	p->group = g;
 	p->n = n;
+	p->index = raft_last_index(&g->step.raft) + 1;
 	p->began_ns = clock_now_ns();
 	io_clock(g);
 	buf.base = raft_malloc(buf.len);
@@ -124,9 +126,14 @@ proposal_ended(struct raft_apply *req, int status, void *result)
 {
 	struct proposal *p = (struct proposal *)req;
 	struct group *g = p->group;
+	uint64_t took_ns = clock_now_ns() - p->began_ns;
 
+	if (status == 0) {
+		metric_time(METRIC_peers_time, took_ns);
+		stage_passed(STAGE_PEERS, p->index, p->index, p->began_ns);
+	}
 	SLIST_INSERT_HEAD(&g->idle_proposals, p, link);
-	g->ops->proposed(g->ops_ctx, p->n, clock_now_ns() - p->began_ns);
+	g->ops->proposed(g->ops_ctx, p->n, took_ns);
 }
 
 /* ---- the others ---- */

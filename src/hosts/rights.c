@@ -41,6 +41,7 @@ hosts_may(struct store_txn *txn, const struct command *c, const char **ret_why)
 		break;
 	case ON_NODE:
 	case ON_PAST:
+	case ON_USE:
 		may = node(&r, c->node);
 		break;
 	case ON_NAME:

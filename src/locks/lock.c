@@ -13,6 +13,7 @@
 
 #include "base/carry.h"
 #include "base/clock.h"
+#include "base/reason.h"
 #include "locks/locks_internal.h"
 
 static void locked(struct submission *, const struct outcome *);
@@ -229,9 +230,32 @@ find_grants(struct locks *ls, const struct outcome *outcome)
 	}
 }
 
+/* As if their session had ended: all that is done through them is EIO. */
+static void
+lose_broken(struct locks *ls, const struct outcome *outcome)
+{
+	for (unsigned i = 0; i < outcome->n_changes; i++) {
+		const struct change *c = &outcome->changes[i];
+		struct handle *h;
+
+		if (c->handle == 0 || c->session != session_id(ls->rq->session))
+			continue;
+		h = handle_get(ls->files, &(const struct fuse_file_info){.fh = c->handle});
+		if (h == NULL)
+			continue;
+		h->lock_session = HANDLE_BROKEN;
+		if (h->draft != NULL && h->draft->lock_session != 0)
+			h->draft->lock_session = HANDLE_BROKEN;
+		reason_note(0, SLICE_EMPTY, h->ino, -EIO, "its lock was broken: gov log members "
+		    "says by whom; open it again, and take the lock anew");
+	}
+}
+
 void
 locks_applied(struct locks *ls, const struct engine_applied *a)
 {
+	if (a->command->kind == COMMAND_lock_break)
+		lose_broken(ls, a->outcome);
 	find_grants(ls, a->outcome);
 	life_applied(ls, a);
 }

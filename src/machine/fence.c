@@ -3,13 +3,15 @@
  *
  * gov.guard on a file or on a directory above it names a lock: what is below is
  * written only by the session that holds that lock exclusively, or with its
- * token.  A file that stands for something on a host is updated by that host.
+ * token.  A file that stands for something on a host is updated by that host.  What is
+ * frozen (steer.c) nobody changes.
  */
 #include "config.h"
 
 #include <errno.h>
 
 #include "machine/life.h"
+#include "tree/freezes.h"
 
 /* Names of one file whose directories are looked at. */
 enum { NAMES_MAX = 16 };
@@ -20,6 +22,7 @@ struct fence {
 	bool refused;
 };
 
+static bool is_frozen(struct machine_step *, const struct command *);
 static int fence_node(struct machine_step *, uint64_t ino);
 static int fence_names(struct machine_step *, const struct command *);
 static int fence_name(struct machine_step *, uint64_t dir, struct slice name,
@@ -36,6 +39,10 @@ fence_check(struct machine_step *s)
 {
 	const struct command *c = s->c;
 
+	if (is_frozen(s, c)) {
+		s->out->fenced = true;
+		return step_refuse(s, -EROFS, "it is frozen: gov freeze says by whom, and why");
+	}
 	switch (command_object(c->kind)) {
 	case ON_NODE:
 		return (command_fields(c->kind) & F_NAME) && slice_begins(c->name, "gov.") ? 0 :
@@ -45,12 +52,44 @@ fence_check(struct machine_step *s)
 	case ON_NONE:
 	case ON_LOCK:
 	case ON_PAST:
+	case ON_USE:
 	case ON_HOST:
 	case ON_CLUSTER:
 	case ON_MANY: /* each of them comes here */
 		return 0;
 	}
 	return -EPERM;
+}
+
+/* Its directory, or what has it; or that would take something frozen along. */
+static bool
+is_name_frozen(struct machine_step *s, uint64_t dir, struct slice name)
+{
+	uint64_t ino = tree_name_ino(s->txn, dir, name);
+	struct tree_freeze f;
+
+	return tree_frozen(s->txn, dir, s->now_ns, &f) || (ino != 0 &&
+	    (tree_frozen(s->txn, ino, s->now_ns, &f) ||
+	    (s->c->kind == COMMAND_rename && tree_frozen_below(s->txn, ino, s->now_ns, &f))));
+}
+
+static bool
+is_frozen(struct machine_step *s, const struct command *c)
+{
+	enum command_object object = command_object(c->kind);
+	struct tree_freeze f;
+
+	if ((object != ON_NODE && object != ON_NAME) || !step_level(s, LEVEL_STEER) ||
+	    tree_freezes(s->txn) == 0)
+		return false;
+	if ((object == ON_NODE || c->kind == COMMAND_link) &&
+	    tree_frozen(s->txn, c->node, s->now_ns, &f))
+		return true;
+	if (object == ON_NODE ||
+	    (c->kind == COMMAND_create && tree_name_ino(s->txn, c->dir, c->name) != 0))
+		return false;
+	return is_name_frozen(s, c->dir, c->name) ||
+	    (c->kind == COMMAND_rename && is_name_frozen(s, c->dir2, c->name2));
 }
 
 static int

@@ -26,6 +26,7 @@ struct host_dir {
 	uint64_t next_ino;
 };
 
+static bool facts_valid(struct slice);
 static const char *obstacle(struct machine_step *, const struct tree_session *);
 static const char *no_file(struct machine_step *, uint64_t dir, struct slice name);
 static bool find_host_dir(struct machine_step *, const char *name, struct attr *ret);
@@ -67,6 +68,28 @@ host_begin(struct machine_step *s, const struct tree_session *session)
 	print_iso_time(s->now_ns, since);
 	write_fact(&p, slice_str("since"), slice_str(since));
 	write_fact(&p, slice_str("state"), slice_str("online\n"));
+	s->aside = false;
+}
+
+/* Another daemon has taken the session over, of another release or with other labels. */
+void
+host_retell(struct machine_step *s, const struct tree_session *session)
+{
+	struct attr dir, file;
+	struct reader r;
+
+	if (s->meta.level < LEVEL_FACTS || !facts_valid(s->c->data) ||
+	    !find_host_dir(s, session->name, &dir) || owner_of(s, dir.ino) != session->host)
+		return;
+	s->aside = true;
+	for (reader_init(&r, s->c->data); reader_left(&r) != 0;) {
+		struct slice name = reader_slice16(&r, LIMIT_NAME);
+		struct slice text = reader_slice16(&r, LIMIT_HOST_FACTS_BYTES);
+
+		if (tree_lookup(s->txn, dir.ino, name, &file) && S_ISREG(file.mode) &&
+		    !slice_eq(tree_content(s->txn, file.ino), text))
+			file_replace(s, &file, text, false, &file);
+	}
 	s->aside = false;
 }
 

@@ -14,4 +14,5 @@ libgovfs_a_SOURCES += \
 	src/machine/member.c \
 	src/machine/rename.c \
 	src/machine/session.c \
+	src/machine/steer.c \
 	src/machine/step.c src/machine/step.h

@@ -67,6 +67,7 @@ session_begin(struct machine_step *s)
 			return step_refuse(s, -EINVAL,
 			    "the session is another host's");
 		s->out->value = session.range << RANGE_BITS;
+		host_retell(s, &session);
 		return 0;
 	}
 	host_get(s, c->stamp.host, &host);

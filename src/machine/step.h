@@ -50,6 +50,7 @@ int attr_set(struct machine_step *);
 int attr_xattr_set(struct machine_step *);
 int attr_xattr_remove(struct machine_step *);
 int member_change(struct machine_step *);
+int steer(struct machine_step *); /* freeze, thaw, lock_break */
 int deal_carry_out(struct machine_step *); /* its caller undoes what fails */
 
 /* machine.c: one command of many, judged as if it had come alone. */
@@ -74,6 +75,7 @@ void session_leave(struct machine_step *);
 
 /* host.c: nodes/, what the cluster knows of each host, as files. */
 void host_begin(struct machine_step *, const struct tree_session *);
+void host_retell(struct machine_step *, const struct tree_session *);
 void host_state(struct machine_step *, const struct tree_session *,
     const char *state);
 

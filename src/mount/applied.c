@@ -66,6 +66,17 @@ applied_here(struct mount *m, const struct engine_applied *a,
 	store_abort(t);
 }
 
+static void
+remember_trace(struct mount *m, const struct engine_applied *a)
+{
+	struct recent_trace *t = &m->traces[a->outcome->rev % LIMIT_RECENT_TRACES];
+
+	if (a->command->stamp.author.trace.len == 0 || a->outcome->rev == 0)
+		return;
+	t->rev = a->outcome->rev;
+	(void)slice_copy(t->text, a->command->stamp.author.trace);
+}
+
 void
 mount_applied(struct engine_subscriber *sub, const struct engine_applied *a)
 {
@@ -79,6 +90,7 @@ mount_applied(struct engine_subscriber *sub, const struct engine_applied *a)
 	struct store_txn *t;
 
 	reply_hold(m->rq);
+	remember_trace(m, a);
 	locks_applied(m->locks, a);
 	govdir_applied(m->gov, a);
 	if (ours != NULL) {

@@ -109,7 +109,8 @@ mount_open(const struct mount_conf *conf, struct mount **ret)
 	    .free_ranges = lock_flushed, .is_held = life_held});
 	m->locks = locks_new(m->rq, m->files, m->callers);
 	m->gov = govdir_new(m->rq, m->files, &(const struct status_source){
-	    .engine = conf->engine, .mount = mount_status, .arg = m},
+	    .engine = conf->engine, .mount = mount_status, .arg = m,
+	    .monitor = conf->monitor},
 	    conf->state_dir);
 	err = conf->taken != NULL ? take_device(m) : open_device(m);
 	if (err != 0)

@@ -22,6 +22,7 @@ struct mount_conf {
 	uv_loop_t *loop;
 	struct engine *engine;
 	struct session *session;
+	struct monitor *monitor;
 	const char *mountpoint; /* an existing directory */
 	const char *state_dir;	/* absolute: .gov/control points into it */
 	bool strict;		/* -o strict: linearizable opens */

@@ -49,6 +49,12 @@ struct mount {
 	struct replay *replay;
 	struct engine_subscriber subscriber;
 	struct callers *callers;
+	/* Of the last changes that had one, each in the place of its revision: what has a
+	 * lifetime leaves no record. */
+	struct recent_trace {
+		uint64_t rev;
+		char text[TRACEPARENT_LEN];
+	} traces[LIMIT_RECENT_TRACES];
 	struct buf init;	/* the kernel's first request; handover.c */
 	void (*rested)(void *, bool);
 	uint64_t rest_ns; /* clock_now_ns() when that was asked for */

@@ -139,12 +139,14 @@ op_create(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 		reply_errno(req, -EEXIST);
 		return;
 	}
-	if (there) {
-		create_existing(m, req, dir, name, &attr, fi);
+	if (((!there || handle_will_write(fi->flags)) &&
+	    requests_frozen(m->rq, there ? ino : dir, dir, slice_str(name), 0)) ||
+	    (!there && !requests_writable(m->rq))) {
+		reply_errno(req, -EROFS);
 		return;
 	}
-	if (!requests_writable(m->rq)) {
-		reply_errno(req, -EROFS);
+	if (there) {
+		create_existing(m, req, dir, name, &attr, fi);
 		return;
 	}
 	if ((fi->flags & O_EXCL) == 0 && (fi->flags & O_ACCMODE) != O_RDONLY &&

@@ -96,7 +96,9 @@ op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		govdir_open(m->gov, req, ino, fi);
 		return;
 	}
-	if (writes && !requests_writable(m->rq)) {
+	/* Said here, too: shells take no notice of what close(2) says. */
+	if (writes && (!requests_writable(m->rq) ||
+	    requests_frozen(m->rq, kview_real(m->kview, ino), 0, SLICE_EMPTY, ino))) {
 		reply_errno(req, -EROFS);
 		return;
 	}

@@ -19,6 +19,7 @@
 #include "base/clock.h"
 #include "base/reason.h"
 #include "mount/mount_internal.h"
+#include "past/record.h"
 #include "tree/tree.h"
 
 /* The longest is a host's name. */
@@ -197,6 +198,38 @@ life_value(struct mount *m, struct store_txn *t, uint64_t ino,
 	return true;
 }
 
+/* That of the last change that this kernel is shown: the one that a watcher was woken by.
+ * Empty: its program had none. */
+static struct slice
+last_trace(struct mount *m, struct store_txn *t, uint64_t ino)
+{
+	const struct recent_trace *recent;
+	struct record record;
+	struct attr attr;
+
+	if (!kview_attr(m->kview, t, ino, &attr) || attr.attr_rev == 0)
+		return SLICE_EMPTY;
+	recent = &m->traces[attr.attr_rev % LIMIT_RECENT_TRACES];
+	if (recent->rev == attr.attr_rev)
+		return slice_of(recent->text, sizeof recent->text);
+	return record_get(t, attr.attr_rev, &record) ? record.trace : SLICE_EMPTY;
+}
+
+/* One that somebody has set is his. */
+static void
+get_traceparent(struct mount *m, fuse_req_t req, uint64_t ino, size_t size)
+{
+	struct store_txn *t = requests_view(m->rq);
+	struct slice value;
+
+	if (tree_xattr_get(t, kview_real(m->kview, ino), slice_str("user.traceparent"), &value) ||
+	    (value = last_trace(m, t, ino)).len > 0)
+		reply_value(req, value.ptr, value.len, size);
+	else
+		reply_errno(req, -ENODATA);
+	store_abort(t);
+}
+
 static void
 get_value(struct mount *m, fuse_req_t req, uint64_t ino, const char *name, size_t size)
 {
@@ -260,6 +293,8 @@ op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 		get_rev(m, req, kview_real(m->kview, ino), size);
 	else if (strcmp(name, "gov.error") == 0)
 		get_error(m, req, ino, size);
+	else if (strcmp(name, "user.traceparent") == 0)
+		get_traceparent(m, req, ino, size);
 	else if (starts(name, "user.") || starts(name, "gov."))
 		get_value(m, req, kview_real(m->kview, ino), name, size);
 	else if (starts(name, "system."))

@@ -332,6 +332,9 @@ on_frame(void *ctx, uint64_t host, uint8_t type, struct slice payload)
 	case RELAY_DIGEST:
 		take_digest(o, &r);
 		break;
+	case RELAY_REPORTS_DOWN:
+		engine_pass_reports(&o->base.engine, payload);
+		break;
 	case RELAY_PIECE:
 		catchup_piece(&o->base.catchup, host, &r);
 		break;

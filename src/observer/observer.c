@@ -391,6 +391,15 @@ report_replayed(struct engine *e, uint64_t rev)
 {
 }
 
+static void
+send_reports(struct engine *e, struct slice said)
+{
+	struct observer *o = (struct observer *)e;
+
+	buf_raw(feed_begin(o), said.ptr, said.len);
+	(void)feed_send(o, RELAY_REPORTS_UP); /* or the next ones */
+}
+
 static struct net *
 links(struct engine *e)
 {
@@ -476,6 +485,7 @@ static const struct engine_ops engine_ops = {
     .members = members,
     .writable = writable,
     .report_replayed = report_replayed,
+    .send_reports = send_reports,
     .links = links,
     .path = path,
     .stop = backend_stop,

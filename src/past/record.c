@@ -96,8 +96,11 @@ encode_record(struct buf *b, const struct record *r, struct slice ops)
 	buf_slice32(b, ops);
 	buf_slice32(b, r->keys);
 	buf_slice32(b, r->nodes);
-	if (r->lived_ns != 0 && r->lived_ns != r->time_ns) /* never before LEVEL_CLOCK */
+	/* Never before LEVEL_CLOCK, and LEVEL_TRACE. */
+	if ((r->lived_ns != 0 && r->lived_ns != r->time_ns) || r->trace.len > 0)
 		buf_u64(b, r->lived_ns);
+	if (r->trace.len > 0)
+		buf_slice16(b, r->trace);
 	if (buf_error(b) != 0)
 		abort(); /* as in recorder.c */
 }
@@ -139,6 +142,8 @@ parse_record(struct slice value, uint64_t rev, struct record *ret)
 	ret->keys = reader_slice32(&r, UINT32_MAX);
 	ret->nodes = reader_slice32(&r, UINT32_MAX);
 	ret->lived_ns = reader_left(&r) > 0 ? reader_u64(&r) : ret->time_ns;
+	if (reader_left(&r) > 0)
+		ret->trace = reader_slice16(&r, UINT16_MAX);
 	return reader_done(&r);
 }
 

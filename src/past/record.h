@@ -16,8 +16,8 @@ struct record {
 	uint64_t host;	/* member id */
 	uint32_t uid;	/* on that host */
 	/* Texts, which may be empty: the host's name, who is behind sudo, the program,
-	 * why. */
-	struct slice host_name, user, program, message;
+	 * why, its traceparent. */
+	struct slice host_name, user, program, message, trace;
 	unsigned n_ops;	/* of them not more than LIMIT_RECORD_OPS are told */
 	struct reader ops; /* for record_op() */
 	struct slice keys, nodes, values; /* of this room alone */

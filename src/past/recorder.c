@@ -447,7 +447,8 @@ recorder_end(struct recorder *r, const struct command *c, const struct outcome *
 {
 	struct record record = {.rev = r->rev, .time_ns = now_ns, .lived_ns = lived_ns,
 	    .host = c->stamp.host, .uid = c->stamp.uid, .user = c->stamp.author.user,
-	    .program = c->stamp.author.program, .message = c->stamp.author.message};
+	    .program = c->stamp.author.program, .message = c->stamp.author.message,
+	    .trace = c->stamp.author.trace};
 	struct tree_session session;
 	struct buf nodes, ops;
 

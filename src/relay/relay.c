@@ -59,16 +59,18 @@ static const struct net_followers net_followers = {
 };
 
 int
-relay_open(struct engine *e, const char *state_dir, struct relay **ret)
+relay_open(struct engine *e, struct reports *reports, const char *state_dir, struct relay **ret)
 {
 	struct relay *r = calloc(1, sizeof(*r));
 
 	if (r == NULL)
 		return -ENOMEM;
 	r->engine = e;
+	r->reports = reports;
 	r->tap = (struct engine_tap){.entry = on_entry,
 	    .refreshed = on_refreshed,
 	    .digest = on_digest,
+	    .reports = gossip_from_above,
 	    .turn = on_turn,
 	    .level = on_level,
 	    .ctx = r};
@@ -208,8 +210,8 @@ on_entry(void *ctx, uint64_t index, uint64_t term, struct slice entry)
 		bound_backlog(r);
 }
 
-static void
-tell_all(struct relay *r, enum relay_frame type, const struct buf *b)
+void
+relay_tell_all(struct relay *r, enum relay_frame type, const struct buf *b)
 {
 	struct follower *f;
 
@@ -229,7 +231,7 @@ on_refreshed(void *ctx, struct slice said)
 		return;
 	b = relay_begin(r);
 	buf_raw(b, said.ptr, said.len);
-	tell_all(r, RELAY_REFRESHED, b);
+	relay_tell_all(r, RELAY_REFRESHED, b);
 }
 
 static void
@@ -243,7 +245,7 @@ on_digest(void *ctx, uint64_t index, const uint8_t *digest)
 	b = relay_begin(r);
 	buf_u64(b, index);
 	buf_raw(b, digest, STORE_DIGEST_LEN);
-	tell_all(r, RELAY_DIGEST, b);
+	relay_tell_all(r, RELAY_DIGEST, b);
 }
 
 static void
@@ -253,6 +255,8 @@ on_turn(void *ctx)
 	struct follower *f;
 	struct net *net = engine_links(r->engine);
 
+	if (net != NULL)
+		gossip_turn(r);
 	if (LIST_EMPTY(&r->followers) || net == NULL)
 		return;
 	LIST_FOREACH(f, &r->followers, link)
@@ -275,11 +279,11 @@ tell_status(struct relay *r)
 		r->changed = false;
 		r->status_ns = now;
 		relay_status_put(relay_begin(r), &s);
-		tell_all(r, RELAY_STATUS, &r->frame);
+		relay_tell_all(r, RELAY_STATUS, &r->frame);
 		buf_u64(relay_begin(r), engine_time_ns(r->engine));
-		tell_all(r, RELAY_CLOCK, &r->frame);
+		relay_tell_all(r, RELAY_CLOCK, &r->frame);
 	} else {
-		tell_all(r, RELAY_HERE, relay_begin(r));
+		relay_tell_all(r, RELAY_HERE, relay_begin(r));
 	}
 	give_tick(&r->give);
 	for (f = LIST_FIRST(&r->followers); f != NULL; f = next) {
@@ -470,6 +474,9 @@ on_frame(void *follower, uint8_t type, struct slice payload)
 		break;
 	case RELAY_FETCH:
 		recv_fetch(f, payload);
+		break;
+	case RELAY_REPORTS_UP:
+		gossip_from_below(f, payload);
 		break;
 	default:
 		break;

@@ -11,9 +11,10 @@
 
 struct engine;
 struct relay;
+struct reports;
 
-/* Both are borrowed.  -ENOMEM. */
-int relay_open(struct engine *, const char *state_dir, struct relay **ret);
+/* All are borrowed.  -ENOMEM. */
+int relay_open(struct engine *, struct reports *, const char *state_dir, struct relay **ret);
 /* Before the engine is stopped.  NULL is fine. */
 void relay_close(struct relay *);
 

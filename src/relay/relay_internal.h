@@ -50,6 +50,8 @@ struct relay {
 	uint64_t wanted_ns;   /* when it was last known to have any */
 	bool changed;	      /* they are to be told at once */
 	uint64_t told_ns, status_ns;
+	struct reports *reports;
+	uint64_t gossiped_ns;
 	struct buf frame;
 	uint64_t made_from, made_to; /* places of the entries that are in it; or equal */
 	TAILQ_HEAD(relayed_list, relayed) asking;
@@ -58,6 +60,7 @@ struct relay {
 
 /* relay.c: what *b has, which may be relay->frame. */
 void relay_tell(struct follower *, enum relay_frame, const struct buf *b);
+void relay_tell_all(struct relay *, enum relay_frame, const struct buf *b);
 /* An emptied relay->frame. */
 struct buf *relay_begin(struct relay *);
 /* All that is committed here goes before what is told next. */
@@ -68,6 +71,11 @@ void relay_feed(struct follower *);
 void elsewhere_look(struct relay *, struct relay_status *, struct upstream_place *ret);
 void elsewhere_fewer(struct relay *, struct relay_status *ret);
 void elsewhere_send(struct follower *);
+
+/* gossip.c */
+void gossip_turn(struct relay *);
+void gossip_from_above(void *relay, struct slice);
+void gossip_from_below(struct follower *, struct slice);
 
 /* asking.c; false: that makes no sense. */
 bool asking_submit(struct follower *, struct reader *);

@@ -18,6 +18,7 @@ enum relay_frame {
 	RELAY_READ,	  /* id: what has been committed by now? */
 	RELAY_RENEW,	  /* id, session, n, nodes refreshed */
 	RELAY_FETCH,	  /* struct catchup_ask */
+	RELAY_REPORTS_UP, /* reports/reports.h: its own, and of who follows it */
 	/* To it. */
 	RELAY_ENTRIES = 32, /* the entry before them, n, {index, term, bytes} */
 	RELAY_BEHIND,	    /* those that it needs are gone: a checkpoint that has ... */
@@ -30,6 +31,7 @@ enum relay_frame {
 	RELAY_ELSEWHERE,    /* this host can't feed it: n, struct relay_place */
 	RELAY_HERE,	    /* nothing: so that it is heard */
 	RELAY_CLOCK,	    /* what time it is in the cluster, behind each status */
+	RELAY_REPORTS_DOWN, /* of all hosts */
 };
 
 /* What a host knows of the cluster. */

@@ -16,6 +16,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/metric.h"
+#include "base/stage.h"
 #include "replay/replay_internal.h"
 #include "tree/tree.h"
 
@@ -550,6 +551,7 @@ cursor_update(struct replay *r)
 	metric_set(METRIC_replay_queue, r->n_queued);
 	metric_set(METRIC_replay_behind, kview_lagging(r->conf.kview));
 	if (to != r->cursor) {
+		stage_passed(STAGE_REPLAY, r->cursor + 1, to, 0);
 		r->cursor = to;
 		engine_report_replayed(r->conf.engine, r->cursor);
 	} else if (!r->wakes) {

@@ -20,6 +20,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/metric.h"
+#include "base/stage.h"
 #include "base/watchdog.h"
 #include "machine/machine.h"
 #include "tree/tree.h"
@@ -108,8 +109,11 @@ replica_apply(struct replica *r, uint64_t index, uint64_t term,
 	if (fault_get(FAULT_apply_crash) > 0 && fault_take(FAULT_apply_crash) &&
 	    fault_get(FAULT_apply_crash) == 0)
 		abort();
-	if (r->txn == NULL)
+	if (r->txn == NULL) {
 		r->txn = store_begin(r->store, STORE_WRITE);
+		r->first = index;
+		r->began_ns = clock_now_ns();
+	}
 	if (apply_commands(r, index, entry) != 0)
 		log_fatal("replica: entry %llu of the log cannot be understood, "
 		    "this host needs a newer govfsd or its log is damaged",
@@ -204,6 +208,7 @@ replica_publish(struct replica *r)
 		return;
 	}
 	metric_time(METRIC_turn_commit_time, clock_now_ns() - began);
+	stage_passed(STAGE_APPLY, r->first, r->index, r->began_ns);
 	busy("telling of what was committed");
 	for (size_t i = 0; i < n; i++)
 		tell_applied(r, &r->items[i]);

@@ -18,6 +18,7 @@ struct replica {
 	void *ctx;
 	struct store_txn *txn;	/* not committed yet, or NULL */
 	uint64_t index;		/* applied up to here, in txn or before */
+	uint64_t first, began_ns; /* of txn: its first entry, and when that came */
 	uint64_t rev;		/* published */
 	struct item *items;	/* applied in txn */
 	size_t n_items, cap_items;

@@ -9,8 +9,9 @@
 
 #include "base/carry.h"
 #include "base/clock.h"
+#include "base/reason.h"
 #include "caller/caller.h"
-#include "tree/tree.h"
+#include "tree/freezes.h"
 
 struct requests *
 requests_of(fuse_req_t req)
@@ -28,6 +29,23 @@ bool
 requests_writable(const struct requests *rq)
 {
 	return engine_writable(rq->engine) && session_ready(rq->session);
+}
+
+bool
+requests_frozen(struct requests *rq, uint64_t node, uint64_t dir, struct slice name, uint64_t ino)
+{
+	struct store_txn *t = requests_view(rq);
+	uint64_t now = tree_freezes(t) == 0 ? 0 : engine_tree_time_ns(rq->engine);
+	struct tree_freeze f;
+	char text[256];
+	bool frozen = now != 0 && tree_frozen(t, node, now, &f);
+
+	if (frozen) {
+		tree_freeze_tell(t, &f, now, text, sizeof text);
+		reason_note(dir, name, ino, -EROFS, "%s", text);
+	}
+	store_abort(t);
+	return frozen;
 }
 
 bool

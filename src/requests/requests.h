@@ -165,6 +165,9 @@ bool requests_writable(const struct requests *);
 bool requests_expect_session(const struct requests *);
 /* A program is told of that revision: others must find it, too. */
 void requests_reveal(struct requests *, uint64_t rev);
+/* Is that node frozen?  Then `gov why' says so of that name in dir, and of ino. */
+bool requests_frozen(struct requests *, uint64_t node, uint64_t dir, struct slice name,
+    uint64_t ino);
 /* Is that level of the vocabulary in use (command/command.h)? */
 bool requests_know(struct requests *, uint32_t level);
 /* Of a committed node.  LIFE_TTL: what refreshes it is told beside the log. */

@@ -12,7 +12,9 @@
 
 #include "base/clock.h"
 #include "base/container.h"
+#include "base/metric.h"
 #include "base/reason.h"
+#include "base/slow.h"
 #include "requests/requests.h"
 #include "caller/caller.h"
 
@@ -37,7 +39,7 @@ submission_new(struct requests *rq, void *arg, fuse_req_t req,
 	p->ereq.command.kind = kind;
 	p->ereq.done = on_submission_done;
 	p->ereq.owner = rq;
-	p->started_ns = clock_now_ns();
+	p->started_ns = p->ereq.asked_ns = clock_now_ns();
 	buf_init(&p->data, LIMIT_FILE_MAX);
 	DL_APPEND(rq->pending, p);
 	return p;
@@ -127,9 +129,12 @@ stamp_author(struct submission *p)
 		return;
 	if (p->who == NULL && p->req != NULL)
 		p->who = who_get(p->rq->callers, p->tid);
-	if (p->who != NULL)
-		c->stamp.author = (struct author){.program = p->who->program,
-		    .user = p->who->user, .message = p->who->message};
+	if (p->who == NULL)
+		return;
+	c->stamp.author = (struct author){.program = p->who->program,
+	    .user = p->who->user, .message = p->who->message};
+	if (requests_know(p->rq, LEVEL_TRACE))
+		c->stamp.author.trace = slice_str(p->who->trace);
 }
 
 /*
@@ -180,6 +185,44 @@ error_sentence(int err)
 }
 
 static void
+time_submission(const struct submission *p)
+{
+	const struct command *c = &p->ereq.command;
+	uint64_t now = clock_now_ns();
+	bool by_name = command_object(c->kind) == ON_NAME;
+	struct slow_call *slow;
+
+	metric_time(METRIC_request_time, now - p->started_ns);
+	if (now - p->started_ns < LIMIT_SLOW_MS * NS_PER_MS)
+		return;
+	slow = slow_add();
+	slow->ended_ns = now;
+	slow->took_ns = now - p->started_ns;
+	slow->call = c->kind == COMMAND_birth ? "create" : command_name(c->kind);
+	slow->dir = by_name ? c->dir : 0;
+	slow->node = c->node;
+	(void)slice_copy(slow->name, by_name ? c->name : SLICE_EMPTY);
+	(void)slice_copy(slow->program, c->kind == COMMAND_lock ? c->name :
+	    p->who != NULL ? p->who->program : SLICE_EMPTY);
+}
+
+/* The machine's sentences are static: who has frozen it, and why, is looked up here. */
+static bool
+note_frozen(struct submission *p, const struct outcome *outcome)
+{
+	const struct command *c = &p->ereq.command;
+	const uint64_t nodes[] = {c->node, c->dir, c->node2, c->dir2};
+
+	if (outcome->err != -EROFS || !outcome->fenced)
+		return false;
+	for (size_t i = 0; i < sizeof(nodes) / sizeof(*nodes); i++) {
+		if (requests_frozen(p->rq, nodes[i], p->parent, slice_str(p->name), p->ino))
+			return true;
+	}
+	return false;
+}
+
+static void
 on_submission_done(struct engine_req *ereq, const struct outcome *outcome)
 {
 	struct submission *p = container_of(ereq, struct submission, ereq);
@@ -193,7 +236,8 @@ on_submission_done(struct engine_req *ereq, const struct outcome *outcome)
 	if (outcome->err == 0 || (outcome->err != -EROFS &&
 	    outcome->err != -EINTR && outcome->err != -EAGAIN))
 		requests_reveal(rq, engine_rev(rq->engine));
-	if (outcome->err != 0 && outcome->err != -EINTR)
+	time_submission(p);
+	if (outcome->err != 0 && outcome->err != -EINTR && !note_frozen(p, outcome))
 		reason_note(p->parent, slice_str(p->name), p->ino,
 		    outcome->err, "%s", outcome->reason != NULL
 			? outcome->reason

@@ -72,6 +72,7 @@ session_open(const struct session_conf *conf, struct session **ret)
 	forget_session(s);
 	if (conf->taken != NULL)
 		carry_session(s, conf->taken);
+	s->retells = s->ready && conf->facts_differ;
 	if (s->ready)
 		session_wake(s);
 	session_want(s);
@@ -261,7 +262,7 @@ static void
 forget_session(struct session *s)
 {
 	keep_end(s);
-	s->ready = false;
+	s->ready = s->retells = false;
 	s->opened_ns = 0;
 	s->n_inos = 0;
 	order_restart(s);
@@ -277,7 +278,7 @@ session_want(struct session *s)
 	struct command *c = &s->open_req.command;
 	int err;
 
-	if (s->ready || s->opening || s->stop_cb != NULL ||
+	if ((s->ready && !s->retells) || s->opening || s->stop_cb != NULL ||
 	    !engine_writable(s->engine))
 		return;
 	memset(&s->open_req, 0, sizeof(s->open_req));
@@ -312,6 +313,9 @@ open_done(struct engine_req *req, const struct outcome *outcome)
 	}
 	if (req->command.node != s->id) {
 		session_want(s); /* forgotten meanwhile */
+	} else if (s->retells) {
+		s->retells = outcome->err == -ETIMEDOUT || outcome->err == -EROFS ||
+		    outcome->err == -EAGAIN;
 	} else if (outcome->err == 0) {
 		if (outcome->reason != NULL)
 			warn_untold(s, outcome);

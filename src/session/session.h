@@ -27,6 +27,7 @@ struct session_conf {
 	unsigned n_facts;      /* 0: nodes/ doesn't tell of this host */
 	struct carry *taken;   /* not NULL: session_hand_over() of the process
 				* before this one: its session goes on */
+	bool facts_differ;     /* from what nodes/ has: then, too, they are told */
 };
 
 /* What this host is, told to all as a file in nodes/<host>/. */

@@ -9,6 +9,8 @@
 
 #include "engine/engine.h"
 
+struct monitor;
+
 /* What the mount knows: what this host's kernel is shown. */
 struct status_mount {
 	const char *mountpoint;
@@ -43,6 +45,7 @@ struct status_source {
 	void (*mount)(void *arg, struct status_mount *ret);
 	void *arg;
 	const char *conf; /* the file that configures it; "" or NULL: none */
+	struct monitor *monitor; /* who knows of the other hosts */
 };
 
 /* Strings in *ret are good until the loop goes on. */

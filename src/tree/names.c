@@ -342,3 +342,38 @@ tombs_put(struct store_txn *txn, const struct tombs *tombs)
 	buf_u64(&b, tombs->horizon);
 	schema_put(txn, FAMILY_TOMB_STATE, 0, 0, &b);
 }
+
+bool
+tree_name_path(struct store_txn *txn, uint64_t dir, struct slice name, char *buf, size_t size,
+    struct slice *ret)
+{
+	char *end = buf + size, *p = end;
+
+	for (;;) {
+		if (name.len + (p < end) > (size_t)(p - buf))
+			return false;
+		if (p < end)
+			*--p = '/';
+		p -= name.len;
+		memcpy(p, name.ptr, name.len);
+		if (dir == TREE_ROOT)
+			break;
+		if (!tree_backlink_next(txn, dir, 0, SLICE_EMPTY, &dir, &name))
+			return false;
+	}
+	*ret = slice_of(p, (size_t)(end - p));
+	return true;
+}
+
+bool
+tree_node_path(struct store_txn *txn, uint64_t ino, char *buf, size_t size, struct slice *ret)
+{
+	struct slice name;
+	uint64_t dir;
+
+	if (ino != TREE_ROOT)
+		return tree_backlink_next(txn, ino, 0, SLICE_EMPTY, &dir, &name) &&
+		    tree_name_path(txn, dir, name, buf, size, ret);
+	*ret = SLICE_EMPTY;
+	return true;
+}

@@ -50,6 +50,7 @@ static const struct layout layouts[] = {
 	[FAMILY_UNADOPTED] = {true, 1, false},
 	[FAMILY_ASIDE] = {true, 1, false},
 	[FAMILY_LIFE_WITH] = {true, 2, false},
+	[FAMILY_FREEZE] = {true, 1, false},
 };
 
 static struct slice build(struct key *, enum family, unsigned n, uint64_t a,

@@ -284,6 +284,12 @@ bool tree_invite_next(struct store_txn *, uint64_t id, uint64_t *ret_id,
  * Returns the inode number, 0 if there is no such name. */
 uint64_t tree_lookup_path(struct store_txn *, struct slice path);
 
+/* The other way: that of a name, or of a node by its first, without a slash before it, in the
+ * end of that buffer.  False: none leads there, or it is longer. */
+bool tree_name_path(struct store_txn *, uint64_t dir, struct slice name, char *buf, size_t size,
+    struct slice *ret);
+bool tree_node_path(struct store_txn *, uint64_t ino, char *buf, size_t size, struct slice *ret);
+
 /* check.c: every invariant of the tree.  0, or -EUCLEAN with a sentence. */
 int tree_check(struct store_txn *, char *ret_why, size_t why_len);
 /* Its own: check_locks.c is a part of it, and the first finding counts. */

@@ -18,6 +18,8 @@
 #include "base/fault.h"
 #include "base/reason.h"
 #include "ctl/ctl.h"
+#include "reports/reports.h"
+#include "status/monitor.h"
 #include "tests/fake/engine_local.h"
 #include "tests/fake/store_mem.h"
 #include "tests/tap.h"
@@ -531,6 +533,7 @@ int
 main(void)
 {
 	struct status_source source = { .mount = mount_told };
+	struct reports *reports = reports_new(1);
 	char deep[200];
 	struct store *store;
 	bool lagging = false, done = false;
@@ -542,6 +545,7 @@ main(void)
 	assert(engine_local_open(&loop, store, 0, &engine) == 0);
 	source.engine = engine;
 	source.arg = &lagging;
+	source.monitor = monitor_open(&loop, &source, reports, dir);
 	make_tree();
 
 	memset(deep, 'd', sizeof(deep));
@@ -564,12 +568,15 @@ main(void)
 	test_rest(&source);
 	test_stop();
 
+	monitor_stop(source.monitor);
 	engine_stop(engine, stopped, &done);
 	while (!done)
 		(void)uv_run(&loop, UV_RUN_ONCE);
 	engine_free(engine);
 	while (uv_loop_close(&loop) == UV_EBUSY)
 		(void)uv_run(&loop, UV_RUN_NOWAIT);
+	monitor_free(source.monitor);
+	reports_free(reports);
 	snprintf(path, sizeof(path), "%s/backup", dir);
 	unlink(path);
 	rmdir(dir);

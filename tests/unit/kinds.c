@@ -70,6 +70,9 @@ static const struct {
 	{"leap", "..rr."},
 	{"live", "L...."},
 	{"deal", ".sr.f"},
+	{"freeze", "..r.."},
+	{"thaw", "..r.."},
+	{"lock_break", "..r.."},
 };
 
 static struct store_txn *txn;

@@ -3,6 +3,7 @@
  */
 #include "config.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <time.h>
 
@@ -28,6 +29,15 @@ says(const char *text, const char *utc)
 	ok(strcmp(got, utc) == 0, "%s is %s in UTC, got %s", text, utc, got);
 }
 
+static void
+ahead_is(const char *text, uint64_t want_s)
+{
+	uint64_t ns = 0;
+
+	ok(when_parse_ahead(text, NOW, &ns) && ns / NS_PER_S == NOW / NS_PER_S + want_s,
+	    "ahead, %s is in %" PRIu64 " s", text, want_s);
+}
+
 int
 main(void)
 {
@@ -37,6 +47,11 @@ main(void)
 	uint64_t ns;
 
 	setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
+	ahead_is("2h", 7200);
+	ahead_is("08:31", 45);
+	ahead_is("08:30", 86400 - 15);
+	ahead_is("tomorrow", 15 * 3600 + 29 * 60 + 45);
+	ahead_is("2026-12-02T09:30:15", 3600);
 	says("now", "2026-12-02 07:30:15");
 	says("2026-12-01", "2026-11-30 23:00:00");
 	says("2026-12-01T10:00", "2026-12-01 09:00:00");

@@ -1,0 +1,51 @@
+# Alerts for Prometheus.  With  web = 0.0.0.0:7441  in [host] of govfs.conf:
+#
+#   rule_files: [rules.yml]
+#   scrape_configs:
+#     - job_name: govfs
+#       scheme: https
+#       tls_config: {ca_file: govfs-ca.pem}
+#       static_configs: [{targets: ['a:7441', 'b:7441', 'c:7441']}]
+#
+# govfs finds its alarms itself, govfs-watching(7); several hosts know of each, which is one
+# alert here.  promtool test rules rules_test.yml  tries them.
+groups:
+  - name: govfs
+    rules:
+      - alert: GovfsCritical
+        expr: max by (job, code, host) (govfs_alarm{level="critical"})
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: 'govfs: {{ $labels.code }} {{ $labels.host }}; gov health says what to do'
+      - alert: GovfsWarning
+        expr: max by (job, code, host) (govfs_alarm{level="warning"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'govfs: {{ $labels.code }} {{ $labels.host }}; gov health says what to do'
+      # Then nobody would raise the others.
+      - alert: GovfsSilent
+        expr: absent(govfs_has_leader)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'govfs: no host gives its metrics'
+      - alert: GovfsElections
+        expr: sum by (job) (increase(govfs_elections[15m])) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: 'govfs: leaders change often; see to the network and disks of the voters'
+      - alert: GovfsSlowWrites
+        expr: >
+          rate(govfs_request_time_seconds_sum[5m])
+          / rate(govfs_request_time_seconds_count[5m]) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'govfs: writes on {{ $labels.instance }} are slow; gov top shows the stage'
+      - alert: GovfsHookFails
+        expr: increase(govfs_hook_failures[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'govfs: the alarm hook of {{ $labels.instance }} fails; see its log'

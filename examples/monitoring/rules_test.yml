@@ -1,0 +1,64 @@
+# promtool test rules rules_test.yml
+rule_files: [rules.yml]
+tests:
+  - name: two hosts that miss a third are one alert, and not during its reboot
+    interval: 1m
+    input_series:
+      - series: govfs_alarm{job="govfs",instance="a",code="host-down",host="c",level="warning"}
+        values: 1x10
+      - series: govfs_alarm{job="govfs",instance="b",code="host-down",host="c",level="warning"}
+        values: 1x10
+    alert_rule_test:
+      - {alertname: GovfsWarning, eval_time: 4m}
+      - {alertname: GovfsCritical, eval_time: 6m}
+      - alertname: GovfsWarning
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: govfs, code: host-down, host: c, severity: warning}
+            exp_annotations: {summary: 'govfs: host-down c; gov health says what to do'}
+  - name: no majority, and then no metrics
+    interval: 1m
+    input_series:
+      - series: govfs_alarm{job="govfs",instance="a",code="no-majority",host="a",level="critical"}
+        values: 1x2 stale
+      - series: govfs_has_leader{job="govfs",instance="a"}
+        values: 0x2 stale
+    alert_rule_test:
+      - alertname: GovfsCritical
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {job: govfs, code: no-majority, host: a, severity: critical}
+            exp_annotations: {summary: 'govfs: no-majority a; gov health says what to do'}
+      - {alertname: GovfsSilent, eval_time: 2m}
+      - alertname: GovfsSilent
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations: {summary: 'govfs: no host gives its metrics'}
+  - name: a slow disk
+    interval: 1m
+    input_series:
+      - {series: 'govfs_elections{job="govfs",instance="a"}', values: 0+1x20}
+      - {series: 'govfs_request_time_seconds_sum{instance="a"}', values: 0+30x20}
+      - {series: 'govfs_request_time_seconds_count{instance="a"}', values: 0+60x20}
+      - {series: 'govfs_request_time_seconds_sum{instance="idle"}', values: 5x20}
+      - {series: 'govfs_request_time_seconds_count{instance="idle"}', values: 5x20}
+      - {series: 'govfs_hook_failures{instance="a"}', values: 0x10 3x10}
+    alert_rule_test:
+      - {alertname: GovfsElections, eval_time: 3m}
+      - alertname: GovfsElections
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: govfs, severity: warning}
+            exp_annotations:
+              summary: 'govfs: leaders change often; see to the network and disks of the voters'
+      - alertname: GovfsSlowWrites
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {instance: a, severity: warning}
+            exp_annotations: {summary: 'govfs: writes on a are slow; gov top shows the stage'}
+      - alertname: GovfsHookFails
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {instance: a, severity: warning}
+            exp_annotations: {summary: 'govfs: the alarm hook of a fails; see its log'}

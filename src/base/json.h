@@ -1,0 +1,21 @@
+/*
+ * json.h: others' bytes, and numbers, in objects of jansson.
+ */
+#ifndef BASE_JSON_H
+#define BASE_JSON_H
+
+#include <jansson.h>
+
+#include "base/slice.h"
+
+/* Bytes that may be no UTF-8: others are shown with ? then. */
+json_t *json_of_text(struct slice);
+/* Sets a name or path.  Where it is no UTF-8, other bytes are shown with ?, and KEY_hex
+ * is exact. */
+void json_set_path(json_t *, const char *key, struct slice);
+void json_set_text(json_t *, const char *key, const char *);
+void json_set_number(json_t *, const char *key, uint64_t);
+/* As 16 hexadecimal digits: JSON's numbers lose bits. */
+void json_set_id(json_t *, const char *key, uint64_t);
+
+#endif

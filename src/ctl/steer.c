@@ -1,0 +1,88 @@
+/*
+ * steer.c: freeze, thaw, and break a lock.  The machine decides who may.
+ *
+ * {"path":..., "by":..., "why":...}.  "by" is the client's word, since to look up a user may
+ * wait for a network: so of all but root the number is kept beside it.
+ */
+#include "config.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "ctl/ctl_internal.h"
+#include "ctl/history.h"
+#include "tree/tree.h"
+
+/* 0, or -errno. */
+static int
+find_steered(struct ctl_client *c, json_t *request, json_t *reply, struct command *ret)
+{
+	struct store_txn *txn;
+	struct tree_meta meta = {0};
+	char path[LIMIT_PATH];
+	struct sight sight;
+	struct slice name;
+	size_t len = 0;
+	uint64_t dir;
+	int err;
+
+	(void)history_get_path(request, "path", path, sizeof(path) - 1, &len);
+	if (len >= sizeof(path))
+		return -ENAMETOOLONG;
+	path[len] = '\0';
+	err = history_sight(c, &sight);
+	if (err != 0)
+		return err;
+	txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
+	(void)tree_meta_get(txn, &meta);
+	err = walk_to_name(&sight, txn, path, &dir, &name, &ret->node);
+	if (err == 0 && ret->kind == COMMAND_lock_break && ret->expect == 0)
+		ret->expect = tree_lock_token(txn, ret->node);
+	store_abort(txn);
+	sight_fini(&sight);
+	if (meta.level < LEVEL_STEER)
+		return ctl_refuse(reply, -EOPNOTSUPP, "that can be done when all hosts of the "
+		    "cluster have this release");
+	return err != 0 ? err : ret->node == 0 ? -ENOENT : 0;
+}
+
+static int
+submit_steering(struct ctl_client *c, json_t *request, json_t *reply, enum command_kind kind,
+    const char *expect)
+{
+	json_int_t number = json_integer_value(json_object_get(request, expect));
+	struct command command = {.kind = kind, .expect = number > 0 ? (uint64_t)number : 0};
+	char said[LIMIT_USER + 1], uid[13], by[sizeof(said) + sizeof(uid)];
+	char why[LIMIT_FREEZE_WHY + 1];
+	int err = find_steered(c, request, reply, &command);
+
+	if (err != 0)
+		return err;
+	get_line(request, "by", said, c->privileged ? sizeof(said) : sizeof(said) - sizeof(uid));
+	snprintf(uid, sizeof(uid), "(%u)", (unsigned)c->uid);
+	snprintf(by, sizeof(by), "%s%s", said, c->privileged ? "" : uid);
+	get_line(request, "why", why, sizeof(why));
+	command.stamp.author.user = slice_str(by);
+	command.data = kind == COMMAND_thaw ? SLICE_EMPTY : slice_str(why);
+	return ctl_submit(c, &command);
+}
+
+/* With "until_ns", if it is to end by itself. */
+int
+answer_freeze(struct ctl_client *c, json_t *request, json_t *reply)
+{
+	return submit_steering(c, request, reply, COMMAND_freeze, "until_ns");
+}
+
+int
+answer_thaw(struct ctl_client *c, json_t *request, json_t *reply)
+{
+	return submit_steering(c, request, reply, COMMAND_thaw, "");
+}
+
+/* With the "token" of the holder that somebody has seen; else of who has it now. */
+int
+answer_break(struct ctl_client *c, json_t *request, json_t *reply)
+{
+	return submit_steering(c, request, reply, COMMAND_lock_break, "token");
+}

@@ -1,0 +1,92 @@
+/*
+ * watching.c: what the monitor has (status/monitor.h), for who asks.
+ */
+#include "config.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "base/json.h"
+#include "base/line.h"
+#include "ctl/ctl_internal.h"
+#include "status/monitor.h"
+
+void
+set_remedy(json_t *reply, const struct engine_status *e)
+{
+	const char *remedy = majority_remedy(e);
+	bool first = e->refused || (e->disk != NULL && !e->disk_is_fine);
+
+	if (remedy != NULL && !first)
+		json_object_set_new(reply, "remedy", json_string(remedy));
+}
+
+int
+answer_health(struct ctl_client *c, json_t *request, json_t *reply)
+{
+	const struct alarms *alarms = monitor_look(c->ctl->source.monitor);
+	struct engine_status e;
+
+	engine_status(c->ctl->engine, &e);
+	json_set_text(reply, "level", alarms_level(alarms));
+	json_set_text(reply, "name", engine_name(c->ctl->engine));
+	set_int(reply, "alive", e.n_alive);
+	set_int(reply, "voters", e.n_voters);
+	json_object_set_new(reply, "findings", alarms_json(alarms));
+	return 0;
+}
+
+/* Its text is there already: who looks costs a copy. */
+int
+answer_snapshot(struct ctl_client *c, json_t *request, json_t *reply)
+{
+	struct slice s = monitor_snapshot(c->ctl->source.monitor, c->privileged);
+	char *text = NULL;
+	int len;
+
+	if (s.len == 0)
+		return -ENOMEM;
+	len = asprintf(&text, "{\"ok\":true,%.*s", (int)s.len - 1, (const char *)s.ptr + 1);
+	if (len < 0)
+		return -ENOMEM;
+	ctl_send(c, text, (size_t)len);
+	return 1;
+}
+
+int
+answer_hour(struct ctl_client *c, json_t *request, json_t *reply)
+{
+	json_object_set_new(reply, "points", monitor_hour(c->ctl->source.monitor));
+	return 0;
+}
+
+void
+get_line(const json_t *request, const char *key, char *ret, size_t size)
+{
+	const json_t *text = json_object_get(request, key);
+
+	ret[line_clean(slice_of(json_string_value(text), json_string_length(text)), ret,
+	    size - 1)] = '\0';
+}
+
+static uint64_t
+get_count(const json_t *request, const char *key)
+{
+	json_int_t n = json_integer_value(json_object_get(request, key));
+
+	return n > 0 ? (uint64_t)n : 0;
+}
+
+/* {"pid":N, "what":..., "step":..., "done":N, "total":N, "took_ms":N} */
+int
+answer_progress(struct ctl_client *c, json_t *request, json_t *reply)
+{
+	struct job job = {.uid = c->uid, .pid = (uint32_t)get_count(request, "pid"),
+	    .done = get_count(request, "done"), .total = get_count(request, "total"),
+	    .took_ms = get_count(request, "took_ms")};
+
+	get_line(request, "what", job.what, sizeof(job.what));
+	get_line(request, "step", job.step, sizeof(job.step));
+	monitor_job(c->ctl->source.monitor, &job);
+	return 0;
+}

@@ -1,0 +1,187 @@
+/*
+ * cmd_freeze.c: over the heads of programs: gov freeze, gov thaw, and gov lock --break.
+ */
+#include "config.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "base/clock.h"
+#include "base/json.h"
+#include "base/limits.h"
+#include "base/when.h"
+#include "gov/gov.h"
+
+static int	freeze_run(const struct gov_args *);
+static int	thaw_run(const struct gov_args *);
+
+enum { OPT_UNTIL, OPT_WHY };
+
+const struct cmd cmd_freeze = {
+	.name = "freeze",
+	.args = "[PATH]",
+	.help = "let nobody change a file or directory for now; or list those",
+	.max_args = 1,
+	.options = {
+		[OPT_UNTIL] = { 'u', "until", "TIME", "2h, 06:00 or 2026-12-27; else gov thaw" },
+		[OPT_WHY] = { 'm', "why", "TEXT", "what is said to who is refused" },
+	},
+	.run = freeze_run,
+};
+
+const struct cmd cmd_thaw = {
+	.name = "thaw",
+	.args = "PATH",
+	.help = "end a freeze",
+	.min_args = 1,
+	.max_args = 1,
+	.run = thaw_run,
+};
+
+/* As programs get there: through a link at its end, too.  What another host has just made
+ * is found. */
+static bool
+find_steered(const struct gov_args *args, const char *path, struct gov_place *ret)
+{
+	char real[PATH_MAX];
+	uint64_t rev;
+
+	if (!gov_find(args, path, ret))
+		return false;
+	(void)gov_barrier(ret->mount, &rev);
+	gov_place_fini(ret);
+	if (realpath(path, real) != NULL)
+		return gov_find(args, real, ret);
+	gov_fail_errno(path, -errno);
+	return false;
+}
+
+/* An exit code. */
+static int
+steer(const struct gov_place *place, json_t *request /* takes */, const char *why)
+{
+	json_t *reply;
+
+	gov_json_set_path(request, place->rel);
+	json_set_text(request, "by", gov_person());
+	json_set_text(request, "why", why != NULL ? why : "");
+	reply = gov_request(place, request);
+	json_decref(reply);
+	return reply != NULL ? EXIT_OK : EXIT_FAILED;
+}
+
+static const char *
+clock_text(long long seconds, char ret[32])
+{
+	time_t t = (time_t)seconds;
+	struct tm tm;
+
+	if (localtime_r(&t, &tm) == NULL || strftime(ret, 32, "%F %T", &tm) == 0)
+		*ret = '\0';
+	return ret;
+}
+
+static int
+list_frozen(const struct gov_args *args, const char *path)
+{
+	json_t *snapshot = gov_ask(args, path, json_pack("{s:s}", "request", "snapshot")), *f;
+	char since[32], until[32];
+	size_t i;
+
+	if (snapshot == NULL)
+		return EXIT_FAILED;
+	json_array_foreach(json_object_get(snapshot, "frozen"), i, f) {
+		if (args->json)
+			gov_print_json(json_incref(f));
+		else
+			gov_print("/%s: by %s, from %s until %s: %s", gov_str(f, "path"),
+			    gov_str(f, "by"), clock_text(gov_int(f, "since_s"), since),
+			    gov_int(f, "until_s") != 0 ? clock_text(gov_int(f, "until_s"), until) :
+				"gov thaw", gov_str(f, "why"));
+	}
+	json_decref(snapshot);
+	return EXIT_OK;
+}
+
+/* By the cluster's time. */
+static bool
+parse_until(const struct gov_place *place, const char *text, uint64_t *ret_ns)
+{
+	uint64_t now;
+
+	return gov_parse_time(place, "now", &now) && when_parse_ahead(text, now, ret_ns);
+}
+
+static bool
+is_reason(const char *why)
+{
+	if (why == NULL || strlen(why) <= LIMIT_FREEZE_WHY)
+		return true;
+	gov_usage("a reason has no more than %d bytes", LIMIT_FREEZE_WHY);
+	return false;
+}
+
+static int
+freeze_run(const struct gov_args *args)
+{
+	const char *why = args->value[OPT_WHY], *until = args->value[OPT_UNTIL];
+	struct gov_place place;
+	uint64_t until_ns = 0;
+	char text[32];
+	int code;
+
+	if (args->argc == 0)
+		return why == NULL && until == NULL ? list_frozen(args, NULL) : EXIT_HELP;
+	if (why == NULL || *why == '\0')
+		return gov_usage("say why, by -m: who is refused is told that");
+	if (!is_reason(why))
+		return EXIT_USAGE;
+	if (!find_steered(args, args->argv[0], &place))
+		return EXIT_FAILED;
+	if (until != NULL && !parse_until(&place, until, &until_ns))
+		code = gov_usage("--until %s: not a time to come, as 2h, 06:00 or 2026-12-27",
+		    until);
+	else
+		code = steer(&place, json_pack("{s:s, s:I}", "request", "freeze", "until_ns",
+		    (json_int_t)until_ns), why);
+	gov_place_fini(&place);
+	if (code == EXIT_OK && !args->json)
+		gov_print("%s: frozen on all hosts, until %s", args->argv[0], until_ns == 0 ?
+		    "gov thaw" : clock_text((long long)(until_ns / NS_PER_S), text));
+	return code;
+}
+
+static int
+thaw_run(const struct gov_args *args)
+{
+	struct gov_place place;
+	int code;
+
+	if (!find_steered(args, args->argv[0], &place))
+		return EXIT_FAILED;
+	code = steer(&place, json_pack("{s:s}", "request", "thaw"), NULL);
+	gov_place_fini(&place);
+	return code;
+}
+
+int
+break_lock(const struct gov_args *args, const char *token, const char *why)
+{
+	struct gov_place place;
+	uint64_t number = 0;
+	int code;
+
+	if (token != NULL && (!gov_parse_rev(token, &number) || number == 0))
+		return gov_usage("--token %s: not a token", token);
+	if (!is_reason(why))
+		return EXIT_USAGE;
+	if (!find_steered(args, args->argv[0], &place))
+		return EXIT_FAILED;
+	code = steer(&place, json_pack("{s:s, s:I}", "request", "break", "token",
+	    (json_int_t)number), why);
+	gov_place_fini(&place);
+	return code;
+}

@@ -1,0 +1,74 @@
+/*
+ * cmd_top.c: the cluster on one screen, live or once.
+ */
+#include "config.h"
+
+#include <sys/ioctl.h>
+
+#include <locale.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "govtop/govtop.h"
+
+enum { OPT_ONCE, OPT_DELAY };
+
+static int
+print_once(const struct gov_args *args, const struct gov_place *place)
+{
+	json_t *snapshot = gov_request(place, json_pack("{s:s}", "request", "snapshot"));
+	struct view view = {.pane = -1, .sort = -1};
+	struct winsize size;
+	struct sheet sheet;
+
+	if (snapshot == NULL)
+		return EXIT_FAILED;
+	if (args->json) {
+		gov_print_json(json_incref(snapshot));
+	} else {
+		if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0)
+			view.width = size.ws_col;
+		sheet_make(snapshot, &view, &sheet);
+		for (size_t i = 0; i < sheet.n; i++)
+			puts(sheet.lines[i].text);
+		sheet_fini(&sheet);
+	}
+	json_decref(snapshot);
+	return EXIT_OK;
+}
+
+static int
+top_run(const struct gov_args *args)
+{
+	const char *delay = args->value[OPT_DELAY];
+	struct gov_place place;
+	char *end = NULL;
+	double seconds = delay == NULL ? 1 : strtod(delay, &end);
+	int code;
+
+	if (delay != NULL && (*end != '\0' || !(seconds >= 0.1 && seconds <= 3600)))
+		return gov_usage("--delay %s: not seconds, from 0.1 to 3600", delay);
+	if (!gov_find(args, args->argc > 0 ? args->argv[0] : NULL, &place))
+		return EXIT_FAILED;
+	setlocale(LC_CTYPE, "");
+	if (args->value[OPT_ONCE] != NULL || args->json || !isatty(STDOUT_FILENO) ||
+	    !isatty(STDIN_FILENO))
+		code = print_once(args, &place);
+	else
+		code = screen_run(&place, (unsigned)(1000 * seconds));
+	gov_place_fini(&place);
+	return code;
+}
+
+const struct cmd cmd_top = {
+	.name = "top",
+	.args = "[PATH]",
+	.help = "show the cluster live: health, hosts, writes, locks, who is busy",
+	.max_args = 1,
+	.options = {
+		[OPT_ONCE] = { '1', "once", NULL, "print it, and end; so without a terminal" },
+		[OPT_DELAY] = { 'd', "delay", "SECONDS", "between two looks, not one" },
+	},
+	.run = top_run,
+};

@@ -1,0 +1,146 @@
+/*
+ * steer.c: what operators do over the heads of programs: freeze, thaw, break a lock.
+ *
+ * None of it is a revision; the log of the cluster's hosts has who did it (hosts/history.h).
+ */
+#include "config.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "hosts/history.h"
+#include "machine/lock.h"
+#include "tree/freezes.h"
+
+static int steer_freeze(struct machine_step *, const char *by);
+static int steer_thaw(struct machine_step *);
+static int steer_break(struct machine_step *);
+static void forget_old_freezes(struct machine_step *);
+static void note_steering(struct machine_step *, const char *by);
+
+int
+steer(struct machine_step *s)
+{
+	const struct command *c = s->c;
+	char by[LIMIT_USER + 1] = "";
+	struct attr a;
+	int err;
+
+	if (!step_level(s, LEVEL_STEER))
+		return -EINVAL;
+	if (!tree_node_get(s->txn, c->node, &a))
+		return step_refuse(s, -ENOENT, "the file has been removed");
+	if (!step_owner(&c->stamp, &a))
+		return step_refuse(s, -EPERM, "only root and its owner may do that");
+	(void)slice_copy(by, c->stamp.author.user);
+	if (*by == '\0')
+		snprintf(by, sizeof(by), "uid %u", c->stamp.uid);
+	err = c->kind == COMMAND_freeze ? steer_freeze(s, by) :
+	    c->kind == COMMAND_thaw	? steer_thaw(s) : steer_break(s);
+	if (err == 0)
+		note_steering(s, by);
+	return err;
+}
+
+/* What root has frozen its owner doesn't thaw, nor shorten. */
+static int
+may_end_freeze(struct machine_step *s, const struct tree_freeze *f)
+{
+	return s->c->stamp.privileged || s->c->stamp.uid == f->uid ? 0 :
+	    step_refuse(s, -EPERM, "only root, and who has frozen it, may change that");
+}
+
+static int
+steer_freeze(struct machine_step *s, const char *by)
+{
+	const struct command *c = s->c;
+	struct tree_freeze f;
+	int err = 0;
+
+	if (c->expect != 0 && c->expect <= s->now_ns)
+		return step_refuse(s, -EINVAL, "that time has passed");
+	forget_old_freezes(s);
+	if (tree_freeze_get(s->txn, c->node, &f))
+		err = may_end_freeze(s, &f);
+	else if (tree_freezes(s->txn) >= LIMIT_FREEZES / (c->stamp.privileged ? 1 : 2))
+		err = step_refuse(s, -ENOSPC, "too many places are frozen: freeze a directory "
+		    "above them instead");
+	if (err != 0)
+		return err;
+	f = (struct tree_freeze){.node = c->node, .since_ns = s->now_ns, .until_ns = c->expect,
+	    .uid = c->stamp.uid};
+	snprintf(f.by, sizeof(f.by), "%s", by);
+	(void)slice_copy(f.why, c->data);
+	tree_freeze_put(s->txn, &f);
+	return 0;
+}
+
+static int
+steer_thaw(struct machine_step *s)
+{
+	struct tree_freeze f;
+	int err;
+
+	forget_old_freezes(s);
+	if (!tree_freeze_get(s->txn, s->c->node, &f))
+		return step_refuse(s, -ENODATA, tree_frozen(s->txn, s->c->node, s->now_ns, &f) ?
+		    "what is frozen is a directory above it: gov freeze lists them" :
+		    "it isn't frozen");
+	err = may_end_freeze(s, &f);
+	if (err == 0)
+		tree_freeze_del(s->txn, f.node);
+	return err;
+}
+
+static void
+forget_old_freezes(struct machine_step *s)
+{
+	struct tree_freeze f = {0};
+
+	while (tree_freeze_next(s->txn, f.node, &f)) {
+		if (!tree_freeze_holds(s->txn, &f, s->now_ns))
+			tree_freeze_del(s->txn, f.node);
+	}
+}
+
+/* By the token, so that it never hits who has got the lock since somebody looked. */
+static int
+steer_break(struct machine_step *s)
+{
+	struct lockset set;
+	bool held;
+
+	if (tree_lock_token(s->txn, s->c->node) != s->c->expect)
+		return step_refuse(s, -ESTALE, "the lock has been granted anew meanwhile: look "
+		    "who has it now");
+	lockset_open(s, s->c->node, &set);
+	held = set.n_held > 0;
+	while (set.n_held > 0) {
+		struct change *broken = outcome_add(s->out, CHANGE_LOCKS);
+
+		broken->node = set.node;
+		broken->session = set.locks[0].session;
+		broken->handle = set.locks[0].handle;
+		lockset_remove(s, &set, 0);
+	}
+	lockset_grant(s, &set);
+	lockset_close(s, &set);
+	return held ? 0 : step_refuse(s, -ENOLCK, "nobody holds a lock on it");
+}
+
+static void
+note_steering(struct machine_step *s, const char *by)
+{
+	const struct command *c = s->c;
+	struct slice path = slice_str("...");
+	char bytes[HISTORY_WHAT / 2], what[HISTORY_WHAT];
+
+	(void)tree_node_path(s->txn, c->node, bytes, sizeof(bytes), &path);
+	snprintf(what, sizeof(what), "%s has %s /%.*s%s%.*s", by,
+	    c->kind == COMMAND_freeze ? "frozen" :
+		c->kind == COMMAND_thaw ? "thawed" : "broken the lock on",
+	    (int)path.len, path.len == 0 ? "" : (const char *)path.ptr,
+	    c->data.len == 0 ? "" : ": ", (int)c->data.len,
+	    c->data.len == 0 ? "" : (const char *)c->data.ptr);
+	history_add(s->txn, s->now_ns, &c->stamp, "", what);
+}

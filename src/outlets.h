@@ -1,0 +1,20 @@
+/*
+ * outlets.h: by what the daemon is seen from outside: its monitor, and as far as they are
+ * configured the alarm hook, the page, and traces.
+ */
+#ifndef OUTLETS_H
+#define OUTLETS_H
+
+#include "options.h"
+#include "status/monitor.h"
+
+struct outlets;
+
+/* All is borrowed; the source has no monitor yet. */
+struct outlets *outlets_open(uv_loop_t *, const struct this_host *, struct status_source *,
+    struct reports *);
+/* Before the engine is stopped: the programs that it has started end. */
+void outlets_stop(struct outlets *);
+void outlets_free(struct outlets *); /* when the loop has ended */
+
+#endif

@@ -1,0 +1,238 @@
+/*
+ * holders.c: who holds what, for the snapshot: sessions, locks, frozen places, and the files
+ * that stand for instances.
+ */
+#include "config.h"
+
+#include <sys/stat.h>
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "status/monitor_internal.h"
+#include "tree/freezes.h"
+
+/* Holders and waiters that are looked at, of all files; of status/, how deep. */
+enum { LOCK_STEPS = 4096, INSTANCE_DEPTH = 8 };
+
+/* The inode numbers of a session say which host has made a file. */
+struct maker {
+	uint64_t range, host;
+};
+
+struct holders {
+	const struct survey *survey;
+	struct maker *makers; /* owned; by range */
+	size_t n_makers;
+	unsigned steps; /* that are left */
+	json_t *list;
+};
+
+static int
+maker_cmp(const void *a, const void *b)
+{
+	uint64_t x = ((const struct maker *)a)->range, y = ((const struct maker *)b)->range;
+
+	return x < y ? -1 : x > y;
+}
+
+static json_t *
+tell_sessions(struct holders *h)
+{
+	struct tree_session s = {0};
+	json_t *list = json_array();
+
+	h->makers = calloc(LIMIT_HOSTS, sizeof(*h->makers));
+	assert(h->makers != NULL);
+	while (h->n_makers < LIMIT_HOSTS && tree_session_next(h->survey->txn, s.id, &s)) {
+		json_t *o = json_object();
+
+		json_set_id(o, "id", s.id);
+		json_set_text(o, "host", s.name);
+		json_set_text(o, "state", s.suspended ? "suspended" : "alive");
+		json_set_number(o, "ttl_ms", s.ttl_ms);
+		json_array_append_new(list, o);
+		h->makers[h->n_makers++] = (struct maker){s.range, s.host};
+	}
+	qsort(h->makers, h->n_makers, sizeof(*h->makers), maker_cmp);
+	return list;
+}
+
+static void
+set_host(const struct survey *s, json_t *o, uint64_t id)
+{
+	const struct host_row *host = survey_host(s, id);
+
+	json_set_text(o, "host", host != NULL ? host->name : "");
+}
+
+/* ---- locks ---- */
+
+static json_t *
+tell_locker(const struct survey *s, const struct tree_lock *l)
+{
+	json_t *o = json_object();
+
+	set_host(s, o, l->host);
+	json_set_number(o, "pid", l->pid);
+	json_set_text(o, "program", l->comm);
+	json_set_text(o, "kind", l->is_flock ? "flock" : "range");
+	json_object_set_new(o, "exclusive", json_boolean(l->exclusive));
+	json_set_number(o, "since_s", l->since_ns / NS_PER_S);
+	if (l->session == 0)
+		json_set_number(o, "delay_ms", l->delay_ms);
+	return o;
+}
+
+typedef bool lock_next_fn(struct store_txn *, uint64_t node, uint64_t ordinal,
+    uint64_t *ret_node, struct tree_lock *ret);
+
+static void
+tell_lockers(struct holders *h, uint64_t node, lock_next_fn *next, json_t *o, const char *key,
+    const char *count)
+{
+	struct tree_lock l = {0};
+	json_t *list = json_array();
+	uint64_t of, n = 0;
+
+	while ((n < LIMIT_SNAPSHOT_LOCKERS || h->steps > 0) &&
+	    next(h->survey->txn, node, l.ordinal, &of, &l) && of == node) {
+		if (n++ < LIMIT_SNAPSHOT_LOCKERS)
+			json_array_append_new(list, tell_locker(h->survey, &l));
+		h->steps -= h->steps > 0;
+	}
+	json_object_set_new(o, key, list);
+	json_set_number(o, count, n);
+}
+
+/* One that has no name any more is root's to know of. */
+static void
+add_locked(struct holders *h, uint64_t node)
+{
+	const struct survey *s = h->survey;
+	json_t *o = json_object();
+
+	h->steps -= h->steps > 0;
+	if (!survey_path(s, 0, "", node, o) && !s->all) {
+		json_decref(o);
+		return;
+	}
+	json_set_number(o, "token", tree_lock_token(s->txn, node));
+	tell_lockers(h, node, tree_lock_held_next, o, "holders", "n_holders");
+	tell_lockers(h, node, tree_lock_waiter_next, o, "waiters", "n_waiters");
+	json_array_append_new(h->list, o);
+}
+
+static bool
+has_room_for_locks(const struct holders *h)
+{
+	return h->steps > 0 && json_array_size(h->list) < LIMIT_SNAPSHOT_LOCKS;
+}
+
+/* Those that somebody waits for come first. */
+static json_t *
+tell_locks(struct holders *h)
+{
+	struct store_txn *txn = h->survey->txn;
+	struct tree_lock l;
+	uint64_t node = 0, of;
+
+	h->list = json_array();
+	h->steps = LOCK_STEPS;
+	while (has_room_for_locks(h) && tree_lock_waiter_next(txn, node, UINT64_MAX, &node, &l))
+		add_locked(h, node);
+	for (node = 0; has_room_for_locks(h) && tree_lock_node_next(txn, node, &node);) {
+		if (!tree_lock_waiter_next(txn, node, 0, &of, &l) || of != node)
+			add_locked(h, node);
+	}
+	return h->list;
+}
+
+/* ---- frozen places ---- */
+
+static json_t *
+tell_frozen(const struct survey *s)
+{
+	struct tree_freeze f = {0};
+	json_t *list = json_array();
+
+	while (tree_freeze_next(s->txn, f.node, &f)) {
+		json_t *o = json_object();
+
+		if (tree_freeze_holds(s->txn, &f, s->time_ns) && survey_path(s, 0, "", f.node, o)) {
+			json_set_text(o, "by", f.by);
+			json_set_text(o, "why", f.why);
+			json_set_number(o, "since_s", f.since_ns / NS_PER_S);
+			if (f.until_ns != 0)
+				json_set_number(o, "until_s", f.until_ns / NS_PER_S);
+			json_array_append(list, o);
+		}
+		json_decref(o);
+	}
+	return list;
+}
+
+/* ---- instances ---- */
+
+/* 0: the session in which it was made is over. */
+static uint64_t
+instance_host(const struct holders *h, uint64_t node)
+{
+	const struct maker key = {.range = node >> 32}, *maker;
+	struct tree_life life;
+
+	if (tree_life_get(h->survey->txn, node, &life) && life.session != 0)
+		return life.host;
+	maker = bsearch(&key, h->makers, h->n_makers, sizeof(key), maker_cmp);
+	return maker != NULL ? maker->host : 0;
+}
+
+static void
+add_instances(struct holders *h, uint64_t dir, unsigned depth)
+{
+	const struct survey *s = h->survey;
+	struct slice name = SLICE_EMPTY;
+	char copy[LIMIT_NAME + 1];
+	struct tree_name n;
+	struct attr a;
+
+	while (h->steps > 0 && tree_name_next(s->txn, dir, name, &name, &n)) {
+		json_t *o;
+
+		h->steps--;
+		name = slice_copy(copy, name);
+		copy[name.len] = '\0';
+		if (tree_node_get(s->txn, n.ino, &a) && S_ISDIR(a.mode)) {
+			if (depth < INSTANCE_DEPTH)
+				add_instances(h, n.ino, depth + 1);
+			continue;
+		}
+		o = json_object();
+		set_host(s, o, instance_host(h, n.ino));
+		if (survey_path(s, dir, copy, n.ino, o))
+			json_array_append(h->list, o);
+		json_decref(o);
+	}
+}
+
+void
+holders_tell(const struct survey *s, json_t *snapshot)
+{
+	uint64_t status = tree_lookup_path(s->txn, slice_str("status"));
+	struct holders h = {.survey = s};
+	struct tree_locks all;
+
+	tree_locks_get(s->txn, &all);
+	json_object_set_new(snapshot, "sessions", tell_sessions(&h));
+	json_object_set_new(snapshot, "locks", tell_locks(&h));
+	json_set_number(snapshot, "n_lockers", all.n);
+	json_object_set_new(snapshot, "frozen", tell_frozen(s));
+	h.list = json_array();
+	h.steps = LIMIT_SNAPSHOT_INSTANCES;
+	if (status != 0)
+		add_instances(&h, status, 0);
+	json_object_set_new(snapshot, "instances", h.list);
+	json_object_set_new(snapshot, "more_instances", json_boolean(h.steps == 0));
+	free(h.makers);
+}

@@ -1,0 +1,300 @@
+/*
+ * monitor.c: what is done now and then, and what is kept for who looks.
+ */
+#include "config.h"
+
+#include "status/monitor.h"
+
+#include <sys/statvfs.h>
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/busy.h"
+#include "base/clock.h"
+#include "base/container.h"
+#include "status/monitor_internal.h"
+
+#define TICK_MS (LIMIT_REPORT_MS / 2)
+/* What is worth a warning, of a disk. */
+enum { LEFT_PERCENT = 10, LEFT_MIB = 1024 };
+/* A disk, or a replay, that takes so long is why a host is late, if it is. */
+#define HINDERS_NS (LIMIT_LAG_MS * NS_PER_MS / 8)
+/* Of the loop's time, what looks at all hosts gets a part. */
+enum { SHARE = 20 };
+
+static void on_monitor_tick(uv_timer_t *);
+static void on_monitor_applied(struct engine_subscriber *, const struct engine_applied *);
+static void on_monitor_turn(struct engine_subscriber *);
+
+struct monitor *
+monitor_open(uv_loop_t *loop, const struct status_source *source, struct reports *reports,
+    const char *state_dir)
+{
+	struct monitor *m = calloc(1, sizeof(*m));
+
+	assert(m != NULL);
+	m->source = *source;
+	m->engine = source->engine;
+	m->reports = reports;
+	m->state_dir = state_dir;
+	m->standing = m->alarms;
+	buf_init(&m->labelled, LIMIT_GOV_TEXT);
+	(void)uv_random(NULL, NULL, &m->life, sizeof(m->life), 0, NULL);
+	rates_begin(&m->rates, clock_now_ns());
+	m->subscriber = (struct engine_subscriber){.applied = on_monitor_applied,
+	    .turn = on_monitor_turn};
+	engine_subscribe(m->engine, &m->subscriber);
+	uv_timer_init(loop, &m->timer);
+	uv_timer_start(&m->timer, on_monitor_tick, 0, TICK_MS);
+	uv_unref((uv_handle_t *)&m->timer);
+	return m;
+}
+
+void
+monitor_stop(struct monitor *m)
+{
+	engine_unsubscribe(m->engine, &m->subscriber);
+	uv_close((uv_handle_t *)&m->timer, NULL);
+}
+
+void
+monitor_free(struct monitor *m)
+{
+	free(m->snapshots[0].text);
+	free(m->snapshots[1].text);
+	buf_fini(&m->labelled);
+	free(m);
+}
+
+static void
+on_monitor_applied(struct engine_subscriber *sub, const struct engine_applied *a)
+{
+	struct monitor *m = container_of(sub, struct monitor, subscriber);
+
+	activity_note(m, a);
+	/* Who has steered looks at once. */
+	if (command_object(a->command->kind) == ON_USE && a->outcome->err == 0)
+		m->snapshots[0].until_ns = m->snapshots[1].until_ns = 0;
+}
+
+static void
+on_monitor_turn(struct engine_subscriber *sub)
+{
+	struct monitor *m = container_of(sub, struct monitor, subscriber);
+
+	pace_note(&m->pace, engine_rev(m->engine), clock_now_ns());
+}
+
+/* ---- this host's report ---- */
+
+int64_t
+monitor_disk_low(const struct monitor *m)
+{
+	struct statvfs fs;
+	uint64_t left_mib;
+
+	if (statvfs(m->state_dir, &fs) != 0 || fs.f_bavail >= fs.f_blocks / 100 * LEFT_PERCENT)
+		return -1;
+	left_mib = (uint64_t)fs.f_bavail * fs.f_frsize >> 20;
+	return left_mib < LEFT_MIB ? (int64_t)left_mib : -1;
+}
+
+static enum hindrance
+own_hindrance(const struct monitor *m, const struct status *st, uint64_t disk_ns)
+{
+	if (st->engine.catching_up)
+		return HINDRANCE_CATCHING_UP;
+	if (st->engine.disk != NULL && !st->engine.disk_is_fine)
+		return HINDRANCE_DISK_FAILS;
+	if (st->engine.health != ENGINE_OK)
+		return HINDRANCE_NO_LEADER;
+	if (st->mount.lag_ns > LIMIT_LAG_MS * NS_PER_MS / 2)
+		return HINDRANCE_REPLAY;
+	if (disk_ns > HINDERS_NS)
+		return HINDRANCE_DISK_SLOW;
+	return rates_is_busy(&m->rates) ? HINDRANCE_BUSY : HINDRANCE_NONE;
+}
+
+static uint32_t
+microseconds(uint64_t ns)
+{
+	return ns / 1000 < UINT32_MAX ? (uint32_t)(ns / 1000) : UINT32_MAX;
+}
+
+static void
+report_own(struct monitor *m, const struct status *st, uint64_t now_ns)
+{
+	uint64_t path[LIMIT_FEED_DEPTH], window_ns;
+	struct metric_since requests, disk;
+	struct report r = {.life = m->life, .applied = st->engine.applied, .rev = st->engine.rev,
+	    .replayed = st->mount.cursor < st->engine.rev ? st->mount.cursor : st->engine.rev,
+	    .n_queued = st->mount.n_queued, .got = (uint8_t)st->engine.got};
+
+	window_ns = rates_stage(&m->rates, STAGE_REQUEST, &requests);
+	(void)rates_stage(&m->rates, STAGE_DISK, &disk);
+	r.feeder = engine_path(m->engine, path) > 0 ? path[0] : 0;
+	r.writes = (uint32_t)(requests.n * 10 * NS_PER_S / window_ns);
+	r.p50_us = microseconds(requests.p50_ns);
+	r.p99_us = microseconds(requests.p99_ns);
+	r.disk_p99_us = microseconds(disk.p99_ns);
+	r.hindrance = (uint8_t)own_hindrance(m, st, disk.p99_ns);
+	r.troubles = (st->engine.disk != NULL && !st->engine.disk_is_fine ? TROUBLE_DISK : 0) |
+	    (monitor_disk_low(m) >= 0 ? TROUBLE_DISK_LOW : 0);
+	reports_own(m->reports, &r, now_ns);
+	m->reported_ns = now_ns;
+}
+
+/* ---- alarms, and the metrics of the whole ---- */
+
+static void
+set_gauges(struct monitor *m, const struct survey *s)
+{
+	const struct engine_status *e = &s->st.engine;
+	const struct host_row *self = survey_host(s, s->st.id);
+	struct hour_point *worst = &m->rates.next;
+	struct tree_locks locks;
+	unsigned n_up = 0;
+
+	tree_locks_get(s->txn, &locks);
+	for (const struct host_row *h = s->hosts; h < s->hosts + s->n_hosts; h++) {
+		n_up += h->up;
+		if (h->up && (float)h->behind_ns / NS_PER_S > worst->behind_s)
+			worst->behind_s = (float)h->behind_ns / NS_PER_S;
+	}
+	if (locks.n > worst->n_locks)
+		worst->n_locks = (uint32_t)locks.n;
+	if (m->standing->n > worst->n_alarms)
+		worst->n_alarms = m->standing->n;
+	metric_set(METRIC_revision, (int64_t)e->rev);
+	metric_set(METRIC_leads, e->leader == s->st.id);
+	metric_set(METRIC_has_leader, e->health == ENGINE_OK);
+	metric_set(METRIC_hosts, s->n_hosts);
+	metric_set(METRIC_hosts_up, n_up);
+	metric_set(METRIC_voters, e->n_voters);
+	metric_set(METRIC_voters_up, e->n_alive);
+	metric_set(METRIC_behind_ms, self == NULL ? 0 : (int64_t)(self->behind_ns / NS_PER_MS));
+	metric_set(METRIC_locks, (int64_t)locks.n);
+	metric_set(METRIC_alarms, m->standing->n);
+}
+
+/* Whoever has surveyed the cluster leaves its alarms. */
+static void
+renew_alarms(struct monitor *m, const struct survey *s)
+{
+	struct alarms *next = &m->alarms[m->standing == m->alarms];
+	uint64_t pause_ns;
+
+	alarms_find(s, m->standing, next);
+	m->standing = next;
+	set_gauges(m, s);
+	pause_ns = SHARE * (clock_now_ns() - s->now_ns);
+	m->looks_ns = s->now_ns + (pause_ns > NS_PER_S ? pause_ns : NS_PER_S - TICK_MS * NS_PER_MS);
+}
+
+const struct alarms *
+monitor_look(struct monitor *m)
+{
+	struct survey s;
+
+	survey_begin(&s, m);
+	renew_alarms(m, &s);
+	survey_end(&s);
+	return m->standing;
+}
+
+const struct alarms *
+monitor_alarms(struct monitor *m)
+{
+	return m->standing;
+}
+
+/* Who is behind knows that by what the group has. */
+static void
+on_monitor_tick(uv_timer_t *timer)
+{
+	struct monitor *m = container_of(timer, struct monitor, timer);
+	uint64_t now = clock_now_ns();
+	struct status st;
+
+	busy("looking at the cluster");
+	status_take(&m->source, &st);
+	pace_note(&m->pace, st.engine.rev, now);
+	for (unsigned i = 0; i < st.n_members; i++)
+		pace_note(&m->pace, st.members[i].rev, now);
+	rates_tick(&m->rates, now, engine_time_ns(m->engine));
+	if (now + TICK_MS * NS_PER_MS / 2 >= m->reported_ns + reports_period_ns(m->reports)) {
+		report_own(m, &st, now);
+		reports_forget(m->reports, now);
+	}
+	if (now >= m->looks_ns)
+		(void)monitor_look(m);
+}
+
+/* ---- for who looks ---- */
+
+struct slice
+monitor_snapshot(struct monitor *m, bool all)
+{
+	struct kept_snapshot *kept = &m->snapshots[all];
+	uint64_t lasts_ns;
+	struct survey s;
+	json_t *o;
+
+	if (kept->text != NULL && clock_now_ns() < kept->until_ns)
+		return slice_of(kept->text, kept->len);
+	survey_begin(&s, m);
+	s.all = all;
+	renew_alarms(m, &s);
+	o = snapshot_make(&s);
+	survey_end(&s);
+	free(kept->text);
+	kept->text = json_dumps(o, JSON_COMPACT | JSON_REAL_PRECISION(10));
+	json_decref(o);
+	if (kept->text == NULL)
+		return SLICE_EMPTY;
+	kept->len = strlen(kept->text) + 1;
+	kept->text[kept->len - 1] = '\n';
+	lasts_ns = SHARE * (clock_now_ns() - s.now_ns);
+	kept->until_ns = s.now_ns + (lasts_ns > LIMIT_SNAPSHOT_MS * NS_PER_MS ? lasts_ns :
+	    LIMIT_SNAPSHOT_MS * NS_PER_MS);
+	return slice_of(kept->text, kept->len);
+}
+
+void
+monitor_metrics(struct monitor *m, struct buf *b)
+{
+	uint64_t began_ns = clock_now_ns();
+	struct survey s;
+
+	if (began_ns >= m->labelled_until_ns) {
+		survey_begin(&s, m);
+		renew_alarms(m, &s);
+		buf_reset(&m->labelled);
+		labelled_print(&s, &m->labelled);
+		survey_end(&s);
+		m->labelled_until_ns = began_ns + SHARE * (clock_now_ns() - began_ns);
+	}
+	metric_print(b);
+	buf_raw(b, m->labelled.ptr, m->labelled.len);
+}
+
+void
+monitor_progress(struct monitor *m, uint64_t host, json_t *o)
+{
+	uint64_t heard_ns;
+	const struct report *r = reports_find(m->reports, host, clock_now_ns(), &heard_ns);
+
+	if (r == NULL)
+		return;
+	json_object_set_new(o, "alive", json_true());
+	json_set_number(o, "applied", r->applied);
+	json_set_number(o, "rev", r->rev);
+	json_set_number(o, "replayed", r->replayed);
+}
+
+json_t *
+monitor_hour(struct monitor *m)
+{
+	return rates_hour(&m->rates);
+}

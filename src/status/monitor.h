@@ -1,0 +1,48 @@
+/*
+ * monitor.h: the cluster as a whole, for whoever shows it.
+ *
+ * It reports of this host to the others, keeps the alarms and the last hour, and makes the
+ * *snapshot*: one JSON object with hosts, locks, writes and alarms, which gov(1) describes.
+ * gov top, the page, .gov and the metrics print that, and find out nothing themselves.  It is
+ * made when somebody looks, of what this host has anyway, and serves all who look meanwhile.
+ */
+#ifndef STATUS_MONITOR_H
+#define STATUS_MONITOR_H
+
+#include <jansson.h>
+#include <uv.h>
+
+#include "status/alarms.h"
+#include "status/status.h"
+
+struct reports;
+
+/* All is borrowed.  Nobody is asked before the loop runs. */
+struct monitor *monitor_open(uv_loop_t *, const struct status_source *, struct reports *,
+    const char *state_dir);
+void monitor_stop(struct monitor *); /* before the engine is; it can still be asked */
+void monitor_free(struct monitor *); /* when the loop has run on since */
+
+/* As they were up to a second ago; and now.  Good until the loop goes on. */
+const struct alarms *monitor_alarms(struct monitor *);
+const struct alarms *monitor_look(struct monitor *);
+/* One line, good for as long; empty: no memory.  Not `all': with those paths alone
+ * that everybody may read. */
+struct slice monitor_snapshot(struct monitor *, bool all);
+/* What base/metric.h has, and what has labels. */
+void monitor_metrics(struct monitor *, struct buf *);
+/* Adds what is known of how far that host has come, if it has reported. */
+void monitor_progress(struct monitor *, uint64_t host, json_t *);
+json_t *monitor_hour(struct monitor *);
+
+/* A command of gov says how far it is; it is shown until it doesn't any more. */
+struct job {
+	uint32_t uid, pid;
+	char what[16], step[48]; /* lines */
+	uint64_t done, total;	 /* total 0: not known */
+	uint64_t took_ms;	 /* so far */
+	uint64_t told_ns;	 /* the monitor's */
+};
+void monitor_job(struct monitor *, const struct job *);
+
+#endif

@@ -1,0 +1,85 @@
+// metrics.js: the last hour as small graphs; writes by stage, who is busiest, what was slow.
+
+import {want} from './api.js';
+import {fileLink, whenThere} from './changes.js';
+import {hostLink} from './cluster.js';
+import {h, note, section, table} from './dom.js';
+import {clock, count, duration, name, rate} from './words.js';
+
+const STEP_S = 10;
+const WIDTH = 360;
+const HEIGHT = 60;
+
+const GRAPHS = [
+  ['changes_per_s', 'Changes a second', rate],
+  ['p50_ms', 'A write here, median', duration],
+  ['p99_ms', 'A write here, 99 % within', duration],
+  ['behind_s', 'The latest host is behind by', (s) => duration(1000 * s)],
+  ['locks', 'Holders and waiters of locks', count],
+  ['alarms', 'Alarms', count],
+];
+
+const STAGES = {
+  request: "a program's call waits",
+  proposal: 'of that: until the cluster has decided',
+  disk: 'of that: the log on this disk',
+  peers: 'of that: the leader waits for a majority',
+  apply: "of that: this host's store",
+  replay: "others' changes, until programs here see them",
+};
+
+// The hour is filled from the right; in its first ten minutes, those are.
+function graph(points, [key, title, print]) {
+  const values = points.map((point) => point[key]);
+  const most = Math.max(...values);
+  const n = values.length > 60 ? 360 : 60;
+  const x = (i) => WIDTH - (values.length - 1 - i) * WIDTH / (n - 1);
+  const line = values.map((value, i) =>
+    `${x(i).toFixed(1)} ${(HEIGHT - 2 - (HEIGHT - 4) * (value / most || 0)).toFixed(1)}`).join('L');
+  return h('figure', null,
+    h('figcaption', null, title, h('strong', null, print(values.at(-1)))),
+    h('svg', {viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none', role: 'img',
+      'aria-label': `${title}: at most ${print(most)}`},
+    h('path', {class: 'area', d: `M${x(0)} ${HEIGHT}L${line}V${HEIGHT}Z`}),
+    h('path', {class: 'line', d: `M${line}`})),
+    h('div', {class: 'axis'}, h('span', null, `${n * STEP_S / 60} min ago`),
+      h('span', null, `at most ${print(most)}`), h('span', null, 'now')));
+}
+
+function hour({points}) {
+  if (points.length === 0) return note('The first point comes ten seconds after govfsd starts.');
+  return h('div', {class: 'graphs'}, GRAPHS.map((one) => graph(points, one)));
+}
+
+function busiest(title, rows, cell) {
+  return h('div', null, table(title, [[title, cell],
+    ['A second', (row) => rate(row.per_s), 'number']], rows));
+}
+
+export function metricsView(snapshot) {
+  const {paths, programs, hosts} = snapshot.busiest;
+  const micro = (us) => (us ? duration(us / 1000) : '–');
+  return [
+    section('The last hour', h('a', {href: 'metrics'}, 'For Prometheus'),
+      whenThere(want('hour', {}, 1000, Math.floor(snapshot.time_ms / 5000)), hour)),
+    section(`Writes on ${snapshot.name}, by stage`, null, table('Stages', [
+      ['Stage', (row) => row.stage],
+      ['What takes that time', (row) => STAGES[row.stage], 'minor'],
+      ['A second', (row) => rate(row.per_s), 'number'],
+      ['Median', (row) => micro(row.p50_us), 'number'],
+      ['99 % within', (row) => micro(row.p99_us), 'number'],
+    ], snapshot.stages)),
+    section('Busiest', null, hosts.length === 0 ? note('Nothing has changed for ten seconds.')
+      : h('div', {class: 'graphs'}, busiest('Path', paths, (row) => fileLink(row)),
+        busiest('Program', programs, (row) => name(row.program)),
+        busiest('Host', hosts, (row) => hostLink(row.host)))),
+    section(`Slow calls on ${snapshot.name}`, null, snapshot.slow.length === 0
+      ? note('None has taken a tenth of a second, for ten minutes.') : table('Slow calls', [
+        ['When', (row) => clock(1000 * row.time_s), 'minor'],
+        ['Call', (row) => row.call],
+        ['Path', (row) => (row.path === undefined ? '–' : fileLink(row))],
+        ['Program', (row) => name(row.program), 'minor'],
+        ['Took', (row) => duration(row.took_ms), 'number'],
+      ], snapshot.slow)),
+  ];
+}
