@@ -28,6 +28,8 @@
 #include "mount/mount.h"
 #include "tests/pace.h"
 #include "replay/protocol.h"
+#include "reports/reports.h"
+#include "status/monitor.h"
 #include "tests/fake/store_mem.h"
 #include "tree/tree.h"
 
@@ -284,6 +286,8 @@ daemon_main(struct stage *s, unsigned commit_ms, unsigned seed,
 	mc.loop = &d.loop;
 	mc.engine = d.engine;
 	mc.session = d.session;
+	mc.monitor = monitor_open(&d.loop, &(struct status_source){.engine = d.engine},
+	    reports_new(1), s->dir);
 	err = mount_open(&mc, &d.mount);
 	if (err != 0) {
 		fprintf(stderr, "# mount: %s\n", strerror(-err));

@@ -45,6 +45,7 @@ nok "an open for writing fails" tee "$C/config/app/f" < /dev/null 2> /dev/null
 like "$(gov why "$C/config/app/f")" "*root has frozen /config/app*release night*" \
     "F9: gov why has who and why"
 ok "F9: locks go on" flock -n "$B/config/app/f" true
+ok "F9: by gov lock, too" gov lock --wait 60 "$B/config/app/f" -- true
 ok "F9: and so does all else" cp "$B/config/app/f" "$B/config/free/g"
 ok "a file below it isn't thawed alone" says 'above it' gov thaw "$A/config/app/f"
 

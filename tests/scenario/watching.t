@@ -65,6 +65,8 @@ nok "names are text there" grep -q $'\e' "$tmp/once"
 terminal() { tmux -f /dev/null -S "$tmp/tmux" "$@" {tap_out}>&- {tap_err}>&-; }
 shows() { terminal capture-pane -p | grep -q -- "$1"; }
 lacks() { ! shows "$1"; }
+tmux -f /dev/null -S "$tmp/tmux" -D {tap_out}>&- {tap_err}>&- & # a job: it ends with the test
+wait_for 5 test -S "$tmp/tmux"
 terminal new-session -d -x 80 -y 24 "TERM=vt100 gov top $A; echo \$? > $tmp/ended"
 for word in 'OK: 4 of 4' 'h4 *observer' 'REQUEST' '/locks/deploy' 'BUSIEST\|Busiest' 'F1 Help'; do
 	ok "in 80x24 without colours: $word" wait_for 5 shows "$word"
@@ -122,5 +124,4 @@ ok "without a majority it is critical" wait_for 10 grep -q '^critical +.*no-majo
 ok "on the screen" wait_for 5 shows 'CRITICAL: h1 hears 1 of 3'
 terminal send-keys q
 ok "q ends it" wait_for 5 grep -qx 0 "$tmp/ended"
-terminal kill-server 2> /dev/null
 done_testing
