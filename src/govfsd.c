@@ -543,8 +543,10 @@ main(int argc, char **argv)
 	uv_loop_init(&d->loop);
 	busy_begin(&d->loop);
 	d->succeeds = successor_is(&d->taken, &d->control);
-	if ((!d->succeeds && probe_host() != 0) ||
-	    (!d->succeeds && opt.join_file != NULL && host_join(&opt) != 0) ||
+	if (!d->succeeds && probe_host() != 0)
+		return 1;
+	signals_spare_pool(&d->loop);
+	if ((!d->succeeds && opt.join_file != NULL && host_join(&opt) != 0) ||
 	    configure(d, &opt, &group) != 0 ||
 	    host_prove(&d->host, &group) != 0 ||
 	    find_place(d, &opt, &group) != 0)

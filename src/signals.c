@@ -50,6 +50,22 @@ signals_hold(void)
 }
 
 static void
+do_nothing(uv_work_t *work)
+{
+}
+
+void
+signals_spare_pool(uv_loop_t *loop)
+{
+	static uv_work_t work;
+	sigset_t set = all(), before;
+
+	(void)sigprocmask(SIG_BLOCK, &set, &before);
+	(void)uv_queue_work(loop, &work, do_nothing, NULL);
+	(void)sigprocmask(SIG_SETMASK, &before, NULL);
+}
+
+static void
 on_signals(uv_poll_t *poll, int status, int events)
 {
 	struct signalfd_siginfo got[N_OURS];

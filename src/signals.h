@@ -16,6 +16,9 @@ enum {
 	TOLD_LEAVE = 4,	  /* SIGWINCH: one that the service manager starts */
 };
 
+/* Starts libuv's threads, deaf to them: what comes before signals_hold() may need those, and
+ * one that hears a signal would end the daemon without a word. */
+void signals_spare_pool(uv_loop_t *);
 /* Before there is any other thread. */
 void signals_hold(void);
 /* told() gets all that has come. */
