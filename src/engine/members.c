@@ -253,6 +253,7 @@ may_go_on(struct members *m, bool refused, bool is_in_list)
 	v.listed = find_own_part(m, &v.part);
 	switch (part_next(&v)) {
 	case PART_STAYS:
+		own_stay(&m->own);
 		return true;
 	case PART_TURNS:
 		if (!own_turns(&m->own)) {

@@ -56,6 +56,12 @@ own_turns(const struct own *o)
 }
 
 void
+own_stay(struct own *o)
+{
+	o->turns_ns = 0;
+}
+
+void
 own_turn(struct own *o, struct roster *hosts, bool observes)
 {
 	for (unsigned i = 0; i < hosts->n; i++)

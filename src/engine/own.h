@@ -28,6 +28,8 @@ void own_say(struct own *, const struct roster_host *);
 bool own_turns(const struct own *);
 /* It is: as one that observes, or as one that may vote, among those hosts. */
 void own_turn(struct own *, struct roster *, bool observes);
+/* It is to stay after all, and its list is saved so: a later turn has to be saved anew. */
+void own_stay(struct own *);
 
 /* Of a command `member': ret has room for both. */
 size_t own_data(const uint8_t key[32], const char *address, uint8_t ret[32 + 64]);
