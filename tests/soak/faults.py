@@ -156,6 +156,7 @@ def crashed(c: Cluster, host: int, f: Fault) -> bool:
         time.sleep(0.05)
     if c.pid(host) != 0:
         c.point(host, 'apply_crash', 0)
+    if c.pid(host) != 0:  # that may have come too late
         return False
     c.life[host] += 1
     c.start(host)
