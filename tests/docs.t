@@ -5,7 +5,7 @@
 
 man=$GOV_BUILD/man
 pages='gov.1 govfs.7 govfs-consistency.7 govfs-protocol.7 govfs-tree.7 govfs.conf.5 govfsd.8
-govfs-doors.8 govfs-watching.7'
+govfs-doors.8 govfs-watching.7 govfs-web.8'
 make_tmp
 cd "$GOV_SRC" || exit
 

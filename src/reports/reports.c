@@ -52,8 +52,12 @@ drop_heard(struct reports *r, struct heard *h)
 void
 reports_free(struct reports *r)
 {
-	while (r != NULL && r->all != NULL)
-		drop_heard(r, r->all);
+	struct heard *h, *next;
+
+	if (r == NULL)
+		return;
+	HASH_ITER(hh, r->all, h, next)
+		drop_heard(r, h);
 	free(r);
 }
 

@@ -32,7 +32,7 @@ activity_note(struct monitor *m, const struct engine_applied *a)
 	r->host = a->command->stamp.host;
 	r->node = c->node;
 	r->dir = c->kind == CHANGE_RENAME ? c->dir2 : c->dir;
-	strcpy(r->name, c->kind == CHANGE_RENAME ? c->name2 : c->name);
+	snprintf(r->name, sizeof(r->name), "%s", c->kind == CHANGE_RENAME ? c->name2 : c->name);
 	r->program[slice_copy(r->program, program).len] = '\0';
 }
 

@@ -139,8 +139,10 @@ respond_by_broker(struct MHD_Connection *c, const struct ask *ask, const char *t
 	a->is_events = status == MHD_HTTP_OK && strcmp(ask->verb, "events") == 0;
 	r = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK_BYTES, pass_answer_on, a,
 	    end_answer);
-	if (r == NULL)
+	if (r == NULL) {
 		end_answer(a);
+		return MHD_NO;
+	}
 	return respond(c, status, a->is_events ? "text/event-stream" : type, r);
 }
 
@@ -179,8 +181,8 @@ serve_verb(struct MHD_Connection *c, const char *verb, bool posted)
 		return refuse_request(c, MHD_HTTP_BAD_REQUEST, "That is too long.\n");
 	if (strncmp(authorization, bearer, strlen(bearer)) != 0)
 		return refuse_request(c, MHD_HTTP_UNAUTHORIZED, "Log in: gov web prints a code.\n");
-	strcpy(ask.verb, verb);
-	strcpy(ask.ticket, authorization + strlen(bearer));
+	snprintf(ask.verb, sizeof(ask.verb), "%s", verb);
+	snprintf(ask.ticket, sizeof(ask.ticket), "%s", authorization + strlen(bearer));
 	return respond_by_broker(c, &ask, "application/json");
 }
 

@@ -71,6 +71,8 @@ ok "a login outlasts a restart" wait_for 5 answers
 mapfile -t servers < <(ps -o pid= -o comm= --ppid "$(cluster pid 1)" |
     awk '$2 == "govfs-web" { print $1 }')
 is "${#servers[@]}" 1 "there is one server then"
+nok "which has nothing of the mount: that would hang when govfsd dies" \
+    grep /dev/fuse <<< "$(ls -l "/proc/${servers[0]}/fd")"
 kill -KILL "${servers[0]}"
 ok "one that is killed comes back" wait_for 10 answers
 like "$(get "${url}metrics")" "*govfs_has_leader 1*govfs_host_up{host=\"h1\"*" \
