@@ -157,7 +157,8 @@ is "$(grep -oh 'govfs_[a-z_]*' "$monitoring"/{rules.yml,dashboard.json} | sort -
 is "$(jq -r '.panels[].targets[].expr' "$monitoring/dashboard.json" | sed 's/\$job/govfs/g' |
     while read -r expr; do wait_for 2 finds "$expr" || echo "$expr"; done)" '' \
     "each panel of the dashboard has something to show"
-said=$(setpriv --reuid 65534 --regid 65534 --clear-groups sh -s "$A" < "$monitoring/check_govfs")
+install -D -t "$tmp/bin" "$GOV" "$monitoring/check_govfs" # where others than root get
+said=$(PATH=$tmp/bin:$PATH setpriv --reuid 65534 --regid 65534 --clear-groups check_govfs "$A")
 like "$? $said" "1 GOVFS *h3*| *voters_up=2*" "check_govfs warns, with figures"
 exits 3 "and doesn't know where there is no daemon" "$monitoring/check_govfs" "$C" > /dev/null
 kill -KILL "$scraped"

@@ -10,7 +10,9 @@ A=$(host 1)
 link=$(cluster web 1) || bail_out "there is no page"
 url=${link%%#*}
 
-as_nobody() { setpriv --reuid 65534 --regid 65534 --clear-groups "$@"; }
+# The build may be where only root gets.
+install -D -t "$tmp/bin" "$GOV" "$GOV_BUILD/govfs-web"
+as_nobody() { PATH=$tmp/bin:$PATH setpriv --reuid 65534 --regid 65534 --clear-groups "$@"; }
 get() { curl -q --noproxy '*' -s --max-time 60 "$@"; }
 status() { get -o /dev/null -w '%{http_code}' "$@"; }
 # api TICKET REQUEST [OPTIONS]
