@@ -119,16 +119,25 @@ tree_frozen(struct store_txn *txn, uint64_t node, uint64_t now_ns, struct tree_f
 	return false;
 }
 
+static bool
+has_name_below(struct store_txn *txn, uint64_t node, uint64_t dir)
+{
+	uint8_t copy[LIMIT_NAME];
+	struct slice name = SLICE_EMPTY;
+
+	for (uint64_t in = 0; tree_backlink_next(txn, node, in, name, &in, &name);) {
+		name = slice_copy(copy, name);
+		if (tree_is_ancestor(txn, dir, in))
+			return true;
+	}
+	return false;
+}
+
 bool
 tree_frozen_below(struct store_txn *txn, uint64_t dir, uint64_t now_ns, struct tree_freeze *ret)
 {
-	struct slice name;
-	uint64_t in;
-
 	for (uint64_t node = 0; tree_freeze_next(txn, node, ret); node = ret->node) {
-		if (tree_freeze_holds(txn, ret, now_ns) &&
-		    tree_backlink_next(txn, ret->node, 0, SLICE_EMPTY, &in, &name) &&
-		    tree_is_ancestor(txn, dir, in))
+		if (tree_freeze_holds(txn, ret, now_ns) && has_name_below(txn, ret->node, dir))
 			return true;
 	}
 	return false;

@@ -59,6 +59,17 @@ gov thaw "$B/config/app" > /dev/null
 sync_host "$D"
 ok "F9: after gov thaw it can be changed, on any host" cp /etc/passwd "$D/config/app/f"
 
+mkdir "$A/config/one" "$A/config/two"
+echo 1 > "$A/config/one/f"
+ln "$A/config/one/f" "$A/config/two/f"
+gov top --once "$A" > /dev/null
+gov freeze -m linked "$A/config/one/f" > /dev/null
+like "$(gov freeze --state "$(state 1)")" '*linked*' "it is listed at once, whoever has just looked"
+for dir in one two; do
+	nok "F9: no name of it moves with its directory: $dir" \
+	    mv "$A/config/$dir" "$A/config/$dir.moved" 2> /dev/null
+done
+
 mkdir "$A/status/beats"
 gov ttl "$A/status/beats" 3s > /dev/null
 echo up > "$A/status/beats/a"
