@@ -114,12 +114,13 @@ cluster restart 1
 cluster kill 2
 ok "gov top goes on after a restart, and names who is down" wait_for 10 shows '^h2 .*DOWN'
 ok "the hook, too" wait_for 10 grep -q '^warning +.*host-down.h2' "$tmp/told"
-is "$(grep -c 'lagging.h4' "$tmp/told")" 2 "it is told nothing twice"
 cluster kill 3
 sed -i 's/^write_timeout_ms.*/write_timeout_ms = 2000/' "$(cluster conf 1)"
 cluster kill 1
 cluster start 1
 ok "without a majority it is critical" wait_for 10 grep -q '^critical +.*no-majority.h1' "$tmp/told"
+is "$(sed 's/ -.*//' "$tmp/told" | grep -c host-down.h2)" 1 \
+    "what it was told before this host's crash isn't raised again"
 ok "on the screen" wait_for 5 shows 'CRITICAL: h1 hears 1 of 3'
 terminal send-keys q
 ok "q ends it" wait_for 5 grep -qx 0 "$tmp/ended"
