@@ -3,7 +3,7 @@
  *
  * Reports go up from observers to who feeds them, across among the hosts of the group, and
  * down to all who follow: each once over each link, however many look.  They are soft state
- * and a host's own word, numbers alone: nothing but what is shown depends on them.
+ * and a host's own word, numbers alone: no change of the tree depends on them.
  *
  * No clock and no link of its own: relay/gossip.c has those.
  */
