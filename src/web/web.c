@@ -45,11 +45,18 @@ parse_web_options(int argc, char **argv, struct web *w, struct web_options *ret)
 
 	*ret = (struct web_options){"", "", ""};
 	while ((c = getopt_long(argc, argv, "", options, NULL)) != -1 && c != '?') {
-		if (c == 'j' || c == 'S')
-			*(c == 'j' ? &w->json : &w->served) = true;
+		if (c == 'c')
+			ret->certificate = optarg;
+		else if (c == 'j')
+			w->json = true;
+		else if (c == 'k')
+			ret->key = optarg;
+		else if (c == 'l')
+			ret->listen = optarg;
+		else if (c == 'S')
+			w->served = true;
 		else
-			*(c == 'c' ? &ret->certificate : c == 'k' ? &ret->key :
-			    c == 'l' ? &ret->listen : &w->state) = optarg;
+			w->state = optarg;
 	}
 	w->mount = argv[optind];
 	return c == -1 && optind + 1 == argc && w->state != NULL &&
