@@ -110,7 +110,15 @@ cluster kill 1
 cluster start 1
 ok "its configuration may list those that observe" wait_for 20 part 1 leader
 for n in 2 3 4 5; do on 1 member promote h$n; done
-ok "they vote again" wait_for 20 voting 3
+# The leader may still be carrying out a demotion: until all five are in the group and heard,
+# and have stayed so, three voters may become two, of which the next part would kill one.
+settled() {
+	for _ in 1 2 3 4 5; do
+		voting 3 && [ "$(on 1 members | grep -v "isn't heard" |
+		    grep -Ec '^h[1-5] +(leader|voter|standby) ')" = 5 ] || return 1
+	done
+}
+ok "they vote again" wait_for 20 settled
 
 # ---- one that isn't there ----
 
