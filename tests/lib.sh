@@ -291,7 +291,7 @@ tap_cleanup() {
 		if [ "$tap_failed" != 0 ] || [ "$tap_done" = 0 ]; then
 			for job in "$DIR"/*/log; do
 				[ -f "$job" ] && diag "--- $job" &&
-				    diag "$(tail -n 15 "$job")"
+				    diag "$(tail -n "${LOG_LINES:-15}" "$job")"
 			done
 		fi
 		cluster down

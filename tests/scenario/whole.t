@@ -62,9 +62,10 @@ ok "it takes changes" sh -c 'echo 3 > "$0"' "$app/limits"
 is "$(cluster add)" 2 "another host joins"
 is "$(cat "$(host 2)/.gov/rev/$old/config/app/limits")" 1 "and has the same past"
 ok "and the same tree" wait_for 10 same 1 2
-unmounted() { ! grep -q " $(host 1) " /proc/self/mounts; }
-kill -TERM "$(cluster pid 1)"
-ok "the daemon that has begun it stops in order" wait_for 2 unmounted
+pid=$(cluster pid 1)
+stopped() { ! grep -q " $(host 1) " /proc/self/mounts && ! test -e "/proc/$pid/exe"; }
+kill -TERM "$pid"
+ok "the daemon that has begun it stops in order" wait_for 2 stopped
 cluster up 2
 cluster restart 1
 is "$(cat "$app/limits")" 3 "it goes on after a restart"
