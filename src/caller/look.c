@@ -13,9 +13,11 @@
 
 #include <assert.h>
 #include <fcntl.h>
+#include <linux/kcmp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <utlist.h>
@@ -193,12 +195,26 @@ may_be(const struct look *l, pid_t process, const struct descriptor *d)
 	    !is_elsewhere(process, d->mount_id, l->mount_id);
 }
 
-/*
- * Is it another handle of the file, that the process got from its opener?  What
- * is inherited keeps its number, and shares the rest.
- */
+/* Two open files: 0 if they are one, else 1 or 2 for their order; -1: that isn't known. */
+static long
+compare(pid_t a, int of_a, pid_t b, int of_b)
+{
+	return syscall(SYS_kcmp, a, b, KCMP_FILE, of_a, of_b);
+}
+
+/* Without kcmp(2): what is inherited keeps its number, and shares the rest. */
 static bool
-inherited(struct look_seen *s, const struct look *l, const struct descriptor *is)
+is_shared(pid_t a, const struct descriptor *of_a, pid_t b, const struct descriptor *of_b)
+{
+	long order = compare(a, of_a->number, b, of_b->number);
+
+	return order >= 0 ? order == 0 : of_a->number == of_b->number &&
+	    of_a->flags == of_b->flags && of_a->position == of_b->position;
+}
+
+/* Is it another handle of the file, that the process got from its opener? */
+static bool
+inherited(struct look_seen *s, const struct look *l, pid_t process, const struct descriptor *is)
 {
 	struct descriptors *theirs;
 	const struct descriptor *d;
@@ -206,29 +222,52 @@ inherited(struct look_seen *s, const struct look *l, const struct descriptor *is
 	for (int i = 0; i < l->n_relatives; i++) {
 		theirs = known_table(s, l->relatives[i]);
 		for (int j = 0; (d = descriptors_at(theirs, j)) != NULL; j++) {
-			if (d->number == is->number && d->flags == is->flags &&
-			    d->position == is->position &&
-			    may_be(l, theirs->process, d))
+			if (may_be(l, theirs->process, d) &&
+			    is_shared(process, is, theirs->process, d))
 				return true;
 		}
 	}
 	return false;
 }
 
-/* Has it more descriptors of the node than those of other handles? */
+/*
+ * Adds a descriptor to those n, unless it is a copy of one; their number then.  They are in
+ * kcmp(2)'s order, for there may be thousands.  Where that has no answer it is no copy.
+ */
+static int
+add_original(pid_t process, int number, int *originals, int n)
+{
+	int low = 0, high = n;
+
+	while (low < high) {
+		int mid = (low + high) / 2;
+		long order = compare(process, number, process, originals[mid]);
+
+		if (order == 0)
+			return n;
+		if (order == 1)
+			high = mid;
+		else
+			low = mid + 1;
+	}
+	memmove(originals + low + 1, originals + low, (size_t)(n - low) * sizeof *originals);
+	originals[low] = number;
+	return n + 1;
+}
+
+/* Has it opened the node more often than its other handles explain? */
 static bool
 still_open(struct look_seen *s, const struct look *l, const struct suspect *suspect)
 {
 	struct descriptors *own;
 	const struct descriptor *d;
-	int n = 0;
+	int originals[LIMIT_FDINFO], n = 0;
 
 	if (suspect->process <= 0)
 		return false;
 	own = known_table(s, suspect->process);
-	for (int i = 0; (d = descriptors_at(own, i)) != NULL; i++)
-		if (may_be(l, own->process, d) && !inherited(s, l, d) &&
-		    ++n > suspect->n_other_handles)
-			return true;
-	return false;
+	for (int i = 0; n <= suspect->n_other_handles && (d = descriptors_at(own, i)) != NULL; i++)
+		if (may_be(l, own->process, d) && !inherited(s, l, own->process, d))
+			n = add_original(own->process, d->number, originals, n);
+	return n > suspect->n_other_handles;
 }

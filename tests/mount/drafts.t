@@ -131,6 +131,16 @@ for calls in two mixed cut made committed truncated shell changed anothers privi
 	    "$(python3 "$tmp/calls.py" "$calls" "$tmp/$calls" 2>&1)" "F2: as on a disk: $calls"
 done
 
+# The disk is slow, so that what only the RELEASE would commit comes too late for cat.
+fault 1 wal_sync_delay_ms 200
+f=$(host 1)/config/log
+for script in 'sh -c "echo kept >> $0" >> $0' 'exec 3>> $0 4>&3 5>&3; echo kept >> $0'; do
+	: > "$f"
+	sh -c "$script" "$f"
+	is "$(cat "$f")" kept "F2: copies of another descriptor delay no commit: $script"
+done
+fault 1 wal_sync_delay_ms 0
+
 ok "T6: the time of a refreshed file doesn't go back while it is written" python3 - \
     "$(host 1)/status/beat" <<'PY'
 import os, sys, time
