@@ -138,6 +138,9 @@ tick(void *ctx)
 
 	busy("the tick");
 	look_who_shares(h);
+	/* First, or a leader would take a vote from who has just been told to keep it. */
+	if (!h->closing)
+		members_tick(&h->members, h->level.level);
 	group_tick(h->group);
 	if (h->closing)
 		return;
@@ -148,7 +151,6 @@ tick(void *ctx)
 	lease_tick(h->lease);
 	clocks_tick(&h->clocks);
 	level_tick(&h->level);
-	members_tick(&h->members, h->level.level);
 	host_recover_tick(h);
 }
 

@@ -204,9 +204,9 @@ change_leader(struct group *g, uint64_t id)
 		if (m->self || !m->up || !member_is_alive(g, m) ||
 		    !member_votes(g, m) || (id != 0 && id != m->conf.id))
 			continue;
-		/* One that is drained only where there is no other. */
-		if (best == NULL || (m->conf.part != PART_DRAINS &&
-		    (match > best_match || best->conf.part == PART_DRAINS))) {
+		/* One that is drained, or goes, only where there is no other. */
+		if (best == NULL || m->conf.part < best->conf.part ||
+		    (m->conf.part == best->conf.part && match > best_match)) {
 			best = m;
 			best_match = match;
 		}

@@ -10,6 +10,7 @@
 
 #include <stdbool.h>
 
+/* In the order in which they are fit to lead. */
 enum host_part {
 	PART_VOTES,    /* or may, when it is needed */
 	PART_DRAINS,   /* not now, if others can */

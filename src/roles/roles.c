@@ -63,17 +63,18 @@ struct role_next
 roles_next(const struct role_host *hosts, unsigned n, unsigned wanted)
 {
 	struct view v = {.hosts = hosts, .n = n};
-	struct role_next next = change_group(&v);
 	const struct role_host *in, *out;
 	unsigned n_members = 0;
+	struct role_next next;
 
-	if (next.step != ROLES_FINE)
-		return next;
 	for (unsigned i = 0; i < n; i++) {
 		v.n_voters += hosts[i].role == ROLE_VOTER && is_member(&hosts[i]);
 		n_members += is_member(&hosts[i]);
 	}
 	v.n_want = roles_voters(n_members, wanted);
+	next = change_group(&v);
+	if (next.step != ROLES_FINE)
+		return next;
 	if (should_lead_no_more(&v))
 		return (struct role_next){ROLES_LEAVE, self_of(&v)->id};
 	in = to_promote(&v);
@@ -112,20 +113,33 @@ should_lead_no_more(const struct view *v)
 	return false;
 }
 
+/* Out of the group, or out of its vote.  Who is to observe votes until he is replaced. */
+static bool
+goes_now(const struct view *v, const struct role_host *h)
+{
+	if (is_member(h) || h->role == ROLE_NONE)
+		return false;
+	if (h->role != ROLE_VOTER)
+		return !turns(h);
+	return roles_can_do_without(v->hosts, v->n, h->id) &&
+	    !(turns(h) && v->n_voters < v->n_want && to_promote(v) != NULL);
+}
+
 /* Who is in the group at all, with a vote or without. */
 static struct role_next
 change_group(const struct view *v)
 {
+	const struct role_host *self = self_of(v);
+
 	for (unsigned i = 0; i < v->n; i++) {
 		const struct role_host *h = &v->hosts[i];
 
-		if (is_member(h) || h->role == ROLE_NONE || (turns(h) && h->role != ROLE_VOTER))
-			continue;
-		if (h->role == ROLE_VOTER && !roles_can_do_without(v->hosts, v->n, h->id))
-			continue;
-		return (struct role_next){h->self ? ROLES_LEAVE : turns(h) ? ROLES_STANDBY :
-		    ROLES_REMOVE, h->id};
+		if (!h->self && goes_now(v, h))
+			return (struct role_next){turns(h) ? ROLES_STANDBY : ROLES_REMOVE, h->id};
 	}
+	/* Last, or two that go would hand leadership to each other for ever. */
+	if (self != NULL && goes_now(v, self))
+		return (struct role_next){ROLES_LEAVE, self->id};
 	for (unsigned i = 0; i < v->n; i++) {
 		const struct role_host *h = &v->hosts[i];
 
@@ -203,7 +217,9 @@ to_demote(const struct view *v, bool must)
 		int why = h->gone ? 5 : h->part == PART_DRAINS ? 4 :
 		    surplus && !(h->alive && h->whole) ? 3 : is_crowded(v, h) ? 2 : surplus;
 
-		if (h->role == ROLE_VOTER && why > best_why &&
+		/* Of equals not the leader: the next one would hand it back. */
+		if (h->role == ROLE_VOTER &&
+		    (why > best_why || (why == best_why && best != NULL && best->self)) &&
 		    (v->n_voters <= v->n_want ||
 			roles_can_do_without(v->hosts, v->n, h->id))) {
 			best = h;

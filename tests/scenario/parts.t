@@ -110,8 +110,8 @@ cluster kill 1
 cluster start 1
 ok "its configuration may list those that observe" wait_for 20 part 1 leader
 for n in 2 3 4 5; do on 1 member promote h$n; done
-# The leader may still be carrying out a demotion: until all five are in the group and heard,
-# and have stayed so, three voters may become two, of which the next part would kill one.
+# One that has just heard of its demotion may be turning into an observer and back, while it
+# counts as a voter: the next part would then kill the second of three.
 settled() {
 	for _ in 1 2 3 4 5; do
 		voting 3 && [ "$(on 1 members | grep -v "isn't heard" |

@@ -72,6 +72,8 @@ static const struct {
 	{"V* s>", "and goes when it can", ROLES_FINE, 0},
 	{"V* s->", "then it has no part", ROLES_REMOVE, 2},
 	{"V*> V V", "the leader not as such", ROLES_LEAVE, 1},
+	{"V* V V> s", "who is to observe is replaced: first the new one", ROLES_VOTER, 4},
+	{"V*> V> V", "a leader that goes sees to the others first", ROLES_STANDBY, 2},
 	{"V*> s", "nor before another one votes", ROLES_VOTER, 2},
 	{"V*> V- s>", "who may vote alone keeps that", ROLES_FINE, 0, 3},
 	{"V* V V= s", "who is drained is replaced", ROLES_VOTER, 4},
@@ -101,6 +103,26 @@ any_part(uint64_t r)
 	if (r % 8 == 0)
 		return (r >> 44) % 2 != 0 ? PART_OBSERVES : PART_LEAVES;
 	return (r >> 34) % 8 == 0 ? PART_DRAINS : PART_VOTES;
+}
+
+/* As the group chooses who leads next; he finds himself first in his list. */
+static bool
+hand_over(struct role_host *h, unsigned n)
+{
+	struct role_host *heir = NULL, old = h[0];
+
+	for (unsigned i = 1; i < n; i++) {
+		if (h[i].role == ROLE_VOTER && h[i].alive && h[i].whole &&
+		    (heir == NULL || h[i].part < heir->part))
+			heir = &h[i];
+	}
+	if (heir == NULL)
+		return false;
+	h[0] = *heir;
+	*heir = old;
+	h[0].self = true;
+	heir->self = false;
+	return true;
 }
 
 static void
@@ -133,10 +155,14 @@ test_any(uint64_t seed)
 			continue; /* nothing can be changed then */
 		wanted = wanted > LIMIT_VOTERS ? 0 : wanted;
 		while ((next = roles_next(h, n, wanted)).step != ROLES_FINE && steps++ < 100) {
-			struct role_host *of = &h[next.id - 1];
+			struct role_host *of = h;
 
+			if (next.step == ROLES_LEAVE && hand_over(h, n))
+				continue;
 			if (next.step == ROLES_LEAVE)
-				break; /* another one goes on */
+				break;
+			while (of->id != next.id)
+				of++;
 			of->role = next.step == ROLES_ADD ? ROLE_SPARE :
 			    next.step == ROLES_STANDBY ? ROLE_STANDBY :
 			    next.step == ROLES_VOTER ? ROLE_VOTER : ROLE_NONE;
