@@ -49,6 +49,14 @@ group_leads(struct group *g)
 	    g->step.raft.last_applied == g->step.raft.commit_index;
 }
 
+/* libraft forgets a leader when it stands for election, which one without a vote never does. */
+static bool
+leader_is_silent(struct group *g)
+{
+	return g->step.now > g->step.guard.heard_ms + g->conf.election_ms &&
+	    (!member_votes(g, g->self) || g->step.guard.blank);
+}
+
 struct member *
 group_leader(struct group *g)
 {
@@ -57,7 +65,7 @@ group_leader(struct group *g)
 	if (g->step.raft.state == RAFT_LEADER)
 		return g->self;
 	if (g->step.raft.state != RAFT_FOLLOWER ||
-	    g->step.raft.follower_state.current_leader.id == 0)
+	    g->step.raft.follower_state.current_leader.id == 0 || leader_is_silent(g))
 		return NULL;
 	return member_find(g, g->step.raft.follower_state.current_leader.id);
 }

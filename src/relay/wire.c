@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tree/tree.h"
+
 static const char *const roles[] = {"voter", "leader", "standby"};
 enum { N_ROLES = sizeof(roles) / sizeof(roles[0]) };
 
@@ -21,7 +23,8 @@ relay_status_take(struct engine *e, struct relay_status *ret)
 	*ret = (struct relay_status){.health = s.health,
 	    .leader = s.leader,
 	    .term = s.term,
-	    .commit = s.commit,
+	    /* What Raft has behind the last command is sent to no follower. */
+	    .commit = s.applied < s.commit ? s.commit : tree_applied_index(engine_store(e)),
 	    .n_voters = s.n_voters,
 	    .n_alive = s.n_alive,
 	    .path = {engine_self(e)}};
