@@ -7,6 +7,7 @@ else happens: unless by promise that stops changes.  $tmp is beside the tree.
 import glob
 import os
 import re
+import shlex
 import signal
 import subprocess
 import tempfile
@@ -23,6 +24,19 @@ class Habit(NamedTuple):
 
 TWENTY = 'mkdir d; for k in {1..20}; do echo old > d/$k; done'
 ADD_ONE = """'read -r k < count; echo $((k + 1)) > count'"""
+FREE_PORT = 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])'
+ZOOKEEPER = """import sys, time, zk
+at, node, until = sys.argv[1:]
+c = zk.Client(at)
+c.create(node, b'0', zk.EPHEMERAL)
+n = 0
+while n == 0 or time.time() < int(until):
+    n += 1
+    c.get(node, watch=True)
+    assert c.set(node, b'%d' % n, n - 1).version == n
+    c.sync()
+    assert len(c.events) == n, 'a watch has not fired once'
+c.close()"""
 
 HABITS: Dict[str, Habit] = {
     # ---- files ----
@@ -112,6 +126,25 @@ HABITS: Dict[str, Habit] = {
         $GOV why . || [ $? = 1 ]
         $GOV sync .
         $GOV tag --state $state -d $tag$n"""),
+    'freeze': Habit("""$GOV freeze -m $n . > /dev/null
+        trap '$GOV thaw . > /dev/null' EXIT
+        if echo $n 2> /dev/null > f; then exit 1; fi
+        trap - EXIT
+        $GOV thaw . > /dev/null
+        echo $n > f
+        grep -qx $n f"""),
+    'top': Habit("""$GOV top --once --state $state > /dev/null
+        $GOV health --state $state > /dev/null || [ $? -le 2 ]
+        python3 -m json.tool $mount/.gov/snapshot > /dev/null
+        ls $mount/.gov/alarms > /dev/null"""),
+    # ---- ZooKeeper's clients ----
+    'door': Habit("""port=$(python3 -c %s)
+        printf '[doors]\\nzookeeper = %%s\\n' $port > $tmp/conf
+        "$GOV_BUILD/govfs-doors" -c $tmp/conf --state $state 2> $tmp/log &
+        trap "kill $!" EXIT
+        until grep -q 'come in at' $tmp/log; do kill -0 $!; sleep 0.05; done
+        python3 -c %s 127.0.0.1:$port /$tag.$n $until""" % (
+        shlex.quote(FREE_PORT), shlex.quote(ZOOKEEPER))),
 }
 
 
