@@ -53,6 +53,13 @@ struct govfs_apply {
 	uint64_t since;
 };
 #define GOVFS_IOC_APPLY _IOWR('g', 8, struct govfs_apply)
+/* Instead of that: it is taken back after that time, unless gov confirm comes before. */
+struct govfs_trial {
+	struct govfs_apply apply;
+	uint32_t seconds;
+	uint32_t temporary; /* not 0: it is meant to go back */
+};
+#define GOVFS_IOC_TRIAL _IOWR('g', 9, struct govfs_trial)
 
 /* What that path was last, before it was changed or removed: after which revision; 0: none
  * that is kept.  Thousands of changes in a row are one to people, and are looked through a

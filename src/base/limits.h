@@ -493,6 +493,13 @@
  * so that it fits into one reason with who and what. */
 #define LIMIT_FREEZES 64
 #define LIMIT_FREEZE_WHY 120
+/* Changes that are to go back, half of them for root alone; as many that have ended are
+ * remembered.  What one has replaced is kept beside the quota: twice what an apply can bring.
+ * The longest time for that: a year.  How often the leader looks whether it is over. */
+#define LIMIT_TRIALS 32
+#define LIMIT_TRIAL_BYTES (UINT64_C(8) << 20)
+#define LIMIT_TRIAL_S (366 * 86400)
+#define LIMIT_TRIAL_LOOK_MS 200
 /* The alarm hook is killed after that: the next change has to be told. */
 #define LIMIT_HOOK_S 60
 /* Traces.  Moments kept of each stage: a quarter of a second of the fastest log.  Changes

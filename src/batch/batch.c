@@ -107,8 +107,8 @@ batch_carry_out(struct store_txn *txn, const struct command *c, const struct bat
 {
 	struct plan plan = {.txn = txn, .whole = c, .machine = machine, .end = &plan.first};
 	struct deed *d;
-	int err = c->kind == COMMAND_apply ? apply_plan(&plan) :
-	    c->kind == COMMAND_fill	   ? fill_plan(&plan) : restore_plan(&plan);
+	int err = c->kind == COMMAND_restore ? restore_plan(&plan) :
+	    c->kind == COMMAND_fill	     ? fill_plan(&plan) : apply_plan(&plan);
 
 	if (err == 0)
 		err = batch_all_or_none(txn, carry_out_plan, &plan);

@@ -174,6 +174,10 @@ flags_allowed(enum command_kind kind)
 		return LOCK_FLOCK | UNLOCK_HANDLE | UNLOCK_OWNER;
 	case COMMAND_restore:
 		return RESTORE_ABSENT | RESTORE_ALONE;
+	case COMMAND_trial:
+		return TRIAL_TEMPORARY;
+	case COMMAND_confirm:
+		return CONFIRM_NOT;
 	default:
 		return 0;
 	}
@@ -262,6 +266,7 @@ command_valid(const struct command *c)
 	    (c->kind == COMMAND_fill && !fill_valid(c)) ||
 	    (c->kind == COMMAND_restore && !restore_valid(c->data)) ||
 	    (c->kind == COMMAND_apply && !apply_valid(c->data)) ||
+	    (c->kind == COMMAND_trial && (!apply_valid(c->data) || c->size > LIMIT_TRIAL_S)) ||
 	    (c->kind == COMMAND_deal && deal_numbers(c->data) == 0))
 		return false;
 	if (((c->kind == COMMAND_note || c->kind == COMMAND_freeze ||

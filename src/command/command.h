@@ -95,6 +95,7 @@ enum {
 	LEVEL_STEER = 7, /* freeze, thaw, lock_break */
 	LEVEL_TRACE = 7, /* authors have a traceparent */
 	LEVEL_FACTS = 7, /* session_open of a session that is open tells its host's facts anew */
+	LEVEL_TRIAL = 7, /* trial, confirm, withdraw */
 	LEVEL_NEWEST = 7,
 };
 
@@ -162,6 +163,10 @@ enum command_flag {
 	RESTORE_ALONE = 1 << 28,
 	/* fill: the data is the whole content, not parts of it */
 	FILL_WHOLE = 1 << 30,
+	/* trial: it is meant to go back, nobody is asked to confirm it */
+	TRIAL_TEMPORARY = 1 << 0,
+	/* confirm: no, it goes back now */
+	CONFIRM_NOT = 1 << 0,
 };
 
 /* Who made a change, beside the uid.  Lines (base/line.h); what isn't known is empty. */
@@ -208,24 +213,25 @@ struct command {
 	uint64_t node2;	   /* rename: what name2 resolved to; 0: absent */
 	uint64_t ino;	   /* the new node's number, of the session's range;
 			    * restore, apply: the first of
-			    * LIMIT_BATCHED; deal: of deal_numbers() */
+			    * LIMIT_BATCHED; trial: of twice as many;
+			    * deal: of deal_numbers() */
 	uint32_t mode;	   /* type and permission bits, umask applied */
 	uint32_t uid, gid; /* setattr, fill; birth, if BIRTH_OWNER */
 	uint32_t flags;	   /* enum command_flag */
 	uint64_t size;	   /* truncate; level: the new one; invite, voters: how many;
-			    * leap: the
+			    * trial: seconds; leap: the
 			    * next revision; session_open:
 			    * max_file, if it is the command that formats the
 			    * tree; 0: default */
 	uint64_t atime_ns, mtime_ns; /* since the epoch */
-	uint64_t expect;   /* content version the writer has read; note, tag: which
-			    * revision; invite, freeze: its end,
+	uint64_t expect;   /* content version the writer has read; note, tag, confirm,
+			    * withdraw: which revision; invite, freeze: its end,
 			    * since the epoch; join: which invitation;
 			    * lock_break: the newest token */
 	struct slice data; /* content, link target, xattr value; patch, fill:
 			    * see patch_add(); session_open: facts, each {name,
 			    * text} as buf_slice16(); member, join: key, and then
-			    * address; restore, apply: see restore_add(); invite:
+			    * address; restore, apply, trial: see restore_add(); invite:
 			    * secret, and then 1 for observers,
 			    * and places as allow has them, each with its NUL;
 			    * freeze, lock_break: why, a line */

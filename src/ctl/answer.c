@@ -222,6 +222,7 @@ answer_status(struct ctl_client *c, json_t *request, json_t *reply)
 	set_int(reply, "clock_ahead_ms", st.clock_ahead_ns / (int64_t)NS_PER_MS);
 	set_int(reply, "tree_ahead_ms", st.tree_ahead_ns / NS_PER_MS);
 	set_int(reply, "time_ms", engine_tree_time_ns(c->ctl->engine) / NS_PER_MS);
+	json_object_set_new(reply, "trials", monitor_trials(c->ctl->engine, c->privileged));
 	if (st.engine.catching_up)
 		set_int(reply, "catching_up", st.engine.got);
 	set_trouble(reply, &st.engine);

@@ -145,6 +145,7 @@ void get_line(const json_t *request, const char *key, char *ret, size_t size);
 
 /* steer.c */
 int answer_break(struct ctl_client *, json_t *request, json_t *reply);
+int answer_confirm(struct ctl_client *, json_t *request, json_t *reply);
 int answer_freeze(struct ctl_client *, json_t *request, json_t *reply);
 int answer_thaw(struct ctl_client *, json_t *request, json_t *reply);
 

@@ -1,5 +1,5 @@
 /*
- * steer.c: freeze, thaw, and break a lock.  The machine decides who may.
+ * steer.c: freeze, thaw, break a lock, confirm a trial.  The machine decides who may.
  *
  * {"path":..., "by":..., "why":...}.  "by" is the client's word, since to look up a user may
  * wait for a network: so of all but root the number is kept beside it.
@@ -12,6 +12,25 @@
 #include "ctl/ctl_internal.h"
 #include "ctl/history.h"
 #include "tree/tree.h"
+
+static int
+refuse_old_level(json_t *reply)
+{
+	return ctl_refuse(reply, -EOPNOTSUPP, "that can be done when all hosts of the cluster "
+	    "have this release");
+}
+
+static struct slice
+steered_by(const struct ctl_client *c, json_t *request, char ret[LIMIT_USER + 1])
+{
+	char uid[13] = "";
+
+	if (!c->privileged)
+		snprintf(uid, sizeof(uid), "(%u)", (unsigned)c->uid);
+	get_line(request, "by", ret, LIMIT_USER + 1 - (c->privileged ? 0 : sizeof(uid)));
+	memcpy(ret + strlen(ret), uid, strlen(uid) + 1);
+	return slice_str(ret);
+}
 
 /* 0, or -errno. */
 static int
@@ -41,8 +60,7 @@ find_steered(struct ctl_client *c, json_t *request, json_t *reply, struct comman
 	store_abort(txn);
 	sight_fini(&sight);
 	if (meta.level < LEVEL_STEER)
-		return ctl_refuse(reply, -EOPNOTSUPP, "that can be done when all hosts of the "
-		    "cluster have this release");
+		return refuse_old_level(reply);
 	return err != 0 ? err : ret->node == 0 ? -ENOENT : 0;
 }
 
@@ -52,17 +70,13 @@ submit_steering(struct ctl_client *c, json_t *request, json_t *reply, enum comma
 {
 	json_int_t number = json_integer_value(json_object_get(request, expect));
 	struct command command = {.kind = kind, .expect = number > 0 ? (uint64_t)number : 0};
-	char said[LIMIT_USER + 1], uid[13], by[sizeof(said) + sizeof(uid)];
-	char why[LIMIT_FREEZE_WHY + 1];
+	char by[LIMIT_USER + 1], why[LIMIT_FREEZE_WHY + 1];
 	int err = find_steered(c, request, reply, &command);
 
 	if (err != 0)
 		return err;
-	get_line(request, "by", said, c->privileged ? sizeof(said) : sizeof(said) - sizeof(uid));
-	snprintf(uid, sizeof(uid), "(%u)", (unsigned)c->uid);
-	snprintf(by, sizeof(by), "%s%s", said, c->privileged ? "" : uid);
 	get_line(request, "why", why, sizeof(why));
-	command.stamp.author.user = slice_str(by);
+	command.stamp.author.user = steered_by(c, request, by);
 	command.data = kind == COMMAND_thaw ? SLICE_EMPTY : slice_str(why);
 	return ctl_submit(c, &command);
 }
@@ -85,4 +99,23 @@ int
 answer_break(struct ctl_client *c, json_t *request, json_t *reply)
 {
 	return submit_steering(c, request, reply, COMMAND_lock_break, "token");
+}
+
+/* {"rev":..., "undo":..., "by":...} */
+int
+answer_confirm(struct ctl_client *c, json_t *request, json_t *reply)
+{
+	struct command command = {.kind = COMMAND_confirm,
+	    .expect = (uint64_t)json_integer_value(json_object_get(request, "rev")),
+	    .flags = json_is_true(json_object_get(request, "undo")) ? CONFIRM_NOT : 0};
+	struct store_txn *txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
+	struct tree_meta meta = {0};
+	char by[LIMIT_USER + 1];
+
+	(void)tree_meta_get(txn, &meta);
+	store_abort(txn);
+	if (meta.level < LEVEL_TRIAL)
+		return refuse_old_level(reply);
+	command.stamp.author.user = steered_by(c, request, by);
+	return ctl_submit(c, &command);
 }

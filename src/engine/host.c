@@ -151,6 +151,7 @@ tick(void *ctx)
 	lease_tick(h->lease);
 	clocks_tick(&h->clocks);
 	level_tick(&h->level);
+	trials_tick(&h->trials);
 	host_recover_tick(h);
 }
 
@@ -234,6 +235,7 @@ rooms_join(struct host *h)
 	    .store = h->base.engine.store,
 	    .propose = &h->propose,
 	    .hosts = &h->members};
+	h->trials = (struct trials){.store = h->base.engine.store, .propose = &h->propose};
 	h->members = (struct members){.engine = &h->base.engine,
 	    .group = h->group,
 	    .propose = &h->propose};

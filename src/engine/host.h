@@ -17,6 +17,7 @@
 #include "engine/level.h"
 #include "engine/members.h"
 #include "engine/propose.h"
+#include "engine/trials.h"
 #include "engine/window.h"
 #include "lease/lease.h"
 
@@ -29,6 +30,7 @@ struct host {
 	struct propose propose;
 	struct forward forward;
 	struct level level;
+	struct trials trials;
 	struct members members;
 	struct give give;
 	struct window window;

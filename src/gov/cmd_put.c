@@ -19,6 +19,7 @@
 #include "base/limits.h"
 #include "base/traceparent.h"
 #include "gov/gov.h"
+#include "govhistory/draft.h"
 
 /* What the commit is conditional on. */
 struct condition {
@@ -33,7 +34,8 @@ static int	put_content(const char *, const struct condition *, struct slice,
 		    uint64_t *);
 static int	put_failed(const struct gov_args *, const char *, int);
 
-enum { OPT_IF_REV, OPT_TOKEN, OPT_MESSAGE, OPT_PARENTS, OPT_PRINT_REV, OPT_TRACEPARENT };
+enum { OPT_IF_REV, OPT_TOKEN, OPT_MESSAGE, OPT_PARENTS, OPT_PRINT_REV, OPT_TRACEPARENT,
+	OPT_CONFIRM, OPT_FOR };
 
 const struct cmd cmd_put = {
 	.name = "put",
@@ -53,6 +55,8 @@ const struct cmd cmd_put = {
 		    "print the revision that this made" },
 		[OPT_TRACEPARENT] = { 0, "traceparent", "TEXT",
 		    "the trace that it is a part of, as TRACEPARENT" },
+		[OPT_CONFIRM] = DRAFT_OPTION_CONFIRM,
+		[OPT_FOR] = DRAFT_OPTION_FOR,
 	},
 	.run = put_run,
 };
@@ -72,25 +76,52 @@ say_trace(const struct gov_args *args)
 }
 
 static int
+parse_put(const struct gov_args *args, struct condition *only, struct draft_end *trial)
+{
+	const char *if_rev = args->value[OPT_IF_REV];
+	const char *token = args->value[OPT_TOKEN];
+	int code = draft_parse_trial(args->value[OPT_CONFIRM], args->value[OPT_FOR], trial);
+
+	if (code != EXIT_OK)
+		return code;
+	only->if_rev = if_rev != NULL;
+	if (if_rev != NULL && !gov_parse_rev(if_rev, &only->rev))
+		return gov_usage("--if-rev %s: not a revision", if_rev);
+	if (token != NULL &&
+	    (!gov_parse_rev(token, &only->token) || only->token == 0))
+		return gov_usage("--token %s: not a token", token);
+	if (trial->trial_s != 0 && (if_rev != NULL || token != NULL))
+		return gov_usage("what is to go back can't have --if-rev or --token");
+	return say_trace(args);
+}
+
+static void
+print_put(const struct gov_args *args, uint64_t rev)
+{
+	json_t *obj;
+
+	if (args->json) {
+		obj = json_object();
+		gov_json_set_path(obj, args->argv[0]);
+		json_object_set_new(obj, "rev", json_integer(rev));
+		gov_print_json(obj);
+	} else if (args->value[OPT_PRINT_REV] != NULL) {
+		printf("%" PRIu64 "\n", rev);
+	}
+}
+
+static int
 put_run(const struct gov_args *args)
 {
 	const char *path = args->argv[0];
-	const char *if_rev = args->value[OPT_IF_REV];
-	const char *token = args->value[OPT_TOKEN];
-	struct condition only = { .if_rev = if_rev != NULL };
-	uint64_t rev;
+	struct condition only = {0};
+	struct draft_end trial = {0};
+	uint64_t rev = 0;
 	struct buf data;
-	json_t *obj;
-	int err;
+	int err, code = parse_put(args, &only, &trial);
 
-	if (if_rev != NULL && !gov_parse_rev(if_rev, &only.rev))
-		return gov_usage("--if-rev %s: not a revision", if_rev);
-	if (token != NULL &&
-	    (!gov_parse_rev(token, &only.token) || only.token == 0))
-		return gov_usage("--token %s: not a token", token);
-	err = say_trace(args);
-	if (err != EXIT_OK)
-		return err;
+	if (code != EXIT_OK)
+		return code;
 	/* All of it before the file is touched: a broken pipe writes nothing. */
 	buf_init(&data, LIMIT_FILE_MAX);
 	err = gov_read(STDIN_FILENO, &data);
@@ -104,20 +135,16 @@ put_run(const struct gov_args *args)
 	}
 	if (args->value[OPT_PARENTS] != NULL)
 		err = make_parents(path);
-	if (err == 0)
+	if (err == 0 && trial.trial_s != 0)
+		code = draft_put(args, path, buf_slice(&data), &trial, &rev);
+	else if (err == 0)
 		err = put_content(path, &only, buf_slice(&data), &rev);
 	buf_fini(&data);
 	if (err != 0)
 		return put_failed(args, path, err);
-	if (args->json) {
-		obj = json_object();
-		gov_json_set_path(obj, path);
-		json_object_set_new(obj, "rev", json_integer(rev));
-		gov_print_json(obj);
-	} else if (args->value[OPT_PRINT_REV] != NULL) {
-		printf("%" PRIu64 "\n", rev);
-	}
-	return EXIT_OK;
+	if (code == EXIT_OK)
+		print_put(args, rev);
+	return code;
 }
 
 static int

@@ -16,6 +16,7 @@ static void	print_clocks(const json_t *);
 static void	print_summary(const json_t *);
 static void	print_backup(const json_t *);
 static void	print_history(const json_t *);
+static void	print_trials(const json_t *);
 static int	print_hosts(const json_t *);
 
 const struct cmd cmd_status = {
@@ -50,6 +51,7 @@ status_run(const struct gov_args *args)
 	print_summary(st);
 	print_backup(st);
 	print_history(st);
+	print_trials(st);
 	if (print_hosts(st) != EXIT_OK)
 		code = EXIT_FAILED;
 	json_decref(st);
@@ -184,6 +186,21 @@ print_history(const json_t *st)
 	printf(", back to revision %lld; %.1f of %.0f MiB\n", gov_int(history, "rev"),
 	    (double)gov_int(history, "bytes") / (1 << 20),
 	    (double)gov_int(history, "room") / (1 << 20));
+}
+
+static void
+print_trials(const json_t *st)
+{
+	json_t *t;
+	size_t i;
+
+	json_array_foreach(json_object_get(st, "trials"), i, t) {
+		printf("%s: revision %lld goes back in ", json_is_true(json_object_get(t,
+		    "temporary")) ? "temporary" : "unconfirmed", gov_int(t, "rev"));
+		print_age(gov_int(t, "left_s"));
+		gov_print("; by %s%s%s", gov_str(t, "by"),
+		    json_object_get(t, "path") != NULL ? ", at /" : "", gov_str(t, "path"));
+	}
 }
 
 enum { COL_HOST, COL_ROLE, COL_STATE, COL_ADDRESS, COL_ALIVE, COL_APPLIED,

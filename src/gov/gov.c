@@ -11,7 +11,7 @@
 #include <string.h>
 
 static const struct cmd *const cmds[] = {
-	&cmd_apply, &cmd_backup, &cmd_blame, &cmd_cat, &cmd_checkpoint, &cmd_debug,
+	&cmd_apply, &cmd_backup, &cmd_blame, &cmd_cat, &cmd_checkpoint, &cmd_confirm, &cmd_debug,
 	&cmd_diff, &cmd_edit, &cmd_elect, &cmd_forget, &cmd_freeze, &cmd_fsck, &cmd_health,
 	&cmd_import, &cmd_init, &cmd_invite,
 	&cmd_join, &cmd_leave, &cmd_lock, &cmd_log, &cmd_member, &cmd_members,

@@ -6,17 +6,19 @@
 #include "govhistory/draft.h"
 #include "govhistory/govhistory.h"
 
-enum { OPT_CHECK, OPT_MERGE, OPT_DRY_RUN };
+enum { OPT_CHECK, OPT_MERGE, OPT_DRY_RUN, OPT_CONFIRM, OPT_FOR };
 
 static int
 apply_run(const struct gov_args *args)
 {
-	const struct draft_end end = {.check = args->value[OPT_CHECK],
+	struct draft_end end = {.check = args->value[OPT_CHECK],
 	    .merge = args->value[OPT_MERGE] != NULL,
 	    .dry_run = args->value[OPT_DRY_RUN] != NULL};
 	struct tree_draft d;
-	int code = draft_begin(args, args->argv[1], &d);
+	int code = draft_parse_trial(args->value[OPT_CONFIRM], args->value[OPT_FOR], &end);
 
+	if (code == EXIT_OK)
+		code = draft_begin(args, args->argv[1], &d);
 	if (code != EXIT_OK)
 		return code;
 	gov_job_begin(&d.place, "apply");
@@ -38,6 +40,8 @@ const struct cmd cmd_apply = {
 		[OPT_CHECK] = { 'c', "check", "CMD", "only if this succeeds in the copy" },
 		[OPT_MERGE] = { 'm', "merge", NULL, "with what others change meanwhile" },
 		[OPT_DRY_RUN] = { 'n', "dry-run", NULL, "show what would change" },
+		[OPT_CONFIRM] = DRAFT_OPTION_CONFIRM,
+		[OPT_FOR] = DRAFT_OPTION_FOR,
 	},
 	.run = apply_run,
 };

@@ -10,7 +10,7 @@
 #include "govhistory/draft.h"
 #include "govhistory/govhistory.h"
 
-enum { OPT_CHECK, OPT_MERGE };
+enum { OPT_CHECK, OPT_MERGE, OPT_CONFIRM, OPT_FOR };
 
 /* As crontab(1) and git(1) do; without an editor a directory gets a shell. */
 static int
@@ -37,11 +37,13 @@ run_editor(const struct tree_draft *d)
 static int
 edit_run(const struct gov_args *args)
 {
-	const struct draft_end end = {.check = args->value[OPT_CHECK],
+	struct draft_end end = {.check = args->value[OPT_CHECK],
 	    .merge = args->value[OPT_MERGE] != NULL, .ask = true};
 	struct tree_draft d;
-	int code = draft_begin(args, args->argv[0], &d), status;
+	int code = draft_parse_trial(args->value[OPT_CONFIRM], args->value[OPT_FOR], &end), status;
 
+	if (code == EXIT_OK)
+		code = draft_begin(args, args->argv[0], &d);
 	if (code != EXIT_OK)
 		return code;
 	code = draft_fill(&d);
@@ -67,6 +69,8 @@ const struct cmd cmd_edit = {
 	.options = {
 		[OPT_CHECK] = { 'c', "check", "CMD", "only if this succeeds in the copy" },
 		[OPT_MERGE] = { 'm', "merge", NULL, "with what others change meanwhile" },
+		[OPT_CONFIRM] = DRAFT_OPTION_CONFIRM,
+		[OPT_FOR] = DRAFT_OPTION_FOR,
 	},
 	.run = edit_run,
 };

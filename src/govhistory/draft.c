@@ -5,6 +5,7 @@
 
 #include "govhistory/draft.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -16,8 +17,10 @@
 #include <unistd.h>
 
 #include "base/beneath.h"
+#include "base/clock.h"
 #include "base/ioctl.h"
 #include "base/limits.h"
+#include "base/when.h"
 #include "command/command.h"
 #include "govhistory/govhistory.h"
 
@@ -154,11 +157,33 @@ draft_fini(struct tree_draft *d)
 
 /* ---- its end ---- */
 
+int
+draft_parse_trial(const char *confirm, const char *lasts, struct draft_end *end)
+{
+	const uint64_t now_ns = UINT64_C(1) << 62; /* any: a time of day isn't taken */
+	const char *text = confirm != NULL ? confirm : lasts;
+	uint64_t then_ns;
+
+	if (text == NULL)
+		return EXIT_OK;
+	if (confirm != NULL && lasts != NULL)
+		return gov_usage("--confirm or --for, not both");
+	if (!isdigit((unsigned char)*text) || strpbrk(text, ":-") != NULL ||
+	    !when_parse_ahead(text, now_ns, &then_ns) ||
+	    (then_ns - now_ns) / NS_PER_S > LIMIT_TRIAL_S)
+		return gov_usage("--%s %s: not a time as 90s, 10m, 2h or 7d, up to a year",
+		    confirm != NULL ? "confirm" : "for", text);
+	end->trial_s = (uint32_t)((then_ns - now_ns) / NS_PER_S);
+	end->temporary = confirm == NULL;
+	return EXIT_OK;
+}
+
 /* 0, or -errno; *ret says what came of it. */
 static int
 submit_changes(const struct tree_draft *d, struct slice changes, uint64_t since,
-    struct govfs_apply *ret)
+    const struct draft_end *end, struct govfs_apply *ret)
 {
+	struct govfs_trial t = {{.since = since}, end->trial_s, end->temporary};
 	int fd = open(d->place.mount, O_RDONLY | O_DIRECTORY | O_CLOEXEC), err = 0;
 	struct govfs_piece piece = {0};
 
@@ -174,11 +199,11 @@ submit_changes(const struct tree_draft *d, struct slice changes, uint64_t since,
 		memcpy(piece.bytes, (const uint8_t *)changes.ptr + at, piece.len);
 		err = ioctl(fd, GOVFS_IOC_PIECE, &piece) == -1 ? -errno : 0;
 	}
-	*ret = (struct govfs_apply){.since = since};
 	gov_job_step("waits for its revision");
-	if (err == 0 && ioctl(fd, GOVFS_IOC_APPLY, ret) == -1)
+	if (err == 0 && ioctl(fd, t.seconds != 0 ? GOVFS_IOC_TRIAL : GOVFS_IOC_APPLY, &t) == -1)
 		err = -errno;
 	close(fd);
+	*ret = t.apply;
 	return err;
 }
 
@@ -210,9 +235,9 @@ run_check(const struct tree_draft *d, const struct draft_end *end)
 	    "with %d", d->path, status);
 }
 
+/* An exit code; if all is well, this host shows it. */
 static int
-print_published(const struct gov_args *args, const struct tree_draft *d,
-    const struct govfs_apply *a)
+judge_published(const struct tree_draft *d, const struct govfs_apply *a)
 {
 	uint64_t shown;
 
@@ -221,11 +246,66 @@ print_published(const struct gov_args *args, const struct tree_draft *d,
 	if (a->err != 0)
 		return gov_fail("%s: nothing was changed: %s", d->path, a->why);
 	(void)gov_barrier(d->place.mount, &shown);
+	return EXIT_OK;
+}
+
+static void
+note_trial(const struct draft_end *end, uint64_t rev)
+{
+	if (end->trial_s != 0 && !end->temporary && rev != 0)
+		gov_note("it goes back in %" PRIu32 " s, unless you say: gov confirm --rev %"
+		    PRIu64, end->trial_s, rev);
+}
+
+static int
+print_published(const struct gov_args *args, const struct tree_draft *d,
+    const struct draft_end *end, const struct govfs_apply *a)
+{
+	int code = judge_published(d, a);
+
+	if (code != EXIT_OK)
+		return code;
 	if (args->json)
 		gov_print_json(json_pack("{s:I}", "rev", (json_int_t)a->rev));
 	else if (a->rev != 0)
 		printf("%s: changed in revision %" PRIu64 "\n", d->path, a->rev);
+	fflush(stdout);
+	note_trial(end, a->rev);
 	return EXIT_OK;
+}
+
+int
+draft_put(const struct gov_args *args, const char *path, struct slice content,
+    const struct draft_end *end, uint64_t *ret_rev)
+{
+	struct apply_item item = {.what = APPLY_FILE, .content = content};
+	struct tree_draft d = {.path = path};
+	char *real = realpath(path, NULL); /* through a link at its end, as open(2) */
+	bool found = gov_find(args, real != NULL ? real : path, &d.place);
+	struct govfs_apply a = {0};
+	mode_t mask = umask(0);
+	struct buf changes;
+	int err, code;
+
+	umask(mask);
+	free(real);
+	if (!found)
+		return EXIT_FAILED;
+	item.mode = 0666 & ~mask;
+	item.path = slice_str(d.place.rel);
+	buf_init(&changes, LIMIT_FILE_MAX);
+	apply_add(&changes, &item);
+	err = buf_error(&changes) != 0 ? -EFBIG :
+	    submit_changes(&d, buf_slice(&changes), UINT64_MAX, end, &a);
+	if (err == 0 && a.err == -ESTALE) /* nothing is expected but its directory */
+		err = -ENOENT;
+	code = err != 0 ? gov_fail_errno(path, err) : judge_published(&d, &a);
+	if (code == EXIT_OK)
+		note_trial(end, a.rev);
+	*ret_rev = a.rev;
+	buf_fini(&changes);
+	gov_place_fini(&d.place);
+	return code;
 }
 
 /* Of a link that is new, or gone, diff(1) only complains. */
@@ -270,10 +350,10 @@ draft_publish(const struct gov_args *args, struct tree_draft *d, const struct dr
 			printf("%s: nothing to change\n", d->path);
 			a.err = 0;
 			break;
-		} else if ((err = submit_changes(d, buf_slice(&changes), since, &a)) != 0) {
+		} else if ((err = submit_changes(d, buf_slice(&changes), since, end, &a)) != 0) {
 			code = gov_fail_errno(d->path, err);
 		} else if (a.err != -ESTALE) {
-			code = print_published(args, d, &a);
+			code = print_published(args, d, end, &a);
 		} else if (gov_barrier(d->place.mount, &now) != 0) {
 			code = EXIT_FAILED;
 		} else {

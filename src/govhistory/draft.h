@@ -26,7 +26,19 @@ struct draft_end {
 	bool merge;	   /* with what others have changed meanwhile */
 	bool ask;	   /* whether that is to be done */
 	bool dry_run;	   /* show what would change */
+	uint32_t trial_s;  /* not 0: it goes back after that time, unless it is confirmed */
+	bool temporary;	   /* as it is meant to */
 };
+
+/* Of the commands that have both. */
+#define DRAFT_OPTION_CONFIRM \
+	{ 0, "confirm", "TIME", "take it back unless gov confirm comes within 10m, say" }
+#define DRAFT_OPTION_FOR { 0, "for", "TIME", "take it back after 2h, say" }
+/* Their values, or NULL.  An exit code; it prints what is wrong. */
+int draft_parse_trial(const char *confirm, const char *lasts, struct draft_end *);
+/* One file gets that content, whatever it has, without a copy.  Likewise. */
+int draft_put(const struct gov_args *, const char *path, struct slice content,
+    const struct draft_end *, uint64_t *ret_rev);
 
 /* An exit code, as are the next ones; it prints what is wrong. */
 int draft_begin(const struct gov_args *, const char *path, struct tree_draft *ret);

@@ -3,6 +3,7 @@ gov_SOURCES += \
 	src/govhistory/govhistory.h \
 	src/govhistory/cmd_apply.c \
 	src/govhistory/cmd_blame.c \
+	src/govhistory/cmd_confirm.c \
 	src/govhistory/cmd_diff.c \
 	src/govhistory/cmd_edit.c \
 	src/govhistory/cmd_forget.c \

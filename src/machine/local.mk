@@ -15,4 +15,6 @@ libgovfs_a_SOURCES += \
 	src/machine/rename.c \
 	src/machine/session.c \
 	src/machine/steer.c \
-	src/machine/step.c src/machine/step.h
+	src/machine/step.c src/machine/step.h \
+	src/machine/trial.c src/machine/trial.h \
+	src/machine/withdraw.c

@@ -9,6 +9,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "batch/batch.h"
@@ -17,6 +18,7 @@
 #include "machine/life.h"
 #include "machine/lock.h"
 #include "machine/step.h"
+#include "machine/trial.h"
 #include "past/recorder.h"
 #include "tree/tree.h"
 
@@ -55,7 +57,7 @@ machine_apply(struct store_txn *txn, const struct command *c,
 	}
 	keys_follow(&s);
 	if (records && s.changed)
-		recorder_end(&recorder, c, ret, s.now_ns, s.lived_ns, &s.meta);
+		recorder_end(&recorder, c, s.message, ret, s.now_ns, s.lived_ns, &s.meta);
 	else if (records)
 		recorder_drop(&recorder);
 	step_fini(&s);
@@ -209,6 +211,9 @@ handle_command(struct machine_step *s)
 		[COMMAND_apply] = change_many,
 		[COMMAND_fill] = change_many,
 		[COMMAND_deal] = change_many,
+		[COMMAND_trial] = change_many,
+		[COMMAND_confirm] = trial_end,
+		[COMMAND_withdraw] = trial_end,
 	};
 
 	const char *why;
@@ -247,20 +252,30 @@ carry_out(void *s, const struct command *c)
 	return err;
 }
 
-static int
-carry_out_deal(void *s)
+int
+step_batch(struct machine_step *s)
 {
-	return deal_carry_out(s);
+	const struct batch_machine machine = {carry_out, s};
+	const char *why = NULL;
+	int err = batch_carry_out(s->txn, s->c, &machine, &why);
+
+	return err == 0 || why == NULL ? err : step_refuse(s, err, why);
+}
+
+static int
+carry_out_more(void *step)
+{
+	struct machine_step *s = step;
+
+	return s->c->kind == COMMAND_deal ? deal_carry_out(s) : trial_begin(s);
 }
 
 static int
 change_many(struct machine_step *s)
 {
-	const struct batch_machine machine = {carry_out, s};
 	struct tree_meta meta = s->meta;
-	const char *why = NULL;
-	int err = s->c->kind == COMMAND_deal ? batch_all_or_none(s->txn, carry_out_deal, s) :
-	    batch_carry_out(s->txn, s->c, &machine, &why);
+	int err = s->c->kind == COMMAND_deal || s->c->kind == COMMAND_trial ?
+	    batch_all_or_none(s->txn, carry_out_more, s) : step_batch(s);
 
 	if (err == 0)
 		return 0;
@@ -269,12 +284,13 @@ change_many(struct machine_step *s)
 	s->out->n_changes = s->n_followed = 0;
 	buf_reset(&s->out->keys);
 	s->out->ino = s->out->attr.ino = 0;
-	return why == NULL ? err : step_refuse(s, err, why);
+	return err;
 }
 
 static void
 step_fini(struct machine_step *s)
 {
+	free(s->message);
 	assert(!s->changed || s->out->err == 0);
 	if (s->changed) {
 		s->meta.rev = s->rev;

@@ -22,7 +22,7 @@ int
 steer(struct machine_step *s)
 {
 	const struct command *c = s->c;
-	char by[LIMIT_USER + 1] = "";
+	char by[LIMIT_USER + 1];
 	struct attr a;
 	int err;
 
@@ -32,9 +32,7 @@ steer(struct machine_step *s)
 		return step_refuse(s, -ENOENT, "the file has been removed");
 	if (!step_owner(&c->stamp, &a))
 		return step_refuse(s, -EPERM, "only root and its owner may do that");
-	(void)slice_copy(by, c->stamp.author.user);
-	if (*by == '\0')
-		snprintf(by, sizeof(by), "uid %u", c->stamp.uid);
+	step_person(s, by);
 	err = c->kind == COMMAND_freeze ? steer_freeze(s, by) :
 	    c->kind == COMMAND_thaw	? steer_thaw(s) : steer_break(s);
 	if (err == 0)

@@ -9,6 +9,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "machine/machine.h"
@@ -40,6 +41,16 @@ step_change(struct machine_step *s, enum change_kind kind)
 	ch->aside = s->aside;
 	s->changed = true;
 	return ch;
+}
+
+void
+step_person(const struct machine_step *s, char ret[LIMIT_USER + 1])
+{
+	const struct stamp *st = &s->c->stamp;
+
+	ret[slice_copy(ret, st->author.user).len] = '\0';
+	if (*ret == '\0')
+		snprintf(ret, LIMIT_USER + 1, st->uid == 0 ? "root" : "uid %u", st->uid);
 }
 
 void

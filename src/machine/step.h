@@ -26,6 +26,7 @@ struct machine_step {
 	bool changed;		/* replicated, user-visible state */
 	bool aside;		/* what changes now was not asked for */
 	bool meta_changed;	/* meta without a revision: session_open */
+	char *message;		/* owned; for the record, instead of its author's */
 	/* keys.c */
 	unsigned n_followed;	/* of the outcome's changes */
 	unsigned item;		/* of a deal, that is carried out; 0 */
@@ -55,6 +56,7 @@ int deal_carry_out(struct machine_step *); /* its caller undoes what fails */
 
 /* machine.c: one command of many, judged as if it had come alone. */
 int step_carry_out(struct machine_step *, const struct command *);
+int step_batch(struct machine_step *); /* all that the step's own comes to (batch/batch.h) */
 
 /* session.c: exactly once. */
 enum session_entry { SESSION_NEW, SESSION_ANSWERED, SESSION_REFUSED };
@@ -100,6 +102,8 @@ int step_answer(struct machine_step *, const struct attr *); /* ino, attr; retur
 struct change *step_change(struct machine_step *, enum change_kind);
 /* One name that a node has in the committed tree, for CONTENT and ATTR. */
 void step_name_of(struct machine_step *, uint64_t ino, struct change *);
+/* Who asks, as operators are told: his name if it is known, else his number. */
+void step_person(const struct machine_step *, char ret[LIMIT_USER + 1]);
 bool step_in_group(const struct stamp *, uint32_t gid);
 bool step_owner(const struct stamp *, const struct attr *);
 /* The directory, for a change of its names: ENOENT, ENOTDIR. */

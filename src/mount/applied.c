@@ -81,9 +81,9 @@ void
 mount_applied(struct engine_subscriber *sub, const struct engine_applied *a)
 {
 	struct mount *m = container_of(sub, struct mount, subscriber);
-	bool has_content = a->command->kind == COMMAND_birth ||
-	    a->command->kind == COMMAND_restore || a->command->kind == COMMAND_apply ||
-	    a->command->kind == COMMAND_deal || a->command->kind == COMMAND_session_open;
+	enum command_kind kind = a->command->kind;
+	bool has_content = command_object(kind) == ON_MANY || kind == COMMAND_birth ||
+	    kind == COMMAND_session_open || kind == COMMAND_confirm || kind == COMMAND_withdraw;
 	const struct submission *ours = submission_told(m->rq, a->req);
 	bool told;
 	const struct change *c;

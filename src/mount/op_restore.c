@@ -43,10 +43,17 @@ submit_batch(struct mount *m, fuse_req_t req, const struct command *asked)
 		    "hosts of the cluster have this release");
 		return;
 	}
+	if (asked->kind == COMMAND_trial && !requests_know(m->rq, LEVEL_TRIAL)) {
+		reply_restore(req, -EOPNOTSUPP, 0, "a change can go back by itself when all hosts "
+		    "of the cluster have this release");
+		return;
+	}
 	p = submission_new(m->rq, m, req, asked->kind, finish_restore);
 	p->is_told = false;
 	c = &p->ereq.command;
-	c->ino = session_new_inos(m->conf.session, LIMIT_BATCHED);
+	c->ino = session_new_inos(m->conf.session,
+	    asked->kind == COMMAND_trial ? 2 * LIMIT_BATCHED : LIMIT_BATCHED);
+	c->size = asked->size;
 	c->flags = asked->flags;
 	c->expect = asked->expect;
 	buf_raw(&p->data, asked->data.ptr, asked->data.len);
@@ -107,10 +114,15 @@ take_piece(struct mount *m, fuse_req_t req, struct handle *h, const struct govfs
 }
 
 static void
-apply_pieces(struct mount *m, fuse_req_t req, struct handle *h, const struct govfs_apply *asked)
+apply_pieces(struct mount *m, fuse_req_t req, struct handle *h, const void *in, size_t size)
 {
-	struct command c = {.kind = COMMAND_apply, .expect = asked->since,
-	    .data = buf_slice(&h->text)};
+	struct govfs_trial asked = {0};
+	struct command c;
+
+	memcpy(&asked, in, size);
+	c = (struct command){.kind = size == sizeof(asked) ? COMMAND_trial : COMMAND_apply,
+	    .expect = asked.apply.since, .size = asked.seconds,
+	    .flags = asked.temporary ? TRIAL_TEMPORARY : 0, .data = buf_slice(&h->text)};
 
 	submit_batch(m, req, &c);
 	drop_pieces(m, h);
@@ -131,8 +143,9 @@ restore_ioctl(struct mount *m, fuse_req_t req, struct handle *h, unsigned cmd, c
 		take_piece(m, req, h, in);
 		return true;
 	}
-	if (cmd == GOVFS_IOC_APPLY && in_size == sizeof(struct govfs_apply)) {
-		apply_pieces(m, req, h, in);
+	if ((cmd == GOVFS_IOC_APPLY && in_size == sizeof(struct govfs_apply)) ||
+	    (cmd == GOVFS_IOC_TRIAL && in_size == sizeof(struct govfs_trial))) {
+		apply_pieces(m, req, h, in, in_size);
 		return true;
 	}
 	if (cmd != GOVFS_IOC_BEFORE || in_size != sizeof(before))

@@ -442,8 +442,8 @@ find_nodes(struct recorder *r, const struct outcome *out, struct buf *ret)
 }
 
 void
-recorder_end(struct recorder *r, const struct command *c, const struct outcome *out,
-    uint64_t now_ns, uint64_t lived_ns, struct tree_meta *meta)
+recorder_end(struct recorder *r, const struct command *c, const char *message,
+    const struct outcome *out, uint64_t now_ns, uint64_t lived_ns, struct tree_meta *meta)
 {
 	struct record record = {.rev = r->rev, .time_ns = now_ns, .lived_ns = lived_ns,
 	    .host = c->stamp.host, .uid = c->stamp.uid, .user = c->stamp.author.user,
@@ -454,6 +454,8 @@ recorder_end(struct recorder *r, const struct command *c, const struct outcome *
 
 	if (c->stamp.session == 0)
 		record.program = slice_str("govfs"); /* a session's end, or a lifetime's */
+	if (message != NULL)
+		record.message = slice_str(message);
 
 	store_watch(r->txn, NULL);
 	buf_init(&r->keys, SIZE_MAX);

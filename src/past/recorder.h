@@ -32,9 +32,10 @@ struct recorder {
 
 /* Before the command changes anything.  It makes that revision, if any. */
 void recorder_begin(struct recorder *, struct store_txn *, uint64_t rev);
-/* It has made it; `meta` is as it will be put. */
-void recorder_end(struct recorder *, const struct command *, const struct outcome *,
-    uint64_t now_ns, uint64_t lived_ns, struct tree_meta *);
+/* It has made it; `meta` is as it will be put.  `message`: NULL, or one instead of the
+ * author's. */
+void recorder_end(struct recorder *, const struct command *, const char *message,
+    const struct outcome *, uint64_t now_ns, uint64_t lived_ns, struct tree_meta *);
 /* It has changed nothing. */
 void recorder_drop(struct recorder *);
 

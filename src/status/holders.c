@@ -1,6 +1,6 @@
 /*
- * holders.c: who holds what, for the snapshot: sessions, locks, frozen places, and the files
- * that stand for instances.
+ * holders.c: who holds what, for the snapshot: sessions, locks, frozen places, trials, and the
+ * files that stand for instances.
  */
 #include "config.h"
 
@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "status/monitor_internal.h"
 #include "tree/freezes.h"
+#include "tree/trials.h"
 
 /* Holders and waiters that are looked at, of all files; of status/, how deep. */
 enum { LOCK_STEPS = 4096, INSTANCE_DEPTH = 8 };
@@ -173,6 +174,47 @@ tell_frozen(const struct survey *s)
 	return list;
 }
 
+/* ---- changes that are to go back ---- */
+
+static json_t *
+tell_trials(const struct survey *s)
+{
+	struct tree_meta meta = {0};
+	struct tree_trial t = {0};
+	json_t *list = json_array();
+	uint64_t lived_ns;
+
+	(void)tree_meta_get(s->txn, &meta);
+	lived_ns = meta.lived_ns + (s->time_ns > meta.clock_ns ? s->time_ns - meta.clock_ns : 0);
+	while (tree_trial_next(s->txn, t.rev, &t)) {
+		json_t *o;
+
+		if (t.state != TRIAL_OPEN)
+			continue;
+		o = json_object();
+		json_set_number(o, "rev", t.rev);
+		(void)survey_path(s, 0, "", t.node, o);
+		json_set_text(o, "by", t.by);
+		json_set_number(o, "uid", t.uid);
+		json_set_number(o, "left_s", t.until_ns > lived_ns ?
+		    (t.until_ns - lived_ns) / NS_PER_S : 0);
+		json_object_set_new(o, "temporary", json_boolean(t.temporary));
+		json_array_append_new(list, o);
+	}
+	return list;
+}
+
+json_t *
+monitor_trials(struct engine *e, bool all)
+{
+	struct survey s = {.txn = store_begin(engine_store(e), STORE_READ),
+	    .time_ns = engine_time_ns(e), .all = all};
+	json_t *list = tell_trials(&s);
+
+	store_abort(s.txn);
+	return list;
+}
+
 /* ---- instances ---- */
 
 /* 0: the session in which it was made is over. */
@@ -228,6 +270,7 @@ holders_tell(const struct survey *s, json_t *snapshot)
 	json_object_set_new(snapshot, "locks", tell_locks(&h));
 	json_set_number(snapshot, "n_lockers", all.n);
 	json_object_set_new(snapshot, "frozen", tell_frozen(s));
+	json_object_set_new(snapshot, "trials", tell_trials(s));
 	h.list = json_array();
 	h.steps = LIMIT_SNAPSHOT_INSTANCES;
 	if (status != 0)

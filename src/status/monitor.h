@@ -34,6 +34,8 @@ void monitor_metrics(struct monitor *, struct buf *);
 /* Adds what is known of how far that host has come, if it has reported. */
 void monitor_progress(struct monitor *, uint64_t host, json_t *);
 json_t *monitor_hour(struct monitor *);
+/* The snapshot's list of changes that are to go back, as it is now. */
+json_t *monitor_trials(struct engine *, bool all);
 
 /* A command of gov says how far it is; it is shown until it doesn't any more. */
 struct job {

@@ -134,7 +134,7 @@ json_t *snapshot_make(const struct survey *);
 /* labelled.c: the metrics of hosts and alarms. */
 void labelled_print(const struct survey *, struct buf *);
 
-/* holders.c: adds sessions, locks, frozen places and the files of status/. */
+/* holders.c: adds sessions, locks, frozen places, trials and the files of status/. */
 void holders_tell(const struct survey *, json_t *snapshot);
 
 /* activity.c: notes a change; adds what is busiest, slow calls, jobs. */

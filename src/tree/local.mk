@@ -4,6 +4,7 @@ libgovfs_a_SOURCES += \
 	src/tree/check_locks.c \
 	src/tree/content.c \
 	src/tree/freezes.c src/tree/freezes.h \
+	src/tree/trials.c src/tree/trials.h \
 	src/tree/keys.c src/tree/keys.h \
 	src/tree/lives.c \
 	src/tree/locks.c \

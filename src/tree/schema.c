@@ -51,6 +51,8 @@ static const struct layout layouts[] = {
 	[FAMILY_ASIDE] = {true, 1, false},
 	[FAMILY_LIFE_WITH] = {true, 2, false},
 	[FAMILY_FREEZE] = {true, 1, false},
+	[FAMILY_TRIAL] = {true, 1, false},
+	[FAMILY_TRIAL_PATH] = {true, 2, false},
 };
 
 static struct slice build(struct key *, enum family, unsigned n, uint64_t a,

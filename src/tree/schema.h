@@ -49,13 +49,15 @@ enum family {
 	FAMILY_PAST_SIZE = 0x3a, /* (ino, rev) -> bytes of an old content, where counted */
 	FAMILY_PAST_END = 0x3b,	/* (time, ino) -> rev: no content of it from then on */
 	FAMILY_TAG = 0x3c,	/* (name) -> rev */
-	/* From level 7 on: keys.h, what lives with another file, freezes.h. */
+	/* From level 7 on: keys.h, what lives with another file, freezes.h, trials.h. */
 	FAMILY_KEY = 0x3d,	/* (dir, name) -> struct tree_key */
 	FAMILY_CHILDREN = 0x3e,	/* (dir) -> struct key_children */
 	FAMILY_UNADOPTED = 0x3f, /* (dir) -> the last name that was looked at */
 	FAMILY_ASIDE = 0x40,	/* (ino) -> dir and name that it had */
 	FAMILY_LIFE_WITH = 0x41, /* (ino, ino that goes with it) -> 1; (ino, 0) -> how many */
 	FAMILY_FREEZE = 0x42,	/* (ino) -> struct tree_freeze; (0) -> how many */
+	FAMILY_TRIAL = 0x43,	/* (rev) -> struct tree_trial */
+	FAMILY_TRIAL_PATH = 0x44, /* (rev, number) -> struct trial_path */
 	/* Behind all others: each one is appended. */
 	FAMILY_RECORD = 0xfe,	/* (rev) -> struct record */
 };

@@ -40,6 +40,8 @@ static const struct verb {
     {"freeze", true, {"freeze", "--until", WORD, "--why", WHY, PATH}},
     {"thaw", true, {"thaw", PATH}},
     {"break", true, {"lock", "--break", "--token", WORD, "--why", WHY, PATH}},
+    {"confirm", true, {"confirm", "--rev", WORD, PATH}},
+    {"undo", true, {"confirm", "--undo", "--rev", WORD, PATH}},
     {"sync", true, {"sync", "--all", PATH}},
 };
 

@@ -117,6 +117,14 @@ HABITS: Dict[str, Habit] = {
         for k in {1..9}; do echo $n > $tmp/d/$k; done
         $GOV apply $tmp/d d > /dev/null
         diff -r d $tmp/d""", TWENTY),
+    'confirm': Habit("""echo bad | $GOV put --confirm 1h d/1
+        $GOV confirm --undo d/1
+        grep -qx old d/1
+        echo $n | $GOV put --confirm 1h d/2
+        $GOV confirm d/2
+        echo brief | $GOV put --for 1s d/3
+        until grep -qx old d/3; do sleep 0.1; done
+        grep -qx $n d/2""", TWENTY),
     'backup': Habit("""$GOV backup -m $mount $tmp/backup.tar
         $GOV backup --verify $tmp/backup.tar"""),
     'commands': Habit("""$GOV status --state $state || [ $? = 6 ] # no leader yet

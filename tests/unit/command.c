@@ -106,11 +106,11 @@ sample(enum command_kind kind)
 		c.data = slice_of("\7\0\0\0\0\0\0\0\5\0\0\0parts", 17);
 	if (kind == COMMAND_restore) /* to revision 7, "config/a" */
 		c.data = slice_of("\7\0\0\0\0\0\0\0\10\0config/a", 18);
-	if (kind == COMMAND_apply) /* remove "a" */
+	if (kind == COMMAND_apply || kind == COMMAND_trial) /* remove "a" */
 		c.data = slice_of("\1\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\1\0a\0\0\0\0", 24);
 	if (kind == COMMAND_deal) /* delete "a" */
 		c.data = slice_of("\6\0\1\0a", 5);
-	if (kind == COMMAND_level)
+	if (kind == COMMAND_level || kind == COMMAND_trial)
 		c.size = LEVEL_NEWEST;
 	c.token = f & F_TOKEN ? random_u64(&random_state) : 0;
 	if (f & F_LOCKING)

@@ -73,6 +73,9 @@ static const struct {
 	{"freeze", "..r.."},
 	{"thaw", "..r.."},
 	{"lock_break", "..r.."},
+	{"trial", ".sr.f"},
+	{"confirm", "....."},
+	{"withdraw", "L...."},
 };
 
 static struct store_txn *txn;
@@ -169,7 +172,7 @@ data(enum command_kind kind, const char *path, struct buf *b)
 		patch_add(b, 0, slice_str("x"));
 	else if (kind == COMMAND_restore)
 		restore_add(b, before, slice_str(path));
-	else if (kind == COMMAND_apply)
+	else if (kind == COMMAND_apply || kind == COMMAND_trial)
 		apply_add(b, &item);
 	else if (kind == COMMAND_deal) {
 		deal_add(b, &(const struct deal_item){.what = DEAL_OPEN});

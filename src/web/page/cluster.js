@@ -3,7 +3,7 @@
 import {call} from './api.js';
 import {ask, button, Chooser, h, note, section, table} from './dom.js';
 import {fileLink} from './changes.js';
-import {lockList} from './locks.js';
+import {lockList, trialList} from './locks.js';
 import {describe, linkTo, picture, stateOf} from './picture.js';
 import {byName, duration, rate, since, some} from './words.js';
 
@@ -81,10 +81,11 @@ export function clusterView(snapshot) {
   const hosts = hostsOf(snapshot);
   const rank = (host) => ['down', 'late'].indexOf(stateOf(host)) >>> 0;
   const urgent = [...hosts].sort((a, b) => rank(a) - rank(b));
-  const {alarms, jobs} = snapshot;
+  const {alarms, jobs, trials} = snapshot;
   return [
     alarms.length > 1 && section('Alarms', null,
       alarmChooser.list(alarms, (alarm) => alarm.text, (rows) => alarmList(snapshot, rows))),
+    trials.length > 0 && section('Going back', null, trialList(trials)),
     section('Topology', button('Wait for all hosts…', askSync),
       picture(snapshot, hosts, pictureWidth())),
     jobs.length > 0 && section('Under way', null, jobList(jobs)),

@@ -1,4 +1,4 @@
-// locks.js: who holds what, and what is frozen; and doing something about it.
+// locks.js: who holds what, what is frozen or is to go back; and doing something about it.
 
 import {change} from './api.js';
 import {fileLink} from './changes.js';
@@ -71,6 +71,25 @@ export function frozenList(snapshot, all) {
       ` for ${since(snapshot, frozen.since_s)}, until `,
       frozen.until_s ? clock(1000 * frozen.until_s) : 'it is thawed', h('q', null, frozen.why)),
     button('Thaw…', () => askThaw(frozen), {'aria-label': `Thaw /${name(frozen.path)}`}))));
+}
+
+function askTrial(trial, verb, label, outcome) {
+  const what = `revision ${trial.rev}`;
+  return button(`${label}…`, () => ask(`${label} ${what}`,
+    h('p', null, `${trial.by} has made it. ${outcome}`), label, async () => {
+      await change(verb, {word: trial.rev});
+      return `Revision ${trial.rev} is ${verb === 'undo' ? 'taken back' : 'confirmed'}.`;
+    }), {'aria-label': `${label} ${what}`});
+}
+
+export function trialList(all) {
+  return h('ul', {class: 'rows'}, all.map((trial) => h('li', {key: trial.rev},
+    h('div', {class: 'grow'}, `Revision ${trial.rev} by `, h('strong', null, trial.by),
+      trial.path !== undefined && [', at ', fileLink(trial)], ' goes back in ',
+      h('strong', null, trial.left_s > 0 ? duration(1000 * trial.left_s) : 'a moment'),
+      trial.temporary ? '.' : ', unless it is confirmed.'),
+    askTrial(trial, 'confirm', 'Confirm', 'It stays for good.'),
+    askTrial(trial, 'undo', 'Take back', 'Files that others have changed since stay.'))));
 }
 
 export function locksView(snapshot) {
