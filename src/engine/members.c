@@ -248,7 +248,8 @@ find_own_part(const struct members *m, enum host_part *ret)
 static bool
 may_go_on(struct members *m, bool refused, bool is_in_list)
 {
-	struct part_view v = {.in_group = true, .refused = refused, .needed = is_needed(m)};
+	struct part_view v = {.in_group = true, .refused = refused, .needed = is_needed(m),
+	    .turning = own_turns(&m->own)};
 
 	v.listed = find_own_part(m, &v.part);
 	switch (part_next(&v)) {

@@ -25,6 +25,7 @@ struct part_view {
 	enum host_part part; /* ... as this */
 	bool refused;	/* for long, by most of those who vote: to them it is no member */
 	bool needed;	/* it leads, or they count on its vote */
+	bool turning;	/* the next govfsd is on its way */
 };
 
 enum part_step {

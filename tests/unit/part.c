@@ -50,5 +50,7 @@ main(void)
 		ok(part_next(&v) == cases[i].step, "%s: %s", cases[i].in_group ? "in the group" :
 		    "observing", cases[i].what);
 	}
+	ok(part_next(&(struct part_view){.in_group = true, .listed = true, .part = PART_OBSERVES,
+	    .needed = true, .turning = true}) == PART_TURNS, "who has begun to turn goes on");
 	return done_testing();
 }
