@@ -16,6 +16,7 @@
 
 static const char *_Atomic doing;
 static bool begun; /* else nobody would say when the loop sleeps */
+static bool runs;  /* a start, which may read a long log, holds up nobody */
 static uint64_t since_ns;
 static uint64_t worked_ns; /* by this thread, when the loop last slept */
 static uint64_t said_ns;
@@ -32,7 +33,7 @@ busy(const char *what)
 	if (!begun)
 		return;
 	now = clock_now_ns();
-	if (last != NULL && now - since_ns > LIMIT_TURN_MS * NS_PER_MS)
+	if (runs && last != NULL && now - since_ns > LIMIT_TURN_MS * NS_PER_MS)
 		held(last, now, now - since_ns);
 	since_ns = now;
 	atomic_store_explicit(&doing, what, memory_order_relaxed);
@@ -64,6 +65,7 @@ on_rest(uv_prepare_t *rests)
 {
 	busy(NULL);
 	worked_ns = worked();
+	runs = true;
 }
 
 const char *

@@ -340,23 +340,35 @@ test_memory(void)
 		free(at[i]);
 }
 
-static void
-test_busy(void)
+static bool
+hold_loop(void)
 {
-	int64_t before = metric_get(METRIC_loop_held_time);
 	uint64_t until;
 	bool named;
 
-	busy_begin(uv_default_loop());
 	busy("something long");
 	until = clock_now_ns() + (LIMIT_TURN_MS + 1) * NS_PER_MS;
 	do
 		named = strcmp(busy_with(), "something long") == 0;
 	while (clock_now_ns() < until);
-	ok(named, "what holds the loop has a name");
-	busy("something else");
-	is_int(metric_get(METRIC_loop_held_time), before + 1, "and is counted");
 	busy(NULL);
+	return named;
+}
+
+static void
+test_busy(void)
+{
+	int64_t before = metric_get(METRIC_loop_held_time);
+	static uv_async_t alive;
+
+	busy_begin(uv_default_loop());
+	ok(hold_loop() && metric_get(METRIC_loop_held_time) == before,
+	    "a start has names, and holds no loop");
+	uv_async_init(uv_default_loop(), &alive, NULL);
+	uv_run(uv_default_loop(), UV_RUN_NOWAIT);
+	uv_unref((uv_handle_t *)&alive);
+	ok(hold_loop(), "what holds the loop has a name");
+	is_int(metric_get(METRIC_loop_held_time), before + 1, "and is counted");
 }
 
 /* What the bytes become, in so much place. */
