@@ -259,7 +259,10 @@ step_batch(struct machine_step *s)
 	const char *why = NULL;
 	int err = batch_carry_out(s->txn, s->c, &machine, &why);
 
-	return err == 0 || why == NULL ? err : step_refuse(s, err, why);
+	if (err == 0 || why == NULL)
+		return err;
+	s->changed = false;
+	return step_refuse(s, err, why);
 }
 
 static int
