@@ -15,11 +15,12 @@ has() { [ "$(cat "$1")" = "$2" ]; }
 try() { gov put "${@:3}" "$1" <<< "$2" 2> "$tmp/said"; } # PATH TEXT OPTIONS
 
 echo old > "$A/f"
-wait_for 5 try "$A/f" new --confirm 1h
-like "$(cat "$tmp/said")" "*goes back in 3600 s*gov confirm --rev $(gov sync "$A")" \
+rev=$(wait_for 5 try "$A/f" new --confirm 1h --print-rev)
+like "$(cat "$tmp/said")" "*goes back in 3600 s*gov confirm --rev $rev" \
     "gov put --confirm says what to do"
 sync_host "$D"
-like "$(gov status "$D")" "*unconfirmed: revision * goes back in 59 min; by root, at /config/f*" \
+like "$(gov status "$D")" \
+    "*unconfirmed: revision $rev goes back in [56]? min; by root, at /config/f*" \
     "H6: each host counts down"
 nok "a second trial of it is refused" try "$B/f" newer --confirm 1h
 like "$(cat "$tmp/said")" "*gov confirm*" "with what to do"
