@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Hosts without a vote.  They hold no elections, so they have to notice in another way that
 # nobody leads.
+# shellcheck disable=SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 
