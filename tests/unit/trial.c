@@ -260,6 +260,31 @@ test_time(void)
 }
 
 static void
+test_unhindered(void)
+{
+	struct command guard = {.kind = COMMAND_setxattr, .node = CONFIG,
+	    .name = slice_str("gov.guard"), .data = slice_str("/locks/nobodys")};
+	struct tree_settings roomy;
+	struct tree_meta meta;
+	uint64_t trial;
+
+	assert(one(COMMAND_trial, APPLY_REMOVE, "config/f", "") == 0);
+	trial = rev;
+	assert(run(guard) == 0 && tree_meta_get(txn, &meta));
+	roomy = meta.settings;
+	meta.settings.tree_inodes = meta.n_inodes;
+	tree_meta_put(txn, &meta);
+	ok(lapse(trial, TRIAL_S) == 0 && has("config/f", "new"),
+	    "H6: no guard or quota holds it up");
+	assert(tree_meta_get(txn, &meta));
+	ok(meta.settings.tree_inodes == meta.n_inodes - 1, "and the quota is what it was");
+	meta.settings = roomy;
+	tree_meta_put(txn, &meta);
+	guard.kind = COMMAND_removexattr;
+	assert(run(guard) == 0);
+}
+
+static void
 test_named(void)
 {
 	const struct apply_item both[] = {
@@ -321,6 +346,7 @@ main(int argc, char **argv)
 	assert(run((struct command){.kind = COMMAND_level, .size = LEVEL_NEWEST}) == 0);
 	test_random(argc > 2 ? (unsigned)strtoul(argv[2], NULL, 0) : 1000);
 	test_time();
+	test_unhindered();
 	test_named();
 	test_rights();
 	if (!ok(sound && album_same(&album, txn, 50, why, sizeof(why)),
