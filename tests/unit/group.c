@@ -25,11 +25,12 @@ static struct hosts hs;
 static void
 start_all(void)
 {
-	for (unsigned i = 0; i < hs.conf.n_members; i++) {
+	/* At once: while one reads its log, the write timeout of those before it runs. */
+	for (unsigned i = 0; i < hs.conf.n_members; i++)
 		host_start(&hs, i);
+	for (unsigned i = 0; i < hs.conf.n_members; i++)
 		is_str(host_answer(&hs, i, 30000), "open",
 		    "host %u opens its engine", i);
-	}
 	for (unsigned i = 0; i < hs.conf.n_members; i++)
 		is_str(host_answer(&hs, i, 30000), "ready",
 		    "host %u opens a session through the group", i);
