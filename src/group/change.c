@@ -42,6 +42,7 @@ look_at(struct group *g, struct member *m)
 	    .role = role_of(&r->configuration, compat_server(r, m->conf.id)),
 	    .self = m->self,
 	    .alive = m->self || (m->up && member_is_alive(g, m)),
+	    .linked = m->up,
 	    .whole = !member_is_standby(g, m) && (m->self ||
 		has + ALMOST > r->commit_index),
 	    .gone = !m->self && silent > LIMIT_REPLACE_S * NS_PER_S,

@@ -27,11 +27,12 @@ is_member(const struct role_host *h)
 	return h->part == PART_VOTES || h->part == PART_DRAINS;
 }
 
-/* It goes itself, when it has no vote. */
+/* It goes itself, when it has no vote.  Also one that is silent for a moment: out of the
+ * group it would get no answers to what it has asked, and can't turn before it has them. */
 static bool
 turns(const struct role_host *h)
 {
-	return h->part == PART_OBSERVES && h->alive;
+	return h->part == PART_OBSERVES && (h->alive || (h->linked && !h->gone));
 }
 
 unsigned

@@ -25,6 +25,7 @@ struct role_host {
 	enum role role; /* as the group has it */
 	bool self;	/* it leads */
 	bool alive;
+	bool linked;	/* its govfsd is still at the other end, heard or not */
 	bool whole;	/* it has what the leader has, or almost */
 	bool gone;	/* it hasn't been heard for long */
 	const char *zone; /* where it says that it is; "" or NULL: nowhere */

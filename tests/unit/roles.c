@@ -11,8 +11,7 @@
 /*
  * A host a word: role (n one not in the group, p spare, s standby, V voter), then what
  * isn't as usual: - down, ~ behind, x gone for long, ! removed, > it turns into one that
- * observes, = drained, * this host,
- * a b c the zone it is in.
+ * observes, = drained, * this host, . silent though it is linked, a b c the zone it is in.
  */
 static unsigned
 hosts_of(const char *text, struct role_host *ret)
@@ -28,7 +27,8 @@ hosts_of(const char *text, struct role_host *ret)
 		    .alive = true,
 		    .whole = true};
 		for (text++; *text != '\0' && *text != ' '; text++) {
-			h->alive = h->alive && *text != '-' && *text != 'x';
+			h->alive = h->alive && *text != '-' && *text != 'x' && *text != '.';
+			h->linked = h->linked || *text == '.';
 			h->whole = h->whole && *text != '~';
 			h->gone = h->gone || *text == 'x';
 			h->part = *text == '!' ? PART_LEAVES : *text == '>' ?
@@ -71,6 +71,9 @@ static const struct {
 	{"V* V>", "who is to observe gives up its vote", ROLES_STANDBY, 2},
 	{"V* s>", "and goes when it can", ROLES_FINE, 0},
 	{"V* s->", "then it has no part", ROLES_REMOVE, 2},
+	{"V* s.>", "not while it is paused: it has yet to get its answers", ROLES_FINE, 0},
+	{"V* V V.>", "though its vote goes", ROLES_STANDBY, 3},
+	{"V* s.x>", "nor for ever", ROLES_REMOVE, 2},
 	{"V*> V V", "the leader not as such", ROLES_LEAVE, 1},
 	{"V* V V> s", "who is to observe is replaced: first the new one", ROLES_VOTER, 4},
 	{"V*> V> V", "a leader that goes sees to the others first", ROLES_STANDBY, 2},
