@@ -50,6 +50,7 @@
 #include "reports/reports.h"
 #include "session/session.h"
 #include "signals.h"
+#include "store/store.h"
 #include "successor.h"
 
 struct daemon {
@@ -334,6 +335,9 @@ hand_over(void *arg)
 	d->taken.state = &state;
 	session_hand_over(d->session, &state);
 	mount_hand_over(d->mount, &d->taken);
+	/* A service manager gives the next one other mounts, and so no cache to trust. */
+	if (!d->leaves)
+		store_pass_on(engine_store(d->engine));
 	engine_free(d->engine);
 	if (d->leaves) {
 		err = d->gone ? 0 : successor_leave(&d->taken, ctl_listens(d->ctl), &buf);

@@ -138,6 +138,8 @@
 /* One is made at a clean stop, too, where the last one took no longer than that: who
  * uses the mount may be waiting for the next govfsd. */
 #define LIMIT_CHECKPOINT_STOP_MS 100
+/* ... and no more log has come since, by which the tree may have grown. */
+#define LIMIT_CHECKPOINT_STOP_LOG (UINT64_C(4) << 20)
 /* Another host that needs a newer one than there is has one made, so often at most. */
 #define LIMIT_CHECKPOINT_WANT_S 5
 /* Who gives one to others holds its file so long after they have asked last. */

@@ -206,7 +206,8 @@ checkpoint_close(struct checkpointer *c)
 		c->running = false;
 		answer(c, -ECANCELED);
 	} else if (c->store != NULL && !c->failed && c->log_bytes > 0 &&
-	    c->took_ns != 0 && c->took_ns < LIMIT_CHECKPOINT_STOP_MS * NS_PER_MS) {
+	    c->log_bytes < LIMIT_CHECKPOINT_STOP_LOG && c->took_ns != 0 &&
+	    c->took_ns < LIMIT_CHECKPOINT_STOP_MS * NS_PER_MS) {
 		prepare(c);
 		(void)checkpoints_make(c->dir, c->txn, &c->header, &c->progress);
 	}

@@ -53,8 +53,8 @@ audit_file(int dir_fd, bool *ret)
 
 	if (fd < 0)
 		return errno == ENOENT ? 0 : -errno;
-	if (fstat(fd, &st) != 0 || (trust_is_clean(dir_fd) && (uint64_t)st.st_size >
-	    (inherit_has() ? LIMIT_AUDIT_HANDOVER : LIMIT_AUDIT_BYTES))) {
+	if (fstat(fd, &st) != 0 || (inherit_has() ? (uint64_t)st.st_size > LIMIT_AUDIT_HANDOVER :
+	    trust_is_clean(dir_fd) && (uint64_t)st.st_size > LIMIT_AUDIT_BYTES)) {
 		(void)close(fd);
 		return 0;
 	}

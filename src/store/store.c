@@ -60,6 +60,12 @@ store_replace(struct store *s, struct store *by)
 	s->ops->replace(s, by);
 }
 
+void
+store_pass_on(struct store *s)
+{
+	s->passed_on = true;
+}
+
 bool
 store_room_low(struct store *s)
 {

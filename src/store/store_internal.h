@@ -71,6 +71,7 @@ struct store {
 	const struct store_ops *ops;
 	bool writing; /* a write transaction is open */
 	bool audited; /* when it was opened */
+	bool passed_on; /* store_pass_on() */
 	struct cache *cache; /* its; made by the first, then kept */
 	void *attached; /* borrowed: store_attach() */
 	void *kept; /* store_keep() */

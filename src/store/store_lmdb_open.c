@@ -216,7 +216,8 @@ lmdb_close(struct store *base)
 {
 	struct store_lmdb *s = container_of(base, struct store_lmdb, base);
 
-	if (lmdb_disk_error(s, mdb_env_sync(s->home->env, 1)) == 0 && !s->suspect)
+	if (!base->passed_on && lmdb_disk_error(s, mdb_env_sync(s->home->env, 1)) == 0 &&
+	    !s->suspect)
 		(void)trust_clean(s->home->dir_fd);
 	lmdb_leave(s->home);
 	free(s);

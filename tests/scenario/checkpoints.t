@@ -51,6 +51,15 @@ own_mib() { awk '/^RssAnon/ { print int($2 / 1024) }' "/proc/$(cluster pid "$1")
 ok "the memory doesn't follow the log: $(own_mib 1) MiB" [ "$(own_mib 1)" -lt 80 ]
 is "$(metric 1 govfs_checkpoint_index)" "$(of 1 index)" "a metric says which"
 
+# ---- the next daemon: programs don't wait until the store is on the disk ----
+mounted() { [ "$(grep -c "is mounted" "$DIR/1/log")" -gt "$1" ]; }
+starts=$(grep -c "is mounted" "$DIR/1/log")
+stamp=$(cksum < "$(state 1)/store/stamp")
+kill -HUP "$(cluster pid 1)"
+ok "another daemon takes over" wait_for 10 mounted "$starts"
+nok "... with the store as it is" grep -q "built anew" "$DIR/1/log"
+is "$(cksum < "$(state 1)/store/stamp")" "$stamp" "... for which this boot alone vouches"
+
 # ---- a lost store ----
 echo last > "$(host 2)/config/last"
 before=$(cd "$(host 1)/config" && sha256sum ./*)
