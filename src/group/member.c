@@ -71,10 +71,13 @@ group_set_members(struct group *g, const struct group_member_conf *list, unsigne
 	for (c = list; c < list + n && !g->closing; c++) {
 		struct member *m = member_find(g, c->id);
 
+		if (m != NULL && memcmp(&m->conf, c, sizeof(*c)) == 0)
+			continue;
 		if (m == NULL)
 			add(g, c);
-		else if (memcmp(&m->conf, c, sizeof(*c)) != 0)
+		else
 			change(g, m, c);
+		g->change_ns = 0; /* its programs may wait until the group has it so, too */
 	}
 }
 
