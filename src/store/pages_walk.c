@@ -157,6 +157,9 @@ leaf(struct page_walk *w, uint64_t number, const uint8_t *page, struct range ran
 	int err = 0;
 
 	for (unsigned i = 0; err == 0 && i < n; i++) {
+		/* Not by the part: one may have hundreds of MiB of long values. */
+		if (atomic_load(&w->p->error) != 0)
+			return atomic_load(&w->p->error);
 		(void)node_in_page(w, page, i, &node);
 		if (node.key.len == 0 || (i == 0 ? before(w, node.key, range.from) :
 		    !before(w, last, node.key)))
