@@ -72,7 +72,7 @@ session_open(const struct session_conf *conf, struct session **ret)
 	forget_session(s);
 	if (conf->taken != NULL)
 		carry_session(s, conf->taken);
-	s->retells = s->ready && conf->facts_differ;
+	s->retells = s->has_retold = s->ready && conf->facts_differ;
 	if (s->ready)
 		session_wake(s);
 	session_want(s);
@@ -387,6 +387,9 @@ on_applied(struct engine_subscriber *sub, const struct engine_applied *a)
 {
 	struct session *s = session_of(sub);
 
+	/* A tree of an older level has taken no notice of it. */
+	if (s->ready && s->has_retold && a->command->kind == COMMAND_level)
+		s->retells = true;
 	if (s->ready && a->outcome->err == 0 && ends_session(s, a->command)) {
 		log_warn("session: %016llx was ended, a new one begins",
 		    (unsigned long long)s->id);

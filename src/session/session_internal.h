@@ -55,6 +55,7 @@ struct session {
 	struct engine_req open_req; /* session_open itself */
 	bool opening;		    /* open_req is under way */
 	bool retells;		    /* though it is open: its facts are others now */
+	bool has_retold;	    /* or will, since this process has begun */
 	uint64_t opened_ns;	    /* clock_now_ns() before id was first sent */
 	bool ready;		    /* id is a session */
 	uint64_t id;		    /* random, never 0 */
