@@ -101,6 +101,9 @@ compare_attr(struct buf *b, const struct pair *p)
 	uid_t uid = p->there ? p->old.st_uid : 0;
 	gid_t gid = p->there ? p->old.st_gid : 0;
 
+	/* cp(1) has taken those off what it couldn't give to its owner, as a team's directory. */
+	if (p->there && geteuid() != 0 && (uid != p->now.st_uid || gid != p->now.st_gid))
+		i.mode |= p->old.st_mode & 07000;
 	if (p->there && !S_ISLNK(p->now.st_mode) && (p->old.st_mode & 07777) != i.mode)
 		i.flags |= SETATTR_MODE;
 	if (geteuid() == 0 && (uid != p->now.st_uid || gid != p->now.st_gid))
