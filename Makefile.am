@@ -10,7 +10,7 @@ AM_CPPFLAGS = -I$(top_srcdir)/src -D_GNU_SOURCE -DFUSE_USE_VERSION=314
 AM_CFLAGS = $(GOVFS_CFLAGS) $(FUSE_CFLAGS) $(UV_CFLAGS) $(RAFT_CFLAGS) \
 	$(SODIUM_CFLAGS) $(GCRYPT_CFLAGS) $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) \
 	$(INIH_CFLAGS) $(JANSSON_CFLAGS) $(SMARTCOLS_CFLAGS) $(OPENSSL_CFLAGS) \
-	$(MHD_CFLAGS)
+	$(MHD_CFLAGS) $(YAML_CFLAGS) $(EXPAT_CFLAGS)
 
 sbin_PROGRAMS = govfsd
 bin_PROGRAMS = gov
@@ -30,6 +30,7 @@ COMMON_LIBS = libgovfs.a $(UV_LIBS) $(SODIUM_LIBS) $(GCRYPT_LIBS) $(XXHASH_LIBS)
 include src/base/local.mk
 include src/command/local.mk
 include src/store/local.mk
+include src/rules/local.mk
 include src/tree/local.mk
 include src/machine/local.mk
 include src/batch/local.mk
@@ -54,6 +55,8 @@ include src/catchup/local.mk
 include src/clocks/local.mk
 include src/engine/local.mk
 include src/session/local.mk
+include src/checks/local.mk
+include src/checker/local.mk
 include src/reports/local.mk
 include src/status/local.mk
 include src/trace/local.mk
@@ -75,6 +78,7 @@ include src/govcommon/local.mk
 include src/gov/local.mk
 include src/govhosts/local.mk
 include src/govhistory/local.mk
+include src/govrules/local.mk
 include src/govimport/local.mk
 include src/govtop/local.mk
 include src/web/local.mk

@@ -1,8 +1,10 @@
 EXTRA_DIST += examples/build examples/cluster examples/deps examples/gov.bash \
 	examples/govfs.service.in examples/govfs-backup.service.in \
-	examples/govfs-backup.timer examples/govfs-doors.service.in examples/quickstart
+	examples/govfs-backup.timer examples/govfs-doors.service.in \
+	examples/govfs-steps.service.in examples/quickstart
 # For users: each opens with what to type and what to see.
 EXTRA_DIST += examples/audit-git examples/audit-syslog examples/audit-syslog.service \
+	examples/barrier examples/queue \
 	examples/cron-once examples/dnsmasq.conf examples/elect-primary examples/feature-flag \
 	examples/hosts-with examples/mailbox examples/patroni \
 	examples/register-by-descriptor examples/registry-conformance.sh \
@@ -24,7 +26,8 @@ CLEANFILES += *.deb
 clean-local:
 	rm -rf deb
 
-units = examples/govfs.service examples/govfs-backup.service examples/govfs-doors.service
+units = examples/govfs.service examples/govfs-backup.service examples/govfs-doors.service \
+	examples/govfs-steps.service
 systemdsystemunit_DATA = $(units) examples/govfs-backup.timer
 CLEANFILES += $(units)
 

@@ -61,6 +61,7 @@ struct daemon {
 	struct relay *relay;
 	struct outlets *outlets;
 	struct session *session;
+	struct checks *checks;
 	struct mount *mount;
 	char hidden[PATH_MAX + 16]; /* where it is mounted until a backup is in it; "" */
 	struct ctl *ctl;
@@ -235,6 +236,7 @@ open_faces(struct daemon *d, const struct options *opt, const struct group_conf 
 	    .engine = d->engine,
 	    .mountpoint = place(d),
 	    .state_dir = d->host.state,
+	    .labels = d->host.conf.labels,
 	    .strict = opt->strict,
 	    .gone = on_gone,
 	    .arg = d,
@@ -256,6 +258,8 @@ open_faces(struct daemon *d, const struct options *opt, const struct group_conf 
 		return err;
 	}
 	mc.session = d->session;
+	mc.checks = d->checks = checks_open(&(const struct checks_conf){&d->loop, d->engine,
+	    d->session, d->host.conf_path, d->host.state, d->host.mountpoint});
 	mc.monitor = source.monitor;
 	err = mount_open(&mc, &d->mount);
 	if (err != 0)
@@ -263,7 +267,7 @@ open_faces(struct daemon *d, const struct options *opt, const struct group_conf 
 		    strerror(-err));
 	else
 		doorway_open(&(const struct doorway_conf){&d->loop, d->engine, d->session,
-		    d->host.state, group->cluster, mount_reveal, d->mount}, &d->doorway);
+		    d->host.state, group->cluster, mount_reveal, d->mount, d->checks}, &d->doorway);
 	return err;
 }
 
@@ -299,6 +303,7 @@ on_ctl_stopped(void *arg)
 static void
 on_doorway_stopped(void *arg)
 {
+	checks_stop(((struct daemon *)arg)->checks);
 	ctl_stop(((struct daemon *)arg)->ctl, on_ctl_stopped, arg);
 }
 
@@ -449,6 +454,7 @@ static int
 end(struct daemon *d)
 {
 	mount_free(d->mount);
+	checks_free(d->checks);
 	outlets_free(d->outlets);
 	reports_free(d->reports);
 	engine_free(d->engine);

@@ -5,7 +5,7 @@
 
 man=$GOV_BUILD/man
 pages='gov.1 govfs.7 govfs-consistency.7 govfs-protocol.7 govfs-tree.7 govfs.conf.5 govfsd.8
-govfs-doors.8 govfs-watching.7 govfs-web.8'
+govfs-doors.8 govfs-watching.7 govfs-web.8 govfs-rules.7 govfs-check.8'
 make_tmp
 cd "$GOV_SRC" || exit
 
@@ -78,9 +78,9 @@ else
 	skip "there is no $GOV"
 fi
 
-named=$(grep -rohwE '[FOTLWHZ][0-9]+' tests --include=*.t --include=*.c --include=*.py |
+named=$(grep -rohwE '[FOTLWHRZ][0-9]+' tests --include=*.t --include=*.c --include=*.py |
     sort -u)
-for id in F{1..9} O{1..11} T{1..9} L{1..7} W{1..3} H{1..5} Z{1..5}; do
+for id in F{1..9} O{1..11} T{1..9} L{1..7} W{1..3} H{1..6} R{1..5} Z{1..5}; do
 	ok "govfs-consistency(7) has the promise $id" \
 	    has govfs-consistency.7 " $id "
 	ok 'and a test names it' grep -qx "$id" <<< "$named"
@@ -96,7 +96,7 @@ ok 'the README names the two commands' \
 ok 'the README names tests/run' grep -q 'tests/run' README
 for e in audit-git audit-syslog cron-once elect-primary hosts-with mailbox register-by-descriptor \
     registry-conformance.sh worker-id dnsmasq.conf feature-flag reload-on-change scrape-me \
-    secret-for; do
+    secret-for barrier queue; do
 	ok "govfs(7) names examples/$e" has govfs.7 "$e"
 done
 
@@ -104,7 +104,7 @@ if command -v shellcheck >/dev/null; then
 	ok 'the scripts are clean for shellcheck' shellcheck -x \
 	    examples/build examples/cluster examples/deps examples/quickstart \
 	    examples/gov.bash examples/audit-git examples/cron-once examples/elect-primary \
-	    examples/hosts-with examples/mailbox examples/patroni \
+	    examples/hosts-with examples/mailbox examples/patroni examples/barrier examples/queue \
 	    examples/register-by-descriptor examples/feature-flag examples/reload-on-change \
 	    examples/scrape-me examples/secret-for examples/monitoring/check_govfs \
 	    examples/registry-conformance.sh examples/worker-id tests/run .ci/run tests/lib.sh tests/docs.t

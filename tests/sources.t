@@ -151,7 +151,7 @@ test_libraries()
 	only raft.h '^(raft|logbase|group)/'
 	only fuse_lowlevel.h '^(mount|caller|requests|files|locks|govdir)/'
 	only lmdb.h '^store/store_lmdb'
-	only sodium.h '^net/|^invite/invite\.c|^store/digest\.c|^govimport/remote\.c'
+	only sodium.h '^net/|^invite/invite\.c|^store/digest\.c|^rules/demand\.c|^govimport/remote\.c'
 	only gcrypt.h '^net/noise\.c|^govimport/remote\.c'
 	only openssl/ '^(zk|doors)/'
 	only ini.h '^base/conf\.c'

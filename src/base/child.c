@@ -73,7 +73,7 @@ child_start(struct child *c, uv_loop_t *loop, const struct child_how *how)
 	int input = memfd_create("input", MFD_CLOEXEC), err;
 	uv_stdio_container_t stdio[3] = {
 	    {.flags = input < 0 ? UV_IGNORE : UV_INHERIT_FD, .data.fd = input},
-	    {.flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO},
+	    {.flags = UV_INHERIT_FD, .data.fd = how->output > 0 ? how->output : STDERR_FILENO},
 	    {.flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO}};
 	uv_process_options_t opt = {.exit_cb = on_child_exit, .file = how->argv[0],
 	    .args = (char **)(uintptr_t)how->argv, .env = child_environment(how->more),

@@ -24,6 +24,7 @@ struct child_how {
 	const char *const *argv; /* the first is looked for in PATH */
 	char *const *more;	 /* NAME=value beside the daemon's environment; or NULL */
 	struct slice input;
+	int output;		 /* for its standard output; 0 or less: the log */
 	unsigned patience_s;	 /* then it is killed; 0: never */
 	void (*ended)(struct child *); /* once, later; also where it couldn't begin: 127 */
 };

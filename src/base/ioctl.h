@@ -61,6 +61,33 @@ struct govfs_trial {
 };
 #define GOVFS_IOC_TRIAL _IOWR('g', 9, struct govfs_trial)
 
+/* Instead of those, where approval is needed: rev comes back as the proposal's id. */
+struct govfs_person {
+	uint32_t uid; /* counts only of root: who is behind sudo(8) */
+	char name[36];
+};
+struct govfs_proposal {
+	struct govfs_trial trial; /* seconds 0: it is to stay */
+	struct govfs_person person;
+	uint64_t replaces; /* one of his own; or 0 */
+};
+#define GOVFS_IOC_PROPOSE _IOWR('g', 10, struct govfs_proposal)
+/* What somebody says of one. */
+struct govfs_review {
+	struct govfs_apply apply; /* since: its id */
+	struct govfs_person person;
+	uint32_t verdict; /* the command's flags */
+	char text[1028];
+};
+#define GOVFS_IOC_REVIEW _IOWR('g', 11, struct govfs_review)
+/* What an open one would change, from piece.at on; at its end piece.len is 0. */
+struct govfs_proposed {
+	uint64_t id;
+	uint32_t seconds, temporary; /* come back */
+	struct govfs_piece piece;
+};
+#define GOVFS_IOC_PROPOSED _IOWR('g', 12, struct govfs_proposed)
+
 /* What that path was last, before it was changed or removed: after which revision; 0: none
  * that is kept.  Thousands of changes in a row are one to people, and are looked through a
  * part at a time: to be asked again with the answer, until that stays. */

@@ -502,6 +502,32 @@
 #define LIMIT_TRIAL_BYTES (UINT64_C(8) << 20)
 #define LIMIT_TRIAL_S (366 * 86400)
 #define LIMIT_TRIAL_LOOK_MS 200
+/* Directories with rules: a directory that is moved is compared with each.  Who isn't root
+ * leaves half of them, as of the next two. */
+#define LIMIT_RULED 256
+/* Open proposals, and as many that have ended; every host keeps what they would change. */
+#define LIMIT_PROPOSALS 64
+#define LIMIT_PROPOSED_BYTES (UINT64_C(32) << 20)
+/* Of one proposal: they are one value in the store. */
+#define LIMIT_COMMENTS 64
+/* A broken glass is an alarm for so long: monitoring that asks rarely sees it, too. */
+#define LIMIT_GLASS_S 3600
+/* Of a check's program, or a step's. */
+#define LIMIT_PROGRAM_NAME 64
+/* What one check may take, and all those of one change: its writer waits in close(2). */
+#define LIMIT_CHECK_S 10
+#define LIMIT_CHECKS_S 60
+#define LIMIT_CHECK_MEMORY (UINT64_C(1) << 30)
+/* Changes that a host has checked at once, and for one user: each is a process or two. */
+#define LIMIT_CHECKING 16
+#define LIMIT_USER_CHECKING 4
+/* So often a change is checked while others go on changing its file; then it is EAGAIN. */
+#define LIMIT_CHECK_TRIES 16
+/* Files that were moved away from a name that is checked, and may come back unchecked: editors
+ * do so within seconds. */
+#define LIMIT_MOVED_FROM 251
+/* Refused contents that a host keeps of one user, the newest. */
+#define LIMIT_REFUSED 16
 /* The alarm hook is killed after that: the next change has to be told. */
 #define LIMIT_HOOK_S 60
 /* Traces.  Moments kept of each stage: a quarter of a second of the fastest log.  Changes

@@ -17,7 +17,7 @@ struct reason {
 	uint64_t node;	   /* inode number, 0: unknown */
 	int err;	   /* negative errno that the caller got */
 	uint64_t at_ns;	   /* clock_wall_ns() */
-	char text[256];	   /* what happened and what to do */
+	char text[512];	   /* what happened and what to do */
 };
 
 void reason_note(uint64_t dir, struct slice name, uint64_t node, int err,

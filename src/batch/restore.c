@@ -18,6 +18,7 @@
 
 #include "past/past.h"
 #include "past/record.h"
+#include "rules/rules.h"
 
 /* What became of a node that had several names, or has moved back. */
 struct twin {
@@ -116,20 +117,24 @@ next_xattr(struct plan *p, uint64_t rev, uint64_t ino, struct slice after, struc
 	return found;
 }
 
-/* rev 0 is the present, where a node that is to be made has none. */
+/* rev 0 is the present, where a node that is to be made has none.  A directory that is there
+ * keeps its rules: who brings yesterday's files back doesn't mean to lift today's. */
 static void
 put_xattrs_back(struct plan *p, uint64_t rev, uint64_t was, uint64_t is)
 {
 	struct command c = {.kind = COMMAND_removexattr, .node = is};
 	struct slice value, other;
+	struct attr there;
 
 	while (next_xattr(p, 0, is, c.name, &c.name, &value)) {
-		if (!has_xattr(p, rev, was, c.name, &other))
+		if (!has_xattr(p, rev, was, c.name, &other) && rule_of(c.name) == N_RULES)
 			plan_add(p, &c);
 	}
 	c.kind = COMMAND_setxattr;
 	c.name = SLICE_EMPTY;
 	while (next_xattr(p, rev, was, c.name, &c.name, &c.data)) {
+		if (rule_of(c.name) != N_RULES && tree_node_get(p->txn, is, &there))
+			continue;
 		if (!has_xattr(p, 0, is, c.name, &other) || !slice_eq(other, c.data))
 			plan_add(p, &c);
 	}

@@ -2,8 +2,8 @@
  * command.c: the codec of one command, driven by command.def.
  *
  * Layout: u16 kind, u8 of STAMP_*, u8 number of groups, then the stamp's fixed
- * fields, the groups, a traceparent and the author if there are any, and the kind's own
- * fields in the order of their bits.
+ * fields, the groups, a hash, a traceparent and the author if there are any, and the
+ * kind's own fields in the order of their bits.
  */
 #include "config.h"
 
@@ -25,7 +25,12 @@
 #define XATTR_VALUE_ENCODED 65536
 
 /* Below LEVEL_HISTORY there was one, so that the byte was 0 or 1. */
-enum { STAMP_PRIVILEGED = 1 << 0, STAMP_AUTHOR = 1 << 1, STAMP_TRACE = 1 << 2 };
+enum {
+	STAMP_PRIVILEGED = 1 << 0,
+	STAMP_AUTHOR = 1 << 1,
+	STAMP_TRACE = 1 << 2,
+	STAMP_CHECKED = 1 << 3,
+};
 
 struct kind_info {
 	const char *name; /* NULL: no such kind */
@@ -175,7 +180,10 @@ flags_allowed(enum command_kind kind)
 	case COMMAND_restore:
 		return RESTORE_ABSENT | RESTORE_ALONE;
 	case COMMAND_trial:
+	case COMMAND_propose:
 		return TRIAL_TEMPORARY;
+	case COMMAND_review:
+		return REVIEW_APPROVE | REVIEW_REJECT;
 	case COMMAND_confirm:
 		return CONFIRM_NOT;
 	default:
@@ -194,6 +202,7 @@ data_max(enum command_kind kind)
 	case COMMAND_session_open:
 		return LIMIT_HOST_FACTS_BYTES;
 	case COMMAND_note:
+	case COMMAND_review:
 		return LIMIT_MESSAGE;
 	case COMMAND_freeze:
 	case COMMAND_lock_break:
@@ -214,6 +223,8 @@ name_valid(enum command_kind kind, struct slice name)
 	if (kind == COMMAND_lock)
 		return name.len < LIMIT_COMM &&
 		    (name.len == 0 || memchr(name.ptr, '\0', name.len) == NULL);
+	if (kind == COMMAND_propose || kind == COMMAND_review)
+		return name.len != 0 && name.len <= LIMIT_USER && line_valid(name);
 	if (name.len == 0 || name.len > LIMIT_NAME)
 		return false;
 	if (memchr(name.ptr, '\0', name.len) != NULL)
@@ -266,7 +277,10 @@ command_valid(const struct command *c)
 	    (c->kind == COMMAND_fill && !fill_valid(c)) ||
 	    (c->kind == COMMAND_restore && !restore_valid(c->data)) ||
 	    (c->kind == COMMAND_apply && !apply_valid(c->data)) ||
-	    (c->kind == COMMAND_trial && (!apply_valid(c->data) || c->size > LIMIT_TRIAL_S)) ||
+	    ((c->kind == COMMAND_trial || c->kind == COMMAND_propose) &&
+	    (!apply_valid(c->data) || c->size > LIMIT_TRIAL_S)) ||
+	    (c->kind == COMMAND_review &&
+	    (c->flags == (REVIEW_APPROVE | REVIEW_REJECT) || !line_valid(c->data))) ||
 	    (c->kind == COMMAND_deal && deal_numbers(c->data) == 0))
 		return false;
 	if (((c->kind == COMMAND_note || c->kind == COMMAND_freeze ||
@@ -380,7 +394,7 @@ encode_stamp(struct buf *b, const struct stamp *s)
 	bool known = author_known(&s->author);
 
 	buf_u8(b, (s->privileged ? STAMP_PRIVILEGED : 0) | (known ? STAMP_AUTHOR : 0) |
-	    (s->author.trace.len > 0 ? STAMP_TRACE : 0));
+	    (s->author.trace.len > 0 ? STAMP_TRACE : 0) | (s->is_checked ? STAMP_CHECKED : 0));
 	buf_u8(b, (uint8_t)s->n_groups);
 	buf_u64(b, s->session);
 	buf_u64(b, s->seq);
@@ -391,6 +405,7 @@ encode_stamp(struct buf *b, const struct stamp *s)
 	buf_u32(b, s->gid);
 	for (uint32_t i = 0; i < s->n_groups; i++)
 		buf_u32(b, s->groups[i]);
+	buf_raw(b, s->checked, s->is_checked ? sizeof(s->checked) : 0);
 	buf_raw(b, s->author.trace.ptr, s->author.trace.len);
 	if (!known)
 		return;
@@ -413,7 +428,7 @@ decode_stamp(struct reader *r, struct stamp *s)
 	s->seen = reader_u64(r);
 	s->uid = reader_u32(r);
 	s->gid = reader_u32(r);
-	if (flags > (STAMP_PRIVILEGED | STAMP_AUTHOR | STAMP_TRACE) ||
+	if (flags > (STAMP_PRIVILEGED | STAMP_AUTHOR | STAMP_TRACE | STAMP_CHECKED) ||
 	    s->n_groups > LIMIT_GROUPS) {
 		s->n_groups = 0;
 		reader_fail(r);
@@ -421,6 +436,9 @@ decode_stamp(struct reader *r, struct stamp *s)
 	}
 	for (uint32_t i = 0; i < s->n_groups; i++)
 		s->groups[i] = reader_u32(r);
+	s->is_checked = (flags & STAMP_CHECKED) != 0;
+	if (s->is_checked)
+		(void)slice_copy(s->checked, reader_raw(r, sizeof(s->checked)));
 	if (flags & STAMP_TRACE)
 		s->author.trace = reader_raw(r, TRACEPARENT_LEN);
 	if ((flags & STAMP_AUTHOR) == 0)

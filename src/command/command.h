@@ -96,6 +96,7 @@ enum {
 	LEVEL_TRACE = 7, /* authors have a traceparent */
 	LEVEL_FACTS = 7, /* session_open of a session that is open tells its host's facts anew */
 	LEVEL_TRIAL = 7, /* trial, confirm, withdraw */
+	LEVEL_RULES = 7, /* gov.check, gov.approve, gov.freeze; propose, review */
 	LEVEL_NEWEST = 7,
 };
 
@@ -163,10 +164,13 @@ enum command_flag {
 	RESTORE_ALONE = 1 << 28,
 	/* fill: the data is the whole content, not parts of it */
 	FILL_WHOLE = 1 << 30,
-	/* trial: it is meant to go back, nobody is asked to confirm it */
+	/* trial, propose: it is meant to go back, nobody is asked to confirm it */
 	TRIAL_TEMPORARY = 1 << 0,
 	/* confirm: no, it goes back now */
 	CONFIRM_NOT = 1 << 0,
+	/* review: one of them, or it is a comment */
+	REVIEW_APPROVE = 1 << 0,
+	REVIEW_REJECT = 1 << 1,
 };
 
 /* Who made a change, beside the uid.  Lines (base/line.h); what isn't known is empty. */
@@ -189,6 +193,8 @@ struct stamp {
 	uint32_t n_groups;   /* <= LIMIT_GROUPS */
 	uint32_t groups[LIMIT_GROUPS];
 	struct author author; /* borrowed; only from LEVEL_HISTORY on */
+	bool is_checked;      /* its host has run the checks ... */
+	uint8_t checked[16];  /* ... whose list has that hash (rules/demand.h) */
 };
 
 /* A lock's owner is (stamp.session, owner): the kernel's lock_owner is unique on
@@ -204,22 +210,25 @@ struct command {
 	enum command_kind kind;
 	struct stamp stamp;
 	uint64_t dir;	   /* parent directory of name */
-	struct slice name; /* one component, or an xattr's full name */
+	struct slice name; /* one component, or an xattr's full name; propose, review: a
+			    * person's, as he says it */
 	uint64_t node;	   /* what the caller's kernel resolved; 0: absent.
 			    * session_open: the new session's id; member,
-			    * join: its id; invite: the invitation's */
+			    * join: its id; invite: the invitation's; propose: the
+			    * proposal that it replaces, or 0 */
 	uint64_t dir2;	   /* rename: parent of name2 */
 	struct slice name2;
 	uint64_t node2;	   /* rename: what name2 resolved to; 0: absent */
 	uint64_t ino;	   /* the new node's number, of the session's range;
 			    * restore, apply: the first of
-			    * LIMIT_BATCHED; trial: of twice as many;
+			    * LIMIT_BATCHED; trial, propose, review: of twice as many;
 			    * deal: of deal_numbers() */
 	uint32_t mode;	   /* type and permission bits, umask applied */
-	uint32_t uid, gid; /* setattr, fill; birth, if BIRTH_OWNER */
+	uint32_t uid, gid; /* setattr, fill; birth, if BIRTH_OWNER; propose, review: who is
+			    * behind root */
 	uint32_t flags;	   /* enum command_flag */
 	uint64_t size;	   /* truncate; level: the new one; invite, voters: how many;
-			    * trial: seconds; leap: the
+			    * trial, propose: seconds; leap: the
 			    * next revision; session_open:
 			    * max_file, if it is the command that formats the
 			    * tree; 0: default */
@@ -227,14 +236,14 @@ struct command {
 	uint64_t expect;   /* content version the writer has read; note, tag, confirm,
 			    * withdraw: which revision; invite, freeze: its end,
 			    * since the epoch; join: which invitation;
-			    * lock_break: the newest token */
+			    * lock_break: the newest token; review: which proposal */
 	struct slice data; /* content, link target, xattr value; patch, fill:
 			    * see patch_add(); session_open: facts, each {name,
 			    * text} as buf_slice16(); member, join: key, and then
 			    * address; restore, apply, trial: see restore_add(); invite:
 			    * secret, and then 1 for observers,
 			    * and places as allow has them, each with its NUL;
-			    * freeze, lock_break: why, a line */
+			    * freeze, lock_break, review: why, a line; propose: as apply */
 	struct lock_spec lock; /* lock, unlock; name: the holder's comm */
 	uint64_t token; /* not 0: refuse with ESTALE unless it is the newest of
 			 * the guard's lock; without gov.guard, the file's */

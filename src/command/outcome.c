@@ -17,6 +17,7 @@ void
 outcome_fini(struct outcome *o)
 {
 	buf_fini(&o->keys);
+	buf_fini(&o->demands);
 	free(o->changes);
 	o->changes = NULL;
 	o->n_changes = 0;

@@ -23,6 +23,8 @@
  */
 #define OUTCOME_ESESSION EKEYREJECTED
 #define OUTCOME_EWINDOW EKEYEXPIRED
+/* The value of an EAGAIN whose command is to come again when it has been checked. */
+#define OUTCOME_UNCHECKED 1
 
 /* A node's attributes: what stat(2) shows, equal on all hosts:
  * govfs-consistency(7) F7. */
@@ -84,17 +86,24 @@ struct outcome {
 	uint64_t rev;	 /* revision this command made; 0: no change */
 	uint64_t ino;	 /* the node concerned: new, written, linked */
 	uint64_t value;	 /* session_open: the range's first inode number;
-			  * lock: the fencing token, 0: it waits in the queue */
+			  * lock: the fencing token, 0: it waits in the queue; propose: its id */
 	struct attr attr; /* of ino afterwards; attr.ino 0: none */
 	bool fenced;	 /* ESTALE because of a guard or token, not of a name; EROFS
-			  * because it is frozen, not for want of a majority */
+			  * because it is frozen, not for want of a majority; EACCES by a rule */
 	const char *reason; /* err != 0: one sentence, static; or NULL.  Of a
 			     * session_open: why nodes/ doesn't tell of the
 			     * host; ino stands in the way */
 	unsigned n_changes;
 	struct change *changes; /* owned; NULL when there are none */
 	struct buf keys;	/* what has become of keys: key_event_next(), deal.h */
+	struct buf demands;	/* OUTCOME_UNCHECKED: rules/demand.h; empty for a retry */
 };
+
+static inline bool
+outcome_is_unchecked(const struct outcome *o)
+{
+	return o->err == -EAGAIN && o->value == OUTCOME_UNCHECKED;
+}
 
 void outcome_init(struct outcome *);
 void outcome_fini(struct outcome *);

@@ -131,7 +131,7 @@ begin_deal(struct door_ask *a, struct reader *r)
 	a->deal.done = on_dealt;
 	a->deal.owner = d;
 	metric_add(METRIC_deals, 1);
-	return c->ino == 0 ? -EAGAIN : session_submit(d->way->conf.session, &a->deal);
+	return c->ino == 0 ? -EAGAIN : checks_submit(d->way->conf.checks, &a->deal);
 }
 
 uint64_t
@@ -251,7 +251,7 @@ door_forget_asks(struct door *d)
 	/* NOLINTBEGIN(clang-analyzer-unix.Malloc): free_ask() takes it off the list */
 	while ((a = d->asks) != NULL) {
 		if (a->type == DOORWAY_DEAL) {
-			session_abandon(conf->session, &a->deal); /* ends it */
+			checks_abandon(conf->checks, &a->deal); /* ends it */
 			continue;
 		}
 		if (a->type == DOORWAY_BARRIER)

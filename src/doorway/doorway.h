@@ -10,6 +10,7 @@
 
 #include <uv.h>
 
+#include "checks/checks.h"
 #include "engine/engine.h"
 #include "session/session.h"
 
@@ -24,6 +25,7 @@ struct doorway_conf {
 	/* A client is told of that revision: programs on this host are to find it, too. */
 	void (*told)(void *arg, uint64_t rev);
 	void *arg;
+	struct checks *checks; /* the way into the session */
 };
 
 /* Where that fails, as on a full disk, it is logged, and the host does without. */

@@ -76,6 +76,7 @@ struct engine_req {
 	bool relayed;		/* of another host, which has bounds of its own */
 	void *engine_data;	/* the backend's */
 	void *session_data;	/* the session's, while it is under way */
+	void *checks_data;	/* the same of the room checks */
 	uint64_t asked_ns;	/* clock_now_ns() when a program called; 0: none has */
 	uint64_t submitted_ns;	/* the backend's */
 };

@@ -20,6 +20,7 @@
 #include "base/traceparent.h"
 #include "gov/gov.h"
 #include "govhistory/draft.h"
+#include "rules/rules.h"
 
 /* What the commit is conditional on. */
 struct condition {
@@ -35,7 +36,7 @@ static int	put_content(const char *, const struct condition *, struct slice,
 static int	put_failed(const struct gov_args *, const char *, int);
 
 enum { OPT_IF_REV, OPT_TOKEN, OPT_MESSAGE, OPT_PARENTS, OPT_PRINT_REV, OPT_TRACEPARENT,
-	OPT_CONFIRM, OPT_FOR };
+	OPT_CONFIRM, OPT_FOR, OPT_GLASS };
 
 const struct cmd cmd_put = {
 	.name = "put",
@@ -57,6 +58,7 @@ const struct cmd cmd_put = {
 		    "the trace that it is a part of, as TRACEPARENT" },
 		[OPT_CONFIRM] = DRAFT_OPTION_CONFIRM,
 		[OPT_FOR] = DRAFT_OPTION_FOR,
+		[OPT_GLASS] = GOV_OPTION_GLASS,
 	},
 	.run = put_run,
 };
@@ -139,6 +141,11 @@ put_run(const struct gov_args *args)
 		code = draft_put(args, path, buf_slice(&data), &trial, &rev);
 	else if (err == 0)
 		err = put_content(path, &only, buf_slice(&data), &rev);
+	if (err == -EACCES && !only.if_rev && only.token == 0 &&
+	    gov_why_is(args, path, RULES_UNAPPROVED)) {
+		code = draft_put(args, path, buf_slice(&data), &trial, &rev);
+		err = 0;
+	}
 	buf_fini(&data);
 	if (err != 0)
 		return put_failed(args, path, err);

@@ -22,7 +22,7 @@ static int	put_uninterrupted(void *, const struct load_entry *);
 
 static volatile sig_atomic_t interrupted; /* by that signal */
 
-enum { OPT_TO, OPT_DRY_RUN, OPT_FROM, OPT_MESSAGE, OPT_PARTS };
+enum { OPT_TO, OPT_DRY_RUN, OPT_FROM, OPT_MESSAGE, OPT_PARTS, OPT_GLASS };
 
 const struct cmd cmd_restore = {
 	.name = "restore",
@@ -38,6 +38,7 @@ const struct cmd cmd_restore = {
 		[OPT_MESSAGE] = GOV_OPTION_MESSAGE,
 		[OPT_PARTS] = { 'p', "parts", NULL, "what is too much for one revision, in "
 		    "several" },
+		[OPT_GLASS] = GOV_OPTION_GLASS,
 	},
 	.run = restore_run,
 };

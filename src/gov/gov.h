@@ -12,6 +12,7 @@
 #include "govhistory/govhistory.h"
 #include "govhosts/govhosts.h"
 #include "govimport/govimport.h"
+#include "govrules/govrules.h"
 #include "govtop/govtop.h"
 
 extern const struct cmd cmd_backup, cmd_cat, cmd_checkpoint, cmd_debug, cmd_elect,
@@ -26,5 +27,6 @@ int sync_everywhere(const struct gov_args *, const struct gov_place *, uint64_t 
 
 /* cmd_why.c: gov_fail_errno(), and what the daemon says of that failure. */
 int gov_fail_why(const struct gov_args *, const char *path, int err);
+bool gov_why_is(const struct gov_args *, const char *path, const char *text); /* that very one */
 
 #endif

@@ -10,6 +10,7 @@
 #include <limits.h>
 #include <unistd.h>
 
+#include "base/limits.h"
 #include "govcommon/govcommon.h"
 
 int
@@ -25,6 +26,19 @@ gov_read(int fd, struct buf *ret)
 			return -errno;
 	}
 	return buf_error(ret);
+}
+
+json_t *
+gov_read_json(int fd)
+{
+	struct buf text;
+	json_t *ret;
+
+	buf_init(&text, LIMIT_FILE_MAX);
+	ret = gov_read(fd, &text) != 0 || text.len == 0 ? NULL :
+	    json_loadb((const char *)text.ptr, text.len, 0, NULL);
+	buf_fini(&text);
+	return ret;
 }
 
 int

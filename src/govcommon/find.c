@@ -218,6 +218,23 @@ gov_find_in_tree(const struct gov_args *args, const char *path, struct gov_place
 	return ret->rel != NULL;
 }
 
+bool
+gov_find_mount(const struct gov_args *args, struct gov_place *ret)
+{
+	json_t *status;
+
+	if (!gov_find_in_tree(args, "", ret))
+		return false;
+	status = ret->mount != NULL ? NULL :
+	    gov_request(ret, json_pack("{s:s}", "request", "status"));
+	if (status != NULL)
+		ret->mount = strdup(gov_str(status, "mountpoint"));
+	json_decref(status);
+	if (ret->mount == NULL)
+		gov_place_fini(ret);
+	return ret->mount != NULL;
+}
+
 void
 gov_place_fini(struct gov_place *p)
 {

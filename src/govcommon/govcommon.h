@@ -25,6 +25,7 @@ enum {
 	EXIT_SUSPENDED = 6,
 	EXIT_READONLY = 7,
 	EXIT_LOST = 8,
+	EXIT_PROPOSED = 9, /* nothing has changed yet: it waits for approval */
 };
 
 enum { GOV_OPTIONS_MAX = 10 };
@@ -49,6 +50,8 @@ struct gov_option {
 /* Of commands that change the tree: gov_say(), before they run. */
 #define GOV_OPTION_MESSAGE \
 	{ 'm', "message", "TEXT", "what is to be said of the change" }
+#define GOV_OPTION_GLASS \
+	{ 0, "break-glass", NULL, "pass approval and frozen times, with a message why" }
 
 struct cmd {
 	const char *name;
@@ -94,6 +97,8 @@ bool gov_is_in_tree(const struct gov_args *, const char *path); /* that alone */
 /* The same for what may be gone: a path of this machine or, where that is in no govfs, one
  * that begins at the tree's root.  "": the root. */
 bool gov_find_in_tree(const struct gov_args *, const char *path, struct gov_place *);
+/* The mount that we are in, that of --state, or the default. */
+bool gov_find_mount(const struct gov_args *, struct gov_place *);
 void gov_place_fini(struct gov_place *);
 
 /* run.c: runs a program in that directory, or in ours; its exit code, or -errno. */
@@ -165,6 +170,7 @@ bool gov_is_revision(const struct gov_place *, const char *text);
 /* file.c: appends all up to its end, whatever its size is said to be (govfs-consistency(7)
  * F1); 0 or -errno. */
 int gov_read(int fd, struct buf *ret);
+json_t *gov_read_json(int fd); /* NULL: it is none */
 /* The same of a path that has this mode; of a link its target. */
 int gov_content(const char *path, mode_t, struct buf *ret);
 /* What files of /gov say of themselves. */

@@ -10,17 +10,19 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/limits.h"
+#include "rules/rules.h"
 
 static const char *
-message_of(const struct cmd *cmd, const struct gov_args *args)
+option_of(const struct cmd *cmd, const struct gov_args *args, const char *name)
 {
 	for (int i = 0; i < GOV_OPTIONS_MAX && cmd->options[i].name != NULL; i++)
-		if (strcmp(cmd->options[i].name, "message") == 0)
+		if (strcmp(cmd->options[i].name, name) == 0)
 			return args->value[i];
 	return NULL;
 }
@@ -53,9 +55,15 @@ say_message(const struct gov_args *args, const char *text)
 int
 gov_say(const struct cmd *cmd, const struct gov_args *args)
 {
-	const char *text = message_of(cmd, args);
+	const char *text = option_of(cmd, args, "message");
+	char glass[LIMIT_MESSAGE + 2];
 
-	return text == NULL ? EXIT_OK : say_message(args, text);
+	if (option_of(cmd, args, "break-glass") == NULL)
+		return text == NULL ? EXIT_OK : say_message(args, text);
+	if (text == NULL || text[strspn(text, " ")] == '\0')
+		return gov_usage("--break-glass: say why, by --message");
+	snprintf(glass, sizeof(glass), RULES_GLASS "%s", text);
+	return say_message(args, glass);
 }
 
 int

@@ -33,6 +33,7 @@ static const struct fixed {
     [GOV_OF] = {"of", S_IFDIR | 0555, false},
     [GOV_ALARMS] = {"alarms", S_IFDIR | 0555, false},
     [GOV_SNAPSHOT] = {"snapshot", S_IFREG | 0444, false},
+    [GOV_PROPOSALS] = {"proposals", S_IFDIR | 0555, false},
 };
 
 static uint64_t find_ino(struct govdir *, uint64_t dir, const char *name);
@@ -69,7 +70,8 @@ govdir_attr(struct govdir *g, uint64_t ino, struct stat *ret)
 		gov_alarms_attr(g, ino, ret);
 	} else {
 		t = requests_view(g->rq);
-		found = gov_is_twin(ino) && gov_locks_attr(t, ino, ret);
+		found = gov_is_proposal(ino) ? gov_proposals_attr(t, ino, ret) :
+		    gov_is_twin(ino) && gov_locks_attr(t, ino, ret);
 		store_abort(t);
 	}
 	if (!found)
@@ -135,8 +137,8 @@ govdir_lookup(struct govdir *g, fuse_req_t req, uint64_t dir, const char *name,
 	}
 	/* The helper, on its way to where it stages.  Who looks comes here, too. */
 	passing = helper && e.ino == GOV_INO;
-	/* The tree's names come and go, and so do alarms. */
-	if (!passing && !gov_is_alarm(e.ino) &&
+	/* The tree's names come and go, and so do alarms and proposals. */
+	if (!passing && !gov_is_alarm(e.ino) && !gov_is_proposal(e.ino) &&
 	    (!gov_is_twin(e.ino) || e.ino == gov_ino(GOV_LOCKS)))
 		e.entry_timeout = FOR_EVER;
 	e.attr_timeout = gov_timeout(e.ino);
@@ -158,6 +160,8 @@ find_ino(struct govdir *g, uint64_t dir, const char *name)
 		return dir;
 	if (dir == gov_ino(GOV_ALARMS))
 		return gov_alarms_lookup(g, name);
+	if (dir == gov_ino(GOV_PROPOSALS))
+		return gov_proposals_lookup(name);
 	if (gov_is_twin(dir) && strlen(name) <= LIMIT_NAME) {
 		t = requests_view(g->rq);
 		ino = gov_locks_lookup(t, dir, slice_str(name));
@@ -208,7 +212,7 @@ make_text(struct govdir *g, uint64_t ino, struct buf *ret)
 			alarm_print(gov_alarm(g, ino), ret);
 	} else {
 		t = requests_view(g->rq);
-		gov_locks_text(t, ino, ret);
+		(gov_is_proposal(ino) ? gov_proposals_text : gov_locks_text)(t, ino, ret);
 		store_abort(t);
 	}
 }
@@ -276,6 +280,12 @@ govdir_walk(struct govdir *g, uint64_t dir, struct walk *w, gov_each_fn *each, v
 		more = gov_locks_walk(t, dir, w, each, arg);
 		store_abort(t);
 		return more;
+	}
+	if (dir == gov_ino(GOV_PROPOSALS)) {
+		t = requests_view(g->rq);
+		gov_proposals_walk(t, each, arg);
+		store_abort(t);
+		return 0;
 	}
 	if (dir == gov_ino(GOV_ALARMS)) {
 		gov_alarms_walk(g, each, arg);

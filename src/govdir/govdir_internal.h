@@ -32,10 +32,13 @@
 /* A file of .gov/alarms: with neither of those, and a number below that bit. */
 #define GOV_ALARM_BIT (UINT64_C(1) << 60)
 #define GOV_ALARM (GOV_INO | GOV_ALARM_BIT)
+/* One of .gov/proposals: likewise, with its id. */
+#define GOV_PROPOSAL_BIT (UINT64_C(1) << 59)
+#define GOV_PROPOSAL (GOV_INO | GOV_PROPOSAL_BIT)
 
 enum gov_fixed { GOV_ROOT, GOV_VERSION, GOV_HEALTH, GOV_LEADER, GOV_MEMBERS,
 	GOV_METRICS, GOV_LOCKS, GOV_SESSIONS, GOV_CONTROL, GOV_REV, GOV_AT, GOV_OF,
-	GOV_ALARMS, GOV_SNAPSHOT, N_GOV_FIXED };
+	GOV_ALARMS, GOV_SNAPSHOT, GOV_PROPOSALS, N_GOV_FIXED };
 /* Those whose changes are handed over: all of the first release. */
 #define N_GOV_CARRIED GOV_REV
 
@@ -75,6 +78,12 @@ static inline bool
 gov_is_alarm(uint64_t ino)
 {
 	return (ino & (GOV_ALARM | GOV_TWIN | GOV_ALIAS)) == GOV_ALARM;
+}
+
+static inline bool
+gov_is_proposal(uint64_t ino)
+{
+	return (ino & ~(GOV_PROPOSAL_BIT - 1)) == GOV_PROPOSAL;
 }
 
 /* Is it of the past? */
@@ -147,6 +156,12 @@ uint64_t gov_alarms_lookup(struct govdir *, const char *name); /* 0: there is no
 const struct alarm *gov_alarm(struct govdir *, uint64_t ino);  /* NULL: it is over */
 void gov_alarms_attr(struct govdir *, uint64_t ino, struct stat *ret);
 void gov_alarms_walk(struct govdir *, gov_each_fn *each, void *arg);
+
+/* proposals.c: .gov/proposals */
+uint64_t gov_proposals_lookup(const char *name); /* what it would be; 0: nothing */
+bool gov_proposals_attr(struct store_txn *, uint64_t ino, struct stat *ret);
+void gov_proposals_text(struct store_txn *, uint64_t ino, struct buf *);
+void gov_proposals_walk(struct store_txn *, gov_each_fn *each, void *arg);
 
 /* locks.c: .gov/locks */
 /* 0: there is no such twin. */

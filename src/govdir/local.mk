@@ -7,5 +7,6 @@ libgovfs_a_SOURCES += \
 	src/govdir/notify.c \
 	src/govdir/of.c \
 	src/govdir/old.c \
+	src/govdir/proposals.c \
 	src/govdir/rev.c \
 	src/govdir/text.c

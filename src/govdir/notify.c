@@ -187,6 +187,16 @@ changed_fixed(struct govdir *g, enum gov_fixed i)
 	note_changed(g, gov_ino(i), GOV_INO);
 }
 
+static void
+proposals_changed(struct govdir *g, const struct engine_applied *a)
+{
+	bool is_new = a->command->kind == COMMAND_propose;
+	const uint64_t ids[] = {is_new ? a->outcome->value : a->command->expect, a->command->node};
+
+	for (size_t i = 0; a->outcome->err == 0 && i < 2 && ids[i] != 0; i++)
+		note_changed(g, GOV_PROPOSAL | ids[i], gov_ino(GOV_PROPOSALS));
+}
+
 void
 govdir_applied(struct govdir *g, const struct engine_applied *a)
 {
@@ -195,6 +205,10 @@ govdir_applied(struct govdir *g, const struct engine_applied *a)
 	case COMMAND_session_close:
 	case COMMAND_session_expire:
 		changed_fixed(g, GOV_SESSIONS);
+		break;
+	case COMMAND_propose:
+	case COMMAND_review:
+		proposals_changed(g, a);
 		break;
 	default:
 		break;
@@ -364,6 +378,9 @@ find_watch_path(struct govdir *g, uint64_t ino, struct notification *ret)
 	ret->ino = ino;
 	ret->done = on_notified;
 	ret->is_dir = ino == gov_ino(GOV_LOCKS) || ino == gov_ino(GOV_ALARMS);
+	if (gov_is_proposal(ino))
+		return snprintf(ret->path, sizeof ret->path, ".gov/proposals/%llu",
+		    (unsigned long long)(ino & ~GOV_PROPOSAL)) > 0;
 	if (gov_is_twin(ino) && ino != GOV_NAMELESS) {
 		len = snprintf(ret->path, sizeof ret->path, ".gov/%s",
 		    gov_fixed_name(GOV_LOCKS));

@@ -6,7 +6,7 @@
 #include "govhistory/draft.h"
 #include "govhistory/govhistory.h"
 
-enum { OPT_CHECK, OPT_MERGE, OPT_DRY_RUN, OPT_CONFIRM, OPT_FOR };
+enum { OPT_CHECK, OPT_MERGE, OPT_DRY_RUN, OPT_CONFIRM, OPT_FOR, OPT_MESSAGE, OPT_GLASS };
 
 static int
 apply_run(const struct gov_args *args)
@@ -42,6 +42,8 @@ const struct cmd cmd_apply = {
 		[OPT_DRY_RUN] = { 'n', "dry-run", NULL, "show what would change" },
 		[OPT_CONFIRM] = DRAFT_OPTION_CONFIRM,
 		[OPT_FOR] = DRAFT_OPTION_FOR,
+		[OPT_MESSAGE] = DRAFT_OPTION_MESSAGE,
+		[OPT_GLASS] = GOV_OPTION_GLASS,
 	},
 	.run = apply_run,
 };

@@ -10,7 +10,7 @@
 #include "govhistory/draft.h"
 #include "govhistory/govhistory.h"
 
-enum { OPT_CHECK, OPT_MERGE, OPT_CONFIRM, OPT_FOR };
+enum { OPT_CHECK, OPT_MERGE, OPT_CONFIRM, OPT_FOR, OPT_MESSAGE, OPT_GLASS };
 
 /* As crontab(1) and git(1) do; without an editor a directory gets a shell. */
 static int
@@ -50,7 +50,8 @@ edit_run(const struct gov_args *args)
 	if (code == EXIT_OK && (status = run_editor(&d)) != 0) {
 		code = gov_fail("%s: nothing was changed: the editor has ended with %d",
 		    args->argv[0], status);
-	} else if (code == EXIT_OK && (code = draft_publish(args, &d, &end)) != EXIT_OK) {
+	} else if (code == EXIT_OK && (code = draft_publish(args, &d, &end)) != EXIT_OK &&
+	    code != EXIT_PROPOSED) {
 		/* Nobody's work is thrown away. */
 		gov_fail("what you have written is in %s", d.top);
 		free(d.dir);
@@ -71,6 +72,8 @@ const struct cmd cmd_edit = {
 		[OPT_MERGE] = { 'm', "merge", NULL, "with what others change meanwhile" },
 		[OPT_CONFIRM] = DRAFT_OPTION_CONFIRM,
 		[OPT_FOR] = DRAFT_OPTION_FOR,
+		[OPT_MESSAGE] = DRAFT_OPTION_MESSAGE,
+		[OPT_GLASS] = GOV_OPTION_GLASS,
 	},
 	.run = edit_run,
 };

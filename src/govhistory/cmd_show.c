@@ -7,6 +7,7 @@
 
 #include "govhistory/difference.h"
 #include "govhistory/govhistory.h"
+#include "govhistory/proposal.h"
 
 static int	show_run(const struct gov_args *);
 
@@ -18,6 +19,7 @@ const struct cmd cmd_show = {
 	.args = "[REVISION]",
 	.help = "show one change, or the last one, with its diff",
 	.max_args = 1,
+	.options = { { 'p', "proposal", "N", "that proposal instead" } },
 	.run = show_run,
 };
 
@@ -160,6 +162,8 @@ show_run(const struct gov_args *args)
 	struct gov_place place;
 	int code;
 
+	if (args->value[0] != NULL)
+		return args->argc == 0 ? proposal_show(args, args->value[0]) : EXIT_HELP;
 	if (!gov_find_in_tree(args, "", &place))
 		return EXIT_FAILED;
 	code = show_change(args, &place);

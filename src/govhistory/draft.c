@@ -12,17 +12,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/beneath.h"
 #include "base/clock.h"
-#include "base/ioctl.h"
 #include "base/limits.h"
 #include "base/when.h"
 #include "command/command.h"
 #include "govhistory/govhistory.h"
+#include "govhistory/proposal.h"
 
 /* Others may be as fast as we are, but not for ever. */
 enum { MERGES_MAX = 10 };
@@ -178,35 +177,6 @@ draft_parse_trial(const char *confirm, const char *lasts, struct draft_end *end)
 	return EXIT_OK;
 }
 
-/* 0, or -errno; *ret says what came of it. */
-static int
-submit_changes(const struct tree_draft *d, struct slice changes, uint64_t since,
-    const struct draft_end *end, struct govfs_apply *ret)
-{
-	struct govfs_trial t = {{.since = since}, end->trial_s, end->temporary};
-	int fd = open(d->place.mount, O_RDONLY | O_DIRECTORY | O_CLOEXEC), err = 0;
-	struct govfs_piece piece = {0};
-
-	if (fd == -1)
-		return -errno;
-	gov_job_step("hands over what has changed");
-	for (size_t at = 0; err == 0 && at < changes.len; at += piece.len) {
-		size_t left = changes.len - at;
-
-		gov_job_count(at, changes.len);
-		piece.at = (uint32_t)at;
-		piece.len = (uint32_t)(left < sizeof(piece.bytes) ? left : sizeof(piece.bytes));
-		memcpy(piece.bytes, (const uint8_t *)changes.ptr + at, piece.len);
-		err = ioctl(fd, GOVFS_IOC_PIECE, &piece) == -1 ? -errno : 0;
-	}
-	gov_job_step("waits for its revision");
-	if (err == 0 && ioctl(fd, t.seconds != 0 ? GOVFS_IOC_TRIAL : GOVFS_IOC_APPLY, &t) == -1)
-		err = -errno;
-	close(fd);
-	*ret = t.apply;
-	return err;
-}
-
 static bool
 wants_merge(const struct draft_end *end)
 {
@@ -237,14 +207,17 @@ run_check(const struct tree_draft *d, const struct draft_end *end)
 
 /* An exit code; if all is well, this host shows it. */
 static int
-judge_published(const struct tree_draft *d, const struct govfs_apply *a)
+judge_published(const struct gov_args *args, const struct tree_draft *d, const struct submitted *s)
 {
+	const struct govfs_apply *a = &s->apply;
 	uint64_t shown;
 
 	if (a->err != 0 && *a->why == '\0')
 		return gov_fail_errno(d->path, a->err);
 	if (a->err != 0)
 		return gov_fail("%s: nothing was changed: %s", d->path, a->why);
+	if (s->proposed)
+		return proposal_tell_made(args, d->path, a->rev);
 	(void)gov_barrier(d->place.mount, &shown);
 	return EXIT_OK;
 }
@@ -259,9 +232,10 @@ note_trial(const struct draft_end *end, uint64_t rev)
 
 static int
 print_published(const struct gov_args *args, const struct tree_draft *d,
-    const struct draft_end *end, const struct govfs_apply *a)
+    const struct draft_end *end, const struct submitted *s)
 {
-	int code = judge_published(d, a);
+	const struct govfs_apply *a = &s->apply;
+	int code = judge_published(args, d, s);
 
 	if (code != EXIT_OK)
 		return code;
@@ -282,7 +256,7 @@ draft_put(const struct gov_args *args, const char *path, struct slice content,
 	struct tree_draft d = {.path = path};
 	char *real = realpath(path, NULL); /* through a link at its end, as open(2) */
 	bool found = gov_find(args, real != NULL ? real : path, &d.place);
-	struct govfs_apply a = {0};
+	struct submitted s = {0};
 	mode_t mask = umask(0);
 	struct buf changes;
 	int err, code;
@@ -296,13 +270,13 @@ draft_put(const struct gov_args *args, const char *path, struct slice content,
 	buf_init(&changes, LIMIT_FILE_MAX);
 	apply_add(&changes, &item);
 	err = buf_error(&changes) != 0 ? -EFBIG :
-	    submit_changes(&d, buf_slice(&changes), UINT64_MAX, end, &a);
-	if (err == 0 && a.err == -ESTALE) /* nothing is expected but its directory */
+	    changes_submit(d.place.mount, buf_slice(&changes), UINT64_MAX, end, &s);
+	if (err == 0 && s.apply.err == -ESTALE) /* nothing is expected but its directory */
 		err = -ENOENT;
-	code = err != 0 ? gov_fail_errno(path, err) : judge_published(&d, &a);
+	code = err != 0 ? gov_fail_errno(path, err) : judge_published(args, &d, &s);
 	if (code == EXIT_OK)
-		note_trial(end, a.rev);
-	*ret_rev = a.rev;
+		note_trial(end, s.apply.rev);
+	*ret_rev = s.apply.rev;
 	buf_fini(&changes);
 	gov_place_fini(&d.place);
 	return code;
@@ -334,7 +308,7 @@ show_draft(const struct tree_draft *d)
 int
 draft_publish(const struct gov_args *args, struct tree_draft *d, const struct draft_end *end)
 {
-	struct govfs_apply a = {.err = -ESTALE};
+	struct submitted s = {.apply.err = -ESTALE};
 	uint64_t since = d->since, now;
 	struct buf changes;
 	int err, code = run_check(d, end);
@@ -342,18 +316,18 @@ draft_publish(const struct gov_args *args, struct tree_draft *d, const struct dr
 	if (code != EXIT_OK || end->dry_run)
 		return code != EXIT_OK ? code : show_draft(d);
 	buf_init(&changes, LIMIT_FILE_MAX);
-	for (int i = 0; i < MERGES_MAX && code == EXIT_OK && a.err == -ESTALE; i++) {
+	for (int i = 0; i < MERGES_MAX && code == EXIT_OK && s.apply.err == -ESTALE; i++) {
 		buf_reset(&changes);
 		if (!draft_compare(d, &changes)) {
 			code = EXIT_FAILED;
 		} else if (changes.len == 0) {
 			printf("%s: nothing to change\n", d->path);
-			a.err = 0;
 			break;
-		} else if ((err = submit_changes(d, buf_slice(&changes), since, end, &a)) != 0) {
+		} else if ((err = changes_submit(d->place.mount, buf_slice(&changes), since, end,
+		    &s)) != 0) {
 			code = gov_fail_errno(d->path, err);
-		} else if (a.err != -ESTALE) {
-			code = print_published(args, d, end, &a);
+		} else if (s.apply.err != -ESTALE) {
+			code = print_published(args, d, end, &s);
 		} else if (gov_barrier(d->place.mount, &now) != 0) {
 			code = EXIT_FAILED;
 		} else {
@@ -366,5 +340,26 @@ draft_publish(const struct gov_args *args, struct tree_draft *d, const struct dr
 		}
 	}
 	buf_fini(&changes);
+	return code;
+}
+
+int
+draft_restore(const struct gov_args *args, const char *path, uint64_t rev)
+{
+	char then[2 * LIMIT_PATH];
+	struct stat st = {0};
+	struct buf none = {0};
+	struct tree_draft d, old;
+	int err, code = draft_begin(args, path, &d);
+
+	if (code != EXIT_OK)
+		return code;
+	err = draft_read(&d, rev, d.place.rel, &st, &none);
+	snprintf(then, sizeof(then), "%s/.gov/rev/%" PRIu64 "/%s", d.place.mount, rev, d.place.rel);
+	old = (struct tree_draft){.path = path, .top = d.top, .was = then, .mode = st.st_mode};
+	code = st.st_mode != 0 || err == -ENOENT ? draft_fill(&old) : gov_fail_errno(path, err);
+	if (code == EXIT_OK)
+		code = draft_publish(args, &d, &(const struct draft_end){0});
+	draft_fini(&d);
 	return code;
 }

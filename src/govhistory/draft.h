@@ -28,17 +28,22 @@ struct draft_end {
 	bool dry_run;	   /* show what would change */
 	uint32_t trial_s;  /* not 0: it goes back after that time, unless it is confirmed */
 	bool temporary;	   /* as it is meant to */
+	uint64_t replaces; /* not 0: it is proposed, in the place of that proposal */
 };
 
 /* Of the commands that have both. */
 #define DRAFT_OPTION_CONFIRM \
 	{ 0, "confirm", "TIME", "take it back unless gov confirm comes within 10m, say" }
 #define DRAFT_OPTION_FOR { 0, "for", "TIME", "take it back after 2h, say" }
+/* Their -m is --merge. */
+#define DRAFT_OPTION_MESSAGE { 0, "message", "TEXT", "what is to be said of the change" }
 /* Their values, or NULL.  An exit code; it prints what is wrong. */
 int draft_parse_trial(const char *confirm, const char *lasts, struct draft_end *);
 /* One file gets that content, whatever it has, without a copy.  Likewise. */
 int draft_put(const struct gov_args *, const char *path, struct slice content,
     const struct draft_end *, uint64_t *ret_rev);
+/* A path becomes what it was after that revision, by a copy of that: so it can be proposed. */
+int draft_restore(const struct gov_args *, const char *path, uint64_t rev);
 
 /* An exit code, as are the next ones; it prints what is wrong. */
 int draft_begin(const struct gov_args *, const char *path, struct tree_draft *ret);

@@ -1,6 +1,5 @@
 gov_SOURCES += \
 	src/govhistory/bring.c \
-	src/govhistory/govhistory.h \
 	src/govhistory/cmd_apply.c \
 	src/govhistory/cmd_blame.c \
 	src/govhistory/cmd_confirm.c \
@@ -9,6 +8,7 @@ gov_SOURCES += \
 	src/govhistory/cmd_forget.c \
 	src/govhistory/cmd_log.c \
 	src/govhistory/cmd_note.c \
+	src/govhistory/cmd_proposals.c \
 	src/govhistory/cmd_show.c \
 	src/govhistory/cmd_tag.c \
 	src/govhistory/cmd_undelete.c \
@@ -18,9 +18,13 @@ gov_SOURCES += \
 	src/govhistory/draft_changes.c \
 	src/govhistory/draft_merge.c \
 	src/govhistory/fast_export.c \
+	src/govhistory/govhistory.h \
 	src/govhistory/lines.c src/govhistory/lines.h \
 	src/govhistory/pager.c \
-	src/govhistory/patch_whole.c \
 	src/govhistory/patch.c \
+	src/govhistory/patch_whole.c \
 	src/govhistory/phrase.c \
-	src/govhistory/restore.c src/govhistory/restore.h
+	src/govhistory/proposal.c src/govhistory/proposal.h \
+	src/govhistory/proposal_merge.c \
+	src/govhistory/restore.c src/govhistory/restore.h \
+	src/govhistory/submit.c

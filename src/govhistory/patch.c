@@ -228,6 +228,14 @@ put_texts(const struct output *o, const struct difference *d, struct slice old,
 	lines_fini(&b);
 }
 
+void
+patch_print_texts(char *path, struct slice old, struct slice now, bool colours, FILE *f)
+{
+	const struct difference d = {.path = path, .was = json_true(), .is = json_true()};
+
+	put_texts(&(const struct output){f, colours}, &d, old, now);
+}
+
 static void
 put_comment(const struct gov_place *place, const struct difference *d, FILE *f)
 {

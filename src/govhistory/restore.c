@@ -18,7 +18,9 @@
 #include "base/ioctl.h"
 #include "command/command.h"
 #include "govhistory/difference.h"
+#include "govhistory/draft.h"
 #include "govhistory/govhistory.h"
+#include "rules/rules.h"
 
 enum { TRIES = 3 };
 
@@ -281,6 +283,9 @@ restore_operands(const struct gov_args *args, struct paths *p)
 				return EXIT_FAILED;
 		}
 	}
+	if (r.err == -EACCES && strcmp(r.why, RULES_UNAPPROVED) == 0 && args->argc == 1 &&
+	    p->n_revs == 0 && !p->how->tries)
+		return draft_restore(args, args->argv[0], p->revs[0]);
 	if (r.err != 0)
 		return p->how->tries ? EXIT_FAILED : explain_refusal(args, p, &r);
 	/* Who looks next, here, finds it. */

@@ -11,6 +11,7 @@
 #include "command/deal.h"
 #include "machine/life.h"
 #include "machine/machine.h"
+#include "machine/rules.h"
 #include "machine/step.h"
 #include "past/recorder.h"
 
@@ -191,6 +192,8 @@ attr_xattr_set(struct machine_step *s)
 	tree_xattr_put(s->txn, old.ino, c->name, c->data);
 	if (!exists && slice_eq(c->name, slice_str("gov.guard")))
 		step_count_guard(s, old.ino, 1);
+	if (rules_is_one(s, c->name))
+		tree_ruled_note(s->txn, old.ino);
 	now = old;
 	attr_commit(s, &old, &now);
 	return 0;
@@ -215,6 +218,8 @@ attr_xattr_remove(struct machine_step *s)
 		step_count_guard(s, old.ino, -1);
 	s->meta.bytes -= tree_xattr_bytes(c->name, value);
 	tree_xattr_del(s->txn, old.ino, c->name);
+	if (rules_is_one(s, c->name))
+		tree_ruled_note(s->txn, old.ino);
 	now = old;
 	attr_commit(s, &old, &now);
 	return 0;
@@ -230,6 +235,14 @@ xattr_node(struct machine_step *s, struct attr *ret)
 		return step_refuse(s, -ENOENT, "the file has been removed");
 	if (is_gov_xattr(s, c->name))
 		return gov_node(s, ret);
+	if (rules_is_one(s, c->name)) {
+		int err = gov_node(s, ret);
+
+		return err != 0 ? err : rules_may_change(s, ret);
+	}
+	if (rule_of(c->name) != N_RULES)
+		return step_refuse(s, -EOPNOTSUPP, "there are no rules yet: they begin when all "
+		    "hosts of the cluster have this release");
 	if (slice_eq(c->name, slice_str("gov.keep")))
 		return step_refuse(s, -EOPNOTSUPP, "there is no history yet: it begins when "
 		    "all hosts of the cluster have this release");

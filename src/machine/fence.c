@@ -4,13 +4,14 @@
  * gov.guard on a file or on a directory above it names a lock: what is below is
  * written only by the session that holds that lock exclusively, or with its
  * token.  A file that stands for something on a host is updated by that host.  What is
- * frozen (steer.c) nobody changes.
+ * frozen (steer.c) nobody changes, nor anything against its rules (rules.c).
  */
 #include "config.h"
 
 #include <errno.h>
 
 #include "machine/life.h"
+#include "machine/rules.h"
 #include "tree/freezes.h"
 
 /* Names of one file whose directories are looked at. */
@@ -38,11 +39,15 @@ int
 fence_check(struct machine_step *s)
 {
 	const struct command *c = s->c;
+	int err;
 
 	if (is_frozen(s, c)) {
 		s->out->fenced = true;
 		return step_refuse(s, -EROFS, "it is frozen: gov freeze says by whom, and why");
 	}
+	err = rules_meet(s);
+	if (err != 0)
+		return err;
 	switch (command_object(c->kind)) {
 	case ON_NODE:
 		return (command_fields(c->kind) & F_NAME) && slice_begins(c->name, "gov.") ? 0 :

@@ -17,6 +17,7 @@
 #include "machine/keys.h"
 #include "machine/life.h"
 #include "machine/lock.h"
+#include "machine/rules.h"
 #include "machine/step.h"
 #include "machine/trial.h"
 #include "past/recorder.h"
@@ -28,6 +29,7 @@ static void live_on(struct machine_step *, uint64_t time_ns);
 static void format(struct machine_step *, uint64_t time_ns);
 static void format_dir(struct machine_step *, struct attr *root, const char *name,
     uint64_t ino);
+static int handle_checked(struct machine_step *);
 static int handle_command(struct machine_step *);
 static int change_many(struct machine_step *);
 static void step_fini(struct machine_step *);
@@ -52,7 +54,9 @@ machine_apply(struct store_txn *txn, const struct command *c,
 	} else if (session_enter(&s) == SESSION_NEW) {
 		ret->err = fence_check(&s);
 		if (ret->err == 0)
-			ret->err = handle_command(&s);
+			ret->err = handle_checked(&s);
+		if (s.changed && s.glass != 0)
+			rules_tell_glass(&s);
 		session_leave(&s);
 	}
 	keys_follow(&s);
@@ -164,58 +168,76 @@ format_dir(struct machine_step *s, struct attr *root, const char *name, uint64_t
 }
 
 static int
+handle_and_look(void *step)
+{
+	int err = handle_command(step);
+
+	return err != 0 ? err : refuse_unchecked(step);
+}
+
+static int
+handle_checked(struct machine_step *s)
+{
+	if (!step_level(s, LEVEL_RULES) || !tree_checks_concern(s->txn, s->c))
+		return handle_command(s);
+	return step_all_or_none(s, handle_and_look, s);
+}
+
+static int (*const handlers[])(struct machine_step *) = {
+	[COMMAND_level] = member_change,
+	[COMMAND_live] = member_change,
+	[COMMAND_member] = member_change,
+	[COMMAND_invite] = member_change,
+	[COMMAND_join] = member_change,
+	[COMMAND_allow] = member_change,
+	[COMMAND_voters] = member_change,
+	[COMMAND_note] = member_change,
+	[COMMAND_tag] = member_change,
+	[COMMAND_forget] = member_change,
+	[COMMAND_leap] = member_change,
+	[COMMAND_freeze] = steer,
+	[COMMAND_thaw] = steer,
+	[COMMAND_lock_break] = steer,
+	[COMMAND_create] = file_create,
+	[COMMAND_birth] = file_birth,
+	[COMMAND_mkdir] = dir_mkdir,
+	[COMMAND_symlink] = dir_symlink,
+	[COMMAND_link] = dir_link,
+	[COMMAND_unlink] = dir_unlink,
+	[COMMAND_rmdir] = dir_rmdir,
+	[COMMAND_rename] = dir_rename,
+	[COMMAND_write] = file_write,
+	[COMMAND_append] = file_write,
+	[COMMAND_patch] = file_patch,
+	[COMMAND_truncate] = file_truncate,
+	[COMMAND_setattr] = attr_set,
+	[COMMAND_setxattr] = attr_xattr_set,
+	[COMMAND_removexattr] = attr_xattr_remove,
+	[COMMAND_lock] = lock_take,
+	[COMMAND_unlock] = lock_free,
+	[COMMAND_lock_cancel] = lock_cancel,
+	[COMMAND_lock_pass] = lock_pass,
+	[COMMAND_delay_end] = lock_delay_end,
+	[COMMAND_session_close] = session_finish,
+	[COMMAND_session_expire] = session_finish,
+	[COMMAND_suspend] = session_suspend,
+	[COMMAND_resume] = session_suspend,
+	[COMMAND_expire] = life_expire,
+	[COMMAND_reap] = life_reap,
+	[COMMAND_restore] = change_many,
+	[COMMAND_apply] = change_many,
+	[COMMAND_fill] = change_many,
+	[COMMAND_deal] = change_many,
+	[COMMAND_trial] = change_many,
+	[COMMAND_confirm] = trial_end,
+	[COMMAND_withdraw] = trial_end,
+	[COMMAND_propose] = proposal_make,
+	[COMMAND_review] = proposal_review,
+};
+
+static int
 handle_command(struct machine_step *s)
 {
-	static int (*const handlers[])(struct machine_step *) = {
-		[COMMAND_level] = member_change,
-		[COMMAND_live] = member_change,
-		[COMMAND_member] = member_change,
-		[COMMAND_invite] = member_change,
-		[COMMAND_join] = member_change,
-		[COMMAND_allow] = member_change,
-		[COMMAND_voters] = member_change,
-		[COMMAND_note] = member_change,
-		[COMMAND_tag] = member_change,
-		[COMMAND_forget] = member_change,
-		[COMMAND_leap] = member_change,
-		[COMMAND_freeze] = steer,
-		[COMMAND_thaw] = steer,
-		[COMMAND_lock_break] = steer,
-		[COMMAND_create] = file_create,
-		[COMMAND_birth] = file_birth,
-		[COMMAND_mkdir] = dir_mkdir,
-		[COMMAND_symlink] = dir_symlink,
-		[COMMAND_link] = dir_link,
-		[COMMAND_unlink] = dir_unlink,
-		[COMMAND_rmdir] = dir_rmdir,
-		[COMMAND_rename] = dir_rename,
-		[COMMAND_write] = file_write,
-		[COMMAND_append] = file_write,
-		[COMMAND_patch] = file_patch,
-		[COMMAND_truncate] = file_truncate,
-		[COMMAND_setattr] = attr_set,
-		[COMMAND_setxattr] = attr_xattr_set,
-		[COMMAND_removexattr] = attr_xattr_remove,
-		[COMMAND_lock] = lock_take,
-		[COMMAND_unlock] = lock_free,
-		[COMMAND_lock_cancel] = lock_cancel,
-		[COMMAND_lock_pass] = lock_pass,
-		[COMMAND_delay_end] = lock_delay_end,
-		[COMMAND_session_close] = session_finish,
-		[COMMAND_session_expire] = session_finish,
-		[COMMAND_suspend] = session_suspend,
-		[COMMAND_resume] = session_suspend,
-		[COMMAND_expire] = life_expire,
-		[COMMAND_reap] = life_reap,
-		[COMMAND_restore] = change_many,
-		[COMMAND_apply] = change_many,
-		[COMMAND_fill] = change_many,
-		[COMMAND_deal] = change_many,
-		[COMMAND_trial] = change_many,
-		[COMMAND_confirm] = trial_end,
-		[COMMAND_withdraw] = trial_end,
-	};
-
 	const char *why;
 	int err = hosts_may(s->txn, s->c, &why);
 
@@ -273,21 +295,38 @@ carry_out_more(void *step)
 	return s->c->kind == COMMAND_deal ? deal_carry_out(s) : trial_begin(s);
 }
 
+/* The store is as it was already. */
 static int
-change_many(struct machine_step *s)
+undo_step(struct machine_step *s, const struct tree_meta *before, int err)
 {
-	struct tree_meta meta = s->meta;
-	int err = s->c->kind == COMMAND_deal || s->c->kind == COMMAND_trial ?
-	    batch_all_or_none(s->txn, carry_out_more, s) : step_batch(s);
-
 	if (err == 0)
 		return 0;
-	s->meta = meta;
+	s->meta = *before;
+	free(s->message);
+	s->message = NULL;
 	s->changed = false;
 	s->out->n_changes = s->n_followed = 0;
 	buf_reset(&s->out->keys);
 	s->out->ino = s->out->attr.ino = 0;
 	return err;
+}
+
+int
+step_all_or_none(struct machine_step *s, int (*change)(void *), void *arg)
+{
+	const struct tree_meta before = s->meta;
+
+	return undo_step(s, &before, batch_all_or_none(s->txn, change, arg));
+}
+
+static int
+change_many(struct machine_step *s)
+{
+	const struct tree_meta before = s->meta;
+
+	if (s->c->kind == COMMAND_deal || s->c->kind == COMMAND_trial)
+		return step_all_or_none(s, carry_out_more, s);
+	return undo_step(s, &before, step_batch(s));
 }
 
 static void

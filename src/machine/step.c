@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "machine/machine.h"
+#include "tree/rules.h"
 
 static void remove_node(struct machine_step *, const struct attr *);
 
@@ -191,7 +192,11 @@ remove_node(struct machine_step *s, const struct attr *a)
 		s->meta.bytes -= tree_xattr_bytes(name, value);
 		tree_xattr_del(s->txn, a->ino, slice_copy(copy, name));
 	}
-	if (!S_ISDIR(a->mode)) {
+	if (S_ISLNK(a->mode))
+		tree_label_link_put(s->txn, a->ino, false);
+	if (S_ISDIR(a->mode)) {
+		tree_ruled_note(s->txn, a->ino);
+	} else {
 		step_give_up(s, a);
 		tree_content_del(s->txn, a->ino);
 		s->meta.bytes -= a->size;

@@ -27,6 +27,9 @@ struct machine_step {
 	bool aside;		/* what changes now was not asked for */
 	bool meta_changed;	/* meta without a revision: session_open */
 	char *message;		/* owned; for the record, instead of its author's */
+	/* rules.h */
+	struct proposing *proposing; /* NULL: it is no proposal that is carried out */
+	uint64_t glass;		/* a directory whose rule it has passed by breaking that; 0 */
 	/* keys.c */
 	unsigned n_followed;	/* of the outcome's changes */
 	unsigned item;		/* of a deal, that is carried out; 0 */
@@ -57,6 +60,8 @@ int deal_carry_out(struct machine_step *); /* its caller undoes what fails */
 /* machine.c: one command of many, judged as if it had come alone. */
 int step_carry_out(struct machine_step *, const struct command *);
 int step_batch(struct machine_step *); /* all that the step's own comes to (batch/batch.h) */
+/* Where change() fails nothing has happened: not to the store, nor to the step. */
+int step_all_or_none(struct machine_step *, int (*change)(void *), void *arg);
 
 /* session.c: exactly once. */
 enum session_entry { SESSION_NEW, SESSION_ANSWERED, SESSION_REFUSED };

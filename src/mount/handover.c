@@ -71,7 +71,8 @@ on_look(uv_timer_t *timer)
 		give_up_rest(m);
 		return;
 	}
-	if (!replay_halted(m->replay)) {
+	/* A check may take seconds, and is no reason for others to wait. */
+	if (!replay_halted(m->replay) || m->relabels || checks_are_slow(m->conf.checks)) {
 		/* Once more, perhaps: a whole tree has come from others, and
 		 * what shows it calls the kernel, which calls us. */
 		rest(m, false);
@@ -251,4 +252,5 @@ handover_end(struct mount *m, struct carry *c)
 	mount_carry(m, c);
 	kview_carried(m->kview);
 	files_carried(m->files);
+	relabel_begin(m);
 }

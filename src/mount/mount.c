@@ -157,6 +157,9 @@ requests_begin(struct mount *m)
 	    .invalidate = on_invalidate, .forgotten = on_forgotten, .arg = m});
 	rq->engine = m->conf.engine;
 	rq->session = m->conf.session;
+	rq->checks = m->conf.checks;
+	rq->host = (struct labelled){slice_str(engine_name(rq->engine)),
+	    slice_str(m->conf.labels != NULL ? m->conf.labels : "")};
 	rq->callers = m->callers;
 	rq->kview = m->kview;
 	rq->mount = m;

@@ -12,6 +12,7 @@
 #include <uv.h>
 
 #include "base/carry.h"
+#include "checks/checks.h"
 #include "engine/engine.h"
 #include "session/session.h"
 #include "status/status.h"
@@ -22,7 +23,9 @@ struct mount_conf {
 	uv_loop_t *loop;
 	struct engine *engine;
 	struct session *session;
+	struct checks *checks;
 	struct monitor *monitor;
+	const char *labels;	/* this host's, a line each; NULL: none */
 	const char *mountpoint; /* an existing directory */
 	const char *state_dir;	/* absolute: .gov/control points into it */
 	bool strict;		/* -o strict: linearizable opens */

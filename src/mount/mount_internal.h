@@ -32,6 +32,7 @@ struct mount {
 	 * waits for the engine any more. */
 	bool rests, rested_all;
 	bool awaits_leader; /* it has taken over, and its engine has found none yet */
+	bool relabels;	    /* a thread has the kernel forget links (relabel.c) */
 	int fuse_fd;	 /* /dev/fuse */
 	uint64_t init_unique; /* INIT's, until it is answered; features.c */
 	uint32_t features, features2; /* of fuse_init_out.flags and flags2 */
@@ -91,6 +92,7 @@ void early_known(void *m, pid_t tid); /* who_listen() */
 /* handover.c: the new process, from INIT on; and what the kernel was told since */
 void handover_begin(struct mount *, struct carry *);
 void handover_end(struct mount *, struct carry *);
+void relabel_begin(struct mount *);
 void early_carry(struct mount *, struct carry *);
 
 /* op_*.c: the kernel's requests */
@@ -150,6 +152,11 @@ void op_removexattr(fuse_req_t, fuse_ino_t, const char *);
 /* op_restore.c: what a directory is asked so; false: nothing of that. */
 bool restore_ioctl(struct mount *, fuse_req_t, struct handle *, unsigned cmd, const void *in,
     size_t in_size);
+void batch_submit(struct mount *, fuse_req_t, const struct command *); /* of many changes */
+/* op_propose.c: likewise. */
+struct govfs_person;
+bool propose_ioctl(struct mount *, fuse_req_t, unsigned cmd, const void *in, size_t in_size);
+void propose_person(const struct govfs_person *, struct command *); /* borrows its name */
 
 /* Begins a request that the replay helper may make, too. */
 struct mount *op_begin(fuse_req_t, bool *ret_helper);

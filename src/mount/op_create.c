@@ -106,6 +106,20 @@ create_deferred(struct mount *m, fuse_req_t req, uint64_t dir, const char *name,
 	reply_created(m, req, h, fi);
 }
 
+/* Said at once: shells take no notice of what close(2) says.  ino: what has that name, or 0. */
+static bool
+is_refused(struct mount *m, fuse_req_t req, uint64_t dir, const char *name, uint64_t ino, int flags)
+{
+	int err = ino != 0 && !handle_will_write(flags) ? 0 :
+	    requests_refusal(m->rq, req, ino != 0 ? ino : dir, dir, slice_str(name), 0);
+
+	if (err == 0 && ino == 0 && !requests_writable(m->rq))
+		err = -EROFS;
+	if (err != 0)
+		reply_errno(req, err);
+	return err != 0;
+}
+
 void
 op_create(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
     struct fuse_file_info *fi)
@@ -139,12 +153,8 @@ op_create(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 		reply_errno(req, -EEXIST);
 		return;
 	}
-	if (((!there || handle_will_write(fi->flags)) &&
-	    requests_frozen(m->rq, there ? ino : dir, dir, slice_str(name), 0)) ||
-	    (!there && !requests_writable(m->rq))) {
-		reply_errno(req, -EROFS);
+	if (is_refused(m, req, dir, name, there ? ino : 0, fi->flags))
 		return;
-	}
 	if (there) {
 		create_existing(m, req, dir, name, &attr, fi);
 		return;

@@ -87,6 +87,7 @@ op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	uint64_t want = m->rq->revealed;
 	struct handle *h;
 	bool writes = handle_will_write(fi->flags);
+	int err;
 
 	if (helper) {
 		open_by_helper(m, req, ino, fi);
@@ -97,9 +98,10 @@ op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		return;
 	}
 	/* Said here, too: shells take no notice of what close(2) says. */
-	if (writes && (!requests_writable(m->rq) ||
-	    requests_frozen(m->rq, kview_real(m->kview, ino), 0, SLICE_EMPTY, ino))) {
-		reply_errno(req, -EROFS);
+	err = !writes ? 0 : !requests_writable(m->rq) ? -EROFS :
+	    requests_refusal(m->rq, req, kview_real(m->kview, ino), 0, SLICE_EMPTY, ino);
+	if (err != 0) {
+		reply_errno(req, err);
 		return;
 	}
 	h = open_handle(m, req, 0, SLICE_EMPTY, ino, fi->flags);

@@ -48,12 +48,14 @@ void
 op_readlink(fuse_req_t req, fuse_ino_t ino)
 {
 	struct mount *m = mount_of(req);
-	char path[LIMIT_SYMLINK + 1];
+	char target[LIMIT_SYMLINK + 1], here[LIMIT_SYMLINK + 1];
 
-	if (kview_is_outside(ino))
+	if (kview_is_outside(ino)) {
 		govdir_readlink(m->gov, req, ino);
-	else if (past_target(m->files, ino, path))
-		fuse_reply_readlink(req, path);
-	else
+	} else if (past_target(m->files, ino, target)) {
+		(void)labels_resolve(&m->rq->host, slice_str(target), here);
+		fuse_reply_readlink(req, here);
+	} else {
 		reply_errno(req, -ESTALE);
+	}
 }

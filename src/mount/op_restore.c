@@ -28,16 +28,23 @@ static void
 finish_restore(struct submission *p, const struct outcome *outcome)
 {
 	if (p->req != NULL)
-		reply_restore(p->req, outcome->err, outcome->rev, outcome->reason);
+		reply_restore(p->req, outcome->err, p->ereq.command.kind == COMMAND_propose ?
+		    outcome->value : outcome->rev, outcome->reason);
 	submission_free(p);
 }
 
-static void
-submit_batch(struct mount *m, fuse_req_t req, const struct command *asked)
+void
+batch_submit(struct mount *m, fuse_req_t req, const struct command *asked)
 {
+	bool is_reviewed = asked->kind == COMMAND_propose || asked->kind == COMMAND_review;
 	struct submission *p;
 	struct command *c;
 
+	if (is_reviewed && !requests_know(m->rq, LEVEL_RULES)) {
+		reply_restore(req, -EOPNOTSUPP, 0, "there are no proposals yet: they begin when "
+		    "all hosts of the cluster have this release");
+		return;
+	}
 	if (!requests_know(m->rq, LEVEL_HISTORY)) {
 		reply_restore(req, -EOPNOTSUPP, 0, "there is no history yet: it begins when all "
 		    "hosts of the cluster have this release");
@@ -52,7 +59,10 @@ submit_batch(struct mount *m, fuse_req_t req, const struct command *asked)
 	p->is_told = false;
 	c = &p->ereq.command;
 	c->ino = session_new_inos(m->conf.session,
-	    asked->kind == COMMAND_trial ? 2 * LIMIT_BATCHED : LIMIT_BATCHED);
+	    asked->kind == COMMAND_trial || is_reviewed ? 2 * LIMIT_BATCHED : LIMIT_BATCHED);
+	c->name = slice_copy(p->name2, asked->name);
+	c->node = asked->node;
+	c->uid = asked->uid;
 	c->size = asked->size;
 	c->flags = asked->flags;
 	c->expect = asked->expect;
@@ -66,7 +76,8 @@ submit_batch(struct mount *m, fuse_req_t req, const struct command *asked)
 		reply_restore(req, -EROFS, 0,
 		    "this host can't change anything now: gov status says why");
 	else
-		reply_restore(req, -EINVAL, 0, "that is no path in the tree");
+		reply_restore(req, -EINVAL, 0, asked->kind == COMMAND_review ?
+		    "what is said has to be one line of text" : "that is no path in the tree");
 	submission_free(p);
 }
 
@@ -77,7 +88,7 @@ restore_paths(struct mount *m, fuse_req_t req, const struct govfs_restore *asked
 
 	if (asked->len <= sizeof(asked->paths))
 		c.data = slice_of(asked->paths, asked->len);
-	submit_batch(m, req, &c);
+	batch_submit(m, req, &c);
 }
 
 /* Who has opened the directory pays for it until it is applied, or closed. */
@@ -116,15 +127,16 @@ take_piece(struct mount *m, fuse_req_t req, struct handle *h, const struct govfs
 static void
 apply_pieces(struct mount *m, fuse_req_t req, struct handle *h, const void *in, size_t size)
 {
-	struct govfs_trial asked = {0};
+	struct govfs_proposal asked = {0};
 	struct command c;
 
 	memcpy(&asked, in, size);
-	c = (struct command){.kind = size == sizeof(asked) ? COMMAND_trial : COMMAND_apply,
-	    .expect = asked.apply.since, .size = asked.seconds,
-	    .flags = asked.temporary ? TRIAL_TEMPORARY : 0, .data = buf_slice(&h->text)};
-
-	submit_batch(m, req, &c);
+	c = (struct command){.kind = size == sizeof(asked) ? COMMAND_propose :
+		size == sizeof(asked.trial) ? COMMAND_trial : COMMAND_apply,
+	    .expect = asked.trial.apply.since, .size = asked.trial.seconds, .node = asked.replaces,
+	    .flags = asked.trial.temporary ? TRIAL_TEMPORARY : 0, .data = buf_slice(&h->text)};
+	propose_person(&asked.person, &c);
+	batch_submit(m, req, &c);
 	drop_pieces(m, h);
 }
 
@@ -144,12 +156,13 @@ restore_ioctl(struct mount *m, fuse_req_t req, struct handle *h, unsigned cmd, c
 		return true;
 	}
 	if ((cmd == GOVFS_IOC_APPLY && in_size == sizeof(struct govfs_apply)) ||
-	    (cmd == GOVFS_IOC_TRIAL && in_size == sizeof(struct govfs_trial))) {
+	    (cmd == GOVFS_IOC_TRIAL && in_size == sizeof(struct govfs_trial)) ||
+	    (cmd == GOVFS_IOC_PROPOSE && in_size == sizeof(struct govfs_proposal))) {
 		apply_pieces(m, req, h, in, in_size);
 		return true;
 	}
 	if (cmd != GOVFS_IOC_BEFORE || in_size != sizeof(before))
-		return false;
+		return propose_ioctl(m, req, cmd, in, in_size);
 	memcpy(&before, in, sizeof(before));
 	txn = requests_view(m->rq);
 	before.rev = past_before(txn, slice_of(before.path,

@@ -20,6 +20,7 @@
 #include "base/reason.h"
 #include "mount/mount_internal.h"
 #include "past/record.h"
+#include "rules/rules.h"
 #include "tree/tree.h"
 
 /* The longest is a host's name. */
@@ -68,7 +69,7 @@ settable(const char *name)
 	return starts(name, "user.") || strcmp(name, "gov.lifetime") == 0 ||
 	    strcmp(name, "gov.guard") == 0 || strcmp(name, "gov.keep") == 0 ||
 	    strcmp(name, "gov.lock_delay") == 0 || strcmp(name, "gov.acl") == 0 ||
-	    strcmp(name, "gov.key") == 0;
+	    strcmp(name, "gov.key") == 0 || rule_of(slice_str(name)) != N_RULES;
 }
 
 static void
@@ -97,6 +98,20 @@ get_rev(struct mount *m, fuse_req_t req, uint64_t ino, size_t size)
 
 	if (requests_attr(m->rq, ino, &attr) && attr.rev != 0)
 		reply_number(req, attr.rev, size);
+	else
+		reply_errno(req, -ENODATA);
+}
+
+/* As it was made: readlink(2) says where it leads on this host. */
+static void
+get_target(struct mount *m, fuse_req_t req, uint64_t ino, size_t size)
+{
+	char target[LIMIT_SYMLINK + 1];
+	struct attr attr;
+
+	if (requests_attr(m->rq, ino, &attr) && S_ISLNK(attr.mode) &&
+	    past_target(m->files, ino, target))
+		reply_value(req, target, strlen(target), size);
 	else
 		reply_errno(req, -ENODATA);
 }
@@ -293,6 +308,8 @@ op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 		get_rev(m, req, kview_real(m->kview, ino), size);
 	else if (strcmp(name, "gov.error") == 0)
 		get_error(m, req, ino, size);
+	else if (strcmp(name, "gov.target") == 0)
+		get_target(m, req, ino, size);
 	else if (strcmp(name, "user.traceparent") == 0)
 		get_traceparent(m, req, ino, size);
 	else if (starts(name, "user.") || starts(name, "gov."))

@@ -23,6 +23,20 @@ timespec_of(uint64_t ns)
 	    .tv_nsec = (long)(ns % 1000000000)};
 }
 
+/* Of its target on this host: the kernel cuts that where the size says. */
+static uint64_t
+link_size(struct requests *rq, const struct attr *attr)
+{
+	struct store_txn *t = requests_view(rq);
+	struct slice target = tree_content(t, attr->ino);
+	char here[LIMIT_SYMLINK + 1];
+	uint64_t size = labels_in_target(target) ? labels_resolve(&rq->host, target, here) :
+	    attr->size;
+
+	store_abort(t);
+	return size;
+}
+
 /*
  * The kernel takes one from its link count some time after it has our answer to
  * the helper's UNLINK or RENAME.  Who is told the new count before that makes it
@@ -40,7 +54,7 @@ reply_stat(struct requests *rq, const struct attr *attr, struct stat *ret)
 		ret->st_nlink++;
 	ret->st_uid = attr->uid;
 	ret->st_gid = attr->gid;
-	ret->st_size = (off_t)attr->size;
+	ret->st_size = (off_t)(S_ISLNK(attr->mode) ? link_size(rq, attr) : attr->size);
 	ret->st_blocks = (blkcnt_t)((attr->size + 511) / 512);
 	ret->st_blksize = 4096;
 	ret->st_atim = timespec_of(attr->atime_ns);

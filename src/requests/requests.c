@@ -12,6 +12,7 @@
 #include "base/reason.h"
 #include "caller/caller.h"
 #include "tree/freezes.h"
+#include "tree/rules.h"
 
 struct requests *
 requests_of(fuse_req_t req)
@@ -46,6 +47,49 @@ requests_frozen(struct requests *rq, uint64_t node, uint64_t dir, struct slice n
 	}
 	store_abort(t);
 	return frozen;
+}
+
+static int
+ruling_of(struct requests *rq, struct store_txn *t, fuse_req_t req, const struct ruled *ruled,
+    const char **ret_why)
+{
+	const struct fuse_ctx *ctx = fuse_req_ctx(req);
+	struct who *who = who_get(rq->callers, ctx->pid);
+	struct stamp st = {.host = engine_self(rq->engine), .uid = ctx->uid,
+	    .privileged = ctx->uid == 0,
+	    .author.message = who != NULL ? who->message : SLICE_EMPTY};
+	struct ruling ruling;
+	int err;
+
+	tree_ruling(t, ruled, &st, engine_tree_time_ns(rq->engine), &ruling);
+	err = ruling_refusal(&ruling, &st, ret_why);
+	who_unref(who);
+	return err;
+}
+
+int
+requests_refusal(struct requests *rq, fuse_req_t req, uint64_t node, uint64_t dir,
+    struct slice name, uint64_t ino)
+{
+	struct store_txn *t;
+	struct ruled ruled;
+	const char *why;
+	int err = 0;
+
+	if (requests_frozen(rq, node, dir, name, ino))
+		return -EROFS;
+	t = requests_view(rq);
+	ruled.n = 0;
+	if (tree_n_ruled(t) != 0 && node == dir)
+		tree_ruled_in(t, dir, &ruled);
+	else if (tree_n_ruled(t) != 0)
+		tree_ruled_above(t, node, &ruled);
+	if (ruled.n != 0)
+		err = ruling_of(rq, t, req, &ruled, &why);
+	store_abort(t);
+	if (err != 0)
+		reason_note(dir, name, ino, err, "%s", why);
+	return err;
 }
 
 bool

@@ -13,10 +13,12 @@
 #include <uthash.h>
 
 #include "base/buf.h"
+#include "checks/checks.h"
 #include "engine/engine.h"
 #include "kview/kview.h"
 #include "replay/replay.h"
 #include "requests/credentials.h"
+#include "rules/labels.h"
 #include "session/session.h"
 #include "tree/tree.h"
 
@@ -127,6 +129,8 @@ struct reply {
 struct requests {
 	struct engine *engine;
 	struct session *session;
+	struct checks *checks;	/* the way into that */
+	struct labelled host;	/* this one */
 	struct callers *callers;
 	struct kview *kview;
 	struct replay *replay;
@@ -165,6 +169,10 @@ bool requests_writable(const struct requests *);
 bool requests_expect_session(const struct requests *);
 /* A program is told of that revision: others must find it, too. */
 void requests_reveal(struct requests *, uint64_t rev);
+/* What a change of that node, or a new name where node is dir, would be told by a freeze or
+ * by rules: 0 or -errno; `gov why' says it as by the next. */
+int requests_refusal(struct requests *, fuse_req_t, uint64_t node, uint64_t dir, struct slice name,
+    uint64_t ino);
 /* Is that node frozen?  Then `gov why' says so of that name in dir, and of ino. */
 bool requests_frozen(struct requests *, uint64_t node, uint64_t dir, struct slice name,
     uint64_t ino);

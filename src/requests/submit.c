@@ -92,7 +92,7 @@ submission_send(struct submission *p, const struct credentials *cred)
 	credentials_stamp(rq->engine, cred, &p->ereq.command);
 	stamp_author(p);
 	p->ereq.command.stamp.seen = seen_rev(rq, &p->ereq.command);
-	err = requests_writable(rq) ? session_submit(rq->session, &p->ereq)
+	err = requests_writable(rq) ? checks_submit(rq->checks, &p->ereq)
 				: -EROFS;
 	if (err != 0) {
 		refused.err = err;
@@ -155,10 +155,10 @@ submission_interrupts(struct requests *rq)
 		rq->next_submission = p->next;
 		if (!p->interrupted || (!p->gives_up && !request_is_killed(rq, p->tid)))
 			continue;
-		if (session_withdraw(rq->session, &p->ereq))
+		if (checks_withdraw(rq->checks, &p->ereq))
 			on_submission_done(&p->ereq, &withdrawn);
 		else
-			session_abandon(rq->session, &p->ereq);
+			checks_abandon(rq->checks, &p->ereq);
 	}
 }
 
@@ -242,5 +242,10 @@ on_submission_done(struct engine_req *ereq, const struct outcome *outcome)
 		    outcome->err, "%s", outcome->reason != NULL
 			? outcome->reason
 			: error_sentence(outcome->err));
+	/* Who asks why knows the file, and not the temporary one that was to replace it. */
+	if (outcome->err == -EINVAL && ereq->command.kind == COMMAND_rename &&
+	    outcome->reason != NULL)
+		reason_note(ereq->command.dir2, ereq->command.name2, 0, outcome->err, "%s",
+		    outcome->reason);
 	p->finish(p, outcome);
 }

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "net/net.h"
 #include "status/monitor_internal.h"
+#include "tree/rules.h"
 
 /* What is worth a warning: percent of the tree that are left. */
 enum { LEFT_PERCENT = 10 };
@@ -233,10 +234,21 @@ look_copy(struct health *h)
 		    h->st->name);
 }
 
+static void
+look_glass(struct health *h)
+{
+	struct tree_glass g;
+
+	if (tree_glass_get(h->survey->txn, &g) &&
+	    h->survey->time_ns < g.at_ns + LIMIT_GLASS_S * NS_PER_S)
+		add_alarm(h, WARNING, "break-glass", "", "look at it: gov log has the change, gov "
+		    "log members all such; this ends after an hour", "%s", g.text);
+}
+
 /* What is most urgent first. */
 static void (*const looks[])(struct health *) = {
 	look_majority, look_disk, look_voters, look_others_disks, look_copy, look_quota,
-	look_clocks, look_observers, look_lag,
+	look_clocks, look_observers, look_lag, look_glass,
 };
 
 void

@@ -75,6 +75,7 @@ tree_check(struct store_txn *txn, char *ret_why, size_t why_len)
 	if (!f.bad)
 		tree_check_locks(txn, &f);
 	tree_check_keys(txn, &f);
+	tree_check_rules(txn, &f);
 	return f.bad ? -EUCLEAN : 0;
 }
 

@@ -4,7 +4,6 @@ libgovfs_a_SOURCES += \
 	src/tree/check_locks.c \
 	src/tree/content.c \
 	src/tree/freezes.c src/tree/freezes.h \
-	src/tree/trials.c src/tree/trials.h \
 	src/tree/keys.c src/tree/keys.h \
 	src/tree/lives.c \
 	src/tree/locks.c \
@@ -12,6 +11,9 @@ libgovfs_a_SOURCES += \
 	src/tree/meta.c \
 	src/tree/names.c \
 	src/tree/nodes.c \
+	src/tree/proposals.c src/tree/proposals.h \
+	src/tree/rules.c src/tree/rules.h \
 	src/tree/schema.c src/tree/schema.h \
 	src/tree/sessions.c \
-	src/tree/tree.h
+	src/tree/tree.h \
+	src/tree/trials.c src/tree/trials.h

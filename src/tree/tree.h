@@ -299,6 +299,7 @@ struct finding {
 	bool bad;
 };
 void tree_found(struct finding *, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+void tree_check_rules(struct store_txn *, struct finding *); /* rules.c */
 void tree_check_locks(struct store_txn *, struct finding *);
 
 #endif

@@ -330,6 +330,7 @@ refusal_of(struct client *c, int err, struct slice why)
 	case -ENOTDIR:
 		return ZK_NO_CHILDREN_FOR_EPHEMERALS;
 	case -EFBIG:
+	case -EINVAL: /* it fails its check */
 	case -ENAMETOOLONG:
 		return ZK_BAD_ARGUMENTS;
 	default:

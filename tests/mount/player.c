@@ -286,6 +286,8 @@ daemon_main(struct stage *s, unsigned commit_ms, unsigned seed,
 	mc.loop = &d.loop;
 	mc.engine = d.engine;
 	mc.session = d.session;
+	mc.checks = checks_open(&(struct checks_conf){&d.loop, d.engine, d.session, "", s->dir,
+	    s->mnt});
 	mc.monitor = monitor_open(&d.loop, &(struct status_source){.engine = d.engine},
 	    reports_new(1), s->dir);
 	err = mount_open(&mc, &d.mount);

@@ -141,6 +141,16 @@ HABITS: Dict[str, Habit] = {
         $GOV thaw . > /dev/null
         echo $n > f
         grep -qx $n f"""),
+    'rules': Habit("""echo $n | $GOV put d/1
+        if echo '{' | $GOV put d/1 2> /dev/null; then exit 1; fi
+        grep -qx $n d/1
+        ln -sfn '@{ring:1}' d/link
+        grep -qx $n d/link
+        setfattr -n gov.approve -v 1 d
+        trap 'setfattr -x gov.approve d' EXIT
+        id=$(echo $n | $GOV put --json d/2 2> /dev/null | tr -cd 0-9)
+        SUDO_USER=nobody $GOV approve $id > /dev/null
+        grep -qx $n d/2""", 'mkdir d; setfattr -n gov.check -v json d'),
     'top': Habit("""$GOV top --once --state $state > /dev/null
         $GOV health --state $state > /dev/null || [ $? -le 2 ]
         python3 -m json.tool $mount/.gov/snapshot > /dev/null

@@ -3,7 +3,7 @@
 # pairs' has all.  See pairs.py.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
-need bridge git inotifywait ip nft nsenter python3 vim
+need bridge git inotifywait ip nft nsenter python3 setfattr vim
 . "$GOV_SRC/tests/net.sh"
 export STRICT_HOSTS=2
 net_up 4 # one for who joins

@@ -76,6 +76,8 @@ static const struct {
 	{"trial", ".sr.f"},
 	{"confirm", "....."},
 	{"withdraw", "L...."},
+	{"propose", ".sr.f"},
+	{"review", ".s..."},
 };
 
 static struct store_txn *txn;
@@ -172,7 +174,7 @@ data(enum command_kind kind, const char *path, struct buf *b)
 		patch_add(b, 0, slice_str("x"));
 	else if (kind == COMMAND_restore)
 		restore_add(b, before, slice_str(path));
-	else if (kind == COMMAND_apply || kind == COMMAND_trial)
+	else if (kind == COMMAND_apply || kind == COMMAND_trial || kind == COMMAND_propose)
 		apply_add(b, &item);
 	else if (kind == COMMAND_deal) {
 		deal_add(b, &(const struct deal_item){.what = DEAL_OPEN});
@@ -218,6 +220,8 @@ judge(enum command_kind kind, uint64_t host, const char *place, bool guarded, bo
 	    kind == COMMAND_restore ? RESTORE_ALONE : 0;
 	if (kind == COMMAND_deal)
 		c.name = slice_str("config");
+	if (kind == COMMAND_propose)
+		c.node = 0;
 	if (alone)
 		c.stamp.session = 0;
 	ret = apply(&c, &out);

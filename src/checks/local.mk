@@ -1,0 +1,1 @@
+libgovfs_a_SOURCES += src/checks/checks.c src/checks/checks.h

@@ -1,0 +1,117 @@
+/*
+ * cmd_rules.c: what holds for a path, and which directory says so.
+ */
+#include "config.h"
+
+#include <sys/xattr.h>
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "base/clock.h"
+#include "base/json.h"
+#include "base/limits.h"
+#include "govrules/govrules.h"
+#include "rules/rules.h"
+
+struct asking {
+	const struct gov_args *args;
+	struct slice file; /* its name; empty: it is a directory */
+	uint64_t now_s;	   /* the tree's */
+	unsigned n_rules;
+};
+
+/* What comes of it here and now; "": nothing but what it says. */
+static void
+tell_effect(const struct asking *a, enum rule_kind kind, struct slice value, char *ret, size_t size)
+{
+	int64_t left = kind == RULE_FREEZE ? rule_frozen_for(value, a->now_s) : 0;
+	time_t until = (time_t)a->now_s + left;
+	struct slice check;
+	struct tm tm;
+	size_t len = 0;
+
+	*ret = '\0';
+	if (left > 0)
+		strftime(ret, size, "frozen now, until %a %F %H:%M %Z", localtime_r(&until, &tm));
+	else if (kind == RULE_FREEZE)
+		snprintf(ret, size, "not frozen now");
+	if (kind != RULE_CHECK || a->file.len == 0)
+		return;
+	snprintf(ret, size, "nothing for this file");
+	while (len + LIMIT_PROGRAM_NAME + 32 < size && rule_next_check(&value, a->file, &check))
+		len += (size_t)snprintf(ret + len, size - len, "%s%.*s",
+		    len == 0 ? "this file has to pass " : ", ", (int)check.len,
+		    (const char *)check.ptr);
+}
+
+static void
+print_rule(struct asking *a, const char *name, const char *value, const char *from,
+    const char *effect)
+{
+	json_t *o;
+
+	a->n_rules++;
+	if (!a->args->json) {
+		gov_print("%s = %s  (of %s%s%s)", name, value, from, *effect != '\0' ? "; " : "",
+		    effect);
+		return;
+	}
+	o = json_pack("{s:s, s:s}", "rule", name, "effect", effect);
+	json_set_text(o, "value", value);
+	gov_json_set_path(o, from);
+	gov_print_json(o);
+}
+
+static void
+print_rules_of(struct asking *a, const char *dir)
+{
+	char value[LIMIT_XATTR_VALUE + 1], effect[512];
+
+	for (enum rule_kind kind = 0; kind < N_RULES; kind++) {
+		ssize_t n = lgetxattr(dir, rule_names[kind], value, sizeof(value) - 1);
+
+		if (n <= 0)
+			continue;
+		value[n] = '\0';
+		tell_effect(a, kind, slice_str(value), effect, sizeof(effect));
+		print_rule(a, rule_names[kind], value, dir, effect);
+	}
+}
+
+static int
+rules_run(const struct gov_args *args)
+{
+	struct asking a = {.args = args};
+	char path[2 * PATH_MAX], name[LIMIT_NAME + 1] = "";
+	struct gov_place place;
+	struct stat st;
+	uint64_t now_ns = 0, shown;
+
+	if (!gov_find(args, args->argv[0], &place))
+		return EXIT_FAILED;
+	(void)gov_barrier(place.mount, &shown);
+	(void)gov_parse_time(&place, "now", &now_ns);
+	a.now_s = now_ns / NS_PER_S;
+	snprintf(path, sizeof(path), "%s/%s", place.mount, place.rel);
+	if (stat(path, &st) != 0 || !S_ISDIR(st.st_mode))
+		snprintf(name, sizeof(name), "%s", strrchr(path, '/') + 1);
+	a.file = slice_str(name);
+	for (; strlen(path) > strlen(place.mount); *strrchr(path, '/') = '\0')
+		print_rules_of(&a, path);
+	if (a.n_rules == 0 && !args->json)
+		gov_print("%s: no rules", args->argv[0]);
+	gov_place_fini(&place);
+	return EXIT_OK;
+}
+
+const struct cmd cmd_rules = {
+	.name = "rules",
+	.args = "PATH",
+	.help = "show the rules that a change there has to meet, and whose they are",
+	.min_args = 1,
+	.max_args = 1,
+	.run = rules_run,
+};

@@ -1,0 +1,261 @@
+/*
+ * cmd_step.c: a command is run on all hosts that it concerns, or withdrawn.
+ */
+#include "config.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/json.h"
+#include "base/limits.h"
+#include "govrules/step.h"
+#include "rules/rules.h"
+
+enum { OPT_HOSTS, OPT_WITHIN, OPT_WAIT, OPT_WITHDRAW, OPT_SERVE, OPT_PROGRAMS };
+
+#define WITHIN_DEFAULT "10m"
+#define LOOK_MS 100
+
+static void
+print_step(const struct gov_args *args, const struct step *s, bool with_hosts)
+{
+	const char *outcome = *s->outcome != '\0' ? s->outcome : "open";
+	json_t *all = json_object(), *host, *o;
+	char said[2 * STEP_LINE], *second;
+	size_t i;
+
+	if (!args->json)
+		gov_print("%s: %s", s->name, outcome);
+	json_array_foreach(json_object_get(s->what, "hosts"), i, host) {
+		const char *name = json_is_string(host) ? json_string_value(host) : "?";
+
+		step_on(s, name, said);
+		if ((second = strchr(said, '\n')) != NULL)
+			*second++ = '\0';
+		o = json_object();
+		json_set_text(o, "is", *said != '\0' ? said : "missing");
+		if (second != NULL)
+			json_set_text(o, "then", second);
+		if (!args->json && with_hosts)
+			gov_print("    %-12s %s%s%s", name, gov_str(o, "is"),
+			    second != NULL ? "; " : "", gov_str(o, "then"));
+		json_object_set_new(all, name, o);
+	}
+	if (args->json)
+		gov_print_json(json_pack("{s:o, s:o, s:O, s:O}", "name",
+		    json_of_text(slice_str(s->name)), "outcome", json_of_text(slice_str(outcome)),
+		    "command", json_object_get(s->what, "command"), "hosts", all));
+	json_decref(all);
+}
+
+static int
+list_steps(const struct gov_args *args, const struct gov_place *place)
+{
+	struct dirent **names = NULL;
+	int dir = steps_open(place);
+	int n = dir < 0 ? 0 : scandirat(dir, ".", &names, NULL, versionsort);
+	struct step s;
+
+	for (int i = 0; i < n; i++) {
+		if (*names[i]->d_name != '.' && step_open(place, names[i]->d_name, &s) == 0) {
+			print_step(args, &s, false);
+			step_close(&s);
+		}
+		free(names[i]);
+	}
+	free(names);
+	if (dir >= 0)
+		close(dir);
+	return dir >= 0 || dir == -ENOENT ? EXIT_OK : gov_fail_errno("steps", dir);
+}
+
+static json_t *
+hosts_concerned(const struct gov_place *place, const char *list)
+{
+	struct buf selector;
+	json_t *hosts;
+
+	buf_init(&selector, 2 * LIMIT_PATH);
+	for (size_t len; *list != '\0'; list += len + (list[len] != '\0')) {
+		len = strcspn(list, ",");
+		hosts_selector(list, len, &selector);
+	}
+	buf_u8(&selector, 0);
+	hosts = hosts_selected(place->mount, buf_error(&selector) == 0 ? (char *)selector.ptr : "");
+	buf_fini(&selector);
+	return hosts;
+}
+
+/* An exit code. */
+static int
+describe_step(const struct gov_args *args, const struct gov_place *place, json_t *ret)
+{
+	const char *within = args->value[OPT_WITHIN] != NULL ? args->value[OPT_WITHIN] :
+	    WITHIN_DEFAULT;
+	json_t *command = json_array();
+	uint64_t seconds, now_s = step_now_s(place);
+
+	json_object_set_new(ret, "command", command);
+	if (args->value[OPT_HOSTS] == NULL)
+		return gov_usage("say --hosts: a label, as db or zone=a, host=NAME or all");
+	if (!duration_seconds(within, &seconds))
+		return gov_usage("--within %s: not a time as 90s, 10m or 2h", within);
+	if (!rule_is_program(slice_str(args->argv[1])))
+		return gov_usage("%s: not the name of a program in the hosts' /etc/govfs/steps",
+		    args->argv[1]);
+	for (int i = 1; i < args->argc; i++) {
+		if (json_array_append_new(command, json_string(args->argv[i])) != 0)
+			return gov_usage("a step's arguments are text in UTF-8");
+	}
+	json_object_set_new(ret, "hosts", hosts_concerned(place, args->value[OPT_HOSTS]));
+	if (json_array_size(json_object_get(ret, "hosts")) == 0)
+		return gov_fail("--hosts %s: no host has that label", args->value[OPT_HOSTS]);
+	json_set_text(ret, "by", gov_person());
+	json_set_number(ret, "since_s", now_s);
+	json_set_number(ret, "until_s", now_s + seconds);
+	return now_s != 0 ? EXIT_OK : gov_no_answer(place->mount);
+}
+
+/* Hosts find all of it or nothing.  -EEXIST: there is one of that name. */
+static int
+publish_step(const struct gov_place *place, const char *name, const json_t *what)
+{
+	char temp[PATH_MAX], path[PATH_MAX];
+	int dir, err;
+
+	snprintf(path, sizeof(path), "%s/steps", place->mount);
+	(void)mkdir(path, 0755);
+	snprintf(temp, sizeof(temp), "%s/steps/.XXXXXX", place->mount);
+	snprintf(path, sizeof(path), "%s/steps/%s", place->mount, name);
+	if (mkdtemp(temp) == NULL)
+		return errno == ENOENT ? -EACCES : -errno;
+	dir = open(temp, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	err = dir == -1 || fchmod(dir, 0755) == -1 ? -errno : note_write_json(dir, "step", what);
+	if (err == 0 && renameat2(AT_FDCWD, temp, AT_FDCWD, path, RENAME_NOREPLACE) == -1)
+		err = -errno;
+	if (err != 0 && err != -ETIMEDOUT) {
+		(void)unlinkat(dir, "step", 0);
+		(void)rmdir(temp);
+	}
+	close(dir);
+	return err;
+}
+
+/* The same one again is waited for: a script may be run twice. */
+static int
+begin_step(const struct gov_args *args, const struct gov_place *place)
+{
+	const char *name = args->argv[0];
+	json_t *what = json_object();
+	int code = describe_step(args, place, what);
+	int err = code == EXIT_OK ? publish_step(place, name, what) : 0;
+	uint64_t shown;
+	struct step s;
+
+	(void)gov_barrier(place->mount, &shown);
+	if ((err == -EEXIST || err == -ETIMEDOUT) && step_open(place, name, &s) == 0) {
+		if (!json_equal(json_object_get(s.what, "command"),
+		    json_object_get(what, "command")))
+			code = gov_complain(EXIT_CONFLICT, "%s: another step has that name", name);
+		step_close(&s);
+	} else if (err != 0) {
+		code = gov_fail_errno("steps", err);
+	}
+	json_decref(what);
+	return code;
+}
+
+/* Opened anew each time: this host's daemon may be restarted meanwhile, too. */
+static int
+await_step(const struct gov_place *place, const char *name, struct step *ret)
+{
+	for (;; (void)poll(NULL, 0, LOOK_MS)) {
+		uint64_t shown;
+		int err = step_open(place, name, ret);
+
+		if (err == 0 && step_settle(ret))
+			return 0;
+		step_close(ret);
+		if (err == -EBADMSG || (err == -ENOENT && gov_barrier(place->mount, &shown) == 0 &&
+		    step_open(place, name, ret) == -ENOENT))
+			return err;
+		step_close(ret);
+	}
+}
+
+static int
+one_step(const struct gov_args *args, const struct gov_place *place)
+{
+	const char *name = args->argv[0];
+	bool withdraws = args->value[OPT_WITHDRAW] != NULL;
+	bool waits = args->argc > 1 || args->value[OPT_WAIT] != NULL;
+	int code = args->argc > 1 ? begin_step(args, place) : EXIT_OK, err;
+	char why[80];
+	struct step s;
+
+	if (code != EXIT_OK)
+		return code;
+	err = waits ? await_step(place, name, &s) : step_open(place, name, &s);
+	if (err != 0)
+		return gov_fail("%s: %s", name, err == -ENOENT || err == -EBADMSG ?
+		    "there is no such step" : strerror(-err));
+	snprintf(why, sizeof(why), "by %s", gov_person());
+	if (withdraws && (err = step_withdraw(&s, why)) != 0)
+		code = gov_fail_errno(name, err);
+	else if (withdraws ? !step_is_withdrawn(&s) : waits && step_is_withdrawn(&s))
+		code = EXIT_FAILED;
+	print_step(args, &s, true);
+	if (code != EXIT_OK && strstr(s.outcome, "in time") != NULL)
+		gov_note("a host that is missing is down, or lacks: systemctl enable --now "
+		    "govfs-steps");
+	step_close(&s);
+	return code;
+}
+
+static int
+step_run(const struct gov_args *args)
+{
+	const char *programs = args->value[OPT_PROGRAMS];
+	bool serves = args->value[OPT_SERVE] != NULL;
+	struct gov_place place;
+	uint64_t shown;
+	int code;
+
+	if ((serves && args->argc > 0) || (args->value[OPT_HOSTS] != NULL && args->argc < 2) ||
+	    (args->value[OPT_WITHDRAW] != NULL && args->argc != 1))
+		return EXIT_HELP;
+	if (args->argc > 0 && !rule_is_program(slice_str(args->argv[0])))
+		return gov_usage("%s: a step's name has letters, digits and _.-, up to %d of them",
+		    args->argv[0], LIMIT_PROGRAM_NAME);
+	if (programs != NULL && *programs != '/')
+		return gov_usage("--programs %s: say all of its path", programs);
+	if (!gov_find_mount(args, &place))
+		return EXIT_FAILED;
+	(void)gov_barrier(place.mount, &shown);
+	code = serves ? steps_serve(&place, programs != NULL ? programs : "/etc/govfs/steps") :
+	    args->argc == 0 ? list_steps(args, &place) : one_step(args, &place);
+	gov_place_fini(&place);
+	return code;
+}
+
+const struct cmd cmd_step = {
+	.name = "step",
+	.args = "[NAME [-- PROGRAM ARGUMENT...]]",
+	.help = "run a program on all hosts that it concerns, or show how far that is",
+	.max_args = -1,
+	.options = {
+		[OPT_HOSTS] = { 0, "hosts", "LABELS", "as db, zone=a or all" },
+		[OPT_WITHIN] = { 0, "within", "TIME", "else it is withdrawn; " WITHIN_DEFAULT },
+		[OPT_WAIT] = { 'w', "wait", NULL, "for the end of one that was begun" },
+		[OPT_WITHDRAW] = { 0, "withdraw", NULL, "one that is open" },
+		[OPT_SERVE] = { 0, "serve", NULL, "run this host's steps, for ever" },
+		[OPT_PROGRAMS] = { 0, "programs", "DIR", "for that; /etc/govfs/steps" },
+	},
+	.run = step_run,
+};

@@ -1,0 +1,258 @@
+/*
+ * step_serve.c: this host does its part of each step, one after the other.
+ *
+ * It keeps nothing itself: after a restart of anybody the files say what is left to do.  A
+ * program whose end nobody has seen is run again.
+ */
+#include "config.h"
+
+#include <sys/mman.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/line.h"
+#include "govrules/step.h"
+#include "rules/rules.h"
+
+/* The kernel answers a look at their directory by itself, while nothing changes there. */
+#define LOOK_MS 200
+/* What has come of a program is kept for so long, for a daemon that isn't there. */
+#define RECORD_S 600
+#define ARGS_MAX 256
+
+struct server {
+	const struct gov_place *place;
+	const char *programs;
+	char host[64];
+};
+
+/* Who could change it would be root here. */
+static bool
+is_roots_alone(const char *path)
+{
+	struct stat st;
+
+	return stat(path, &st) == 0 && (st.st_uid == 0 || st.st_uid == geteuid()) &&
+	    (st.st_mode & (S_IWGRP | S_IWOTH)) == 0;
+}
+
+static bool
+find_program(const struct server *sv, const struct step *s, const char *suffix, char ret[PATH_MAX])
+{
+	const json_t *command = json_object_get(s->what, "command");
+	const char *name = json_string_value(json_array_get(command, 0));
+
+	snprintf(ret, PATH_MAX, "%s/%.64s%s", sv->programs, name != NULL ? name : "", suffix);
+	return name != NULL && rule_is_program(slice_str(name)) && access(ret, X_OK) == 0 &&
+	    is_roots_alone(sv->programs) && is_roots_alone(ret);
+}
+
+static pid_t
+start_program(const struct step *s, const char *program, int output)
+{
+	const json_t *command = json_object_get(s->what, "command");
+	const char *argv[ARGS_MAX + 1] = {program};
+	posix_spawn_file_actions_t actions;
+	posix_spawnattr_t attr;
+	pid_t pid;
+	int err;
+
+	if (json_array_size(command) > ARGS_MAX)
+		return -E2BIG;
+	for (size_t i = 1; i < json_array_size(command); i++)
+		argv[i] = json_string_value(json_array_get(command, i));
+	(void)setenv("GOV_STEP", s->name, 1);
+	posix_spawnattr_init(&attr);
+	posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETPGROUP);
+	posix_spawn_file_actions_init(&actions);
+	posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+	posix_spawn_file_actions_adddup2(&actions, output, STDERR_FILENO);
+	err = posix_spawn(&pid, program, &actions, &attr, (char *const *)(uintptr_t)argv, environ);
+	posix_spawn_file_actions_destroy(&actions);
+	posix_spawnattr_destroy(&attr);
+	return err != 0 ? -err : pid;
+}
+
+/* For as long as the step had.  False: it has failed, and that is what it said last. */
+static bool
+run_program(const struct step *s, const char *program, char *ret_why, size_t size)
+{
+	long long most_ms = (gov_int(s->what, "until_s") - gov_int(s->what, "since_s")) * 1000;
+	int output = memfd_create("output", MFD_CLOEXEC), status = 0, len;
+	pid_t pid = output == -1 ? -errno : start_program(s, program, output);
+	struct pollfd ended = {pid > 0 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1, POLLIN, 0};
+	char said[200];
+	off_t at;
+
+	if (ended.fd != -1 && poll(&ended, 1, most_ms < 0 || most_ms > INT_MAX ? INT_MAX :
+	    (int)most_ms) == 0)
+		(void)kill(-pid, SIGKILL);
+	if (pid > 0)
+		(void)waitpid(pid, &status, 0);
+	len = pid < 0 ? snprintf(ret_why, size, "%s", strerror(-pid)) :
+	    snprintf(ret_why, size, "%s %d: ", WIFEXITED(status) ? "exit" : "signal",
+		WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
+	at = lseek(output, 0, SEEK_END) - (off_t)sizeof(said);
+	at = pread(output, said, sizeof(said), at > 0 ? at : 0);
+	ret_why[len + line_clean(slice_of(said, at > 0 ? (size_t)at : 0), ret_why + len,
+	    size - (size_t)len - 1)] = '\0';
+	close(ended.fd);
+	close(output);
+	return pid > 0 && status == 0;
+}
+
+/* By its path again, for the mount may be another by now; but of that very step. */
+static bool
+record(const struct server *sv, const struct step *s, const char *text, unsigned patience_s)
+{
+	char name[80];
+	struct step now;
+	int err;
+
+	snprintf(name, sizeof(name), "on.%s", sv->host);
+	for (unsigned i = 0;; i++) {
+		err = step_open(sv->place, s->name, &now);
+		if (err == 0 && !json_equal(now.what, s->what))
+			patience_s = 0;
+		else if (err == 0 && (err = note_write(now.dir, name, text)) == 0)
+			gov_note("step %s: %s", s->name, text);
+		step_close(&now);
+		if (err == 0 || err == -EACCES || i >= patience_s ||
+		    (err == -ENOENT && step_now_s(sv->place) != 0))
+			break;
+		sleep(1);
+	}
+	if (err != 0)
+		gov_note("step %s: can't be written: %s", s->name, strerror(-err));
+	return err == 0;
+}
+
+static void
+do_step(const struct server *sv, const struct step *s)
+{
+	char program[PATH_MAX], text[STEP_LINE] = "failed: ";
+	const size_t at = strlen(text);
+
+	if (!find_program(sv, s, "", program))
+		snprintf(text + at, sizeof(text) - at, "there is no program %.300s that root alone "
+		    "can change", program);
+	else if (!record(sv, s, "running", 0))
+		return;
+	else if (run_program(s, program, text + at, sizeof(text) - at))
+		snprintf(text, sizeof(text), "done");
+	(void)record(sv, s, text, RECORD_S);
+}
+
+static void
+undo_step(const struct server *sv, const struct step *s, const char *said)
+{
+	char program[PATH_MAX], why[STEP_LINE - 32] = "it has no program for that";
+	char text[3 * STEP_LINE];
+
+	if (find_program(sv, s, ".undo", program) && run_program(s, program, why, sizeof(why)))
+		snprintf(text, sizeof(text), "%s\nundone", said);
+	else
+		snprintf(text, sizeof(text), "%s\nnot undone: %s", said, why);
+	(void)record(sv, s, text, RECORD_S);
+}
+
+/* True: it is to be looked at again. */
+static bool
+serve_step(const struct server *sv, const char *name)
+{
+	char said[2 * STEP_LINE];
+	struct step s;
+	uint64_t shown;
+	bool open, ours, undoes;
+
+	if (step_open(sv->place, name, &s) != 0)
+		return false;
+	ours = list_has(json_object_get(s.what, "hosts"), sv->host);
+	step_on(&s, sv->host, said);
+	open = !step_settle(&s);
+	/* A host that was away doesn't do what has been withdrawn since. */
+	if (open && ours && (*said == '\0' || strcmp(said, "running") == 0) &&
+	    gov_barrier(sv->place->mount, &shown) == 0 && !step_settle(&s))
+		do_step(sv, &s);
+	/* At once, where it has just failed here. */
+	step_on(&s, sv->host, said);
+	undoes = ours && step_settle(&s) && step_is_withdrawn(&s) && *said != '\0' &&
+	    strchr(said, '\n') == NULL;
+	if (undoes)
+		undo_step(sv, &s, said);
+	step_close(&s);
+	return open || undoes;
+}
+
+/* As they were made: what an earlier one has left is undone before a later one is done. */
+static int
+by_age(const void *a, const void *b, void *dir)
+{
+	const struct dirent *const *names[] = {a, b};
+	char path[NAME_MAX + sizeof("/step")];
+	struct stat st[2] = {0};
+
+	for (int i = 0; i < 2; i++) {
+		snprintf(path, sizeof(path), "%s/step", (*names[i])->d_name);
+		(void)fstatat(*(int *)dir, path, &st[i], AT_SYMLINK_NOFOLLOW);
+	}
+	if (st[0].st_mtim.tv_sec != st[1].st_mtim.tv_sec)
+		return st[0].st_mtim.tv_sec < st[1].st_mtim.tv_sec ? -1 : 1;
+	return (int)(st[0].st_mtim.tv_nsec - st[1].st_mtim.tv_nsec);
+}
+
+static bool
+serve_steps(const struct server *sv, int dir)
+{
+	struct dirent **names = NULL;
+	int n = scandirat(dir, ".", &names, NULL, NULL);
+	bool again = n < 0;
+
+	if (n > 0)
+		qsort_r(names, (size_t)n, sizeof(*names), by_age, &dir);
+	for (int i = 0; i < n; i++) {
+		if (*names[i]->d_name != '.')
+			again = serve_step(sv, names[i]->d_name) || again;
+		free(names[i]);
+	}
+	free(names);
+	return again;
+}
+
+int
+steps_serve(const struct gov_place *place, const char *programs)
+{
+	json_t *status = gov_request(place, json_pack("{s:s}", "request", "status"));
+	struct server sv = {.place = place, .programs = programs};
+	struct timespec seen = {0};
+	char path[PATH_MAX];
+	struct stat st;
+	int dir;
+
+	if (status == NULL || chdir("/") != 0)
+		return EXIT_FAILED;
+	snprintf(sv.host, sizeof(sv.host), "%s", gov_str(status, "name"));
+	json_decref(status);
+	snprintf(path, sizeof(path), "%s/steps", place->mount);
+	gov_note("%s runs steps with the programs in %s", sv.host, programs);
+	for (;; (void)poll(NULL, 0, LOOK_MS)) {
+		if (stat(path, &st) != 0)
+			seen = (struct timespec){0};
+		else if (memcmp(&seen, &st.st_ctim, sizeof(seen)) != 0 &&
+		    (dir = steps_open(place)) >= 0) {
+			seen = serve_steps(&sv, dir) ? (struct timespec){0} : st.st_ctim;
+			close(dir);
+		}
+	}
+}

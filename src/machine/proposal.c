@@ -1,0 +1,295 @@
+/*
+ * proposal.c: an apply that waits until enough others have said yes.
+ *
+ * It is tried out when it is made, and with each yes: carried out in its proposer's name, and
+ * undone.  So all that would refuse it in the end, modes, checks and others' changes, does at
+ * once, and the rules that count are those of that moment.  The last yes isn't undone.
+ */
+#include "config.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/line.h"
+#include "machine/machine.h"
+#include "machine/rules.h"
+#include "machine/trial.h"
+#include "tree/proposals.h"
+
+/* Of trying one out: all is well, and it is undone. */
+#define TRIED_OUT (-ECANCELED)
+
+struct trying_out {
+	struct machine_step *step;
+	struct command change; /* an apply, or a trial */
+	struct proposing rules;
+	unsigned n_approvals;  /* with this one */
+};
+
+static uint32_t
+person_of(const struct command *c)
+{
+	return c->stamp.privileged ? c->uid : c->stamp.uid;
+}
+
+static int
+carry_out_proposed(void *arg)
+{
+	struct trying_out *t = arg;
+	struct machine_step *s = t->step;
+	const struct command *whole = s->c;
+	int err;
+
+	s->c = &t->change;
+	s->proposing = &t->rules;
+	err = t->change.size != 0 ? trial_begin(s) : step_batch(s);
+	s->proposing = NULL;
+	s->c = whole;
+	if (err != 0)
+		return err;
+	if (t->n_approvals == 0) {
+		err = refuse_unchecked(s);
+		return err != 0 ? err : TRIED_OUT;
+	}
+	if (t->n_approvals < t->rules.needs)
+		return TRIED_OUT;
+	if (!t->rules.frozen)
+		return 0;
+	s->changed = false;
+	return step_refuse(s, -EROFS, "it is a frozen time there, and yours would be the last "
+	    "yes: gov rules says until when");
+}
+
+/* With the session and the numbers of the command that is being applied. */
+static int
+try_out(struct trying_out *t, const struct command *proposed)
+{
+	const struct command *c = t->step->c;
+
+	t->change = *proposed;
+	t->change.kind = proposed->size != 0 ? COMMAND_trial : COMMAND_apply;
+	t->change.ino = c->ino;
+	t->change.stamp.session = c->stamp.session;
+	t->change.stamp.seq = c->stamp.seq;
+	return step_all_or_none(t->step, carry_out_proposed, t);
+}
+
+static void
+end_proposal(struct machine_step *s, struct tree_proposal *p, enum proposal_state state,
+    const struct proposal_note *note)
+{
+	p->state = state;
+	p->bytes = 0;
+	tree_proposal_put(s->txn, p, note);
+	tree_proposed_put(s->txn, p->id, SLICE_EMPTY);
+}
+
+/* ---- its beginning ---- */
+
+/* Those that have ended make room, the oldest first.  The newest stays: by it they count on. */
+static int
+find_room(struct machine_step *s, uint64_t *ret_id)
+{
+	const unsigned part = s->c->stamp.privileged ? 1 : 2;
+	unsigned n_open = 0, n_ended = 0;
+	uint64_t bytes = s->c->data.len;
+	struct tree_proposal p = {0};
+
+	while (tree_proposal_next(s->txn, p.id, &p)) {
+		if (p.id == s->c->node)
+			continue;
+		++*(p.state == PROPOSAL_OPEN ? &n_open : &n_ended);
+		bytes += p.bytes;
+	}
+	if (n_open >= LIMIT_PROPOSALS / part || bytes > LIMIT_PROPOSED_BYTES / part)
+		return step_refuse(s, -ENOSPC, "too many proposals are open: gov proposals lists "
+		    "them, gov reject ends one");
+	*ret_id = p.id + 1;
+	for (p.id = 0; n_ended > LIMIT_PROPOSALS && tree_proposal_next(s->txn, p.id, &p);) {
+		if (p.state != PROPOSAL_OPEN) {
+			tree_proposal_del(s->txn, p.id);
+			n_ended--;
+		}
+	}
+	return 0;
+}
+
+static void
+keep_proposal(struct machine_step *s, struct tree_proposal *p)
+{
+	struct command kept = *s->c;
+	struct tree_proposal old;
+	struct buf b;
+
+	kept.expect = p->base;
+	buf_init(&b, SIZE_MAX);
+	command_encode(&b, &kept);
+	if (buf_error(&b) != 0)
+		abort(); /* no memory is our end, never an outcome: hosts would differ */
+	p->bytes = (uint32_t)b.len;
+	tree_proposed_put(s->txn, p->id, buf_slice(&b));
+	tree_proposal_put(s->txn, p, NULL);
+	buf_fini(&b);
+	if (tree_proposal_get(s->txn, s->c->node, &old)) {
+		old.became = p->id;
+		end_proposal(s, &old, PROPOSAL_REPLACED, NULL);
+	}
+}
+
+int
+proposal_make(struct machine_step *s)
+{
+	const struct command *c = s->c;
+	struct trying_out t = {.step = s};
+	struct tree_proposal p;
+	int err;
+
+	if (!step_level(s, LEVEL_RULES))
+		return -EINVAL;
+	if (c->node != 0 && (!tree_proposal_get(s->txn, c->node, &p) || p.state != PROPOSAL_OPEN ||
+	    p.person != person_of(c)))
+		return step_refuse(s, -EPERM, "only who has made a proposal replaces it, and only "
+		    "while it is open");
+	err = try_out(&t, c);
+	if (err != TRIED_OUT)
+		return err;
+	if (t.rules.needs == 0)
+		return step_refuse(s, -EINVAL, "nothing of it needs approval any more");
+	p = (struct tree_proposal){.state = PROPOSAL_OPEN, .base = s->meta.rev,
+	    .since_ns = s->now_ns, .dir = t.rules.dir, .needs = t.rules.needs,
+	    .person = person_of(c), .by = c->name, .message = c->stamp.author.message};
+	err = find_room(s, &p.id);
+	if (err != 0)
+		return err;
+	keep_proposal(s, &p);
+	s->out->value = p.id;
+	return 0;
+}
+
+/* ---- what others say ---- */
+
+/* What has been said of one. */
+struct tally {
+	unsigned n_comments, n_others; /* who have approved, beside who asks now */
+	bool has_approved;
+	char names[10 * (LIMIT_USER + 2)];
+};
+
+static void
+count_notes(const struct tree_proposal *p, uint32_t person, struct tally *ret)
+{
+	struct proposal_note note;
+	struct reader r;
+	size_t len = 0;
+
+	*ret = (struct tally){0};
+	for (reader_init(&r, p->notes); proposal_note_next(&r, &note);) {
+		ret->n_comments += note.verdict == 0;
+		ret->has_approved |= note.verdict == REVIEW_APPROVE && note.person == person;
+		if (note.verdict != REVIEW_APPROVE || note.person == person || ret->n_others == 9)
+			continue;
+		ret->n_others++;
+		len += (size_t)snprintf(ret->names + len, sizeof(ret->names) - len, "%.*s, ",
+		    (int)note.by.len, (const char *)note.by.ptr);
+	}
+}
+
+/* The revision is the last approver's: its message says whose it is. */
+static void
+tell_approved(struct machine_step *s, const struct tree_proposal *p, const struct tally *tally)
+{
+	char text[LIMIT_MESSAGE + sizeof(tally->names) + 160];
+
+	snprintf(text, sizeof(text), "proposal %" PRIu64 " of %.*s, approved by %s%.*s%s%.*s",
+	    p->id,
+	    (int)p->by.len, (const char *)p->by.ptr, tally->names, (int)s->c->name.len,
+	    (const char *)s->c->name.ptr, p->message.len == 0 ? "" : ": ", (int)p->message.len,
+	    p->message.len == 0 ? "" : (const char *)p->message.ptr);
+	s->message = calloc(1, LIMIT_MESSAGE + 1);
+	if (s->message == NULL)
+		abort();
+	s->message[line_clean(slice_str(text), s->message, LIMIT_MESSAGE)] = '\0';
+}
+
+static int
+approve(struct machine_step *s, const struct proposal_note *note, const struct tally *tally)
+{
+	struct trying_out t = {.step = s, .rules.reviewer = &s->c->stamp,
+	    .n_approvals = tally->n_others + 1};
+	struct slice bytes = tree_proposed(s->txn, s->c->expect);
+	void *copy = malloc(bytes.len + 1); /* the store changes meanwhile */
+	struct tree_proposal p;
+	struct command proposed;
+	int err;
+
+	if (copy == NULL)
+		abort();
+	err = command_decode(slice_copy(copy, bytes), &proposed);
+	if (err == 0)
+		err = try_out(&t, &proposed);
+	free(copy);
+	if ((err != 0 && err != TRIED_OUT) || !tree_proposal_get(s->txn, s->c->expect, &p))
+		return err;
+	p.needs = t.rules.needs;
+	note = tally->has_approved ? NULL : note;
+	if (err == TRIED_OUT) {
+		tree_proposal_put(s->txn, &p, note);
+		return 0;
+	}
+	tell_approved(s, &p, tally);
+	p.became = s->changed ? s->rev : 0;
+	end_proposal(s, &p, PROPOSAL_APPLIED, note);
+	return 0;
+}
+
+/* Root on a limited host could be anybody. */
+static int
+may_review(struct machine_step *s, const struct tree_proposal *p)
+{
+	const struct command *c = s->c;
+	struct attr dir;
+
+	if (!tree_host_may_rule(s->txn, c->stamp.host))
+		return step_refuse(s, -EACCES, "this host has no say: gov member allow, on another "
+		    "one, gives it that by the place " RULES_PLACE);
+	if (p->person == person_of(c))
+		return c->flags != REVIEW_APPROVE ? 0 :
+		    step_refuse(s, -EPERM, "it is your own: others have to say yes");
+	if (c->stamp.privileged ||
+	    (tree_node_get(s->txn, p->dir, &dir) && machine_access(&dir, &c->stamp, W_OK) == 0))
+		return 0;
+	return step_refuse(s, -EACCES, RULES_NO_REVIEWER);
+}
+
+int
+proposal_review(struct machine_step *s)
+{
+	const struct command *c = s->c;
+	const struct proposal_note note = {.verdict = c->flags, .person = person_of(c),
+	    .at_ns = s->now_ns, .by = c->name, .text = c->data};
+	struct tree_proposal p;
+	struct tally tally;
+	int err;
+
+	if (!tree_proposal_get(s->txn, c->expect, &p))
+		return step_refuse(s, -ENOENT,
+		    "there is no such proposal: gov proposals lists them");
+	if (p.state != PROPOSAL_OPEN)
+		return step_refuse(s, -EALREADY, "it isn't open any more");
+	err = may_review(s, &p);
+	if (err != 0)
+		return err;
+	count_notes(&p, note.person, &tally);
+	if (c->flags == REVIEW_APPROVE)
+		return approve(s, &note, &tally);
+	if (c->flags == REVIEW_REJECT)
+		end_proposal(s, &p, PROPOSAL_REJECTED, &note);
+	else if (tally.n_comments >= LIMIT_COMMENTS)
+		return step_refuse(s, -ENOSPC, "it has as many comments as one may have");
+	else
+		tree_proposal_put(s->txn, &p, &note);
+	return 0;
+}

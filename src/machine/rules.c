@@ -1,0 +1,122 @@
+/*
+ * rules.c: directories get rules, and changes meet them: approval, and frozen times.
+ */
+#include "config.h"
+
+#include <sys/stat.h>
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/line.h"
+#include "hosts/history.h"
+#include "machine/machine.h"
+#include "machine/rules.h"
+
+/* An editor makes a dozen changes of one: they are told once. */
+#define GLASS_AGAIN_NS (UINT64_C(60) * 1000000000)
+
+bool
+rules_is_one(const struct machine_step *s, struct slice xattr)
+{
+	return step_level(s, LEVEL_RULES) && rule_of(xattr) != N_RULES;
+}
+
+int
+rules_may_change(struct machine_step *s, const struct attr *dir)
+{
+	const struct command *c = s->c;
+	const char *mistake;
+
+	if (!S_ISDIR(dir->mode) || dir->ino == TREE_ROOT)
+		return step_refuse(s, -EINVAL, "rules are those of directories, and not of the "
+		    "root: it has locks and heartbeats below it");
+	if (!tree_host_may_rule(s->txn, c->stamp.host))
+		return step_refuse(s, -EACCES, "this host may not change rules: gov member allow, "
+		    "on another one, lets it by the place " RULES_PLACE);
+	if (c->kind != COMMAND_setxattr)
+		return 0;
+	mistake = rule_mistake(rule_of(c->name), c->data);
+	if (mistake != NULL)
+		return step_refuse(s, -EINVAL, mistake);
+	if (!tree_is_ruled(s->txn, dir->ino) &&
+	    tree_n_ruled(s->txn) >= LIMIT_RULED / (c->stamp.privileged ? 1 : 2))
+		return step_refuse(s, -ENOSPC, "too many directories have rules: set them on one "
+		    "above instead");
+	return 0;
+}
+
+static int
+judge_proposed(struct machine_step *s, const struct ruled *ruled, const struct ruling *r)
+{
+	struct proposing *p = s->proposing;
+	struct slice value;
+	struct attr dir;
+
+	if (r->needs > p->needs) {
+		p->needs = r->needs;
+		p->dir = r->dir;
+	}
+	p->frozen = p->frozen || r->frozen;
+	for (unsigned i = 0; p->reviewer != NULL && i < ruled->n; i++) {
+		if (tree_rule(s->txn, ruled->dirs[i], RULE_APPROVE, &value) &&
+		    tree_node_get(s->txn, ruled->dirs[i], &dir) &&
+		    machine_access(&dir, p->reviewer, W_OK) != 0)
+			return step_refuse(s, -EACCES, RULES_NO_REVIEWER);
+	}
+	return 0;
+}
+
+int
+rules_meet(struct machine_step *s)
+{
+	const struct command *c = s->c;
+	enum command_object object = command_object(c->kind);
+	struct ruled ruled;
+	struct ruling r;
+	const char *why;
+	int err;
+
+	if ((object != ON_NODE && object != ON_NAME) || !step_level(s, LEVEL_RULES) ||
+	    tree_n_ruled(s->txn) == 0)
+		return 0;
+	/* Opening what exists is no change; and rules are their directory's owner's. */
+	if ((c->kind == COMMAND_create && tree_name_ino(s->txn, c->dir, c->name) != 0) ||
+	    (object == ON_NODE && (command_fields(c->kind) & F_NAME) && rules_is_one(s, c->name)))
+		return 0;
+	tree_ruled_by(s->txn, c, &ruled);
+	tree_ruling(s->txn, &ruled, &c->stamp, s->now_ns, &r);
+	if (s->proposing != NULL)
+		return judge_proposed(s, &ruled, &r);
+	err = ruling_refusal(&r, &c->stamp, &why);
+	if (err != 0) {
+		s->out->fenced = true;
+		return step_refuse(s, err, why);
+	}
+	if (r.needs != 0 || r.frozen)
+		s->glass = r.needs != 0 ? r.dir : ruled.dirs[0];
+	return 0;
+}
+
+void
+rules_tell_glass(struct machine_step *s)
+{
+	const struct stamp *st = &s->c->stamp;
+	const size_t skip = strlen(RULES_GLASS);
+	struct tree_glass now = {.at_ns = s->now_ns}, last;
+	char by[LIMIT_USER + 1], bytes[80], text[LIMIT_MESSAGE + 256];
+	struct slice path = slice_str("...");
+
+	step_person(s, by);
+	(void)tree_node_path(s->txn, s->glass, bytes, sizeof(bytes), &path);
+	snprintf(text, sizeof(text), "%s has broken the glass at /%.*s: %.*s", by, (int)path.len,
+	    (const char *)path.ptr, (int)(st->author.message.len - skip),
+	    (const char *)st->author.message.ptr + skip);
+	now.text[line_clean(slice_str(text), now.text, sizeof(now.text) - 1)] = '\0';
+	if (tree_glass_get(s->txn, &last) && strcmp(last.text, now.text) == 0 &&
+	    now.at_ns < last.at_ns + GLASS_AGAIN_NS)
+		return;
+	tree_glass_put(s->txn, &now);
+	history_add(s->txn, s->now_ns, st, "", now.text);
+}

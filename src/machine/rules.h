@@ -1,0 +1,34 @@
+/*
+ * rules.h: the machine's part of a directory's rules (tree/rules.h).
+ */
+#ifndef MACHINE_RULES_H
+#define MACHINE_RULES_H
+
+#include "machine/step.h"
+#include "tree/rules.h"
+
+/* While a proposal is carried out, rules refuse nothing of it: they are added up. */
+struct proposing {
+	const struct stamp *reviewer; /* NULL: it is only being made */
+	unsigned needs;		      /* approvals */
+	uint64_t dir;		      /* that asks for so many */
+	bool frozen;
+};
+
+#define RULES_NO_REVIEWER "only who may write in the directory that has the rule has a say"
+
+/* rules.c */
+bool rules_is_one(const struct machine_step *, struct slice xattr);
+int rules_may_change(struct machine_step *, const struct attr *dir); /* beside being its owner */
+int rules_meet(struct machine_step *);	      /* of a command of one change, before it is made */
+void rules_tell_glass(struct machine_step *); /* of one that was made, with `glass' */
+
+/* unchecked.c: has all that the command has changed so far been checked (rules/demand.h)?  Else
+ * the outcome says what has to be, and its caller undoes it. */
+int refuse_unchecked(struct machine_step *);
+
+/* proposal.c */
+int proposal_make(struct machine_step *);
+int proposal_review(struct machine_step *);
+
+#endif

@@ -1,0 +1,87 @@
+/*
+ * op_propose.c: what is said of a proposal, and what it would change, by ioctl(2).
+ */
+#include "config.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/ioctl.h"
+#include "mount/mount_internal.h"
+#include "tree/proposals.h"
+
+void
+propose_person(const struct govfs_person *person, struct command *c)
+{
+	c->uid = person->uid;
+	c->name = slice_of(person->name, strnlen(person->name, sizeof(person->name) - 1));
+}
+
+static void
+review(struct mount *m, fuse_req_t req, const struct govfs_review *asked)
+{
+	struct command c = {.kind = COMMAND_review, .expect = asked->apply.since,
+	    .flags = asked->verdict,
+	    .data = slice_of(asked->text, strnlen(asked->text, sizeof(asked->text)))};
+
+	propose_person(&asked->person, &c);
+	batch_submit(m, req, &c);
+}
+
+/* What would be in files is for who is to judge it, whatever their modes. */
+static bool
+may_see_proposed(struct store_txn *t, fuse_req_t req, const struct tree_proposal *p)
+{
+	struct credentials who;
+	struct attr dir;
+
+	credentials_of(req, &who);
+	if (who.uid == 0 || who.uid == p->person)
+		return true;
+	return tree_node_get(t, p->dir, &dir) && (dir.mode & (dir.uid == who.uid ? S_IWUSR :
+	    credentials_in_group(&who, dir.gid) ? S_IWGRP : S_IWOTH)) != 0;
+}
+
+static void
+tell_proposed(struct mount *m, fuse_req_t req, const struct govfs_proposed *asked)
+{
+	struct govfs_proposed told = {.id = asked->id, .piece.at = asked->piece.at};
+	struct store_txn *t = requests_view(m->rq);
+	struct tree_proposal p;
+	struct command c;
+	int err = 0;
+
+	if (!tree_proposal_get(t, told.id, &p) ||
+	    command_decode(tree_proposed(t, told.id), &c) != 0)
+		err = -ENOENT;
+	else if (!may_see_proposed(t, req, &p))
+		err = -EACCES;
+	else if (told.piece.at > c.data.len)
+		err = -EINVAL;
+	if (err == 0) {
+		size_t left = c.data.len - told.piece.at;
+
+		told.seconds = (uint32_t)c.size;
+		told.temporary = c.flags & TRIAL_TEMPORARY;
+		told.piece.len = (uint32_t)(left < sizeof(told.piece.bytes) ? left :
+		    sizeof(told.piece.bytes));
+		memcpy(told.piece.bytes, (const uint8_t *)c.data.ptr + told.piece.at,
+		    told.piece.len);
+		fuse_reply_ioctl(req, 0, &told, sizeof(told));
+	} else {
+		reply_errno(req, err);
+	}
+	store_abort(t);
+}
+
+bool
+propose_ioctl(struct mount *m, fuse_req_t req, unsigned cmd, const void *in, size_t in_size)
+{
+	if (cmd == GOVFS_IOC_REVIEW && in_size == sizeof(struct govfs_review))
+		review(m, req, in);
+	else if (cmd == GOVFS_IOC_PROPOSED && in_size == sizeof(struct govfs_proposed))
+		tell_proposed(m, req, in);
+	else
+		return false;
+	return true;
+}

@@ -1,0 +1,179 @@
+/*
+ * rules.c: see rules.h.
+ */
+#include "config.h"
+
+#include "rules/rules.h"
+
+#include "base/limits.h"
+#include "base/line.h"
+
+const char *const rule_names[N_RULES] = {
+	[RULE_CHECK] = "gov.check",
+	[RULE_APPROVE] = "gov.approve",
+	[RULE_FREEZE] = "gov.freeze",
+};
+
+/* One of gov.check's list: "*.yml *.yaml: yaml". */
+struct check_entry {
+	struct slice patterns, check;
+};
+
+static bool check_valid(struct slice value);
+static bool next_entry(struct slice *value, struct check_entry *ret);
+static struct slice cut(struct slice *text, const char *ends);
+static bool name_matches(struct slice pattern, struct slice name);
+
+enum rule_kind
+rule_of(struct slice xattr)
+{
+	enum rule_kind kind = 0;
+
+	while (kind < N_RULES && !slice_eq(xattr, slice_str(rule_names[kind])))
+		kind++;
+	return kind;
+}
+
+const char *
+rule_mistake(enum rule_kind kind, struct slice value)
+{
+	if (kind == RULE_CHECK && !check_valid(value))
+		return "gov.check is the name of a check, as json, or a list of them with "
+		    "patterns, as '*.conf: nginx, *.yml *.yaml: yaml'";
+	if (kind == RULE_APPROVE && rule_approvals(value) == 0)
+		return "gov.approve is how many others have to say yes, 1 to 9";
+	if (kind == RULE_FREEZE && rule_frozen_for(value, 0) < 0)
+		return "gov.freeze is a list of times, as 'Fri 16:00 - Mon 08:00, 22:00 - 06:00, "
+		    "2026-12-24 - 2027-01-02': in UTC, or with +01:00 at its end";
+	return NULL;
+}
+
+bool
+rules_glass(struct slice message)
+{
+	return slice_begins(message, RULES_GLASS) && message.len > strlen(RULES_GLASS);
+}
+
+bool
+rule_next_check(struct slice *value, struct slice name, struct slice *ret_check)
+{
+	struct check_entry e;
+
+	while (next_entry(value, &e)) {
+		while (e.patterns.len != 0) {
+			if (!name_matches(cut(&e.patterns, " "), name))
+				continue;
+			*ret_check = e.check;
+			return true;
+		}
+	}
+	return false;
+}
+
+bool
+rule_is_program(struct slice name)
+{
+	static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+	    "0123456789_.-";
+	const char *p = name.ptr;
+
+	for (size_t i = 0; i < name.len; i++) {
+		if (p[i] == '\0' || strchr(letters, p[i]) == NULL)
+			return false;
+	}
+	return name.len > 0 && name.len <= LIMIT_PROGRAM_NAME && *p != '.' && *p != '-';
+}
+
+unsigned
+rule_approvals(struct slice value)
+{
+	const char *p = value.ptr;
+
+	return value.len == 1 && *p >= '1' && *p <= '9' ? (unsigned)(*p - '0') : 0;
+}
+
+static bool
+check_valid(struct slice value)
+{
+	struct check_entry e;
+	unsigned n = 0;
+
+	if (!line_valid(value))
+		return false;
+	for (; next_entry(&value, &e); n++) {
+		if (!rule_is_program(e.check) || e.patterns.len == 0)
+			return false;
+		/* Shells have those, and who writes them would have nothing checked. */
+		for (const char *c = "/[{\\\"'"; *c != '\0'; c++) {
+			if (memchr(e.patterns.ptr, *c, e.patterns.len) != NULL)
+				return false;
+		}
+	}
+	return n > 0;
+}
+
+static bool
+next_entry(struct slice *value, struct check_entry *ret)
+{
+	struct slice entry;
+
+	if (value->len == 0)
+		return false;
+	entry = cut(value, ",");
+	ret->patterns = entry.len != 0 && memchr(entry.ptr, ':', entry.len) != NULL ?
+	    cut(&entry, ":") : slice_str("*");
+	ret->check = cut(&entry, "");
+	return true;
+}
+
+/* Up to one of those, without blanks at its ends. */
+static struct slice
+cut(struct slice *text, const char *ends)
+{
+	const char *p = text->ptr;
+	size_t from = 0, to, next;
+
+	if (text->len == 0)
+		return *text;
+	while (from < text->len && p[from] == ' ')
+		from++;
+	for (to = from; to < text->len && (p[to] == '\0' || strchr(ends, p[to]) == NULL); to++)
+		;
+	next = to + (to < text->len);
+	while (to > from && p[to - 1] == ' ')
+		to--;
+	*text = slice_of(p + next, text->len - next);
+	return slice_of(p + from, to - from);
+}
+
+/*
+ * With * and ?, by bytes.  What editors keep beside a file, .f.swp, #f# and f~, only a pattern
+ * matches that begins or ends so itself.
+ */
+static bool
+name_matches(struct slice pattern, struct slice name)
+{
+	const char *p = pattern.ptr, *n = name.ptr;
+	size_t i = 0, j = 0, star = SIZE_MAX, tried = 0;
+
+	if (pattern.len == 0 || name.len == 0 || ((*n == '.' || *n == '#') && *p != *n) ||
+	    (n[name.len - 1] == '~' && p[pattern.len - 1] != '~'))
+		return false;
+	while (j < name.len) {
+		if (i < pattern.len && p[i] == '*') {
+			star = ++i;
+			tried = j;
+		} else if (i < pattern.len && (p[i] == '?' || p[i] == n[j])) {
+			i++;
+			j++;
+		} else if (star != SIZE_MAX) {
+			i = star;
+			j = ++tried;
+		} else {
+			return false;
+		}
+	}
+	while (i < pattern.len && p[i] == '*')
+		i++;
+	return i == pattern.len;
+}
