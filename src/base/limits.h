@@ -276,6 +276,8 @@
 /* Before that the replay has to come to rest: where others change more than this
  * host can show it may not, and the daemon stays. */
 #define LIMIT_REST_MS 10000
+/* Of that, checks get so much: no user keeps the next daemon away by them. */
+#define LIMIT_REST_CHECKS_MS 8000
 /* Of both, one user who isn't root has a half at most, and the last sixteenth is
  * root's alone, who puts things in order. */
 #define LIMIT_USER_PART 2
@@ -510,6 +512,8 @@
 #define LIMIT_PROPOSED_BYTES (UINT64_C(32) << 20)
 /* Of one proposal: they are one value in the store. */
 #define LIMIT_COMMENTS 64
+/* Its files that are looked at to say whether it is stale: anybody may ask, in the loop. */
+#define LIMIT_STALE_LOOKS 256
 /* A broken glass is an alarm for so long: monitoring that asks rarely sees it, too. */
 #define LIMIT_GLASS_S 3600
 /* Of a check's program, or a step's. */
@@ -518,7 +522,8 @@
 #define LIMIT_CHECK_S 10
 #define LIMIT_CHECKS_S 60
 #define LIMIT_CHECK_MEMORY (UINT64_C(1) << 30)
-/* Changes that a host has checked at once, and for one user: each is a process or two. */
+/* Changes that a host has checked at once, beside root's, and for one user: each is a process
+ * or two. */
 #define LIMIT_CHECKING 16
 #define LIMIT_USER_CHECKING 4
 /* So often a change is checked while others go on changing its file; then it is EAGAIN. */

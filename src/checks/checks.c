@@ -75,26 +75,6 @@ checks_open(const struct checks_conf *conf)
 	return cs;
 }
 
-void
-checks_stop(struct checks *cs)
-{
-	struct checked *k = cs->all;
-
-	cs->stopped = true;
-	while (k != NULL) {
-		if (k->req == NULL || k->stage == FLYING) {
-			k = k->next;
-			continue;
-		}
-		checks_abandon(cs, k->req);
-		k = cs->all;
-	}
-	DL_FOREACH (cs->all, k) {
-		if (k->stage == RUNNING)
-			child_kill(&k->child);
-	}
-}
-
 static void
 free_checked(struct checked *k)
 {
@@ -197,6 +177,21 @@ checks_submit(struct checks *cs, struct engine_req *req)
 	return err;
 }
 
+/* The request is its caller's again. */
+static void
+take_back(struct checked *k)
+{
+	if (k->stage != RUNNING) {
+		free_checked(k);
+		return;
+	}
+	k->req->done = k->done;
+	k->req->checks_data = NULL;
+	k->req = NULL;
+	k->child.until_ns = 0;
+	child_tick(&k->child);
+}
+
 bool
 checks_withdraw(struct checks *cs, struct engine_req *req)
 {
@@ -206,14 +201,7 @@ checks_withdraw(struct checks *cs, struct engine_req *req)
 		return false;
 	if (k == NULL)
 		return true;
-	if (k->stage == RUNNING) {
-		req->done = k->done;
-		req->checks_data = k->req = NULL;
-		k->child.until_ns = 0;
-		child_tick(&k->child);
-	} else {
-		free_checked(k);
-	}
+	take_back(k);
 	go_on(cs);
 	return true;
 }
@@ -229,13 +217,48 @@ checks_abandon(struct checks *cs, struct engine_req *req)
 		req->done(req, &(const struct outcome){.err = -EINTR});
 }
 
+void
+checks_give_up(struct checks *cs)
+{
+	const struct outcome refused = {.err = -EAGAIN,
+	    .reason = "its check hadn't ended when govfsd had to: repeat it"};
+	struct checked *k = cs->all;
+
+	while (k != NULL) {
+		struct engine_req *req = k->req;
+
+		if (req == NULL || (k->stage != WAITING && k->stage != RUNNING)) {
+			k = k->next;
+			continue;
+		}
+		take_back(k);
+		req->done(req, &refused);
+		k = cs->all; /* NOLINT(clang-analyzer-unix.Malloc): it is off the list */
+	}
+	go_on(cs);
+}
+
+void
+checks_stop(struct checks *cs)
+{
+	struct checked *k;
+
+	cs->stopped = true;
+	checks_give_up(cs);
+	DL_FOREACH (cs->all, k) {
+		if (k->stage == RUNNING)
+			child_kill(&k->child);
+	}
+}
+
 bool
 checks_are_slow(const struct checks *cs)
 {
 	const struct checked *k;
 
 	DL_FOREACH (cs->all, k) {
-		if (k->stage == RUNNING && clock_now_ns() - k->began_ns > SLOW_MS * NS_PER_MS)
+		if (k->stage == RUNNING && k->req != NULL &&
+		    clock_now_ns() - k->began_ns > SLOW_MS * NS_PER_MS)
 			return true;
 	}
 	return false;
@@ -325,18 +348,18 @@ has_turn(const struct checked *k)
 		n += other->stage == RUNNING;
 		n_own += other->stage == RUNNING && other->uid == k->uid;
 	}
-	return n < LIMIT_CHECKING && n_own < LIMIT_USER_CHECKING;
+	return (n < LIMIT_CHECKING || k->uid == 0) && n_own < LIMIT_USER_CHECKING;
 }
 
 /* From the first one again after a refusal: who is told of that may do anything. */
 static void
 go_on(struct checks *cs)
 {
-	struct checked *k = cs->stopped ? NULL : cs->all;
 	int err;
 
-	for (; k != NULL; k = k->next) {
-		if (k->stage == WAITING && has_turn(k))
+	for (struct checked *k = cs->all; k != NULL; k = k->next) {
+		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): what is freed is off the list */
+		if (k->stage == WAITING && !cs->stopped && has_turn(k))
 			run_checks(k);
 		if (k->stage != BEHIND || is_behind(cs, k, &k->req->command))
 			continue;

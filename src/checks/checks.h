@@ -23,7 +23,9 @@ struct checks_conf {
 };
 
 struct checks *checks_open(const struct checks_conf *);
-/* Before the session stops: what that doesn't have is abandoned, and no check begins. */
+/* Those that wait for a check are refused, with EAGAIN. */
+void checks_give_up(struct checks *);
+/* The same for good, before the session stops. */
 void checks_stop(struct checks *);
 void checks_free(struct checks *); /* after that has; NULL is fine */
 

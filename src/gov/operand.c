@@ -99,7 +99,7 @@ add_step(struct watcher *w, struct operand *op, const char *path, size_t at,
 	op->steps = steps;
 	op->steps[op->n_steps++] = (struct waypoint){
 		.wd = watch_inode(w, at > 0 ? dir : ".", IN_ONLYDIR |
-		    (is_last ? WATCH_ALL : WATCH_NAMES)),
+		    (is_last ? WATCH_ALL : WATCH_NAMES | IN_ATTRIB)),
 		.name = name,
 	};
 	free(dir);
@@ -176,6 +176,8 @@ operand_event(struct watcher *w, struct operand *op,
 		return;
 	if (ev->mask & (IN_CREATE | IN_MOVED_TO)) {
 		operand_look(w, op, ev->mask & ~IN_ISDIR, false);
+	} else if (ev->mask == IN_ATTRIB && i < op->n_steps) {
+		operand_look(w, op, IN_MOVED_TO, false); /* a link that goes by labels */
 	} else if (op->top == NULL) {
 		return;
 	} else if (ev->mask & (IN_DELETE | IN_MOVED_FROM)) {

@@ -116,7 +116,7 @@ write_new(struct rollout *r, int old, const struct stat *st, struct slice conten
 int
 rollout_begin(struct rollout *r, struct slice content)
 {
-	struct stat st;
+	struct stat st = {0};
 	int old, err;
 
 	(void)umask(0);

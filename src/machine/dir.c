@@ -11,8 +11,6 @@
 #include "machine/life.h"
 #include "machine/machine.h"
 #include "machine/step.h"
-#include "rules/labels.h"
-#include "tree/rules.h"
 
 static int get_name(struct machine_step *, struct attr *ret_dir, struct attr *ret);
 
@@ -144,8 +142,6 @@ dir_symlink(struct machine_step *s)
 	a.size = c->data.len;
 	tree_node_put(s->txn, &a);
 	tree_content_put(s->txn, a.ino, c->data);
-	if (step_level(s, LEVEL_RULES) && labels_in_target(c->data))
-		tree_label_link_put(s->txn, a.ino, true);
 	s->meta.bytes += a.size;
 	ch = step_change(s, CHANGE_SYMLINK);
 	ch->node = a.ino;

@@ -192,8 +192,6 @@ remove_node(struct machine_step *s, const struct attr *a)
 		s->meta.bytes -= tree_xattr_bytes(name, value);
 		tree_xattr_del(s->txn, a->ino, slice_copy(copy, name));
 	}
-	if (S_ISLNK(a->mode))
-		tree_label_link_put(s->txn, a->ino, false);
 	if (S_ISDIR(a->mode)) {
 		tree_ruled_note(s->txn, a->ino);
 	} else {

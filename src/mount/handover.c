@@ -71,6 +71,8 @@ on_look(uv_timer_t *timer)
 		give_up_rest(m);
 		return;
 	}
+	if (clock_now_ns() - m->rest_ns > LIMIT_REST_CHECKS_MS * NS_PER_MS)
+		checks_give_up(m->conf.checks);
 	/* A check may take seconds, and is no reason for others to wait. */
 	if (!replay_halted(m->replay) || m->relabels || checks_are_slow(m->conf.checks)) {
 		/* Once more, perhaps: a whole tree has come from others, and
@@ -252,5 +254,4 @@ handover_end(struct mount *m, struct carry *c)
 	mount_carry(m, c);
 	kview_carried(m->kview);
 	files_carried(m->files);
-	relabel_begin(m);
 }

@@ -122,11 +122,10 @@ mount_open(const struct mount_conf *conf, struct mount **ret)
 	files_mounted(m->files, m->mount_id);
 	m->mounts_fd = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
 	uv_poll_init(conf->loop, &m->mounts, m->mounts_fd);
-	m->mounts.data = m;
 	uv_poll_start(&m->mounts, UV_PRIORITIZED, on_mounts);
 	uv_timer_init(conf->loop, &m->timer);
 	uv_idle_init(conf->loop, &m->reads);
-	m->timer.data = m->reads.data = m;
+	m->mounts.data = m->timer.data = m->reads.data = m;
 	mount_tick(m);
 	m->subscriber = (struct engine_subscriber){.applied = mount_applied, .jumped = mount_jumped,
 	    .turn = on_turn, .status = on_status};
@@ -143,6 +142,7 @@ mount_open(const struct mount_conf *conf, struct mount **ret)
 	}
 	if (conf->taken != NULL)
 		handover_end(m, conf->taken->state);
+	relabel_begin(m);
 	*ret = m;
 	return 0;
 }

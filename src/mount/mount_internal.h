@@ -92,8 +92,10 @@ void early_known(void *m, pid_t tid); /* who_listen() */
 /* handover.c: the new process, from INIT on; and what the kernel was told since */
 void handover_begin(struct mount *, struct carry *);
 void handover_end(struct mount *, struct carry *);
-void relabel_begin(struct mount *);
 void early_carry(struct mount *, struct carry *);
+
+/* relabel.c: at each start */
+void relabel_begin(struct mount *);
 
 /* op_*.c: the kernel's requests */
 void op_init(void *, struct fuse_conn_info *);

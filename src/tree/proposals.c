@@ -143,7 +143,8 @@ tree_proposal_is_stale(struct store_txn *txn, const struct tree_proposal *p)
 
 	if (command_decode(tree_proposed(txn, p->id), &c) != 0)
 		return false;
-	for (reader_init(&r, c.data); apply_next(&r, &item) > 0;) {
+	reader_init(&r, c.data);
+	for (unsigned n = 0; n < LIMIT_STALE_LOOKS && apply_next(&r, &item) > 0; n++) {
 		if (has_changed(txn, &item, p->base))
 			return true;
 	}

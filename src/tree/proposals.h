@@ -46,7 +46,7 @@ bool proposal_note_next(struct reader *, struct proposal_note *ret);
 /* Its command, encoded; empty: none any more. */
 struct slice tree_proposed(struct store_txn *, uint64_t id);
 void tree_proposed_put(struct store_txn *, uint64_t id, struct slice);
-/* Has somebody changed one of its files since? */
+/* Has somebody changed one of its files since?  Of a large one the first ones count. */
 bool tree_proposal_is_stale(struct store_txn *, const struct tree_proposal *);
 
 #endif

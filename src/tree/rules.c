@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "rules/labels.h"
 #include "tree/schema.h"
 
 /* Backups are unpacked below such a name: the rules that they bring begin once it is moved. */
@@ -34,12 +35,12 @@ tree_rule(struct store_txn *txn, uint64_t dir, enum rule_kind kind, struct slice
 }
 
 static void
-put_count(struct store_txn *txn, enum family family, uint64_t a, uint64_t n)
+put_count(struct store_txn *txn, uint64_t a, uint64_t n)
 {
 	if (n == 0)
-		schema_del(txn, family, a, 0);
+		schema_del(txn, FAMILY_RULED, a, 0);
 	else
-		schema_put_number(txn, family, a, 0, n);
+		schema_put_number(txn, FAMILY_RULED, a, 0, n);
 }
 
 static bool
@@ -61,8 +62,8 @@ tree_ruled_note(struct store_txn *txn, uint64_t dir)
 
 	if (has == tree_is_ruled(txn, dir))
 		return;
-	put_count(txn, FAMILY_RULED, dir, has);
-	put_count(txn, FAMILY_RULED, 0, has ? tree_n_ruled(txn) + 1 : tree_n_ruled(txn) - 1);
+	put_count(txn, dir, has);
+	put_count(txn, 0, has ? tree_n_ruled(txn) + 1 : tree_n_ruled(txn) - 1);
 }
 
 /* ---- those that hold ---- */
@@ -281,25 +282,24 @@ tree_glass_put(struct store_txn *txn, const struct tree_glass *g)
 	schema_put(txn, FAMILY_GLASS, 0, 0, &b);
 }
 
-void
-tree_label_link_put(struct store_txn *txn, uint64_t ino, bool is)
-{
-	put_count(txn, FAMILY_LABEL_LINK, ino, is);
-}
-
 uint64_t
 tree_label_link_next(struct store_txn *txn, uint64_t ino)
 {
 	struct reader value;
+	struct attr a;
 
-	return schema_next(txn, FAMILY_LABEL_LINK, ino, &ino, &value) ? ino : 0;
+	while (schema_next(txn, FAMILY_NODE, ino, &ino, &value)) {
+		schema_attr_get(&value, &a);
+		if (S_ISLNK(a.mode) && labels_in_target(tree_content(txn, ino)))
+			return ino;
+	}
+	return 0;
 }
 
 void
 tree_check_rules(struct store_txn *txn, struct finding *f)
 {
 	struct reader r;
-	struct attr a;
 	uint64_t n = 0;
 
 	for (uint64_t dir = 0; schema_next(txn, FAMILY_RULED, dir, &dir, &r); n++) {
@@ -308,8 +308,4 @@ tree_check_rules(struct store_txn *txn, struct finding *f)
 	}
 	if (n != tree_n_ruled(txn))
 		tree_found(f, "directories with rules are not as counted");
-	for (uint64_t ino = 0; (ino = tree_label_link_next(txn, ino)) != 0;) {
-		if (!tree_node_get(txn, ino, &a) || !S_ISLNK(a.mode))
-			tree_found(f, "node %" PRIu64 " goes by labels, and is no link", ino);
-	}
 }

@@ -56,8 +56,7 @@ struct tree_glass {
 bool tree_glass_get(struct store_txn *, struct tree_glass *ret);
 void tree_glass_put(struct store_txn *, const struct tree_glass *);
 
-/* Links whose targets go by labels (rules/labels.h). */
-void tree_label_link_put(struct store_txn *, uint64_t ino, bool is);
-uint64_t tree_label_link_next(struct store_txn *, uint64_t ino); /* 0: no more */
+/* The next link whose target goes by labels (rules/labels.h); 0.  It looks at all nodes. */
+uint64_t tree_label_link_next(struct store_txn *, uint64_t ino);
 
 #endif

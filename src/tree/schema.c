@@ -55,7 +55,6 @@ static const struct layout layouts[] = {
 	[FAMILY_TRIAL_PATH] = {true, 2, false},
 	[FAMILY_RULED] = {true, 1, false},
 	[FAMILY_GLASS] = {true, 0, false},
-	[FAMILY_LABEL_LINK] = {true, 1, false},
 	[FAMILY_PROPOSAL] = {true, 1, false},
 	[FAMILY_PROPOSED] = {true, 1, false},
 	[FAMILY_MOVED_FROM] = {true, 1, false},

@@ -61,10 +61,9 @@ enum family {
 	/* The same: rules.h, proposals.h. */
 	FAMILY_RULED = 0x45,	/* (dir) -> 1; (0) -> how many */
 	FAMILY_GLASS = 0x46,	/* () -> struct tree_glass */
-	FAMILY_LABEL_LINK = 0x47, /* (ino) -> 1 */
+	FAMILY_MOVED_FROM = 0x47, /* (ino modulo LIMIT_MOVED_FROM) -> ino, rev, dir, name */
 	FAMILY_PROPOSAL = 0x48,	/* (id) -> struct tree_proposal */
 	FAMILY_PROPOSED = 0x49,	/* (id) -> its command */
-	FAMILY_MOVED_FROM = 0x4a, /* (ino modulo LIMIT_MOVED_FROM) -> ino, rev, dir, name */
 	/* Behind all others: each one is appended. */
 	FAMILY_RECORD = 0xfe,	/* (rev) -> struct record */
 };

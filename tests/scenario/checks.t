@@ -161,10 +161,11 @@ count() {
 	    os.close(fd)
 	PY
 }
-sync_host "$B"
+cluster add observer > /dev/null
+sync_host "$(host 4)"
 count "$A" &
 writer=$!
-ok "two hosts count under a lock" count "$B"
+ok "a voter and an observer count under a lock" count "$(host 4)/config"
 wait $writer
 sync_host "$A"
 is "$(cat "$A/app/count")" 40 "R1: and lose nothing"

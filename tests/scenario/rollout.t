@@ -24,8 +24,11 @@ is "$(getfattr -h --only-values -n gov.target "$B/limits" 2> /dev/null)" 'limits
     "gov.target has it as it was made"
 inotifywait -m --format '%e %f' -e attrib "$C" > "$tmp/events" 2> "$tmp/watches" &
 wait_for 5 grep -q established "$tmp/watches"
+gov watch "$C/limits" > "$tmp/followed" 2> "$tmp/watches" &
+wait_for 5 grep -q watching "$tmp/watches"
 label 3 ring=$long
 ok "R4: watchers wake when their host's label changes" wait_for 5 grep -q limits "$tmp/events"
+ok "gov watch has it as another file" wait_for 5 grep -q MOVED_TO "$tmp/followed"
 is "$(cat "$C/limits") $(stat -c %s "$C/limits")" "$long $((${#long} + 7))" \
     "and find the new target"
 ln -s '@{upstream}' "$A/git"

@@ -113,6 +113,8 @@ while read -r format commit; do
 	ok "the upgraded and the old one have the same tree" wait_for 5 same 1 2 3
 	same_lines 3 "each line of the writer is there once"
 	nok "while one host is old, nothing new is in use" in_use 1
+	nok "no rule can be set, which that one wouldn't keep" \
+	    setfattr -n gov.approve -v 1 "$(host 1)/config" 2> /dev/null
 	open_door
 	ok "and ZooKeeper's clients wait" wait_for 10 grep -q 'until all hosts' "$tmp/doors.log"
 	[ "$format" != 1 ] || like "$(gov status --state "$(state 1)")" "*missing:*h3*" \

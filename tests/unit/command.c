@@ -86,6 +86,9 @@ sample(enum command_kind kind)
 	for (uint32_t i = 0; i < c.stamp.n_groups; i++)
 		c.stamp.groups[i] = (uint32_t)random_u64(&random_state);
 	c.stamp.author = random_author();
+	c.stamp.is_checked = kind == COMMAND_birth || kind == COMMAND_apply;
+	for (size_t i = 0; c.stamp.is_checked && i < sizeof(c.stamp.checked); i++)
+		c.stamp.checked[i] = (uint8_t)random_u64(&random_state);
 	c.dir = f & F_DIR ? random_u64(&random_state) : 0;
 	c.name = f & F_NAME ? slice_str("user.name") : SLICE_EMPTY;
 	c.node = f & F_NODE ? random_u64(&random_state) : 0;
@@ -106,11 +109,12 @@ sample(enum command_kind kind)
 		c.data = slice_of("\7\0\0\0\0\0\0\0\5\0\0\0parts", 17);
 	if (kind == COMMAND_restore) /* to revision 7, "config/a" */
 		c.data = slice_of("\7\0\0\0\0\0\0\0\10\0config/a", 18);
-	if (kind == COMMAND_apply || kind == COMMAND_trial) /* remove "a" */
+	/* remove "a" */
+	if (kind == COMMAND_apply || kind == COMMAND_trial || kind == COMMAND_propose)
 		c.data = slice_of("\1\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\1\0a\0\0\0\0", 24);
 	if (kind == COMMAND_deal) /* delete "a" */
 		c.data = slice_of("\6\0\1\0a", 5);
-	if (kind == COMMAND_level || kind == COMMAND_trial)
+	if (kind == COMMAND_level || kind == COMMAND_trial || kind == COMMAND_propose)
 		c.size = LEVEL_NEWEST;
 	c.token = f & F_TOKEN ? random_u64(&random_state) : 0;
 	if (f & F_LOCKING)
@@ -129,6 +133,8 @@ same_stamp(const struct stamp *a, const struct stamp *b)
 	    a->done_below == b->done_below && a->host == b->host &&
 	    a->seen == b->seen && a->uid == b->uid && a->gid == b->gid &&
 	    a->privileged == b->privileged && a->n_groups == b->n_groups &&
+	    a->is_checked == b->is_checked &&
+	    memcmp(a->checked, b->checked, sizeof(a->checked)) == 0 &&
 	    slice_eq(a->author.program, b->author.program) &&
 	    slice_eq(a->author.user, b->author.user) &&
 	    slice_eq(a->author.message, b->author.message) &&
