@@ -340,8 +340,7 @@ hand_over(void *arg)
 	d->taken.state = &state;
 	session_hand_over(d->session, &state);
 	mount_hand_over(d->mount, &d->taken);
-	/* A service manager gives the next one other mounts, and so no cache to trust. */
-	if (!d->leaves)
+	if (!d->gone)
 		store_pass_on(engine_store(d->engine));
 	engine_free(d->engine);
 	if (d->leaves) {

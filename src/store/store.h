@@ -46,8 +46,8 @@ struct store_txn;
 int store_open_lmdb(const char *dir, uint64_t map_bytes, struct store **ret);
 /* Flushed to disk.  NULL is fine; readers may still be at it, by threads, and end later. */
 void store_close(struct store *);
-/* Not flushed then: this process goes on as another govfsd, which finds it whole in the
- * system's cache.  Half a minute of changes may wait there, and programs would wait for all. */
+/* Not flushed then: another govfsd goes on at once, which finds it whole in the system's
+ * cache.  Half a minute of changes may wait there, and programs would wait for all. */
 void store_pass_on(struct store *);
 /*
  * What the store has is what `by` has now, which is closed.  Read transactions that are
