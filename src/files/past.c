@@ -83,9 +83,13 @@ past_inherit(struct machine_heir *heir, const struct attr *old,
 {
 	struct files *fs = container_of(heir, struct files, heir);
 	const struct knode *node = kview_find(fs->kview, old->ino);
+	const struct past *last = newest_past(fs, old->ino);
 
 	if (node != NULL)
 		file_get(fs, node)->rewritten_ns = clock_now_ns();
+	/* A command that was undone, to be checked first, has brought it already. */
+	if (last != NULL && last->until == rev && last->version->rev == old->rev)
+		return;
 	if (fs->past_bytes + content.len <= LIMIT_PAST_BYTES)
 		add_past(fs, (struct past){.ino = old->ino, .until = rev, .passing = true,
 		    .version = version_keep(fs, old, content)});
