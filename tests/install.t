@@ -41,7 +41,7 @@ complete_words() { # LINE...: what bash would offer for the last word
 		_gov; echo "${COMPREPLY[*]}"' - \
 	    "$tmp/root/usr/share/bash-completion/completions/gov" "$@"
 }
-is "$(complete_words gov st)" status 'commands are completed'
+is "$(complete_words gov sta)" status 'commands are completed'
 is "$(complete_words gov put --if)" --if-rev 'options too'
 ok 'make uninstall' make -s -C "$GOV_BUILD" uninstall DESTDIR="$tmp/root" \
     prefix=/usr > "$tmp/out" 2>&1
