@@ -3,9 +3,10 @@
     pairs.py MOUNT... TMP     as run_actors of lib.sh starts it
 
 PAIRS names two things, or one, to be tried with each; `all', or how many, drawn by
-SEED.  PART=2/3 is a third of them, for runs that share one SEED.  Each pair has
-PAIR_SECONDS.  Meanwhile clients are judged as in soak.py, what programs do must
-succeed, and nobody waits longer than a second.
+SEED.  PART=2/3 is a third of them, for runs that share one SEED; DONE=300 goes on
+after so many, on a new cluster.  Each pair has PAIR_SECONDS.  Meanwhile clients are
+judged as in soak.py, what programs do must succeed, and nobody waits longer than a
+second.
 """
 import itertools
 import os
@@ -147,9 +148,10 @@ def chosen(seed: int) -> List[Tuple[str, str]]:
     if wanted != 'all' and not names <= set(THINGS):
         raise SystemExit('PAIRS: there are ' + ' '.join(THINGS))
     part, n_parts = map(int, os.environ.get('PART', '1/1').split('/'))
+    done = int(os.environ.get('DONE', 0))
     # Beside the names that `list' leaves, each pair would take three times as long.
     return sorted([pair for pair in every if wanted == 'all' or names <= set(pair)],
-        key=lambda pair: 'list' in pair)[part - 1::n_parts]
+        key=lambda pair: 'list' in pair)[part - 1::n_parts][done:]
 
 
 def show(pairs: List[Pair]) -> None:
