@@ -101,8 +101,8 @@ HABITS: Dict[str, Habit] = {
         rev=$(< $mount/.gov/version)
         for k in {1..8}; do
             cat $mount/.gov/of/${PWD#$mount/}/f/* > /dev/null & one[k]=$!
-            find $mount/.gov/rev/$rev/config -type f -exec cat {} + > /dev/null &
-            all[k]=$!
+            find $mount/.gov/rev/$rev/config -type f -print0 | head -z -n 1000 |
+                xargs -0 cat > /dev/null & all[k]=$!
         done
         for k in {1..8}; do wait ${one[k]}; wait ${all[k]}; done"""),
     'restore': Habit("""rev=$(< $mount/.gov/version)
