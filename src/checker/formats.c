@@ -71,6 +71,11 @@ check_yaml(struct slice text)
 	return good;
 }
 
+#if XML_MAJOR_VERSION == 2 && XML_MINOR_VERSION < 9
+#define XML_GetCurrentLineNumber64 XML_GetCurrentLineNumber
+#define XML_GetCurrentColumnNumber64 XML_GetCurrentColumnNumber
+#endif
+
 /* Well-formed; nothing outside of it is read. */
 static bool
 check_xml(struct slice text)
@@ -82,7 +87,7 @@ check_xml(struct slice text)
 		return wrong_at(1, 1, "no memory");
 	good = XML_Parse(p, text.ptr, (int)text.len, XML_TRUE) == XML_STATUS_OK;
 	if (!good)
-		(void)wrong_at(XML_GetCurrentLineNumber(p), XML_GetCurrentColumnNumber(p) + 1,
+		(void)wrong_at(XML_GetCurrentLineNumber64(p), XML_GetCurrentColumnNumber64(p) + 1,
 		    XML_ErrorString(XML_GetErrorCode(p)));
 	XML_ParserFree(p);
 	return good;
