@@ -7,9 +7,11 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <utlist.h>
 
@@ -396,6 +398,16 @@ size_t
 net_conn_queued(const struct net_conn *c)
 {
 	return c == NULL ? 0 : c->queue.len + (c->writing ? c->flight.len : 0);
+}
+
+/* By the other side's kernel, which does so only while a process has the socket. */
+bool
+net_conn_acknowledged(const struct net_conn *c)
+{
+	int fd, waiting;
+
+	return net_conn_queued(c) == 0 && uv_fileno((const uv_handle_t *)&c->tcp, &fd) == 0 &&
+	    ioctl(fd, SIOCOUTQ, &waiting) == 0 && waiting == 0;
 }
 
 static void

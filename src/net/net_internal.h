@@ -73,7 +73,7 @@ struct net_conn {
 	bool open;		      /* both have greeted */
 	uint64_t life;		      /* of who dialled: one for each start; 0: unknown */
 	bool waits;		      /* its peer has another connection, and may be a twin */
-	uint64_t told_ns;	      /* when it was, that it is one */
+	uint64_t told_ns;	      /* when it was, that there are two */
 	bool closing;		      /* waits for its close callback */
 	struct lookup *lookup;	      /* of its address; NULL: none is under way */
 	bool writing;		      /* write is with libuv */
@@ -134,6 +134,7 @@ void net_conn_accept(struct net *, uv_stream_t *listener);
 void net_conn_close(struct net_conn *, int err); /* err is for peer_down */
 void net_conn_flush(struct net_conn *);
 size_t net_conn_queued(const struct net_conn *); /* bytes; NULL: 0 */
+bool net_conn_acknowledged(const struct net_conn *); /* all that was sent */
 bool net_conn_from(const struct net_conn *, char ret[48]); /* the other side's address */
 
 /* net.c, called by conn.c */

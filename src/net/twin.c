@@ -3,7 +3,8 @@
  *
  * Both would vote, as one host.  A govfsd that is started again has lost its links, and
  * the one before says nothing any more; of twins both go on speaking.  The one that was
- * here first is listened to, and both are told.
+ * here first is listened to, and both are told.  But the last words of one that crashed may
+ * be on their way for any time: the second is told only when the first has taken the news.
  */
 #include "config.h"
 
@@ -89,8 +90,14 @@ net_twin_heard(struct net_conn *c)
 		return;
 	(void)net_conn_from(peer->in, here);
 	(void)net_conn_from(c, there);
+	if (peer->in->told_ns <= peer->twin_ns || peer->in->told_ns <= c->told_ns) {
+		peer->in->told_ns = now;
+		tell_of_twin(peer->in, true, there);
+		return;
+	}
+	if (!net_conn_acknowledged(peer->in))
+		return;
 	tell_of_twin(c, false, here);
-	tell_of_twin(peer->in, true, there);
 	if (c->told_ns == 0)
 		log_warn("net: two machines say that they are %s, with one key: one at %s, "
 		    "which was here first and goes on, and one at %s, which nobody listens "
