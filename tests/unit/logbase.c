@@ -93,6 +93,19 @@ heals(unsigned i)
 	return false;
 }
 
+/* Who has lost its disk gets it a moment after it has the tree. */
+static bool
+gets_its_vote(unsigned i)
+{
+	uint64_t until = pace_ns() + PATIENCE * 5 * NS_PER_S;
+	char path[256];
+
+	snprintf(path, sizeof(path), "%s/%u/no-vote", hs.dir, i);
+	while (access(path, F_OK) == 0 && pace_ns() < until)
+		usleep(1000);
+	return access(path, F_OK) != 0;
+}
+
 /* Who led when the last entry was written that goes is known to nobody's memory. */
 static void
 older_term(void)
@@ -192,6 +205,7 @@ main(void)
 	start(1, "begins with nothing");
 	ready(1);
 	ok(hosts_equal(&hs, 5000), "and has all by a checkpoint");
+	ok(gets_its_vote(1), "it may vote again");
 	host_kill(&hs, 0);
 	commit(1, 100, "f");
 	ok(hosts_leader(&hs, 5000) > 0, "it has a vote");
