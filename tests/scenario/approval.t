@@ -8,12 +8,13 @@ unset VISUAL
 patient_up 3
 chmod 755 "$tmp"
 install -D -t "$tmp/bin" "$GOV" # the build may be where only root gets
+install -d -m 1777 "$tmp/all"
 A=$(host 1)/config/app B=$(host 2)/config/app
 as() { # UID HOST COMMAND...: three are in the directory's group
 	local uid=$1 at
 	at=$(host "$2")
 	shift 2
-	(cd "$at" && PATH=$tmp/bin:$PATH setpriv --reuid "$uid" --regid "$uid" \
+	(cd "$at" && TMPDIR=$tmp/all PATH=$tmp/bin:$PATH setpriv --reuid "$uid" --regid "$uid" \
 	    --groups $((uid < 5004 ? 5000 : 4999)) "$@") 2> "$tmp/said"
 }
 anna() { as 5001 1 "$@"; }

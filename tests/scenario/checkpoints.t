@@ -62,6 +62,7 @@ is "$(cksum < "$(state 1)/store/stamp")" "$stamp" "... for which this boot alone
 
 # ---- a lost store ----
 echo last > "$(host 2)/config/last"
+gov sync "$(host 1)" > /dev/null
 before=$(cd "$(host 1)/config" && sha256sum ./*)
 cluster kill 1
 rm "$(state 1)/store/stamp" # as after the power was lost

@@ -51,7 +51,7 @@ patient_up 3
 # ---- the only one that observes isn't there when it may vote again ----
 
 writes 1
-on 1 member demote h3
+wait_for 5 on 1 member demote h3 # once it has shown its key
 ok "one host observes" wait_for 10 does_observe 3
 cluster kill 3
 on 1 member promote h3
