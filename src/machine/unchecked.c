@@ -10,15 +10,28 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <unistd.h>
 
+#include "machine/machine.h"
 #include "machine/rules.h"
 #include "rules/demand.h"
 
 struct gathering {
 	struct store_txn *txn;
 	struct buf *list;
+	const struct command *c;
 	unsigned n_demands, n_names;
+	bool is_secret; /* some of it, to who asks */
 };
+
+/* He gets what is refused, and the check's words.  Who approves sees a proposal anyway. */
+static void
+note_secret(struct gathering *g, const struct attr *a)
+{
+	if (g->c->kind != COMMAND_review && a->uid != g->c->stamp.uid &&
+	    machine_access(a, &g->c->stamp, S_ISDIR(a->mode) ? R_OK | X_OK : R_OK) != 0)
+		g->is_secret = true;
+}
 
 static bool
 is_too_much(const struct gathering *g)
@@ -29,7 +42,7 @@ is_too_much(const struct gathering *g)
 
 static void
 gather_file(struct gathering *g, const struct ruled *r, uint64_t dir, struct slice name,
-    uint64_t ino)
+    const struct attr *a)
 {
 	char bytes[LIMIT_PATH];
 	struct demand d;
@@ -41,7 +54,8 @@ gather_file(struct gathering *g, const struct ruled *r, uint64_t dir, struct sli
 		while (!is_too_much(g) && rule_next_check(&value, name, &d.check)) {
 			if (!tree_name_path(g->txn, dir, name, bytes, sizeof(bytes), &d.path))
 				d.path = name;
-			d.content = tree_content(g->txn, ino);
+			note_secret(g, a);
+			d.content = tree_content(g->txn, a->ino);
 			demand_add(g->list, &d);
 			g->n_demands++;
 		}
@@ -68,8 +82,9 @@ gather_below(struct gathering *g, const struct ruled *r, uint64_t top)
 		if (!tree_node_get(g->txn, n.ino, &a))
 			continue;
 		if (S_ISREG(a.mode)) {
-			gather_file(g, r, dir, name, a.ino);
+			gather_file(g, r, dir, name, &a);
 		} else if (S_ISDIR(a.mode)) {
+			note_secret(g, &a);
 			dir = a.ino;
 			name = SLICE_EMPTY;
 		}
@@ -96,10 +111,12 @@ gather_name(struct gathering *g, uint64_t dir, struct slice name, uint64_t from)
 			r.dirs[n++] = r.dirs[i];
 	}
 	r.n = n;
-	if (S_ISREG(a.mode))
-		gather_file(g, &r, dir, name, a.ino);
-	else if (r.n != 0)
+	if (S_ISREG(a.mode)) {
+		gather_file(g, &r, dir, name, &a);
+	} else if (r.n != 0) {
+		note_secret(g, &a);
 		gather_below(g, &r, a.ino);
+	}
 }
 
 /*
@@ -160,7 +177,7 @@ int
 refuse_unchecked(struct machine_step *s)
 {
 	struct outcome *out = s->out;
-	struct gathering g = {.txn = s->txn, .list = &out->demands};
+	struct gathering g = {.txn = s->txn, .list = &out->demands, .c = s->c};
 	uint8_t hash[DEMAND_HASH];
 
 	buf_init(g.list, LIMIT_BATCH_BYTES);
@@ -168,9 +185,12 @@ refuse_unchecked(struct machine_step *s)
 		gather_change(&g, &out->changes[i]);
 	if (buf_error(g.list) == -ENOMEM)
 		abort(); /* no memory is our end, never an outcome: hosts would differ */
-	if (is_too_much(&g)) {
+	if (g.is_secret || is_too_much(&g)) {
 		buf_fini(g.list);
 		s->changed = false;
+		if (g.is_secret)
+			return step_refuse(s, -EACCES, "it would have to be checked, and you may "
+			    "not read all of it: its owner or root can do that");
 		return step_refuse(s, -E2BIG, "too much would have to be checked at once: take a "
 		    "part of it");
 	}

@@ -130,22 +130,37 @@ as_nobody sh -c 'echo mine > "$0"' "$A/own/b.conf"
 is "$(as_nobody cat "$(state 1)/refused/65534/b.conf")" mine "a user's draft is his to read"
 nok "and not another's" as_nobody cat "$(state 1)/refused/0/a.conf" 2> /dev/null
 
-program 1 slow <<< 'read -r seconds < "$1"; sleep "$seconds"'
+mkdir -m 777 "$A/box" "$A/box/in"
+mkdir -m 700 "$A/box/in/shut"
+echo secret | install -m 600 /dev/stdin "$A/box/a"
+echo secret > "$A/box/in/shut/c.json"
+as_nobody mkdir "$A/box/to"
+echo secret | install -m 622 /dev/stdin "$A/box/to/b.json"
+rule box/to '*.json: json'
+for way in 'mv a to/a.json' 'mv in to' 'echo | tee -a to/b.json'; do
+	nok "what he may not read isn't checked for him: $way" \
+	    as_nobody sh -c "cd $A/box && $way" > /dev/null 2>&1
+done
+nok "nor kept for him" grep -rq secret "$(state 1)/refused/65534"
+
+program 1 slow <<< 'while [ -e "${0%/*}/hold" ]; do sleep 0.05; done; sleep "$(cat "$1")"'
 checking() { pgrep -P "$(cluster pid 1)" govfs-check > /dev/null; }
-put "$A/own/a.slow" 2 &
+touch "$DIR/1/checks/hold"
+put "$A/own/a.slow" 0 &
 writer=$!
 wait_for 5 checking
 ok "others write meanwhile" put "$A/own/a.conf" 'good again'
 kill -HUP "$(cluster pid 1)"
 ok "also while the next daemon waits for it" put "$A/own/a.conf" 'good still'
 ok "which goes on" checking
+rm "$DIR/1/checks/hold"
 ok "and its writer is answered" wait $writer
 gov put "$A/own/a.slow" <<< 8 &
 writer=$!
 wait_for 5 checking
 kill -KILL $writer
 wait $writer 2> /dev/null
-is "$(cat "$A/own/a.slow")" 2 "who is killed doesn't wait for it"
+is "$(cat "$A/own/a.slow")" 0 "who is killed doesn't wait for it"
 
 # ---- a lock is free only after what was written under it ----
 
