@@ -526,6 +526,8 @@
  * or two. */
 #define LIMIT_CHECKING 16
 #define LIMIT_USER_CHECKING 4
+/* Of those that wait for their turn, in memory: one rename(2) can bring LIMIT_BATCH_BYTES. */
+#define LIMIT_CHECK_WAITING_BYTES (2 * LIMIT_BATCH_BYTES)
 /* So often a change is checked while others go on changing its file; then it is EAGAIN. */
 #define LIMIT_CHECK_TRIES 16
 /* Files that were moved away from a name that is checked, and may come back unchecked: editors

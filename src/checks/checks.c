@@ -58,6 +58,7 @@ struct checks {
 };
 
 static void go_on(struct checks *);
+static bool has_turn(const struct checked *);
 static void on_answer(struct engine_req *, const struct outcome *);
 
 struct checks *
@@ -266,6 +267,17 @@ checks_are_slow(const struct checks *cs)
 
 /* ---- their checks ---- */
 
+static uint64_t
+bytes_waiting(const struct checks *cs)
+{
+	const struct checked *k;
+	uint64_t n = 0;
+
+	DL_FOREACH (cs->all, k)
+		n += k->demands.len;
+	return n;
+}
+
 static void
 on_answer(struct engine_req *req, const struct outcome *outcome)
 {
@@ -278,6 +290,12 @@ on_answer(struct engine_req *req, const struct outcome *outcome)
 	}
 	if (outcome->demands.len == 0) {
 		fly_or_refuse(k);
+		return;
+	}
+	if (!has_turn(k) &&
+	    bytes_waiting(k->checks) + outcome->demands.len > LIMIT_CHECK_WAITING_BYTES) {
+		answer(k, &(const struct outcome){.err = -EAGAIN,
+		    .reason = "too much waits for its check on this host: repeat it"});
 		return;
 	}
 	buf_init(&k->demands, LIMIT_BATCH_BYTES);

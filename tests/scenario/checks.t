@@ -162,6 +162,19 @@ kill -KILL $writer
 wait $writer 2> /dev/null
 is "$(cat "$A/own/a.slow")" 0 "who is killed doesn't wait for it"
 
+mkdir "$A/much"
+rule much "$(printf 'held, %.0s' {1..11})held"
+program 1 held <<< 'while [ -e "${0%/*}/hold" ]; do sleep 0.05; done'
+touch "$DIR/1/checks/hold"
+writers=()
+for n in 1 2 3 4 5 6 7; do # four run, and two wait with 12 MiB each
+	head -c 1M /dev/zero | gov put "$A/much/$n" 2>> "$tmp/much" &
+	writers+=($!)
+done
+ok "what waits for a check has a bound" wait_for 10 grep -q "too much waits" "$tmp/much"
+rm "$DIR/1/checks/hold"
+wait "${writers[@]}"
+
 # ---- a lock is free only after what was written under it ----
 
 echo 0 > "$A/app/count"
