@@ -124,11 +124,11 @@ record(const struct server *sv, const struct step *s, const char *text, unsigned
 	for (unsigned i = 0;; i++) {
 		err = step_open(sv->place, s->name, &now);
 		if (err == 0 && !json_equal(now.what, s->what))
-			patience_s = 0;
+			err = -ECANCELED;
 		else if (err == 0 && (err = note_write(now.dir, name, text)) == 0)
 			gov_note("step %s: %s", s->name, text);
 		step_close(&now);
-		if (err == 0 || err == -EACCES || i >= patience_s ||
+		if (err == 0 || err == -EACCES || err == -ECANCELED || i >= patience_s ||
 		    (err == -ENOENT && step_now_s(sv->place) != 0))
 			break;
 		sleep(1);
