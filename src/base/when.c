@@ -145,3 +145,15 @@ when_parse_ahead(const char *text, uint64_t now_ns, uint64_t *ret_ns)
 	return !isalpha((unsigned char)*text) && when_parse(text, now_ns + day_ns, ret_ns) &&
 	    *ret_ns > now_ns;
 }
+
+bool
+when_parse_span(const char *text, uint64_t most, uint64_t *ret_s)
+{
+	const uint64_t now_ns = UINT64_C(1) << 62; /* any */
+	uint64_t then_ns;
+
+	if (!ago(text, now_ns, &then_ns))
+		return false;
+	*ret_s = (now_ns - then_ns) / NS_PER_S;
+	return *ret_s != 0 && *ret_s <= most;
+}

@@ -20,5 +20,7 @@
 bool when_parse(const char *text, uint64_t now_ns, uint64_t *ret_ns);
 /* A time that is still to come: 2h is from now on, 10:00 the next one; tomorrow, its midnight. */
 bool when_parse_ahead(const char *text, uint64_t now_ns, uint64_t *ret_ns);
+/* 90s, 10m, 1h30m and no other form: seconds, from one up to `most'. */
+bool when_parse_span(const char *text, uint64_t most, uint64_t *ret_s);
 
 #endif

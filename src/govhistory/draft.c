@@ -5,7 +5,6 @@
 
 #include "govhistory/draft.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -159,20 +158,17 @@ draft_fini(struct tree_draft *d)
 int
 draft_parse_trial(const char *confirm, const char *lasts, struct draft_end *end)
 {
-	const uint64_t now_ns = UINT64_C(1) << 62; /* any: a time of day isn't taken */
 	const char *text = confirm != NULL ? confirm : lasts;
-	uint64_t then_ns;
+	uint64_t seconds;
 
 	if (text == NULL)
 		return EXIT_OK;
 	if (confirm != NULL && lasts != NULL)
 		return gov_usage("--confirm or --for, not both");
-	if (!isdigit((unsigned char)*text) || strpbrk(text, ":-") != NULL ||
-	    !when_parse_ahead(text, now_ns, &then_ns) ||
-	    (then_ns - now_ns) / NS_PER_S > LIMIT_TRIAL_S)
+	if (!when_parse_span(text, LIMIT_TRIAL_S, &seconds))
 		return gov_usage("--%s %s: not a time as 90s, 10m, 2h or 7d, up to a year",
 		    confirm != NULL ? "confirm" : "for", text);
-	end->trial_s = (uint32_t)((then_ns - now_ns) / NS_PER_S);
+	end->trial_s = (uint32_t)seconds;
 	end->temporary = confirm == NULL;
 	return EXIT_OK;
 }

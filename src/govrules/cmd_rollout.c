@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/limits.h"
+#include "base/when.h"
 #include "govrules/rollout.h"
 
 enum { OPT_RINGS, OPT_WAIT, OPT_UNTIL, OPT_ABORT, OPT_MESSAGE, OPT_GLASS };
@@ -130,7 +131,7 @@ make_plan(const struct gov_args *args, struct rollout *r)
 
 	if (args->value[OPT_RINGS] == NULL || wait == NULL)
 		return gov_usage("say --rings and --wait, as --rings canary,10%%,all --wait 10m");
-	if (!duration_seconds(wait, &wait_s))
+	if (!when_parse_span(wait, LIMIT_TRIAL_S, &wait_s))
 		return gov_usage("--wait %s: not a time as 90s, 10m or 2h", wait);
 	rings = plan_rings(r, args->value[OPT_RINGS]);
 	if (rings == NULL)

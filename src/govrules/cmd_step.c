@@ -14,6 +14,7 @@
 
 #include "base/json.h"
 #include "base/limits.h"
+#include "base/when.h"
 #include "govrules/step.h"
 #include "rules/rules.h"
 
@@ -104,7 +105,7 @@ describe_step(const struct gov_args *args, const struct gov_place *place, json_t
 	json_object_set_new(ret, "command", command);
 	if (args->value[OPT_HOSTS] == NULL)
 		return gov_usage("say --hosts: a label, as db or zone=a, host=NAME or all");
-	if (!duration_seconds(within, &seconds))
+	if (!when_parse_span(within, LIMIT_TRIAL_S, &seconds))
 		return gov_usage("--within %s: not a time as 90s, 10m or 2h", within);
 	if (!rule_is_program(slice_str(args->argv[1])))
 		return gov_usage("%s: not the name of a program in the hosts' /etc/govfs/steps",

@@ -17,8 +17,6 @@ void hosts_selector(const char *word, size_t len, struct buf *ret); /* appends t
 /* Of a list of texts. */
 bool list_has(const json_t *, const char *text);
 void list_print(const json_t *, char *ret, size_t size);
-/* 90s, 10m: seconds; false: it is none. */
-bool duration_seconds(const char *text, uint64_t *ret);
 
 /* notes.c: small files in a directory that others may write: no link is followed.  0 or -errno. */
 int note_read(int dir, const char *name, char *ret, size_t size); /* without its line's end */

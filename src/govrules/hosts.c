@@ -3,7 +3,6 @@
  */
 #include "config.h"
 
-#include <ctype.h>
 #include <dirent.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -11,8 +10,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/when.h"
 #include "govrules/govrules.h"
 #include "rules/labels.h"
 
@@ -99,17 +96,4 @@ list_print(const json_t *list, char *ret, size_t size)
 		}
 		len += (size_t)snprintf(ret + len, size - len, "%s%s", i > 0 ? " " : "", text);
 	}
-}
-
-bool
-duration_seconds(const char *text, uint64_t *ret)
-{
-	const uint64_t now_ns = UINT64_C(1) << 62; /* any: a time of day isn't taken */
-	uint64_t then_ns;
-
-	if (!isdigit((unsigned char)*text) || strpbrk(text, ":-") != NULL ||
-	    !when_parse_ahead(text, now_ns, &then_ns))
-		return false;
-	*ret = (then_ns - now_ns) / NS_PER_S;
-	return *ret != 0 && *ret <= LIMIT_TRIAL_S;
 }
