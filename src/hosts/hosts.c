@@ -196,6 +196,9 @@ set_member(struct work *w)
 	else if (is_barred(w, c->node) && !may_bring_back(w))
 		return refuse(w, -EACCES, "this host was removed: gov invite on another one "
 		    "makes a code for gov join");
+	else if (c->data.len == 0)
+		return refuse(w, -EINVAL, "that host hasn't shown its key yet, which it does "
+		    "soon after its start: repeat it then");
 	if (c->flags & MEMBER_REPLACE)
 		m.leaves = false; /* it stays after all */
 	err = c->data.len == 0 && known ? 0 : take_data(c->data, &m);
