@@ -73,12 +73,15 @@ is "$(cat "$tmp/read")" "1 2" "R4: who read all the time on the last host saw no
 
 # ---- beside what else happens ----
 
-gov rollout "$A/app/f.json" - --rings canary,all --wait 2s --until true <<< 4 > /dev/null &
+touch "$tmp/hold"
+gov rollout "$A/app/f.json" - --rings canary,all --wait 1s \
+    --until "while [ -e $tmp/hold ]; do sleep 0.05; done" <<< 4 > /dev/null &
 first=$!
 wait_for 5 have app/f.json "2 4 2"
 exits 4 "one is at it at a time" gov rollout "$C/app/f.json" --until true 2> /dev/null
 kill -KILL $first
 wait $first 2> /dev/null
+rm "$tmp/hold"
 leader=$(cluster leader)
 cluster kill "$leader"
 cluster start "$leader"
