@@ -7,9 +7,9 @@
  *
  * First the replay comes to rest, while all goes on as ever: the helper may need
  * an inode lock of somebody whose request is to be answered.  Then requests are kept
- * for the next one (early.c), and those that wait for Raft are answered.  What else
- * waits, for a lock or for the replay, is handed over: an answer needs no more than the
- * number of its request.
+ * for the next one (early.c), and changes that wait for Raft are answered.  What else
+ * waits, for a lock, the leader's word or the replay, is handed over: an answer needs no
+ * more than the number of its request.
  */
 #include "config.h"
 
@@ -91,6 +91,7 @@ on_look(uv_timer_t *timer)
 	if (!is_at_rest(m))
 		return;
 	m->rested_all = true;
+	park_ask_no_more(m->rq);
 	uv_timer_stop(timer);
 	replay_stop(m->replay, on_helper_stopped, m);
 }
@@ -102,15 +103,11 @@ mount_rest_no_more(struct mount *m)
 		m->rest_ns = 0;
 }
 
-/* Nothing waits for the engine but locks that others have. */
+/* Nothing waits for the engine but locks that others have, and who can ask the next one as
+ * well: this one may be of a part that nobody listens to any more. */
 static bool
 is_at_rest(const struct mount *m)
 {
-	const struct parked *p;
-
-	DL_FOREACH (m->rq->parked, p)
-		if (p->asking)
-			return false;
 	return m->readers == NULL && m->rq->pending == NULL && files_at_rest(m->files) &&
 	    locks_at_rest(m->locks);
 }

@@ -166,7 +166,7 @@ park_interrupts(struct requests *rq)
 	DL_FOREACH_SAFE (rq->parked, p, next) {
 		if (!p->interrupted || !request_is_killed(rq, p->tid))
 			continue;
-		if (p->asking)
+		if (p->asking && p->barrier.done != NULL)
 			engine_barrier_cancel(rq->engine, &p->barrier);
 		if (p->kind == PARKED_GETATTR)
 			answer_parked(p);
@@ -185,6 +185,18 @@ park_ask(struct parked *p)
 	err = engine_barrier(p->rq->engine, &p->barrier);
 	if (err != 0)
 		refuse_parked(p, -EIO);
+}
+
+void
+park_ask_no_more(struct requests *rq)
+{
+	struct parked *p;
+
+	DL_FOREACH (rq->parked, p) {
+		if (p->asking)
+			engine_barrier_cancel(rq->engine, &p->barrier);
+		p->barrier.done = NULL;
+	}
 }
 
 static void

@@ -272,6 +272,8 @@ struct parked *park_add(const struct parked *);
 void park_look(struct parked *); /* it goes on, if it can */
 /* Asks the leader first how far the tree is: it wants that. */
 void park_ask(struct parked *);
+/* Who does stays so, unanswered: the next daemon asks anew. */
+void park_ask_no_more(struct requests *);
 void park_getattr(struct requests *, fuse_req_t, uint64_t ino, uint64_t want);
 void park_release(struct requests *); /* the cursor has moved */
 void park_interrupts(struct requests *);

@@ -59,6 +59,19 @@ nok "O10: the old file is read until the new one is shown" gone
 ok "whose tree came as a whole" [ "$(grep -c "gets a checkpoint" "$DIR/1/log")" -gt "$before" ]
 fault 1 replay_delay_ms 0
 
+# ---- who waits for the leader's word holds no restart up ----
+
+parks() { [ "$(metric 1 govfs_parked)" -gt 0 ]; }
+[ "$(cluster leader)" != 1 ] || gov transfer --state "$(state 2)" h2 > /dev/null
+fault 1 net_drop_in -1
+echo newest > "$L/config/d/1"
+{ getfattr --absolute-names -n gov.sync "$H" > /dev/null && cat "$H/config/d/1"; } > "$tmp/asked" 2>&1 &
+asker=$!
+wait_for 3 parks
+ok "O9: a host that hears nobody is replaced while a program asks the leader" cluster restart 1
+wait $asker
+is "$(cat "$tmp/asked")" newest "... who gets his answer from the next one"
+
 # ---- who takes over goes on with the part of the log that was in memory ----
 
 size() { stat -c %s "$(host "$1")/config/large"; }
