@@ -10,7 +10,7 @@ AM_CPPFLAGS = -I$(top_srcdir)/src -D_GNU_SOURCE -DFUSE_USE_VERSION=314
 AM_CFLAGS = $(GOVFS_CFLAGS) $(FUSE_CFLAGS) $(UV_CFLAGS) $(RAFT_CFLAGS) \
 	$(SODIUM_CFLAGS) $(GCRYPT_CFLAGS) $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) \
 	$(INIH_CFLAGS) $(JANSSON_CFLAGS) $(SMARTCOLS_CFLAGS) $(OPENSSL_CFLAGS) \
-	$(MHD_CFLAGS) $(YAML_CFLAGS) $(EXPAT_CFLAGS)
+	$(MHD_CFLAGS) $(YAML_CFLAGS) $(EXPAT_CFLAGS) $(CURL_CFLAGS)
 
 sbin_PROGRAMS = govfsd
 bin_PROGRAMS = gov
@@ -24,6 +24,9 @@ libgovfs_a_SOURCES =
 # What the doors alone need, and OpenSSL with them.
 noinst_LIBRARIES += libdoors.a
 libdoors_a_SOURCES =
+# Likewise govfs-archive, and libcurl.
+noinst_LIBRARIES += libarchiver.a
+libarchiver_a_SOURCES =
 COMMON_LIBS = libgovfs.a $(UV_LIBS) $(SODIUM_LIBS) $(GCRYPT_LIBS) $(XXHASH_LIBS) \
 	$(ZSTD_LIBS) $(LMDB_LIBS) $(INIH_LIBS) $(JANSSON_LIBS) -lpthread -lm
 
@@ -47,6 +50,7 @@ include src/hosts/local.mk
 include src/past/local.mk
 include src/relay/local.mk
 include src/observer/local.mk
+include src/mirror/local.mk
 include src/logbase/local.mk
 include src/bootstrap/local.mk
 include src/group/local.mk
@@ -82,6 +86,9 @@ include src/govrules/local.mk
 include src/govimport/local.mk
 include src/govtop/local.mk
 include src/web/local.mk
+include src/bucket/local.mk
+include src/vault/local.mk
+include src/archiver/local.mk
 include man/local.mk
 include examples/local.mk
 include tests/local.mk

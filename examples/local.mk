@@ -1,6 +1,7 @@
 EXTRA_DIST += examples/build examples/cluster examples/deps examples/gov.bash \
 	examples/govfs.service.in examples/govfs-backup.service.in \
 	examples/govfs-backup.timer examples/govfs-doors.service.in \
+	examples/govfs-archive.service.in examples/govfs-archive.timer \
 	examples/govfs-steps.service.in examples/quickstart
 # For users: each opens with what to type and what to see.
 EXTRA_DIST += examples/audit-git examples/audit-syslog examples/audit-syslog.service \
@@ -27,8 +28,8 @@ clean-local:
 	rm -rf deb
 
 units = examples/govfs.service examples/govfs-backup.service examples/govfs-doors.service \
-	examples/govfs-steps.service
-systemdsystemunit_DATA = $(units) examples/govfs-backup.timer
+	examples/govfs-archive.service examples/govfs-steps.service
+systemdsystemunit_DATA = $(units) examples/govfs-archive.timer examples/govfs-backup.timer
 CLEANFILES += $(units)
 
 $(units): %: %.in Makefile

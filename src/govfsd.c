@@ -156,7 +156,7 @@ tell_ready(struct daemon *d)
 	if (takes_changes && !d->stopping && !d->has_heir &&
 	    importer_busy(&d->loop, d->engine, d->host.state, place(d)))
 		return;
-	if (d->stopping || (!takes_changes &&
+	if (d->stopping || (!takes_changes && !host_is_apart(&d->host) &&
 	    clock_now_ns() - d->began_ns < LIMIT_READY_MS * NS_PER_MS))
 		return;
 	show(d);
@@ -495,6 +495,8 @@ find_place(struct daemon *d, const struct options *opt, const struct group_conf 
 		err = host_begin_with_backup(group);
 	if (err != 0)
 		return err;
+	if (!d->succeeds)
+		outlets_look_for_fence(&d->host);
 	importer_place(d->host.state, d->succeeds, d->hidden, sizeof d->hidden);
 	if (!d->succeeds || d->taken.private_fd >= 0 ||
 	    attach_private(place(d), &d->taken.private_fd) == 0)

@@ -18,9 +18,11 @@
 #include "attach/attach.h"
 #include "base/identity.h"
 #include "base/log.h"
+#include "base/marks.h"
 #include "base/text.h"
 #include "bootstrap/bootstrap.h"
 #include "invite/join.h"
+#include "mirror/mirror.h"
 #include "net/roster.h"
 #include "observer/observer.h"
 #include "tree/tree.h"
@@ -229,6 +231,26 @@ host_join(const struct options *opt)
 	return err == -ENOENT ? 0 : err != 0 ? -EINVAL : ask_to_join(&j);
 }
 
+/* With its cluster's id, and without the mark, it would be a cluster of its own. */
+static int
+read_marks(struct this_host *h)
+{
+	if (mark_get(h->state, MARK_FENCED, h->fenced, sizeof h->fenced) && h->fenced[0] == '\0')
+		strcpy(h->fenced, "a new cluster has taken the place of this one");
+	if (!mark_get(h->state, MARK_FOLLOWS, h->follows, sizeof h->follows) ||
+	    h->follows[0] != '\0')
+		return 0;
+	log_error("govfsd: %s/" MARK_FOLLOWS " is damaged: its line is the URL of the archive that "
+	    "this host follows", h->state);
+	return -EUCLEAN;
+}
+
+bool
+host_is_apart(const struct this_host *h)
+{
+	return h->follows[0] != '\0' || h->fenced[0] != '\0';
+}
+
 /* What needs no mount, and no log of its own: -t does it beside a daemon. */
 int
 host_configure(struct this_host *h, const struct options *opt,
@@ -252,6 +274,8 @@ host_configure(struct this_host *h, const struct options *opt,
 		return err;
 	}
 	err = identify(h, ret);
+	if (err == 0)
+		err = read_marks(h);
 	if (err != 0)
 		return err;
 	err = h->observes ? 0 : group_check(ret, why, sizeof why);
@@ -410,7 +434,15 @@ host_engine(struct this_host *h, const struct group_conf *group, struct engine *
 	    .shared = h->shared,
 	    .tick_ms = c->heartbeat_ms,
 	    .write_timeout_ms = c->write_timeout_ms};
+	struct mirror_conf mc = {.loop = group->loop,
+	    .dir = h->state,
+	    .self = group->self,
+	    .name = c->name,
+	    .fenced = h->fenced[0] != '\0' ? h->fenced : NULL};
 
+	memcpy(mc.cluster, group->cluster, sizeof mc.cluster);
+	if (host_is_apart(h))
+		return mirror_open(&mc, ret);
 	if (!h->observes)
 		return engine_group_open(group, ret);
 	memcpy(oc.cluster, group->cluster, sizeof oc.cluster);

@@ -33,6 +33,8 @@ struct this_host {
 	struct host_key key;
 	struct roster known; /* the cluster's, as this host was told; may be empty */
 	bool observes;	     /* it has no part in the group */
+	char follows[LIMIT_PATH]; /* the archive that it mirrors; "": none */
+	char fenced[512];	  /* why its cluster is no more; "": it is */
 	char shared[CONF_SHARED_BYTES]; /* what it tells those that join */
 };
 
@@ -45,6 +47,8 @@ int options_parse(int argc, char **argv, struct options *ret);
  * -errno, as the next.  The loop is the caller's to add. */
 int host_configure(struct this_host *, const struct options *,
     struct group_conf *ret);
+/* It has no other host, and changes nothing. */
+bool host_is_apart(const struct this_host *);
 /* Its key; a host of a release without keys gets one. */
 int host_prove(struct this_host *, struct group_conf *);
 /* The engine of a member of the group, or of a host that observes. */

@@ -1,23 +1,40 @@
 /*
- * outlets.c: one timer for all of them; and the page's server, which is kept running.
+ * outlets.c: one timer for all of them; and the programs that are kept running.
  */
 #include "config.h"
 
 #include "outlets.h"
 
+#include <sys/wait.h>
+
 #include <assert.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/busy.h"
 #include "base/clock.h"
 #include "base/container.h"
 #include "base/log.h"
+#include "base/marks.h"
 #include "hook.h"
 #include "trace/trace.h"
 
 #define TICK_MS 250
-/* The page is started again after a second, and after twice as long each time up to that. */
-#define PAGE_AGAIN_S 64
+/* A program is started again after a second, and after twice as long each time up to that. */
+#define AGAIN_S 64
+
+/* A program of govfs that is kept running. */
+struct helper {
+	struct child child;
+	const char *name;
+	const char *lack; /* what there isn't without it */
+	uint64_t start_ns; /* when it is to be started, or was */
+	unsigned pause_s;  /* before that */
+};
 
 struct outlets {
 	const struct this_host *host;
@@ -26,40 +43,95 @@ struct outlets {
 	struct trace *trace; /* NULL: off */
 	struct hook hook;    /* without a command: off */
 	uv_timer_t timer;
-	struct child page;
-	uint64_t page_ns;      /* when it is to be started, or was */
-	unsigned page_pause_s; /* before that */
+	struct helper page, archiver;
 };
 
 static void
-on_page_ended(struct child *page)
+on_helper_ended(struct child *child)
 {
-	struct outlets *o = container_of(page, struct outlets, page);
+	struct helper *h = container_of(child, struct helper, child);
 	uint64_t now = clock_now_ns();
 
-	if (o->page_pause_s == 0 || now - o->page_ns > PAGE_AGAIN_S * NS_PER_S)
-		o->page_pause_s = 1;
-	else if (o->page_pause_s < PAGE_AGAIN_S)
-		o->page_pause_s *= 2;
-	o->page_ns = now + o->page_pause_s * NS_PER_S;
-	log_warn("govfsd: govfs-web %s: there is no page, trying again in %u s",
-	    page->code == 127 ? "is not installed" : "has ended", o->page_pause_s);
+	if (h->pause_s == 0 || now - h->start_ns > AGAIN_S * NS_PER_S)
+		h->pause_s = 1;
+	else if (h->pause_s < AGAIN_S)
+		h->pause_s *= 2;
+	h->start_ns = now + h->pause_s * NS_PER_S;
+	log_warn("govfsd: %s %s: there is no %s, trying again in %u s", h->name,
+	    child->code == 127 ? "is not installed" : "has ended", h->lack, h->pause_s);
+}
+
+/* argv[0] is filled in. */
+static void
+keep_running(struct outlets *o, struct helper *h, const char **argv)
+{
+	char program[PATH_MAX];
+
+	if (h->child.runs || clock_now_ns() < h->start_ns)
+		return;
+	child_find(h->name, program, sizeof(program));
+	argv[0] = program;
+	h->start_ns = clock_now_ns();
+	child_start(&h->child, o->timer.loop, &(const struct child_how){.argv = argv,
+	    .ended = on_helper_ended});
 }
 
 /* A program of its own: what browsers send stays out of the one that carries the mount. */
 static void
-start_page(struct outlets *o)
+keep_page(struct outlets *o)
 {
 	const struct this_host *h = o->host;
-	char program[PATH_MAX];
-	const char *const argv[] = {program, "--served", "--listen", h->conf.web, "--state",
-	    h->state, "--certificate", h->conf.web_certificate, "--key", h->conf.web_key,
-	    h->mountpoint, NULL};
 
-	child_find("govfs-web", program, sizeof(program));
-	o->page_ns = clock_now_ns();
-	child_start(&o->page, o->timer.loop, &(const struct child_how){.argv = argv,
-	    .ended = on_page_ended});
+	keep_running(o, &o->page, (const char *[]){NULL, "--served", "--listen", h->conf.web,
+	    "--state", h->state, "--certificate", h->conf.web_certificate, "--key",
+	    h->conf.web_key, h->mountpoint, NULL});
+}
+
+/* Who observes has no log to ship.  NULL: none. */
+static const char *
+archive_of(const struct this_host *h)
+{
+	if (h->follows[0] != '\0')
+		return h->follows;
+	return h->conf.archive_url[0] != '\0' && !h->observes ? h->conf.archive_url : NULL;
+}
+
+static const char *
+conf_of(const struct this_host *h)
+{
+	return h->conf_path[0] != '\0' ? h->conf_path : "/dev/null";
+}
+
+static void
+keep_archiver(struct outlets *o)
+{
+	const struct this_host *h = o->host;
+	char self[16];
+
+	snprintf(self, sizeof(self), "%d", (int)getpid());
+	keep_running(o, &o->archiver, (const char *[]){NULL, "-c", conf_of(h), "--state", h->state,
+	    "--parent", self, h->follows[0] != '\0' ? "follow" : "ship", archive_of(h), NULL});
+}
+
+/* One that hangs in a store is left to that: nobody waits for its end. */
+void
+outlets_look_for_fence(struct this_host *h)
+{
+	char program[PATH_MAX];
+	const char *const argv[] = {program, "-c", conf_of(h), "--state", h->state, "look", NULL};
+	uint64_t until_ns = clock_now_ns() + LIMIT_FENCE_LOOK_MS * NS_PER_MS;
+	pid_t pid;
+
+	child_find("govfs-archive", program, sizeof(program));
+	if (archive_of(h) == NULL || host_is_apart(h) ||
+	    posix_spawnp(&pid, program, NULL, NULL, (char *const *)(uintptr_t)argv, environ) != 0)
+		return;
+	while (waitpid(pid, NULL, WNOHANG) == 0 && clock_now_ns() < until_ns + 100 * NS_PER_MS) {
+		if (clock_now_ns() > until_ns)
+			(void)kill(pid, SIGKILL);
+		(void)poll(NULL, 0, 2);
+	}
+	(void)mark_get(h->state, MARK_FENCED, h->fenced, sizeof(h->fenced));
 }
 
 static void
@@ -67,13 +139,15 @@ on_outlets_tick(uv_timer_t *timer)
 {
 	struct outlets *o = container_of(timer, struct outlets, timer);
 
-	busy("hook, page and traces");
+	busy("hook, page, archive and traces");
 	if (o->trace != NULL)
 		trace_tick(o->trace);
 	if (o->hook.command != NULL)
 		hook_tick(&o->hook, monitor_alarms(o->monitor), o->engine);
-	if (o->host->conf.web[0] != '\0' && !o->page.runs && clock_now_ns() >= o->page_ns)
-		start_page(o);
+	if (o->host->conf.web[0] != '\0')
+		keep_page(o);
+	if (archive_of(o->host) != NULL)
+		keep_archiver(o);
 }
 
 struct outlets *
@@ -91,9 +165,14 @@ outlets_open(uv_loop_t *loop, const struct this_host *h, struct status_source *s
 		o->trace = trace_open(loop, o->engine, conf->trace_endpoint, conf->trace_one_in);
 	if (conf->alarm_command[0] != '\0')
 		hook_init(&o->hook, loop, conf->alarm_command, h->state);
+	o->page = (struct helper){.name = "govfs-web", .lack = "page"};
+	o->archiver = (struct helper){.name = "govfs-archive", .lack = "archive"};
+	if (archive_of(h) != NULL)
+		monitor_has_archive(o->monitor, archive_of(h));
 	uv_timer_init(loop, &o->timer);
 	uv_unref((uv_handle_t *)&o->timer);
-	if (o->trace != NULL || o->hook.command != NULL || conf->web[0] != '\0')
+	if (o->trace != NULL || o->hook.command != NULL || conf->web[0] != '\0' ||
+	    archive_of(h) != NULL)
 		uv_timer_start(&o->timer, on_outlets_tick, 0, TICK_MS);
 	return o;
 }
@@ -102,7 +181,8 @@ void
 outlets_stop(struct outlets *o)
 {
 	uv_close((uv_handle_t *)&o->timer, NULL);
-	child_kill(&o->page);
+	child_kill(&o->page.child);
+	child_kill(&o->archiver.child);
 	hook_fini(&o->hook);
 	trace_stop(o->trace);
 	monitor_stop(o->monitor);

@@ -17,4 +17,7 @@ struct outlets *outlets_open(uv_loop_t *, const struct this_host *, struct statu
 void outlets_stop(struct outlets *);
 void outlets_free(struct outlets *); /* when the loop has ended */
 
+/* Before the first change of a start: asks the archive, for a moment, and notes it in the host. */
+void outlets_look_for_fence(struct this_host *);
+
 #endif

@@ -8,7 +8,8 @@
 make_tmp
 ok 'make install' make -s -C "$GOV_BUILD" install DESTDIR="$tmp/root" \
     prefix=/usr > "$tmp/out" 2>&1
-for f in sbin/govfsd sbin/govfs-check lib/systemd/system/govfs-steps.service \
+for f in sbin/govfsd sbin/govfs-archive lib/systemd/system/govfs-archive.timer \
+    sbin/govfs-check lib/systemd/system/govfs-steps.service \
     sbin/govfs-doors sbin/govfs-web bin/gov lib/systemd/system/govfs.service \
     lib/systemd/system/govfs-doors.service share/man/man8/govfs-doors.8 \
     lib/systemd/system/govfs-backup.service \
@@ -20,7 +21,8 @@ for f in sbin/govfsd sbin/govfs-check lib/systemd/system/govfs-steps.service \
 done
 units=$tmp/root/usr/lib/systemd/system
 if command -v systemd-analyze > /dev/null; then
-	for unit in govfs.service govfs-backup.service govfs-backup.timer govfs-doors.service; do
+	for unit in govfs.service govfs-backup.service govfs-backup.timer govfs-doors.service \
+	    govfs-archive.service govfs-archive.timer; do
 		sed "s|^ExecStart=.*/gov |ExecStart=$GOV |
 		    s|^ExecStart=.*/govfs-doors|ExecStart=$GOV_BUILD/govfs-doors|
 		    s|^ExecStart=.*/govfsd |ExecStart=$GOVFSD |" "$units/$unit" \

@@ -25,9 +25,10 @@ tests_libtest_a_SOURCES = $(UNIT_SHARED) tests/fake/clock.h \
 	tests/model/posix.c tests/model/posix.h \
 	tests/mount/player.c tests/mount/player.h \
 	src/govhistory/lines.c src/govhistory/lines.h
-TEST_LIBS = tests/libtest.a $(COMMON_LIBS) $(RAFT_LIBS) $(FUSE_LIBS)
+TEST_LIBS = tests/libtest.a libarchiver.a $(COMMON_LIBS) $(RAFT_LIBS) $(FUSE_LIBS) \
+	$(CURL_LIBS) $(EXPAT_LIBS)
 
-$(UNIT_TESTS): %.t: %.$(OBJEXT) tests/libtest.a libgovfs.a
+$(UNIT_TESTS): %.t: %.$(OBJEXT) tests/libtest.a libarchiver.a libgovfs.a
 	$(AM_V_CCLD)$(LINK) $< $(TEST_LIBS)
 -include $(wildcard tests/unit/$(DEPDIR)/*.Po)
 CLEANFILES += $(UNIT_TESTS)
@@ -106,6 +107,17 @@ include tests/soak/local.mk
 soak: all tests/pace
 	$(SOAK) SOAK_SECONDS=$$(($${MINUTES:-60} * 60)) \
 	    $(abs_top_srcdir)/tests/soak/soak.t
+
+# The archive, at stores that others have written: those of STORES that are in PATH.  They
+# have a network of their own, and reach nobody.
+STORES = file minio weed
+.PHONY: stores
+stores: all tests/pace
+	for store in $(STORES); do \
+		[ $$store = file ] || command -v $$store || continue; \
+		$(SOAK) STORE=$$store unshare -n sh -c 'ip link set lo up && exec prove "$$@"' sh \
+		    $(abs_top_srcdir)/tests/scenario/archive.t \
+		    $(abs_top_srcdir)/tests/scenario/archive_mirror.t || exit 1; done
 
 # Whether it would notice: each guard is switched off, alone.
 soak-guards: all tests/pace tests/sim/directed.t tests/sim/sim.t

@@ -151,10 +151,11 @@ test_libraries()
 	only raft.h '^(raft|logbase|group)/'
 	only fuse_lowlevel.h '^(mount|caller|requests|files|locks|govdir)/'
 	only lmdb.h '^store/store_lmdb'
-	only sodium.h '^net/|^invite/invite\.c|^store/digest\.c|^rules/demand\.c|^govimport/remote\.c'
-	only gcrypt.h '^net/noise\.c|^govimport/remote\.c'
+	only sodium.h '^net/|^invite/invite\.c|^store/digest\.c|^rules/demand\.c|^govimport/remote\.c|^vault/|^bucket/'
+	only gcrypt.h '^net/noise\.c|^govimport/remote\.c|^bucket/request|^archiver/archiver\.c'
+	only curl/ '^bucket/request'
 	only openssl/ '^(zk|doors)/'
-	only ini.h '^base/conf\.c'
+	only ini.h '^base/conf\.c|^bucket/credentials\.c'
 	only inotifytools/ '^gov/'
 	only libsmartcols '^gov/|^govtop/sheet\.c'
 	only curses.h '^govtop/screen\.c'
@@ -180,6 +181,7 @@ test_purity()
 	grep -rnE 'CLOCK_REALTIME|gettimeofday|[^_a-z]time\(NULL|clock_wall_ns\(' \
 	    . --include='*.c' | grep -vE '^\./base/(clock|log|reason)\.c:' |
 	    grep -vE '^\./(clocks/clocks|engine/engine|bootstrap/bootstrap|observer/observer|govdir/|ctl/|govcommon/|govhistory/|web/)' |
+	    grep -vE '^\./(bucket/request|archiver/f|gov/cmd_promote)' |
 	    tap "O8: the wall clock is one of several that say what time it is"
 }
 

@@ -4,4 +4,5 @@ libgovfs_a_SOURCES += \
 	src/archive/load.c \
 	src/archive/part.c src/archive/part.h \
 	src/archive/read.c \
+	src/archive/segment.c src/archive/segment.h \
 	src/archive/write.c

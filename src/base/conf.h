@@ -54,6 +54,9 @@ struct conf {
 	char web_certificate[LIMIT_PATH], web_key[LIMIT_PATH];
 	char alarm_command[LIMIT_PATH], trace_endpoint[LIMIT_PATH];
 	uint32_t trace_one_in;
+	char archive_url[LIMIT_PATH]; /* "": none */
+	char archive_key[LIMIT_PATH], archive_credentials[LIMIT_PATH];
+	uint32_t archive_keep; /* seconds */
 	unsigned n_members;		/* 0: a group of this host alone */
 	struct conf_member members[LIMIT_MEMBERS]; /* as in the file */
 };

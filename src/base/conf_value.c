@@ -13,6 +13,7 @@
 #include <strings.h>
 
 #include "base/hex.h"
+#include "base/when.h"
 
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyz" \
 		     "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
@@ -67,6 +68,8 @@ is_text_of(enum conf_type type, const char *value)
 
 	if (type == CONF_URL)
 		return scheme > 0 && value[scheme] != '\0' && strpbrk(value, " \t") == NULL;
+	if (type == CONF_BUCKET)
+		return strncmp(value, "s3://", 5) == 0 || strncmp(value, "file:///", 8) == 0;
 	return type == CONF_COMMAND || value[0] == '/';
 }
 
@@ -74,6 +77,7 @@ int
 conf_value_set(struct conf *conf, const struct conf_key *key, const char *value)
 {
 	void *field = (char *)conf + key->offset;
+	uint64_t seconds;
 	uint32_t number;
 	uint16_t port;
 
@@ -93,9 +97,15 @@ conf_value_set(struct conf *conf, const struct conf_key *key, const char *value)
 	case CONF_PATH:
 	case CONF_COMMAND:
 	case CONF_URL:
+	case CONF_BUCKET:
 		if (!is_text_of(key->type, value) || strlen(value) >= LIMIT_PATH)
 			return -EINVAL;
 		strcpy(field, value);
+		return 0;
+	case CONF_SPAN:
+		if (!when_parse_span(value, UINT32_MAX, &seconds))
+			return -EINVAL;
+		*(uint32_t *)field = (uint32_t)seconds;
 		return 0;
 	case CONF_LABELS:
 		return parse_labels(value, field);
@@ -129,6 +139,8 @@ conf_value_kind(const struct conf_key *key)
 	    [CONF_PATH] = "an absolute path",
 	    [CONF_COMMAND] = "a shorter command",
 	    [CONF_URL] = "http://HOST:PORT or https://HOST:PORT",
+	    [CONF_BUCKET] = "s3://BUCKET/PREFIX or file:///DIRECTORY",
+	    [CONF_SPAN] = "a time with its unit, as 36h, 7d or 4w",
 	    [CONF_LABELS] = "words of letters, digits, `.', `_', `-', `/', `=', "
 		       "510 bytes of them",
 	    [CONF_LEVEL] = "error, warn, info or debug",

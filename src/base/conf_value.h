@@ -13,6 +13,8 @@ enum conf_type { /* as conf.def calls them */
 	CONF_PATH,
 	CONF_COMMAND,
 	CONF_URL,
+	CONF_BUCKET,
+	CONF_SPAN,
 	CONF_LABELS,
 	CONF_LEVEL,
 	CONF_CLUSTER,

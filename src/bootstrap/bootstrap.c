@@ -14,6 +14,7 @@
 #include "archive/checkpoints.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/marks.h"
 #include "logbase/logbase.h"
 #include "wal/wal.h"
 
@@ -38,6 +39,8 @@ bootstrap_begin(const struct bootstrap *f)
 	if (err == 0)
 		err = forget_cluster(store);
 	if (err == 0)
+		err = invitation_take(f->state_dir, store);
+	if (err == 0)
 		err = keep_tree(f, store, &header);
 	store_close(store);
 	(void)store_remove_lmdb(dir);
@@ -45,6 +48,8 @@ bootstrap_begin(const struct bootstrap *f)
 		err = begin_log(f, &header);
 	if (err == 0 && unlink(path) != 0)
 		err = -errno;
+	if (err == 0)
+		(void)mark_put(f->state_dir, BOOTSTRAP_INVITATION, NULL);
 	if (err == 0)
 		log_info("founding: this cluster begins with revision %llu of another one",
 		    (unsigned long long)header.rev);

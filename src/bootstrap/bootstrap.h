@@ -36,4 +36,10 @@ uint64_t bootstrap_leap(uint64_t rev, uint64_t time_ns);
 struct store;
 int forget_cluster(struct store *);
 
+/* invitation.c: hosts may join the new cluster by this one (invite/invite.h), for its first
+ * hour.  It is left before the first start, and taken into the tree then, if it is there. */
+#define BOOTSTRAP_INVITATION BOOTSTRAP_NAME ".invitation"
+int invitation_leave(const char *state_dir, uint64_t id, const uint8_t secret[32]);
+int invitation_take(const char *state_dir, struct store *);
+
 #endif

@@ -6,10 +6,12 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/clock.h"
 #include "base/json.h"
 #include "base/line.h"
 #include "ctl/ctl_internal.h"
 #include "status/monitor.h"
+#include "tree/tree.h"
 
 void
 set_remedy(json_t *reply, const struct engine_status *e)
@@ -17,6 +19,8 @@ set_remedy(json_t *reply, const struct engine_status *e)
 	const char *remedy = majority_remedy(e);
 	bool first = e->refused || (e->disk != NULL && !e->disk_is_fine);
 
+	if (e->apart && e->removed)
+		remedy = FENCED_REMEDY;
 	if (remedy != NULL && !first)
 		json_object_set_new(reply, "remedy", json_string(remedy));
 }
@@ -88,5 +92,35 @@ answer_progress(struct ctl_client *c, json_t *request, json_t *reply)
 	get_line(request, "what", job.what, sizeof(job.what));
 	get_line(request, "step", job.step, sizeof(job.step));
 	monitor_job(c->ctl->source.monitor, &job);
+	return 0;
+}
+
+/* Of govfs-archive, which has all else from the state directory. */
+int
+answer_archive(struct ctl_client *c, json_t *request, json_t *reply)
+{
+	struct archive_news news = {.rev = get_count(request, "rev"),
+	    .silent_s = get_count(request, "silent_s")};
+	struct store_txn *txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
+	struct tree_applied applied = {0};
+	struct tree_meta meta = {0};
+	struct engine_status e;
+
+	tree_applied_get(txn, &applied);
+	(void)tree_meta_get(txn, &meta);
+	store_abort(txn);
+	get_line(request, "by", news.by, sizeof(news.by));
+	get_line(request, "trouble", news.trouble, sizeof(news.trouble));
+	get_line(request, "damage", news.damage, sizeof(news.damage));
+	get_line(request, "fence", news.fence, sizeof(news.fence));
+	monitor_archive_told(c->ctl->source.monitor, &news);
+	engine_status(c->ctl->engine, &e);
+	json_set_text(reply, "role", e.role);
+	set_int(reply, "index", applied.index);
+	set_int(reply, "term", applied.term);
+	set_int(reply, "rev", meta.rev);
+	set_int(reply, "level", meta.level);
+	set_int(reply, "lived_s", meta.lived_ns / NS_PER_S);
+	set_int(reply, "time_ms", engine_time_ns(c->ctl->engine) / NS_PER_MS);
 	return 0;
 }

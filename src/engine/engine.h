@@ -43,6 +43,7 @@ struct engine_status {
 	bool disk_is_fine;	/* that is about something else */
 	bool refused;		/* the others are there, and don't know it */
 	bool removed;		/* this host, from its cluster */
+	bool apart;		/* a mirror: it follows an archive; or, removed, is fenced */
 	uint64_t checkpoint;	/* raft index of the newest one; 0: none */
 	uint64_t checkpoint_bytes, checkpoint_ns; /* size; since the epoch */
 	bool catching_up;  /* it gets a checkpoint, and serves its old tree */

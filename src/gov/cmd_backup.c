@@ -20,6 +20,7 @@
 #include "fsck/fsck.h"
 #include "gov/tarfile.h"
 #include "gov/whole.h"
+#include "govcommon/outside.h"
 
 /* From the daemon to the file, by way of who reads it. */
 struct transfer {
@@ -34,6 +35,7 @@ struct transfer {
 
 static int	backup_run(const struct gov_args *);
 static int	verify(const struct gov_args *, const char *path);
+static int	verify_archive(const struct gov_args *, const char *url);
 static int	make_backup(const struct gov_args *, const char *path, bool is_dir,
 		    uint64_t n_keep);
 static int	make_once(const struct gov_place *, const char *path, bool is_dir,
@@ -59,7 +61,7 @@ const struct cmd cmd_backup = {
 	.max_args = 1,
 	.options = {
 		[OPT_VERIFY] = { 0, "verify", NULL,
-		    "only see whether the file is whole; needs no daemon" },
+		    "only see whether it, or an archive's URL, is whole" },
 		[OPT_KEEP] = { 0, "keep", "N",
 		    "of a directory: remove all backups but the newest N" },
 		[OPT_MOUNT] = { 'm', "mount", "PATH",
@@ -78,6 +80,10 @@ backup_run(const struct gov_args *args)
 	struct stat st;
 	bool is_dir;
 
+	if (outside_is_url(path))
+		return args->value[OPT_VERIFY] != NULL ? verify_archive(args, path) :
+		    gov_usage("%s: hosts ship there by themselves, with url in [archive] of "
+		    "govfs.conf", path);
 	if (args->value[OPT_VERIFY] != NULL)
 		return fsck_is_archive(path) ? whole_verify(args, path) : verify(args, path);
 	if (keep != NULL && (!gov_parse_rev(keep, &n_keep) || n_keep == 0))
@@ -117,6 +123,23 @@ verify(const struct gov_args *args, const char *path)
 	if (code == EXIT_OK)
 		tarfile_tell(args, path, &facts);
 	return code;
+}
+
+/* With the key and the credentials of the host that is named, or of this machine's. */
+static int
+verify_archive(const struct gov_args *args, const char *url)
+{
+	struct outside o = {.verb = "verify", .url = url, .flag = args->json ? "--json" : NULL};
+	char state[PATH_MAX];
+	struct gov_place place;
+
+	if (args->state == NULL && args->value[OPT_MOUNT] == NULL)
+		return outside_run(&o);
+	if (!gov_find(args, args->value[OPT_MOUNT], &place))
+		return EXIT_FAILED;
+	outside_of_host(&place, state, &o);
+	gov_place_fini(&place);
+	return outside_run(&o);
 }
 
 static int

@@ -16,14 +16,20 @@
 #include "base/conf.h"
 #include "base/hex.h"
 #include "base/identity.h"
+#include "base/marks.h"
 #include "fsck/fsck.h"
 #include "gov/gov.h"
 #include "gov/tarfile.h"
 #include "gov/whole.h"
+#include "govcommon/outside.h"
 #include "invite/callers.h"
 #include "net/key.h"
+#include "store/store.h"
 
 static int	init_run(const struct gov_args *);
+static int	begin_from(const struct gov_args *, const struct identity *, const char *state);
+static int	begin_following(const struct gov_args *, struct identity *, const char *state);
+static void	forget_following(const char *state);
 static int	made_before(const struct gov_args *, const char *state);
 static const char *conf_path(const struct gov_args *);
 static int	identity_from(const struct gov_args *, struct identity *);
@@ -39,7 +45,7 @@ static int	print_new_host(const struct gov_args *, const struct identity *,
 		    const char *state);
 
 enum { OPT_CONF, OPT_NAME, OPT_LISTEN, OPT_CLUSTER, OPT_MEMBERS, OPT_ID,
-	OPT_FROM };
+	OPT_FROM, OPT_TO, OPT_FOLLOW };
 
 const struct cmd cmd_init = {
 	.name = "init",
@@ -59,7 +65,10 @@ const struct cmd cmd_init = {
 		[OPT_ID] = { 0, "id", "HEX",
 		    "this host's member id, up to 16 digits" },
 		[OPT_FROM] = { 0, "from", "FILE",
-		    "a new cluster begins with the tree of this backup" },
+		    "begin with this backup, or an archive's URL" },
+		[OPT_TO] = { 0, "to", "REV", "of an archive: a revision, a tag or a time" },
+		[OPT_FOLLOW] = { 0, "follow", "URL",
+		    "show the tree of this archive, and change nothing" },
 	},
 	.run = init_run,
 };
@@ -82,21 +91,17 @@ init_run(const struct gov_args *args)
 	if (path != NULL)
 		code = conf_write(args, path, &id, &made);
 	if (code == EXIT_OK && path != NULL && !made && from == NULL &&
-	    args->value[OPT_CLUSTER] == NULL)
+	    args->value[OPT_CLUSTER] == NULL && args->value[OPT_FOLLOW] == NULL)
 		code = was_lost(path);
 	if (code == EXIT_OK)
 		code = check_dir(state);
 	import_forget(state); /* what a try that failed has left */
 	whole_forget(state);
-	if (code == EXIT_OK && from != NULL && fsck_is_archive(from) &&
-	    args->value[OPT_MEMBERS] != NULL)
-		code = gov_usage("--members: with its history a tree is one host's at first: "
-		    "the others come by gov invite and gov join");
+	forget_following(state);
 	if (code == EXIT_OK && from != NULL)
-		code = id.founder || !identity_has_cluster(&id) ?
-		    leave_backup(from, state) :
-		    gov_usage("--from begins a new cluster: this host gets the "
-		    "tree from the others of the one that it has");
+		code = begin_from(args, &id, state);
+	if (code == EXIT_OK && args->value[OPT_FOLLOW] != NULL)
+		code = begin_following(args, &id, state);
 	if (code == EXIT_OK) {
 		err = identity_create(state, &id);
 		if (err == -EEXIST)
@@ -116,7 +121,62 @@ init_run(const struct gov_args *args)
 		unlink(path);
 	import_forget(state);
 	whole_forget(state);
+	forget_following(state);
 	return code;
+}
+
+static int
+begin_from(const struct gov_args *args, const struct identity *id, const char *state)
+{
+	const char *from = args->value[OPT_FROM];
+	const struct outside archive = {.verb = "fetch", .url = from, .conf = conf_path(args),
+	    .state = state, .option = "--to", .value = args->value[OPT_TO]};
+	char fetched[32];
+	int code;
+
+	if ((outside_is_url(from) || fsck_is_archive(from)) && args->value[OPT_MEMBERS] != NULL)
+		return gov_usage("--members: with its history a tree is one host's at first: "
+		    "the others come by gov invite and gov join");
+	if (!id->founder && identity_has_cluster(id))
+		return gov_usage("--from begins a new cluster: this host gets the tree from the "
+		    "others of the one that it has; where all are lost, take id and [members] out "
+		    "of its configuration");
+	if (!outside_is_url(from))
+		return leave_backup(from, state);
+	code = outside_file(&archive, fetched);
+	return code != EXIT_OK ? code : whole_leave(fetched, state);
+}
+
+/* The mark comes before the identity: with that alone this host would be a cluster. */
+static int
+begin_following(const struct gov_args *args, struct identity *id, const char *state)
+{
+	json_t *told = NULL;
+	char cluster[33];
+	int err, code;
+
+	hex_print(id->cluster, sizeof(id->cluster), cluster);
+	code = outside_ask(&(const struct outside){.verb = "seed", .url = args->value[OPT_FOLLOW],
+	    .conf = conf_path(args), .state = state, .option = "--cluster",
+	    .value = identity_has_cluster(id) ? cluster : NULL}, &told);
+	if (code != EXIT_OK)
+		return code;
+	err = hex_parse(gov_str(told, "cluster"), id->cluster, sizeof(id->cluster));
+	if (err == 0)
+		err = mark_put(state, MARK_FOLLOWS, gov_str(told, "url"));
+	json_decref(told);
+	return err == 0 ? outside_take_seed(state) : gov_fail("%s: %s", state, strerror(-err));
+}
+
+static void
+forget_following(const char *state)
+{
+	char url[8], store[PATH_MAX];
+
+	snprintf(store, sizeof(store), "%s/store", state);
+	if (mark_get(state, MARK_FOLLOWS, url, sizeof(url)) && store_remove_lmdb(store) == 0)
+		(void)mark_put(state, MARK_FOLLOWS, NULL);
+	outside_drop_seed(state);
 }
 
 /*
@@ -225,6 +285,13 @@ identity_from(const struct gov_args *args, struct identity *ret)
 	const char *member = args->value[OPT_ID];
 
 	*ret = (struct identity){ 0 };
+	if (args->value[OPT_TO] != NULL &&
+	    (args->value[OPT_FROM] == NULL || !outside_is_url(args->value[OPT_FROM])))
+		return gov_usage("--to is for --from URL: a backup has one moment");
+	if (args->value[OPT_FOLLOW] != NULL &&
+	    (args->value[OPT_FROM] != NULL || args->value[OPT_MEMBERS] != NULL))
+		return gov_usage("--follow: such a host has the archive's tree, and no other "
+		    "hosts");
 	if (conf_path(args) == NULL && wants_conf(args))
 		return gov_usage("--name, --listen and --members go into a "
 		    "configuration: say -c FILE");

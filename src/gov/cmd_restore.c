@@ -11,12 +11,14 @@
 
 #include "backup/restore.h"
 #include "gov/tarfile.h"
+#include "govcommon/outside.h"
 #include "govhistory/restore.h"
 
 static int	restore_run(const struct gov_args *);
 static int	restore_backup(const struct gov_args *, const struct gov_place *, const char *from,
 		    struct load_facts *);
 
+static int	say_from(const struct gov_args *, const char *from);
 static void	on_signal(int);
 static int	put_uninterrupted(void *, const struct load_entry *);
 
@@ -34,7 +36,7 @@ const struct cmd cmd_restore = {
 		[OPT_TO] = { 't', "to", "REV", "what they were then: at a revision, a tag "
 		    "or a time" },
 		[OPT_DRY_RUN] = { 'n', "dry-run", NULL, "show what would change" },
-		[OPT_FROM] = { 'f', "from", "FILE", "one PATH as it is in a backup" },
+		[OPT_FROM] = { 'f', "from", "FILE", "one PATH of a backup, or an archive's URL" },
 		[OPT_MESSAGE] = GOV_OPTION_MESSAGE,
 		[OPT_PARTS] = { 'p', "parts", NULL, "what is too much for one revision, in "
 		    "several" },
@@ -50,6 +52,9 @@ restore_run(const struct gov_args *args)
 	struct restore_how how = {.to = args->value[OPT_TO],
 	    .dry_run = args->value[OPT_DRY_RUN] != NULL,
 	    .parts = args->value[OPT_PARTS] != NULL};
+	struct outside archive = {.verb = "fetch", .url = from, .option = "--to", .value = how.to,
+	    .flag = "--tar"};
+	char state[PATH_MAX], fetched[32];
 	struct load_facts facts;
 	struct gov_place place;
 	struct stat st;
@@ -59,12 +64,20 @@ restore_run(const struct gov_args *args)
 		return restore_past(args, &how);
 	if (strcmp(from, "-") == 0 || (stat(from, &st) == 0 && !S_ISREG(st.st_mode)))
 		return gov_usage("say --from FILE: a backup, which is read twice");
-	if (how.to != NULL || how.dry_run || how.parts || args->argc != 1)
+	if ((how.to != NULL && !outside_is_url(from)) || how.dry_run || how.parts ||
+	    args->argc != 1)
 		return gov_usage("of a backup one path comes back, as it is there");
 	code = restore_find(args, path, &place);
 	if (code != EXIT_OK)
 		return code;
-	code = restore_backup(args, &place, from, &facts);
+	code = say_from(args, from);
+	if (code == EXIT_OK && outside_is_url(from)) {
+		outside_of_host(&place, state, &archive);
+		code = outside_file(&archive, fetched);
+		from = fetched;
+	}
+	if (code == EXIT_OK)
+		code = restore_backup(args, &place, from, &facts);
 	gov_place_fini(&place);
 	if (code == EXIT_OK && args->json)
 		tarfile_tell(args, path, &facts);
@@ -94,8 +107,12 @@ say_from(const struct gov_args *args, const char *from)
 	const char *slash = strrchr(from, '/');
 	char text[NAME_MAX + 32];
 
-	snprintf(text, sizeof(text), "restored from the backup %s",
-	    slash != NULL ? slash + 1 : from);
+	if (outside_is_url(from))
+		snprintf(text, sizeof(text), "restored from the archive %.*s",
+		    (int)strcspn(from, "?"), from);
+	else
+		snprintf(text, sizeof(text), "restored from the backup %s",
+		    slash != NULL ? slash + 1 : from);
 	return gov_say_unless(args, text);
 }
 
@@ -119,10 +136,8 @@ restore_backup(const struct gov_args *args, const struct gov_place *place, const
 {
 	static const int signals[] = { SIGINT, SIGTERM, SIGHUP };
 	struct restore *r;
-	int code = say_from(args, from);
+	int code;
 
-	if (code != EXIT_OK)
-		return code;
 	r = restore_new(slice_str(place->rel));
 	if (r == NULL)
 		return gov_fail("no memory");

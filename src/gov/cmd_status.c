@@ -15,6 +15,7 @@ static void	print_without_key(const json_t *);
 static void	print_clocks(const json_t *);
 static void	print_summary(const json_t *);
 static void	print_backup(const json_t *);
+static void	print_archive(const json_t *);
 static void	print_history(const json_t *);
 static void	print_trials(const json_t *);
 static int	print_hosts(const json_t *);
@@ -26,6 +27,14 @@ const struct cmd cmd_status = {
 	.max_args = 1,
 	.run = status_run,
 };
+
+/* It hears of no other host. */
+static bool
+is_apart(const json_t *st)
+{
+	return strcmp(gov_str(st, "role"), "mirror") == 0 ||
+	    strcmp(gov_str(st, "role"), "fenced") == 0;
+}
 
 static int
 status_run(const struct gov_args *args)
@@ -50,9 +59,10 @@ status_run(const struct gov_args *args)
 	}
 	print_summary(st);
 	print_backup(st);
+	print_archive(st);
 	print_history(st);
 	print_trials(st);
-	if (print_hosts(st) != EXIT_OK)
+	if (!is_apart(st) && print_hosts(st) != EXIT_OK)
 		code = EXIT_FAILED;
 	json_decref(st);
 	return code;
@@ -80,11 +90,13 @@ print_summary(const json_t *st)
 	const char *leader = gov_str(st, "leader");
 	const char *sick = gov_str(st, "disk");
 
-	printf("%s: %s is %s, leader %s, term %lld, revision %lld, "
-	    "%lld of %lld voters alive\n", gov_str(st, "health"),
-	    gov_str(st, "name"), gov_str(st, "role"),
-	    *leader != '\0' ? leader : "unknown", gov_int(st, "term"),
-	    gov_int(st, "rev"), gov_int(st, "alive"), gov_int(st, "voters"));
+	printf("%s: %s is %s, ", gov_str(st, "health"), gov_str(st, "name"), gov_str(st, "role"));
+	if (is_apart(st))
+		printf("revision %lld\n", gov_int(st, "rev"));
+	else
+		printf("leader %s, term %lld, revision %lld, %lld of %lld voters alive\n",
+		    *leader != '\0' ? leader : "unknown", gov_int(st, "term"), gov_int(st, "rev"),
+		    gov_int(st, "alive"), gov_int(st, "voters"));
 	if (json_object_get(st, "catching_up") != NULL)
 		printf("catching up %lld %%: this host shows its old tree until "
 		    "it has the new one\n", gov_int(st, "catching_up"));
@@ -172,6 +184,25 @@ print_backup(const json_t *st)
 	printf("backup: ");
 	print_age(gov_int(st, "backup_age_s"));
 	printf(" ago, revision %lld\n", gov_int(st, "backup_rev"));
+}
+
+static void
+print_archive(const json_t *st)
+{
+	const json_t *a = json_object_get(st, "archive");
+
+	if (a == NULL)
+		return;
+	if (gov_int(a, "rev") == 0)
+		gov_print("archive: %s has nothing yet", gov_str(a, "url"));
+	else
+		gov_print("archive: %s has revision %lld, shipped by %s; %.1f s behind",
+		    gov_str(a, "url"), gov_int(a, "rev"), gov_str(a, "by"),
+		    (double)gov_int(a, "behind_ms") / 1000);
+	if (json_object_get(a, "trouble") != NULL)
+		gov_print("    %s", gov_str(a, "trouble"));
+	if (json_object_get(a, "fence") != NULL)
+		gov_print("    %s", gov_str(a, "fence"));
 }
 
 static void

@@ -14,9 +14,9 @@ static const struct cmd *const cmds[] = {
 	&cmd_apply, &cmd_approve, &cmd_backup, &cmd_blame, &cmd_cat, &cmd_checkpoint, &cmd_confirm,
 	&cmd_debug, &cmd_diff, &cmd_edit, &cmd_elect, &cmd_forget, &cmd_freeze, &cmd_fsck,
 	&cmd_health, &cmd_import, &cmd_init, &cmd_invite, &cmd_join, &cmd_leave, &cmd_lock,
-	&cmd_log, &cmd_member, &cmd_members, &cmd_note, &cmd_proposals, &cmd_put, &cmd_recover,
-	&cmd_reject, &cmd_restore, &cmd_rollout, &cmd_rules, &cmd_show, &cmd_status, &cmd_step,
-	&cmd_sync, &cmd_tag, &cmd_thaw, &cmd_top, &cmd_transfer, &cmd_ttl, &cmd_undelete,
+	&cmd_log, &cmd_member, &cmd_members, &cmd_note, &cmd_promote, &cmd_proposals, &cmd_put,
+	&cmd_recover, &cmd_reject, &cmd_restore, &cmd_rollout, &cmd_rules, &cmd_show, &cmd_status,
+	&cmd_step, &cmd_sync, &cmd_tag, &cmd_thaw, &cmd_top, &cmd_transfer, &cmd_ttl, &cmd_undelete,
 	&cmd_watch, &cmd_web, &cmd_why,
 };
 #define N_CMDS (sizeof(cmds) / sizeof(cmds[0]))

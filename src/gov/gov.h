@@ -16,8 +16,8 @@
 #include "govtop/govtop.h"
 
 extern const struct cmd cmd_backup, cmd_cat, cmd_checkpoint, cmd_debug, cmd_elect,
-    cmd_freeze, cmd_fsck, cmd_health, cmd_init, cmd_lock, cmd_put, cmd_restore, cmd_status,
-    cmd_sync, cmd_thaw, cmd_ttl, cmd_watch, cmd_web, cmd_why;
+    cmd_freeze, cmd_fsck, cmd_health, cmd_init, cmd_lock, cmd_promote, cmd_put, cmd_restore,
+    cmd_status, cmd_sync, cmd_thaw, cmd_ttl, cmd_watch, cmd_web, cmd_why;
 
 /* cmd_freeze.c: of the first operand; token and why may be NULL.  An exit code. */
 int break_lock(const struct gov_args *, const char *token, const char *why);

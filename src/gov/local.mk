@@ -8,6 +8,7 @@ gov_SOURCES = \
 	src/gov/cmd_health.c \
 	src/gov/cmd_init.c \
 	src/gov/cmd_lock.c \
+	src/gov/cmd_promote.c \
 	src/gov/cmd_put.c \
 	src/gov/cmd_restore.c \
 	src/gov/cmd_status.c \

@@ -8,6 +8,7 @@ libgovcommon_a_SOURCES = \
 	src/govcommon/find.c \
 	src/govcommon/job.c \
 	src/govcommon/message.c \
+	src/govcommon/outside.c src/govcommon/outside.h \
 	src/govcommon/person.c \
 	src/govcommon/revision.c \
 	src/govcommon/run.c

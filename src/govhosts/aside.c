@@ -76,3 +76,60 @@ host_put_aside(const char *path, char ret[PATH_MAX])
 	}
 	return gov_fail("%s.old-1 to 99 are there: remove some", path);
 }
+
+bool
+host_is_confirmed(bool yes)
+{
+	char answer[16] = "";
+
+	if (yes)
+		return true;
+	fputs("Go on?  yes or no: ", stderr);
+	if (fgets(answer, sizeof(answer), stdin) != NULL && strcmp(answer, "yes\n") == 0)
+		return true;
+	(void)gov_fail("nothing was changed");
+	return false;
+}
+
+int
+host_gov(const char *const words[], const char *state)
+{
+	const char *argv[8] = { "/proc/self/exe", words[0], "--state", state };
+	int status;
+
+	for (size_t i = 1; words[i] != NULL && i < 4; i++)
+		argv[3 + i] = words[i];
+	status = gov_run(NULL, argv);
+	if (status < 0)
+		return gov_fail("gov %s: %s", words[0], strerror(-status));
+	return status == 0 ? EXIT_OK : EXIT_FAILED;
+}
+
+int
+host_forget_cluster(const char *conf)
+{
+	FILE *from = fopen(conf, "re"), *to;
+	char path[PATH_MAX + 8], line[1024], section[32] = "";
+	bool fine;
+
+	if (from == NULL)
+		return errno == ENOENT ? EXIT_OK : gov_fail("%s: %s", conf, strerror(errno));
+	snprintf(path, sizeof(path), "%s.new", conf);
+	to = fopen(path, "we");
+	while (to != NULL && fgets(line, sizeof(line), from) != NULL) {
+		const char *word = line + strspn(line, " \t");
+
+		if (*word == '[')
+			snprintf(section, sizeof(section), "%.*s", (int)strcspn(word, "]"),
+			    word);
+		if (strcmp(section, "[members") == 0 || (strcmp(section, "[cluster") == 0 &&
+		    strncmp(word, "id", 2) == 0 && strchr(" \t=", word[2]) != NULL))
+			fputs("# ", to);
+		fputs(line, to);
+	}
+	fine = to != NULL && ferror(from) == 0 && fflush(to) == 0 && fsync(fileno(to)) == 0;
+	fine = to != NULL && fclose(to) == 0 && fine;
+	fclose(from);
+	return fine && rename(path, conf) == 0 ? EXIT_OK :
+	    gov_fail("%s: %s", path, strerror(errno));
+}

@@ -9,13 +9,16 @@
 #include <unistd.h>
 
 #include "base/conf.h"
+#include "base/hex.h"
+#include "base/identity.h"
+#include "govcommon/outside.h"
 #include "govhosts/govhosts.h"
 #include "invite/invite.h"
 #include "invite/join.h"
 
 static int	join_run(const struct gov_args *);
 
-enum { OPT_CONF, OPT_NAME, OPT_LISTEN };
+enum { OPT_CONF, OPT_NAME, OPT_LISTEN, OPT_FROM };
 
 const struct cmd cmd_join = {
 	.name = "join",
@@ -28,13 +31,14 @@ const struct cmd cmd_join = {
 		[OPT_NAME] = { 0, "name", "NAME", "the host's name" },
 		[OPT_LISTEN] = { 0, "listen", "ADDR:PORT",
 		    "where the others find it" },
+		[OPT_FROM] = { 0, "from", "URL", "get the tree from the cluster's archive" },
 	},
 	.run = join_run,
 };
 
 /*
  * The govfsd of a host that was removed, or is a copy of another one, still runs, and shows
- * what it had; so may one whose state directory was moved away.
+ * what it had; so does a mirror's, and so may one whose state directory was moved away.
  */
 static int
 put_old_aside(const char *state)
@@ -51,7 +55,8 @@ put_old_aside(const char *state)
 		return EXIT_OK;
 	}
 	fd = gov_open(&place, json_pack("{s:s}", "request", "status"), &st);
-	removed = fd >= 0 && json_is_true(json_object_get(st, "removed"));
+	removed = fd >= 0 && (json_is_true(json_object_get(st, "removed")) ||
+	    strcmp(gov_str(st, "role"), "mirror") == 0);
 	json_decref(st);
 	if (fd >= 0)
 		close(fd);
@@ -65,6 +70,38 @@ put_old_aside(const char *state)
 	return code;
 }
 
+/* Twice: all of it before the code is used, and then up to where this host has joined. */
+static int
+seed_from(const char *url, const struct join *j, const char *state, const char *option,
+    const char *value)
+{
+	json_t *told = NULL;
+	int code = outside_ask(&(const struct outside){.verb = "seed", .url = url, .state = state,
+	    .conf = j->conf != NULL && access(j->conf, F_OK) == 0 ? j->conf : NULL,
+	    .option = option, .value = value}, &told);
+
+	json_decref(told);
+	return code;
+}
+
+static int
+prepare_host(const char *from, const struct join *j, const char *state)
+{
+	struct identity there;
+	struct invite invite;
+	char cluster[33];
+
+	if (invite_parse(j->code, &invite) != 0)
+		return EXIT_OK; /* that is said next, as of one that has been made before */
+	if (put_old_aside(state) != EXIT_OK)
+		return EXIT_FAILED;
+	if (from == NULL || identity_load(state, &there) != -ENOENT)
+		return EXIT_OK;
+	hex_print(invite.cluster, sizeof(invite.cluster), cluster);
+	(void)mkdir(state, 0711);
+	return seed_from(from, j, state, "--cluster", cluster);
+}
+
 static int
 join_run(const struct gov_args *args)
 {
@@ -75,17 +112,18 @@ join_run(const struct gov_args *args)
 	char why[512] = "", member[17];
 	struct joined joined;
 	static struct conf there;
-	struct invite invite;
-	const char *state = args->state;
+	const char *state = args->state, *from = args->value[OPT_FROM];
 	bool runs;
 	int err;
 
 	if (state == NULL)
 		state = conf_load(join.conf, &there, why, sizeof(why)) == 0 ? there.state :
 		    GOV_STATE_DEFAULT;
-	if (invite_parse(join.code, &invite) == 0 && put_old_aside(state) != EXIT_OK)
+	if (prepare_host(from, &join, state) != EXIT_OK)
 		return EXIT_FAILED;
 	err = join_cluster(&join, &joined, why, sizeof(why));
+	if (err != 0)
+		outside_drop_seed(state);
 	if (err == -EBADMSG)
 		return gov_usage("%s", why);
 	if (err != 0)
@@ -94,8 +132,12 @@ join_run(const struct gov_args *args)
 		fprintf(stderr, "gov: %s is kept as it is%s%s", join.conf,
 		    joined.lacks[0] == '\0' ? "\n" : "; the other hosts have this in "
 		    "[cluster], and this one needs it, too:\n", joined.lacks);
-	runs = gov_start_host(joined.state);
 	snprintf(member, sizeof(member), "%016" PRIx64, joined.id);
+	if (from != NULL) { /* what is missing then comes from the others */
+		(void)seed_from(from, &join, state, "--member", member);
+		(void)outside_take_seed(state);
+	}
+	runs = gov_start_host(joined.state);
 	if (args->json)
 		gov_print_json(json_pack("{s:s, s:s, s:s, s:s}", "name", joined.name,
 		    "address", joined.address, "id", member, "state", joined.state));

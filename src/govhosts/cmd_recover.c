@@ -8,18 +8,14 @@
 
 #include "govhosts/govhosts.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/conf.h"
 
 static int	recover_run(const struct gov_args *);
 static bool	is_confirmed(const json_t *st, bool yes);
-static int	run_gov(const char *verb, const char *a, const char *b, const char *state);
-static int	forget_cluster(const char *conf);
 
 enum { OPT_THIS, OPT_YES };
 
@@ -63,15 +59,15 @@ recover_run(const struct gov_args *args)
 	    gov_str(st, "config") : CONF_DEFAULT_PATH);
 	json_decref(st);
 	snprintf(tar, sizeof(tar), "%s.recover", state);
-	code = run_gov("backup", "--history", tar, state);
+	code = host_gov((const char *[]){"backup", "--history", tar, NULL}, state);
 	if (code == EXIT_OK)
 		code = host_end(state, pid);
 	if (code == EXIT_OK)
 		code = host_put_aside(state, old);
 	if (code == EXIT_OK)
-		code = forget_cluster(conf);
+		code = host_forget_cluster(conf);
 	if (code == EXIT_OK)
-		code = run_gov("init", "--from", tar, state);
+		code = host_gov((const char *[]){"init", "--from", tar, NULL}, state);
 	if (code != EXIT_OK)
 		return code;
 	printf("a new cluster has this host's tree, which is in %s, too; what was there "
@@ -84,8 +80,10 @@ recover_run(const struct gov_args *args)
 static bool
 is_confirmed(const json_t *st, bool yes)
 {
-	char answer[16] = "";
-
+	if (strcmp(gov_str(st, "role"), "mirror") == 0) {
+		(void)gov_fail("this host follows an archive: gov promote makes it a cluster");
+		return false;
+	}
 	if (strcmp(gov_str(st, "health"), "ok") == 0 ||
 	    strcmp(gov_str(st, "health"), "lagging") == 0) {
 		(void)gov_fail("this cluster has a majority: gov member remove takes a host "
@@ -96,53 +94,5 @@ is_confirmed(const json_t *st, bool yes)
 	    "new cluster\nbegins with what this host has: revision %lld.  What was changed "
 	    "later elsewhere is lost.\n", gov_int(st, "alive"), gov_int(st, "voters"),
 	    gov_int(st, "rev"));
-	if (yes)
-		return true;
-	fputs("Go on?  yes or no: ", stderr);
-	if (fgets(answer, sizeof(answer), stdin) != NULL && strcmp(answer, "yes\n") == 0)
-		return true;
-	(void)gov_fail("nothing was changed");
-	return false;
-}
-
-/* Another gov, with that state directory. */
-static int
-run_gov(const char *verb, const char *a, const char *b, const char *state)
-{
-	const char *const argv[] = { "/proc/self/exe", verb, "--state", state, a, b, NULL };
-	int status = gov_run(NULL, argv);
-
-	if (status < 0)
-		return gov_fail("gov %s: %s", verb, strerror(-status));
-	return status == 0 ? EXIT_OK : EXIT_FAILED;
-}
-
-/* What names the old cluster and its hosts becomes a comment. */
-static int
-forget_cluster(const char *conf)
-{
-	FILE *from = fopen(conf, "re"), *to;
-	char path[PATH_MAX + 8], line[1024], section[32] = "";
-	bool fine;
-
-	if (from == NULL)
-		return errno == ENOENT ? EXIT_OK : gov_fail("%s: %s", conf, strerror(errno));
-	snprintf(path, sizeof(path), "%s.new", conf);
-	to = fopen(path, "we");
-	while (to != NULL && fgets(line, sizeof(line), from) != NULL) {
-		const char *word = line + strspn(line, " \t");
-
-		if (*word == '[')
-			snprintf(section, sizeof(section), "%.*s", (int)strcspn(word, "]"),
-			    word);
-		if (strcmp(section, "[members") == 0 || (strcmp(section, "[cluster") == 0 &&
-		    strncmp(word, "id", 2) == 0 && strchr(" \t=", word[2]) != NULL))
-			fputs("# ", to);
-		fputs(line, to);
-	}
-	fine = to != NULL && ferror(from) == 0 && fflush(to) == 0 && fsync(fileno(to)) == 0;
-	fine = to != NULL && fclose(to) == 0 && fine;
-	fclose(from);
-	return fine && rename(path, conf) == 0 ? EXIT_OK :
-	    gov_fail("%s: %s", path, strerror(errno));
+	return host_is_confirmed(yes);
 }

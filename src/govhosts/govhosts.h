@@ -20,6 +20,12 @@ pid_t host_pid(const char *control);
 int host_end(const char *state, pid_t);
 /* Where it is then. */
 int host_put_aside(const char *state, char ret[PATH_MAX]);
+/* What names the old cluster and its hosts becomes a comment. */
+int host_forget_cluster(const char *conf);
+/* Asks whether to go on, unless that was said; false: it says that nothing was changed. */
+bool host_is_confirmed(bool yes);
+/* Another gov, with that state directory: a command and up to three words, then NULL. */
+int host_gov(const char *const words[], const char *state);
 
 /* Until gov status there is as is_so() has it, `seconds` at most; then it says `late` of that
  * host.  EXIT_*. */

@@ -70,7 +70,9 @@ look_majority(struct health *h)
 	const struct engine_status *e = &h->st->engine;
 	const char *remedy = majority_remedy(e);
 
-	if (e->removed)
+	if (e->removed && e->apart)
+		add_alarm(h, CRITICAL, "fenced", "", FENCED_REMEDY, "%s", e->disk);
+	else if (e->removed)
 		add_alarm(h, CRITICAL, "removed", h->st->name,
 		    "gov join, with another state directory",
 		    "%s is no host of its cluster any more", h->st->name);
@@ -245,10 +247,41 @@ look_glass(struct health *h)
 		    "log members all such; this ends after an hour", "%s", g.text);
 }
 
+static void
+look_archive(struct health *h)
+{
+	const struct monitor *m = h->survey->monitor;
+	const struct archive_news *a = &m->archive;
+	const char *trouble = archive_trouble(m);
+	uint64_t revs, behind_s = archive_behind_ns(m, &revs) / NS_PER_S;
+	bool follows = h->st->engine.apart && !h->st->engine.removed;
+
+	if (follows && a->fence[0] != '\0')
+		add_alarm(h, WARNING, "fenced", "", "gov promote joins it; gov init --follow, with "
+		    "another state directory, follows its archive", "%s", a->fence);
+	else if (follows && a->silent_s >= LIMIT_SHIPPER_SILENT_S)
+		add_alarm(h, WARNING, "archive-silent", "", "gov health, in that cluster; if it is "
+		    "lost, gov promote here", "nobody has written to the archive for %llu s",
+		    (unsigned long long)a->silent_s);
+	if (!follows && behind_s >= LIMIT_ARCHIVE_LATE_S)
+		add_alarm(h, WARNING, "archive-late", "", "see that its store is reached, and is "
+		    "quick: gov status, on each host that votes",
+		    "the archive is %llu s behind%s%s", (unsigned long long)behind_s,
+		    trouble != NULL ? ": " : "", trouble != NULL ? trouble : "");
+	else if (trouble != NULL)
+		add_alarm(h, WARNING, "archive", h->st->name, "mend that: it goes on by itself; "
+		    "govfs-archive(8) has what it needs", "%s", trouble);
+	if (a->damage[0] != '\0')
+		add_alarm(h, WARNING, "archive-damaged", "",
+		    "gov checkpoint, on the host that ships, makes it whole from now on; gov "
+		    "backup --verify URL tries it again", "the archive has failed its trial: %s",
+		    a->damage);
+}
+
 /* What is most urgent first. */
 static void (*const looks[])(struct health *) = {
 	look_majority, look_disk, look_voters, look_others_disks, look_copy, look_quota,
-	look_clocks, look_observers, look_lag, look_glass,
+	look_clocks, look_observers, look_lag, look_archive, look_glass,
 };
 
 void

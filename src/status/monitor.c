@@ -155,6 +155,7 @@ set_gauges(struct monitor *m, const struct survey *s)
 	struct hour_point *worst = &m->rates.next;
 	struct tree_locks locks;
 	unsigned n_up = 0;
+	uint64_t revs;
 
 	tree_locks_get(s->txn, &locks);
 	for (const struct host_row *h = s->hosts; h < s->hosts + s->n_hosts; h++) {
@@ -174,6 +175,7 @@ set_gauges(struct monitor *m, const struct survey *s)
 	metric_set(METRIC_voters, e->n_voters);
 	metric_set(METRIC_voters_up, e->n_alive);
 	metric_set(METRIC_behind_ms, self == NULL ? 0 : (int64_t)(self->behind_ns / NS_PER_MS));
+	metric_set(METRIC_archive_behind_ms, (int64_t)(archive_behind_ns(m, &revs) / NS_PER_MS));
 	metric_set(METRIC_locks, (int64_t)locks.n);
 	metric_set(METRIC_alarms, m->standing->n);
 }

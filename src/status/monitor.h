@@ -37,6 +37,19 @@ json_t *monitor_hour(struct monitor *);
 /* The snapshot's list of changes that are to go back, as it is now. */
 json_t *monitor_trials(struct engine *, bool all);
 
+/* What govfs-archive says; lines, or "". */
+struct archive_news {
+	uint64_t rev;	   /* the newest that the archive has */
+	uint64_t silent_s; /* of a mirror: since it was written to */
+	char by[64];	   /* who ships */
+	char trouble[400]; /* now */
+	char damage[400];  /* what its last trial has found */
+	char fence[400];
+};
+void monitor_has_archive(struct monitor *, const char *url); /* borrowed */
+void monitor_archive_told(struct monitor *, const struct archive_news *);
+json_t *monitor_archive(struct monitor *); /* NULL: there is none */
+
 /* A command of gov says how far it is; it is shown until it doesn't any more. */
 struct job {
 	uint32_t uid, pid;

@@ -80,6 +80,9 @@ struct monitor {
 	struct kept_snapshot snapshots[2]; /* for everybody, and for root */
 	struct buf labelled;		   /* metrics, kept likewise */
 	uint64_t labelled_until_ns;
+	const char *archive_url; /* NULL: this host has nothing to do with one */
+	struct archive_news archive;
+	uint64_t archive_heard_ns, archive_trouble_ns; /* that; since when it has some */
 };
 
 /* A host, as this one knows it. */
@@ -124,6 +127,10 @@ bool survey_path(const struct survey *, uint64_t dir, const char *name, uint64_t
 
 /* monitor.c: MiB that are left on this host's disk, where that is little; else -1. */
 int64_t monitor_disk_low(const struct monitor *);
+
+/* archived.c */
+uint64_t archive_behind_ns(const struct monitor *, uint64_t *ret_revs);
+const char *archive_trouble(const struct monitor *); /* that lasts; NULL: none */
 
 /* alarms.c */
 void alarms_find(const struct survey *, const struct alarms *before, struct alarms *ret);

@@ -106,6 +106,8 @@ tell_summary(const struct survey *s, const struct alarms *alarms, json_t *o)
 		    alarms->n - 1);
 	else if (alarms->n == 1)
 		snprintf(text, sizeof(text), "%s", alarms->list[0].text);
+	else if (s->st.engine.apart)
+		snprintf(text, sizeof(text), "%s follows an archive, and is in step", s->st.name);
 	else if (s->n_hosts == 1)
 		snprintf(text, sizeof(text), "%s is up, and the only host", s->st.name);
 	else
@@ -133,6 +135,7 @@ snapshot_make(const struct survey *s)
 	json_set_number(o, "alive", e->n_alive);
 	json_object_set_new(o, "alarms", alarms_json(s->monitor->standing));
 	json_object_set_new(o, "hosts", tell_hosts(s));
+	json_object_set_new(o, "archive", monitor_archive(s->monitor));
 	rates_tell(&s->monitor->rates, o);
 	holders_tell(s, o);
 	activity_tell(s, o);

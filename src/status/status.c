@@ -8,7 +8,7 @@
 static const char *
 health_of(const struct status *s)
 {
-	if (s->mount.lost)
+	if (s->mount.lost && !s->engine.apart)
 		return "lost";
 	switch (s->engine.health) {
 	case ENGINE_SUSPENDED:

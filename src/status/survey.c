@@ -47,12 +47,17 @@ is_in_group(const struct status *st, uint64_t id)
 	return false;
 }
 
-/* One that observes and has heard nobody yet doesn't know who is in the group. */
+/* One that observes and has heard nobody yet doesn't know who is in the group.  Of the hosts
+ * that its tree names a mirror knows nothing. */
 static void
 list_hosts(struct survey *s)
 {
 	struct tree_member m;
 
+	if (s->st.engine.apart) {
+		add_host(s, s->st.id, s->st.name, "")->role = s->st.engine.role;
+		return;
+	}
 	for (unsigned i = 0; i < s->st.n_members; i++) {
 		const struct engine_member *in = &s->st.members[i];
 		struct host_row *h = add_host(s, in->id, in->name, in->address);

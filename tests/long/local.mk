@@ -5,3 +5,8 @@ LONG = hosts 1000000 replace 1000000 files 1000000 names 100000 handles 10000 \
 long: govfsd gov tests/pace
 	$(SOAK) $(abs_top_srcdir)/tests/long/long.t $${ROWS:-$(LONG)}
 .PHONY: long
+
+# Each hundredth of a million moments, from an archive.
+moments: all tests/pace
+	$(SOAK) CHANGES=$${CHANGES:-1000000} $(abs_top_srcdir)/tests/long/moments.t
+.PHONY: moments

@@ -1,0 +1,186 @@
+/*
+ * archiver.c: how govfs-archive is called.
+ */
+#include "config.h"
+
+#include "archiver/archiver.h"
+
+#include <errno.h>
+#include <gcrypt.h>
+#include <getopt.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "base/marks.h"
+#include "store/store.h"
+
+/* Who has typed a command waits so long for a store that is busy, or away. */
+#define TYPED_PATIENCE_MS 15000
+
+static const struct verb {
+	const char *name;
+	int (*run)(const struct call *);
+} verbs[] = {
+    {"fence", fence_main}, {"fetch", fetch_main}, {"follow", follow_main}, {"look", look_main},
+    {"seed", seed_main}, {"ship", ship_main}, {"tell", tell_main}, {"verify", verify_main},
+};
+
+static char scratch_dir[LIMIT_PATH], scratch_path[LIMIT_PATH + 8];
+
+static int
+usage(FILE *to)
+{
+	fputs("usage: govfs-archive [-c FILE] [--state DIR] verify [URL]\n"
+	      "All else that it does govfsd and gov ask it for: see govfs-archive(8).\n", to);
+	return to == stdout ? EXIT_OK : EXIT_USAGE;
+}
+
+/* -1: go on. */
+static int
+parse_call(int argc, char **argv, struct call *ret, const char **ret_conf)
+{
+	static const struct option longs[] = {
+	    {"cluster", required_argument, NULL, 'C'},
+	    {"config", required_argument, NULL, 'c'},
+	    {"help", no_argument, NULL, 'h'},
+	    {"json", no_argument, NULL, 'j'},
+	    {"member", required_argument, NULL, 'm'},
+	    {"parent", required_argument, NULL, 'p'},
+	    {"state", required_argument, NULL, 's'},
+	    {"tar", no_argument, NULL, 'T'},
+	    {"to", required_argument, NULL, 't'},
+	    {0},
+	};
+	int c;
+
+	while ((c = getopt_long(argc, argv, "c:h", longs, NULL)) != -1) {
+		if (c == 'h' || c == '?')
+			return usage(c == 'h' ? stdout : stderr);
+		*ret_conf = c == 'c' ? optarg : *ret_conf;
+		ret->cluster = c == 'C' ? optarg : ret->cluster;
+		ret->member = c == 'm' ? optarg : ret->member;
+		ret->parent = c == 'p' ? optarg : ret->parent;
+		ret->state = c == 's' ? optarg : ret->state;
+		ret->to = c == 't' ? optarg : ret->to;
+		ret->json |= c == 'j';
+		ret->tar |= c == 'T';
+	}
+	return argc - optind == 1 || argc - optind == 2 ? -1 : usage(stderr);
+}
+
+static bool
+is_same_place(const char *a, const char *b)
+{
+	size_t a_len = strcspn(a, "?"), b_len = strcspn(b, "?");
+
+	a_len -= a_len > 0 && a[a_len - 1] == '/';
+	b_len -= b_len > 0 && b[b_len - 1] == '/';
+	return slice_eq(slice_of(a, a_len), slice_of(b, b_len));
+}
+
+/* Who names this host's own archive needn't say again where its store is. */
+static void
+find_url(struct call *call, const char *typed)
+{
+	static char follows[LIMIT_PATH];
+	const char *own = mark_get(call->state, MARK_FOLLOWS, follows, sizeof(follows)) ? follows :
+	    call->conf.archive_url;
+
+	call->is_own = typed == NULL || strcmp(typed, own) == 0 ||
+	    (strchr(typed, '?') == NULL && is_same_place(typed, own));
+	call->url = call->is_own ? own : typed;
+}
+
+int
+main(int argc, char **argv)
+{
+	static struct call call;
+	const char *conf = NULL;
+	char why[1024];
+	int code = parse_call(argc, argv, &call, &conf);
+
+	if (code >= 0)
+		return code;
+	if (conf_load(conf, &call.conf, why, sizeof(why)) != 0)
+		return gov_fail("%s", why);
+	log_set_level(call.conf.log);
+	if (call.state == NULL)
+		call.state = call.conf.state;
+	find_url(&call, argv[optind + 1]);
+	signal(SIGPIPE, SIG_IGN);
+	umask(077);
+	(void)gcry_check_version(NULL);
+	for (size_t i = 0; i < sizeof(verbs) / sizeof(*verbs); i++) {
+		if (strcmp(verbs[i].name, argv[optind]) == 0)
+			return verbs[i].run(&call);
+	}
+	return usage(stderr);
+}
+
+int
+open_entered(struct vault *v, const struct call *call)
+{
+	if (vault_open(v, call->url, &call->conf, TYPED_PATIENCE_MS) != 0 || vault_enter(v) != 0)
+		return gov_fail("%s", v->why);
+	return EXIT_OK;
+}
+
+void
+fence_tell(const struct fence *f, bool follows, char *ret, size_t size)
+{
+	time_t t = (time_t)f->time_s;
+	char when[32] = "";
+	struct tm tm;
+
+	if (gmtime_r(&t, &tm) != NULL)
+		(void)strftime(when, sizeof(when), "%F %T UTC", &tm);
+	snprintf(ret, size, "%s was promoted at %s, and a new cluster has taken the place of %s",
+	    f->name, when, follows ? "the one that this host follows" :
+	    "this one, which changes nothing any more");
+}
+
+/* ---- what is in plain on this disk, for a while ---- */
+
+static void
+remove_scratch(void)
+{
+	(void)store_remove_lmdb(scratch_path);
+	(void)rmdir(scratch_dir);
+}
+
+static void *
+await_signal(void *set)
+{
+	int number = SIGTERM;
+
+	(void)sigwait(set, &number);
+	remove_scratch();
+	_exit(128 + number);
+}
+
+const char *
+scratch_store(void)
+{
+	static sigset_t set;
+	const char *tmp = getenv("TMPDIR");
+	pthread_t thread;
+
+	sigemptyset(&set);
+	sigaddset(&set, SIGINT);
+	sigaddset(&set, SIGTERM);
+	sigaddset(&set, SIGHUP);
+	pthread_sigmask(SIG_BLOCK, &set, NULL);
+	snprintf(scratch_dir, sizeof(scratch_dir), "%s/govfs-archive.XXXXXX",
+	    tmp != NULL && *tmp == '/' ? tmp : "/var/tmp");
+	if (mkdtemp(scratch_dir) == NULL)
+		exit(gov_fail("%s: %s; TMPDIR names another place", scratch_dir, strerror(errno)));
+	snprintf(scratch_path, sizeof(scratch_path), "%s/store", scratch_dir);
+	(void)atexit(remove_scratch);
+	if (pthread_create(&thread, NULL, await_signal, &set) != 0)
+		pthread_sigmask(SIG_UNBLOCK, &set, NULL);
+	return scratch_path;
+}

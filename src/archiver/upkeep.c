@@ -1,0 +1,247 @@
+/*
+ * upkeep.c: checkpoints go to the bucket, and what is too old goes from it.
+ *
+ * Each checkpoint that the host makes is shipped; it is asked for one where the archive has none
+ * that its entries go on from, or where the way from that one has become long.  Age is what the
+ * tree has lived through: no clock that jumps takes anything away.
+ */
+#include "config.h"
+
+#include "archiver/archiver.h"
+
+#include <sys/resource.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "archive/checkpoints.h"
+#include "base/clock.h"
+#include "base/log.h"
+
+#define ROUND_MS 200
+#define AGAIN_MS 2000
+#define PATIENCE_MS 10000
+#define RESURVEY_S 10
+#define NICE 19
+
+struct keeper {
+	struct upkeep *shared;
+	struct upkeep seen; /* a copy of that */
+	const struct call *call;
+	struct vault vault;
+	uint64_t epoch;	     /* for which the rest holds */
+	uint64_t surveyed_ns; /* 0: that is due */
+	uint64_t surveyed_last; /* the head's, then: lists have all up to that by now */
+	bool wanted;	     /* a checkpoint, even of the same entry */
+	char survey_why[VAULT_WHY_BYTES]; /* the last one has failed; "" */
+};
+
+static void
+found_tree(struct keeper *k, const struct object *tree)
+{
+	pthread_mutex_lock(&k->shared->lock);
+	if (k->shared->epoch == k->epoch)
+		k->shared->tree = *tree;
+	pthread_mutex_unlock(&k->shared->lock);
+	k->seen.tree = *tree;
+}
+
+/* All of it is read first: what has rotted here must not take the place of what is whole. */
+static int
+ship_file(struct keeper *k, const char *path, int fd)
+{
+	struct archive_progress progress = {0};
+	struct object tree = {.kind = OBJECT_TREE, .lived_s = k->seen.lived_s};
+	char name[BUCKET_NAME_BYTES];
+	struct archive *a = NULL;
+	int err = archive_open(fd, path, &a);
+
+	if (err == 0)
+		err = archive_verify(a, &progress);
+	if (err != 0) {
+		(void)vault_fail(&k->vault, err, "%s", a != NULL ? archive_why(a) : strerror(-err));
+		k->wanted = true;
+	} else {
+		tree.index = archive_header(a)->index;
+		tree.rev = archive_header(a)->rev;
+		tree.time_s = (archive_header(a)->time_ns + NS_PER_S - 1) / NS_PER_S;
+		object_name(&tree, name);
+		err = vault_put_file(&k->vault, name, fd);
+	}
+	archive_close(a);
+	if (err == 0)
+		found_tree(k, &tree);
+	return err;
+}
+
+/* One that is asked for has all that this host had then. */
+static int
+ship_checkpoint(struct keeper *k)
+{
+	char control[LIMIT_PATH], path[LIMIT_PATH];
+	const struct gov_place place = {.control = control};
+	struct checkpoint kept[CHECKPOINTS_KEPT];
+	const char *state = k->call->state;
+	bool has = checkpoints_list(state, kept) > 0 && kept[0].index >= k->seen.since;
+	json_t *made;
+	int fd, err;
+
+	if (k->wanted || (!has && k->seen.tree.index < k->seen.since)) {
+		memcpy(control, k->seen.host->control, sizeof(control));
+		made = gov_try(&place, json_pack("{s:s}", "request", "checkpoint"));
+		if (made == NULL)
+			return vault_fail(&k->vault, -EIO, "this host makes no checkpoint for it: "
+			    "the log of govfsd says why");
+		kept[0].index = (uint64_t)gov_int(made, "index");
+		json_decref(made);
+	} else if (!has || kept[0].index <= k->seen.tree.index) {
+		return 0;
+	}
+	k->wanted = false;
+	checkpoints_path(state, kept[0].index, path);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return vault_fail(&k->vault, -errno, "%s: %s", path, strerror(errno));
+	err = ship_file(k, path, fd);
+	close(fd);
+	k->surveyed_ns = 0;
+	return err;
+}
+
+static int
+remove_object(void *ctx, const struct object *o)
+{
+	struct vault *v = ctx;
+	char name[BUCKET_NAME_BYTES];
+
+	object_name(o, name);
+	return vault_passed(v, bucket_remove(v->bucket, name));
+}
+
+/* Lists lag: the object itself is asked for. */
+static int
+find_tree(struct keeper *k, struct catalog *c)
+{
+	char name[BUCKET_NAME_BYTES];
+	struct object *tree;
+	int err = -ENOENT;
+
+	while (err == -ENOENT && (tree = catalog_tree(c, UINT64_MAX, UINT64_MAX)) != NULL) {
+		object_name(tree, name);
+		err = vault_passed(&k->vault, bucket_has(k->vault.bucket, name));
+		tree->bad = err == -ENOENT;
+	}
+	if (err == 0 || err == -ENOENT)
+		found_tree(k, err == 0 ? tree : &(const struct object){0});
+	return err == -ENOENT ? 0 : err;
+}
+
+/* Does the way from the newest tree still lead to the end, and soon? */
+static void
+judge_way(struct keeper *k, const struct catalog *c)
+{
+	const struct object *tree = &k->seen.tree;
+	size_t n;
+
+	if (tree->index < k->seen.since)
+		return;
+	if (catalog_reach(c, tree->index, &n) < k->surveyed_last) {
+		log_warn("archive: %s has lost entries: it gets a new checkpoint",
+		    bucket_name(k->vault.bucket));
+		k->wanted = true;
+	}
+	if (n > LIMIT_SEGMENTS_BEHIND || k->seen.lived_s > tree->lived_s + LIMIT_TREE_AGE_S)
+		k->wanted = true;
+}
+
+static int
+survey_archive(struct keeper *k)
+{
+	uint64_t keep_s = k->call->conf.archive_keep, now = clock_now_ns();
+	char newest[BUCKET_NAME_BYTES];
+	struct catalog c = {0};
+	static struct head head;
+	int err;
+
+	head.tree = k->seen.tree;
+	err = vault_list(&k->vault, &head, &c);
+	if (err == 0)
+		err = find_tree(k, &c);
+	if (err == 0 && k->surveyed_ns != 0)
+		judge_way(k, &c);
+	k->surveyed_ns = now;
+	k->surveyed_last = k->seen.last;
+	if (err == 0)
+		err = catalog_useless(&c, k->seen.lived_s > keep_s ? k->seen.lived_s - keep_s : 0,
+		    k->seen.settled, remove_object, &k->vault);
+	object_name(&k->seen.tree, newest);
+	if (err == 0)
+		(void)bucket_sweep(k->vault.bucket, "tree", newest); /* a right of its own */
+	catalog_fini(&c);
+	return err;
+}
+
+/* Where nothing may be removed, checkpoints still get there. */
+static int
+keep_up(struct keeper *k)
+{
+	uint64_t keep_s = k->call->conf.archive_keep;
+	uint64_t survey_s = keep_s < LIMIT_SURVEY_S ? keep_s : LIMIT_SURVEY_S;
+	int err = 0;
+
+	if (k->epoch != k->seen.epoch) {
+		vault_close(&k->vault);
+		err = vault_open(&k->vault, k->call->url, &k->call->conf, PATIENCE_MS);
+		if (err != 0)
+			return err;
+		memcpy(k->vault.cluster, k->seen.host->id.cluster, sizeof(k->vault.cluster));
+		k->epoch = k->seen.epoch;
+		k->surveyed_ns = 0;
+		k->wanted = false;
+	}
+	if (k->surveyed_ns != 0)
+		err = ship_checkpoint(k);
+	if (err == 0 && (k->surveyed_ns == 0 || clock_now_ns() - k->surveyed_ns >
+	    (k->survey_why[0] != '\0' ? RESURVEY_S : survey_s) * NS_PER_S))
+		snprintf(k->survey_why, sizeof(k->survey_why), "%s",
+		    survey_archive(k) != 0 ? k->vault.why : "");
+	return err;
+}
+
+static void *
+upkeep_main(void *arg)
+{
+	static struct keeper k;
+
+	k.shared = arg;
+	k.call = k.shared->host->call;
+	(void)setpriority(PRIO_PROCESS, (id_t)gettid(), NICE);
+	for (;;) {
+		int err = 0;
+
+		pthread_mutex_lock(&k.shared->lock);
+		k.seen = *k.shared;
+		pthread_mutex_unlock(&k.shared->lock);
+		if (k.seen.epoch != 0)
+			err = keep_up(&k);
+		pthread_mutex_lock(&k.shared->lock);
+		snprintf(k.shared->trouble, sizeof(k.shared->trouble), "%s",
+		    k.shared->epoch == 0 ? "" : err != 0 ? k.vault.why : k.survey_why);
+		pthread_mutex_unlock(&k.shared->lock);
+		(void)poll(NULL, 0, err != 0 ? AGAIN_MS : ROUND_MS);
+	}
+	return NULL;
+}
+
+void
+upkeep_start(struct upkeep *u, const struct daemon *host)
+{
+	pthread_t thread;
+
+	*u = (struct upkeep){.host = host, .lock = PTHREAD_MUTEX_INITIALIZER};
+	if (pthread_create(&thread, NULL, upkeep_main, u) != 0)
+		log_fatal("archive: no thread");
+}

@@ -1,0 +1,351 @@
+/*
+ * request.c: one request to S3, which libcurl signs; and what is worth another try.
+ *
+ * As Amazon's "Error best practices" and "Retry behavior" have it: what got no answer, 5xx,
+ * and who is told to slow down, after a pause that is drawn by chance below a bound that
+ * doubles.  A store that refuses our clock, or the region, says what it wants instead.
+ */
+#include "config.h"
+
+#include "bucket/bucket_internal.h"
+
+#include <assert.h>
+#include <curl/curl.h>
+#include <errno.h>
+#include <gcrypt.h>
+#include <poll.h>
+#include <sodium.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "base/clock.h"
+#include "base/hex.h"
+
+enum { PAUSE_MS = 100, PAUSE_MAX_MS = 5000 };
+/* A clock that is nearer than that to the store's isn't why it refuses. */
+enum { SKEW_S = 60 };
+
+enum verdict { FINAL, AGAIN_LATER, AGAIN_NOW };
+
+struct attempt {
+	struct bucket *bucket;
+	struct request *request;
+	struct curl_slist *headers;
+	size_t begin;	    /* of its answer, in the buffer */
+	struct buf refusal; /* what is said instead */
+	char url[4 * LIMIT_PATH], body_sum[2 * crypto_hash_sha256_BYTES + 1];
+	char error[CURL_ERROR_SIZE];
+	enum verdict verdict;
+};
+
+static int attempt_run(struct attempt *);
+static void set_address(struct attempt *);
+static void set_signed(struct attempt *, const struct credentials *);
+static void set_body(struct attempt *);
+static size_t take_answer(char *, size_t, size_t, void *);
+static int judge_answer(struct attempt *);
+
+int
+request_run(struct bucket *b, struct request *r)
+{
+	uint64_t until_ns = clock_now_ns() + b->patience_ms * NS_PER_MS;
+	unsigned bound_ms = PAUSE_MS;
+	size_t begin = r->answer->len;
+
+	if (b->curl == NULL)
+		b->curl = curl_easy_init();
+	assert(b->curl != NULL);
+	for (unsigned n = 1;; n++) {
+		struct attempt a = {.bucket = b, .request = r, .begin = begin};
+		int err;
+
+		buf_init(&a.refusal, LIMIT_BUCKET_ANSWER);
+		err = attempt_run(&a);
+		buf_fini(&a.refusal);
+		if (err != 0)
+			r->answer->len = begin;
+		/* A connection that was idle may be dead: each request has a second try. */
+		if (err == 0 || a.verdict == FINAL || (n > 1 && clock_now_ns() > until_ns))
+			return err;
+		if (a.verdict == AGAIN_NOW && n <= 2)
+			continue;
+		(void)poll(NULL, 0, (int)randombytes_uniform(bound_ms));
+		bound_ms = 2 * bound_ms < PAUSE_MAX_MS ? 2 * bound_ms : PAUSE_MAX_MS;
+	}
+}
+
+void
+request_end(struct bucket *b)
+{
+	curl_easy_cleanup(b->curl);
+}
+
+void
+request_escape(struct buf *b, const char *text)
+{
+	char *escaped = curl_easy_escape(NULL, text, 0);
+
+	assert(escaped != NULL);
+	buf_raw(b, escaped, strlen(escaped));
+	curl_free(escaped);
+}
+
+static void __attribute__((format(printf, 2, 3)))
+add_header(struct attempt *a, const char *fmt, ...)
+{
+	char line[sizeof(struct credentials)];
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(line, sizeof(line), fmt, ap);
+	va_end(ap);
+	a->headers = curl_slist_append(a->headers, line);
+	assert(a->headers != NULL);
+}
+
+static int
+attempt_run(struct attempt *a)
+{
+	struct bucket *b = a->bucket;
+	struct credentials who;
+	CURL *c = b->curl;
+	CURLcode code;
+	int err = credentials_find(b, &who);
+
+	if (err != 0)
+		return err;
+	curl_easy_reset(c);
+	set_address(a);
+	set_body(a);
+	set_signed(a, &who);
+	if (a->request->header != NULL)
+		add_header(a, "%s", a->request->header);
+	curl_easy_setopt(c, CURLOPT_HTTPHEADER, a->headers);
+	curl_easy_setopt(c, CURLOPT_USERAGENT, PACKAGE_NAME "/" PACKAGE_VERSION);
+	curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, take_answer);
+	curl_easy_setopt(c, CURLOPT_WRITEDATA, a);
+	curl_easy_setopt(c, CURLOPT_ERRORBUFFER, a->error);
+	curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
+	curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, (long)LIMIT_BUCKET_SILENT_S);
+	curl_easy_setopt(c, CURLOPT_LOW_SPEED_TIME, (long)LIMIT_BUCKET_SILENT_S);
+	curl_easy_setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L);
+	curl_easy_setopt(c, CURLOPT_TIMEOUT, (long)LIMIT_BUCKET_REQUEST_S);
+	code = curl_easy_perform(c);
+	curl_easy_setopt(c, CURLOPT_ERRORBUFFER, NULL);
+	curl_slist_free_all(a->headers);
+	if (code == CURLE_OK)
+		return judge_answer(a);
+	if (code == CURLE_WRITE_ERROR)
+		return bucket_fail(b, -EMSGSIZE, "the store answers more than it was asked for");
+	a->verdict = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE ||
+	    code == CURLE_URL_MALFORMAT ? FINAL : AGAIN_LATER;
+	return bucket_fail(b, -EHOSTUNREACH, "%s%s", *a->error != '\0' ? a->error :
+	    curl_easy_strerror(code), code == CURLE_PEER_FAILED_VERIFICATION ?
+	    "; ca=FILE in the URL names who has signed for it" : "");
+}
+
+/* Amazon wants the bucket in the host's name, where a certificate can have it. */
+static void
+set_address(struct attempt *a)
+{
+	const struct bucket *b = a->bucket;
+	const struct request *r = a->request;
+	bool in_host = b->endpoint[0] == '\0' && strchr(b->bucket, '.') == NULL;
+	char base[sizeof(b->endpoint) + 128];
+
+	if (b->endpoint[0] != '\0')
+		snprintf(base, sizeof(base), "%s/%s", b->endpoint, b->bucket);
+	else if (in_host)
+		snprintf(base, sizeof(base), "https://%s.s3.%s.amazonaws.com", b->bucket,
+		    b->region);
+	else
+		snprintf(base, sizeof(base), "https://s3.%s.amazonaws.com/%s", b->region,
+		    b->bucket);
+	snprintf(a->url, sizeof(a->url), "%s%s%s%s%s%s", base,
+	    r->name != NULL || in_host ? "/" : "",
+	    r->name != NULL ? b->prefix : "", r->name != NULL ? r->name : "",
+	    r->query != NULL ? "?" : "", r->query != NULL ? r->query : "");
+	curl_easy_setopt(b->curl, CURLOPT_URL, a->url);
+	curl_easy_setopt(b->curl, CURLOPT_CUSTOMREQUEST, r->method);
+	if (b->ca[0] != '\0')
+		curl_easy_setopt(b->curl, CURLOPT_CAINFO, b->ca);
+}
+
+static void
+set_signed(struct attempt *a, const struct credentials *who)
+{
+	const struct bucket *b = a->bucket;
+	time_t now = (time_t)((int64_t)(clock_wall_ns() / NS_PER_S) + b->skew_s);
+	const char *host = strstr(a->url, "://") + 3;
+	char text[SIGNATURE_BYTES], when[32] = "";
+	struct tm tm;
+
+	if (who->token[0] != '\0')
+		add_header(a, "x-amz-security-token: %s", who->token);
+	if (b->skew_s == 0) {
+		snprintf(text, sizeof(text), "aws:amz:%s:s3", b->region);
+		curl_easy_setopt(b->curl, CURLOPT_AWS_SIGV4, text);
+		curl_easy_setopt(b->curl, CURLOPT_USERNAME, who->id);
+		curl_easy_setopt(b->curl, CURLOPT_PASSWORD, who->secret);
+		return;
+	}
+	if (gmtime_r(&now, &tm) != NULL)
+		(void)strftime(when, sizeof(when), "%Y%m%dT%H%M%SZ", &tm);
+	sign_request(&(const struct signing){who, a->request->method, a->url, b->region, when,
+	    a->body_sum}, text);
+	add_header(a, "Host: %.*s", (int)strcspn(host, "/"), host);
+	add_header(a, "x-amz-date: %s", when);
+	add_header(a, "Authorization: %s", text);
+}
+
+/* Both checksums: not each store compares the first, and Object Lock wants the second. */
+static void
+set_body(struct attempt *a)
+{
+	struct slice body = a->request->body;
+	uint8_t sum[crypto_hash_sha256_BYTES];
+	char text[2 * sizeof(sum) + 1];
+	CURL *c = a->bucket->curl;
+
+	if (body.len == 0)
+		body = slice_str("");
+	gcry_md_hash_buffer(GCRY_MD_SHA256, sum, body.ptr, body.len);
+	hex_print(sum, sizeof(sum), a->body_sum);
+	add_header(a, "x-amz-content-sha256: %s", a->body_sum);
+	if (a->request->method[0] != 'P')
+		return;
+	curl_easy_setopt(c, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)body.len);
+	curl_easy_setopt(c, CURLOPT_POSTFIELDS, body.ptr);
+	add_header(a, "Content-Type: application/octet-stream");
+	if (gcry_md_test_algo(GCRY_MD_MD5) != 0)
+		return; /* FIPS */
+	gcry_md_hash_buffer(GCRY_MD_MD5, sum, body.ptr, body.len);
+	add_header(a, "Content-MD5: %s", sodium_bin2base64(text, sizeof(text), sum, 16,
+	    sodium_base64_VARIANT_ORIGINAL));
+}
+
+static size_t
+take_answer(char *bytes, size_t size, size_t n, void *ctx)
+{
+	struct attempt *a = ctx;
+	struct request *r = a->request;
+	struct buf *to;
+
+	curl_easy_getinfo(a->bucket->curl, CURLINFO_RESPONSE_CODE, &r->status);
+	to = r->status / 100 == 2 ? r->answer : &a->refusal;
+	if (to == r->answer && r->most != 0 && to->len - a->begin + n > r->most)
+		return 0;
+	buf_raw(to, bytes, n);
+	return buf_error(to) == 0 ? n : 0;
+}
+
+static const char *
+header_of(const struct attempt *a, const char *name)
+{
+	struct curl_header *h;
+
+	return curl_easy_header(a->bucket->curl, name, 0, CURLH_HEADER, -1, &h) == CURLHE_OK ?
+	    h->value : "";
+}
+
+/* Stores have different words for it; but each says what time it is. */
+static bool
+adopts_clock(struct attempt *a)
+{
+	struct bucket *b = a->bucket;
+	time_t theirs = curl_getdate(header_of(a, "Date"), NULL);
+	int64_t skew_s = (int64_t)theirs - (int64_t)(clock_wall_ns() / NS_PER_S);
+
+	if (theirs <= 0 || llabs(skew_s - b->skew_s) < SKEW_S)
+		return false;
+	b->skew_s = llabs(skew_s) < SKEW_S ? 0 : skew_s;
+	return true;
+}
+
+static bool
+adopts_region(struct attempt *a, struct slice said)
+{
+	struct bucket *b = a->bucket;
+	char region[sizeof(b->region)];
+
+	xml_find(said, "Region", region, sizeof(region));
+	if (region[0] == '\0')
+		snprintf(region, sizeof(region), "%s", header_of(a, "x-amz-bucket-region"));
+	if (region[0] == '\0' || strcmp(region, b->region) == 0 ||
+	    region[strspn(region, "abcdefghijklmnopqrstuvwxyz0123456789-")] != '\0')
+		return false;
+	memcpy(b->region, region, sizeof(region));
+	return true;
+}
+
+static int
+refusal_of(long status, const char *code, enum verdict *ret, const char **ret_remedy)
+{
+	static const char room[] = "; make room there, or keep less";
+	static const char rights[] = "; see that the credentials are right, and may list, get, "
+	    "put and delete";
+	static const struct {
+		long status;	  /* 0: any */
+		const char *code; /* a part of it */
+		int err;
+		enum verdict verdict;
+		const char *remedy;
+	} table[] = {
+	    {0, "Quota", -ENOSPC, FINAL, room},
+	    {507, "", -ENOSPC, FINAL, room},
+	    {0, "NoSuchBucket", -ENXIO, FINAL, "; make it"},
+	    {0, "NoSuchUpload", -ECANCELED, FINAL, ""},
+	    {404, "", -ENOENT, FINAL, ""},
+	    {412, "", -EEXIST, FINAL, ""},
+	    {416, "", -ERANGE, FINAL, ""},
+	    {501, "", -EOPNOTSUPP, FINAL, ""},
+	    {0, "RequestTimeout", -EIO, AGAIN_LATER, ""},
+	    {0, "Digest", -EIO, AGAIN_LATER, ""}, /* it was damaged on its way */
+	    {0, "SHA256Mismatch", -EIO, AGAIN_LATER, ""},
+	    {0, "IncompleteBody", -EIO, AGAIN_LATER, ""},
+	    {408, "", -EIO, AGAIN_LATER, ""},
+	    {409, "", -EIO, AGAIN_LATER, ""}, /* another request for that name is under way */
+	    {429, "", -EIO, AGAIN_LATER, ""},
+	    {401, "", -EACCES, FINAL, rights},
+	    {403, "", -EACCES, FINAL, rights},
+	};
+
+	for (size_t i = 0; i < sizeof(table) / sizeof(*table); i++) {
+		if ((table[i].status != 0 && table[i].status != status) ||
+		    strstr(code, table[i].code) == NULL)
+			continue;
+		*ret = table[i].verdict;
+		*ret_remedy = table[i].remedy;
+		return table[i].err;
+	}
+	*ret = status >= 500 || status == 200 ? AGAIN_LATER : FINAL;
+	return -EIO;
+}
+
+/* The end of an upload in parts says 200 before it knows, and may fail afterwards. */
+static int
+judge_answer(struct attempt *a)
+{
+	struct request *r = a->request;
+	struct slice said = r->answer->len == a->begin ? buf_slice(&a->refusal) :
+	    slice_of(r->answer->ptr + a->begin, r->answer->len - a->begin);
+	char code[64] = "", message[160];
+	const char *remedy = "";
+	int err;
+
+	curl_easy_getinfo(a->bucket->curl, CURLINFO_RESPONSE_CODE, &r->status);
+	snprintf(r->etag, sizeof(r->etag), "%s", header_of(a, "ETag"));
+	if (r->status / 100 != 2 || strcmp(r->method, "POST") == 0)
+		xml_find(said, "Code", code, sizeof(code));
+	if (r->status / 100 == 2 && code[0] == '\0')
+		return 0;
+	xml_find(said, "Message", message, sizeof(message));
+	err = refusal_of(r->status, code, &a->verdict, &remedy);
+	if ((err == -EACCES || (err == -EIO && a->verdict == FINAL)) &&
+	    (adopts_clock(a) || adopts_region(a, said)))
+		a->verdict = AGAIN_NOW;
+	return bucket_fail(a->bucket, err, "%s %s: %ld %s%s%s%s", r->method,
+	    r->name != NULL ? r->name : "the list", r->status, code, *message != '\0' ? ": " : "",
+	    message, remedy);
+}

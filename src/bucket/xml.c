@@ -1,0 +1,85 @@
+/*
+ * xml.c: the little that is wanted of S3's answers.
+ */
+#include "config.h"
+
+#include "bucket/bucket_internal.h"
+
+#include <expat.h>
+#include <stdio.h>
+
+struct reading {
+	xml_element_fn *element;
+	void *ctx;
+	char text[2048]; /* a key has 1,024 bytes at most, a token little more */
+	size_t len;
+};
+
+static void
+on_xml_begin(void *ctx, const char *name, const char **attributes)
+{
+	((struct reading *)ctx)->len = 0;
+}
+
+static void
+on_xml_text(void *ctx, const char *text, int len)
+{
+	struct reading *r = ctx;
+	size_t room = sizeof(r->text) - 1 - r->len, n = (size_t)len < room ? (size_t)len : room;
+
+	memcpy(r->text + r->len, text, n);
+	r->len += n;
+}
+
+static void
+on_xml_end(void *ctx, const char *name)
+{
+	struct reading *r = ctx;
+
+	r->text[r->len] = '\0';
+	r->element(r->ctx, name, r->text);
+	r->len = 0;
+}
+
+/* Who takes long over an answer sends blanks meanwhile, where XML allows none. */
+bool
+xml_read(struct slice bytes, xml_element_fn *element, void *ctx)
+{
+	struct reading r = {.element = element, .ctx = ctx};
+	XML_Parser parser = XML_ParserCreate(NULL);
+	const char *text = (const char *)bytes.ptr;
+	bool whole;
+
+	if (parser == NULL)
+		return false;
+	for (; bytes.len > 0 && (*text == ' ' || *text == '\n'); bytes.len--)
+		text++;
+	XML_SetUserData(parser, &r);
+	XML_SetElementHandler(parser, on_xml_begin, on_xml_end);
+	XML_SetCharacterDataHandler(parser, on_xml_text);
+	whole = XML_Parse(parser, text, (int)bytes.len, 1) == XML_STATUS_OK;
+	XML_ParserFree(parser);
+	return whole;
+}
+
+struct search {
+	const char *name;
+	char *ret;
+	size_t size;
+};
+
+static void
+on_searched(void *ctx, const char *name, const char *text)
+{
+	const struct search *s = ctx;
+
+	if (strcmp(name, s->name) == 0)
+		snprintf(s->ret, s->size, "%s", text);
+}
+
+void
+xml_find(struct slice bytes, const char *name, char *ret, size_t size)
+{
+	*ret = '\0';
+	(void)xml_read(bytes, on_searched, &(struct search){name, ret, size});
+}

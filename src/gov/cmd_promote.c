@@ -1,0 +1,264 @@
+/*
+ * cmd_promote.c: hosts that follow an archive become the cluster.
+ *
+ * The first fences the old one, and begins a new one with its tree, as gov recover does.  The
+ * fence has a code by which the others join that, when they are promoted.
+ */
+#include "config.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/conf.h"
+#include "base/hex.h"
+#include "base/identity.h"
+#include "bootstrap/bootstrap.h"
+#include "gov/gov.h"
+#include "gov/whole.h"
+#include "govcommon/outside.h"
+#include "invite/invite.h"
+#include "net/key.h"
+
+/* For this host to take in what the archive has. */
+enum { CATCH_UP_S = 120 };
+
+struct promotion {
+	const struct gov_args *args;
+	struct gov_place place;
+	char state[PATH_MAX];
+	const char *conf; /* NULL: it has none */
+	json_t *status;	  /* of the daemon */
+	json_t *archive;  /* as govfs-archive tells it; NULL: it is done without */
+	struct identity id;   /* in the new cluster */
+	struct invite invite; /* to that; without an address: none */
+};
+
+static int	promote_run(const struct gov_args *);
+
+enum { OPT_YES, OPT_UNFENCED };
+
+const struct cmd cmd_promote = {
+	.name = "promote",
+	.args = "",
+	.help = "this host follows an archive: it takes that cluster's place",
+	.options = {
+		[OPT_YES] = { 'y', "yes", NULL, "don't ask" },
+		[OPT_UNFENCED] = { 0, "unfenced", NULL, "the archive is lost, too: do without it" },
+	},
+	.run = promote_run,
+};
+
+static int
+ask_archive(struct promotion *p, const char *verb, const char *cluster)
+{
+	json_decref(p->archive);
+	p->archive = NULL;
+	return outside_ask(&(const struct outside){.verb = verb, .conf = p->conf, .state = p->state,
+	    .option = "--cluster", .value = cluster}, &p->archive);
+}
+
+static const json_t *
+others_fence(const struct promotion *p)
+{
+	const json_t *fence = json_object_get(p->archive, "fence");
+
+	return fence != NULL && strcmp(gov_str(fence, "host"), gov_str(p->status, "id")) != 0 ?
+	    fence : NULL;
+}
+
+static void
+tell_missing(const struct promotion *p)
+{
+	time_t heard = (time_t)gov_int(p->archive, "seconds");
+	long long age_s = (long long)(clock_wall_ns() / NS_PER_S) - heard;
+	char when[32] = "";
+	struct tm tm;
+
+	if (p->archive == NULL) {
+		fprintf(stderr, "This host has revision %lld.  What the old cluster has changed "
+		    "later is missing.\nNothing keeps it from going on: see that it never runs "
+		    "again.\n", gov_int(p->status, "rev"));
+		return;
+	}
+	if (localtime_r(&heard, &tm) != NULL)
+		(void)strftime(when, sizeof(when), "%F %T", &tm);
+	fprintf(stderr, "The archive has revision %lld; %s wrote to it last at %s, %lld s ago.\n"
+	    "What the old cluster has changed since about then is missing, unless it still ships "
+	    "that.\nIt is fenced now: it changes nothing any more, once it reaches the archive.\n",
+	    gov_int(p->archive, "rev"), gov_str(p->archive, "by"), when, age_s < 0 ? 0 : age_s);
+}
+
+/* Who was interrupted behind the fence goes on with what that says. */
+static int
+put_fence(struct promotion *p)
+{
+	char cluster[33], code[INVITE_TEXT_BYTES] = "";
+	const json_t *fence;
+
+	hex_print(p->id.cluster, sizeof(p->id.cluster), cluster);
+	if (p->invite.address[0] != '\0')
+		invite_print(&p->invite, code);
+	if (setenv("GOV_FENCE", code, 1) != 0 || ask_archive(p, "fence", cluster) != EXIT_OK)
+		return EXIT_FAILED;
+	unsetenv("GOV_FENCE");
+	fence = json_object_get(p->archive, "fence");
+	if (hex_parse(gov_str(fence, "cluster"), p->id.cluster, sizeof(p->id.cluster)) != 0)
+		return gov_fail("the fence is not in the archive, where it was put: say that "
+		    "again");
+	if (invite_parse(gov_str(fence, "code"), &p->invite) != 0)
+		p->invite.address[0] = '\0';
+	if (json_is_true(json_object_get(p->archive, "goes_on")))
+		gov_note("the old cluster goes on: stop its hosts, what they change now is "
+		    "missing");
+	return EXIT_OK;
+}
+
+static int
+plan_cluster(struct promotion *p)
+{
+	static struct conf conf;
+	char why[512];
+	int err = identity_new_cluster(&p->id);
+
+	if (err != 0 || conf_load(p->conf, &conf, why, sizeof(why)) != 0)
+		return gov_fail("%s", err != 0 ? strerror(-err) : why);
+	memcpy(p->invite.cluster, p->id.cluster, sizeof(p->id.cluster));
+	invite_new(&p->invite);
+	if (conf.has_listen && !conf_is_anywhere(conf.listen))
+		snprintf(p->invite.address, sizeof(p->invite.address), "%s", conf.listen);
+	return EXIT_OK;
+}
+
+static bool
+has_caught_up(const json_t *st, const char *wanted)
+{
+	return gov_int(st, "rev") >= strtoll(wanted + strlen("revision "), NULL, 10);
+}
+
+static int
+leave_old_life(struct promotion *p, char ret_old[PATH_MAX])
+{
+	int code = host_end(p->state, host_pid(p->place.control));
+
+	if (code == EXIT_OK)
+		code = host_put_aside(p->state, ret_old);
+	return code != EXIT_OK || p->conf == NULL ? code : host_forget_cluster(p->conf);
+}
+
+/* The identity last: with it this is a host. */
+static int
+become_founder(struct promotion *p, const char *tree)
+{
+	uint8_t secret[NOISE_KEY];
+	struct host_key key;
+	int fd = identity_dir(p->state), err = 0;
+	uint64_t id;
+
+	if (fd < 0)
+		return gov_fail("%s: %s", p->state, strerror(-fd));
+	close(fd);
+	if (whole_leave(tree, p->state) != EXIT_OK)
+		return EXIT_FAILED;
+	invite_derive(&p->invite, &id, secret);
+	if (p->invite.address[0] != '\0')
+		err = invitation_leave(p->state, id, secret);
+	if (err == 0)
+		err = host_key_make(p->state, &key);
+	if (err == 0)
+		err = identity_create(p->state, &p->id);
+	return err == 0 ? EXIT_OK : gov_fail("%s: %s", p->state, strerror(-err));
+}
+
+static int
+found_cluster(struct promotion *p)
+{
+	char wanted[32], tree[PATH_MAX + 16], old[PATH_MAX];
+	int code;
+
+	snprintf(wanted, sizeof(wanted), "revision %lld", gov_int(p->archive, "rev"));
+	snprintf(tree, sizeof(tree), "%s.promoted", p->state);
+	code = host_wait(&p->place, CATCH_UP_S, has_caught_up, wanted,
+	    "doesn't get here: gov status says why; with --unfenced this host goes on with what "
+	    "it has");
+	if (code == EXIT_OK)
+		code = host_gov((const char *[]){"backup", "--history", tree, NULL}, p->state);
+	if (code == EXIT_OK)
+		code = leave_old_life(p, old);
+	if (code != EXIT_OK)
+		return code;
+	if (become_founder(p, tree) != EXIT_OK)
+		return gov_fail("gov init --from %s begins the cluster, once that is mended", tree);
+	(void)unlink(tree);
+	printf("a new cluster has this host's tree; what was there before is in %s.  %s; then %s\n",
+	    old, gov_start_host(p->state) ? "It runs" : "Start govfsd",
+	    p->invite.address[0] != '\0' ?
+	    "gov promote on the other hosts that follow, within an hour" :
+	    "gov invite here, and gov join on the others");
+	return EXIT_OK;
+}
+
+static int
+join_promoted(struct promotion *p, const json_t *fence)
+{
+	const char *code = gov_str(fence, "code"), *name = gov_str(fence, "name");
+	char old[PATH_MAX];
+
+	if (*code == '\0')
+		return gov_fail("%s has been promoted: gov invite there, and gov join here", name);
+	fprintf(stderr, "%s has been promoted: this host joins its cluster.\n", name);
+	if (!host_is_confirmed(p->args->value[OPT_YES] != NULL) ||
+	    leave_old_life(p, old) != EXIT_OK)
+		return EXIT_FAILED;
+	if (host_gov((const char *[]){"join", code, p->conf != NULL ? "-c" : NULL, p->conf, NULL},
+	    p->state) == EXIT_OK)
+		return EXIT_OK;
+	return gov_fail("gov invite on %s, and gov join here, once that one runs; what this host "
+	    "was is in %s", name, old);
+}
+
+static int
+promote(struct promotion *p)
+{
+	bool fences = p->args->value[OPT_UNFENCED] == NULL;
+
+	if (strcmp(gov_str(p->status, "role"), "mirror") != 0)
+		return gov_fail("this host follows no archive, as by gov init --follow; gov member "
+		    "promote gives a vote to a host that observes");
+	if (fences && ask_archive(p, "tell", NULL) != EXIT_OK)
+		return gov_fail("so the old cluster can't be fenced; --unfenced does without that");
+	if (others_fence(p) != NULL)
+		return join_promoted(p, others_fence(p));
+	tell_missing(p);
+	if (!host_is_confirmed(p->args->value[OPT_YES] != NULL) || plan_cluster(p) != EXIT_OK)
+		return EXIT_FAILED;
+	if (!fences)
+		p->invite.address[0] = '\0';
+	else if (put_fence(p) != EXIT_OK)
+		return EXIT_FAILED;
+	return others_fence(p) != NULL ? join_promoted(p, others_fence(p)) : found_cluster(p);
+}
+
+static int
+promote_run(const struct gov_args *args)
+{
+	static struct promotion p;
+	struct outside host;
+	int code = EXIT_FAILED;
+
+	p.args = args;
+	if (!gov_find(args, NULL, &p.place))
+		return EXIT_FAILED;
+	outside_of_host(&p.place, p.state, &host);
+	p.conf = host.conf;
+	p.status = gov_request(&p.place, json_pack("{s:s}", "request", "status"));
+	if (p.status != NULL)
+		code = promote(&p);
+	json_decref(p.status);
+	json_decref(p.archive);
+	gov_place_fini(&p.place);
+	return code;
+}

@@ -1,0 +1,1 @@
+libgovfs_a_SOURCES += src/mirror/mirror.c src/mirror/mirror.h

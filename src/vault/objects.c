@@ -1,0 +1,263 @@
+/*
+ * objects.c: what is in segments, the head and the fence, inside their seals.
+ *
+ * The last two are their fields in order, integers little endian, texts behind their length
+ * (16 bits).  A later release may add to their ends.
+ */
+#include "config.h"
+
+#include "vault/vault.h"
+
+#include <errno.h>
+#include <zstd.h>
+
+#include "base/line.h"
+
+#define HEAD "head"
+#define FENCE "fence"
+
+enum { NOTE_BYTES = 65536 }; /* either of the two */
+enum { PACKED_MAX = ZSTD_COMPRESSBOUND(SEGMENT_MAX) };
+
+int
+vault_put_segment(struct vault *v, const struct segment *s, struct slice entries)
+{
+	const struct object o = {.kind = OBJECT_SEGMENT, .index = s->last, .after = s->after};
+	char name[BUCKET_NAME_BYTES];
+	struct buf plain, packed;
+	size_t len = 0;
+	int err;
+
+	object_name(&o, name);
+	buf_init(&plain, SEGMENT_MAX);
+	buf_init(&packed, PACKED_MAX);
+	segment_begin(&plain, s);
+	buf_raw(&plain, entries.ptr, entries.len);
+	if (buf_error(&plain) == 0 && buf_grow(&packed, ZSTD_compressBound(plain.len)) != NULL)
+		len = ZSTD_compress(packed.ptr, packed.len, plain.ptr, plain.len, 1);
+	err = len == 0 || ZSTD_isError(len) ? vault_fail(v, -ENOMEM, "no memory") :
+	    vault_put(v, name, slice_of(packed.ptr, len));
+	buf_fini(&packed);
+	buf_fini(&plain);
+	return err;
+}
+
+static int
+unpack_segment(struct slice packed, const struct object *o, struct buf *plain,
+    struct segment *ret)
+{
+	unsigned long long len = ZSTD_getFrameContentSize(packed.ptr, packed.len);
+	int err;
+
+	buf_reset(plain);
+	if (len == 0 || len > SEGMENT_MAX)
+		return -EUCLEAN;
+	if (buf_grow(plain, len) == NULL)
+		return -ENOMEM;
+	if (ZSTD_decompress(plain->ptr, len, packed.ptr, packed.len) != len)
+		return -EUCLEAN;
+	err = segment_open(buf_slice(plain), ret);
+	return err == -EBADMSG || (err == 0 && (ret->after != o->after || ret->last != o->index)) ?
+	    -EUCLEAN : err;
+}
+
+int
+vault_get_segment(struct vault *v, const struct object *o, struct buf *plain, struct segment *ret)
+{
+	char name[BUCKET_NAME_BYTES];
+	struct buf packed;
+	int err;
+
+	object_name(o, name);
+	buf_init(&packed, PACKED_MAX);
+	err = vault_get(v, name, &packed);
+	if (err == 0 && (err = unpack_segment(buf_slice(&packed), o, plain, ret)) != 0)
+		(void)vault_fail(v, err, "%s %s", name,
+		    err == -EMEDIUMTYPE ? "is of a newer govfs: upgrade this one" :
+		    err == -EUCLEAN ? "makes no sense" : "has no room in memory");
+	buf_fini(&packed);
+	return err;
+}
+
+/* ---- the head ---- */
+
+static void
+put_object(struct buf *b, const struct object *o)
+{
+	char name[BUCKET_NAME_BYTES] = "";
+
+	if (o->index != 0)
+		object_name(o, name);
+	buf_slice16(b, slice_str(name));
+}
+
+static void
+get_line(struct reader *r, char *ret, size_t size)
+{
+	ret[line_clean(reader_slice16(r, size - 1), ret, size - 1)] = '\0';
+}
+
+static void
+get_object(struct reader *r, struct object *ret)
+{
+	char name[BUCKET_NAME_BYTES];
+
+	get_line(r, name, sizeof(name));
+	if (name[0] != '\0' && !object_parse(name, ret))
+		reader_fail(r);
+}
+
+int
+vault_put_head(struct vault *v, const struct head *h)
+{
+	struct buf b;
+	int err;
+
+	buf_init(&b, NOTE_BYTES);
+	buf_u64(&b, h->epoch);
+	buf_u64(&b, h->host);
+	buf_slice16(&b, slice_str(h->name));
+	buf_u64(&b, h->time_ms);
+	buf_u64(&b, h->since);
+	buf_u64(&b, h->last);
+	buf_u64(&b, h->mark);
+	buf_u64(&b, h->rev);
+	put_object(&b, &h->tree);
+	buf_u32(&b, h->n_recent);
+	for (unsigned i = 0; i < h->n_recent; i++)
+		put_object(&b, &h->recent[i]);
+	err = buf_error(&b) != 0 ? vault_fail(v, -ENOMEM, "no memory") :
+	    vault_put(v, HEAD, buf_slice(&b));
+	buf_fini(&b);
+	return err;
+}
+
+static bool
+read_head(struct slice bytes, struct head *h)
+{
+	struct object o = {0};
+	struct reader r;
+
+	reader_init(&r, bytes);
+	h->epoch = reader_u64(&r);
+	h->host = reader_u64(&r);
+	get_line(&r, h->name, sizeof(h->name));
+	h->time_ms = reader_u64(&r);
+	h->since = reader_u64(&r);
+	h->last = reader_u64(&r);
+	h->mark = reader_u64(&r);
+	h->rev = reader_u64(&r);
+	get_object(&r, &h->tree);
+	for (uint32_t n = reader_u32(&r); n > 0 && reader_ok(&r); n--) {
+		get_object(&r, &o);
+		if (h->n_recent < LIMIT_VAULT_RECENT)
+			h->recent[h->n_recent++] = o;
+	}
+	return reader_ok(&r);
+}
+
+int
+vault_get_head(struct vault *v, struct head *ret)
+{
+	struct buf b;
+	int err;
+
+	*ret = (struct head){0};
+	buf_init(&b, NOTE_BYTES);
+	err = vault_get(v, HEAD, &b);
+	if (err == 0 && !read_head(buf_slice(&b), ret)) {
+		*ret = (struct head){0};
+		err = vault_fail(v, -EUCLEAN, HEAD " makes no sense");
+	}
+	buf_fini(&b);
+	return err == -ENOENT ? 0 : err;
+}
+
+void
+head_add(struct head *h, const struct object *o)
+{
+	if (h->n_recent == LIMIT_VAULT_RECENT)
+		memmove(h->recent, h->recent + 1, --h->n_recent * sizeof(*h->recent));
+	h->recent[h->n_recent++] = *o;
+	h->last = o->index;
+}
+
+int
+head_catalog(const struct head *h, struct catalog *c)
+{
+	int err = h->tree.index == 0 ? 0 : catalog_add(c, &h->tree);
+
+	for (unsigned i = 0; err == 0 && i < h->n_recent; i++)
+		err = catalog_add(c, &h->recent[i]);
+	catalog_sort(c);
+	return err;
+}
+
+static int
+add_listed(void *ctx, const char *name, uint64_t bytes)
+{
+	struct object o;
+
+	return object_parse(name, &o) ? catalog_add(ctx, &o) : 0;
+}
+
+int
+vault_list(struct vault *v, const struct head *h, struct catalog *c)
+{
+	int err = bucket_list(v->bucket, "tree", add_listed, c);
+
+	if (err == 0)
+		err = bucket_list(v->bucket, "log", add_listed, c);
+	if (err == 0)
+		err = head_catalog(h, c);
+	else
+		catalog_sort(c);
+	return err == -E2BIG || err == -ENOMEM ? vault_fail(v, err, "it has too many objects") :
+	    vault_passed(v, err);
+}
+
+/* ---- the fence ---- */
+
+int
+vault_get_fence(struct vault *v, struct fence *ret)
+{
+	struct fence f = {0};
+	struct reader r;
+	struct buf b;
+	int err;
+
+	buf_init(&b, NOTE_BYTES);
+	err = vault_get(v, FENCE, &b);
+	reader_init(&r, buf_slice(&b));
+	f.host = reader_u64(&r);
+	get_line(&r, f.name, sizeof(f.name));
+	f.time_s = reader_u64(&r);
+	(void)slice_copy(f.cluster, reader_raw(&r, sizeof(f.cluster)));
+	get_line(&r, f.code, sizeof(f.code));
+	if (err == 0 && !reader_ok(&r))
+		err = vault_fail(v, -EUCLEAN, FENCE " makes no sense");
+	if (err == 0)
+		*ret = f;
+	buf_fini(&b);
+	return err;
+}
+
+int
+vault_put_fence(struct vault *v, struct fence *io)
+{
+	struct buf b;
+	int err = vault_get_fence(v, io);
+	bool damaged = err == -EUCLEAN; /* so it has stopped nobody */
+
+	if (err != -ENOENT && !damaged)
+		return err;
+	buf_init(&b, NOTE_BYTES);
+	buf_u64(&b, io->host);
+	buf_slice16(&b, slice_str(io->name));
+	buf_u64(&b, io->time_s);
+	buf_raw(&b, io->cluster, sizeof(io->cluster));
+	buf_slice16(&b, slice_str(io->code));
+	err = (damaged ? vault_put : vault_create)(v, FENCE, buf_slice(&b));
+	buf_fini(&b);
+	return err != 0 && err != -EEXIST ? err : vault_get_fence(v, io);
+}

@@ -1,0 +1,92 @@
+/*
+ * vault.h: one cluster's archive in a bucket, sealed.
+ *
+ *	owner		whose it is, and of which key: text, written once
+ *	head		who ships, and how far he has come
+ *	fence		another cluster has taken this one's place
+ *	tree/, log/	catalog.h
+ *
+ * All but the first are a magic, and libsodium's secretstream in chunks of VAULT_CHUNK, bound
+ * to the cluster and the name: who has no key reads nothing, and can't forge, cut or exchange
+ * anything unnoticed.  Segments are compressed before that, as checkpoints are already.
+ *
+ * Calls wait.  They return 0 or -errno, and vault_why() says it in a sentence: -ENOENT, there
+ * is no such object; -EUCLEAN, it is damaged; -EMEDIUMTYPE, it is a newer release's.  One
+ * thread for each.
+ */
+#ifndef VAULT_VAULT_H
+#define VAULT_VAULT_H
+
+#include "archive/segment.h"
+#include "base/conf.h"
+#include "vault/catalog.h"
+
+enum { VAULT_FORMAT = 1, VAULT_CHUNK = 256 << 10, VAULT_WHY_BYTES = BUCKET_WHY_BYTES };
+
+struct vault {
+	struct bucket *bucket;
+	uint8_t key[32];
+	uint8_t fingerprint[8]; /* of that */
+	uint8_t cluster[16];	/* once it is entered */
+	char key_path[LIMIT_PATH];
+	char why[VAULT_WHY_BYTES];
+};
+
+/* Key and credentials are those of the configuration.  To be closed even when it fails. */
+int vault_open(struct vault *, const char *url, const struct conf *, unsigned patience_ms);
+void vault_close(struct vault *);
+/* Behind its name; returns err. */
+int vault_fail(struct vault *, int err, const char *fmt, ...)
+    __attribute__((format(printf, 3, 4)));
+int vault_passed(struct vault *, int err); /* what its bucket has answered */
+
+/* One of these comes first.  -EKEYREJECTED: it has another key. */
+int vault_enter(struct vault *);
+/* Makes it that cluster's, if it is nobody's.  -EEXIST: it is another's. */
+int vault_claim(struct vault *, const uint8_t cluster[16]);
+
+/* seal.c */
+int vault_put(struct vault *, const char *name, struct slice);
+int vault_create(struct vault *, const char *name, struct slice); /* as bucket_create() */
+int vault_put_file(struct vault *, const char *name, int fd);
+int vault_get(struct vault *, const char *name, struct buf *); /* appends */
+int vault_get_file(struct vault *, const char *name, int fd);
+
+/* objects.c */
+int vault_put_segment(struct vault *, const struct segment *, struct slice entries);
+/* *ret points into the buffer. */
+int vault_get_segment(struct vault *, const struct object *, struct buf *, struct segment *ret);
+
+/* Who follows needs no list while this has what he lacks.  Nothing relies on it: two may
+ * write it at once, and either is true. */
+struct head {
+	uint64_t epoch;		   /* one more for each who takes over; 0: there is none */
+	uint64_t host;		   /* who ships */
+	char name[CONF_NAME_BYTES];
+	uint64_t time_ms;	   /* the cluster's, when he wrote this */
+	uint64_t since, last;	   /* entries between these two were shipped without a gap */
+	uint64_t mark;		   /* a hash of the last one; 0: not known */
+	uint64_t rev;		   /* the newest that can be had */
+	struct object tree;	   /* the newest */
+	unsigned n_recent;
+	struct object recent[LIMIT_VAULT_RECENT]; /* segments and gaps, the oldest first */
+};
+int vault_get_head(struct vault *, struct head *ret); /* none: all zero */
+int vault_put_head(struct vault *, const struct head *);
+void head_add(struct head *, const struct object *); /* it is the last one now */
+/* Adds what the head names; and before that, what is listed.  It is sorted then. */
+int head_catalog(const struct head *, struct catalog *);
+int vault_list(struct vault *, const struct head *, struct catalog *);
+
+struct fence {
+	uint64_t host;		    /* who was promoted */
+	char name[CONF_NAME_BYTES];
+	uint64_t time_s;	    /* by his clock */
+	uint8_t cluster[16];	    /* the new one */
+	char code[384];		    /* by which others join it; "": there is none */
+};
+int vault_get_fence(struct vault *, struct fence *ret);
+/* Unless there is one: *io is then what is there. */
+int vault_put_fence(struct vault *, struct fence *io);
+
+#endif

@@ -1,0 +1,118 @@
+# archive.sh: a store, and hosts that ship to it or come from it; sourced behind lib.sh.
+#
+# STORE says which: tests/s3.py by default; file; or minio or weed (SeaweedFS), which have to be
+# in PATH.  `make stores' tries those.
+# shellcheck shell=bash disable=SC2034,SC2154
+
+export AWS_ACCESS_KEY_ID=govfs-test AWS_SECRET_ACCESS_KEY=govfs-test-secret no_proxy=127.0.0.1
+STORE=${STORE:-s3.py}
+endpoint=""
+
+free_ports() {
+	python3 -c 'import socket, sys
+all = [socket.create_server(("127.0.0.1", 0)) for _ in range(int(sys.argv[1]))]
+print(*(s.getsockname()[1] for s in all))' "$1"
+}
+
+make_bucket() {
+	curl -sf -o /dev/null -X PUT --aws-sigv4 aws:amz:us-east-1:s3 \
+	    -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" \
+	    -H "x-amz-content-sha256: $(sha256sum < /dev/null | cut -d' ' -f1)" "$endpoint/gov"
+}
+
+serve() { "$@" > "$tmp/store.log" 2>&1 {tap_out}>&- {tap_err}>&- & }
+
+store_up() {
+	local p
+	make_tmp
+	export GOV_ARCHIVE_KEY=$tmp/archive.key
+	openssl rand -hex 32 > "$GOV_ARCHIVE_KEY"
+	mkdir -p "$tmp/s3/buckets/gov"
+	read -ra p < <(free_ports 8)
+	endpoint=http://127.0.0.1:${p[0]}
+	case $STORE in
+	s3.py)
+		serve python3 "$GOV_SRC/tests/s3.py" "$tmp/s3"
+		wait_for 5 test -s "$tmp/s3/port" || bail_out "there is no store"
+		endpoint=http://127.0.0.1:$(cat "$tmp/s3/port")
+		return ;;
+	file) return ;;
+	minio)
+		MINIO_ROOT_USER=$AWS_ACCESS_KEY_ID MINIO_ROOT_PASSWORD=$AWS_SECRET_ACCESS_KEY \
+		    MINIO_UPDATE=off MINIO_BROWSER=off HOME=$tmp \
+		    serve minio server --address "127.0.0.1:${p[0]}" "$tmp/minio" ;;
+	weed)
+		mkdir "$tmp/weed"
+		printf '{"identities": [{"name": "test", "actions": ["Admin", "Read", "Write", "List"],
+		    "credentials": [{"accessKey": "%s", "secretKey": "%s"}]}]}\n' \
+		    "$AWS_ACCESS_KEY_ID" "$AWS_SECRET_ACCESS_KEY" > "$tmp/weed.json"
+		serve weed server -dir "$tmp/weed" -ip 127.0.0.1 -ip.bind 127.0.0.1 \
+		    -master.telemetry=false -master.volumeSizeLimitMB 256 -volume.max 100 \
+		    -s3 -s3.config "$tmp/weed.json" -s3.port "${p[0]}" -s3.port.grpc "${p[1]}" \
+		    -master.port "${p[2]}" -master.port.grpc "${p[3]}" -volume.port "${p[4]}" \
+		    -volume.port.grpc "${p[5]}" -filer.port "${p[6]}" -filer.port.grpc "${p[7]}" \
+		    -volume.preStopSeconds 0 ;;
+	esac
+	wait_for 10 make_bucket || bail_out "$STORE has no bucket: $(tail -n 3 "$tmp/store.log")"
+}
+
+# url PREFIX; objects PREFIX: where they are as files, with s3.py and file
+objects() { printf '%s\n' "$tmp/s3/buckets/gov/$1"; }
+url() {
+	if [ "$STORE" = file ]; then
+		mkdir -p "$(objects "$1")"
+		printf 'file://%s\n' "$(objects "$1")"
+	else
+		printf 's3://gov/%s?endpoint=%s\n' "$1" "$endpoint"
+	fi
+}
+# store_has WORD...: the faults of s3.py, from now on
+store_has() { echo "$*" > "$tmp/s3/fault.new" && mv "$tmp/s3/fault.new" "$tmp/s3/fault"; }
+
+# ships PREFIX I...: these hosts do; KEEP says for how long
+ships() {
+	local i prefix=$1
+	shift
+	for i; do
+		sed -i '/^\[archive\]/,$d' "$DIR/$i/govfs.conf"
+		printf '[archive]\nurl = %s\nkeep = %s\n' "$(url "$prefix")" "${KEEP:-7d}" \
+		    >> "$DIR/$i/govfs.conf"
+		cluster restart "$i"
+	done
+}
+
+status() { gov status --state "$(state "$1")" --json | jq -r "$2"; }
+shipper() { status "$1" .archive.by | tr -d h; }
+# archived I [REV]: the archive has all that this host has now
+archived() {
+	local i=$1 rev=${2:-$(status "$1" .rev)}
+	wait_for 3 archive_has "$i" "$rev"
+}
+archive_has() { [ "$(status "$1" '.archive.rev // 0')" -ge "$2" ]; }
+alarms() { gov health --state "$(state "$1")" --json | jq -r '.findings[] | .code + ": " + .text'; }
+alarmed() { alarms "$1" | grep -q "$2"; }
+calm() { ! alarmed "$1" '^archive'; }
+
+# new_host I [options of gov init]: another machine, among those that the cluster's script ends
+new_host() {
+	local i=$1
+	shift
+	mkdir -p "$DIR/$i/gov"
+	gov init -c "$DIR/$i/govfs.conf" --state "$(state "$i")" --name "h$i" \
+	    --listen "127.0.0.1:$(free_ports 1)" "$@" > "$tmp/init.out" 2>&1 || return
+	cluster start "$i"
+}
+
+# fetched URL [TO]: the tree of that moment, as files in $tmp/fetched
+fetched() {
+	rm -rf "$tmp/fetched"
+	mkdir "$tmp/fetched"
+	"$(dirname "$GOV")/govfs-archive" -c /dev/null fetch --tar ${2:+--to "$2"} "$1" \
+	    > "$tmp/fetched.tar" 2> "$tmp/fetched.err" &&
+	    tar -C "$tmp/fetched" -xf "$tmp/fetched.tar" 2> /dev/null
+}
+# restores URL I [REV]: that, or the newest, is as the host's own history has it
+restores() {
+	fetched "$1" "${3:-}" || { diag "$(cat "$tmp/fetched.err")"; return 1; }
+	diff -r "$tmp/fetched/config" "$(host "$2")${3:+/.gov/rev/$3}/config" >&2
+}

@@ -1,0 +1,98 @@
+#!/usr/bin/env bash
+# Hosts that follow an archive, and become the cluster.  With any STORE of archive.sh.
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+need inotifywait jq openssl python3
+. "$GOV_SRC/tests/archive.sh"
+
+store_up
+CLUSTER_CONF="session_ttl_ms = 30000" cluster_up 3
+URL=$(url one)
+c=$(host 1)/config
+echo first > "$c/f"
+ships one 1 2 3
+archived 1
+
+ok "gov init --follow" new_host 4 --follow "$URL"
+new_host 5 --follow "$URL"
+m=$(host 4)/config
+is "$(cat "$m/f")" first "A5: it shows the tree"
+inotifywait -m -e close_write,moved_to --format '%e %f' "$m" > "$tmp/events" 2> "$tmp/watching" &
+wait_for 3 grep -q established "$tmp/watching"
+GOV_MESSAGE=why sh -c "echo second > '$c/f'; echo new > '$c/g.new'; mv '$c/g.new' '$c/g'"
+ok "A5: ... and its changes, within seconds" soon 5000 grep -qs new "$m/g"
+ok "A5: ... with their events" wait_for 1 grep -qx 'MOVED_TO g' "$tmp/events"
+kill $!
+is "$(gov log "$m/f")" "$(gov log "$c/f")" "A5: ... and their history"
+like "$( (echo no > "$m/f") 2>&1)" "*Read-only file system" "A5: nothing can be changed there"
+like "$(gov why "$m/f")" "*follows an archive*gov promote*" "... gov why says why"
+like "$(gov status --state "$(state 4)")" "ok: h4 is mirror, revision *archive: *" "gov status"
+ok "gov health finds all well" gov health --state "$(state 4)" > /dev/null
+ok "gov top shows it" gov top --once --state "$(state 4)" > /dev/null
+is "$(ss -Htnp | grep -c "pid=$(cluster pid 4),")" 0 "A5: it has no connection to any host"
+
+exec {open}< "$m/f"
+dd bs=3 count=1 status=none <&$open > /dev/null
+cluster restart 4
+echo third > "$c/f"
+ok "a restart goes on following" wait_for 1 grep -q third "$m/f"
+is "$(cat <&$open)" ond "... under programs"
+exec {open}<&-
+
+cluster kill 5
+rm -r "$(state 5)/store"
+cluster start 5 2> /dev/null
+ok "one that has lost its store gets the tree anew" wait_for 3 same 1 5
+like "$(gov promote -y --state "$(state 1)" 2>&1)" "*follows no archive*" \
+    "only a host that follows is promoted"
+
+# ---- while the old cluster lives ----
+
+cluster kill 3
+like "$(echo no | gov promote --state "$(state 4)" 2>&1)" \
+    "The archive has revision *is missing*nothing was changed" "gov promote says what may be missing"
+while n=$((${n:-0} + 1)); echo "$n" | dd of="$c/load" status=none; do
+	echo "$n" > "$tmp/acked"
+done 2> /dev/null &
+writer=$!
+ok "... and does it" gov promote -y --state "$(state 4)" &> "$tmp/promoted"
+ok "A6: the old cluster has stopped by then" wait_for 1 eval "! kill -0 $writer"
+cluster start 4
+ok "the new one takes writes" wait_for 3 touch "$m/new"
+ok "A6: ... and has all that the old one has acknowledged" \
+    test "$(cat "$m/load")" -ge "$(cat "$tmp/acked")"
+is "$(gov log "$m/f" | grep -c why)" 1 "... with its history"
+wait_for 1 alarmed 1 '^fenced'
+like "$(gov status --state "$(state 1)")" "readonly: h1 is fenced*h4 was promoted*gov join*" \
+    "A6: the old hosts say why"
+ok "... with an alarm" wait_for 1 alarmed 2 '^fenced'
+is "$(cat "$c/f")" third "... and show what they had"
+
+cluster start 3
+is "$(status 3 .role)" fenced "A6: one that comes back knows it before it does anything"
+cluster kill 1
+cluster start 1
+nok "A6: ... and it stays so" touch "$c/f" 2> /dev/null
+
+ok "the other mirror says what has happened" wait_for 1 alarmed 5 'h4 was promoted'
+ok "gov promote there" gov promote -y --state "$(state 5)" &> "$tmp/promoted"
+cluster start 5
+wait_for 3 touch "$(host 5)/config/by5"
+ok "... joins the new cluster" wait_for 1 test -e "$m/by5"
+
+ships one 4
+ok "A4: the new cluster doesn't ship to the old prefix" wait_for 3 alarmed 4 'another prefix'
+ships two 4
+ok "... but to its own" archived 4
+
+# ---- where the archive is lost, too ----
+
+new_host 6 --follow "$(url two)"
+mv "$GOV_ARCHIVE_KEY" "$tmp/away.key"
+like "$(gov promote -y --state "$(state 6)" 2>&1)" "*can't be fenced; --unfenced*" \
+    "nobody is promoted without a fence"
+ok "... unless that is said" gov promote -y --unfenced --state "$(state 6)" &> "$tmp/promoted"
+cluster start 6
+ok "... and it has its tree" wait_for 3 touch -c "$(host 6)/config/by5"
+
+done_testing
