@@ -14,11 +14,12 @@ all = [socket.create_server(("127.0.0.1", 0)) for _ in range(int(sys.argv[1]))]
 print(*(s.getsockname()[1] for s in all))' "$1"
 }
 
-make_bucket() {
-	curl -sf -o /dev/null -X PUT --aws-sigv4 aws:amz:us-east-1:s3 \
+put_empty() {
+	curl -m 5 -sf -o /dev/null -X PUT --aws-sigv4 aws:amz:us-east-1:s3 \
 	    -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" \
-	    -H "x-amz-content-sha256: $(sha256sum < /dev/null | cut -d' ' -f1)" "$endpoint/gov"
+	    -H "x-amz-content-sha256: $(sha256sum < /dev/null | cut -d' ' -f1)" "$endpoint/$1"
 }
+takes_objects() { put_empty gov; put_empty gov/first; }
 
 serve() { "$@" > "$tmp/store.log" 2>&1 {tap_out}>&- {tap_err}>&- & }
 
@@ -51,9 +52,9 @@ store_up() {
 		    -s3 -s3.config "$tmp/weed.json" -s3.port "${p[0]}" -s3.port.grpc "${p[1]}" \
 		    -master.port "${p[2]}" -master.port.grpc "${p[3]}" -volume.port "${p[4]}" \
 		    -volume.port.grpc "${p[5]}" -filer.port "${p[6]}" -filer.port.grpc "${p[7]}" \
-		    -volume.preStopSeconds 0 ;;
+		    -volume.preStopSeconds 0 -s3.port.iceberg 0 ;;
 	esac
-	wait_for 10 make_bucket || bail_out "$STORE has no bucket: $(tail -n 3 "$tmp/store.log")"
+	wait_for 10 takes_objects || bail_out "$STORE has no bucket: $(tail -n 3 "$tmp/store.log")"
 }
 
 # url PREFIX; objects PREFIX: where they are as files, with s3.py and file

@@ -150,7 +150,7 @@ class Handler(BaseHTTPRequestHandler):
                 return 200, b'  <Error><Code>InternalError</Code></Error>'
             parts = [read_whole(f'{where}/{n + 1}', 400, 'InvalidPart')
                      for n in range(body.count(b'<Part>'))]
-            if any(len(p) < 5 << 20 for p in parts[:-1]):
+            if any(len(p) < 5 << 20 or len(p) != len(parts[0]) for p in parts[:-1]):
                 raise Refusal(400, 'EntityTooSmall', '')
             write_whole(file, b''.join(parts))
         shutil.rmtree(where)

@@ -13,6 +13,8 @@
 
 #include "archiver/archiver.h"
 
+#include <sys/xattr.h>
+
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -77,7 +79,7 @@ static int look_at_archive(struct shipper *);
 static int look_at_fence(struct shipper *);
 static void watch_other(struct shipper *, const struct head *);
 static bool is_our_turn(struct shipper *);
-static void take_over(struct shipper *);
+static int take_over(struct shipper *);
 static void give_up(struct shipper *);
 static int ship_entries(struct shipper *);
 static int read_entries(struct shipper *);
@@ -153,7 +155,7 @@ claim_archive(struct shipper *s)
 		vault_close(&s->vault);
 		err = vault_open(&s->vault, call->url, &call->conf, PATIENCE_MS);
 		if (err == 0 && strncmp(call->url, "file://", 7) == 0 &&
-		    gov_is_in_tree(&(const struct gov_args){0}, call->url + 7))
+		    getxattr(call->url + 7, "gov.rev", NULL, 0) > 0)
 			err = vault_fail(&s->vault, -EINVAL, "that is in govfs, and has to be "
 			    "elsewhere");
 	}
@@ -193,14 +195,14 @@ look_at_archive(struct shipper *s)
 	if (!s->ships)
 		watch_other(s, &there);
 	if (!s->ships && is_our_turn(s))
-		take_over(s);
+		err = take_over(s);
 	/* A leader has all that was ever committed. */
 	if (s->foreign || (s->host.leads && !s->ships && s->head.last > s->host.index &&
 	    clock_now_ns() - s->moved_ns > LACKING_NS))
 		return vault_fail(&s->vault, -EEXIST, "it has entries that this cluster hasn't: "
 		    "was that made anew, with its old id?  Give it another prefix, in url of "
 		    "[archive]");
-	return 0;
+	return err;
 }
 
 /* What this host has beyond the archive is still shipped: so nothing is lost where the old
@@ -304,18 +306,21 @@ begin_reading(struct shipper *s)
 }
 
 /* Unless the archive's last entry is another than this host's of that index. */
-static void
+static int
 take_over(struct shipper *s)
 {
 	struct head *h = &s->head;
+	int err = h->epoch == 0 ? vault_find_head(&s->vault, h) : 0;
 	uint64_t mark;
 
-	if (h->epoch == 0)
+	if (err != 0 || h->last > s->host.index)
+		return err;
+	if (h->last == 0)
 		h->since = h->last = s->host.index;
 	(void)peek_entry(s, h->last - 1, &mark);
 	s->foreign = mark != 0 && h->mark != 0 && mark != h->mark;
 	if (s->foreign)
-		return;
+		return 0;
 	h->mark = mark != 0 ? mark : h->mark;
 	if (h->host != s->host.id.member)
 		log_info("archive: this host ships to %s", bucket_name(s->vault.bucket));
@@ -326,6 +331,7 @@ take_over(struct shipper *s)
 	s->ships = s->unwritten = true;
 	s->written_ns = 0;
 	begin_reading(s);
+	return 0;
 }
 
 static void

@@ -126,15 +126,18 @@ upload_ask(struct upload *u, const char *method, unsigned part, struct slice bod
 	return err;
 }
 
-/* The first part is in the buffer. */
+/* The first part is in the buffer.  Some stores want all but the last of one size. */
 static int
 upload_all(struct upload *u, struct buf *part, bucket_more_fn *more, void *ctx)
 {
 	int err = 0, goes_on = 1;
 
 	while (err == 0 && part->len > 0) {
-		err = upload_ask(u, "PUT", ++u->n_parts, buf_slice(part));
-		buf_reset(part);
+		size_t len = part->len < LIMIT_BUCKET_PART ? part->len : LIMIT_BUCKET_PART;
+
+		err = upload_ask(u, "PUT", ++u->n_parts, slice_of(part->ptr, len));
+		part->len -= len;
+		memmove(part->ptr, part->ptr + len, part->len);
 		if (err == 0 && goes_on == 1)
 			goes_on = more(ctx, part, LIMIT_BUCKET_PART);
 		if (goes_on < 0)

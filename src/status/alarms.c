@@ -256,7 +256,10 @@ look_archive(struct health *h)
 	uint64_t revs, behind_s = archive_behind_ns(m, &revs) / NS_PER_S;
 	bool follows = h->st->engine.apart && !h->st->engine.removed;
 
-	if (follows && a->fence[0] != '\0')
+	if (!h->st->engine.apart && a->fence[0] != '\0')
+		add_alarm(h, CRITICAL, "fenced", "", "stop govfsd, unless it does so itself in a "
+		    "moment: its log says why not", "%s", a->fence);
+	else if (follows && a->fence[0] != '\0')
 		add_alarm(h, WARNING, "fenced", "", "gov promote joins it; gov init --follow, with "
 		    "another state directory, follows its archive", "%s", a->fence);
 	else if (follows && a->silent_s >= LIMIT_SHIPPER_SILENT_S)

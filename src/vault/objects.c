@@ -13,7 +13,6 @@
 
 #include "base/line.h"
 
-#define HEAD "head"
 #define FENCE "fence"
 
 enum { NOTE_BYTES = 65536 }; /* either of the two */
@@ -127,7 +126,7 @@ vault_put_head(struct vault *v, const struct head *h)
 	for (unsigned i = 0; i < h->n_recent; i++)
 		put_object(&b, &h->recent[i]);
 	err = buf_error(&b) != 0 ? vault_fail(v, -ENOMEM, "no memory") :
-	    vault_put(v, HEAD, buf_slice(&b));
+	    vault_put(v, VAULT_HEAD, buf_slice(&b));
 	buf_fini(&b);
 	return err;
 }
@@ -164,10 +163,10 @@ vault_get_head(struct vault *v, struct head *ret)
 
 	*ret = (struct head){0};
 	buf_init(&b, NOTE_BYTES);
-	err = vault_get(v, HEAD, &b);
+	err = vault_get(v, VAULT_HEAD, &b);
 	if (err == 0 && !read_head(buf_slice(&b), ret)) {
 		*ret = (struct head){0};
-		err = vault_fail(v, -EUCLEAN, HEAD " makes no sense");
+		err = vault_fail(v, -EUCLEAN, VAULT_HEAD " makes no sense");
 	}
 	buf_fini(&b);
 	return err == -ENOENT ? 0 : err;
@@ -214,6 +213,27 @@ vault_list(struct vault *v, const struct head *h, struct catalog *c)
 		catalog_sort(c);
 	return err == -E2BIG || err == -ENOMEM ? vault_fail(v, err, "it has too many objects") :
 	    vault_passed(v, err);
+}
+
+int
+vault_find_head(struct vault *v, struct head *ret)
+{
+	const struct object *tree;
+	struct catalog c = {0};
+	size_t n;
+	int err;
+
+	*ret = (struct head){0};
+	err = vault_list(v, ret, &c);
+	tree = err == 0 ? catalog_tree(&c, UINT64_MAX, UINT64_MAX) : NULL;
+	if (tree != NULL) {
+		ret->tree = *tree;
+		ret->rev = tree->rev;
+		ret->since = tree->index;
+		ret->last = catalog_reach(&c, tree->index, &n);
+	}
+	catalog_fini(&c);
+	return err;
 }
 
 /* ---- the fence ---- */

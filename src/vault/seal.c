@@ -16,7 +16,8 @@
 
 enum {
 	MAGIC_LEN = 8,
-	HEADER_LEN = MAGIC_LEN + crypto_secretstream_xchacha20poly1305_HEADERBYTES,
+	PLAIN_LEN = MAGIC_LEN + 16,
+	HEADER_LEN = PLAIN_LEN + crypto_secretstream_xchacha20poly1305_HEADERBYTES,
 	TAG_LEN = crypto_secretstream_xchacha20poly1305_ABYTES,
 	SEALED_CHUNK = VAULT_CHUNK + TAG_LEN,
 	/* Asked for at a time. */
@@ -80,7 +81,8 @@ seal_more(void *ctx, struct buf *out, size_t enough)
 		if (header == NULL || !buf_reserve(&s->chunk, s->fd < 0 ? 1 : VAULT_CHUNK))
 			return -ENOMEM;
 		memcpy(header, MAGIC, MAGIC_LEN);
-		crypto_secretstream_xchacha20poly1305_init_push(&s->state, header + MAGIC_LEN,
+		memcpy(header + MAGIC_LEN, s->vault->cluster, sizeof(s->vault->cluster));
+		crypto_secretstream_xchacha20poly1305_init_push(&s->state, header + PLAIN_LEN,
 		    s->vault->key);
 		s->began = true;
 	}
@@ -166,10 +168,12 @@ open_window(struct stream *s, struct slice window)
 
 	reader_init(&r, window);
 	if (!s->began) {
-		struct slice header = reader_raw(&r, HEADER_LEN);
+		const uint8_t *header = reader_raw(&r, HEADER_LEN).ptr;
 
-		if (!slice_begins(header, MAGIC) || crypto_secretstream_xchacha20poly1305_init_pull(
-		    &s->state, (const uint8_t *)header.ptr + MAGIC_LEN, s->vault->key) != 0)
+		if (!reader_ok(&r) || memcmp(header, MAGIC, MAGIC_LEN) != 0 ||
+		    memcmp(header + MAGIC_LEN, s->vault->cluster, sizeof(s->vault->cluster)) != 0 ||
+		    crypto_secretstream_xchacha20poly1305_init_pull(&s->state, header + PLAIN_LEN,
+			s->vault->key) != 0)
 			return -EUCLEAN;
 		s->began = true;
 	}
@@ -224,4 +228,19 @@ vault_get_file(struct vault *v, const char *name, int fd)
 
 	stream_init(&s, v, name, fd);
 	return get_stream(&s, name);
+}
+
+bool
+vault_whose(struct vault *v, const char *name, uint8_t ret_cluster[16])
+{
+	struct buf b;
+	bool told;
+
+	buf_init(&b, PLAIN_LEN);
+	told = bucket_get(v->bucket, name, 0, PLAIN_LEN, &b) == 0 && b.len == PLAIN_LEN &&
+	    slice_begins(buf_slice(&b), MAGIC);
+	if (told)
+		memcpy(ret_cluster, b.ptr + MAGIC_LEN, PLAIN_LEN - MAGIC_LEN);
+	buf_fini(&b);
+	return told;
 }

@@ -95,8 +95,8 @@ vault_passed(struct vault *v, int err)
 }
 
 /* Whose it is is known even where the key is another. */
-int
-vault_enter(struct vault *v)
+static int
+read_owner(struct vault *v)
 {
 	char text[OWNER_BYTES + 1] = "", cluster[33], theirs[17], ours[17];
 	unsigned format = 0;
@@ -117,6 +117,16 @@ vault_enter(struct vault *v)
 	hex_print(v->fingerprint, sizeof(v->fingerprint), ours);
 	return strcmp(ours, theirs) == 0 ? 0 : vault_fail(v, -EKEYREJECTED, "it is sealed for "
 	    "another key than that in %s", v->key_path);
+}
+
+/* The owner is the oldest object: a rule of the store's that removes old ones takes it first. */
+int
+vault_enter(struct vault *v)
+{
+	int err = read_owner(v);
+
+	return (err == -ENOENT || err == -EUCLEAN) && vault_whose(v, VAULT_HEAD, v->cluster) ?
+	    0 : err;
 }
 
 static int
@@ -149,12 +159,12 @@ write_owner(struct vault *v, const uint8_t cluster[16])
 int
 vault_claim(struct vault *v, const uint8_t cluster[16])
 {
-	int err = vault_enter(v);
+	int err = read_owner(v);
 
 	if (err == -ENOENT) {
 		err = write_owner(v, cluster);
 		if (err == 0)
-			err = vault_enter(v);
+			err = read_owner(v);
 	}
 	if ((err == 0 || err == -EKEYREJECTED) &&
 	    memcmp(v->cluster, cluster, sizeof(v->cluster)) != 0)

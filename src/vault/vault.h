@@ -6,9 +6,9 @@
  *	fence		another cluster has taken this one's place
  *	tree/, log/	catalog.h
  *
- * All but the first are a magic, and libsodium's secretstream in chunks of VAULT_CHUNK, bound
- * to the cluster and the name: who has no key reads nothing, and can't forge, cut or exchange
- * anything unnoticed.  Segments are compressed before that, as checkpoints are already.
+ * All but the first are a magic, the cluster's id, and libsodium's secretstream in chunks of
+ * VAULT_CHUNK, bound to that and the name: who has no key reads nothing, and can't forge, cut or
+ * exchange anything unnoticed.  Segments are compressed before, as checkpoints are already.
  *
  * Calls wait.  They return 0 or -errno, and vault_why() says it in a sentence: -ENOENT, there
  * is no such object; -EUCLEAN, it is damaged; -EMEDIUMTYPE, it is a newer release's.  One
@@ -51,6 +51,7 @@ int vault_create(struct vault *, const char *name, struct slice); /* as bucket_c
 int vault_put_file(struct vault *, const char *name, int fd);
 int vault_get(struct vault *, const char *name, struct buf *); /* appends */
 int vault_get_file(struct vault *, const char *name, int fd);
+bool vault_whose(struct vault *, const char *name, uint8_t ret_cluster[16]); /* as it says */
 
 /* objects.c */
 int vault_put_segment(struct vault *, const struct segment *, struct slice entries);
@@ -59,6 +60,7 @@ int vault_get_segment(struct vault *, const struct object *, struct buf *, struc
 
 /* Who follows needs no list while this has what he lacks.  Nothing relies on it: two may
  * write it at once, and either is true. */
+#define VAULT_HEAD "head"
 struct head {
 	uint64_t epoch;		   /* one more for each who takes over; 0: there is none */
 	uint64_t host;		   /* who ships */
@@ -74,6 +76,8 @@ struct head {
 int vault_get_head(struct vault *, struct head *ret); /* none: all zero */
 int vault_put_head(struct vault *, const struct head *);
 void head_add(struct head *, const struct object *); /* it is the last one now */
+/* One that was lost, as far as the list tells; its epoch is 0. */
+int vault_find_head(struct vault *, struct head *ret);
 /* Adds what the head names; and before that, what is listed.  It is sorted then. */
 int head_catalog(const struct head *, struct catalog *);
 int vault_list(struct vault *, const struct head *, struct catalog *);

@@ -11,7 +11,7 @@ EXTRA_DIST += tests/bench/run tests/bench/growth tests/bench/observers \
 	tests/bench/caughtup.py tests/bench/crowd.py tests/bench/jobs.py \
 	tests/bench/rows tests/bench/table.awk tests/bench/stages.awk \
 	tests/bench/peers tests/bench/servers.sh tests/bench/etcdbench.go \
-	tests/bench/zkbench.c tests/bench/alike tests/bench/Recipes.java
+	tests/bench/zkbench.c tests/bench/alike tests/bench/archive tests/bench/Recipes.java
 CLEANFILES += tests/bench/govbench tests/bench/follower tests/bench/hollow
 
 bench: govfsd govfs-doors gov tests/bench/govbench tests/bench/hollow
@@ -33,8 +33,13 @@ bench-observers: govfsd gov tests/bench/govbench tests/bench/follower
 	GOV_BUILD='$(abs_top_builddir)' \
 	'$(abs_top_srcdir)/tests/bench/observers' $(HOSTS)
 
+# With and without an archive; and back from it.
+bench-archive: all tests/pace tests/bench/govbench
+	GOV_SRC='$(abs_top_srcdir)' GOV_BUILD='$(abs_top_builddir)' \
+	'$(abs_top_srcdir)/tests/bench/archive'
+
 # ZooKeeper's own clients, at ZooKeeper and at govfs-doors.
 alike: all tests/pace
 	GOV_SRC='$(abs_top_srcdir)' GOV_BUILD='$(abs_top_builddir)' \
 	'$(abs_top_srcdir)/tests/bench/alike'
-.PHONY: alike bench bench-jobs bench-growth bench-observers
+.PHONY: alike bench bench-archive bench-jobs bench-growth bench-observers

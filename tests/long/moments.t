@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # CHANGES changes are shipped, and each hundredth moment is restored and compared; `make moments'
 # has a million.
+# shellcheck source=tests/lib.sh disable=SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need jq openssl python3 setfattr
 STORE=${STORE:-file}
+# shellcheck source=tests/archive.sh
 . "$GOV_SRC/tests/archive.sh"
 
 store_up

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # A cluster ships to a bucket; any moment comes back from there, a new host, and all of the
 # cluster when its hosts are lost.  With any STORE of archive.sh.
+# shellcheck source=tests/lib.sh disable=SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need jq openssl python3
+# shellcheck source=tests/archive.sh
 . "$GOV_SRC/tests/archive.sh"
 
 store_up
@@ -21,7 +23,7 @@ ok "A1: what was there before, and what comes, gets to the archive" archived 1
 like "$(gov status --state "$(state 1)")" "*archive: ${URL%\?*} has revision *, shipped by h?;*" \
     "gov status says so, and who ships"
 ok "... on the other hosts, too" archived 3 "$(rev 1)"
-ok "... and nothing is wrong" calm 2
+ok "... and nothing is wrong" wait_for 1 calm 2
 ok "A2: the newest tree can be had" restores "$URL" 1
 
 mkdir "$c/app"

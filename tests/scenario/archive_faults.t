@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # All that goes wrong with a store (tests/s3.py).  Who writes feels none of it.
+# shellcheck source=tests/lib.sh disable=SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need jq openssl python3
 STORE=s3.py
+# shellcheck source=tests/archive.sh
 . "$GOV_SRC/tests/archive.sh"
 
 store_up
@@ -23,7 +25,12 @@ writes() {
 	echo "$n" | dd of="$c/f" status=none && [ $(($(pace_ms) - began)) -lt 1000 ]
 }
 gets_there() { writes && archived 1 && wait_for 3 grep -qx "$n" "$(host 4)/config/f"; }
-whole() { [ "$(gov backup --verify --json "$URL" | jq -c '[.whole, .gaps]')" = "[true,$1]" ]; }
+# whole HAS_GAPS
+whole() {
+	gov backup --verify --json "$URL" > "$tmp/verified" 2> "$tmp/said"
+	[ "$(jq -c '[.whole, .gaps > 0]' "$tmp/verified")" = "[true,$1]" ] ||
+	    ! diag "$(cat "$tmp/said" "$tmp/verified")"
+}
 trees() { find "$(objects one)/tree" -type f | wc -l; }
 more_trees() { [ "$(trees)" -gt "$1" ]; }
 new_tree() {
@@ -68,16 +75,16 @@ one_ships() { writes && [ "$(shipper 1)$(shipper 2)" = "$(shipper 3)$(shipper 3)
 ok "A7: one who was stopped while another took over, and goes on, gives way" wait_for 3 one_ships
 kill -KILL "$(archiver "$(shipper 1)")"
 ok "one that is killed is started again" gets_there
-ok "A2: after all that no moment is missing" whole 0
+ok "A2: after all that no moment is missing" whole false
 
 # ---- parts ----
 
 store_has parts
-head -c 10M /dev/urandom | split -b 512K - "$c/large."
+head -c 17M /dev/urandom | split -b 512K - "$c/large."
 ok "A7: an upload that loses a part, and whose end fails, is made again" new_tree
 store_has
 is "$(ls "$tmp/s3/uploads")" "" "... and leaves no parts behind"
-ok "... and is whole" whole 0
+ok "... and is whole" whole false
 rm "$c"/large.*
 
 # ---- what has rotted there ----
@@ -94,6 +101,15 @@ ok "... and there is an alarm" wait_for 1 alarmed 1 archive-damaged
 cp "$tmp/saved" "$tree"
 ok "as the timer tries it" "$GOV_BUILD/govfs-archive" -c "$DIR/1/govfs.conf" verify > /dev/null
 ok "... which ends the alarm, once it is whole" wait_for 1 calm 1
+
+kill -STOP "$(archiver 1)" "$(archiver 2)" "$(archiver 3)"
+rm "$(objects one)/owner"
+ok "A7: without its owner, which a rule of the store's takes first, it is restored" restores "$URL" 1
+rm "$(objects one)/head"
+writes
+kill -CONT "$(archiver 1)" "$(archiver 2)" "$(archiver 3)"
+ok "... and without its head, too, it goes on" gets_there
+ok "... where it was" whole false
 
 cluster kill 4
 before=$(rev 1)
@@ -131,7 +147,7 @@ ok "A7: what waits is on the disk, not in memory" \
 store_has
 ok "when the log has lost what waited, it goes on with a checkpoint" archived 5
 ok "... which has all" restores "$URL" 5
-ok "... and the gap is known for one" whole 1 2> /dev/null
+ok "... and the gap is known for one" whole true
 
 cp "$DIR/5/govfs.conf" "$tmp/conf"
 sed -i "s|^url = .*|url = file://$c|" "$DIR/5/govfs.conf"

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # Hosts that follow an archive, and become the cluster.  With any STORE of archive.sh.
+# shellcheck source=tests/lib.sh disable=SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need inotifywait jq openssl python3
+# shellcheck source=tests/archive.sh
 . "$GOV_SRC/tests/archive.sh"
 
 store_up
