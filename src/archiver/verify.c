@@ -159,7 +159,8 @@ static void
 print_trial(const struct call *call, const struct trial *t)
 {
 	const struct moment *m = &t->moment;
-	const time_t times[] = {(time_t)t->first.time_s, (time_t)(m->time_ns / NS_PER_S)};
+	const time_t times[] = {(time_t)t->first.time_s,
+	    (time_t)((m->time_ns + NS_PER_S - 1) / NS_PER_S)};
 	char when[2][32] = {"", ""};
 	struct tm tm;
 

@@ -27,12 +27,12 @@ variable(const char *name, const char *otherwise)
 	return value != NULL && *value != '\0' ? value : otherwise;
 }
 
-/* Without a section too, so that a file for systemd's EnvironmentFile= does. */
+/* Without a section too, so that a file for a shell does.  No value has a blank. */
 static int
 take_credential(void *ctx, const char *section, const char *name, const char *value)
 {
 	struct credentials *c = ctx;
-	int len = (int)strlen(value);
+	int len = (int)strcspn(value, " \t");
 
 	if (*section != '\0' && strcmp(section, variable("AWS_PROFILE", "default")) != 0)
 		return 1;
@@ -40,6 +40,8 @@ take_credential(void *ctx, const char *section, const char *name, const char *va
 		value++;
 		len -= 2;
 	}
+	if (strncmp(name, "export ", 7) == 0)
+		name += 7;
 	if (strcasecmp(name, "aws_access_key_id") == 0)
 		snprintf(c->id, sizeof(c->id), "%.*s", len, value);
 	else if (strcasecmp(name, "aws_secret_access_key") == 0)

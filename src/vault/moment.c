@@ -53,7 +53,7 @@ take_stock(struct moment *m)
 
 	(void)tree_meta_get(txn, &meta);
 	store_abort(txn);
-	m->index = tree_applied_index(m->store);
+	m->index = tree_applied_index(m->store) - (m->n_more > 0);
 	m->rev = meta.rev;
 	m->time_ns = meta.time_ns;
 }
@@ -77,8 +77,8 @@ moment_resume(struct moment *m)
 
 	if (err != 0)
 		return store_failed(m, err);
+	m->n_more = 0;
 	take_stock(m);
-	m->arrived = false;
 	return 0;
 }
 
@@ -143,14 +143,17 @@ apply_entry(struct moment *m, struct store_txn *txn, const struct segment_entry 
 	m->arrived = m->rev >= rev || e.header.time_ns > time_ns;
 	if (m->arrived)
 		return 0;
-	while (m->rev < rev && entry_next(&e, &one) == 1 && command_decode(one, &c) == 0) {
-		machine_apply(txn, &c, e.header.time_ns + n++, &out);
+	for (; m->rev < rev && entry_next(&e, &one) == 1; n++) {
+		if (n < m->n_more || command_decode(one, &c) != 0)
+			continue;
+		machine_apply(txn, &c, e.header.time_ns + n, &out);
 		if (out.rev > m->rev)
 			m->rev = out.rev;
 		outcome_fini(&out);
 	}
 	m->arrived = m->rev >= rev;
-	m->index = entry->index;
+	m->n_more = n < e.header.n ? n : 0;
+	m->index = entry->index - (m->n_more > 0);
 	tree_applied_put(txn, &(const struct tree_applied){entry->index, entry->term});
 	return n;
 }
@@ -187,7 +190,7 @@ moment_go_on(struct moment *m, uint64_t index, uint64_t rev, uint64_t time_ns)
 	int err = 0;
 
 	buf_init(&bytes, SEGMENT_MAX);
-	m->arrived = m->arrived || m->rev >= rev;
+	m->arrived = m->rev >= rev;
 	while (err == 0 && !m->arrived && m->index < index) {
 		o = catalog_next(&m->catalog, OBJECT_SEGMENT, m->index);
 		if (o == NULL && (m->index >= m->head.last || looked_at == m->index))

@@ -23,7 +23,8 @@ struct moment {
 	struct catalog catalog;
 	struct store *store; /* NULL: it has none yet */
 	uint64_t index, rev, time_ns; /* what that has come to */
-	bool arrived;		      /* at what was asked for: nothing can be added */
+	unsigned n_more;	      /* and so many commands of the next entry */
+	bool arrived;		      /* at what was asked for */
 };
 
 /* What is there: first, and again for what has come since. */

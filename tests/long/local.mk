@@ -7,6 +7,9 @@ long: govfsd gov tests/pace
 .PHONY: long
 
 # Each hundredth of a million moments, from an archive.
-moments: all tests/pace
+check_PROGRAMS += tests/long/steps
+tests_long_steps_SOURCES = tests/long/steps.c
+tests_long_steps_LDADD = $(TEST_LIBS)
+moments: all tests/pace tests/long/steps
 	$(SOAK) CHANGES=$${CHANGES:-1000000} $(abs_top_srcdir)/tests/long/moments.t
 .PHONY: moments

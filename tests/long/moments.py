@@ -1,6 +1,8 @@
 """Writers change files and note each revision; then moments of the archive are compared with that.
 
     moments.py MOUNT STATE URL CHANGES EACH
+
+Each is reached from the one before (steps.c); some are restored by themselves, too.
 """
 import concurrent.futures
 import io
@@ -14,8 +16,7 @@ import time
 MOUNT, STATE, URL = sys.argv[1:4]
 CHANGES, EACH = map(int, sys.argv[4:6])
 WRITERS, FILES = 8, 4
-# So many changes lie between two checkpoints: each moment is restored by itself, from one.
-PER_CHECKPOINT = 4000
+CHECKPOINTS, BY_THEMSELVES = 3, 10
 PROGRAMS = os.path.dirname(os.environ['GOV'])
 
 
@@ -32,7 +33,7 @@ def write(writer):
         with open(f'{MOUNT}/config/moments/{name}', 'wb') as f:
             f.write(text)
         made.append((int(os.getxattr(f.name, 'gov.rev')), name, text))
-        if writer == 0 and n % (PER_CHECKPOINT // WRITERS) == 0:
+        if writer == 0 and n % (CHANGES // WRITERS // CHECKPOINTS) == 0:
             gov('checkpoint')
     return made
 
@@ -64,13 +65,17 @@ def main():
     while json.loads(gov('status', '--json'))['archive']['rev'] < changes[-1][0]:
         time.sleep(0.1)
     shipped = time.monotonic()
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        verdicts = list(pool.map(differs, moments(changes)))
-    wrong = [v for v in verdicts if v is not None]
-    print(f'# {len(changes)} changes shipped in {shipped - began:.0f} s; {len(verdicts)} moments '
+    every = list(moments(changes))
+    lines = b''.join(b'%d config/moments/%s %s' % (rev, name.encode(), text)
+                     for rev, files in every for name, text in files.items())
+    steps = subprocess.run([f'{PROGRAMS}/tests/long/steps', URL, f'{STATE}.steps'], input=lines,
+                           stdout=subprocess.PIPE)
+    wrong = steps.stdout.decode().splitlines()
+    wrong += filter(None, map(differs, every[::-(len(every) // BY_THEMSELVES)]))
+    print(f'# {len(changes)} changes shipped in {shipped - began:.0f} s; {len(every)} moments '
           f'restored in {time.monotonic() - shipped:.0f} s, {len(wrong)} wrong', *wrong[:5],
           sep='\n# ')
-    return len(wrong) > 0 or len(verdicts) == 0
+    return len(wrong) > 0 or steps.returncode != 0
 
 
 if __name__ == '__main__':

@@ -4,16 +4,14 @@
 # shellcheck source=tests/lib.sh disable=SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
-need jq openssl python3 setfattr
+need jq openssl python3
 STORE=${STORE:-file}
 # shellcheck source=tests/archive.sh
 . "$GOV_SRC/tests/archive.sh"
 
 store_up
 patient_up 1
-# Or each checkpoint would have all of them.
 mkdir "$(host 1)/config/moments"
-setfattr -n gov.keep -v 0 "$(host 1)/config/moments"
 ships one 1
 archived 1
 ok "A2: each hundredth moment is as it was" \

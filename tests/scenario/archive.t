@@ -79,6 +79,9 @@ like "$(GOV_ARCHIVE_KEY=$tmp/none gov backup --verify "$URL" 2>&1)" "*openssl ra
     "who has none is told how to make one"
 { printf '\xff\xfe'; sed 's/$/\r/' "$GOV_ARCHIVE_KEY" | tr a-f A-F | iconv -t UTF-16LE; } > "$tmp/saved"
 GOV_ARCHIVE_KEY=$tmp/saved ok "the key as another system saves it is the same" fetched "$URL"
+printf 'export AWS_ACCESS_KEY_ID="%s" # ours\r\nAWS_SECRET_ACCESS_KEY = %s\r\n' \
+    "$AWS_ACCESS_KEY_ID" "$AWS_SECRET_ACCESS_KEY" > "$tmp/saved"
+AWS_ACCESS_KEY_ID='' AWS_SHARED_CREDENTIALS_FILE=$tmp/saved ok "so are credentials" fetched "$URL"
 like "$(gov backup --verify "$(url none)" 2>&1)" "*there is no archive" "an empty prefix is said to be"
 
 new_host 9
