@@ -90,6 +90,13 @@ archived() {
 	wait_for 3 archive_has "$i" "$rev"
 }
 archive_has() { [ "$(status "$1" '.archive.rev // 0')" -ge "$2" ]; }
+# Who ships may be another in a moment.
+checkpoints() {
+	local i
+	for i; do
+		gov checkpoint --state "$(state "$i")" > /dev/null || return
+	done
+}
 alarms() { gov health --state "$(state "$1")" --json | jq -r '.findings[] | .code + ": " + .text'; }
 alarmed() { alarms "$1" | grep -q "$2"; }
 calm() { ! alarmed "$1" '^archive'; }

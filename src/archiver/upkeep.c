@@ -9,8 +9,6 @@
 
 #include "archiver/archiver.h"
 
-#include <sys/resource.h>
-
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -25,7 +23,6 @@
 #define AGAIN_MS 2000
 #define PATIENCE_MS 10000
 #define RESURVEY_S 10
-#define NICE 19
 
 struct keeper {
 	struct upkeep *shared;
@@ -218,7 +215,6 @@ upkeep_main(void *arg)
 
 	k.shared = arg;
 	k.call = k.shared->host->call;
-	(void)setpriority(PRIO_PROCESS, (id_t)gettid(), NICE);
 	for (;;) {
 		int err = 0;
 

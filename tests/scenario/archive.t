@@ -36,7 +36,7 @@ for i in $(seq 12); do
 	    wait_for 1 grep -qx "$i 3" "$c/f3"
 	echo "v$i" > "$c/app/new" && mv "$c/app/new" "$c/app/limits"
 	marks+=("$(rev 1)")
-	[ "$i" != 6 ] || gov checkpoint --state "$(state "$(shipper 1)")" > /dev/null
+	[ "$i" != 6 ] || checkpoints 1 2 3
 done
 gov tag --state "$(state 1)" good "${marks[3]}" > /dev/null
 then=$(($(date +%s) + 1))
@@ -64,7 +64,7 @@ gov forget -y "$c/app" > /dev/null 2>&1
 ok "gov restore --from URL --to" gov restore --from "$URL" --to "${marks[7]}" "$c/app" &> "$tmp/out"
 is "$(cat "$c/app/limits")" v8 "... brings a path back"
 like "$(gov log "$c/app")" "*restored from the archive *" "... and the log says from where"
-like "$(gov backup --verify "$URL" 2>&1)" "*: revisions * to *, ? checkpoints, whole" \
+like "$(gov backup --verify "$URL" 2>&1)" "*: revisions * to *, * checkpoint*, whole" \
     "gov backup --verify URL restores all"
 
 # ---- for its key, and its cluster, alone ----
@@ -130,10 +130,13 @@ for i in 1 2 3; do
 done
 head -c 12M /dev/urandom | split -b 512K - "$c/large."
 archived 1
-gov checkpoint --state "$(state "$(shipper 1)")" > /dev/null
-has_large_tree() { [ "$(gov backup --verify --json "$URL" | jq .checkpoints)" -gt "$1" ]; }
+trees=$(gov backup --verify --json "$URL" | jq .checkpoints)
+checkpoints 1 2 3
+has_large_tree() {
+	[ "$(gov backup --verify --json "$URL" | jq "select(.whole).checkpoints")" -gt "$1" ]
+}
 ok "a checkpoint in several parts gets there, and is what the entries lead to" \
-    wait_for 3 has_large_tree 2
+    wait_for 3 has_large_tree "$trees"
 large=$(cat "$c"/large.* | sha256sum)
 pids=$(for i in 1 2 3 4; do cluster pid $i; done)
 # shellcheck disable=SC2086

@@ -36,8 +36,7 @@ more_trees() { [ "$(trees)" -gt "$1" ]; }
 new_tree() {
 	local before
 	before=$(trees)
-	writes && archived 1 && gov checkpoint --state "$(state "$(shipper 1)")" > /dev/null &&
-	    wait_for 3 more_trees "$before"
+	writes && archived 1 && checkpoints 1 2 3 && wait_for 3 more_trees "$before"
 }
 archiver() { pgrep -P "$(cluster pid "$1")" govfs-archive; }
 
