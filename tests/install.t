@@ -25,6 +25,7 @@ if command -v systemd-analyze > /dev/null; then
 	    govfs-archive.service govfs-archive.timer; do
 		sed "s|^ExecStart=.*/gov |ExecStart=$GOV |
 		    s|^ExecStart=.*/govfs-doors|ExecStart=$GOV_BUILD/govfs-doors|
+		    s|^ExecStart=.*/govfs-archive|ExecStart=$GOV_BUILD/govfs-archive|
 		    s|^ExecStart=.*/govfsd |ExecStart=$GOVFSD |" "$units/$unit" \
 		    > "$tmp/$unit"
 	done

@@ -12,7 +12,7 @@ are checked as Amazon's documents say.  DIR/fault, read at each request, has wor
     cut            every second answer breaks off     region=R   it is elsewhere
     lists=SECONDS  lists lack what is newer           plain      If-None-Match: 501
     parts          the second part of an upload is lost, and every second end of one fails
-    page=N         names in a page of a list
+    page=N         names in a page of a list          listing=S  a list takes that long
 """
 import base64
 import calendar
@@ -112,6 +112,7 @@ class Handler(BaseHTTPRequestHandler):
 
     def list_objects(self, top, query):
         prefix = query['prefix']
+        time.sleep(float(self.fault.get('listing', 0)))
         newest = time.time() - float(self.fault.get('lists', -1))
         names = []
         for entry in os.scandir(f'{top}/{prefix}') if os.path.isdir(f'{top}/{prefix}') else []:

@@ -136,6 +136,14 @@ choose_object(const struct follower *f, bool listed)
 	return next == NULL || n > (size_t)4 * LIMIT_SEGMENTS_BEHIND ? tree : next;
 }
 
+/* A checkpoint may come a moment before the entries that are in it, and they are better. */
+static bool
+lacks_any(const struct follower *f)
+{
+	return f->host.index < f->head.last || (f->host.index < f->head.tree.index &&
+	    f->host.silent_s >= LIMIT_TAKE_OVER_MS / 1000);
+}
+
 /* 1: something was left for the daemon. */
 static int
 bring_next(struct follower *f)
@@ -144,11 +152,11 @@ bring_next(struct follower *f)
 	bool listed = false;
 	int err = 0;
 
-	if (o == NULL && (err = look_at_head(f)) == 0) {
+	if ((o == NULL || !lacks_any(f)) && (err = look_at_head(f)) == 0) {
 		catalog_fini(&f->catalog);
 		err = head_catalog(&f->head, &f->catalog);
 	}
-	while (err == 0 && (f->host.index < f->head.last || f->host.index < f->head.tree.index)) {
+	while (err == 0 && lacks_any(f)) {
 		o = choose_object(f, listed);
 		if (o == NULL && (listed || clock_now_ns() - f->listed_ns < LIST_NS))
 			return f->host.index >= f->head.last ? 0 : vault_fail(&f->vault, -ENOENT,

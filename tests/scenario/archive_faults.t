@@ -44,6 +44,15 @@ for fault in throttled cut slow=0.3; do
 	store_has "$fault"
 	ok "A7: $fault: changes get through all the same" gets_there
 done
+cluster kill 4
+rm -r "$(state 4)/store"
+store_has listing=1.5
+cluster start 4 2> /dev/null &
+has_tree() { writes; [ -e "$(host 4)/config/f" ]; }
+wait_for 3 has_tree
+wait $!
+store_has
+ok "a mirror whose list is newer than its head goes on" gets_there
 store_has lists=3600
 writes
 archived 1
