@@ -337,6 +337,7 @@ answer_invite(struct ctl_client *c, json_t *request, json_t *reply)
 	const char *address = json_string_value(json_object_get(request, "address"));
 	struct asking *a = calloc(1, sizeof(*a));
 	json_t *places = json_object_get(request, "allow");
+	struct engine_status e;
 	struct invite i = {0};
 	size_t len = 0;
 	uint64_t id;
@@ -352,10 +353,11 @@ answer_invite(struct ctl_client *c, json_t *request, json_t *reply)
 		return -EINVAL;
 	}
 	if (!engine_invites(c->ctl->engine, i.cluster, i.address)) {
-		json_object_set_new(reply, "text", json_string("not all hosts have shown "
-		    "their keys yet: gov status says whose are missing"));
+		engine_status(c->ctl->engine, &e);
 		free(a);
-		return -EAGAIN;
+		return e.apart ? ctl_refuse(reply, -EROFS, "%s", e.disk) : ctl_refuse(reply,
+		    -EAGAIN, "not all hosts have shown their keys yet: gov status says whose are "
+		    "missing");
 	}
 	if (conf_is_anywhere(i.address)) {
 		json_object_set_new(reply, "text", json_string("`listen' in govfs.conf "

@@ -120,7 +120,8 @@ answer_archive(struct ctl_client *c, json_t *request, json_t *reply)
 	set_int(reply, "term", applied.term);
 	set_int(reply, "rev", meta.rev);
 	set_int(reply, "level", meta.level);
-	set_int(reply, "lived_s", meta.lived_ns / NS_PER_S);
+	set_int(reply, "lived_s", (meta.level >= LEVEL_CLOCK ? meta.lived_ns : meta.time_ns) /
+	    NS_PER_S);
 	set_int(reply, "time_ms", engine_time_ns(c->ctl->engine) / NS_PER_MS);
 	return 0;
 }
