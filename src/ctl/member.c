@@ -355,9 +355,8 @@ answer_invite(struct ctl_client *c, json_t *request, json_t *reply)
 	if (!engine_invites(c->ctl->engine, i.cluster, i.address)) {
 		engine_status(c->ctl->engine, &e);
 		free(a);
-		return e.apart ? ctl_refuse(reply, -EROFS, "%s", e.disk) : ctl_refuse(reply,
-		    -EAGAIN, "not all hosts have shown their keys yet: gov status says whose are "
-		    "missing");
+		return ctl_refuse(reply, e.apart ? -EROFS : -EAGAIN, "%s", e.apart ? e.disk :
+		    "not all hosts have shown their keys yet: gov status says whose are missing");
 	}
 	if (conf_is_anywhere(i.address)) {
 		json_object_set_new(reply, "text", json_string("`listen' in govfs.conf "
