@@ -238,7 +238,8 @@ answer_status(struct ctl_client *c, json_t *request, json_t *reply)
 		json_object_set_new(reply, "checkpoint",
 		    newest_checkpoint(&st.engine));
 	set_history(c->ctl, reply);
-	json_object_set_new(reply, "archive", monitor_archive(c->ctl->source.monitor));
+	if (c->ctl->source.monitor != NULL)
+		json_object_set_new(reply, "archive", monitor_archive(c->ctl->source.monitor));
 	json_object_set_new(reply, "members", tell_members(c->ctl, &st));
 	json_object_set_new(reply, "observers", observers(c->ctl, &st));
 	status_keys(c->ctl, &st, reply);

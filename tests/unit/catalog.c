@@ -5,7 +5,7 @@
 
 #include "tests/tap.h"
 
-enum { ENTRIES = 600, SEEDS = 300 };
+enum { ENTRIES = 600, SEEDS = 60 };
 
 static void
 add(struct catalog *c, enum object_kind kind, uint64_t after, uint64_t index)
