@@ -97,7 +97,8 @@ init_run(const struct gov_args *args)
 		code = check_dir(state);
 	import_forget(state); /* what a try that failed has left */
 	whole_forget(state);
-	forget_following(state);
+	if (code == EXIT_OK)
+		forget_following(state);
 	if (code == EXIT_OK && from != NULL)
 		code = begin_from(args, &id, state);
 	if (code == EXIT_OK && args->value[OPT_FOLLOW] != NULL)
@@ -121,7 +122,6 @@ init_run(const struct gov_args *args)
 		unlink(path);
 	import_forget(state);
 	whole_forget(state);
-	forget_following(state);
 	return code;
 }
 
@@ -168,6 +168,7 @@ begin_following(const struct gov_args *args, struct identity *id, const char *st
 	return err == 0 ? outside_take_seed(state) : gov_fail("%s: %s", state, strerror(-err));
 }
 
+/* What a try has left that made no identity; where there is one, the mark has to stay. */
 static void
 forget_following(const char *state)
 {

@@ -3,7 +3,7 @@
 # shellcheck source=tests/lib.sh disable=SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
-need inotifywait jq openssl python3
+need inotifywait jq openssl python3 strace
 # shellcheck source=tests/archive.sh
 . "$GOV_SRC/tests/archive.sh"
 
@@ -46,6 +46,10 @@ cluster kill 5
 rm -r "$(state 5)/store"
 cluster start 5 2> /dev/null
 ok "one that has lost its store gets the tree anew" wait_for 3 same 1 5
+like "$(strace -o /dev/null -P "$tmp/half/key.new" -e inject=write:error=ENOSPC \
+    gov init --state "$tmp/half" --follow "$URL" 2>&1)" "*/key: No space*" \
+    "a mirror whose making fails at the end"
+ok "... is no cluster of its own" test -e "$tmp/half/follows"
 like "$(gov promote -y --state "$(state 1)" 2>&1)" "*follows no archive*" \
     "only a host that follows is promoted"
 
