@@ -66,13 +66,28 @@ has_gone(const struct trial *t, const struct object *o)
 	return bucket_has(t->moment.vault->bucket, name) == -ENOENT;
 }
 
+/* A name alone anybody may have put there. */
+static bool
+is_gap(const struct moment *m)
+{
+	const struct object *gap = catalog_next(&m->catalog, OBJECT_GAP, m->index);
+	char name[BUCKET_NAME_BYTES];
+	struct buf nothing;
+
+	if (gap == NULL)
+		return false;
+	object_name(gap, name);
+	buf_init(&nothing, 0);
+	return vault_get(m->vault, name, &nothing) == 0;
+}
+
 /* The entries have ended too soon. */
 static void
 judge_hole(struct trial *t)
 {
 	const struct moment *m = &t->moment;
 
-	if (catalog_next(&m->catalog, OBJECT_GAP, m->index) == NULL) {
+	if (!is_gap(m)) {
 		found_damage(t, "%s: what came after revision %" PRIu64 " is missing or damaged",
 		    bucket_name(m->vault->bucket), m->rev);
 		return;

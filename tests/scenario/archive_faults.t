@@ -129,6 +129,10 @@ archived 1
 rm "$lost"
 exits 3 "A7: a segment that is lost is never passed over" fetched "$URL"
 like "$(cat "$tmp/fetched.err")" "*missing or damaged: --to * gives that one*" "... it is said"
+touch "$lost.gap"
+exits 1 "A3: ... and a gap that no host has sealed doesn't excuse it" \
+    gov backup --verify "$URL" &> /dev/null
+rm "$lost.gap"
 ok "... and what came before it is there" restores "$URL" 1 "$before"
 cluster start 4
 ok "... a mirror waits, and says so" wait_for 3 alarmed 4 'waits for the next checkpoint'
