@@ -32,7 +32,9 @@ struct keeper {
 	uint64_t epoch;	     /* for which the rest holds */
 	uint64_t surveyed_ns; /* 0: that is due */
 	uint64_t surveyed_last; /* the head's, then: lists have all up to that by now */
-	bool wanted;	     /* a checkpoint, even of the same entry */
+	bool wanted;	     /* another checkpoint */
+	uint64_t ask_ns;     /* for one: not before that */
+	uint64_t whole_ns, rotten_ns; /* the host's that were found so, by when they were made */
 	char survey_why[VAULT_WHY_BYTES]; /* the last one has failed; "" */
 };
 
@@ -46,9 +48,9 @@ found_tree(struct keeper *k, const struct object *tree)
 	k->seen.tree = *tree;
 }
 
-/* All of it is read first: what has rotted here must not take the place of what is whole. */
+/* All of it is read first, once: what has rotted here must not take the place of what is whole. */
 static int
-ship_file(struct keeper *k, const char *path, int fd)
+ship_file(struct keeper *k, const struct checkpoint *c, const char *path, int fd)
 {
 	struct archive_progress progress = {0};
 	struct object tree = {.kind = OBJECT_TREE, .lived_s = k->seen.lived_s};
@@ -56,12 +58,14 @@ ship_file(struct keeper *k, const char *path, int fd)
 	struct archive *a = NULL;
 	int err = archive_open(fd, path, &a);
 
-	if (err == 0)
+	if (err == 0 && c->made_ns != k->whole_ns)
 		err = archive_verify(a, &progress);
 	if (err != 0) {
 		(void)vault_fail(&k->vault, err, "%s", a != NULL ? archive_why(a) : strerror(-err));
+		k->rotten_ns = c->made_ns;
 		k->wanted = true;
 	} else {
+		k->whole_ns = c->made_ns;
 		tree.index = archive_header(a)->index;
 		tree.rev = archive_header(a)->rev;
 		tree.time_s = (archive_header(a)->time_ns + NS_PER_S - 1) / NS_PER_S;
@@ -74,35 +78,46 @@ ship_file(struct keeper *k, const char *path, int fd)
 	return err;
 }
 
-/* One that is asked for has all that this host had then. */
+/* It may take longer than the answer is waited for: then it is found like any other.  A host
+ * that can't make one isn't pressed. */
+static int
+ask_for_checkpoint(struct keeper *k)
+{
+	char control[LIMIT_PATH];
+	json_t *made;
+
+	if (clock_now_ns() >= k->ask_ns) {
+		memcpy(control, k->seen.host->control, sizeof(control));
+		made = gov_try(&(const struct gov_place){.control = control},
+		    json_pack("{s:s}", "request", "checkpoint"));
+		if (made != NULL) {
+			json_decref(made);
+			k->wanted = false;
+			return 0;
+		}
+		k->ask_ns = clock_now_ns() + LIMIT_CHECKPOINT_RETRY_S * NS_PER_S;
+	}
+	return vault_fail(&k->vault, -EIO, "this host has made no checkpoint for it yet: "
+	    "where it can't, the log of govfsd says why");
+}
+
 static int
 ship_checkpoint(struct keeper *k)
 {
-	char control[LIMIT_PATH], path[LIMIT_PATH];
-	const struct gov_place place = {.control = control};
 	struct checkpoint kept[CHECKPOINTS_KEPT];
 	const char *state = k->call->state;
-	bool has = checkpoints_list(state, kept) > 0 && kept[0].index >= k->seen.since;
-	json_t *made;
+	char path[LIMIT_PATH];
 	int fd, err;
 
-	if (k->wanted || (!has && k->seen.tree.index < k->seen.since)) {
-		memcpy(control, k->seen.host->control, sizeof(control));
-		made = gov_try(&place, json_pack("{s:s}", "request", "checkpoint"));
-		if (made == NULL)
-			return vault_fail(&k->vault, -EIO, "this host makes no checkpoint for it: "
-			    "the log of govfsd says why");
-		kept[0].index = (uint64_t)gov_int(made, "index");
-		json_decref(made);
-	} else if (!has || kept[0].index <= k->seen.tree.index) {
-		return 0;
-	}
+	if (checkpoints_list(state, kept) <= 0 || kept[0].index < k->seen.since ||
+	    kept[0].index <= k->seen.tree.index || kept[0].made_ns == k->rotten_ns)
+		return k->wanted || k->seen.tree.index < k->seen.since ? ask_for_checkpoint(k) : 0;
 	k->wanted = false;
 	checkpoints_path(state, kept[0].index, path);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return vault_fail(&k->vault, -errno, "%s: %s", path, strerror(errno));
-	err = ship_file(k, path, fd);
+	err = ship_file(k, &kept[0], path, fd);
 	close(fd);
 	k->surveyed_ns = 0;
 	return err;
