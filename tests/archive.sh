@@ -7,11 +7,12 @@
 export AWS_ACCESS_KEY_ID=govfs-test AWS_SECRET_ACCESS_KEY=govfs-test-secret no_proxy=127.0.0.1
 STORE=${STORE:-s3.py}
 endpoint=""
+need ss
 
+# Below those of clusters, and of the kernel, which gives them to any connection meanwhile.
 free_ports() {
-	python3 -c 'import socket, sys
-all = [socket.create_server(("127.0.0.1", 0)) for _ in range(int(sys.argv[1]))]
-print(*(s.getsockname()[1] for s in all))' "$1"
+	shuf -i 10000-19999 | grep -vxF "$(ss -Htan | awk '{ sub(/.*:/, "", $4); print $4 }')
+0" | head -n "$1" | xargs
 }
 
 put_empty() {

@@ -161,6 +161,20 @@ ok "when the log has lost what waited, it goes on with a checkpoint" archived 5
 ok "... which has all" restores "$URL" 5
 ok "... and the gap is known for one" whole true
 
+# ---- what it mends by itself ----
+
+new_host 7
+KEEP=2s ships mends 7
+archived 7
+echo lost > "$(host 7)/config/f"
+archived 7
+mkdir "$tmp/s3/uploads/left"
+printf mends/tree/0 > "$tmp/s3/uploads/left/key"
+rm "$(objects mends)"/log/*
+mended() { fetched "$(url mends)" && grep -q lost "$tmp/fetched/config/f"; }
+ok "A7: where entries are lost, it ships a checkpoint unasked" wait_for 3 mended
+ok "parts that a dead shipper has left are removed" wait_for 3 test ! -e "$tmp/s3/uploads/left"
+
 cp "$DIR/5/govfs.conf" "$tmp/conf"
 sed -i "s|^url = .*|url = file://$c|" "$DIR/5/govfs.conf"
 cluster restart 5

@@ -87,6 +87,12 @@ cluster start 5
 wait_for 3 touch "$(host 5)/config/by5"
 ok "... joins the new cluster" wait_for 1 test -e "$m/by5"
 
+printf '[host]\nname = h3\nlisten = 127.0.0.1:%s\n' "$(free_ports 1)" > "$DIR/3/govfs.conf"
+gov join "$(gov invite --role observer --state "$(state 4)" 2> /dev/null)" \
+    -c "$DIR/3/govfs.conf" --state "$(state 3)" &> /dev/null
+cluster start 3
+ok "gov join makes a fenced host one of the new cluster" wait_for 3 test -e "$(host 3)/config/by5"
+
 ships one 4
 ok "A4: the new cluster doesn't ship to the old prefix" wait_for 3 alarmed 4 'another prefix'
 ships two 4
@@ -100,6 +106,7 @@ like "$(gov promote -y --state "$(state 6)" 2>&1)" "*can't be fenced; --unfenced
     "nobody is promoted without a fence"
 ok "... unless that is said" gov promote -y --unfenced --state "$(state 6)" &> "$tmp/promoted"
 cluster start 6
-ok "... and it has its tree" wait_for 3 touch -c "$(host 6)/config/by5"
+ok "... and it takes writes" wait_for 3 touch "$(host 6)/config/by6"
+ok "... in the tree that it had" test -e "$(host 6)/config/by5"
 
 done_testing
