@@ -103,6 +103,7 @@ void gov_place_fini(struct gov_place *);
 
 /* run.c: runs a program in that directory, or in ours; its exit code, or -errno. */
 int gov_run(const char *dir, const char *const argv[]);
+int gov_run_into(const char *dir, const char *const argv[], int output);
 /* With its unit enabled, as by the package, the host of this machine starts when it has been
  * made.  True: it runs. */
 bool gov_start_host(const char *state);

@@ -6,13 +6,11 @@
 #include "govcommon/outside.h"
 
 #include <sys/mman.h>
-#include <sys/wait.h>
 
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
 #include <limits.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -35,9 +33,7 @@ run_into(const struct outside *o, int fd)
 	    {o->option, o->value}};
 	char program[PATH_MAX];
 	const char *argv[12] = {program}, **arg = argv + 1;
-	posix_spawn_file_actions_t actions;
-	int status, err;
-	pid_t pid;
+	int code;
 
 	child_find("govfs-archive", program, sizeof(program));
 	for (size_t i = 0; i < sizeof(options) / sizeof(*options); i++) {
@@ -48,17 +44,9 @@ run_into(const struct outside *o, int fd)
 		*arg++ = o->flag;
 	*arg++ = o->verb;
 	*arg = o->url;
-	fflush(stdout);
-	posix_spawn_file_actions_init(&actions);
-	posix_spawn_file_actions_adddup2(&actions, fd, STDOUT_FILENO);
-	err = posix_spawnp(&pid, program, &actions, NULL, (char *const *)(uintptr_t)argv, environ);
-	posix_spawn_file_actions_destroy(&actions);
-	if (err != 0)
-		return gov_fail("%s: %s", program, strerror(err));
-	while (waitpid(pid, &status, 0) == -1 && errno == EINTR)
-		;
-	return WIFEXITED(status) ? WEXITSTATUS(status) :
-	    gov_fail("govfs-archive: %s", strsignal(WTERMSIG(status)));
+	code = gov_run_into(NULL, argv, fd);
+	return code <= 128 && code >= 0 ? code :
+	    gov_fail("%s: %s", program, code < 0 ? strerror(-code) : strsignal(code - 128));
 }
 
 int

@@ -15,12 +15,20 @@
 int
 gov_run(const char *dir, const char *const argv[])
 {
+	return gov_run_into(dir, argv, STDOUT_FILENO);
+}
+
+int
+gov_run_into(const char *dir, const char *const argv[], int output)
+{
 	posix_spawn_file_actions_t actions;
 	int status, err;
 	pid_t pid;
 
 	fflush(stdout);
 	posix_spawn_file_actions_init(&actions);
+	if (output != STDOUT_FILENO)
+		posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
 	if (dir != NULL)
 		posix_spawn_file_actions_addchdir_np(&actions, dir);
 	err = posix_spawnp(&pid, argv[0], &actions, NULL, (char *const *)(uintptr_t)argv,
