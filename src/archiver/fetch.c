@@ -9,7 +9,6 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "archive/archive.h"
@@ -102,22 +101,11 @@ write_checkpoint(struct moment *m)
 	return err;
 }
 
-static void
-tell_moment(const struct moment *m)
-{
-	time_t t = (time_t)(m->time_ns / NS_PER_S);
-	char when[32] = "";
-	struct tm tm;
-
-	if (localtime_r(&t, &tm) != NULL)
-		(void)strftime(when, sizeof(when), "%F %T", &tm);
-	gov_note("%s: revision %" PRIu64 " of %s", bucket_name(m->vault->bucket), m->rev, when);
-}
-
 int
 fetch_main(const struct call *call)
 {
 	static struct moment m;
+	char when[WHEN_BYTES];
 	struct vault v;
 	int err, code = open_entered(&v, call);
 
@@ -133,7 +121,8 @@ fetch_main(const struct call *call)
 	else if ((err = call->tar ? write_tar(&m) : write_checkpoint(&m)) != 0)
 		code = gov_fail("its tree can't be written: %s", strerror(-err));
 	else
-		tell_moment(&m);
+		gov_note("%s: revision %" PRIu64 " of %s", bucket_name(v.bucket), m.rev,
+		    when_print(m.time_ns / NS_PER_S, when));
 	if (m.store != NULL)
 		store_pass_on(m.store); /* to nobody: it needn't be on the disk */
 	moment_fini(&m);

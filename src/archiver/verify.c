@@ -11,11 +11,11 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "base/clock.h"
 #include "base/container.h"
 #include "base/marks.h"
+#include "base/when.h"
 #include "tree/tree.h"
 #include "vault/moment.h"
 
@@ -125,29 +125,19 @@ try_tree(struct trial *t, struct object tree)
 	return 0;
 }
 
-static bool
-next_tree(const struct catalog *c, uint64_t after, struct object *ret)
-{
-	for (const struct object *o = c->all; o < c->all + c->n; o++) {
-		if (o->kind == OBJECT_TREE && o->index > after) {
-			*ret = *o;
-			return true;
-		}
-	}
-	return false;
-}
-
 /* Behind one that is no use it goes on from the one before. */
 static int
 try_all(struct trial *t)
 {
 	struct moment *m = &t->moment;
 	struct object tree = {0}, good = {0};
+	const struct object *next;
 	struct store_txn *txn;
 	char why[256];
 	int err = moment_look(m);
 
-	while (err == 0 && next_tree(&m->catalog, tree.index, &tree)) {
+	while (err == 0 && (next = catalog_tree_behind(&m->catalog, tree.index)) != NULL) {
+		tree = *next; /* the catalog may grow meanwhile */
 		err = try_tree(t, tree);
 		if (err == 0)
 			good = tree;
@@ -174,15 +164,11 @@ static void
 print_trial(const struct call *call, const struct trial *t)
 {
 	const struct moment *m = &t->moment;
-	const time_t times[] = {(time_t)t->first.time_s,
-	    (time_t)((m->time_ns + NS_PER_S - 1) / NS_PER_S)};
-	char when[2][32] = {"", ""};
-	struct tm tm;
+	const uint64_t times[] = {t->first.time_s, (m->time_ns + NS_PER_S - 1) / NS_PER_S};
+	char when[2][WHEN_BYTES];
 
-	for (int i = 0; i < 2; i++) {
-		if (localtime_r(&times[i], &tm) != NULL)
-			(void)strftime(when[i], sizeof(when[i]), "%F %T", &tm);
-	}
+	when_print(times[0], when[0]);
+	when_print(times[1], when[1]);
 	if (call->json)
 		gov_print_json(json_pack("{s:s, s:I, s:I, s:I, s:I, s:i, s:i, s:b}", "path",
 		    bucket_name(m->vault->bucket), "first_rev", (json_int_t)t->first.rev,

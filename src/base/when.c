@@ -157,3 +157,14 @@ when_parse_span(const char *text, uint64_t most, uint64_t *ret_s)
 	*ret_s = (now_ns - then_ns) / NS_PER_S;
 	return *ret_s != 0 && *ret_s <= most;
 }
+
+const char *
+when_print(uint64_t seconds, char ret[WHEN_BYTES])
+{
+	time_t t = (time_t)seconds;
+	struct tm tm;
+
+	if (localtime_r(&t, &tm) == NULL || strftime(ret, WHEN_BYTES, "%F %T", &tm) == 0)
+		strcpy(ret, "?");
+	return ret;
+}

@@ -22,5 +22,8 @@ bool when_parse(const char *text, uint64_t now_ns, uint64_t *ret_ns);
 bool when_parse_ahead(const char *text, uint64_t now_ns, uint64_t *ret_ns);
 /* 90s, 10m, 1h30m and no other form: seconds, from one up to `most'. */
 bool when_parse_span(const char *text, uint64_t most, uint64_t *ret_s);
+/* 2026-12-01 10:00:30, in this host's time zone; returns ret. */
+enum { WHEN_BYTES = 32 };
+const char *when_print(uint64_t seconds, char ret[WHEN_BYTES]);
 
 #endif

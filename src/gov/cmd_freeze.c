@@ -7,7 +7,6 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "base/clock.h"
 #include "base/json.h"
@@ -73,22 +72,11 @@ steer(const struct gov_place *place, json_t *request /* takes */, const char *wh
 	return reply != NULL ? EXIT_OK : EXIT_FAILED;
 }
 
-static const char *
-clock_text(long long seconds, char ret[32])
-{
-	time_t t = (time_t)seconds;
-	struct tm tm;
-
-	if (localtime_r(&t, &tm) == NULL || strftime(ret, 32, "%F %T", &tm) == 0)
-		*ret = '\0';
-	return ret;
-}
-
 static int
 list_frozen(const struct gov_args *args, const char *path)
 {
 	json_t *snapshot = gov_ask(args, path, json_pack("{s:s}", "request", "snapshot")), *f;
-	char since[32], until[32];
+	char since[WHEN_BYTES], until[WHEN_BYTES];
 	size_t i;
 
 	if (snapshot == NULL)
@@ -98,8 +86,8 @@ list_frozen(const struct gov_args *args, const char *path)
 			gov_print_json(json_incref(f));
 		else
 			gov_print("/%s: by %s, from %s until %s: %s", gov_str(f, "path"),
-			    gov_str(f, "by"), clock_text(gov_int(f, "since_s"), since),
-			    gov_int(f, "until_s") != 0 ? clock_text(gov_int(f, "until_s"), until) :
+			    gov_str(f, "by"), when_print(gov_int(f, "since_s"), since),
+			    gov_int(f, "until_s") != 0 ? when_print(gov_int(f, "until_s"), until) :
 				"gov thaw", gov_str(f, "why"));
 	}
 	json_decref(snapshot);
@@ -130,7 +118,7 @@ freeze_run(const struct gov_args *args)
 	const char *why = args->value[OPT_WHY], *until = args->value[OPT_UNTIL];
 	struct gov_place place;
 	uint64_t until_ns = 0;
-	char text[32];
+	char text[WHEN_BYTES];
 	int code;
 
 	if (args->argc == 0)
@@ -150,7 +138,7 @@ freeze_run(const struct gov_args *args)
 	gov_place_fini(&place);
 	if (code == EXIT_OK && !args->json)
 		gov_print("%s: frozen on all hosts, until %s", args->argv[0], until_ns == 0 ?
-		    "gov thaw" : clock_text((long long)(until_ns / NS_PER_S), text));
+		    "gov thaw" : when_print(until_ns / NS_PER_S, text));
 	return code;
 }
 

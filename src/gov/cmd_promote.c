@@ -9,13 +9,13 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/clock.h"
 #include "base/conf.h"
 #include "base/hex.h"
 #include "base/identity.h"
+#include "base/when.h"
 #include "bootstrap/bootstrap.h"
 #include "gov/gov.h"
 #include "gov/whole.h"
@@ -73,10 +73,9 @@ others_fence(const struct promotion *p)
 static void
 tell_missing(const struct promotion *p)
 {
-	time_t heard = (time_t)gov_int(p->archive, "seconds");
+	long long heard = gov_int(p->archive, "seconds");
 	long long age_s = (long long)(clock_wall_ns() / NS_PER_S) - heard;
-	char when[32] = "";
-	struct tm tm;
+	char when[WHEN_BYTES];
 
 	if (p->archive == NULL) {
 		fprintf(stderr, "This host has revision %lld.  What the old cluster has changed "
@@ -84,8 +83,7 @@ tell_missing(const struct promotion *p)
 		    "again.\n", gov_int(p->status, "rev"));
 		return;
 	}
-	if (localtime_r(&heard, &tm) != NULL)
-		(void)strftime(when, sizeof(when), "%F %T", &tm);
+	when_print((uint64_t)heard, when);
 	fprintf(stderr, "The archive has revision %lld; %s wrote to it last at %s, %lld s ago.\n"
 	    "What the old cluster has changed since about then is missing, unless it still ships "
 	    "that.\nIt is fenced now: it changes nothing any more, once it reaches the archive.\n",

@@ -12,10 +12,10 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "backup/file.h"
+#include "base/when.h"
 #include "bootstrap/bootstrap.h"
 #include "fsck/fsck.h"
 
@@ -80,13 +80,11 @@ whole_make(const struct gov_args *args, const char *mount, const char *path)
 static int
 print_archive(const struct gov_args *args, const char *path, const struct fsck_archive *facts)
 {
-	time_t when = (time_t)facts->time_s;
 	struct stat st = { 0 };
-	char text[32];
-	struct tm tm;
+	char text[WHEN_BYTES];
 
 	(void)stat(path, &st);
-	(void)strftime(text, sizeof(text), "%F %T", localtime_r(&when, &tm));
+	when_print(facts->time_s, text);
 	if (args->json)
 		gov_print_json(json_pack("{s:s, s:I, s:I, s:I, s:b}", "path", path, "rev",
 		    (json_int_t)facts->rev, "seconds", (json_int_t)facts->time_s, "bytes",

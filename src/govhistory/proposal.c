@@ -11,10 +11,10 @@
 #include <limits.h>
 #include <pwd.h>
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/line.h"
+#include "base/when.h"
 #include "command/command.h"
 #include "govhistory/difference.h"
 #include "govhistory/govhistory.h"
@@ -100,12 +100,10 @@ proposal_who(const json_t *o, char *ret, size_t size)
 static void
 print_said(const json_t *o, const char *when_key, const char *what, const char *text)
 {
-	time_t then = (time_t)gov_int(o, when_key);
-	char who[64], when[32];
-	struct tm tm;
+	char who[64], when[WHEN_BYTES];
 
 	proposal_who(o, who, sizeof(who));
-	strftime(when, sizeof(when), "%F %T", localtime_r(&then, &tm));
+	when_print((uint64_t)gov_int(o, when_key), when);
 	gov_print("%s  %s %s%s%s", when, who, what, *text != '\0' ? ": " : "", text);
 }
 

@@ -129,6 +129,16 @@ first_behind(const struct catalog *c, uint64_t index)
 	return low;
 }
 
+const struct object *
+catalog_tree_behind(const struct catalog *c, uint64_t index)
+{
+	for (size_t i = first_behind(c, index); i < c->n; i++) {
+		if (c->all[i].kind == OBJECT_TREE && !c->all[i].bad)
+			return &c->all[i];
+	}
+	return NULL;
+}
+
 /* A long one ends behind the short ones that it has.  So what fits comes early, and the
  * search ends when many in a row didn't. */
 struct object *

@@ -42,6 +42,8 @@ void catalog_sort(struct catalog *);
 
 /* The newest tree that is of no later revision and time; NULL: none. */
 struct object *catalog_tree(const struct catalog *, uint64_t rev, uint64_t time_s);
+/* The oldest tree behind that entry; NULL: none. */
+const struct object *catalog_tree_behind(const struct catalog *, uint64_t index);
 /* Of that kind, what takes him furthest who has that entry; NULL: nothing. */
 struct object *catalog_next(const struct catalog *, enum object_kind, uint64_t have);
 /* The entry that segments lead him to, and by how many. */

@@ -9,11 +9,11 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "archive/archive.h"
 #include "base/clock.h"
+#include "base/when.h"
 #include "machine/machine.h"
 #include "tree/tree.h"
 
@@ -212,37 +212,16 @@ moment_go_on(struct moment *m, uint64_t index, uint64_t rev, uint64_t time_ns)
 
 /* ---- all of it ---- */
 
-static const char *
-text_of_time(uint64_t seconds, char ret[32])
-{
-	time_t t = (time_t)seconds;
-	struct tm tm;
-
-	if (localtime_r(&t, &tm) == NULL || strftime(ret, 32, "%FT%T", &tm) == 0)
-		strcpy(ret, "?");
-	return ret;
-}
-
-static const struct object *
-tree_behind(const struct moment *m, uint64_t index)
-{
-	for (const struct object *o = m->catalog.all; o < m->catalog.all + m->catalog.n; o++) {
-		if (o->kind == OBJECT_TREE && !o->bad && o->index > index)
-			return o;
-	}
-	return NULL;
-}
-
 static int
 too_old(struct moment *m)
 {
-	const struct object *first = tree_behind(m, 0);
-	char when[32];
+	const struct object *first = catalog_tree_behind(&m->catalog, 0);
+	char when[WHEN_BYTES];
 
 	if (first == NULL)
 		return vault_fail(m->vault, -ENOENT, "it has no checkpoint that can be read");
 	return vault_fail(m->vault, -ERANGE, "the oldest that can be had is revision %" PRIu64
-	    ", of %s", first->rev, text_of_time(first->time_s, when));
+	    ", of %s", first->rev, when_print(first->time_s, when));
 }
 
 /* The entries have ended before the moment came: was that all? */
@@ -250,10 +229,10 @@ static int
 ended_early(struct moment *m, uint64_t rev)
 {
 	const struct catalog *c = &m->catalog;
-	const struct object *next = tree_behind(m, m->index);
-	char when[32], then[96] = "";
+	const struct object *next = catalog_tree_behind(c, m->index);
+	char when[WHEN_BYTES], then[96] = "";
 
-	text_of_time(m->time_ns / NS_PER_S, when);
+	when_print(m->time_ns / NS_PER_S, when);
 	if (m->index >= m->head.last && m->index >= c->all[c->n - 1].index)
 		return rev == MOMENT_ANY ? 0 : vault_fail(m->vault, -ERANGE,
 		    "the newest that it has is revision %" PRIu64 ", of %s", m->rev, when);
