@@ -24,9 +24,6 @@
 
 /* How often it is looked whether all is at rest. */
 #define REST_MS 1
-/* Who asks the leader gets so long for that, or daemons that follow each other quickly would
- * pass him on for ever.  No longer: this one may be of a part that nobody listens to. */
-#define ASKERS_MS 300
 
 static void on_look(uv_timer_t *);
 static bool is_at_rest(const struct mount *);
@@ -113,7 +110,7 @@ is_at_rest(const struct mount *m)
 	const struct parked *p;
 
 	DL_FOREACH (m->rq->parked, p)
-		if (p->asking && clock_now_ns() - m->rest_ns < ASKERS_MS * NS_PER_MS)
+		if (p->asking && clock_now_ns() - m->rest_ns < LIMIT_REST_ASKERS_MS * NS_PER_MS)
 			return false;
 	return m->readers == NULL && m->rq->pending == NULL && files_at_rest(m->files) &&
 	    locks_at_rest(m->locks);
