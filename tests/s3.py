@@ -4,7 +4,7 @@
     s3.py DIR      listens on loopback, and writes its port to DIR/port
 
 Objects are files below DIR/buckets, where tests may damage them.  Signatures and checksums
-are checked as Amazon's documents say.  DIR/fault, read at each request, has words:
+are checked.  DIR/fault, read at each request, has words:
 
     slow=SECONDS   each answer takes that long        hang       none comes
     forbidden      403                                full       507 for what is put

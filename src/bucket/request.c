@@ -1,9 +1,9 @@
 /*
  * request.c: one request to S3, which libcurl signs; and what is worth another try.
  *
- * As Amazon's "Error best practices" and "Retry behavior" have it: what got no answer, 5xx,
- * and who is told to slow down, after a pause that is drawn by chance below a bound that
- * doubles.  A store that refuses our clock, or the region, says what it wants instead.
+ * That is what got no answer, 5xx, and who is told to slow down: after a pause that is drawn by
+ * chance below a bound that doubles, so that hosts don't come back together.
+ * A store that refuses our clock, or the region, says what it wants instead.
  */
 #include "config.h"
 
