@@ -7,7 +7,7 @@ Objects are files below DIR/buckets, where tests may damage them.  Signatures an
 are checked.  DIR/fault, read at each request, has words:
 
     slow=SECONDS   each answer takes that long        hang       none comes
-    forbidden      403                                full       507 for what is put
+    forbidden      403                                full[=S]   507 for what is put [has S]
     throttled      every second request gets 503      skew=S     its clock is ahead
     cut            every second answer breaks off     region=R   it is elsewhere
     lists=SECONDS  lists lack what is newer           plain      If-None-Match: 501
@@ -172,7 +172,8 @@ class Handler(BaseHTTPRequestHandler):
         self.check_signature(path, query, body)
         for word, status, code, now in (
                 ('forbidden', 403, 'AccessDenied', True),
-                ('full', 507, 'InsufficientStorage', self.command == 'PUT'),
+                ('full', 507, 'InsufficientStorage',
+                 self.command == 'PUT' and self.fault.get('full', '') in key),
                 ('throttled', 503, 'SlowDown', number % 2 == 0),
                 ('plain', 501, 'NotImplemented', 'If-None-Match' in self.headers)):
             if word in self.fault and now:

@@ -113,6 +113,8 @@ ship_checkpoint(struct keeper *k)
 	    kept[0].index <= k->seen.tree.index || kept[0].made_ns == k->rotten_ns)
 		return k->wanted || k->seen.tree.index < k->seen.since ? ask_for_checkpoint(k) : 0;
 	k->wanted = false;
+	if (kept[0].index > k->seen.last)
+		return 0; /* ahead of the entries it would show a hole, and for good if all dies */
 	checkpoints_path(state, kept[0].index, path);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)

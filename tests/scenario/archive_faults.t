@@ -146,6 +146,13 @@ ships gap 5
 URL=$(url gap)
 c=$(host 5)/config
 archived 5
+store_has full=/log/
+writes
+checkpoints 5
+wait_for 3 eval "status 5 .archive.trouble | grep -q 507"
+ok "A3: a checkpoint doesn't overtake the entries, which would look like damage" whole false
+store_has
+archived 5
 store_has forbidden
 wait_for 3 eval "status 5 .archive.trouble | grep -q 403"
 for round in 1 2 3; do
