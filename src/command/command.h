@@ -97,6 +97,7 @@ enum {
 	LEVEL_FACTS = 7, /* session_open of a session that is open tells its host's facts anew */
 	LEVEL_TRIAL = 7, /* trial, confirm, withdraw */
 	LEVEL_RULES = 7, /* gov.check, gov.approve, gov.freeze; propose, review */
+	LEVEL_DOOM = 7,	 /* a file that gets a lifetime by a session's end is changed by that */
 	LEVEL_NEWEST = 7,
 };
 

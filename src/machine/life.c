@@ -335,11 +335,23 @@ end_nodes(struct machine_step *s, uint64_t session)
 	}
 }
 
+/* A file that had no lifetime leaves history here, and only a revision records what it was. */
+static void
+doom_linked(struct machine_step *s, const struct attr *old)
+{
+	struct tree_life life, doomed = {.kind = LIFE_SESSION, .doomed = true};
+	bool was_mortal = tree_life_get(s->txn, old->ino, &life);
+	struct attr now = *old;
+
+	tree_life_put(s->txn, old->ino, &doomed);
+	if (!was_mortal && step_level(s, LEVEL_DOOM))
+		attr_commit(s, old, &now)->aside = true;
+}
+
 /* A name of a link goes alone; the last one takes the node with it. */
 static void
 end_names(struct machine_step *s, uint64_t session)
 {
-	struct tree_life doomed = {.kind = LIFE_SESSION, .doomed = true};
 	struct slice name = SLICE_EMPTY;
 	uint8_t copy[LIMIT_NAME];
 	uint64_t dir = 0, of;
@@ -353,7 +365,7 @@ end_names(struct machine_step *s, uint64_t session)
 		    !tree_node_get(s->txn, n.ino, &a))
 			continue;
 		if (a.nlink == 1 && is_locked(s, n.ino)) {
-			tree_life_put(s->txn, n.ino, &doomed);
+			doom_linked(s, &a);
 			tree_name_life_del(s->txn, dir, name);
 		} else {
 			remove_one_name(s, dir, name, &a);

@@ -37,7 +37,7 @@ apply(struct command c)
 {
 	if (c.stamp.session == 0 && c.kind != COMMAND_session_open &&
 	    c.kind != COMMAND_session_expire && c.kind != COMMAND_level &&
-	    c.kind != COMMAND_live)
+	    c.kind != COMMAND_live && c.kind != COMMAND_delay_end)
 		c.stamp = (struct stamp){.session = 7, .seq = ++seq, .done_below = seq,
 		    .host = 1, .seen = UINT64_MAX, .uid = c.stamp.uid,
 		    .privileged = c.stamp.uid == 0, .author = author};
@@ -431,6 +431,32 @@ test_lives(void)
 	end();
 }
 
+/* The end of a session that changes nothing else: nodes/ doesn't tell of its host. */
+static void
+test_last_name(void)
+{
+	struct command lock = {.kind = COMMAND_lock, .flags = LOCK_FLOCK | LOCK_EXCLUSIVE,
+	    .lock = {.owner = 1, .end = UINT64_MAX}};
+	struct tree_lock delayed;
+	uint64_t rev;
+
+	begin();
+	assert(apply((struct command){.kind = COMMAND_level, .size = LEVEL_NEWEST}) == 0);
+	rev = put("config", "f", "kept");
+	lock.node = dir_of("config/f");
+	assert(apply((struct command){.kind = COMMAND_link, .node = lock.node,
+	    .dir = dir_of("locks"), .name = s("last")}) == 0);
+	assert(apply((struct command){.kind = COMMAND_unlink, .node = lock.node,
+	    .dir = dir_of("config"), .name = s("f")}) == 0);
+	assert(set("locks/last", "gov.lock_delay", "1s") == 0 && apply(lock) == 0);
+	assert(apply((struct command){.kind = COMMAND_session_expire, .node = 7}) == 0);
+	assert(tree_lock_delayed_next(txn, 0, 0, &lock.node, &delayed));
+	assert(apply((struct command){.kind = COMMAND_delay_end, .node = lock.node,
+	    .expect = delayed.ordinal}) == 0 && dir_of("locks/last") == 0);
+	is_str(was(rev, "config/f"), "kept", "H1: a file that only a lock kept has its past");
+	end();
+}
+
 /* A host with limited rights has them for what was, too. */
 static void
 test_limited(void)
@@ -611,6 +637,7 @@ main(void)
 	test_large_move();
 	test_leftovers();
 	test_lives();
+	test_last_name();
 	test_changes();
 	test_leap();
 	test_limited();
