@@ -159,10 +159,14 @@ ok "a write may end halfway for want of room" \
 nok "... and that is called no broken disk" grep -q "disk fails" "$DIR/$full/log"
 rm "$small/1M" "$small/4k"
 ok "... and has caught up" wait_for 20 same 1 2 3
-cluster kill "$full"
-rm -rf "$small/store"
-fill 2>/dev/null
-nok "without its store it can't start there" cluster start "$full" 2>/dev/null
+# What a killed daemon had mapped may be freed only after the disk was filled.
+cannot_start() {
+	cluster kill "$full"
+	rm -rf "$small/store"
+	fill
+	! cluster start "$full"
+}
+ok "without its store it can't start there" wait_for 3 cannot_start
 like "$(tail -n 1 "$DIR/$full/log")" "*disk is full*make room*" \
     "... and says in a sentence what to do"
 rm "$small/1M" "$small/4k"
