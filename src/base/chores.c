@@ -104,6 +104,22 @@ chore_work(struct worker *w)
 	h->chore->work(h->chore);
 }
 
+/* Rounds that have passed while he had a hand are not saved up. */
+static void
+forgo_rounds(struct chores *all, uint32_t uid)
+{
+	uint64_t round = all->round;
+	struct chore *c;
+
+	LL_FOREACH (all->waiting, c) {
+		if (c->uid != uid)
+			continue;
+		if (c->round < round)
+			c->round = round;
+		round = c->round + 1;
+	}
+}
+
 /* Who goes on asks for his next one in c->done(): others come first. */
 static void
 chore_done(struct worker *w)
@@ -113,6 +129,7 @@ chore_done(struct worker *w)
 	struct chore *c = h->chore;
 
 	h->chore = NULL;
+	forgo_rounds(all, c->uid);
 	begin_next(all);
 	c->done(c);
 	if (all->closed != NULL)
