@@ -430,7 +430,7 @@ os.kill(os.getpid(), signal.SIGKILL)' 2>/dev/null
 	holds f abcd "F2: python: the content"
 	makes 2 "F2: python: one has the number of another that has gone" \
 	    python3 -c '
-import os
+import ctypes, os
 def write(*copies):
     f = os.open("f", os.O_WRONLY | os.O_TRUNC); os.write(f, b"a")
     for copy in copies:
@@ -440,17 +440,11 @@ first = os.fork()
 if first == 0:
     write()
 os.waitpid(first, 0)
-for _ in range(1000):
-    with open("/proc/sys/kernel/ns_last_pid", "w") as last:
-        last.write(str(first - 1))
-    second = os.fork()
-    if second == 0:
-        if os.getpid() == first:
-            os.dup2(0, 20); os.dup2(0, 21); write(9, 10)
-        os._exit(0)
-    os.waitpid(second, 0)
-    if second == first:
-        break'
+pid = ctypes.c_int(first)
+clone3 = (ctypes.c_uint64 * 10)(0, 0, 0, 0, 17, 0, 0, 0, ctypes.addressof(pid), 1)  # set_tid
+if ctypes.PyDLL(None).syscall(435, clone3, ctypes.sizeof(clone3)) == 0:
+    os.dup2(0, 20); os.dup2(0, 21); write(9, 10)
+os.waitpid(first, 0)'
 	holds f abb "F2: python: the content"
 	makes 1 "F2: python: a child inherits and exits" python3 -c '
 import os, subprocess
