@@ -57,6 +57,7 @@ result() {
 		return 0
 	fi
 	printf 'not ok %d - %s\n' "$tap_n" "$2" >&"$tap_out"
+	diag "failed: $2"
 	tap_failed=$((tap_failed + 1))
 	return 0
 }
