@@ -73,6 +73,13 @@ is_stranger(struct members *m)
 	return m->strange_ns != 0 && now - m->strange_ns > LIMIT_STRANGE_S * NS_PER_S;
 }
 
+/* While this host turns, the list on the disk tells the next govfsd what to begin as. */
+static int
+save_list(const struct members *m, const struct roster *r)
+{
+	return own_turns(&m->own) ? -EBUSY : roster_save(group_conf(m->group)->dir, r);
+}
+
 /* Who is reached where he says, and not where the others think: he may not find the leader,
  * and the leader not him.  This host may be the only one that knows it, and moves next. */
 static void
@@ -89,7 +96,7 @@ say_moved(struct members *m)
 		snprintf(moved.address, sizeof(moved.address), "%s", place);
 		if (strcmp(h->met, place) != 0) {
 			snprintf(h->met, sizeof(h->met), "%s", place);
-			(void)roster_save(group_conf(m->group)->dir, &m->saved);
+			(void)save_list(m, &m->saved);
 		}
 		if (clock_now_ns() - m->own.said_ns >= NS_PER_S)
 			own_say(&m->own, &moved); /* one after the other */
@@ -165,7 +172,7 @@ members_told_keys(struct members *m, uint64_t by, struct reader *r)
 				memcpy(newer.hosts[i].key, key.ptr, NET_KEY);
 		}
 	}
-	if (roster_save(group_conf(m->group)->dir, &newer) == 0)
+	if (save_list(m, &newer) == 0)
 		m->saved = newer; /* or when it is told again */
 }
 
@@ -202,8 +209,7 @@ members_tick(struct members *m, uint32_t level)
 	if (!m->sealed && !is_complete(m, &r))
 		return;
 	r.sealed = m->sealed || seals;
-	err = m->all && memcmp(&r, &m->saved, sizeof(r)) == 0 ? 0 :
-	    roster_save(conf->dir, &r);
+	err = m->all && memcmp(&r, &m->saved, sizeof(r)) == 0 ? 0 : save_list(m, &r);
 	if (err != 0) {
 		log_debug("engine: members: %s", strerror(-err));
 		return; /* at the next tick */

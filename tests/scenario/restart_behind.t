@@ -97,4 +97,18 @@ cluster kill "$leader"
 ok "a crash goes by the log on the disk" cluster start "$leader"
 cluster ready 30
 ok "O2: all are equal" wait_for 20 same 1 2 3
+
+# ---- a host that is to observe, whose next daemon is long in coming ----
+
+cp "$DIR/2/govfs.conf" "$tmp/conf"
+echo mistake >> "$DIR/2/govfs.conf"
+gov member demote h2 --state "$(state 1)" > /dev/null
+wait_for 3 grep -q 'would not start' "$DIR/2/log"
+gov member drain h3 --state "$(state 1)" &> /dev/null # their list is newer than its own
+observes() { grep -q ' observes$' "$(state 2)/members" && sleep 0.1; }
+# Longer than LIMIT_KEYS_TOLD_S, after which the others tell it of their list.
+HABIT_SECONDS=3 ok "what the others say doesn't make the next one begin as a member" habit observes
+cp "$tmp/conf" "$DIR/2/govfs.conf"
+cluster restart 2
+is "$(gov status --json --state "$(state 2)" | grep -c '"role": *"observer"')" 1 "... it observes"
 done_testing
