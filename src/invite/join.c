@@ -15,6 +15,7 @@
 #include "base/conf_value.h"
 #include "base/hex.h"
 #include "base/identity.h"
+#include "base/marks.h"
 #include "invite/invite.h"
 #include "net/key.h"
 
@@ -80,12 +81,18 @@ static int
 prepare_state(const char *state, struct host_key *ret, char *why, size_t why_len)
 {
 	struct identity there;
+	char url[8];
 	int err = identity_load(state, &there);
 
 	if (err == 0 || err == -EUCLEAN) {
 		snprintf(why, why_len, "%s: this host has been initialised before.  If it "
 		    "has left that cluster: stop govfsd, move %s away, and say that again",
 		    state, state);
+		return -EEXIST;
+	}
+	if (mark_get(state, MARK_FOLLOWS, url, sizeof(url))) {
+		snprintf(why, why_len, "%s: gov init --follow was begun here, and didn't end: "
+		    "remove that directory, and say this again", state);
 		return -EEXIST;
 	}
 	if (mkdir(state, 0711) != 0 && errno != EEXIST)

@@ -50,6 +50,11 @@ like "$(strace -o /dev/null -P "$tmp/half/key.new" -e inject=write:error=ENOSPC 
     gov init --state "$tmp/half" --follow "$URL" 2>&1)" "*/key: No space*" \
     "a mirror whose making fails at the end"
 ok "... is no cluster of its own" test -e "$tmp/half/follows"
+mkdir "$tmp/killed"
+cp "$tmp/half/follows" "$tmp/killed"
+like "$(gov join "$(gov invite --state "$(state 1)" 2> /dev/null)" --state "$tmp/killed" \
+    --name killed --listen 127.0.0.1:1 2>&1)" "*gov init --follow was begun*" \
+    "one whose making was killed doesn't join, to be a voter that only follows"
 like "$(gov promote -y --state "$(state 1)" 2>&1)" "*follows no archive*" \
     "only a host that follows is promoted"
 
