@@ -72,34 +72,17 @@ check_layer()
 
 test_circles()
 {
-	sed -n 's/^\([a-z]*\): */\1 /p' LAYERS | tr -s ' ' | circles | within 1 |
+	sed -n 's/^\([a-z]*\): */\1 /p' LAYERS | tr -s ' ' | circles |
 	    tap "no rooms include each other in a circle"
 
-	includes . | sed -n 's|^\./\(.*\.h\):"|\1 |p' | circles | within 1 |
+	includes . | sed -n 's|^\./\(.*\.h\):"|\1 |p' | circles |
 	    tap "no headers include each other in a circle"
 }
 
-# circles: from lines "what, and what it needs": each with the size of the circle
-# that it stands in; 1 is itself.
+# circles: from lines "what, and what it needs", those that stand in one.
 circles()
 {
-	awk '
-	{ all[$1]; for (i = 2; i <= NF; i++) needs[$1, $i] }
-	END {
-		for (via in all) for (a in all) if ((a, via) in needs)
-			for (b in all) if ((via, b) in needs)
-				needs[a, b]
-		for (a in all) {
-			n = 1
-			others = ""
-			for (b in all)
-				if (a != b && (a, b) in needs && (b, a) in needs) {
-					n++
-					others = others " " b
-				}
-			print a, n, "with" others
-		}
-	}'
+	awk '{ for (i = 2; i <= NF; i++) print $1, $i }' | { tsort >/dev/null; } 2>&1
 }
 
 # Who brings something below its bound takes its line away here, and nobody adds
