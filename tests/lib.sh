@@ -155,13 +155,14 @@ need_mounts() {
 # ---- waiting ----
 
 # wait_for SECONDS COMMAND...: true as soon as the command is.  SECONDS are enough
-# on a machine at rest; only after ten times that it is false.
+# on a machine at rest; only after ten times that it is false.  What takes long is
+# asked less often: asking takes the processors from those who are waited for.
 wait_for() {
-	local end=$((SECONDS + 10 * $1))
+	local end=$((SECONDS + 10 * $1)) tap_tries=0
 	shift
 	until "$@" 2>/dev/null; do
 		[ "$SECONDS" -lt "$end" ] || { diag "in vain: $*"; return 1; }
-		sleep 0.02
+		if ((++tap_tries > 15 && !${tap_eager:-0})); then sleep 0.1; else sleep 0.02; fi
 	done
 }
 
@@ -177,7 +178,7 @@ habit() {
 
 # soon MS COMMAND...: it is true within that time, as pace_ms has it
 soon() {
-	local ms=$1 began took
+	local ms=$1 began took tap_eager=1
 	shift
 	began=$(pace_ms)
 	wait_for 5 "$@" || return 1
