@@ -9,19 +9,22 @@ need git python3 setfattr
 history=${GOV_HISTORY:-$GOV_SRC}
 new=$GOVFSD
 
-# build FORMAT COMMIT: that release's programs, kept in the build
-build() {
-	local dir=$GOV_BUILD/releases/$1
-	[ -x "$dir/build/govfsd" ] && [ "$(cat "$dir/commit")" = "$2" ] && return
+# A release never changes: its programs are built once on a machine.
+releases=${GOV_DEBIANS:-/var/cache/govfs-debian}/releases
+mkdir -p "$releases"
+build() { # COMMIT
+	local dir=$releases/$1
+	flock 9
+	[ -e "$dir/complete" ] && "$dir/build/govfsd" --version > /dev/null && return
 	rm -rf "$dir"
 	mkdir -p "$dir/src"
-	git -C "$history" archive "$2" | tar -x -C "$dir/src" &&
+	git -C "$history" archive "$1" | tar -x -C "$dir/src" &&
 	    "$dir/src/examples/build" "$dir/build" CFLAGS=-O0 > "$dir/log" 2>&1 || {
 		diag "$(tail -n 5 "$dir/log")"
 		return 1
 	}
-	echo "$2" > "$dir/commit"
-}
+	: > "$dir/complete"
+} 9< "$releases"
 
 fill() { # HOST: of all that a tree can hold
 	local at
@@ -93,8 +96,8 @@ while read -r format commit; do
 	case $format in '#'* | '') continue ;; esac
 	git -C "$history" cat-file -e "$commit^{commit}" 2>/dev/null ||
 	    skip_all "release $commit is not in this copy's history"
-	ok "release $commit builds" build "$format" "$commit"
-	old=$GOV_BUILD/releases/$format/build/govfsd
+	ok "release $commit builds" build "$commit"
+	old=$releases/$commit/build/govfsd
 	export GOVFSD=$old
 	patient_up 3
 	fill 1
