@@ -1,8 +1,7 @@
 /*
  * chores.c: see chores.h.
  *
- * In each round every user has one: his first is of the next round, his second of the one
- * after that.  Who asks again at once, as who reads on does, is of the next one, too.
+ * They wait in one queue.  Who has had his turn goes to its end, with all that he has in it.
  */
 #include "config.h"
 
@@ -43,14 +42,7 @@ chores_open(struct chores *all, uv_loop_t *loop)
 void
 chores_add(struct chores *all, struct chore *c)
 {
-	const struct chore *other;
-
 	assert(all->closed == NULL);
-	c->round = all->round + 1;
-	LL_FOREACH (all->waiting, other) {
-		if (other->uid == c->uid && other->round >= c->round)
-			c->round = other->round + 1;
-	}
 	LL_APPEND(all->waiting, c);
 	begin_next(all);
 }
@@ -66,8 +58,6 @@ begin_next(struct chores *all)
 		if (h->chore != NULL || (c = next_chore(all)) == NULL)
 			continue;
 		LL_DELETE(all->waiting, c);
-		if (c->round > all->round)
-			all->round = c->round;
 		h->chore = c;
 		c->begin(c);
 		worker_begin(&h->worker, chore_work, chore_done);
@@ -87,13 +77,11 @@ has_hand(const struct chores *all, uint32_t uid)
 static struct chore *
 next_chore(struct chores *all)
 {
-	struct chore *c, *best = NULL;
+	struct chore *c = all->waiting;
 
-	LL_FOREACH (all->waiting, c) {
-		if ((best == NULL || c->round < best->round) && !has_hand(all, c->uid))
-			best = c;
-	}
-	return best;
+	while (c != NULL && has_hand(all, c->uid))
+		c = c->next;
+	return c;
 }
 
 static void
@@ -104,20 +92,22 @@ chore_work(struct worker *w)
 	h->chore->work(h->chore);
 }
 
-/* Rounds that have passed while he had a hand are not saved up. */
 static void
-forgo_rounds(struct chores *all, uint32_t uid)
+send_to_end(struct chores *all, uint32_t uid)
 {
-	uint64_t round = all->round;
-	struct chore *c;
+	struct chore **at = &all->waiting, *his = NULL, **his_end = &his, *c;
 
-	LL_FOREACH (all->waiting, c) {
-		if (c->uid != uid)
-			continue;
-		if (c->round < round)
-			c->round = round;
-		round = c->round + 1;
+	while ((c = *at) != NULL) {
+		if (c->uid == uid) {
+			*at = c->next;
+			*his_end = c;
+			his_end = &c->next;
+		} else {
+			at = &c->next;
+		}
 	}
+	*his_end = NULL;
+	*at = his;
 }
 
 /* Who goes on asks for his next one in c->done(): others come first. */
@@ -129,7 +119,7 @@ chore_done(struct worker *w)
 	struct chore *c = h->chore;
 
 	h->chore = NULL;
-	forgo_rounds(all, c->uid);
+	send_to_end(all, c->uid);
 	begin_next(all);
 	c->done(c);
 	if (all->closed != NULL)

@@ -23,7 +23,6 @@ struct chore {
 	void (*done)(struct chore *);
 	/* The rest is chores.c's. */
 	struct chore *next;
-	uint64_t round;
 };
 
 struct chore_hand {
@@ -33,8 +32,7 @@ struct chore_hand {
 };
 
 struct chores {
-	struct chore *waiting; /* in the order in which they came */
-	uint64_t round;	       /* of the last one that was begun */
+	struct chore *waiting; /* a user's in the order in which they came */
 	struct chore_hand hands[LIMIT_CHORES];
 	unsigned n_hands; /* there are */
 	void (*closed)(void *);
