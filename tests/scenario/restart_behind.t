@@ -3,6 +3,7 @@
 # shellcheck source=tests/lib.sh
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
+need inotifywait
 CLUSTER_CONF="write_timeout_ms = 60000" cluster_up 3
 H=$(host 1) L=$(host 2)
 mkdir "$L/config/d"
@@ -104,10 +105,12 @@ cp "$DIR/2/govfs.conf" "$tmp/conf"
 echo mistake >> "$DIR/2/govfs.conf"
 gov member demote h2 --state "$(state 1)" > /dev/null
 wait_for 3 grep -q 'would not start' "$DIR/2/log"
-gov member drain h3 --state "$(state 1)" &> /dev/null # their list is newer than its own
-observes() { grep -q ' observes$' "$(state 2)/members" && sleep 0.1; }
-# Longer than LIMIT_KEYS_TOLD_S, after which the others tell it of their list.
-HABIT_SECONDS=3 ok "what the others say doesn't make the next one begin as a member" habit observes
+ok "the others' list changes while a host turns into an observer" \
+    gov member drain h3 --state "$(state 1)" > /dev/null
+# They tell of it within LIMIT_KEYS_TOLD_S, and what must not happen has no other sign.
+inotifywait -qq -t 3 -e delete_self "$(state 2)/members"
+ok "... which doesn't make the next daemon begin as a member" \
+    grep -q ' observes$' "$(state 2)/members"
 cp "$tmp/conf" "$DIR/2/govfs.conf"
 cluster restart 2
 is "$(gov status --json --state "$(state 2)" | grep -c '"role": *"observer"')" 1 "... it observes"
