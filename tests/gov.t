@@ -202,7 +202,8 @@ done
 
 # ---- why ----
 exits 1 'why: exits 1 where nothing is known' \
-    gov why "$a/config/bin" > "$tmp/out"
+    gov why "$a/config/bin" > "$tmp/out" 2> "$tmp/err"
+ok '... and names the page for that' grep -q 'WHEN SOMETHING IS WRONG' "$tmp/err"
 nok 'a path outside is refused' gov why "$tmp" 2> "$tmp/err"
 gov put --if-rev 1 "$a/config/f" <<< x > "$tmp/out"
 ok 'why: exits 0 with a sentence after a failure' \

@@ -64,6 +64,8 @@ status_run(const struct gov_args *args)
 	print_trials(st);
 	if (!is_apart(st) && print_hosts(st) != EXIT_OK)
 		code = EXIT_FAILED;
+	if (code != EXIT_OK || gov_int(st, "alive") < gov_int(st, "voters"))
+		gov_name_manual();
 	json_decref(st);
 	return code;
 }

@@ -67,8 +67,17 @@ why_run(const struct gov_args *args)
 	}
 	if (modes != NULL)
 		gov_print("%s", modes);
+	if (code != EXIT_OK || json_object_get(reply, "remedy") != NULL)
+		gov_name_manual();
 	json_decref(reply);
 	return code;
+}
+
+void
+gov_name_manual(void)
+{
+	fflush(stdout);
+	gov_note("see WHEN SOMETHING IS WRONG in govfs(7): man govfs");
 }
 
 int
