@@ -9,7 +9,8 @@
 #   ok 12 - R5: of 9 racing O_EXCL creators one wins, 10 times
 #
 # and exits 0 if all are kept.  A number is an operation that programs ask of
-# ZooKeeper, etcd or Consul, grouped as the sections below.  It works in a
+# ZooKeeper, etcd or Consul, grouped as the sections below (R1 to R5 of
+# govfs-consistency(7) are something else).  It works in a
 # directory of its own, which it removes, takes half a minute, and needs bash,
 # gov, flock(1), inotifywait(1), setfattr(1) and getfattr(1).  GOV names the gov
 # that it calls.

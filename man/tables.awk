@@ -20,7 +20,7 @@ function flush(	text, head, f, name, item, key, n)
 		key = "CONF " f[1]
 		gsub(/"/, "", f[5])
 		item = ".It Ic " f[2] (f[5] != "" ? " Pq " f[5] : "") \
-		    (f[4] == "TIME" ? " , from " f[6] " to " f[7] : "")
+		    (f[4] ~ /TIME|COUNT/ ? " , from " f[6] " to " f[7] : "")
 	}
 	list[key] = list[key] item "\n" wrap(text)
 }

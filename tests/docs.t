@@ -5,7 +5,7 @@
 
 man=$GOV_BUILD/man
 pages='gov.1 govfs.7 govfs-consistency.7 govfs-protocol.7 govfs-tree.7 govfs.conf.5 govfsd.8
-govfs-doors.8 govfs-watching.7 govfs-web.8 govfs-rules.7 govfs-check.8'
+govfs-doors.8 govfs-watching.7 govfs-web.8 govfs-rules.7 govfs-check.8 govfs-archive.8'
 make_tmp
 cd "$GOV_SRC" || exit
 
@@ -90,7 +90,8 @@ for p in $pages; do
 done
 ok 'the README leads to what to do when something is wrong' \
     grep -q 'WHEN SOMETHING IS WRONG' README
-ok 'which is in govfs(7)' has govfs.7 'WHEN SOMETHING IS WRONG'
+is "$(grep -A1000 '^.Sh DESCRIPTION' man/govfs.7.in | grep '^.Sh' | sed -n 2p)" \
+    '.Sh WHEN SOMETHING IS WRONG' 'which comes first in govfs(7)'
 ok 'the README names the two commands' \
     grep -q 'examples/quickstart' README
 ok 'the README names tests/run' grep -q 'tests/run' README
