@@ -1,24 +1,23 @@
 # All speak TAP.  Two kinds are built, run and distributed without a line here:
-# tests/unit/NAME.c, a program of its own, NAME.t (what several of them share is in
-# libtest.a); and scripts, *.t, which find the sources by GOV_SRC, and what is built by
-# GOV_BUILD.
-UNIT_SHARED = tests/unit/asker.c tests/unit/asker.h \
-	tests/unit/group_host.c tests/unit/group_host.h \
-	tests/unit/host_child.c tests/unit/host_child.h \
-	tests/unit/lease_host.c tests/unit/lease_host.h tests/unit/mesh.h
-UNIT_TESTS = $(patsubst $(top_srcdir)/%.c,%.t,$(filter-out \
-	$(UNIT_SHARED:%=$(top_srcdir)/%),$(wildcard $(top_srcdir)/tests/unit/*.c)))
-SHELL_TESTS = $(filter-out $(check_PROGRAMS) $(UNIT_TESTS),$(patsubst $(top_srcdir)/%,%, \
+# NAME.c in unit, sim or mount that is no source of anything else, a program of its own,
+# NAME.t (what several of them share is in libtest.a); and scripts, *.t, which find the
+# sources by GOV_SRC, and what is built by GOV_BUILD.
+C_TEST_DIRS = tests/unit tests/sim tests/mount
+C_TESTS = $(patsubst %.c,%.t,$(filter-out $(SOURCES),$(patsubst $(top_srcdir)/%,%, \
+	$(wildcard $(C_TEST_DIRS:%=$(top_srcdir)/%/*.c)))))
+SHELL_TESTS = $(filter-out $(check_PROGRAMS) $(C_TESTS),$(patsubst $(top_srcdir)/%,%, \
 	$(wildcard $(top_srcdir)/tests/*.t $(top_srcdir)/tests/*/*.t)))
 EXTRA_DIST += $(SHELL_TESTS) $(patsubst $(top_srcdir)/%,%,$(wildcard \
 	$(top_srcdir)/tests/*.h $(top_srcdir)/tests/*.sh $(top_srcdir)/tests/*.py \
-	$(top_srcdir)/tests/*/*.py \
-	$(top_srcdir)/tests/unit/*.c $(top_srcdir)/tests/*/seeds)) \
-	tests/debian tests/one tests/releases tests/run .ci/run
+	$(top_srcdir)/tests/*/*.py $(top_srcdir)/tests/*/seeds)) \
+	$(C_TESTS:.t=.c) tests/debian tests/one tests/releases tests/run .ci/run
 
 # What tests put below the rooms that they try, and models to compare with.
 check_LIBRARIES = tests/libtest.a
-tests_libtest_a_SOURCES = $(UNIT_SHARED) tests/fake/clock.h \
+tests_libtest_a_SOURCES = tests/unit/asker.c tests/unit/asker.h \
+	tests/unit/group_host.c tests/unit/group_host.h \
+	tests/unit/host_child.c tests/unit/host_child.h \
+	tests/unit/lease_host.c tests/unit/lease_host.h tests/unit/mesh.h tests/fake/clock.h \
 	tests/fake/engine_local.c tests/fake/engine_local.h \
 	tests/fake/store_mem.c tests/fake/store_mem.h \
 	tests/model/album.c tests/model/album.h tests/model/mirror.c tests/model/mirror.h \
@@ -28,23 +27,23 @@ tests_libtest_a_SOURCES = $(UNIT_SHARED) tests/fake/clock.h \
 TEST_LIBS = tests/libtest.a libarchiver.a $(COMMON_LIBS) $(RAFT_LIBS) $(FUSE_LIBS) \
 	$(CURL_LIBS) $(EXPAT_LIBS)
 
-$(UNIT_TESTS): %.t: %.$(OBJEXT) tests/libtest.a libarchiver.a libgovfs.a
+$(C_TESTS): %.t: %.$(OBJEXT) tests/libtest.a libarchiver.a libgovfs.a
 	$(AM_V_CCLD)$(LINK) $< $(TEST_LIBS)
--include $(wildcard tests/unit/$(DEPDIR)/*.Po)
-CLEANFILES += $(UNIT_TESTS)
+-include $(wildcard $(C_TEST_DIRS:%=%/$(DEPDIR)/*.Po))
+CLEANFILES += $(C_TESTS)
 
 # After all: a make of its own builds that, and at the same time both would write
 # the one library.
 check-programs: all
 	@$(MAKE) $(AM_MAKEFLAGS) programs-of-tests
-programs-of-tests: $(check_PROGRAMS) $(UNIT_TESTS)
+programs-of-tests: $(check_PROGRAMS) $(C_TESTS)
 .PHONY: check-programs programs-of-tests
 
 check-local: check-programs
 	GOV_SRC='$(abs_top_srcdir)' GOV_BUILD='$(abs_top_builddir)' \
 	srcdir='$(abs_top_srcdir)' builddir='$(abs_top_builddir)' \
 	CC='$(CC)' FUSE_CFLAGS='$(FUSE_CFLAGS)' \
-	prove $(PROVEFLAGS) $(filter %.t,$(check_PROGRAMS)) $(UNIT_TESTS) \
+	prove $(PROVEFLAGS) $(filter %.t,$(check_PROGRAMS)) $(C_TESTS) \
 	    $(SHELL_TESTS:%=$(abs_top_srcdir)/%)
 
 # A clock for the scripts (tests/lib.sh), and a program that is interrupted.
@@ -56,10 +55,7 @@ tests_scenario_interrupted_SOURCES = tests/scenario/interrupted.c
 
 SIM_CLUSTER = tests/sim/cluster.c tests/sim/cluster.h tests/sim/disk.c tests/sim/disk.h \
 	tests/sim/io.c tests/sim/io.h
-check_PROGRAMS += tests/sim/clocks.t tests/sim/directed.t tests/sim/expiry.t \
-	tests/sim/replay.t tests/sim/sim.t tests/sim/upstream.t
-tests_sim_clocks_t_SOURCES = tests/sim/clocks.c
-tests_sim_clocks_t_LDADD = $(TEST_LIBS)
+check_PROGRAMS += tests/sim/directed.t tests/sim/expiry.t tests/sim/replay.t tests/sim/sim.t
 tests_sim_directed_t_SOURCES = tests/sim/directed.c $(SIM_CLUSTER)
 tests_sim_directed_t_LDADD = $(TEST_LIBS)
 tests_sim_expiry_t_SOURCES = tests/sim/expiry.c tests/sim/expiry_group.c tests/sim/expiry.h
@@ -71,25 +67,9 @@ tests_sim_replay_t_LDADD = $(TEST_LIBS)
 tests_sim_sim_t_SOURCES = tests/sim/sim.c tests/sim/sim_client.c tests/sim/sim_fsm.c \
 	tests/sim/sim.h $(SIM_CLUSTER)
 tests_sim_sim_t_LDADD = $(TEST_LIBS)
-tests_sim_upstream_t_SOURCES = tests/sim/upstream.c
-tests_sim_upstream_t_LDADD = $(TEST_LIBS)
 
 # ---- on a mount ----
 
-check_PROGRAMS += tests/mount/backlog.t tests/mount/crash.t tests/mount/cross.t \
-	tests/mount/events.t tests/mount/freshness.t tests/mount/late.t
-tests_mount_backlog_t_SOURCES = tests/mount/backlog.c
-tests_mount_backlog_t_LDADD = $(TEST_LIBS)
-tests_mount_crash_t_SOURCES = tests/mount/crash.c
-tests_mount_crash_t_LDADD = $(TEST_LIBS)
-tests_mount_cross_t_SOURCES = tests/mount/cross.c
-tests_mount_cross_t_LDADD = $(TEST_LIBS)
-tests_mount_events_t_SOURCES = tests/mount/events.c
-tests_mount_events_t_LDADD = $(TEST_LIBS)
-tests_mount_freshness_t_SOURCES = tests/mount/freshness.c
-tests_mount_freshness_t_LDADD = $(TEST_LIBS)
-tests_mount_late_t_SOURCES = tests/mount/late.c
-tests_mount_late_t_LDADD = $(TEST_LIBS)
 # The calls that posix.t and publish.t make there, each with a directory of its own.
 check_PROGRAMS += tests/mount/posix_attr tests/mount/posix_io tests/mount/posix_name \
 	tests/mount/publish
