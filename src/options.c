@@ -516,6 +516,7 @@ host_session(const struct this_host *h, uv_loop_t *loop, struct engine *engine,
 	    .ttl_ms = h->conf.session_ttl_ms,
 	    .facts = facts,
 	    .n_facts = sizeof facts / sizeof facts[0],
+	    .awaits_level = engine_rev(engine) == 0,
 	    .taken = taken};
 
 	snprintf(address, sizeof address, "%s\n", m != NULL ? m->address : h->conf.listen);

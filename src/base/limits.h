@@ -4,6 +4,8 @@
 #ifndef BASE_LIMITS_H
 #define BASE_LIMITS_H
 
+#include "base/limits_archive.h"
+
 /* POSIX names; also what one LMDB key (511 bytes) holds with its prefix. */
 #define LIMIT_NAME 255
 #define LIMIT_PATH 4096
@@ -299,6 +301,9 @@
 /* Once there is a leader, a session takes a few ms; with more than that something
  * is wrong, and changes say so. */
 #define LIMIT_SESSION_MS 5000
+/* A new tree has its level after a few ticks; else a member is away, or of an older
+ * release, and changes don't wait for that one. */
+#define LIMIT_LEVEL_MS 1000
 /* Short answers that wait for each other: more don't gain by it. */
 #define LIMIT_TURN_REPLIES 64
 /* On strict mounts a path is walked once more where names that it may have gone
@@ -562,38 +567,6 @@
 #define LIMIT_WEB_USER_CODES 8
 #define LIMIT_WEB_CODE_S 900
 #define LIMIT_WEB_LOGIN_S 43200
-/* The archive.  Entries are shipped after so long, or when so many wait; another host takes
- * over where they aren't for so long; all of that is within what is promised, beyond which
- * there is an alarm.  An idle cluster shows that it lives so often. */
-#define LIMIT_SHIP_MS 1000
-#define LIMIT_SHIP_BYTES (1u << 20)
-#define LIMIT_TAKE_OVER_MS 2000
-#define LIMIT_ARCHIVE_LATE_S 5
-#define LIMIT_HEAD_S 10
-/* Its program is missed, and a cluster that a mirror follows, after so long. */
-#define LIMIT_ARCHIVER_SILENT_S 15
-#define LIMIT_SHIPPER_SILENT_S 60
-/* A start waits so long to hear whether its cluster is fenced. */
-#define LIMIT_FENCE_LOOK_MS 2000
-/* Bytes of entries in a segment; short ones that become one; the long ones behind a checkpoint,
- * and its age, before there is another.  A restore asks for each, one after the other: at 30 ms
- * that is ten seconds. */
-#define LIMIT_SEGMENT (4u << 20)
-#define LIMIT_SEGMENTS_SHORT 60
-#define LIMIT_SEGMENTS_BEHIND 256
-#define LIMIT_TREE_AGE_S 86400
-/* Segments that the head names, two minutes'; how often all is listed; and objects at most,
- * years' of a cluster that is never idle, in 200 MiB. */
-#define LIMIT_VAULT_RECENT 128
-#define LIMIT_SURVEY_S 120
-#define LIMIT_VAULT_OBJECTS (4u << 20)
-/* A bucket.  A part of an upload, of which S3 wants 5 MiB; an answer that is no object, as a
- * page of a list, and those pages; how long a store may be silent, and one request take. */
-#define LIMIT_BUCKET_PART (8u << 20)
-#define LIMIT_BUCKET_ANSWER (4u << 20)
-#define LIMIT_BUCKET_PAGES 65536
-#define LIMIT_BUCKET_SILENT_S 10
-#define LIMIT_BUCKET_REQUEST_S 600
 /* Reasons remembered for `gov why`, newest kept. */
 #define LIMIT_REASONS 1024
 

@@ -19,6 +19,7 @@ libgovfs_a_SOURCES += \
 	src/base/ioctl.h \
 	src/base/json.c src/base/json.h \
 	src/base/limits.h \
+	src/base/limits_archive.h \
 	src/base/line.c src/base/line.h \
 	src/base/log.c src/base/log.h \
 	src/base/marks.c src/base/marks.h \

@@ -27,6 +27,7 @@
 
 static void forget_session(struct session *);
 static void free_session(struct session *);
+static void await_level(struct session *);
 static void warn_untold(struct session *, const struct outcome *);
 static void begin_session(struct session *, uint64_t range);
 static void open_done(struct engine_req *, const struct outcome *);
@@ -55,6 +56,7 @@ session_open(const struct session_conf *conf, struct session **ret)
 		return -ENOMEM;
 	s->engine = conf->engine;
 	s->max_file = conf->max_file;
+	s->awaits_level = conf->awaits_level;
 	buf_init(&s->facts, LIMIT_HOST_FACTS_BYTES);
 	for (unsigned i = 0; i < conf->n_facts; i++) {
 		buf_slice16(&s->facts, slice_str(conf->facts[i].name));
@@ -244,6 +246,11 @@ on_timer(uv_timer_t *timer)
 	next = keep_run(s);
 	tell_lost(s);
 	now = clock_now_ns();
+	if (s->awaits_level && s->level_ns != 0) {
+		s->awaits_level = now < s->level_ns;
+		next = s->awaits_level ? s->level_ns : next;
+		session_want(s);
+	}
 	if (stop_cb != NULL && now >= s->stop_ns && !s->stop_told) {
 		s->stop_told = true;
 		stop_cb(s->stop_arg); /* which may close the session */
@@ -279,7 +286,7 @@ session_want(struct session *s)
 	int err;
 
 	if ((s->ready && !s->retells) || s->opening || s->stop_cb != NULL ||
-	    !engine_writable(s->engine))
+	    (s->awaits_level && s->level_ns != 0) || !engine_writable(s->engine))
 		return;
 	memset(&s->open_req, 0, sizeof(s->open_req));
 	c->kind = COMMAND_session_open;
@@ -316,6 +323,8 @@ open_done(struct engine_req *req, const struct outcome *outcome)
 	} else if (s->retells) {
 		s->retells = outcome->err == -ETIMEDOUT || outcome->err == -EROFS ||
 		    outcome->err == -EAGAIN;
+	} else if (outcome->err == 0 && s->awaits_level) {
+		await_level(s);
 	} else if (outcome->err == 0) {
 		if (outcome->reason != NULL)
 			warn_untold(s, outcome);
@@ -336,6 +345,17 @@ open_done(struct engine_req *req, const struct outcome *outcome)
 		else
 			order_refuse(s, -EIO);
 	}
+}
+
+/* A tree needs a first command to get its level.  Afterwards the session is asked for
+ * again; nobody renews it meanwhile. */
+static void
+await_level(struct session *s)
+{
+	uint64_t most = LIMIT_LEVEL_MS * NS_PER_MS, half = s->keep.ttl_ns / 2;
+
+	s->level_ns = clock_now_ns() + (most < half ? most : half);
+	session_wake(s);
 }
 
 /* Nothing hangs on it but who looks there. */
@@ -387,6 +407,8 @@ on_applied(struct engine_subscriber *sub, const struct engine_applied *a)
 {
 	struct session *s = session_of(sub);
 
+	if (a->command->kind == COMMAND_level && a->command->size >= LEVEL_NEWEST)
+		s->awaits_level = false;
 	/* A tree of an older level has taken no notice of it. */
 	if (s->ready && s->has_retold && a->command->kind == COMMAND_level)
 		s->retells = true;
@@ -403,6 +425,7 @@ on_jumped(struct engine_subscriber *sub, const struct change *change)
 {
 	struct session *s = session_of(sub);
 
+	s->awaits_level = false;
 	if (change == NULL && s->ready)
 		session_lose(s);
 }

@@ -56,6 +56,8 @@ struct session {
 	bool opening;		    /* open_req is under way */
 	bool retells;		    /* though it is open: its facts are others now */
 	bool has_retold;	    /* or will, since this process has begun */
+	bool awaits_level;	    /* see session_conf; */
+	uint64_t level_ns;	    /* until then, since it was first opened; 0 */
 	uint64_t opened_ns;	    /* clock_now_ns() before id was first sent */
 	bool ready;		    /* id is a session */
 	uint64_t id;		    /* random, never 0 */

@@ -11,6 +11,7 @@ export H
 mkdir "$H/config/d"
 echo old > "$H/config/old"
 echo old > "$H/config/moves"
+like "$(gov log "$H/config/old")" '*created*' "H2: a new cluster's first changes have their records"
 
 # Host 1 alone, just mounted: there is no majority.
 alone() {
