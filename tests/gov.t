@@ -520,6 +520,7 @@ exits 1 '(a warning)' gov health "$a" > "$tmp/out"
 
 # ---- a host that is alone from its start on ----
 cluster down
+impatient 2
 cluster start 2
 health() { head -n 1 "$(host "$1")/.gov/health"; }
 lost_now() { [ "$(health 2)" = lost ]; }

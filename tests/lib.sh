@@ -217,6 +217,8 @@ patient_up() {
 	CLUSTER_CONF="session_ttl_ms = 30000
 write_timeout_ms = 30000" cluster_up "$@"
 }
+# impatient I: from its next start on, without a majority it refuses as soon as usual
+impatient() { sed -i '/^write_timeout_ms/d' "$DIR/$1/govfs.conf"; }
 
 # Daemons must not keep prove's pipe open.
 cluster() {

@@ -138,7 +138,10 @@ fill 2>/dev/null
 ok "the others take writes when it is full" writes_some
 ok "... and it says what is wrong" wait_for 20 stale "$full"
 cluster kill "$full"
+cp "$(cluster conf "$full")" "$tmp/patient.conf"
+impatient "$full"
 ok "killed, it is started again on the full disk" cluster start "$full"
+cp "$tmp/patient.conf" "$(cluster conf "$full")"
 is "$(cat "$(host "$full")/config/f9")" "content 9" "... serves reads"
 ok "... says what is wrong" wait_for 20 stale "$full"
 nok "... takes no writes" sh -c 'echo x > "$0"' "$(host "$full")/config/no" \

@@ -49,6 +49,7 @@ class Vim:
             end = time.monotonic() + 10 * PATIENCE
             while os.waitpid(self.pid, os.WNOHANG)[0] == 0:
                 if time.monotonic() > end:
+                    ok(False, 'vim ends', self.screen())
                     os.kill(self.pid, signal.SIGKILL)
                 select.select([self.fd], [], [], 0.05)[0] and self.drain()
             os.close(self.fd)
@@ -171,6 +172,8 @@ def test_vim_renames():
     a.send(b':%s/10/30/\r:w\r')
     ok(a.expect(b'WARNING: The file has been changed since reading it'),
         'A\'s vim looks at the name, and is told', a.screen())
+    ok(a.expect(b'really want to write'), '... and asks', a.screen())
+    a.send(b'n')
     os.pwrite(held, b'max=40\n', 0)
     os.close(held)
     sync_all()

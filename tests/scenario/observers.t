@@ -105,14 +105,18 @@ nok "also that something has gone" test -e "$(host 4)/config/first"
 cluster kill 4
 rm -r "$(state 4)/store" "$(state 4)/checkpoints"
 mkdir -p "$(state 4)/checkpoints/incoming" # where a file is to be
-cluster start 4
-wait_for 20 grep -q "incoming: Is a directory" "$DIR/4/log"
+cluster start 4 &
+starting=$!
+ok "it says what keeps it from a tree" wait_for 20 grep -q "incoming: Is a directory" "$DIR/4/log"
 rmdir "$(state 4)/checkpoints/incoming"
+wait "$starting"
 ok "it may lose all that it had" wait_for 20 same 1 4
 
 # ---- one follows another ----
 
 is "$(cluster add observer)" 5 "a second one"
+impatient 5
+cluster restart 5
 for i in 1 2 3; do cluster kill "$i"; done
 ok "without a majority it refuses changes, after a while" wait_for 20 says 5 '^readonly\|^lost'
 ok "and shows what it had" test -e "$(host 5)/config/big.12"

@@ -183,6 +183,8 @@ echo kept > "$(host 1)/config/kept"
 sync_host "$(host 1)"
 nok "with a majority nothing is recovered" on 1 recover --from-this-host --yes 2> "$tmp/why"
 like "$(cat "$tmp/why")" "*has a majority*" "since there is one"
+impatient 1
+cluster restart 1
 for i in 2 3 4; do cluster kill $i; done
 ok "the majority is lost" wait_for 60 sh -c '! echo x > "$0"' "$(host 1)/config/lost" 2> /dev/null
 echo no | on 1 recover --from-this-host > /dev/null 2> "$tmp/why"
