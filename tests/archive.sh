@@ -90,7 +90,11 @@ archived() {
 	local i=$1 rev=${2:-$(status "$1" .rev)}
 	wait_for 3 archive_has "$i" "$rev"
 }
-archive_has() { [ "$(status "$1" '.archive.rev // 0')" -ge "$2" ]; }
+# What is asked again and again does without jq, whose start takes ten times that of gov.
+archive_has() {
+	[[ $(gov status --state "$(state "$1")") =~ archive:\ [^\ ]*\ has\ revision\ ([0-9]+) ]] &&
+	    [ "${BASH_REMATCH[1]}" -ge "$2" ]
+}
 # Who ships may be another in a moment.
 checkpoints() {
 	local i
@@ -98,7 +102,7 @@ checkpoints() {
 		gov checkpoint --state "$(state "$i")" > /dev/null || return
 	done
 }
-alarms() { gov health --state "$(state "$1")" --json | jq -r '.findings[] | .code + ": " + .text'; }
+alarms() { gov health --state "$(state "$1")" | grep '^[a-z-]*: '; }
 alarmed() { alarms "$1" | grep -q "$2"; }
 calm() { ! alarmed "$1" '^archive'; }
 

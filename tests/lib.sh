@@ -193,10 +193,14 @@ now_ms() { local t=${EPOCHREALTIME/[.,]/}; echo $((t / 1000)); }
 # cluster (pace.h).  Nothing may be too late by this one.
 pace_ms() { local ms; read -r ms < "$tmp/pace" && echo "$ms"; }
 pace_up() {
-	[ -z "$pace" ] || return 0
-	"$GOV_BUILD/tests/pace" "$tmp/pace" > /dev/null {tap_out}>&- {tap_err}>&- &
-	pace=$!
-	disown
+	[ ! -e "$tmp/pace" ] || return 0
+	if [ -n "${GOV_PACE:-}" ]; then # that of the whole run: they have one machine
+		ln -s "$GOV_PACE" "$tmp/pace"
+	else
+		"$GOV_BUILD/tests/pace" "$tmp/pace" > /dev/null {tap_out}>&- {tap_err}>&- &
+		pace=$!
+		disown
+	fi
 	wait_for 1 test -s "$tmp/pace" || bail_out "there is no clock"
 }
 

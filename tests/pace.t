@@ -4,7 +4,7 @@
 . "${GOV_SRC:-$(dirname "$0")/..}/tests/lib.sh"
 
 make_tmp
-pace_up
+GOV_PACE='' pace_up
 grown() { [ "$(pace_ms)" -gt "$1" ]; }
 later() { [ "$(now_ms)" -ge "$1" ]; }
 
