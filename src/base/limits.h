@@ -301,9 +301,9 @@
 /* Once there is a leader, a session takes a few ms; with more than that something
  * is wrong, and changes say so. */
 #define LIMIT_SESSION_MS 5000
-/* A new tree has its level after a few ticks; else a member is away, or of an older
- * release, and changes don't wait for that one. */
-#define LIMIT_LEVEL_MS 1000
+/* A new tree has its level after a few ticks and writes of the log, also on a slow disk;
+ * else a member is away, or of an older release.  Within the above, or changes would fail. */
+#define LIMIT_LEVEL_MS 3000
 /* Short answers that wait for each other: more don't gain by it. */
 #define LIMIT_TURN_REPLIES 64
 /* On strict mounts a path is walked once more where names that it may have gone
