@@ -109,7 +109,7 @@ cluster start 4 &
 starting=$!
 ok "it says what keeps it from a tree" wait_for 20 grep -q "incoming: Is a directory" "$DIR/4/log"
 rmdir "$(state 4)/checkpoints/incoming"
-wait "$starting"
+ok "and mounts once that is mended" wait "$starting"
 ok "it may lose all that it had" wait_for 20 same 1 4
 
 # ---- one follows another ----
