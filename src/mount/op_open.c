@@ -4,6 +4,7 @@
 #include "config.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "mount/mount_internal.h"
@@ -230,7 +231,8 @@ open_go_on(void *mount, const struct parked *p)
 		err = -ENOENT; /* it was removed twice on the way: nobody asks more */
 	} else if (err == -ESTALE) {
 		tid->stale_ino = p->ino;
-		tid->stale_want = p->want;
+		/* Who has waited in vain goes on with what is there, in his second walk, too. */
+		tid->stale_want = MIN(p->want, replay_cursor(m->replay));
 		tid->lookup_ino = 0;
 	}
 	if (err != 0) {
