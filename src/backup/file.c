@@ -192,6 +192,12 @@ is_trap(int fd, const struct stat *st)
 	    (fstatfs(fd, &fs) == -1 || fs.f_type != PIPEFS_MAGIC);
 }
 
+bool
+outfile_takes_back(const struct outfile *f)
+{
+	return f->temp != NULL;
+}
+
 const char *
 outfile_why(int err)
 {

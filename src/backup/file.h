@@ -25,6 +25,8 @@ struct outfile;
 int outfile_open(const char *path, bool compress, struct outfile **ret);
 const char *outfile_why(int err); /* what that has answered, in words */
 int outfile_write(struct outfile *, const void *, size_t len);
+/* Does an abort leave nothing?  What has gone to a pipe or a tape stays there. */
+bool outfile_takes_back(const struct outfile *);
 /* Each ends it, whatever the answer; 0: it has its name. */
 int outfile_commit(struct outfile *);
 void outfile_abort(struct outfile *); /* NULL is fine */

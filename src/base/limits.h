@@ -437,6 +437,9 @@
 /* And all of it in that time, over a slow line, too: 1 GiB at 1 MB/s.  The store
  * keeps what was replaced meanwhile. */
 #define LIMIT_BACKUP_S 1200
+/* It begins anew for so long where one daemon after the other takes over: whoever
+ * restarts them in a loop is at an end by then, or won't be. */
+#define LIMIT_BACKUP_ANEW_S 120
 /* A new cluster waits so long for its last host, before a backup becomes its tree: those that
  * are started together have met by then. */
 #define LIMIT_IMPORT_LEVEL_S 10

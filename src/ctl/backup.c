@@ -86,6 +86,7 @@ answer_backup(struct ctl_client *c, json_t *request, json_t *reply)
 	set_int(reply, "rev", dump_rev(s->dump));
 	set_int(reply, "seconds", conf.now_ns / NS_PER_S);
 	set_int(reply, "nodes", dump_nodes(s->dump));
+	set_int(reply, "daemon", c->ctl->opened_ns);
 	return 0;
 }
 

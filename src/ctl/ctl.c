@@ -18,6 +18,7 @@
 #include <unistd.h>
 #include <utlist.h>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "ctl/ctl_internal.h"
 
@@ -54,6 +55,7 @@ ctl_open(uv_loop_t *loop, const char *path, int taken, const struct status_sourc
 		free(ctl);
 		return err;
 	}
+	ctl->opened_ns = clock_now_ns();
 	ctl->engine = source->engine;
 	ctl->source = *source;
 	ctl->timer.data = ctl;

@@ -68,6 +68,7 @@ struct ctl {
 	struct engine *engine; /* the same */
 	struct ctl_client *clients;
 	unsigned n_backups;	/* of them take one */
+	uint64_t opened_ns;	/* by which they tell this daemon from the next */
 	struct chores chores;	/* what they ask for and takes a while */
 	struct feeds feeds;
 	bool rests;		/* the next govfsd answers */

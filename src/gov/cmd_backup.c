@@ -27,6 +27,7 @@ struct transfer {
 	int fd;
 	struct outfile *out;
 	int err; /* of the file */
+	long long daemon; /* tells one from the next; 0: an older one */
 	bool ended; /* nothing more comes */
 	size_t at, len;
 	char buf[1 << 16];
@@ -48,7 +49,7 @@ static void	tell_daemon(const struct gov_place *, const struct load_facts *);
 static const char *bad_name(const char *path);
 
 /* Where another govfsd takes over, the backup begins again; but who was cut off after a
- * long time was too slow, and would be again. */
+ * long time was too slow, and would be again.  So many tries with one daemon. */
 enum { AGAIN = -1, TRIES = 10 };
 
 enum { OPT_VERIFY, OPT_KEEP, OPT_MOUNT, OPT_HISTORY };
@@ -145,6 +146,7 @@ verify_archive(const struct gov_args *args, const char *url)
 static int
 make_backup(const struct gov_args *args, const char *path, bool is_dir, uint64_t n_keep)
 {
+	uint64_t until_ns = clock_now_ns() + LIMIT_BACKUP_ANEW_S * NS_PER_S;
 	static struct transfer t;
 	struct load_facts facts;
 	struct gov_place place;
@@ -156,8 +158,13 @@ make_backup(const struct gov_args *args, const char *path, bool is_dir, uint64_t
 	gov_job_begin(&place, "backup");
 	gov_job_step("writes the tree");
 	newest = whole_catch_up(&place);
-	for (int i = 0; i < TRIES && code == AGAIN; i++)
+	for (int n = 0; n < TRIES && code == AGAIN; n++) {
+		long long before = t.daemon;
+
 		code = make_once(&place, path, is_dir, &t, &facts);
+		if (t.daemon != before && clock_now_ns() < until_ns)
+			n = 0;
+	}
 	if (code == AGAIN)
 		code = gov_fail("%s: the daemon has ended the backup early, again and again; "
 		    "its log may say why", path);
@@ -182,6 +189,7 @@ make_once(const struct gov_place *place, const char *path, bool is_dir, struct t
 
 	*t = (struct transfer){ 0 };
 	t->fd = gov_stream(place, json_pack("{s:s}", "request", "backup"), &reply);
+	t->daemon = gov_int(reply, "daemon");
 	if (t->fd != -1)
 		code = open_backup(path, is_dir, gov_int(reply, "seconds"), t);
 	if (code == EXIT_OK)
@@ -226,8 +234,7 @@ receive_backup(struct transfer *t, uint64_t n_nodes, struct load_facts *ret)
 	tarfile_progress_end();
 	*ret = *load_facts(load);
 	close(t->fd);
-	/* What has gone to standard output can't be taken back. */
-	again = err != 0 && t->err == 0 && t->ended && strcmp(t->path, "-") != 0 &&
+	again = err != 0 && t->err == 0 && t->ended && outfile_takes_back(t->out) &&
 	    clock_now_ns() < until_ns;
 	if (t->err != 0)
 		gov_fail("%s: %s", t->path, strerror(-t->err));

@@ -136,6 +136,44 @@ nok 'but has no backup then' wait "$slow"
 like "$(cat "$tmp/err")" '*the daemon has ended the backup early*' 'and is told'
 rm "$a/config/meanwhile"
 
+# As a tape: a second backup behind half a one is none.
+timeout 30 "$GOV" backup -m "$a" "$tmp/fifo" 2> "$tmp/err" & slow=$!
+exec 7< "$tmp/fifo"
+head -c 1000 <&7 > /dev/null
+cluster restart 1
+cat <&7 > /dev/null
+exits 1 'so it is with a pipe that has a name' wait "$slow"
+exec 7<&-
+
+# Its socket stands for daemons that are replaced sooner than they make a backup.
+mkdir "$tmp/short"
+python3 - "$tmp/short" "$(state 1)" {tap_out}>&- {tap_err}>&- <<'PY' &
+import itertools, socket, sys
+door = socket.socket(socket.AF_UNIX)
+door.bind(sys.argv[1] + '/control')
+door.listen()
+cut = itertools.count(1)
+while True:
+    with door.accept()[0] as c, socket.socket(socket.AF_UNIX) as real:
+        line = c.makefile('rb').readline()
+        if b'"backup"' in line and (n := next(cut)) != 31:
+            c.sendall(b'{"ok":true,"daemon":%d}\n' % min(n, 32))
+            continue
+        real.connect(sys.argv[2] + '/control')
+        real.sendall(line)
+        real.shutdown(socket.SHUT_WR)
+        c.sendall(real.makefile('rb').read())
+PY
+short=$!
+wait_for 10 test -S "$tmp/short/control"
+ok 'O9: to a file it begins anew, with thirty daemons in a row' \
+    gov backup --state "$tmp/short" "$tmp/anew.tar" > /dev/null
+ok 'and is whole' gov backup --verify "$tmp/anew.tar" > /dev/null
+exits 1 'but not for long with one that ends each' \
+    timeout 60 "$GOV" backup --state "$tmp/short" "$tmp/anew.tar" 2> "$tmp/err"
+like "$(cat "$tmp/err")" '*again and again*' 'which is said'
+kill "$short"
+
 mkfifo "$tmp/trap"
 chown 65534 "$tmp/trap"
 ln -s trap "$tmp/trap.tar"
