@@ -4,7 +4,7 @@ man_pages = man/gov.1 man/govfs.7 man/govfs-consistency.7 man/govfs.conf.5 \
 	man/govfs-archive.8 man/govfs-check.8 man/govfs-rules.7 man/govfs-web.8 man/govfsd.8
 man_defs = src/base/conf.def src/base/metric.def
 nodist_man_MANS = $(man_pages)
-# page.png, for the README, is cluster.png of tests/scenario/page.t.
+# page.png, for the README, is cluster.png of tests/operating/page.t.
 EXTRA_DIST += man/page.png man/tables.awk $(man_pages:%=%.in)
 CLEANFILES += $(man_pages)
 

@@ -1,4 +1,4 @@
-# lib.sh: TAP and clusters for scenario tests; sourced by tests/*.t
+# lib.sh: TAP and clusters for tests in shell, which source it
 #
 #   . "${GOV_SRC:-$(dirname "$0")/..}/tests/lib.sh"
 #   need_mounts; cluster_up 3
@@ -257,10 +257,10 @@ metric() {
 metrics() { echo $(($(metric 1 "$1") + $(metric 2 "$1") + $(metric 3 "$1"))); }
 metrics_reach() { [ "$(metrics "$1")" -ge "$2" ]; }
 
-# run_actors FILE [TEST...]: a program of tests/scenario/ whose lines are results
+# run_actors FILE [TEST...]: a program below tests/ whose lines are results
 run_actors() {
 	local status text over=1 lines
-	exec {lines}< <(exec python3 "$GOV_SRC/tests/scenario/$1" "$(host 1)" "$(host 2)" \
+	exec {lines}< <(exec python3 "$GOV_SRC/tests/$1" "$(host 1)" "$(host 2)" \
 	    "$(host 3)" "$tmp" "${@:2}" {tap_out}>&- {tap_err}>&-)
 	actors=$!
 	while IFS=$'\t' read -r status text; do

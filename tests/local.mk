@@ -1,8 +1,10 @@
 # All speak TAP.  Two kinds are built, run and distributed without a line here:
-# NAME.c in unit, sim or mount that is no source of anything else, a program of its own,
+# NAME.c in C_TEST_DIRS that is no source of anything else, a program of its own,
 # NAME.t (what several of them share is in libtest.a); and scripts, *.t, which find the
 # sources by GOV_SRC, and what is built by GOV_BUILD.
-C_TEST_DIRS = tests/unit tests/sim tests/mount
+C_TEST_DIRS = tests/unit tests/sim tests/files tests/order tests/lifetimes tests/locks \
+	tests/events tests/history tests/rules tests/archive tests/zookeeper tests/hosts \
+	tests/disk tests/operating
 C_TESTS = $(patsubst %.c,%.t,$(filter-out $(SOURCES),$(patsubst $(top_srcdir)/%,%, \
 	$(wildcard $(C_TEST_DIRS:%=$(top_srcdir)/%/*.c)))))
 SHELL_TESTS = $(filter-out $(check_PROGRAMS) $(C_TESTS),$(patsubst $(top_srcdir)/%,%, \
@@ -22,13 +24,16 @@ tests_libtest_a_SOURCES = tests/unit/asker.c tests/unit/asker.h \
 	tests/fake/store_mem.c tests/fake/store_mem.h \
 	tests/model/album.c tests/model/album.h tests/model/mirror.c tests/model/mirror.h \
 	tests/model/posix.c tests/model/posix.h \
-	tests/mount/player.c tests/mount/player.h \
+	tests/fake/player.c tests/fake/player.h \
 	src/govhistory/lines.c src/govhistory/lines.h
 TEST_LIBS = tests/libtest.a libarchiver.a $(COMMON_LIBS) $(RAFT_LIBS) $(FUSE_LIBS) \
 	$(CURL_LIBS) $(EXPAT_LIBS)
 
 $(C_TESTS): %.t: %.$(OBJEXT) tests/libtest.a libarchiver.a libgovfs.a
 	$(AM_V_CCLD)$(LINK) $< $(TEST_LIBS)
+$(C_TESTS:.t=.$(OBJEXT)): | $(C_TEST_DIRS:%=%/$(DEPDIR))
+$(C_TEST_DIRS:%=%/$(DEPDIR)):
+	@$(MKDIR_P) $@
 -include $(wildcard $(C_TEST_DIRS:%=%/$(DEPDIR)/*.Po))
 CLEANFILES += $(C_TESTS)
 
@@ -47,9 +52,9 @@ check-local: check-programs
 	    $(SHELL_TESTS:%=$(abs_top_srcdir)/%)
 
 # A clock for the scripts (tests/lib.sh), and a program that is interrupted.
-check_PROGRAMS += tests/pace tests/scenario/interrupted
+check_PROGRAMS += tests/pace tests/order/interrupted
 tests_pace_SOURCES = tests/pace.c
-tests_scenario_interrupted_SOURCES = tests/scenario/interrupted.c
+tests_order_interrupted_SOURCES = tests/order/interrupted.c
 
 # ---- under seeds ----
 
@@ -71,12 +76,12 @@ tests_sim_sim_t_LDADD = $(TEST_LIBS)
 # ---- on a mount ----
 
 # The calls that posix.t and publish.t make there, each with a directory of its own.
-check_PROGRAMS += tests/mount/posix_attr tests/mount/posix_io tests/mount/posix_name \
-	tests/mount/publish
-tests_mount_posix_attr_SOURCES = tests/mount/posix_attr.c tests/mount/posix.h
-tests_mount_posix_io_SOURCES = tests/mount/posix_io.c tests/mount/posix.h
-tests_mount_posix_name_SOURCES = tests/mount/posix_name.c tests/mount/posix.h
-tests_mount_publish_SOURCES = tests/mount/publish.c
+check_PROGRAMS += tests/files/posix_attr tests/files/posix_io tests/files/posix_name \
+	tests/files/publish
+tests_files_posix_attr_SOURCES = tests/files/posix_attr.c tests/files/posix.h
+tests_files_posix_io_SOURCES = tests/files/posix_io.c tests/files/posix.h
+tests_files_posix_name_SOURCES = tests/files/posix_name.c tests/files/posix.h
+tests_files_publish_SOURCES = tests/files/publish.c
 
 include tests/bench/local.mk
 include tests/long/local.mk
@@ -96,8 +101,8 @@ stores: all tests/pace
 	for store in $(STORES); do \
 		[ $$store = file ] || command -v $$store || continue; \
 		$(SOAK) STORE=$$store unshare -n sh -c 'ip link set lo up && exec prove "$$@"' sh \
-		    $(abs_top_srcdir)/tests/scenario/archive.t \
-		    $(abs_top_srcdir)/tests/scenario/archive_mirror.t || exit 1; done
+		    $(abs_top_srcdir)/tests/archive/archive.t \
+		    $(abs_top_srcdir)/tests/archive/archive_mirror.t || exit 1; done
 
 # Whether it would notice: each guard is switched off, alone.
 soak-guards: all tests/pace tests/sim/directed.t tests/sim/sim.t
@@ -107,26 +112,26 @@ soak-guards: all tests/pace tests/sim/directed.t tests/sim/sim.t
 # elsewhere.
 soak-all: tests/sim/sim.t tests/sim/directed.t tests/sim/expiry.t tests/sim/replay.t \
     tests/sim/upstream.t tests/sim/clocks.t \
-    tests/mount/cross.t tests/mount/freshness.t \
-    tests/mount/crash.t tests/unit/hostile.t tests/pace
+    tests/events/cross.t tests/order/freshness.t \
+    tests/order/crash.t tests/unit/hostile.t tests/pace
 	tests/sim/sim.t $${SEED:-1000} 1000
 	tests/sim/expiry.t $${SEED:-1000} 10000
 	tests/sim/upstream.t $${SEED:-1000} 100
 	tests/sim/clocks.t $${SEED:-1000} 1000
 	tests/sim/replay.t $${SEED:-1000} 20000
 	for rate in 200 1000 3000 6000; do for commit in 0 1; do \
-		tests/mount/cross.t 20 $$rate $$commit $${SEED:-1000} || \
+		tests/events/cross.t 20 $$rate $$commit $${SEED:-1000} || \
 		    exit 1; done; done
-	tests/mount/cross.t 20 1000 1 $${SEED:-1000} helper
-	tests/mount/freshness.t 10 $${SEED:-1000}
-	tests/mount/crash.t 200 $${SEED:-1000}
+	tests/events/cross.t 20 1000 1 $${SEED:-1000} helper
+	tests/order/freshness.t 10 $${SEED:-1000}
+	tests/order/crash.t 200 $${SEED:-1000}
 	tests/unit/hostile.t $${SEED:-1000} 100000
 	$(SOAK) SOAK_SECONDS=3600 $(abs_top_srcdir)/tests/soak/soak.t
 	$(SOAK) $(abs_top_srcdir)/tests/soak/guards.t all
-	$(SOAK) NAME_ROUNDS=10000 $(abs_top_srcdir)/tests/scenario/names.t
-	$(SOAK) LOCK_KILLS=100 $(abs_top_srcdir)/tests/scenario/locks.t kills
-	$(SOAK) TTL_MS=5000 $(abs_top_srcdir)/tests/scenario/cut.t all of them
-	$(SOAK) CRASH_ROUNDS=40 $(abs_top_srcdir)/tests/scenario/crash.t
+	$(SOAK) NAME_ROUNDS=10000 $(abs_top_srcdir)/tests/files/names.t
+	$(SOAK) LOCK_KILLS=100 $(abs_top_srcdir)/tests/locks/locks.t kills
+	$(SOAK) TTL_MS=5000 $(abs_top_srcdir)/tests/locks/cut.t all of them
+	$(SOAK) CRASH_ROUNDS=40 $(abs_top_srcdir)/tests/disk/crash.t
 	for habit in $$(find $(abs_top_srcdir)/tests -name '*.t' | \
 	    xargs grep -Ili habit); do \
 		$(SOAK) HABIT_SECONDS=$${HABIT_SECONDS:-600} $$habit || \

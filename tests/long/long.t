@@ -19,5 +19,5 @@ if [[ " $* " =~ \ watches\ ([0-9]+) ]] && ((had < BASH_REMATCH[1] + 10000)); the
 	trap 'restore; tap_cleanup' EXIT
 fi
 patient_up 3
-run_actors ../long/long.py "$@"
+run_actors long/long.py "$@"
 done_testing

@@ -16,7 +16,7 @@ url = file://$tmp/archive
 key = $tmp/archive.key
 keep = 2m"
 cluster_up 3
-run_actors ../soak/pairs.py
+run_actors soak/pairs.py
 ok "A2: what was shipped beside all that is whole" \
     gov backup --verify --state "$(state 1)" "file://$tmp/archive"
 done_testing

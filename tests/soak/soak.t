@@ -17,5 +17,5 @@ cluster_up "$hosts"
 [ "${SOAK_SECONDS:-0}" -gt 180 ] || export SOAK_FAULTS="${SOAK_FAULTS:-kill,crash,lose \
 store,behind,stop,replace,checkpoint,cut,deaf,mute,apart,loss,delay,clock,disk full,disk \
 slow}"
-run_actors ../soak/soak.py "$@"
+run_actors soak/soak.py "$@"
 done_testing

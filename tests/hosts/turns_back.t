@@ -1,0 +1,69 @@
+#!/usr/bin/env bash
+# A host gets another part beside what else happens: the operator changes his mind before it
+# has come that far, and the others' logs have long been cut.  Its programs go on.
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+
+member() { gov member "$@" --state "$(state 1)"; }
+is_now() { gov status --state "$(state 4)" | grep -Eq "^ok: h4 is $1"; }
+turns() { grep -c 'may vote from now on' "$DIR/4/log"; }
+has_turned() { [ "$(turns)" -gt "$1" ]; }
+is_out() { ! gov status --state "$(state 1)" | grep -q 'h4.*standby'; }
+goes_on() { wait_for 1 test -e "$there/w.$(($(find "$there" | wc -l) + 10))"; }
+
+# The others take it out of the group while its next govfsd begins.
+too_late() {
+	local before
+	before=$(turns)
+	member promote h4 && wait_for 5 has_turned "$before" || return 1
+	kill -STOP "$daemon"
+	member demote h4 && wait_for 5 is_out
+	kill -CONT "$daemon"
+	goes_on && wait_for 10 is_now observer && goes_on
+}
+there_and_back() {
+	member promote h4 && wait_for 10 is_now follower && member demote h4 &&
+	    member promote h4 && goes_on && member demote h4 && wait_for 10 is_now observer &&
+	    goes_on
+}
+# Two checkpoints, and more between them than a log has in memory.
+cut_logs() {
+	local h
+	for _ in 1 2 3; do
+		for _ in $(seq 10); do head -c 1000000 /dev/urandom > "$(host 1)/config/large"; done
+		for h in 1 2 3; do gov checkpoint --state "$(state $h)" > /dev/null; done
+	done
+}
+
+patient_up 3
+is "$(cluster add observer)" 4 "one host observes"
+daemon=$(cluster pid 4)
+there=$(host 4)/config/of.4
+mkdir "$there"
+python3 "$GOV_SRC/tests/hosts/writer.py" "$there" "$tmp/end" &
+writer=$!
+gov lock "$(host 4)/locks/l" -- sh -c 'touch "$0"; until [ -e "$1" ]; do sleep 0.1; done' \
+    "$tmp/held" "$tmp/end" &
+holder=$!
+wait_for 10 test -e "$tmp/held"
+
+ok "O9: it is to vote, and isn't any more when it begins to" habit too_late
+ok "O9: it is to observe, and at once to vote again" habit there_and_back
+
+cut_logs
+member promote h4
+ok "it may vote where no log begins at the start" wait_for 10 grep -q 'log goes on at' \
+    "$DIR/4/log"
+ok "and its programs write" goes_on
+touch "$tmp/end"
+ok "O9: no write has failed" wait $writer
+ok "O9: a lock was held all the time" wait $holder
+
+cluster kill 4
+cluster start 4
+ok "that log outlives a crash" wait_for 20 same 1 4
+ok "it can vote" member drain h2
+ok "and lead" wait_for 10 gov transfer h4 --state "$(state 1)"
+is "$(cluster add)" 5 "and has a checkpoint for who joins"
+ok "with the same tree" wait_for 20 same 4 5
+done_testing

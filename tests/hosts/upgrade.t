@@ -1,0 +1,159 @@
+#!/usr/bin/env bash
+# Hosts are upgraded one by one, under a writer, from each release that has a
+# format of its own (tests/releases): the tree stays whole and the same on all,
+# and what only the new release knows waits until every host has it.
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+need git python3 setfattr
+
+history=${GOV_HISTORY:-$GOV_SRC}
+new=$GOVFSD
+
+# A release never changes: its programs are built once on a machine.
+releases=${GOV_DEBIANS:-/var/cache/govfs-debian}/releases
+mkdir -p "$releases"
+build() { # COMMIT
+	local dir=$releases/$1
+	flock 9
+	[ -e "$dir/complete" ] && "$dir/build/govfsd" --version > /dev/null && return
+	rm -rf "$dir"
+	mkdir -p "$dir/src"
+	git -C "$history" archive "$1" | tar -x -C "$dir/src" &&
+	    "$dir/src/examples/build" "$dir/build" CFLAGS=-O0 > "$dir/log" 2>&1 || {
+		diag "$(tail -n 5 "$dir/log")"
+		return 1
+	}
+	: > "$dir/complete"
+} 9< "$releases"
+
+fill() { # HOST: of all that a tree can hold
+	local at
+	at=$(host "$1")/config
+	mkdir -p "$at/app/deep" "$at/many"
+	for n in $(seq 50); do echo "content $n" > "$at/many/$n"; done
+	head -c 300000 /dev/zero | tr '\0' x > "$at/app/big"
+	ln -s big "$at/app/current"
+	ln "$at/app/big" "$at/app/deep/again"
+	setfattr -n user.note -v hello "$at/app/big"
+	chmod 640 "$at/app/big"
+	mv "$at/many/1" "$at/app/one"
+	rm "$at/many/2"
+	: > "$(host "$1")/locks/deploy"
+}
+tree() { # HOST: what there is to see, the hosts' own files aside
+	(cd "$(host "$1")" && find config locks -printf '%p %y %m %n %s %T@ %l\n' |
+	    sort && find config -type f -exec sha256sum {} + | sort &&
+	    getfattr -d config/app/big)
+}
+# One writer goes on while others are upgraded: write_on HOST
+write_on() {
+	lines=0
+	touch "$tmp/write"
+	while [ -e "$tmp/write" ]; do
+		lines=$((lines + 1))
+		echo "$lines" >> "$(host "$1")/lines.$1" || echo "$lines" >> "$tmp/refused"
+		echo "$lines" > "$tmp/written"
+	done 2>> "$tmp/errors" &
+	writer=$!
+}
+write_no_more() {
+	rm "$tmp/write"
+	wait "$writer"
+	lines=$(cat "$tmp/written")
+}
+newest=$(sed -n 's/.*LEVEL_NEWEST = \([0-9]*\),/\1/p' "$GOV_SRC/src/command/command.h")
+in_use() { grep -q "level $newest: it is in use" "$DIR/$1/log"; }
+open_door() { # on host 1; govfs.conf stays one that the old release reads
+	door=127.0.0.1:$((19000 + RANDOM % 1000))
+	printf '[doors]\nzookeeper = %s\n' "$door" > "$tmp/doors.conf"
+	"$GOV_BUILD/govfs-doors" -c "$tmp/doors.conf" --state "$(state 1)" 2> "$tmp/doors.log" \
+	    {tap_out}>&- {tap_err}>&- &
+	doors=$!
+}
+client_writes() { python3 -c "import zk; zk.Client('$door').create('/new')" 2> /dev/null; }
+sealed() { gov status --json --state "$(state "$1")" | grep -q '"sealed": *true'; }
+# The new govfsd takes the old one's place, under who has written to files.
+takes_over() {
+	GOVFSD=$tmp/govfsd
+	cp "$old" "$GOVFSD"
+	patient_up 1
+	ok "the new one takes over what was written by then" \
+	    python3 "$GOV_SRC/tests/order/drafts.py" "$(host 1)/config" sh -c '
+		cp "$0" "$GOVFSD.new" && mv "$GOVFSD.new" "$GOVFSD" && "$@"' \
+	    "$new" "$GOV_SRC/examples/cluster" "$DIR" restart 1
+	cmp "/proc/$(cluster pid 1)/exe" "$new" || bail_out "it is still the old one"
+	cluster down
+	rm -rf --one-file-system "$DIR" "$GOVFSD"
+}
+same_lines() { is "$(cat "$(host 3)/lines.$1")" "$(seq "$lines")" "$2"; }
+upgrade() { # HOST
+	cluster kill "$1"
+	GOVFSD=$new cluster start "$1"
+	cluster ready 60
+}
+
+while read -r format commit; do
+	case $format in '#'* | '') continue ;; esac
+	git -C "$history" cat-file -e "$commit^{commit}" 2>/dev/null ||
+	    skip_all "release $commit is not in this copy's history"
+	ok "release $commit builds" build "$commit"
+	old=$releases/$commit/build/govfsd
+	export GOVFSD=$old
+	patient_up 3
+	fill 1
+	sync_host "$(host 2)"
+	before=$(tree 2)
+	is "$(tree 1)" "$before" "a cluster of that release"
+
+	write_on 3
+	upgrade 1
+	is "$(tree 1)" "$before" "upgraded, a host has the whole tree (O2)"
+	echo mixed > "$(host 1)/from-new"
+	ok "the old ones hear of what it writes" \
+	    wait_for 5 grep -q mixed "$(host 2)/from-new"
+	upgrade 2
+	write_no_more
+	ok "the upgraded and the old one have the same tree" wait_for 5 same 1 2 3
+	same_lines 3 "each line of the writer is there once"
+	nok "while one host is old, nothing new is in use" in_use 1
+	nok "no rule can be set, which that one wouldn't keep" \
+	    setfattr -n gov.approve -v 1 "$(host 1)/config" 2> /dev/null
+	open_door
+	ok "and ZooKeeper's clients wait" wait_for 10 grep -q 'until all hosts' "$tmp/doors.log"
+	[ "$format" != 1 ] || like "$(gov status --state "$(state 1)")" "*missing:*h3*" \
+	    "and status says that its key is missing"
+	# Who only observes may be old as well, and counts.
+	# Its gov join takes no code that names several hosts.
+	[ "$format" = 1 ] || is "$(GOV=${old%fsd} cluster add observer)" 4 \
+	    "one of that release joins, and observes"
+	write_on 1
+	upgrade 3
+	if [ "$format" != 1 ]; then
+		ok "it follows the upgraded ones" wait_for 10 test -s "$(host 4)/lines.1"
+		nok "for whose sake nothing new is in use" wait_for 1 in_use 1
+		upgrade 4
+	fi
+	ok "with the last one the new vocabulary is" wait_for 20 in_use 3
+	ok "and links are sealed" wait_for 10 sealed 1
+	ok "and ZooKeeper's clients get in" wait_for 10 client_writes
+	kill $doors
+	write_no_more
+	sync_host "$(host 3)"
+	is "$(tree 3)" "$before" "nothing is lost or changed"
+	same_lines 1 "so is each line that was written meanwhile"
+	is "$(cat "$tmp/refused" "$tmp/errors" 2>/dev/null)" "" "none was refused"
+	ok "all have the same tree" wait_for 5 same 1 2 3
+
+	# A log that was begun by the old release is read as it was.
+	cluster down
+	rm -rf "$(state 1)/store"
+	GOVFSD=$new cluster up "$(ls "$DIR" | grep -c '^[0-9]')"
+	sync_host "$(host 1)"
+	is "$(tree 1)" "$before" "from the log alone the tree is the same"
+	ok "to the last byte" wait_for 5 same 1 2 3
+	cluster down
+	rm -rf --one-file-system "$DIR" "$tmp/written" "$tmp/refused" "$tmp/errors"
+	[ "$format" = 1 ] || takes_over # which that release can't
+done < "$GOV_SRC/tests/releases"
+export GOVFSD=$new
+done_testing
