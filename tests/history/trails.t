@@ -39,7 +39,7 @@ audit_up
 wait_for 10 grep -q '^[0-9]' "$tmp/revision"
 mkdir "$W/config/app"
 GOV_MESSAGE='INC-7: lower limit' bash -c 'echo 10 > "$1"' - "$W/config/app/limits"
-ok 'audit-syslog: who did what, and why' logged \
+ok 'audit-syslog: who did what, and why' wait_for 10 logged \
     '^<85>.* govfs-audit: rev=[0-9]+ time=.*Z user=root host=h2 program=bash op=create path=config/app/limits new=[0-9]+ message="INC-7: lower limit"$'
 kill -9 "$audit"
 echo 20 > "$W/config/app/limits"
