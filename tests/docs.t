@@ -18,7 +18,7 @@ has() {
 	local page=$1 word missing=''
 	shift
 	for word; do
-		grep -qF -- "$word" <<< "${words[$page]}" || missing="$missing $word"
+		[[ ${words[$page]} == *"$word"* ]] || missing="$missing $word"
 	done
 	[ -z "$missing" ] || { diag "not in $page:$missing"; return 1; }
 }

@@ -89,9 +89,7 @@ circles()
 # one: what is there already may only shrink.
 test_sizes()
 {
-	find . -name '*.[ch]' | while read -r file; do
-		echo "${file#./} $(wc -l <"$file")"
-	done | within 600 |
+	grep -rc '' --include='*.[ch]' | tr : ' ' | within 600 |
 	    tap "a file has at most 600 lines"
 
 	find . -name '*.c' -exec awk '
@@ -170,10 +168,10 @@ test_purity()
 
 test_text()
 {
-	find . -name '*.c' | sort | while read -r file; do
-		first=$(sed -n '/^#include/{p;q;}' "$file")
-		[ "$first" = '#include "config.h"' ] || echo "$file: $first"
-	done | tap "every .c includes config.h first"
+	{
+		grep -rL '^#include' . --include='*.c'
+		grep -rm1 '^#include' . --include='*.c' | grep -v ':#include "config.h"$'
+	} | tap "every .c includes config.h first"
 
 	grep -rnwE 'TODO|FIXME|XXX|HACK' . --include='*.[ch]' \
 	    --include='*.def' | tap "nothing is left to do later"
@@ -181,19 +179,26 @@ test_text()
 	grep -rn '[[:space:]]$' . --include='*.[ch]' --include='*.def' |
 	    tap "no line ends in white space"
 
-	find . -name '*.[ch]' | sort | while read -r file; do
-		expand "$file" | awk -v file="$file" 'length($0) > 100 {
-			print file ":" NR ": " length($0) " columns" }'
-	done | tap "lines have at most 100 columns"
+	find . -name '*.[ch]' -exec awk '{
+		n = split($0, part, "\t")
+		columns = length(part[1])
+		for (i = 2; i <= n; i++)
+			columns += 8 - columns % 8 + length(part[i])
+		if (columns > 100)
+			print FILENAME ":" FNR ": " columns " columns"
+	    }' {} + | tap "lines have at most 100 columns"
 }
 
 test_makefile()
 {
-	find . -mindepth 2 -name '*.[ch]' -o -name '*.def' | sort |
-	    while read -r file; do
-		file=${file#./}
-		grep -qF "src/$file" "${file%%/*}/local.mk" 2>/dev/null ||
-		    echo "$file is in no local.mk"
+	for dir in */; do
+		listed=$(cat "${dir}local.mk" 2>/dev/null)
+		find "$dir" -name '*.[ch]' -o -name '*.def' | while read -r file; do
+			case $listed in
+			*"src/$file"*) ;;
+			*) echo "$file is in no local.mk" ;;
+			esac
+		done
 	done | tap "every source is built and distributed"
 }
 
@@ -203,9 +208,11 @@ test_headers()
 		echo "ok - # SKIP no compiler ($CC)"
 		return
 	fi
-	find . -name '*.h' | sort | while read -r file; do
+	# Of one that comes next to config.h somewhere the build has shown it.
+	built=$(grep -rhm2 '^#include' --include='*.c' | sed -n 's/^#include "\(.*\)"$/\1/p')
+	find . -name '*.h' | cut -c3- | grep -vxF "$built" | sort | while read -r file; do
 		# shellcheck disable=SC2086
-		printf '#include "%s"\n' "${file#./}" |
+		printf '#include "%s"\n' "$file" |
 		    $CC -std=gnu11 -Wall -Wextra -Wno-unused-parameter \
 			-Werror -fsyntax-only -D_GNU_SOURCE \
 			-DFUSE_USE_VERSION=314 -I. $FUSE_CFLAGS -x c - 2>&1 |
