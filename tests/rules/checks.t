@@ -89,13 +89,13 @@ nok "R1: nor does a restore bring back what fails" gov restore --to "$broken" "$
 is "$(getfattr --only-values -n gov.check "$A/app" 2> /dev/null)" json "which lifts no rule"
 
 through_door() { # ADDRESS
-	python3 - "$1" "$(host 1)/zk/d" <<-'PY'
+	python3 - "$1" "$(host 1)" <<-'PY'
 	import os, sys, zk
 	c = zk.Client(sys.argv[1])
 	c.create('/d', None)
 	c.create('/d/x', b'1')
-	os.getxattr(sys.argv[2] + '/../..', 'gov.sync')
-	os.setxattr(sys.argv[2], 'gov.check', b'json')
+	os.getxattr(sys.argv[2], 'gov.sync')
+	os.setxattr(sys.argv[2] + '/zk/d', 'gov.check', b'json')
 	for value in b'2', b'{', b'3':
 	    try:
 	        print(c.set('/d/x', value).version)
