@@ -38,7 +38,7 @@ static const char *const kinds[] = {"O_EXCL", "mkdir", "link",
 enum { TRUTH, QUIT, SLOWEST_US, HERE, THERE, WRONG, STALE_SIZE, STALE_LINK,
 	STALE_NAME, STALE_OLD_NAME, STALE_DIR, STALE_DATA, LOST, BROKEN };
 
-enum { N_USERS = 2, SIZE_MOD = 1000 };
+enum { N_USERS = 2, SIZE_MOD = 1000, QUEUED_MOST = 64 };
 
 static struct stage *stage;
 static enum kind kind;
@@ -60,6 +60,7 @@ static struct {
 	enum { IDLE, ASKED, HOLDING, FREEING } state;
 	uint64_t waiting_for; /* seq */
 	uint64_t next_us;
+	bool holds_back;
 	uint64_t dir, token; /* directory; what LINK and NOREPLACE move */
 } rem;
 
@@ -183,7 +184,12 @@ remote_tick(struct remote *r)
 	}
 	if (now_us() < rem.next_us)
 		return;
+	/* On a machine that can't replay as fast as he changes he would get all. */
 	if (rem.state == IDLE)
+		rem.holds_back = stage->n_queued > (rem.holds_back ? 0 : QUEUED_MOST);
+	if (rem.holds_back)
+		rem.next_us = now_us() + gap_us;
+	else if (rem.state == IDLE)
 		remote_acquire(r);
 	else if (rem.state == HOLDING)
 		remote_release(r);
