@@ -39,8 +39,8 @@ busy(const char *what)
 	atomic_store_explicit(&doing, what, memory_order_relaxed);
 }
 
-static uint64_t
-worked(void)
+uint64_t
+busy_worked_ns(void)
 {
 	struct timespec ts = {0};
 
@@ -64,7 +64,7 @@ static void
 on_rest(uv_prepare_t *rests)
 {
 	busy(NULL);
-	worked_ns = worked();
+	worked_ns = busy_worked_ns();
 	runs = true;
 }
 
@@ -85,5 +85,6 @@ held(const char *what, uint64_t now, uint64_t ns)
 		return;
 	said_ns = now;
 	log_warn("loop: %s has held up everything else for %u ms, and worked for %u ms at most",
-	    what, (unsigned)(ns / NS_PER_MS), (unsigned)((worked() - worked_ns) / NS_PER_MS));
+	    what, (unsigned)(ns / NS_PER_MS),
+	    (unsigned)((busy_worked_ns() - worked_ns) / NS_PER_MS));
 }

@@ -18,5 +18,7 @@ void busy_begin(uv_loop_t *);
 void busy(const char *what);
 /* For the watchdog, on any thread; "nothing that has a name". */
 const char *busy_with(void);
+/* How long this thread has had a processor. */
+uint64_t busy_worked_ns(void);
 
 #endif

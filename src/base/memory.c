@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/busy.h"
 #include "base/clock.h"
 #include "base/limits.h"
 
@@ -49,13 +50,15 @@ memory_give_back(void)
 {
 	static size_t left; /* that are smaller than pages */
 	static uint64_t not_before_ns;
-	uint64_t began_ns = clock_now_ns();
+	uint64_t now_ns = clock_now_ns(), worked_ns;
 	size_t holes;
 
-	if (began_ns < not_before_ns)
+	if (now_ns < not_before_ns)
 		return;
+	/* By its work: a look that stood still for seconds would put the next off for an hour. */
+	worked_ns = busy_worked_ns();
 	holes = holes_bytes();
-	not_before_ns = began_ns + LIMIT_HOLES_PART * (clock_now_ns() - began_ns);
+	not_before_ns = now_ns + LIMIT_HOLES_PART * (busy_worked_ns() - worked_ns);
 	if (holes < left)
 		left = holes;
 	if (holes - left < LIMIT_HOLES_BYTES)
