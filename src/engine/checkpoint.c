@@ -19,13 +19,15 @@
 #include "base/metric.h"
 #include "tree/tree.h"
 
-/* Of the thread: who serves requests goes first. */
-#define NICE 19
+/* Of the thread: who serves requests goes first.  But on a busy machine that is a hundredth
+ * of a processor, and a host that is behind would wait for minutes: for it, a quarter. */
+enum { NICE = 19, NICE_WANTED = 5 };
 
 static bool is_time(struct checkpointer *);
 static uint64_t tree_bytes(struct store *);
 static void prepare(struct checkpointer *);
-static int begin(struct checkpointer *);
+static int begin(struct checkpointer *, int nice);
+static void hurry(struct checkpointer *, int nice);
 static void make(void *);
 static void finish(struct checkpointer *);
 static void made(struct checkpointer *);
@@ -105,7 +107,7 @@ checkpoint_tick(struct checkpointer *c)
 	if (c->running && atomic_load(&c->ended))
 		finish(c);
 	if (!c->running && is_time(c))
-		(void)begin(c);
+		(void)begin(c, NICE);
 }
 
 /* History grows with the log, so of that counts what the newest one had. */
@@ -133,11 +135,12 @@ checkpoint_want(struct checkpointer *c)
 {
 	uint64_t now = clock_now_ns();
 
+	hurry(c, NICE_WANTED);
 	if (c->running || c->stopping || now < c->retry_ns || (c->wanted_ns != 0 &&
 	    now - c->wanted_ns < LIMIT_CHECKPOINT_WANT_S * NS_PER_S))
 		return;
 	c->wanted_ns = now;
-	(void)begin(c);
+	(void)begin(c, NICE_WANTED);
 }
 
 int
@@ -158,7 +161,7 @@ checkpoint_ask(struct checkpointer *c, struct engine_checkpoint *req)
 	int err;
 
 	assert(!c->answers); /* or who asks again would be answered at once, for ever */
-	err = c->running ? 0 : begin(c);
+	err = c->running ? 0 : begin(c, NICE);
 
 	if (err == 0)
 		TAILQ_INSERT_TAIL(&c->waiting, req, link);
@@ -186,14 +189,11 @@ checkpoint_status(const struct checkpointer *c, struct engine_status *ret)
 void
 checkpoint_stop(struct checkpointer *c)
 {
-	int tid = atomic_load(&c->tid);
-
 	if (c->group != NULL && !c->running)
 		group_configuration(c->group, &c->members);
 	c->stopping = true;
 	atomic_store(&c->progress.stop, true);
-	if (c->running && tid != 0 && !atomic_load(&c->ended))
-		(void)setpriority(PRIO_PROCESS, (id_t)tid, 0);
+	hurry(c, 0);
 }
 
 void
@@ -231,13 +231,14 @@ prepare(struct checkpointer *c)
 }
 
 static int
-begin(struct checkpointer *c)
+begin(struct checkpointer *c, int nice)
 {
 	int err;
 
 	prepare(c);
 	atomic_store(&c->ended, false);
 	atomic_store(&c->tid, 0);
+	atomic_store(&c->nice, nice);
 	c->began_ns = clock_now_ns();
 	c->log_before = c->log_bytes;
 	err = uv_thread_create(&c->thread, make, c);
@@ -252,14 +253,29 @@ begin(struct checkpointer *c)
 }
 
 static void
+hurry(struct checkpointer *c, int nice)
+{
+	int tid;
+
+	if (!c->running || nice >= atomic_load(&c->nice))
+		return;
+	atomic_store(&c->nice, nice);
+	tid = atomic_load(&c->tid);
+	if (tid != 0 && !atomic_load(&c->ended))
+		(void)setpriority(PRIO_PROCESS, (id_t)tid, nice);
+}
+
+static void
 make(void *arg)
 {
 	struct checkpointer *c = arg;
+	int nice;
 
-	(void)setpriority(PRIO_PROCESS, (id_t)gettid(), NICE);
 	atomic_store(&c->tid, gettid());
-	if (atomic_load(&c->progress.stop)) /* which didn't know it */
-		(void)setpriority(PRIO_PROCESS, (id_t)gettid(), 0);
+	do { /* hurry() may come in between */
+		nice = atomic_load(&c->nice);
+		(void)setpriority(PRIO_PROCESS, (id_t)gettid(), nice);
+	} while (nice != atomic_load(&c->nice));
 	c->status = checkpoints_make(c->dir, c->txn, &c->header, &c->progress);
 	uv_sleep((unsigned)fault_get(FAULT_checkpoint_delay_ms));
 	c->took_ns = clock_now_ns() - c->began_ns;

@@ -31,6 +31,7 @@ struct checkpointer {
 	bool running;
 	uv_thread_t thread;
 	atomic_int tid;	     /* its; 0: it hasn't begun */
+	atomic_int nice;     /* its; less where somebody waits for it */
 	bool stopping;	     /* none begins any more */
 	atomic_bool ended;
 	struct store_txn *txn;
