@@ -180,6 +180,13 @@ set_gauges(struct monitor *m, const struct survey *s)
 	metric_set(METRIC_alarms, m->standing->n);
 }
 
+/* By its work: after one that stood still for seconds, alarms would be a minute old. */
+static uint64_t
+pause_after(const struct survey *s)
+{
+	return SHARE * (busy_worked_ns() - s->worked_ns);
+}
+
 /* Whoever has surveyed the cluster leaves its alarms. */
 static void
 renew_alarms(struct monitor *m, const struct survey *s)
@@ -190,7 +197,7 @@ renew_alarms(struct monitor *m, const struct survey *s)
 	alarms_find(s, m->standing, next);
 	m->standing = next;
 	set_gauges(m, s);
-	pause_ns = SHARE * (clock_now_ns() - s->now_ns);
+	pause_ns = pause_after(s);
 	m->looks_ns = s->now_ns + (pause_ns > NS_PER_S ? pause_ns : NS_PER_S - TICK_MS * NS_PER_MS);
 }
 
@@ -257,7 +264,7 @@ monitor_snapshot(struct monitor *m, bool all)
 		return SLICE_EMPTY;
 	kept->len = strlen(kept->text) + 1;
 	kept->text[kept->len - 1] = '\n';
-	lasts_ns = SHARE * (clock_now_ns() - s.now_ns);
+	lasts_ns = pause_after(&s);
 	kept->until_ns = s.now_ns + (lasts_ns > LIMIT_SNAPSHOT_MS * NS_PER_MS ? lasts_ns :
 	    LIMIT_SNAPSHOT_MS * NS_PER_MS);
 	return slice_of(kept->text, kept->len);
@@ -275,7 +282,7 @@ monitor_metrics(struct monitor *m, struct buf *b)
 		buf_reset(&m->labelled);
 		labelled_print(&s, &m->labelled);
 		survey_end(&s);
-		m->labelled_until_ns = began_ns + SHARE * (clock_now_ns() - began_ns);
+		m->labelled_until_ns = began_ns + pause_after(&s);
 	}
 	metric_print(b);
 	buf_raw(b, m->labelled.ptr, m->labelled.len);

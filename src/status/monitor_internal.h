@@ -107,6 +107,7 @@ struct survey {
 	struct status st;
 	struct store_txn *txn;
 	uint64_t now_ns, time_ns; /* clock_now_ns(); the cluster's */
+	uint64_t worked_ns;	  /* busy_worked_ns() */
 	struct host_row *hosts;	  /* owned; by id */
 	unsigned n_hosts;
 	bool all; /* who looks may see all paths */

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/busy.h"
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/line.h"
@@ -144,7 +145,7 @@ survey_begin(struct survey *s, struct monitor *m)
 	int64_t simulated = fault_get(FAULT_simulated_hosts);
 
 	*s = (struct survey){.monitor = m, .now_ns = clock_now_ns(),
-	    .time_ns = engine_tree_time_ns(m->engine)};
+	    .time_ns = engine_tree_time_ns(m->engine), .worked_ns = busy_worked_ns()};
 	status_take(&m->source, &s->st);
 	s->txn = store_begin(engine_store(m->engine), STORE_READ);
 	list_hosts(s);
