@@ -54,6 +54,7 @@ whole_make(const struct gov_args *args, const char *mount, const char *path)
 {
 	char from[PATH_MAX];
 	struct gov_place place;
+	struct stat st;
 	json_t *reply;
 	int code = EXIT_FAILED;
 
@@ -74,7 +75,11 @@ whole_make(const struct gov_args *args, const char *mount, const char *path)
 	}
 	json_decref(reply);
 	gov_place_fini(&place);
-	return code != EXIT_OK || strcmp(path, "-") == 0 ? code : whole_verify(args, path);
+	/* What has gone to a pipe or a tape can't be read again. */
+	if (code != EXIT_OK || strcmp(path, "-") == 0 ||
+	    (stat(path, &st) == 0 && !S_ISREG(st.st_mode)))
+		return code;
+	return whole_verify(args, path);
 }
 
 static int

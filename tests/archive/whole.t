@@ -19,6 +19,7 @@ mkdir "$(host 1)/locks/held"
 
 ok "a backup can have all of it" on 1 backup --history "$tmp/all"
 ok "and is known to be whole" gov backup --verify "$tmp/all"
+ok "it may go to a pipe" timeout 30 "$GOV" backup --state "$(state 1)" --history >(cat > /dev/null)
 cp "$tmp/all" "$tmp/spoilt"
 printf 'not what was there' | dd of="$tmp/spoilt" bs=1 seek=300 conv=notrunc 2> /dev/null
 nok "one that isn't says so" gov backup --verify "$tmp/spoilt" 2> "$tmp/why"
