@@ -133,16 +133,17 @@ leave(struct observer *o, const uint64_t *offers, unsigned n)
 	pending_all_again(&o->base.pending);
 }
 
-/* Of the tree's hosts, or of those that were known when this one has joined. */
+/* Of the tree's hosts, or of those that this one had noted, where that is newer. */
 static unsigned
 list_hosts(struct observer *o, struct upstream_host **ret)
 {
 	struct store_txn *txn = store_begin(o->base.engine.store, STORE_READ);
 	struct upstream_host *list = calloc(LIMIT_HOSTS + LIMIT_MEMBERS, sizeof(*list));
 	struct tree_member m;
+	bool old = part_tree_is_old(o, txn);
 	unsigned n = 0;
 
-	for (uint64_t id = 0; list != NULL && n < LIMIT_HOSTS &&
+	for (uint64_t id = 0; list != NULL && !old && n < LIMIT_HOSTS &&
 	    tree_member_next(txn, id, &id, &m);) {
 		if (id != o->conf.self)
 			list[n++] = (struct upstream_host){.id = id,
@@ -192,7 +193,8 @@ place_of(struct observer *o, uint64_t id, struct relay_place *ret)
 	struct store_txn *txn = store_begin(o->base.engine.store, STORE_READ);
 	const struct roster_host *h = roster_find(o->conf.known, id);
 	struct tree_member m;
-	bool there = tree_member_get(txn, id, &m);
+	/* After a start from a checkpoint the tree may be from before that one moved. */
+	bool there = (h == NULL || !part_tree_is_old(o, txn)) && tree_member_get(txn, id, &m);
 
 	store_abort(txn);
 	*ret = (struct relay_place){.id = id};

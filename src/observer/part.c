@@ -17,6 +17,12 @@ static void list(const struct observer *, uint64_t one, bool may_vote, struct ro
 static int save(struct observer *);
 static void say_place(struct observer *, const struct tree_member *);
 
+bool
+part_tree_is_old(const struct observer *o, struct store_txn *txn)
+{
+	return tree_members_ns(txn) < o->conf.known->at_ns;
+}
+
 void
 part_tick(struct observer *o)
 {
@@ -32,8 +38,7 @@ part_tick(struct observer *o)
 		return;
 	o->members_changed = false;
 	txn = store_begin(o->base.engine.store, STORE_READ);
-	/* It has joined later than what it has so far. */
-	old = tree_members_ns(txn) < o->conf.known->at_ns;
+	old = part_tree_is_old(o, txn);
 	v.listed = tree_member_get(txn, o->conf.self, &m);
 	store_abort(txn);
 	if (old)
