@@ -49,6 +49,7 @@ operand_open(struct watcher *w, struct operand *op)
 	if (wd < 0)
 		return wd;
 	op->in_govfs = has_revisions(op->path);
+	op->dev = st.st_dev;
 	op->top = watch_add(NULL, op->path, S_ISDIR(st.st_mode));
 	if (op->top->is_dir)
 		watch_enter(w, op->top, false);
@@ -250,8 +251,14 @@ operand_look(struct watcher *w, struct operand *op, uint32_t mask, bool unsure)
 	if (op->top != NULL &&
 	    (!is_there || op->top->is_dir != S_ISDIR(st.st_mode)))
 		end_operand(w, op, IN_DELETE_SELF);
-	if (is_there)
-		meet_operand(w, op, S_ISDIR(st.st_mode), mask, unsure);
+	if (!is_there)
+		return;
+	/* Any mount on the machine has us look, and the event that comes then finds nothing new:
+	 * another file, in a mount that has stayed, has replaced this one. */
+	if (mask == 0 && !unsure && op->top != NULL && op->top->wd >= 0 && st.st_dev == op->dev)
+		mask = IN_MOVED_TO;
+	op->dev = st.st_dev;
+	meet_operand(w, op, S_ISDIR(st.st_mode), mask, unsure);
 }
 
 /* There is something: is it what is known? */

@@ -46,6 +46,7 @@ struct waypoint {
 struct operand {
 	const char *path;
 	struct watch_node *top;  /* what is there; NULL: nothing */
+	uint64_t dev;	   /* of that */
 	struct waypoint *steps;
 	unsigned n_steps;
 	uint32_t told;	   /* the event that its directory has just told of it */

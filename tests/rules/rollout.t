@@ -31,6 +31,11 @@ ok "R4: watchers wake when their host's label changes" wait_for 5 grep -q limits
 ok "gov watch has it as another file" wait_for 5 grep -q MOVED_TO "$tmp/followed"
 is "$(cat "$C/limits") $(stat -c %s "$C/limits")" "$long $((${#long} + 7))" \
     "and find the new target"
+# Any mount on the machine has it look, which may be before the event: here none comes.
+told_twice() { [ "$(grep -c MOVED_TO "$tmp/followed")" -ge 2 ]; }
+mount --bind "$C/limits.stable" "$C/limits.$long"
+ok "gov watch says the same of a file that it finds by itself" wait_for 2 told_twice
+umount -l "$C/limits.$long"
 ln -s '@{upstream}' "$A/git"
 is "$(readlink "$A/git")" '@{upstream}' "without a colon it is as it was"
 
