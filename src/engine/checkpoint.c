@@ -20,7 +20,7 @@
 #include "tree/tree.h"
 
 /* Of the thread: who serves requests goes first.  But on a busy machine that is a hundredth
- * of a processor, and a host that is behind would wait for minutes: for it, a quarter. */
+ * of a processor, and whoever needs the checkpoint would wait for minutes: for him, a quarter. */
 enum { NICE = 19, NICE_WANTED = 5 };
 
 static bool is_time(struct checkpointer *);
@@ -161,7 +161,8 @@ checkpoint_ask(struct checkpointer *c, struct engine_checkpoint *req)
 	int err;
 
 	assert(!c->answers); /* or who asks again would be answered at once, for ever */
-	err = c->running ? 0 : begin(c, NICE);
+	hurry(c, NICE_WANTED);
+	err = c->running ? 0 : begin(c, NICE_WANTED);
 
 	if (err == 0)
 		TAILQ_INSERT_TAIL(&c->waiting, req, link);
@@ -277,7 +278,8 @@ make(void *arg)
 		(void)setpriority(PRIO_PROCESS, (id_t)gettid(), nice);
 	} while (nice != atomic_load(&c->nice));
 	c->status = checkpoints_make(c->dir, c->txn, &c->header, &c->progress);
-	uv_sleep((unsigned)fault_get(FAULT_checkpoint_delay_ms));
+	for (int64_t ms = 0; ms < fault_get(FAULT_checkpoint_delay_ms); ms += 10)
+		uv_sleep(10);
 	c->took_ns = clock_now_ns() - c->began_ns;
 	atomic_store(&c->ended, true);
 }
