@@ -145,6 +145,20 @@ cat <&7 > /dev/null
 exits 1 'so it is with a pipe that has a name' wait "$slow"
 exec 7<&-
 
+daemon() {
+	python3 - "$(state 1)/control" <<-'PY'
+	import json, socket, sys
+	s = socket.socket(socket.AF_UNIX)
+	s.connect(sys.argv[1])
+	s.sendall(b'{"request":"backup"}\n')
+	print(json.loads(s.makefile('rb').readline())['daemon'])
+	PY
+}
+was=$(daemon)
+is "$(daemon)" "${was:-a number}" 'a daemon says which one it is'
+cluster restart 1
+ok 'and the next one is another' test "$(daemon)" -ne "$was"
+
 # Its socket stands for daemons that are replaced sooner than they make a backup.
 mkdir "$tmp/short"
 python3 - "$tmp/short" "$(state 1)" {tap_out}>&- {tap_err}>&- <<'PY' &

@@ -39,7 +39,7 @@ has_keys() {
 	diff) keys+=" $(listed log)" ;;
 	esac
 	gov "$3" --json "${@:4}" > "$tmp/out" 2> "$tmp/err"
-	[ -s "$tmp/out" ] || result 1 "gov $3 prints something: $(cat "$tmp/err")"
+	[ -n "$(printed)" ] || result 1 "gov $3 prints JSON: $(cat "$tmp/err")"
 	is "$(printed | but "$keys")" '' "gov $3 prints no other keys than the manual has"
 	[ "$2" = any ] ||
 	    is "$(tr ' ' '\n' <<< "$keys" | but "$2" "$(printed)")" '' "and all of those"

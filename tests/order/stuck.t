@@ -15,10 +15,9 @@ is "$(cat "$b/register")" 0 "the other host has the name"
 # Longer than both walks of an open wait, and the name changes during each.
 fault 2 replay_delay_ms 5000
 n=0
-until [ "$(cat "$b/register")" != 0 ]; do
-	publish $((++n)) || break
-	sleep 0.2
-done
+# shellcheck disable=SC2317
+one_more_and_shown() { publish $((++n)) && [ "$(cat "$b/register")" != 0 ]; }
+ok "it follows, late" wait_for 5 one_more_and_shown
 mkdir "$b/own" # its answer has opens wait for all before it
 ok "O3: a name that is always there can be opened" grep -qx '[0-9]*' "$b/register"
 ok "O3: which is counted" test "$(metric 2 govfs_parked_late)" -gt 0
