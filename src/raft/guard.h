@@ -51,6 +51,7 @@ enum guard_bit {
 	GUARD_TAKING = 1 << 20,	  /* one snapshot at a time, ours or a leader's */
 	GUARD_REJECT = 1 << 21,	  /* what was acknowledged is never rejected */
 	GUARD_GET = 1 << 22,	  /* a snapshot is sent as it was read, or not */
+	GUARD_STANDBY = 1 << 23,  /* who is asked for a vote gives it, a standby too */
 };
 
 struct guard_conf {

@@ -36,6 +36,7 @@ static void append_verify(struct guard *, const struct raft_append_entries *);
 static raft_index append_conflict(const struct guard *,
     const struct raft_append_entries *);
 static raft_index majority_index(const struct guard *, raft_id, raft_index);
+static void deliver_vote(struct guard *, struct raft_message *);
 static void deliver_message(struct guard *, struct raft_message *);
 static void message_free(struct raft_message *);
 
@@ -77,13 +78,35 @@ guard_recv(struct raft_io *inner, struct raft_message *msg)
 	default:
 		break;
 	}
-	if (pass) {
+	if (pass && msg->type == COMPAT_REQUEST_VOTE) {
+		deliver_vote(g, msg);
+	} else if (pass) {
 		deliver_message(g, msg);
 	} else {
 		g->stats.dropped++;
 		message_free(msg);
 	}
 	guard_observe(g);
+}
+
+/*
+ * STANDBY: the core refuses while its own configuration gives it no vote.  But it is the
+ * candidate's that counts (Ongaro's thesis, 4.1), and that may have an entry which makes this
+ * host a voter, and which only a leader can send it.
+ */
+static void
+deliver_vote(struct guard *g, struct raft_message *msg)
+{
+	struct raft *r = g->raft;
+	unsigned self = compat_server(r, r->id);
+	bool lends = guard_on(g, GUARD_STANDBY) && r->state == RAFT_FOLLOWER &&
+	    self < r->configuration.n && r->configuration.servers[self].role == RAFT_STANDBY;
+
+	if (lends)
+		r->configuration.servers[self].role = RAFT_VOTER;
+	deliver_message(g, msg);
+	if (lends)
+		r->configuration.servers[self].role = RAFT_STANDBY;
 }
 
 /* COMMIT: the core compares answers with its own last stored entry only. */

@@ -647,6 +647,28 @@ last_voter(unsigned off)
 	return finish(c, raft_of(c, 1)->current_term > term);
 }
 
+/* The entry that makes a second voter doesn't reach it before the leader has stepped down. */
+static bool
+unheard_vote(unsigned off)
+{
+	struct cluster *c = start(2, 1, off);
+	struct raft_change change;
+
+	cluster_run(c, 500);
+	need(raft_of(c, 0)->state == RAFT_LEADER);
+	need(raft_of(c, 0)->configuration.servers[1].role == RAFT_STANDBY ||
+	    raft_assign(raft_of(c, 0), &change, 2, RAFT_STANDBY, change_done) == 0);
+	cluster_run(c, 500);
+	cluster_cut(c, 0, 1);
+	need(raft_assign(raft_of(c, 0), &change, 2, RAFT_VOTER, change_done) == 0);
+	cluster_run(c, 5000);
+	need(raft_of(c, 0)->state != RAFT_LEADER &&
+	    raft_of(c, 0)->configuration.servers[1].role == RAFT_VOTER);
+	cluster_heal(c, 0, 1);
+	cluster_run(c, 5000);
+	return finish(c, raft_of(c, 0)->state == RAFT_LEADER);
+}
+
 /* A leader's commit index never passes its own disk, so it never has to go back,
  * and after a crash no store is ahead of its log. */
 static bool
@@ -1341,6 +1363,8 @@ static const struct scenario scenarios[] = {
 	{"B11", "the only voter leads in a new term", lone_voter,
 	    GUARD_TERMBUMP},
 	{"B11", "so does the last voter left", last_voter, GUARD_TERMBUMP},
+	{"B23", "a standby that hasn't heard of its vote gives it", unheard_vote,
+	    GUARD_STANDBY},
 	{"B12", "a leader's commit index never passes its own disk",
 	    slow_leader, GUARD_DISK, NEW},
 	{"B12", "no host applies what its disk lacks", slow_follower,
