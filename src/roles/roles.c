@@ -144,9 +144,11 @@ change_group(const struct view *v)
 	for (unsigned i = 0; i < v->n; i++) {
 		const struct role_host *h = &v->hosts[i];
 
-		if (is_member(h) && h->role < ROLE_STANDBY)
-			return (struct role_next){h->role == ROLE_NONE ? ROLES_ADD :
-			    ROLES_STANDBY, h->id};
+		if (is_member(h) && h->role == ROLE_NONE)
+			return (struct role_next){ROLES_ADD, h->id};
+		/* A spare gets no entries: nor the one by which it is to observe. */
+		if ((is_member(h) || turns(h)) && h->role == ROLE_SPARE)
+			return (struct role_next){ROLES_STANDBY, h->id};
 	}
 	return (struct role_next){0};
 }

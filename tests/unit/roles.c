@@ -70,6 +70,7 @@ static const struct {
 	{"V* s!", "a standby can always go", ROLES_REMOVE, 2},
 	{"V* V>", "who is to observe gives up its vote", ROLES_STANDBY, 2},
 	{"V* s>", "and goes when it can", ROLES_FINE, 0},
+	{"V* p>", "a spare hears nothing: it has to learn of it", ROLES_STANDBY, 2},
 	{"V* s->", "then it has no part", ROLES_REMOVE, 2},
 	{"V* s.>", "not while it is paused: it has yet to get its answers", ROLES_FINE, 0},
 	{"V* V V.>", "though its vote goes", ROLES_STANDBY, 3},
