@@ -59,7 +59,7 @@ blank_joined(struct group *g)
 
 	/* Without a log it may have followed the others: until that has all of it, a
 	 * start must not take it for one that has lost entries. */
-	if (kept > 0 && kept >= g->had &&
+	if (kept > 0 && kept >= g->had && g->step.raft.commit_index >= g->had &&
 	    identity_joined(g->conf.dir) == 0)
 		g->conf.joins = false;
 }

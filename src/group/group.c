@@ -199,10 +199,14 @@ log_use(struct group *g, struct wal_recovery *found, uint64_t applied)
 		    "had been applied: entries are lost",
 		    (unsigned long long)found->last_index,
 		    (unsigned long long)applied);
+	resume_take(g, found, applied);
+	/* Who has observed has its tree from others.  Its log is from before, and may end
+	 * with entries that were never committed. */
+	if (g->conf.joins)
+		applied = g->io.log.snapshot != NULL ? g->io.log.snapshot->index : 0;
 	upto = found->commit_index > applied ? found->commit_index : applied;
 	if (upto > found->last_index)
 		upto = found->last_index;
-	resume_take(g, found, applied);
 	err = io_load(g, found, upto);
 	if (err == -EUCLEAN)
 		return quarantine(g, "the log has lost entries");
