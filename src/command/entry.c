@@ -91,6 +91,23 @@ entry_next(struct entry_reader *e, struct slice *ret)
 	return 1;
 }
 
+bool
+entry_has(struct slice bytes, enum command_kind kind)
+{
+	struct entry_reader entry;
+	struct slice command;
+	struct reader r;
+
+	if (entry_open(bytes, &entry) != 0)
+		return false;
+	while (entry_next(&entry, &command) == 1) {
+		reader_init(&r, command);
+		if (reader_u16(&r) == kind)
+			return true;
+	}
+	return false;
+}
+
 int
 entry_check(struct slice bytes)
 {

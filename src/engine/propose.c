@@ -245,6 +245,8 @@ entry_propose(struct propose *p, uint32_t n)
 	err = group_propose(p->group, buf_slice(&p->entry), n);
 	if (err != 0)
 		return err;
+	if (entry_has(buf_slice(&p->entry), COMMAND_member))
+		group_members_proposed(p->group);
 	p->n_entries++;
 	propose_heard(p);
 	if (n == 0)

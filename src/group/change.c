@@ -69,10 +69,10 @@ look(struct group *g, struct role_host ret[2 * LIMIT_MEMBERS])
 bool
 group_has(struct group *g, uint64_t id)
 {
-	const struct raft_configuration *c = &g->step.raft.configuration;
+	const struct raft *r = &g->step.raft;
 
-	return c->n == 0 ? member_find(g, id) != NULL :
-	    compat_server(&g->step.raft, id) < c->n;
+	return compat_server(r, id) < r->configuration.n || (member_find(g, id) != NULL &&
+	    (r->configuration.n == 0 || r->configuration_uncommitted_index != 0));
 }
 
 bool
@@ -115,6 +115,26 @@ group_can_do_without(struct group *g, uint64_t id)
 	return g->started && roles_can_do_without(hosts, look(g, hosts), id);
 }
 
+/*
+ * A standby goes as soon as it has applied that it is to observe.  So no entry that makes it
+ * a voter may come behind that one in the log: its vote would be counted on, and never given.
+ */
+void
+group_members_proposed(struct group *g)
+{
+	g->members_index = raft_last_index(&g->step.raft);
+	if (compat_promotion_cancel(&g->step.raft))
+		g->changing = false;
+}
+
+/* Of all entries in the log, those of earlier leaders too. */
+static bool
+knows_members(struct group *g)
+{
+	return g->published >= g->members_index &&
+	    guard_term_of(&g->step.guard, g->published) == g->step.raft.current_term;
+}
+
 void
 change_tick(struct group *g)
 {
@@ -124,13 +144,17 @@ change_tick(struct group *g)
 	char name[17];
 	int rv = 0;
 
-	if (r->state != RAFT_LEADER)
+	if (r->state != RAFT_LEADER) {
 		g->led_ns = clock_now_ns();
+		g->members_index = 0;
+	}
 	if (!g->grows || !guard_leader_ready(&g->step.guard) || g->transferring ||
 	    g->changing || r->configuration_uncommitted_index != 0 || io_full(g) ||
 	    clock_now_ns() < g->change_ns)
 		return;
 	next = roles_next(hosts, look(g, hosts), g->n_wanted);
+	if (next.step == ROLES_VOTER && !knows_members(g))
+		return;
 	/* Nobody but us looks at the address, which has to be another one each time. */
 	snprintf(name, sizeof(name), "%016" PRIx64, next.id);
 	g->change_ns = clock_now_ns() + AGAIN_MS * NS_PER_MS;

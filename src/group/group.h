@@ -159,8 +159,10 @@ void group_tick(struct group *);
  */
 void group_set_members(struct group *, const struct group_member_conf *, unsigned n,
     unsigned n_voters /* 0: as many as are right for so many hosts */);
-/* Is that one in the group, if only as one that has no vote?  Before this host has heard
- * that, as it was told at the start. */
+/* The entry that was just proposed may change what they are to be. */
+void group_members_proposed(struct group *);
+/* Is that one in the group, if only as one that has no vote, or until its removal is
+ * committed?  Before this host has heard that, as it was told at the start. */
 bool group_has(struct group *, uint64_t id);
 /* Has it a vote, as far as this host knows? */
 bool group_counts_on(struct group *, uint64_t id);

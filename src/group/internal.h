@@ -156,6 +156,7 @@ struct group {
 	bool grows;		/* group_set_members() says who they are */
 	unsigned n_wanted;	/* ... and how many are to vote */
 	bool removed;		/* this host isn't one any more */
+	raft_index members_index; /* group_members_proposed() */
 	uint64_t change_ns;	/* the next one not before that */
 	uint64_t led_ns;	/* when this host began to lead */
 

@@ -99,6 +99,22 @@ send_message(struct group *g, struct member *m, const struct raft_message *msg)
 }
 
 /*
+ * Who has no vote hears of a configuration when it is committed.  One that has just lost its
+ * vote would give none and ask for none, while those who lack the entry still count on it: a
+ * leader, too, that was killed before its own disk had it.  Of two, none would lead again.
+ */
+static unsigned
+entries_for(struct group *g, const struct member *m, const struct raft_append_entries *args)
+{
+	raft_index open = g->step.raft.configuration_uncommitted_index;
+
+	if (open <= args->prev_log_index || open > args->prev_log_index + args->n_entries ||
+	    member_votes(g, m))
+		return args->n_entries;
+	return (unsigned)(open - args->prev_log_index - 1);
+}
+
+/*
  * The core sends all that a follower lacks in one message: we send frames of
  * bounded size, no more than fits a window, and turn the core's next index back
  * to where we stopped (io_cut); answers make it go on from there.
@@ -113,7 +129,7 @@ send_append(struct group *g, struct member *m,
 	    ? APPEND_WINDOW_BYTES - queued : 0;
 	raft_index prev = args->prev_log_index;
 	raft_term prev_term = args->prev_log_term;
-	unsigned i = 0, first;
+	unsigned i = 0, n = entries_for(g, m, args), first;
 	int err;
 
 	if (m->cut != 0 && prev >= m->cut)
@@ -132,7 +148,7 @@ send_append(struct group *g, struct member *m,
 		buf_u64(b, guard_term_of(&g->step.guard, args->leader_commit));
 		offset = b->len;
 		buf_u32(b, 0);
-		for (first = i; i < args->n_entries; i++) {
+		for (first = i; i < n; i++) {
 			const struct raft_entry *e = &args->entries[i];
 
 			if (window < e->buf.len && (i > 0 || queued > 0))
@@ -151,7 +167,7 @@ send_append(struct group *g, struct member *m,
 		if (err != 0)
 			return err;
 		prev = args->prev_log_index + i;
-	} while (i < args->n_entries && i > first);
+	} while (i < n && i > first);
 	m->noticed = args->leader_commit;
 	if (i < args->n_entries)
 		m->cut = args->prev_log_index + 1 + i;

@@ -296,6 +296,26 @@ compat_progress_found(struct raft *r, raft_id id, raft_index last)
 	p->state = COMPAT_PROBE;
 }
 
+/* A leader gives up making a voter of who is still catching up; the request isn't called
+ * back.  False: there is nobody like that. */
+static inline bool
+compat_promotion_cancel(struct raft *r)
+{
+	if (r->state != RAFT_LEADER || r->leader_state.promotee_id == 0)
+		return false;
+#ifdef RAFT_VERSION_NUMBER
+	compat_progress(r, r->leader_state.promotee_id)->catch_up = RAFT_CATCH_UP_ABORTED;
+	r->legacy.change = NULL;
+#else
+	r->leader_state.change = NULL;
+#endif
+	r->leader_state.promotee_id = 0;
+	r->leader_state.round_number = 0;
+	r->leader_state.round_index = 0;
+	r->leader_state.round_start = 0;
+	return true;
+}
+
 /* For simulators: as if it had just been elected, that server is there, and it
  * will be asked for what comes before next. */
 static inline void

@@ -50,6 +50,11 @@ group_propose(struct group *g, struct slice entry, uint32_t n)
 	return 0;
 }
 
+void
+group_members_proposed(struct group *g)
+{
+}
+
 uint64_t
 clocks_time_ns(const struct clocks *c)
 {
