@@ -563,6 +563,7 @@ main(int argc, char **argv)
 	    find_place(d, &opt, &group) != 0)
 		return 1;
 	group.loop = &d->loop;
+	group.succeeds = d->succeeds;
 	signals_hold();
 	d->starts = true;
 	err = watchdog_start(&watchdog);
@@ -577,6 +578,7 @@ main(int argc, char **argv)
 		return 1;
 	signals_open(&d->loop, on_told, d);
 	begin_pulse(d);
+	engine_go_on(d->engine);
 	watchdog_arm(true);
 	uv_run(&d->loop, UV_RUN_DEFAULT);
 	watchdog_arm(false);

@@ -235,6 +235,13 @@ engine_unsubscribe(struct engine *e, struct engine_subscriber *sub)
 }
 
 void
+engine_go_on(struct engine *e)
+{
+	if (e->ops->go_on != NULL)
+		e->ops->go_on(e);
+}
+
+void
 engine_stop(struct engine *e, void (*cb)(void *), void *arg)
 {
 	e->ops->stop(e, cb, arg);

@@ -227,6 +227,9 @@ void engine_report_replayed(struct engine *, uint64_t rev);
 void engine_subscribe(struct engine *, struct engine_subscriber *);
 /* Never inside a callback of a subscriber.  One not subscribed is fine. */
 void engine_unsubscribe(struct engine *, struct engine_subscriber *);
+/* All have subscribed, the loop hasn't run yet.  Until then a govfsd that takes over has
+ * the very tree of the last one, whatever else its log has. */
+void engine_go_on(struct engine *);
 /* Ends everything under way (leadership is handed over first); then cb. */
 void engine_stop(struct engine *, void (*cb)(void *), void *arg);
 void engine_free(struct engine *); /* after cb; NULL is fine */

@@ -205,6 +205,7 @@ static const struct engine_ops engine_ops = {
     .report_replayed = report_replayed,
     .send_reports = send_reports,
     .links = links,
+    .go_on = host_go_on,
     .stop = backend_stop,
     .free = close_host,
 };

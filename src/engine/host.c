@@ -192,6 +192,7 @@ host_open(struct host *h, const struct group_conf *conf)
 	h->base.turn = (struct turn){.run = turn, .tick = tick, .ctx = h};
 	inbox_init(&h->inbox);
 	err = backend_open(&h->base, conf, &replica_ops);
+	h->unheard.waits = err == 0 && conf->succeeds && replica_was_kept(h->base.replica);
 	if (err == 0)
 		err = group_open(conf, &group_ops, h,
 		    replica_index(h->base.replica), &h->group);
@@ -211,6 +212,15 @@ host_open(struct host *h, const struct group_conf *conf)
 	rooms_join(h);
 	turn_start(&h->base.turn, conf->loop, group_conf(h->group)->heartbeat_ms);
 	return 0;
+}
+
+void
+host_go_on(struct engine *e)
+{
+	struct host *h = (struct host *)e;
+
+	unheard_tell(&h->unheard, on_entry, h);
+	replica_publish(h->base.replica);
 }
 
 /* What takes part above the group, each with what it may know of the others. */
@@ -354,6 +364,10 @@ on_entry(void *ctx, uint64_t index, uint64_t term, struct slice entry)
 {
 	struct host *h = ctx;
 
+	if (h->unheard.waits && index > replica_index(h->base.replica)) {
+		unheard_add(&h->unheard, index, term, entry);
+		return;
+	}
 	checkpoint_entry(&h->base.checkpointer, index, entry.len);
 	window_entry(&h->window, h->group, replica_store(h->base.replica), index,
 	    entry.len);

@@ -18,6 +18,7 @@
 #include "engine/members.h"
 #include "engine/propose.h"
 #include "engine/trials.h"
+#include "engine/unheard.h"
 #include "engine/window.h"
 #include "lease/lease.h"
 
@@ -35,6 +36,7 @@ struct host {
 	struct give give;
 	struct window window;
 	struct digests digests;
+	struct unheard unheard;
 	struct engine_checkpoint own; /* behind which its log is to begin, ... */
 	bool begins;		      /* ... while that is made */
 	uint64_t replayed;    /* revision, as reported */
@@ -45,6 +47,7 @@ struct host {
 
 /* -errno; logged.  After engine_init(), all else is zero. */
 int host_open(struct host *, const struct group_conf *);
+void host_go_on(struct engine *); /* engine_go_on() */
 void host_close(struct host *); /* after engine_stop() */
 
 /* recover.c, for host.c */

@@ -17,4 +17,5 @@ libgovfs_a_SOURCES += src/engine/pending.c src/engine/pending.h
 libgovfs_a_SOURCES += src/engine/propose.c src/engine/propose.h
 libgovfs_a_SOURCES += src/engine/recover.c
 libgovfs_a_SOURCES += src/engine/turn.c src/engine/turn.h
+libgovfs_a_SOURCES += src/engine/unheard.c src/engine/unheard.h
 libgovfs_a_SOURCES += src/engine/window.c src/engine/window.h

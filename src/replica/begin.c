@@ -27,7 +27,7 @@ static int use_archive(const char *dir, int fd, const char *path,
  * nothing of what is between the two.
  */
 int
-replica_begin(const char *dir, const uint8_t cluster[16], struct store **ret)
+replica_begin(const char *dir, const uint8_t cluster[16], struct store **ret, bool *ret_kept)
 {
 	struct checkpoint kept[CHECKPOINTS_KEPT];
 	int err = open_store(dir, ret), n;
@@ -37,8 +37,10 @@ replica_begin(const char *dir, const uint8_t cluster[16], struct store **ret)
 		return err;
 	applied = tree_applied_index(*ret);
 	n = checkpoints_list(dir, kept);
-	if (n <= 0 || kept[0].index <= applied)
+	if (n <= 0 || kept[0].index <= applied) {
+		*ret_kept = applied != 0;
 		return n < 0 ? n : 0;
+	}
 	for (int i = 0; i < n && kept[i].index > applied; i++) {
 		err = load_checkpoint(dir, cluster, &kept[i], ret);
 		if (*ret == NULL || (err != -EUCLEAN && err != -EMEDIUMTYPE && err != -EIO &&

@@ -54,7 +54,7 @@ replica_open(const char *dir, const uint8_t cluster[16],
 	r->ops = ops;
 	r->ctx = ctx;
 	r->dir = strdup(dir);
-	err = r->dir == NULL ? -ENOMEM : replica_begin(dir, cluster, &r->store);
+	err = r->dir == NULL ? -ENOMEM : replica_begin(dir, cluster, &r->store, &r->was_kept);
 	if (err == 0)
 		err = state_read(r);
 	if (err != 0) {
@@ -270,6 +270,12 @@ uint64_t
 replica_index(const struct replica *r)
 {
 	return r->index;
+}
+
+bool
+replica_was_kept(const struct replica *r)
+{
+	return r->was_kept;
 }
 
 uint64_t

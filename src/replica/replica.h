@@ -80,6 +80,7 @@ int replica_jump(struct replica *, struct replica_next *,
 
 struct store *replica_store(struct replica *);
 uint64_t replica_index(const struct replica *); /* newest entry applied */
+bool replica_was_kept(const struct replica *);	/* it began with the store that was there */
 uint64_t replica_rev(const struct replica *);	/* published */
 
 #endif

@@ -22,6 +22,7 @@ struct replica {
 	uint64_t rev;		/* published */
 	struct item *items;	/* applied in txn */
 	size_t n_items, cap_items;
+	bool was_kept;		/* the store, from before this process */
 	bool failed;		/* the store: replica_again() ends it */
 	uint64_t minute;	/* of the newest entry's clock; 0: none yet */
 };
@@ -43,6 +44,6 @@ void replica_path(const struct replica *, const char *name, char ret[LIMIT_PATH]
 
 /* begin.c: the store in dir/store, with what can be had of it without the log. */
 int replica_begin(const char *dir, const uint8_t cluster[16],
-    struct store **ret);
+    struct store **ret, bool *ret_kept);
 
 #endif
