@@ -322,9 +322,8 @@ def observes(c: Cluster, host: int, f: Fault) -> bool:
             c.state(host)], stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL).returncode == 0
 
-    if not part('demote'):
-        return False
-    happened, end = False, time.monotonic() + f.seconds + 2
+    # What has failed may happen all the same: later rounds shall have their voters.
+    happened, end = False, time.monotonic() + (f.seconds + 2 if part('demote') else 0)
     while not happened and time.monotonic() < end:
         happened = c.ask(host, request='status').get('role') == 'observer'
         time.sleep(0.05)

@@ -197,7 +197,9 @@ def wchans(group: int) -> str:
 def run(script: str, at: str, env: Dict[str, str]) -> List[str]:
     """What is wrong with it."""
     with tempfile.TemporaryFile('w+', errors='replace') as said:
-        p = subprocess.Popen(['nice', 'bash', '-euc', script], cwd=at, env=env,
+        # Not by cwd=: until the child has got there Python 3.11.2 runs no other thread,
+        # and one of them is to let a paused host go on.
+        p = subprocess.Popen(['nice', 'env', '-C', at, 'bash', '-euc', script], env=env,
             stdin=subprocess.DEVNULL, stdout=said, stderr=said,
             start_new_session=True)
         try:
