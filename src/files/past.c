@@ -30,7 +30,7 @@ struct past {
 	bool passing;	 /* in files->passing; else the kernel has the node, and
 			  * the tree has not */
 	struct version *version;
-	struct past *older;
+	struct past *older, *newer;
 	struct past *prev, *next; /* files->passing, by `until` */
 	UT_hash_handle hh;
 };
@@ -69,8 +69,11 @@ add_past(struct files *fs, struct past what)
 	assert(p != NULL);
 	*p = what;
 	p->older = newest_past(fs, p->ino);
-	if (p->older != NULL)
+	p->newer = NULL;
+	if (p->older != NULL) {
+		p->older->newer = p;
 		HASH_DEL(fs->past, p->older);
+	}
 	HASH_ADD(hh, fs->past, ino, sizeof p->ino, p);
 	if (p->passing)
 		DL_APPEND(fs->passing, p);
@@ -119,16 +122,14 @@ past_written(struct files *fs, struct draft *d)
 static void
 drop_past(struct files *fs, struct past *p)
 {
-	struct past *newer = newest_past(fs, p->ino);
-
-	if (newer == p) {
+	if (p->older != NULL)
+		p->older->newer = p->newer;
+	if (p->newer == NULL) {
 		HASH_DEL(fs->past, p);
 		if (p->older != NULL)
 			HASH_ADD(hh, fs->past, ino, sizeof p->ino, p->older);
 	} else {
-		while (newer->older != p)
-			newer = newer->older;
-		newer->older = p->older;
+		p->newer->older = p->older;
 	}
 	if (p->passing)
 		DL_DELETE(fs->passing, p);
