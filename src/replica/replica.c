@@ -122,8 +122,10 @@ replica_apply(struct replica *r, uint64_t index, uint64_t term,
 	r->index = index;
 	tell_digest(r, entry);
 	metric_add(METRIC_entries_applied, 1);
-	if (r->n_items >= TRANSACTION_COMMANDS)
+	if (r->n_items >= TRANSACTION_COMMANDS) {
 		replica_publish(r);
+		busy("catching up with the log");
+	}
 }
 
 /* After the first entry of each minute. */
