@@ -449,6 +449,17 @@ on_told(void *arg, unsigned told)
 	signals_listen(false);
 }
 
+static void
+serve(struct daemon *d)
+{
+	signals_open(&d->loop, on_told, d);
+	begin_pulse(d);
+	engine_go_on(d->engine);
+	watchdog_arm(true);
+	uv_run(&d->loop, UV_RUN_DEFAULT);
+	watchdog_arm(false);
+}
+
 static int
 end(struct daemon *d)
 {
@@ -576,11 +587,6 @@ main(int argc, char **argv)
 	d->starts = false;
 	if (open_faces(d, &opt, &group) != 0)
 		return 1;
-	signals_open(&d->loop, on_told, d);
-	begin_pulse(d);
-	engine_go_on(d->engine);
-	watchdog_arm(true);
-	uv_run(&d->loop, UV_RUN_DEFAULT);
-	watchdog_arm(false);
+	serve(d);
 	return end(d);
 }
