@@ -574,7 +574,6 @@ main(int argc, char **argv)
 	    find_place(d, &opt, &group) != 0)
 		return 1;
 	group.loop = &d->loop;
-	group.succeeds = d->succeeds;
 	signals_hold();
 	d->starts = true;
 	err = watchdog_start(&watchdog);

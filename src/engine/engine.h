@@ -228,7 +228,8 @@ void engine_subscribe(struct engine *, struct engine_subscriber *);
 /* Never inside a callback of a subscriber.  One not subscribed is fine. */
 void engine_unsubscribe(struct engine *, struct engine_subscriber *);
 /* All have subscribed, the loop hasn't run yet.  Until then a govfsd that takes over has
- * the very tree of the last one, whatever else its log has. */
+ * the very tree of the last one, whatever else its log has; unless it has built its store
+ * anew. */
 void engine_go_on(struct engine *);
 /* Ends everything under way (leadership is handed over first); then cb. */
 void engine_stop(struct engine *, void (*cb)(void *), void *arg);

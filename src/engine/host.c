@@ -17,6 +17,7 @@
 
 #include "base/busy.h"
 #include "base/clock.h"
+#include "base/inherit.h"
 #include "base/log.h"
 #include "engine/guests.h"
 
@@ -192,7 +193,7 @@ host_open(struct host *h, const struct group_conf *conf)
 	h->base.turn = (struct turn){.run = turn, .tick = tick, .ctx = h};
 	inbox_init(&h->inbox);
 	err = backend_open(&h->base, conf, &replica_ops);
-	h->unheard.waits = err == 0 && conf->succeeds && replica_was_kept(h->base.replica);
+	h->unheard.waits = err == 0 && inherit_has() && replica_was_kept(h->base.replica);
 	if (err == 0)
 		err = group_open(conf, &group_ops, h,
 		    replica_index(h->base.replica), &h->group);

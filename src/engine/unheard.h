@@ -20,7 +20,7 @@ struct unheard {
 	struct unheard_entry *entries;
 };
 
-/* The bytes are borrowed. */
+/* The bytes are borrowed from the log in memory, which so bounds their number. */
 void unheard_add(struct unheard *, uint64_t index, uint64_t term, struct slice);
 /* In their order. */
 void unheard_tell(struct unheard *,

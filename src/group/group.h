@@ -45,7 +45,6 @@ struct group_conf {
 	struct group_member_conf members[LIMIT_MEMBERS];
 	bool known; /* it is STATE/members that has them, not the configuration */
 	bool joins; /* a cluster that was there: its log comes from the others */
-	bool succeeds; /* another govfsd, under its mount: engine_go_on() */
 	unsigned election_ms;	 /* 0: 500 */
 	unsigned heartbeat_ms;	 /* 0: 50 */
 	const char *shared;	 /* conf_shared(), for who joins; NULL: nothing */
