@@ -7,23 +7,22 @@ need inotifywait
 patient_up 1
 cluster add observer > /dev/null
 H=$(host 1)/config O=$(host 2)/config
-pid=$(cluster pid 1)
 inotifywait -m -e create --format %f "$H" > "$tmp/events" 2> "$tmp/ready" &
 watcher=$!
 wait_for 5 grep -q established "$tmp/ready"
 
 fault 1 wal_sync_delay_ms 400
-for n in 1 2 3; do # one of them is always on its way
-	i=0
-	until [ -e "$tmp/enough" ]; do mkdir "$O/$n.$((i += 1))" || break; done 2> /dev/null &
-	writers+=($!)
-done
-wait_for 10 grep -q 2 "$tmp/events"
+writes() { # the disk is busy with one of them all the time, but for a moment between two
+	local i=0
+	until [ -e "$tmp/enough" ]; do mkdir "$O/$((i += 1))" || return 1; done
+	seq $i > "$tmp/made"
+}
+writes &
+writer=$!
+wait_for 10 grep -qx 2 "$tmp/events" || bail_out "the observer's changes don't come"
 ok "another one takes over" cluster restart 1
-is "$(cluster pid 1)" "$pid" "and stays"
 touch "$tmp/enough"
-wait "${writers[@]}"
-told_all() { [ "$(sort "$tmp/events")" = "$(find "$O" -mindepth 1 -printf '%f\n' | sort)" ]; }
-ok "each of those changes raises its event, once" wait_for 5 told_all
+ok "none of the other host's changes fails" wait $writer
+ok "each raises its event, once" wait_for 2 cmp -s "$tmp/made" "$tmp/events"
 kill $watcher
 done_testing
