@@ -50,6 +50,17 @@ give_piece(struct give *g, struct reader *asked, struct buf *out)
 	return 0;
 }
 
+/* One that this host has made as an observer lacks them.  Damage is found by who gets it. */
+static bool
+lacks_members(int fd, const char *path)
+{
+	struct archive *a = NULL;
+	bool lacks = archive_open(fd, path, &a) == 0 && archive_header(a)->members.len == 0;
+
+	archive_close(a);
+	return lacks;
+}
+
 /* That one if it is still there, else the newest. */
 static int
 choose_checkpoint(struct give *g, uint64_t index)
@@ -70,6 +81,10 @@ choose_checkpoint(struct give *g, uint64_t index)
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return -errno;
+	if (g->to_members && lacks_members(fd, path)) {
+		(void)close(fd);
+		return -ENOENT;
+	}
 	give_end(g, UINT64_MAX);
 	g->fd = fd;
 	g->index = kept[i].index;

@@ -9,13 +9,14 @@
 
 struct give {
 	const char *dir; /* the state directory; borrowed, set by who embeds this */
+	bool to_members; /* ... who also says this: they need the group's list in it */
 	int fd;
 	uint64_t index; /* which one is open; 0: none */
 	uint64_t asked_ns;
 };
 
 /* `asked` is as struct catchup_ask says, the answer what catchup_piece() takes.
- * -ENOENT: there is none that new, and one is to be made. */
+ * -ENOENT: there is none of use, and one is to be made. */
 int give_piece(struct give *, struct reader *asked, struct buf *out);
 /* Regularly: a file that nobody asks for any more is closed. */
 void give_tick(struct give *);

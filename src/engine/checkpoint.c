@@ -143,6 +143,15 @@ checkpoint_want(struct checkpointer *c)
 	(void)begin(c, NICE_WANTED);
 }
 
+bool
+checkpoint_has(struct checkpointer *c, uint64_t index)
+{
+	if (c->failed || (c->n_kept > 0 && c->kept[0].index >= index))
+		return true;
+	hurry(c, NICE_WANTED);
+	return !c->running && !c->stopping && begin(c, NICE_WANTED) != 0;
+}
+
 int
 checkpoint_adopt(struct checkpointer *c, uint64_t index)
 {

@@ -54,6 +54,8 @@ void checkpoint_join(struct checkpointer *, struct group *, struct store *);
 void checkpoint_tick(struct checkpointer *);
 /* Another host needs one of now. */
 void checkpoint_want(struct checkpointer *);
+/* Is there one with that entry, or is none to be had?  Else it is being made. */
+bool checkpoint_has(struct checkpointer *, uint64_t index);
 /* Of the newest entry in the checkpoint of that one; 0: there is none, or it can't be
  * read. */
 uint64_t checkpoint_term(const struct checkpointer *, uint64_t index);

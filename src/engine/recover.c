@@ -35,7 +35,7 @@ host_recover_join(struct host *h)
 	const struct group_conf *conf = group_conf(h->group);
 
 	h->digests.group = h->group;
-	h->give = (struct give){.dir = conf->dir};
+	h->give = (struct give){.dir = conf->dir, .to_members = true};
 	backend_join(&h->base, conf->loop, conf->dir, &catchup_ops, on_ready);
 }
 
@@ -130,24 +130,42 @@ go_on_alone(struct host *h)
 
 /* ---- it has observed so far ---- */
 
+/* With the members that the checkpointer has.  false: that checkpoint can't be read. */
+static bool
+begin_behind(struct host *h, uint64_t index)
+{
+	struct checkpointer *c = &h->base.checkpointer;
+	uint64_t term = checkpoint_term(c, index);
+	int err = term == 0 ? 0 : group_begin_at(h->group, index, term, buf_slice(&c->members));
+
+	if (err != 0)
+		log_warn("engine: the log can't begin anew: %s", strerror(-err));
+	return term != 0;
+}
+
 static void
 on_own_made(struct engine_checkpoint *req, int err)
 {
 	struct host *h = container_of(req, struct host, own);
-	struct checkpointer *c = &h->base.checkpointer;
-	uint64_t term = err != 0 ? 0 : checkpoint_term(c, req->index);
 
 	h->begins = false;
-	if (term == 0 || h->base.stopping || req->index != replica_index(h->base.replica))
-		return; /* it is told again */
-	err = group_begin_at(h->group, req->index, term, buf_slice(&c->members));
-	if (err != 0)
-		log_warn("engine: the log can't begin anew: %s", strerror(-err));
+	if (err == 0 && !h->base.stopping && req->index == replica_index(h->base.replica))
+		(void)begin_behind(h, req->index); /* else it is told again */
+}
+
+static bool
+note_members(struct checkpointer *c, uint64_t since, uint64_t index, struct slice members)
+{
+	buf_reset(&c->members);
+	buf_u64(&c->members, since < index ? since : index);
+	buf_raw(&c->members, members.ptr, members.len);
+	return buf_error(&c->members) == 0;
 }
 
 /*
  * Its tree is whole, and the leader has all entries behind it.  With another's checkpoint
- * it would never hear of those in between, and lose its session for that.
+ * it would never hear of those in between, and lose its session for that.  It has made one
+ * as an observer; unless the leader's log has left that behind, too.
  *
  * The members may be of a later entry: by either list this host has no vote.
  */
@@ -156,18 +174,18 @@ host_begin_log(struct host *h, uint64_t member, struct reader *r)
 {
 	struct checkpointer *c = &h->base.checkpointer;
 	uint64_t has = replica_index(h->base.replica), first = reader_u64(r);
-	uint64_t since = reader_u64(r);
+	uint64_t since = reader_u64(r), kept = c->n_kept > 0 ? c->kept[0].index : 0;
 	struct slice members = reader_rest(r);
 
 	if (!reader_done(r) || !group_led_by(h->group, member) || !group_conf(h->group)->joins ||
 	    has < first || h->base.differs || h->base.stopping || c->running || c->failed ||
 	    catchup_percent(&h->base.catchup) >= 0 || jump_running(&h->base.jump))
 		return;
-	buf_reset(&c->members);
-	buf_u64(&c->members, since < has ? since : has);
-	buf_raw(&c->members, members.ptr, members.len);
+	if (kept >= first && kept >= group_first(h->group) &&
+	    note_members(c, since, kept, members) && begin_behind(h, kept))
+		return;
 	h->own = (struct engine_checkpoint){.done = on_own_made};
-	h->begins = buf_error(&c->members) == 0 && checkpoint_ask(c, &h->own) == 0;
+	h->begins = note_members(c, since, has, members) && checkpoint_ask(c, &h->own) == 0;
 }
 
 void

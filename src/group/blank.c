@@ -237,6 +237,8 @@ blank_frame(struct group *g, struct member *m, struct reader *r)
 	m->standby = told.blank;
 	g->blank.known = g->blank.known || told.last_index > 1;
 	guard_told(&g->step.guard, &told);
+	if (m->asked_log)
+		m->behind_ns = 0; /* logbase_tick() has its answer */
 	group_wake(g);
 }
 

@@ -193,7 +193,8 @@ log_use(struct group *g, struct wal_recovery *found, uint64_t applied)
 		    "of this host has only those up to %llu",
 		    (unsigned long long)found->first_index,
 		    (unsigned long long)applied);
-	g->had = applied;
+	if (applied > g->had) /* a log may begin anew before where the tree is */
+		g->had = applied;
 	if (found->last_index < applied && !g->conf.joins)
 		return quarantine(g, "the log ends at entry %llu, but %llu entries "
 		    "had been applied: entries are lost",

@@ -13,6 +13,7 @@
 #include "observer/observer_internal.h"
 #include "tree/tree.h"
 
+static bool is_prepared(struct observer *, const struct tree_member *);
 static void list(const struct observer *, uint64_t one, bool may_vote, struct roster *ret);
 static int save(struct observer *);
 static void say_place(struct observer *, const struct tree_member *);
@@ -50,10 +51,15 @@ part_tick(struct observer *o)
 	o->removed = !v.listed;
 	switch (part_next(&v)) {
 	case PART_TURNS:
+		if (!is_prepared(o, &m)) {
+			o->members_changed = true;
+			break;
+		}
 		list(o, o->conf.self, false, &r);
 		own_turn(&o->place, &r, false);
 		break;
 	case PART_STAYS:
+		o->promoted = 0;
 		if (save(o) != 0)
 			o->members_changed = true; /* at the next tick */
 		say_place(o, &m);
@@ -62,6 +68,20 @@ part_tick(struct observer *o)
 	case PART_OUT:
 		break;
 	}
+}
+
+/*
+ * Its log will begin behind a checkpoint (host_begin_log), and its programs' changes wait for
+ * the log.  So that is made now, while they go by way of who feeds this host: if they still may.
+ */
+static bool
+is_prepared(struct observer *o, const struct tree_member *self)
+{
+	if (o->promoted == 0)
+		o->promoted = replica_index(o->base.replica);
+	return engine_tree_time_ns(&o->base.engine) >
+	    self->since_ns + LIMIT_TURNS_S / 2 * NS_PER_S ||
+	    checkpoint_has(&o->base.checkpointer, o->promoted);
 }
 
 /* One that is to observe may still lead the group, until another one can. */

@@ -9,6 +9,11 @@ is_now() { gov status --state "$(state 4)" | grep -Eq "^ok: h4 is $1"; }
 turns() { grep -c 'may vote from now on' "$DIR/4/log"; }
 has_turned() { [ "$(turns)" -gt "$1" ]; }
 is_out() { ! gov status --state "$(state 1)" | grep -q 'h4.*standby'; }
+newest() { # the last entry in its newest checkpoint
+	echo $((16#$(find "$(state 4)/checkpoints" -name '0*' -printf '%f\n' 2> /dev/null |
+	    sort | tail -n 1 | grep . || echo 0)))
+}
+has_newer() { [ "$(newest)" -gt "$1" ]; }
 goes_on() { wait_for 1 test -e "$there/w.$(($(find "$there" | wc -l) + 10))"; }
 
 # The others take it out of the group while its next govfsd begins.
@@ -26,11 +31,21 @@ there_and_back() {
 	    member promote h4 && goes_on && member demote h4 && wait_for 10 is_now observer &&
 	    goes_on
 }
+large() { for _ in $(seq "$1"); do head -c 1000000 /dev/urandom > "$(host 1)/config/large"; done; }
+# Its newest checkpoint is an observer's, and its log in memory begins before that one's end.
+leads_late() {
+	large 5 && member promote h4 && member drain h2 &&
+	    wait_for 10 gov transfer h4 --state "$(state 1)" && large 6
+}
+observes_again() {
+	member remove h5 && member promote h2 && wait_for 10 member demote h4 &&
+	    wait_for 10 is_now observer
+}
 # Two checkpoints, and more between them than a log has in memory.
 cut_logs() {
 	local h
 	for _ in 1 2 3; do
-		for _ in $(seq 10); do head -c 1000000 /dev/urandom > "$(host 1)/config/large"; done
+		large 10
 		for h in 1 2 3; do gov checkpoint --state "$(state $h)" > /dev/null; done
 	done
 }
@@ -50,10 +65,21 @@ wait_for 10 test -e "$tmp/held"
 ok "O9: it is to vote, and isn't any more when it begins to" habit too_late
 ok "O9: it is to observe, and at once to vote again" habit there_and_back
 
+ok "it comes to lead" leads_late
+is "$(cluster add)" 5 "and gives who joins no checkpoint that lacks the members"
+ok "it observes again" observes_again
+
 cut_logs
+before=$(newest)
+fault 4 checkpoint_delay_ms 600000
 member promote h4
-ok "it may vote where no log begins at the start" wait_for 10 grep -q 'log goes on at' \
-    "$DIR/4/log"
+ok "it is to vote, and makes a checkpoint" wait_for 10 has_newer "$before"
+ok "O9: its programs write meanwhile" goes_on
+ok "as it still observes" is_now observer
+before=$(newest)
+fault 4 checkpoint_delay_ms 0
+ok "its log begins behind that one, where no other begins at the start" \
+    wait_for 10 grep -q "log goes on at entry $((before + 1))\$" "$DIR/4/log"
 ok "and its programs write" goes_on
 touch "$tmp/end"
 ok "O9: no write has failed" wait $writer
@@ -64,6 +90,6 @@ cluster start 4
 ok "that log outlives a crash" wait_for 20 same 1 4
 ok "it can vote" member drain h2
 ok "and lead" wait_for 10 gov transfer h4 --state "$(state 1)"
-is "$(cluster add)" 5 "and has a checkpoint for who joins"
-ok "with the same tree" wait_for 20 same 4 5
+is "$(cluster add)" 6 "and has a checkpoint for who joins"
+ok "with the same tree" wait_for 20 same 4 6
 done_testing
