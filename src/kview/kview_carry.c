@@ -53,6 +53,7 @@ static void
 nodes_carry(struct kview *kv, struct carry *c)
 {
 	struct knode *n = carry_reads(c) ? NULL : kv->nodes;
+	bool empty = kv->nodes == NULL; /* then none is looked for: programs wait meanwhile */
 	uint64_t ino;
 
 	while (carry_more(c, n != NULL)) {
@@ -61,7 +62,7 @@ nodes_carry(struct kview *kv, struct carry *c)
 		if (ino == 0)
 			break; /* damaged */
 		if (carry_reads(c))
-			n = node_get(kv, ino);
+			n = empty ? node_make(kv, ino) : node_get(kv, ino);
 		node_carry(c, n);
 		n = carry_reads(c) ? NULL : n->hh.next;
 	}

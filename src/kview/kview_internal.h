@@ -70,6 +70,7 @@ unsigned name_changes(const struct change *, struct name_change ret[2]);
 
 /* node.c */
 struct knode *node_find(const struct kview *, uint64_t ino); /* or NULL */
+struct knode *node_make(struct kview *, uint64_t ino); /* one that is unknown */
 struct knode *node_get(struct kview *, uint64_t ino); /* made if unknown */
 /* Frees it when nothing refers to it any more; call after dropping a count. */
 void node_release(struct kview *, struct knode *);

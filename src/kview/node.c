@@ -29,17 +29,22 @@ node_find(const struct kview *kv, uint64_t ino)
 }
 
 struct knode *
-node_get(struct kview *kv, uint64_t ino)
+node_make(struct kview *kv, uint64_t ino)
 {
-	struct knode *node = node_find(kv, ino);
+	struct knode *node = calloc(1, sizeof *node);
 
-	if (node != NULL)
-		return node;
-	node = calloc(1, sizeof *node);
 	assert(node != NULL && ino != 0);
 	node->ino = ino;
 	HASH_ADD(hh, kv->nodes, ino, sizeof node->ino, node);
 	return node;
+}
+
+struct knode *
+node_get(struct kview *kv, uint64_t ino)
+{
+	struct knode *node = node_find(kv, ino);
+
+	return node != NULL ? node : node_make(kv, ino);
 }
 
 void
