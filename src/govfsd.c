@@ -331,12 +331,14 @@ static void
 hand_over(void *arg)
 {
 	struct daemon *d = arg;
+	uint64_t rev = engine_rev(d->engine);
 	struct carry state;
 	struct buf buf;
 	int err;
 
 	buf_init(&buf, LIMIT_HANDOVER_BYTES);
 	carry_write(&state, &buf, SUCCESSOR_FORMAT);
+	carry_u64(&state, &rev); /* successor_fits() */
 	d->taken.state = &state;
 	session_hand_over(d->session, &state);
 	mount_hand_over(d->mount, &d->taken);
@@ -584,6 +586,7 @@ main(int argc, char **argv)
 	    relay_open(d->engine, d->reports, d->host.state, &d->relay) != 0)
 		return 1;
 	d->starts = false;
+	d->succeeds = d->succeeds && successor_fits(&d->taken, engine_rev(d->engine), place(d));
 	if (open_faces(d, &opt, &group) != 0)
 		return 1;
 	serve(d);

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,6 +21,7 @@
 #include <systemd/sd-daemon.h>
 #endif
 
+#include "attach/attach.h"
 #include "base/fullio.h"
 #include "base/inherit.h"
 #include "base/log.h"
@@ -262,6 +264,28 @@ successor_is(struct mount_taken *ret, int *ret_control)
 	*ret = (struct mount_taken){.fuse_fd = fds[FUSE].fd,
 	    .private_fd = fds[PRIVATE].fd, .state = &state};
 	return true;
+}
+
+/*
+ * A store that is built anew may end elsewhere: an observer has no log to build it from.  What
+ * the kernel has to forget could be told only by the one that was damaged.
+ */
+bool
+successor_fits(struct mount_taken *mount, uint64_t rev, const char *mountpoint)
+{
+	uint64_t shown = rev;
+
+	if (mount->state->format >= 6)
+		carry_u64(mount->state, &shown);
+	if (shown == rev)
+		return true;
+	log_error("govfsd: the store is at revision %" PRIu64 " now, and %s has shown %" PRIu64
+	    ": it is mounted anew; restart what has files open or is watching there",
+	    rev, mountpoint, shown);
+	(void)close(mount->fuse_fd);
+	(void)close(mount->private_fd);
+	(void)attach_end(mountpoint);
+	return false;
 }
 
 const char *

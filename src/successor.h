@@ -17,7 +17,7 @@
 
 /* Of what is handed over.  A new format is for what an old program would misread;
  * each program reads all older ones. */
-#define SUCCESSOR_FORMAT 5
+#define SUCCESSOR_FORMAT 6
 
 /* Before anything else in main(): where is the program now? */
 void successor_init(char **argv);
@@ -36,6 +36,8 @@ int successor_leave(const struct mount_taken *, int control, const struct buf *s
 /* False: there was none before us.  What *ret refers to stays; private_fd may be -1.
  * *ret_control: the socket at which operators wait, or -1. */
 bool successor_is(struct mount_taken *ret, int *ret_control);
+/* Is ours the revision that the mount at that place has shown?  If not, it is ended. */
+bool successor_fits(struct mount_taken *, uint64_t rev, const char *mountpoint);
 /* What is in that file by now was sound, and is left to the next one, too. */
 void successor_keep_conf(const char *path);
 /* A path to what the one before us has left so; NULL: nothing. */

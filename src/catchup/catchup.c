@@ -67,7 +67,7 @@ catchup_begin(struct catchup *c, uint64_t leader, uint64_t have)
 		return;
 	c->have = have;
 	if (c->leader == 0) {
-		log_info("engine: this host gets a checkpoint of %s's",
+		log_info("engine: this host gets a checkpoint from %s",
 		    host_name(c, leader));
 		if (!open_file(c))
 			return;
