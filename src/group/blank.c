@@ -112,7 +112,7 @@ blank_whole(struct group *g)
 		log_info("group: the logs of all members are empty: the "
 		    "cluster is new");
 	blank_tell(g);
-	io_peer_up(g);
+	io_peer_up(g, NULL);
 }
 
 void

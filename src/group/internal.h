@@ -254,7 +254,7 @@ void io_frame(struct group *, struct member *, enum group_frame,
     struct reader *);
 /* False: its connection is closed.  Of every term that a peer tells. */
 bool io_term_valid(struct group *, struct member *, uint64_t term);
-void io_peer_up(struct group *);
+void io_peer_up(struct group *, const struct member *came); /* NULL: this host got its vote */
 void io_peer_down(struct group *, struct member *, int err);
 bool io_notice(struct group *);	 /* tells followers of a new commit; false: no news */
 void io_notice_deliver(struct group *); /* tell the core, as a follower */

@@ -383,19 +383,24 @@ io_peer_down(struct group *g, struct member *m, int err)
 	stand_soon(g, 0);
 }
 
-/* At a start, as soon as a majority is here; one heartbeat later, so that they
- * have their connections to us too, or a leader has told us that it leads. */
+/*
+ * At a start, as soon as a majority is here, and when one is back: who has come may lack
+ * entries, and can't be elected.  One heartbeat later, so that they have their connections
+ * to us too, or a leader has told us that it leads.
+ */
 void
-io_peer_up(struct group *g)
+io_peer_up(struct group *g, const struct member *came)
 {
-	unsigned n = 1;
+	bool starts = !g->ever_ok && !g->io.stood_early &&
+	    g->step.raft.state == RAFT_FOLLOWER;
+	unsigned n = 1, majority = member_voters(g) / 2 + 1;
 
 	for (unsigned i = 0; i < g->n_members; i++)
 		n += g->members[i].up && member_votes(g, &g->members[i]);
-	if (!g->started || g->closing || g->ever_ok || g->io.stood_early ||
-	    g->step.guard.blank ||
-	    g->step.raft.state != RAFT_FOLLOWER || group_leader(g) != NULL ||
-	    !member_votes(g, g->self) || n <= member_voters(g) / 2)
+	if (!g->started || g->closing || g->step.guard.blank || group_leader(g) != NULL ||
+	    !member_votes(g, g->self) || n < majority)
+		return;
+	if (!starts && (came == NULL || !member_votes(g, came) || n > majority))
 		return;
 	g->io.stood_early = true;
 	stand_soon(g, 1);

@@ -353,12 +353,15 @@ compat_election_ms(struct raft *r, unsigned ms, unsigned *seen)
 #endif
 }
 
-/* A follower's leader is gone: stand for election in delay_ms. */
+/* There is no leader, whatever a follower thinks: stand for election in delay_ms. */
 static inline void
 compat_forget_leader(struct raft *r, unsigned delay_ms)
 {
 	raft_time now = r->io->time(r->io);
 
+	if (r->state == RAFT_CANDIDATE)
+		r->election_timer_start = now + delay_ms -
+		    r->candidate_state.randomized_election_timeout;
 	if (r->state != RAFT_FOLLOWER)
 		return;
 	r->follower_state.current_leader.id = 0;
