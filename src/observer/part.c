@@ -187,7 +187,7 @@ part_trouble(struct observer *o)
 		    o->feeds, o->told.trouble);
 	else if (!o->fed && o->health != ENGINE_OK)
 		snprintf(o->text, sizeof(o->text), "no host of the cluster is reached that "
-		    "could feed this one");
+		    "could feed this one; if they have moved, gov member move says where");
 	else
 		return NULL;
 	return o->text;

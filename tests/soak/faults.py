@@ -270,7 +270,19 @@ def moves(c: Cluster, host: int, f: Fault) -> bool:
     while not all(finds(c, other, new) for other in c.hosts) and \
             time.monotonic() < until:
         time.sleep(0.2)
+        if c.ask(host, request='status').get('voters') == 1:
+            tell_observers(c, host, new)
     return happened and hears(c, host)
+
+
+def tell_observers(c: Cluster, host: int, address: str) -> None:
+    """The only voter has moved: they have nobody to hear that from, but the operator."""
+    with open('%s/%d/govfs.conf' % (c.directory, host)) as file:
+        places = re.findall(re.escape(address) + r':\d+', file.read())
+    for other in c.hosts:
+        if c.ask(other, request='status').get('role') == 'observer':
+            subprocess.run([GOV, 'member', 'move', 'h%d' % host, places[0], '--state',
+                c.state(other)], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
 
 def finds(c: Cluster, by: int, address: str) -> bool:
