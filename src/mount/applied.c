@@ -120,6 +120,7 @@ mount_jumped(struct engine_subscriber *sub, const struct change *change)
 {
 	struct mount *m = container_of(sub, struct mount, subscriber);
 
+	m->jumped_rev = engine_rev(m->conf.engine);
 	if (change != NULL)
 		replay_jump(m->replay, change);
 }

@@ -32,6 +32,7 @@ struct mount {
 	 * waits for the engine any more. */
 	bool rests, rested_all;
 	bool awaits_leader; /* it has taken over, and its engine has found none yet */
+	uint64_t jumped_rev; /* of the last tree that has come as a whole */
 	bool relabels;	    /* a thread has the kernel forget links (relabel.c) */
 	int fuse_fd;	 /* /dev/fuse */
 	uint64_t init_unique; /* INIT's, until it is answered; features.c */

@@ -29,6 +29,16 @@ struct dir_reader {
 	struct walk walk;
 };
 
+/* On its way to a tree that has come as a whole, the view has some names of both. */
+static uint64_t
+listed_from(struct mount *m, uint64_t dir)
+{
+	const struct knode *node = kview_find(m->kview, dir);
+	bool differs = node != NULL && node->children != NULL;
+
+	return differs && m->jumped_rev > m->rq->revealed ? m->jumped_rev : m->rq->revealed;
+}
+
 void
 op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
@@ -55,7 +65,7 @@ op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 			handle_free(m->files, h);
 		return;
 	}
-	open_wait(m, req, h, fi, PARKED_OPENDIR, m->rq->revealed);
+	open_wait(m, req, h, fi, PARKED_OPENDIR, listed_from(m, ino));
 }
 
 /* Its mode is looked up when it is told: those of all at once would hold up everybody. */
