@@ -81,7 +81,7 @@ choose_checkpoint(struct give *g, uint64_t index)
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return -errno;
-	if (g->to_members && lacks_members(fd, path)) {
+	if (g->with_members && lacks_members(fd, path)) {
 		(void)close(fd);
 		return -ENOENT;
 	}

@@ -9,7 +9,7 @@
 
 struct give {
 	const char *dir; /* the state directory; borrowed, set by who embeds this */
-	bool to_members; /* ... who also says this: they need the group's list in it */
+	bool with_members; /* likewise: who asks needs the group's list in it */
 	int fd;
 	uint64_t index; /* which one is open; 0: none */
 	uint64_t asked_ns;

@@ -35,7 +35,7 @@ host_recover_join(struct host *h)
 	const struct group_conf *conf = group_conf(h->group);
 
 	h->digests.group = h->group;
-	h->give = (struct give){.dir = conf->dir, .to_members = true};
+	h->give = (struct give){.dir = conf->dir};
 	backend_join(&h->base, conf->loop, conf->dir, &catchup_ops, on_ready);
 }
 
@@ -271,9 +271,11 @@ on_ready(void *ctx, const struct archive_header *header,
 void
 host_give(struct host *h, uint64_t member, struct reader *asked)
 {
-	int err = h->base.stopping ? -ECANCELED :
-	    give_piece(&h->give, asked, group_frame(h->group));
+	int err;
 
+	/* Before that, all have the list that was configured, and nobody has observed. */
+	h->give.with_members = h->members.sealed;
+	err = h->base.stopping ? -ECANCELED : give_piece(&h->give, asked, group_frame(h->group));
 	if (err == -ENOENT)
 		checkpoint_want(&h->base.checkpointer);
 	else if (err == 0)
