@@ -181,7 +181,8 @@ host_begin_log(struct host *h, uint64_t member, struct reader *r)
 	    has < first || h->base.differs || h->base.stopping || c->running || c->failed ||
 	    catchup_percent(&h->base.catchup) >= 0 || jump_running(&h->base.jump))
 		return;
-	if (kept >= first && kept >= group_first(h->group) &&
+	/* One that is ahead of the tree was too damaged to be loaded. */
+	if (kept >= first && kept <= has && kept >= group_first(h->group) &&
 	    note_members(c, since, kept, members) && begin_behind(h, kept))
 		return;
 	h->own = (struct engine_checkpoint){.done = on_own_made};
