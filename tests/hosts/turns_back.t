@@ -69,6 +69,20 @@ ok "it comes to lead" leads_late
 is "$(cluster add)" 5 "and gives who joins no checkpoint that lacks the members"
 ok "it observes again" observes_again
 
+fetched=$(grep -c 'gets a checkpoint' "$DIR/4/log")
+cut_logs
+before=$(newest)
+fault 4 checkpoint_delay_ms 600000
+member promote h4
+wait_for 10 has_newer "$before"
+cut_logs
+fault 4 checkpoint_delay_ms 0
+ok "the others' logs have left its checkpoint behind: its log begins all the same" \
+    wait_for 10 grep -q 'log goes on at' "$DIR/4/log"
+is "$(grep -c 'gets a checkpoint' "$DIR/4/log")" "$fetched" "behind one of its own"
+member demote h4
+wait_for 10 is_now observer
+
 cut_logs
 before=$(newest)
 fault 4 checkpoint_delay_ms 600000
