@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # A host comes back, and with it the majority: who has more of the log is elected at once,
-# though it has long been trying in vain, and its next timeout is minutes away.
+# though it has long been trying in vain, and its next timeout is a minute away.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
+# It stands once, a heartbeat after its own link is up: the other one's must be up by then.
 CLUSTER_CONF="election_ms = 60000
+heartbeat_ms = 500
 session_ttl_ms = 600000" cluster_up 3
 leader=$(cluster leader)
 stays=$((leader % 3 + 1)) late=$(((leader + 1) % 3 + 1))
