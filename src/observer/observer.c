@@ -435,6 +435,7 @@ stop_turn(struct observer *o)
 	    (o->fed && busy && clock_now_ns() - o->base.stop_ns < NS_PER_S / 2))
 		return;
 	o->closing = true;
+	part_reconsider(o);
 	pending_fail(&o->base.pending, 0, NULL);
 	asks_fail(o, -EROFS);
 	backend_close(&o->base, whole_closed);

@@ -121,6 +121,7 @@ void twin_tick(struct observer *);
 /* Of its hosts, than what was noted before this start: it has just joined, or lost its store. */
 bool part_tree_is_old(const struct observer *, struct store_txn *);
 void part_tick(struct observer *); /* is it still a host of the cluster, and observes? */
+void part_reconsider(struct observer *); /* calls off a turn to a vote, if the tree has */
 void part_hosts(void *observer, uint64_t newcomer, struct roster *ret); /* guests_hosts */
 bool part_is_none(const struct observer *); /* as the others say */
 const char *part_trouble(struct observer *); /* a sentence, or NULL */

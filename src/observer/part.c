@@ -33,6 +33,7 @@ part_tick(struct observer *o)
 	struct roster r;
 	bool old;
 
+	part_reconsider(o);
 	/* What the tree had when this host was off may not be so any more. */
 	if (!o->members_changed || own_turns(&o->place) || !o->fed ||
 	    replica_index(o->base.replica) < o->told.commit)
@@ -68,6 +69,27 @@ part_tick(struct observer *o)
 	case PART_OUT:
 		break;
 	}
+}
+
+/* As a member, which it isn't to be any more, the next govfsd would be refused by all; and
+ * what had got into its engine would wait for write_timeout_ms. */
+void
+part_reconsider(struct observer *o)
+{
+	struct store_txn *txn;
+	struct tree_member m;
+	bool stays;
+
+	if (!o->members_changed || !own_turns(&o->place))
+		return;
+	txn = store_begin(o->base.engine.store, STORE_READ);
+	stays = tree_member_get(txn, o->conf.self, &m) && tree_member_part(&m) == PART_OBSERVES;
+	store_abort(txn);
+	if (!stays || save(o) != 0)
+		return;
+	log_info("observer: this host is not to vote after all");
+	own_stay(&o->place);
+	o->promoted = 0;
 }
 
 /*

@@ -26,6 +26,20 @@ too_late() {
 	kill -CONT "$daemon"
 	goes_on && wait_for 10 is_now observer && goes_on
 }
+# It hears of that in time, while the next govfsd is tried: that reads a pipe.
+just_in_time() {
+	local before conf=$DIR/4/govfs.conf starts pipe
+	before=$(turns) starts=$(grep -c 'is mounted' "$DIR/4/log")
+	mv "$conf" "$tmp/conf" && mkfifo "$conf" && member promote h4 &&
+	    wait_for 5 has_turned "$before" || return 1
+	exec {pipe}> "$conf"
+	gov member demote h4 --state "$(state 4)"
+	mv "$tmp/conf" "$conf"
+	cat "$conf" >&$pipe
+	exec {pipe}>&-
+	wait_for 10 has_started "$starts" && wait_for 10 is_now observer && goes_on
+}
+has_started() { [ "$(grep -c 'is mounted' "$DIR/4/log")" -gt "$1" ]; }
 there_and_back() {
 	member promote h4 && wait_for 10 is_now follower && member demote h4 &&
 	    member promote h4 && goes_on && member demote h4 && wait_for 10 is_now observer &&
@@ -62,6 +76,9 @@ gov lock "$(host 4)/locks/l" -- sh -c 'touch "$0"; until [ -e "$1" ]; do sleep 0
 holder=$!
 wait_for 10 test -e "$tmp/held"
 
+ok "O9: it is to vote, and hears that it isn't before it begins to" just_in_time
+is "$(grep -c 'observes from now on' "$DIR/4/log")" 0 \
+    "no govfsd begins as a member, to whom nobody would listen"
 ok "O9: it is to vote, and isn't any more when it begins to" habit too_late
 ok "O9: it is to observe, and at once to vote again" habit there_and_back
 
