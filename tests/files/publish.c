@@ -428,13 +428,15 @@ from_file(int fd)
 	return n;
 }
 
-/* As the dynamic linker and file(1) do: what the head says decides. */
+/* As the dynamic linker and file(1) do: what the head says decides.  Without one they have
+ * read the file to its end. */
 static ssize_t
 by_head_and_map(int fd)
 {
 	char head[64];
+	ssize_t n = read(fd, head, sizeof head);
 
-	return read(fd, head, sizeof head) < 0 ? -errno : mapped(fd, MAP_PRIVATE);
+	return n < 0 ? -errno : n == 0 ? 0 : mapped(fd, MAP_PRIVATE);
 }
 
 /* As Python's shutil does. */
