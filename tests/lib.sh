@@ -290,6 +290,7 @@ same() {
 tap_cleanup() {
 	local status=$? job
 	trap - EXIT
+	trap : INT TERM HUP # make passes on the one that its whole group has got
 	# Or it would start again what is taken down here.
 	[ -z "$actors" ] || kill "$actors" 2>/dev/null
 	for job in $(jobs -pr); do # the numbers of others are anybody's
