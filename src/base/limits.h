@@ -226,8 +226,8 @@
 /* The others hear so often by which keys this host knows the members: 40 bytes for each,
  * and who was away waits no longer for a leader that has got another key. */
 #define LIMIT_KEYS_TOLD_S 2
-/* A majority has refused this host for that long: who has just joined is known to all
- * much sooner.  Less than write_timeout_ms, for its programs wait meanwhile. */
+/* A majority has refused this host for that long, and no leader says why: who has just joined
+ * is known to all much sooner.  Less than write_timeout_ms, for its programs wait meanwhile. */
 #define LIMIT_STRANGE_S 2
 /* After a change of its part a host may still speak through the one that it followed: so
  * long, on a machine that is overloaded. */

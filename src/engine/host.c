@@ -50,6 +50,7 @@ static void on_status(void *);
 static void on_wake(void *);
 static bool on_invited(void *, uint64_t invite, uint8_t ret_secret[32]);
 static void on_guest(void *, const struct net_guest *);
+static bool on_observes(void *, uint64_t id, const uint8_t key[32]);
 
 static const struct replica_ops replica_ops = {
     .digest = host_on_digest,
@@ -82,6 +83,7 @@ static const struct group_ops group_ops = {
     .wake = on_wake,
     .invited = on_invited,
     .guest = on_guest,
+    .observes = on_observes,
 };
 
 /* ---- the order of a turn ---- */
@@ -502,4 +504,10 @@ static void
 on_guest(void *ctx, const struct net_guest *guest)
 {
 	members_guest(&((struct host *)ctx)->members, guest);
+}
+
+static bool
+on_observes(void *ctx, uint64_t id, const uint8_t key[32])
+{
+	return members_observes(&((struct host *)ctx)->members, id, key);
 }

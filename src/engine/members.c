@@ -57,8 +57,9 @@ members_open(struct members *m)
 }
 
 /*
- * Who was off while he was told to observe hears no more of that from the group: it
- * doesn't listen to him.  Who observes is told, also that he is no host of the cluster.
+ * Who was off while he was told to observe gets no more entries: the leader says it as it
+ * refuses him.  Without its word he waits, for he may just be new to them, and then observes
+ * all the same: who does is told, also that he is no host of the cluster.
  */
 static bool
 is_stranger(struct members *m)
@@ -70,7 +71,8 @@ is_stranger(struct members *m)
 		m->strange_ns = 0;
 	else if (m->strange_ns == 0)
 		m->strange_ns = now;
-	return m->strange_ns != 0 && now - m->strange_ns > LIMIT_STRANGE_S * NS_PER_S;
+	return m->strange_ns != 0 && (group_told_to_observe(m->group) ||
+	    now - m->strange_ns > LIMIT_STRANGE_S * NS_PER_S);
 }
 
 /* While this host turns, the list on the disk tells the next govfsd what to begin as. */
@@ -266,6 +268,8 @@ may_go_on(struct members *m, bool refused, bool is_in_list)
 		if (!own_turns(&m->own)) {
 			struct roster r = m->saved;
 
+			if (group_told_to_observe(m->group))
+				log_info("engine: the leader says that this host was demoted");
 			own_turn(&m->own, &r, true);
 		}
 		return !own_turns(&m->own) && is_in_list;
@@ -484,6 +488,18 @@ members_vouches(const struct members *m, uint64_t by, uint64_t host)
 
 	store_abort(txn);
 	return vouches;
+}
+
+bool
+members_observes(const struct members *m, uint64_t id, const uint8_t key[32])
+{
+	struct store_txn *txn = store_begin(m->engine->store, STORE_READ);
+	struct tree_member t;
+	bool observes = tree_member_get(txn, id, &t) && tree_member_part(&t) == PART_OBSERVES &&
+	    memcmp(t.key, key, sizeof(t.key)) == 0;
+
+	store_abort(txn);
+	return observes;
 }
 
 /* ---- who was invited ---- */

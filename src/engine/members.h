@@ -38,6 +38,7 @@ void members_tick(struct members *, uint32_t level);
  * moment ago; but not where it may change some places only itself: others' rights would
  * be its own. */
 bool members_vouches(const struct members *, uint64_t by, uint64_t host);
+bool members_observes(const struct members *, uint64_t id, const uint8_t key[32]);
 /* FRAME_KEYS: a host may have got another key while this one was away, and lead by now:
  * then nobody but the others can say so. */
 void members_told_keys(struct members *, uint64_t by, struct reader *);

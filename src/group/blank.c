@@ -265,7 +265,7 @@ blank_removed(struct group *g)
 {
 	enum net_refusal why = NET_WELCOME;
 
-	return g->removed || (g->grows && g->net != NULL &&
+	return g->removed || (g->grows && g->net != NULL && !group_told_to_observe(g) &&
 	    net_refuses_us(g->net, &why) != NULL && why == NET_REFUSED_MEMBER);
 }
 

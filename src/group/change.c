@@ -98,13 +98,24 @@ group_refused_by(struct group *g, unsigned *ret_voters)
 	*ret_voters = knows && group_counts_on(g, g->conf.self);
 	for (unsigned i = 0; i < g->n_members && g->net != NULL; i++) {
 		uint64_t id = g->members[i].conf.id;
+		enum net_refusal why = net_peer_refuses(g->net, id);
 
 		if (g->members[i].self || (knows && !group_counts_on(g, id)))
 			continue;
 		++*ret_voters;
-		refuse += net_peer_refuses(g->net, id) == NET_REFUSED_MEMBER;
+		refuse += why == NET_REFUSED_MEMBER || why == NET_REFUSED_OBSERVES;
 	}
 	return refuse;
+}
+
+bool
+group_told_to_observe(struct group *g)
+{
+	for (unsigned i = 0; i < g->n_members && g->net != NULL; i++) {
+		if (net_peer_refuses(g->net, g->members[i].conf.id) == NET_REFUSED_OBSERVES)
+			return true;
+	}
+	return false;
 }
 
 bool

@@ -101,6 +101,8 @@ struct group_ops {
 	/* Of who was invited: see net_callbacks. */
 	bool (*invited)(void *ctx, uint64_t invite, uint8_t ret_secret[32]);
 	void (*guest)(void *ctx, const struct net_guest *);
+	/* Does the tree have that host, with that key, as an observer? */
+	bool (*observes)(void *ctx, uint64_t id, const uint8_t key[32]);
 };
 
 /*
@@ -171,6 +173,8 @@ bool group_is_behind(struct group *);
 /* How many of those that vote, as far as this host knows, have no such member?  They have
  * gone on without it. */
 unsigned group_refused_by(struct group *, unsigned *ret_voters);
+/* Has their leader said why: that this host is to observe? */
+bool group_told_to_observe(struct group *);
 /* Would the others be a majority that is up, as far as this host knows?  The leader knows
  * best. */
 bool group_can_do_without(struct group *, uint64_t id);

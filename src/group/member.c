@@ -24,11 +24,13 @@ static void change(struct group *, struct member *, const struct group_member_co
 static void drop(struct group *, unsigned i);
 
 static bool net_invited(void *, uint64_t, uint8_t ret_secret[32]);
+static bool net_observes(void *, uint64_t id, const uint8_t key[32]);
 static void net_guest(void *, const struct net_guest *);
 
 static const struct net_callbacks callbacks = {
     .invited = net_invited,
     .guest = net_guest,
+    .observes = net_observes,
     .frame = net_frame,
     .bulk = net_bulk,
     .peer_up = net_up,
@@ -424,6 +426,15 @@ net_invited(void *ctx, uint64_t invite, uint8_t ret_secret[32])
 	struct group *g = ctx;
 
 	return !g->closing && g->ops->invited(g->ops_ctx, invite, ret_secret);
+}
+
+/* What another one has applied may be older than what the host itself knows. */
+static bool
+net_observes(void *ctx, uint64_t id, const uint8_t key[32])
+{
+	struct group *g = ctx;
+
+	return group_leads(g) && g->ops->observes(g->ops_ctx, id, key);
 }
 
 static void

@@ -294,15 +294,20 @@ parse_hello(struct net_channel *ch, struct slice payload)
 	}
 	hello.bulk = kind == KIND_BULK;
 	hello.feed = kind == KIND_FEED;
+	if (hello.refusal == NET_REFUSED_MEMBER && hello.feed && !ch->self->feed)
+		hello.refusal = NET_REFUSED_OBSERVES; /* see net_channel_greet() */
 	ch->peer = hello;
 	ch->greeted = true;
 	return 0;
 }
 
+/* Who is to observe is refused as a member, with the kind of link that he may have.  Older
+ * releases take no other code, and look at no kind behind a refusal. */
 void
 net_channel_greet(struct net_channel *ch, struct buf *out)
 {
 	const struct net_hello *self = ch->self;
+	bool observes = self->refusal == NET_REFUSED_OBSERVES;
 	struct slice name = slice_str(self->name), hello;
 	struct buf b;
 
@@ -311,13 +316,13 @@ net_channel_greet(struct net_channel *ch, struct buf *out)
 	buf_u8(&b, 0);
 	buf_u32(&b, HELLO_MAGIC);
 	buf_u16(&b, ch->sealed ? SECURE_VERSION : NET_VERSION);
-	buf_u8(&b, self->feed ? KIND_FEED : self->bulk ? KIND_BULK : KIND_FRAMES);
+	buf_u8(&b, self->feed || observes ? KIND_FEED : self->bulk ? KIND_BULK : KIND_FRAMES);
 	buf_raw(&b, self->cluster, sizeof(self->cluster));
 	buf_u64(&b, self->id);
 	buf_slice16(&b, name);
 	if (ch->sealed) {
 		buf_raw(&b, self->key, sizeof(self->key));
-		buf_u8(&b, (uint8_t)self->refusal);
+		buf_u8(&b, (uint8_t)(observes ? NET_REFUSED_MEMBER : self->refusal));
 	}
 	buf_put_u32_at(&b, 0, (uint32_t)(b.len - NET_FRAME_HEADER));
 	hello = buf_slice(&b);

@@ -72,6 +72,9 @@ net_greeted(struct net_conn *c)
 static enum net_refusal
 judge(const struct net *net, const struct net_conn *c, const struct peer *peer)
 {
+	if (peer == NULL && c->channel.sealed && net->callbacks->observes != NULL &&
+	    net->callbacks->observes(net->ctx, c->channel.peer.id, c->channel.peer.key))
+		return NET_REFUSED_OBSERVES;
 	/* Who feeds this host speaks by the link that was dialled for that.  Any other is of
 	 * the group, which takes this host for a member before it knows. */
 	if (peer == NULL || (peer->feeds && !c->dialled))
@@ -131,8 +134,8 @@ refuse(struct net_conn *c, enum net_refusal why)
 	const struct net_hello *hello = &c->channel.peer;
 	char key[2 * NOISE_KEY + 1];
 
-	/* Of that it hears at once, by other ways. */
-	if (why == NET_REFUSED_PART || is_told(c->net, hello->id))
+	/* Of the one it hears at once, by other ways; the other it mends itself. */
+	if (why == NET_REFUSED_PART || why == NET_REFUSED_OBSERVES || is_told(c->net, hello->id))
 		return -EACCES;
 	log_warn("net: %s (member %016" PRIx64 "): refused, %s", hello->name, hello->id,
 	    texts[why]);

@@ -34,13 +34,14 @@
 struct net;
 struct host_key;
 
-/* Why a host's frames are not taken, as it is told; the last one it isn't. */
+/* Why a host's frames are not taken, as it is told; but for NET_REFUSED_PLAIN. */
 enum net_refusal {
 	NET_WELCOME,
 	NET_REFUSED_MEMBER,
 	NET_REFUSED_KEY,
 	NET_REFUSED_PART, /* who refuses has no members: it follows a host itself */
 	NET_REFUSED_PLAIN,
+	NET_REFUSED_OBSERVES, /* no member, as who leads knows: it is to follow a host */
 };
 
 /* One host we dial and accept. */
@@ -74,6 +75,8 @@ struct net_callbacks {
 	bool (*invited)(void *ctx, uint64_t invite, uint8_t ret_secret[32]);
 	/* He did, and asks to be a member: net_answer() is to follow. */
 	void (*guest)(void *ctx, const struct net_guest *);
+	/* Is the host of that id and key, who is no peer, known for sure to observe?  NULL: no. */
+	bool (*observes)(void *ctx, uint64_t id, const uint8_t key[32]);
 	/* Frames to this peer can be sent from now. */
 	void (*peer_up)(void *ctx, uint64_t peer);
 	/* It can't any more; err says why: -ECONNRESET, -ETIMEDOUT ... */

@@ -134,6 +134,7 @@ on 1 member demote "h$off"
 ok "who is off may be told to observe" wait_for 20 part "$off" observer
 cluster start "$off"
 ok "and does so when it comes back" wait_for 30 does_observe "$off"
+ok "the leader has told it, as it refused it" grep -q 'was demoted' "$DIR/$off/log"
 on 1 member promote "h$off"
 ok "until it may vote again" wait_for 20 part "$off" '(voter|standby)'
 

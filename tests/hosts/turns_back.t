@@ -35,7 +35,7 @@ just_in_time() {
 	exec {pipe}> "$conf"
 	gov member demote h4 --state "$(state 4)"
 	mv "$tmp/conf" "$conf"
-	cat "$conf" >&$pipe
+	cat "$conf" >&"$pipe"
 	exec {pipe}>&-
 	wait_for 10 has_started "$starts" && wait_for 10 is_now observer && goes_on
 }

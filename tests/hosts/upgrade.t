@@ -91,6 +91,23 @@ upgrade() { # HOST
 	GOVFSD=$new cluster start "$1"
 	cluster ready 60
 }
+# The leader's refusal says more than that release knows of.
+demoted_while_off() {
+	GOVFSD=$old
+	patient_up 3
+	wait_for 10 sealed 3
+	upgrade 1
+	upgrade 2
+	cluster kill 3
+	wait_for 10 gov member demote h3 --state "$(state 1)"
+	wait_for 10 grep -q 'h3 is no member' "$DIR/1/log"
+	wait_for 10 grep -q 'h3 is no member' "$DIR/2/log"
+	cluster start 3
+	ok "one of that release that was demoted while it was off observes" \
+	    wait_for 10 grep -q 'observes from now on' "$DIR/3/log"
+	cluster down
+	rm -rf --one-file-system "$DIR"
+}
 
 while read -r format commit; do
 	case $format in '#'* | '') continue ;; esac
@@ -154,6 +171,7 @@ while read -r format commit; do
 	cluster down
 	rm -rf --one-file-system "$DIR" "$tmp/written" "$tmp/refused" "$tmp/errors"
 	[ "$format" = 1 ] || takes_over # which that release can't
+	[ "$format" = 1 ] || demoted_while_off
 done < "$GOV_SRC/tests/releases"
 export GOVFSD=$new
 done_testing
