@@ -278,11 +278,15 @@
 /* Before that the replay has to come to rest: where others change more than this
  * host can show it may not, and the daemon stays. */
 #define LIMIT_REST_MS 10000
-/* Of that, checks get so much: no user keeps the next daemon away by them. */
+/* Of that, checks get so much, and changes that the last daemon has left: no user keeps the
+ * next one away by them. */
 #define LIMIT_REST_CHECKS_MS 8000
 /* And who asks the leader so much, or daemons that follow each other quickly would pass him on
  * for ever.  No more: this one may be of a part that nobody listens to. */
 #define LIMIT_REST_ASKERS_MS 300
+/* Who has waited for this daemon is served so long before the next: he writes and closes
+ * what he has opened. */
+#define LIMIT_REST_SERVES_MS 50
 /* Of both, one user who isn't root has a half at most, and the last sixteenth is
  * root's alone, who puts things in order. */
 #define LIMIT_USER_PART 2

@@ -20,7 +20,7 @@
  * poll(2): who asks with epoll(7) has a lock meanwhile that errands of ours may need.
  * Changes go on waiting until that one has found a leader: from here they can be handed
  * on to a third, from the engine they can't, and the second may be of a part that the
- * host has lost meanwhile, so that nobody listens to it.
+ * host has lost meanwhile, so that nobody listens to it.  Only then are they.
  */
 #include "config.h"
 
@@ -33,6 +33,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/ioctl.h"
 #include "mount/mount_internal.h"
 
@@ -40,6 +41,7 @@ struct early {
 	struct early *prev, *next;
 	bool interrupted;
 	bool unknown; /* it waits for who makes it; else for a session */
+	bool inherited; /* it has waited at the last daemon, too */
 	size_t len;
 	struct fuse_in_header in; /* and what follows it: the request */
 };
@@ -242,6 +244,21 @@ early_is_full(const struct mount *m)
 	return m->rests && m->early_bytes > LIMIT_EARLY_BYTES;
 }
 
+/* Passed on again, they would wait as long as daemons follow each other.  But one that the
+ * others refuse can do nothing for them. */
+bool
+early_is_owed(const struct mount *m)
+{
+	struct engine_status status;
+	const struct early *e;
+
+	DL_SEARCH_SCALAR(m->early, e, inherited, true);
+	if (e == NULL)
+		return clock_now_ns() - m->served_ns < LIMIT_REST_SERVES_MS * NS_PER_MS;
+	engine_status(m->conf.engine, &status);
+	return !status.refused;
+}
+
 void
 early_add(struct mount *m, const struct fuse_in_header *in, bool interrupted)
 {
@@ -268,6 +285,8 @@ process_early(struct mount *m, struct early *e)
 
 	DL_DELETE(m->early, e);
 	m->early_bytes -= e->len;
+	if (e->inherited)
+		m->served_ns = clock_now_ns();
 	if (e->interrupted)
 		fuse_session_process_buf(m->rq->se, &buf);
 	buf = (struct fuse_buf){.mem = &e->in, .size = e->len};
@@ -353,8 +372,10 @@ early_carry(struct mount *m, struct carry *c)
 		carry_bool(c, &interrupted);
 		in = (const void *)buf.ptr;
 		if (carry_reads(c) && buf.len >= sizeof *in &&
-		    in->len == buf.len)
+		    in->len == buf.len) {
 			early_add(m, in, interrupted);
+			m->early->prev->inherited = true; /* the last */
+		}
 		buf_fini(&buf);
 		e = e != NULL ? e->next : NULL;
 	}

@@ -5,8 +5,9 @@
  * it, and knows what was told to the kernel, goes on where the other has stopped
  * (govfs-consistency(7) O9).
  *
- * First the replay comes to rest, while all goes on as ever: the helper may need
- * an inode lock of somebody whose request is to be answered.  Then requests are kept
+ * First those are served who have waited for this daemon (early_is_owed).
+ * Then the replay comes to rest, while all goes on as ever: the helper may need
+ * an inode lock of somebody whose request is to be answered.  Now requests are kept
  * for the next one (early.c), and changes that wait for Raft are answered.  What else
  * waits, for a lock, the leader's word or the replay, is handed over: an answer needs no
  * more than the number of its request.
@@ -35,6 +36,22 @@ mount_rest(struct mount *m, void (*cb)(void *, bool), void *arg)
 	m->rested = cb;
 	m->stop_arg = arg;
 	m->rest_ns = clock_now_ns();
+	m->owes = true;
+	handover_tick(m);
+}
+
+static bool
+is_overdue(const struct mount *m)
+{
+	return clock_now_ns() - m->rest_ns > LIMIT_REST_CHECKS_MS * NS_PER_MS;
+}
+
+void
+handover_tick(struct mount *m)
+{
+	if (!m->owes || (!is_overdue(m) && early_is_owed(m)))
+		return;
+	m->owes = false;
 	replay_halt(m->replay, true);
 	uv_timer_start(&m->timer, on_look, 0, REST_MS);
 }
@@ -71,7 +88,7 @@ on_look(uv_timer_t *timer)
 		give_up_rest(m);
 		return;
 	}
-	if (clock_now_ns() - m->rest_ns > LIMIT_REST_CHECKS_MS * NS_PER_MS)
+	if (is_overdue(m))
 		checks_give_up(m->conf.checks);
 	/* A check may take seconds, and is no reason for others to wait. */
 	if (!replay_halted(m->replay) || m->relabels || checks_are_slow(m->conf.checks)) {

@@ -292,6 +292,7 @@ on_tick(uv_timer_t *timer)
 	govdir_look(m->gov);
 	replay_pump(m->replay);
 	files_measure(m->files);
+	handover_tick(m);
 }
 
 static void

@@ -28,9 +28,11 @@ struct mount {
 	struct fuse_buf fbuf;
 	struct early *early; /* changes that wait (early.c), in order */
 	size_t early_bytes;  /* of them */
+	uint64_t served_ns;  /* when one went on that the last daemon had left */
 	/* The next daemon gets what comes (handover.c); and all of it, since nothing
 	 * waits for the engine any more. */
 	bool rests, rested_all;
+	bool owes; /* before that, those whom the last one has left have their turn */
 	bool awaits_leader; /* it has taken over, and its engine has found none yet */
 	uint64_t jumped_rev; /* of the last tree that has come as a whole */
 	bool relabels;	    /* a thread has the kernel forget links (relabel.c) */
@@ -87,10 +89,13 @@ bool early_keep(struct mount *);
 void early_add(struct mount *, const struct fuse_in_header *, bool interrupted);
 void early_resume(struct mount *); /* what need not wait any more */
 bool early_is_full(const struct mount *);
+bool early_is_owed(const struct mount *); /* what the last daemon has left is yet to be served */
 void early_interrupts(struct mount *);
 void early_known(void *m, pid_t tid); /* who_listen() */
 
-/* handover.c: the new process, from INIT on; and what the kernel was told since */
+/* handover.c: a rest that had to wait begins */
+void handover_tick(struct mount *);
+/* The new process, from INIT on; and what the kernel was told since */
 void handover_begin(struct mount *, struct carry *);
 void handover_end(struct mount *, struct carry *);
 void early_carry(struct mount *, struct carry *);

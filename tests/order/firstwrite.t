@@ -92,6 +92,16 @@ nok "O6: where there is no majority it is refused" \
 took=$(($(now_ms) - begin))
 like "$(cat "$tmp/err")" "*Read-only file system*" "O6: ... by EROFS"
 ok "O6: ... after write_timeout_ms ($took ms)" test $took -ge 500
+
+# Each daemon might hand it on before its own write_timeout_ms have passed.
+ends_beside_reloads() {
+	local end=$((SECONDS + 30))
+	mkdir "$H/config/never" 2> "$tmp/never" &
+	until [ -s "$tmp/never" ] || [ "$SECONDS" -gt "$end" ]; do cluster restart 1; done
+	grep -q 'Read-only file system' "$tmp/never"
+}
+alone
+ok "O7: ... also beside one reload after another" ends_beside_reloads
 cluster start 2
 cluster start 3
 ok "all hosts end in the same state" wait_for 15 same 1 2 3
