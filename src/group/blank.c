@@ -45,6 +45,7 @@ blank_open(struct group *g, struct guard_conf *ret)
 		err = no_vote_make(g->conf.dir, no_vote_founder(g->conf.dir));
 	ret->founder = founder && begins;
 	ret->blank = !ret->founder && no_vote(&g->conf);
+	ret->n_others = g->n_members - 1;
 	ret->founder_id = ret->blank ? no_vote_founder(g->conf.dir) : 0;
 	if ((ret->blank || ret->founder) && g->io.last_index == 1)
 		io_forget(g);

@@ -127,7 +127,7 @@ group_writable(struct group *g)
 bool
 group_alone(struct group *g)
 {
-	return member_voters(g) == 1 && member_votes(g, g->self);
+	return member_voters(g) == 1 && member_votes(g, g->self) && !group_is_behind(g);
 }
 
 const struct group_conf *

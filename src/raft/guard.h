@@ -66,6 +66,7 @@ struct guard_conf {
 	void (*whole)(void *ctx);
 	uint64_t commit; /* index known to be committed at the start, or 0 */
 	bool blank;	 /* the log was made anew, see guard_blank.c */
+	unsigned n_others; /* hosts that it knows of, whatever its log says */
 	/* Its cluster was made with this host, and nobody has led it yet: until
 	 * founded() has put on disk that this host does.  Not 0: it can't. */
 	bool founder;
@@ -151,6 +152,7 @@ struct guard {
 	bool founder;		 /* nobody has led yet */
 	raft_id founder_id;	 /* who has told us so, as long as we are blank */
 	bool blank;		 /* no vote yet */
+	raft_id own_id;		 /* if the core has begun under another; or 0 */
 	bool blank_again;	 /* an earlier process has taken entries */
 	raft_time blank_ms;	 /* when this one began */
 	struct guard_told told[LIMIT_MEMBERS];
@@ -169,6 +171,8 @@ void guard_turn(struct guard *);
 void guard_heard(struct guard *, raft_id);
 /* Known from elsewhere than the Raft messages that pass here. */
 void guard_told(struct guard *, const struct guard_told *);
+/* raft_start() has returned. */
+void guard_begun(struct guard *);
 /* A blank host has applied all that was committed when it asked a leader that a
  * majority without it had confirmed: it has its vote. */
 void guard_caught_up(struct guard *);

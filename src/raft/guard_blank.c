@@ -34,6 +34,9 @@
  * The first vote in a term that may have seen one before the loss is for itself.
  * A candidate that has a vote from then and is no witness could still use it:
  * for as long as an election lasts.  Where not all are there we wait so long.
+ *
+ * The list of voters that it has is of the checkpoint or entry that it has come to.  If that
+ * has no other voter, it may be long gone: then all other hosts have to tell of their logs.
  */
 #include "config.h"
 
@@ -48,6 +51,7 @@ struct count { /* of the other voters */
 };
 
 static struct count count_told(const struct guard *);
+static bool all_have_told(const struct guard *);
 static bool heard_enough(const struct guard *);
 static bool begun(const struct guard *);
 static bool has_all(const struct guard *, raft_index, raft_term);
@@ -58,6 +62,25 @@ static void blank_end(struct guard *);
 static void meet_founder(struct guard *, raft_id founder);
 static bool log_is_older(const struct guard_told *known,
     const struct guard_told *told);
+
+/* raft_start() makes the only voter the leader, and calls nothing in between: so until it
+ * returns the core is somebody else, also to guard_blank_start(). */
+bool
+guard_blank_disguise(struct guard *g)
+{
+	if (!guard_on(g, GUARD_BLANK) || !g->conf.blank || g->conf.n_others == 0)
+		return false;
+	g->own_id = g->raft->id;
+	g->raft->id = ~g->own_id;
+	return true;
+}
+
+void
+guard_begun(struct guard *g)
+{
+	if (g->own_id != 0)
+		g->raft->id = g->own_id;
+}
 
 void
 guard_blank_start(struct guard *g)
@@ -84,9 +107,8 @@ void
 guard_blank_turn(struct guard *g)
 {
 	const struct raft *r = g->raft;
-	struct count c = count_told(g);
 
-	if (g->founder_id != 0 ? begun(g) : c.n_logs == c.n &&
+	if (g->founder_id != 0 ? begun(g) : all_have_told(g) &&
 	    has_all(g, r->last_stored, guard_term_of(g, r->last_stored)))
 		blank_end(g);
 }
@@ -259,6 +281,20 @@ count_told(const struct guard *g)
 		}
 	}
 	return c;
+}
+
+/* Of their logs. */
+static bool
+all_have_told(const struct guard *g)
+{
+	struct count c = count_told(g);
+	unsigned n = 0;
+
+	if (c.n > 0)
+		return c.n_logs == c.n;
+	for (const struct guard_told *t = g->told; t < g->told + LIMIT_MEMBERS; t++)
+		n += t->id != 0 && t->log;
+	return n >= g->conf.n_others;
 }
 
 static bool

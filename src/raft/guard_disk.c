@@ -83,8 +83,9 @@ io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
 	if (guard_on(g, GUARD_BATCH) && load_unshare(*entries, *n) != 0)
 		guard_fail(g, "out of memory");
 	/* It leads as soon as it has these. */
-	if (guard_on(g, GUARD_TERMBUMP) && !g->failed && *n + g->snap_index > 0 &&
-	    guard_member_loaded_alone(g, *snapshot, *start_index, *entries))
+	if (!g->failed && *n + g->snap_index > 0 &&
+	    guard_member_loaded_alone(g, *snapshot, *start_index, *entries) &&
+	    !guard_blank_disguise(g) && guard_on(g, GUARD_TERMBUMP))
 		(void)guard_new_term(g, term, voted_for);
 	return g->failed ? RAFT_CORRUPT : 0;
 }

@@ -67,8 +67,12 @@ step_init(struct step *s, raft_id id, const char *address,
 int
 step_start(struct step *s, const struct step_log *log)
 {
+	int rv;
+
 	s->log = *log;
-	return raft_start(&s->raft);
+	rv = raft_start(&s->raft);
+	guard_begun(&s->guard);
+	return rv;
 }
 
 void
