@@ -94,6 +94,7 @@ guard_run(const char *path, int lock_fd, char **command,
 	pid_t pid;
 
 	ask_lease(&g.lease);
+	ask_lease(&g.lease); /* the first may have waited for the next daemon */
 	if (left_ms(&g.lease) == 0)
 		return gov_fail("%s: the lock is lost already: this host is cut "
 		    "off", path);
@@ -354,6 +355,7 @@ take_steps(struct lock_guard *g)
 
 /* ---- the lease ---- */
 
+/* An answer counts from when it was asked: a late one may say less than is known. */
 static void
 ask_lease(struct lock_lease *l)
 {
@@ -361,7 +363,7 @@ ask_lease(struct lock_lease *l)
 
 	if (ioctl(l->fd, GOVFS_IOC_LEASE, &ns) != 0)
 		l->until_ns = 0;
-	else
+	else if (begun_ns + ns > l->until_ns)
 		l->until_ns = begun_ns + ns;
 }
 
