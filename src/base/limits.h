@@ -281,8 +281,8 @@
 /* Of that, checks get so much, and changes that the last daemon has left: no user keeps the
  * next one away by them. */
 #define LIMIT_REST_CHECKS_MS 8000
-/* And who asks the leader so much, or daemons that follow each other quickly would pass him on
- * for ever.  No more: this one may be of a part that nobody listens to. */
+/* And who asks the leader so much, or he would have to ask the next one anew.  No more: this
+ * one may be of a part that nobody listens to. */
 #define LIMIT_REST_ASKERS_MS 300
 /* Who has waited for this daemon is served so long before the next: he writes and closes
  * what he has opened. */

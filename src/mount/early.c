@@ -244,16 +244,28 @@ early_is_full(const struct mount *m)
 	return m->rests && m->early_bytes > LIMIT_EARLY_BYTES;
 }
 
-/* Passed on again, they would wait as long as daemons follow each other.  But one that the
- * others refuse can do nothing for them. */
+/* Here, or by now for the leader's word or the replay. */
+static bool
+inherited_waits(const struct mount *m)
+{
+	const struct parked *p;
+	const struct early *e;
+
+	DL_FOREACH (m->rq->parked, p)
+		if (p->kind != PARKED_LOCK && p->began_ns <= m->served_ns)
+			return true;
+	DL_SEARCH_SCALAR(m->early, e, inherited, true);
+	return e != NULL;
+}
+
+/* Passed on again, they would begin to wait anew, as long as daemons follow each other.  But
+ * one that the others refuse can do nothing for them. */
 bool
 early_is_owed(const struct mount *m)
 {
 	struct engine_status status;
-	const struct early *e;
 
-	DL_SEARCH_SCALAR(m->early, e, inherited, true);
-	if (e == NULL)
+	if (!inherited_waits(m))
 		return clock_now_ns() - m->served_ns < LIMIT_REST_SERVES_MS * NS_PER_MS;
 	engine_status(m->conf.engine, &status);
 	return !status.refused;
@@ -285,12 +297,12 @@ process_early(struct mount *m, struct early *e)
 
 	DL_DELETE(m->early, e);
 	m->early_bytes -= e->len;
-	if (e->inherited)
-		m->served_ns = clock_now_ns();
 	if (e->interrupted)
 		fuse_session_process_buf(m->rq->se, &buf);
 	buf = (struct fuse_buf){.mem = &e->in, .size = e->len};
 	fuse_session_process_buf(m->rq->se, &buf);
+	if (e->inherited)
+		m->served_ns = clock_now_ns();
 	free(e);
 }
 

@@ -94,14 +94,22 @@ like "$(cat "$tmp/err")" "*Read-only file system*" "O6: ... by EROFS"
 ok "O6: ... after write_timeout_ms ($took ms)" test $took -ge 500
 
 # Each daemon might hand it on before its own write_timeout_ms have passed.
-ends_beside_reloads() {
+ends_beside_reloads() { # ERROR COMMAND...
 	local end=$((SECONDS + 30))
-	mkdir "$H/config/never" 2> "$tmp/never" &
+	: > "$tmp/never"
+	"${@:2}" 2> "$tmp/never" &
 	until [ -s "$tmp/never" ] || [ "$SECONDS" -gt "$end" ]; do cluster restart 1; done
-	grep -q 'Read-only file system' "$tmp/never"
+	grep -q "$1" "$tmp/never"
 }
+impatient 1
 alone
-ok "O7: ... also beside one reload after another" ends_beside_reloads
+ok "O7: ... also beside one reload after another" \
+    ends_beside_reloads 'Read-only file system' mkdir "$H/config/never"
+cluster start 2
+cluster ready 60 # so that it has a session
+cluster kill 2
+ok "O7: as is who waits to see all that is committed" \
+    ends_beside_reloads 'Input/output error' getfattr -n gov.sync "$H"
 cluster start 2
 cluster start 3
 ok "all hosts end in the same state" wait_for 15 same 1 2 3
