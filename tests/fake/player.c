@@ -183,18 +183,34 @@ dump(void)
 	store_abort(t);
 }
 
+static void
+read_proc(const char *path, char *text, size_t size)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	ssize_t n = fd >= 0 ? read(fd, text, size - 1) : 0;
+
+	if (fd >= 0)
+		close(fd);
+	text[n > 0 ? n : 0] = '\0';
+}
+
+/* By its name: who starts a runner of errands is a child too, for a moment. */
 static pid_t
 helper_of(pid_t daemon)
 {
-	char path[64], text[64] = "";
-	int fd, n;
+	char path[64], children[128], name[32], *next = children;
+	pid_t pid;
 
 	snprintf(path, sizeof path, "/proc/%d/task/%d/children", daemon,
 	    daemon);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	n = (int)read(fd, text, sizeof text - 1);
-	close(fd);
-	return n > 0 ? (pid_t)atoi(text) : 0;
+	read_proc(path, children, sizeof children);
+	while ((pid = (pid_t)strtol(next, &next, 10)) > 0) {
+		snprintf(path, sizeof path, "/proc/%d/cmdline", pid);
+		read_proc(path, name, sizeof name);
+		if (strcmp(name, "govfs-replay") == 0)
+			return pid;
+	}
+	return 0;
 }
 
 static void
@@ -225,9 +241,10 @@ on_tick(uv_timer_t *timer)
 	s->n_replayed = (uint64_t)metric_get(METRIC_replay_ops);
 	s->replay_us = metric_quantile(METRIC_replay_time, 500) / 1000;
 	s->lag_us = metric_quantile(METRIC_replay_lag_time, 500) / 1000;
-	if (s->n_ticks++ % 16 == 0)
+	if (s->n_ticks++ % 16 == 0 || !s->up)
 		s->helper = helper_of(getpid());
-	s->up = session_ready(d.session) && d.remote.range != 0;
+	s->up = session_ready(d.session) && d.remote.range != 0 &&
+	    (s->up || s->helper != 0);
 	if (s->up && s->remote_on)
 		d.remote.tick(&d.remote);
 	else
