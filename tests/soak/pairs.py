@@ -4,9 +4,10 @@
 
 PAIRS names two things, or one, to be tried with each; `all', or how many, drawn by
 SEED.  PART=2/3 is a third of them, for runs that share one SEED; DONE=300 goes on
-after so many, on a new cluster.  Each pair has PAIR_SECONDS.  Meanwhile clients are
-judged as in soak.py, what programs do must succeed, and nobody waits longer than a
-second.
+after so many, on a new cluster.  WITHOUT=list leaves out a thing: that one takes all
+of two processors, and is tried while no other part runs.  Each pair has PAIR_SECONDS.
+Meanwhile clients are judged as in soak.py, what programs do must succeed, and nobody
+waits longer than a second.
 """
 import itertools
 import os
@@ -141,6 +142,7 @@ class Pair(Round):
 def chosen(seed: int) -> List[Tuple[str, str]]:
     every = list(itertools.combinations(THINGS, 2))
     random.Random(seed).shuffle(every)
+    every = [pair for pair in every if os.environ.get('WITHOUT') not in pair]
     wanted = os.environ.get('PAIRS', '3')
     if wanted.isdigit():
         return [pair for pair in every if not LONG & set(pair)][:int(wanted)]
