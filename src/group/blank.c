@@ -46,6 +46,7 @@ blank_open(struct group *g, struct guard_conf *ret)
 	ret->founder = founder && begins;
 	ret->blank = !ret->founder && no_vote(&g->conf);
 	ret->n_others = g->n_members - 1;
+	ret->had = g->conf.joins ? g->had : 0;
 	ret->founder_id = ret->blank ? no_vote_founder(g->conf.dir) : 0;
 	if ((ret->blank || ret->founder) && g->io.last_index == 1)
 		io_forget(g);

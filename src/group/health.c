@@ -127,7 +127,8 @@ group_writable(struct group *g)
 bool
 group_alone(struct group *g)
 {
-	return member_voters(g) == 1 && member_votes(g, g->self) && !group_is_behind(g);
+	return member_voters(g) == 1 && member_votes(g, g->self) &&
+	    !guard_is_outdated(&g->step.guard);
 }
 
 const struct group_conf *

@@ -67,6 +67,7 @@ struct guard_conf {
 	uint64_t commit; /* index known to be committed at the start, or 0 */
 	bool blank;	 /* the log was made anew, see guard_blank.c */
 	unsigned n_others; /* hosts that it knows of, whatever its log says */
+	uint64_t had;	 /* so many entries are in its tree, which it got without a log */
 	/* Its cluster was made with this host, and nobody has led it yet: until
 	 * founded() has put on disk that this host does.  Not 0: it can't. */
 	bool founder;
@@ -171,6 +172,8 @@ void guard_turn(struct guard *);
 void guard_heard(struct guard *, raft_id);
 /* Known from elsewhere than the Raft messages that pass here. */
 void guard_told(struct guard *, const struct guard_told *);
+/* It lacks committed entries, or may: who votes, by its log, may be long gone. */
+bool guard_is_outdated(const struct guard *);
 /* raft_start() has returned. */
 void guard_begun(struct guard *);
 /* A blank host has applied all that was committed when it asked a leader that a

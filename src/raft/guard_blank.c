@@ -37,6 +37,8 @@
  *
  * The list of voters that it has is of the checkpoint or entry that it has come to.  If that
  * has no other voter, it may be long gone: then all other hosts have to tell of their logs.
+ * The same list may come to a host that has observed, and isn't blank.  That one knows by its
+ * tree that the log goes on, and doesn't stand before it has as much.
  */
 #include "config.h"
 
@@ -63,12 +65,20 @@ static void meet_founder(struct guard *, raft_id founder);
 static bool log_is_older(const struct guard_told *known,
     const struct guard_told *told);
 
+bool
+guard_is_outdated(const struct guard *g)
+{
+	return g->blank || (guard_on(g, GUARD_BLANK) && g->last_index < g->conf.had);
+}
+
 /* raft_start() makes the only voter the leader, and calls nothing in between: so until it
  * returns the core is somebody else, also to guard_blank_start(). */
 bool
 guard_blank_disguise(struct guard *g)
 {
-	if (!guard_on(g, GUARD_BLANK) || !g->conf.blank || g->conf.n_others == 0)
+	bool blank = guard_on(g, GUARD_BLANK) && g->conf.blank && g->conf.n_others > 0;
+
+	if (!blank && !guard_is_outdated(g))
 		return false;
 	g->own_id = g->raft->id;
 	g->raft->id = ~g->own_id;
@@ -99,7 +109,7 @@ guard_blank_start(struct guard *g)
 void
 guard_blank_tick(struct guard *g)
 {
-	if (g->blank)
+	if (guard_is_outdated(g))
 		g->raft->election_timer_start = g->raft->io->time(g->raft->io);
 }
 

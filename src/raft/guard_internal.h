@@ -75,7 +75,7 @@ void guard_release_stand(struct guard *);
 void guard_drop_held(struct guard *);
 
 /* guard_blank.c: who has forgotten its votes has none. */
-/* Its log has it as the only voter.  true: it is blank, and doesn't lead by that. */
+/* Its log has it as the only voter.  true: that may be outdated, and it doesn't lead by that. */
 bool guard_blank_disguise(struct guard *);
 void guard_blank_start(struct guard *);
 void guard_blank_tick(struct guard *);
