@@ -171,10 +171,11 @@ ask(struct group *g)
 	}
 }
 
+/* Who has observed may have had a log before that, which the leader still counts on. */
 void
 blank_up(struct group *g, struct member *m)
 {
-	if (g->started && (g->step.guard.blank || g->step.guard.founder ||
+	if (g->started && (g->step.guard.blank || g->step.guard.founder || g->conf.joins ||
 	    g->logbase_index != 0))
 		tell(g, m, g->step.guard.blank);
 }

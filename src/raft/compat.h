@@ -284,13 +284,15 @@ compat_progress_lacks(const struct raft *r, raft_id id)
 }
 
 /* Its log ends there, where ours has what comes next.  Who couldn't be reached when
- * the leader was new counts as one that has nothing. */
+ * the leader was new counts as one that has nothing.  Who lacked entries is asked by 0.22
+ * for the snapshot's last one, which may be later, and when it says no, lacks all again. */
 static inline void
 compat_progress_found(struct raft *r, raft_id id, raft_index last)
 {
 	struct raft_progress *p = compat_progress(r, id);
 
-	if (p == NULL || p->state == COMPAT_PIPELINE || p->next_index > last)
+	if (p == NULL || p->state == COMPAT_PIPELINE ||
+	    (p->state == COMPAT_PROBE && p->next_index > last))
 		return;
 	p->next_index = last + 1;
 	p->state = COMPAT_PROBE;
