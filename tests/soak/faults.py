@@ -308,18 +308,32 @@ def joined(c: Cluster, host: int, f: Fault) -> bool:
     if not c.guest.acquire(blocking=False):
         return False
     try:
-        new = c.run('add', *['observer'][:int(f.chance * 2)])
-        if not new.isdigit():
+        new = len(c.hosts) + 1
+        if c.run('add', *['observer'][:int(f.chance * 2)]) != str(new):
             return False
         time.sleep(f.seconds)
-        told = os.path.exists('%s/%s/gov/config' % (c.directory, new))
-        until = time.monotonic() + 60
-        while os.path.exists('%s/%s' % (c.directory, new)) and \
-                time.monotonic() < until:
-            c.run('remove', new)
-        return told
+        return os.path.exists('%s/%d/gov/config' % (c.directory, new))
     finally:
+        see_off(c, new)
         c.guest.release()
+
+
+def see_off(c: Cluster, guest: int) -> None:
+    """A join that has failed may have made a member all the same.  If that one stayed, the
+    [members] of a host that loses its disk would not be all."""
+    def is_member() -> bool:
+        told = subprocess.run([GOV, 'members', '--state', c.state(c.leader() or 1)],
+            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, universal_newlines=True)
+        return told.returncode != 0 or '\nh%d ' % guest in '\n' + told.stdout
+
+    at, until = '%s/%d' % (c.directory, guest), time.monotonic() + 60
+    while (c.pid(guest) != 0 or is_member()) and time.monotonic() < until:
+        os.makedirs(at + '/state', exist_ok=True)  # by that it is known as a host
+        c.run('remove', guest)
+    if c.pid(guest) != 0 or time.monotonic() >= until:
+        c.complaints.append((guest, 'has joined, and is still there after a minute'))
+    else:
+        subprocess.run(['rm', '-rf', '--one-file-system', at], check=True)
 
 
 def parted(c: Cluster, host: int, f: Fault) -> bool:
