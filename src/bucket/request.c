@@ -1,5 +1,5 @@
 /*
- * request.c: one request to S3, which libcurl signs; and what is worth another try.
+ * request.c: one request to S3, and what is worth another try.
  *
  * That is what got no answer, 5xx, and who is told to slow down: after a pause that is drawn by
  * chance below a bound that doubles, so that hosts don't come back together.
@@ -183,13 +183,6 @@ set_signed(struct attempt *a, const struct credentials *who)
 
 	if (who->token[0] != '\0')
 		add_header(a, "x-amz-security-token: %s", who->token);
-	if (b->skew_s == 0) {
-		snprintf(text, sizeof(text), "aws:amz:%s:s3", b->region);
-		curl_easy_setopt(b->curl, CURLOPT_AWS_SIGV4, text);
-		curl_easy_setopt(b->curl, CURLOPT_USERNAME, who->id);
-		curl_easy_setopt(b->curl, CURLOPT_PASSWORD, who->secret);
-		return;
-	}
 	if (gmtime_r(&now, &tm) != NULL)
 		(void)strftime(when, sizeof(when), "%Y%m%dT%H%M%SZ", &tm);
 	sign_request(&(const struct signing){who, a->request->method, a->url, b->region, when,
