@@ -247,7 +247,7 @@ change_leader(struct group *g, uint64_t id)
 			best_match = match;
 		}
 	}
-	if (best == NULL || raft_transfer(&g->step.raft, &g->transfer,
+	if (best == NULL || guard_transfer(&g->step.guard, &g->transfer,
 	    best->conf.id, transfer_done) != 0)
 		return false;
 	log_info("group: handing leadership over to %s", best->conf.name);

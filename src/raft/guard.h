@@ -179,6 +179,8 @@ void guard_begun(struct guard *);
 /* A blank host has applied all that was committed when it asked a leader that a
  * majority without it had confirmed: it has its vote. */
 void guard_caught_up(struct guard *);
+/* As raft_transfer(), which would wait for our own disk. */
+int guard_transfer(struct guard *, struct raft_transfer *, raft_id, raft_transfer_cb);
 /* Leader, and an entry of its own term is committed: only now are the commit
  * index exact, reads safe and membership changes allowed. */
 bool guard_leader_ready(const struct guard *);

@@ -391,16 +391,20 @@ newer_snapshot(unsigned off)
 	    compat_progress_match(r, 2) == raft_last_index(r));
 }
 
+static unsigned n_rejections;
+
 static bool
 lose_answers(struct cluster *c, unsigned from, unsigned to,
     const struct raft_message *msg)
 {
-	return from != 1 || msg->type != COMPAT_APPEND_ENTRIES_RESULT ||
-	    msg->append_entries_result.rejected != 0;
+	if (from != 1 || msg->type != COMPAT_APPEND_ENTRIES_RESULT)
+		return true;
+	n_rejections += msg->append_entries_result.rejected != 0;
+	return msg->append_entries_result.rejected != 0;
 }
 
 /* A heartbeat comes late, when its receiver has compacted what it names, and the
- * leader hasn't heard of that: no reason for a snapshot. */
+ * leader hasn't heard of that: no reason for a rejection, or a snapshot. */
 static bool
 late_heartbeat(unsigned off)
 {
@@ -430,7 +434,7 @@ late_heartbeat(unsigned off)
 	c->filter = NULL;
 	(void)cluster_propose(c, 0, X, NULL);
 	cluster_run(c, 500);
-	return finish(c, n == 0 && everywhere(c, X));
+	return finish(c, n == 0 && n_rejections == 0 && everywhere(c, X));
 }
 
 static unsigned n_granted;
@@ -546,6 +550,51 @@ busy_transferee(unsigned off)
 	cluster_run(c, 200);
 	return finish(c, held && raft_of(c, 1)->state == RAFT_LEADER &&
 	    everywhere(c, X));
+}
+
+/* Its last entry is on the others' disks, and will not get to its own. */
+static bool
+leader_without_disk(unsigned off)
+{
+	struct cluster *c = start(3, 3, off);
+	static struct raft_transfer transfer;
+
+	need(cluster_elect(c, 0));
+	cluster_run(c, 500);
+	c->hosts[0].disk_ms = 600000;
+	need(cluster_propose(c, 0, X, NULL) == 0);
+	cluster_run(c, 200);
+	need(guard_transfer(&c->hosts[0].step.guard, &transfer, 2, NULL) == 0);
+	cluster_run(c, 500);
+	return finish(c, raft_of(c, 1)->state == RAFT_LEADER && cluster_applied(c, 2, X));
+}
+
+/* While entries to a follower are lost, two rejections come from before its last answer. */
+static bool
+late_rejections(unsigned off)
+{
+	struct cluster *c = start(3, 3, off);
+	struct raft *r = raft_of(c, 0);
+	struct raft_message msg = {.type = COMPAT_APPEND_ENTRIES_RESULT};
+
+	need(cluster_elect(c, 0));
+	cluster_run(c, 500);
+	need(cluster_propose(c, 0, A, NULL) == 0);
+	while (compat_progress_match(r, 2) < raft_last_index(r))
+		cluster_step(c);
+	c->hosts[0].cut[1] = true; /* before it hears that this is committed */
+	need(cluster_propose(c, 0, Y, NULL) == 0);
+	msg.append_entries_result.term = r->current_term;
+	msg.append_entries_result.last_log_index = 1;
+	for (unsigned i = 0; i < 2; i++) {
+		msg.append_entries_result.rejected = raft_last_index(r) - i;
+		cluster_inject(c, 1, 0, &msg);
+	}
+	cluster_run(c, 100);
+	cluster_heal(c, 0, 1);
+	need(cluster_propose(c, 0, X, NULL) == 0);
+	cluster_run(c, 1000);
+	return finish(c, everywhere(c, X));
 }
 
 /* A restarted host finds a configuration in its log that never committed. */
@@ -1346,8 +1395,8 @@ static const struct scenario scenarios[] = {
 	    GUARD_TRIM},
 	{"B6", "a follower is not sent an older snapshot again and again",
 	    newer_snapshot, GUARD_RAISE | GUARD_TRIM},
-	{"B6", "a late heartbeat costs no snapshot", late_heartbeat, GUARD_RAISE,
-	    OLD},
+	{"B6", "a late heartbeat is not rejected, and costs no snapshot", late_heartbeat,
+	    GUARD_RAISE},
 	{"B7", "one vote a term, for a transferee too", vote_twice,
 	    GUARD_VOTE, OLD},
 	{"B8", "no candidate while entries are on their way to its disk",
@@ -1382,6 +1431,8 @@ static const struct scenario scenarios[] = {
 	    GUARD_BATCH},
 	{"B21", "a leader's snapshot waits for the host's own", two_snapshots,
 	    GUARD_TAKING, NEW},
+	{"B24", "a late rejection keeps no entries from its sender", late_rejections,
+	    GUARD_REJECT, NEW},
 	{"blank", "a lost disk's vote elects nobody who lacks an entry",
 	    forgotten_vote, GUARD_BLANK},
 	{"blank", "and commits nothing for a leader of before",
@@ -1449,6 +1500,8 @@ main(void)
 			diag("signal %d", sig);
 	}
 	sig = 0;
+	ok(run(&(struct scenario){.run = leader_without_disk}, 0, &sig) == 0,
+	    "B12 green: a leader hands over though its disk lacks an entry");
 	ok(run(&(struct scenario){.run = early_transfer}, 0, &sig) == 0,
 	    "B13 green: a transfer may end before its message is sent");
 	ok(run(&(struct scenario){.run = nested_call}, 0, &sig) == 0,

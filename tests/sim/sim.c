@@ -212,7 +212,7 @@ transfer(struct sim *sim)
 	if (leader == c->n)
 		return;
 	req = calloc(1, sizeof(*req));
-	if (raft_transfer(c->hosts[leader].raft, req,
+	if (guard_transfer(&c->hosts[leader].step.guard, req,
 	    1 + sim_random(sim, c->n), transfer_done) != 0)
 		free(req);
 }
