@@ -458,9 +458,10 @@ def tls():
     subprocess.run(['bash', '-euc', '''
         key() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 \
             -keyout $1.pem -out $1.crt -subj "$2" "${@:3}" 2> /dev/null; cat $1.crt >> $1.pem; }
-        key ca /CN=ca
-        key door /CN=door -CA ca.crt -CAkey ca.pem -addext subjectAltName=IP:127.0.0.1
-        key bob /O=example/CN=bob -CA ca.crt -CAkey ca.pem
+        key ca /CN=ca -addext keyUsage=keyCertSign
+        signed() { key "$@" -CA ca.crt -CAkey ca.pem -addext basicConstraints=CA:FALSE; }
+        signed door /CN=door -addext subjectAltName=IP:127.0.0.1
+        signed bob /O=example/CN=bob
         key false /O=example/CN=bob'''], cwd=TMP, check=True)
     with open(DIR + '/3/govfs.conf', 'a') as f:
         f.write('tls_certificate = %s/door.pem\ntls_ca = %s/ca.crt\n' % (TMP, TMP))
