@@ -25,11 +25,24 @@ says_removed(const json_t *st, const char *host)
 }
 
 static int
+ask_to_leave(const struct gov_place *place, const char *host)
+{
+	json_t *reply = gov_request(place, json_pack("{s:s, s:s}", "request", "remove",
+	    "host", host));
+
+	if (reply == NULL)
+		return EXIT_FAILED;
+	json_decref(reply);
+	return host_wait(place, 30, says_removed, host, "is to leave, and is still needed: let "
+	    "it run until gov members, on another host, doesn't show it any more");
+}
+
+static int
 leave_run(const struct gov_args *args)
 {
 	const char *state = args->state != NULL ? args->state : GOV_STATE_DEFAULT;
 	struct gov_place place;
-	json_t *st, *reply;
+	json_t *st;
 	char host[64];
 	int code = EXIT_FAILED;
 
@@ -38,13 +51,9 @@ leave_run(const struct gov_args *args)
 	st = gov_request(&place, json_pack("{s:s}", "request", "status"));
 	if (st != NULL) {
 		snprintf(host, sizeof(host), "%s", gov_str(st, "name"));
+		/* A try whose answer was lost may have done it. */
+		code = says_removed(st, host) ? EXIT_OK : ask_to_leave(&place, host);
 		json_decref(st);
-		reply = gov_request(&place, json_pack("{s:s, s:s}", "request", "remove",
-		    "host", host));
-		code = reply == NULL ? EXIT_FAILED : host_wait(&place, 30, says_removed, host,
-		    "is to leave, and is still needed: let it run until gov members, on another "
-		    "host, doesn't show it any more");
-		json_decref(reply);
 	}
 	gov_place_fini(&place);
 	if (code != EXIT_OK)

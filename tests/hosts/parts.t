@@ -176,6 +176,9 @@ ok "a host that votes leaves" on 5 leave > /dev/null
 nok "and is unknown at once" part 5 ".*"
 ok "so does one that observes" on 6 leave > /dev/null
 nok "and is unknown, too" part 6 ".*"
+for h in 5 6; do # as when the answer was lost
+	like "$(on $h leave 2>&1)" "h$h has left*" "h$h may say so again"
+done
 
 # ---- most of them are lost for good ----
 
