@@ -94,6 +94,23 @@ feed_send(struct observer *o, enum relay_frame type)
 
 /* ---- who it is ---- */
 
+/* What is sent through a host that goes is lost, and would be sent again only after a second. */
+static bool
+feeder_goes(struct observer *o)
+{
+	struct store_txn *txn;
+	struct tree_member m;
+	bool goes;
+
+	if (!o->feeder_changed)
+		return false;
+	o->feeder_changed = false;
+	txn = store_begin(o->base.engine.store, STORE_READ);
+	goes = !tree_member_get(txn, o->upstream.host, &m) || m.leaves;
+	store_abort(txn);
+	return goes;
+}
+
 void
 feed_tick(struct observer *o)
 {
@@ -112,7 +129,7 @@ feed_tick(struct observer *o)
 		leave(o, NULL, 0);
 	}
 	/* It can't be heard, or has lost the others for longer than they need. */
-	if (upstream_is_silent(&o->upstream, o->up, now))
+	if (upstream_is_silent(&o->upstream, o->up, now) || feeder_goes(o))
 		leave(o, NULL, 0);
 	if (o->upstream.host == 0)
 		find_another(o);
@@ -126,7 +143,7 @@ leave(struct observer *o, const uint64_t *offers, unsigned n)
 	uint64_t host = o->upstream.host;
 
 	upstream_leave(&o->upstream, offers, n);
-	o->up = o->fed = false;
+	o->up = o->fed = o->feeder_changed = false;
 	if (host != 0)
 		net_peer_remove(o->net, host);
 	asks_again(o);
@@ -145,7 +162,7 @@ list_hosts(struct observer *o, struct upstream_host **ret)
 
 	for (uint64_t id = 0; list != NULL && !old && n < LIMIT_HOSTS &&
 	    tree_member_next(txn, id, &id, &m);) {
-		if (id != o->conf.self)
+		if (id != o->conf.self && !m.leaves)
 			list[n++] = (struct upstream_host){.id = id,
 			    .kind = m.observes ? UPSTREAM_OBSERVER :
 				id == o->told.leader ? UPSTREAM_LEADER : UPSTREAM_VOTER};

@@ -195,6 +195,8 @@ on_applied(void *ctx, const struct replica_applied *r)
 	watch_applied(&o->watch, r->command, r->outcome);
 	twin_applied(o, r->command, r->outcome);
 	o->members_changed = o->members_changed || command_object(r->command->kind) == ON_HOST;
+	if (r->command->kind == COMMAND_member && r->command->node == o->upstream.host)
+		o->feeder_changed = true;
 	backend_publish(&o->base, r);
 }
 

@@ -73,6 +73,7 @@ struct observer {
 	uint64_t lost_ns;	    /* since when nobody feeds it; 0: somebody does */
 	uint64_t since_ns;
 	bool members_changed;
+	bool feeder_changed;	    /* a command was about the host that feeds this one */
 	uint64_t promoted;	    /* the entry at which it found that it is to vote; 0 */
 	bool removed;		    /* from the cluster */
 	struct rival rival;
