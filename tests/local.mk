@@ -136,6 +136,7 @@ soak-all: tests/sim/sim.t tests/sim/directed.t tests/sim/expiry.t tests/sim/repl
 	    xargs grep -Ili habit); do \
 		$(SOAK) HABIT_SECONDS=$${HABIT_SECONDS:-600} $$habit || \
 		    exit 1; done
+	$(abs_top_srcdir)/tests/debian 13 -c tests/run
 SOAK = GOV_SRC='$(abs_top_srcdir)' GOV_BUILD='$(abs_top_builddir)'
 
 # configure --enable-fuzzing CC=clang
