@@ -24,13 +24,15 @@ says_removed(const json_t *st, const char *host)
 	return json_is_true(json_object_get(st, "removed"));
 }
 
+/* One that seems to have left may have, by a try whose answer was lost: then this one fails.
+ * Or it is new, and another host hasn't heard of it yet: so it asks in any case. */
 static int
-ask_to_leave(const struct gov_place *place, const char *host)
+ask_to_leave(const struct gov_place *place, const char *host, bool seems_gone)
 {
-	json_t *reply = gov_request(place, json_pack("{s:s, s:s}", "request", "remove",
-	    "host", host));
+	json_t *request = json_pack("{s:s, s:s}", "request", "remove", "host", host);
+	json_t *reply = seems_gone ? gov_try(place, request) : gov_request(place, request);
 
-	if (reply == NULL)
+	if (reply == NULL && !seems_gone)
 		return EXIT_FAILED;
 	json_decref(reply);
 	return host_wait(place, 30, says_removed, host, "is to leave, and is still needed: let "
@@ -51,8 +53,7 @@ leave_run(const struct gov_args *args)
 	st = gov_request(&place, json_pack("{s:s}", "request", "status"));
 	if (st != NULL) {
 		snprintf(host, sizeof(host), "%s", gov_str(st, "name"));
-		/* A try whose answer was lost may have done it. */
-		code = says_removed(st, host) ? EXIT_OK : ask_to_leave(&place, host);
+		code = ask_to_leave(&place, host, says_removed(st, host));
 		json_decref(st);
 	}
 	gov_place_fini(&place);
