@@ -477,10 +477,11 @@ def tls():
     check('a certificate says who a client is', bob.acl('/bobs'),
           [(31, 'x509', 'CN=bob,O=example')])
     check('a megabyte comes back by TLS', bob.get('/bobs')[0] == bytes(range(256)) * 4000)
-    check('one that nobody has signed is refused', refusal(as_, 'false'), 'closed')
     check('clients on this host speak plain on the same port',
           refusal(Client(DOORS[2]).get, '/bobs'), 'no auth')
     bob.close()
+    # Last: Python 3.13 keeps the error of this connection, and tells it of the next one.
+    check('one that nobody has signed is refused', refusal(as_, 'false'), 'closed')
 
 
 @case
