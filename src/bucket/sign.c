@@ -2,8 +2,9 @@
  * sign.c: Signature Version 4, of a URL that is canonical already.
  *
  * libcurl could do it.  But Debian 12's sends the time twice when it is told the store's
- * (curl's issue 11738), and Debian 13's signs %2B in a query as a space (20543): that is in
- * what stores give for an upload in parts, and for the next page of a list.
+ * (https://github.com/curl/curl/issues/11738), and Debian 13's signs %2B in a query as a space
+ * (https://github.com/curl/curl/issues/20543): that is in what stores give for an upload in
+ * parts, and for the next page of a list.
  */
 #include "config.h"
 
