@@ -10,7 +10,6 @@ status() { gov status --json --state "$(state 1)"; }
 says() { status | grep -Eq "$1"; }
 votes() { [ "$(gov members --state "$(state 2)" | grep -Ec ' (leader|voter) ')" = "$1" ]; }
 stands_by() { gov members --state "$(state 2)" | grep -Eq '^h1 +standby '; }
-has_checkpoint() { find "$(state 1)/checkpoints" -name '0*' | grep -q .; }
 has_written() { [ "$(cat "$(state 1)"/wal/wal-* | tr -d '\0' | wc -c)" -gt 500000 ]; }
 others() { for h in 2 3 4; do kill "-$1" "$(cluster pid $h)"; done; }
 
@@ -26,12 +25,18 @@ rm -r "$(state 1)/wal"
 cluster start 1
 
 # Its next govfsd begins while nobody can send it anything, and then writes one part of the log.
+# Until the others are stopped, that one waits for its configuration, which is a pipe.
 : > "$DIR/1/log"
-fault 1 checkpoint_delay_ms 600000
+conf=$DIR/1/govfs.conf
+mv "$conf" "$tmp/conf" && mkfifo "$conf"
 member promote h1
-wait_for 10 has_checkpoint && wait_for 10 stands_by
+wait_for 10 grep -q 'may vote from now on' "$DIR/1/log" || bail_out "h1 isn't to vote"
+exec {pipe}> "$conf"
+wait_for 10 stands_by
 others STOP
-fault 1 checkpoint_delay_ms 0
+mv "$tmp/conf" "$conf"
+cat "$conf" >&"$pipe"
+exec {pipe}>&-
 wait_for 10 grep -q 'is mounted' "$DIR/1/log"
 fault 1 wal_sync_delay_ms 600000
 others CONT
