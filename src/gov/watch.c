@@ -397,6 +397,10 @@ on_name_event(struct watcher *w, struct watch_node *dir, const struct inotify_ev
 		n->early = false; /* old news */
 		return;
 	}
+	/* Of a file that had this name, and was still open. */
+	if (n != NULL && n->is_dir && !(ev->mask & IN_ISDIR) &&
+	    (ev->mask & (IN_MODIFY | IN_ATTRIB | IN_CLOSE_WRITE)))
+		return;
 	rev = watch_tell(w, ev->mask, watch_path(w, dir, ev->name));
 	if (ev->mask & IN_CREATE)
 		on_created(w, dir, n, ev);

@@ -170,6 +170,18 @@ def test_follow():
     followers[1].judge('W1: ... and on another host')
 
 
+def test_displaced():
+    """A file is closed when a directory has got its name."""
+    root = HOST[1] + fresh('displaced')
+    follower = Follower(root)
+    with open(root + '/a', 'w') as f:
+        os.unlink(root + '/a')
+        os.mkdir(root + '/a')
+        f.write('x')
+    follower.judge('W1: the end of a removed file is not told of a directory '
+        'that has its name')
+
+
 def test_begin():
     """It begins while directories come and go: later each of them is watched."""
     root = fresh('begin')
