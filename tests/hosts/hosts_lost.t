@@ -21,6 +21,7 @@ accept() {
 begin() { cluster start "$1" 2> /dev/null & }
 status() { gov status --state "$(state "$1")"; }
 tells() { status "$1" | grep -q "$2"; }
+advises() { gov health --state "$(state "$1")" | grep -q "$2"; }
 leads() { status "$1" | head -n 1 | grep -q 'is leader'; }
 refuses() { [ "$(head -n 1 "$(host "$1")/.gov/health")" != ok ] &&
     ! gov put "$(host "$1")/config/refused" <<< x 2> /dev/null; }
@@ -72,7 +73,8 @@ ok "who has lost its disk is a stranger, and says what to do" wait_for 10 \
     says "$b" "refuses this host.*gov member accept h$b"
 ok "so does gov status there" wait_for 10 tells "$b" "gov member accept h$b"
 nok "and doesn't speak of its disk" tells "$b" '^disk:'
-like "$(gov health --state "$(state "$b")")" "*gov member accept h$b*" "gov health says it, too"
+ok "gov health says it, too, when an election would be over" \
+    wait_for 10 advises "$b" "gov member accept h$b"
 ok "and who refuses it" says "$c" "gov member accept h$b"
 nok "nobody leads" leads "$b"
 nok "neither does the other" leads "$c"
