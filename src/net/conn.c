@@ -23,6 +23,9 @@
 
 /* A connection that stops acknowledging is given up, while libuv would wait for minutes. */
 #define USER_TIMEOUT_MS 5000
+/* TCP doubles its wait with each try: behind so many, the next one is more than a second
+ * away, in which a new connection has tried twice. */
+#define STALLED_TRIES 3
 /* Of one name, which are tried in turn. */
 #define N_ADDRESSES 16
 /* Strangers that may knock at once; one more, and the first has waited in vain.  So who
@@ -408,6 +411,20 @@ net_conn_acknowledged(const struct net_conn *c)
 
 	return net_conn_queued(c) == 0 && uv_fileno((const uv_handle_t *)&c->tcp, &fd) == 0 &&
 	    ioctl(fd, SIOCOUTQ, &waiting) == 0 && waiting == 0;
+}
+
+bool
+net_conn_stalled(const struct net_conn *c)
+{
+	struct tcp_info info;
+	socklen_t len = sizeof(info);
+	int fd;
+
+	/* Probes count where packets don't leave this host; to a peer that doesn't read they
+	 * are answered. */
+	return uv_fileno((const uv_handle_t *)&c->tcp, &fd) == 0 &&
+	    getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
+	    (info.tcpi_retransmits >= STALLED_TRIES || info.tcpi_probes >= STALLED_TRIES);
 }
 
 static void

@@ -19,6 +19,8 @@
 
 #define BACKOFF_FIRST_MS 20
 #define BACKOFF_MAX_MS 500
+/* How often it is looked whether the connection to a peer that is heard is stalled. */
+#define STALLED_LOOK_MS 100
 /* A bulk connection that nobody has used for that long is closed. */
 #define BULK_IDLE_MS 2000
 
@@ -462,12 +464,27 @@ net_frame(struct net_conn *c, const struct net_frame *frame)
 		taken(net->ctx, c->peer->id, frame->type, frame->payload);
 }
 
+/* The way there may be free again long before TCP finds that out; or a firewall has forgotten
+ * this one connection. */
+static void
+redial_stalled(struct peer *peer)
+{
+	if (!peer->up || peer->heard_ns - peer->looked_ns < STALLED_LOOK_MS * NS_PER_MS)
+		return;
+	peer->looked_ns = peer->heard_ns;
+	if (net_conn_stalled(peer->out))
+		net_conn_close(peer->out, -ETIMEDOUT);
+}
+
 /* Who is heard by the bulk connection alone may not be heard when it matters. */
 void
 net_heard(struct net_conn *c)
 {
-	if (!c->self.bulk && !c->waits && !is_dropped(FAULT_net_drop_in, c->peer))
-		c->peer->heard_ns = clock_now_ns();
+	if (c->self.bulk || c->waits || is_dropped(FAULT_net_drop_in, c->peer))
+		return;
+	c->peer->heard_ns = clock_now_ns();
+	if (!c->dialled)
+		redial_stalled(c->peer);
 }
 
 void
