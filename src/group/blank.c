@@ -263,13 +263,15 @@ add_silent(struct group *g, char *ret, size_t len)
 	}
 }
 
+/* A few may not have heard yet that this host has joined. */
 bool
 blank_removed(struct group *g)
 {
-	enum net_refusal why = NET_WELCOME;
+	unsigned n_voters, n = group_refused_by(g, &n_voters);
+	unsigned n_others = n_voters - (n_voters > 0 && member_votes(g, g->self));
 
-	return g->removed || (g->grows && g->net != NULL && !group_told_to_observe(g) &&
-	    net_refuses_us(g->net, &why) != NULL && why == NET_REFUSED_MEMBER);
+	return g->removed || (g->grows && !group_told_to_observe(g) &&
+	    n > 0 && 2 * n >= n_others && (group_leader(g) == NULL || !group_leader(g)->up));
 }
 
 /* They don't talk to this host any more. */
