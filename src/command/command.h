@@ -98,6 +98,7 @@ enum {
 	LEVEL_TRIAL = 7, /* trial, confirm, withdraw */
 	LEVEL_RULES = 7, /* gov.check, gov.approve, gov.freeze; propose, review */
 	LEVEL_DOOM = 7,	 /* a file that gets a lifetime by a session's end is changed by that */
+	LEVEL_TURNED = 7, /* a demoted host is turning until MEMBER_TURNED */
 	LEVEL_NEWEST = 7,
 };
 
@@ -158,6 +159,8 @@ enum command_flag {
 	MEMBER_DRAINS = 1 << 27,
 	/* ... nothing of it changes, but who leads gives leadership to it */
 	MEMBER_LEADS = 1 << 28,
+	/* ... it was demoted, and needs the group no more */
+	MEMBER_TURNED = 1 << 29,
 	/* restore: only where nothing has those names any more */
 	RESTORE_ABSENT = 1 << 29,
 	/* restore: of a directory not what is in it, and what was nothing is to go (the bits

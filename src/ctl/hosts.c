@@ -32,8 +32,11 @@ part_of(const struct status *st, uint64_t id, const struct tree_member *m,
 
 	*ret_why = m->leaves ? "it is to leave" : m->drains ? "it is drained" :
 	    in == NULL || in->alive ? "" : "it isn't heard";
-	if (in == NULL || (m->observes && strcmp(in->role, "standby") == 0))
+	if (in == NULL || (m->observes && strcmp(in->role, "standby") == 0)) {
+		if (tree_member_part(m) == PART_DEMOTED)
+			*ret_why = "it hasn't said yet that it observes";
 		return "observer";
+	}
 	if (m->observes && **ret_why == '\0')
 		*ret_why = "it observes as soon as others can do without its vote";
 	else if (strcmp(in->role, "standby") == 0 && **ret_why == '\0')

@@ -101,7 +101,7 @@ say_moved(struct members *m)
 			(void)save_list(m, &m->saved);
 		}
 		if (clock_now_ns() - m->own.said_ns >= NS_PER_S)
-			own_say(&m->own, &moved); /* one after the other */
+			own_say(&m->own, &moved, 0); /* one after the other */
 	}
 }
 
@@ -262,6 +262,7 @@ may_go_on(struct members *m, bool refused, bool is_in_list)
 	v.listed = find_own_part(m, &v.part);
 	switch (part_next(&v)) {
 	case PART_STAYS:
+	case PART_TELLS:
 		own_stay(&m->own);
 		return true;
 	case PART_TURNS:
@@ -288,7 +289,7 @@ static bool
 anybody_leaves(const struct roster *r)
 {
 	for (unsigned i = 0; i < r->n; i++) {
-		if (r->hosts[i].part == PART_OBSERVES || r->hosts[i].part == PART_LEAVES)
+		if (part_observes(r->hosts[i].part) || r->hosts[i].part == PART_LEAVES)
 			return true;
 	}
 	return false;
@@ -318,6 +319,29 @@ keep_met(const struct members *m, struct roster_host *h)
 		memcpy(h->met, old->met, sizeof(h->met));
 }
 
+/* The higher, the better the group does without it. */
+static int
+spareness(struct members *m, const struct roster_host *h)
+{
+	if (h->id == engine_self(m->engine) || group_counts_on(m->group, h->id))
+		return 0;
+	return part_observes(h->part) ? 3 : group_has(m->group, h->id) ? 1 : 2;
+}
+
+/* The tree has given the place of a demoted host to another before the group has. */
+static void
+drop_spare(struct members *m, struct roster *r)
+{
+	struct roster_host *spare = r->hosts, *last = &r->hosts[--r->n];
+
+	for (struct roster_host *h = r->hosts; h <= last; h++) {
+		if (spareness(m, h) > spareness(m, spare))
+			spare = h;
+	}
+	memmove(spare, spare + 1, (size_t)(last - spare) * sizeof(*spare));
+	memset(last, 0, sizeof(*last));
+}
+
 /* As the tree has them: each host knows best where it is. */
 static void
 take(struct members *m, struct roster *ret)
@@ -327,10 +351,10 @@ take(struct members *m, struct roster *ret)
 	uint64_t id = 0;
 
 	*ret = (struct roster){.at_ns = tree_members_ns(txn)};
-	while (ret->n < LIMIT_MEMBERS && tree_member_next(txn, id, &id, &t)) {
+	while (tree_member_next(txn, id, &id, &t)) {
 		struct roster_host *h = &ret->hosts[ret->n];
 
-		if (t.observes && !group_has(m->group, id))
+		if (tree_member_part(&t) == PART_OBSERVES && !group_has(m->group, id))
 			continue;
 		ret->n++;
 		*h = guests_host(id, &t);
@@ -339,6 +363,8 @@ take(struct members *m, struct roster *ret)
 			take_own(m, h);
 		else
 			keep_met(m, h);
+		if (ret->n > LIMIT_MEMBERS)
+			drop_spare(m, ret);
 	}
 	store_abort(txn);
 }
@@ -447,17 +473,34 @@ use(struct members *m, const struct roster *r)
 	say_own(m, r);
 }
 
-/* Nobody counts on it any more: now nobody has to listen to it. */
+static bool
+has_session(const struct members *m, uint64_t host)
+{
+	struct store_txn *txn = store_begin(m->engine->store, STORE_READ);
+	struct tree_session s = {0};
+
+	while (s.host != host && tree_session_next(txn, s.id, &s))
+		;
+	store_abort(txn);
+	return s.host == host;
+}
+
+/* Nobody has to listen to it any more: nobody counts on its vote; or it holds no lock, and
+ * nothing that it has asked can still be done. */
 static void
 let_go(struct members *m, const struct roster *r)
 {
 	for (unsigned i = 0; i < r->n && group_leads(m->group); i++) {
+		const struct roster_host *h = &r->hosts[i];
 		struct command c = {.kind = COMMAND_member,
-		    .name = slice_str(r->hosts[i].name),
-		    .node = r->hosts[i].id,
-		    .flags = MEMBER_GONE};
+		    .name = slice_str(h->name),
+		    .node = h->id};
 
-		if (r->hosts[i].part == PART_LEAVES && !group_has(m->group, r->hosts[i].id))
+		if (h->part == PART_LEAVES && !group_has(m->group, h->id))
+			c.flags = MEMBER_GONE;
+		else if (h->part == PART_DEMOTED && !has_session(m, h->id))
+			c.flags = MEMBER_TURNED;
+		if (c.flags != 0)
 			(void)propose_now(m->propose, &c, 1);
 	}
 }
@@ -477,7 +520,7 @@ say_own(struct members *m, const struct roster *r)
 
 	store_abort(txn);
 	if (!same)
-		own_say(&m->own, there);
+		own_say(&m->own, there, 0);
 }
 
 bool
@@ -495,7 +538,7 @@ members_observes(const struct members *m, uint64_t id, const uint8_t key[32])
 {
 	struct store_txn *txn = store_begin(m->engine->store, STORE_READ);
 	struct tree_member t;
-	bool observes = tree_member_get(txn, id, &t) && tree_member_part(&t) == PART_OBSERVES &&
+	bool observes = tree_member_get(txn, id, &t) && part_observes(tree_member_part(&t)) &&
 	    memcmp(t.key, key, sizeof(t.key)) == 0;
 
 	store_abort(txn);

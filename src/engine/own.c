@@ -32,7 +32,7 @@ place_said(struct engine_req *req, const struct outcome *outcome)
 }
 
 void
-own_say(struct own *o, const struct roster_host *h)
+own_say(struct own *o, const struct roster_host *h, uint32_t flags)
 {
 	if (o->saying)
 		return;
@@ -41,6 +41,7 @@ own_say(struct own *o, const struct roster_host *h)
 	    .command = {.kind = COMMAND_member,
 		.name = slice_str(o->said.name),
 		.node = h->id,
+		.flags = flags,
 		.data = slice_of(o->data, own_data(h->key, h->address, o->data))}};
 	engine_stamp(o->engine, &o->req.command);
 	o->saying = engine_submit(o->engine, &o->req) == 0;

@@ -22,8 +22,8 @@ struct own {
 	uint64_t turns_ns; /* another govfsd begins, or is asked again then */
 };
 
-/* Where that host is, for all; one at a time. */
-void own_say(struct own *, const struct roster_host *);
+/* Where that host is, or else MEMBER_TURNED, for all; one at a time. */
+void own_say(struct own *, const struct roster_host *, uint32_t flags);
 /* Is another govfsd about to go on as something else? */
 bool own_turns(const struct own *);
 /* It is: as one that observes, or as one that may vote, among those hosts. */

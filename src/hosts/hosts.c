@@ -73,14 +73,20 @@ is_barred(struct work *w, uint64_t host)
 	    *(const char *)places.ptr == '/';
 }
 
+static bool
+has_level(struct work *w, uint32_t level)
+{
+	struct tree_meta meta;
+
+	return tree_meta_get(w->txn, &meta) && meta.level >= level;
+}
+
 /* An operator may.  Hosts say where they have met it, and that may come behind its removal. */
 static bool
 may_bring_back(struct work *w)
 {
-	struct tree_meta meta;
-
-	return w->c->stamp.host != w->c->node && ((w->c->flags & MEMBER_REPLACE) ||
-	    !tree_meta_get(w->txn, &meta) || meta.level < LEVEL_GONE);
+	return w->c->stamp.host != w->c->node &&
+	    ((w->c->flags & MEMBER_REPLACE) || !has_level(w, LEVEL_GONE));
 }
 
 /* What is kept of hosts is later than before; and who was removed may come back. */
@@ -191,6 +197,13 @@ set_member(struct work *w)
 			remove_host(w, &was);
 		return 0;
 	}
+	if (c->flags & MEMBER_TURNED) {
+		if (known && was.turning) {
+			was.turning = false;
+			put(w, c->node, &was);
+		}
+		return 0;
+	}
 	if (known)
 		m = was;
 	else if (is_barred(w, c->node) && !may_bring_back(w))
@@ -233,10 +246,11 @@ change_part(struct work *w, struct tree_member *m)
 	uint32_t flags = w->c->flags;
 
 	if ((flags & MEMBER_VOTES) && (m->observes || m->drains)) {
-		m->observes = m->drains = false;
+		m->observes = m->turning = m->drains = false;
 		note(w, m->name, "may vote");
 	} else if ((flags & MEMBER_OBSERVES) && !m->observes) {
 		m->observes = true;
+		m->turning = has_level(w, LEVEL_TURNED);
 		note(w, m->name, "observes");
 	} else if ((flags & MEMBER_DRAINS) && !m->drains) {
 		m->drains = true;

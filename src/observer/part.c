@@ -30,6 +30,7 @@ part_tick(struct observer *o)
 	struct part_view v = {0};
 	struct store_txn *txn;
 	struct tree_member m;
+	struct roster_host self;
 	struct roster r;
 	bool old;
 
@@ -57,7 +58,14 @@ part_tick(struct observer *o)
 			break;
 		}
 		list(o, o->conf.self, false, &r);
+		if (r.n > LIMIT_MEMBERS) /* it has the place of one that is still in the group */
+			list(o, o->conf.self, true, &r);
 		own_turn(&o->place, &r, false);
+		break;
+	case PART_TELLS:
+		o->promoted = 0;
+		self = guests_host(o->conf.self, &m);
+		own_say(&o->place, &self, MEMBER_TURNED);
 		break;
 	case PART_STAYS:
 		o->promoted = 0;
@@ -71,8 +79,7 @@ part_tick(struct observer *o)
 	}
 }
 
-/* As a member, which it isn't to be any more, the next govfsd would be refused by all; and
- * what had got into its engine would wait for write_timeout_ms. */
+/* Or the next govfsd would begin as a member, only to make way for a third. */
 void
 part_reconsider(struct observer *o)
 {
@@ -83,7 +90,7 @@ part_reconsider(struct observer *o)
 	if (!o->members_changed || !own_turns(&o->place))
 		return;
 	txn = store_begin(o->base.engine.store, STORE_READ);
-	stays = tree_member_get(txn, o->conf.self, &m) && tree_member_part(&m) == PART_OBSERVES;
+	stays = tree_member_get(txn, o->conf.self, &m) && part_observes(tree_member_part(&m));
 	store_abort(txn);
 	if (!stays || save(o) != 0)
 		return;
@@ -163,7 +170,7 @@ say_place(struct observer *o, const struct tree_member *there)
 		return;
 	snprintf(h.name, sizeof(h.name), "%s", o->conf.name);
 	snprintf(h.address, sizeof(h.address), "%s", o->conf.address);
-	own_say(&o->place, &h);
+	own_say(&o->place, &h, 0);
 }
 
 /* One alone may not have heard yet that this host has joined. */

@@ -5,10 +5,16 @@
 
 #include "roles/part.h"
 
+bool
+part_observes(enum host_part part)
+{
+	return part == PART_DEMOTED || part == PART_OBSERVES;
+}
+
 enum part_step
 part_next(const struct part_view *v)
 {
-	bool observes = v->listed && v->part == PART_OBSERVES;
+	bool observes = v->listed && part_observes(v->part);
 
 	/* Who was off while he was told to observe, or to go, hears no more of that from the
 	 * group: it doesn't listen to him.  Who observes is told.  One that is turning doesn't
@@ -17,5 +23,7 @@ part_next(const struct part_view *v)
 		return v->needed && !v->turning ? PART_WAITS : PART_TURNS;
 	if (!v->listed)
 		return PART_OUT;
+	if (v->part == PART_DEMOTED)
+		return PART_TELLS;
 	return v->in_group || observes || v->part == PART_LEAVES ? PART_STAYS : PART_TURNS;
 }

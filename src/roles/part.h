@@ -3,7 +3,7 @@
  *
  * The tree says what each is to be.  The leader sees to its vote (roles.h); the host itself
  * turns into what it is to be: another govfsd goes on, with the other engine, under the
- * same mount.
+ * same mount.  The tree has the step that a demoted one has reached, too.
  */
 #ifndef ROLES_PART_H
 #define ROLES_PART_H
@@ -14,6 +14,8 @@
 enum host_part {
 	PART_VOTES,    /* or may, when it is needed */
 	PART_DRAINS,   /* not now, if others can */
+	PART_DEMOTED,  /* it is to observe, and may still run as a member: only the group can
+			* answer what it has asked, and it can't turn before it has that */
 	PART_OBSERVES, /* it has no part in the group, and follows a host */
 	PART_LEAVES,   /* it is to be none, when nobody counts on its vote any more */
 };
@@ -32,9 +34,11 @@ enum part_step {
 	PART_STAYS,
 	PART_WAITS, /* for others to do without its vote */
 	PART_TURNS, /* into an observer, or into one that may vote */
+	PART_TELLS, /* that it has turned: the group needn't wait for it */
 	PART_OUT,   /* it was removed */
 };
 
+bool part_observes(enum host_part); /* or is about to */
 enum part_step part_next(const struct part_view *);
 
 #endif

@@ -27,12 +27,13 @@ is_member(const struct role_host *h)
 	return h->part == PART_VOTES || h->part == PART_DRAINS;
 }
 
-/* It goes itself, when it has no vote.  Also one that is silent for a moment: out of the
- * group it would get no answers to what it has asked, and can't turn before it has them. */
+/* It goes itself, when it has no vote.  The tree doesn't say that of one that has lost its
+ * session, nor among older releases: then its link does. */
 static bool
 turns(const struct role_host *h)
 {
-	return h->part == PART_OBSERVES && (h->alive || (h->linked && !h->gone));
+	return h->part == PART_DEMOTED ||
+	    (h->part == PART_OBSERVES && (h->alive || (h->linked && !h->gone)));
 }
 
 unsigned
@@ -144,7 +145,7 @@ change_group(const struct view *v)
 	for (unsigned i = 0; i < v->n; i++) {
 		const struct role_host *h = &v->hosts[i];
 
-		if (is_member(h) && h->role == ROLE_NONE)
+		if ((is_member(h) || h->part == PART_DEMOTED) && h->role == ROLE_NONE)
 			return (struct role_next){ROLES_ADD, h->id};
 		/* A spare gets no entries: nor the one by which it is to observe. */
 		if ((is_member(h) || turns(h)) && h->role == ROLE_SPARE)

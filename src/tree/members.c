@@ -10,7 +10,7 @@
 #include "tree/schema.h"
 
 /* A member's last byte. */
-enum { LEAVES = 1, OBSERVES = 2, DRAINS = 4 };
+enum { LEAVES = 1, OBSERVES = 2, DRAINS = 4, TURNING = 8 };
 
 static void
 copy_text(struct slice s, char *ret, size_t size)
@@ -40,6 +40,7 @@ member_of(struct reader *r, struct tree_member *ret)
 	m.leaves = flags & LEAVES;
 	m.observes = flags & OBSERVES;
 	m.drains = flags & DRAINS;
+	m.turning = flags & TURNING;
 	m.since_ns = since_ns;
 	memcpy(m.key, key.ptr, sizeof(m.key));
 	copy_text(name, m.name, sizeof(m.name));
@@ -71,15 +72,15 @@ tree_member_put(struct store_txn *txn, uint64_t id, const struct tree_member *m)
 	buf_slice16(&b, slice_str(m->name));
 	buf_slice16(&b, slice_str(m->address));
 	buf_u8(&b, (m->leaves ? LEAVES : 0) | (m->observes ? OBSERVES : 0) |
-	    (m->drains ? DRAINS : 0));
+	    (m->drains ? DRAINS : 0) | (m->turning ? TURNING : 0));
 	schema_put(txn, FAMILY_MEMBER, id, 0, &b);
 }
 
 enum host_part
 tree_member_part(const struct tree_member *m)
 {
-	return m->leaves ? PART_LEAVES : m->observes ? PART_OBSERVES : m->drains ?
-	    PART_DRAINS : PART_VOTES;
+	return m->leaves ? PART_LEAVES : m->turning ? PART_DEMOTED :
+	    m->observes ? PART_OBSERVES : m->drains ? PART_DRAINS : PART_VOTES;
 }
 
 /* What concerns all is under the id that is no host's. */

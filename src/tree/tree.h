@@ -244,6 +244,7 @@ struct tree_member {
 	char name[64], address[64]; /* host:port */
 	/* As it was told; tree_member_part() says what follows from all of them. */
 	bool leaves, observes, drains;
+	bool turning; /* into an observer: nobody has said yet that it has */
 };
 bool tree_member_get(struct store_txn *, uint64_t id, struct tree_member *ret);
 /* NULL: there is none of that id any more. */

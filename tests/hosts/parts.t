@@ -124,6 +124,8 @@ ok "they vote again" wait_for 20 settled
 
 a_voter() { on 1 members | awk '$2 == "voter" { sub("h", "", $1); print $1; exit }'; }
 off=$(a_voter)
+kill "$(cluster pid "$off")"
+wait_for 10 grep -q left "$(host 1)/nodes/h$off/state"
 cluster kill "$off"
 # Others have told it of a newer list than its tree has, as they do who is behind.
 on 1 member allow h6 /
@@ -132,6 +134,8 @@ wait_for 10 lists_newer
 cp "$(state 1)/members" "$(state "$off")/members"
 on 1 member demote "h$off"
 ok "who is off may be told to observe" wait_for 20 part "$off" observer
+is_out() { ! grep -q " h$off " "$(state 1)/members"; }
+wait_for 10 is_out
 cluster start "$off"
 ok "and does so when it comes back" wait_for 30 does_observe "$off"
 ok "the leader has told it, as it refused it" grep -q 'was demoted' "$DIR/$off/log"

@@ -8,7 +8,7 @@ member() { gov member "$@" --state "$(state 1)"; }
 is_now() { gov status --state "$(state 4)" | grep -Eq "^ok: h4 is $1"; }
 turns() { grep -c 'may vote from now on' "$DIR/4/log"; }
 has_turned() { [ "$(turns)" -gt "$1" ]; }
-is_out() { ! gov status --state "$(state 1)" | grep -q 'h4.*standby'; }
+is_silent() { gov status --json --state "$(state 1)" | grep -Eq '"alive": ?false'; }
 newest() { # the last entry in its newest checkpoint
 	echo $((16#$(find "$(state 4)/checkpoints" -name '0*' -printf '%f\n' 2> /dev/null |
 	    sort | tail -n 1 | grep . || echo 0)))
@@ -16,13 +16,13 @@ newest() { # the last entry in its newest checkpoint
 has_newer() { [ "$(newest)" -gt "$1" ]; }
 goes_on() { wait_for 1 test -e "$there/w.$(($(find "$there" | wc -l) + 10))"; }
 
-# The others take it out of the group while its next govfsd begins.
+# It is demoted, and the others miss it, while its next govfsd begins.
 too_late() {
 	local before
 	before=$(turns)
 	member promote h4 && wait_for 5 has_turned "$before" || return 1
 	kill -STOP "$daemon"
-	member demote h4 && wait_for 5 is_out
+	member demote h4 && wait_for 1 is_silent
 	kill -CONT "$daemon"
 	goes_on && wait_for 10 is_now observer && goes_on
 }

@@ -11,7 +11,8 @@
 /*
  * A host a word: role (n one not in the group, p spare, s standby, V voter), then what
  * isn't as usual: - down, ~ behind, x gone for long, ! removed, > it turns into one that
- * observes, = drained, * this host, . silent though it is linked, a b c the zone it is in.
+ * observes, ? the same, and the tree waits for its word, = drained, * this host, . silent
+ * though it is linked, a b c the zone it is in.
  */
 static unsigned
 hosts_of(const char *text, struct role_host *ret)
@@ -31,8 +32,8 @@ hosts_of(const char *text, struct role_host *ret)
 			h->linked = h->linked || *text == '.';
 			h->whole = h->whole && *text != '~';
 			h->gone = h->gone || *text == 'x';
-			h->part = *text == '!' ? PART_LEAVES : *text == '>' ?
-			    PART_OBSERVES : *text == '=' ? PART_DRAINS : h->part;
+			h->part = *text == '!' ? PART_LEAVES : *text == '?' ? PART_DEMOTED :
+			    *text == '>' ? PART_OBSERVES : *text == '=' ? PART_DRAINS : h->part;
 			h->self = h->self || *text == '*';
 			h->zone = *text == 'a' ? "a" : *text == 'b' ? "b" :
 			    *text == 'c' ? "c" : h->zone;
@@ -75,6 +76,9 @@ static const struct {
 	{"V* s.>", "not while it is paused: it has yet to get its answers", ROLES_FINE, 0},
 	{"V* V V.>", "though its vote goes", ROLES_STANDBY, 3},
 	{"V* s.x>", "nor for ever", ROLES_REMOVE, 2},
+	{"V* s-?", "nor while it is cut off, and may still run as a member", ROLES_FINE, 0},
+	{"V* V V-?", "without its vote", ROLES_STANDBY, 3},
+	{"V* n-?", "which it may have just begun to", ROLES_ADD, 2},
 	{"V*> V V", "the leader not as such", ROLES_LEAVE, 1},
 	{"V* V V> s", "who is to observe is replaced: first the new one", ROLES_VOTER, 4},
 	{"V*> V> V", "a leader that goes sees to the others first", ROLES_STANDBY, 2},
@@ -105,7 +109,7 @@ static enum host_part
 any_part(uint64_t r)
 {
 	if (r % 8 == 0)
-		return (r >> 44) % 2 != 0 ? PART_OBSERVES : PART_LEAVES;
+		return (enum host_part)(PART_DEMOTED + (r >> 44) % 3);
 	return (r >> 34) % 8 == 0 ? PART_DRAINS : PART_VOTES;
 }
 
