@@ -355,6 +355,9 @@ is "$(cat "$tmp/asked")" '-q is-enabled govfs.service
 rm "$tmp/asked"
 ok 'one elsewhere' made_with_systemd "$GOV" init --state "$tmp/s6"
 nok "isn't" test -e "$tmp/asked"
+printf '[host]\nlisten = 127.0.0.1:%d\n' $((10000 + RANDOM % 1500)) > "$tmp/kept.conf"
+like "$(gov init --state "$tmp/s9" -c "$tmp/kept.conf" 2>&1)" '*new, empty cluster*LOST DISKS*' \
+    'init warns where a configuration may have outlived its state'
 exits 1 'init refuses a list without this host' gov init --state "$tmp/s4" \
     -c "$tmp/conf4" --name z --members x=1f@127.0.0.1:7001 2> "$tmp/err"
 nok 'and leaves nothing' test -e "$tmp/s4" -o -e "$tmp/conf4"

@@ -183,7 +183,7 @@ forget_following(const char *state)
 /*
  * A host that has lost its disk, and whose file doesn't name the others, would be a cluster
  * of its own, and say that all is well.  gov join has left a word in that file; and the
- * others look for it.
+ * others look for it, unless it observed.  So a first host that did can only be warned.
  */
 static int
 was_lost(const char *path)
@@ -202,8 +202,11 @@ was_lost(const char *path)
 		fclose(f);
 	if (*cluster == '\0' && callers_find(conf.listen, id))
 		hex_print(id, sizeof(id), cluster);
-	if (*cluster == '\0')
+	if (*cluster == '\0') {
+		fputs("gov: a new, empty cluster begins here.  If this host has lost its disk, and "
+		    "others have the tree: LOST DISKS in govfsd(8)\n", stderr);
 		return EXIT_OK;
+	}
 	return gov_fail("this was a host of cluster %s, which has its tree.  To come back: gov "
 	    "member remove HOST and gov invite on another one, then gov join here.  Or gov "
 	    "init --cluster, with 32 other digits, begins a new one", cluster);
