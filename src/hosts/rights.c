@@ -53,8 +53,8 @@ hosts_may(struct store_txn *txn, const struct command *c, const char **ret_why)
 		may = !(c->flags & LOCK_EXCLUSIVE) || node(&r, c->node);
 		break;
 	case ON_HOST: /* one that was invited; where it is itself, that it leaves or has turned */
-		may = c->kind == COMMAND_join ||
-		    (c->node == c->stamp.host && (c->flags & ~(MEMBER_REMOVE | MEMBER_TURNED)) == 0);
+		may = c->kind == COMMAND_join || (c->node == c->stamp.host &&
+		    (c->flags & ~(MEMBER_REMOVE | MEMBER_TURNED)) == 0);
 		break;
 	case ON_CLUSTER:
 		break;
