@@ -316,6 +316,9 @@
 #define LIMIT_WALK_MS 1000
 /* A parked request goes on after this (govfs-consistency(7) O3). */
 #define LIMIT_PARK_MS 2000
+/* One that would fail instead (O4) waits so long while the replay moves: for a full queue at
+ * half a millisecond a change. */
+#define LIMIT_PARK_MOVING_MS 10000
 /* Descriptors of one process looked at for one close(2), and how long that may
  * take (caller/look.c). */
 #define LIMIT_FDINFO 1024

@@ -5,7 +5,7 @@
  * Requests during which the kernel holds no inode lock are answered only when
  * the cursor has reached what was revealed.  (LOOKUP, CREATE, MKDIR, UNLINK,
  * RENAME, SETATTR, WRITE, FSYNC must never come here: the helper would wait for
- * their inode lock, and they for the helper.)  Bounded: LIMIT_PARK_MS.
+ * their inode lock, and they for the helper.)  Bounded: is_overdue().
  */
 #include "config.h"
 
@@ -134,19 +134,39 @@ refuse_parked(struct parked *p, int err)
 	unpark(p);
 }
 
+/* It may not go on with what is there. */
+static bool
+must_be_fresh(const struct parked *p)
+{
+	return p->kind == PARKED_SYNC || p->kind == PARKED_LOCK ||
+	    (p->rq->strict && p->kind != PARKED_GETATTR);
+}
+
+static bool
+is_overdue(const struct parked *p, uint64_t now_ns)
+{
+	if (p->asking || p->deadline_ns > now_ns)
+		return false;
+	return !must_be_fresh(p) || p->rq->told_ns + LIMIT_PARK_MS * NS_PER_MS <= now_ns ||
+	    p->began_ns + LIMIT_PARK_MOVING_MS * NS_PER_MS <= now_ns;
+}
+
 void
 park_expire(struct requests *rq, uint64_t now_ns)
 {
 	struct parked *p, *next;
 
+	if (rq->told != replay_told(rq->replay)) {
+		rq->told = replay_told(rq->replay);
+		rq->told_ns = now_ns;
+	}
 	DL_FOREACH_SAFE (rq->parked, p, next) {
-		if (p->asking || p->deadline_ns > now_ns)
+		if (!is_overdue(p, now_ns))
 			continue;
 		rq->n_late++;
 		rq->late_ns = now_ns;
 		metric_add(METRIC_parked_late, 1);
-		if (p->kind == PARKED_SYNC || p->kind == PARKED_LOCK ||
-		    (rq->strict && p->kind != PARKED_GETATTR))
+		if (must_be_fresh(p))
 			refuse_parked(p, -EIO);
 		else
 			answer_parked(p);
