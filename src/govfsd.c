@@ -87,10 +87,10 @@ struct daemon {
 
 static struct daemon the_daemon;
 
-static void stop(struct daemon *);
+static void stop_daemon(struct daemon *);
 
 static void
-notify(const char *state)
+notify_manager(const char *state)
 {
 #ifdef HAVE_LIBSYSTEMD
 	sd_notify(0, state);
@@ -98,7 +98,7 @@ notify(const char *state)
 }
 
 static const char *
-place(const struct daemon *d)
+mount_place(const struct daemon *d)
 {
 	return d->hidden[0] != '\0' ? d->hidden : d->host.mountpoint;
 }
@@ -111,23 +111,23 @@ tell_alive(void)
 
 	if (the_daemon.starts && signals_say_end()) {
 		if (the_daemon.succeeds)
-			(void)attach_end(place(&the_daemon));
+			(void)attach_end(mount_place(&the_daemon));
 		_exit(0);
 	}
 	snprintf(more, sizeof more, "EXTEND_TIMEOUT_USEC=%u000000",
 	    LIMIT_LOOP_STILL_S);
-	notify(the_daemon.ready ? "WATCHDOG=1" : more);
+	notify_manager(the_daemon.ready ? "WATCHDOG=1" : more);
 }
 
 static void
 let_go(void)
 {
-	attach_abort(place(&the_daemon));
+	attach_abort(mount_place(&the_daemon));
 }
 
 /* Whoever finds it mounted finds all that is to be in it. */
 static void
-show(struct daemon *d)
+show_mount(struct daemon *d)
 {
 	int err;
 
@@ -137,7 +137,7 @@ show(struct daemon *d)
 	if (err != 0) {
 		log_error("govfsd: cannot mount %s: %s", d->host.mountpoint, strerror(-err));
 		d->status = 1;
-		stop(d);
+		stop_daemon(d);
 		return;
 	}
 	(void)rmdir(d->hidden);
@@ -154,16 +154,16 @@ tell_ready(struct daemon *d)
 		d->compared = host_compare(&d->host, d->engine);
 	/* Who waits for the tree waits for all of it. */
 	if (takes_changes && !d->stopping && !d->has_heir &&
-	    importer_busy(&d->loop, d->engine, d->host.state, place(d)))
+	    importer_busy(&d->loop, d->engine, d->host.state, mount_place(d)))
 		return;
 	if (d->stopping || (!takes_changes && !host_is_apart(&d->host) &&
 	    clock_now_ns() - d->began_ns < LIMIT_READY_MS * NS_PER_MS))
 		return;
-	show(d);
+	show_mount(d);
 	if (d->ready || d->stopping)
 		return;
 	d->ready = true;
-	notify("READY=1");
+	notify_manager("READY=1");
 }
 
 static void
@@ -212,7 +212,7 @@ on_gone(void *arg)
 	struct daemon *d = arg;
 
 	if (!d->has_heir) {
-		stop(d);
+		stop_daemon(d);
 		return;
 	}
 	d->ends = d->gone = true;
@@ -234,7 +234,7 @@ open_faces(struct daemon *d, const struct options *opt, const struct group_conf 
 	struct mount_conf mc = {
 	    .loop = &d->loop,
 	    .engine = d->engine,
-	    .mountpoint = place(d),
+	    .mountpoint = mount_place(d),
 	    .state_dir = d->host.state,
 	    .labels = d->host.conf.labels,
 	    .strict = opt->strict,
@@ -314,12 +314,12 @@ on_mount_stopped(void *arg)
 }
 
 static void
-stop(struct daemon *d)
+stop_daemon(struct daemon *d)
 {
 	if (d->stopping)
 		return;
 	d->stopping = true;
-	notify("STOPPING=1");
+	notify_manager("STOPPING=1");
 	importer_stop();
 	mount_stop(d->mount, on_mount_stopped, d);
 }
@@ -366,7 +366,7 @@ go_on(struct daemon *d)
 	d->has_heir = false;
 	signals_listen(true);
 	if (d->ends)
-		stop(d);
+		stop_daemon(d);
 }
 
 static void
@@ -397,7 +397,7 @@ on_mount_rests(void *arg, bool rests)
 	if (!d->gone && (d->leaves || !signals_say_end()))
 		log_error("govfsd: this host shows changes too late to hand over: this "
 			  "one goes on, try again later");
-	notify("READY=1");
+	notify_manager("READY=1");
 	go_on(d);
 }
 
@@ -418,7 +418,7 @@ on_tried(void *arg, enum successor next)
 	}
 	log_info("govfsd: another takes over");
 	importer_stop();
-	notify("RELOADING=1");
+	notify_manager("RELOADING=1");
 	mount_rest(d->mount, on_mount_rests, d);
 }
 
@@ -436,7 +436,7 @@ on_told(void *arg, unsigned told)
 	d->leaves = (told & TOLD_LEAVE) != 0 && getenv("NOTIFY_SOCKET") != NULL;
 	d->ends = (told & TOLD_END) != 0;
 	if (d->ends && !d->leaves) {
-		stop(d);
+		stop_daemon(d);
 		return;
 	}
 	if (!d->leaves && (told & TOLD_REPLACE) == 0)
@@ -463,7 +463,7 @@ serve(struct daemon *d)
 }
 
 static int
-end(struct daemon *d)
+end_daemon(struct daemon *d)
 {
 	mount_free(d->mount);
 	checks_free(d->checks);
@@ -477,12 +477,12 @@ end(struct daemon *d)
 
 /* What has a mistake now was sound when the one before us began with it. */
 static int
-configure(struct daemon *d, struct options *opt, struct group_conf *group)
+configure_daemon(struct daemon *d, struct options *opt, struct group_conf *group)
 {
 	const char *path = opt->conf_path != NULL ? opt->conf_path : CONF_DEFAULT_PATH;
 	int err = host_configure(&d->host, opt, group);
 
-	notify("STATUS=");
+	notify_manager("STATUS=");
 	if (err != 0 && successor_conf() != NULL) {
 		opt->conf_path = successor_conf();
 		err = host_configure(&d->host, opt, group);
@@ -490,7 +490,7 @@ configure(struct daemon *d, struct options *opt, struct group_conf *group)
 			d->host.conf_path[0] = '\0';
 		log_error("govfsd: so this host goes on with the configuration that it "
 		    "had: mend %s, then `systemctl reload govfs`", path);
-		notify("STATUS=Goes on with the configuration that it had: the new one "
+		notify_manager("STATUS=Goes on with the configuration that it had: the new one "
 		    "has a mistake, see the log");
 	}
 	if (err == 0)
@@ -512,9 +512,9 @@ find_place(struct daemon *d, const struct options *opt, const struct group_conf 
 		outlets_look_for_fence(&d->host);
 	importer_place(d->host.state, d->succeeds, d->hidden, sizeof d->hidden);
 	if (!d->succeeds || d->taken.private_fd >= 0 ||
-	    attach_private(place(d), &d->taken.private_fd) == 0)
+	    attach_private(mount_place(d), &d->taken.private_fd) == 0)
 		return 0;
-	log_warn("govfsd: %s was unmounted meanwhile", place(d));
+	log_warn("govfsd: %s was unmounted meanwhile", mount_place(d));
 	(void)close(d->taken.fuse_fd);
 	d->succeeds = false;
 	return find_place(d, opt, group);
@@ -571,7 +571,7 @@ main(int argc, char **argv)
 		return 1;
 	signals_spare_pool(&d->loop);
 	if ((!d->succeeds && opt.join_file != NULL && host_join(&opt) != 0) ||
-	    configure(d, &opt, &group) != 0 ||
+	    configure_daemon(d, &opt, &group) != 0 ||
 	    host_prove(&d->host, &group) != 0 ||
 	    find_place(d, &opt, &group) != 0)
 		return 1;
@@ -586,9 +586,10 @@ main(int argc, char **argv)
 	    relay_open(d->engine, d->reports, d->host.state, &d->relay) != 0)
 		return 1;
 	d->starts = false;
-	d->succeeds = d->succeeds && successor_fits(&d->taken, engine_rev(d->engine), place(d));
+	d->succeeds = d->succeeds &&
+	    successor_fits(&d->taken, engine_rev(d->engine), mount_place(d));
 	if (open_faces(d, &opt, &group) != 0)
 		return 1;
 	serve(d);
-	return end(d);
+	return end_daemon(d);
 }

@@ -28,7 +28,7 @@ static struct {
 } importer;
 
 static bool
-find(const char *state_dir, char ret[PATH_MAX])
+find_backup(const char *state_dir, char ret[PATH_MAX])
 {
 	snprintf(ret, PATH_MAX, "%s/" IMPORT_NAME, state_dir);
 	return access(ret, F_OK) == 0;
@@ -44,7 +44,7 @@ importer_place(const char *state_dir, bool succeeds, char *ret, size_t len)
 	there = access(ret, F_OK) == 0;
 	if (there && !succeeds && attach_clear_dead(ret) == 0)
 		(void)rmdir(ret);
-	if (succeeds ? !there : !find(state_dir, path) ||
+	if (succeeds ? !there : !find_backup(state_dir, path) ||
 	    (mkdir(ret, 0700) != 0 && errno != EEXIST))
 		ret[0] = '\0';
 }
@@ -56,7 +56,7 @@ importer_main(const char *state_dir, const char *mountpoint)
 
 	/* Two of them would be in each other's way. */
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (!find(state_dir, path) || import_tree(path, mountpoint) != 0)
+	if (!find_backup(state_dir, path) || import_tree(path, mountpoint) != 0)
 		return 1;
 	if (unlink(path) == 0)
 		return 0;
@@ -113,7 +113,7 @@ importer_busy(uv_loop_t *loop, struct engine *engine, const char *state_dir,
 
 	if (importer.begun)
 		return !importer.over;
-	importer.over = !find(state_dir, path);
+	importer.over = !find_backup(state_dir, path);
 	if (!importer.over && waits_for_level(engine))
 		return true;
 	importer.begun = true;

@@ -27,7 +27,7 @@ static struct {
 
 /* What is in the file; false: there is none. */
 static bool
-find(const char *state_dir, uint64_t *ret_rev, uint64_t *ret_time_ns)
+find_leap(const char *state_dir, uint64_t *ret_rev, uint64_t *ret_time_ns)
 {
 	bool found;
 	FILE *f;
@@ -42,7 +42,7 @@ find(const char *state_dir, uint64_t *ret_rev, uint64_t *ret_time_ns)
 }
 
 static void
-end(void)
+end_leap(void)
 {
 	leap.over = true;
 	if (unlink(leap.path) != 0 && errno != ENOENT)
@@ -54,7 +54,7 @@ on_done(struct engine_req *req, const struct outcome *out)
 {
 	leap.asks = false;
 	if (out->err == 0) /* else at the next tick */
-		end();
+		end_leap();
 }
 
 void
@@ -66,14 +66,14 @@ leap_tick(struct engine *engine, const char *state_dir)
 
 	if (leap.over || leap.asks)
 		return;
-	leap.over = !find(state_dir, &rev, &time_ns);
+	leap.over = !find_leap(state_dir, &rev, &time_ns);
 	if (leap.over)
 		return;
 	txn = store_begin(engine_store(engine), STORE_READ);
 	(void)tree_meta_get(txn, &meta);
 	store_abort(txn);
 	if (meta.rev >= rev + LIMIT_LEAP)
-		end(); /* it was done, and nobody here heard of it */
+		end_leap(); /* it was done, and nobody here heard of it */
 	if (leap.over || meta.level < LEVEL_LEAP)
 		return;
 	leap.req = (struct engine_req){.command = {.kind = COMMAND_leap,

@@ -27,7 +27,7 @@
 #include "observer/observer.h"
 #include "tree/tree.h"
 
-static int identify(struct this_host *, struct group_conf *ret);
+static int identify_host(struct this_host *, struct group_conf *ret);
 static int list_members(struct this_host *, struct group_conf *ret);
 static int list_known(const struct this_host *, const struct roster *,
     struct group_conf *ret);
@@ -102,7 +102,7 @@ options_parse(int argc, char **argv, struct options *ret)
 
 /* Paths are fixed at the start: the daemon never looks at its own mount. */
 static int
-resolve(const char *what, const char *path, char ret[PATH_MAX])
+resolve_path(const char *what, const char *path, char ret[PATH_MAX])
 {
 	if (realpath(path, ret) != NULL)
 		return 0;
@@ -128,9 +128,9 @@ resolve_above(const char *path, char ret[PATH_MAX])
 	name = strrchr(copy, '/');
 	name = name == NULL ? copy : name + 1;
 	if (name[0] == '\0' || strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
-		return resolve("mountpoint", path, ret);
+		return resolve_path("mountpoint", path, ret);
 	snprintf(above, sizeof above, "%.*s", (int)(name - copy), copy);
-	err = resolve("mountpoint", above[0] == '\0' ? "." : above, ret);
+	err = resolve_path("mountpoint", above[0] == '\0' ? "." : above, ret);
 	len = strlen(ret);
 	if (err == 0 && (size_t)snprintf(ret + len, PATH_MAX - len, "%s%s",
 	    ret[len - 1] == '/' ? "" : "/", name) >= PATH_MAX - len)
@@ -161,7 +161,7 @@ host_mountpoint(struct this_host *h, const struct options *opt, bool taken)
 	}
 	if (mkdir(place, 0755) == 0)
 		log_info("govfsd: %s was not there, it is now", place);
-	return resolve("mountpoint", place, h->mountpoint);
+	return resolve_path("mountpoint", place, h->mountpoint);
 }
 
 /* What is asked again comes later each time: the others may be booting, too. */
@@ -267,13 +267,13 @@ host_configure(struct this_host *h, const struct options *opt,
 	    h->conf_path) == NULL)
 		h->conf_path[0] = '\0';
 	log_set_level(h->conf.log);
-	err = resolve("state directory",
+	err = resolve_path("state directory",
 	    opt->state != NULL ? opt->state : h->conf.state, h->state);
 	if (err != 0) {
 		log_error("govfsd: `gov init` makes it");
 		return err;
 	}
-	err = identify(h, ret);
+	err = identify_host(h, ret);
 	if (err == 0)
 		err = read_marks(h);
 	if (err != 0)
@@ -303,7 +303,7 @@ host_prove(struct this_host *h, struct group_conf *ret)
 
 /* Who this host is, and among whom. */
 static int
-identify(struct this_host *h, struct group_conf *ret)
+identify_host(struct this_host *h, struct group_conf *ret)
 {
 	struct conf *c = &h->conf;
 	struct identity id;

@@ -31,7 +31,7 @@ static struct {
 } self;
 
 static sigset_t
-all(void)
+all_signals(void)
 {
 	sigset_t set;
 
@@ -44,7 +44,7 @@ all(void)
 void
 signals_hold(void)
 {
-	sigset_t set = all();
+	sigset_t set = all_signals();
 
 	(void)sigprocmask(SIG_BLOCK, &set, NULL);
 }
@@ -58,7 +58,7 @@ void
 signals_spare_pool(uv_loop_t *loop)
 {
 	static uv_work_t work;
-	sigset_t set = all(), before;
+	sigset_t set = all_signals(), before;
 
 	(void)sigprocmask(SIG_BLOCK, &set, &before);
 	(void)uv_queue_work(loop, &work, do_nothing, NULL);
@@ -83,7 +83,7 @@ on_signals(uv_poll_t *poll, int status, int events)
 void
 signals_open(uv_loop_t *loop, void (*told)(void *, unsigned), void *arg)
 {
-	sigset_t set = all();
+	sigset_t set = all_signals();
 
 	self.told = told;
 	self.arg = arg;

@@ -91,7 +91,7 @@ can_write(const char *state)
 }
 
 static bool
-would(const struct this_host *h, const char *takes)
+would_start(const struct this_host *h, const char *takes)
 {
 	char same[TAKES_BYTES];
 	int format = atoi(takes);
@@ -119,7 +119,7 @@ successor_test(struct this_host *h, const struct options *opt)
 		return opt->takes != NULL ? MISCONFIGURED : 1;
 	if (opt->takes != NULL)
 		return host_mountpoint(h, opt, true) == 0 &&
-		    would(h, opt->takes) ? WOULD : WOULD_NOT;
+		    would_start(h, opt->takes) ? WOULD : WOULD_NOT;
 	puts("govfsd: the configuration is sound");
 	return 0;
 }
@@ -158,7 +158,7 @@ successor_try(uv_loop_t *loop, const struct this_host *h, void (*cb)(void *, enu
 }
 
 static int
-collect(const struct mount_taken *mount, int control, const struct buf *state,
+collect_fds(const struct mount_taken *mount, int control, const struct buf *state,
     struct inherited ret[N_INHERITED])
 {
 	int err = buf_error(state);
@@ -178,7 +178,7 @@ int
 successor_exec(const struct mount_taken *mount, int control, const struct buf *state)
 {
 	struct inherited fds[N_INHERITED];
-	int err = collect(mount, control, state, fds);
+	int err = collect_fds(mount, control, state, fds);
 
 	return err != 0 ? err : inherit_exec(self.program, self.argv, fds,
 	    N_INHERITED);
@@ -190,7 +190,7 @@ successor_leave(const struct mount_taken *mount, int control, const struct buf *
 {
 	struct inherited fds[N_INHERITED];
 	char text[64];
-	int err = collect(mount, control, state, fds);
+	int err = collect_fds(mount, control, state, fds);
 
 	for (int i = 0; err == 0 && i < PRIVATE; i++) {
 		if (fds[i].fd < 0)
@@ -208,7 +208,7 @@ successor_leave(const struct mount_taken *mount, int control, const struct buf *
 
 /* What the service manager kept is ours: if we die the mount must, too. */
 static void
-forget(const struct inherited *fds)
+forget_fds(const struct inherited *fds)
 {
 	char text[64];
 
@@ -222,7 +222,7 @@ forget(const struct inherited *fds)
 }
 #else
 static void
-forget(const struct inherited *fds)
+forget_fds(const struct inherited *fds)
 {
 }
 
@@ -243,7 +243,7 @@ successor_is(struct mount_taken *ret, int *ret_control)
 	void *bytes = MAP_FAILED;
 
 	inherit_take(fds, N_INHERITED);
-	forget(fds);
+	forget_fds(fds);
 	*ret_control = fds[CONTROL].fd;
 	if (fds[CONF].fd >= 0)
 		snprintf(self.conf, sizeof self.conf, "/proc/self/fd/%d",

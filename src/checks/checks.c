@@ -101,7 +101,7 @@ checks_free(struct checks *cs)
 }
 
 static void
-answer(struct checked *k, const struct outcome *outcome)
+answer_checked(struct checked *k, const struct outcome *outcome)
 {
 	struct engine_req *req = k->req;
 	struct checks *cs = k->checks;
@@ -133,7 +133,7 @@ is_behind(const struct checks *cs, const struct checked *k, const struct command
 }
 
 static int
-fly(struct checked *k)
+fly_checked(struct checked *k)
 {
 	k->stage = FLYING;
 	return session_submit(k->checks->conf.session, k->req);
@@ -142,10 +142,10 @@ fly(struct checked *k)
 static void
 fly_or_refuse(struct checked *k)
 {
-	int err = fly(k);
+	int err = fly_checked(k);
 
 	if (err != 0)
-		answer(k, &(const struct outcome){.err = err});
+		answer_checked(k, &(const struct outcome){.err = err});
 }
 
 int
@@ -172,7 +172,7 @@ checks_submit(struct checks *cs, struct engine_req *req)
 	req->done = on_answer;
 	req->checks_data = k;
 	DL_APPEND(cs->all, k);
-	err = behind ? 0 : fly(k);
+	err = behind ? 0 : fly_checked(k);
 	if (err != 0)
 		free_checked(k);
 	return err;
@@ -285,7 +285,7 @@ on_answer(struct engine_req *req, const struct outcome *outcome)
 
 	if (!outcome_is_unchecked(outcome) || k->checks->stopped ||
 	    ++k->n_tries > LIMIT_CHECK_TRIES) {
-		answer(k, outcome);
+		answer_checked(k, outcome);
 		return;
 	}
 	if (outcome->demands.len == 0) {
@@ -294,14 +294,14 @@ on_answer(struct engine_req *req, const struct outcome *outcome)
 	}
 	if (!has_turn(k) &&
 	    bytes_waiting(k->checks) + outcome->demands.len > LIMIT_CHECK_WAITING_BYTES) {
-		answer(k, &(const struct outcome){.err = -EAGAIN,
+		answer_checked(k, &(const struct outcome){.err = -EAGAIN,
 		    .reason = "too much waits for its check on this host: repeat it"});
 		return;
 	}
 	buf_init(&k->demands, LIMIT_BATCH_BYTES);
 	buf_raw(&k->demands, outcome->demands.ptr, outcome->demands.len);
 	if (buf_error(&k->demands) != 0) {
-		answer(k, &(const struct outcome){.err = -ENOMEM});
+		answer_checked(k, &(const struct outcome){.err = -ENOMEM});
 		return;
 	}
 	k->stage = WAITING;
@@ -334,7 +334,7 @@ on_checked(struct child *child)
 			snprintf(why, sizeof(why), "it has to be checked, and govfs-check %s",
 			    child->code == 127 ? "isn't installed on this host" : "has failed");
 		metric_add(METRIC_checks_failed, 1);
-		answer(k, &(const struct outcome){.err = -EINVAL, .reason = why});
+		answer_checked(k, &(const struct outcome){.err = -EINVAL, .reason = why});
 	}
 }
 
@@ -381,9 +381,9 @@ go_on(struct checks *cs)
 			run_checks(k);
 		if (k->stage != BEHIND || is_behind(cs, k, &k->req->command))
 			continue;
-		err = fly(k);
+		err = fly_checked(k);
 		if (err != 0) {
-			answer(k, &(const struct outcome){.err = err});
+			answer_checked(k, &(const struct outcome){.err = err});
 			return;
 		}
 	}

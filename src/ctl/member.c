@@ -26,7 +26,7 @@ struct asking {
 };
 
 static void
-answered(struct engine_req *req, const struct outcome *outcome)
+member_answered(struct engine_req *req, const struct outcome *outcome)
 {
 	struct asking *a = container_of(req, struct asking, req);
 	struct ctl_client *c = a->client;
@@ -44,13 +44,13 @@ answered(struct engine_req *req, const struct outcome *outcome)
 }
 
 static int
-ask(struct ctl_client *c, struct asking *a)
+ask_cluster(struct ctl_client *c, struct asking *a)
 {
 	const struct author author = a->req.command.stamp.author;
 	int err;
 
 	a->client = c;
-	a->req.done = answered;
+	a->req.done = member_answered;
 	a->req.owner = a;
 	engine_stamp(c->ctl->engine, &a->req.command);
 	a->req.command.stamp.author = author;
@@ -85,7 +85,7 @@ ctl_submit(struct ctl_client *c, const struct command *command)
 		memcpy(a->data, name.ptr, name.len);
 	if (data.len > 0)
 		memcpy(a->data + name.len, data.ptr, data.len);
-	return ask(c, a);
+	return ask_cluster(c, a);
 }
 
 void
@@ -144,7 +144,7 @@ id_of(struct ctl *ctl, const char *host)
 
 /* The host that the request names; NULL: the reply says why. */
 static struct asking *
-about(struct ctl_client *c, json_t *request, json_t *reply)
+about_host(struct ctl_client *c, json_t *request, json_t *reply)
 {
 	const char *host = json_string_value(json_object_get(request, "host"));
 	uint64_t id = id_of(c->ctl, host);
@@ -172,7 +172,7 @@ answer_part(struct ctl_client *c, json_t *request, json_t *reply)
 		{"leads", MEMBER_LEADS, false},
 	};
 	const char *part = json_string_value(json_object_get(request, "part"));
-	struct asking *a = about(c, request, reply);
+	struct asking *a = about_host(c, request, reply);
 	size_t i = 0;
 
 	if (a == NULL)
@@ -187,7 +187,7 @@ answer_part(struct ctl_client *c, json_t *request, json_t *reply)
 		return i == 4 ? -EINVAL : -EBUSY;
 	}
 	a->req.command.flags = parts[i].flag;
-	return ask(c, a);
+	return ask_cluster(c, a);
 }
 
 /* {"host":..., "allow":[...]}: it may change these places; []: all. */
@@ -195,7 +195,7 @@ int
 answer_allow(struct ctl_client *c, json_t *request, json_t *reply)
 {
 	json_t *places = json_object_get(request, "allow");
-	struct asking *a = about(c, request, reply);
+	struct asking *a = about_host(c, request, reply);
 	size_t len;
 
 	if (a == NULL)
@@ -208,7 +208,7 @@ answer_allow(struct ctl_client *c, json_t *request, json_t *reply)
 	}
 	a->req.command.kind = COMMAND_allow;
 	a->req.command.data = slice_of(a->data, len);
-	return ask(c, a);
+	return ask_cluster(c, a);
 }
 
 /* {"voters":N}: so many are to vote; 0: as the cluster is large. */
@@ -222,7 +222,7 @@ answer_voters(struct ctl_client *c, json_t *request, json_t *reply)
 		return -ENOMEM;
 	a->req.command = (struct command){.kind = COMMAND_voters,
 	    .size = n < 0 ? UINT64_MAX : (uint64_t)n};
-	return ask(c, a);
+	return ask_cluster(c, a);
 }
 
 /* {"host":..., "key":...}: from now on who has that key is that host. */
@@ -230,7 +230,7 @@ int
 answer_accept(struct ctl_client *c, json_t *request, json_t *reply)
 {
 	const char *key = json_string_value(json_object_get(request, "key"));
-	struct asking *a = about(c, request, reply);
+	struct asking *a = about_host(c, request, reply);
 
 	if (a == NULL)
 		return -ENOENT;
@@ -242,7 +242,7 @@ answer_accept(struct ctl_client *c, json_t *request, json_t *reply)
 	}
 	a->req.command.flags = MEMBER_REPLACE;
 	a->req.command.data = slice_of(a->data, 32);
-	return ask(c, a);
+	return ask_cluster(c, a);
 }
 
 /*
@@ -253,7 +253,7 @@ int
 answer_move(struct ctl_client *c, json_t *request, json_t *reply)
 {
 	const char *address = json_string_value(json_object_get(request, "address"));
-	struct asking *a = about(c, request, reply);
+	struct asking *a = about_host(c, request, reply);
 	struct store_txn *txn;
 	struct tree_member m;
 	bool known;
@@ -277,14 +277,14 @@ answer_move(struct ctl_client *c, json_t *request, json_t *reply)
 	memcpy(a->data, m.key, sizeof(m.key));
 	memcpy(a->data + sizeof(m.key), address, strlen(address));
 	a->req.command.data = slice_of(a->data, sizeof(m.key) + strlen(address));
-	return ask(c, a);
+	return ask_cluster(c, a);
 }
 
 /* {"host":...}: it is no member any more. */
 int
 answer_remove(struct ctl_client *c, json_t *request, json_t *reply)
 {
-	struct asking *a = about(c, request, reply);
+	struct asking *a = about_host(c, request, reply);
 
 	if (a == NULL)
 		return -ENOENT;
@@ -295,7 +295,7 @@ answer_remove(struct ctl_client *c, json_t *request, json_t *reply)
 		return -EBUSY;
 	}
 	a->req.command.flags = MEMBER_REMOVE;
-	return ask(c, a);
+	return ask_cluster(c, a);
 }
 
 /*
@@ -378,7 +378,7 @@ answer_invite(struct ctl_client *c, json_t *request, json_t *reply)
 	    .expect = engine_tree_time_ns(c->ctl->engine) +
 		(uint64_t)(expires > 0 ? expires : 3600) * NS_PER_S,
 	    .data = slice_of(a->data, 33 + len)};
-	return ask(c, a);
+	return ask_cluster(c, a);
 }
 
 /* Whose key isn't known yet; until then anybody may pass for it. */

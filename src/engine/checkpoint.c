@@ -25,16 +25,16 @@ enum { NICE = 19, NICE_WANTED = 5 };
 
 static bool is_time(struct checkpointer *);
 static uint64_t tree_bytes(struct store *);
-static void prepare(struct checkpointer *);
-static int begin(struct checkpointer *, int nice);
-static void hurry(struct checkpointer *, int nice);
-static void make(void *);
-static void finish(struct checkpointer *);
-static void made(struct checkpointer *);
-static void failed(struct checkpointer *);
-static void answer(struct checkpointer *, int err);
-static void look(struct checkpointer *);
-static void release(struct checkpointer *);
+static void prepare_checkpoint(struct checkpointer *);
+static int begin_checkpoint(struct checkpointer *, int nice);
+static void hurry_checkpoint(struct checkpointer *, int nice);
+static void make_checkpoint(void *);
+static void finish_checkpoint(struct checkpointer *);
+static void checkpoint_made(struct checkpointer *);
+static void checkpoint_failed(struct checkpointer *);
+static void answer_askers(struct checkpointer *, int err);
+static void list_kept(struct checkpointer *);
+static void release_log(struct checkpointer *);
 
 int
 checkpoint_open(struct checkpointer *c, const struct group_conf *conf)
@@ -45,7 +45,7 @@ checkpoint_open(struct checkpointer *c, const struct group_conf *conf)
 	if (c->dir == NULL)
 		return -ENOMEM;
 	memcpy(c->cluster, conf->cluster, sizeof(c->cluster));
-	look(c);
+	list_kept(c);
 	return 0;
 }
 
@@ -62,12 +62,12 @@ checkpoint_join(struct checkpointer *c, struct group *group,
 {
 	c->group = group;
 	c->store = store;
-	release(c); /* again: the process may have ended before that was done */
+	release_log(c); /* again: the process may have ended before that was done */
 }
 
 /* A member of the first release couldn't ask for what is gone. */
 static void
-release(struct checkpointer *c)
+release_log(struct checkpointer *c)
 {
 	struct store_txn *txn = store_begin(c->store, STORE_READ);
 	struct tree_meta meta;
@@ -105,9 +105,9 @@ void
 checkpoint_tick(struct checkpointer *c)
 {
 	if (c->running && atomic_load(&c->ended))
-		finish(c);
+		finish_checkpoint(c);
 	if (!c->running && is_time(c))
-		(void)begin(c, NICE);
+		(void)begin_checkpoint(c, NICE);
 }
 
 /* History grows with the log, so of that counts what the newest one had. */
@@ -135,12 +135,12 @@ checkpoint_want(struct checkpointer *c)
 {
 	uint64_t now = clock_now_ns();
 
-	hurry(c, NICE_WANTED);
+	hurry_checkpoint(c, NICE_WANTED);
 	if (c->running || c->stopping || now < c->retry_ns || (c->wanted_ns != 0 &&
 	    now - c->wanted_ns < LIMIT_CHECKPOINT_WANT_S * NS_PER_S))
 		return;
 	c->wanted_ns = now;
-	(void)begin(c, NICE_WANTED);
+	(void)begin_checkpoint(c, NICE_WANTED);
 }
 
 bool
@@ -148,8 +148,8 @@ checkpoint_has(struct checkpointer *c, uint64_t index)
 {
 	if (c->failed || (c->n_kept > 0 && c->kept[0].index >= index))
 		return true;
-	hurry(c, NICE_WANTED);
-	return !c->running && !c->stopping && begin(c, NICE_WANTED) != 0;
+	hurry_checkpoint(c, NICE_WANTED);
+	return !c->running && !c->stopping && begin_checkpoint(c, NICE_WANTED) != 0;
 }
 
 int
@@ -159,7 +159,7 @@ checkpoint_adopt(struct checkpointer *c, uint64_t index)
 
 	if (err != 0)
 		return err;
-	look(c);
+	list_kept(c);
 	c->log_bytes = 0;
 	return 0;
 }
@@ -170,8 +170,8 @@ checkpoint_ask(struct checkpointer *c, struct engine_checkpoint *req)
 	int err;
 
 	assert(!c->answers); /* or who asks again would be answered at once, for ever */
-	hurry(c, NICE_WANTED);
-	err = c->running ? 0 : begin(c, NICE_WANTED);
+	hurry_checkpoint(c, NICE_WANTED);
+	err = c->running ? 0 : begin_checkpoint(c, NICE_WANTED);
 
 	if (err == 0)
 		TAILQ_INSERT_TAIL(&c->waiting, req, link);
@@ -203,7 +203,7 @@ checkpoint_stop(struct checkpointer *c)
 		group_configuration(c->group, &c->members);
 	c->stopping = true;
 	atomic_store(&c->progress.stop, true);
-	hurry(c, 0);
+	hurry_checkpoint(c, 0);
 }
 
 void
@@ -214,11 +214,11 @@ checkpoint_close(struct checkpointer *c)
 	if (c->running) {
 		(void)uv_thread_join(&c->thread);
 		c->running = false;
-		answer(c, -ECANCELED);
+		answer_askers(c, -ECANCELED);
 	} else if (c->store != NULL && !c->failed && c->log_bytes > 0 &&
 	    c->log_bytes < LIMIT_CHECKPOINT_STOP_LOG && c->took_ns != 0 &&
 	    c->took_ns < LIMIT_CHECKPOINT_STOP_MS * NS_PER_MS) {
-		prepare(c);
+		prepare_checkpoint(c);
 		(void)checkpoints_make(c->dir, c->txn, &c->header, &c->progress);
 	}
 	buf_fini(&c->members);
@@ -229,7 +229,7 @@ checkpoint_close(struct checkpointer *c)
 /* ---- one of them ---- */
 
 static void
-prepare(struct checkpointer *c)
+prepare_checkpoint(struct checkpointer *c)
 {
 	c->header = (struct archive_header){0};
 	memcpy(c->header.cluster, c->cluster, sizeof(c->cluster));
@@ -241,21 +241,21 @@ prepare(struct checkpointer *c)
 }
 
 static int
-begin(struct checkpointer *c, int nice)
+begin_checkpoint(struct checkpointer *c, int nice)
 {
 	int err;
 
-	prepare(c);
+	prepare_checkpoint(c);
 	atomic_store(&c->ended, false);
 	atomic_store(&c->tid, 0);
 	atomic_store(&c->nice, nice);
 	c->began_ns = clock_now_ns();
 	c->log_before = c->log_bytes;
-	err = uv_thread_create(&c->thread, make, c);
+	err = uv_thread_create(&c->thread, make_checkpoint, c);
 	if (err != 0) {
 		store_abort(c->txn);
 		c->status = err;
-		failed(c);
+		checkpoint_failed(c);
 		return err;
 	}
 	c->running = true;
@@ -263,7 +263,7 @@ begin(struct checkpointer *c, int nice)
 }
 
 static void
-hurry(struct checkpointer *c, int nice)
+hurry_checkpoint(struct checkpointer *c, int nice)
 {
 	int tid;
 
@@ -276,13 +276,13 @@ hurry(struct checkpointer *c, int nice)
 }
 
 static void
-make(void *arg)
+make_checkpoint(void *arg)
 {
 	struct checkpointer *c = arg;
 	int nice;
 
 	atomic_store(&c->tid, gettid());
-	do { /* hurry() may come in between */
+	do { /* hurry_checkpoint() may come in between */
 		nice = atomic_load(&c->nice);
 		(void)setpriority(PRIO_PROCESS, (id_t)gettid(), nice);
 	} while (nice != atomic_load(&c->nice));
@@ -294,19 +294,19 @@ make(void *arg)
 }
 
 static void
-finish(struct checkpointer *c)
+finish_checkpoint(struct checkpointer *c)
 {
 	(void)uv_thread_join(&c->thread);
 	c->running = false;
 	if (c->status == 0)
-		made(c);
+		checkpoint_made(c);
 	else if (c->status != -ECANCELED)
-		failed(c);
-	answer(c, c->status);
+		checkpoint_failed(c);
+	answer_askers(c, c->status);
 }
 
 static void
-made(struct checkpointer *c)
+checkpoint_made(struct checkpointer *c)
 {
 	if (c->failed)
 		log_info("engine: checkpoints can be made again");
@@ -314,19 +314,19 @@ made(struct checkpointer *c)
 	c->retry_ns = 0;
 	c->log_bytes -= c->log_before < c->log_bytes ? c->log_before :
 	    c->log_bytes;
-	look(c);
+	list_kept(c);
 	metric_add(METRIC_checkpoints, 1);
 	metric_time(METRIC_checkpoint_time, c->took_ns);
 	log_debug("engine: a checkpoint of entry %llu, %llu keys in %llu ms",
 	    (unsigned long long)c->header.index,
 	    (unsigned long long)c->progress.n_keys,
 	    (unsigned long long)(c->took_ns / NS_PER_MS));
-	release(c);
+	release_log(c);
 }
 
 /* Said once: until one is made the log just grows. */
 static void
-failed(struct checkpointer *c)
+checkpoint_failed(struct checkpointer *c)
 {
 	c->retry_ns = clock_now_ns() + LIMIT_CHECKPOINT_RETRY_S * NS_PER_S;
 	if (c->failed)
@@ -344,7 +344,7 @@ failed(struct checkpointer *c)
 }
 
 static void
-answer(struct checkpointer *c, int err)
+answer_askers(struct checkpointer *c, int err)
 {
 	struct engine_checkpoint *req;
 
@@ -361,7 +361,7 @@ answer(struct checkpointer *c, int err)
 }
 
 static void
-look(struct checkpointer *c)
+list_kept(struct checkpointer *c)
 {
 	int n = checkpoints_list(c->dir, c->kept);
 

@@ -15,7 +15,7 @@
 static void barrier_done(void *, int err);
 
 static int
-barrier(struct engine *engine, struct engine_barrier *b)
+host_barrier(struct engine *engine, struct engine_barrier *b)
 {
 	struct host *h = (struct host *)engine;
 	struct group_read *read;
@@ -39,7 +39,7 @@ barrier_done(void *ctx, int err)
 }
 
 static void
-barrier_cancel(struct engine *engine, struct engine_barrier *b)
+host_barrier_cancel(struct engine *engine, struct engine_barrier *b)
 {
 	struct host *h = (struct host *)engine;
 
@@ -49,7 +49,7 @@ barrier_cancel(struct engine *engine, struct engine_barrier *b)
 }
 
 static int
-renew(struct engine *engine, struct engine_renewal *r)
+host_renew(struct engine *engine, struct engine_renewal *r)
 {
 	struct host *h = (struct host *)engine;
 	struct lease_renewal *renewal;
@@ -65,7 +65,7 @@ renew(struct engine *engine, struct engine_renewal *r)
 }
 
 static void
-renew_cancel(struct engine *engine, struct engine_renewal *r)
+host_renew_cancel(struct engine *engine, struct engine_renewal *r)
 {
 	struct host *h = (struct host *)engine;
 
@@ -93,7 +93,7 @@ clock_ahead_ns(struct engine *engine)
 }
 
 static bool
-alone(struct engine *engine)
+host_alone(struct engine *engine)
 {
 	return group_alone(((struct host *)engine)->group);
 }
@@ -105,7 +105,7 @@ can_do_without(struct engine *engine, uint64_t member)
 }
 
 static int
-move(struct engine *engine, uint64_t member, const char *address)
+host_move(struct engine *engine, uint64_t member, const char *address)
 {
 	struct net *links = group_links(((struct host *)engine)->group);
 
@@ -113,7 +113,7 @@ move(struct engine *engine, uint64_t member, const char *address)
 }
 
 static bool
-invites(struct engine *engine, uint8_t ret_cluster[16], char ret_address[64])
+host_invites(struct engine *engine, uint8_t ret_cluster[16], char ret_address[64])
 {
 	struct host *h = (struct host *)engine;
 	const struct group_conf *conf = group_conf(h->group);
@@ -124,7 +124,7 @@ invites(struct engine *engine, uint8_t ret_cluster[16], char ret_address[64])
 }
 
 static void
-status(struct engine *engine, struct engine_status *ret)
+host_status(struct engine *engine, struct engine_status *ret)
 {
 	struct host *h = (struct host *)engine;
 
@@ -133,7 +133,7 @@ status(struct engine *engine, struct engine_status *ret)
 }
 
 static unsigned
-members(struct engine *engine, struct engine_member *ret, unsigned max)
+host_members(struct engine *engine, struct engine_member *ret, unsigned max)
 {
 	struct host *h = (struct host *)engine;
 	unsigned n = engine_members_of(h->group, ret, max);
@@ -144,7 +144,7 @@ members(struct engine *engine, struct engine_member *ret, unsigned max)
 }
 
 static bool
-writable(struct engine *engine)
+host_writable(struct engine *engine)
 {
 	struct host *h = (struct host *)engine;
 
@@ -170,7 +170,7 @@ send_reports(struct engine *engine, struct slice said)
 }
 
 static struct net *
-links(struct engine *engine)
+host_links(struct engine *engine)
 {
 	return group_links(((struct host *)engine)->group);
 }
@@ -186,25 +186,25 @@ static const struct engine_ops engine_ops = {
     .submit = backend_submit,
     .withdraw = backend_withdraw,
     .abandon = backend_abandon,
-    .barrier = barrier,
-    .barrier_cancel = barrier_cancel,
-    .renew = renew,
-    .renew_cancel = renew_cancel,
+    .barrier = host_barrier,
+    .barrier_cancel = host_barrier_cancel,
+    .renew = host_renew,
+    .renew_cancel = host_renew_cancel,
     .checkpoint = backend_checkpoint,
     .checkpoint_cancel = backend_checkpoint_cancel,
     .refreshed_ns = refreshed_ns,
     .renewed_ns = renewed_ns,
     .clock_ahead_ns = clock_ahead_ns,
-    .alone = alone,
+    .alone = host_alone,
     .can_do_without = can_do_without,
-    .move = move,
-    .invites = invites,
-    .status = status,
-    .members = members,
-    .writable = writable,
+    .move = host_move,
+    .invites = host_invites,
+    .status = host_status,
+    .members = host_members,
+    .writable = host_writable,
     .report_replayed = report_replayed,
     .send_reports = send_reports,
-    .links = links,
+    .links = host_links,
     .go_on = host_go_on,
     .stop = backend_stop,
     .free = close_host,

@@ -18,7 +18,7 @@
 
 static void recv_forward(struct forward *, uint64_t, struct reader *, bool);
 static bool may_forward(const struct forward *, uint64_t member, struct reader);
-static void refuse(struct forward *, uint64_t member, struct slice);
+static void refuse_forwarded(struct forward *, uint64_t member, struct slice);
 static void recv_notleader(struct forward *, uint64_t, struct reader *);
 
 /* ---- this host's, to the leader ---- */
@@ -97,7 +97,7 @@ recv_forward(struct forward *f, uint64_t member, struct reader *r, bool accept)
 		/* No later one of the frame overtakes one that is refused. */
 		accept = accept && inbox_add(f->inbox, member, command);
 		if (!accept)
-			refuse(f, member, command);
+			refuse_forwarded(f, member, command);
 	}
 	group_wake(f->group);
 }
@@ -133,12 +133,12 @@ forward_refuse(struct forward *f)
 	if (f->inbox->n == 0)
 		return;
 	while (inbox_next(&r, &member, &command))
-		refuse(f, member, command);
+		refuse_forwarded(f, member, command);
 	inbox_clear(f->inbox);
 }
 
 static void
-refuse(struct forward *f, uint64_t member, struct slice bytes)
+refuse_forwarded(struct forward *f, uint64_t member, struct slice bytes)
 {
 	struct pending_key key;
 	struct command c;

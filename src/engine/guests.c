@@ -26,9 +26,9 @@ struct guest {
 	uint8_t data[NET_KEY + 64];
 };
 
-static int submit(struct guest *, const struct net_guest *);
-static void answered(struct engine_req *, const struct outcome *);
-static void answer(struct engine *, uint64_t guest, int err, struct slice text);
+static int submit_join(struct guest *, const struct net_guest *);
+static void join_answered(struct engine_req *, const struct outcome *);
+static void answer_guest(struct engine *, uint64_t guest, int err, struct slice text);
 
 struct roster_host
 guests_host(uint64_t id, const struct tree_member *m)
@@ -65,16 +65,16 @@ guests_take(struct engine *e, guests_hosts *hosts, void *ctx, const struct net_g
 		g->hosts = hosts;
 		g->ctx = ctx;
 		g->number = guest->number;
-		err = submit(g, guest);
+		err = submit_join(g, guest);
 	}
 	if (err == 0)
 		return;
 	free(g);
-	answer(e, guest->number, err, slice_str(strerror(-err)));
+	answer_guest(e, guest->number, err, slice_str(strerror(-err)));
 }
 
 static int
-submit(struct guest *g, const struct net_guest *guest)
+submit_join(struct guest *g, const struct net_guest *guest)
 {
 	size_t len = guest->address.len;
 
@@ -83,7 +83,7 @@ submit(struct guest *g, const struct net_guest *guest)
 	snprintf(g->name, sizeof(g->name), "%s", guest->name);
 	memcpy(g->data, guest->key, NET_KEY);
 	memcpy(g->data + NET_KEY, guest->address.ptr, len);
-	g->req = (struct engine_req){.done = answered, .owner = g,
+	g->req = (struct engine_req){.done = join_answered, .owner = g,
 	    .command = {.kind = COMMAND_join,
 		.name = slice_str(g->name),
 		.node = guest->id,
@@ -95,7 +95,7 @@ submit(struct guest *g, const struct net_guest *guest)
 
 /* What the machine can't say: the name may be this very host's, of before. */
 static const char *
-sentence(const struct guest *g, const struct outcome *outcome, char ret[256])
+join_sentence(const struct guest *g, const struct outcome *outcome, char ret[256])
 {
 	const char *why = outcome->reason != NULL ? outcome->reason : strerror(-outcome->err);
 
@@ -109,7 +109,7 @@ sentence(const struct guest *g, const struct outcome *outcome, char ret[256])
 
 /* He is told who the others are, himself among them. */
 static void
-answered(struct engine_req *req, const struct outcome *outcome)
+join_answered(struct engine_req *req, const struct outcome *outcome)
 {
 	struct guest *g = container_of(req, struct guest, req);
 	char why[256];
@@ -121,17 +121,17 @@ answered(struct engine_req *req, const struct outcome *outcome)
 		g->hosts(g->ctx, g->req.command.node, &r);
 		r.sealed = true;
 		roster_print(&r, &text);
-		answer(g->engine, g->number, 0, buf_slice(&text));
+		answer_guest(g->engine, g->number, 0, buf_slice(&text));
 	} else {
-		answer(g->engine, g->number, outcome->err,
-		    slice_str(sentence(g, outcome, why)));
+		answer_guest(g->engine, g->number, outcome->err,
+		    slice_str(join_sentence(g, outcome, why)));
 	}
 	buf_fini(&text);
 	free(g);
 }
 
 static void
-answer(struct engine *e, uint64_t guest, int err, struct slice text)
+answer_guest(struct engine *e, uint64_t guest, int err, struct slice text)
 {
 	struct net *links = engine_links(e);
 	struct buf b;

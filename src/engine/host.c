@@ -1,7 +1,7 @@
 /*
  * host.c: the rooms of a host, and the order in which they work.
  *
- * turn() can be read as the life of a command, and its order is what makes one
+ * host_turn() can be read as the life of a command, and its order is what makes one
  * turn of the loop cheap for many: commands go into one entry, frames into one
  * write to each peer, the other hosts' disks work while ours does, and all that
  * is committed is one transaction of the store.  It lives here and not in a
@@ -22,8 +22,8 @@
 #include "engine/guests.h"
 
 static void rooms_join(struct host *);
-static void turn(void *);
-static void tick(void *);
+static void host_turn(void *);
+static void host_tick(void *);
 static void commands_turn(struct host *);
 static void look_who_shares(struct host *);
 static void stop_turn(struct host *);
@@ -89,7 +89,7 @@ static const struct group_ops group_ops = {
 /* ---- the order of a turn ---- */
 
 static void
-turn(void *ctx)
+host_turn(void *ctx)
 {
 	struct host *h = ctx;
 
@@ -133,7 +133,7 @@ commands_turn(struct host *h)
 }
 
 static void
-tick(void *ctx)
+host_tick(void *ctx)
 {
 	struct host *h = ctx;
 	uint64_t bound = 2 * NS_PER_MS * group_conf(h->group)->write_timeout_ms;
@@ -192,7 +192,7 @@ host_open(struct host *h, const struct group_conf *conf)
 {
 	int err;
 
-	h->base.turn = (struct turn){.run = turn, .tick = tick, .ctx = h};
+	h->base.turn = (struct turn){.run = host_turn, .tick = host_tick, .ctx = h};
 	inbox_init(&h->inbox);
 	err = backend_open(&h->base, conf, &replica_ops);
 	h->unheard.waits = err == 0 && inherit_has() && replica_was_kept(h->base.replica);

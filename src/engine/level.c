@@ -15,7 +15,7 @@
 
 static uint32_t known_by_all(const struct level *);
 static uint32_t known_here(const struct level *);
-static void announce(struct level *);
+static void announce_level(struct level *);
 
 void
 level_tick(struct level *l)
@@ -32,7 +32,7 @@ level_tick(struct level *l)
 	store_abort(txn);
 	if (there)
 		l->level = meta.level;
-	announce(l); /* once it is so, too: one that lags may still lead */
+	announce_level(l); /* once it is so, too: one that lags may still lead */
 	if (l->level >= LEVEL_NEWEST)
 		log_info("engine: every member knows level %u: it is in use",
 		    l->level);
@@ -69,7 +69,7 @@ known_here(const struct level *l)
 }
 
 static void
-announce(struct level *l)
+announce_level(struct level *l)
 {
 	buf_u32(group_frame(l->group), known_here(l));
 	group_send_all(l->group, FRAME_LEVEL);

@@ -21,10 +21,10 @@
 static bool may_go_on(struct members *, bool refused, bool is_in_list);
 static void let_go(struct members *, const struct roster *);
 static bool anybody_leaves(const struct roster *);
-static void take(struct members *, struct roster *);
+static void take_roster(struct members *, struct roster *);
 static bool is_complete(struct members *, const struct roster *);
 static void say_proven(struct members *, const struct group_member_conf *);
-static void use(struct members *, const struct roster *);
+static void use_roster(struct members *, const struct roster *);
 static void say_own(struct members *, const struct roster *);
 
 void
@@ -196,7 +196,7 @@ members_tick(struct members *m, uint32_t level)
 	    (group_is_behind(m->group) && !strange) ||
 	    (m->all && !m->changed && !seals && !strange))
 		return;
-	take(m, &r);
+	take_roster(m, &r);
 	/* A tree that comes from long ago goes on, unless nobody talks to this host. */
 	old = r.at_ns < m->saved.at_ns;
 	if (old && !strange) {
@@ -220,7 +220,7 @@ members_tick(struct members *m, uint32_t level)
 	m->all = true;
 	m->changed = anybody_leaves(&r); /* until it has gone */
 	m->sealed = r.sealed;
-	use(m, &r);
+	use_roster(m, &r);
 	if (seals && r.n > 1)
 		log_info("engine: all hosts have shown their keys: nobody else is let "
 		    "in from now on");
@@ -321,7 +321,7 @@ keep_met(const struct members *m, struct roster_host *h)
 
 /* The higher, the better the group does without it. */
 static int
-spareness(struct members *m, const struct roster_host *h)
+spare_rank(struct members *m, const struct roster_host *h)
 {
 	if (h->id == engine_self(m->engine) || group_counts_on(m->group, h->id))
 		return 0;
@@ -335,7 +335,7 @@ drop_spare(struct members *m, struct roster *r)
 	struct roster_host *spare = r->hosts, *last = &r->hosts[--r->n];
 
 	for (struct roster_host *h = r->hosts; h <= last; h++) {
-		if (spareness(m, h) > spareness(m, spare))
+		if (spare_rank(m, h) > spare_rank(m, spare))
 			spare = h;
 	}
 	memmove(spare, spare + 1, (size_t)(last - spare) * sizeof(*spare));
@@ -344,7 +344,7 @@ drop_spare(struct members *m, struct roster *r)
 
 /* As the tree has them: each host knows best where it is. */
 static void
-take(struct members *m, struct roster *ret)
+take_roster(struct members *m, struct roster *ret)
 {
 	struct store_txn *txn = store_begin(m->engine->store, STORE_READ);
 	struct tree_member t;
@@ -441,7 +441,7 @@ zone_of(struct store_txn *txn, const char *host, char *ret, size_t size)
 
 /* Before it is sealed, they are those that were configured. */
 static void
-use(struct members *m, const struct roster *r)
+use_roster(struct members *m, const struct roster *r)
 {
 	struct group_member_conf list[LIMIT_MEMBERS] = {0};
 	struct net *links = group_links(m->group);
@@ -556,7 +556,7 @@ hosts_for(void *ctx, uint64_t newcomer, struct roster *ret)
 	struct store_txn *txn;
 	struct tree_member t;
 
-	take(m, ret);
+	take_roster(m, ret);
 	txn = store_begin(m->engine->store, STORE_READ);
 	if (tree_member_get(txn, newcomer, &t) && t.observes &&
 	    roster_find(ret, newcomer) == NULL) {

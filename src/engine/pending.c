@@ -179,7 +179,7 @@ pending_take(struct pending_table *t, const struct command *c)
 }
 
 static void
-fail(struct pending_table *t, struct pending *p, const char *disk)
+fail_pending(struct pending_table *t, struct pending *p, const char *disk)
 {
 	struct engine_req *req = p->req;
 	char text[1024];
@@ -207,10 +207,10 @@ pending_fail(struct pending_table *t, uint64_t age_ns, const char *disk)
 	/* Who fails may try again at once: that one stays. */
 	while ((p = TAILQ_FIRST(&t->sent)) != NULL && p->place <= last &&
 	    now >= p->submitted_ns + age_ns)
-		fail(t, p, disk);
+		fail_pending(t, p, disk);
 	while ((p = TAILQ_FIRST(&t->waiting)) != NULL && p->place <= last &&
 	    now >= p->submitted_ns + age_ns)
-		fail(t, p, disk);
+		fail_pending(t, p, disk);
 }
 
 void
@@ -225,13 +225,13 @@ pending_doubt(struct pending_table *t)
 			if (p->maybe && p->key.session != 0 && p->place <= last)
 				break;
 		if (p != NULL)
-			fail(t, p, NULL);
+			fail_pending(t, p, NULL);
 	} while (p != NULL);
 }
 
 /* Behind all that were submitted before it. */
 static void
-insert(struct pending_list *list, struct pending *p)
+insert_pending(struct pending_list *list, struct pending *p)
 {
 	struct pending *before = TAILQ_LAST(list, pending_list);
 
@@ -273,7 +273,7 @@ pending_sent(struct pending_table *t, uint32_t n)
 
 		TAILQ_REMOVE(&t->waiting, p, link);
 		t->n_waiting--;
-		insert(&t->sent, p);
+		insert_pending(&t->sent, p);
 		t->n_sent++;
 		p->is_sent = p->maybe = true;
 		p->sent_ns = now;
@@ -286,7 +286,7 @@ pending_refused(struct pending_table *t, struct pending *p)
 	assert(p->is_sent);
 	TAILQ_REMOVE(&t->sent, p, link);
 	t->n_sent--;
-	insert(&t->waiting, p);
+	insert_pending(&t->waiting, p);
 	t->n_waiting++;
 	p->is_sent = false;
 }

@@ -17,7 +17,7 @@ static void on_prepare(uv_prepare_t *);
 static void on_check(uv_check_t *);
 static void on_idle(uv_idle_t *);
 static void on_closed(uv_handle_t *);
-static void run(struct turn *);
+static void run_turn(struct turn *);
 static bool is_open(const struct turn *);
 
 void
@@ -88,7 +88,7 @@ on_idle(uv_idle_t *h)
 static void
 on_prepare(uv_prepare_t *h)
 {
-	run(h->data);
+	run_turn(h->data);
 }
 
 static void
@@ -98,7 +98,7 @@ on_check(uv_check_t *h)
 
 	if (!t->wanted)
 		t->n_others++;
-	run(t);
+	run_turn(t);
 }
 
 unsigned
@@ -120,7 +120,7 @@ on_tick(uv_timer_t *h)
 }
 
 static void
-run(struct turn *t)
+run_turn(struct turn *t)
 {
 	if (!t->wanted || t->running)
 		return;

@@ -7,14 +7,14 @@
 
 #include "tree/tree.h"
 
-static uint64_t part(struct store *);
+static uint64_t window_part(struct store *);
 
 void
 window_entry(struct window *w, struct group *group, struct store *store,
     uint64_t index, size_t len)
 {
 	w->bytes += len;
-	if (w->bytes < LIMIT_LOG_MEMORY / WINDOW_MARKS || w->bytes < part(store))
+	if (w->bytes < LIMIT_LOG_MEMORY / WINDOW_MARKS || w->bytes < window_part(store))
 		return;
 	w->bytes = 0;
 	if (group != NULL)
@@ -30,7 +30,7 @@ window_forget(const struct window *w, struct group *group)
 }
 
 static uint64_t
-part(struct store *store)
+window_part(struct store *store)
 {
 	struct store_txn *txn = store_begin(store, STORE_READ);
 	struct tree_meta meta = {0};

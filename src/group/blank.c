@@ -27,8 +27,8 @@
 #define SAYS_FOUNDER 2
 
 static bool no_vote(const struct group_conf *);
-static void tell(struct group *, struct member *, bool ask);
-static void ask(struct group *);
+static void tell_log_end(struct group *, struct member *, bool ask);
+static void ask_log_ends(struct group *);
 static void list_of(const struct group_conf *, struct list *ret);
 
 /* A first entry without another is no more than the list configured then. */
@@ -120,14 +120,14 @@ blank_whole(struct group *g)
 void
 blank_ask(struct group *g, struct member *m)
 {
-	tell(g, m, true);
+	tell_log_end(g, m, true);
 }
 
 void
 blank_tell(struct group *g)
 {
 	for (unsigned i = 0; i < g->n_members; i++)
-		tell(g, &g->members[i], false);
+		tell_log_end(g, &g->members[i], false);
 }
 
 void
@@ -139,7 +139,7 @@ blank_tick(struct group *g)
 	    now - g->blank.asked_ns < ASK_MS * NS_PER_MS)
 		return;
 	g->blank.asked_ns = now;
-	ask(g);
+	ask_log_ends(g);
 	if (group_leader(g) != NULL && g->blank.barrier == NULL)
 		g->blank.barrier = readindex_catch_up(g);
 }
@@ -155,7 +155,7 @@ blank_caught_up(void *group, int err)
 }
 
 static void
-ask(struct group *g)
+ask_log_ends(struct group *g)
 {
 	struct buf *b = &g->io.frame;
 
@@ -164,7 +164,7 @@ ask(struct group *g)
 
 		if (m->self || !m->up)
 			continue;
-		tell(g, m, true);
+		tell_log_end(g, m, true);
 		frame_begin(g, b);
 		buf_u64(b, 0); /* the number of no query */
 		(void)frame_send(g, m, FRAME_TERM, b);
@@ -177,12 +177,12 @@ blank_up(struct group *g, struct member *m)
 {
 	if (g->started && (g->step.guard.blank || g->step.guard.founder || g->conf.joins ||
 	    g->logbase_index != 0))
-		tell(g, m, g->step.guard.blank);
+		tell_log_end(g, m, g->step.guard.blank);
 }
 
 /* Terms are on disk before they are told. */
 static void
-tell(struct group *g, struct member *m, bool wants_answer)
+tell_log_end(struct group *g, struct member *m, bool wants_answer)
 {
 	struct buf *b = &g->io.frame;
 	uint64_t last = g->step.guard.last_index;
@@ -227,7 +227,7 @@ blank_frame(struct group *g, struct member *m, struct reader *r)
 		return;
 	list_of(&g->conf, &ours);
 	if (wants_answer)
-		tell(g, m, false);
+		tell_log_end(g, m, false);
 	if (!g->grows && !g->conf.known && list_differs(&ours, &theirs, difference)) {
 		if (!m->stranger)
 			log_error("group: [members] is not that of %s: %s; it "

@@ -16,7 +16,7 @@
 #define ALMOST 1000  /* entries that a follower may lack and be promoted */
 #define AGAIN_MS 500 /* after one that failed: a host that is slow needs its time */
 
-static void changed(struct raft_change *, int);
+static void change_done(struct raft_change *, int);
 static void transfer_done(struct raft_transfer *);
 
 static enum role
@@ -50,7 +50,7 @@ look_at(struct group *g, struct member *m)
 }
 
 static unsigned
-look(struct group *g, struct role_host ret[2 * LIMIT_MEMBERS])
+look_at_hosts(struct group *g, struct role_host ret[2 * LIMIT_MEMBERS])
 {
 	const struct raft_configuration *c = &g->step.raft.configuration;
 	unsigned n = 0;
@@ -123,7 +123,7 @@ group_can_do_without(struct group *g, uint64_t id)
 {
 	struct role_host hosts[2 * LIMIT_MEMBERS];
 
-	return g->started && roles_can_do_without(hosts, look(g, hosts), id);
+	return g->started && roles_can_do_without(hosts, look_at_hosts(g, hosts), id);
 }
 
 /*
@@ -163,7 +163,7 @@ change_tick(struct group *g)
 	    g->changing || r->configuration_uncommitted_index != 0 || io_full(g) ||
 	    clock_now_ns() < g->change_ns)
 		return;
-	next = roles_next(hosts, look(g, hosts), g->n_wanted);
+	next = roles_next(hosts, look_at_hosts(g, hosts), g->n_wanted);
 	if (next.step == ROLES_VOTER && !knows_members(g))
 		return;
 	/* Nobody but us looks at the address, which has to be another one each time. */
@@ -172,15 +172,15 @@ change_tick(struct group *g)
 	io_clock(g);
 	switch (next.step) {
 	case ROLES_ADD:
-		rv = raft_add(r, &g->change, next.id, name, changed);
+		rv = raft_add(r, &g->change, next.id, name, change_done);
 		break;
 	case ROLES_REMOVE:
-		rv = raft_remove(r, &g->change, next.id, changed);
+		rv = raft_remove(r, &g->change, next.id, change_done);
 		break;
 	case ROLES_STANDBY:
 	case ROLES_VOTER:
 		rv = raft_assign(r, &g->change, next.id, next.step == ROLES_VOTER ?
-		    RAFT_VOTER : RAFT_STANDBY, changed);
+		    RAFT_VOTER : RAFT_STANDBY, change_done);
 		break;
 	case ROLES_LEAVE:
 		(void)change_leader(g, 0);
@@ -195,7 +195,7 @@ change_tick(struct group *g)
 }
 
 static void
-changed(struct raft_change *req, int status)
+change_done(struct raft_change *req, int status)
 {
 	struct group *g = container_of(req, struct group, change);
 

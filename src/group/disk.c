@@ -36,8 +36,8 @@ struct disk_again {
 	uint8_t bytes[];
 };
 
-static void probe(uv_work_t *);
-static void probed(uv_work_t *, int);
+static void probe_disk(uv_work_t *);
+static void disk_probed(uv_work_t *, int);
 static void come_back(struct group *);
 static int hand_over_again(void *, uint64_t index, const struct wal_entry *);
 
@@ -90,14 +90,14 @@ disk_tick(struct group *g)
 	p->group = g;
 	p->work.data = p;
 	snprintf(p->path, sizeof(p->path), "%s/wal/tmp-probe", g->conf.dir);
-	if (uv_queue_work(g->conf.loop, &p->work, probe, probed) == 0)
+	if (uv_queue_work(g->conf.loop, &p->work, probe_disk, disk_probed) == 0)
 		d->probe = p;
 	else
 		free(p);
 }
 
 static void
-probe(uv_work_t *work)
+probe_disk(uv_work_t *work)
 {
 	struct disk_probe *p = work->data;
 	int fd = open(p->path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
@@ -113,7 +113,7 @@ probe(uv_work_t *work)
 }
 
 static void
-probed(uv_work_t *work, int status)
+disk_probed(uv_work_t *work, int status)
 {
 	struct disk_probe *p = work->data;
 	struct group *g = p->group;

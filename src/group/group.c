@@ -25,7 +25,7 @@ static int quarantine(struct group *, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 static int core_start(struct group *);
 static int fsm_apply(struct raft_fsm *, const struct raft_buffer *, void **);
-static void watch(struct group *);
+static void watch_leader(struct group *);
 static void guard_fatal(void *, const char *);
 static void guard_wake(void *);
 static void guard_whole(void *);
@@ -314,7 +314,7 @@ group_turn_begin(struct group *g)
 	}
 	io_clock(g);
 	guard_turn(&g->step.guard);
-	watch(g);
+	watch_leader(g);
 }
 
 void
@@ -354,7 +354,7 @@ group_tick(struct group *g)
 {
 	if (g->started && !g->closing)
 		io_tick(g);
-	watch(g);
+	watch_leader(g);
 	health_update(g);
 	if (g->closing)
 		return;
@@ -375,7 +375,7 @@ group_tick(struct group *g)
 
 /* State, term and leader as seen last: there is no other signal of a change. */
 static void
-watch(struct group *g)
+watch_leader(struct group *g)
 {
 	struct member *leader = group_leader(g);
 	uint64_t id = leader == NULL ? 0 : leader->conf.id;

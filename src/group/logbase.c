@@ -22,7 +22,7 @@
 #define TELL_MS 1000
 #define ANSWER_MS 200
 
-static int begin(struct group *, struct logbase *, struct wal_recovery *);
+static int begin_log(struct group *, struct logbase *, struct wal_recovery *);
 
 /* ---- the log gets shorter ---- */
 
@@ -135,7 +135,7 @@ logbase_open(struct group *g, struct wal_recovery *found)
 		return found->first_index > 1 ? -EUCLEAN : 0;
 	err = logbase_decode(wal_logbase(g->wal), &s);
 	if (err == 0 && s.begins)
-		err = begin(g, &s, found);
+		err = begin_log(g, &s, found);
 	if (err != 0)
 		return err;
 	if (found->first_index > s.index + 1 || found->last_index < s.index)
@@ -147,7 +147,7 @@ logbase_open(struct group *g, struct wal_recovery *found)
 
 /* The log is empty before it is said to have begun: a second try does no harm. */
 static int
-begin(struct group *g, struct logbase *s, struct wal_recovery *found)
+begin_log(struct group *g, struct logbase *s, struct wal_recovery *found)
 {
 	uint8_t bytes[WAL_LOGBASE_BYTES];
 	size_t len = wal_logbase(g->wal).len;

@@ -19,9 +19,9 @@ static void net_down(void *, uint64_t, int);
 static void gossip_send(struct group *);
 static void full_send(struct group *);
 static void gossip_recv(struct member *, struct reader *);
-static void add(struct group *, const struct group_member_conf *);
-static void change(struct group *, struct member *, const struct group_member_conf *);
-static void drop(struct group *, unsigned i);
+static void add_member(struct group *, const struct group_member_conf *);
+static void change_member(struct group *, struct member *, const struct group_member_conf *);
+static void drop_member(struct group *, unsigned i);
 
 static bool net_invited(void *, uint64_t, uint8_t ret_secret[32]);
 static bool net_observes(void *, uint64_t id, const uint8_t key[32]);
@@ -66,7 +66,7 @@ group_set_members(struct group *g, const struct group_member_conf *list, unsigne
 		for (c = list; c < list + n && c->id != g->members[i].conf.id; c++)
 			;
 		if (c == list + n && !g->members[i].self)
-			drop(g, i);
+			drop_member(g, i);
 		else
 			i++;
 	}
@@ -76,15 +76,15 @@ group_set_members(struct group *g, const struct group_member_conf *list, unsigne
 		if (m != NULL && memcmp(&m->conf, c, sizeof(*c)) == 0)
 			continue;
 		if (m == NULL)
-			add(g, c);
+			add_member(g, c);
 		else
-			change(g, m, c);
+			change_member(g, m, c);
 		g->change_ns = 0; /* its programs may wait until the group has it so, too */
 	}
 }
 
 static void
-add(struct group *g, const struct group_member_conf *c)
+add_member(struct group *g, const struct group_member_conf *c)
 {
 	const struct net_peer peer = {.id = c->id, .name = c->name, .addr = c->address};
 	int err = g->n_members == LIMIT_MEMBERS ? -ENOSPC : net_peer_add(g->net, &peer);
@@ -100,7 +100,7 @@ add(struct group *g, const struct group_member_conf *c)
 }
 
 static void
-change(struct group *g, struct member *m, const struct group_member_conf *c)
+change_member(struct group *g, struct member *m, const struct group_member_conf *c)
 {
 	if (!m->self)
 		(void)net_peer_move(g->net, c->id, c->address);
@@ -109,7 +109,7 @@ change(struct group *g, struct member *m, const struct group_member_conf *c)
 
 /* The last one takes its place. */
 static void
-drop(struct group *g, unsigned i)
+drop_member(struct group *g, unsigned i)
 {
 	struct member *m = &g->members[i], *last = &g->members[g->n_members - 1];
 

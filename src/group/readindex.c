@@ -35,15 +35,15 @@ struct group_read {
 };
 
 static struct group_read *read_new(struct group *);
-static void move(struct group_read *, struct read_list *);
+static void move_read(struct group_read *, struct read_list *);
 static void read_free(struct group *, struct group_read *);
 static void lead_ask(struct group *);
 static void lead_answers(struct group *);
 static void follow_ask(struct group *);
 static bool majority_answered(struct group *, uint64_t query);
-static void answer(struct group *, struct member *, uint64_t id, int err,
+static void answer_read(struct group *, struct member *, uint64_t id, int err,
     uint64_t index);
-static void finish(struct group *);
+static void finish_reads(struct group *);
 
 void
 readindex_init(struct group *g)
@@ -120,7 +120,7 @@ read_new(struct group *g)
 }
 
 static void
-move(struct group_read *read, struct read_list *to)
+move_read(struct group_read *read, struct read_list *to)
 {
 	TAILQ_REMOVE(read->list, read, link);
 	read->list = to;
@@ -149,7 +149,7 @@ readindex_turn(struct group *g)
 			follow_ask(g);
 	}
 	lead_answers(g);
-	finish(g);
+	finish_reads(g);
 }
 
 static void
@@ -164,7 +164,7 @@ lead_ask(struct group *g)
 		read->query = ri->query;
 		read->index = g->step.raft.commit_index;
 		read->asked_ns = clock_now_ns();
-		move(read, &ri->asked);
+		move_read(read, &ri->asked);
 	}
 	frame_begin(g, b);
 	buf_u64(b, ri->query);
@@ -185,10 +185,10 @@ lead_answers(struct group *g)
 	while ((read = TAILQ_FIRST(&ri->asked)) != NULL &&
 	    majority_answered(g, read->query)) {
 		if (read->from == NULL) {
-			move(read, &ri->known);
+			move_read(read, &ri->known);
 			continue;
 		}
-		answer(g, read->from, read->from_id, 0, read->index);
+		answer_read(g, read->from, read->from_id, 0, read->index);
 		read_free(g, read);
 	}
 }
@@ -227,18 +227,18 @@ follow_ask(struct group *g)
 		return;
 	while ((read = TAILQ_FIRST(&ri->asking)) != NULL) {
 		if (read->from != NULL) { /* asked us when we led */
-			answer(g, read->from, read->from_id, -EAGAIN, 0);
+			answer_read(g, read->from, read->from_id, -EAGAIN, 0);
 			read_free(g, read);
 			continue;
 		}
 		read->query = ri->query;
 		read->asked_ns = clock_now_ns();
-		move(read, &ri->asked);
+		move_read(read, &ri->asked);
 	}
 }
 
 static void
-answer(struct group *g, struct member *m, uint64_t id, int err, uint64_t index)
+answer_read(struct group *g, struct member *m, uint64_t id, int err, uint64_t index)
 {
 	struct buf *b = &g->io.frame;
 
@@ -257,7 +257,7 @@ recv_read(struct group *g, struct member *m, uint64_t id)
 	if (!g->started || g->step.raft.state != RAFT_LEADER || g->transferring ||
 	    g->readindex.n_theirs >= READS_THEIRS ||
 	    (read = read_new(g)) == NULL) {
-		answer(g, m, id, -EAGAIN, 0);
+		answer_read(g, m, id, -EAGAIN, 0);
 		return;
 	}
 	g->readindex.n_theirs++;
@@ -282,7 +282,7 @@ recv_read_reply(struct group *g, struct member *m, uint64_t id, uint32_t err,
 			continue;
 		read->index = index;
 		if (err == 0)
-			move(read, &ri->known);
+			move_read(read, &ri->known);
 		/* else: the tick asks again */
 	}
 	group_wake(g);
@@ -342,12 +342,12 @@ readindex_epoch(struct group *g)
 	struct group_read *read, *next;
 
 	while ((read = TAILQ_FIRST(&ri->asked)) != NULL)
-		move(read, &ri->asking);
+		move_read(read, &ri->asking);
 	for (read = TAILQ_FIRST(&ri->asking); read != NULL; read = next) {
 		next = TAILQ_NEXT(read, link);
 		if (read->from == NULL || g->step.raft.state == RAFT_LEADER)
 			continue;
-		answer(g, read->from, read->from_id, -EAGAIN, 0);
+		answer_read(g, read->from, read->from_id, -EAGAIN, 0);
 		read_free(g, read);
 	}
 	group_wake(g);
@@ -367,16 +367,16 @@ readindex_tick(struct group *g)
 			if (now - read->since_ns >
 			    g->conf.write_timeout_ms * NS_PER_MS) {
 				read->err = g->lost_ns != 0 ? -EROFS : -EIO;
-				move(read, &ri->done);
+				move_read(read, &ri->done);
 			} else if (read->list == &ri->asked &&
 			    now - read->asked_ns > READ_RETRY_MS * NS_PER_MS)
-				move(read, &ri->asking);
+				move_read(read, &ri->asking);
 		}
 	}
 	if (!group_writable(g))
 		readindex_fail(g, -EROFS);
 	else
-		finish(g);
+		finish_reads(g);
 }
 
 void
@@ -389,10 +389,10 @@ readindex_fail(struct group *g, int err)
 	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
 		while ((read = TAILQ_FIRST(lists[i])) != NULL) {
 			read->err = err;
-			move(read, &ri->done);
+			move_read(read, &ri->done);
 		}
 	}
-	finish(g);
+	finish_reads(g);
 }
 
 void
@@ -414,7 +414,7 @@ readindex_moved(struct group *g, const struct member *from, struct member *to)
 }
 
 static void
-finish(struct group *g)
+finish_reads(struct group *g)
 {
 	struct readindex *ri = &g->readindex;
 	struct group_read *read, *next;
@@ -422,7 +422,7 @@ finish(struct group *g)
 	for (read = TAILQ_FIRST(&ri->known); read != NULL; read = next) {
 		next = TAILQ_NEXT(read, link);
 		if (read->index <= g->published)
-			move(read, &ri->done);
+			move_read(read, &ri->done);
 	}
 	while ((read = TAILQ_FIRST(&ri->done)) != NULL) {
 		void (*done)(void *, int) = read->done;

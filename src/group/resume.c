@@ -63,7 +63,7 @@ resume_leave(struct group *g)
 
 /* Of whom this one takes the place; 0: it has left nothing. */
 static size_t
-left(const struct group *g, uint8_t ret[RESUME_BYTES])
+resume_left(const struct group *g, uint8_t ret[RESUME_BYTES])
 {
 	char path[LIMIT_PATH];
 	ssize_t n;
@@ -90,7 +90,7 @@ resume_take(struct group *g, const struct wal_recovery *found, uint64_t applied)
 	uint64_t first;
 
 	buf_reset(&g->resume);
-	reader_init(&r, slice_of(bytes, left(g, bytes)));
+	reader_init(&r, slice_of(bytes, resume_left(g, bytes)));
 	first = reader_u64(&r);
 	text = reader_rest(&r);
 	if (!reader_ok(&r) || logbase_decode(text, &s) != 0 || s.begins ||

@@ -17,7 +17,7 @@ key_of(struct key *k, uint64_t number)
 }
 
 static uint64_t
-first(struct store_txn *txn)
+first_number(struct store_txn *txn)
 {
 	struct slice key, value;
 	uint64_t number;
@@ -53,7 +53,7 @@ history_add(struct store_txn *txn, uint64_t now_ns, const struct stamp *stamp,
 	assert(buf_error(&b) == 0);
 	store_put(txn, key_of(&k, number), buf_slice(&b));
 	if (number > LIMIT_HOSTS_HISTORY)
-		store_del(txn, key_of(&k, first(txn)));
+		store_del(txn, key_of(&k, first_number(txn)));
 }
 
 bool

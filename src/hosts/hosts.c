@@ -25,9 +25,9 @@ struct work {
 
 static int set_member(struct work *);
 static void change_part(struct work *, struct tree_member *);
-static int invite(struct work *);
-static int join(struct work *);
-static int allow(struct work *);
+static int invite_host(struct work *);
+static int join_host(struct work *);
+static int allow_host(struct work *);
 static int set_voters(struct work *);
 
 int
@@ -40,30 +40,30 @@ hosts_change(struct store_txn *txn, const struct command *c, uint64_t now_ns,
 	case COMMAND_member:
 		return set_member(&w);
 	case COMMAND_invite:
-		return invite(&w);
+		return invite_host(&w);
 	case COMMAND_allow:
-		return allow(&w);
+		return allow_host(&w);
 	case COMMAND_voters:
 		return set_voters(&w);
 	default:
-		return join(&w);
+		return join_host(&w);
 	}
 }
 
 static int
-refuse(struct work *w, int err, const char *why)
+refuse_change(struct work *w, int err, const char *why)
 {
 	*w->why = why;
 	return err;
 }
 
 static void
-note(struct work *w, const char *host, const char *what)
+note_history(struct work *w, const char *host, const char *what)
 {
 	history_add(w->txn, w->now_ns, &w->c->stamp, host, what);
 }
 
-/* Was it removed a while ago?  See bar(). */
+/* Was it removed a while ago?  See bar_host(). */
 static bool
 is_barred(struct work *w, uint64_t host)
 {
@@ -91,7 +91,7 @@ may_bring_back(struct work *w)
 
 /* What is kept of hosts is later than before; and who was removed may come back. */
 static void
-put(struct work *w, uint64_t id, const struct tree_member *m)
+put_member(struct work *w, uint64_t id, const struct tree_member *m)
 {
 	if (m != NULL && is_barred(w, id))
 		tree_allowed_put(w->txn, id, SLICE_EMPTY);
@@ -130,12 +130,12 @@ take_name(struct work *w, struct tree_member *ret, unsigned *ret_n)
 		if (id == w->c->node)
 			continue;
 		if (slice_eq(slice_str(other.name), name))
-			return refuse(w, -EEXIST, "there is a host of that name");
+			return refuse_change(w, -EEXIST, "there is a host of that name");
 		n++;
 		*ret_n += !other.observes;
 	}
 	if (n >= LIMIT_HOSTS)
-		return refuse(w, -ENOSPC, "this cluster has as many hosts as one may have");
+		return refuse_change(w, -ENOSPC, "this cluster has as many hosts as one may have");
 	memcpy(ret->name, name.ptr, name.len);
 	ret->name[name.len] = '\0';
 	return 0;
@@ -146,7 +146,7 @@ take_name(struct work *w, struct tree_member *ret, unsigned *ret_n)
  * "/TIME" is one, since no path of the tree begins so.
  */
 static void
-bar(struct work *w, uint64_t host)
+bar_host(struct work *w, uint64_t host)
 {
 	struct tree_member m;
 	struct slice places;
@@ -169,14 +169,14 @@ remove_host(struct work *w, const struct tree_member *was)
 
 	/* Nobody counts on the vote of one that has none. */
 	if ((w->c->flags & MEMBER_GONE) || was->observes) {
-		put(w, w->c->node, NULL);
-		bar(w, w->c->node);
-		note(w, was->name, "is no host any more");
+		put_member(w, w->c->node, NULL);
+		bar_host(w, w->c->node);
+		note_history(w, was->name, "is no host any more");
 		return;
 	}
 	m.leaves = true;
-	put(w, w->c->node, &m);
-	note(w, was->name, "is to leave");
+	put_member(w, w->c->node, &m);
+	note_history(w, was->name, "is to leave");
 }
 
 /*
@@ -200,28 +200,28 @@ set_member(struct work *w)
 	if (c->flags & MEMBER_TURNED) {
 		if (known && was.turning) {
 			was.turning = false;
-			put(w, c->node, &was);
+			put_member(w, c->node, &was);
 		}
 		return 0;
 	}
 	if (known)
 		m = was;
 	else if (is_barred(w, c->node) && !may_bring_back(w))
-		return refuse(w, -EACCES, "this host was removed: gov invite on another one "
+		return refuse_change(w, -EACCES, "this host was removed: gov invite on another one "
 		    "makes a code for gov join");
 	else if (c->data.len == 0)
-		return refuse(w, -EINVAL, "that host hasn't shown its key yet, which it does "
-		    "soon after its start: repeat it then");
+		return refuse_change(w, -EINVAL, "that host hasn't shown its key yet, which it "
+		    "does soon after its start: repeat it then");
 	if (c->flags & MEMBER_REPLACE)
 		m.leaves = false; /* it stays after all */
 	err = c->data.len == 0 && known ? 0 : take_data(c->data, &m);
 	if (err == 0)
 		err = take_name(w, &m, &n);
 	if (err == 0 && n >= LIMIT_MEMBERS && (!known || (c->flags & MEMBER_VOTES)))
-		err = refuse(w, -ENOSPC, "as many hosts may vote as a cluster can have: "
+		err = refuse_change(w, -ENOSPC, "as many hosts may vote as a cluster can have: "
 		    "gov member demote makes an observer of one");
 	if (err == 0 && n == 0 && (c->flags & MEMBER_OBSERVES))
-		err = refuse(w, -EBUSY, "no other host may vote: gov member promote lets "
+		err = refuse_change(w, -EBUSY, "no other host may vote: gov member promote lets "
 		    "one");
 	if (err != 0)
 		return err;
@@ -232,11 +232,11 @@ set_member(struct work *w)
 	if (known && memcmp(&m, &was, sizeof(m)) == 0)
 		return 0;
 	if (known && memcmp(m.key, was.key, sizeof(m.key)) != 0)
-		note(w, m.name, "has another key");
+		note_history(w, m.name, "has another key");
 	if (known && strcmp(m.address, was.address) != 0)
-		note(w, m.name, "has moved");
+		note_history(w, m.name, "has moved");
 	m.since_ns = w->now_ns;
-	put(w, c->node, &m);
+	put_member(w, c->node, &m);
 	return 0;
 }
 
@@ -247,22 +247,22 @@ change_part(struct work *w, struct tree_member *m)
 
 	if ((flags & MEMBER_VOTES) && (m->observes || m->drains)) {
 		m->observes = m->turning = m->drains = false;
-		note(w, m->name, "may vote");
+		note_history(w, m->name, "may vote");
 	} else if ((flags & MEMBER_OBSERVES) && !m->observes) {
 		m->observes = true;
 		m->turning = has_level(w, LEVEL_TURNED);
-		note(w, m->name, "observes");
+		note_history(w, m->name, "observes");
 	} else if ((flags & MEMBER_DRAINS) && !m->drains) {
 		m->drains = true;
-		note(w, m->name, "is drained");
+		note_history(w, m->name, "is drained");
 	} else if (flags & MEMBER_LEADS) {
-		note(w, m->name, "is to lead");
+		note_history(w, m->name, "is to lead");
 	}
 }
 
 /* What it has to prove, its part, and then maybe what it may change. */
 static int
-invite(struct work *w)
+invite_host(struct work *w)
 {
 	const struct command *c = w->c;
 	/* The command names a moment of the tree's time. */
@@ -281,7 +281,7 @@ invite(struct work *w)
 			tree_invite_del(w->txn, id);
 	}
 	if (n >= LIMIT_INVITES)
-		return refuse(w, -ENOSPC, "too many invitations wait for hosts");
+		return refuse_change(w, -ENOSPC, "too many invitations wait for hosts");
 	memcpy(i.secret, data, sizeof(i.secret));
 	if (c->data.len > sizeof(i.secret)) {
 		i.observes = data[sizeof(i.secret)] != 0;
@@ -294,7 +294,7 @@ invite(struct work *w)
 
 /* The same host may ask again: the answer may have been lost. */
 static int
-join(struct work *w)
+join_host(struct work *w)
 {
 	const struct command *c = w->c;
 	struct tree_member was, m = {.since_ns = w->now_ns};
@@ -306,10 +306,10 @@ join(struct work *w)
 	if (err == 0 && tree_member_get(w->txn, c->node, &was))
 		return memcmp(m.key, was.key, sizeof(m.key)) == 0 ? 0 : -EEXIST;
 	if (err == 0 && (!tree_invite_get(w->txn, c->expect, &i) || i.n == 0))
-		err = refuse(w, -EACCES, "this invitation was used, or is none: "
+		err = refuse_change(w, -EACCES, "this invitation was used, or is none: "
 		    "gov invite makes another");
 	if (err == 0 && i.until_ns < w->lived_ns)
-		err = refuse(w, -EACCES, "this invitation has expired: gov invite "
+		err = refuse_change(w, -EACCES, "this invitation has expired: gov invite "
 		    "makes another");
 	if (err == 0)
 		err = take_name(w, &m, &n);
@@ -321,8 +321,8 @@ join(struct work *w)
 		tree_allowed_put(w->txn, c->node, slice_of(allowed, i.allowed.len));
 		i.allowed.ptr = allowed;
 	}
-	put(w, c->node, &m);
-	note(w, m.name, m.observes ? "has joined, and observes" : "has joined");
+	put_member(w, c->node, &m);
+	note_history(w, m.name, m.observes ? "has joined, and observes" : "has joined");
 	if (--i.n > 0)
 		tree_invite_put(w->txn, c->expect, &i);
 	else
@@ -332,18 +332,19 @@ join(struct work *w)
 
 /* Nothing: all. */
 static int
-allow(struct work *w)
+allow_host(struct work *w)
 {
 	const struct command *c = w->c;
 	struct tree_member m;
 
 	if (!tree_member_get(w->txn, c->node, &m))
-		return refuse(w, -ENOENT, "there is no such host");
+		return refuse_change(w, -ENOENT, "there is no such host");
 	if (c->data.len > LIMIT_ALLOWED)
-		return refuse(w, -E2BIG, "these are too many paths for one host");
+		return refuse_change(w, -E2BIG, "these are too many paths for one host");
 	tree_allowed_put(w->txn, c->node, c->data);
 	tree_members_changed(w->txn, w->now_ns);
-	note(w, m.name, c->data.len == 0 ? "may change all" : "may change some places only");
+	note_history(w, m.name, c->data.len == 0 ? "may change all" :
+	    "may change some places only");
 	return 0;
 }
 
@@ -353,7 +354,7 @@ set_voters(struct work *w)
 	char what[64];
 
 	if (w->c->size > LIMIT_VOTERS || (w->c->size != 0 && w->c->size % 2 == 0))
-		return refuse(w, -EINVAL, "1, 3, 5 or 7 hosts vote, or 0: as many as "
+		return refuse_change(w, -EINVAL, "1, 3, 5 or 7 hosts vote, or 0: as many as "
 		    "the cluster is large");
 	tree_voters_put(w->txn, (unsigned)w->c->size);
 	tree_members_changed(w->txn, w->now_ns);
@@ -361,6 +362,6 @@ set_voters(struct work *w)
 		snprintf(what, sizeof(what), "as many hosts vote as the cluster's size asks for");
 	else
 		snprintf(what, sizeof(what), "%u hosts are to vote", (unsigned)w->c->size);
-	note(w, "", what);
+	note_history(w, "", what);
 	return 0;
 }

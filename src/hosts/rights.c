@@ -22,9 +22,9 @@ struct rights {
 	struct slice places;
 };
 
-static bool name(const struct rights *, uint64_t dir, struct slice name);
-static bool node(const struct rights *, uint64_t ino);
-static bool contain(struct slice places, const char *path, size_t len);
+static bool may_change_name(const struct rights *, uint64_t dir, struct slice name);
+static bool may_change_node(const struct rights *, uint64_t ino);
+static bool places_contain(struct slice places, const char *path, size_t len);
 
 int
 hosts_may(struct store_txn *txn, const struct command *c, const char **ret_why)
@@ -42,15 +42,15 @@ hosts_may(struct store_txn *txn, const struct command *c, const char **ret_why)
 	case ON_NODE:
 	case ON_PAST:
 	case ON_USE:
-		may = node(&r, c->node);
+		may = may_change_node(&r, c->node);
 		break;
 	case ON_NAME:
-		may = name(&r, c->dir, c->name) &&
-		    (c->kind != COMMAND_rename || name(&r, c->dir2, c->name2)) &&
-		    (c->kind != COMMAND_link || node(&r, c->node));
+		may = may_change_name(&r, c->dir, c->name) &&
+		    (c->kind != COMMAND_rename || may_change_name(&r, c->dir2, c->name2)) &&
+		    (c->kind != COMMAND_link || may_change_node(&r, c->node));
 		break;
 	case ON_LOCK: /* who reads may keep others from writing meanwhile */
-		may = !(c->flags & LOCK_EXCLUSIVE) || node(&r, c->node);
+		may = !(c->flags & LOCK_EXCLUSIVE) || may_change_node(&r, c->node);
 		break;
 	case ON_HOST: /* one that was invited; where it is itself, that it leaves or has turned */
 		may = c->kind == COMMAND_join || (c->node == c->stamp.host &&
@@ -99,16 +99,16 @@ climb(struct store_txn *txn, uint64_t dir, struct slice name, char *begin, char 
 }
 
 static bool
-name(const struct rights *r, uint64_t dir, struct slice name)
+may_change_name(const struct rights *r, uint64_t dir, struct slice name)
 {
 	char path[LIMIT_PATH], *end = path + sizeof(path);
 	const char *at = climb(r->txn, dir, name, path, end);
 
-	return at != NULL && contain(r->places, at, (size_t)(end - at));
+	return at != NULL && places_contain(r->places, at, (size_t)(end - at));
 }
 
 static bool
-node(const struct rights *r, uint64_t ino)
+may_change_node(const struct rights *r, uint64_t ino)
 {
 	char copy[LIMIT_NAME];
 	struct slice one = SLICE_EMPTY;
@@ -118,14 +118,14 @@ node(const struct rights *r, uint64_t ino)
 	while (tree_backlink_next(r->txn, ino, dir, one, &dir, &one)) {
 		memcpy(copy, one.ptr, one.len);
 		one.ptr = copy;
-		if (++n > NAMES_MAX || !name(r, dir, one))
+		if (++n > NAMES_MAX || !may_change_name(r, dir, one))
 			return false;
 	}
 	return n > 0;
 }
 
 static bool
-contain(struct slice places, const char *path, size_t len)
+places_contain(struct slice places, const char *path, size_t len)
 {
 	const char *p = places.ptr, *end = p + places.len;
 

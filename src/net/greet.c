@@ -17,9 +17,9 @@
 
 static bool has_proven(const struct net_conn *, const uint8_t key[NOISE_KEY]);
 static void close_unproven(struct net *, struct peer *);
-static enum net_refusal judge(const struct net *, const struct net_conn *,
+static enum net_refusal judge_peer(const struct net *, const struct net_conn *,
     const struct peer *);
-static int refuse(struct net_conn *, enum net_refusal);
+static int refuse_peer(struct net_conn *, enum net_refusal);
 static int is_refused(struct net_conn *);
 static void tell_cluster(struct net *, const char *name, uint64_t id,
     const uint8_t cluster[16]);
@@ -46,12 +46,12 @@ net_greeted(struct net_conn *c)
 	}
 	if (hello->refusal != NET_WELCOME)
 		return is_refused(c);
-	c->self.refusal = judge(net, c, peer);
+	c->self.refusal = judge_peer(net, c, peer);
 	if (c->self.refusal != NET_WELCOME)
-		return refuse(c, c->self.refusal);
+		return refuse_peer(c, c->self.refusal);
 	if (c->dialled && (peer != c->peer || hello->bulk != c->self.bulk ||
 	    hello->feed != c->self.feed))
-		return refuse(c, NET_REFUSED_MEMBER);
+		return refuse_peer(c, NET_REFUSED_MEMBER);
 	if (c->dialled) {
 		peer->refuses = NET_WELCOME;
 		return 0;
@@ -70,7 +70,7 @@ net_greeted(struct net_conn *c)
 
 /* Why it isn't the host that it says it is. */
 static enum net_refusal
-judge(const struct net *net, const struct net_conn *c, const struct peer *peer)
+judge_peer(const struct net *net, const struct net_conn *c, const struct peer *peer)
 {
 	if (peer == NULL && c->channel.sealed && net->callbacks->observes != NULL &&
 	    net->callbacks->observes(net->ctx, c->channel.peer.id, c->channel.peer.key))
@@ -123,7 +123,7 @@ net_other_cluster(struct net_conn *c)
 }
 
 static int
-refuse(struct net_conn *c, enum net_refusal why)
+refuse_peer(struct net_conn *c, enum net_refusal why)
 {
 	static const char *const texts[] = {
 		[NET_REFUSED_MEMBER] = "no such member here",

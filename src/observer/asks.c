@@ -18,7 +18,7 @@
 /* ---- what has been committed? ---- */
 
 static void
-move(struct barrier_list *from, struct barrier_list *to)
+move_barriers(struct barrier_list *from, struct barrier_list *to)
 {
 	struct engine_barrier *b;
 
@@ -30,7 +30,7 @@ move(struct barrier_list *from, struct barrier_list *to)
 }
 
 static void
-end(struct barrier_list *list, int err)
+end_barriers(struct barrier_list *list, int err)
 {
 	struct engine_barrier *b;
 
@@ -59,7 +59,7 @@ asks_barrier_cancel(struct observer *o, struct engine_barrier *b)
 }
 
 static void
-ask(struct observer *o)
+ask_feeder(struct observer *o)
 {
 	if (!o->up || TAILQ_EMPTY(&o->asking) || !TAILQ_EMPTY(&o->asked))
 		return;
@@ -67,7 +67,7 @@ ask(struct observer *o)
 	if (feed_send(o, RELAY_READ) != 0)
 		return;
 	o->asked_ns = clock_now_ns();
-	move(&o->asking, &o->asked);
+	move_barriers(&o->asking, &o->asked);
 }
 
 void
@@ -80,13 +80,13 @@ asks_read(struct observer *o, struct reader *r)
 	if (!reader_done(r) || id != o->question || TAILQ_EMPTY(&o->asked))
 		return;
 	if (err == EAGAIN) {
-		move(&o->asked, &o->asking);
+		move_barriers(&o->asked, &o->asking);
 	} else if (err != 0) {
-		end(&o->asked, err == EROFS ? -EROFS : -EIO);
+		end_barriers(&o->asked, err == EROFS ? -EROFS : -EIO);
 	} else {
 		if (index > o->known_index)
 			o->known_index = index;
-		move(&o->asked, &o->known);
+		move_barriers(&o->asked, &o->known);
 	}
 	turn_wake(&o->base.turn);
 }
@@ -95,7 +95,7 @@ void
 asks_answer(struct observer *o)
 {
 	if (replica_index(o->base.replica) >= o->known_index)
-		end(&o->known, 0);
+		end_barriers(&o->known, 0);
 }
 
 /* ---- who lives ---- */
@@ -184,7 +184,7 @@ asks_renewed(struct observer *o, struct reader *reader)
 void
 asks_turn(struct observer *o)
 {
-	ask(o);
+	ask_feeder(o);
 	send_renewals(o);
 }
 
@@ -195,7 +195,7 @@ asks_tick(struct observer *o)
 	struct engine_renewal *r;
 
 	if (!TAILQ_EMPTY(&o->asked) && now - o->asked_ns > READ_RETRY_MS * NS_PER_MS)
-		move(&o->asked, &o->asking);
+		move_barriers(&o->asked, &o->asking);
 	while ((r = TAILQ_FIRST(&o->sent)) != NULL &&
 	    now - number_of(r) > RENEW_MS * NS_PER_MS)
 		end_renewal(o, r, -EAGAIN);
@@ -209,7 +209,7 @@ asks_again(struct observer *o)
 {
 	struct engine_renewal *r;
 
-	move(&o->asked, &o->asking);
+	move_barriers(&o->asked, &o->asking);
 	while ((r = TAILQ_FIRST(&o->sent)) != NULL) {
 		TAILQ_REMOVE(&o->sent, r, link);
 		r->engine_data = NULL;
@@ -224,9 +224,9 @@ asks_fail(struct observer *o, int err)
 	struct renewals_list *lists[] = {&o->fresh, &o->sent};
 	struct engine_renewal *r, *next;
 
-	end(&o->asking, err);
-	end(&o->asked, err);
-	end(&o->known, err);
+	end_barriers(&o->asking, err);
+	end_barriers(&o->asked, err);
+	end_barriers(&o->known, err);
 	/* Who is told may renew at once: that one waits. */
 	for (size_t i = 0; i < 2; i++) {
 		struct engine_renewal *last = TAILQ_LAST(lists[i], renewals_list);

@@ -20,7 +20,7 @@
 static void on_frame(void *, uint64_t host, uint8_t type, struct slice);
 static void on_up(void *, uint64_t host);
 static void on_down(void *, uint64_t host, int err);
-static void leave(struct observer *, const uint64_t *offers, unsigned n);
+static void leave_feeder(struct observer *, const uint64_t *offers, unsigned n);
 static void find_another(struct observer *);
 static bool place_of(struct observer *, uint64_t id, struct relay_place *ret);
 static void take_entries(struct observer *, struct slice payload);
@@ -120,17 +120,17 @@ feed_tick(struct observer *o)
 
 	if (o->copy) {
 		if (o->upstream.host != 0)
-			leave(o, NULL, 0);
+			leave_feeder(o, NULL, 0);
 		return;
 	}
 	if (net_refuses_us(o->net, &why) != NULL) {
 		o->refused = why;
 		o->n_refused++;
-		leave(o, NULL, 0);
+		leave_feeder(o, NULL, 0);
 	}
 	/* It can't be heard, or has lost the others for longer than they need. */
 	if (upstream_is_silent(&o->upstream, o->up, now) || feeder_goes(o))
-		leave(o, NULL, 0);
+		leave_feeder(o, NULL, 0);
 	if (o->upstream.host == 0)
 		find_another(o);
 	else if (o->up && o->said_level != engine_level_known(&o->base.engine))
@@ -138,7 +138,7 @@ feed_tick(struct observer *o)
 }
 
 static void
-leave(struct observer *o, const uint64_t *offers, unsigned n)
+leave_feeder(struct observer *o, const uint64_t *offers, unsigned n)
 {
 	uint64_t host = o->upstream.host;
 
@@ -253,7 +253,7 @@ feed_moved(struct observer *o, uint64_t host, const char *address)
 	if (i >= o->n_places)
 		o->n_places = i + 1;
 	if (!o->fed)
-		leave(o, &host, 1);
+		leave_feeder(o, &host, 1);
 	return 0;
 }
 
@@ -304,7 +304,7 @@ go_elsewhere(struct observer *o, struct reader *r)
 		ids[o->n_places] = o->places[o->n_places].id;
 		o->n_places += ids[o->n_places] != o->conf.self;
 	}
-	leave(o, ids, o->n_places);
+	leave_feeder(o, ids, o->n_places);
 	find_another(o);
 }
 
@@ -395,7 +395,7 @@ take_entries(struct observer *o, struct slice payload)
 		if (!reader_ok(&r) || entry_check(entry) != 0) {
 			log_warn("observer: who feeds this host sends what makes no sense: "
 			    "another one is to do it");
-			leave(o, NULL, 0);
+			leave_feeder(o, NULL, 0);
 			return;
 		}
 		if (index <= replica_index(o->base.replica))
@@ -434,7 +434,7 @@ take_status(struct observer *o, struct reader *r)
 	o->refused = NET_WELCOME;
 	for (unsigned i = 0; i < s.n_path; i++) {
 		if (s.path[i] == o->conf.self) {
-			leave(o, NULL, 0); /* it follows this host */
+			leave_feeder(o, NULL, 0); /* it follows this host */
 			return;
 		}
 	}

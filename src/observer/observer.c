@@ -20,8 +20,8 @@
 /* A command that was sent and isn't answered is sent again after that. */
 #define RETRY_MS 1000
 
-static void turn(void *);
-static void tick(void *);
+static void observer_turn(void *);
+static void observer_tick(void *);
 static void look_after_health(struct observer *);
 static void send_commands(struct observer *);
 static void on_applied(void *, const struct replica_applied *);
@@ -69,7 +69,7 @@ observer_open(const struct observer_conf *conf, struct engine **ret)
 	engine_init(&o->base.engine, &engine_ops);
 	o->conf = *conf;
 	snprintf(o->base.engine.name, sizeof(o->base.engine.name), "%s", conf->name);
-	o->base.turn = (struct turn){.run = turn, .tick = tick, .ctx = o};
+	o->base.turn = (struct turn){.run = observer_turn, .tick = observer_tick, .ctx = o};
 	TAILQ_INIT(&o->asking);
 	TAILQ_INIT(&o->asked);
 	TAILQ_INIT(&o->known);
@@ -98,7 +98,7 @@ observer_open(const struct observer_conf *conf, struct engine **ret)
 /* ---- the order of a turn ---- */
 
 static void
-turn(void *ctx)
+observer_turn(void *ctx)
 {
 	struct observer *o = ctx;
 
@@ -121,7 +121,7 @@ turn(void *ctx)
 }
 
 static void
-tick(void *ctx)
+observer_tick(void *ctx)
 {
 	struct observer *o = ctx;
 	uint64_t bound = 2 * NS_PER_MS * o->conf.write_timeout_ms;
@@ -224,7 +224,7 @@ on_failed(void *ctx, int err)
 /* ---- engine.h ---- */
 
 static bool
-writable(struct engine *e)
+observer_writable(struct engine *e)
 {
 	struct observer *o = (struct observer *)e;
 
@@ -232,7 +232,7 @@ writable(struct engine *e)
 }
 
 static int
-submit(struct engine *e, struct engine_req *req)
+observer_submit(struct engine *e, struct engine_req *req)
 {
 	int err = backend_submit(e, req);
 
@@ -242,19 +242,19 @@ submit(struct engine *e, struct engine_req *req)
 }
 
 static int
-barrier(struct engine *e, struct engine_barrier *b)
+observer_barrier(struct engine *e, struct engine_barrier *b)
 {
-	return writable(e) ? asks_barrier((struct observer *)e, b) : -EROFS;
+	return observer_writable(e) ? asks_barrier((struct observer *)e, b) : -EROFS;
 }
 
 static void
-barrier_cancel(struct engine *e, struct engine_barrier *b)
+observer_barrier_cancel(struct engine *e, struct engine_barrier *b)
 {
 	asks_barrier_cancel((struct observer *)e, b);
 }
 
 static int
-renew(struct engine *e, struct engine_renewal *r)
+observer_renew(struct engine *e, struct engine_renewal *r)
 {
 	struct observer *o = (struct observer *)e;
 
@@ -262,7 +262,7 @@ renew(struct engine *e, struct engine_renewal *r)
 }
 
 static void
-renew_cancel(struct engine *e, struct engine_renewal *r)
+observer_renew_cancel(struct engine *e, struct engine_renewal *r)
 {
 	asks_renew_cancel((struct observer *)e, r);
 }
@@ -294,7 +294,7 @@ clock_ahead_ns(struct engine *e)
 }
 
 static bool
-alone(struct engine *e)
+observer_alone(struct engine *e)
 {
 	return false;
 }
@@ -318,14 +318,14 @@ can_do_without(struct engine *e, uint64_t member)
 }
 
 static int
-move(struct engine *e, uint64_t member, const char *address)
+observer_move(struct engine *e, uint64_t member, const char *address)
 {
 	return feed_moved((struct observer *)e, member, address);
 }
 
 /* Who is invited asks a host that votes. */
 static bool
-invites(struct engine *e, uint8_t ret_cluster[16], char ret_address[64])
+observer_invites(struct engine *e, uint8_t ret_cluster[16], char ret_address[64])
 {
 	struct observer *o = (struct observer *)e;
 	const struct relay_status *s = &o->told;
@@ -347,7 +347,7 @@ is_heard(const struct observer *o)
 }
 
 static void
-status(struct engine *e, struct engine_status *ret)
+observer_status(struct engine *e, struct engine_status *ret)
 {
 	struct observer *o = (struct observer *)e;
 	const struct relay_status *s = &o->told;
@@ -376,7 +376,7 @@ status(struct engine *e, struct engine_status *ret)
 }
 
 static unsigned
-members(struct engine *e, struct engine_member *ret, unsigned max)
+observer_members(struct engine *e, struct engine_member *ret, unsigned max)
 {
 	struct observer *o = (struct observer *)e;
 	const struct relay_status *s = &o->told;
@@ -403,7 +403,7 @@ send_reports(struct engine *e, struct slice said)
 }
 
 static struct net *
-links(struct engine *e)
+observer_links(struct engine *e)
 {
 	struct observer *o = (struct observer *)e;
 
@@ -411,7 +411,7 @@ links(struct engine *e)
 }
 
 static unsigned
-path(struct engine *e, uint64_t *ret)
+observer_path(struct engine *e, uint64_t *ret)
 {
 	struct observer *o = (struct observer *)e;
 	unsigned n = o->told.n_path < LIMIT_FEED_DEPTH ? o->told.n_path : LIMIT_FEED_DEPTH;
@@ -468,29 +468,29 @@ close_observer(struct engine *e)
 }
 
 static const struct engine_ops engine_ops = {
-    .submit = submit,
+    .submit = observer_submit,
     .withdraw = backend_withdraw,
     .abandon = backend_abandon,
-    .barrier = barrier,
-    .barrier_cancel = barrier_cancel,
-    .renew = renew,
-    .renew_cancel = renew_cancel,
+    .barrier = observer_barrier,
+    .barrier_cancel = observer_barrier_cancel,
+    .renew = observer_renew,
+    .renew_cancel = observer_renew_cancel,
     .checkpoint = backend_checkpoint,
     .checkpoint_cancel = backend_checkpoint_cancel,
     .refreshed_ns = refreshed_ns,
     .renewed_ns = renewed_ns,
     .clock_ahead_ns = clock_ahead_ns,
-    .alone = alone,
+    .alone = observer_alone,
     .can_do_without = can_do_without,
-    .move = move,
-    .invites = invites,
-    .status = status,
-    .members = members,
-    .writable = writable,
+    .move = observer_move,
+    .invites = observer_invites,
+    .status = observer_status,
+    .members = observer_members,
+    .writable = observer_writable,
     .report_replayed = report_replayed,
     .send_reports = send_reports,
-    .links = links,
-    .path = path,
+    .links = observer_links,
+    .path = observer_path,
     .stop = backend_stop,
     .free = close_observer,
 };

@@ -14,8 +14,8 @@
 #include "tree/tree.h"
 
 static bool is_prepared(struct observer *, const struct tree_member *);
-static void list(const struct observer *, uint64_t one, bool may_vote, struct roster *ret);
-static int save(struct observer *);
+static void list_roster(const struct observer *, uint64_t one, bool may_vote, struct roster *ret);
+static int save_roster(struct observer *);
 static void say_place(struct observer *, const struct tree_member *);
 
 bool
@@ -57,9 +57,9 @@ part_tick(struct observer *o)
 			o->members_changed = true;
 			break;
 		}
-		list(o, o->conf.self, false, &r);
+		list_roster(o, o->conf.self, false, &r);
 		if (r.n > LIMIT_MEMBERS) /* it has the place of one that is still in the group */
-			list(o, o->conf.self, true, &r);
+			list_roster(o, o->conf.self, true, &r);
 		own_turn(&o->place, &r, false);
 		break;
 	case PART_TELLS:
@@ -69,7 +69,7 @@ part_tick(struct observer *o)
 		break;
 	case PART_STAYS:
 		o->promoted = 0;
-		if (save(o) != 0)
+		if (save_roster(o) != 0)
 			o->members_changed = true; /* at the next tick */
 		say_place(o, &m);
 		break;
@@ -92,7 +92,7 @@ part_reconsider(struct observer *o)
 	txn = store_begin(o->base.engine.store, STORE_READ);
 	stays = tree_member_get(txn, o->conf.self, &m) && part_observes(tree_member_part(&m));
 	store_abort(txn);
-	if (!stays || save(o) != 0)
+	if (!stays || save_roster(o) != 0)
 		return;
 	log_info("observer: this host is not to vote after all");
 	own_stay(&o->place);
@@ -126,7 +126,7 @@ is_in_group(const struct observer *o, uint64_t id)
 
 /* Who may vote, or all that are in the group; and that host in any case. */
 static void
-list(const struct observer *o, uint64_t one, bool may_vote, struct roster *ret)
+list_roster(const struct observer *o, uint64_t one, bool may_vote, struct roster *ret)
 {
 	struct store_txn *txn = store_begin(o->base.engine.store, STORE_READ);
 	struct tree_member m;
@@ -143,11 +143,11 @@ list(const struct observer *o, uint64_t one, bool may_vote, struct roster *ret)
 
 /* Whom to ask after a start without a store, and that this host observes. */
 static int
-save(struct observer *o)
+save_roster(struct observer *o)
 {
 	struct roster r;
 
-	list(o, o->conf.self, true, &r);
+	list_roster(o, o->conf.self, true, &r);
 	return roster_save(o->conf.dir, &r);
 }
 
@@ -156,7 +156,7 @@ part_hosts(void *ctx, uint64_t newcomer, struct roster *ret)
 {
 	struct observer *o = ctx;
 
-	list(o, newcomer, true, ret);
+	list_roster(o, newcomer, true, ret);
 	snprintf(ret->shared, sizeof(ret->shared), "%s", o->conf.shared);
 }
 

@@ -45,7 +45,7 @@ static void on_drained(void *);
 static void on_down(void *);
 static void recv_follow(struct follower *, struct reader *);
 static void recv_fetch(struct follower *, struct slice asked);
-static bool give(struct follower *, struct slice asked);
+static bool give_checkpoint(struct follower *, struct slice asked);
 static void make_newer(struct relay *);
 static void on_made(struct engine_checkpoint *, int err);
 static void tell_status(struct relay *);
@@ -508,7 +508,7 @@ recv_follow(struct follower *f, struct reader *r)
 static void
 recv_fetch(struct follower *f, struct slice asked)
 {
-	f->waits = !give(f, asked) && asked.len == sizeof(f->fetch);
+	f->waits = !give_checkpoint(f, asked) && asked.len == sizeof(f->fetch);
 	if (!f->waits)
 		return;
 	memcpy(f->fetch, asked.ptr, sizeof(f->fetch));
@@ -517,7 +517,7 @@ recv_fetch(struct follower *f, struct slice asked)
 
 /* False: there is none that is new enough. */
 static bool
-give(struct follower *f, struct slice asked)
+give_checkpoint(struct follower *f, struct slice asked)
 {
 	struct relay *r = f->relay;
 	struct reader reader;
@@ -555,6 +555,6 @@ on_made(struct engine_checkpoint *req, int err)
 	r->makes = false;
 	LIST_FOREACH(f, &r->followers, link) {
 		if (f->waits && err == 0)
-			f->waits = !give(f, slice_of(f->fetch, sizeof(f->fetch)));
+			f->waits = !give_checkpoint(f, slice_of(f->fetch, sizeof(f->fetch)));
 	}
 }
