@@ -86,7 +86,19 @@ class Pair(Round):
         return 'host %d: %s %s after %.2f s, beside %s' % (w.host, w.what,
             w.error or 'returns', w.real, ', '.join(during) or 'nothing')
 
+    def await_voters(self) -> None:
+        """Who was promoted in the last pair writes a checkpoint first: with two voters,
+        a third thing would be going on."""
+        until, n = time.monotonic() + 120, len(self.cluster.hosts)
+        while any(self.cluster.ask(host, request='status').get('alive') != n
+                for host in self.cluster.hosts):
+            if time.monotonic() > until:
+                self.wrong.append('not all hosts vote, since the last pair')
+                return
+            time.sleep(0.1)
+
     def begin(self) -> Tuple[Dict[int, str], Dict[int, str]]:
+        self.await_voters()
         until = time.monotonic() + 10
         while self.cluster.leader() != self.leader and time.monotonic() < until:
             leads(self.cluster, self.leader, self.faults[0]._replace(seconds=0.1))
