@@ -401,6 +401,10 @@
 /* Changes and names looked at in one loop turn without a call of the helper: as
  * long as LIMIT_TURN_MS, about. */
 #define LIMIT_TURN_REPLAYS 256
+/* Where programs wait for a replay that is so late, well beyond what merging makes it, each
+ * request for the past waits so long: readers get slower, and never stand still. */
+#define LIMIT_REPLAY_BEHIND_MS 100
+#define LIMIT_YIELD_MS 20
 /* A call of the replay helper that lasts longer is logged with its name. */
 #define LIMIT_REPLAY_CALL_MS 1000
 /* Events for .gov (govdir/notify.c): how often, and for how many files then.

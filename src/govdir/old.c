@@ -33,6 +33,12 @@ mix_bits(uint64_t x)
 	return x ^ x >> 31;
 }
 
+bool
+govdir_is_past(uint64_t ino)
+{
+	return gov_is_old(ino);
+}
+
 const struct gov_old *
 gov_old_find(struct govdir *g, uint64_t ino)
 {

@@ -21,6 +21,9 @@
  * Changes go on waiting until that one has found a leader: from here they can be handed
  * on to a third, from the engine they can't, and the second may be of a part that the
  * host has lost meanwhile, so that nobody listens to it.  Only then are they.
+ *
+ * Readers of history wait here for a moment while others wait for a late replay: the kernel
+ * has one queue, where each request of the helper would stand behind one of each of them.
  */
 #include "config.h"
 
@@ -35,6 +38,7 @@
 
 #include "base/clock.h"
 #include "base/ioctl.h"
+#include "base/metric.h"
 #include "mount/mount_internal.h"
 
 struct early {
@@ -42,6 +46,7 @@ struct early {
 	bool interrupted;
 	bool unknown; /* it waits for who makes it; else for a session */
 	bool inherited; /* it has waited at the last daemon, too */
+	uint64_t yields_ns; /* to the replay, until then at most; 0 */
 	size_t len;
 	struct fuse_in_header in; /* and what follows it: the request */
 };
@@ -205,6 +210,23 @@ awaits_leader(const struct mount *m, const struct fuse_in_header *in)
 	    !kview_is_outside(in->nodeid);
 }
 
+/* Of each thread that is one request, so there is a bound. */
+static bool
+yields_to_replay(const struct mount *m, const struct fuse_in_header *in)
+{
+	return m->rq->n_parked > 0 && !m->rq->stopping && govdir_is_past(in->nodeid) &&
+	    (in->opcode == FUSE_LOOKUP || in->opcode == FUSE_OPEN ||
+		in->opcode == FUSE_READDIR || in->opcode == FUSE_READDIRPLUS) &&
+	    replay_is_catching_up(m->replay);
+}
+
+static bool
+still_waits(const struct mount *m, const struct early *e)
+{
+	return e->yields_ns == 0 ? awaits_leader(m, &e->in) :
+	    clock_now_ns() < e->yields_ns && yields_to_replay(m, &e->in);
+}
+
 bool
 early_keep(struct mount *m)
 {
@@ -218,6 +240,12 @@ early_keep(struct mount *m)
 		return false;
 	if (m->rests)
 		return keep_for_next(m, in);
+	if (yields_to_replay(m, in) && session_ready(m->conf.session)) {
+		early_add(m, in, false);
+		m->early->prev->yields_ns = clock_now_ns() + LIMIT_YIELD_MS * NS_PER_MS;
+		metric_add(METRIC_old_yields, 1);
+		return true;
+	}
 	if (kview_is_outside(in->nodeid))
 		return false;
 	if (unknown && awaits_leader(m, in) &&
@@ -314,7 +342,7 @@ first_early(const struct mount *m, pid_t tid)
 
 	DL_FOREACH (m->early, e)
 		if (e->unknown == (tid != 0) &&
-		    (tid == 0 ? !awaits_leader(m, &e->in) : (pid_t)e->in.pid == tid))
+		    (tid == 0 ? !still_waits(m, e) : (pid_t)e->in.pid == tid))
 			return e;
 	return NULL;
 }

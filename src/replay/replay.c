@@ -398,6 +398,15 @@ replay_oldest_ns(const struct replay *r)
 	return op == NULL ? r->behind_ns : op->queued_ns;
 }
 
+bool
+replay_is_catching_up(const struct replay *r)
+{
+	uint64_t oldest = replay_oldest_ns(r);
+	uint64_t since = clock_now_ns() - LIMIT_REPLAY_BEHIND_MS * NS_PER_MS;
+
+	return oldest != 0 && oldest < since && r->sent_ns > since;
+}
+
 /*
  * One step towards what is committed, or a pause: where a local request is in the
  * way the helper would only spin.

@@ -93,6 +93,7 @@ uint64_t replay_cursor(const struct replay *);
 uint64_t replay_told(const struct replay *); /* and its events were raised */
 unsigned replay_length(const struct replay *);
 uint64_t replay_oldest_ns(const struct replay *); /* 0: nothing waits */
+bool replay_is_catching_up(const struct replay *); /* late, and not stuck */
 pid_t replay_pid(const struct replay *);	  /* of the helper; 0: none */
 
 /*
