@@ -126,7 +126,7 @@ a_voter() { on 1 members | awk '$2 == "voter" { sub("h", "", $1); print $1; exit
 off=$(a_voter)
 kill "$(cluster pid "$off")"
 wait_for 10 grep -q left "$(host 1)/nodes/h$off/state"
-cluster kill "$off"
+cluster kill "$off" 2> /dev/null # if it hasn't ended yet
 # Others have told it of a newer list than its tree has, as they do who is behind.
 on 1 member allow h6 /
 lists_newer() { ! cmp -s "$(state 1)/members" "$(state "$off")/members"; }

@@ -198,8 +198,8 @@ wait $writer
 sync_host "$A"
 is "$(cat "$A/app/count")" 40 "R1: and lose nothing"
 
-gov put "$A/own/a.slow" <<< 8 2> /dev/null &
-wait_for 5 checking
+gov put "$A/own/a.slow" <<< 9 2> /dev/null & # it has the killed writer's 8 by now
+ok "a check is under way" wait_for 5 checking
 stopped() { ! kill -0 "$1" 2> /dev/null; }
 daemon=$(cluster pid 1)
 kill "$daemon"
