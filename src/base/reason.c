@@ -9,6 +9,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/carry.h"
 #include "base/clock.h"
 #include "base/limits.h"
 
@@ -57,6 +58,26 @@ reason_find(uint64_t dir, struct slice name, uint64_t node, struct reason *ret)
 	}
 	pthread_mutex_unlock(&lock);
 	return found;
+}
+
+void
+reason_carry(struct carry *c)
+{
+	uint64_t i;
+
+	pthread_mutex_lock(&lock);
+	i = n_noted < LIMIT_REASONS ? 0 : n_noted - LIMIT_REASONS;
+	while (carry_more(c, i < n_noted)) {
+		struct reason *r = &ring[(carry_reads(c) ? n_noted++ : i++) % LIMIT_REASONS];
+
+		carry_u64(c, &r->dir);
+		carry_text(c, r->name, sizeof(r->name));
+		carry_u64(c, &r->node);
+		carry_int(c, &r->err);
+		carry_u64(c, &r->at_ns);
+		carry_text(c, r->text, sizeof(r->text));
+	}
+	pthread_mutex_unlock(&lock);
 }
 
 static bool

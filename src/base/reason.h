@@ -25,5 +25,8 @@ void reason_note(uint64_t dir, struct slice name, uint64_t node, int err,
 /* The newest that matches (dir and name) or node; zero matches nothing. */
 bool reason_find(uint64_t dir, struct slice name, uint64_t node,
     struct reason *ret);
+/* To the next daemon: who has just failed asks that one. */
+struct carry;
+void reason_carry(struct carry *);
 
 #endif

@@ -21,6 +21,7 @@
 
 #include "base/carry.h"
 #include "base/clock.h"
+#include "base/reason.h"
 #include "mount/mount_internal.h"
 
 /* How often it is looked whether all is at rest. */
@@ -225,6 +226,8 @@ mount_carry(struct mount *m, struct carry *c)
 	early_carry(m, c);
 	if (!carry_over(c)) /* by a release that knew no past */
 		govdir_carry_old(m->gov, c);
+	if (!carry_over(c))
+		reason_carry(c);
 	if (!carry_ok(c))
 		carry_damaged();
 }
