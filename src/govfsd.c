@@ -452,7 +452,7 @@ on_told(void *arg, unsigned told)
 }
 
 static void
-serve(struct daemon *d)
+serve_mount(struct daemon *d)
 {
 	signals_open(&d->loop, on_told, d);
 	begin_pulse(d);
@@ -522,7 +522,7 @@ find_place(struct daemon *d, const struct options *opt, const struct group_conf 
 
 /* A stop that came when a restart had begun: the mount waits for nobody. */
 static int
-unmount(struct this_host *h, const struct options *opt)
+unmount_left(struct this_host *h, const struct options *opt)
 {
 	struct group_conf group = {0};
 
@@ -556,7 +556,7 @@ main(int argc, char **argv)
 	if (opt.test)
 		return successor_test(&d->host, &opt);
 	if (opt.unmount)
-		return unmount(&d->host, &opt);
+		return unmount_left(&d->host, &opt);
 	if (geteuid() != 0) {
 		log_error("govfsd: mounting for all users needs root");
 		return 1;
@@ -590,6 +590,6 @@ main(int argc, char **argv)
 	    successor_fits(&d->taken, engine_rev(d->engine), mount_place(d));
 	if (open_faces(d, &opt, &group) != 0)
 		return 1;
-	serve(d);
+	serve_mount(d);
 	return end_daemon(d);
 }

@@ -50,8 +50,8 @@ static int read_block(struct archive *);
 static int block_parse(struct archive *, const struct archive_block *);
 static int read_end(struct archive *, const struct archive_block *);
 static int read_exactly(struct archive *, void *, size_t len);
-static int room(struct archive *, uint8_t **, size_t *cap, size_t len);
-static int wrong(struct archive *, int err, uint64_t offset, const char *fmt,
+static int make_room(struct archive *, uint8_t **, size_t *cap, size_t len);
+static int fail_at(struct archive *, int err, uint64_t offset, const char *fmt,
     ...) __attribute__((format(printf, 4, 5)));
 
 int
@@ -66,7 +66,7 @@ archive_open(int fd, const char *name, struct archive **ret)
 	a->fd = fd;
 	a->name = name;
 	err = digest_setup();
-	return err != 0 ? wrong(a, err, 0, "%s", strerror(-err)) :
+	return err != 0 ? fail_at(a, err, 0, "%s", strerror(-err)) :
 	    read_header(a);
 }
 
@@ -155,7 +155,7 @@ read_pairs(struct archive *a)
 		    *(const uint8_t *)p->key.ptr < STORE_REPLICATED ||
 		    slice_cmp(p->key, last) <= 0 ||
 		    (--a->n_left == 0 && !reader_done(&a->reader)))
-			return wrong(a, -EUCLEAN, a->block_at,
+			return fail_at(a, -EUCLEAN, a->block_at,
 			    "this block has keys or values that no tree has");
 		last = p->key;
 	}
@@ -187,10 +187,10 @@ read_header(struct archive *a)
 	    SLICE_EMPTY);
 	reader_init(&r, slice_of(head + ARCHIVE_HEADER_LEN + members_len, 8));
 	if (reader_u64(&r) != a->sum)
-		return wrong(a, -EUCLEAN, 0, "the header is damaged");
+		return fail_at(a, -EUCLEAN, 0, "the header is damaged");
 	a->members = malloc(members_len + 1);
 	if (a->members == NULL)
-		return wrong(a, -ENOMEM, 0, "there is no memory");
+		return fail_at(a, -ENOMEM, 0, "there is no memory");
 	memcpy(a->members, head + ARCHIVE_HEADER_LEN, members_len);
 	a->header.members = slice_of(a->members, members_len);
 	return 0;
@@ -206,7 +206,7 @@ header_parse(struct archive *a, const uint8_t *head, uint32_t *ret_members_len)
 	struct reader r;
 
 	if (memcmp(head, ARCHIVE_MAGIC, ARCHIVE_MAGIC_LEN) != 0)
-		return wrong(a, -EMEDIUMTYPE, 0, "this is no tree of govfs");
+		return fail_at(a, -EMEDIUMTYPE, 0, "this is no tree of govfs");
 	reader_init(&r, slice_of(head + ARCHIVE_MAGIC_LEN,
 	    ARCHIVE_HEADER_LEN - ARCHIVE_MAGIC_LEN));
 	format = reader_u32(&r);
@@ -221,13 +221,13 @@ header_parse(struct archive *a, const uint8_t *head, uint32_t *ret_members_len)
 	h->time_ns = reader_u64(&r);
 	if (format != ARCHIVE_FORMAT || layout != STORE_LAYOUT ||
 	    h->level > LEVEL_NEWEST)
-		return wrong(a, -EMEDIUMTYPE, ARCHIVE_MAGIC_LEN, "another "
+		return fail_at(a, -EMEDIUMTYPE, ARCHIVE_MAGIC_LEN, "another "
 		    "version of govfs has written it (format %u, layout %u, "
 		    "level %u), or the header is damaged: this one knows %u, %u "
 		    "and up to %u", format, layout, h->level, ARCHIVE_FORMAT,
 		    STORE_LAYOUT, LEVEL_NEWEST);
 	if (members_len > LIMIT_ARCHIVE_MEMBERS)
-		return wrong(a, -EUCLEAN, 0, "the header is damaged");
+		return fail_at(a, -EUCLEAN, 0, "the header is damaged");
 	*ret_members_len = members_len;
 	return 0;
 }
@@ -244,8 +244,8 @@ read_block(struct archive *a)
 	if (err != 0)
 		return err;
 	if (!archive_block_head(head, &b))
-		return wrong(a, -EUCLEAN, a->block_at, "this block is damaged");
-	err = room(a, &a->packed, &a->packed_cap, b.packed_len);
+		return fail_at(a, -EUCLEAN, a->block_at, "this block is damaged");
+	err = make_room(a, &a->packed, &a->packed_cap, b.packed_len);
 	if (err == 0)
 		err = read_exactly(a, a->packed, b.packed_len);
 	if (err != 0)
@@ -253,7 +253,7 @@ read_block(struct archive *a)
 	a->sum = archive_sum(a->sum, slice_of(head, ARCHIVE_SUMMED_LEN),
 	    slice_of(a->packed, b.packed_len));
 	if (a->sum != b.sum)
-		return wrong(a, -EUCLEAN, a->block_at, "this block is damaged");
+		return fail_at(a, -EUCLEAN, a->block_at, "this block is damaged");
 	return block_parse(a, &b);
 }
 
@@ -283,13 +283,13 @@ block_parse(struct archive *a, const struct archive_block *b)
 	if (b->kind == ARCHIVE_END)
 		return read_end(a, b);
 	if (b->kind != ARCHIVE_PAIRS || b->n == 0)
-		return wrong(a, -EUCLEAN, a->block_at, "this block is none");
-	err = room(a, &a->pairs, &a->pairs_cap, b->len);
+		return fail_at(a, -EUCLEAN, a->block_at, "this block is none");
+	err = make_room(a, &a->pairs, &a->pairs_cap, b->len);
 	if (err != 0)
 		return err;
 	n = ZSTD_decompress(a->pairs, b->len, a->packed, b->packed_len);
 	if (ZSTD_isError(n) || n != b->len)
-		return wrong(a, -EUCLEAN, a->block_at,
+		return fail_at(a, -EUCLEAN, a->block_at,
 		    "this block doesn't unpack to what it says");
 	reader_init(&a->reader, slice_of(a->pairs, b->len));
 	a->n_left = b->n;
@@ -308,12 +308,12 @@ read_end(struct archive *a, const struct archive_block *b)
 	if (b->packed_len != ARCHIVE_END_LEN || reader_u64(&r) != a->n ||
 	    memcmp(reader_raw(&r, STORE_DIGEST_LEN).ptr, a->digest.bytes,
 		STORE_DIGEST_LEN) != 0)
-		return wrong(a, -EUCLEAN, a->block_at, "its keys and values are "
+		return fail_at(a, -EUCLEAN, a->block_at, "its keys and values are "
 		    "not those that were written");
 	while ((n = read(a->fd, &more, 1)) < 0 && errno == EINTR)
 		;
 	if (n != 0)
-		return wrong(a, n < 0 ? -errno : -EUCLEAN, a->offset,
+		return fail_at(a, n < 0 ? -errno : -EUCLEAN, a->offset,
 		    "there is more behind its end");
 	return 1;
 }
@@ -329,10 +329,10 @@ read_exactly(struct archive *a, void *to, size_t len)
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0)
-			return wrong(a, -errno, a->offset, "%s",
+			return fail_at(a, -errno, a->offset, "%s",
 			    strerror(errno));
 		if (n == 0)
-			return wrong(a, -EUCLEAN, a->offset,
+			return fail_at(a, -EUCLEAN, a->offset,
 			    "it ends here, in the middle");
 		ptr += n;
 		len -= (size_t)n;
@@ -342,7 +342,7 @@ read_exactly(struct archive *a, void *to, size_t len)
 }
 
 static int
-room(struct archive *a, uint8_t **ptr, size_t *cap, size_t len)
+make_room(struct archive *a, uint8_t **ptr, size_t *cap, size_t len)
 {
 	uint8_t *more;
 
@@ -350,14 +350,14 @@ room(struct archive *a, uint8_t **ptr, size_t *cap, size_t len)
 		return 0;
 	more = realloc(*ptr, len);
 	if (more == NULL)
-		return wrong(a, -ENOMEM, a->offset, "there is no memory");
+		return fail_at(a, -ENOMEM, a->offset, "there is no memory");
 	*ptr = more;
 	*cap = len;
 	return 0;
 }
 
 static int
-wrong(struct archive *a, int err, uint64_t offset, const char *fmt, ...)
+fail_at(struct archive *a, int err, uint64_t offset, const char *fmt, ...)
 {
 	va_list ap;
 	int n;

@@ -54,8 +54,8 @@ struct dump {
 
 static void write_head(struct dump *, struct buf *);
 static void write_tail(struct dump *, struct buf *, size_t from);
-static void step(struct dump *, struct buf *);
-static void visit(struct dump *, struct buf *, const struct dump_level *,
+static void step_on(struct dump *, struct buf *);
+static void visit_name(struct dump *, struct buf *, const struct dump_level *,
     const struct tree_name *);
 static void push_dir(struct dump *, uint64_t ino, const struct tree_life *);
 static void find_mortal(struct dump *, struct dump_level *, struct slice after);
@@ -136,7 +136,7 @@ dump_more(struct dump *d, struct buf *out, size_t enough)
 	if (d->n_entries == 0)
 		write_head(d, out);
 	while (d->depth > 0 && d->error == 0 && out->len - from < enough)
-		step(d, out);
+		step_on(d, out);
 	if (d->error == 0)
 		d->error = store_error(d->txn);
 	if (d->error == 0)
@@ -209,7 +209,7 @@ write_tail(struct dump *d, struct buf *out, size_t from)
 
 /* The next name of the innermost directory, or back out of it. */
 static void
-step(struct dump *d, struct buf *out)
+step_on(struct dump *d, struct buf *out)
 {
 	struct dump_level *l = &d->levels[d->depth - 1];
 	struct tree_name n;
@@ -226,11 +226,11 @@ step(struct dump *d, struct buf *out)
 	if (l->path_len != 0)
 		buf_u8(&d->path, '/');
 	buf_raw(&d->path, l->name.ptr, l->name.len);
-	visit(d, out, l, &n);
+	visit_name(d, out, l, &n);
 }
 
 static void
-visit(struct dump *d, struct buf *out, const struct dump_level *l,
+visit_name(struct dump *d, struct buf *out, const struct dump_level *l,
     const struct tree_name *n)
 {
 	struct tree_life life = {0};

@@ -22,7 +22,7 @@
 
 #define STAGE ".gov-import"
 
-static int unpack(int stage, const char *backup, struct load_facts *);
+static int unpack_backup(int stage, const char *backup, struct load_facts *);
 static int take_root(int root, const char *backup);
 static int move_all(int from, int to);
 static int move_name(int from, const char *name, int to);
@@ -83,7 +83,7 @@ import_tree(const char *backup, const char *mount)
 	if (err != 0)
 		log_error("import: %s: %s", mount, strerror(-err));
 	else
-		err = unpack(stage, backup, &facts);
+		err = unpack_backup(stage, backup, &facts);
 	if (err == 0 && ((err = move_all(stage, root)) != 0 ||
 	    (err = take_root(root, backup)) != 0))
 		log_error("import: %s: %s", mount, strerror(-err));
@@ -100,7 +100,7 @@ import_tree(const char *backup, const char *mount)
 }
 
 static int
-unpack(int stage, const char *backup, struct load_facts *ret)
+unpack_backup(int stage, const char *backup, struct load_facts *ret)
 {
 	struct extract *x = extract_open(stage);
 	struct load_entry e;

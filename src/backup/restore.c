@@ -325,7 +325,7 @@ same_attributes(int fd, const struct load_entry *e)
 
 /* A draft until it is closed: then it is one commit, or none. */
 static int
-rewrite(int fd, const struct load_entry *e)
+rewrite_file(int fd, const struct load_entry *e)
 {
 	const uint64_t never = GOVFS_EXPECT_NEVER;
 	int err;
@@ -349,7 +349,7 @@ put_alone(struct restore *r, const struct load_entry *e)
 		r->done = true;
 	}
 	if (fd != -1 && e->pax.type == PAX_FILE && same_attributes(fd, e)) {
-		err = rewrite(fd, e);
+		err = rewrite_file(fd, e);
 		r->done = true;
 	}
 	if (fd != -1 && close(fd) == -1 && err == 0)

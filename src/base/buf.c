@@ -17,7 +17,7 @@ enum { CAP_FIRST = 64 }; /* most commands and frames start small */
 /* Inlined with lengths that are constants: nearly all calls.  What is allocated
  * is never more than max. */
 static inline void
-append(struct buf *b, const void *ptr, size_t len)
+append_bytes(struct buf *b, const void *ptr, size_t len)
 {
 	if (b->error != 0 || len > b->cap - b->len) {
 		if (!buf_reserve(b, len))
@@ -74,35 +74,35 @@ buf_slice(const struct buf *b)
 void
 buf_u8(struct buf *b, uint8_t value)
 {
-	append(b, &value, sizeof(value));
+	append_bytes(b, &value, sizeof(value));
 }
 
 void
 buf_u16(struct buf *b, uint16_t value)
 {
 	value = htole16(value);
-	append(b, &value, sizeof(value));
+	append_bytes(b, &value, sizeof(value));
 }
 
 void
 buf_u32(struct buf *b, uint32_t value)
 {
 	value = htole32(value);
-	append(b, &value, sizeof(value));
+	append_bytes(b, &value, sizeof(value));
 }
 
 void
 buf_u64(struct buf *b, uint64_t value)
 {
 	value = htole64(value);
-	append(b, &value, sizeof(value));
+	append_bytes(b, &value, sizeof(value));
 }
 
 void
 buf_raw(struct buf *b, const void *ptr, size_t len)
 {
 	if (len != 0)
-		append(b, ptr, len);
+		append_bytes(b, ptr, len);
 }
 
 void

@@ -22,7 +22,7 @@ static uint64_t worked_ns; /* by this thread, when the loop last slept */
 static uint64_t said_ns;
 
 static void on_rest(uv_prepare_t *);
-static void held(const char *what, uint64_t now, uint64_t ns);
+static void tell_held(const char *what, uint64_t now, uint64_t ns);
 
 void
 busy(const char *what)
@@ -34,7 +34,7 @@ busy(const char *what)
 		return;
 	now = clock_now_ns();
 	if (runs && last != NULL && now - since_ns > LIMIT_TURN_MS * NS_PER_MS)
-		held(last, now, now - since_ns);
+		tell_held(last, now, now - since_ns);
 	since_ns = now;
 	atomic_store_explicit(&doing, what, memory_order_relaxed);
 }
@@ -78,7 +78,7 @@ busy_with(void)
 
 /* Who has worked little has waited: for a disk, a lock, or a processor. */
 static void
-held(const char *what, uint64_t now, uint64_t ns)
+tell_held(const char *what, uint64_t now, uint64_t ns)
 {
 	metric_time(METRIC_loop_held_time, ns);
 	if (ns < LIMIT_HELD_MS * NS_PER_MS || now - said_ns < NS_PER_S)

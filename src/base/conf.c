@@ -55,7 +55,7 @@ static const struct conf_key *find_key(const char *section, const char *name);
 static void complain_of_key(struct parse *, const char *section,
     const char *name);
 static bool known_section(const char *);
-static int unquote(char *);
+static int unquote_value(char *);
 static void check_whole(struct parse *);
 static int check_listen(const struct conf *, const struct conf_member *,
     char *ret_why, size_t why_len);
@@ -64,7 +64,7 @@ static void parse_fail(struct parse *, const char *fmt, ...)
 
 /* name is "" if this host's own would not do. */
 static void
-defaults(struct conf *ret)
+set_defaults(struct conf *ret)
 {
 	char host[256] = "";
 	int err;
@@ -98,7 +98,7 @@ conf_load(const char *path, struct conf *ret, char *ret_why, size_t why_len)
 	text[0] = '\0';
 	p->path = must ? path : CONF_DEFAULT_PATH;
 	p->next = text;
-	defaults(&p->conf);
+	set_defaults(&p->conf);
 	err = read_file(p->path, text, FILE_BYTES);
 	if (err == -ENOENT) {
 		*ret = p->conf;
@@ -219,7 +219,7 @@ take_line(void *parse, const char *section, const char *name, const char *given)
 	char value[LIMIT_PATH + 64]; /* as long as a line */
 
 	(void)snprintf(value, sizeof(value), "%s", given);
-	if (!is_as_it_stands(key, value) && unquote(value) != 0)
+	if (!is_as_it_stands(key, value) && unquote_value(value) != 0)
 		parse_fail(p, "a quote is not closed, or text stands behind it");
 	else if (strcasecmp(section, "members") == 0)
 		take_member(p, name, value);
@@ -260,7 +260,7 @@ complain_of_key(struct parse *p, const char *section, const char *name)
 
 /* Takes away quotes around it, and a comment behind a blank. */
 static int
-unquote(char *value)
+unquote_value(char *value)
 {
 	char quote = value[0], *end;
 
@@ -359,7 +359,7 @@ conf_shared_take(const char *lines, char ret[CONF_SHARED_BYTES])
 	ret[0] = '\0';
 	if (c == NULL)
 		return;
-	defaults(c);
+	set_defaults(c);
 	for (; *lines != '\0'; lines += strcspn(lines, "\n"), lines += *lines == '\n') {
 		const struct conf_key *key = sscanf(lines, "%31s = %31s", name, value) == 2 ?
 		    find_key("cluster", name) : NULL;

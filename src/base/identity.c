@@ -117,7 +117,7 @@ is_marked(const char *state_dir, const char *name)
 }
 
 static int
-mark(const char *state_dir, const char *name, const char *text)
+write_mark(const char *state_dir, const char *name, const char *text)
 {
 	int dir_fd = open(state_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), err = 0;
 
@@ -141,7 +141,7 @@ identity_is_founder(const char *state_dir)
 int
 identity_begun(const char *state_dir)
 {
-	return mark(state_dir, "founder", NULL);
+	return write_mark(state_dir, "founder", NULL);
 }
 
 bool
@@ -153,13 +153,13 @@ identity_is_joining(const char *state_dir)
 int
 identity_joins(const char *state_dir)
 {
-	return mark(state_dir, "joining", joining_text);
+	return write_mark(state_dir, "joining", joining_text);
 }
 
 int
 identity_joined(const char *state_dir)
 {
-	return mark(state_dir, "joining", NULL);
+	return write_mark(state_dir, "joining", NULL);
 }
 
 bool

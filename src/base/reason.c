@@ -17,7 +17,7 @@ static struct reason ring[LIMIT_REASONS];
 static uint64_t n_noted; /* ever; the newest is at (n_noted - 1) % LIMIT */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
-static bool matches(const struct reason *, uint64_t dir, struct slice name,
+static bool reason_matches(const struct reason *, uint64_t dir, struct slice name,
     uint64_t node);
 
 void
@@ -52,7 +52,7 @@ reason_find(uint64_t dir, struct slice name, uint64_t node, struct reason *ret)
 	for (uint64_t back = 1; back <= n && !found; back++) {
 		const struct reason *r = &ring[(n_noted - back) % LIMIT_REASONS];
 
-		found = matches(r, dir, name, node);
+		found = reason_matches(r, dir, name, node);
 		if (found)
 			*ret = *r;
 	}
@@ -81,7 +81,7 @@ reason_carry(struct carry *c)
 }
 
 static bool
-matches(const struct reason *r, uint64_t dir, struct slice name, uint64_t node)
+reason_matches(const struct reason *r, uint64_t dir, struct slice name, uint64_t node)
 {
 	if (node != 0 && r->node == node)
 		return true;

@@ -68,7 +68,7 @@ stream_take(struct stream *s, size_t len)
 
 /* What is done with goes from its front. */
 static void
-shift(struct buf *b, size_t *done)
+shift_buffer(struct buf *b, size_t *done)
 {
 	if (*done == 0)
 		return;
@@ -79,7 +79,7 @@ shift(struct buf *b, size_t *done)
 
 /* True: something has come. */
 static bool
-receive(struct stream *s)
+stream_receive(struct stream *s)
 {
 	static uint8_t bytes[READ_BYTES];
 	ssize_t n = s->ops->recv != NULL ? s->ops->recv(s, bytes, sizeof(bytes)) :
@@ -91,7 +91,7 @@ receive(struct stream *s)
 		stream_finish(s); /* it may still listen */
 		return false;
 	}
-	shift(&s->in, &s->taken);
+	shift_buffer(&s->in, &s->taken);
 	if (n > 0)
 		buf_raw(&s->in, bytes, (size_t)n);
 	if (n < 0 || buf_error(&s->in) != 0)
@@ -107,9 +107,9 @@ on_poll(uv_poll_t *poll, int status, int events)
 	struct stream *s = container_of(poll, struct stream, poll);
 
 	if (events & UV_READABLE)
-		(void)receive(s);
+		(void)stream_receive(s);
 	/* What it has said before its end counts. */
-	while (status < 0 && !s->finishing && stream_input(s).len < s->in_max && receive(s))
+	while (status < 0 && !s->finishing && stream_input(s).len < s->in_max && stream_receive(s))
 		;
 	if (status < 0)
 		stream_close(s);
@@ -140,7 +140,7 @@ stream_flush(struct stream *s)
 		stream_close(s);
 	} else if (n < 0) {
 		if (s->sent >= stream_unsent(s))
-			shift(&s->out, &s->sent);
+			shift_buffer(&s->out, &s->sent);
 		stream_yield(s);
 	} else {
 		buf_reuse(&s->out, KEEP_BYTES(s));

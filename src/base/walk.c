@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 static int
-order(const void *a, const void *b)
+compare_names(const void *a, const void *b)
 {
 	return strcmp(a, b);
 }
@@ -21,7 +21,7 @@ walk_tell(struct walk *w)
 	char *name = strdup(w->last), **told;
 
 	assert(name != NULL);
-	told = tsearch(name, &w->told, order);
+	told = tsearch(name, &w->told, compare_names);
 	assert(told != NULL);
 	if (*told == name)
 		return true;

@@ -27,7 +27,7 @@ static _Atomic unsigned signs;
 static _Atomic bool armed;
 
 static void *watch_loop(void *);
-static void bite(void);
+static void watchdog_bite(void);
 static void read_line(const char *path, const char *key, char *ret, size_t len);
 
 int
@@ -79,7 +79,7 @@ watch_loop(void *arg)
 			missed = 0;
 			conf.alive();
 		} else if (++missed >= conf.limit_s && atomic_load(&armed)) {
-			bite();
+			watchdog_bite();
 			missed = 0;
 		}
 	}
@@ -87,7 +87,7 @@ watch_loop(void *arg)
 }
 
 static void
-bite(void)
+watchdog_bite(void)
 {
 	char tracer[16], place[64], path[64];
 

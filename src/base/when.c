@@ -13,7 +13,7 @@
 
 /* Digits and nothing else; false: there are none, or too many. */
 static bool
-digits(const char **at, uint64_t *ret)
+take_digits(const char **at, uint64_t *ret)
 {
 	const char *from = *at;
 
@@ -23,7 +23,7 @@ digits(const char **at, uint64_t *ret)
 }
 
 static bool
-ago(const char *text, uint64_t now_ns, uint64_t *ret_ns)
+parse_ago(const char *text, uint64_t now_ns, uint64_t *ret_ns)
 {
 	static const struct {
 		char name;
@@ -33,7 +33,7 @@ ago(const char *text, uint64_t now_ns, uint64_t *ret_ns)
 	size_t i;
 
 	do {
-		if (!digits(&text, &n))
+		if (!take_digits(&text, &n))
 			return false;
 		for (i = 0; i < 5 && units[i].name != *text; i++)
 			;
@@ -47,7 +47,7 @@ ago(const char *text, uint64_t now_ns, uint64_t *ret_ns)
 
 /* What follows a time: nothing, or a zone. */
 static bool
-epoch(struct tm *tm, const char *zone, uint64_t *ret_ns)
+to_epoch(struct tm *tm, const char *zone, uint64_t *ret_ns)
 {
 	struct tm of = {0};
 	time_t at;
@@ -74,7 +74,7 @@ of_day(const struct tm *tm, const char *zone, uint64_t now_ns, uint64_t *ret_ns)
 		struct tm at = *tm;
 
 		at.tm_mday += day;
-		if (!epoch(&at, zone, ret_ns))
+		if (!to_epoch(&at, zone, ret_ns))
 			return false;
 		if (*ret_ns <= now_ns)
 			return true;
@@ -83,7 +83,7 @@ of_day(const struct tm *tm, const char *zone, uint64_t now_ns, uint64_t *ret_ns)
 }
 
 static bool
-calendar(const char *text, const struct tm *today, uint64_t now_ns, uint64_t *ret_ns)
+parse_calendar(const char *text, const struct tm *today, uint64_t now_ns, uint64_t *ret_ns)
 {
 	static const char *const formats[] = {"%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M:%S",
 	    "%Y-%m-%dT%H:%M", "%Y-%m-%d %H:%M", "%Y-%m-%d", "%H:%M:%S", "%H:%M"};
@@ -95,7 +95,7 @@ calendar(const char *text, const struct tm *today, uint64_t now_ns, uint64_t *re
 
 		if (rest != NULL && (*rest == '\0' || strchr(formats[i], 'M') != NULL) &&
 		    (formats[i][1] == 'H' ? of_day(&tm, rest, now_ns, ret_ns) :
-		    epoch(&tm, rest, ret_ns)))
+		    to_epoch(&tm, rest, ret_ns)))
 			return true;
 	}
 	return false;
@@ -117,17 +117,17 @@ when_parse(const char *text, uint64_t now_ns, uint64_t *ret_ns)
 	}
 	if (strcmp(text, "yesterday") == 0) {
 		tm.tm_mday--;
-		return epoch(&tm, "", ret_ns);
+		return to_epoch(&tm, "", ret_ns);
 	}
 	if (strcmp(text, "today") == 0) {
 		tm.tm_hour = tm.tm_min = tm.tm_sec = 0;
-		return epoch(&tm, "", ret_ns);
+		return to_epoch(&tm, "", ret_ns);
 	}
-	if (*text == '@' && digits(&rest, &n) && *rest == '\0' && n < UINT64_MAX / NS_PER_S) {
+	if (*text == '@' && take_digits(&rest, &n) && *rest == '\0' && n < UINT64_MAX / NS_PER_S) {
 		*ret_ns = n * NS_PER_S;
 		return true;
 	}
-	return ago(text, now_ns, ret_ns) || calendar(text, &tm, now_ns, ret_ns);
+	return parse_ago(text, now_ns, ret_ns) || parse_calendar(text, &tm, now_ns, ret_ns);
 }
 
 bool
@@ -135,7 +135,7 @@ when_parse_ahead(const char *text, uint64_t now_ns, uint64_t *ret_ns)
 {
 	const uint64_t day_ns = 86400 * NS_PER_S;
 
-	if (ago(text, now_ns, ret_ns)) {
+	if (parse_ago(text, now_ns, ret_ns)) {
 		*ret_ns = now_ns + (now_ns - *ret_ns);
 		return *ret_ns > now_ns;
 	}
@@ -152,7 +152,7 @@ when_parse_span(const char *text, uint64_t most, uint64_t *ret_s)
 	const uint64_t now_ns = UINT64_C(1) << 62; /* any */
 	uint64_t then_ns;
 
-	if (!ago(text, now_ns, &then_ns))
+	if (!parse_ago(text, now_ns, &then_ns))
 		return false;
 	*ret_s = (now_ns - then_ns) / NS_PER_S;
 	return *ret_s != 0 && *ret_s <= most;

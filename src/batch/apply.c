@@ -65,7 +65,7 @@ spot_has_changed(struct plan *p, const struct spot *s)
 
 /* The one command that does it; kind 0: there is nothing to do. */
 static int
-translate(struct plan *p, const struct apply_item *i, const struct spot *s,
+translate_item(struct plan *p, const struct apply_item *i, const struct spot *s,
     struct command *ret)
 {
 	struct command c = {.dir = s->dir, .name = s->name, .node = s->ino, .mode = i->mode,
@@ -120,7 +120,7 @@ apply_plan(struct plan *p)
 		if (err == 0 && item.what != APPLY_ATTR && spot_has_changed(p, &spot))
 			err = plan_refuse(p, -ESTALE, stale);
 		if (err == 0)
-			err = translate(p, &item, &spot, &c);
+			err = translate_item(p, &item, &spot, &c);
 		if (err == 0 && c.kind != 0)
 			plan_add(p, &c);
 	}

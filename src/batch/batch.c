@@ -25,7 +25,7 @@ struct undo {
 };
 
 static void *
-memory(size_t size)
+batch_alloc(size_t size)
 {
 	void *ret = calloc(1, size);
 
@@ -48,7 +48,7 @@ save_old(struct store_watcher *watcher, struct slice key, const struct slice *va
 		u->before->changing(u->before, key, value);
 	if (was ? value != NULL && slice_eq(*value, old) : value == NULL)
 		return;
-	s = memory(sizeof(*s) + key.len + old.len);
+	s = batch_alloc(sizeof(*s) + key.len + old.len);
 	s->older = u->newest;
 	s->was = was;
 	s->key_len = key.len;
@@ -158,7 +158,7 @@ copy_slice(uint8_t **to, struct slice from)
 void
 plan_add(struct plan *p, const struct command *c)
 {
-	struct deed *d = memory(sizeof(*d) + c->name.len + c->name2.len + c->data.len);
+	struct deed *d = batch_alloc(sizeof(*d) + c->name.len + c->name2.len + c->data.len);
 	uint8_t *to = d->bytes;
 
 	d->c = *c;

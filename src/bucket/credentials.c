@@ -20,7 +20,7 @@
 enum { FILE_BYTES = 32768 };
 
 static const char *
-variable(const char *name, const char *otherwise)
+getenv_or(const char *name, const char *otherwise)
 {
 	const char *value = getenv(name);
 
@@ -34,7 +34,7 @@ take_credential(void *ctx, const char *section, const char *name, const char *va
 	struct credentials *c = ctx;
 	int len = (int)strcspn(value, " \t");
 
-	if (*section != '\0' && strcmp(section, variable("AWS_PROFILE", "default")) != 0)
+	if (*section != '\0' && strcmp(section, getenv_or("AWS_PROFILE", "default")) != 0)
 		return 1;
 	if (len >= 2 && (*value == '"' || *value == '\'') && value[len - 1] == *value) {
 		value++;
@@ -76,16 +76,16 @@ credentials_find(struct bucket *b, struct credentials *ret)
 	char own[LIMIT_PATH];
 	int err;
 
-	snprintf(ret->id, sizeof(ret->id), "%s", variable("AWS_ACCESS_KEY_ID", ""));
-	snprintf(ret->secret, sizeof(ret->secret), "%s", variable("AWS_SECRET_ACCESS_KEY", ""));
-	snprintf(ret->token, sizeof(ret->token), "%s", variable("AWS_SESSION_TOKEN", ""));
+	snprintf(ret->id, sizeof(ret->id), "%s", getenv_or("AWS_ACCESS_KEY_ID", ""));
+	snprintf(ret->secret, sizeof(ret->secret), "%s", getenv_or("AWS_SECRET_ACCESS_KEY", ""));
+	snprintf(ret->token, sizeof(ret->token), "%s", getenv_or("AWS_SESSION_TOKEN", ""));
 	if (ret->id[0] != '\0' && ret->secret[0] != '\0')
 		return 0;
 	*ret = (struct credentials){0};
-	snprintf(own, sizeof(own), "%s/.aws/credentials", variable("HOME", "/root"));
+	snprintf(own, sizeof(own), "%s/.aws/credentials", getenv_or("HOME", "/root"));
 	err = read_credentials(b, b->credentials, ret);
 	if (err == -ENOENT)
-		err = read_credentials(b, variable("AWS_SHARED_CREDENTIALS_FILE", own), ret);
+		err = read_credentials(b, getenv_or("AWS_SHARED_CREDENTIALS_FILE", own), ret);
 	return err != -ENOENT ? err : bucket_fail(b, -EACCES, "there are no credentials for it: "
 	    "put the lines aws_access_key_id = ... and aws_secret_access_key = ... into %s",
 	    b->credentials);

@@ -31,7 +31,7 @@ struct draft {
 };
 
 static int
-failed(struct bucket *b, const char *name, int err)
+dir_failed(struct bucket *b, const char *name, int err)
 {
 	return err == 0 ? 0 : bucket_fail(b, err, "%s: %s", name, strerror(-err));
 }
@@ -53,7 +53,7 @@ open_folder(struct bucket *b, const char *name, size_t len, bool make)
 		(void)fsync(top);
 	fd = openat(top, folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	if (fd < 0)
-		fd = failed(b, folder, -errno);
+		fd = dir_failed(b, folder, -errno);
 	close(top);
 	return fd;
 }
@@ -90,7 +90,7 @@ dir_get(struct bucket *b, const char *name, uint64_t offset, size_t len, struct 
 	if (fd >= 0)
 		close(fd);
 	close(dir_fd);
-	return failed(b, name, err);
+	return dir_failed(b, name, err);
 }
 
 static int
@@ -110,7 +110,7 @@ draft_begin(struct bucket *b, const char *name, struct draft *d)
 		return 0;
 	err = -errno;
 	close(d->dir_fd);
-	return failed(b, name, err);
+	return dir_failed(b, name, err);
 }
 
 /* link(2) is what NFS has to make a name only if it is free. */
@@ -142,7 +142,7 @@ dir_put(struct bucket *b, const char *name, struct slice bytes, bool exclusive)
 	int err = draft_begin(b, name, &d);
 
 	return err != 0 ? err :
-	    failed(b, name, draft_end(&d, full_write(d.fd, bytes.ptr, bytes.len), exclusive));
+	    dir_failed(b, name, draft_end(&d, full_write(d.fd, bytes.ptr, bytes.len), exclusive));
 }
 
 /* Each part goes to the disk by itself: all at once would hold up others who use it. */
@@ -164,7 +164,7 @@ dir_put_parts(struct bucket *b, const char *name, bucket_more_fn *more, void *ct
 			err = -errno;
 	}
 	buf_fini(&part);
-	return failed(b, name, draft_end(&d, err, false));
+	return dir_failed(b, name, draft_end(&d, err, false));
 }
 
 static int
@@ -177,7 +177,7 @@ dir_remove(struct bucket *b, const char *name)
 		return dir_fd == -ENOENT ? 0 : dir_fd;
 	err = unlinkat(dir_fd, last, 0) == 0 || errno == ENOENT ? 0 : -errno;
 	close(dir_fd);
-	return failed(b, name, err);
+	return dir_failed(b, name, err);
 }
 
 static int
@@ -195,7 +195,7 @@ walk_folder(struct bucket *b, const char *folder, bool unfinished, bucket_found_
 	dir = fdopendir(fd);
 	if (dir == NULL) {
 		close(fd);
-		return failed(b, folder, -ENOMEM);
+		return dir_failed(b, folder, -ENOMEM);
 	}
 	for (errno = 0; err == 0 && (de = readdir(dir)) != NULL; errno = 0) {
 		if ((strchr(de->d_name, UNFINISHED) != NULL) == unfinished &&
@@ -204,7 +204,7 @@ walk_folder(struct bucket *b, const char *folder, bool unfinished, bucket_found_
 			err = found(ctx, name, (uint64_t)st.st_size);
 	}
 	if (err == 0)
-		err = failed(b, folder, -errno);
+		err = dir_failed(b, folder, -errno);
 	closedir(dir);
 	return err;
 }

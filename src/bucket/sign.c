@@ -18,7 +18,7 @@
 enum { SUM_LEN = crypto_hash_sha256_BYTES };
 
 static void
-derive(uint8_t ret[SUM_LEN], const void *key, size_t key_len, const char *text)
+derive_key(uint8_t ret[SUM_LEN], const void *key, size_t key_len, const char *text)
 {
 	crypto_auth_hmacsha256_state state;
 
@@ -50,12 +50,12 @@ sign_request(const struct signing *s, char ret[SIGNATURE_BYTES])
 	snprintf(scope, sizeof(scope), "%s/%s/s3/aws4_request", day, s->region);
 
 	snprintf(text, sizeof(text), "AWS4%s", who->secret);
-	derive(key, text, strlen(text), day);
-	derive(key, key, sizeof(key), s->region);
-	derive(key, key, sizeof(key), "s3");
-	derive(key, key, sizeof(key), "aws4_request");
+	derive_key(key, text, strlen(text), day);
+	derive_key(key, key, sizeof(key), s->region);
+	derive_key(key, key, sizeof(key), "s3");
+	derive_key(key, key, sizeof(key), "aws4_request");
 	snprintf(text, sizeof(text), "AWS4-HMAC-SHA256\n%s\n%s\n%s", s->when, scope, hex);
-	derive(sum, key, sizeof(key), text);
+	derive_key(sum, key, sizeof(key), text);
 	hex_print(sum, sizeof(sum), hex);
 	snprintf(ret, SIGNATURE_BYTES, "AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, "
 	    "Signature=%s", who->id, scope, names, hex);

@@ -197,7 +197,7 @@ may_be(const struct look *l, pid_t process, const struct descriptor *d)
 
 /* Two open files: 0 if they are one, else 1 or 2 for their order; -1: that isn't known. */
 static long
-compare(pid_t a, int of_a, pid_t b, int of_b)
+compare_files(pid_t a, int of_a, pid_t b, int of_b)
 {
 	return syscall(SYS_kcmp, a, b, KCMP_FILE, of_a, of_b);
 }
@@ -206,7 +206,7 @@ compare(pid_t a, int of_a, pid_t b, int of_b)
 static bool
 is_shared(pid_t a, const struct descriptor *of_a, pid_t b, const struct descriptor *of_b)
 {
-	long order = compare(a, of_a->number, b, of_b->number);
+	long order = compare_files(a, of_a->number, b, of_b->number);
 
 	return order >= 0 ? order == 0 : of_a->number == of_b->number &&
 	    of_a->flags == of_b->flags && of_a->position == of_b->position;
@@ -214,7 +214,7 @@ is_shared(pid_t a, const struct descriptor *of_a, pid_t b, const struct descript
 
 /* Is it another handle of the file, that the process got from its opener? */
 static bool
-inherited(struct look_seen *s, const struct look *l, pid_t process, const struct descriptor *is)
+is_inherited(struct look_seen *s, const struct look *l, pid_t process, const struct descriptor *is)
 {
 	struct descriptors *theirs;
 	const struct descriptor *d;
@@ -241,7 +241,7 @@ add_original(pid_t process, int number, int *originals, int n)
 
 	while (low < high) {
 		int mid = (low + high) / 2;
-		long order = compare(process, number, process, originals[mid]);
+		long order = compare_files(process, number, process, originals[mid]);
 
 		if (order == 0)
 			return n;
@@ -267,7 +267,7 @@ still_open(struct look_seen *s, const struct look *l, const struct suspect *susp
 		return false;
 	own = known_table(s, suspect->process);
 	for (int i = 0; n <= suspect->n_other_handles && (d = descriptors_at(own, i)) != NULL; i++)
-		if (may_be(l, own->process, d) && !inherited(s, l, own->process, d))
+		if (may_be(l, own->process, d) && !is_inherited(s, l, own->process, d))
 			n = add_original(own->process, d->number, originals, n);
 	return n > suspect->n_other_handles;
 }

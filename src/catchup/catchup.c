@@ -53,7 +53,7 @@ static uint64_t index_of_left(struct catchup *);
 static const char *host_name(struct catchup *, uint64_t member);
 
 static void
-incoming(const struct catchup *c, char ret[sizeof(c->dir) + 32])
+incoming_path(const struct catchup *c, char ret[sizeof(c->dir) + 32])
 {
 	snprintf(ret, sizeof(c->dir) + 32, "%s/checkpoints/incoming", c->dir);
 }
@@ -87,7 +87,7 @@ open_file(struct catchup *c)
 
 	snprintf(path, sizeof(path), "%s/checkpoints", c->dir);
 	(void)mkdir(path, 0700);
-	incoming(c, path);
+	incoming_path(c, path);
 	c->fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (c->fd < 0 || fstat(c->fd, &st) != 0) {
 		log_warn("engine: %s: %s", path, strerror(errno));
@@ -520,7 +520,7 @@ index_of_left(struct catchup *c)
 	uint64_t index = 0;
 	int fd;
 
-	incoming(c, path);
+	incoming_path(c, path);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return 0;
@@ -538,7 +538,7 @@ catchup_remove(struct catchup *c)
 {
 	char path[sizeof(c->dir) + 32];
 
-	incoming(c, path);
+	incoming_path(c, path);
 	(void)unlink(path);
 	c->left = 0;
 }

@@ -14,7 +14,7 @@
 #include "base/log.h"
 
 static void *
-memory(size_t size)
+keys_alloc(size_t size)
 {
 	void *ret = calloc(1, size + 1);
 
@@ -52,7 +52,7 @@ add_key(struct copy *c, struct slice path)
 
 	if (parent == NULL && path.len > 0)
 		return NULL;
-	k = memory(sizeof(*k) + path.len);
+	k = keys_alloc(sizeof(*k) + path.len);
 	k->path = slice_copy(k + 1, path);
 	k->name = slice_of((const char *)k->path.ptr + at, path.len - at);
 	k->parent = parent;
@@ -113,7 +113,7 @@ update_key(struct copy *c, struct copy_key *k, const struct key_event *e)
 		c->status.n_bytes += e->value.len - k->value.len;
 		if (k->value.len != e->value.len) {
 			free(k->value_memory);
-			k->value_memory = memory(e->value.len);
+			k->value_memory = keys_alloc(e->value.len);
 		}
 		k->value = slice_copy(k->value_memory, e->value);
 	}
@@ -122,7 +122,7 @@ update_key(struct copy *c, struct copy_key *k, const struct key_event *e)
 	for (int i = 0; i < KEY_LABELS; i++)
 		len += e->labels[i].len;
 	free(k->label_memory);
-	k->label_memory = memory(len);
+	k->label_memory = keys_alloc(len);
 	len = 0;
 	for (int i = 0; i < KEY_LABELS; i++) {
 		k->labels[i] = slice_copy((char *)k->label_memory + len, e->labels[i]);

@@ -23,12 +23,12 @@
 #define SOON_MS 10
 #define LATER_MS 250
 
-static void dial(uv_timer_t *);
+static void dial_daemon(uv_timer_t *);
 static void on_input(struct stream *);
 static void on_drained(struct stream *);
 static void on_closed(struct stream *);
 static ssize_t send_or_drop(struct stream *, const void *, size_t);
-static void adopt(struct copy *);
+static void adopt_space(struct copy *);
 
 static const struct stream_ops stream_ops = {
     .input = on_input,
@@ -50,7 +50,7 @@ copy_open(const struct copy_conf *conf)
 	c->down_ns = clock_now_ns();
 	uv_timer_init(conf->loop, &c->again);
 	c->again.data = c;
-	uv_timer_start(&c->again, dial, 0, 0);
+	uv_timer_start(&c->again, dial_daemon, 0, 0);
 	return c;
 }
 
@@ -69,7 +69,7 @@ copy_time_ns(const struct copy *c)
 /* ---- it comes and goes ---- */
 
 static void
-lose(struct copy *c)
+lose_link(struct copy *c)
 {
 	if (!c->status.lost)
 		log_warn("copy: govfsd doesn't answer: clients are sent away until it does");
@@ -81,12 +81,12 @@ static void
 dial_later(struct copy *c)
 {
 	if (!c->status.lost && clock_now_ns() - c->down_ns > LIMIT_DOOR_DOWN_S * NS_PER_S)
-		lose(c);
-	uv_timer_start(&c->again, dial, c->status.lost ? LATER_MS : SOON_MS, 0);
+		lose_link(c);
+	uv_timer_start(&c->again, dial_daemon, c->status.lost ? LATER_MS : SOON_MS, 0);
 }
 
 static void
-dial(uv_timer_t *timer)
+dial_daemon(uv_timer_t *timer)
 {
 	struct copy *c = timer->data;
 	struct sockaddr_un sun = {.sun_family = AF_UNIX};
@@ -127,7 +127,7 @@ on_closed(struct stream *s)
 		a->done(a, c->said_bye ? -EAGAIN : -ETIMEDOUT, SLICE_EMPTY);
 	}
 	if (!in_order)
-		lose(c);
+		lose_link(c);
 	dial_later(c);
 }
 
@@ -246,7 +246,7 @@ on_input(struct stream *s)
 		}
 		stream_take(s, len);
 	}
-	adopt(c);
+	adopt_space(c);
 	c->status.adopts = c->unfinished || c->adoption.id != 0;
 }
 
@@ -330,7 +330,7 @@ on_adopted(struct copy_ask *a, int err, struct slice why)
 }
 
 static void
-adopt(struct copy *c)
+adopt_space(struct copy *c)
 {
 	uint8_t bytes[16];
 	struct buf item = {.ptr = bytes, .cap = sizeof(bytes), .max = sizeof(bytes)};

@@ -34,7 +34,7 @@ struct log_query {
 enum { CURSOR_MAX = 4 * 8 + 2 + LIMIT_NAME };
 
 static json_t *
-cursor(const struct follow *f)
+encode_cursor(const struct follow *f)
 {
 	uint8_t bytes[CURSOR_MAX];
 	struct buf b = {.ptr = bytes, .cap = sizeof(bytes), .max = sizeof(bytes)};
@@ -263,7 +263,7 @@ query_log(struct query *q, struct slice *ret_bytes)
 
 	if (err == 0 && fill_page(&a, limit > 0 && limit < LIMIT_LOG_PAGE ? (size_t)limit :
 	    LIMIT_LOG_PAGE, list))
-		json_object_set_new(q->reply, "at", cursor(&a.at));
+		json_object_set_new(q->reply, "at", encode_cursor(&a.at));
 	json_object_set_new(q->reply, "changes", list);
 	return err;
 }

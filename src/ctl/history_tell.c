@@ -66,7 +66,7 @@ xattr_text(struct slice value)
 }
 
 static json_t *
-attributes(struct store_txn *txn, uint64_t ino)
+tell_xattrs(struct store_txn *txn, uint64_t ino)
 {
 	struct slice name = SLICE_EMPTY, value;
 	json_t *list = json_object();
@@ -93,7 +93,7 @@ set_content(json_t *o, struct slice content)
 
 /* What the name stands for at that revision, which is looked at; NULL: nothing. */
 static json_t *
-side(const struct sight *s, struct store_txn *txn, uint64_t rev, uint64_t dir,
+tell_side(const struct sight *s, struct store_txn *txn, uint64_t rev, uint64_t dir,
     struct slice name)
 {
 	struct slice content;
@@ -111,7 +111,7 @@ side(const struct sight *s, struct store_txn *txn, uint64_t rev, uint64_t dir,
 	    (json_int_t)(a.mtime_ns / NS_PER_S));
 	if (sight_reads(s, txn, rev, entry.ino)) {
 		past_look(txn, rev);
-		json_object_set_new(o, "attributes", attributes(txn, entry.ino));
+		json_object_set_new(o, "attributes", tell_xattrs(txn, entry.ino));
 		if (past_content(txn, entry.ino, &content) == 0)
 			set_content(o, content);
 	}
@@ -151,7 +151,7 @@ history_tell(const struct sight *s, struct store_txn *txn, const struct history_
 		if (n->rev == 0 || !sight_reads(s, txn, n->rev, n->dir))
 			continue;
 		past_look(txn, n->rev);
-		one = side(s, txn, n->rev, n->dir, n->name);
+		one = tell_side(s, txn, n->rev, n->dir, n->name);
 		if (one != NULL &&
 		    tree_name_path(txn, n->dir, n->name, buf, sizeof(buf) - 1, &path)) {
 			tell_moved(o, path);

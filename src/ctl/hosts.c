@@ -88,7 +88,7 @@ set_told(json_t *obj, struct store_txn *txn, const char *host, const char *file)
 }
 
 static json_t *
-observer(struct ctl *ctl, const struct status *st, struct store_txn *txn, uint64_t id,
+tell_observer(struct ctl *ctl, const struct status *st, struct store_txn *txn, uint64_t id,
     const struct tree_member *m)
 {
 	char id_text[17];
@@ -119,7 +119,7 @@ observers(struct ctl *ctl, const struct status *st)
 	/* One that observes and has heard nobody yet doesn't know who is in the group. */
 	for (uint64_t id = 0; tree_member_next(txn, id, &id, &m);)
 		if (st->n_members > 0 ? in_group(st, id) == NULL : m.observes)
-			json_array_append_new(list, observer(ctl, st, txn, id, &m));
+			json_array_append_new(list, tell_observer(ctl, st, txn, id, &m));
 	store_abort(txn);
 	return list;
 }

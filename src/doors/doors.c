@@ -42,7 +42,7 @@ static struct stat entered;	      /* as that was */
 
 /* Returns only where there is something to do. */
 static void
-configure(int argc, char **argv)
+configure_doors(int argc, char **argv)
 {
 	static const struct option options[] = {
 	    {"config", required_argument, NULL, 'c'},
@@ -115,7 +115,7 @@ main(int argc, char **argv)
 	uv_timer_t second;
 	struct zk *zk;
 
-	configure(argc, argv);
+	configure_doors(argc, argv);
 	user = getpwnam(conf.doors_user);
 	if (user == NULL) {
 		log_error("doors: there is no user %s", conf.doors_user);

@@ -24,7 +24,7 @@ struct bounds {
 };
 
 static struct bounds
-bounds(uint32_t uid, uint64_t all)
+bounds_of(uint32_t uid, uint64_t all)
 {
 	if (uid == 0)
 		return (struct bounds){all, all};
@@ -37,7 +37,7 @@ account_take(struct files *fs, fuse_req_t req, uint64_t dir, struct slice name,
     uint64_t ino)
 {
 	uint32_t uid = fuse_req_ctx(req)->uid;
-	struct bounds most = bounds(uid, LIMIT_HANDLES);
+	struct bounds most = bounds_of(uid, LIMIT_HANDLES);
 	struct account *a;
 	unsigned n;
 
@@ -87,14 +87,14 @@ account_drop(struct files *fs, struct account *a)
 bool
 account_may_share(const struct account *a, size_t bytes)
 {
-	return a->held_bytes + bytes <= bounds(a->uid, LIMIT_HELD_BYTES).own;
+	return a->held_bytes + bytes <= bounds_of(a->uid, LIMIT_HELD_BYTES).own;
 }
 
 bool
 account_may_hold(const struct files *fs, const struct account *a, size_t bytes)
 {
 	return account_may_share(a, bytes) &&
-	    fs->held_bytes + bytes <= bounds(a->uid, LIMIT_HELD_BYTES).all;
+	    fs->held_bytes + bytes <= bounds_of(a->uid, LIMIT_HELD_BYTES).all;
 }
 
 void
@@ -113,7 +113,7 @@ account_let_go(struct files *fs, struct account *a, size_t bytes)
 }
 
 static unsigned
-mib(uint64_t bytes)
+in_mib(uint64_t bytes)
 {
 	return (unsigned)(bytes >> 20);
 }
@@ -122,11 +122,11 @@ void
 account_refused(const struct files *fs, const struct account *a, uint64_t dir,
     struct slice name, uint64_t ino, int err)
 {
-	struct bounds most = bounds(a->uid, LIMIT_HELD_BYTES);
+	struct bounds most = bounds_of(a->uid, LIMIT_HELD_BYTES);
 
 	reason_note(dir, name, ino, err, "open files on this host hold too "
 	    "much, %u MiB by uid %u, who may have %u, and %u in all, of %u, of "
 	    "what they show and what was written; close some first",
-	    mib(a->held_bytes), a->uid, mib(most.own), mib(fs->held_bytes),
-	    mib(most.all));
+	    in_mib(a->held_bytes), a->uid, in_mib(most.own), in_mib(fs->held_bytes),
+	    in_mib(most.all));
 }

@@ -140,7 +140,7 @@ close_killed(struct files *fs, struct handle *h, pid_t process)
 }
 
 static void
-suspect(struct look *l, int i, const struct handle *h, pid_t process)
+add_suspect(struct look *l, int i, const struct handle *h, pid_t process)
 {
 	const struct handle *other;
 
@@ -206,11 +206,11 @@ commit_if_last(struct flusher *f, struct handle *h, pid_t process)
 	d->look.mount_id = f->files->mount_id;
 	d->look.mode = h->flags & O_ACCMODE;
 	d->look.looked = on_looked;
-	suspect(&d->look, 0, h, process);
+	add_suspect(&d->look, 0, h, process);
 	if (process != h->opener)
-		suspect(&d->look, 1, h, h->opener);
+		add_suspect(&d->look, 1, h, h->opener);
 	else if (draft_only_cut(h->draft))
-		suspect(&d->look, 1, h, h->guest);
+		add_suspect(&d->look, 1, h, h->guest);
 	find_relatives(&d->look, h, process);
 	f->n_flushes++;
 	h->n_locking++;

@@ -34,7 +34,7 @@ commit_needed(const struct draft *d)
 /* Of those who have written it, the handle that has read the oldest version; NULL: they
  * are blind writers. */
 static const struct handle *
-reader(const struct draft *d)
+oldest_reader(const struct draft *d)
 {
 	const struct handle *h, *oldest = NULL;
 
@@ -47,9 +47,9 @@ reader(const struct draft *d)
 
 /* It commits only over what was read (F4), or was told to expect. */
 static bool
-guarded(const struct draft *d)
+is_guarded(const struct draft *d)
 {
-	return d->expects || (d->whole && reader(d) != NULL);
+	return d->expects || (d->whole && oldest_reader(d) != NULL);
 }
 
 /*
@@ -124,7 +124,7 @@ on_current(struct engine_barrier *barrier, int err)
 
 /* Who else has the removed file open finds what was done to it. */
 static void
-outlive(struct files *fs, struct draft *d)
+outlive_name(struct files *fs, struct draft *d)
 {
 	const struct knode *node = d->file->node;
 	struct attr attr = node->attr;
@@ -149,9 +149,9 @@ commit_start(struct files *fs, struct draft *d)
 	assert(d->commit == NULL);
 	if (file_dead(node) || (node->is_deferred && node->displaced &&
 	    node->deferred == NULL)) {
-		d->failed = commit_removed(d, guarded(d));
+		d->failed = commit_removed(d, is_guarded(d));
 		if (d->failed == 0) {
-			outlive(fs, d);
+			outlive_name(fs, d);
 			d->n_committed = d->generation;
 		}
 		flush_answer(fs, d, d->failed);
@@ -201,7 +201,7 @@ cut_before(struct files *fs, const struct draft *d)
 	DL_FOREACH_SAFE (d->file->drafts, other, next) {
 		if (other == d || other->commit != NULL || !other->dirty ||
 		    other->failed != 0 || other->refused ||
-		    !draft_only_cut(other) || guarded(other))
+		    !draft_only_cut(other) || is_guarded(other))
 			continue;
 		other->sent.early = true;
 		commit_start(fs, other);
@@ -271,9 +271,9 @@ fill_write(struct files *fs, struct submission *p, struct draft *d)
 	if (d->made)
 		c->flags |= WRITE_CREATOR;
 	/* What is appended goes behind whatever is there (F3). */
-	if (guarded(d) && (d->expects || !held_covers(fs, d))) {
+	if (is_guarded(d) && (d->expects || !held_covers(fs, d))) {
 		c->flags |= WRITE_EXPECT;
-		c->expect = d->expects ? d->expect_rev : reader(d)->base_rev;
+		c->expect = d->expects ? d->expect_rev : oldest_reader(d)->base_rev;
 	} else if (draft_only_cut(d)) {
 		c->flags |= WRITE_EXPECT;
 		c->expect = d->cut_rev;

@@ -11,7 +11,7 @@
 #include "base/metric.h"
 #include "files/files_internal.h"
 
-static bool created(struct files *, const struct knode *,
+static bool note_created(struct files *, const struct knode *,
     const struct engine_applied *);
 static bool kernel_knows(const struct submission *, const struct outcome *);
 static void note_committed(struct files *, struct submission *,
@@ -30,11 +30,11 @@ commit_applied(struct files *fs, const struct engine_applied *a)
 	if (a->command->kind != COMMAND_birth || node == NULL)
 		return true;
 	kview_creating(fs->kview, node->ino, false);
-	return a->outcome->err != 0 || created(fs, node, a);
+	return a->outcome->err != 0 || note_created(fs, node, a);
 }
 
 static bool
-created(struct files *fs, const struct knode *node,
+note_created(struct files *fs, const struct knode *node,
     const struct engine_applied *a)
 {
 	struct attr attr = a->outcome->attr;
@@ -83,7 +83,7 @@ commit_late(struct files *fs, const struct engine_applied *a)
 		return false;
 	d->expect_rev = a->outcome->attr.rev;
 	commit_known(d->file, d->process, a->outcome);
-	return creates && created(fs, node, a);
+	return creates && note_created(fs, node, a);
 }
 
 void

@@ -22,7 +22,7 @@ given_carry(struct carry *c, struct given *given)
  * whole by what it writes had an empty one, and each lay on what the handle showed.
  */
 static void
-convert(struct files *fs, struct handle *h, struct draft *d, bool dirty)
+convert_draft(struct files *fs, struct handle *h, struct draft *d, bool dirty)
 {
 	if (d->whole && !dirty) {
 		d->cutter = h;
@@ -73,7 +73,7 @@ draft_carry(struct files *fs, struct carry *c, struct handle *h, struct draft *d
 	carry_u64(c, &d->n_committed);
 	if (c->format < 4) {
 		carry_bool(c, &early);
-		convert(fs, h, d, dirty);
+		convert_draft(fs, h, d, dirty);
 	} else {
 		carry_u64(c, &h->wrote);
 		carry_bool(c, &cuts);

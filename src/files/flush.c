@@ -13,7 +13,7 @@
 #include "base/reason.h"
 #include "files/files_internal.h"
 
-static void conclude(struct flusher *);
+static void conclude_flush(struct flusher *);
 
 void
 flush_sync(struct files *fs, fuse_req_t req, struct handle *h, size_t written)
@@ -184,7 +184,7 @@ flusher_end(struct flusher *f, int err)
 	if (f->err == 0)
 		f->err = err;
 	if (--f->n_flushes == 0)
-		conclude(f);
+		conclude_flush(f);
 	else if (f->req != NULL)
 		request_note_interrupt(f->req, &f->interrupted);
 }
@@ -203,7 +203,7 @@ refuse_command(struct submission *p, int err)
 }
 
 static void
-conclude(struct flusher *f)
+conclude_flush(struct flusher *f)
 {
 	struct files *fs = f->files;
 	struct submission *then = f->then;

@@ -68,7 +68,7 @@ is_new(const struct draft *d)
 
 /* Its beginning, while others see it empty. */
 static bool
-signs(struct files *fs, const struct draft *d)
+signs_file(struct files *fs, const struct draft *d)
 {
 	return d->signs && d->bytes.len <= LIMIT_SIGN_BYTES &&
 	    file_attr(fs, d->file).size == 0;
@@ -83,7 +83,7 @@ static bool
 may_be_shown(struct files *fs, const struct draft *d)
 {
 	return d->failed == 0 && commit_needed(d) && (d->parts.added ||
-	    draft_only_given(d) || (is_new(d) && (held_is_shown(fs, d, 0) || signs(fs, d))));
+	    draft_only_given(d) || (is_new(d) && (held_is_shown(fs, d, 0) || signs_file(fs, d))));
 }
 
 static void

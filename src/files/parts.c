@@ -15,7 +15,7 @@
 enum { PARTS_FREE = 4 };
 
 static size_t
-counted(const struct parts *p)
+counted_bytes(const struct parts *p)
 {
 	return p->cap <= PARTS_FREE
 	    ? 0
@@ -27,7 +27,7 @@ static int
 grow_parts(struct files *fs, struct account *account, struct parts *p)
 {
 	unsigned cap = p->cap == 0 ? PARTS_FREE : 2 * p->cap;
-	size_t before = counted(p);
+	size_t before = counted_bytes(p);
 
 	if (p->n < p->cap)
 		return 0;
@@ -36,7 +36,7 @@ grow_parts(struct files *fs, struct account *account, struct parts *p)
 	p->at = realloc(p->at, cap * sizeof *p->at);
 	assert(p->at != NULL);
 	p->cap = cap;
-	account_hold(fs, account, counted(p) - before);
+	account_hold(fs, account, counted_bytes(p) - before);
 	return 0;
 }
 
@@ -90,7 +90,7 @@ parts_join(struct files *fs, struct account *account, struct parts *p,
 void
 parts_free(struct files *fs, struct account *account, struct parts *p)
 {
-	account_let_go(fs, account, counted(p));
+	account_let_go(fs, account, counted_bytes(p));
 	free(p->at);
 	*p = (struct parts){0};
 }

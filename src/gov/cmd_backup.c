@@ -35,7 +35,7 @@ struct transfer {
 };
 
 static int	backup_run(const struct gov_args *);
-static int	verify(const struct gov_args *, const char *path);
+static int	verify_backup(const struct gov_args *, const char *path);
 static int	verify_archive(const struct gov_args *, const char *url);
 static int	make_backup(const struct gov_args *, const char *path, bool is_dir,
 		    uint64_t n_keep);
@@ -86,7 +86,7 @@ backup_run(const struct gov_args *args)
 		    gov_usage("%s: hosts ship there by themselves, with url in [archive] of "
 		    "govfs.conf", path);
 	if (args->value[OPT_VERIFY] != NULL)
-		return fsck_is_archive(path) ? whole_verify(args, path) : verify(args, path);
+		return fsck_is_archive(path) ? whole_verify(args, path) : verify_backup(args, path);
 	if (keep != NULL && (!gov_parse_rev(keep, &n_keep) || n_keep == 0))
 		return gov_usage("--keep %s: not a number above 0", keep);
 	is_dir = stat(path, &st) == 0 && S_ISDIR(st.st_mode);
@@ -116,7 +116,7 @@ bad_name(const char *path)
 }
 
 static int
-verify(const struct gov_args *args, const char *path)
+verify_backup(const struct gov_args *args, const char *path)
 {
 	struct load_facts facts;
 	int code = tarfile_read(path, NULL, NULL, &facts);

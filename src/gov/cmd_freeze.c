@@ -60,7 +60,7 @@ find_steered(const struct gov_args *args, const char *path, struct gov_place *re
 
 /* An exit code. */
 static int
-steer(const struct gov_place *place, json_t *request /* takes */, const char *why)
+ask_freeze(const struct gov_place *place, json_t *request /* takes */, const char *why)
 {
 	json_t *reply;
 
@@ -133,7 +133,7 @@ freeze_run(const struct gov_args *args)
 		code = gov_usage("--until %s: not a time to come, as 2h, 06:00 or 2026-12-27",
 		    until);
 	else
-		code = steer(&place, json_pack("{s:s, s:I}", "request", "freeze", "until_ns",
+		code = ask_freeze(&place, json_pack("{s:s, s:I}", "request", "freeze", "until_ns",
 		    (json_int_t)until_ns), why);
 	gov_place_fini(&place);
 	if (code == EXIT_OK && !args->json)
@@ -150,7 +150,7 @@ thaw_run(const struct gov_args *args)
 
 	if (!find_steered(args, args->argv[0], &place))
 		return EXIT_FAILED;
-	code = steer(&place, json_pack("{s:s}", "request", "thaw"), NULL);
+	code = ask_freeze(&place, json_pack("{s:s}", "request", "thaw"), NULL);
 	gov_place_fini(&place);
 	return code;
 }
@@ -168,7 +168,7 @@ break_lock(const struct gov_args *args, const char *token, const char *why)
 		return EXIT_USAGE;
 	if (!find_steered(args, args->argv[0], &place))
 		return EXIT_FAILED;
-	code = steer(&place, json_pack("{s:s, s:I}", "request", "break", "token",
+	code = ask_freeze(&place, json_pack("{s:s, s:I}", "request", "break", "token",
 	    (json_int_t)number), why);
 	gov_place_fini(&place);
 	return code;

@@ -219,7 +219,7 @@ join_promoted(struct promotion *p, const json_t *fence)
 }
 
 static int
-promote(struct promotion *p)
+promote_mirror(struct promotion *p)
 {
 	bool fences = p->args->value[OPT_UNFENCED] == NULL;
 
@@ -254,7 +254,7 @@ promote_run(const struct gov_args *args)
 	p.conf = host.conf;
 	p.status = gov_request(&p.place, json_pack("{s:s}", "request", "status"));
 	if (p.status != NULL)
-		code = promote(&p);
+		code = promote_mirror(&p);
 	json_decref(p.status);
 	json_decref(p.archive);
 	gov_place_fini(&p.place);

@@ -23,9 +23,9 @@
 static int	why_run(const struct gov_args *);
 static json_t  *ask_why(const struct gov_args *, const char *path);
 static bool	is_known(const json_t *);
-static json_t  *refusal(const struct gov_place *, bool *ret_closed);
+static json_t  *find_refusal(const struct gov_place *, bool *ret_closed);
 static json_t  *refusal_there(char *path);
-static json_t  *refuses(const char *path, const char *what);
+static json_t  *tell_refusal(const char *path, const char *what);
 
 const struct cmd cmd_why = {
 	.name = "why",
@@ -116,7 +116,7 @@ ask_why(const struct gov_args *args, const char *path)
 
 	if (!gov_find(args, path, &place))
 		return NULL;
-	modes = refusal(&place, &closed);
+	modes = find_refusal(&place, &closed);
 	request = json_pack("{s:s, s:s}", "request", "why", "path", place.rel);
 	if (closed) { /* nor would the daemon tell him of what lies there */
 		json_decref(request);
@@ -141,14 +141,14 @@ is_known(const json_t *reply)
 }
 
 static bool
-lets(const char *path, int how)
+mode_lets(const char *path, int how)
 {
 	return faccessat(AT_FDCWD, path, how, AT_EACCESS) == 0 || errno != EACCES;
 }
 
 /* What refuses the caller on the way to the path (closed), or there; NULL: nothing. */
 static json_t *
-refusal(const struct gov_place *place, bool *ret_closed)
+find_refusal(const struct gov_place *place, bool *ret_closed)
 {
 	char *path, *slash;
 	json_t *ret = NULL;
@@ -159,8 +159,8 @@ refusal(const struct gov_place *place, bool *ret_closed)
 	slash = path + strlen(place->mount);
 	for (; ret == NULL && slash != NULL; slash = strchr(slash + 1, '/')) {
 		*slash = '\0';
-		if (!lets(path, X_OK))
-			ret = refuses(path, "go through it");
+		if (!mode_lets(path, X_OK))
+			ret = tell_refusal(path, "go through it");
 		*slash = '/';
 	}
 	*ret_closed = ret != NULL;
@@ -173,14 +173,14 @@ refusal(const struct gov_place *place, bool *ret_closed)
 static json_t *
 refusal_there(char *path)
 {
-	bool reads = lets(path, R_OK), writes = lets(path, W_OK);
+	bool reads = mode_lets(path, R_OK), writes = mode_lets(path, W_OK);
 
 	if (!reads || !writes)
-		return refuses(path, reads ? "write it" : writes ? "read it" :
+		return tell_refusal(path, reads ? "write it" : writes ? "read it" :
 		    "read or write it");
 	*strrchr(path, '/') = '\0';
-	return lets(path, W_OK) ? NULL :
-	    refuses(path, "make, rename or remove what is in it");
+	return mode_lets(path, W_OK) ? NULL :
+	    tell_refusal(path, "make, rename or remove what is in it");
 }
 
 /* A name, or the number where there is none. */
@@ -203,7 +203,7 @@ user_name(uid_t uid, char to[64])
 }
 
 static json_t *
-refuses(const char *path, const char *what)
+tell_refusal(const char *path, const char *what)
 {
 	char owner[64], group[64], caller[64];
 	const struct group *g;

@@ -15,7 +15,7 @@
 enum { AGAIN_MS = 50 };
 
 static bool
-shows(const json_t *host, uint64_t rev)
+host_shows(const json_t *host, uint64_t rev)
 {
 	return (uint64_t)gov_int(host, "replayed") >= rev;
 }
@@ -33,7 +33,7 @@ all_show(const json_t *snapshot, uint64_t rev)
 	size_t i;
 
 	json_array_foreach(json_object_get(snapshot, "hosts"), i, host) {
-		if (is_up(host) && !shows(host, rev))
+		if (is_up(host) && !host_shows(host, rev))
 			return false;
 	}
 	return true;
@@ -61,7 +61,7 @@ print_everywhere(const struct gov_args *args, const json_t *snapshot, uint64_t r
 	size_t i;
 
 	json_array_foreach(json_object_get(snapshot, "hosts"), i, host) {
-		if (shows(host, rev))
+		if (host_shows(host, rev))
 			continue;
 		json_array_append(is_up(host) ? behind : down, json_object_get(host, "host"));
 		if (!args->json)

@@ -76,7 +76,7 @@ static void	pass_on(int signals, int guard, bool *ret_was_interrupted);
 static int	guard_main(struct lock_guard *, char **, const sigset_t *);
 static pid_t	start_command(const struct lock_guard *, char **, const sigset_t *);
 static void	hear_front(struct lock_guard *);
-static void	reap(struct lock_guard *);
+static void	reap_children(struct lock_guard *);
 static void	watch_over(struct lock_guard *, int child_fd);
 static void	take_steps(struct lock_guard *);
 static uint64_t	left_ms(const struct lock_lease *);
@@ -252,7 +252,7 @@ watch_over(struct lock_guard *g, int child_fd)
 		poll(p, 2, STEP_MS);
 		while (read(child_fd, &info, sizeof(info)) > 0)
 			;
-		reap(g);
+		reap_children(g);
 		if (p[1].revents != 0)
 			hear_front(g);
 		take_steps(g);
@@ -260,7 +260,7 @@ watch_over(struct lock_guard *g, int child_fd)
 }
 
 static void
-reap(struct lock_guard *g)
+reap_children(struct lock_guard *g)
 {
 	int status;
 	pid_t pid;

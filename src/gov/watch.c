@@ -42,7 +42,7 @@ static void	on_arrived(struct watcher *, struct watch_node *, struct watch_node 
 /* ---- nodes ---- */
 
 static void
-attach(struct watch_node *parent, struct watch_node *n, const char *name)
+attach_node(struct watch_node *parent, struct watch_node *n, const char *name)
 {
 	free(n->name);
 	n->name = strdup(name);
@@ -54,7 +54,7 @@ attach(struct watch_node *parent, struct watch_node *n, const char *name)
 }
 
 static void
-detach(struct watch_node *n)
+detach_node(struct watch_node *n)
 {
 	if (n->parent != NULL)
 		HASH_DEL(n->parent->names, n);
@@ -70,7 +70,7 @@ watch_add(struct watch_node *parent, const char *name, bool is_dir)
 		exit(gov_fail("no memory"));
 	n->wd = -1;
 	n->is_dir = is_dir;
-	attach(parent, n, name);
+	attach_node(parent, n, name);
 	return n;
 }
 
@@ -193,7 +193,7 @@ watch_drop(struct watcher *w, struct watch_node *n)
 
 	HASH_ITER(hh, n->names, below, next)
 		watch_drop(w, below);
-	detach(n);
+	detach_node(n);
 	set_wd(w, n, -1);
 	free(n->name);
 	free(n);
@@ -326,7 +326,7 @@ tell_gone(struct watcher *w, struct watch_node *n)
 
 /* The i-th node with that watch; NULL: there are less. */
 static struct watch_node *
-twin(const struct watcher *w, int wd, unsigned i)
+twin_node(const struct watcher *w, int wd, unsigned i)
 {
 	const struct watched *at = watched_find(w, wd);
 	struct watch_node *n = at != NULL ? at->nodes : NULL;
@@ -350,7 +350,7 @@ watch_event(struct watcher *w, const struct inotify_event *ev)
 	struct watch_node *n;
 
 	if (ev->mask & IN_IGNORED) {
-		while ((n = twin(w, ev->wd, 0)) != NULL)
+		while ((n = twin_node(w, ev->wd, 0)) != NULL)
 			set_wd(w, n, -1);
 		return;
 	}
@@ -358,7 +358,7 @@ watch_event(struct watcher *w, const struct inotify_event *ev)
 	    (!(ev->mask & IN_MOVED_TO) || ev->cookie != w->cookie))
 		watch_moved_away(w);
 	/* By number: what one hears may be the end of another. */
-	for (unsigned i = 0; (n = twin(w, ev->wd, i)) != NULL; i++) {
+	for (unsigned i = 0; (n = twin_node(w, ev->wd, i)) != NULL; i++) {
 		/* It has been found where it comes later, below what moves now. */
 		if (w->moving != NULL && is_node_below(n, w->moving))
 			continue;
@@ -382,7 +382,7 @@ is_path_told(struct watcher *w, const struct watch_node *n, unsigned i)
 	bool ret = false;
 
 	while (path != NULL && !ret && i-- > 0)
-		ret = strcmp(watch_path(w, twin(w, n->wd, i), NULL), path) == 0;
+		ret = strcmp(watch_path(w, twin_node(w, n->wd, i), NULL), path) == 0;
 	free(path);
 	return ret;
 }
@@ -449,8 +449,8 @@ on_left(struct watcher *w, struct watch_node *dir, struct watch_node *n,
 		if (S_ISDIR(st.st_mode))
 			watch_enter(w, find_known(dir, ev->name), true);
 	} else if (n != NULL && n->is_dir) {
-		detach(n);
-		attach(NULL, n, w->path);
+		detach_node(n);
+		attach_node(NULL, n, w->path);
 		w->moving = n;
 		w->cookie = ev->cookie;
 	} else if (n != NULL) {
@@ -484,7 +484,7 @@ on_arrived(struct watcher *w, struct watch_node *dir, struct watch_node *n,
 	n = w->moving;
 	w->moving = NULL;
 	if (n != NULL)
-		attach(dir, n, ev->name);
+		attach_node(dir, n, ev->name);
 	else
 		n = watch_add(dir, ev->name, ev->mask & IN_ISDIR);
 	if (was_entered)

@@ -223,7 +223,7 @@ gov_fail_daemon(const char *control, int err)
 }
 
 static int
-dial(const char *path, bool patient)
+dial_control(const char *path, bool patient)
 {
 	struct sockaddr_un sun = { .sun_family = AF_UNIX };
 	struct timeval wait = { .tv_sec = LIMIT_CTL_ANSWER_S };
@@ -283,7 +283,7 @@ read_reply(int fd, bool more, json_t **ret)
 static int
 ask_once(const struct gov_place *place, json_t *request, bool more, json_t **ret_reply)
 {
-	int fd = dial(place->control, place->attended), err;
+	int fd = dial_control(place->control, place->attended), err;
 
 	if (fd < 0)
 		return fd;
@@ -317,7 +317,7 @@ send_line(int fd, json_t *request)
 
 /* Whatever it says: one that is stopped says nothing. */
 static bool
-answers(const char *control)
+daemon_answers(const char *control)
 {
 	json_t *request = json_pack("{s:s}", "request", "status"), *reply = NULL;
 	int fd = ask_once(&(struct gov_place){ .control = (char *)(uintptr_t)control }, request,
@@ -348,7 +348,7 @@ gov_attend(struct gov_place *place, int *ret_code)
 		return false;
 	p.fd = (int)syscall(SYS_pidfd_open, pid, 0);
 	while (p.fd >= 0 && poll(&p, 1, ATTEND_MS) == 0) {
-		if (!answers(place->control)) {
+		if (!daemon_answers(place->control)) {
 			kill(pid, SIGKILL);
 			*ret_code = gov_no_answer(place->control);
 			gov_place_fini(place);

@@ -22,7 +22,7 @@
  * absent too or in a dead mount, is kept as it was written.
  */
 static char *
-absolute(const char *path)
+absolute_path(const char *path)
 {
 	size_t len = strlen(path), at;
 	char *head, *real, *ret = NULL;
@@ -93,7 +93,7 @@ mount_of(const char *path)
 static bool
 is_in_govfs(const char *path)
 {
-	char *abs = absolute(path), *mount = abs != NULL ? mount_of(abs) : NULL;
+	char *abs = absolute_path(path), *mount = abs != NULL ? mount_of(abs) : NULL;
 	bool ret = mount != NULL;
 
 	free(mount);
@@ -133,7 +133,7 @@ find_daemon(const struct gov_args *args, const char *path, bool in_tree, struct 
 	if (path == NULL && state == NULL && in_tree && is_in_govfs("."))
 		shown = ".";
 	if (path != NULL || state == NULL) {
-		abs = absolute(shown);
+		abs = absolute_path(shown);
 		ret->mount = abs != NULL ? mount_of(abs) : NULL;
 		if (ret->mount != NULL && path != NULL) {
 			const char *rel = abs + strlen(ret->mount);

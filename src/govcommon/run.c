@@ -43,7 +43,7 @@ gov_run_into(const char *dir, const char *const argv[], int output)
 
 /* Where govfs.service is as `verb` asks, it is to do that. */
 static bool
-systemctl(const char *state, const char *verb, const char *then)
+run_systemctl(const char *state, const char *verb, const char *then)
 {
 	const char *const asks[] = {"systemctl", "-q", verb, "govfs.service", NULL};
 	const char *const does[] = {"systemctl", "-q", then, "govfs.service", NULL};
@@ -55,11 +55,11 @@ systemctl(const char *state, const char *verb, const char *then)
 bool
 gov_start_host(const char *state)
 {
-	return systemctl(state, "is-enabled", "start");
+	return run_systemctl(state, "is-enabled", "start");
 }
 
 bool
 gov_stop_host(const char *state)
 {
-	return systemctl(state, "is-active", "stop");
+	return run_systemctl(state, "is-active", "stop");
 }

@@ -22,7 +22,7 @@
 enum { READ = 4, SEARCH = 1 };
 
 static bool
-grants(const struct attr *a, const struct credentials *who, uint32_t what)
+mode_grants(const struct attr *a, const struct credentials *who, uint32_t what)
 {
 	if (a->uid == who->uid)
 		return (a->mode >> 6 & what) == what;
@@ -41,12 +41,12 @@ newest_grants(struct store_txn *t, uint64_t node, const struct credentials *who,
 
 	past_look(t, 0);
 	if (tree_node_get(t, node, &a))
-		return grants(&a, who, what);
+		return mode_grants(&a, who, what);
 	gone = record_before(t, node, UINT64_MAX);
 	if (gone == 0 || !past_has(t, gone - 1))
 		return false;
 	past_look(t, gone - 1);
-	return tree_node_get(t, node, &a) && grants(&a, who, what);
+	return tree_node_get(t, node, &a) && mode_grants(&a, who, what);
 }
 
 /* Of now: is the way open to all that is there of these names, the last one first? */
@@ -62,10 +62,10 @@ names_grant(struct store_txn *t, const struct slice *names, unsigned n,
 		if (!tree_node_get(t, at.ino, &a))
 			return true;
 		if (n == 0)
-			return grants(&a, who, READ);
+			return mode_grants(&a, who, READ);
 		if (!S_ISDIR(a.mode))
 			return true;
-		if (!grants(&a, who, SEARCH))
+		if (!mode_grants(&a, who, SEARCH))
 			return false;
 		if (!tree_name_get(t, at.ino, names[n - 1], &at))
 			return true;
@@ -83,7 +83,7 @@ way_grants(struct store_txn *t, uint64_t node, const struct credentials *who)
 	for (unsigned depth = 0; depth <= LIMIT_DEPTH && node != TREE_ROOT; depth++) {
 		if (!tree_backlink_next(t, node, 0, SLICE_EMPTY, &node, &name))
 			return true;
-		if (!tree_node_get(t, node, &a) || !grants(&a, who, SEARCH))
+		if (!tree_node_get(t, node, &a) || !mode_grants(&a, who, SEARCH))
 			return false;
 	}
 	return true;

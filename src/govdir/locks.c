@@ -23,7 +23,7 @@ static uint64_t twin_number(const struct attr *, uint64_t alias);
 static void print_locks(struct store_txn *, struct buf *, uint64_t node);
 static void print_lock(struct store_txn *, struct buf *,
     const struct tree_lock *);
-static bool nameless(struct store_txn *, uint64_t node);
+static bool is_nameless(struct store_txn *, uint64_t node);
 static bool climb_to(struct store_txn *, uint64_t *ino, uint64_t dir, struct walk *,
     struct slice *ret_name);
 
@@ -99,7 +99,7 @@ gov_locks_text(struct store_txn *t, uint64_t ino, struct buf *b)
 		return;
 	}
 	while (tree_lock_node_next(t, node, &node))
-		if (nameless(t, node))
+		if (is_nameless(t, node))
 			print_locks(t, b, node);
 }
 
@@ -119,7 +119,7 @@ print_locks(struct store_txn *t, struct buf *b, uint64_t node)
 /* A program chooses its comm: what would look like another word, or another
  * line, is shown as \ooo. */
 static void
-escape(const char *comm, char ret[4 * LIMIT_COMM])
+escape_comm(const char *comm, char ret[4 * LIMIT_COMM])
 {
 	for (; *comm != '\0'; comm++) {
 		if (*comm <= ' ' || *comm == '\\' || *comm == 0x7f)
@@ -139,7 +139,7 @@ print_lock(struct store_txn *t, struct buf *b, const struct tree_lock *l)
 	if (l->session == 0 || !tree_session_next(t, l->session - 1, &owner) ||
 	    owner.id != l->session)
 		memcpy(owner.name, "?", 2);
-	escape(l->comm, comm);
+	escape_comm(l->comm, comm);
 	gov_print(b, "%s %s %s host=%s pid=%u comm=%s since=%" PRIu64
 	    ".%09" PRIu64, l->waits ? "waits" : "held",
 	    l->is_flock ? "flock" : "range",
@@ -171,7 +171,7 @@ gov_locks_walk(struct store_txn *t, uint64_t dir, struct walk *w,
 			return false;
 		}
 		child = w->node;
-		w->n += of == TREE_ROOT && nameless(t, child);
+		w->n += of == TREE_ROOT && is_nameless(t, child);
 		if (!climb_to(t, &child, of, w, &name) || !has_twin(t, child, &attr))
 			continue;
 		walk_to(w, name);
@@ -182,7 +182,7 @@ gov_locks_walk(struct store_txn *t, uint64_t dir, struct walk *w,
 }
 
 static bool
-nameless(struct store_txn *t, uint64_t node)
+is_nameless(struct store_txn *t, uint64_t node)
 {
 	struct slice name;
 	uint64_t dir;

@@ -149,7 +149,7 @@ attr_of(struct govdir *g, struct store_txn *t, const struct gov_old *o, struct s
 
 /* Versions come and go. */
 static double
-timeout(const struct gov_old *o)
+old_timeout(const struct gov_old *o)
 {
 	return o->kind == OLD_OF ? REV_TIMEOUT : FOR_EVER;
 }
@@ -164,7 +164,7 @@ gov_old_reply_attr(struct govdir *g, fuse_req_t req, uint64_t ino)
 
 	store_abort(t);
 	if (found)
-		fuse_reply_attr(req, &st, timeout(o));
+		fuse_reply_attr(req, &st, old_timeout(o));
 	else
 		reply_errno(req, -ESTALE);
 }
@@ -208,7 +208,7 @@ find_entry(struct govdir *g, struct store_txn *t, uint64_t dir, const char *name
 	if (!found || !attr_of(g, t, ret_old, &ret->attr))
 		return false;
 	ret->ino = ret->attr.st_ino;
-	ret->attr_timeout = timeout(ret_old);
+	ret->attr_timeout = old_timeout(ret_old);
 	return true;
 }
 

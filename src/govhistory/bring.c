@@ -190,7 +190,7 @@ fill_draft(struct tree_draft *d)
 
 /* First against the tree: what is too much is refused before any of it is copied. */
 static int
-overlay(struct tree_draft *d, int from, const char *source)
+overlay_source(struct tree_draft *d, int from, const char *source)
 {
 	struct tree_copy c = {.counts = true};
 	int to = S_ISDIR(d->mode) ? open(d->was, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : NOTHING;
@@ -279,7 +279,7 @@ bring_tar(struct tree_draft *d, const char *file, const char *list, const char *
 	from = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (from == -1)
 		return gov_fail_errno(dir, -errno);
-	code = overlay(d, from, source);
+	code = overlay_source(d, from, source);
 	close(from);
 	return code;
 }
@@ -334,7 +334,8 @@ bring(struct tree_draft *d, const char *source)
 	else if (d->mode != 0 && !S_ISDIR(d->mode))
 		code = gov_usage("%s: this is a file: name the directory that it is in", d->path);
 	else
-		code = S_ISDIR(st.st_mode) ? overlay(d, fd, source) : bring_file(d, fd, source);
+		code = S_ISDIR(st.st_mode) ? overlay_source(d, fd, source) :
+		    bring_file(d, fd, source);
 	if (fd != -1)
 		close(fd);
 	return code;

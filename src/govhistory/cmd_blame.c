@@ -184,7 +184,7 @@ print_blame(const struct gov_args *args, const struct blame *b)
 }
 
 static int
-blame(const struct gov_args *args, struct blame *b, uint64_t rev)
+blame_revision(const struct gov_args *args, struct blame *b, uint64_t rev)
 {
 	struct differences d;
 	int err = 0;
@@ -231,7 +231,7 @@ blame_run(const struct gov_args *args)
 	buf_init(&b.text, LIMIT_FILE_MAX);
 	code = gov_revision(&place, args->argc > 1 ? args->argv[1] : "now", &rev);
 	if (code == EXIT_OK)
-		code = blame(args, &b, rev);
+		code = blame_revision(args, &b, rev);
 	for (size_t i = 0; b.by != NULL && i < b.lines.n; i++)
 		json_decref(b.by[i]);
 	free(b.by);

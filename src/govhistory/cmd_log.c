@@ -55,7 +55,7 @@ struct log {
 /* ---- one change ---- */
 
 static int
-wider(int width, const char *text)
+widen_column(int width, const char *text)
 {
 	int len = (int)strlen(text);
 
@@ -86,9 +86,9 @@ print_change(struct log *l, const json_t *change, const struct differences *d)
 
 	change_time(change, "%F %T", when, sizeof(when));
 	change_user(change, user, sizeof(user));
-	l->host_width = wider(l->host_width, gov_str(change, "host"));
-	l->user_width = wider(l->user_width, user);
-	l->program_width = wider(l->program_width, gov_str(change, "program"));
+	l->host_width = widen_column(l->host_width, gov_str(change, "host"));
+	l->user_width = widen_column(l->user_width, user);
+	l->program_width = widen_column(l->program_width, gov_str(change, "program"));
 	printf("%s%-7lld%s %s  %-*s  %-*s  %-*s  ", l->colours ? "\033[33m" : "",
 	    gov_int(change, "rev"), l->colours ? "\033[m" : "", when, l->host_width,
 	    gov_str(change, "host"), l->user_width, user, l->program_width,

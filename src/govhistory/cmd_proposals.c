@@ -76,7 +76,7 @@ print_reviewed(const struct gov_args *args, const json_t *facts, uint64_t id)
 }
 
 static int
-say(const struct gov_args *args, struct proposal *p, uint32_t verdict, const char *text)
+say_verdict(const struct gov_args *args, struct proposal *p, uint32_t verdict, const char *text)
 {
 	struct govfs_review r = {.apply.since = p->id, .verdict = verdict};
 	uint64_t shown;
@@ -105,14 +105,14 @@ say(const struct gov_args *args, struct proposal *p, uint32_t verdict, const cha
 }
 
 static int
-review(const struct gov_args *args, uint32_t verdict, const char *text)
+review_proposal(const struct gov_args *args, uint32_t verdict, const char *text)
 {
 	struct proposal p;
 	int code = proposal_open(args, args->argv[0], &p);
 
 	if (code != EXIT_OK)
 		return code;
-	code = say(args, &p, verdict, text);
+	code = say_verdict(args, &p, verdict, text);
 	proposal_close(&p);
 	return code;
 }
@@ -128,7 +128,7 @@ proposals_run(const struct gov_args *args)
 	if ((args->argc == 0 && (merges || comment != NULL)) || (merges && comment != NULL))
 		return EXIT_HELP;
 	if (comment != NULL)
-		return review(args, 0, comment);
+		return review_proposal(args, 0, comment);
 	if (args->argc > 0 && !merges)
 		return proposal_show(args, args->argv[0]);
 	code = proposal_open(args, merges ? args->argv[0] : NULL, &p);
@@ -142,13 +142,13 @@ proposals_run(const struct gov_args *args)
 static int
 approve_run(const struct gov_args *args)
 {
-	return review(args, REVIEW_APPROVE, args->value[0]);
+	return review_proposal(args, REVIEW_APPROVE, args->value[0]);
 }
 
 static int
 reject_run(const struct gov_args *args)
 {
-	return review(args, REVIEW_REJECT, args->value[0]);
+	return review_proposal(args, REVIEW_REJECT, args->value[0]);
 }
 
 const struct cmd cmd_proposals = {

@@ -111,7 +111,7 @@ changes_differences(const struct gov_place *place, const json_t *change, const c
 
 /* As gov log has it, or if that left it out, with all there is. */
 static json_t *
-exactly(const struct gov_place *place, uint64_t rev)
+exact_record(const struct gov_place *place, uint64_t rev)
 {
 	json_t *change = changes_last(place, "", rev, false);
 
@@ -139,7 +139,7 @@ show_change(const struct gov_args *args, const struct gov_place *place)
 		code = gov_revision(place, args->argv[0], &rev);
 	if (code != EXIT_OK)
 		return code;
-	change = rev == 0 ? changes_last(place, "", 0, false) : exactly(place, rev);
+	change = rev == 0 ? changes_last(place, "", 0, false) : exact_record(place, rev);
 	if (change == NULL)
 		return EXIT_FAILED;
 	if (!changes_differences(place, change, "", &d)) {

@@ -86,7 +86,7 @@ find_gone(const struct differences *d, size_t *ret_n)
 
 /* Where it has come from is told with it, and not again. */
 static void
-pair(struct difference *one, struct difference **gone, size_t n_gone)
+pair_moved(struct difference *one, struct difference **gone, size_t n_gone)
 {
 	struct difference from = {.was = one->from != NULL ? one->was : one->is};
 	struct difference *key = &from, **found;
@@ -115,7 +115,7 @@ differences_pair(struct differences *d)
 		one = &d->at[i];
 		if (one->is != NULL && (one->from != NULL ||
 		    strcmp(gov_str(one->was, "node"), gov_str(one->is, "node")) != 0))
-			pair(one, gone, n_gone);
+			pair_moved(one, gone, n_gone);
 	}
 	free(gone);
 	for (size_t i = 0; i < d->n; i++) {

@@ -38,7 +38,7 @@ enter_pair(const struct pair *dir, const char *name, struct pair *ret)
 
 /* Calls for each name, in either; the draft's first. */
 static bool
-each(struct buf *b, const struct pair *dir, bool was)
+each_name(struct buf *b, const struct pair *dir, bool was)
 {
 	struct pair *p = malloc(sizeof(*p));
 	DIR *names = opendir(was ? dir->was : dir->is);
@@ -120,7 +120,7 @@ compare_pair(struct buf *b, struct pair *p)
 	p->there = lstat(p->was, &p->old) == 0;
 	if (p->there && (!is || (p->old.st_mode & S_IFMT) != (p->now.st_mode & S_IFMT))) {
 		if (S_ISDIR(p->old.st_mode))
-			good = each(b, p, true);
+			good = each_name(b, p, true);
 		add_change(b, p, APPLY_REMOVE, SLICE_EMPTY);
 		p->there = false;
 	}
@@ -129,7 +129,7 @@ compare_pair(struct buf *b, struct pair *p)
 	if (S_ISDIR(p->now.st_mode)) {
 		if (!p->there)
 			add_change(b, p, APPLY_DIR, SLICE_EMPTY);
-		good = each(b, p, false) && (!p->there || each(b, p, true));
+		good = each_name(b, p, false) && (!p->there || each_name(b, p, true));
 	} else if (S_ISREG(p->now.st_mode) || S_ISLNK(p->now.st_mode)) {
 		good = compare_content(b, p);
 	} else {

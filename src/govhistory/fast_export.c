@@ -169,7 +169,7 @@ put_path(struct export *e, const char *path)
 
 /* As git has it, does it differ from the revision before? */
 static bool
-differs(struct export *e, const char *path)
+path_differs(struct export *e, const char *path)
 {
 	struct stat was, is;
 
@@ -178,7 +178,7 @@ differs(struct export *e, const char *path)
 }
 
 static void
-touch(struct export *e, const char *path)
+touch_path(struct export *e, const char *path)
 {
 	struct stat st;
 	int err = stat_at(e, e->rev, path, &st);
@@ -217,7 +217,7 @@ touch_named(struct export *e, const json_t *o, const char *key)
 	char *path = exported_path(e, o, key);
 
 	if (path != NULL)
-		touch(e, path);
+		touch_path(e, path);
 	free(path);
 }
 
@@ -232,7 +232,7 @@ take_op(struct export *e, const json_t *op)
 
 	/* Directories are their files, to git. */
 	stays = strcmp(kind, "attr") == 0 &&
-	    (is_dir || (path != NULL && !differs(e, path)));
+	    (is_dir || (path != NULL && !path_differs(e, path)));
 	free(path);
 	if (stays || strcmp(kind, "mkdir") == 0 || strcmp(kind, "rmdir") == 0)
 		return;

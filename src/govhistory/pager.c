@@ -30,7 +30,7 @@ end_pager(void)
 
 /* Who quits the pager has seen enough. */
 static void
-quit(int sig)
+on_pager_quit(int sig)
 {
 	while (waitpid(pager, NULL, 0) == -1 && errno == EINTR)
 		;
@@ -38,7 +38,7 @@ quit(int sig)
 }
 
 static int
-start(char *const argv[], int in)
+spawn_pager(char *const argv[], int in)
 {
 	posix_spawn_file_actions_t actions;
 	int err;
@@ -64,7 +64,7 @@ start_any(int in)
 	setenv("LESS", "FRX", false); /* ends at once where all fits; colours */
 	setenv("LV", "-c", false);
 	shell[2] = (char *)(uintptr_t)set;
-	return start(set != NULL ? shell : less, in) == 0;
+	return spawn_pager(set != NULL ? shell : less, in) == 0;
 }
 
 void
@@ -78,7 +78,7 @@ pager_begin(void)
 	if (start_any(fds[0])) {
 		dup2(fds[1], STDOUT_FILENO);
 		signal(SIGINT, SIG_IGN); /* is the pager's */
-		signal(SIGPIPE, quit);
+		signal(SIGPIPE, on_pager_quit);
 		atexit(end_pager);
 	}
 	close(fds[0]);

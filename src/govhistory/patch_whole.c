@@ -27,7 +27,7 @@ static const struct {
 
 /* What a line says behind `begins` and before `ends`; false: it is another one. */
 static bool
-between(const char *line, const char *begins, const char *ends, char ret[NAME_BYTES])
+text_between(const char *line, const char *begins, const char *ends, char ret[NAME_BYTES])
 {
 	size_t len = strlen(line), b = strlen(begins), e = strlen(ends);
 
@@ -44,11 +44,11 @@ is_left_out(const char *line, char name[NAME_BYTES])
 {
 	for (size_t i = 0; i < sizeof(left_out) / sizeof(*left_out); i++) {
 		if (left_out[i].ends == NULL ? strcmp(line, left_out[i].begins) == 0 :
-		    between(line, left_out[i].begins, left_out[i].ends, name))
+		    text_between(line, left_out[i].begins, left_out[i].ends, name))
 			return true;
 	}
-	if (!between(line, "diff --git ", "", name))
-		(void)between(line, "Index: ", "", name);
+	if (!text_between(line, "diff --git ", "", name))
+		(void)text_between(line, "Index: ", "", name);
 	return false;
 }
 

@@ -73,7 +73,7 @@ change_time(const json_t *change, const char *format, char *ret, size_t size)
 }
 
 static const char *
-what(const struct difference *d)
+verb_of(const struct difference *d)
 {
 	if (d->was == NULL)
 		return "created";
@@ -85,7 +85,7 @@ what(const struct difference *d)
 }
 
 static void
-separate(const char **comma, FILE *f)
+put_comma(const char **comma, FILE *f)
 {
 	fputs(*comma, f);
 	*comma = ", ";
@@ -98,7 +98,7 @@ print_content(const struct gov_place *place, const struct difference *d, const c
 	size_t added, removed;
 
 	if (S_ISLNK(gov_int(d->is, "mode"))) {
-		separate(comma, f);
+		put_comma(comma, f);
 		fputs("-> ", f);
 		path_print(gov_str(d->is, "content"), f);
 		return;
@@ -106,7 +106,7 @@ print_content(const struct gov_place *place, const struct difference *d, const c
 	if (difference_count(place, d, &added, &removed)) {
 		if (added + removed == 0)
 			return;
-		separate(comma, f);
+		put_comma(comma, f);
 		if (added > 0)
 			fprintf(f, "+%zu%s", added, removed > 0 ? " " : "");
 		if (removed > 0)
@@ -115,7 +115,7 @@ print_content(const struct gov_place *place, const struct difference *d, const c
 	}
 	if (d->is == NULL)
 		return;
-	separate(comma, f);
+	put_comma(comma, f);
 	if (d->was != NULL)
 		fprintf(f, "%lld -> ", gov_int(d->was, "size"));
 	fprintf(f, "%lld bytes", gov_int(d->is, "size"));
@@ -131,7 +131,7 @@ print_attributes(const struct difference *d, const char **comma, FILE *f)
 	json_object_foreach(is, name, value) {
 		if (json_equal(json_object_get(was, name), value))
 			continue;
-		separate(comma, f);
+		put_comma(comma, f);
 		path_print(name, f);
 		putc('=', f);
 		path_print(gov_str(is, name), f);
@@ -139,7 +139,7 @@ print_attributes(const struct difference *d, const char **comma, FILE *f)
 	json_object_foreach(was, name, value) {
 		if (json_object_get(is, name) != NULL)
 			continue;
-		separate(comma, f);
+		put_comma(comma, f);
 		fputs("without ", f);
 		path_print(name, f);
 	}
@@ -148,7 +148,7 @@ print_attributes(const struct difference *d, const char **comma, FILE *f)
 void
 difference_print(const struct gov_place *place, const struct difference *d, FILE *f)
 {
-	const char *comma = " ", *kind = what(d);
+	const char *comma = " ", *kind = verb_of(d);
 	long was = gov_int(d->was, "mode"), is = gov_int(d->is, "mode");
 
 	path_print(d->path, f);
@@ -167,12 +167,12 @@ difference_print(const struct gov_place *place, const struct difference *d, FILE
 	if (d->was == NULL || d->is == NULL)
 		return;
 	if (was != is) {
-		separate(&comma, f);
+		put_comma(&comma, f);
 		fprintf(f, "mode %04lo -> %04lo", was & 07777, is & 07777);
 	}
 	if (gov_int(d->was, "uid") != gov_int(d->is, "uid") ||
 	    gov_int(d->was, "gid") != gov_int(d->is, "gid")) {
-		separate(&comma, f);
+		put_comma(&comma, f);
 		fprintf(f, "owner %lld:%lld -> %lld:%lld", gov_int(d->was, "uid"),
 		    gov_int(d->was, "gid"), gov_int(d->is, "uid"), gov_int(d->is, "gid"));
 	}
@@ -189,8 +189,8 @@ difference_json(const struct gov_place *place, const struct difference *d)
 	char mode[8];
 
 	gov_json_set_path(o, d->path);
-	json_object_set_new(o, "what", json_string(what(d)));
-	if (strcmp(what(d), "renamed") == 0) {
+	json_object_set_new(o, "what", json_string(verb_of(d)));
+	if (strcmp(verb_of(d), "renamed") == 0) {
 		from = json_object();
 		gov_json_set_path(from, d->from);
 		json_object_set(o, "from", json_object_get(from, "path"));

@@ -37,7 +37,7 @@ const struct cmd cmd_invite = {
 
 /* Seconds; 0: that is no time. */
 static long long
-seconds(const char *text)
+parse_seconds(const char *text)
 {
 	static const struct { const char *unit; int s; } units[] = {
 		{ "", 1 }, { "s", 1 }, { "m", 60 }, { "min", 60 }, { "h", 3600 },
@@ -95,13 +95,13 @@ invite_run(const struct gov_args *args)
 
 	if (uses != NULL && (!gov_parse_rev(uses, &n) || n == 0 || n > 1000))
 		return gov_usage("--uses %s: not a number from 1 to 1000", uses);
-	if (expires != NULL && seconds(expires) == 0)
+	if (expires != NULL && parse_seconds(expires) == 0)
 		return gov_usage("--expires %s: not a time as 30m, 2h or 7d", expires);
 	if (role != NULL && strcmp(role, "voter") != 0 && strcmp(role, "observer") != 0)
 		return gov_usage("--role %s: voter or observer", role);
 	request = json_pack("{s:s, s:I, s:I}", "request", "invite", "uses",
 	    (json_int_t)n, "expires_s", (json_int_t)(expires == NULL ? 3600 :
-	    seconds(expires)));
+	    parse_seconds(expires)));
 	if (role != NULL && strcmp(role, "observer") == 0)
 		json_object_set_new(request, "observes", json_true());
 	if (args->value[OPT_ALLOW] != NULL)

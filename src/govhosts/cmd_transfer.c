@@ -8,7 +8,7 @@
 #include <string.h>
 
 static int	transfer_run(const struct gov_args *);
-static int	transfer(struct gov_place *, const char *from, const char *to);
+static int	transfer_lead(struct gov_place *, const char *from, const char *to);
 
 const struct cmd cmd_transfer = {
 	.name = "transfer",
@@ -35,7 +35,7 @@ transfer_run(const struct gov_args *args)
 		return EXIT_FAILED;
 	st = gov_request(&place, json_pack("{s:s}", "request", "status"));
 	if (st != NULL)
-		code = transfer(&place, gov_str(st, "leader"), args->argc > 0 ?
+		code = transfer_lead(&place, gov_str(st, "leader"), args->argc > 0 ?
 		    args->argv[0] : gov_str(st, "name"));
 	json_decref(st);
 	gov_place_fini(&place);
@@ -43,7 +43,7 @@ transfer_run(const struct gov_args *args)
 }
 
 static int
-transfer(struct gov_place *place, const char *from, const char *to)
+transfer_lead(struct gov_place *place, const char *from, const char *to)
 {
 	json_t *reply;
 

@@ -80,7 +80,7 @@ mirror_changed(struct mirror *m)
 
 /* A second interrupt ends it at once. */
 static void
-follow(struct mirror *m)
+follow_source(struct mirror *m)
 {
 	const struct sigaction once = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
 	struct pollfd events = {.fd = m->from.fd, .events = POLLIN};
@@ -206,7 +206,7 @@ import_run(const struct gov_args *args)
 	m.deletes = args->value[OPT_DELETE] != NULL;
 	mirror_begin(&m);
 	if (args->value[OPT_FOLLOW] != NULL)
-		follow(&m);
+		follow_source(&m);
 	m.n_nodes = m.n_ephemeral = m.n_failed = 0; /* all is looked at once more */
 	mirror_path(&m, "", MIRROR_LAST);
 	remote_close(&m.from);

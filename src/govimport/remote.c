@@ -47,7 +47,7 @@ send_frame(struct remote *r)
 }
 
 static void
-receive(struct remote *r, size_t len, struct reader *ret)
+receive_bytes(struct remote *r, size_t len, struct reader *ret)
 {
 	buf_reset(&r->in);
 	if (len > 0 && buf_grow(&r->in, len) == NULL)
@@ -66,15 +66,15 @@ receive(struct remote *r, size_t len, struct reader *ret)
 static void
 receive_frame(struct remote *r, struct reader *ret)
 {
-	receive(r, sizeof(int32_t), ret);
-	receive(r, (uint32_t)jute_int(ret), ret);
+	receive_bytes(r, sizeof(int32_t), ret);
+	receive_bytes(r, (uint32_t)jute_int(ret), ret);
 }
 
 /* ---- its begin and end ---- */
 
 /* -errno. */
 static int
-dial(char *address)
+dial_server(char *address)
 {
 	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
 	const struct timeval patience = {.tv_sec = LIMIT_CTL_ANSWER_S};
@@ -102,7 +102,7 @@ dial(char *address)
 }
 
 static void
-greet(struct remote *r)
+greet_server(struct remote *r)
 {
 	struct reader answer;
 	int32_t timeout_ms;
@@ -139,14 +139,14 @@ remote_open(struct remote *r, const char *url)
 	for (len = strlen(r->root); len > 0 && r->root[len - 1] == '/';)
 		r->root[--len] = '\0';
 	while (r->fd < 0 && (one = strsep(&rest, ",")) != NULL)
-		r->fd = dial(one);
+		r->fd = dial_server(one);
 	free(hosts);
 	if (r->fd < 0)
 		exit(gov_fail("%s: %s: is a ZooKeeper there, or govfs-doors?", r->url,
 		    strerror(-r->fd)));
 	buf_init(&r->out, LIMIT_CLIENT_UNSENT);
 	buf_init(&r->in, LIMIT_CLIENT_UNSENT);
-	greet(r);
+	greet_server(r);
 	return true;
 }
 

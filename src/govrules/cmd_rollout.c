@@ -266,7 +266,7 @@ end_rollout(const struct gov_args *args, struct rollout *r, bool is_new)
 }
 
 static int
-roll(const struct gov_args *args, struct rollout *r)
+roll_rings(const struct gov_args *args, struct rollout *r)
 {
 	const json_t *ring;
 	char why[1024];
@@ -312,7 +312,7 @@ rollout_run(const struct gov_args *args)
 	if (code == EXIT_OK && aborts)
 		(void)rollout_select(&r, "-");
 	if (code == EXIT_OK)
-		code = aborts ? end_rollout(args, &r, false) : roll(args, &r);
+		code = aborts ? end_rollout(args, &r, false) : roll_rings(args, &r);
 	rollout_close(&r);
 	return code;
 }

@@ -114,7 +114,7 @@ run_program(const struct step *s, const char *program, char *ret_why, size_t siz
 
 /* By its path again, for the mount may be another by now; but of that very step. */
 static bool
-record(const struct server *sv, const struct step *s, const char *text, unsigned patience_s)
+record_step(const struct server *sv, const struct step *s, const char *text, unsigned patience_s)
 {
 	char name[80];
 	struct step now;
@@ -147,11 +147,11 @@ do_step(const struct server *sv, const struct step *s)
 	if (!find_program(sv, s, "", program))
 		snprintf(text + at, sizeof(text) - at, "there is no program %.300s that root alone "
 		    "can change", program);
-	else if (!record(sv, s, "running", 0))
+	else if (!record_step(sv, s, "running", 0))
 		return;
 	else if (run_program(s, program, text + at, sizeof(text) - at))
 		snprintf(text, sizeof(text), "done");
-	(void)record(sv, s, text, RECORD_S);
+	(void)record_step(sv, s, text, RECORD_S);
 }
 
 static void
@@ -164,7 +164,7 @@ undo_step(const struct server *sv, const struct step *s, const char *said)
 		snprintf(text, sizeof(text), "%s\nundone", said);
 	else
 		snprintf(text, sizeof(text), "%s\nnot undone: %s", said, why);
-	(void)record(sv, s, text, RECORD_S);
+	(void)record_step(sv, s, text, RECORD_S);
 }
 
 /* True: it is to be looked at again. */

@@ -120,7 +120,7 @@ add_keys(const struct screen *s, struct sheet *sheet)
 }
 
 static void
-draw(struct screen *s)
+draw_screen(struct screen *s)
 {
 	struct sheet sheet = {0};
 	int y = 0;
@@ -295,7 +295,7 @@ screen_run(const struct gov_place *place, unsigned delay_ms)
 		return gov_fail("this terminal is not known: set TERM, or say gov top --once");
 	while (!s.ends && !terminal_is_gone()) {
 		if (take_snapshot(&s) || key != ERR)
-			draw(&s);
+			draw_screen(&s);
 		key = getch();
 		if (key != ERR)
 			take_key(&s, key);

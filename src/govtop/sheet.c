@@ -17,7 +17,7 @@
 enum { CELL_BYTES = LIMIT_PATH };
 
 static void *
-must(void *memory)
+or_exit(void *memory)
 {
 	if (memory == NULL)
 		exit(gov_fail("no memory"));
@@ -34,10 +34,10 @@ sheet_add(struct sheet *s, enum tone tone, const char *fmt, ...)
 	va_start(ap, fmt);
 	size = 4 * (size_t)vasprintf(&text, fmt, ap);
 	va_end(ap);
-	shown = must(malloc(strlen(must(text)) * 4 + 1));
+	shown = or_exit(malloc(strlen(or_exit(text)) * 4 + 1));
 	shown[line_show(slice_str(text), shown, size)] = '\0';
 	free(text);
-	s->lines = must(reallocarray(s->lines, s->n + 1, sizeof(*s->lines)));
+	s->lines = or_exit(reallocarray(s->lines, s->n + 1, sizeof(*s->lines)));
 	s->lines[s->n++] = (struct sheet_line){shown, tone};
 }
 
@@ -123,7 +123,7 @@ static json_t *
 choose_rows(const struct pane *p, const json_t *snapshot, const struct view *v)
 {
 	json_t *all = p->rows(snapshot, v->pane >= 0), *rows = json_array(), *row;
-	json_t **order = must(calloc(json_array_size(all) + 1, sizeof(json_t *)));
+	json_t **order = or_exit(calloc(json_array_size(all) + 1, sizeof(json_t *)));
 	size_t i, n = 0;
 
 	json_array_foreach(all, i, row) {
@@ -145,7 +145,7 @@ choose_rows(const struct pane *p, const json_t *snapshot, const struct view *v)
 static struct libscols_table *
 new_table(const struct pane *p, const struct view *v)
 {
-	struct libscols_table *table = must(scols_new_table());
+	struct libscols_table *table = or_exit(scols_new_table());
 	char title[32];
 
 	scols_table_set_column_separator(table, "  ");
@@ -156,7 +156,7 @@ new_table(const struct pane *p, const struct view *v)
 	for (const struct column *c = p->columns; c->key != NULL; c++) {
 		snprintf(title, sizeof(title), "%s%s", c->title,
 		    v->pane >= 0 && c - p->columns == v->sort ? "*" : "");
-		must(scols_table_new_column(table, title, 0, c->cell == CELL_LONG ?
+		or_exit(scols_table_new_column(table, title, 0, c->cell == CELL_LONG ?
 		    SCOLS_FL_TRUNC : c->cell == CELL_TEXT ? 0 : SCOLS_FL_RIGHT));
 	}
 	return table;
@@ -171,7 +171,7 @@ add_table(struct sheet *s, const struct pane *p, const struct view *v, const jso
 	char text[CELL_BYTES], *all = NULL, *rest, *line;
 
 	for (size_t i = first; i < first + n; i++) {
-		struct libscols_line *l = must(scols_table_new_line(table, NULL));
+		struct libscols_line *l = or_exit(scols_table_new_line(table, NULL));
 
 		for (const struct column *c = p->columns; c->key != NULL; c++) {
 			print_cell(json_array_get(rows, i), c, text);
@@ -179,7 +179,7 @@ add_table(struct sheet *s, const struct pane *p, const struct view *v, const jso
 		}
 	}
 	scols_print_table_to_string(table, &all);
-	rest = must(all);
+	rest = or_exit(all);
 	for (size_t i = 0; i <= n && (line = strsep(&rest, "\n")) != NULL; i++)
 		sheet_add(s, i == 0 ? TONE_HEAD :
 		    (enum tone)gov_int(json_array_get(rows, first + i - 1), "tone"), "%s", line);

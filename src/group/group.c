@@ -21,7 +21,7 @@
 static int conf_copy(struct group *, const struct group_conf *);
 static int log_open(struct group *, uint64_t applied);
 static int log_use(struct group *, struct wal_recovery *, uint64_t applied);
-static int quarantine(struct group *, const char *fmt, ...)
+static int quarantine_log(struct group *, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 static int core_start(struct group *);
 static int fsm_apply(struct raft_fsm *, const struct raft_buffer *, void **);
@@ -145,7 +145,7 @@ log_open(struct group *g, uint64_t applied)
 	int err = log_begin(g, &found);
 
 	if (err == -EUCLEAN)
-		return quarantine(g, "%s", found.text);
+		return quarantine_log(g, "%s", found.text);
 	if (err == 0)
 		err = log_use(g, &found, applied);
 	if (err == 0 && g->wal != NULL)
@@ -184,19 +184,19 @@ log_use(struct group *g, struct wal_recovery *found, uint64_t applied)
 	int err = logbase_open(g, found);
 
 	if (err == -EUCLEAN)
-		return quarantine(g, "entries are missing in the log, and "
+		return quarantine_log(g, "entries are missing in the log, and "
 		    "nothing says which");
 	if (err != 0)
 		return err;
 	if (applied + 1 < found->first_index)
-		return quarantine(g, "the log begins at entry %llu, but the tree "
+		return quarantine_log(g, "the log begins at entry %llu, but the tree "
 		    "of this host has only those up to %llu",
 		    (unsigned long long)found->first_index,
 		    (unsigned long long)applied);
 	if (applied > g->had) /* a log may begin anew before where the tree is */
 		g->had = applied;
 	if (found->last_index < applied && !g->conf.joins)
-		return quarantine(g, "the log ends at entry %llu, but %llu entries "
+		return quarantine_log(g, "the log ends at entry %llu, but %llu entries "
 		    "had been applied: entries are lost",
 		    (unsigned long long)found->last_index,
 		    (unsigned long long)applied);
@@ -210,14 +210,14 @@ log_use(struct group *g, struct wal_recovery *found, uint64_t applied)
 		upto = found->last_index;
 	err = io_load(g, found, upto);
 	if (err == -EUCLEAN)
-		return quarantine(g, "the log has lost entries");
+		return quarantine_log(g, "the log has lost entries");
 	g->published = upto;
 	return err;
 }
 
 /* Always 0: without a log the group is there, too. */
 static int
-quarantine(struct group *g, const char *fmt, ...)
+quarantine_log(struct group *g, const char *fmt, ...)
 {
 	va_list ap;
 

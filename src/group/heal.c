@@ -21,7 +21,7 @@
 
 #define ASK_MS 1000
 
-static int salvaged(void *, uint64_t index, const struct wal_entry *);
+static int on_salvaged(void *, uint64_t index, const struct wal_entry *);
 
 void
 group_hold(struct group *g, bool removed)
@@ -88,13 +88,13 @@ heal_salvage(struct group *g)
 	if (g->n_members > 1 || access(path, F_OK) != 0)
 		return;
 	snprintf(dir, sizeof(dir), "%s/wal", g->conf.dir);
-	g->mends = wal_salvage(dir, g->published + 1, salvaged, g, &s) == 0;
+	g->mends = wal_salvage(dir, g->published + 1, on_salvaged, g, &s) == 0;
 	if (g->mends)
 		g->published = s.last;
 }
 
 static int
-salvaged(void *ctx, uint64_t index, const struct wal_entry *e)
+on_salvaged(void *ctx, uint64_t index, const struct wal_entry *e)
 {
 	disk_hand_over(ctx, index, e);
 	return 0;

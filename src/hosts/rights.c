@@ -78,7 +78,7 @@ hosts_vouches(struct store_txn *txn, uint64_t by, uint64_t host, uint64_t now_ns
 /* Of its path as many bytes as there is room for are written before `at`; NULL: it is
  * longer, or no part of the tree. */
 static char *
-climb(struct store_txn *txn, uint64_t dir, struct slice name, char *begin, char *at)
+climb_path(struct store_txn *txn, uint64_t dir, struct slice name, char *begin, char *at)
 {
 	uint64_t up = dir;
 	struct slice next;
@@ -102,7 +102,7 @@ static bool
 may_change_name(const struct rights *r, uint64_t dir, struct slice name)
 {
 	char path[LIMIT_PATH], *end = path + sizeof(path);
-	const char *at = climb(r->txn, dir, name, path, end);
+	const char *at = climb_path(r->txn, dir, name, path, end);
 
 	return at != NULL && places_contain(r->places, at, (size_t)(end - at));
 }

@@ -194,7 +194,7 @@ send_reply(int fd, struct buf *reply)
 
 /* The payload of the frame that answers, into *ret. */
 static int
-talk(int fd, struct net_channel *ch, struct slice address, struct buf *ret)
+ask_member(int fd, struct net_channel *ch, struct slice address, struct buf *ret)
 {
 	uint64_t end = clock_now_ns() + ANSWER_MS * NS_PER_MS;
 	struct pollfd p = {.fd = fd, .events = POLLIN};
@@ -278,7 +278,7 @@ ask_one(const struct invite *i, const char *address, const struct newcomer *who,
 		    ret_address);
 	else if (err == 0) {
 		net_channel_dial(&ch, true, NULL);
-		err = talk(fd, &ch, slice_str(ret_address), &answer);
+		err = ask_member(fd, &ch, slice_str(ret_address), &answer);
 		snprintf(why, why_len, "%s: %s", address, err == -ECONNRESET ||
 		    err == -EBADMSG ? "the cluster there doesn't know this invitation: was "
 		    "it used, or has it expired?  gov invite makes another" :

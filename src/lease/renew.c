@@ -240,7 +240,7 @@ renew_fail(struct renewals *rs)
 
 /* Do we lead, and did we when the watch began? */
 static bool
-watches(const struct renewals *rs)
+leads_watch(const struct renewals *rs)
 {
 	return rs->watch->term != 0 &&
 	    rs->watch->term == group_term_led(rs->group);
@@ -297,7 +297,7 @@ leadership_confirmed(void *ctx, int err)
 
 	rs->confirm = NULL;
 	watch_follow(rs->watch);
-	if (!watches(rs) || !group_leads(rs->group))
+	if (!leads_watch(rs) || !group_leads(rs->group))
 		err = -EAGAIN;
 	if (err == 0)
 		rs->watch->confirmed_ns = rs->asked_ns;
@@ -340,7 +340,7 @@ recv_renew(struct renewals *rs, uint64_t member, struct reader *reader)
 	if (!reader_ok(reader) || got.n_nodes > LIMIT_RENEW_NODES ||
 	    reader_left(reader) != got.n_nodes * sizeof(uint64_t))
 		return;
-	if (!watches(rs) || rs->n_theirs >= LIMIT_RENEWALS ||
+	if (!leads_watch(rs) || rs->n_theirs >= LIMIT_RENEWALS ||
 	    (r = malloc(sizeof(*r))) == NULL) {
 		answer_host(rs, member, got.id, -EAGAIN);
 		return;

@@ -69,7 +69,7 @@ watch_clock(struct watch *w)
 /* ---- what is watched ---- */
 
 static void *
-bigger(void *array, size_t *cap, size_t size)
+grow_array(void *array, size_t *cap, size_t size)
 {
 	*cap = *cap == 0 ? 16 : 2 * *cap;
 	array = realloc(array, *cap * size);
@@ -144,7 +144,7 @@ node_changed(struct watch *w, uint64_t node)
 	if (node == 0 || (w->term == 0 && ttl_find(&w->files, node) == NULL))
 		return;
 	if (w->n_changed == w->cap_changed)
-		w->changed = bigger(w->changed, &w->cap_changed,
+		w->changed = grow_array(w->changed, &w->cap_changed,
 		    sizeof(*w->changed));
 	w->changed[w->n_changed++] = node;
 }
@@ -183,7 +183,7 @@ expiring_see(const struct watch *w, struct expiring_list *l, const struct expiri
 
 	if (s == NULL) {
 		if (l->n == l->cap)
-			l->ptr = bigger(l->ptr, &l->cap, sizeof(*s));
+			l->ptr = grow_array(l->ptr, &l->cap, sizeof(*s));
 		s = &l->ptr[l->n++];
 		*s = *there;
 		s->expiry_ns = w->clock_ns + s->ttl_ns;

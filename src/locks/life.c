@@ -38,7 +38,7 @@ static void end_life(void *life);
 static void forget_life(struct life *);
 static void read_life(struct life *);
 static void remake_file(struct life *);
-static void returned(struct submission *, const struct outcome *);
+static void life_returned(struct submission *, const struct outcome *);
 
 bool
 life_at_once(struct locks *ls, uint64_t dir)
@@ -307,7 +307,7 @@ remake_file(struct life *l)
 		forget_life(l);
 		return;
 	}
-	p = submission_new(ls->rq, ls, NULL, COMMAND_birth, returned);
+	p = submission_new(ls->rq, ls, NULL, COMMAND_birth, life_returned);
 	c = &p->ereq.command;
 	p->parent = c->dir = l->dir;
 	p->ino = l->node->ino;
@@ -345,7 +345,7 @@ set_lifetime(struct locks *ls, uint64_t node, enum life_kind kind,
 }
 
 static void
-returned(struct submission *p, const struct outcome *outcome)
+life_returned(struct submission *p, const struct outcome *outcome)
 {
 	struct locks *ls = p->arg;
 	struct life *l = life_find(ls, kview_real(ls->rq->kview, p->ino));

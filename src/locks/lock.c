@@ -16,8 +16,8 @@
 #include "base/reason.h"
 #include "locks/locks_internal.h"
 
-static void locked(struct submission *, const struct outcome *);
-static void granted(struct lock_wait *);
+static void finish_lock(struct submission *, const struct outcome *);
+static void wait_granted(struct lock_wait *);
 static void note_held(struct lock_wait *);
 static void unlock_reply(struct submission *, const struct outcome *);
 static void ask_anew(struct locks *);
@@ -72,7 +72,7 @@ lock_ask(struct locks *ls, fuse_req_t req, struct handle *h, enum command_kind k
 		return;
 	}
 	p = submission_new(ls->rq, ls, req, kind,
-	    frees ? unlock_reply : locked);
+	    frees ? unlock_reply : finish_lock);
 	p->handle = h;
 	p->ino = h->ino;
 	if (!frees)
@@ -90,7 +90,7 @@ lock_ask(struct locks *ls, fuse_req_t req, struct handle *h, enum command_kind k
 }
 
 static void
-locked(struct submission *p, const struct outcome *outcome)
+finish_lock(struct submission *p, const struct outcome *outcome)
 {
 	struct locks *ls = p->arg;
 	struct handle *h = p->handle;
@@ -114,7 +114,7 @@ locked(struct submission *p, const struct outcome *outcome)
 		lock_ask(ls, req, h, c->kind, c->flags, &c->lock);
 	} else if (outcome->err == 0 && outcome->value != 0 &&
 	    now.session != 0) {
-		granted(&now);
+		wait_granted(&now);
 	} else if (outcome->err == 0) {
 		w = calloc(1, sizeof *w);
 		assert(w != NULL);
@@ -138,7 +138,7 @@ locked(struct submission *p, const struct outcome *outcome)
 }
 
 static void
-granted(struct lock_wait *w)
+wait_granted(struct lock_wait *w)
 {
 	struct locks *ls = w->locks;
 
@@ -225,7 +225,7 @@ find_grants(struct locks *ls, const struct outcome *outcome)
 		fuse_req_interrupt_func(w->req, NULL, NULL);
 		DL_DELETE(ls->waits, w);
 		w->handle->n_locking--;
-		granted(w);
+		wait_granted(w);
 		free(w);
 	}
 }

@@ -32,7 +32,8 @@ static bool is_waiting(struct machine_step *, const struct lockset *,
     const struct tree_lock *owner);
 static void collect_waiters(struct machine_step *, struct cycle_walk *);
 static int by_owner(const void *, const void *);
-static bool reach(struct cycle_walk *, const struct lockset *, const struct tree_lock *blocked);
+static bool reach_blockers(struct cycle_walk *, const struct lockset *,
+    const struct tree_lock *blocked);
 
 bool
 lock_cycle(struct machine_step *s, const struct lockset *set,
@@ -47,7 +48,7 @@ lock_cycle(struct machine_step *s, const struct lockset *set,
 	if (holders && set->n_held == 1 && !is_waiting(s, set, &set->locks[0]))
 		return false;
 	collect_waiters(s, &w);
-	cycle = reach(&w, set, want);
+	cycle = reach_blockers(&w, set, want);
 	for (unsigned i = 0; !cycle && i < w.n_todo &&
 	    i < LIMIT_DEADLOCK_WALK; i++) {
 		const struct waiter *next = &w.waiters[w.todo[i]];
@@ -57,7 +58,7 @@ lock_cycle(struct machine_step *s, const struct lockset *set,
 			lockset_close(s, &other);
 			lockset_open(s, next->node, &other);
 		}
-		cycle = reach(&w, at, &next->lock);
+		cycle = reach_blockers(&w, at, &next->lock);
 	}
 	lockset_close(s, &other);
 	free(w.waiters);
@@ -142,7 +143,7 @@ first_of(const struct cycle_walk *w, const struct tree_lock *owner)
 
 /* Goes on to the waits of whoever blocks; true: one of them is the asker. */
 static bool
-reach(struct cycle_walk *w, const struct lockset *set,
+reach_blockers(struct cycle_walk *w, const struct lockset *set,
     const struct tree_lock *blocked)
 {
 	for (unsigned i = 0; i < set->n; i++) {

@@ -27,7 +27,7 @@ struct host_dir {
 };
 
 static bool facts_valid(struct slice);
-static const char *obstacle(struct machine_step *, const struct tree_session *);
+static const char *host_obstacle(struct machine_step *, const struct tree_session *);
 static const char *no_file(struct machine_step *, uint64_t dir, struct slice name);
 static bool find_host_dir(struct machine_step *, const char *name, struct attr *ret);
 static uint64_t owner_of(struct machine_step *, uint64_t dir);
@@ -49,7 +49,7 @@ host_begin(struct machine_step *s, const struct tree_session *session)
 
 	if (s->c->data.len == 0)
 		return; /* of a proposer without a tree to tell it in */
-	s->out->reason = obstacle(s, session);
+	s->out->reason = host_obstacle(s, session);
 	if (s->out->reason != NULL) {
 		host_state(s, session, "online\n"); /* if it can be told */
 		return;
@@ -135,7 +135,7 @@ facts_valid(struct slice facts)
 
 /* Everything is asked before anything is changed: NULL, or why not. */
 static const char *
-obstacle(struct machine_step *s, const struct tree_session *session)
+host_obstacle(struct machine_step *s, const struct tree_session *session)
 {
 	static const char *const own[] = {"id", "since", "state"};
 	const char *why = NULL;

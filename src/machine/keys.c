@@ -330,7 +330,7 @@ label_of(struct machine_step *s, uint64_t ino, int label)
 
 /* Few editors copy attributes, and none a lease.  No quota refuses that: it has happened. */
 static void
-inherit(struct machine_step *s, const struct tree_key *k, const struct attr *node)
+inherit_key(struct machine_step *s, const struct tree_key *k, const struct attr *node)
 {
 	struct attr now = *node, lease;
 	struct tree_life life;
@@ -364,7 +364,7 @@ look_at_key(struct machine_step *s, struct key_place *p, struct key_held *held,
 	bool modified = written || value != k->facts.value, labelled = false;
 
 	if (value != k->facts.value && k->dir == 0)
-		inherit(s, k, node);
+		inherit_key(s, k, node);
 	if (modified)
 		key_next_version(s, p, k, value);
 	for (int i = 0; i < KEY_LABELS; i++) {

@@ -20,7 +20,7 @@ static bool takes_place(struct machine_step *, uint64_t ino, uint64_t from);
 static void inherit_anew(struct machine_step *, const struct attr *node,
     uint64_t from, uint64_t to, bool claims);
 static bool is_locked(struct machine_step *, uint64_t ino);
-static void doom(struct machine_step *, uint64_t ino, const struct tree_life *);
+static void doom_node(struct machine_step *, uint64_t ino, const struct tree_life *);
 static void remove_names(struct machine_step *, uint64_t ino);
 static void remove_one_name(struct machine_step *, uint64_t dir, struct slice name,
     const struct attr *old);
@@ -188,7 +188,7 @@ life_reap(struct machine_step *s)
 		return 0;
 	if (life.session != c->stamp.session)
 		return step_refuse(s, -EPERM, "the file is another session's");
-	doom(s, c->node, &life);
+	doom_node(s, c->node, &life);
 	return 0;
 }
 
@@ -214,7 +214,7 @@ life_let_go(struct machine_step *s, uint64_t node)
 	struct tree_life life;
 
 	if (tree_life_get(s->txn, node, &life) && life.doomed)
-		doom(s, node, &life);
+		doom_node(s, node, &life);
 }
 
 int
@@ -275,7 +275,7 @@ is_locked(struct machine_step *s, uint64_t ino)
 
 /* Its owner is gone: it goes now, or with what keeps it. */
 static void
-doom(struct machine_step *s, uint64_t ino, const struct tree_life *life)
+doom_node(struct machine_step *s, uint64_t ino, const struct tree_life *life)
 {
 	struct tree_life doomed = *life;
 	struct attr a;
@@ -331,7 +331,7 @@ end_nodes(struct machine_step *s, uint64_t session)
 
 	while (tree_life_next(s->txn, ino, &ino, &life)) {
 		if (life.session == session)
-			doom(s, ino, &life);
+			doom_node(s, ino, &life);
 	}
 }
 

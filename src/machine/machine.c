@@ -26,7 +26,7 @@
 static void step_init(struct machine_step *, struct store_txn *,
     const struct command *, uint64_t time_ns, struct outcome *);
 static void live_on(struct machine_step *, uint64_t time_ns);
-static void format(struct machine_step *, uint64_t time_ns);
+static void format_tree(struct machine_step *, uint64_t time_ns);
 static void format_dir(struct machine_step *, struct attr *root, const char *name,
     uint64_t ino);
 static int handle_checked(struct machine_step *);
@@ -91,7 +91,7 @@ step_init(struct machine_step *s, struct store_txn *txn, const struct command *c
 {
 	*s = (struct machine_step){.txn = txn, .c = c, .out = out};
 	if (!tree_meta_get(txn, &s->meta))
-		format(s, time_ns);
+		format_tree(s, time_ns);
 	s->rev = s->meta.rev + 1;
 	s->now_ns = time_ns > s->meta.time_ns ? time_ns : s->meta.time_ns + 1;
 	s->lived_ns = s->now_ns;
@@ -122,7 +122,7 @@ proposed_max_file(const struct command *c)
 }
 
 static void
-format(struct machine_step *s, uint64_t time_ns)
+format_tree(struct machine_step *s, uint64_t time_ns)
 {
 	struct attr root = {
 		.ino = TREE_ROOT, .mode = S_IFDIR | 0755, .nlink = 2,

@@ -215,7 +215,8 @@ tell_approved(struct machine_step *s, const struct tree_proposal *p, const struc
 }
 
 static int
-approve(struct machine_step *s, const struct proposal_note *note, const struct tally *tally)
+approve_proposal(struct machine_step *s, const struct proposal_note *note,
+    const struct tally *tally)
 {
 	struct trying_out t = {.step = s, .rules.reviewer = &s->c->stamp,
 	    .n_approvals = tally->n_others + 1};
@@ -284,7 +285,7 @@ proposal_review(struct machine_step *s)
 		return err;
 	count_notes(&p, note.person, &tally);
 	if (c->flags == REVIEW_APPROVE)
-		return approve(s, &note, &tally);
+		return approve_proposal(s, &note, &tally);
 	if (c->flags == REVIEW_REJECT)
 		end_proposal(s, &p, PROPOSAL_REJECTED, &note);
 	else if (tally.n_comments >= LIMIT_COMMENTS)

@@ -32,7 +32,7 @@ static int is_possible(struct machine_step *, const struct side *from,
 static int lives_may_move(struct machine_step *, const struct side *from,
     const struct side *to);
 static bool too_deep(struct machine_step *, uint64_t ino, uint64_t from, uint64_t to);
-static unsigned height(struct machine_step *, uint64_t dir, unsigned max);
+static unsigned dir_height(struct machine_step *, uint64_t dir, unsigned max);
 static void apply_names(struct machine_step *, struct side *from, struct side *to);
 static void apply_dirs(struct machine_step *, struct side *from, struct side *to);
 static void tell_rename(struct machine_step *, const struct side *from,
@@ -211,12 +211,12 @@ too_deep(struct machine_step *s, uint64_t ino, uint64_t from, uint64_t to)
 	if (new_depth >= most)
 		return true;
 	new_depth++;
-	return new_depth + height(s, ino, most - new_depth + 1) > most;
+	return new_depth + dir_height(s, ino, most - new_depth + 1) > most;
 }
 
 /* Levels of directories below dir, counted up to max. */
 static unsigned
-height(struct machine_step *s, uint64_t dir, unsigned max)
+dir_height(struct machine_step *s, uint64_t dir, unsigned max)
 {
 	struct slice name = SLICE_EMPTY;
 	char copy[LIMIT_NAME];
@@ -233,7 +233,7 @@ height(struct machine_step *s, uint64_t dir, unsigned max)
 		if (!tree_node_get(s->txn, n.ino, &a) || !S_ISDIR(a.mode))
 			continue;
 		left--;
-		h = 1 + height(s, n.ino, max - 1);
+		h = 1 + dir_height(s, n.ino, max - 1);
 		if (h > best)
 			best = h;
 	}

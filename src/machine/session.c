@@ -50,7 +50,7 @@ static void outcome_put(struct machine_step *, uint64_t session, uint64_t seq,
     const struct outcome *);
 static void outcomes_del(struct machine_step *, const struct tree_session *,
     uint64_t below);
-static struct slice outcomes(struct machine_step *, uint64_t session, uint64_t seq);
+static struct slice kept_outcomes(struct machine_step *, uint64_t session, uint64_t seq);
 static size_t outcome_find(struct slice all, uint64_t seq, size_t *ret_len);
 
 int
@@ -287,7 +287,7 @@ static bool
 outcome_get(struct machine_step *s, uint64_t session, uint64_t seq,
     struct outcome *ret)
 {
-	struct slice all = outcomes(s, session, seq);
+	struct slice all = kept_outcomes(s, session, seq);
 	struct outcome out = {0};
 	struct reader r;
 	size_t at, len;
@@ -321,7 +321,7 @@ outcome_put(struct machine_step *s, uint64_t session, uint64_t seq,
 {
 	uint8_t bytes[OUTCOMES_EACH * OUTCOME_LEN];
 	struct buf b = schema_value(bytes, sizeof(bytes));
-	struct slice all = outcomes(s, session, seq);
+	struct slice all = kept_outcomes(s, session, seq);
 	size_t len, at = outcome_find(all, seq, &len);
 
 	buf_raw(&b, all.ptr, at);
@@ -355,7 +355,7 @@ outcomes_del(struct machine_step *s, const struct tree_session *session,
 
 /* Those kept under the key of one; borrowed. */
 static struct slice
-outcomes(struct machine_step *s, uint64_t session, uint64_t seq)
+kept_outcomes(struct machine_step *s, uint64_t session, uint64_t seq)
 {
 	struct reader r;
 

@@ -161,7 +161,7 @@ sent_again(struct mount *m, const struct fuse_in_header *in)
 
 /* The question that a change was turned into. */
 static bool
-asks(struct mount *m, const struct fuse_in_header *in)
+is_turned_change(struct mount *m, const struct fuse_in_header *in)
 {
 	struct tid *t = tid_find(m->rq, (pid_t)in->pid);
 
@@ -175,7 +175,7 @@ asks(struct mount *m, const struct fuse_in_header *in)
 /* libfuse hasn't heard of the request, so it mustn't hear of its interrupt: it
  * would have the kernel repeat that all the time. */
 static bool
-interrupts(struct mount *m, const struct fuse_in_header *in)
+interrupts_early(struct mount *m, const struct fuse_in_header *in)
 {
 	const struct fuse_interrupt_in *arg = (const void *)(in + 1);
 	struct early *e;
@@ -233,7 +233,7 @@ early_keep(struct mount *m)
 	const struct fuse_in_header *in = m->fbuf.mem;
 	bool unknown = session_ready(m->conf.session);
 
-	if (in->opcode == FUSE_INTERRUPT && interrupts(m, in))
+	if (in->opcode == FUSE_INTERRUPT && interrupts_early(m, in))
 		return true;
 	if ((in->opcode == FUSE_INTERRUPT && !m->rested_all) ||
 	    (in->pid != 0 && (pid_t)in->pid == replay_pid(m->replay)))
@@ -253,7 +253,7 @@ early_keep(struct mount *m)
 		early_add(m, in, false);
 		return true;
 	}
-	if (unknown ? !is_unknown(m, in) : (!asks(m, in) && !needs_session(in)) ||
+	if (unknown ? !is_unknown(m, in) : (!is_turned_change(m, in) && !needs_session(in)) ||
 		!requests_expect_session(m->rq))
 		return false;
 	if (!unknown && sent_again(m, in))

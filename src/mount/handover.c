@@ -58,7 +58,7 @@ handover_tick(struct mount *m)
 }
 
 static void
-rest(struct mount *m, bool rests)
+set_resting(struct mount *m, bool rests)
 {
 	if (m->rests == rests)
 		return;
@@ -74,7 +74,7 @@ rest(struct mount *m, bool rests)
 static void
 give_up_rest(struct mount *m)
 {
-	rest(m, false);
+	set_resting(m, false);
 	replay_halt(m->replay, false);
 	mount_tick(m);
 	m->rested(m->stop_arg, false);
@@ -95,7 +95,7 @@ on_look(uv_timer_t *timer)
 	if (!replay_halted(m->replay) || m->relabels || checks_are_slow(m->conf.checks)) {
 		/* Once more, perhaps: a whole tree has come from others, and
 		 * what shows it calls the kernel, which calls us. */
-		rest(m, false);
+		set_resting(m, false);
 		/* Others change more than this host can show. */
 		if (clock_now_ns() - m->rest_ns > LIMIT_REST_MS * NS_PER_MS)
 			give_up_rest(m);
@@ -103,7 +103,7 @@ on_look(uv_timer_t *timer)
 			replay_pump(m->replay);
 		return;
 	}
-	rest(m, true);
+	set_resting(m, true);
 	m->rq->interrupts |= m->rq->resisting;
 	device_interrupted(m);
 	if (!is_at_rest(m))

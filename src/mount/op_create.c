@@ -18,7 +18,7 @@ static void reply_created(struct mount *, fuse_req_t, struct handle *,
 
 /* The kernel believes that it makes a file, so it checks no permission. */
 static int
-existing(struct mount *m, fuse_req_t req, const struct attr *attr, int flags)
+check_existing(struct mount *m, fuse_req_t req, const struct attr *attr, int flags)
 {
 	struct credentials cred;
 	struct command about = {.node = attr->ino};
@@ -42,7 +42,7 @@ static void
 create_existing(struct mount *m, fuse_req_t req, uint64_t dir,
     const char *name, const struct attr *attr, struct fuse_file_info *fi)
 {
-	int err = existing(m, req, attr, fi->flags);
+	int err = check_existing(m, req, attr, fi->flags);
 	struct store_txn *t;
 	struct handle *h;
 

@@ -107,7 +107,7 @@ name_command(struct mount *m, fuse_req_t req, enum command_kind kind,
 
 /* A new node: mkdir, symlink, mknod.  NULL: already answered. */
 static struct submission *
-creation(struct mount *m, fuse_req_t req, enum command_kind kind, uint64_t dir,
+new_creation(struct mount *m, fuse_req_t req, enum command_kind kind, uint64_t dir,
     const char *name, mode_t mode)
 {
 	struct submission *p;
@@ -135,7 +135,7 @@ op_mknod(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 		reply_errno(req, -EPERM);
 		return;
 	}
-	p = creation(m, req, COMMAND_create, dir, name, mode);
+	p = new_creation(m, req, COMMAND_create, dir, name, mode);
 	if (p == NULL)
 		return;
 	p->ereq.command.flags = CREATE_EXCL;
@@ -150,7 +150,7 @@ op_mkdir(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode)
 
 	if (m == NULL)
 		return;
-	p = creation(m, req, COMMAND_mkdir, dir, name,
+	p = new_creation(m, req, COMMAND_mkdir, dir, name,
 	    S_IFDIR | (mode & 07777));
 	if (p != NULL)
 		submission_send(p, NULL);
@@ -169,7 +169,7 @@ op_symlink(fuse_req_t req, const char *target, fuse_ino_t dir,
 		reply_errno(req, -ENAMETOOLONG);
 		return;
 	}
-	p = creation(m, req, COMMAND_symlink, dir, name, S_IFLNK | 0777);
+	p = new_creation(m, req, COMMAND_symlink, dir, name, S_IFLNK | 0777);
 	if (p == NULL)
 		return;
 	buf_raw(&p->data, target, strlen(target));

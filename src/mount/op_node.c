@@ -212,7 +212,7 @@ op_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_data *f)
  * one that a path walk sends, who has been told of a name (reply_exists).
  */
 static bool
-oneshot(struct mount *m, fuse_req_t req, uint64_t ino)
+park_oneshot(struct mount *m, fuse_req_t req, uint64_t ino)
 {
 	struct tid *t = tid_find(m->rq, fuse_req_ctx(req)->pid);
 
@@ -232,7 +232,7 @@ op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		govdir_reply_attr(m->gov, req, ino);
 		return;
 	}
-	if (oneshot(m, req, ino))
+	if (park_oneshot(m, req, ino))
 		return;
 	if (fuse_req_ctx(req)->pid != replay_pid(m->replay))
 		kview_reach(m->kview, ino);

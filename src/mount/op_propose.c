@@ -18,7 +18,7 @@ propose_person(const struct govfs_person *person, struct command *c)
 }
 
 static void
-review(struct mount *m, fuse_req_t req, const struct govfs_review *asked)
+submit_review(struct mount *m, fuse_req_t req, const struct govfs_review *asked)
 {
 	struct command c = {.kind = COMMAND_review, .expect = asked->apply.since,
 	    .flags = asked->verdict,
@@ -78,7 +78,7 @@ bool
 propose_ioctl(struct mount *m, fuse_req_t req, unsigned cmd, const void *in, size_t in_size)
 {
 	if (cmd == GOVFS_IOC_REVIEW && in_size == sizeof(struct govfs_review))
-		review(m, req, in);
+		submit_review(m, req, in);
 	else if (cmd == GOVFS_IOC_PROPOSED && in_size == sizeof(struct govfs_proposed))
 		tell_proposed(m, req, in);
 	else

@@ -29,7 +29,7 @@
 static void finish_xattr(struct submission *, const struct outcome *);
 
 static bool
-starts(const char *s, const char *prefix)
+has_prefix(const char *s, const char *prefix)
 {
 	return strncmp(s, prefix, strlen(prefix)) == 0;
 }
@@ -37,13 +37,13 @@ starts(const char *s, const char *prefix)
 /* Which attribute is meant?  Older releases have stored user.gov.* as the users': where
  * there is one, it can be read and removed. */
 static const char *
-meant(struct mount *m, uint64_t ino, const char *name, bool sets)
+meant_name(struct mount *m, uint64_t ino, const char *name, bool sets)
 {
 	struct store_txn *t;
 	struct slice value;
 	bool stored;
 
-	if (!starts(name, "user.gov."))
+	if (!has_prefix(name, "user.gov."))
 		return name;
 	t = requests_view(m->rq);
 	stored = !sets && tree_xattr_get(t, kview_real(m->kview, ino),
@@ -64,9 +64,9 @@ reply_value(fuse_req_t req, const void *value, size_t len, size_t size)
 }
 
 static bool
-settable(const char *name)
+is_settable(const char *name)
 {
-	return starts(name, "user.") || strcmp(name, "gov.lifetime") == 0 ||
+	return has_prefix(name, "user.") || strcmp(name, "gov.lifetime") == 0 ||
 	    strcmp(name, "gov.guard") == 0 || strcmp(name, "gov.keep") == 0 ||
 	    strcmp(name, "gov.lock_delay") == 0 || strcmp(name, "gov.acl") == 0 ||
 	    strcmp(name, "gov.key") == 0 || rule_of(slice_str(name)) != N_RULES;
@@ -253,9 +253,9 @@ get_value(struct mount *m, fuse_req_t req, uint64_t ino, const char *name, size_
 	struct attr attr;
 
 	/* Never cached by the kernel: what is committed, and that reveals it. */
-	if (settable(name) && tree_node_get(t, ino, &attr))
+	if (is_settable(name) && tree_node_get(t, ino, &attr))
 		requests_reveal(m->rq, attr.attr_rev);
-	if (starts(name, "gov.") && life_value(m, t, ino, name, text))
+	if (has_prefix(name, "gov.") && life_value(m, t, ino, name, text))
 		reply_value(req, text, strlen(text), size);
 	else
 		reply_stored(req, t, ino, name, size);
@@ -293,11 +293,11 @@ op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 	bool helper;
 	struct mount *m = op_begin(req, &helper);
 
-	name = meant(m, ino, name, false);
+	name = meant_name(m, ino, name, false);
 	if (!helper && kview_is_outside(ino) &&
-	    (starts(name, "user.") || starts(name, "gov.")))
+	    (has_prefix(name, "user.") || has_prefix(name, "gov.")))
 		get_old(m, req, ino, name, size);
-	else if (helper || (kview_is_outside(ino) && !starts(name, "system.")))
+	else if (helper || (kview_is_outside(ino) && !has_prefix(name, "system.")))
 		reply_errno(req, -ENODATA);
 	else if (strcmp(name, "gov.sync") == 0 && size == 0)
 		fuse_reply_xattr(req, 20); /* digits of any revision */
@@ -312,9 +312,9 @@ op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 		get_target(m, req, ino, size);
 	else if (strcmp(name, "user.traceparent") == 0)
 		get_traceparent(m, req, ino, size);
-	else if (starts(name, "user.") || starts(name, "gov."))
+	else if (has_prefix(name, "user.") || has_prefix(name, "gov."))
 		get_value(m, req, kview_real(m->kview, ino), name, size);
-	else if (starts(name, "system."))
+	else if (has_prefix(name, "system."))
 		reply_errno(req, -EOPNOTSUPP);
 	else
 		reply_errno(req, -ENODATA);
@@ -348,8 +348,8 @@ change_xattr(fuse_req_t req, uint64_t ino, const char *name, enum command_kind k
 	struct mount *m = op_begin(req, &helper);
 	struct submission *p;
 
-	name = meant(m, ino, name, kind == COMMAND_setxattr);
-	if (kview_is_outside(ino) || !settable(name)) {
+	name = meant_name(m, ino, name, kind == COMMAND_setxattr);
+	if (kview_is_outside(ino) || !is_settable(name)) {
 		reply_errno(req, kview_is_outside(ino) ? govdir_refusal(ino)
 						       : -EOPNOTSUPP);
 		return NULL;

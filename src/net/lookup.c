@@ -24,7 +24,7 @@ lookup_is_address(const char *host, uint16_t port, struct sockaddr_storage *ret)
 }
 
 static void
-resolved(uv_getaddrinfo_t *req, int status, struct addrinfo *all)
+on_resolved(uv_getaddrinfo_t *req, int status, struct addrinfo *all)
 {
 	struct lookup *l = req->data;
 
@@ -47,7 +47,7 @@ lookup_start(uv_loop_t *loop, const char *host, uint16_t port,
 		return NULL;
 	*l = (struct lookup){.req.data = l, .done = done, .ctx = ctx};
 	snprintf(service, sizeof(service), "%u", port);
-	if (uv_getaddrinfo(loop, &l->req, resolved, host, service, &hints) == 0) {
+	if (uv_getaddrinfo(loop, &l->req, on_resolved, host, service, &hints) == 0) {
 		n_waiting++;
 		return l;
 	}

@@ -77,7 +77,7 @@ hkdf(const uint8_t chain[NOISE_HASH], struct slice ikm, unsigned n,
  * who talks to other hosts has one thread.
  */
 static gcry_cipher_hd_t
-cipher(const struct noise_cipher *c, struct slice ad)
+begin_cipher(const struct noise_cipher *c, struct slice ad)
 {
 	static gcry_cipher_hd_t h;
 	uint8_t nonce[12] = {0};
@@ -110,7 +110,7 @@ static void
 seal_with(struct noise_cipher *c, struct slice ad, const uint8_t *from, size_t len,
     uint8_t *to)
 {
-	gcry_cipher_hd_t h = cipher(c, ad);
+	gcry_cipher_hd_t h = begin_cipher(c, ad);
 
 	(void)gcry_cipher_encrypt(h, to, len, from == to ? NULL : from,
 	    from == to ? 0 : len);
@@ -127,7 +127,7 @@ open_with(struct noise_cipher *c, struct slice ad, const uint8_t *from, size_t l
 	if (len < NOISE_TAG)
 		return -EBADMSG;
 	len -= NOISE_TAG;
-	h = cipher(c, ad);
+	h = begin_cipher(c, ad);
 	(void)gcry_cipher_decrypt(h, to, len, from == to ? NULL : from,
 	    from == to ? 0 : len);
 	if (gcry_cipher_checktag(h, from + len, NOISE_TAG) != 0)
@@ -152,7 +152,7 @@ void
 noise_seal_pieces(struct noise_cipher *c, struct noise_pieces *from, size_t len,
     uint8_t *to)
 {
-	gcry_cipher_hd_t h = cipher(c, SLICE_EMPTY);
+	gcry_cipher_hd_t h = begin_cipher(c, SLICE_EMPTY);
 
 	while (len > 0) {
 		struct slice s = *from->next;

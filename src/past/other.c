@@ -81,7 +81,7 @@ same_user(const struct record *a, const struct record *b)
 }
 
 static bool
-removes(struct record *r)
+record_removes(struct record *r)
 {
 	struct record_op op;
 
@@ -108,7 +108,7 @@ before_dir(struct store_txn *txn, uint64_t dir, bool gone, uint64_t found)
 			break;
 		if (gone && !same_user(&r, &last))
 			continue;
-		if (gone ? !removes(&r) : !same_user(&r, &last) || r.program.len == 0 ||
+		if (gone ? !record_removes(&r) : !same_user(&r, &last) || r.program.len == 0 ||
 		    !slice_eq(r.program, last.program))
 			break;
 		rev = before;

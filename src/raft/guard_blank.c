@@ -55,7 +55,7 @@ struct count { /* of the other voters */
 static struct count count_told(const struct guard *);
 static bool all_have_told(const struct guard *);
 static bool heard_enough(const struct guard *);
-static bool begun(const struct guard *);
+static bool log_begun(const struct guard *);
 static bool has_all(const struct guard *, raft_index, raft_term);
 static struct guard_told *told_of(struct guard *, raft_id);
 static raft_term newest_term(const struct guard *, raft_id but);
@@ -118,7 +118,7 @@ guard_blank_turn(struct guard *g)
 {
 	const struct raft *r = g->raft;
 
-	if (g->founder_id != 0 ? begun(g) : all_have_told(g) &&
+	if (g->founder_id != 0 ? log_begun(g) : all_have_told(g) &&
 	    has_all(g, r->last_stored, guard_term_of(g, r->last_stored)))
 		blank_end(g);
 }
@@ -255,7 +255,7 @@ guard_blank_vote(struct guard *g, const struct raft_request_vote *args)
 		return !g->founder;
 	guard_told(g, &told);
 	if (g->founder_id != 0)
-		return g->founder_id == args->candidate_id || begun(g);
+		return g->founder_id == args->candidate_id || log_begun(g);
 	c = count_told(g);
 	if (c.n_logs < c.n)
 		return false;
@@ -321,7 +321,7 @@ heard_enough(const struct guard *g)
 
 /* Somebody has led: there is more than the list of members. */
 static bool
-begun(const struct guard *g)
+log_begun(const struct guard *g)
 {
 	for (const struct guard_told *t = g->told; t < g->told + LIMIT_MEMBERS; t++)
 		if (t->id != 0 && t->log && t->last_index > 1)

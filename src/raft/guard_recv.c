@@ -24,7 +24,7 @@ static bool check_rejection(const struct guard *, raft_id,
 static bool result_hold(struct guard *, raft_id,
     const struct raft_append_entries_result *);
 static bool entries_valid(const struct raft_append_entries *);
-static bool contradicts(const struct guard *, const struct raft_append_entries *);
+static bool contradicts_log(const struct guard *, const struct raft_append_entries *);
 static bool leader_speaks(struct guard *, raft_term);
 static void append_hold(struct guard *, struct raft_append_entries *);
 static void append_delay(const struct guard *, struct raft_append_entries *,
@@ -175,7 +175,7 @@ check_append(struct guard *g, struct raft_append_entries *args)
 		return false;
 	if (args->term < g->raft->current_term)
 		return true;
-	if ((guard_on(g, GUARD_PAST) && contradicts(g, args)) ||
+	if ((guard_on(g, GUARD_PAST) && contradicts_log(g, args)) ||
 	    !leader_speaks(g, args->term))
 		return false;
 	append_trim(g, args);
@@ -211,7 +211,7 @@ entries_valid(const struct raft_append_entries *args)
  * have elected: the core would give up, or free it twice.
  */
 static bool
-contradicts(const struct guard *g, const struct raft_append_entries *args)
+contradicts_log(const struct guard *g, const struct raft_append_entries *args)
 {
 	raft_index commit = g->raft->commit_index, conflict;
 

@@ -27,7 +27,7 @@ backlog_fini(struct backlog *b)
 }
 
 static struct backlog_entry **
-slot(const struct backlog *b, uint64_t place)
+backlog_slot(const struct backlog *b, uint64_t place)
 {
 	return &b->ring[place & (b->cap - 1)];
 }
@@ -46,7 +46,7 @@ backlog_add(struct backlog *b, uint64_t index, uint64_t term, struct slice bytes
 	*e = (struct backlog_entry){.index = index, .term = term, .before = b->last,
 	    .len = bytes.len};
 	memcpy(e->bytes, bytes.ptr, bytes.len);
-	*slot(b, b->end++) = e;
+	*backlog_slot(b, b->end++) = e;
 	b->last = index;
 	b->bytes += sizeof(*e) + bytes.len;
 	return true;
@@ -62,7 +62,7 @@ grow_ring(struct backlog *b)
 	if (more.ring == NULL)
 		return false;
 	for (uint64_t i = b->first; i < b->end; i++)
-		*slot(&more, i) = *slot(b, i);
+		*backlog_slot(&more, i) = *backlog_slot(b, i);
 	free(b->ring);
 	*b = more;
 	return true;
@@ -79,7 +79,7 @@ void
 backlog_trim(struct backlog *b, uint64_t max_bytes)
 {
 	while (b->first < b->end && b->bytes > max_bytes) {
-		struct backlog_entry *e = *slot(b, b->first++);
+		struct backlog_entry *e = *backlog_slot(b, b->first++);
 
 		b->bytes -= sizeof(*e) + e->len;
 		free(e);
@@ -96,7 +96,7 @@ const struct backlog_entry *
 backlog_at(const struct backlog *b, uint64_t place)
 {
 	assert(place >= b->first && place < b->end);
-	return *slot(b, place);
+	return *backlog_slot(b, place);
 }
 
 bool

@@ -18,8 +18,8 @@
 #define INSISTS_MS 30000
 
 static bool was_asked(const struct upstream *, uint64_t id);
-static bool insists(const struct upstream *);
-static uint64_t pick(const struct upstream *, const struct upstream_host *, unsigned n,
+static bool may_insist(const struct upstream *);
+static uint64_t pick_host(const struct upstream *, const struct upstream_host *, unsigned n,
     enum upstream_kind, uint32_t random);
 
 uint64_t
@@ -30,7 +30,7 @@ upstream_next(struct upstream *u, const struct upstream_host *hosts, unsigned n,
 
 	if (u->host != 0 || now_ns < u->wait_ns)
 		return 0;
-	if (insists(u)) {
+	if (may_insist(u)) {
 		u->n_leader++;
 		u->host = u->vain[(u->n_vain - 1) % UPSTREAM_VAIN];
 	}
@@ -44,7 +44,7 @@ upstream_next(struct upstream *u, const struct upstream_host *hosts, unsigned n,
 		u->asked = (enum upstream_kind)kind;
 		if (kind == UPSTREAM_LEADER && u->n_leader++ > 0)
 			continue;
-		u->host = pick(u, hosts, n, u->asked, random);
+		u->host = pick_host(u, hosts, n, u->asked, random);
 	}
 	u->heard_ns = now_ns;
 	if (u->host != 0)
@@ -70,13 +70,13 @@ was_asked(const struct upstream *u, uint64_t id)
 /* Who leads sends everybody away who can have others; but no other one that votes has
  * answered: they may be behind a firewall. */
 static bool
-insists(const struct upstream *u)
+may_insist(const struct upstream *u)
 {
 	return u->asked == UPSTREAM_LEADER && u->n_leader == 1 && u->n_vain > 0 && !u->answered;
 }
 
 static uint64_t
-pick(const struct upstream *u, const struct upstream_host *hosts, unsigned n,
+pick_host(const struct upstream *u, const struct upstream_host *hosts, unsigned n,
     enum upstream_kind kind, uint32_t random)
 {
 	for (unsigned i = 0; i < n; i++) {

@@ -27,7 +27,7 @@ static bool has_room(const struct replay *);
 static void lag_behind(struct replay *, const struct change *);
 static bool show_content(struct replay *);
 static bool catch_up(struct replay *);
-static void reconcile(struct replay *, struct store_txn *, struct op *);
+static void reconcile_op(struct replay *, struct store_txn *, struct op *);
 static void content_moved(struct replay *, const struct change *);
 static struct op *first_op(struct replay *);
 static uint64_t delayed_until(const struct op *);
@@ -276,7 +276,7 @@ replay_pump(struct replay *r)
 		}
 		t = store_begin(engine_store(r->conf.engine), STORE_READ);
 		if (op->kind == OP_RECONCILE)
-			reconcile(r, t, op);
+			reconcile_op(r, t, op);
 		else if (replay_begin(r, t, op) == BEGUN_DONE)
 			replay_finish(r, t, op);
 		store_abort(t);
@@ -412,7 +412,7 @@ replay_is_catching_up(const struct replay *r)
  * way the helper would only spin.
  */
 static void
-reconcile(struct replay *r, struct store_txn *t, struct op *op)
+reconcile_op(struct replay *r, struct store_txn *t, struct op *op)
 {
 	unsigned in_vain = r->n_in_vain + 1;
 

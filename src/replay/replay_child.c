@@ -34,7 +34,7 @@ struct fuse_handle {
 static const struct timespec modified[2] = {{0, UTIME_OMIT}, {0, UTIME_NOW}};
 static int root_fd, stage_fd = -1;
 
-static int enact(const struct helper_request *, uint32_t *step);
+static int enact_request(const struct helper_request *, uint32_t *step);
 static int enact_content(int dir, const char *name, uint32_t *step);
 static int enact_shown(int dir, const char *name, uint32_t *step);
 static int open_node_dir(uint64_t ino);
@@ -62,7 +62,7 @@ replay_child(void)
 	    (ssize_t)sizeof req) {
 		answer.id = req.id;
 		answer.step = 0;
-		answer.err = enact(&req, &answer.step);
+		answer.err = enact_request(&req, &answer.step);
 		if (send(HELPER_FD_SOCKET, &answer, sizeof answer,
 			MSG_NOSIGNAL) < 0)
 			break;
@@ -128,7 +128,7 @@ enact_one(const struct helper_request *r, int d, int d2, uint32_t *step)
 }
 
 static int
-enact(const struct helper_request *r, uint32_t *step)
+enact_request(const struct helper_request *r, uint32_t *step)
 {
 	int d, d2 = -1, err = 0;
 

@@ -28,7 +28,7 @@ static void pairs_next(struct pairs *);
 static int pairs_cmp(const struct pairs *, const struct pairs *);
 static bool concerns_watchers(struct replica_next *, const struct pairs *old,
     const struct pairs *new, int cmp);
-static bool had(struct store_txn *, uint64_t ino);
+static bool had_node(struct store_txn *, uint64_t ino);
 
 int
 replica_next_open(struct replica *r, struct archive *a,
@@ -168,13 +168,13 @@ concerns_watchers(struct replica_next *n, const struct pairs *old, const struct 
 		return cmp <= 0;
 	if (!schema_parse(key, FAMILY_NAME, &a, NULL, &name))
 		return false;
-	return cmp <= 0 || had(n->old, a) ||
-	    (tree_name_get(new->txn, a, name, &led) && had(n->old, led.ino));
+	return cmp <= 0 || had_node(n->old, a) ||
+	    (tree_name_get(new->txn, a, name, &led) && had_node(n->old, led.ino));
 }
 
 /* A tree that is empty has not even a root, but its kernel has. */
 static bool
-had(struct store_txn *txn, uint64_t ino)
+had_node(struct store_txn *txn, uint64_t ino)
 {
 	struct attr attr;
 

@@ -89,7 +89,7 @@ park_add(const struct parked *what)
 }
 
 static void
-unpark(struct parked *p)
+unpark_request(struct parked *p)
 {
 	struct requests *rq = p->rq;
 
@@ -120,7 +120,7 @@ answer_parked(struct parked *p)
 {
 	fuse_req_interrupt_func(p->req, NULL, NULL);
 	calls_of(p)->go_on(calls_of(p)->arg, p);
-	unpark(p);
+	unpark_request(p);
 }
 
 static void
@@ -131,7 +131,7 @@ refuse_parked(struct parked *p, int err)
 	reply_errno(p->req, err);
 	if (calls_of(p)->give_up != NULL)
 		calls_of(p)->give_up(calls_of(p)->arg, p);
-	unpark(p);
+	unpark_request(p);
 }
 
 /* It may not go on with what is there. */

@@ -90,7 +90,7 @@ attr_timeout(struct requests *rq, uint64_t ino)
 
 /* A refreshed file's time is soft state, outside the tree. */
 static struct attr
-refreshed(struct requests *rq, const struct attr *attr)
+refreshed_attr(struct requests *rq, const struct attr *attr)
 {
 	struct attr a = *attr;
 	uint64_t at = engine_refreshed_ns(rq->engine,
@@ -110,7 +110,7 @@ requests_attr(struct requests *rq, uint64_t ino, struct attr *ret)
 
 	store_abort(t);
 	if (found)
-		*ret = refreshed(rq, &attr);
+		*ret = refreshed_attr(rq, &attr);
 	return found;
 }
 
@@ -118,7 +118,7 @@ void
 reply_entry_of(struct requests *rq, const struct attr *attr,
     struct fuse_entry_param *ret)
 {
-	struct attr now = refreshed(rq, attr);
+	struct attr now = refreshed_attr(rq, attr);
 
 	memset(ret, 0, sizeof *ret);
 	ret->ino = attr->ino;

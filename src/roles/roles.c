@@ -30,7 +30,7 @@ is_member(const struct role_host *h)
 /* It goes itself, when it has no vote.  The tree doesn't say that of one that has lost its
  * session, nor among older releases: then its link does. */
 static bool
-turns(const struct role_host *h)
+host_turns(const struct role_host *h)
 {
 	return h->part == PART_DEMOTED ||
 	    (h->part == PART_OBSERVES && (h->alive || (h->linked && !h->gone)));
@@ -122,9 +122,9 @@ goes_now(const struct view *v, const struct role_host *h)
 	if (is_member(h) || h->role == ROLE_NONE)
 		return false;
 	if (h->role != ROLE_VOTER)
-		return !turns(h);
+		return !host_turns(h);
 	return roles_can_do_without(v->hosts, v->n, h->id) &&
-	    !(turns(h) && v->n_voters < v->n_want && to_promote(v) != NULL);
+	    !(host_turns(h) && v->n_voters < v->n_want && to_promote(v) != NULL);
 }
 
 /* Who is in the group at all, with a vote or without. */
@@ -137,7 +137,8 @@ change_group(const struct view *v)
 		const struct role_host *h = &v->hosts[i];
 
 		if (!h->self && goes_now(v, h))
-			return (struct role_next){turns(h) ? ROLES_STANDBY : ROLES_REMOVE, h->id};
+			return (struct role_next){host_turns(h) ? ROLES_STANDBY : ROLES_REMOVE,
+			    h->id};
 	}
 	/* Last, or two that go would hand leadership to each other for ever. */
 	if (self != NULL && goes_now(v, self))
@@ -148,7 +149,7 @@ change_group(const struct view *v)
 		if ((is_member(h) || h->part == PART_DEMOTED) && h->role == ROLE_NONE)
 			return (struct role_next){ROLES_ADD, h->id};
 		/* A spare gets no entries: nor the one by which it is to observe. */
-		if ((is_member(h) || turns(h)) && h->role == ROLE_SPARE)
+		if ((is_member(h) || host_turns(h)) && h->role == ROLE_SPARE)
 			return (struct role_next){ROLES_STANDBY, h->id};
 	}
 	return (struct role_next){0};

@@ -78,7 +78,7 @@ find_choice(struct slice target, struct choice *ret)
 }
 
 static struct slice
-choose(const struct labelled *host, const struct choice *c)
+choose_label(const struct labelled *host, const struct choice *c)
 {
 	struct slice lines = host->labels, value, key;
 
@@ -119,7 +119,7 @@ labels_resolve(const struct labelled *host, struct slice target, char ret[LIMIT_
 
 	for (; find_choice(rest, &c); rest = c.after) {
 		add_part(ret, &len, c.before);
-		add_part(ret, &len, choose(host, &c));
+		add_part(ret, &len, choose_label(host, &c));
 	}
 	add_part(ret, &len, rest);
 	if (len == 0 || len > LIMIT_SYMLINK)

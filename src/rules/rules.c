@@ -21,7 +21,7 @@ struct check_entry {
 
 static bool check_valid(struct slice value);
 static bool next_entry(struct slice *value, struct check_entry *ret);
-static struct slice cut(struct slice *text, const char *ends);
+static struct slice cut_word(struct slice *text, const char *ends);
 static bool name_matches(struct slice pattern, struct slice name);
 
 enum rule_kind
@@ -61,7 +61,7 @@ rule_next_check(struct slice *value, struct slice name, struct slice *ret_check)
 
 	while (next_entry(value, &e)) {
 		while (e.patterns.len != 0) {
-			if (!name_matches(cut(&e.patterns, " "), name))
+			if (!name_matches(cut_word(&e.patterns, " "), name))
 				continue;
 			*ret_check = e.check;
 			return true;
@@ -119,16 +119,16 @@ next_entry(struct slice *value, struct check_entry *ret)
 
 	if (value->len == 0)
 		return false;
-	entry = cut(value, ",");
+	entry = cut_word(value, ",");
 	ret->patterns = entry.len != 0 && memchr(entry.ptr, ':', entry.len) != NULL ?
-	    cut(&entry, ":") : slice_str("*");
-	ret->check = cut(&entry, "");
+	    cut_word(&entry, ":") : slice_str("*");
+	ret->check = cut_word(&entry, "");
 	return true;
 }
 
 /* Up to one of those, without blanks at its ends. */
 static struct slice
-cut(struct slice *text, const char *ends)
+cut_word(struct slice *text, const char *ends)
 {
 	const char *p = text->ptr;
 	size_t from = 0, to, next;

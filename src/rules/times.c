@@ -20,7 +20,7 @@ struct point {
 };
 
 static bool
-take(struct cursor *c, const char *text)
+take_text(struct cursor *c, const char *text)
 {
 	size_t len = strlen(text);
 
@@ -39,7 +39,7 @@ take(struct cursor *c, const char *text)
 static void
 take_blanks(struct cursor *c)
 {
-	while (take(c, " "))
+	while (take_text(c, " "))
 		;
 }
 
@@ -59,7 +59,8 @@ static int
 take_clock(struct cursor *c)
 {
 	struct cursor at = *c;
-	int hours = take_digits(&at, 1, 2), minutes = take(&at, ":") ? take_digits(&at, 2, 2) : -1;
+	int hours = take_digits(&at, 1, 2);
+	int minutes = take_text(&at, ":") ? take_digits(&at, 2, 2) : -1;
 
 	if (hours < 0 || minutes < 0 || minutes > 59 || hours * 60 + minutes > 24 * 60)
 		return -1;
@@ -73,8 +74,9 @@ take_date(struct cursor *c)
 {
 	static const int lengths[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
 	struct cursor at = *c;
-	int year = take_digits(&at, 4, 4), month = take(&at, "-") ? take_digits(&at, 2, 2) : -1;
-	int day = take(&at, "-") ? take_digits(&at, 2, 2) : -1;
+	int year = take_digits(&at, 4, 4);
+	int month = take_text(&at, "-") ? take_digits(&at, 2, 2) : -1;
+	int day = take_text(&at, "-") ? take_digits(&at, 2, 2) : -1;
 	bool leaps = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
 
 	if (year < 1970 || month < 1 || month > 12 || day < 1 ||
@@ -92,7 +94,7 @@ take_weekday(struct cursor *c)
 	static const char *const names[] = {"thu", "fri", "sat", "sun", "mon", "tue", "wed"};
 
 	for (int i = 0; i < 7; i++) {
-		if (take(c, names[i]))
+		if (take_text(c, names[i]))
 			return i;
 	}
 	return -1;
@@ -122,7 +124,7 @@ take_window(struct cursor *c, int64_t now)
 	struct point from, to;
 	int64_t length, into;
 
-	if (!take_point(c, false, &from) || !take(c, "-") || !take_point(c, true, &to) ||
+	if (!take_point(c, false, &from) || !take_text(c, "-") || !take_point(c, true, &to) ||
 	    from.period != to.period)
 		return -1;
 	length = to.s - from.s;
@@ -140,8 +142,8 @@ take_zone(struct cursor *c)
 {
 	const char *blank = memrchr(c->p, ' ', (size_t)(c->end - c->p));
 	struct cursor zone = {blank != NULL ? blank + 1 : c->end, c->end};
-	bool utc = take(&zone, "utc");
-	int sign = take(&zone, "+") ? 1 : take(&zone, "-") ? -1 : 0;
+	bool utc = take_text(&zone, "utc");
+	int sign = take_text(&zone, "+") ? 1 : take_text(&zone, "-") ? -1 : 0;
 	int offset = sign == 0 ? 0 : take_clock(&zone);
 
 	if ((!utc && sign == 0) || offset < 0 || offset > 14 * 3600 || zone.p != zone.end)
@@ -166,6 +168,6 @@ rule_frozen_for(struct slice value, uint64_t now_s)
 		if (left < 0)
 			return -1;
 		longest = left > longest ? left : longest;
-	} while (take(&c, ","));
+	} while (take_text(&c, ","));
 	return c.p == c.end ? longest : -1;
 }

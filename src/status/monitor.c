@@ -117,7 +117,7 @@ own_hindrance(const struct monitor *m, const struct status *st, uint64_t disk_ns
 }
 
 static uint32_t
-microseconds(uint64_t ns)
+in_microseconds(uint64_t ns)
 {
 	return ns / 1000 < UINT32_MAX ? (uint32_t)(ns / 1000) : UINT32_MAX;
 }
@@ -135,9 +135,9 @@ report_own(struct monitor *m, const struct status *st, uint64_t now_ns)
 	(void)rates_stage(&m->rates, STAGE_DISK, &disk);
 	r.feeder = engine_path(m->engine, path) > 0 ? path[0] : 0;
 	r.writes = (uint32_t)(requests.n * 10 * NS_PER_S / window_ns);
-	r.p50_us = microseconds(requests.p50_ns);
-	r.p99_us = microseconds(requests.p99_ns);
-	r.disk_p99_us = microseconds(disk.p99_ns);
+	r.p50_us = in_microseconds(requests.p50_ns);
+	r.p99_us = in_microseconds(requests.p99_ns);
+	r.disk_p99_us = in_microseconds(disk.p99_ns);
 	r.hindrance = (uint8_t)own_hindrance(m, st, disk.p99_ns);
 	r.troubles = (st->engine.disk != NULL && !st->engine.disk_is_fine ? TROUBLE_DISK : 0) |
 	    (monitor_disk_low(m) >= 0 ? TROUBLE_DISK_LOW : 0);

@@ -106,7 +106,7 @@ rates_tell(const struct rates *r, json_t *snapshot)
 }
 
 static double
-thousandths(float x)
+round_rate(float x)
 {
 	return round(1000.0 * x) / 1000;
 }
@@ -121,9 +121,9 @@ rates_hour(const struct rates *r)
 		const struct hour_point *p = &r->hour[i % HOUR_POINTS];
 
 		json_array_append_new(points, json_pack("{s:I, s:f, s:f, s:f, s:f, s:I, s:I}",
-		    "time_s", (json_int_t)p->time_s, "changes_per_s", thousandths(p->changes),
-		    "p50_ms", thousandths(p->p50_ms), "p99_ms", thousandths(p->p99_ms),
-		    "behind_s", thousandths(p->behind_s), "locks", (json_int_t)p->n_locks,
+		    "time_s", (json_int_t)p->time_s, "changes_per_s", round_rate(p->changes),
+		    "p50_ms", round_rate(p->p50_ms), "p99_ms", round_rate(p->p99_ms),
+		    "behind_s", round_rate(p->behind_s), "locks", (json_int_t)p->n_locks,
 		    "alarms", (json_int_t)p->n_alarms));
 	}
 	return points;

@@ -40,7 +40,7 @@ static int run_audit(struct pages *, unsigned n_threads, bool starts);
 static void count_pairs(void *, unsigned thread, struct digest_pair *, size_t n);
 static bool without_tail(struct digest_pair *);
 static void count_hidden(struct audit_seen *, struct slice key, struct slice value);
-static bool agree(struct audit_seen *, unsigned n);
+static bool digests_agree(struct audit_seen *, unsigned n);
 static bool digests_equal(const struct digest *, const struct digest *);
 
 int
@@ -156,7 +156,7 @@ run_audit(struct pages *pages, unsigned n_threads, bool starts)
 	for (unsigned i = 0; i < n_threads; i++)
 		seen[i].starts = starts;
 	err = pages_read(pages, n_threads, count_pairs, seen);
-	return err != 0 || agree(seen, n_threads) ? err : -EUCLEAN;
+	return err != 0 || digests_agree(seen, n_threads) ? err : -EUCLEAN;
 }
 
 static void
@@ -223,7 +223,7 @@ count_hidden(struct audit_seen *s, struct slice key, struct slice value)
 /* A new store has no digest yet, which is one of nothing.  That of this host's own keys
  * counts if nobody has written since who doesn't know it (store_internal.h). */
 static bool
-agree(struct audit_seen *seen, unsigned n)
+digests_agree(struct audit_seen *seen, unsigned n)
 {
 	struct audit_seen *all = &seen[0];
 

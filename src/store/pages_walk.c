@@ -45,15 +45,15 @@ struct page_walk {
 };
 
 static int walk_page(struct page_walk *, uint64_t number, unsigned level, struct range);
-static int leaf(struct page_walk *, uint64_t number, const uint8_t *page, struct range);
-static int branch(struct page_walk *, uint64_t number, const uint8_t *page, unsigned level,
+static int walk_leaf(struct page_walk *, uint64_t number, const uint8_t *page, struct range);
+static int walk_branch(struct page_walk *, uint64_t number, const uint8_t *page, unsigned level,
     struct range);
 static bool take_part(struct page_walk *);
 static int open_page(struct page_walk *, uint64_t number, unsigned level, const uint8_t **ret);
 static unsigned n_nodes(const uint8_t *page);
 static size_t node_in_page(const struct page_walk *, const uint8_t *page, unsigned i,
     struct page_node *ret);
-static bool before(const struct page_walk *, struct slice, struct slice);
+static bool key_before(const struct page_walk *, struct slice, struct slice);
 static void give_pairs(struct page_walk *);
 static int node_value(struct page_walk *, uint64_t number, const struct page_node *,
     struct slice *ret);
@@ -103,8 +103,8 @@ walk_page(struct page_walk *w, uint64_t number, unsigned level, struct range ran
 	if (err != 0)
 		return err;
 	if (level + 1 == w->tree->depth)
-		return leaf(w, number, page, range);
-	return branch(w, number, page, level, range);
+		return walk_leaf(w, number, page, range);
+	return walk_branch(w, number, page, level, range);
 }
 
 /* All come by the same parts, one by one: nobody is where no other has been. */
@@ -120,7 +120,7 @@ take_part(struct page_walk *w)
 /* The key of a page's first child is one that nobody looks at: all before the second
  * are there. */
 static int
-branch(struct page_walk *w, uint64_t number, const uint8_t *page, unsigned level,
+walk_branch(struct page_walk *w, uint64_t number, const uint8_t *page, unsigned level,
     struct range range)
 {
 	unsigned n = n_nodes(page);
@@ -137,7 +137,7 @@ branch(struct page_walk *w, uint64_t number, const uint8_t *page, unsigned level
 			if (next.key.len == 0)
 				return pages_wrong(w->p, -EUCLEAN, number, "a key is empty");
 		}
-		if (below.to.len != 0 && !before(w, below.from, below.to))
+		if (below.to.len != 0 && !key_before(w, below.from, below.to))
 			return pages_wrong(w->p, -EUCLEAN, number,
 			    "its keys are not in order");
 		err = walk_page(w, node.head.low | (uint64_t)node.head.high << 32, level + 1,
@@ -149,7 +149,7 @@ branch(struct page_walk *w, uint64_t number, const uint8_t *page, unsigned level
 }
 
 static int
-leaf(struct page_walk *w, uint64_t number, const uint8_t *page, struct range range)
+walk_leaf(struct page_walk *w, uint64_t number, const uint8_t *page, struct range range)
 {
 	unsigned n = n_nodes(page);
 	struct slice last = SLICE_EMPTY, value;
@@ -161,8 +161,8 @@ leaf(struct page_walk *w, uint64_t number, const uint8_t *page, struct range ran
 		if (atomic_load(&w->p->error) != 0)
 			return atomic_load(&w->p->error);
 		(void)node_in_page(w, page, i, &node);
-		if (node.key.len == 0 || (i == 0 ? before(w, node.key, range.from) :
-		    !before(w, last, node.key)))
+		if (node.key.len == 0 || (i == 0 ? key_before(w, node.key, range.from) :
+		    !key_before(w, last, node.key)))
 			return pages_wrong(w->p, -EUCLEAN, number,
 			    "its keys are not in order");
 		last = node.key;
@@ -177,7 +177,7 @@ leaf(struct page_walk *w, uint64_t number, const uint8_t *page, struct range ran
 	}
 	give_pairs(w);
 	w->n_pairs += n;
-	if (err == 0 && range.to.len != 0 && !before(w, last, range.to))
+	if (err == 0 && range.to.len != 0 && !key_before(w, last, range.to))
 		return pages_wrong(w->p, -EUCLEAN, number, "a search would miss its keys");
 	return err;
 }
@@ -275,7 +275,7 @@ node_in_page(const struct page_walk *w, const uint8_t *page, unsigned i, struct 
 
 /* Nothing is before an empty one. */
 static bool
-before(const struct page_walk *w, struct slice a, struct slice b)
+key_before(const struct page_walk *w, struct slice a, struct slice b)
 {
 	uint64_t x, y;
 

@@ -26,7 +26,7 @@ static bool found_key(struct store_txn *, struct slice key, struct slice raw,
     struct slice *ret_key, struct slice *ret_value);
 static struct cached *look_up(struct store_txn *, struct slice key,
     struct cached *unkept);
-static void subtract(struct store_txn *, struct cached *);
+static void subtract_hash(struct store_txn *, struct cached *);
 static void put_through(struct store_txn *, struct cached *);
 typedef int put_fn(struct store_txn *, struct slice, struct slice, struct slice);
 static void put_hashed(struct store_txn *, struct cached *, put_fn *);
@@ -276,7 +276,7 @@ store_put(struct store_txn *t, struct slice key, struct slice value)
 		return;
 	replaces = v->present;
 	if (replaces)
-		subtract(t, v);
+		subtract_hash(t, v);
 	if (v != &unkept && cache_set(t->cache, v, value)) {
 		if (replaces)
 			cache_dirty(t->cache, v);
@@ -354,7 +354,7 @@ store_del(struct store_txn *t, struct slice key)
 		v = look_up(t, key, &unkept);
 		if (v == NULL || !v->present)
 			return;
-		subtract(t, v);
+		subtract_hash(t, v);
 		v->present = false;
 	} else if (!get_raw(t, key, &raw)) {
 		return;
@@ -431,7 +431,7 @@ look_up(struct store_txn *t, struct slice key, struct cached *unkept)
 
 /* Takes what a key has out of the digest. */
 static void
-subtract(struct store_txn *t, struct cached *v)
+subtract_hash(struct store_txn *t, struct cached *v)
 {
 	if (!v->counted)
 		return;

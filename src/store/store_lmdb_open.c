@@ -27,7 +27,7 @@
 
 static int open_dir(struct lmdb_home *, const char *dir, bool *ret_audited);
 static int open_db(struct store_lmdb *, const char *dir, uint64_t map_bytes);
-static int discard(struct lmdb_home *);
+static int discard_store(struct lmdb_home *);
 static int open_env(struct store_lmdb *, const char *dir, uint64_t map_bytes);
 static int lock_file_room(struct lmdb_home *);
 static int open_dbi(struct store_lmdb *);
@@ -89,7 +89,7 @@ open_dir(struct lmdb_home *h, const char *dir, bool *ret_audited)
 		return errno == EACCES || errno == EAGAIN ? -EBUSY : -errno;
 	err = trust_is_whole(h->dir_fd) ? audit_file(h->dir_fd, ret_audited) : -EUCLEAN;
 	if (err == -EUCLEAN)
-		err = discard(h);
+		err = discard_store(h);
 	if (err == 0)
 		err = trust_running(h->dir_fd);
 	return err;
@@ -109,14 +109,14 @@ open_db(struct store_lmdb *s, const char *dir, uint64_t map_bytes)
 			return 0;
 		mdb_env_close(s->home->env);
 		s->home->env = NULL;
-		if (err != -EUCLEAN || discard(s->home) != 0)
+		if (err != -EUCLEAN || discard_store(s->home) != 0)
 			return err;
 	}
 	return err;
 }
 
 static int
-discard(struct lmdb_home *h)
+discard_store(struct lmdb_home *h)
 {
 	bool had = unlinkat(h->dir_fd, "data.mdb", 0) == 0;
 

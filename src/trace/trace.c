@@ -41,7 +41,7 @@ struct trace {
 
 /* Never 0. */
 static uint64_t
-mix(uint64_t a, uint64_t b, uint64_t c)
+mix_id(uint64_t a, uint64_t b, uint64_t c)
 {
 	uint8_t bytes[3 * sizeof(uint64_t)];
 	struct buf in = {.ptr = bytes, .cap = sizeof(bytes), .max = sizeof(bytes)};
@@ -58,7 +58,7 @@ mix(uint64_t a, uint64_t b, uint64_t c)
 static uint64_t
 span_id(const struct trace *t, const struct traced *c, enum stage s)
 {
-	return mix(c->key, s, s <= STAGE_PROPOSAL ? 0 : engine_self(t->engine));
+	return mix_id(c->key, s, s <= STAGE_PROPOSAL ? 0 : engine_self(t->engine));
 }
 
 static json_t *
@@ -122,7 +122,7 @@ on_trace_applied(struct engine_subscriber *sub, const struct engine_applied *a)
 	struct trace *t = container_of(sub, struct trace, subscriber);
 	const struct stamp *stamp = &a->command->stamp;
 	const struct slice parent = stamp->author.trace;
-	uint64_t key = mix(stamp->host, stamp->session, stamp->seq);
+	uint64_t key = mix_id(stamp->host, stamp->session, stamp->seq);
 	bool own = a->req != NULL && !a->req->relayed;
 	struct traced *c = t->traced;
 
@@ -144,7 +144,7 @@ on_trace_applied(struct engine_subscriber *sub, const struct engine_applied *a)
 		    TRACEPARENT_TRACE_LEN);
 	else
 		snprintf(c->trace, sizeof(c->trace), "%016" PRIx64 "%016" PRIx64, key,
-		    mix(key, N_STAGES, 0));
+		    mix_id(key, N_STAGES, 0));
 	if (own)
 		add_own_spans(t, c, a);
 }

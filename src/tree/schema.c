@@ -60,7 +60,7 @@ static const struct layout layouts[] = {
 	[FAMILY_MOVED_FROM] = {true, 1, false},
 };
 
-static struct slice build(struct key *, enum family, unsigned n, uint64_t a,
+static struct slice build_key(struct key *, enum family, unsigned n, uint64_t a,
     uint64_t b, struct slice name);
 
 struct slice
@@ -71,7 +71,7 @@ schema_key(struct key *k, enum family family, uint64_t a, uint64_t b,
 
 	assert(l->known);
 	assert(!l->has_name || name.len <= LIMIT_NAME);
-	return build(k, family, l->n_numbers, a, b,
+	return build_key(k, family, l->n_numbers, a, b,
 	    l->has_name ? name : SLICE_EMPTY);
 }
 
@@ -80,7 +80,7 @@ schema_prefix(struct key *k, enum family family, unsigned n, uint64_t a,
     uint64_t b)
 {
 	assert(n <= layouts[family].n_numbers);
-	return build(k, family, n, a, b, SLICE_EMPTY);
+	return build_key(k, family, n, a, b, SLICE_EMPTY);
 }
 
 bool
@@ -207,7 +207,7 @@ schema_attr_get(struct reader *r, struct attr *ret)
 }
 
 static struct slice
-build(struct key *k, enum family family, unsigned n, uint64_t a, uint64_t b,
+build_key(struct key *k, enum family family, unsigned n, uint64_t a, uint64_t b,
     struct slice name)
 {
 	uint64_t numbers[2] = {htobe64(a), htobe64(b)};

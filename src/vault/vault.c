@@ -130,7 +130,7 @@ vault_enter(struct vault *v)
 }
 
 static int
-taken(struct vault *v)
+refuse_taken(struct vault *v)
 {
 	return vault_fail(v, -EEXIST, "it is the archive of another cluster: give this one "
 	    "another prefix, in url of [archive]");
@@ -147,7 +147,7 @@ write_owner(struct vault *v, const uint8_t cluster[16])
 	memcpy(v->cluster, cluster, sizeof(v->cluster));
 	err = vault_get_head(v, &head);
 	if (err != 0)
-		return err == -EUCLEAN ? taken(v) : err;
+		return err == -EUCLEAN ? refuse_taken(v) : err;
 	hex_print(cluster, sizeof(v->cluster), id);
 	hex_print(v->fingerprint, sizeof(v->fingerprint), key);
 	snprintf(text, sizeof(text), "govfs archive %d\ncluster %s\nkey %s\n", VAULT_FORMAT, id,
@@ -168,6 +168,6 @@ vault_claim(struct vault *v, const uint8_t cluster[16])
 	}
 	if ((err == 0 || err == -EKEYREJECTED) &&
 	    memcmp(v->cluster, cluster, sizeof(v->cluster)) != 0)
-		return taken(v);
+		return refuse_taken(v);
 	return err;
 }

@@ -20,7 +20,7 @@
 static void refill_work(uv_work_t *);
 static void refill_done(uv_work_t *, int);
 static void refill_again(uv_timer_t *);
-static void recycle(struct wal *, const struct wal_segment *, unsigned keep);
+static void recycle_segment(struct wal *, const struct wal_segment *, unsigned keep);
 static void drop_spares(struct wal *, unsigned keep);
 static void remove_gone(struct wal *);
 
@@ -147,7 +147,7 @@ wal_release(struct wal *w, uint64_t upto, struct slice logbase)
 	if (n > keep)
 		keep = n < WAL_SPARES_MAX ? (unsigned)n : WAL_SPARES_MAX;
 	for (size_t i = 0; i < n; i++)
-		recycle(w, &w->segments[i], keep);
+		recycle_segment(w, &w->segments[i], keep);
 	drop_spares(w, keep);
 	if (w->gone_from == w->gone_to)
 		w->gone_from = w->segments[0].seq;
@@ -163,7 +163,7 @@ wal_release(struct wal *w, uint64_t upto, struct slice logbase)
 /* A full-sized file becomes a spare where one is missing: what is in it can't
  * continue the chain of its next life. */
 static void
-recycle(struct wal *w, const struct wal_segment *s, unsigned keep)
+recycle_segment(struct wal *w, const struct wal_segment *s, unsigned keep)
 {
 	unsigned i = free_spare(w);
 	char name[24], spare[24];

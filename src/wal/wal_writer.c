@@ -479,7 +479,7 @@ roll_prepare(struct wal *w, size_t need)
 
 /* -ENOSPC leaves everything as it was. */
 static int
-roll(struct wal *w)
+roll_segment(struct wal *w)
 {
 	int fd = w->tail.fd, err = -ENOENT;
 	char name[24];
@@ -506,11 +506,11 @@ roll_work(struct worker *writer)
 {
 	struct wal *w = container_of(writer, struct wal, writer);
 
-	w->status = roll(w);
+	w->status = roll_segment(w);
 }
 
 static void
-rolled(struct wal *w)
+segment_rolled(struct wal *w)
 {
 	struct wal_tail *t = &w->tail;
 
@@ -528,7 +528,7 @@ roll_done(struct worker *writer)
 
 	w->doing = WAL_IDLE;
 	if (err == 0) {
-		rolled(w);
+		segment_rolled(w);
 		wal_flush(w);
 	} else {
 		/* Without a drop or a reset the log can't go on. */
@@ -556,9 +556,9 @@ wal_write_record(struct wal *w, struct wal_record *rec)
 	if (place_at(w) + need > w->tail.size) {
 		err = roll_prepare(w, need);
 		if (err == 0)
-			err = roll(w);
+			err = roll_segment(w);
 		if (err == 0)
-			rolled(w);
+			segment_rolled(w);
 	}
 	if (err == 0)
 		err = wal_block_reserve(w, w->fill + need);

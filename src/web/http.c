@@ -31,7 +31,7 @@ static pthread_mutex_t one_at_a_time = PTHREAD_MUTEX_INITIALIZER;
 
 /* Users' names and contents are never markup; should one get there, it can do nothing. */
 static enum MHD_Result
-respond(struct MHD_Connection *c, unsigned status, const char *type, struct MHD_Response *r)
+send_response(struct MHD_Connection *c, unsigned status, const char *type, struct MHD_Response *r)
 {
 	static const char *const headers[][2] = {
 	    {"Content-Security-Policy", "default-src 'none'; script-src 'self'; "
@@ -58,7 +58,7 @@ respond(struct MHD_Connection *c, unsigned status, const char *type, struct MHD_
 static enum MHD_Result
 respond_static(struct MHD_Connection *c, unsigned status, const char *type, struct slice body)
 {
-	return respond(c, status, type, MHD_create_response_from_buffer(body.len,
+	return send_response(c, status, type, MHD_create_response_from_buffer(body.len,
 	    (void *)(uintptr_t)body.ptr, MHD_RESPMEM_PERSISTENT));
 }
 
@@ -143,7 +143,7 @@ respond_by_broker(struct MHD_Connection *c, const struct ask *ask, const char *t
 		end_answer(a);
 		return MHD_NO;
 	}
-	return respond(c, status, a->is_events ? "text/event-stream" : type, r);
+	return send_response(c, status, a->is_events ? "text/event-stream" : type, r);
 }
 
 /* False: it is too long, or no text. */
@@ -207,7 +207,7 @@ serve_metrics(struct MHD_Connection *c)
 		close(fd);
 	r = MHD_create_response_from_buffer(text.len, text.ptr, MHD_RESPMEM_MUST_COPY);
 	buf_fini(&text);
-	return respond(c, status, "text/plain; version=0.0.4; charset=utf-8", r);
+	return send_response(c, status, "text/plain; version=0.0.4; charset=utf-8", r);
 }
 
 /* Called with the head of a request, with each part of its body, and then once more. */

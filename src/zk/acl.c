@@ -28,14 +28,14 @@ static const struct {
 enum { N_LETTERS = sizeof(letters) / sizeof(*letters) };
 
 static bool
-is(struct slice s, const char *text)
+is_word(struct slice s, const char *text)
 {
 	return slice_eq(s, slice_str(text));
 }
 
 /* What is before the first such character, or all; the rest is what is behind it. */
 static struct slice
-cut(struct slice *rest, char at)
+cut_field(struct slice *rest, char at)
 {
 	const char *p = rest->ptr, *found = rest->len == 0 ? NULL : memchr(p, at, rest->len);
 	size_t len = found == NULL ? rest->len : (size_t)(found - p);
@@ -48,10 +48,10 @@ static bool
 next_entry(struct slice *label, struct entry *ret)
 {
 	while (label->len > 0) {
-		struct slice line = cut(label, '\n');
+		struct slice line = cut_field(label, '\n');
 		const char *colon, *end = (const char *)line.ptr + line.len;
 
-		ret->scheme = cut(&line, ':');
+		ret->scheme = cut_field(&line, ':');
 		colon = line.len == 0 ? NULL : memrchr(line.ptr, ':', line.len);
 		if (colon == NULL)
 			continue;
@@ -71,9 +71,9 @@ static bool
 has_name(const struct acl_who *who, struct slice scheme, struct slice id)
 {
 	for (struct slice rest = buf_slice(&who->names); rest.len > 0;) {
-		struct slice line = cut(&rest, '\n');
+		struct slice line = cut_field(&rest, '\n');
 
-		if (slice_eq(cut(&line, ':'), scheme) && slice_eq(line, id))
+		if (slice_eq(cut_field(&line, ':'), scheme) && slice_eq(line, id))
 			return true;
 	}
 	return false;
@@ -96,7 +96,7 @@ acl_who_add(struct acl_who *who, const char *scheme, struct slice id)
 bool
 acl_who_add_digest(struct acl_who *who, struct slice credentials)
 {
-	struct slice rest = credentials, user = cut(&rest, ':');
+	struct slice rest = credentials, user = cut_field(&rest, ':');
 	uint8_t hash[SHA_DIGEST_LENGTH], id[1024];
 
 	if (user.len > sizeof(id) - 2 * sizeof(hash))
@@ -110,10 +110,10 @@ acl_who_add_digest(struct acl_who *who, struct slice credentials)
 bool
 acl_who_next(struct slice *rest, struct slice *ret_scheme, struct slice *ret_user)
 {
-	struct slice line = cut(rest, '\n');
+	struct slice line = cut_field(rest, '\n');
 
-	*ret_scheme = cut(&line, ':');
-	*ret_user = is(*ret_scheme, "digest") ? cut(&line, ':') : line;
+	*ret_scheme = cut_field(&line, ':');
+	*ret_user = is_word(*ret_scheme, "digest") ? cut_field(&line, ':') : line;
 	return ret_scheme->len > 0;
 }
 
@@ -154,7 +154,7 @@ is_in_network(const struct in6_addr *address, struct slice id)
 static bool
 is_everybody(const struct entry *e)
 {
-	return is(e->scheme, "world") && is(e->id, "anyone");
+	return is_word(e->scheme, "world") && is_word(e->id, "anyone");
 }
 
 bool
@@ -165,7 +165,7 @@ acl_allows(struct slice label, const struct acl_who *who, unsigned rights)
 	if (label.len == 0)
 		return true;
 	while (next_entry(&label, &e))
-		if ((e.rights & rights) != 0 && (is_everybody(&e) || (is(e.scheme, "ip") ?
+		if ((e.rights & rights) != 0 && (is_everybody(&e) || (is_word(e.scheme, "ip") ?
 		    is_in_network(&who->address, e.id) : has_name(who, e.scheme, e.id))))
 			return true;
 	return false;
@@ -208,14 +208,14 @@ entry_valid(const struct entry *e)
 	struct in6_addr net;
 	unsigned bits;
 
-	(void)cut(&hash, ':');
+	(void)cut_field(&hash, ':');
 	if (!line_valid(e->id))
 		return false;
-	if (is(e->scheme, "digest"))
+	if (is_word(e->scheme, "digest"))
 		return hash.len > 0 && memchr(hash.ptr, ':', hash.len) == NULL;
-	if (is(e->scheme, "x509"))
+	if (is_word(e->scheme, "x509"))
 		return e->id.len > 0 && memchr(e->id.ptr, '=', e->id.len) != NULL;
-	return is(e->scheme, "ip") ? parse_network(e->id, &net, &bits) : is_everybody(e);
+	return is_word(e->scheme, "ip") ? parse_network(e->id, &net, &bits) : is_everybody(e);
 }
 
 /* Unless it is there. */
@@ -246,21 +246,22 @@ acl_parse(struct reader r, const struct acl_who *who, struct buf *ret)
 		struct entry e = read_entry(&r);
 		struct slice names = buf_slice(&who->names);
 
-		if (!reader_ok(&r) || (is(e.scheme, "auth") ? names.len == 0 : !entry_valid(&e)))
+		if (!reader_ok(&r) ||
+		    (is_word(e.scheme, "auth") ? names.len == 0 : !entry_valid(&e)))
 			return ZK_INVALID_ACL;
-		if (!is(e.scheme, "auth")) {
+		if (!is_word(e.scheme, "auth")) {
 			add_entry(ret, &e);
 			continue;
 		}
 		while (names.len > 0) {
-			e.id = cut(&names, '\n');
-			e.scheme = cut(&e.id, ':');
+			e.id = cut_field(&names, '\n');
+			e.scheme = cut_field(&e.id, ':');
 			add_entry(ret, &e);
 		}
 	}
 	if (ret->len == 0 || buf_error(ret) != 0)
 		return ZK_INVALID_ACL;
-	if (is(buf_slice(ret), OPEN_TO_ALL))
+	if (is_word(buf_slice(ret), OPEN_TO_ALL))
 		buf_reset(ret);
 	return ZK_OK;
 }
@@ -276,8 +277,8 @@ acl_put(struct buf *b, struct slice label, bool masked)
 		label = slice_str(OPEN_TO_ALL);
 	jute_put_int(b, 0);
 	for (; next_entry(&label, &e); n++) {
-		bool hides = masked && is(e.scheme, "digest");
-		struct slice shown = hides ? cut(&e.id, ':') : e.id;
+		bool hides = masked && is_word(e.scheme, "digest");
+		struct slice shown = hides ? cut_field(&e.id, ':') : e.id;
 
 		jute_put_int(b, (int32_t)e.rights);
 		jute_put_bytes(b, e.scheme);

@@ -133,7 +133,7 @@ znode_to_file(struct slice path, struct znode_file *ret)
 }
 
 static void
-unescape(struct slice name, struct buf *ret)
+unescape_name(struct slice name, struct buf *ret)
 {
 	const char *p = name.ptr;
 
@@ -157,7 +157,7 @@ znode_of_file(struct slice name, struct slice label, struct buf *ret)
 	struct slice znode;
 
 	if (mark == NULL) {
-		unescape(name, ret);
+		unescape_name(name, ret);
 	} else {
 		digits_at = (size_t)(mark - (const char *)name.ptr) + strlen(LONG_MARK) +
 		    2 * HASH_BYTES;

@@ -52,7 +52,7 @@ zk_session_file(uint64_t id, char ret[32])
 }
 
 static void
-draw(void *ret, size_t len)
+draw_random(void *ret, size_t len)
 {
 	if (getrandom(ret, len, 0) != (ssize_t)len)
 		abort(); /* only before the kernel has booted */
@@ -62,7 +62,7 @@ draw(void *ret, size_t len)
 
 /* Without a timeout it says: expired. */
 static enum zk_error
-greet(struct client *c, const struct greeting *g, enum client_state state)
+greet_client(struct client *c, const struct greeting *g, enum client_state state)
 {
 	struct buf *out = &c->stream.out;
 	size_t at = client_begin_frame(c);
@@ -92,8 +92,8 @@ make_up_session(struct client *c, const struct greeting *g)
 	c->timeout_ms = g->timeout_ms < (int32_t)conf->session_min_ms ? conf->session_min_ms :
 	    g->timeout_ms > (int32_t)conf->session_max_ms ? conf->session_max_ms :
 	    (uint32_t)g->timeout_ms;
-	draw(c->password, sizeof(c->password));
-	draw(&c->session, sizeof(c->session));
+	draw_random(c->password, sizeof(c->password));
+	draw_random(&c->session, sizeof(c->session));
 	c->session = c->session >> 1 | UINT64_C(1) << 56; /* some clients take no sign */
 }
 
@@ -110,7 +110,7 @@ greet_reader(struct client *c, const struct greeting *g)
 		c->session = g->session;
 		(void)slice_copy(c->password, g->password);
 	}
-	return greet(c, g, CLIENT_READ_ONLY);
+	return greet_client(c, g, CLIENT_READ_ONLY);
 }
 
 enum zk_error
@@ -131,7 +131,7 @@ zk_session_connect(struct client *c, struct reader *r)
 	}
 	if (c->phase == PHASE_DEALT && c->session != 0) {
 		hold_session(c);
-		return greet(c, &g, c->file != NULL ? CLIENT_SESSION : CLIENT_NEW);
+		return greet_client(c, &g, c->file != NULL ? CLIENT_SESSION : CLIENT_NEW);
 	}
 	if (c->phase == PHASE_DEALT) { /* the space has been opened */
 		c->phase = PHASE_SYNCED;
@@ -203,7 +203,7 @@ send_deal(struct client *c, struct buf *items)
 
 /* The first client finds what each ZooKeeper has. */
 static void
-furnish(const struct zk *zk, struct buf *items)
+furnish_space(const struct zk *zk, struct buf *items)
 {
 	static const struct {
 		const char *path, *acl;
@@ -241,7 +241,7 @@ begin_session(struct client *c, const struct greeting *g)
 		return send_deal(c, &items);
 	}
 	make_up_session(c, g);
-	furnish(c->zk, &items);
+	furnish_space(c->zk, &items);
 	deal_add(&items, &(const struct deal_item){.what = DEAL_CREATE, .flags = DEAL_PRIVATE,
 	    .path = zk_session_file(c->session, path), .value = print_file(c, text, sizeof(text)),
 	    .ttl_ms = c->timeout_ms, .mark = mark_of_sessions(c->zk)});
@@ -259,7 +259,7 @@ take_session(struct client *c, const struct greeting *g)
 	if (file == NULL || file->facts.mark != mark_of_sessions(c->zk) ||
 	    !parse_file(c, file->value) || g->password.len != sizeof(c->password) ||
 	    CRYPTO_memcmp(g->password.ptr, c->password, sizeof(c->password)) != 0)
-		return greet(c, g, CLIENT_NEW);
+		return greet_client(c, g, CLIENT_NEW);
 	c->session = g->session;
 	buf_init(&items, LIMIT_FILE_MAX);
 	guard_file(file, &items);

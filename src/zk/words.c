@@ -14,7 +14,7 @@
 #define VERSION_LINE ZK_VERSION ", built on 1970-01-01 00:00 UTC"
 
 static bool
-serves(const struct zk *zk)
+door_serves(const struct zk *zk)
 {
 	return zk->status->whole &&
 	    (zk->status->health == DOORWAY_OK || zk->status->health == DOORWAY_READ_ONLY);
@@ -65,7 +65,7 @@ say_ruok(struct buf *out, const struct zk *zk)
 static void
 say_isro(struct buf *out, const struct zk *zk)
 {
-	buf_printf(out, !serves(zk) ? "null" : zk->status->health == DOORWAY_OK ? "rw" : "ro");
+	buf_printf(out, !door_serves(zk) ? "null" : zk->status->health == DOORWAY_OK ? "rw" : "ro");
 }
 
 static void
@@ -187,7 +187,7 @@ words_answer(struct client *c, struct slice word)
 	for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++) {
 		if (!slice_eq(word, slice_str(words[i].word)))
 			continue;
-		if (words[i].always || serves(c->zk))
+		if (words[i].always || door_serves(c->zk))
 			words[i].say(&c->stream.out, c->zk);
 		else
 			buf_printf(&c->stream.out, NOT_SERVING);
