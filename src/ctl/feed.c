@@ -5,7 +5,8 @@
  * when.h has them, "now", or "oldest".  Behind the answer, whose "rev" is where it
  * begins, comes a line for each record (tell.h), as long as the connection lasts; and
  * when there was nothing to tell for a while {"at":N}: all up to that revision has been
- * told, or wasn't asked for.  With "ends":true that comes at once, and is the last line.
+ * told, or wasn't asked for.  With "ends":true that comes behind what there was when he asked,
+ * and is the last line.
  *
  * Lines are made of what the store has, by a thread (base/chores.h), when the client has
  * taken those before.  So he may be slow, or stopped, and neither loses anything nor holds up
@@ -43,6 +44,7 @@ struct feed {
 	char *since, *below; /* as they were asked for; owned */
 	struct buf lines;
 	uint64_t told;	   /* all up to that revision */
+	uint64_t until;	   /* it ends there, or writers could keep ahead of it for ever */
 	unsigned n_silent; /* ticks since the last line */
 	bool joined;	   /* it is in ctl->feeds */
 	bool idle;	   /* all has been told */
@@ -166,6 +168,7 @@ find_begin(struct feed *f, struct store_txn *txn, json_t *reply)
 	if (history_gap(txn, rev, text, sizeof(text)))
 		return ctl_refuse(reply, -ENODATA, "%s", text);
 	f->told = rev;
+	f->until = f->ends ? meta.rev : UINT64_MAX;
 	return rev <= meta.rev ? 0 : 1;
 }
 
@@ -309,9 +312,9 @@ add_records(struct feed *f)
 	}
 	for (unsigned i = 0; f->more && i < PART_RECORDS && f->lines.len < PART_BYTES; i++) {
 		rev = record_after(f->txn, f->told);
-		f->more = rev != 0;
-		if (rev == 0 && tree_meta_get(f->txn, &meta))
-			rev = meta.rev;
+		f->more = rev != 0 && rev <= f->until;
+		if (!f->more && tree_meta_get(f->txn, &meta))
+			rev = meta.rev < f->until ? meta.rev : f->until;
 		o = f->more ? tell_record(f->txn, rev, &f->tell) : NULL;
 		if (o != NULL)
 			add_json(f, o);

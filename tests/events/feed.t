@@ -119,4 +119,18 @@ is "$(timeout 20 gov watch --since "$last" -n 2 "$H/config/v/0001" 2> /dev/null 
 write config/v/0001" 'of one file there is what was done to it, and to its directory'
 is "$(gov watch --since "$last" -n 1 --progress "$H/config/v" 2> /dev/null |
     head -n 1 | jq -c .)" "{\"rev\":$last}" '--progress says where it is'
+
+# As gov log --git-fast-export asks.  Those 4,000 changes are more than the socket holds.
+is "$(python3 - "$(state 1)/control" "$H/config/later" <<-'PY'
+	import socket, sys
+	s = socket.socket(socket.AF_UNIX)
+	s.connect(sys.argv[1])
+	s.sendall(b'{"request": "feed", "since": "oldest", "ends": true}\n')
+	lines = s.makefile('rb')
+	lines.readline()
+	open(sys.argv[2], 'w').close()
+	told = lines.read()
+	print(b'config/v/0001' in told, b'config/later' in told)
+	PY
+)" 'True False' 'who asks for what there is gets to its end, and chases no writer'
 done_testing
