@@ -182,16 +182,13 @@ past_forget_all(struct store_txn *txn, struct tree_past *past, uint64_t ino)
 static bool
 drop_ended(struct store_txn *txn, struct tree_past *past, uint64_t lived_ns)
 {
-	struct slice key, value;
 	uint64_t at, ino, rev;
-	struct reader r;
 	struct key k;
 
-	if (!store_seek(txn, schema_prefix(&k, FAMILY_PAST_END, 0, 0, 0), false, &key,
-	    &value) || !schema_parse(key, FAMILY_PAST_END, &at, &ino, NULL) || at > lived_ns)
+	if (!schema_parse(store_first(txn, schema_prefix(&k, FAMILY_PAST_END, 0, 0, 0)),
+	    FAMILY_PAST_END, &at, &ino, NULL) || at > lived_ns)
 		return false;
-	reader_init(&r, value);
-	rev = reader_u64(&r);
+	rev = schema_get_number(txn, FAMILY_PAST_END, at, ino);
 	schema_del(txn, FAMILY_PAST_END, at, ino);
 	drop_content(txn, past, ino, rev);
 	return true;

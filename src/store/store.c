@@ -277,6 +277,8 @@ store_put(struct store_txn *t, struct slice key, struct slice value)
 	replaces = v->present;
 	if (replaces)
 		subtract_hash(t, v);
+	else
+		note_move(t, key);
 	if (v != &unkept && cache_set(t->cache, v, value)) {
 		if (replaces)
 			cache_dirty(t->cache, v);
@@ -301,6 +303,7 @@ put_aside(struct store_txn *t, struct slice key, struct slice value, const uint8
 	assert(t->mode == STORE_WRITE && is_replicated(key));
 	if (t->error != 0)
 		return;
+	note_move(t, key);
 	kept = cache_find(t->cache, key);
 	if (kept != NULL)
 		cache_forget(t->cache, kept);
@@ -355,6 +358,7 @@ store_del(struct store_txn *t, struct slice key)
 		if (v == NULL || !v->present)
 			return;
 		subtract_hash(t, v);
+		note_move(t, key);
 		v->present = false;
 	} else if (!get_raw(t, key, &raw)) {
 		return;

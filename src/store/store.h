@@ -93,6 +93,8 @@ bool store_get(struct store_txn *, struct slice key, struct slice *ret);
 /* First key >= from (> from if after).  Both outputs are borrowed. */
 bool store_seek(struct store_txn *, struct slice from, bool after,
     struct slice *ret_key, struct slice *ret_value);
+/* The first key that begins so, borrowed; empty: none.  To a writer cheaper than a seek. */
+struct slice store_first(struct store_txn *, struct slice prefix);
 /* The last key before that one.  No lens changes it. */
 bool store_seek_back(struct store_txn *, struct slice before,
     struct slice *ret_key, struct slice *ret_value);

@@ -73,6 +73,7 @@ struct store {
 	bool audited; /* when it was opened */
 	bool passed_on; /* store_pass_on() */
 	struct cache *cache; /* its; made by the first, then kept */
+	uint64_t n_moves[UINT8_MAX + 1]; /* keys that came or went, by family: first.c */
 	void *attached; /* borrowed: store_attach() */
 	void *kept; /* store_keep() */
 	void (*drop)(void *); /* frees it */
@@ -98,5 +99,12 @@ struct store_txn {
 	uint64_t at;	      /* what it is to show */
 	struct store_watcher *watcher; /* NULL: nobody */
 };
+
+/* A replicated key comes or goes. */
+static inline void
+note_move(struct store_txn *t, struct slice key)
+{
+	t->store->n_moves[*(const uint8_t *)key.ptr]++;
+}
 
 #endif

@@ -19,8 +19,9 @@
 #include "store/trust.h"
 #include "store/store_lmdb.h"
 
-/* Not MDB_WRITEMAP, though many writers need 15 % less CPU with it: it makes the file as long
- * as the map, which is more than most disks have, and who copies the directory reads that. */
+/* Not MDB_WRITEMAP, which would spare many writers a few percent of their CPU: it makes the file as
+ * long as the map, which is more than most disks have, and who copies the directory reads that.
+ * A stray write would change the tree, and a failing disk be a SIGBUS, where now it is an errno. */
 #define ENV_FLAGS (MDB_NOSYNC | MDB_NOMETASYNC | MDB_NOTLS | MDB_NORDAHEAD)
 /* lock.mdb: a header, and a line of the processor's cache for each reader. */
 #define LOCK_BYTES ((2 + LIMIT_STORE_READERS) * 64)

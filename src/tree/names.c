@@ -167,7 +167,9 @@ tree_backlink_next(struct store_txn *txn, uint64_t ino, uint64_t after_dir,
 	uint64_t of, dir;
 	struct key k;
 
-	if (!store_seek(txn,
+	if (after_dir == 0 && after_name.len == 0)
+		key = store_first(txn, schema_prefix(&k, FAMILY_BACKLINK, 1, ino, 0));
+	else if (!store_seek(txn,
 	    schema_key(&k, FAMILY_BACKLINK, ino, after_dir, after_name),
 	    after_name.len != 0, &key, &value))
 		return false;

@@ -1073,13 +1073,16 @@ array_step(struct array *a, struct store_txn *t)
 	unsigned i = array_find(a, key);
 	bool after = rnd(2) != 0, found;
 
-	switch (rnd(7)) {
+	switch (rnd(9)) {
 	case 0:
 	case 1:
 	case 2:
 		memset(bytes, (int)rnd(3), value.len);
+		if (after && key_bytes[0] >= STORE_REPLICATED && !array_has(a, i, key))
+			store_add(t, key, value);
+		else
+			store_put(t, key, value);
 		array_put(a, key, value);
-		store_put(t, key, value);
 		return true;
 	case 3:
 		array_del(a, key);
@@ -1091,6 +1094,11 @@ array_step(struct array *a, struct store_txn *t)
 		return store_get(t, key, &got) &&
 		    slice_eq(got, slice_of(a->pairs[i].value,
 			a->pairs[i].len));
+	case 5:
+	case 6:
+		got_key = i < a->n ? pair_key(&a->pairs[i]) : SLICE_EMPTY;
+		found = got_key.len >= key.len && slice_eq(slice_of(got_key.ptr, key.len), key);
+		return slice_eq(store_first(t, key), found ? got_key : SLICE_EMPTY);
 	default:
 		if (after && array_has(a, i, key))
 			i++;
