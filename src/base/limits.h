@@ -161,6 +161,10 @@
  * takes as long as to look at what is left (LIMIT_AUDIT_BYTES), and comes again where others
  * write while the store is read. */
 #define LIMIT_STORE_FREE (UINT64_C(64) << 20)
+/* Revisions whose records wait to be indexed together, unless one is about more nodes than the
+ * second: the last writer waits for all.  Hosts must agree on both (LEVEL_INDEX). */
+#define LIMIT_UNINDEXED 256
+#define LIMIT_UNINDEXED_NODES 32
 /* History: so long where no gov.keep says otherwise; an incident is found sooner. */
 #define LIMIT_KEEP_DAYS 90
 /* And what it may say at most: times are nanoseconds in 64 bits. */

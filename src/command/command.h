@@ -99,6 +99,7 @@ enum {
 	LEVEL_RULES = 7, /* gov.check, gov.approve, gov.freeze; propose, review */
 	LEVEL_DOOM = 7,	 /* a file that gets a lifetime by a session's end is changed by that */
 	LEVEL_TURNED = 7, /* a demoted host is turning until MEMBER_TURNED */
+	LEVEL_INDEX = 7, /* records are indexed by several blocks at once */
 	LEVEL_NEWEST = 7,
 };
 

@@ -5,6 +5,10 @@
 
 #include "past/past_internal.h"
 
+#include <stdlib.h>
+
+#include "command/command.h"
+
 static uint64_t
 ino_at(struct slice nodes, size_t i)
 {
@@ -69,17 +73,186 @@ index_rows(struct store_txn *txn, struct tree_past *past, uint64_t block, const 
 	buf_fini(&nodes);
 }
 
-void
-index_begin_block(struct store_txn *txn, struct tree_past *past, uint64_t rev)
+/* Before LEVEL_INDEX: a block, when the next one begins. */
+static void
+index_block(struct store_txn *txn, struct tree_past *past, uint64_t block)
 {
-	uint64_t block = past->newest / PAST_BLOCK, at;
+	uint64_t at = block * PAST_BLOCK;
 	struct record r;
 
-	if (block == rev / PAST_BLOCK)
-		return;
-	for (at = block * PAST_BLOCK; record_next(txn, at == 0 ? 0 : at - 1, &r);
-	    at = r.rev + 1)
+	for (at -= at != 0; record_next(txn, at, &r) && r.rev / PAST_BLOCK == block; at = r.rev)
 		index_rows(txn, past, block, &r);
+}
+
+struct row {
+	uint64_t ino, block; /* with ITSELF or without */
+};
+
+/* Of one node in one block that with ITSELF is the first. */
+static int
+compare_rows(const void *a, const void *b)
+{
+	const struct row *x = a, *y = b;
+
+	if (x->ino != y->ino)
+		return x->ino < y->ino ? -1 : 1;
+	if ((x->block | ITSELF) != (y->block | ITSELF))
+		return (x->block | ITSELF) < (y->block | ITSELF) ? -1 : 1;
+	return (x->block < y->block) - (x->block > y->block);
+}
+
+/* Most records are below the same directories as the one before. */
+static void
+find_rows(struct store_txn *txn, uint64_t rev, struct buf *ret)
+{
+	struct record r, before = {0};
+	struct reader values;
+	struct slice value;
+	struct row row;
+
+	for (; record_next(txn, rev, &r); rev = r.rev, before = r) {
+		row.block = ITSELF | r.rev / PAST_BLOCK;
+		for (reader_init(&values, r.values); record_value_next(&values, &row.ino, &value);)
+			buf_raw(ret, &row, sizeof(row));
+		row.block = r.rev / PAST_BLOCK;
+		if (before.rev / PAST_BLOCK != row.block)
+			before.nodes = SLICE_EMPTY;
+		for (size_t i = 0; i < r.nodes.len / sizeof(row.ino); i++) {
+			row.ino = ino_at(r.nodes, i);
+			if (i >= before.nodes.len / sizeof(row.ino) ||
+			    row.ino != ino_at(before.nodes, i))
+				buf_raw(ret, &row, sizeof(row));
+		}
+	}
+	if (buf_error(ret) != 0)
+		abort(); /* as in recorder.c */
+}
+
+/* All records after that revision, node by node.  Only its own block may have rows already. */
+static void
+index_after(struct store_txn *txn, struct tree_past *past, uint64_t rev)
+{
+	struct slice key, value;
+	struct buf found;
+	struct row *rows;
+	struct key k;
+	size_t n;
+
+	buf_init(&found, SIZE_MAX);
+	find_rows(txn, rev, &found);
+	rows = (struct row *)(void *)found.ptr;
+	n = found.len / sizeof(*rows);
+	if (n > 0)
+		qsort(rows, n, sizeof(*rows), compare_rows);
+	for (size_t i = 0; i < n; i++) {
+		uint64_t block = rows[i].block & ~ITSELF;
+
+		if (i > 0 && rows[i - 1].ino == rows[i].ino &&
+		    (rows[i - 1].block & ~ITSELF) == block)
+			continue;
+		key = schema_prefix(&k, FAMILY_RECORD_NODE, 2, rows[i].ino, rows[i].block);
+		if (block == rev / PAST_BLOCK && store_get(txn, key, &value))
+			continue;
+		store_add(txn, key, SLICE_EMPTY);
+		past->bytes += key.len + PAST_ROW;
+	}
+	buf_fini(&found);
+}
+
+/*
+ * The records that have no rows yet; it stands under no node.  A restore asks about each of
+ * thousands of nodes, and mustn't look through all those records for each: so there is a filter,
+ * a byte by the node, with ITSELF or without, and in that a bit by the block.
+ */
+enum { FILTER_BITS = 9 };
+struct unindexed {
+	uint64_t after; /* 0: none has come since LEVEL_INDEX, they are the newest block */
+	uint8_t filter[1 << FILTER_BITS];
+};
+
+static size_t
+filter_place(uint64_t ino)
+{
+	return ino * UINT64_C(0x9e3779b97f4a7c15) >> (64 - FILTER_BITS);
+}
+
+static uint8_t
+filter_bit(uint64_t block)
+{
+	return (uint8_t)(1u << block % 8);
+}
+
+static void
+unindexed_get(struct store_txn *txn, struct unindexed *ret)
+{
+	struct reader r;
+
+	ret->after = 0;
+	memset(ret->filter, 0xff, sizeof(ret->filter));
+	if (!schema_get(txn, FAMILY_RECORD_NODE, 0, 0, &r))
+		return;
+	ret->after = reader_u64(&r);
+	(void)slice_copy(ret->filter, reader_raw(&r, sizeof(ret->filter)));
+}
+
+static void
+unindexed_put(struct store_txn *txn, const struct unindexed *u)
+{
+	uint8_t bytes[sizeof(*u)];
+	struct buf b = schema_value(bytes, sizeof(bytes));
+
+	buf_u64(&b, u->after);
+	buf_raw(&b, u->filter, sizeof(u->filter));
+	schema_put(txn, FAMILY_RECORD_NODE, 0, 0, &b);
+}
+
+static void
+unindexed_add(struct unindexed *u, const struct record *r)
+{
+	uint8_t bit = filter_bit(r->rev / PAST_BLOCK);
+	struct reader values;
+	struct slice value;
+	uint64_t ino;
+
+	for (reader_init(&values, r->values); record_value_next(&values, &ino, &value);)
+		u->filter[filter_place(ITSELF | ino)] |= bit;
+	for (size_t i = 0; i < r->nodes.len / sizeof(ino); i++)
+		u->filter[filter_place(ino_at(r->nodes, i))] |= bit;
+}
+
+/* The first block that may lack rows; and filter_bit() of those from there on that may lack one
+ * of this node.  last: the newest record. */
+static uint64_t
+first_open_block(struct store_txn *txn, uint64_t last, uint64_t ino, uint8_t *ret_bits)
+{
+	struct unindexed u;
+
+	unindexed_get(txn, &u);
+	*ret_bits = u.filter[filter_place(ino)];
+	return (u.after != 0 ? u.after : last) / PAST_BLOCK;
+}
+
+void
+index_add(struct store_txn *txn, struct tree_meta *meta, const struct record *added)
+{
+	uint64_t block = meta->past.newest / PAST_BLOCK;
+	struct unindexed u;
+
+	if (meta->level < LEVEL_INDEX) {
+		if (block != added->rev / PAST_BLOCK)
+			index_block(txn, &meta->past, block);
+		return;
+	}
+	unindexed_get(txn, &u);
+	if (u.after != 0 && added->rev - u.after < LIMIT_UNINDEXED &&
+	    added->nodes.len / sizeof(uint64_t) <= LIMIT_UNINDEXED_NODES) {
+		unindexed_add(&u, added);
+	} else {
+		index_after(txn, &meta->past,
+		    u.after != 0 ? u.after : block * PAST_BLOCK - (block != 0));
+		u = (struct unindexed){.after = added->rev};
+	}
+	unindexed_put(txn, &u);
 }
 
 static void
@@ -137,11 +310,12 @@ index_node_after(struct store_txn *txn, uint64_t ino, uint64_t rev, bool with_co
 {
 	uint64_t last = record_last(txn, UINT64_MAX), block = (rev + 1) / PAST_BLOCK, of;
 	struct slice key, value;
+	uint8_t bits;
 	struct key k;
 
 	if (last <= rev)
 		return false;
-	for (; block < last / PAST_BLOCK; block++) {
+	for (; block <= last / PAST_BLOCK; block++) {
 		if (!store_seek(txn, schema_prefix(&k, FAMILY_RECORD_NODE, 2, ino,
 		    ITSELF | block), false, &key, &value) ||
 		    !schema_parse(key, FAMILY_RECORD_NODE, &of, &block, NULL) || of != ino)
@@ -150,7 +324,12 @@ index_node_after(struct store_txn *txn, uint64_t ino, uint64_t rev, bool with_co
 		if (node_in_block(txn, block, ino, rev, with_content, ret, ret_rev))
 			return true;
 	}
-	return node_in_block(txn, last / PAST_BLOCK, ino, rev, with_content, ret, ret_rev);
+	block = first_open_block(txn, last, ITSELF | ino, &bits);
+	for (; block <= last / PAST_BLOCK; block++)
+		if ((bits & filter_bit(block)) != 0 &&
+		    node_in_block(txn, block, ino, rev, with_content, ret, ret_rev))
+			return true;
+	return false;
 }
 
 /* In one block, the newest before that revision. */
@@ -186,9 +365,12 @@ uint64_t
 record_before(struct store_txn *txn, uint64_t ino, uint64_t rev)
 {
 	uint64_t last = record_last(txn, UINT64_MAX), found = 0, block, other;
+	uint8_t bits;
+	uint64_t open = first_open_block(txn, last, ino, &bits);
 
-	if (rev > last / PAST_BLOCK * PAST_BLOCK)
-		found = before_in_block(txn, last / PAST_BLOCK, ino, rev);
+	for (block = last / PAST_BLOCK + 1; found == 0 && block-- > open;)
+		if (rev > block * PAST_BLOCK && (bits & filter_bit(block)) != 0)
+			found = before_in_block(txn, block, ino, rev);
 	for (block = (rev - (rev != 0)) / PAST_BLOCK + 1; found == 0;) {
 		other = block_before(txn, ino, block, ITSELF);
 		block = block_before(txn, ino, block, 0);

@@ -26,7 +26,7 @@ past_leap(struct store_txn *txn, struct tree_meta *meta, uint64_t rev, uint64_t 
 	if (buf_error(&ops) != 0)
 		abort(); /* as in recorder.c */
 	if (meta->past.oldest != 0)
-		record_put(txn, &meta->past, &r, buf_slice(&ops));
+		record_put(txn, meta, &r, buf_slice(&ops));
 	meta->rev = rev;
 	buf_fini(&ops);
 }

@@ -31,11 +31,13 @@ bool past_key_parse(struct slice past, struct slice *ret_key, uint64_t *ret_rev)
 /* What a row counts, beside its key and value: the store's part of it. */
 enum { PAST_ROW = 32 };
 
-/* index.c: records by node.  They are indexed by blocks of so many revisions, when the
- * next block begins: one row for a file that is written again and again, and for the
- * directories above.  Those of the newest block are looked through. */
+/* index.c: records by node.  They are indexed by blocks of so many revisions: one row for
+ * a file that is written again and again, and for the directories above.  And several blocks
+ * at once, for the rows of each busy file have a page of their own, which the store copies.
+ * Records that have no rows yet are looked through. */
 enum { PAST_BLOCK = 32 };
-void index_begin_block(struct store_txn *, struct tree_past *, uint64_t rev);
+/* It is in the store, and not yet past.newest. */
+void index_add(struct store_txn *, struct tree_meta *, const struct record *);
 void index_del(struct store_txn *, struct tree_past *, const struct record *);
 /*
  * What a node was before it was changed first after that revision: attributes, and
@@ -45,7 +47,7 @@ bool index_node_after(struct store_txn *, uint64_t ino, uint64_t rev, bool with_
     struct slice *ret, uint64_t *ret_rev);
 
 /* record.c: the other half of record_get(), and of record_op(). */
-void record_put(struct store_txn *, struct tree_past *, const struct record *,
+void record_put(struct store_txn *, struct tree_meta *, const struct record *,
     struct slice ops);
 void record_ops(const struct outcome *, struct buf *ret, unsigned *ret_n);
 /* One old value of a node, in a record's `values`. */

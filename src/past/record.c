@@ -13,6 +13,7 @@
 #include "tree/tree.h"
 
 enum { BIT_ASIDE = 1 };
+enum { USUAL_LEN = 256 }; /* of a record, without its values */
 
 static struct slice
 record_key(struct key *k, uint64_t rev)
@@ -84,6 +85,7 @@ static void
 encode_record(struct buf *b, const struct record *r, struct slice ops)
 {
 	buf_init(b, SIZE_MAX);
+	(void)buf_reserve(b, r->values.len + USUAL_LEN);
 	buf_slice32(b, r->values); /* first: most readers look for one of them */
 	buf_u64(b, r->time_ns);
 	buf_u64(b, r->host);
@@ -106,20 +108,20 @@ encode_record(struct buf *b, const struct record *r, struct slice ops)
 }
 
 void
-record_put(struct store_txn *txn, struct tree_past *past, const struct record *r,
+record_put(struct store_txn *txn, struct tree_meta *meta, const struct record *r,
     struct slice ops)
 {
 	struct slice key;
 	struct buf b;
 	struct key k;
 
-	index_begin_block(txn, past, r->rev);
-	past->newest = r->rev;
 	encode_record(&b, r, ops);
 	key = record_key(&k, r->rev);
 	store_append(txn, key, buf_slice(&b), NULL);
-	past->bytes += key.len + b.len + PAST_ROW;
+	meta->past.bytes += key.len + b.len + PAST_ROW;
 	buf_fini(&b);
+	index_add(txn, meta, r);
+	meta->past.newest = r->rev;
 }
 
 static bool

@@ -236,6 +236,7 @@ save_value(struct recorder *r, struct slice key, uint64_t dir, struct slice head
 	struct buf *b = &r->saved;
 
 	r->n_saved++;
+	(void)buf_reserve(b, key.len + value.len + SCHEMA_ATTR_LEN);
 	buf_slice16(b, key);
 	buf_u64(b, dir);
 	buf_u32(b, (uint32_t)(head.len + value.len));
@@ -346,6 +347,7 @@ keep_values(struct recorder *r, struct tree_past *past)
 	struct saved s;
 	uint64_t ino;
 
+	(void)buf_reserve(&r->values, r->saved.len);
 	for (reader_init(&in, buf_slice(&r->saved)); saved_next(&in, &s);) {
 		if ((ino = node_of(s.key, FAMILY_CONTENT)) != 0)
 			keep_content(r, &in, ino, s.value);
@@ -472,7 +474,7 @@ recorder_end(struct recorder *r, const struct command *c, const char *message,
 		record.keys = buf_slice(&r->keys);
 		record.values = buf_slice(&r->values);
 		record.nodes = buf_slice(&nodes);
-		record_put(r->txn, &meta->past, &record, buf_slice(&ops));
+		record_put(r->txn, meta, &record, buf_slice(&ops));
 		limit_contents(r, &meta->past, lived_ns);
 	}
 	past_prune(r->txn, &meta->past, r->rev, lived_ns, meta->settings.tree_bytes);

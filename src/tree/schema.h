@@ -45,7 +45,7 @@ enum family {
 	FAMILY_MEMBER_LOG = 0x37, /* (number) -> hosts/history.c */
 	/* From level 5 on: the room past. */
 	FAMILY_PAST = 0x38,	/* another key, its revision -> what it was before */
-	FAMILY_RECORD_NODE = 0x39, /* (ino, block of revisions) -> nothing; index.c */
+	FAMILY_RECORD_NODE = 0x39, /* (ino, block of revisions) -> nothing; (0, 0): index.c */
 	FAMILY_PAST_SIZE = 0x3a, /* (ino, rev) -> bytes of an old content, where counted */
 	FAMILY_PAST_END = 0x3b,	/* (time, ino) -> rev: no content of it from then on */
 	FAMILY_TAG = 0x3c,	/* (name) -> rev */

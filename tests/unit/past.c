@@ -574,7 +574,7 @@ test_links(void)
 
 /* A directory at the top is above all changes. */
 static void
-test_far(void)
+test_far(uint32_t level)
 {
 	enum { CHANGES = 4000, LOOKS_MAX = 100 };
 	uint64_t first, looks;
@@ -582,6 +582,7 @@ test_far(void)
 	bool same;
 
 	begin();
+	assert(apply((struct command){.kind = COMMAND_level, .size = level}) == 0);
 	make_dir("", "top");
 	make_dir("top", "below");
 	first = put("top/below", "f", "first");
@@ -626,6 +627,62 @@ test_newer(void)
 	end();
 }
 
+enum { INDEX_FILES = 100, INDEX_WRITES = 1500 };
+static struct {
+	uint64_t rev;
+	unsigned file;
+} index_writes[INDEX_WRITES];
+
+/* Is each of the first n writes to that file found, with what it has written, and no other? */
+static bool
+finds_writes(unsigned file, unsigned n)
+{
+	uint64_t rev = UINT64_MAX;
+	char path[32], text[16];
+
+	snprintf(path, sizeof(path), "config/%u", file);
+	while (n-- > 0) {
+		if (index_writes[n].file != file)
+			continue;
+		rev = record_before(txn, dir_of(path), rev);
+		snprintf(text, sizeof(text), "%u", n);
+		if (rev != index_writes[n].rev || strcmp(was(rev, path), text) != 0)
+			return false;
+	}
+	return rev == UINT64_MAX || record_before(txn, dir_of(path), rev) == 0;
+}
+
+/* Records get their rows late, and by another rule from LEVEL_INDEX on. */
+static void
+test_index(void)
+{
+	uint64_t looks = 0, x = 1;
+	char name[16], text[16];
+	bool found = true;
+
+	begin();
+	for (unsigned n = 0; n < INDEX_WRITES && found; n++) {
+		if (n == 110)
+			assert(apply((struct command){.kind = COMMAND_level,
+			    .size = LEVEL_INDEX}) == 0);
+		x = x * 48271 % INT32_MAX;
+		index_writes[n].file = (unsigned)(x % INDEX_FILES);
+		snprintf(name, sizeof(name), "%u", index_writes[n].file);
+		snprintf(text, sizeof(text), "%u", n);
+		index_writes[n].rev = put("config", name, text);
+		found = finds_writes(index_writes[n].file, n + 1) &&
+		    finds_writes(n % INDEX_FILES, n + 1) &&
+		    record_before(txn, TREE_ROOT, out.rev) == (n == 0 ? 0 : index_writes[n - 1].rev);
+		looks -= store_mem_looks;
+		found = found && record_before(txn, inos + 1 + n, UINT64_MAX) == 0;
+		looks += store_mem_looks;
+	}
+	ok(found, "H1: each write is found, before and after the level has risen");
+	ok(looks / INDEX_WRITES < 20, "a node that hasn't changed isn't looked for in all that has");
+	diag("%llu looks for a node", (unsigned long long)(looks / INDEX_WRITES));
+	end();
+}
+
 int
 main(void)
 {
@@ -642,7 +699,9 @@ main(void)
 	test_leap();
 	test_limited();
 	test_links();
-	test_far();
+	test_far(LEVEL_HISTORY);
+	test_far(LEVEL_INDEX);
+	test_index();
 	test_newer();
 	return done_testing();
 }
