@@ -18,7 +18,8 @@ static const char *_Atomic doing;
 static bool begun; /* else nobody would say when the loop sleeps */
 static bool runs;  /* a start, which may read a long log, holds up nobody */
 static uint64_t since_ns;
-static uint64_t worked_ns; /* by this thread, when the loop last slept */
+static uint64_t worked_ns; /* by this thread, when the loop last slept, or a turn before */
+static uint64_t asked_ns;  /* for that, which takes a system call */
 static uint64_t said_ns;
 
 static void on_rest(uv_prepare_t *);
@@ -64,8 +65,11 @@ static void
 on_rest(uv_prepare_t *rests)
 {
 	busy(NULL);
-	worked_ns = busy_worked_ns();
 	runs = true;
+	if (since_ns - asked_ns < LIMIT_TURN_MS * NS_PER_MS)
+		return;
+	asked_ns = since_ns;
+	worked_ns = busy_worked_ns();
 }
 
 const char *

@@ -254,12 +254,15 @@ session_renewed_ns(const struct session *s)
 int
 session_refresh(struct session *s, uint64_t node)
 {
+	bool first = s->keep.nodes == NULL; /* else the timer is set for them */
+
 	assert(node != 0);
 	if (!s->ready || session_lost(s))
 		return -EROFS;
 	if (!nodes_add(&s->keep, node))
 		return -EAGAIN;
-	session_wake(s);
+	if (first)
+		session_wake(s);
 	return 0;
 }
 

@@ -21,18 +21,20 @@ activity_note(struct monitor *m, const struct engine_applied *a)
 	const struct change *c = a->outcome->changes, *end = c + a->outcome->n_changes;
 	const struct slice program = a->command->stamp.author.program;
 	struct recent *r;
+	struct slice name;
 
 	m->rates.changes += a->outcome->rev != 0;
 	while (c < end && c->kind >= CHANGE_GRANT)
 		c++;
 	if (c == end)
 		return;
+	name = slice_str(c->kind == CHANGE_RENAME ? c->name2 : c->name);
 	r = &m->recent[m->n_recent++ % LIMIT_RECENT];
 	r->ns = clock_now_ns();
 	r->host = a->command->stamp.host;
 	r->node = c->node;
 	r->dir = c->kind == CHANGE_RENAME ? c->dir2 : c->dir;
-	snprintf(r->name, sizeof(r->name), "%s", c->kind == CHANGE_RENAME ? c->name2 : c->name);
+	r->name[slice_copy(r->name, name).len] = '\0';
 	r->program[slice_copy(r->program, program).len] = '\0';
 }
 
