@@ -402,6 +402,14 @@
  * LIMIT_REPLAY_SILENT_MS, so that newer ones come in time to be merged with it. */
 #define LIMIT_REPLAY_LATE_MS 5
 #define LIMIT_REPLAY_FEW 8
+/* Calls of the helper in one directory, with no longer a pause than that, are a burst; so many
+ * directories are looked through at each call. */
+#define LIMIT_BURST_MS 1000
+#define LIMIT_BURSTS 64
+/* After so many the kernel is asked to forget the directory, which costs as much as a few; then
+ * after twice as many each time.  Not one with more names than are forgotten in a turn's time. */
+#define LIMIT_PRUNE_CALLS 16
+#define LIMIT_PRUNE_NAMES 1024u
 /* Changes and names looked at in one loop turn without a call of the helper: as
  * long as LIMIT_TURN_MS, about. */
 #define LIMIT_TURN_REPLAYS 256

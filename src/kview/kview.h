@@ -62,6 +62,7 @@ struct knode {
 	uint64_t ino;
 	uint64_t n_lookup;  /* references that the kernel holds */
 	bool reached;	    /* by others than the helper, or something below */
+	bool used;	    /* kview_was_used() */
 	unsigned n_users;   /* kview_use() */
 	unsigned n_drafts;  /* kview_draft_begins() */
 	unsigned n_pending; /* published changes that were not replayed yet */
@@ -112,6 +113,8 @@ const struct knode *kview_find(struct kview *, uint64_t ino);
 /* A reference, of which the kernel doesn't know; makes the node if needed. */
 const struct knode *kview_use(struct kview *, uint64_t ino);
 void kview_unuse(struct kview *, uint64_t ino);
+/* Has a known node had one since this was last asked? */
+bool kview_was_used(struct kview *, uint64_t ino);
 /* What the room files keeps of the node, which must be known; its to free when
  * the node is forgotten. */
 void kview_attach(struct kview *, uint64_t ino, struct file *);

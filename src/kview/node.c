@@ -71,6 +71,7 @@ kview_use(struct kview *kv, uint64_t ino)
 	struct knode *node = node_get(kv, ino);
 
 	node->n_users++;
+	node->used = true;
 	return node;
 }
 
@@ -82,6 +83,16 @@ kview_unuse(struct kview *kv, uint64_t ino)
 	assert(node != NULL && node->n_users > 0);
 	node->n_users--;
 	node_release(kv, node);
+}
+
+bool
+kview_was_used(struct kview *kv, uint64_t ino)
+{
+	struct knode *node = node_find(kv, ino);
+	bool was = node->used;
+
+	node->used = node->n_users > 0;
+	return was;
 }
 
 void

@@ -87,6 +87,7 @@ device_take(struct mount *m)
 		uv_poll_stop(&m->poll);
 	device_interrupted(m);
 	busy("replaying changes");
+	replay_kernel_heard(m->replay);
 	replay_pump(m->replay);
 }
 

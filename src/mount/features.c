@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <linux/fuse.h>
+#include <poll.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -18,6 +19,8 @@
 #define FEATURES FUSE_PARALLEL_DIROPS
 /* Since Linux 6.6: what is open for direct I/O may be mapped as shared, too. */
 #define FEATURES2 (UINT32_C(1) << 4) /* DIRECT_IO_ALLOW_MMAP */
+/* Since Linux 6.18; older ones refuse it. */
+#define NOTIFY_PRUNE 9
 
 static ssize_t
 read_request(int fd, void *bytes, size_t size, void *arg)
@@ -71,4 +74,21 @@ features_begin(struct mount *m)
 
 	return fuse_session_custom_io(m->rq->se, &io, m->fuse_fd) == 0 ? 0 :
 									 -EIO;
+}
+
+/* It takes no inode's lock, so the loop may ask; each FORGET is queued when that returns. */
+bool
+features_prune(void *mount, const uint64_t *nodes, unsigned n)
+{
+	const struct mount *m = mount;
+	struct {
+		struct fuse_out_header out;
+		uint32_t count, spare[3];
+	} head = {.out = {.len = (uint32_t)(sizeof head + n * sizeof *nodes),
+	    .error = NOTIFY_PRUNE}, .count = n};
+	const struct iovec iov[] = {{&head, sizeof head},
+	    {(void *)(uintptr_t)nodes, n * sizeof *nodes}};
+	struct pollfd device = {.fd = m->fuse_fd, .events = POLLIN};
+
+	return writev(m->fuse_fd, iov, 2) > 0 && poll(&device, 1, 0) > 0;
 }

@@ -92,8 +92,8 @@ mount_open(const struct mount_conf *conf, struct mount **ret)
 	    .engine = conf->engine,
 	    .moved = on_cursor,
 	    .dir_renamed = on_dir_renamed,
-	    .content = on_content,
-	    .content_moved = on_content_moved,
+	    .content = on_content, .content_moved = on_content_moved,
+	    .prune = features_prune,
 	    .arg = m,
 	};
 	int err;
@@ -290,6 +290,7 @@ on_tick(uv_timer_t *timer)
 	park_release(m->rq);
 	process_tick(m->callers);
 	govdir_look(m->gov);
+	replay_kernel_heard(m->replay); /* a request may be withdrawn before it is read */
 	replay_pump(m->replay);
 	files_measure(m->files);
 	handover_tick(m);

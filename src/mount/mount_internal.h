@@ -74,6 +74,7 @@ struct mount *mount_of(fuse_req_t);
 
 /* features.c: instead of fuse_session_mount() */
 int features_begin(struct mount *);
+bool features_prune(void *m, const uint64_t *nodes, unsigned n); /* for struct replay_conf */
 
 /* device.c */
 void device_take(struct mount *); /* the kernel's requests of one turn */

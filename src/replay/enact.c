@@ -206,5 +206,6 @@ replay_answered(struct replay *r, int err, uint32_t step)
 	else if (++op->tries >= (err == -EINTR ? OP_DEATHS : OP_TRIES) ||
 	    err == 0)
 		replay_cross(r, t, op);
+	prune_after_call(r, t);
 	store_abort(t);
 }

@@ -4,6 +4,7 @@ libgovfs_a_SOURCES += \
 	src/replay/merge.c \
 	src/replay/notify.c \
 	src/replay/protocol.h \
+	src/replay/prune.c \
 	src/replay/readers.c \
 	src/replay/reconcile.c \
 	src/replay/replay.c src/replay/replay_carry.c src/replay/replay.h \

@@ -1,8 +1,5 @@
 /*
  * merge.c: contents that follow each other so fast that one event tells of several.
- *
- * The rest is raised whoever listens: to find out takes a look at all of /proc, which costs
- * more than the few events that a burst leaves.
  */
 #include "config.h"
 

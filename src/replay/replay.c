@@ -253,7 +253,7 @@ replay_pump(struct replay *r)
 		}
 		if (show_content(r))
 			continue;
-		if (r->in_flight)
+		if (r->in_flight || r->awaits_forgets)
 			break;
 		op = first_op(r);
 		idle = op == NULL || r->n_in_vain >= r->n_queued ||

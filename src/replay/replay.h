@@ -44,6 +44,9 @@ struct replay_conf {
 	/* A file is to get new content: may it?  And then: it has. */
 	enum replay_wait (*content)(void *arg, uint64_t ino);
 	void (*content_moved)(void *arg, uint64_t ino);
+	/* The kernel is to forget those of the nodes that nobody needs.  True: it may have, and
+	 * replay_kernel_heard() follows when what it says has been read.  NULL: it can't. */
+	bool (*prune)(void *arg, const uint64_t *nodes, unsigned n);
 	void *arg;
 };
 
@@ -88,6 +91,7 @@ struct notification {
 void replay_notify(struct replay *, struct notification *);
 /* Begin what the turn has queued. */
 void replay_pump(struct replay *);
+void replay_kernel_heard(struct replay *);
 
 uint64_t replay_cursor(const struct replay *);
 uint64_t replay_told(const struct replay *); /* and its events were raised */

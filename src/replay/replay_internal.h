@@ -28,6 +28,13 @@ struct op {
 	struct op *prev, *next;
 };
 
+/* Calls of the helper in one directory: prune.c. */
+struct burst {
+	uint64_t dir;
+	uint64_t last_ns;
+	unsigned n_calls, prunes_at;
+};
+
 struct replay {
 	struct replay_conf conf;
 	struct op *queue;    /* utlist DL, oldest first */
@@ -45,6 +52,8 @@ struct replay {
 	uint64_t behind_rev; /* of the first change not queued; 0: none */
 	uint64_t behind_ns;  /* and when: clock_now_ns() */
 	struct notification *notifications; /* oldest first */
+	struct burst bursts[LIMIT_BURSTS];
+	bool awaits_forgets; /* the next call would make the kernel look it all up again */
 	/* What the helper is doing now. */
 	bool in_flight;
 	bool notifying;	     /* the oldest notification, not current */
@@ -104,6 +113,9 @@ uint64_t merge_until(struct replay *, const struct op *);
 void merge_not(struct replay *, uint64_t ino);
 void merge_done(struct replay *, const struct op *);
 void merge_carry(struct replay *, struct carry *, struct op *);
+
+/* prune.c */
+void prune_after_call(struct replay *, struct store_txn *);
 
 /* notify.c */
 bool notification_overdue(const struct notification *);
