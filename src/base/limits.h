@@ -301,6 +301,8 @@
 #define LIMIT_TURN_MS 5
 /* Names that a listing looks at in one: each takes up to 10 us, if it is of the past. */
 #define LIMIT_TURN_NAMES 256
+/* Of the past, with their attributes, in one answer: a write beside that takes several turns. */
+#define LIMIT_PAGE_OLD 32
 /* What has held the loop for longer is logged: programs have felt it. */
 #define LIMIT_HELD_MS 50
 /* Changes that wait for this host's session, as the kernel has sent them: all that

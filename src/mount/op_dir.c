@@ -152,6 +152,7 @@ static void
 reply_page(struct mount *m, fuse_req_t req, struct handle *h, size_t size, off_t off,
     bool plus)
 {
+	size_t left = plus && govdir_is_past(h->ino) ? LIMIT_PAGE_OLD : SIZE_MAX;
 	struct store_txn *t;
 	char *page, *at;
 	size_t n;
@@ -159,7 +160,7 @@ reply_page(struct mount *m, fuse_req_t req, struct handle *h, size_t size, off_t
 	page = at = malloc(size);
 	assert(page != NULL);
 	t = requests_view(m->rq);
-	for (size_t i = (size_t)off; i < h->listing->n; i++) {
+	for (size_t i = (size_t)off; i < h->listing->n && left-- > 0; i++) {
 		const struct listed *e = &h->listing->entries[i];
 		const char *name = (char *)h->listing->names.ptr + e->name;
 		size_t room = size - (size_t)(at - page);
