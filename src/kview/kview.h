@@ -63,6 +63,7 @@ struct knode {
 	uint64_t n_lookup;  /* references that the kernel holds */
 	bool reached;	    /* by others than the helper, or something below */
 	bool used;	    /* kview_was_used() */
+	bool spared;	    /* kview_prunes(), and the kernel has it still */
 	unsigned n_users;   /* kview_use() */
 	unsigned n_drafts;  /* kview_draft_begins() */
 	unsigned n_pending; /* published changes that were not replayed yet */
@@ -136,6 +137,7 @@ void kview_paged(struct kview *, uint64_t ino);
 
 void kview_remember(struct kview *, uint64_t ino);		/* LOOKUP's + 1 */
 void kview_forget(struct kview *, uint64_t ino, uint64_t n); /* FORGET */
+void kview_prunes(struct kview *, uint64_t ino); /* it is asked to forget a known one */
 bool kview_known(struct kview *, uint64_t ino); /* by the kernel */
 /*
  * A directory that only the helper has made or met is known, but nobody watches

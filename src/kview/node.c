@@ -118,8 +118,14 @@ kview_forget(struct kview *kv, uint64_t ino, uint64_t n)
 		return;
 	node->n_lookup -= n < node->n_lookup ? n : node->n_lookup;
 	if (node->n_lookup == 0)
-		node->reached = false;
+		node->reached = node->spared = false;
 	node_release(kv, node);
+}
+
+void
+kview_prunes(struct kview *kv, uint64_t ino)
+{
+	node_find(kv, ino)->spared = true;
 }
 
 void

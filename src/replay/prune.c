@@ -36,18 +36,26 @@ add_pruned(void *arg, const char *name, uint64_t ino)
 	p->nodes[p->n++] = ino;
 }
 
-/* What is forgotten in vain is looked up again: no more of that than there were calls. */
+/*
+ * What is forgotten in vain is looked up again: no more of that than there were calls.  Of a
+ * directory that is watched the kernel loses the name, and lists its parent to find it for
+ * the helper: so one that it has spared is tried only in a long burst.
+ */
 static void
 prune_dir(struct replay *r, struct store_txn *t, uint64_t dir, unsigned n_calls)
 {
 	struct walk w = {.steps = LIMIT_PRUNE_NAMES};
 	struct pruned p = {.kview = r->conf.kview};
 
+	if (!kview_known(p.kview, dir) ||
+	    (kview_find(p.kview, dir)->spared && n_calls < LIMIT_PRUNE_NAMES))
+		return;
 	if (kview_walk(p.kview, t, dir, &w, add_pruned, &p) || p.n > n_calls)
 		return;
 	add_pruned(&p, "", dir);
-	if (p.in_use || p.n == 0)
+	if (p.in_use)
 		return;
+	kview_prunes(p.kview, dir);
 	metric_add(METRIC_replay_prunes, 1);
 	r->awaits_forgets = r->conf.prune(r->conf.arg, p.nodes, p.n);
 }

@@ -610,12 +610,13 @@ merged(void)
 {
 	uint64_t before, tick = stage->n_ticks;
 	char text[16] = "";
-	int file, chmod_op = 0;
+	int file, chmod_op = 0, watch = inotify_init1(IN_CLOEXEC);
 
 	if (chdir(stage->mnt) != 0)
 		abort();
 	prepare();
 	player_drain(stage, 5000);
+	inotify_add_watch(watch, "a", IN_CLOSE_WRITE); /* else none may be */
 	while (operations[chmod_op].remote != r_chmod)
 		chmod_op++;
 	stage->delay_ms = 60000; /* all of them wait, however slow we are */
@@ -637,6 +638,7 @@ merged(void)
 		text[0] = '\0';
 	close(file);
 	is_int(atoi(text), 111, "with the last of the contents");
+	close(watch);
 	clear();
 }
 

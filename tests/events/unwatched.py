@@ -72,9 +72,10 @@ def result(good, text):
     print('%d\t%s' % (not good, text))
 
 
-def replayed():
+def replayed(what='ops'):
     with open(B + '/.gov/metrics') as f:
-        return next(line for line in f if line.startswith('govfs_replay_ops '))
+        return next(int(line.split()[1]) for line in f
+                    if line.startswith('govfs_replay_%s ' % what))
 
 
 def write(path):
@@ -130,9 +131,16 @@ def try_way(way, where):
 def main():
     os.mkdir(TMP + '/place')
     for n, way in enumerate(WAYS):
-        where = looked_at(n)
-        try_way(way, where)
-    result(falls_silent(where + '/f'), 'events end again when the watcher has gone')
+        try_way(way, looked_at(n))
+
+    where = looked_at('spared')
+    fd, before = libc.inotify_init1(0), replayed('prunes')
+    libc.inotify_add_watch(fd, (B + where).encode(), CLOSE_WRITE)
+    for _ in range(15 * BURST):
+        write(where + '/f')
+    result(replayed('prunes') == before + 1, 'the kernel is asked once about a watched directory')
+    os.close(fd)
+    result(falls_silent(where + '/f'), 'events end when the watcher has gone')
 
     where = looked_at('names')
     result(falls_silent(where + '/f', publish), 'so do those of names that come and go')
