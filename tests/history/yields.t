@@ -13,7 +13,7 @@ have_asked() { [ "$(requests)" -gt "$1" ]; }
 
 echo old > "$a/f"
 sync_host "$(host 2)"
-ls "$b" > /dev/null
+exec 9< "$b" # where nobody is, nothing is replayed
 old=$(host 2)/.gov/rev/$(rev 2)/config/f
 fault 2 replay_delay_ms 600000
 mkdir "$a"/{1..1000}
