@@ -404,8 +404,7 @@
  * LIMIT_REPLAY_SILENT_MS, so that newer ones come in time to be merged with it. */
 #define LIMIT_REPLAY_LATE_MS 5
 #define LIMIT_REPLAY_FEW 8
-/* Calls of the helper in one directory, with no longer a pause than that, are a burst; so many
- * directories are looked through at each call. */
+/* A longer pause ends a directory's burst; each call of the helper looks through so many. */
 #define LIMIT_BURST_MS 1000
 #define LIMIT_BURSTS 64
 /* After so many the kernel is asked to forget the directory, which costs as much as a few; then
