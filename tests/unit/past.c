@@ -656,6 +656,7 @@ finds_writes(unsigned file, unsigned n)
 static void
 test_index(void)
 {
+	uint8_t kept[STORE_DIGEST_LEN], scanned[STORE_DIGEST_LEN];
 	uint64_t looks = 0, x = 1;
 	char name[16], text[16];
 	bool found = true;
@@ -678,6 +679,9 @@ test_index(void)
 		looks += store_mem_looks;
 	}
 	ok(found, "H1: each write is found, before and after the level has risen");
+	store_digest(txn, kept);
+	store_digest_scan(txn, scanned);
+	ok(memcmp(kept, scanned, sizeof(kept)) == 0, "a block indexed in two runs has no row twice");
 	ok(looks / INDEX_WRITES < 20, "a node that hasn't changed isn't looked for in all that has");
 	diag("%llu looks for a node", (unsigned long long)(looks / INDEX_WRITES));
 	end();
