@@ -18,7 +18,7 @@ CLOSE_WRITE, IN_DELETE_SELF = 8, 0x400
 FAN_MARK_ADD, FAN_MARK_FILESYSTEM, FAN_EVENT_ON_CHILD = 1, 0x100, 0x08000000
 CONTAINER = ['unshare', '--pid', '--fork', '--kill-child', '--mount', '--net']
 BURST = 20  # more than LIMIT_PRUNE_CALLS
-BURSTS = 200  # after so many nobody hopes any more
+BURSTS = 1000  # a spared directory takes 100, and as many again whenever the machine stalls
 
 
 def inotify(path, mask=CLOSE_WRITE):
@@ -64,6 +64,7 @@ WAYS = {
     'the file by fanotify': lambda where: fanotify(where + '/f'),
     'the directory by fanotify': lambda where: fanotify(
         where, mask=CLOSE_WRITE | FAN_EVENT_ON_CHILD),
+    # To mark it by that path looks the directory up; by another it would stay silent.
     'the file system by fanotify': lambda where: fanotify(where, FAN_MARK_FILESYSTEM),
 }
 
