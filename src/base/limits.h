@@ -5,6 +5,8 @@
 #define BASE_LIMITS_H
 
 #include "base/limits_archive.h"
+#include "base/limits_doors.h"
+#include "base/limits_rules.h"
 
 /* POSIX names; also what one LMDB key (511 bytes) holds with its prefix. */
 #define LIMIT_NAME 255
@@ -469,40 +471,6 @@
 #define LIMIT_IMPORT_LEVEL_S 10
 /* gov waits so long for a daemon: a digest reads a whole tree. */
 #define LIMIT_CTL_ANSWER_S 20
-/* govfs-doors that one govfsd serves: one for each protocol, and those that replace them. */
-#define LIMIT_DOORS 4
-/* What one has under way: a quarter of LIMIT_WINDOW, whose rest is the mount's; and some of
- * the longest commands. */
-#define LIMIT_DOOR_ASKS 1024
-#define LIMIT_DOOR_ASKED (32u << 20)
-/* Changes that it hasn't taken yet: the largest that one command makes.  Behind by more, it
- * begins anew. */
-#define LIMIT_DOOR_UNSENT (128u << 20)
-/* Its clients wait for so long for the govfsd that was said to come. */
-#define LIMIT_DOOR_DOWN_S 10
-/* Connections of one door; where all are taken, those without a session make room. */
-#define LIMIT_DOOR_CLIENTS 16384
-/* What they have sent or are to get, together; beyond, who has most is closed. */
-#define LIMIT_DOOR_MEMORY (512u << 20)
-/* A client has a session within so long, or tries another host: an election, and a margin. */
-#define LIMIT_DOOR_GREETING_S 5
-/* No request of a client is answered while so much waits for it; with the second, of events
- * and the longest list of children, it is closed. */
-#define LIMIT_CLIENT_BUSY (256u << 10)
-#define LIMIT_CLIENT_UNSENT (64u << 20)
-/* Of one client: paths that it watches, some 200 bytes each, and those of all; operations
- * of a multi, each up to three items of a deal; bytes of who it has proven to be. */
-#define LIMIT_CLIENT_WATCHES 100000
-#define LIMIT_DOOR_WATCH_BYTES (512u << 20)
-#define LIMIT_CLIENT_OPS 1024
-#define LIMIT_CLIENT_NAMES 4096
-/* Writes that are under way behind a client's first: enough to fill an entry; and of all,
- * which leave half of LIMIT_DOOR_ASKS to the first ones. */
-#define LIMIT_CLIENT_AHEAD 128
-#define LIMIT_DOOR_AHEAD 512
-/* Times that one request is decided anew, since a key was another by then: only who makes,
- * removes or labels that very key gets in its way. */
-#define LIMIT_CLIENT_TRIES 64
 /* Each host reports of itself that often, and passes on others' reports after that at the
  * latest: under a second, over a few hosts.  In a cluster of more hosts than that they report
  * less often, so that no link carries more than 40 KB a second of it. */
@@ -528,48 +496,6 @@
 /* Commands of gov that tell how far they are, and of one user but root. */
 #define LIMIT_JOBS 32
 #define LIMIT_USER_JOBS 4
-/* Frozen places, half of them for root alone: each rename of a directory looks at all.  Why,
- * so that it fits into one reason with who and what. */
-#define LIMIT_FREEZES 64
-#define LIMIT_FREEZE_WHY 120
-/* Changes that are to go back, half of them for root alone; as many that have ended are
- * remembered.  What one has replaced is kept beside the quota: twice what an apply can bring.
- * The longest time for that: a year.  How often the leader looks whether it is over. */
-#define LIMIT_TRIALS 32
-#define LIMIT_TRIAL_BYTES (UINT64_C(8) << 20)
-#define LIMIT_TRIAL_S (366 * 86400)
-#define LIMIT_TRIAL_LOOK_MS 200
-/* Directories with rules: a directory that is moved is compared with each.  Who isn't root
- * leaves half of them, as of the next two. */
-#define LIMIT_RULED 256
-/* Open proposals, and as many that have ended; every host keeps what they would change. */
-#define LIMIT_PROPOSALS 64
-#define LIMIT_PROPOSED_BYTES (UINT64_C(32) << 20)
-/* Of one proposal: they are one value in the store. */
-#define LIMIT_COMMENTS 64
-/* Its files that are looked at to say whether it is stale: anybody may ask, in the loop. */
-#define LIMIT_STALE_LOOKS 256
-/* A broken glass is an alarm for so long: monitoring that asks rarely sees it, too. */
-#define LIMIT_GLASS_S 3600
-/* Of a check's program, or a step's. */
-#define LIMIT_PROGRAM_NAME 64
-/* What one check may take, and all those of one change: its writer waits in close(2). */
-#define LIMIT_CHECK_S 10
-#define LIMIT_CHECKS_S 60
-#define LIMIT_CHECK_MEMORY (UINT64_C(1) << 30)
-/* Changes that a host has checked at once, beside root's, and for one user: each is a process
- * or two. */
-#define LIMIT_CHECKING 16
-#define LIMIT_USER_CHECKING 4
-/* Of those that wait for their turn, in memory: one rename(2) can bring LIMIT_BATCH_BYTES. */
-#define LIMIT_CHECK_WAITING_BYTES (2 * LIMIT_BATCH_BYTES)
-/* So often a change is checked while others go on changing its file; then it is EAGAIN. */
-#define LIMIT_CHECK_TRIES 16
-/* Files that were moved away from a name that is checked, and may come back unchecked: editors
- * do so within seconds. */
-#define LIMIT_MOVED_FROM 251
-/* Refused contents that a host keeps of one user, the newest. */
-#define LIMIT_REFUSED 16
 /* The alarm hook is killed after that: the next change has to be told. */
 #define LIMIT_HOOK_S 60
 /* Traces.  Moments kept of each stage: a quarter of a second of the fastest log.  Changes

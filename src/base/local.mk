@@ -20,6 +20,8 @@ libgovfs_a_SOURCES += \
 	src/base/json.c src/base/json.h \
 	src/base/limits.h \
 	src/base/limits_archive.h \
+	src/base/limits_doors.h \
+	src/base/limits_rules.h \
 	src/base/line.c src/base/line.h \
 	src/base/log.c src/base/log.h \
 	src/base/marks.c src/base/marks.h \
