@@ -38,6 +38,14 @@
 /* Commands share an entry up to this, or one command. */
 #define LIMIT_ENTRY (1u << 20)
 #define LIMIT_ENTRY_COMMANDS 4096
+/* Commits of so many bytes take turns: 32 of them fill an entry.  A host has the second under
+ * way without asking the leader; for more the question weighs little. */
+#define LIMIT_LARGE (32u << 10)
+#define LIMIT_LARGE_UNASKED (256u << 10)
+/* A host's turn lasts so long at most: it may have died, and far links carry 10 MiB/s still. */
+#define LIMIT_ADMITTED_MS 100
+/* Longer than the turns of all other members: where none has come by then, all go without. */
+#define LIMIT_LARGE_STILL_MS 900
 /* Outcomes remembered per session; a proposer has at most so many unanswered. */
 #define LIMIT_WINDOW 4096
 /* Bytes of other hosts' commands that wait at the leader, for its log: a few of

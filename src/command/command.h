@@ -100,6 +100,7 @@ enum {
 	LEVEL_DOOM = 7,	 /* a file that gets a lifetime by a session's end is changed by that */
 	LEVEL_TURNED = 7, /* a demoted host is turning until MEMBER_TURNED */
 	LEVEL_INDEX = 7, /* records are indexed by several blocks at once */
+	LEVEL_ADMIT = 7, /* whoever leads answers FRAME_ADMIT */
 	LEVEL_NEWEST = 7,
 };
 

@@ -40,6 +40,12 @@ engine_abandon(struct engine *e, struct engine_req *req)
 	e->ops->abandon(e, req);
 }
 
+bool
+engine_admit(struct engine *e, struct engine_admission *a)
+{
+	return e->ops->admit == NULL || e->ops->admit(e, a);
+}
+
 int
 engine_barrier(struct engine *e, struct engine_barrier *barrier)
 {

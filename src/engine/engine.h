@@ -79,6 +79,7 @@ struct engine_req {
 	void *session_data;	/* the session's, while it is under way */
 	void *checks_data;	/* the same of the room checks */
 	uint64_t asked_ns;	/* clock_now_ns() when a program called; 0: none has */
+	uint64_t waited_ns;	/* in vain, to be admitted: it times out so much sooner */
 	uint64_t submitted_ns;	/* the backend's */
 };
 
@@ -87,6 +88,11 @@ struct engine_barrier {
 	void (*done)(struct engine_barrier *, int err);
 	void *engine_data;
 	TAILQ_ENTRY(engine_barrier) link; /* the backend's, as engine_data */
+};
+
+/* This host's wait for its turn to send large commands. */
+struct engine_admission {
+	void (*done)(struct engine_admission *);
 };
 
 /* A checkpoint that somebody waits for. */
@@ -175,6 +181,10 @@ bool engine_withdraw(struct engine *, struct engine_req *);
 /* Forget a request that is under way: its done fires at once with -EINTR, and
  * its command, if it commits, is published as a remote one (req NULL). */
 void engine_abandon(struct engine *, struct engine_req *);
+
+/* Ends this host's turn for large commands, or its wait; and asks for the next, unless that is
+ * NULL.  True: go on, nobody gives turns.  Else done fires later; without a leader never. */
+bool engine_admit(struct engine *, struct engine_admission *);
 
 /* Read index: everything committed anywhere before the call has been applied
  * and published here when done fires.  Raft thesis 6.4. */

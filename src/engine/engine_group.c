@@ -14,6 +14,16 @@
 
 static void barrier_done(void *, int err);
 
+static bool
+host_admit(struct engine *engine, struct engine_admission *a)
+{
+	struct host *h = (struct host *)engine;
+	bool asks = h->level.level >= LEVEL_ADMIT && engine_writable(engine);
+
+	admission_ask(&h->admission, asks ? a : NULL);
+	return !asks;
+}
+
 static int
 host_barrier(struct engine *engine, struct engine_barrier *b)
 {
@@ -186,6 +196,7 @@ static const struct engine_ops engine_ops = {
     .submit = backend_submit,
     .withdraw = backend_withdraw,
     .abandon = backend_abandon,
+    .admit = host_admit,
     .barrier = host_barrier,
     .barrier_cancel = host_barrier_cancel,
     .renew = host_renew,

@@ -27,6 +27,7 @@ struct engine_ops {
 	unsigned (*members)(struct engine *, struct engine_member *, unsigned);
 	bool (*writable)(struct engine *);
 	void (*report_replayed)(struct engine *, uint64_t);
+	bool (*admit)(struct engine *, struct engine_admission *); /* or NULL */
 	void (*send_reports)(struct engine *, struct slice);	 /* or NULL */
 	struct net *(*links)(struct engine *);			 /* or NULL */
 	unsigned (*path)(struct engine *, uint64_t *);		 /* or NULL */

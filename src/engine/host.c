@@ -98,6 +98,7 @@ host_turn(void *ctx)
 	group_turn_begin(h->group);
 	if (!h->closing) {
 		busy("proposing commands");
+		admission_turn(&h->admission);
 		commands_turn(h);
 		lease_propose(h->lease);
 	}
@@ -244,6 +245,7 @@ rooms_join(struct host *h)
 	    .own = &h->base.pending,
 	    .inbox = &h->inbox,
 	    .hosts = &h->members};
+	h->admission = (struct admission){.group = h->group};
 	h->level = (struct level){.group = h->group,
 	    .store = h->base.engine.store,
 	    .propose = &h->propose,
@@ -418,6 +420,10 @@ on_frame(void *ctx, uint64_t member, enum group_frame type, struct reader *r)
 		forward_frame(&h->forward, member, type, r, !h->base.stopping &&
 		    group_term_led(h->group) != 0 && group_accepts(h->group));
 		break;
+	case FRAME_ADMIT:
+	case FRAME_ADMITTED:
+		admission_frame(&h->admission, member, type, r);
+		break;
 	case FRAME_CLOCK:
 		clocks_frame(&h->clocks, member, r);
 		break;
@@ -465,6 +471,7 @@ on_leader(void *ctx)
 	forward_again(&h->forward);
 	if (group_term_led(h->group) == 0)
 		forward_refuse(&h->forward);
+	admission_leader(&h->admission);
 	lease_leader(h->lease);
 }
 

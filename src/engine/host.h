@@ -10,6 +10,7 @@
 
 #include "catchup/give.h"
 #include "clocks/clocks.h"
+#include "engine/admission.h"
 #include "engine/backend.h"
 #include "engine/digests.h"
 #include "engine/forward.h"
@@ -30,6 +31,7 @@ struct host {
 	struct clocks clocks;
 	struct propose propose;
 	struct forward forward;
+	struct admission admission;
 	struct level level;
 	struct trials trials;
 	struct members members;

@@ -11,6 +11,7 @@ libgovfs_a_SOURCES += src/engine/host.c src/engine/host.h
 libgovfs_a_SOURCES += src/engine/inbox.c src/engine/inbox.h
 libgovfs_a_SOURCES += src/engine/members.c src/engine/members.h
 libgovfs_a_SOURCES += src/engine/level.c src/engine/level.h
+libgovfs_a_SOURCES += src/engine/admission.c src/engine/admission.h
 libgovfs_a_SOURCES += src/engine/trials.c src/engine/trials.h
 libgovfs_a_SOURCES += src/engine/own.c src/engine/own.h
 libgovfs_a_SOURCES += src/engine/pending.c src/engine/pending.h

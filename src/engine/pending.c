@@ -198,6 +198,21 @@ fail_pending(struct pending_table *t, struct pending *p, const char *disk)
 	req->done(req, &outcome);
 }
 
+/* Half of its time it has in any case. */
+static struct pending *
+first_overdue(const struct pending_list *list, uint64_t last, uint64_t now, uint64_t age_ns)
+{
+	struct pending *p;
+
+	TAILQ_FOREACH(p, list, link) {
+		if (p->place > last || now < p->submitted_ns + age_ns / 2)
+			return NULL;
+		if (now + p->req->waited_ns >= p->submitted_ns + age_ns)
+			break;
+	}
+	return p;
+}
+
 void
 pending_fail(struct pending_table *t, uint64_t age_ns, const char *disk)
 {
@@ -205,11 +220,9 @@ pending_fail(struct pending_table *t, uint64_t age_ns, const char *disk)
 	struct pending *p;
 
 	/* Who fails may try again at once: that one stays. */
-	while ((p = TAILQ_FIRST(&t->sent)) != NULL && p->place <= last &&
-	    now >= p->submitted_ns + age_ns)
+	while ((p = first_overdue(&t->sent, last, now, age_ns)) != NULL)
 		fail_pending(t, p, disk);
-	while ((p = TAILQ_FIRST(&t->waiting)) != NULL && p->place <= last &&
-	    now >= p->submitted_ns + age_ns)
+	while ((p = first_overdue(&t->waiting, last, now, age_ns)) != NULL)
 		fail_pending(t, p, disk);
 }
 

@@ -88,7 +88,7 @@ commit_closed(struct flusher *f, struct handle *h, uint64_t owner,
 	if (plainly_last(h, process, n_descriptors) ||
 	    process <= 0 || /* of another pid namespace: nothing is known */
 	    (wrote && held_is_shown(f->files, h->draft, owner)))
-		flusher_wait(f, h->draft);
+		large_wait(f);
 	else if (process == h->opener || wrote || h->orphan)
 		commit_if_last(f, h, process);
 }
@@ -182,7 +182,7 @@ on_looked(struct look *look, bool open)
 	if (open)
 		h->orphan |= d->process == h->opener && draft_only_cut(h->draft);
 	else
-		flusher_wait(d->flusher, h->draft);
+		large_wait(d->flusher);
 	flusher_end(d->flusher, open ? 0 : flush_owed(h));
 	h->n_locking--;
 	handle_idle(fs, h);

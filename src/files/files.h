@@ -56,6 +56,11 @@ uint64_t files_max_size(struct files *); /* bytes; the tree's setting */
 /* True: it is a ttl file, and *ret_err is what its refresh came to. */
 bool file_refresh(struct files *, uint64_t ino, int *ret_err);
 
+/* large.c: large commits that wait for their turn */
+void large_turn(struct files *);    /* others may have ended */
+void large_tick(struct files *);    /* now and then */
+void large_release(struct files *); /* all go at once */
+
 /* file.c */
 struct file *file_find(struct files *, uint64_t ino); /* or NULL */
 /* The same of a node that the kernel view has; made if need be. */

@@ -15,6 +15,15 @@ struct reading {
 	bool done; /* it has read on to the end, and not by the page cache */
 };
 
+/* Large commits, which take turns. */
+struct large {
+	enum { LARGE_IDLE, LARGE_ASKS, LARGE_SENDS } state; /* towards the engine */
+	struct engine_admission admission;
+	struct flusher *queue; /* who waits for a round, in order */
+	size_t bytes;	       /* under way */
+	uint64_t moved_ns;     /* when the last round began */
+};
+
 struct files {
 	struct files_conf conf;
 	struct requests *rq;
@@ -33,6 +42,7 @@ struct files {
 	uint64_t max_file;    /* bytes, as set at max_file_rev; 0: not looked */
 	uint64_t max_file_rev;
 	struct flusher *flushers;
+	struct large large;
 	struct kept *kept;    /* drafts of files that are kept open */
 	struct machine_heir heir; /* past.c, with the next three */
 	struct past *past;    /* hash by ino: contents not committed any more */
@@ -58,6 +68,9 @@ struct flusher {
 	unsigned n_flushes;   /* that it waits for */
 	int err;	      /* the first of theirs */
 	struct flusher *prev, *next; /* files->flushers */
+	size_t large_bytes;   /* its part of files->large.bytes */
+	uint64_t queued_ns;   /* when it came into that queue */
+	struct flusher *prev_large, *next_large; /* files->large.queue */
 };
 
 /* What it waits for at one draft: all that was written there by then. */
@@ -82,6 +95,11 @@ void flusher_wait(struct flusher *, struct draft *);
 void flusher_follow(struct flusher *, struct draft *);
 /* One thing less to wait for. */
 void flusher_end(struct flusher *, int err);
+
+/* large.c */
+/* flusher_wait() for its handle's draft; for a large one when it is its turn. */
+void large_wait(struct flusher *);
+void large_end(struct flusher *); /* what it has sent is not under way any more */
 
 /* held.c */
 /* Has that owner byte ranges on the file? */

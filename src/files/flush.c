@@ -30,7 +30,7 @@ flush_sync(struct files *fs, fuse_req_t req, struct handle *h, size_t written)
 	f->err = flush_owed(h);
 	/* Who has written nothing means what others have, as sync(1) does. */
 	if (d != NULL && commit_needed(d))
-		flusher_wait(f, d);
+		large_wait(f);
 	else
 		DL_FOREACH_SAFE (h->file->drafts, other, next)
 			flusher_wait(f, other);
@@ -209,6 +209,7 @@ conclude_flush(struct flusher *f)
 	struct submission *then = f->then;
 
 	DL_DELETE(fs->flushers, f);
+	large_end(f);
 	if (f->req != NULL)
 		fuse_req_interrupt_func(f->req, NULL, NULL);
 	if (f->frees != 0) {

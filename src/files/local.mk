@@ -11,6 +11,7 @@ libgovfs_a_SOURCES += \
 	src/files/handle_carry.c \
 	src/files/held.c \
 	src/files/kept.c \
+	src/files/large.c \
 	src/files/listing.c \
 	src/files/parts.c \
 	src/files/past.c \

@@ -46,6 +46,8 @@ enum group_frame {
 	FRAME_BEGIN,	   /* engine, from a leader to who has no vote: FRAME_BEHIND's
 			    * entry, and the members; before that frame */
 	FRAME_REPORTS,	   /* engine: of the sender, and of those who follow it */
+	FRAME_ADMIT,	   /* engine: its large commands are done; do more wait? */
+	FRAME_ADMITTED,	   /* engine, from a leader: send them */
 };
 
 #endif

@@ -13,6 +13,7 @@
 #include "group/internal.h"
 
 static void net_frame(void *, uint64_t, uint8_t, struct slice);
+static void route_frame(struct group *, struct member *, enum group_frame, struct reader *);
 static void net_bulk(void *, uint64_t, uint8_t, struct slice);
 static void net_up(void *, uint64_t);
 static void net_down(void *, uint64_t, int);
@@ -319,20 +320,26 @@ net_frame(void *ctx, uint64_t peer, uint8_t type, struct slice payload)
 	m->heard_ns = clock_now_ns();
 	if (g->started && m->leads != 0 && m->leads == g->step.raft.current_term)
 		guard_heard(&g->step.guard, peer);
-	switch ((enum group_frame)type) {
+	route_frame(g, m, type, &r);
+}
+
+static void
+route_frame(struct group *g, struct member *m, enum group_frame type, struct reader *r)
+{
+	switch (type) {
 	case FRAME_APPEND:
 	case FRAME_APPEND_RESULT:
 	case FRAME_VOTE:
 	case FRAME_VOTE_RESULT:
 	case FRAME_TIMEOUT_NOW:
 	case FRAME_COMMIT:
-		io_frame(g, m, type, &r);
+		io_frame(g, m, type, r);
 		break;
 	case FRAME_READ:
 	case FRAME_READ_REPLY:
 	case FRAME_TERM:
 	case FRAME_TERM_REPLY:
-		readindex_frame(g, m, type, &r);
+		readindex_frame(g, m, type, r);
 		break;
 	case FRAME_FORWARD:
 	case FRAME_NOTLEADER:
@@ -347,19 +354,21 @@ net_frame(void *ctx, uint64_t peer, uint8_t type, struct slice payload)
 	case FRAME_KEYS:
 	case FRAME_BEGIN:
 	case FRAME_REPORTS:
-		g->ops->frame(g->ops_ctx, peer, type, &r);
+	case FRAME_ADMIT:
+	case FRAME_ADMITTED:
+		g->ops->frame(g->ops_ctx, m->conf.id, type, r);
 		break;
 	case FRAME_GOSSIP:
-		gossip_recv(m, &r);
+		gossip_recv(m, r);
 		break;
 	case FRAME_LOG:
-		blank_frame(g, m, &r);
+		blank_frame(g, m, r);
 		break;
 	case FRAME_BEHIND:
-		logbase_frame(g, m, &r);
+		logbase_frame(g, m, r);
 		break;
 	case FRAME_FULL:
-		m->full = reader_u8(&r) != 0 && reader_done(&r);
+		m->full = reader_u8(r) != 0 && reader_done(r);
 		break;
 	}
 }

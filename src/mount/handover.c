@@ -89,6 +89,7 @@ on_look(uv_timer_t *timer)
 		give_up_rest(m);
 		return;
 	}
+	large_release(m->files); /* else all would wait for other hosts' turns */
 	if (is_overdue(m))
 		checks_give_up(m->conf.checks);
 	/* A check may take seconds, and is no reason for others to wait. */

@@ -288,6 +288,7 @@ on_tick(uv_timer_t *timer)
 	locks_tick(m->locks, clock_now_ns());
 	park_expire(m->rq, clock_now_ns());
 	park_release(m->rq);
+	large_tick(m->files);
 	process_tick(m->callers);
 	govdir_look(m->gov);
 	replay_kernel_heard(m->replay); /* a request may be withdrawn before it is read */
@@ -311,6 +312,7 @@ on_turn(struct engine_subscriber *sub)
 	struct mount *m = container_of(sub, struct mount, subscriber);
 
 	reply_release(m->rq);
+	large_turn(m->files);
 	govdir_turn(m->gov);
 	replay_pump(m->replay);
 }
@@ -445,6 +447,7 @@ mount_stop(struct mount *m, void (*cb)(void *), void *arg)
 	m->rq->stopping = true;
 	m->stop_cb = cb;
 	m->stop_arg = arg;
+	large_release(m->files);
 	if (attach_id(m->conf.mountpoint) >= 0)
 		attach_end(m->conf.mountpoint);
 	replay_stop(m->replay, on_replay_stopped, m);

@@ -175,11 +175,11 @@ def create() -> None:
         each(3000, lambda i: put('%s/f%d' % (dirs[i % 3], i)), 3)
 
 
-def stream() -> None:
+def stream(writers: int = 3) -> None:
     dirs = everywhere('config/stream')
     text = os.urandom(1 << 19).hex().encode()
     with others():
-        each(90, lambda i: put('%s/f%d' % (dirs[i % 3], i % 9), text), 3)
+        each(90, lambda i: put('%s/f%d' % (dirs[i % 3], i % 9), text), writers)
 
 
 def waiters() -> None:
@@ -280,6 +280,7 @@ JOBS = {
     'listing': (listing, 'a directory of 100,000 names is listed'),
     'create': (create, 'three hosts create files in one directory'),
     'stream': (stream, '1 MiB files stream by, on three hosts'),
+    'streams': (functools.partial(stream, 9), 'the same by nine writers'),
     'waiters': (waiters, '1,000 waiters come to one lock'),
     **{'ask-' + name: (functools.partial(ordinary, call), '32 programs of a user ask: ' + name)
         for name, call in ASKED.items()},
