@@ -54,7 +54,7 @@ wal_file_open(struct wal *w, const char *name, int *ret_fd, size_t *ret_size)
 int
 wal_file_zero(struct wal *w, const char *name, size_t size)
 {
-	static const uint8_t zeros[ZERO_BYTES];
+	static _Alignas(WAL_BLOCK) uint8_t zeros[ZERO_BYTES];
 	size_t at = 0, n;
 	int fd, err = 0;
 
@@ -64,6 +64,10 @@ wal_file_zero(struct wal *w, const char *name, size_t size)
 	    0600);
 	if (fd < 0)
 		return -errno;
+	/* Else all would go to the disk at once, ahead of the log's next write, from pages that
+	 * its writes have to throw out one by one. */
+	if (size % WAL_BLOCK == 0)
+		(void)fcntl(fd, F_SETFL, O_DIRECT);
 	for (; err == 0 && at < size; at += n) {
 		n = size - at < sizeof(zeros) ? size - at : sizeof(zeros);
 		err = full_pwrite(fd, zeros, n, at);
