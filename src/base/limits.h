@@ -167,6 +167,10 @@
  * has, up to the second: what is under way when the disk is full must fit. */
 #define LIMIT_STORE_ROOM (UINT64_C(8) << 20)
 #define LIMIT_STORE_ROOM_MAX (UINT64_C(32) << 20)
+/* What its file has grown by is written back in such pieces, one a tick: worth a thread's waking,
+ * and a few ms of a disk. */
+#define LIMIT_WRITEBACK_MIN (512u << 10)
+#define LIMIT_WRITEBACK_MAX (1u << 20)
 /* Free in the store's file: so much, and half of it, is given back at the next start.  It
  * takes as long as to look at what is left (LIMIT_AUDIT_BYTES), and comes again where others
  * write while the store is read. */

@@ -70,6 +70,7 @@ backend_join(struct backend *b, uv_loop_t *loop, const char *dir,
 	    .ready = ready,
 	    .ended = on_jump_ended,
 	    .ctx = b};
+	b->writeback = (struct writeback){.loop = loop, .store = b->engine.store};
 	b->scan = (struct scan){.loop = loop,
 	    .store = b->engine.store,
 	    .damaged = on_damaged,
@@ -84,6 +85,7 @@ backend_tick(struct backend *b)
 	b->checkpointer.damaged = false;
 	catchup_tick(&b->catchup);
 	scan_tick(&b->scan);
+	writeback_tick(&b->writeback);
 	checkpoint_tick(&b->checkpointer);
 }
 
@@ -211,11 +213,17 @@ backend_stop(struct engine *e, void (*cb)(void *), void *arg)
 }
 
 static void
-jump_closed(void *arg)
+scan_closed(void *arg)
 {
 	struct backend *b = arg;
 
-	scan_close(&b->scan, b->closed_cb, b);
+	writeback_close(&b->writeback, b->closed_cb, b);
+}
+
+static void
+jump_closed(void *arg)
+{
+	scan_close(&((struct backend *)arg)->scan, scan_closed, arg);
 }
 
 static void

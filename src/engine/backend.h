@@ -15,6 +15,7 @@
 #include "engine/turn.h"
 #include "replica/replica.h"
 #include "store/scan.h"
+#include "store/writeback.h"
 
 struct backend {
 	struct engine engine; /* what others see of it */
@@ -25,6 +26,7 @@ struct backend {
 	struct catchup catchup;
 	struct jump jump;
 	struct scan scan;
+	struct writeback writeback;
 	bool differs;	  /* our tree is wrong, and is to come anew */
 	bool stopping;	  /* that was asked for, */
 	uint64_t stop_ns; /* then */

@@ -9,3 +9,4 @@ libgovfs_a_SOURCES += \
 	src/store/audit.c src/store/audit.h src/store/scan.c src/store/scan.h \
 	src/store/pages.c src/store/pages.h src/store/pages_internal.h \
 	src/store/pages_walk.c
+libgovfs_a_SOURCES += src/store/writeback.c src/store/writeback.h
