@@ -91,10 +91,12 @@
 /* ... and revisions that another host doesn't show, as far as is known here: what it says
  * of that is up to a heartbeat old. */
 #define LIMIT_REAPS_UNSHOWN 128
-/* Expired files that end at once, before all hosts show it: at least so many, a few
- * milliseconds of replay, whatever became of those before; and at most. */
-#define LIMIT_ENDS_MIN 64
-#define LIMIT_ENDS_MAX 512
+/* Expired files that end at once, before all hosts show it: a few milliseconds of replay.
+ * More where far or slow hosts would leave fewer in a second than the last; the largest
+ * slice in two heartbeats is still what govfs-consistency(7) T2 promises. */
+#define LIMIT_ENDS_MIN 16
+#define LIMIT_ENDS_MAX 96
+#define LIMIT_ENDS_SECOND 1200
 /* gov.lock_delay: longer is an outage of its own. */
 #define LIMIT_LOCK_DELAY_MS 60000
 /* Whom only the order of the queue keeps from a lock waits no longer than that: a

@@ -168,6 +168,10 @@ report_replayed(struct engine *engine, uint64_t rev)
 
 	h->replayed = rev;
 	group_report(h->group, engine->rev, rev);
+	if (h->expired_rev != 0 && rev >= h->expired_rev) {
+		h->expired_rev = 0;
+		group_report_now(h->group);
+	}
 }
 
 static void

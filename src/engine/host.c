@@ -318,6 +318,8 @@ on_applied(void *ctx, const struct replica_applied *r)
 	if (r->command->kind == COMMAND_member && (r->command->flags & MEMBER_LEADS) &&
 	    r->outcome->err == 0 && h->group != NULL)
 		group_let_lead(h->group, r->command->node);
+	if (r->command->kind == COMMAND_expire && r->outcome->rev != 0)
+		h->expired_rev = r->outcome->rev;
 	backend_publish(&h->base, r);
 }
 

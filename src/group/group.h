@@ -241,5 +241,6 @@ bool group_alone(struct group *);
 const struct group_member_conf *group_member_find(struct group *, uint64_t id);
 /* What the other hosts are told about this one. */
 void group_report(struct group *, uint64_t rev, uint64_t replayed);
+void group_report_now(struct group *); /* not only with the next tick */
 
 #endif

@@ -360,6 +360,8 @@ route_frame(struct group *g, struct member *m, enum group_frame type, struct rea
 		break;
 	case FRAME_GOSSIP:
 		gossip_recv(m, r);
+		if (group_leads(g))
+			group_wake(g); /* lease/ending.h may have waited for it */
 		break;
 	case FRAME_LOG:
 		blank_frame(g, m, r);
@@ -453,6 +455,15 @@ net_guest(void *ctx, const struct net_guest *guest)
 
 	if (!g->closing)
 		g->ops->guest(g->ops_ctx, guest);
+}
+
+void
+group_report_now(struct group *g)
+{
+	if (g->closing)
+		return;
+	gossip_send(g);
+	group_wake(g);
 }
 
 static void

@@ -5,6 +5,8 @@
 
 #include "lease/ending.h"
 
+#include <sys/param.h>
+
 #include "base/clock.h"
 
 static bool is_shown(const struct ending *);
@@ -12,33 +14,28 @@ static bool is_shown(const struct ending *);
 void
 ending_init(struct ending *e, struct group *group)
 {
-	*e = (struct ending){.group = group, .slice = LIMIT_ENDS_MIN};
+	*e = (struct ending){.group = group};
 }
 
 /*
- * Hosts say with their heartbeats what they show.  A slice that all show by the next
- * one was no burden; one that isn't shown by the second, maybe because a host
- * stands still, doesn't keep the others from their end.
+ * Hosts say at once that they show it, those of older releases with their next heartbeat.
+ * One that doesn't by the second may stand still, and keeps no file from its end.
  */
 unsigned
 ending_room(struct ending *e)
 {
 	uint64_t beat_ns = group_conf(e->group)->heartbeat_ms * NS_PER_MS;
 	uint64_t waited = clock_now_ns() - e->applied_ns;
+	uint64_t took_ms = e->proposed_ns == 0 ? 0 : (clock_now_ns() - e->proposed_ns) / NS_PER_MS;
 
 	if (e->n_proposed > 0)
 		return 0;
-	if (e->rev == 0)
-		return e->slice;
-	if (waited < 2 * beat_ns && !is_shown(e))
+	if (e->rev != 0 && waited < 2 * beat_ns && !is_shown(e))
 		return 0;
 	e->rev = 0;
-	e->slice = waited < beat_ns * 5 / 4 ? e->slice * 5 / 4 : e->slice / 2;
-	if (e->slice < LIMIT_ENDS_MIN)
-		e->slice = LIMIT_ENDS_MIN;
-	if (e->slice > LIMIT_ENDS_MAX)
-		e->slice = LIMIT_ENDS_MAX;
-	return e->slice;
+	e->room = (unsigned)MIN(MAX(took_ms * LIMIT_ENDS_SECOND / 1000, LIMIT_ENDS_MIN),
+	    LIMIT_ENDS_MAX);
+	return e->room;
 }
 
 static bool
@@ -59,6 +56,8 @@ void
 ending_proposed(struct ending *e, unsigned n)
 {
 	e->n_proposed += n;
+	if (n > 0)
+		e->proposed_ns = n < e->room ? 0 : clock_now_ns();
 }
 
 void

@@ -14,9 +14,10 @@
 
 struct ending {
 	struct group *group; /* borrowed */
-	unsigned slice;	     /* files of the next one */
-	unsigned n_proposed; /* of the last one: not applied yet */
+	unsigned n_proposed; /* of the last slice: not applied yet */
 	uint64_t rev;	     /* who shows that shows its end; 0: all do */
+	uint64_t proposed_ns; /* when it was; 0: it had all that were due */
+	unsigned room;	     /* as told last */
 	uint64_t applied_ns; /* clock_now_ns() when we did */
 };
 

@@ -92,13 +92,13 @@ test_slices(void)
 	show(11, 11, 10);
 	is_int(ending_room(&e), 0, "nor while a host doesn't show all of it");
 	show(11, 11, 11);
-	ok(ending_room(&e) > LIMIT_ENDS_MIN, "then comes a larger one");
+	is_int(ending_room(&e), LIMIT_ENDS_MIN, "then comes the next");
 
 	end_files(&e, 1, 12);
 	now_ns += 99 * NS_PER_MS;
 	is_int(ending_room(&e), 0, "a host that is slow is waited for");
 	now_ns += NS_PER_MS;
-	is_int(ending_room(&e), LIMIT_ENDS_MIN, "but not for ever, and less follows");
+	is_int(ending_room(&e), LIMIT_ENDS_MIN, "but not for ever");
 
 	end_files(&e, 1, 13);
 	show(13, 13, 11);
@@ -116,7 +116,34 @@ test_slices(void)
 		end_files(&e, 1, i);
 		(void)ending_room(&e);
 	}
-	is_int(ending_room(&e), LIMIT_ENDS_MAX, "no slice is larger than that");
+	is_int(ending_room(&e), LIMIT_ENDS_MIN, "however fast they are shown, none is larger");
+}
+
+/* In a second, where a slice takes so long until all show it, or until the tick after the
+ * wait for that. */
+static unsigned
+ended_in_a_second(unsigned slice_ms)
+{
+	struct ending e;
+	unsigned n = 0;
+
+	ending_init(&e, NULL);
+	for (unsigned ms = 0; ms < 3000; ms += slice_ms) {
+		unsigned room = ending_room(&e);
+
+		end_files(&e, room, 1 + n);
+		n += room;
+		show(n, n, n);
+		now_ns += slice_ms * NS_PER_MS;
+	}
+	return n / 3;
+}
+
+static void
+test_pace(void)
+{
+	ok(ended_in_a_second(50) > 1000, "where hosts are far, slices are larger");
+	ok(ended_in_a_second(150) >= 600, "T2: 600 end in a second beside one that stands still");
 }
 
 static void
@@ -158,6 +185,7 @@ int
 main(void)
 {
 	test_slices();
+	test_pace();
 	test_others();
 	return done_testing();
 }
