@@ -10,7 +10,7 @@ AM_CPPFLAGS = -I$(top_srcdir)/src -D_GNU_SOURCE -DFUSE_USE_VERSION=314
 AM_CFLAGS = $(GOVFS_CFLAGS) $(FUSE_CFLAGS) $(UV_CFLAGS) $(RAFT_CFLAGS) \
 	$(SODIUM_CFLAGS) $(GCRYPT_CFLAGS) $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) \
 	$(INIH_CFLAGS) $(JANSSON_CFLAGS) $(SMARTCOLS_CFLAGS) $(OPENSSL_CFLAGS) \
-	$(MHD_CFLAGS) $(YAML_CFLAGS) $(EXPAT_CFLAGS) $(CURL_CFLAGS)
+	$(MHD_CFLAGS) $(YAML_CFLAGS) $(EXPAT_CFLAGS) $(CURL_CFLAGS) $(URING_CFLAGS)
 
 sbin_PROGRAMS = govfsd
 bin_PROGRAMS = gov
@@ -97,4 +97,4 @@ govfsd_SOURCES = src/govfsd.c src/hook.c src/hook.h src/importer.c src/importer.
 	src/leap.c src/leap.h \
 	src/options.c src/options.h src/outlets.c src/outlets.h \
 	src/signals.c src/signals.h src/successor.c src/successor.h
-govfsd_LDADD = $(COMMON_LIBS) $(FUSE_LIBS) $(RAFT_LIBS) $(SYSTEMD_LIBS)
+govfsd_LDADD = $(COMMON_LIBS) $(FUSE_LIBS) $(RAFT_LIBS) $(SYSTEMD_LIBS) $(URING_LIBS)

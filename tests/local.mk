@@ -27,7 +27,7 @@ tests_libtest_a_SOURCES = tests/unit/asker.c tests/unit/asker.h \
 	tests/fake/player.c tests/fake/player.h \
 	src/govhistory/lines.c src/govhistory/lines.h
 TEST_LIBS = tests/libtest.a libarchiver.a $(COMMON_LIBS) $(RAFT_LIBS) $(FUSE_LIBS) \
-	$(CURL_LIBS) $(EXPAT_LIBS)
+	$(CURL_LIBS) $(EXPAT_LIBS) $(URING_LIBS)
 
 $(C_TESTS): %.t: %.$(OBJEXT) tests/libtest.a libarchiver.a libgovfs.a
 	$(AM_V_CCLD)$(LINK) $< $(TEST_LIBS)

@@ -330,8 +330,9 @@
 /* A new tree has its level after a few ticks and writes of the log, also on a slow disk;
  * else a member is away, or of an older release.  Within the above, or changes would fail. */
 #define LIMIT_LEVEL_MS 3000
-/* Short answers that wait for each other: more don't gain by it. */
+/* Short answers that wait for each other: more don't gain by it.  The longest is OPEN's. */
 #define LIMIT_TURN_REPLIES 64
+#define LIMIT_REPLY_BYTES 32
 /* On strict mounts a path is walked once more where names that it may have gone
  * through have moved within this time: the kernel learns of a program's own rename
  * only when that program gets a processor again. */

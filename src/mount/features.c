@@ -49,6 +49,8 @@ write_answer(int fd, struct iovec *iov, int n, void *arg)
 	struct fuse_init_out *init;
 	ssize_t len = 0;
 
+	if (m->rq->releasing)
+		return (ssize_t)ring_add(m->rq->ring, iov, n);
 	if (m->rq->taken != NULL) {
 		*m->rq->taken = out->unique;
 		for (int i = 0; i < n; i++)
@@ -72,6 +74,7 @@ features_begin(struct mount *m)
 {
 	const struct fuse_custom_io io = {.read = read_request, .writev = write_answer};
 
+	m->rq->ring = ring_new(m->fuse_fd);
 	return fuse_session_custom_io(m->rq->se, &io, m->fuse_fd) == 0 ? 0 :
 									 -EIO;
 }

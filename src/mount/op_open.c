@@ -248,10 +248,13 @@ open_go_on(void *mount, const struct parked *p)
 		fi.cache_readdir = fi.keep_cache = !m->conf.strict;
 	} else {
 		fi.direct_io = 1;
-		fi.noflush = !h->writes && !h->file->has_ranges;
+		fi.noflush = !h->file->has_ranges;
 	}
 	draft_join(m->files, h, p->tid);
-	err = fuse_reply_open(p->req, &fi);
+	if (h->writes)
+		reply_open_writer(p->req, fi.fh);
+	else
+		err = fuse_reply_open(p->req, &fi);
 	if (err == -ENOENT)
 		handle_free(m->files, h); /* the caller is gone, no RELEASE comes */
 	else if (h->writes && (h->flags & O_TRUNC) != 0)

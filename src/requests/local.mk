@@ -4,5 +4,6 @@ libgovfs_a_SOURCES += \
 	src/requests/reply.c \
 	src/requests/request_carry.c \
 	src/requests/requests.c src/requests/requests.h \
+	src/requests/ring.c src/requests/ring.h \
 	src/requests/submit.c \
 	src/requests/tid.c

@@ -196,14 +196,23 @@ reply_errno(fuse_req_t req, int err)
 void
 reply_write(fuse_req_t req, size_t n)
 {
-	reply_soon(req, (struct reply){.req = req, .is_write = true, .n = n});
+	reply_soon(req, (struct reply){.req = req, .kind = REPLY_WRITE, .n = n});
+}
+
+void
+reply_open_writer(fuse_req_t req, uint64_t fh)
+{
+	reply_soon(req, (struct reply){.req = req, .kind = REPLY_OPEN, .fh = fh});
 }
 
 static void
 reply_now(const struct reply *r)
 {
-	if (r->is_write)
+	if (r->kind == REPLY_WRITE)
 		fuse_reply_write(r->req, r->n);
+	else if (r->kind == REPLY_OPEN)
+		fuse_reply_open(r->req,
+		    &(const struct fuse_file_info){.fh = r->fh, .direct_io = 1});
 	else
 		fuse_reply_err(r->req, r->err);
 }
@@ -225,9 +234,14 @@ reply_soon(fuse_req_t req, struct reply r)
 static void
 release_replies(struct requests *rq)
 {
+	if (rq->n_replies == 0)
+		return;
+	rq->releasing = true;
 	for (unsigned i = 0; i < rq->n_replies; i++)
 		reply_now(&rq->replies[i]);
+	rq->releasing = false;
 	rq->n_replies = 0;
+	ring_write(rq->ring);
 }
 
 void

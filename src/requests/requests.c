@@ -177,6 +177,7 @@ requests_free(struct requests *rq)
 	if (rq == NULL)
 		return;
 	tid_free_all(rq);
+	ring_free(rq->ring);
 	free(rq);
 }
 

@@ -19,6 +19,7 @@
 #include "replay/replay.h"
 #include "requests/credentials.h"
 #include "rules/labels.h"
+#include "requests/ring.h"
 #include "session/session.h"
 #include "tree/tree.h"
 
@@ -121,9 +122,10 @@ struct tid {
 /* An answer that nobody asks whether it has arrived. */
 struct reply {
 	fuse_req_t req;
-	int err;	/* positive; 0: success */
-	bool is_write;	/* that succeeded, and has taken so much: */
-	size_t n;
+	enum { REPLY_ERRNO, REPLY_WRITE, REPLY_OPEN } kind;
+	int err;     /* positive; 0: success */
+	size_t n;    /* that were written */
+	uint64_t fh; /* that was opened */
 };
 
 struct requests {
@@ -154,6 +156,8 @@ struct requests {
 	struct reply replies[LIMIT_TURN_REPLIES]; /* held */
 	unsigned n_replies;
 	bool holding;
+	struct ring *ring; /* by which they are written; owned */
+	bool releasing;	   /* what libfuse answers now goes there */
 	bool interrupts; /* some pending or parked request was interrupted */
 	bool resisting;	 /* and one of them waits on: only a kill ends it */
 	uint64_t *taken;	/* not NULL: gets the number of an answer, which
@@ -233,8 +237,11 @@ void reply_attr(struct requests *, fuse_req_t, uint64_t ino);
 void reply_found(struct requests *, fuse_req_t, const struct attr *, bool changed);
 void reply_errno(fuse_req_t, int err); /* negative errno; 0: success */
 void reply_write(fuse_req_t, size_t);
+/* For direct I/O, with a FLUSH at each close.  The kernel waits for it even where its caller
+ * is killed, and then sends RELEASE. */
+void reply_open_writer(fuse_req_t, uint64_t fh);
 /*
- * From hold to release these two are kept, and then written one after the other:
+ * From hold to release these three are kept, and then written together (ring.h):
  * each wakes a program, mostly on a processor that sleeps again before the next
  * is written otherwise, and then this one has to interrupt it once more.  Answers
  * that may fail, and then give something back, never wait.
