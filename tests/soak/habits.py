@@ -57,8 +57,8 @@ HABITS: Dict[str, Habit] = {
     'editor': Habit("""vim -es -u NONE -i NONE -c '%s/.*/'$n/ -c wq text
         grep -qx $n text""", 'echo 0 > text'),
     'large': Habit("""head -c 1000000 /dev/urandom > $tmp/large
-        cp $tmp/large .
-        cmp $tmp/large large"""),
+        seq 4 | xargs -P 4 -n 1 cp $tmp/large
+        seq 4 | xargs -n 1 cmp $tmp/large"""),
     'list': Habit('[ "$(ls -l $mount/many | wc -l)" = $((NAMES + 1)) ]'),
     'descriptors': Habit("""ulimit -n 4000
         for k in {1..1500}; do
