@@ -333,10 +333,11 @@
 /* Short answers that wait for each other: more don't gain by it.  The longest is OPEN's. */
 #define LIMIT_TURN_REPLIES 64
 #define LIMIT_REPLY_BYTES 32
-/* On strict mounts a path is walked once more where names that it may have gone
- * through have moved within this time: the kernel learns of a program's own rename
- * only when that program gets a processor again. */
+/* On strict mounts a path is walked once more where the kernel may have moved one of its names
+ * within this time (requests/moves.c): it is for a reader to get from the name to his OPEN. */
 #define LIMIT_WALK_MS 1000
+/* A thread that has been runnable for so long is taken to have run: it may never sleep. */
+#define LIMIT_STARVED_MS 30000
 /* A parked request goes on after this (govfs-consistency(7) O3). */
 #define LIMIT_PARK_MS 2000
 /* One that would fail instead (O4) waits so long while the replay moves: for a full queue at

@@ -158,6 +158,15 @@ caller_alive(pid_t pid)
 	return pid > 0 && (kill(pid, 0) == 0 || errno == EPERM);
 }
 
+bool
+caller_runnable(pid_t tid)
+{
+	char status[512];
+
+	return proc_read(tid, "status", status, sizeof status) &&
+	    strstr(status, "\nState:\tR") != NULL;
+}
+
 /* It is said once: how the daemon was started doesn't change. */
 static void
 warn_unseen(void)

@@ -37,6 +37,7 @@ bool caller_killed(pid_t tid);	 /* SIGKILL is pending */
 bool caller_dying(pid_t tid);	 /* exiting because of a fatal signal, and has
 				  * given up its descriptors */
 bool caller_alive(pid_t pid);
+bool caller_runnable(pid_t tid); /* runs, or waits for a processor */
 /* Its thread group id, and how many descriptors that has, of any file; 0: can't
  * tell. */
 pid_t caller_count(struct callers *, pid_t tid, unsigned *ret_n);

@@ -220,20 +220,28 @@ kview_empty(struct kview *kv, struct store_txn *t, uint64_t dir)
 }
 
 void
+name_taken(struct kview *kv, struct store_txn *t, uint64_t ino)
+{
+	struct knode *loser = node_find(kv, ino);
+	struct attr attr;
+
+	if (loser == NULL)
+		return;
+	loser->n_unnamed++;
+	loser->unnamed_ns = clock_now_ns();
+	if (kview_attr(kv, t, ino, &attr) && !S_ISREG(attr.mode))
+		kv->led_ns = loser->unnamed_ns;
+}
+
+void
 kview_set(struct kview *kv, struct store_txn *t, uint64_t dir,
     struct slice name, uint64_t ino)
 {
 	struct kname *kn = name_find(kv, dir, name);
 	uint64_t was = kn != NULL ? kn->ino : kview_committed(t, dir, name);
-	struct knode *loser = was == ino ? NULL : node_find(kv, was);
-	struct attr attr;
 
-	if (loser != NULL) {
-		loser->n_unnamed++;
-		loser->unnamed_ns = clock_now_ns();
-		if (kview_attr(kv, t, was, &attr) && !S_ISREG(attr.mode))
-			kv->led_ns = loser->unnamed_ns;
-	}
+	if (was != ino)
+		name_taken(kv, t, was);
 	if (kn == NULL) {
 		if (was == ino)
 			return;

@@ -164,6 +164,7 @@ requests_begin(struct mount *m)
 	rq->kview = m->kview;
 	rq->mount = m;
 	rq->strict = m->conf.strict;
+	rq->moves.ticked_ns = clock_now_ns();
 	park_calls(rq, PARKED_OPEN, &(const struct parked_calls){
 	    .is_held = open_is_held, .renew = open_renew, .go_on = open_go_on,
 	    .give_up = open_give_up, .arg = m});
@@ -285,6 +286,7 @@ on_tick(uv_timer_t *timer)
 	 * a harmless one may have been killed since. */
 	m->rq->interrupts |= m->rq->resisting;
 	device_interrupted(m);
+	moves_tick(m->rq, TICK_MS);
 	locks_tick(m->locks, clock_now_ns());
 	park_expire(m->rq, clock_now_ns());
 	park_release(m->rq);

@@ -48,6 +48,7 @@ begin_removal(fuse_req_t req, uint64_t dir, const char *name, uint64_t dir2,
 
 	if (!helper)
 		return m;
+	moves_told(m->rq, req);
 	reply_errno(req, replay_enact_name(m->replay, dir, slice_str(name),
 	    dir2, slice_str(name2), &ino));
 	return NULL;
@@ -347,6 +348,8 @@ finish_name(struct submission *p, const struct outcome *outcome)
 	const struct command *c = &p->ereq.command;
 	uint64_t dir = c->kind == COMMAND_rename ? c->dir2 : c->dir;
 
+	if (outcome->err == 0 && !makes_name(c))
+		moves_told(p->rq, p->req);
 	/* The stale-name check: it changed after what this kernel was told. */
 	if (outcome->err == -ESTALE && !outcome->fenced)
 		reply_stale(p->rq, p->req, c->kind, dir,

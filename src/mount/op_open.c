@@ -123,7 +123,8 @@ open_wait(struct mount *m, fuse_req_t req, struct handle *h,
 {
 	const struct parked p = {.rq = m->rq, .kind = kind, .req = req,
 	    .tid = fuse_req_ctx(req)->pid, .ino = h->ino, .handle = h,
-	    .fi = *fi, .want = want, .n_unnamed = h->node->n_unnamed};
+	    .fi = *fi, .want = want, .n_unnamed = h->node->n_unnamed,
+	    .walked_ns = m->rq->moves.walked_ns};
 
 	if (m->conf.strict)
 		park_ask(park_add(&p));
@@ -202,7 +203,7 @@ walked_wrong(struct mount *m, const struct parked *p)
 	/* Other hosts may have seen a rename of this one's before its kernel,
 	 * which goes on when the caller gets a processor. */
 	led_ns = m->conf.strict ? kview_led_ns(m->kview, p->ino) : 0;
-	if (led_ns != 0 && led_ns + LIMIT_WALK_MS * NS_PER_MS > p->began_ns)
+	if (led_ns != 0 && led_ns >= p->walked_ns)
 		return true;
 	if (tid->lookup_ino == p->ino)
 		return tid->lookup_renames != m->rq->n_dir_renames;

@@ -1,5 +1,6 @@
 libgovfs_a_SOURCES += \
 	src/requests/credentials.c src/requests/credentials.h \
+	src/requests/moves.c \
 	src/requests/park.c \
 	src/requests/reply.c \
 	src/requests/request_carry.c \

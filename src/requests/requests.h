@@ -79,6 +79,7 @@ struct parked {
 	char name[LIMIT_NAME + 1]; /* PARKED_LOOKUP */
 	uint64_t want;	      /* revision */
 	uint64_t n_unnamed;   /* the node's, when the OPEN came */
+	uint64_t walked_ns;   /* that of struct moves, then */
 	uint64_t began_ns;
 	uint64_t deadline_ns;
 	bool asking;	      /* waits for the leader first (strict, sync) */
@@ -116,7 +117,17 @@ struct tid {
 	uint64_t oneshot_ino;	/* its next GETATTR of that node is parked */
 	uint64_t oneshot_want;
 	uint64_t early_dir;	/* ... waits for a session (early.c); 0: none */
+	uint64_t moves_ns;	/* it may have yet to move a name that the view has moved
+				 * after that time; 0: no */
 	UT_hash_handle hh;
+};
+
+/* How far the kernel has followed the view's names; times are clock_now_ns(). */
+struct moves {
+	uint64_t ticked_ns;
+	uint64_t done_ns;   /* it has moved what the view had before that, */
+	unsigned waited_ms; /* as is known for so long */
+	uint64_t walked_ns; /* no OPEN comes any more by a name that went before that */
 };
 
 /* An answer that nobody asks whether it has arrived. */
@@ -151,6 +162,7 @@ struct requests {
 				   * that was last */
 	struct parked_calls calls[N_PARKED_KINDS];
 	struct tid *tids;
+	struct moves moves;
 	/* Directories renamed by a replay, and when last. */
 	uint64_t n_dir_renames, dir_rename_ns;
 	struct reply replies[LIMIT_TURN_REPLIES]; /* held */
@@ -269,6 +281,11 @@ void tid_looked_up(struct requests *, pid_t tid, uint64_t dir,
  * walk through dir waits until the kernel shows that revision. */
 void tid_told(struct requests *, pid_t tid, uint64_t dir, uint64_t rev);
 void tid_free_all(struct requests *);
+
+/* moves.c */
+/* The answer to that request makes the kernel move or drop a name. */
+void moves_told(struct requests *, fuse_req_t);
+void moves_tick(struct requests *, unsigned tick_ms); /* while no answer is held */
 
 /* park.c */
 void park_calls(struct requests *, enum parked_kind,

@@ -11,7 +11,7 @@ registers() { # KIND
 	python3 "$GOV_SRC/tests/order/registers.py" "$1" \
 	    $((HABIT_SECONDS + 5)) "$DIR" "$(host 1)" "$(host 2)" "$(host 3)" \
 	    > "$tmp/out" 2>&1 {tap_out}>&- {tap_err}>&- && return 0
-	diag "$(cat "$tmp/out")"
+	diag "$(grep -v ': [1-9][0-9]*, 0 wrong' "$tmp/out")"
 	return 1
 }
 
