@@ -49,8 +49,10 @@ write_answer(int fd, struct iovec *iov, int n, void *arg)
 	struct fuse_init_out *init;
 	ssize_t len = 0;
 
-	if (m->rq->releasing)
+	if (m->rq->holds_next) {
+		m->rq->holds_next = false;
 		return (ssize_t)ring_add(m->rq->ring, iov, n);
+	}
 	if (m->rq->taken != NULL) {
 		*m->rq->taken = out->unique;
 		for (int i = 0; i < n; i++)

@@ -12,8 +12,7 @@
 
 #define TTL_ATTR_TIMEOUT 0.5
 
-static void reply_soon(fuse_req_t, struct reply);
-static void release_replies(struct requests *);
+static fuse_req_t may_wait(fuse_req_t);
 
 static struct timespec
 timespec_of(uint64_t ns)
@@ -190,58 +189,29 @@ reply_errno(fuse_req_t req, int err)
 {
 	if (err == -ESTALE)
 		metric_add(METRIC_estale, 1);
-	reply_soon(req, (struct reply){.req = req, .err = -err});
+	fuse_reply_err(may_wait(req), -err);
 }
 
 void
 reply_write(fuse_req_t req, size_t n)
 {
-	reply_soon(req, (struct reply){.req = req, .kind = REPLY_WRITE, .n = n});
+	fuse_reply_write(may_wait(req), n);
 }
 
 void
 reply_open_writer(fuse_req_t req, uint64_t fh)
 {
-	reply_soon(req, (struct reply){.req = req, .kind = REPLY_OPEN, .fh = fh});
+	fuse_reply_open(may_wait(req), &(const struct fuse_file_info){.fh = fh, .direct_io = 1});
 }
 
-static void
-reply_now(const struct reply *r)
-{
-	if (r->kind == REPLY_WRITE)
-		fuse_reply_write(r->req, r->n);
-	else if (r->kind == REPLY_OPEN)
-		fuse_reply_open(r->req,
-		    &(const struct fuse_file_info){.fh = r->fh, .direct_io = 1});
-	else
-		fuse_reply_err(r->req, r->err);
-}
-
-static void
-reply_soon(fuse_req_t req, struct reply r)
+/* For the answer that libfuse writes next. */
+static fuse_req_t
+may_wait(fuse_req_t req)
 {
 	struct requests *rq = requests_of(req);
 
-	if (!rq->holding) {
-		reply_now(&r);
-		return;
-	}
-	if (rq->n_replies == LIMIT_TURN_REPLIES)
-		release_replies(rq);
-	rq->replies[rq->n_replies++] = r;
-}
-
-static void
-release_replies(struct requests *rq)
-{
-	if (rq->n_replies == 0)
-		return;
-	rq->releasing = true;
-	for (unsigned i = 0; i < rq->n_replies; i++)
-		reply_now(&rq->replies[i]);
-	rq->releasing = false;
-	rq->n_replies = 0;
-	ring_write(rq->ring);
+	rq->holds_next = rq->holding;
+	return req;
 }
 
 void
@@ -253,7 +223,7 @@ reply_hold(struct requests *rq)
 void
 reply_release(struct requests *rq)
 {
-	release_replies(rq);
+	ring_write(rq->ring);
 	rq->holding = false;
 }
 

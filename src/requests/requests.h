@@ -130,15 +130,6 @@ struct moves {
 	uint64_t walked_ns; /* no OPEN comes any more by a name that went before that */
 };
 
-/* An answer that nobody asks whether it has arrived. */
-struct reply {
-	fuse_req_t req;
-	enum { REPLY_ERRNO, REPLY_WRITE, REPLY_OPEN } kind;
-	int err;     /* positive; 0: success */
-	size_t n;    /* that were written */
-	uint64_t fh; /* that was opened */
-};
-
 struct requests {
 	struct engine *engine;
 	struct session *session;
@@ -165,11 +156,9 @@ struct requests {
 	struct moves moves;
 	/* Directories renamed by a replay, and when last. */
 	uint64_t n_dir_renames, dir_rename_ns;
-	struct reply replies[LIMIT_TURN_REPLIES]; /* held */
-	unsigned n_replies;
-	bool holding;
-	struct ring *ring; /* by which they are written; owned */
-	bool releasing;	   /* what libfuse answers now goes there */
+	bool holding;	   /* reply_hold() */
+	struct ring *ring; /* answers that are held; owned */
+	bool holds_next;   /* what libfuse writes next goes there */
 	bool interrupts; /* some pending or parked request was interrupted */
 	bool resisting;	 /* and one of them waits on: only a kill ends it */
 	uint64_t *taken;	/* not NULL: gets the number of an answer, which

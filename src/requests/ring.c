@@ -55,7 +55,8 @@ ring_add(struct ring *r, const struct iovec *iov, int n)
 {
 	struct answer *a;
 
-	assert(r->n < LIMIT_TURN_REPLIES);
+	if (r->n == LIMIT_TURN_REPLIES)
+		ring_write(r);
 	a = &r->answers[r->n++];
 	a->len = 0;
 	for (int i = 0; i < n; i++) {

@@ -15,8 +15,8 @@ struct ring;
 /* fd: borrowed; it doesn't block, and refuses an answer that it has had. */
 struct ring *ring_new(int fd);
 void ring_free(struct ring *); /* NULL is fine */
-/* Copies an answer of LIMIT_REPLY_BYTES at most, and returns its length.  There is room for
- * LIMIT_TURN_REPLIES. */
+/* Copies an answer of LIMIT_REPLY_BYTES at most, and returns its length.  Where
+ * LIMIT_TURN_REPLIES wait already, those are written first. */
 size_t ring_add(struct ring *, const struct iovec *, int n);
 void ring_write(struct ring *); /* all of them; nobody hears of a caller who is gone */
 

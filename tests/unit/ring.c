@@ -37,7 +37,7 @@ any_number_arrives(void)
 	struct ring *r = ring_new(fds[0]);
 	bool good = true;
 
-	for (unsigned n = 0; n <= LIMIT_TURN_REPLIES; n++)
+	for (unsigned n = 0; n <= LIMIT_TURN_REPLIES + 4; n++)
 		good &= all_arrive(r, n);
 	ring_free(r);
 	return good;
