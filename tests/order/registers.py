@@ -224,7 +224,8 @@ def reader(way, host):
                 tally.refused += 1
                 time.sleep(0.01)
                 continue
-            text = e
+            # Who is KEPT versions late may have been led to one that is removed.
+            text = '%s, between %d and %d' % (e, least, known[way][ANY])
         except ValueError as e:
             text = e
         tally.n += 1

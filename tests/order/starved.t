@@ -15,7 +15,7 @@ import ctypes, os, subprocess, sys
 AT_FDCWD, RENAME_EXCHANGE = -100, 2
 renameat2 = ctypes.CDLL(None).renameat2
 a, b = map(os.fsencode, sys.argv[1:])
-subprocess.run('chrt -d -T 20000000 -D 20000000 -P 4000000000 -p 0'.split() + [str(os.getpid())])
+subprocess.check_call(f'chrt -d -T 20000000 -D 20000000 -P 4000000000 -p 0 {os.getpid()}'.split())
 os.sched_yield()
 os._exit(renameat2(AT_FDCWD, a, AT_FDCWD, b, RENAME_EXCHANGE))
 PY
