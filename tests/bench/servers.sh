@@ -67,8 +67,9 @@ zk_conf() { # GROUP CLIENT-PORTS
 server_start() { # GROUP I
 	local command
 	mapfile -t command < "$tmp/$1/$2/command"
-	# Not by a function: the process would be its shell.
-	"$src/tests/bench/peers" "$tmp" "${command[@]}" >> "$tmp/$1/$2/log" 2>&1 &
+	# Not by a function: the process would be its shell.  In a session of its own, as a
+	# service and as govfsd: the kernel shares processors by sessions (sched(7), autogroup).
+	setsid "$src/tests/bench/peers" "$tmp" "${command[@]}" >> "$tmp/$1/$2/log" 2>&1 &
 	server[$1.$2]=$!
 }
 
