@@ -21,6 +21,11 @@ os._exit(renameat2(AT_FDCWD, a, AT_FDCWD, b, RENAME_EXCHANGE))
 PY
 }
 has() { [ "$(cat "$1")" = "$2" ]; }
+walks_once() {
+	local before
+	before=$(metric 1 govfs_estale)
+	has "$here/release/file" new && [ "$(metric 1 govfs_estale)" = "$before" ]
+}
 
 mkdir "$here/release" "$here/next"
 for name in file release/file; do echo old > "$here/$name"; done
@@ -31,10 +36,15 @@ while read -r from to file; do
 	exchange_starved "$from" "$to" &
 	ok "another host shows the new $to" wait_for 20 has "$there/$file" new
 	sleep 2.5 # longer than the daemon waits for anybody without looking at him
-	is "$(cat "$here/$file")" new "O4: so does that of a program which has not run since"
+	if kill -0 $! 2> /dev/null; then
+		is "$(cat "$here/$file")" new "O4: so does that of a program which has not run since"
+	else
+		skip 'this machine was too slow: the program has run by now'
+	fi
 	wait $!
 done <<'WAYS'
 new file file
 next release release/file
 WAYS
+ok "once it has run, a path is walked only once again" wait_for 15 walks_once
 done_testing
