@@ -14,8 +14,6 @@
 
 /* No answer for so long: the session tries again. */
 #define WAIT_MS 1000
-/* Nobody waits for a tick where they are further apart: a session has few batches. */
-#define TICK_MAX_MS 100
 
 struct lease_renewal {
 	TAILQ_ENTRY(lease_renewal) link;
@@ -199,7 +197,6 @@ renew_tick(struct renewals *rs)
 	while ((r = TAILQ_FIRST(&rs->sent)) != NULL &&
 	    now - r->since_ns > WAIT_MS * NS_PER_MS)
 		finish_renewal(rs, r, -EAGAIN);
-	rs->is_due |= !TAILQ_EMPTY(&rs->arrived);
 }
 
 void
@@ -257,7 +254,6 @@ take_renewal(struct renewals *rs, struct lease_renewal *r, struct reader *theirs
 	uint64_t time_ns;
 	int err = 0;
 
-	rs->is_due |= r->n_nodes == 0 || group_conf(rs->group)->heartbeat_ms > TICK_MAX_MS;
 	/* A host without a part in the group speaks through one that has. */
 	if (s == NULL || s->proposed)
 		return 0; /* the verdict comes later */
@@ -283,12 +279,11 @@ ask_majority(struct renewals *rs)
 
 	if (rs->watch->term == 0 || rs->confirm != NULL ||
 	    !group_leads(rs->group) ||
-	    (!rs->is_due && !watch_is_due(rs->watch)))
+	    (TAILQ_EMPTY(&rs->arrived) && !watch_is_due(rs->watch)))
 		return;
 	rs->confirm = group_confirm(rs->group, leadership_confirmed, rs);
 	if (rs->confirm == NULL)
 		return;
-	rs->is_due = false;
 	rs->asked_ns = rs->watch->clock_ns;
 	while ((r = TAILQ_FIRST(&rs->arrived)) != NULL)
 		move_renewal(r, &rs->confirming);

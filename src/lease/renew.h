@@ -4,8 +4,7 @@
  * A renewal takes effect at the leader when it arrives.  It is acknowledged
  * when a question to the voters, begun after that, has shown that this leader
  * still led: whoever leads later then gives the full time from a later moment.
- * One question serves all that arrived before it.  For refreshed files nobody waits:
- * theirs goes with the next heartbeat, and so wakes no host.  Nothing is retried here
+ * One question serves all that arrived before it.  Nothing is retried here
  * except over a change of leader; the session does it.
  */
 #ifndef LEASE_RENEW_H
@@ -30,7 +29,6 @@ struct renewals {
 	struct renewal_list confirming; /* ... and asked whether we lead */
 	struct renewal_list answered;	/* own, to be told at the turn's end */
 	unsigned n_theirs;		/* of arrived and confirming */
-	bool is_due;			/* one that has arrived shall wait no longer */
 	uint64_t last_id;
 	struct group_read *confirm;	/* the question, or NULL */
 	uint64_t asked_ns;		/* the watch's clock at its begin */

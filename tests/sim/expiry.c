@@ -389,31 +389,6 @@ quiet(void)
 	return NULL;
 }
 
-/* Does the leader ask the voters, for a renewal that it makes when nothing else goes on? */
-static bool
-asks_for(unsigned n_nodes, bool ticks)
-{
-	struct flight f = {0};
-	struct group *g;
-	bool asks;
-
-	begin(1);
-	run(SETTLE_NS, false);
-	for (unsigned i = 0; i < N_HOSTS; i++)
-		sim.hosts[i].renew_ns = UINT64_MAX;
-	run(TTL_NS / 2, false);
-	g = sim.leader;
-	assert(g != NULL && TAILQ_EMPTY(&g->reads));
-	(void)lease_renew(g->lease, g->session, &g->node, n_nodes, &f, &f.renewal);
-	lease_turn(g->lease);
-	if (ticks)
-		lease_tick(g->lease);
-	lease_turn(g->lease);
-	asks = !TAILQ_EMPTY(&g->reads);
-	end();
-	return asks;
-}
-
 int
 main(int argc, char **argv)
 {
@@ -443,8 +418,5 @@ main(int argc, char **argv)
 	ok(n_ended > 0 && n_elections > 0, "sessions end, leaders change");
 	is_int((int)n_early, 0, "L4: nothing ends that its host was told lives");
 	is_int((int)n_wrong, 0, "when all is well only the dead end");
-	ok(asks_for(0, false), "a session's renewal is confirmed at once");
-	ok(!asks_for(1, false), "refreshed files wake no other host");
-	ok(asks_for(1, true), "they are confirmed with the next heartbeat");
 	return done_testing();
 }
