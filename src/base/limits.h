@@ -315,6 +315,10 @@
 #define LIMIT_TURN_REQUESTS 64
 /* And so long. */
 #define LIMIT_TURN_MS 5
+/* Where a second brings so many heartbeats and nothing else, the next request waits that long
+ * for others (mount/nap.h): no longer than a write takes; with fewer, most would find none. */
+#define LIMIT_NAP_TOUCHES 750
+#define LIMIT_NAP_MS 2
 /* Names that a listing looks at in one: each takes up to 10 us, if it is of the past. */
 #define LIMIT_TURN_NAMES 256
 /* Of the past, with their attributes, in one answer: a write beside that takes several turns. */
@@ -330,9 +334,9 @@
 /* A new tree has its level after a few ticks and writes of the log, also on a slow disk;
  * else a member is away, or of an older release.  Within the above, or changes would fail. */
 #define LIMIT_LEVEL_MS 3000
-/* Short answers that wait for each other: more don't gain by it.  The longest is OPEN's. */
+/* Short answers that wait for each other: more don't gain by it.  The longest is SETATTR's. */
 #define LIMIT_TURN_REPLIES 64
-#define LIMIT_REPLY_BYTES 32
+#define LIMIT_REPLY_BYTES 120
 /* On strict mounts a path is walked once more where the kernel may have moved one of its names
  * within this time (requests/moves.c): it is for a reader to get from the name to his OPEN. */
 #define LIMIT_WALK_MS 1000

@@ -15,6 +15,7 @@ libgovfs_a_SOURCES += \
 	src/base/hash.c src/base/hash.h \
 	src/base/hex.c src/base/hex.h \
 	src/base/identity.c src/base/identity.h \
+	src/base/idmap.c src/base/idmap.h \
 	src/base/inherit.c src/base/inherit.h \
 	src/base/ioctl.h \
 	src/base/json.c src/base/json.h \

@@ -269,6 +269,7 @@ attr_expect(struct kview *kv, const struct attr *old)
 	node->n_pending++;
 	if (!node->own_attr) {
 		node->own_attr = true;
+		node->touched = 0;
 		node->attr = *old;
 	}
 }
@@ -305,6 +306,7 @@ attr_move(struct kview *kv, struct store_txn *t, const struct attr *attr,
 	if (alive && !node->own_attr && !local)
 		return;
 	node->attr = *attr;
+	node->touched = 0;
 	node->own_attr = node->n_pending > 0 || !alive ||
 	    c.attr_rev != attr->attr_rev;
 	node_release(kv, node);

@@ -15,8 +15,6 @@
 #ifndef KVIEW_KVIEW_H
 #define KVIEW_KVIEW_H
 
-#include <uthash.h>
-
 #include "base/walk.h"
 #include "command/command.h"
 #include "command/outcome.h"
@@ -75,6 +73,7 @@ struct knode {
 	bool own_attr;	    /* attr has what is shown; otherwise that is
 			     * what is committed */
 	struct attr attr;
+	uint64_t touched;   /* for kview_touched(); 0: never */
 	bool parted;	    /* kview_part() */
 	bool told;	    /* the kernel may be taking in attributes */
 	bool paged;	    /* its pages were asked for: the kernel may have some */
@@ -93,7 +92,6 @@ struct knode {
 	struct file *file;  /* kview_attach() */
 	struct kname *names;	 /* overlay names that are this node */
 	void *children;		 /* overlay names in this directory: tsearch(3) */
-	UT_hash_handle hh;
 };
 
 struct kview_conf {
@@ -134,6 +132,12 @@ void kview_wait(struct kview *, uint64_t ino, uint64_t rev);
 void kview_draft_begins(struct kview *, uint64_t ino);
 void kview_draft_ends(struct kview *, uint64_t ino);
 void kview_paged(struct kview *, uint64_t ino);
+/* If it is a ttl file, and shown as it is committed: the node, whose attr has that from now on,
+ * until a command is about it or the tree has become another one.  Else NULL. */
+const struct knode *kview_touch(struct kview *, struct store_txn *, uint64_t ino);
+const struct knode *kview_touched(struct kview *, uint64_t ino); /* is that still so? */
+void kview_untouch(struct kview *, const struct command *, const struct outcome *);
+void kview_untouch_all(struct kview *);
 
 void kview_remember(struct kview *, uint64_t ino);		/* LOOKUP's + 1 */
 void kview_forget(struct kview *, uint64_t ino, uint64_t n); /* FORGET */

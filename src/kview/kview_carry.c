@@ -52,20 +52,19 @@ node_carry(struct carry *c, struct knode *n)
 static void
 nodes_carry(struct kview *kv, struct carry *c)
 {
-	struct knode *n = carry_reads(c) ? NULL : kv->nodes;
-	bool empty = kv->nodes == NULL; /* then none is looked for: programs wait meanwhile */
+	void **all = idmap_list(&kv->nodes), **next = all;
+	struct knode *n;
 	uint64_t ino;
 
-	while (carry_more(c, n != NULL)) {
+	while (carry_more(c, *next != NULL)) {
+		n = carry_reads(c) ? NULL : *next++;
 		ino = n != NULL ? n->ino : 0;
 		carry_u64(c, &ino);
 		if (ino == 0)
 			break; /* damaged */
-		if (carry_reads(c))
-			n = empty ? node_make(kv, ino) : node_get(kv, ino);
-		node_carry(c, n);
-		n = carry_reads(c) ? NULL : n->hh.next;
+		node_carry(c, n != NULL ? n : node_get(kv, ino));
 	}
+	free((void *)all);
 }
 
 static void
@@ -102,8 +101,9 @@ kview_carry(struct kview *kv, struct carry *c)
 void
 kview_carried(struct kview *kv)
 {
-	struct knode *n, *next;
+	void **all = idmap_list(&kv->nodes);
 
-	HASH_ITER (hh, kv->nodes, n, next)
-		node_release(kv, n);
+	for (void **n = all; *n != NULL; n++)
+		node_release(kv, *n);
+	free((void *)all);
 }

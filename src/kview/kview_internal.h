@@ -4,6 +4,9 @@
 #ifndef KVIEW_KVIEW_INTERNAL_H
 #define KVIEW_KVIEW_INTERNAL_H
 
+#include <uthash.h>
+
+#include "base/idmap.h"
 #include "kview/kview.h"
 
 /* What is committed under a lagging name: lag.c. */
@@ -46,7 +49,9 @@ struct own_names {
 
 struct kview {
 	struct kview_conf conf;
-	struct knode *nodes; /* uthash */
+	struct idmap nodes;  /* struct knode */
+	uint64_t n_untouched; /* times that kview_untouch_all() was called */
+	uint64_t touched;     /* as of the node that was touched last */
 	struct kname *names; /* uthash */
 	struct kname *lag_names[N_LAG_TURNS]; /* utlist DL, oldest first */
 	struct knode *lag_nodes; /* utlist DL, oldest first */
@@ -70,7 +75,6 @@ unsigned name_changes(const struct change *, struct name_change ret[2]);
 
 /* node.c */
 struct knode *node_find(const struct kview *, uint64_t ino); /* or NULL */
-struct knode *node_make(struct kview *, uint64_t ino); /* one that is unknown */
 struct knode *node_get(struct kview *, uint64_t ino); /* made if unknown */
 /* Frees it when nothing refers to it any more; call after dropping a count. */
 void node_release(struct kview *, struct knode *);

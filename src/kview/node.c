@@ -5,6 +5,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "kview/kview_internal.h"
 #include "tree/tree.h"
@@ -22,21 +23,7 @@ kview_new(const struct kview_conf *conf)
 struct knode *
 node_find(const struct kview *kv, uint64_t ino)
 {
-	struct knode *node;
-
-	HASH_FIND(hh, kv->nodes, &ino, sizeof ino, node);
-	return node;
-}
-
-struct knode *
-node_make(struct kview *kv, uint64_t ino)
-{
-	struct knode *node = calloc(1, sizeof *node);
-
-	assert(node != NULL && ino != 0);
-	node->ino = ino;
-	HASH_ADD(hh, kv->nodes, ino, sizeof node->ino, node);
-	return node;
+	return idmap_find(&kv->nodes, ino);
 }
 
 struct knode *
@@ -44,7 +31,13 @@ node_get(struct kview *kv, uint64_t ino)
 {
 	struct knode *node = node_find(kv, ino);
 
-	return node != NULL ? node : node_make(kv, ino);
+	if (node != NULL)
+		return node;
+	node = calloc(1, sizeof *node);
+	assert(node != NULL && ino != 0);
+	node->ino = ino;
+	idmap_add(&kv->nodes, ino, node);
+	return node;
 }
 
 void
@@ -54,7 +47,7 @@ node_release(struct kview *kv, struct knode *node)
 	    node->names != NULL || node->children != NULL || node->to_be_made)
 		return;
 	assert(node->lags == 0 && node->n_drafts == 0);
-	HASH_DEL(kv->nodes, node);
+	idmap_remove(&kv->nodes, node->ino);
 	kv->conf.forgotten(kv->conf.arg, node);
 	free(node);
 }
@@ -201,4 +194,60 @@ void
 kview_paged(struct kview *kv, uint64_t ino)
 {
 	node_find(kv, ino)->paged = true;
+}
+
+/* ---- ttl files that are being refreshed ---- */
+
+const struct knode *
+kview_touch(struct kview *kv, struct store_txn *t, uint64_t ino)
+{
+	struct knode *node = node_find(kv, ino);
+	struct tree_life life;
+
+	if (node == NULL || node->own_attr || node->is_deferred || node->alias != 0 ||
+	    !tree_life_get(t, ino, &life) || life.kind != LIFE_TTL ||
+	    !tree_node_get(t, ino, &node->attr) || S_ISDIR(node->attr.mode))
+		return NULL;
+	node->touched = kv->touched = kv->n_untouched + 1;
+	return node;
+}
+
+const struct knode *
+kview_touched(struct kview *kv, uint64_t ino)
+{
+	const struct knode *node = node_find(kv, ino);
+
+	return node != NULL && node->touched > kv->n_untouched ? node : NULL;
+}
+
+static void
+untouch_node(struct kview *kv, uint64_t ino)
+{
+	struct knode *node = node_find(kv, ino);
+
+	if (node != NULL)
+		node->touched = 0;
+}
+
+/* A locked file that should end, by its ttl or with the session of its last name, only loses
+ * its lifetime: no change tells of that. */
+void
+kview_untouch(struct kview *kv, const struct command *c, const struct outcome *outcome)
+{
+	if (kv->touched <= kv->n_untouched)
+		return;
+	if (c->kind == COMMAND_session_close || c->kind == COMMAND_session_expire ||
+	    c->kind == COMMAND_session_open)
+		kview_untouch_all(kv);
+	untouch_node(kv, c->node);
+	for (unsigned i = 0; i < outcome->n_changes; i++) {
+		untouch_node(kv, outcome->changes[i].node);
+		untouch_node(kv, outcome->changes[i].node2);
+	}
+}
+
+void
+kview_untouch_all(struct kview *kv)
+{
+	kv->n_untouched++;
 }

@@ -101,7 +101,7 @@ notify_take(struct watch *w, struct slice said)
 		struct tree_life life;
 
 		/* A name that died on the way shall not stay here for ever. */
-		if (f == NULL && HASH_COUNT(files->files) < LIMIT_REFRESHED) {
+		if (f == NULL && files->files.n < LIMIT_REFRESHED) {
 			if (txn == NULL)
 				txn = store_begin(w->store, STORE_READ);
 			if (tree_life_get(txn, node, &life) &&

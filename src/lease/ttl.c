@@ -17,10 +17,7 @@ static void sift_down(struct ttl_table *, size_t);
 struct ttl_file *
 ttl_find(struct ttl_table *t, uint64_t node)
 {
-	struct ttl_file *n;
-
-	HASH_FIND(hh, t->files, &node, sizeof(node), n);
-	return n;
+	return idmap_find(&t->files, node);
 }
 
 struct ttl_file *
@@ -35,7 +32,7 @@ ttl_add(struct ttl_table *t, uint64_t node)
 		abort();
 	n->node = node;
 	n->heap_idx = TTL_NO_HEAP;
-	HASH_ADD(hh, t->files, node, sizeof(n->node), n);
+	idmap_add(&t->files, node, n);
 	return n;
 }
 
@@ -43,49 +40,53 @@ void
 ttl_remove(struct ttl_table *t, struct ttl_file *n)
 {
 	ttl_disarm(t, n);
-	if (n->is_refreshed) /* rare: it died within half a second of that */
+	if (n->is_refreshed) /* rare: it died right after that */
 		SLIST_REMOVE(&t->refreshed, n, ttl_file, link);
-	HASH_DEL(t->files, n);
+	idmap_remove(&t->files, n->node);
 	free(n);
 }
 
 void
 ttl_unwatch(struct ttl_table *t)
 {
-	struct ttl_file *n, *next;
+	void **all = idmap_list(&t->files);
+	struct ttl_file *n;
 
 	t->n_heap = 0;
 	SLIST_INIT(&t->refreshed);
-	HASH_ITER (hh, t->files, n, next) {
+	for (size_t i = 0; (n = all[i]) != NULL; i++) {
 		n->heap_idx = TTL_NO_HEAP;
 		n->ttl_ns = 0;
 		n->is_refreshed = n->proposed = false;
 		if (n->wall_ns == 0)
 			ttl_remove(t, n);
 	}
+	free((void *)all);
 }
 
 void
 ttl_fini(struct ttl_table *t)
 {
-	struct ttl_file *n, *next;
+	void **all = idmap_list(&t->files);
 
-	HASH_ITER (hh, t->files, n, next) {
-		HASH_DEL(t->files, n);
-		free(n);
-	}
+	for (void **n = all; *n != NULL; n++)
+		free(*n);
+	free((void *)all);
+	idmap_fini(&t->files);
 	free(t->heap);
 }
 
 void
 ttl_refreshed_all(struct ttl_table *t)
 {
-	struct ttl_file *n, *next;
+	void **all = idmap_list(&t->files);
+	struct ttl_file *n;
 
-	HASH_ITER (hh, t->files, n, next) {
+	for (size_t i = 0; (n = all[i]) != NULL; i++) {
 		if (n->wall_ns != 0)
 			ttl_refreshed(t, n);
 	}
+	free((void *)all);
 }
 
 void

@@ -12,10 +12,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <uthash.h>
+
+#include "base/idmap.h"
 
 struct ttl_file {
-	UT_hash_handle hh;
 	SLIST_ENTRY(ttl_file) link; /* of the table's refreshed ones */
 	uint64_t node;
 	uint64_t wall_ns;   /* last refresh, as entries say the time; 0: none */
@@ -29,7 +29,7 @@ struct ttl_file {
 #define TTL_NO_HEAP SIZE_MAX
 
 struct ttl_table {
-	struct ttl_file *files; /* uthash */
+	struct idmap files;	/* struct ttl_file, by node */
 	struct ttl_file **heap; /* earliest due first */
 	size_t n_heap, cap_heap;
 	SLIST_HEAD(, ttl_file) refreshed; /* since the others were notified */

@@ -93,6 +93,7 @@ mount_applied(struct engine_subscriber *sub, const struct engine_applied *a)
 	struct store_txn *t;
 
 	reply_hold(m->rq);
+	kview_untouch(m->kview, a->command, a->outcome);
 	remember_trace(m, a);
 	locks_applied(m->locks, a);
 	govdir_applied(m->gov, a);
@@ -123,4 +124,6 @@ mount_jumped(struct engine_subscriber *sub, const struct change *change)
 	m->jumped_rev = engine_rev(m->conf.engine);
 	if (change != NULL)
 		replay_jump(m->replay, change);
+	else
+		kview_untouch_all(m->kview);
 }

@@ -55,27 +55,35 @@ one_shot_void(struct mount *m)
  * The kernel's requests of this turn, not too many of them: Raft wants its
  * turn too.  What they submit travels as one entry when the turn ends.
  */
-void
+bool
 device_take(struct mount *m)
 {
 	uint64_t until = clock_now_ns() + LIMIT_TURN_MS * NS_PER_MS;
-	int n;
+	uint64_t now_ms = uv_now(m->conf.loop);
+	const struct fuse_in_header *in;
+	int i, n = 0;
 
 	reply_hold(m->rq);
-	for (int i = 0; i < LIMIT_TURN_REQUESTS && clock_now_ns() < until &&
+	for (i = 0; i < LIMIT_TURN_REQUESTS && clock_now_ns() < until &&
 	    !early_is_full(m); i++) {
 		n = fuse_session_receive_buf(m->rq->se, &m->fbuf);
 		if (n == -EAGAIN || n == -EINTR)
 			break;
 		if (n <= 0 || fuse_session_exited(m->rq->se)) {
 			reply_release(m->rq);
-			uv_poll_stop(&m->poll);
+			mount_listen_no_more(m);
 			if (!m->rq->stopping)
 				m->conf.gone(m->conf.arg);
-			return;
+			return false;
 		}
-		busy(request_name(((const struct fuse_in_header *)m->fbuf.mem)->opcode));
 		metric_add(METRIC_fuse_requests, 1);
+		in = m->fbuf.mem;
+		busy(request_name(in->opcode));
+		if (touch_take(m)) {
+			nap_touched(&m->nap, in->pid, now_ms);
+			continue;
+		}
+		nap_never(&m->nap, now_ms);
 		one_shot_void(m);
 		if (!early_keep(m))
 			fuse_session_process_buf(m->rq->se, &m->fbuf);
@@ -84,11 +92,12 @@ device_take(struct mount *m)
 	reply_release(m->rq);
 	dir_read_next(m);
 	if (early_is_full(m))
-		uv_poll_stop(&m->poll);
+		mount_listen_no_more(m);
 	device_interrupted(m);
 	busy("replaying changes");
 	replay_kernel_heard(m->replay);
 	replay_pump(m->replay);
+	return n == -EAGAIN && !m->rq->stopping && nap_pays(&m->nap, (unsigned)i);
 }
 
 /* Noted by libfuse's callbacks, acted on when libfuse is done with them. */

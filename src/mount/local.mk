@@ -6,6 +6,7 @@ libgovfs_a_SOURCES += \
 	src/mount/handover.c \
 	src/mount/mount.c src/mount/mount.h \
 	src/mount/mount_internal.h \
+	src/mount/nap.c src/mount/nap.h \
 	src/mount/op_copy.c \
 	src/mount/op_create.c \
 	src/mount/op_dir.c \
@@ -21,4 +22,5 @@ libgovfs_a_SOURCES += \
 	src/mount/op_write.c \
 	src/mount/op_xattr.c \
 	src/mount/probe.c src/mount/probe.h \
-	src/mount/relabel.c
+	src/mount/relabel.c \
+	src/mount/touch.c

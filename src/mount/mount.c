@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/container.h"
 #include "base/log.h"
+#include "base/metric.h"
 #include "mount/mount_internal.h"
 
 /* How often bounds of parked requests are looked at, while there are any. */
@@ -71,6 +72,7 @@ static struct requests *requests_begin(struct mount *);
 static int open_device(struct mount *);
 static int take_device(struct mount *);
 static void on_requests(uv_poll_t *, int status, int events);
+static void on_nap(uv_timer_t *);
 static void on_mounts(uv_poll_t *, int status, int events);
 static void on_tick(uv_timer_t *);
 static void on_session_ready(void *);
@@ -116,7 +118,8 @@ mount_open(const struct mount_conf *conf, struct mount **ret)
 	if (err != 0)
 		return err;
 	uv_poll_init(conf->loop, &m->poll, m->fuse_fd);
-	m->poll.data = m;
+	uv_timer_init(conf->loop, &m->napping);
+	m->poll.data = m->napping.data = m;
 	mount_listen(m);
 	m->mount_id = attach_id(conf->mountpoint);
 	files_mounted(m->files, m->mount_id);
@@ -241,6 +244,7 @@ mount_show(struct mount *m, const char *mountpoint)
 void
 mount_listen(struct mount *m)
 {
+	uv_timer_stop(&m->napping);
 	uv_poll_start(&m->poll, UV_READABLE, on_requests);
 }
 
@@ -249,8 +253,29 @@ on_requests(uv_poll_t *poll, int status, int events)
 {
 	struct mount *m = poll->data;
 
-	device_take(m);
+	if (device_take(m)) {
+		uv_poll_stop(&m->poll);
+		uv_timer_start(&m->napping, on_nap, LIMIT_NAP_MS, LIMIT_NAP_MS);
+	}
 	park_release(m->rq); /* some wait for others to close a file */
+}
+
+static void
+on_nap(uv_timer_t *timer)
+{
+	struct mount *m = timer->data;
+
+	metric_add(METRIC_naps, 1);
+	if (!device_take(m) && uv_is_active((uv_handle_t *)timer))
+		mount_listen(m);
+	park_release(m->rq);
+}
+
+void
+mount_listen_no_more(struct mount *m)
+{
+	uv_timer_stop(&m->napping);
+	uv_poll_stop(&m->poll);
 }
 
 void
@@ -436,7 +461,8 @@ on_replay_stopped(void *arg)
 	struct mount *m = arg;
 
 	locks_stop(m->locks);
-	m->n_closing = 4;
+	m->n_closing = 5;
+	uv_close((uv_handle_t *)&m->napping, on_mount_closed);
 	uv_close((uv_handle_t *)&m->poll, on_mount_closed);
 	uv_close((uv_handle_t *)&m->mounts, on_mount_closed);
 	uv_close((uv_handle_t *)&m->timer, on_mount_closed);

@@ -16,6 +16,7 @@
 #include "govdir/govdir.h"
 #include "locks/locks.h"
 #include "mount/mount.h"
+#include "mount/nap.h"
 #include "replay/replay.h"
 #include "requests/requests.h"
 #include "tree/tree.h"
@@ -41,6 +42,8 @@ struct mount {
 	uint32_t features, features2; /* of fuse_init_out.flags and flags2 */
 	int private_fd;	 /* the detached mount */
 	uv_poll_t poll;
+	uv_timer_t napping; /* in its place, for a moment */
+	struct nap nap;
 	uv_poll_t mounts; /* /proc/self/mountinfo */
 	int mounts_fd;
 	int mount_id;	 /* of the visible mount */
@@ -70,6 +73,7 @@ struct mount {
 /* mount.c */
 void mount_tick(struct mount *); /* from now on, what is due now and then */
 void mount_listen(struct mount *); /* to the kernel, from now on */
+void mount_listen_no_more(struct mount *);
 struct mount *mount_of(fuse_req_t);
 
 /* features.c: instead of fuse_session_mount() */
@@ -77,7 +81,7 @@ int features_begin(struct mount *);
 bool features_prune(void *m, const uint64_t *nodes, unsigned n); /* for struct replay_conf */
 
 /* device.c */
-void device_take(struct mount *); /* the kernel's requests of one turn */
+bool device_take(struct mount *); /* the kernel's requests of one turn; true: a nap pays */
 /* Acts on what libfuse has told of interrupts, and on the time. */
 void device_interrupted(struct mount *);
 
@@ -100,6 +104,9 @@ void handover_tick(struct mount *);
 void handover_begin(struct mount *, struct carry *);
 void handover_end(struct mount *, struct carry *);
 void early_carry(struct mount *, struct carry *);
+
+/* touch.c */
+bool touch_take(struct mount *); /* true: the request that has arrived is answered */
 
 /* relabel.c: at each start */
 void relabel_begin(struct mount *);

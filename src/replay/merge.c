@@ -5,6 +5,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <uthash.h>
 
 #include "base/carry.h"
 #include "base/clock.h"

@@ -69,8 +69,9 @@ reply_stat(struct requests *rq, const struct attr *attr, struct stat *ret)
  * session by a GETATTR (mount/early.c).
  */
 static double
-attr_timeout(struct requests *rq, uint64_t ino)
+attr_timeout(struct requests *rq, const struct attr *attr)
 {
+	const uint64_t ino = attr->ino;
 	const struct knode *node = kview_find(rq->kview, ino);
 
 	if (node != NULL && node->n_lookup > 0 && !node->reached)
@@ -81,15 +82,15 @@ attr_timeout(struct requests *rq, uint64_t ino)
 	if (replay_unlinks(rq->replay, ino) || requests_expect_session(rq))
 		return 0;
 	kview_told(rq->kview, ino);
-	/* Refreshes of a ttl file reach us beside the log, within 1 s. */
-	return requests_life(rq, kview_real(rq->kview, ino)) == LIFE_TTL
+	/* Refreshes of a ttl file reach us beside the log, within 1 s.  A directory has none: it
+	 * says what those in it get. */
+	return !S_ISDIR(attr->mode) && requests_life(rq, kview_real(rq->kview, ino)) == LIFE_TTL
 	    ? TTL_ATTR_TIMEOUT
 	    : FOR_EVER;
 }
 
-/* A refreshed file's time is soft state, outside the tree. */
-static struct attr
-refreshed_attr(struct requests *rq, const struct attr *attr)
+struct attr
+requests_refreshed(struct requests *rq, const struct attr *attr)
 {
 	struct attr a = *attr;
 	uint64_t at = engine_refreshed_ns(rq->engine,
@@ -109,7 +110,7 @@ requests_attr(struct requests *rq, uint64_t ino, struct attr *ret)
 
 	store_abort(t);
 	if (found)
-		*ret = refreshed_attr(rq, &attr);
+		*ret = requests_refreshed(rq, &attr);
 	return found;
 }
 
@@ -117,13 +118,13 @@ void
 reply_entry_of(struct requests *rq, const struct attr *attr,
     struct fuse_entry_param *ret)
 {
-	struct attr now = refreshed_attr(rq, attr);
+	struct attr now = requests_refreshed(rq, attr);
 
 	memset(ret, 0, sizeof *ret);
 	ret->ino = attr->ino;
 	ret->generation = 0; /* inode numbers are never reused */
 	ret->entry_timeout = FOR_EVER;
-	ret->attr_timeout = attr_timeout(rq, attr->ino);
+	ret->attr_timeout = attr_timeout(rq, attr);
 	reply_stat(rq, &now, &ret->attr);
 }
 
@@ -181,7 +182,7 @@ reply_found(struct requests *rq, fuse_req_t req, const struct attr *attr, bool c
 	struct stat st;
 
 	reply_stat(rq, attr, &st);
-	fuse_reply_attr(req, &st, changed ? 0 : attr_timeout(rq, attr->ino));
+	fuse_reply_attr(req, &st, changed ? 0 : attr_timeout(rq, attr));
 }
 
 void

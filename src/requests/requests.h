@@ -226,6 +226,8 @@ void reply_made(struct requests *, fuse_req_t, uint64_t ino);
 void reply_remember(struct requests *, fuse_req_t, struct fuse_entry_param *);
 /* ino 0: there is no such name. */
 void reply_entry(struct requests *, fuse_req_t, struct fuse_entry_param *);
+/* With the time of its last refresh, which is soft state, outside the tree. */
+struct attr requests_refreshed(struct requests *, const struct attr *);
 /* As this kernel is shown them, but for drafts; false: there is no such node. */
 bool requests_attr(struct requests *, uint64_t ino, struct attr *ret);
 void reply_attr(struct requests *, fuse_req_t, uint64_t ino);

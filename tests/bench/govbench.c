@@ -11,6 +11,7 @@
  *   govbench gap SECONDS DIR              the longest time without a put
  *   govbench fill FILES DIR...            make files of 256 B
  *   govbench keep SECONDS FILES DIR...    files that are refreshed in time
+ *   govbench keep-spread ...              the same; no two clients wake together
  *   govbench disk SECONDS WRITERS DIR     4 KiB overwritten durably, raw
  *   govbench disk-append SECONDS DIR      256 B appended durably, raw
  *
@@ -376,6 +377,8 @@ fill_call(unsigned client, uint64_t n)
 /* ---- keep ---- */
 
 static char ready_line[32];
+static bool keep_spreads; /* else all clients touch at the same moments */
+static unsigned keep_turn;
 static const char *keep_dir; /* the calling client's */
 static unsigned n_keep;	     /* all clients' files */
 static unsigned n_keepers;
@@ -413,6 +416,7 @@ keep_prepare(unsigned client, const char *dir)
 	int err = 0;
 
 	keep_dir = dir;
+	keep_turn = keep_spreads ? client : 0;
 	for (unsigned i = 0; i < own && err == 0; i++) {
 		path_set(dir, "lease", client + i * n_keepers);
 		err = put(O_CREAT, client, i);
@@ -432,7 +436,7 @@ static void
 keep_pace(uint64_t n)
 {
 	uint64_t due = shared->begin_ns +
-	    n * n_keepers * KEEP_MS * 1000000 / n_keep;
+	    (n * n_keepers + keep_turn) * KEEP_MS * 1000000 / n_keep;
 	uint64_t now = now_ns();
 
 	if (due > now)
@@ -695,7 +699,7 @@ main(int argc, char **argv)
 	load.seconds = number(argv[2]);
 	load.dirs = argv + 3;
 	if (strcmp(what, "put") == 0 || strcmp(what, "disk") == 0 ||
-	    strcmp(what, "keep") == 0) {
+	    strcmp(what, "keep") == 0 || strcmp(what, "keep-spread") == 0) {
 		load.n_clients = (unsigned)number(argv[3]);
 		load.dirs++;
 	}
@@ -716,7 +720,8 @@ main(int argc, char **argv)
 		load.prepare = raw ? disk_prepare : put_prepare;
 		load.pace = beside_pace;
 		load.call = raw ? disk_call : put_call;
-	} else if (strcmp(what, "keep") == 0) {
+	} else if (strcmp(what, "keep") == 0 || strcmp(what, "keep-spread") == 0) {
+		keep_spreads = strcmp(what, "keep-spread") == 0;
 		n_keep = load.n_clients;
 		n_keepers = load.n_clients = KEEPERS_EACH * load.n_dirs;
 		snprintf(ready_line, sizeof(ready_line), "leases %u", n_keep);

@@ -1111,8 +1111,9 @@ open_views(void)
 bool
 mount_restart(void)
 {
-	const struct knode *n, *next;
+	const struct knode *n;
 	struct kview *old = sim.kview;
+	void **all;
 	struct carry c;
 	struct buf buf;
 
@@ -1127,12 +1128,14 @@ mount_restart(void)
 	carry_read(&c, buf_slice(&buf));
 	kview_carry(sim.kview, &c);
 	replay_carry(sim.replay, &c);
-	HASH_ITER (hh, old->nodes, n, next) {
+	all = idmap_list(&old->nodes);
+	for (void **next = all; (n = *next) != NULL; next++) {
 		for (unsigned i = 0; i < n->n_users; i++)
 			(void)kview_use(sim.kview, n->ino);
 		for (unsigned i = 0; i < n->n_drafts; i++)
 			kview_draft_begins(sim.kview, n->ino);
 	}
+	free((void *)all);
 	kview_carried(sim.kview);
 	if (!reader_done(&c.in))
 		broken("what was handed over is not what was read");
