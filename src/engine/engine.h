@@ -124,6 +124,7 @@ struct engine_renewal {
 	uint64_t session;
 	const uint64_t *nodes; /* ttl files refreshed; borrowed until done */
 	unsigned n_nodes;      /* at most LIMIT_RENEW_NODES */
+	bool later;	       /* nobody waits: it may take a heartbeat more each way */
 	void (*done)(struct engine_renewal *, int err);
 	void *engine_data;
 	TAILQ_ENTRY(engine_renewal) link; /* the backend's, as engine_data */

@@ -67,7 +67,7 @@ host_renew(struct engine *engine, struct engine_renewal *r)
 
 	if (h->closing)
 		return -EROFS;
-	err = lease_renew(h->lease, r->session, r->nodes, r->n_nodes, r,
+	err = lease_renew(h->lease, r->session, r->nodes, r->n_nodes, r->later, r,
 	    &renewal);
 	if (err == 0)
 		r->engine_data = renewal;

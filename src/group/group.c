@@ -325,6 +325,7 @@ group_turn_write(struct group *g)
 		io_notice(g);
 	}
 	io_settle(g);
+	readindex_ask(g);
 	if (g->net != NULL)
 		net_flush(g->net);
 	if (g->started && !io_alone(g))

@@ -302,6 +302,7 @@ bool blank_removed(struct group *); /* this host, as far as it knows */
 /* readindex.c */
 void readindex_init(struct group *);
 void readindex_fini(struct group *);
+void readindex_ask(struct group *); /* early in a turn, the question goes with what else does */
 void readindex_turn(struct group *);
 void readindex_epoch(struct group *);
 void readindex_tick(struct group *);

@@ -136,18 +136,22 @@ read_free(struct group *g, struct group_read *read)
 	free(read);
 }
 
+void
+readindex_ask(struct group *g)
+{
+	if (!g->started || TAILQ_EMPTY(&g->readindex.asking))
+		return;
+	if (group_leads(g) && !g->transferring)
+		lead_ask(g);
+	else if (g->step.raft.state == RAFT_FOLLOWER)
+		follow_ask(g);
+}
+
 /* After this turn's entries are published. */
 void
 readindex_turn(struct group *g)
 {
-	struct readindex *ri = &g->readindex;
-
-	if (g->started && !TAILQ_EMPTY(&ri->asking)) {
-		if (group_leads(g) && !g->transferring)
-			lead_ask(g);
-		else if (g->step.raft.state == RAFT_FOLLOWER)
-			follow_ask(g);
-	}
+	readindex_ask(g);
 	lead_answers(g);
 	finish_reads(g);
 }

@@ -163,6 +163,15 @@ group_send(struct group *g, uint64_t member, enum group_frame type)
 }
 
 int
+group_send_later(struct group *g, uint64_t member, enum group_frame type)
+{
+	if (buf_error(&g->io.frame) != 0)
+		return buf_error(&g->io.frame);
+	return group_connected(g, member) ? net_send_later(g->net, member, type,
+	    buf_slice(&g->io.frame), g->conf.heartbeat_ms + g->conf.heartbeat_ms / 10) : -ENOTCONN;
+}
+
+int
 group_send_bulk(struct group *g, uint64_t member, enum group_frame type)
 {
 	struct slice payload = buf_slice(&g->io.frame);

@@ -57,6 +57,9 @@ struct buf *group_frame(struct group *);
 /* What group_frame() gave, to a member other than this host.  -ENOTCONN: that
  * is why it has to be sent again, when there is a connection. */
 int group_send(struct group *, uint64_t member, enum group_frame);
+/* The same, for what nobody waits for.  Between a leader and the others it goes with the next
+ * heartbeat or the answer to that, and so wakes nobody; else with the second tick from now. */
+int group_send_later(struct group *, uint64_t member, enum group_frame);
 /* The same, by the connection for what is long and can wait: FRAME_PIECE.  -ENOBUFS:
  * so much is under way already that this one is dropped. */
 int group_send_bulk(struct group *, uint64_t member, enum group_frame);

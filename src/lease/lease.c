@@ -137,9 +137,9 @@ lease_fail(struct lease *l)
 
 int
 lease_renew(struct lease *l, uint64_t session, const uint64_t *nodes,
-    unsigned n, void *cookie, struct lease_renewal **ret)
+    unsigned n, bool later, void *cookie, struct lease_renewal **ret)
 {
-	*ret = renew_add(&l->renewals, session, nodes, n, cookie);
+	*ret = renew_add(&l->renewals, session, nodes, n, later, cookie);
 	return *ret == NULL ? -EAGAIN : 0;
 }
 

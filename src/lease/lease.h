@@ -50,9 +50,10 @@ void lease_frame(struct lease *, uint64_t member, enum group_frame,
 void lease_fail(struct lease *);
 
 /* Tells the leader that the session lives and that these ttl files were
- * refreshed; nodes are borrowed until the answer.  -EAGAIN: no memory. */
+ * refreshed; nodes are borrowed until the answer.  later: nobody waits for that.
+ * -EAGAIN: no memory. */
 int lease_renew(struct lease *, uint64_t session, const uint64_t *nodes,
-    unsigned n, void *cookie, struct lease_renewal **ret);
+    unsigned n, bool later, void *cookie, struct lease_renewal **ret);
 void lease_renew_cancel(struct lease *, struct lease_renewal *);
 /* When a ttl file was refreshed, as the leader knows it, since the epoch; 0: not known. */
 uint64_t lease_refreshed_ns(struct lease *, uint64_t node);

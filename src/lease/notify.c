@@ -8,8 +8,9 @@
 #include "base/clock.h"
 #include "tree/tree.h"
 
-/* That often. */
-#define NOTIFY_MS 400
+/* That often.  With a refresh's way here (100 ms) and the time for which the kernel keeps what it
+ * is told (500 ms), that is less than the second of govfs-consistency(7) T6. */
+#define NOTIFY_MS 300
 /* Who connects gets all that often: he may still be catching up. */
 #define NOTIFY_ALL 4
 /* Refreshes in one frame; what is left waits for the next. */

@@ -14,6 +14,10 @@
 
 /* No answer for so long: the session tries again. */
 #define WAIT_MS 1000
+/* In a renewal's number, which older releases only send back: nobody waits for it. */
+#define ID_LATER (UINT64_C(1) << 63)
+/* Where heartbeats are further apart all go at once: govfs-consistency(7) T2 and T6. */
+#define LATER_HEARTBEAT_MS 50
 
 struct lease_renewal {
 	TAILQ_ENTRY(lease_renewal) link;
@@ -62,18 +66,19 @@ renew_close(struct renewals *rs)
 
 struct lease_renewal *
 renew_add(struct renewals *rs, uint64_t session, const uint64_t *nodes,
-    unsigned n, void *cookie)
+    unsigned n, bool later, void *cookie)
 {
 	struct lease_renewal *r = calloc(1, sizeof(*r));
 
 	assert(cookie != NULL && n <= LIMIT_RENEW_NODES);
 	if (r == NULL)
 		return NULL;
+	later = later && group_conf(rs->group)->heartbeat_ms <= LATER_HEARTBEAT_MS;
 	*r = (struct lease_renewal){.cookie = cookie,
 	    .session = session,
 	    .nodes = nodes,
 	    .n_nodes = n,
-	    .id = ++rs->last_id,
+	    .id = ++rs->last_id | (later ? ID_LATER : 0),
 	    .list = &rs->fresh,
 	    .since_ns = clock_now_ns()};
 	TAILQ_INSERT_TAIL(r->list, r, link);
@@ -105,6 +110,12 @@ renewal_free(struct renewals *rs, struct lease_renewal *r)
 	free(r);
 }
 
+static int
+send_frame(struct renewals *rs, uint64_t member, enum group_frame type, bool later)
+{
+	return (later ? group_send_later : group_send)(rs->group, member, type);
+}
+
 static void
 answer_host(struct renewals *rs, uint64_t member, uint64_t id, int err)
 {
@@ -112,7 +123,7 @@ answer_host(struct renewals *rs, uint64_t member, uint64_t id, int err)
 
 	buf_u64(b, id);
 	buf_u32(b, (uint32_t)-err);
-	(void)group_send(rs->group, member, FRAME_RENEW_REPLY);
+	(void)send_frame(rs, member, FRAME_RENEW_REPLY, err == 0 && (id & ID_LATER) != 0);
 }
 
 static void
@@ -185,7 +196,7 @@ send_to(struct renewals *rs, uint64_t leader, struct lease_renewal *r)
 	for (unsigned i = 0; i < r->n_nodes; i++)
 		buf_u64(b, r->nodes[i]);
 	r->since_ns = clock_now_ns();
-	return group_send(rs->group, leader, FRAME_RENEW);
+	return send_frame(rs, leader, FRAME_RENEW, (r->id & ID_LATER) != 0);
 }
 
 void
@@ -197,6 +208,9 @@ renew_tick(struct renewals *rs)
 	while ((r = TAILQ_FIRST(&rs->sent)) != NULL &&
 	    now - r->since_ns > WAIT_MS * NS_PER_MS)
 		finish_renewal(rs, r, -EAGAIN);
+	rs->is_due = !TAILQ_EMPTY(&rs->arrived);
+	if (rs->is_due)
+		ask_majority(rs); /* in one write with the heartbeat */
 }
 
 void
@@ -254,6 +268,7 @@ take_renewal(struct renewals *rs, struct lease_renewal *r, struct reader *theirs
 	uint64_t time_ns;
 	int err = 0;
 
+	rs->is_due |= (r->id & ID_LATER) == 0;
 	/* A host without a part in the group speaks through one that has. */
 	if (s == NULL || s->proposed)
 		return 0; /* the verdict comes later */
@@ -279,11 +294,12 @@ ask_majority(struct renewals *rs)
 
 	if (rs->watch->term == 0 || rs->confirm != NULL ||
 	    !group_leads(rs->group) ||
-	    (TAILQ_EMPTY(&rs->arrived) && !watch_is_due(rs->watch)))
+	    (!rs->is_due && !watch_is_due(rs->watch)))
 		return;
 	rs->confirm = group_confirm(rs->group, leadership_confirmed, rs);
 	if (rs->confirm == NULL)
 		return;
+	rs->is_due = false;
 	rs->asked_ns = rs->watch->clock_ns;
 	while ((r = TAILQ_FIRST(&rs->arrived)) != NULL)
 		move_renewal(r, &rs->confirming);

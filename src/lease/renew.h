@@ -6,6 +6,9 @@
  * still led: whoever leads later then gives the full time from a later moment.
  * One question serves all that arrived before it.  Nothing is retried here
  * except over a change of leader; the session does it.
+ *
+ * One that nobody waits for wakes no host: it goes with the answer to a heartbeat, the
+ * question with the next heartbeat, and its acknowledgement with the one after that.
  */
 #ifndef LEASE_RENEW_H
 #define LEASE_RENEW_H
@@ -29,6 +32,7 @@ struct renewals {
 	struct renewal_list confirming; /* ... and asked whether we lead */
 	struct renewal_list answered;	/* own, to be told at the turn's end */
 	unsigned n_theirs;		/* of arrived and confirming */
+	bool is_due;			/* what has arrived shall wait no longer */
 	uint64_t last_id;
 	struct group_read *confirm;	/* the question, or NULL */
 	uint64_t asked_ns;		/* the watch's clock at its begin */
@@ -38,7 +42,7 @@ void renew_open(struct renewals *);
 void renew_close(struct renewals *);
 /* As lease_renew(); NULL: no memory. */
 struct lease_renewal *renew_add(struct renewals *, uint64_t session,
-    const uint64_t *nodes, unsigned n, void *cookie);
+    const uint64_t *nodes, unsigned n, bool later, void *cookie);
 void renew_cancel(struct renewals *, struct lease_renewal *);
 void renew_turn(struct renewals *);
 void renew_tick(struct renewals *);

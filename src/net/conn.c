@@ -335,6 +335,9 @@ net_conn_flush(struct net_conn *c)
 
 	if (!c->open || c->closing || c->writing || c->queue.len == 0)
 		return;
+	if (c->queue.len == c->later_len && uv_now(c->tcp.loop) < c->later_ms)
+		return;
+	c->later_len = 0;
 	buf = uv_buf_init((char *)c->queue.ptr, (unsigned)c->queue.len);
 	n = uv_try_write((uv_stream_t *)&c->tcp, &buf, 1);
 	metric_add(METRIC_net_bytes_out, n > 0 ? n : 0);

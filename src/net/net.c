@@ -213,6 +213,22 @@ net_send(struct net *net, uint64_t id, uint8_t type, const struct slice *slices,
 }
 
 int
+net_send_later(struct net *net, uint64_t id, uint8_t type, struct slice payload, unsigned ms)
+{
+	const struct peer *peer = net_peer_find(net, id);
+	struct net_conn *c = peer == NULL ? NULL : peer->out;
+	size_t before = c == NULL ? 0 : c->queue.len;
+	int err = net_send(net, id, type, &payload, 1);
+
+	if (err != 0 || c == NULL || before != c->later_len)
+		return err;
+	if (before == 0)
+		c->later_ms = uv_now(c->tcp.loop) + ms;
+	c->later_len = c->queue.len;
+	return 0;
+}
+
+int
 net_tell(struct net_conn *c, uint8_t type, const struct slice *slices, size_t n)
 {
 	if (frame_len(slices, n) > LIMIT_FRAME)

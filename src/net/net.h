@@ -175,6 +175,9 @@ void net_only_sealed(struct net *);
  */
 int net_send(struct net *, uint64_t peer, uint8_t type, const struct slice *,
     size_t n);
+/* The same for a frame that is not worth waking the peer: it leaves with the next other one, or
+ * by the first net_flush() after so many milliseconds. */
+int net_send_later(struct net *, uint64_t peer, uint8_t type, struct slice, unsigned ms);
 /*
  * The same for the bulk connection, which is dialled where there is none: what is
  * queued waits for it, and is lost when it fails.  -ENOBUFS: LIMIT_BULK_QUEUE is

@@ -80,6 +80,8 @@ struct net_conn {
 	bool writing;		      /* write is with libuv */
 	uint64_t deadline_ns;	      /* to be open by; a bulk one: to be used by */
 	struct buf queue;	      /* sealed, not yet given away */
+	size_t later_len;	      /* where it is that long, all of it can wait, */
+	uint64_t later_ms;	      /* until then: uv_now() */
 	struct buf flight;	      /* owned by libuv while writing */
 	uv_connect_t connect;
 	uv_write_t write;

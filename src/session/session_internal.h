@@ -4,14 +4,13 @@
 #ifndef SESSION_INTERNAL_H
 #define SESSION_INTERNAL_H
 
-#include <uthash.h>
-
 #include "base/clock.h"
 #include "session/session.h"
 
 /* Renewals under way: one each third of a ttl, each has a ttl for its answer. */
 #define KEEP_BEATS 3
-#define KEEP_BATCHES 4 /* of refreshed files */
+/* Of refreshed files: one each heartbeat, and each takes three or four of those, and its way. */
+#define KEEP_BATCHES 8
 
 struct flight {
 	struct engine_renewal renewal;
@@ -21,10 +20,12 @@ struct flight {
 	uint64_t *nodes;  /* owned: LIMIT_RENEW_NODES; NULL: a beat */
 };
 
-/* A refreshed ttl file that no renewal carries yet. */
+/* Refreshed ttl files that no renewal carries yet.  One may be there several times, until room
+ * is needed. */
 struct refreshed {
-	uint64_t node;
-	UT_hash_handle hh;
+	uint64_t *nodes;
+	size_t n, cap;
+	bool is_full;
 };
 
 struct keep {
@@ -34,7 +35,7 @@ struct keep {
 	uint64_t flush_ns;    /* no batch before that */
 	struct flight beats[KEEP_BEATS], batches[KEEP_BATCHES];
 	unsigned next_beat;
-	struct refreshed *nodes; /* uthash */
+	struct refreshed refreshed;
 };
 
 /* One request in our care; its done is ours until then. */

@@ -138,8 +138,8 @@ renew(struct group *g)
 	*f = (struct flight){.session = g->session,
 	    .node = g->node,
 	    .sent_ns = sim.now_ns};
-	(void)lease_renew(g->lease, f->session, &f->node, f->node != 0, f,
-	    &f->renewal);
+	(void)lease_renew(g->lease, f->session, &f->node, f->node != 0,
+	    random_below(&sim.random, 2) == 0, f, &f->renewal);
 	g->next_flight = (g->next_flight + 1) % N_FLIGHTS;
 	g->renew_ns = sim.now_ns + TTL_NS / 3;
 }
@@ -389,6 +389,31 @@ quiet(void)
 	return NULL;
 }
 
+/* Does the leader ask the voters, for a renewal that it makes when nothing else goes on? */
+static bool
+asks_for(bool later, bool ticks)
+{
+	struct flight f = {0};
+	struct group *g;
+	bool asks;
+
+	begin(1);
+	run(SETTLE_NS, false);
+	for (unsigned i = 0; i < N_HOSTS; i++)
+		sim.hosts[i].renew_ns = UINT64_MAX;
+	run(TTL_NS / 2, false);
+	g = sim.leader;
+	assert(g != NULL && TAILQ_EMPTY(&g->reads));
+	(void)lease_renew(g->lease, g->session, &g->node, 1, later, &f, &f.renewal);
+	lease_turn(g->lease);
+	if (ticks)
+		lease_tick(g->lease);
+	lease_turn(g->lease);
+	asks = !TAILQ_EMPTY(&g->reads);
+	end();
+	return asks;
+}
+
 int
 main(int argc, char **argv)
 {
@@ -418,5 +443,8 @@ main(int argc, char **argv)
 	ok(n_ended > 0 && n_elections > 0, "sessions end, leaders change");
 	is_int((int)n_early, 0, "L4: nothing ends that its host was told lives");
 	is_int((int)n_wrong, 0, "when all is well only the dead end");
+	ok(asks_for(false, false), "a renewal that somebody waits for is confirmed at once");
+	ok(!asks_for(true, false), "another one wakes no other host");
+	ok(asks_for(true, true), "it is confirmed with the next heartbeat");
 	return done_testing();
 }

@@ -153,6 +153,13 @@ heartbeat(struct group *from, struct group *to)
 	post(from, to, 0, SLICE_EMPTY);
 }
 
+/* Any frame may be late here. */
+int
+group_send_later(struct group *g, uint64_t member, enum group_frame type)
+{
+	return group_send(g, member, type);
+}
+
 int
 group_send(struct group *g, uint64_t member, enum group_frame type)
 {

@@ -234,6 +234,27 @@ test_order(void)
 }
 
 static void
+test_later(void)
+{
+	struct net *net = nodes[0].net;
+	uint64_t id = nodes[1].id, k = 0;
+
+	nodes[1].in_order = true;
+	nodes[1].next = 0;
+	for (; k < 2; k++)
+		(void)net_send_later(net, id, 7, slice_of(&k, 8), 3600 * 1000);
+	net_flush(net);
+	ok(net_queued(net, id) > 0, "frames that can wait do");
+	(void)send_bytes(0, 1, 7, &k, 8);
+	k++;
+	(void)net_send_later(net, id, 7, slice_of(&k, 8), 3600 * 1000);
+	k++;
+	ok(until(nodes[1].next == k) && nodes[1].in_order, "and go with another one, in order");
+	(void)net_send_later(net, id, 7, slice_of(&k, 8), 20);
+	ok(until(nodes[1].next == k + 1), "or alone, when their time is over");
+}
+
+static void
 test_bounds(void)
 {
 	static uint8_t big[LIMIT_FRAME];
@@ -753,6 +774,7 @@ test_all(void)
 	memset(nodes, 0, sizeof(nodes));
 	test_mesh();
 	test_order();
+	test_later();
 	test_bounds();
 	test_faults();
 	test_second_connection();
