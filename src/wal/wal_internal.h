@@ -20,6 +20,9 @@
 /* As many as the last checkpoint has set free are kept for the next one, so that
  * who writes much waits for no new file; of 128 MiB at most. */
 #define WAL_SPARES_MAX 16
+/* Zeros save each write 0.1 ms, and 2 ms are what a MiB of them takes a disk: they don't pay where
+ * the log goes on by so many bytes a write. */
+#define WAL_LARGE_WRITES (16u << 10)
 
 struct wal_segment {
 	uint64_t seq;
@@ -104,6 +107,9 @@ struct wal {
 	uv_timer_t delay;   /* fault point wal_sync_delay_ms */
 	int roll_spare;	    /* which is the next segment; -1: a new file */
 	size_t roll_bytes;  /* its size */
+	bool roll_spares;   /* it is a new file, though there is a spare */
+	size_t n_writes;    /* to the open segment, by this process */
+	size_t n_written;   /* bytes that it has gone on by them */
 
 	bool stopping;
 	unsigned n_handles; /* not yet closed */
@@ -158,6 +164,7 @@ void wal_went_on(struct wal *); /* after something ended: spares, the stop */
 void wal_finish(struct wal *);	/* the stop, once nothing is under way */
 
 /* wal_room.c */
+bool wal_spares_are_last(const struct wal *); /* for one that is taken another has to be zeroed */
 void wal_refill(struct wal *); /* makes what spares are missing */
 /* How large a new segment should be; holds records of `need` bytes. */
 size_t wal_next_size(struct wal *, size_t need);

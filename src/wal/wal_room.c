@@ -34,6 +34,12 @@ n_spares(const struct wal *w)
 	return n;
 }
 
+bool
+wal_spares_are_last(const struct wal *w)
+{
+	return n_spares(w) > 0 && n_spares(w) <= WAL_SPARES;
+}
+
 /* A number that no file has, nor will have by what is under way. */
 static unsigned
 free_spare(const struct wal *w)

@@ -387,6 +387,8 @@ block_written(struct wal *w)
 	metric_add(METRIC_wal_writes, 1);
 	metric_add(METRIC_wal_bytes, (int64_t)(w->fill + WAL_BLOCK - 1) /
 	    WAL_BLOCK * WAL_BLOCK);
+	w->n_writes++;
+	w->n_written += place_at(w) - t->offset;
 	t->offset = place_at(w);
 	rest = t->offset % WAL_BLOCK;
 	memmove(w->block, w->block + w->fill - rest, rest);
@@ -467,7 +469,10 @@ roll_prepare(struct wal *w, size_t need)
 	w->segments = segments;
 	w->roll_bytes = wal_next_size(w, need);
 	w->roll_spare = -1;
-	for (int i = 0; i < WAL_SPARES_MAX && w->roll_spare < 0; i++) {
+	w->roll_spares = wal_spares_are_last(w) && w->n_written > w->segment_bytes / 2 &&
+	    w->n_written / w->n_writes >= WAL_LARGE_WRITES;
+	w->n_writes = w->n_written = 0;
+	for (int i = 0; i < WAL_SPARES_MAX && w->roll_spare < 0 && !w->roll_spares; i++) {
 		if (w->spares[i] < need + WAL_BLOCK + NOTE_ROOM)
 			continue;
 		w->roll_spare = i;
@@ -530,6 +535,8 @@ roll_done(struct worker *writer)
 	if (err == 0) {
 		segment_rolled(w);
 		wal_flush(w);
+	} else if (err == -ENOSPC && w->roll_spares) {
+		wal_flush(w); /* it takes one now */
 	} else {
 		/* Without a drop or a reset the log can't go on. */
 		if (err == -ENOSPC &&
@@ -554,6 +561,7 @@ wal_write_record(struct wal *w, struct wal_record *rec)
 	int err = 0;
 
 	if (place_at(w) + need > w->tail.size) {
+		w->n_written = 0; /* a spare, if there is any */
 		err = roll_prepare(w, need);
 		if (err == 0)
 			err = roll_segment(w);

@@ -990,6 +990,61 @@ test_no_space(void)
 	stop();
 }
 
+/* Its number; 0: there is none. */
+static ino_t
+spare_file(unsigned i)
+{
+	char path[400];
+	struct stat st;
+
+	snprintf(path, sizeof(path), "%s/spare-%u", dir, i);
+	return stat(path, &st) == 0 ? st.st_ino : 0;
+}
+
+static bool
+has_spares(void)
+{
+	return spare_file(0) != 0 && spare_file(1) != 0;
+}
+
+/* So many writes of about 20 KiB, which is a segment each. */
+static int
+append_large(unsigned n)
+{
+	int err = 0;
+
+	while (err == 0 && n-- > 0)
+		err = append(1, 90);
+	return err;
+}
+
+static void
+test_large_writes(void)
+{
+	ino_t first;
+
+	fresh_dir("large");
+	must_open();
+	append_large(3);
+	until(has_spares());
+	first = spare_file(0);
+	is_int(append_large(8), 0, "large writes fill some segments");
+	ok(first != 0 && spare_file(0) == first, "for which nothing is zeroed");
+	for (int i = 0; i < 1000 && spare_file(0) == first; i++)
+		append(1, 1);
+	ok(spare_file(0) != first, "small ones get the zeros again");
+	append_large(3);
+	until(has_spares());
+	fault_set(FAULT_wal_write_enospc, 1);
+	ok(append_large(2) == 0 && until(wal_space_low(wal)),
+	    "on a full disk large ones get them, and it is told of");
+	fault_set(FAULT_wal_write_enospc, 0);
+	stop();
+	must_open();
+	ok(holds(1, model.last), "O1: all entries are there");
+	stop();
+}
+
 /* A thread may be making room for what comes. */
 static int
 reopen(uint64_t keep)
@@ -1363,6 +1418,7 @@ main(void)
 	test_busy_pool();
 	test_write_here();
 	test_no_space();
+	test_large_writes();
 	test_io_error();
 	test_salvage();
 	test_kill();
