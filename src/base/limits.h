@@ -42,7 +42,8 @@
  * way without asking the leader; for more the question weighs little. */
 #define LIMIT_LARGE (32u << 10)
 #define LIMIT_LARGE_UNASKED (256u << 10)
-/* A host's turn lasts so long at most: it may have died, and far links carry 10 MiB/s still. */
+/* A host's turn lasts so long at most, with its pause: it may have died, and far links carry
+ * 10 MiB/s still. */
 #define LIMIT_ADMITTED_MS 100
 /* Longer than the turns of all other members: where none has come by then, all go without. */
 #define LIMIT_LARGE_STILL_MS 900

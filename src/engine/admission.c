@@ -5,11 +5,14 @@
 
 #include "engine/admission.h"
 
+#include <sys/param.h>
+
 #include "base/clock.h"
 #include "group/services.h"
 
 static void tell_leader(struct admission *);
 static void requeue_member(struct admission *, uint64_t member, bool waits);
+static void end_turn(struct admission *);
 static void admit_first(struct admission *);
 
 void
@@ -20,28 +23,37 @@ admission_ask(struct admission *a, struct engine_admission *own)
 	group_wake(a->group);
 }
 
-void
+uint64_t
 admission_turn(struct admission *a)
 {
 	struct engine_admission *own = a->own;
+	uint64_t now;
 
 	if (!a->is_told)
 		tell_leader(a);
 	if (a->admitted_ns != 0 && clock_now_ns() - a->admitted_ns > LIMIT_ADMITTED_MS * NS_PER_MS)
 		requeue_member(a, a->queue[0], false);
-	while (a->n_queue > 0 && a->admitted_ns == 0)
+	now = a->n_queue > 0 ? clock_now_ns() : UINT64_MAX;
+	while (a->n_queue > 0 && a->admitted_ns == 0 && now >= a->paused_ns)
 		admit_first(a);
 	if (own != NULL && a->is_admitted) {
 		a->own = NULL;
 		own->done(own);
 	}
+	return now < a->paused_ns ? a->paused_ns - now : 0;
+}
+
+void
+admission_small(struct admission *a)
+{
+	a->is_shared = true;
 }
 
 void
 admission_leader(struct admission *a)
 {
 	a->n_queue = 0;
-	a->admitted_ns = 0;
+	a->admitted_ns = a->paused_ns = 0;
 	a->is_told = a->own == NULL;
 }
 
@@ -79,8 +91,8 @@ requeue_member(struct admission *a, uint64_t member, bool waits)
 {
 	unsigned n = 0;
 
-	if (a->n_queue > 0 && a->queue[0] == member)
-		a->admitted_ns = 0;
+	if (a->admitted_ns != 0 && a->queue[0] == member)
+		end_turn(a);
 	for (unsigned i = 0; i < a->n_queue; i++)
 		if (a->queue[i] != member)
 			a->queue[n++] = a->queue[i];
@@ -89,12 +101,25 @@ requeue_member(struct admission *a, uint64_t member, bool waits)
 	a->n_queue = n;
 }
 
+/* With its pause no turn is longer than the others reckon with. */
+static void
+end_turn(struct admission *a)
+{
+	uint64_t now = clock_now_ns();
+
+	if (a->is_shared)
+		a->paused_ns = MIN(now + (now - a->admitted_ns),
+		    a->admitted_ns + LIMIT_ADMITTED_MS * NS_PER_MS);
+	a->admitted_ns = 0;
+}
+
 static void
 admit_first(struct admission *a)
 {
 	uint64_t member = a->queue[0];
 
 	a->admitted_ns = clock_now_ns();
+	a->is_shared = false;
 	if (member == group_conf(a->group)->self) {
 		a->is_admitted = true;
 		return;

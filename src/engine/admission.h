@@ -5,6 +5,10 @@
  * can't pass them: those of a session keep their order.  So large ones wait before they are
  * commands (files/large.c), and the leader admits one host at a time, in the order of asking.
  *
+ * Even so, one after the other, they would keep disks and processors busy all the time, and each
+ * step of a small write would meet another one.  So a turn in which small commands have come is
+ * followed by a pause as long as it was: half of the time is theirs.
+ *
  * It is advice, and no command is refused for want of it: what is lost here costs time alone.
  */
 #ifndef ENGINE_ADMISSION_H
@@ -24,11 +28,15 @@ struct admission {
 	uint64_t queue[LIMIT_MEMBERS]; /* members that have asked */
 	unsigned n_queue;
 	uint64_t admitted_ns; /* the first of them; 0: not yet */
+	bool is_shared;	      /* small commands have come since */
+	uint64_t paused_ns;   /* nobody is admitted before that */
 };
 
 /* This host is done with what it was admitted for; and waits again, unless that is NULL. */
 void admission_ask(struct admission *, struct engine_admission *);
-void admission_turn(struct admission *);
+/* Returns in how many nanoseconds a pause ends that somebody waits for; 0: there is none. */
+uint64_t admission_turn(struct admission *);
+void admission_small(struct admission *); /* this leader has proposed such a command */
 void admission_leader(struct admission *); /* there is another, or another link to it */
 void admission_frame(struct admission *, uint64_t member, enum group_frame, struct reader *);
 

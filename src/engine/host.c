@@ -92,13 +92,15 @@ static void
 host_turn(void *ctx)
 {
 	struct host *h = ctx;
+	uint64_t pause_ns;
 
 	busy("the group");
 	/* Who leads is known first: that decides where commands go. */
 	group_turn_begin(h->group);
 	if (!h->closing) {
 		busy("proposing commands");
-		admission_turn(&h->admission);
+		if ((pause_ns = admission_turn(&h->admission)) != 0)
+			turn_wake_within(&h->base.turn, pause_ns);
 		commands_turn(h);
 		lease_propose(h->lease);
 	}
@@ -129,8 +131,8 @@ commands_turn(struct host *h)
 		return;
 	if (group_term_led(h->group) == 0)
 		forward_send(&h->forward);
-	else if (group_leads(h->group))
-		propose_waiting(&h->propose);
+	else if (group_leads(h->group) && propose_waiting(&h->propose))
+		admission_small(&h->admission);
 }
 
 static void
@@ -160,14 +162,14 @@ host_tick(void *ctx)
 }
 
 /* Then the loop writes to the disk itself, rather than wake a thread and be woken by it.
- * With others about, they would wait for the disk as well. */
+ * With others about, they would wait for the disk as well; and during a large write some come. */
 static bool
 on_alone(void *ctx, struct slice entry)
 {
 	struct host *h = ctx;
 	struct entry_reader r;
 
-	return !h->is_shared && h->inbox.n == 0 &&
+	return !h->is_shared && h->inbox.n == 0 && entry.len < LIMIT_LARGE &&
 	    h->base.pending.n_waiting + h->base.pending.n_sent <= 1 &&
 	    (entry.len == 0 ||
 		(entry_open(entry, &r) == 0 && r.header.n == 1));

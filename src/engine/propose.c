@@ -50,13 +50,15 @@ propose_close(struct propose *p)
 	buf_fini(&p->command);
 }
 
-void
+bool
 propose_waiting(struct propose *p)
 {
+	p->has_small = false;
 	while (is_due(p)) {
 		if (propose_entry(p) != 0)
-			return;
+			break;
 	}
+	return p->has_small;
 }
 
 static bool
@@ -96,6 +98,13 @@ may_wait_ns(const struct propose *p)
 	return waited < bound ? bound - waited : 0;
 }
 
+static void
+add_command(struct propose *p, struct slice bytes)
+{
+	entry_add(&p->entry, bytes);
+	p->has_small |= bytes.len < LIMIT_LARGE;
+}
+
 /* Those of other hosts that have room behind n others; *upto is moved behind them. */
 static uint32_t
 add_theirs(struct propose *p, uint32_t n, struct reader *upto)
@@ -107,7 +116,7 @@ add_theirs(struct propose *p, uint32_t n, struct reader *upto)
 
 	while (inbox_next(&next, &member, &bytes) &&
 	    entry_has_room(p, n + added, bytes.len)) {
-		entry_add(&p->entry, bytes);
+		add_command(p, bytes);
 		added++;
 		*upto = next;
 	}
@@ -123,7 +132,7 @@ add_own(struct propose *p, uint32_t n)
 	TAILQ_FOREACH(own, &p->own->waiting, link) {
 		if (!entry_has_room(p, n + added, own->bytes.len))
 			break;
-		entry_add(&p->entry, buf_slice(&own->bytes));
+		add_command(p, buf_slice(&own->bytes));
 		added++;
 	}
 	return added;

@@ -27,6 +27,7 @@ struct propose {
 	/* The rest is propose.c's. */
 	struct buf entry;    /* in the making */
 	struct buf command;  /* of the leader's own, encoded */
+	bool has_small;	     /* propose_waiting() */
 	bool own_first;	     /* in the next entry */
 	unsigned n_entries;  /* proposed and not yet applied */
 	uint32_t n_proposed; /* commands in them */
@@ -39,8 +40,9 @@ struct propose {
 
 void propose_open(struct propose *);
 void propose_close(struct propose *);
-/* All that is worth an entry now; this host leads. */
-void propose_waiting(struct propose *);
+/* All that is worth an entry now; this host leads.  True: a command was among it that is
+ * too small to have waited for its turn (admission.h). */
+bool propose_waiting(struct propose *);
 /*
  * The leader's own commands, as one entry now, or -EAGAIN.  Their stamp is
  * filled in here: they are this host's, of no session, so nobody is told of

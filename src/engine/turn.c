@@ -70,8 +70,11 @@ turn_wake(struct turn *t)
 void
 turn_wake_within(struct turn *t, uint64_t ns)
 {
-	if (is_open(t) && !uv_is_active((uv_handle_t *)&t->later))
-		uv_timer_start(&t->later, on_later, ns / NS_PER_MS + 1, 0);
+	uint64_t ms = ns / NS_PER_MS + 1;
+
+	if (is_open(t) &&
+	    (!uv_is_active((uv_handle_t *)&t->later) || ms < uv_timer_get_due_in(&t->later)))
+		uv_timer_start(&t->later, on_later, ms, 0);
 }
 
 static void

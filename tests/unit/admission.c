@@ -127,6 +127,32 @@ test_turns(void)
 }
 
 static void
+test_pauses(void)
+{
+	struct admission *a = &hosts[leader].admission;
+
+	buf_init(&frame, 64);
+	admission_small(a);
+	(void)ask(1, true);
+	now_ns += 20 * NS_PER_MS;
+	is_int(ask(1, true), 1, "a small command between two turns makes no pause");
+	admission_small(a);
+	now_ns += 20 * NS_PER_MS;
+	is_int(ask(1, true), 0, "one during a turn does");
+	is_int((long long)admission_turn(a), 20 * NS_PER_MS, "as long as that was");
+	is_int(ask(2, true), 0, "for all hosts");
+	now_ns += 20 * NS_PER_MS;
+	is_int(settle(), 1, "then the next one is admitted");
+	admission_small(a);
+	now_ns += (LIMIT_ADMITTED_MS - 1) * NS_PER_MS;
+	(void)ask(1, false);
+	is_int((long long)admission_turn(a), NS_PER_MS, "with its pause no turn is over its bound");
+	now_ns += NS_PER_MS;
+	is_int(settle(), 2, "so nobody waits longer than without");
+	buf_fini(&frame);
+}
+
+static void
 on_failed(struct engine_req *req, const struct outcome *outcome)
 {
 }
@@ -164,6 +190,7 @@ int
 main(void)
 {
 	test_turns();
+	test_pauses();
 	test_timeout();
 	return done_testing();
 }
