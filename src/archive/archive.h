@@ -33,6 +33,9 @@ struct archive_progress {
 	atomic_uint_fast64_t tree_bytes; /* keys and values */
 	atomic_uint_fast64_t file_bytes;
 	atomic_bool stop; /* then it ends with -ECANCELED */
+	/* After each block: LIMIT_CHECKPOINT_RESTS.  A low priority is not enough: it counts for
+	 * nothing against other services, nor on the disk. */
+	atomic_bool rests;
 	/* The writer's, after each LIMIT_ARCHIVE_PAUSE; not 0: it ends with that.
 	 * NULL: nothing. */
 	int (*pause)(int fd);

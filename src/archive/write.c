@@ -8,6 +8,8 @@
 
 #include "archive/archive.h"
 
+#include <sys/param.h>
+
 #include <xxhash.h>
 #include <zstd.h>
 
@@ -17,12 +19,14 @@
 
 #include "archive/archive_format.h"
 #include "base/buf.h"
+#include "base/clock.h"
 #include "base/fullio.h"
 #include "store/digest.h"
 #include "tree/tree.h"
 
 /* Fast enough not to be what others wait for; 3 saves a tenth for half the speed. */
 #define ZSTD_LEVEL 1
+#define REST_MS 5
 
 struct writer {
 	int fd;
@@ -34,6 +38,7 @@ struct writer {
 	size_t packed_cap;
 	uint64_t sum;	    /* of what was written last */
 	uint64_t in_a_row;  /* bytes since the last pause */
+	uint64_t rested_ns; /* when the last rest ended, or it began */
 	uint64_t n_all;
 	struct digest digest;
 };
@@ -43,6 +48,7 @@ static int write_header(struct writer *, struct store_txn *,
 static int write_pairs(struct writer *, struct store_txn *);
 static void pair_add(struct writer *, struct slice key, struct slice value);
 static int block_flush(struct writer *);
+static void rest_after_block(struct writer *);
 static int write_end(struct writer *, struct store_txn *);
 static int write_block(struct writer *, enum archive_kind, size_t len,
     struct slice packed);
@@ -52,7 +58,7 @@ int
 archive_write(struct store_txn *txn, struct archive_header *header, int fd,
     struct archive_progress *progress)
 {
-	struct writer w = {.fd = fd, .progress = progress};
+	struct writer w = {.fd = fd, .progress = progress, .rested_ns = clock_now_ns()};
 	int err = -ENOMEM;
 
 	store_careful(txn);
@@ -164,7 +170,22 @@ block_flush(struct writer *w)
 	atomic_fetch_add(&w->progress->tree_bytes, len);
 	buf_reset(&w->pairs);
 	w->n = 0;
+	if (err == 0)
+		rest_after_block(w);
 	return err;
+}
+
+/* In short sleeps: somebody may begin to wait for it. */
+static void
+rest_after_block(struct writer *w)
+{
+	uint64_t now = clock_now_ns();
+	uint64_t until = now + MIN(LIMIT_CHECKPOINT_RESTS * (now - w->rested_ns),
+	    LIMIT_CHECKPOINT_REST_MS * NS_PER_MS);
+
+	for (; now < until && atomic_load(&w->progress->rests); now = clock_now_ns())
+		(void)usleep((useconds_t)(MIN(until - now, REST_MS * NS_PER_MS) / 1000));
+	w->rested_ns = now;
 }
 
 static int

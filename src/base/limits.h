@@ -146,6 +146,13 @@
  * the tree takes: a start reads such a log in a few seconds, and what is written to the
  * disk for checkpoints is never more than for the log. */
 #define LIMIT_CHECKPOINT_LOG (UINT64_C(64) << 20)
+/* For so many seconds after an entry of LIMIT_LARGE_UNASKED, as more may come, it rests so many
+ * times as long as it works.  But the store can use no page again meanwhile: no block's rest is
+ * longer than the third, and none is taken when the log has grown by the last. */
+#define LIMIT_CHECKPOINT_RESTS_S 5
+#define LIMIT_CHECKPOINT_RESTS 3
+#define LIMIT_CHECKPOINT_REST_MS 50
+#define LIMIT_CHECKPOINT_RESTS_LOG (4 * LIMIT_CHECKPOINT_LOG)
 /* Of what the tree takes, each node's part beside its bytes: keys, and attributes. */
 #define LIMIT_CHECKPOINT_NODE 256
 /* It leaves so much of the disk free, for the store's and the log's next blocks. */
@@ -174,6 +181,9 @@
  * and a few ms of a disk. */
 #define LIMIT_WRITEBACK_MIN (512u << 10)
 #define LIMIT_WRITEBACK_MAX (1u << 20)
+/* For so long after an entry of LIMIT_LARGE_UNASKED the next one is expected, and a piece goes
+ * behind each of them instead: two turns, and their way. */
+#define LIMIT_WRITEBACK_STREAM_MS 250
 /* Free in the store's file: so much, and half of it, is given back at the next start.  It
  * takes as long as to look at what is left (LIMIT_AUDIT_BYTES), and comes again where others
  * write while the store is read. */

@@ -78,6 +78,16 @@ backend_join(struct backend *b, uv_loop_t *loop, const char *dir,
 }
 
 void
+backend_entry(struct backend *b, uint64_t index, size_t len)
+{
+	checkpoint_entry(&b->checkpointer, index, len);
+	if (len < LIMIT_LARGE_UNASKED)
+		return;
+	b->streams_ns = clock_now_ns() + LIMIT_WRITEBACK_STREAM_MS * NS_PER_MS;
+	b->writes_back = true;
+}
+
+void
 backend_tick(struct backend *b)
 {
 	if (b->checkpointer.damaged)
@@ -85,7 +95,8 @@ backend_tick(struct backend *b)
 	b->checkpointer.damaged = false;
 	catchup_tick(&b->catchup);
 	scan_tick(&b->scan);
-	writeback_tick(&b->writeback);
+	if (clock_now_ns() >= b->streams_ns)
+		writeback_tick(&b->writeback);
 	checkpoint_tick(&b->checkpointer);
 }
 
@@ -140,6 +151,11 @@ backend_publish(struct backend *b, const struct replica_applied *r)
 	    .index = r->index,
 	    .rev = r->rev};
 
+	/* Right behind a large entry the next one is furthest away.  Not while a start reads
+	 * the log: backend_join() is yet to come. */
+	if (b->writes_back && b->writeback.store != NULL)
+		writeback_tick(&b->writeback);
+	b->writes_back = false;
 	engine_publish(&b->engine, &applied);
 	if (req != NULL)
 		req->done(req, r->outcome);

@@ -27,6 +27,8 @@ struct backend {
 	struct jump jump;
 	struct scan scan;
 	struct writeback writeback;
+	uint64_t streams_ns; /* until then: a large entry has come */
+	bool writes_back;    /* ... and isn't published yet */
 	bool differs;	  /* our tree is wrong, and is to come anew */
 	bool stopping;	  /* that was asked for, */
 	uint64_t stop_ns; /* then */
@@ -40,6 +42,7 @@ int backend_open(struct backend *, const struct group_conf *, const struct repli
 /* How it comes by a tree that is whole, where its own isn't.  ready: as in struct jump. */
 void backend_join(struct backend *, uv_loop_t *, const char *dir, const struct catchup_ops *,
     void (*ready)(void *, const struct archive_header *, struct replica_next *));
+void backend_entry(struct backend *, uint64_t index, size_t len); /* it is about to be applied */
 void backend_tick(struct backend *);
 /* It lacks entries before `first`, and that host has a checkpoint. */
 void backend_behind(void *, uint64_t host, uint64_t first);

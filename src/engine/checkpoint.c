@@ -23,6 +23,7 @@
  * of a processor, and whoever needs the checkpoint would wait for minutes: for him, a quarter. */
 enum { NICE = 19, NICE_WANTED = 5 };
 
+static bool may_rest(struct checkpointer *);
 static bool is_time(struct checkpointer *);
 static uint64_t tree_bytes(struct store *);
 static void prepare_checkpoint(struct checkpointer *);
@@ -54,6 +55,8 @@ checkpoint_entry(struct checkpointer *c, uint64_t index, size_t len)
 {
 	if (c->n_kept == 0 || index > c->kept[0].index)
 		c->log_bytes += len;
+	if (len >= LIMIT_LARGE_UNASKED)
+		c->rests_ns = clock_now_ns() + LIMIT_CHECKPOINT_RESTS_S * NS_PER_S;
 }
 
 void
@@ -108,6 +111,16 @@ checkpoint_tick(struct checkpointer *c)
 		finish_checkpoint(c);
 	if (!c->running && is_time(c))
 		(void)begin_checkpoint(c, NICE);
+	if (c->running)
+		atomic_store(&c->progress.rests, may_rest(c));
+}
+
+/* Large entries leave others little of the disk and the processors as it is. */
+static bool
+may_rest(struct checkpointer *c)
+{
+	return clock_now_ns() < c->rests_ns && atomic_load(&c->nice) == NICE &&
+	    c->log_bytes < c->log_before + LIMIT_CHECKPOINT_RESTS_LOG;
 }
 
 /* History grows with the log, so of that counts what the newest one had. */
@@ -270,6 +283,7 @@ hurry_checkpoint(struct checkpointer *c, int nice)
 	if (!c->running || nice >= atomic_load(&c->nice))
 		return;
 	atomic_store(&c->nice, nice);
+	atomic_store(&c->progress.rests, false);
 	tid = atomic_load(&c->tid);
 	if (tid != 0 && !atomic_load(&c->ended))
 		(void)setpriority(PRIO_PROCESS, (id_t)tid, nice);

@@ -22,6 +22,7 @@ struct checkpointer {
 	struct checkpoint kept[CHECKPOINTS_KEPT]; /* newest first */
 	unsigned n_kept;
 	uint64_t log_bytes; /* of entries behind the newest */
+	uint64_t rests_ns;  /* until then large entries are expected */
 	uint64_t retry_ns;  /* after a failure: not before that */
 	bool failed;	    /* the last one did, which was said */
 	bool damaged;	    /* ... since the store is: who embeds this looks */

@@ -377,7 +377,7 @@ on_entry(void *ctx, uint64_t index, uint64_t term, struct slice entry)
 		unheard_add(&h->unheard, index, term, entry);
 		return;
 	}
-	checkpoint_entry(&h->base.checkpointer, index, entry.len);
+	backend_entry(&h->base, index, entry.len);
 	window_entry(&h->window, h->group, replica_store(h->base.replica), index,
 	    entry.len);
 	engine_pass_entry(&h->base.engine, index, term, entry);

@@ -92,7 +92,7 @@ apply_some(struct mirror *m)
 	while (clock_now_ns() < until_ns && (more = segment_next(&m->segment, &e))) {
 		if (e.index <= replica_index(m->base.replica))
 			continue;
-		checkpoint_entry(&m->base.checkpointer, e.index, e.bytes.len);
+		backend_entry(&m->base, e.index, e.bytes.len);
 		replica_apply(m->base.replica, e.index, e.term, e.bytes);
 	}
 	replica_publish(m->base.replica);

@@ -400,7 +400,7 @@ take_entries(struct observer *o, struct slice payload)
 		}
 		if (index <= replica_index(o->base.replica))
 			continue;
-		checkpoint_entry(&o->base.checkpointer, index, entry.len);
+		backend_entry(&o->base, index, entry.len);
 		engine_pass_entry(&o->base.engine, index, term, entry);
 		replica_apply(o->base.replica, index, term, entry);
 	}

@@ -3,7 +3,8 @@
  *
  * Nobody needs it there: a store is derived.  But the kernel writes it some day all the same,
  * and then all at once, and the log's next write waits behind that.  Pages that are used again
- * are left to the kernel: they would be written many times.
+ * are left to the kernel: they would be written many times.  Who embeds this says when a piece is
+ * least in the way.
  */
 #ifndef STORE_WRITEBACK_H
 #define STORE_WRITEBACK_H

@@ -376,6 +376,38 @@ test_hostile(void)
 	store_close(s);
 }
 
+static struct archive_progress *resting;
+static unsigned n_sleeps;
+
+/* At its third sleep somebody begins to wait for the writer. */
+int
+usleep(useconds_t us)
+{
+	if (++n_sleeps == 3)
+		atomic_store(&resting->rests, false);
+	return nanosleep(&(const struct timespec){.tv_nsec = us * 1000L}, NULL);
+}
+
+static void
+test_rests(void)
+{
+	struct archive_header h = {0};
+	struct archive_progress progress = {.rests = true};
+	struct store *from = mem_open();
+	struct store_txn *txn;
+	int fd = open("/dev/null", O_WRONLY);
+
+	is_int(n_sleeps, 0, "no writer has rested so far");
+	resting = &progress;
+	fill(from, 5000, 2000);
+	txn = store_begin(from, STORE_READ);
+	is_int(archive_write(txn, &h, fd, &progress), 0, "one that rests comes to its end");
+	is_int(n_sleeps, 3, "and rests no more when it is told so");
+	store_abort(txn);
+	store_close(from);
+	close(fd);
+}
+
 static void
 test_failures(void)
 {
@@ -481,6 +513,7 @@ main(void)
 	test_cut();
 	test_bits();
 	test_hostile();
+	test_rests();
 	test_failures();
 	test_parts();
 	snprintf(clean, sizeof(clean), "rm -rf %s", top);
