@@ -138,6 +138,7 @@ wal_stop(struct wal *w, void (*cb)(void *ctx), void *ctx)
 	}
 	assert(!w->stopping);
 	w->stopping = true;
+	atomic_store(&w->work_rests, false);
 	w->stopped = cb;
 	w->stopped_ctx = ctx;
 	wal_finish(w);

@@ -20,6 +20,9 @@
 
 #define VOTE_BYTES ((size_t)WAL_SLOTS * WAL_BLOCK)
 #define ZERO_BYTES (256u << 10) /* written at a time */
+/* Between them, where there is time: a segment takes 0.6 s, and small writes fill none in less. */
+#define ZERO_RESTS 4
+#define ZERO_REST_MS 5
 
 static bool slot_newest(struct wal *, const uint8_t *);
 
@@ -49,10 +52,18 @@ wal_file_open(struct wal *w, const char *name, int *ret_fd, size_t *ret_size)
 	return 0;
 }
 
+/* Else the log's writes would wait behind zeros all the time that those take. */
+static void
+rest_between(const atomic_bool *rests)
+{
+	for (unsigned i = 0; i < ZERO_RESTS && rests != NULL && atomic_load(rests); i++)
+		uv_sleep(ZERO_REST_MS);
+}
+
 /* A durable file of real zeros: an extent merely reserved would cost a journal
  * write at the first touch of each block (286 instead of 194 us). */
 int
-wal_file_zero(struct wal *w, const char *name, size_t size)
+wal_file_zero(struct wal *w, const char *name, size_t size, const atomic_bool *rests)
 {
 	static _Alignas(WAL_BLOCK) uint8_t zeros[ZERO_BYTES];
 	size_t at = 0, n;
@@ -69,6 +80,8 @@ wal_file_zero(struct wal *w, const char *name, size_t size)
 	if (size % WAL_BLOCK == 0)
 		(void)fcntl(fd, F_SETFL, O_DIRECT);
 	for (; err == 0 && at < size; at += n) {
+		if (at > 0)
+			rest_between(rests);
 		n = size - at < sizeof(zeros) ? size - at : sizeof(zeros);
 		err = full_pwrite(fd, zeros, n, at);
 	}
@@ -95,7 +108,7 @@ wal_file_reserve(struct wal *w, const char *name, size_t size)
 		err = -errno;
 	close(fd);
 	if (err == -EOPNOTSUPP)
-		return wal_file_zero(w, name, size);
+		return wal_file_zero(w, name, size, NULL);
 	if (err != 0)
 		unlinkat(w->dir_fd, name, 0);
 	return err == -EDQUOT ? -ENOSPC : err;
@@ -121,7 +134,7 @@ wal_spare_make(struct wal *w, unsigned i, size_t size)
 
 	snprintf(tmp, sizeof(tmp), "tmp-%u", i);
 	wal_spare_name(i, name);
-	err = wal_file_zero(w, tmp, size);
+	err = wal_file_zero(w, tmp, size, &w->work_rests);
 	if (err == 0 && renameat(w->dir_fd, tmp, w->dir_fd, name) != 0)
 		err = -errno;
 	return err;
@@ -243,7 +256,7 @@ wal_slot_create(struct wal *w)
 	size_t size;
 	int err;
 
-	err = wal_file_zero(w, "tmp-vote", VOTE_BYTES);
+	err = wal_file_zero(w, "tmp-vote", VOTE_BYTES, NULL);
 	if (err == 0)
 		err = wal_file_open(w, "tmp-vote", &w->vote_fd, &size);
 	if (err != 0)

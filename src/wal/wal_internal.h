@@ -8,6 +8,8 @@
 #ifndef WAL_WAL_INTERNAL_H
 #define WAL_WAL_INTERNAL_H
 
+#include <stdatomic.h>
+
 #include "base/worker.h"
 #include "wal/wal.h"
 #include "wal/wal_format.h"
@@ -74,6 +76,7 @@ struct wal {
 	bool working;	      /* the pool has it */
 	unsigned work_idx;    /* which spare */
 	size_t work_bytes;    /* how large */
+	atomic_bool work_rests; /* another one is there, and nobody waits */
 	int work_status;      /* what came of it */
 	bool space_low;
 	uint64_t gone_from, gone_to; /* released segments whose files may be there */
@@ -133,7 +136,8 @@ int wal_entry_at(struct wal *, struct wal_window *, uint64_t pos, struct wal_ent
 
 /* wal_file.c: plain files in the directory; 0 or a negative errno. */
 int wal_file_open(struct wal *, const char *name, int *ret_fd, size_t *ret_size);
-int wal_file_zero(struct wal *, const char *name, size_t size);
+/* While *rests is true it takes its time; NULL: it never is. */
+int wal_file_zero(struct wal *, const char *name, size_t size, const atomic_bool *rests);
 /* Quicker to make, and slower to write: for who waits. */
 int wal_file_reserve(struct wal *, const char *name, size_t size);
 void wal_segment_name(uint64_t seq, char ret[static 24]);

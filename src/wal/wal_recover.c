@@ -184,7 +184,7 @@ create_first(struct wal *w)
 	if (getrandom(&w->tail.chain, sizeof(w->tail.chain), 0) !=
 	    sizeof(w->tail.chain))
 		return -errno;
-	err = wal_file_zero(w, "tmp-first", size);
+	err = wal_file_zero(w, "tmp-first", size, NULL);
 	if (err == 0)
 		err = wal_segment_begin(w, "tmp-first", size);
 	if (err == 0)

@@ -58,6 +58,7 @@ free_spare(const struct wal *w)
 void
 wal_refill(struct wal *w)
 {
+	atomic_store(&w->work_rests, n_spares(w) > 0 && !w->space_low && w->error == 0);
 	if (w->working || w->stopping || w->doing == WAL_ROLLING ||
 	    uv_is_active((uv_handle_t *)&w->retry))
 		return;
