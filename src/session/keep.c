@@ -11,7 +11,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/carry.h"
 #include "base/container.h"
@@ -23,7 +22,6 @@
 #define FLUSH_MS 50
 /* Refreshed files that wait for a leader. */
 #define NODES_MAX (1u << 18)
-#define NODES_MIN 256
 
 static void renew_session(struct session *, uint64_t now);
 static void flush_refreshed(struct session *, uint64_t now);
@@ -51,9 +49,14 @@ keep_init(struct session *s, uint32_t ttl_ms)
 void
 keep_fini(struct session *s)
 {
+	struct refreshed *r, *next;
+
 	for (unsigned i = 0; i < KEEP_BATCHES; i++)
 		free(s->keep.batches[i].nodes);
-	free(s->keep.refreshed.nodes);
+	HASH_ITER (hh, s->keep.nodes, r, next) {
+		HASH_DEL(s->keep.nodes, r);
+		free(r);
+	}
 }
 
 void
@@ -111,12 +114,12 @@ keep_run(struct session *s)
 		return 0;
 	if (now >= k->renew_ns)
 		renew_session(s, now);
-	if (k->refreshed.n > 0 && now >= k->flush_ns)
+	if (k->nodes != NULL && now >= k->flush_ns)
 		flush_refreshed(s, now);
 	next = k->renew_ns;
 	if (k->deadline_ns > now && k->deadline_ns < next)
 		next = k->deadline_ns;
-	if (k->refreshed.n > 0 && k->flush_ns < next)
+	if (k->nodes != NULL && k->flush_ns < next)
 		next = k->flush_ns;
 	return next;
 }
@@ -159,7 +162,7 @@ flush_refreshed(struct session *s, uint64_t now)
 	struct keep *k = &s->keep;
 
 	k->flush_ns = now + FLUSH_MS * NS_PER_MS;
-	for (unsigned i = 0; i < KEEP_BATCHES && k->refreshed.n > 0; i++) {
+	for (unsigned i = 0; i < KEEP_BATCHES && k->nodes != NULL; i++) {
 		struct flight *f = &k->batches[i];
 
 		if (f->busy)
@@ -252,7 +255,7 @@ session_renewed_ns(const struct session *s)
 int
 session_refresh(struct session *s, uint64_t node)
 {
-	bool first = s->keep.refreshed.n == 0; /* else the timer is set for them */
+	bool first = s->keep.nodes == NULL; /* else the timer is set for them */
 
 	assert(node != 0);
 	if (!s->ready || session_lost(s))
@@ -266,61 +269,35 @@ session_refresh(struct session *s, uint64_t node)
 
 /* ---- refreshed files that wait ---- */
 
-static int
-node_order(const void *a, const void *b)
-{
-	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-	return (x > y) - (x < y);
-}
-
-/* For as many again as there are different ones. */
-static void
-nodes_make_room(struct refreshed *r)
-{
-	size_t n = 0, cap;
-	uint64_t *nodes;
-
-	if (r->n > 0)
-		qsort(r->nodes, r->n, sizeof(*r->nodes), node_order);
-	for (size_t i = 0; i < r->n; i++)
-		if (n == 0 || r->nodes[i] != r->nodes[n - 1])
-			r->nodes[n++] = r->nodes[i];
-	r->n = n;
-	r->is_full = n > NODES_MAX;
-	cap = 2 * n + NODES_MIN;
-	if (r->is_full || (nodes = realloc(r->nodes, cap * sizeof(*nodes))) == NULL)
-		return;
-	r->nodes = nodes;
-	r->cap = cap;
-}
-
 static bool
 nodes_add(struct keep *k, uint64_t node)
 {
-	struct refreshed *r = &k->refreshed;
+	struct refreshed *r;
 
-	if (r->n == r->cap && !r->is_full)
-		nodes_make_room(r);
-	if (r->n == r->cap)
+	HASH_FIND(hh, k->nodes, &node, sizeof(node), r);
+	if (r != NULL)
+		return true;
+	if (HASH_COUNT(k->nodes) >= NODES_MAX ||
+	    (r = malloc(sizeof(*r))) == NULL)
 		return false;
-	r->nodes[r->n++] = node;
+	r->node = node;
+	HASH_ADD(hh, k->nodes, node, sizeof(r->node), r);
 	return true;
 }
 
+/* Those that wait longest. */
 static unsigned
 nodes_take(struct keep *k, uint64_t *ret, unsigned max)
 {
-	struct refreshed *r = &k->refreshed;
-	size_t n = r->n < max ? r->n : max;
+	struct refreshed *r;
+	unsigned n = 0;
 
-	memcpy(ret, r->nodes, n * sizeof(*ret));
-	r->n -= n;
-	memmove(r->nodes, r->nodes + n, r->n * sizeof(*ret));
-	r->is_full = r->is_full && r->n > NODES_MAX;
-	if (r->n == 0 && r->cap > NODES_MIN)
-		nodes_make_room(r); /* less of it */
-	return (unsigned)n;
+	while (n < max && (r = k->nodes) != NULL) {
+		ret[n++] = r->node;
+		HASH_DEL(k->nodes, r);
+		free(r);
+	}
+	return n;
 }
 
 /* ---- for the next process ---- */
@@ -329,14 +306,15 @@ void
 keep_carry(struct session *s, struct carry *c)
 {
 	struct keep *k = &s->keep;
-	uint64_t node = 0;
+	struct refreshed *r = carry_reads(c) ? NULL : k->nodes;
+	uint64_t node;
 
 	carry_u64(c, &k->deadline_ns);
-	for (size_t i = 0; carry_more(c, i < k->refreshed.n); i++) {
-		if (!carry_reads(c))
-			node = k->refreshed.nodes[i];
+	while (carry_more(c, r != NULL)) {
+		node = r != NULL ? r->node : 0;
 		carry_u64(c, &node);
 		if (carry_reads(c))
 			(void)nodes_add(k, node);
+		r = r != NULL ? r->hh.next : NULL;
 	}
 }

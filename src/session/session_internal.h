@@ -4,6 +4,8 @@
 #ifndef SESSION_INTERNAL_H
 #define SESSION_INTERNAL_H
 
+#include <uthash.h>
+
 #include "base/clock.h"
 #include "session/session.h"
 
@@ -20,12 +22,10 @@ struct flight {
 	uint64_t *nodes;  /* owned: LIMIT_RENEW_NODES; NULL: a beat */
 };
 
-/* Refreshed ttl files that no renewal carries yet.  One may be there several times, until room
- * is needed. */
+/* A refreshed ttl file that no renewal carries yet. */
 struct refreshed {
-	uint64_t *nodes;
-	size_t n, cap;
-	bool is_full;
+	uint64_t node;
+	UT_hash_handle hh;
 };
 
 struct keep {
@@ -35,7 +35,7 @@ struct keep {
 	uint64_t flush_ns;    /* no batch before that */
 	struct flight beats[KEEP_BEATS], batches[KEEP_BATCHES];
 	unsigned next_beat;
-	struct refreshed refreshed;
+	struct refreshed *nodes; /* uthash */
 };
 
 /* One request in our care; its done is ours until then. */
