@@ -83,21 +83,23 @@ backend_entry(struct backend *b, uint64_t index, size_t len)
 	checkpoint_entry(&b->checkpointer, index, len);
 	if (len < LIMIT_LARGE_UNASKED)
 		return;
-	b->streams_ns = clock_now_ns() + LIMIT_WRITEBACK_STREAM_MS * NS_PER_MS;
+	b->large_ns = clock_now_ns();
 	b->writes_back = true;
 }
 
 void
 backend_tick(struct backend *b)
 {
+	uint64_t calm_ns = b->large_ns == 0 ? UINT64_MAX : clock_now_ns() - b->large_ns;
+
 	if (b->checkpointer.damaged)
 		scan_again(&b->scan);
 	b->checkpointer.damaged = false;
 	catchup_tick(&b->catchup);
 	scan_tick(&b->scan);
-	if (clock_now_ns() >= b->streams_ns)
+	if (calm_ns >= LIMIT_WRITEBACK_STREAM_MS * NS_PER_MS)
 		writeback_tick(&b->writeback);
-	checkpoint_tick(&b->checkpointer);
+	checkpoint_tick(&b->checkpointer, calm_ns < LIMIT_CHECKPOINT_RESTS_S * NS_PER_S);
 }
 
 void

@@ -27,8 +27,8 @@ struct backend {
 	struct jump jump;
 	struct scan scan;
 	struct writeback writeback;
-	uint64_t streams_ns; /* until then: a large entry has come */
-	bool writes_back;    /* ... and isn't published yet */
+	uint64_t large_ns; /* when the last large entry has come; 0: none */
+	bool writes_back;  /* ... and it isn't published yet */
 	bool differs;	  /* our tree is wrong, and is to come anew */
 	bool stopping;	  /* that was asked for, */
 	uint64_t stop_ns; /* then */

@@ -55,8 +55,6 @@ checkpoint_entry(struct checkpointer *c, uint64_t index, size_t len)
 {
 	if (c->n_kept == 0 || index > c->kept[0].index)
 		c->log_bytes += len;
-	if (len >= LIMIT_LARGE_UNASKED)
-		c->rests_ns = clock_now_ns() + LIMIT_CHECKPOINT_RESTS_S * NS_PER_S;
 }
 
 void
@@ -105,21 +103,21 @@ checkpoint_term(const struct checkpointer *c, uint64_t index)
 }
 
 void
-checkpoint_tick(struct checkpointer *c)
+checkpoint_tick(struct checkpointer *c, bool streams)
 {
 	if (c->running && atomic_load(&c->ended))
 		finish_checkpoint(c);
 	if (!c->running && is_time(c))
 		(void)begin_checkpoint(c, NICE);
 	if (c->running)
-		atomic_store(&c->progress.rests, may_rest(c));
+		atomic_store(&c->progress.rests, streams && may_rest(c));
 }
 
-/* Large entries leave others little of the disk and the processors as it is. */
+/* Nobody waits for it, and it has not kept the store from using pages again for too long. */
 static bool
 may_rest(struct checkpointer *c)
 {
-	return clock_now_ns() < c->rests_ns && atomic_load(&c->nice) == NICE &&
+	return atomic_load(&c->nice) == NICE &&
 	    c->log_bytes < c->log_before + LIMIT_CHECKPOINT_RESTS_LOG;
 }
 

@@ -22,7 +22,6 @@ struct checkpointer {
 	struct checkpoint kept[CHECKPOINTS_KEPT]; /* newest first */
 	unsigned n_kept;
 	uint64_t log_bytes; /* of entries behind the newest */
-	uint64_t rests_ns;  /* until then large entries are expected */
 	uint64_t retry_ns;  /* after a failure: not before that */
 	bool failed;	    /* the last one did, which was said */
 	bool damaged;	    /* ... since the store is: who embeds this looks */
@@ -51,8 +50,9 @@ int checkpoint_open(struct checkpointer *, const struct group_conf *);
 /* Of each entry, also of those that the store has. */
 void checkpoint_entry(struct checkpointer *, uint64_t index, size_t len);
 void checkpoint_join(struct checkpointer *, struct group *, struct store *);
-/* Regularly: begins one when it is time, and ends one that is done. */
-void checkpoint_tick(struct checkpointer *);
+/* Regularly: begins one when it is time, and ends one that is done.  streams: large entries
+ * are expected. */
+void checkpoint_tick(struct checkpointer *, bool streams);
 /* Another host needs one of now. */
 void checkpoint_want(struct checkpointer *);
 /* Is there one with that entry, or is none to be had?  Else it is being made. */
