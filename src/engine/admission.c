@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #include "base/clock.h"
+#include "base/metric.h"
 #include "group/services.h"
 
 static void tell_leader(struct admission *);
@@ -107,9 +108,11 @@ end_turn(struct admission *a)
 {
 	uint64_t now = clock_now_ns();
 
-	if (a->is_shared)
+	if (a->is_shared) {
 		a->paused_ns = MIN(now + (now - a->admitted_ns),
 		    a->admitted_ns + LIMIT_ADMITTED_MS * NS_PER_MS);
+		metric_add(METRIC_large_shared, 1);
+	}
 	a->admitted_ns = 0;
 }
 
