@@ -229,8 +229,8 @@ untouch_node(struct kview *kv, uint64_t ino)
 		node->touched = 0;
 }
 
-/* A locked file that should end, by its ttl or with the session of its last name, only loses
- * its lifetime: no change tells of that. */
+/* A locked file whose last name should end with a session loses its ttl instead, and no change
+ * tells of that (machine/life.c). */
 void
 kview_untouch(struct kview *kv, const struct command *c, const struct outcome *outcome)
 {
@@ -239,7 +239,6 @@ kview_untouch(struct kview *kv, const struct command *c, const struct outcome *o
 	if (c->kind == COMMAND_session_close || c->kind == COMMAND_session_expire ||
 	    c->kind == COMMAND_session_open)
 		kview_untouch_all(kv);
-	untouch_node(kv, c->node);
 	for (unsigned i = 0; i < outcome->n_changes; i++) {
 		untouch_node(kv, outcome->changes[i].node);
 		untouch_node(kv, outcome->changes[i].node2);

@@ -17,38 +17,38 @@
 /* As touch(1) without options.  A time that is given may be one for a draft. */
 #define FATTR_TOUCH (FATTR_ATIME | FATTR_MTIME | FATTR_ATIME_NOW | FATTR_MTIME_NOW)
 
-static const struct knode *touched_node(struct mount *, const struct fuse_in_header *);
+static const struct knode *touched_node(struct mount *, uint64_t ino);
 static void answer_touch(struct mount *, const struct fuse_in_header *, const struct attr *);
 
 bool
 touch_take(struct mount *m)
 {
 	const struct fuse_in_header *in = m->fbuf.mem;
-	const struct knode *node = touched_node(m, in);
+	const struct fuse_setattr_in *arg = (const void *)(in + 1);
+	const struct knode *node;
 
-	if (node == NULL || m->rests || m->awaits_leader ||
-	    (pid_t)in->pid == replay_pid(m->replay) || !requests_writable(m->rq) ||
-	    session_refresh(m->conf.session, node->ino) != 0)
+	if (in->opcode != FUSE_SETATTR || (arg->valid & ~(uint32_t)FATTR_CTIME) != FATTR_TOUCH ||
+	    (pid_t)in->pid == replay_pid(m->replay) || m->rests || m->awaits_leader ||
+	    !requests_writable(m->rq))
 		return false;
-	metric_add(METRIC_touches_kept, 1);
+	node = touched_node(m, in->nodeid);
+	if (node == NULL || session_refresh(m->conf.session, node->ino) != 0)
+		return false;
+	metric_add(METRIC_touches, 1);
 	answer_touch(m, in, &node->attr);
 	return true;
 }
 
 /* One that everybody is shown as it is committed, and for whose replay nobody is to wait. */
 static const struct knode *
-touched_node(struct mount *m, const struct fuse_in_header *in)
+touched_node(struct mount *m, uint64_t ino)
 {
-	const struct fuse_setattr_in *arg = (const void *)(in + 1);
-	const struct knode *node;
+	const struct knode *node = kview_touched(m->kview, ino);
 	struct store_txn *t;
 
-	if (in->opcode != FUSE_SETATTR || (arg->valid & ~(uint32_t)FATTR_CTIME) != FATTR_TOUCH)
-		return NULL;
-	node = kview_touched(m->kview, in->nodeid);
 	if (node == NULL) {
 		t = requests_view(m->rq);
-		node = kview_touch(m->kview, t, in->nodeid);
+		node = kview_touch(m->kview, t, ino);
 		store_abort(t);
 	}
 	return node != NULL && node->n_drafts == 0 && node->wait_rev <= replay_cursor(m->replay)

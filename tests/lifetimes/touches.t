@@ -11,20 +11,18 @@ a=$(host 1)/config/beats b=$(host 2)/config/beats
 beat() { python3 -c 'import os, sys; os.utime(sys.argv[1])' "$1"; }
 # What the answer to a touch has left in the kernel.
 told() { beat "$b/$1" && stat --cached=always -c '%a %u %h %s' "$b/$1"; }
-quick() { metric 2 govfs_touches_kept; }
+quick() { metric 2 govfs_touches; }
 naps() { metric 2 govfs_naps; }
 # shellcheck disable=SC2317
 has_napped() { [ "$(naps)" -gt "$1" ]; }
 # shellcheck disable=SC2317
 is_newer() { [ "$(stat -c %.9Y "$1" | tr -d .)" -gt "${2/./}" ]; }
-# is_refresh NAME: does a touch make no revision?
-# shellcheck disable=SC2317
-is_refresh() {
+# revisions NAME: those that a touch makes; nothing where it fails
+revisions() {
 	local before
 	sync_host "$(host 2)"
-	before=$(getfattr --absolute-names --only-values -n gov.rev "$b/$1")$(rev 2)
-	beat "$b/$1"
-	[ "$(getfattr --absolute-names --only-values -n gov.rev "$b/$1")$(rev 2)" = "$before" ]
+	before=$(rev 2)
+	beat "$b/$1" && echo $(($(rev 2) - before))
 }
 
 mkdir "$a"
@@ -36,7 +34,7 @@ sync_host "$(host 2)"
 before=$(quick) made=$(stat -c %.9Y "$a/f")
 is "$(told f), $(told f)" "644 0 1 3, 644 0 1 3" "a touch is answered with the file's attributes"
 is $(($(quick) - before)) 2 "the short way"
-ok "T6: it makes no revision" is_refresh f
+is "$(revisions f)" 0 "T6: it makes no revision"
 ok "T6: another host shows its time" wait_for 10 is_newer "$(host 3)/config/beats/f" "$made"
 
 # after COMMAND...: what the next touch is told
@@ -63,10 +61,10 @@ is "$(python3 - "$b/f" <<-'PY'
 
 beat "$b/kept"
 setfattr -n gov.lifetime -v forever "$a/kept"
-nok "a file that has lost its ttl is changed by a touch" is_refresh kept
+is "$(revisions kept)" 1 "a file that has lost its ttl is changed by a touch"
 beat "$b/moved"
 mv "$a/moved" "$a/.."
-nok "T9: also one that was moved away" is_refresh ../moved
+is "$(revisions ../moved)" 1 "T9: also one that was moved away"
 
 python3 - "$b" <<-'PY' &
 	import os, sys, threading, time
@@ -86,8 +84,21 @@ sync_host "$(host 2)"
 is "$(cat "$b/f")" news "others are served meanwhile"
 ok "and then they gather again" wait_for 30 has_napped "$(naps)"
 ok "a restart comes between" cluster restart 2
-last=$(stat -c %.9Y "$a/0")
-ok "T6: they go on" wait_for 10 is_newer "$a/0" "$last"
+ok "T6: they go on" wait_for 10 is_newer "$a/0" "$(date +%s.%N)"
 ok "and none has failed" kill $keepers
 wait $keepers
+
+mkdir "$a/../session"
+setfattr -n gov.lifetime -v session "$a/../session"
+echo up > "$a/locked"
+ln "$a/locked" "$a/../session/locked"
+rm "$a/locked"
+sync_host "$(host 2)"
+exec 9< "$b/../session/locked"
+flock 9
+is "$(revisions ../session/locked)" 0 "a ttl file whose last name is a session's is refreshed"
+kill "$(cluster pid 1)"
+wait_for 20 grep -qx left "$(host 2)/nodes/h1/state"
+is "$(revisions ../session/locked)" 1 "and no more when only a lock keeps it"
+exec 9<&-
 done_testing
