@@ -177,13 +177,17 @@
  * has, up to the second: what is under way when the disk is full must fit. */
 #define LIMIT_STORE_ROOM (UINT64_C(8) << 20)
 #define LIMIT_STORE_ROOM_MAX (UINT64_C(32) << 20)
-/* What its file has grown by is written back in such pieces, one a tick: worth a thread's waking,
- * and a few ms of a disk. */
+/* What it has written for good is written back when it is worth a thread's waking; and the way
+ * through all of its file, which takes 15 ms a GiB, when it is such a part of that, too. */
 #define LIMIT_WRITEBACK_MIN (512u << 10)
-#define LIMIT_WRITEBACK_MAX (1u << 20)
-/* For so long after an entry of LIMIT_LARGE_UNASKED the next one is expected, and a piece goes
- * behind each of them instead: two turns, and their way. */
-#define LIMIT_WRITEBACK_STREAM_MS 250
+#define LIMIT_WRITEBACK_FILE_PART 128
+/* A piece is what a write of the log may wait for: a few ms of a disk.  Larger where so many of
+ * them wouldn't do, until the log waits enough to hold the writers back. */
+#define LIMIT_WRITEBACK_PIECE (512u << 10)
+#define LIMIT_WRITEBACK_PIECES 32
+#define LIMIT_WRITEBACK_PIECE_MAX (16u << 20)
+/* A rest between two: the next govfsd waits for its end. */
+#define LIMIT_WRITEBACK_REST_MS 10
 /* Free in the store's file: so much, and half of it, is given back at the next start.  It
  * takes as long as to look at what is left (LIMIT_AUDIT_BYTES), and comes again where others
  * write while the store is read. */

@@ -81,25 +81,23 @@ void
 backend_entry(struct backend *b, uint64_t index, size_t len)
 {
 	checkpoint_entry(&b->checkpointer, index, len);
-	if (len < LIMIT_LARGE_UNASKED)
-		return;
-	b->large_ns = clock_now_ns();
-	b->writes_back = true;
+	if (len >= LIMIT_LARGE_UNASKED)
+		b->large_ns = clock_now_ns();
 }
 
 void
 backend_tick(struct backend *b)
 {
-	uint64_t calm_ns = b->large_ns == 0 ? UINT64_MAX : clock_now_ns() - b->large_ns;
+	bool streams = b->large_ns != 0 &&
+	    clock_now_ns() - b->large_ns < LIMIT_CHECKPOINT_RESTS_S * NS_PER_S;
 
 	if (b->checkpointer.damaged)
 		scan_again(&b->scan);
 	b->checkpointer.damaged = false;
 	catchup_tick(&b->catchup);
 	scan_tick(&b->scan);
-	if (calm_ns >= LIMIT_WRITEBACK_STREAM_MS * NS_PER_MS)
-		writeback_tick(&b->writeback);
-	checkpoint_tick(&b->checkpointer, calm_ns < LIMIT_CHECKPOINT_RESTS_S * NS_PER_S);
+	writeback_tick(&b->writeback);
+	checkpoint_tick(&b->checkpointer, streams);
 }
 
 void
@@ -153,11 +151,6 @@ backend_publish(struct backend *b, const struct replica_applied *r)
 	    .index = r->index,
 	    .rev = r->rev};
 
-	/* Right behind a large entry the next one is furthest away.  Not while a start reads
-	 * the log: backend_join() is yet to come. */
-	if (b->writes_back && b->writeback.store != NULL)
-		writeback_tick(&b->writeback);
-	b->writes_back = false;
 	engine_publish(&b->engine, &applied);
 	if (req != NULL)
 		req->done(req, r->outcome);

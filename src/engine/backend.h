@@ -28,7 +28,6 @@ struct backend {
 	struct scan scan;
 	struct writeback writeback;
 	uint64_t large_ns; /* when the last large entry has come; 0: none */
-	bool writes_back;  /* ... and it isn't published yet */
 	bool differs;	  /* our tree is wrong, and is to come anew */
 	bool stopping;	  /* that was asked for, */
 	uint64_t stop_ns; /* then */

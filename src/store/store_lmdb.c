@@ -18,6 +18,9 @@
 #include "store/trust.h"
 #include "store/store_lmdb.h"
 
+/* What even a small commit writes: the ways down to a few keys, and to the free pages. */
+enum { COMMIT_PAGES = 16 };
+
 struct lmdb_txn {
 	struct store_txn base;
 	struct lmdb_home *home;
@@ -142,6 +145,8 @@ lmdb_commit(struct store_txn *base)
 	if (t->cursor != NULL)
 		mdb_cursor_close(t->cursor);
 	t->cursor = NULL;
+	if (atomic_load(&s->home->n_users) > 1)
+		s->lasting_bytes += COMMIT_PAGES * s->page_bytes;
 	rc = mdb_txn_commit(t->txn);
 	t->txn = NULL;
 	txn_free(t);
@@ -255,11 +260,14 @@ static int
 put_flagged(struct store_txn *base, struct slice key, struct slice value,
     struct slice tail, unsigned flags)
 {
+	struct store_lmdb *s = container_of(base->store, struct store_lmdb, base);
 	struct lmdb_txn *t = container_of(base, struct lmdb_txn, base);
 	uint8_t key_copy[STORE_KEY_MAX];
 	size_t len = value.len + tail.len;
 	MDB_val k, v;
 
+	if (len > s->page_bytes)
+		s->lasting_bytes += len;
 	if (t->scratch_len < len) {
 		uint8_t *scratch = realloc(t->scratch, len);
 

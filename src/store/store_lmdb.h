@@ -39,6 +39,7 @@ struct store_lmdb {
 	uint64_t room_bytes;   /* the file has blocks up to here */
 	bool room_low;	       /* and no more could be had */
 	uint64_t retry_ns;     /* ask for them again then */
+	uint64_t lasting_bytes; /* written somewhere in the file for good: writeback.h */
 };
 
 extern const struct store_ops lmdb_ops;

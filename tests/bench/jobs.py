@@ -177,9 +177,10 @@ def create() -> None:
 
 def stream(writers: int = 3) -> None:
     dirs = everywhere('config/stream')
-    text = os.urandom(1 << 19).hex().encode()
+    # Each is another than the file has: equal bytes make no revision, and cost a third.
+    texts = [os.urandom(1 << 19).hex().encode() for i in range(2)]
     with others():
-        each(90, lambda i: put('%s/f%d' % (dirs[i % 3], i % 9), text), writers)
+        each(90, lambda i: put('%s/f%d' % (dirs[i % 3], i % 9), texts[i // 9 % 2]), writers)
 
 
 def waiters() -> None:
