@@ -98,6 +98,8 @@
 #define LIMIT_ENDS_MIN 16
 #define LIMIT_ENDS_MAX 96
 #define LIMIT_ENDS_SECOND 1200
+/* So many that have ended sooner count against a stall: T2's are left of its second. */
+#define LIMIT_ENDS_AHEAD 500
 /* gov.lock_delay: longer is an outage of its own. */
 #define LIMIT_LOCK_DELAY_MS 60000
 /* Whom only the order of the queue keeps from a lock waits no longer than that: a

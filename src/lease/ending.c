@@ -26,15 +26,15 @@ ending_room(struct ending *e)
 {
 	uint64_t beat_ns = group_conf(e->group)->heartbeat_ms * NS_PER_MS;
 	uint64_t waited = clock_now_ns() - e->applied_ns;
-	uint64_t took_ms = e->proposed_ns == 0 ? 0 : (clock_now_ns() - e->proposed_ns) / NS_PER_MS;
+	uint64_t took_ns = e->proposed_ns == 0 ? 0 : clock_now_ns() - e->proposed_ns;
 
 	if (e->n_proposed > 0)
 		return 0;
 	if (e->rev != 0 && waited < 2 * beat_ns && !is_shown(e))
 		return 0;
 	e->rev = 0;
-	e->room = (unsigned)MIN(MAX(took_ms * LIMIT_ENDS_SECOND / 1000, LIMIT_ENDS_MIN),
-	    LIMIT_ENDS_MAX);
+	e->owed = (int64_t)(took_ns / (NS_PER_S / LIMIT_ENDS_SECOND)) - e->ahead;
+	e->room = (unsigned)MIN(MAX(e->owed, LIMIT_ENDS_MIN), LIMIT_ENDS_MAX);
 	return e->room;
 }
 
@@ -56,8 +56,10 @@ void
 ending_proposed(struct ending *e, unsigned n)
 {
 	e->n_proposed += n;
-	if (n > 0)
-		e->proposed_ns = n < e->room ? 0 : clock_now_ns();
+	if (n == 0)
+		return;
+	e->proposed_ns = n < e->room ? 0 : clock_now_ns();
+	e->ahead = n < e->room ? 0 : (unsigned)MIN(MAX(n - e->owed, 0), LIMIT_ENDS_AHEAD);
 }
 
 void

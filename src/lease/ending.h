@@ -17,6 +17,8 @@ struct ending {
 	unsigned n_proposed; /* of the last slice: not applied yet */
 	uint64_t rev;	     /* who shows that shows its end; 0: all do */
 	uint64_t proposed_ns; /* when it was; 0: it had all that were due */
+	unsigned ahead;	     /* of LIMIT_ENDS_SECOND we were then, in files */
+	int64_t owed;	     /* to that pace, when the room was told last */
 	unsigned room;	     /* as told last */
 	uint64_t applied_ns; /* clock_now_ns() when we did */
 };

@@ -139,6 +139,36 @@ ended_in_a_second(unsigned slice_ms)
 	return n / 3;
 }
 
+/* Of the next ones, where hosts take so long for each file, and a first slice for so long. */
+static unsigned
+largest_slice(struct ending *e, unsigned n_slices, unsigned file_us, unsigned first_ms)
+{
+	unsigned room, largest = 0;
+
+	now_ns += first_ms * NS_PER_MS;
+	while (n_slices-- > 0) {
+		room = ending_room(e);
+		largest = room > largest ? room : largest;
+		end_files(e, room, shown[0] + 1);
+		show(shown[0] + room, shown[0] + room, shown[0] + room);
+		now_ns += room * file_us * (NS_PER_MS / 1000);
+	}
+	return largest;
+}
+
+static void
+test_stall(void)
+{
+	struct ending e;
+
+	ending_init(&e, NULL);
+	(void)largest_slice(&e, 1000, 500, 0);
+	is_int(largest_slice(&e, 10, 500, 100), LIMIT_ENDS_MIN,
+	    "who is ahead doesn't make up for a stall: others would wait for that, too");
+	is_int(largest_slice(&e, 10, 500, 500), LIMIT_ENDS_MAX,
+	    "T2: but for one that would leave fewer than 600 in its second");
+}
+
 static void
 test_pace(void)
 {
@@ -186,6 +216,7 @@ main(void)
 {
 	test_slices();
 	test_pace();
+	test_stall();
 	test_others();
 	return done_testing();
 }
