@@ -87,8 +87,10 @@
  * the epoch, and clients count with 31 bits. */
 #define LIMIT_SEQUENCE_ADOPTED 1000000000
 /* Of one host's files whose holder is gone, those whose removal is under way at once, or
- * not shown yet: what others do comes behind them, and waits 0.1 ms for each. */
-#define LIMIT_REAPS 32
+ * not shown yet: what others do comes behind them, and on a busy host waits 1 ms for each.
+ * Where hosts are far, one for each ms that a change takes anyway. */
+#define LIMIT_REAPS_MIN 12
+#define LIMIT_REAPS_MAX 32
 /* ... and revisions that another host doesn't show, as far as is known here: what it says
  * of that is up to a heartbeat old. */
 #define LIMIT_REAPS_UNSHOWN 128

@@ -18,6 +18,7 @@ struct locks {
 	struct unlock *freeing; /* under way */
 	struct unlock *reaps;	/* wait for their turn in these two */
 	unsigned n_reaping;	/* which have so many */
+	uint64_t reap_ns;	/* the last one has taken so long */
 	struct lock_pid *pids;
 	struct life *lives;	/* hash by node */
 };

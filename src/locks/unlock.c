@@ -6,6 +6,8 @@
  */
 #include "config.h"
 
+#include <sys/param.h>
+
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -144,6 +146,7 @@ reap_next(struct locks *ls)
 		DL_DELETE(ls->reaps, u);
 		DL_APPEND(ls->unlocks, u);
 		ls->n_reaping++;
+		u->since_ns = clock_now_ns();
 		unlock_try(ls, u);
 	}
 }
@@ -153,9 +156,11 @@ reap_next(struct locks *ls)
 static bool
 may_reap(const struct locks *ls)
 {
+	uint64_t room = MIN(MAX(ls->reap_ns / NS_PER_MS, LIMIT_REAPS_MIN), LIMIT_REAPS_MAX);
+
 	if (ls->n_reaping == 0)
 		return true;
-	return ls->n_reaping + replay_length(ls->rq->replay) < LIMIT_REAPS &&
+	return ls->n_reaping + replay_length(ls->rq->replay) < room &&
 	    engine_unshown(ls->rq->engine) < LIMIT_REAPS_UNSHOWN;
 }
 
@@ -200,6 +205,8 @@ unlock_done(struct submission *p, const struct outcome *outcome)
 	DL_DELETE(ls->freeing, u);
 	DL_APPEND(ls->unlocks, u);
 	u->again_ns = clock_now_ns() + RETRY_NS;
+	if (u->kind == COMMAND_reap)
+		ls->reap_ns = clock_now_ns() - u->since_ns;
 	if (!again)
 		unlock_free(ls, u);
 	submission_free(p);
