@@ -209,6 +209,10 @@
 #define LIMIT_KEEP_VERSIONS 1000
 /* Of the tree's quota of bytes: the store has room for many times that. */
 #define LIMIT_PAST_PART 4
+/* Where that is full, so much goes at once, or such a part of it: as many small records as are
+ * indexed at once, and for the same reason.  Hosts must agree on both (LEVEL_PRUNE). */
+#define LIMIT_PRUNED_BYTES (UINT64_C(192) << 10)
+#define LIMIT_PRUNED_PART 32
 /* Operations of one revision that its record tells: a page of them is enough for who
  * looks, and `gov diff` finds all. */
 #define LIMIT_RECORD_OPS 256

@@ -101,7 +101,8 @@ enum {
 	LEVEL_TURNED = 7, /* a demoted host is turning until MEMBER_TURNED */
 	LEVEL_INDEX = 7, /* records are indexed by several blocks at once */
 	LEVEL_ADMIT = 7, /* whoever leads answers FRAME_ADMIT */
-	LEVEL_NEWEST = 7,
+	LEVEL_PRUNE = 8, /* of a history that is full several blocks go at once */
+	LEVEL_NEWEST = 8,
 };
 
 enum { MEMBER_KEY = 32 }; /* bytes of a key, in the data of member and join */

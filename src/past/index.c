@@ -101,6 +101,20 @@ compare_rows(const void *a, const void *b)
 	return (x->block < y->block) - (x->block > y->block);
 }
 
+/* Returns how many there are. */
+static size_t
+sort_rows(struct buf *b, struct row **ret)
+{
+	size_t n = b->len / sizeof(**ret);
+
+	if (buf_error(b) != 0)
+		abort(); /* as in recorder.c */
+	*ret = (struct row *)(void *)b->ptr;
+	if (n > 0)
+		qsort(*ret, n, sizeof(**ret), compare_rows);
+	return n;
+}
+
 /* Most records are below the same directories as the one before. */
 static void
 find_rows(struct store_txn *txn, uint64_t rev, struct buf *ret)
@@ -124,8 +138,6 @@ find_rows(struct store_txn *txn, uint64_t rev, struct buf *ret)
 				buf_raw(ret, &row, sizeof(row));
 		}
 	}
-	if (buf_error(ret) != 0)
-		abort(); /* as in recorder.c */
 }
 
 /* All records after that revision, node by node.  Only its own block may have rows already. */
@@ -140,10 +152,7 @@ index_after(struct store_txn *txn, struct tree_past *past, uint64_t rev)
 
 	buf_init(&found, SIZE_MAX);
 	find_rows(txn, rev, &found);
-	rows = (struct row *)(void *)found.ptr;
-	n = found.len / sizeof(*rows);
-	if (n > 0)
-		qsort(rows, n, sizeof(*rows), compare_rows);
+	n = sort_rows(&found, &rows);
 	for (size_t i = 0; i < n; i++) {
 		uint64_t block = rows[i].block & ~ITSELF;
 
@@ -269,18 +278,32 @@ del_row(struct store_txn *txn, struct tree_past *past, uint64_t ino, uint64_t bl
 }
 
 void
-index_del(struct store_txn *txn, struct tree_past *past, const struct record *r)
+index_note_gone(struct buf *gone, const struct record *r)
 {
-	uint64_t block = r->rev / PAST_BLOCK;
-	struct buf nodes;
-	size_t n_itself;
+	struct row row = {.block = r->rev / PAST_BLOCK};
+	struct reader values;
+	struct slice value;
 
-	copy_nodes(r, &nodes, &n_itself);
-	for (size_t i = 0; i < nodes.len / sizeof(uint64_t); i++) {
-		del_row(txn, past, ino_at(buf_slice(&nodes), i), block);
-		del_row(txn, past, ino_at(buf_slice(&nodes), i), ITSELF | block);
+	for (reader_init(&values, r->values); record_value_next(&values, &row.ino, &value);)
+		buf_raw(gone, &row, sizeof(row));
+	for (size_t i = 0; i < r->nodes.len / sizeof(row.ino); i++) {
+		row.ino = ino_at(r->nodes, i);
+		buf_raw(gone, &row, sizeof(row));
 	}
-	buf_fini(&nodes);
+}
+
+void
+index_del(struct store_txn *txn, struct tree_past *past, struct buf *gone)
+{
+	struct row *rows;
+	size_t n = sort_rows(gone, &rows);
+
+	for (size_t i = 0; i < n; i++) {
+		if (i > 0 && compare_rows(&rows[i - 1], &rows[i]) == 0)
+			continue;
+		del_row(txn, past, rows[i].ino, rows[i].block);
+		del_row(txn, past, rows[i].ino, ITSELF | rows[i].block);
+	}
 }
 
 /* In one block, the first old value after that revision. */

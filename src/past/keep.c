@@ -11,6 +11,8 @@
 
 #include "past/recorder.h"
 
+#include <sys/param.h>
+
 #include "past/past_internal.h"
 #include "tree/tree.h"
 
@@ -194,41 +196,51 @@ drop_ended(struct store_txn *txn, struct tree_past *past, uint64_t lived_ns)
 	return true;
 }
 
-/* All records of a block go together, and so do the rows that lead to them.  The newest
- * one may be of it: then there is no history but the present. */
+/*
+ * The oldest block, and more until so many bytes are free.  All records of a block go together,
+ * and so do the rows that lead to them.  The newest one may be of it: then there is no history
+ * but the present.
+ */
 static void
-drop_block(struct store_txn *txn, struct tree_past *past, uint64_t block)
+drop_blocks(struct store_txn *txn, struct tree_past *past, uint64_t bytes)
 {
+	uint64_t before = past->bytes, block = record_after(txn, 0) / PAST_BLOCK;
 	struct record r;
-	uint64_t rev;
+	struct buf gone;
 
-	while ((rev = record_after(txn, 0)) != 0 && rev / PAST_BLOCK == block) {
-		if (record_get(txn, rev, &r))
-			past->oldest_ns = r.time_ns;
-		past->oldest = rev;
-		record_del(txn, past, rev);
+	buf_init(&gone, SIZE_MAX);
+	while (record_next(txn, 0, &r) &&
+	    (r.rev / PAST_BLOCK == block || before - past->bytes < bytes)) {
+		block = r.rev / PAST_BLOCK;
+		past->oldest_ns = r.time_ns;
+		past->oldest = r.rev;
+		record_del(txn, past, r.rev, &gone);
 	}
+	index_del(txn, past, &gone);
+	buf_fini(&gone);
 }
 
 /* Times are looked at when a block is full; two go then, if they may. */
 void
-past_prune(struct store_txn *txn, struct tree_past *past, uint64_t rev, uint64_t lived_ns,
-    uint64_t quota)
+past_prune(struct store_txn *txn, struct tree_meta *meta, uint64_t rev, uint64_t lived_ns)
 {
+	struct tree_past *past = &meta->past;
+	uint64_t room = meta->settings.tree_bytes / LIMIT_PAST_PART, oldest;
+	uint64_t at_once = meta->level < LEVEL_PRUNE ? 0 :
+	    MIN(LIMIT_PRUNED_BYTES, room / LIMIT_PRUNED_PART);
 	struct record r;
-	uint64_t oldest;
 
 	for (unsigned i = 0; i < DROPPED_AT_ONCE && drop_ended(txn, past, lived_ns);)
 		i++;
-	while (past->bytes > quota / LIMIT_PAST_PART && (oldest = record_after(txn, 0)) != 0)
-		drop_block(txn, past, oldest / PAST_BLOCK);
+	while (past->bytes > room && record_after(txn, 0) != 0)
+		drop_blocks(txn, past, at_once);
 	if (rev % PAST_BLOCK != 0)
 		return;
 	for (unsigned i = 0; i < 2 && (oldest = record_after(txn, 0)) != 0; i++) {
 		if (!record_get(txn, record_last(txn, (oldest / PAST_BLOCK + 1) *
 		    PAST_BLOCK), &r) || r.lived_ns + past->keep_ns >= lived_ns)
 			break;
-		drop_block(txn, past, oldest / PAST_BLOCK);
+		drop_blocks(txn, past, 0);
 	}
 }
 

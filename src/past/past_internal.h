@@ -38,7 +38,9 @@ enum { PAST_ROW = 32 };
 enum { PAST_BLOCK = 32 };
 /* It is in the store, and not yet past.newest. */
 void index_add(struct store_txn *, struct tree_meta *, const struct record *);
-void index_del(struct store_txn *, struct tree_past *, const struct record *);
+/* Rows go together, too: those of all records that were noted in `gone`. */
+void index_note_gone(struct buf *gone, const struct record *);
+void index_del(struct store_txn *, struct tree_past *, struct buf *gone);
 /*
  * What a node was before it was changed first after that revision: attributes, and
  * behind them its content, if that was changed, too.  with_content: before that was.
@@ -60,8 +62,8 @@ void record_annotate(struct store_txn *, struct tree_past *, uint64_t rev,
     struct slice message);
 /* It loses what was in a file. */
 void record_strip(struct store_txn *, struct tree_past *, uint64_t rev, uint64_t ino);
-/* With all that was kept for it. */
-void record_del(struct store_txn *, struct tree_past *, uint64_t rev);
+/* With all that was kept for it, but what is left to index_del(). */
+void record_del(struct store_txn *, struct tree_past *, uint64_t rev, struct buf *gone);
 
 /* keep.c: how long. */
 struct past_keep {
@@ -77,7 +79,6 @@ void past_keep_apply(struct store_txn *, struct tree_past *, const struct past_k
 /* All old contents of a file. */
 void past_forget_all(struct store_txn *, struct tree_past *, uint64_t ino);
 /* What is too old, or too much, goes: a little with each command. */
-void past_prune(struct store_txn *, struct tree_past *, uint64_t rev, uint64_t lived_ns,
-    uint64_t quota);
+void past_prune(struct store_txn *, struct tree_meta *, uint64_t rev, uint64_t lived_ns);
 
 #endif

@@ -237,7 +237,7 @@ drop_row(struct store_txn *txn, struct tree_past *past, struct slice key, uint64
 
 /* What it says is copied first: the store moves. */
 void
-record_del(struct store_txn *txn, struct tree_past *past, uint64_t rev)
+record_del(struct store_txn *txn, struct tree_past *past, uint64_t rev, struct buf *gone)
 {
 	struct slice key, value;
 	struct reader keys;
@@ -258,7 +258,7 @@ record_del(struct store_txn *txn, struct tree_past *past, uint64_t rev)
 		for (reader_init(&keys, r.keys); reader_left(&keys) > 0 && reader_ok(&keys);)
 			drop_row(txn, past, reader_slice16(&keys, STORE_KEY_MAX), rev);
 		drop_sizes(txn, &r);
-		index_del(txn, past, &r);
+		index_note_gone(gone, &r);
 	}
 	buf_fini(&copy);
 }

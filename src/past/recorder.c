@@ -477,7 +477,7 @@ recorder_end(struct recorder *r, const struct command *c, const char *message,
 		record_put(r->txn, meta, &record, buf_slice(&ops));
 		limit_contents(r, &meta->past, lived_ns);
 	}
-	past_prune(r->txn, &meta->past, r->rev, lived_ns, meta->settings.tree_bytes);
+	past_prune(r->txn, meta, r->rev, lived_ns);
 	buf_fini(&ops);
 	buf_fini(&nodes);
 	buf_fini(&r->values);

@@ -8,6 +8,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <sodium.h>
 
 #include "machine/machine.h"
 #include "past/past.h"
@@ -374,12 +375,13 @@ count_rows(void)
 }
 
 static void
-test_leftovers(void)
+test_leftovers(uint32_t level)
 {
 	struct past_size size;
 	struct tree_meta meta;
 
 	begin();
+	assert(apply((struct command){.kind = COMMAND_level, .size = level}) == 0);
 	assert(set("config", "gov.keep", "1d, 5 versions") == 0);
 	for (int i = 0; i < 100; i++) {
 		put("config", "f", i % 2 ? "a" : "b");
@@ -390,13 +392,90 @@ test_leftovers(void)
 	meta.settings.tree_bytes = 1;
 	tree_meta_put(txn, &meta);
 	now += 2 * DAY;
+	if (level >= LEVEL_CLOCK)
+		assert(apply((struct command){.kind = COMMAND_live, .size = 2 * DAY}) == 0);
 	for (int i = 0; i < 100; i++)
 		assert(apply((struct command){.kind = COMMAND_setattr, .mode = 0700 + i % 2,
 		    .size = 1, .node = dir_of("config/f"), .flags = SETATTR_MODE}) == 0);
-	ok(past_size(txn, &size) && size.bytes == 0 && count_rows() == 0,
+	/* One row says how far records are indexed. */
+	ok(past_size(txn, &size) && size.bytes == 0 && count_rows() == (level >= LEVEL_INDEX),
 	    "of a history without room nothing is left behind");
 	diag("%u rows, %lu bytes", count_rows(), size.bytes);
 	end();
+}
+
+/* What becomes of a history that 64 busy files keep full. */
+struct full {
+	unsigned n_prunes;
+	uint64_t least, most; /* bytes, from the first of those on */
+	unsigned n_stale;     /* rows that lead to records which have gone */
+	char digest[2 * STORE_DIGEST_LEN + 1];
+};
+enum { FULL_ROOM = 4000000 };
+
+static unsigned
+count_stale(uint64_t oldest)
+{
+	struct slice key, value;
+	uint64_t ino, block;
+	unsigned n = 0;
+	struct key k;
+
+	for (key = schema_prefix(&k, FAMILY_RECORD_NODE, 1, TREE_ROOT, 0);
+	    store_seek(txn, key, true, &key, &value) &&
+	    schema_parse(key, FAMILY_RECORD_NODE, &ino, &block, NULL);)
+		n += (block & INT64_MAX) * 32 <= oldest;
+	return n;
+}
+
+static struct full
+keep_full(uint32_t level)
+{
+	struct full f = {.least = UINT64_MAX};
+	uint8_t digest[STORE_DIGEST_LEN];
+	char name[16], text[257];
+	struct tree_meta meta;
+	uint64_t oldest;
+
+	now = 20000 * DAY;
+	author = (struct author){0};
+	begin();
+	assert(apply((struct command){.kind = COMMAND_level, .size = level}) == 0);
+	assert(tree_meta_get(txn, &meta));
+	meta.settings.tree_bytes = FULL_ROOM * LIMIT_PAST_PART;
+	tree_meta_put(txn, &meta);
+	for (unsigned i = 0; i < 12000; i++) {
+		oldest = meta.past.oldest;
+		snprintf(name, sizeof(name), "%u", i % 64);
+		snprintf(text, sizeof(text), "%256u", i);
+		put("config", name, text);
+		assert(tree_meta_get(txn, &meta));
+		f.n_prunes += meta.past.oldest != oldest;
+		if (f.n_prunes > 0 && meta.past.bytes < f.least)
+			f.least = meta.past.bytes;
+		if (meta.past.bytes > f.most)
+			f.most = meta.past.bytes;
+	}
+	f.n_stale = count_stale(meta.past.oldest);
+	store_digest(txn, digest);
+	sodium_bin2hex(f.digest, sizeof(f.digest), digest, sizeof(digest));
+	end();
+	return f;
+}
+
+static void
+test_full(void)
+{
+	struct full before = keep_full(LEVEL_INDEX), f = keep_full(LEVEL_PRUNE);
+
+	is_str(before.digest, "8cacfac954973eb63da7032ba556a5a0100239467a469182e1c3042617108bf3",
+	    "a log from before LEVEL_PRUNE makes the tree that it has made then");
+	ok(f.n_prunes > 0 && 3 * f.n_prunes < before.n_prunes,
+	    "from there on several blocks go at once");
+	ok(f.most <= FULL_ROOM && f.least > FULL_ROOM - FULL_ROOM / 25,
+	    "H4: history has nearly all of its room, and no more");
+	is_int(f.n_stale, 0, "no row is left of what has gone");
+	diag("%u times instead of %u", f.n_prunes, before.n_prunes);
 }
 
 static void
@@ -696,7 +775,9 @@ main(void)
 	test_lived();
 	test_room();
 	test_large_move();
-	test_leftovers();
+	test_leftovers(LEVEL_HISTORY);
+	test_leftovers(LEVEL_PRUNE);
+	test_full();
 	test_lives();
 	test_last_name();
 	test_changes();
