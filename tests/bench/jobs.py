@@ -6,7 +6,8 @@
 JOBS, below, has their names; without any, each is done once.  While a job is done, one
 client on each of three hosts writes a small file of its own, again and again (govbench
 beside).  Their longest wait is what counts.  What this machine adds to it is shown by
-`nothing`, and by the longest durable write of 4 KiB to the bare disk meanwhile (`disk`).
+`nothing`, by the longest durable write of 4 KiB to the bare disk meanwhile (`disk`), and
+by the share of the processors' time that a virtual one's host has given to others (`stolen`).
 
 DIR is a cluster that is up and stays so (examples/cluster DIR up 3): what a job had to
 prepare there is ready the next time.  Without it there is a new one in BENCH_DIR.
@@ -41,6 +42,13 @@ def beside(what: str, pause_ms: int, dirs: list[str]) -> Iterator[dict[str, floa
                 for name, value in map(str.split, clients.stdout))
 
 
+def ticks() -> tuple[int, int]:
+    """Of all processors: stolen, and all."""
+    with open('/proc/stat') as f:
+        kinds = [int(n) for n in f.readline().split()[1:9]]
+    return kinds[-1], sum(kinds)
+
+
 @contextlib.contextmanager
 def others() -> Iterator[None]:
     """They write while the job is done."""
@@ -50,13 +58,15 @@ def others() -> Iterator[None]:
     time.sleep(0.5)
     disk = os.path.dirname(os.path.dirname(HOSTS[0]))
     with beside('disk-beside', 5, [disk]) as raw, beside('beside', 1, dirs) as puts:
-        began = time.monotonic()
+        began, before = time.monotonic(), ticks()
         try:
             yield
         finally:
             took = time.monotonic() - began
     longest = puts.get('max', math.nan) / 1000
-    print('%8.0f %8.0f %8.1f %8.0f %8.1f  %s' % (longest, raw.get('max', math.nan) / 1000,
+    stolen, passed = (now - was for now, was in zip(ticks(), before))
+    print('%8.0f %8.0f %6.0f %% %8.1f %8.0f %8.1f  %s' % (longest,
+        raw.get('max', math.nan) / 1000, 100 * stolen / max(passed, 1),
         puts.get('p50', math.nan) / 1000, puts.get('rate', 0), took,
         'yes' if longest < TARGET_MS else 'NO'), end='')
     if 'errors' in puts:
@@ -313,8 +323,8 @@ def main() -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (20000, 20000))
     with contextlib.nullcontext(args.d) if args.d else cluster() as path:
         HOSTS.extend('%s/%d/gov' % (path, i) for i in (1, 2, 3))
-        print("%-42s%8s %8s %8s %8s %8s  < %d ms" % ("somebody's big job", 'longest',
-            'disk', 'p50, ms', 'puts/s', 'job, s', TARGET_MS))
+        print("%-42s%8s %8s %8s %8s %8s %8s  < %d ms" % ("somebody's big job", 'longest',
+            'disk', 'stolen', 'p50, ms', 'puts/s', 'job, s', TARGET_MS))
         for name in args.jobs:
             job, text = JOBS[name]
             print('%-42s' % text, end='', flush=True)
