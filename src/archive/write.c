@@ -21,12 +21,14 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/fullio.h"
+#include "base/reader.h"
 #include "store/digest.h"
 #include "tree/tree.h"
 
 /* Fast enough not to be what others wait for; 3 saves a tenth for half the speed. */
 #define ZSTD_LEVEL 1
 #define REST_MS 5
+#define HASHED_AT_ONCE 128
 
 struct writer {
 	int fd;
@@ -47,6 +49,7 @@ static int write_header(struct writer *, struct store_txn *,
     struct archive_header *);
 static int write_pairs(struct writer *, struct store_txn *);
 static void pair_add(struct writer *, struct slice key, struct slice value);
+static void block_hash(struct writer *);
 static int block_flush(struct writer *);
 static void rest_after_block(struct writer *);
 static int write_end(struct writer *, struct store_txn *);
@@ -126,7 +129,7 @@ write_pairs(struct writer *w, struct store_txn *txn)
 
 	while (err == 0 && store_seek(txn, key, after, &key, &value)) {
 		/* No value is longer than what brought it. */
-		if (value.len > LIMIT_COMMAND)
+		if (key.len > STORE_KEY_MAX || value.len > LIMIT_COMMAND)
 			return -EUCLEAN;
 		pair_add(w, key, value);
 		after = true;
@@ -141,14 +144,28 @@ write_pairs(struct writer *w, struct store_txn *txn)
 static void
 pair_add(struct writer *w, struct slice key, struct slice value)
 {
-	uint8_t hash[DIGEST_LEN];
-
 	buf_slice16(&w->pairs, key);
 	buf_slice32(&w->pairs, value);
-	digest_hash(key, value, hash);
-	digest_add(&w->digest, hash);
 	w->n++;
 	w->n_all++;
+}
+
+static void
+block_hash(struct writer *w)
+{
+	struct digest_pair pairs[HASHED_AT_ONCE];
+	struct reader r;
+	size_t n;
+
+	for (reader_init(&r, buf_slice(&w->pairs)); reader_left(&r) > 0;) {
+		for (n = 0; n < HASHED_AT_ONCE && reader_left(&r) > 0; n++) {
+			pairs[n].key = reader_slice16(&r, STORE_KEY_MAX);
+			pairs[n].value = reader_slice32(&r, LIMIT_COMMAND);
+		}
+		digest_hash_many(pairs, n);
+		while (n-- > 0)
+			digest_add(&w->digest, pairs[n].hash);
+	}
 }
 
 static int
@@ -161,6 +178,7 @@ block_flush(struct writer *w)
 		return err;
 	if (atomic_load(&w->progress->stop))
 		return -ECANCELED;
+	block_hash(w);
 	n = ZSTD_compressCCtx(w->zstd, w->packed, w->packed_cap, w->pairs.ptr,
 	    len, ZSTD_LEVEL);
 	if (ZSTD_isError(n))

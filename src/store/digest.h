@@ -21,7 +21,7 @@ extern const uint8_t digest_domain[16]; /* what tells it from other hashes */
 int digest_setup(void); /* before the first use; again is harmless */
 void digest_hash(struct slice key, struct slice value,
     uint8_t ret[DIGEST_LEN]);
-/* Of many pairs, in a third of the time or less. */
+/* Of many pairs, in a third to two thirds of the time, by the processor. */
 struct digest_pair {
 	struct slice key, value;
 	uint8_t hash[DIGEST_LEN]; /* digest_hash() of both */

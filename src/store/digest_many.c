@@ -21,6 +21,9 @@
 #endif
 
 enum { LANES = 8, BLOCK = 128, WORDS = BLOCK / 8, ROUNDS = 12 };
+/* A step of all lanes takes as long as three or four of libsodium's.  So a message that is more
+ * than such a part of all, and would run alone for most of its way, is left to that. */
+enum { ALONE_PART = 4 };
 
 typedef uint64_t lanes __attribute__((vector_size(8 * LANES)));
 
@@ -56,6 +59,7 @@ struct lane {
 	size_t at;		  /* bytes of key and value that are in h or m */
 };
 
+static size_t pair_len(const struct digest_pair *);
 static void lane_begin(struct state *, unsigned lane);
 static bool lane_fill(struct state *, unsigned lane, struct lane *);
 static void lane_end(const struct state *, unsigned lane, uint8_t ret[DIGEST_LEN]);
@@ -67,12 +71,22 @@ digest_hash_many(struct digest_pair *pairs, size_t n)
 	struct lane lanes_at[LANES] = {{0}};
 	struct state s = {0};
 	bool last[LANES];
-	size_t next = 0, left = n;
+	size_t next = 0, left = n, all = 0;
 
+	for (size_t i = 0; i < n; i++)
+		all += pair_len(&pairs[i]);
+	for (size_t i = 0; i < n; i++) {
+		if (pair_len(&pairs[i]) <= all / ALONE_PART)
+			continue;
+		digest_hash(pairs[i].key, pairs[i].value, pairs[i].hash);
+		left--;
+	}
 	while (left > 0) {
 		for (unsigned i = 0; i < LANES; i++) {
 			struct lane *l = &lanes_at[i];
 
+			while (next < n && pair_len(&pairs[next]) > all / ALONE_PART)
+				next++;
 			if (l->pair == NULL && next < n) {
 				*l = (struct lane){.pair = &pairs[next++]};
 				lane_begin(&s, i);
@@ -88,6 +102,12 @@ digest_hash_many(struct digest_pair *pairs, size_t n)
 			left--;
 		}
 	}
+}
+
+static size_t
+pair_len(const struct digest_pair *p)
+{
+	return sizeof(uint32_t) + p->key.len + p->value.len;
 }
 
 /* The parameters: a hash of 32 bytes, no key, no tree, and whose hash it is. */
@@ -113,7 +133,7 @@ lane_fill(struct state *s, unsigned lane, struct lane *l)
 	uint8_t *to = (uint8_t *)block;
 	struct slice key = l->pair->key, value = l->pair->value;
 	uint32_t key_len = htole32((uint32_t)key.len);
-	size_t room = BLOCK, n, all = sizeof(key_len) + key.len + value.len;
+	size_t room = BLOCK, n, all = pair_len(l->pair);
 
 	if (l->at == 0) {
 		memcpy(to, &key_len, sizeof(key_len));

@@ -838,6 +838,17 @@ test_hash_many(void)
 		same = same && memcmp(hash, pairs[n].hash, DIGEST_LEN) == 0;
 	}
 	ok(same, "many pairs have the hashes that each has by itself");
+	for (unsigned n = 1; n < 12; n++) {
+		for (unsigned i = 0; i < n; i++)
+			pairs[i] = (struct digest_pair){.key = slice_of(bytes + n, 9),
+			    .value = slice_of(bytes, i % 5 == n % 5 ? sizeof(bytes) : i)};
+		digest_hash_many(pairs, n);
+		for (unsigned i = 0; i < n; i++) {
+			digest_hash(pairs[i].key, pairs[i].value, hash);
+			same = same && memcmp(hash, pairs[i].hash, DIGEST_LEN) == 0;
+		}
+	}
+	ok(same, "so have few, and long ones among short ones");
 }
 
 static void
