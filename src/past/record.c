@@ -210,18 +210,6 @@ record_strip(struct store_txn *txn, struct tree_past *past, uint64_t rev, uint64
 	buf_fini(&values);
 }
 
-/* It counts among the versions of a file. */
-static void
-drop_sizes(struct store_txn *txn, const struct record *r)
-{
-	struct reader values;
-	struct slice value;
-	uint64_t ino;
-
-	for (reader_init(&values, r->values); record_value_next(&values, &ino, &value);)
-		schema_del(txn, FAMILY_PAST_SIZE, ino, r->rev);
-}
-
 static void
 drop_row(struct store_txn *txn, struct tree_past *past, struct slice key, uint64_t rev)
 {
@@ -235,32 +223,40 @@ drop_row(struct store_txn *txn, struct tree_past *past, struct slice key, uint64
 	store_del(txn, row);
 }
 
-/* What it says is copied first: the store moves. */
+/* What leads to other rows is copied first, since the store moves; not its old contents, of
+ * which a block may have 32 MiB. */
 void
 record_del(struct store_txn *txn, struct tree_past *past, uint64_t rev, struct buf *gone)
 {
-	struct slice key, value;
-	struct reader keys;
+	struct slice key, value, old;
+	struct buf keys, inos;
+	struct reader in;
 	struct record r;
-	struct buf copy;
 	struct key k;
+	uint64_t ino;
 
 	key = record_key(&k, rev);
 	if (!store_get(txn, key, &value))
 		return;
-	buf_init(&copy, SIZE_MAX);
-	buf_raw(&copy, value.ptr, value.len);
-	if (buf_error(&copy) != 0)
-		abort();
-	past->bytes -= key.len + copy.len + PAST_ROW;
-	store_del(txn, key);
-	if (parse_record(buf_slice(&copy), rev, &r)) {
-		for (reader_init(&keys, r.keys); reader_left(&keys) > 0 && reader_ok(&keys);)
-			drop_row(txn, past, reader_slice16(&keys, STORE_KEY_MAX), rev);
-		drop_sizes(txn, &r);
+	buf_init(&keys, SIZE_MAX);
+	buf_init(&inos, SIZE_MAX);
+	if (parse_record(value, rev, &r)) {
 		index_note_gone(gone, &r);
+		buf_raw(&keys, r.keys.ptr, r.keys.len);
+		for (reader_init(&in, r.values); record_value_next(&in, &ino, &old);)
+			buf_u64(&inos, ino);
 	}
-	buf_fini(&copy);
+	if (buf_error(&keys) != 0 || buf_error(&inos) != 0)
+		abort();
+	past->bytes -= key.len + value.len + PAST_ROW;
+	store_del(txn, key);
+	for (reader_init(&in, buf_slice(&keys)); reader_left(&in) > 0 && reader_ok(&in);)
+		drop_row(txn, past, reader_slice16(&in, STORE_KEY_MAX), rev);
+	/* It counts among the versions of each file. */
+	for (reader_init(&in, buf_slice(&inos)); reader_left(&in) > 0;)
+		schema_del(txn, FAMILY_PAST_SIZE, reader_u64(&in), rev);
+	buf_fini(&inos);
+	buf_fini(&keys);
 }
 
 bool
