@@ -119,6 +119,7 @@ soak-all: tests/sim/sim.t tests/sim/directed.t tests/sim/expiry.t tests/sim/repl
 	tests/sim/upstream.t $${SEED:-1000} 100
 	tests/sim/clocks.t $${SEED:-1000} 1000
 	tests/sim/replay.t $${SEED:-1000} 20000
+	tests/sim/replay.t $$((3000000 + $${SEED:-1000})) 5000
 	for rate in 200 1000 3000 6000; do for commit in 0 1; do \
 		tests/events/cross.t 20 $$rate $$commit $${SEED:-1000} || \
 		    exit 1; done; done

@@ -262,6 +262,8 @@ void kview_settle(struct kview *, struct store_txn *, const struct change *);
 enum lag { LAG_SELF = 1, LAG_CONTENT = 2, LAG_ATTR = 4 };
 void kview_lag(struct kview *, struct store_txn *, const struct change *);
 unsigned kview_lagging(const struct kview *); /* names and nodes */
+/* Has something its turn before the names that lead to something else than they did? */
+bool kview_lags_first(const struct kview *);
 /* false: a node is the next, or nothing lags. */
 bool kview_lag_name(struct kview *, struct store_txn *, uint64_t *ret_dir,
     char ret_name[LIMIT_NAME + 1]);

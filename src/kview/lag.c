@@ -147,6 +147,12 @@ is_ordered(const struct kview *kv)
 	return kv->n_caught_up < LIMIT_REPLAY_QUEUE + 2 * kv->most_lagging;
 }
 
+bool
+kview_lags_first(const struct kview *kv)
+{
+	return is_ordered(kv) && (kv->lag_names[LAG_NEW] != NULL || kv->lag_nodes != NULL);
+}
+
 static struct kname *
 next_name(struct kview *kv, struct store_txn *txn)
 {

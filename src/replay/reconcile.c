@@ -78,6 +78,12 @@ reconcile_step(struct replay *r, struct store_txn *t, struct op *op)
 	if ((!op->force || m.shown == 0 || m.shown != op->goes) &&
 	    kview_is_expected(kv, dir, name))
 		return RECONCILE_EQUAL;
+	/* It was in another's way, and more has come since that had its turn. */
+	if (m.committed != 0 && op->rev >= r->behind_rev && kview_lags(kv, dir, name) &&
+	    kview_lags_first(kv)) {
+		replay_catch_up_one(r, t);
+		return RECONCILE_STEP;
+	}
 	if (!kview_attr(kv, t, dir, &parent) || parent.nlink == 0) {
 		kview_set(kv, t, dir, name, m.committed); /* out of anyone's reach */
 		return RECONCILE_EQUAL;
@@ -393,6 +399,20 @@ stage_node(const struct mismatch *m, uint64_t node, const struct place *from)
 	return RECONCILE_STEP;
 }
 
+/*
+ * May the directory still wait there for what is to have that name?  Where several have gone round,
+ * by exchanges, one name must be absent for a moment.  Not the one that is published: that was
+ * part of each exchange, so none of them has changed later.
+ */
+static bool
+has_patience(const struct mismatch *m, const struct place *from)
+{
+	unsigned more = tree_name_rev(m->t, from->dir, slice_str(from->name)) <
+	    tree_name_rev(m->t, m->here.dir, slice_str(m->here.name)) ? 0 : PATIENCE;
+
+	return m->op->rounds < PATIENCE + more && m->op->tries < RECONCILE_TRIES / 2 + more;
+}
+
 /* The node leaves a name that is to be free, and keeps one that isn't until that
  * is replaced, too. */
 static enum reconciled
@@ -403,8 +423,7 @@ move_node(const struct mismatch *m, uint64_t node, const struct place *from,
 	struct attr attr = {0};
 
 	kview_attr(m->kv, m->t, node, &attr);
-	if (next != 0 && next != node && S_ISDIR(attr.mode) &&
-	    m->op->rounds < PATIENCE && m->op->tries < RECONCILE_TRIES / 2)
+	if (next != 0 && next != node && S_ISDIR(attr.mode) && has_patience(m, from))
 		return reconcile_before(m, from);
 	step_move(m, next != 0 && !S_ISDIR(attr.mode) ? CHANGE_LINK : CHANGE_RENAME,
 	    from, to);

@@ -320,47 +320,55 @@ show_content(struct replay *r)
 	return true;
 }
 
-/*
- * Nothing else can be done: the next name or node that lags gets its turn.
- * false: none does.  Names first, a name shows its new node's content.
- */
+/* Nothing else can be done.  false: nothing lags either. */
 static bool
 catch_up(struct replay *r)
 {
-	struct kview *kv = r->conf.kview;
-	struct change c = {.rev = r->behind_rev};
 	struct store_txn *t;
-	unsigned how, in_vain = r->n_in_vain;
 
 	if (r->behind_rev == 0)
 		return false;
-	if (kview_lagging(kv) == 0) {
+	if (kview_lagging(r->conf.kview) == 0) {
 		r->behind_rev = r->behind_ns = 0;
 		return false;
 	}
 	t = store_begin(engine_store(r->conf.engine), STORE_READ);
+	replay_catch_up_one(r, t);
+	store_abort(t);
+	return true;
+}
+
+/* Names first, a name shows its new node's content. */
+void
+replay_catch_up_one(struct replay *r, struct store_txn *t)
+{
+	struct kview *kv = r->conf.kview;
+	struct change c = {.rev = r->behind_rev};
+	unsigned how, in_vain = r->n_in_vain;
+	struct op *waiting = r->queue;
+
 	if (kview_lag_name(kv, t, &c.dir, c.name)) {
 		/* What waits is looked at again when something comes of it. */
 		replay_push_reconcile(r, c.rev, c.dir, c.name, false, true);
 		r->n_in_vain = in_vain;
-	} else {
-		how = kview_lag_node(kv, &c.node);
-		c.old.ino = c.node;
-		if (!tree_node_get(t, c.node, &c.attr))
-			how = 0; /* its names have gone */
-		for (unsigned i = LAG_CONTENT; i <= LAG_ATTR; i *= 2) {
-			if ((how & i) == 0)
-				continue;
-			c.kind = i == LAG_ATTR ? CHANGE_ATTR : CHANGE_CONTENT;
-			kview_expect(kv, &c);
-			replay_add(r, &c, false);
-		}
-		kview_settle_attr(kv, t, c.node);
-		if (how == LAG_SELF && kview_known(kv, c.node))
-			kview_invalidate(kv, c.node);
+		return;
 	}
-	store_abort(t);
-	return true;
+	how = kview_lag_node(kv, &c.node);
+	c.old.ino = c.node;
+	if (!tree_node_get(t, c.node, &c.attr))
+		how = 0; /* its names have gone */
+	r->queue = NULL;
+	for (unsigned i = LAG_CONTENT; i <= LAG_ATTR; i *= 2) {
+		if ((how & i) == 0)
+			continue;
+		c.kind = i == LAG_ATTR ? CHANGE_ATTR : CHANGE_CONTENT;
+		kview_expect(kv, &c);
+		replay_add(r, &c, false);
+	}
+	DL_CONCAT(r->queue, waiting);
+	kview_settle_attr(kv, t, c.node);
+	if (how == LAG_SELF && kview_known(kv, c.node))
+		kview_invalidate(kv, c.node);
 }
 
 /* Computed, not kept: within a loop turn the answers to local requests go out

@@ -102,6 +102,8 @@ void replay_push_reconcile(struct replay *, uint64_t rev, uint64_t dir,
 /* The next to be reconciled is that one.  false: it has been put off. */
 bool replay_reconcile_first(struct replay *, uint64_t rev, uint64_t dir,
     const char *name, bool force);
+/* Of the names and nodes that lag, the one whose turn it is comes to the queue's head. */
+void replay_catch_up_one(struct replay *, struct store_txn *);
 
 /* merge.c */
 /* A newer content of its node is queued: an older one that waits may be silent. */

@@ -4,7 +4,8 @@
  *
  * replay.t [FIRST_SEED [COUNT]]; TRACE in the environment shows each step.  From seed
  * 1000000 on the other host also takes back what was, all in one revision; from
- * 2000000 on it mostly writes, more than the helper can tell of one by one.
+ * 2000000 on it mostly writes, more than the helper can tell of one by one; from 3000000
+ * on it mostly exchanges a directory, and keeps the last ones.
  *
  * Users of this host and another host change a few names, three levels deep;
  * the helper re-enacts, and everybody may be overtaken by everybody wherever a
@@ -38,10 +39,11 @@
 #include "tests/tap.h"
 #include "tree/tree.h"
 
-enum { SEEDS_IN_CHECK = 200, RESTORING = 1000000, WRITING = 2000000, CPU_S = 20 };
+enum { SEEDS_IN_CHECK = 200, CPU_S = 20 };
+enum { RESTORING = 1000000, WRITING = 2000000, KEEPING = 3000000 };
 
 /* What other seeds than check's have found. */
-static const uint64_t once_red[] = {90455, 4486, 1000207, 2000370};
+static const uint64_t once_red[] = {90455, 4486, 1000207, 2000370, 3000921, 3000464};
 
 struct sim sim;
 
@@ -469,6 +471,8 @@ choose(uint64_t seed)
 	publishing = chance(30) ? 0 : below(100);
 	if (sim.writes)
 		publishing = 0;
+	if (sim.keeps)
+		publishing = 50 + publishing / 2;
 	weights[ACT_TICK] = below(10);
 	weights[ACT_SHRINK] = chance(50) ? 0 : below(8);
 	weights[ACT_KILL_HELPER] = chance(60) ? 0 : 1 + below(10);
@@ -532,7 +536,8 @@ play(uint64_t seed)
 	sim.trace = getenv("TRACE") != NULL;
 	log_set_level(sim.trace ? LOG_LEVEL_DEBUG : LOG_LEVEL_ERROR);
 	sim.restores = seed >= RESTORING && seed < WRITING;
-	sim.writes = seed >= WRITING;
+	sim.writes = seed >= WRITING && seed < KEEPING;
+	sim.keeps = seed >= KEEPING;
 	choose(seed);
 	kernel_init();
 	mount_init();
@@ -586,7 +591,8 @@ main(int argc, char **argv)
 	for (unsigned i = 0; i < count; i++)
 		bad += !seed_is_good(first + i);
 	for (unsigned i = 0; argc == 1 && i < SEEDS_IN_CHECK / 4; i++)
-		bad += !seed_is_good(RESTORING + i) + !seed_is_good(WRITING + i);
+		bad += !seed_is_good(RESTORING + i) + !seed_is_good(WRITING + i) +
+		    !seed_is_good(KEEPING + i);
 	is_int(bad, 0, "W1, O3: seeds %llu to %llu: the kernel has what is "
 	    "committed, and was told so by events",
 	    (unsigned long long)first, (unsigned long long)first + count - 1);

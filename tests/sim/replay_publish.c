@@ -16,7 +16,7 @@
 
 enum { FILE_RENAMED, FILE_EXCHANGED, DIR_EXCHANGED, LINK_FLIPPED, N_WAYS };
 
-/* Versions that a flipped link leaves behind it. */
+/* Versions that a flipped link leaves behind it; with sim.keeps a directory, too. */
 enum { KEPT = 3 };
 
 static struct way {
@@ -127,13 +127,27 @@ file(struct way *w, bool exchange)
 	}
 }
 
+/* Where that version is made, and the one before it lies afterwards. */
+static void
+beside_tree(char ret[SIM_NAME], uint64_t version)
+{
+	if (sim.keeps)
+		snprintf(ret, SIM_NAME, "tree.%llu", (unsigned long long)version);
+	else
+		snprintf(ret, SIM_NAME, "tree.new");
+}
+
 static bool
 dir(struct way *w)
 {
-	bool first = w->version == 1;
-	const char *new = "tree.new";
-	uint64_t there = committed(TREE_ROOT, new);
+	const unsigned kept = sim.keeps ? KEPT : 0;
+	bool first = w->version == 1, removes = w->version > kept + 1;
+	char new[SIM_NAME], old[SIM_NAME];
+	uint64_t there;
 
+	beside_tree(new, w->version);
+	beside_tree(old, w->version - kept);
+	there = committed(TREE_ROOT, new);
 	switch (w->step) {
 	case 0:
 		make(w, COMMAND_mkdir, TREE_ROOT, new, 0);
@@ -149,11 +163,11 @@ dir(struct way *w)
 		    first ? 0 : RENAME_FLAG_EXCHANGE);
 		return true;
 	case 4:
-		if (!first)
-			change(w, COMMAND_unlink, there, "f", "", 0);
-		return !first;
+		if (removes)
+			change(w, COMMAND_unlink, committed(TREE_ROOT, old), "f", "", 0);
+		return removes;
 	case 5:
-		change(w, COMMAND_rmdir, TREE_ROOT, new, "", 0);
+		change(w, COMMAND_rmdir, TREE_ROOT, old, "", 0);
 		return true;
 	default:
 		return false;
@@ -204,7 +218,7 @@ link_flipped(struct way *w)
 void
 publish_step(void)
 {
-	unsigned i = below(N_WAYS);
+	unsigned i = sim.keeps && chance(75) ? DIR_EXCHANGED : below(N_WAYS);
 	struct way *w = &ways[i];
 	bool goes_on;
 

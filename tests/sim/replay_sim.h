@@ -21,7 +21,7 @@
 #include "replay/replay.h"
 
 #define SIM_NAME 64 /* longer than any that is made here */
-#define SIM_LISTED 64
+#define SIM_LISTED 256
 #define STEPS 4000 /* of a seed */
 
 enum call { CALL_LOOKUP, CALL_GETATTR, CALL_SETATTR, CALL_MKNOD, CALL_MKDIR,
@@ -127,6 +127,7 @@ struct sim {
 	uint64_t seed;
 	bool restores; /* the other host, now and then: many changes at once */
 	bool writes;   /* mostly, and much at a time */
+	bool keeps;    /* the directories that it has exchanged, each under a name of its own */
 	struct random random;
 	uint64_t now_ns;
 	bool trace;
