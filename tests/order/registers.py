@@ -38,6 +38,11 @@ def exchange(a, b):
         raise OSError(ctypes.get_errno(), 'renameat2', a)
 
 
+def say(line):
+    """In one piece: many processes write there."""
+    os.write(1, (line + '\n').encode())
+
+
 def put(path, version):
     with open(path, 'w') as f:
         f.write('%d\n' % version)
@@ -103,19 +108,44 @@ class Link(Rename):
         return int(os.readlink(at + '/register'))
 
 
+class Overtaken(OSError):
+    """The file wasn't found, and the register is another than before the walk."""
+
+
 class Release(Rename):
     """register -> rel.7/"""
 
+    def __init__(self):
+        self.refused = set()  # directories that may have been left without their file
+
+    def make(self, directory, version):
+        self.refused.add(directory)
+        os.mkdir(directory)
+        put(directory + '/file', version)
+        self.refused.remove(directory)
+
+    def remove(self, directory):
+        if not os.path.isdir(directory):
+            return
+        if directory not in self.refused or os.listdir(directory):
+            os.unlink(directory + '/file')
+        os.rmdir(directory)
+
     def publish(self, at, version):
         rel, link = ('%s/%s.%d' % (at, x, version) for x in ('rel', 'link'))
-        os.mkdir(rel)
-        put(rel + '/file', version)
+        self.make(rel, version)
         os.symlink('rel.%d' % version, link)
         os.rename(link, at + '/register')
-        remove('%s/rel.%d' % (at, version - KEPT))
+        self.remove('%s/rel.%d' % (at, version - KEPT))
 
     def read(self, at):
-        return content(at + '/register/file')
+        before = os.lstat(at + '/register').st_ino
+        try:
+            return content(at + '/register/file')
+        except FileNotFoundError as e:
+            if os.lstat(at + '/register').st_ino != before:
+                raise Overtaken(*e.args) from e
+            raise
 
 
 class Tree(Release):
@@ -124,18 +154,11 @@ class Tree(Release):
 
     def publish(self, at, version):
         new = '%s/new.%d' % (at, version)
-        os.mkdir(new)
-        put(new + '/file', version)
+        self.make(new, version)
         if version == 1:
             return os.rename(new, at + '/register')
         exchange(new, at + '/register')
-        remove('%s/new.%d' % (at, version - KEPT))
-
-
-def remove(directory):
-    if os.path.isdir(directory):
-        os.unlink(directory + '/file')
-        os.rmdir(directory)
+        self.remove('%s/new.%d' % (at, version - KEPT))
 
 
 WAYS = [way() for way in (Rename, Shared, Listed, Exchange, Link, Release, Tree)
@@ -165,18 +188,17 @@ class Tally:
     """What one process has done, told when it ends."""
 
     def __init__(self, what):
-        self.what, self.n, self.wrong, self.refused = what, 0, 0, 0
+        self.what, self.n, self.refused, self.faults = what, 0, 0, []
 
     def fault(self, host, text):
-        self.wrong += 1
-        if self.wrong <= 5:
-            print('%.3f host %d, %s: %s' % (time.monotonic() - began, host + 1,
-                self.what, text), flush=True)
+        self.faults.append('%.3f host %d, %s: %s' % (time.monotonic() - began, host + 1,
+            self.what, text))
 
     def tell(self):
-        print('%s: %d, %d wrong, %d refused' % (self.what, self.n, self.wrong,
-            self.refused), flush=True)
-        return self.wrong + (self.n == 0)
+        """Faults last: of a long run's output only the lines before a failure are shown."""
+        say('\n'.join(['%s: %d, %d wrong, %d refused' % (self.what, self.n, len(self.faults),
+            self.refused)] + self.faults[:5]))
+        return len(self.faults) + (self.n == 0)
 
 
 def note(way, host, version):
@@ -224,7 +246,9 @@ def reader(way, host):
                 tally.refused += 1
                 time.sleep(0.01)
                 continue
-            # Who is KEPT versions late may have been led to one that is removed.
+            # Who stood still in his walk for KEPT versions is in one that is removed.
+            if isinstance(e, Overtaken) and known[way][ANY] + 1 >= least + KEPT:
+                continue
             text = '%s, between %d and %d' % (e, least, known[way][ANY])
         except ValueError as e:
             text = e
@@ -348,8 +372,7 @@ def main():
     end, n = time.monotonic() + SECONDS, 0
     while time.monotonic() < end:
         trouble, host = TROUBLES[n % len(TROUBLES)], random.choice(HOSTS)
-        print('%.3f host %d: %s' % (time.monotonic() - began, host + 1,
-            trouble.__name__), flush=True)
+        say('%.3f host %d: %s' % (time.monotonic() - began, host + 1, trouble.__name__))
         trouble(host)
         time.sleep(random.choice((0.2, 1, 2)))
         n += 1
