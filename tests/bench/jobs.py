@@ -13,8 +13,8 @@ DIR is a cluster that is up and stays so (examples/cluster DIR up 3): what a job
 prepare there is ready the next time.  Without it there is a new one in BENCH_DIR.
 GOV_BUILD is where the programs are; make bench builds govbench, too.
 """
-import argparse, contextlib, fcntl, functools, json, math, os, resource, shutil, signal, socket, subprocess
-import sys, tempfile, threading, time
+import argparse, contextlib, fcntl, functools, json, math, os, resource, shutil, signal, socket
+import subprocess, tempfile, threading, time
 from collections.abc import Callable, Iterator
 
 SRC = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -187,7 +187,7 @@ def create() -> None:
 
 def stream(writers: int = 3) -> None:
     dirs = everywhere('config/stream')
-    # Each is another than the file has: equal bytes make no revision, and cost a third.
+    # Each is another than the file has: equal bytes make no revision.
     texts = [os.urandom(1 << 19).hex().encode() for i in range(2)]
     with others():
         each(90, lambda i: put('%s/f%d' % (dirs[i % 3], i % 9), texts[i // 9 % 2]), writers)
@@ -283,7 +283,7 @@ def ordinary(call: Callable[[int], object], n: int = 32) -> None:
         print(', %d of them had no answer' % failed, end='')
 
 
-JOBS = {
+JOBS: dict[str, tuple[Callable[[], None], str]] = {
     'nothing': (nothing, 'nothing'),
     'end': (end, "10,000 `open` files end with their program"),
     'expire': (expire, '10,000 heartbeats expire at once'),

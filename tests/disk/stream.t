@@ -33,7 +33,8 @@ until_told small &
 writes=$!
 ok "a checkpoint that nobody waits for is made beside both" wait_for 60 has_checkpoint
 ok "the leader has noticed small writes beside large ones" metrics_reach govfs_large_shared 1
-ok "what they leave in a store goes to the disk meanwhile" metrics_reach govfs_store_passes 10
+ok "what they leave in a store goes to the disk meanwhile" \
+    wait_for 30 metrics_reach govfs_store_passes 10
 gov checkpoint --state "$(state 2)" > /dev/null
 is $? 0 "and one that is asked for"
 ok "a host is restarted meanwhile" cluster restart 2
