@@ -81,7 +81,7 @@ static void on_status(struct engine_subscriber *, const struct engine_status *);
 static void on_cursor(void *);
 static void on_forgotten(void *, const struct knode *);
 static void on_invalidate(void *, uint64_t ino);
-static void on_dir_renamed(void *);
+static void on_rerouted(void *);
 static enum replay_wait on_content(void *, uint64_t ino);
 static void on_content_moved(void *, uint64_t ino);
 
@@ -93,7 +93,7 @@ mount_open(const struct mount_conf *conf, struct mount **ret)
 	    .loop = conf->loop,
 	    .engine = conf->engine,
 	    .moved = on_cursor,
-	    .dir_renamed = on_dir_renamed,
+	    .rerouted = on_rerouted,
 	    .content = on_content, .content_moved = on_content_moved,
 	    .prune = features_prune,
 	    .arg = m,
@@ -387,12 +387,12 @@ on_invalidate(void *arg, uint64_t ino)
 }
 
 static void
-on_dir_renamed(void *arg)
+on_rerouted(void *arg)
 {
 	struct mount *m = arg;
 
-	m->rq->n_dir_renames++;
-	m->rq->dir_rename_ns = clock_now_ns();
+	m->rq->n_reroutes++;
+	m->rq->reroute_ns = clock_now_ns();
 }
 
 static enum replay_wait

@@ -9,8 +9,8 @@
 #include "base/clock.h"
 #include "mount/mount_internal.h"
 
-/* A directory renamed that recently may have moved under a path walk. */
-#define RENAME_NS (20 * NS_PER_MS)
+/* A directory or a link that has lost a name that recently may have done so under a path walk. */
+#define REROUTE_NS (20 * NS_PER_MS)
 
 struct handle *
 open_new(struct mount *m, fuse_req_t req, struct account *account /* takes */,
@@ -124,7 +124,7 @@ open_wait(struct mount *m, fuse_req_t req, struct handle *h,
 	const struct parked p = {.rq = m->rq, .kind = kind, .req = req,
 	    .tid = fuse_req_ctx(req)->pid, .ino = h->ino, .handle = h,
 	    .fi = *fi, .want = want, .n_unnamed = h->node->n_unnamed,
-	    .walked_ns = m->rq->moves.walked_ns};
+	    .n_reroutes = m->rq->n_reroutes, .walked_ns = m->rq->moves.walked_ns};
 
 	if (m->conf.strict)
 		park_ask(park_add(&p));
@@ -196,9 +196,9 @@ walked_wrong(struct mount *m, const struct parked *p)
 		return false;
 	}
 	tid->stale_ino = 0;
-	/* Without a name, or its name went while the open was parked. */
-	if (!has_name(m, p->handle->node) ||
-	    p->handle->node->n_unnamed != p->n_unnamed)
+	/* Without a name; or its name, or one on the way, went while the open was parked. */
+	if (!has_name(m, p->handle->node) || p->handle->node->n_unnamed != p->n_unnamed ||
+	    m->rq->n_reroutes != p->n_reroutes)
 		return true;
 	/* Other hosts may have seen a rename of this one's before its kernel,
 	 * which goes on when the caller gets a processor. */
@@ -206,9 +206,9 @@ walked_wrong(struct mount *m, const struct parked *p)
 	if (led_ns != 0 && led_ns >= p->walked_ns)
 		return true;
 	if (tid->lookup_ino == p->ino)
-		return tid->lookup_renames != m->rq->n_dir_renames;
-	return m->rq->dir_rename_ns != 0 &&
-	    clock_now_ns() - m->rq->dir_rename_ns < RENAME_NS;
+		return tid->lookup_reroutes != m->rq->n_reroutes;
+	return m->rq->reroute_ns != 0 &&
+	    clock_now_ns() - m->rq->reroute_ns < REROUTE_NS;
 }
 
 void

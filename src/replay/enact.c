@@ -100,13 +100,14 @@ replay_unlinks(const struct replay *r, uint64_t ino)
 	    (c->kind == CHANGE_RENAME && c->node2 == ino));
 }
 
-/* A directory that moves may have moved under somebody's path walk. */
+/* Does it take a name from what somebody's path walk may have gone through? */
 static bool
-moved_dir(const struct change *c)
+reroutes(const struct change *c)
 {
-	if (c->kind == CHANGE_EXCHANGE)
-		return S_ISDIR(c->attr.mode) || S_ISDIR(c->attr2.mode);
-	return c->kind == CHANGE_RENAME && S_ISDIR(c->attr.mode);
+	if (c->kind != CHANGE_UNLINK && c->kind != CHANGE_RENAME && c->kind != CHANGE_EXCHANGE)
+		return false;
+	return S_ISDIR(c->attr.mode) || S_ISDIR(c->attr2.mode) ||
+	    S_ISLNK(c->attr.mode) || S_ISLNK(c->attr2.mode);
 }
 
 /* What the helper took a name from, and has others: whoever looked meanwhile was
@@ -189,8 +190,8 @@ replay_answered(struct replay *r, int err, uint32_t step)
 	r->in_flight = false;
 	metric_time(METRIC_replay_time, took_ns);
 	metric_add(METRIC_replay_ops, 1);
-	if (r->moved && moved_dir(&r->current))
-		r->conf.dir_renamed(r->conf.arg);
+	if (r->moved && reroutes(&r->current))
+		r->conf.rerouted(r->conf.arg);
 	t = store_begin(engine_store(r->conf.engine), STORE_READ);
 	tell_attributes(r, t);
 	if (!r->expected) { /* a step towards something: the pump looks again */

@@ -38,9 +38,8 @@ struct replay_conf {
 	int mount_fd; /* detached clone of our mount, O_PATH; borrowed */
 	/* The cursor has moved, or a content, or the queue has become empty. */
 	void (*moved)(void *arg);
-	/* Before a request of the helper is judged or its answer awaited: a
-	 * directory was renamed by a replay (parked OPENs care). */
-	void (*dir_renamed)(void *arg);
+	/* A replay has taken a name from a directory or a symbolic link (parked OPENs care). */
+	void (*rerouted)(void *arg);
 	/* A file is to get new content: may it?  And then: it has. */
 	enum replay_wait (*content)(void *arg, uint64_t ino);
 	void (*content_moved)(void *arg, uint64_t ino);

@@ -195,7 +195,7 @@ requests_carry(struct requests *rq, struct carry *c)
 			t = tid_of(rq, id);
 		carry_u64(c, &t->lookup_ino);
 		carry_u64(c, &t->lookup_cursor);
-		carry_u64(c, &t->lookup_renames);
+		carry_u64(c, &t->lookup_reroutes);
 		carry_u64(c, &t->stale_ino);
 		carry_u64(c, &t->stale_want);
 		carry_u32(c, &t->stale_op);
@@ -206,8 +206,8 @@ requests_carry(struct requests *rq, struct carry *c)
 		t = carry_reads(c) ? NULL : t->hh.next;
 	}
 	carry_u64(c, &rq->revealed);
-	carry_u64(c, &rq->n_dir_renames);
-	carry_u64(c, &rq->dir_rename_ns);
+	carry_u64(c, &rq->n_reroutes);
+	carry_u64(c, &rq->reroute_ns);
 	carry_u64(c, &rq->n_late);
 	carry_u64(c, &rq->late_ns);
 }

@@ -79,7 +79,8 @@ struct parked {
 	char name[LIMIT_NAME + 1]; /* PARKED_LOOKUP */
 	uint64_t want;	      /* revision */
 	uint64_t n_unnamed;   /* the node's, when the OPEN came */
-	uint64_t walked_ns;   /* that of struct moves, then */
+	uint64_t n_reroutes;  /* that of struct requests, */
+	uint64_t walked_ns;   /* and of struct moves, then */
 	uint64_t began_ns;
 	uint64_t deadline_ns;
 	bool asking;	      /* waits for the leader first (strict, sync) */
@@ -107,7 +108,7 @@ struct tid {
 	pid_t tid;
 	uint64_t lookup_ino;	/* answer of its last LOOKUP; 0: none */
 	uint64_t lookup_cursor;
-	uint64_t lookup_renames; /* requests->n_dir_renames then */
+	uint64_t lookup_reroutes; /* requests->n_reroutes then */
 	uint64_t stale_ino;	/* OPEN was told ESTALE for it, or LOOKUP for a name
 				 * in it; 0: no */
 	uint64_t stale_want;
@@ -154,8 +155,8 @@ struct requests {
 	struct parked_calls calls[N_PARKED_KINDS];
 	struct tid *tids;
 	struct moves moves;
-	/* Directories renamed by a replay, and when last. */
-	uint64_t n_dir_renames, dir_rename_ns;
+	/* Times that a replay took a name from a directory or a symbolic link, and when last. */
+	uint64_t n_reroutes, reroute_ns;
 	bool holding;	   /* reply_hold() */
 	struct ring *ring; /* answers that are held; owned */
 	bool holds_next;   /* what libfuse writes next goes there */

@@ -74,7 +74,7 @@ tid_looked_up(struct requests *rq, pid_t who, uint64_t dir, const char *name,
 	tid->missed = 0;
 	tid->lookup_ino = ino;
 	tid->lookup_cursor = replay_cursor(rq->replay);
-	tid->lookup_renames = rq->n_dir_renames;
+	tid->lookup_reroutes = rq->n_reroutes;
 	if (missed != 0 && (missed != mark || ino == 0))
 		tid->stale_ino = 0;
 	else if (ino == 0 && tid->stale_ino != 0)

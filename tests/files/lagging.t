@@ -18,7 +18,7 @@ fault 1 replay_delay_ms 60
 python() {
 	cat - > "$tmp/program"
 	ok "$1" timeout 600 python3 - <<EOP
-import errno, os
+import errno, os, time
 from mounts import sync
 a, b = (os.environ[x] + "/config/l" for x in "AB")
 def fails(call, *want):
@@ -168,6 +168,29 @@ text(f"{b}/before{n}", W | T, b"BEFORE+"); told()
 text(f"{a}/after{n}/f", W | C, b"x")
 assert open(f"{a}/before{n}").read() == "BEFORE+"
 assert os.stat(f"{a}/before{n}").st_size == 7
+EOP
+python "O3: an open goes by the link, or the directory, that has replaced another" <<'EOP'
+def flip(at):
+    os.symlink("two", f"{at}/next"); os.rename(f"{at}/next", f"{at}/link")
+def relink(at):
+    os.unlink(f"{at}/link"); os.symlink("two", f"{at}/link")
+def move(at):
+    os.rename(f"{at}/one", f"{at}/was"); os.rename(f"{at}/two", f"{at}/one")
+stale = []
+for change in flip, relink, move:
+    name = f"{change.__name__}{n}"
+    for to in "one", "two":
+        os.makedirs(f"{b}/{name}/{to}"); text(f"{b}/{name}/{to}/f", W | C, to.encode())
+    os.symlink("one", f"{b}/{name}/link")
+    assert both(f"{name}/link/f") == "one"
+    text(f"{a}/{name}/two/f", W, b"two")  # the reader's last lookup is of another file
+    change(f"{b}/{name}")
+    time.sleep(0.03)  # the open waits so much longer than for that change
+    os.mkdir(f"{b}/{name}/later")
+    os.mkdir(f"{a}/{name}/told")
+    if open(f"{a}/{name}/link/f").read() != "two":
+        stale.append(name)
+assert not stale, stale
 EOP
 fault 1 replay_delay_ms 0
 ok "the hosts end in the same state" wait_for 10 same 1 2

@@ -1098,7 +1098,7 @@ static void
 open_views(void)
 {
 	struct replay_conf conf = {.loop = uv_default_loop(),
-	    .engine = &m.engine, .moved = on_moved, .dir_renamed = on_moved,
+	    .engine = &m.engine, .moved = on_moved, .rerouted = on_moved,
 	    .content = nobody_reads, .content_moved = content_moved};
 	const struct kview_conf view = {.invalidate = invalidate,
 	    .forgotten = forgotten};
