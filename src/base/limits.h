@@ -463,6 +463,9 @@
  * request for the past waits so long: readers get slower, and never stand still. */
 #define LIMIT_REPLAY_BEHIND_MS 100
 #define LIMIT_YIELD_MS 20
+/* Revisions that who only writes may be ahead of the replay: a slice of ends (LIMIT_ENDS_MAX)
+ * and what others write meanwhile.  Further on he waits, or readers would, for longer. */
+#define LIMIT_BLIND_AHEAD 256u
 /* A call of the replay helper that lasts longer is logged with its name. */
 #define LIMIT_REPLAY_CALL_MS 1000
 /* Events for .gov (govdir/notify.c): how often, and for how many files then.

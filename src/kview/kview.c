@@ -59,6 +59,12 @@ kview_is_plain(const struct kview *kv, const struct knode *node)
 }
 
 bool
+kview_is_settled(const struct knode *node)
+{
+	return !node->own_attr && !node->to_be_made && node->names == NULL && node->alias == 0;
+}
+
+bool
 kview_is_ghost(const struct knode *node)
 {
 	return (node->is_deferred && !node->displaced) || node->alias != 0;

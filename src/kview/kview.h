@@ -161,6 +161,8 @@ bool kview_attr(struct kview *, struct store_txn *, uint64_t ino,
     struct attr *ret);
 /* It is shown as it is committed, and the view adds and hides no name at all. */
 bool kview_is_plain(const struct kview *, const struct knode *);
+/* Its attributes and names are shown as they are committed, and no change of them waits. */
+bool kview_is_settled(const struct knode *);
 /* In the view alone, and never to be committed as what it is there: its create is
  * deferred, or it has become another file. */
 bool kview_is_ghost(const struct knode *);

@@ -112,6 +112,8 @@ op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		want = h->pin->rev;
 	else if (writes && is_removed_unseen(m, h->node))
 		want = engine_rev(m->conf.engine);
+	else if (writes && !h->reads && h->pin == NULL)
+		want = replay_blind_want(m->replay, h->node, want);
 	open_wait(m, req, h, fi, PARKED_OPEN, want);
 }
 

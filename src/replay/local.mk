@@ -1,5 +1,6 @@
 libgovfs_a_SOURCES += \
 	src/replay/begin.c \
+	src/replay/blind.c \
 	src/replay/enact.c \
 	src/replay/merge.c \
 	src/replay/notify.c \

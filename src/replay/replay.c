@@ -46,7 +46,7 @@ replay_open(const struct replay_conf *conf, struct replay **ret)
 	assert(r != NULL);
 	r->conf = *conf;
 	r->next_id = 1;
-	r->cursor = engine_rev(conf->engine);
+	r->cursor = r->paths_rev = engine_rev(conf->engine);
 	uv_timer_init(conf->loop, &r->delay);
 	r->delay.data = r;
 	err = helper_start(r);
@@ -116,6 +116,8 @@ replay_push(struct replay *r, const struct change *change, bool has_content)
 		merge_not(r, change->node);
 	merge_not(r, change->node2);
 	if (r->behind_rev == 0 && has_room(r)) {
+		if (!blind_may_pass(change))
+			r->paths_rev = change->rev;
 		kview_expect(r->conf.kview, change);
 		replay_add(r, change, has_content);
 		return;
@@ -146,6 +148,7 @@ lag_behind(struct replay *r, const struct change *change)
 		r->behind_rev = change->rev;
 		r->behind_ns = clock_now_ns();
 	}
+	r->paths_rev = engine_rev(r->conf.engine);
 	t = store_begin(engine_store(r->conf.engine), STORE_READ);
 	kview_lag(r->conf.kview, t, change);
 	store_abort(t);
@@ -191,6 +194,7 @@ replay_push_reconcile(struct replay *r, uint64_t rev, uint64_t dir,
 {
 	struct op *op = new_op(r, OP_RECONCILE, rev);
 
+	r->paths_rev = engine_rev(r->conf.engine);
 	op->change.dir = dir;
 	op->force = force;
 	memcpy(op->change.name, name, strlen(name) + 1);

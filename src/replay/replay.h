@@ -94,6 +94,8 @@ void replay_kernel_heard(struct replay *);
 
 uint64_t replay_cursor(const struct replay *);
 uint64_t replay_told(const struct replay *); /* and its events were raised */
+/* The cursor that an open of the node for writing alone waits for, in the place of `want`. */
+uint64_t replay_blind_want(const struct replay *, const struct knode *, uint64_t want);
 unsigned replay_length(const struct replay *);
 uint64_t replay_oldest_ns(const struct replay *); /* 0: nothing waits */
 bool replay_is_catching_up(const struct replay *); /* late, and not stuck */

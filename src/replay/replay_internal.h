@@ -46,6 +46,7 @@ struct replay {
 	unsigned n_queued;   /* in both */
 	unsigned n_in_vain; /* reconciled since something last came of it */
 	uint64_t cursor;
+	uint64_t paths_rev; /* behind it only regular files have changed; blind.c */
 	bool wakes; /* a content has moved: somebody may wait for that alone */
 	/* Once the queue was full, names and nodes lag (kview.h) until all of
 	 * them are brought up to date. */
@@ -104,6 +105,9 @@ bool replay_reconcile_first(struct replay *, uint64_t rev, uint64_t dir,
     const char *name, bool force);
 /* Of the names and nodes that lag, the one whose turn it is comes to the queue's head. */
 void replay_catch_up_one(struct replay *, struct store_txn *);
+
+/* blind.c: is it about regular files alone? */
+bool blind_may_pass(const struct change *);
 
 /* merge.c */
 /* A newer content of its node is queued: an older one that waits may be silent. */

@@ -1,0 +1,57 @@
+#!/bin/bash
+# O3: who only writes a file waits for those changes of other hosts alone that may decide
+# which file that is.
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+patient_up 2
+a=$(host 1)/config b=$(host 2)/config
+n=0
+
+# late MS COMMAND...: on host 1; host 2 has answered a later call, and doesn't show it yet
+late() {
+	fault 2 replay_delay_ms 0
+	sync_host "$(host 2)"
+	ls -lR "$b" > /dev/null
+	fault 2 replay_delay_ms "$1"
+	(cd "$a" && "${@:2}") && mkdir "$b/told.$((++n))"
+}
+parked() { metric 2 govfs_parked_total; }
+# has TEXT FILE: as host 1 finds it
+has() { sync_host "$(host 1)" && is "$(cat "$a/$2")" "$1" "$3"; }
+
+mkdir "$a"/{one,two}
+for f in own other gone one/f two/f; do echo old > "$a/$f"; done
+ln -s one "$a/link"
+
+late 60000 sh -c 'echo new > other; rm gone; echo new > made; mv made moved'
+before=$(parked)
+echo first > "$b/own"
+echo second >> "$b/own"
+is "$(parked)" "$before" "to replace a content, or add to it, he doesn't wait for other files"
+has $'first\nsecond' own "and it is written"
+
+late 500 sh -c 'echo newer > other'
+echo third > "$b/own"
+is "$(cat "$b/own" "$b/other")" $'third\nnewer' "O3: who reads that finds all before it"
+
+late 500 ln -sfn two link
+echo linked > "$b/link/f"
+has linked two/f "O3: a writer follows a link that was changed before"
+
+late 300 sh -c 'mv one was; mv two one'
+echo moved > "$b/one/f"
+has moved one/f "O3: and finds a directory that has taken another's place"
+
+late 300 sh -c 'mv own own.1; echo new > own'
+echo rotated >> "$b/own"
+has $'new\nrotated' own "O3: and a log that was rotated"
+
+# shellcheck disable=SC2016
+late 60000 bash -c 'for i in {1..300}; do echo $i > other; done'
+before=$(parked)
+echo far > "$b/own"
+ok "far ahead of the replay he waits for it" test "$(parked)" -gt "$before"
+
+fault 2 replay_delay_ms 0
+ok "the hosts are equal" wait_for 10 same 1 2
+done_testing
