@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "mount/mount_internal.h"
 
-/* A directory or a link that has lost a name that recently may have done so under a path walk. */
+/* What the replay has changed that recently may have changed under a path walk. */
 #define REROUTE_NS (20 * NS_PER_MS)
 
 struct handle *
@@ -198,7 +198,7 @@ walked_wrong(struct mount *m, const struct parked *p)
 		return false;
 	}
 	tid->stale_ino = 0;
-	/* Without a name; or its name, or one on the way, went while the open was parked. */
+	/* Without a name; or that, or something on the way, changed while the open was parked. */
 	if (!has_name(m, p->handle->node) || p->handle->node->n_unnamed != p->n_unnamed ||
 	    m->rq->n_reroutes != p->n_reroutes)
 		return true;

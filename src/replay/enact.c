@@ -100,10 +100,16 @@ replay_unlinks(const struct replay *r, uint64_t ino)
 	    (c->kind == CHANGE_RENAME && c->node2 == ino));
 }
 
-/* Does it take a name from what somebody's path walk may have gone through? */
+/* May somebody's path walk have gone by what it changes: a name, or a permission? */
 static bool
-reroutes(const struct change *c)
+reroutes(struct replay *r, const struct change *c)
 {
+	const struct knode *node = kview_find(r->conf.kview, c->node);
+
+	if (c->kind == CHANGE_ATTR)
+		return (S_ISDIR(c->attr.mode) || (node != NULL && node->n_users > 0)) &&
+		    (c->attr.mode != c->old.mode || c->attr.uid != c->old.uid ||
+			c->attr.gid != c->old.gid);
 	if (c->kind != CHANGE_UNLINK && c->kind != CHANGE_RENAME && c->kind != CHANGE_EXCHANGE)
 		return false;
 	return S_ISDIR(c->attr.mode) || S_ISDIR(c->attr2.mode) ||
@@ -190,7 +196,7 @@ replay_answered(struct replay *r, int err, uint32_t step)
 	r->in_flight = false;
 	metric_time(METRIC_replay_time, took_ns);
 	metric_add(METRIC_replay_ops, 1);
-	if (r->moved && reroutes(&r->current))
+	if (r->moved && reroutes(r, &r->current))
 		r->conf.rerouted(r->conf.arg);
 	t = store_begin(engine_store(r->conf.engine), STORE_READ);
 	tell_attributes(r, t);

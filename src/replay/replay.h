@@ -38,7 +38,8 @@ struct replay_conf {
 	int mount_fd; /* detached clone of our mount, O_PATH; borrowed */
 	/* The cursor has moved, or a content, or the queue has become empty. */
 	void (*moved)(void *arg);
-	/* A replay has taken a name from a directory or a symbolic link (parked OPENs care). */
+	/* A replay has taken a name from a directory or a symbolic link, or changed a
+	 * permission: a path walk before that may end elsewhere now (parked OPENs care). */
 	void (*rerouted)(void *arg);
 	/* A file is to get new content: may it?  And then: it has. */
 	enum replay_wait (*content)(void *arg, uint64_t ino);

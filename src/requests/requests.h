@@ -155,7 +155,7 @@ struct requests {
 	struct parked_calls calls[N_PARKED_KINDS];
 	struct tid *tids;
 	struct moves moves;
-	/* Times that a replay took a name from a directory or a symbolic link, and when last. */
+	/* Times that the replay has made path walks old (struct replay_conf), and when last. */
 	uint64_t n_reroutes, reroute_ns;
 	bool holding;	   /* reply_hold() */
 	struct ring *ring; /* answers that are held; owned */

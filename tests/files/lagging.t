@@ -10,6 +10,7 @@ A=$(host 1) B=$(host 2)
 export A B
 mkdir "$A/config/l"
 chmod 777 "$A/config/l"
+chmod 711 "$tmp" # or other users are refused there already
 sync_host "$A"
 sync_host "$B"
 fault 1 replay_delay_ms 60
@@ -191,6 +192,24 @@ for change in flip, relink, move:
     if open(f"{a}/{name}/link/f").read() != "two":
         stale.append(name)
 assert not stale, stale
+EOP
+python "O3: an open is refused what was forbidden before" <<'EOP'
+def read_as_user(path):
+    os.setegid(12345); os.seteuid(12345)
+    try:
+        return open(path).read()
+    finally:
+        os.seteuid(0); os.setegid(0)
+for k, forbid in enumerate((lambda at: os.chmod(f"{at}/f", 0o600), lambda at: os.chmod(at, 0o700),
+        lambda at: os.chown(at, 1, 1))):
+    name = f"forbidden{k}.{n}"
+    os.mkdir(f"{b}/{name}", 0o750); os.chown(f"{b}/{name}", 0, 12345)
+    text(f"{b}/{name}/f", W | C, b"public"); sync()
+    assert read_as_user(f"{a}/{name}/f") == "public"
+    forbid(f"{b}/{name}")
+    text(f"{b}/{name}/f", W | T, b"secret")
+    os.mkdir(f"{a}/{name}/told")
+    fails(lambda: read_as_user(f"{a}/{name}/f"), errno.EACCES)
 EOP
 fault 1 replay_delay_ms 0
 ok "the hosts end in the same state" wait_for 10 same 1 2
