@@ -80,7 +80,6 @@ is "$(gov sync --state "$(state 3)")" "$r" 'sync --state asks the daemon'
 # ---- status ----
 
 # Whom root lets reach the programs and the place of this test.
-chmod 711 "$tmp"
 as_nobody() {
 	setpriv --reuid 65534 --regid 65534 --clear-groups "$@"
 }

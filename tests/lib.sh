@@ -206,8 +206,9 @@ pace_up() {
 
 # ---- clusters ----
 
-# The place for a test's own files: $tmp
-make_tmp() { [ -n "$tmp" ] || tmp=$(mktemp -d -t govtest.XXXXXX); }
+# The place for a test's own files: $tmp.  Other users get through: what they are refused
+# is to be refused by govfs.
+make_tmp() { [ -n "$tmp" ] || { tmp=$(mktemp -d -t govtest.XXXXXX) && chmod 711 "$tmp"; }; }
 
 # cluster_up N [govfsd options]: $DIR/1 ... $DIR/N
 cluster_up() {

@@ -6,7 +6,6 @@
 need_mounts
 need setpriv
 cluster_up 2
-chmod 711 "$tmp"
 a=$(host 1)/config
 all=$(seq -s, 7001 7300)
 # The kernel keeps them in order: of the first 32 none matters here.

@@ -10,7 +10,6 @@ A=$(host 1) B=$(host 2)
 export A B
 mkdir "$A/config/l"
 chmod 777 "$A/config/l"
-chmod 711 "$tmp" # or other users are refused there already
 sync_host "$A"
 sync_host "$B"
 fault 1 replay_delay_ms 60

@@ -6,7 +6,6 @@
 need_mounts
 need python3
 cluster_up 1
-chmod 711 "$tmp"
 a=$(host 1)
 mkdir -m 777 "$a/config/all"
 before=$(metric 1 govfs_handles) # the replay helper has one, as root
