@@ -97,13 +97,14 @@ mark_count(const struct metric_mark *mark)
 	return n;
 }
 
+/* n: its mark_count() */
 static uint64_t
-mark_quantile(const struct metric_mark *mark, unsigned permille)
+mark_quantile(const struct metric_mark *mark, uint64_t n, unsigned permille)
 {
-	uint64_t seen = 0, want = (mark_count(mark) * permille + 999) / 1000;
+	uint64_t seen = 0, want = (n * permille + 999) / 1000;
 
 	assert(permille <= 1000);
-	for (unsigned i = 0; i < N_BUCKETS; i++) {
+	for (unsigned i = 0; i < N_BUCKETS && n > 0; i++) {
 		seen += mark->bucket[i];
 		if (seen > 0 && seen >= want)
 			return bucket_middle(i);
@@ -117,21 +118,23 @@ metric_quantile(enum metric m, unsigned permille)
 	struct metric_mark now;
 
 	metric_mark(m, &now);
-	return mark_quantile(&now, permille);
+	return mark_quantile(&now, mark_count(&now), permille);
 }
 
 void
 metric_since(enum metric m, const struct metric_mark *then, struct metric_since *ret)
 {
 	struct metric_mark added;
+	uint64_t n;
 
 	metric_mark(m, &added);
 	for (unsigned i = 0; i < N_BUCKETS; i++)
 		added.bucket[i] -= then->bucket[i];
-	*ret = (struct metric_since){.n = mark_count(&added),
+	n = mark_count(&added);
+	*ret = (struct metric_since){.n = n,
 	    .sum_ns = added.sum_ns - then->sum_ns,
-	    .p50_ns = mark_quantile(&added, 500),
-	    .p99_ns = mark_quantile(&added, 990)};
+	    .p50_ns = mark_quantile(&added, n, 500),
+	    .p99_ns = mark_quantile(&added, n, 990)};
 }
 
 void
@@ -164,17 +167,20 @@ print_quantiles(struct buf *b, enum metric m)
 	} quantiles[] = {{500, "0.5"}, {900, "0.9"}, {990, "0.99"},
 	    {999, "0.999"}};
 	const char *name = infos[m].name;
-	uint64_t ns;
+	struct metric_mark now;
+	uint64_t n, ns;
 
+	metric_mark(m, &now);
+	n = mark_count(&now);
 	for (unsigned i = 0; i < sizeof(quantiles) / sizeof(quantiles[0]);
 	     i++) {
-		ns = metric_quantile(m, quantiles[i].permille);
+		ns = mark_quantile(&now, n, quantiles[i].permille);
 		buf_printf(b,
 		    "govfs_%s_seconds{quantile=\"%s\"} %" PRIu64 ".%09" PRIu64
 		    "\n",
 		    name, quantiles[i].label, ns / 1000000000, ns % 1000000000);
 	}
-	ns = atomic_load_explicit(&histograms[m].sum_ns, memory_order_relaxed);
+	ns = now.sum_ns;
 	buf_printf(b, "govfs_%s_seconds_sum %" PRIu64 ".%09" PRIu64 "\n", name,
 	    ns / 1000000000, ns % 1000000000);
 	buf_printf(b, "govfs_%s_seconds_count %" PRId64 "\n", name, metric_get(m));
