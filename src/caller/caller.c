@@ -58,16 +58,21 @@ proc_number(const char *text, const char *key, int base, uint64_t otherwise)
 	return at == NULL ? otherwise : strtoull(at + strlen(key), NULL, base);
 }
 
-/* Mostly a process has one thread: /proc is for those that have more. */
+/* Mostly a process has one thread, or is the last one that had more: /proc is for the rest. */
 pid_t
 caller_process(pid_t tid)
 {
+	static _Thread_local pid_t last;
 	char status[512];
 
-	if ((tid > 0 && tgkill(tid, tid, 0) == 0) ||
-	    !proc_read(tid, "status", status, sizeof status))
+	if (tid <= 0 || tgkill(tid, tid, 0) == 0)
 		return tid;
-	return (pid_t)proc_number(status, "\nTgid:", 10, (uint64_t)tid);
+	if (last > 0 && tgkill(last, tid, 0) == 0)
+		return last;
+	if (!proc_read(tid, "status", status, sizeof status))
+		return tid;
+	last = (pid_t)proc_number(status, "\nTgid:", 10, (uint64_t)tid);
+	return last;
 }
 
 /* 0: unknown. */

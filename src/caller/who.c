@@ -41,6 +41,7 @@ struct program {
 	pid_t tid;
 	struct running is;
 	uint64_t seen_ns; /* it still did then */
+	bool came_again; /* since it was last to make room */
 	struct who *who; /* NULL: it is being asked for */
 	UT_hash_handle hh;
 };
@@ -99,6 +100,7 @@ who_known(struct callers *all, pid_t tid, uint32_t uid)
 		return true;
 	if (p != NULL && still_runs(&p->is, now_ns)) {
 		p->seen_ns = now_ns;
+		p->came_again = true;
 		return true;
 	}
 	if (p != NULL)
@@ -137,6 +139,20 @@ who_unref(struct who *who)
 		free(who);
 }
 
+/* Who writes all the time is spared: he would wait behind all of a burst to be asked again. */
+static void
+make_room(struct callers *all)
+{
+	struct program *p;
+
+	while ((p = all->programs)->came_again) {
+		p->came_again = false;
+		HASH_DEL(all->programs, p); /* uthash keeps the order of insertion */
+		HASH_ADD(hh, all->programs, tid, sizeof p->tid, p);
+	}
+	forget_program(all, p);
+}
+
 static void
 ask_program(struct callers *all, pid_t tid, uint32_t uid)
 {
@@ -145,7 +161,7 @@ ask_program(struct callers *all, pid_t tid, uint32_t uid)
 
 	assert(q != NULL && p != NULL);
 	if (HASH_COUNT(all->programs) >= LIMIT_PROGRAMS)
-		forget_program(all, all->programs); /* the first that was asked */
+		make_room(all);
 	p->tid = tid;
 	p->is.name_fd = p->is.memory_fd = -1;
 	HASH_ADD(hh, all->programs, tid, sizeof p->tid, p);

@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <dirent.h>
 #include <limits.h>
+#include <pthread.h>
 #include <pwd.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -268,6 +269,58 @@ test_many(void)
 	who_unref(first);
 }
 
+/* After test_many(): this program is known. */
+static void
+test_burst(void)
+{
+	unsigned forgotten = 0;
+
+	for (pid_t i = 0; i < 2 * LIMIT_PROGRAMS; i++) {
+		(void)asked((1 << 24) + i);
+		if (i % (LIMIT_PROGRAMS / 2) == 1)
+			forgotten += !who_known(callers, getpid(), 0);
+	}
+	is_int(forgotten, 0, "who comes again and again stays known in a burst of others");
+}
+
+static void *
+say_tid(void *fd)
+{
+	pid_t tid = gettid();
+
+	assert(write(*(int *)fd, &tid, sizeof tid) == sizeof tid);
+	pause();
+	return NULL;
+}
+
+static void
+test_threads(void)
+{
+	pid_t process[2], tid[2];
+	pthread_t thread;
+	int fds[2];
+
+	assert(pipe(fds) == 0);
+	for (unsigned i = 0; i < 2; i++) {
+		process[i] = fork();
+		assert(process[i] >= 0);
+		if (process[i] == 0) {
+			assert(pthread_create(&thread, NULL, say_tid, &fds[1]) == 0);
+			pause();
+			_exit(0);
+		}
+		assert(read(fds[0], &tid[i], sizeof tid[i]) == sizeof tid[i]);
+	}
+	for (unsigned i = 0; i < 4; i++)
+		is_int(caller_process(tid[i / 2]), process[i / 2],
+		    "a thread's process is found, %s", i % 2 == 0 ? "after another's" : "and again");
+	for (unsigned i = 0; i < 2; i++) {
+		kill(process[i], SIGKILL);
+		(void)waitpid(process[i], NULL, 0);
+		close(fds[i]);
+	}
+}
+
 /* ---- errands that don't come back ---- */
 
 static bool
@@ -363,6 +416,8 @@ main(int argc, char **argv)
 	test_program();
 	test_login();
 	test_many();
+	test_burst();
+	test_threads();
 	test_stuck();
 	callers_free(callers);
 	return done_testing();
