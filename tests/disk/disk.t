@@ -144,8 +144,8 @@ ok "killed, it is started again on the full disk" cluster start "$full"
 cp "$tmp/patient.conf" "$(cluster conf "$full")"
 is "$(cat "$(host "$full")/config/f9")" "content 9" "... serves reads"
 ok "... says what is wrong" wait_for 20 stale "$full"
-nok "... takes no writes" sh -c 'echo x > "$0"' "$(host "$full")/config/no" \
-    2>/dev/null
+# Soon after the start it may be close(2) that says so, which a shell doesn't look at.
+nok "... takes no writes" cp "$tmp/patient.conf" "$(host "$full")/config/no" 2>/dev/null
 like "$(gov why "$(host "$full")/config/no" 2>&1)" "*disk is full*$small*" \
     "... and gov why names the disk, and where"
 like "$(gov health "$(host "$full")")" "CRITICAL: h$full: the disk is full*" \
@@ -154,11 +154,19 @@ rm "$small/1M" "$small/4k"
 ok "with room again it takes part again" wait_for 20 healthy "$full"
 ok "... and has caught up" wait_for 20 same 1 2 3
 nok "... without a word of the disk" stale "$full"
-fill 2>/dev/null
-fault "$full" wal_write_eio 1
+# A host that knows already that it has no room for the entry doesn't try to write it.
+ends_halfway() {
+	fill 2>/dev/null
+	fault "$full" wal_write_eio 1
+	date +%N > "$(host "$other")/config/small"
+	wait_for 1 grep -q "cannot write entry .*Input/output" "$DIR/$full/log" && return 0
+	fault "$full" wal_write_eio 0
+	rm "$small/1M" "$small/4k"
+	wait_for 20 healthy "$full" && wait_for 20 same 1 2 3
+	return 1
+}
+ok "a write may end halfway for want of room" wait_for 10 ends_halfway
 writes_some
-ok "a write may end halfway for want of room" \
-    wait_for 10 grep -q "cannot write entry .*Input/output" "$DIR/$full/log"
 nok "... and that is called no broken disk" grep -q "disk fails" "$DIR/$full/log"
 rm "$small/1M" "$small/4k"
 ok "... and has caught up" wait_for 20 same 1 2 3
