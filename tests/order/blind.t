@@ -13,11 +13,12 @@ late() {
 	sync_host "$(host 2)"
 	ls -lR "$b" > /dev/null
 	fault 2 replay_delay_ms "$1"
-	(cd "$a" && "${@:2}") && mkdir "$b/told.$((++n))"
+	(cd "$a" && "${@:2}") || bail_out "this has failed: ${*:2}"
+	mkdir "$b/told.$((++n))" || bail_out "host 2 takes no change"
 }
 parked() { metric 2 govfs_parked_total; }
-# has TEXT FILE: as host 1 finds it
-has() { sync_host "$(host 1)" && is "$(cat "$a/$2")" "$1" "$3"; }
+# has TEXT FILE DESCRIPTION: as host 1 finds it
+has() { is "$(sync_host "$(host 1)" && cat "$a/$2")" "$1" "$3"; }
 
 mkdir "$a"/{one,two}
 for f in own other gone one/f two/f; do echo old > "$a/$f"; done
