@@ -33,8 +33,8 @@ struct archive_progress {
 	atomic_uint_fast64_t tree_bytes; /* keys and values */
 	atomic_uint_fast64_t file_bytes;
 	atomic_bool stop; /* then it ends with -ECANCELED */
-	/* After each block: LIMIT_CHECKPOINT_RESTS.  A low priority is not enough: it counts for
-	 * nothing against other services, nor on the disk. */
+	/* After each block: LIMIT_CHECKPOINT_RESTS, and until a lull (base/lull.h).  A low priority
+	 * is not enough: it counts for nothing against other services, nor on the disk. */
 	atomic_bool rests;
 	/* The writer's, after each LIMIT_ARCHIVE_PAUSE; not 0: it ends with that.
 	 * NULL: nothing. */

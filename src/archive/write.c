@@ -21,6 +21,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/fullio.h"
+#include "base/lull.h"
 #include "base/reader.h"
 #include "store/digest.h"
 #include "tree/tree.h"
@@ -52,6 +53,7 @@ static void pair_add(struct writer *, struct slice key, struct slice value);
 static void block_hash(struct writer *);
 static int block_flush(struct writer *);
 static void rest_after_block(struct writer *);
+static void await_lull(struct writer *);
 static int write_end(struct writer *, struct store_txn *);
 static int write_block(struct writer *, enum archive_kind, size_t len,
     struct slice packed);
@@ -204,6 +206,19 @@ rest_after_block(struct writer *w)
 	for (; now < until && atomic_load(&w->progress->rests); now = clock_now_ns())
 		(void)usleep((useconds_t)(MIN(until - now, REST_MS * NS_PER_MS) / 1000));
 	w->rested_ns = now;
+	await_lull(w);
+}
+
+/* That time is no work, for which it would rest again. */
+static void
+await_lull(struct writer *w)
+{
+	uint64_t began_ns = clock_now_ns();
+
+	if (!atomic_load(&w->progress->rests))
+		return;
+	(void)lull_await();
+	w->rested_ns += clock_now_ns() - began_ns;
 }
 
 static int
@@ -256,6 +271,7 @@ write_all(struct writer *w, struct slice s)
 	if (w->in_a_row < LIMIT_ARCHIVE_PAUSE || w->progress->pause == NULL)
 		return 0;
 	w->in_a_row = 0;
+	await_lull(w);
 	return w->progress->pause(w->fd);
 }
 

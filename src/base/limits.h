@@ -192,6 +192,11 @@
 #define LIMIT_WRITEBACK_PIECE_MAX (16u << 20)
 /* A rest between two: the next govfsd waits for its end. */
 #define LIMIT_WRITEBACK_REST_MS 10
+/* So long a piece, or a checkpoint's block, waits for a large entry to be applied: on a slow disk
+ * that is its usual time, and where they come without a pause 10 MiB/s are still written. */
+#define LIMIT_LULL_MS 50
+/* The small changes that have waited behind it go first. */
+#define LIMIT_LULL_AFTER_MS 10
 /* Free in the store's file: so much, and half of it, is given back at the next start.  It
  * takes as long as to look at what is left (LIMIT_AUDIT_BYTES), and comes again where others
  * write while the store is read. */

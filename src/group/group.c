@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/identity.h"
 #include "base/log.h"
+#include "base/lull.h"
 #include "group/internal.h"
 
 static int conf_copy(struct group *, const struct group_conf *);
@@ -341,6 +342,7 @@ group_turn_end(struct group *g)
 		g->report_changed = true;
 		wal_note_commit(g->wal, g->step.raft.commit_index);
 	}
+	lull_set(g->closing || g->published >= g->io.large_index);
 	disk_published(g);
 	readindex_turn(g);
 	if (g->net != NULL)

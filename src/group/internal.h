@@ -53,6 +53,7 @@ struct io {
 	unsigned n_writes;	  /* of writes: the log has them now */
 	bool refused;		  /* no room: the next tick tries again */
 	uint64_t last_index;	  /* newest entry, writes included */
+	uint64_t large_index;	  /* of them the newest that is large; 0: none */
 	uint64_t term, vote;	  /* as the core wants them kept */
 	bool unsettled;		  /* not on disk yet */
 	bool swallow;		  /* the core's next answer goes nowhere */

@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/log.h"
+#include "base/lull.h"
 #include "base/metric.h"
 #include "base/stage.h"
 #include "group/internal.h"
@@ -320,16 +321,14 @@ io_settle(struct group *g)
 static void
 append_queue(struct group *g, struct step_update *u)
 {
+	uint64_t first = g->io.last_index + 1;
 	struct io_write *w;
 
 	assert(u->n > 0);
 	w = malloc(sizeof(*w) + u->n * sizeof(w->entries[0]));
 	if (w == NULL)
 		log_fatal("group: no memory");
-	*w = (struct io_write){.kind = WRITE_APPEND,
-	    .update = u,
-	    .index = g->io.last_index + 1,
-	    .n = u->n};
+	*w = (struct io_write){.kind = WRITE_APPEND, .update = u, .index = first, .n = u->n};
 	g->io.last_index += u->n;
 	for (unsigned i = 0; i < u->n; i++) {
 		const struct raft_entry *e = &u->entries[i];
@@ -337,8 +336,15 @@ append_queue(struct group *g, struct step_update *u)
 		w->entries[i] = (struct wal_entry){.term = e->term,
 		    .type = (uint8_t)e->type,
 		    .payload = slice_of(e->buf.base, e->buf.len)};
+		if (e->buf.len >= LIMIT_LARGE_UNASKED)
+			g->io.large_index = first + i;
 	}
 	write_queue(g, w);
+	if (g->io.large_index < first)
+		return;
+	lull_set(false);
+	/* Not when the turn ends: the disk can have it while it is sealed for each follower. */
+	wal_flush(g->wal);
 }
 
 static void
@@ -351,6 +357,8 @@ truncate_queue(struct group *g, uint64_t from)
 	w->kind = WRITE_TRUNCATE;
 	w->index = from;
 	g->io.last_index = from - 1;
+	if (g->io.large_index >= from)
+		g->io.large_index = 0;
 	write_queue(g, w);
 }
 

@@ -166,6 +166,9 @@ send_append(struct group *g, struct member *m,
 		err = frame_send(g, m, FRAME_APPEND, b);
 		if (err != 0)
 			return err;
+		/* This follower can work on it while it is sealed for the next. */
+		if (b->len >= LIMIT_LARGE_UNASKED)
+			net_flush(g->net);
 		prev = args->prev_log_index + i;
 	} while (i < n && i > first);
 	m->noticed = args->leader_commit;

@@ -14,33 +14,39 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/lull.h"
 #include "base/metric.h"
 #include "store/store_lmdb.h"
 
 /* A shorter rest costs more than it gives: those of clean pieces add up first. */
 #define REST_MIN_NS NS_PER_MS
 
-/* The disk has one piece at a time.  Unless the pass is behind, it is the log's for as long. */
+/* The disk has one piece at a time.  Unless the pass is behind, it is the log's for as long,
+ * and while that has a large entry. */
 static void
 write_pieces(uv_work_t *work)
 {
 	struct writeback *w = work->data;
-	uint64_t rested_ns = clock_now_ns(), worked_ns;
+	bool is_behind = w->piece > LIMIT_WRITEBACK_PIECE;
+	uint64_t began_ns, worked_ns = 0;
 
 	for (uint64_t at = w->from; at < w->to && !atomic_load(&w->stop); at += w->piece) {
 		off_t len = (off_t)MIN(w->piece, w->to - at);
 
+		if (!is_behind)
+			(void)lull_await();
+		began_ns = clock_now_ns();
 		if (sync_file_range(w->fd, (off_t)at, len, SYNC_FILE_RANGE_WRITE) != 0)
 			break;
 		if (sync_file_range(w->fd, (off_t)at, len, SYNC_FILE_RANGE_WAIT_AFTER) != 0) {
 			w->err = errno;
 			break;
 		}
-		worked_ns = clock_now_ns() - rested_ns;
-		if (w->piece > LIMIT_WRITEBACK_PIECE || worked_ns < REST_MIN_NS)
+		worked_ns += clock_now_ns() - began_ns;
+		if (is_behind || worked_ns < REST_MIN_NS)
 			continue;
 		uv_sleep((unsigned)MIN(worked_ns / NS_PER_MS, LIMIT_WRITEBACK_REST_MS));
-		rested_ns = clock_now_ns();
+		worked_ns = 0;
 	}
 	(void)close(w->fd);
 }

@@ -13,6 +13,7 @@
 #include "tests/tap.h"
 #include "archive/archive_format.h"
 #include "archive/part.h"
+#include "base/lull.h"
 #include "base/reader.h"
 #include "store/store_internal.h"
 #include "tests/fake/store_mem.h"
@@ -403,6 +404,10 @@ test_rests(void)
 	txn = store_begin(from, STORE_READ);
 	is_int(archive_write(txn, &h, fd, &progress), 0, "one that rests comes to its end");
 	is_int(n_sleeps, 3, "and rests no more when it is told so");
+	lull_set(false);
+	ok(archive_write(txn, &h, fd, &progress) == 0 && n_sleeps == 3,
+	    "nor does it wait for a large entry then");
+	lull_set(true);
 	store_abort(txn);
 	store_close(from);
 	close(fd);

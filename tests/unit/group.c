@@ -87,6 +87,20 @@ test_order(int leader)
 }
 
 static void
+test_lull(int leader)
+{
+	for (unsigned i = 0; i < 3; i++)
+		host_ask(&hs, i, "lull");
+	host_ask(&hs, (unsigned)leader, "commit 3 1 lull-small 1000");
+	ok(hosts_equal(&hs, 5000), "O2: equal digests after small entries");
+	host_ask(&hs, (unsigned)leader, "commit 1 1 lull-large %u", LIMIT_LARGE_UNASKED);
+	ok(hosts_equal(&hs, 5000), "O2: equal digests after a large entry");
+	for (unsigned i = 0; i < 3; i++)
+		is_str(host_ask(&hs, i, "lull"), "lull 1 1",
+		    "host %u has had no lull while it had that, and has one again", i);
+}
+
+static void
 test_barrier(int leader)
 {
 	for (unsigned i = 0; i < 3; i++) {
@@ -173,7 +187,7 @@ test_crash(int leader)
 		host_kill(&hs, i);
 	start_all();
 	ok(hosts_equal(&hs, 5000), "O1: kill -9 of all: equal again");
-	is_str(host_ask(&hs, b, "count"), "count 10865 0",
+	is_str(host_ask(&hs, b, "count"), "count 10869 0",
 	    "O1: with everything that was acknowledged");
 }
 
@@ -672,6 +686,7 @@ main(void)
 	ok(strtol(hs.line + strlen("stranger "), NULL, 10) == -ENOTCONN,
 	    "nothing goes to who was removed");
 	test_order(leader);
+	test_lull(leader);
 	test_barrier(leader);
 	test_members();
 	test_withdraw(leader);

@@ -20,6 +20,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/lull.h"
 #include "host_child.h"
 #include "tree/tree.h"
 #include "tests/pace.h"
@@ -59,6 +60,8 @@ struct host {
 	unsigned order_errors;
 	uint64_t answered_seq; /* newest own command that was answered */
 	unsigned overtaken;    /* own commands answered after a younger one */
+	bool counts_lulls;
+	unsigned no_lulls;     /* commands that were applied without one */
 	int acked_fd, refused_fd; /* of `journal`; 0: none */
 };
 
@@ -437,6 +440,15 @@ run_overtaken(struct child *c, char *args)
 }
 
 static void
+run_lull(struct child *c, char *args)
+{
+	struct host *h = (struct host *)c;
+
+	h->counts_lulls = true;
+	child_say(c, "lull %d %u", lull_await(), h->no_lulls);
+}
+
+static void
 run_withdraw(struct child *c, char *args)
 {
 	child_say(c, "withdraw %d",
@@ -472,6 +484,7 @@ static const struct child_command commands[] = {
     {"earlier", run_earlier},
     {"journal", run_journal},
     {"later", run_later},
+    {"lull", run_lull},
     {"members", run_members},
     {"one", run_one},
     {"overtaken", run_overtaken},
@@ -536,6 +549,8 @@ on_applied(struct engine_subscriber *s, const struct engine_applied *a)
 	}
 	if (a->rev != engine_rev(h->child.engine))
 		h->order_errors++;
+	if (h->counts_lulls && !lull_await())
+		h->no_lulls++;
 	if (a->req == NULL || a->command->stamp.session != h->session ||
 	    h->session == 0)
 		return;

@@ -37,6 +37,8 @@ int host_wait(struct hosts *, unsigned i);   /* exit status, -1: late */
  * journal DIR	       names acknowledged and refused go to files there
  * verify FILE	       of such a file: "verify THERE ABSENT EEXISTS"
  * overtaken	       own commands applied after younger ones: "overtaken N"
+ * lull		       is there one, and how many commands were applied without, since this was
+ *		       first asked: "lull 1 N"
  * barrier, digest, count, members, replayed REV, stop, and what host_child.h
  * knows
  */

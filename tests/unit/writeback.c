@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/limits.h"
+#include "base/lull.h"
 #include "store/store_lmdb.h"
 #include "store/writeback.h"
 #include "tests/tap.h"
@@ -143,6 +144,36 @@ test_pace(void)
 	    disk.largest <= LIMIT_WRITEBACK_PIECE_MAX, "who is far behind takes larger pieces");
 }
 
+static unsigned n_looks;
+
+/* lull_await() is to look again. */
+int
+usleep(useconds_t us)
+{
+	n_looks++;
+	return nanosleep(&(const struct timespec){.tv_nsec = us * 1000L}, NULL);
+}
+
+static void
+test_lull(void)
+{
+	(void)put("large", 1, MIB);
+	is_int(n_looks, 0, "no piece has waited so far");
+	lull_set(false);
+	tick_often((struct disk){0});
+	ok(disk.n_pieces > 1 && disk.idle_ns >= (disk.n_pieces - 1) * LIMIT_LULL_MS * NS_PER_MS,
+	    "each piece waits for a large entry of the log");
+	ok(all_is_written(), "but not for ever");
+
+	for (int i = 0; i < 10; i++)
+		(void)put("large", 4, MIB);
+	n_looks = 0;
+	lull_set(false);
+	tick_often((struct disk){0});
+	ok(all_is_written() && n_looks == 0, "who is far behind doesn't wait");
+	lull_set(true);
+}
+
 static void
 test_errors(void)
 {
@@ -189,6 +220,7 @@ main(void)
 	test_growth();
 	test_pages_used_again();
 	test_pace();
+	test_lull();
 	test_errors();
 	test_end();
 	store_close(w.store);
