@@ -9,6 +9,8 @@
  */
 #include "config.h"
 
+#include <sys/param.h>
+
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -20,6 +22,8 @@
 
 /* What even a small commit writes: the ways down to a few keys, and to the free pages. */
 enum { COMMIT_PAGES = 16 };
+/* Of so many bytes a copy takes longer than the put. */
+enum { COPIED_MAX = 4096 };
 
 struct lmdb_txn {
 	struct store_txn base;
@@ -29,6 +33,8 @@ struct lmdb_txn {
 	struct slice at;    /* a reader's key there */
 	uint8_t *scratch;   /* copy of a value being put */
 	size_t scratch_len; /* its allocation */
+	/* All long values that it has lent lie between these; 0: there are none. */
+	uintptr_t lent_from, lent_to;
 };
 
 static struct store_txn *lmdb_begin(struct store *, enum store_mode);
@@ -45,10 +51,14 @@ static int lmdb_append(struct store_txn *, struct slice, struct slice,
     struct slice);
 static int put_flagged(struct store_txn *, struct slice, struct slice, struct slice,
     unsigned flags);
+static int put_in_place(struct lmdb_txn *, MDB_val *key, struct slice, struct slice,
+    unsigned flags);
 static int lmdb_del(struct store_txn *, struct slice);
 static int lmdb_pages(struct store_txn *, struct pages **ret);
 static struct lmdb_txn *renew_spare(struct lmdb_home *);
 static void txn_free(struct lmdb_txn *);
+static struct slice lend_value(struct lmdb_txn *, MDB_val);
+static bool may_be_lent(const struct lmdb_txn *, struct slice);
 static MDB_val val_of(struct slice);
 static struct slice slice_of_val(MDB_val);
 
@@ -180,7 +190,7 @@ lmdb_get(struct store_txn *base, struct slice key, struct slice *ret)
 
 	rc = mdb_get(t->txn, t->home->dbi, &k, &v);
 	if (rc == 0)
-		*ret = slice_of_val(v);
+		*ret = lend_value(t, v);
 	return lmdb_error(rc);
 }
 
@@ -209,7 +219,7 @@ lmdb_seek(struct store_txn *base, struct slice from, bool after,
 		if (base->mode == STORE_READ)
 			t->at = slice_of_val(k);
 		*ret_key = slice_of_val(k);
-		*ret_value = slice_of_val(v);
+		*ret_value = lend_value(t, v);
 	}
 	return lmdb_error(rc);
 }
@@ -233,7 +243,7 @@ lmdb_seek_back(struct store_txn *base, struct slice before, struct slice *ret_ke
 		rc = mdb_cursor_get(t->cursor, &k, &v, MDB_LAST);
 	if (rc == 0) {
 		*ret_key = slice_of_val(k);
-		*ret_value = slice_of_val(v);
+		*ret_value = lend_value(t, v);
 	}
 	return lmdb_error(rc);
 }
@@ -268,6 +278,10 @@ put_flagged(struct store_txn *base, struct slice key, struct slice value,
 
 	if (len > s->page_bytes)
 		s->lasting_bytes += len;
+	memcpy(key_copy, key.ptr, key.len);
+	k = (MDB_val){key.len, key_copy};
+	if (value.len > COPIED_MAX && !may_be_lent(t, value))
+		return put_in_place(t, &k, value, tail, flags);
 	if (t->scratch_len < len) {
 		uint8_t *scratch = realloc(t->scratch, len);
 
@@ -280,10 +294,41 @@ put_flagged(struct store_txn *base, struct slice key, struct slice value,
 		memcpy(t->scratch, value.ptr, value.len);
 	if (tail.len != 0)
 		memcpy(t->scratch + value.len, tail.ptr, tail.len);
-	memcpy(key_copy, key.ptr, key.len);
-	k = (MDB_val){key.len, key_copy};
 	v = (MDB_val){len, t->scratch};
 	return lmdb_error(mdb_put(t->txn, t->home->dbi, &k, &v, flags));
+}
+
+static int
+put_in_place(struct lmdb_txn *t, MDB_val *key, struct slice value, struct slice tail,
+    unsigned flags)
+{
+	MDB_val v = {.mv_size = value.len + tail.len};
+	int rc = mdb_put(t->txn, t->home->dbi, key, &v, flags | MDB_RESERVE);
+
+	if (rc != 0)
+		return lmdb_error(rc);
+	memcpy(v.mv_data, value.ptr, value.len);
+	if (tail.len != 0)
+		memcpy((uint8_t *)v.mv_data + value.len, tail.ptr, tail.len);
+	return 0;
+}
+
+static struct slice
+lend_value(struct lmdb_txn *t, MDB_val v)
+{
+	uintptr_t at = (uintptr_t)v.mv_data;
+
+	if (v.mv_size > COPIED_MAX) {
+		t->lent_from = t->lent_to == 0 ? at : MIN(t->lent_from, at);
+		t->lent_to = MAX(t->lent_to, at + v.mv_size);
+	}
+	return slice_of_val(v);
+}
+
+static bool
+may_be_lent(const struct lmdb_txn *t, struct slice value)
+{
+	return (uintptr_t)value.ptr >= t->lent_from && (uintptr_t)value.ptr < t->lent_to;
 }
 
 static int

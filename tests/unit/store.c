@@ -253,6 +253,9 @@ test_borrowed(struct store *s)
 	ok(store_get(t, slice_str("copy"), &copy) &&
 	    slice_eq(copy, slice_of(big, BIG)),
 	    "%s: a borrowed value may be put elsewhere", kind);
+	store_put(t, slice_str("copy"), slice_of((const uint8_t *)copy.ptr + 1, BIG / 2));
+	ok(store_get(t, slice_str("copy"), &copy) && slice_eq(copy, slice_of(big + 1, BIG / 2)),
+	    "%s: and a part of it in its own place", kind);
 	put(t, "small", "value that is moved");
 	store_get(t, slice_str("small"), &value);
 	store_put(t, slice_str("copy"), value);
