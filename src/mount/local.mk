@@ -23,4 +23,5 @@ libgovfs_a_SOURCES += \
 	src/mount/op_xattr.c \
 	src/mount/probe.c src/mount/probe.h \
 	src/mount/relabel.c \
+	src/mount/replaced.c \
 	src/mount/touch.c

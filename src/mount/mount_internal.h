@@ -111,6 +111,10 @@ bool touch_take(struct mount *); /* true: the request that has arrived is answer
 /* relabel.c: at each start */
 void relabel_begin(struct mount *);
 
+/* replaced.c: what to answer who was to change a node that is gone.  -ESTALE, for the kernel
+ * to try again; 0: he was first; or -ENOENT. */
+int replaced_error(struct mount *, const struct submission *);
+
 /* op_*.c: the kernel's requests */
 void op_init(void *, struct fuse_conn_info *);
 void op_lookup(fuse_req_t, fuse_ino_t, const char *);

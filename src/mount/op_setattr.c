@@ -192,6 +192,8 @@ finish_setattr(struct submission *p, const struct outcome *outcome)
 {
 	struct mount *m = p->arg;
 	const struct knode *node = kview_find(p->rq->kview, p->ino);
+	int err = outcome->err;
+	struct attr attr;
 
 	if (goes_on_removed(m, p, outcome)) {
 		kview_part(m->kview, p->ino);
@@ -199,12 +201,16 @@ finish_setattr(struct submission *p, const struct outcome *outcome)
 		submission_free(p);
 		return;
 	}
-	if (node != NULL && node->file != NULL && outcome->err == 0 &&
+	if (node != NULL && node->file != NULL && err == 0 &&
 	    p->ereq.command.kind == COMMAND_truncate)
 		commit_known(node->file, caller_process(fuse_req_ctx(p->req)->pid), outcome);
-	if (outcome->err != 0)
-		reply_errno(p->req, outcome->err);
-	else
+	if (err == -ENOENT)
+		err = replaced_error(m, p);
+	if (err != 0)
+		reply_errno(p->req, err);
+	else if (requests_attr(p->rq, p->ino, &attr))
 		file_reply(m->files, p->req, p->ino, NULL, true);
+	else /* it has changed nothing, and a later command of this turn has removed the node */
+		reply_found(p->rq, p->req, &outcome->attr, true);
 	submission_free(p);
 }

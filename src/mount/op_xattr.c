@@ -406,15 +406,18 @@ finish_xattr(struct submission *p, const struct outcome *outcome)
 {
 	struct mount *m = p->arg;
 	struct command *c = &p->ereq.command;
+	int err = outcome->err;
 
-	if (outcome->err == -ENOENT &&
-	    kview_real(m->kview, p->ino) != c->node) {
+	if (err == -ENOENT && kview_real(m->kview, p->ino) != c->node) {
 		/* Its create, a moment ago, became a write to another's file. */
 		c->node = kview_real(m->kview, p->ino);
 		submission_send(p, NULL);
 		return;
 	}
-	reply_errno(p->req, outcome->err);
+	/* Who sets one of ours counts on its effect. */
+	if (err == -ENOENT && (err = replaced_error(m, p)) == 0 && !has_prefix(p->name, "user."))
+		err = -ENOENT;
+	reply_errno(p->req, err);
 	if (outcome->err == 0 && p->ereq.command.kind == COMMAND_setxattr &&
 	    strcmp(p->name, "gov.lifetime") == 0)
 		life_begin(m->locks, p->ino, caller_process(p->tid), true);

@@ -236,8 +236,8 @@ reply_release(struct requests *rq)
  * that GETATTR may wait (op_getattr).  Until then nobody is given attributes
  * that last: they would spare the kernel the question.
  */
-static void
-show_next(struct requests *rq, fuse_req_t req, uint64_t dir)
+void
+reply_show_next(struct requests *rq, fuse_req_t req, uint64_t dir)
 {
 	uint64_t rev = engine_rev(rq->engine);
 	const struct knode *node;
@@ -259,7 +259,7 @@ show_next(struct requests *rq, fuse_req_t req, uint64_t dir)
 void
 reply_exists(struct requests *rq, fuse_req_t req, uint64_t dir)
 {
-	show_next(rq, req, dir);
+	reply_show_next(rq, req, dir);
 	reply_errno(req, -EEXIST);
 }
 
@@ -269,7 +269,7 @@ reply_stale(struct requests *rq, fuse_req_t req, uint32_t op, uint64_t dir,
 {
 	struct tid *t = tid_of(rq, fuse_req_ctx(req)->pid);
 
-	show_next(rq, req, dir);
+	reply_show_next(rq, req, dir);
 	if (t->stale_op == op && t->stale_dir == dir) {
 		t->stale_op = 0;
 		reply_errno(req, natural);
@@ -290,6 +290,6 @@ reply_to_come(struct requests *rq, fuse_req_t req, uint64_t dir)
 	t->stale_want = engine_rev(rq->engine);
 	t->lookup_ino = 0;
 	if (!walks_again)
-		show_next(rq, req, dir);
+		reply_show_next(rq, req, dir);
 	reply_errno(req, walks_again ? -ENOENT : -ESTALE);
 }

@@ -115,6 +115,7 @@ struct tid {
 	uint64_t missed;	/* the name that its retry has not found; 0: none */
 	uint32_t stale_op;	/* name operation told ESTALE; 0: no */
 	uint64_t stale_dir;
+	uint64_t replaced_ino;	/* a change of it was told ESTALE (mount/replaced.c); 0: no */
 	uint64_t oneshot_ino;	/* its next GETATTR of that node is parked */
 	uint64_t oneshot_want;
 	uint64_t early_dir;	/* ... waits for a session (early.c); 0: none */
@@ -252,6 +253,8 @@ void reply_open_writer(fuse_req_t, uint64_t fh);
  */
 void reply_hold(struct requests *);
 void reply_release(struct requests *);
+/* Before an answer: its caller's next walk through dir waits for what is committed now. */
+void reply_show_next(struct requests *, fuse_req_t, uint64_t dir);
 /* EEXIST, of a name in dir that the kernel may not show yet: the caller finds it
  * there when it looks next. */
 void reply_exists(struct requests *, fuse_req_t, uint64_t dir);
