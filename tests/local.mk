@@ -129,6 +129,7 @@ soak-all: tests/sim/sim.t tests/sim/directed.t tests/sim/expiry.t tests/sim/repl
 	tests/unit/hostile.t $${SEED:-1000} 100000
 	$(SOAK) SOAK_SECONDS=3600 $(abs_top_srcdir)/tests/soak/soak.t
 	$(SOAK) $(abs_top_srcdir)/tests/soak/guards.t all
+	$(SOAK) PATHS_CASES=0 $(abs_top_srcdir)/tests/order/paths.t
 	$(SOAK) NAME_ROUNDS=10000 $(abs_top_srcdir)/tests/files/names.t
 	$(SOAK) LOCK_KILLS=100 $(abs_top_srcdir)/tests/locks/locks.t kills
 	$(SOAK) TTL_MS=5000 $(abs_top_srcdir)/tests/locks/cut.t all of them
