@@ -111,9 +111,12 @@ bool touch_take(struct mount *); /* true: the request that has arrived is answer
 /* relabel.c: at each start */
 void relabel_begin(struct mount *);
 
-/* replaced.c: what to answer who was to change a node that is gone.  -ESTALE, for the kernel
- * to try again; 0: he was first; or -ENOENT. */
+/* replaced.c */
+/* For who was to change a node that is gone.  -ESTALE: the kernel tries again; 0: he was first;
+ * or -ENOENT. */
 int replaced_error(struct mount *, const struct submission *);
+/* If it is gone, the transaction shows it as this kernel does, where history has that. */
+void replaced_look(struct mount *, struct store_txn *, uint64_t node);
 
 /* op_*.c: the kernel's requests */
 void op_init(void *, struct fuse_conn_info *);

@@ -255,10 +255,12 @@ get_value(struct mount *m, fuse_req_t req, uint64_t ino, const char *name, size_
 	/* Never cached by the kernel: what is committed, and that reveals it. */
 	if (is_settable(name) && tree_node_get(t, ino, &attr))
 		requests_reveal(m->rq, attr.attr_rev);
-	if (has_prefix(name, "gov.") && life_value(m, t, ino, name, text))
+	if (has_prefix(name, "gov.") && life_value(m, t, ino, name, text)) {
 		reply_value(req, text, strlen(text), size);
-	else
+	} else {
+		replaced_look(m, t, ino);
 		reply_stored(req, t, ino, name, size);
+	}
 	store_abort(t);
 }
 
@@ -331,6 +333,8 @@ op_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 	uint64_t node = kview_is_outside(ino) ? govdir_look_back(m->gov, req, t, ino)
 					      : kview_real(m->kview, ino);
 
+	if (!kview_is_outside(ino))
+		replaced_look(m, t, node);
 	buf_init(&names, LIMIT_XATTRS * (LIMIT_XATTR_NAME + 1));
 	while (node != 0 && tree_xattr_next(t, node, name, &name, &value)) {
 		buf_raw(&names, name.ptr, name.len);

@@ -1,17 +1,18 @@
 /*
- * replaced.c: chmod, touch and the like of a file that another host has just replaced.
+ * replaced.c: the attributes of a file that this kernel has, and the tree has no more.
  *
- * The command names the node that this kernel has found, and the machine has none such any more.
- * But the caller meant a name, which has been there all the time.  So the kernel is to walk again,
- * when it shows the new file.  It does that once: if that one is replaced, too, then during the
- * call, which was first, as it may be on a disk.
+ * Who sets one meant a name, which may have been there all the time.  So the kernel is to walk
+ * again, when it shows the new file.  It does that once: if that one is replaced, too, then during
+ * the call, which was first, as it may be on a disk.
  */
 #include "config.h"
 
 #include <errno.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include "mount/mount_internal.h"
+#include "past/past.h"
 
 /* The kernel doesn't walk again for who has come by a descriptor, nor says who has. */
 static bool
@@ -41,10 +42,40 @@ replaced_error(struct mount *m, const struct submission *p)
 	if (is_shown)
 		reply_show_next(m->rq, p->req, dir);
 	/* A second walk looks every name up. */
-	tid = tid_of(m->rq, p->tid);
 	if (first != 0 && tid->lookup_ino == p->ino)
 		return 0;
 	tid->replaced_ino = p->ino;
 	tid->lookup_ino = 0;
 	return -ESTALE;
+}
+
+/* False: it wasn't there after that revision, and the transaction shows the present. */
+static bool
+look_at(struct store_txn *t, uint64_t rev, uint64_t node)
+{
+	struct attr attr;
+
+	if (!past_has(t, rev))
+		return false;
+	past_look(t, rev);
+	if (tree_node_get(t, node, &attr))
+		return true;
+	past_look(t, 0);
+	return false;
+}
+
+void
+replaced_look(struct mount *m, struct store_txn *t, uint64_t node)
+{
+	const struct knode *known = kview_find(m->kview, node);
+	struct attr attr;
+	uint64_t rev;
+
+	if (known == NULL || !known->own_attr || known->is_deferred ||
+	    tree_node_get(t, node, &attr))
+		return;
+	/* The last change that this kernel knows of may be the removal. */
+	rev = MAX(known->attr.attr_rev, past_oldest(t));
+	if (!look_at(t, rev, node))
+		(void)look_at(t, rev - 1, node);
 }

@@ -1,8 +1,8 @@
 #!/bin/bash
-# F6: chmod and the like of a name whose file another host replaces.
+# F6: attributes, set and read by a name whose file another host replaces.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
-need python3 setfattr
+need python3 setfattr getfattr
 patient_up 2
 a=$(host 1)/config b=$(host 2)/config
 
@@ -36,7 +36,20 @@ is "$(found getfattr --absolute-names --only-values -n user.a)" b "and the new f
 late rm f
 like "$(chmod 600 "$b/f" 2>&1)" "*No such file*" "a name that was removed is said to be"
 
+kind() { getfattr --absolute-names -d "$1" | sed -n 2p; }
+late setfattr -n user.kind -v old f
+sync_host "$(host 2)"
+exec {old}< "$b/f"
+fault 2 replay_delay_ms 60000
+(cd "$a" && echo new > t && setfattr -n user.kind -v new t && mv t f)
+wait_for 10 same 1 2
+is "$(kind "$b/f")" 'user.kind="old"' "O3: while the old file is shown, so are its attributes"
 fault 2 replay_delay_ms 0
+sync_host "$(host 2)"
+is "$(kind "$b/f")" 'user.kind="new"' "then those of the new one"
+is "$(kind "/proc/$$/fd/$old")" 'user.kind="old"' "who has the old one open keeps them"
+exec {old}<&-
+
 echo old > "$a/f"
 sync_host "$(host 2)"
 (cd "$a" && until [ -e "$tmp/enough" ]; do replace; done) {tap_out}>&- {tap_err}>&- &
