@@ -193,7 +193,7 @@
 /* A rest between two: the next govfsd waits for its end. */
 #define LIMIT_WRITEBACK_REST_MS 10
 /* So long a piece, or a checkpoint's block, waits for a large entry to be applied: on a slow disk
- * that is its usual time, and where they come without a pause 10 MiB/s are still written. */
+ * that is its usual time.  After that they seem to come without a pause. */
 #define LIMIT_LULL_MS 50
 /* The small changes that have waited behind it go first. */
 #define LIMIT_LULL_AFTER_MS 10

@@ -25,8 +25,8 @@ libgovfs_a_SOURCES += \
 	src/base/limits_rules.h \
 	src/base/line.c src/base/line.h \
 	src/base/log.c src/base/log.h \
-	src/base/marks.c src/base/marks.h \
 	src/base/lull.c src/base/lull.h \
+	src/base/marks.c src/base/marks.h \
 	src/base/memory.c src/base/memory.h \
 	src/base/metric.c src/base/metric.def src/base/metric.h \
 	src/base/reader.c src/base/reader.h \

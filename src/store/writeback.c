@@ -22,19 +22,18 @@
 #define REST_MIN_NS NS_PER_MS
 
 /* The disk has one piece at a time.  Unless the pass is behind, it is the log's for as long,
- * and while that has a large entry. */
+ * and while that has a large entry, if there is time between those. */
 static void
 write_pieces(uv_work_t *work)
 {
 	struct writeback *w = work->data;
-	bool is_behind = w->piece > LIMIT_WRITEBACK_PIECE;
+	bool is_behind = w->piece > LIMIT_WRITEBACK_PIECE, has_lulls = !is_behind;
 	uint64_t began_ns, worked_ns = 0;
 
 	for (uint64_t at = w->from; at < w->to && !atomic_load(&w->stop); at += w->piece) {
 		off_t len = (off_t)MIN(w->piece, w->to - at);
 
-		if (!is_behind)
-			(void)lull_await();
+		has_lulls = has_lulls && lull_await();
 		began_ns = clock_now_ns();
 		if (sync_file_range(w->fd, (off_t)at, len, SYNC_FILE_RANGE_WRITE) != 0)
 			break;

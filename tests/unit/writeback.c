@@ -144,13 +144,14 @@ test_pace(void)
 	    disk.largest <= LIMIT_WRITEBACK_PIECE_MAX, "who is far behind takes larger pieces");
 }
 
-static unsigned n_looks;
+static unsigned n_looks, n_late_looks; /* all; behind the first piece */
 
 /* lull_await() is to look again. */
 int
 usleep(useconds_t us)
 {
 	n_looks++;
+	n_late_looks += disk.n_pieces > 0;
 	return nanosleep(&(const struct timespec){.tv_nsec = us * 1000L}, NULL);
 }
 
@@ -161,9 +162,9 @@ test_lull(void)
 	is_int(n_looks, 0, "no piece has waited so far");
 	lull_set(false);
 	tick_often((struct disk){0});
-	ok(disk.n_pieces > 1 && disk.idle_ns >= (disk.n_pieces - 1) * LIMIT_LULL_MS * NS_PER_MS,
-	    "each piece waits for a large entry of the log");
+	ok(n_looks > 0, "a piece waits for a large entry of the log");
 	ok(all_is_written(), "but not for ever");
+	ok(disk.n_pieces > 1 && n_late_looks == 0, "nor does the rest of the pass, then");
 
 	for (int i = 0; i < 10; i++)
 		(void)put("large", 4, MIB);
