@@ -81,7 +81,7 @@ CHANGES = {
     'hard link': shell('ln -f two/f one/f'),
 }
 
-# In between the name is absent, and the kernel may say so without asking.
+# In between the name is absent, or root's alone, and the kernel may say so without asking.
 GAPS = {'made anew', 'link to directory', 'directory replaced', 'directory anew',
         'directory to link', 'file to directory'}
 
@@ -241,7 +241,7 @@ def try_case(n, signal, change, call, disk, here, there):
     SIGNALS[signal][0](*('%s/locks/%d' % (m, n) for m in (here, there)), change_there)
     result = as_nobody(CALLS[call], a)
     delay(here, 0)
-    if result == repr('ENOENT') and change in GAPS and SIGNALS[signal][1] is OPENS:
+    if result in ("'ENOENT'", "'EACCES'") and change in GAPS and SIGNALS[signal][1] is OPENS:
         sync(here)
         result = as_nobody(CALLS[call], a)
     sync(there)
