@@ -266,7 +266,7 @@ def main(seed, n_cases, signals, *places):
         if wrong:
             print('%s, %s, %s: %s' % (*case, wrong), flush=True)
     print('%d cases, %d with a late replay, %d wrong' % (len(cases), n_late, n_wrong))
-    return n_wrong != 0
+    return n_wrong != 0 or n_late == 0
 
 
 if __name__ == '__main__':

@@ -33,6 +33,8 @@ is "$(found stat -c %Y)" 5 "and the new file has that time"
 late replace
 ok "and setxattr(2)" setfattr -n user.a -v b "$b/f"
 is "$(found getfattr --absolute-names --only-values -n user.a)" b "and the new file has that"
+ok "the replay was late enough for the kernel to walk again" \
+    test "$(metric 2 govfs_estale)" -gt 0
 late rm f
 like "$(chmod 600 "$b/f" 2>&1)" "*No such file*" "a name that was removed is said to be"
 
