@@ -75,6 +75,8 @@ tid_looked_up(struct requests *rq, pid_t who, uint64_t dir, const char *name,
 	tid->lookup_ino = ino;
 	tid->lookup_cursor = replay_cursor(rq->replay);
 	tid->lookup_reroutes = rq->n_reroutes;
+	if (ino == 0)
+		tid->replaced_ino = 0;
 	if (missed != 0 && (missed != mark || ino == 0))
 		tid->stale_ino = 0;
 	else if (ino == 0 && tid->stale_ino != 0)
