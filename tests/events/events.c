@@ -628,8 +628,8 @@ merged(void)
 			ask(chmod_op);
 		ask(N_OPERATIONS);
 	}
-	stage->delay_ms = 0;
 	ask(N_OPERATIONS);
+	stage->delay_ms = 0;
 	player_drain(stage, 5000);
 	is_int((int)(stage->n_replayed - before), 3,
 	    "W3: writes that wait are replayed as one, in their place");
