@@ -422,6 +422,13 @@ def health(host):
     return read(HOST[host] + '/.gov/health').split()[0]
 
 
+def is_renewed(host):
+    """Its session has half of its time left."""
+    own = re.search(r'host=h%d state=alive age_ms=(\d+) ttl_ms=(\d+)' % host,
+        read(HOST[host] + '/.gov/sessions'))
+    return own and 2 * int(own[1]) < int(own[2])
+
+
 def daemon(host):
     return int(cluster('pid', str(host)))
 
@@ -434,7 +441,10 @@ def all_well():
                 stderr=subprocess.DEVNULL).returncode != 0:
             cluster('start', str(host))
     cluster('ready', '30')
-    until(lambda: all(health(h) == 'ok' for h in (1, 2, 3)), 30)
+    # Who was cut off has a leader before it has a renewal, and may lose its
+    # session yet: that is not the next test's fault.
+    until(lambda: all(health(h) == 'ok' and is_renewed(h)
+        for h in (1, 2, 3)), 30)
     until(lambda: not any(files for h in HOST[1:]
         for _, _, files in os.walk(h + '/.gov/locks')), 30)
 

@@ -2,7 +2,7 @@
 
 govfs-consistency(7) L1, L2, L3.
 """
-import os, subprocess, sys, time
+import os, subprocess, sys, tempfile, time
 from actors import *
 
 SECONDS = float(os.environ['HABIT_SECONDS'])
@@ -126,8 +126,9 @@ def count(seconds, where, kind):
 def test_removing():
     """Who frees a lock removes its file first."""
     for kind in ('flock', 'fcntl', 'trying'):
-        where = 'config/removing-' + kind
-        os.makedirs(HOST[1] + '/' + where, exist_ok=True)
+        # Its own: who was killed in a round before has left `in' behind.
+        where = os.path.relpath(tempfile.mkdtemp(dir=HOST[1] + '/config'),
+            HOST[1])
         with open(HOST[1] + '/' + where + '/count', 'w') as f:
             f.write('0')
         everywhere(where + '/count')
