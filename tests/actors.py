@@ -14,8 +14,8 @@ held is done in `rounds': see there.
 
 ok() and the like print a line that locks.t turns into TAP.
 """
-import ctypes, errno, functools, json, os, re, select, signal, subprocess, sys
-import time
+import ctypes, errno, functools, json, os, random, re, select, signal, subprocess
+import sys, time
 
 PATIENCE = 10
 ROUNDS = 10
@@ -93,6 +93,7 @@ class Actor:
                 serve(directory, os.fdopen(down), os.fdopen(up, 'w'))
             finally:
                 os._exit(1)
+        os.setpgid(self.pid, self.pid)  # its children have its locks, and end with it
         os.close(down)
         os.close(up)
         Actor.all.append(self)
@@ -130,10 +131,7 @@ class Actor:
         os.kill(self.pid, number)
 
     def end(self):
-        try:
-            self.kill()
-        except ProcessLookupError:
-            pass
+        os.killpg(self.pid, signal.SIGKILL)
         os.waitpid(self.pid, 0)
         os.close(self.orders)
         os.close(self.answers)
@@ -170,7 +168,9 @@ def end_all():
 
 
 def result(good, text, *more):
-    if not good:
+    if good:
+        drill.step()
+    else:
         check()
     print('%d\t%s' % (not good, text), flush=True)
     if not good:
@@ -219,6 +219,34 @@ GIVES_UP = re.compile('.*(session: .*(was not renewed|has ended|was ended)|'
     'no leader for|the lock is being lost|%s).*' % os.strerror(errno.ETIMEDOUT))
 
 
+class Drill:
+    """With ROUNDS_SEED each first round is spoiled, at one of its results or waits.
+
+    Else only a machine that stalls shows whether a test can be repeated.
+    """
+
+    def __init__(self):
+        self.seed, self.left = os.environ.get('ROUNDS_SEED'), None
+
+    def begin(self, test):
+        if self.seed:
+            self.left = 2 ** random.Random(self.seed + test).uniform(0, 6)
+
+    def step(self, n=1):
+        if self.left is not None and KEPT:
+            self.left -= n
+            if self.left <= 0:
+                raise Spoiled('ROUNDS_SEED=' + self.seed)
+
+    def end(self):
+        """Has it spoiled this round?"""
+        left, self.left = self.left, None
+        return left is not None and left <= 0
+
+
+drill = Drill()
+
+
 def rounds(restore):
     """A decorator for what hosts do that keep their sessions.
 
@@ -230,18 +258,22 @@ def rounds(restore):
     def decorate(test):
         @functools.wraps(test)
         def run(*args):
+            drill.begin(test.__name__)
             for _ in range(ROUNDS):
                 watch = Watch()
                 try:
                     keep(1, 2, 3)
-                    return test(*args)
+                    got = test(*args)
+                    drill.step(float('inf'))
+                    return got
                 except Exception as e:
                     why, lost_ns = spoiled(e), watch.lost_ns()
                     if not why:
                         raise
                 finally:
                     KEPT.clear()
-                need(lost_ns > STALL_NS, 'on a machine at rest: %s' % why)
+                    drilled = drill.end()
+                need(lost_ns > STALL_NS or drilled, 'on a machine at rest: %s' % why)
                 print('#\tonce more, %.1f s were lost: %s' % (lost_ns / 1e9,
                     why), flush=True)
                 restore()
@@ -349,6 +381,7 @@ def pace():
 def until(condition, seconds=5):
     end = time.monotonic() + seconds * PATIENCE
     looked = time.monotonic()
+    drill.step()
     while True:
         got = condition()
         if got or time.monotonic() > end:
@@ -454,6 +487,12 @@ CUT = []      # hosts that are cut off, as cut_off() has it
 RUNNING = []  # programs that a test has started
 
 
+def spawn(args, **how):
+    """A program that restore() ends with its children: flock(1)'s have its lock."""
+    RUNNING.append(subprocess.Popen(args, start_new_session=True, **how))
+    return RUNNING[-1]
+
+
 def suspend(pid):
     STOPPED.append(pid)
     os.kill(pid, signal.SIGSTOP)
@@ -473,6 +512,8 @@ def restore():
             pass
     while RUNNING:
         run = RUNNING.pop()
+        if run.returncode is None and os.getpgid(run.pid) == run.pid:
+            os.killpg(run.pid, signal.SIGKILL)
         run.kill()
         run.wait()
     end_all()

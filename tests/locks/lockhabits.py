@@ -28,6 +28,11 @@ def together(definitions, expression, hosts=(1, 2, 3, 1)):
     return [actor.wait(SECONDS + 20) for actor in actors]
 
 
+def own_directory():
+    """Without what a spoiled round has left behind."""
+    return os.path.relpath(tempfile.mkdtemp(dir=HOST[1] + '/config'), HOST[1])
+
+
 def everywhere(path):
     until(lambda: all(os.path.exists(h + '/' + path) for h in HOST[1:]))
 
@@ -126,9 +131,7 @@ def count(seconds, where, kind):
 def test_removing():
     """Who frees a lock removes its file first."""
     for kind in ('flock', 'fcntl', 'trying'):
-        # Its own: who was killed in a round before has left `in' behind.
-        where = os.path.relpath(tempfile.mkdtemp(dir=HOST[1] + '/config'),
-            HOST[1])
+        where = own_directory()
         with open(HOST[1] + '/' + where + '/count', 'w') as f:
             f.write('0')
         everywhere(where + '/count')
@@ -182,15 +185,13 @@ def test_removed():
 def test_nested():
     """A script that holds a lock shared runs one that takes it, too."""
     path = [h and h + '/locks/nested' for h in HOST]
-    holder = subprocess.Popen(['flock', '-s', path[1], 'sh', '-c',
+    holder = spawn(['flock', '-s', path[1], 'sh', '-c',
         'read go; flock -s -n "$0" echo at once; flock -s "$0" echo both',
         path[1]], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
         universal_newlines=True)
-    RUNNING.append(holder)
     until(lambda: locks(1, 'locks/nested'))
-    writer = subprocess.Popen(['flock', path[2], 'echo', 'writer'],
+    writer = spawn(['flock', path[2], 'echo', 'writer'],
         stdout=subprocess.PIPE, universal_newlines=True)
-    RUNNING.append(writer)
     waiting('locks/nested', 1)
     said = holder.communicate('go\n', timeout=60)[0]
     eq(said, 'at once\nboth\n',
@@ -251,7 +252,7 @@ def test_refused():
             ('flock', 'flock(fd, LOCK_EX)', 'flock(fd, LOCK_UN)'),
             ('fcntl', 'posix(F_WRLCK, wait=True)', 'posix(F_UNLCK)'),
             ('OFD', 'ofd(F_WRLCK, wait=True)', 'ofd(F_UNLCK)')):
-        name = 'config/refused-' + way
+        name = own_directory() + '/refused'
         with open(HOST[1] + '/' + name, 'w') as f:
             f.write('old')
         os.setxattr(HOST[1] + '/' + name, 'gov.guard', b'/locks/db')

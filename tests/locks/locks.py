@@ -512,11 +512,11 @@ def test_deploy():
 
 def deploy(log):
     env = dict(os.environ, A=HOST[1], LOG=log, PACE=TMP + '/pace')
-    one = subprocess.Popen(['sh', '-c', 'flock $A/locks/deploy sh -c '
+    one = spawn(['sh', '-c', 'flock $A/locks/deploy sh -c '
         '"echo A in >> $LOG; until [ -e $LOG.seen ]; do sleep 0.05; done; '
         'cat $PACE > $LOG.out"'], env=env)
     ok(until(lambda: os.path.exists(log)), 'A is in')
-    two = subprocess.Popen(['flock', '-w', '60', HOST[2] + '/locks/deploy',
+    two = spawn(['flock', '-w', '60', HOST[2] + '/locks/deploy',
         'cat', TMP + '/pace'], stdout=subprocess.PIPE)
     ok(waiting('locks/deploy', 1, 3), 'C shows who waits')
     rows = locks(3, 'locks/deploy')
@@ -525,7 +525,7 @@ def deploy(log):
         '... and who holds')
     eq(subprocess.run(['flock', '-n', HOST[2] + '/locks/deploy',
         'true']).returncode, 1, 'flock -n is 1 while it is held')
-    third = subprocess.Popen(['flock', HOST[3] + '/locks/deploy', 'true'])
+    third = spawn(['flock', HOST[3] + '/locks/deploy', 'true'])
     waiting('locks/deploy', 2, 3)
     watch = Watch()
     third.send_signal(signal.SIGINT)
