@@ -13,6 +13,7 @@
 #include "tests/tap.h"
 #include "archive/archive_format.h"
 #include "archive/part.h"
+#include "base/clock.h"
 #include "base/lull.h"
 #include "base/reader.h"
 #include "store/store_internal.h"
@@ -384,7 +385,7 @@ static unsigned n_sleeps;
 int
 usleep(useconds_t us)
 {
-	if (++n_sleeps == 3)
+	if (++n_sleeps == 3 && resting != NULL)
 		atomic_store(&resting->rests, false);
 	return nanosleep(&(const struct timespec){.tv_nsec = us * 1000L}, NULL);
 }
@@ -407,6 +408,29 @@ test_rests(void)
 	lull_set(false);
 	ok(archive_write(txn, &h, fd, &progress) == 0 && n_sleeps == 3,
 	    "nor does it wait for a large entry then");
+	lull_set(true);
+	store_abort(txn);
+	store_close(from);
+	close(fd);
+}
+
+static void
+test_lull(void)
+{
+	struct archive_header h = {0};
+	struct archive_progress progress = {.rests = true};
+	struct store *from = mem_open();
+	struct store_txn *txn;
+	int fd = open("/dev/null", O_WRONLY);
+	uint64_t began_ns;
+
+	resting = NULL;
+	fill(from, 10, 10);
+	txn = store_begin(from, STORE_READ);
+	lull_set(false);
+	began_ns = clock_now_ns();
+	is_int(archive_write(txn, &h, fd, &progress), 0, "a writer ends without a lull, too");
+	ok(clock_now_ns() - began_ns >= LIMIT_LULL_MS * NS_PER_MS, "but has waited for one");
 	lull_set(true);
 	store_abort(txn);
 	store_close(from);
@@ -519,6 +543,7 @@ main(void)
 	test_bits();
 	test_hostile();
 	test_rests();
+	test_lull();
 	test_failures();
 	test_parts();
 	snprintf(clean, sizeof(clean), "rm -rf %s", top);

@@ -4,6 +4,7 @@
 #include "config.h"
 
 #include <errno.h>
+#include <malloc.h>
 #include <stdint.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -267,6 +268,18 @@ test_borrowed(struct store *s)
 	    kind);
 	ok(digest_right(t), "%s: the digest follows", kind);
 	is_int(store_commit(t), 0, "%s: commit", kind);
+
+	/* The pages that it lies in are freed for larger ones. */
+	(void)mallopt(M_PERTURB, 0x5a);
+	t = store_begin(s, STORE_WRITE);
+	key = slice_str("grows");
+	ok(t->ops->put(t, key, slice_of(big, BIG / 2), SLICE_EMPTY) == 0 &&
+	    t->ops->get(t, key, &value) == 0 &&
+	    t->ops->put(t, key, value, slice_of(big + BIG / 2, BIG / 2)) == 0 &&
+	    t->ops->get(t, key, &copy) == 0 && slice_eq(copy, slice_of(big, BIG)),
+	    "%s: a borrowed value may grow in its own place", kind);
+	store_abort(t);
+	(void)mallopt(M_PERTURB, 0);
 	free(big);
 }
 
