@@ -35,23 +35,6 @@ request_name(uint32_t opcode)
 }
 
 /*
- * The promise to park a thread's next GETATTR of a node ends with any other
- * request of it about that node: what follows may come under the inode's lock.
- */
-static void
-one_shot_void(struct mount *m)
-{
-	const struct fuse_in_header *in = m->fbuf.mem;
-	struct tid *tid;
-
-	if (in->opcode == FUSE_GETATTR || in->opcode == FUSE_INTERRUPT)
-		return;
-	tid = tid_find(m->rq, (pid_t)in->pid);
-	if (tid != NULL && tid->oneshot_ino == in->nodeid)
-		tid->oneshot_ino = 0;
-}
-
-/*
  * The kernel's requests of this turn, not too many of them: Raft wants its
  * turn too.  What they submit travels as one entry when the turn ends.
  */
@@ -79,12 +62,12 @@ device_take(struct mount *m)
 		metric_add(METRIC_fuse_requests, 1);
 		in = m->fbuf.mem;
 		busy(request_name(in->opcode));
+		tid_asks(m->rq, (pid_t)in->pid, in->opcode, in->nodeid);
 		if (touch_take(m)) {
 			nap_touched(&m->nap, in->pid, now_ms);
 			continue;
 		}
 		nap_never(&m->nap, now_ms);
-		one_shot_void(m);
 		if (!early_keep(m))
 			fuse_session_process_buf(m->rq->se, &m->fbuf);
 	}

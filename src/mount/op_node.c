@@ -112,8 +112,7 @@ op_lookup(fuse_req_t req, fuse_ino_t dir, const char *name)
 		return;
 	}
 	if (!helper)
-		tid_looked_up(m->rq, fuse_req_ctx(req)->pid, dir, name,
-		    e.ino);
+		tid_looked_up(m->rq, fuse_req_ctx(req)->pid, dir, name, &e);
 	reply_entry(m->rq, req, &e);
 	if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
 		kview_reach(m->kview, e.ino); /* names below it are kept */
@@ -155,7 +154,7 @@ lookup_go_on(void *mount, const struct parked *p)
 		reply_to_come(m->rq, p->req, p->ino);
 		return;
 	}
-	tid_looked_up(m->rq, p->tid, p->ino, p->name, e.ino);
+	tid_looked_up(m->rq, p->tid, p->ino, p->name, &e);
 	reply_entry(m->rq, p->req, &e);
 }
 

@@ -29,14 +29,13 @@ int
 replaced_error(struct mount *m, const struct submission *p)
 {
 	struct tid *tid = tid_of(m->rq, p->tid);
-	uint64_t first = tid->replaced_ino, dir = 0;
+	uint64_t first = tid->retried_ino, dir = 0;
 	struct store_txn *t = requests_view(m->rq);
 	char name[LIMIT_NAME + 1];
 	bool is_shown = kview_name_of(m->kview, t, p->ino, &dir, name);
 	bool is_removed = is_shown && kview_committed(t, dir, slice_str(name)) == 0;
 
 	store_abort(t);
-	tid->replaced_ino = 0;
 	if (is_removed || first == p->ino || !came_by_name(m, p))
 		return -ENOENT;
 	if (is_shown)
@@ -45,7 +44,7 @@ replaced_error(struct mount *m, const struct submission *p)
 	if (first != 0 && tid->lookup_ino == p->ino)
 		return 0;
 	tid->replaced_ino = p->ino;
-	tid->lookup_ino = 0;
+	tid->replaced_name = tid->lookup_ino = 0;
 	return -ESTALE;
 }
 

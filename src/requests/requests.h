@@ -115,7 +115,10 @@ struct tid {
 	uint64_t missed;	/* the name that its retry has not found; 0: none */
 	uint32_t stale_op;	/* name operation told ESTALE; 0: no */
 	uint64_t stale_dir;
-	uint64_t replaced_ino;	/* a change of it was told ESTALE (mount/replaced.c); 0: no */
+	uint64_t replaced_ino;	/* a change of it was told ESTALE (mount/replaced.c), and the
+				 * kernel walks again; 0: no */
+	uint64_t replaced_name; /* that walk has ended there, at a file; 0: not yet */
+	uint64_t retried_ino;	/* its present request is what that walk was for; 0: no */
 	uint64_t oneshot_ino;	/* its next GETATTR of that node is parked */
 	uint64_t oneshot_want;
 	uint64_t early_dir;	/* ... waits for a session (early.c); 0: none */
@@ -269,9 +272,11 @@ void reply_to_come(struct requests *, fuse_req_t, uint64_t dir);
 /* tid.c */
 struct tid *tid_of(struct requests *, pid_t tid); /* made if unknown */
 struct tid *tid_find(struct requests *, pid_t tid);
-/* Its LOOKUP is being answered with that; 0: there is none. */
+/* Its LOOKUP is being answered with that. */
 void tid_looked_up(struct requests *, pid_t tid, uint64_t dir,
-    const char *name, uint64_t ino);
+    const char *name, const struct fuse_entry_param *);
+/* Of each request, before it is looked at. */
+void tid_asks(struct requests *, pid_t tid, uint32_t opcode, uint64_t ino);
 /* It was told of a change in dir, and so is whoever waits for its end: their next
  * walk through dir waits until the kernel shows that revision. */
 void tid_told(struct requests *, pid_t tid, uint64_t dir, uint64_t rev);

@@ -7,6 +7,7 @@
 #include "config.h"
 
 #include <assert.h>
+#include <linux/fuse.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -66,21 +67,49 @@ name_mark(uint64_t dir, const char *name)
  */
 void
 tid_looked_up(struct requests *rq, pid_t who, uint64_t dir, const char *name,
-    uint64_t ino)
+    const struct fuse_entry_param *e)
 {
 	struct tid *tid = tid_of(rq, who);
-	uint64_t mark = name_mark(dir, name), missed = tid->missed;
+	uint64_t mark = name_mark(dir, name), missed = tid->missed, ino = e->ino;
 
 	tid->missed = 0;
 	tid->lookup_ino = ino;
 	tid->lookup_cursor = replay_cursor(rq->replay);
 	tid->lookup_reroutes = rq->n_reroutes;
-	if (ino == 0)
+	/* What the kernel refuses after a walk we aren't told: the next walk shows it. */
+	if (ino == 0 || (tid->replaced_name != 0 && tid->replaced_name != mark))
 		tid->replaced_ino = 0;
+	else if (S_ISREG(e->attr.st_mode))
+		tid->replaced_name = mark;
 	if (missed != 0 && (missed != mark || ino == 0))
 		tid->stale_ino = 0;
 	else if (ino == 0 && tid->stale_ino != 0)
 		tid->missed = mark;
+}
+
+/* What the kernel asks on its way to a change. */
+static bool
+is_on_the_way(uint32_t opcode)
+{
+	return opcode == FUSE_LOOKUP || opcode == FUSE_GETATTR || opcode == FUSE_READLINK ||
+	    opcode == FUSE_GETXATTR;
+}
+
+void
+tid_asks(struct requests *rq, pid_t who, uint32_t opcode, uint64_t ino)
+{
+	struct tid *tid = opcode == FUSE_INTERRUPT ? NULL : tid_find(rq, who);
+
+	if (tid == NULL)
+		return;
+	/* The promise to park its next GETATTR of a node ends with any other request about
+	 * that node: what follows may come under the inode's lock. */
+	if (opcode != FUSE_GETATTR && tid->oneshot_ino == ino)
+		tid->oneshot_ino = 0;
+	if (!is_on_the_way(opcode)) {
+		tid->retried_ino = tid->replaced_ino;
+		tid->replaced_ino = 0;
+	}
 }
 
 void

@@ -38,6 +38,73 @@ ok "the replay was late enough for the kernel to walk again" \
 late rm f
 like "$(chmod 600 "$b/f" 2>&1)" "*No such file*" "a name that was removed is said to be"
 
+# again COMMAND...: f is replaced once more while its second walk waits, if in_time says so
+again() {
+	local pid
+	late replace
+	fault 2 replay_delay_ms 700
+	"$@" "$b/f" 2> /dev/null &
+	pid=$!
+	wait_for 5 waits_or_ended $pid
+	(cd "$a" && replace)
+	in_time=$(metric 2 govfs_parked)
+	wait $pid
+}
+# shellcheck disable=SC2317 # called by wait_for
+waits_or_ended() { [ "$(metric 2 govfs_parked)" -gt 0 ] || ! kill -0 "$1" 2> /dev/null; }
+ok "F6: chmod succeeds where the new file is replaced, too" again chmod 600
+for _ in 1 2 3 4 5; do
+	again setfattr -n gov.lifetime -v ttl=1h
+	status=$?
+	[ "$in_time" = 0 ] || break
+done
+like "$in_time $status $(found getfattr --absolute-names --only-values -n gov.lifetime)" \
+    "1 @(1 forever|0 ttl=*)" "who sets gov.lifetime then is told of no success without effect"
+
+# twice FIRST: one thread does that to f, which is replaced, and then chmod to a name that is
+# replaced after that.  Its user is nobody, who owns f and g.
+twice() {
+	fault 2 replay_delay_ms 0
+	rm -rf "$a/d"
+	install -d -m 777 "$a/d"
+	sync_host "$(host 2)"
+	python3 - "$a/d" "$b/d" "$1" "$GOV" "$(state 2)" <<-'PY'
+	import os, subprocess, sys
+	a, b, first, gov, state = sys.argv[1:]
+	def publish(name, owner):
+	    subprocess.run(['sh', '-ec', 'echo > t; chown %d t; mv t %s' % (owner, name)],
+	        cwd=a, check=True)
+	def as_nobody(call, name, *args):
+	    os.seteuid(65534)
+	    try:
+	        call(name, *args)
+	    except PermissionError:
+	        print('refused', end=' ')
+	    os.seteuid(0)
+	os.chdir(b)
+	if first == 'refresh':
+	    os.setxattr(a, 'gov.lifetime', b'ttl=1h')
+	publish('f', 65534)
+	publish('g', 65534)
+	subprocess.run([gov, 'sync', b], stdout=subprocess.DEVNULL, check=True)
+	subprocess.run([gov, 'debug', 'fault', '--state', state, 'replay_delay_ms', '300'],
+	    stdout=subprocess.DEVNULL, check=True)
+	if first == 'refresh':
+	    publish('f', 65534)
+	    as_nobody(os.utime, 'f')
+	else:
+	    publish('f', 0)
+	    as_nobody(os.chmod, 'f', 0o640)
+	name = 'f' if first == 'refresh' else 'g'
+	publish(name, 65534)
+	as_nobody(os.chmod, name, 0o600)
+	subprocess.run([gov, 'sync', a], stdout=subprocess.DEVNULL, check=True)
+	print('%o' % (os.stat(a + '/' + name).st_mode & 0o777))
+	PY
+}
+is "$(twice refresh)" 600 "F6: chmod has its effect after a second try that was a refresh"
+is "$(twice refused)" "refused 600" "and after one that the kernel has refused"
+
 kind() { getfattr --absolute-names -d "$1" | sed -n 2p; }
 late setfattr -n user.kind -v old f
 sync_host "$(host 2)"
