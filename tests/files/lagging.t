@@ -176,21 +176,32 @@ def relink(at):
     os.unlink(f"{at}/link"); os.symlink("two", f"{at}/link")
 def move(at):
     os.rename(f"{at}/one", f"{at}/was"); os.rename(f"{at}/two", f"{at}/one")
-stale = []
-for change in flip, relink, move:
-    name = f"{change.__name__}{n}"
+def waits():
+    with open(os.environ["A"] + "/.gov/metrics") as f:
+        return next(line for line in f if line.startswith("govfs_parked_total"))
+def read_after(change, name):
+    """None: it began between the replay of the two steps, where a refusal may be old."""
     for to in "one", "two":
         os.makedirs(f"{b}/{name}/{to}"); text(f"{b}/{name}/{to}/f", W | C, to.encode())
     os.symlink("one", f"{b}/{name}/link")
     assert both(f"{name}/link/f") == "one"
+    before = waits()
     text(f"{a}/{name}/two/f", W, b"two")  # the reader's last lookup is of another file
     change(f"{b}/{name}")
     time.sleep(0.03)  # the open waits so much longer than for that change
     os.mkdir(f"{b}/{name}/later")
     os.mkdir(f"{a}/{name}/told")
-    if open(f"{a}/{name}/link/f").read() != "two":
-        stale.append(name)
-assert not stale, stale
+    try:
+        return open(f"{a}/{name}/link/f").read()
+    except FileNotFoundError:
+        if change is flip or waits() != before:
+            raise
+for change in flip, relink, move:
+    for k in range(10):
+        got = read_after(change, f"{change.__name__}{n}.{k}")
+        if got is not None:
+            break
+    assert got == "two", (change.__name__, got)
 EOP
 python "O3: an open is refused what was forbidden before" <<'EOP'
 def read_as_user(path):
