@@ -7,13 +7,6 @@
 export AWS_ACCESS_KEY_ID=govfs-test AWS_SECRET_ACCESS_KEY=govfs-test-secret no_proxy=127.0.0.1
 STORE=${STORE:-s3.py}
 endpoint=""
-need ss
-
-# Below those of clusters, and of the kernel, which gives them to any connection meanwhile.
-free_ports() {
-	shuf -i 10000-19999 | grep -vxF "$(ss -Htan | awk '{ sub(/.*:/, "", $4); print $4 }')
-0" | head -n "$1" | xargs
-}
 
 put_empty() {
 	curl -m 5 -sf -o /dev/null -X PUT --aws-sigv4 aws:amz:us-east-1:s3 \
@@ -30,7 +23,7 @@ store_up() {
 	export GOV_ARCHIVE_KEY=$tmp/archive.key
 	openssl rand -hex 32 > "$GOV_ARCHIVE_KEY"
 	mkdir -p "$tmp/s3/buckets/gov"
-	read -ra p < <(free_ports 8)
+	mapfile -t p < <(for _ in 1 2 3 4 5 6 7 8; do free_port; done)
 	endpoint=http://127.0.0.1:${p[0]}
 	case $STORE in
 	s3.py)
@@ -112,7 +105,7 @@ new_host() {
 	shift
 	mkdir -p "$DIR/$i/gov"
 	gov init -c "$DIR/$i/govfs.conf" --state "$(state "$i")" --name "h$i" \
-	    --listen "127.0.0.1:$(free_ports 1)" "$@" > "$tmp/init.out" 2>&1 || return
+	    --listen "127.0.0.1:$(free_port)" "$@" > "$tmp/init.out" 2>&1 || return
 	cluster start "$i"
 }
 

@@ -354,7 +354,7 @@ is "$(cat "$tmp/asked")" '-q is-enabled govfs.service
 rm "$tmp/asked"
 ok 'one elsewhere' made_with_systemd "$GOV" init --state "$tmp/s6"
 nok "isn't" test -e "$tmp/asked"
-printf '[host]\nlisten = 127.0.0.1:%d\n' $((10000 + RANDOM % 1500)) > "$tmp/kept.conf"
+printf '[host]\nlisten = 127.0.0.1:%d\n' "$(free_port)" > "$tmp/kept.conf"
 like "$(gov init --state "$tmp/s9" -c "$tmp/kept.conf" 2>&1)" '*new, empty cluster*LOST DISKS*' \
     'init warns where a configuration may have outlived its state'
 exits 1 'init refuses a list without this host' gov init --state "$tmp/s4" \

@@ -210,6 +210,18 @@ pace_up() {
 # is to be refused by govfs.
 make_tmp() { [ -n "$tmp" ] || { tmp=$(mktemp -d -t govtest.XXXXXX) && chmod 711 "$tmp"; }; }
 
+# free_port: after make_tmp; no other test of this run is given it.  Below those of
+# examples/cluster, and of the kernel, which gives them to any connection meanwhile.
+free_port() {
+	local port
+	for port in $(shuf -n 1000 -i 10000-19999); do
+		! grep -qs ": [0-9A-F]*:$(printf %04X "$port") " /proc/net/tcp /proc/net/tcp6 &&
+		    mkdir "${CLUSTER_PORTS:-${tmp:?}}/port.$port" 2> /dev/null &&
+		    echo "$port" && return
+	done
+	return 1
+}
+
 # cluster_up N [govfsd options]: $DIR/1 ... $DIR/N
 cluster_up() {
 	make_tmp

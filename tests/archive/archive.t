@@ -95,7 +95,7 @@ invite() { gov invite --state "$(state "$1")" "${@:2}" 2> /dev/null; }
 joins_from_archive() {
 	mkdir -p "$DIR/$1/gov"
 	gov join "$(invite 1 --role "$2")" --from "$URL" --name "h$1" \
-	    -c "$DIR/$1/govfs.conf" --state "$(state "$1")" --listen "127.0.0.1:$(free_ports 1)" \
+	    -c "$DIR/$1/govfs.conf" --state "$(state "$1")" --listen "127.0.0.1:$(free_port)" \
 	    > /dev/null && cluster start "$1" && wait_for 3 touch "$(host "$1")/config/by$1" &&
 	    wait_for 3 same 1 "$1"
 }

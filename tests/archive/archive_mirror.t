@@ -3,7 +3,7 @@
 # shellcheck source=tests/lib.sh disable=SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
-need inotifywait jq openssl python3 strace
+need inotifywait jq openssl python3 ss strace
 # shellcheck source=tests/archive.sh
 . "$GOV_SRC/tests/archive.sh"
 
@@ -92,7 +92,7 @@ cluster start 5
 wait_for 3 touch "$(host 5)/config/by5"
 ok "... joins the new cluster" wait_for 1 test -e "$m/by5"
 
-printf '[host]\nname = h3\nlisten = 127.0.0.1:%s\n' "$(free_ports 1)" > "$DIR/3/govfs.conf"
+printf '[host]\nname = h3\nlisten = 127.0.0.1:%s\n' "$(free_port)" > "$DIR/3/govfs.conf"
 gov join "$(gov invite --role observer --state "$(state 4)" 2> /dev/null)" \
     -c "$DIR/3/govfs.conf" --state "$(state 3)" &> /dev/null
 cluster start 3

@@ -4,7 +4,6 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 
-port=$((16000 + RANDOM % 3000)) # neither those of examples/cluster, nor another test's
 on() { # STATE COMMAND...: gov there
 	local at=$1
 	shift
@@ -21,7 +20,7 @@ ended() { ! cluster pid "$1" > /dev/null 2>&1; }
 copy_of() { # I, which is down
 	rm -rf "$tmp/copy"
 	cp -a "$(state "$1")" "$tmp/copy"
-	port=$((port + 1))
+	port=$(free_port)
 	sed "s/^listen = .*/listen = 127.0.0.1:$port/; /^state = /d" "$(cluster conf "$1")" \
 	    > "$tmp/copy.conf"
 }

@@ -4,13 +4,12 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 
-port=$((12000 + RANDOM % 3000)) # neither those of examples/cluster, nor another test's
 # move I: it listens elsewhere from its next start on
 move() {
 	local conf was
 	conf=$(cluster conf "$1")
 	was=$(sed -n 's/^listen = //p' "$conf")
-	port=$((port + 1))
+	port=$(free_port)
 	places[$1]=127.0.0.1:$port
 	sed -i "s/$was/${places[$1]}/" "$conf" # in [members], too
 }
@@ -72,7 +71,7 @@ cp -a "$(state 3)" "$tmp/clone"
 cluster start 3
 ok "a host that was copied goes on" wait_for 10 found 1 3
 mkdir "$tmp/clone.gov"
-port=$((port + 1))
+port=$(free_port)
 sed "s/^listen = .*/listen = 127.0.0.1:$port/; /^state = /d" "$(cluster conf 3)" \
     > "$tmp/clone.conf"
 run_clone
@@ -133,6 +132,6 @@ like "$code" "${places[1]},*" "behind the one that has printed it"
 down 1
 mkdir -p "$DIR/4/gov"
 ok "so one joins when that one is down" gov join "$code" -c "$DIR/4/govfs.conf" \
-    --state "$(state 4)" --name h5 --listen "127.0.0.1:$((port + 1))" 2> "$tmp/out"
+    --state "$(state 4)" --name h5 --listen "127.0.0.1:$(free_port)" 2> "$tmp/out"
 cluster start 1
 done_testing

@@ -88,7 +88,7 @@ image() { # its first start, and each later one
 	wait_for 20 test -e "$tmp/image/gov/config/first"
 }
 mkdir -p "$tmp/image/gov"
-printf '[host]\nname = image\nlisten = 127.0.0.1:%s\n' $((20000 + RANDOM % 9999)) \
+printf '[host]\nname = image\nlisten = 127.0.0.1:%s\n' "$(free_port)" \
     > "$tmp/image/conf"
 ok "a host that finds a code when it starts joins" image
 kill $image
@@ -118,7 +118,7 @@ nok "and nothing is left of it" test -e "$tmp/more/identity"
 # ---- as README has it: a host begins, and others are invited at once ----
 
 gov init --state "$tmp/first" -c "$tmp/first.conf" \
-    --listen "127.0.0.1:$((20000 + RANDOM % 9999))" > "$tmp/out"
+    --listen "127.0.0.1:$(free_port)" > "$tmp/out"
 mkdir "$tmp/first.gov"
 "$GOVFSD" -c "$tmp/first.conf" --state "$tmp/first" "$tmp/first.gov" 2>> "$tmp/first.log" \
     {tap_out}>&- {tap_err}>&- &

@@ -11,7 +11,7 @@ invited() { # for as many: once all three have shown their keys
 join() { # HOST: and runs
 	mkdir -p "$DIR/$1/gov"
 	gov join "$code" -c "$DIR/$1/govfs.conf" --state "$(state "$1")" --name "h$1" \
-	    --listen "127.0.0.1:$((port + $1))" > "$DIR/$1/joined" 2>&1 || return 1
+	    --listen "127.0.0.1:$(free_port)" > "$DIR/$1/joined" 2>&1 || return 1
 	cluster start "$1"
 }
 joined() { # all of them, at the same time
@@ -29,7 +29,6 @@ have() { # FILE TEXT: on all hosts
 }
 
 patient_up 3
-port=$((10000 + RANDOM % 1500)) # below those of connections
 mapfile -t new < <(seq 4 $((3 + n)))
 wait_for 15 invited
 ok "$n hosts join at once" joined

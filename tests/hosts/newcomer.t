@@ -13,9 +13,8 @@ wait_for 10 gov transfer h1 --state "$(state 1)"
 wait_for 10 grep -q 'nobody else is let in' "$DIR/3/log"
 fault 3 net_drop_in -1
 mkdir -p "$DIR/4/gov"
-port=$((10000 + RANDOM % 1500)) # below those of connections
 gov join "$(gov invite --state "$(state 1)" 2> /dev/null)" -c "$DIR/4/govfs.conf" \
-    --state "$(state 4)" --name h4 --listen "127.0.0.1:$port" > /dev/null
+    --state "$(state 4)" --name h4 --listen "127.0.0.1:$(free_port)" > /dev/null
 cluster start 4
 ok "one host refuses the new one" wait_for 10 grep -q 'h4 .*refused' "$DIR/3/log"
 HABIT_SECONDS=1 ok "which doesn't take itself for removed" habit stays

@@ -64,7 +64,7 @@ write_no_more() {
 newest=$(sed -n 's/.*LEVEL_NEWEST = \([0-9]*\),/\1/p' "$GOV_SRC/src/command/command.h")
 in_use() { grep -q "level $newest: it is in use" "$DIR/$1/log"; }
 open_door() { # on host 1; govfs.conf stays one that the old release reads
-	door=127.0.0.1:$((19000 + RANDOM % 1000))
+	door=127.0.0.1:$(free_port)
 	printf '[doors]\nzookeeper = %s\n' "$door" > "$tmp/doors.conf"
 	"$GOV_BUILD/govfs-doors" -c "$tmp/doors.conf" --state "$(state 1)" 2> "$tmp/doors.log" \
 	    {tap_out}>&- {tap_err}>&- &

@@ -15,9 +15,6 @@ monitoring=$GOV_SRC/examples/monitoring
 
 # As a job, which is ended with the test.
 serve() { exec "$@" >> "$tmp/served" 2>&1 {tap_out}>&- {tap_err}>&-; }
-free_port() {
-	python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])'
-}
 get() { curl -q --noproxy '*' -s --max-time 60 "$@"; }
 answers() { [ "$(get --unix-socket "$tmp/$1" http://localhost/)" = "$2" ]; }
 
