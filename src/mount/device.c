@@ -44,6 +44,7 @@ device_take(struct mount *m)
 	uint64_t until = clock_now_ns() + LIMIT_TURN_MS * NS_PER_MS;
 	uint64_t now_ms = uv_now(m->conf.loop);
 	const struct fuse_in_header *in;
+	bool is_touch;
 	int i, n = 0;
 
 	reply_hold(m->rq);
@@ -62,8 +63,10 @@ device_take(struct mount *m)
 		metric_add(METRIC_fuse_requests, 1);
 		in = m->fbuf.mem;
 		busy(request_name(in->opcode));
-		tid_asks(m->rq, (pid_t)in->pid, in->opcode, in->nodeid);
-		if (touch_take(m)) {
+		is_touch = touch_take(m);
+		if (!is_touch || m->has_met_replaced)
+			tid_asks(m->rq, (pid_t)in->pid, in->opcode, in->nodeid);
+		if (is_touch) {
 			nap_touched(&m->nap, in->pid, now_ms);
 			continue;
 		}

@@ -35,6 +35,7 @@ struct mount {
 	bool rests, rested_all;
 	bool owes; /* before that, those whom the last one has left have their turn */
 	bool awaits_leader; /* it has taken over, and its engine has found none yet */
+	bool has_met_replaced; /* replaced.c; until then no touch is a second try */
 	uint64_t jumped_rev; /* of the last tree that has come as a whole */
 	bool relabels;	    /* a thread has the kernel forget links (relabel.c) */
 	int fuse_fd;	 /* /dev/fuse */

@@ -43,6 +43,7 @@ replaced_error(struct mount *m, const struct submission *p)
 	/* A second walk looks every name up. */
 	if (first != 0 && tid->lookup_ino == p->ino)
 		return 0;
+	m->has_met_replaced = true;
 	tid->replaced_ino = p->ino;
 	tid->replaced_name = tid->lookup_ino = 0;
 	return -ESTALE;
