@@ -30,6 +30,7 @@ replaced_error(struct mount *m, const struct submission *p)
 {
 	struct tid *tid = tid_of(m->rq, p->tid);
 	uint64_t first = tid->retried_ino, dir = 0;
+	uint64_t how = (uint64_t)p->ereq.command.kind << 32 | p->ereq.command.flags;
 	struct store_txn *t = requests_view(m->rq);
 	char name[LIMIT_NAME + 1];
 	bool is_shown = kview_name_of(m->kview, t, p->ino, &dir, name);
@@ -40,11 +41,13 @@ replaced_error(struct mount *m, const struct submission *p)
 		return -ENOENT;
 	if (is_shown)
 		reply_show_next(m->rq, p->req, dir);
-	/* A second walk looks every name up. */
-	if (first != 0 && tid->lookup_ino == p->ino)
+	/* A second walk looks every name up.  Another change follows one that the kernel has
+	 * refused after that. */
+	if (first != 0 && tid->lookup_ino == p->ino && tid->replaced_how == how)
 		return 0;
 	m->has_met_replaced = true;
 	tid->replaced_ino = p->ino;
+	tid->replaced_how = how;
 	tid->replaced_name = tid->lookup_ino = 0;
 	return -ESTALE;
 }

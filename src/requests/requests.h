@@ -117,6 +117,7 @@ struct tid {
 	uint64_t stale_dir;
 	uint64_t replaced_ino;	/* a change of it was told ESTALE (mount/replaced.c), and the
 				 * kernel walks again; 0: no */
+	uint64_t replaced_how;	/* that change's kind and flags */
 	uint64_t replaced_name; /* that walk has ended there, at a file; 0: not yet */
 	uint64_t retried_ino;	/* its present request is what that walk was for; 0: no */
 	uint64_t oneshot_ino;	/* its next GETATTR of that node is parked */
@@ -275,7 +276,7 @@ struct tid *tid_find(struct requests *, pid_t tid);
 /* Its LOOKUP is being answered with that. */
 void tid_looked_up(struct requests *, pid_t tid, uint64_t dir,
     const char *name, const struct fuse_entry_param *);
-/* Of each request, before it is looked at. */
+/* Of each request, before libfuse has it. */
 void tid_asks(struct requests *, pid_t tid, uint32_t opcode, uint64_t ino);
 /* It was told of a change in dir, and so is whoever waits for its end: their next
  * walk through dir waits until the kernel shows that revision. */

@@ -61,7 +61,7 @@ done
 like "$in_time $status $(found getfattr --absolute-names --only-values -n gov.lifetime)" \
     "1 @(1 forever|0 ttl=*)" "who sets gov.lifetime then is told of no success without effect"
 
-# twice FIRST: one thread does that to f, which is replaced, and then chmod to a name that is
+# twice FIRST: one thread does that to f, which is replaced, and then changes a name that is
 # replaced after that.  Its user is nobody, who owns f and g.
 twice() {
 	fault 2 replay_delay_ms 0
@@ -72,8 +72,8 @@ twice() {
 	import os, subprocess, sys
 	a, b, first, gov, state = sys.argv[1:]
 	def publish(name, owner):
-	    subprocess.run(['sh', '-ec', 'echo > t; chown %d t; mv t %s' % (owner, name)],
-	        cwd=a, check=True)
+	    subprocess.run(['sh', '-ec', 'echo > t; chmod 666 t; chown %d t; mv t %s' %
+	        (owner, name)], cwd=a, check=True)
 	def as_nobody(call, name, *args):
 	    os.seteuid(65534)
 	    try:
@@ -95,15 +95,17 @@ twice() {
 	else:
 	    publish('f', 0)
 	    as_nobody(os.chmod, 'f', 0o640)
-	name = 'f' if first == 'refresh' else 'g'
+	name = 'g' if first == 'refused' else 'f'
 	publish(name, 65534)
-	as_nobody(os.chmod, name, 0o600)
+	as_nobody(*((os.truncate, name, 7) if first == 'cut' else (os.chmod, name, 0o600)))
 	subprocess.run([gov, 'sync', a], stdout=subprocess.DEVNULL, check=True)
-	print('%o' % (os.stat(a + '/' + name).st_mode & 0o777))
+	got = os.stat(a + '/' + name)
+	print(got.st_size if first == 'cut' else '%o' % (got.st_mode & 0o777))
 	PY
 }
 is "$(twice refresh)" 600 "F6: chmod has its effect after a second try that was a refresh"
 is "$(twice refused)" "refused 600" "and after one that the kernel has refused"
+is "$(twice cut)" "refused 7" "so has truncate(2) of that very name"
 
 kind() { getfattr --absolute-names -d "$1" | sed -n 2p; }
 late setfattr -n user.kind -v old f
