@@ -50,7 +50,7 @@ PKG_CHECK_MODULES([SMARTCOLS], [smartcols >= 2.38])
 PKG_CHECK_MODULES([NCURSES], [ncursesw >= 6])
 PKG_CHECK_MODULES([MHD], [libmicrohttpd >= 0.9.75 gnutls >= 3.7])
 
-# The guards of src/raft were proven against these versions and no others.
+# The guards of src/consensus/raft were proven against these versions and no others.
 PKG_CHECK_MODULES([RAFT], [raft >= 0.15])
 raft_version=`$PKG_CONFIG --modversion raft`
 AS_CASE([$raft_version],

@@ -1,6 +1,6 @@
 # tables.awk: the .def tables of the sources as mdoc lists.
 #
-#   awk -f man/tables.awk src/base/metric.def ... man/govfsd.8.in
+#   awk -f man/tables.awk src/lib/base/metric.def ... man/govfsd.8.in
 #
 # A line @METRIC@ or @CONF section@ of the page becomes the list; so what the program has and what the manual says are one text.
 

@@ -24,7 +24,7 @@ has() {
 }
 
 # The names of a .def file: its N-th field.
-defs() { sed -nE "s/^$1\(([^,]*), ?([^,]*)(,.*)?/\\$3/p" "src/$2"; }
+defs() { sed -nE "s/^$1\(([^,]*), ?([^,]*)(,.*)?/\\$3/p" src/*/"$2"; }
 
 need mandoc
 declare -A words
@@ -49,15 +49,15 @@ done < <(sed -n 's/^\.Xr \(gov[a-z.-]* [0-9]\).*/\1/p' man/*.in | sort -u)
 	    has govfs.conf.5 $(defs CONF base/conf.def 2)
 }
 is "$(defs METRIC base/metric.def 1 | wc -l)" \
-    "$(grep -c '^METRIC(' src/base/metric.def)" 'no metric is overlooked here'
+    "$(grep -c '^METRIC(' src/lib/base/metric.def)" 'no metric is overlooked here'
 
 # shellcheck disable=SC2046
 ok 'every alarm is in govfs-watching(7)' has govfs-watching.7 \
-    $(sed -nE 's/.*add_alarm\(h, [A-Z]*, "([a-z-]*)".*/\1/p' src/status/alarms.c)
+    $(sed -nE 's/.*add_alarm\(h, [A-Z]*, "([a-z-]*)".*/\1/p' src/cluster/status/alarms.c)
 
 # The daemon's own table of options.
 options=$(sed -nE 's/^[[:space:]]*\{"([a-z-]+)", (no|required)_argument.*/--\1/p' \
-    src/options.c)
+    src/daemon/options.c)
 like "$options" '*--config*--version*' 'the options of govfsd are found'
 # shellcheck disable=SC2086
 ok 'every option of govfsd is in govfsd(8)' has govfsd.8 $options

@@ -25,7 +25,7 @@ tests_libtest_a_SOURCES = tests/unit/asker.c tests/unit/asker.h \
 	tests/model/album.c tests/model/album.h tests/model/mirror.c tests/model/mirror.h \
 	tests/model/posix.c tests/model/posix.h \
 	tests/fake/player.c tests/fake/player.h \
-	src/govhistory/lines.c src/govhistory/lines.h
+	src/cli/govhistory/lines.c src/cli/govhistory/lines.h
 TEST_LIBS = tests/libtest.a libarchiver.a $(COMMON_LIBS) $(RAFT_LIBS) $(FUSE_LIBS) \
 	$(CURL_LIBS) $(EXPAT_LIBS) $(URING_LIBS)
 

@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "../../src/options.h"
+#include "../../src/daemon/options.h"
 #include "ctl/ctl.h"
 #include "engine/engine.h"
 #include "relay/relay.h"

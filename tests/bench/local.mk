@@ -5,7 +5,7 @@ EXTRA_PROGRAMS = tests/bench/govbench tests/bench/follower tests/bench/hollow
 tests_bench_govbench_SOURCES = tests/bench/govbench.c
 tests_bench_hollow_SOURCES = tests/bench/hollow.c
 tests_bench_hollow_LDADD = $(FUSE_LIBS)
-tests_bench_follower_SOURCES = tests/bench/follower.c src/options.c
+tests_bench_follower_SOURCES = tests/bench/follower.c src/daemon/options.c
 tests_bench_follower_LDADD = $(govfsd_LDADD)
 EXTRA_DIST += tests/bench/run tests/bench/growth tests/bench/observers \
 	tests/bench/caughtup.py tests/bench/crowd.py tests/bench/jobs.py \

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Hosts go from one Debian to the other and back, one at a time: their libraft is
-# another one (src/raft/compat.h), the group and its logs stay the same.
+# another one (src/consensus/raft/compat.h), the group and its logs stay the same.
 #
 # The other one's programs are what tests/debian has built; they run here with the
 # libraries from there.

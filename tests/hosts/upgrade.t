@@ -61,7 +61,7 @@ write_no_more() {
 	wait "$writer"
 	lines=$(cat "$tmp/written")
 }
-newest=$(sed -n 's/.*LEVEL_NEWEST = \([0-9]*\),/\1/p' "$GOV_SRC/src/command/command.h")
+newest=$(sed -n 's/.*LEVEL_NEWEST = \([0-9]*\),/\1/p' "$GOV_SRC/src/lib/command/command.h")
 in_use() { grep -q "level $newest: it is in use" "$DIR/$1/log"; }
 open_door() { # on host 1; govfs.conf stays one that the old release reads
 	door=127.0.0.1:$(free_port)

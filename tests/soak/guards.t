@@ -5,7 +5,7 @@
 #   guards.t all             make soak-guards
 #   guards.t GUARD...
 #
-# The guards are those of src/raft/guard.h, and the fault points that end in _off.
+# The guards are those of src/consensus/raft/guard.h, and the fault points that end in _off.
 # Each is switched off alone, until something notices: a scenario of directed.t, a
 # seed of sim.t, or a round of soak.py, whose faults are those that the guard is
 # there for.  At the end it prints what has noticed which, and after how long.
@@ -15,10 +15,10 @@ table=""
 
 of_libraft() {
 	sed -n 's/^\tGUARD_\([A-Z0-9]*\) = \(1 << [0-9]*\),.*/\1 \2/p' \
-	    "$GOV_SRC/src/raft/guard.h"
+	    "$GOV_SRC/src/consensus/raft/guard.h"
 }
 points() {
-	sed -n 's/^FAULT(\([a-z_]*_off\),.*/\1/p' "$GOV_SRC/src/base/fault.def" |
+	sed -n 's/^FAULT(\([a-z_]*_off\),.*/\1/p' "$GOV_SRC/src/lib/base/fault.def" |
 	    grep -vx guards_off
 }
 

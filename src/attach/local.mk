@@ -1,1 +1,0 @@
-libgovfs_a_SOURCES += src/attach/attach.c src/attach/attach.h

@@ -1,4 +1,0 @@
-libgovfs_a_SOURCES += \
-	src/bootstrap/forget.c \
-	src/bootstrap/invitation.c \
-	src/bootstrap/bootstrap.c src/bootstrap/bootstrap.h

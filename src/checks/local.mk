@@ -1,1 +1,0 @@
-libgovfs_a_SOURCES += src/checks/checks.c src/checks/checks.h

@@ -1,0 +1,30 @@
+gov_SOURCES += \
+	src/cli/govhistory/bring.c \
+	src/cli/govhistory/cmd_apply.c \
+	src/cli/govhistory/cmd_blame.c \
+	src/cli/govhistory/cmd_confirm.c \
+	src/cli/govhistory/cmd_diff.c \
+	src/cli/govhistory/cmd_edit.c \
+	src/cli/govhistory/cmd_forget.c \
+	src/cli/govhistory/cmd_log.c \
+	src/cli/govhistory/cmd_note.c \
+	src/cli/govhistory/cmd_proposals.c \
+	src/cli/govhistory/cmd_show.c \
+	src/cli/govhistory/cmd_tag.c \
+	src/cli/govhistory/cmd_undelete.c \
+	src/cli/govhistory/compare.c \
+	src/cli/govhistory/difference.c src/cli/govhistory/difference.h \
+	src/cli/govhistory/draft.c src/cli/govhistory/draft.h \
+	src/cli/govhistory/draft_changes.c \
+	src/cli/govhistory/draft_merge.c \
+	src/cli/govhistory/fast_export.c \
+	src/cli/govhistory/govhistory.h \
+	src/cli/govhistory/lines.c src/cli/govhistory/lines.h \
+	src/cli/govhistory/pager.c \
+	src/cli/govhistory/patch.c \
+	src/cli/govhistory/patch_whole.c \
+	src/cli/govhistory/phrase.c \
+	src/cli/govhistory/proposal.c src/cli/govhistory/proposal.h \
+	src/cli/govhistory/proposal_merge.c \
+	src/cli/govhistory/restore.c src/cli/govhistory/restore.h \
+	src/cli/govhistory/submit.c

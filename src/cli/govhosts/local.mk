@@ -1,0 +1,10 @@
+gov_SOURCES += \
+	src/cli/govhosts/govhosts.h src/cli/govhosts/aside.c \
+	src/cli/govhosts/cmd_invite.c \
+	src/cli/govhosts/cmd_join.c \
+	src/cli/govhosts/cmd_leave.c \
+	src/cli/govhosts/cmd_member.c \
+	src/cli/govhosts/cmd_members.c \
+	src/cli/govhosts/cmd_recover.c \
+	src/cli/govhosts/cmd_transfer.c \
+	src/cli/govhosts/log.c

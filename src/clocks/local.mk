@@ -1,1 +1,0 @@
-libgovfs_a_SOURCES += src/clocks/clocks.c src/clocks/clocks.h

@@ -1,0 +1,22 @@
+libgovfs_a_SOURCES += \
+	src/cluster/engine/engine.c src/cluster/engine/engine.h src/cluster/engine/engine_internal.h
+libgovfs_a_SOURCES += src/cluster/engine/backend.c src/cluster/engine/backend.h
+libgovfs_a_SOURCES += src/cluster/engine/digests.c src/cluster/engine/digests.h
+libgovfs_a_SOURCES += src/cluster/engine/checkpoint.c src/cluster/engine/checkpoint.h
+libgovfs_a_SOURCES += src/cluster/engine/engine_group.c src/cluster/engine/engine_group.h
+libgovfs_a_SOURCES += src/cluster/engine/engine_status.c src/cluster/engine/engine_status.h
+libgovfs_a_SOURCES += src/cluster/engine/forward.c src/cluster/engine/forward.h
+libgovfs_a_SOURCES += src/cluster/engine/guests.c src/cluster/engine/guests.h
+libgovfs_a_SOURCES += src/cluster/engine/host.c src/cluster/engine/host.h
+libgovfs_a_SOURCES += src/cluster/engine/inbox.c src/cluster/engine/inbox.h
+libgovfs_a_SOURCES += src/cluster/engine/members.c src/cluster/engine/members.h
+libgovfs_a_SOURCES += src/cluster/engine/level.c src/cluster/engine/level.h
+libgovfs_a_SOURCES += src/cluster/engine/admission.c src/cluster/engine/admission.h
+libgovfs_a_SOURCES += src/cluster/engine/trials.c src/cluster/engine/trials.h
+libgovfs_a_SOURCES += src/cluster/engine/own.c src/cluster/engine/own.h
+libgovfs_a_SOURCES += src/cluster/engine/pending.c src/cluster/engine/pending.h
+libgovfs_a_SOURCES += src/cluster/engine/propose.c src/cluster/engine/propose.h
+libgovfs_a_SOURCES += src/cluster/engine/recover.c
+libgovfs_a_SOURCES += src/cluster/engine/turn.c src/cluster/engine/turn.h
+libgovfs_a_SOURCES += src/cluster/engine/unheard.c src/cluster/engine/unheard.h
+libgovfs_a_SOURCES += src/cluster/engine/window.c src/cluster/engine/window.h

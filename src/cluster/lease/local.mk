@@ -1,0 +1,6 @@
+libgovfs_a_SOURCES += src/cluster/lease/ending.c src/cluster/lease/ending.h
+libgovfs_a_SOURCES += src/cluster/lease/lease.c src/cluster/lease/lease.h
+libgovfs_a_SOURCES += src/cluster/lease/notify.c src/cluster/lease/notify.h
+libgovfs_a_SOURCES += src/cluster/lease/renew.c src/cluster/lease/renew.h
+libgovfs_a_SOURCES += src/cluster/lease/ttl.c src/cluster/lease/ttl.h
+libgovfs_a_SOURCES += src/cluster/lease/watch.c src/cluster/lease/watch.h

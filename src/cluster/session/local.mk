@@ -1,0 +1,5 @@
+libgovfs_a_SOURCES += \
+	src/cluster/session/keep.c \
+	src/cluster/session/order.c \
+	src/cluster/session/session.c src/cluster/session/session.h \
+	src/cluster/session/session_internal.h

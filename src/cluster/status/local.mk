@@ -1,0 +1,12 @@
+libgovfs_a_SOURCES += \
+	src/cluster/status/activity.c \
+	src/cluster/status/alarms.c src/cluster/status/alarms.h \
+	src/cluster/status/archived.c \
+	src/cluster/status/holders.c \
+	src/cluster/status/labelled.c \
+	src/cluster/status/monitor.c src/cluster/status/monitor.h src/cluster/status/monitor_internal.h \
+	src/cluster/status/pace.c \
+	src/cluster/status/rates.c \
+	src/cluster/status/snapshot.c \
+	src/cluster/status/status.c src/cluster/status/status.h \
+	src/cluster/status/survey.c

@@ -1,0 +1,24 @@
+libgovfs_a_SOURCES += \
+	src/daemon/ctl/answer.c \
+	src/daemon/ctl/backup.c \
+	src/daemon/ctl/ctl.c \
+	src/daemon/ctl/ctl.h \
+	src/daemon/ctl/ctl_internal.h \
+	src/daemon/ctl/digest.c \
+	src/daemon/ctl/feed.c \
+	src/daemon/ctl/steer.c \
+	src/daemon/ctl/history.c src/daemon/ctl/history.h \
+	src/daemon/ctl/history_change.c \
+	src/daemon/ctl/history_compare.c \
+	src/daemon/ctl/history_passing.c \
+	src/daemon/ctl/history_tell.c \
+	src/daemon/ctl/hosts.c \
+	src/daemon/ctl/member.c \
+	src/daemon/ctl/places.c \
+	src/daemon/ctl/query.c \
+	src/daemon/ctl/sight.c \
+	src/daemon/ctl/sight.h \
+	src/daemon/ctl/tell.c \
+	src/daemon/ctl/tell.h \
+	src/daemon/ctl/watching.c \
+	src/daemon/ctl/why.c

@@ -1,3 +1,0 @@
-sbin_PROGRAMS += govfs-doors
-govfs_doors_SOURCES = src/doors/doors.c
-govfs_doors_LDADD = libdoors.a libgovfs.a $(UV_LIBS) $(OPENSSL_LIBS) $(XXHASH_LIBS) $(INIH_LIBS)

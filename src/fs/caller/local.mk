@@ -1,0 +1,8 @@
+libgovfs_a_SOURCES += \
+	src/fs/caller/caller.c src/fs/caller/caller.h src/fs/caller/caller_internal.h \
+	src/fs/caller/descriptors.c \
+	src/fs/caller/environ.c \
+	src/fs/caller/errand.c src/fs/caller/errand_child.c \
+	src/fs/caller/look.c \
+	src/fs/caller/process.c \
+	src/fs/caller/who.c

@@ -1,0 +1,21 @@
+libgovfs_a_SOURCES += \
+	src/fs/files/account.c \
+	src/fs/files/close.c \
+	src/fs/files/commit.c src/fs/files/committed.c \
+	src/fs/files/draft.c src/fs/files/draft.h \
+	src/fs/files/draft_carry.c \
+	src/fs/files/file.c \
+	src/fs/files/files.h src/fs/files/files_internal.h \
+	src/fs/files/flush.c \
+	src/fs/files/handle.c src/fs/files/handle.h \
+	src/fs/files/handle_carry.c \
+	src/fs/files/held.c \
+	src/fs/files/kept.c \
+	src/fs/files/large.c \
+	src/fs/files/listing.c \
+	src/fs/files/parts.c \
+	src/fs/files/past.c \
+	src/fs/files/read.c \
+	src/fs/files/reading.c \
+	src/fs/files/shown.c src/fs/files/shown.h \
+	src/fs/files/version.c src/fs/files/version.h

@@ -1,0 +1,10 @@
+libgovfs_a_SOURCES += \
+	src/fs/requests/credentials.c src/fs/requests/credentials.h \
+	src/fs/requests/moves.c \
+	src/fs/requests/park.c \
+	src/fs/requests/reply.c \
+	src/fs/requests/request_carry.c \
+	src/fs/requests/requests.c src/fs/requests/requests.h \
+	src/fs/requests/ring.c src/fs/requests/ring.h \
+	src/fs/requests/submit.c \
+	src/fs/requests/tid.c

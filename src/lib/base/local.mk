@@ -1,0 +1,44 @@
+libgovfs_a_SOURCES += \
+	src/lib/base/beneath.c src/lib/base/beneath.h \
+	src/lib/base/buf.c src/lib/base/buf.h \
+	src/lib/base/busy.c src/lib/base/busy.h \
+	src/lib/base/carry.c src/lib/base/carry.h \
+	src/lib/base/child.c src/lib/base/child.h \
+	src/lib/base/chores.c src/lib/base/chores.h \
+	src/lib/base/clock.c src/lib/base/clock.h \
+	src/lib/base/conf.c src/lib/base/conf.def src/lib/base/conf.h \
+	src/lib/base/conf_value.c src/lib/base/conf_value.h \
+	src/lib/base/container.h \
+	src/lib/base/family.c src/lib/base/family.h \
+	src/lib/base/fault.c src/lib/base/fault.def src/lib/base/fault.h \
+	src/lib/base/fullio.c src/lib/base/fullio.h \
+	src/lib/base/hash.c src/lib/base/hash.h \
+	src/lib/base/hex.c src/lib/base/hex.h \
+	src/lib/base/identity.c src/lib/base/identity.h \
+	src/lib/base/idmap.c src/lib/base/idmap.h \
+	src/lib/base/inherit.c src/lib/base/inherit.h \
+	src/lib/base/ioctl.h \
+	src/lib/base/json.c src/lib/base/json.h \
+	src/lib/base/limits.h \
+	src/lib/base/limits_archive.h \
+	src/lib/base/limits_doors.h \
+	src/lib/base/limits_rules.h \
+	src/lib/base/line.c src/lib/base/line.h \
+	src/lib/base/log.c src/lib/base/log.h \
+	src/lib/base/lull.c src/lib/base/lull.h \
+	src/lib/base/marks.c src/lib/base/marks.h \
+	src/lib/base/memory.c src/lib/base/memory.h \
+	src/lib/base/metric.c src/lib/base/metric.def src/lib/base/metric.h \
+	src/lib/base/reader.c src/lib/base/reader.h \
+	src/lib/base/reason.c src/lib/base/reason.h \
+	src/lib/base/request.def \
+	src/lib/base/slice.h \
+	src/lib/base/slow.c src/lib/base/slow.h \
+	src/lib/base/stage.c src/lib/base/stage.h \
+	src/lib/base/stream.c src/lib/base/stream.h \
+	src/lib/base/text.c src/lib/base/text.h \
+	src/lib/base/traceparent.c src/lib/base/traceparent.h \
+	src/lib/base/walk.c src/lib/base/walk.h \
+	src/lib/base/watchdog.c src/lib/base/watchdog.h \
+	src/lib/base/when.c src/lib/base/when.h \
+	src/lib/base/worker.c src/lib/base/worker.h

@@ -1,0 +1,8 @@
+libgovfs_a_SOURCES += \
+	src/lib/command/apply.c \
+	src/lib/command/change.c \
+	src/lib/command/command.c src/lib/command/command.def src/lib/command/command.h \
+	src/lib/command/deal.c src/lib/command/deal.h \
+	src/lib/command/entry.c \
+	src/lib/command/outcome.c src/lib/command/outcome.h \
+	src/lib/command/restore.c

@@ -1,0 +1,14 @@
+# govfs-web needs them, too.
+noinst_LIBRARIES += libgovcommon.a
+libgovcommon_a_SOURCES = \
+	src/lib/govcommon/govcommon.h \
+	src/lib/govcommon/client.c \
+	src/lib/govcommon/fail.c \
+	src/lib/govcommon/file.c \
+	src/lib/govcommon/find.c \
+	src/lib/govcommon/job.c \
+	src/lib/govcommon/message.c \
+	src/lib/govcommon/outside.c src/lib/govcommon/outside.h \
+	src/lib/govcommon/person.c \
+	src/lib/govcommon/revision.c \
+	src/lib/govcommon/run.c

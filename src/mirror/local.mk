@@ -1,1 +1,0 @@
-libgovfs_a_SOURCES += src/mirror/mirror.c src/mirror/mirror.h

@@ -1,0 +1,11 @@
+sbin_PROGRAMS += govfs-archive
+govfs_archive_SOURCES = \
+	src/offsite/archiver/archiver.c src/offsite/archiver/archiver.h \
+	src/offsite/archiver/daemon.c \
+	src/offsite/archiver/fence.c \
+	src/offsite/archiver/fetch.c \
+	src/offsite/archiver/follow.c \
+	src/offsite/archiver/ship.c \
+	src/offsite/archiver/upkeep.c \
+	src/offsite/archiver/verify.c
+govfs_archive_LDADD = libarchiver.a libgovcommon.a $(COMMON_LIBS) $(CURL_LIBS) $(EXPAT_LIBS)

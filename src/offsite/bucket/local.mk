@@ -1,0 +1,8 @@
+libarchiver_a_SOURCES += \
+	src/offsite/bucket/bucket.c src/offsite/bucket/bucket.h src/offsite/bucket/bucket_internal.h \
+	src/offsite/bucket/credentials.c \
+	src/offsite/bucket/dir.c \
+	src/offsite/bucket/request.c \
+	src/offsite/bucket/s3.c \
+	src/offsite/bucket/sign.c \
+	src/offsite/bucket/xml.c

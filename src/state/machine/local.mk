@@ -1,0 +1,23 @@
+libgovfs_a_SOURCES += \
+	src/state/machine/attr.c \
+	src/state/machine/cycle.c \
+	src/state/machine/deal.c \
+	src/state/machine/dir.c \
+	src/state/machine/fence.c \
+	src/state/machine/file.c \
+	src/state/machine/host.c \
+	src/state/machine/keys.c src/state/machine/keys.h \
+	src/state/machine/life.c src/state/machine/life.h \
+	src/state/machine/lock.c src/state/machine/lock.h \
+	src/state/machine/lockset.c \
+	src/state/machine/machine.c src/state/machine/machine.h \
+	src/state/machine/member.c \
+	src/state/machine/proposal.c \
+	src/state/machine/rename.c \
+	src/state/machine/rules.c src/state/machine/rules.h \
+	src/state/machine/session.c \
+	src/state/machine/steer.c \
+	src/state/machine/step.c src/state/machine/step.h \
+	src/state/machine/trial.c src/state/machine/trial.h \
+	src/state/machine/unchecked.c \
+	src/state/machine/withdraw.c

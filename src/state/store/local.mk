@@ -1,0 +1,12 @@
+libgovfs_a_SOURCES += \
+	src/state/store/digest.c src/state/store/digest.h src/state/store/digest_many.c \
+	src/state/store/trust.c src/state/store/trust.h \
+	src/state/store/store.c src/state/store/store.h src/state/store/store_internal.h \
+	src/state/store/store_lmdb.c src/state/store/store_lmdb.h \
+	src/state/store/store_lmdb_open.c src/state/store/store_lmdb_room.c \
+	src/state/store/store_lmdb_shrink.c \
+	src/state/store/cache.c src/state/store/cache.h src/state/store/first.c src/state/store/keep.c \
+	src/state/store/audit.c src/state/store/audit.h src/state/store/scan.c src/state/store/scan.h \
+	src/state/store/pages.c src/state/store/pages.h src/state/store/pages_internal.h \
+	src/state/store/pages_walk.c
+libgovfs_a_SOURCES += src/state/store/writeback.c src/state/store/writeback.h

@@ -1,0 +1,19 @@
+libgovfs_a_SOURCES += \
+	src/state/tree/attrs.c \
+	src/state/tree/check.c \
+	src/state/tree/check_locks.c \
+	src/state/tree/content.c \
+	src/state/tree/freezes.c src/state/tree/freezes.h \
+	src/state/tree/keys.c src/state/tree/keys.h \
+	src/state/tree/lives.c \
+	src/state/tree/locks.c \
+	src/state/tree/members.c \
+	src/state/tree/meta.c \
+	src/state/tree/names.c \
+	src/state/tree/nodes.c \
+	src/state/tree/proposals.c src/state/tree/proposals.h \
+	src/state/tree/rules.c src/state/tree/rules.h \
+	src/state/tree/schema.c src/state/tree/schema.h \
+	src/state/tree/sessions.c \
+	src/state/tree/tree.h \
+	src/state/tree/trials.c src/state/tree/trials.h

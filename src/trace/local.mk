@@ -1,1 +1,0 @@
-libgovfs_a_SOURCES += src/trace/otlp.c src/trace/otlp.h src/trace/trace.c src/trace/trace.h
