@@ -28,9 +28,21 @@ GOVFS_CFLAGS="$GOVFS_CFLAGS -Wno-unused-parameter -Wno-missing-field-initializer
 AS_IF([test "x$enable_werror" = xyes], [GOVFS_CFLAGS="$GOVFS_CFLAGS -Werror"])
 AS_IF([test "x$enable_sanitizers" = xyes], [
   GOVFS_CFLAGS="$GOVFS_CFLAGS -fsanitize=address,undefined -fno-omit-frame-pointer"
+  GOVFS_CFLAGS="$GOVFS_CFLAGS -fno-sanitize-recover=all"
   LDFLAGS="$LDFLAGS -fsanitize=address,undefined"])
 AS_IF([test "x$enable_fuzzing" = xyes], [
   GOVFS_CFLAGS="$GOVFS_CFLAGS -fsanitize=fuzzer-no-link,address,undefined"])
+
+# Hardening.  _FORTIFY_SOURCE needs optimization and hides errors from ASan; a level that
+# the compiler or the packager has chosen is kept.
+GOVFS_CFLAGS="$GOVFS_CFLAGS -fstack-protector-strong -fstack-clash-protection"
+LDFLAGS="-Wl,-z,relro,-z,now $LDFLAGS"
+AS_IF([test "x$enable_sanitizers" != xyes && test "x$enable_fuzzing" != xyes],
+  [AC_COMPILE_IFELSE([AC_LANG_SOURCE([[
+#if !defined __OPTIMIZE__ || defined _FORTIFY_SOURCE
+#error
+#endif
+]])], [GOVFS_CFLAGS="$GOVFS_CFLAGS -D_FORTIFY_SOURCE=2"])])
 AC_SUBST([GOVFS_CFLAGS])
 
 PKG_CHECK_MODULES([FUSE], [fuse3 >= 3.14])

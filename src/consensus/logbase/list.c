@@ -75,7 +75,8 @@ list_differs(const struct list *ours, const struct list *theirs,
 	buf_init(&b, LIST_TEXT_BYTES - 1);
 	add_missing(ours, theirs, "it adds", &b);
 	add_missing(theirs, ours, "it lacks", &b);
-	memcpy(ret, b.ptr, b.len);
+	if (b.len > 0)
+		memcpy(ret, b.ptr, b.len);
 	ret[b.len] = '\0';
 	buf_fini(&b);
 	return ret[0] != '\0';
