@@ -102,7 +102,7 @@ enum {
 	LEVEL_INDEX = 7, /* records are indexed by several blocks at once */
 	LEVEL_ADMIT = 7, /* whoever leads answers FRAME_ADMIT */
 	LEVEL_PRUNE = 8, /* of a history that is full several blocks go at once */
-	LEVEL_NEWEST = 8,
+	LEVEL_NEWEST = 9,
 };
 
 enum { MEMBER_KEY = 32 }; /* bytes of a key, in the data of member and join */
