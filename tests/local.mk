@@ -24,12 +24,11 @@ tests_libtest_a_SOURCES = tests/unit/asker.c tests/unit/asker.h \
 	tests/fake/store_mem.c tests/fake/store_mem.h \
 	tests/model/album.c tests/model/album.h tests/model/mirror.c tests/model/mirror.h \
 	tests/model/posix.c tests/model/posix.h \
-	tests/fake/player.c tests/fake/player.h \
-	src/cli/govhistory/lines.c src/cli/govhistory/lines.h
-TEST_LIBS = tests/libtest.a libarchiver.a $(COMMON_LIBS) $(RAFT_LIBS) $(FUSE_LIBS) \
-	$(CURL_LIBS) $(EXPAT_LIBS) $(URING_LIBS)
+	tests/fake/player.c tests/fake/player.h
+TEST_LIBS = tests/libtest.a libcli.a liboffsite.a libdaemon.a libfs.a $(COMMON_LIBS) \
+	$(RAFT_LIBS) $(FUSE_LIBS) $(CURL_LIBS) $(EXPAT_LIBS) $(URING_LIBS)
 
-$(C_TESTS): %.t: %.$(OBJEXT) tests/libtest.a libarchiver.a libgovfs.a
+$(C_TESTS): %.t: %.$(OBJEXT) tests/libtest.a $(noinst_LIBRARIES)
 	$(AM_V_CCLD)$(LINK) $< $(TEST_LIBS)
 $(C_TESTS:.t=.$(OBJEXT)): | $(C_TEST_DIRS:%=%/$(DEPDIR))
 $(C_TEST_DIRS:%=%/$(DEPDIR)):

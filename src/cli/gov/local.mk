@@ -1,4 +1,4 @@
-gov_SOURCES = \
+libcli_a_SOURCES += \
 	src/cli/gov/cmd_backup.c \
 	src/cli/gov/cmd_cat.c \
 	src/cli/gov/cmd_checkpoint.c \
@@ -18,7 +18,6 @@ gov_SOURCES = \
 	src/cli/gov/cmd_web.c \
 	src/cli/gov/cmd_why.c \
 	src/cli/gov/everywhere.c \
-	src/cli/gov/gov.c \
 	src/cli/gov/gov.h \
 	src/cli/gov/guard.c \
 	src/cli/gov/guard.h \
@@ -31,4 +30,5 @@ gov_SOURCES = \
 	src/cli/gov/whole.h \
 	src/cli/gov/watch.h \
 	src/cli/gov/watch_since.c
-gov_LDADD = libgovcommon.a $(COMMON_LIBS) $(SMARTCOLS_LIBS) $(NCURSES_LIBS) $(INOTIFYTOOLS_LIBS)
+gov_SOURCES = src/cli/gov/gov.c
+gov_LDADD = libcli.a $(COMMON_LIBS) $(SMARTCOLS_LIBS) $(NCURSES_LIBS) $(INOTIFYTOOLS_LIBS)

@@ -181,7 +181,7 @@ walk_dir(struct tree_copy *c, int from, int to)
 static int
 fill_draft(struct tree_draft *d)
 {
-	int code = draft_fill(d);
+	int code = draft_populate(d);
 
 	if (code == EXIT_OK && d->mode == 0 && mkdir(d->top, 0777) == -1)
 		code = gov_fail_errno(d->top, -errno);

@@ -46,7 +46,7 @@ edit_run(const struct gov_args *args)
 		code = draft_begin(args, args->argv[0], &d);
 	if (code != EXIT_OK)
 		return code;
-	code = draft_fill(&d);
+	code = draft_populate(&d);
 	if (code == EXIT_OK && (status = run_editor(&d)) != 0) {
 		code = gov_fail("%s: nothing was changed: the editor has ended with %d",
 		    args->argv[0], status);

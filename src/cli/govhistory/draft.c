@@ -28,7 +28,7 @@ enum { MERGES_MAX = 10 };
 /* ---- its beginning ---- */
 
 int
-draft_fill(const struct tree_draft *d)
+draft_populate(const struct tree_draft *d)
 {
 	const char *const argv[] = {"cp", "-a", "--", d->was, d->top, NULL};
 
@@ -340,7 +340,7 @@ draft_publish(const struct gov_args *args, struct tree_draft *d, const struct dr
 }
 
 int
-draft_restore(const struct gov_args *args, const char *path, uint64_t rev)
+draft_from_past(const struct gov_args *args, const char *path, uint64_t rev)
 {
 	char then[2 * LIMIT_PATH];
 	struct stat st = {0};
@@ -353,7 +353,7 @@ draft_restore(const struct gov_args *args, const char *path, uint64_t rev)
 	err = draft_read(&d, rev, d.place.rel, &st, &none);
 	snprintf(then, sizeof(then), "%s/.gov/rev/%" PRIu64 "/%s", d.place.mount, rev, d.place.rel);
 	old = (struct tree_draft){.path = path, .top = d.top, .was = then, .mode = st.st_mode};
-	code = st.st_mode != 0 || err == -ENOENT ? draft_fill(&old) : gov_fail_errno(path, err);
+	code = st.st_mode != 0 || err == -ENOENT ? draft_populate(&old) : gov_fail_errno(path, err);
 	if (code == EXIT_OK)
 		code = draft_publish(args, &d, &(const struct draft_end){0});
 	draft_fini(&d);

@@ -43,11 +43,11 @@ int draft_parse_trial(const char *confirm, const char *lasts, struct draft_end *
 int draft_put(const struct gov_args *, const char *path, struct slice content,
     const struct draft_end *, uint64_t *ret_rev);
 /* A path becomes what it was after that revision, by a copy of that: so it can be proposed. */
-int draft_restore(const struct gov_args *, const char *path, uint64_t rev);
+int draft_from_past(const struct gov_args *, const char *path, uint64_t rev);
 
 /* An exit code, as are the next ones; it prints what is wrong. */
 int draft_begin(const struct gov_args *, const char *path, struct tree_draft *ret);
-int draft_fill(const struct tree_draft *); /* with what is there */
+int draft_populate(const struct tree_draft *); /* with what is there */
 int draft_publish(const struct gov_args *, struct tree_draft *, const struct draft_end *);
 void draft_fini(struct tree_draft *); /* and what is in it, unless `dir` was taken */
 

@@ -1,4 +1,4 @@
-gov_SOURCES += \
+libcli_a_SOURCES += \
 	src/cli/govhistory/bring.c \
 	src/cli/govhistory/cmd_apply.c \
 	src/cli/govhistory/cmd_blame.c \

@@ -285,7 +285,7 @@ restore_operands(const struct gov_args *args, struct paths *p)
 	}
 	if (r.err == -EACCES && strcmp(r.why, RULES_UNAPPROVED) == 0 && args->argc == 1 &&
 	    p->n_revs == 0 && !p->how->tries)
-		return draft_restore(args, args->argv[0], p->revs[0]);
+		return draft_from_past(args, args->argv[0], p->revs[0]);
 	if (r.err != 0)
 		return p->how->tries ? EXIT_FAILED : explain_refusal(args, p, &r);
 	/* Who looks next, here, finds it. */

@@ -1,4 +1,4 @@
-gov_SOURCES += \
+libcli_a_SOURCES += \
 	src/cli/govhosts/govhosts.h src/cli/govhosts/aside.c \
 	src/cli/govhosts/cmd_invite.c \
 	src/cli/govhosts/cmd_join.c \

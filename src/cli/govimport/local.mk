@@ -1,4 +1,4 @@
-gov_SOURCES += \
+libcli_a_SOURCES += \
 	src/cli/govimport/govimport.h src/cli/govimport/cmd_import.c \
 	src/cli/govimport/mirror.c src/cli/govimport/mirror.h \
 	src/cli/govimport/remote.c src/cli/govimport/remote.h

@@ -1,4 +1,4 @@
-gov_SOURCES += \
+libcli_a_SOURCES += \
 	src/cli/govrules/cmd_rollout.c \
 	src/cli/govrules/cmd_rules.c \
 	src/cli/govrules/cmd_step.c \

@@ -1,4 +1,4 @@
-gov_SOURCES += \
+libcli_a_SOURCES += \
 	src/cli/govtop/cmd_top.c \
 	src/cli/govtop/govtop.h \
 	src/cli/govtop/panes.c \

@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libcluster_a_SOURCES += \
 	src/cluster/catchup/catchup.c src/cluster/catchup/catchup.h \
 	src/cluster/catchup/give.c src/cluster/catchup/give.h \
 	src/cluster/catchup/jump.c src/cluster/catchup/jump.h \

@@ -1,1 +1,1 @@
-libgovfs_a_SOURCES += src/cluster/checks/checks.c src/cluster/checks/checks.h
+libcluster_a_SOURCES += src/cluster/checks/checks.c src/cluster/checks/checks.h

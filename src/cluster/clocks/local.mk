@@ -1,1 +1,1 @@
-libgovfs_a_SOURCES += src/cluster/clocks/clocks.c src/cluster/clocks/clocks.h
+libcluster_a_SOURCES += src/cluster/clocks/clocks.c src/cluster/clocks/clocks.h

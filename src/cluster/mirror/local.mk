@@ -1,1 +1,1 @@
-libgovfs_a_SOURCES += src/cluster/mirror/mirror.c src/cluster/mirror/mirror.h
+libcluster_a_SOURCES += src/cluster/mirror/mirror.c src/cluster/mirror/mirror.h

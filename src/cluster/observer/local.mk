@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libcluster_a_SOURCES += \
 	src/cluster/observer/asks.c \
 	src/cluster/observer/feed.c \
 	src/cluster/observer/observer.c src/cluster/observer/observer.h \

@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libcluster_a_SOURCES += \
 	src/cluster/relay/asking.c \
 	src/cluster/relay/backlog.c src/cluster/relay/backlog.h src/cluster/relay/elsewhere.c \
 	src/cluster/relay/gossip.c \

@@ -1,1 +1,1 @@
-libgovfs_a_SOURCES += src/cluster/reports/reports.c src/cluster/reports/reports.h
+libcluster_a_SOURCES += src/cluster/reports/reports.c src/cluster/reports/reports.h

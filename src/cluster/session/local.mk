@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libcluster_a_SOURCES += \
 	src/cluster/session/keep.c \
 	src/cluster/session/order.c \
 	src/cluster/session/session.c src/cluster/session/session.h \

@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libcluster_a_SOURCES += \
 	src/cluster/status/activity.c \
 	src/cluster/status/alarms.c src/cluster/status/alarms.h \
 	src/cluster/status/archived.c \

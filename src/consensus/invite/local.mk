@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libconsensus_a_SOURCES += \
 	src/consensus/invite/callers.c src/consensus/invite/callers.h \
 	src/consensus/invite/invite.c src/consensus/invite/invite.h \
 	src/consensus/invite/join.c src/consensus/invite/join.h

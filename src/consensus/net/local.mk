@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libconsensus_a_SOURCES += \
 	src/consensus/net/channel.c src/consensus/net/channel.h \
 	src/consensus/net/conn.c \
 	src/consensus/net/follower.c \

@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += src/consensus/wal/wal.c src/consensus/wal/wal.h src/consensus/wal/wal_internal.h \
+libconsensus_a_SOURCES += src/consensus/wal/wal.c src/consensus/wal/wal.h src/consensus/wal/wal_internal.h \
 	src/consensus/wal/wal_file.c \
 	src/consensus/wal/wal_format.c src/consensus/wal/wal_format.h \
 	src/consensus/wal/wal_reader.c src/consensus/wal/wal_reader.h \

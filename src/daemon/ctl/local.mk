@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libdaemon_a_SOURCES += \
 	src/daemon/ctl/answer.c \
 	src/daemon/ctl/backup.c \
 	src/daemon/ctl/ctl.c \

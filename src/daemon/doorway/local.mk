@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libdaemon_a_SOURCES += \
 	src/daemon/doorway/asks.c \
 	src/daemon/doorway/doorway.c src/daemon/doorway/doorway.h src/daemon/doorway/doorway_internal.h \
 	src/daemon/doorway/snapshot.c \

@@ -1,1 +1,1 @@
-libgovfs_a_SOURCES += src/fs/attach/attach.c src/fs/attach/attach.h
+libfs_a_SOURCES += src/fs/attach/attach.c src/fs/attach/attach.h

@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libfs_a_SOURCES += \
 	src/fs/caller/caller.c src/fs/caller/caller.h src/fs/caller/caller_internal.h \
 	src/fs/caller/descriptors.c \
 	src/fs/caller/environ.c \

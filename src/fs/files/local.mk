@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libfs_a_SOURCES += \
 	src/fs/files/account.c \
 	src/fs/files/close.c \
 	src/fs/files/commit.c src/fs/files/committed.c \

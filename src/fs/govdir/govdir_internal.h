@@ -146,7 +146,7 @@ struct govdir {
 const char *gov_fixed_name(enum gov_fixed);
 
 /* text.c: what a fixed file says */
-void gov_print(struct buf *, const char *fmt, ...)
+void gov_emit(struct buf *, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 void gov_text(struct govdir *, enum gov_fixed, struct buf *);
 

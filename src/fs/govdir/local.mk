@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libfs_a_SOURCES += \
 	src/fs/govdir/alarms.c \
 	src/fs/govdir/allows.c \
 	src/fs/govdir/govdir.c src/fs/govdir/govdir.h \

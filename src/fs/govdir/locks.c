@@ -140,19 +140,19 @@ print_lock(struct store_txn *t, struct buf *b, const struct tree_lock *l)
 	    owner.id != l->session)
 		memcpy(owner.name, "?", 2);
 	escape_comm(l->comm, comm);
-	gov_print(b, "%s %s %s host=%s pid=%u comm=%s since=%" PRIu64
+	gov_emit(b, "%s %s %s host=%s pid=%u comm=%s since=%" PRIu64
 	    ".%09" PRIu64, l->waits ? "waits" : "held",
 	    l->is_flock ? "flock" : "range",
 	    l->exclusive ? "exclusive" : "shared", owner.name, l->pid, comm,
 	    l->since_ns / NS_PER_S, l->since_ns % NS_PER_S);
 	if (!l->is_flock && l->end == UINT64_MAX)
-		gov_print(b, " from=%" PRIu64, l->start);
+		gov_emit(b, " from=%" PRIu64, l->start);
 	else if (!l->is_flock)
-		gov_print(b, " from=%" PRIu64 " to=%" PRIu64, l->start,
+		gov_emit(b, " from=%" PRIu64 " to=%" PRIu64, l->start,
 		    l->end);
 	if (!l->waits)
-		gov_print(b, " token=%" PRIu64, l->token);
-	gov_print(b, "\n");
+		gov_emit(b, " token=%" PRIu64, l->token);
+	gov_emit(b, "\n");
 }
 
 /* By the nodes that have locks: many may lead to one name. */

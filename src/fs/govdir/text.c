@@ -13,7 +13,7 @@
 #include "tree/tree.h"
 
 void
-gov_print(struct buf *b, const char *fmt, ...)
+gov_emit(struct buf *b, const char *fmt, ...)
 {
 	char line[1024];
 	va_list ap;
@@ -28,7 +28,7 @@ gov_print(struct buf *b, const char *fmt, ...)
 static void
 print_version(struct govdir *g, const struct status *st, struct buf *b)
 {
-	gov_print(b, "%" PRIu64 "\n", engine_rev(g->rq->engine));
+	gov_emit(b, "%" PRIu64 "\n", engine_rev(g->rq->engine));
 }
 
 static void
@@ -36,29 +36,29 @@ print_health(struct govdir *g, const struct status *st, struct buf *b)
 {
 	const struct engine_status *e = &st->engine;
 
-	gov_print(b, "%s\n", st->health);
-	gov_print(b, "role=%s\n", e->role);
-	gov_print(b, "leader=%s\n", e->leader_name);
-	gov_print(b, "quorum=%u/%u\n", e->n_alive, e->n_voters);
-	gov_print(b, "term=%" PRIu64 "\n", e->term);
-	gov_print(b, "rev=%" PRIu64 "\n", e->rev);
-	gov_print(b, "replayed=%" PRIu64 "\n", st->mount.cursor);
-	gov_print(b, "lag_ms=%" PRIu64 "\n", st->mount.lag_ns / NS_PER_MS);
-	gov_print(b, "queued=%u\n", st->mount.n_queued);
-	gov_print(b, "parked=%u\n", st->mount.n_parked);
-	gov_print(b, "late=%" PRIu64 "\n", st->mount.n_late);
-	gov_print(b, "clock_ahead_ms=%" PRId64 "\n", st->clock_ahead_ns / (int64_t)NS_PER_MS);
-	gov_print(b, "tree_ahead_ms=%" PRIu64 "\n", st->tree_ahead_ns / NS_PER_MS);
-	gov_print(b, "since_ms=%" PRIu64 "\n",
+	gov_emit(b, "%s\n", st->health);
+	gov_emit(b, "role=%s\n", e->role);
+	gov_emit(b, "leader=%s\n", e->leader_name);
+	gov_emit(b, "quorum=%u/%u\n", e->n_alive, e->n_voters);
+	gov_emit(b, "term=%" PRIu64 "\n", e->term);
+	gov_emit(b, "rev=%" PRIu64 "\n", e->rev);
+	gov_emit(b, "replayed=%" PRIu64 "\n", st->mount.cursor);
+	gov_emit(b, "lag_ms=%" PRIu64 "\n", st->mount.lag_ns / NS_PER_MS);
+	gov_emit(b, "queued=%u\n", st->mount.n_queued);
+	gov_emit(b, "parked=%u\n", st->mount.n_parked);
+	gov_emit(b, "late=%" PRIu64 "\n", st->mount.n_late);
+	gov_emit(b, "clock_ahead_ms=%" PRId64 "\n", st->clock_ahead_ns / (int64_t)NS_PER_MS);
+	gov_emit(b, "tree_ahead_ms=%" PRIu64 "\n", st->tree_ahead_ns / NS_PER_MS);
+	gov_emit(b, "since_ms=%" PRIu64 "\n",
 	    (clock_now_ns() - st->mount.since_ns) / NS_PER_MS);
 	if (e->disk != NULL)
-		gov_print(b, "stale=%s\n", e->disk);
+		gov_emit(b, "stale=%s\n", e->disk);
 }
 
 static void
 print_leader(struct govdir *g, const struct status *st, struct buf *b)
 {
-	gov_print(b, "%s\n", st->engine.leader_name);
+	gov_emit(b, "%s\n", st->engine.leader_name);
 }
 
 static void
@@ -67,7 +67,7 @@ print_members(struct govdir *g, const struct status *st, struct buf *b)
 	const struct engine_member *m = st->members;
 
 	for (unsigned i = 0; i < st->n_members; i++, m++)
-		gov_print(b, "%s %016" PRIx64 " %s %s %s\n", m->name, m->id,
+		gov_emit(b, "%s %016" PRIx64 " %s %s %s\n", m->name, m->id,
 		    m->address, m->role, m->alive ? "alive" : "dead");
 }
 
@@ -124,12 +124,12 @@ print_sessions(struct govdir *g, const struct status *st, struct buf *b)
 
 	while (tree_session_next(t, s.id, &s)) {
 		state = state_of(g, st, &s, &at);
-		gov_print(b, "%016" PRIx64 " host=%s state=%s", s.id, s.name,
+		gov_emit(b, "%016" PRIx64 " host=%s state=%s", s.id, s.name,
 		    state);
 		if (at != 0)
-			gov_print(b, " age_ms=%" PRIu64,
+			gov_emit(b, " age_ms=%" PRIu64,
 			    (now - at) / NS_PER_MS);
-		gov_print(b, " ttl_ms=%" PRIu64 " member=%016" PRIx64 "\n",
+		gov_emit(b, " ttl_ms=%" PRIu64 " member=%016" PRIx64 "\n",
 		    s.ttl_ms, s.host);
 	}
 	store_abort(t);

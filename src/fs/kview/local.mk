@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libfs_a_SOURCES += \
 	src/fs/kview/change.c \
 	src/fs/kview/deferred.c \
 	src/fs/kview/freed.c \

@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libfs_a_SOURCES += \
 	src/fs/locks/life.c \
 	src/fs/locks/lock.c \
 	src/fs/locks/lock_look.c \

@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libfs_a_SOURCES += \
 	src/fs/mount/applied.c \
 	src/fs/mount/device.c \
 	src/fs/mount/early.c \

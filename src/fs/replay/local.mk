@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libfs_a_SOURCES += \
 	src/fs/replay/begin.c \
 	src/fs/replay/blind.c \
 	src/fs/replay/enact.c \

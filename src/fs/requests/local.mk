@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libfs_a_SOURCES += \
 	src/fs/requests/credentials.c src/fs/requests/credentials.h \
 	src/fs/requests/moves.c \
 	src/fs/requests/park.c \

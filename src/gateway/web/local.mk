@@ -1,5 +1,5 @@
 sbin_PROGRAMS += govfs-web
-govfs_web_SOURCES = \
+libgateway_a_SOURCES += \
 	src/gateway/web/assets.c \
 	src/gateway/web/broker.c \
 	src/gateway/web/events.c \
@@ -8,8 +8,9 @@ govfs_web_SOURCES = \
 	src/gateway/web/look.c \
 	src/gateway/web/tls.c \
 	src/gateway/web/verbs.c \
-	src/gateway/web/web.c src/gateway/web/web.h
-govfs_web_LDADD = libgovcommon.a libgovfs.a $(MHD_LIBS) $(JANSSON_LIBS) $(UV_LIBS) $(INIH_LIBS) \
+	src/gateway/web/web.h
+govfs_web_SOURCES = src/gateway/web/web.c
+govfs_web_LDADD = libgateway.a libcommon.a $(MHD_LIBS) $(JANSSON_LIBS) $(UV_LIBS) $(INIH_LIBS) \
 	-lpthread
 
 page_files = $(addprefix src/gateway/web/page/,api.js changes.js cluster.js dom.js files.js icon.svg \

@@ -1,4 +1,4 @@
-libdoors_a_SOURCES += \
+libgateway_a_SOURCES += \
 	src/gateway/zk/acl.c src/gateway/zk/acl.h \
 	src/gateway/zk/ahead.c \
 	src/gateway/zk/client.c \

@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libcommon_a_SOURCES += \
 	src/lib/base/beneath.c src/lib/base/beneath.h \
 	src/lib/base/buf.c src/lib/base/buf.h \
 	src/lib/base/busy.c src/lib/base/busy.h \

@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libcommon_a_SOURCES += \
 	src/lib/command/apply.c \
 	src/lib/command/change.c \
 	src/lib/command/command.c src/lib/command/command.def src/lib/command/command.h \

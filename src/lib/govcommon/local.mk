@@ -1,6 +1,4 @@
-# govfs-web needs them, too.
-noinst_LIBRARIES += libgovcommon.a
-libgovcommon_a_SOURCES = \
+libcommon_a_SOURCES += \
 	src/lib/govcommon/govcommon.h \
 	src/lib/govcommon/client.c \
 	src/lib/govcommon/fail.c \

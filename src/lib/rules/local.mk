@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libcommon_a_SOURCES += \
 	src/lib/rules/demand.c src/lib/rules/demand.h \
 	src/lib/rules/labels.c src/lib/rules/labels.h \
 	src/lib/rules/rules.c src/lib/rules/rules.h \

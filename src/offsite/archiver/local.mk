@@ -1,6 +1,6 @@
 sbin_PROGRAMS += govfs-archive
-govfs_archive_SOURCES = \
-	src/offsite/archiver/archiver.c src/offsite/archiver/archiver.h \
+liboffsite_a_SOURCES += \
+	src/offsite/archiver/archiver.h \
 	src/offsite/archiver/daemon.c \
 	src/offsite/archiver/fence.c \
 	src/offsite/archiver/fetch.c \
@@ -8,4 +8,5 @@ govfs_archive_SOURCES = \
 	src/offsite/archiver/ship.c \
 	src/offsite/archiver/upkeep.c \
 	src/offsite/archiver/verify.c
-govfs_archive_LDADD = libarchiver.a libgovcommon.a $(COMMON_LIBS) $(CURL_LIBS) $(EXPAT_LIBS)
+govfs_archive_SOURCES = src/offsite/archiver/archiver.c
+govfs_archive_LDADD = liboffsite.a $(COMMON_LIBS) $(CURL_LIBS) $(EXPAT_LIBS)

@@ -1,4 +1,4 @@
-libarchiver_a_SOURCES += \
+liboffsite_a_SOURCES += \
 	src/offsite/bucket/bucket.c src/offsite/bucket/bucket.h src/offsite/bucket/bucket_internal.h \
 	src/offsite/bucket/credentials.c \
 	src/offsite/bucket/dir.c \

@@ -1,4 +1,4 @@
-libarchiver_a_SOURCES += \
+liboffsite_a_SOURCES += \
 	src/offsite/vault/catalog.c src/offsite/vault/catalog.h \
 	src/offsite/vault/moment.c src/offsite/vault/moment.h \
 	src/offsite/vault/objects.c \

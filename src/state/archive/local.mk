@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libstate_a_SOURCES += \
 	src/state/archive/archive.h src/state/archive/archive_format.h \
 	src/state/archive/checkpoints.c src/state/archive/checkpoints.h \
 	src/state/archive/load.c \

@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libstate_a_SOURCES += \
 	src/state/backup/crew.c \
 	src/state/backup/crew.h \
 	src/state/backup/dump.c \

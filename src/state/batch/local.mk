@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libstate_a_SOURCES += \
 	src/state/batch/batch.c src/state/batch/batch.h src/state/batch/batch_internal.h \
 	src/state/batch/apply.c \
 	src/state/batch/fill.c \

@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libstate_a_SOURCES += \
 	src/state/hosts/history.c src/state/hosts/history.h \
 	src/state/hosts/hosts.c src/state/hosts/hosts.h \
 	src/state/hosts/rights.c

@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libstate_a_SOURCES += \
 	src/state/machine/attr.c \
 	src/state/machine/cycle.c \
 	src/state/machine/deal.c \

@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libstate_a_SOURCES += \
 	src/state/past/change.c \
 	src/state/past/follow.c src/state/past/follow.h \
 	src/state/past/index.c \

@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libstate_a_SOURCES += \
 	src/state/store/digest.c src/state/store/digest.h src/state/store/digest_many.c \
 	src/state/store/trust.c src/state/store/trust.h \
 	src/state/store/store.c src/state/store/store.h src/state/store/store_internal.h \
@@ -9,4 +9,4 @@ libgovfs_a_SOURCES += \
 	src/state/store/audit.c src/state/store/audit.h src/state/store/scan.c src/state/store/scan.h \
 	src/state/store/pages.c src/state/store/pages.h src/state/store/pages_internal.h \
 	src/state/store/pages_walk.c
-libgovfs_a_SOURCES += src/state/store/writeback.c src/state/store/writeback.h
+libstate_a_SOURCES += src/state/store/writeback.c src/state/store/writeback.h

@@ -1,4 +1,4 @@
-libgovfs_a_SOURCES += \
+libstate_a_SOURCES += \
 	src/state/tree/attrs.c \
 	src/state/tree/check.c \
 	src/state/tree/check_locks.c \

@@ -1,0 +1,11 @@
+libdaemon_a_SOURCES += \
+	src/daemon/hook.c src/daemon/hook.h \
+	src/daemon/importer.c src/daemon/importer.h \
+	src/daemon/leap.c src/daemon/leap.h \
+	src/daemon/options.c src/daemon/options.h \
+	src/daemon/outlets.c src/daemon/outlets.h \
+	src/daemon/signals.c src/daemon/signals.h \
+	src/daemon/successor.c src/daemon/successor.h
+govfsd_SOURCES = src/daemon/govfsd.c
+govfsd_LDADD = libdaemon.a libfs.a $(COMMON_LIBS) $(FUSE_LIBS) $(RAFT_LIBS) $(SYSTEMD_LIBS) \
+	$(URING_LIBS)
