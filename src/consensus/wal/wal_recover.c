@@ -531,7 +531,7 @@ wal_read_all(struct wal *w, uint64_t from,
 static int
 write_open_record(struct wal *w)
 {
-	uint8_t nonce[16];
+	uint8_t nonce[16] = {0};
 	struct wal_record rec = {.kind = WAL_OPEN,
 		.payload = slice_of(nonce, sizeof(nonce))};
 	int err;
