@@ -37,7 +37,7 @@ writer() {
 		else
 			# It may have been made: what follows tells.
 			printf '%s ?\n' "w$i.$((n % 50))" >> "$tmp/acked.$i"
-			wait_for 5 test -d "$(host "$i")/config" || :
+			poll_for 5 test -d "$(host "$i")/config" || :
 		fi
 	done
 }

@@ -24,6 +24,8 @@ STALL_NS = 1e8  # as much is lost by a machine that stands still
 # Who runs us in the background ignores it, and so would all that we start.
 signal.signal(signal.SIGINT, signal.SIG_DFL)
 
+random.seed(os.environ['GOV_SEED'])
+
 HOST = [None] + sys.argv[1:4]
 TMP = sys.argv[4]
 GOV = os.environ['GOV']
@@ -359,6 +361,8 @@ class Watch:
         ok(took >= ms, '%s (%d ms)' % (text, took))
 
     def within(self, ms, text):
+        if os.environ.get('GOV_DEADLINES') == '0':  # see has_deadlines in lib.sh
+            return
         took = self.ms()
         if KEPT and took >= ms and self.lost_ns() > STALL_NS:
             raise Spoiled('%s: %d ms, of %d' % (text, took,

@@ -37,6 +37,13 @@ export HABIT_SECONDS=${HABIT_SECONDS:-3}
 
 tap_n=0 tap_failed=0 tap_done=0
 DIR="" tmp="" pace="" actors=""
+# Errors that fail the script whether or not their status is checked.  They are collected
+# in a file, because subshells report them too.
+tap_errors=${TMPDIR:-/tmp}/govtest.errors.$$.$EPOCHREALTIME
+
+# The seed of randomized tests.  `make soak-all` draws a fresh one.
+export GOV_SEED=${GOV_SEED:-1}
+RANDOM=$GOV_SEED
 
 # A core file of a program killed in the tree would be a change of the tree.
 ulimit -c 0
@@ -71,13 +78,23 @@ ok() {
 	[ "$status" = 0 ] || diag "exit code $status: $*"
 }
 
-# nok DESCRIPTION COMMAND...: it fails
+# nok DESCRIPTION COMMAND...: the command runs and reports failure.  A crash, a timeout, a
+# missing program or a usage error does not count; use `exits` where one is expected.
 nok() {
-	local tap_text=$1 status=1
+	local tap_text=$1 status=0 tap_wrong=0
 	shift
-	"$@" || status=0
-	result "$status" "$tap_text"
-	[ "$status" = 0 ] || diag "it should have failed: $*"
+	"$@" || status=$?
+	case $status:${1##*/} in
+	0:* | 12[4-9]:* | 1[3-9]?:* | 2:gov | 2:grep | 2:test | 2:diff | 2:cmp) tap_wrong=1 ;;
+	esac
+	result "$tap_wrong" "$tap_text"
+	[ "$tap_wrong" = 0 ] || diag "expected an ordinary failure, got exit code $status: $*"
+}
+
+# Bash calls this for a misspelled command, also in a function or a pipeline.
+command_not_found_handle() {
+	echo "command not found: $1" | tee -a "$tap_errors" >&2
+	return 127
 }
 
 # is GOT WANT DESCRIPTION
@@ -114,7 +131,8 @@ skip() {
 skip_all() { printf '1..0 # SKIP %s\n' "$*"; tap_done=1; exit 0; }
 
 bail_out() {
-	printf 'Bail out!  %s\n' "$*"
+	result 1 "cannot continue: $*"
+	printf '1..%d\n' "$tap_n" >&"$tap_out"
 	tap_done=1
 	exit 1
 }
@@ -126,7 +144,9 @@ loops_free() {
 }
 
 done_testing() {
-	[ ! -d "$DIR" ] || loops_free >&2 || result 1 "nobody's request holds up all others"
+	[ ! -s "$tap_errors" ] || result 1 "$(head -n 1 "$tap_errors")"
+	[ ! -d "$DIR" ] || ! has_deadlines || loops_free >&2 ||
+	    result 1 "nobody's request holds up all others"
 	# Where hosts are killed anyway, nobody would miss one.
 	[ ! -d "$DIR" ] || ! grep -sh "Assertion .* failed" "$DIR"/*/log >&2 ||
 	    result 1 "no daemon ends by an assertion"
@@ -157,11 +177,20 @@ need_mounts() {
 # wait_for SECONDS COMMAND...: true as soon as the command is.  SECONDS are enough
 # on a machine at rest; only after ten times that it is false.  What takes long is
 # asked less often: asking takes the processors from those who are waited for.
+# A timeout fails the script, even if the caller ignores the status.
 wait_for() {
+	poll_for "$@" && return
+	diag "timed out: ${*:2}"
+	echo "wait_for timed out at line ${BASH_LINENO[0]}: ${*:2}" >> "$tap_errors"
+	return 1
+}
+
+# poll_for SECONDS COMMAND...: wait_for where a timeout is an acceptable outcome
+poll_for() {
 	local end=$((SECONDS + 10 * $1)) tap_tries=0
 	shift
 	until "$@" 2>/dev/null; do
-		[ "$SECONDS" -lt "$end" ] || { diag "in vain: $*"; return 1; }
+		[ "$SECONDS" -lt "$end" ] || return 1
 		if ((++tap_tries > 15 && !${tap_eager:-0})); then sleep 0.1; else sleep 0.02; fi
 	done
 }
@@ -176,12 +205,17 @@ habit() {
 	done
 }
 
+# Upper bounds on time hold only for a test that has the machine to itself, so tests/run
+# turns them off while it runs tests in parallel.  See tests/tiers.
+has_deadlines() { [ "${GOV_DEADLINES:-1}" = 1 ]; }
+
 # soon MS COMMAND...: it is true within that time, as pace_ms has it
 soon() {
 	local ms=$1 began took tap_eager=1
 	shift
 	began=$(pace_ms)
 	wait_for 5 "$@" || return 1
+	has_deadlines || return 0
 	took=$(($(pace_ms) - began))
 	[ "$took" -le "$ms" ] || { diag "$took ms: $*"; return 1; }
 }
@@ -214,7 +248,7 @@ make_tmp() { [ -n "$tmp" ] || { tmp=$(mktemp -d -t govtest.XXXXXX) && chmod 711 
 # examples/cluster, and of the kernel, which gives them to any connection meanwhile.
 free_port() {
 	local port
-	for port in $(shuf -n 1000 -i 10000-19999); do
+	for port in $(seq 10000 11999); do
 		! grep -qs ": [0-9A-F]*:$(printf %04X "$port") " /proc/net/tcp /proc/net/tcp6 &&
 		    mkdir "${CLUSTER_PORTS:-${tmp:?}}/port.$port" 2> /dev/null &&
 		    echo "$port" && return
@@ -319,10 +353,11 @@ tap_cleanup() {
 		cluster down
 	fi
 	[ -z "$pace" ] || kill "$pace" 2>/dev/null
+	rm -f "$tap_errors"
 	# Never into a mount that could not be cleared.
 	[ -z "$tmp" ] || rm -rf --one-file-system "$tmp"
 	if [ "$tap_done" = 0 ]; then
-		echo "Bail out!  the script ended early, status $status"
+		diag "failed: the script ended early, status $status"
 		[ "$status" != 0 ] || status=1
 	fi
 	exit "$status"

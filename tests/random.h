@@ -8,10 +8,20 @@
 #define TESTS_RANDOM_H
 
 #include <stdint.h>
+#include <stdlib.h>
 
 struct random {
 	uint64_t state;
 };
+
+/* Fixed, so that a run can be repeated.  `make soak-all` sets a fresh GOV_SEED. */
+static inline uint64_t
+default_seed(void)
+{
+	const char *given = getenv("GOV_SEED");
+
+	return given != NULL ? strtoull(given, NULL, 0) : 1;
+}
 
 static inline void
 random_init(struct random *r, uint64_t seed)

@@ -73,7 +73,7 @@ tap_ok(bool good, const char *file, int line, const char *fmt, ...)
 	} while (0)
 
 #define skip_all(why) (printf("1..0 # SKIP %s\n", (why)), exit(0))
-#define bail_out(...) (printf("Bail out! " __VA_ARGS__), putchar('\n'), exit(1))
+#define bail_out(...) (printf("not ok - cannot continue: " __VA_ARGS__), putchar('\n'), exit(1))
 
 __attribute__((unused)) static int
 done_testing(void)

@@ -159,7 +159,7 @@ ends_halfway() {
 	fill 2>/dev/null
 	fault "$full" wal_write_eio 1
 	date +%N > "$(host "$other")/config/small"
-	wait_for 1 grep -q "cannot write entry .*Input/output" "$DIR/$full/log" && return 0
+	poll_for 1 grep -q "cannot write entry .*Input/output" "$DIR/$full/log" && return 0
 	fault "$full" wal_write_eio 0
 	rm "$small/1M" "$small/4k"
 	wait_for 20 healthy "$full" && wait_for 20 same 1 2 3

@@ -118,7 +118,7 @@ quick() {
 	ms=$(gov checkpoint --json --state "$S" | sed 's/.*"took_ms": *//; s/[^0-9].*//')
 	[ "$ms" -lt 50 ]
 }
-if wait_for 2 quick; then
+if poll_for 2 quick; then
 	was=$(newest)
 	echo last > "$(host 1)/config/last"
 	cluster down

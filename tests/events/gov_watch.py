@@ -7,7 +7,7 @@ import ctypes, os, random, shutil, subprocess, threading, time
 from actors import *
 
 HABIT_S = int(os.environ['HABIT_SECONDS'])
-SEED = int(os.environ.get('SEED', random.randrange(1 << 30)))
+SEED = int(os.environ.get('SEED', os.environ['GOV_SEED']))
 
 
 class Follower:

@@ -269,7 +269,7 @@ EOP
 attributes() { (cd "$1/in" && find . -printf '%p %M %n %U %G %l\n' | sort); }
 
 lives=(forever session ttl=1h)
-first=${GOV_SEED:-$((RANDOM * 32768 + RANDOM))}
+first=$GOV_SEED
 for seed in $(seq "$first" $((first + ${GOV_SEEDS:-4} - 1))); do
 	for i in 1 2; do
 		# One deeper: links to ../a stay in a directory of their own.

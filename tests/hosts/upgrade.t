@@ -147,7 +147,7 @@ while read -r format commit; do
 	upgrade 3
 	if [ "$format" != 1 ]; then
 		ok "it follows the upgraded ones" wait_for 10 test -s "$(host 4)/lines.1"
-		nok "for whose sake nothing new is in use" wait_for 1 in_use 1
+		nok "for whose sake nothing new is in use" poll_for 1 in_use 1
 		upgrade 4
 	fi
 	ok "with the last one the new vocabulary is" wait_for 20 in_use 3

@@ -336,15 +336,17 @@ def cut(host):
         time.sleep(seconds)
 
 
+random.seed(os.environ['GOV_SEED'])
 TROUBLES = [t for t in (pause, kill, cut) if t.__name__ in os.environ.get(
     'TROUBLE', t.__name__).split()]
 
 
 def child(run, *args):
+    seed = random.random()
     pid = os.fork()
     if pid == 0:
         libc.prctl(1, signal.SIGKILL)  # PR_SET_PDEATHSIG
-        random.seed()
+        random.seed(seed)
         status = 1
         try:
             status = run(*args) != 0

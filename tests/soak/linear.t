@@ -123,7 +123,7 @@ def random_history(r, draw):
     return ops
 
 
-first = int(os.environ.get('GOV_SEED', random.randrange(10**9)))
+first = int(os.environ.get('GOV_SEED', 1))
 for draw, model, state in ((of_register, register, 0), (of_log, log, ''),
         (of_names, names, frozenset())):
     answers, wrong = {True: 0, False: 0}, []

@@ -76,7 +76,7 @@ def main() -> None:
     os.umask(0)  # modes say whose a lock is
     cluster, hosts = cluster_and_hosts()
     table, end = Table(), time.monotonic() + SECONDS
-    seeds = SEEDS[:] or kept() + [random.randrange(10**6)]
+    seeds = SEEDS[:] or kept() + [int(os.environ['GOV_SEED'])]
     while seeds:
         r = drawn(seeds.pop(0), cluster, hosts)
         usable = r.run()

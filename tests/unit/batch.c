@@ -514,7 +514,7 @@ test_fill(void)
 int
 main(int argc, char **argv)
 {
-	uint64_t seed = argc > 1 ? strtoull(argv[1], NULL, 0) : (uint64_t)time(NULL);
+	uint64_t seed = argc > 1 ? strtoull(argv[1], NULL, 0) : default_seed();
 	unsigned n_steps = argc > 2 ? (unsigned)strtoul(argv[2], NULL, 0) : 6000;
 	char dir[] = "/tmp/govfs-batch.XXXXXX", command[128];
 	bool good = true;

@@ -441,8 +441,7 @@ test_handed_over(void)
 int
 main(int argc, char **argv)
 {
-	uint64_t seed = argc > 1 ? strtoull(argv[1], NULL, 0) :
-	    (uint64_t)time(NULL);
+	uint64_t seed = argc > 1 ? strtoull(argv[1], NULL, 0) : default_seed();
 
 	diag("seed %llu", (unsigned long long)seed);
 	random_init(&random_state, seed);

@@ -462,8 +462,7 @@ begin(void)
 int
 main(int argc, char **argv)
 {
-	uint64_t seed = argc > 1 ? strtoull(argv[1], NULL, 0) :
-	    (uint64_t)time(NULL);
+	uint64_t seed = argc > 1 ? strtoull(argv[1], NULL, 0) : default_seed();
 	unsigned n_steps = argc > 2 ? (unsigned)strtoul(argv[2], NULL, 0) :
 	    6000;
 	bool good;

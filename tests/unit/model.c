@@ -708,8 +708,7 @@ close_stores(const char *dir)
 int
 main(int argc, char **argv)
 {
-	uint64_t seed = argc > 1 ? strtoull(argv[1], NULL, 0) :
-	    (uint64_t)time(NULL);
+	uint64_t seed = argc > 1 ? strtoull(argv[1], NULL, 0) : default_seed();
 	unsigned n_steps = argc > 2 ? (unsigned)strtoul(argv[2], NULL, 0) :
 	    8000;
 	char dir[] = "/tmp/govfs-model.XXXXXX";

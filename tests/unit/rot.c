@@ -277,7 +277,7 @@ int
 main(int argc, char **argv)
 {
 	const char *given = getenv("GOVFS_SEED");
-	uint64_t seed = given ? strtoull(given, NULL, 0) : clock_wall_ns();
+	uint64_t seed = given ? strtoull(given, NULL, 0) : default_seed();
 	struct store *lmdb, *mem;
 
 	random_init(&rng, seed);

@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "tests/random.h"
 #include "tests/tap.h"
 #include "base/clock.h"
 #include "base/limits.h"
@@ -987,7 +988,7 @@ static void
 test_random(void)
 {
 	const char *given = getenv("GOVFS_SEED");
-	uint64_t seed = given ? strtoull(given, NULL, 0) : clock_wall_ns();
+	uint64_t seed = given ? strtoull(given, NULL, 0) : default_seed();
 	struct store *lmdb = open_lmdb(MAP_BYTES), *mem = open_mem();
 	struct store_txn *old_lmdb = store_begin(lmdb, STORE_READ);
 	struct store_txn *old_mem = store_begin(mem, STORE_READ);

@@ -405,7 +405,7 @@ def restarts():
 
 @case
 def strangers():
-    c, r = Client(DOORS[0]), random.Random(int(os.environ.get('SEED', time.time())))
+    c, r = Client(DOORS[0]), random.Random(int(os.environ.get('SEED', os.environ['GOV_SEED'])))
     c.create('/f', b'x')
     c.create('/mine', b'kept', acl=[(1, 'world', 'anyone')])
     samples = [zk.pack(1, *request) for request in (

@@ -18,7 +18,7 @@ sys.path.append(os.environ['GOV_SRC'] + '/tests/soak')
 import linear  # noqa: E402
 
 DOORS, DIR = os.environ['DOORS'].split(), os.environ['DIR']
-SEED = int(os.environ.get('SEED', random.randrange(10**6)))
+SEED = int(os.environ.get('SEED', os.environ['GOV_SEED']))
 TIMEOUT = 1.5
 now = time.monotonic
 over = threading.Event()
