@@ -107,7 +107,8 @@ wal_flush(struct wal *w)
 void
 wal_write_here(struct wal *w)
 {
-	if (!w->quick || fault_get(FAULT_wal_sync_delay_ms) != 0) {
+	if (!w->quick || fault_get(FAULT_wal_sync_delay_ms) != 0 ||
+	    fault_get(FAULT_wal_sync_hold) != 0) {
 		wal_flush(w);
 		return;
 	}
@@ -328,7 +329,7 @@ write_done(struct worker *writer)
 	struct wal *w = container_of(writer, struct wal, writer);
 	int64_t delay_ms = fault_get(FAULT_wal_sync_delay_ms);
 
-	if (delay_ms > 0) {
+	if (delay_ms > 0 || fault_get(FAULT_wal_sync_hold) != 0) {
 		uv_timer_start(&w->delay, on_delay, (uint64_t)delay_ms, 0);
 		return;
 	}
@@ -342,6 +343,10 @@ on_delay(uv_timer_t *timer)
 {
 	struct wal *w = timer->data;
 
+	if (fault_get(FAULT_wal_sync_hold) != 0 && !w->stopping) {
+		uv_timer_start(&w->delay, on_delay, 10, 0);
+		return;
+	}
 	write_ended(w);
 	wal_flush(w);
 	go_on_writing(w);
