@@ -28,6 +28,9 @@ tests_libtest_a_SOURCES = tests/unit/asker.c tests/unit/asker.h \
 TEST_LIBS = tests/libtest.a libcli.a liboffsite.a libdaemon.a libfs.a $(COMMON_LIBS) \
 	$(RAFT_LIBS) $(FUSE_LIBS) $(CURL_LIBS) $(EXPAT_LIBS) $(URING_LIBS)
 
+# _FORTIFY_SOURCE warns about each unchecked set-up call, which a later assertion covers.
+tests/%.$(OBJEXT): AM_CFLAGS += -Wno-unused-result
+
 $(C_TESTS): %.t: %.$(OBJEXT) tests/libtest.a $(noinst_LIBRARIES)
 	$(AM_V_CCLD)$(LINK) $< $(TEST_LIBS)
 $(C_TESTS:.t=.$(OBJEXT)): | $(C_TEST_DIRS:%=%/$(DEPDIR))
