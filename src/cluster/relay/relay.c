@@ -28,6 +28,7 @@
 /* Who was sent away hangs up by then. */
 #define AWAY_MS 2000
 
+static uint32_t level_in_use(struct relay *);
 static void look_who_observes(struct relay *);
 static void note_gone(struct relay *, uint32_t level);
 static void on_applied(struct engine_subscriber *, const struct engine_applied *);
@@ -84,7 +85,7 @@ relay_open(struct engine *e, struct reports *reports, const char *state_dir, str
 	backlog_init(&r->backlog, tree_applied_index(engine_store(r->engine)));
 	look_who_observes(r);
 	if (r->wanted)
-		note_gone(r, LEVEL_NEWEST - 1);
+		note_gone(r, level_in_use(r));
 	engine_subscribe(e, &r->subscriber);
 	engine_set_tap(e, &r->tap);
 	if (engine_links(e) != NULL)
@@ -133,6 +134,18 @@ look_who_observes(struct relay *r)
 	for (uint64_t id = 0; !r->wanted && tree_member_next(txn, id, &id, &m);)
 		r->wanted = m.observes && id != engine_self(r->engine);
 	store_abort(txn);
+}
+
+/* All that is known about the release of an observer that has not reconnected yet. */
+static uint32_t
+level_in_use(struct relay *r)
+{
+	struct store_txn *txn = store_begin(engine_store(r->engine), STORE_READ);
+	struct tree_meta meta = {0};
+
+	(void)tree_meta_get(txn, &meta);
+	store_abort(txn);
+	return meta.level;
 }
 
 /* Who was removed is left at once. */
