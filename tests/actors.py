@@ -217,7 +217,7 @@ class Spoiled(Exception):
 
 KEPT = {}  # what rounds() is about: host: {file of its words: how many are old}
 LATE = {}  # host: requests that its replay held up for too long
-GIVES_UP = re.compile('.*(session: .*(was not renewed|has ended|was ended)|'
+GIVES_UP = re.compile('.*(session: .*(was not renewed|has expired|was ended)|'
     'no leader for|the lock is being lost|%s).*' % os.strerror(errno.ETIMEDOUT))
 
 

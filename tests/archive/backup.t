@@ -193,7 +193,7 @@ chown 65534 "$tmp/trap"
 ln -s trap "$tmp/trap.tar"
 exits 1 "somebody else's pipe doesn't get the tree" timeout 60 "$GOV" backup -m "$a" \
     "$tmp/trap.tar" 2> "$tmp/err"
-like "$(cat "$tmp/err")" "*somebody else's pipe*" 'and that is said'
+like "$(cat "$tmp/err")" "*pipe that another user owns*" 'and that is said'
 
 # ---- what isn't whole ----
 
@@ -269,7 +269,7 @@ ok 'has their content' cmp "$a/config/app/shared/big" "$a/config/app/big"
 
 exits 1 'what a running program stands for is not replaced' \
     gov restore "$a/status" --from "$tmp/b.tar.zst" 2> "$tmp/err"
-like "$(cat "$tmp/err")" '*here in it stands for a running program*' 'and is named'
+like "$(cat "$tmp/err")" '*here, which belongs to a running program*' 'and is named'
 exits 1 'what is not in it is not restored' gov restore "$a/config/none" \
     --from "$tmp/b.tar.zst" 2> "$tmp/err"
 like "$(cat "$tmp/err")" '*not in the backup*' 'with a sentence'

@@ -57,7 +57,7 @@ starts=$(grep -c "is mounted" "$DIR/1/log")
 stamp=$(cksum < "$(state 1)/store/stamp")
 kill -HUP "$(cluster pid 1)"
 ok "another daemon takes over" wait_for 10 mounted "$starts"
-nok "... with the store as it is" grep -q "built anew" "$DIR/1/log"
+nok "... with the store as it is" grep -q "rebuilding\|rebuilt" "$DIR/1/log"
 is "$(cksum < "$(state 1)/store/stamp")" "$stamp" "... for which this boot alone vouches"
 
 # ---- a lost store ----
@@ -68,7 +68,7 @@ cluster kill 1
 rm "$(state 1)/store/stamp" # as after the power was lost
 cluster start 1
 ok "a host without its store starts" wait_for 20 test -e "$(host 1)/config/last"
-ok "... with its newest checkpoint" grep -q "the tree comes from a checkpoint" \
+ok "... with its newest checkpoint" grep -q "loaded a checkpoint" \
     "$DIR/1/log"
 is "$(cd "$(host 1)/config" && sha256sum ./*)" "$before" "... nothing is missing"
 ok "... and has the others' tree" wait_for 20 same 1 2 3
@@ -80,7 +80,7 @@ touch "$(state 3)/checkpoints"
 nok "where there is no room for one, that is said" checkpoint 3 2> "$tmp/err"
 like "$(cat "$tmp/err")" "*ENOTDIR*" "... with the cause"
 nok "... each time one asks" checkpoint 3 2> /dev/null
-is "$(grep -c "no checkpoint can be made" "$DIR/3/log")" 1 \
+is "$(grep -c "cannot write a checkpoint" "$DIR/3/log")" 1 \
     "... and once in the log"
 ok "the host goes on" sh -c 'echo x > "$0"' "$(host 3)/config/on"
 rm "$(state 3)/checkpoints"

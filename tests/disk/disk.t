@@ -80,7 +80,7 @@ PY
 cluster start 2
 exec {held}< "$(host 2)/config/f7"
 ok "rot in the store is noticed" \
-    wait_for 10 grep -q "store is not what was written" "$DIR/2/log"
+    wait_for 10 grep -q "local database is corrupt" "$DIR/2/log"
 ok "... and what is right is shown" \
     wait_for 20 grep -qx "content 33" "$(host 2)/config/f33"
 is "$(cat <&"$held")" "content 7" "... to who has files open, too"
@@ -178,7 +178,7 @@ cannot_start() {
 	! cluster start "$full"
 }
 ok "without its store it can't start there" wait_for 3 cannot_start
-like "$(tail -n 1 "$DIR/$full/log")" "*disk is full*make room*" \
+like "$(tail -n 1 "$DIR/$full/log")" "*disk is full*free some*" \
     "... and says in a sentence what to do"
 rm "$small/1M" "$small/4k"
 ok "it starts when that is done" cluster start "$full"

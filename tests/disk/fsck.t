@@ -43,15 +43,15 @@ exits 2 "without one it says how it is called" gov fsck 2> /dev/null
 file=$(newest)
 flip "$file" 200
 exits 4 "a damaged checkpoint is found" check
-ok "... and what can be done is said" said "repair removes it"
+ok "... and what can be done is said" said "repair' to remove"
 ok "... and it is still there" test -e "$file"
-exits 1 "--repair removes it" check --repair
+exits 1 "--repair' to remove" check --repair
 nok "... and it is gone" test -e "$file"
 exits 0 "then all is well" check
 
 flip "$S/store/data.mdb" "a content that is not elsewhere 7"
 exits 4 "a damaged tree is found" check
-ok "... and what can be done is said" said "repair has the next start"
+ok "... and what can be done is said" said "repair' to have the database rebuilt"
 exits 1 "--repair gives it up" check --repair
 exits 0 "then all is well again" check
 cluster start 1
@@ -86,7 +86,7 @@ goes_on() { # the host that is alone, with all but the files named
 	cluster start 1
 	grep -qx "$1" "$(host 1)/config/after" && cluster kill 1
 }
-exits 1 "--repair has the next start go on behind it" check --repair
+exits 1 "--repair' to have the database rebuilt go on behind it" check --repair
 ok "... with the whole tree, now and later" goes_on one
 ok "... the damaged log is kept" test -d "$S/wal.damaged-1"
 exits 0 "... and all is well" check
@@ -105,7 +105,7 @@ rm -r "$S/store" "$S/checkpoints"
 cp -a "$S" "$tmp/bare"
 flip "$(find "$S/wal" -name 'wal-*' | sort | tail -n 1)" "not elsewhere 20"
 exits 4 "changes that are lost are not given up unasked" check --repair
-ok "... they are named" said "the changes of entries .* are lost"
+ok "... they are named" said "the changes in entries .* are lost"
 exits 1 "... and with --accept-loss they are" check --repair --accept-loss
 ok "... the rest is there" goes_on three 20
 rm -r "$S"

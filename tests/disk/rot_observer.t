@@ -24,7 +24,7 @@ exec {held}< "$O/g"
 daemon=$(cluster pid 2)
 rot
 kill -HUP "$daemon" # the next one reads all of it
-ok "it notices" wait_for 10 grep -q "store is not what was written" "$DIR/2/log"
+ok "it notices" wait_for 10 grep -q "local database is corrupt" "$DIR/2/log"
 ok "O9: and says what its programs have to do" wait_for 10 grep -q "mounted anew" "$DIR/2/log"
 ok "it shows what is right" wait_for 10 grep -qsx 'as it was' "$O/f"
 is "$(cluster pid 2)" "$daemon" "without having been started by anybody"

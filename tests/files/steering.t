@@ -47,7 +47,7 @@ like "$(gov why "$C/config/app/f")" "*root has frozen /config/app*release night*
 ok "F9: locks go on" flock -n "$B/config/app/f" true
 ok "F9: by gov lock, too" gov lock --wait 60 "$B/config/app/f" -- true
 ok "F9: and so does all else" cp "$B/config/app/f" "$B/config/free/g"
-ok "a file below it isn't thawed alone" says 'above it' gov thaw "$A/config/app/f"
+ok "a file below it isn't thawed alone" says 'parent directory' gov thaw "$A/config/app/f"
 
 cluster kill "$(cluster leader)"
 cluster up 4 || bail_out "the cluster doesn't come back"
@@ -127,7 +127,7 @@ sync_host "$B"
 touch "$tmp/broken"
 wait "$second"
 is "$(tail -n 1 "$tmp/second")$(cat "$B/locks/job")" EIO "L7: nothing is written through it"
-ok "a lock that is free says so" says 'nobody holds' gov lock --break "$A/locks/job"
+ok "a lock that is free says so" says 'not locked' gov lock --break "$A/locks/job"
 
 # ---- all hosts ----
 

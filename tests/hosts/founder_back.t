@@ -30,7 +30,7 @@ cluster start 1
 conf=$DIR/1/govfs.conf
 mv "$conf" "$tmp/conf" && mkfifo "$conf"
 member promote h1
-wait_for 10 grep -q 'may vote from now on' "$DIR/1/log" || bail_out "h1 isn't to vote"
+wait_for 10 grep -q 'now eligible to vote' "$DIR/1/log" || bail_out "h1 isn't to vote"
 exec {pipe}> "$conf"
 wait_for 10 stands_by
 others STOP

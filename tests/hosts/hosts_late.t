@@ -35,5 +35,5 @@ cluster kill 3
 wait $!
 cluster start 3
 ok "it takes changes again" wait_for 10 gov put "$(host 3)/config/back" <<< x
-nok "nobody has taken it for a copy" grep 'was there first' "$DIR/3/log"
+nok "nobody has taken it for a copy" grep 'was running first' "$DIR/3/log"
 done_testing

@@ -148,7 +148,7 @@ ok "all take changes" cluster ready 60
 cluster down
 rm -rf --one-file-system "$tmp/c"
 cluster_up 5
-ok "five hosts know each other" wait_for 10 says 1 "nobody else is let in"
+ok "five hosts know each other" wait_for 10 says 1 "peer keys are now enforced"
 cluster kill 5
 cluster kill 2
 lose_disk 2
@@ -169,7 +169,7 @@ rm -rf --one-file-system "$tmp/c"
 # ---- all lose their disks, one after the other, behind a long log ----
 
 cluster_up 3
-ok "three hosts know each other" wait_for 10 says 1 "nobody else is let in"
+ok "three hosts know each other" wait_for 10 says 1 "peer keys are now enforced"
 (cd "$(host 1)/config" && seq 8000 | xargs -P 4 -n 2000 touch)
 lose_next() { # LOST OTHER
 	cluster kill "$1"

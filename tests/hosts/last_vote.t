@@ -11,7 +11,7 @@ on() { # HOST COMMAND...: gov there
 	gov "$@" --state "$at"
 }
 part() { on 1 members | grep -Eq "^h$1 +$2 "; } # HOST PART, as host 1 has it
-turned() { [ "$(grep -c "observes from now on" "$DIR/$1/log")" -ge "$2" ]; } # HOST TIMES
+turned() { [ "$(grep -c "is now an observer" "$DIR/$1/log")" -ge "$2" ]; } # HOST TIMES
 writes() { mktemp -d -p "$(host "$1")/config" > /dev/null; }
 follows() { on "$1" status | grep -q "^ok: h$1 is follower"; }
 two_standbys() {

@@ -10,7 +10,7 @@ stays() { ! says_removed 4 && mktemp -d -p "$(host 4)/config" > /dev/null; }
 
 patient_up 3
 wait_for 10 gov transfer h1 --state "$(state 1)"
-wait_for 10 grep -q 'nobody else is let in' "$DIR/3/log"
+wait_for 10 grep -q 'peer keys are now enforced' "$DIR/3/log"
 fault 3 net_drop_in -1
 mkdir -p "$DIR/4/gov"
 gov join "$(gov invite --state "$(state 1)" 2> /dev/null)" -c "$DIR/4/govfs.conf" \

@@ -20,6 +20,6 @@ ok "it has noted where the other one is now" wait_for 10 grep -qF "$there" "$(st
 cluster kill 2
 rm -r "$(state 2)/store"
 cluster start 2
-ok "it begins with the checkpoint" grep -q 'comes from a checkpoint' "$DIR/2/log"
+ok "it begins with the checkpoint" grep -q 'loaded a checkpoint' "$DIR/2/log"
 ok "and finds the other one" cluster ready 30
 done_testing

@@ -90,7 +90,7 @@ ok "all have the same tree" wait_for 20 same 1 2 3 4
 
 # ---- much comes, and it was away ----
 
-wholes() { grep -c "gets a checkpoint" "$tmp/c/4/log"; }
+wholes() { grep -c "fetching a checkpoint" "$tmp/c/4/log"; }
 had=$(wholes)
 for i in $(seq 12); do head -c 1000000 /dev/urandom > "$(host 1)/config/large.$i"; done
 sync_host "$(host 4)"

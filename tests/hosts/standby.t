@@ -21,7 +21,7 @@ gov member promote h2 --state "$(state 1)"
 wait_for 2 in_group
 signal CONT 2
 ok "one that observes hears of its promotion, though nobody writes" \
-    soon 5000 grep -q 'may vote from now on' "$DIR/2/log"
+    soon 5000 grep -q 'now eligible to vote' "$DIR/2/log"
 
 cluster add > /dev/null
 cluster add > /dev/null

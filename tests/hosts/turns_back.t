@@ -6,7 +6,7 @@ need_mounts
 
 member() { gov member "$@" --state "$(state 1)"; }
 is_now() { gov status --state "$(state 4)" | grep -Eq "^ok: h4 is $1"; }
-turns() { grep -c 'may vote from now on' "$DIR/4/log"; }
+turns() { grep -c 'now eligible to vote' "$DIR/4/log"; }
 has_turned() { [ "$(turns)" -gt "$1" ]; }
 is_silent() { gov status --json --state "$(state 1)" | grep -Eq '"alive": ?false'; }
 newest() { # the last entry in its newest checkpoint
@@ -77,7 +77,7 @@ holder=$!
 wait_for 10 test -e "$tmp/held"
 
 ok "O9: it is to vote, and hears that it isn't before it begins to" just_in_time
-is "$(grep -c 'observes from now on' "$DIR/4/log")" 0 \
+is "$(grep -c 'is now an observer' "$DIR/4/log")" 0 \
     "no govfsd begins as a member, to whom nobody would listen"
 ok "O9: it is to vote, and isn't any more when it begins to" habit too_late
 ok "O9: it is to observe, and at once to vote again" habit there_and_back
@@ -86,7 +86,7 @@ ok "it comes to lead" leads_late
 is "$(cluster add)" 5 "and gives who joins no checkpoint that lacks the members"
 ok "it observes again" observes_again
 
-fetched=$(grep -c 'gets a checkpoint' "$DIR/4/log")
+fetched=$(grep -c 'fetching a checkpoint' "$DIR/4/log")
 cut_logs
 before=$(newest)
 fault 4 checkpoint_delay_ms 600000
@@ -96,7 +96,7 @@ cut_logs
 fault 4 checkpoint_delay_ms 0
 ok "the others' logs have left its checkpoint behind: its log begins all the same" \
     wait_for 10 grep -q 'log goes on at' "$DIR/4/log"
-is "$(grep -c 'gets a checkpoint' "$DIR/4/log")" "$fetched" "behind one of its own"
+is "$(grep -c 'fetching a checkpoint' "$DIR/4/log")" "$fetched" "behind one of its own"
 member demote h4
 wait_for 10 is_now observer
 

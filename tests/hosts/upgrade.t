@@ -62,7 +62,7 @@ write_no_more() {
 	lines=$(cat "$tmp/written")
 }
 newest=$(sed -n 's/.*LEVEL_NEWEST = \([0-9]*\),/\1/p' "$GOV_SRC/src/lib/command/command.h")
-in_use() { grep -q "level $newest: it is in use" "$DIR/$1/log"; }
+in_use() { grep -q "level $newest\(: it is\| is now\) in use" "$DIR/$1/log"; }
 open_door() { # on host 1; govfs.conf stays one that the old release reads
 	door=127.0.0.1:$(free_port)
 	printf '[doors]\nzookeeper = %s\n' "$door" > "$tmp/doors.conf"
@@ -104,7 +104,7 @@ demoted_while_off() {
 	wait_for 10 grep -q 'h3 is no member' "$DIR/2/log"
 	cluster start 3
 	ok "one of that release that was demoted while it was off observes" \
-	    wait_for 10 grep -q 'observes from now on' "$DIR/3/log"
+	    wait_for 10 grep -q 'observes from now on\|is now an observer' "$DIR/3/log"
 	cluster down
 	rm -rf --one-file-system "$DIR"
 }

@@ -130,7 +130,7 @@ def logs_in():
     browser.get(LINK.split('#')[0])
     check('without a login there is only the question for one', says('Log in', 'gov web'))
     browser.get(LINK)
-    check('the link logs in', says('5 of 5 hosts are up and in step'))
+    check('the link logs in', says('5 of 5 hosts are up and in sync'))
     check('its code leaves the address', 'login' in browser.current_url, False)
     check('the picture has who leads', cards('.leads'), ['h' + cluster('leader')])
     check('and instances below their hosts', until(lambda: 'web/web5' in browser.find_element(

@@ -85,7 +85,7 @@ wait_for 5 grep -q inotify "/proc/$watcher/fdinfo/3"
 fault 4 replay_delay_ms 200000
 touch "$A/config/late"
 ok "a host that lags is an alarm on the others" wait_for 10 test -e "$B/.gov/alarms/lagging.h4"
-like "$(cat "$B/.gov/alarms/lagging.h4")" "warning: h4 is * s behind: its kernel*see there*" \
+like "$(cat "$B/.gov/alarms/lagging.h4")" "warning: h4 is * s behind: *its kernel*high load*" \
     "with why, and what to do"
 ok "who watches the directory is woken" wait "$watcher"
 ok "gov top says it" wait_for 5 shows 'WARNING: h4 is .* behind'

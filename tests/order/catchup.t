@@ -6,7 +6,7 @@ need_mounts
 need inotifywait jq
 
 over() { ! kill -0 "$1" 2> /dev/null; }
-begins() { grep -q "gets a checkpoint" "$DIR/$1/log"; }
+begins() { grep -q "fetching a checkpoint" "$DIR/$1/log"; }
 # What stays in nobody's log.
 forget() {
 	local i
@@ -75,10 +75,10 @@ cp "$tmp/identity" "$tmp/key" "$(state 3)"
 look=$!
 # More than the memory has of the log, and less than a new checkpoint is made for.
 for _ in $(seq 16); do head -c 1M /dev/urandom > "$A/app/big"; done
-n=$(grep -c "gets a checkpoint" "$DIR/3/log")
+n=$(grep -c "fetching a checkpoint" "$DIR/3/log")
 cluster start 3
 ok "a host that lost its disk has everything again" wait_for 30 same 1 2 3
-is "$(grep -c "gets a checkpoint" "$DIR/3/log")" $((n + 1)) "by one checkpoint"
+is "$(grep -c "fetching a checkpoint" "$DIR/3/log")" $((n + 1)) "by one checkpoint"
 ok "O10: who looked for a name before finds it" wait_for 10 over "$look"
 ok "and a vote" wait_for 30 grep -q "and a vote" "$DIR/3/log"
 cluster kill 1

@@ -67,19 +67,19 @@ result $((before >= 10 && before < 100 ? 0 : 1)) "the link breaks at $before %"
 link up
 ok "and it goes on there" wait_for 20 got $((before + 10))
 fault 3 net_flip 1
-ok "what came damaged comes again" wait_for 10 log_has 3 "came damaged"
+ok "what came damaged comes again" wait_for 10 log_has 3 "arrived damaged"
 before=$(percent)
 cluster kill 3
 umount -l "$(host 3)" 2> /dev/null
 : > "$DIR/3/log"
 result $((before < 100 ? 0 : 1)) "its daemon dies at $before %"
 cluster start 3 &
-ok "the next one finds that" wait_for 20 log_has 3 "% of it are here"
-have=$(sed -n 's/.* \([0-9]*\) % of it are here.*/\1/p' "$DIR/3/log")
+ok "the next one finds that" wait_for 20 log_has 3 "resuming the checkpoint transfer"
+have=$(sed -n 's/.*transfer at \([0-9]*\) %.*/\1/p' "$DIR/3/log")
 result $((have > before - 10 ? 0 : 1)) "... $have %"
 rate 1gbit
 ok "all of it arrives" wait_for 30 same 1 2 3
-nok "and nothing of that twice" log_has 3 "from the start"
+nok "and nothing of that twice" log_has 3 "restarting the transfer"
 nok "what is not needed is removed" test -e "$(state 3)/checkpoints/incoming"
 
 # ---- who has it ----
@@ -94,16 +94,16 @@ ok "and goes on where he was" wait_for 10 got 22
 rate 1gbit
 cluster start "$first"
 ok "all of it arrives" wait_for 30 same 1 2 3
-nok "and nothing of that twice" log_has 3 "from the start"
+nok "and nothing of that twice" log_has 3 "restarting the transfer"
 
 ok "a host is away once more" away c
 first=$(leader)
 printf rotten | dd of="$(state "$first")/checkpoints/$(newest "$first")" bs=1 \
     seek=9000000 conv=notrunc 2> /dev/null
 cluster start 3 &
-ok "a checkpoint that rots on its disk" wait_for 20 log_has 3 "is its disk broken"
+ok "a checkpoint that rots on its disk" wait_for 20 log_has 3 "is damaged at byte"
 ok "comes from another host, where it is damaged" wait_for 30 same 1 2 3
-nok "and the rest of it once" log_has 3 "from the start"
+nok "and the rest of it once" log_has 3 "restarting the transfer"
 
 ok "and a last time" away d
 for i in 1 2; do
@@ -112,6 +112,6 @@ for i in 1 2; do
 done
 cluster start 3 &
 ok "one that has rotted at one place on all disks" wait_for 20 log_has 3 \
-    "no host has a checkpoint that is whole"
+    "no host has an intact checkpoint"
 ok "is made anew, and comes" wait_for 60 same 1 2 3
 done_testing

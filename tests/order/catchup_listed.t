@@ -35,7 +35,7 @@ fault 1 replay_delay_ms 20
 fault 1 net_drop_out 0
 fault 1 net_drop_in 0
 ok "it comes to show the others' names" wait $lister
-ok "by a checkpoint" grep -q "gets a checkpoint" "$DIR/1/log"
+ok "by a checkpoint" grep -q "fetching a checkpoint" "$DIR/1/log"
 is "$(cat "$tmp/seen")" "old1 old2 old3
 new1 new2 new3" "O10: no listing had some of both"
 done_testing

@@ -26,7 +26,7 @@ except OSError as e:
 }
 proposed() { metric $cut govfs_commands_proposed; }
 more_than() { [ "$(proposed)" -gt "$1" ]; }
-ended() { grep -q 'was not renewed, it ends' "$DIR/$leader/log"; }
+ended() { grep -q 'was not renewed; expiring it' "$DIR/$leader/log"; }
 known() { [ "$(fsynced)" != ETIMEDOUT ]; }
 
 # The log has enough to do until then: the leader's own command, which ends the
@@ -76,7 +76,7 @@ def told(call, *args):
 
 def given_up():
     with open(sys.argv[2] + "/log") as f:
-        return f.read().count("what it held is given up")
+        return f.read().count("ephemeral files are lost")
 
 def drop(whose):
     subprocess.run(["gov", "debug", "fault", "--state", sys.argv[2] + "/state", "--",

@@ -30,7 +30,7 @@ for i in 1 2 3; do
 done
 fault 1 net_drop_out 0
 fault 1 net_drop_in 0
-ok "it gets the others' tree" wait_for 20 logged "gets a checkpoint"
+ok "it gets the others' tree" wait_for 20 logged "fetching a checkpoint"
 shows() { [ "$(timeout 5 ls "$H/config/d" | wc -l)" = 8 ] && timeout 5 test -e "$H/config/d/new3"; }
 ok "O7: and shows it" wait_for 20 shows
 ok "O9: another one can take over then" cluster restart 1
@@ -52,12 +52,12 @@ for i in 10 20 30; do
 	mv "$L/config/d/next" "$L/config/d/8"
 	for j in 2 3; do gov checkpoint --state "$(state "$j")" > /dev/null; done
 done
-before=$(grep -c "gets a checkpoint" "$DIR/1/log")
+before=$(grep -c "fetching a checkpoint" "$DIR/1/log")
 fault 1 replay_delay_ms 300
 fault 1 net_drop_out 0
 fault 1 net_drop_in 0
 nok "O10: the old file is read until the new one is shown" gone
-ok "whose tree came as a whole" [ "$(grep -c "gets a checkpoint" "$DIR/1/log")" -gt "$before" ]
+ok "whose tree came as a whole" [ "$(grep -c "fetching a checkpoint" "$DIR/1/log")" -gt "$before" ]
 fault 1 replay_delay_ms 0
 
 # ---- who waits for the leader's word holds no restart up ----

@@ -56,7 +56,7 @@ ok "scripts that watch are told" wait_for 5 grep -qx 1 "$tmp/events"
 like "$(bob gov proposals)" "1 *open *0 of 2*/config/app  a word" "it is listed"
 like "$(bob gov show -p 1)" "*proposes: a word*+++ b/config/app/f*-1*+one*" "and shown"
 nok "what fails its check isn't proposed" anna gov put "$A/a.json" <<< '{'
-said "*fails the check json*" "which is said"
+said "*rejected by validator json*" "which is said"
 nok "R2: nobody approves his own" anna gov approve 1
 nok "R2: nor by sudo" env SUDO_USER=nobody-5001 SUDO_UID=5001 gov approve --state "$(state 1)" 1 \
     2> /dev/null

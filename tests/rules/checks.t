@@ -58,7 +58,7 @@ END
 ln f.json ../second
 nok "R1: refused: by a name outside" cp "$tmp/bad.json" ../second 2> /dev/null
 echo '{"n": x}' > f.json
-like "$(gov why f.json)" "*f.json fails the check json: line 1, column 7: *what was written is in*" \
+like "$(gov why f.json)" "*f.json was rejected by validator json: line 1, column 7: *is saved in*" \
     "gov why has line and column"
 is "$(cat "$(gov why f.json | sed 's/.* is in \(.*\) (.*/\1/')")" '{"n": x}' "and the draft is kept"
 sed -i s/0/1/ f.json
@@ -119,7 +119,7 @@ nok "and refuses" put "$A/own/a.conf" bad
 like "$(cat "$tmp/said")" "*config/own/a.conf:1: not good*" "in its own words"
 sync_host "$B"
 nok "a host that lacks it refuses" put "$B/own/a.conf" 'good too'
-like "$(cat "$tmp/said")" "*no program $DIR/2/checks/own*" "and says so"
+like "$(cat "$tmp/said")" "*$DIR/2/checks/own is not installed*" "and says so"
 before=$(gov sync "$B")
 nok "vim can't write there" vim -u NONE -i NONE -N -es -c s/o/0/ -c wq "$B/own/a.conf"
 is "$(cat "$B/own/a.conf")" good "and gets the old file back, which it had moved aside"
@@ -171,7 +171,7 @@ for n in 1 2 3 4 5 6 7; do # four run, and two wait with 12 MiB each
 	head -c 1M /dev/zero | gov put "$A/much/$n" 2>> "$tmp/much" &
 	writers+=($!)
 done
-ok "what waits for a check has a bound" wait_for 10 grep -q "too much waits" "$tmp/much"
+ok "what waits for a check has a bound" wait_for 10 grep -q "too many changes" "$tmp/much"
 rm "$DIR/1/checks/hold"
 wait "${writers[@]}"
 

@@ -61,7 +61,7 @@ PY
 reader=$!
 
 nok "R4: what fails its check goes to no ring" roll '{' 2> "$tmp/said"
-like "$(cat "$tmp/said") $(ls -A "$A/app")" "*fails the check json* f.json" "and leaves nothing"
+like "$(cat "$tmp/said") $(ls -A "$A/app")" "*rejected by validator json* f.json" "and leaves nothing"
 exits 2 "a ring without a host is a mistake" roll 2 --rings canray 2> /dev/null
 note="gov sync --all $A > /dev/null; cat {$A,$B,$C}/app/f.json | xargs >> $tmp/rings"
 ok "a good one goes through" roll 2 --until "bash -c '$note'" > /dev/null

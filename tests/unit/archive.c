@@ -288,7 +288,7 @@ test_cut(void)
 	}
 	ok(n > 30, "it has many blocks");
 	is_int(noticed, n, "one that ends at a block's border is none");
-	ok(strstr(why, "it ends here, in the middle") != NULL,
+	ok(strstr(why, "unexpected end of file") != NULL,
 	    "that is said: %s", why);
 	bytes[len] = 0;
 	is_int(verify(bytes, len + 1, &why), -EUCLEAN,

@@ -261,7 +261,7 @@ test_damage(void)
 	is_int(check(slice_str("#!/bin/sh\n"), &why), -EBADMSG,
 	    "another file is refused");
 	(void)check(slice_of("", 0), &why);
-	is_str(why, "it is empty", "an empty one, too, with a sentence");
+	is_str(why, "the backup is empty", "an empty one, too, with a sentence");
 }
 
 /* ---- files ---- */

@@ -53,7 +53,7 @@ for _ in 1 2 3; do
 	for h in 1 2; do gov checkpoint --state "$(state $h)" > /dev/null; done
 done
 cluster start 3
-ok 'a host gets the tree as a whole' wait_for 20 grep -q 'gets a checkpoint' "$DIR/3/log"
+ok 'a host gets the tree as a whole' wait_for 20 grep -q 'fetching a checkpoint' "$DIR/3/log"
 ok 'and its door comes back by itself' wait_for 20 says 3 follower
 is "$(client 3 "c = Client(at, of=kept())
 print(c.children('/q'), c.exists('/q').cversion, c.exists('/held').owner == c.session)")" \

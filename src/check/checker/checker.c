@@ -45,10 +45,11 @@ tell_failed(const struct checking *c, const struct demand *d, const char *said)
 	path[line_clean(slice_of((const char *)d->path.ptr + cut, d->path.len - cut), path,
 	    sizeof(path) - 1)] = '\0';
 	words[line_clean(slice_str(said), words, c->keep != NULL ? 220 : sizeof(words) - 1)] = '\0';
-	printf("%s%s fails the check %.*s: %s", cut != 0 ? "..." : c->keep != NULL ? "/" : "", path,
+	printf("%s%s was rejected by validator %.*s: %s",
+	    cut != 0 ? "..." : c->keep != NULL ? "/" : "", path,
 	    (int)d->check.len, (const char *)d->check.ptr, words);
 	if (c->keep != NULL && keep_refused(c->keep, c->uid, d, kept, sizeof(kept)) == 0)
-		printf("; what was written is in %s", kept);
+		printf("; the rejected content is saved in %s", kept);
 	putchar('\n');
 	return FAILS;
 }
@@ -71,7 +72,8 @@ check_all(const struct checking *c, struct slice list)
 
 	for (reader_init(&r, list); (more = demand_next(&r, &d)) > 0;) {
 		if (clock_now_ns() > until_ns) {
-			printf("its checks take more than %d s: take a part of it\n",
+			printf("validation took more than %d s; split the change into smaller "
+			    "parts\n",
 			    LIMIT_CHECKS_S);
 			return FAILS;
 		}

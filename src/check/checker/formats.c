@@ -26,7 +26,7 @@ check_json(struct slice text)
 	    JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, &e);
 
 	if (slice_begins(text, "\xef\xbb\xbf"))
-		return wrong_at(1, 1, "a byte-order mark, which JSON must not have");
+		return wrong_at(1, 1, "JSON must not start with a byte-order mark");
 	if (all == NULL)
 		return wrong_at((size_t)e.line, (size_t)e.column, e.text);
 	json_decref(all);
@@ -40,7 +40,7 @@ wrong_in_yaml(const yaml_parser_t *p, struct slice text)
 
 	if (p->error != YAML_READER_ERROR)
 		return wrong_at(p->problem_mark.line + 1, p->problem_mark.column + 1,
-		    p->problem != NULL ? p->problem : "no memory");
+		    p->problem != NULL ? p->problem : "out of memory");
 	for (size_t i = 0; i < p->problem_offset && i < text.len; i++) {
 		bool ends = ((const char *)text.ptr)[i] == '\n';
 
@@ -59,7 +59,7 @@ check_yaml(struct slice text)
 	bool good = true, more = true;
 
 	if (!yaml_parser_initialize(&p))
-		return wrong_at(1, 1, "no memory");
+		return wrong_at(1, 1, "out of memory");
 	yaml_parser_set_input_string(&p, text.len != 0 ? text.ptr : "", text.len);
 	while (more && (good = yaml_parser_load(&p, &document))) {
 		more = yaml_document_get_root_node(&document) != NULL;
@@ -84,7 +84,7 @@ check_xml(struct slice text)
 	bool good;
 
 	if (p == NULL)
-		return wrong_at(1, 1, "no memory");
+		return wrong_at(1, 1, "out of memory");
 	good = XML_Parse(p, text.ptr, (int)text.len, XML_TRUE) == XML_STATUS_OK;
 	if (!good)
 		(void)wrong_at(XML_GetCurrentLineNumber64(p), XML_GetCurrentColumnNumber64(p) + 1,
@@ -102,16 +102,16 @@ wrong_in_ini(const char *p, size_t len, bool *has_key)
 	while (blanks < len && (p[blanks] == ' ' || p[blanks] == '\t' || p[blanks] == '\r'))
 		blanks++;
 	if (memchr(p, '\0', len) != NULL)
-		return "this is no text";
+		return "NUL byte in a text file";
 	if (blanks == len || p[blanks] == ';' || p[blanks] == '#' || (blanks > 0 && *has_key))
 		return NULL;
 	*has_key = p[blanks] != '[';
 	if (!*has_key)
-		return memchr(p, ']', len) != NULL ? NULL : "a section's ] is missing";
+		return memchr(p, ']', len) != NULL ? NULL : "missing ] after the section name";
 	if (p[blanks] == '=')
-		return "a key is missing";
+		return "missing key before =";
 	return memchr(p, '=', len) != NULL || memchr(p, ':', len) != NULL ? NULL :
-	    "neither [section], key = value nor a comment";
+	    "expected [section], key = value or a comment";
 }
 
 /* Not by inih, which takes a line of more than 200 bytes for two. */

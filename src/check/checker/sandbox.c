@@ -37,7 +37,7 @@
 static void __attribute__((noreturn))
 give_up(const char *what)
 {
-	printf("it can't be run: %s: %s\n", what, strerror(errno));
+	printf("cannot run the validator: %s: %s\n", what, strerror(errno));
 	(void)fflush(stdout);
 	_exit(126);
 }
@@ -190,11 +190,13 @@ tell_end(int output, int status, char *ret, size_t size)
 		ret[i] = (char)(ret[i] != '\0' ? ret[i] : ' ');
 	ret[n > 0 ? n : 0] = '\0';
 	if (status == -1)
-		snprintf(ret, size, "it hasn't ended within %d s", LIMIT_CHECK_S);
+		snprintf(ret, size, "the validator timed out after %d s", LIMIT_CHECK_S);
 	else if (WIFSIGNALED(status))
-		snprintf(ret, size, "it has died: %s", strsignal(WTERMSIG(status)));
+		snprintf(ret, size, "the validator was killed by a signal: %s",
+		    strsignal(WTERMSIG(status)));
 	else if (n <= 0)
-		snprintf(ret, size, "it has ended with %d, and said nothing", WEXITSTATUS(status));
+		snprintf(ret, size, "the validator exited with status %d and no output",
+		    WEXITSTATUS(status));
 }
 
 static bool
@@ -206,8 +208,8 @@ has_program(const struct sandbox *box, const struct demand *d, char *ret_said, s
 	    (const char *)d->check.ptr);
 	if (access(path, X_OK) == 0)
 		return true;
-	snprintf(ret_said, size, "this host has no program %.1000s: its root puts it there, or "
-	    "write on a host that has it", path);
+	snprintf(ret_said, size, "validator %.1000s is not installed on this host; install it as "
+	    "root, or write from a host that has it", path);
 	return false;
 }
 
@@ -250,8 +252,9 @@ sandbox_check(const struct sandbox *box, const struct demand *d, char *ret_said,
 	if (pid == 0)
 		run_program(box, d);
 	if (pid < 0) {
-		snprintf(ret_said, size, "it can't be run%s: %s",
-		    errno == EPERM ? " but by root, in namespaces of its own" : "",
+		snprintf(ret_said, size, "cannot run the validator%s: %s",
+		    errno == EPERM ?
+		    " (its sandbox requires root and permission to create namespaces)" : "",
 		    strerror(errno));
 		status = -1;
 	} else if ((status = await_check(pid)) != 0) {

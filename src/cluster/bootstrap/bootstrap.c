@@ -51,10 +51,10 @@ bootstrap_begin(const struct bootstrap *f)
 	if (err == 0)
 		(void)mark_put(f->state_dir, BOOTSTRAP_INVITATION, NULL);
 	if (err == 0)
-		log_info("founding: this cluster begins with revision %llu of another one",
+		log_info("bootstrap: starting a new cluster from revision %llu of another cluster",
 		    (unsigned long long)header.rev);
 	else
-		log_error("founding: %s: %s", path, strerror(-err));
+		log_error("bootstrap: %s: %s", path, strerror(-err));
 	return err;
 }
 
@@ -80,7 +80,7 @@ load_tree(const char *path, const char *store_dir, struct store **ret)
 	if (err == 0)
 		err = archive_load(a, *ret, &progress);
 	if (a != NULL && *archive_why(a) != '\0')
-		log_error("founding: %s", archive_why(a));
+		log_error("bootstrap: %s", archive_why(a));
 	archive_close(a);
 	if (fd != -1)
 		(void)close(fd);

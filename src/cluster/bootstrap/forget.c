@@ -34,7 +34,7 @@ apply_command(struct forget *f, struct command *c)
 	machine_apply(f->txn, c, ++f->now_ns, &out);
 	if (out.err != 0 && f->err == 0) {
 		f->err = out.err;
-		log_error("founding: %s: %s", command_name(c->kind),
+		log_error("bootstrap: %s: %s", command_name(c->kind),
 		    out.reason != NULL ? out.reason : strerror(-out.err));
 	}
 	outcome_fini(&out);
@@ -150,7 +150,7 @@ forget_cluster(struct store *store)
 
 	change_tree(&f);
 	if (f.err == 0 && tree_check(f.txn, why, sizeof(why)) != 0) {
-		log_error("founding: %s", why);
+		log_error("bootstrap: %s", why);
 		f.err = -EUCLEAN;
 	}
 	if (f.err != 0) {

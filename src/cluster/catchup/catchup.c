@@ -67,7 +67,7 @@ catchup_begin(struct catchup *c, uint64_t leader, uint64_t have)
 		return;
 	c->have = have;
 	if (c->leader == 0) {
-		log_info("engine: this host gets a checkpoint from %s",
+		log_info("engine: fetching a checkpoint from %s",
 		    host_name(c, leader));
 		if (!open_file(c))
 			return;
@@ -204,7 +204,7 @@ other_file(struct catchup *c, uint64_t index, uint64_t size)
 	c->size = size;
 	if (first)
 		return true;
-	log_info("engine: %s has another one by now: it comes from the start",
+	log_info("engine: %s now has a different checkpoint; restarting the transfer",
 	    host_name(c, c->from));
 	ask_pieces_anew(c);
 	return false;
@@ -336,7 +336,7 @@ keep_done(uv_work_t *work, int status)
 	} else if (c->status == -EUCLEAN) {
 		block_damaged(c);
 	} else if (c->status != 0) {
-		give_transfer_up(c, "a checkpoint can't be kept", c->status);
+		give_transfer_up(c, "cannot save the received checkpoint", c->status);
 	} else {
 		if (c->came.len > 0)
 			keep_pieces(c);
@@ -357,7 +357,7 @@ go_on_from_left(struct catchup *c)
 	}
 	begin_at(c, &part);
 	if (c->come > 0)
-		log_info("engine: %d %% of it are here already",
+		log_info("engine: resuming the checkpoint transfer at %d %%",
 		    catchup_percent(c));
 	if (c->come > 0 && c->come == c->size)
 		keep_pieces(c);
@@ -377,13 +377,12 @@ block_damaged(struct catchup *c)
 	c->index = index;
 	c->given = c->from;
 	if (c->n_bad > 0 && c->bad_at == part.good) {
-		log_warn("engine: %s's checkpoint is damaged at byte %llu: is its "
-		    "disk broken?", from, (unsigned long long)part.good);
+		log_warn("engine: %s's checkpoint is damaged at byte %llu; check that host's disk",
+		    from, (unsigned long long)part.good);
 		ask_another(c);
 		return;
 	}
-	log_info("engine: a block of %s's checkpoint came damaged: asking for it "
-	    "again", from);
+	log_info("engine: a block of %s's checkpoint arrived damaged; requesting it again", from);
 	c->n_bad = 1;
 	c->bad_at = part.good;
 	c->bad_from = c->from;
@@ -417,7 +416,7 @@ ask_another(struct catchup *c)
 	c->have = c->index + 1;
 	begin_at(c, &(struct archive_part){0});
 	ask_pieces_anew(c);
-	give_transfer_up(c, "no host has a checkpoint that is whole", -EUCLEAN);
+	give_transfer_up(c, "no host has an intact checkpoint", -EUCLEAN);
 }
 
 /* Each of them once; 0: nobody is left. */
@@ -445,7 +444,7 @@ file_arrived(struct catchup *c)
 	if (lseek(c->fd, 0, SEEK_SET) != 0 ||
 	    archive_open(c->fd, "incoming", &a) != 0) {
 		archive_close(a);
-		give_transfer_up(c, "a checkpoint can't be read", -EIO);
+		give_transfer_up(c, "cannot read the received checkpoint", -EIO);
 		return;
 	}
 	archive_take_fd(a);

@@ -60,10 +60,9 @@ fill_failed(struct jump *j)
 	const char *why = archive_why(j->archive);
 
 	j->retry_ns = clock_now_ns() + LIMIT_CHECKPOINT_RETRY_S * NS_PER_S;
-	log_error("engine: the tree of the others can't be taken: %s%s; the next try "
-	    "is in %u s", *why != '\0' ? why : strerror(-j->status),
-	    j->status == -ENOSPC ? ": make room on the disk" : "",
-	    LIMIT_CHECKPOINT_RETRY_S);
+	log_error("engine: cannot install the received checkpoint: %s%s; retrying in %u s",
+	    *why != '\0' ? why : strerror(-j->status),
+	    j->status == -ENOSPC ? "; free some disk space" : "", LIMIT_CHECKPOINT_RETRY_S);
 }
 
 /* Its last user closes the old store, which takes a moment, too. */
@@ -78,7 +77,8 @@ next_filled(uv_work_t *w, int status)
 	} else if (j->status != 0) {
 		fill_failed(j);
 	} else if (header->index < replica_index(j->replica)) {
-		log_info("engine: the log has come meanwhile");
+		log_info("engine: caught up from the Raft log; the received checkpoint is not "
+		    "needed");
 	} else if (replica_next_ready(j->replica, j->next)) {
 		j->ready(j->ctx, header, j->next);
 	} else {

@@ -222,7 +222,7 @@ void
 checks_give_up(struct checks *cs)
 {
 	const struct outcome refused = {.err = -EAGAIN,
-	    .reason = "its check hadn't ended when govfsd had to: repeat it"};
+	    .reason = "govfsd stopped or restarted before validation finished; try again"};
 	struct checked *k = cs->all;
 
 	while (k != NULL) {
@@ -295,7 +295,8 @@ on_answer(struct engine_req *req, const struct outcome *outcome)
 	if (!has_turn(k) &&
 	    bytes_waiting(k->checks) + outcome->demands.len > LIMIT_CHECK_WAITING_BYTES) {
 		answer_checked(k, &(const struct outcome){.err = -EAGAIN,
-		    .reason = "too much waits for its check on this host: repeat it"});
+		    .reason =
+		    "too many changes are waiting for validation on this host; try again"});
 		return;
 	}
 	buf_init(&k->demands, LIMIT_BATCH_BYTES);
@@ -316,7 +317,7 @@ on_checked(struct child *child)
 	char said[1024], why[480];
 	ssize_t n = k->output < 0 ? 0 : pread(k->output, said, sizeof(said), 0);
 
-	busy("a check's end");
+	busy("handling a validator's result");
 	if (k->output >= 0)
 		(void)close(k->output);
 	k->output = -1;
@@ -331,8 +332,8 @@ on_checked(struct child *child)
 	} else {
 		why[line_clean(slice_of(said, n > 0 ? (size_t)n : 0), why, sizeof(why) - 1)] = '\0';
 		if (*why == '\0')
-			snprintf(why, sizeof(why), "it has to be checked, and govfs-check %s",
-			    child->code == 127 ? "isn't installed on this host" : "has failed");
+			snprintf(why, sizeof(why), "cannot validate the change: govfs-check %s",
+			    child->code == 127 ? "is not installed on this host" : "has failed");
 		metric_add(METRIC_checks_failed, 1);
 		answer_checked(k, &(const struct outcome){.err = -EINVAL, .reason = why});
 	}

@@ -156,7 +156,7 @@ warn_if_apart(struct clocks *c, uint64_t now_ns)
 
 	if (ahead_ns == 0) {
 		if (c->warned)
-			log_info("clocks: this host's clock agrees with most others again");
+			log_info("clocks: this host's clock agrees with the cluster again");
 		c->apart_ns = 0;
 		c->warned = false;
 		return;
@@ -166,8 +166,8 @@ warn_if_apart(struct clocks *c, uint64_t now_ns)
 	if (c->warned || now_ns - c->apart_ns < WARN_MS * NS_PER_MS)
 		return;
 	c->warned = true;
-	log_warn("clocks: this host's clock is %lld s %s most hosts' of the cluster, whose "
-	    "time counts: set it, and see that it stays so (timedatectl, chronyc tracking)",
+	log_warn("clocks: this host's clock is %lld s %s the cluster's median time; check NTP "
+	    "(timedatectl, chronyc tracking)",
 	    llabs(ahead_ns) / (long long)NS_PER_S, ahead_ns > 0 ? "ahead of" : "behind");
 }
 

@@ -40,8 +40,8 @@ on_damaged(void *ctx)
 {
 	struct backend *b = ctx;
 
-	log_error("engine: this host's store is not what was written: is its disk or "
-	    "its memory broken?  It is built anew");
+	log_error("engine: the local database is corrupt; rebuilding it. Check this host's disk "
+	    "and memory");
 	(void)store_doubt(b->engine.store);
 	(void)raise(SIGHUP);
 }
@@ -131,7 +131,7 @@ backend_jump(struct backend *b, struct replica_next *next)
 	int err = replica_jump(b->replica, next, on_jumped, b);
 
 	if (err != 0)
-		log_fatal("engine: the tree that has come can't be taken: %s", strerror(-err));
+		log_fatal("engine: cannot install the received checkpoint: %s", strerror(-err));
 	b->differs = false;
 	scan_again(&b->scan); /* is it really what has come? */
 	engine_publish_turn(&b->engine);

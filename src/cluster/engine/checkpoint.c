@@ -321,7 +321,7 @@ static void
 checkpoint_made(struct checkpointer *c)
 {
 	if (c->failed)
-		log_info("engine: checkpoints can be made again");
+		log_info("engine: checkpoints can be written again");
 	c->failed = false;
 	c->retry_ns = 0;
 	c->log_bytes -= c->log_before < c->log_bytes ? c->log_before :
@@ -329,7 +329,7 @@ checkpoint_made(struct checkpointer *c)
 	list_kept(c);
 	metric_add(METRIC_checkpoints, 1);
 	metric_time(METRIC_checkpoint_time, c->took_ns);
-	log_debug("engine: a checkpoint of entry %llu, %llu keys in %llu ms",
+	log_debug("engine: wrote a checkpoint at entry %llu, %llu keys in %llu ms",
 	    (unsigned long long)c->header.index,
 	    (unsigned long long)c->progress.n_keys,
 	    (unsigned long long)(c->took_ns / NS_PER_MS));
@@ -346,13 +346,12 @@ checkpoint_failed(struct checkpointer *c)
 	c->failed = true;
 	c->damaged = c->status == -EUCLEAN;
 	if (c->damaged)
-		log_error("engine: no checkpoint is made, since this host's store "
-		    "seems to be damaged: all of it is read now, and it is built "
-		    "anew where that is so");
+		log_error("engine: skipping the checkpoint because the local database appears "
+		    "damaged; it will now be verified, and rebuilt if necessary");
 	else
-		log_error("engine: no checkpoint can be made in %s/checkpoints, "
-		    "and the log grows: %s%s", c->dir, strerror(-c->status),
-		    c->status == -ENOSPC ? ": make room on the disk" : "");
+		log_error("engine: cannot write a checkpoint in %s/checkpoints, so the Raft log "
+		    "keeps growing: %s%s", c->dir, strerror(-c->status),
+		    c->status == -ENOSPC ? "; free some disk space" : "");
 }
 
 static void

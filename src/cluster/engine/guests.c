@@ -101,9 +101,8 @@ join_sentence(const struct guest *g, const struct outcome *outcome, char ret[256
 
 	if (outcome->err != -EEXIST)
 		return why;
-	snprintf(ret, 256, "there is a host %s: has this one lost its disk, or left?  Then say "
-	    "gov member remove %s on another one, and use the same code again", g->name,
-	    g->name);
+	snprintf(ret, 256, "a host named %s already exists; if this host replaces it, run 'gov "
+	    "member remove %s' on a member and retry with the same token", g->name, g->name);
 	return ret;
 }
 

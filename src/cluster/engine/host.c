@@ -94,7 +94,7 @@ host_turn(void *ctx)
 	struct host *h = ctx;
 	uint64_t pause_ns;
 
-	busy("the group");
+	busy("processing Raft events");
 	/* Who leads is known first: that decides where commands go. */
 	group_turn_begin(h->group);
 	if (!h->closing) {
@@ -105,7 +105,7 @@ host_turn(void *ctx)
 		lease_propose(h->lease);
 	}
 	/* To the other hosts first, so that their disks work while ours does. */
-	busy("writing the log, and to other hosts");
+	busy("writing the Raft log and sending to peers");
 	group_turn_write(h->group);
 	engine_pass_turn(&h->base.engine);
 	/* What is committed becomes visible, and whose command it was is told:
@@ -115,7 +115,7 @@ host_turn(void *ctx)
 	/* The store says who has a session: as it is published. */
 	lease_turn(h->lease);
 	/* Who asked what is committed may read it now; answers go out. */
-	busy("answering who asked");
+	busy("answering requests");
 	group_turn_end(h->group);
 	stop_turn(h);
 }
@@ -142,7 +142,7 @@ host_tick(void *ctx)
 	uint64_t bound = 2 * NS_PER_MS * group_conf(h->group)->write_timeout_ms;
 	struct group_status s;
 
-	busy("the tick");
+	busy("running periodic tasks");
 	look_who_shares(h);
 	/* First, or a leader would take a vote from who has just been told to keep it. */
 	if (!h->closing)
@@ -206,9 +206,8 @@ host_open(struct host *h, const struct group_conf *conf)
 		replica_close(h->base.replica);
 		checkpoint_close(&h->base.checkpointer);
 		if (err == -ENOSPC || err == -EDQUOT)
-			log_error("engine: %s: the disk is full, and what this "
-			    "host needs to start is not there yet: make room, "
-			    "and start it again; nothing is lost", conf->dir);
+			log_error("engine: %s: cannot start because the disk is full; free some "
+			    "space and start govfsd again. No data was lost", conf->dir);
 		else
 			log_error("engine: cannot open %s: %s", conf->dir,
 			    strerror(-err));

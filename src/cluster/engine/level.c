@@ -34,7 +34,7 @@ level_tick(struct level *l)
 		l->level = meta.level;
 	announce_level(l); /* once it is so, too: one that lags may still lead */
 	if (l->level >= LEVEL_NEWEST)
-		log_info("engine: every member knows level %u: it is in use",
+		log_info("engine: cluster feature level %u is now in use; all members support it",
 		    l->level);
 	if (!there || !group_leads(l->group))
 		return;

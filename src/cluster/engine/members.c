@@ -40,7 +40,7 @@ members_open(struct members *m)
 		return;
 	err = roster_load(conf->dir, &m->saved);
 	if (err != 0 && err != -ENOENT)
-		log_warn("engine: %s/members: %s: it is made anew", conf->dir,
+		log_warn("engine: cannot read %s/members: %s; recreating the file", conf->dir,
 		    strerror(-err));
 	if (err != 0)
 		m->saved = (struct roster){0};
@@ -222,8 +222,8 @@ members_tick(struct members *m, uint32_t level)
 	m->sealed = r.sealed;
 	use_roster(m, &r);
 	if (seals && r.n > 1)
-		log_info("engine: all hosts have shown their keys: nobody else is let "
-		    "in from now on");
+		log_info("engine: all hosts have registered their keys; peer keys are now "
+		    "enforced");
 }
 
 /* Its links are there for what is under way until nobody counts on its vote any more; or
@@ -270,7 +270,8 @@ may_go_on(struct members *m, bool refused, bool is_in_list)
 			struct roster r = m->saved;
 
 			if (group_told_to_observe(m->group))
-				log_info("engine: the leader says that this host was demoted");
+				log_info("engine: the leader reports that this host was demoted to "
+				    "observer");
 			own_turn(&m->own, &r, true);
 		}
 		return !own_turns(&m->own) && is_in_list;

@@ -71,8 +71,8 @@ own_turn(struct own *o, struct roster *hosts, bool observes)
 	/* One that may vote has nothing of the group's log yet. */
 	if (roster_save(o->dir, hosts) != 0 || (!observes && identity_joins(o->dir) != 0))
 		return;
-	log_info(observes ? "engine: this host observes from now on: it has no vote" :
-	    "engine: this host may vote from now on");
+	log_info(observes ? "engine: this host is now an observer and does not vote" :
+	    "engine: this host is now eligible to vote");
 	o->turns_ns = clock_now_ns() + LIMIT_TURN_AGAIN_S * NS_PER_S;
 	(void)raise(SIGHUP);
 }

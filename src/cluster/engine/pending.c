@@ -186,12 +186,12 @@ fail_pending(struct pending_table *t, struct pending *p, const char *disk)
 	bool doubt = p->maybe && fault_get(FAULT_doubt_off) == 0;
 	struct outcome outcome = {.err = doubt ? -ETIMEDOUT : -EROFS,
 	    .reason = p->maybe
-		? "no answer from a majority in time: it may still happen"
-		: "no leader: less than a majority of the hosts is reachable"};
+		? "timed out waiting for a quorum; the change may still be committed"
+		: "no leader: a quorum of voters is not reachable"};
 
 	if (disk != NULL) {
 		snprintf(text, sizeof(text), "%s%s", disk,
-		    p->maybe ? "; this one may still happen" : "");
+		    p->maybe ? "; this change may still be committed" : "");
 		outcome.reason = text;
 	}
 	pending_remove(t, p);

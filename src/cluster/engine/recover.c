@@ -67,8 +67,8 @@ void
 host_check_tree(struct host *h, bool wrong)
 {
 	if (wrong && !h->base.differs)
-		log_error("engine: this host's tree is not the one of the others: "
-		    "is its memory or its disk broken?  It takes theirs");
+		log_error("engine: state digest differs from the other members'; resynchronizing "
+		    "from the leader. Check this host's disk and memory");
 	h->base.differs = h->base.differs || wrong;
 }
 
@@ -78,9 +78,9 @@ host_on_failed(void *ctx, int err)
 	struct host *h = ctx;
 
 	if (h->group == NULL) /* it reads its log, to begin */
-		log_fatal("replica: the store cannot be written: %s%s",
+		log_fatal("replica: cannot write the local database: %s%s",
 		    strerror(-err),
-		    err == -ENOSPC ? ", make room on the disk" : "");
+		    err == -ENOSPC ? "; free some disk space" : "");
 	group_disk_failed(h->group, err);
 }
 
@@ -125,7 +125,7 @@ go_on_alone(struct host *h)
 	}
 	err = group_begin_at(h->group, index, term, SLICE_EMPTY);
 	if (err != 0)
-		log_error("engine: the log can't begin anew: %s", strerror(-err));
+		log_error("engine: cannot start a new Raft log: %s", strerror(-err));
 }
 
 /* ---- it has observed so far ---- */
@@ -139,7 +139,7 @@ begin_behind(struct host *h, uint64_t index)
 	int err = term == 0 ? 0 : group_begin_at(h->group, index, term, buf_slice(&c->members));
 
 	if (err != 0)
-		log_warn("engine: the log can't begin anew: %s", strerror(-err));
+		log_warn("engine: cannot start a new Raft log: %s", strerror(-err));
 	return term != 0;
 }
 
@@ -218,7 +218,7 @@ on_name(void *ctx, uint64_t member)
 	const struct group_member_conf *m = group_member_find(((struct host *)ctx)->group,
 	    member);
 
-	return m == NULL ? "a host that has gone" : m->name;
+	return m == NULL ? "a removed host" : m->name;
 }
 
 static uint64_t
@@ -260,7 +260,7 @@ on_ready(void *ctx, const struct archive_header *header,
 		err = group_begin_at(h->group, header->index, header->term,
 		    header->members);
 	if (err != 0) {
-		log_warn("engine: the log can't begin anew: %s", strerror(-err));
+		log_warn("engine: cannot start a new Raft log: %s", strerror(-err));
 		return;
 	}
 	h->members.changed = true;

@@ -163,7 +163,7 @@ read_checkpoint(struct found *f, int i)
 	snprintf(f->why[i], sizeof(f->why[i]), "%s", archive_why(a));
 	if (err == 0 && memcmp(archive_header(a)->cluster, f->identity.cluster,
 	    sizeof(f->identity.cluster)) != 0)
-		snprintf(f->why[i], sizeof(f->why[i]), "another cluster's");
+		snprintf(f->why[i], sizeof(f->why[i]), "it belongs to another cluster");
 	else
 		f->whole[i] = err == 0;
 	archive_close(a);
@@ -192,7 +192,8 @@ read_store(struct found *f)
 		err = store_ask(dir, &f->store);
 	if (fstatat(dir_fd, "kept.mdb", &st, 0) == 0 && st.st_nlink == 1) {
 		f->store.good = false;
-		snprintf(f->store.why, sizeof(f->store.why), "it isn't what was written");
+		snprintf(f->store.why, sizeof(f->store.why),
+		    "the database failed its integrity check");
 		if (renameat(dir_fd, "kept.mdb", dir_fd, "data.mdb") != 0)
 			err = -errno;
 	}
@@ -216,7 +217,7 @@ store_ask(const char *dir, struct store_found *ret)
 	}
 	(void)close(fds[1]);
 	if (pid > 0 && read(fds[0], ret, sizeof(*ret)) != sizeof(*ret))
-		*ret = (struct store_found){.why = "it can't be read to its end"};
+		*ret = (struct store_found){.why = "the database cannot be read completely"};
 	(void)close(fds[0]);
 	if (pid < 0 || waitpid(pid, &status, 0) != pid)
 		return -errno;
@@ -276,9 +277,9 @@ has_other(const struct found *f, int but)
 	return false;
 }
 
-#define FROM_OTHERS "at its next start this host takes the tree of the others; " \
-	"one that is alone shows what it has: save that with gov backup, and begin " \
-	"anew with gov init --from"
+#define FROM_OTHERS "at its next start this host resynchronizes from the other members. If it is " \
+	"the only host, start it, save its data with 'gov backup' and create a new cluster with " \
+	"'gov init --from'"
 
 static void
 judge_log(struct found *f)
@@ -289,7 +290,7 @@ judge_log(struct found *f)
 	else if (f->has_log || (f->has_store && f->store.applied > 0))
 		judge_damaged_log(f);
 	else
-		say_verdict(f, "log", FSCK_GOOD, "there is none yet");
+		say_verdict(f, "log", FSCK_GOOD, "not created yet");
 }
 
 /* The newest tree that a start can have without the log. */
@@ -312,7 +313,7 @@ newest_tree(const struct found *f)
 static void
 judge_damaged_log(struct found *f)
 {
-	const char *why = f->has_log ? f->log_why : "there is none";
+	const char *why = f->has_log ? f->log_why : "the Raft log is missing";
 	struct wal_salvaged s = {0};
 	uint64_t tree = newest_tree(f), left;
 	char dir[LIMIT_PATH], lost[160] = "nothing is lost";
@@ -326,20 +327,19 @@ judge_damaged_log(struct found *f)
 		return;
 	}
 	if (s.seen > left)
-		snprintf(lost, sizeof(lost), "the changes of entries %" PRIu64
-		    " to %" PRIu64 " are lost", left + 1, s.seen);
+		snprintf(lost, sizeof(lost),
+		    "the changes in entries %" PRIu64 " to %" PRIu64 " are lost", left + 1, s.seen);
 	if (!f->fsck->repair || (s.seen > left && !f->fsck->accept_loss))
-		say_verdict(f, "log", FSCK_WRONG, "damaged, %s; where there are others this "
-		    "host takes their tree at its next start; one that is alone has "
-		    "all up to entry %" PRIu64 ", %s: --repair%s has it go on behind "
-		    "that", why, left, lost, s.seen > left ? " --accept-loss" : "");
+		say_verdict(f, "log", FSCK_WRONG, "damaged, %s; at its next start this host "
+		    "resynchronizes from the other members. If it is the only host, its data is "
+		    "intact up to entry %" PRIu64 " (%s); run 'gov fsck --repair%s' to continue "
+		    "from there", why, left, lost, s.seen > left ? " --accept-loss" : "");
 	else if ((err = leave_word(f)) != 0)
-		say_verdict(f, "log", FSCK_WRONG, "damaged, %s, and %s/" WAL_ANEW " can't be "
-		    "written: %s", why, f->fsck->state_dir, strerror(-err));
+		say_verdict(f, "log", FSCK_WRONG, "damaged, %s, and %s/" WAL_ANEW
+		    " cannot be written: %s", why, f->fsck->state_dir, strerror(-err));
 	else
-		say_verdict(f, "log", FSCK_MENDED, "it was damaged, %s; the next start keeps it "
-		    "aside, and begins a new one behind entry %" PRIu64 ", %s", why,
-		    left, lost);
+		say_verdict(f, "log", FSCK_MENDED, "was damaged, %s; the next start moves the log "
+		    "aside and begins a new one after entry %" PRIu64 ", %s", why, left, lost);
 }
 
 /* For that start: it knows whether this host is alone. */
@@ -366,19 +366,20 @@ judge_checkpoint(struct found *f, int i)
 	checkpoints_path(f->fsck->state_dir, f->kept[i].index, path);
 	snprintf(what, sizeof(what), "checkpoint %016" PRIx64, f->kept[i].index);
 	if (f->whole[i])
-		say_verdict(f, what, FSCK_GOOD, "whole, up to entry %" PRIu64,
+		say_verdict(f, what, FSCK_GOOD, "intact, up to entry %" PRIu64,
 		    f->kept[i].index);
 	else if (!has_other(f, i))
-		say_verdict(f, what, FSCK_WRONG, "damaged, %s; it stays, since nothing else "
-		    "here leads to the tree", f->why[i]);
+		say_verdict(f, what, FSCK_WRONG,
+		    "damaged, %s; not removed, because this host has no other copy of the data",
+		    f->why[i]);
 	else if (!f->fsck->repair)
-		say_verdict(f, what, FSCK_WRONG, "damaged, %s; nothing is lost with it: "
-		    "--repair removes it", f->why[i]);
+		say_verdict(f, what, FSCK_WRONG, "damaged, %s; nothing is lost: run 'gov fsck "
+		    "--repair' to remove this checkpoint", f->why[i]);
 	else if (unlink(path) != 0)
-		say_verdict(f, what, FSCK_WRONG, "damaged, and can't be removed: %s",
+		say_verdict(f, what, FSCK_WRONG, "damaged, and cannot be removed: %s",
 		    strerror(errno));
 	else
-		say_verdict(f, what, FSCK_MENDED, "removed, it was damaged: %s", f->why[i]);
+		say_verdict(f, what, FSCK_MENDED, "removed the damaged checkpoint: %s", f->why[i]);
 }
 
 static void
@@ -388,30 +389,33 @@ judge_store(struct found *f)
 	int dir_fd;
 
 	if (!f->has_store && (!f->has_log || f->anew || has_other(f, -1))) {
-		say_verdict(f, "tree", FSCK_GOOD, "the next start builds it anew");
+		say_verdict(f, "tree", FSCK_GOOD,
+		    "the local database will be rebuilt at the next start");
 	} else if (!f->has_store) {
-		say_verdict(f, "tree", FSCK_WRONG, "nothing here leads to it; " FROM_OTHERS);
+		say_verdict(f, "tree", FSCK_WRONG,
+		    "the local database cannot be rebuilt from this host's files; " FROM_OTHERS);
 	} else if (f->store.good && (goes_on(f, f->store.applied) ||
 	    !f->has_log || !f->log_good)) {
-		say_verdict(f, "tree", FSCK_GOOD, "sound, revision %" PRIu64 ", entry %"
-		    PRIu64, f->store.rev, f->store.applied);
+		say_verdict(f, "tree", FSCK_GOOD, "intact, revision %" PRIu64 ", entry %" PRIu64,
+		    f->store.rev, f->store.applied);
 	} else if (f->store.good) {
-		say_verdict(f, "tree", FSCK_WRONG, "sound, up to entry %" PRIu64 ", from "
-		    "which the log doesn't go on; " FROM_OTHERS,
-		    f->store.applied);
+		say_verdict(f, "tree", FSCK_WRONG, "intact up to entry %" PRIu64 ", but the Raft "
+		    "log does not continue from there; " FROM_OTHERS, f->store.applied);
 	} else if (!f->anew && !has_other(f, -1)) {
-		say_verdict(f, "tree", FSCK_WRONG, "damaged, %s; it stays, since nothing "
-		    "else here leads to it", f->store.why);
+		say_verdict(f, "tree", FSCK_WRONG,
+		    "damaged, %s; not removed, because this host has no other copy of the data",
+		    f->store.why);
 	} else if (!f->fsck->repair) {
-		say_verdict(f, "tree", FSCK_WRONG, "damaged, %s; nothing is lost with it: "
-		    "--repair has the next start build it anew", f->store.why);
+		say_verdict(f, "tree", FSCK_WRONG, "damaged, %s; nothing is lost: run 'gov fsck "
+		    "--repair' to have the database rebuilt at the next start", f->store.why);
 	} else {
 		snprintf(dir, sizeof(dir), "%s/store", f->fsck->state_dir);
 		dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 		trust_clear(dir_fd);
 		(void)close(dir_fd);
-		say_verdict(f, "tree", FSCK_MENDED, "it was damaged, %s; the next start "
-		    "builds it anew", f->store.why);
+		say_verdict(f, "tree", FSCK_MENDED,
+		    "was damaged, %s; the local database will be rebuilt at the next start",
+		    f->store.why);
 	}
 }
 

@@ -347,13 +347,13 @@ log_proposed(const struct command *c)
 		break;
 	case COMMAND_session_expire:
 		metric_add(METRIC_sessions_expired, 1);
-		log_info("lease: session %016llx was not renewed, it ends", id);
+		log_info("lease: session %016llx was not renewed; expiring it", id);
 		break;
 	case COMMAND_suspend:
-		log_info("lease: session %016llx is silent, it may end", id);
+		log_info("lease: session %016llx missed its renewal; marking it suspended", id);
 		break;
 	case COMMAND_resume:
-		log_info("lease: session %016llx is heard of again", id);
+		log_info("lease: suspended session %016llx was renewed; resuming it", id);
 		break;
 	default:
 		break;

@@ -119,8 +119,8 @@ on_mirror_failed(void *ctx, int err)
 {
 	struct mirror *m = ctx;
 
-	log_error("mirror: the store cannot be written: %s: this host shows what it had until it "
-	    "can", strerror(-err));
+	log_error("mirror: cannot write the local database: %s; serving stale data until it is "
+	    "writable again", strerror(-err));
 	m->disk_error = err;
 	m->disk_ns = clock_now_ns();
 }
@@ -168,7 +168,7 @@ on_tree_ready(void *ctx, const struct archive_header *header, struct replica_nex
 	    checkpoint_adopt(&m->base.checkpointer, header->index);
 	m->has_tried = err != 0;
 	if (err != 0)
-		log_error("mirror: the tree that has come can't be kept: %s", strerror(-err));
+		log_error("mirror: cannot save the received checkpoint: %s", strerror(-err));
 	else
 		backend_jump(&m->base, next);
 }
@@ -202,7 +202,7 @@ mirror_tick(void *ctx)
 
 	if (m->base.stopping)
 		return;
-	busy("the tick");
+	busy("running periodic tasks");
 	backend_tick(&m->base);
 	if (m->disk_error != 0 && clock_now_ns() - m->disk_ns > LIMIT_DISK_PROBE_MS * NS_PER_MS) {
 		m->disk_error = 0;
@@ -312,8 +312,9 @@ mirror_status(struct engine *e, struct engine_status *ret)
 	    .applied = replica_index(m->base.replica),
 	    .rev = e->rev,
 	    .since_ns = m->since_ns,
-	    .disk = fenced ? m->conf.fenced : m->disk_error != 0 ? "its store can't be written" :
-		"this host follows an archive, and changes nothing until gov promote",
+	    .disk = fenced ? m->conf.fenced : m->disk_error != 0 ?
+	    "cannot write the local database" :
+		"this host is a read-only mirror of an archive; 'gov promote' fails over to it",
 	    .disk_is_fine = m->disk_error == 0,
 	    .removed = fenced,
 	    .apart = true};

@@ -287,7 +287,7 @@ on_down(void *ctx, uint64_t host, int err)
 {
 	struct observer *o = ctx;
 
-	log_debug("observer: the link to who feeds this host is lost: %s", strerror(-err));
+	log_debug("observer: lost the connection to the upstream host: %s", strerror(-err));
 	o->up = o->fed = false; /* dialled again at once; if that is in vain, another one is */
 	o->upstream.heard_ns = clock_now_ns();
 }
@@ -378,7 +378,7 @@ take_entries(struct observer *o, struct slice payload)
 		return; /* a whole tree comes, or the disk has to come back */
 	block = malloc(sizeof(*block) + payload.len);
 	if (block == NULL)
-		log_fatal("observer: no memory");
+		log_fatal("observer: out of memory");
 	memcpy(block->bytes, payload.ptr, payload.len);
 	block->next = o->blocks;
 	o->blocks = block;
@@ -393,8 +393,8 @@ take_entries(struct observer *o, struct slice payload)
 		struct slice entry = reader_slice32(&r, LIMIT_FRAME);
 
 		if (!reader_ok(&r) || entry_check(entry) != 0) {
-			log_warn("observer: who feeds this host sends what makes no sense: "
-			    "another one is to do it");
+			log_warn("observer: the upstream host sent an invalid log entry; switching "
+			    "to another host");
 			leave_feeder(o, NULL, 0);
 			return;
 		}
@@ -475,8 +475,8 @@ compare_digests(struct observer *o)
 	if (o->base.differs || o->digest_index == 0 || o->digest_index != o->digest_own ||
 	    memcmp(o->digest, o->own, sizeof(o->own)) == 0)
 		return;
-	log_error("observer: this host's tree is not the one of who feeds it: is its memory "
-	    "or its disk broken?  It takes another");
+	log_error("observer: state digest differs from the upstream host's; resynchronizing. Check "
+	    "this host's disk and memory");
 	o->base.differs = true;
 	backend_behind(o, o->upstream.host, o->digest_index);
 }

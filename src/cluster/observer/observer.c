@@ -129,7 +129,7 @@ observer_tick(void *ctx)
 
 	if (o->closing)
 		return;
-	busy("the tick");
+	busy("running periodic tasks");
 	(void)watch_clock(&o->watch);
 	twin_tick(o);
 	feed_tick(o);

@@ -56,7 +56,7 @@ take_place(struct rival *r, struct slice facts)
 	struct slice name, text;
 	struct reader in;
 
-	snprintf(r->place, sizeof(r->place), "an address that it doesn't say");
+	snprintf(r->place, sizeof(r->place), "an unknown address");
 	for (reader_init(&in, facts); reader_left(&in) != 0;) {
 		name = reader_slice16(&in, LIMIT_NAME);
 		text = reader_slice16(&in, LIMIT_HOST_FACTS_BYTES);
@@ -97,8 +97,8 @@ twin_applied(struct observer *o, const struct command *c, const struct outcome *
 		return;
 	r->named_ns = now;
 	log_warn("observer: another machine, at %s, has this host's key, and %s", r->place,
-	    o->copy ? "was there first: this one gives up" :
-	    "came later: this one goes on");
+	    o->copy ? "was running first; this host is a clone and is disconnecting" :
+	    "started later; it is a clone, so this host keeps running");
 }
 
 void

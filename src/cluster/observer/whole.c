@@ -51,8 +51,8 @@ whole_tick(struct observer *o)
 void
 whole_failed(struct observer *o, int err)
 {
-	log_error("observer: the store cannot be written: %s: this host shows what it had "
-	    "until it can", strerror(-err));
+	log_error("observer: cannot write the local database: %s; serving stale data until it is "
+	    "writable again", strerror(-err));
 	o->disk_error = err;
 	o->disk_ns = clock_now_ns();
 }
@@ -75,7 +75,7 @@ on_ask(void *ctx, uint64_t host, const struct catchup_ask *piece)
 static const char *
 on_name(void *ctx, uint64_t host)
 {
-	return "the host that feeds this one";
+	return "the upstream host";
 }
 
 static uint64_t
@@ -101,7 +101,7 @@ on_ready(void *ctx, const struct archive_header *header, struct replica_next *ne
 		return;
 	err = checkpoint_adopt(&o->base.checkpointer, header->index);
 	if (err != 0)
-		log_fatal("observer: the tree that has come can't be kept: %s", strerror(-err));
+		log_fatal("observer: cannot save the received checkpoint: %s", strerror(-err));
 	o->members_changed = true;
 	backend_jump(&o->base, next);
 	feed_follow(o);

@@ -416,7 +416,8 @@ on_up(void *ctx, uint64_t id, struct net_conn *conn)
 	r->n_followers++;
 	r->wanted = true; /* it may vote from now on, and hasn't heard of that */
 	r->changed = true;
-	log_debug("relay: member %016llx follows", (unsigned long long)id);
+	log_debug("relay: member %016llx is now replicating from this host",
+	    (unsigned long long)id);
 	return f;
 }
 
@@ -495,8 +496,8 @@ on_frame(void *follower, uint8_t type, struct slice payload)
 		break;
 	}
 	if (!sense) {
-		log_warn("relay: what member %016llx sends makes no sense: closing its "
-		    "connection", (unsigned long long)f->id);
+		log_warn("relay: member %016llx sent an invalid message; closing its connection",
+		    (unsigned long long)f->id);
 		net_drop(f->conn);
 	}
 }

@@ -47,8 +47,8 @@ replica_begin(const char *dir, const uint8_t cluster[16], struct store **ret, bo
 		    err != -ENOENT))
 			return err;
 	}
-	log_error("replica: no checkpoint can be used: only the log is left to "
-	    "build the tree from");
+	log_error("replica: no usable checkpoint; rebuilding the local database from the Raft log "
+	    "alone");
 	return 0;
 }
 
@@ -106,7 +106,7 @@ use_archive(const char *dir, int fd, const char *path, const uint8_t cluster[16]
 	int err = archive_open(fd, path, &a);
 
 	if (err == 0 && memcmp(archive_header(a)->cluster, cluster, 16) != 0) {
-		log_error("replica: %s: it is another cluster's", path);
+		log_error("replica: %s: the checkpoint belongs to another cluster", path);
 		archive_close(a);
 		return -EMEDIUMTYPE;
 	}
@@ -129,13 +129,13 @@ use_archive(const char *dir, int fd, const char *path, const uint8_t cluster[16]
 			err = -EIO;
 	}
 	if (err == 0)
-		log_info("replica: the tree comes from a checkpoint, %llu keys in "
-		    "%llu ms; the log goes on behind entry %llu",
+		log_info("replica: loaded a checkpoint, %llu keys in %llu ms; replaying the Raft "
+		    "log after entry %llu",
 		    (unsigned long long)progress.n_keys,
 		    (unsigned long long)((clock_now_ns() - began_ns) / NS_PER_MS),
 		    (unsigned long long)archive_header(a)->index);
 	else if (*archive_why(a) != '\0')
-		log_error("replica: this checkpoint is no use: %s",
+		log_error("replica: skipping an unusable checkpoint: %s",
 		    archive_why(a));
 	archive_close(a);
 	return err;

@@ -115,8 +115,8 @@ replica_apply(struct replica *r, uint64_t index, uint64_t term,
 		r->began_ns = clock_now_ns();
 	}
 	if (apply_commands(r, index, entry) != 0)
-		log_fatal("replica: entry %llu of the log cannot be understood, "
-		    "this host needs a newer govfsd or its log is damaged",
+		log_fatal("replica: cannot decode Raft log entry %llu; this host needs a newer "
+		    "govfsd, or its log is damaged",
 		    (unsigned long long)index);
 	tree_applied_put(r->txn, &applied);
 	r->index = index;
@@ -201,7 +201,7 @@ replica_publish(struct replica *r)
 	if (r->txn == NULL)
 		return;
 	watchdog_alive(); /* a log that is read is many of these */
-	busy("committing to the store");
+	busy("committing to the local database");
 	began = clock_now_ns();
 	err = store_commit(r->txn);
 	r->txn = NULL;
@@ -211,7 +211,7 @@ replica_publish(struct replica *r)
 	}
 	metric_time(METRIC_turn_commit_time, clock_now_ns() - began);
 	stage_passed(STAGE_APPLY, r->first, r->index, r->began_ns);
-	busy("telling of what was committed");
+	busy("publishing committed changes");
 	for (size_t i = 0; i < n; i++)
 		tell_applied(r, &r->items[i]);
 	/* Who is notified may have submitted a lot, but that only queues. */
@@ -229,7 +229,7 @@ commit_failed(struct replica *r, int err)
 		outcome_fini(&r->items[i].outcome);
 	r->n_items = 0;
 	if (state_read(r) != 0)
-		log_fatal("replica: the store can't be used: %s", strerror(-err));
+		log_fatal("replica: the local database is unusable: %s", strerror(-err));
 	r->failed = true;
 	r->ops->failed(r->ctx, err);
 }

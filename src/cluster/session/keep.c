@@ -104,8 +104,8 @@ keep_run(struct session *s)
 	uint64_t now = clock_now_ns(), next;
 
 	if (keep_late(s)) {
-		log_warn("session: %016llx was not renewed for %llu ms, what "
-		    "it held is given up", (unsigned long long)s->id,
+		log_warn("session: %016llx was not renewed for %llu ms; this host's locks and "
+		    "ephemeral files are lost", (unsigned long long)s->id,
 		    (unsigned long long)((k->ttl_ns - k->margin_ns) /
 		    NS_PER_MS));
 		session_lose(s);
@@ -199,7 +199,7 @@ flight_done(struct engine_renewal *renewal, int err)
 	}
 	cancel_flight(s, f);
 	if (err == -ESTALE) {
-		log_warn("session: %016llx has ended, a new one begins",
+		log_warn("session: %016llx has expired; opening a new session",
 		    (unsigned long long)s->id);
 		session_lose(s);
 		return;

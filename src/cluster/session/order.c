@@ -160,7 +160,7 @@ request_done(struct engine_req *req, const struct outcome *outcome)
 		mark_answered(s, p->seq);
 	if (outcome->err == -OUTCOME_ESESSION) {
 		if (p->id == s->id) {
-			log_warn("session: %016llx was ended, a new one begins",
+			log_warn("session: %016llx was ended by the cluster; opening a new session",
 			    (unsigned long long)s->id);
 			session_lose(s);
 		}

@@ -238,7 +238,7 @@ tell_jobs(const struct survey *s)
 		if (h->report.hindrance == HINDRANCE_CATCHING_UP)
 			json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:i}", "host",
 			    h->name, "what", h->rev == 0 ? "join" : "catch up", "step",
-			    "gets the tree", "percent", h->report.got));
+			    "installing a checkpoint", "percent", h->report.got));
 	}
 	return list;
 }

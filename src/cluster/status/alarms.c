@@ -60,8 +60,8 @@ majority_remedy(const struct engine_status *e)
 {
 	if (e->removed || e->health == ENGINE_OK || e->health == ENGINE_SUSPENDED)
 		return NULL;
-	return "start govfsd on the others, and see that they reach each other; where most "
-	    "of those that vote are lost for good, gov recover --from-this-host";
+	return "start govfsd on the other voters and check the network between them; if a majority "
+	    "of the voters is permanently lost, run 'gov recover --from-this-host'";
 }
 
 static void
@@ -74,18 +74,20 @@ look_majority(struct health *h)
 		add_alarm(h, CRITICAL, "fenced", "", FENCED_REMEDY, "%s", e->disk);
 	else if (e->removed)
 		add_alarm(h, CRITICAL, "removed", h->st->name,
-		    "gov join, with another state directory",
-		    "%s is no host of its cluster any more", h->st->name);
+		    "to add this host again, run 'gov join' with a new state directory",
+		    "%s was removed from its cluster", h->st->name);
 	else if (e->health == ENGINE_SUSPENDED)
 		add_alarm(h, WARNING, "no-leader", h->st->name,
-		    "wait: it takes seconds, or is critical then",
-		    "%s waits for a leader, and changes wait with it", h->st->name);
+		    "wait a few seconds for the election; a critical alarm follows if no leader is "
+		    "elected",
+		    "%s is waiting for a leader; writes are delayed", h->st->name);
 	else if (e->refused && e->disk != NULL && e->disk_is_fine)
-		add_alarm(h, CRITICAL, "refused", h->st->name, "see that the others know it: gov "
-		    "members, on one of them", "%s: %s", h->st->name, e->disk);
+		add_alarm(h, CRITICAL, "refused", h->st->name,
+		    "run 'gov members' on another host to check that this host is still a member",
+		    "%s: %s", h->st->name, e->disk);
 	else if (remedy != NULL && (e->disk == NULL || e->disk_is_fine)) /* else: look_disk */
 		add_alarm(h, CRITICAL, "no-majority", h->st->name, remedy,
-		    "%s hears %u of %u voters and has no leader: nothing can be changed",
+		    "no quorum: %s reaches %u of %u voters and has no leader, so writes fail",
 		    h->st->name, e->n_alive, e->n_voters);
 }
 
@@ -99,14 +101,16 @@ look_voters(struct health *h)
 
 		if (!m->alive)
 			add_alarm(h, WARNING, "host-down", m->name,
-			    "start govfsd there; if it is lost for good, gov member remove",
-			    "%s (%s) isn't heard", m->name, m->role);
+			    "start govfsd on that host and check its network; if the host is "
+			    "permanently lost, run 'gov member remove HOST'",
+			    "%s (%s) is unreachable", m->name, m->role);
 	}
 	if (e->health == ENGINE_OK && h->st->n_members > 1 &&
 	    e->n_alive <= e->n_voters / 2 + 1)
-		add_alarm(h, WARNING, "no-spare", "", "have three hosts or more that vote and "
-		    "are up: gov members", "%u of %u voters are up: one more failure stops all "
-		    "changes", e->n_alive, e->n_voters);
+		add_alarm(h, WARNING, "no-spare", "", "bring failed voters back, or add hosts "
+		    "until at least three voters are up; see 'gov members'",
+		    "%u of %u voters are up: one more failure loses quorum and stops all writes",
+		    e->n_alive, e->n_voters);
 }
 
 /* Who has stopped in order may have done so for good reason. */
@@ -119,8 +123,9 @@ look_observers(struct health *h)
 		if (o->member == NULL && o->id != h->st->id &&
 		    (strcmp(o->state, "lost") == 0 || strcmp(o->state, "suspended") == 0))
 			add_alarm(h, WARNING, "host-down", o->name,
-			    "start govfsd there; if it is lost for good, gov member remove",
-			    "%s (%s) isn't heard", o->name, o->role);
+			    "start govfsd on that host and check its network; if the host is "
+			    "permanently lost, run 'gov member remove HOST'",
+			    "%s (%s) is unreachable", o->name, o->role);
 	}
 }
 
@@ -140,8 +145,9 @@ look_lag(struct health *h)
 	}
 	if (h->st->engine.catching_up || h->st->mount.lagging)
 		add_alarm(h, WARNING, "lagging", h->st->name,
-		    "wait; if it stays so, see what keeps this machine busy",
-		    "%s shows changes late", h->st->name);
+		    "wait for the host to catch up; if the lag persists, check its CPU and disk "
+		    "load",
+		    "%s is lagging, so reads on it may be stale", h->st->name);
 }
 
 static void
@@ -150,8 +156,9 @@ add_clock(struct health *h, const char *host, int64_t ahead_ns)
 	int64_t ahead_s = ahead_ns / (int64_t)NS_PER_S;
 
 	if (ahead_ns != 0)
-		add_alarm(h, WARNING, "clock", host, "set it, and have it kept right, as by "
-		    "chrony", "%s's clock is %lld s %s most others', whose time counts", host,
+		add_alarm(h, WARNING, "clock", host, "correct that host's clock and keep it "
+		    "synchronized with NTP, for example with chrony",
+		    "%s's clock is %lld s %s the cluster's median time", host,
 		    (long long)(ahead_s < 0 ? -ahead_s : ahead_s),
 		    ahead_ns > 0 ? "ahead of" : "behind");
 }
@@ -165,9 +172,10 @@ look_clocks(struct health *h)
 			add_clock(h, h->st->members[i].name, h->st->members[i].clock_ahead_ns);
 	}
 	if (h->st->tree_ahead_ns != 0)
-		add_alarm(h, WARNING, "time", "", "see that all clocks are right, and wait: it "
-		    "goes on when they are there", "the tree's time is %llu s ahead, since a "
-		    "clock was", (unsigned long long)(h->st->tree_ahead_ns / NS_PER_S));
+		add_alarm(h, WARNING, "time", "",
+		    "check NTP on all hosts; the alarm clears when real time catches up",
+		    "cluster time is %llu s ahead of the host clocks, because a clock was ahead "
+		    "earlier", (unsigned long long)(h->st->tree_ahead_ns / NS_PER_S));
 }
 
 static void
@@ -178,12 +186,12 @@ look_disk(struct health *h)
 
 	if (e->disk != NULL && !e->disk_is_fine)
 		add_alarm(h, CRITICAL, "disk", h->st->name,
-		    "mend it, or make room; the log of govfsd has more", "%s: %s", h->st->name,
-		    e->disk);
+		    "free some disk space or repair the disk; see the govfsd log for details",
+		    "%s: %s", h->st->name, e->disk);
 	else if (left_mib >= 0)
 		add_alarm(h, WARNING, "disk-low", h->st->name,
-		    "make room where the state directory is", "%s has %lld MiB left on its disk",
-		    h->st->name, (long long)left_mib);
+		    "free some space on the file system that holds the state directory",
+		    "%s has %lld MiB left on its disk", h->st->name, (long long)left_mib);
 }
 
 /* Here all goes on without them. */
@@ -196,12 +204,14 @@ look_others_disks(struct health *h)
 		if (o->id == h->st->id)
 			continue;
 		if (o->report.troubles & TROUBLE_DISK)
-			add_alarm(h, WARNING, "disk", o->name, "gov health, there, says what to do",
-			    "%s's disk fails, or is full", o->name);
+			add_alarm(h, WARNING, "disk", o->name,
+			    "run 'gov health' on that host for details",
+			    "%s's disk is failing or full", o->name);
 		else if (o->report.troubles & TROUBLE_DISK_LOW)
 			add_alarm(h, WARNING, "disk-low", o->name,
-			    "make room where its state directory is",
-			    "%s has little room left on its disk", o->name);
+			    "free some space on the file system that holds that host's state "
+			    "directory",
+			    "%s is low on disk space", o->name);
 	}
 }
 
@@ -215,8 +225,10 @@ look_quota(struct health *h)
 		return;
 	if (m.bytes > m.settings.tree_bytes / 100 * most ||
 	    m.n_inodes > m.settings.tree_inodes / 100 * most)
-		add_alarm(h, WARNING, "tree-full", "", "remove what nobody needs: new files "
-		    "will be refused", "the tree has %llu of %llu MiB, and %llu of %llu files",
+		add_alarm(h, WARNING, "tree-full", "",
+		    "delete files that are no longer needed; writes fail once the quota is reached",
+		    "the cluster's quota is nearly used up: %llu of %llu MiB, and %llu of %llu "
+		    "files",
 		    (unsigned long long)m.bytes >> 20,
 		    (unsigned long long)m.settings.tree_bytes >> 20,
 		    (unsigned long long)m.n_inodes, (unsigned long long)m.settings.tree_inodes);
@@ -231,8 +243,9 @@ look_copy(struct health *h)
 	const char *twin = links == NULL ? NULL : net_twin(links, &first);
 
 	if (twin != NULL && first)
-		add_alarm(h, WARNING, "copy", h->st->name, "there, gov join with a new code",
-		    "another machine, at %s, has %s's key, and nobody listens to it", twin,
+		add_alarm(h, WARNING, "copy", h->st->name, "create a join token with 'gov invite' "
+		    "and run 'gov join' on the clone to give it its own identity",
+		    "a cloned machine at %s is using %s's key; the cluster ignores the clone", twin,
 		    h->st->name);
 }
 
@@ -243,8 +256,9 @@ look_glass(struct health *h)
 
 	if (tree_glass_get(h->survey->txn, &g) &&
 	    h->survey->time_ns < g.at_ns + LIMIT_GLASS_S * NS_PER_S)
-		add_alarm(h, WARNING, "break-glass", "", "look at it: gov log has the change, gov "
-		    "log members all such; this ends after an hour", "%s", g.text);
+		add_alarm(h, WARNING, "break-glass", "", "review the change with 'gov log'; 'gov "
+		    "log members' lists every use of --break-glass. The alarm clears after an hour",
+		    "%s", g.text);
 }
 
 static void
@@ -257,28 +271,30 @@ look_archive(struct health *h)
 	bool follows = h->st->engine.apart && !h->st->engine.removed;
 
 	if (!h->st->engine.apart && a->fence[0] != '\0')
-		add_alarm(h, CRITICAL, "fenced", "", "stop govfsd, unless it does so itself in a "
-		    "moment: its log says why not", "%s", a->fence);
+		add_alarm(h, CRITICAL, "fenced", "", "govfsd should stop accepting writes in a "
+		    "moment; if it does not, stop it and check its log", "%s", a->fence);
 	else if (follows && a->fence[0] != '\0')
-		add_alarm(h, WARNING, "fenced", "", "gov promote joins it; gov init --follow, with "
-		    "another state directory, follows its archive", "%s", a->fence);
+		add_alarm(h, WARNING, "fenced", "", "run 'gov promote' to join the new cluster, or "
+		    "mirror its archive with 'gov init --follow' and a new state directory",
+		    "%s", a->fence);
 	else if (follows && a->silent_s >= LIMIT_SHIPPER_SILENT_S)
-		add_alarm(h, WARNING, "archive-silent", "", "gov health, in that cluster; if it is "
-		    "lost, gov promote here", "nobody has written to the archive for %llu s",
+		add_alarm(h, WARNING, "archive-silent", "", "run 'gov health' on the primary "
+		    "cluster; if that cluster is lost, run 'gov promote' here to fail over",
+		    "the primary cluster has not written to the archive for %llu s",
 		    (unsigned long long)a->silent_s);
 	if (!follows && behind_s >= LIMIT_ARCHIVE_LATE_S)
-		add_alarm(h, WARNING, "archive-late", "", "see that its store is reached, and is "
-		    "quick: gov status, on each host that votes",
+		add_alarm(h, WARNING, "archive-late", "", "check that the object store is "
+		    "reachable and responsive; run 'gov status' on each voter",
 		    "the archive is %llu s behind%s%s", (unsigned long long)behind_s,
 		    trouble != NULL ? ": " : "", trouble != NULL ? trouble : "");
 	else if (trouble != NULL)
-		add_alarm(h, WARNING, "archive", h->st->name, "mend that: it goes on by itself; "
-		    "govfs-archive(8) has what it needs", "%s", trouble);
+		add_alarm(h, WARNING, "archive", h->st->name, "fix the reported error, and "
+		    "govfs-archive resumes automatically; see govfs-archive(8)", "%s", trouble);
 	if (a->damage[0] != '\0')
 		add_alarm(h, WARNING, "archive-damaged", "",
-		    "gov checkpoint, on the host that ships, makes it whole from now on; gov "
-		    "backup --verify URL tries it again", "the archive has failed its trial: %s",
-		    a->damage);
+		    "run 'gov checkpoint' on the uploading host so that later revisions can be "
+		    "restored, then run 'gov backup --verify URL'",
+		    "archive verification failed: %s", a->damage);
 }
 
 /* What is most urgent first. */

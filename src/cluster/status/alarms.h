@@ -27,7 +27,8 @@ const char *alarms_level(const struct alarms *); /* ok, warning or critical */
 const struct alarm *alarms_get(const struct alarms *, const char *name); /* or NULL */
 void alarm_print(const struct alarm *, struct buf *); /* two lines: what, and what to do */
 json_t *alarms_json(const struct alarms *);
-#define FENCED_REMEDY "have programs use the new cluster; gov invite there, and gov join here"
+#define FENCED_REMEDY "point applications at the new cluster; to move this host, run 'gov " \
+	"invite' on the new cluster and 'gov join' here"
 /* What to do where no majority has been heard for long; NULL: nothing, one is, or was. */
 const char *majority_remedy(const struct engine_status *);
 

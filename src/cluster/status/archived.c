@@ -56,7 +56,7 @@ archive_trouble(const struct monitor *m)
 	    now - m->archive_trouble_ns > LIMIT_ARCHIVE_LATE_S * NS_PER_S)
 		return m->archive.trouble;
 	return now - m->archive_heard_ns < LIMIT_ARCHIVER_SILENT_S * NS_PER_S ? NULL :
-	    "govfs-archive says nothing: it doesn't run, or the store keeps it waiting";
+	    "govfs-archive is not responding: it is not running, or is blocked on the object store";
 }
 
 /* Where the store is may be nobody else's business. */

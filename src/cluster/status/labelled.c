@@ -28,7 +28,7 @@ print_label(struct buf *b, const char *before, const char *value)
 static void
 print_alarm_series(const struct alarms *all, struct buf *b)
 {
-	print_family(b, "alarm", "1 for each alarm that this host knows of");
+	print_family(b, "alarm", "1 for each alarm that is active on this host");
 	for (const struct alarm *a = all->list; a < all->list + all->n; a++) {
 		print_label(b, "govfs_alarm{code", a->code);
 		print_label(b, ",host", a->host);
@@ -52,7 +52,7 @@ labelled_print(const struct survey *s, struct buf *b)
 	const struct host_row *end = s->hosts + s->n_hosts;
 
 	print_alarm_series(s->monitor->standing, b);
-	print_family(b, "host_up", "1: that host is up, as this one knows");
+	print_family(b, "host_up", "1 if the labeled host is up, as seen from this host");
 	for (const struct host_row *h = s->hosts; h < end; h++) {
 		if (!is_told_of(s, h))
 			continue;
@@ -61,7 +61,8 @@ labelled_print(const struct survey *s, struct buf *b)
 		print_label(b, ",feeder", h->feeder != NULL ? h->feeder->name : "");
 		buf_printf(b, "} %d\n", h->up);
 	}
-	print_family(b, "host_behind_seconds", "age of the oldest change that it doesn't show");
+	print_family(b, "host_behind_seconds",
+	    "age of the oldest change that is not yet visible on the labeled host");
 	for (const struct host_row *h = s->hosts; h < end; h++) {
 		if (!is_told_of(s, h) || !h->up || !h->known)
 			continue;

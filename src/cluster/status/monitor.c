@@ -226,7 +226,7 @@ on_monitor_tick(uv_timer_t *timer)
 	uint64_t now = clock_now_ns();
 	struct status st;
 
-	busy("looking at the cluster");
+	busy("checking cluster health");
 	status_take(&m->source, &st);
 	pace_note(&m->pace, st.engine.rev, now);
 	for (unsigned i = 0; i < st.n_members; i++)

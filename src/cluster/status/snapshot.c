@@ -107,12 +107,13 @@ tell_summary(const struct survey *s, const struct alarms *alarms, json_t *o)
 	else if (alarms->n == 1)
 		snprintf(text, sizeof(text), "%s", alarms->list[0].text);
 	else if (s->st.engine.apart)
-		snprintf(text, sizeof(text), "%s follows an archive, and is in step", s->st.name);
+		snprintf(text, sizeof(text), "%s is a mirror, in sync with its archive",
+		    s->st.name);
 	else if (s->n_hosts == 1)
-		snprintf(text, sizeof(text), "%s is up, and the only host", s->st.name);
+		snprintf(text, sizeof(text), "%s is up (single-host cluster)", s->st.name);
 	else
-		snprintf(text, sizeof(text), "%u of %u hosts are up and in step; %s leads", n_up,
-		    s->n_hosts, s->st.engine.leader_name);
+		snprintf(text, sizeof(text), "%u of %u hosts are up and in sync; the leader is %s",
+		    n_up, s->n_hosts, s->st.engine.leader_name);
 	json_set_text(o, "level", alarms_level(alarms));
 	json_set_text(o, "summary", text);
 	if (alarms->n > 0)

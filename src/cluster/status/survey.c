@@ -202,33 +202,35 @@ host_why(const struct host_row *h, char *ret, size_t size)
 
 	switch ((enum hindrance)r->hindrance) {
 	case HINDRANCE_CATCHING_UP:
-		snprintf(ret, size, "it gets a whole tree, and has %u %% of it", r->got);
-		return "wait: it shows its old tree until then";
+		snprintf(ret, size, "it is fetching a checkpoint (%u %% done)", r->got);
+		return "wait for the transfer to finish; until then the host serves stale data";
 	case HINDRANCE_DISK_FAILS:
-		snprintf(ret, size, "its disk fails, or is full");
-		return "gov health, there, says what to do";
+		snprintf(ret, size, "its disk is failing or full");
+		return "run 'gov health' on that host for details";
 	case HINDRANCE_NO_LEADER:
-		snprintf(ret, size, "it hears no leader");
-		return "see that it reaches the hosts that vote";
+		snprintf(ret, size, "it cannot reach a leader");
+		return "check the network between that host and the voters";
 	case HINDRANCE_REPLAY:
-		snprintf(ret, size, "its kernel takes changes slowly, %u wait", r->n_queued);
-		return "see there what keeps the machine busy, or stands still in the mount";
+		snprintf(ret, size, "%u changes are waiting for delivery to its kernel",
+		    r->n_queued);
+		return "check that host for high load, or for a process that is stuck in the mount";
 	case HINDRANCE_DISK_SLOW:
-		snprintf(ret, size, "its disk is slow, a write takes %u ms", r->disk_p99_us / 1000);
-		return "see there what else uses the disk of its state directory";
+		snprintf(ret, size, "its disk is slow (p99 write latency %u ms)",
+		    r->disk_p99_us / 1000);
+		return "check for other I/O on the disk that holds that host's state directory";
 	case HINDRANCE_BUSY:
-		snprintf(ret, size, "its govfsd is held up much of the time");
-		return "its log says by what; see what keeps that machine busy";
+		snprintf(ret, size, "its govfsd event loop is often stalled");
+		return "check the load on that host; its govfsd log names the slow operations";
 	case HINDRANCE_NONE:
 	case N_HINDRANCES:
 		break;
 	}
 	if (h->feeder != NULL && host_is_late(h->feeder)) {
-		snprintf(ret, size, "%s, which feeds it, is late", h->feeder->name);
-		return "see to that host";
+		snprintf(ret, size, "its upstream host %s is lagging", h->feeder->name);
+		return "fix the lag on the upstream host first";
 	}
-	snprintf(ret, size, "changes reach it late");
-	return "wait; if it stays so, see to the network between it and the others";
+	snprintf(ret, size, "replication to it is slow");
+	return "if the lag persists, check the network between that host and the others";
 }
 
 static bool

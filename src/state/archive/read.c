@@ -104,7 +104,7 @@ archive_hash(const struct archive *a)
 const char *
 archive_why(const struct archive *a)
 {
-	return a == NULL ? "there is no memory" : a->why;
+	return a == NULL ? "out of memory" : a->why;
 }
 
 int
@@ -156,7 +156,7 @@ read_pairs(struct archive *a)
 		    slice_cmp(p->key, last) <= 0 ||
 		    (--a->n_left == 0 && !reader_done(&a->reader)))
 			return fail_at(a, -EUCLEAN, a->block_at,
-			    "this block has keys or values that no tree has");
+			    "block contains invalid keys or values");
 		last = p->key;
 	}
 	memcpy(a->last, last.ptr, last.len);
@@ -190,7 +190,7 @@ read_header(struct archive *a)
 		return fail_at(a, -EUCLEAN, 0, "the header is damaged");
 	a->members = malloc(members_len + 1);
 	if (a->members == NULL)
-		return fail_at(a, -ENOMEM, 0, "there is no memory");
+		return fail_at(a, -ENOMEM, 0, "out of memory");
 	memcpy(a->members, head + ARCHIVE_HEADER_LEN, members_len);
 	a->header.members = slice_of(a->members, members_len);
 	return 0;
@@ -206,7 +206,7 @@ header_parse(struct archive *a, const uint8_t *head, uint32_t *ret_members_len)
 	struct reader r;
 
 	if (memcmp(head, ARCHIVE_MAGIC, ARCHIVE_MAGIC_LEN) != 0)
-		return fail_at(a, -EMEDIUMTYPE, 0, "this is no tree of govfs");
+		return fail_at(a, -EMEDIUMTYPE, 0, "not a govfs checkpoint");
 	reader_init(&r, slice_of(head + ARCHIVE_MAGIC_LEN,
 	    ARCHIVE_HEADER_LEN - ARCHIVE_MAGIC_LEN));
 	format = reader_u32(&r);
@@ -221,11 +221,10 @@ header_parse(struct archive *a, const uint8_t *head, uint32_t *ret_members_len)
 	h->time_ns = reader_u64(&r);
 	if (format != ARCHIVE_FORMAT || layout != STORE_LAYOUT ||
 	    h->level > LEVEL_NEWEST)
-		return fail_at(a, -EMEDIUMTYPE, ARCHIVE_MAGIC_LEN, "another "
-		    "version of govfs has written it (format %u, layout %u, "
-		    "level %u), or the header is damaged: this one knows %u, %u "
-		    "and up to %u", format, layout, h->level, ARCHIVE_FORMAT,
-		    STORE_LAYOUT, LEVEL_NEWEST);
+		return fail_at(a, -EMEDIUMTYPE, ARCHIVE_MAGIC_LEN, "written by another version of "
+		    "govfs (format %u, layout %u, feature level %u), or the header is damaged; "
+		    "this version supports format %u, layout %u and levels up to %u",
+		    format, layout, h->level, ARCHIVE_FORMAT, STORE_LAYOUT, LEVEL_NEWEST);
 	if (members_len > LIMIT_ARCHIVE_MEMBERS)
 		return fail_at(a, -EUCLEAN, 0, "the header is damaged");
 	*ret_members_len = members_len;
@@ -283,14 +282,14 @@ block_parse(struct archive *a, const struct archive_block *b)
 	if (b->kind == ARCHIVE_END)
 		return read_end(a, b);
 	if (b->kind != ARCHIVE_PAIRS || b->n == 0)
-		return fail_at(a, -EUCLEAN, a->block_at, "this block is none");
+		return fail_at(a, -EUCLEAN, a->block_at, "invalid block header");
 	err = make_room(a, &a->pairs, &a->pairs_cap, b->len);
 	if (err != 0)
 		return err;
 	n = ZSTD_decompress(a->pairs, b->len, a->packed, b->packed_len);
 	if (ZSTD_isError(n) || n != b->len)
 		return fail_at(a, -EUCLEAN, a->block_at,
-		    "this block doesn't unpack to what it says");
+		    "block does not decompress to its recorded size");
 	reader_init(&a->reader, slice_of(a->pairs, b->len));
 	a->n_left = b->n;
 	return 0;
@@ -308,13 +307,13 @@ read_end(struct archive *a, const struct archive_block *b)
 	if (b->packed_len != ARCHIVE_END_LEN || reader_u64(&r) != a->n ||
 	    memcmp(reader_raw(&r, STORE_DIGEST_LEN).ptr, a->digest.bytes,
 		STORE_DIGEST_LEN) != 0)
-		return fail_at(a, -EUCLEAN, a->block_at, "its keys and values are "
-		    "not those that were written");
+		return fail_at(a, -EUCLEAN, a->block_at,
+		    "keys and values do not match the recorded digest");
 	while ((n = read(a->fd, &more, 1)) < 0 && errno == EINTR)
 		;
 	if (n != 0)
 		return fail_at(a, n < 0 ? -errno : -EUCLEAN, a->offset,
-		    "there is more behind its end");
+		    "unexpected data after the end marker");
 	return 1;
 }
 
@@ -333,7 +332,7 @@ read_exactly(struct archive *a, void *to, size_t len)
 			    strerror(errno));
 		if (n == 0)
 			return fail_at(a, -EUCLEAN, a->offset,
-			    "it ends here, in the middle");
+			    "unexpected end of file");
 		ptr += n;
 		len -= (size_t)n;
 		a->offset += (uint64_t)n;
@@ -350,7 +349,7 @@ make_room(struct archive *a, uint8_t **ptr, size_t *cap, size_t len)
 		return 0;
 	more = realloc(*ptr, len);
 	if (more == NULL)
-		return fail_at(a, -ENOMEM, a->offset, "there is no memory");
+		return fail_at(a, -ENOMEM, a->offset, "out of memory");
 	*ptr = more;
 	*cap = len;
 	return 0;

@@ -201,7 +201,7 @@ outfile_takes_back(const struct outfile *f)
 const char *
 outfile_why(int err)
 {
-	return err == -EPIPE ? "this is somebody else's pipe, who would get all of the tree" :
+	return err == -EPIPE ? "refusing to write the backup to a pipe that another user owns" :
 	    strerror(-err);
 }
 

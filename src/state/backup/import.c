@@ -90,8 +90,8 @@ import_tree(const char *backup, const char *mount)
 	if (root != -1)
 		(void)extract_remove(root, STAGE);
 	if (err == 0)
-		log_info("import: the tree is that of revision %" PRIu64 " of "
-		    "cluster %s", facts.rev, facts.cluster);
+		log_info("import: restored the backup of revision %" PRIu64 " of cluster %s",
+		    facts.rev, facts.cluster);
 	if (stage != -1)
 		(void)close(stage);
 	if (root != -1)
@@ -125,7 +125,7 @@ unpack_backup(int stage, const char *backup, struct load_facts *ret)
 		log_error("import: %s: %s", backup, load_why(l));
 	else if (put != 0)
 		log_error("import: %s%s", extract_why(x), put != -EOPNOTSUPP ? "" :
-		    ": for that attribute all hosts have to be up");
+		    ": all hosts must be up before this attribute can be set");
 	*ret = *load_facts(l);
 	load_close(l);
 	infile_close(in);
@@ -209,7 +209,8 @@ move_name(int from, const char *name, int to)
 	else if (a != -1 && b != -1)
 		err = errno == ENOTEMPTY || errno == EEXIST ? merge_dirs(a, b) : -errno;
 	else {
-		log_warn("import: %s was made here before: that stays", name);
+		log_warn("import: %s already exists; keeping it instead of the copy in the backup",
+		    name);
 		err = 0;
 	}
 	if (a != -1)

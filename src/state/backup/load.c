@@ -94,8 +94,8 @@ load_next(struct load *l, struct load_entry *ret)
 			return err;
 		if (!pax_parse(l->block, &p))
 			return fail_load(l, -EBADMSG, l->has_head ?
-			    "it is damaged at byte %" PRIu64 :
-			    "it is no backup of govfs", l->at - PAX_BLOCK);
+			    "the backup is damaged at byte %" PRIu64 :
+			    "not a govfs backup", l->at - PAX_BLOCK);
 		sum_add(l->sum, l->block, PAX_BLOCK);
 		if (p.type != PAX_MORE && p.type != PAX_GLOBAL)
 			break;
@@ -111,7 +111,7 @@ load_next(struct load *l, struct load_entry *ret)
 			buf_reset(&l->records);
 	}
 	return l->has_head ? read_entry(l, ret) :
-	    fail_load(l, -EBADMSG, "it is a tar file, but no backup of govfs");
+	    fail_load(l, -EBADMSG, "a tar file, but not a govfs backup");
 }
 
 static int
@@ -134,12 +134,12 @@ take_input(struct load *l, void *to, size_t len)
 	for (; got < len; got += n) {
 		n = l->read(l->arg, (char *)to + got, len - got);
 		if (n < 0)
-			return fail_load(l, n, "it can't be read after byte %" PRIu64
-			    ": %s", l->at + got, n == -EBADMSG ?
-			    "its compressed data are damaged" : strerror(-n));
+			return fail_load(l, n, "cannot read the backup after byte %" PRIu64 ": %s",
+			    l->at + got, n == -EBADMSG ?
+			    "the compressed data is damaged" : strerror(-n));
 		if (n == 0)
-			return fail_load(l, -EBADMSG, l->at + got == 0 ? "it is empty" :
-			    "it is cut off after byte %" PRIu64, l->at + got);
+			return fail_load(l, -EBADMSG, l->at + got == 0 ? "the backup is empty" :
+			    "the backup is truncated after byte %" PRIu64, l->at + got);
 	}
 	l->at += len;
 	return 0;
@@ -154,13 +154,14 @@ take_padded(struct load *l, struct buf *to, uint64_t len)
 
 	buf_reset(to);
 	if (padded > to->max)
-		return fail_load(l, -EBADMSG, "it is damaged at byte %" PRIu64 ": more "
-		    "than govfs can hold", l->at);
+		return fail_load(l, -EBADMSG,
+		    "the backup is damaged at byte %" PRIu64 ": an entry exceeds the size limit",
+		    l->at);
 	if (padded == 0)
 		return 0;
 	p = buf_grow(to, padded);
 	if (p == NULL)
-		return fail_load(l, -ENOMEM, "there is no memory for it");
+		return fail_load(l, -ENOMEM, "out of memory");
 	return take_input(l, p, padded);
 }
 
@@ -172,8 +173,8 @@ take_records(struct load *l, const struct pax *p)
 
 	for (size_t i = p->size; err == 0 && i < l->records.len; i++)
 		if (l->records.ptr[i] != 0)
-			err = fail_load(l, -EBADMSG, "it is damaged before byte %"
-			    PRIu64, l->at);
+			err = fail_load(l, -EBADMSG, "the backup is damaged before byte %" PRIu64,
+			    l->at);
 	return err;
 }
 
@@ -186,13 +187,14 @@ read_head(struct load *l)
 
 	if (!pax_next(&left, &key, &value) || l->has_head ||
 	    !slice_eq(key, slice_str("comment")))
-		return fail_load(l, -EBADMSG, "it is a tar file, but no backup of govfs");
+		return fail_load(l, -EBADMSG, "a tar file, but not a govfs backup");
 	snprintf(text, sizeof(text), "%.*s", (int)value.len,
 	    (const char *)value.ptr);
 	if (sscanf(text, FORMAT_HEAD_READ, &version, l->facts.cluster,
 	    &l->facts.rev, &l->facts.time_s) != 4)
-		return fail_load(l, -EBADMSG, version > 1 ? "it is of a newer govfs" :
-		    "it is a tar file, but no backup of govfs");
+		return fail_load(l, -EBADMSG, version > 1 ?
+		    "the backup was written by a newer govfs; upgrade govfs to read it" :
+		    "a tar file, but not a govfs backup");
 	l->has_head = true;
 	return 0;
 }
@@ -231,8 +233,7 @@ read_tail(struct load *l, struct slice hash)
 	sum_add(l->sum, l->records.ptr, (const uint8_t *)hash.ptr - l->records.ptr);
 	sum_print(l->sum, sum);
 	if (!slice_eq(hash, slice_str(sum)))
-		return fail_load(l, -EBADMSG, "it is damaged: its checksum is not that "
-		    "of its content");
+		return fail_load(l, -EBADMSG, "the backup is damaged: checksum mismatch");
 	if (take_input(l, l->block, PAX_BLOCK) != 0)
 		return l->error;
 	n = memcmp(l->block, l->root, PAX_BLOCK);
@@ -245,7 +246,7 @@ read_tail(struct load *l, struct slice hash)
 	while (n == 0 && (n = l->read(l->arg, l->block, PAX_BLOCK)) > 0)
 		n = memcmp(l->block, zeros, n);
 	if (n != 0)
-		return fail_load(l, -EBADMSG, "it is damaged at its end");
+		return fail_load(l, -EBADMSG, "the backup is damaged at its end");
 	l->done = true;
 	return 0;
 }
@@ -260,7 +261,7 @@ read_entry(struct load *l, struct load_entry *ret)
 	for (left = e.xattrs; good && pax_next(&left, &key, &value);)
 		good = pax_apply(&e.pax, key, value);
 	if (!good || !clean_path(&e.pax))
-		return fail_load(l, -EBADMSG, "it is damaged before byte %" PRIu64,
+		return fail_load(l, -EBADMSG, "the backup is damaged before byte %" PRIu64,
 		    l->at);
 	if (take_padded(l, &l->content, e.pax.size) != 0)
 		return l->error;

@@ -209,17 +209,17 @@ restore_begin(struct restore *r, const char *mount)
 	int err;
 
 	if (!r->found)
-		return fail_restore(r, "this is not in the backup; tar -tf lists what is");
+		return fail_restore(r, "not in the backup; list its contents with 'tar -tf'");
 	r->name = slash != NULL ? slash + 1 : r->what;
 	err = open_above(r, mount, slash);
 	if (err != 0)
-		return fail_restore(r, "the directory that it was in: %s%s",
+		return fail_restore(r, "cannot open the parent directory: %s%s",
 		    strerror(-err), err == -ENOENT ?
-		    "; restore that, or make it" : "");
+		    "; restore or create the directory first" : "");
 	living = find_living(r->dir, r->name);
 	if (living != NULL)
-		return fail_restore(r, "%s in it stands for a running program or a host, "
-		    "and would go; restore what is beside it, one by one", living);
+		return fail_restore(r, "restoring would delete %s, which belongs to a running "
+		    "program or a host; restore the other entries individually", living);
 	err = make_temp_name(r);
 	if (err != 0)
 		return fail_restore(r, "%s", strerror(-err));
@@ -289,7 +289,8 @@ put_below(struct restore *r, const struct load_entry *e, struct slice rel)
 	if (e->pax.type == PAX_LINK && !is_meant_path(r, e->pax.link, &link)) {
 		o = find_outside(r, e->pax.link);
 		if (o == NULL)
-			return fail_restore(r, "the backup is another one than a moment ago");
+			return fail_restore(r,
+			    "the backup file changed while it was being read; try again");
 		link = slice_str(o->name);
 	}
 	return extract_put(r->extract, e, rel, link) == 0 ? 0 :
@@ -388,6 +389,6 @@ restore_clean(struct restore *r)
 	r->extract = NULL;
 	if (r->dir != -1 && *r->temp != '\0')
 		err = extract_remove(r->dir, r->temp);
-	return err == 0 ? 0 : fail_restore(r, "%s, beside it, is left over: %s", r->temp,
+	return err == 0 ? 0 : fail_restore(r, "cannot remove the temporary copy %s: %s", r->temp,
 	    strerror(-err));
 }

@@ -10,7 +10,7 @@
 
 #include <errno.h>
 
-static const char stale[] = "somebody has changed one of the files since";
+static const char stale[] = "one of the files was modified after this change was prepared";
 
 /* What has a name once all is done that was planned so far. */
 struct spot {

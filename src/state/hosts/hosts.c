@@ -130,12 +130,13 @@ take_name(struct work *w, struct tree_member *ret, unsigned *ret_n)
 		if (id == w->c->node)
 			continue;
 		if (slice_eq(slice_str(other.name), name))
-			return refuse_change(w, -EEXIST, "there is a host of that name");
+			return refuse_change(w, -EEXIST, "a host with that name already exists");
 		n++;
 		*ret_n += !other.observes;
 	}
 	if (n >= LIMIT_HOSTS)
-		return refuse_change(w, -ENOSPC, "this cluster has as many hosts as one may have");
+		return refuse_change(w, -ENOSPC,
+		    "the cluster has reached the maximum number of hosts");
 	memcpy(ret->name, name.ptr, name.len);
 	ret->name[name.len] = '\0';
 	return 0;
@@ -207,22 +208,22 @@ set_member(struct work *w)
 	if (known)
 		m = was;
 	else if (is_barred(w, c->node) && !may_bring_back(w))
-		return refuse_change(w, -EACCES, "this host was removed: gov invite on another one "
-		    "makes a code for gov join");
+		return refuse_change(w, -EACCES, "this host was removed from the cluster; to add "
+		    "it again, run 'gov invite' on a member and 'gov join' here");
 	else if (c->data.len == 0)
-		return refuse_change(w, -EINVAL, "that host hasn't shown its key yet, which it "
-		    "does soon after its start: repeat it then");
+		return refuse_change(w, -EINVAL, "that host has not registered its key yet; try "
+		    "again shortly after it has started");
 	if (c->flags & MEMBER_REPLACE)
 		m.leaves = false; /* it stays after all */
 	err = c->data.len == 0 && known ? 0 : take_data(c->data, &m);
 	if (err == 0)
 		err = take_name(w, &m, &n);
 	if (err == 0 && n >= LIMIT_MEMBERS && (!known || (c->flags & MEMBER_VOTES)))
-		err = refuse_change(w, -ENOSPC, "as many hosts may vote as a cluster can have: "
-		    "gov member demote makes an observer of one");
+		err = refuse_change(w, -ENOSPC, "the cluster has the maximum number of Raft "
+		    "members; make one an observer with 'gov member demote HOST'");
 	if (err == 0 && n == 0 && (c->flags & MEMBER_OBSERVES))
-		err = refuse_change(w, -EBUSY, "no other host may vote: gov member promote lets "
-		    "one");
+		err = refuse_change(w, -EBUSY,
+		    "no other host can vote; run 'gov member promote HOST' for another host first");
 	if (err != 0)
 		return err;
 	if (known && memcmp(m.key, was.key, sizeof(m.key)) != 0 &&
@@ -281,7 +282,8 @@ invite_host(struct work *w)
 			tree_invite_del(w->txn, id);
 	}
 	if (n >= LIMIT_INVITES)
-		return refuse_change(w, -ENOSPC, "too many invitations wait for hosts");
+		return refuse_change(w, -ENOSPC,
+		    "too many unused join tokens; use some or wait for them to expire");
 	memcpy(i.secret, data, sizeof(i.secret));
 	if (c->data.len > sizeof(i.secret)) {
 		i.observes = data[sizeof(i.secret)] != 0;
@@ -306,11 +308,11 @@ join_host(struct work *w)
 	if (err == 0 && tree_member_get(w->txn, c->node, &was))
 		return memcmp(m.key, was.key, sizeof(m.key)) == 0 ? 0 : -EEXIST;
 	if (err == 0 && (!tree_invite_get(w->txn, c->expect, &i) || i.n == 0))
-		err = refuse_change(w, -EACCES, "this invitation was used, or is none: "
-		    "gov invite makes another");
+		err = refuse_change(w, -EACCES, "the join token was already used or is unknown; "
+		    "create a new one with 'gov invite'");
 	if (err == 0 && i.until_ns < w->lived_ns)
-		err = refuse_change(w, -EACCES, "this invitation has expired: gov invite "
-		    "makes another");
+		err = refuse_change(w, -EACCES,
+		    "the join token has expired; create a new one with 'gov invite'");
 	if (err == 0)
 		err = take_name(w, &m, &n);
 	if (err != 0)
@@ -340,7 +342,7 @@ allow_host(struct work *w)
 	if (!tree_member_get(w->txn, c->node, &m))
 		return refuse_change(w, -ENOENT, "there is no such host");
 	if (c->data.len > LIMIT_ALLOWED)
-		return refuse_change(w, -E2BIG, "these are too many paths for one host");
+		return refuse_change(w, -E2BIG, "too many allowed paths for one host");
 	tree_allowed_put(w->txn, c->node, c->data);
 	tree_members_changed(w->txn, w->now_ns);
 	note_history(w, m.name, c->data.len == 0 ? "may change all" :
@@ -354,8 +356,8 @@ set_voters(struct work *w)
 	char what[64];
 
 	if (w->c->size > LIMIT_VOTERS || (w->c->size != 0 && w->c->size % 2 == 0))
-		return refuse_change(w, -EINVAL, "1, 3, 5 or 7 hosts vote, or 0: as many as "
-		    "the cluster is large");
+		return refuse_change(w, -EINVAL, "the number of voters must be 1, 3, 5 or 7, or 0 "
+		    "to choose it from the cluster size");
 	tree_voters_put(w->txn, (unsigned)w->c->size);
 	tree_members_changed(w->txn, w->now_ns);
 	if (w->c->size == 0)

@@ -13,8 +13,8 @@
 /* Names of one file that are looked at: who may change it by one name may by all. */
 #define NAMES_MAX 16
 
-static const char refusal[] = "this host may not change that: gov member allow, on another "
-    "one, says what it may";
+static const char refusal[] = "this host may not change that path or setting; to permit it, run "
+    "'gov member allow' on an unrestricted host";
 
 /* Places, each behind the other with a NUL; a slash ends none of them. */
 struct rights {

@@ -55,10 +55,11 @@ deal_carry_out(struct machine_step *s)
 
 	if (!step_level(s, LEVEL_DEAL) || !key_name_valid(s->c->name) ||
 	    !s->c->stamp.privileged)
-		return step_refuse(s, -EOPNOTSUPP, "there are no keys yet: they begin when all "
-		    "hosts of the cluster have this release");
+		return step_refuse(s, -EOPNOTSUPP, "the ZooKeeper gateway is not available until "
+		    "all hosts run a release that supports it");
 	if (s->c->expect != 0 && !session_has_done(s, s->c->expect))
-		return step_refuse(s, -ESTALE, "the deal that it follows wasn't carried out");
+		return step_refuse(s, -ESTALE,
+		    "the preceding gateway transaction failed, so this one was not applied");
 	d.s = s;
 	d.whole = s->c;
 	d.n_numbers = 0;
@@ -80,7 +81,7 @@ refuse_deal(struct dealing *d, int err, const char *why)
 static int
 refuse_stale(struct dealing *d)
 {
-	return refuse_deal(d, -ESTALE, "a key has changed since the deal was made");
+	return refuse_deal(d, -ESTALE, "a znode changed after the transaction was prepared");
 }
 
 /* ---- keys ---- */
@@ -156,7 +157,7 @@ make_node(struct dealing *d, uint64_t dir, struct slice name, const struct slice
 	int err;
 
 	if (tree_name_ino(d->s->txn, dir, name) != 0)
-		return refuse_deal(d, -EEXIST, "something that is no key has the name");
+		return refuse_deal(d, -EEXIST, "the name is taken by a file that is not a znode");
 	if (content != NULL)
 		c.data = *content;
 	err = change_file(d, dir, &c);
@@ -237,8 +238,8 @@ make_room_below(struct dealing *d)
 
 	if (tree_life_get(d->s->txn, k->facts.value, &life) ||
 	    tree_life_with_count(d->s->txn, k->facts.value) > 0)
-		return refuse_deal(d, -ENOTDIR, "a key that has a lifetime, or is a lease, has no "
-		    "children");
+		return refuse_deal(d, -ENOTDIR,
+		    "an ephemeral, TTL or session znode cannot have children");
 	buf_init(&copy, LIMIT_FILE_MAX);
 	buf_raw(&copy, content.ptr, content.len);
 	if (buf_error(&copy) != 0)
@@ -284,8 +285,8 @@ open_space(struct dealing *d)
 		if (err != 0)
 			return err;
 		if (!S_ISDIR(dir.mode))
-			return refuse_deal(d, -ENOTDIR, "what has the name of the space is no "
-			    "directory");
+			return refuse_deal(d, -ENOTDIR,
+			    "the gateway's root path is not a directory");
 		key_begin_space(d->s, &d->place, &dir);
 	}
 	keys_adopt(d->s);
@@ -305,7 +306,7 @@ find_life(struct dealing *d, const struct deal_item *i, struct tree_life *ret)
 	ret->kind = LIFE_WITH;
 	ret->with = d->key.is.facts.value;
 	if (tree_life_with_count(d->s->txn, ret->with) >= LIMIT_SESSION_NODES)
-		return refuse_deal(d, -EDQUOT, "too many keys would end with one lease");
+		return refuse_deal(d, -EDQUOT, "too many ephemeral znodes in one session");
 	return 0;
 }
 
@@ -332,11 +333,12 @@ find_new_place(struct dealing *d, const struct deal_item *i)
 		    "%0*" PRIu64, KEY_DIGITS, siblings.n_made);
 	if (name.len > LIMIT_NAME || !key_name_valid(name) ||
 	    !place_enter(&d->place, d->key.is.dir, name))
-		return refuse_deal(d, -ENAMETOOLONG, "no key can have that path");
+		return refuse_deal(d, -ENAMETOOLONG, "the znode path is invalid or too long");
 	if (!tree_key_get(d->s->txn, d->place.dir, name, &there))
 		return 0;
 	return i->flags & DEAL_SEQUENCE ?
-	    refuse_deal(d, -EEXIST, "a key has the sequence's next number") : refuse_stale(d);
+	    refuse_deal(d, -EEXIST, "a znode with the next sequence number already exists") :
+	    refuse_stale(d);
 }
 
 static int
@@ -353,7 +355,8 @@ create_key(struct dealing *d, const struct deal_item *i)
 	if (err != 0)
 		return err;
 	if (life.kind == LIFE_WITH && !tree_node_get(d->s->txn, life.with, &node))
-		return refuse_deal(d, -ENOTDIR, "no key is below its own lease");
+		return refuse_deal(d, -ENOTDIR,
+		    "an ephemeral znode cannot be created below its own session znode");
 	(void)tree_node_get(d->s->txn, d->place.dir, &node);
 	is_file = i->value.len > 0 || life.kind != LIFE_FOREVER || node.nlink >= LIMIT_LINKS;
 	err = make_node(d, d->place.dir, place_name(&d->place), is_file ? &i->value : NULL,
@@ -453,7 +456,8 @@ remove_strays(struct dealing *d, uint64_t dir)
 
 	for (int i = 0; err == 0 && tree_name_next(d->s->txn, dir, SLICE_EMPTY, &name, &n); i++) {
 		if (i == STRAYS_MAX || !tree_node_get(d->s->txn, n.ino, &a) || S_ISDIR(a.mode))
-			return refuse_deal(d, -ENOTEMPTY, "its directory has what is no key");
+			return refuse_deal(d, -ENOTEMPTY,
+			    "the znode's directory contains entries that are not znodes");
 		err = remove_name(d, dir, slice_copy(copy, name));
 	}
 	return err;

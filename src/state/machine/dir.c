@@ -27,12 +27,12 @@ dir_may_name(struct machine_step *s, uint64_t dir, struct slice name, bool fresh
 		return err;
 	if (step_is_gov(dir, name))
 		return step_refuse(s, -EPERM,
-		    "the name .gov in the root is the system's");
+		    "the name .gov is reserved in the root directory");
 	if (tree_name_get(s->txn, dir, name, &n))
-		return step_refuse(s, -EEXIST, "the name exists");
+		return step_refuse(s, -EEXIST, "the name already exists");
 	if (fresh && tree_name_rev(s->txn, dir, name) > s->c->stamp.seen)
 		return step_refuse(s, -ESTALE,
-		    "the name has changed since this host showed it");
+		    "the directory entry was changed concurrently; try again");
 	if (tree_life_get(s->txn, dir, &life)) {
 		err = life_room(s, life.kind);
 		if (err != 0)
@@ -104,7 +104,7 @@ dir_mkdir(struct machine_step *s)
 		    "the directory has too many subdirectories");
 	if (tree_depth(s->txn, dir.ino) >= step_depth(s))
 		return step_refuse(s, -ENAMETOOLONG,
-		    "the directory is too deep in the tree");
+		    "the directory would exceed the maximum nesting depth");
 	a = step_new_node(s, &dir, S_IFDIR | (c->mode & 01777), c->ino);
 	dir_make(s, &dir, c->name, &a);
 	life_inherit(s, &dir, &a, true);
@@ -165,9 +165,9 @@ dir_link(struct machine_step *s)
 	if (err != 0)
 		return err;
 	if (S_ISDIR(old.mode))
-		return step_refuse(s, -EPERM, "directories have one name");
+		return step_refuse(s, -EPERM, "cannot create a hard link to a directory");
 	if (old.nlink >= LIMIT_LINKS)
-		return step_refuse(s, -EMLINK, "the file has too many names");
+		return step_refuse(s, -EMLINK, "the file has too many hard links");
 	err = step_bytes(s, 0, LIMIT_LINK_BYTES);
 	if (err != 0)
 		return err;
@@ -200,7 +200,7 @@ dir_unlink(struct machine_step *s)
 	if (err != 0)
 		return err;
 	if (S_ISDIR(old.mode))
-		return step_refuse(s, -EISDIR, "it is a directory");
+		return step_refuse(s, -EISDIR, "the path is a directory");
 	now = old;
 	now.nlink--;
 	dir_take_name(s, &dir, s->c->name, &old, &now, CHANGE_UNLINK);
@@ -219,15 +219,15 @@ dir_rmdir(struct machine_step *s)
 		return err;
 	if (old.ino != s->c->node)
 		return step_refuse(s, -ESTALE,
-		    "the name is another node's than this host showed");
+		    "the file or directory was replaced concurrently; try again");
 	err = step_may_remove(s, &dir, &old);
 	if (err != 0)
 		return err;
 	if (!S_ISDIR(old.mode))
-		return step_refuse(s, -ENOTDIR, "it is no directory");
+		return step_refuse(s, -ENOTDIR, "the path is not a directory");
 	if (!tree_dir_empty(s->txn, old.ino))
 		return step_refuse(s, -ENOTEMPTY,
-		    "a directory with names cannot be removed");
+		    "cannot remove a directory that is not empty");
 	now = old;
 	now.nlink = 0;
 	dir_take_name(s, &dir, s->c->name, &old, &now, CHANGE_RMDIR);
@@ -245,6 +245,6 @@ get_name(struct machine_step *s, struct attr *ret_dir, struct attr *ret)
 	if (err != 0)
 		return err;
 	if (!tree_lookup(s->txn, c->dir, c->name, ret))
-		return step_refuse(s, -ENOENT, "the name is gone");
+		return step_refuse(s, -ENOENT, "the path no longer exists");
 	return 0;
 }

@@ -43,7 +43,8 @@ fence_check(struct machine_step *s)
 
 	if (is_frozen(s, c)) {
 		s->out->fenced = true;
-		return step_refuse(s, -EROFS, "it is frozen: gov freeze says by whom, and why");
+		return step_refuse(s, -EROFS,
+		    "the path is frozen; run 'gov freeze' to see by whom and why");
 	}
 	err = rules_meet(s);
 	if (err != 0)
@@ -120,7 +121,7 @@ fence_node(struct machine_step *s, uint64_t ino)
 
 	if (life_is_others(s, ino))
 		return step_refuse(s, -EPERM,
-		    "the file stands for something on another host");
+		    "the file is ephemeral and belongs to another host; change it on that host");
 	if (any_guards(s)) {
 		note_guard(s, ino, &f);
 		note_guards_above(s, ino, &f);
@@ -136,7 +137,7 @@ fence_name(struct machine_step *s, uint64_t dir, struct slice name, bool replace
 
 	if (ino != 0 && replaces && life_is_others(s, ino))
 		return step_refuse(s, -EPERM,
-		    "the file stands for something on another host");
+		    "the file is ephemeral and belongs to another host; change it on that host");
 	if (any_guards(s)) {
 		if (ino != 0)
 			note_guard(s, ino, &f);
@@ -153,11 +154,13 @@ refuse_fenced(struct machine_step *s, const struct fence *f, uint64_t ino)
 	s->out->fenced = true;
 	if (f->refused)
 		return step_refuse(s, -ESTALE,
-		    "the lock that guards it is not held by this host");
+		    "this host does not hold the lock that is required to write here (see the "
+		    "gov.guard attribute)");
 	if (token != 0 &&
 	    token != tree_lock_token(s->txn, f->guarded ? f->nearest : ino))
 		return step_refuse(s, -ESTALE,
-		    "the lock has been granted anew since that token");
+		    "the fencing token is stale: the lock has been granted again since it was "
+		    "issued");
 	s->out->fenced = false;
 	return 0;
 }

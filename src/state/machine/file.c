@@ -39,13 +39,15 @@ file_create(struct machine_step *s)
 	    tree_lookup(s->txn, c->dir, c->name, &a)) {
 		if (S_ISDIR(a.mode))
 			return step_refuse(s, -EISDIR,
-			    "a directory has the name");
+			    "a directory with that name already exists");
 		if (S_ISLNK(a.mode))
-			return step_refuse(s, -ELOOP, "a link has the name");
+			return step_refuse(s, -ELOOP,
+			    "a symbolic link with that name already exists");
 		return step_answer(s, &a);
 	}
 	if ((c->mode & S_IFMT) != 0 && !S_ISREG(c->mode))
-		return step_refuse(s, -EPERM, "only regular files can be made");
+		return step_refuse(s, -EPERM,
+		    "special files (devices, FIFOs, sockets) are not supported");
 	/* No stale-name check: parking what follows the CREATE keeps it fresh. */
 	err = dir_may_name(s, c->dir, c->name, false, &dir);
 	if (err == 0)
@@ -76,13 +78,14 @@ file_birth(struct machine_step *s)
 		return birth_new(s, &dir);
 	if (c->flags & WRITE_EXPECT)
 		return step_refuse(s, -ESTALE,
-		    "somebody has made the file meanwhile");
+		    "another writer created the file first");
 	if (S_ISDIR(a.mode))
 		return step_refuse(s, -EISDIR,
-		    "a directory has taken the new file's name");
+		    "a directory with the same name was created before the new file was committed");
 	if (S_ISLNK(a.mode))
 		return step_refuse(s, -ELOOP,
-		    "a link has taken the new file's name");
+		    "a symbolic link with the same name was created before the new file was "
+		    "committed");
 	return commit_data(s, &a, c->flags & BIRTH_APPEND);
 }
 
@@ -141,7 +144,8 @@ birth_owner(struct machine_step *s, const struct attr *dir)
 	if ((c->flags & BIRTH_OWNER) && !st->privileged &&
 	    (c->uid != st->uid || (!given && !step_in_group(st, c->gid))))
 		return step_refuse(s, -EPERM,
-		    "only root and, for his own groups, the owner may do that");
+		    "only root can create a file for another user, or for a group that the caller "
+		    "is not in");
 	return 0;
 }
 
@@ -235,9 +239,9 @@ get_regular(struct machine_step *s, uint64_t ino, struct attr *ret)
 	if (!tree_node_get(s->txn, ino, ret))
 		return step_refuse(s, -ENOENT, "the file has been removed");
 	if (S_ISDIR(ret->mode))
-		return step_refuse(s, -EISDIR, "it is a directory");
+		return step_refuse(s, -EISDIR, "the path is a directory");
 	if (!S_ISREG(ret->mode))
-		return step_refuse(s, -EINVAL, "it is no regular file");
+		return step_refuse(s, -EINVAL, "not a regular file");
 	return 0;
 }
 
@@ -259,7 +263,7 @@ refuse_unwritable(struct machine_step *s, const struct attr *a)
 {
 	if (is_writable(s, a))
 		return 0;
-	return step_refuse(s, -EACCES, "the file's mode doesn't allow writing");
+	return step_refuse(s, -EACCES, "the file's mode does not allow writing");
 }
 
 /* The command's data replaces what is there, or goes behind it. */
@@ -394,5 +398,5 @@ content_memory(size_t len)
 static int
 too_big(struct machine_step *s)
 {
-	return step_refuse(s, -EFBIG, "the file would pass max_file");
+	return step_refuse(s, -EFBIG, "the file would exceed the size limit (max_file)");
 }

@@ -144,17 +144,17 @@ host_obstacle(struct machine_step *s, const struct tree_session *session)
 	uint64_t owner;
 
 	if (!facts_valid(s->c->data))
-		return "the host's facts are no files";
+		return "the host sent an invalid description of itself";
 	if (!tree_lookup(s->txn, TREE_ROOT, slice_str("nodes"), &nodes))
 		return NULL;
 	s->out->ino = nodes.ino;
 	if (!S_ISDIR(nodes.mode))
-		return "nodes is no directory";
+		return "nodes/ is not a directory";
 	if (!tree_lookup(s->txn, nodes.ino, slice_str(session->name), &dir))
 		return NULL;
 	s->out->ino = dir.ino;
 	if (!S_ISDIR(dir.mode))
-		return "what has the host's name there is no directory";
+		return "the host's entry in nodes/ is not a directory";
 	owner = owner_of(s, dir.ino);
 	if (owner != 0 && owner != session->host && session_of_host(s, owner))
 		return "another host of that name is in the cluster";
@@ -175,7 +175,7 @@ no_file(struct machine_step *s, uint64_t dir, struct slice name)
 	if (!tree_lookup(s->txn, dir, name, &a) || S_ISREG(a.mode))
 		return NULL;
 	s->out->ino = a.ino;
-	return "one of the names that it needs there is no regular file's";
+	return "one of the host's status files in nodes/ is not a regular file";
 }
 
 static bool

@@ -147,8 +147,8 @@ keys_may_move(struct machine_step *s, const struct attr *node)
 {
 	if (S_ISDIR(node->mode) && is_key_dir(s, node->ino) &&
 	    step_count_below(s, node->ino, LIMIT_MOVED_KEYS) >= LIMIT_MOVED_KEYS)
-		return step_refuse(s, -EXDEV, "clients are told of each key that moves, and the "
-		    "directory has too many for one change: copy it");
+		return step_refuse(s, -EXDEV,
+		    "the directory has too many znodes to rename in one commit; copy it instead");
 	return 0;
 }
 

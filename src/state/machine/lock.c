@@ -124,7 +124,7 @@ take_range(struct machine_step *s, struct lockset *set, const struct tree_lock *
 	    block == BLOCK_HOLDER && step_level(s, 2));
 	if (cycle && block == BLOCK_HOLDER)
 		return step_refuse(s, -EDEADLK,
-		    "its owner would wait for himself");
+		    "waiting for this lock would cause a deadlock");
 	if (!lockset_room(s, set, want))
 		return refuse_room(s);
 	/* Nobody holds it, and keeping the order would be a deadlock. */
@@ -146,7 +146,7 @@ static int
 refuse_held(struct machine_step *s)
 {
 	return step_refuse(s, -EAGAIN,
-	    "another holds the lock, or came earlier");
+	    "another process holds the lock or is ahead in the queue");
 }
 
 int

@@ -59,8 +59,8 @@ carry_out_proposed(void *arg)
 	if (!t->rules.frozen)
 		return 0;
 	s->changed = false;
-	return step_refuse(s, -EROFS, "it is a frozen time there, and yours would be the last "
-	    "yes: gov rules says until when");
+	return step_refuse(s, -EROFS, "your approval would apply the proposal during a freeze "
+	    "window; run 'gov rules PATH' to see when the window ends");
 }
 
 /* With the session and the numbers of the command that is being applied. */
@@ -105,8 +105,8 @@ find_room(struct machine_step *s, uint64_t *ret_id)
 		bytes += p.bytes;
 	}
 	if (n_open >= LIMIT_PROPOSALS / part || bytes > LIMIT_PROPOSED_BYTES / part)
-		return step_refuse(s, -ENOSPC, "too many proposals are open: gov proposals lists "
-		    "them, gov reject ends one");
+		return step_refuse(s, -ENOSPC, "too many proposals are open; list them with 'gov "
+		    "proposals' and close some with 'gov reject'");
 	*ret_id = p.id + 1;
 	for (p.id = 0; n_ended > LIMIT_PROPOSALS && tree_proposal_next(s->txn, p.id, &p);) {
 		if (p.state != PROPOSAL_OPEN) {
@@ -151,13 +151,14 @@ proposal_make(struct machine_step *s)
 		return -EINVAL;
 	if (c->node != 0 && (!tree_proposal_get(s->txn, c->node, &p) || p.state != PROPOSAL_OPEN ||
 	    p.person != person_of(c)))
-		return step_refuse(s, -EPERM, "only who has made a proposal replaces it, and only "
-		    "while it is open");
+		return step_refuse(s, -EPERM,
+		    "a proposal can be replaced only by its author, and only while it is open");
 	err = try_out(&t, c);
 	if (err != TRIED_OUT)
 		return err;
 	if (t.rules.needs == 0)
-		return step_refuse(s, -EINVAL, "nothing of it needs approval any more");
+		return step_refuse(s, -EINVAL,
+		    "the change no longer needs approval; apply it directly");
 	p = (struct tree_proposal){.state = PROPOSAL_OPEN, .base = s->meta.rev,
 	    .since_ns = s->now_ns, .dir = t.rules.dir, .needs = t.rules.needs,
 	    .person = person_of(c), .by = c->name, .message = c->stamp.author.message};
@@ -254,11 +255,12 @@ may_review(struct machine_step *s, const struct tree_proposal *p)
 	struct attr dir;
 
 	if (!tree_host_may_rule(s->txn, c->stamp.host))
-		return step_refuse(s, -EACCES, "this host has no say: gov member allow, on another "
-		    "one, gives it that by the place " RULES_PLACE);
+		return step_refuse(s, -EACCES, "this host may not review proposals; on an "
+		    "unrestricted host, use 'gov member allow' to grant it the path " RULES_PLACE);
 	if (p->person == person_of(c))
 		return c->flags != REVIEW_APPROVE ? 0 :
-		    step_refuse(s, -EPERM, "it is your own: others have to say yes");
+		    step_refuse(s, -EPERM,
+		    "you cannot approve your own proposal; ask another reviewer");
 	if (c->stamp.privileged ||
 	    (tree_node_get(s->txn, p->dir, &dir) && machine_access(&dir, &c->stamp, W_OK) == 0))
 		return 0;
@@ -277,9 +279,9 @@ proposal_review(struct machine_step *s)
 
 	if (!tree_proposal_get(s->txn, c->expect, &p))
 		return step_refuse(s, -ENOENT,
-		    "there is no such proposal: gov proposals lists them");
+		    "no such proposal; run 'gov proposals' to list them");
 	if (p.state != PROPOSAL_OPEN)
-		return step_refuse(s, -EALREADY, "it isn't open any more");
+		return step_refuse(s, -EALREADY, "the proposal is no longer open");
 	err = may_review(s, &p);
 	if (err != 0)
 		return err;
@@ -289,7 +291,8 @@ proposal_review(struct machine_step *s)
 	if (c->flags == REVIEW_REJECT)
 		end_proposal(s, &p, PROPOSAL_REJECTED, &note);
 	else if (tally.n_comments >= LIMIT_COMMENTS)
-		return step_refuse(s, -ENOSPC, "it has as many comments as one may have");
+		return step_refuse(s, -ENOSPC,
+		    "the proposal has reached the maximum number of comments");
 	else
 		tree_proposal_put(s->txn, &p, &note);
 	return 0;

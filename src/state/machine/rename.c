@@ -98,32 +98,32 @@ is_as_seen(struct machine_step *s, const struct side *from, const struct side *t
 
 	if (is_exchange(s) && (c->flags & RENAME_FLAG_NOREPLACE))
 		return step_refuse(s, -EINVAL,
-		    "NOREPLACE and EXCHANGE exclude each other");
+		    "RENAME_NOREPLACE and RENAME_EXCHANGE cannot be combined");
 	if (step_is_gov(c->dir2, c->name2))
 		return step_refuse(s, -EPERM,
-		    "the name .gov in the root is the system's");
+		    "the name .gov is reserved in the root directory");
 	if (!from->exists || (is_exchange(s) && !to->exists))
-		return step_refuse(s, -ENOENT, "the name is gone");
+		return step_refuse(s, -ENOENT, "the path no longer exists");
 	if (from->old.ino != c->node)
 		return step_refuse(s, -ESTALE,
-		    "the name is another node's than this host showed");
+		    "the file or directory was replaced concurrently; try again");
 	if (to->exists && (c->flags & RENAME_FLAG_NOREPLACE))
-		return step_refuse(s, -EEXIST, "the new name exists");
+		return step_refuse(s, -EEXIST, "the destination already exists");
 	if (to->exists) {
 		if ((is_exchange(s) || is_dir(from) || is_dir(to)) &&
 		    to->old.ino != c->node2)
 			return step_refuse(s, -ESTALE,
-			    "the new name is another node's than shown");
+			    "the destination was replaced concurrently; try again");
 		return 0;
 	}
 	if (tree_name_rev(s->txn, c->dir2, c->name2) > c->stamp.seen)
 		return step_refuse(s, -ESTALE,
-		    "the new name has changed since this host showed it");
+		    "the destination was changed concurrently; try again");
 	/* Of many who want one token, each by moving it to a name of his own. */
 	if (step_level(s, LEVEL_TOKEN) &&
 	    tree_name_rev(s->txn, c->dir, c->name) > c->stamp.seen)
 		return step_refuse(s, -ESTALE,
-		    "the name has changed since this host showed it");
+		    "the directory entry was changed concurrently; try again");
 	return 0;
 }
 
@@ -145,7 +145,7 @@ is_permitted(struct machine_step *s, const struct side *from, const struct side 
 	if (moves && ((is_dir(from) && machine_access(&from->old, st, W_OK) != 0) ||
 	    (is_exchange(s) && is_dir(to) && machine_access(&to->old, st, W_OK) != 0)))
 		return step_refuse(s, -EACCES,
-		    "the directory itself is not writable");
+		    "moving a directory requires write permission on that directory");
 	return 0;
 }
 
@@ -158,7 +158,7 @@ is_possible(struct machine_step *s, const struct side *from, const struct side *
 	    (exchange && is_dir(to) &&
 	    tree_is_ancestor(s->txn, to->old.ino, from->dir.ino)))
 		return step_refuse(s, -EINVAL,
-		    "a directory cannot move below itself");
+		    "cannot move a directory into itself");
 	if (!exchange && to->exists && is_dir(from) && !is_dir(to))
 		return step_refuse(s, -ENOTDIR,
 		    "a directory cannot replace a file");
@@ -168,7 +168,7 @@ is_possible(struct machine_step *s, const struct side *from, const struct side *
 			    "a file cannot replace a directory");
 		if (!tree_dir_empty(s->txn, to->old.ino))
 			return step_refuse(s, -ENOTEMPTY,
-			    "a directory with names cannot be replaced");
+			    "cannot replace a directory that is not empty");
 	}
 	if (moves && ((is_dir(from) && !is_dir(to) && to->dir.nlink >= LIMIT_LINKS) ||
 	    (exchange && is_dir(to) && !is_dir(from) && from->dir.nlink >= LIMIT_LINKS)))
@@ -178,7 +178,7 @@ is_possible(struct machine_step *s, const struct side *from, const struct side *
 	    to->dir.ino)) || (exchange && is_dir(to) &&
 	    too_deep(s, to->old.ino, to->dir.ino, from->dir.ino)))
 		return step_refuse(s, -ENAMETOOLONG,
-		    "the directory would be too deep in the tree");
+		    "the move would exceed the maximum directory nesting depth");
 	return 0;
 }
 

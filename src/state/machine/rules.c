@@ -30,11 +30,11 @@ rules_may_change(struct machine_step *s, const struct attr *dir)
 	const char *mistake;
 
 	if (!S_ISDIR(dir->mode) || dir->ino == TREE_ROOT)
-		return step_refuse(s, -EINVAL, "rules are those of directories, and not of the "
-		    "root: it has locks and heartbeats below it");
+		return step_refuse(s, -EINVAL, "rules can be set only on directories, and not on "
+		    "the root directory, which also holds locks and heartbeat files");
 	if (!tree_host_may_rule(s->txn, c->stamp.host))
-		return step_refuse(s, -EACCES, "this host may not change rules: gov member allow, "
-		    "on another one, lets it by the place " RULES_PLACE);
+		return step_refuse(s, -EACCES, "this host may not change rules; on an unrestricted "
+		    "host, use 'gov member allow' to grant it the path " RULES_PLACE);
 	if (c->kind != COMMAND_setxattr)
 		return 0;
 	mistake = rule_mistake(rule_of(c->name), c->data);
@@ -42,8 +42,8 @@ rules_may_change(struct machine_step *s, const struct attr *dir)
 		return step_refuse(s, -EINVAL, mistake);
 	if (!tree_is_ruled(s->txn, dir->ino) &&
 	    tree_n_ruled(s->txn) >= LIMIT_RULED / (c->stamp.privileged ? 1 : 2))
-		return step_refuse(s, -ENOSPC, "too many directories have rules: set them on one "
-		    "above instead");
+		return step_refuse(s, -ENOSPC, "too many directories have rules; set the rule on a "
+		    "common parent directory instead");
 	return 0;
 }
 

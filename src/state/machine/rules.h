@@ -15,7 +15,8 @@ struct proposing {
 	bool frozen;
 };
 
-#define RULES_NO_REVIEWER "only who may write in the directory that has the rule has a say"
+#define RULES_NO_REVIEWER \
+	"reviewing requires write permission on the directory that has the approval rule"
 
 /* rules.c */
 bool rules_is_one(const struct machine_step *, struct slice xattr);

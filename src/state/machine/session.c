@@ -61,11 +61,11 @@ session_begin(struct machine_step *s)
 	struct host_sessions host;
 
 	if (c->node == 0)
-		return step_refuse(s, -EINVAL, "a session needs an id");
+		return step_refuse(s, -EINVAL, "the session ID is missing");
 	if (tree_session_get(s->txn, c->node, &session)) {
 		if (session.host != c->stamp.host)
 			return step_refuse(s, -EINVAL,
-			    "the session is another host's");
+			    "the session belongs to another host");
 		s->out->value = session.range << RANGE_BITS;
 		host_retell(s, &session);
 		return 0;
@@ -175,7 +175,7 @@ session_enter(struct machine_step *s)
 	    session.done_below;
 	if (st->seq < done_below || st->seq - done_below >= LIMIT_WINDOW) {
 		s->out->err = step_refuse(s, -OUTCOME_EWINDOW,
-		    "the command was answered long ago");
+		    "the request is too old to retry: its result is no longer stored");
 		return SESSION_REFUSED;
 	}
 	if (outcome_get(s, st->session, st->seq, s->out))

@@ -31,7 +31,8 @@ steer(struct machine_step *s)
 	if (!tree_node_get(s->txn, c->node, &a))
 		return step_refuse(s, -ENOENT, "the file has been removed");
 	if (!step_owner(&c->stamp, &a))
-		return step_refuse(s, -EPERM, "only root and its owner may do that");
+		return step_refuse(s, -EPERM,
+		    "only root or the owner of the path can freeze it, thaw it or break its lock");
 	step_person(s, by);
 	err = c->kind == COMMAND_freeze ? steer_freeze(s, by) :
 	    c->kind == COMMAND_thaw	? steer_thaw(s) : steer_break(s);
@@ -45,7 +46,8 @@ static int
 may_end_freeze(struct machine_step *s, const struct tree_freeze *f)
 {
 	return s->c->stamp.privileged || s->c->stamp.uid == f->uid ? 0 :
-	    step_refuse(s, -EPERM, "only root, and who has frozen it, may change that");
+	    step_refuse(s, -EPERM,
+	    "only root or the user who froze the path can change or end the freeze");
 }
 
 static int
@@ -56,13 +58,13 @@ steer_freeze(struct machine_step *s, const char *by)
 	int err = 0;
 
 	if (c->expect != 0 && c->expect <= s->now_ns)
-		return step_refuse(s, -EINVAL, "that time has passed");
+		return step_refuse(s, -EINVAL, "the end time of the freeze is in the past");
 	forget_old_freezes(s);
 	if (tree_freeze_get(s->txn, c->node, &f))
 		err = may_end_freeze(s, &f);
 	else if (tree_freezes(s->txn) >= LIMIT_FREEZES / (c->stamp.privileged ? 1 : 2))
-		err = step_refuse(s, -ENOSPC, "too many places are frozen: freeze a directory "
-		    "above them instead");
+		err = step_refuse(s, -ENOSPC,
+		    "too many paths are frozen; freeze a common parent directory instead");
 	if (err != 0)
 		return err;
 	f = (struct tree_freeze){.node = c->node, .since_ns = s->now_ns, .until_ns = c->expect,
@@ -82,8 +84,9 @@ steer_thaw(struct machine_step *s)
 	forget_old_freezes(s);
 	if (!tree_freeze_get(s->txn, s->c->node, &f))
 		return step_refuse(s, -ENODATA, tree_frozen(s->txn, s->c->node, s->now_ns, &f) ?
-		    "what is frozen is a directory above it: gov freeze lists them" :
-		    "it isn't frozen");
+		    "the freeze is on a parent directory; run 'gov freeze' to list the frozen "
+		    "paths" :
+		    "the path is not frozen");
 	err = may_end_freeze(s, &f);
 	if (err == 0)
 		tree_freeze_del(s->txn, f.node);
@@ -109,8 +112,8 @@ steer_break(struct machine_step *s)
 	bool held;
 
 	if (tree_lock_token(s->txn, s->c->node) != s->c->expect)
-		return step_refuse(s, -ESTALE, "the lock has been granted anew meanwhile: look "
-		    "who has it now");
+		return step_refuse(s, -ESTALE, "the lock was granted again in the meantime; check "
+		    "the current holder before breaking it");
 	lockset_open(s, s->c->node, &set);
 	held = set.n_held > 0;
 	while (set.n_held > 0) {
@@ -123,7 +126,7 @@ steer_break(struct machine_step *s)
 	}
 	lockset_grant(s, &set);
 	lockset_close(s, &set);
-	return held ? 0 : step_refuse(s, -ENOLCK, "nobody holds a lock on it");
+	return held ? 0 : step_refuse(s, -ENOLCK, "the file is not locked");
 }
 
 static void

@@ -74,7 +74,8 @@ refuse_mortal(struct machine_step *s, const struct attr *a)
 	if (a->ino == 0 || !tree_life_get(s->txn, a->ino, &life))
 		return 0;
 	s->changed = false; /* it is undone */
-	return step_refuse(s, -EBUSY, "what has a lifetime can't be taken back");
+	return step_refuse(s, -EBUSY,
+	    "a change with timed rollback cannot include ephemeral or TTL files");
 }
 
 static int
@@ -88,8 +89,9 @@ keep_old_path(struct trying *t, struct slice path)
 
 	trial_look(s, path, &at);
 	if (is_on_trial(s, &at))
-		return step_refuse(s, -EBUSY, "an earlier change of it is still to go back: "
-		    "gov confirm keeps that, gov confirm --undo takes it back now");
+		return step_refuse(s, -EBUSY, "an earlier change to this path has a rollback "
+		    "pending; keep that change with 'gov confirm' or roll it back with 'gov "
+		    "confirm --undo'");
 	buf_reset(&t->room);
 	while (at.attr.ino != 0 && tree_xattr_next(s->txn, at.attr.ino, name, &name, &value)) {
 		buf_slice16(&t->room, name);
@@ -105,8 +107,8 @@ keep_old_path(struct trying *t, struct slice path)
 		p.content = tree_content(s->txn, at.attr.ino);
 	t->bytes += path.len + p.content.len + p.xattrs.len;
 	if (t->bytes > LIMIT_TRIAL_BYTES)
-		return step_refuse(s, -E2BIG, "too much would have to come back at once: take a "
-		    "part of it");
+		return step_refuse(s, -E2BIG,
+		    "the change is too large for a timed rollback; split it into smaller parts");
 	tree_trial_path_put(s->txn, s->rev, t->trial.n_paths, &p);
 	t->paths[t->trial.n_paths++] = path;
 	return refuse_mortal(s, &at.attr);
@@ -185,8 +187,8 @@ make_room_for_trial(struct machine_step *s)
 	while (tree_trial_next(s->txn, t.rev, &t))
 		++*(t.state == TRIAL_OPEN ? &n_open : &n_ended);
 	if (n_open >= LIMIT_TRIALS / (s->c->stamp.privileged ? 1 : 2))
-		return step_refuse(s, -ENOSPC, "too many changes are still to go back: gov status "
-		    "lists them");
+		return step_refuse(s, -ENOSPC,
+		    "too many changes have a rollback pending; run 'gov status' to list them");
 	for (t.rev = 0; n_ended > LIMIT_TRIALS && tree_trial_next(s->txn, t.rev, &t);) {
 		if (t.state != TRIAL_OPEN) {
 			tree_trial_del(s->txn, t.rev);
@@ -288,15 +290,15 @@ trial_end(struct machine_step *s)
 	struct tree_trial t;
 
 	if (!tree_trial_get(s->txn, c->expect, &t))
-		return step_refuse(s, -ENOENT, "that revision doesn't wait to be confirmed");
+		return step_refuse(s, -ENOENT, "that revision is not waiting for confirmation");
 	if (c->kind == COMMAND_withdraw && s->lived_ns < t.until_ns)
 		return 0;
 	if (c->kind == COMMAND_confirm && !may_end_trial(s, &t))
-		return step_refuse(s, -EPERM, "only root, and who has made a change, decides of "
-		    "it; on a host that is limited only if it was made there");
+		return step_refuse(s, -EPERM, "only root or the author can confirm or undo a "
+		    "change, and a restricted host can do so only for its own changes");
 	if (t.state == TRIAL_OPEN)
 		finish_trial(s, &t, state);
 	return t.state == state ? 0 : step_refuse(s, -ESTALE, t.state == TRIAL_CONFIRMED ?
-	    "it has been confirmed: gov restore takes it back" :
-	    "too late: it has been taken back");
+	    "the change is already confirmed; use 'gov restore' to roll it back" :
+	    "too late: the change has already been rolled back");
 }

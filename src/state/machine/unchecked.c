@@ -189,10 +189,11 @@ refuse_unchecked(struct machine_step *s)
 		buf_fini(g.list);
 		s->changed = false;
 		if (g.is_secret)
-			return step_refuse(s, -EACCES, "it would have to be checked, and you may "
-			    "not read all of it: its owner or root can do that");
-		return step_refuse(s, -E2BIG, "too much would have to be checked at once: take a "
-		    "part of it");
+			return step_refuse(s, -EACCES, "the change must be validated, which "
+			    "requires read permission on all of its files; ask their owner or root "
+			    "to make it");
+		return step_refuse(s, -E2BIG,
+		    "too much data to validate in one commit; split the change into smaller parts");
 	}
 	demand_hash(buf_slice(g.list), hash);
 	if (g.list->len == 0 ||
@@ -202,6 +203,6 @@ refuse_unchecked(struct machine_step *s)
 	}
 	s->changed = false;
 	out->value = OUTCOME_UNCHECKED;
-	return step_refuse(s, -EAGAIN, "it has to be checked, and the rule or the file has just "
-	    "changed: repeat it");
+	return step_refuse(s, -EAGAIN,
+	    "the file or its gov.check rule changed during validation; try again");
 }

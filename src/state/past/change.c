@@ -25,7 +25,7 @@ note_revision(struct store_txn *txn, const struct command *c, struct tree_past *
 	may = c->stamp.host == r.host ? c->stamp.privileged || c->stamp.uid == r.uid :
 	    c->stamp.privileged && !tree_allowed_get(txn, c->stamp.host, &places);
 	if (!may) {
-		*ret_why = "only root, and who made a change, says why";
+		*ret_why = "only root or the author of a change can add a note to it";
 		return -EPERM;
 	}
 	record_annotate(txn, past, c->expect, c->data);
@@ -66,7 +66,7 @@ tag_revision(struct store_txn *txn, const struct command *c, const char **ret_wh
 	uint64_t old;
 
 	if (!c->stamp.privileged) {
-		*ret_why = "only root names revisions";
+		*ret_why = "only root can tag revisions";
 		return -EPERM;
 	}
 	if (c->expect == 0) {
@@ -76,15 +76,15 @@ tag_revision(struct store_txn *txn, const struct command *c, const char **ret_wh
 		return 0;
 	}
 	if (is_number(c->name)) {
-		*ret_why = "a number names the revision of that number";
+		*ret_why = "a tag name cannot be a number";
 		return -EINVAL;
 	}
 	if (!past_has(txn, c->expect)) {
-		*ret_why = "that revision is not kept";
+		*ret_why = "that revision is not in the retained history";
 		return -ENOENT;
 	}
 	if (!past_tag(txn, c->name, &old) && count_tags(txn) >= LIMIT_TAGS) {
-		*ret_why = "too many revisions have names";
+		*ret_why = "too many tags; delete one first";
 		return -ENOSPC;
 	}
 	buf_u64(&b, c->expect);
@@ -101,7 +101,7 @@ forget_contents(struct store_txn *txn, const struct command *c, struct tree_past
 
 	if (!c->stamp.privileged &&
 	    (!tree_node_get(txn, c->node, &a) || a.uid != c->stamp.uid)) {
-		*ret_why = "only root, and the file's owner, may have it forgotten";
+		*ret_why = "only root or the file's owner can erase its history";
 		return -EPERM;
 	}
 	past_forget_all(txn, past, c->node);

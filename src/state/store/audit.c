@@ -141,9 +141,9 @@ judge_pages(const struct pages *pages, int err)
 {
 	if (err != -EUCLEAN && err != -EIO)
 		return err;
-	log_error("store: this host's store is not what was written (%s): is its disk or "
-	    "its memory broken?", *pages_why(pages) != '\0' ? pages_why(pages) :
-	    "keys or values are others");
+	log_error("store: the local database is corrupt (%s); check this host's disk and memory",
+	    *pages_why(pages) != '\0' ? pages_why(pages) :
+	    "digest mismatch");
 	return -EUCLEAN;
 }
 

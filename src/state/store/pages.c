@@ -57,7 +57,7 @@ pages_open(int fd, uint64_t txnid, struct pages **ret)
 	n = p->meta.last + 1;
 	if (n < 2 || n > p->meta.map_bytes / p->page_bytes)
 		return pages_wrong(p, -EUCLEAN, p->meta.txnid & 1,
-		    "there can't be so many pages");
+		    "invalid page count");
 	/* All of it is needed, in an order that no disk likes. */
 	(void)posix_fadvise(fd, 0, (off_t)(n * p->page_bytes), POSIX_FADV_WILLNEED);
 	p->seen = calloc(n / 64 + 1, sizeof(*p->seen));
@@ -76,7 +76,7 @@ pages_close(struct pages *p)
 const char *
 pages_why(const struct pages *p)
 {
-	return p == NULL ? "there is no memory" : p->why;
+	return p == NULL ? "out of memory" : p->why;
 }
 
 int
@@ -98,7 +98,7 @@ pages_read(struct pages *p, unsigned n_threads, pages_pairs_fn *take, void *ctx)
 void
 pages_stop(struct pages *p)
 {
-	(void)pages_wrong(p, -ECANCELED, 0, "nobody wants to know any more");
+	(void)pages_wrong(p, -ECANCELED, 0, "verification was canceled");
 }
 
 /* ---- where it begins ---- */
@@ -117,7 +117,7 @@ open_newest(struct pages *p)
 		return err;
 	if (!meta_follows(&metas[0], &metas[1]) && !meta_follows(&metas[1], &metas[0]))
 		return pages_wrong(p, -EUCLEAN, 1,
-		    "it is not from the transaction before or after the other's");
+		    "the two meta pages are not from consecutive transactions");
 	p->meta = metas[metas[0].txnid < metas[1].txnid];
 	return 0;
 }
@@ -145,7 +145,7 @@ read_meta(struct pages *p, unsigned which, struct page_meta *ret)
 	    ret->version != PAGES_VERSION || ret->free.page_bytes != p->page_bytes ||
 	    ret->free.flags != TREE_NUMBERS || ret->keys.flags != 0 ||
 	    (ret->txnid != 0 && (ret->txnid & 1) != which))
-		return pages_wrong(p, -EUCLEAN, which, "the file can't begin so");
+		return pages_wrong(p, -EUCLEAN, which, "invalid meta page");
 	return 0;
 }
 
@@ -155,7 +155,7 @@ pages_get(struct pages *p, uint64_t page, void *to, size_t len)
 	int err = full_pread(p->fd, to, len, page * p->page_bytes);
 
 	return err == 0 ? 0 : pages_wrong(p, err, page, err == -EUCLEAN ?
-	    "the file ends before it" : strerror(-err));
+	    "the page is beyond the end of the file" : strerror(-err));
 }
 
 /* The first word counts: what others find may come of it. */
@@ -202,7 +202,7 @@ read_tree(struct pages *p, const struct page_tree *tree, unsigned n_threads)
 	    atomic_load(&p->n_long) != tree->n_long ||
 	    atomic_load(&p->n_pairs) != tree->n_pairs)
 		(void)pages_wrong(p, -EUCLEAN, p->meta.txnid & 1,
-		    "a tree has more or less in it than it says");
+		    "B-tree page or entry counts do not match the meta page");
 	return atomic_load(&p->error);
 }
 

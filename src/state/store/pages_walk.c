@@ -68,13 +68,13 @@ pages_walk(struct pages *p, const struct page_tree *tree, unsigned thread)
 
 	if (tree->root == NO_PAGE)
 		return tree->depth == 0 ? 0 :
-		    pages_wrong(p, -EUCLEAN, p->meta.txnid & 1, "a tree has no root");
+		    pages_wrong(p, -EUCLEAN, p->meta.txnid & 1, "B-tree has no root page");
 	if (tree->depth == 0 || tree->depth > DEPTH_MAX)
-		return pages_wrong(p, -EUCLEAN, p->meta.txnid & 1, "no tree is so deep");
+		return pages_wrong(p, -EUCLEAN, p->meta.txnid & 1, "invalid B-tree depth");
 	w.part_level = tree->depth > 2 ? tree->depth - 2u : 0;
 	w.pages = malloc((tree->depth - 1u + WINDOW) * p->page_bytes);
 	if (w.pages == NULL)
-		err = pages_wrong(p, -ENOMEM, tree->root, "there is no memory");
+		err = pages_wrong(p, -ENOMEM, tree->root, "out of memory");
 	else
 		err = walk_page(&w, tree->root, 0, (struct range){SLICE_EMPTY, SLICE_EMPTY});
 	atomic_fetch_add(&p->n_branches, w.n_branches);
@@ -139,7 +139,7 @@ walk_branch(struct page_walk *w, uint64_t number, const uint8_t *page, unsigned 
 		}
 		if (below.to.len != 0 && !key_before(w, below.from, below.to))
 			return pages_wrong(w->p, -EUCLEAN, number,
-			    "its keys are not in order");
+			    "keys are out of order");
 		err = walk_page(w, node.head.low | (uint64_t)node.head.high << 32, level + 1,
 		    below);
 		below.from = below.to;
@@ -164,7 +164,7 @@ walk_leaf(struct page_walk *w, uint64_t number, const uint8_t *page, struct rang
 		if (node.key.len == 0 || (i == 0 ? key_before(w, node.key, range.from) :
 		    !key_before(w, last, node.key)))
 			return pages_wrong(w->p, -EUCLEAN, number,
-			    "its keys are not in order");
+			    "keys are out of order");
 		last = node.key;
 		if (w->n == sizeof(w->pairs) / sizeof(w->pairs[0]) ||
 		    (w->has_long && node.head.high != 0))
@@ -178,7 +178,8 @@ walk_leaf(struct page_walk *w, uint64_t number, const uint8_t *page, struct rang
 	give_pairs(w);
 	w->n_pairs += n;
 	if (err == 0 && range.to.len != 0 && !key_before(w, last, range.to))
-		return pages_wrong(w->p, -EUCLEAN, number, "a search would miss its keys");
+		return pages_wrong(w->p, -EUCLEAN, number,
+		    "keys are outside the range of the parent page");
 	return err;
 }
 
@@ -220,26 +221,30 @@ open_page(struct page_walk *w, uint64_t number, unsigned level, const uint8_t **
 	int err;
 
 	if (number < 2 || number > w->p->meta.last)
-		return pages_wrong(w->p, -EUCLEAN, number, "there is none");
+		return pages_wrong(w->p, -EUCLEAN, number, "page number is out of range");
 	err = read_page(w, number, level, &page);
 	if (err != 0)
 		return err;
 	*ret = page;
 	memcpy(&head, page, sizeof(head));
 	if (head.number != number || head.kind != (is_leaf ? PAGE_LEAF : PAGE_BRANCH))
-		return pages_wrong(w->p, -EUCLEAN, number, "it is another one");
+		return pages_wrong(w->p, -EUCLEAN, number,
+		    "page header has the wrong number or type");
 	if (head.lower <= sizeof(head) || head.lower % 2 != 0 || head.lower > head.upper ||
 	    head.upper > bytes)
-		return pages_wrong(w->p, -EUCLEAN, number, "its parts are not where they were");
+		return pages_wrong(w->p, -EUCLEAN, number,
+		    "page header has invalid free-space bounds");
 	for (unsigned i = 0; i < n_nodes(page); i++) {
 		size = node_in_page(w, page, i, &node);
 		if (size == 0)
-			return pages_wrong(w->p, -EUCLEAN, number, "a part of it is outside");
+			return pages_wrong(w->p, -EUCLEAN, number,
+			    "an entry extends beyond the page");
 		used += size;
 	}
 	/* They fill it to its end. */
 	if (used != bytes - head.upper)
-		return pages_wrong(w->p, -EUCLEAN, number, "its parts have other sizes");
+		return pages_wrong(w->p, -EUCLEAN, number,
+		    "entry sizes do not add up to the used space of the page");
 	return 0;
 }
 
@@ -313,23 +318,24 @@ node_value(struct page_walk *w, uint64_t number, const struct page_node *node, s
 	if (node->head.high == 0)
 		return 0;
 	if (node->head.high != NODE_LONG)
-		return pages_wrong(w->p, -EUCLEAN, number, "a value is of no kind");
+		return pages_wrong(w->p, -EUCLEAN, number, "an entry has invalid flags");
 	memcpy(&first, node->value, sizeof(first));
 	err = first < 2 || first > w->p->meta.last ?
-	    pages_wrong(w->p, -EUCLEAN, number, "a value is in no page") :
+	    pages_wrong(w->p, -EUCLEAN, number, "overflow page number is out of range") :
 	    pages_get(w->p, first, &head, sizeof(head));
 	if (err != 0)
 		return err;
 	memcpy(&n, &head.lower, sizeof(n));
 	if (head.number != first || head.kind != PAGE_LONG || n < need)
-		return pages_wrong(w->p, -EUCLEAN, first, "it is another one");
+		return pages_wrong(w->p, -EUCLEAN, first,
+		    "page header has the wrong number or type");
 	err = note_pages(w, first, n);
 	if (err == 0 && len > w->value_room) {
 		free(w->value);
 		w->value_room = len;
 		w->value = malloc(len);
 		if (w->value == NULL)
-			err = pages_wrong(w->p, -ENOMEM, first, "there is no memory");
+			err = pages_wrong(w->p, -ENOMEM, first, "out of memory");
 	}
 	if (err == 0)
 		err = pages_get(w->p, first, w->value, len);
@@ -350,15 +356,15 @@ note_free(struct page_walk *w, uint64_t number, struct slice key, struct slice p
 	if (key.len == sizeof(txnid))
 		memcpy(&txnid, key.ptr, sizeof(txnid));
 	if (txnid == 0 || txnid > w->p->meta.txnid || pages.len < sizeof(n))
-		return pages_wrong(w->p, -EUCLEAN, number, "no transaction freed these pages");
+		return pages_wrong(w->p, -EUCLEAN, number, "invalid free-list record");
 	memcpy(&n, at, sizeof(n));
 	if (n >= pages.len / sizeof(n))
-		return pages_wrong(w->p, -EUCLEAN, number, "it has less free pages");
+		return pages_wrong(w->p, -EUCLEAN, number, "free-list record is truncated");
 	for (uint64_t i = 1; err == 0 && i <= n; i++) {
 		memcpy(&page, at + i * sizeof(page), sizeof(page));
 		if (page >= last)
 			return pages_wrong(w->p, -EUCLEAN, number,
-			    "its free pages are not in order");
+			    "free list is out of order");
 		err = note_pages(w, page, 1);
 		last = page;
 	}
@@ -372,11 +378,12 @@ note_pages(struct page_walk *w, uint64_t first, uint64_t n)
 	uint64_t bit;
 
 	if (first < 2 || first > w->p->meta.last || n > w->p->meta.last - first + 1)
-		return pages_wrong(w->p, -EUCLEAN, first, "there are not so many");
+		return pages_wrong(w->p, -EUCLEAN, first,
+		    "page range extends beyond the last page");
 	for (uint64_t page = first; page < first + n; page++) {
 		bit = UINT64_C(1) << page % 64;
 		if ((atomic_fetch_or(&w->p->seen[page / 64], bit) & bit) != 0)
-			return pages_wrong(w->p, -EUCLEAN, page, "it is used twice");
+			return pages_wrong(w->p, -EUCLEAN, page, "the page is referenced twice");
 	}
 	atomic_fetch_add(&w->p->n_seen, n);
 	return 0;

@@ -126,7 +126,8 @@ store_commit(struct store_txn *t)
 	err = s->ops->commit(t);
 	if (err != 0) {
 		forget_cached(s);
-		log_error("store: commit: %s; nothing of it was kept",
+		log_error("store: cannot commit to the local database: %s; the transaction was "
+		    "discarded",
 		    strerror(-err));
 	}
 	return err;
@@ -161,7 +162,8 @@ static bool
 txn_failed(const struct store_txn *t)
 {
 	if (t->error != 0 && t->mode == STORE_READ && !t->careful)
-		log_fatal("store: it can't be read: %s; the next start looks at all of it",
+		log_fatal("store: cannot read the local database: %s; restart govfsd to have it "
+		    "verified",
 		    strerror(-t->error));
 	return t->error != 0;
 }

@@ -390,7 +390,7 @@ lmdb_error(int rc)
 	case MDB_PAGE_NOTFOUND:
 	case MDB_INVALID:
 	case MDB_VERSION_MISMATCH:
-		log_error("store: lmdb: %s; it must be rebuilt from the log",
+		log_error("store: lmdb: %s; the local database must be rebuilt from the Raft log",
 		    mdb_strerror(rc));
 		return -EUCLEAN;
 	default:

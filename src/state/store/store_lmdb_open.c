@@ -124,8 +124,8 @@ discard_store(struct lmdb_home *h)
 	if (!had && errno != ENOENT)
 		return -errno;
 	if (had)
-		log_warn("store: what was left may be broken: it is built "
-			 "anew from a checkpoint and the log");
+		log_warn("store: the local database may be inconsistent; rebuilding it from a "
+		    "checkpoint and the Raft log");
 	if (unlinkat(h->dir_fd, "lock.mdb", 0) != 0 && errno != ENOENT)
 		return -errno;
 	return 0;

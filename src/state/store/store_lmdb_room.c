@@ -42,7 +42,7 @@ lmdb_room_map(struct store_lmdb *s)
 	rc = mdb_env_set_mapsize(s->home->env, bytes);
 	if (rc == 0) {
 		s->map_bytes = bytes;
-		log_info("store: its map grows to %llu MiB",
+		log_info("store: growing the database memory map to %llu MiB",
 		    (unsigned long long)(bytes >> 20));
 	}
 	return rc;
@@ -90,8 +90,7 @@ lmdb_room_disk(struct store_lmdb *s)
 		s->room_low = false;
 	} else if (!s->room_low) {
 		s->room_low = true;
-		log_error("store: the disk is full: refusing changes until "
-			  "there is room");
+		log_error("store: the disk is full; refusing writes until space is freed");
 	}
 }
 

@@ -59,11 +59,11 @@ lmdb_shrink(struct store_lmdb *s)
 	err = copy_compact(s->home);
 	if (err != 0) {
 		(void)unlinkat(s->home->dir_fd, "data.new", 0);
-		log_info("store: %llu MiB of its file are free, and stay there: %s",
+		log_info("store: cannot reclaim %llu MiB of free space in the database file: %s",
 		    (unsigned long long)(free >> 20), strerror(-err));
 		return false;
 	}
-	log_info("store: its file gives back %llu MiB of %llu",
+	log_info("store: compacted the database file, reclaiming %llu of %llu MiB",
 	    (unsigned long long)(free >> 20), (unsigned long long)(used >> 20));
 	return true;
 }

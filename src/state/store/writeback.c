@@ -58,8 +58,8 @@ pieces_written(uv_work_t *work, int status)
 	struct store_lmdb *s = container_of(w->store, struct store_lmdb, base);
 
 	if (w->err != 0 && !s->suspect)
-		log_error("store: the disk has not taken a part of it: %s; the next start "
-		    "builds it anew", strerror(w->err));
+		log_error("store: cannot flush the local database to disk: %s; it will be rebuilt "
+		    "at the next start", strerror(w->err));
 	(void)lmdb_disk_error(s, w->err);
 	w->running = false;
 	if (w->closed != NULL)

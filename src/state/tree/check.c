@@ -60,7 +60,7 @@ tree_check(struct store_txn *txn, char *ret_why, size_t why_len)
 		    schema_prefix(&k, FAMILY_META, 0, 0, 0), false, &key,
 		    &value))
 			return 0; /* not formatted yet: nothing is there */
-		tree_found(&f, "there are keys but no meta");
+		tree_found(&f, "the database has keys but no metadata record");
 		return -EUCLEAN;
 	}
 	check_family(&c, FAMILY_NODE, check_node);
@@ -106,7 +106,7 @@ check_node(struct tree_tally *c, struct slice key, struct slice value)
 
 	if (!schema_parse(key, FAMILY_NODE, &ino, NULL, NULL) ||
 	    !tree_node_get(c->txn, ino, &a)) {
-		tree_found(c->f, "a node cannot be read");
+		tree_found(c->f, "an inode record cannot be decoded");
 		return;
 	}
 	c->n_inodes++;
@@ -114,17 +114,18 @@ check_node(struct tree_tally *c, struct slice key, struct slice value)
 		c->bytes += a.size +
 		    (a.nlink - 1) * (uint64_t)LIMIT_LINK_BYTES;
 	if (!S_ISDIR(a.mode) && !S_ISREG(a.mode) && !S_ISLNK(a.mode))
-		tree_found(c->f, "node %" PRIu64 " has mode %o", ino, a.mode);
+		tree_found(c->f, "inode %" PRIu64 " has invalid mode %o", ino, a.mode);
 	if (a.rev > a.attr_rev || a.attr_rev > c->meta.rev)
-		tree_found(c->f, "node %" PRIu64 " is from the future", ino);
+		tree_found(c->f, "inode %" PRIu64 " has a revision in the future", ino);
 	if (a.ctime_ns > c->meta.time_ns)
-		tree_found(c->f, "node %" PRIu64 " changed after the last commit", ino);
+		tree_found(c->f, "inode %" PRIu64 " has a ctime after the last commit", ino);
 	if (S_ISDIR(a.mode) ? a.size != 0 :
 	    a.size != tree_content(c->txn, ino).len)
-		tree_found(c->f, "node %" PRIu64 ": %" PRIu64 " bytes are not its size",
+		tree_found(c->f,
+		    "inode %" PRIu64 ": recorded size %" PRIu64 " does not match the content",
 		    ino, a.size);
 	if (S_ISLNK(a.mode) && a.size == 0)
-		tree_found(c->f, "link %" PRIu64 " points nowhere", ino);
+		tree_found(c->f, "symbolic link %" PRIu64 " has an empty target", ino);
 	check_links(c, &a);
 }
 
@@ -136,12 +137,14 @@ check_links(struct tree_tally *c, const struct attr *a)
 
 	if (!S_ISDIR(a->mode)) {
 		if (n_names != a->nlink || n_names == 0)
-			tree_found(c->f, "node %" PRIu64 ": nlink %u, but %u names",
+			tree_found(c->f, "inode %" PRIu64 " has nlink %u, but %u directory entries",
 			    a->ino, a->nlink, n_names);
 		return;
 	}
 	if (n_names != expected)
-		tree_found(c->f, "directory %" PRIu64 " has %u names", a->ino, n_names);
+		tree_found(c->f,
+		    "directory %" PRIu64 " has the wrong number of parent entries (%u)",
+		    a->ino, n_names);
 	nlink = 2 + count_subdirs(c, a->ino);
 	if (nlink != a->nlink)
 		tree_found(c->f, "directory %" PRIu64 ": nlink %u, should be %u",
@@ -159,7 +162,7 @@ check_up(struct tree_tally *c, uint64_t dir)
 			return;
 		up = tree_parent(c->txn, up);
 	}
-	tree_found(c->f, "directory %" PRIu64 " is not below the root", dir);
+	tree_found(c->f, "directory %" PRIu64 " is not reachable from the root", dir);
 }
 
 static uint32_t
@@ -206,23 +209,26 @@ check_name(struct tree_tally *c, struct slice key, struct slice value)
 	c->n_names++;
 	if (!schema_parse(key, FAMILY_NAME, &dir, NULL, &name) ||
 	    !tree_name_get(c->txn, dir, name, &n)) {
-		tree_found(c->f, "a name cannot be read");
+		tree_found(c->f, "a directory entry cannot be decoded");
 		return;
 	}
 	if (!tree_node_get(c->txn, dir, &a) || !S_ISDIR(a.mode))
-		tree_found(c->f, "a name in %" PRIu64 ", no directory", dir);
+		tree_found(c->f, "inode %" PRIu64 " has entries but is not a directory", dir);
 	if (!tree_node_get(c->txn, n.ino, &a))
-		tree_found(c->f, "a name in %" PRIu64 " of no node", dir);
+		tree_found(c->f, "an entry in directory %" PRIu64 " refers to a missing inode",
+		    dir);
 	if (n.rev > c->meta.rev)
-		tree_found(c->f, "a name in %" PRIu64 " is from the future", dir);
+		tree_found(c->f, "an entry in directory %" PRIu64 " has a revision in the future",
+		    dir);
 	if (!store_get(c->txn,
 	    schema_key(&k, FAMILY_BACKLINK, n.ino, dir, name), &nothing))
-		tree_found(c->f, "a name in %" PRIu64 " has no backlink", dir);
+		tree_found(c->f, "an entry in directory %" PRIu64 " has no backlink", dir);
 	if (store_get(c->txn, schema_key(&k, FAMILY_TOMB, dir, 0, name),
 	    &nothing))
-		tree_found(c->f, "a name in %" PRIu64 " has a tombstone", dir);
+		tree_found(c->f,
+		    "an entry in directory %" PRIu64 " exists but also has a tombstone", dir);
 	if (dir == TREE_ROOT && slice_eq(name, slice_str(".gov")))
-		tree_found(c->f, "the root has a .gov");
+		tree_found(c->f, "the root directory contains the reserved name .gov");
 }
 
 static void
@@ -235,7 +241,7 @@ check_backlink(struct tree_tally *c, struct slice key, struct slice value)
 	c->n_backlinks++;
 	if (!schema_parse(key, FAMILY_BACKLINK, &ino, &dir, &name) ||
 	    !tree_name_get(c->txn, dir, name, &n) || n.ino != ino)
-		tree_found(c->f, "a backlink to no name");
+		tree_found(c->f, "a backlink refers to a missing directory entry");
 }
 
 static void
@@ -247,7 +253,7 @@ check_content(struct tree_tally *c, struct slice key, struct slice value)
 	if (!schema_parse(key, FAMILY_CONTENT, &ino, NULL, NULL) ||
 	    value.len == 0 || !tree_node_get(c->txn, ino, &a) ||
 	    S_ISDIR(a.mode))
-		tree_found(c->f, "content of no file");
+		tree_found(c->f, "a content record belongs to no file");
 }
 
 static void
@@ -260,7 +266,7 @@ check_xattr(struct tree_tally *c, struct slice key, struct slice value)
 	if (!schema_parse(key, FAMILY_XATTR, &ino, NULL, &name) ||
 	    name.len == 0 || value.len > LIMIT_XATTR_VALUE ||
 	    !tree_node_get(c->txn, ino, &a) || S_ISLNK(a.mode))
-		tree_found(c->f, "an extended attribute out of place");
+		tree_found(c->f, "an extended attribute is invalid or belongs to no file");
 	c->bytes += tree_xattr_bytes(name, value);
 }
 
@@ -277,12 +283,14 @@ check_tomb(struct tree_tally *c, struct slice key, struct slice value)
 	rev = reader_u64(&r);
 	if (!schema_parse(key, FAMILY_TOMB, &dir, NULL, &name) ||
 	    !reader_done(&r) || rev > c->meta.rev) {
-		tree_found(c->f, "a tombstone cannot be read");
+		tree_found(c->f, "a tombstone record cannot be decoded");
 		return;
 	}
 	if (!store_get(c->txn,
 	    schema_key(&k, FAMILY_TOMB_ORDER, rev, dir, name), &nothing))
-		tree_found(c->f, "a tombstone of %" PRIu64 " is out of order", dir);
+		tree_found(c->f,
+		    "a tombstone in directory %" PRIu64 " is missing from the tombstone index",
+		    dir);
 }
 
 static void
@@ -294,7 +302,7 @@ check_order(struct tree_tally *c, struct slice key, struct slice value)
 	c->n_orders++;
 	if (!schema_parse(key, FAMILY_TOMB_ORDER, &rev, &dir, &name) ||
 	    tree_name_rev(c->txn, dir, name) != rev)
-		tree_found(c->f, "an order of no tombstone");
+		tree_found(c->f, "the tombstone index refers to a missing tombstone");
 }
 
 static void
@@ -306,21 +314,21 @@ check_sums(struct tree_tally *c)
 	    reader_u64(&tombs) : 0;
 
 	if (c->n_inodes != c->meta.n_inodes)
-		tree_found(c->f, "%" PRIu64 " nodes, meta says %" PRIu64, c->n_inodes,
-		    c->meta.n_inodes);
+		tree_found(c->f, "found %" PRIu64 " inodes, but the metadata records %" PRIu64,
+		    c->n_inodes, c->meta.n_inodes);
 	if (c->bytes != c->meta.bytes)
-		tree_found(c->f, "%" PRIu64 " bytes, meta says %" PRIu64, c->bytes,
-		    c->meta.bytes);
+		tree_found(c->f, "found %" PRIu64 " bytes, but the metadata records %" PRIu64,
+		    c->bytes, c->meta.bytes);
 	if (c->n_names != c->n_backlinks)
-		tree_found(c->f, "%" PRIu64 " names, %" PRIu64 " backlinks",
+		tree_found(c->f, "found %" PRIu64 " directory entries, but %" PRIu64 " backlinks",
 		    c->n_names, c->n_backlinks);
 	if (c->n_tombs != n_tombs || c->n_orders != n_tombs)
-		tree_found(c->f, "%" PRIu64 " tombstones, %" PRIu64 " expected",
+		tree_found(c->f, "found %" PRIu64 " tombstones, expected %" PRIu64,
 		    c->n_tombs, n_tombs);
 	store_digest(c->txn, kept);
 	store_digest_scan(c->txn, anew);
 	if (memcmp(kept, anew, sizeof(kept)) != 0)
-		tree_found(c->f, "the kept digest is not that of the keys");
+		tree_found(c->f, "the stored digest does not match the database contents");
 }
 
 void

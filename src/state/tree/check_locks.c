@@ -87,14 +87,15 @@ check_row(struct lock_tally *c, uint64_t node, const struct tree_lock *l)
 	c->n++;
 	c->n_delayed += l->delay_ms != 0;
 	if (l->ordinal > c->all.ordinal || l->start > l->end)
-		tree_found(c->f, "a lock of %" PRIu64 " is out of order", node);
+		tree_found(c->f,
+		    "a lock on inode %" PRIu64 " has an invalid sequence number or range", node);
 	if (!l->waits && (l->token == 0 ||
 	    l->token > tree_lock_token(c->txn, node)))
-		tree_found(c->f, "a token of %" PRIu64 " is newer than the newest",
+		tree_found(c->f, "a lock on inode %" PRIu64 " has an invalid fencing token",
 		    node);
 	if (l->delay_ms != 0 ? l->session != 0 || l->waits || !indexed :
 	    indexed || !tree_session_exists(c->txn, l->session))
-		tree_found(c->f, "a lock of %" PRIu64 " is nobody's", node);
+		tree_found(c->f, "a lock on inode %" PRIu64 " has no valid owner", node);
 }
 
 static void
@@ -102,10 +103,10 @@ check_pair(struct lock_tally *c, uint64_t node, const struct tree_lock *a,
     const struct tree_lock *b)
 {
 	if (tree_locks_conflict(a, b))
-		tree_found(c->f, "two holders of %" PRIu64 " conflict", node);
+		tree_found(c->f, "two locks held on inode %" PRIu64 " conflict", node);
 	if (tree_locks_same_owner(a, b) && a->is_flock == b->is_flock &&
 	    a->start <= b->end && b->start <= a->end)
-		tree_found(c->f, "an owner holds a range of %" PRIu64 " twice", node);
+		tree_found(c->f, "one owner holds overlapping locks on inode %" PRIu64, node);
 }
 
 static void
@@ -119,7 +120,8 @@ check_waiter(struct lock_tally *c, uint64_t node, const struct tree_lock *w)
 		    (l.ordinal < w->ordinal && !owner_blocks(c, node, &l, w))))
 			return;
 	}
-	tree_found(c->f, "a waiter of %" PRIu64 " waits for nobody", node);
+	tree_found(c->f, "a lock request on inode %" PRIu64 " is queued although nothing blocks it",
+	    node);
 }
 
 static bool
@@ -144,8 +146,9 @@ check_counts(struct lock_tally *c)
 
 	if (c->n != c->all.n || n_guards != c->all.n_guards ||
 	    c->n_delayed != count_keys(c, FAMILY_LOCK_DELAY, SLICE_EMPTY))
-		tree_found(c->f, "%" PRIu64 " locks, %" PRIu64 " guards, %" PRIu64
-		    " delays are not as counted", c->n, n_guards, c->n_delayed);
+		tree_found(c->f, "found %" PRIu64 " locks, %" PRIu64 " gov.guard attributes and "
+		    "%" PRIu64 " lock delays, which does not match the stored counts",
+		    c->n, n_guards, c->n_delayed);
 }
 
 /* Of a family, those with that name, which may be none. */
@@ -176,11 +179,12 @@ check_tokens(struct lock_tally *c)
 
 	while (schema_next(c->txn, FAMILY_LOCK_TOKEN, node, &node, &token)) {
 		if (tree_lock_token(c->txn, node) > c->all.token)
-			tree_found(c->f, "a token of %" PRIu64 " is from the future",
+			tree_found(c->f, "the fencing token of inode %" PRIu64 " is higher than "
+			    "the last one issued",
 			    node);
 		if (!tree_node_get(c->txn, node, &a) &&
 		    !tree_lock_next(c->txn, node, 0, &l))
-			tree_found(c->f, "a token of %" PRIu64 ", no node", node);
+			tree_found(c->f, "a fencing token refers to missing inode %" PRIu64, node);
 	}
 }
 
@@ -195,22 +199,22 @@ check_lives(struct lock_tally *c)
 	while (tree_life_next(c->txn, ino, &ino, &life)) {
 		c->n_owned += life.session != 0;
 		if (!tree_node_get(c->txn, ino, &a)) {
-			tree_found(c->f, "a life of %" PRIu64 ", no node", ino);
+			tree_found(c->f, "a lifetime record refers to missing inode %" PRIu64, ino);
 			return;
 		}
 		if (life.session != 0 &&
 		    !tree_session_exists(c->txn, life.session))
-			tree_found(c->f, "node %" PRIu64 " has outlived its session",
+			tree_found(c->f, "ephemeral inode %" PRIu64 " has outlived its session",
 			    ino);
 		if (life.doomed && !tree_lock_next(c->txn, ino, 0, &l) &&
 		    (!S_ISDIR(a.mode) || tree_dir_empty(c->txn, ino)))
-			tree_found(c->f, "nothing keeps node %" PRIu64, ino);
+			tree_found(c->f, "expired inode %" PRIu64 " should have been deleted", ino);
 		if ((life.kind == LIFE_TTL) != (life.ttl_ms != 0) ||
 		    (life.doomed && life.session != 0) ||
 		    (life.kind == LIFE_WITH ? !tree_node_get(c->txn, life.with, &a) :
 		    life.kind >= LIFE_SESSION && !S_ISDIR(a.mode) &&
 		    !life.doomed && life.session == 0))
-			tree_found(c->f, "the life of node %" PRIu64 " makes no sense",
+			tree_found(c->f, "inode %" PRIu64 " has an invalid lifetime record",
 			    ino);
 	}
 }
@@ -229,7 +233,8 @@ check_name_lives(struct lock_tally *c)
 		c->n_owned++;
 		if (!tree_name_get(c->txn, dir, name, &n) ||
 		    !tree_session_exists(c->txn, session))
-			tree_found(c->f, "a linked name in %" PRIu64 " is nobody's",
+			tree_found(c->f, "an ephemeral hard link in directory %" PRIu64 " has no "
+			    "entry or no session",
 			    dir);
 	}
 }
@@ -243,6 +248,7 @@ check_life_counts(struct lock_tally *c)
 	while (schema_next(c->txn, FAMILY_LIFE_COUNT, session, &session, &count))
 		sum += reader_u64(&count);
 	if (sum != c->n_owned)
-		tree_found(c->f, "%" PRIu64 " files end with sessions, %" PRIu64
-		    " are counted", c->n_owned, sum);
+		tree_found(c->f,
+		    "found %" PRIu64 " ephemeral files, but the stored count is %" PRIu64,
+		    c->n_owned, sum);
 }

@@ -207,7 +207,8 @@ tree_check_keys(struct store_txn *txn, struct finding *f)
 			is_its_value(txn, k.dir, slice_str(KEY_VALUE), k.facts.value);
 
 		if (!sound || (dir != TREE_ROOT && !tree_children_get(txn, dir, &children)))
-			tree_found(f, "a key in directory %" PRIu64 " is not what has its name",
+			tree_found(f,
+			    "a znode record in directory %" PRIu64 " does not match its file",
 			    dir);
 	}
 }
