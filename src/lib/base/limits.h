@@ -86,6 +86,13 @@
 /* A sequence goes on behind the numbers that it finds, but for such: those are seconds since
  * the epoch, and clients count with 31 bits. */
 #define LIMIT_SEQUENCE_ADOPTED 1000000000
+/* Deleted keys whose exact counters are remembered for a restore; about 100 bytes each. */
+#define LIMIT_KEY_TOMBS 262144
+/* Unlinked files whose ACL a new file of the same path inherits, and for how long. */
+#define LIMIT_KEY_ACLS 4096
+#define LIMIT_KEY_ACL_S 600
+/* Gateway sessions may exceed the tree's quota by so many files of 256 bytes. */
+#define LIMIT_SESSION_RESERVE 65536
 /* Of one host's files whose holder is gone, those whose removal is under way at once, or
  * not shown yet: what others do comes behind them, and on a busy host waits 1 ms for each.
  * Where hosts are far, one for each ms that a change takes anyway. */
