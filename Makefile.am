@@ -102,6 +102,7 @@ include src/offsite/bucket/local.mk
 include src/offsite/vault/local.mk
 include src/offsite/archiver/local.mk
 include src/check/checker/local.mk
+include docs/local.mk
 include man/local.mk
 include examples/local.mk
 include tests/local.mk
