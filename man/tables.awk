@@ -4,9 +4,21 @@
 #
 # A line @METRIC@ or @CONF section@ of the page becomes the list; so what the program has and what the manual says are one text.
 
+# The placeholder for a value, where the name of its type would not explain it.
+BEGIN {
+	syntax["ADDRESS"] = "address:port"
+	syntax["BUCKET"] = "url"
+	syntax["CLUSTER"] = "32-hex-digits"
+	syntax["DOOR"] = "[address:]port"
+	syntax["SIZE"] = "bytes"
+	syntax["SPAN"] = "duration"
+	syntax["TIME"] = "milliseconds"
+}
+
 function flush(	text, head, f, name, item, key, n)
 {
 	# NAME(a, b, ..., "text"): the text is the last string.
+	gsub(/ "[[:space:]]+"/, " ", acc) # Join adjacent string literals.
 	n = match(acc, /"[^"]*"\)[[:space:]]*$/)
 	text = substr(acc, n + 1)
 	sub(/"\)[[:space:]]*$/, "", text)
@@ -19,8 +31,11 @@ function flush(	text, head, f, name, item, key, n)
 	else {
 		key = "CONF " f[1]
 		gsub(/"/, "", f[5])
-		item = ".It Ic " f[2] (f[5] != "" ? " Pq " f[5] : "") \
-		    (f[4] ~ /TIME|COUNT/ ? " , from " f[6] " to " f[7] : "")
+		item = ".It Ic " f[2] " No = Ar " (f[4] in syntax ? syntax[f[4]] : tolower(f[4]))
+		if (f[5] != "")
+			text = text ". Default: " f[5]
+		if (f[4] ~ /TIME|COUNT/)
+			text = text ". Range: " f[6] " to " f[7]
 	}
 	list[key] = list[key] item "\n" wrap(text)
 }
