@@ -23,11 +23,8 @@ int sight_of_peer(int fd, struct sight *ret);
 void sight_fini(struct sight *); /* harmless when zeroed */
 
 struct attr;
-/* Has it these permissions, as S_IROTH and so on?  `all' is the caller's to ask. */
+/* past_mode_grants() and past_may_read() for this client: see past/access.h. */
 bool sight_may(const struct sight *, const struct attr *, uint32_t bits);
-
-/* May it read that file, or list and enter that directory, as it was after that revision,
- * and what is still there of it and the way to it?  Leaves the transaction at the present. */
 bool sight_reads(const struct sight *, struct store_txn *, uint64_t rev, uint64_t node);
 
 #endif

@@ -102,6 +102,7 @@ enum {
 	LEVEL_INDEX = 7, /* records are indexed by several blocks at once */
 	LEVEL_ADMIT = 7, /* whoever leads answers FRAME_ADMIT */
 	LEVEL_PRUNE = 8, /* of a history that is full several blocks go at once */
+	LEVEL_RESTORE_READS = 9, /* a restore needs read access to the old content */
 	LEVEL_NEWEST = 9,
 };
 

@@ -16,6 +16,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "past/access.h"
 #include "past/past.h"
 #include "past/record.h"
 #include "rules/rules.h"
@@ -77,11 +78,27 @@ next_name_then(struct plan *p, uint64_t rev, uint64_t dir, struct slice after,
 	return found;
 }
 
+/* A restore reveals old content.  Owners are exempt, so that they can undo a chmod 000. */
+static bool
+may_reveal(struct plan *p, uint64_t rev, const struct attr *then)
+{
+	const struct stamp *st = &p->whole->stamp;
+	const struct past_reader reader = {.privileged = st->privileged, .uid = st->uid,
+	    .gid = st->gid, .groups = st->groups, .n_groups = st->n_groups};
+	struct tree_meta meta;
+
+	return then->uid == st->uid || !tree_meta_get(p->txn, &meta) ||
+	    meta.level < LEVEL_RESTORE_READS || past_may_read(&reader, p->txn, rev, then->ino);
+}
+
 static int
 content_then(struct plan *p, uint64_t rev, const struct attr *then, struct slice *ret)
 {
 	int err;
 
+	if (!may_reveal(p, rev, then))
+		return plan_refuse(p, -EACCES, "you may not read the old version of a file; ask "
+		    "its owner or root to restore it");
 	past_look(p->txn, rev);
 	err = past_content(p->txn, then->ino, ret);
 	past_look(p->txn, 0);

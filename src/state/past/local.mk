@@ -1,4 +1,5 @@
 libstate_a_SOURCES += \
+	src/state/past/access.c src/state/past/access.h \
 	src/state/past/change.c \
 	src/state/past/follow.c src/state/past/follow.h \
 	src/state/past/index.c \

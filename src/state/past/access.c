@@ -1,0 +1,131 @@
+/*
+ * access.c: see access.h.
+ */
+#include "config.h"
+
+#include "past/access.h"
+
+#include <sys/stat.h>
+
+#include "past/follow.h"
+#include "past/past.h"
+#include "past/record.h"
+#include "tree/tree.h"
+
+/* The components of a path, from the last to the first; borrowed from the transaction. */
+struct old_path {
+	struct slice names[LIMIT_DEPTH + 1];
+	unsigned n;
+};
+
+bool
+past_mode_grants(const struct past_reader *r, const struct attr *a, uint32_t bits)
+{
+	bool in_group = a->gid == r->gid;
+
+	if (r->privileged)
+		return true;
+	if (a->uid == r->uid)
+		return (a->mode >> 6 & bits) == bits;
+	for (unsigned i = 0; i < r->n_groups && !in_group; i++)
+		in_group = a->gid == r->groups[i];
+	return ((in_group ? a->mode >> 3 : a->mode) & bits) == bits;
+}
+
+/* A directory must be searchable, and the last component of a path readable. */
+static bool
+component_grants(const struct past_reader *r, const struct attr *a, bool is_last)
+{
+	return past_mode_grants(r, a, (is_last ? S_IROTH : 0) | (S_ISDIR(a->mode) ? S_IXOTH : 0));
+}
+
+/* Moves the transaction to the last revision at which the node existed. */
+static bool
+look_at_latest(struct store_txn *txn, uint64_t node, struct attr *ret)
+{
+	uint64_t removed;
+
+	past_look(txn, 0);
+	if (tree_node_get(txn, node, ret))
+		return true;
+	removed = record_before(txn, node, UINT64_MAX);
+	if (removed == 0 || !past_has(txn, removed - 1))
+		return false;
+	past_look(txn, removed - 1);
+	return tree_node_get(txn, node, ret);
+}
+
+/* The node and its ancestors at that revision, each with its old and with its latest mode. */
+static bool
+old_location_grants(const struct past_reader *r, struct store_txn *txn, uint64_t rev,
+    uint64_t node, struct old_path *path)
+{
+	struct attr a;
+
+	for (path->n = 0;; path->n++) {
+		if (!look_at_latest(txn, node, &a) || !component_grants(r, &a, path->n == 0))
+			return false;
+		past_look(txn, rev);
+		if (!tree_node_get(txn, node, &a) || !component_grants(r, &a, path->n == 0))
+			return false;
+		if (node == TREE_ROOT)
+			return true;
+		if (path->n > LIMIT_DEPTH ||
+		    !tree_backlink_next(txn, node, 0, SLICE_EMPTY, &node, &path->names[path->n]))
+			return false;
+	}
+}
+
+static bool
+latest_location_grants(const struct past_reader *r, struct store_txn *txn, uint64_t node)
+{
+	struct slice name;
+	struct attr a;
+
+	for (unsigned depth = 0; depth <= LIMIT_DEPTH + 1; depth++) {
+		if (!look_at_latest(txn, node, &a) || !component_grants(r, &a, depth == 0))
+			return false;
+		if (!tree_backlink_next(txn, node, 0, SLICE_EMPTY, &node, &name))
+			return true;
+	}
+	return false;
+}
+
+/* The node that has the name, or else the last one that had it. */
+static bool
+lookup_latest(struct store_txn *txn, uint64_t dir, struct slice name, struct attr *ret)
+{
+	struct past_name last;
+
+	past_look(txn, 0);
+	if (tree_lookup(txn, dir, name, ret))
+		return true;
+	return past_name_before(txn, dir, name, UINT64_MAX >> 8, &last) &&
+	    look_at_latest(txn, last.ino, ret);
+}
+
+/* Editors and deployment tools restrict a file by putting another inode at its path. */
+static bool
+successor_grants(const struct past_reader *r, struct store_txn *txn, const struct old_path *path)
+{
+	struct attr a = {.ino = TREE_ROOT, .mode = S_IFDIR};
+
+	for (unsigned i = path->n; i > 0 && S_ISDIR(a.mode); i--) {
+		if (!lookup_latest(txn, a.ino, path->names[i - 1], &a))
+			break;
+		if (!component_grants(r, &a, i == 1))
+			return false;
+	}
+	return true;
+}
+
+bool
+past_may_read(const struct past_reader *r, struct store_txn *txn, uint64_t rev, uint64_t node)
+{
+	struct old_path path;
+	bool allowed = r->privileged || (old_location_grants(r, txn, rev, node, &path) &&
+	    latest_location_grants(r, txn, node) && successor_grants(r, txn, &path));
+
+	past_look(txn, 0);
+	return allowed;
+}
