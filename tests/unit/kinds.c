@@ -78,6 +78,7 @@ static const struct {
 	{"withdraw", "L...."},
 	{"propose", ".sr.f"},
 	{"review", ".s..."},
+	{"reinstate", ".sr.f"},
 };
 
 static struct store_txn *txn;
@@ -220,6 +221,8 @@ judge(enum command_kind kind, uint64_t host, const char *place, bool guarded, bo
 	    kind == COMMAND_restore ? RESTORE_ALONE : 0;
 	if (kind == COMMAND_deal)
 		c.name = slice_str("config");
+	if (kind == COMMAND_reinstate)
+		c.name = slice_str("f");
 	if (kind == COMMAND_propose)
 		c.node = 0;
 	if (alone)

@@ -44,6 +44,16 @@
 /* Files that were moved away from a name that is checked, and may come back unchecked: editors
  * do so within seconds. */
 #define LIMIT_MOVED_FROM 251
+/* A removal counts as the first step of a rejected write if that began within this time.  The
+ * state machine uses the value, so a change needs a new feature level. */
+#define LIMIT_REINSTATE_S 30
+/* Terminal notices of failed closes (caller/terminal.c): so many per user in each period, for
+ * so many users at once.  The close waits at most that long for its notice. */
+#define LIMIT_NOTICES 10
+#define LIMIT_NOTICE_PERIOD_S 10
+#define LIMIT_NOTICE_USERS 64
+#define LIMIT_NOTICE_MS 500
+#define LIMIT_NOTICE_BYTES 1024
 /* Refused contents that a host keeps of one user, the newest. */
 #define LIMIT_REFUSED 16
 

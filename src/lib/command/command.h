@@ -103,6 +103,7 @@ enum {
 	LEVEL_ADMIT = 7, /* whoever leads answers FRAME_ADMIT */
 	LEVEL_PRUNE = 8, /* of a history that is full several blocks go at once */
 	LEVEL_RESTORE_READS = 9, /* a restore needs read access to the old content */
+	LEVEL_REINSTATE = 9, /* reinstate */
 	LEVEL_NEWEST = 9,
 };
 

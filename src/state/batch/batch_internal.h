@@ -41,6 +41,14 @@ int plan_remove(struct plan *, uint64_t dir, struct slice name, const struct att
 
 /* restore.c: paths become what they were. */
 int restore_plan(struct plan *);
+/* Does the directory have the same path as after that revision? */
+bool restore_dir_unmoved(struct plan *, uint64_t rev, uint64_t dir);
+/* Plans a new file or symlink at a free name: a copy of `then' as of that revision. */
+int restore_copy(struct plan *, uint64_t rev, const struct attr *then, uint64_t dir,
+    struct slice name);
+
+/* reinstate.c: the file that a rejected write has displaced comes back. */
+int reinstate_plan(struct plan *);
 
 /* apply.c: files become what comes with the command. */
 int apply_plan(struct plan *);

@@ -419,6 +419,21 @@ put_back(struct plan *p, uint64_t rev, struct old_name *at)
 	return err;
 }
 
+bool
+restore_dir_unmoved(struct plan *p, uint64_t rev, uint64_t dir)
+{
+	return has_stayed(p, rev, dir);
+}
+
+int
+restore_copy(struct plan *p, uint64_t rev, const struct attr *then, uint64_t dir,
+    struct slice name)
+{
+	struct old_name at = {.dir = dir, .name = name, .was = then->ino, .then = *then};
+
+	return make_node(p, rev, &at);
+}
+
 /* ---- a directory ---- */
 
 /* Does what has a name now keep it, or has it moved back from there? */

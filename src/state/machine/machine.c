@@ -225,6 +225,7 @@ static int (*const handlers[])(struct machine_step *) = {
 	[COMMAND_expire] = life_expire,
 	[COMMAND_reap] = life_reap,
 	[COMMAND_restore] = change_many,
+	[COMMAND_reinstate] = change_many,
 	[COMMAND_apply] = change_many,
 	[COMMAND_fill] = change_many,
 	[COMMAND_deal] = change_many,

@@ -162,6 +162,8 @@ tree_checks_concern(struct store_txn *txn, const struct command *c)
 	case COMMAND_link:
 	case COMMAND_rename:
 		break;
+	case COMMAND_reinstate: /* the old file must return even if the validator is broken */
+		return false;
 	default:
 		return many && tree_n_ruled(txn) != 0;
 	}
