@@ -104,6 +104,9 @@ enum {
 	LEVEL_PRUNE = 8, /* of a history that is full several blocks go at once */
 	LEVEL_RESTORE_READS = 9, /* a restore needs read access to the old content */
 	LEVEL_REINSTATE = 9, /* reinstate */
+	LEVEL_DURATION = 9, /* attributes use base/duration.h; the terms of gov.keep add up */
+	LEVEL_HOST_MESSAGE = 9, /* the membership log records the message of an operator */
+	LEVEL_RESTORE_EXPECT = 9, /* the flag RESTORE_EXPECT */
 	LEVEL_NEWEST = 9,
 };
 
@@ -171,6 +174,9 @@ enum command_flag {
 	/* restore: of a directory not what is in it, and what was nothing is to go (the bits
 	 * are those of other kinds from here on) */
 	RESTORE_ALONE = 1 << 28,
+	/* restore: each path is listed twice.  The first item is a precondition: -ESTALE if
+	 * the path has changed since that item's revision */
+	RESTORE_EXPECT = 1 << 27,
 	/* fill: the data is the whole content, not parts of it */
 	FILL_WHOLE = 1 << 30,
 	/* trial, propose: it is meant to go back, nobody is asked to confirm it */
