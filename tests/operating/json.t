@@ -25,7 +25,8 @@ listed() {
 		mine && !/^\./ { print substr($0, 10) }' | words
 }
 snapshot() {
-	sed -n '/^.Sh THE SNAPSHOT/,/^.Ed/p' "$GOV_SRC/man/govfs-watching.7.in" | sed 1,3d | words
+	sed -n '/^.Sh STATUS REPORT/,/^.Ed/p' "$GOV_SRC/man/govfs-watching.7.in" |
+	    sed '1,/^.Bd/d; $d' | awk '{ print $1 }'
 }
 printed() { jq -r '.. | objects | keys[]' "$tmp/out"; }
 but() { comm -23 <(sort -u) <(tr ' ' '\n' <<< "$*" | sort -u) | xargs; }
