@@ -64,7 +64,7 @@ for file in first last; do
 	ok "the others have what it lacks: it takes part again" \
 	    wait_for 30 healthy 2
 	ok "... with their tree" wait_for 20 same 1 2 3
-	ok "... and a vote" wait_for 20 grep -q "and a vote" "$DIR/2/log"
+	ok "... and a vote" wait_for 20 grep -q "and can vote" "$DIR/2/log"
 	ok "the damaged log is kept" test -d "$(state 2)/wal.damaged-1"
 	rm -r "$(state 2)/wal.damaged-1"
 done
@@ -167,7 +167,7 @@ ends_halfway() {
 }
 ok "a write may end halfway for want of room" wait_for 10 ends_halfway
 writes_some
-nok "... and that is called no broken disk" grep -q "disk fails" "$DIR/$full/log"
+nok "... and that is called no broken disk" grep -q "disk failure" "$DIR/$full/log"
 rm "$small/1M" "$small/4k"
 ok "... and has caught up" wait_for 20 same 1 2 3
 # What a killed daemon had mapped may be freed only after the disk was filled.
@@ -200,7 +200,7 @@ other=$((victim % 3 + 1))
 echo error > "$(host "$other")/config/eio" || :
 ok "an I/O error of the log: the others go on" wait_for 10 \
     sh -c 'echo z > "$0"' "$(host "$other")/config/eio"
-ok "... the host says so" grep -q "disk fails: $(state "$victim"): Input/output" \
+ok "... the host says so" grep -q "disk failure: $(state "$victim"): Input/output" \
     "$DIR/$victim/log"
 ok "... and takes part again" wait_for 20 healthy "$victim"
 ok "... by itself" kill -0 "$pid"

@@ -10,7 +10,7 @@ need_disks
 
 cluster_up 3
 states_on_disks 1 2 3
-fails() { grep -q "^stale=the disk fails" "$(host "$1")/.gov/health"; }
+fails() { grep -q "^stale=disk failure" "$(host "$1")/.gov/health"; }
 healthy() { [ "$(head -n 1 "$(host "$1")/.gov/health")" = ok ]; }
 another_leads() { local l; l=$(cluster leader) && [ "$l" != "$victim" ]; }
 # An error on its disk, of which the kernel offers a false one.

@@ -200,7 +200,7 @@ for file in shut/in tight replaced removed moved; do
 	    refuses 'Permission denied' user cat "$open/$file"
 	ok "but not to root" grep -q password "$open/$file"
 done
-like "$(gov why "$open/tight")" "*who may not read it today*" "gov why says by which rule"
+like "$(gov why "$open/tight")" "*requires current read permission*" "gov why says by which rule"
 ok "nor can the closed directory be listed" refuses 'Permission denied' user ls "$open/shut"
 ok "while others can" user test -r "$open/public"
 rm "$A/config/public"

@@ -55,7 +55,7 @@ wait_for 20 lasts 4
 had=$(sessions 4)
 run_copy
 ok "the copy of a host that observes hears that it is one, and what to do" \
-    wait_for 20 says "$tmp/copy" 'is a copy.*gov join'
+    wait_for 20 says "$tmp/copy" 'is a clone.*gov join'
 ok "the host does, too" wait_for 10 says "$(state 4)" "^copy: .*127.0.0.1:$port"
 ok "also who asks for its health" healthy "$(state 4)" '^copy: '
 ok "it goes on" wait_for 10 gov put "$(host 4)/config/first" <<< x
@@ -70,7 +70,7 @@ copy_of 3
 run_copy
 ok "a copy that comes first is taken for the host" wait_for 20 online h3
 cluster start 3 2> /dev/null &
-ok "which hears of it" wait_for 20 says "$(state 3)" 'is a copy.*gov member remove h3'
+ok "which hears of it" wait_for 20 says "$(state 3)" 'is a clone.*gov member remove h3'
 ok "and the copy of the host" wait_for 20 says "$tmp/copy" '^copy: '
 ok "the others go on" gov put "$(host 1)/config/second" <<< x
 end_copy

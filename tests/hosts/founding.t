@@ -126,13 +126,13 @@ refuses() {
 }
 add --cluster "$id"
 ok "an added host takes no changes" wait_for 10 refuses 4
-ok "... and says why" wait_for 15 logged 4 "is this host among its members?"
+ok "... and says why" wait_for 15 logged 4 "this host is in its member list"
 cluster kill 4
 add
 ok "nor does one that was made as the first of a new cluster" wait_for 10 \
     refuses 4
 ok "... which hears that there is another one" wait_for 10 \
-    logged 4 "it is of cluster $id"
+    logged 4 "it belongs to cluster $id"
 cluster kill 4
 rm -rf "$(state 4)"
 umount -l "$(host 4)"

@@ -26,12 +26,12 @@ nft -f - <<-EOF
 EOF
 for i in 1 2; do
 	ok "host $i names whom it can't reach, and where" wait_for 30 logged $i \
-	    "h3 can't be reached at 127.0.0.1 port $port .* port blocked?"
+	    "h3 has been unreachable at 127.0.0.1 port $port .* port blocked?"
 	ok "... and that one says that it isn't reached" wait_for 30 logged 3 \
-	    "h$i is reached, and hasn't reached this host .* port $port blocked"
+	    "h$i is reachable, but has not connected to this host .* port $port blocked"
 done
 nft delete table inet test
-ok "without the firewall it is reached" wait_for 20 logged 1 "h3 is reached again"
-ok "... and says so" wait_for 20 logged 3 "h1 reaches this host again"
+ok "without the firewall it is reached" wait_for 20 logged 1 "h3 is reachable again"
+ok "... and says so" wait_for 20 logged 3 "h1 can connect to this host again"
 ok "all take changes" cluster ready 60
 done_testing

@@ -69,7 +69,7 @@ rm -rf "$(state 2)/wal" "$(state 2)/store" "$(state 2)/members"
 edit 2 's/^h3 = .*/&\nd = 4f 127.0.0.4:7440/'
 cluster start 2 2> /dev/null &
 ok "a host without a log hears that its list is wrong" wait_for 10 \
-    logged 2 "is not that of h1: it adds d (000000000000004f)"
+    logged 2 "differs from the list on h1: it adds d (000000000000004f)"
 ok "gov status there says so" wait_for 10 says_list 2
 ok "it gets no vote" test -e "$(state 2)/no-vote"
 cluster kill 2

@@ -75,7 +75,7 @@ port=$(free_port)
 sed "s/^listen = .*/listen = 127.0.0.1:$port/; /^state = /d" "$(cluster conf 3)" \
     > "$tmp/clone.conf"
 run_clone
-ok "its copy hears that it is one, and what to do" wait_for 10 clone_says 'is a copy.*gov join'
+ok "its copy hears that it is one, and what to do" wait_for 10 clone_says 'is a clone.*gov join'
 ok "the host does, too" wait_for 10 says 3 '^copy: '
 ok "and is where it was" found 1 3
 ok "and takes writes" gov put "$(host 3)/config/first" <<< x

@@ -10,7 +10,7 @@ logged() { grep -q "$2" "$DIR/$1/log"; }
 cluster_up 3
 cluster kill 3
 ok "who can't be reached is named with its port" wait_for 20 logged 1 \
-    "h3 can't be reached at 127.0.0.1 port $(port_of 3) for 10 s"
+    "h3 has been unreachable at 127.0.0.1 port $(port_of 3) for 10 s"
 
 # ---- a host of another cluster under the same address ----
 
@@ -24,9 +24,9 @@ cp "$(cluster conf 3)" "$tmp/conf"
 sed -i "s/^id = .*/id = $other/" "$(cluster conf 3)"
 cluster start 3 2> /dev/null &
 ok "another cluster's id is told by those who meet it" wait_for 10 logged 1 \
-    "it is of cluster $other, this host of $ours"
+    "it belongs to cluster $other, but this host belongs to $ours"
 ok "and by itself" wait_for 10 logged 3 \
-    "it is of cluster $ours, this host of $other"
+    "it belongs to cluster $ours, but this host belongs to $other"
 cluster kill 3
 rm -rf "$(state 3)"
 mv "$tmp/state" "$(state 3)"

@@ -296,12 +296,12 @@ def hosts(n):
     run = {'start ms': (time.monotonic() - began) * 1e3, 'its cpu':
         cpu_us(HOSTS[2]) / 1e3}
     stop()
-    state, votes = of(HOSTS[2], 'state'), says('and a vote')
+    state, votes = of(HOSTS[2], 'state'), says('and can vote')
     for name in os.listdir(state):
         if name not in ('identity', 'key'):
             subprocess.run(['rm', '-r', os.path.join(state, name)], check=True)
     began = start()
-    while says('and a vote') == votes:
+    while says('and can vote') == votes:
         time.sleep(0.01)
     run.update({'join ms': (time.monotonic() - began) * 1e3, 'cpu':
         cpu_us(HOSTS[2]) / 1e3})

@@ -80,7 +80,7 @@ cluster start 3
 ok "a host that lost its disk has everything again" wait_for 30 same 1 2 3
 is "$(grep -c "fetching a checkpoint" "$DIR/3/log")" $((n + 1)) "by one checkpoint"
 ok "O10: who looked for a name before finds it" wait_for 10 over "$look"
-ok "and a vote" wait_for 30 grep -q "and a vote" "$DIR/3/log"
+ok "and a vote" wait_for 30 grep -q "and can vote" "$DIR/3/log"
 cluster kill 1
 ok "so that it can do with another one" \
     wait_for 30 sh -c 'echo four > "$0"' "$B/app/limits"

@@ -130,7 +130,7 @@ window '1 hour' '2 hours'
 ok "before a frozen time one writes" gov put "$A/f" <<< early
 window '1 hour ago' '1 hour'
 nok "R2: in it nobody does" gov put "$A/sub/f" <<< late 2> "$tmp/said"
-said "*Read-only*frozen time*" "who tries is told"
+said "*Read-only*freeze window*" "who tries is told"
 like "$(gov rules "$A/sub")" "*frozen now, until*" "and gov rules says for how long"
 ok "R3: but by the glass" gov put --break-glass -m INC-9 "$A/f" <<< urgent
 ok "all hosts have the same" wait_for 10 same 1 2 3

@@ -72,7 +72,7 @@ blank_met(struct group *g, uint64_t founder)
 	int err = no_vote_make(g->conf.dir, founder);
 
 	if (err != 0)
-		log_warn("group: cannot note in %s that the cluster is new: %s",
+		log_warn("group: cannot record in %s that the cluster is new: %s",
 		    g->conf.dir, strerror(-err));
 	return err;
 }
@@ -105,14 +105,12 @@ blank_whole(struct group *g)
 	 * given already. */
 	snprintf(path, sizeof(path), "%s/no-vote", g->conf.dir);
 	if (io_settle(g) && unlink(path) != 0 && errno != ENOENT)
-		log_warn("group: %s: %s; without it this host would have its "
-		    "vote at the next start, too", path, strerror(errno));
+		log_warn("group: cannot remove %s: %s; remove it, or this host will not vote at "
+		    "first after its next start", path, strerror(errno));
 	if (compat_last_stored(&g->step.raft) > 1)
-		log_info("group: this host has what the others had, and a "
-		    "vote");
+		log_info("group: this host has caught up with the other members and can vote");
 	else
-		log_info("group: the logs of all members are empty: the "
-		    "cluster is new");
+		log_info("group: all members have empty Raft logs; starting a new cluster");
 	blank_tell(g);
 	io_peer_up(g, NULL);
 }
@@ -230,9 +228,9 @@ blank_frame(struct group *g, struct member *m, struct reader *r)
 		tell_log_end(g, m, false);
 	if (!g->grows && !g->conf.known && list_differs(&ours, &theirs, difference)) {
 		if (!m->stranger)
-			log_error("group: [members] is not that of %s: %s; it "
-			    "must be the same on all hosts, until then we don't "
-			    "listen to each other", m->conf.name, difference);
+			log_error("group: [members] differs from the list on %s: %s; the two hosts "
+			    "ignore each other until govfs.conf has the same list on both",
+			    m->conf.name, difference);
 		m->stranger = true;
 		return;
 	}
@@ -284,13 +282,12 @@ refused_text(struct group *g, char *ret, size_t len)
 	if (g->net != NULL && net_twin_text(g->net, ret, len))
 		return true;
 	if (blank_removed(g))
-		snprintf(ret, len, "this host was removed from its cluster; gov "
-		    "join with a new code, from gov invite on another one, lets it in again");
+		snprintf(ret, len, "this host was removed from its cluster; to add it again, run "
+		    "'gov invite' on a member and 'gov join' here");
 	else if (other != NULL && why == NET_REFUSED_KEY)
-		snprintf(ret, len, "%s takes this host for another one: if its disk "
-		    "was lost, say there: gov member accept %s KEY, which is in the "
-		    "log of both, and in %s/key", other, g->self->conf.name,
-		    g->conf.dir);
+		snprintf(ret, len, "%s rejects this host's key; if this host's disk was replaced, "
+		    "run 'gov member accept %s KEY' there (KEY is the public key in %s/key)",
+		    other, g->self->conf.name, g->conf.dir);
 	else
 		return false;
 	return true;
@@ -312,17 +309,17 @@ blank_text(struct group *g)
 	for (unsigned i = 0; i < g->n_members; i++) {
 		if (!g->members[i].stranger)
 			continue;
-		snprintf(text, size, "[members] in this host's govfs.conf is not that of %s: "
-		    "its log says what differs, and gov status --json there has every host",
+		snprintf(text, size, "[members] in this host's govfs.conf differs from the list on "
+		    "%s; see the govfsd log for the difference, and 'gov status --json' on that "
+		    "host for its list",
 		    g->members[i].conf.name);
 		return text;
 	}
 	len = (size_t)snprintf(text, size, "%s", g->blank.known ?
-	    "this host's log was made anew, and it has no vote before it has "
-	    "what the others have" :
-	    "this host's log is empty, and its cluster begins with the host that "
-	    "it was made on, or when all members have said that theirs are empty, "
-	    "too");
+	    "this host's Raft log was recreated, so it cannot vote until it has caught up with the "
+	    "other members" :
+	    "this host's Raft log is empty; the cluster starts once the host that created it is "
+	    "up, or once all members report an empty log");
 	snprintf(text + len, size - len, "; not heard from:");
 	add_silent(g, text, size);
 	if (text[strlen(text) - 1] == ':')
@@ -358,8 +355,8 @@ group_check(const struct group_conf *conf, char *ret_why, size_t why_len)
 	list_of(conf, &ours);
 	if (!list_differs(&ours, &theirs, difference))
 		return 0;
-	snprintf(ret_why, why_len, "[members] is not the list that this cluster "
-	    "began with: %s.  It can't be changed: put the old one back; how to "
-	    "come to more or other hosts, govfs.conf(5) says", difference);
+	snprintf(ret_why, why_len, "[members] differs from the list that this cluster was created "
+	    "with: %s. Restore the original list; see govfs.conf(5) for how to add or replace "
+	    "hosts", difference);
 	return -EINVAL;
 }

@@ -190,7 +190,7 @@ change_tick(struct group *g)
 	}
 	g->changing = rv == 0;
 	if (rv != 0)
-		log_debug("group: change of %s: %s", name, raft_strerror(rv));
+		log_debug("group: membership change for %s failed: %s", name, raft_strerror(rv));
 	group_wake(g);
 }
 
@@ -250,7 +250,7 @@ change_leader(struct group *g, uint64_t id)
 	if (best == NULL || guard_transfer(&g->step.guard, &g->transfer,
 	    best->conf.id, transfer_done) != 0)
 		return false;
-	log_info("group: handing leadership over to %s", best->conf.name);
+	log_info("group: transferring leadership to %s", best->conf.name);
 	g->transferring = true;
 	return true;
 }

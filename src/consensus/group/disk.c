@@ -62,13 +62,13 @@ disk_text(struct group *g)
 	bool known = statvfs(g->conf.dir, &fs) == 0;
 
 	if (g->disk.error == 0 || (known && fs.f_bavail * fs.f_frsize < FULL_BYTES)) {
-		(void)snprintf(g->full, sizeof(g->full), "the disk is full, %llu bytes are "
-		    "free: this host takes part again when there is room in %s",
+		(void)snprintf(g->full, sizeof(g->full), "the disk is full, %llu bytes are free; "
+		    "this host resumes when space is freed in %s",
 		    (unsigned long long)fs.f_bavail * fs.f_frsize, g->conf.dir);
 		return g->full;
 	}
-	(void)snprintf(g->full, sizeof(g->full), "the disk fails: %s: %s: this host "
-	    "takes part again when it can be written", g->conf.dir,
+	(void)snprintf(g->full, sizeof(g->full),
+	    "disk failure: %s: %s; this host resumes when the disk is writable again", g->conf.dir,
 	    strerror(-g->disk.error));
 	return g->full;
 }
@@ -141,7 +141,7 @@ come_back(struct group *g)
 
 	if (err == -EUCLEAN || (err == 0 && found.last_index < keep &&
 	    keep != UINT64_MAX))
-		log_fatal("group: the log has lost entries when its disk failed%s%s",
+		log_fatal("group: the Raft log lost entries in a disk failure%s%s",
 		    *found.text != '\0' ? ": " : "", found.text);
 	if (err != 0)
 		return;
@@ -151,7 +151,7 @@ come_back(struct group *g)
 	if (g->disk.kept < g->step.raft.last_applied)
 		err = wal_read_all(g->wal, 0, hand_over_again, g);
 	if (err != 0)
-		log_fatal("group: the log can't be read: %s", strerror(-err));
+		log_fatal("group: cannot read the Raft log: %s", strerror(-err));
 	log_info("group: the disk can be written again");
 	io_again(g);
 	group_wake(g);
@@ -177,7 +177,7 @@ disk_hand_over(struct group *g, uint64_t index, const struct wal_entry *e)
 		return;
 	a = malloc(sizeof(*a) + e->payload.len);
 	if (a == NULL)
-		log_fatal("group: no memory");
+		log_fatal("group: out of memory");
 	memcpy(a->bytes, e->payload.ptr, e->payload.len);
 	a->next = g->disk.again;
 	g->disk.again = a;

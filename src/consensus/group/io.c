@@ -327,7 +327,7 @@ append_queue(struct group *g, struct step_update *u)
 	assert(u->n > 0);
 	w = malloc(sizeof(*w) + u->n * sizeof(w->entries[0]));
 	if (w == NULL)
-		log_fatal("group: no memory");
+		log_fatal("group: out of memory");
 	*w = (struct io_write){.kind = WRITE_APPEND, .update = u, .index = first, .n = u->n};
 	g->io.last_index += u->n;
 	for (unsigned i = 0; i < u->n; i++) {
@@ -353,7 +353,7 @@ truncate_queue(struct group *g, uint64_t from)
 	struct io_write *w = calloc(1, sizeof(*w));
 
 	if (w == NULL)
-		log_fatal("group: no memory");
+		log_fatal("group: out of memory");
 	w->kind = WRITE_TRUNCATE;
 	w->index = from;
 	g->io.last_index = from - 1;
@@ -426,8 +426,8 @@ write_done(struct wal_req *req, int status)
 	group_wake(g);
 	if (status == -ENOSPC) {
 		if (!g->io.refused)
-			log_warn("group: no room for the log: refusing "
-			    "changes until there is");
+			log_warn("group: no disk space for the Raft log; refusing writes until "
+			    "space is freed");
 		g->io.refused = true;
 		w->queued = false;
 		return;

@@ -215,7 +215,7 @@ io_term_valid(struct group *g, struct member *m, uint64_t term)
 {
 	if (term < g->step.raft.current_term + TERM_JUMP)
 		return true;
-	member_hang_up(g, m, "a term");
+	member_hang_up(g, m, "a Raft term");
 	return false;
 }
 
@@ -294,7 +294,7 @@ recv_append(struct group *g, struct member *m, struct reader *r)
 		return;
 	err = message_entries(r, args, g->ops->valid);
 	if (err == -EBADMSG)
-		member_hang_up(g, m, "an entry of the log");
+		member_hang_up(g, m, "a Raft log entry");
 	if (err != 0)
 		return;
 	notice_keep(g, m, args->term, args->leader_commit, commit_term);

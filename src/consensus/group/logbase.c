@@ -113,7 +113,7 @@ logbase_cut(struct group *g, const struct raft_snapshot *s)
 		err = wal_release(g->wal, logbase.index, buf_slice(&b));
 	buf_fini(&b);
 	if (err != 0) {
-		log_error("group: the log can't be cut: %s", strerror(-err));
+		log_error("group: cannot compact the Raft log: %s", strerror(-err));
 		return RAFT_IOERR;
 	}
 	g->logbase_index = logbase.index;

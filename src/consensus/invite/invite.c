@@ -135,7 +135,8 @@ open_link(const char *address, char *why, size_t why_len)
 	}
 	freeaddrinfo(all);
 	if (fd < 0)
-		snprintf(why, why_len, "%s: %s: is govfsd up there, and the port open?",
+		snprintf(why, why_len, "cannot connect to %s: %s; check that govfsd is running "
+		    "there and that the port is open",
 		    address, strerror(-err));
 	return fd < 0 ? err : fd;
 }
@@ -246,8 +247,8 @@ read_answer(struct slice answer, struct roster *ret, char *why, size_t why_len)
 	else
 		snprintf(why, why_len, "%.*s", (int)text.len, (const char *)text.ptr);
 	if (err == -EPROTO || err == -EUCLEAN)
-		snprintf(why, why_len, "its answer makes no sense here: is the release there "
-		    "a newer one?");
+		snprintf(why, why_len, "cannot parse the cluster's reply; check whether the "
+		    "cluster runs a newer release");
 	return err;
 }
 
@@ -273,16 +274,16 @@ ask_one(const struct invite *i, const char *address, const struct newcomer *who,
 	buf_init(&answer, LIMIT_FRAME);
 	err = own_address(fd, who->listen, ret_address);
 	if (err == -EADDRNOTAVAIL)
-		snprintf(why, why_len, "%s is this machine alone, where the others don't find "
-		    "it: --listen ADDRESS:PORT, or listen in govfs.conf, says where",
+		snprintf(why, why_len, "%s is a loopback address, which other hosts cannot reach; "
+		    "use --listen ADDRESS:PORT or set listen in govfs.conf",
 		    ret_address);
 	else if (err == 0) {
 		net_channel_dial(&ch, true, NULL);
 		err = ask_member(fd, &ch, slice_str(ret_address), &answer);
 		snprintf(why, why_len, "%s: %s", address, err == -ECONNRESET ||
-		    err == -EBADMSG ? "the cluster there doesn't know this invitation: was "
-		    "it used, or has it expired?  gov invite makes another" :
-		    err == -EXDEV ? "there is another cluster by now" : strerror(-err));
+		    err == -EBADMSG ? "the cluster does not accept this join token, which may be "
+		    "used or expired; create a new one with 'gov invite'" :
+		    err == -EXDEV ? "that address now belongs to another cluster" : strerror(-err));
 	}
 	if (err == 0)
 		err = read_answer(buf_slice(&answer), ret, why, why_len);

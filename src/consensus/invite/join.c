@@ -46,10 +46,11 @@ read_conf(const struct join *j, const struct invite *invite, struct conf *ret, c
 		return err == -ENOENT ? 0 : err;
 	if (ret->has_cluster && memcmp(ret->cluster, invite->cluster,
 	    sizeof(ret->cluster)) != 0)
-		return refuse_value(why, why_len, j->conf, "id in [cluster] is that of another "
-		    "cluster than the code's: remove that line if this host is to leave it");
-	return ret->n_members == 0 ? 0 : refuse_value(why, why_len, j->conf, "[members] says "
-	    "with whom a new cluster begins: remove it, who joins is told who the others are");
+		return refuse_value(why, why_len, j->conf, "id in [cluster] names another cluster "
+		    "than the join token; remove that line to move this host to the new cluster");
+	return ret->n_members == 0 ? 0 : refuse_value(why, why_len, j->conf,
+	    "[members] is only for creating a cluster; remove that section to join an existing "
+	    "one");
 }
 
 /* Others have to find it there: who listens everywhere is asked where he comes from. */
@@ -63,13 +64,13 @@ find_own_address(const struct join *j, const struct conf *c, struct joined *ret,
 
 	if (conf_value_name(j->name != NULL ? j->name : c->name, ret->name) != 0)
 		return refuse_value(why, why_len, j->name != NULL ? j->name : c->name,
-		    "a host's name has letters, digits, `.', `_' and `-', and 63 of them at "
-		    "most: --name gives it another one");
+		    "a host name must be at most 63 letters, digits, '.', '_' or '-'; choose "
+		    "another with --name");
 	if (listen[0] != ':' && conf_split_address(listen, NULL, 0, &port) != 0)
-		return refuse_value(why, why_len, listen, "not ADDRESS:PORT");
+		return refuse_value(why, why_len, listen, "expected ADDRESS:PORT");
 	if (strlen(listen) >= CONF_ADDRESS_BYTES || strcmp(strrchr(listen, ':'), ":0") == 0)
-		return refuse_value(why, why_len, listen, "others can't find this host there: "
-		    "--listen ADDRESS:PORT says where");
+		return refuse_value(why, why_len, listen, "other hosts cannot connect to this "
+		    "address; set one with --listen ADDRESS:PORT");
 	snprintf(ret_listen, CONF_ADDRESS_BYTES, "%s", conf_is_anywhere(listen) ?
 	    strrchr(listen, ':') : listen);
 	snprintf(ret->state, sizeof(ret->state), "%s", j->state != NULL ? j->state : c->state);
@@ -85,14 +86,14 @@ prepare_state(const char *state, struct host_key *ret, char *why, size_t why_len
 	int err = identity_load(state, &there);
 
 	if (err == 0 || err == -EUCLEAN) {
-		snprintf(why, why_len, "%s: this host has been initialised before.  If it "
-		    "has left that cluster: stop govfsd, move %s away, and say that again",
+		snprintf(why, why_len, "%s: this host is already initialized. If it has left its "
+		    "cluster, stop govfsd, move %s away and run the command again",
 		    state, state);
 		return -EEXIST;
 	}
 	if (mark_get(state, MARK_FOLLOWS, url, sizeof(url))) {
-		snprintf(why, why_len, "%s: gov init --follow was begun here, and didn't end: "
-		    "remove that directory, and say this again", state);
+		snprintf(why, why_len, "%s: left over from an unfinished 'gov init --follow'; "
+		    "remove the directory and run the command again", state);
 		return -EEXIST;
 	}
 	if (mkdir(state, 0711) != 0 && errno != EEXIST)
@@ -100,7 +101,7 @@ prepare_state(const char *state, struct host_key *ret, char *why, size_t why_len
 	err = host_key_load(state, ret);
 	if (err == -ENOENT)
 		err = host_key_make(state, ret);
-	return err == 0 ? 0 : fail_errno(why, why_len, "its key", err);
+	return err == 0 ? 0 : fail_errno(why, why_len, "host key", err);
 }
 
 static bool
@@ -170,8 +171,8 @@ join_cluster(const struct join *j, struct joined *ret, char *why, size_t why_len
 
 	ret->lacks[0] = '\0';
 	if (invite_parse(j->code, &invite) != 0) {
-		snprintf(why, why_len, "this is no code that gov invite has printed, which "
-		    "is one line, ADDRESS:PORT/CLUSTER/SECRET: is all of it there?");
+		snprintf(why, why_len, "invalid join token; paste the whole line that 'gov invite' "
+		    "printed (ADDRESS:PORT/CLUSTER/SECRET)");
 		return -EBADMSG;
 	}
 	err = read_conf(j, &invite, &there, why, why_len);

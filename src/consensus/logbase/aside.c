@@ -23,8 +23,8 @@ logbase_put_aside(const char *state_dir)
 	for (unsigned i = 1; i <= ASIDE_MAX; i++) {
 		snprintf(to, sizeof(to), "%s.damaged-%u", from, i);
 		if (rename(from, to) == 0) {
-			log_warn("logbase: the damaged log is in %s now, and may "
-			    "be removed", to);
+			log_warn("logbase: moved the damaged Raft log to %s, which you can delete",
+			    to);
 			return 0;
 		}
 		if (errno == ENOENT)
@@ -32,7 +32,7 @@ logbase_put_aside(const char *state_dir)
 		if (errno != ENOTEMPTY && errno != EEXIST)
 			return -errno;
 	}
-	log_error("logbase: %s.damaged-%u is there as well: is the disk broken?  "
-	    "Remove them to have this host try again", from, ASIDE_MAX);
+	log_error("logbase: too many damaged Raft logs (up to %s.damaged-%u); check the disk, then "
+	    "delete them so that this host can try again", from, ASIDE_MAX);
 	return -ENOSPC;
 }

@@ -13,8 +13,8 @@
 #include "logbase/logbase.h"
 
 static const char text[] =
-    "The log of this host was made anew.  It takes part without a vote until it\n"
-    "has heard from the others, and has what they have; then this file goes.\n";
+    "This host's Raft log was recreated.  The host does not vote until it has caught\n"
+    "up with the other members; govfsd then removes this file.\n";
 /* Behind it, printed and read. */
 #define FOUNDER "Its cluster was new when it met %" PRIx64 "\n"
 

@@ -229,7 +229,7 @@ conn_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 
 	if (c->closing || n == 0)
 		return;
-	busy("what another host says");
+	busy("handling a peer's message");
 	if (n < 0) {
 		net_conn_close(c, n == UV_EOF ? -ECONNRESET : (int)n);
 		return;

@@ -110,8 +110,8 @@ tell_cluster(struct net *net, const char *name, uint64_t id, const uint8_t clust
 		return;
 	hex_print(cluster, 16, theirs);
 	hex_print(net->cluster, sizeof(net->cluster), ours);
-	log_warn("net: %s (member %016" PRIx64 "): refused, it is of cluster %s, this "
-	    "host of %s", name, id, theirs, ours);
+	log_warn("net: %s (member %016" PRIx64 "): refused, it belongs to cluster %s, but this "
+	    "host belongs to %s", name, id, theirs, ours);
 }
 
 /* Who was dialled; a stranger who dials has no name yet. */
@@ -126,10 +126,10 @@ static int
 refuse_peer(struct net_conn *c, enum net_refusal why)
 {
 	static const char *const texts[] = {
-		[NET_REFUSED_MEMBER] = "no such member here",
-		[NET_REFUSED_PLAIN] = "it doesn't prove who it is, and all others do: a "
-		    "stranger, or an older release",
-		[NET_REFUSED_KEY] = "it has another key than it had",
+		[NET_REFUSED_MEMBER] = "it is not a member of this cluster",
+		[NET_REFUSED_PLAIN] = "it did not authenticate, and peer keys are enforced; it is "
+		    "an unknown host or runs an older release",
+		[NET_REFUSED_KEY] = "its key differs from the registered one",
 	};
 	const struct net_hello *hello = &c->channel.peer;
 	char key[2 * NOISE_KEY + 1];
@@ -142,8 +142,8 @@ refuse_peer(struct net_conn *c, enum net_refusal why)
 	if (why != NET_REFUSED_KEY)
 		return -EACCES;
 	hex_print(hello->key, sizeof(hello->key), key);
-	log_warn("net: if %s has lost its disk, and shows this key as its own: "
-	    "gov member accept %s %s", hello->name, hello->name, key);
+	log_warn("net: if %s's disk was replaced and its own log shows the same key, run: gov "
+	    "member accept %s %s", hello->name, hello->name, key);
 	return -EACCES;
 }
 
@@ -161,8 +161,8 @@ is_refused(struct net_conn *c)
 		return -ECONNRESET;
 	hex_print(c->self.key, sizeof(c->self.key), key);
 	if (!is_told(c->net, hello->id))
-		log_warn("net: %s refuses this host, which has another key than it had.  "
-		    "If its disk was lost, say on %s: gov member accept %s %s",
+		log_warn("net: %s refuses this host because this host's key has changed. If its "
+		    "disk was replaced, run on %s: gov member accept %s %s",
 		    hello->name, hello->name, c->self.name, key);
 	return -EKEYREJECTED;
 }

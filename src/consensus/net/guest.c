@@ -53,7 +53,7 @@ net_guest_frame(struct net_conn *c, struct slice payload)
 	    .invite = c->channel.secure.invite,
 	    .address = payload};
 
-	log_info("net: %s asks to be a member", hello->name);
+	log_info("net: %s requests to join the cluster", hello->name);
 	c->net->callbacks->guest(c->net->ctx, &guest);
 }
 

@@ -433,8 +433,7 @@ net_opened(struct net_conn *c)
 		peer->dial_at_ns = 0;
 		peer->backoff_ms = BACKOFF_FIRST_MS;
 		if (peer->in == c)
-			net_outage_over(&peer->deaf, peer, "reaches this host "
-			    "again");
+			net_outage_over(&peer->deaf, peer, "can connect to this host again");
 		net_schedule(net);
 		return;
 	}
@@ -444,7 +443,7 @@ net_opened(struct net_conn *c)
 		return;
 	}
 	peer->backoff_ms = BACKOFF_FIRST_MS;
-	net_outage_over(&peer->down, peer, "is reached again");
+	net_outage_over(&peer->down, peer, "is reachable again");
 	peer->up = true;
 	if (!peer->feeds)
 		net_say_self(c);

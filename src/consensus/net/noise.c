@@ -102,7 +102,7 @@ begin_cipher(const struct noise_cipher *c, struct slice ad)
 	if (err == 0 && ad.len > 0)
 		err = gcry_cipher_authenticate(h, ad.ptr, ad.len);
 	if (err != 0)
-		log_fatal("net: nothing can be sealed: %s", gcry_strerror(err));
+		log_fatal("net: cannot initialize encryption: %s", gcry_strerror(err));
 	return h;
 }
 

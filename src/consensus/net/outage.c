@@ -35,8 +35,8 @@ net_outage_due(struct net *net, uint64_t now_ns)
 		}
 		if (is_deaf(peer) && peer->deaf.since_ns <= before_ns) {
 			peer->deaf.told = -ETIMEDOUT;
-			log_warn("net: %s is reached, and hasn't reached this host "
-			    "for %u s: is port %d blocked here?", peer->name,
+			log_warn("net: %s is reachable, but has not connected to this host for %u "
+			    "s; is port %d blocked on this host?", peer->name,
 			    OUTAGE_MS / 1000, net_port(net));
 		}
 	}
@@ -92,19 +92,19 @@ tell_down(const struct peer *peer)
 
 	if (peer->found.ss_family == AF_UNSPEC &&
 	    !lookup_is_address(peer->host, peer->port, &ignored))
-		hint = "; nothing here knows that name";
+		hint = "; the host name does not resolve";
 	else if (peer->why == -EACCES)
-		hint = "; who answers there has another key than it had";
+		hint = "; the host at that address has an unexpected key";
 	else if (peer->why == -ECONNRESET)
-		hint = "; it hangs up: is this host among its members?";
+		hint = "; it closes the connection: check that this host is in its member list";
 	else if (peer->in != NULL)
-		hint = "; it reaches us: is that port blocked?";
+		hint = "; it can connect to this host: is that port blocked?";
 	else if (peer->why == -ETIMEDOUT)
-		hint = "; is it down, or the port blocked?  If it has moved, gov member move "
-		    "says where";
+		hint = "; is it down, or the port blocked? If its address has changed, run 'gov "
+		    "member move'";
 	else if (peer->why == -ECONNREFUSED || peer->why == -EHOSTUNREACH)
-		hint = "; if it has moved, gov member move says where";
-	log_warn("net: %s can't be reached at %s port %u for %u s: %s%s",
+		hint = "; if its address has changed, run 'gov member move'";
+	log_warn("net: %s has been unreachable at %s port %u for %u s: %s%s",
 	    peer->name, peer->host, peer->port, OUTAGE_MS / 1000,
 	    strerror(-peer->why), hint);
 }

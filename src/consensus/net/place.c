@@ -186,7 +186,8 @@ peer_moved(struct net_conn *c, const char *address)
 		address = whole;
 	}
 	if (net_place_set(c->net, c->peer, NET_PLACE_SAID, address) != 0)
-		log_debug("net: %s says that it is at %s", c->peer->name, address);
+		log_debug("net: cannot use the address that %s advertises: %s",
+		    c->peer->name, address);
 }
 
 int

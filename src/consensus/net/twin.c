@@ -99,9 +99,9 @@ net_twin_heard(struct net_conn *c)
 		return;
 	tell_of_twin(c, false, here);
 	if (c->told_ns == 0)
-		log_warn("net: two machines say that they are %s, with one key: one at %s, "
-		    "which was here first and goes on, and one at %s, which nobody listens "
-		    "to: is it a copy?", peer->name, here, there);
+		log_warn("net: two machines claim to be %s and use the same key; keeping the one "
+		    "at %s, which connected first, and ignoring the probable clone at %s",
+		    peer->name, here, there);
 	c->told_ns = now;
 }
 
@@ -122,10 +122,10 @@ net_hear_twin(struct net_conn *c, struct slice payload)
 	if (!reader_ok(&r))
 		return -EPROTO;
 	if (net->twin_ns == 0 || net->is_twin == first)
-		log_warn("net: %s says that another machine, at %.*s, has this host's key, "
-		    "%s", c->peer->name, (int)other.len, (const char *)other.ptr, first ?
-		    "and came later: this one goes on, nobody listens to that one" :
-		    "and was there first: nobody listens to this one");
+		log_warn("net: %s reports that another machine, at %.*s, has this host's key, %s",
+		    c->peer->name, (int)other.len, (const char *)other.ptr, first ?
+		    "and started later; the cluster ignores that clone" :
+		    "and was running first; the cluster ignores this host as a clone");
 	memcpy(where, other.ptr, other.len);
 	net_has_twin(net, where, first);
 	return 0;
@@ -145,9 +145,9 @@ net_twin_text(const struct net *net, char *ret, size_t len)
 {
 	if (net->twin_ns == 0 || !net->is_twin)
 		return false;
-	snprintf(ret, len, "another machine, at %s, has this host's key and was there first: "
-	    "one is a copy.  gov join with a new code makes this one a host of its own; in "
-	    "that one's place, if you stop it and say gov member remove %s before",
+	snprintf(ret, len, "this host is a clone: another machine, at %s, has this host's key and "
+	    "was running first. Run 'gov join' with a new token to give this host its own "
+	    "identity; to replace the other machine, first stop it and run 'gov member remove %s'",
 	    net->twin, net->name);
 	return true;
 }

@@ -110,7 +110,7 @@ guard_observe(struct guard *g)
 		return;
 	if (r->state == RAFT_UNAVAILABLE) {
 		if (guard_on(g, GUARD_FAILSTOP))
-			guard_fail(g, "the Raft core gave up");
+			guard_fail(g, "libraft stopped after an internal error");
 		return;
 	}
 	guard_member_save(g);
@@ -213,7 +213,7 @@ io_start(struct raft_io *io, unsigned msecs, raft_io_tick_cb tick,
 	g->recv = recv;
 	guard_member_start(g);
 	rv = guard_check(g, g->inner->start(g->inner, msecs, on_tick, guard_recv),
-	    "cannot start the log and the network");
+	    "cannot start Raft storage and networking");
 	if (rv != 0)
 		return rv;
 	g->started = true;

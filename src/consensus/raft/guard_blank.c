@@ -130,7 +130,7 @@ guard_blank_lead(struct guard *g)
 		return;
 	g->founder = false;
 	if (g->conf.founded != NULL && g->conf.founded(g->conf.ctx) != 0)
-		guard_fail(g, "cannot note that the cluster has begun");
+		guard_fail(g, "cannot record on disk that the cluster was bootstrapped");
 }
 
 void

@@ -147,7 +147,7 @@ io_append(struct raft_io *io, struct raft_io_append *req,
 		return 0;
 	if (guard_on(g, GUARD_FAILSTOP)) {
 		/* The core's own way out of this is broken: leave it waiting. */
-		(void)guard_check(g, rv, "cannot write the log");
+		(void)guard_check(g, rv, "cannot write the Raft log");
 		return 0;
 	}
 	guard_terms_truncate(g, op->index);
@@ -167,7 +167,7 @@ append_done(struct raft_io_append *req, int status)
 	if (g->closing)
 		status = 0; /* the core only releases memory now */
 	if (status != 0 && guard_on(g, GUARD_FAILSTOP))
-		(void)guard_check(g, status, "cannot write the log");
+		(void)guard_check(g, status, "cannot write the Raft log");
 	if (g->failed && !g->closing)
 		return; /* io_closed() gives the core its memory back */
 	guard_op_free(op);
@@ -200,7 +200,7 @@ io_truncate(struct raft_io *io, raft_index index)
 	guard_terms_truncate(g, index);
 	appends_cut(g, index);
 	return guard_check(g, g->inner->truncate(g->inner, index),
-	    "cannot truncate the log");
+	    "cannot truncate the Raft log");
 }
 
 static int

@@ -62,7 +62,7 @@ guard_member_load(struct guard *g, const struct raft_snapshot *snapshot,
 	if (known == NULL)
 		return;
 	if (guard_member_decode(&known->buf, &conf) != 0)
-		guard_fail(g, "a configuration in the log is malformed");
+		guard_fail(g, "a membership entry in the Raft log is malformed");
 	else
 		conf_keep(g, &conf, known_index);
 }

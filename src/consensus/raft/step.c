@@ -142,11 +142,11 @@ step_done(struct step *s, struct step_update *u, int status,
 	case STEP_TERM:
 	case STEP_VOTE:
 		(void)guard_check(&s->guard, s->close != NULL ? 0 : status,
-		    "cannot write the term and the vote");
+		    "cannot write the Raft term and vote to disk");
 		break;
 	case STEP_TRUNCATE:
 		(void)guard_check(&s->guard, s->close != NULL ? 0 : status,
-		    "cannot truncate the log");
+		    "cannot truncate the Raft log");
 		break;
 	case STEP_APPEND:
 		done.cb.append(done.req.append, status);

@@ -221,7 +221,7 @@ wal_slot_load(struct wal *w, struct wal_recovery *info, bool *ret_found)
 	if (err == -EUCLEAN) {
 		snprintf(info->file, sizeof(info->file), "vote");
 		snprintf(info->text, sizeof(info->text),
-		    "vote: no copy of term and vote is whole");
+		    "vote: no intact copy of the Raft term and vote");
 	}
 	return err;
 }
@@ -243,8 +243,8 @@ slot_newest(struct wal *w, const uint8_t *bytes)
 	if (best == WAL_SLOTS)
 		return false;
 	if (!good[best ^ 1])
-		log_warn("group: vote: the copy of term and vote at %u is "
-			 "damaged, healed from its twin",
+		log_warn("group: vote: the copy of the Raft term and vote at offset %u is damaged; "
+		    "repaired from the second copy",
 		    (best ^ 1) * WAL_BLOCK);
 	w->slot = slots[best];
 	return true;

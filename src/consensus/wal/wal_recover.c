@@ -245,7 +245,7 @@ scan_header(struct log_scan *s, struct wal_segment *seg, struct slice bytes)
 	} else if (h.chain != s->chain || h.first_index != s->next) {
 		wal_segment_name(seg->seq - 1, name);
 		return say_damage(s->info, name, stop,
-		    "a record is damaged, the next file goes on behind it");
+		    "a record is damaged in the middle of the log");
 	}
 	seg->first_index = h.first_index;
 	return 0;
@@ -266,7 +266,7 @@ scan_records(struct log_scan *s, const struct wal_segment *seg,
 		if (err == -EUCLEAN) {
 			wal_segment_name(seg->seq, name);
 			return say_damage(s->info, name, at,
-			    "a record doesn't fit to those before");
+			    "a record is out of sequence");
 		}
 		if (err != 0)
 			return err;
@@ -336,13 +336,13 @@ scan_tail(struct log_scan *s, const struct wal_segment *seg, struct slice bytes,
 		vouched = w->slot.durable;
 	if (vouched > wal_pos(seg->seq, stop))
 		return say_damage(s->info, name, stop,
-		    "a record is damaged that was durable once");
+		    "a record that had been synced to disk is damaged");
 	s->info->cut_bytes = end - stop;
 	if (end > stop) {
 		snprintf(s->info->file, sizeof(s->info->file), "%s", name);
 		s->info->offset = stop;
-		log_info("group: %s: the last write never finished, "
-			 "%zu bytes cut at %zu", name, end - stop, stop);
+		log_info("group: %s: discarded an incomplete last write (%zu bytes at offset %zu)",
+		    name, end - stop, stop);
 	}
 	w->tail.seq = seg->seq;
 	w->tail.size = bytes.len;

@@ -107,7 +107,7 @@ refill_done(uv_work_t *work, int status)
 		w->spares[w->work_idx] = w->work_bytes;
 	} else if (!w->space_low) {
 		w->space_low = true;
-		log_error("group: log: no room for the next segment: %s",
+		log_error("group: log: cannot allocate the next segment: %s",
 		    strerror(-w->work_status));
 	}
 	if (w->stopping) {
@@ -228,7 +228,7 @@ remove_done(uv_work_t *work, int status)
 	w->removing = false;
 	w->removal_spares = 0;
 	if (w->removal_status != 0)
-		log_warn("group: log: old segments can't be removed: %s",
+		log_warn("group: log: cannot remove old segments: %s",
 		    strerror(-w->removal_status));
 	if (w->stopping)
 		wal_finish(w); /* the next start removes the rest */

@@ -91,7 +91,7 @@ on_prepare(uv_prepare_t *prepare)
 {
 	struct wal *w = prepare->data;
 
-	busy("the log");
+	busy("writing the Raft log");
 	wal_flush(w);
 	if (w->error != 0 && !STAILQ_EMPTY(&w->queue))
 		go_on_writing(w);

@@ -180,9 +180,8 @@ warn_unseen(void)
 
 	if (!said)
 		log_warn(
-		    "mount: programs outside of the daemon's pid namespace "
-		    "write, and can't be seen: what one of them is killed "
-		    "over is committed as it is; see Containers in "
+		    "mount: a writer is outside govfsd's pid namespace; if such a process is "
+		    "killed while writing, its partial content is committed. See Containers in "
 		    "govfs(7)");
 	said = true;
 }

@@ -157,7 +157,8 @@ runner_new(struct errands *k)
 	err = spawn_runner(k, fds[1]);
 	(void)close(fds[1]);
 	if (err != 0) {
-		log_error("caller: what /proc tells can't be asked: %s", strerror(-err));
+		log_error("caller: cannot start the helper process that reads /proc: %s",
+		    strerror(-err));
 		(void)close(fds[0]);
 		k->failed_ns = clock_now_ns();
 		return NULL;

@@ -44,10 +44,9 @@ account_take(struct files *fs, fuse_req_t req, uint64_t dir, struct slice name,
 	HASH_FIND(hh, fs->accounts, &uid, sizeof uid, a);
 	n = a == NULL ? 0 : a->n_handles;
 	if (n >= most.own || fs->n_handles >= most.all) {
-		reason_note(dir, name, ino, -ENFILE, "too many files are open on this "
-		    "host, %u by uid %u, who may have %" PRIu64 ", and %u in all, of %"
-		    PRIu64 "; close some first", n, uid, most.own, fs->n_handles,
-		    most.all);
+		reason_note(dir, name, ino, -ENFILE, "too many files are open on this host: %u by "
+		    "uid %u (limit %" PRIu64 ") and %u in total (limit %" PRIu64 "); close some "
+		    "first", n, uid, most.own, fs->n_handles, most.all);
 		reply_errno(req, -ENFILE);
 		return NULL;
 	}
@@ -124,9 +123,8 @@ account_refused(const struct files *fs, const struct account *a, uint64_t dir,
 {
 	struct bounds most = bounds_of(a->uid, LIMIT_HELD_BYTES);
 
-	reason_note(dir, name, ino, err, "open files on this host hold too "
-	    "much, %u MiB by uid %u, who may have %u, and %u in all, of %u, of "
-	    "what they show and what was written; close some first",
+	reason_note(dir, name, ino, err, "open files on this host use too much memory: %u MiB by "
+	    "uid %u (limit %u) and %u MiB in total (limit %u); close some first",
 	    in_mib(a->held_bytes), a->uid, in_mib(most.own), in_mib(fs->held_bytes),
 	    in_mib(most.all));
 }

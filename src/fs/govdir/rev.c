@@ -336,9 +336,9 @@ may_open(struct govdir *g, fuse_req_t req, uint64_t ino)
 		err = gov_old_allows(t, o, req) ? past_content(t, o->node, &content)
 						: -EACCES;
 	if (err == -EACCES && o->node != 0)
-		reason_note(0, SLICE_EMPTY, o->node, err, "what it was after revision %"
-		    PRIu64 " is closed to who may not read it today, by the name that it "
-		    "had or where it is now", o->rev);
+		reason_note(0, SLICE_EMPTY, o->node, err, "reading revision %" PRIu64 " of this "
+		    "file requires current read permission on both its old and its present path",
+		    o->rev);
 	store_abort(t);
 	return err;
 }

@@ -302,7 +302,7 @@ remake_file(struct life *l)
 
 	store_abort(t);
 	if (taken) {
-		log_warn("mount: %s: not made again: the name is another's",
+		log_warn("mount: cannot recreate ephemeral file %s: another file now has that name",
 		    l->name);
 		forget_life(l);
 		return;
@@ -319,7 +319,7 @@ remake_file(struct life *l)
 	c->gid = l->attr.gid;
 	buf_raw(&p->data, l->content.ptr, l->content.len);
 	c->data = buf_slice(&p->data);
-	log_info("mount: %s: made again under the new session", l->name);
+	log_info("mount: recreated ephemeral file %s in the new session", l->name);
 	submission_send(p, &cred);
 }
 
@@ -364,7 +364,7 @@ life_returned(struct submission *p, const struct outcome *outcome)
 		set_lifetime(ls, outcome->ino, LIFE_OPEN, &cred);
 		lock_reap(ls, outcome->ino);
 	} else {
-		log_warn("mount: %s: not made again: %s", p->name,
+		log_warn("mount: cannot recreate ephemeral file %s: %s", p->name,
 		    strerror(-outcome->err));
 	}
 	submission_free(p);

@@ -246,8 +246,9 @@ lose_broken(struct locks *ls, const struct outcome *outcome)
 		h->lock_session = HANDLE_BROKEN;
 		if (h->draft != NULL && h->draft->lock_session != 0)
 			h->draft->lock_session = HANDLE_BROKEN;
-		reason_note(0, SLICE_EMPTY, h->ino, -EIO, "its lock was broken: gov log members "
-		    "says by whom; open it again, and take the lock anew");
+		reason_note(0, SLICE_EMPTY, h->ino, -EIO, "the lock was broken with 'gov lock "
+		    "--break' ('gov log members' shows by whom); reopen the file and lock it "
+		    "again");
 	}
 }
 

@@ -31,7 +31,7 @@ request_name(uint32_t opcode)
 	};
 	const char *name = opcode < sizeof(names) / sizeof(*names) ? names[opcode] : NULL;
 
-	return name != NULL ? name : "a request of the kernel";
+	return name != NULL ? name : "a FUSE request";
 }
 
 /*
@@ -80,7 +80,7 @@ device_take(struct mount *m)
 	if (early_is_full(m))
 		mount_listen_no_more(m);
 	device_interrupted(m);
-	busy("replaying changes");
+	busy("delivering remote changes to the kernel");
 	replay_kernel_heard(m->replay);
 	replay_pump(m->replay);
 	return n == -EAGAIN && !m->rq->stopping && nap_pays(&m->nap, (unsigned)i);

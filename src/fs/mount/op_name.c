@@ -131,8 +131,8 @@ op_mknod(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 	if (m == NULL)
 		return;
 	if (!S_ISREG(mode)) {
-		reason_note(dir, slice_str(name), 0, -EPERM, "only files, "
-		    "directories and symbolic links can be made here");
+		reason_note(dir, slice_str(name), 0, -EPERM,
+		    "only regular files, directories and symbolic links are supported");
 		reply_errno(req, -EPERM);
 		return;
 	}

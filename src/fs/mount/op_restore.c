@@ -41,18 +41,18 @@ batch_submit(struct mount *m, fuse_req_t req, const struct command *asked)
 	struct command *c;
 
 	if (is_reviewed && !requests_know(m->rq, LEVEL_RULES)) {
-		reply_restore(req, -EOPNOTSUPP, 0, "there are no proposals yet: they begin when "
-		    "all hosts of the cluster have this release");
+		reply_restore(req, -EOPNOTSUPP, 0,
+		    "proposals are not available until all hosts run a release that supports them");
 		return;
 	}
 	if (!requests_know(m->rq, LEVEL_HISTORY)) {
-		reply_restore(req, -EOPNOTSUPP, 0, "there is no history yet: it begins when all "
-		    "hosts of the cluster have this release");
+		reply_restore(req, -EOPNOTSUPP, 0,
+		    "history is not available until all hosts run a release that supports it");
 		return;
 	}
 	if (asked->kind == COMMAND_trial && !requests_know(m->rq, LEVEL_TRIAL)) {
-		reply_restore(req, -EOPNOTSUPP, 0, "a change can go back by itself when all hosts "
-		    "of the cluster have this release");
+		reply_restore(req, -EOPNOTSUPP, 0, "timed rollback is not available until all "
+		    "hosts run a release that supports it");
 		return;
 	}
 	p = submission_new(m->rq, m, req, asked->kind, finish_restore);
@@ -74,10 +74,11 @@ batch_submit(struct mount *m, fuse_req_t req, const struct command *asked)
 	}
 	if (c->ino == 0)
 		reply_restore(req, -EROFS, 0,
-		    "this host can't change anything now: gov status says why");
+		    "this host is not accepting writes; run 'gov status' to see why");
 	else
 		reply_restore(req, -EINVAL, 0, asked->kind == COMMAND_review ?
-		    "what is said has to be one line of text" : "that is no path in the tree");
+		    "the review message must be one line of text" :
+		    "not a valid path inside the mount");
 	submission_free(p);
 }
 

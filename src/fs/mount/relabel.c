@@ -80,7 +80,7 @@ on_forgotten(uv_work_t *work, int status)
 	struct store_txn *t;
 	struct reader inos;
 
-	busy("links that go by labels");
+	busy("updating label-dependent symbolic links");
 	store_abort(r->txn);
 	m->relabels = false;
 	if (!m->rq->stopping) {

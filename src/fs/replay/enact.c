@@ -29,11 +29,11 @@ static const char *const call_names[] = {
     [HELPER_RMDIR] = "rmdir",
     [HELPER_RENAME] = "rename",
     [HELPER_EXCHANGE] = "exchange",
-    [HELPER_CONTENT] = "new content",
-    [HELPER_SHOWN] = "new content",
-    [HELPER_ATTRIB] = "new attributes",
-    [HELPER_MTIME] = "new times",
-    [HELPER_ATIME] = "new times",
+    [HELPER_CONTENT] = "content update",
+    [HELPER_SHOWN] = "content update",
+    [HELPER_ATTRIB] = "attribute update",
+    [HELPER_MTIME] = "timestamp update",
+    [HELPER_ATIME] = "timestamp update",
     [HELPER_NOTIFY] = "notification",
     [HELPER_NOTIFY_DIR] = "notification",
 };
@@ -180,8 +180,8 @@ replay_answered(struct replay *r, int err, uint32_t step)
 
 	assert(r->in_flight && (r->notifying || op != NULL));
 	if (took_ns > LIMIT_REPLAY_CALL_MS * NS_PER_MS)
-		log_warn("replay: %s of '%s' took %llu ms, what other hosts "
-		    "do is shown late",
+		log_warn("replay: %s of '%s' took %llu ms; changes from other hosts are delayed on "
+		    "this mount",
 		    call_names[r->request.op], r->request.name,
 		    (unsigned long long)(took_ns / NS_PER_MS));
 	if (helper_stumbled(err))

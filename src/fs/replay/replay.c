@@ -123,8 +123,8 @@ replay_push(struct replay *r, const struct change *change, bool has_content)
 		return;
 	}
 	if (r->behind_rev == 0)
-		log_info("replay: %u changes wait, later ones by what they "
-			 "touch", r->n_queued);
+		log_info("replay: %u remote changes are waiting for delivery to the kernel; "
+		    "coalescing further changes", r->n_queued);
 	lag_behind(r, change);
 }
 
@@ -446,8 +446,8 @@ reconcile_op(struct replay *r, struct store_txn *t, struct op *op)
 		DL_DELETE(r->queue, op);
 		DL_APPEND(r->queue, op);
 		if (op->rounds % 100 == 99)
-			log_warn("replay: '%s' in directory %llu cannot be "
-				 "brought to what is committed",
+			log_warn("replay: cannot update the kernel's view of '%s' in directory "
+			    "%llu to the committed state; retrying",
 			    op->change.name,
 			    (unsigned long long)op->change.dir);
 		break;
@@ -560,7 +560,7 @@ delay_op(struct replay *r, struct op *op, bool idle)
 static void
 on_delay(uv_timer_t *timer)
 {
-	busy("replaying changes");
+	busy("delivering remote changes to the kernel");
 	replay_pump(timer->data);
 }
 

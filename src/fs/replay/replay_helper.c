@@ -136,7 +136,7 @@ on_readable(uv_poll_t *poll, int status, int events)
 {
 	struct replay *r = poll->data;
 
-	busy("replaying changes");
+	busy("delivering remote changes to the kernel");
 	drain_answers(r);
 	replay_pump(r);
 }
@@ -166,8 +166,8 @@ on_exit_of_helper(uv_process_t *process, int64_t status, int sig)
 	uv_close((uv_handle_t *)&h->poll, on_poll_closed);
 	uv_close((uv_handle_t *)process, NULL);
 	if (!r->stopping)
-		log_warn("replay: the helper ended (status %d, signal %d), "
-			 "starting another", (int)status, sig);
+		log_warn("replay: the helper process exited (status %d, signal %d); restarting it",
+		    (int)status, sig);
 	uv_timer_start(&h->restart, on_restart, r->stopping ? 0 : RESTART_MS,
 	    0);
 }

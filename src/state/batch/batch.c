@@ -134,15 +134,16 @@ int
 plan_count_node(struct plan *p)
 {
 	return ++p->n_nodes <= LIMIT_BATCHED ? 0 :
-	    plan_refuse(p, -E2BIG, "too many files would change at once: take a part of them");
+	    plan_refuse(p, -E2BIG,
+	    "too many files for one commit; split the change into smaller parts");
 }
 
 int
 plan_count_name(struct plan *p)
 {
 	return ++p->n_names <= LIMIT_BATCH_NAMES ? 0 :
-	    plan_refuse(p, -E2BIG, "the directory has too many names to look at all of them "
-	    "at once: take a part of them");
+	    plan_refuse(p, -E2BIG, "the directory has too many entries for one commit; split the "
+	    "change into smaller parts");
 }
 
 static struct slice
@@ -191,7 +192,8 @@ plan_remove(struct plan *p, uint64_t dir, struct slice name, const struct attr *
 
 	if (err == 0 && tree_life_get(p->txn, a->ino, &life))
 		err = plan_refuse(p, -EBUSY,
-		    "something there stands for a program that runs, or a host");
+		    "the change would delete an ephemeral file that belongs to a running program "
+		    "or a host");
 	while (err == 0 && S_ISDIR(a->mode) &&
 	    tree_name_next(p->txn, a->ino, next, &next, &n)) {
 		if (tree_node_get(p->txn, n.ino, &below))

@@ -251,12 +251,12 @@ ruling_refusal(const struct ruling *r, const struct stamp *st, const char **ret_
 	if ((r->needs == 0 && !r->frozen) || r->may_break)
 		return 0;
 	if (rules_glass(st->author.message)) {
-		*ret_why = "only root and the owner of the directory that has the rule break the "
-		    "glass, on a host that isn't limited";
+		*ret_why = "only root or the owner of the directory that has the rule can use "
+		    "--break-glass, and only on an unrestricted host";
 		return -EACCES;
 	}
-	*ret_why = r->needs != 0 ? RULES_UNAPPROVED : "it is a frozen time there: gov rules says "
-	    "until when; what can't wait takes --break-glass";
+	*ret_why = r->needs != 0 ? RULES_UNAPPROVED : "the path is in a freeze window; run 'gov "
+	    "rules PATH' to see when it ends, or use --break-glass in an emergency";
 	return r->needs != 0 ? -EACCES : -EROFS;
 }
 
@@ -306,8 +306,10 @@ tree_check_rules(struct store_txn *txn, struct finding *f)
 
 	for (uint64_t dir = 0; schema_next(txn, FAMILY_RULED, dir, &dir, &r); n++) {
 		if (!has_rule(txn, dir))
-			tree_found(f, "node %" PRIu64 " is counted, and has no rule", dir);
+			tree_found(f, "inode %" PRIu64 " is in the rule index but has no rule",
+			    dir);
 	}
 	if (n != tree_n_ruled(txn))
-		tree_found(f, "directories with rules are not as counted");
+		tree_found(f,
+		    "the number of directories with rules does not match the stored count");
 }
