@@ -78,7 +78,7 @@ names_variable(const char *variable, struct slice these, struct slice but, unsig
 	char *text = calloc(1, strlen(variable) + these.len + 2), *end;
 
 	if (text == NULL)
-		log_fatal("govfsd: no memory");
+		log_fatal("govfsd: out of memory");
 	end = stpcpy(stpcpy(text, variable), "=");
 	while (these.len > 0) {
 		struct slice name = next_name(&these);
@@ -117,8 +117,8 @@ on_hook_ended(struct child *shell)
 
 	if (shell->code != 0) {
 		metric_add(METRIC_hook_failures, 1);
-		log_warn("govfsd: the command of [alarm] has ended with %d: %s", shell->code,
-		    again ? "it is run again" : "it is run when alarms change the next time");
+		log_warn("govfsd: the [alarm] command exited with status %d; %s", shell->code,
+		    again ? "will retry" : "it will run again when the alarms next change");
 	}
 	if (again)
 		h->next_ns = clock_now_ns() + AGAIN_NS;

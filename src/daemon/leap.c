@@ -46,7 +46,8 @@ end_leap(void)
 {
 	leap.over = true;
 	if (unlink(leap.path) != 0 && errno != ENOENT)
-		log_error("govfsd: %s: %s; remove it", leap.path, strerror(errno));
+		log_error("govfsd: cannot remove %s: %s; remove it manually",
+		    leap.path, strerror(errno));
 }
 
 static void

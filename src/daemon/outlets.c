@@ -57,8 +57,8 @@ on_helper_ended(struct child *child)
 	else if (h->pause_s < AGAIN_S)
 		h->pause_s *= 2;
 	h->start_ns = now + h->pause_s * NS_PER_S;
-	log_warn("govfsd: %s %s: there is no %s, trying again in %u s", h->name,
-	    child->code == 127 ? "is not installed" : "has ended", h->lack, h->pause_s);
+	log_warn("govfsd: %s %s, so the %s is unavailable; retrying in %u s", h->name,
+	    child->code == 127 ? "is not installed" : "has exited", h->lack, h->pause_s);
 }
 
 /* argv[0] is filled in. */
@@ -139,7 +139,7 @@ on_outlets_tick(uv_timer_t *timer)
 {
 	struct outlets *o = container_of(timer, struct outlets, timer);
 
-	busy("hook, page, archive and traces");
+	busy("supervising the alarm hook, web UI, archive and tracing");
 	if (o->trace != NULL)
 		trace_tick(o->trace);
 	if (o->hook.command != NULL)
@@ -165,7 +165,7 @@ outlets_open(uv_loop_t *loop, const struct this_host *h, struct status_source *s
 		o->trace = trace_open(loop, o->engine, conf->trace_endpoint, conf->trace_one_in);
 	if (conf->alarm_command[0] != '\0')
 		hook_init(&o->hook, loop, conf->alarm_command, h->state);
-	o->page = (struct helper){.name = "govfs-web", .lack = "page"};
+	o->page = (struct helper){.name = "govfs-web", .lack = "web UI"};
 	o->archiver = (struct helper){.name = "govfs-archive", .lack = "archive"};
 	if (archive_of(h) != NULL)
 		monitor_has_archive(o->monitor, archive_of(h));

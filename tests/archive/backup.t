@@ -388,6 +388,6 @@ comes_later() { [ ! -e "$(state 1)/leap" ] && [ "$(rev 2)" -gt $((backed_up + 10
 ok 'their revisions are none that the old ones can have made' wait_for 10 comes_later
 exits 3 'and who goes on from one of those is told' \
     timeout 60 "$GOV" watch --since $((backed_up + 1)) "$b" 2> "$tmp/err"
-like "$(cat "$tmp/err")" '*of another cluster*' 'with a sentence'
+like "$(cat "$tmp/err")" '*to another cluster*' 'with a sentence'
 ok 'they have one tree, and it is sound' wait_for 5 same 1 2 3
 done_testing

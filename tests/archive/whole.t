@@ -48,10 +48,10 @@ ok "under the same revisions, and its own come long after those" \
 for lost in $((last + 1)) $((last + 999999999)); do
 	exits 3 "who goes on from a revision that only the old one had" \
 	    timeout 60 "$GOV" watch --since "$lost" "$(host 1)" 2> "$tmp/why"
-	like "$(cat "$tmp/why")" "*of another cluster*after revision $last,*" "is told"
+	like "$(cat "$tmp/why")" "*to another cluster*'s revision $last and*" "is told"
 	exits 3 "so is who compares" gov diff --state "$(state 1)" "$lost" 2> "$tmp/why"
 	nok "and there is no such directory" test -e "$(host 1)/.gov/rev/$lost"
-	like "$(gov why "$(host 1)/.gov/rev/$lost")" "*of another cluster*" "which is explained"
+	like "$(gov why "$(host 1)/.gov/rev/$lost")" "*to another cluster*" "which is explained"
 done
 (cd "$app" && echo new > new)
 like "$(timeout 60 "$GOV" watch -n 1 --since "$last" "$(host 1)" 2> "$tmp/why")" \

@@ -92,7 +92,7 @@ H=$(host 1)
 last=$(tail -n 1 "$tmp/all" | jq .rev)
 exits 3 'what is not kept any more is an error of its own' \
     gov watch --since 1 "$H" 2> "$tmp/err"
-like "$(cat "$tmp/err")" "*not kept any more: the oldest*is $from" 'which says from where it goes on'
+like "$(cat "$tmp/err")" "*no longer retained: the oldest*is $from" 'which says from where it goes on'
 exits 3 'and so is what has never been' gov watch --since 1000000 "$H" 2> /dev/null
 exits 124 'timeout ends it' timeout 1 gov watch --since now "$H" 2> /dev/null
 is "$(timeout 20 gov watch --since "$from" "$H" 2> /dev/null | head -n 1 | jq -c .rev)" \

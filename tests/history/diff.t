@@ -91,7 +91,7 @@ is "$(gov show | sed '1,/^$/d')" "$(gov diff config/app)" "gov show has it below
 like "$(gov show | head -n 1)" "revision $(cat .gov/version)" "and says which one it is"
 is "$(gov diff --json config/app | jq -r .diff)" "$(gov diff config/app)" "for programs"
 exits 3 "a revision that isn't kept has an exit code of its own" gov diff 1
-like "$(gov diff 1 2>&1)" '*not kept any more, the oldest revision is *' "and a sentence"
+like "$(gov diff 1 2>&1)" '*no longer retained, the oldest revision is *' "and a sentence"
 exits 1 "one that hasn't been yet" gov show 999999
 exits 1 "what is neither revision nor path" gov diff what
 

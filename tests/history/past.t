@@ -241,7 +241,7 @@ ok "after 90 days it goes" wait_for 20 prune
 ok "with what was below, on each host" wait_for 5 test ! -e "$B/.gov/rev/$good/config/app"
 is "$first" "part 3" "(a file of it is open)"
 cat <&"$held" > "$tmp/out" 2>&1 || ok "what is open goes on or says so" grep -q Stale "$tmp/out"
-like "$(gov why "$was/limits")" "*not kept any more: the oldest*" "gov why says which is left"
+like "$(gov why "$was/limits")" "*no longer retained: the oldest*" "gov why says which is left"
 oldest=$(gov why "$was/limits" | sed 's/.* number \([0-9]*\).*/\1/')
 ok "and that is there" test -d "$then/$oldest/config"
 done_testing

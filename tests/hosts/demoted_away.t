@@ -28,7 +28,7 @@ echo missed > "$(host 1)/config/missed"
 wait_for 10 has_no_link 3
 member demote h3
 ok "who is cut off loses its vote" wait_for 5 listed 3 observer
-ok "and gov members says that it doesn't know" listed 3 ".*hasn't said yet that it observes"
+ok "and gov members says that it doesn't know" listed 3 ".*has not yet acknowledged"
 ip -n "$NET-sw" link set p3 up
 ok "O9: what it had begun to write is done when it is back" wait $writer
 ok "it observes" wait_for 10 is_now 3 observer

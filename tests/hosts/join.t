@@ -74,7 +74,7 @@ umount -l "$(host "$a")"
 cluster kill "$c"
 why=$(gov member remove "h$b" --state "$(state 1)" 2>&1)
 result $(($? == 0)) "nobody is removed without whom there is no majority"
-like "$why" "*no majority*" "which is said"
+like "$why" "*would lose quorum*" "which is said"
 cluster start "$c"
 
 # ---- an image that has a code in a file ----

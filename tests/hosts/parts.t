@@ -114,7 +114,7 @@ for n in 2 3 4 5; do on 1 member promote h$n; done
 # counts as a voter: the next part would then kill the second of three.
 settled() {
 	for _ in 1 2 3 4 5; do
-		voting 3 && [ "$(on 1 members | grep -v "isn't heard" |
+		voting 3 && [ "$(on 1 members | grep -v unreachable |
 		    grep -Ec '^h[1-5] +(leader|voter|standby) ')" = 5 ] || return 1
 	done
 }

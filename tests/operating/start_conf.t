@@ -29,7 +29,7 @@ nok "gov init refuses another address than the list's" \
     "$GOV" init -c "$tmp/new.conf" --state "$tmp/new" --name a \
     --listen 127.0.0.1:9 --members a=1f@127.0.0.1:7440,b=2f@127.0.0.1:7441 \
     2> "$tmp/why"
-like "$(cat "$tmp/why")" "*the others would not find it*" "and says why"
+like "$(cat "$tmp/why")" "*make them match*" "and says why"
 
 # ---- what a cluster keeps ----
 

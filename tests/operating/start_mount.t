@@ -107,7 +107,7 @@ reader=$!
 ok "a daemon whose loop hangs ends" wait_for 40 gone
 wait "$reader"
 nok "who waited for it is told" test -s <(grep -x x "$tmp/out")
-like "$(cat "$tmp/log")" '*watchdog: the loop has stood still for 30 s*' \
+like "$(cat "$tmp/log")" '*watchdog: the event loop has been stuck for 30 s*' \
     "the log says what it was"
 nok "the mount fails, and shows nothing else" ls "$tmp/gov" 2> /dev/null
 daemon "$tmp/gov"

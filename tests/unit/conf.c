@@ -124,14 +124,14 @@ test_refused(void)
 	char text[8192];
 
 	refused("[hosts]\nname = a\n", ":2: there is no section [hosts]");
-	refused("name = a\n", ":1: name stands before any section: put a line "
+	refused("name = a\n", ":1: name is outside any section: put a line "
 	    "[host] above it");
-	refused("a = 1 h:1\n", ":1: a stands before any section: put a line "
+	refused("a = 1 h:1\n", ":1: a is outside any section: put a line "
 	    "[members] above it");
 	refused("[cluster]\nlisten = h:1\n",
 	    ":2: [cluster] has no key listen: it belongs below [host]");
 	refused("[host]\nname = \"a\n",
-	    ":2: a quote is not closed, or text stands behind it");
+	    ":2: a quote is not closed, or text follows the closing quote");
 	refused("[host]\n\nnmae = a\n", ":3: [host] has no key nmae");
 	refused("[host]\nid = a\n", ":2: [host] has no key id: it belongs below [cluster]");
 	refused("[host]\nlog = info\nlog = info\n", ":3: log is given twice");
@@ -168,30 +168,30 @@ test_refused(void)
 	    "not `-1'");
 	refused("[cluster]\nelection_ms = 100\n",
 	    ": heartbeat_ms must be at most a third of election_ms");
-	refused("[host]\nname\n", ":2: neither [section] nor key = value");
-	refused("[host\n", ":1: neither [section] nor key = value");
+	refused("[host]\nname\n", ":2: expected [section] or key = value");
+	refused("[host\n", ":1: expected [section] or key = value");
 	refused("[members]\na = 1\n",
-	    ":2: a member is NAME = HEXID ADDRESS:PORT");
+	    ":2: a member must be written as NAME = HEXID ADDRESS:PORT");
 	refused("[members]\na = 0 h:1\n",
-	    ":2: a member is NAME = HEXID ADDRESS:PORT");
+	    ":2: a member must be written as NAME = HEXID ADDRESS:PORT");
 	refused("[members]\na = 1 h:1 x\n",
-	    ":2: a member is NAME = HEXID ADDRESS:PORT");
+	    ":2: a member must be written as NAME = HEXID ADDRESS:PORT");
 	refused("[members]\na = 11112222333344445 h:1\n",
-	    ":2: a member is NAME = HEXID ADDRESS:PORT");
+	    ":2: a member must be written as NAME = HEXID ADDRESS:PORT");
 	refused("[members]\na = 1 h:1\nb = 01 h:2\n",
-	    ":3: two members cannot have one id");
+	    ":3: two members cannot have the same id");
 	refused("[members]\na = 1 h:1\na = 2 h:2\n",
 	    ":3: two members cannot be called a");
 	refused("[members]\na = 1 h:1\nb = 2 H:1\n",
 	    ":3: a and b cannot both be at H:1");
 	refused("[host]\nname = a\nlisten = 10.0.0.1:1\n"
 		"[members]\na = 1 10.0.0.2:1\n",
-	    ": listen is 10.0.0.1:1, and [members] has a at 10.0.0.2:1: the "
-	    "others would not find it");
+	    ": listen is 10.0.0.1:1, but [members] has a at 10.0.0.2:1; make them "
+	    "match so that other hosts can connect");
 	refused("[members]\na = 1 h:1\nb = 2 h:2\nc = 3 h:3\nd = 4 h:4\n"
 		"e = 5 h:5\nf = 6 h:6\ng = 7 h:7\nh = 8 h:8\ni = 9 h:9\n"
 		"j = a h:10\n",
-	    ":11: a group has at most 9 members");
+	    ":11: [members] can list at most 9 members");
 	memset(text, 'x', sizeof(text));
 	memcpy(text, "[host]\nstate = /", 16);
 	text[sizeof(text) - 1] = '\0';

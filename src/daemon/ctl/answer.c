@@ -60,10 +60,10 @@ ctl_answer(struct ctl_client *c, const char *line, size_t len)
 	busy(a != NULL ? a->name : "a control request");
 	if (a == NULL) {
 		err = -EINVAL;
-		ctl_set_error(reply, err, "this is no request that I know");
+		ctl_set_error(reply, err, "unknown or malformed control request");
 	} else if (a->privileged && !c->privileged) {
 		err = -EPERM;
-		ctl_set_error(reply, err, "only root may ask for that");
+		ctl_set_error(reply, err, "only root may make this request");
 	} else {
 		err = a->query != NULL ? query_begin(c, a->query, request, reply) :
 		    a->run(c, request, reply);
@@ -344,8 +344,8 @@ checkpoint_done(struct engine_checkpoint *made, int err)
 
 	c->checkpoint_pending = false;
 	if (err != 0) {
-		ctl_set_error(reply, err, err == -EUCLEAN ? "this host's store is "
-		    "damaged: its log says what to do" : NULL);
+		ctl_set_error(reply, err, err == -EUCLEAN ?
+		    "this host's local database is damaged; see the govfsd log" : NULL);
 	} else {
 		set_int(reply, "index", made->index);
 		set_int(reply, "rev", made->rev);

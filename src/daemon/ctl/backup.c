@@ -63,8 +63,8 @@ answer_backup(struct ctl_client *c, json_t *request, json_t *reply)
 		return -ENOMEM;
 	if (c->ctl->n_backups >= LIMIT_BACKUPS) {
 		free(s);
-		return ctl_refuse(reply, -EBUSY, "this host is making other backups: wait for "
-		    "them");
+		return ctl_refuse(reply, -EBUSY,
+		    "too many backups are running on this host; wait for one to finish");
 	}
 	state_path(c->ctl, ".", dir);
 	if (identity_load(dir, &id) == 0)
@@ -73,7 +73,8 @@ answer_backup(struct ctl_client *c, json_t *request, json_t *reply)
 	    &conf, &s->dump);
 	if (err != 0) {
 		free(s);
-		return err == -ENOENT ? ctl_refuse(reply, err, "this host has no tree yet") : err;
+		return err == -ENOENT ? ctl_refuse(reply, err,
+		    "this host has not received the cluster's data yet") : err;
 	}
 	buf_init(&s->part, 2 * LIMIT_FILE_MAX);
 	s->client = c;
@@ -131,7 +132,7 @@ send_part(struct chore *chore)
 		return;
 	}
 	if (s->more < 0)
-		log_error("ctl: a backup has ended early: %s", strerror(-s->more));
+		log_error("ctl: a backup failed before it was complete: %s", strerror(-s->more));
 	if (s->more < 0 || uv_write(&s->write, (uv_stream_t *)&s->client->pipe,
 	    &buf, 1, on_part_sent) != 0)
 		ctl_close(s->client);
@@ -161,8 +162,8 @@ tick_backup(struct stream *stream)
 
 	if (!idle && clock_now_ns() - s->began_ns < LIMIT_BACKUP_S * NS_PER_S)
 		return false;
-	log_warn("ctl: a backup was cut off: %s; its reader has to be faster",
-	    idle ? "nobody took it" : "it took too long");
+	log_warn("ctl: a backup was aborted: %s; write it to a faster destination",
+	    idle ? "the client stopped reading" : "it took too long");
 	return true;
 }
 

@@ -105,8 +105,8 @@ ctl_listens(const struct ctl *ctl)
 static void
 send_on(struct ctl_client *c)
 {
-	static const char text[] = "{\"ok\":false,\"error\":\"EAGAIN\",\"again\":true,"
-	    "\"text\":\"another govfsd takes over: ask that\"}\n";
+	static const char text[] = "{\"ok\":false,\"error\":\"EAGAIN\",\"again\":true,\"text\":\"govfsd "
+	    "is restarting; try again\"}\n";
 	uv_buf_t buf = uv_buf_init((char *)(uintptr_t)text, sizeof(text) - 1);
 
 	if (c->reply == NULL && (c->stream == NULL || c->barrier_pending))
@@ -185,7 +185,7 @@ client_begin(struct ctl *ctl, int fd, const struct ucred *cred, bool privileged)
 	struct ctl_client *c = calloc(1, sizeof(*c));
 
 	if (c == NULL) {
-		log_warn("ctl: no memory for a client, it has to ask again");
+		log_warn("ctl: out of memory; dropping a client connection");
 		close(fd);
 		return;
 	}

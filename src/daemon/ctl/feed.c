@@ -118,10 +118,10 @@ refuse_gap(json_t *reply, uint64_t rev, uint64_t oldest)
 {
 	set_int(reply, "oldest", oldest);
 	if (rev == 0)
-		return ctl_refuse(reply, -ENODATA, "what came then is not kept any more: the "
-		    "oldest revision to go on from is %" PRIu64, oldest);
-	return ctl_refuse(reply, -ENODATA, "what came after revision %" PRIu64 " is not kept "
-	    "any more: the oldest one to go on from is %" PRIu64, rev, oldest);
+		return ctl_refuse(reply, -ENODATA, "changes from that time are no longer retained: "
+		    "the oldest revision to resume from is %" PRIu64, oldest);
+	return ctl_refuse(reply, -ENODATA, "changes after revision %" PRIu64 " are no longer "
+	    "retained: the oldest revision to resume from is %" PRIu64, rev, oldest);
 }
 
 /* The revision that a text means; false: none. */
@@ -159,10 +159,10 @@ find_begin(struct feed *f, struct store_txn *txn, json_t *reply)
 	char text[200];
 
 	if (oldest == 0 || !tree_meta_get(txn, &meta))
-		return ctl_refuse(reply, -EAGAIN, "there is no history yet: it begins when all "
-		    "hosts of the cluster have a release that keeps it");
+		return ctl_refuse(reply, -EAGAIN,
+		    "history is not available until all hosts run a release that supports it");
 	if (!find_since(f->client->ctl->engine, txn, f->since, &rev))
-		return ctl_refuse(reply, -ENOENT, "%s is no revision, tag or time", f->since);
+		return ctl_refuse(reply, -ENOENT, "%s is not a revision, tag or time", f->since);
 	if (rev < oldest)
 		return refuse_gap(reply, rev, oldest);
 	if (history_gap(txn, rev, text, sizeof(text)))
@@ -196,8 +196,8 @@ join_feeds(struct feed *f, json_t *reply)
 	if (ctl->feeds.n >= LIMIT_CTL_FEEDS / 2)
 		drop_gone(&ctl->feeds);
 	if (!place_for(ctl, c->uid, c->privileged, true))
-		return ctl_refuse(reply, -EAGAIN, "%u others watch on this host already, more "
-		    "can't", ctl->feeds.n);
+		return ctl_refuse(reply, -EAGAIN,
+		    "too many watchers on this host (%u); try again later", ctl->feeds.n);
 	LL_PREPEND(ctl->feeds.first, f);
 	ctl->feeds.n++;
 	c->stays = true;
@@ -209,8 +209,9 @@ join_feeds(struct feed *f, json_t *reply)
 static int
 refuse_behind(struct feed *f, json_t *reply)
 {
-	return ctl_refuse(reply, -EAGAIN, "this host has not come to revision %" PRIu64
-	    " yet, and can't reach a majority", f->told);
+	return ctl_refuse(reply, -EAGAIN,
+	    "this host has not applied revision %" PRIu64 " yet and cannot reach a quorum",
+	    f->told);
 }
 
 static int
@@ -247,8 +248,9 @@ caught_up(struct engine_barrier *b, int err)
 	c->barrier_pending = false;
 	err = err != 0 ? refuse_behind(f, reply) : find_begin(f, txn, reply);
 	if (err == 1 && tree_meta_get(txn, &meta))
-		err = ctl_refuse(reply, -ENODATA, "this tree has come to revision %" PRIu64
-		    ", and %" PRIu64 " is of another one, or of what a backup has replaced",
+		err = ctl_refuse(reply, -ENODATA, "the latest revision is %" PRIu64 "; revision "
+		    "%" PRIu64 " may come from another cluster or from before a restore from "
+		    "backup",
 		    meta.rev, f->told);
 	store_abort(txn);
 	if (err == 0)

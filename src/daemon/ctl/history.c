@@ -225,11 +225,10 @@ begin_page(struct log_query *a, json_t *request, json_t *reply)
 		return history_rev(a->txn, request, "rev", reply, &rev);
 	found = follow_path(a->txn, slice_of(path, len), &a->at);
 	if (!may_ask(a, found))
-		return ctl_refuse(reply, -EACCES, "who may not read that directory isn't told "
-		    "what was in it");
+		return ctl_refuse(reply, -EACCES,
+		    "permission denied: viewing history requires read permission on the directory");
 	if (!found)
-		return ctl_refuse(reply, -ENOENT, "nothing of that name is there, or was as far "
-		    "as is kept");
+		return ctl_refuse(reply, -ENOENT, "no such path, now or in the retained history");
 	if (until != 0)
 		follow_until(&a->at, past_rev_at(a->txn, until) + 1);
 	if (rev != 0)

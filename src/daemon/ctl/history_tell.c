@@ -174,9 +174,9 @@ history_gap(struct store_txn *txn, uint64_t rev, char *ret, size_t size)
 
 	if (!past_gap(txn, rev, &gap))
 		return false;
-	snprintf(ret, size, "revision %" PRIu64 " is of another cluster: this one began with what "
-	    "that was after revision %" PRIu64 ", and goes on from %" PRIu64, rev, gap.last,
-	    gap.next);
+	snprintf(ret, size, "revision %" PRIu64 " belongs to another cluster: this cluster was "
+	    "restored from that cluster's revision %" PRIu64 " and continues from revision "
+	    "%" PRIu64, rev, gap.last, gap.next);
 	return true;
 }
 
@@ -196,13 +196,13 @@ history_rev(struct store_txn *txn, json_t *request, const char *key, json_t *rep
 	}
 	(void)tree_meta_get(txn, &meta);
 	if (oldest == 0)
-		return ctl_refuse(reply, -ENOENT, "there is no history yet: it begins when all "
-		    "hosts have this release");
+		return ctl_refuse(reply, -ENOENT,
+		    "history is not available until all hosts run a release that supports it");
 	if (gap)
 		return ctl_refuse(reply, -ENOENT, "%s", text);
 	if (rev > meta.rev)
 		return ctl_refuse(reply, -ENOENT, "there is no revision %" PRIu64 " yet: the "
 		    "newest is %" PRIu64, rev, meta.rev);
-	return ctl_refuse(reply, -ENOENT, "revision %" PRIu64 " is not kept any more: the oldest "
-	    "is %" PRIu64, rev, oldest);
+	return ctl_refuse(reply, -ENOENT,
+	    "revision %" PRIu64 " is no longer retained: the oldest is %" PRIu64, rev, oldest);
 }

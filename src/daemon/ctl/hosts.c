@@ -30,17 +30,17 @@ part_of(const struct status *st, uint64_t id, const struct tree_member *m,
 {
 	const struct engine_member *in = in_group(st, id);
 
-	*ret_why = m->leaves ? "it is to leave" : m->drains ? "it is drained" :
-	    in == NULL || in->alive ? "" : "it isn't heard";
+	*ret_why = m->leaves ? "being removed" : m->drains ? "drained" :
+	    in == NULL || in->alive ? "" : "unreachable";
 	if (in == NULL || (m->observes && strcmp(in->role, "standby") == 0)) {
 		if (tree_member_part(m) == PART_DEMOTED)
-			*ret_why = "it hasn't said yet that it observes";
+			*ret_why = "has not yet acknowledged its demotion to observer";
 		return "observer";
 	}
 	if (m->observes && **ret_why == '\0')
-		*ret_why = "it observes as soon as others can do without its vote";
+		*ret_why = "becomes an observer once its vote is not needed for quorum";
 	else if (strcmp(in->role, "standby") == 0 && **ret_why == '\0')
-		*ret_why = "enough others vote, or it has not all yet";
+		*ret_why = "the cluster has enough voters, or this host is still catching up";
 	return in->role;
 }
 
@@ -156,7 +156,7 @@ answer_hosts(struct ctl_client *c, json_t *request, json_t *reply)
 static const char *
 name_of(struct store_txn *txn, uint64_t id, struct tree_member *m)
 {
-	return tree_member_get(txn, id, m) ? m->name : "a host that has gone";
+	return tree_member_get(txn, id, m) ? m->name : "a removed host";
 }
 
 int

@@ -94,8 +94,8 @@ asking_leave(struct asking *a)
 	a->client = NULL;
 }
 
-static const char no_places[] = "places are paths below the mount, 1,000 letters of them "
-    "at the most: config/app";
+static const char no_places[] = "allowed paths must be relative to the mount (for example "
+    "config/app) and at most 1,000 bytes in total";
 
 /* As the tree keeps them: each with its NUL, no slash at either end.  0: they are none. */
 static size_t
@@ -181,8 +181,9 @@ answer_part(struct ctl_client *c, json_t *request, json_t *reply)
 		i++;
 	if (i == 4 || (parts[i].loses_vote && !engine_can_do_without(c->ctl->engine,
 	    a->req.command.node))) {
-		json_object_set_new(reply, "text", json_string(i == 4 ? "no such part" :
-		    "without that host's vote there would be no majority"));
+		json_object_set_new(reply, "text", json_string(i == 4 ? "unknown role" :
+		    "the cluster would lose quorum without that host's vote; start or add other "
+		    "voters first"));
 		free(a);
 		return i == 4 ? -EINVAL : -EBUSY;
 	}
@@ -236,7 +237,7 @@ answer_accept(struct ctl_client *c, json_t *request, json_t *reply)
 		return -ENOENT;
 	if (key == NULL || hex_parse(key, a->data, 32) != 0) {
 		json_object_set_new(reply, "text", json_string(
-		    "a key has 64 hexadecimal digits"));
+		    "the key must be 64 hexadecimal digits"));
 		free(a);
 		return -EINVAL;
 	}
@@ -265,8 +266,8 @@ answer_move(struct ctl_client *c, json_t *request, json_t *reply)
 	store_abort(txn);
 	if (!known || address == NULL || strlen(address) >= sizeof(m.address) ||
 	    engine_move(c->ctl->engine, a->req.command.node, address) != 0) {
-		json_object_set_new(reply, "text", json_string("another host, and "
-		    "ADDRESS:PORT where it is"));
+		json_object_set_new(reply, "text", json_string("expected the name of another host "
+		    "and its new ADDRESS:PORT"));
 		free(a);
 		return -EINVAL;
 	}
@@ -289,8 +290,8 @@ answer_remove(struct ctl_client *c, json_t *request, json_t *reply)
 	if (a == NULL)
 		return -ENOENT;
 	if (!engine_can_do_without(c->ctl->engine, a->req.command.node)) {
-		json_object_set_new(reply, "text", json_string("without that host there "
-		    "would be no majority: start others, or invite some, before"));
+		json_object_set_new(reply, "text", json_string("removing that host would lose "
+		    "quorum; start or add other voters first"));
 		free(a);
 		return -EBUSY;
 	}
@@ -356,12 +357,13 @@ answer_invite(struct ctl_client *c, json_t *request, json_t *reply)
 		engine_status(c->ctl->engine, &e);
 		free(a);
 		return ctl_refuse(reply, e.apart ? -EROFS : -EAGAIN, "%s", e.apart ? e.disk :
-		    "not all hosts have shown their keys yet: gov status says whose are missing");
+		    "not all hosts have registered their keys yet; run 'gov status' to see which "
+		    "are missing");
 	}
 	if (conf_is_anywhere(i.address)) {
-		json_object_set_new(reply, "text", json_string("`listen' in govfs.conf "
-		    "says everywhere: others need the address at which they find this "
-		    "host"));
+		json_object_set_new(reply, "text", json_string("listen in govfs.conf is a wildcard "
+		    "address; use --address to give the address at which other hosts can reach "
+		    "this one"));
 		free(a);
 		return -EDESTADDRREQ;
 	}

@@ -91,7 +91,7 @@ on_knock(uv_poll_t *door, int status, int events)
 	if (fd >= 0) {
 		admit_client(ctl, fd);
 	} else if (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS) {
-		log_warn("ctl: cannot accept a client: %s, it has to wait", strerror(errno));
+		log_warn("ctl: cannot accept a client: %s; will retry", strerror(errno));
 		uv_poll_stop(door); /* until the next tick */
 	}
 }
@@ -160,8 +160,8 @@ place_for(struct ctl *ctl, uid_t uid, bool privileged, bool stays)
 static void
 admit_client(struct ctl *ctl, int fd)
 {
-	static const char full[] = "{\"ok\":false,\"error\":\"EAGAIN\",\"text\":\"too many "
-	    "ask this daemon at once: try again\"}\n";
+	static const char full[] = "{\"ok\":false,\"error\":\"EAGAIN\",\"text\":\"govfsd has too "
+	    "many clients; try again\"}\n";
 	struct ucred cred = {0};
 	socklen_t len = sizeof(cred);
 	bool privileged;

@@ -16,8 +16,8 @@
 static int
 refuse_old_level(json_t *reply)
 {
-	return ctl_refuse(reply, -EOPNOTSUPP, "that can be done when all hosts of the cluster "
-	    "have this release");
+	return ctl_refuse(reply, -EOPNOTSUPP,
+	    "this operation is not available until all hosts run a release that supports it");
 }
 
 static struct slice

@@ -79,9 +79,9 @@ general_reason(struct ctl *ctl, struct reason *ret)
 	if (st.health == ENGINE_OK)
 		return false;
 	ret->err = -EROFS;
-	return give_reason(ret, "there is no leader with a majority: %u of %u voters are heard "
-	    "from; changes %s", st.n_alive, st.n_voters,
-	    st.health == ENGINE_SUSPENDED ? "wait" : "are refused until it is back");
+	return give_reason(ret, "no leader with a quorum: %u of %u voters are reachable; writes %s",
+	    st.n_alive, st.n_voters,
+	    st.health == ENGINE_SUSPENDED ? "wait" : "are refused until quorum is restored");
 }
 
 /* Also where nothing has been tried yet: who asks is about to. */
@@ -108,16 +108,16 @@ past_rev(uint64_t now, struct store_txn *txn, bool by_time, const char *name,
 
 	tree_meta_get(txn, &meta);
 	if (by_time && !when_parse(name, now, &at)) {
-		give_reason(ret, "this is no time: write 2026-12-01T10:00, yesterday, or 30m for "
-		    "half an hour ago");
+		give_reason(ret, "invalid time; use for example 2026-12-01T10:00, yesterday, or "
+		    "30m for half an hour ago");
 	} else if (by_time && at > now) {
-		give_reason(ret, "that time is still to come");
+		give_reason(ret, "that time is in the future");
 	} else if (by_time) {
 		rev = past_rev_at(txn, at);
 	} else if (!past_tag(txn, slice_str(name), &rev)) {
 		rev = strtoull(name, &end, 10);
 		if (*end != '\0')
-			give_reason(ret, "no revision has that name");
+			give_reason(ret, "no such revision or tag");
 		else if (rev > meta.rev)
 			give_reason(ret, "there is no such revision yet: the newest is %" PRIu64,
 			    meta.rev);
@@ -127,8 +127,8 @@ past_rev(uint64_t now, struct store_txn *txn, bool by_time, const char *name,
 	if (rev != 0 && past_has(txn, rev))
 		return rev;
 	if (ret->text[0] == '\0')
-		give_reason(ret, "that is not kept any more: the oldest revision there is has "
-		    "the number %" PRIu64, oldest);
+		give_reason(ret,
+		    "that revision is no longer retained: the oldest is number %" PRIu64, oldest);
 	return 0;
 }
 
@@ -141,8 +141,8 @@ content_reason(struct store_txn *txn, uint64_t node, struct reason *ret)
 	ret->err = past_content(txn, node, &content);
 	if (ret->err == 0)
 		return reason_find(0, SLICE_EMPTY, node, ret) && ret->err == -EACCES;
-	return give_reason(ret, "what it had then is not kept any more; how long that is, the "
-	    "attribute gov.keep of its directory says");
+	return give_reason(ret, "the file's content at that revision is no longer retained; the "
+	    "directory's gov.keep attribute sets the retention");
 }
 
 /* Below .gov/of: a path, and the number of a version. */
@@ -158,14 +158,14 @@ version_reason(struct store_txn *txn, const char *path, struct reason *ret)
 	if (past_place(txn, slice_str(path), &place))
 		return false;
 	if (name == NULL || !past_place(txn, file, &place))
-		return give_reason(ret, "nothing had that path since revision %" PRIu64 ", the "
-		    "oldest that is kept", past_oldest(txn));
+		return give_reason(ret, "the path has not existed since revision %" PRIu64 ", the "
+		    "oldest in the history", past_oldest(txn));
 	n = past_versions(txn, file, all, LIMIT_VERSIONS);
 	while (v < all + n && v->rev != strtoull(name + 1, NULL, 10))
 		v++;
 	if (v == all + n)
-		return give_reason(ret, "that is no revision which has changed it: its directory "
-		    "lists those");
+		return give_reason(ret, "that revision did not change the file; list the parent "
+		    "directory to see the revisions that did");
 	past_look(txn, v->look);
 	return content_reason(txn, v->ino, ret);
 }
@@ -175,13 +175,13 @@ static bool
 nothing_is_there(struct store_txn *txn, struct reason *ret)
 {
 	if (past_oldest(txn) == 0)
-		return give_reason(ret, "there is no history yet: it begins when all hosts run a "
-		    "release that keeps it");
+		return give_reason(ret,
+		    "history is not available until all hosts run a release that supports it");
 	if ((uint64_t)metric_get(METRIC_old_nodes) < LIMIT_OLD_NODES)
 		return false;
 	ret->err = -ENFILE;
-	return give_reason(ret, "this host's kernel remembers %u files of the past, as many as "
-	    "it may: echo 2 > /proc/sys/vm/drop_caches has it forget them",
+	return give_reason(ret, "the kernel has cached the maximum of %u historical files; release "
+	    "them with 'echo 2 > /proc/sys/vm/drop_caches'",
 	    (unsigned)LIMIT_OLD_NODES);
 }
 
@@ -222,7 +222,7 @@ past_reason(const struct sight *s, uint64_t now_ns, struct store_txn *txn,
 	if (walk_to_name(s, txn, path + len, &dir, &last, &node) != 0)
 		return false;
 	if (node == 0)
-		return give_reason(ret, "there was no such name after revision %" PRIu64, rev);
+		return give_reason(ret, "the path did not exist at revision %" PRIu64, rev);
 	return content_reason(txn, node, ret);
 }
 

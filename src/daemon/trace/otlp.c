@@ -70,19 +70,20 @@ curl_says(int code)
 {
 	switch (code) {
 	case 6:
-		return "its name is not known";
+		return "cannot resolve the collector's host name";
 	case 7:
-		return "nobody listens there";
+		return "cannot connect to the collector";
 	case 22:
-		return "it refuses them: is that its port for OTLP over HTTP?";
+		return "the collector returned an HTTP error; check that this is its OTLP/HTTP "
+		    "port";
 	case 28:
-		return "it doesn't answer";
+		return "the request to the collector timed out";
 	case 60:
-		return "its certificate is not trusted";
+		return "the collector's certificate is not trusted";
 	case 127:
 		return "curl is not installed";
 	default:
-		return "curl(1) says what that number means";
+		return "see EXIT CODES in curl(1)";
 	}
 }
 
@@ -94,10 +95,10 @@ on_posted(struct child *curl)
 	metric_add(curl->code == 0 ? METRIC_spans_sent : METRIC_spans_dropped,
 	    (int64_t)o->n_sent);
 	if (curl->code != 0 && !o->fails)
-		log_warn("trace: spans don't reach the collector, and are dropped until they do "
-		    "(%d): %s", curl->code, curl_says(curl->code));
+		log_warn("trace: cannot export spans, dropping them (curl status %d): %s",
+		    curl->code, curl_says(curl->code));
 	else if (curl->code == 0 && o->fails)
-		log_info("trace: the collector takes spans again");
+		log_info("trace: the collector accepts spans again");
 	o->fails = curl->code != 0;
 	if (o->fails)
 		o->next_ns = clock_now_ns() + AGAIN_NS;

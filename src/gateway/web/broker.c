@@ -80,7 +80,8 @@ print_login(const struct web *w, json_t *login /* takes */)
 	} else {
 		gov_print("%s", gov_str(login, "url"));
 		if (*gov_str(login, "sha256") != '\0')
-			gov_note("its certificate has the SHA-256 %s", gov_str(login, "sha256"));
+			gov_note("the web UI's certificate has the fingerprint SHA-256 %s",
+			    gov_str(login, "sha256"));
 		json_decref(login);
 	}
 	fflush(stdout);
@@ -152,9 +153,10 @@ open_logins(const struct web *w)
 	(void)unlink(sun.sun_path);
 	if (fd >= 0 && bind(fd, (struct sockaddr *)&sun, sizeof(sun)) == 0 &&
 	    chmod(sun.sun_path, 0666) == 0 && listen(fd, SOMAXCONN) == 0)
-		log_info("web: the page is at %s; gov web prints a login", w->url);
+		log_info("web: the web UI is at %s; run 'gov web' for a login link", w->url);
 	else
-		log_warn("web: %s/web: %s: nobody can log in", w->state, strerror(errno));
+		log_warn("web: cannot open the login socket %s/web: %s; logins are unavailable",
+		    w->state, strerror(errno));
 	return fd;
 }
 
@@ -247,8 +249,8 @@ start_job(const struct web *w, const struct ask *ask, const struct person *who, 
 	}
 	if (place == LIMIT_WEB_JOBS || (who->uid != 0 && n_his >= LIMIT_WEB_JOBS / 4) ||
 	    (pid = fork()) == -1) {
-		answer_at_once(fd, 503, "error", "Too much is being done at once: try again, or "
-		    "close some pages.");
+		answer_at_once(fd, 503, "error",
+		    "Too many concurrent requests. Try again, or close some tabs.");
 		return;
 	}
 	if (pid == 0)
@@ -267,12 +269,13 @@ serve_ask(const struct web *w, const struct ask *ask, int fd)
 	if (strcmp(ask->verb, "login") == 0 && login_redeem(ask->ticket, ticket))
 		answer_at_once(fd, 200, "ticket", ticket);
 	else if (strcmp(ask->verb, "login") == 0)
-		answer_at_once(fd, 401, "error", "This code has been used, is too old, or is none: "
-		    "gov web prints another.");
+		answer_at_once(fd, 401, "error",
+		    "This login code is invalid, used or expired. Run 'gov web' for a new one.");
 	else if (strcmp(ask->verb, "metrics") == 0 || login_check(ask->ticket, &who))
 		start_job(w, ask, &who, fd);
 	else
-		answer_at_once(fd, 401, "error", "This login is over: gov web prints a new code.");
+		answer_at_once(fd, 401, "error",
+		    "Your session has expired. Run 'gov web' for a new login code.");
 }
 
 #define IS_ENDED(field) (memchr(field, '\0', sizeof(field)) != NULL)
@@ -308,13 +311,14 @@ broker_run(struct web *w, int asks)
 	char line[256];
 
 	if (!login_open(w->served ? w->state : NULL))
-		return gov_fail("there are no random numbers");
+		return gov_fail("cannot generate random numbers for login codes");
 	if (w->served)
 		p[1].fd = open_logins(w);
 	else
 		print_own_login(w);
 	if (!w->served && tcgetpgrp(STDIN_FILENO) == getpgrp()) {
-		gov_note("that is good for one login; Enter prints another, ^C ends the page");
+		gov_note("the link is valid for one login; press Enter for another, or Ctrl-C to "
+		    "stop the web UI");
 		p[1].fd = STDIN_FILENO;
 	}
 	while (poll(p, 2, -1) != -1 || errno == EINTR) {
@@ -327,5 +331,5 @@ broker_run(struct web *w, int asks)
 		else if (p[1].revents != 0)
 			p[1].fd = -1;
 	}
-	return gov_fail("the page's listener has ended");
+	return gov_fail("the web UI's HTTP server has exited");
 }

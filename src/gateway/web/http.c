@@ -134,7 +134,8 @@ respond_by_broker(struct MHD_Connection *c, const struct ask *ask, const char *t
 
 	if (a == NULL || (a->fd = send_ask(ask, &status)) < 0) {
 		free(a);
-		return refuse_request(c, MHD_HTTP_SERVICE_UNAVAILABLE, "There is no answer.\n");
+		return refuse_request(c, MHD_HTTP_SERVICE_UNAVAILABLE,
+		    "The web UI's backend did not respond.\n");
 	}
 	a->is_events = status == MHD_HTTP_OK && strcmp(ask->verb, "events") == 0;
 	r = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK_BYTES, pass_answer_on, a,
@@ -178,9 +179,11 @@ serve_verb(struct MHD_Connection *c, const char *verb, bool posted)
 	    !copy_value(c, MHD_GET_ARGUMENT_KIND, "path", ask.path, sizeof(ask.path)) ||
 	    !copy_value(c, MHD_GET_ARGUMENT_KIND, "word", ask.word, sizeof(ask.word)) ||
 	    !copy_value(c, MHD_GET_ARGUMENT_KIND, "why", ask.why, sizeof(ask.why)))
-		return refuse_request(c, MHD_HTTP_BAD_REQUEST, "That is too long.\n");
+		return refuse_request(c, MHD_HTTP_BAD_REQUEST,
+		    "A request parameter is too long.\n");
 	if (strncmp(authorization, bearer, strlen(bearer)) != 0)
-		return refuse_request(c, MHD_HTTP_UNAUTHORIZED, "Log in: gov web prints a code.\n");
+		return refuse_request(c, MHD_HTTP_UNAUTHORIZED,
+		    "Login required. Run 'gov web' for a login code.\n");
 	snprintf(ask.verb, sizeof(ask.verb), "%s", verb);
 	snprintf(ask.ticket, sizeof(ask.ticket), "%s", authorization + strlen(bearer));
 	return respond_by_broker(c, &ask, "application/json");
@@ -225,7 +228,7 @@ on_request(void *arg, struct MHD_Connection *c, const char *url, const char *met
 	if (*body_len > 0)
 		return MHD_NO; /* none has one */
 	if (!posted && strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0)
-		return refuse_request(c, MHD_HTTP_METHOD_NOT_ALLOWED, "Not by that method.\n");
+		return refuse_request(c, MHD_HTTP_METHOD_NOT_ALLOWED, "Method not allowed.\n");
 	if (strncmp(url, "/api/", 5) == 0)
 		return serve_verb(c, url + 5, posted);
 	if (strcmp(url, "/metrics") == 0)
@@ -254,7 +257,7 @@ http_run(const struct web *w, int asks)
 	    MHD_OPTION_PER_IP_CONNECTION_LIMIT, (unsigned)LIMIT_WEB_CONNECTIONS / 2,
 	    MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_S,
 	    MHD_OPTION_ARRAY, tls, MHD_OPTION_END) == NULL)
-		return gov_fail("the page can't be served: %s", strerror(errno));
+		return gov_fail("cannot start the web UI: %s", strerror(errno));
 	for (;;)
 		pause();
 }

@@ -76,7 +76,7 @@ login_code(const struct person *who, char ret[CODE_BYTES])
 	uint8_t chance[N_LETTERS];
 
 	if (gnutls_rnd(GNUTLS_RND_KEY, chance, sizeof(chance)) != 0)
-		_exit(gov_fail("there are no random numbers"));
+		_exit(gov_fail("cannot generate random numbers for login codes"));
 	memcpy(&c->person, who, sizeof(*who));
 	c->until_ns = clock_now_ns() + LIMIT_WEB_CODE_S * NS_PER_S;
 	for (int i = 0; i < N_LETTERS; i++) {

@@ -98,8 +98,9 @@ look_at(const struct web *w, const char *path)
 	if (o == NULL)
 		o = json_object();
 	if (err < 0)
-		json_set_text(o, "problem", err == -ENOTCONN ? "This host's govfsd doesn't run" :
-		    err == -ELOOP ? "A symbolic link is on the way" : strerror(-err));
+		json_set_text(o, "problem", err == -ENOTCONN ?
+		    "govfsd is not running on this host" :
+		    err == -ELOOP ? "The path goes through a symbolic link" : strerror(-err));
 	json_object_set_new(o, "absent", json_boolean(err == -ENOENT));
 	if (fd >= 0)
 		close(fd);

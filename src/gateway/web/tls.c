@@ -59,8 +59,8 @@ check_pair(struct web *w, const char *path)
 	if (both != NULL)
 		gnutls_certificate_free_credentials(both);
 	if (err < 0) {
-		gov_fail("%s: that is no certificate with its key, as PEM and without a password: "
-		    "%s", path, gnutls_strerror(err));
+		gov_fail("%s: expected a PEM certificate with an unencrypted private key: %s",
+		    path, gnutls_strerror(err));
 		return false;
 	}
 	for (size_t i = 0; i < sizeof(hash); i++)
@@ -142,7 +142,8 @@ tls_make(struct web *w, const char *host)
 		return tls_load(w, path, "");
 	w->certificate = w->key = make_pem(host);
 	if (w->key == NULL) {
-		gov_fail("no certificate can be made: give one");
+		gov_fail("cannot generate a self-signed certificate; supply one with "
+		    "--certificate");
 		return false;
 	}
 	/* On a disk that is full the page is wanted most. */

@@ -76,7 +76,7 @@ become_gov(const struct web *w, const struct ask *ask, const struct verb *v, int
 	alarm(LIMIT_WEB_JOB_S);
 	fexecve(gov, (char *const *)(uintptr_t)argv, environ);
 	execvp("gov", (char *const *)(uintptr_t)argv);
-	_exit(gov_fail("gov can't be run: %s", strerror(errno)));
+	_exit(gov_fail("cannot run gov: %s", strerror(errno)));
 }
 
 static json_t *
@@ -110,9 +110,10 @@ run_verb(const struct web *w, const struct ask *ask, const struct verb *v, int g
 	if (pid == -1 || waitpid(pid, &status, 0) != pid)
 		return json_pack("{s:i, s:s}", "code", EXIT_FAILED, "error", strerror(errno));
 	if (!WIFEXITED(status))
-		snprintf(said, sizeof(said), "That %s: say gov %s in a shell.%s",
-		    WTERMSIG(status) == SIGXFSZ ? "is too much for a page" : "takes too long",
-		    v->words[0], v->changes ? "  It may have been done." : "");
+		snprintf(said, sizeof(said), "The request %s. Run 'gov %s' in a shell.%s",
+		    WTERMSIG(status) == SIGXFSZ ? "produced too much output for the web UI" :
+		    "timed out",
+		    v->words[0], v->changes ? "  The change may have been applied." : "");
 	else
 		(void)!pread(err, said, sizeof(said) - 1, 0);
 	o = json_pack("{s:i, s:o}", "code", WIFEXITED(status) ? WEXITSTATUS(status) :
@@ -145,7 +146,8 @@ answer_metrics(const struct web *w, int fd)
 	else if (getuid() != 0) /* the socket is for root */
 		(void)gov_content(path, S_IFREG, &text);
 	if (text.len == 0)
-		(void)dprintf(fd, "503\ngovfsd doesn't answer\n");
+		(void)dprintf(fd,
+		    "503\ngovfsd is not responding\n");
 	else if (dprintf(fd, "200\n") > 0)
 		(void)full_write(fd, text.ptr, text.len);
 	buf_fini(&text);
@@ -162,7 +164,7 @@ verbs_answer(const struct web *w, const struct ask *ask, int gov, int fd)
 	while (v < end && strcmp(v->name, ask->verb) != 0)
 		v++;
 	if (!is_well_asked(ask)) {
-		broker_answer(fd, 400, json_pack("{s:s}", "error", "That is not in the tree."));
+		broker_answer(fd, 400, json_pack("{s:s}", "error", "Invalid path or parameter."));
 	} else if (strcmp(ask->verb, "metrics") == 0) {
 		answer_metrics(w, fd);
 	} else if (strcmp(ask->verb, "look") == 0) {
@@ -170,10 +172,10 @@ verbs_answer(const struct web *w, const struct ask *ask, int gov, int fd)
 	} else if (strcmp(ask->verb, "hour") == 0) {
 		hour = gov_try(&w->place, json_pack("{s:s}", "request", "hour"));
 		broker_answer(fd, hour != NULL ? 200 : 503, hour != NULL ? hour :
-		    json_pack("{s:s}", "error", "govfsd doesn't answer."));
+		    json_pack("{s:s}", "error", "govfsd is not responding."));
 	} else if (v == end || (v->changes && ask->posted == 0)) {
 		broker_answer(fd, v == end ? 404 : 405, json_pack("{s:s}", "error",
-		    "That is no request of the page."));
+		    "Unknown API request or wrong HTTP method."));
 	} else {
 		broker_answer(fd, 200, run_verb(w, ask, v, gov));
 	}

@@ -133,12 +133,13 @@ open_port(struct web *w, const struct web_options *o)
 	snprintf(address, sizeof(address), "%s%s", strchr(said, ':') == NULL ? "127.0.0.1:" : "",
 	    said);
 	if (conf_split_address(address, host, sizeof(host), &port) != 0)
-		return gov_usage("--listen %s: not PORT, or ADDRESS:PORT", said);
+		return gov_usage("--listen %s: expected PORT or ADDRESS:PORT", said);
 	w->listens = open_address(host, port);
 	if (w->listens == -EADDRINUSE && *o->listen == '\0')
 		w->listens = open_address(host, 0);
 	if (w->listens < 0)
-		return gov_fail("the page can't be at %s: %s", address, strerror(-w->listens));
+		return gov_fail("the web UI cannot listen on %s: %s",
+		    address, strerror(-w->listens));
 	return name_and_seal(w, o, host) ? EXIT_OK : EXIT_FAILED;
 }
 
@@ -150,7 +151,7 @@ become_listener(const struct web *w, int asks, pid_t broker)
 	if (geteuid() == 0 && (setgroups(0, NULL) != 0 ||
 	    setgid(pw != NULL ? pw->pw_gid : NOBODY) != 0 ||
 	    setuid(pw != NULL ? pw->pw_uid : NOBODY) != 0))
-		return gov_fail("cannot become nobody: %s", strerror(errno));
+		return gov_fail("cannot drop privileges to user 'nobody': %s", strerror(errno));
 	if (prctl(PR_SET_DUMPABLE, 0) != 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 ||
 	    prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != broker)
 		return EXIT_FAILED;
@@ -166,7 +167,8 @@ main(int argc, char **argv)
 	int code, asks[2];
 
 	if (!parse_web_options(argc, argv, &w, &o))
-		return gov_usage("govfs-web is run by gov web, and by govfsd: see gov web --help");
+		return gov_usage("govfs-web is started by 'gov web' or by govfsd; see 'gov web "
+		    "--help'");
 	if (!w.served && *o.listen == '\0' && *o.certificate == '\0' && broker_fetch_login(&w))
 		return EXIT_OK;
 	if (w.served && prctl(PR_SET_PDEATHSIG, SIGKILL) != 0)
@@ -177,7 +179,7 @@ main(int argc, char **argv)
 		return code;
 	if (chdir("/") != 0 || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, asks) != 0 ||
 	    (pid = fork()) == -1)
-		return gov_fail("the page can't be served: %s", strerror(errno));
+		return gov_fail("cannot start the web UI: %s", strerror(errno));
 	close(asks[pid == 0 ? 0 : 1]);
 	if (pid == 0)
 		return become_listener(&w, asks[1], broker);

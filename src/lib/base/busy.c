@@ -77,7 +77,7 @@ busy_with(void)
 {
 	const char *what = atomic_load_explicit(&doing, memory_order_relaxed);
 
-	return what != NULL ? what : "nothing that has a name";
+	return what != NULL ? what : "unknown activity";
 }
 
 /* Who has worked little has waited: for a disk, a lock, or a processor. */
@@ -88,7 +88,8 @@ tell_held(const char *what, uint64_t now, uint64_t ns)
 	if (ns < LIMIT_HELD_MS * NS_PER_MS || now - said_ns < NS_PER_S)
 		return;
 	said_ns = now;
-	log_warn("loop: %s has held up everything else for %u ms, and worked for %u ms at most",
+	log_warn("loop: %s blocked the event loop for %u ms, and worked for %u ms of CPU time at "
+	    "most",
 	    what, (unsigned)(ns / NS_PER_MS),
 	    (unsigned)((busy_worked_ns() - worked_ns) / NS_PER_MS));
 }

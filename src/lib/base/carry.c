@@ -119,7 +119,6 @@ carry_buf(struct carry *c, struct buf *buf)
 void
 carry_damaged(void)
 {
-	log_error("mount: what the last govfsd has handed over makes no sense, "
-	    "this one ends");
+	log_error("mount: the state handed over by the previous govfsd is invalid; exiting");
 	_exit(1);
 }

@@ -87,7 +87,7 @@ child_start(struct child *c, uv_loop_t *loop, const struct child_how *how)
 	err = uv_spawn(loop, &c->process, &opt);
 	uv_unref((uv_handle_t *)&c->process);
 	if (err != 0) {
-		log_debug("govfsd: %s can't be run: %s", how->argv[0], uv_strerror(err));
+		log_debug("govfsd: cannot run %s: %s", how->argv[0], uv_strerror(err));
 		uv_close((uv_handle_t *)&c->process, on_child_closed);
 	}
 	free(opt.env);

@@ -91,7 +91,7 @@ conf_load(const char *path, struct conf *ret, char *ret_why, size_t why_len)
 	text = malloc(FILE_BYTES);
 	p = calloc(1, sizeof(*p));
 	if (text == NULL || p == NULL) {
-		(void)snprintf(ret_why, why_len, "no memory");
+		(void)snprintf(ret_why, why_len, "out of memory");
 		err = -ENOMEM;
 		goto out;
 	}
@@ -106,7 +106,7 @@ conf_load(const char *path, struct conf *ret, char *ret_why, size_t why_len)
 	}
 	if (err != 0) {
 		(void)snprintf(ret_why, why_len, "%s: %s", p->path,
-		    err == -EILSEQ ? "this is no text: save it as UTF-8" :
+		    err == -EILSEQ ? "not a text file; save it as UTF-8" :
 		    strerror(-err));
 		goto out;
 	}
@@ -172,7 +172,7 @@ parse_text(struct parse *p, char *ret_why, size_t why_len)
 	line = ini_parse_stream(next_line, p, take_line, p);
 	if (p->err == 0 && line != 0) {
 		(void)snprintf(ret_why, why_len,
-		    "%s:%d: neither [section] nor key = value", p->path, line);
+		    "%s:%d: expected [section] or key = value", p->path, line);
 		return -EINVAL;
 	}
 	if (p->err == 0)
@@ -220,7 +220,7 @@ take_line(void *parse, const char *section, const char *name, const char *given)
 
 	(void)snprintf(value, sizeof(value), "%s", given);
 	if (!is_as_it_stands(key, value) && unquote_value(value) != 0)
-		parse_fail(p, "a quote is not closed, or text stands behind it");
+		parse_fail(p, "a quote is not closed, or text follows the closing quote");
 	else if (strcasecmp(section, "members") == 0)
 		take_member(p, name, value);
 	else if (key == NULL)
@@ -246,8 +246,8 @@ complain_of_key(struct parse *p, const char *section, const char *name)
 			other = &keys[i];
 	}
 	if (section[0] == '\0')
-		parse_fail(p, "%s stands before any section: put a line [%s] "
-		    "above it", name, other != NULL ? other->section :
+		parse_fail(p, "%s is outside any section: put a line [%s] above it",
+		    name, other != NULL ? other->section :
 		    "members");
 	else if (!known_section(section))
 		parse_fail(p, "there is no section [%s]", section);
@@ -292,21 +292,21 @@ take_member(struct parse *p, const char *name, const char *value)
 	uint16_t port;
 
 	if (conf_value_name(name, m.name) != 0) {
-		parse_fail(p, "`%s' cannot be a host's name", name);
+		parse_fail(p, "`%s' is not a valid host name", name);
 		return;
 	}
 	if (sscanf(value, "%16s %63s %c", id, address, &more) != 2 ||
 	    hex_parse_u64(id, &m.id) != 0 || m.id == 0 ||
 	    conf_split_address(address, NULL, 0, &port) != 0 || port == 0) {
-		parse_fail(p, "a member is NAME = HEXID ADDRESS:PORT");
+		parse_fail(p, "a member must be written as NAME = HEXID ADDRESS:PORT");
 		return;
 	}
 	if (p->conf.n_members == LIMIT_MEMBERS) {
-		parse_fail(p, "a group has at most %d members", LIMIT_MEMBERS);
+		parse_fail(p, "[members] can list at most %d members", LIMIT_MEMBERS);
 		return;
 	}
 	if (conf_member(&p->conf, m.id) != NULL) {
-		parse_fail(p, "two members cannot have one id");
+		parse_fail(p, "two members cannot have the same id");
 		return;
 	}
 	for (unsigned i = 0; i < p->conf.n_members; i++) {
@@ -407,7 +407,8 @@ check_whole(struct parse *p)
 		    keys[i].offset == offsetof(struct conf, max_file);
 	}
 	if (c->name[0] == '\0')
-		parse_fail(p, "this host's name will not do: set name in [host]");
+		parse_fail(p,
+		    "the system host name is not a valid govfs host name: set name in [host]");
 	/* Two lost heartbeats are no reason for an election. */
 	else if (c->heartbeat_ms > c->election_ms / 3)
 		parse_fail(p, "heartbeat_ms must be at most a third of "
@@ -433,9 +434,9 @@ conf_set_self(struct conf *c, uint64_t id, char *ret_why, size_t why_len)
 	if (c->n_members == 0)
 		return 0;
 	if (self == NULL) {
-		(void)snprintf(ret_why, why_len, "this host's id %016" PRIx64
-		    ", as its file identity says, is not in [members] of the "
-		    "configuration: one of them is wrong", id);
+		(void)snprintf(ret_why, why_len, "this host's id %016" PRIx64 " (from the identity "
+		    "file in its state directory) is not in [members]; correct the configuration "
+		    "or the identity file", id);
 		return -EINVAL;
 	}
 	if (!c->has_listen)
@@ -465,9 +466,8 @@ check_listen(const struct conf *c, const struct conf_member *self,
 	    memcmp(a, b, family == AF_INET ? 4 : 16) == 0 ||
 	    memcmp(a, any, family == AF_INET ? 4 : 16) == 0))
 		return 0;
-	(void)snprintf(ret_why, why_len, "listen is %s, and [members] has %s at "
-	    "%s: the others would not find it", c->listen, self->name,
-	    self->address);
+	(void)snprintf(ret_why, why_len, "listen is %s, but [members] has %s at %s; make them "
+	    "match so that other hosts can connect", c->listen, self->name, self->address);
 	return -EINVAL;
 }
 

@@ -21,12 +21,12 @@
 enum { TEXT_BYTES = 128, TYPED_BYTES = 512 }; /* more than any identity */
 
 static const char founder_text[] =
-    "This host's cluster was made with it, and has had no leader yet.  When it has\n"
-    "one this file goes.\n";
+    "This host created its cluster, which has not elected a leader yet.  govfsd\n"
+    "removes this file after the first election.\n";
 
 static const char joining_text[] =
-    "This host was let into its cluster, and has nothing of its log yet.  When it has\n"
-    "this file goes.\n";
+    "This host has joined a cluster but has not received its Raft log yet.  govfsd\n"
+    "removes this file once it has.\n";
 
 static size_t print_identity(const struct identity *, char ret[TEXT_BYTES]);
 static int parse_identity(const char *text, struct identity *ret);

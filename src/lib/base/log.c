@@ -92,7 +92,7 @@ log_fatal(const char *fmt, ...)
 	va_start(ap, fmt);
 	(void)vsnprintf(why, sizeof(why), fmt, ap);
 	va_end(ap);
-	log_error("%s; this process ends", why);
+	log_error("%s; exiting", why);
 	_exit(3);
 }
 

@@ -99,8 +99,8 @@ watchdog_bite(void)
 	(void)snprintf(path, sizeof(path), "/proc/self/task/%d/wchan",
 	    (int)getpid());
 	read_line(path, "", place, sizeof(place));
-	log_error("watchdog: the loop has stood still for %u s (%s; kernel: %s); "
-	    "this process ends, so that the mount fails rather than hangs",
+	log_error("watchdog: the event loop has been stuck for %u s (%s; kernel: %s); exiting, so "
+	    "that the mount fails rather than hangs",
 	    conf.limit_s, busy_with(), place);
 	conf.end();
 	(void)kill(getpid(), SIGKILL);

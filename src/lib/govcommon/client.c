@@ -125,8 +125,8 @@ gov_request(const struct gov_place *place, json_t *request)
 	int fd = ask_patiently(place, request, false, &reply);
 
 	if (fd == -EPIPE && changes) {
-		gov_fail("%s: the daemon has ended before it answered: it may be done or "
-		    "not; to say it again does no harm", place->control);
+		gov_fail("%s: govfsd exited before replying, so the change may or may not have "
+		    "been made; it is safe to run the command again", place->control);
 		exit(EXIT_UNKNOWN);
 	}
 	if (fd < 0) {
@@ -212,11 +212,10 @@ gov_fail_daemon(const char *control, int err)
 		return gov_no_answer(control);
 	case ECONNREFUSED:
 	case ENOENT:
-		return gov_fail("%s: %s (no daemon runs there)", control,
-		    strerror(-err));
+		return gov_fail("%s: %s (govfsd is not running)", control, strerror(-err));
 	case 0:
 	case EPIPE:
-		return gov_fail("%s: the daemon hung up", control);
+		return gov_fail("%s: govfsd closed the connection", control);
 	default:
 		return gov_fail("%s: %s", control, strerror(-err));
 	}
@@ -408,7 +407,7 @@ gov_json_path(const json_t *obj, const char *key)
 			*path = '\0';
 	}
 	if (path == NULL)
-		exit(gov_fail("no memory"));
+		exit(gov_fail("out of memory"));
 	return path;
 }
 

@@ -84,8 +84,8 @@ gov_fail_errno(const char *what, int err)
 int
 gov_no_answer(const char *what)
 {
-	return gov_fail("%s: no answer for %d s: the daemon is stopped or "
-	    "stuck; see its log, or restart it", what, LIMIT_CTL_ANSWER_S);
+	return gov_fail("%s: no answer for %d s: govfsd is stopped or stuck; check its log, or "
+	    "restart it", what, LIMIT_CTL_ANSWER_S);
 }
 
 bool

@@ -95,6 +95,6 @@ gov_fail_barrier(const char *path, int err)
 {
 	if (err != -EIO)
 		return gov_fail_errno(path, err);
-	return gov_fail("%s: this host can't reach a majority, or its kernel is "
-	    "behind; gov status says which", path);
+	return gov_fail("%s: this host cannot reach a quorum, or its mount is lagging; run 'gov "
+	    "status' for details", path);
 }

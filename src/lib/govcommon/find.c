@@ -115,7 +115,7 @@ control_of(const char *mount)
 	n = lstat(link, &st) == 0 ? readlink(link, target, sizeof(target) - 1) : -1;
 	if (n == -1) {
 		gov_fail("%s: %s%s", link, strerror(errno), errno == ENOTCONN ?
-		    " (the daemon of this mount is gone)" : "");
+		    " (govfsd is no longer running for this mount)" : "");
 		return NULL;
 	}
 	target[n] = '\0';
@@ -143,7 +143,7 @@ find_daemon(const struct gov_args *args, const char *path, bool in_tree, struct 
 		if (path != NULL && ret->mount == NULL && in_tree && *path != '/')
 			return find_daemon(args, NULL, false, ret);
 		if (path != NULL && ret->mount == NULL) {
-			gov_fail("%s: this is in no mounted govfs", path);
+			gov_fail("%s: not inside a govfs mount", path);
 			return false;
 		}
 	}

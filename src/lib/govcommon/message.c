@@ -41,14 +41,14 @@ gov_begin_with(const struct gov_args *args, const char *variable, const char *te
 		program[n] = '\0';
 		execv(program, args->called);
 	}
-	return gov_fail("%s can't be told: %s", variable, strerror(errno));
+	return gov_fail("cannot re-execute gov with %s set: %s", variable, strerror(errno));
 }
 
 static int
 say_message(const struct gov_args *args, const char *text)
 {
 	if (strlen(text) > LIMIT_MESSAGE)
-		return gov_usage("a message has no more than %d bytes", LIMIT_MESSAGE);
+		return gov_usage("the message must be at most %d bytes", LIMIT_MESSAGE);
 	return gov_begin_with(args, "GOV_MESSAGE", text);
 }
 
@@ -61,7 +61,7 @@ gov_say(const struct cmd *cmd, const struct gov_args *args)
 	if (option_of(cmd, args, "break-glass") == NULL)
 		return text == NULL ? EXIT_OK : say_message(args, text);
 	if (text == NULL || text[strspn(text, " ")] == '\0')
-		return gov_usage("--break-glass: say why, by --message");
+		return gov_usage("--break-glass requires a reason; add --message TEXT");
 	snprintf(glass, sizeof(glass), RULES_GLASS "%s", text);
 	return say_message(args, glass);
 }

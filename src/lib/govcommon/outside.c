@@ -59,10 +59,11 @@ int
 outside_ask(const struct outside *o, json_t **ret)
 {
 	int fd = memfd_create("answer", MFD_CLOEXEC);
-	int code = fd < 0 ? gov_fail("no memory") : run_into(o, fd);
+	int code = fd < 0 ? gov_fail("out of memory") : run_into(o, fd);
 
 	if (code == EXIT_OK && (lseek(fd, 0, SEEK_SET) != 0 || (*ret = gov_read_json(fd)) == NULL))
-		code = gov_fail("govfs-archive is of another release than gov");
+		code = gov_fail("cannot parse the output of govfs-archive; check that it is the "
+		    "same release as gov");
 	if (fd >= 0)
 		close(fd);
 	return code;
@@ -79,7 +80,8 @@ outside_file(const struct outside *o, char ret_path[32])
 	    tmp != NULL && *tmp == '/' ? tmp : "/var/tmp");
 	fd = mkostemp(name, O_CLOEXEC);
 	if (fd < 0)
-		return gov_fail("%s: %s; TMPDIR names another place", name, strerror(errno));
+		return gov_fail("%s: %s; set TMPDIR to use another temporary directory",
+		    name, strerror(errno));
 	(void)unlink(name);
 	snprintf(ret_path, 32, "/proc/self/fd/%d", fd);
 	return run_into(o, fd);

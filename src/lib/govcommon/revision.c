@@ -51,8 +51,8 @@ refuse_revision(const char *text, const json_t *request, const json_t *reply)
 	long long oldest = gov_int(reply, "oldest"), rev = gov_int(request, "rev");
 
 	if (oldest == 0)
-		return gov_fail("there is no history yet: it begins when all hosts of the "
-		    "cluster have this release");
+		return gov_fail("history is not available until all hosts run a release that "
+		    "supports it");
 	if (json_object_get(reply, "text") != NULL) {
 		gov_fail("%s", gov_str(reply, "text"));
 		return EXIT_TRIMMED;
@@ -61,8 +61,8 @@ refuse_revision(const char *text, const json_t *request, const json_t *reply)
 		return gov_fail("%s: there is no such revision yet, the newest is %lld", text,
 		    gov_int(reply, "newest"));
 	if (rev == 0 && json_object_get(request, "time_ns") == NULL)
-		return gov_fail("%s: neither a revision, nor a tag, nor a time", text);
-	gov_fail("%s: not kept any more, the oldest revision is %lld", text, oldest);
+		return gov_fail("%s: not a revision, tag or time", text);
+	gov_fail("%s: no longer retained, the oldest revision is %lld", text, oldest);
 	return EXIT_TRIMMED;
 }
 

@@ -38,13 +38,14 @@ const char *
 rule_mistake(enum rule_kind kind, struct slice value)
 {
 	if (kind == RULE_CHECK && !check_valid(value))
-		return "gov.check is the name of a check, as json, or a list of them with "
-		    "patterns, as '*.conf: nginx, *.yml *.yaml: yaml'";
+		return "gov.check must be a validator name, for example json, or a list of "
+		    "patterns and validators, for example '*.conf: nginx, *.yml *.yaml: yaml'";
 	if (kind == RULE_APPROVE && rule_approvals(value) == 0)
-		return "gov.approve is how many others have to say yes, 1 to 9";
+		return "gov.approve must be the number of required approvals, 1 to 9";
 	if (kind == RULE_FREEZE && rule_frozen_for(value, 0) < 0)
-		return "gov.freeze is a list of times, as 'Fri 16:00 - Mon 08:00, 22:00 - 06:00, "
-		    "2026-12-24 - 2027-01-02': in UTC, or with +01:00 at its end";
+		return "gov.freeze must be a list of time windows, for example 'Fri 16:00 - Mon "
+		    "08:00, 22:00 - 06:00, 2026-12-24 - 2027-01-02'; times are UTC unless the list "
+		    "ends in an offset such as +01:00";
 	return NULL;
 }
 
