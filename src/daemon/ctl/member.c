@@ -310,7 +310,7 @@ name_voters(struct ctl *ctl, struct invite *i)
 	struct engine_member members[LIMIT_MEMBERS];
 	unsigned n = engine_members(ctl->engine, members, LIMIT_MEMBERS), n_named = 1;
 	struct tree_meta meta;
-	char first[64];
+	char first[sizeof(i->address)];
 	size_t len = strlen(i->address);
 
 	if (!tree_meta_get(txn, &meta) || meta.level < LEVEL_LEAP)

@@ -30,7 +30,7 @@ store_first(struct store_txn *t, struct slice prefix)
 {
 	const size_t head = offsetof(struct first, key);
 	uint8_t bytes[1 + STORE_KEY_MAX];
-	struct slice name = slice_of(bytes, 1 + prefix.len), key, value;
+	struct slice name = {.ptr = bytes, .len = 1 + prefix.len}, key, value;
 	struct cached *kept;
 	struct first first;
 
