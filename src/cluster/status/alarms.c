@@ -60,6 +60,9 @@ majority_remedy(const struct engine_status *e)
 {
 	if (e->removed || e->health == ENGINE_OK || e->health == ENGINE_SUSPENDED)
 		return NULL;
+	if (e->n_alive > e->n_voters / 2)
+		return "run 'gov health' on each voter; start the voters that are down, free or "
+		    "repair their disks, and check the network in both directions";
 	return "start govfsd on the other voters and check the network between them; if a majority "
 	    "of the voters is permanently lost, run 'gov recover --from-this-host'";
 }
@@ -85,16 +88,44 @@ look_majority(struct health *h)
 		add_alarm(h, CRITICAL, "refused", h->st->name,
 		    "run 'gov members' on another host to check that this host is still a member",
 		    "%s: %s", h->st->name, e->disk);
+	else if (remedy != NULL && e->disk != NULL && e->disk_is_fine &&
+	    e->n_alive > e->n_voters / 2)
+		add_alarm(h, CRITICAL, "no-majority", h->st->name, remedy,
+		    "%s cannot commit writes: %s", h->st->name, e->disk);
+	else if (e->health == ENGINE_OK && !e->apart && h->st->mount.lost &&
+	    clock_now_ns() - h->st->mount.since_ns > LIMIT_SESSION_MS * NS_PER_MS &&
+	    clock_now_ns() - e->since_ns > LIMIT_SESSION_MS * NS_PER_MS)
+		add_alarm(h, CRITICAL, "no-majority", h->st->name,
+		    "check that this host can send to the leader, and run 'gov health' there",
+		    "%s cannot commit writes: the leader does not answer its requests",
+		    h->st->name);
 	else if (remedy != NULL && (e->disk == NULL || e->disk_is_fine)) /* else: look_disk */
 		add_alarm(h, CRITICAL, "no-majority", h->st->name, remedy,
 		    "no quorum: %s reaches %u of %u voters and has no leader, so writes fail",
 		    h->st->name, e->n_alive, e->n_voters);
 }
 
+/* A voter with a full or failed disk is reachable, but cannot help to commit. */
+static unsigned
+count_usable_voters(const struct health *h)
+{
+	unsigned n = h->st->engine.n_alive;
+
+	for (unsigned i = 0; i < h->survey->n_hosts && n > 0; i++) {
+		const struct host_row *o = &h->survey->hosts[i];
+
+		if (o->member != NULL && o->member->alive && strcmp(o->role, "standby") != 0 &&
+		    (o->report.troubles & TROUBLE_DISK))
+			n--;
+	}
+	return n;
+}
+
 static void
 look_voters(struct health *h)
 {
 	const struct engine_status *e = &h->st->engine;
+	unsigned n_usable = count_usable_voters(h);
 
 	for (unsigned i = 0; i < h->st->n_members; i++) {
 		const struct engine_member *m = &h->st->members[i];
@@ -106,11 +137,11 @@ look_voters(struct health *h)
 			    "%s (%s) is unreachable", m->name, m->role);
 	}
 	if (e->health == ENGINE_OK && h->st->n_members > 1 &&
-	    e->n_alive <= e->n_voters / 2 + 1)
+	    n_usable <= e->n_voters / 2 + 1)
 		add_alarm(h, WARNING, "no-spare", "", "bring failed voters back, or add hosts "
 		    "until at least three voters are up; see 'gov members'",
 		    "%u of %u voters are up: one more failure loses quorum and stops all writes",
-		    e->n_alive, e->n_voters);
+		    n_usable, e->n_voters);
 }
 
 /* Who has stopped in order may have done so for good reason. */
