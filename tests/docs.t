@@ -89,9 +89,9 @@ for p in $pages; do
 	ok "the README names $p" grep -qF "${p%.*}(${p##*.})" README
 done
 ok 'the README leads to what to do when something is wrong' \
-    grep -q 'WHEN SOMETHING IS WRONG' README
+    grep -q 'TROUBLESHOOTING' README
 is "$(grep -A1000 '^.Sh DESCRIPTION' man/govfs.7.in | grep '^.Sh' | sed -n 2p)" \
-    '.Sh WHEN SOMETHING IS WRONG' 'which comes first in govfs(7)'
+    '.Sh TROUBLESHOOTING' 'which comes first in govfs(7)'
 ok 'the README names the two commands' \
     grep -q 'examples/quickstart' README
 ok 'the README names tests/run' grep -q 'tests/run' README

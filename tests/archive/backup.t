@@ -133,7 +133,7 @@ ok 'nor another daemon that takes over' cluster restart 1
 cat <&7 > "$tmp/cut.tar"
 exec 7<&-
 nok 'but has no backup then' wait "$slow"
-like "$(cat "$tmp/err")" '*the daemon has ended the backup early*' 'and is told'
+like "$(cat "$tmp/err")" '*govfsd aborted the backup*' 'and is told'
 rm "$a/config/meanwhile"
 
 # As a tape: a second backup behind half a one is none.
@@ -185,7 +185,7 @@ ok 'O9: to a file it begins anew, with thirty daemons in a row' \
 ok 'and is whole' gov backup --verify "$tmp/anew.tar" > /dev/null
 exits 1 'but not for long with one that ends each' \
     timeout 60 "$GOV" backup --state "$tmp/short" "$tmp/anew.tar" 2> "$tmp/err"
-like "$(cat "$tmp/err")" '*again and again*' 'which is said'
+like "$(cat "$tmp/err")" '*repeatedly aborted*' 'which is said'
 kill "$short"
 
 mkfifo "$tmp/trap"
@@ -316,7 +316,7 @@ cluster kill 2
 cluster kill 3
 ok 'it makes a backup, too' gov backup -m "$a" "$tmp/alone.tar" > "$tmp/said" \
     2> "$tmp/err"
-like "$(cat "$tmp/err")" '*others may have newer changes*' 'and says what it lacks'
+like "$(cat "$tmp/err")" '*other hosts may have newer changes*' 'and says what it lacks'
 is "$(kept_rev)" "$last" 'which is not taken for one of today'
 
 # ---- new hosts, and nothing left but the file ----

@@ -31,7 +31,7 @@ gov checkpoint --state "$S" > /dev/null
 echo more > "$(host 1)/config/more"
 gov checkpoint --state "$S" > /dev/null
 exits 8 "a host that runs isn't touched" check
-ok "... and that is said" said "its daemon runs"
+ok "... and that is said" said "govfsd is using"
 cluster kill 1
 exits 0 "after a crash all is well" check
 ok "the log is read" said "^log: entries 1 to"

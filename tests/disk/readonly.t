@@ -34,7 +34,7 @@ ok "the host says what is wrong" wait_for 10 fails "$victim"
 like "$(cat "$M/.gov/health")" "*$S: Read-only file system*" "... and where"
 like "$(gov status "$M" 2>&1)" "*$S: Read-only file system*" \
     "... in gov status, too"
-like "$(gov status "$M" 2>&1 > /dev/null)" "*WHEN SOMETHING IS WRONG*" \
+like "$(gov status "$M" 2>&1 > /dev/null)" "*TROUBLESHOOTING*" \
     "... which names the page for that"
 refused() { echo x | gov put "$M/config/no"; }
 nok "... takes no writes" refused 2> /dev/null

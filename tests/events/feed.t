@@ -77,7 +77,7 @@ echo config/w/end >> "$tmp/want"
 ok 'who watches a host that dies is told of the last one' wait_for 30 has "$tmp/all" /end
 told "$tmp/all" > "$tmp/got"
 ok 'and of each before it: once, in order' cmp "$tmp/want" "$tmp/got"
-like "$(cat "$tmp/all.err")" '*the daemon has ended*the daemon is back*' \
+like "$(cat "$tmp/all.err")" '*govfsd has exited*reconnected*' \
     'on standard error there is why it was silent'
 kill -CONT "$stopped"
 ok 'who was stopped meanwhile is told the same' wait_for 30 has "$tmp/stopped" /end

@@ -106,16 +106,16 @@ test_links()
 	ln -s "$out/dir" "$dir/dir"
 	ln -s links "$A/config/link"
 	echo new | tee "$new/file" > "$new/dir/file"
-	refused "a link in the tree" gov apply "$new" "$dir"
+	refused "target is a symbolic link" gov apply "$new" "$dir"
 	tar -cf "$tmp/theirs.tar" -C "$new" file dir
-	refused "a link in the tree" gov apply "$tmp/theirs.tar" "$dir"
+	refused "target is a symbolic link" gov apply "$tmp/theirs.tar" "$dir"
 	for i in file dir/file; do
 		printf -- "--- a/$i\n+++ b/$i\n@@ -1 +1 @@\n-outside\n+new\n" > "$tmp/patch"
-		refused "a patch that fits" gov apply "$tmp/patch" "$dir"
+		refused "a patch that applies" gov apply "$tmp/patch" "$dir"
 	done
-	refused "this is a link" gov apply "$new" "$A/config/link"
-	refused "isn't there" gov apply "$new" "$A/config/none/dir"
-	refused "this is a link" env EDITOR='sed -i s/outside/new/' gov edit "$dir/file"
+	refused "is a symbolic link; use" gov apply "$new" "$A/config/link"
+	refused "does not exist" gov apply "$new" "$A/config/none/dir"
+	refused "is a symbolic link; use" env EDITOR='sed -i s/outside/new/' gov edit "$dir/file"
 	rm -r "$new/dir"
 	like "$(LC_ALL=C gov apply -n "$new" "$dir")" "*symbolic link while*regular file*" \
 	    "a file is to take a link's place"
@@ -128,7 +128,7 @@ test_links()
 	gov apply "$new" "$dir" > "$tmp/out"
 	is "$(readlink "$dir/link")" "$out/file" "a link of theirs comes as a link"
 	mkfifo "$new/pipe"
-	refused "only files, directories and links" timeout 60 gov apply "$new" "$dir"
+	refused "only regular files" timeout 60 gov apply "$new" "$dir"
 }
 
 test_too_many()
@@ -168,8 +168,8 @@ test_conflict()
 	    echo x > sites/x; sed -i s/one/1/ $B/config/web/first'" \
 	    gov edit "$A/config/web" 2> "$tmp/err"
 	nok "as a whole" test -e "$A/config/web/sites/x"
-	ok "and told which file it was" grep -q "web/first: somebody else" "$tmp/err"
-	kept=$(sed -n 's/.*what you have written is in //p' "$tmp/err")
+	ok "and told which file it was" grep -q "web/first: conflict" "$tmp/err"
+	kept=$(sed -n 's/.*your edits are saved in //p' "$tmp/err")
 	ok "what he has written is kept" grep -q 5 "$kept/first"
 	sync_host "$A"
 	ok "or both are merged" env VISUAL="sh -c 'sed -i s/five/5/ first
@@ -185,7 +185,7 @@ test_conflict()
 	exits 4 "and what was replaced by a link meanwhile" env VISUAL="sh -c 'echo x >> dir/f
 	    rm -r $A/config/web/dir; ln -s $tmp/host $A/config/web/dir'" \
 	    gov edit -m "$A/config/web" 2> "$tmp/err"
-	kept=$(sed -n 's/.*what you have written is in //p' "$tmp/err")
+	kept=$(sed -n 's/.*your edits are saved in //p' "$tmp/err")
 	is "$(cat "$kept/dir/f")" "$(printf 'public\nx')" "isn't merged with what that leads to"
 }
 

@@ -139,7 +139,7 @@ fault 4 replay_delay_ms 20000
 echo newer > "$A/config/free/g"
 exits 1 "O11: one that is too slow is a failure" \
     gov sync --all --within 1s "$A" > "$tmp/said" 2>&1
-like "$(cat "$tmp/said")" "*h4 shows revision*" "O11: and is named"
+like "$(cat "$tmp/said")" "*h4 is at revision*" "O11: and is named"
 fault 4 replay_delay_ms 0
 kill -TERM "$(cluster pid 4)"
 wait_for 5 grep -q left "$A/nodes/h4/state"

@@ -29,7 +29,7 @@ cluster down
 nok "govfs(7)'s line for a new cluster is refused there" "$GOV" init --name h1 \
     --state "$(state 1)" -c "$tmp/new.conf" --listen 127.0.0.1:7440 \
     --members h1=1f@127.0.0.1:7440,b=2f@127.0.0.2:7440 2> "$tmp/why"
-like "$(cat "$tmp/why")" "*initialised before*more hosts*" "and says where to look"
+like "$(cat "$tmp/why")" "*already initialized*add hosts*" "and says where to look"
 edit 1 's/^h1 = .*/&\nb = 2f 127.0.0.2:7440\nc = 3f 127.0.0.3:7440/'
 ok "a longer list is refused at the start" refused 1
 like "$(cat "$tmp/why")" "*adds b (000000000000002f)*gov invite*gov join*" \

@@ -190,7 +190,7 @@ watcher=$(cluster add observer)
 echo kept > "$(host 1)/config/kept"
 sync_host "$(host 1)"
 nok "with a majority nothing is recovered" on 1 recover --from-this-host --yes 2> "$tmp/why"
-like "$(cat "$tmp/why")" "*has a majority*" "since there is one"
+like "$(cat "$tmp/why")" "*has quorum*" "since there is one"
 impatient 1
 cluster restart 1
 for i in 2 3 4; do cluster kill $i; done
@@ -200,10 +200,10 @@ like "$(cat "$tmp/why")" "*revision*nothing was changed*" "it asks before it doe
 like "$(on 1 status --json)" "*\"$DIR/1/govfs.conf\"*" "a host says what configures it"
 ok "a new cluster begins with this host's tree" on 1 recover --from-this-host --yes \
     > "$tmp/next" 2> "$tmp/why"
-like "$(cat "$tmp/next")" "*gov invite here, and gov join on the others*moved away*" \
+like "$(cat "$tmp/next")" "*'gov invite' here, and 'gov join' on the other*moved away*" \
     "and says how the others come into it"
 is "$(grep '^gov: ' "$tmp/why")" \
-    "gov: the backup has what this host has; others may have newer changes" \
+    "gov: backing up this host's local data; other hosts may have newer changes" \
     "and nothing is said to have failed"
 nok "there the old one has become a comment" grep -q '^\[members' "$DIR/1/govfs.conf"
 cluster start 1

@@ -121,7 +121,7 @@ cluster start 1
 ok "without a majority it is critical" wait_for 10 grep -q '^critical +.*no-majority.h1' "$tmp/told"
 is "$(sed 's/ -.*//' "$tmp/told" | grep -c host-down.h2)" 1 \
     "what it was told before this host's crash isn't raised again"
-ok "on the screen" wait_for 5 shows 'CRITICAL: h1 hears 1 of 3'
+ok "on the screen" wait_for 5 shows 'CRITICAL: no quorum: h1 reaches 1 of 3'
 terminal send-keys q
 ok "q ends it" wait_for 5 grep -qx 0 "$tmp/ended"
 done_testing

@@ -223,7 +223,7 @@ def wait(newest):
     ok(abs(said(1, 'tree_ahead_ms') - DAY) < 600, 'O8: .gov/health says how far the '
         'tree is ahead', said(1, 'tree_ahead_ms'))
     text = subprocess.run([GOV, 'status', HOST[1]], capture_output=True, text=True).stdout
-    ok("time: the tree's is 24 h ahead" in text or "time: the tree's is 23 h ahead" in text,
+    ok("time: cluster time is 24 h ahead" in text or "time: cluster time is 23 h ahead" in text,
         'O8: so does gov status', text)
 
 

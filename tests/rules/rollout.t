@@ -70,7 +70,7 @@ is "$(stat -c '%F %a %u:%g' "$A/app/f.json") $(ls -A "$A/app")" "regular file 64
     "and is the same kind of file"
 
 nok "where the command fails" roll 3 --until '[ "$GOV_RING" = canary ]' > /dev/null 2> "$tmp/said"
-like "$(cat "$tmp/said")" "*goes back, at ring 10%*" "that is said"
+like "$(cat "$tmp/said")" "*rolling back at ring 10%*" "that is said"
 ok "R4: and all have the old one" wait_for 5 have app/f.json "2 2 2"
 touch "$tmp/end"
 wait $reader
@@ -101,7 +101,7 @@ first=$!
 wait_for 5 have app/f.json "4 5 4"
 cluster kill 2
 nok "R4: one whose canary dies goes back by itself" wait $first
-like "$(cat "$tmp/said")" "*there is an alarm: h2*" "for that alarm"
+like "$(cat "$tmp/said")" "*alarm was raised: h2*" "for that alarm"
 cluster start 2
 ok "on all hosts" wait_for 5 have app/f.json "4 4 4"
 done_testing

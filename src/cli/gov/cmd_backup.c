@@ -83,18 +83,18 @@ backup_run(const struct gov_args *args)
 
 	if (outside_is_url(path))
 		return args->value[OPT_VERIFY] != NULL ? verify_archive(args, path) :
-		    gov_usage("%s: hosts ship there by themselves, with url in [archive] of "
-		    "govfs.conf", path);
+		    gov_usage("%s: cannot write a backup to a URL; for continuous backup, set url "
+		    "in [archive] of govfs.conf", path);
 	if (args->value[OPT_VERIFY] != NULL)
 		return fsck_is_archive(path) ? whole_verify(args, path) : verify_backup(args, path);
 	if (keep != NULL && (!gov_parse_rev(keep, &n_keep) || n_keep == 0))
-		return gov_usage("--keep %s: not a number above 0", keep);
+		return gov_usage("--keep %s: expected a number above 0", keep);
 	is_dir = stat(path, &st) == 0 && S_ISDIR(st.st_mode);
 	if (!is_dir && keep != NULL)
-		return gov_usage("--keep is for a directory, and %s is none", path);
+		return gov_usage("--keep requires a directory, but %s is not one", path);
 	if (args->value[OPT_HISTORY] != NULL)
-		return is_dir ? gov_usage("--history needs the name of a file, and %s is a "
-		    "directory", path) : whole_make(args, args->value[OPT_MOUNT], path);
+		return is_dir ? gov_usage("--history requires a file name, but %s is a directory",
+		    path) : whole_make(args, args->value[OPT_MOUNT], path);
 	if (!is_dir && (why = bad_name(path)) != NULL)
 		return gov_usage("%s: %s", path, why);
 	return make_backup(args, path, is_dir, n_keep);
@@ -108,10 +108,10 @@ bad_name(const char *path)
 		"*.bz2", "*.lz4", "*.zip" };
 
 	if (strcmp(path, "-") == 0 && isatty(STDOUT_FILENO))
-		return "standard output is a terminal: name a file, or pipe it on";
+		return "standard output is a terminal; give a file name, or redirect the output";
 	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
 		if (fnmatch(others[i], path, 0) == 0)
-			return "backups are .tar, or compressed .tar.zst";
+			return "unsupported format; use .tar, or .tar.zst for compression";
 	return NULL;
 }
 
@@ -156,7 +156,7 @@ make_backup(const struct gov_args *args, const char *path, bool is_dir, uint64_t
 	if (!gov_find(args, args->value[OPT_MOUNT], &place))
 		return EXIT_FAILED;
 	gov_job_begin(&place, "backup");
-	gov_job_step("writes the tree");
+	gov_job_step("writing the backup");
 	newest = whole_catch_up(&place);
 	for (int n = 0; n < TRIES && code == AGAIN; n++) {
 		long long before = t.daemon;
@@ -166,8 +166,7 @@ make_backup(const struct gov_args *args, const char *path, bool is_dir, uint64_t
 			n = 0;
 	}
 	if (code == AGAIN)
-		code = gov_fail("%s: the daemon has ended the backup early, again and again; "
-		    "its log may say why", path);
+		code = gov_fail("%s: govfsd repeatedly aborted the backup; see its log", path);
 	if (code == EXIT_OK && newest)
 		tell_daemon(&place, &facts);
 	gov_place_fini(&place);
@@ -176,7 +175,7 @@ make_backup(const struct gov_args *args, const char *path, bool is_dir, uint64_t
 	tarfile_tell(args, t.path, &facts);
 	/* Old ones go only where there is a new one. */
 	if (n_keep > 0 && (err = file_rotate(t.path, n_keep)) != 0)
-		return gov_fail("%s: an old backup: %s", path, strerror(-err));
+		return gov_fail("%s: cannot remove an old backup: %s", path, strerror(-err));
 	return EXIT_OK;
 }
 
@@ -228,7 +227,7 @@ receive_backup(struct transfer *t, uint64_t n_nodes, struct load_facts *ret)
 	int err;
 
 	if (load == NULL)
-		return gov_fail("no memory");
+		return gov_fail("out of memory");
 	while ((err = load_next(load, &e)) == 1)
 		tarfile_progress("backup", load_facts(load)->n_entries, n_nodes);
 	tarfile_progress_end();
@@ -239,8 +238,7 @@ receive_backup(struct transfer *t, uint64_t n_nodes, struct load_facts *ret)
 	if (t->err != 0)
 		gov_fail("%s: %s", t->path, strerror(-t->err));
 	else if (err != 0 && !again)
-		gov_fail("the daemon has ended the backup early: %s; its log may "
-		    "say why", load_why(load));
+		gov_fail("govfsd aborted the backup: %s; see its log", load_why(load));
 	load_close(load);
 	return err == 0 ? EXIT_OK : again ? AGAIN : EXIT_FAILED;
 }

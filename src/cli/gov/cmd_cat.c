@@ -113,7 +113,7 @@ print_file_json(const char *path, struct buf *data)
 	}
 	if (json_object_set_new(obj, key, text) != 0) {
 		json_decref(obj);
-		return gov_fail("no memory");
+		return gov_fail("out of memory");
 	}
 	gov_print_json(obj);
 	return EXIT_OK;

@@ -108,7 +108,7 @@ is_reason(const char *why)
 {
 	if (why == NULL || strlen(why) <= LIMIT_FREEZE_WHY)
 		return true;
-	gov_usage("a reason has no more than %d bytes", LIMIT_FREEZE_WHY);
+	gov_usage("the reason must be at most %d bytes", LIMIT_FREEZE_WHY);
 	return false;
 }
 
@@ -124,13 +124,15 @@ freeze_run(const struct gov_args *args)
 	if (args->argc == 0)
 		return why == NULL && until == NULL ? list_frozen(args, NULL) : EXIT_HELP;
 	if (why == NULL || *why == '\0')
-		return gov_usage("say why, by -m: who is refused is told that");
+		return gov_usage("a freeze requires a reason, which is shown to refused writers; "
+		    "add -m TEXT");
 	if (!is_reason(why))
 		return EXIT_USAGE;
 	if (!find_steered(args, args->argv[0], &place))
 		return EXIT_FAILED;
 	if (until != NULL && !parse_until(&place, until, &until_ns))
-		code = gov_usage("--until %s: not a time to come, as 2h, 06:00 or 2026-12-27",
+		code = gov_usage("--until %s: expected a future time, for example 2h, 06:00 or "
+		    "2026-12-27",
 		    until);
 	else
 		code = ask_freeze(&place, json_pack("{s:s, s:I}", "request", "freeze", "until_ns",
@@ -163,7 +165,7 @@ break_lock(const struct gov_args *args, const char *token, const char *why)
 	int code;
 
 	if (token != NULL && (!gov_parse_rev(token, &number) || number == 0))
-		return gov_usage("--token %s: not a token", token);
+		return gov_usage("--token %s: expected a fencing token (a number above 0)", token);
 	if (!is_reason(why))
 		return EXIT_USAGE;
 	if (!find_steered(args, args->argv[0], &place))

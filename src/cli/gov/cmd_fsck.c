@@ -49,8 +49,8 @@ fsck_main(const struct gov_args *args)
 	if (worst >= 0)
 		return codes[worst];
 	gov_fail("%s: %s", args->argv[0], worst == -EBUSY ?
-	    "its daemon runs: stop that first" : worst == -ENOENT ?
-	    "this is no host's state directory" : strerror(-worst));
+	    "govfsd is using this state directory; stop it first" : worst == -ENOENT ?
+	    "not a govfs state directory" : strerror(-worst));
 	return 8;
 }
 

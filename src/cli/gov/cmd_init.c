@@ -135,12 +135,12 @@ begin_from(const struct gov_args *args, const struct identity *id, const char *s
 	int code;
 
 	if ((outside_is_url(from) || fsck_is_archive(from)) && args->value[OPT_MEMBERS] != NULL)
-		return gov_usage("--members: with its history a tree is one host's at first: "
-		    "the others come by gov invite and gov join");
+		return gov_usage("--members cannot be used when restoring with history; start with "
+		    "one host, then add the others with 'gov invite' and 'gov join'");
 	if (!id->founder && identity_has_cluster(id))
-		return gov_usage("--from begins a new cluster: this host gets the tree from the "
-		    "others of the one that it has; where all are lost, take id and [members] out "
-		    "of its configuration");
+		return gov_usage("--from creates a new cluster, but this host is configured for an "
+		    "existing one and will get its data from the other members; if all of them are "
+		    "lost, remove id and [members] from the configuration");
 	if (!outside_is_url(from))
 		return leave_backup(from, state);
 	code = outside_file(&archive, fetched);
@@ -203,13 +203,13 @@ was_lost(const char *path)
 	if (*cluster == '\0' && callers_find(conf.listen, id))
 		hex_print(id, sizeof(id), cluster);
 	if (*cluster == '\0') {
-		fputs("gov: a new, empty cluster begins here.  If this host has lost its disk, and "
-		    "others have the tree: LOST DISKS in govfsd(8)\n", stderr);
+		fputs("gov: creating a new, empty cluster. If this host lost its disk and should "
+		    "rejoin an existing cluster, see LOST DISKS in govfsd(8)\n", stderr);
 		return EXIT_OK;
 	}
-	return gov_fail("this was a host of cluster %s, which has its tree.  To come back: gov "
-	    "member remove HOST and gov invite on another one, then gov join here.  Or gov "
-	    "init --cluster, with 32 other digits, begins a new one", cluster);
+	return gov_fail("this host was a member of cluster %s. To rejoin, run 'gov member remove "
+	    "HOST' and 'gov invite' on a member, then 'gov join' here. To create a new cluster "
+	    "instead, run 'gov init --cluster' with a new 32-digit id", cluster);
 }
 
 static int
@@ -228,8 +228,8 @@ check_dir(const char *state)
 	int fd = identity_dir(state);
 
 	if (fd == -EPERM)
-		return gov_fail("%s: somebody else owns this directory, and could take this "
-		    "host's key: give it to root, or name another", state);
+		return gov_fail("%s: another user owns this directory and could read this host's "
+		    "key; chown it to root, or choose another directory", state);
 	if (fd < 0)
 		return gov_fail("%s: %s", state, strerror(-fd));
 	close(fd);
@@ -245,22 +245,23 @@ leave_backup(const char *from, const char *state)
 	int err;
 
 	if (stat(from, &st) == 0 && !S_ISREG(st.st_mode))
-		return gov_usage("%s: say --from FILE: a backup, which is read twice", from);
+		return gov_usage("%s: --from requires a regular file, because the backup is read "
+		    "twice", from);
 	if (fsck_is_archive(from))
 		return whole_leave(from, state);
 	if (tarfile_read(from, NULL, NULL, &facts) != EXIT_OK)
 		return EXIT_FAILED;
 	err = import_leave(from, &facts, state);
 	return err == 0 ? EXIT_OK :
-	    gov_fail("%s: %s in %s", from, strerror(-err), state);
+	    gov_fail("cannot stage the backup %s: %s in %s", from, strerror(-err), state);
 }
 
 static int
 made_before(const struct gov_args *args, const char *state)
 {
-	return gov_fail("%s: this host has been initialised before%s", state,
+	return gov_fail("%s: this host is already initialized%s", state,
 	    args->value[OPT_MEMBERS] == NULL ? "" :
-	    "; how its tree comes to more hosts, govfs.conf(5) says");
+	    "; see govfs.conf(5) for how to add hosts");
 }
 
 static bool
@@ -291,21 +292,21 @@ identity_from(const struct gov_args *args, struct identity *ret)
 	*ret = (struct identity){ 0 };
 	if (args->value[OPT_TO] != NULL &&
 	    (args->value[OPT_FROM] == NULL || !outside_is_url(args->value[OPT_FROM])))
-		return gov_usage("--to is for --from URL: a backup has one moment");
+		return gov_usage("--to requires --from with an archive URL; a backup file restores "
+		    "to one revision only");
 	if (args->value[OPT_FOLLOW] != NULL &&
 	    (args->value[OPT_FROM] != NULL || args->value[OPT_MEMBERS] != NULL))
-		return gov_usage("--follow: such a host has the archive's tree, and no other "
-		    "hosts");
+		return gov_usage("--follow cannot be combined with --from or --members");
 	if (conf_path(args) == NULL && wants_conf(args))
-		return gov_usage("--name, --listen and --members go into a "
-		    "configuration: say -c FILE");
+		return gov_usage("--name, --listen and --members are written to a configuration "
+		    "file; add -c FILE");
 	if (cluster != NULL &&
 	    hex_parse(cluster, ret->cluster, sizeof(ret->cluster)) != 0)
-		return gov_usage("--cluster %s: not 32 hexadecimal digits",
+		return gov_usage("--cluster %s: expected 32 hexadecimal digits",
 		    cluster);
 	if (member != NULL && (hex_parse_u64(member, &ret->member) != 0 ||
 	    ret->member == 0))
-		return gov_usage("--id %s: not a hexadecimal number above 0",
+		return gov_usage("--id %s: expected a hexadecimal number above 0",
 		    member);
 	return EXIT_OK;
 }
@@ -364,7 +365,7 @@ conf_write(const struct gov_args *args, const char *path, struct identity *id,
 		mkdir("/etc/govfs", 0755);
 	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
 	if (fd == -1 && errno == EEXIST) {
-		fprintf(stderr, "gov: %s is kept as it is\n", path);
+		fprintf(stderr, "gov: %s already exists and was left unchanged\n", path);
 		err = conf_check(path, id);
 		return err != EXIT_OK ? err : conf_agrees(args, path);
 	}
@@ -394,7 +395,7 @@ conf_agrees(const struct gov_args *args, const char *path)
 	int err;
 
 	if (f == NULL || print_conf(args, &nobody, f) != 0)
-		return gov_fail("a temporary file: %s", strerror(errno));
+		return gov_fail("cannot write a temporary file: %s", strerror(errno));
 	snprintf(name, sizeof(name), "/dev/fd/%d", fileno(f));
 	err = conf_load(name, &typed, why, sizeof(why));
 	fclose(f);
@@ -409,9 +410,8 @@ conf_agrees(const struct gov_args *args, const char *path)
 		same = m != NULL &&
 		    strcmp(m->address, typed.members[i].address) == 0;
 	}
-	return same ? EXIT_OK : gov_fail("%s has another cluster or other "
-	    "members than --cluster and --members say: move it away, or leave "
-	    "these out", path);
+	return same ? EXIT_OK : gov_fail("%s conflicts with --cluster or --members; move the file "
+	    "away, or omit these options", path);
 }
 
 /* The daemon will accept it, and finds itself among the members. */

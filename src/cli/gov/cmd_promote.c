@@ -78,15 +78,17 @@ tell_missing(const struct promotion *p)
 	char when[WHEN_BYTES];
 
 	if (p->archive == NULL) {
-		fprintf(stderr, "This host has revision %lld.  What the old cluster has changed "
-		    "later is missing.\nNothing keeps it from going on: see that it never runs "
-		    "again.\n", gov_int(p->status, "rev"));
+		fprintf(stderr, "This host has revision %lld. Later changes in the old cluster "
+		    "will be lost.\n"
+		    "The old cluster will not be fenced: make sure that it never runs again.\n",
+		    gov_int(p->status, "rev"));
 		return;
 	}
 	when_print((uint64_t)heard, when);
-	fprintf(stderr, "The archive has revision %lld; %s wrote to it last at %s, %lld s ago.\n"
-	    "What the old cluster has changed since about then is missing, unless it still ships "
-	    "that.\nIt is fenced now: it changes nothing any more, once it reaches the archive.\n",
+	fprintf(stderr, "The archive has revision %lld; %s last wrote to it at %s, %lld s ago.\n"
+	    "Changes that the old cluster has not uploaded will be lost.\n"
+	    "The old cluster will be fenced: it stops accepting writes when it next reaches the "
+	    "archive.\n",
 	    gov_int(p->archive, "rev"), gov_str(p->archive, "by"), when, age_s < 0 ? 0 : age_s);
 }
 
@@ -105,13 +107,13 @@ put_fence(struct promotion *p)
 	unsetenv("GOV_FENCE");
 	fence = json_object_get(p->archive, "fence");
 	if (hex_parse(gov_str(fence, "cluster"), p->id.cluster, sizeof(p->id.cluster)) != 0)
-		return gov_fail("the fence is not in the archive, where it was put: say that "
-		    "again");
+		return gov_fail("cannot read the fence marker back from the archive; run 'gov "
+		    "promote' again");
 	if (invite_parse(gov_str(fence, "code"), &p->invite) != 0)
 		p->invite.address[0] = '\0';
 	if (json_is_true(json_object_get(p->archive, "goes_on")))
-		gov_note("the old cluster goes on: stop its hosts, what they change now is "
-		    "missing");
+		gov_note("the old cluster goes on accepting writes, which the new cluster will not "
+		    "have; stop its hosts");
 	return EXIT_OK;
 }
 
@@ -180,8 +182,8 @@ found_cluster(struct promotion *p)
 	snprintf(wanted, sizeof(wanted), "revision %lld", gov_int(p->archive, "rev"));
 	snprintf(tree, sizeof(tree), "%s.promoted", p->state);
 	code = host_wait(&p->place, CATCH_UP_S, has_caught_up, wanted,
-	    "doesn't get here: gov status says why; with --unfenced this host goes on with what "
-	    "it has");
+	    "has not reached this host; run 'gov status' to see why, or use --unfenced to promote "
+	    "with the data that this host has");
 	if (code == EXIT_OK)
 		code = host_gov((const char *[]){"backup", "--history", tree, NULL}, p->state);
 	if (code == EXIT_OK)
@@ -189,13 +191,15 @@ found_cluster(struct promotion *p)
 	if (code != EXIT_OK)
 		return code;
 	if (become_founder(p, tree) != EXIT_OK)
-		return gov_fail("gov init --from %s begins the cluster, once that is mended", tree);
+		return gov_fail("fix the error above, then run 'gov init --from %s' to create the "
+		    "cluster", tree);
 	(void)unlink(tree);
-	printf("a new cluster has this host's tree; what was there before is in %s.  %s; then %s\n",
-	    old, gov_start_host(p->state) ? "It runs" : "Start govfsd",
+	printf("created a new cluster from this host's data; the previous state is in %s.  %s; "
+	    "then %s\n",
+	    old, gov_start_host(p->state) ? "govfsd is running" : "Start govfsd",
 	    p->invite.address[0] != '\0' ?
-	    "gov promote on the other hosts that follow, within an hour" :
-	    "gov invite here, and gov join on the others");
+	    "run 'gov promote' on the other mirrors within an hour" :
+	    "run 'gov invite' here and 'gov join' on the other hosts");
 	return EXIT_OK;
 }
 
@@ -206,16 +210,17 @@ join_promoted(struct promotion *p, const json_t *fence)
 	char old[PATH_MAX];
 
 	if (*code == '\0')
-		return gov_fail("%s has been promoted: gov invite there, and gov join here", name);
-	fprintf(stderr, "%s has been promoted: this host joins its cluster.\n", name);
+		return gov_fail("%s has already been promoted; run 'gov invite' on that host and "
+		    "'gov join' here", name);
+	fprintf(stderr, "%s has been promoted already; joining its cluster.\n", name);
 	if (!host_is_confirmed(p->args->value[OPT_YES] != NULL) ||
 	    leave_old_life(p, old) != EXIT_OK)
 		return EXIT_FAILED;
 	if (host_gov((const char *[]){"join", code, p->conf != NULL ? "-c" : NULL, p->conf, NULL},
 	    p->state) == EXIT_OK)
 		return EXIT_OK;
-	return gov_fail("gov invite on %s, and gov join here, once that one runs; what this host "
-	    "was is in %s", name, old);
+	return gov_fail("cannot join; once %s is running, run 'gov invite' there and 'gov join' "
+	    "here. This host's previous state is in %s", name, old);
 }
 
 static int
@@ -224,10 +229,11 @@ promote_mirror(struct promotion *p)
 	bool fences = p->args->value[OPT_UNFENCED] == NULL;
 
 	if (strcmp(gov_str(p->status, "role"), "mirror") != 0)
-		return gov_fail("this host follows no archive, as by gov init --follow; gov member "
-		    "promote gives a vote to a host that observes");
+		return gov_fail("this host is not a mirror (see 'gov init --follow'); to make an "
+		    "observer a voter, use 'gov member promote'");
 	if (fences && ask_archive(p, "tell", NULL) != EXIT_OK)
-		return gov_fail("so the old cluster can't be fenced; --unfenced does without that");
+		return gov_fail("cannot fence the old cluster without access to the archive; use "
+		    "--unfenced to promote anyway");
 	if (others_fence(p) != NULL)
 		return join_promoted(p, others_fence(p));
 	tell_missing(p);

@@ -72,7 +72,7 @@ say_trace(const struct gov_args *args)
 	if (text == NULL)
 		return EXIT_OK;
 	if (traceparent_take(slice_str(text), clean).len == 0)
-		return gov_usage("--traceparent %s: not as W3C has it, which is as "
+		return gov_usage("--traceparent %s: expected a W3C traceparent, for example "
 		    "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01", text);
 	return gov_begin_with(args, "TRACEPARENT", text);
 }
@@ -91,9 +91,9 @@ parse_put(const struct gov_args *args, struct condition *only, struct draft_end 
 		return gov_usage("--if-rev %s: not a revision", if_rev);
 	if (token != NULL &&
 	    (!gov_parse_rev(token, &only->token) || only->token == 0))
-		return gov_usage("--token %s: not a token", token);
+		return gov_usage("--token %s: expected a fencing token (a number above 0)", token);
 	if (trial->trial_s != 0 && (if_rev != NULL || token != NULL))
-		return gov_usage("what is to go back can't have --if-rev or --token");
+		return gov_usage("--confirm and --for cannot be combined with --if-rev or --token");
 	return say_trace(args);
 }
 
@@ -242,7 +242,8 @@ put_failed(const struct gov_args *args, const char *path, int err)
 
 	if (err == -ESTALE && args->value[OPT_IF_REV] == NULL &&
 	    args->value[OPT_TOKEN] != NULL) {
-		gov_note("%s: conflict: the lock has been granted anew since that token",
+		gov_note("%s: conflict: the fencing token is stale, because the lock has been "
+		    "granted again",
 		    path);
 		return EXIT_CONFLICT;
 	}

@@ -63,10 +63,12 @@ restore_run(const struct gov_args *args)
 	if (from == NULL)
 		return restore_past(args, &how);
 	if (strcmp(from, "-") == 0 || (stat(from, &st) == 0 && !S_ISREG(st.st_mode)))
-		return gov_usage("say --from FILE: a backup, which is read twice");
+		return gov_usage("--from requires a regular file, because the backup is read "
+		    "twice");
 	if ((how.to != NULL && !outside_is_url(from)) || how.dry_run || how.parts ||
 	    args->argc != 1)
-		return gov_usage("of a backup one path comes back, as it is there");
+		return gov_usage("--from restores exactly one path and does not support --dry-run "
+		    "or --parts; --to requires an archive URL");
 	code = restore_find(args, path, &place);
 	if (code != EXIT_OK)
 		return code;
@@ -122,7 +124,7 @@ extract_backup(struct restore *r, const struct gov_place *place, const char *fro
 {
 	int code = restore_begin(r, place->mount) == 0 ? EXIT_OK : EXIT_FAILED;
 
-	gov_job_step("brings its files back");
+	gov_job_step("restoring files");
 	if (code == EXIT_OK)
 		code = tarfile_read(from, put_uninterrupted, r, ret);
 	if (code == EXIT_OK && interrupted == 0 && restore_publish(r) != 0)
@@ -140,13 +142,13 @@ restore_backup(const struct gov_args *args, const struct gov_place *place, const
 
 	r = restore_new(slice_str(place->rel));
 	if (r == NULL)
-		return gov_fail("no memory");
+		return gov_fail("out of memory");
 	for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++) {
 		if (signal(signals[i], on_signal) == SIG_IGN)
 			signal(signals[i], SIG_IGN); /* nohup(1) */
 	}
 	gov_job_begin(place, "restore");
-	gov_job_step("reads the backup");
+	gov_job_step("reading the backup");
 	code = tarfile_read(from, restore_look, r, ret);
 	if (code == EXIT_OK && !is_done(args, place, from, ret))
 		code = extract_backup(r, place, from, ret);

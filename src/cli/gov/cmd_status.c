@@ -100,16 +100,16 @@ print_summary(const json_t *st)
 		    *leader != '\0' ? leader : "unknown", gov_int(st, "term"), gov_int(st, "rev"),
 		    gov_int(st, "alive"), gov_int(st, "voters"));
 	if (json_object_get(st, "catching_up") != NULL)
-		printf("catching up %lld %%: this host shows its old tree until "
-		    "it has the new one\n", gov_int(st, "catching_up"));
+		printf("catching up %lld %%: this host serves stale data until the checkpoint is "
+		    "installed\n", gov_int(st, "catching_up"));
 	if (*sick != '\0')
 		printf("%s%s\n", json_object_get(st, "disk_is_fine") != NULL ? "" :
 		    "disk: ", sick);
 	if (json_object_get(st, "remedy") != NULL)
 		printf("    %s\n", gov_str(st, "remedy"));
 	if (json_object_get(st, "twin") != NULL)
-		printf("copy: another machine, at %s, has this host's key, and nobody listens "
-		    "to it: there, gov join with a new code makes it a host of its own\n",
+		printf("copy: another machine, at %s, has this host's key and is ignored as a "
+		    "clone; run 'gov join' on it with a new token\n",
 		    gov_str(st, "twin"));
 	print_without_key(st);
 	print_clocks(st);
@@ -124,7 +124,8 @@ print_without_key(const json_t *st)
 
 	if (list == NULL || gov_int(st, "voters") < 2)
 		return;
-	printf("keys: anybody may pass for a host until all have shown theirs; missing:");
+	printf("keys: peer authentication is not enforced until all hosts have registered their "
+	    "keys; missing:");
 	json_array_foreach(list, i, name)
 		printf("%s %s", i == 0 ? "" : ",", json_string_value(name));
 	putchar('\n');
@@ -151,7 +152,7 @@ print_clock(const char *host, long long ahead_ms)
 		return;
 	printf("clock: %s's is ", host);
 	print_age((ahead_ms < 0 ? -ahead_ms : ahead_ms) / 1000);
-	printf(" %s most others', whose time counts: set it\n",
+	printf(" %s the cluster's median time; check NTP\n",
 	    ahead_ms > 0 ? "ahead of" : "behind");
 }
 
@@ -172,9 +173,10 @@ print_clocks(const json_t *st)
 	}
 	if (tree_ms == 0)
 		return;
-	printf("time: the tree's is ");
+	printf("time: cluster time is ");
 	print_age(tree_ms / 1000);
-	printf(" ahead, since a clock was; it goes on when the clocks are there\n");
+	printf(" ahead, because a host clock was ahead earlier; this clears when real time catches "
+	    "up\n");
 }
 
 /* Only where backups are made: others have theirs elsewhere. */
@@ -303,7 +305,7 @@ print_hosts(const json_t *st)
 	json_t *m;
 
 	if (table == NULL)
-		return gov_fail("no memory");
+		return gov_fail("out of memory");
 	for (int c = 0; c < N_COLS; c++)
 		scols_table_new_column(table, columns[c], 0,
 		    c >= COL_APPLIED && c <= COL_LAG ? SCOLS_FL_RIGHT : 0);

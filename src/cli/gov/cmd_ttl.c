@@ -44,8 +44,8 @@ ttl_run(const struct gov_args *args)
 		err = setxattr(path, "gov.lifetime", value, strlen(value), 0) ==
 		    0 ? 0 : -errno;
 		if (err == -EINVAL)
-			return gov_usage("%s: not a duration from 100ms to "
-			    "365d, as in 500ms, 10s, 5m, 24h, 30d", ttl);
+			return gov_usage("%s: expected a duration from 100ms to 365d, for example "
+			    "500ms, 10s, 5m, 24h or 30d", ttl);
 		if (err != 0)
 			return gov_fail_why(args, path, err);
 	}

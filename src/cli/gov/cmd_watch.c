@@ -99,7 +99,7 @@ watch_operands(struct watcher *w, char **paths, int n)
 
 	w->operands = calloc(n, sizeof(*w->operands));
 	if (w->operands == NULL)
-		return gov_fail("no memory");
+		return gov_fail("out of memory");
 	for (int i = 0; i < n; i++) {
 		len = strlen(paths[i]);
 		while (len > 1 && paths[i][len - 1] == '/')
@@ -165,8 +165,8 @@ read_events(struct watcher *w)
 	for (char *at = block; at < block + n; at += sizeof(*ev) + ev->len) {
 		ev = (const struct inotify_event *)at;
 		if (ev->mask & IN_Q_OVERFLOW)
-			gov_fail("events came faster than they were read: what "
-			    "has changed is told once");
+			gov_fail("the inotify queue overflowed; rescanning and reporting each "
+			    "changed path once");
 		else
 			watch_event(w, ev);
 		for (unsigned i = 0; i < w->n_operands; i++) {

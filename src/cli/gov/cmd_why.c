@@ -55,7 +55,7 @@ why_run(const struct gov_args *args)
 		return code;
 	}
 	if (!is_known(reply)) {
-		gov_print("%s: nothing has failed there that this host remembers", path);
+		gov_print("%s: this host has no record of a failed operation on this path", path);
 	} else {
 		at = gov_int(reply, "at_ns") / 1000000000;
 		if (localtime_r(&at, &tm) != NULL)
@@ -77,7 +77,7 @@ void
 gov_name_manual(void)
 {
 	fflush(stdout);
-	gov_note("see WHEN SOMETHING IS WRONG in govfs(7): man govfs");
+	gov_note("see TROUBLESHOOTING in govfs(7): man govfs");
 }
 
 int
@@ -124,7 +124,7 @@ ask_why(const struct gov_args *args, const char *path)
 	} else if (request != NULL) {
 		reply = gov_request(&place, request);
 	} else {
-		gov_fail("%s: a daemon can be asked about names in UTF-8 only",
+		gov_fail("%s: the path must be valid UTF-8",
 		    path);
 	}
 	if (modes != NULL && reply != NULL)
@@ -160,7 +160,7 @@ find_refusal(const struct gov_place *place, bool *ret_closed)
 	for (; ret == NULL && slash != NULL; slash = strchr(slash + 1, '/')) {
 		*slash = '\0';
 		if (!mode_lets(path, X_OK))
-			ret = tell_refusal(path, "go through it");
+			ret = tell_refusal(path, "search this directory");
 		*slash = '/';
 	}
 	*ret_closed = ret != NULL;
@@ -180,7 +180,7 @@ refusal_there(char *path)
 		    "read or write it");
 	*strrchr(path, '/') = '\0';
 	return mode_lets(path, W_OK) ? NULL :
-	    tell_refusal(path, "make, rename or remove what is in it");
+	    tell_refusal(path, "create, rename or remove entries in it");
 }
 
 /* A name, or the number where there is none. */

@@ -96,8 +96,8 @@ guard_run(const char *path, int lock_fd, char **command,
 	ask_lease(&g.lease);
 	ask_lease(&g.lease); /* the first may have waited for the next daemon */
 	if (left_ms(&g.lease) == 0)
-		return gov_fail("%s: the lock is lost already: this host is cut "
-		    "off", path);
+		return gov_fail("%s: the lock was lost before the command started, because this "
+		    "host cannot reach the leader", path);
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == -1)
 		return gov_fail("socketpair: %s", strerror(errno));
 	sigfillset(&all);
@@ -142,8 +142,8 @@ front_run(pid_t pid, int guard)
 	poll(p, 1, END_MS);
 	waitpid(pid, NULL, WNOHANG);
 	if (n != sizeof(code))
-		return gov_fail("the guard of the lock was killed, and the "
-		    "command with it");
+		return gov_fail("the process that supervises the lock was killed, so the command "
+		    "was killed too");
 	if (was_interrupted && code == 128 + SIGINT) {
 		/* A shell goes on with its script unless we die of it, too. */
 		signal(SIGINT, SIG_DFL);
@@ -332,8 +332,9 @@ take_steps(struct lock_guard *g)
 	int signal;
 
 	if (g->begun_ns == 0 && left <= g->need_ms && g->command != 0) {
-		fprintf(stderr, "gov: the lock is being lost (%" PRIu64
-			" ms left), ending the command\n", left);
+		fprintf(stderr,
+		    "gov: the lock is being lost (%" PRIu64 " ms left); terminating the command\n",
+		    left);
 		g->is_lost = true;
 		g->begun_ns = now;
 	}
@@ -348,8 +349,8 @@ take_steps(struct lock_guard *g)
 	refuses = g->kills ?
 	    family_signal(g->command, SIGKILL, FAMILY_ALL) : 0;
 	if (refuses != 0 && !g->has_said)
-		fprintf(stderr, "gov: process %d is another user's and can't be "
-		    "ended: it goes on without the lock\n", (int)refuses);
+		fprintf(stderr, "gov: cannot terminate process %d, which belongs to another user; "
+		    "it keeps running without the lock\n", (int)refuses);
 	g->has_said |= refuses != 0;
 }
 

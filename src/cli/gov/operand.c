@@ -96,7 +96,7 @@ add_step(struct watcher *w, struct operand *op, const char *path, size_t at,
 	    sizeof(*steps));
 
 	if (dir == NULL || name == NULL || steps == NULL)
-		exit(gov_fail("no memory"));
+		exit(gov_fail("out of memory"));
 	op->steps = steps;
 	op->steps[op->n_steps++] = (struct waypoint){
 		.wd = watch_inode(w, at > 0 ? dir : ".", IN_ONLYDIR |
@@ -229,7 +229,7 @@ set_away(struct operand *op, bool away)
 {
 	if (op->away != away)
 		gov_fail("%s: %s", op->path, away ?
-		    "not mounted any more, waiting until it is" :
+		    "no longer mounted; waiting for the mount to return" :
 		    "mounted again");
 	op->away = away;
 }

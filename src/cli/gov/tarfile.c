@@ -35,7 +35,7 @@ tarfile_read(const char *path, tarfile_each_fn *each, void *arg,
 	load = load_open(infile_read, in);
 	if (load == NULL) {
 		infile_close(in);
-		return gov_fail("no memory");
+		return gov_fail("out of memory");
 	}
 	while (stop == 0 && (err = load_next(load, &e)) == 1) {
 		at = infile_at(in, &size);

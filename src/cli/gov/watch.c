@@ -47,7 +47,7 @@ attach_node(struct watch_node *parent, struct watch_node *n, const char *name)
 	free(n->name);
 	n->name = strdup(name);
 	if (n->name == NULL)
-		exit(gov_fail("no memory"));
+		exit(gov_fail("out of memory"));
 	n->parent = parent;
 	if (parent != NULL)
 		HASH_ADD_KEYPTR(hh, parent->names, n->name, strlen(n->name), n);
@@ -67,7 +67,7 @@ watch_add(struct watch_node *parent, const char *name, bool is_dir)
 	struct watch_node *n = calloc(1, sizeof(*n));
 
 	if (n == NULL)
-		exit(gov_fail("no memory"));
+		exit(gov_fail("out of memory"));
 	n->wd = -1;
 	n->is_dir = is_dir;
 	attach_node(parent, n, name);
@@ -126,7 +126,7 @@ watch_inode(struct watcher *w, const char *path, uint32_t mask)
 	if (errno != ENOSPC)
 		return -errno;
 	if (!w->full)
-		gov_fail("%s: the kernel watches no more for this user: raise "
+		gov_fail("%s: the inotify watch limit was reached; raise "
 		    "fs.inotify.max_user_watches", path);
 	w->full = true;
 	return -ENOSPC;
@@ -165,7 +165,7 @@ set_wd(struct watcher *w, struct watch_node *n, int wd)
 	if (at == NULL) {
 		at = calloc(1, sizeof(*at));
 		if (at == NULL)
-			exit(gov_fail("no memory"));
+			exit(gov_fail("out of memory"));
 		at->wd = wd;
 		HASH_ADD_INT(w->watched, wd, at);
 	}

@@ -109,7 +109,7 @@ ask_feed(struct feed_reader *f, int *ret_fd)
 			fprintf(stderr, "gov: watching since revision %lld\n",
 			    gov_int(reply, "rev"));
 		else if (f->waits)
-			gov_fail("the daemon is back");
+			gov_fail("reconnected to govfsd");
 		f->began = true;
 		f->waits = false;
 		say_mark(f, (uint64_t)gov_int(reply, "rev"));
@@ -128,7 +128,8 @@ feed_refused(struct feed_reader *f, json_t *reply)
 		return EXIT_TRIMMED;
 	}
 	if (strcmp(error, "EINVAL") == 0)
-		return gov_fail("the daemon is of an older release: restart it");
+		return gov_fail("the running govfsd is too old for --since; restart it with the "
+		    "current release");
 	if (strcmp(error, "EAGAIN") != 0)
 		return gov_fail("%s", text);
 	if (!f->waits)
@@ -171,14 +172,14 @@ follow_feed(struct feed_reader *f, int fd)
 		if (n > 0 && p[1].revents != 0)
 			return EXIT_OK; /* nobody reads it any more */
 		if (n == 0)
-			why = "doesn't answer";
+			why = "is not responding";
 		else if (!receive_lines(f, fd))
-			why = "has ended";
+			why = "has exited";
 		else
 			code = take_lines(f);
 	}
 	if (code == GO_ON) {
-		gov_fail("the daemon %s: waiting until it is back", why);
+		gov_fail("govfsd %s; waiting to reconnect", why);
 		f->waits = true;
 	}
 	return code;
@@ -220,8 +221,9 @@ static void
 say_current(struct feed_reader *f, bool current)
 {
 	if (current != f->current)
-		gov_fail(current ? "this host hears the others again" :
-		    "this host has no leader: what others change is told when it has");
+		gov_fail(current ? "this host has a leader again" :
+		    "this host has no leader; changes from other hosts will be reported when it "
+		    "reconnects");
 	f->current = current;
 }
 
@@ -234,7 +236,7 @@ take_feed_line(struct feed_reader *f, json_t *line)
 	} else if (json_is_false(json_object_get(line, "ok"))) {
 		return feed_refused(f, line);
 	} else if (line == NULL) {
-		return gov_fail("the daemon says what can't be read");
+		return gov_fail("cannot parse the reply from govfsd");
 	} else {
 		name_user(line);
 		gov_print_json(json_incref(line));

@@ -32,7 +32,7 @@ whole_catch_up(const struct gov_place *place)
 		close(fd);
 	json_decref(reply);
 	if (!there)
-		gov_note("the backup has what this host has; others may have newer changes");
+		gov_note("backing up this host's local data; other hosts may have newer changes");
 	return there;
 }
 
@@ -63,14 +63,14 @@ whole_make(const struct gov_args *args, const char *mount, const char *path)
 	if (gov_attend(&place, &code))
 		return code;
 	gov_job_begin(&place, "backup");
-	gov_job_step("waits for a checkpoint");
+	gov_job_step("waiting for a checkpoint");
 	(void)whole_catch_up(&place);
 	reply = gov_request(&place, json_pack("{s:s}", "request", "checkpoint"));
 	if (reply != NULL) {
 		snprintf(from, sizeof(from), "%.*s/checkpoints/%016llx",
 		    (int)(strrchr(place.control, '/') - place.control), place.control,
 		    (unsigned long long)gov_int(reply, "index"));
-		gov_job_step("copies it, and reads the copy");
+		gov_job_step("copying and verifying the checkpoint");
 		code = copy_archive(from, path);
 	}
 	json_decref(reply);

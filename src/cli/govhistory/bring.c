@@ -39,8 +39,8 @@ static bool walk_dir(struct tree_copy *, int from, int to);
 int
 bring_too_many(const char *what)
 {
-	return gov_fail("%s: more than %u files, or %u MiB, would change at once: take a part "
-	    "of them, or cp(1), which changes one after the other", what, LIMIT_BATCHED,
+	return gov_fail("%s: the change exceeds %u files or %u MiB, the limit for one commit; "
+	    "split it, or use cp(1), which is not atomic", what, LIMIT_BATCHED,
 	    LIMIT_FILE_MAX >> 20);
 }
 
@@ -132,11 +132,14 @@ walk_name(struct tree_copy *c, int from, int to, const char *name)
 	if (fstatat(from, name, &new, AT_SYMLINK_NOFOLLOW) == -1)
 		return refuse_source(c, strerror(errno));
 	if (!S_ISDIR(new.st_mode) && !S_ISREG(new.st_mode) && !S_ISLNK(new.st_mode))
-		return refuse_source(c, "only files, directories and links can be there");
+		return refuse_source(c,
+		    "only regular files, directories and symbolic links are supported");
 	if (there && S_ISDIR(new.st_mode) != S_ISDIR(old.st_mode))
-		return refuse_source(c, S_ISDIR(old.st_mode) ? "there is a directory of that name" :
-		    S_ISLNK(old.st_mode) ? "this is a directory, and a link in the tree" :
-		    "this is a directory, and a file in the tree");
+		return refuse_source(c, S_ISDIR(old.st_mode) ?
+		    "the target is a directory, but the source is not" :
+		    S_ISLNK(old.st_mode) ?
+		    "the source is a directory, but the target is a symbolic link" :
+		    "the source is a directory, but the target is a file");
 	if (!there || (!S_ISDIR(new.st_mode) && new.st_size != old.st_size)) {
 		c->n += c->counts;
 		c->bytes += S_ISREG(new.st_mode) ? (uint64_t)new.st_size : 0;
@@ -275,7 +278,7 @@ bring_tar(struct tree_draft *d, const char *file, const char *list, const char *
 		return bring_too_many(source);
 	snprintf(dir, sizeof(dir), "%s/dir", d->aside);
 	if (mkdir(dir, 0700) == -1 || gov_run(NULL, argv) != 0)
-		return gov_fail("%s: nothing was changed: tar(1) can't unpack it", source);
+		return gov_fail("%s: nothing was changed: tar(1) cannot unpack the file", source);
 	from = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (from == -1)
 		return gov_fail_errno(dir, -errno);
@@ -300,8 +303,8 @@ bring_patch(struct tree_draft *d, const char *file, const char *source)
 		code = fill_draft(d);
 	if (code != EXIT_OK)
 		return code;
-	return gov_run(NULL, argv) == 0 ? EXIT_OK : gov_fail("%s: nothing was changed: neither "
-	    "a directory, nor a tar file, nor a patch that fits", source);
+	return gov_run(NULL, argv) == 0 ? EXIT_OK : gov_fail("%s: nothing was changed: not a "
+	    "directory, a tar file or a patch that applies cleanly", source);
 }
 
 static int
@@ -332,7 +335,8 @@ bring(struct tree_draft *d, const char *source)
 	if (fd == -1 || fstat(fd, &st) == -1)
 		code = gov_fail_errno(source, -errno);
 	else if (d->mode != 0 && !S_ISDIR(d->mode))
-		code = gov_usage("%s: this is a file: name the directory that it is in", d->path);
+		code = gov_usage("%s: the target is a file; give its parent directory instead",
+		    d->path);
 	else
 		code = S_ISDIR(st.st_mode) ? overlay_source(d, fd, source) :
 		    bring_file(d, fd, source);

@@ -22,7 +22,7 @@ apply_run(const struct gov_args *args)
 	if (code != EXIT_OK)
 		return code;
 	gov_job_begin(&d.place, "apply");
-	gov_job_step("copies the files");
+	gov_job_step("copying files");
 	code = bring(&d, args->argv[0]);
 	if (code == EXIT_OK)
 		code = draft_publish(args, &d, &end);

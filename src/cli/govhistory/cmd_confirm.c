@@ -64,10 +64,10 @@ find_own_trial(const struct gov_args *args, const struct gov_place *place, uint6
 	}
 	json_decref(status);
 	if (n == 0)
-		return gov_fail("no change of yours waits for that: gov status lists those that "
-		    "do, gov log members what was taken back");
-	return n == 1 ? EXIT_OK : gov_usage("%zu changes of yours wait for that: gov status "
-	    "lists them; say which, by its path or by --rev", n);
+		return gov_fail("none of your changes is waiting for confirmation; 'gov status' "
+		    "lists pending changes, and 'gov log members' lists past rollbacks");
+	return n == 1 ? EXIT_OK : gov_usage("%zu of your changes are waiting for confirmation; "
+	    "select one by path or with --rev ('gov status' lists them)", n);
 }
 
 static int

@@ -85,7 +85,7 @@ diff_run(const struct gov_args *args)
 	int code;
 
 	if (n > 2)
-		return gov_usage("%s: no such path, and two revisions are enough",
+		return gov_usage("%s: no such path (at most two revisions can be given)",
 		    args->argv[2]);
 	if (!gov_find_in_tree(args, path, &place))
 		return EXIT_FAILED;

@@ -26,7 +26,8 @@ run_editor(const struct tree_draft *d)
 	if (!is_dir)
 		argv[5] = d->top;
 	if (is_dir && (editor == NULL || *editor == '\0')) {
-		fprintf(stderr, "This is a copy of %s.  exit publishes it, exit 1 doesn't.\n",
+		fprintf(stderr, "This shell is in a copy of %s. Run 'exit' to commit your changes, "
+		    "or 'exit 1' to discard them.\n",
 		    d->path);
 		argv[0] = shell != NULL && *shell != '\0' ? shell : "sh";
 		argv[1] = NULL;
@@ -48,12 +49,12 @@ edit_run(const struct gov_args *args)
 		return code;
 	code = draft_populate(&d);
 	if (code == EXIT_OK && (status = run_editor(&d)) != 0) {
-		code = gov_fail("%s: nothing was changed: the editor has ended with %d",
+		code = gov_fail("%s: nothing was changed: the editor exited with status %d",
 		    args->argv[0], status);
 	} else if (code == EXIT_OK && (code = draft_publish(args, &d, &end)) != EXIT_OK &&
 	    code != EXIT_PROPOSED) {
 		/* Nobody's work is thrown away. */
-		gov_fail("what you have written is in %s", d.top);
+		gov_fail("your edits are saved in %s", d.top);
 		free(d.dir);
 		d.dir = NULL;
 	}

@@ -68,9 +68,9 @@ is_meant(const struct gov_place *place, size_t n)
 {
 	char line[16] = "";
 
-	fputs("forget what was in ", stderr);
+	fputs("Erase all earlier versions of ", stderr);
 	path_print(*place->rel != '\0' ? place->rel : "the whole tree", stderr);
-	fprintf(stderr, " before now (%zu file%s)?  Nobody can bring it back. [y/N] ", n,
+	fprintf(stderr, " (%zu file%s)? This cannot be undone. [y/N] ", n,
 	    n == 1 ? "" : "s");
 	return fgets(line, sizeof(line), stdin) != NULL && (*line == 'y' || *line == 'Y');
 }

@@ -181,7 +181,8 @@ is_time_option(const char *option, const char *text)
 
 	if (text == NULL || when_parse(text, clock_wall_ns(), &ns))
 		return true;
-	gov_usage("--%s %s: not a time, as 1h, yesterday or 2026-12-01T10:00", option, text);
+	gov_usage("--%s %s: expected a time, for example 1h, yesterday or 2026-12-01T10:00",
+	    option, text);
 	return false;
 }
 

@@ -32,7 +32,7 @@ note_run(const struct gov_args *args)
 		    (json_int_t)rev, "text", args->argv[1]);
 		reply = request != NULL ? gov_request(&place, request) : NULL;
 		if (request == NULL)
-			gov_fail("a note is text in UTF-8");
+			gov_fail("the note must be valid UTF-8");
 		code = reply != NULL ? EXIT_OK : EXIT_FAILED;
 		json_decref(reply);
 	}

@@ -83,10 +83,11 @@ say_verdict(const struct gov_args *args, struct proposal *p, uint32_t verdict, c
 	int fd, err;
 
 	if (text != NULL && strlen(text) > LIMIT_MESSAGE)
-		return gov_usage("a message has no more than %d bytes", LIMIT_MESSAGE);
+		return gov_usage("the message must be at most %d bytes", LIMIT_MESSAGE);
 	r.text[line_clean(slice_str(text != NULL ? text : ""), r.text, LIMIT_MESSAGE)] = '\0';
 	if (*r.text == '\0' && verdict != REVIEW_APPROVE)
-		return gov_usage(verdict == 0 ? "the comment is empty" : "say why: -m TEXT");
+		return gov_usage(verdict == 0 ? "the comment is empty" :
+		    "a rejection requires a reason; add -m TEXT");
 	proposal_person(&r.person);
 	fd = open(p->place.mount, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	err = fd == -1 || ioctl(fd, GOVFS_IOC_REVIEW, &r) == -1 ? -errno : r.apply.err;
@@ -94,7 +95,8 @@ say_verdict(const struct gov_args *args, struct proposal *p, uint32_t verdict, c
 		close(fd);
 	if (err == -ESTALE && *r.apply.why != '\0')
 		return gov_complain(EXIT_CONFLICT, "proposal %" PRIu64 " no longer applies: %s; "
-		    "its proposer says gov proposals --merge %" PRIu64, p->id, r.apply.why, p->id);
+		    "its author can update it with 'gov proposals --merge %" PRIu64 "'",
+		    p->id, r.apply.why, p->id);
 	if (err != 0)
 		return *r.apply.why == '\0' ? gov_fail_errno(p->place.mount, err) :
 		    gov_fail("proposal %" PRIu64 ": %s", p->id, r.apply.why);

@@ -41,7 +41,7 @@ changes_print_diff(const struct gov_args *args, const struct gov_place *place,
 
 		f = open_memstream(&text, &len);
 		if (f == NULL)
-			return gov_fail("no memory");
+			return gov_fail("out of memory");
 		patch_print(place, &one, false, f);
 		fclose(f);
 		o = difference_json(place, &d->at[i]);
@@ -88,7 +88,7 @@ changes_last(const struct gov_place *place, const char *path, uint64_t rev, bool
 		json_decref(reply);
 	}
 	if (reply != NULL && change == NULL)
-		gov_fail("no change is kept");
+		gov_fail("the history contains no changes");
 	json_decref(reply);
 	json_decref(request);
 	return change;
@@ -121,8 +121,9 @@ exact_record(const struct gov_place *place, uint64_t rev)
 	change = changes_last(place, "", rev, true);
 	if (change == NULL || gov_int(change, "rev") == (long long)rev)
 		return change;
-	gov_fail("revision %llu has left no history, as what has a lifetime; the one before is "
-	    "%lld", (unsigned long long)rev, gov_int(change, "rev"));
+	gov_fail("revision %llu has no history record (changes to ephemeral and TTL files leave "
+	    "none); the previous recorded revision is %lld",
+	    (unsigned long long)rev, gov_int(change, "rev"));
 	json_decref(change);
 	return NULL;
 }

@@ -83,7 +83,7 @@ tag_run(const struct gov_args *args)
 	unsigned n = 0;
 
 	if (goes && args->argc != 1)
-		return gov_usage("gov tag -d NAME");
+		return gov_usage("--delete takes exactly one tag name: gov tag -d NAME");
 	if (!gov_find_in_tree(args, "", &place))
 		return EXIT_FAILED;
 	/* Who types a name to see what it stands for doesn't mean to move it. */
@@ -93,7 +93,8 @@ tag_run(const struct gov_args *args)
 		code = change_tag(&place, name, goes ? NULL : args->argc > 1 ? args->argv[1] :
 		    "now");
 	else if (n > 0 && name != NULL)
-		gov_note("it stays there: gov tag '%s' now would move it", name);
+		gov_note("the tag already exists and was not moved; to move it to the latest "
+		    "revision, run: gov tag '%s' now", name);
 	gov_place_fini(&place);
 	return code;
 }

@@ -28,7 +28,7 @@ differences_add(struct differences *d, json_t *names)
 
 	d->at = reallocarray(d->at, d->n + json_array_size(names) + 1, sizeof(*d->at));
 	if (d->at == NULL)
-		exit(gov_fail("no memory"));
+		exit(gov_fail("out of memory"));
 	json_array_foreach(names, i, o) {
 		d->at[d->n++] = (struct difference){
 			.path = gov_json_path(o, "path"),
@@ -74,7 +74,7 @@ find_gone(const struct differences *d, size_t *ret_n)
 	struct difference **gone = calloc(d->n + 1, sizeof(struct difference *));
 
 	if (gone == NULL)
-		exit(gov_fail("no memory"));
+		exit(gov_fail("out of memory"));
 	*ret_n = 0;
 	for (size_t i = 0; i < d->n; i++) {
 		if (d->at[i].is == NULL)

@@ -33,7 +33,7 @@ draft_populate(const struct tree_draft *d)
 	const char *const argv[] = {"cp", "-a", "--", d->was, d->top, NULL};
 
 	return d->mode == 0 || gov_run(NULL, argv) == 0 ? EXIT_OK :
-	    gov_fail("%s: can't be copied", d->path);
+	    gov_fail("%s: cannot make a working copy", d->path);
 }
 
 int
@@ -80,12 +80,13 @@ look_at_path(struct tree_draft *d)
 	buf_init(&target, LIMIT_FILE_MAX);
 	err = draft_read(d, d->since, d->place.rel, &st, &target);
 	if (err == -ELOOP)
-		code = gov_fail("%s: there is a link on the way to it now", d->path);
+		code = gov_fail("%s: a component of the path was replaced by a symbolic link",
+		    d->path);
 	else if (S_ISLNK(st.st_mode))
-		code = gov_usage("%s: this is a link: name what it leads to, %.*s", d->path,
+		code = gov_usage("%s: is a symbolic link; use its target instead, %.*s", d->path,
 		    (int)target.len, (const char *)target.ptr);
 	else if (err == -ENOENT && !has_directory(d))
-		code = gov_fail("%s: the directory that it is to be in isn't there", d->path);
+		code = gov_fail("%s: the parent directory does not exist", d->path);
 	else if (err != 0 && err != -ENOENT && st.st_mode == 0)
 		code = gov_fail_errno(d->path, err);
 	d->mode = st.st_mode;
@@ -127,7 +128,8 @@ draft_begin(const struct gov_args *args, const char *path, struct tree_draft *re
 	name = name != NULL ? name + 1 : d.place.rel;
 	err = gov_barrier(d.place.mount, &d.since);
 	if (*name == '\0')
-		code = gov_usage("%s: not all of the tree at once: say which part", path);
+		code = gov_usage("%s: cannot change the whole mount at once; give a file or "
+		    "subdirectory", path);
 	else
 		code = err == 0 ? look_at_path(&d) : gov_fail_barrier(path, err);
 	if (code == EXIT_OK)
@@ -164,9 +166,10 @@ draft_parse_trial(const char *confirm, const char *lasts, struct draft_end *end)
 	if (text == NULL)
 		return EXIT_OK;
 	if (confirm != NULL && lasts != NULL)
-		return gov_usage("--confirm or --for, not both");
+		return gov_usage("--confirm and --for cannot be combined");
 	if (!when_parse_span(text, LIMIT_TRIAL_S, &seconds))
-		return gov_usage("--%s %s: not a time as 90s, 10m, 2h or 7d, up to a year",
+		return gov_usage("--%s %s: expected a duration of up to a year, for example 90s, "
+		    "10m, 2h or 7d",
 		    confirm != NULL ? "confirm" : "for", text);
 	end->trial_s = (uint32_t)seconds;
 	end->temporary = confirm == NULL;
@@ -180,7 +183,7 @@ wants_merge(const struct draft_end *end)
 
 	if (end->merge || !end->ask || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
 		return end->merge;
-	fprintf(stderr, "Merge both? [Y/n] ");
+	fprintf(stderr, "Merge your changes with theirs? [Y/n] ");
 	return fgets(line, sizeof(line), stdin) != NULL && *line != 'n' && *line != 'N';
 }
 
@@ -194,11 +197,11 @@ run_check(const struct tree_draft *d, const struct draft_end *end)
 
 	if (end->check == NULL)
 		return EXIT_OK;
-	gov_job_step("runs the check");
+	gov_job_step("running the --check command");
 	is_dir = stat(d->top, &st) == 0 && S_ISDIR(st.st_mode);
 	status = gov_run(is_dir ? d->top : d->dir, argv);
-	return status == 0 ? EXIT_OK : gov_fail("%s: nothing was changed: the check has ended "
-	    "with %d", d->path, status);
+	return status == 0 ? EXIT_OK : gov_fail("%s: nothing was changed: the --check command "
+	    "exited with status %d", d->path, status);
 }
 
 /* An exit code; if all is well, this host shows it. */
@@ -222,8 +225,8 @@ static void
 note_trial(const struct draft_end *end, uint64_t rev)
 {
 	if (end->trial_s != 0 && !end->temporary && rev != 0)
-		gov_note("it goes back in %" PRIu32 " s, unless you say: gov confirm --rev %"
-		    PRIu64, end->trial_s, rev);
+		gov_note("the change will be rolled back in %" PRIu32 " s unless you run: gov "
+		    "confirm --rev %" PRIu64, end->trial_s, rev);
 }
 
 static int

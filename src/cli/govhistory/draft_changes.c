@@ -133,7 +133,8 @@ compare_pair(struct buf *b, struct pair *p)
 	} else if (S_ISREG(p->now.st_mode) || S_ISLNK(p->now.st_mode)) {
 		good = compare_content(b, p);
 	} else {
-		gov_fail("%s: only files, directories and links can be there", p->path);
+		gov_fail("%s: only regular files, directories and symbolic links are supported",
+		    p->path);
 		return false;
 	}
 	compare_attr(b, p);
@@ -154,7 +155,8 @@ draft_compare(const struct tree_draft *d, struct buf *ret)
 	}
 	free(p);
 	if (good && buf_error(ret) != 0) {
-		gov_fail("%s: more than 4 MiB would change at once: take a part of it", d->path);
+		gov_fail("%s: the change exceeds 4 MiB, the limit for one commit; split it into "
+		    "smaller parts", d->path);
 		good = false;
 	}
 	return good;

@@ -84,10 +84,11 @@ draft_merge(struct tree_draft *d, struct slice changes, uint64_t now, bool try)
 			continue;
 		code = EXIT_CONFLICT;
 		if (!try)
-			gov_fail("%s: somebody else has changed it, too", path);
+			gov_fail("%s: conflict: another writer has also changed this file", path);
 		else
-			gov_fail("%s: %s", path, status == 1 ? "both have changed the same lines: "
-			    "see the marks" : "the two can't be merged");
+			gov_fail("%s: %s", path, status == 1 ? "merge conflict: both sides changed "
+			    "the same lines; see the conflict markers" :
+			    "the two versions cannot be merged automatically");
 	}
 	return code;
 }

@@ -309,7 +309,7 @@ put_commit(struct export *e, const json_t *change, uint64_t time_ns)
 		return;
 	f = open_memstream(&text, &len);
 	if (f == NULL)
-		exit(gov_fail("no memory"));
+		exit(gov_fail("out of memory"));
 	if (change != NULL)
 		put_subject(e, change, f);
 	else
@@ -319,7 +319,7 @@ put_commit(struct export *e, const json_t *change, uint64_t time_ns)
 		fprintf(f, "Program: %s\n", gov_str(change, "program"));
 	fwrite(e->notes_text, 1, e->notes_len, f);
 	if (fclose(f) == EOF)
-		exit(gov_fail("no memory"));
+		exit(gov_fail("out of memory"));
 	printf("commit %s\n", REF);
 	print_who("author", change, time_ns);
 	print_who("committer", change, time_ns);
@@ -336,7 +336,7 @@ fail_revision(uint64_t rev, int err)
 {
 	if (err != -ENOENT)
 		return gov_fail("revision %" PRIu64 ": %s", rev, strerror(-err));
-	gov_fail("revision %" PRIu64 " has just gone: history is kept no longer", rev);
+	gov_fail("revision %" PRIu64 " expired from the history during the export", rev);
 	return EXIT_TRIMMED;
 }
 
@@ -355,7 +355,7 @@ put_revision(struct export *e, uint64_t rev, const json_t *change)
 	e->files = open_memstream(&e->files_text, &e->files_len);
 	e->notes = open_memstream(&e->notes_text, &e->notes_len);
 	if (e->files == NULL || e->notes == NULL)
-		exit(gov_fail("no memory"));
+		exit(gov_fail("out of memory"));
 	if (change == NULL || json_object_get(change, "more") != NULL) {
 		if (change != NULL)
 			fputs("deleteall\n", e->files);
@@ -459,15 +459,14 @@ fast_export(const struct gov_place *place, const char *since)
 	int code;
 
 	if (place->mount == NULL)
-		return gov_fail("the tree has to be mounted here: its files are read there");
+		return gov_fail("the export requires govfs to be mounted on this host");
 	code = put_from(&e, json_string(since != NULL ? since : "oldest"));
 	for (int n = 0; code == GO_ON && n < TRIES; n = e.told > told ? 0 : n + 1) {
 		told = e.told;
 		code = put_from(&e, json_integer((json_int_t)told));
 	}
 	if (code == GO_ON)
-		code = gov_fail("the daemon has ended history early, again and again; its log "
-		    "may say why");
+		code = gov_fail("govfsd repeatedly aborted the history export; see its log");
 	if (e.told != 0 && (code == EXIT_OK || code == EXIT_TRIMMED))
 		printf("progress revision %" PRIu64 "\ndone\n", e.told);
 	return code;

@@ -119,7 +119,7 @@ put_name(FILE *f, const char *side, const char *path, bool tab)
 	char *name;
 
 	if (asprintf(&name, "%s%s", side, path) == -1)
-		exit(gov_fail("no memory"));
+		exit(gov_fail("out of memory"));
 	path_print(name, f);
 	if (tab && strchr(path, ' ') != NULL)
 		putc('\t', f);
@@ -264,8 +264,9 @@ put_file_patch(const struct gov_place *place, const struct output *o, const stru
 		if (err == 0)
 			put_texts(o, d, buf_slice(&old), buf_slice(&new));
 		else
-			fprintf(o->f, "# %s\n", err == -ENODATA ? "a content of it is not kept "
-			    "any more, or not for you to read" : strerror(-err));
+			fprintf(o->f, "# %s\n", err == -ENODATA ?
+			    "the content is no longer retained, or you lack permission to read it" :
+			    strerror(-err));
 	} else {
 		put_comment(place, d, o->f);
 	}

@@ -68,8 +68,8 @@ patch_whole(const char *file, const char *source)
 		while (len > 0 && (line[len - 1] == '\n' || line[len - 1] == '\r'))
 			line[--len] = '\0';
 		if (is_left_out(line, name))
-			code = gov_fail("%s: nothing was changed: the patch hasn't all that it "
-			    "is about: %s; apply a directory or a tar file that has it",
+			code = gov_fail("%s: nothing was changed: the patch lacks the content of "
+			    "%s; apply a directory or a tar file instead",
 			    source, name);
 		n_files += heads == 2 && strncmp(line, "@@ -", 4) == 0;
 		heads = strncmp(line, "--- ", 4) == 0 ? 1 :

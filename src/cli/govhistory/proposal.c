@@ -43,14 +43,15 @@ proposal_open(const struct gov_args *args, const char *id, struct proposal *ret)
 
 	*ret = (struct proposal){0};
 	if (id != NULL && (!gov_parse_rev(id, &ret->id) || ret->id == 0))
-		return gov_usage("%s: not the number of a proposal", id);
+		return gov_usage("%s: not a proposal number", id);
 	if (!gov_find_mount(args, &ret->place))
 		return EXIT_FAILED;
 	(void)gov_barrier(ret->place.mount, &shown);
 	if (id == NULL || (err = proposal_read(ret)) == 0)
 		return EXIT_OK;
 	proposal_close(ret);
-	return err == -ENOENT ? gov_fail("there is no proposal %s: gov proposals lists them", id) :
+	return err == -ENOENT ? gov_fail("there is no proposal %s; run 'gov proposals' to list "
+	    "them", id) :
 	    gov_fail("proposal %s: %s", id, strerror(-err));
 }
 
@@ -81,8 +82,8 @@ proposal_changes(const struct proposal *p, struct buf *ret, struct draft_end *re
 	if (err == 0 && buf_error(ret) == 0)
 		return EXIT_OK;
 	return gov_fail("proposal %" PRIu64 ": %s", p->id,
-	    err == ENOENT ? "it isn't open any more" :
-	    err == EACCES ? "what it changes is for those who may approve it" :
+	    err == ENOENT ? "no longer open" :
+	    err == EACCES ? "only users who may approve the proposal can view its changes" :
 	    strerror(err != 0 ? err : ENOMEM));
 }
 
@@ -124,12 +125,12 @@ print_facts(const json_t *facts)
 		    strcmp(says, "no") == 0 ? "rejects" : "comments", gov_str(note, "text"));
 	}
 	if (strcmp(state, "stale") == 0)
-		gov_print("One of its files has changed since: its proposer says gov proposals "
-		    "--merge %lld", gov_int(facts, "id"));
+		gov_print("A file has changed since this was proposed; the author can run: gov "
+		    "proposals --merge %lld", gov_int(facts, "id"));
 	if (gov_int(facts, "rev") != 0)
-		gov_print("gov show %lld shows what it has changed", gov_int(facts, "rev"));
+		gov_print("Run 'gov show %lld' to see the applied change", gov_int(facts, "rev"));
 	if (gov_int(facts, "replaced_by") != 0)
-		gov_print("Proposal %lld has taken its place", gov_int(facts, "replaced_by"));
+		gov_print("Replaced by proposal %lld", gov_int(facts, "replaced_by"));
 }
 
 /* What no line of a patch says; who approves has to see a mode as well. */
@@ -145,7 +146,7 @@ print_beside(const struct apply_item *i, const char *path, bool there)
 	if (i->what == APPLY_REMOVE)
 		fputs(" is removed", stdout);
 	else if (i->what == APPLY_FILE || i->what == APPLY_DIR)
-		printf(" is made, with mode %04o", i->mode & 07777);
+		printf(" is created with mode %04o", i->mode & 07777);
 	if (i->what == APPLY_LINK) {
 		(void)line_show(i->content, target, sizeof(target) - 1);
 		printf(" is a link to %s", target);
@@ -153,7 +154,7 @@ print_beside(const struct apply_item *i, const char *path, bool there)
 	if (i->what == APPLY_ATTR && (i->flags & SETATTR_MODE))
 		printf(" gets mode %04o", i->mode & 07777);
 	if (i->what == APPLY_ATTR && (i->flags & (SETATTR_UID | SETATTR_GID)))
-		printf(" goes to %u:%u", i->uid, i->gid);
+		printf(" gets owner %u:%u", i->uid, i->gid);
 	putchar('\n');
 }
 
@@ -174,7 +175,7 @@ print_item(const struct proposal *p, const struct apply_item *i, uint64_t now)
 		err = draft_read(&d, now, path, &st, &old);
 	print_beside(i, path, st.st_mode != 0);
 	if (err != 0 && st.st_mode != 0)
-		puts("# what it has now isn't kept, or not for you to read");
+		puts("# the current content is not retained, or you lack permission to read it");
 	if (i->what == APPLY_FILE || (i->what == APPLY_REMOVE && S_ISREG(st.st_mode)))
 		patch_print_texts(path, S_ISREG(st.st_mode) ? buf_slice(&old) : SLICE_EMPTY,
 		    i->content, pager_colours(), stdout);
@@ -195,8 +196,8 @@ print_changes(const struct proposal *p)
 	code = proposal_changes(p, &changes, &end);
 	(void)gov_barrier(p->place.mount, &now);
 	if (code == EXIT_OK && end.trial_s != 0)
-		gov_print("It goes back after %" PRIu32 " s%s", end.trial_s,
-		    end.temporary ? "" : ", unless its proposer confirms it");
+		gov_print("The change is rolled back after %" PRIu32 " s%s", end.trial_s,
+		    end.temporary ? "" : ", unless its author confirms it");
 	putchar('\n');
 	for (reader_init(&r, buf_slice(&changes)); code == EXIT_OK && apply_next(&r, &item) > 0;)
 		print_item(p, &item, now);

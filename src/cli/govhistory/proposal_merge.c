@@ -66,8 +66,9 @@ merge_item(const struct proposal *p, struct apply_item i, uint64_t now, struct b
 	if (status == 0)
 		apply_add(changes, &i);
 	else
-		gov_fail("%s: %s", path, status == 1 ? "both have changed the same lines" :
-		    "the two can't be merged");
+		gov_fail("%s: %s", path, status == 1 ?
+		    "merge conflict: both sides changed the same lines" :
+		    "the two versions cannot be merged automatically");
 	buf_fini(&was);
 	buf_fini(&is);
 	buf_fini(&merged);
@@ -86,7 +87,7 @@ propose_anew(const struct gov_args *args, const struct proposal *p, struct slice
 	if (err != 0 || (s.apply.err != 0 && *s.apply.why == '\0'))
 		return gov_fail_errno(path, err != 0 ? err : s.apply.err);
 	if (s.apply.err != 0)
-		return gov_fail("proposal %" PRIu64 " stays as it is: %s", p->id, s.apply.why);
+		return gov_fail("proposal %" PRIu64 " was not updated: %s", p->id, s.apply.why);
 	(void)proposal_tell_made(args, path, s.apply.rev);
 	return EXIT_OK;
 }
@@ -111,10 +112,11 @@ proposal_merge(const struct gov_args *args, const struct proposal *p)
 	while (code != EXIT_FAILED && apply_next(&r, &item) > 0)
 		code = merge_item(p, item, now, &merged) ? code : EXIT_CONFLICT;
 	if (code == EXIT_CONFLICT)
-		gov_fail("make it anew by gov edit, and end this one by gov reject %" PRIu64,
+		gov_fail("create a new proposal with 'gov edit', and close this one with 'gov "
+		    "reject %" PRIu64 "'",
 		    p->id);
 	else if (code == EXIT_OK && buf_error(&merged) != 0)
-		code = gov_fail("more than 4 MiB would change at once");
+		code = gov_fail("the merged change exceeds 4 MiB, the limit for one commit");
 	else if (code == EXIT_OK)
 		code = propose_anew(args, p, buf_slice(&merged), now, &end);
 	buf_fini(&changes);

@@ -44,7 +44,7 @@ restore_find(const struct gov_args *args, const char *path, struct gov_place *re
 	if (*ret->rel != '\0')
 		return EXIT_OK;
 	gov_place_fini(ret);
-	return gov_usage("%s: the root stays where it is: restore what is in it, one by one",
+	return gov_usage("%s: cannot restore the root directory; restore its entries individually",
 	    path);
 }
 
@@ -72,7 +72,7 @@ choose_revision(const struct paths *p, const char *path, const char *rel, uint64
 		return EXIT_OK;
 	if (gov_revision(&p->place, "now", ret) != EXIT_OK) /* it has said: no history */
 		return EXIT_FAILED;
-	return gov_fail("%s: it has never been anything else, as far as history is kept", path);
+	return gov_fail("%s: no earlier version exists in the retained history", path);
 }
 
 static int
@@ -93,10 +93,10 @@ add_path(struct paths *p, const struct gov_args *args, unsigned i)
 		}
 		p->place = place;
 		gov_job_begin(&place, "restore");
-		gov_job_step("looks for what was");
+		gov_job_step("searching the history");
 	}
 	if (strcmp(p->place.mount, place.mount) != 0)
-		gov_fail("%s: this is in another tree than %s", path, args->argv[0]);
+		gov_fail("%s: not in the same mount as %s", path, args->argv[0]);
 	else
 		code = choose_revision(p, path, place.rel, &p->revs[i]);
 	if (code == EXIT_OK)
@@ -113,13 +113,14 @@ add_path(struct paths *p, const struct gov_args *args, unsigned i)
 static int
 explain_refusal(const struct gov_args *args, const struct paths *p, const struct govfs_restore *r)
 {
-	const char *what = p->n_revs > 0 ? "not all has come back" :
+	const char *what = p->n_revs > 0 ? "the restore is incomplete" :
 	    args->argc == 1		  ? args->argv[0] : "nothing was changed";
 
 	if (*r->why == '\0')
 		return gov_fail_errno(what, r->err);
 	if (r->err == -E2BIG && !p->how->parts)
-		return gov_fail("%s: %s, or let gov restore --parts do it in several revisions",
+		return gov_fail("%s: %s, or use 'gov restore --parts' to restore in several "
+		    "revisions",
 		    what, r->why);
 	gov_fail("%s: %s", what, r->why);
 	return r->err == -ENODATA ? EXIT_TRIMMED : r->err == -EEXIST ? EXIT_CONFLICT : EXIT_FAILED;
@@ -155,7 +156,8 @@ show_restore(const struct gov_args *args, const struct paths *p)
 	uint64_t now;
 
 	if (gov_barrier(p->place.mount, &now) != 0)
-		return gov_fail("%s: the tree can't be read now", p->place.mount);
+		return gov_fail("%s: cannot read the latest revision; run 'gov status' for details",
+		    p->place.mount);
 	pager_begin();
 	for (int i = 0; i < args->argc && code == EXIT_OK; i++) {
 		if (!compare_revisions(&p->place, now, p->revs[i], p->rels[i], &d))
@@ -231,14 +233,15 @@ restore_parts(struct paths *p, unsigned i, struct govfs_restore *r)
 
 	r->err = 0;
 	if (gov_barrier(p->place.mount, &now) != 0) {
-		gov_fail("%s: the tree can't be read now", p->place.mount);
+		gov_fail("%s: cannot read the latest revision; run 'gov status' for details",
+		    p->place.mount);
 		return false;
 	}
 	if (!compare_revisions(&p->place, now, p->revs[i], p->rels[i], &d))
 		return false;
 	was = calloc(3 * d.n + 1, sizeof(*was));
 	if (was == NULL) {
-		gov_fail("no memory");
+		gov_fail("out of memory");
 		differences_fini(&d);
 		return false;
 	}
@@ -256,11 +259,11 @@ restore_parts(struct paths *p, unsigned i, struct govfs_restore *r)
 	}
 	qsort(new, n_new, sizeof(*new), from_below);
 	qsort(dirs, n_dirs, sizeof(*dirs), from_below);
-	gov_job_step("brings back what was there");
+	gov_job_step("restoring files");
 	restore_each(p, p->revs[i], was, n_was, r);
-	gov_job_step("removes what is new");
+	gov_job_step("removing newer files");
 	restore_each(p, p->revs[i], new, n_new, r);
-	gov_job_step("sets the directories' times");
+	gov_job_step("restoring directory timestamps");
 	restore_each(p, p->revs[i], dirs, n_dirs, r);
 	free(was);
 	differences_fini(&d);
@@ -274,8 +277,8 @@ restore_operands(const struct gov_args *args, struct paths *p)
 	uint64_t shown;
 
 	if (buf_error(&p->all) != 0)
-		return gov_usage("too many paths at once: name the directory that they are in");
-	gov_job_step("waits for its revision");
+		return gov_usage("too many paths; give their parent directory instead");
+	gov_job_step("waiting for the commit");
 	submit_paths(p, &p->all, p->how->absent ? RESTORE_ABSENT : 0, &r);
 	if (r.err == -E2BIG && p->how->parts) {
 		for (unsigned i = 0; i < (unsigned)args->argc && (i == 0 || r.err == 0); i++) {
@@ -302,7 +305,7 @@ restore_past(const struct gov_args *args, const struct restore_how *how)
 	int code = EXIT_OK;
 
 	if (args->argc > RESTORE_PATHS)
-		return gov_usage("too many paths at once: name the directory that they are in");
+		return gov_usage("too many paths; give their parent directory instead");
 	buf_init(&p.all, sizeof(((struct govfs_restore *)NULL)->paths));
 	for (int i = 0; i < args->argc && code == EXIT_OK; i++)
 		code = add_path(&p, args, (unsigned)i);

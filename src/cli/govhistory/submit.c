@@ -35,7 +35,7 @@ hand_over(int fd, struct slice changes, unsigned long request, struct govfs_prop
 {
 	struct govfs_piece piece = {0};
 
-	gov_job_step("hands over what has changed");
+	gov_job_step("submitting the changes");
 	for (size_t at = 0; at < changes.len; at += piece.len) {
 		size_t left = changes.len - at;
 
@@ -46,7 +46,7 @@ hand_over(int fd, struct slice changes, unsigned long request, struct govfs_prop
 		if (ioctl(fd, GOVFS_IOC_PIECE, &piece) == -1)
 			return -errno;
 	}
-	gov_job_step("waits for its revision");
+	gov_job_step("waiting for the commit");
 	return ioctl(fd, request, p) == -1 ? -errno : 0;
 }
 
@@ -80,7 +80,7 @@ proposal_tell_made(const struct gov_args *args, const char *path, uint64_t id)
 {
 	if (args->json)
 		gov_print_json(json_pack("{s:I}", "proposal", (json_int_t)id));
-	gov_note("%s: not changed yet: proposal %" PRIu64 " waits for others to say gov approve %"
-	    PRIu64, path, id, id);
+	gov_note("%s: not changed yet: proposal %" PRIu64 " needs approval; ask a reviewer to run: "
+	    "gov approve %" PRIu64, path, id, id);
 	return EXIT_PROPOSED;
 }

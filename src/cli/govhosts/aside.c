@@ -36,8 +36,8 @@ int
 host_end(const char *state, pid_t pid)
 {
 	if (pid <= 0) /* where we run it has no number */
-		return gov_fail("the govfsd of %s runs outside of this container: "
-		    "say it there", state);
+		return gov_fail("the govfsd for %s runs outside this container; run the command "
+		    "where govfsd runs", state);
 	if (!gov_stop_host(state))
 		(void)kill(pid, SIGTERM);
 	for (int i = 0; i < 600; i++) {
@@ -45,7 +45,7 @@ host_end(const char *state, pid_t pid)
 			return EXIT_OK;
 		usleep(50000);
 	}
-	return gov_fail("govfsd, process %d, doesn't end", (int)pid);
+	return gov_fail("timed out waiting for govfsd (process %d) to exit", (int)pid);
 }
 
 int
@@ -74,7 +74,7 @@ host_put_aside(const char *path, char ret[PATH_MAX])
 		return rename(path, ret) == 0 ? EXIT_OK :
 		    gov_fail("%s: %s", path, strerror(errno));
 	}
-	return gov_fail("%s.old-1 to 99 are there: remove some", path);
+	return gov_fail("%s.old-1 to .old-99 already exist; remove some of them", path);
 }
 
 bool
@@ -84,7 +84,7 @@ host_is_confirmed(bool yes)
 
 	if (yes)
 		return true;
-	fputs("Go on?  yes or no: ", stderr);
+	fputs("Continue? yes or no: ", stderr);
 	if (fgets(answer, sizeof(answer), stdin) != NULL && strcmp(answer, "yes\n") == 0)
 		return true;
 	(void)gov_fail("nothing was changed");

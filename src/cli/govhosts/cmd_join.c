@@ -66,7 +66,7 @@ put_old_aside(const char *state)
 	if (code == EXIT_OK)
 		code = host_put_aside(state, old);
 	if (code == EXIT_OK)
-		fprintf(stderr, "gov: what this host was before is in %s\n", old);
+		fprintf(stderr, "gov: this host's previous state is saved in %s\n", old);
 	return code;
 }
 
@@ -129,9 +129,10 @@ join_run(const struct gov_args *args)
 	if (err != 0)
 		return gov_fail("%s", why);
 	if (joined.conf_was_there)
-		fprintf(stderr, "gov: %s is kept as it is%s%s", join.conf,
-		    joined.lacks[0] == '\0' ? "\n" : "; the other hosts have this in "
-		    "[cluster], and this one needs it, too:\n", joined.lacks);
+		fprintf(stderr, "gov: %s already exists and was left unchanged%s%s", join.conf,
+		    joined.lacks[0] == '\0' ? "\n" :
+		    "; add these settings, which the other hosts use, to [cluster]:\n",
+		    joined.lacks);
 	snprintf(member, sizeof(member), "%016" PRIx64, joined.id);
 	if (from != NULL) { /* what is missing then comes from the others */
 		(void)seed_from(from, &join, state, "--member", member);

@@ -35,8 +35,8 @@ ask_to_leave(const struct gov_place *place, const char *host, bool seems_gone)
 	if (reply == NULL && !seems_gone)
 		return EXIT_FAILED;
 	json_decref(reply);
-	return host_wait(place, 30, says_removed, host, "is to leave, and is still needed: let "
-	    "it run until gov members, on another host, doesn't show it any more");
+	return host_wait(place, 30, says_removed, host, "is marked for removal but is still "
+	    "needed; keep it running until 'gov members' on another host no longer lists it");
 }
 
 static int

@@ -54,8 +54,8 @@ member_run(const struct gov_args *args)
 	}
 	reply = gov_request(&place, request);
 	if (reply != NULL && strcmp(args->argv[0], "remove") == 0)
-		code = host_wait(&place, 30, is_gone, args->argv[1], "is to go, and is still "
-		    "needed: let it run until gov status doesn't show it any more");
+		code = host_wait(&place, 30, is_gone, args->argv[1], "is marked for removal but is "
+		    "still needed; keep it running until 'gov status' no longer lists it");
 	gov_place_fini(&place);
 	if (reply == NULL)
 		return EXIT_FAILED;

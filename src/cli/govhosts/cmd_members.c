@@ -66,7 +66,7 @@ ask_voters(const struct gov_args *args, const char *text)
 	json_t *reply;
 
 	if (strcmp(text, "auto") != 0 && (!gov_parse_rev(text, &n) || n > 7))
-		return gov_usage("--voters %s: 1, 3, 5, 7 or auto", text);
+		return gov_usage("--voters %s: expected 1, 3, 5, 7 or auto", text);
 	reply = gov_ask(args, NULL, json_pack("{s:s, s:I}", "request", "voters", "voters",
 	    (json_int_t)n));
 	json_decref(reply);

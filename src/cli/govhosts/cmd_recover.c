@@ -42,8 +42,8 @@ recover_run(const struct gov_args *args)
 	int code;
 
 	if (args->value[OPT_THIS] == NULL)
-		return gov_usage("gov recover --from-this-host: on the host whose tree is to "
-		    "be kept");
+		return gov_usage("run 'gov recover --from-this-host' on the host whose data you "
+		    "want to keep");
 	if (!gov_find(args, NULL, &place))
 		return EXIT_FAILED;
 	st = gov_request(&place, json_pack("{s:s}", "request", "status"));
@@ -70,10 +70,10 @@ recover_run(const struct gov_args *args)
 		code = host_gov((const char *[]){"init", "--from", tar, NULL}, state);
 	if (code != EXIT_OK)
 		return code;
-	printf("a new cluster has this host's tree, which is in %s, too; what was there "
-	    "before is in %s.  %s; then gov invite here, and gov join on the others, when "
-	    "their state directories are moved away\n", tar, old, gov_start_host(state) ?
-	    "It runs" : "Start govfsd");
+	printf("created a new cluster from this host's data, with a backup in %s; the previous "
+	    "state is in %s.  %s; then run 'gov invite' here, and 'gov join' on the other hosts "
+	    "once their state directories are moved away\n", tar, old, gov_start_host(state) ?
+	    "govfsd is running" : "Start govfsd");
 	return EXIT_OK;
 }
 
@@ -81,18 +81,19 @@ static bool
 is_confirmed(const json_t *st, bool yes)
 {
 	if (strcmp(gov_str(st, "role"), "mirror") == 0) {
-		(void)gov_fail("this host follows an archive: gov promote makes it a cluster");
+		(void)gov_fail("this host is a mirror; use 'gov promote' to make it a cluster");
 		return false;
 	}
 	if (strcmp(gov_str(st, "health"), "ok") == 0 ||
 	    strcmp(gov_str(st, "health"), "lagging") == 0) {
-		(void)gov_fail("this cluster has a majority: gov member remove takes a host "
-		    "out that is lost");
+		(void)gov_fail("the cluster has quorum and needs no recovery; remove a lost host "
+		    "with 'gov member remove'");
 		return false;
 	}
-	fprintf(stderr, "%lld of %lld voters are heard.  If the others are lost for good, a "
-	    "new cluster\nbegins with what this host has: revision %lld.  What was changed "
-	    "later elsewhere is lost.\n", gov_int(st, "alive"), gov_int(st, "voters"),
+	fprintf(stderr, "%lld of %lld voters are reachable. Continue only if the others are "
+	    "permanently lost.\n"
+	    "This creates a new cluster from this host's revision %lld. Later changes will be "
+	    "lost.\n", gov_int(st, "alive"), gov_int(st, "voters"),
 	    gov_int(st, "rev"));
 	return host_is_confirmed(yes);
 }

@@ -52,6 +52,7 @@ transfer_lead(struct gov_place *place, const char *from, const char *to)
 	reply = gov_request(place, json_pack("{s:s, s:s, s:s}", "request", "part", "host",
 	    to, "part", "leads"));
 	json_decref(reply);
-	return reply == NULL ? EXIT_FAILED : host_wait(place, 5, is_leader, to, "doesn't lead: "
-	    "has it a vote, and all that the others have?  gov members");
+	return reply == NULL ? EXIT_FAILED : host_wait(place, 5, is_leader, to,
+	    "did not become the leader; check with 'gov members' that it is a voter and has caught "
+	    "up");
 }

@@ -26,7 +26,7 @@ members_log(const struct gov_args *args)
 		char text[32];
 
 		strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S", localtime(&at));
-		printf("%s  %s%s%s, said on %s\n", text, gov_str(one, "host"),
+		printf("%s  %s%s%s (requested on %s)\n", text, gov_str(one, "host"),
 		    *gov_str(one, "host") == '\0' ? "" : " ", gov_str(one, "what"),
 		    gov_str(one, "by"));
 	}

@@ -26,20 +26,21 @@ static int
 fail_rollout(const struct rollout *r, int err)
 {
 	if (err == -EEXIST)
-		return gov_complain(EXIT_CONFLICT, "%s: a rollout of it is under way: gov rollout "
-		    "FILE goes on with that, --abort takes it back", r->path);
+		return gov_complain(EXIT_CONFLICT, "%s: a rollout is already in progress; resume "
+		    "it with 'gov rollout FILE', or roll it back with --abort", r->path);
 	if (err == -EWOULDBLOCK)
-		return gov_complain(EXIT_CONFLICT, "%s: somebody is at its rollout now", r->path);
+		return gov_complain(EXIT_CONFLICT,
+		    "%s: another 'gov rollout' is running for this file", r->path);
 	if (err == -EALREADY)
-		return gov_complain(EXIT_CONFLICT, "%s: it has been replaced meanwhile: the "
-		    "rollout is over, and that stays", r->path);
+		return gov_complain(EXIT_CONFLICT, "%s: another writer replaced the file; the "
+		    "rollout has ended, and that writer's content stays", r->path);
 	if (err == -ELOOP || err == -EISDIR)
-		return gov_fail("%s: only a plain file can be rolled out", r->path);
+		return gov_fail("%s: only a regular file can be rolled out", r->path);
 	if (r->why[0] != '\0')
-		return gov_fail("%s: no host gets it: %s", r->path, r->why);
+		return gov_fail("%s: the rollout was refused: %s", r->path, r->why);
 	if (err == -EACCES || err == -EROFS || err == -EINVAL)
-		return gov_fail("%s: %s: gov rules says what holds there; a rollout passes "
-		    "approval and frozen times only by --break-glass", r->path, strerror(-err));
+		return gov_fail("%s: %s; see 'gov rules PATH'. A rollout needs --break-glass to "
+		    "bypass approval or a freeze window", r->path, strerror(-err));
 	return gov_fail_errno(r->path, err);
 }
 
@@ -66,8 +67,8 @@ add_ring(const struct rollout *r, const char *word, size_t len, struct buf *sele
 	hosts = hosts_selected(r->place.mount, text);
 	n = json_array_size(hosts);
 	if (n == 0)
-		gov_usage("--rings: '%.*s' is no host: a ring is a label, as canary or zone=a, "
-		    "host=NAME, 10%% or all", (int)len, word);
+		gov_usage("--rings: '%.*s' matches no host; a ring is a label (canary, zone=a), "
+		    "host=NAME, a percentage (10%%) or all", (int)len, word);
 	buf_raw(selector, ",", selector->len != 0);
 	buf_raw(selector, own.ptr, own.len);
 	buf_fini(&own);
@@ -91,7 +92,7 @@ plan_rings(const struct rollout *r, const char *text)
 			    json_of_text(buf_slice(&selector))));
 		} else {
 			if (buf_error(&selector) != 0)
-				gov_usage("--rings: too many");
+				gov_usage("--rings: the list of rings is too long");
 			json_decref(rings);
 			rings = NULL;
 		}
@@ -112,7 +113,7 @@ alarms_now(const struct rollout *r)
 	size_t i;
 
 	if (reply == NULL)
-		json_set_text(all, "silent", "this host's daemon doesn't answer");
+		json_set_text(all, "silent", "this host's govfsd is not responding");
 	json_array_foreach(json_object_get(reply, "findings"), i, a) {
 		snprintf(name, sizeof(name), "%s %s", gov_str(a, "code"), gov_str(a, "host"));
 		if (strcmp(gov_str(a, "code"), "break-glass") != 0)
@@ -130,15 +131,17 @@ make_plan(const struct gov_args *args, struct rollout *r)
 	uint64_t wait_s;
 
 	if (args->value[OPT_RINGS] == NULL || wait == NULL)
-		return gov_usage("say --rings and --wait, as --rings canary,10%%,all --wait 10m");
+		return gov_usage("--rings and --wait are required, for example --rings "
+		    "canary,10%%,all --wait 10m");
 	if (!when_parse_span(wait, LIMIT_TRIAL_S, &wait_s))
-		return gov_usage("--wait %s: not a time as 90s, 10m or 2h", wait);
+		return gov_usage("--wait %s: expected a duration, for example 90s, 10m or 2h",
+		    wait);
 	rings = plan_rings(r, args->value[OPT_RINGS]);
 	if (rings == NULL)
 		return EXIT_USAGE;
 	alarms = alarms_now(r);
 	json_object_foreach(alarms, name, text)
-		gov_note("this alarm is there already, and won't stop it: %s",
+		gov_note("this alarm is already active and will not stop the rollout: %s",
 		    json_string_value(text));
 	r->plan = json_pack("{s:o, s:i, s:I, s:o}", "rings", rings, "ring", 0, "wait_s",
 	    (json_int_t)wait_s, "alarms", alarms);
@@ -175,12 +178,13 @@ resume_rollout(const struct gov_args *args, struct rollout *r)
 	int err = rollout_resume(r);
 
 	if (err == -ENOENT)
-		return gov_fail("%s: no rollout of it is under way", r->path);
+		return gov_fail("%s: no rollout is in progress", r->path);
 	if (err != 0)
 		return fail_rollout(r, err);
 	if (args->value[OPT_ABORT] == NULL && args->value[OPT_UNTIL] == NULL &&
 	    *gov_str(r->plan, "until") != '\0')
-		return gov_usage("%s: %s has begun it with --until '%s': say that, or another",
+		return gov_usage("%s: %s started this rollout with --until '%s'; give that or "
+		    "another health check to resume it",
 		    r->path, gov_str(r->plan, "by"), gov_str(r->plan, "until"));
 	return EXIT_OK;
 }
@@ -198,7 +202,7 @@ find_new_alarm(const struct rollout *r, char *ret, size_t size)
 	json_object_foreach(alarms, name, text) {
 		if (*ret == '\0' &&
 		    json_object_get(json_object_get(r->plan, "alarms"), name) == NULL)
-			snprintf(ret, size, "there is an alarm: %s", json_string_value(text));
+			snprintf(ret, size, "a new alarm was raised: %s", json_string_value(text));
 	}
 	json_decref(alarms);
 }
@@ -225,7 +229,8 @@ ring_is_well(const struct rollout *r, const char *until, char *ret_why, size_t s
 		ask_ns = now + wait_ns / ASKS;
 		status = gov_run(NULL, argv);
 		if (status != 0) {
-			snprintf(ret_why, size, "'%s' has ended with %d", until, status);
+			snprintf(ret_why, size, "health check '%s' exited with status %d",
+			    until, status);
 			return false;
 		}
 	} while (now < end_ns || calm_ns != now);
@@ -280,12 +285,12 @@ roll_rings(const struct gov_args *args, struct rollout *r)
 		if (err == -EALREADY)
 			return end_rollout(args, r, false);
 		if (err != 0)
-			return gov_complain(fail_rollout(r, err), "gov rollout FILE goes on "
-			    "with it, on any host");
+			return gov_complain(fail_rollout(r, err),
+			    "to resume the rollout, run 'gov rollout FILE' on any host");
 		tell_ring(args, r, ring);
 		if (ring_is_well(r, args->value[OPT_UNTIL], why, sizeof(why)))
 			continue;
-		gov_note("%s: it goes back, at ring %s: %s", r->path, gov_str(ring, "name"), why);
+		gov_note("%s: rolling back at ring %s: %s", r->path, gov_str(ring, "name"), why);
 		(void)rollout_select(r, "-"); /* first of all, and whatever its checks say of it */
 		err = end_rollout(args, r, false);
 		return err != EXIT_OK ? err : EXIT_FAILED;

@@ -40,7 +40,7 @@ tell_effect(const struct asking *a, enum rule_kind kind, struct slice value, cha
 		snprintf(ret, size, "not frozen now");
 	if (kind != RULE_CHECK || a->file.len == 0)
 		return;
-	snprintf(ret, size, "nothing for this file");
+	snprintf(ret, size, "no validator matches this file");
 	while (len + LIMIT_PROGRAM_NAME + 32 < size && rule_next_check(&value, a->file, &check))
 		len += (size_t)snprintf(ret + len, size - len, "%s%.*s",
 		    len == 0 ? "this file has to pass " : ", ", (int)check.len,

@@ -104,15 +104,17 @@ describe_step(const struct gov_args *args, const struct gov_place *place, json_t
 
 	json_object_set_new(ret, "command", command);
 	if (args->value[OPT_HOSTS] == NULL)
-		return gov_usage("say --hosts: a label, as db or zone=a, host=NAME or all");
+		return gov_usage("--hosts is required: a label (db, zone=a), host=NAME or all");
 	if (!when_parse_span(within, LIMIT_TRIAL_S, &seconds))
-		return gov_usage("--within %s: not a time as 90s, 10m or 2h", within);
+		return gov_usage("--within %s: expected a duration, for example 90s, 10m or 2h",
+		    within);
 	if (!rule_is_program(slice_str(args->argv[1])))
-		return gov_usage("%s: not the name of a program in the hosts' /etc/govfs/steps",
+		return gov_usage("%s: expected the name of a program in /etc/govfs/steps, without "
+		    "a directory",
 		    args->argv[1]);
 	for (int i = 1; i < args->argc; i++) {
 		if (json_array_append_new(command, json_string(args->argv[i])) != 0)
-			return gov_usage("a step's arguments are text in UTF-8");
+			return gov_usage("step arguments must be valid UTF-8");
 	}
 	json_object_set_new(ret, "hosts", hosts_concerned(place, args->value[OPT_HOSTS]));
 	if (json_array_size(json_object_get(ret, "hosts")) == 0)
@@ -163,7 +165,9 @@ begin_step(const struct gov_args *args, const struct gov_place *place)
 	if ((err == -EEXIST || err == -ETIMEDOUT) && step_open(place, name, &s) == 0) {
 		if (!json_equal(json_object_get(s.what, "command"),
 		    json_object_get(what, "command")))
-			code = gov_complain(EXIT_CONFLICT, "%s: another step has that name", name);
+			code = gov_complain(EXIT_CONFLICT,
+			    "%s: a step with this name already exists and runs a different command",
+			    name);
 		step_close(&s);
 	} else if (err != 0) {
 		code = gov_fail_errno("steps", err);
@@ -213,7 +217,7 @@ one_step(const struct gov_args *args, const struct gov_place *place)
 		code = EXIT_FAILED;
 	print_step(args, &s, true);
 	if (code != EXIT_OK && strstr(s.outcome, "in time") != NULL)
-		gov_note("a host that is missing is down, or lacks: systemctl enable --now "
+		gov_note("check that the missing hosts are up and have run: systemctl enable --now "
 		    "govfs-steps");
 	step_close(&s);
 	return code;
@@ -232,10 +236,11 @@ step_run(const struct gov_args *args)
 	    (args->value[OPT_WITHDRAW] != NULL && args->argc != 1))
 		return EXIT_HELP;
 	if (args->argc > 0 && !rule_is_program(slice_str(args->argv[0])))
-		return gov_usage("%s: a step's name has letters, digits and _.-, up to %d of them",
+		return gov_usage("%s: a step name must be at most %d letters, digits, '_', '.' or "
+		    "'-'",
 		    args->argv[0], LIMIT_PROGRAM_NAME);
 	if (programs != NULL && *programs != '/')
-		return gov_usage("--programs %s: say all of its path", programs);
+		return gov_usage("--programs %s: expected an absolute path", programs);
 	if (!gov_find_mount(args, &place))
 		return EXIT_FAILED;
 	(void)gov_barrier(place.mount, &shown);

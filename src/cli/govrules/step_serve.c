@@ -134,7 +134,7 @@ record_step(const struct server *sv, const struct step *s, const char *text, uns
 		sleep(1);
 	}
 	if (err != 0)
-		gov_note("step %s: can't be written: %s", s->name, strerror(-err));
+		gov_note("step %s: cannot record the result: %s", s->name, strerror(-err));
 	return err == 0;
 }
 

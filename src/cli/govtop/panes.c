@@ -102,7 +102,7 @@ static json_t *
 stage_rows(const json_t *snapshot, bool alone)
 {
 	static const char *const keys[] = {"per_s", "p50_us", "p99_us"};
-	static const char *const titles[] = {"a second", "median", "99 % within"};
+	static const char *const titles[] = {"per second", "median", "p99"};
 	json_t *rows = json_array(), *stage;
 	size_t i;
 
@@ -196,32 +196,32 @@ slow_rows(const json_t *snapshot, bool alone)
 
 const struct pane panes[N_PANES] = {
     {"Hosts", "no host is known yet", host_rows,
-	{{"HOST", "host"}, {"PART", "role"}, {"IS", "is"}, {"ZONE", "zone"},
-	    {"FED BY", "feeder"}, {"SHOWS", "replayed", CELL_COUNT},
+	{{"HOST", "host"}, {"ROLE", "role"}, {"STATUS", "is"}, {"ZONE", "zone"},
+	    {"UPSTREAM", "feeder"}, {"REVISION", "replayed", CELL_COUNT},
 	    {"BEHIND", "behind_ms", CELL_MS}, {"WRITES/S", "writes_per_s", CELL_RATE},
 	    {"P99", "p99_us", CELL_US}}},
     {"Writes", "", stage_rows,
-	{{"WRITES HERE", "what"}, {"REQUEST", "request", CELL_US},
+	{{"LOCAL WRITES", "what"}, {"REQUEST", "request", CELL_US},
 	    {"PROPOSAL", "proposal", CELL_US}, {"DISK", "disk", CELL_US},
 	    {"PEERS", "peers", CELL_US}, {"APPLY", "apply", CELL_US},
 	    {"REPLAY", "replay", CELL_US}}},
-    {"Locks", "nobody waits for a lock", lock_rows,
+    {"Locks", "no lock has waiters", lock_rows,
 	{{"LOCK", "place", CELL_LONG}, {"WAITING", "n_waiters", CELL_COUNT},
 	    {"HELD ON", "host"}, {"BY", "program"}, {"PID", "pid", CELL_COUNT},
 	    {"FOR", "age_s", CELL_S}}},
-    {"Busiest", "nothing has changed for ten seconds", busy_rows,
+    {"Busiest", "no changes in the last ten seconds", busy_rows,
 	{{"BUSIEST PATH", "place", CELL_LONG}, {"/S", "paths", CELL_RATE},
 	    {"PROGRAM", "program"}, {"/S", "programs", CELL_RATE}, {"HOST", "host"},
 	    {"/S", "hosts", CELL_RATE}}},
-    {"Slow", "no call was slow here for ten minutes", slow_rows,
+    {"Slow", "no slow calls on this host in the last ten minutes", slow_rows,
 	{{"SLOW CALL", "call"}, {"PATH", "place", CELL_LONG}, {"PROGRAM", "program"},
 	    {"TOOK", "took_ms", CELL_MS}, {"AGO", "age_s", CELL_S}}},
     {"Alarms", NULL, alarm_rows,
-	{{"ALARM", "code"}, {"FOR", "age_s", CELL_S}, {"WHAT", "text", CELL_LONG}}},
+	{{"ALARM", "code"}, {"FOR", "age_s", CELL_S}, {"DESCRIPTION", "text", CELL_LONG}}},
     {"Jobs", NULL, job_rows,
 	{{"JOB", "what"}, {"HOST", "host"}, {"PID", "pid", CELL_COUNT}, {"FOR", "took_s", CELL_S},
-	    {"HOW FAR", "far"}, {"STEP", "step", CELL_LONG}}},
+	    {"PROGRESS", "far"}, {"STEP", "step", CELL_LONG}}},
     {"Frozen", NULL, frozen_rows,
 	{{"FROZEN", "place", CELL_LONG}, {"BY", "by"}, {"ENDS IN", "left_s", CELL_S},
-	    {"WHY", "why", CELL_LONG}}},
+	    {"REASON", "why", CELL_LONG}}},
 };

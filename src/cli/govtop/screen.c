@@ -35,19 +35,19 @@ struct screen {
 };
 
 static const char *const help[] = {
-    "1 to 8, Tab       one table alone:",
+    "1 to 8, Tab       show one table:",
     "                  1 hosts   2 writes  3 locks  4 busiest",
     "                  5 slow    6 alarms  7 jobs   8 frozen",
-    "0, Esc            all of them",
+    "0, Esc            show all tables",
     "arrows, PgUp, PgDn, Home, End   scroll",
-    "F4, /, \\          only rows with that text; Esc clears it",
-    "F6, <, >          sort by another column (*); I the other way round",
-    "Z, Space          pause, and go on",
+    "F4, /, \\          filter rows by text; Esc clears the filter",
+    "F6, <, >          sort by another column (*); I reverses the order",
+    "Z, Space          pause or resume",
     "F10, q            quit",
     "",
-    "Writes: a REQUEST of a program has a PROPOSAL in it, and that the log on this",
-    "DISK, on the leader's PEERS, and APPLY; a REPLAY shows others' changes here.",
-    "Of the last ten seconds.  govfs-watching(7) has more.",
+    "Write latency: REQUEST is the whole system call, and includes the Raft PROPOSAL.",
+    "A proposal includes the log write (DISK), replication (PEERS) and APPLY.",
+    "REPLAY delivers remote changes to the kernel. Window: 10 s. govfs-watching(7)",
 };
 
 static void *
@@ -127,8 +127,8 @@ draw_screen(struct screen *s)
 
 	erase();
 	if (s->silent_s > 0) {
-		sheet_add(&sheet, TONE_CRITICAL, "NO ANSWER from this host's govfsd for %u s: "
-		    "this is what it said last", s->silent_s);
+		sheet_add(&sheet, TONE_CRITICAL,
+		    "NO ANSWER from this host's govfsd for %u s; showing stale data", s->silent_s);
 		draw_line(y++, sheet.lines[0].tone, sheet.lines[0].text);
 		sheet_fini(&sheet);
 	}
@@ -290,9 +290,9 @@ screen_run(const struct gov_place *place, unsigned delay_ms)
 	asker.delay_ms = delay_ms;
 	asker.heard_ns = clock_now_ns();
 	if (asker.place.control == NULL || pthread_create(&thread, NULL, ask_for_ever, NULL) != 0)
-		return gov_fail("no memory");
+		return gov_fail("out of memory");
 	if (!begin_terminal())
-		return gov_fail("this terminal is not known: set TERM, or say gov top --once");
+		return gov_fail("unknown terminal type; set TERM, or use 'gov top --once'");
 	while (!s.ends && !terminal_is_gone()) {
 		if (take_snapshot(&s) || key != ERR)
 			draw_screen(&s);

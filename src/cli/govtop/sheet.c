@@ -20,7 +20,7 @@ static void *
 or_exit(void *memory)
 {
 	if (memory == NULL)
-		exit(gov_fail("no memory"));
+		exit(gov_fail("out of memory"));
 	return memory;
 }
 
@@ -196,14 +196,15 @@ add_pane(struct sheet *s, const struct pane *p, const struct view *v, const json
 	size_t shown = n - first < n_lines ? n - first : n_lines > 2 ? n_lines - 2 : 1;
 
 	if (n == 0) {
-		sheet_add(s, TONE_HEAD, "%s: %s", p->name, *v->filter != '\0' ? "nothing matches" :
+		sheet_add(s, TONE_HEAD, "%s: %s", p->name, *v->filter != '\0' ?
+		    "no rows match the filter" :
 		    v->pane < 0 ? p->none : "none");
 		return;
 	}
 	add_table(s, p, v, rows, first, shown);
 	if (first + shown < n && n_lines > 2)
 		sheet_add(s, TONE_PLAIN, "... %zu more%s%c", n - first - shown,
-		    v->pane < 0 ? ": key " : "", v->pane < 0 ? (int)('1' + (p - panes)) : ' ');
+		    v->pane < 0 ? ": press " : "", v->pane < 0 ? (int)('1' + (p - panes)) : ' ');
 }
 
 /* ---- all of it ---- */
@@ -238,10 +239,10 @@ add_health(struct sheet *s, const json_t *snapshot, unsigned width)
 
 	if (localtime_r(&now, &tm) != NULL)
 		strftime(clock, sizeof(clock), "%T", &tm);
-	sheet_add(s, TONE_PLAIN, "%s at %s: revision %lld, %.0f changes a second, %s leads",
+	sheet_add(s, TONE_PLAIN, "%s at %s: revision %lld, %.0f changes/s, leader: %s",
 	    gov_str(snapshot, "name"), clock, gov_int(snapshot, "rev"),
 	    json_number_value(json_object_get(snapshot, "changes_per_s")),
-	    *leader != '\0' ? leader : "nobody");
+	    *leader != '\0' ? leader : "none");
 	add_sentence(s, tone, tone == TONE_GOOD ? "OK: " : tone == TONE_WARNING ? "WARNING: " :
 	    "CRITICAL: ", gov_str(snapshot, "summary"), width);
 	add_sentence(s, TONE_PLAIN, "To do: ", gov_str(snapshot, "what_to_do"), width);
