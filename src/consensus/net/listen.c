@@ -40,11 +40,17 @@ net_listen_first(struct net *net, const char *addr)
 	if (err != 0)
 		return err;
 	snprintf(service, sizeof(service), "%u", l->port);
-	if (getaddrinfo(l->host, service, &hints, &all) != 0)
-		return -EADDRNOTAVAIL;
-	err = listen_on_one(net, all);
-	freeaddrinfo(all);
-	return err;
+	err = -EADDRNOTAVAIL;
+	if (getaddrinfo(l->host, service, &hints, &all) == 0) {
+		err = listen_on_one(net, all);
+		freeaddrinfo(all);
+	}
+	if (err != -EADDRNOTAVAIL)
+		return err;
+	/* At boot, DHCP or DNS may not be ready.  net_listen_due() logs that and retries. */
+	l->look_ns = 0;
+	net_schedule(net);
+	return 0;
 }
 
 int
