@@ -66,12 +66,13 @@ become_nobody(void)
 }
 
 /* Servers that test their configuration bind its addresses; here that reaches nobody. */
-static void
+static bool
 allow_any_address(void)
 {
 	static const char *const settings[][2] = {{"ipv4/ip_unprivileged_port_start", "0"},
 	    {"ipv4/ip_nonlocal_bind", "1"}, {"ipv6/ip_nonlocal_bind", "1"}};
 	char path[64];
+	bool allowed = false;
 
 	for (size_t i = 0; i < sizeof(settings) / sizeof(*settings); i++) {
 		int fd;
@@ -79,10 +80,11 @@ allow_any_address(void)
 		snprintf(path, sizeof(path), "/proc/sys/net/%s", settings[i][0]);
 		fd = open(path, O_WRONLY | O_CLOEXEC);
 		if (fd >= 0) {
-			(void)!write(fd, settings[i][1], 1);
+			allowed |= write(fd, settings[i][1], 1) == 1;
 			(void)close(fd);
 		}
 	}
+	return allowed;
 }
 
 /* They open their logs, too.  And this host's sockets are out of sight. */
@@ -105,10 +107,11 @@ make_own_files(const struct sandbox *box)
 {
 	struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY | MOUNT_ATTR_NOSUID};
 	int programs;
+	bool can_bind;
 
 	if (unshare(CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWIPC) != 0)
 		give_up("unshare");
-	allow_any_address();
+	can_bind = allow_any_address();
 	if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0)
 		give_up("mount");
 	if (box->hide != NULL)
@@ -123,6 +126,10 @@ make_own_files(const struct sandbox *box)
 	make_scratch();
 	/* A container may not allow it: there are others' processes to see then, not to signal. */
 	(void)mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
+	/* Containers make the inherited /proc/sys read-only; the new /proc is writable. */
+	if (!can_bind && !allow_any_address())
+		dprintf(STDOUT_FILENO, "(/proc/sys is read-only, so validators cannot bind "
+		    "ports below 1024 or specific addresses)\n");
 }
 
 /* It is the first of its namespace: all that it starts ends with it. */

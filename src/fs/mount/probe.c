@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -73,12 +74,16 @@ probe_capabilities(void)
 	static const struct {
 		int number;
 		const char *name, *use;
+		bool optional; /* the mount works without it */
 	} needed[] = {
 	    {CAP_SYS_ADMIN, "SYS_ADMIN", "mount the tree"},
 	    {CAP_SYS_PTRACE, "SYS_PTRACE",
 		"tell whether a file's writer has finished or was killed"},
 	    {CAP_DAC_READ_SEARCH, "DAC_READ_SEARCH",
 		"show what other hosts have changed"},
+	    {CAP_SETUID, "SETUID", "run validators and the web UI", true},
+	    {CAP_SETGID, "SETGID", "run validators and the web UI", true},
+	    {CAP_KILL, "KILL", "stop a validator that times out", true},
 	};
 	struct __user_cap_header_struct head = {
 	    .version = _LINUX_CAPABILITY_VERSION_3};
@@ -91,6 +96,12 @@ probe_capabilities(void)
 		if (have[CAP_TO_INDEX(needed[i].number)].effective &
 		    CAP_TO_MASK(needed[i].number))
 			continue;
+		if (needed[i].optional) {
+			log_warn("mount: CAP_%s is missing, so this host cannot %s; add it to "
+			    "CapabilityBoundingSet= or with 'docker run --cap-add'",
+			    needed[i].name, needed[i].use);
+			continue;
+		}
 		log_error("mount: CAP_%s is missing, to %s: a container has it "
 			  "by `docker run --cap-add %s`, a unit by "
 			  "`CapabilityBoundingSet=CAP_%s`, which adds to what "
