@@ -10,6 +10,7 @@
 #include <liburing.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include "base/limits.h"
@@ -39,6 +40,9 @@ ring_new(int fd)
 
 	assert(r != NULL);
 	r->fd = fd;
+	/* A seccomp filter may kill the process for io_uring_setup(2), as systemd's filters do. */
+	if (prctl(PR_GET_SECCOMP) > 0)
+		r->state = RING_REFUSED;
 	return r;
 }
 
