@@ -26,6 +26,7 @@
 #endif
 
 #include "attach/attach.h"
+#include "attach/mountpoint.h"
 #include "base/busy.h"
 #include "base/clock.h"
 #include "base/container.h"
@@ -48,6 +49,8 @@
 #include "relay/relay.h"
 #include "replay/protocol.h"
 #include "reports/reports.h"
+#include "restart_guard.h"
+#include "service.h"
 #include "session/session.h"
 #include "signals.h"
 #include "store/store.h"
@@ -346,7 +349,8 @@ hand_over(void *arg)
 		store_pass_on(engine_store(d->engine));
 	engine_free(d->engine);
 	if (d->leaves) {
-		err = d->gone ? 0 : successor_leave(&d->taken, ctl_listens(d->ctl), &buf);
+		err = d->gone ? 0 : successor_leave(&d->taken, ctl_listens(d->ctl), &buf,
+		    mount_place(d));
 		if (err != 0)
 			log_error("govfsd: the service manager didn't take what "
 				  "the next one needs: %s", strerror(-err));
@@ -508,6 +512,9 @@ find_place(struct daemon *d, const struct options *opt, const struct group_conf 
 		err = host_begin_with_backup(group);
 	if (err != 0)
 		return err;
+	/* Scripts expect to be able to remove a mount point that only their command line names. */
+	mountpoint_protect(d->host.mountpoint, opt->mountpoint == NULL ||
+	    strcmp(d->host.mountpoint, d->host.conf.mountpoint) == 0);
 	if (!d->succeeds)
 		outlets_look_for_fence(&d->host);
 	importer_place(d->host.state, d->succeeds, d->hidden, sizeof d->hidden);
@@ -520,43 +527,16 @@ find_place(struct daemon *d, const struct options *opt, const struct group_conf 
 	return find_place(d, opt, group);
 }
 
-/* A stop that came when a restart had begun: the mount waits for nobody. */
 static int
-unmount_left(struct this_host *h, const struct options *opt)
-{
-	struct group_conf group = {0};
-
-	if (host_configure(h, opt, &group) != 0 || host_mountpoint(h, opt, true) != 0)
-		return 1;
-	return attach_id(h->mountpoint) >= 0 && attach_end(h->mountpoint) != 0;
-}
-
-int
-main(int argc, char **argv)
+run_daemon(struct daemon *d, struct options *opt)
 {
 	static const struct watchdog_conf watchdog = {
 	    .limit_s = LIMIT_LOOP_STILL_S,
 	    .alive = tell_alive,
 	    .end = let_go};
-	struct daemon *d = &the_daemon;
 	struct group_conf group = {0};
-	struct options opt = {0};
 	int err;
 
-	if (argc > 1 && strcmp(argv[1], "--replay-helper") == 0)
-		return replay_child();
-	if (argc > 1 && strcmp(argv[1], ERRANDS_OPTION) == 0)
-		return errands_child();
-	if (argc == 4 && strcmp(argv[1], IMPORTER_OPTION) == 0)
-		return importer_main(argv[2], argv[3]);
-	successor_init(argv);
-	err = options_parse(argc, argv, &opt);
-	if (err != 0)
-		return err;
-	if (opt.test)
-		return successor_test(&d->host, &opt);
-	if (opt.unmount)
-		return unmount_left(&d->host, &opt);
 	if (geteuid() != 0) {
 		log_error("govfsd: mounting for all users needs root");
 		return 1;
@@ -570,10 +550,10 @@ main(int argc, char **argv)
 	if (!d->succeeds && probe_host() != 0)
 		return 1;
 	signals_spare_pool(&d->loop);
-	if ((!d->succeeds && opt.join_file != NULL && host_join(&opt) != 0) ||
-	    configure_daemon(d, &opt, &group) != 0 ||
+	if ((!d->succeeds && opt->join_file != NULL && host_join(opt) != 0) ||
+	    configure_daemon(d, opt, &group) != 0 ||
 	    host_prove(&d->host, &group) != 0 ||
-	    find_place(d, &opt, &group) != 0)
+	    find_place(d, opt, &group) != 0)
 		return 1;
 	group.loop = &d->loop;
 	signals_hold();
@@ -588,8 +568,38 @@ main(int argc, char **argv)
 	d->starts = false;
 	d->succeeds = d->succeeds &&
 	    successor_fits(&d->taken, engine_rev(d->engine), mount_place(d));
-	if (open_faces(d, &opt, &group) != 0)
+	if (open_faces(d, opt, &group) != 0)
 		return 1;
 	serve_mount(d);
 	return end_daemon(d);
+}
+
+int
+main(int argc, char **argv)
+{
+	struct daemon *d = &the_daemon;
+	struct options opt = {0};
+	int err;
+
+	if (argc > 1 && strcmp(argv[1], "--replay-helper") == 0)
+		return replay_child();
+	if (argc > 1 && strcmp(argv[1], ERRANDS_OPTION) == 0)
+		return errands_child();
+	if (argc == 4 && strcmp(argv[1], IMPORTER_OPTION) == 0)
+		return importer_main(argv[2], argv[3]);
+	if (argc == 3 && strcmp(argv[1], RESTART_GUARD_OPTION) == 0)
+		return restart_guard_main(argv[2]);
+	successor_init(argv);
+	err = options_parse(argc, argv, &opt);
+	if (err != 0)
+		return err;
+	if (opt.test)
+		return successor_test(&d->host, &opt);
+	if (opt.unmount)
+		return service_unmount(&d->host, &opt);
+	if (opt.initialized)
+		return service_initialized(&opt);
+	if (opt.reload != NULL)
+		return service_reload(&d->host, opt.reload);
+	return run_daemon(d, &opt);
 }

@@ -4,6 +4,8 @@ libdaemon_a_SOURCES += \
 	src/daemon/leap.c src/daemon/leap.h \
 	src/daemon/options.c src/daemon/options.h \
 	src/daemon/outlets.c src/daemon/outlets.h \
+	src/daemon/restart_guard.c src/daemon/restart_guard.h \
+	src/daemon/service.c src/daemon/service.h \
 	src/daemon/signals.c src/daemon/signals.h \
 	src/daemon/successor.c src/daemon/successor.h
 govfsd_SOURCES = src/daemon/govfsd.c

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "attach/attach.h"
+#include "attach/mountpoint.h"
 #include "base/identity.h"
 #include "base/log.h"
 #include "base/marks.h"
@@ -40,26 +41,35 @@ usage(FILE *to)
 	return to == stdout ? 0 : 2;
 }
 
+static const struct option longs[] = {
+    {"config", required_argument, NULL, 'c'},
+    {"initialized", no_argument, NULL, 'i'},
+    {"reload", required_argument, NULL, 'r'},
+    {"join-file", required_argument, NULL, 'j'},
+    {"state", required_argument, NULL, 's'},
+    {"takes", required_argument, NULL, 'T'},
+    {"test", no_argument, NULL, 't'},
+    {"unmount", no_argument, NULL, 'u'},
+    {"help", no_argument, NULL, 'h'},
+    {"version", no_argument, NULL, 'V'},
+    {0},
+};
+
 int
 options_parse(int argc, char **argv, struct options *ret)
 {
-	static const struct option longs[] = {
-	    {"config", required_argument, NULL, 'c'},
-	    {"join-file", required_argument, NULL, 'j'},
-	    {"state", required_argument, NULL, 's'},
-	    {"takes", required_argument, NULL, 'T'},
-	    {"test", no_argument, NULL, 't'},
-	    {"unmount", no_argument, NULL, 'u'},
-	    {"help", no_argument, NULL, 'h'},
-	    {"version", no_argument, NULL, 'V'},
-	    {0},
-	};
 	int c;
 
 	while ((c = getopt_long(argc, argv, "c:o:thV", longs, NULL)) != -1) {
 		switch (c) {
 		case 'c':
 			ret->conf_path = optarg;
+			break;
+		case 'i':
+			ret->initialized = true;
+			break;
+		case 'r':
+			ret->reload = optarg;
 			break;
 		case 'j':
 			ret->join_file = optarg;
@@ -159,8 +169,7 @@ host_mountpoint(struct this_host *h, const struct options *opt, bool taken)
 		    "stopped?" : strerror(-err));
 		return err;
 	}
-	if (mkdir(place, 0755) == 0)
-		log_info("govfsd: %s was not there, it is now", place);
+	mountpoint_create(place);
 	return resolve_path("mountpoint", place, h->mountpoint);
 }
 

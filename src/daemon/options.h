@@ -22,6 +22,8 @@ struct options {
 	bool strict;
 	bool test; /* the configuration, and no more */
 	bool unmount; /* what a daemon has left that nobody takes over */
+	bool initialized; /* only test whether this host has an identity */
+	const char *reload; /* process ID of the daemon to reload, or NULL */
 	const char *takes; /* ... and can it take over?  NULL: not asked */
 };
 

@@ -25,6 +25,7 @@
 #include "base/fullio.h"
 #include "base/inherit.h"
 #include "base/log.h"
+#include "restart_guard.h"
 
 /* The service manager has taken them by then. */
 #define STORED_US 5000000
@@ -186,12 +187,15 @@ successor_exec(const struct mount_taken *mount, int control, const struct buf *s
 
 #ifdef HAVE_LIBSYSTEMD
 int
-successor_leave(const struct mount_taken *mount, int control, const struct buf *state)
+successor_leave(const struct mount_taken *mount, int control, const struct buf *state,
+    const char *mountpoint)
 {
 	struct inherited fds[N_INHERITED];
 	char text[64];
 	int err = collect_fds(mount, control, state, fds);
 
+	if (err == 0)
+		err = restart_guard_start(mountpoint, fds[STATE].fd);
 	for (int i = 0; err == 0 && i < PRIVATE; i++) {
 		if (fds[i].fd < 0)
 			continue;
@@ -227,7 +231,8 @@ forget_fds(const struct inherited *fds)
 }
 
 int
-successor_leave(const struct mount_taken *mount, int control, const struct buf *state)
+successor_leave(const struct mount_taken *mount, int control, const struct buf *state,
+    const char *mountpoint)
 {
 	return -ENOSYS;
 }
@@ -249,7 +254,7 @@ successor_is(struct mount_taken *ret, int *ret_control)
 		snprintf(self.conf, sizeof self.conf, "/proc/self/fd/%d",
 		    fds[CONF].fd);
 	if (fds[FUSE].fd >= 0 && fds[STATE].fd >= 0 &&
-	    fstat(fds[STATE].fd, &st) == 0)
+	    restart_guard_claim(fds[STATE].fd, fds[FUSE].fd) && fstat(fds[STATE].fd, &st) == 0)
 		bytes = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE,
 		    fds[STATE].fd, 0);
 	if (bytes == MAP_FAILED) {
@@ -259,7 +264,7 @@ successor_is(struct mount_taken *ret, int *ret_control)
 				(void)close(fds[i].fd);
 		return false;
 	}
-	(void)close(fds[STATE].fd);
+	/* The state file stays open: closing it would drop the claim. */
 	carry_read(&state, slice_of(bytes, (size_t)st.st_size));
 	*ret = (struct mount_taken){.fuse_fd = fds[FUSE].fd,
 	    .private_fd = fds[PRIVATE].fd, .state = &state};

@@ -32,7 +32,8 @@ int successor_test(struct this_host *, const struct options *);
 /* Returns only if that fails, when it is too late to go on. */
 int successor_exec(const struct mount_taken *, int control, const struct buf *state);
 /* Leaves all to the service manager, for the daemon that it starts next. */
-int successor_leave(const struct mount_taken *, int control, const struct buf *state);
+int successor_leave(const struct mount_taken *, int control, const struct buf *state,
+    const char *mountpoint);
 /* False: there was none before us.  What *ret refers to stays; private_fd may be -1.
  * *ret_control: the socket at which operators wait, or -1. */
 bool successor_is(struct mount_taken *ret, int *ret_control);

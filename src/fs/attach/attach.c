@@ -206,8 +206,8 @@ attach_exists(int id)
  * asked; and by a child, which may hang as long as a stopped daemon does, so it
  * holds nothing that anybody waits for.
  */
-static int
-ask_daemon(const char *mountpoint)
+int
+attach_ping(const char *mountpoint)
 {
 	struct pollfd ended = {.events = POLLIN};
 	struct statx st;
@@ -240,7 +240,7 @@ attach_clear_dead(const char *mountpoint)
 	int err;
 
 	while (attach_id(mountpoint) >= 0) {
-		err = ask_daemon(mountpoint);
+		err = attach_ping(mountpoint);
 		if (err == 0)
 			return -EBUSY;
 		if (err != -ENOTCONN && err != -ECONNABORTED)

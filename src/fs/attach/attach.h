@@ -19,6 +19,8 @@ int attach_end(const char *mountpoint);
 int attach_id(const char *mountpoint); /* -1: nothing of ours is there */
 bool attach_exists(int id); /* still mounted, be it below another */
 
+/* 0: a daemon answers; -ETIMEDOUT after LIMIT_MOUNT_ANSWER_MS; -ENOTCONN: the mount is dead. */
+int attach_ping(const char *mountpoint);
 /* A mount that a dead daemon has left there is taken away: 0 or -errno; -EBUSY:
  * another one serves it; -ETIMEDOUT: another one has it, and doesn't answer. */
 int attach_clear_dead(const char *mountpoint);

@@ -1,1 +1,2 @@
-libfs_a_SOURCES += src/fs/attach/attach.c src/fs/attach/attach.h
+libfs_a_SOURCES += src/fs/attach/attach.c src/fs/attach/attach.h \
+	src/fs/attach/mountpoint.c src/fs/attach/mountpoint.h

@@ -1,0 +1,139 @@
+/*
+ * service.c: see service.h.
+ */
+#include "config.h"
+
+#include "service.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/pidfd.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "attach/attach.h"
+#include "base/clock.h"
+#include "base/fullio.h"
+#include "base/identity.h"
+#include "base/log.h"
+
+#define RELOAD_LIMIT_S 60 /* less than systemd's default timeout of 90 s */
+#define RELOAD_POLL_MS 20
+#define ARGUMENTS_MAX 32
+
+int
+service_initialized(const struct options *opt)
+{
+	static struct conf conf;
+	struct identity id;
+	const char *state = opt->state != NULL ? opt->state : conf.state;
+	char why[512];
+
+	/* An invalid configuration must fail the unit, not skip it. */
+	if (conf_load(opt->conf_path, &conf, why, sizeof why) != 0 ||
+	    identity_load(state, &id) != -ENOENT ||
+	    (opt->join_file != NULL && access(opt->join_file, F_OK) == 0))
+		return 0;
+	log_info("govfsd: %s is not initialized; run 'gov init' or 'gov join'", state);
+	return 1;
+}
+
+/* A drop-in may have changed ExecStart=, so use the options that the daemon really has. */
+static bool
+adopt_options(pid_t pid, struct options *ret)
+{
+	static char line[5 * PATH_MAX];
+	char path[64], *argv[ARGUMENTS_MAX + 1] = {0};
+	ssize_t len;
+	int argc = 0;
+
+	(void)snprintf(path, sizeof path, "/proc/%d/cmdline", pid);
+	len = full_load(AT_FDCWD, path, line, sizeof line - 1);
+	for (ssize_t at = 0; at < len; at += (ssize_t)strlen(line + at) + 1) {
+		if (argc == ARGUMENTS_MAX)
+			return false;
+		argv[argc++] = line + at;
+	}
+	(void)snprintf(path, sizeof path, "/proc/%d/cwd", pid);
+	optind = 0;
+	return argc > 0 && strstr(basename(argv[0]), "govfsd") != NULL && chdir(path) == 0 &&
+	    options_parse(argc, argv, ret) == 0;
+}
+
+/* Every daemon sets the mode of its control socket when it starts.  0: there is no socket. */
+static uint64_t
+start_time_ns(const struct this_host *h)
+{
+	char path[PATH_MAX + 16];
+	struct stat st;
+
+	(void)snprintf(path, sizeof path, "%s/control", h->state);
+	return stat(path, &st) == 0 ? st.st_ctim.tv_sec * NS_PER_S + st.st_ctim.tv_nsec : 0;
+}
+
+static int
+replace_daemon(const struct this_host *h, int pidfd)
+{
+	uint64_t old_ns = start_time_ns(h);
+	uint64_t deadline_ns = clock_now_ns() + RELOAD_LIMIT_S * NS_PER_S;
+	struct pollfd exited = {.fd = pidfd, .events = POLLIN};
+
+	if (old_ns == 0 || attach_id(h->mountpoint) < 0) {
+		log_error("govfsd: not reloaded: the daemon is not serving %s from %s; to change "
+		    "the mount point or state directory, stop govfsd and start it",
+		    h->mountpoint, h->state);
+		return 1;
+	}
+	if (pidfd_send_signal(pidfd, SIGURG, NULL, 0) != 0) {
+		log_error("govfsd: not reloaded: cannot signal the daemon: %s", strerror(errno));
+		return 1;
+	}
+	while (poll(&exited, 1, RELOAD_POLL_MS) <= 0 && clock_now_ns() < deadline_ns)
+		if (start_time_ns(h) != old_ns && attach_ping(h->mountpoint) == 0)
+			return 0;
+	log_error("govfsd: reload failed: the daemon %s; see 'journalctl -u govfs'",
+	    exited.revents != 0 ? "exited" : "was not replaced in time");
+	return 1;
+}
+
+int
+service_reload(struct this_host *h, const char *pid)
+{
+	struct group_conf group = {0};
+	struct options opt = {0};
+	char *end;
+	long number = strtol(pid, &end, 10);
+	bool valid = *end == '\0' && number > 0 && number <= INT_MAX;
+	int pidfd = valid ? pidfd_open((pid_t)number, 0) : -1, status = 1;
+
+	if (pidfd < 0 || !adopt_options((pid_t)number, &opt))
+		log_error("govfsd: --reload %s: expected the process ID of a running govfsd "
+		    "(requires root)", pid);
+	else if (host_configure(h, &opt, &group) != 0 || host_mountpoint(h, &opt, true) != 0)
+		log_error("govfsd: not reloaded: the daemon keeps its previous configuration; "
+		    "fix the error above and reload again");
+	else
+		status = replace_daemon(h, pidfd);
+	if (pidfd >= 0)
+		(void)close(pidfd);
+	return status;
+}
+
+int
+service_unmount(struct this_host *h, const struct options *opt)
+{
+	struct group_conf group = {0};
+
+	if (host_configure(h, opt, &group) != 0 || host_mountpoint(h, opt, true) != 0)
+		return 1;
+	if (attach_id(h->mountpoint) < 0)
+		return 0;
+	/* Detaching alone would leave the pending requests waiting. */
+	attach_abort(h->mountpoint);
+	return attach_end(h->mountpoint) != 0;
+}
