@@ -17,25 +17,25 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: 'govfs: {{ $labels.code }} {{ $labels.host }}; gov health says what to do'
+          summary: 'govfs: {{ $labels.code }} {{ $labels.host }}; run "gov health" for details'
       - alert: GovfsWarning
         expr: max by (job, code, host) (govfs_alarm{level="warning"})
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'govfs: {{ $labels.code }} {{ $labels.host }}; gov health says what to do'
+          summary: 'govfs: {{ $labels.code }} {{ $labels.host }}; run "gov health" for details'
       # Then nobody would raise the others.
       - alert: GovfsSilent
         expr: absent(govfs_has_leader)
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: 'govfs: no host gives its metrics'
+          summary: 'govfs: no host is reporting metrics'
       - alert: GovfsElections
         expr: sum by (job) (increase(govfs_elections[15m])) > 5
         labels: {severity: warning}
         annotations:
-          summary: 'govfs: leaders change often; see to the network and disks of the voters'
+          summary: 'govfs: frequent leader elections; check the network and disks of the voters'
       - alert: GovfsSlowWrites
         expr: >
           rate(govfs_request_time_seconds_sum[5m])
@@ -43,9 +43,9 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'govfs: writes on {{ $labels.instance }} are slow; gov top shows the stage'
+          summary: 'govfs: writes on {{ $labels.instance }} are slow; run "gov top" for details'
       - alert: GovfsHookFails
         expr: increase(govfs_hook_failures[15m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: 'govfs: the alarm hook of {{ $labels.instance }} fails; see its log'
+          summary: 'govfs: the alarm hook of {{ $labels.instance }} fails; see the govfsd log'

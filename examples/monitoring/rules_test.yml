@@ -15,7 +15,7 @@ tests:
         eval_time: 6m
         exp_alerts:
           - exp_labels: {job: govfs, code: host-down, host: c, severity: warning}
-            exp_annotations: {summary: 'govfs: host-down c; gov health says what to do'}
+            exp_annotations: {summary: 'govfs: host-down c; run "gov health" for details'}
   - name: no majority, and then no metrics
     interval: 1m
     input_series:
@@ -28,13 +28,13 @@ tests:
         eval_time: 1m
         exp_alerts:
           - exp_labels: {job: govfs, code: no-majority, host: a, severity: critical}
-            exp_annotations: {summary: 'govfs: no-majority a; gov health says what to do'}
+            exp_annotations: {summary: 'govfs: no-majority a; run "gov health" for details'}
       - {alertname: GovfsSilent, eval_time: 2m}
       - alertname: GovfsSilent
         eval_time: 6m
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: 'govfs: no host gives its metrics'}
+            exp_annotations: {summary: 'govfs: no host is reporting metrics'}
   - name: a slow disk
     interval: 1m
     input_series:
@@ -51,14 +51,14 @@ tests:
         exp_alerts:
           - exp_labels: {job: govfs, severity: warning}
             exp_annotations:
-              summary: 'govfs: leaders change often; see to the network and disks of the voters'
+              summary: 'govfs: frequent leader elections; check the network and disks of the voters'
       - alertname: GovfsSlowWrites
         eval_time: 15m
         exp_alerts:
           - exp_labels: {instance: a, severity: warning}
-            exp_annotations: {summary: 'govfs: writes on a are slow; gov top shows the stage'}
+            exp_annotations: {summary: 'govfs: writes on a are slow; run "gov top" for details'}
       - alertname: GovfsHookFails
         eval_time: 15m
         exp_alerts:
           - exp_labels: {instance: a, severity: warning}
-            exp_annotations: {summary: 'govfs: the alarm hook of a fails; see its log'}
+            exp_annotations: {summary: 'govfs: the alarm hook of a fails; see the govfsd log'}

@@ -105,7 +105,7 @@ def type_in(name, text):
 def go(view):
     browser.execute_script('location.hash = arguments[0]', '#/' + view)
     until(lambda: browser.execute_script('''return document.querySelector('main section') &&
-        !document.querySelector('main').innerText.includes('Looking…')'''))
+        !document.querySelector('main').innerText.includes('Loading…')'''))
 
 
 def cards(kind):
@@ -141,7 +141,7 @@ def logs_in():
 def who_lags():
     fault(5, 'replay_delay_ms', 200000)
     shell('touch config/late1 config/late2 config/late3')
-    check('who lags and why is the first thing said', says('h5 is', 'behind: its kernel',
+    check('who lags and why is the first thing said', says('h5 is', 'to its kernel',
                                                            where='#health'))
     check('and is marked in the picture', until(lambda: cards('.late')), ['h5'])
     look(1100, 600)
@@ -151,7 +151,7 @@ def who_lags():
     look(1280, 900)
     fault(5, 'replay_delay_ms', 0)
     shell('rm config/late*')
-    check('until it is over', says('Well', where='#health'))
+    check('until it is over', says('Healthy', where='#health'))
 
 
 @case
@@ -174,14 +174,14 @@ def at_night():
         '/locks/deploy', 'Held by: flock (process %d) on h5' % PROGRAMS[0].pid, 'Waiting: flock'))
     shoot('locks')
     press('Changes')
-    check('who has changed a file, and why', says('bert (root) on h3, by sed', 'be quicker'))
+    check('who has changed a file, and why', says('bert (root) on h3, using sed', 'be quicker'))
     shoot('changes')
-    press('Put back', '//li[contains(., "be quicker")]')
+    press('Roll back', '//li[contains(., "be quicker")]')
     check('what putting it back will change', says('-timeout 3;', '+timeout 30;', where='dialog'))
     type_in('why', 'too quick')
     shoot('put-back')
-    press('Put it back')
-    check('it is put back', says('is as it was') and shell(
+    press('Roll back', '//dialog')
+    check('it is put back', says('was restored to') and shell(
         'tail -n 1 config/web/nginx.conf', 5), 'timeout 30;')
     check('and gov log says why', 'too quick' in shell('gov log -n 1 config/web', 5))
     cluster('start', leader)
@@ -204,13 +204,13 @@ def steers():
     check('it breaks a lock', says('Held by: flock (process %d) on h4' % PROGRAMS[1].pid))
     go('cluster')
     shell('echo old > config/tried; echo new | gov put --confirm 1h config/tried 2> /dev/null')
-    check('it counts down for what is to go back', says('goes back in'))
-    press('Take back')
-    press('Take back', '//dialog')
-    check('and takes that back', says('is taken back') and shell('cat config/tried'), 'old')
+    check('it counts down for what is to go back', says('will be rolled back in'))
+    press('Roll back')
+    press('Roll back', '//dialog')
+    check('and takes that back', says('is rolled back') and shell('cat config/tried'), 'old')
     press('Wait for all hosts')
     press('Wait', '//dialog')
-    check('and waits for all hosts', says('Every host that is up shows'))
+    check('and waits for all hosts', says('All running hosts have reached'))
 
 
 @case
@@ -236,7 +236,7 @@ def many_files():
         mkdir "$T/$part"; (cd "$T/$part"; seq -f "f$part-%g" 2500 | xargs touch)
         gov apply "$T/$part" config/many > /dev/null; done''', 4, T=TMP)
     go('files/config/many')
-    check('of 10,000 names the first are shown', says('200 of 10,000 names'))
+    check('of 10,000 names the first are shown', says('200 of 10,000 entries'))
     browser.find_element(By.CSS_SELECTOR, 'input[type=search]').send_keys('f3-2499')
     check('and a filter finds any', until(lambda: len(browser.find_elements(
         By.CSS_SELECTOR, 'tbody tr')) == 1 and 'f3-2499' in shown('tbody')))
@@ -271,7 +271,7 @@ def own_host_fails():
     check('nothing went wrong in the page, and it asked nobody else', [
         line['message'] for line in browser.get_log('browser') if line['level'] == 'SEVERE'], [])
     cluster('kill', '4')
-    check('it says when it is not live', says('Not live', 'This is as of'))
+    check('it says when it is not live', says('Not live', 'Last update:'))
     subprocess.run([os.environ['GOV_SRC'] + '/examples/cluster', DIR, 'start', '4'], check=True,
                    stdout=subprocess.DEVNULL)
     check('and goes on by itself', until(lambda: 'Not live' not in shown('#health')))

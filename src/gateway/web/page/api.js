@@ -29,14 +29,15 @@ async function request(verb, {key = '', word = '', why = ''}, options, ticket = 
 }
 
 const unreached = (error, more = '') => (error instanceof TypeError
-  ? new Error(`The page's server can't be reached.${more}`) : error);
+  ? new Error(`Cannot reach the web UI's server.${more}`) : error);
 
 // Whatever came of the command.
 export async function call(verb, what = {}, method = 'GET') {
   try {
     return await (await request(verb, what, {method})).json();
   } catch (error) {
-    throw unreached(error, method === 'POST' ? ' It may have been done: look first.' : '');
+    throw unreached(error, method === 'POST'
+      ? ' The change may have been applied; check before retrying.' : '');
   }
 }
 
@@ -127,7 +128,7 @@ function setTrouble(trouble) {
 }
 
 async function listen() {
-  const SILENT = "This host's govfsd doesn't answer";
+  const SILENT = "This host's govfsd is not responding";
   const {ticket} = session;
   const end = new AbortController();
   let snapshot = {};

@@ -17,7 +17,7 @@ export const fileLink = (object, tab = '') =>
 // What was wanted, once it is there.
 export function whenThere({value, error}, show) {
   if (error) return h('p', {class: 'problem'}, error);
-  return value ? show(value) : note('Looking…');
+  return value ? show(value) : note('Loading…');
 }
 
 function diffLines(text) {
@@ -34,7 +34,7 @@ function diffLines(text) {
 function diffs(files) {
   return [files.slice(0, MOST_FILES).map((file) => [
     h('h3', null, h('span', {class: 'path'}, `/${name(file.path)}`), ` ${file.what}`),
-    diffLines(file.diff ?? 'This is no text.')]),
+    diffLines(file.diff ?? 'Binary file.')]),
   files.length > MOST_FILES && note(`And ${some(files.length - MOST_FILES, 'more file')}.`)];
 }
 
@@ -54,13 +54,13 @@ export function showChange(rev) {
 
 // word: a revision, a tag or a time; '': as before its last change.
 export function askRestore(key, word) {
-  const title = `Put /${pathOf(key)} back`;
+  const title = `Roll back /${pathOf(key)}`;
   askAfter(title, 'preview', {key, word}, (files) => {
-    if (files.length === 0) return ask(title, h('p', null, 'It is so already.'));
-    return ask(title, [h('p', null, 'This changes on all hosts, in one revision:'), diffs(files),
-      field('Why (for the log)', 'why', {maxlength: 250})], 'Put it back', async ({why}) => {
+    if (files.length === 0) return ask(title, h('p', null, 'Nothing would change.'));
+    return ask(title, [h('p', null, 'These changes will be committed atomically:'), diffs(files),
+      field('Reason (logged)', 'why', {maxlength: 250})], 'Roll back', async ({why}) => {
       const {lines: [done]} = await change('restore', {key, word, why});
-      return `/${pathOf(key)} is as it was at revision ${done.was}.`;
+      return `/${pathOf(key)} was restored to revision ${done.was}.`;
     });
   });
 }
@@ -70,9 +70,9 @@ function changed(file) {
   return h('div', {class: 'changed'},
     h('span', null, fileLink(file, '?history'), ` ${file.what}`,
       file.from && ` from /${name(file.from)}`, h('span', {class: 'note'}, lines)),
-    file.before && file.what !== 'renamed' && button('Put back…',
+    file.before && file.what !== 'renamed' && button('Roll back…',
       () => askRestore(keyOf(file), file.before),
-      {'aria-label': `Put /${name(file.path)} back as it was before this change`}));
+      {'aria-label': `Roll back /${name(file.path)} to before this change`}));
 }
 
 function entry(one) {
@@ -81,11 +81,11 @@ function entry(one) {
     h('div', {class: 'when'}, clock(one.time), note(`revision ${one.rev}`)),
     h('div', {class: 'grow'},
       h('strong', null, one.who), one.host && ` on ${one.host}`,
-      one.program && `, by ${one.program}`,
+      one.program && `, using ${one.program}`,
       one.message && h('q', null, one.message),
       files.map(changed),
       one.n > MOST_NAMES && note(`And ${count(one.n - MOST_NAMES)} more.`),
-      one.alike > 0 && note(`And ${some(one.alike, 'change')} like it before.`),
+      one.alike > 0 && note(`And ${some(one.alike, 'similar earlier change')}.`),
       one.traceparent && note(`Trace ${one.traceparent.split('-')[1]}`)),
     button('Diff', () => showChange(one.rev), {'aria-label': `Diff of revision ${one.rev}`}));
 }
@@ -109,16 +109,16 @@ export function changeList(choose, changes, none, fold = (all) => all) {
   return [choose.list(fold(changes), textOf,
     (rows) => h('ol', {class: 'rows'}, rows.map(entry))),
     changes.length >= MOST_CHANGES &&
-      note(`These are the newest ${MOST_CHANGES}: a directory's history, or gov log, has more.`)];
+      note(`Showing the newest ${MOST_CHANGES} changes. Run 'gov log' for more.`)];
 }
 
 export function changesView(snapshot, rest, tab) {
   const midnight = Math.floor(new Date(snapshot.time_ms).setHours(0, 0, 0, 0) / 1000);
   const spans = [['', 'Today', `@${midnight}`], ['week', 'Seven days', '7d'], ['all', 'All', '']];
   const [current, , word] = spans.find(([key]) => key === tab) || spans[0];
-  return section('Who changed what', chooser.input(),
-    h('nav', {class: 'tabs', 'aria-label': 'Since when'}, spans.map(([key, title]) =>
+  return section('Change history', chooser.input(),
+    h('nav', {class: 'tabs', 'aria-label': 'Time range'}, spans.map(([key, title]) =>
       h('a', {href: `#/changes?${key}`, 'aria-current': key === current && 'page'}, title))),
     whenThere(want('log', {word}), ({lines}) =>
-      changeList(chooser, lines, 'Nothing has been changed in that time.', folded)));
+      changeList(chooser, lines, 'No changes in this period.', folded)));
 }

@@ -34,20 +34,20 @@ function jobList(jobs) {
     ['Job', (job) => job.what],
     ['Host', (job) => hostLink(job.host)],
     ['Step', (job) => job.step],
-    ['How far', (job) => h('progress', {max: 100, value: job.percent, 'aria-label': job.what})],
+    ['Progress', (job) => h('progress', {max: 100, value: job.percent, 'aria-label': job.what})],
   ], jobs);
 }
 
 function hostTable(hosts) {
   return table('Hosts', [
     ['Host', (host) => hostLink(host.host)],
-    ['Part', (host) => host.role],
+    ['Role', (host) => host.role],
     ['State', (host) => [badge(host), host.late && note(host.late)]],
     ['Zone', (host) => host.zone || '–', 'minor'],
-    ['Fed by', (host) => hostLink(host.feeder), 'minor'],
-    ['Shows', (host) => host.replayed ?? '–', 'number minor'],
+    ['Upstream', (host) => hostLink(host.feeder), 'minor'],
+    ['Revision', (host) => host.replayed ?? '–', 'number minor'],
     ['Writes/s', (host) => rate(host.writes_per_s ?? 0), 'number minor'],
-    ['99 % within', (host) => micro(host.p99_us), 'number minor'],
+    ['Write p99', (host) => micro(host.p99_us), 'number minor'],
   ], hosts, (host) => host.id);
 }
 
@@ -55,16 +55,16 @@ async function syncAll() {
   const {lines: [all], error} = await call('sync', {}, 'POST');
   if (!all) throw new Error(error);
   if (all.behind.length > 0) {
-    throw new Error(`After 10 s these still don't show revision ${all.rev}: ` +
+    throw new Error(`After 10 s these hosts have not reached revision ${all.rev}: ` +
       `${all.behind.join(', ')}.`);
   }
-  return `Every host that is up shows revision ${all.rev}.` +
-    (all.down.length > 0 ? ` Not up: ${all.down.join(', ')}.` : '');
+  return `All running hosts have reached revision ${all.rev}.` +
+    (all.down.length > 0 ? ` Down: ${all.down.join(', ')}.` : '');
 }
 
 function askSync() {
-  ask('Wait for all hosts', h('p', null, 'Waits up to 10 s until every host that is up shows ',
-    "all that has been committed, and names those that don't. It changes nothing."),
+  ask('Wait for all hosts', h('p', null, 'Waits up to 10 s until every running host has ',
+    'all committed changes, and lists the hosts that lag. No data is modified.'),
   'Wait', syncAll);
 }
 
@@ -85,12 +85,13 @@ export function clusterView(snapshot) {
   return [
     alarms.length > 1 && section('Alarms', null,
       alarmChooser.list(alarms, (alarm) => alarm.text, (rows) => alarmList(snapshot, rows))),
-    trials.length > 0 && section('Going back', null, trialList(trials)),
+    trials.length > 0 && section('Pending automatic rollbacks', null, trialList(trials)),
     section('Topology', button('Wait for all hosts…', askSync),
       picture(snapshot, hosts, pictureWidth())),
-    jobs.length > 0 && section('Under way', null, jobList(jobs)),
+    jobs.length > 0 && section('Running jobs', null, jobList(jobs)),
     section('Hosts', hosts.length > 10 && hostChooser.input(), hostChooser.list(urgent,
-      (host) => `${host.host} ${host.role} ${host.labels} ${stateOf(host)}`, hostTable)),
+      (host) => `${host.host} ${host.role} ${host.labels} ${stateOf(host)} ${describe(host)}`,
+      hostTable)),
   ];
 }
 
@@ -98,18 +99,18 @@ function facts(snapshot, host) {
   const fed = hostsOf(snapshot).filter((other) => other.feeder === host.host);
   const session = snapshot.sessions.find((one) => one.host === host.host);
   return h('dl', null, [
-    ['Part', host.role],
+    ['Role', host.role],
     ['Address', host.address],
     ['Labels', host.labels],
-    ['Fed by', host.feeder && hostLink(host.feeder)],
-    ['Feeds', fed.length > 0 && fed.map((other) => [hostLink(other.host), ' '])],
-    ['Shows', host.replayed !== undefined && `revision ${host.replayed}` +
+    ['Upstream', host.feeder && hostLink(host.feeder)],
+    ['Downstream', fed.length > 0 && fed.map((other) => [hostLink(other.host), ' '])],
+    ['Serving', host.replayed !== undefined && `revision ${host.replayed}` +
       (host.late || !host.up ? `, ${some(host.lag, 'revision')} behind` : '')],
-    ['Writes', host.writes_per_s > 0 && `${rate(host.writes_per_s)} a second; median ` +
-      `${micro(host.p50_us)}, 99 % within ${micro(host.p99_us)}`],
-    ['Disk', host.disk_p99_us > 0 && `99 % within ${micro(host.disk_p99_us)}`],
-    ['Session', session ? `${session.state}; its locks are free ${duration(session.ttl_ms)} ` +
-      'after it falls silent' : 'none'],
+    ['Writes', host.writes_per_s > 0 && `${rate(host.writes_per_s)} per second; median ` +
+      `${micro(host.p50_us)}, p99 ${micro(host.p99_us)}`],
+    ['Disk', host.disk_p99_us > 0 && `p99 ${micro(host.disk_p99_us)}`],
+    ['Session', session ? `${session.state}; locks are released ${duration(session.ttl_ms)} ` +
+      'after the host becomes unreachable' : 'none'],
   ].filter(([, value]) => value).map(([title, value]) =>
     [h('dt', null, title), h('dd', null, value)]));
 }
@@ -126,7 +127,7 @@ export function hostView(snapshot, rest) {
       facts(snapshot, host)),
     instances.length > 0 && section('Instances', null, h('ul', {class: 'columns'},
       instances.map((one) => h('li', null, fileLink(one)))),
-    snapshot.more_instances && note('There may be more: only the first files of status/ count.')),
+    snapshot.more_instances && note('Incomplete list: status/ has too many files to scan.')),
     locks.length > 0 && section('Locks', null, lockList(snapshot, locks)),
   ];
 }

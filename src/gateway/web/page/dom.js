@@ -127,7 +127,7 @@ export function ask(title, body, verb, act) {
     h('p', {role: 'alert', class: 'problem'}, problem),
     h('div', {class: 'buttons'},
       button(verb ? 'Cancel' : 'Close', () => dialog.close()),
-      verb && h('button', {class: 'primary', disabled: busy}, busy ? 'Wait…' : verb))));
+      verb && h('button', {class: 'primary', disabled: busy}, busy ? 'Working…' : verb))));
 
   async function onsubmit(event) {
     event.preventDefault();

@@ -13,14 +13,14 @@ let choosers = {};
 // Filters are those of one place.
 function choosersOf(key) {
   if (choosers.key !== key) {
-    choosers = {key, names: new Chooser('names', 200), history: new Chooser('changes', 50)};
+    choosers = {key, names: new Chooser('entries', 200), history: new Chooser('changes', 50)};
   }
   return choosers;
 }
 
 function crumbs(key) {
   const parts = key.split('/').filter(Boolean);
-  return h('h2', {class: 'path'}, h('a', {href: '#/files/', 'aria-label': 'Top'}, '/'),
+  return h('h2', {class: 'path'}, h('a', {href: '#/files/', 'aria-label': 'Root'}, '/'),
     parts.map((part, i) => (i === parts.length - 1 ? pathOf(part)
       : [h('a', {href: `#/files/${parts.slice(0, i + 1).join('/')}`}, pathOf(part)), '/'])));
 }
@@ -33,20 +33,20 @@ function directory(key, node) {
   if (node.names.length === 0) return note('This directory is empty.');
   node.sorted ??= node.names.sort((a, b) =>
     isDirectory(b) - isDirectory(a) || byName(a.name, b.name));
-  return [choosersOf(key).names.list(node.sorted, (one) => one.name, (rows) => table('Names', [
+  return [choosersOf(key).names.list(node.sorted, (one) => one.name, (rows) => table('Entries', [
     ['Name', link],
     ['Size', (one) => (one.type === 'file' ? bytes(one.size) : one.type), 'number minor'],
-    ['Changed', (one) => clock(1000 * one.time_s), 'number'],
+    ['Modified', (one) => clock(1000 * one.time_s), 'number'],
   ], rows, (one) => keyOf(one, 'name'))),
-  node.more && note(`Only the first ${count(node.names.length)} names are here.`)];
+  node.more && note(`Only the first ${count(node.names.length)} entries are shown.`)];
 }
 
 function present(key, node) {
-  if (node.absent) return note('Nothing has this name now. Its history may have it.');
+  if (node.absent) return note('This path does not exist. See History for earlier versions.');
   if (node.problem) return h('p', {class: 'problem'}, `${node.problem}.`);
   if (node.names) return directory(key, node);
-  if (node.text === undefined) return note('This is no text.');
-  if (node.type === 'link') return h('p', null, 'A link to ', h('code', null, name(node.text)));
+  if (node.text === undefined) return note('Binary file.');
+  if (node.type === 'link') return h('p', null, 'Symlink to ', h('code', null, name(node.text)));
   node.shown ??= content(node.text);
   return node.text ? h('pre', {tabindex: 0}, node.shown) : note('This file is empty.');
 }
@@ -55,19 +55,19 @@ function blame({lines}) {
   const first = (line) => lines[line.line - 2]?.rev !== line.rev;
   const author = (line) => first(line) && (line.rev
     ? button(`${line.user} · ${line.rev}`, () => showChange(line.rev), {class: 'plain'})
-    : 'older than history');
+    : 'before retained history');
   return [table('Blame', [
-    ['Who, and in which revision', author, 'author'],
+    ['Author and revision', author, 'author'],
     ['Line', (line) => line.line, 'number minor'],
     ['Text', (line) => content(line.text ?? '?'), 'code'],
   ], lines.slice(0, MOST_LINES)),
-  lines.length > MOST_LINES && note('gov blame has the rest.')];
+  lines.length > MOST_LINES && note("Run 'gov blame' to see the remaining lines.")];
 }
 
 function askWhen(key) {
-  ask(`Put /${pathOf(key)} back`, field('As it was at a revision, a tag, or a time such as ' +
-    '10:00, 2h or yesterday; if empty, before its last change', 'word', {maxlength: 60}),
-  'Show what changes', async ({word}) => {
+  ask(`Roll back /${pathOf(key)}`, field('Revision, tag or time (for example ' +
+    '10:00, 2h or yesterday); leave empty to undo the last change', 'word', {maxlength: 60}),
+  'Preview changes', async ({word}) => {
     setTimeout(() => askRestore(key, word.trim()));
     return '';
   });
@@ -81,24 +81,24 @@ export function filesView(snapshot, rest, tab) {
   const above = (one) => !one.path || `${pathOf(key)}/`.startsWith(`${pathOf(keyOf(one))}/`);
   const frozen = snapshot.frozen.filter(above);
   const locks = snapshot.locks.filter(here);
-  const tabs = [['', node.names ? 'Names' : 'Content'], ['history', 'History'],
+  const tabs = [['', node.names ? 'Entries' : 'Content'], ['history', 'History'],
     node.type === 'file' && ['blame', 'Blame']].filter(Boolean);
   const bodies = {
     history: () => whenThere(want('log', {key}), ({lines}) => changeList(choosersOf(key).history,
-      lines, 'No change is kept. Files with a lifetime leave none.')),
+      lines, 'No changes in the retained history. Ephemeral and TTL files have no history.')),
     blame: () => whenThere(want('blame', {key}), blame),
   };
   const current = Object.hasOwn(bodies, tab) ? tab : '';
   return h('section', null,
     h('div', {class: 'bar'}, crumbs(key), h('div', {class: 'buttons'},
-      key && button('Put back…', () => askWhen(key)),
+      key && button('Put back an earlier version…', () => askWhen(key)),
       node.type && !frozen.some(here) && button('Freeze…', () => askFreeze(key)))),
     note(node.type && [`${node.owner}, mode ${node.mode}`,
       node.type === 'file' && `, ${bytes(node.size)}`, `, changed ${clock(1000 * node.time_s)}`]),
     h('div', null, frozen.length > 0 && frozenList(snapshot, frozen),
       locks.length > 0 && lockList(snapshot, locks)),
     h('div', {class: 'bar'},
-      h('nav', {class: 'tabs', 'aria-label': 'Of this path'}, tabs.map(([to, title]) =>
+      h('nav', {class: 'tabs', 'aria-label': 'Views of this path'}, tabs.map(([to, title]) =>
         h('a', {href: `#/files/${key}?${to}`, 'aria-current': to === current && 'page'}, title))),
       !current && node.names?.length > 10 && choosersOf(key).names.input()),
     h('div', {key: `tab ${current}`},

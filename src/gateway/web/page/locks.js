@@ -14,11 +14,11 @@ const who = (one) => `${name(one.program)} (process ${one.pid}) on ${one.host ||
 function askBreak(lock) {
   const path = `/${name(lock.path)}`;
   ask(`Break the lock on ${path}`, [
-    h('p', null, `It is taken from ${lock.holders.map(who).join(', ')}, and `,
-      lock.waiters.length > 0 ? `${who(lock.waiters[0])} gets it` : 'is free', ' at once.'),
-    h('p', null, 'The holder is not asked. gov lock ends its command; another program finds out ',
-      'only when it next uses the file, and until then both may be at work.'),
-    field('Why (for the log)', 'why', WHY),
+    h('p', null, `The lock is taken from ${lock.holders.map(who).join(', ')}, and `,
+      lock.waiters.length > 0 ? `${who(lock.waiters[0])} acquires it` : 'is free', ' immediately.'),
+    h('p', null, "A command run by 'gov lock' is terminated. Any other holder finds out only ",
+      'when it next uses the file; until then, the old and new holders may both be running.'),
+    field('Reason (logged)', 'why', WHY),
   ], 'Break the lock', async ({why}) => {
     await change('break', {key: keyOf(lock), word: lock.token, why});
     return `The lock on ${path} is broken.`;
@@ -28,8 +28,8 @@ function askBreak(lock) {
 function lockers(snapshot, verb, listed, n) {
   return [listed.map((one) => h('div', {class: verb === 'Waiting' && 'note'},
     `${verb}: `, h('strong', null, who(one)), `, for ${since(snapshot, one.since_s)}`,
-    !one.exclusive && ', shared', one.kind === 'range' && ', a range of bytes',
-    one.delay_ms && `; it is gone, and gov.lock_delay keeps it for ${duration(one.delay_ms)}`)),
+    !one.exclusive && ', shared', one.kind === 'range' && ', byte range',
+    one.delay_ms && `; holder lost, gov.lock_delay keeps the lock for ${duration(one.delay_ms)}`)),
   n > listed.length && note(`And ${count(n - listed.length)} more.`)];
 }
 
@@ -45,10 +45,10 @@ export function lockList(snapshot, locks) {
 
 export function askFreeze(key) {
   ask(`Freeze /${pathOf(key)}`, [
-    h('p', null, 'Nobody can change it, or what is below it, on any host, root neither. ',
-      'Reading and locks go on.'),
-    field('Why (who is refused is told)', 'why', {...WHY, required: true}),
-    field('Until, as 2h or 06:00; if empty, until it is thawed', 'word', {maxlength: 60}),
+    h('p', null, 'Blocks writes to this path and everything below it, on all hosts, even by root. ',
+      'Reads and locks keep working.'),
+    field('Reason (shown to refused writers)', 'why', {...WHY, required: true}),
+    field('End time, for example 2h or 06:00 (default: until thawed)', 'word', {maxlength: 60}),
   ], 'Freeze', async ({why, word}) => {
     await change('freeze', {key, why, word: word.trim()});
     return `/${pathOf(key)} is frozen.`;
@@ -57,7 +57,7 @@ export function askFreeze(key) {
 
 function askThaw(frozen) {
   const path = `/${name(frozen.path)}`;
-  ask(`Thaw ${path}`, h('p', null, `${frozen.by} has frozen it: `, h('q', null, frozen.why)),
+  ask(`Thaw ${path}`, h('p', null, `Frozen by ${frozen.by}: `, h('q', null, frozen.why)),
     'Thaw', async () => {
       await change('thaw', {key: keyOf(frozen)});
       return `${path} can be changed again.`;
@@ -76,20 +76,20 @@ export function frozenList(snapshot, all) {
 function askTrial(trial, verb, label, outcome) {
   const what = `revision ${trial.rev}`;
   return button(`${label}…`, () => ask(`${label} ${what}`,
-    h('p', null, `${trial.by} has made it. ${outcome}`), label, async () => {
+    h('p', null, `${trial.by} made this change. ${outcome}`), label, async () => {
       await change(verb, {word: trial.rev});
-      return `Revision ${trial.rev} is ${verb === 'undo' ? 'taken back' : 'confirmed'}.`;
+      return `Revision ${trial.rev} is ${verb === 'undo' ? 'rolled back' : 'confirmed'}.`;
     }), {'aria-label': `${label} ${what}`});
 }
 
 export function trialList(all) {
   return h('ul', {class: 'rows'}, all.map((trial) => h('li', {key: trial.rev},
     h('div', {class: 'grow'}, `Revision ${trial.rev} by `, h('strong', null, trial.by),
-      trial.path !== undefined && [', at ', fileLink(trial)], ' goes back in ',
+      trial.path !== undefined && [', at ', fileLink(trial)], ' will be rolled back in ',
       h('strong', null, trial.left_s > 0 ? duration(1000 * trial.left_s) : 'a moment'),
       trial.temporary ? '.' : ', unless it is confirmed.'),
-    askTrial(trial, 'confirm', 'Confirm', 'It stays for good.'),
-    askTrial(trial, 'undo', 'Take back', 'Files that others have changed since stay.'))));
+    askTrial(trial, 'confirm', 'Confirm', 'Confirming cancels the automatic rollback.'),
+    askTrial(trial, 'undo', 'Roll back', 'Files modified since then are left unchanged.'))));
 }
 
 export function locksView(snapshot) {
@@ -99,11 +99,11 @@ export function locksView(snapshot) {
   const textOf = (lock) => `${lock.path} ${[...lock.holders, ...lock.waiters].map(who)}`;
   return [
     section('Locks', locks.length > 5 && chooser.input(),
-      locks.length === 0 ? note('Nobody holds a lock.')
+      locks.length === 0 ? note('No locks are held.')
         : chooser.list(locks, textOf, (rows) => lockList(snapshot, rows)),
-      unlisted > 0 && note(`${count(unlisted)} more holders and waiters are not listed: too ` +
-        'many, or not for everybody to see. .gov/locks has those that you may.')),
+      unlisted > 0 && note(`${count(unlisted)} more holders and waiters are not listed, ` +
+        'because there are too many or their paths are not world-readable. See .gov/locks.')),
     section('Frozen', null, frozen.length > 0 ? frozenList(snapshot, frozen)
-      : note('Nothing is frozen. Each file and directory has a button for that, under Files.')),
+      : note('Nothing is frozen. To freeze a file or directory, open it under Files.')),
   ];
 }

@@ -18,7 +18,7 @@ const views = new Map([
   ['metrics', {title: 'Metrics', show: metricsView}],
   ['host', {under: 'cluster', show: hostView}],
 ]);
-const LEVELS = {ok: 'Well', warning: 'Warning', critical: 'Critical'};
+const LEVELS = {ok: 'Healthy', warning: 'Warning', critical: 'Critical'};
 
 const element = (id) => document.getElementById(id);
 
@@ -34,7 +34,7 @@ function head(snapshot, name) {
   const tab = ([key, {title}]) => title &&
     h('a', {href: `#/${key}`, 'aria-current': key === current && 'page'}, title,
       key === 'locks' && waiting > 0 &&
-        h('span', {class: 'count', title: 'waited for'}, waiting));
+        h('span', {class: 'count', title: 'locks with waiters'}, waiting));
   return [
     h('h1', null, h('img', {src: 'icon.svg', alt: ''}), 'govfs',
       snapshot && h('small', null, ` on ${snapshot.name}`)),
@@ -49,8 +49,8 @@ function head(snapshot, name) {
 function health(snapshot) {
   if (session.trouble && session.ticket) {
     return h('div', {class: 'banner critical'}, h('strong', null, 'Not live'),
-      h('p', null, `${session.trouble}. `, snapshot && `This is as of ${clock(snapshot.time_ms)}. `,
-        "Trying again; another host's page, or gov top there, shows the cluster meanwhile."));
+      h('p', null, `${session.trouble}. `, snapshot && `Last update: ${clock(snapshot.time_ms)}. `,
+        "Reconnecting. Meanwhile, use the web UI or 'gov top' on another host."));
   }
   return snapshot && h('div', {class: `banner ${snapshot.level}`},
     h('strong', null, LEVELS[snapshot.level]),
@@ -65,8 +65,8 @@ function loginView() {
   };
   return h('section', {key: 'login', class: 'login'}, h('form', {onsubmit},
     h('h2', null, 'Log in'),
-    h('p', null, 'Say ', h('code', null, 'gov web'), ' on this host, and type or paste what ',
-      'it prints. You then have the rights that you have there.'),
+    h('p', null, 'Run ', h('code', null, 'gov web'), ' on this host and paste the login code ',
+      'that it prints. You get the permissions of the user who ran the command.'),
     field('Code', 'code', {required: true, autofocus: true, placeholder: 'XXXX-XXXX-XXXX-XXXX'}),
     h('p', {role: 'alert', class: 'problem'}, session.refusal),
     h('button', {class: 'primary'}, 'Log in')));

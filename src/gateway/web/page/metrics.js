@@ -11,21 +11,21 @@ const WIDTH = 360;
 const HEIGHT = 60;
 
 const GRAPHS = [
-  ['changes_per_s', 'Changes a second', rate],
-  ['p50_ms', 'A write here, median', duration],
-  ['p99_ms', 'A write here, 99 % within', duration],
-  ['behind_s', 'The latest host is behind by', (s) => duration(1000 * s)],
-  ['locks', 'Holders and waiters of locks', count],
+  ['changes_per_s', 'Changes per second', rate],
+  ['p50_ms', 'Write latency, median', duration],
+  ['p99_ms', 'Write latency, p99', duration],
+  ['behind_s', 'Maximum replication lag', (s) => duration(1000 * s)],
+  ['locks', 'Lock holders and waiters', count],
   ['alarms', 'Alarms', count],
 ];
 
 const STAGES = {
-  request: "a program's call waits",
-  proposal: 'of that: until the cluster has decided',
-  disk: 'of that: the log on this disk',
-  peers: 'of that: the leader waits for a majority',
-  apply: "of that: this host's store",
-  replay: "others' changes, until programs here see them",
+  request: 'the whole system call',
+  proposal: 'part of request: the Raft commit',
+  disk: 'part of proposal: writing the local Raft log',
+  peers: 'part of proposal: replication to a quorum',
+  apply: 'part of proposal: updating the local database',
+  replay: 'delivery of remote changes to the kernel',
 };
 
 // The hour is filled from the right; in its first ten minutes, those are.
@@ -39,47 +39,47 @@ function graph(points, [key, title, print]) {
   return h('figure', null,
     h('figcaption', null, title, h('strong', null, print(values.at(-1)))),
     h('svg', {viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none', role: 'img',
-      'aria-label': `${title}: at most ${print(most)}`},
+      'aria-label': `${title}: peak ${print(most)}`},
     h('path', {class: 'area', d: `M${x(0)} ${HEIGHT}L${line}V${HEIGHT}Z`}),
     h('path', {class: 'line', d: `M${line}`})),
     h('div', {class: 'axis'}, h('span', null, `${n * STEP_S / 60} min ago`),
-      h('span', null, `at most ${print(most)}`), h('span', null, 'now')));
+      h('span', null, `peak ${print(most)}`), h('span', null, 'now')));
 }
 
 function hour({points}) {
-  if (points.length === 0) return note('The first point comes ten seconds after govfsd starts.');
+  if (points.length === 0) return note('Data appears ten seconds after govfsd starts.');
   return h('div', {class: 'graphs'}, GRAPHS.map((one) => graph(points, one)));
 }
 
 function busiest(title, rows, cell) {
   return h('div', null, table(title, [[title, cell],
-    ['A second', (row) => rate(row.per_s), 'number']], rows));
+    ['Per second', (row) => rate(row.per_s), 'number']], rows));
 }
 
 export function metricsView(snapshot) {
   const {paths, programs, hosts} = snapshot.busiest;
   const micro = (us) => (us ? duration(us / 1000) : '–');
   return [
-    section('The last hour', h('a', {href: 'metrics'}, 'For Prometheus'),
+    section('The last hour', h('a', {href: 'metrics'}, 'Prometheus metrics'),
       whenThere(want('hour', {}, 1000, Math.floor(snapshot.time_ms / 5000)), hour)),
     section(`Writes on ${snapshot.name}, by stage`, null, table('Stages', [
       ['Stage', (row) => row.stage],
-      ['What takes that time', (row) => STAGES[row.stage], 'minor'],
-      ['A second', (row) => rate(row.per_s), 'number'],
+      ['Description', (row) => STAGES[row.stage], 'minor'],
+      ['Per second', (row) => rate(row.per_s), 'number'],
       ['Median', (row) => micro(row.p50_us), 'number'],
-      ['99 % within', (row) => micro(row.p99_us), 'number'],
+      ['p99', (row) => micro(row.p99_us), 'number'],
     ], snapshot.stages)),
-    section('Busiest', null, hosts.length === 0 ? note('Nothing has changed for ten seconds.')
+    section('Busiest', null, hosts.length === 0 ? note('No changes in the last ten seconds.')
       : h('div', {class: 'graphs'}, busiest('Path', paths, (row) => fileLink(row)),
         busiest('Program', programs, (row) => name(row.program)),
         busiest('Host', hosts, (row) => hostLink(row.host)))),
     section(`Slow calls on ${snapshot.name}`, null, snapshot.slow.length === 0
-      ? note('None has taken a tenth of a second, for ten minutes.') : table('Slow calls', [
+      ? note('No call took over 100 ms in the last ten minutes.') : table('Slow calls', [
         ['When', (row) => clock(1000 * row.time_s), 'minor'],
         ['Call', (row) => row.call],
         ['Path', (row) => (row.path === undefined ? '–' : fileLink(row))],
         ['Program', (row) => name(row.program), 'minor'],
-        ['Took', (row) => duration(row.took_ms), 'number'],
+        ['Duration', (row) => duration(row.took_ms), 'number'],
       ], snapshot.slow)),
   ];
 }

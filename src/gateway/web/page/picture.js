@@ -25,10 +25,10 @@ export const linkTo = (host) => `#/host/${encodeURIComponent(host)}`;
 
 export function describe(host) {
   const state = stateOf(host);
-  if (state === 'late') return `late by ${duration(host.behind_ms)}`;
-  if (host.catching_up !== undefined) return `gets the tree, ${host.catching_up} %`;
+  if (state === 'late') return `lagging by ${duration(host.behind_ms)}`;
+  if (host.catching_up !== undefined) return `catching up, ${host.catching_up} %`;
   if (state !== 'up') return state;
-  return host.replayed === undefined ? 'up' : 'in step';
+  return host.replayed === undefined ? 'up' : 'in sync';
 }
 
 const cut = (text) => (text.length > LETTERS ? `${text.slice(0, LETTERS - 1)}…` : text);
@@ -117,15 +117,15 @@ function card(item, leads) {
   const shown = own.length > MOST_INSTANCES ? own.slice(0, MOST_INSTANCES - 1) : own;
   const lines = shown.map((one) => cut(name(one.path.replace(/^status\//, ''))));
   if (shown.length < own.length) lines.push(`and ${own.length - shown.length} more`);
-  const part = [leads ? 'leads' : host.role.replace('leader', 'voter'), host.zone]
+  const part = [leads ? 'leader' : host.role.replace('leader', 'voter'), host.zone]
     .filter(Boolean).join(' · ');
   const writes = host.up && !host.late && host.writes_per_s > 0
     ? ` · ${rate(host.writes_per_s)}/s` : '';
   return h('a', {key: item.key, href: linkTo(host.host), style: at(item),
     class: `card ${stateOf(host)}${leads ? ' leads' : ''}`,
     'aria-label': `${host.host}, ${part}, ${describe(host)}` +
-      `${host.feeder ? `, fed by ${host.feeder}` : ''}`},
-  h('title', null, host.late ? `${host.host} is late: ${host.late}` : host.host),
+      `${host.feeder ? `, upstream ${host.feeder}` : ''}`},
+  h('title', null, host.late ? `${host.host} is lagging: ${host.late}` : host.host),
   h('rect', {width: item.width, height: item.height, rx: 9}),
   h('circle', {cx: 15, cy: 16, r: 5}),
   h('text', {x: 27, y: 21, class: 'name'},
@@ -139,7 +139,7 @@ function card(item, leads) {
 
 // The table of hosts has them for the keyboard.
 function box(item) {
-  const label = `${item.dots.length} ${item.from ? `fed by ${item.from}` : 'not fed'}`;
+  const label = `${item.dots.length} ${item.from ? `via ${item.from}` : 'disconnected'}`;
   return h('g', {key: item.key, class: 'box', style: at(item)},
     h('rect', {width: item.width, height: item.height, rx: 9}),
     h('text', {x: 10, y: 18, class: 'part'}, cut(label)),
@@ -156,7 +156,7 @@ export function picture(snapshot, hosts, width) {
   const cards = new Map(items.map((item) => [item.key, item]));
   return h('svg', {viewBox: `0 0 ${width} ${height}`, role: 'group',
     class: `picture${snapshot.changes_per_s > 0 ? ' flows' : ''}`,
-    'aria-label': `${some(hosts.length, 'host')}: who leads, and who feeds whom`},
+    'aria-label': `${some(hosts.length, 'host')}: leader and replication topology`},
   h('g', null, items.filter((item) => cards.get(item.from)?.y < item.y)
     .map((item) => edge(cards.get(item.from), item))),
   h('g', null, items.map((item) =>
