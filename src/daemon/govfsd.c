@@ -176,7 +176,7 @@ on_pulse(uv_timer_t *timer)
 
 	while (fault_get(FAULT_loop_hang) != 0)
 		pause();
-	busy("the pulse");
+	busy("running the liveness timer");
 	watchdog_alive();
 	/* What the next one waits for may take long. */
 	if (d->has_heir && !d->leaves && signals_say_end())
@@ -352,14 +352,14 @@ hand_over(void *arg)
 		err = d->gone ? 0 : successor_leave(&d->taken, ctl_listens(d->ctl), &buf,
 		    mount_place(d));
 		if (err != 0)
-			log_error("govfsd: the service manager didn't take what "
-				  "the next one needs: %s", strerror(-err));
+			log_error("govfsd: cannot hand the mount to the service manager for the "
+			    "restart: %s", strerror(-err));
 		_exit(err != 0);
 	}
 	if (d->gone)
 		(void)raise(SIGTERM); /* waits for the next one, as all that come now */
 	err = successor_exec(&d->taken, ctl_listens(d->ctl), &buf);
-	log_error("govfsd: the next govfsd can't be started: %s", strerror(-err));
+	log_error("govfsd: cannot start the new govfsd process: %s", strerror(-err));
 	_exit(1);
 }
 
@@ -399,8 +399,8 @@ on_mount_rests(void *arg, bool rests)
 		return;
 	}
 	if (!d->gone && (d->leaves || !signals_say_end()))
-		log_error("govfsd: this host shows changes too late to hand over: this "
-			  "one goes on, try again later");
+		log_error("govfsd: cannot reload while the mount is lagging; the current process "
+		    "keeps running. Try again later");
 	notify_manager("READY=1");
 	go_on(d);
 }
@@ -413,14 +413,14 @@ on_tried(void *arg, enum successor next)
 	bool would = next == WOULD || (next == MISCONFIGURED && d->leaves);
 
 	if (!would)
-		log_error("govfsd: the next one would not start%s", d->leaves ?
-		    ": what uses the mount doesn't wait for it" :
-		    ", so this one goes on as it is");
+		log_error("govfsd: the new govfsd failed its startup check%s", d->leaves ?
+		    "; the mount will not be kept open across the restart" :
+		    "; the current process keeps running unchanged");
 	if (!would || d->gone || (!d->leaves && signals_say_end())) {
 		go_on(d);
 		return;
 	}
-	log_info("govfsd: another takes over");
+	log_info("govfsd: handing the mount over to a new govfsd process");
 	importer_stop();
 	notify_manager("RELOADING=1");
 	mount_rest(d->mount, on_mount_rests, d);
@@ -447,7 +447,8 @@ on_told(void *arg, unsigned told)
 		return;
 	err = successor_try(&d->loop, &d->host, on_tried, d);
 	if (err != 0) {
-		log_error("govfsd: the next govfsd can't be tried: %s", strerror(-err));
+		log_error("govfsd: cannot run the startup check of the new govfsd: %s",
+		    strerror(-err));
 		go_on(d);
 		return;
 	}
@@ -492,10 +493,10 @@ configure_daemon(struct daemon *d, struct options *opt, struct group_conf *group
 		err = host_configure(&d->host, opt, group);
 		if (realpath(path, d->host.conf_path) == NULL)
 			d->host.conf_path[0] = '\0';
-		log_error("govfsd: so this host goes on with the configuration that it "
-		    "had: mend %s, then `systemctl reload govfs`", path);
-		notify_manager("STATUS=Goes on with the configuration that it had: the new one "
-		    "has a mistake, see the log");
+		log_error("govfsd: keeping the previous configuration; fix %s, then run 'systemctl "
+		    "reload govfs'", path);
+		notify_manager("STATUS=Running with the previous configuration: the new one has an "
+		    "error, see the log");
 	}
 	if (err == 0)
 		successor_keep_conf(opt->conf_path != NULL ? opt->conf_path : path);
@@ -521,7 +522,7 @@ find_place(struct daemon *d, const struct options *opt, const struct group_conf 
 	if (!d->succeeds || d->taken.private_fd >= 0 ||
 	    attach_private(mount_place(d), &d->taken.private_fd) == 0)
 		return 0;
-	log_warn("govfsd: %s was unmounted meanwhile", mount_place(d));
+	log_warn("govfsd: %s was unmounted during the restart", mount_place(d));
 	(void)close(d->taken.fuse_fd);
 	d->succeeds = false;
 	return find_place(d, opt, group);
@@ -538,7 +539,7 @@ run_daemon(struct daemon *d, struct options *opt)
 	int err;
 
 	if (geteuid() != 0) {
-		log_error("govfsd: mounting for all users needs root");
+		log_error("govfsd: must run as root to mount the file system for all users");
 		return 1;
 	}
 	signal(SIGPIPE, SIG_IGN);
@@ -560,7 +561,7 @@ run_daemon(struct daemon *d, struct options *opt)
 	d->starts = true;
 	err = watchdog_start(&watchdog);
 	if (err != 0)
-		log_error("govfsd: no thread: %s", strerror(-err));
+		log_error("govfsd: cannot start a thread: %s", strerror(-err));
 	d->reports = reports_new(group.self);
 	if (err != 0 || host_engine(&d->host, &group, &d->engine) != 0 ||
 	    relay_open(d->engine, d->reports, d->host.state, &d->relay) != 0)

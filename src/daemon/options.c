@@ -36,8 +36,18 @@ static int list_known(const struct this_host *, const struct roster *,
 static int
 usage(FILE *to)
 {
-	fputs("usage: govfsd [-t] [-c FILE] [--state DIR] [--join-file FILE] "
-	      "[-o strict] [MOUNTPOINT]\n", to);
+	fputs("usage: govfsd [OPTIONS] [MOUNTPOINT]\n"
+	    "Run this host's govfs daemon and mount the replicated file system.\n"
+	    "MOUNTPOINT overrides the mount point in the configuration.\n\n"
+	    "  -c, --config FILE     configuration file (default: /etc/govfs/govfs.conf)\n"
+	    "      --state DIR       state directory (default: from the configuration)\n"
+	    "      --join-file FILE  if this host has no cluster yet, join with the token\n"
+	    "                        in FILE\n"
+	    "  -o strict             linearizable reads: contact the leader on every open\n"
+	    "  -t, --test            check whether the daemon would start; exit 0 or 1\n"
+	    "  -h, --help            print this help\n"
+	    "  -V, --version         print the version\n\n"
+	    "Run 'gov init' or 'gov join' before the first start. See govfsd(8).\n", to);
 	return to == stdout ? 0 : 2;
 }
 
@@ -165,8 +175,8 @@ host_mountpoint(struct this_host *h, const struct options *opt, bool taken)
 	if (err != 0) {
 		log_error("govfsd: %s: %s", place, err == -EBUSY ?
 		    "another govfsd is mounted there" : err == -ETIMEDOUT ?
-		    "another govfsd is mounted there and doesn't answer: is it "
-		    "stopped?" : strerror(-err));
+		    "another govfsd is mounted there and is not responding; check whether its "
+		    "process is stopped" : strerror(-err));
 		return err;
 	}
 	mountpoint_create(place);
@@ -184,13 +194,13 @@ ask_to_join(const struct join *j)
 	for (unsigned s = 1;; s = s < 16 ? 2 * s : 16) {
 		err = join_cluster(j, &joined, why, sizeof why);
 		if (err == 0)
-			log_info("govfsd: %s is a host of the cluster now, at %s",
+			log_info("govfsd: %s has joined the cluster with address %s",
 			    joined.name, joined.address);
 		if (err == 0 && joined.lacks[0] != '\0')
-			log_warn("govfsd: the other hosts have this in [cluster], and "
-			    "this one needs it, too: %s", joined.lacks);
+			log_warn("govfsd: add these settings, which the other hosts use, to "
+			    "[cluster] in govfs.conf: %s", joined.lacks);
 		if (err != 0 && strcmp(why, before) != 0)
-			log_error("govfsd: this host can't join: %s", why);
+			log_error("govfsd: cannot join the cluster: %s", why);
 		if (err == 0 || err == -EBADMSG)
 			return err;
 		memcpy(before, why, sizeof before);
@@ -214,9 +224,11 @@ read_code(const char *path, char *ret, size_t size)
 	if (err == 0 && ret[strspn(ret, " \t\n")] == '\0')
 		err = -ENODATA;
 	if (err != 0 && err != -ENOENT)
-		log_error("govfsd: %s: %s", path, err == -ENODATA ? "there is no code in "
-		    "it" : err == -EILSEQ || err == -EFBIG ? "one line of text, that gov "
-		    "invite has printed, is to be in it" : strerror(-err));
+		log_error("govfsd: %s: %s", path, err == -ENODATA ?
+		    "the file contains no join token" :
+		    err == -EILSEQ || err == -EFBIG ?
+		    "the file must contain only the line that 'gov invite' printed" :
+		    strerror(-err));
 	return err;
 }
 
@@ -245,12 +257,13 @@ static int
 read_marks(struct this_host *h)
 {
 	if (mark_get(h->state, MARK_FENCED, h->fenced, sizeof h->fenced) && h->fenced[0] == '\0')
-		strcpy(h->fenced, "a new cluster has taken the place of this one");
+		strcpy(h->fenced, "this cluster is fenced: a new cluster has replaced it");
 	if (!mark_get(h->state, MARK_FOLLOWS, h->follows, sizeof h->follows) ||
 	    h->follows[0] != '\0')
 		return 0;
-	log_error("govfsd: %s/" MARK_FOLLOWS " is damaged: its line is the URL of the archive that "
-	    "this host follows", h->state);
+	log_error("govfsd: %s/" MARK_FOLLOWS
+	    " is damaged: it must contain one line, the URL of the archive that this host mirrors",
+	    h->state);
 	return -EUCLEAN;
 }
 
@@ -279,7 +292,7 @@ host_configure(struct this_host *h, const struct options *opt,
 	err = resolve_path("state directory",
 	    opt->state != NULL ? opt->state : h->conf.state, h->state);
 	if (err != 0) {
-		log_error("govfsd: `gov init` makes it");
+		log_error("govfsd: run 'gov init' or 'gov join' to create the state directory");
 		return err;
 	}
 	err = identify_host(h, ret);
@@ -301,9 +314,8 @@ host_prove(struct this_host *h, struct group_conf *ret)
 	if (err == -ENOENT)
 		err = host_key_make(h->state, &h->key);
 	if (err == -EUCLEAN)
-		log_error("govfsd: %s/key is damaged.  Put back what it was; or remove "
-			  "it: this host gets another then, which the others have to "
-			  "accept (gov member)", h->state);
+		log_error("govfsd: %s/key is damaged. Restore the file, or remove it to generate a "
+		    "new key and run 'gov member accept' on another host", h->state);
 	else if (err != 0)
 		log_error("govfsd: %s/key: %s", h->state, strerror(-err));
 	ret->key = &h->key;
@@ -320,21 +332,19 @@ identify_host(struct this_host *h, struct group_conf *ret)
 	int err = identity_load(h->state, &id);
 
 	if (err == -EUCLEAN)
-		log_error("govfsd: %s/identity is damaged: its two lines are "
-			  "`cluster = ' with the 32 digits of id in [cluster], "
-			  "and `member = ' with this host's 16 in [members]",
+		log_error("govfsd: %s/identity is damaged: it must have two lines, 'cluster = ' "
+		    "with the 32-digit id from [cluster] and 'member = ' with this host's 16-digit "
+		    "id from [members]",
 		    h->state);
 	else if (err != 0)
-		log_error("govfsd: %s: %s; `gov init --state %s` makes this "
-			  "host's identity", h->state, strerror(-err),
-		    h->state);
+		log_error("govfsd: %s: %s; run 'gov init --state %s' to create this host's "
+		    "identity", h->state, strerror(-err), h->state);
 	if (err != 0)
 		return err;
 	if (c->has_cluster && memcmp(c->cluster, id.cluster, 16) != 0) {
-		log_error("govfsd: the configuration names another cluster "
-			  "than %s/identity: put right what is wrong; `gov "
-			  "init -c` with that configuration makes a host of "
-			  "its cluster, where there is none", h->state);
+		log_error("govfsd: the cluster id in the configuration differs from %s/identity; "
+		    "correct the configuration, or run 'gov init -c FILE' with an empty state "
+		    "directory", h->state);
 		return -EINVAL;
 	}
 	err = conf_set_self(c, id.member, why, sizeof why);
@@ -400,9 +410,9 @@ list_known(const struct this_host *h, const struct roster *known, struct group_c
 	for (unsigned i = 0; i < c->n_members; i++) {
 		if (roster_knew(known, c->members[i].id))
 			continue;
-		log_error("govfsd: [members] adds %s (%016" PRIx64 "), which is no host "
-			  "of this cluster: `gov invite` here and `gov join` there "
-			  "make it one", c->members[i].name, c->members[i].id);
+		log_error("govfsd: [members] adds %s (%016" PRIx64 "), which is not a member of "
+		    "this cluster; to add it, run 'gov invite' here and 'gov join' on that host",
+		    c->members[i].name, c->members[i].id);
 		return -EINVAL;
 	}
 	for (unsigned i = 0; i < known->n; i++) {
@@ -469,8 +479,8 @@ host_compare(const struct this_host *h, struct engine *engine)
 
 	store_abort(txn);
 	if (there && h->conf.has_max_file && h->conf.max_file != meta.settings.max_file)
-		log_warn("govfsd: max_file = %u is not used: a file of this "
-		    "cluster holds %llu bytes, as when it began",
+		log_warn("govfsd: max_file = %u is ignored: the limit was fixed at %llu bytes when "
+		    "the cluster was created",
 		    h->conf.max_file, (unsigned long long)meta.settings.max_file);
 	return there;
 }

@@ -81,8 +81,7 @@ can_write(const char *state)
 	(void)snprintf(path, sizeof path, "%s/tmp-next", state);
 	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0 && errno != ENOSPC && errno != EDQUOT) {
-		log_error("govfsd: %s can't be written: %s", state,
-		    strerror(errno));
+		log_error("govfsd: %s is not writable: %s", state, strerror(errno));
 		return false;
 	}
 	if (fd >= 0)
@@ -98,15 +97,15 @@ would_start(const struct this_host *h, const char *takes)
 	int format = atoi(takes);
 
 	if (format < 1 || format > SUCCESSOR_FORMAT) {
-		log_error("govfsd: this version can't take over from the one "
-			  "that runs: stop that first");
+		log_error("govfsd: this version cannot take over the mount from the running "
+		    "govfsd; stop that daemon first");
 		return false;
 	}
 	takes_print(h, format, same);
 	if (strcmp(strchr(same, '=') + 1, takes) == 0)
 		return can_write(h->state);
-	log_error("govfsd: the configuration has another mountpoint or state "
-		  "directory now, %s and %s: that takes a stop and a start",
+	log_error("govfsd: the mountpoint or state directory has changed (now %s and %s); stop and "
+	    "start govfsd to apply this",
 	    h->mountpoint, h->state);
 	return false;
 }
@@ -121,7 +120,7 @@ successor_test(struct this_host *h, const struct options *opt)
 	if (opt->takes != NULL)
 		return host_mountpoint(h, opt, true) == 0 &&
 		    would_start(h, opt->takes) ? WOULD : WOULD_NOT;
-	puts("govfsd: the configuration is sound");
+	puts("govfsd: the configuration is valid");
 	return 0;
 }
 
@@ -284,8 +283,9 @@ successor_fits(struct mount_taken *mount, uint64_t rev, const char *mountpoint)
 		carry_u64(mount->state, &shown);
 	if (shown == rev)
 		return true;
-	log_error("govfsd: the store is at revision %" PRIu64 " now, and %s has shown %" PRIu64
-	    ": it is mounted anew; restart what has files open or is watching there",
+	log_error("govfsd: the local database is at revision %" PRIu64 ", but %s had served "
+	    "revision %" PRIu64 "; remounting. Restart programs that have files open or watches "
+	    "there",
 	    rev, mountpoint, shown);
 	(void)close(mount->fuse_fd);
 	(void)close(mount->private_fd);

@@ -43,7 +43,7 @@ like "$(gov why "$M/config/no" 2>&1)" "*$S: Read-only file system*" \
 is "$(cat "$M/config/f")" before "... and reads go on"
 cluster restart "$victim" 2> /dev/null &
 ok "a restart is refused, since the next one could not begin" \
-    wait_for 10 grep -q "$S can't be written" "$DIR/$victim/log"
+    wait_for 10 grep -q "$S is not writable" "$DIR/$victim/log"
 kill $! 2>/dev/null
 is "$(cat "$M/config/f")" before "... and reads still go on"
 is "$(cluster pid "$victim")" "$pid" "... by the same process"

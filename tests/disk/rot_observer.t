@@ -25,11 +25,11 @@ daemon=$(cluster pid 2)
 rot
 kill -HUP "$daemon" # the next one reads all of it
 ok "it notices" wait_for 10 grep -q "local database is corrupt" "$DIR/2/log"
-ok "O9: and says what its programs have to do" wait_for 10 grep -q "mounted anew" "$DIR/2/log"
+ok "O9: and says what its programs have to do" wait_for 10 grep -q remounting "$DIR/2/log"
 ok "it shows what is right" wait_for 10 grep -qsx 'as it was' "$O/f"
 is "$(cluster pid 2)" "$daemon" "without having been started by anybody"
 like "$(timeout 10 cat <&"$held" 2>&1)" '*not connected' "who had a file open doesn't hang"
 ok "its programs write" wait_for 10 cp "$O/f" "$O/copy"
 ok "a reload is as ever" cluster restart 2
-is "$(grep -c "mounted anew" "$DIR/2/log")" 1 "under the same mount"
+is "$(grep -c remounting "$DIR/2/log")" 1 "under the same mount"
 done_testing

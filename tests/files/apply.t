@@ -135,9 +135,9 @@ test_too_many()
 {
 	mkdir "$tmp/many"
 	(cd "$tmp/many" && seq 5000 | split -l 1 -a 4)
-	refused "more than 4096 files" gov apply "$tmp/many" "$A/config/many"
+	refused "exceeds 4096 files" gov apply "$tmp/many" "$A/config/many"
 	tar -cf "$tmp/many.tar" -C "$tmp/many" .
-	refused "more than 4096 files" gov apply "$tmp/many.tar" "$A/config/many"
+	refused "exceeds 4096 files" gov apply "$tmp/many.tar" "$A/config/many"
 }
 
 test_edit()

@@ -214,7 +214,7 @@ cd "$was/conf.d" || exit
 exec {held}< ../limits
 read -r first <&"$held"
 kill -HUP "$(cluster pid 1)"
-ok "another govfsd takes over" wait_for 10 grep -q 'takes over' "$DIR/1/log"
+ok "another govfsd takes over" wait_for 10 grep -q 'handing the mount over' "$DIR/1/log"
 is "$first $(cat <&"$held")" "max=10 min=1" "an open file is read on"
 ok "and who stands there stays" grep -q 'part 3' 3
 ok "and goes on" test "$(ls .. | wc -l)" = 4

@@ -32,7 +32,7 @@ rm -rf "$(state 3)"
 mv "$tmp/state" "$(state 3)"
 cp "$tmp/conf" "$(cluster conf 3)"
 cluster start 3
-ok "back in its own it is reached again" wait_for 20 logged 1 "h3 is reached"
+ok "back in its own it is reached again" wait_for 20 logged 1 "h3 is reachable"
 cluster ready 60
 
 # ---- two full disks of three ----

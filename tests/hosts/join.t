@@ -95,7 +95,7 @@ kill $image
 wait $image
 ok "and is that one at its next start" image
 is "$(gov members --state "$(state 1)" | grep -c '^image ')" 1 "not another"
-nok "nothing is said to be wrong" grep "can't join" "$tmp/image/log"
+nok "nothing is said to be wrong" grep "cannot join" "$tmp/image/log"
 gov member remove image --state "$(state 1)"
 kill $image
 wait $image

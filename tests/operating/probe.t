@@ -38,7 +38,7 @@ refused "*Linux 5.14 or later*" "a kernel that tells less of descriptors" \
 if [ -e /proc/sys/fs/fuse/max_request_timeout ]; then
 	echo 60 > "$tmp/timeout"
 	for name in default max; do
-		refused "*waited for 60 s*fs.fuse.${name}_request_timeout=0*" \
+		refused "*waits for 60 s*fs.fuse.${name}_request_timeout=0*" \
 		    "a kernel that ends mounts whose requests wait ($name)" \
 		    unshare -m sh -c 'mount --bind "$0" "$1" && shift && exec "$@"' \
 		    "$tmp/timeout" "/proc/sys/fs/fuse/${name}_request_timeout" "$GOVFSD"

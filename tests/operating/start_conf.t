@@ -37,5 +37,5 @@ cluster kill 2
 printf '[cluster]\nmax_file = 2 MB # more\n' >> "$(conf 2)"
 cluster start 2
 ok "a setting that the cluster has otherwise is said to be unused" \
-    wait_for 10 logged 2 "max_file = 2097152 is not used"
+    wait_for 10 logged 2 "max_file = 2097152 is ignored"
 done_testing

@@ -45,7 +45,7 @@ cp "$conf" "$tmp/conf"
 echo "no such = thing" >> "$conf"
 kill -HUP "$(cluster pid 1)"
 ok "a configuration that is wrong is said to be" \
-    wait_for 10 logged 1 "would not start"
+    wait_for 10 logged 1 "failed its startup check"
 cp "$tmp/conf" "$conf"
 ok "and nothing has changed" cp "$tmp/conf" "$(host 1)/config/conf"
 
@@ -56,7 +56,7 @@ fault 1 replay_delay_ms 60000
 for i in 1 2 3; do echo "$i" > "$(host 2)/config/behind$i"; done
 kill -HUP "$(cluster pid 1)"
 ok "a host that can't show what others change in time is left alone" \
-    wait_for 20 logged 1 "too late to hand over"
+    wait_for 20 logged 1 "cannot reload while the mount is lagging"
 fault 1 replay_delay_ms 0
 fault 1 replay_queue 0
 ok "and goes on" wait_for 10 grep -q 3 "$(host 1)/config/behind3"
@@ -128,7 +128,7 @@ if ldd "$GOVFSD" | grep -q libsystemd; then
 	cp "$(cluster conf 2)" "$tmp/conf2"
 	echo "no such = thing" >> "$(cluster conf 2)"
 	ok "a mistake in the configuration is no outage" restarted
-	ok "and is said" logged 2 "goes on with the configuration that it had"
+	ok "and is said" logged 2 "keeping the previous configuration"
 	ok "as long as it is there" restarted
 	cp "$tmp/conf2" "$(cluster conf 2)"
 	ok "until it is mended" restarted
@@ -143,7 +143,7 @@ if ldd "$GOVFSD" | grep -q libsystemd; then
 	    "$(cluster conf 2)"
 	kill -HUP "$(cat "$tmp/pid")"
 	ok "another mountpoint takes a stop and a start" \
-	    wait_for 10 logged 2 "another mountpoint"
+	    wait_for 10 logged 2 "mountpoint or state directory has changed"
 	ok "(until then it goes on)" serves
 	kill -WINCH "$(cat "$tmp/pid")"
 	kill -TERM "$(cat "$tmp/pid")"

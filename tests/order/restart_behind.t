@@ -22,7 +22,7 @@ fault 1 net_drop_in -1
 (echo late > "$H/config/late") &
 ok "a change is on its way" wait_for 10 more_than "$before"
 kill -HUP "$(cluster pid 1)"
-ok "another is to take over" wait_for 10 logged "another takes over"
+ok "another is to take over" wait_for 10 logged "handing the mount over"
 for i in 1 2 3; do
 	rm "$L/config/d/$i"
 	echo new > "$L/config/d/new$i"
@@ -104,7 +104,7 @@ ok "O2: all are equal" wait_for 20 same 1 2 3
 cp "$DIR/2/govfs.conf" "$tmp/conf"
 echo mistake >> "$DIR/2/govfs.conf"
 gov member demote h2 --state "$(state 1)" > /dev/null
-wait_for 3 grep -q 'would not start' "$DIR/2/log"
+wait_for 3 grep -q 'failed its startup check' "$DIR/2/log"
 ok "the others' list changes while a host turns into an observer" \
     gov member drain h3 --state "$(state 1)" > /dev/null
 # They tell of it within LIMIT_KEYS_TOLD_S, and what must not happen has no other sign.

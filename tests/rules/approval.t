@@ -51,7 +51,7 @@ inotifywait -m -e close_write --format %f "$(host 3)/.gov/proposals" > "$tmp/eve
     2> "$tmp/watches" &
 wait_for 5 grep -q established "$tmp/watches"
 exits 9 "gov edit makes a proposal" anna env EDITOR='sed -i s/1/one/' gov edit --message 'a word' "$A/f"
-said "*proposal 1 waits*gov approve 1*" "and says so"
+said "*proposal 1 needs approval*gov approve 1*" "and says so"
 ok "scripts that watch are told" wait_for 5 grep -qx 1 "$tmp/events"
 like "$(bob gov proposals)" "1 *open *0 of 2*/config/app  a word" "it is listed"
 like "$(bob gov show -p 1)" "*proposes: a word*+++ b/config/app/f*-1*+one*" "and shown"

@@ -85,7 +85,7 @@ host_rows(const json_t *snapshot, bool alone)
 		bool late = json_object_get(row, "late") != NULL;
 		bool left = !up && strcmp(gov_str(row, "state"), "left") == 0;
 
-		json_object_set_new(row, "is", json_string(late ? "LATE" : up ? "up" :
+		json_object_set_new(row, "is", json_string(late ? "LAGGING" : up ? "up" :
 		    left ? "stopped" : "DOWN"));
 		set_tone(row, late ? TONE_WARNING : up || left ? TONE_PLAIN : TONE_CRITICAL);
 		if (late || (!up && !left))

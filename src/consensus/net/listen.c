@@ -106,8 +106,8 @@ warn_of_loopback(const struct net *net)
 
 	if (uv_tcp_getsockname(&net->listener.tcp, (struct sockaddr *)&addr, &len) == 0 &&
 	    addr.sin_family == AF_INET && addr.sin_addr.s_addr == htonl(0x7f000101))
-		log_warn("net: %s is 127.0.1.1 here, where no other machine reaches this "
-		    "host: put its address into /etc/hosts, or into listen",
+		log_warn("net: %s resolves to 127.0.1.1, which other machines cannot reach; put "
+		    "this host's real address in /etc/hosts, or set listen in govfs.conf",
 		    net->listener.host);
 }
 
@@ -134,8 +134,8 @@ listen_ready(uv_stream_t *listener, int status)
 	if (status == 0 && !net->stopping)
 		net_conn_accept(net, listener);
 	else if (status != 0)
-		log_warn("net: cannot accept a connection: %s, its host dials "
-		    "again", uv_strerror(status));
+		log_warn("net: cannot accept a connection: %s; the peer will reconnect",
+		    uv_strerror(status));
 }
 
 int
@@ -167,7 +167,7 @@ net_listen_due(struct net *net, uint64_t now_ns)
 		l->lookup = lookup_start(net->loop, l->host, l->port, name_resolved, net);
 		return;
 	}
-	log_info("net: the address of %s isn't this host's any more", l->host);
+	log_info("net: the listen address of %s is no longer assigned to this host", l->host);
 	l->listens = false;
 	l->leaves = true;
 	uv_close((uv_handle_t *)&l->tcp, listener_closed);
@@ -183,10 +183,10 @@ name_resolved(void *ctx, const struct addrinfo *all, int err)
 	if (all != NULL)
 		err = listen_on_one(net, all);
 	if (err == 0)
-		log_info("net: this host listens where %s is now", l->host);
+		log_info("net: now listening on the current address of %s", l->host);
 	else if (err != l->told)
-		log_warn("net: cannot listen at %s port %u: %s: this host tries it until it "
-		    "can", l->host, l->port, uv_strerror(err));
+		log_warn("net: cannot listen at %s port %u: %s; will keep retrying",
+		    l->host, l->port, uv_strerror(err));
 	l->told = err;
 }
 

@@ -245,7 +245,7 @@ attach_clear_dead(const char *mountpoint)
 			return -EBUSY;
 		if (err != -ENOTCONN && err != -ECONNABORTED)
 			return err;
-		log_info("mount: %s: clearing what a dead daemon left",
+		log_info("mount: %s: removing a stale mount left by a previous govfsd",
 		    mountpoint);
 		err = attach_end(mountpoint);
 		if (err != 0)

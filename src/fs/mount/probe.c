@@ -35,8 +35,8 @@ probe_host(void)
 	fd = open("/dev/fuse", O_RDWR | O_CLOEXEC);
 	if (fd < 0) {
 		err = -errno;
-		log_error("mount: /dev/fuse: %s; `modprobe fuse` makes it, a "
-			  "container has it by `docker run --device /dev/fuse`",
+		log_error("mount: /dev/fuse: %s; run 'modprobe fuse', or start the container with "
+		    "'docker run --device /dev/fuse'",
 		    strerror(errno));
 		return err;
 	}
@@ -62,9 +62,9 @@ probe_timeout(const char *sysctl)
 		close(fd);
 	}
 	if (n > 0 && atoi(text) != 0)
-		log_warn("mount: the kernel will end this mount when a request has "
-		    "waited for %d s, as one for a lock may: `sysctl -w fs.fuse.%s=0`, "
-		    "take it out of /etc/sysctl.d, then stop govfsd and start it",
+		log_warn("mount: the kernel aborts this mount if a request, such as a blocking "
+		    "lock, waits for %d s; run 'sysctl -w fs.fuse.%s=0', remove the setting from "
+		    "/etc/sysctl.d, then stop and start govfsd",
 		    atoi(text), sysctl);
 }
 
@@ -76,11 +76,11 @@ probe_capabilities(void)
 		const char *name, *use;
 		bool optional; /* the mount works without it */
 	} needed[] = {
-	    {CAP_SYS_ADMIN, "SYS_ADMIN", "mount the tree"},
+	    {CAP_SYS_ADMIN, "SYS_ADMIN", "mount the file system"},
 	    {CAP_SYS_PTRACE, "SYS_PTRACE",
 		"tell whether a file's writer has finished or was killed"},
 	    {CAP_DAC_READ_SEARCH, "DAC_READ_SEARCH",
-		"show what other hosts have changed"},
+		"deliver changes from other hosts to the kernel"},
 	    {CAP_SETUID, "SETUID", "run validators and the web UI", true},
 	    {CAP_SETGID, "SETGID", "run validators and the web UI", true},
 	    {CAP_KILL, "KILL", "stop a validator that times out", true},
@@ -102,10 +102,9 @@ probe_capabilities(void)
 			    needed[i].name, needed[i].use);
 			continue;
 		}
-		log_error("mount: CAP_%s is missing, to %s: a container has it "
-			  "by `docker run --cap-add %s`, a unit by "
-			  "`CapabilityBoundingSet=CAP_%s`, which adds to what "
-			  "it has; see Containers in govfs(7)", needed[i].name,
+		log_error("mount: CAP_%s is missing, and is needed to %s; use 'docker run "
+		    "--cap-add %s' for a container, or in a systemd unit add "
+		    "'CapabilityBoundingSet=CAP_%s'. See Containers in govfs(7)", needed[i].name,
 		    needed[i].use, needed[i].name, needed[i].name);
 		err = -EPERM;
 	}
@@ -127,17 +126,15 @@ probe_descriptors(int fd)
 	}
 	if (n < 0) {
 		log_error(
-		    "mount: %s: %s; /proc must be mounted, and be that of "
-		    "the daemon's pid namespace",
+		    "mount: %s: %s; /proc must be mounted and belong to govfsd's pid namespace",
 		    path, strerror(errno));
 		return -ENOENT;
 	}
 	text[n] = '\0';
 	if (strstr(text, "\nino:") != NULL)
 		return 0;
-	log_error("mount: this kernel doesn't tell which files a process has "
-		  "open (ino: in /proc/PID/fdinfo): Linux 5.14 or later is "
-		  "needed");
+	log_error("mount: this kernel does not report which files a process has open (ino: in "
+	    "/proc/PID/fdinfo); Linux 5.14 or later is needed");
 	return -ENOSYS;
 }
 
@@ -159,9 +156,8 @@ probe_handles(void)
 	    (dir = open_by_handle_at(root, &h.head,
 		 O_PATH | O_DIRECTORY | O_CLOEXEC)) < 0) {
 		err = -errno;
-		log_error("mount: cannot open a directory by its handle: %s; "
-			  "with a user namespace of its own a container needs "
-			  "Linux 6.11 for that: see Containers in govfs(7)",
+		log_error("mount: cannot open a directory by its handle: %s; a container with its "
+		    "own user namespace needs Linux 6.11 or later. See Containers in govfs(7)",
 		    strerror(errno));
 	}
 	if (dir >= 0)

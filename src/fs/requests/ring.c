@@ -95,7 +95,7 @@ write_together(struct ring *r)
 	if (r->state == RING_OPEN)
 		io_uring_queue_exit(&r->uring);
 	r->state = RING_REFUSED;
-	log_debug("mount: io_uring: %s; answers are written one by one", strerror(-err));
+	log_debug("mount: io_uring: %s; falling back to one write per FUSE reply", strerror(-err));
 	return false;
 }
 
