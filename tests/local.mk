@@ -12,7 +12,8 @@ SHELL_TESTS = $(filter-out $(check_PROGRAMS) $(C_TESTS),$(patsubst $(top_srcdir)
 EXTRA_DIST += $(SHELL_TESTS) $(patsubst $(top_srcdir)/%,%,$(wildcard \
 	$(top_srcdir)/tests/*.h $(top_srcdir)/tests/*.sh $(top_srcdir)/tests/*.py \
 	$(top_srcdir)/tests/*/*.py $(top_srcdir)/tests/*/seeds)) \
-	$(C_TESTS:.t=.c) tests/debian tests/one tests/releases tests/run .ci/run
+	$(C_TESTS:.t=.c) tests/debian tests/one tests/releases tests/run .ci/run \
+	tests/lint tests/eslint.json .clang-tidy
 
 # What tests put below the rooms that they try, and models to compare with.
 check_LIBRARIES = tests/libtest.a

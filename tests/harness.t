@@ -1,0 +1,19 @@
+#!/usr/bin/env bash
+# The helpers of lib.sh fail when they should.
+# shellcheck source=tests/lib.sh
+. "${GOV_SRC:-$(dirname "$0")/..}/tests/lib.sh"
+
+script() { bash -c ". \"\$GOV_SRC/tests/lib.sh\"; ok first true; $1; done_testing" &> /dev/null; }
+
+exits 0 "nok accepts an ordinary failure" script 'nok x false'
+exits 1 "nok rejects success" script 'nok x true'
+exits 1 "nok rejects a crash" script "nok x sh -c 'kill -SEGV \$\$'"
+exits 1 "nok rejects a misspelled program" script 'nok x flase'
+exits 1 "nok rejects a misspelled gov command" script 'nok x gov staus'
+exits 1 "nok rejects grep on a missing file" script 'nok x grep -q a /nonexistent'
+exits 1 "a misspelled program in a pipeline fails the script" script 'flase | cat'
+exits 1 "an ignored wait_for timeout fails the script" script 'wait_for 0 false'
+exits 1 "... also from a subshell" script '(wait_for 0 false)'
+exits 0 "a poll_for timeout does not" script 'poll_for 0 false'
+exits 1 "an early exit fails the script" script 'exit 0'
+done_testing

@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# New files pass the linters and type checkers (tests/lint).
+# shellcheck source=tests/lib.sh
+. "${GOV_SRC:-$(dirname "$0")/..}/tests/lib.sh"
+make_tmp
+
+"$GOV_SRC/tests/lint" > "$tmp/findings" 2>&1
+status=$?
+[ $status != 77 ] || skip_all "without the git history, new files cannot be told from old ones"
+result $status "new files have no findings"
+[ $status = 0 ] || diag "$(cat "$tmp/findings")"
+
+finds() { # FILE CONTENT FINDING
+	printf '%b\n' "$2" > "$tmp/$1"
+	like "$("$GOV_SRC/tests/lint" "$tmp/$1" 2>&1; echo "status $?")" "*$3*status 1" \
+	    "the mistake in $1 is found"
+}
+cp "$GOV_SRC/.clang-tidy" "$tmp"
+finds null.c 'int main(void) { int *p = 0; return *p; }' NullDereference
+finds unquoted.t "#!/bin/sh\nrm \$1" SC2086
+finds untyped.py 'import os\n\n\ndef f(x):\n    return x' 'F401*no-untyped-def'
+done_testing
