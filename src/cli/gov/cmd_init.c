@@ -76,7 +76,7 @@ const struct cmd cmd_init = {
 static int
 init_run(const struct gov_args *args)
 {
-	const char *state = args->state ? args->state : GOV_STATE_DEFAULT;
+	const char *state = args->state ? args->state : gov_configured_state(conf_path(args));
 	const char *path = conf_path(args), *from = args->value[OPT_FROM];
 	struct identity id, there;
 	bool made = false;

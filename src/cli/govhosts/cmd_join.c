@@ -111,14 +111,12 @@ join_run(const struct gov_args *args)
 	    .name = args->value[OPT_NAME], .listen = args->value[OPT_LISTEN] };
 	char why[512] = "", member[17];
 	struct joined joined;
-	static struct conf there;
 	const char *state = args->state, *from = args->value[OPT_FROM];
 	bool runs;
 	int err;
 
 	if (state == NULL)
-		state = conf_load(join.conf, &there, why, sizeof(why)) == 0 ? there.state :
-		    GOV_STATE_DEFAULT;
+		state = gov_configured_state(join.conf);
 	if (prepare_host(from, &join, state) != EXIT_OK)
 		return EXIT_FAILED;
 	err = join_cluster(&join, &joined, why, sizeof(why));

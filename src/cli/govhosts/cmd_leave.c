@@ -42,7 +42,7 @@ ask_to_leave(const struct gov_place *place, const char *host, bool seems_gone)
 static int
 leave_run(const struct gov_args *args)
 {
-	const char *state = args->state != NULL ? args->state : GOV_STATE_DEFAULT;
+	const char *state = args->state != NULL ? args->state : gov_configured_state(NULL);
 	struct gov_place place;
 	json_t *st;
 	char host[64];

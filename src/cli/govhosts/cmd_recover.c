@@ -34,7 +34,7 @@ const struct cmd cmd_recover = {
 static int
 recover_run(const struct gov_args *args)
 {
-	const char *state = args->state != NULL ? args->state : GOV_STATE_DEFAULT;
+	const char *state = args->state != NULL ? args->state : gov_configured_state(NULL);
 	char tar[PATH_MAX], conf[PATH_MAX], old[PATH_MAX];
 	struct gov_place place;
 	json_t *st;

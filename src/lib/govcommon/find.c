@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/conf.h"
 #include "base/limits.h"
 #include "govcommon/govcommon.h"
 
@@ -155,7 +156,7 @@ find_daemon(const struct gov_args *args, const char *path, bool in_tree, struct 
 		return false;
 	}
 	if (state == NULL)
-		state = GOV_STATE_DEFAULT;
+		state = gov_configured_state(NULL);
 	if (asprintf(&ret->control, "%s/control", state) == -1)
 		ret->control = NULL;
 	return ret->control != NULL;
@@ -188,6 +189,17 @@ find_daemon_in_time(const struct gov_args *args, const char *path, bool in_tree,
 		pthread_join(watch, NULL);
 	}
 	return found;
+}
+
+const char *
+gov_configured_state(const char *conf_path)
+{
+	/* Separate, because callers compare a named file's directory with the default file's. */
+	static struct conf of_default, of_named;
+	struct conf *conf = conf_path == NULL ? &of_default : &of_named;
+	char why[512];
+
+	return conf_load(conf_path, conf, why, sizeof(why)) == 0 ? conf->state : GOV_STATE_DEFAULT;
 }
 
 bool

@@ -83,6 +83,9 @@ bool gov_parse_rev(const char *, uint64_t *ret);
 /* find.c: which daemon a path belongs to. */
 #define GOV_MOUNT_DEFAULT "/gov"
 #define GOV_STATE_DEFAULT "/var/lib/govfs"
+/* The state directory in that configuration file (NULL: the default file), or the default if
+ * the file cannot be loaded.  Valid until the next call with another file. */
+const char *gov_configured_state(const char *conf_path);
 struct gov_place {
 	char *mount;	/* mount point; NULL: --state was given, or no mount */
 	char *rel;	/* path below it, "" for the root; NULL without path.  From

@@ -48,7 +48,8 @@ run_systemctl(const char *state, const char *verb, const char *then)
 	const char *const asks[] = {"systemctl", "-q", verb, "govfs.service", NULL};
 	const char *const does[] = {"systemctl", "-q", then, "govfs.service", NULL};
 
-	return strcmp(state, GOV_STATE_DEFAULT) == 0 && access("/run/systemd/system", F_OK) == 0 &&
+	return strcmp(state, gov_configured_state(NULL)) == 0 &&
+	    access("/run/systemd/system", F_OK) == 0 &&
 	    gov_run(NULL, asks) == 0 && gov_run(NULL, does) == 0;
 }
 
