@@ -275,7 +275,7 @@ for name in '' a/b; do
 done
 nok 'L1: nothing was run without a lock of the cluster' \
     test -e "$tmp/ran" -o -e "$tmp/x"
-for wait in abc -1 1s nan inf; do
+for wait in abc -1 1x nan inf; do
 	exits 2 "lock --wait=$wait is a wrong command line" \
 	    gov lock --wait=$wait "$a/locks/w" -- true 2> "$tmp/err"
 done

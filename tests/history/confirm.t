@@ -27,7 +27,7 @@ like "$(cat "$tmp/said")" "*gov confirm*" "with what to do"
 nok "another user has none to confirm" as_nobody gov confirm "$A" 2> /dev/null
 ok "it is confirmed on another host" gov confirm "$D" > /dev/null
 is "$(gov status --json "$D" | jq -c .trials) $(cat "$D/f")" "[] new" "H6: and stays"
-for time in 10 0s 06:00 2y 367d -1h ''; do
+for time in 10x 0s 06:00 2y 367d -1h ''; do
 	exits 2 "'$time' is no time" try "$A/f" x --confirm "$time"
 done
 

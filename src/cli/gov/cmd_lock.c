@@ -21,6 +21,9 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "base/clock.h"
+#include "base/duration.h"
+#include "base/when.h"
 #include "gov/gov.h"
 #include "gov/guard.h"
 
@@ -92,18 +95,14 @@ signal_number(const char *name)
 	return 0;
 }
 
-/* "2s" or "500ms" in milliseconds; -1: neither. */
+/* In milliseconds; -1: not a duration.  A bare number could be meant as a signal. */
 static int
 wait_ms(const char *text)
 {
-	char *end;
-	double value = strtod(text, &end);
+	uint64_t ns;
 
-	if (end == text || value < 0 || value > 3600)
-		return -1;
-	if (strcmp(end, "ms") == 0)
-		return (int)value;
-	return strcmp(end, "s") == 0 ? (int)(value * 1000) : -1;
+	return duration_parse(slice_str(text + strspn(text, " ")), DURATION_NEEDS_UNIT, &ns) &&
+	    ns <= 3600 * NS_PER_S ? (int)(ns / NS_PER_MS) : -1;
 }
 
 static bool
@@ -135,13 +134,12 @@ parse_steps(const char *text, struct guard_steps *ret)
 static bool
 parse_seconds(const char *text, struct timeval *ret)
 {
-	char *end;
-	double value = strtod(text, &end);
+	uint64_t ns;
 
-	if (end == text || *end != '\0' || !(value >= 0 && value <= 1e8))
+	if (!when_parse_duration(text, UINT32_MAX, &ns))
 		return false;
-	ret->tv_sec = (time_t)value;
-	ret->tv_usec = (suseconds_t)((value - (double)ret->tv_sec) * 1e6);
+	ret->tv_sec = (time_t)(ns / NS_PER_S);
+	ret->tv_usec = (suseconds_t)(ns % NS_PER_S / 1000);
 	if (ret->tv_sec == 0 && ret->tv_usec == 0)
 		ret->tv_usec = 1; /* 0 would be no alarm */
 	return true;
@@ -264,7 +262,7 @@ take_lock(const struct target *t, const struct gov_args *args, int *ret)
 	struct itimerval timer = {.it_interval.tv_usec = 50000}, off = {0};
 
 	if (seconds != NULL && !parse_seconds(seconds, &timer.it_value))
-		return gov_usage("--wait=%s: not a number of seconds", seconds);
+		return gov_usage("--wait=%s: not a duration, for example 30s", seconds);
 	if (seconds != NULL) {
 		sigaction(SIGALRM, &action, NULL);
 		setitimer(ITIMER_REAL, &timer, NULL);

@@ -30,20 +30,12 @@ const struct cmd cmd_sync = {
 	.run = sync_run,
 };
 
-/* A bare number counts seconds, as that of gov lock --wait. */
 static bool
 parse_within(const char *text, uint64_t *ret_ns)
 {
-	const uint64_t some_ns = 1000000000 * NS_PER_S;
-	char seconds[32];
-
-	snprintf(seconds, sizeof(seconds), "%ss", text);
-	if (strpbrk(text, "smhdw") == NULL)
-		text = seconds;
-	if (text[strspn(text, "0123456789smhdw")] != '\0' ||
-	    !when_parse_ahead(text, some_ns, ret_ns))
+	if (!when_parse_duration(text, UINT32_MAX, ret_ns) || *ret_ns == 0)
 		return false;
-	*ret_ns += clock_now_ns() - some_ns;
+	*ret_ns += clock_now_ns();
 	return true;
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/when.h"
 #include "govhosts/govhosts.h"
 
 static int	invite_run(const struct gov_args *);
@@ -34,23 +35,6 @@ const struct cmd cmd_invite = {
 	},
 	.run = invite_run,
 };
-
-/* Seconds; 0: that is no time. */
-static long long
-parse_seconds(const char *text)
-{
-	static const struct { const char *unit; int s; } units[] = {
-		{ "", 1 }, { "s", 1 }, { "m", 60 }, { "min", 60 }, { "h", 3600 },
-		{ "d", 86400 },
-	};
-	char *end;
-	long n = strtol(text, &end, 10);
-
-	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
-		if (strcmp(end, units[i].unit) == 0 && n > 0 && n <= 365 * 86400L)
-			return (long long)n * units[i].s;
-	return 0;
-}
 
 static json_t *
 places_list(const char *text)
@@ -91,17 +75,16 @@ invite_run(const struct gov_args *args)
 	struct gov_place place;
 	json_t *request, *reply;
 	const char *role = args->value[OPT_ROLE];
-	uint64_t n = 1;
+	uint64_t n = 1, expires_s = 3600;
 
 	if (uses != NULL && (!gov_parse_rev(uses, &n) || n == 0 || n > 1000))
 		return gov_usage("--uses %s: not a number from 1 to 1000", uses);
-	if (expires != NULL && parse_seconds(expires) == 0)
+	if (expires != NULL && !when_parse_span(expires, UINT32_MAX, &expires_s))
 		return gov_usage("--expires %s: not a time as 30m, 2h or 7d", expires);
 	if (role != NULL && strcmp(role, "voter") != 0 && strcmp(role, "observer") != 0)
 		return gov_usage("--role %s: voter or observer", role);
 	request = json_pack("{s:s, s:I, s:I}", "request", "invite", "uses",
-	    (json_int_t)n, "expires_s", (json_int_t)(expires == NULL ? 3600 :
-	    parse_seconds(expires)));
+	    (json_int_t)n, "expires_s", (json_int_t)expires_s);
 	if (role != NULL && strcmp(role, "observer") == 0)
 		json_object_set_new(request, "observes", json_true());
 	if (args->value[OPT_ALLOW] != NULL)

@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/clock.h"
+#include "base/when.h"
 #include "govtop/govtop.h"
 
 enum { OPT_ONCE, OPT_DELAY };
@@ -43,12 +45,11 @@ top_run(const struct gov_args *args)
 {
 	const char *delay = args->value[OPT_DELAY];
 	struct gov_place place;
-	char *end = NULL;
-	double seconds = delay == NULL ? 1 : strtod(delay, &end);
+	uint64_t ns = NS_PER_S;
 	int code;
 
-	if (delay != NULL && (*end != '\0' || !(seconds >= 0.1 && seconds <= 3600)))
-		return gov_usage("--delay %s: not seconds, from 0.1 to 3600", delay);
+	if (delay != NULL && (!when_parse_duration(delay, 3600, &ns) || ns < 100 * NS_PER_MS))
+		return gov_usage("--delay %s: not a duration from 100ms to 1h", delay);
 	if (!gov_find(args, args->argc > 0 ? args->argv[0] : NULL, &place))
 		return EXIT_FAILED;
 	setlocale(LC_CTYPE, "");
@@ -56,7 +57,7 @@ top_run(const struct gov_args *args)
 	    !isatty(STDIN_FILENO))
 		code = print_once(args, &place);
 	else
-		code = screen_run(&place, (unsigned)(1000 * seconds));
+		code = screen_run(&place, (unsigned)(ns / NS_PER_MS));
 	gov_place_fini(&place);
 	return code;
 }

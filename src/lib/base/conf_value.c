@@ -12,8 +12,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/duration.h"
 #include "base/hex.h"
-#include "base/when.h"
 
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyz" \
 		     "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
@@ -77,7 +77,7 @@ int
 conf_value_set(struct conf *conf, const struct conf_key *key, const char *value)
 {
 	void *field = (char *)conf + key->offset;
-	uint64_t seconds;
+	uint64_t ns;
 	uint32_t number;
 	uint16_t port;
 
@@ -103,9 +103,11 @@ conf_value_set(struct conf *conf, const struct conf_key *key, const char *value)
 		strcpy(field, value);
 		return 0;
 	case CONF_SPAN:
-		if (!when_parse_span(value, UINT32_MAX, &seconds))
+		/* Read as seconds, "keep = 30" would delete a month of the archive. */
+		if (!duration_parse(slice_str(value), DURATION_NEEDS_UNIT, &ns) ||
+		    ns < DURATION_S || ns / DURATION_S > UINT32_MAX)
 			return -EINVAL;
-		*(uint32_t *)field = (uint32_t)seconds;
+		*(uint32_t *)field = (uint32_t)(ns / DURATION_S);
 		return 0;
 	case CONF_LABELS:
 		return parse_labels(value, field);
@@ -205,10 +207,6 @@ parse_number(const char *text, enum conf_type type, uint32_t *ret)
 		enum conf_type type;
 		uint32_t factor;
 	} units[] = {
-	    {"", CONF_TIME, 1},
-	    {"ms", CONF_TIME, 1},
-	    {"s", CONF_TIME, 1000},
-	    {"min", CONF_TIME, 60000},
 	    {"", CONF_COUNT, 1},
 	    {"", CONF_SIZE, 1},
 	    {"B", CONF_SIZE, 1},
@@ -220,8 +218,16 @@ parse_number(const char *text, enum conf_type type, uint32_t *ret)
 	    {"MiB", CONF_SIZE, 1 << 20},
 	};
 	unsigned long long value;
+	uint64_t ns;
 	char *end;
 
+	if (type == CONF_TIME) {
+		if (!duration_parse(slice_str(text), DURATION_MS, &ns) ||
+		    ns / DURATION_MS > UINT32_MAX)
+			return -EINVAL;
+		*ret = (uint32_t)(ns / DURATION_MS);
+		return 0;
+	}
 	if (text[0] < '0' || text[0] > '9')
 		return -EINVAL;
 	errno = 0;

@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "base/clock.h"
+#include "base/duration.h"
 
 /* Digits and nothing else; false: there are none, or too many. */
 static bool
@@ -25,24 +26,37 @@ take_digits(const char **at, uint64_t *ret)
 static bool
 parse_ago(const char *text, uint64_t now_ns, uint64_t *ret_ns)
 {
-	static const struct {
-		char name;
-		uint64_t seconds;
-	} units[] = {{'s', 1}, {'m', 60}, {'h', 3600}, {'d', 86400}, {'w', 7 * 86400}};
-	uint64_t n, most = now_ns / NS_PER_S, seconds = 0;
-	size_t i;
+	uint64_t ns;
 
-	do {
-		if (!take_digits(&text, &n))
-			return false;
-		for (i = 0; i < 5 && units[i].name != *text; i++)
-			;
-		if (i == 5 || n > (most - seconds) / units[i].seconds)
-			return false;
-		seconds += n * units[i].seconds;
-	} while (*++text != '\0');
-	*ret_ns = now_ns - seconds * NS_PER_S;
+	if (!duration_parse(slice_str(text), DURATION_NEEDS_UNIT, &ns) || ns > now_ns)
+		return false;
+	*ret_ns = now_ns - ns;
 	return true;
+}
+
+/* Fractional seconds, in nanoseconds.  date -Ins writes them after a comma. */
+static uint64_t
+take_fraction(const char **at)
+{
+	uint64_t ns = 0, digit_ns = NS_PER_S;
+
+	if ((**at != '.' && **at != ',') || !isdigit((unsigned char)(*at)[1]))
+		return 0;
+	for (++*at; isdigit((unsigned char)**at); ++*at) {
+		digit_ns /= 10;
+		ns += digit_ns * (uint64_t)(**at - '0');
+	}
+	return ns;
+}
+
+/* strptime(3) accepts February 31, and mktime(3) would turn it into a day in March. */
+static bool
+date_exists(const struct tm *tm)
+{
+	struct tm day = {.tm_year = tm->tm_year, .tm_mon = tm->tm_mon, .tm_mday = tm->tm_mday};
+
+	(void)timegm(&day);
+	return day.tm_mday == tm->tm_mday;
 }
 
 /* What follows a time: nothing, or a zone. */
@@ -56,13 +70,13 @@ to_epoch(struct tm *tm, const char *zone, uint64_t *ret_ns)
 		tm->tm_isdst = -1;
 		at = mktime(tm);
 	} else {
-		zone = strptime(zone, "%z", &of);
+		zone = strptime(strcmp(zone, "z") == 0 ? "Z" : zone, "%z", &of);
 		if (zone == NULL || *zone != '\0')
 			return false;
 		at = timegm(tm) - of.tm_gmtoff;
 	}
 	*ret_ns = (uint64_t)at * NS_PER_S;
-	return at >= 0;
+	return at >= 0 && (uint64_t)at < UINT64_MAX / NS_PER_S;
 }
 
 /* The last time that it was so late of a day: after midnight 23:50 is yesterday's. */
@@ -86,17 +100,24 @@ static bool
 parse_calendar(const char *text, const struct tm *today, uint64_t now_ns, uint64_t *ret_ns)
 {
 	static const char *const formats[] = {"%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M:%S",
-	    "%Y-%m-%dT%H:%M", "%Y-%m-%d %H:%M", "%Y-%m-%d", "%H:%M:%S", "%H:%M"};
+	    "%Y-%m-%dt%H:%M:%S", "%Y-%m-%dT%H:%M", "%Y-%m-%d %H:%M", "%Y-%m-%d",
+	    "%H:%M:%S", "%H:%M"};
 
 	for (size_t i = 0; i < sizeof formats / sizeof *formats; i++) {
 		struct tm tm = {.tm_year = today->tm_year, .tm_mon = today->tm_mon,
 		    .tm_mday = today->tm_mday};
 		const char *rest = strptime(text, formats[i], &tm);
+		uint64_t fraction_ns;
 
-		if (rest != NULL && (*rest == '\0' || strchr(formats[i], 'M') != NULL) &&
-		    (formats[i][1] == 'H' ? of_day(&tm, rest, now_ns, ret_ns) :
-		    to_epoch(&tm, rest, ret_ns)))
+		if (rest == NULL || !date_exists(&tm))
+			continue;
+		fraction_ns = strchr(formats[i], 'S') != NULL ? take_fraction(&rest) : 0;
+		if ((*rest == '\0' || strchr(formats[i], 'M') != NULL) &&
+		    (formats[i][1] == 'H' ? of_day(&tm, rest, now_ns - fraction_ns, ret_ns) :
+		    to_epoch(&tm, rest, ret_ns))) {
+			*ret_ns += fraction_ns;
 			return true;
+		}
 	}
 	return false;
 }
@@ -147,15 +168,21 @@ when_parse_ahead(const char *text, uint64_t now_ns, uint64_t *ret_ns)
 }
 
 bool
+when_parse_duration(const char *text, uint64_t most_s, uint64_t *ret_ns)
+{
+	return duration_parse(slice_str(text + strspn(text, " \t")), DURATION_S, ret_ns) &&
+	    *ret_ns <= most_s * NS_PER_S;
+}
+
+bool
 when_parse_span(const char *text, uint64_t most, uint64_t *ret_s)
 {
-	const uint64_t now_ns = UINT64_C(1) << 62; /* any */
-	uint64_t then_ns;
+	uint64_t ns;
 
-	if (!parse_ago(text, now_ns, &then_ns))
+	if (!when_parse_duration(text, most, &ns) || ns == 0)
 		return false;
-	*ret_s = (now_ns - then_ns) / NS_PER_S;
-	return *ret_s != 0 && *ret_s <= most;
+	*ret_s = (ns + NS_PER_S - 1) / NS_PER_S;
+	return true;
 }
 
 const char *

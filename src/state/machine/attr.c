@@ -300,10 +300,10 @@ gov_value_valid(const struct machine_step *s)
 		    memchr(c->data.ptr, '\0', c->data.len) == NULL &&
 		    !(step_level(s, LEVEL_DEEP) && has_dots(c->data));
 	if (slice_eq(c->name, slice_str("gov.lock_delay")))
-		return step_duration(c->data, &ms) &&
+		return step_duration(s, c->data, &ms) &&
 		    ms <= LIMIT_LOCK_DELAY_MS;
 	if (slice_eq(c->name, slice_str("gov.keep")))
-		return past_keep_valid(c->data);
+		return past_keep_valid(c->data, s->meta.level);
 	return true;
 }
 

@@ -26,7 +26,7 @@ static void remove_one_name(struct machine_step *, uint64_t dir, struct slice na
     const struct attr *old);
 static void end_nodes(struct machine_step *, uint64_t session);
 static void end_names(struct machine_step *, uint64_t session);
-static bool parse_lifetime(struct slice text, struct tree_life *ret);
+static bool parse_lifetime(const struct machine_step *, struct slice text, struct tree_life *ret);
 static bool same_life(const struct tree_life *, const struct tree_life *);
 
 int
@@ -226,7 +226,7 @@ life_set(struct machine_step *s, const struct attr *old)
 	bool exists;
 	int err;
 
-	if (c->kind == COMMAND_setxattr && !parse_lifetime(c->data, &life))
+	if (c->kind == COMMAND_setxattr && !parse_lifetime(s, c->data, &life))
 		return step_refuse(s, -EINVAL, "a lifetime is forever, "
 		    "ttl=100ms to ttl=365d, session, open or process");
 	if (life_is_others(s, old->ino))
@@ -374,7 +374,7 @@ end_names(struct machine_step *s, uint64_t session)
 }
 
 static bool
-parse_lifetime(struct slice text, struct tree_life *ret)
+parse_lifetime(const struct machine_step *s, struct slice text, struct tree_life *ret)
 {
 	static const struct {
 		const char *name;
@@ -393,7 +393,7 @@ parse_lifetime(struct slice text, struct tree_life *ret)
 		}
 	}
 	if (!slice_begins(text, "ttl=") ||
-	    !step_duration(slice_of((const char *)text.ptr + len,
+	    !step_duration(s, slice_of((const char *)text.ptr + len,
 	    text.len - len), &ms) ||
 	    ms < LIMIT_TTL_MIN_MS || ms > LIMIT_TTL_MAX_MS)
 		return false;

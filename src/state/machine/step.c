@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/duration.h"
 #include "machine/machine.h"
 #include "tree/rules.h"
 
@@ -278,13 +279,14 @@ step_lock_delay_ms(struct machine_step *s, uint64_t node)
 	uint64_t ms;
 
 	if (!tree_xattr_get(s->txn, node, slice_str("gov.lock_delay"), &value) ||
-	    !step_duration(value, &ms))
+	    !step_duration(s, value, &ms))
 		return 0;
 	return ms < LIMIT_LOCK_DELAY_MS ? (uint32_t)ms : LIMIT_LOCK_DELAY_MS;
 }
 
-bool
-step_duration(struct slice text, uint64_t *ret_ms)
+/* The frozen syntax below LEVEL_DURATION, which old logs and mixed clusters need. */
+static bool
+legacy_duration(struct slice text, uint64_t *ret_ms)
 {
 	static const struct {
 		const char *name;
@@ -308,6 +310,19 @@ step_duration(struct slice text, uint64_t *ret_ms)
 		}
 	}
 	return false;
+}
+
+bool
+step_duration(const struct machine_step *s, struct slice text, uint64_t *ret_ms)
+{
+	uint64_t ns;
+
+	if (!step_level(s, LEVEL_DURATION))
+		return legacy_duration(text, ret_ms);
+	if (!duration_parse(text, DURATION_S, &ns))
+		return false;
+	*ret_ms = ns / DURATION_MS;
+	return true;
 }
 
 void

@@ -142,7 +142,7 @@ void step_count_guard(struct machine_step *, uint64_t ino, int n);
 /* gov.lock_delay of a node; 0: none. */
 uint32_t step_lock_delay_ms(struct machine_step *, uint64_t node);
 /* "10s", "2m", "250ms"; a bare number counts seconds.  False: no duration. */
-bool step_duration(struct slice text, uint64_t *ret_ms);
+bool step_duration(const struct machine_step *, struct slice text, uint64_t *ret_ms);
 
 /* dir.c: everything asked of a name that is about to be made.  With fresh, the
  * stale-name check: it hasn't changed since what the caller's kernel showed. */

@@ -13,6 +13,7 @@
 
 #include <sys/param.h>
 
+#include "base/duration.h"
 #include "past/past_internal.h"
 #include "tree/tree.h"
 
@@ -25,19 +26,28 @@ static bool parse_item(const char **, const char *end, struct past_keep *);
 
 /* "30d", "100 versions", "64M", several of them with blanks or commas between, or 0. */
 static bool
-parse_keep(struct slice text, struct past_keep *ret)
+parse_keep(struct slice text, uint32_t level, struct past_keep *ret)
 {
 	const char *p = text.ptr, *end = p + text.len;
+	const uint64_t most_ns = LIMIT_KEEP_DAYS_MAX * DAY_NS;
+	uint64_t term_ns, sum_ns = 0;
 	bool any = false;
 
 	*ret = (struct past_keep){.ns = LIMIT_KEEP_DAYS * DAY_NS};
 	while (p < end) {
-		if (*p == ' ' || *p == ',' || *p == '\n')
+		if (*p == ' ' || *p == ',' || *p == '\n') {
 			p++;
-		else if (!parse_item(&p, end, ret))
+			continue;
+		}
+		/* Below that level, parse_item() reads the time units, and the last term wins. */
+		if (level >= LEVEL_DURATION && duration_take_term(&p, end, &term_ns)) {
+			if (term_ns > most_ns)
+				return false;
+			ret->ns = sum_ns = MIN(sum_ns + term_ns, most_ns);
+		} else if (!parse_item(&p, end, ret)) {
 			return false;
-		else
-			any = true;
+		}
+		any = true;
 	}
 	return any;
 }
@@ -89,23 +99,24 @@ parse_item(const char **at, const char *end, struct past_keep *ret)
 }
 
 bool
-past_keep_valid(struct slice text)
+past_keep_valid(struct slice text, uint32_t level)
 {
 	struct past_keep keep;
 
-	return parse_keep(text, &keep);
+	return parse_keep(text, level, &keep);
 }
 
 bool
 past_keep_of(struct store_txn *txn, struct slice dirs, struct past_keep *ret)
 {
+	struct tree_meta meta;
 	struct slice value;
 	uint64_t dir;
 
 	for (size_t i = 0; i < dirs.len / sizeof(dir); i++) {
 		memcpy(&dir, (const uint8_t *)dirs.ptr + i * sizeof(dir), sizeof(dir));
 		if (tree_xattr_get(txn, dir, slice_str("gov.keep"), &value) &&
-		    parse_keep(value, ret))
+		    tree_meta_get(txn, &meta) && parse_keep(value, meta.level, ret))
 			return true;
 	}
 	*ret = (struct past_keep){.ns = LIMIT_KEEP_DAYS * DAY_NS};

@@ -47,6 +47,6 @@ void past_leap(struct store_txn *, struct tree_meta *meta, uint64_t rev, uint64_
 int past_change(struct store_txn *, const struct command *, struct tree_meta *,
     const char **ret_why);
 /* What gov.keep may say. */
-bool past_keep_valid(struct slice text);
+bool past_keep_valid(struct slice text, uint32_t level);
 
 #endif
