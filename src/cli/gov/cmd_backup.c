@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <fnmatch.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,6 +16,7 @@
 #include <unistd.h>
 
 #include "backup/file.h"
+#include "base/attempts.h"
 #include "base/clock.h"
 #include "base/limits.h"
 #include "fsck/fsck.h"
@@ -35,6 +37,8 @@ struct transfer {
 };
 
 static int	backup_run(const struct gov_args *);
+static int	begin_attempt(const struct gov_args *);
+static int	backup_or_verify(const struct gov_args *);
 static int	verify_backup(const struct gov_args *, const char *path);
 static int	verify_archive(const struct gov_args *, const char *url);
 static int	make_backup(const struct gov_args *, const char *path, bool is_dir,
@@ -73,8 +77,38 @@ const struct cmd cmd_backup = {
 	.run = backup_run,
 };
 
+/* --keep marks a scheduled backup, whose error message nobody may read: it raises an alarm. */
 static int
 backup_run(const struct gov_args *args)
+{
+	bool scheduled = args->value[OPT_KEEP] != NULL && args->value[OPT_VERIFY] == NULL;
+	int attempt = scheduled ? begin_attempt(args) : -1;
+	int code = backup_or_verify(args);
+
+	attempts_end(attempt, code == EXIT_OK);
+	return code;
+}
+
+/* Only --mount needs the daemon here, so a backup that finds it stopped still counts. */
+static int
+begin_attempt(const struct gov_args *args)
+{
+	struct gov_place place;
+	int attempt;
+
+	if (args->state != NULL)
+		return attempts_begin(args->state, ATTEMPTS_BACKUP);
+	if (args->value[OPT_MOUNT] == NULL)
+		return attempts_begin(gov_configured_state(NULL), ATTEMPTS_BACKUP);
+	if (!gov_find(args, args->value[OPT_MOUNT], &place))
+		return -1;
+	attempt = attempts_begin(dirname(place.control), ATTEMPTS_BACKUP);
+	gov_place_fini(&place);
+	return attempt;
+}
+
+static int
+backup_or_verify(const struct gov_args *args)
 {
 	const char *path = args->argv[0], *keep = args->value[OPT_KEEP], *why;
 	uint64_t n_keep = 0;

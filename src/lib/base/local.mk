@@ -1,4 +1,5 @@
 libcommon_a_SOURCES += \
+	src/lib/base/attempts.c src/lib/base/attempts.h \
 	src/lib/base/beneath.c src/lib/base/beneath.h \
 	src/lib/base/buf.c src/lib/base/buf.h \
 	src/lib/base/busy.c src/lib/base/busy.h \
