@@ -86,7 +86,7 @@ as_nobody() {
 if as_nobody test -x "$GOV"; then
 	ok 'status is for everybody' as_nobody "$GOV" status "$b" > "$tmp/out"
 	like "$(as_nobody "$GOV" why "$b/config" 2>&1)" \
-	    "$b/config: nothing has failed there*" 'and so is why'
+	    "$b/config: this host has no record*" 'and so is why'
 	nok 'debug is not' as_nobody "$GOV" debug metrics "$b" \
 	    > "$tmp/out" 2>&1
 	nok 'nor what else the daemon keeps' \
@@ -119,7 +119,7 @@ is "$(gov health "$b")" 'OK: 3 of 3 voters are up' 'health: a line where all is 
 exits 3 'health: a wrong command line is unknown, not critical' gov health --no-such 2> "$tmp/err"
 fault 3 wall_jump_s 100
 # shellcheck disable=SC2317
-off() { gov health "$b" | grep -q "^clock: h3's clock is .* s ahead of most others'"; }
+off() { gov health "$b" | grep -q "^clock: h3's clock is .* s ahead of the cluster's"; }
 ok 'health: a clock that is apart' wait_for 10 off
 fault 3 wall_jump_s 0
 # shellcheck disable=SC2317
@@ -202,7 +202,7 @@ done
 # ---- why ----
 exits 1 'why: exits 1 where nothing is known' \
     gov why "$a/config/bin" > "$tmp/out" 2> "$tmp/err"
-ok '... and names the page for that' grep -q 'WHEN SOMETHING IS WRONG' "$tmp/err"
+ok '... and names the page for that' grep -q 'TROUBLESHOOTING' "$tmp/err"
 nok 'a path outside is refused' gov why "$tmp" 2> "$tmp/err"
 gov put --if-rev 1 "$a/config/f" <<< x > "$tmp/out"
 ok 'why: exits 0 with a sentence after a failure' \
@@ -229,13 +229,13 @@ if as_nobody test -x "$GOV"; then
 	ok 'why: what the kernel refuses by modes is told, too' \
 	    as_nobody "$GOV" why "$a/config/closed/f" > "$tmp/out"
 	like "$(cat "$tmp/out")" \
-	    "*$a/config/closed belongs to root *mode 0750: * may not go through it" \
+	    "*$a/config/closed belongs to root *mode 0750: * may not search this directory" \
 	    'with the directory that refuses it, and whom'
 	chmod 0755 "$a/config/closed"
 	like "$(as_nobody "$GOV" why "$a/config/closed/f")" \
 	    "*$a/config/closed/f belongs *mode 0644: * may not write it" 'or the file'
 	like "$(as_nobody "$GOV" why "$a/config/closed/new")" \
-	    "*$a/config/closed belongs *mode 0755: * may not make, *" 'or where there is none'
+	    "*$a/config/closed belongs *mode 0755: * may not create, *" 'or where there is none'
 fi
 
 # ---- debug ----
@@ -266,7 +266,7 @@ for command in "lock $tmp/x -- touch $tmp/ran" "ttl $tmp" "sync $tmp" \
 	# shellcheck disable=SC2086
 	exits 1 "${command%% *}: refuses what is in no govfs" \
 	    gov $command > "$tmp/out" 2> "$tmp/err"
-	like "$(cat "$tmp/err")" '*: this is in no mounted govfs' \
+	like "$(cat "$tmp/err")" '*: not inside a govfs mount' \
 	    'and says so'
 done
 for name in '' a/b; do
@@ -288,7 +288,7 @@ done
 exec 7>&-
 exits 2 'a lifetime that is none is a wrong command line' \
     gov ttl "$a/config" 3x 2> "$tmp/err"
-like "$(cat "$tmp/err")" '*3x: not a duration*' 'and it says what would be one'
+like "$(cat "$tmp/err")" '*3x: *a duration*' 'and it says what would be one'
 head -c 900000 /dev/zero > "$a/config/long"
 exits 1 'cat: what could not be printed is a failure' \
     gov cat "$a/config/long" > /dev/full 2> "$tmp/err"
@@ -306,7 +306,7 @@ is "$(gov cat --json "$a/config/bin" | jq .path_hex)" null \
     'which a path in UTF-8 has not'
 exits 1 'why: and is none that the daemon can be asked about' \
     gov why "$odd" 2> "$tmp/err"
-like "$(cat "$tmp/err")" '*in UTF-8 only' 'as it says'
+like "$(cat "$tmp/err")" '*must be valid UTF-8' 'as it says'
 exits 2 'an unknown option is a wrong command line' \
     gov cat --none "$a/config/f" 2> "$tmp/err"
 like "$(cat "$tmp/err")" "gov: *--none*" 'of gov, not of cat(1)'
@@ -327,7 +327,7 @@ members=a=1f@127.0.0.1:7440,b=2f@127.0.0.1:7441
 printf '[host]\nname = a\n' > "$tmp/old.conf"
 exits 1 'init refuses a list that the configuration has not' \
     gov init --state "$tmp/s5" -c "$tmp/old.conf" --members "$members" 2> "$tmp/err"
-like "$(cat "$tmp/err")" '*old.conf has*other members*move it away*' 'and says why'
+like "$(cat "$tmp/err")" '*old.conf conflicts*--members*move the file away*' 'and says why'
 nok 'and makes no host' test -e "$tmp/s5/identity"
 printf '[members]\na = 1f 127.0.0.1:7440\nb = 2f 127.0.0.1:7441\n' >> "$tmp/old.conf"
 ok 'the same list is right' \
@@ -366,7 +366,7 @@ if [ "$(id -u)" = 0 ]; then
 	chown 65534 "$tmp/s7"
 	exits 1 "init keeps no key where somebody else could take it" \
 	    gov init --state "$tmp/s7" 2> "$tmp/err"
-	like "$(cat "$tmp/err")" '*somebody else owns this directory*' 'and says so'
+	like "$(cat "$tmp/err")" '*another user owns this directory*' 'and says so'
 	is "$(ls "$tmp/s7")" '' 'and leaves nothing there'
 	gov init --state "$tmp/s8" > "$tmp/out"
 	is "$(stat -c %a "$tmp/s8")" 755 'and has no others write beside it'
@@ -439,7 +439,7 @@ exits 6 'status: exits 6 on a host that waits for a leader' \
 exits 1 'health: that is a warning' gov health "$b" > "$tmp/out"
 ok 'O6: without a majority the host becomes readonly' wait_for 20 readonly_now
 exits 7 'status: exits 7 on one that refuses changes' gov status "$a" > "$tmp/out"
-remedy='start govfsd on the others*gov recover --from-this-host'
+remedy='start govfsd on the other voters*gov recover --from-this-host?'
 like "$(cat "$tmp/out")" "readonly: *$remedy*HOST*" 'and says what to do'
 exits 7 'with --json, too' gov status --json "$a" > "$tmp/out"
 exits 2 'health: that is critical' gov health "$a" > "$tmp/out"
@@ -456,13 +456,13 @@ locked readonly lock "$a/locks/y"
 locked elect elect -m "$a" db
 for i in suspended readonly elect; do
 	ok "L2: lock waits where no lock can be taken: $i" wait_for 10 \
-	    grep -q 'no lock .* at the moment (.*), waiting' "$tmp/$i"
+	    grep -q 'locking is unavailable (.*); waiting' "$tmp/$i"
 done
 exits 1 'lock -n: does not wait' \
     gov lock -n "$a/locks/w" -- echo it ran > "$tmp/err" 2>&1
 exits 1 'lock -w: nor longer than it should' \
     gov lock -w 0.3 "$a/locks/w" -- echo it ran >> "$tmp/err" 2>&1
-is "$(grep -c 'no lock .* at the moment (Read-only file system), gov status' \
+is "$(grep -c 'locking is unavailable (Read-only file system); run .gov status' \
     "$tmp/err")" 2 'and both say so'
 
 # ---- a daemon that does not answer ----
@@ -498,7 +498,7 @@ kill -CONT "$(cluster pid 3)"
 cluster kill 2
 exits 3 'health on the mount of a dead daemon: unknown' gov health "$b" 2> "$tmp/err"
 exits 1 'status on the mount of a dead daemon fails' gov status "$b" 2> "$tmp/err"
-like "$(cat "$tmp/err")" '*the daemon of this mount is gone*' 'and says so'
+like "$(cat "$tmp/err")" '*govfsd is no longer running*' 'and says so'
 kill "$holder"
 cluster start 2
 fault 3 net_drop_in 0
@@ -509,8 +509,8 @@ for i in queued suspended readonly elect; do
 done
 is "$(cat "$tmp/queued")" 'it ran' 'who was in the queue has heard of nothing'
 for i in suspended readonly elect; do
-	like "$(cat "$tmp/$i")" "gov: *, waiting until one can
-gov: *: locks can be taken again
+	like "$(cat "$tmp/$i")" "gov: *; waiting
+gov: *: locking is available again
 it ran" "the others of its end, once: $i"
 done
 

@@ -16,7 +16,7 @@ try() { gov put "${@:3}" "$1" <<< "$2" 2> "$tmp/said"; } # PATH TEXT OPTIONS
 
 echo old > "$A/f"
 rev=$(wait_for 5 try "$A/f" new --confirm 1h --print-rev)
-like "$(cat "$tmp/said")" "*goes back in 3600 s*gov confirm --rev $rev" \
+like "$(cat "$tmp/said")" "*rolled back in 3600 s*gov confirm --rev $rev" \
     "gov put --confirm says what to do"
 sync_host "$D"
 like "$(gov status "$D")" \

@@ -191,7 +191,7 @@ test_refusals()
 	echo bad > "$A/config/app/limits"
 	nok "who may not write a file doesn't restore it" \
 	    as_nobody gov restore "$A/config/app/limits" 2> "$tmp/err"
-	ok "and is told why" grep -q "mode doesn't allow" "$tmp/err"
+	ok "and is told why" grep -q "mode does not allow" "$tmp/err"
 	mkdir -m 777 "$A/config/all"
 	as_nobody sh -c "echo mine > $A/config/all/mine; echo bad > $A/config/all/mine"
 	like "$(gov restore -n "$A/config/all/mine")" "*-bad*+mine*" \

@@ -18,7 +18,7 @@ refused() {
 id_of() { sed -n 's/^member = //p' "$(state "$1")/identity"; }
 logged() { grep -q "$2" "$DIR/$1/log"; }
 # shellcheck disable=SC2317
-says_list() { gov status --state "$(state "$1")" 2> /dev/null | grep -q "not that of h"; }
+says_list() { gov status --state "$(state "$1")" 2> /dev/null | grep -q "differs from the list on h"; }
 
 # ---- one host that is to become three ----
 

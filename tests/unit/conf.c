@@ -139,7 +139,7 @@ test_refused(void)
 	    ":2: log must be error, warn, info or debug, not `loud'");
 	refused("[host]\nlabels = a \"b\"\n",
 	    ":2: labels must be words of letters, digits, `.', `_', `-', `/', "
-	    "`=', 510 bytes of them, not `a \"b\"'");
+	    "`=', at most 510 bytes in total, not `a \"b\"'");
 	(void)snprintf(text, sizeof(text), "[host]\nlabels = %0510d\n", 0);
 	ok(load(text) == 0 && strlen(conf.labels) == 511, "many labels");
 	(void)snprintf(text, sizeof(text), "[host]\nlabels = %0511d\n", 0);
@@ -161,10 +161,10 @@ test_refused(void)
 	refused("[cluster]\nmax_file = 5M\n",
 	    ":2: max_file must be a size from 4K to 4M, not `5M'");
 	refused("[cluster]\nelection_ms = 1K\n",
-	    ":2: election_ms must be a number from 50 to 60000, of milliseconds, "
+	    ":2: election_ms must be a number from 50 to 60000, in milliseconds, "
 	    "not `1K'");
 	refused("[cluster]\nelection_ms = -1\n",
-	    ":2: election_ms must be a number from 50 to 60000, of milliseconds, "
+	    ":2: election_ms must be a number from 50 to 60000, in milliseconds, "
 	    "not `-1'");
 	refused("[cluster]\nelection_ms = 100\n",
 	    ": heartbeat_ms must be at most a third of election_ms");

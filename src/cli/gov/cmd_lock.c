@@ -211,7 +211,7 @@ wait_lock(const struct target *t, bool block, int *ret)
 		if (err == -EINTR && !time_is_up) /* stopped, and continued */
 			continue;
 		if (stalled && (err == 0 || err == -EWOULDBLOCK)) {
-			gov_note("%s: locks can be taken again", t->path);
+			gov_note("%s: locking is available again", t->path);
 			stalled = false;
 			if (err != 0)
 				continue;
@@ -219,8 +219,8 @@ wait_lock(const struct target *t, bool block, int *ret)
 		if (time_is_up || !block || !is_stall(err))
 			return err;
 		if (!stalled)
-			gov_note("%s: no lock can be taken at the moment (%s), "
-			    "waiting until one can", t->path, strerror(-err));
+			gov_note("%s: locking is unavailable (%s); waiting",
+			    t->path, strerror(-err));
 		stalled = true;
 		poll(NULL, 0, AGAIN_MS);
 	}
@@ -272,12 +272,12 @@ take_lock(const struct target *t, const struct gov_args *args, int *ret)
 	if (err == -EWOULDBLOCK || err == -EINTR) {
 		find_holder(t, args, holder, sizeof(holder));
 		gov_fail("%s: %s%s", t->path, err == -EINTR ?
-		    "the lock was not free in time" : "somebody has the lock", holder);
+		    "timed out waiting for the lock" : "another process holds the lock", holder);
 		return EXIT_CONFLICT;
 	}
 	if (is_stall(err))
-		return gov_fail("%s: no lock can be taken at the moment (%s), "
-		    "gov status says more", t->path, strerror(-err));
+		return gov_fail("%s: locking is unavailable (%s); run 'gov status' for details",
+		    t->path, strerror(-err));
 	return err == 0 ? 0 : gov_fail_errno(t->path, err);
 }
 
@@ -289,8 +289,8 @@ run_locked(const struct target *t, const struct gov_args *args)
 	int fd = -1, code;
 
 	if (!parse_steps(how != NULL ? how : KILL_DEFAULT, &steps))
-		return gov_usage("--kill=%s: signals and waits, as in %s", how,
-		    KILL_DEFAULT);
+		return gov_usage("--kill=%s: expected a list of signals and delays, for example %s",
+		    how, KILL_DEFAULT);
 	code = take_lock(t, args, &fd);
 	return code != 0 ? code :
 	    guard_run(t->path, fd, args->argv + 1, &steps);
@@ -320,7 +320,7 @@ elect_run(const struct gov_args *args)
 	struct target t = {.path = path, .dir = dir};
 
 	if (strchr(args->argv[0], '/') != NULL || args->argv[0][0] == '\0')
-		return gov_usage("elect '%s': a name, not a path",
+		return gov_usage("elect '%s': the election name must not be empty or contain '/'",
 		    args->argv[0]);
 	t.mount = mount != NULL ? mount : GOV_MOUNT_DEFAULT;
 	if (!gov_is_in_tree(args, t.mount))

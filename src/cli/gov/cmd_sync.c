@@ -54,7 +54,7 @@ sync_run(const struct gov_args *args)
 	if (within != NULL && !all)
 		return EXIT_HELP;
 	if (!parse_within(within != NULL ? within : WITHIN_DEFAULT, &until_ns))
-		return gov_usage("--within %s: not a duration, as 10s or 2m", within);
+		return gov_usage("--within %s: expected a duration, for example 10s or 2m", within);
 	if (!gov_find(args, by_mount ? path : NULL, &place))
 		return EXIT_FAILED;
 	if (gov_attend(&place, &code))

@@ -78,11 +78,12 @@ invite_run(const struct gov_args *args)
 	uint64_t n = 1, expires_s = 3600;
 
 	if (uses != NULL && (!gov_parse_rev(uses, &n) || n == 0 || n > 1000))
-		return gov_usage("--uses %s: not a number from 1 to 1000", uses);
+		return gov_usage("--uses %s: expected a number from 1 to 1000", uses);
 	if (expires != NULL && !when_parse_span(expires, UINT32_MAX, &expires_s))
-		return gov_usage("--expires %s: not a time as 30m, 2h or 7d", expires);
+		return gov_usage("--expires %s: expected a duration, for example 30m, 2h or 7d",
+		    expires);
 	if (role != NULL && strcmp(role, "voter") != 0 && strcmp(role, "observer") != 0)
-		return gov_usage("--role %s: voter or observer", role);
+		return gov_usage("--role %s: expected voter or observer", role);
 	request = json_pack("{s:s, s:I, s:I}", "request", "invite", "uses",
 	    (json_int_t)n, "expires_s", (json_int_t)expires_s);
 	if (role != NULL && strcmp(role, "observer") == 0)
@@ -101,8 +102,8 @@ invite_run(const struct gov_args *args)
 	if (reply == NULL)
 		return EXIT_FAILED;
 	if (address == NULL && strncmp(gov_str(reply, "code"), "127.", 4) == 0)
-		fprintf(stderr, "gov: this host listens for others on this machine alone; "
-		    "`listen' in govfs.conf(5) says where\n");
+		fprintf(stderr, "gov: this host listens on loopback only, so other machines cannot "
+		    "join; set listen in govfs.conf(5)\n");
 	if (args->json)
 		gov_print_json(reply);
 	else {

@@ -142,9 +142,9 @@ conf_value_kind(const struct conf_key *key)
 	    [CONF_COMMAND] = "a shorter command",
 	    [CONF_URL] = "http://HOST:PORT or https://HOST:PORT",
 	    [CONF_BUCKET] = "s3://BUCKET/PREFIX or file:///DIRECTORY",
-	    [CONF_SPAN] = "a time with its unit, as 36h, 7d or 4w",
-	    [CONF_LABELS] = "words of letters, digits, `.', `_', `-', `/', `=', "
-		       "510 bytes of them",
+	    [CONF_SPAN] = "a duration with a unit, for example 36h, 7d or 4w",
+	    [CONF_LABELS] =
+	    "words of letters, digits, `.', `_', `-', `/', `=', at most 510 bytes in total",
 	    [CONF_LEVEL] = "error, warn, info or debug",
 	    [CONF_CLUSTER] = "32 hexadecimal digits",
 	};
@@ -157,7 +157,7 @@ conf_value_kind(const struct conf_key *key)
 		    key->min >> 10, key->max >> 20);
 	else
 		(void)snprintf(range, sizeof(range), "a number from %u to %u%s", key->min,
-		    key->max, key->type == CONF_TIME ? ", of milliseconds" : "");
+		    key->max, key->type == CONF_TIME ? ", in milliseconds" : "");
 	return range;
 }
 

@@ -85,12 +85,13 @@ set_owner(struct machine_step *s, const struct attr *old, struct attr *now)
 
 	if ((c->flags & SETATTR_UID) && !st->privileged &&
 	    (st->uid != old->uid || c->uid != old->uid))
-		return step_refuse(s, -EPERM, "only root gives files away");
+		return step_refuse(s, -EPERM, "only root can change the owner of a file");
 	if ((c->flags & SETATTR_GID) && !st->privileged &&
 	    (st->uid != old->uid ||
 	    (c->gid != old->gid && !step_in_group(st, c->gid))))
 		return step_refuse(s, -EPERM,
-		    "only root and, for his own groups, the owner may do that");
+		    "only root can change the file's group, or the owner if a member of the new "
+		    "group");
 	if (c->flags & SETATTR_UID)
 		now->uid = c->uid;
 	if (c->flags & SETATTR_GID)
@@ -108,9 +109,9 @@ set_mode(struct machine_step *s, const struct attr *old, struct attr *now)
 	if (!(c->flags & SETATTR_MODE))
 		return 0;
 	if (!step_owner(&c->stamp, old))
-		return step_refuse(s, -EPERM, "only the owner changes the mode");
+		return step_refuse(s, -EPERM, "only the owner or root can change the file mode");
 	if (S_ISLNK(old->mode))
-		return step_refuse(s, -EOPNOTSUPP, "links have no mode");
+		return step_refuse(s, -EOPNOTSUPP, "cannot change the mode of a symbolic link");
 	now->mode = (old->mode & S_IFMT) | (c->mode & 07777);
 	if (!c->stamp.privileged && !step_in_group(&c->stamp, now->gid))
 		now->mode &= ~(uint32_t)S_ISGID;
@@ -130,9 +131,10 @@ set_times(struct machine_step *s, const struct attr *old, struct attr *now)
 		if (!step_owner(&c->stamp, old) &&
 		    machine_access(old, &c->stamp, W_OK) != 0)
 			return step_refuse(s, -EACCES,
-			    "the file's mode doesn't allow writing");
+			    "the file's mode does not allow writing");
 	} else if (!step_owner(&c->stamp, old)) {
-		return step_refuse(s, -EPERM, "only the owner sets times");
+		return step_refuse(s, -EPERM,
+		    "only the owner or root can set the file's timestamps");
 	}
 	if (asked & SETATTR_ATIME_NOW)
 		now->atime_ns = s->now_ns;
@@ -168,21 +170,20 @@ attr_xattr_set(struct machine_step *s)
 		return err;
 	exists = tree_xattr_get(s->txn, old.ino, c->name, &value);
 	if (exists && (c->flags & XATTR_FLAG_CREATE))
-		return step_refuse(s, -EEXIST, "the attribute exists");
+		return step_refuse(s, -EEXIST, "the extended attribute already exists");
 	if (!exists && (c->flags & XATTR_FLAG_REPLACE))
-		return step_refuse(s, -ENODATA, "the attribute is absent");
+		return step_refuse(s, -ENODATA, "the extended attribute does not exist");
 	if (c->data.len > LIMIT_XATTR_VALUE)
-		return step_refuse(s, -E2BIG, "the value is too long");
+		return step_refuse(s, -E2BIG, "the extended attribute value is too long");
 	if (exists && slice_eq(value, c->data))
 		return step_answer(s, &old);
 	if (!exists && xattr_count(s, old.ino) >= LIMIT_XATTRS)
 		return step_refuse(s, -ENOSPC,
 		    "the file has too many attributes");
 	if (!gov_value_valid(s))
-		return step_refuse(s, -EINVAL, "gov.guard is a path from the "
-		    "tree's root, as /locks/db, "
-		    "gov.lock_delay a duration up to 60s, gov.keep as 30d, "
-		    "100 versions, 64M or 0");
+		return step_refuse(s, -EINVAL, "invalid value: gov.guard takes a path from the "
+		    "mount root (/locks/db), gov.lock_delay a duration up to 60s, and gov.keep a "
+		    "retention (30d, 100 versions, 64M or 0)");
 	before = exists ? tree_xattr_bytes(c->name, value) : 0;
 	after = tree_xattr_bytes(c->name, c->data);
 	err = step_bytes(s, before, after);
@@ -213,7 +214,7 @@ attr_xattr_remove(struct machine_step *s)
 	if (err != 0)
 		return err;
 	if (!tree_xattr_get(s->txn, old.ino, c->name, &value))
-		return step_refuse(s, -ENODATA, "the attribute is absent");
+		return step_refuse(s, -ENODATA, "the extended attribute does not exist");
 	if (slice_eq(c->name, slice_str("gov.guard")))
 		step_count_guard(s, old.ino, -1);
 	s->meta.bytes -= tree_xattr_bytes(c->name, value);
@@ -241,26 +242,26 @@ xattr_node(struct machine_step *s, struct attr *ret)
 		return err != 0 ? err : rules_may_change(s, ret);
 	}
 	if (rule_of(c->name) != N_RULES)
-		return step_refuse(s, -EOPNOTSUPP, "there are no rules yet: they begin when all "
-		    "hosts of the cluster have this release");
+		return step_refuse(s, -EOPNOTSUPP,
+		    "rules are not available until all hosts run a release that supports them");
 	if (slice_eq(c->name, slice_str("gov.keep")))
-		return step_refuse(s, -EOPNOTSUPP, "there is no history yet: it begins when "
-		    "all hosts of the cluster have this release");
+		return step_refuse(s, -EOPNOTSUPP,
+		    "history is not available until all hosts run a release that supports it");
 	if (!slice_begins(c->name, "user."))
 		return step_refuse(s, -EOPNOTSUPP,
 		    "only attributes named user.* can be set");
 	if (c->name.len == strlen("user."))
-		return step_refuse(s, -EINVAL, "the attribute has no name");
+		return step_refuse(s, -EINVAL, "the extended attribute needs a name after 'user.'");
 	if (!S_ISREG(ret->mode) && !S_ISDIR(ret->mode))
 		return step_refuse(s, -EPERM,
-		    "only files and directories have attributes");
+		    "only regular files and directories can have extended attributes");
 	if (S_ISDIR(ret->mode) && (ret->mode & S_ISVTX) &&
 	    !step_owner(&c->stamp, ret))
 		return step_refuse(s, -EPERM,
-		    "of a sticky directory only the owner sets attributes");
+		    "only the owner or root can set attributes on a sticky directory");
 	if (machine_access(ret, &c->stamp, W_OK) != 0)
 		return step_refuse(s, -EACCES,
-		    "the file's mode doesn't allow writing");
+		    "the file's mode does not allow writing");
 	return 0;
 }
 
@@ -282,10 +283,10 @@ gov_node(struct machine_step *s, const struct attr *a)
 {
 	if (!S_ISREG(a->mode) && !S_ISDIR(a->mode))
 		return step_refuse(s, -EPERM,
-		    "only files and directories have attributes");
+		    "only regular files and directories can have extended attributes");
 	if (!step_owner(&s->c->stamp, a))
 		return step_refuse(s, -EPERM,
-		    "only the owner sets what govfs gives a meaning");
+		    "only the owner or root can set gov.* attributes");
 	return 0;
 }
 

@@ -35,7 +35,7 @@ life_room(struct machine_step *s, enum life_kind kind)
 	if (kind >= LIFE_SESSION && tree_life_count(s->txn,
 	    s->c->stamp.session) >= LIMIT_SESSION_NODES)
 		return step_refuse(s, -EDQUOT,
-		    "too many files would end with this host's session");
+		    "this host has reached its limit of ephemeral files");
 	return 0;
 }
 
@@ -74,8 +74,8 @@ life_may_move(struct machine_step *s, const struct attr *node, uint64_t from,
 		return 0;
 	if (S_ISDIR(node->mode) &&
 	    step_count_below(s, node->ino, LIMIT_MOVED_LIVES) >= LIMIT_MOVED_LIVES)
-		return step_refuse(s, -EXDEV, "files live differently there, and "
-		    "the directory has too many to move at once: copy it");
+		return step_refuse(s, -EXDEV, "the destination has a different gov.lifetime, and "
+		    "the directory has too many files to convert in one commit; copy it instead");
 	(void)tree_life_get(s->txn, to, &life);
 	return life_room(s, life.kind);
 }
@@ -173,7 +173,7 @@ life_expire(struct machine_step *s)
 	    a.attr_rev != c->expect)
 		return 0;
 	if (is_locked(s, c->node))
-		return step_refuse(s, -EBUSY, "the file has locks");
+		return step_refuse(s, -EBUSY, "the file cannot expire while it is locked");
 	remove_names(s, c->node);
 	return 0;
 }
@@ -187,7 +187,7 @@ life_reap(struct machine_step *s)
 	if (!tree_life_get(s->txn, c->node, &life) || life.session == 0)
 		return 0;
 	if (life.session != c->stamp.session)
-		return step_refuse(s, -EPERM, "the file is another session's");
+		return step_refuse(s, -EPERM, "the ephemeral file belongs to another session");
 	doom_node(s, c->node, &life);
 	return 0;
 }
@@ -227,11 +227,11 @@ life_set(struct machine_step *s, const struct attr *old)
 	int err;
 
 	if (c->kind == COMMAND_setxattr && !parse_lifetime(s, c->data, &life))
-		return step_refuse(s, -EINVAL, "a lifetime is forever, "
-		    "ttl=100ms to ttl=365d, session, open or process");
+		return step_refuse(s, -EINVAL, "gov.lifetime must be forever, session, open, "
+		    "process or ttl=DURATION (100ms to 365d)");
 	if (life_is_others(s, old->ino))
 		return step_refuse(s, -EPERM,
-		    "the file stands for something on another host");
+		    "the file is ephemeral and belongs to another host; change it on that host");
 	life.set = life.kind != LIFE_FOREVER && step_level(s, 2);
 	if (life.kind >= LIFE_SESSION && !S_ISDIR(old->mode)) {
 		life.session = c->stamp.session;
@@ -239,10 +239,10 @@ life_set(struct machine_step *s, const struct attr *old)
 	}
 	exists = tree_life_get(s->txn, old->ino, &was);
 	if (exists && (c->flags & XATTR_FLAG_CREATE))
-		return step_refuse(s, -EEXIST, "the attribute exists");
+		return step_refuse(s, -EEXIST, "the extended attribute already exists");
 	if (!exists && (c->kind == COMMAND_removexattr ||
 	    (c->flags & XATTR_FLAG_REPLACE)))
-		return step_refuse(s, -ENODATA, "the attribute is absent");
+		return step_refuse(s, -ENODATA, "the extended attribute does not exist");
 	if (same_life(&was, &life))
 		return step_answer(s, old);
 	err = life_room(s, life.kind);

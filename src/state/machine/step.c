@@ -89,7 +89,7 @@ step_dir(struct machine_step *s, uint64_t dir, struct attr *ret)
 		return step_refuse(s, -ENOENT,
 		    "the directory has been removed");
 	if (!S_ISDIR(ret->mode))
-		return step_refuse(s, -ENOTDIR, "the parent is no directory");
+		return step_refuse(s, -ENOTDIR, "the parent is not a directory");
 	return 0;
 }
 
@@ -98,7 +98,7 @@ step_may_make(struct machine_step *s, const struct attr *dir)
 {
 	if (machine_access(dir, &s->c->stamp, W_OK | X_OK) != 0)
 		return step_refuse(s, -EACCES,
-		    "the directory's mode doesn't allow it");
+		    "the directory's mode does not allow creating or removing entries");
 	return 0;
 }
 
@@ -113,7 +113,8 @@ step_may_remove(struct machine_step *s, const struct attr *dir,
 	if ((dir->mode & S_ISVTX) && !step_owner(&s->c->stamp, dir) &&
 	    !step_owner(&s->c->stamp, victim))
 		return step_refuse(s, -EPERM,
-		    "the directory is sticky: only owners remove names");
+		    "the directory is sticky: only the owner of the file or of the directory can "
+		    "remove the file");
 	return 0;
 }
 
@@ -134,14 +135,14 @@ step_may_be_born(struct machine_step *s)
 
 	if (ino <= s->range || ino - s->range > UINT32_MAX)
 		return step_refuse(s, -EINVAL,
-		    "the inode number is not of the session's range");
+		    "the inode number is outside the range assigned to this host's session");
 	if (tree_node_get(s->txn, ino, &a))
 		return step_refuse(s,
 		    s->c->kind == COMMAND_birth ? -EEXIST : -EINVAL,
 		    "the inode number is in use");
 	if (s->meta.n_inodes >= s->meta.settings.tree_inodes)
 		return step_refuse(s, -EDQUOT,
-		    "the tree's quota of inodes is used up");
+		    "the cluster's inode quota is used up; delete files that are no longer needed");
 	return 0;
 }
 
@@ -268,7 +269,7 @@ step_bytes(struct machine_step *s, uint64_t old_size, uint64_t new_size)
 	if (s->meta.bytes > quota ||
 	    new_size - old_size > quota - s->meta.bytes)
 		return step_refuse(s, -ENOSPC,
-		    "the tree's quota of bytes is used up");
+		    "the cluster's size quota is used up; delete files that are no longer needed");
 	return 0;
 }
 
