@@ -13,6 +13,11 @@ are checked.  DIR/fault, read at each request, has words:
     lists=SECONDS  lists lack what is newer           plain      If-None-Match: 501
     parts          the second part of an upload is lost, and every second end of one fails
     page=N         names in a page of a list          listing=S  a list takes that long
+    sse=VALUE      new objects must ask for it        cold=S     names with S are in cold storage
+    token=VALUE    the session token that is valid    versioned  versions are in DIR/versions
+    botocore       signatures must also equal those that botocore computes, offline
+
+DIR/requests gets a line for each request: method, host, path, status.
 """
 import base64
 import calendar
@@ -30,6 +35,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 TOP = sys.argv[1]
 ID, SECRET = 'govfs-test', 'govfs-test-secret'
+# Amazon S3 or Ceph rejects a request that has one of these headers unsigned.
+MUST_SIGN = ('host', 'content-md5', 'content-type', 'x-amz-')
 requests, ends, parts_lost = itertools.count(), itertools.count(), itertools.count()
 
 
@@ -100,15 +107,41 @@ class Handler(BaseHTTPRequestHandler):
                      f'AWS4-HMAC-SHA256\n{when}\n{day}/{region}/{service}/aws4_request\n'
                      f'{hashlib.sha256(request.encode()).hexdigest()}'):
             key = hmac.digest(key, part.encode(), 'sha256')
-        if who != ID or key.hex() != words['Signature'] or any(
-                h.lower().startswith('x-amz-') and h.lower() not in signed for h in self.headers):
+        if any(h.startswith(MUST_SIGN) and h not in signed.split(';')
+               for h in map(str.lower, self.headers)):
+            raise Refusal(403, 'AccessDenied', '<Message>HeadersNotSigned</Message>')
+        if (who != ID or key.hex() != words['Signature'] or
+                signed.split(';') != sorted(signed.lower().split(';')) or
+                'botocore' in self.fault and key.hex() != self.botocore_signature(region, when)):
             raise Refusal(403, 'SignatureDoesNotMatch', '')
+        if 'token' in self.fault and self.headers['x-amz-security-token'] != self.fault['token']:
+            raise Refusal(400, 'ExpiredToken', '')
         if abs(calendar.timegm(time.strptime(when, '%Y%m%dT%H%M%SZ')) - self.now()) > 900:
             raise Refusal(403, 'RequestTimeTooSkewed', '')
         md5 = base64.b64encode(hashlib.md5(body).digest()).decode()
         if (self.headers['x-amz-content-sha256'] != hashlib.sha256(body).hexdigest() or
                 self.headers.get('Content-MD5', md5) != md5):
             raise Refusal(400, 'BadDigest', '')
+
+    def botocore_signature(self, region, when):
+        """botocore chooses the headers to sign, out of all that libcurl did not add."""
+        from botocore import auth, awsrequest, credentials
+        request = awsrequest.AWSRequest(
+            self.command, f'http://{self.headers["Host"]}{self.path}',
+            {k: v for k, v in self.headers.items()
+             if k.lower() not in ('accept', 'authorization', 'content-length')})
+        request.context['timestamp'] = when
+        signer = auth.S3SigV4Auth(credentials.Credentials(ID, SECRET), 's3', region)
+        return signer.signature(
+            signer.string_to_sign(request, signer.canonical_request(request)), request)
+
+    def check_encryption(self, query):
+        sse = self.headers['x-amz-server-side-encryption']
+        creates = (self.command, list(query)) in (('PUT', []), ('POST', ['uploads']))
+        if sse and not creates:
+            raise Refusal(400, 'InvalidArgument', '')
+        if creates and sse != self.fault.get('sse', sse):
+            raise Refusal(403, 'AccessDenied', '')
 
     def list_objects(self, top, query):
         prefix = query['prefix']
@@ -168,12 +201,17 @@ class Handler(BaseHTTPRequestHandler):
         path, _, text = self.path.partition('?')
         query = dict(urllib.parse.parse_qsl(text, keep_blank_values=True))
         bucket, _, key = path[1:].partition('/')
+        if '.localhost:' in self.headers['Host']:
+            bucket, key = self.headers['Host'].partition('.')[0], path[1:]
         top = f'{TOP}/buckets/{bucket}'
         self.check_signature(path, query, body)
+        self.check_encryption(query)
         for word, status, code, now in (
                 ('forbidden', 403, 'AccessDenied', True),
                 ('full', 507, 'InsufficientStorage',
                  self.command == 'PUT' and self.fault.get('full', '') in key),
+                ('cold', 403, 'InvalidObjectState',
+                 self.command == 'GET' and self.fault.get('cold', '') in key),
                 ('throttled', 503, 'SlowDown', number % 2 == 0),
                 ('plain', 501, 'NotImplemented', 'If-None-Match' in self.headers)):
             if word in self.fault and now:
@@ -182,10 +220,16 @@ class Handler(BaseHTTPRequestHandler):
             raise Refusal(404, 'NoSuchBucket', '')
         if key == '':
             return self.list_uploads() if 'uploads' in query else self.list_objects(top, query)
+        if 'versionId' in query and self.command == 'DELETE':
+            os.unlink(f'{TOP}/versions/{key}/{query["versionId"]}')
+            return 200, b''
         if query:
             return self.upload(f'{top}/{key}', key, query, body)
         if self.command == 'GET':
             return self.get(f'{top}/{key}')
+        if 'versioned' in self.fault:
+            self.version = uuid.uuid4().hex + '+'
+            write_whole(f'{TOP}/versions/{key}/{self.version}', body)
         if self.command == 'PUT':
             write_whole(f'{top}/{key}', body, 'If-None-Match' in self.headers)
         elif os.path.exists(f'{top}/{key}'):
@@ -194,6 +238,7 @@ class Handler(BaseHTTPRequestHandler):
 
     def serve(self):
         self.fault = faults()
+        self.version = None
         number = next(requests)
         body = self.rfile.read(int(self.headers.get('Content-Length', 0)))
         time.sleep(float(self.fault.get('slow', 0)))
@@ -205,7 +250,11 @@ class Handler(BaseHTTPRequestHandler):
             status, code, more = r.args
             data = f'<Error><Code>{code}</Code>{more}<HostId>{"0" * 300}</HostId></Error>'.encode()
         self.close_connection = 'cut' in self.fault and number % 2 == 0
+        with open(f'{TOP}/requests', 'a') as log:
+            log.write(f'{self.command} {self.headers["Host"]} {self.path} {status}\n')
         self.send_response(status)
+        if self.version:
+            self.send_header('x-amz-version-id', self.version)
         self.send_header('ETag', '"1"')
         self.send_header('Content-Length', str(len(data) + self.close_connection))
         self.end_headers()

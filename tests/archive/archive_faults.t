@@ -59,7 +59,7 @@ archived 1
 ok "A7: lists that lag: the newest is restored all the same" restores "$URL" 1
 
 writes_until() { writes || echo slow >> "$tmp/felt"; alarmed "$@"; }
-for fault in 'forbidden:403 AccessDenied.*credentials' 'full:507.*make room' 'hang:archive-late'; do
+for fault in 'forbidden:403 AccessDenied.*credentials' 'full:507.*free space' 'hang:archive-late'; do
 	store_has "${fault%%:*}"
 	ok "A7: ${fault%%:*}: there is an alarm, with the cause" \
 	    wait_for 3 writes_until "$(shipper 1)" "${fault#*:}"
@@ -103,7 +103,7 @@ tree=$(newest tree)
 cp "$tree" "$tmp/saved"
 truncate -s -262161 "$tree"
 ok "A7: a checkpoint that is cut: an older one leads to the same" restores "$URL" 1
-like "$(gov backup --verify --state "$(state 1)" "$URL" 2>&1)" "*is damaged, or cut off*, damaged" \
+like "$(gov backup --verify --state "$(state 1)" "$URL" 2>&1)" "*is corrupt or truncated*, damaged" \
     "... gov backup --verify finds it"
 ok "... and there is an alarm" wait_for 1 alarmed 1 archive-damaged
 cp "$tmp/saved" "$tree"

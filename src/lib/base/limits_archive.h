@@ -36,5 +36,19 @@
 #define LIMIT_BUCKET_PAGES 65536
 #define LIMIT_BUCKET_SILENT_S 10
 #define LIMIT_BUCKET_REQUEST_S 600
+/* credential_process: its timeout, the shortest interval between two runs, and how long before
+ * the credentials expire it is run again. */
+#define LIMIT_CREDENTIAL_PROCESS_S 30
+#define LIMIT_CREDENTIAL_RETRY_S 10
+#define LIMIT_CREDENTIAL_MARGIN_S 300
+/* Polling on an idle cluster, where requests are most of the bill.  The leader must see a fence
+ * within the five seconds that gov promote waits.  Three polls of the head, after which a dead
+ * uploader is replaced, must fit into LIMIT_SHIPPER_SILENT_S. */
+#define LIMIT_IDLE_FENCE_S 3
+#define LIMIT_IDLE_HEAD_S 16
+/* A host that finds a fence tries for this long to commit it before it leaves the cluster.  After
+ * the commit, hosts stay for a moment so that followers and observers receive it. */
+#define LIMIT_FENCE_COMMIT_MS 4000
+#define LIMIT_FENCE_SPREAD_MS 1000
 
 #endif

@@ -18,6 +18,7 @@
 
 static int take_place(struct bucket *, const char *place);
 static int take_options(struct bucket *, const char *query);
+static int check_options(struct bucket *);
 
 int
 bucket_open(const struct bucket_conf *conf, struct bucket **ret)
@@ -40,7 +41,8 @@ bucket_open(const struct bucket_conf *conf, struct bucket **ret)
 		return 0;
 	}
 	if (strncmp(b->name, "s3://", 5) != 0)
-		return bucket_fail(b, -EINVAL, "neither s3://BUCKET/PREFIX nor file:///DIRECTORY");
+		return bucket_fail(b, -EINVAL, "invalid archive URL; use s3://BUCKET/PREFIX or "
+		    "file:///DIRECTORY");
 	b->ops = &s3_ops;
 	err = take_place(b, b->name + strlen("s3://"));
 	return err != 0 ? err : take_options(b, query);
@@ -55,8 +57,8 @@ take_place(struct bucket *b, const char *place)
 	if (len == 0 || len >= sizeof(b->bucket) || strlen(prefix) + 2 > sizeof(b->prefix) ||
 	    place[strspn(place, LETTERS "/")] != '\0' || strstr(place, "//") != NULL ||
 	    strstr(place, "/.") != NULL)
-		return bucket_fail(b, -EINVAL, "bucket and prefix are names of letters, digits, "
-		    "`.', `_' and `-', with one slash between them");
+		return bucket_fail(b, -EINVAL, "invalid bucket or prefix; use only letters, "
+		    "digits, '.', '_' and '-', separated by single slashes");
 	memcpy(b->bucket, place, len);
 	snprintf(b->prefix, sizeof(b->prefix), "%s%s", prefix, *prefix != '\0' ? "/" : "");
 	return 0;
@@ -74,11 +76,15 @@ take_options(struct bucket *b, const char *query)
 	    {"endpoint=", "AWS_ENDPOINT_URL", b->endpoint, sizeof(b->endpoint)},
 	    {"region=", "AWS_REGION", b->region, sizeof(b->region)},
 	    {"ca=", "AWS_CA_BUNDLE", b->ca, sizeof(b->ca)},
+	    {"addressing=", NULL, b->addressing, sizeof(b->addressing)},
+	    {"sse=", NULL, b->sse, sizeof(b->sse)},
+	    {"sse_kms_key=", NULL, b->sse_kms_key, sizeof(b->sse_kms_key)},
+	    {"storage_class=", NULL, b->storage_class, sizeof(b->storage_class)},
 	}, *const end = options + sizeof(options) / sizeof(*options), *o;
 	size_t len;
 
 	for (o = options; o < end; o++) {
-		const char *value = getenv(o->variable);
+		const char *value = o->variable != NULL ? getenv(o->variable) : NULL;
 
 		snprintf(o->value, o->size, "%s", value != NULL ? value : "");
 	}
@@ -87,22 +93,39 @@ take_options(struct bucket *b, const char *query)
 		for (o = options; o < end && strncmp(query, o->name, strlen(o->name)) != 0;)
 			o++;
 		if (o == end || len - strlen(o->name) >= o->size)
-			return bucket_fail(b, -EINVAL, "`%.*s': behind the question mark come "
-			    "endpoint=URL, region=NAME and ca=FILE, with & between them", (int)len,
-			    query);
+			return bucket_fail(b, -EINVAL, "invalid URL option '%.*s'; the options "
+			    "are endpoint=, region=, ca=, addressing=, sse=, sse_kms_key= and "
+			    "storage_class=, separated by &", (int)len, query);
 		snprintf(o->value, o->size, "%.*s", (int)(len - strlen(o->name)),
 		    query + strlen(o->name));
 	}
 	for (len = strlen(b->endpoint); len > 0 && b->endpoint[len - 1] == '/'; len--)
 		b->endpoint[len - 1] = '\0';
-	if (len > 0 && strncmp(b->endpoint, "http://", 7) != 0 &&
-	    strncmp(b->endpoint, "https://", 8) != 0)
-		return bucket_fail(b, -EINVAL, "its endpoint has to begin with https:// or "
-		    "http://");
-	if (b->region[strspn(b->region, LETTERS)] != '\0')
-		return bucket_fail(b, -EINVAL, "its region is no name");
 	if (b->region[0] == '\0')
 		strcpy(b->region, "us-east-1");
+	return check_options(b);
+}
+
+static int
+check_options(struct bucket *b)
+{
+	const char *const headers[] = {b->sse, b->sse_kms_key, b->storage_class};
+
+	if (b->endpoint[0] != '\0' && strncmp(b->endpoint, "http://", 7) != 0 &&
+	    strncmp(b->endpoint, "https://", 8) != 0)
+		return bucket_fail(b, -EINVAL, "the endpoint must begin with https:// or http://");
+	if (b->region[strspn(b->region, LETTERS)] != '\0')
+		return bucket_fail(b, -EINVAL, "invalid region; use a name such as eu-west-1");
+	if (b->addressing[0] != '\0' && strcmp(b->addressing, "path") != 0 &&
+	    strcmp(b->addressing, "virtual") != 0)
+		return bucket_fail(b, -EINVAL, "addressing= must be 'path' or 'virtual'");
+	for (size_t i = 0; i < sizeof(headers) / sizeof(*headers); i++) {
+		if (headers[i][strspn(headers[i], LETTERS ":/")] != '\0')
+			return bucket_fail(b, -EINVAL, "invalid option value '%s'; use only "
+			    "letters, digits and . _ - : /", headers[i]);
+	}
+	if (b->sse_kms_key[0] != '\0' && !slice_begins(slice_str(b->sse), "aws:kms"))
+		return bucket_fail(b, -EINVAL, "sse_kms_key= requires sse=aws:kms");
 	return 0;
 }
 
@@ -163,6 +186,18 @@ int
 bucket_put(struct bucket *b, const char *name, struct slice bytes)
 {
 	return b->ops->put(b, name, bytes, false);
+}
+
+int
+bucket_replace(struct bucket *b, const char *name, struct slice bytes)
+{
+	return (b->ops->replace != NULL ? b->ops->replace : bucket_put)(b, name, bytes);
+}
+
+bool
+bucket_is_versioned(const struct bucket *b)
+{
+	return b->versioned;
 }
 
 int

@@ -10,12 +10,28 @@
 struct bucket_ops {
 	int (*get)(struct bucket *, const char *, uint64_t, size_t, struct buf *);
 	int (*put)(struct bucket *, const char *, struct slice, bool exclusive);
+	int (*replace)(struct bucket *, const char *, struct slice); /* NULL: same as put */
 	int (*put_parts)(struct bucket *, const char *, bucket_more_fn *, void *);
 	int (*remove)(struct bucket *, const char *);
 	int (*list)(struct bucket *, const char *, bucket_found_fn *, void *);
 	int (*sweep)(struct bucket *, const char *, const char *);
 };
 extern const struct bucket_ops dir_ops, s3_ops;
+
+enum { VERSION_ID_BYTES = 1024 + 1 };
+
+struct credentials {
+	char id[256], secret[256], token[8192];
+};
+
+/* The last result of credential_process. */
+struct credential_cache {
+	char command[LIMIT_PATH];
+	struct credentials credentials;
+	uint64_t expires_ns;		/* since the epoch; 0: none yet, or rejected */
+	uint64_t next_run_ns;		/* clock_now_ns() */
+	char failure[BUCKET_WHY_BYTES]; /* of the last run; "" */
+};
 
 struct bucket {
 	const struct bucket_ops *ops;
@@ -28,6 +44,12 @@ struct bucket {
 	char bucket[64], prefix[512]; /* with a slash at its end, or empty */
 	char endpoint[256];	      /* "": Amazon's */
 	char region[64], ca[LIMIT_PATH], credentials[LIMIT_PATH];
+	char addressing[16];	      /* "path", "virtual", or "" for the default */
+	char sse[32], sse_kms_key[512], storage_class[64]; /* header values; "": not sent */
+	struct credential_cache cache;
+	bool versioned;
+	bool keeps_versions;		 /* it has refused to delete one */
+	char replaced[VERSION_ID_BYTES]; /* the version that bucket_replace() wrote last */
 	void *curl;	    /* keeps the connection */
 	int64_t skew_s;	    /* how far the store's clock is ahead, once it has refused ours */
 	bool unconditional; /* it doesn't know If-None-Match */
@@ -38,10 +60,9 @@ int bucket_fail(struct bucket *, int err, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 
 /* credentials.c: looked up for each request, so that they can be changed at any time. */
-struct credentials {
-	char id[256], secret[256], token[4096];
-};
 int credentials_find(struct bucket *, struct credentials *ret);
+/* credential_process.c */
+int credential_process_get(struct bucket *, const char *command, struct credentials *ret);
 
 /* request.c: one request to S3, and again while that may help. */
 struct request {
@@ -49,11 +70,13 @@ struct request {
 	const char *name;   /* of an object; NULL: the bucket is meant */
 	const char *query;  /* encoded, sorted, each with its =; or NULL */
 	const char *header; /* one more; or NULL */
+	bool creates;	    /* starts a new object: gets the encryption and storage headers */
 	struct slice body;
 	struct buf *answer; /* is appended to */
 	size_t most;	    /* bytes of that; 0: as many as the buffer takes */
 	long status;	    /* what came of it */
 	char etag[128];
+	char version[VERSION_ID_BYTES]; /* "": the bucket is not versioned */
 };
 /* -ENOENT: no such object; -EEXIST: a condition has failed; -ERANGE: it is shorter. */
 int request_run(struct bucket *, struct request *);
@@ -61,11 +84,13 @@ void request_end(struct bucket *);
 void request_escape(struct buf *, const char *); /* as a part of a query */
 
 /* sign.c: the value of Authorization. */
-enum { SIGNATURE_BYTES = 1024 };
+enum { SIGNATURE_BYTES = 1024, SIGNED_HEADERS = 16 };
+struct curl_slist;
 struct signing {
 	const struct credentials *who;
 	const char *method, *url, *region;
 	const char *when, *body_sum; /* as in x-amz-date and x-amz-content-sha256 */
+	const struct curl_slist *headers; /* "name: value" with lower-case names; all are signed */
 };
 void sign_request(const struct signing *, char ret[SIGNATURE_BYTES]);
 

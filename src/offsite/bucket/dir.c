@@ -45,7 +45,7 @@ open_folder(struct bucket *b, const char *name, size_t len, bool make)
 
 	if (top < 0)
 		return bucket_fail(b, -ENXIO, "%s%s", strerror(errno), errno == ENOENT ?
-		    ": make it, or mount what it is on" : "");
+		    "; create the directory, or mount its file system" : "");
 	if (len == 0)
 		return top;
 	snprintf(folder, sizeof(folder), "%.*s", (int)len, name);

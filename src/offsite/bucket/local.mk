@@ -1,5 +1,6 @@
 liboffsite_a_SOURCES += \
 	src/offsite/bucket/bucket.c src/offsite/bucket/bucket.h src/offsite/bucket/bucket_internal.h \
+	src/offsite/bucket/credential_process.c \
 	src/offsite/bucket/credentials.c \
 	src/offsite/bucket/dir.c \
 	src/offsite/bucket/request.c \

@@ -43,6 +43,7 @@ static int attempt_run(struct attempt *);
 static void set_address(struct attempt *);
 static void set_signed(struct attempt *, const struct credentials *);
 static void set_body(struct attempt *);
+static void set_storage(struct attempt *);
 static size_t take_answer(char *, size_t, size_t, void *);
 static int judge_answer(struct attempt *);
 
@@ -118,9 +119,10 @@ attempt_run(struct attempt *a)
 	curl_easy_reset(c);
 	set_address(a);
 	set_body(a);
-	set_signed(a, &who);
+	set_storage(a);
 	if (a->request->header != NULL)
 		add_header(a, "%s", a->request->header);
+	set_signed(a, &who); /* last: it signs every header that was added */
 	curl_easy_setopt(c, CURLOPT_HTTPHEADER, a->headers);
 	curl_easy_setopt(c, CURLOPT_USERAGENT, PACKAGE_NAME "/" PACKAGE_VERSION);
 	curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, take_answer);
@@ -137,12 +139,13 @@ attempt_run(struct attempt *a)
 	if (code == CURLE_OK)
 		return judge_answer(a);
 	if (code == CURLE_WRITE_ERROR)
-		return bucket_fail(b, -EMSGSIZE, "the store answers more than it was asked for");
+		return bucket_fail(b, -EMSGSIZE, "the response is larger than requested; check "
+		    "that the endpoint supports Range requests");
 	a->verdict = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE ||
 	    code == CURLE_URL_MALFORMAT ? FINAL : AGAIN_LATER;
 	return bucket_fail(b, -EHOSTUNREACH, "%s%s", *a->error != '\0' ? a->error :
 	    curl_easy_strerror(code), code == CURLE_PEER_FAILED_VERIFICATION ?
-	    "; ca=FILE in the URL names who has signed for it" : "");
+	    "; for a private CA, add ca=FILE to the URL" : "");
 }
 
 /* Amazon wants the bucket in the host's name, where a certificate can have it. */
@@ -151,10 +154,15 @@ set_address(struct attempt *a)
 {
 	const struct bucket *b = a->bucket;
 	const struct request *r = a->request;
-	bool in_host = b->endpoint[0] == '\0' && strchr(b->bucket, '.') == NULL;
-	char base[sizeof(b->endpoint) + 128];
+	bool in_host = b->addressing[0] != '\0' ? strcmp(b->addressing, "virtual") == 0 :
+	    b->endpoint[0] == '\0' && strchr(b->bucket, '.') == NULL;
+	int scheme_len = (int)(strcspn(b->endpoint, ":") + strlen("://"));
+	char base[2 * sizeof(b->endpoint) + 128];
 
-	if (b->endpoint[0] != '\0')
+	if (b->endpoint[0] != '\0' && in_host)
+		snprintf(base, sizeof(base), "%.*s%s.%s", scheme_len, b->endpoint, b->bucket,
+		    b->endpoint + scheme_len);
+	else if (b->endpoint[0] != '\0')
 		snprintf(base, sizeof(base), "%s/%s", b->endpoint, b->bucket);
 	else if (in_host)
 		snprintf(base, sizeof(base), "https://%s.s3.%s.amazonaws.com", b->bucket,
@@ -185,11 +193,27 @@ set_signed(struct attempt *a, const struct credentials *who)
 		add_header(a, "x-amz-security-token: %s", who->token);
 	if (gmtime_r(&now, &tm) != NULL)
 		(void)strftime(when, sizeof(when), "%Y%m%dT%H%M%SZ", &tm);
-	sign_request(&(const struct signing){who, a->request->method, a->url, b->region, when,
-	    a->body_sum}, text);
-	add_header(a, "Host: %.*s", (int)strcspn(host, "/"), host);
+	add_header(a, "host: %.*s", (int)strcspn(host, "/"), host);
 	add_header(a, "x-amz-date: %s", when);
-	add_header(a, "Authorization: %s", text);
+	sign_request(&(const struct signing){who, a->request->method, a->url, b->region, when,
+	    a->body_sum, a->headers}, text);
+	add_header(a, "authorization: %s", text);
+}
+
+/* Amazon rejects these headers on reads and on the parts of a multipart upload. */
+static void
+set_storage(struct attempt *a)
+{
+	const struct bucket *b = a->bucket;
+
+	if (!a->request->creates)
+		return;
+	if (b->sse[0] != '\0')
+		add_header(a, "x-amz-server-side-encryption: %s", b->sse);
+	if (b->sse_kms_key[0] != '\0')
+		add_header(a, "x-amz-server-side-encryption-aws-kms-key-id: %s", b->sse_kms_key);
+	if (b->storage_class[0] != '\0')
+		add_header(a, "x-amz-storage-class: %s", b->storage_class);
 }
 
 /* Both checksums: not each store compares the first, and Object Lock wants the second. */
@@ -210,11 +234,11 @@ set_body(struct attempt *a)
 		return;
 	curl_easy_setopt(c, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)body.len);
 	curl_easy_setopt(c, CURLOPT_POSTFIELDS, body.ptr);
-	add_header(a, "Content-Type: application/octet-stream");
+	add_header(a, "content-type: application/octet-stream");
 	if (gcry_md_test_algo(GCRY_MD_MD5) != 0)
 		return; /* FIPS */
 	gcry_md_hash_buffer(GCRY_MD_MD5, sum, body.ptr, body.len);
-	add_header(a, "Content-MD5: %s", sodium_bin2base64(text, sizeof(text), sum, 16,
+	add_header(a, "content-md5: %s", sodium_bin2base64(text, sizeof(text), sum, 16,
 	    sodium_base64_VARIANT_ORIGINAL));
 }
 
@@ -275,9 +299,9 @@ adopts_region(struct attempt *a, struct slice said)
 static int
 refusal_of(long status, const char *code, enum verdict *ret, const char **ret_remedy)
 {
-	static const char room[] = "; make room there, or keep less";
-	static const char rights[] = "; see that the credentials are right, and may list, get, "
-	    "put and delete";
+	static const char room[] = "; free space in the bucket, or reduce keep in [archive]";
+	static const char rights[] = "; check that the credentials are valid and allow this "
+	    "request";
 	static const struct {
 		long status;	  /* 0: any */
 		const char *code; /* a part of it */
@@ -287,7 +311,10 @@ refusal_of(long status, const char *code, enum verdict *ret, const char **ret_re
 	} table[] = {
 	    {0, "Quota", -ENOSPC, FINAL, room},
 	    {507, "", -ENOSPC, FINAL, room},
-	    {0, "NoSuchBucket", -ENXIO, FINAL, "; make it"},
+	    {0, "NoSuchBucket", -ENXIO, FINAL, "; create the bucket, or correct the URL"},
+	    {0, "InvalidObjectState", -EUCLEAN, FINAL, "; the object is in cold storage: restore "
+		"it, and exclude this prefix from lifecycle transitions"},
+	    {0, "ExpiredToken", -EACCES, FINAL, "; renew the credentials"},
 	    {0, "NoSuchUpload", -ECANCELED, FINAL, ""},
 	    {404, "", -ENOENT, FINAL, ""},
 	    {412, "", -EEXIST, FINAL, ""},
@@ -329,16 +356,22 @@ judge_answer(struct attempt *a)
 
 	curl_easy_getinfo(a->bucket->curl, CURLINFO_RESPONSE_CODE, &r->status);
 	snprintf(r->etag, sizeof(r->etag), "%s", header_of(a, "ETag"));
+	snprintf(r->version, sizeof(r->version), "%s", header_of(a, "x-amz-version-id"));
+	if (strcmp(r->version, "null") == 0)
+		r->version[0] = '\0';
+	a->bucket->versioned |= r->version[0] != '\0';
 	if (r->status / 100 != 2 || strcmp(r->method, "POST") == 0)
 		xml_find(said, "Code", code, sizeof(code));
 	if (r->status / 100 == 2 && code[0] == '\0')
 		return 0;
 	xml_find(said, "Message", message, sizeof(message));
 	err = refusal_of(r->status, code, &a->verdict, &remedy);
+	if (err == -EACCES)
+		a->bucket->cache.expires_ns = 0; /* they may have been revoked */
 	if ((err == -EACCES || (err == -EIO && a->verdict == FINAL)) &&
 	    (adopts_clock(a) || adopts_region(a, said)))
 		a->verdict = AGAIN_NOW;
 	return bucket_fail(a->bucket, err, "%s %s: %ld %s%s%s%s", r->method,
-	    r->name != NULL ? r->name : "the list", r->status, code, *message != '\0' ? ": " : "",
+	    r->name != NULL ? r->name : "(list objects)", r->status, code, *message != '\0' ? ": " : "",
 	    message, remedy);
 }

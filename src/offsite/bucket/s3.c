@@ -58,7 +58,7 @@ s3_get(struct bucket *b, const char *name, uint64_t offset, size_t len, struct b
 	    .most = len};
 	int err;
 
-	snprintf(range, sizeof(range), "Range: bytes=%" PRIu64 "-%" PRIu64, offset,
+	snprintf(range, sizeof(range), "range: bytes=%" PRIu64 "-%" PRIu64, offset,
 	    offset + len - 1);
 	err = request_run(b, &r);
 	return err == -ERANGE ? 0 : err;
@@ -67,8 +67,8 @@ s3_get(struct bucket *b, const char *name, uint64_t offset, size_t len, struct b
 static int
 s3_put(struct bucket *b, const char *name, struct slice bytes, bool exclusive)
 {
-	struct request r = {.method = "PUT", .name = name, .body = bytes,
-	    .header = exclusive && !b->unconditional ? "If-None-Match: *" : NULL};
+	struct request r = {.method = "PUT", .name = name, .body = bytes, .creates = true,
+	    .header = exclusive && !b->unconditional ? "if-none-match: *" : NULL};
 	int err = request_alone(b, &r);
 
 	if (r.header == NULL || (err != -EOPNOTSUPP && r.status != 400))
@@ -77,6 +77,37 @@ s3_put(struct bucket *b, const char *name, struct slice bytes, bool exclusive)
 	err = request_alone(b, &r);
 	b->unconditional = err == 0;
 	return err;
+}
+
+/* Best effort: a lifecycle rule has to expire the versions that this leaves. */
+static void
+remove_version(struct bucket *b, const char *name, const char *version)
+{
+	struct request r = {.method = "DELETE", .name = name};
+	struct buf query;
+
+	buf_init(&query, QUERY_BYTES);
+	buf_printf(&query, "versionId=");
+	request_escape(&query, version);
+	buf_u8(&query, '\0');
+	r.query = (const char *)query.ptr;
+	if (buf_error(&query) == 0 && request_alone(b, &r) != 0)
+		b->keeps_versions = r.status == 400 || r.status == 403 || r.status == 501;
+	buf_fini(&query);
+}
+
+static int
+s3_replace(struct bucket *b, const char *name, struct slice bytes)
+{
+	struct request r = {.method = "PUT", .name = name, .body = bytes, .creates = true};
+	int err = request_alone(b, &r);
+
+	if (err != 0)
+		return err;
+	if (b->replaced[0] != '\0' && strcmp(b->replaced, r.version) != 0 && !b->keeps_versions)
+		remove_version(b, name, b->replaced);
+	memcpy(b->replaced, r.version, sizeof(b->replaced));
+	return 0;
 }
 
 static int
@@ -93,14 +124,15 @@ static int
 upload_begin(struct upload *u)
 {
 	struct request r = {.method = "POST", .name = u->name, .query = "uploads=",
-	    .answer = &u->parts};
+	    .creates = true, .answer = &u->parts};
 	int err = request_run(u->bucket, &r);
 
 	xml_find(buf_slice(&u->parts), "UploadId", u->id, sizeof(u->id));
 	buf_reset(&u->parts);
 	buf_printf(&u->parts, "<CompleteMultipartUpload>");
 	return err != 0 || u->id[0] != '\0' ? err :
-	    bucket_fail(u->bucket, -EPROTO, "%s: the store gives no upload in parts", u->name);
+	    bucket_fail(u->bucket, -EPROTO, "%s: the response has no UploadId; the object store "
+		"must support multipart uploads", u->name);
 }
 
 /* part 0: it is about all of it. */
@@ -240,8 +272,8 @@ list_page(struct listing *l, const char *folder)
 	l->is_list = l->goes_on = false;
 	err = request_run(l->bucket, &r);
 	if (err == 0 && (!xml_read(buf_slice(&answer), on_listed, l) || !l->is_list))
-		err = bucket_fail(l->bucket, -EPROTO, "what answers there is no S3: see to its "
-		    "endpoint");
+		err = bucket_fail(l->bucket, -EPROTO, "the response is not an S3 object listing; "
+		    "check endpoint= in the URL");
 	buf_fini(&answer);
 	buf_fini(&query);
 	return err != 0 ? err : l->err;
@@ -261,7 +293,8 @@ s3_list(struct bucket *b, const char *folder, bucket_found_fn *found, void *ctx)
 		if (l.next[0] == '\0')
 			break;
 	}
-	return bucket_fail(b, -EPROTO, "its list of %s/ has no end", folder);
+	return bucket_fail(b, -EPROTO, "the listing of %s/ is incomplete; the object store must "
+	    "support ListObjectsV2 continuation tokens", folder);
 }
 
 /* What isn't on the first page is there the next time. */
@@ -274,6 +307,7 @@ s3_sweep(struct bucket *b, const char *folder, const char *before)
 const struct bucket_ops s3_ops = {
     .get = s3_get,
     .put = s3_put,
+    .replace = s3_replace,
     .put_parts = s3_put_parts,
     .remove = s3_remove,
     .list = s3_list,

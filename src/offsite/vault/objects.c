@@ -126,7 +126,7 @@ vault_put_head(struct vault *v, const struct head *h)
 	for (unsigned i = 0; i < h->n_recent; i++)
 		put_object(&b, &h->recent[i]);
 	err = buf_error(&b) != 0 ? vault_fail(v, -ENOMEM, "no memory") :
-	    vault_put(v, VAULT_HEAD, buf_slice(&b));
+	    vault_replace(v, VAULT_HEAD, buf_slice(&b));
 	buf_fini(&b);
 	return err;
 }

@@ -123,6 +123,12 @@ vault_create(struct vault *v, const char *name, struct slice plain)
 }
 
 int
+vault_replace(struct vault *v, const char *name, struct slice plain)
+{
+	return put_whole(v, name, plain, bucket_replace);
+}
+
+int
 vault_put_file(struct vault *v, const char *name, int fd)
 {
 	struct stream s;
@@ -202,9 +208,10 @@ get_stream(struct stream *s, const char *name)
 		offset += len;
 		err = open_window(s, buf_slice(&window));
 		if (err == -EUCLEAN || (err == 0 && !s->ended && window.len < len))
-			err = vault_fail(v, -EUCLEAN, "%s is damaged, or cut off", name);
+			err = vault_fail(v, -EUCLEAN, "%s is corrupt or truncated", name);
 		else if (err != 0)
-			(void)vault_fail(v, err, "%s can't be kept here: %s", name, strerror(-err));
+			(void)vault_fail(v, err, "cannot save %s on this host: %s", name,
+			    strerror(-err));
 	}
 	buf_fini(&window);
 	buf_fini(&s->chunk);
