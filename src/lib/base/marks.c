@@ -8,6 +8,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/fullio.h"
@@ -43,4 +45,51 @@ mark_put(const char *state_dir, const char *name, const char *line)
 	}
 	close(dir_fd);
 	return err;
+}
+
+void
+fence_describe(const char *promoted, uint64_t time_s, bool mirror, char *ret, size_t size)
+{
+	time_t t = (time_t)time_s;
+	char when[32] = "";
+	struct tm tm;
+
+	if (gmtime_r(&t, &tm) != NULL)
+		(void)strftime(when, sizeof(when), "%F %T UTC", &tm);
+	snprintf(ret, size, "mirror %s was promoted at %s, and its new cluster replaced %s",
+	    promoted, when, mirror ? "the cluster that wrote this archive" :
+	    "this cluster, which is now read-only");
+}
+
+/* In this order: the second mark alone would mean that the fence was lifted. */
+int
+mark_fenced(const char *state_dir, const char *promoted, uint64_t time_s)
+{
+	char text[256];
+	int err;
+
+	fence_describe(promoted, time_s, false, text, sizeof(text));
+	err = mark_put(state_dir, MARK_FENCED, text);
+	snprintf(text, sizeof(text), "%llu", (unsigned long long)time_s);
+	return err != 0 ? err : mark_put(state_dir, MARK_FENCE_TIME, text);
+}
+
+bool
+mark_fence_was_lifted(const char *state_dir, uint64_t time_s)
+{
+	char text[32];
+
+	return mark_get(state_dir, MARK_FENCE_TIME, text, sizeof(text)) &&
+	    strtoull(text, NULL, 10) == time_s &&
+	    !mark_get(state_dir, MARK_FENCED, text, sizeof(text));
+}
+
+struct slice
+archive_location(const char *url)
+{
+	size_t len = strcspn(url, "?");
+
+	while (len > 0 && url[len - 1] == '/')
+		len--;
+	return slice_of(url, len);
 }
