@@ -10,17 +10,23 @@
 #include <sys/stat.h>
 
 #include "backup/restore.h"
+#include "gov/restore_rules.h"
 #include "gov/tarfile.h"
 #include "govcommon/outside.h"
 #include "govhistory/restore.h"
 
 static int	restore_run(const struct gov_args *);
 static int	restore_backup(const struct gov_args *, const struct gov_place *, const char *from,
-		    struct load_facts *);
+		    bool drafted, struct load_facts *);
 
 static int	say_from(const struct gov_args *, const char *from);
 static void	on_signal(int);
 static int	put_uninterrupted(void *, const struct load_entry *);
+
+struct extraction {
+	struct restore *restore;
+	const struct gov_place *place;
+};
 
 static volatile sig_atomic_t interrupted; /* by that signal */
 
@@ -58,6 +64,7 @@ restore_run(const struct gov_args *args)
 	struct load_facts facts;
 	struct gov_place place;
 	struct stat st;
+	bool drafted;
 	int code;
 
 	if (from == NULL)
@@ -65,10 +72,9 @@ restore_run(const struct gov_args *args)
 	if (strcmp(from, "-") == 0 || (stat(from, &st) == 0 && !S_ISREG(st.st_mode)))
 		return gov_usage("--from requires a regular file, because the backup is read "
 		    "twice");
-	if ((how.to != NULL && !outside_is_url(from)) || how.dry_run || how.parts ||
-	    args->argc != 1)
-		return gov_usage("--from restores exactly one path and does not support --dry-run "
-		    "or --parts; --to requires an archive URL");
+	if ((how.to != NULL && !outside_is_url(from)) || how.parts || args->argc != 1)
+		return gov_usage("--from restores exactly one path and does not support --parts; "
+		    "--to requires an archive URL");
 	code = restore_find(args, path, &place);
 	if (code != EXIT_OK)
 		return code;
@@ -78,9 +84,12 @@ restore_run(const struct gov_args *args)
 		code = outside_file(&archive, fetched);
 		from = fetched;
 	}
+	drafted = how.dry_run || restore_needs_approval(&place);
 	if (code == EXIT_OK)
-		code = restore_backup(args, &place, from, &facts);
+		code = restore_backup(args, &place, from, drafted, &facts);
 	gov_place_fini(&place);
+	if (drafted)
+		return code; /* the result has been printed */
 	if (code == EXIT_OK && args->json)
 		tarfile_tell(args, path, &facts);
 	else if (code == EXIT_OK)
@@ -126,7 +135,7 @@ extract_backup(struct restore *r, const struct gov_place *place, const char *fro
 
 	gov_job_step("restoring files");
 	if (code == EXIT_OK)
-		code = tarfile_read(from, put_uninterrupted, r, ret);
+		code = tarfile_read(from, put_uninterrupted, &(struct extraction){r, place}, ret);
 	if (code == EXIT_OK && interrupted == 0 && restore_publish(r) != 0)
 		code = EXIT_FAILED;
 	return code;
@@ -134,7 +143,7 @@ extract_backup(struct restore *r, const struct gov_place *place, const char *fro
 
 static int
 restore_backup(const struct gov_args *args, const struct gov_place *place, const char *from,
-    struct load_facts *ret)
+    bool drafted, struct load_facts *ret)
 {
 	static const int signals[] = { SIGINT, SIGTERM, SIGHUP };
 	struct restore *r;
@@ -143,14 +152,16 @@ restore_backup(const struct gov_args *args, const struct gov_place *place, const
 	r = restore_new(slice_str(place->rel));
 	if (r == NULL)
 		return gov_fail("out of memory");
-	for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++) {
+	for (size_t i = 0; !drafted && i < sizeof(signals) / sizeof(signals[0]); i++) {
 		if (signal(signals[i], on_signal) == SIG_IGN)
 			signal(signals[i], SIG_IGN); /* nohup(1) */
 	}
 	gov_job_begin(place, "restore");
 	gov_job_step("reading the backup");
 	code = tarfile_read(from, restore_look, r, ret);
-	if (code == EXIT_OK && !is_done(args, place, from, ret))
+	if (code == EXIT_OK && drafted)
+		code = restore_through_draft(r, args, from, args->value[OPT_DRY_RUN] != NULL);
+	else if (code == EXIT_OK && !is_done(args, place, from, ret))
 		code = extract_backup(r, place, from, ret);
 	if (*restore_why(r) != '\0')
 		gov_fail("%s", restore_why(r));
@@ -172,7 +183,9 @@ on_signal(int number)
 }
 
 static int
-put_uninterrupted(void *r, const struct load_entry *e)
+put_uninterrupted(void *ctx, const struct load_entry *e)
 {
-	return interrupted != 0 ? -1 : restore_put(r, e);
+	const struct extraction *x = ctx;
+
+	return interrupted != 0 ? -1 : restore_put_keeping_rules(x->restore, x->place, e);
 }

@@ -23,6 +23,7 @@ libcli_a_SOURCES += \
 	src/cli/gov/guard.h \
 	src/cli/gov/operand.c \
 	src/cli/gov/remembered.c \
+	src/cli/gov/restore_rules.c src/cli/gov/restore_rules.h \
 	src/cli/gov/tarfile.c \
 	src/cli/gov/tarfile.h \
 	src/cli/gov/watch.c \

@@ -1,0 +1,177 @@
+/*
+ * restore_rules.c: see restore_rules.h.
+ */
+#include "config.h"
+
+#include "gov/restore_rules.h"
+
+#include <sys/xattr.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "backup/format.h"
+#include "base/beneath.h"
+#include "gov/tarfile.h"
+#include "govhistory/draft.h"
+#include "rules/rules.h"
+
+enum { WALK_DESCRIPTORS = 16 };
+
+static bool
+is_within(struct slice path, const char *top)
+{
+	size_t len = strlen(top);
+
+	return slice_begins(path, top) && (path.len == len || ((const char *)path.ptr)[len] == '/');
+}
+
+static int
+open_live_directory(const char *mount, const char *path)
+{
+	int root = open(mount, O_PATH | O_DIRECTORY | O_CLOEXEC), fd;
+
+	if (root < 0)
+		return -errno;
+	fd = beneath_open(root, path, O_RDONLY | O_DIRECTORY);
+	close(root);
+	return fd;
+}
+
+/* Copies pax records, with the rules of the directory in place of theirs. */
+static int
+substitute_rules(struct slice records, int dir_fd, struct buf *ret)
+{
+	char name[LIMIT_XATTR_NAME + 1], rule[LIMIT_XATTR_VALUE];
+	struct slice from = records, value;
+
+	for (; load_xattr(&records, name, &value); from = records) {
+		if (rule_of(slice_str(name)) == N_RULES)
+			buf_raw(ret, from.ptr, from.len - records.len);
+	}
+	for (unsigned i = 0; i < N_RULES; i++) {
+		ssize_t len = fgetxattr(dir_fd, rule_names[i], rule, sizeof(rule));
+
+		if (len < 0 && errno != ENODATA && errno != EOPNOTSUPP)
+			return -errno;
+		snprintf(name, sizeof(name), FORMAT_XATTR "%s", rule_names[i]);
+		if (len >= 0)
+			pax_record(ret, name, slice_of(rule, (size_t)len));
+	}
+	return buf_error(ret);
+}
+
+int
+restore_put_keeping_rules(struct restore *r, const struct gov_place *place,
+    const struct load_entry *e)
+{
+	struct load_entry ruled = *e;
+	char path[LIMIT_PATH];
+	struct buf records;
+	int fd, err;
+
+	if (e->pax.type != PAX_DIR || !is_within(e->pax.path, place->rel) ||
+	    e->pax.path.len >= sizeof(path))
+		return restore_put(r, e);
+	path[slice_copy(path, e->pax.path).len] = '\0';
+	fd = open_live_directory(place->mount, path);
+	if (fd == -ENOENT || fd == -ENOTDIR || fd == -ELOOP)
+		return restore_put(r, e);
+	buf_init(&records, SIZE_MAX);
+	err = fd < 0 ? fd : substitute_rules(e->xattrs, fd, &records);
+	ruled.xattrs = buf_slice(&records);
+	if (err == 0)
+		err = restore_put(r, &ruled);
+	else
+		(void)gov_fail("%s: cannot read the directory's rules: %s", path, strerror(-err));
+	buf_fini(&records);
+	if (fd >= 0)
+		close(fd);
+	return err;
+}
+
+static bool
+has_approval_rule(const char *path)
+{
+	return lgetxattr(path, rule_names[RULE_APPROVE], NULL, 0) > 0;
+}
+
+static int
+find_approval_rule(const char *path, const struct stat *st, int type, struct FTW *where)
+{
+	return type == FTW_D && has_approval_rule(path);
+}
+
+bool
+restore_needs_approval(const struct gov_place *place)
+{
+	const char *message = getenv("GOV_MESSAGE");
+	char path[2 * LIMIT_PATH], *slash;
+
+	if (message != NULL && rules_glass(slice_str(message)))
+		return false;
+	snprintf(path, sizeof(path), "%s/%s", place->mount, place->rel);
+	if (nftw(path, find_approval_rule, WALK_DESCRIPTORS, FTW_PHYS) == 1)
+		return true;
+	while ((slash = strrchr(path + strlen(place->mount), '/')) != NULL) {
+		*slash = '\0';
+		if (has_approval_rule(path))
+			return true;
+	}
+	return false;
+}
+
+/* A local file system rejects gov.* attributes, and only root may give files away. */
+static int
+put_local(void *r, const struct load_entry *e)
+{
+	struct load_entry plain = *e;
+
+	plain.xattrs = SLICE_EMPTY;
+	if (geteuid() != 0) {
+		plain.pax.uid = geteuid();
+		plain.pax.gid = getegid();
+	}
+	return restore_put(r, &plain);
+}
+
+/* The draft's spare directory stands in for the mount. */
+static int
+unpack_into_draft(struct restore *r, const struct tree_draft *d, const char *backup)
+{
+	char path[2 * LIMIT_PATH], *slash;
+	struct load_facts facts;
+
+	snprintf(path, sizeof(path), "%s/%s", d->aside, d->place.rel);
+	for (slash = path + strlen(d->aside); (slash = strchr(slash + 1, '/')) != NULL;) {
+		*slash = '\0';
+		if (mkdir(path, 0700) != 0)
+			return gov_fail_errno(path, -errno);
+		*slash = '/';
+	}
+	if (restore_begin(r, d->aside) != 0 ||
+	    tarfile_read(backup, put_local, r, &facts) != EXIT_OK || restore_publish(r) != 0)
+		return EXIT_FAILED;
+	return rename(path, d->top) == 0 ? EXIT_OK : gov_fail_errno(d->top, -errno);
+}
+
+int
+restore_through_draft(struct restore *r, const struct gov_args *args, const char *backup,
+    bool dry_run)
+{
+	struct tree_draft d;
+	int code = draft_begin(args, args->argv[0], &d);
+
+	if (code != EXIT_OK)
+		return code;
+	code = unpack_into_draft(r, &d, backup);
+	(void)restore_clean(r);
+	if (code == EXIT_OK)
+		code = draft_publish(args, &d, &(const struct draft_end){.dry_run = dry_run});
+	draft_fini(&d);
+	return code;
+}
