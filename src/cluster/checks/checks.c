@@ -335,7 +335,8 @@ on_checked(struct child *child)
 			snprintf(why, sizeof(why), "cannot validate the change: govfs-check %s",
 			    child->code == 127 ? "is not installed on this host" : "has failed");
 		metric_add(METRIC_checks_failed, 1);
-		answer_checked(k, &(const struct outcome){.err = -EINVAL, .reason = why});
+		answer_checked(k, &(const struct outcome){.err = -EINVAL,
+		    .value = CHECKS_REJECTED, .reason = why});
 	}
 }
 

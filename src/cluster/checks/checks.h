@@ -37,4 +37,13 @@ void checks_abandon(struct checks *, struct engine_req *);
 /* Has one been at it for longer than everybody should wait? */
 bool checks_are_slow(const struct checks *);
 
+/* The value of the EINVAL outcome with which a validator rejects a change. */
+#define CHECKS_REJECTED UINT64_MAX
+
+static inline bool
+checks_rejected(const struct outcome *o)
+{
+	return o->err == -EINVAL && o->value == CHECKS_REJECTED;
+}
+
 #endif

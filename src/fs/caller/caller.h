@@ -89,9 +89,19 @@ void who_listen(struct callers *, void (*known)(void *, pid_t tid), void *arg);
 bool who_known(struct callers *, pid_t tid, uint32_t uid);
 /* What is known by now; who_unref() it. */
 struct who *who_get(struct callers *, pid_t tid);
+/* A new one with these texts. */
+struct who *who_of(struct slice program, struct slice user, struct slice message);
 struct who *who_ref(struct who *); /* NULL is fine, as it is for the next */
 void who_unref(struct who *);
 void who_carry(struct carry *, struct who **); /* environ.c */
+
+/*
+ * terminal.c: prints the text, escaped and cut to one line, on the controlling terminal of the
+ * process if it has one, and calls done() later.  False: the user is over the rate limit or the
+ * process is unknown, and done() is not called.
+ */
+bool terminal_notify(struct callers *, pid_t process, uint32_t uid, const char *text,
+    void (*done)(void *), void *arg);
 
 /* process.c */
 /* Calls when it is dead: who is called ends the watch.  NULL: it is already. */

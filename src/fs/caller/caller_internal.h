@@ -26,6 +26,11 @@ struct callers {
 	struct program *programs; /* of who.c: hash by thread */
 	void (*known)(void *, pid_t tid); /* who_listen() */
 	void *known_arg;
+	struct notice_budget { /* of terminal.c */
+		uint32_t uid;
+		unsigned used;	   /* notices in this period */
+		uint64_t until_ns; /* the end of the period; afterwards the slot is free */
+	} budgets[LIMIT_NOTICE_USERS];
 };
 
 /* caller.c */
@@ -61,13 +66,11 @@ void descriptors_free(struct descriptors *);
  * became that may have left his name.  Else it is the login's, if that is another. */
 struct who *who_new(struct slice program, struct slice environment, bool root,
     struct slice login);
-/* Of what such a one has said. */
-struct who *who_of(struct slice program, struct slice user, struct slice message);
 void who_trace(struct who *, struct slice traceparent); /* if that is one */
 
 /* errand.c: a question that another process asks; embedded in what it is
  * about.  Both are the same program on one host: structs travel as they are. */
-enum errand_kind { ERRAND_LOOK = 1, ERRAND_WHO };
+enum errand_kind { ERRAND_LOOK = 1, ERRAND_WHO, ERRAND_NOTICE };
 struct errand_answer {
 	size_t size;
 	_Alignas(8) char bytes[LIMIT_ERRAND_ANSWER];
@@ -93,6 +96,7 @@ void errands_stop(struct errands *); /* the end of the daemon */
 /* errand_child.c: what a runner finds open; and what it asks. */
 #define ERRANDS_FD 3
 void look_answer(const void *question, struct errand_answer *ret);
+void terminal_answer(const void *question, struct errand_answer *ret);
 void who_answer(const void *question, struct errand_answer *ret);
 
 /* who.c: the end of the daemon */

@@ -60,6 +60,8 @@ errands_child(void)
 		answer.n_fds = 0;
 		if (question.kind == ERRAND_LOOK)
 			look_answer(question.bytes, &answer);
+		else if (question.kind == ERRAND_NOTICE)
+			terminal_answer(question.bytes, &answer);
 		else
 			who_answer(question.bytes, &answer);
 		if (!give_answer(&answer))

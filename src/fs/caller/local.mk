@@ -5,4 +5,5 @@ libfs_a_SOURCES += \
 	src/fs/caller/errand.c src/fs/caller/errand_child.c \
 	src/fs/caller/look.c \
 	src/fs/caller/process.c \
+	src/fs/caller/terminal.c \
 	src/fs/caller/who.c

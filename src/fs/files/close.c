@@ -43,10 +43,11 @@ flush_close(struct files *fs, fuse_req_t req, struct handle *h, uint64_t owner)
 
 	h->n_flushes++;
 	if (!has_new(h) && !h->file->has_ranges) {
-		reply_errno(req, flush_owed(h));
+		close_reply(fs, req, h, flush_owed(h));
 		return;
 	}
 	f = flusher_new(fs, req, h);
+	f->closes = true;
 	process = caller_count(fs->conf.callers, f->tid, &n);
 	if (process != h->opener)
 		h->guest = process;

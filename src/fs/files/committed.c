@@ -117,6 +117,10 @@ commit_finish(struct submission *p, const struct outcome *outcome)
 		note_committed(fs, p, outcome);
 	else
 		note_failed(fs, p, err, outcome->fenced);
+	/* The handle has no file any more.  Further writes would be lost without an error, and
+	 * a later close would create an empty file. */
+	if (p->undone || (checks_rejected(outcome) && p->ereq.command.kind == COMMAND_birth))
+		d->failed = err;
 	if (!kernel_knows(p, outcome))
 		kview_invalidate(fs->kview, node->ino);
 	version_drop(fs, d->account, p->version);

@@ -66,7 +66,7 @@ files_count(const struct files *fs)
 bool
 files_at_rest(const struct files *fs)
 {
-	return fs->flushers == NULL;
+	return fs->flushers == NULL && fs->failed_closes == NULL;
 }
 
 struct file *

@@ -19,6 +19,7 @@ struct files_conf {
 	uv_loop_t *loop;
 	struct requests *rq;
 	struct callers *callers;
+	const char *const *mountpoint; /* for messages; the mount may move */
 	/* Byte ranges that this owner has locked there are free from now on. */
 	void (*free_ranges)(struct locks *, struct handle *, uint64_t owner);
 	/* Does the file stand for who has it open?  NULL: does any? */

@@ -42,6 +42,7 @@ struct files {
 	uint64_t max_file;    /* bytes, as set at max_file_rev; 0: not looked */
 	uint64_t max_file_rev;
 	struct flusher *flushers;
+	struct failed_close *failed_closes; /* that are not answered yet */
 	struct large large;
 	struct kept *kept;    /* drafts of files that are kept open */
 	struct machine_heir heir; /* past.c, with the next three */
@@ -64,6 +65,7 @@ struct flusher {
 	size_t written;	      /* WRITE: its bytes; 0: no WRITE */
 	uint64_t frees;	      /* the byte ranges of that owner then; 0: none */
 	struct submission *then; /* submitted behind them; NULL: none */
+	bool closes;	      /* req is a FLUSH */
 	bool in_any_case;     /* also when they fail */
 	unsigned n_flushes;   /* that it waits for */
 	int err;	      /* the first of theirs */

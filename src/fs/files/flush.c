@@ -224,7 +224,11 @@ conclude_flush(struct flusher *f)
 		submission_send(then, NULL);
 	} else if (f->req != NULL && f->err == 0 && f->written > 0) {
 		reply_write(f->req, f->written);
+	} else if (f->req != NULL && f->closes) {
+		close_reply(fs, f->req, f->handle, f->err);
 	} else if (f->req != NULL) {
+		if (f->handle != NULL) /* a program that calls fsync(2) checks the result */
+			handle_reported(f->handle, f->err);
 		reply_errno(f->req, f->err);
 	}
 	free(f);

@@ -40,6 +40,8 @@ struct handle {
 	/* What is written by it; NULL: it doesn't write, or isn't open yet. */
 	struct draft *draft;
 	uint64_t wrote;	      /* draft->generation when it has last */
+	int reported;	      /* the last error that the writer was told of; 0: none */
+	uint64_t reported_wrote; /* `wrote' at that time */
 	bool written;	      /* a WRITE has come */
 	bool has_read;	      /* O_RDWR, and has read base_rev */
 	uint64_t base_rev;
@@ -77,6 +79,10 @@ handle_will_write(int flags)
 
 /* flush.c: when a draft becomes a commit */
 void flush_close(struct files *, fuse_req_t, struct handle *, uint64_t owner);
+/* failed_close.c: answers a FLUSH, and reports an error.  With an error, req may be NULL. */
+void close_reply(struct files *, fuse_req_t, struct handle *, int err);
+void handle_reported(struct handle *, int err); /* a close need not report that error again */
+void failed_close_resume(struct files *);	/* when the replay has moved, and at each tick */
 /* written: the bytes of a WRITE that asks for it (O_DSYNC); 0: FSYNC. */
 void flush_sync(struct files *, fuse_req_t, struct handle *, size_t written);
 void flush_last(struct files *, struct handle *); /* a RELEASE begins */

@@ -107,7 +107,7 @@ mount_open(const struct mount_conf *conf, struct mount **ret)
 	buf_init(&m->init, INIT_BYTES);
 	m->rq = requests_begin(m);
 	m->files = files_new(&(const struct files_conf){.loop = conf->loop,
-	    .rq = m->rq, .callers = m->callers,
+	    .rq = m->rq, .callers = m->callers, .mountpoint = &m->conf.mountpoint,
 	    .free_ranges = lock_flushed, .is_held = life_held});
 	m->locks = locks_new(m->rq, m->files, m->callers);
 	m->gov = govdir_new(m->rq, m->files, &(const struct status_source){
@@ -316,6 +316,7 @@ on_tick(uv_timer_t *timer)
 	park_expire(m->rq, clock_now_ns());
 	park_release(m->rq);
 	large_tick(m->files);
+	failed_close_resume(m->files);
 	process_tick(m->callers);
 	govdir_look(m->gov);
 	replay_kernel_heard(m->replay); /* a request may be withdrawn before it is read */
@@ -363,6 +364,7 @@ on_cursor(void *arg)
 	struct mount *m = arg;
 
 	park_release(m->rq);
+	failed_close_resume(m->files);
 	past_pass(m->files);
 	locks_replayed(m->locks);
 }

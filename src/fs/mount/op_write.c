@@ -90,7 +90,7 @@ op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		reply_errno(req, h != NULL || fi->fh == HELPER_FH ||
 			kview_is_outside(ino) ? 0 : -EIO);
 	else if (h->writes && handle_lost(m->files, h))
-		reply_errno(req, lost_says(h));
+		close_reply(m->files, req, h, lost_says(h));
 	else
 		flush_close(m->files, req, h, fi->lock_owner);
 }

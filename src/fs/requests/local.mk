@@ -2,6 +2,7 @@ libfs_a_SOURCES += \
 	src/fs/requests/credentials.c src/fs/requests/credentials.h \
 	src/fs/requests/moves.c \
 	src/fs/requests/park.c \
+	src/fs/requests/rejected.c \
 	src/fs/requests/reply.c \
 	src/fs/requests/request_carry.c \
 	src/fs/requests/requests.c src/fs/requests/requests.h \

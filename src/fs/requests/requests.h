@@ -51,6 +51,7 @@ struct submission {
 	bool gives_up;	      /* any signal ends it, not only a kill */
 	bool is_told;	      /* its outcome is told to the kernel by an answer,
 			       * if not to this request */
+	bool undone;	      /* rejected, and its name may lead to another file now */
 	/* For who made it. */
 	struct version *version; /* the draft on its way; the handle's */
 	struct handle *handle;
@@ -304,6 +305,10 @@ void park_getattr(struct requests *, fuse_req_t, uint64_t ino, uint64_t want);
 void park_release(struct requests *); /* the cursor has moved */
 void park_interrupts(struct requests *);
 void park_expire(struct requests *, uint64_t now_ns);
+
+/* rejected.c */
+/* True: a validator has rejected the submission, and finish() follows the clean-up. */
+bool rejected_undo(struct submission *, const struct outcome *);
 
 /* submit.c */
 struct submission *submission_new(struct requests *, void *arg, fuse_req_t,

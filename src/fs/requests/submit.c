@@ -248,5 +248,6 @@ on_submission_done(struct engine_req *ereq, const struct outcome *outcome)
 	    outcome->reason != NULL)
 		reason_note(ereq->command.dir2, ereq->command.name2, 0, outcome->err, "%s",
 		    outcome->reason);
-	p->finish(p, outcome);
+	if (!rejected_undo(p, outcome))
+		p->finish(p, outcome);
 }

@@ -1,0 +1,141 @@
+/*
+ * failed_close.c: report a close(2) that fails, because shells and many programs ignore it.
+ *
+ * Each failure is counted, logged and printed on the writer's terminal.  The close returns only
+ * afterwards: the writer may exit at once, and its terminal could no longer be found.
+ */
+#include "config.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/line.h"
+#include "base/log.h"
+#include "base/metric.h"
+#include "base/reason.h"
+#include "files/files_internal.h"
+
+struct failed_close {
+	struct files *files;
+	fuse_req_t req; /* NULL: the file was committed at its release, and nobody waits */
+	int err;
+	bool notifying;	      /* the terminal notice is under way */
+	uint64_t want;	      /* revision that this mount should show before the close returns */
+	uint64_t deadline_ns; /* for that */
+	struct failed_close *prev, *next; /* files->failed_closes */
+};
+
+/* The escaped path.  A file whose create was undone has its name only in the reason. */
+static void
+format_path(struct files *fs, const struct handle *h, const struct reason *why, char *ret,
+    size_t size)
+{
+	const struct deferred *d = h->node->deferred;
+	struct store_txn *t = requests_view(fs->rq);
+	char buf[LIMIT_PATH], raw[2 * LIMIT_PATH];
+	struct slice path;
+
+	if (tree_node_path(t, kview_real(fs->kview, h->ino), buf, sizeof(buf), &path) ||
+	    (d != NULL && tree_name_path(t, d->dir, slice_str(d->name), buf, sizeof(buf), &path)) ||
+	    (why->dir != 0 &&
+	    tree_name_path(t, why->dir, slice_str(why->name), buf, sizeof(buf), &path)))
+		snprintf(raw, sizeof(raw), "%s/%.*s", *fs->conf.mountpoint, (int)path.len,
+		    (const char *)path.ptr);
+	else
+		snprintf(raw, sizeof(raw), "%s (removed inode %" PRIu64 ")", *fs->conf.mountpoint,
+		    h->ino);
+	store_abort(t);
+	ret[line_show(slice_str(raw), ret, size - 1)] = '\0';
+}
+
+static void
+find_cause(struct files *fs, const struct handle *h, int err, struct reason *ret)
+{
+	if (reason_find(0, SLICE_EMPTY, h->ino, ret) && ret->err == err)
+		return;
+	*ret = (struct reason){.err = err};
+	snprintf(ret->text, sizeof(ret->text), "%s", err == -EIO && handle_lost(fs, h) ?
+	    "the lock on the file was lost with this host's session" : strerror(-err));
+}
+
+static void
+on_notified(void *arg)
+{
+	struct failed_close *c = arg;
+
+	c->notifying = false;
+	failed_close_resume(c->files);
+}
+
+static void
+report_failure(struct failed_close *c, const struct handle *h)
+{
+	struct files *fs = c->files;
+	pid_t process = c->req != NULL ? caller_process(fuse_req_ctx(c->req)->pid) : h->opener;
+	const char *verdict = c->err == -ETIMEDOUT ? "write not confirmed" : "write failed";
+	char path[LIMIT_NOTICE_BYTES / 2], text[2 * LIMIT_NOTICE_BYTES];
+	struct reason why;
+
+	find_cause(fs, h, c->err, &why);
+	format_path(fs, h, &why, path, sizeof(path));
+	metric_add(METRIC_closes_failed, 1);
+	/* A validator's output may quote the file, and content never goes to the log. */
+	log_warn("mount: %s: %s at close (uid %u, pid %d): %s", path, verdict, h->cred.uid,
+	    (int)process, c->err == -EINVAL ? "the content was rejected; see 'gov why'" : why.text);
+	snprintf(text, sizeof(text), "govfs: %s: %s: %s", path, verdict, why.text);
+	c->notifying = terminal_notify(fs->conf.callers, process, h->cred.uid, text, on_notified,
+	    c);
+}
+
+void
+close_reply(struct files *fs, fuse_req_t req, struct handle *h, int err)
+{
+	struct failed_close *c;
+
+	if (err == 0) {
+		reply_errno(req, 0);
+		return;
+	}
+	c = calloc(1, sizeof(*c));
+	assert(c != NULL);
+	*c = (struct failed_close){.files = fs, .req = req, .err = err};
+	/* The next command of a script should find the file that was put back (rejected.c). */
+	if (err == -EINVAL) {
+		c->want = engine_rev(fs->engine);
+		c->deadline_ns = clock_now_ns() + LIMIT_PARK_MS * NS_PER_MS;
+	}
+	DL_APPEND(fs->failed_closes, c);
+	/* Some errors stick to the handle, and every copy of the descriptor would repeat them. */
+	if (h->reported != err || h->reported_wrote != h->wrote)
+		report_failure(c, h);
+	handle_reported(h, err);
+	failed_close_resume(fs);
+}
+
+void
+handle_reported(struct handle *h, int err)
+{
+	h->reported = err;
+	h->reported_wrote = h->wrote;
+}
+
+void
+failed_close_resume(struct files *fs)
+{
+	struct failed_close *c, *next;
+
+	DL_FOREACH_SAFE (fs->failed_closes, c, next) {
+		if (c->notifying ||
+		    (replay_cursor(fs->rq->replay) < c->want && clock_now_ns() < c->deadline_ns))
+			continue;
+		DL_DELETE(fs->failed_closes, c);
+		if (c->req != NULL)
+			reply_errno(c->req, c->err);
+		free(c);
+	}
+}

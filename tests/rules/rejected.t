@@ -1,0 +1,142 @@
+#!/usr/bin/env bash
+# R1: after a validator has rejected a write, the name has its previous content, even if the
+# tool removed or renamed the old file first.
+# shellcheck disable=SC2016,SC2317
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+need getfattr git perl pgrep python3 rsync setfattr setpriv vim
+patient_up 3
+umask 022
+A=$(host 1)/config/app B=$(host 2)/config/app
+old='{"v": 1}'
+user() { setpriv --reuid 5001 --regid 5001 --clear-groups "$@"; }
+settle() { sync_host "$(host 1)" && sync_host "$(host 2)"; }
+describe() {
+	cat "$1" && stat -c '%a %u:%g %y' "$1" && getfattr --only-values -n user.note "$1"
+} 2> /dev/null
+absent() { settle && [ ! -e "$A/$1" ] && [ ! -e "$B/$1" ]; }
+reject() { ! install "$bad" "$1" 2> /dev/null || bail_out "$1 was accepted"; }
+
+mkdir -m 777 "$A" && cd "$A" || exit
+wait_for 5 setfattr -n gov.check -v '*.json: json, *.slow: slow, *.conf: missing' .
+git init -q "$tmp/repo"
+bad=$tmp/repo/f.json
+echo '{"v": 2,}' > "$bad"
+git -C "$tmp/repo" add f.json
+git -C "$tmp/repo" -c user.name=t -c user.email=t@example.invalid commit -qm broken
+tar -C "$tmp/repo" -cf "$tmp/bad.tar" f.json
+
+while read -r tool; do
+	echo "$old" > f.json
+	chown 7:8 f.json && chmod 664 f.json && setfattr -n user.note -v kept f.json
+	before=$(describe f.json)
+	eval "$tool" < /dev/null > /dev/null 2>&1
+	settle
+	is "$(describe f.json) $(describe "$B/f.json")" "$before $before" "R1: intact after: $tool"
+done <<'END'
+git -C "$tmp/repo" --work-tree="$A" checkout -f HEAD -- f.json
+git -C "$tmp/repo" --work-tree="$A" reset --hard
+install -m 600 "$bad" f.json
+user install "$bad" f.json
+tar -xf "$tmp/bad.tar"
+cp "$bad" "$tmp/moved"; mv "$tmp/moved" f.json
+cp --remove-destination "$bad" f.json
+cp --backup "$bad" f.json
+rsync --backup "$bad" f.json
+sed -i.bak 's/}/,}/' f.json
+perl -pi.bak -e 's/}/,}/' f.json
+vim -u NONE -i NONE -N -es -c 'set backupcopy=no backupskip=' -c s/1/x/ -c wq f.json
+rm f.json; echo broken > f.json
+rm f.json; dd if="$bad" of=f.json conv=fsync
+cp "$bad" staged; rm f.json; ln staged f.json
+reject f.json; reject f.json
+END
+like "$(gov why f.json)" "*line 1*the previous file was put back*" "gov why has cause and result"
+like "$(gov log --all -n 1 f.json)" "*govfs-check*" "gov log shows what put the file back"
+is "$(cat f.json.bak)" "$old" "the tool's backup file stays"
+echo '{"v": 3}' > "$tmp/good"
+ok "a valid replacement succeeds" install "$tmp/good" f.json
+ok "and is there" cmp "$tmp/good" f.json
+
+ln -s f.json link.json
+reject link.json
+settle
+is "$(readlink "$B/link.json")" f.json "R1: a symbolic link comes back"
+touch empty.json a.conf
+nok "cp over an empty file is rejected" cp "$bad" empty.json 2> /dev/null
+reject empty.json
+settle
+ok "R1: a file that was empty before stays" test -f "$B/empty.json"
+rule=$(getfattr --only-values -n gov.check .)
+setfattr -x gov.check . && echo legacy > a.conf && setfattr -n gov.check -v "$rule" .
+reject a.conf
+settle
+is "$(cat "$B/a.conf")" legacy "R1: the old file returns even if the validator is not installed"
+
+# ---- names that had no file ----
+
+for attempt in first second; do
+	nok "the $attempt cp of a new file is rejected" cp "$bad" new.json 2> /dev/null
+	ok "R1: and leaves no empty file" absent new.json
+done
+for flags in O_EXCL O_TRUNC; do
+	is "$(python3 - "$flags" <<-'PY' | xargs
+	import errno, os, sys
+	fd = os.open('new.json', os.O_WRONLY | os.O_CREAT | getattr(os, sys.argv[1]))
+	os.write(fd, b'{')
+	for call in os.fsync, lambda f: os.pwrite(f, b'{}', 0), os.close:
+	    try:
+	        print(call(fd))
+	    except OSError as e:
+	        print(errno.errorcode[e.errno])
+	PY
+	)" "EINVAL EINVAL EINVAL" "$flags: the descriptor of a rejected new file keeps failing"
+	ok "and its close creates no file" absent new.json
+done
+
+# ---- what must not come back ----
+
+for name in user host stale forgotten; do echo "$old" > $name.json; done
+settle
+user rm -f user.json
+rm "$B/host.json" forgotten.json
+gov forget "$A/forgotten.json" > /dev/null 2>&1
+settle
+for name in user host forgotten; do reject $name.json; done
+ok "another user's removal stands" absent user.json
+ok "so does a removal on another host" absent host.json
+ok "forgotten content stays forgotten" absent forgotten.json
+mkdir ../outside && cp "$bad" ../outside && rm ../outside/f.json && mv ../outside .
+reject outside/f.json
+ok "R1: content from outside the rule does not enter unchecked" absent outside/f.json
+
+# Host 1 rejects when it is released; host 2 accepts.
+mkdir -p "$DIR"/{1,2}/checks
+printf '#!/bin/sh\nwhile [ -e "${0%%/*}/hold" ]; do sleep 0.05; done; exit 1\n' \
+    > "$DIR/1/checks/slow"
+echo '#!/bin/sh' > "$DIR/2/checks/slow"
+chmod 755 "$tmp" "$DIR"/{1,2}/checks/slow
+touch "$DIR/1/checks/hold"
+echo first > "$B/a.slow"
+settle
+install "$bad" a.slow 2> /dev/null &
+writer=$!
+wait_for 5 pgrep -P "$(cluster pid 1)" govfs-check > /dev/null
+sync_host "$B"
+echo concurrent > "$B/a.slow"
+rm "$DIR/1/checks/hold"
+nok "a slow validator rejects" wait "$writer"
+settle
+is "$(cat a.slow)" concurrent "and a write from another host in the meantime stays"
+
+rm stale.json
+removed=$EPOCHSECONDS
+for i in 1 2 3; do fault "$i" wall_jump_s 120; done
+time_has_passed() { touch clock && [ "$(stat -c %Z clock)" -gt $((removed + 60)) ]; }
+wait_for 10 time_has_passed
+reject stale.json
+ok "a removal that is not recent stands" absent stale.json
+
+cd /
+ok "all hosts have the same digest" wait_for 10 same 1 2 3
+done_testing
