@@ -24,11 +24,13 @@ enum { OPT_STRICT };
 const struct cmd cmd_cat = {
 	.name = "cat",
 	.args = "PATH...",
-	.help = "print files; with --strict nothing committed before is missed",
+	.help = "print files; --strict makes the read linearizable",
+	.example = "gov cat --strict /gov/config/app.conf",
 	.min_args = 1,
 	.max_args = -1,
 	.options = { [OPT_STRICT] = { 0, "strict", NULL,
-	    "first wait for everything committed anywhere" } },
+	    "first wait until all earlier commits from any host are visible on this "
+	    "host" } },
 	.run = cat_run,
 };
 

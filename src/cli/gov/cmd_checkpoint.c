@@ -12,7 +12,8 @@ static int	checkpoint_run(const struct gov_args *);
 const struct cmd cmd_checkpoint = {
 	.name = "checkpoint",
 	.args = "[PATH]",
-	.help = "make a checkpoint of the tree on this host now",
+	.help = "write a checkpoint (Raft snapshot) on this host now",
+	.example = "gov checkpoint",
 	.max_args = 1,
 	.run = checkpoint_run,
 };

@@ -30,14 +30,23 @@ static const struct topic {
 
 enum { OPT_MOUNT };
 
+static const struct gov_action actions[] = {
+	{ "metrics", "", "print the daemon's metrics in Prometheus format" },
+	{ "digest", "", "print the revision, state digest and integrity check result" },
+	{ "dump", "", "show commits that are not yet visible through the mount" },
+	{ "fault", "[NAME VALUE]", "list the fault injection points, or set one" },
+	{ NULL, NULL, NULL },
+};
+
 const struct cmd cmd_debug = {
 	.name = "debug",
 	.args = "fault [NAME VALUE] | metrics | digest | dump",
-	.help = "look into a daemon, or make it fail (root only)",
+	.help = "inspect the daemon or inject faults for testing (root only)",
+	.example = "gov debug digest",
+	.actions = actions,
 	.min_args = 1,
 	.max_args = 3,
-	.options = { [OPT_MOUNT] = { 'm', "mount", "PATH",
-	    "the mount whose daemon is meant" } },
+	.options = { [OPT_MOUNT] = GOV_OPTION_MOUNT },
 	.run = debug_run,
 };
 
@@ -56,7 +65,7 @@ debug_run(const struct gov_args *args)
 	request = fault_request(args);
 	if (request == NULL)
 		return gov_usage("%s: not a number", args->argv[2]);
-	reply = gov_ask(args, args->value[OPT_MOUNT], request);
+	reply = gov_ask(args, NULL, request);
 	if (reply == NULL)
 		return EXIT_FAILED;
 	/* A tree that contradicts itself is a failure for scripts too. */

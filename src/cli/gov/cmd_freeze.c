@@ -22,21 +22,28 @@ enum { OPT_UNTIL, OPT_WHY };
 const struct cmd cmd_freeze = {
 	.name = "freeze",
 	.args = "[PATH]",
-	.help = "let nobody change a file or directory for now; or list those",
+	.help = "block all changes to a path, or list the frozen paths",
+	.example = "gov freeze -m INC-8 --until 2h /gov/config",
 	.max_args = 1,
 	.options = {
-		[OPT_UNTIL] = { 'u', "until", "TIME", "2h, 06:00 or 2026-12-27; else gov thaw" },
-		[OPT_WHY] = { 'm', "why", "TEXT", "what is said to who is refused" },
+		[OPT_UNTIL] = { 'u', "until", "TIME",
+		    "end the freeze at TIME, for example 2h, 06:00 or 2026-12-27 (default: "
+		    "when 'gov thaw' is run)" },
+		[OPT_WHY] = { 'm', "why", "TEXT",
+		    "reason, shown to users whose writes are rejected (required)" },
 	},
+	.aliases = { { "message", OPT_WHY } },
 	.run = freeze_run,
 };
 
 const struct cmd cmd_thaw = {
 	.name = "thaw",
 	.args = "PATH",
-	.help = "end a freeze",
+	.help = "allow changes to a frozen path again",
+	.example = "gov thaw /gov/config",
 	.min_args = 1,
 	.max_args = 1,
+	.options = { GOV_OPTION_MESSAGE },
 	.run = thaw_run,
 };
 
@@ -69,7 +76,7 @@ ask_freeze(const struct gov_place *place, json_t *request /* takes */, const cha
 	json_set_text(request, "why", why != NULL ? why : "");
 	reply = gov_request(place, request);
 	json_decref(reply);
-	return reply != NULL ? EXIT_OK : EXIT_FAILED;
+	return gov_json_done(reply != NULL ? EXIT_OK : EXIT_FAILED);
 }
 
 static int
@@ -122,7 +129,8 @@ freeze_run(const struct gov_args *args)
 	int code;
 
 	if (args->argc == 0)
-		return why == NULL && until == NULL ? list_frozen(args, NULL) : EXIT_HELP;
+		return why == NULL && until == NULL ? list_frozen(args, NULL) :
+		    gov_misuse("freeze: missing operand: the path to freeze");
 	if (why == NULL || *why == '\0')
 		return gov_usage("a freeze requires a reason, which is shown to refused writers; "
 		    "add -m TEXT");

@@ -19,14 +19,15 @@ enum { OPT_REPAIR, OPT_ACCEPT_LOSS };
 const struct cmd cmd_fsck = {
 	.name = "fsck",
 	.args = "STATE-DIR",
-	.help = "check log, checkpoints and tree of a host that is stopped",
+	.help = "check or repair the state directory of a stopped host",
+	.example = "gov fsck /var/lib/govfs",
 	.min_args = 1,
 	.max_args = 1,
 	.options = {
 		[OPT_REPAIR] = { 0, "repair", NULL,
-		    "mend what can be mended without a loss" },
+		    "repair damage if no committed change would be lost" },
 		[OPT_ACCEPT_LOSS] = { 0, "accept-loss", NULL,
-		    "with --repair: go on without changes that are lost" },
+		    "with --repair: repair even if committed changes are lost" },
 	},
 	.run = fsck_main,
 };

@@ -19,7 +19,8 @@ enum { WARNING = 1, CRITICAL = 2, UNKNOWN = 3 };
 const struct cmd cmd_health = {
 	.name = "health",
 	.args = "[PATH]",
-	.help = "say whether the cluster is well, and what to do if not",
+	.help = "check cluster health and suggest a remedy for each alarm",
+	.example = "gov health",
 	.max_args = 1,
 	.misused = UNKNOWN,
 	.run = health_run,

@@ -45,31 +45,40 @@ static int	print_new_host(const struct gov_args *, const struct identity *,
 		    const char *state);
 
 enum { OPT_CONF, OPT_NAME, OPT_LISTEN, OPT_CLUSTER, OPT_MEMBERS, OPT_ID,
-	OPT_FROM, OPT_TO, OPT_FOLLOW };
+	OPT_FROM, OPT_TO, OPT_FOLLOW, OPT_MOUNT };
 
 const struct cmd cmd_init = {
 	.name = "init",
 	.args = "",
-	.help = "make this host: its identity, state and configuration",
+	.help = "set up this host as the first member of a new cluster",
+	.example = "gov init --name a --listen 10.0.0.1:7440",
 	.max_args = 0,
 	.options = {
 		[OPT_CONF] = { 'c', "config", "FILE",
-		    "also write this configuration, unless it is there" },
-		[OPT_NAME] = { 0, "name", "NAME", "the host's name" },
+		    "configuration file to create if it does not exist (default: "
+		    "/etc/govfs/govfs.conf; none with --state)" },
+		[OPT_NAME] = { 0, "name", "NAME",
+		    "name of this host in the cluster (default: the hostname)" },
 		[OPT_LISTEN] = { 0, "listen", "ADDR:PORT",
-		    "where the others find it" },
+		    "address at which other hosts connect to this host" },
 		[OPT_CLUSTER] = { 0, "cluster", "HEX",
-		    "the cluster's id; without it there is a new one" },
+		    "cluster ID printed by the first host, for hosts that start together "
+		    "(default: a new random ID)" },
 		[OPT_MEMBERS] = { 0, "members", "NAME=ID@ADDR:PORT,...",
-		    "all members, this host among them" },
+		    "all hosts that start together, including this host" },
 		[OPT_ID] = { 0, "id", "HEX",
-		    "this host's member id, up to 16 digits" },
-		[OPT_FROM] = { 0, "from", "FILE",
-		    "begin with this backup, or an archive's URL" },
-		[OPT_TO] = { 0, "to", "REV", "of an archive: a revision, a tag or a time" },
+		    "member ID of this host, up to 16 hexadecimal digits (default: from "
+		    "--members, else random)" },
+		[OPT_FROM] = { 0, "from", "FILE|URL",
+		    "start with the data of this backup file or archive" },
+		[OPT_TO] = { 0, "to", "REV",
+		    "with --from URL: restore to this revision, tag or time (default: the "
+		    "latest)" },
 		[OPT_FOLLOW] = { 0, "follow", "URL",
-		    "show the tree of this archive, and change nothing" },
+		    "become a read-only mirror of the archive at URL" },
+		[OPT_MOUNT] = HOST_OPTION_MOUNT,
 	},
+	.aliases = { { "mirror", OPT_FOLLOW } },
 	.run = init_run,
 };
 
@@ -268,7 +277,8 @@ static bool
 wants_conf(const struct gov_args *args)
 {
 	return args->value[OPT_NAME] != NULL ||
-	    args->value[OPT_LISTEN] != NULL || args->value[OPT_MEMBERS] != NULL;
+	    args->value[OPT_LISTEN] != NULL || args->value[OPT_MEMBERS] != NULL ||
+	    args->mount != NULL;
 }
 
 /* The host of this machine is configured where its daemon looks, maybe before it
@@ -298,8 +308,8 @@ identity_from(const struct gov_args *args, struct identity *ret)
 	    (args->value[OPT_FROM] != NULL || args->value[OPT_MEMBERS] != NULL))
 		return gov_usage("--follow cannot be combined with --from or --members");
 	if (conf_path(args) == NULL && wants_conf(args))
-		return gov_usage("--name, --listen and --members are written to a configuration "
-		    "file; add -c FILE");
+		return gov_usage("--name, --listen, --mount and --members are written to a "
+		    "configuration file; add -c FILE");
 	if (cluster != NULL &&
 	    hex_parse(cluster, ret->cluster, sizeof(ret->cluster)) != 0)
 		return gov_usage("--cluster %s: expected 32 hexadecimal digits",
@@ -342,6 +352,8 @@ print_conf(const struct gov_args *args, const struct identity *id, FILE *f)
 		fprintf(f, "name = %s\n", args->value[OPT_NAME]);
 	if (args->value[OPT_LISTEN] != NULL)
 		fprintf(f, "listen = %s\n", args->value[OPT_LISTEN]);
+	if (args->mount != NULL)
+		fprintf(f, "mountpoint = %s\n", args->mount);
 	if (args->state != NULL)
 		fprintf(f, "state = %s\n", args->state);
 	if (args->value[OPT_CLUSTER] != NULL || id->founder) {

@@ -38,39 +38,47 @@ static int lock_run(const struct gov_args *);
 static int elect_run(const struct gov_args *);
 
 #define LOCK_OPTIONS \
-	[OPTION_KILL] = {'k', "kill", "STEPS", \
-	    "how CMD is ended; default: " KILL_DEFAULT}, \
-	[OPTION_WAIT] = {'w', "wait", "SECONDS", \
-	    "give up after so long: exit 4"}, \
-	[OPTION_NOBLOCK] = {'n', "nonblock", NULL, \
-	    "give up at once if somebody has it: exit 4"}
+	[OPTION_KILL] = { 'k', "kill", "STEPS", \
+	    "signals and delays that stop CMD before the lock expires (default: " \
+	    KILL_DEFAULT ")" }, \
+	[OPTION_WAIT] = { 'w', "wait", "DURATION", \
+	    "exit 4 if the lock is still held after this time (default: wait forever)" }, \
+	[OPTION_NOBLOCK] = { 'n', "nonblock", NULL, "exit 4 immediately if the lock is held" }
 
 const struct cmd cmd_lock = {
 	.name = "lock",
 	.args = "PATH -- CMD [ARG...] | --break PATH",
-	.help = "run a command while holding a lock of the cluster",
+	.help = "run a command while holding a cluster-wide lock",
+	.example = "gov lock --timeout 30s /gov/locks/deploy -- make deploy",
 	.min_args = 1,
 	.max_args = -1,
+	.program_operand = 2,
 	.options = {
 		LOCK_OPTIONS,
-		[OPTION_BREAK] = {0, "break", NULL, "take it from who holds it; the next gets it"},
-		[OPTION_TOKEN] = {0, "token", "N", "with --break: only from who has that token"},
-		[OPTION_WHY] = {'m', "why", "TEXT", "with --break: for gov log members"},
+		[OPTION_BREAK] = { 0, "break", NULL,
+		    "revoke the lock from its holder; the next waiter acquires it" },
+		[OPTION_TOKEN] = { 0, "token", "N",
+		    "with --break: revoke only if the holder has fencing token N" },
+		[OPTION_WHY] = { 'm', "why", "TEXT",
+		    "with --break: record TEXT as the reason in 'gov log members'" },
 	},
+	.aliases = { { "timeout", OPTION_WAIT }, { "message", OPTION_WHY } },
 	.run = lock_run,
 };
 
 const struct cmd cmd_elect = {
 	.name = "elect",
 	.args = "NAME -- CMD [ARG...]",
-	.help = "run a command on one host of the cluster at a time",
+	.help = "run a command on one host at a time (leader election)",
+	.example = "gov elect scheduler -- /usr/local/bin/scheduler --foreground",
 	.min_args = 2,
 	.max_args = -1,
+	.program_operand = 2,
 	.options = {
 		LOCK_OPTIONS,
-		[OPTION_MOUNT] = {'m', "mount", "DIR",
-		    "where the cluster is mounted; default: " GOV_MOUNT_DEFAULT},
+		[OPTION_MOUNT] = GOV_OPTION_MOUNT,
 	},
+	.aliases = { { "timeout", OPTION_WAIT } },
 	.run = elect_run,
 };
 
@@ -292,8 +300,12 @@ run_locked(const struct target *t, const struct gov_args *args)
 		return gov_usage("--kill=%s: expected a list of signals and delays, for example %s",
 		    how, KILL_DEFAULT);
 	code = take_lock(t, args, &fd);
-	return code != 0 ? code :
-	    guard_run(t->path, fd, args->argv + 1, &steps);
+	if (code != 0)
+		return code;
+	code = guard_run(t->path, fd, args->argv + 1, &steps);
+	if (args->json)
+		gov_print_json(json_pack("{s:b, s:i}", "ok", code == 0, "exit_code", code));
+	return code;
 }
 
 static int
@@ -302,10 +314,12 @@ lock_run(const struct gov_args *args)
 	const struct target t = {.path = args->argv[0]};
 
 	if (args->value[OPTION_BREAK] != NULL)
-		return args->argc != 1 ? EXIT_HELP :
+		return args->argc != 1 ? gov_misuse("lock: --break takes exactly one path") :
 		    break_lock(args, args->value[OPTION_TOKEN], args->value[OPTION_WHY]);
-	if (args->argc < 2 || args->value[OPTION_TOKEN] != NULL || args->value[OPTION_WHY] != NULL)
-		return EXIT_HELP;
+	if (args->argc < 2)
+		return gov_misuse("lock: missing operand: the command to run");
+	if (args->value[OPTION_TOKEN] != NULL || args->value[OPTION_WHY] != NULL)
+		return gov_misuse("lock: --token and --message (--why) require --break");
 	/* Elsewhere it would be a lock of this host alone, and no lease. */
 	if (!gov_is_in_tree(args, t.path))
 		return EXIT_FAILED;
@@ -315,17 +329,20 @@ lock_run(const struct gov_args *args)
 static int
 elect_run(const struct gov_args *args)
 {
-	const char *mount = args->value[OPTION_MOUNT];
 	char dir[4200], path[4500];
 	struct target t = {.path = path, .dir = dir};
+	struct gov_place place;
+	int code;
 
 	if (strchr(args->argv[0], '/') != NULL || args->argv[0][0] == '\0')
 		return gov_usage("elect '%s': the election name must not be empty or contain '/'",
 		    args->argv[0]);
-	t.mount = mount != NULL ? mount : GOV_MOUNT_DEFAULT;
-	if (!gov_is_in_tree(args, t.mount))
+	if (!gov_find_default_mount(args, &place))
 		return EXIT_FAILED;
+	t.mount = args->mount != NULL ? args->mount : place.mount;
 	snprintf(dir, sizeof dir, "%s/locks/elect", t.mount);
 	snprintf(path, sizeof path, "%s/%s", dir, args->argv[0]);
-	return run_locked(&t, args);
+	code = run_locked(&t, args);
+	gov_place_fini(&place);
+	return code;
 }

@@ -35,19 +35,25 @@ enum { OPT_TO, OPT_DRY_RUN, OPT_FROM, OPT_MESSAGE, OPT_PARTS, OPT_GLASS };
 const struct cmd cmd_restore = {
 	.name = "restore",
 	.args = "PATH...",
-	.help = "make files and directories what they were",
+	.help = "roll back files or directories from history or from a backup",
+	.example = "gov restore --to 1h -m INC-8 /gov/config/app",
 	.min_args = 1,
 	.max_args = -1,
 	.options = {
-		[OPT_TO] = { 't', "to", "REV", "what they were then: at a revision, a tag "
-		    "or a time" },
-		[OPT_DRY_RUN] = { 'n', "dry-run", NULL, "show what would change" },
-		[OPT_FROM] = { 'f', "from", "FILE", "one PATH of a backup, or an archive's URL" },
+		[OPT_TO] = { 't', "to", "REV",
+		    "restore the state at this revision, tag or time (default: before the "
+		    "last change)" },
+		[OPT_DRY_RUN] = { 'n', "dry-run", NULL,
+		    "show the diff without changing anything" },
+		[OPT_FROM] = { 'f', "from", "FILE|URL",
+		    "restore one PATH from this backup file or archive" },
 		[OPT_MESSAGE] = GOV_OPTION_MESSAGE,
-		[OPT_PARTS] = { 'p', "parts", NULL, "what is too much for one revision, in "
-		    "several" },
+		[OPT_PARTS] = { 'p', "parts", NULL,
+		    "split a restore that is too large for one commit into several commits "
+		    "(not atomic)" },
 		[OPT_GLASS] = GOV_OPTION_GLASS,
 	},
+	.aliases = { { "split", OPT_PARTS } },
 	.run = restore_run,
 };
 

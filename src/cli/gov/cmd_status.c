@@ -23,7 +23,8 @@ static int	print_hosts(const json_t *);
 const struct cmd cmd_status = {
 	.name = "status",
 	.args = "[PATH]",
-	.help = "show the hosts, their roles and how far each has come",
+	.help = "show each host's role, state and replication lag",
+	.example = "gov status --json | jq -r .leader",
 	.max_args = 1,
 	.run = status_run,
 };

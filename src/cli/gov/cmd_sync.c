@@ -20,13 +20,17 @@ enum { OPT_ALL, OPT_WITHIN };
 const struct cmd cmd_sync = {
 	.name = "sync",
 	.args = "[DIRECTORY]",
-	.help = "wait until everything committed before is visible here",
+	.help = "wait until all earlier commits are visible on this host",
+	.example = "gov sync --all --timeout 30s",
 	.max_args = 1,
 	.options = {
-		[OPT_ALL] = { 'a', "all", NULL, "on all hosts that are up; names the others" },
-		[OPT_WITHIN] = { 'w', "within", "TIME", "with --all: give up after that, not "
-		    WITHIN_DEFAULT },
+		[OPT_ALL] = { 'a', "all", NULL,
+		    "wait for every host that is up, and list the hosts that are down" },
+		[OPT_WITHIN] = { 'w', "within", "DURATION",
+		    "with --all: exit 1 if a host still lags after this time (default: "
+		    WITHIN_DEFAULT ")" },
 	},
+	.aliases = { { "timeout", OPT_WITHIN } },
 	.run = sync_run,
 };
 
@@ -43,8 +47,8 @@ static int
 sync_run(const struct gov_args *args)
 {
 	/* With --state alone there is no mount: the daemon's store is the view. */
-	bool by_mount = args->argc > 0 || args->state == NULL;
-	const char *path = args->argc > 0 ? args->argv[0] : GOV_MOUNT_DEFAULT;
+	bool by_mount = args->argc > 0 || args->mount != NULL || args->state == NULL;
+	const char *path = args->argc > 0 ? args->argv[0] : NULL;
 	const char *within = args->value[OPT_WITHIN];
 	bool all = args->value[OPT_ALL] != NULL;
 	uint64_t rev, until_ns;
@@ -52,11 +56,14 @@ sync_run(const struct gov_args *args)
 	int err, code = EXIT_OK;
 
 	if (within != NULL && !all)
-		return EXIT_HELP;
+		return gov_misuse("sync: --within (--timeout) requires --all");
 	if (!parse_within(within != NULL ? within : WITHIN_DEFAULT, &until_ns))
 		return gov_usage("--within %s: expected a duration, for example 10s or 2m", within);
-	if (!gov_find(args, by_mount ? path : NULL, &place))
+	if (by_mount && path == NULL ? !gov_find_default_mount(args, &place) :
+	    !gov_find(args, path, &place))
 		return EXIT_FAILED;
+	if (path == NULL)
+		path = place.mount;
 	if (gov_attend(&place, &code))
 		return code;
 	if (!by_mount)

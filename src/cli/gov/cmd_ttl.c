@@ -16,9 +16,11 @@ static int ttl_run(const struct gov_args *);
 const struct cmd cmd_ttl = {
 	.name = "ttl",
 	.args = "PATH [DURATION]",
-	.help = "show or set how long files live that nobody refreshes",
+	.help = "show or set the time to live of a file or a directory's new files",
+	.example = "gov ttl /gov/status/web 30s",
 	.min_args = 1,
 	.max_args = 2,
+	.options = { GOV_OPTION_MESSAGE },
 	.run = ttl_run,
 };
 

@@ -40,17 +40,21 @@ enum { OPT_COUNT, OPT_ESCAPE, OPT_SINCE, OPT_PROGRESS };
 const struct cmd cmd_watch = {
 	.name = "watch",
 	.args = "PATH... | --since REV [PATH]",
-	.help = "print events below paths, or all changes since a revision",
+	.help = "print file events, or stream every change since a revision",
+	.example = "gov watch --since now /gov/config",
 	.min_args = 0,
 	.max_args = -1,
 	.options = {
-		[OPT_COUNT] = { 'n', "count", "N", "end after N events" },
+		[OPT_COUNT] = { 'n', "count", "N", "exit after N events (default: no limit)" },
 		[OPT_ESCAPE] = { 0, "escape", NULL,
-		    "make each path one word, for sh: see gov(1)" },
+		    "print white space, control characters and backslashes in paths as octal "
+		    "escapes" },
 		[OPT_SINCE] = { 0, "since", "REV",
-		    "each change after a revision, tag or time, as JSON" },
+		    "print each change after this revision, tag or time as JSON, then follow "
+		    "new changes" },
 		[OPT_PROGRESS] = { 0, "progress", NULL,
-		    "with --since: say now and then how far it is" },
+		    "with --since: also print the current revision at the start and after 5s "
+		    "without a change" },
 	},
 	.run = watch_run,
 };
@@ -74,11 +78,13 @@ watch_run(const struct gov_args *args)
 	    (!gov_parse_rev(count, &output.left) || output.left == 0))
 		return gov_usage("--count %s: not a number of events", count);
 	if (since != NULL)
-		return output.escape || args->argc > 1 ? EXIT_HELP :
+		return output.escape || args->argc > 1 ?
+		    gov_misuse("watch: --since takes at most one path, and no --escape") :
 		    watch_since(args, since, output.left,
 			args->value[OPT_PROGRESS] != NULL);
 	if (args->argc == 0 || args->value[OPT_PROGRESS] != NULL)
-		return EXIT_HELP;
+		return gov_misuse(
+		    "watch: without --since, a path is required and --progress is not allowed");
 	w.fd = inotify_init1(IN_CLOEXEC);
 	if (w.fd == -1)
 		return gov_fail("inotify: %s", strerror(errno));

@@ -18,14 +18,17 @@ enum { OPT_LISTEN, OPT_CERTIFICATE, OPT_KEY, N_OPTIONS };
 const struct cmd cmd_web = {
 	.name = "web",
 	.args = "[PATH]",
-	.help = "print the address of the page; serve it, unless govfsd does",
+	.help = "print a login URL for the web UI; serve the UI if govfsd does not",
+	.example = "gov web --listen 8080",
 	.max_args = 1,
 	.options = {
-		[OPT_LISTEN] = { 'l', "listen", "[ADDR:]PORT", "serve it there; beyond loopback "
-		    "by TLS" },
-		[OPT_CERTIFICATE] = { 0, "certificate", "FILE", "with that one, not one that "
-		    "signs itself" },
-		[OPT_KEY] = { 0, "key", "FILE", "its key, if that is in another file" },
+		[OPT_LISTEN] = { 'l', "listen", "[ADDR:]PORT",
+		    "listen on this address; TLS is used except on loopback (default: "
+		    "127.0.0.1:7441)" },
+		[OPT_CERTIFICATE] = { 0, "certificate", "FILE",
+		    "TLS certificate and chain in PEM format (default: self-signed)" },
+		[OPT_KEY] = { 0, "key", "FILE",
+		    "TLS private key in PEM format (default: read from the certificate file)" },
 	},
 	.run = web_run,
 };

@@ -30,7 +30,8 @@ static json_t  *tell_refusal(const char *path, const char *what);
 const struct cmd cmd_why = {
 	.name = "why",
 	.args = "PATH",
-	.help = "say why the last operation on a path failed",
+	.help = "explain why the last operation on a path failed on this host",
+	.example = "gov why /gov/config/app.json",
 	.min_args = 1,
 	.max_args = 1,
 	.run = why_run,

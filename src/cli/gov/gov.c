@@ -1,165 +1,146 @@
 /*
- * gov.c: the table of commands, their options and their help.
+ * gov.c: the table of commands, and main().
  */
 #include "config.h"
 
 #include "gov/gov.h"
 
 #include <errno.h>
-#include <getopt.h>
+#include <libgen.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
-static const struct cmd *const cmds[] = {
-	&cmd_apply, &cmd_approve, &cmd_backup, &cmd_blame, &cmd_cat, &cmd_checkpoint, &cmd_confirm,
-	&cmd_debug, &cmd_diff, &cmd_edit, &cmd_elect, &cmd_forget, &cmd_freeze, &cmd_fsck,
-	&cmd_health, &cmd_import, &cmd_init, &cmd_invite, &cmd_join, &cmd_leave, &cmd_lock,
-	&cmd_log, &cmd_member, &cmd_members, &cmd_note, &cmd_promote, &cmd_proposals, &cmd_put,
-	&cmd_recover, &cmd_reject, &cmd_restore, &cmd_rollout, &cmd_rules, &cmd_show, &cmd_status,
-	&cmd_step, &cmd_sync, &cmd_tag, &cmd_thaw, &cmd_top, &cmd_transfer, &cmd_ttl, &cmd_undelete,
-	&cmd_watch, &cmd_web, &cmd_why,
+#include "gov/command_line.h"
+
+#define COMMANDS(...) (const struct cmd *const[]){__VA_ARGS__, NULL}
+
+static const struct cmd_group groups[] = {
+	{"Monitoring", COMMANDS(&cmd_health, &cmd_status, &cmd_top, &cmd_web, &cmd_why)},
+	{"Files", COMMANDS(&cmd_cat, &cmd_put, &cmd_edit, &cmd_apply, &cmd_watch, &cmd_sync,
+	    &cmd_ttl)},
+	{"Locks and jobs", COMMANDS(&cmd_lock, &cmd_elect, &cmd_step)},
+	{"History and rollback", COMMANDS(&cmd_log, &cmd_show, &cmd_diff, &cmd_blame, &cmd_restore,
+	    &cmd_undelete, &cmd_tag, &cmd_note, &cmd_forget)},
+	{"Change control", COMMANDS(&cmd_rules, &cmd_proposals, &cmd_approve, &cmd_reject,
+	    &cmd_confirm, &cmd_rollout, &cmd_freeze, &cmd_thaw)},
+	{"Cluster membership", COMMANDS(&cmd_init, &cmd_invite, &cmd_join, &cmd_leave, &cmd_members,
+	    &cmd_member, &cmd_transfer)},
+	{"Backup, recovery and maintenance", COMMANDS(&cmd_backup, &cmd_recover, &cmd_promote,
+	    &cmd_import, &cmd_fsck, &cmd_checkpoint, &cmd_debug)},
+	{NULL, NULL},
 };
-#define N_CMDS (sizeof(cmds) / sizeof(cmds[0]))
 
-enum { OPT_FIRST = 256, OPT_STATE = 512, OPT_JSON, OPT_HELP };
-
-static void	print_help(FILE *);
-static void	print_cmd_help(FILE *, const struct cmd *);
-static int	parse_options(const struct cmd *, int, char **, struct gov_args *);
-
-int
-main(int argc, char **argv)
+/* Prints an error and returns NULL if there is no such command. */
+static const struct cmd *
+find_command(const char *name)
 {
-	struct gov_args args = { 0 };
-	char *called[argc + 1];
+	for (const struct cmd_group *group = groups; group->title != NULL; group++) {
+		for (const struct cmd *const *cmd = group->cmds; *cmd != NULL; cmd++) {
+			if (strcmp((*cmd)->name, name) == 0)
+				return *cmd;
+		}
+	}
+	if (*name == '-')
+		gov_usage("option '%s' must come after the command; see 'gov --help'", name);
+	else
+		gov_usage("there is no command '%s'; see 'gov --help'", name);
+	return NULL;
+}
+
+static int
+show_help(const char *name)
+{
+	const struct cmd *cmd;
+
+	if (name == NULL || strcmp(name, "help") == 0 || *name == '-') {
+		help_print_groups(stdout, groups);
+		return EXIT_OK;
+	}
+	cmd = find_command(name);
+	if (cmd == NULL)
+		return EXIT_USAGE;
+	help_print_command(stdout, cmd);
+	return EXIT_OK;
+}
+
+/* Otherwise a command could query one daemon and then stop, or move the files of, another. */
+static int
+resolve_state(struct gov_args *args)
+{
+	static char state[PATH_MAX];
+	struct gov_place place;
+
+	if (!gov_find(args, NULL, &place))
+		return EXIT_FAILED;
+	snprintf(state, sizeof(state), "%s", place.control);
+	gov_place_fini(&place);
+	args->state = dirname(state);
+	return EXIT_OK;
+}
+
+static int
+run_command(const struct cmd *cmd, int argc, char **argv)
+{
+	char *words[argc];
+	struct gov_args args = {.called = argv};
 	int code;
 
+	memcpy(words, argv + 1, sizeof(words));
+	code = cmd_parse(cmd, argc - 1, words, &args);
+	if (args.json)
+		gov_json_enable();
+	if (code == EXIT_OK && args.help)
+		return show_help(cmd->name);
+	if (code == EXIT_OK)
+		code = gov_say(cmd, &args);
+	if (code == EXIT_OK && cmd->needs_state && args.state == NULL)
+		code = resolve_state(&args);
+	if (code == EXIT_OK)
+		code = cmd->run(&args);
+	if (code != EXIT_HELP)
+		return code;
+	help_print_usage(stderr, cmd);
+	fprintf(stderr, "Run 'gov help %s' for options and an example.\n", cmd->name);
+	return cmd->misused != 0 ? cmd->misused : EXIT_USAGE;
+}
+
+static int
+dispatch(int argc, char **argv)
+{
+	const struct cmd *cmd;
+
 	if (argc < 2) {
-		print_help(stderr);
+		help_print_groups(stderr, groups);
 		return EXIT_USAGE;
 	}
 	if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0 ||
-	    strcmp(argv[1], "help") == 0) {
-		print_help(stdout);
-		return EXIT_OK;
-	}
+	    strcmp(argv[1], "help") == 0)
+		return show_help(argv[2]);
 	if (strcmp(argv[1], "--version") == 0) {
 		puts(PACKAGE_STRING);
 		return EXIT_OK;
 	}
-	memcpy(called, argv, sizeof(called)); /* getopt puts it in another order */
-	args.called = called;
-	for (size_t i = 0; i < N_CMDS; i++) {
-		if (strcmp(cmds[i]->name, argv[1]) != 0)
-			continue;
-		code = parse_options(cmds[i], argc - 1, argv + 1, &args);
-		if (code >= 0)
-			return code == EXIT_USAGE && cmds[i]->misused != 0 ?
-			    cmds[i]->misused : code;
-		code = gov_say(cmds[i], &args);
-		if (code == EXIT_OK)
-			code = cmds[i]->run(&args);
-		if (code == EXIT_HELP) {
-			print_cmd_help(stderr, cmds[i]);
-			return EXIT_USAGE;
-		}
-		/* What was lost earlier is not in the buffer any more. */
-		errno = EIO;
-		if ((fflush(stdout) == EOF || ferror(stdout)) &&
-		    code == EXIT_OK)
-			code = gov_fail("standard output: %s", strerror(errno));
-		return code;
+	if (strcmp(argv[1], "--completion") == 0)
+		return completion_print(groups, argv[2]);
+	cmd = find_command(argv[1]);
+	if (cmd != NULL)
+		return run_command(cmd, argc, argv);
+	for (int i = 1; i < argc && !gov_json_enabled(); i++) {
+		if (strcmp(argv[i], "--json") == 0)
+			gov_json_enable();
 	}
-	return gov_usage("there is no command '%s', see gov --help", argv[1]);
+	return EXIT_USAGE;
 }
 
-/* Turns the command's own options into getopt's; -1: go on and run it. */
-static int
-parse_options(const struct cmd *cmd, int argc, char **argv, struct gov_args *ret)
+int
+main(int argc, char **argv)
 {
-	struct option longs[GOV_OPTIONS_MAX + 4] = { 0 };
-	char shorts[2 * GOV_OPTIONS_MAX + 4] = "h";
-	const struct gov_option *o;
-	size_t n = 0, len = strlen(shorts);
-	int c;
+	int code = dispatch(argc, argv);
 
-	for (; n < GOV_OPTIONS_MAX && cmd->options[n].name != NULL; n++) {
-		o = &cmd->options[n];
-		longs[n] = (struct option){ o->name,
-			o->arg != NULL ? required_argument : no_argument, NULL,
-			OPT_FIRST + n };
-		if (o->letter != 0)
-			shorts[len++] = o->letter;
-		if (o->letter != 0 && o->arg != NULL)
-			shorts[len++] = ':';
-	}
-	longs[n] = (struct option){ "json", no_argument, NULL, OPT_JSON };
-	longs[n + 1] = (struct option){ "help", no_argument, NULL, OPT_HELP };
-	longs[n + 2] =
-	    (struct option){ "state", required_argument, NULL, OPT_STATE };
-
-	argv[0] = (char *)(uintptr_t) "gov"; /* who complains */
-	while ((c = getopt_long(argc, argv, shorts, longs, NULL)) != -1) {
-		for (size_t i = 0; c < OPT_FIRST && i < n; i++)
-			if (cmd->options[i].letter == c)
-				c = OPT_FIRST + i;
-		if (c >= OPT_FIRST && c < OPT_FIRST + (int)n) {
-			ret->value[c - OPT_FIRST] = optarg ? optarg : "";
-		} else if (c == OPT_JSON) {
-			ret->json = true;
-		} else if (c == OPT_STATE) {
-			ret->state = optarg;
-		} else if (c == OPT_HELP || c == 'h') {
-			print_cmd_help(stdout, cmd);
-			return EXIT_OK;
-		} else {
-			print_cmd_help(stderr, cmd);
-			return EXIT_USAGE;
-		}
-	}
-	ret->argc = argc - optind;
-	ret->argv = argv + optind;
-	if (ret->argc < cmd->min_args ||
-	    (cmd->max_args >= 0 && ret->argc > cmd->max_args)) {
-		print_cmd_help(stderr, cmd);
-		return EXIT_USAGE;
-	}
-	return -1;
-}
-
-static void
-print_help(FILE *f)
-{
-	fputs("usage: gov COMMAND [OPTIONS] [ARGUMENTS]\n\n", f);
-	for (size_t i = 0; i < N_CMDS; i++)
-		fprintf(f, "  %-8s %s\n", cmds[i]->name, cmds[i]->help);
-	fputs("\ngov COMMAND --help shows its options; gov(1) has it all.\n",
-	    f);
-}
-
-static void
-print_option(FILE *f, char letter, const char *name, const char *arg,
-    const char *help)
-{
-	char left[64], brief[5] = "    ";
-
-	if (letter != 0)
-		snprintf(brief, sizeof(brief), "-%c, ", letter);
-	snprintf(left, sizeof(left), "%s--%s%s%s", brief, name,
-	    arg != NULL ? " " : "", arg != NULL ? arg : "");
-	fprintf(f, "  %-24s %s\n", left, help);
-}
-
-static void
-print_cmd_help(FILE *f, const struct cmd *cmd)
-{
-	const struct gov_option *o = cmd->options;
-
-	fprintf(f, "usage: gov %s [OPTIONS]%s%s\n%s\n\n", cmd->name,
-	    *cmd->args != '\0' ? " " : "", cmd->args, cmd->help);
-	for (int i = 0; i < GOV_OPTIONS_MAX && o[i].name != NULL; i++)
-		print_option(f, o[i].letter, o[i].name, o[i].arg, o[i].help);
-	print_option(f, 0, "state", "DIR", "the daemon's state directory");
-	print_option(f, 0, "json", NULL, "print JSON");
-	print_option(f, 'h', "help", NULL, "print this");
+	/* What was lost earlier is not in the buffer any more. */
+	errno = EIO;
+	if ((fflush(stdout) == EOF || ferror(stdout)) && code == EXIT_OK)
+		code = gov_fail("standard output: %s", strerror(errno));
+	return code;
 }

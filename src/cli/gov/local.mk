@@ -17,10 +17,14 @@ libcli_a_SOURCES += \
 	src/cli/gov/cmd_watch.c \
 	src/cli/gov/cmd_web.c \
 	src/cli/gov/cmd_why.c \
+	src/cli/gov/command_line.c \
+	src/cli/gov/command_line.h \
+	src/cli/gov/completion.c \
 	src/cli/gov/everywhere.c \
 	src/cli/gov/gov.h \
 	src/cli/gov/guard.c \
 	src/cli/gov/guard.h \
+	src/cli/gov/help.c \
 	src/cli/gov/operand.c \
 	src/cli/gov/remembered.c \
 	src/cli/gov/restore_rules.c src/cli/gov/restore_rules.h \

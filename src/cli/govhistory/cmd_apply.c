@@ -33,13 +33,18 @@ apply_run(const struct gov_args *args)
 const struct cmd cmd_apply = {
 	.name = "apply",
 	.args = "DIR|FILE.tar|PATCH|- TARGET",
-	.help = "change several files at once, or none",
+	.help = "atomically change files from a directory, tar file or patch",
+	.example = "git diff | gov apply --message 'release 42' - /gov/config/app",
 	.min_args = 2,
 	.max_args = 2,
 	.options = {
-		[OPT_CHECK] = { 'c', "check", "CMD", "only if this succeeds in the copy" },
-		[OPT_MERGE] = { 'm', "merge", NULL, "with what others change meanwhile" },
-		[OPT_DRY_RUN] = { 'n', "dry-run", NULL, "show what would change" },
+		[OPT_CHECK] = { 'c', "check", "CMD",
+		    "run this shell command in the modified copy, and commit only if it "
+		    "succeeds" },
+		[OPT_MERGE] = { 'm', "merge", NULL,
+		    "merge concurrent changes to the same files instead of exiting 4" },
+		[OPT_DRY_RUN] = { 'n', "dry-run", NULL,
+		    "show the diff without changing anything" },
 		[OPT_CONFIRM] = DRAFT_OPTION_CONFIRM,
 		[OPT_FOR] = DRAFT_OPTION_FOR,
 		[OPT_MESSAGE] = DRAFT_OPTION_MESSAGE,

@@ -23,7 +23,8 @@ static int	blame_run(const struct gov_args *);
 const struct cmd cmd_blame = {
 	.name = "blame",
 	.args = "FILE [REVISION]",
-	.help = "show who has changed each line of a file last, and when",
+	.help = "show who last changed each line of a file, and when",
+	.example = "gov blame /gov/config/app.conf",
 	.min_args = 1,
 	.max_args = 2,
 	.run = blame_run,

@@ -11,7 +11,7 @@
 #include "base/json.h"
 #include "govhistory/govhistory.h"
 
-enum { OPT_REV, OPT_UNDO };
+enum { OPT_REV, OPT_UNDO, OPT_MESSAGE };
 
 static bool
 is_at_or_below(const char *path, const char *dir)
@@ -106,11 +106,14 @@ confirm_run(const struct gov_args *args)
 const struct cmd cmd_confirm = {
 	.name = "confirm",
 	.args = "[PATH]",
-	.help = "keep a change that was made with --confirm, or take it back now",
+	.help = "keep a change that has a timed rollback, or roll it back now",
+	.example = "gov confirm /gov/config/firewall",
 	.max_args = 1,
 	.options = {
-		[OPT_REV] = { 'r', "rev", "N", "that one; else your own" },
-		[OPT_UNDO] = { 'u', "undo", NULL, "take it back" },
+		[OPT_REV] = { 'r', "rev", "N",
+		    "select the change by its revision (default: your only pending change)" },
+		[OPT_UNDO] = { 'u', "undo", NULL, "roll the change back now" },
+		[OPT_MESSAGE] = GOV_OPTION_MESSAGE,
 	},
 	.run = confirm_run,
 };

@@ -15,7 +15,8 @@ static int	diff_run(const struct gov_args *);
 const struct cmd cmd_diff = {
 	.name = "diff",
 	.args = "[REVISION [REVISION]] [PATH]",
-	.help = "show what has changed since a revision, between two, or last",
+	.help = "show the differences between revisions as a patch",
+	.example = "gov diff yesterday /gov/config",
 	.max_args = 3,
 	.run = diff_run,
 };

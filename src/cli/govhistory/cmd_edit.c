@@ -65,12 +65,16 @@ edit_run(const struct gov_args *args)
 const struct cmd cmd_edit = {
 	.name = "edit",
 	.args = "PATH",
-	.help = "edit a copy of a file or directory, and publish it at once",
+	.help = "edit a copy of a file or directory, then commit it atomically",
+	.example = "gov edit --message INC-8 --confirm 10m /gov/config/firewall",
 	.min_args = 1,
 	.max_args = 1,
 	.options = {
-		[OPT_CHECK] = { 'c', "check", "CMD", "only if this succeeds in the copy" },
-		[OPT_MERGE] = { 'm', "merge", NULL, "with what others change meanwhile" },
+		[OPT_CHECK] = { 'c', "check", "CMD",
+		    "run this shell command in the modified copy, and commit only if it "
+		    "succeeds" },
+		[OPT_MERGE] = { 'm', "merge", NULL,
+		    "merge concurrent changes to the same files instead of exiting 4" },
 		[OPT_CONFIRM] = DRAFT_OPTION_CONFIRM,
 		[OPT_FOR] = DRAFT_OPTION_FOR,
 		[OPT_MESSAGE] = DRAFT_OPTION_MESSAGE,

@@ -27,19 +27,23 @@ enum { FIRST_PAGE = 25 };
 const struct cmd cmd_log = {
 	.name = "log",
 	.args = "[PATH | members]",
-	.help = "show who has changed what, when and why; or the hosts",
+	.help = "list changes to files or membership, with author, time and reason",
+	.example = "gov log --since 2h /gov/config",
 	.max_args = 1,
 	.options = {
-		[OPT_COUNT] = { 'n', "max-count", "N", "so many changes at most" },
-		[OPT_SINCE] = { 0, "since", "TIME", "after that: 1h, yesterday, "
+		[OPT_COUNT] = { 'n', "max-count", "N",
+		    "show at most N changes (default: no limit)" },
+		[OPT_SINCE] = { 0, "since", "TIME",
+		    "show only changes after TIME, for example 1h, yesterday or "
 		    "2026-12-01T10:00" },
-		[OPT_UNTIL] = { 0, "until", "TIME", "before that" },
-		[OPT_USER] = { 0, "user", "NAME", "by that user, also behind sudo" },
-		[OPT_HOST] = { 0, "host", "NAME", "on that host" },
-		[OPT_ALL] = { 'a', "all", NULL, "also what was there only while a file "
-		    "was saved" },
+		[OPT_UNTIL] = { 0, "until", "TIME", "show only changes before TIME" },
+		[OPT_USER] = { 0, "user", "NAME",
+		    "show only changes by this user, including those made with sudo" },
+		[OPT_HOST] = { 0, "host", "NAME", "show only changes made on this host" },
+		[OPT_ALL] = { 'a', "all", NULL,
+		    "show every revision, including editors' temporary files" },
 		[OPT_EXPORT] = { 0, "git-fast-export", NULL,
-		    "print all of it for git fast-import" },
+		    "export the history as input for git fast-import" },
 	},
 	.run = log_run,
 };

@@ -10,7 +10,8 @@ static int	note_run(const struct gov_args *);
 const struct cmd cmd_note = {
 	.name = "note",
 	.args = "REVISION TEXT",
-	.help = "say why a change was made, for gov log",
+	.help = "add a message to an earlier change",
+	.example = "gov note 4711 'emergency fix for INC-8'",
 	.min_args = 2,
 	.max_args = 2,
 	.run = note_run,
@@ -37,5 +38,5 @@ note_run(const struct gov_args *args)
 		json_decref(reply);
 	}
 	gov_place_fini(&place);
-	return code;
+	return gov_json_done(code);
 }

@@ -128,7 +128,8 @@ proposals_run(const struct gov_args *args)
 	int code;
 
 	if ((args->argc == 0 && (merges || comment != NULL)) || (merges && comment != NULL))
-		return EXIT_HELP;
+		return gov_misuse(
+		    "proposals: use either --merge or --comment, with a proposal number");
 	if (comment != NULL)
 		return review_proposal(args, 0, comment);
 	if (args->argc > 0 && !merges)
@@ -156,20 +157,25 @@ reject_run(const struct gov_args *args)
 const struct cmd cmd_proposals = {
 	.name = "proposals",
 	.args = "[N]",
-	.help = "list the changes that wait for approval, or show one",
+	.help = "list the changes that are waiting for approval, or show one",
+	.example = "gov proposals 7",
 	.max_args = 1,
 	.options = {
-		[OPT_ALL] = { 'a', "all", NULL, "those that have ended, too" },
-		[OPT_MERGE] = { 0, "merge", NULL, "bring what was changed since into your own" },
-		[OPT_COMMENT] = { 'c', "comment", "TEXT", "say that of it" },
+		[OPT_ALL] = { 'a', "all", NULL,
+		    "also list applied, rejected and replaced proposals" },
+		[OPT_MERGE] = { 0, "merge", NULL,
+		    "replace your proposal N with one that includes the changes made since" },
+		[OPT_COMMENT] = { 'c', "comment", "TEXT", "add a comment to proposal N" },
 	},
+	.aliases = { { "message", OPT_COMMENT } },
 	.run = proposals_run,
 };
 
 const struct cmd cmd_approve = {
 	.name = "approve",
 	.args = "N",
-	.help = "say yes to a proposal; the last yes makes the change",
+	.help = "approve a proposal; the last required approval applies it",
+	.example = "gov approve -m 'tested in staging' 7",
 	.min_args = 1,
 	.max_args = 1,
 	.options = { GOV_OPTION_MESSAGE },
@@ -179,9 +185,10 @@ const struct cmd cmd_approve = {
 const struct cmd cmd_reject = {
 	.name = "reject",
 	.args = "N",
-	.help = "end a proposal, another's or your own",
+	.help = "reject a proposal, or withdraw your own",
+	.example = "gov reject -m 'wrong port' 7",
 	.min_args = 1,
 	.max_args = 1,
-	.options = { { 'm', "message", "TEXT", "why" } },
+	.options = { { 'm', "message", "TEXT", "reason for the rejection (required)" } },
 	.run = reject_run,
 };

@@ -17,9 +17,10 @@ enum { NAMES = 256 };
 const struct cmd cmd_show = {
 	.name = "show",
 	.args = "[REVISION]",
-	.help = "show one change, or the last one, with its diff",
+	.help = "show one change and its diff (default: the latest change)",
+	.example = "gov show 4711",
 	.max_args = 1,
-	.options = { { 'p', "proposal", "N", "that proposal instead" } },
+	.options = { { 'p', "proposal", "N", "show proposal N instead of a revision" } },
 	.run = show_run,
 };
 
@@ -164,7 +165,8 @@ show_run(const struct gov_args *args)
 	int code;
 
 	if (args->value[0] != NULL)
-		return args->argc == 0 ? proposal_show(args, args->value[0]) : EXIT_HELP;
+		return args->argc == 0 ? proposal_show(args, args->value[0]) :
+		    gov_misuse("show: specify either a revision or --proposal, not both");
 	if (!gov_find_in_tree(args, "", &place))
 		return EXIT_FAILED;
 	code = show_change(args, &place);

@@ -16,9 +16,10 @@ enum { OPT_DELETE };
 const struct cmd cmd_tag = {
 	.name = "tag",
 	.args = "[NAME [REVISION]]",
-	.help = "name a revision, or say which one has a name; or list the names",
+	.help = "list, create, move or delete names for revisions",
+	.example = "gov tag before-upgrade",
 	.max_args = 2,
-	.options = { [OPT_DELETE] = { 'd', "delete", NULL, "the name goes" } },
+	.options = { [OPT_DELETE] = { 'd', "delete", NULL, "delete the tag NAME" } },
 	.run = tag_run,
 };
 
@@ -70,7 +71,7 @@ change_tag(const struct gov_place *place, const char *name, const char *rev_text
 		json_object_set_new(request, "rev", json_integer((json_int_t)rev));
 	reply = gov_request(place, request);
 	json_decref(reply);
-	return reply != NULL ? EXIT_OK : EXIT_FAILED;
+	return gov_json_done(reply != NULL ? EXIT_OK : EXIT_FAILED);
 }
 
 static int

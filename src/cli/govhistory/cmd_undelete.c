@@ -6,7 +6,7 @@
 #include "govhistory/govhistory.h"
 #include "govhistory/restore.h"
 
-enum { OPT_DRY_RUN, OPT_MESSAGE };
+enum { OPT_DRY_RUN, OPT_MESSAGE, OPT_GLASS };
 
 static int
 undelete_run(const struct gov_args *args)
@@ -19,12 +19,15 @@ undelete_run(const struct gov_args *args)
 const struct cmd cmd_undelete = {
 	.name = "undelete",
 	.args = "PATH...",
-	.help = "bring back what was removed, as it was last",
+	.help = "restore deleted files or directories",
+	.example = "gov undelete /gov/config/app.conf",
 	.min_args = 1,
 	.max_args = -1,
 	.options = {
-		[OPT_DRY_RUN] = { 'n', "dry-run", NULL, "show what would change" },
+		[OPT_DRY_RUN] = { 'n', "dry-run", NULL,
+		    "show the diff without changing anything" },
 		[OPT_MESSAGE] = GOV_OPTION_MESSAGE,
+		[OPT_GLASS] = GOV_OPTION_GLASS,
 	},
 	.run = undelete_run,
 };

@@ -33,10 +33,12 @@ struct draft_end {
 
 /* Of the commands that have both. */
 #define DRAFT_OPTION_CONFIRM \
-	{ 0, "confirm", "TIME", "take it back unless gov confirm comes within 10m, say" }
-#define DRAFT_OPTION_FOR { 0, "for", "TIME", "take it back after 2h, say" }
+	{ 0, "confirm", "DURATION", "roll the change back unless 'gov confirm' is run within " \
+	    "this time, for example 10m" }
+#define DRAFT_OPTION_FOR \
+	{ 0, "for", "DURATION", "make a temporary change: roll it back after this time" }
 /* Their -m is --merge. */
-#define DRAFT_OPTION_MESSAGE { 0, "message", "TEXT", "what is to be said of the change" }
+#define DRAFT_OPTION_MESSAGE { 0, "message", "TEXT", GOV_HELP_MESSAGE }
 /* Their values, or NULL.  An exit code; it prints what is wrong. */
 int draft_parse_trial(const char *confirm, const char *lasts, struct draft_end *);
 /* One file gets that content, whatever it has, without a copy.  Likewise. */

@@ -20,18 +20,21 @@ enum { OPT_USES, OPT_EXPIRES, OPT_ADDRESS, OPT_ROLE, OPT_ALLOW };
 const struct cmd cmd_invite = {
 	.name = "invite",
 	.args = "",
-	.help = "print a code by which another host joins this cluster",
+	.help = "create a join token for adding a host to the cluster",
+	.example = "gov invite --role observer --uses 10 --expires 1d",
 	.max_args = 0,
 	.options = {
-		[OPT_USES] = { 0, "uses", "N", "it is good for N hosts, not one" },
-		[OPT_EXPIRES] = { 0, "expires", "TIME",
-		    "it ends after that, 30m or 2d, not an hour" },
+		[OPT_USES] = { 0, "uses", "N",
+		    "number of hosts that can join with the token, up to 1000 (default: 1)" },
+		[OPT_EXPIRES] = { 0, "expires", "DURATION",
+		    "lifetime of the token (default: 1h)" },
 		[OPT_ADDRESS] = { 0, "address", "ADDR:PORT",
-		    "where it finds this host, if elsewhere" },
+		    "address that the new host contacts (default: this host, then up to two "
+		    "voters)" },
 		[OPT_ROLE] = { 0, "role", "voter|observer",
-		    "whether it may ever vote; default: voter" },
+		    "role of the new host; an observer never votes (default: voter)" },
 		[OPT_ALLOW] = { 0, "allow", "PATH,...",
-		    "it may change these places, and no others" },
+		    "restrict the new host's writes to these paths (default: unrestricted)" },
 	},
 	.run = invite_run,
 };

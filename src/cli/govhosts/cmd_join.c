@@ -18,20 +18,29 @@
 
 static int	join_run(const struct gov_args *);
 
-enum { OPT_CONF, OPT_NAME, OPT_LISTEN, OPT_FROM };
+enum { OPT_CONF, OPT_NAME, OPT_LISTEN, OPT_FROM, OPT_MOUNT };
 
 const struct cmd cmd_join = {
 	.name = "join",
-	.args = "CODE",
-	.help = "make this host one of the cluster that gave the code",
+	.args = "TOKEN",
+	.help = "add this host to a cluster, using a token from 'gov invite'",
+	.example = "gov join --name b \"$token\"",
 	.min_args = 1,
 	.max_args = 1,
 	.options = {
-		[OPT_CONF] = { 'c', "config", "FILE", "write this configuration" },
-		[OPT_NAME] = { 0, "name", "NAME", "the host's name" },
+		[OPT_CONF] = { 'c', "config", "FILE",
+		    "configuration file to create if it does not exist (default: "
+		    "/etc/govfs/govfs.conf; none with --state)" },
+		[OPT_NAME] = { 0, "name", "NAME",
+		    "name of this host in the cluster (default: the hostname up to the first "
+		    "dot)" },
 		[OPT_LISTEN] = { 0, "listen", "ADDR:PORT",
-		    "where the others find it" },
-		[OPT_FROM] = { 0, "from", "URL", "get the tree from the cluster's archive" },
+		    "address at which other hosts connect to this host (default: the local "
+		    "address that reached the cluster, port 7440)" },
+		[OPT_FROM] = { 0, "from", "URL",
+		    "load the initial data from the cluster's archive instead of from another "
+		    "host" },
+		[OPT_MOUNT] = HOST_OPTION_MOUNT,
 	},
 	.run = join_run,
 };
@@ -106,6 +115,7 @@ static int
 join_run(const struct gov_args *args)
 {
 	const struct join join = { .code = args->argv[0], .state = args->state,
+	    .mount = args->mount,
 	    .conf = args->value[OPT_CONF] == NULL && args->state == NULL ?
 		CONF_DEFAULT_PATH : args->value[OPT_CONF],
 	    .name = args->value[OPT_NAME], .listen = args->value[OPT_LISTEN] };
@@ -115,6 +125,9 @@ join_run(const struct gov_args *args)
 	bool runs;
 	int err;
 
+	if (args->mount != NULL && (*args->mount != '/' || join.conf == NULL))
+		return gov_misuse("join: --mount must be an absolute path, and with --state it "
+		    "requires --config");
 	if (state == NULL)
 		state = gov_configured_state(join.conf);
 	if (prepare_host(from, &join, state) != EXIT_OK)

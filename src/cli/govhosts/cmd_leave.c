@@ -12,8 +12,11 @@ static int	leave_run(const struct gov_args *);
 const struct cmd cmd_leave = {
 	.name = "leave",
 	.args = "",
-	.help = "take this host out of its cluster",
+	.help = "remove this host from its cluster",
+	.example = "gov leave -m decommissioned",
 	.max_args = 0,
+	.needs_state = true,
+	.options = { GOV_OPTION_MESSAGE },
 	.run = leave_run,
 };
 
@@ -42,7 +45,7 @@ ask_to_leave(const struct gov_place *place, const char *host, bool seems_gone)
 static int
 leave_run(const struct gov_args *args)
 {
-	const char *state = args->state != NULL ? args->state : gov_configured_state(NULL);
+	const char *state = args->state;
 	struct gov_place place;
 	json_t *st;
 	char host[64];
@@ -60,8 +63,10 @@ leave_run(const struct gov_args *args)
 	if (code != EXIT_OK)
 		return code;
 	if (gov_stop_host(state))
-		printf("%s has left, and govfsd is stopped; %s may be removed\n", host, state);
+		fprintf(gov_json_enabled() ? stderr : stdout,
+		    "%s has left, and govfsd is stopped; %s may be removed\n", host, state);
 	else
-		printf("%s has left; stop govfsd, then %s may be removed\n", host, state);
-	return EXIT_OK;
+		fprintf(gov_json_enabled() ? stderr : stdout,
+		    "%s has left; stop govfsd, then %s may be removed\n", host, state);
+	return gov_json_done(EXIT_OK);
 }

@@ -10,12 +10,26 @@
 static int	member_run(const struct gov_args *);
 static json_t  *request_of(const struct gov_args *);
 
+static const struct gov_action actions[] = {
+	{ "promote", "HOST", "make the host eligible to vote, or end a drain" },
+	{ "demote", "HOST", "make the host an observer, which never votes" },
+	{ "drain", "HOST", "move the host's vote and leadership elsewhere before maintenance" },
+	{ "remove", "HOST", "remove the host from the cluster, even if it is down" },
+	{ "allow", "HOST PATH...", "restrict the host's writes to these paths; / allows all" },
+	{ "accept", "HOST KEY", "accept the new public key of a host that lost its disk" },
+	{ "move", "HOST ADDR:PORT", "set the host's address when there is no quorum" },
+	{ NULL, NULL, NULL },
+};
+
 const struct cmd cmd_member = {
 	.name = "member",
-	.args = "promote|demote|drain|remove|allow|accept|move HOST",
-	.help = "change a host's part in the cluster, or what it may change",
+	.args = "ACTION HOST [ARGUMENT...]",
+	.help = "change a host's role, permissions, key or address, or remove it",
+	.example = "gov member drain b -m 'kernel upgrade'",
+	.actions = actions,
 	.min_args = 2,
 	.max_args = -1,
+	.options = { GOV_OPTION_MESSAGE },
 	.run = member_run,
 };
 
@@ -59,11 +73,8 @@ member_run(const struct gov_args *args)
 	gov_place_fini(&place);
 	if (reply == NULL)
 		return EXIT_FAILED;
-	if (args->json)
-		gov_print_json(reply);
-	else
-		json_decref(reply);
-	return code;
+	json_decref(reply);
+	return gov_json_done(code);
 }
 
 /* NULL: that is none. */

@@ -14,16 +14,18 @@ static int	ask_voters(const struct gov_args *, const char *text);
 static int	by_part(const void *, const void *);
 static void	print_host(const json_t *host);
 
-enum { OPT_VOTERS };
+enum { OPT_VOTERS, OPT_MESSAGE };
 
 const struct cmd cmd_members = {
 	.name = "members",
 	.args = "",
-	.help = "show the cluster's hosts, their parts and why",
+	.help = "list the hosts and their roles, or set the number of voters",
+	.example = "gov members --voters 5",
 	.max_args = 0,
 	.options = {
 		[OPT_VOTERS] = { 0, "voters", "N",
-		    "so many vote: 1, 3, 5, 7 or auto" },
+		    "set the number of voters: 1, 3, 5, 7 or auto (initially auto)" },
+		[OPT_MESSAGE] = GOV_OPTION_MESSAGE,
 	},
 	.run = members_run,
 };
@@ -70,7 +72,7 @@ ask_voters(const struct gov_args *args, const char *text)
 	reply = gov_ask(args, NULL, json_pack("{s:s, s:I}", "request", "voters", "voters",
 	    (json_int_t)n));
 	json_decref(reply);
-	return reply == NULL ? EXIT_FAILED : EXIT_OK;
+	return gov_json_done(reply == NULL ? EXIT_FAILED : EXIT_OK);
 }
 
 /* Leader, voters, standbys, observers: then by name. */

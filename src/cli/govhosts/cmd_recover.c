@@ -22,11 +22,15 @@ enum { OPT_THIS, OPT_YES };
 const struct cmd cmd_recover = {
 	.name = "recover",
 	.args = "--from-this-host",
-	.help = "most hosts are lost for good: go on with this one's tree",
+	.help = "start a new cluster from this host after permanent quorum loss",
+	.example = "gov recover --from-this-host",
 	.max_args = 0,
+	.needs_state = true,
 	.options = {
-		[OPT_THIS] = { 0, "from-this-host", NULL, "its tree is the one to keep" },
-		[OPT_YES] = { 'y', "yes", NULL, "don't ask" },
+		[OPT_THIS] = { 0, "from-this-host", NULL,
+		    "use this host's data; commits that it has not received are lost "
+		    "(required)" },
+		[OPT_YES] = { 'y', "yes", NULL, "do not ask for confirmation" },
 	},
 	.run = recover_run,
 };
@@ -34,7 +38,7 @@ const struct cmd cmd_recover = {
 static int
 recover_run(const struct gov_args *args)
 {
-	const char *state = args->state != NULL ? args->state : gov_configured_state(NULL);
+	const char *state = args->state;
 	char tar[PATH_MAX], conf[PATH_MAX], old[PATH_MAX];
 	struct gov_place place;
 	json_t *st;
@@ -70,11 +74,12 @@ recover_run(const struct gov_args *args)
 		code = host_gov((const char *[]){"init", "--from", tar, NULL}, state);
 	if (code != EXIT_OK)
 		return code;
-	printf("created a new cluster from this host's data, with a backup in %s; the previous "
+	fprintf(gov_json_enabled() ? stderr : stdout,
+	    "created a new cluster from this host's data, with a backup in %s; the previous "
 	    "state is in %s.  %s; then run 'gov invite' here, and 'gov join' on the other hosts "
 	    "once their state directories are moved away\n", tar, old, gov_start_host(state) ?
 	    "govfsd is running" : "Start govfsd");
-	return EXIT_OK;
+	return gov_json_done(EXIT_OK);
 }
 
 static bool

@@ -13,8 +13,10 @@ static int	transfer_lead(struct gov_place *, const char *from, const char *to);
 const struct cmd cmd_transfer = {
 	.name = "transfer",
 	.args = "[HOST]",
-	.help = "let that host lead, or this one",
+	.help = "transfer Raft leadership to a voter (default: this host)",
+	.example = "gov transfer b",
 	.max_args = 1,
+	.options = { GOV_OPTION_MESSAGE },
 	.run = transfer_run,
 };
 
@@ -39,7 +41,7 @@ transfer_run(const struct gov_args *args)
 		    args->argv[0] : gov_str(st, "name"));
 	json_decref(st);
 	gov_place_fini(&place);
-	return code;
+	return gov_json_done(code);
 }
 
 static int

@@ -11,6 +11,11 @@
 
 #include "govcommon/govcommon.h"
 
+/* For the commands that set up a host, which has no mount yet. */
+#define HOST_OPTION_MOUNT \
+	{ 0, "mount", "DIR", "mount point to write to the new configuration file, as an " \
+	    "absolute path (default: " GOV_MOUNT_DEFAULT ")" }
+
 extern const struct cmd cmd_invite, cmd_join, cmd_leave, cmd_member,
     cmd_members, cmd_recover, cmd_transfer;
 

@@ -110,7 +110,8 @@ rules_run(const struct gov_args *args)
 const struct cmd cmd_rules = {
 	.name = "rules",
 	.args = "PATH",
-	.help = "show the rules that a change there has to meet, and whose they are",
+	.help = "show the validation, approval and freeze rules for a path",
+	.example = "gov rules /gov/config/app.json",
 	.min_args = 1,
 	.max_args = 1,
 	.run = rules_run,

@@ -18,7 +18,7 @@
 #include "govrules/step.h"
 #include "rules/rules.h"
 
-enum { OPT_HOSTS, OPT_WITHIN, OPT_WAIT, OPT_WITHDRAW, OPT_SERVE, OPT_PROGRAMS };
+enum { OPT_HOSTS, OPT_WITHIN, OPT_WAIT, OPT_WITHDRAW, OPT_SERVE, OPT_PROGRAMS, OPT_MESSAGE };
 
 #define WITHIN_DEFAULT "10m"
 #define LOOK_MS 100
@@ -232,9 +232,12 @@ step_run(const struct gov_args *args)
 	uint64_t shown;
 	int code;
 
-	if ((serves && args->argc > 0) || (args->value[OPT_HOSTS] != NULL && args->argc < 2) ||
-	    (args->value[OPT_WITHDRAW] != NULL && args->argc != 1))
-		return EXIT_HELP;
+	if (serves && args->argc > 0)
+		return gov_misuse("step: --serve takes no operands");
+	if (args->value[OPT_HOSTS] != NULL && args->argc < 2)
+		return gov_misuse("step: --hosts requires a job name and a program");
+	if (args->value[OPT_WITHDRAW] != NULL && args->argc != 1)
+		return gov_misuse("step: --withdraw requires exactly one job name");
 	if (args->argc > 0 && !rule_is_program(slice_str(args->argv[0])))
 		return gov_usage("%s: a step name must be at most %d letters, digits, '_', '.' or "
 		    "'-'",
@@ -253,15 +256,26 @@ step_run(const struct gov_args *args)
 const struct cmd cmd_step = {
 	.name = "step",
 	.args = "[NAME [-- PROGRAM ARGUMENT...]]",
-	.help = "run a program on all hosts that it concerns, or show how far that is",
+	.help = "run a job on selected hosts, or show the progress of jobs",
+	.example = "gov step --hosts db migrate-42 -- migrate --to 42",
 	.max_args = -1,
+	.program_operand = 2,
 	.options = {
-		[OPT_HOSTS] = { 0, "hosts", "LABELS", "as db, zone=a or all" },
-		[OPT_WITHIN] = { 0, "within", "TIME", "else it is withdrawn; " WITHIN_DEFAULT },
-		[OPT_WAIT] = { 'w', "wait", NULL, "for the end of one that was begun" },
-		[OPT_WITHDRAW] = { 0, "withdraw", NULL, "one that is open" },
-		[OPT_SERVE] = { 0, "serve", NULL, "run this host's steps, for ever" },
-		[OPT_PROGRAMS] = { 0, "programs", "DIR", "for that; /etc/govfs/steps" },
+		[OPT_HOSTS] = { 0, "hosts", "LABELS",
+		    "run on the hosts with any of these comma-separated labels, for example "
+		    "db, zone=a, host=NAME or all" },
+		[OPT_WITHIN] = { 0, "within", "DURATION",
+		    "cancel the job if it has not finished after this time (default: "
+		    WITHIN_DEFAULT ")" },
+		[OPT_WAIT] = { 'w', "wait", NULL, "wait for the existing job NAME to end" },
+		[OPT_WITHDRAW] = { 0, "withdraw", NULL, "cancel the unfinished job NAME" },
+		[OPT_SERVE] = { 0, "serve", NULL,
+		    "run the jobs addressed to this host until stopped (used by "
+		    "govfs-steps.service)" },
+		[OPT_PROGRAMS] = { 0, "programs", "DIR",
+		    "with --serve: directory of job programs (default: /etc/govfs/steps)" },
+		[OPT_MESSAGE] = GOV_OPTION_MESSAGE,
 	},
+	.aliases = { { "timeout", OPT_WITHIN }, { "cancel", OPT_WITHDRAW } },
 	.run = step_run,
 };

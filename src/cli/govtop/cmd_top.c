@@ -65,11 +65,15 @@ top_run(const struct gov_args *args)
 const struct cmd cmd_top = {
 	.name = "top",
 	.args = "[PATH]",
-	.help = "show the cluster live: health, hosts, writes, locks, who is busy",
+	.help = "show a live view of health, hosts, writes and locks",
+	.example = "gov top --delay 5s",
 	.max_args = 1,
 	.options = {
-		[OPT_ONCE] = { '1', "once", NULL, "print it, and end; so without a terminal" },
-		[OPT_DELAY] = { 'd', "delay", "SECONDS", "between two looks, not one" },
+		[OPT_ONCE] = { '1', "once", NULL,
+		    "print one report and exit (the default without a terminal)" },
+		[OPT_DELAY] = { 'd', "delay", "DURATION",
+		    "refresh interval, from 100ms to 1h (default: 1s)" },
 	},
+	.aliases = { { "interval", OPT_DELAY } },
 	.run = top_run,
 };

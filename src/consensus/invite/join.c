@@ -135,6 +135,7 @@ write_conf(const struct join *j, const uint8_t cluster[16], const char *shared,
 	if (dprintf(fd, "# govfs.conf(5) explains every key.\n" CONF_JOINED "%s.\n"
 	    "# Should its disk be lost, it joins it again: govfsd(8), LOST DISKS.\n\n"
 	    "[host]\nname = %s\nlisten = %s\n", id, ret->name, ret->address) < 0 ||
+	    (j->mount != NULL && dprintf(fd, "mountpoint = %s\n", j->mount) < 0) ||
 	    (j->state != NULL && dprintf(fd, "state = %s\n", j->state) < 0) ||
 	    (shared[0] != '\0' && dprintf(fd, "\n[cluster]\n%s", shared) < 0)) {
 		err = -errno;

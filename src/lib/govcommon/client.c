@@ -19,6 +19,7 @@
 
 #include "base/clock.h"
 #include "base/hex.h"
+#include "base/json.h"
 #include "base/limits.h"
 #include "govcommon/govcommon.h"
 
@@ -121,9 +122,13 @@ json_t *
 gov_request(const struct gov_place *place, json_t *request)
 {
 	bool changes = is_change(request);
+	const char *message = getenv("GOV_MESSAGE");
 	json_t *reply;
-	int fd = ask_patiently(place, request, false, &reply);
+	int fd;
 
+	if (message != NULL && strlen(message) <= LIMIT_MESSAGE)
+		json_set_text(request, "message", message);
+	fd = ask_patiently(place, request, false, &reply);
 	if (fd == -EPIPE && changes) {
 		gov_fail("%s: govfsd exited before replying, so the change may or may not have "
 		    "been made; it is safe to run the command again", place->control);
@@ -355,6 +360,8 @@ gov_attend(struct gov_place *place, int *ret_code)
 		}
 	}
 	waitpid(pid, &status, 0);
+	if (WIFEXITED(status))
+		gov_json_note_printed();
 	*ret_code = WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILED;
 	gov_place_fini(place);
 	return true;
@@ -423,12 +430,4 @@ gov_json_hex(const void *bytes, size_t len)
 	text = json_string(hex);
 	free(hex);
 	return text;
-}
-
-void
-gov_print_json(json_t *obj)
-{
-	json_dumpf(obj, stdout, JSON_COMPACT | JSON_REAL_PRECISION(10));
-	putchar('\n');
-	json_decref(obj);
 }

@@ -40,6 +40,7 @@ gov_complain(int code, const char *fmt, ...)
 	fflush(stdout);
 	va_start(ap, fmt);
 	if (vasprintf(&text, fmt, ap) != -1) {
+		gov_json_note_error(code, text);
 		fputs("gov: ", stderr);
 		print_shown(stderr, text);
 		fputc('\n', stderr);

@@ -91,15 +91,81 @@ mount_of(const char *path)
 	return ret;
 }
 
-static bool
-is_in_govfs(const char *path)
+static char *
+mount_containing(const char *path)
 {
 	char *abs = absolute_path(path), *mount = abs != NULL ? mount_of(abs) : NULL;
-	bool ret = mount != NULL;
 
-	free(mount);
 	free(abs);
-	return ret;
+	return mount;
+}
+
+/* Any user can give a FUSE mount our type, so only root's and the caller's mounts count. */
+static char *
+only_mount(void)
+{
+	FILE *f = setmntent("/proc/self/mounts", "r");
+	char own[32], *found = NULL;
+	bool several = false;
+	struct mntent *m;
+
+	if (f == NULL)
+		return NULL;
+	snprintf(own, sizeof(own), "user_id=%u", (unsigned)geteuid());
+	while ((m = getmntent(f)) != NULL) {
+		if (strcmp(m->mnt_type, "fuse.govfs") != 0 ||
+		    (hasmntopt(m, "user_id=0") == NULL && hasmntopt(m, own) == NULL))
+			continue;
+		if (found == NULL)
+			found = strdup(m->mnt_dir);
+		else
+			several |= strcmp(found, m->mnt_dir) != 0;
+	}
+	endmntent(f);
+	if (!several)
+		return found;
+	free(found);
+	found = mount_containing(".");
+	if (found == NULL)
+		gov_note("several govfs mounts exist; select one with --mount DIR");
+	return found;
+}
+
+/* The mount to use when the command line names none; NULL: use the configured state directory.
+ * If the machine has a host of its own, even a stopped one, no other cluster is picked. */
+static char *
+implied_mount(bool in_tree)
+{
+	char identity[PATH_MAX + 16], *mount = in_tree ? mount_containing(".") : NULL;
+
+	if (mount == NULL)
+		mount = mount_containing(GOV_MOUNT_DEFAULT);
+	if (mount != NULL)
+		return mount;
+	snprintf(identity, sizeof(identity), "%s/identity", gov_configured_state(NULL));
+	return access(identity, F_OK) != 0 && errno == ENOENT ? only_mount() : NULL;
+}
+
+/* Applies --mount.  place->mount is the mount of the path operand, if there is one. */
+static bool
+select_mount(const char *given, const char *path, struct gov_place *place)
+{
+	char real[PATH_MAX], *mount = mount_containing(given);
+
+	if (mount == NULL && realpath(given, real) != NULL)
+		mount = mount_of(real);
+	if (mount != NULL && (place->mount == NULL || strcmp(place->mount, mount) == 0)) {
+		free(place->mount);
+		place->mount = mount;
+		return true;
+	}
+	if (mount == NULL)
+		gov_fail("--mount %s: not inside a govfs mount", given);
+	else
+		gov_fail("%s: in the mount %s, but --mount selects %s", path, place->mount, mount);
+	free(mount);
+	gov_place_fini(place);
+	return false;
 }
 
 /* The daemon of a mount, as the mount names it. */
@@ -126,28 +192,29 @@ control_of(const char *mount)
 static bool
 find_daemon(const struct gov_args *args, const char *path, bool in_tree, struct gov_place *ret)
 {
-	const char *shown = path != NULL ? path : GOV_MOUNT_DEFAULT;
 	const char *state = args->state;
 	char *abs;
 
 	*ret = (struct gov_place){ 0 };
-	if (path == NULL && state == NULL && in_tree && is_in_govfs("."))
-		shown = ".";
-	if (path != NULL || state == NULL) {
-		abs = absolute_path(shown);
+	if (path == NULL && state == NULL && args->mount == NULL)
+		ret->mount = implied_mount(in_tree);
+	if (path != NULL) {
+		abs = absolute_path(path);
 		ret->mount = abs != NULL ? mount_of(abs) : NULL;
-		if (ret->mount != NULL && path != NULL) {
+		if (ret->mount != NULL) {
 			const char *rel = abs + strlen(ret->mount);
 			ret->rel = strdup(rel + strspn(rel, "/"));
 		}
 		free(abs);
-		if (path != NULL && ret->mount == NULL && in_tree && *path != '/')
+		if (ret->mount == NULL && in_tree && *path != '/')
 			return find_daemon(args, NULL, false, ret);
-		if (path != NULL && ret->mount == NULL) {
+		if (ret->mount == NULL) {
 			gov_fail("%s: not inside a govfs mount", path);
 			return false;
 		}
 	}
+	if (args->mount != NULL && !select_mount(args->mount, path, ret))
+		return false;
 	if (ret->mount != NULL && state == NULL) {
 		ret->control = control_of(ret->mount);
 		if (ret->control != NULL)
@@ -170,14 +237,14 @@ static void *
 end_unanswered(void *what)
 {
 	sleep(LIMIT_CTL_ANSWER_S);
-	_exit(gov_no_answer(what));
+	_exit(gov_json_finish(gov_no_answer(what)));
 }
 
 static bool
 find_daemon_in_time(const struct gov_args *args, const char *path, bool in_tree,
     struct gov_place *ret)
 {
-	const char *what = path != NULL ? path : GOV_MOUNT_DEFAULT;
+	const char *what = path != NULL ? path : args->mount != NULL ? args->mount : "govfs";
 	pthread_t watch;
 	bool found;
 	int err;
@@ -230,13 +297,11 @@ gov_find_in_tree(const struct gov_args *args, const char *path, struct gov_place
 	return ret->rel != NULL;
 }
 
-bool
-gov_find_mount(const struct gov_args *args, struct gov_place *ret)
+static bool
+ask_mountpoint(struct gov_place *ret)
 {
 	json_t *status;
 
-	if (!gov_find_in_tree(args, "", ret))
-		return false;
 	status = ret->mount != NULL ? NULL :
 	    gov_request(ret, json_pack("{s:s}", "request", "status"));
 	if (status != NULL)
@@ -245,6 +310,23 @@ gov_find_mount(const struct gov_args *args, struct gov_place *ret)
 	if (ret->mount == NULL)
 		gov_place_fini(ret);
 	return ret->mount != NULL;
+}
+
+bool
+gov_find_mount(const struct gov_args *args, struct gov_place *ret)
+{
+	return gov_find_in_tree(args, "", ret) && ask_mountpoint(ret);
+}
+
+bool
+gov_find_default_mount(const struct gov_args *args, struct gov_place *ret)
+{
+	if (!gov_find(args, NULL, ret) || !ask_mountpoint(ret))
+		return false;
+	if (gov_is_in_tree(args, ret->mount))
+		return true;
+	gov_place_fini(ret);
+	return false;
 }
 
 void

@@ -28,12 +28,14 @@ enum {
 	EXIT_PROPOSED = 9, /* nothing has changed yet: it waits for approval */
 };
 
-enum { GOV_OPTIONS_MAX = 10 };
+enum { GOV_OPTIONS_MAX = 12, GOV_ALIASES_MAX = 2 };
 
 struct gov_args {
 	const char *value[GOV_OPTIONS_MAX]; /* by index; "" for a given flag,
 					     * NULL: not given */
 	bool json;	  /* --json */
+	bool help;	  /* --help */
+	const char *mount; /* --mount DIR, NULL: not given */
 	const char *state; /* --state DIR, NULL: not given */
 	int argc;	  /* operands */
 	char **argv;
@@ -48,18 +50,39 @@ struct gov_option {
 };
 
 /* Of commands that change the tree: gov_say(), before they run. */
-#define GOV_OPTION_MESSAGE \
-	{ 'm', "message", "TEXT", "what is to be said of the change" }
+#define GOV_HELP_MESSAGE "record TEXT as the reason for the change"
+#define GOV_OPTION_MESSAGE { 'm', "message", "TEXT", GOV_HELP_MESSAGE }
 #define GOV_OPTION_GLASS \
-	{ 0, "break-glass", NULL, "pass approval and frozen times, with a message why" }
+	{ 0, "break-glass", NULL, "bypass approval and freeze windows; requires --message" }
+/* Every command accepts --mount.  This entry adds -m, for the commands that always had it. */
+#define GOV_OPTION_MOUNT \
+	{ 'm', "mount", "DIR", "use the govfs mounted at DIR (default: " GOV_MOUNT_DEFAULT \
+	    ", else the only govfs mount)" }
+
+/* A second long name for cmd.options[option]. */
+struct gov_alias {
+	const char *name;
+	int option;
+};
+
+/* A keyword in the first operand, such as "drain" in gov member drain. */
+struct gov_action {
+	const char *name, *args, *help;
+};
 
 struct cmd {
 	const char *name;
 	const char *args; /* for the usage line */
 	const char *help; /* one line */
+	const char *example; /* one command line */
+	const struct gov_action *actions; /* NULL, or a list that ends with a NULL name */
 	int min_args, max_args; /* operands; max -1: any number */
+	int program_operand; /* position, from 1, of an operand that names a program to run.
+			      * All later words belong to that program.  0: none */
+	bool needs_state; /* set gov_args.state to the state directory of the selected daemon */
 	int misused; /* what a wrong command line exits with; 0: EXIT_USAGE */
 	struct gov_option options[GOV_OPTIONS_MAX];
+	struct gov_alias aliases[GOV_ALIASES_MAX];
 	int (*run)(const struct gov_args *); /* returns EXIT_* */
 };
 
@@ -69,6 +92,7 @@ int gov_complain(int code, const char *fmt, ...) __attribute__((format(printf, 2
 extern int gov_failed;
 #define gov_fail(...) gov_complain(gov_failed, __VA_ARGS__)
 #define gov_usage(...) gov_complain(EXIT_USAGE, __VA_ARGS__)
+#define gov_misuse(...) gov_complain(EXIT_HELP, __VA_ARGS__) /* the usage line follows */
 #define gov_note(...) ((void)gov_complain(EXIT_OK, __VA_ARGS__)) /* it is no failure */
 /* A line to stdout.  On a terminal what is no text in it is shown as \ooo, as in all that
  * goes to stderr; scripts get it as it is. */
@@ -102,9 +126,12 @@ bool gov_is_in_tree(const struct gov_args *, const char *path); /* that alone */
 bool gov_find_in_tree(const struct gov_args *, const char *path, struct gov_place *);
 /* The mount that we are in, that of --state, or the default. */
 bool gov_find_mount(const struct gov_args *, struct gov_place *);
+/* The same, but the working directory only decides between otherwise equal mounts. */
+bool gov_find_default_mount(const struct gov_args *, struct gov_place *);
 void gov_place_fini(struct gov_place *);
 
-/* run.c: runs a program in that directory, or in ours; its exit code, or -errno. */
+/* run.c: runs a program in that directory, or in ours; its exit code, or -errno.  Under
+ * --json, the program's standard output goes to standard error. */
 int gov_run(const char *dir, const char *const argv[]);
 int gov_run_into(const char *dir, const char *const argv[], int output);
 /* With its unit enabled, as by the package, the host of this machine starts when it has been
@@ -160,8 +187,17 @@ void gov_json_set_path(json_t *, const char *path);
 char *gov_json_path(const json_t *, const char *key);
 /* Bytes as a JSON string of hexadecimal digits. */
 json_t *gov_json_hex(const void *, size_t len);
-/* Prints one JSON object on a line and frees it; the answer's "ok" is left out. */
+
+/* json_output.c: prints one JSON object on a line and frees it. */
 void gov_print_json(json_t * /* takes */);
+void gov_json_enable(void); /* --json was given */
+bool gov_json_enabled(void);
+/* For a change that has no other result: prints {"ok":true} on success.  Returns the code. */
+int gov_json_done(int code);
+/* Prints the error object if one is due, and returns the code.  Only _exit(2) needs this. */
+int gov_json_finish(int code);
+void gov_json_note_error(int code, const char *text);
+void gov_json_note_printed(void); /* a child process has printed the result */
 
 /* revision.c: when_parse(), by the tree's time: this host's clock may be wrong. */
 bool gov_parse_time(const struct gov_place *, const char *text, uint64_t *ret_ns);

@@ -52,7 +52,19 @@ run_into(const struct outside *o, int fd)
 int
 outside_run(const struct outside *o)
 {
-	return run_into(o, STDOUT_FILENO);
+	json_t *result;
+	int fd, code;
+
+	if (!gov_json_enabled())
+		return run_into(o, STDOUT_FILENO);
+	fd = memfd_create("result", MFD_CLOEXEC);
+	if (fd < 0)
+		return gov_fail_errno("memfd_create", -errno);
+	code = run_into(o, fd);
+	if (lseek(fd, 0, SEEK_SET) == 0 && (result = gov_read_json(fd)) != NULL)
+		gov_print_json(result);
+	close(fd);
+	return code;
 }
 
 int

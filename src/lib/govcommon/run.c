@@ -15,7 +15,7 @@
 int
 gov_run(const char *dir, const char *const argv[])
 {
-	return gov_run_into(dir, argv, STDOUT_FILENO);
+	return gov_run_into(dir, argv, gov_json_enabled() ? STDERR_FILENO : STDOUT_FILENO);
 }
 
 int

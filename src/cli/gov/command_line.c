@@ -1,0 +1,149 @@
+/*
+ * command_line.c: splits a command line into options and operands.
+ */
+#include "config.h"
+
+#include "gov/command_line.h"
+
+#include <getopt.h>
+#include <string.h>
+
+enum { SLOT_MOUNT = GOV_OPTIONS_MAX, SLOT_STATE, SLOT_JSON, SLOT_HELP };
+/* Results of getopt_long(): an operand, and the long option in slot 0. */
+enum { GETOPT_OPERAND = 1, GETOPT_SLOT = 256 };
+
+struct parser {
+	const struct cmd *cmd;
+	struct cmd_option options[CMD_OPTIONS_MAX];
+	size_t n_options;
+	struct option longs[CMD_OPTIONS_MAX + 1];
+	char shorts[2 * CMD_OPTIONS_MAX + 3];
+};
+
+static const struct cmd_option common_options[] = {
+    {{0, "mount", "DIR", "use the govfs mounted at DIR (default: the mount of the path "
+	"operand, else " GOV_MOUNT_DEFAULT ", else the only govfs mount)"}, SLOT_MOUNT, NULL},
+    {{0, "state", "DIR", "state directory of the host (default: found through the mount, "
+	"else " GOV_STATE_DEFAULT ")"}, SLOT_STATE, NULL},
+    {{0, "json", NULL, "print results and errors as JSON, one object per line"}, SLOT_JSON, NULL},
+    {{'h', "help", NULL, "show this help"}, SLOT_HELP, NULL},
+};
+
+size_t
+cmd_list_options(const struct cmd *cmd, struct cmd_option ret[CMD_OPTIONS_MAX])
+{
+	bool has_mount = false;
+	size_t n = 0;
+
+	for (int i = 0; i < GOV_OPTIONS_MAX && cmd->options[i].name != NULL; i++) {
+		const struct gov_option *o = &cmd->options[i];
+
+		ret[n++] = (struct cmd_option){*o, i, NULL};
+		has_mount |= strcmp(o->name, "mount") == 0;
+		for (int k = 0; k < GOV_ALIASES_MAX && cmd->aliases[k].name != NULL; k++) {
+			if (cmd->aliases[k].option == i)
+				ret[n++] = (struct cmd_option){
+				    {0, cmd->aliases[k].name, o->arg, o->help}, i, o->name};
+		}
+	}
+	for (size_t i = 0; i < sizeof(common_options) / sizeof(*common_options); i++) {
+		if (!has_mount || common_options[i].slot != SLOT_MOUNT)
+			ret[n++] = common_options[i];
+	}
+	return n;
+}
+
+static void
+parser_init(struct parser *p, const struct cmd *cmd)
+{
+	size_t len = 2;
+
+	/* "-": return operands in order.  ":": leave the error messages to us. */
+	*p = (struct parser){.cmd = cmd, .shorts = "-:"};
+	p->n_options = cmd_list_options(cmd, p->options);
+	for (size_t i = 0; i < p->n_options; i++) {
+		const struct gov_option *o = &p->options[i].option;
+
+		p->longs[i] = (struct option){o->name,
+		    o->arg != NULL ? required_argument : no_argument, NULL,
+		    GETOPT_SLOT + p->options[i].slot};
+		if (o->letter != 0)
+			p->shorts[len++] = o->letter;
+		if (o->letter != 0 && o->arg != NULL)
+			p->shorts[len++] = ':';
+	}
+}
+
+static const struct cmd_option *
+find_option(const struct parser *p, int c)
+{
+	for (size_t i = 0; c != 0 && i < p->n_options; i++) {
+		if (c == p->options[i].option.letter || c == GETOPT_SLOT + p->options[i].slot)
+			return &p->options[i];
+	}
+	return NULL;
+}
+
+static void
+set_option(const struct cmd_option *o, const char *value, struct gov_args *args)
+{
+	if (o->slot < GOV_OPTIONS_MAX)
+		args->value[o->slot] = value != NULL ? value : "";
+	if (strcmp(o->option.name, "mount") == 0)
+		args->mount = value;
+	if (o->slot == SLOT_STATE)
+		args->state = value;
+	args->json |= o->slot == SLOT_JSON;
+	args->help |= o->slot == SLOT_HELP;
+}
+
+static int
+reject_option(const struct parser *p, const char *word)
+{
+	const struct cmd_option *o = find_option(p, optopt);
+
+	if (o != NULL)
+		return gov_misuse("%s: option --%s %s", p->cmd->name, o->option.name,
+		    o->option.arg != NULL ? "requires a value" : "does not take a value");
+	if (optopt != 0)
+		return gov_misuse("%s: unrecognized option '-%c'", p->cmd->name, optopt);
+	return gov_misuse("%s: unrecognized or ambiguous option '%s'", p->cmd->name, word);
+}
+
+static int
+check_operands(const struct cmd *cmd, const struct gov_args *args)
+{
+	if (args->argc < cmd->min_args)
+		return gov_misuse("%s: missing operand (%d required, %d given)", cmd->name,
+		    cmd->min_args, args->argc);
+	if (cmd->max_args >= 0 && args->argc > cmd->max_args)
+		return gov_misuse("%s: extra operand '%s' (at most %d allowed)", cmd->name,
+		    args->argv[cmd->max_args], cmd->max_args);
+	return EXIT_OK;
+}
+
+int
+cmd_parse(const struct cmd *cmd, int argc, char **argv, struct gov_args *ret)
+{
+	struct parser p;
+	int c, code = EXIT_OK;
+
+	parser_init(&p, cmd);
+	ret->argv = argv; /* operands overwrite words that getopt has already read */
+	while (!ret->help && (c = getopt_long(argc, argv, p.shorts, p.longs, NULL)) != -1) {
+		const struct cmd_option *o = find_option(&p, c);
+
+		if (c == GETOPT_OPERAND)
+			argv[ret->argc++] = optarg;
+		else if (o != NULL)
+			set_option(o, optarg, ret);
+		else if (code == EXIT_OK) /* keep going: a later --json applies to this error */
+			code = reject_option(&p, argv[optind - 1]);
+		if (cmd->program_operand != 0 && ret->argc == cmd->program_operand)
+			break;
+	}
+	while (optind < argc)
+		argv[ret->argc++] = argv[optind++];
+	argv[ret->argc] = NULL;
+	return code != EXIT_OK || ret->help ? code : check_operands(cmd, ret);
+}
