@@ -11,6 +11,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/attempts.h"
 #include "base/clock.h"
 #include "net/net.h"
 #include "status/monitor_internal.h"
@@ -281,6 +282,18 @@ look_copy(struct health *h)
 }
 
 static void
+look_backup(struct health *h)
+{
+	uint64_t n = attempts_failed(h->survey->monitor->state_dir, ATTEMPTS_BACKUP);
+
+	if (n > 0)
+		add_alarm(h, WARNING, "backup-failed", h->st->name, "see 'journalctl -u "
+		    "govfs-backup', fix the cause and run 'systemctl start govfs-backup'",
+		    "the last scheduled backup on %s failed (consecutive failures: %llu)",
+		    h->st->name, (unsigned long long)n);
+}
+
+static void
 look_glass(struct health *h)
 {
 	struct tree_glass g;
@@ -331,7 +344,7 @@ look_archive(struct health *h)
 /* What is most urgent first. */
 static void (*const looks[])(struct health *) = {
 	look_majority, look_disk, look_voters, look_others_disks, look_copy, look_quota,
-	look_clocks, look_observers, look_lag, look_archive, look_glass,
+	look_clocks, look_observers, look_lag, look_archive, look_backup, look_glass,
 };
 
 void
