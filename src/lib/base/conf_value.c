@@ -14,6 +14,7 @@
 
 #include "base/duration.h"
 #include "base/hex.h"
+#include "base/size.h"
 
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyz" \
 		     "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
@@ -202,24 +203,7 @@ parse_labels(const char *text, char *ret)
 static int
 parse_number(const char *text, enum conf_type type, uint32_t *ret)
 {
-	static const struct {
-		const char *name;
-		enum conf_type type;
-		uint32_t factor;
-	} units[] = {
-	    {"", CONF_COUNT, 1},
-	    {"", CONF_SIZE, 1},
-	    {"B", CONF_SIZE, 1},
-	    {"K", CONF_SIZE, 1 << 10},
-	    {"KB", CONF_SIZE, 1 << 10},
-	    {"KiB", CONF_SIZE, 1 << 10},
-	    {"M", CONF_SIZE, 1 << 20},
-	    {"MB", CONF_SIZE, 1 << 20},
-	    {"MiB", CONF_SIZE, 1 << 20},
-	};
-	unsigned long long value;
-	uint64_t ns;
-	char *end;
+	uint64_t ns, value;
 
 	if (type == CONF_TIME) {
 		if (!duration_parse(slice_str(text), DURATION_MS, &ns) ||
@@ -228,21 +212,9 @@ parse_number(const char *text, enum conf_type type, uint32_t *ret)
 		*ret = (uint32_t)(ns / DURATION_MS);
 		return 0;
 	}
-	if (text[0] < '0' || text[0] > '9')
+	if (!(type == CONF_SIZE ? size_parse(text, &value) : size_parse_count(text, &value)) ||
+	    value > UINT32_MAX)
 		return -EINVAL;
-	errno = 0;
-	value = strtoull(text, &end, 10);
-	if (errno != 0 || value > UINT32_MAX)
-		return -EINVAL;
-	end += strspn(end, " \t");
-	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
-		if (units[i].type != type || strcasecmp(units[i].name, end) != 0)
-			continue;
-		value *= units[i].factor;
-		if (value > UINT32_MAX)
-			return -EINVAL;
-		*ret = (uint32_t)value;
-		return 0;
-	}
-	return -EINVAL;
+	*ret = (uint32_t)value;
+	return 0;
 }

@@ -24,6 +24,7 @@ libcommon_a_SOURCES += \
 	src/lib/base/limits.h \
 	src/lib/base/limits_archive.h \
 	src/lib/base/limits_doors.h \
+	src/lib/base/limits_history.h \
 	src/lib/base/limits_rules.h \
 	src/lib/base/line.c src/lib/base/line.h \
 	src/lib/base/log.c src/lib/base/log.h \
@@ -34,6 +35,7 @@ libcommon_a_SOURCES += \
 	src/lib/base/reader.c src/lib/base/reader.h \
 	src/lib/base/reason.c src/lib/base/reason.h \
 	src/lib/base/request.def \
+	src/lib/base/size.c src/lib/base/size.h \
 	src/lib/base/slice.h \
 	src/lib/base/slow.c src/lib/base/slow.h \
 	src/lib/base/stage.c src/lib/base/stage.h \
