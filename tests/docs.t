@@ -51,9 +51,19 @@ done < <(sed -n 's/^\.Xr \(gov[a-z.-]* [0-9]\).*/\1/p' man/*.in | sort -u)
 is "$(defs METRIC base/metric.def 1 | wc -l)" \
     "$(grep -c '^METRIC(' src/lib/base/metric.def)" 'no metric is overlooked here'
 
-# shellcheck disable=SC2046
-ok 'every alarm is in govfs-watching(7)' has govfs-watching.7 \
-    $(sed -nE 's/.*add_alarm\(h, [A-Z]*, "([a-z-]*)".*/\1/p' src/cluster/status/alarms.c)
+alarms=$(cat src/cluster/status/*.c | tr -s ' \t\n' ' ' |
+    grep -oE '(WARNING|CRITICAL), "[a-z-]+"' | cut -d'"' -f2 | sort -u)
+like "$alarms" '*disk-low*no-majority*' 'the alarm codes are found in the source'
+for code in $alarms; do
+	ok "the alarm $code is in govfs-watching(7)" \
+	    grep -qE "^\.It Cm (.* )?$code( |\$)" man/govfs-watching.7.in
+done
+is "$(sed -n '/^## Runbook/,$s/^### //p' docs/monitoring.md | sort)" "$alarms" \
+    'the runbook has exactly one entry for each alarm'
+ok 'links and references to guides and manual pages resolve' python3 tests/doc_links.py
+for guide in docs/*.md; do
+	ok "the README links to $guide" grep -qF "]($guide)" README.md
+done
 
 # The daemon's own table of options.
 options=$(sed -nE 's/^[[:space:]]*\{"([a-z-]+)", (no|required)_argument.*/--\1/p' \
@@ -98,7 +108,7 @@ ok 'the README names tests/run' grep -q 'tests/run' README
 for e in audit-git audit-syslog cron-once elect-primary hosts-with mailbox register-by-descriptor \
     registry-conformance.sh worker-id dnsmasq.conf feature-flag reload-on-change scrape-me \
     secret-for barrier queue; do
-	ok "govfs(7) names examples/$e" has govfs.7 "$e"
+	ok "a guide links to examples/$e" grep -qF "](../examples/$e)" docs/*.md
 done
 
 if command -v shellcheck >/dev/null; then
