@@ -1,19 +1,17 @@
 #!/usr/bin/env bash
-# registry-conformance.sh: does /gov do what registries do?
+# registry-conformance.sh: test that a mount provides the operations of a service registry.
 #
-#   examples/registry-conformance.sh /gov              on one host
-#   examples/registry-conformance.sh /a /b /c          three hosts' mounts, here
+#   examples/registry-conformance.sh /gov        test one mount
+#   examples/registry-conformance.sh /a /b /c    test three hosts mounted on this machine
 #
-# prints a line per promise (TAP), e.g.
+# The script prints one TAP line per check, and exits with status 0 if all checks pass:
 #
 #   ok 12 - R5: of 9 racing O_EXCL creators one wins, 10 times
 #
-# and exits 0 if all are kept.  A number is an operation that programs ask of
-# ZooKeeper, etcd or Consul, grouped as the sections below (R1 to R5 of
-# govfs-consistency(7) are something else).  It works in a
-# directory of its own, which it removes, takes half a minute, and needs bash,
-# gov, flock(1), inotifywait(1), setfattr(1) and getfattr(1).  GOV names the gov
-# that it calls.
+# Each R number is an operation that programs use in ZooKeeper, etcd or Consul.  The numbers
+# are unrelated to R1 to R5 in govfs-consistency(7).  The script works in a temporary
+# directory and takes about 30 seconds.  It needs bash, gov, flock(1), inotifywait(1),
+# setfattr(1) and getfattr(1).  GOV sets the path of the gov program.
 set -u
 
 case $#:${1:-} in
