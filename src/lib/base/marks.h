@@ -15,6 +15,9 @@
 #define MARK_FENCED "fenced"	 /* its cluster was replaced: a sentence */
 #define MARK_FENCE_TIME "fence-time" /* identifies the last fence that this host obeyed */
 #define MARK_DAMAGED "unverified" /* the last try of the archive has failed: a sentence */
+/* bootstrap/scrub.h.  Each holds a count of forget commands. */
+#define MARK_SCRUB_DUE "scrub-due"   /* those that the newest checkpoint includes */
+#define MARK_SCRUB_DONE "scrub-done" /* those that the last scrub covered */
 /* What a host that follows gets next, whole once it has that name, until it removes it. */
 #define NEXT_SEGMENT "next.segment"
 #define NEXT_TREE "next.tree"

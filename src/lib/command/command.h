@@ -107,6 +107,8 @@ enum {
 	LEVEL_DURATION = 9, /* attributes use base/duration.h; the terms of gov.keep add up */
 	LEVEL_HOST_MESSAGE = 9, /* the membership log records the message of an operator */
 	LEVEL_RESTORE_EXPECT = 9, /* the flag RESTORE_EXPECT */
+	LEVEL_ZNODE = 9, /* keys keep counters and attributes; gateway sessions bypass rules */
+	LEVEL_SCRUB = 9, /* forget commands are counted */
 	LEVEL_NEWEST = 9,
 };
 

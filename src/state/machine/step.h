@@ -34,6 +34,7 @@ struct machine_step {
 	unsigned n_followed;	/* of the outcome's changes */
 	unsigned item;		/* of a deal, that is carried out; 0 */
 	struct slice dealt;	/* the path of a key that the deal has told of itself */
+	bool housekeeping;	/* a gateway's own files: no rule or quota applies */
 	bool adopts;		/* a directory has come whose names are to be keys */
 	unsigned n_adopted;	/* names that were looked at for that */
 };

@@ -64,6 +64,10 @@ enum family {
 	FAMILY_MOVED_FROM = 0x47, /* (ino modulo LIMIT_MOVED_FROM) -> ino, rev, dir, name */
 	FAMILY_PROPOSAL = 0x48,	/* (id) -> struct tree_proposal */
 	FAMILY_PROPOSED = 0x49,	/* (id) -> its command */
+	/* From level 9 on: key_counters.h, and the trigger of a scrub. */
+	FAMILY_KEY_SEED = 0x60,	/* (ino) -> struct key_counters */
+	FAMILY_KEY_TOMB = 0x61,	/* (table, number) -> machine/key_tombs.c */
+	FAMILY_FORGETS = 0x62,	/* () -> number of forget commands applied */
 	/* Behind all others: each one is appended. */
 	FAMILY_RECORD = 0xfe,	/* (rev) -> struct record */
 };
