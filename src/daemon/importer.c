@@ -19,6 +19,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "engine/engine.h"
+#include "leap.h"
 #include "tree/tree.h"
 
 static struct {
@@ -119,6 +120,7 @@ importer_busy(uv_loop_t *loop, struct engine *engine, const char *state_dir,
 	importer.begun = true;
 	if (importer.over)
 		return false;
+	leap_tick(engine, state_dir); /* first, so that no restored znode gets a low zxid */
 	for (int i = 0; i < 3; i++)
 		stdio[i] = (uv_stdio_container_t){.flags = UV_INHERIT_FD,
 		    .data.fd = i};

@@ -17,10 +17,12 @@
 
 #include <utlist.h>
 
+#include "backup/import.h"
 #include "base/busy.h"
 #include "base/container.h"
 #include "base/log.h"
 #include "base/metric.h"
+#include "tree/keys.h"
 #include "tree/tree.h"
 
 /* What a door may open, and who is said to have changed it. */
@@ -150,15 +152,32 @@ on_knock(uv_poll_t *poll, int status, int events)
 
 /* ---- what doors are told ---- */
 
+/* Is this host, or another, still loading the backup of `gov init --from'? */
+static bool
+is_restoring(struct doorway *w, struct store_txn *txn)
+{
+	struct tree_key space;
+	struct slice name;
+
+	w->is_restored = w->is_restored || !import_is_pending(w->conf.state_dir);
+	return !w->is_restored || (tree_name_ino(txn, TREE_ROOT, slice_str(IMPORT_STAGE)) != 0 &&
+	    !tree_key_next(txn, TREE_ROOT, SLICE_EMPTY, &name, &space));
+}
+
 static enum doorway_health
 find_health(struct doorway *w, struct engine_status *ret, struct tree_meta *ret_meta)
 {
 	struct store_txn *txn = store_begin(engine_store(w->conf.engine), STORE_READ);
+	bool restoring = is_restoring(w, txn);
 
 	*ret_meta = (struct tree_meta){0};
 	(void)tree_meta_get(txn, ret_meta);
 	store_abort(txn);
 	engine_status(w->conf.engine, ret);
+	w->level = ret_meta->level;
+	/* Not even read-only clients may take an incomplete tree for the real one. */
+	if (restoring || ret_meta->rev == 0)
+		return DOORWAY_WAITS;
 	if (!engine_writable(w->conf.engine))
 		return DOORWAY_READ_ONLY;
 	if (ret->health != ENGINE_OK || !session_ready(w->conf.session))

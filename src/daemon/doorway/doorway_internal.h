@@ -9,6 +9,8 @@
 #include "doorway/wire.h"
 
 struct doorway {
+	bool is_restored; /* this host has no backup left to load */
+	uint32_t level;	  /* of the tree, as of the last doorway_health() */
 	struct doorway_conf conf;
 	struct engine_subscriber subscriber;
 	int listens;

@@ -20,7 +20,7 @@
 #include "base/fullio.h"
 #include "base/log.h"
 
-#define STAGE ".gov-import"
+#define STAGE IMPORT_STAGE
 
 static int unpack_backup(int stage, const char *backup, struct load_facts *);
 static int take_root(int root, const char *backup);
@@ -54,6 +54,16 @@ import_leave(const char *backup, const struct load_facts *facts, const char *sta
 	err = outfile_copy(fd, path);
 	(void)close(fd);
 	return err != 0 ? err : leave_facts(facts, state_dir);
+}
+
+bool
+import_is_pending(const char *state_dir)
+{
+	char backup[LIMIT_PATH], leap[LIMIT_PATH];
+
+	(void)snprintf(backup, sizeof(backup), "%s/" IMPORT_NAME, state_dir);
+	(void)snprintf(leap, sizeof(leap), "%s/" IMPORT_LEAP, state_dir);
+	return access(backup, F_OK) == 0 || access(leap, F_OK) == 0;
 }
 
 void

@@ -8,15 +8,22 @@
 #ifndef BACKUP_IMPORT_H
 #define BACKUP_IMPORT_H
 
+#include <stdbool.h>
+
 /* gov init leaves the backup there, in the state directory, and its revision and time, in
  * nanoseconds since the epoch. */
 #define IMPORT_NAME "import"
 #define IMPORT_LEAP "leap"
+/* The directory at the top of the tree in which the backup is unpacked. */
+#define IMPORT_STAGE ".gov-import"
 struct load_facts;
 int import_leave(const char *backup, const struct load_facts *, const char *state_dir); /* -errno */
 void import_forget(const char *state_dir);
 
 /* 0, or -1: that is in the log, and it may be tried again. */
 int import_tree(const char *backup, const char *mount);
+
+/* Does the state directory hold a backup that is not completely restored yet? */
+bool import_is_pending(const char *state_dir);
 
 #endif
