@@ -166,6 +166,7 @@ void status_keys(struct ctl *, const struct status *, json_t *reply);
 
 /* history_change.c */
 int answer_forget(struct ctl_client *, json_t *request, json_t *reply);
+int answer_leap(struct ctl_client *, json_t *request, json_t *reply);
 int answer_note(struct ctl_client *, json_t *request, json_t *reply);
 int answer_tag(struct ctl_client *, json_t *request, json_t *reply);
 query_fn query_tags;

@@ -11,6 +11,7 @@
 #include "ctl/history.h"
 #include "ctl/tell.h"
 #include "past/past.h"
+#include "tree/tree.h"
 
 /* Older releases know no such command: there is none before all hosts have this one. */
 static int
@@ -97,4 +98,25 @@ answer_forget(struct ctl_client *c, json_t *request, json_t *reply)
 	any = past_oldest(txn) != 0;
 	store_abort(txn);
 	return any ? ctl_submit(c, &command) : -ENOENT;
+}
+
+/* {"rev":N}: revisions continue at N.  gov import uses this to pass a ZooKeeper's zxids. */
+int
+answer_leap(struct ctl_client *c, json_t *request, json_t *reply)
+{
+	struct command command = {.kind = COMMAND_leap,
+	    .size = (uint64_t)json_integer_value(json_object_get(request, "rev"))};
+	struct store_txn *txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
+	struct tree_meta meta = {0};
+
+	(void)tree_meta_get(txn, &meta);
+	store_abort(txn);
+	if (meta.level < LEVEL_LEAP)
+		return ctl_refuse(reply, -EOPNOTSUPP,
+		    "cannot raise the revision: upgrade all hosts");
+	/* The other half of the range is left for restores from backup. */
+	if (command.size <= meta.rev || command.size > LIMIT_REVISION / 2)
+		return ctl_refuse(reply, -EINVAL, "cannot raise the revision: the new one must be "
+		    "above the current one and at most 2^51");
+	return ctl_submit(c, &command);
 }
