@@ -298,6 +298,16 @@ roll_rings(const struct gov_args *args, struct rollout *r)
 	return end_rollout(args, r, true);
 }
 
+/* Until a gateway has had a client, zk is an ordinary directory. */
+static bool
+is_znode(const struct gov_place *place)
+{
+	char sessions[LIMIT_PATH + 16];
+
+	snprintf(sessions, sizeof(sessions), "%s/zk/%%sessions", place->mount);
+	return strncmp(place->rel, "zk/", 3) == 0 && access(sessions, F_OK) == 0;
+}
+
 static int
 rollout_run(const struct gov_args *args)
 {
@@ -310,6 +320,12 @@ rollout_run(const struct gov_args *args)
 		return EXIT_HELP;
 	if (!gov_find(args, r.path, &r.place))
 		return EXIT_FAILED;
+	if (begins && is_znode(&r.place)) {
+		gov_place_fini(&r.place);
+		return gov_fail("%s: cannot roll out a znode, because all ZooKeeper clients must "
+		    "see the same data; use 'gov put --for DURATION' for a change with timed "
+		    "rollback", r.path);
+	}
 	(void)gov_barrier(r.place.mount, &shown);
 	err = rollout_open(&r);
 	code = err != 0 ? gov_fail_errno(r.path, err) : begins ? begin_rollout(args, &r) :
