@@ -448,10 +448,10 @@ is "$(gov cat "$a/config/g")" new 'O6: reading goes on'
 exits 1 'O6: writing fails' gov put "$a/config/g" <<< x 2> "$tmp/err"
 like "$(cat "$tmp/err")" '*Read-only file system*' 'with EROFS'
 ok 'and gov why says why' gov why "$a/config/g" > "$tmp/out"
-like "$(cat "$tmp/out")" "*majority*$remedy" 'in a sentence, and what to do'
+like "$(cat "$tmp/out")" "*quorum*$remedy" 'in a sentence, and what to do'
 exits 1 'sync fails' gov sync "$a" 2> "$tmp/err"
 exits 1 'so does cat --strict' gov cat --strict "$a/config/g" 2>> "$tmp/err"
-is "$(grep -c '^gov: .* majority' "$tmp/err")" 2 'and both say why'
+is "$(grep -c '^gov: .* quorum' "$tmp/err")" 2 'and both say why'
 locked readonly lock "$a/locks/y"
 locked elect elect -m "$a" db
 for i in suspended readonly elect; do

@@ -61,8 +61,8 @@ importer_main(const char *state_dir, const char *mountpoint)
 		return 1;
 	if (unlink(path) == 0)
 		return 0;
-	log_error("import: %s: %s; remove it, or the next start takes it for "
-	    "new", path, strerror(errno));
+	log_error("import: cannot remove %s: %s; remove it, or the next start imports the backup "
+	    "again", path, strerror(errno));
 	return 1;
 }
 
@@ -79,8 +79,8 @@ on_exit(uv_process_t *process, int64_t status, int sig)
 	importer.over = !importer.stopped;
 	uv_close((uv_handle_t *)process, on_closed);
 	if (importer.over && (status != 0 || sig != 0))
-		log_error("govfsd: the tree is not, or not all, that of the "
-		    "backup: the next start tries again");
+		log_error("govfsd: the backup was not imported completely; the next start will try "
+		    "again");
 }
 
 /* A new tree takes newer attributes, as gov.keep, once all hosts have said that they know
@@ -124,11 +124,11 @@ importer_busy(uv_loop_t *loop, struct engine *engine, const char *state_dir,
 	for (int i = 0; i < 3; i++)
 		stdio[i] = (uv_stdio_container_t){.flags = UV_INHERIT_FD,
 		    .data.fd = i};
-	log_info("govfsd: a backup becomes the tree");
+	log_info("govfsd: importing the backup");
 	err = uv_spawn(loop, &importer.process, &opt);
 	if (err == 0)
 		return true;
-	log_error("govfsd: no process to import with: %s", uv_strerror(err));
+	log_error("govfsd: cannot start the import process: %s", uv_strerror(err));
 	uv_close((uv_handle_t *)&importer.process, NULL);
 	importer.over = true;
 	return false;

@@ -53,16 +53,16 @@ ok "... is no cluster of its own" test -e "$tmp/half/follows"
 mkdir "$tmp/killed"
 cp "$tmp/half/follows" "$tmp/killed"
 like "$(gov join "$(gov invite --state "$(state 1)" 2> /dev/null)" --state "$tmp/killed" \
-    --name killed --listen 127.0.0.1:1 2>&1)" "*gov init --follow was begun*" \
+    --name killed --listen 127.0.0.1:1 2>&1)" "*unfinished 'gov init --follow'*" \
     "one whose making was killed doesn't join, to be a voter that only follows"
-like "$(gov promote -y --state "$(state 1)" 2>&1)" "*follows no archive*" \
+like "$(gov promote -y --state "$(state 1)" 2>&1)" "*is not a mirror*" \
     "only a host that follows is promoted"
 
 # ---- while the old cluster lives ----
 
 cluster kill 3
 like "$(echo no | gov promote --state "$(state 4)" 2>&1)" \
-    "The archive has revision *is missing*nothing was changed" "gov promote says what may be missing"
+    "The archive has revision *will be lost*nothing was changed" "gov promote says what may be missing"
 while n=$((${n:-0} + 1)); echo "$n" | dd of="$c/load" status=none; do
 	echo "$n" > "$tmp/acked"
 done 2> /dev/null &
@@ -107,7 +107,7 @@ ok "... but to its own" archived 4
 
 new_host 6 --follow "$(url two)"
 mv "$GOV_ARCHIVE_KEY" "$tmp/away.key"
-like "$(gov promote -y --state "$(state 6)" 2>&1)" "*can't be fenced; --unfenced*" \
+like "$(gov promote -y --state "$(state 6)" 2>&1)" "*cannot fence*--unfenced*" \
     "nobody is promoted without a fence"
 ok "... unless that is said" gov promote -y --unfenced --state "$(state 6)" &> "$tmp/promoted"
 cluster start 6

@@ -60,7 +60,7 @@ nok "R1: refused: by a name outside" cp "$tmp/bad.json" ../second 2> /dev/null
 echo '{"n": x}' > f.json
 like "$(gov why f.json)" "*f.json was rejected by validator json: line 1, column 7: *is saved in*" \
     "gov why has line and column"
-is "$(cat "$(gov why f.json | sed 's/.* is in \(.*\) (.*/\1/')")" '{"n": x}' "and the draft is kept"
+is "$(cat "$(gov why f.json | sed 's/.* is saved in \(.*\) (.*/\1/')")" '{"n": x}' "and the draft is kept"
 sed -i s/0/1/ f.json
 ok "a temporary file that is right is renamed into place" grep -q 1 f.json
 ok "vim writes what is right" vim -u NONE -i NONE -N -es -c s/1/2/ -c wq f.json

@@ -54,7 +54,8 @@ answer_tag(struct ctl_client *c, json_t *request, json_t *reply)
 
 	if (!history_get_path(request, "name", name, sizeof(name), &len) || len == 0 ||
 	    memchr(name, '/', len) != NULL || !line_valid(slice_of(name, len)))
-		return ctl_refuse(reply, -EINVAL, "a tag is a line of text without slashes");
+		return ctl_refuse(reply, -EINVAL,
+		    "a tag name must be one line of text without slashes");
 	command.name = slice_of(name, len);
 	if (json_object_get(request, "rev") != NULL) {
 		err = find_kept_rev(c, request, reply, &command.expect);

@@ -106,8 +106,9 @@ doorway_open(const struct doorway_conf *conf, struct doorway **ret)
 	if (w == NULL) {
 		if (fd >= 0)
 			(void)close(fd);
-		log_warn("doorway: %s/" DOORWAY_OUTSIDE ": %s: govfs-doors can't come in until the "
-		    "next restart", conf->state_dir, strerror(fd < 0 ? -fd : ENOMEM));
+		log_warn("doorway: %s/" DOORWAY_OUTSIDE
+		    ": %s; govfs-doors cannot connect until govfsd is restarted",
+		    conf->state_dir, strerror(fd < 0 ? -fd : ENOMEM));
 		return;
 	}
 	w->conf = *conf;
@@ -131,7 +132,7 @@ on_knock(uv_poll_t *poll, int status, int events)
 	struct ucred cred;
 	socklen_t len = sizeof(cred);
 
-	busy("a door");
+	busy("serving the ZooKeeper gateway");
 	if (!uv_is_active((uv_handle_t *)&w->second))
 		uv_timer_start(&w->second, on_second, 1000, 1000);
 	if (fd < 0 && errno != EAGAIN)
@@ -227,7 +228,7 @@ on_second(uv_timer_t *timer)
 	struct doorway *w = timer->data;
 	struct door *d;
 
-	busy("a door");
+	busy("serving the ZooKeeper gateway");
 	uv_poll_start(&w->poll, UV_READABLE, on_knock);
 	DL_FOREACH (w->doors, d) {
 		/* The store keeps what was replaced since its snapshot began. */
@@ -259,7 +260,8 @@ on_applied(struct engine_subscriber *sub, const struct engine_applied *a)
 		buf_raw(to, a->outcome->keys.ptr, a->outcome->keys.len);
 		doorway_end(to, at);
 		if (buf_error(to) != 0 && !d->stream.closing) {
-			log_warn("doorway: govfs-doors is too far behind: it has to begin anew");
+			log_warn("doorway: govfs-doors is too far behind; disconnecting it so that "
+			    "it resynchronizes");
 			stream_close(&d->stream);
 		}
 	}
@@ -292,7 +294,7 @@ on_drained(struct stream *s)
 
 	if (d->snapshot == NULL)
 		return;
-	busy("listing keys for a door");
+	busy("listing znodes for the ZooKeeper gateway");
 	d->n_idle = 0;
 	if (snapshot_next(d->snapshot, &s->out)) {
 		stream_yield(s);
@@ -337,7 +339,7 @@ on_input(struct stream *s)
 	struct reader r;
 	size_t len;
 
-	busy("a door");
+	busy("serving the ZooKeeper gateway");
 	while (sense && !d->way->stops && (len = doorway_frame(stream_input(s), &r)) > 0) {
 		enum doorway_frame type = reader_u8(&r);
 
@@ -346,8 +348,8 @@ on_input(struct stream *s)
 		stream_take(s, len);
 	}
 	if (!sense || (!d->way->stops && stream_input(s).len >= LIMIT_DOOR_ASKED)) {
-		log_warn("doorway: what a door says makes no sense: is govfs-doors of another "
-		    "release?  Closing its connection");
+		log_warn("doorway: invalid message from govfs-doors; closing its connection. Check "
+		    "that it is the same release as govfsd");
 		stream_close(s);
 	}
 	stream_flush(s);

@@ -227,7 +227,7 @@ flush_last(struct files *fs, struct handle *h)
 	if (!has_new(h) || d->commit != NULL || d->refused || d->failed != 0 ||
 	    handle_lost(fs, h))
 		return;
-	log_debug("mount: inode %llu: committed at its release",
+	log_debug("mount: inode %llu: committed when its last reference was released",
 	    (unsigned long long)h->ino);
 	commit_start(fs, d);
 }

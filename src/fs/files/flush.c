@@ -197,7 +197,7 @@ refuse_command(struct submission *p, int err)
 	const struct outcome outcome = {.err = err, .fenced = true};
 
 	reason_note(p->parent, slice_str(p->name), p->ino, err,
-	    "what was written to the file could not be committed before: %s",
+	    "earlier writes to the file could not be committed: %s",
 	    strerror(-err));
 	p->finish(p, &outcome);
 }

@@ -138,8 +138,9 @@ handle_refused(struct files *fs, const struct handle *h, int err)
 	struct slice name = d != NULL ? slice_str(d->name) : SLICE_EMPTY;
 
 	if (err == -EFBIG)
-		reason_note(dir, name, h->ino, err, "a file may hold %" PRIu64
-		    " bytes here (max_file)", files_max_size(fs));
+		reason_note(dir, name, h->ino, err,
+		    "the file would exceed the size limit of %" PRIu64 " bytes (max_file)",
+		    files_max_size(fs));
 	else if (err == -ENOSPC || err == -ENFILE || err == -ENOMEM)
 		account_refused(fs, h->account, dir, name, h->ino, err);
 }

@@ -167,18 +167,15 @@ error_sentence(int err)
 {
 	switch (err) {
 	case -EROFS:
-		return "no majority of the cluster can be reached; changes "
-		       "fail until it is back";
+		return "this host cannot reach a quorum; writes fail until quorum is restored";
 	case -ETIMEDOUT:
-		return "the leader was lost while the change was under way; "
-		       "it may or may not have been made, look before you "
-		       "repeat it";
+		return "the leader was lost during the write, so it may or may not have been "
+		    "committed; check before retrying";
 	case -ESTALE:
-		return "somebody else changed the file since it was read; "
-		       "read it again and repeat the change";
+		return "another writer changed the file since it was read; read it again and "
+		    "repeat the change";
 	case -EAGAIN:
-		return "too many changes are under way on this host; repeat "
-		       "it in a moment";
+		return "too many writes are in progress on this host; try again in a moment";
 	default:
 		return strerror(-err);
 	}
