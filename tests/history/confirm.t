@@ -78,7 +78,7 @@ ok "H6: it goes back though its host, which led, is gone" wait_for 2 has "$other
 ok "H6: not before its time" test $(($(now_ms) - began)) -ge 3000
 nok "who confirms then" gov confirm --rev "$rev" "$other" 2> "$tmp/said"
 like "$(cat "$tmp/said")" "*too late*" "is told"
-like "$(gov log members --state "$(state 4)")" "*revision $rev is taken back*" \
+like "$(gov log members --state "$(state 4)")" "*revision $rev was rolled back*" \
     "the cluster's log has it"
 cluster start "$leader"
 ok "all hosts have the same" wait_for 10 same 1 2 3 4

@@ -171,7 +171,7 @@ ok "it may do all again" cp "$tmp/why" "$(host 6)/status/not"
 # ---- the history of all that ----
 
 on 3 log members > "$tmp/log"
-like "$(cat "$tmp/log")" "*h6 has joined*5 hosts are to vote*h5 observes*h6 may change*" \
+like "$(cat "$tmp/log")" "*h6 has joined*5 voter(s)*h5 was demoted*h6 may change*" \
     "gov log members has it, in order, on every host"
 
 # ---- they leave ----

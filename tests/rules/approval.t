@@ -106,9 +106,9 @@ nok "R3: who couldn't lift the rule doesn't break the glass" \
 exits 2 "root has to say why" gov put --break-glass "$A/f" <<< x 2> /dev/null
 nok "and passes no check" gov put --break-glass -m INC-7 "$A/a.json" <<< '{' 2> /dev/null
 ok "R3: but approval" gov put --break-glass -m INC-7 "$A/f" <<< urgent
-alarmed() { gov health "$B" | grep -q 'broken the glass at /config/app: INC-7'; }
+alarmed() { gov health "$B" | grep -q 'bypass the rules on /config/app: INC-7'; }
 ok "R3: which is an alarm on all hosts" wait_for 5 alarmed
-like "$(gov log members --state "$(state 2)")" "*root has broken the glass*INC-7*" "and in the log"
+like "$(gov log members --state "$(state 2)")" "*root used --break-glass*INC-7*" "and in the log"
 ok "any program can" env GOV_MESSAGE='break-glass: INC-8' sed -i s/urgent/calm/ "$A/f"
 ok "and gov restore" gov restore --break-glass -m back "$A/f" > /dev/null
 

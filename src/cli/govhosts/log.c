@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "base/wording.h"
+
 int
 members_log(const struct gov_args *args)
 {
@@ -23,12 +25,12 @@ members_log(const struct gov_args *args)
 	}
 	json_array_foreach(json_object_get(reply, "history"), i, one) {
 		time_t at = (time_t)gov_int(one, "time_s");
-		char text[32];
+		char text[32], what[1024];
 
 		strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S", localtime(&at));
 		printf("%s  %s%s%s (requested on %s)\n", text, gov_str(one, "host"),
-		    *gov_str(one, "host") == '\0' ? "" : " ", gov_str(one, "what"),
-		    gov_str(one, "by"));
+		    *gov_str(one, "host") == '\0' ? "" : " ",
+		    wording_display(gov_str(one, "what"), what, sizeof(what)), gov_str(one, "by"));
 	}
 	json_decref(reply);
 	return EXIT_OK;

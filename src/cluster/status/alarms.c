@@ -13,6 +13,7 @@
 
 #include "base/attempts.h"
 #include "base/clock.h"
+#include "base/wording.h"
 #include "net/net.h"
 #include "status/monitor_internal.h"
 #include "tree/rules.h"
@@ -297,12 +298,13 @@ static void
 look_glass(struct health *h)
 {
 	struct tree_glass g;
+	char text[2 * sizeof(g.text)];
 
 	if (tree_glass_get(h->survey->txn, &g) &&
 	    h->survey->time_ns < g.at_ns + LIMIT_GLASS_S * NS_PER_S)
 		add_alarm(h, WARNING, "break-glass", "", "review the change with 'gov log'; 'gov "
 		    "log members' lists every use of --break-glass. The alarm clears after an hour",
-		    "%s", g.text);
+		    "%s", wording_display(g.text, text, sizeof(text)));
 }
 
 static void

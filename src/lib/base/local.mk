@@ -45,4 +45,5 @@ libcommon_a_SOURCES += \
 	src/lib/base/walk.c src/lib/base/walk.h \
 	src/lib/base/watchdog.c src/lib/base/watchdog.h \
 	src/lib/base/when.c src/lib/base/when.h \
+	src/lib/base/wording.c src/lib/base/wording.h \
 	src/lib/base/worker.c src/lib/base/worker.h
