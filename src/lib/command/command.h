@@ -109,6 +109,8 @@ enum {
 	LEVEL_RESTORE_EXPECT = 9, /* the flag RESTORE_EXPECT */
 	LEVEL_ZNODE = 9, /* keys keep counters and attributes; gateway sessions bypass rules */
 	LEVEL_SCRUB = 9, /* forget commands are counted */
+	LEVEL_EVICT = 9, /* the largest consumers lose history first; gov.keep=off */
+	LEVEL_QUOTA = 9, /* quota; a full tree has a reserve */
 	LEVEL_NEWEST = 9,
 };
 

@@ -61,6 +61,11 @@ static const struct layout layouts[] = {
 	[FAMILY_PROPOSAL] = {true, 1, false},
 	[FAMILY_PROPOSED] = {true, 1, false},
 	[FAMILY_MOVED_FROM] = {true, 1, false},
+	[FAMILY_RETENTION] = {true, 1, false},
+	[FAMILY_ACCOUNT] = {true, 2, true},
+	[FAMILY_PINNED] = {true, 1, false},
+	[FAMILY_LOSS] = {true, 2, false},
+	[FAMILY_QUOTA] = {true, 1, false},
 };
 
 static struct slice build_key(struct key *, enum family, unsigned n, uint64_t a,

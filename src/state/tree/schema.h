@@ -64,6 +64,12 @@ enum family {
 	FAMILY_MOVED_FROM = 0x47, /* (ino modulo LIMIT_MOVED_FROM) -> ino, rev, dir, name */
 	FAMILY_PROPOSAL = 0x48,	/* (id) -> struct tree_proposal */
 	FAMILY_PROPOSED = 0x49,	/* (id) -> its command */
+	/* From level 9 on: past/retention.h, quotas.h. */
+	FAMILY_RETENTION = 0x70, /* (0) -> struct retention; (1 + slot) -> struct past_shortfall */
+	FAMILY_ACCOUNT = 0x71,	/* (dir, writer, name) -> struct account */
+	FAMILY_PINNED = 0x72,	/* (rev) -> bytes of a record that a tag protects */
+	FAMILY_LOSS = 0x73,	/* (ino, 0) -> struct dir_loss; (ino, kind | until) -> since */
+	FAMILY_QUOTA = 0x74,	/* (dir) -> struct tree_quota; (0) -> how many */
 	/* From level 9 on: key_counters.h, and the trigger of a scrub. */
 	FAMILY_KEY_SEED = 0x60,	/* (ino) -> struct key_counters */
 	FAMILY_KEY_TOMB = 0x61,	/* (table, number) -> machine/key_tombs.c */
