@@ -172,6 +172,17 @@ need_mounts() {
 	[ -x "$GOV" ] || skip_all "there is no $GOV"
 }
 
+# need_release [COMMIT]: sets $release to the directory with an earlier release's programs
+# shellcheck disable=SC2120
+need_release() {
+	release=$("$GOV_SRC/tests/build-release" "$@")
+	case $? in
+	0) ;;
+	77) skip_all "earlier releases are not in this copy's git history" ;;
+	*) bail_out "the earlier release does not build" ;;
+	esac
+}
+
 # ---- waiting ----
 
 # wait_for SECONDS COMMAND...: true as soon as the command is.  SECONDS are enough

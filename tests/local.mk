@@ -13,7 +13,7 @@ EXTRA_DIST += $(SHELL_TESTS) $(patsubst $(top_srcdir)/%,%,$(wildcard \
 	$(top_srcdir)/tests/*.h $(top_srcdir)/tests/*.sh $(top_srcdir)/tests/*.py \
 	$(top_srcdir)/tests/*/*.py $(top_srcdir)/tests/*/seeds)) \
 	$(C_TESTS:.t=.c) tests/debian tests/one tests/releases tests/run .ci/run \
-	tests/lint tests/eslint.json .clang-tidy
+	tests/build-release tests/tiers tests/lint tests/eslint.json .clang-tidy
 
 # What tests put below the rooms that they try, and models to compare with.
 check_LIBRARIES = tests/libtest.a
@@ -111,25 +111,25 @@ stores: all tests/pace
 soak-guards: all tests/pace tests/sim/directed.t tests/sim/sim.t
 	$(SOAK) $(abs_top_srcdir)/tests/soak/guards.t all
 
-# All of them for long, for the night: other seeds than check's.  SEED=n starts
-# elsewhere.
+# All of them for long, for the night: with a fresh seed.  SEED=n repeats a run.
 soak-all: tests/sim/sim.t tests/sim/directed.t tests/sim/expiry.t tests/sim/replay.t \
     tests/sim/upstream.t tests/sim/clocks.t \
     tests/events/cross.t tests/order/freshness.t \
     tests/order/crash.t tests/unit/hostile.t tests/pace
-	tests/sim/sim.t $${SEED:-1000} 1000
-	tests/sim/expiry.t $${SEED:-1000} 10000
-	tests/sim/upstream.t $${SEED:-1000} 100
-	tests/sim/clocks.t $${SEED:-1000} 1000
-	tests/sim/replay.t $${SEED:-1000} 20000
-	tests/sim/replay.t $$((3000000 + $${SEED:-1000})) 5000
+	$(SOAK) $(abs_top_srcdir)/tests/run full parallel deadlines
+	tests/sim/sim.t $(FRESH_SEED) 1000
+	tests/sim/expiry.t $(FRESH_SEED) 10000
+	tests/sim/upstream.t $(FRESH_SEED) 100
+	tests/sim/clocks.t $(FRESH_SEED) 1000
+	tests/sim/replay.t $(FRESH_SEED) 20000
+	tests/sim/replay.t $$((3000000 + $(FRESH_SEED))) 5000
 	for rate in 200 1000 3000 6000; do for commit in 0 1; do \
-		tests/events/cross.t 20 $$rate $$commit $${SEED:-1000} || \
+		tests/events/cross.t 20 $$rate $$commit $(FRESH_SEED) || \
 		    exit 1; done; done
-	tests/events/cross.t 20 1000 1 $${SEED:-1000} helper
-	tests/order/freshness.t 10 $${SEED:-1000}
-	tests/order/crash.t 200 $${SEED:-1000}
-	tests/unit/hostile.t $${SEED:-1000} 100000
+	tests/events/cross.t 20 1000 1 $(FRESH_SEED) helper
+	tests/order/freshness.t 10 $(FRESH_SEED)
+	tests/order/crash.t 200 $(FRESH_SEED)
+	tests/unit/hostile.t $(FRESH_SEED) 100000
 	$(SOAK) SOAK_SECONDS=3600 $(abs_top_srcdir)/tests/soak/soak.t
 	$(SOAK) $(abs_top_srcdir)/tests/soak/guards.t all
 	$(SOAK) PATHS_CASES=0 $(abs_top_srcdir)/tests/order/paths.t
@@ -138,7 +138,7 @@ soak-all: tests/sim/sim.t tests/sim/directed.t tests/sim/expiry.t tests/sim/repl
 	$(SOAK) TTL_MS=5000 $(abs_top_srcdir)/tests/locks/cut.t all of them
 	for test in locks/locks locks/leases locks/lockhabits locks/fence locks/cut \
 	    order/wall lifetimes/lifetimes; do \
-		$(SOAK) ROUNDS_SEED=$${SEED:-1000} $(abs_top_srcdir)/tests/$$test.t || \
+		$(SOAK) ROUNDS_SEED=$(FRESH_SEED) $(abs_top_srcdir)/tests/$$test.t || \
 		    exit 1; done
 	$(SOAK) CRASH_ROUNDS=40 $(abs_top_srcdir)/tests/disk/crash.t
 	for habit in $$(find $(abs_top_srcdir)/tests -name '*.t' | \
@@ -146,7 +146,8 @@ soak-all: tests/sim/sim.t tests/sim/directed.t tests/sim/expiry.t tests/sim/repl
 		$(SOAK) HABIT_SECONDS=$${HABIT_SECONDS:-600} $$habit || \
 		    exit 1; done
 	$(abs_top_srcdir)/tests/debian 13 -c tests/run
-SOAK = GOV_SRC='$(abs_top_srcdir)' GOV_BUILD='$(abs_top_builddir)'
+FRESH_SEED := $(or $(SEED),$(shell shuf -n 1 -i 1000-999999))
+SOAK = GOV_SRC='$(abs_top_srcdir)' GOV_BUILD='$(abs_top_builddir)' GOV_SEED=$(FRESH_SEED)
 
 # configure --enable-fuzzing CC=clang
 if FUZZING

@@ -138,5 +138,5 @@ ok "one is removed" cluster remove 5
 nok "and unknown at once" part 5 observer
 gov member remove h4 --state "$(state 1)"
 ok "who is removed says so" wait_for 20 says 4 "was removed from its cluster"
-nok "and changes nothing" sh -c 'echo x > "$0"' "$(host 4)/config/removed"
+nok "and changes nothing" sh -c 'echo x | cat > "$0"' "$(host 4)/config/removed"
 done_testing

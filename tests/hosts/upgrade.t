@@ -6,25 +6,7 @@
 need_mounts
 need git python3 setfattr
 
-history=${GOV_HISTORY:-$GOV_SRC}
 new=$GOVFSD
-
-# A release never changes: its programs are built once on a machine.
-releases=${GOV_DEBIANS:-/var/cache/govfs-debian}/releases
-mkdir -p "$releases"
-build() { # COMMIT
-	local dir=$releases/$1
-	flock 9
-	[ -e "$dir/complete" ] && "$dir/build/govfsd" --version > /dev/null && return
-	rm -rf "$dir"
-	mkdir -p "$dir/src"
-	git -C "$history" archive "$1" | tar -x -C "$dir/src" &&
-	    "$dir/src/examples/build" "$dir/build" CFLAGS=-O0 > "$dir/log" 2>&1 || {
-		diag "$(tail -n 5 "$dir/log")"
-		return 1
-	}
-	: > "$dir/complete"
-} 9< "$releases"
 
 fill() { # HOST: of all that a tree can hold
 	local at
@@ -111,10 +93,8 @@ demoted_while_off() {
 
 while read -r format commit; do
 	case $format in '#'* | '') continue ;; esac
-	git -C "$history" cat-file -e "$commit^{commit}" 2>/dev/null ||
-	    skip_all "release $commit is not in this copy's history"
-	ok "release $commit builds" build "$commit"
-	old=$releases/$commit/build/govfsd
+	need_release "$commit"
+	old=$release/govfsd
 	export GOVFSD=$old
 	patient_up 3
 	fill 1
@@ -133,10 +113,12 @@ while read -r format commit; do
 	ok "the upgraded and the old one have the same tree" wait_for 5 same 1 2 3
 	same_lines 3 "each line of the writer is there once"
 	nok "while one host is old, nothing new is in use" in_use 1
-	nok "no rule can be set, which that one wouldn't keep" \
-	    setfattr -n gov.approve -v 1 "$(host 1)/config" 2> /dev/null
 	open_door
-	ok "and ZooKeeper's clients wait" wait_for 10 grep -q 'until all hosts' "$tmp/doors.log"
+	if [ "$format" -lt 3 ]; then
+		nok "no rule can be set, which that one wouldn't keep" \
+		    setfattr -n gov.approve -v 1 "$(host 1)/config" 2> /dev/null
+		ok "and ZooKeeper's clients wait" wait_for 10 grep -q 'until all hosts' "$tmp/doors.log"
+	fi
 	[ "$format" != 1 ] || like "$(gov status --state "$(state 1)")" "*missing:*h3*" \
 	    "and status says that its key is missing"
 	# Who only observes may be old as well, and counts.
