@@ -75,7 +75,11 @@ refused()
 {
 	local before
 	before=$(rev 1)
-	nok "$1: refused" "${@:2}" > "$tmp/out" 2> "$tmp/err"
+	if [ -n "${exit_code:-}" ]; then
+		exits "$exit_code" "$1: refused" "${@:2}"
+	else
+		nok "$1: refused" "${@:2}"
+	fi > "$tmp/out" 2> "$tmp/err"
 	ok "with a sentence" grep -q "$1" "$tmp/err"
 	is "$(rev 1)" "$before" "nothing was changed"
 }
@@ -113,7 +117,7 @@ test_links()
 		printf -- "--- a/$i\n+++ b/$i\n@@ -1 +1 @@\n-outside\n+new\n" > "$tmp/patch"
 		refused "a patch that applies" gov apply "$tmp/patch" "$dir"
 	done
-	refused "is a symbolic link; use" gov apply "$new" "$A/config/link"
+	exit_code=2 refused "is a symbolic link; use" gov apply "$new" "$A/config/link"
 	refused "does not exist" gov apply "$new" "$A/config/none/dir"
 	refused "is a symbolic link; use" env EDITOR='sed -i s/outside/new/' gov edit "$dir/file"
 	rm -r "$new/dir"
