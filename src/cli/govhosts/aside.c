@@ -6,12 +6,16 @@
 #include "govhosts/govhosts.h"
 
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 
+#include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 /* Who listens there. */
@@ -64,14 +68,69 @@ host_wait(const struct gov_place *place, int seconds,
 	return gov_fail("%s %s", host, late);
 }
 
+static int
+is_state_entry(const struct dirent *e)
+{
+	return e->d_name[0] != '.' && strncmp(e->d_name, "old-", 4) != 0 &&
+	    strcmp(e->d_name, "lost+found") != 0 && strcmp(e->d_name, "identity") != 0;
+}
+
+/* The identity moves last: until then, gov init and gov join refuse the directory. */
+static int
+move_entries(int from, int to)
+{
+	struct dirent **list;
+	int n = scandirat(from, ".", &list, is_state_entry, NULL), err = 0;
+
+	if (n < 0)
+		return -errno;
+	for (int i = 0; i < n; i++) {
+		if (err == 0 && renameat(from, list[i]->d_name, to, list[i]->d_name) != 0)
+			err = -errno;
+		free(list[i]);
+	}
+	free(list);
+	if (err == 0 && (renameat(from, "identity", to, "identity") != 0 || fsync(from) != 0))
+		err = -errno;
+	return err;
+}
+
+/* For a state directory on its own disk, where the new state belongs as well. */
+static int
+put_aside_within(const char *path, char ret[PATH_MAX])
+{
+	int from, to, err = -EEXIST;
+
+	for (int i = 1; i < 100 && err == -EEXIST; i++) {
+		snprintf(ret, PATH_MAX, "%s/old-%d", path, i);
+		err = mkdir(ret, 0700) == 0 ? 0 : -errno;
+	}
+	if (err != 0)
+		return gov_fail("cannot create %s: %s", ret, strerror(-err));
+	from = open(path, O_DIRECTORY | O_CLOEXEC);
+	to = from < 0 ? -1 : open(ret, O_DIRECTORY | O_CLOEXEC);
+	err = to < 0 ? -errno : move_entries(from, to);
+	if (from >= 0)
+		close(from);
+	if (to >= 0)
+		close(to);
+	return err == 0 ? EXIT_OK : gov_fail("cannot move the contents of %s to %s: %s; move the "
+	    "remaining files by hand", path, ret, strerror(-err));
+}
+
 int
 host_put_aside(const char *path, char ret[PATH_MAX])
 {
+	struct stat st;
+
+	if (lstat(path, &st) == 0 && S_ISLNK(st.st_mode))
+		return put_aside_within(path, ret);
 	for (int i = 1; i < 100; i++) {
 		snprintf(ret, PATH_MAX, "%s.old-%d", path, i);
 		if (access(ret, F_OK) == 0)
 			continue;
 		return rename(path, ret) == 0 ? EXIT_OK :
+		    errno == EBUSY ? put_aside_within(path, ret) :
 		    gov_fail("%s: %s", path, strerror(errno));
 	}
 	return gov_fail("%s.old-1 to .old-99 already exist; remove some of them", path);
