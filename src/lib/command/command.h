@@ -111,6 +111,7 @@ enum {
 	LEVEL_SCRUB = 9, /* forget commands are counted */
 	LEVEL_EVICT = 9, /* the largest consumers lose history first; gov.keep=off */
 	LEVEL_QUOTA = 9, /* quota; a full tree has a reserve */
+	LEVEL_ARCHIVE = 9, /* archive_declare, archive_disable, archive_fence */
 	LEVEL_NEWEST = 9,
 };
 

@@ -74,6 +74,9 @@ enum family {
 	FAMILY_KEY_SEED = 0x60,	/* (ino) -> struct key_counters */
 	FAMILY_KEY_TOMB = 0x61,	/* (table, number) -> machine/key_tombs.c */
 	FAMILY_FORGETS = 0x62,	/* () -> number of forget commands applied */
+	/* From level 9 on: archiving.h. */
+	FAMILY_ARCHIVING = 0x50, /* (member id, or 0 for the cluster) -> struct archiving */
+	FAMILY_ARCHIVE_FENCE = 0x51, /* () -> struct archiving_fence */
 	/* Behind all others: each one is appended. */
 	FAMILY_RECORD = 0xfe,	/* (rev) -> struct record */
 };
