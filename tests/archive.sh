@@ -122,3 +122,10 @@ restores() {
 	fetched "$1" "${3:-}" || { diag "$(cat "$tmp/fetched.err")"; return 1; }
 	diff -r "$tmp/fetched/config" "$(host "$2")${3:+/.gov/rev/$3}/config" >&2
 }
+
+# archive_on I ARGUMENT...: run govfs-archive with the configuration of host I
+archive_on() {
+	"$(dirname "$GOV")/govfs-archive" -c "$DIR/$1/govfs.conf" --state "$(state "$1")" "${@:2}"
+}
+# reports I JQ: the status of host I satisfies that condition
+reports() { [ "$(status "$1" "$2" 2> /dev/null)" = true ]; }

@@ -56,7 +56,7 @@ is "$(cat "$tmp/fetched/config/app/limits")" v12 "A2: ... and the tree of a time
 fetched "$URL" good
 is "$(cat "$tmp/fetched/config/app/limits")" v4 "... and of a tag"
 exits 3 "what is older than the archive is refused" fetched "$URL" 2
-like "$(cat "$tmp/fetched.err")" "*the oldest that can be had is revision *" "... with what there is"
+like "$(cat "$tmp/fetched.err")" "*the oldest restorable state is revision *" "... with what there is"
 exits 3 "so is what hasn't come" fetched "$URL" 999999
 exits 2 "and what is no moment" fetched "$URL" yesteryear
 
@@ -74,7 +74,7 @@ if [ -d "$(objects one)" ]; then
 fi
 openssl rand -hex 32 > "$tmp/other.key"
 like "$(GOV_ARCHIVE_KEY=$tmp/other.key gov backup --verify "$URL" 2>&1)" \
-    "*sealed for another key than that in $tmp/other.key" "A3: another key is told so"
+    "*different key; put its key in $tmp/other.key" "A3: another key is told so"
 like "$(GOV_ARCHIVE_KEY=$tmp/none gov backup --verify "$URL" 2>&1)" "*openssl rand*" \
     "who has none is told how to make one"
 { printf '\xff\xfe'; sed 's/$/\r/' "$GOV_ARCHIVE_KEY" | tr a-f A-F | iconv -t UTF-16LE; } > "$tmp/saved"
@@ -82,7 +82,7 @@ GOV_ARCHIVE_KEY=$tmp/saved ok "the key as another system saves it is the same" f
 printf 'export AWS_ACCESS_KEY_ID="%s" # ours\r\nAWS_SECRET_ACCESS_KEY = %s\r\n' \
     "$AWS_ACCESS_KEY_ID" "$AWS_SECRET_ACCESS_KEY" > "$tmp/saved"
 AWS_ACCESS_KEY_ID='' AWS_SHARED_CREDENTIALS_FILE=$tmp/saved ok "so are credentials" fetched "$URL"
-like "$(gov backup --verify "$(url none)" 2>&1)" "*there is no archive" "an empty prefix is said to be"
+like "$(gov backup --verify "$(url none)" 2>&1)" "*no archive found*" "an empty prefix is said to be"
 
 new_host 9
 ships one 9
@@ -104,7 +104,7 @@ is "$(ls "$(state 4)/checkpoints" 2> /dev/null)" "" "... and gets no tree from a
 ok "so does one that may vote" joins_from_archive 5 voter
 cluster remove 5
 like "$(gov join "$(invite 9)" --from "$URL" --state "$tmp/j" 2>&1)" \
-    "*the archive of another cluster" "the archive has to be that of the code's cluster"
+    "*belongs to another cluster*" "the archive has to be that of the code's cluster"
 
 was=$(shipper 1)
 left=$((was % 3 + 1))

@@ -128,7 +128,7 @@ writes
 archived 1
 rm "$lost"
 exits 3 "A7: a segment that is lost is never passed over" fetched "$URL"
-like "$(cat "$tmp/fetched.err")" "*missing or damaged: --to * gives that one*" "... it is said"
+like "$(cat "$tmp/fetched.err")" "*missing or corrupt; --to * restores that*" "... it is said"
 touch "$lost.gap"
 exits 1 "A3: ... and a gap that no host has sealed doesn't excuse it" \
     gov backup --verify "$URL" &> /dev/null
@@ -167,6 +167,8 @@ store_has
 ok "when the log has lost what waited, it goes on with a checkpoint" archived 5
 ok "... which has all" restores "$URL" 5
 ok "... and the gap is known for one" whole true
+exits 3 "... verification does not report success" gov backup --verify "$URL" &> /dev/null
+ok "... and there is an alarm" wait_for 3 alarmed 5 '^archive-gap'
 
 # ---- what it mends by itself ----
 
@@ -197,7 +199,7 @@ for i in $(seq 200); do
 	echo "$i" > "$(host 6)/config/other"
 done
 ships gap 6
-ok "A4: it is told that the archive isn't its own" wait_for 3 alarmed 6 'made anew'
+ok "A4: it is told that the archive isn't its own" wait_for 3 alarmed 6 'recreated'
 fetched "$URL"
 ok "A4: ... and adds nothing to it" test -e "$tmp/fetched/config/filler1" -a ! -e \
     "$tmp/fetched/config/other"

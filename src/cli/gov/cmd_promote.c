@@ -103,7 +103,8 @@ put_fence(struct promotion *p)
 	if (p->invite.address[0] != '\0')
 		invite_print(&p->invite, code);
 	if (setenv("GOV_FENCE", code, 1) != 0 || ask_archive(p, "fence", cluster) != EXIT_OK)
-		return EXIT_FAILED;
+		return gov_fail("this host was not promoted; promotion needs permission to list, "
+		    "get and put objects in the archive");
 	unsetenv("GOV_FENCE");
 	fence = json_object_get(p->archive, "fence");
 	if (hex_parse(gov_str(fence, "cluster"), p->id.cluster, sizeof(p->id.cluster)) != 0)
@@ -114,6 +115,9 @@ put_fence(struct promotion *p)
 	if (json_is_true(json_object_get(p->archive, "goes_on")))
 		gov_note("the old cluster goes on accepting writes, which the new cluster will not "
 		    "have; stop its hosts");
+	else if (!json_is_true(json_object_get(p->archive, "confirmed")))
+		gov_note("the old cluster has not confirmed the fence; if any of its hosts still "
+		    "run, stop them, because they may be accepting writes");
 	return EXIT_OK;
 }
 
@@ -136,7 +140,7 @@ plan_cluster(struct promotion *p)
 static bool
 has_caught_up(const json_t *st, const char *wanted)
 {
-	return gov_int(st, "rev") >= strtoll(wanted + strlen("revision "), NULL, 10);
+	return gov_int(st, "applied") >= strtoll(wanted + strlen("log entry "), NULL, 10);
 }
 
 static int
@@ -179,7 +183,7 @@ found_cluster(struct promotion *p)
 	char wanted[32], tree[PATH_MAX + 16], old[PATH_MAX];
 	int code;
 
-	snprintf(wanted, sizeof(wanted), "revision %lld", gov_int(p->archive, "rev"));
+	snprintf(wanted, sizeof(wanted), "log entry %lld", gov_int(p->archive, "index"));
 	snprintf(tree, sizeof(tree), "%s.promoted", p->state);
 	code = host_wait(&p->place, CATCH_UP_S, has_caught_up, wanted,
 	    "has not reached this host; run 'gov status' to see why, or use --unfenced to promote "

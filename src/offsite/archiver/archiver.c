@@ -11,7 +11,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/log.h"
@@ -27,6 +26,8 @@ static const struct verb {
 } verbs[] = {
     {"fence", fence_main}, {"fetch", fetch_main}, {"follow", follow_main}, {"look", look_main},
     {"seed", seed_main}, {"ship", ship_main}, {"tell", tell_main}, {"verify", verify_main},
+    {"disable", disable_main}, {"purge", purge_main}, {"refollow", refollow_main},
+    {"retire", retire_main},
 };
 
 static char scratch_dir[LIMIT_PATH], scratch_path[LIMIT_PATH + 8];
@@ -34,8 +35,18 @@ static char scratch_dir[LIMIT_PATH], scratch_path[LIMIT_PATH + 8];
 static int
 usage(FILE *to)
 {
-	fputs("usage: govfs-archive [-c FILE] [--state DIR] verify [URL]\n"
-	      "All else that it does govfsd and gov ask it for: see govfs-archive(8).\n", to);
+	fputs("usage: govfs-archive [OPTION...] COMMAND [URL]\n\n"
+	      "  verify [URL]   replay the whole archive to check that it can be restored\n"
+	      "  retire URL     mark an old archive as replaced by the configured one\n"
+	      "  purge URL      retire an old archive and delete its contents\n"
+	      "  refollow URL   point this mirror at its cluster's new archive\n"
+	      "  disable        confirm that this cluster runs without an archive\n\n"
+	      "  -c, --config FILE   configuration file (default: " CONF_DEFAULT_PATH ")\n"
+	      "      --state DIR     state directory (default: state in [host])\n"
+	      "      --key FILE      key of the archive at URL (default: key in [archive])\n"
+	      "      --json          print the result of verify as JSON\n"
+	      "      --yes           confirm purge\n\n"
+	      "See govfs-archive(8).\n", to);
 	return to == stdout ? EXIT_OK : EXIT_USAGE;
 }
 
@@ -48,11 +59,13 @@ parse_call(int argc, char **argv, struct call *ret, const char **ret_conf)
 	    {"config", required_argument, NULL, 'c'},
 	    {"help", no_argument, NULL, 'h'},
 	    {"json", no_argument, NULL, 'j'},
+	    {"key", required_argument, NULL, 'k'},
 	    {"member", required_argument, NULL, 'm'},
 	    {"parent", required_argument, NULL, 'p'},
 	    {"state", required_argument, NULL, 's'},
 	    {"tar", no_argument, NULL, 'T'},
 	    {"to", required_argument, NULL, 't'},
+	    {"yes", no_argument, NULL, 'y'},
 	    {0},
 	};
 	int c;
@@ -66,20 +79,12 @@ parse_call(int argc, char **argv, struct call *ret, const char **ret_conf)
 		ret->parent = c == 'p' ? optarg : ret->parent;
 		ret->state = c == 's' ? optarg : ret->state;
 		ret->to = c == 't' ? optarg : ret->to;
+		ret->key = c == 'k' ? optarg : ret->key;
+		ret->yes |= c == 'y';
 		ret->json |= c == 'j';
 		ret->tar |= c == 'T';
 	}
 	return argc - optind == 1 || argc - optind == 2 ? -1 : usage(stderr);
-}
-
-static bool
-is_same_place(const char *a, const char *b)
-{
-	size_t a_len = strcspn(a, "?"), b_len = strcspn(b, "?");
-
-	a_len -= a_len > 0 && a[a_len - 1] == '/';
-	b_len -= b_len > 0 && b[b_len - 1] == '/';
-	return slice_eq(slice_of(a, a_len), slice_of(b, b_len));
 }
 
 /* Who names this host's own archive needn't say again where its store is. */
@@ -91,7 +96,8 @@ find_url(struct call *call, const char *typed)
 	    call->conf.archive_url;
 
 	call->is_own = typed == NULL || strcmp(typed, own) == 0 ||
-	    (strchr(typed, '?') == NULL && is_same_place(typed, own));
+	    (strchr(typed, '?') == NULL &&
+		slice_eq(archive_location(typed), archive_location(own)));
 	call->url = call->is_own ? own : typed;
 }
 
@@ -124,23 +130,10 @@ main(int argc, char **argv)
 int
 open_entered(struct vault *v, const struct call *call)
 {
-	if (vault_open(v, call->url, &call->conf, TYPED_PATIENCE_MS) != 0 || vault_enter(v) != 0)
+	if (vault_connect(v, call->url, &call->conf, TYPED_PATIENCE_MS) != 0 ||
+	    vault_load_key(v, call->key) != 0 || vault_enter(v) != 0)
 		return gov_fail("%s", v->why);
 	return EXIT_OK;
-}
-
-void
-fence_tell(const struct fence *f, bool follows, char *ret, size_t size)
-{
-	time_t t = (time_t)f->time_s;
-	char when[32] = "";
-	struct tm tm;
-
-	if (gmtime_r(&t, &tm) != NULL)
-		(void)strftime(when, sizeof(when), "%F %T UTC", &tm);
-	snprintf(ret, size, "%s was promoted at %s, and a new cluster has taken the place of %s",
-	    f->name, when, follows ? "the one that this host follows" :
-	    "this one, which changes nothing any more");
 }
 
 /* ---- what is in plain on this disk, for a while ---- */
@@ -177,7 +170,8 @@ scratch_store(void)
 	snprintf(scratch_dir, sizeof(scratch_dir), "%s/govfs-archive.XXXXXX",
 	    tmp != NULL && *tmp == '/' ? tmp : "/var/tmp");
 	if (mkdtemp(scratch_dir) == NULL)
-		exit(gov_fail("%s: %s; TMPDIR names another place", scratch_dir, strerror(errno)));
+		exit(gov_fail("cannot create %s: %s; set TMPDIR to another directory",
+		    scratch_dir, strerror(errno)));
 	snprintf(scratch_path, sizeof(scratch_path), "%s/store", scratch_dir);
 	(void)atexit(remove_scratch);
 	if (pthread_create(&thread, NULL, await_signal, &set) != 0)

@@ -21,7 +21,8 @@ struct call {
 	const char *to; /* a revision, a time or a tag; NULL: the newest */
 	const char *cluster, *member;
 	const char *parent; /* govfsd's process */
-	bool tar, json;
+	const char *key;    /* the key file for url; NULL: the configured one */
+	bool tar, json, yes;
 };
 
 /* Each returns EXIT_*, the first two never. */
@@ -33,13 +34,15 @@ int fence_main(const struct call *);  /* the same, behind $GOV_FENCE */
 int fetch_main(const struct call *);  /* a moment, as a backup, to standard output */
 int seed_main(const struct call *);   /* the newest, as a store */
 int verify_main(const struct call *);
+int retire_main(const struct call *);
+int purge_main(const struct call *);
+int refollow_main(const struct call *);
+int disable_main(const struct call *);
 
 /* archiver.c */
 int open_entered(struct vault *, const struct call *); /* for who has typed it; EXIT_* */
 /* A directory that goes when this process does, and in it the name for a store. */
 const char *scratch_store(void);
-/* A sentence, for the old cluster's hosts or for others that follow it. */
-void fence_tell(const struct fence *, bool follows, char *ret, size_t size);
 
 /* daemon.c: the govfsd that has started this. */
 struct daemon {
@@ -50,10 +53,18 @@ struct daemon {
 	uint64_t archive_rev, silent_s;
 	char by[CONF_NAME_BYTES];
 	char trouble[VAULT_WHY_BYTES], fence[VAULT_WHY_BYTES];
+	struct fence found; /* for the cluster to commit; no name: none */
+	char key[17];	    /* fingerprint, zeros without a usable key; "": not known yet */
+	unsigned n_gaps;
 	/* What it has answered. */
 	uint64_t index, term, rev, time_ms, lived_s;
 	uint32_t level;
 	bool leads, is_fenced;
+	bool has_quorum;
+	bool fence_committed;
+	bool leader_watches; /* the leader polls the fence for the whole cluster */
+	uint64_t keep_s;     /* retention; 0: delete nothing for now */
+	uint64_t applied_ns; /* when index last changed */
 };
 void daemon_begin(struct daemon *, const struct call *);
 bool daemon_ask(struct daemon *); /* false: no answer */
@@ -67,7 +78,10 @@ struct upkeep {
 	uint64_t epoch;		 /* in which this host ships; 0: it doesn't */
 	uint64_t since, last;	 /* of the head */
 	uint64_t settled;	 /* it names no segment up to that entry */
-	uint64_t lived_s;
+	uint64_t lived_s, keep_s;
+	uint32_t level;
+	uint8_t key[32];	 /* of the uploader's vault: the key file may have changed since */
+	unsigned n_gaps;	 /* within the retention period */
 	struct object tree;	 /* the newest, as either has found */
 	char trouble[VAULT_WHY_BYTES];
 };

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/marks.h"
@@ -29,7 +30,22 @@ daemon_begin(struct daemon *h, const struct call *call)
 	(void)!nice(NICE);
 	snprintf(h->control, sizeof(h->control), "%s/control", call->state);
 	if (identity_load(call->state, &h->id) != 0)
-		log_fatal("archive: %s is no host's state directory", call->state);
+		log_fatal("archive: cannot read the host identity in %s", call->state);
+}
+
+/* The state machine's age advances only with log entries, so idle time is added here. */
+static void
+take_retention(struct daemon *h, const json_t *answer)
+{
+	uint64_t own_s = h->call->conf.archive_keep;
+
+	h->lived_s = (uint64_t)gov_int(answer, "lived_s") +
+	    (clock_now_ns() - h->applied_ns) / NS_PER_S;
+	h->keep_s = (uint64_t)gov_int(answer, "keep_s");
+	if (h->keep_s < own_s)
+		h->keep_s = own_s;
+	if (h->is_fenced || json_is_true(json_object_get(answer, "keep_unknown")))
+		h->keep_s = 0;
 }
 
 bool
@@ -46,17 +62,26 @@ daemon_ask(struct daemon *h)
 	json_set_text(o, "trouble", h->trouble);
 	json_set_text(o, "damage", damage);
 	json_set_text(o, "fence", h->fence);
+	json_set_text(o, "promoted", h->found.name);
+	json_set_number(o, "fence_time_s", h->found.time_s);
+	json_set_text(o, "key", h->key);
+	json_set_number(o, "gaps", h->n_gaps);
 	o = gov_try(&place, o);
 	if (o == NULL)
 		return false;
+	if (h->applied_ns == 0 || h->index != (uint64_t)gov_int(o, "index"))
+		h->applied_ns = clock_now_ns();
 	h->index = (uint64_t)gov_int(o, "index");
 	h->term = (uint64_t)gov_int(o, "term");
 	h->rev = (uint64_t)gov_int(o, "rev");
 	h->time_ms = (uint64_t)gov_int(o, "time_ms");
-	h->lived_s = (uint64_t)gov_int(o, "lived_s");
 	h->level = (uint32_t)gov_int(o, "level");
 	h->leads = strcmp(gov_str(o, "role"), "leader") == 0;
 	h->is_fenced = strcmp(gov_str(o, "role"), "fenced") == 0;
+	h->has_quorum = !json_is_false(json_object_get(o, "has_quorum"));
+	h->fence_committed = json_is_true(json_object_get(o, "fence_committed"));
+	h->leader_watches = json_is_true(json_object_get(o, "leader_watches"));
+	take_retention(h, o);
 	json_decref(o);
 	return true;
 }
@@ -68,6 +93,6 @@ daemon_trouble(struct daemon *h, const char *why)
 	if (*why != '\0' && h->trouble[0] == '\0')
 		log_warn("archive: %s", why);
 	else if (*why == '\0' && h->trouble[0] != '\0')
-		log_info("archive: it works again");
+		log_info("archive: the error has cleared");
 	snprintf(h->trouble, sizeof(h->trouble), "%s", why);
 }

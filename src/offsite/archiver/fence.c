@@ -26,7 +26,6 @@
 int
 look_main(const struct call *call)
 {
-	char text[VAULT_WHY_BYTES];
 	struct identity id;
 	struct vault v;
 	struct fence f;
@@ -35,10 +34,8 @@ look_main(const struct call *call)
 	if (identity_load(call->state, &id) != 0 || vault_open(&v, call->url, &call->conf, 0) != 0)
 		return EXIT_FAILED;
 	memcpy(v.cluster, id.cluster, sizeof(v.cluster));
-	if (vault_get_fence(&v, &f) == 0) {
-		fence_tell(&f, false, text, sizeof(text));
-		code = mark_put(call->state, MARK_FENCED, text) == 0 ? EXIT_OK : EXIT_FAILED;
-	}
+	if (vault_get_fence(&v, &f) == 0 && mark_fenced(call->state, f.name, f.time_s) != 0)
+		code = EXIT_FAILED;
 	vault_close(&v);
 	return code;
 }
@@ -46,13 +43,14 @@ look_main(const struct call *call)
 static int
 print_state(struct vault *v, const struct head *h, bool goes_on)
 {
-	json_t *o = json_pack("{s:b}", "goes_on", goes_on), *fence;
+	json_t *o = json_pack("{s:b, s:b}", "goes_on", goes_on, "confirmed", h->fenced), *fence;
 	char cluster[33];
 	struct fence f;
 	int err = vault_get_fence(v, &f);
 
 	if (err != 0 && err != -ENOENT && err != -EUCLEAN)
 		return gov_fail("%s", v->why);
+	json_set_number(o, "index", h->last);
 	json_set_number(o, "rev", h->rev);
 	json_set_number(o, "seconds", h->time_ms / 1000);
 	json_set_text(o, "by", h->name);
@@ -74,7 +72,7 @@ tell_main(const struct call *call)
 	struct vault v;
 	int code = open_entered(&v, call);
 
-	if (code == EXIT_OK && vault_get_head(&v, &head) != 0)
+	if (code == EXIT_OK && (vault_check_current(&v) != 0 || vault_get_head(&v, &head) != 0))
 		code = gov_fail("%s", v.why);
 	if (code == EXIT_OK)
 		code = print_state(&v, &head, false);
@@ -86,18 +84,24 @@ tell_main(const struct call *call)
 static int
 await_stillness(struct vault *v, struct head *h)
 {
-	uint64_t began_ns = clock_now_ns(), moved_ns = began_ns, last = 0;
+	uint64_t began_ns = clock_now_ns(), moved_ns = began_ns, last = 0, listed = 0;
 
 	for (;;) {
 		int err = vault_get_head(v, h);
 		uint64_t now = clock_now_ns();
+		bool overdue = now - began_ns > GOES_ON_NS;
 
+		/* Segments keep arriving when only the writes of the head fail. */
+		if (err == 0 && (now - moved_ns > STILL_NS || overdue))
+			err = vault_newest_listed(v, &listed);
 		if (err != 0)
 			return err;
-		if (h->last != last)
+		if (h->last > last || listed > last) {
+			last = h->last > listed ? h->last : listed;
 			moved_ns = now;
-		last = h->last;
-		if (now - moved_ns > STILL_NS || now - began_ns > GOES_ON_NS)
+		}
+		h->last = last;
+		if (now - moved_ns > STILL_NS || overdue)
 			return now - moved_ns <= STILL_NS;
 		(void)poll(NULL, 0, POLL_MS);
 	}
@@ -117,14 +121,15 @@ fence_main(const struct call *call)
 
 	if (code == NULL || call->cluster == NULL || identity_load(call->state, &id) != 0 ||
 	    hex_parse(call->cluster, f.cluster, sizeof(f.cluster)) != 0)
-		return gov_usage("gov promote does that");
+		return gov_usage("fence is an internal command; run 'gov promote'");
 	f.host = id.member;
 	memcpy(f.name, call->conf.name, sizeof(f.name));
 	snprintf(f.code, sizeof(f.code), "%s", code);
 	if (open_entered(&v, call) != EXIT_OK)
 		return EXIT_FAILED;
 	err = memcmp(v.cluster, id.cluster, sizeof(id.cluster)) != 0 ?
-	    vault_fail(&v, -EEXIST, "it is another cluster's now") : vault_put_fence(&v, &f);
+	    vault_fail(&v, -EEXIST, "this archive now belongs to another cluster") :
+	    vault_put_fence(&v, &f);
 	if (err == 0)
 		err = await_stillness(&v, &head);
 	err = err < 0 ? gov_fail("%s", v.why) : print_state(&v, &head, err == 1);

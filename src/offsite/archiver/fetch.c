@@ -45,10 +45,47 @@ make_tagged(struct moment *m, const char *tag)
 		return err;
 	txn = store_begin(m->store, STORE_READ);
 	if (!past_tag(txn, slice_str(tag), &rev))
-		err = vault_fail(m->vault, -EINVAL, "--to %s: no revision, no time, and no tag of "
-		    "its tree", tag);
+		err = vault_fail(m->vault, -EINVAL, "--to %s is not a revision, a time, or a tag "
+		    "in this archive", tag);
 	store_abort(txn);
 	return err != 0 ? err : moment_make(m, rev, MOMENT_ANY);
+}
+
+/* A live but idle cluster confirms a recent time only with the next head that it writes. */
+static int
+await_head(struct moment *m, uint64_t time_ns)
+{
+	const uint64_t patience_ns = (LIMIT_HEAD_S + LIMIT_ARCHIVE_LATE_S) * NS_PER_S;
+	uint64_t until_ns = clock_now_ns() + patience_ns;
+	int err = 0;
+
+	while (err == 0 && time_ns > m->head.complete_ms * NS_PER_MS &&
+	    time_ns <= clock_wall_ns() && clock_now_ns() < until_ns &&
+	    clock_wall_ns() < m->head.time_ms * NS_PER_MS + patience_ns) {
+		(void)poll(NULL, 0, POLL_MS);
+		err = vault_get_head(m->vault, &m->head);
+	}
+	return err != 0 ? err : head_catalog(&m->head, &m->catalog);
+}
+
+/* The tree at that time, or the newest: after a promotion, that is in the new cluster. */
+static int
+make_at_time(struct moment *m, uint64_t time_ns)
+{
+	char text[VAULT_WHY_BYTES];
+	struct fence f;
+	int err = time_ns == MOMENT_ANY ? vault_check_current(m->vault) : await_head(m, time_ns);
+
+	if (err == 0)
+		err = moment_make(m, MOMENT_ANY, time_ns);
+	if (err != 0)
+		return err == -EREMCHG ? -ERANGE : err;
+	err = vault_get_fence(m->vault, &f);
+	if (err != 0 || time_ns / NS_PER_S <= f.time_s)
+		return err == -ENOENT || err == -EUCLEAN ? 0 : err;
+	fence_describe(f.name, f.time_s, true, text, sizeof(text));
+	return vault_fail(m->vault, -ERANGE, "%s; restore from the new cluster's archive, or use "
+	    "--to %" PRIu64 " for the old cluster's state", text, m->rev);
 }
 
 static int
@@ -57,12 +94,12 @@ make_asked(struct moment *m, const char *to)
 	uint64_t n;
 
 	if (to == NULL)
-		return moment_make(m, MOMENT_ANY, MOMENT_ANY);
+		return make_at_time(m, MOMENT_ANY);
 	if (gov_parse_rev(to, &n))
 		return moment_make(m, n, MOMENT_ANY);
 	if (when_parse(to, clock_wall_ns(), &n) ||
 	    (to[0] == '@' && when_parse(to + 1, clock_wall_ns(), &n)))
-		return moment_make(m, MOMENT_ANY, n);
+		return make_at_time(m, n);
 	return make_tagged(m, to + (to[0] == '@'));
 }
 
@@ -119,10 +156,13 @@ fetch_main(const struct call *call)
 		code = gov_complain(err == -ERANGE ? EXIT_TRIMMED : err == -EINVAL ? EXIT_USAGE :
 		    EXIT_FAILED, "%s", v.why);
 	else if ((err = call->tar ? write_tar(&m) : write_checkpoint(&m)) != 0)
-		code = gov_fail("its tree can't be written: %s", strerror(-err));
+		code = gov_fail("cannot write the restored tree: %s", strerror(-err));
 	else
-		gov_note("%s: revision %" PRIu64 " of %s", bucket_name(v.bucket), m.rev,
+		gov_note("%s: fetched revision %" PRIu64 " (%s)", bucket_name(v.bucket), m.rev,
 		    when_print(m.time_ns / NS_PER_S, when));
+	if (code == EXIT_OK && call->to == NULL && m.head.epoch != 0)
+		gov_note("the archive was last updated at %s; any later changes are missing",
+		    when_print(m.head.time_ms / 1000, when));
 	if (m.store != NULL)
 		store_pass_on(m.store); /* to nobody: it needn't be on the disk */
 	moment_fini(&m);
@@ -165,8 +205,10 @@ seed_again(struct moment *m, uint64_t member)
 static int
 seed_first(struct moment *m)
 {
-	int err = moment_look(m);
+	int err = vault_check_current(m->vault);
 
+	if (err == 0)
+		err = moment_look(m);
 	if (err == 0)
 		err = moment_make(m, MOMENT_ANY, MOMENT_ANY);
 	return err == -ERANGE && m->index != 0 ? 0 : err;
@@ -189,7 +231,8 @@ seed_main(const struct call *call)
 	if (call->member != NULL)
 		(void)hex_parse_u64(call->member, &member);
 	if (call->cluster != NULL && strcmp(call->cluster, cluster) != 0)
-		code = gov_fail("%s: it is the archive of another cluster", bucket_name(v.bucket));
+		code = gov_fail("%s: this archive belongs to another cluster; check the URL",
+		    bucket_name(v.bucket));
 	else if ((member != 0 ? seed_again(&m, member) : seed_first(&m)) != 0)
 		code = gov_fail("%s", v.why);
 	else

@@ -24,6 +24,12 @@
 /* Lists cost ten times what an object does, and are long. */
 #define LIST_NS (5 * NS_PER_S)
 #define FENCE_NS (2 * NS_PER_S)
+/* After so long without a change, the head and the fence are polled less often. */
+#define IDLE_NS (30 * NS_PER_S)
+#define IDLE_POLL_MS 2000
+#define IDLE_FENCE_NS (10 * NS_PER_S)
+/* How often a silent head is checked against a listing, except just after a fence was found. */
+#define DOUBT_NS (60 * NS_PER_S)
 
 struct follower {
 	struct daemon host;
@@ -33,6 +39,8 @@ struct follower {
 	struct catalog catalog; /* what is known to lead on */
 	struct buf segment;
 	uint64_t beaten_ns, listed_ns, fence_ns;
+	uint64_t fenced_ns;	     /* when the fence was found */
+	uint64_t newest, doubted_ns; /* the newest entry that a listing has shown, and when */
 };
 
 static void
@@ -61,8 +69,34 @@ enter_archive(struct follower *f)
 	if (err == 0)
 		err = vault_enter(&f->vault);
 	if (err == 0 && memcmp(f->vault.cluster, f->host.id.cluster, sizeof(f->vault.cluster)) != 0)
-		return vault_fail(&f->vault, -EEXIST, "it is another cluster's now: gov init "
-		    "--follow with another state directory follows that one");
+		return vault_fail(&f->vault, -EEXIST, "this archive now belongs to another "
+		    "cluster; to mirror it, run 'gov init --follow' with a new state directory");
+	return err != 0 ? err : vault_check_current(&f->vault);
+}
+
+static bool
+is_quiet(const struct follower *f)
+{
+	return clock_now_ns() - f->host.applied_ns > IDLE_NS;
+}
+
+/* The uploader may have stored segments, and then failed to write the head. */
+static int
+look_beyond_head(struct follower *f)
+{
+	uint64_t now = clock_now_ns();
+	bool promoting = f->fenced_ns != 0 && now - f->fenced_ns < DOUBT_NS;
+	int err = 0;
+
+	if (promoting ? now - f->doubted_ns > LIST_NS :
+	    f->host.silent_s > UINT64_C(2) * LIMIT_HEAD_S && now - f->doubted_ns > DOUBT_NS) {
+		f->doubted_ns = now;
+		err = vault_check_current(&f->vault);
+		if (err == 0)
+			err = vault_newest_listed(&f->vault, &f->newest);
+	}
+	if (f->newest > f->head.last)
+		f->head.last = f->newest;
 	return err;
 }
 
@@ -75,19 +109,24 @@ look_at_head(struct follower *f)
 
 	if (err != 0)
 		return err;
-	if (f->head.epoch == 0)
-		return vault_fail(&f->vault, -ENOENT, "nobody ships to it");
-	if (f->head.time_ms != was_ms)
+	if (f->head.time_ms != was_ms || f->beaten_ns == 0)
 		f->beaten_ns = now;
 	f->host.archive_rev = f->head.rev;
 	f->host.silent_s = (now - f->beaten_ns) / NS_PER_S;
 	memcpy(f->host.by, f->head.name, sizeof(f->host.by));
-	if (f->host.fence[0] != '\0' || now - f->fence_ns < FENCE_NS)
-		return 0;
-	f->fence_ns = now;
-	if (vault_get_fence(&f->vault, &fence) == 0)
-		fence_tell(&fence, true, f->host.fence, sizeof(f->host.fence));
-	return 0;
+	if (f->fenced_ns == 0 && now - f->fence_ns >= (is_quiet(f) ? IDLE_FENCE_NS : FENCE_NS)) {
+		f->fence_ns = now;
+		if (vault_get_fence(&f->vault, &fence) == 0) {
+			f->fenced_ns = now;
+			fence_describe(fence.name, fence.time_s, true, f->host.fence,
+			    sizeof(f->host.fence));
+		}
+	}
+	err = look_beyond_head(f);
+	if (err == 0 && f->head.epoch == 0 && f->head.last <= f->host.index)
+		return vault_fail(&f->vault, -ENOENT, "no host uploads to this archive; run 'gov "
+		    "health' on the source cluster");
+	return err;
 }
 
 /* A tree becomes one of the host's checkpoints: so it is on the disk. */
@@ -160,8 +199,8 @@ bring_next(struct follower *f)
 		o = choose_object(f, listed);
 		if (o == NULL && (listed || clock_now_ns() - f->listed_ns < LIST_NS))
 			return f->host.index >= f->head.last ? 0 : vault_fail(&f->vault, -ENOENT,
-			    "what comes after revision %llu is missing or damaged: this host waits "
-			    "for the next checkpoint", (unsigned long long)f->host.rev);
+			    "the changes after revision %llu are missing or corrupt; this mirror "
+			    "waits for the next checkpoint", (unsigned long long)f->host.rev);
 		if (o == NULL) {
 			listed = true;
 			f->listed_ns = clock_now_ns();
@@ -198,8 +237,10 @@ follow_main(const struct call *call)
 		if (err == 0)
 			err = bring_next(&f);
 		f.entered = err >= 0;
+		if (err == 0)
+			err = vault_check_key_file(&f.vault);
 		daemon_trouble(&f.host, err < 0 ? f.vault.why : "");
-		(void)poll(NULL, 0,
-		    err > 0 ? TAKEN_MS : err == 0 ? LIMIT_SHIP_MS / 2 : LIMIT_SHIP_MS);
+		(void)poll(NULL, 0, err > 0 ? TAKEN_MS : err < 0 ? LIMIT_SHIP_MS :
+		    is_quiet(&f) ? IDLE_POLL_MS : LIMIT_SHIP_MS / 2);
 	}
 }

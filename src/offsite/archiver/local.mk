@@ -5,6 +5,7 @@ liboffsite_a_SOURCES += \
 	src/offsite/archiver/fence.c \
 	src/offsite/archiver/fetch.c \
 	src/offsite/archiver/follow.c \
+	src/offsite/archiver/retire.c \
 	src/offsite/archiver/ship.c \
 	src/offsite/archiver/upkeep.c \
 	src/offsite/archiver/verify.c

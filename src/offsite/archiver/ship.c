@@ -25,8 +25,10 @@
 #include <xxhash.h>
 
 #include "base/clock.h"
+#include "base/hex.h"
 #include "base/log.h"
 #include "base/marks.h"
+#include "command/command.h"
 #include "wal/wal_reader.h"
 
 #define ROUND_MS 200
@@ -34,7 +36,7 @@
 /* The fence is looked at meanwhile, and the host is asked: so not for long. */
 #define PATIENCE_MS 1000
 /* How often it asks again whose archive this is. */
-#define CLAIM_NS (60 * NS_PER_S)
+#define CLAIM_NS (600 * NS_PER_S)
 /* Who took over twice in that time did so because the store is slow: all wait longer. */
 #define RESTLESS_NS (30 * NS_PER_S)
 /* Who would leave a gap lets others try first. */
@@ -48,8 +50,10 @@ struct shipper {
 	struct upkeep upkeep;
 	char wal_dir[LIMIT_PATH];
 	uint64_t claimed_ns; /* 0: it has to be, first */
-	uint64_t looked_ns;
-	uint64_t asked_ns;   /* the daemon, to take note of the fence */
+	bool key_proven;     /* the archive has accepted the key in memory */
+	bool told_versioned;
+	uint64_t looked_ns, fence_looked_ns;
+	uint64_t leave_ns;   /* when to restart the daemon as fenced; 0: no fence was found */
 	struct head head;    /* as it was read; as it is to be, while this host ships */
 	bool failed;	     /* the last round has */
 	bool ships;
@@ -75,6 +79,7 @@ struct shipper {
 };
 
 static int shipper_round(struct shipper *);
+static bool is_idle(const struct shipper *);
 static int look_at_archive(struct shipper *);
 static int look_at_fence(struct shipper *);
 static void watch_other(struct shipper *, const struct head *);
@@ -109,8 +114,12 @@ ship_main(const struct call *call)
 		}
 		err = shipper_round(&s);
 		s.failed = err != 0;
+		if (err == 0)
+			err = vault_check_key_file(&s.vault);
+		hex_print(s.vault.fingerprint, sizeof(s.vault.fingerprint), s.host.key);
 		pthread_mutex_lock(&s.upkeep.lock);
 		memcpy(why, err != 0 ? s.vault.why : s.upkeep.trouble, sizeof(why));
+		s.host.n_gaps = s.ships ? s.upkeep.n_gaps : 0;
 		pthread_mutex_unlock(&s.upkeep.lock);
 		daemon_trouble(&s.host, why);
 		(void)poll(NULL, 0, s.failed && had_failed ? LIMIT_SHIP_MS : ROUND_MS);
@@ -120,11 +129,20 @@ ship_main(const struct call *call)
 static int
 shipper_round(struct shipper *s)
 {
+	uint64_t now = clock_now_ns();
+	bool idle = is_idle(s);
 	int err = 0;
 
-	if (clock_now_ns() - s->looked_ns >= LOOK_NS || s->failed) {
-		s->looked_ns = clock_now_ns();
+	if (now - s->looked_ns >= (idle ? LIMIT_IDLE_HEAD_S * NS_PER_S : LOOK_NS) || s->failed) {
+		s->looked_ns = now;
 		err = look_at_archive(s);
+	}
+	if (err == 0 && idle && s->host.leads &&
+	    now - s->fence_looked_ns >= LIMIT_IDLE_FENCE_S * NS_PER_S)
+		err = look_at_fence(s);
+	if (s->leave_ns != 0 && now >= s->leave_ns) {
+		s->leave_ns = now + LACKING_NS;
+		(void)kill(getppid(), SIGHUP);
 	}
 	if (err == 0 && s->ships)
 		err = ship_entries(s);
@@ -136,6 +154,15 @@ shipper_round(struct shipper *s)
 	return err;
 }
 
+/* Any commit, error or doubt about the leader brings back one poll a second on every member. */
+static bool
+is_idle(const struct shipper *s)
+{
+	return s->host.leader_watches && !s->failed && s->head.epoch != 0 &&
+	    s->head.last == s->host.index && s->head.rev >= s->host.rev &&
+	    clock_now_ns() - s->host.applied_ns > 2 * LOOK_NS;
+}
+
 /* ---- who ships ---- */
 
 static uint64_t
@@ -144,25 +171,28 @@ mark_of(struct slice entry)
 	return XXH3_64bits(entry.ptr, entry.len) | 1;
 }
 
-/* The key is read anew: who is told that it is missing puts it there. */
+/* The key file is read until the archive accepts its key, and never after that. */
 static int
 claim_archive(struct shipper *s)
 {
 	const struct call *call = s->host.call;
 	int err = 0;
 
-	if (s->claimed_ns == 0) {
+	if (!s->key_proven) {
 		vault_close(&s->vault);
 		err = vault_open(&s->vault, call->url, &call->conf, PATIENCE_MS);
 		if (err == 0 && strncmp(call->url, "file://", 7) == 0 &&
 		    getxattr(call->url + 7, "gov.rev", NULL, 0) > 0)
-			err = vault_fail(&s->vault, -EINVAL, "that is in govfs, and has to be "
-			    "elsewhere");
+			err = vault_fail(&s->vault, -EINVAL, "this directory is inside govfs; "
+			    "store the archive elsewhere");
 	}
 	if (err == 0)
 		err = vault_claim(&s->vault, s->host.id.cluster);
+	s->key_proven = err == 0 || (s->key_proven && err != -EKEYREJECTED);
+	if (err == 0)
+		err = vault_check_current(&s->vault);
 	s->claimed_ns = err == 0 ? clock_now_ns() : 0;
-	if (err == -EEXIST) {
+	if (err == -EEXIST || err == -EKEYREJECTED || err == -EREMCHG) {
 		give_up(s);
 		s->head = (struct head){0};
 	}
@@ -177,7 +207,7 @@ look_at_archive(struct shipper *s)
 	int err = s->claimed_ns == 0 || clock_now_ns() - s->claimed_ns > CLAIM_NS ?
 	    claim_archive(s) : 0;
 
-	if (err == 0)
+	if (err == 0 && !is_idle(s))
 		err = look_at_fence(s);
 	if (err == 0)
 		err = vault_get_head(&s->vault, &there);
@@ -187,7 +217,7 @@ look_at_archive(struct shipper *s)
 		return err;
 	if (s->ships && (there.epoch > s->head.epoch ||
 	    (there.epoch == s->head.epoch && there.host > s->head.host))) {
-		log_info("archive: %s ships now", there.name);
+		log_info("archive: %s took over uploading", there.name);
 		give_up(s);
 	} else if (s->ships && there.epoch == 0 && s->written_ns != 0) {
 		give_up(s); /* it was emptied, maybe: all begins again */
@@ -199,9 +229,9 @@ look_at_archive(struct shipper *s)
 	/* A leader has all that was ever committed. */
 	if (s->foreign || (s->host.leads && !s->ships && s->head.last > s->host.index &&
 	    clock_now_ns() - s->moved_ns > LACKING_NS))
-		return vault_fail(&s->vault, -EEXIST, "it has entries that this cluster hasn't: "
-		    "was that made anew, with its old id?  Give it another prefix, in url of "
-		    "[archive]");
+		return vault_fail(&s->vault, -EEXIST, "the archive has log entries that this "
+		    "cluster does not have; if the cluster was recreated with its old ID, set url "
+		    "in [archive] to another prefix");
 	return err;
 }
 
@@ -211,19 +241,23 @@ static int
 look_at_fence(struct shipper *s)
 {
 	struct fence f;
-	int err = s->host.is_fenced ? -ENOENT : vault_get_fence(&s->vault, &f);
+	int err;
 
+	s->fence_looked_ns = clock_now_ns();
+	if (s->host.is_fenced || s->leave_ns != 0)
+		return 0;
+	err = vault_get_fence(&s->vault, &f);
 	if (err != 0)
 		return err == -ENOENT || err == -EUCLEAN ? 0 : err;
-	fence_tell(&f, false, s->host.fence, sizeof(s->host.fence));
-	err = mark_put(s->host.call->state, MARK_FENCED, s->host.fence);
+	s->host.found = f;
+	fence_describe(f.name, f.time_s, false, s->host.fence, sizeof(s->host.fence));
+	err = mark_fenced(s->host.call->state, f.name, f.time_s);
 	if (err != 0)
-		return vault_fail(&s->vault, err, "this cluster is fenced, and that can't be "
-		    "noted in %s: %s; stop govfsd", s->host.call->state, strerror(-err));
-	if (s->asked_ns == 0 || clock_now_ns() - s->asked_ns > LACKING_NS) {
-		s->asked_ns = clock_now_ns();
-		(void)kill(getppid(), SIGHUP);
-	}
+		return vault_fail(&s->vault, err, "cannot record in %s that this cluster is "
+		    "fenced: %s; stop govfsd", s->host.call->state, strerror(-err));
+	/* The daemon commits the fence and then restarts by itself; this is the fallback. */
+	s->leave_ns = clock_now_ns() +
+	    (s->host.level >= LEVEL_ARCHIVE ? LIMIT_FENCE_COMMIT_MS * NS_PER_MS : 0);
 	return 0;
 }
 
@@ -323,7 +357,7 @@ take_over(struct shipper *s)
 		return 0;
 	h->mark = mark != 0 ? mark : h->mark;
 	if (h->host != s->host.id.member)
-		log_info("archive: this host ships to %s", bucket_name(s->vault.bucket));
+		log_info("archive: this host uploads to %s", bucket_name(s->vault.bucket));
 	h->epoch++;
 	h->host = s->host.id.member;
 	memcpy(h->name, s->host.call->conf.name, sizeof(h->name));
@@ -394,13 +428,13 @@ read_entries(struct shipper *s)
 		s->mark = mark_of(e.payload);
 	}
 	if (buf_error(&s->run) != 0)
-		log_fatal("archive: no memory");
+		log_fatal("archive: out of memory");
 	if (err >= 0 || err == -EAGAIN)
 		return 0;
 	wal_reader_close(s->reader);
 	s->reader = NULL;
 	if (err != -ENOENT)
-		return vault_fail(&s->vault, err, "the log in %s can't be read: %s", s->wal_dir,
+		return vault_fail(&s->vault, err, "cannot read the Raft log in %s: %s", s->wal_dir,
 		    strerror(-err));
 	return s->head.last == s->read ? leave_gap(s) : 0; /* what was read goes first */
 }
@@ -416,8 +450,8 @@ leave_gap(struct shipper *s)
 	err = vault_put(&s->vault, name, SLICE_EMPTY);
 	if (err != 0)
 		return err;
-	log_warn("archive: the log doesn't go back to revision %" PRIu64 " any more: moments from "
-	    "there to the next checkpoint can't be restored", s->rev);
+	log_warn("archive: the Raft log was compacted before it could be uploaded; revisions "
+	    "after %" PRIu64 " and before the next checkpoint cannot be restored", s->rev);
 	head_add(&s->head, &gap);
 	s->head.since = gap.index;
 	(void)peek_entry(s, gap.index - 1, &s->head.mark);
@@ -470,6 +504,9 @@ meet_upkeep(struct shipper *s)
 	u->last = h->last;
 	u->settled = h->n_recent > 0 ? h->recent[0].after : 0;
 	u->lived_s = s->host.lived_s;
+	u->keep_s = s->host.keep_s;
+	u->level = s->host.level;
+	memcpy(u->key, s->vault.key, sizeof(u->key));
 	pthread_mutex_unlock(&u->lock);
 }
 
@@ -488,7 +525,16 @@ write_head(struct shipper *s)
 	    clock_now_ns() - s->written_ns < LIMIT_HEAD_S * NS_PER_S))
 		return 0;
 	h->time_ms = s->host.time_ms;
+	/* Less a margin for commits that have not reached this host yet. */
+	if (h->last == s->host.index && s->host.has_quorum)
+		h->complete_ms = h->time_ms - LIMIT_SHIP_MS;
+	h->fenced = h->last == s->host.index && s->host.fence_committed;
 	err = vault_put_head(&s->vault, h);
+	if (!s->told_versioned && bucket_is_versioned(s->vault.bucket)) {
+		s->told_versioned = true;
+		log_warn("archive: %s is in a versioned bucket; retention frees no space unless a "
+		    "lifecycle rule expires noncurrent versions", bucket_name(s->vault.bucket));
+	}
 	if (err == 0) {
 		s->written_ns = clock_now_ns();
 		s->unwritten = false;

@@ -18,6 +18,7 @@
 #include "archive/checkpoints.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "command/command.h"
 
 #define ROUND_MS 200
 #define AGAIN_MS 2000
@@ -35,6 +36,7 @@ struct keeper {
 	bool wanted;	     /* another checkpoint */
 	uint64_t ask_ns;     /* for one: not before that */
 	uint64_t whole_ns, rotten_ns; /* the host's that were found so, by when they were made */
+	uint64_t compared_ns; /* likewise, the newest whose copy in the archive needs no check */
 	char survey_why[VAULT_WHY_BYTES]; /* the last one has failed; "" */
 };
 
@@ -69,12 +71,16 @@ ship_file(struct keeper *k, const struct checkpoint *c, const char *path, int fd
 		tree.index = archive_header(a)->index;
 		tree.rev = archive_header(a)->rev;
 		tree.time_s = (archive_header(a)->time_ns + NS_PER_S - 1) / NS_PER_S;
+		if (tree.index == k->seen.tree.index)
+			tree = k->seen.tree; /* a repair overwrites the corrupt object */
 		object_name(&tree, name);
 		err = vault_put_file(&k->vault, name, fd);
 	}
 	archive_close(a);
-	if (err == 0)
+	if (err == 0) {
 		found_tree(k, &tree);
+		k->compared_ns = c->made_ns;
+	}
 	return err;
 }
 
@@ -97,8 +103,29 @@ ask_for_checkpoint(struct keeper *k)
 		}
 		k->ask_ns = clock_now_ns() + LIMIT_CHECKPOINT_RETRY_S * NS_PER_S;
 	}
-	return vault_fail(&k->vault, -EIO, "this host has made no checkpoint for it yet: "
-	    "where it can't, the log of govfsd says why");
+	return vault_fail(&k->vault, -EIO, "waiting for this host to create a checkpoint; if this "
+	    "persists, see the govfsd log");
+}
+
+/* On an idle cluster, gov checkpoint repeats the checkpoint that the archive already has. */
+static bool
+repairs_archive(struct keeper *k, const struct checkpoint *c)
+{
+	char name[BUCKET_NAME_BYTES];
+	int fd, err;
+
+	if (c->index != k->seen.tree.index || c->made_ns == k->compared_ns)
+		return false;
+	fd = open("/dev/null", O_WRONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	object_name(&k->seen.tree, name);
+	err = vault_get_file(&k->vault, name, fd);
+	close(fd);
+	if (err == -EUCLEAN || err == -ENOENT)
+		return true;
+	k->compared_ns = c->made_ns;
+	return false;
 }
 
 static int
@@ -110,7 +137,8 @@ ship_checkpoint(struct keeper *k)
 	int fd, err;
 
 	if (checkpoints_list(state, kept) <= 0 || kept[0].index < k->seen.since ||
-	    kept[0].index <= k->seen.tree.index || kept[0].made_ns == k->rotten_ns)
+	    kept[0].made_ns == k->rotten_ns ||
+	    (kept[0].index <= k->seen.tree.index && !repairs_archive(k, &kept[0])))
 		return k->wanted || k->seen.tree.index < k->seen.since ? ask_for_checkpoint(k) : 0;
 	k->wanted = false;
 	if (kept[0].index > k->seen.last)
@@ -128,11 +156,55 @@ ship_checkpoint(struct keeper *k)
 static int
 remove_object(void *ctx, const struct object *o)
 {
-	struct vault *v = ctx;
-	char name[BUCKET_NAME_BYTES];
+	return vault_remove(ctx, o);
+}
 
-	object_name(o, name);
-	return vault_passed(v, bucket_remove(v->bucket, name));
+/* Lets verification tell a lost checkpoint from an expired one.  Older releases would delete
+ * checkpoints without updating the marker. */
+static int
+record_oldest(struct keeper *k, const struct catalog *c, uint64_t expired_s)
+{
+	const struct object *base = catalog_base(c, expired_s);
+	char name[BUCKET_NAME_BYTES];
+	struct object recorded;
+	int err;
+
+	if (k->seen.level < LEVEL_ARCHIVE)
+		return 0;
+	err = vault_get_oldest(&k->vault, &recorded);
+	if (base == NULL && recorded.index == 0)
+		base = catalog_tree_behind(c, 0);
+	if (err != 0 || base == NULL || base->index <= recorded.index)
+		return err;
+	object_name(base, name);
+	err = vault_put(&k->vault, VAULT_OLDEST, slice_str(name));
+	/* A full bucket must not block the deletions that would free space. */
+	return err != -ENOSPC ? err :
+	    vault_passed(&k->vault, bucket_remove(k->vault.bucket, VAULT_OLDEST));
+}
+
+static int
+apply_retention(struct keeper *k, const struct catalog *c)
+{
+	const struct upkeep *u = &k->seen;
+	uint64_t expired_s = u->keep_s != 0 && u->lived_s > u->keep_s ? u->lived_s - u->keep_s : 0;
+	const struct object *first = catalog_tree_behind(c, 0);
+	int err = record_oldest(k, c, expired_s);
+	unsigned n_gaps = 0;
+
+	for (size_t i = 0; first != NULL && i < c->n; i++)
+		n_gaps += c->all[i].kind == OBJECT_GAP && c->all[i].index > first->index;
+	pthread_mutex_lock(&k->shared->lock);
+	k->shared->n_gaps = n_gaps;
+	pthread_mutex_unlock(&k->shared->lock);
+	return err != 0 ? err : catalog_useless(c, expired_s, u->settled, remove_object, &k->vault);
+}
+
+/* That period, or the retention period if it is shorter. */
+static uint64_t
+within_keep(const struct keeper *k, uint64_t period_s)
+{
+	return k->seen.keep_s != 0 && k->seen.keep_s < period_s ? k->seen.keep_s : period_s;
 }
 
 /* Lists lag: the object itself is asked for. */
@@ -163,18 +235,19 @@ judge_way(struct keeper *k, const struct catalog *c)
 	if (tree->index < k->seen.since)
 		return;
 	if (catalog_reach(c, tree->index, &n) < k->surveyed_last) {
-		log_warn("archive: %s has lost entries: it gets a new checkpoint",
+		log_warn("archive: %s has lost log segments; uploading a new checkpoint",
 		    bucket_name(k->vault.bucket));
 		k->wanted = true;
 	}
-	if (n > LIMIT_SEGMENTS_BEHIND || k->seen.lived_s > tree->lived_s + LIMIT_TREE_AGE_S)
+	if (n > LIMIT_SEGMENTS_BEHIND || (k->seen.last > tree->index &&
+	    k->seen.lived_s > tree->lived_s + within_keep(k, LIMIT_TREE_AGE_S)))
 		k->wanted = true;
 }
 
 static int
 survey_archive(struct keeper *k)
 {
-	uint64_t keep_s = k->call->conf.archive_keep, now = clock_now_ns();
+	uint64_t now = clock_now_ns();
 	char newest[BUCKET_NAME_BYTES];
 	struct catalog c = {0};
 	static struct head head;
@@ -189,8 +262,7 @@ survey_archive(struct keeper *k)
 	k->surveyed_ns = now;
 	k->surveyed_last = k->seen.last;
 	if (err == 0)
-		err = catalog_useless(&c, k->seen.lived_s > keep_s ? k->seen.lived_s - keep_s : 0,
-		    k->seen.settled, remove_object, &k->vault);
+		err = apply_retention(k, &c);
 	object_name(&k->seen.tree, newest);
 	if (err == 0)
 		(void)bucket_sweep(k->vault.bucket, "tree", newest); /* a right of its own */
@@ -202,13 +274,12 @@ survey_archive(struct keeper *k)
 static int
 keep_up(struct keeper *k)
 {
-	uint64_t keep_s = k->call->conf.archive_keep;
-	uint64_t survey_s = keep_s < LIMIT_SURVEY_S ? keep_s : LIMIT_SURVEY_S;
+	uint64_t survey_s = within_keep(k, LIMIT_SURVEY_S);
 	int err = 0;
 
 	if (k->epoch != k->seen.epoch) {
 		vault_close(&k->vault);
-		err = vault_open(&k->vault, k->call->url, &k->call->conf, PATIENCE_MS);
+		err = vault_connect(&k->vault, k->call->url, &k->call->conf, PATIENCE_MS);
 		if (err != 0)
 			return err;
 		memcpy(k->vault.cluster, k->seen.host->id.cluster, sizeof(k->vault.cluster));
@@ -216,6 +287,7 @@ keep_up(struct keeper *k)
 		k->surveyed_ns = 0;
 		k->wanted = false;
 	}
+	memcpy(k->vault.key, k->seen.key, sizeof(k->vault.key));
 	if (k->surveyed_ns != 0)
 		err = ship_checkpoint(k);
 	if (err == 0 && (k->surveyed_ns == 0 || clock_now_ns() - k->surveyed_ns >
@@ -256,5 +328,5 @@ upkeep_start(struct upkeep *u, const struct daemon *host)
 
 	*u = (struct upkeep){.host = host, .lock = PTHREAD_MUTEX_INITIALIZER};
 	if (pthread_create(&thread, NULL, upkeep_main, u) != 0)
-		log_fatal("archive: no thread");
+		log_fatal("archive: cannot start the checkpoint upload thread");
 }

@@ -88,12 +88,12 @@ judge_hole(struct trial *t)
 	const struct moment *m = &t->moment;
 
 	if (!is_gap(m)) {
-		found_damage(t, "%s: what came after revision %" PRIu64 " is missing or damaged",
+		found_damage(t, "%s: changes after revision %" PRIu64 " are missing or corrupt",
 		    bucket_name(m->vault->bucket), m->rev);
 		return;
 	}
 	t->n_gaps++;
-	gov_note("%s: what came after revision %" PRIu64 " was never shipped",
+	gov_note("%s: gap: the changes after revision %" PRIu64 " were never uploaded",
 	    bucket_name(m->vault->bucket), m->rev);
 }
 
@@ -118,11 +118,30 @@ try_tree(struct trial *t, struct object tree)
 		return tree.bad ? 1 : err;
 	digest_of(m, kept);
 	if (reached && memcmp(replayed, kept, sizeof(kept)) != 0)
-		found_damage(t, "%s: its entries lead to another tree than its checkpoint of "
+		found_damage(t, "%s: replaying the log does not reproduce the checkpoint of "
 		    "revision %" PRIu64, bucket_name(m->vault->bucket), tree.rev);
 	if (t->n_trees++ == 0)
 		t->first = tree;
 	return 0;
+}
+
+/* The marker is read again because retention may have moved it in the meantime. */
+static int
+check_oldest(struct trial *t)
+{
+	struct vault *v = t->moment.vault;
+	struct object oldest, again;
+	int err = vault_get_oldest(v, &oldest);
+
+	if (err != 0 || oldest.index == 0 || oldest.index >= t->first.index ||
+	    !has_gone(t, &oldest))
+		return err;
+	err = vault_get_oldest(v, &again);
+	if (err == 0 && again.index == oldest.index)
+		found_damage(t, "%s: the oldest checkpoint (revision %" PRIu64 ") is missing, so "
+		    "revisions before %" PRIu64 " cannot be restored; check the bucket's lifecycle "
+		    "rules", bucket_name(v->bucket), oldest.rev, t->first.rev);
+	return err;
 }
 
 /* Behind one that is no use it goes on from the one before. */
@@ -145,7 +164,7 @@ try_all(struct trial *t)
 			err = good.index == 0 ? 0 : moment_load(m, &good);
 	}
 	if (err == 0 && good.index == 0)
-		return vault_fail(m->vault, -ENOENT, "it has no checkpoint that can be read");
+		return vault_fail(m->vault, -ENOENT, "the archive has no readable checkpoint");
 	if (err == 0)
 		err = moment_go_on(m, MOMENT_ANY, MOMENT_ANY, MOMENT_ANY);
 	if (err != 0)
@@ -154,10 +173,10 @@ try_all(struct trial *t)
 		judge_hole(t);
 	txn = store_begin(m->store, STORE_READ);
 	if (tree_check(txn, why, sizeof(why)) != 0)
-		found_damage(t, "%s: its newest tree is unsound: %s", bucket_name(m->vault->bucket),
-		    why);
+		found_damage(t, "%s: the newest tree is inconsistent: %s",
+		    bucket_name(m->vault->bucket), why);
 	store_abort(txn);
-	return 0;
+	return check_oldest(t);
 }
 
 static void
@@ -188,23 +207,26 @@ verify_main(const struct call *call)
 {
 	static struct trial t;
 	struct vault v;
-	int code;
+	int code, err = 0;
 
 	if (call->url[0] == '\0')
 		return EXIT_OK;
 	code = open_entered(&v, call);
 	t.moment = (struct moment){.vault = &v, .dir = scratch_store(), .passed = on_unreadable};
-	if (code == EXIT_OK && try_all(&t) != 0)
+	if (code == EXIT_OK && (err = try_all(&t)) != 0)
 		code = gov_fail("%s", v.why);
 	if (code == EXIT_OK)
 		print_trial(call, &t);
-	else
+	else if (err == -ENOENT || err == -EUCLEAN)
 		memcpy(t.damage, v.why, sizeof(t.damage));
-	if (call->is_own)
+	/* An outage or a local error says nothing about the archive: the last verdict stands. */
+	if (call->is_own && (code == EXIT_OK || t.damage[0] != '\0'))
 		(void)mark_put(call->state, MARK_DAMAGED, t.damage[0] != '\0' ? t.damage : NULL);
 	if (t.moment.store != NULL)
 		store_pass_on(t.moment.store);
 	moment_fini(&t.moment);
 	vault_close(&v);
-	return t.damage[0] == '\0' ? EXIT_OK : EXIT_FAILED;
+	if (code != EXIT_OK || t.damage[0] != '\0')
+		return EXIT_FAILED;
+	return t.n_gaps > 0 ? EXIT_TRIMMED : EXIT_OK;
 }

@@ -170,20 +170,30 @@ catalog_reach(const struct catalog *c, uint64_t have, size_t *ret_n)
 	return have;
 }
 
-int
-catalog_useless(const struct catalog *c, uint64_t lived_s, uint64_t settled,
-    int (*fn)(void *, const struct object *), void *ctx)
+const struct object *
+catalog_base(const struct catalog *c, uint64_t lived_s)
 {
-	uint64_t base = 0, covered = UINT64_MAX; /* a later segment has all behind that */
-	int err = 0;
+	const struct object *base = NULL;
 
 	/* Up to the first younger one: whatever later names say of their age. */
 	for (const struct object *o = c->all; o < c->all + c->n; o++) {
 		if (o->kind == OBJECT_TREE && o->lived_s > lived_s)
 			break;
 		if (o->kind == OBJECT_TREE && !o->bad)
-			base = o->index;
+			base = o;
 	}
+	return base;
+}
+
+int
+catalog_useless(const struct catalog *c, uint64_t lived_s, uint64_t settled,
+    int (*fn)(void *, const struct object *), void *ctx)
+{
+	const struct object *tree = catalog_base(c, lived_s);
+	uint64_t base = tree != NULL ? tree->index : 0;
+	uint64_t covered = UINT64_MAX; /* a later segment has all behind that */
+	int err = 0;
+
 	for (size_t i = 0; err == 0 && i < c->n && c->all[i].index < base; i++) {
 		if (c->all[i].kind == OBJECT_TREE)
 			err = fn(ctx, &c->all[i]);

@@ -49,6 +49,8 @@ struct object *catalog_next(const struct catalog *, enum object_kind, uint64_t h
 /* The entry that segments lead him to, and by how many. */
 uint64_t catalog_reach(const struct catalog *, uint64_t have, size_t *ret_n);
 
+/* The newest tree that is older than lived_s, from which retention keeps all; NULL: none. */
+const struct object *catalog_base(const struct catalog *, uint64_t lived_s);
 /*
  * Tells what nobody needs who wants each moment since lived_s: all before the newest tree that
  * is older; and segments up to entry `settled' that one other has as a whole.  Trees come first,

@@ -219,14 +219,30 @@ too_old(struct moment *m)
 	char when[WHEN_BYTES];
 
 	if (first == NULL)
-		return vault_fail(m->vault, -ENOENT, "it has no checkpoint that can be read");
-	return vault_fail(m->vault, -ERANGE, "the oldest that can be had is revision %" PRIu64
-	    ", of %s", first->rev, when_print(first->time_s, when));
+		return vault_fail(m->vault, -ENOENT, "the archive has no readable checkpoint");
+	return vault_fail(m->vault, -ERANGE, "the oldest restorable state is revision %" PRIu64
+	    " (%s); choose a later --to", first->rev, when_print(first->time_s, when));
+}
+
+/* The last change may be long ago on an idle cluster; the head says how long it stayed current. */
+static int
+check_covers(struct moment *m, uint64_t time_ns)
+{
+	uint64_t until_ns = m->head.complete_ms * NS_PER_MS;
+	char when[WHEN_BYTES];
+
+	if (until_ns < m->time_ns)
+		until_ns = m->time_ns;
+	if (time_ns == MOMENT_ANY || time_ns <= until_ns)
+		return 0;
+	return vault_fail(m->vault, -ERANGE, "the archive ends at %s, before the requested time; "
+	    "--to %" PRIu64 " restores its newest revision", when_print(until_ns / NS_PER_S, when),
+	    m->rev);
 }
 
 /* The entries have ended before the moment came: was that all? */
 static int
-ended_early(struct moment *m, uint64_t rev)
+ended_early(struct moment *m, uint64_t rev, uint64_t time_ns)
 {
 	const struct catalog *c = &m->catalog;
 	const struct object *next = catalog_tree_behind(c, m->index);
@@ -234,15 +250,16 @@ ended_early(struct moment *m, uint64_t rev)
 
 	when_print(m->time_ns / NS_PER_S, when);
 	if (m->index >= m->head.last && m->index >= c->all[c->n - 1].index)
-		return rev == MOMENT_ANY ? 0 : vault_fail(m->vault, -ERANGE,
-		    "the newest that it has is revision %" PRIu64 ", of %s", m->rev, when);
+		return rev == MOMENT_ANY ? check_covers(m, time_ns) : vault_fail(m->vault, -ERANGE,
+		    "the archive ends at revision %" PRIu64 " (%s); choose an earlier --to",
+		    m->rev, when);
 	if (next != NULL)
-		snprintf(then, sizeof(then), ", and --to %" PRIu64 " the next that it has",
+		snprintf(then, sizeof(then), ", and --to %" PRIu64 " the next available one",
 		    next->rev);
-	return vault_fail(m->vault, -ERANGE, "what came after revision %" PRIu64 ", of %s, %s: "
-	    "--to %" PRIu64 " gives that one%s", m->rev, when,
-	    catalog_next(c, OBJECT_GAP, m->index) != NULL ? "was never shipped" :
-	    "is missing or damaged", m->rev, then);
+	return vault_fail(m->vault, -ERANGE, "the changes after revision %" PRIu64 " (%s) %s; "
+	    "--to %" PRIu64 " restores that revision%s", m->rev, when,
+	    catalog_next(c, OBJECT_GAP, m->index) != NULL ? "were never uploaded" :
+	    "are missing or corrupt", m->rev, then);
 }
 
 int
@@ -260,9 +277,9 @@ moment_make(struct moment *m, uint64_t rev, uint64_t time_ns)
 	if (err == 0)
 		err = moment_go_on(m, MOMENT_ANY, rev, time_ns);
 	if (err == 0 && !m->arrived)
-		return ended_early(m, rev);
+		return ended_early(m, rev, time_ns);
 	if (err == 0 && rev != MOMENT_ANY && m->rev != rev)
-		return vault_fail(m->vault, -ERANGE, "this tree never had revision %" PRIu64 ": "
-		    "the next is %" PRIu64, rev, m->rev);
+		return vault_fail(m->vault, -ERANGE, "revision %" PRIu64 " never existed in this "
+		    "cluster; the next revision is %" PRIu64, rev, m->rev);
 	return err;
 }

@@ -34,7 +34,7 @@ vault_put_segment(struct vault *v, const struct segment *s, struct slice entries
 	buf_raw(&plain, entries.ptr, entries.len);
 	if (buf_error(&plain) == 0 && buf_grow(&packed, ZSTD_compressBound(plain.len)) != NULL)
 		len = ZSTD_compress(packed.ptr, packed.len, plain.ptr, plain.len, 1);
-	err = len == 0 || ZSTD_isError(len) ? vault_fail(v, -ENOMEM, "no memory") :
+	err = len == 0 || ZSTD_isError(len) ? vault_fail(v, -ENOMEM, "out of memory") :
 	    vault_put(v, name, slice_of(packed.ptr, len));
 	buf_fini(&packed);
 	buf_fini(&plain);
@@ -72,8 +72,8 @@ vault_get_segment(struct vault *v, const struct object *o, struct buf *plain, st
 	err = vault_get(v, name, &packed);
 	if (err == 0 && (err = unpack_segment(buf_slice(&packed), o, plain, ret)) != 0)
 		(void)vault_fail(v, err, "%s %s", name,
-		    err == -EMEDIUMTYPE ? "is of a newer govfs: upgrade this one" :
-		    err == -EUCLEAN ? "makes no sense" : "has no room in memory");
+		    err == -EMEDIUMTYPE ? "was written by a newer govfs; upgrade this host" :
+		    err == -EUCLEAN ? "is corrupt" : "does not fit in memory");
 	buf_fini(&packed);
 	return err;
 }
@@ -125,7 +125,9 @@ vault_put_head(struct vault *v, const struct head *h)
 	buf_u32(&b, h->n_recent);
 	for (unsigned i = 0; i < h->n_recent; i++)
 		put_object(&b, &h->recent[i]);
-	err = buf_error(&b) != 0 ? vault_fail(v, -ENOMEM, "no memory") :
+	buf_u64(&b, h->complete_ms);
+	buf_u8(&b, h->fenced);
+	err = buf_error(&b) != 0 ? vault_fail(v, -ENOMEM, "out of memory") :
 	    vault_replace(v, VAULT_HEAD, buf_slice(&b));
 	buf_fini(&b);
 	return err;
@@ -152,6 +154,9 @@ read_head(struct slice bytes, struct head *h)
 		if (h->n_recent < LIMIT_VAULT_RECENT)
 			h->recent[h->n_recent++] = o;
 	}
+	/* Heads of releases before feature level 9 end here. */
+	h->complete_ms = reader_left(&r) > 0 ? reader_u64(&r) : h->time_ms;
+	h->fenced = reader_left(&r) > 0 && reader_u8(&r) != 0;
 	return reader_ok(&r);
 }
 
@@ -166,7 +171,7 @@ vault_get_head(struct vault *v, struct head *ret)
 	err = vault_get(v, VAULT_HEAD, &b);
 	if (err == 0 && !read_head(buf_slice(&b), ret)) {
 		*ret = (struct head){0};
-		err = vault_fail(v, -EUCLEAN, VAULT_HEAD " makes no sense");
+		err = vault_fail(v, -EUCLEAN, VAULT_HEAD " is corrupt");
 	}
 	buf_fini(&b);
 	return err == -ENOENT ? 0 : err;
@@ -211,7 +216,8 @@ vault_list(struct vault *v, const struct head *h, struct catalog *c)
 		err = head_catalog(h, c);
 	else
 		catalog_sort(c);
-	return err == -E2BIG || err == -ENOMEM ? vault_fail(v, err, "it has too many objects") :
+	return err == -E2BIG || err == -ENOMEM ?
+	    vault_fail(v, err, "too many objects to list; move the archive to a new prefix") :
 	    vault_passed(v, err);
 }
 
@@ -236,6 +242,75 @@ vault_find_head(struct vault *v, struct head *ret)
 	return err;
 }
 
+static int
+note_newest(void *ctx, const char *name, uint64_t bytes)
+{
+	uint64_t *newest = ctx;
+	struct object o;
+
+	if (object_parse(name, &o) && o.index > *newest)
+		*newest = o.index;
+	return 0;
+}
+
+/* Checkpoints never overtake the log, so the log alone is listed. */
+int
+vault_newest_listed(struct vault *v, uint64_t *ret_index)
+{
+	uint64_t newest = 0;
+	int err = vault_passed(v, bucket_list(v->bucket, "log", note_newest, &newest));
+
+	if (err == 0)
+		*ret_index = newest;
+	return err;
+}
+
+int
+vault_remove(struct vault *v, const struct object *o)
+{
+	char name[BUCKET_NAME_BYTES];
+
+	object_name(o, name);
+	return vault_passed(v, bucket_remove(v->bucket, name));
+}
+
+/* ---- markers of one line ---- */
+
+/* "" if it is absent or fails authentication: someone without the key may have written it. */
+static int
+get_marker(struct vault *v, const char *name, char *ret, size_t size)
+{
+	struct buf b;
+	int err;
+
+	buf_init(&b, NOTE_BYTES);
+	err = vault_get(v, name, &b);
+	ret[err != 0 ? 0 : line_clean(buf_slice(&b), ret, size - 1)] = '\0';
+	buf_fini(&b);
+	return err == -ENOENT || err == -EUCLEAN ? 0 : err;
+}
+
+int
+vault_get_oldest(struct vault *v, struct object *ret)
+{
+	char name[BUCKET_NAME_BYTES];
+	int err = get_marker(v, VAULT_OLDEST, name, sizeof(name));
+
+	if (!object_parse(name, ret))
+		*ret = (struct object){0};
+	return err;
+}
+
+int
+vault_check_current(struct vault *v)
+{
+	char successor[VAULT_WHY_BYTES / 2];
+	int err = get_marker(v, VAULT_RETIRED, successor, sizeof(successor));
+
+	return successor[0] == '\0' ? err :
+	    vault_fail(v, -EREMCHG, "this archive was retired; use %s instead", successor);
+}
+
 /* ---- the fence ---- */
 
 int
@@ -255,7 +330,7 @@ vault_get_fence(struct vault *v, struct fence *ret)
 	(void)slice_copy(f.cluster, reader_raw(&r, sizeof(f.cluster)));
 	get_line(&r, f.code, sizeof(f.code));
 	if (err == 0 && !reader_ok(&r))
-		err = vault_fail(v, -EUCLEAN, FENCE " makes no sense");
+		err = vault_fail(v, -EUCLEAN, FENCE " is corrupt");
 	if (err == 0)
 		*ret = f;
 	buf_fini(&b);

@@ -31,8 +31,8 @@ load_key(struct vault *v)
 	size_t len;
 
 	if (n == -ENOENT)
-		return vault_fail(v, -ENOKEY, "its key is to be in %s.  A new archive gets one by "
-		    "(umask 077; openssl rand -hex 32 > %s): keep a copy elsewhere", v->key_path,
+		return vault_fail(v, -ENOKEY, "key file %s does not exist; copy the archive's key "
+		    "there.  Only for a new archive, create a key with 'openssl rand -hex 32'",
 		    v->key_path);
 	if (n < 0)
 		return vault_fail(v, (int)n, "%s: %s", v->key_path, strerror((int)-n));
@@ -43,8 +43,8 @@ load_key(struct vault *v)
 	text[len] = '\0';
 	digits = text + strspn(text, " \t\n");
 	if (hex_parse(digits, key, sizeof(key)) != 0)
-		return vault_fail(v, -ENOKEY, "%s is no key: that is one line of 64 hexadecimal "
-		    "digits", v->key_path);
+		return vault_fail(v, -ENOKEY, "key file %s is invalid; it must contain one line of "
+		    "64 hexadecimal digits", v->key_path);
 	crypto_kdf_derive_from_key(v->key, sizeof(v->key), 1, KEY_CONTEXT, key);
 	crypto_kdf_derive_from_key(shown, sizeof(shown), 2, KEY_CONTEXT, key);
 	memcpy(v->fingerprint, shown, sizeof(v->fingerprint));
@@ -52,18 +52,44 @@ load_key(struct vault *v)
 }
 
 int
-vault_open(struct vault *v, const char *url, const struct conf *conf, unsigned patience_ms)
+vault_connect(struct vault *v, const char *url, const struct conf *conf, unsigned patience_ms)
 {
 	const char *named = getenv("GOV_ARCHIVE_KEY");
-	int err;
 
 	*v = (struct vault){0};
 	if (sodium_init() < 0)
 		abort();
 	snprintf(v->key_path, sizeof(v->key_path), "%s", named != NULL ? named : conf->archive_key);
-	err = vault_passed(v, bucket_open(&(const struct bucket_conf){url,
+	return vault_passed(v, bucket_open(&(const struct bucket_conf){url,
 	    conf->archive_credentials, patience_ms}, &v->bucket));
+}
+
+int
+vault_load_key(struct vault *v, const char *path)
+{
+	if (path != NULL)
+		snprintf(v->key_path, sizeof(v->key_path), "%s", path);
+	return load_key(v);
+}
+
+int
+vault_open(struct vault *v, const char *url, const struct conf *conf, unsigned patience_ms)
+{
+	int err = vault_connect(v, url, conf, patience_ms);
+
 	return err != 0 ? err : load_key(v);
+}
+
+int
+vault_check_key_file(struct vault *v)
+{
+	struct vault now = *v;
+	bool same = load_key(&now) == 0 && sodium_memcmp(now.key, v->key, sizeof(v->key)) == 0;
+
+	sodium_memzero(now.key, sizeof(now.key));
+	return same ? 0 : vault_fail(v, -EKEYREJECTED, "key file %s was changed or removed, but "
+	    "the archive is still encrypted with the previous key; put that key back, or rotate "
+	    "the key as described in govfs-archive(8)", v->key_path);
 }
 
 void
@@ -108,15 +134,18 @@ read_owner(struct vault *v)
 	(void)slice_copy(text, buf_slice(&b));
 	buf_fini(&b);
 	if (err != 0)
-		return err != -ENOENT ? err : vault_fail(v, err, "there is no archive");
+		return err != -ENOENT ? err :
+		    vault_fail(v, err, "no archive found; check the URL");
 	n = sscanf(text, "govfs archive %4u cluster %32s key %16s", &format, cluster, theirs);
 	if (format > VAULT_FORMAT)
-		return vault_fail(v, -EMEDIUMTYPE, "it is of a newer govfs: upgrade this one");
+		return vault_fail(v, -EMEDIUMTYPE, "the archive was written by a newer govfs "
+		    "release; upgrade this host");
 	if (n != 3 || hex_parse(cluster, v->cluster, sizeof(v->cluster)) != 0)
-		return vault_fail(v, -EUCLEAN, OWNER " is damaged, or this is no archive of govfs");
+		return vault_fail(v, -EUCLEAN, "the object '" OWNER "' is corrupt, or this is not "
+		    "a govfs archive; check the URL");
 	hex_print(v->fingerprint, sizeof(v->fingerprint), ours);
-	return strcmp(ours, theirs) == 0 ? 0 : vault_fail(v, -EKEYREJECTED, "it is sealed for "
-	    "another key than that in %s", v->key_path);
+	return strcmp(ours, theirs) == 0 ? 0 : vault_fail(v, -EKEYREJECTED, "the archive is "
+	    "encrypted with a different key; put its key in %s", v->key_path);
 }
 
 /* The owner is the oldest object: a rule of the store's that removes old ones takes it first. */
@@ -132,8 +161,8 @@ vault_enter(struct vault *v)
 static int
 refuse_taken(struct vault *v)
 {
-	return vault_fail(v, -EEXIST, "it is the archive of another cluster: give this one "
-	    "another prefix, in url of [archive]");
+	return vault_fail(v, -EEXIST, "this archive belongs to another cluster; set url in "
+	    "[archive] to another prefix");
 }
 
 /* One whose owner alone is gone is still that one's. */

@@ -4,6 +4,8 @@
  *	owner		whose it is, and of which key: text, written once
  *	head		who ships, and how far he has come
  *	fence		another cluster has taken this one's place
+ *	oldest		the name of the oldest checkpoint that retention has not deleted
+ *	retired		the cluster has moved to another prefix: its URL
  *	tree/, log/	catalog.h
  *
  * All but the first are a magic, the cluster's id, and libsodium's secretstream in chunks of
@@ -34,6 +36,12 @@ struct vault {
 
 /* Key and credentials are those of the configuration.  To be closed even when it fails. */
 int vault_open(struct vault *, const char *url, const struct conf *, unsigned patience_ms);
+/* The two halves of vault_open(), for callers that get the key elsewhere.  NULL path: the
+ * configured key file. */
+int vault_connect(struct vault *, const char *url, const struct conf *, unsigned patience_ms);
+int vault_load_key(struct vault *, const char *path);
+/* -EKEYREJECTED: the key file no longer holds the key in use, which stays in use. */
+int vault_check_key_file(struct vault *);
 void vault_close(struct vault *);
 /* Behind its name; returns err. */
 int vault_fail(struct vault *, int err, const char *fmt, ...)
@@ -73,6 +81,8 @@ struct head {
 	struct object tree;	   /* the newest */
 	unsigned n_recent;
 	struct object recent[LIMIT_VAULT_RECENT]; /* segments and gaps, the oldest first */
+	uint64_t complete_ms;	   /* every commit before that time is in the archive */
+	bool fenced;		   /* the cluster committed the fence, and all before it is here */
 };
 int vault_get_head(struct vault *, struct head *ret); /* none: all zero */
 int vault_put_head(struct vault *, const struct head *);
@@ -82,6 +92,14 @@ int vault_find_head(struct vault *, struct head *ret);
 /* Adds what the head names; and before that, what is listed.  It is sorted then. */
 int head_catalog(const struct head *, struct catalog *);
 int vault_list(struct vault *, const struct head *, struct catalog *);
+/* The newest entry in a listing, which is beyond the head's if writing the head has failed. */
+int vault_newest_listed(struct vault *, uint64_t *ret_index);
+int vault_remove(struct vault *, const struct object *);
+
+#define VAULT_OLDEST "oldest"
+int vault_get_oldest(struct vault *, struct object *ret); /* not recorded: all zero */
+#define VAULT_RETIRED "retired"
+int vault_check_current(struct vault *); /* -EREMCHG: the archive was retired */
 
 struct fence {
 	uint64_t host;		    /* who was promoted */
