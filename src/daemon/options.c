@@ -22,6 +22,7 @@
 #include "base/marks.h"
 #include "base/text.h"
 #include "bootstrap/bootstrap.h"
+#include "bootstrap/scrub.h"
 #include "invite/join.h"
 #include "mirror/mirror.h"
 #include "net/roster.h"
@@ -459,6 +460,7 @@ host_engine(struct this_host *h, const struct group_conf *group, struct engine *
 	    .name = c->name,
 	    .fenced = h->fenced[0] != '\0' ? h->fenced : NULL};
 
+	scrub_if_due(h->state, group->cluster, group->self);
 	memcpy(mc.cluster, group->cluster, sizeof mc.cluster);
 	if (host_is_apart(h))
 		return mirror_open(&mc, ret);

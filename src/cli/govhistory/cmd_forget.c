@@ -88,8 +88,13 @@ forget_each(const struct gov_place *place, json_t *files)
 			return EXIT_FAILED;
 		json_decref(reply);
 	}
-	fputs("Forgotten. Each host's disk has it until gov checkpoint was run there twice; "
-	    "backups made before now keep it.\n", stderr);
+	fputs("The old contents are removed from history, but are still on disk. To erase them,\n"
+	    "run this on every host, one host at a time:\n"
+	    "    gov sync && gov checkpoint && systemctl stop govfs && systemctl start govfs\n"
+	    "Each host must then log \"scrub: erased forgotten contents\". If a host runs an\n"
+	    "older release, upgrade it and repeat 'gov forget' first. Earlier backups keep the\n"
+	    "contents, and so does the archive until it is purged: see govfs-archive(8).\n",
+	    stderr);
 	return EXIT_OK;
 }
 

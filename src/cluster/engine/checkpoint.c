@@ -10,13 +10,16 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/log.h"
+#include "base/marks.h"
 #include "base/metric.h"
+#include "tree/schema.h"
 #include "tree/tree.h"
 
 /* Of the thread: who serves requests goes first.  But on a busy machine that is a hundredth
@@ -249,6 +252,8 @@ prepare_checkpoint(struct checkpointer *c)
 	c->header.members = buf_slice(&c->members);
 	c->progress = (struct archive_progress){0};
 	c->txn = store_begin(c->store, STORE_READ);
+	store_careful(c->txn);
+	c->n_forgets = schema_get_number(c->txn, FAMILY_FORGETS, 0, 0);
 }
 
 static int
@@ -287,6 +292,18 @@ hurry_checkpoint(struct checkpointer *c, int nice)
 		(void)setpriority(PRIO_PROCESS, (id_t)tid, nice);
 }
 
+/* The new checkpoint is free of forgotten contents: the next start can drop all that is older. */
+static int
+mark_scrub_due(const char *dir, uint64_t n_forgets)
+{
+	char count[24], done[24];
+
+	(void)snprintf(count, sizeof(count), "%llu", (unsigned long long)n_forgets);
+	(void)mark_get(dir, MARK_SCRUB_DONE, done, sizeof(done));
+	return n_forgets == 0 || strcmp(count, done) == 0 ? 0 :
+	    mark_put(dir, MARK_SCRUB_DUE, count);
+}
+
 static void
 make_checkpoint(void *arg)
 {
@@ -299,6 +316,8 @@ make_checkpoint(void *arg)
 		(void)setpriority(PRIO_PROCESS, (id_t)gettid(), nice);
 	} while (nice != atomic_load(&c->nice));
 	c->status = checkpoints_make(c->dir, c->txn, &c->header, &c->progress);
+	if (c->status == 0)
+		c->status = mark_scrub_due(c->dir, c->n_forgets);
 	for (int64_t ms = 0; ms < fault_get(FAULT_checkpoint_delay_ms); ms += 10)
 		uv_sleep(10);
 	c->took_ns = clock_now_ns() - c->began_ns;

@@ -35,6 +35,7 @@ struct checkpointer {
 	bool stopping;	     /* none begins any more */
 	atomic_bool ended;
 	struct store_txn *txn;
+	uint64_t n_forgets; /* forget commands that it includes */
 	struct archive_header header;
 	struct buf members; /* the group's, for the header */
 	struct archive_progress progress;

@@ -47,6 +47,23 @@ logbase_decode(struct slice bytes, struct logbase *ret)
 	return reader_done(&r) && ret->term != 0 ? 0 : -EUCLEAN;
 }
 
+int
+logbase_of_checkpoint(uint64_t index, uint64_t term, struct slice members, struct buf *ret)
+{
+	struct logbase s = {.index = index, .term = term};
+	struct raft_snapshot *snapshot;
+	struct reader r;
+	int err;
+
+	reader_init(&r, members);
+	s.conf_index = reader_u64(&r);
+	s.conf = reader_rest(&r);
+	snapshot = term == 0 ? NULL : logbase_snapshot_new(&s);
+	err = snapshot == NULL ? -EUCLEAN : logbase_encode(&s, &snapshot->configuration, ret);
+	logbase_snapshot_free(snapshot);
+	return err;
+}
+
 void
 logbase_has_begun(uint8_t *bytes)
 {

@@ -20,6 +20,8 @@ struct logbase {
 
 int logbase_encode(const struct logbase *, const struct raft_configuration *, struct buf *);
 int logbase_decode(struct slice, struct logbase *ret); /* -EUCLEAN */
+/* Encodes the base of a log that starts after a checkpoint with this header. */
+int logbase_of_checkpoint(uint64_t index, uint64_t term, struct slice members, struct buf *ret);
 /* Its log has begun: in the bytes of an encoded one. */
 void logbase_has_begun(uint8_t *bytes);
 struct raft_snapshot *logbase_snapshot_new(const struct logbase *); /* NULL: no memory */

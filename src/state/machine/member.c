@@ -11,6 +11,7 @@
 #include "hosts/hosts.h"
 #include "machine/step.h"
 #include "past/recorder.h"
+#include "tree/schema.h"
 
 static int
 raise_level(struct machine_step *s)
@@ -68,6 +69,9 @@ member_change(struct machine_step *s)
 	case COMMAND_tag:
 	case COMMAND_forget:
 		err = past_change(s->txn, s->c, &s->meta, &why);
+		if (err == 0 && s->c->kind == COMMAND_forget && step_level(s, LEVEL_SCRUB))
+			schema_put_number(s->txn, FAMILY_FORGETS, 0, 0,
+			    schema_get_number(s->txn, FAMILY_FORGETS, 0, 0) + 1);
 		s->meta_changed = true;
 		break;
 	default:

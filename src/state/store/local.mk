@@ -10,3 +10,4 @@ libstate_a_SOURCES += \
 	src/state/store/pages.c src/state/store/pages.h src/state/store/pages_internal.h \
 	src/state/store/pages_walk.c
 libstate_a_SOURCES += src/state/store/writeback.c src/state/store/writeback.h
+libstate_a_SOURCES += src/state/store/store_lmdb_rewrite.c

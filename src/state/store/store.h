@@ -56,6 +56,8 @@ void store_pass_on(struct store *);
  */
 void store_replace(struct store *, struct store *by);
 int store_remove_lmdb(const char *dir); /* absent: fine */
+/* Replaces its file by one without traces of deleted values.  Only store_close() may follow. */
+int store_rewrite_lmdb(struct store *);
 /* The disk is full, and what was set aside on it for the next commits is needed
  * for what is under way: ask for no more.  True until there is room again. */
 bool store_room_low(struct store *);
