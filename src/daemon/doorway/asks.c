@@ -125,6 +125,8 @@ begin_deal(struct door_ask *a, struct reader *r)
 	c->data = reader_rest(r);
 	if (!reader_done(r) || !command_valid(c))
 		return -EBADMSG;
+	if (d->way->level < deal_level(c->data))
+		return -EOPNOTSUPP;
 	if (!follow_deal(a, after))
 		return -ESTALE;
 	c->ino = session_new_inos(d->way->conf.session, deal_numbers(c->data));
@@ -237,7 +239,7 @@ door_asks(struct door *d, enum doorway_frame type, struct reader *r)
 	if (err != 0 && a != NULL)
 		free_ask(a);
 	if (err != 0)
-		answer_door(d, id, err == -ESTALE ? err : -EAGAIN, NULL);
+		answer_door(d, id, err == -ESTALE || err == -EOPNOTSUPP ? err : -EAGAIN, NULL);
 	return err != -EBADMSG;
 }
 

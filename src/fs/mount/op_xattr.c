@@ -69,6 +69,7 @@ is_settable(const char *name)
 	return has_prefix(name, "user.") || strcmp(name, "gov.lifetime") == 0 ||
 	    strcmp(name, "gov.guard") == 0 || strcmp(name, "gov.keep") == 0 ||
 	    strcmp(name, "gov.lock_delay") == 0 || strcmp(name, "gov.acl") == 0 ||
+	    strcmp(name, "gov.znode") == 0 ||
 	    strcmp(name, "gov.key") == 0 || rule_of(slice_str(name)) != N_RULES;
 }
 

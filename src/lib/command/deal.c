@@ -57,7 +57,14 @@ deal_add(struct buf *b, const struct deal_item *i)
 	buf_u8(b, (uint8_t)i->what);
 	buf_u8(b, (uint8_t)i->flags);
 	buf_slice16(b, i->path);
-	if (i->what == DEAL_GUARD) {
+	if (i->what == DEAL_RAISE) {
+		buf_u64(b, i->modified);
+		buf_u64(b, i->created_ns);
+		buf_u64(b, i->modified_ns);
+		buf_u64(b, i->children.n_made);
+		buf_u64(b, i->children.rev);
+	}
+	if (i->what == DEAL_GUARD || i->what == DEAL_RAISE) {
 		buf_u64(b, i->created);
 		buf_u64(b, i->version);
 		buf_u64(b, i->label_version);
@@ -84,7 +91,14 @@ deal_next(struct reader *r, struct deal_item *ret)
 	i.what = (enum deal_what)reader_u8(r);
 	i.flags = reader_u8(r);
 	i.path = reader_slice16(r, LIMIT_PATH);
-	if (i.what == DEAL_GUARD) {
+	if (i.what == DEAL_RAISE) {
+		i.modified = reader_u64(r);
+		i.created_ns = reader_u64(r);
+		i.modified_ns = reader_u64(r);
+		i.children.n_made = reader_u64(r);
+		i.children.rev = reader_u64(r);
+	}
+	if (i.what == DEAL_GUARD || i.what == DEAL_RAISE) {
 		i.created = reader_u64(r);
 		i.version = reader_u64(r);
 		i.label_version = reader_u64(r);
@@ -125,10 +139,14 @@ item_valid(const struct deal_item *i)
 	    [DEAL_PUT] = DEAL_NULL,
 	    [DEAL_LABEL] = DEAL_PRIVATE,
 	    [DEAL_DELETE] = 0,
+	    [DEAL_RAISE] = 0,
 	};
 
-	if (i->what < DEAL_OPEN || i->what > DEAL_DELETE || (i->flags & ~flags[i->what]) != 0 ||
+	if (i->what < DEAL_OPEN || i->what > DEAL_RAISE || (i->flags & ~flags[i->what]) != 0 ||
 	    ((i->flags & DEAL_NULL) && i->value.len > 0))
+		return false;
+	if (i->what == DEAL_RAISE &&
+	    (i->version | i->label_version | i->children.n_made) >= KEY_COUNTER_MAX)
 		return false;
 	if (i->lease.len > 0 && (i->ttl_ms != 0 || !path_valid(i->lease)))
 		return false;
@@ -139,6 +157,18 @@ item_valid(const struct deal_item *i)
 	if (i->path.len == 0)
 		return i->what != DEAL_CREATE && i->what != DEAL_DELETE;
 	return i->what != DEAL_OPEN && path_valid(i->path);
+}
+
+uint32_t
+deal_level(struct slice data)
+{
+	struct deal_item item;
+	struct reader r;
+
+	for (reader_init(&r, data); deal_next(&r, &item) > 0;)
+		if (item.what == DEAL_RAISE)
+			return LEVEL_ZNODE;
+	return LEVEL_DEAL;
 }
 
 /* A key's first child makes a directory of it, and a file for its value. */

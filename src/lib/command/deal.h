@@ -17,8 +17,10 @@
 
 #include "base/buf.h"
 #include "base/reader.h"
+#include "command/key_counters.h"
 
 #define KEY_VALUE "%data"
+#define KEY_SESSIONS "%sessions" /* at the top of a space: the gateway's session files */
 enum { KEY_DIGITS = 10 }; /* of a sequence's number */
 
 /* Extended attributes that go with the name, and mean nothing to the machine. */
@@ -54,6 +56,7 @@ enum deal_what {
 	DEAL_PUT,      /* its next version */
 	DEAL_LABEL,    /* its next LABEL_ACL */
 	DEAL_DELETE,   /* one that has no children */
+	DEAL_RAISE,    /* LEVEL_ZNODE: an import raises its counters and revisions */
 };
 
 enum deal_flag {
@@ -75,10 +78,14 @@ struct deal_item {
 	uint64_t ttl_ms;    /* CREATE: its file has that lifetime */
 	uint64_t mark;
 	uint64_t created, version, label_version;
+	uint64_t modified, created_ns, modified_ns; /* RAISE, with the three above */
+	struct key_children children;		    /* RAISE */
 };
 void deal_add(struct buf *, const struct deal_item *);
 /* 1: the next; 0: at the end; -EBADMSG. */
 int deal_next(struct reader *, struct deal_item *ret);
+/* The lowest feature level at which all hosts understand it. */
+uint32_t deal_level(struct slice data);
 /* How many inode numbers it may need; 0: it is no deal. */
 uint32_t deal_numbers(struct slice data);
 

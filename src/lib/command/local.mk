@@ -6,3 +6,4 @@ libcommon_a_SOURCES += \
 	src/lib/command/entry.c \
 	src/lib/command/outcome.c src/lib/command/outcome.h \
 	src/lib/command/restore.c
+libcommon_a_SOURCES += src/lib/command/key_counters.c src/lib/command/key_counters.h

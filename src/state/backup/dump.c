@@ -19,6 +19,7 @@
 #include "backup/format.h"
 #include "backup/pax.h"
 #include "base/hex.h"
+#include "tree/keys.h"
 #include "tree/tree.h"
 
 /* A directory on the way, and the newest name in it that was looked at. */
@@ -67,6 +68,7 @@ static void put_first_path(struct dump *, const struct linked_file *);
 static void put_entry(struct dump *, struct buf *, const struct attr *,
     const struct tree_life *above, const struct tree_life *);
 static void record_xattrs(struct dump *, uint64_t ino);
+static void record_counters(struct dump *, uint64_t ino);
 static void put_life(struct dump *, const struct tree_life *above,
     const struct tree_life *);
 
@@ -349,6 +351,8 @@ put_entry(struct dump *d, struct buf *out, const struct attr *a,
 	} else {
 		put_life(d, above, life);
 		record_xattrs(d, a->ino);
+		if (d->depth > 0 && (S_ISDIR(a->mode) || life->kind == LIFE_FOREVER))
+			record_counters(d, a->ino);
 	}
 	if (p.type == PAX_FILE)
 		content = tree_content(d->txn, a->ino);
@@ -359,6 +363,25 @@ put_entry(struct dump *d, struct buf *out, const struct attr *a,
 	if (buf_error(&d->records) != 0)
 		d->error = buf_error(&d->records);
 	d->n_entries++;
+}
+
+/* A restored tree whose gateway has not started yet has seeds instead of keys. */
+static void
+record_counters(struct dump *d, uint64_t ino)
+{
+	const struct dump_level *l = &d->levels[d->depth - 1];
+	char text[sizeof(FORMAT_ZNODE) + KEY_COUNTERS_TEXT] = FORMAT_ZNODE;
+	struct key_counters counters = {0};
+	struct tree_key key;
+
+	if (tree_key_get(d->txn, l->ino, l->name, &key))
+		tree_key_counters(d->txn, &key, &counters);
+	else
+		(void)tree_key_seed_get(d->txn, ino, &counters);
+	if (key_counters_are_zero(&counters))
+		return;
+	key_counters_print(&counters, text + strlen(text));
+	pax_record(&d->records, "comment", slice_str(text));
 }
 
 static void

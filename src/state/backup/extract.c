@@ -12,6 +12,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -19,6 +20,7 @@
 #include "backup/crew.h"
 #include "backup/format.h"
 #include "base/fullio.h"
+#include "base/log.h"
 
 /* A directory that is being filled. */
 struct open_dir {
@@ -330,6 +332,21 @@ give_owner(int fd, const struct pax *p)
 	return 0;
 }
 
+/* During a rolling upgrade a restore has to work as it did before, but not silently. */
+static bool
+skips_counters(const char *refused)
+{
+	static atomic_flag warned = ATOMIC_FLAG_INIT;
+
+	if (errno != EOPNOTSUPP || strcmp(refused, FORMAT_ZNODE_XATTR) != 0)
+		return false;
+	if (!atomic_flag_test_and_set(&warned))
+		log_warn("restore: znode versions and sequence counters are not restored, because "
+		    "some hosts are down or run an older release; restore zk again when all hosts "
+		    "run this release");
+	return true;
+}
+
 /*
  * A directory gives its ttl to all that is made in it, as it did: that has to come
  * first.  What else it gives stands for who makes a file, and would for us: that goes
@@ -346,7 +363,8 @@ set_xattrs(int fd, const struct load_entry *e, char *late, size_t late_size)
 		    (value.len < 4 || memcmp(value.ptr, "ttl=", 4) != 0))
 			snprintf(late, late_size, "%.*s", (int)value.len,
 			    (const char *)value.ptr);
-		else if (fsetxattr(fd, name, value.ptr, value.len, 0) == -1)
+		else if (fsetxattr(fd, name, value.ptr, value.len, 0) == -1 &&
+		    !skips_counters(name))
 			return -errno;
 	}
 	return 0;

@@ -31,6 +31,10 @@ enum { FORMAT_SUM = 32 }; /* digits */
 
 #define FORMAT_XATTR "SCHILY.xattr."
 #define FORMAT_LIFETIME "gov.lifetime"
+/* A comment with a znode's counters (command/key_counters.h).  load_xattr() presents it as the
+ * attribute that restores them; tar and older releases skip it. */
+#define FORMAT_ZNODE "govfs znode "
+#define FORMAT_ZNODE_XATTR "gov.znode"
 
 /* The hash that the tail ends with. */
 struct sum;

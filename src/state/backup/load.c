@@ -310,6 +310,12 @@ load_xattr(struct slice *xattrs, char ret_name[LIMIT_XATTR_NAME + 1],
 		const char *from = key.ptr, *end = from + key.len;
 		size_t len = 0;
 
+		if (slice_eq(key, slice_str("comment")) && slice_begins(*ret_value, FORMAT_ZNODE)) {
+			memcpy(ret_name, FORMAT_ZNODE_XATTR, sizeof(FORMAT_ZNODE_XATTR));
+			*ret_value = slice_of((const char *)ret_value->ptr + strlen(FORMAT_ZNODE),
+			    ret_value->len - strlen(FORMAT_ZNODE));
+			return true;
+		}
 		if (key.len <= skip || memcmp(from, FORMAT_XATTR, skip) != 0)
 			continue;
 		for (from += skip; from < end && len < LIMIT_XATTR_NAME; len++) {

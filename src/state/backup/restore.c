@@ -247,7 +247,9 @@ find_living(int above, const char *name)
 			continue;
 		/* There is no getxattrat(2). */
 		snprintf(path, sizeof(path), "/proc/self/fd/%d/%s", fd, d->d_name);
-		if (lgetxattr(path, "gov.owner", value, sizeof(value)) > 0) {
+		if (lgetxattr(path, "gov.owner", value, sizeof(value)) > 0 ||
+		    (lgetxattr(path, FORMAT_LIFETIME, value, sizeof(value)) == strlen("client") &&
+		    memcmp(value, "client", strlen("client")) == 0)) {
 			snprintf(found, sizeof(found), "%s", d->d_name);
 			ret = found;
 		} else if (d->d_type == DT_DIR) {

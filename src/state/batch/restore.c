@@ -20,6 +20,7 @@
 #include "past/past.h"
 #include "past/record.h"
 #include "rules/rules.h"
+#include "tree/keys.h"
 
 /* What became of a node that had several names, or has moved back. */
 struct twin {
@@ -382,6 +383,48 @@ reuse_node(struct plan *p, uint64_t rev, struct old_name *at)
 	return true;
 }
 
+/* ---- directories that ephemeral keys keep alive ---- */
+
+/* Is it a key's directory with an ephemeral key or a session somewhere below it? */
+static bool
+holds_ephemeral(struct plan *p, uint64_t dir)
+{
+	struct slice name = SLICE_EMPTY;
+	struct key_children children;
+	struct tree_life life;
+	struct tree_meta meta;
+	struct tree_name n;
+
+	if (!tree_children_get(p->txn, dir, &children) || !tree_meta_get(p->txn, &meta) ||
+	    meta.level < LEVEL_ZNODE)
+		return false;
+	while (tree_name_next(p->txn, dir, name, &name, &n) && plan_count_name(p) == 0) {
+		if (tree_life_get(p->txn, n.ino, &life) || holds_ephemeral(p, n.ino))
+			return true;
+	}
+	return false;
+}
+
+/* Empties a directory, except for its own value, ephemeral keys and their ancestors. */
+static int
+prune_dir(struct plan *p, uint64_t dir)
+{
+	struct slice name = SLICE_EMPTY;
+	struct tree_life life;
+	struct tree_name n;
+	struct attr a;
+	int err = 0;
+
+	while (err == 0 && tree_name_next(p->txn, dir, name, &name, &n)) {
+		err = plan_count_name(p);
+		if (err != 0 || slice_eq(name, slice_str(KEY_VALUE)) ||
+		    tree_life_get(p->txn, n.ino, &life) || !tree_node_get(p->txn, n.ino, &a))
+			continue;
+		err = holds_ephemeral(p, n.ino) ? prune_dir(p, n.ino) : plan_remove(p, dir, name, &a);
+	}
+	return err;
+}
+
 static int
 put_back(struct plan *p, uint64_t rev, struct old_name *at)
 {
@@ -394,6 +437,14 @@ put_back(struct plan *p, uint64_t rev, struct old_name *at)
 	at->there = tree_lookup(p->txn, at->dir, at->name, &at->now);
 	if (at->there && (tree_life_get(p->txn, at->now.ino, &life) || is_twin(p, rev, at)))
 		return 0;
+	if (at->there && S_ISREG(at->then.mode) && holds_ephemeral(p, at->now.ino)) {
+		/* The key has to remain a directory, so its old content becomes its value. */
+		struct old_name value = {.dir = at->now.ino, .name = slice_str(KEY_VALUE),
+		    .was = at->was};
+
+		err = prune_dir(p, value.dir);
+		return err != 0 ? err : put_back(p, rev, &value);
+	}
 	twin = has_more_names(&at->then) ? find_twin(p, at->was, false) : NULL;
 	if (twin != NULL && at->there && at->now.ino == twin->is)
 		return 0;
@@ -468,7 +519,8 @@ put_all_back(struct plan *p, uint64_t rev, uint64_t was, uint64_t is)
 		err = plan_count_name(p);
 		if (err == 0 && tree_node_get(p->txn, n.ino, &now) &&
 		    !is_name_wanted(p, rev, was, name, n.ino))
-			err = plan_remove(p, is, name, &now);
+			err = holds_ephemeral(p, n.ino) ? prune_dir(p, n.ino) :
+			    plan_remove(p, is, name, &now);
 	}
 	return err;
 }
@@ -519,7 +571,7 @@ remove_new(struct plan *p, struct slice path)
 	c.dir = tree_lookup_path(p->txn, slice_of(name, at));
 	c.name = slice_of(name + at, path.len - at);
 	if (c.dir == 0 || !tree_lookup(p->txn, c.dir, c.name, &a) ||
-	    tree_life_get(p->txn, a.ino, &life))
+	    tree_life_get(p->txn, a.ino, &life) || holds_ephemeral(p, a.ino))
 		return 0;
 	c.node = a.ino;
 	if (S_ISDIR(a.mode))

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "command/deal.h"
+#include "machine/keys.h"
 #include "machine/life.h"
 #include "machine/machine.h"
 #include "machine/rules.h"
@@ -168,6 +169,8 @@ attr_xattr_set(struct machine_step *s)
 		return life_set(s, &old);
 	if (err != 0)
 		return err;
+	if (slice_eq(c->name, slice_str(KEY_COUNTERS_XATTR)))
+		return key_set_counters(s, &old);
 	exists = tree_xattr_get(s->txn, old.ino, c->name, &value);
 	if (exists && (c->flags & XATTR_FLAG_CREATE))
 		return step_refuse(s, -EEXIST, "the extended attribute already exists");
@@ -274,6 +277,7 @@ is_gov_xattr(const struct machine_step *s, struct slice name)
 			return true;
 	return slice_eq(name, slice_str("gov.lifetime")) ||
 	    slice_eq(name, slice_str("gov.guard")) ||
+	    (slice_eq(name, slice_str(KEY_COUNTERS_XATTR)) && step_level(s, LEVEL_ZNODE)) ||
 	    slice_eq(name, slice_str("gov.lock_delay")) ||
 	    (slice_eq(name, slice_str("gov.keep")) && step_level(s, LEVEL_HISTORY));
 }

@@ -10,6 +10,7 @@
  */
 #include "config.h"
 
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include <errno.h>
@@ -21,6 +22,7 @@
 
 /* Files beside no key that go with its directory: what editors have left there. */
 enum { STRAYS_MAX = 256 };
+enum { SESSION_FILE_BYTES = 256 };
 
 struct dealing {
 	struct machine_step *s;
@@ -36,6 +38,26 @@ static int create_key(struct dealing *, const struct deal_item *);
 static int put_key(struct dealing *, const struct deal_item *);
 static int label_key(struct dealing *, const struct deal_item *);
 static int delete_key(struct dealing *, const struct deal_item *);
+static int raise_key(struct dealing *, const struct deal_item *);
+
+/*
+ * The items that a gateway needs to admit a client: the session's file and, for the first client,
+ * the space with the empty nodes that every ZooKeeper has.  Clients cannot create these paths.
+ */
+static bool
+is_housekeeping(const struct deal_item *i)
+{
+	static const char *const fixtures[] = {KEY_SESSIONS, "zookeeper", "zookeeper/config",
+	    "zookeeper/quota"};
+
+	for (size_t n = 0; n < sizeof(fixtures) / sizeof(*fixtures); n++) {
+		if (slice_eq(i->path, slice_str(fixtures[n])))
+			return i->what == DEAL_CREATE && i->value.len == 0 &&
+			    !(i->flags & DEAL_SEQUENCE);
+	}
+	return i->what == DEAL_OPEN ||
+	    (slice_begins(i->path, KEY_SESSIONS "/") && i->value.len <= SESSION_FILE_BYTES);
+}
 
 int
 deal_carry_out(struct machine_step *s)
@@ -46,6 +68,7 @@ deal_carry_out(struct machine_step *s)
 	    [DEAL_PUT] = put_key,
 	    [DEAL_LABEL] = label_key,
 	    [DEAL_DELETE] = delete_key,
+	    [DEAL_RAISE] = raise_key,
 	};
 	struct deal_item item;
 	struct dealing d;
@@ -53,7 +76,7 @@ deal_carry_out(struct machine_step *s)
 	unsigned n = 0;
 	int err = 0;
 
-	if (!step_level(s, LEVEL_DEAL) || !key_name_valid(s->c->name) ||
+	if (!step_level(s, deal_level(s->c->data)) || !key_name_valid(s->c->name) ||
 	    !s->c->stamp.privileged)
 		return step_refuse(s, -EOPNOTSUPP, "the ZooKeeper gateway is not available until "
 		    "all hosts run a release that supports it");
@@ -65,9 +88,11 @@ deal_carry_out(struct machine_step *s)
 	d.n_numbers = 0;
 	for (reader_init(&r, d.whole->data); err == 0 && deal_next(&r, &item) > 0;) {
 		s->item = item.what == DEAL_GUARD ? 0 : ++n;
+		s->housekeeping = step_level(s, LEVEL_ZNODE) && is_housekeeping(&item);
 		err = item.what == DEAL_OPEN ? open_space(&d) : handlers[item.what](&d, &item);
 	}
 	s->item = 0;
+	s->housekeeping = false;
 	return err;
 }
 
@@ -118,6 +143,7 @@ check_guard(struct dealing *d, const struct deal_item *i)
 static int
 change_file(struct dealing *d, uint64_t as, struct command *c)
 {
+	const uint64_t reserve = d->s->housekeeping ? LIMIT_SESSION_RESERVE : 0;
 	struct attr owner = {0};
 	int err;
 
@@ -126,7 +152,11 @@ change_file(struct dealing *d, uint64_t as, struct command *c)
 	c->stamp.uid = owner.uid;
 	c->stamp.gid = owner.gid;
 	c->stamp.seen = UINT64_MAX;
+	d->s->meta.settings.tree_inodes += reserve;
+	d->s->meta.settings.tree_bytes += reserve * SESSION_FILE_BYTES;
 	err = step_carry_out(d->s, c);
+	d->s->meta.settings.tree_inodes -= reserve;
+	d->s->meta.settings.tree_bytes -= reserve * SESSION_FILE_BYTES;
 	d->s->n_followed = d->s->out->n_changes;
 	return err;
 }
@@ -225,12 +255,93 @@ replace_node(struct dealing *d, const struct slice *content, struct attr *ret)
 	return 0;
 }
 
+static bool
+has_default_mode(const struct attr *a)
+{
+	return (a->mode & 01777) == mode_of(S_ISDIR(a->mode), !(a->mode & S_IROTH));
+}
+
+/* The extended attribute after `name', other than the key's labels. */
+static bool
+next_own_xattr(struct dealing *d, uint64_t ino, struct slice *name, struct slice *ret_value)
+{
+	while (tree_xattr_next(d->s->txn, ino, *name, name, ret_value)) {
+		if (!slice_eq(*name, slice_str(key_label_names[LABEL_ACL])) &&
+		    !slice_eq(*name, slice_str(key_label_names[LABEL_NAME])))
+			return true;
+	}
+	return false;
+}
+
+/* Has the key's node been given an owner, mode or attribute that replace_node() would lose? */
+static bool
+is_customized(struct dealing *d, uint64_t ino)
+{
+	struct slice name = SLICE_EMPTY, value;
+	struct attr a, parent;
+	struct tree_life life;
+
+	return step_level(d->s, LEVEL_ZNODE) && tree_node_get(d->s->txn, ino, &a) &&
+	    tree_node_get(d->s->txn, d->place.dir, &parent) &&
+	    (a.uid != parent.uid || a.gid != parent.gid || !has_default_mode(&a) ||
+	    (a.mode & ~parent.mode & S_ISGID) || next_own_xattr(d, ino, &name, &value) ||
+	    (tree_life_get(d->s->txn, ino, &life) && life.set));
+}
+
+/* A customized file that is about to become a directory with KEY_VALUE in it. */
+struct saved_file {
+	struct attr attr;
+	struct buf xattrs; /* names and values */
+};
+
+static void
+save_file(struct dealing *d, uint64_t ino, struct saved_file *ret)
+{
+	struct slice name = SLICE_EMPTY, value;
+
+	(void)tree_node_get(d->s->txn, ino, &ret->attr);
+	buf_init(&ret->xattrs, SIZE_MAX);
+	while (next_own_xattr(d, ino, &name, &value)) {
+		buf_slice16(&ret->xattrs, name);
+		buf_slice16(&ret->xattrs, value);
+	}
+	if (buf_error(&ret->xattrs) != 0)
+		abort(); /* an outcome that depends on memory would differ between hosts */
+}
+
+/* Both get the owner and the mode; users who could read the file can search the directory. */
+static int
+apply_saved_file(struct dealing *d, const struct saved_file *saved, uint64_t dir, uint64_t file)
+{
+	struct command c = {.kind = COMMAND_setattr, .node = file, .uid = saved->attr.uid,
+	    .gid = saved->attr.gid, .mode = saved->attr.mode & 0777,
+	    .flags = SETATTR_UID | SETATTR_GID | SETATTR_MODE};
+	struct reader r;
+	int err = change_file(d, file, &c);
+
+	c.node = dir;
+	c.mode = c.mode == mode_of(false, true) ? mode_of(true, true) :
+	    c.mode | (c.mode & 0444) >> 2;
+	if (err == 0)
+		err = change_file(d, dir, &c);
+	for (reader_init(&r, buf_slice(&saved->xattrs)); err == 0 && reader_left(&r) > 0;) {
+		c = (struct command){.kind = COMMAND_setxattr, .node = file};
+		c.name = reader_slice16(&r, LIMIT_XATTR_NAME);
+		c.data = reader_slice16(&r, LIMIT_XATTR_VALUE);
+		err = change_file(d, file, &c);
+	}
+	return err;
+}
+
 /* Before its first child.  To clients nothing has happened. */
 static int
 make_room_below(struct dealing *d)
 {
 	struct tree_key *k = &d->key.is;
 	struct slice content = tree_content(d->s->txn, k->facts.value);
+	bool customized = is_customized(d, k->facts.value);
+	struct key_counters seed = {0};
+	struct saved_file saved;
 	struct attr dir, file = {0};
 	struct tree_life life;
 	struct buf copy;
@@ -245,12 +356,19 @@ make_room_below(struct dealing *d)
 	if (buf_error(&copy) != 0)
 		abort(); /* no memory is our end, never an outcome: hosts would differ */
 	content = buf_slice(&copy);
+	save_file(d, k->facts.value, &saved);
+	if (tree_key_seed_get(d->s->txn, k->facts.value, &seed))
+		tree_key_seed_put(d->s->txn, k->facts.value, NULL);
 	err = replace_node(d, NULL, &dir);
-	if (err == 0 && content.len > 0)
+	if (err == 0 && (content.len > 0 || customized))
 		err = make_node(d, dir.ino, slice_str(KEY_VALUE), &content,
 		    is_private(d, dir.ino), &file);
+	if (err == 0 && customized)
+		err = apply_saved_file(d, &saved, dir.ino, file.ino);
+	buf_fini(&saved.xattrs);
 	buf_fini(&copy);
 	k->facts.value = file.ino;
+	key_raise(d->s, k, &seed);
 	if (err == 0)
 		tree_key_put(d->s->txn, d->place.dir, place_name(&d->place), k);
 	return err;
@@ -381,7 +499,7 @@ is_unused(struct dealing *d)
 
 	return d->place.dir != TREE_ROOT && d->key.is.facts.value == 0 &&
 	    tree_children_get(d->s->txn, d->key.is.dir, &c) && c.n_made == 0 &&
-	    tree_dir_empty(d->s->txn, d->key.is.dir);
+	    tree_dir_empty(d->s->txn, d->key.is.dir) && !is_customized(d, d->key.is.dir);
 }
 
 static int
@@ -417,7 +535,12 @@ set_private(struct dealing *d, uint64_t ino, bool is_dir, bool private)
 {
 	struct command c = {.kind = COMMAND_setattr, .node = ino, .flags = SETATTR_MODE,
 	    .mode = mode_of(is_dir, private)};
+	struct attr a;
 
+	/* A client's ACL does not widen a mode that the file's owner has chosen. */
+	if (!private && step_level(d->s, LEVEL_ZNODE) && tree_node_get(d->s->txn, ino, &a) &&
+	    !has_default_mode(&a))
+		return 0;
 	return ino == 0 || is_private(d, ino) == private ? 0 : change_file(d, ino, &c);
 }
 
@@ -441,6 +564,39 @@ label_key(struct dealing *d, const struct deal_item *i)
 	k->facts.label_version++;
 	key_store(d->s, &d->place, k, KEY_LABELLED);
 	follow_links(d, first);
+	return 0;
+}
+
+/* Touching the node subjects the item to rules and permissions, and records it in history. */
+static int
+raise_key(struct dealing *d, const struct deal_item *i)
+{
+	struct command touch = {.kind = COMMAND_setattr, .flags = SETATTR_ATIME_NOW};
+	const struct key_counters least = {.version = i->version,
+	    .label_version = i->label_version, .n_made = i->children.n_made};
+	struct tree_key *k = &d->key.is;
+	struct key_children children;
+	int err;
+
+	if (!find_key(d, i->path))
+		return refuse_stale(d);
+	if (k->dir == 0 && least.n_made > 0 && (err = make_room_below(d)) != 0)
+		return err;
+	touch.node = k->dir != 0 ? k->dir : k->facts.value;
+	err = change_file(d, touch.node, &touch);
+	if (err != 0)
+		return err;
+	key_raise(d->s, k, &least);
+	k->facts.created = MAX(k->facts.created, MIN(i->created, d->s->rev));
+	k->facts.modified = MAX(k->facts.modified, MIN(i->modified, d->s->rev));
+	k->facts.created_ns = i->created_ns;
+	k->facts.modified_ns = i->modified_ns;
+	if (tree_children_get(d->s->txn, k->dir, &children) &&
+	    i->children.rev > MAX(children.rev, k->facts.created)) {
+		children.rev = MIN(i->children.rev, d->s->rev);
+		tree_children_put(d->s->txn, k->dir, &children);
+	}
+	key_store(d->s, &d->place, k, KEY_LABELLED);
 	return 0;
 }
 

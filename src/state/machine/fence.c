@@ -41,6 +41,8 @@ fence_check(struct machine_step *s)
 	const struct command *c = s->c;
 	int err;
 
+	if (s->housekeeping)
+		return 0;
 	if (is_frozen(s, c)) {
 		s->out->fenced = true;
 		return step_refuse(s, -EROFS,

@@ -32,6 +32,7 @@ static void drop_if_moved(struct machine_step *, uint64_t dir, const char *name)
 static void look_at_name(struct machine_step *, uint64_t dir, struct slice name, bool written);
 static void look_at_key(struct machine_step *, struct key_place *, struct key_held *,
     const struct attr *, bool written);
+static void begin_from_file(struct machine_step *, const struct key_place *, const struct attr *);
 static void tell_key(struct machine_step *, const struct key_place *, struct key_event *,
     enum key_event_kind);
 
@@ -118,6 +119,17 @@ key_hold(struct machine_step *s, const struct key_place *p, struct key_held *ret
 	return true;
 }
 
+bool
+key_of_node(struct machine_step *s, uint64_t ino, struct key_place *ret_place,
+    struct key_held *ret)
+{
+	struct slice name;
+	uint64_t dir;
+
+	return tree_backlink_next(s->txn, ino, 0, SLICE_EMPTY, &dir, &name) &&
+	    place_of_key(s, dir, name, ret_place) && key_hold(s, ret_place, ret);
+}
+
 /* ---- after each change ---- */
 
 void
@@ -133,6 +145,8 @@ keys_follow(struct machine_step *s)
 
 		if (ch->kind < CHANGE_GRANT)
 			follow_change(s, ch);
+		if (gone != 0 && step_level(s, LEVEL_ZNODE))
+			tree_key_seed_put(s->txn, gone, NULL);
 		if (gone != 0)
 			life_end_with(s, gone);
 		if (s->adopts && s->n_followed == s->out->n_changes)
@@ -290,10 +304,8 @@ look_at_name(struct machine_step *s, uint64_t dir, struct slice name, bool writt
 	}
 	if (had)
 		look_at_key(s, &p, &k, &a, written);
-	else if (there && S_ISDIR(a.mode))
-		key_begin_space(s, &p, &a);
 	else if (there)
-		key_begin(s, &p, &a, &(const struct key_facts){0});
+		begin_from_file(s, &p, &a);
 }
 
 /* ---- one key ---- */
@@ -355,6 +367,41 @@ inherit_key(struct machine_step *s, const struct tree_key *k, const struct attr 
 		attr_commit(s, node, &now)->aside = true;
 }
 
+/* A file operation, not a deal, has created the name. */
+static void
+begin_from_file(struct machine_step *s, const struct key_place *p, const struct attr *node)
+{
+	uint8_t acl[LIMIT_XATTR_VALUE];
+	struct tree_key unlinked = {0};
+	struct key_counters seed;
+
+	if (step_level(s, LEVEL_ZNODE)) {
+		/* A seed has the exact number, so none needs to be guessed from names. */
+		if (!tree_key_seed_get(s->txn, p->dir, &seed))
+			key_pass_number(s, p->dir, place_name(p), LIMIT_SEQUENCE_ADOPTED);
+		unlinked.labels[LABEL_ACL] = key_tomb_take_acl(s, p, acl);
+		if (S_ISREG(node->mode) && s->c->kind != COMMAND_restore)
+			inherit_key(s, &unlinked, node);
+	}
+	if (S_ISDIR(node->mode))
+		key_begin_space(s, p, node);
+	else
+		key_begin(s, p, node, NULL);
+}
+
+/* True if that changed the key's counters. */
+static bool
+continue_existing(struct machine_step *s, const struct key_place *p, struct tree_key *k)
+{
+	struct key_counters before, after;
+
+	tree_key_counters(s->txn, k, &before);
+	key_continue(s, p, k);
+	tree_key_counters(s->txn, k, &after);
+	return after.version != before.version || after.n_made != before.n_made ||
+	    after.label_version != before.label_version || after.mark != before.mark;
+}
+
 static void
 look_at_key(struct machine_step *s, struct key_place *p, struct key_held *held,
     const struct attr *node, bool written)
@@ -362,11 +409,19 @@ look_at_key(struct machine_step *s, struct key_place *p, struct key_held *held,
 	struct tree_key *k = &held->is;
 	uint64_t value = value_of(s, node, k->facts.value), lease;
 	bool modified = written || value != k->facts.value, labelled = false;
+	bool replaced = value != k->facts.value && k->dir == 0;
+	struct key_counters waiting = {0};
 
-	if (value != k->facts.value && k->dir == 0)
+	if (replaced) {
 		inherit_key(s, k, node);
+		(void)tree_key_seed_get(s->txn, k->facts.value, &waiting);
+	}
 	if (modified)
 		key_next_version(s, p, k, value);
+	if (replaced || s->c->kind == COMMAND_restore) {
+		labelled = continue_existing(s, p, k);
+		key_raise(s, k, &waiting);
+	}
 	for (int i = 0; i < KEY_LABELS; i++) {
 		struct slice label = label_of(s, node->ino, i);
 
@@ -440,9 +495,11 @@ void
 key_begin(struct machine_step *s, const struct key_place *p, const struct attr *node,
     const struct key_facts *given)
 {
-	struct tree_key k = {.facts = *given, .dir = S_ISDIR(node->mode) ? node->ino : 0};
+	struct tree_key k = {.dir = S_ISDIR(node->mode) ? node->ino : 0};
 	struct key_children siblings;
 
+	if (given != NULL)
+		k.facts = *given;
 	k.facts.created = k.facts.modified = s->rev;
 	k.facts.created_ns = k.facts.modified_ns = s->now_ns;
 	k.facts.value = value_of(s, node, 0);
@@ -450,6 +507,8 @@ key_begin(struct machine_step *s, const struct key_place *p, const struct attr *
 	count_child(s, p->dir, true, &siblings);
 	if (k.dir != 0)
 		tree_children_put(s->txn, k.dir, &(const struct key_children){0});
+	if (given == NULL)
+		key_continue(s, p, &k);
 	for (int i = 0; i < KEY_LABELS; i++)
 		k.labels[i] = label_of(s, node->ino, i);
 	key_store(s, p, &k, KEY_CREATED);
@@ -458,7 +517,7 @@ key_begin(struct machine_step *s, const struct key_place *p, const struct attr *
 void
 key_begin_space(struct machine_step *s, const struct key_place *p, const struct attr *dir)
 {
-	key_begin(s, p, dir, &(const struct key_facts){0});
+	key_begin(s, p, dir, NULL);
 	if (tree_dir_empty(s->txn, dir->ino))
 		return;
 	tree_unadopted_put(s->txn, dir->ino, &SLICE_EMPTY);
@@ -476,6 +535,7 @@ key_drop(struct machine_step *s, struct key_place *p)
 
 	if (!tree_key_get(s->txn, dir, place_name(p), &k))
 		return;
+	key_tomb_add(s, p, &k);
 	while (k.dir != 0 && tree_key_next(s->txn, k.dir, SLICE_EMPTY, &name, &below) &&
 	    place_enter(p, k.dir, name)) {
 		key_drop(s, p);
@@ -530,6 +590,7 @@ keys_adopt(struct machine_step *s)
 		s->changed = true;
 		if (!tree_name_next(s->txn, dir, slice_copy(copy, name), &name, &n)) {
 			tree_unadopted_put(s->txn, dir, NULL);
+			key_finish_adoption(s, dir);
 			continue;
 		}
 		name = slice_copy(copy, name);
@@ -541,7 +602,8 @@ keys_adopt(struct machine_step *s)
 		tree_unadopted_put(s->txn, dir, &name);
 		if (tree_key_get(s->txn, dir, name, &k))
 			continue;
-		key_pass_number(s, dir, name, LIMIT_SEQUENCE_ADOPTED); /* as after a backup */
+		if (!step_level(s, LEVEL_ZNODE)) /* later, begin_from_file() does it */
+			key_pass_number(s, dir, name, LIMIT_SEQUENCE_ADOPTED);
 		look_at_name(s, dir, name, false);
 	}
 	s->adopts = false;

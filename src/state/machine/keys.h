@@ -31,7 +31,8 @@ void keys_follow(struct machine_step *);
 /* -EXDEV: it is a key with more below it than one command can take away. */
 int keys_may_move(struct machine_step *, const struct attr *node);
 
-/* What has that name becomes a key, with these of its facts: mark, is_null. */
+/* What has that name becomes a key, with these of its facts: mark, is_null.  NULL: no client
+ * created it, and it continues earlier counters (key_continue). */
 void key_begin(struct machine_step *, const struct key_place *, const struct attr *,
     const struct key_facts *);
 /* The same for a directory in which there may be names already; keys_adopt() goes on. */
@@ -50,5 +51,27 @@ void key_store(struct machine_step *, const struct key_place *, const struct tre
     enum key_event_kind);
 /* It is none any more, nor is what is below it; their files aren't touched. */
 void key_drop(struct machine_step *, struct key_place *);
+/* The key of a node's first name.  False: that name is not a key. */
+bool key_of_node(struct machine_step *, uint64_t ino, struct key_place *ret_place,
+    struct key_held *ret);
+
+/* key_raise.c.  After the first two, the caller stores the key. */
+void key_raise(struct machine_step *, struct tree_key *, const struct key_counters *least);
+/* A file operation created or changed the key: applies its seed and its path's tombstone. */
+void key_continue(struct machine_step *, const struct key_place *, struct tree_key *);
+void key_finish_adoption(struct machine_step *, uint64_t dir); /* all its names are keys now */
+int key_set_counters(struct machine_step *, const struct attr *); /* KEY_COUNTERS_XATTR */
+
+/* key_tombs.c */
+void key_tomb_add(struct machine_step *, const struct key_place *, const struct tree_key *);
+/*
+ * The counters that the key created at that revision has to continue.  Zero unless this command
+ * created the key, or restores a revision from before the key existed.
+ */
+struct key_counters key_tomb_counters(struct machine_step *, const struct key_place *,
+    uint64_t created);
+/* The ACL of a file that was unlinked from this path a moment ago, or an empty slice. */
+struct slice key_tomb_take_acl(struct machine_step *, const struct key_place *,
+    uint8_t ret[LIMIT_XATTR_VALUE]);
 
 #endif

@@ -21,3 +21,4 @@ libstate_a_SOURCES += \
 	src/state/machine/trial.c src/state/machine/trial.h \
 	src/state/machine/unchecked.c \
 	src/state/machine/withdraw.c
+libstate_a_SOURCES += src/state/machine/key_raise.c src/state/machine/key_tombs.c

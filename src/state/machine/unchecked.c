@@ -15,12 +15,14 @@
 #include "machine/machine.h"
 #include "machine/rules.h"
 #include "rules/demand.h"
+#include "tree/keys.h"
 
 struct gathering {
 	struct store_txn *txn;
 	struct buf *list;
 	const struct command *c;
 	unsigned n_demands, n_names;
+	bool knows_keys; /* LEVEL_ZNODE */
 	bool is_secret; /* some of it, to who asks */
 };
 
@@ -47,6 +49,8 @@ gather_file(struct gathering *g, const struct ruled *r, uint64_t dir, struct sli
 	char bytes[LIMIT_PATH];
 	struct demand d;
 
+	if (g->knows_keys && g->c->kind == COMMAND_deal && tree_is_sessions_dir(g->txn, dir))
+		return;
 	for (unsigned i = 0; i < r->n; i++) {
 		struct slice value = SLICE_EMPTY;
 
@@ -180,6 +184,7 @@ refuse_unchecked(struct machine_step *s)
 	struct gathering g = {.txn = s->txn, .list = &out->demands, .c = s->c};
 	uint8_t hash[DEMAND_HASH];
 
+	g.knows_keys = step_level(s, LEVEL_ZNODE);
 	buf_init(g.list, LIMIT_BATCH_BYTES);
 	for (unsigned i = 0; i < out->n_changes; i++)
 		gather_change(&g, &out->changes[i]);

@@ -174,6 +174,57 @@ tree_aside_put(struct store_txn *txn, uint64_t ino, uint64_t dir, struct slice n
 	schema_put(txn, FAMILY_ASIDE, ino, 0, &b);
 }
 
+bool
+tree_key_seed_get(struct store_txn *txn, uint64_t ino, struct key_counters *ret)
+{
+	struct reader r;
+
+	if (!schema_get(txn, FAMILY_KEY_SEED, ino, 0, &r))
+		return false;
+	key_counters_get(&r, ret);
+	return true;
+}
+
+void
+tree_key_seed_put(struct store_txn *txn, uint64_t ino, const struct key_counters *seed)
+{
+	uint8_t bytes[KEY_COUNTERS_BYTES];
+	struct buf b = schema_value(bytes, sizeof(bytes));
+
+	if (seed == NULL) {
+		schema_del(txn, FAMILY_KEY_SEED, ino, 0);
+		return;
+	}
+	key_counters_put(&b, seed);
+	schema_put(txn, FAMILY_KEY_SEED, ino, 0, &b);
+}
+
+void
+tree_key_counters(struct store_txn *txn, const struct tree_key *k, struct key_counters *ret)
+{
+	struct key_children children = {0};
+	struct key_counters seed;
+
+	(void)tree_children_get(txn, k->dir, &children);
+	*ret = (struct key_counters){.version = k->facts.version, .n_made = children.n_made,
+	    .label_version = k->facts.label_version, .mark = k->facts.mark,
+	    .is_null = k->facts.is_null};
+	if (tree_key_seed_get(txn, k->dir != 0 ? k->dir : k->facts.value, &seed))
+		key_counters_raise(ret, &seed);
+}
+
+bool
+tree_is_sessions_dir(struct store_txn *txn, uint64_t dir)
+{
+	struct key_children children;
+	struct slice name;
+	uint64_t space;
+
+	return tree_backlink_next(txn, dir, 0, SLICE_EMPTY, &space, &name) &&
+	    slice_eq(name, slice_str(KEY_SESSIONS)) && tree_parent(txn, space) == TREE_ROOT &&
+	    tree_children_get(txn, space, &children);
+}
+
 /* ---- invariants ---- */
 
 static bool

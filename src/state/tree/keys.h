@@ -39,6 +39,13 @@ void tree_unadopted_put(struct store_txn *, uint64_t dir, const struct slice *af
 bool tree_aside_get(struct store_txn *, uint64_t ino, uint64_t *ret_dir, struct slice *ret_name);
 void tree_aside_put(struct store_txn *, uint64_t ino, uint64_t dir, struct slice name);
 
+/* A *seed*: counters that a node's key is still to be raised to.  NULL removes it. */
+bool tree_key_seed_get(struct store_txn *, uint64_t ino, struct key_counters *ret);
+void tree_key_seed_put(struct store_txn *, uint64_t ino, const struct key_counters *);
+/* The counters of a key, including its seed. */
+void tree_key_counters(struct store_txn *, const struct tree_key *, struct key_counters *ret);
+bool tree_is_sessions_dir(struct store_txn *, uint64_t dir); /* KEY_SESSIONS of a space */
+
 /* A part of tree_check(). */
 struct finding;
 void tree_check_keys(struct store_txn *, struct finding *);
