@@ -4,6 +4,7 @@
 need_mounts
 need python3
 patient_up 1
+export XDG_STATE_HOME=$tmp/state
 door=$(cluster zookeeper) || bail_out "the door doesn't open"
 at=zookeeper://$door
 client() { python3 -c "from zk import *; c = Client('$door'); c.auth('anna:pw')
@@ -20,7 +21,7 @@ exits 2 "what is no such address is refused" gov import "$door" "$at" 2> /dev/nu
 nok "a node that isn't there is said" gov import "$at/none" "$at/new" 2> "$tmp/why"
 like "$(cat "$tmp/why")" "*/none: there is no such node*" "by its name"
 nok "nodes come nowhere but below zk" gov import "$at/old" "$(host 1)/config" 2> "$tmp/why"
-like "$(cat "$tmp/why")" "*/config: znodes are below */gov/zk" "which is said"
+like "$(cat "$tmp/why")" "*/config: the destination must be in */gov/zk" "which is said"
 nok "what can't be read makes it fail" gov import "$at/old" "$at/a/new" > /dev/null 2> "$tmp/why"
 like "$(cat "$tmp/why")" "*/secret: *--auth*1 nodes*" "with the node, and what to do"
 ok "all else has come" has a/new/%data top
@@ -34,7 +35,7 @@ is "$(client "print(c.get('/a/new/null')[0], c.acl('/a/new/secret') == c.acl('/o
 
 gov import --follow --json --auth "$tmp/auth" "$at/old" "$(host 1)/zk/b" > "$tmp/out" 2> "$tmp/why" &
 following=$!
-ok "--follow says when all is there" wait_for 10 grep -q 'nodes are there' "$tmp/why"
+ok "--follow says when all is there" wait_for 10 grep -q 'znodes copied' "$tmp/why"
 client "c.set('/old/secret/below', b'c'); c.create('/old/x'); c.create('/old/x/y', b'y')"
 ok "and what changes follows" wait_for 10 has b/secret/below c
 ok "and what is new" wait_for 10 has b/x/y y

@@ -45,6 +45,8 @@ struct changed {
 };
 
 static struct changed *changed;
+static struct gov_place place; /* of the destination, if that is this host */
+static bool is_local;
 static volatile sig_atomic_t interrupted;
 
 static void
@@ -57,7 +59,7 @@ on_told(void *arg, struct slice path)
 		return;
 	c = calloc(1, sizeof(*c) + path.len + 1);
 	if (c == NULL)
-		exit(gov_fail("no memory"));
+		exit(gov_fail("out of memory"));
 	(void)slice_copy(c->path, path);
 	HASH_ADD(hh, changed, path, (unsigned)path.len, c);
 }
@@ -84,15 +86,14 @@ follow_source(struct mirror *m)
 {
 	const struct sigaction once = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
 	struct pollfd events = {.fd = m->from.fd, .events = POLLIN};
-	struct reader answer;
 
 	(void)sigaction(SIGINT, &once, NULL);
 	(void)sigaction(SIGTERM, &once, NULL);
 	m->watches = true;
 	m->from.told = on_told;
 	mirror_path(m, "", MIRROR_ALL);
-	gov_note("%" PRIu64 " nodes are there; what changes follows, until this is interrupted",
-	    m->n_nodes);
+	gov_note("%" PRIu64 " znodes copied; now following changes. To finish, stop the clients "
+	    "and press Ctrl-C", m->n_nodes);
 	while (!interrupted) {
 		if (changed != NULL)
 			mirror_changed(m);
@@ -103,8 +104,7 @@ follow_source(struct mirror *m)
 	}
 	/* What has gone until now is known by its event alone. */
 	m->watches = false;
-	(void)remote_ask(&m->from, OP_SYNC, "");
-	(void)remote_answer(&m->from, &answer);
+	(void)remote_sync(&m->from);
 	while (changed != NULL)
 		mirror_changed(m);
 }
@@ -124,10 +124,10 @@ log_in(struct mirror *m, const char *path)
 		(void)close(fd);
 	buf_fini(&bytes);
 	if (err != 0)
-		return gov_fail("%s: %s", path, strerror(-err));
+		return gov_fail("cannot read %s: %s", path, strerror(-err));
 	while ((line = strsep(&rest, "\n")) != NULL) {
 		if (line[0] != '\0' && strchr(line, ':') == NULL)
-			return gov_fail("%s: each line is user:password", path);
+			return gov_fail("%s: each line must have the form user:password", path);
 		if (line[0] == '\0')
 			continue;
 		remote_login(&m->from, slice_str(line));
@@ -150,14 +150,13 @@ own_door(const struct gov_args *args, const char *directory, const char *znode)
 {
 	static struct conf conf;
 	char why[LIMIT_PATH + 256], *url = NULL;
-	struct gov_place place;
 	json_t *status = NULL;
 	const char *file;
 
 	if (!gov_find(args, directory, &place))
 		return NULL;
 	if (directory != NULL && (znode = znode_of(place.rel)) == NULL)
-		gov_fail("%s: znodes are below %s/zk", directory, place.mount);
+		gov_fail("%s: the destination must be in %s/zk", directory, place.mount);
 	else
 		status = gov_request(&place, json_pack("{s:s}", "request", "status"));
 	if (status != NULL) {
@@ -165,23 +164,52 @@ own_door(const struct gov_args *args, const char *directory, const char *znode)
 		if (conf_load(*file != '\0' ? file : NULL, &conf, why, sizeof(why)) != 0)
 			gov_fail("%s", why);
 		else if (conf.zookeeper[0] == '\0')
-			gov_fail("this host has no door yet: govfs-doors(8) says how it gets one");
+			gov_fail("this host has no ZooKeeper gateway; see govfs-doors(8)");
 		else if (asprintf(&url, "zookeeper://%s%s", conf.zookeeper, znode) < 0)
-			exit(gov_fail("no memory"));
+			exit(gov_fail("out of memory"));
 	}
 	json_decref(status);
-	gov_place_fini(&place);
+	is_local = true;
 	return url;
+}
+
+/* Revisions belong to the whole cluster, so only root may raise them, and no ZooKeeper client. */
+static bool
+raise_zxid(uint64_t zxid)
+{
+	json_t *reply;
+
+	if (!is_local || geteuid() != 0)
+		return false;
+	reply = gov_request(&place, json_pack("{s:s, s:I}", "request", "leap", "rev",
+	    (json_int_t)zxid));
+	if (reply == NULL)
+		return false;
+	json_decref(reply);
+	return true;
+}
+
+static void
+warn_of_differences(const struct mirror *m)
+{
+	if (m->n_extra > 0)
+		gov_note("kept %" PRIu64 " subtrees that exist only at the destination; use "
+		    "--delete to remove them", m->n_extra);
+	if (m->zxids_are_lower)
+		gov_note("warning: the destination's zxids are lower than the source's (0x%" PRIx64
+		    "), which breaks fencing tokens based on zxids; %s", m->from.zxid,
+		    m->raises_stat ? "run the import as root on a host of the destination, "
+		    "without a destination URL" : "see MIGRATION in govfs-doors(8)");
 }
 
 static void
 print_counts(const struct gov_args *args, const struct mirror *m)
 {
 	if (args->json)
-		gov_print_json(json_pack("{sI sI sI sI sI sI}", "nodes", (json_int_t)m->n_nodes,
+		gov_print_json(json_pack("{sIsIsIsIsIsIsb}", "nodes", (json_int_t)m->n_nodes,
 		    "made", (json_int_t)m->n_made, "changed", (json_int_t)m->n_changed, "removed",
 		    (json_int_t)m->n_removed, "ephemeral", (json_int_t)m->n_ephemeral, "failed",
-		    (json_int_t)m->n_failed));
+		    (json_int_t)m->n_failed, "zxids_continue", !m->zxids_are_lower));
 	else
 		printf("%" PRIu64 " nodes: %" PRIu64 " made, %" PRIu64 " changed, %" PRIu64
 		    " removed; %" PRIu64 " ephemeral ones left out\n", m->n_nodes, m->n_made,
@@ -195,23 +223,32 @@ import_run(const struct gov_args *args)
 	const char *to = args->argc > 1 ? args->argv[1] : NULL;
 
 	if (!remote_open(&m.from, args->argv[0]))
-		return gov_usage("%s is not zookeeper://HOST[:PORT]/PATH", args->argv[0]);
+		return gov_usage("invalid source %s: expected zookeeper://HOST[:PORT]/PATH",
+		    args->argv[0]);
 	if ((to == NULL || strstr(to, "://") == NULL) &&
 	    (to = own_door(args, to, m.from.root)) == NULL)
 		return EXIT_FAILED;
 	if (!remote_open(&m.to, to))
-		return gov_usage("%s is not zookeeper://HOST[:PORT]/PATH", to);
+		return gov_usage("invalid destination %s: expected zookeeper://HOST[:PORT]/PATH",
+		    to);
 	if (args->value[OPT_AUTH] != NULL && log_in(&m, args->value[OPT_AUTH]) != EXIT_OK)
 		return EXIT_FAILED;
 	m.deletes = args->value[OPT_DELETE] != NULL;
+	m.raise_zxid = raise_zxid;
 	mirror_begin(&m);
 	if (args->value[OPT_FOLLOW] != NULL)
 		follow_source(&m);
-	m.n_nodes = m.n_ephemeral = m.n_failed = 0; /* all is looked at once more */
+	m.n_nodes = m.n_ephemeral = m.n_failed = m.n_extra = 0; /* all is looked at once more */
 	mirror_path(&m, "", MIRROR_LAST);
 	remote_close(&m.from);
 	remote_close(&m.to);
+	/* Ctrl-C ends --follow normally, but may have been meant as a pause. */
+	journal_close(m.journal, m.n_failed > 0 || args->value[OPT_FOLLOW] != NULL);
+	if (is_local)
+		gov_place_fini(&place);
+	warn_of_differences(&m);
 	print_counts(args, &m);
 	return m.n_failed == 0 ? EXIT_OK :
-	    gov_fail("%" PRIu64 " nodes are not as they are at %s", m.n_failed, args->argv[0]);
+	    gov_fail("%" PRIu64 " nodes could not be copied from %s; fix the errors above and run "
+	    "the same command again", m.n_failed, args->argv[0]);
 }

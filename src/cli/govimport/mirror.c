@@ -5,24 +5,25 @@
 
 #include "govimport/mirror.h"
 
-#include <sys/random.h>
+#include <sys/param.h>
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/hex.h"
 #include "base/limits.h"
 #include "govcommon/govcommon.h"
 
 enum { ACL_ALL = 31, MODE_EPHEMERAL = 1, MODE_SEQUENTIAL = 2 };
 /* A ZooKeeper's sequence only counts what is made: so many nodes at once, and at most. */
 enum { PASS_AT_ONCE = 500, PASS_MAX = 1000000 };
+enum { MULTI_BYTES = 512 << 10 }; /* well below jute.maxbuffer */
 
 /* As one of the two has it. */
 struct node {
 	bool exists, is_ephemeral, is_null;
 	struct buf data, acl; /* that as it travels */
+	struct jute_stat stat;
 	int32_t next_number;  /* of its sequence */
 	char **children;      /* in order */
 	size_t n_children;
@@ -32,8 +33,28 @@ static void *
 must_have(void *memory)
 {
 	if (memory == NULL)
-		exit(gov_fail("no memory"));
+		exit(gov_fail("out of memory"));
 	return memory;
+}
+
+static const char *
+error_text(enum zk_error err)
+{
+	switch (err) {
+	case ZK_NO_AUTH:
+		return "denied by an ACL, a freeze or a rule; for an ACL, pass --auth FILE";
+	case ZK_INVALID_ACL:
+		return "the ACL is too long or uses an unsupported scheme such as sasl; change it "
+		    "at the source";
+	case ZK_BAD_ARGUMENTS:
+		return "the path or the data exceeds a limit, or a validator rejected the data";
+	case ZK_NOT_EMPTY:
+		return "cannot delete a znode that still has children";
+	case ZK_NODE_EXISTS:
+		return "a client of the destination has created this znode; stop that client";
+	default:
+		return "the request failed; see the server's log";
+	}
 }
 
 /* True: it has gone well. */
@@ -43,10 +64,7 @@ went_well(struct mirror *m, const struct remote *r, const char *path, enum zk_er
 	if (err == ZK_OK)
 		return true;
 	m->n_failed++;
-	if (err == ZK_NO_AUTH)
-		gov_note("%s: %s: its ACL doesn't allow that: log in with --auth", r->url, path);
-	else
-		gov_note("%s: %s: refused, with ZooKeeper's error %d", r->url, path, err);
+	gov_note("%s: %s: %s (ZooKeeper error %d)", r->url, path, error_text(err), err);
 	return false;
 }
 
@@ -61,15 +79,9 @@ by_name(const void *a, const void *b)
 static void
 take_stat(struct reader *r, struct node *n)
 {
-	uint32_t cversion;
-
-	(void)reader_raw(r, 4 * sizeof(int64_t) + sizeof(int32_t));
-	cversion = (uint32_t)jute_int(r);
-	(void)jute_int(r);
-	n->is_ephemeral = jute_long(r) != 0;
-	(void)jute_int(r);
-	/* It counts those that have come, and those that have gone. */
-	n->next_number = (int32_t)(((uint64_t)cversion + (uint32_t)jute_int(r)) / 2);
+	jute_stat(r, &n->stat);
+	n->is_ephemeral = n->stat.owner != 0;
+	n->next_number = (int32_t)n->stat.next_number;
 }
 
 /* A name that is a path would lead out of what is imported. */
@@ -214,13 +226,19 @@ put_data(struct buf *b, const struct node *n)
 		jute_put_bytes(b, buf_slice(&n->data));
 }
 
+static bool
+same_data(const struct node *a, const struct node *b)
+{
+	return a->is_null == b->is_null && slice_eq(buf_slice(&a->data), buf_slice(&b->data));
+}
+
 /* False: it isn't there. */
 static bool
 write_node(struct mirror *m, const char *path, const struct node *from, const struct node *to)
 {
 	struct buf *b;
 
-	if (to->exists && slice_eq(buf_slice(&from->data), buf_slice(&to->data)))
+	if (to->exists && same_data(from, to))
 		return true;
 	b = remote_ask(&m->to, to->exists ? OP_SET_DATA : OP_CREATE, path);
 	put_data(b, from);
@@ -286,8 +304,8 @@ write_sequence(struct mirror *m, const char *path, int32_t next)
 			return;
 		lacks = next - to.next_number;
 		if (!first && lacks > PASS_MAX) {
-			gov_note("%s: %s: its sequence is %" PRId32 " numbers behind", m->to.url,
-			    path, lacks);
+			gov_note("%s: %s: the sequence counter is %" PRId32 " too low, and at most "
+			    "%d numbers can be skipped", m->to.url, path, lacks, PASS_MAX);
 			m->n_failed++;
 			return;
 		}
@@ -298,15 +316,126 @@ write_sequence(struct mirror *m, const char *path, int32_t next)
 	}
 }
 
+static bool
+stat_at_destination(struct mirror *m, const char *path, struct jute_stat *ret)
+{
+	struct reader answer;
+
+	buf_u8(remote_ask(&m->to, OP_EXISTS, path), false);
+	if (!went_well(m, &m->to, path, remote_answer(&m->to, &answer)))
+		return false;
+	jute_stat(&answer, ret);
+	return true;
+}
+
+/* A ZooKeeper raises a version only by writes.  In each multi, only the last one has the data. */
+static void
+write_version(struct mirror *m, const char *path, const struct node *from)
+{
+	size_t each = strlen(m->to.root) + strlen(path) + JUTE_STAT;
+	uint32_t most = from->data.len > MULTI_BYTES / 2 ? 1 :
+	    (uint32_t)MIN(PASS_AT_ONCE, MULTI_BYTES / 2 / each + 1);
+	struct reader answer;
+	struct jute_stat to;
+
+	while (stat_at_destination(m, path, &to) && to.version < from->stat.version) {
+		uint32_t lacks = from->stat.version - to.version;
+		struct buf *b = remote_ask(&m->to, OP_MULTI, NULL);
+
+		if (lacks > PASS_MAX) {
+			gov_note("%s: %s: the version is %" PRIu32 " too low, and at most %d "
+			    "versions can be skipped", m->to.url, path, lacks, PASS_MAX);
+			m->n_failed++;
+			return;
+		}
+		/* A validator of govfs sees only the data that a multi ends with. */
+		for (uint32_t n = MIN(lacks, most); n > 0; n--) {
+			jute_put_part(b, OP_SET_DATA, false, -1);
+			remote_put_path(&m->to, b, path);
+			put_data(b, n == 1 ? from : &(const struct node){0});
+			jute_put_int(b, -1);
+		}
+		jute_put_part(b, OP_ERROR, true, -1);
+		remote_keep(&m->from);
+		if (!went_well(m, &m->to, path, remote_answer(&m->to, &answer)) ||
+		    !went_well(m, &m->to, path, jute_int(&answer) == OP_ERROR ? ZK_NO_AUTH : ZK_OK))
+			return;
+	}
+}
+
+/* A gateway takes all counters, and the timestamps, in one request. */
+static void
+raise_stat(struct mirror *m, const char *path, const struct jute_stat *want)
+{
+	struct reader answer;
+	struct jute_stat to;
+	enum zk_error err;
+	bool is_lower;
+	struct buf *b;
+
+	if (!m->raises_stat || !stat_at_destination(m, path, &to))
+		return;
+	is_lower = to.version < want->version || to.aversion < want->aversion ||
+	    to.next_number < want->next_number || (!m->zxids_are_lower &&
+	    (to.czxid < want->czxid || to.mzxid < want->mzxid ||
+	    (to.next_number > 0 && to.pzxid < want->pzxid)));
+	if (!is_lower && to.ctime_ms == want->ctime_ms && to.mtime_ms == want->mtime_ms)
+		return;
+	b = remote_ask(&m->to, OP_RAISE_STAT, path);
+	jute_put_long(b, want->czxid);
+	jute_put_long(b, want->mzxid);
+	jute_put_long(b, want->ctime_ms);
+	jute_put_long(b, want->mtime_ms);
+	jute_put_int(b, (int32_t)want->version);
+	jute_put_int(b, (int32_t)(2 * want->next_number));
+	jute_put_int(b, (int32_t)want->aversion);
+	jute_put_long(b, 0); /* owner */
+	jute_put_long(b, 0); /* data length and number of children */
+	jute_put_long(b, want->pzxid);
+	err = remote_answer(&m->to, &answer);
+	if (err == ZK_UNIMPLEMENTED) /* some host of that cluster runs an older release */
+		m->raises_stat = false;
+	else if (is_lower && err != ZK_NO_AUTH) /* finish_node() needs no admin permission */
+		(void)went_well(m, &m->to, path, err);
+}
+
+/* Before each write, so that a copy has higher zxids than its original. */
+static void
+pass_zxid(struct mirror *m)
+{
+	if (m->zxids_are_lower || m->to.zxid >= m->from.zxid)
+		return;
+	(void)remote_sync(&m->to);
+	if (m->to.zxid < m->from.zxid && m->raise_zxid(m->from.zxid + LIMIT_LEAP))
+		(void)remote_sync(&m->to);
+	m->zxids_are_lower = m->to.zxid < m->from.zxid;
+}
+
+/* Keeps the final pass short.  The other counters wait: copying children and ACLs adds to them. */
+static void
+advance_node(struct mirror *m, const char *path, const struct node *from)
+{
+	struct jute_stat want = from->stat;
+
+	want.aversion = want.next_number = 0;
+	raise_stat(m, path, &want);
+}
+
 static void
 finish_node(struct mirror *m, const char *path, const struct node *from, const struct node *to)
 {
 	bool masked, open = is_open(from, &masked);
+	bool has_acl = to->exists ? slice_eq(buf_slice(&from->acl), buf_slice(&to->acl)) : open;
+	struct jute_stat want = from->stat;
 	struct buf *b;
 
+	want.aversion -= !has_acl && want.aversion > 0; /* the setACL below counts */
+	raise_stat(m, path, &want);
+	if (from->stat.version > to->stat.version)
+		write_version(m, path, from);
 	if (from->next_number > to->next_number)
 		write_sequence(m, path, from->next_number);
-	if (to->exists ? slice_eq(buf_slice(&from->acl), buf_slice(&to->acl)) : open)
+	if (has_acl)
 		return;
 	b = remote_ask(&m->to, OP_SET_ACL, path);
 	put_acl(m, b, from, false);
@@ -336,21 +465,54 @@ mirror_children(struct mirror *m, const char *path, const struct node *from,
 		mirror_path(m, below, depth == MIRROR_NODE ? MIRROR_ALL : depth);
 		free(below);
 	}
-	for (size_t i = 0; i < to->n_children && (m->deletes || !from->exists); i++) {
+	for (size_t i = 0; i < to->n_children; i++) {
 		if (has_child(from, to->children[i]))
 			continue;
 		below = path_below(path, to->children[i]);
-		mirror_path(m, below, MIRROR_ALL);
+		if (m->deletes || !from->exists || journal_has(m->journal, below))
+			mirror_path(m, below, MIRROR_ALL);
+		else
+			m->n_extra += !is_zookeepers(&m->to, below);
 		free(below);
 	}
+}
+
+/*
+ * Is the destination an earlier copy of a znode that the source has deleted and created again?
+ * Its counters would stay too high, or it would outlive the ephemeral znode that replaced it.
+ */
+static bool
+is_outdated_copy(const struct mirror *m, const char *path, const struct node *from,
+    const struct node *to)
+{
+	return path[0] != '\0' && from->exists && to->exists && !to->is_ephemeral &&
+	    to->n_children == 0 && journal_has(m->journal, path) && (from->is_ephemeral ||
+	    (m->raises_stat && from->stat.ctime_ms > to->stat.ctime_ms));
+}
+
+static bool
+delete_node(struct mirror *m, const char *path)
+{
+	jute_put_int(remote_ask(&m->to, OP_DELETE, path), -1);
+	if (!write_well(m, path))
+		return false;
+	journal_set(m->journal, path, false);
+	m->n_removed++;
+	return true;
 }
 
 static void
 mirror_node(struct mirror *m, const char *path, const struct node *from, const struct node *to,
     enum mirror_depth depth)
 {
+	static const struct node absent;
 	bool masked;
 
+	pass_zxid(m);
+	if (is_outdated_copy(m, path, from, to) && delete_node(m, path))
+		to = &absent;
+	if (from->exists && !from->is_ephemeral && to->is_ephemeral)
+		(void)went_well(m, &m->to, path, ZK_NODE_EXISTS);
 	m->n_nodes += from->exists && !from->is_ephemeral;
 	m->n_ephemeral += from->is_ephemeral;
 	if (from->is_ephemeral || to->is_ephemeral)
@@ -360,15 +522,17 @@ mirror_node(struct mirror *m, const char *path, const struct node *from, const s
 		(void)went_well(m, &m->from, path, ZK_NO_AUTH);
 		return;
 	}
+	if (from->exists)
+		journal_set(m->journal, path, true);
 	if (from->exists ? !write_node(m, path, from, to) : !to->exists)
 		return;
 	mirror_children(m, path, from, to, depth);
-	if (from->exists && depth == MIRROR_LAST)
+	if (!from->exists)
+		(void)delete_node(m, path);
+	else if (depth == MIRROR_LAST)
 		finish_node(m, path, from, to);
-	if (from->exists)
-		return;
-	jute_put_int(remote_ask(&m->to, OP_DELETE, path), -1);
-	m->n_removed += write_well(m, path);
+	else
+		advance_node(m, path, from);
 }
 
 void
@@ -386,7 +550,7 @@ mirror_path(struct mirror *m, const char *path, enum mirror_depth depth)
 		if (from.exists || path[0] != '\0')
 			mirror_node(m, path, &from, &to, depth);
 		else
-			exit(gov_fail("%s: there is no such node", m->from.url));
+			exit(gov_fail("%s: there is no such node; check the path", m->from.url));
 	}
 	node_fini(&from);
 	node_fini(&to);
@@ -416,12 +580,13 @@ make_parents(struct mirror *m)
 void
 mirror_begin(struct mirror *m)
 {
-	char credentials[64] = "gov-import:";
-	uint8_t password[16];
+	uint64_t cluster = remote_sync(&m->to);
+	char credentials[64];
 
-	if (getrandom(password, sizeof(password), 0) != sizeof(password))
-		abort(); /* only before the kernel has booted */
-	hex_print(password, sizeof(password), credentials + strlen(credentials));
+	m->raises_stat = cluster != 0;
+	m->journal = journal_open(m->from.url, m->to.url, cluster);
+	(void)remote_sync(&m->from);
+	snprintf(credentials, sizeof(credentials), "gov-import:%s", journal_password(m->journal));
 	remote_login(&m->to, slice_str(credentials));
 	remote_digest(slice_str(credentials), m->own_id);
 	make_parents(m);

@@ -27,7 +27,7 @@ enum { XID_EVENT = -1, XID_PING = -2, XID_AUTH = -4 };
 static void __attribute__((noreturn))
 give_up(const struct remote *r, const char *why)
 {
-	exit(gov_fail("%s: %s; the same command goes on where this one was", r->url, why));
+	exit(gov_fail("%s: %s; run the same command again to resume", r->url, why));
 }
 
 static void
@@ -35,7 +35,7 @@ send_frame(struct remote *r)
 {
 	jute_set_int(&r->out, 0, (int32_t)(r->out.len - sizeof(int32_t)));
 	if (buf_error(&r->out) != 0)
-		give_up(r, "a node is too large");
+		give_up(r, "a znode is too large to send");
 	for (size_t at = 0; at < r->out.len;) {
 		ssize_t n = send(r->fd, r->out.ptr + at, r->out.len - at, MSG_NOSIGNAL);
 
@@ -51,13 +51,13 @@ receive_bytes(struct remote *r, size_t len, struct reader *ret)
 {
 	buf_reset(&r->in);
 	if (len > 0 && buf_grow(&r->in, len) == NULL)
-		give_up(r, "what answers there is no ZooKeeper, or speaks TLS");
+		give_up(r, "the server is not a ZooKeeper, or requires TLS");
 	for (size_t at = 0; at < len;) {
 		ssize_t n = recv(r->fd, r->in.ptr + at, len - at, 0);
 
 		if (n == 0 || (n < 0 && errno != EINTR))
-			give_up(r, n == 0 ? "it has hung up" :
-			    errno == EAGAIN ? "it doesn't answer" : strerror(errno));
+			give_up(r, n == 0 ? "the server closed the connection" :
+			    errno == EAGAIN ? "the server timed out" : strerror(errno));
 		at += n > 0 ? (size_t)n : 0;
 	}
 	reader_init(ret, buf_slice(&r->in));
@@ -118,7 +118,7 @@ greet_server(struct remote *r)
 	(void)jute_int(&answer);
 	timeout_ms = jute_int(&answer);
 	if (timeout_ms <= 0)
-		give_up(r, "it gives no session");
+		give_up(r, "the server refused to open a session");
 	r->quiet_ns = (uint64_t)timeout_ms * NS_PER_MS / 4;
 }
 
@@ -142,8 +142,8 @@ remote_open(struct remote *r, const char *url)
 		r->fd = dial_server(one);
 	free(hosts);
 	if (r->fd < 0)
-		exit(gov_fail("%s: %s: is a ZooKeeper there, or govfs-doors?", r->url,
-		    strerror(-r->fd)));
+		exit(gov_fail("cannot connect to %s: %s; check that ZooKeeper or govfs-doors is "
+		    "listening there", r->url, strerror(-r->fd)));
 	buf_init(&r->out, LIMIT_CLIENT_UNSENT);
 	buf_init(&r->in, LIMIT_CLIENT_UNSENT);
 	greet_server(r);
@@ -160,7 +160,7 @@ remote_login(struct remote *r, struct slice credentials)
 	jute_put_bytes(b, slice_str("digest"));
 	jute_put_bytes(b, credentials);
 	if (remote_answer(r, &answer) != ZK_OK)
-		give_up(r, "the login is refused");
+		give_up(r, "authentication failed");
 }
 
 void
@@ -221,14 +221,17 @@ take_frame(struct remote *r, struct reader *ret, enum zk_error *ret_err)
 {
 	size_t len = strlen(r->root);
 	struct slice path;
+	int64_t zxid;
 	int32_t xid;
 
 	receive_frame(r, ret);
 	xid = jute_int(ret);
-	(void)jute_long(ret);
+	zxid = jute_long(ret);
+	if (zxid > (int64_t)r->zxid)
+		r->zxid = (uint64_t)zxid;
 	*ret_err = jute_int(ret);
 	if (!reader_ok(ret))
-		give_up(r, "what answers there is no ZooKeeper");
+		give_up(r, "the reply is not in the ZooKeeper protocol");
 	if (xid != XID_EVENT)
 		return true;
 	(void)jute_long(ret); /* type and state */
@@ -248,6 +251,18 @@ remote_answer(struct remote *r, struct reader *ret)
 	while (!take_frame(r, ret, &err))
 		;
 	return err;
+}
+
+uint64_t
+remote_sync(struct remote *r)
+{
+	struct reader answer;
+
+	jute_put_bytes(remote_ask(r, OP_SYNC, NULL), slice_str(ZK_PROBE));
+	if (remote_answer(r, &answer) != ZK_OK)
+		return 0;
+	(void)jute_bytes(&answer);
+	return reader_left(&answer) == sizeof(uint64_t) ? reader_be64(&answer) : 0;
 }
 
 void

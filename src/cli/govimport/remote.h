@@ -14,6 +14,7 @@ struct remote {
 	char *root; /* its path there; "": all */
 	int fd;
 	int32_t xid;
+	uint64_t zxid; /* the newest that the server has reported */
 	struct buf out, in;
 	uint64_t sent_ns, quiet_ns; /* it is to hear of us after so long */
 	/* A watch tells of a path below root, which is borrowed. */
@@ -31,6 +32,8 @@ struct buf *remote_ask(struct remote *, enum zk_op, const char *path);
 void remote_put_path(const struct remote *, struct buf *, const char *path);
 /* Sends it.  The answer is valid until the next one. */
 enum zk_error remote_answer(struct remote *, struct reader *ret);
+/* Waits until the server has caught up.  Returns its cluster ID if it is govfs, or else 0. */
+uint64_t remote_sync(struct remote *);
 void remote_keep(struct remote *); /* a ping, if it is time for one */
 void remote_listen(struct remote *); /* takes the event that has come */
 void remote_close(struct remote *);

@@ -19,7 +19,7 @@ keys_alloc(size_t size)
 	void *ret = calloc(1, size + 1);
 
 	if (ret == NULL)
-		log_fatal("copy: no memory");
+		log_fatal("copy: out of memory");
 	return ret;
 }
 

@@ -43,7 +43,7 @@ copy_open(const struct copy_conf *conf)
 	struct copy *c = calloc(1, sizeof(*c));
 
 	if (c == NULL)
-		log_fatal("copy: no memory");
+		log_fatal("copy: out of memory");
 	c->conf = *conf;
 	c->status.health = DOORWAY_WAITS;
 	c->status.max_file = LIMIT_FILE_DEFAULT;
@@ -72,7 +72,8 @@ static void
 lose_link(struct copy *c)
 {
 	if (!c->status.lost)
-		log_warn("copy: govfsd doesn't answer: clients are sent away until it does");
+		log_warn("copy: govfsd is unreachable, so clients are disconnected; check "
+		    "'systemctl status govfs'");
 	c->status.lost = true;
 	c->conf.status(c->conf.arg);
 }
@@ -171,7 +172,7 @@ take_whole(struct copy *c, struct reader *r)
 	c->status.rev = reader_u64(r);
 	keys_compare_end(c);
 	if (c->status.lost)
-		log_info("copy: govfsd answers again");
+		log_info("copy: reconnected to govfsd");
 	c->status.whole = true;
 	c->status.lost = false;
 	c->down_ns = 0;
@@ -241,7 +242,8 @@ on_input(struct stream *s)
 
 	while (!s->closing && (len = doorway_frame(stream_input(s), &r)) > 0) {
 		if (!take_frame(c, &r)) {
-			log_error("copy: what govfsd says makes no sense: asking for all anew");
+			log_error("copy: invalid message from govfsd; reloading all znodes. "
+			    "If this repeats, restart govfs-doors");
 			stream_close(s);
 		}
 		stream_take(s, len);

@@ -30,11 +30,11 @@
 
 static const char usage[] =
     "usage: govfs-doors [-c FILE] [--state DIR]\n"
-    "Serves ZooKeeper's clients from the tree, as [doors] in govfs.conf says.\n"
-    "  -c, --config FILE  instead of " CONF_DEFAULT_PATH "\n"
-    "      --state DIR    govfsd's, if it was started with another\n"
-    "  -h, --help\n"
-    "  -V, --version\n";
+    "Run the ZooKeeper gateway, as configured under [doors] in govfs.conf.\n"
+    "  -c, --config FILE  configuration file (default: " CONF_DEFAULT_PATH ")\n"
+    "      --state DIR    state directory of govfsd (default: from the configuration)\n"
+    "  -h, --help         print this help and exit\n"
+    "  -V, --version      print the version and exit\n";
 
 static struct conf conf;
 static char outside[LIMIT_PATH + 16]; /* of the directory with govfsd's socket */
@@ -70,7 +70,7 @@ configure_doors(int argc, char **argv)
 		exit(EXIT_MISCONFIGURED);
 	}
 	if (conf.zookeeper[0] == '\0') {
-		log_error("doors: %s opens none: add the lines [doors] and zookeeper = 2181",
+		log_error("doors: %s configures no gateway; add 'zookeeper = 2181' under [doors]",
 		    path != NULL ? path : CONF_DEFAULT_PATH);
 		exit(EXIT_MISCONFIGURED);
 	}
@@ -85,13 +85,15 @@ static bool
 enter_doorway(const struct passwd *user)
 {
 	if (stat(outside, &entered) != 0 || chdir(outside) != 0 || chdir(DOORWAY_INSIDE) != 0) {
-		log_error("doors: %s: %s: %s", outside, strerror(errno), errno == EACCES ?
-		    "root has to start govfs-doors" : "start govfsd first, of this release");
+		log_error("doors: cannot open %s: %s; %s", outside, strerror(errno),
+		    errno == EACCES ? "start govfs-doors as root" :
+		    "start govfsd of the same release first");
 		return false;
 	}
 	if (setgroups(0, NULL) != 0 || setgid(user->pw_gid) != 0 || setuid(user->pw_uid) != 0 ||
 	    prctl(PR_SET_DUMPABLE, 0) != 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) {
-		log_error("doors: cannot become %s: %s", user->pw_name, strerror(errno));
+		log_error("doors: cannot switch to user %s: %s; start govfs-doors as root",
+		    user->pw_name, strerror(errno));
 		return false;
 	}
 	return true;
@@ -104,7 +106,7 @@ on_second(uv_timer_t *timer)
 	struct stat st;
 
 	if (stat(outside, &st) == 0 && (st.st_ino != entered.st_ino || st.st_dev != entered.st_dev))
-		log_fatal("doors: this host has another state now: start govfs-doors again");
+		log_fatal("doors: the state directory was replaced; restart govfs-doors");
 }
 
 int
@@ -118,7 +120,8 @@ main(int argc, char **argv)
 	configure_doors(argc, argv);
 	user = getpwnam(conf.doors_user);
 	if (user == NULL) {
-		log_error("doors: there is no user %s", conf.doors_user);
+		log_error("doors: user %s does not exist; check 'user' under [doors] in govfs.conf",
+		    conf.doors_user);
 		return EXIT_MISCONFIGURED;
 	}
 	(void)signal(SIGPIPE, SIG_IGN);

@@ -61,14 +61,15 @@ on_too_early(struct copy_ask *ask, int err, struct slice why)
 	struct ahead *a = container_of(ask, struct ahead, ask);
 
 	if (err == 0 || err == -ETIMEDOUT)
-		client_close(a->client, "what has come of its request isn't known");
+		client_close(a->client, "the result of a pipelined request is unknown");
 	forget_from(a);
 }
 
 static void
 on_key_too_early(struct copy_ask *ask, const struct copy_key *k)
 {
-	client_close(container_of(ask, struct ahead, ask)->client, "its writes are out of order");
+	client_close(container_of(ask, struct ahead, ask)->client,
+	    "pipelined writes completed out of order");
 }
 
 /* False: the frame at that place isn't there, or has to wait for its turn. */

@@ -98,7 +98,8 @@ void
 client_close(struct client *c, const char *why)
 {
 	if (!c->stream.closing)
-		log_debug("zk: %s, session 0x%" PRIx64 ": closed: %s", c->address, c->session, why);
+		log_debug("zk: closed the connection of %s, session 0x%" PRIx64 ": %s", c->address,
+		    c->session, why);
 	c->ends = true;
 	stream_close(&c->stream);
 }
@@ -160,7 +161,7 @@ on_input(struct stream *s)
 	zk_session_heard(c);
 	client_serve(c);
 	if (c->state == CLIENT_NEW && stream_input(s).len > FRAME_MORE)
-		client_close(c, "it says much before it has a session");
+		client_close(c, "too much data arrived before the handshake finished");
 }
 
 static void
@@ -187,10 +188,10 @@ next_frame(struct client *c, struct reader *ret)
 	}
 	if (len > (c->state == CLIENT_NEW ? FRAME_NEW : frame_max(c->zk))) {
 		if (c->state != CLIENT_NEW)
-			log_warn("zk: %s sends %" PRIu32 " bytes at once, and a znode has %" PRIu64
-			    " at most: closing its connection", c->address, len,
+			log_warn("zk: closing the connection of %s: its request of %" PRIu32
+			    " bytes is too large (max_file is %" PRIu64 " bytes)", c->address, len,
 			    c->zk->status->max_file);
-		client_close(c, "its frame is too long");
+		client_close(c, "the request is too large");
 		return 0;
 	}
 	reader_init(ret, reader_raw(&r, len));
@@ -237,7 +238,7 @@ client_serve(struct client *c)
 
 		c->began_ns = c->began_ns != 0 ? c->began_ns : now;
 		if (c->state == CLIENT_NEW && c->zk->status->lost) {
-			client_close(c, "there is no govfsd");
+			client_close(c, "govfsd is unreachable");
 		} else if (!may_answer(c, now) || (c->state == CLIENT_NEW ?
 		    zk_session_connect(c, &r) : answer_request(c, &r)) == ZK_WAITS) {
 			c->waits = c->ask.id == 0;
@@ -316,13 +317,15 @@ refusal_of(struct client *c, int err, struct slice why)
 		return ZK_OK;
 	if (now - c->zk->refused_ns > NS_PER_S) {
 		c->zk->refused_ns = now;
-		log_warn("zk: %s is refused: %s: %.*s", c->address, strerror(-err), (int)why.len,
-		    why.len > 0 ? (const char *)why.ptr : "");
+		log_warn("zk: rejected a request from %s: %s: %.*s", c->address, strerror(-err),
+		    (int)why.len, why.len > 0 ? (const char *)why.ptr : "");
 	}
 	switch (err) {
 	case -EACCES:
 	case -EPERM:
 		return ZK_NO_AUTH;
+	case -EOPNOTSUPP:
+		return ZK_UNIMPLEMENTED;
 	case -EEXIST:
 		return ZK_NODE_EXISTS;
 	case -ENOTEMPTY:
@@ -351,7 +354,7 @@ on_asked(struct copy_ask *ask, int err, struct slice why)
 	}
 	/* A lost connection is how a client is told that nobody knows. */
 	if (err == -ETIMEDOUT || (err == -ESTALE && ++c->n_tries > LIMIT_CLIENT_TRIES)) {
-		client_close(c, "its request has come to no end");
+		client_close(c, "the request timed out or kept conflicting with other writes");
 		return;
 	}
 	c->phase = c->deals && err != -ESTALE ? PHASE_DEALT : PHASE_SYNCED;
@@ -365,7 +368,11 @@ on_asked(struct copy_ask *ask, int err, struct slice why)
 static enum zk_error
 answer_sync(struct request *rq)
 {
-	jute_put_bytes(rq->out, jute_bytes(rq->r));
+	struct slice path = jute_bytes(rq->r);
+
+	jute_put_bytes(rq->out, path);
+	if (slice_eq(path, slice_str(ZK_PROBE)))
+		jute_put_long(rq->out, rq->client->zk->status->cluster);
 	return rq->client->phase == PHASE_FRESH ? client_barrier(rq->client) : ZK_OK;
 }
 
@@ -432,6 +439,7 @@ carry_out(struct request *rq)
 	case OP_DELETE:
 	case OP_SET_DATA:
 	case OP_SET_ACL:
+	case OP_RAISE_STAT:
 	case OP_CHECK:
 	case OP_MULTI:
 		return writes ? write_nodes(rq) : ZK_NOT_READ_ONLY;

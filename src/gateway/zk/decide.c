@@ -13,6 +13,7 @@
 
 #include <stdlib.h>
 
+#include "base/clock.h"
 #include "base/log.h"
 
 enum create_mode {
@@ -57,7 +58,7 @@ draft_of(struct decision *d, struct slice path)
 		return n;
 	n = calloc(1, sizeof(*n) + path.len);
 	if (n == NULL)
-		log_fatal("zk: no memory");
+		log_fatal("zk: out of memory");
 	n->len = slice_copy(n->path, path).len;
 	buf_init(&n->own_acl, LIMIT_XATTR_VALUE);
 	HASH_ADD_KEYPTR(hh, d->drafts, n->path, (unsigned)n->len, n);
@@ -251,9 +252,30 @@ decide_acl(struct decision *d, const struct operation *op)
 	return ZK_OK;
 }
 
+/* Never in a multi.  With the admin permission a client could grant itself all the others. */
+static enum zk_error
+decide_raise(struct decision *d, const struct operation *op)
+{
+	struct jute_stat st;
+	struct reader r;
+
+	if (!znode_to_file(op->path, &d->file))
+		return ZK_BAD_ARGUMENTS;
+	reader_init(&r, op->data);
+	jute_stat(&r, &st);
+	deal_add(&d->items, &(const struct deal_item){.what = DEAL_RAISE,
+	    .path = znode_file_path(&d->file), .created = st.czxid, .modified = st.mzxid,
+	    .created_ns = st.ctime_ms * NS_PER_MS, .modified_ns = st.mtime_ms * NS_PER_MS,
+	    .version = st.version, .label_version = st.aversion,
+	    .children = {.n_made = st.next_number, .rev = st.pzxid}});
+	return check_right(d, node_draft(d), ACL_ADMIN);
+}
+
 static enum zk_error
 decide_one(struct decision *d, const struct operation *op)
 {
+	if (op->op == OP_RAISE_STAT)
+		return decide_raise(d, op);
 	if (op->data.len > d->client->zk->status->max_file)
 		return ZK_BAD_ARGUMENTS;
 	if (op->op != OP_DELETE && op->op != OP_SET_DATA && op->op != OP_CHECK &&

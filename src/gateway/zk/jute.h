@@ -43,6 +43,7 @@ enum zk_op {
 	OP_SET_WATCHES2,
 	OP_ADD_WATCH,
 	OP_WHO_AM_I,
+	OP_RAISE_STAT = 0x676f7601, /* ours, for gov import: a path, and the stat to raise it to */
 };
 
 enum zk_error {
@@ -69,6 +70,9 @@ enum zk_error {
 /* Ours: a node of this name and a number has its siblings' sequence go on behind that. */
 #define ZK_PASS_SEQUENCE "govfs-sequence-"
 
+/* Ours: a gateway that knows OP_RAISE_STAT appends its cluster ID to a sync of this path. */
+#define ZK_PROBE "/zookeeper/govfs-probe"
+
 enum { JUTE_STAT = 68 }; /* bytes */
 
 static inline int32_t
@@ -92,6 +96,31 @@ jute_bytes(struct reader *r)
 	if (len < -1)
 		reader_fail(r);
 	return len < 0 ? SLICE_EMPTY : len == 0 ? slice_str("") : reader_raw(r, (size_t)len);
+}
+
+struct jute_stat {
+	uint64_t czxid, mzxid, pzxid, ctime_ms, mtime_ms, owner;
+	uint32_t version, aversion;
+	uint32_t next_number; /* of its sequential children */
+};
+
+static inline void
+jute_stat(struct reader *r, struct jute_stat *ret)
+{
+	uint32_t cversion;
+
+	ret->czxid = reader_be64(r);
+	ret->mzxid = reader_be64(r);
+	ret->ctime_ms = reader_be64(r);
+	ret->mtime_ms = reader_be64(r);
+	ret->version = (uint32_t)jute_int(r);
+	cversion = (uint32_t)jute_int(r);
+	ret->aversion = (uint32_t)jute_int(r);
+	ret->owner = reader_be64(r);
+	(void)jute_int(r);
+	/* cversion counts both the creation and the deletion of a child. */
+	ret->next_number = (uint32_t)(((uint64_t)cversion + (uint32_t)jute_int(r)) / 2);
+	ret->pzxid = reader_be64(r);
 }
 
 static inline void

@@ -44,14 +44,15 @@ listen_on(const char *address)
 	snprintf(service, sizeof(service), "%u", port);
 	err = getaddrinfo(host, service, &hints, &found);
 	if (err != 0) {
-		log_error("zk: %s: %s", host, gai_strerror(err));
+		log_error("zk: cannot resolve %s: %s; check 'zookeeper' in govfs.conf", host,
+		    gai_strerror(err));
 		return -1;
 	}
 	fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) != 0 ||
 	    bind(fd, found->ai_addr, found->ai_addrlen) != 0 || listen(fd, SOMAXCONN) != 0) {
 		log_error("zk: cannot listen on %s: %s%s", address, strerror(errno),
-		    errno == EADDRINUSE ? "; does a ZooKeeper, or another govfs-doors, run here?" :
+		    errno == EADDRINUSE ? "; stop the other server, or change the port in govfs.conf" :
 		    "");
 		if (fd >= 0)
 			(void)close(fd);
@@ -67,7 +68,7 @@ zk_open(uv_loop_t *loop, const struct conf *conf)
 	struct zk *zk = calloc(1, sizeof(*zk));
 
 	if (zk == NULL)
-		log_fatal("zk: no memory");
+		log_fatal("zk: out of memory");
 	zk->loop = loop;
 	zk->conf = conf;
 	TAILQ_INIT(&zk->clients);
@@ -95,7 +96,8 @@ zk_start(struct zk *zk, const char *socket)
 	uv_poll_start(&zk->poll, UV_READABLE, on_knock);
 	uv_timer_start(&zk->tick, on_tick, TICK_MS, TICK_MS);
 	uv_prepare_start(&zk->flush, on_flush);
-	log_info("zk: ZooKeeper's clients come in at %s", zk->conf->zookeeper);
+	/* Scripts wait for the words "come in at". */
+	log_info("zk: listening; client connections come in at %s", zk->conf->zookeeper);
 }
 
 /* ---- who comes ---- */
@@ -110,7 +112,7 @@ make_room(struct zk *zk)
 		return false;
 	TAILQ_FOREACH(c, &zk->clients, link) {
 		if (c->state == CLIENT_NEW && !c->stream.closing) {
-			client_close(c, "another one needs its place");
+			client_close(c, "connection limit reached, and no session yet");
 			return true;
 		}
 	}
@@ -158,7 +160,7 @@ bound_memory(struct zk *zk, size_t memory)
 			    stream_memory(&c->stream) < most)
 				continue;
 			memory -= stream_memory(&c->stream);
-			client_close(c, "all together have too much under way");
+			client_close(c, "the gateway's buffer limit was reached");
 		}
 	}
 }
@@ -180,8 +182,8 @@ on_tick(uv_timer_t *timer)
 		memory += c->stream.closing ? 0 : stream_memory(&c->stream);
 	}
 	if (memory > LIMIT_DOOR_MEMORY) {
-		log_warn("zk: clients have %zu MiB under way: those with most are closed",
-		    memory >> 20);
+		log_warn("zk: client buffers use %zu MiB, which exceeds the limit; closing the "
+		    "connections with the largest buffers", memory >> 20);
 		bound_memory(zk, memory);
 	}
 	zk->renewal_failed = false;
@@ -242,12 +244,13 @@ on_status(void *arg)
 	struct client *c;
 
 	if (health == DOORWAY_TOO_OLD && !zk->status->lost)
-		log_info("zk: clients wait until all hosts of the cluster have this release");
+		log_info("zk: not accepting clients: some hosts run a release without gateway "
+		    "support; upgrade them");
 	TAILQ_FOREACH(c, &zk->clients, link) {
 		if (c->state == CLIENT_SESSION && (zk->status->lost || health == DOORWAY_READ_ONLY))
-			client_close(c, "this host can't keep its session");
+			client_close(c, "this host is read-only, or govfsd is unreachable");
 		else if (c->state == CLIENT_READ_ONLY && (zk->status->lost || health == DOORWAY_OK))
-			client_close(c, "this host is read-only no more");
+			client_close(c, "this host has left read-only mode");
 		else if (c->waits)
 			client_serve(c);
 	}

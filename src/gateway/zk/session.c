@@ -126,7 +126,7 @@ zk_session_connect(struct client *c, struct reader *r)
 	g.knows_read_only = reader_left(r) > 0;
 	g.reads_only = g.knows_read_only && reader_u8(r) != 0;
 	if (!reader_ok(r) || (c->phase == PHASE_DEALT && c->refusal != ZK_OK)) {
-		client_close(c, "it gets no session");
+		client_close(c, "the handshake is malformed or the session was rejected");
 		return ZK_OK;
 	}
 	if (c->phase == PHASE_DEALT && c->session != 0) {
@@ -229,9 +229,9 @@ begin_session(struct client *c, const struct greeting *g)
 	struct buf items;
 
 	if (g->seen_zxid > c->zk->status->rev) {
-		log_warn("zk: %s has seen zxid 0x%" PRIx64 ", which this cluster has never had: it "
-		    "has to begin anew", c->address, g->seen_zxid);
-		client_close(c, "it is of another cluster");
+		log_warn("zk: rejected %s: the client has seen zxid 0x%" PRIx64 ", which is ahead "
+		    "of this cluster; restart the client", c->address, g->seen_zxid);
+		client_close(c, "the client's zxid is from another cluster");
 		return ZK_OK;
 	}
 	buf_init(&items, LIMIT_FILE_MAX);
@@ -291,7 +291,8 @@ zk_session_changed(struct copy_key *k, enum key_event_kind kind)
 	k->face.holder = NULL;
 	c->file = NULL;
 	if (!c->closes)
-		client_close(c, kind == KEY_DELETED ? "its session has ended" : "it has another");
+		client_close(c, kind == KEY_DELETED ? "the session has ended" :
+		    "another connection took over the session");
 }
 
 enum zk_error
@@ -363,9 +364,9 @@ zk_session_tick(struct client *c, uint64_t now_ns)
 
 	if (c->state == CLIENT_NEW ? now_ns > c->came_ns + LIMIT_DOOR_GREETING_S * NS_PER_S :
 	    now_ns > c->heard_ns + timeout_ns)
-		client_close(c, "its time is over");
+		client_close(c, "the handshake or the session timed out");
 	else if (c->state == CLIENT_SESSION && now_ns > c->confirmed_ns + timeout_ns)
-		client_close(c, "its session may have ended");
+		client_close(c, "the leader did not confirm the session within its timeout");
 	else
 		renew_if_due(c, now_ns);
 }

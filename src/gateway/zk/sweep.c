@@ -56,7 +56,7 @@ sweep_some(struct zk *zk)
 	zk->sweeping.done = on_swept;
 	if (n > 0 && buf_error(&items) == 0)
 		copy_deal(zk->copy, &zk->sweeping, NULL, SLICE_EMPTY,
-		    slice_str("containers that are empty, and nodes whose ttl is over"),
+		    slice_str("delete empty containers and expired TTL znodes"),
 		    buf_slice(&items));
 	buf_fini(&items);
 }

@@ -25,7 +25,8 @@ refuse_file(const char *path)
 	const char *why = ERR_SYSTEM_ERROR(err) ? strerror(ERR_GET_REASON(err)) :
 	    ERR_reason_error_string(err);
 
-	log_error("zk: %s can't be used for TLS: %s", path, why != NULL ? why : "is it PEM?");
+	log_error("zk: cannot load the TLS file %s: %s; check the tls_* keys in govfs.conf", path,
+	    why != NULL ? why : "not in PEM format");
 	return false;
 }
 
@@ -76,7 +77,7 @@ result_of(struct client *c, int n)
 	if (err == SSL_ERROR_NONE || err == SSL_ERROR_ZERO_RETURN)
 		return n > 0 ? n : 0;
 	if (why != NULL)
-		log_debug("zk: %s: TLS: %s", c->address, why);
+		log_debug("zk: TLS error on the connection of %s: %s", c->address, why);
 	errno = err == SSL_ERROR_WANT_READ || err == SSL_ERROR_WANT_WRITE ? EAGAIN : EPROTO;
 	return -1;
 }
@@ -136,7 +137,7 @@ tls_recv(struct stream *s, void *bytes, size_t size)
 	    is_here(&c->who.address);
 	if (c->is_admitted)
 		return n;
-	log_debug("zk: %s has no certificate", c->address);
+	log_debug("zk: rejected %s: tls_ca requires a client certificate", c->address);
 	errno = EACCES;
 	return -1;
 }

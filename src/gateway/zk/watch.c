@@ -69,8 +69,10 @@ watches_add(struct client *c, struct slice file, enum watch_kind kind)
 	}
 	if (c->n_watches == LIMIT_CLIENT_WATCHES || zk->watch_bytes > LIMIT_DOOR_WATCH_BYTES) {
 		if (!c->ends)
-			log_warn("zk: %s watches too many paths: closing it", c->address);
-		client_close(c, "it watches too much");
+			log_warn("zk: closing the connection of %s: too many watches (limit: %d "
+			    "per client, %u MiB in total); use a recursive watch instead",
+			    c->address, LIMIT_CLIENT_WATCHES, LIMIT_DOOR_WATCH_BYTES >> 20);
+		client_close(c, "too many watches");
 		return;
 	}
 	if (watched == NULL && (watched = calloc(1, sizeof(*watched) + file.len)) != NULL) {
@@ -79,7 +81,7 @@ watches_add(struct client *c, struct slice file, enum watch_kind kind)
 		zk->watch_bytes += sizeof(*watched) + file.len;
 	}
 	if (watched == NULL || (w = calloc(1, sizeof(*w))) == NULL)
-		log_fatal("zk: no memory");
+		log_fatal("zk: out of memory");
 	w->id = (struct watch_id){watched, c};
 	w->kinds = kind;
 	HASH_ADD(hh, zk->watches, id, sizeof(w->id), w);

@@ -22,6 +22,10 @@ static void
 parse_operation(struct reader *r, enum zk_op op, struct operation *ret)
 {
 	*ret = (struct operation){.op = op, .path = jute_bytes(r)};
+	if (op == OP_RAISE_STAT) {
+		ret->data = reader_raw(r, JUTE_STAT);
+		return;
+	}
 	if (is_create(op) || op == OP_SET_DATA)
 		ret->data = jute_bytes(r);
 	if (is_create(op) || op == OP_SET_ACL) {
@@ -98,7 +102,7 @@ put_results(struct request *rq, const struct operation *ops, unsigned n)
 	if (rq->op == OP_MULTI)
 		jute_put_part(rq->out, OP_ERROR, true, -1);
 	if (!reader_done(&results))
-		client_close(rq->client, "what has come of its request isn't known");
+		client_close(rq->client, "the result of the request is unknown");
 	return ZK_OK;
 }
 

@@ -15,7 +15,7 @@
 #include <sys/queue.h>
 
 #define ZK_SPACE "zk"
-#define ZK_SESSIONS "%sessions" /* in it; no znode can be called so */
+#define ZK_SESSIONS KEY_SESSIONS /* in it; no znode can be called so */
 #define ZK_VERSION "3.9.3-govfs-" PACKAGE_VERSION
 /* A key's mark: the session of an ephemeral node; without a lease, a ttl in ms, or: */
 #define MARK_CONTAINER (UINT64_C(1) << 63)
