@@ -191,8 +191,7 @@ cluster_has_trouble(const struct observer *o)
 bool
 part_is_disk(const struct observer *o)
 {
-	return !o->removed && !o->copy && o->refused == NET_WELCOME &&
-	    (o->disk_error != 0 || cluster_has_trouble(o));
+	return !o->removed && !o->copy && o->refused == NET_WELCOME && o->disk_error != 0;
 }
 
 const char *

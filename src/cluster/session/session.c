@@ -344,6 +344,8 @@ open_done(struct engine_req *req, const struct outcome *outcome)
 			session_want(s);
 		else
 			order_refuse(s, -EIO);
+		if (outcome->err == -ETIMEDOUT)
+			order_refuse(s, -EROFS); /* retries must not extend their wait (O7) */
 	}
 }
 

@@ -316,6 +316,8 @@ group_turn_begin(struct group *g)
 	io_clock(g);
 	guard_turn(&g->step.guard);
 	watch_leader(g);
+	if (g->health != GROUP_OK && g->stalled_ns != 0)
+		health_update(g); /* accept writes again with the first commit */
 }
 
 void

@@ -9,6 +9,12 @@
 #include "base/log.h"
 #include "group/internal.h"
 
+#define STALLED_TEXT \
+	"a leader is elected, but log entries are not being committed; check the disks of " \
+	"the voters and the network between them"
+
+static void track_progress(struct group *, const struct member *leader, uint64_t now);
+static bool is_stalled(const struct group *);
 static const char *disk_trouble(struct group *);
 
 void
@@ -20,7 +26,8 @@ health_update(struct group *g)
 
 	if (g->quarantine[0] != '\0' || g->closing)
 		return;
-	if (leader != NULL && disk_trouble(g) == NULL) {
+	track_progress(g, leader, now);
+	if (leader != NULL && disk_trouble(g) == NULL && !is_stalled(g)) {
 		g->lost_ns = 0;
 		g->ever_ok = true;
 		g->contact_ns = leader->self ? member_majority_heard_ns(g)
@@ -42,6 +49,8 @@ health_update(struct group *g)
 		if (disk_trouble(g) != NULL)
 			log_warn("group: changes are refused: %s",
 			    disk_trouble(g));
+		else if (leader != NULL)
+			log_warn("group: writes are refused: %s", STALLED_TEXT);
 		else
 			log_warn("group: no leader for %u ms, changes are "
 			    "refused until there is one",
@@ -52,6 +61,33 @@ health_update(struct group *g)
 		log_info("group: changes are possible again");
 	}
 	g->ops->status(g->ops_ctx);
+}
+
+/*
+ * A voter that cannot store entries still votes, so having a leader does not prove that
+ * writes can commit.  Only an applied entry restarts this timer; an election does not.  A
+ * follower that is merely waiting for the leader's checkpoint is lagging, not stalled.
+ */
+static void
+track_progress(struct group *g, const struct member *leader, uint64_t now)
+{
+	raft_index applied = g->step.raft.last_applied;
+	bool lagging = leader != NULL && !leader->self && leader->applied > applied &&
+	    STAILQ_EMPTY(&g->io.writes);
+
+	if (!g->started || g->step.guard.last_index <= applied || lagging)
+		g->stalled_ns = 0;
+	else if (g->stalled_ns == 0 || g->stalled_index != applied)
+		g->stalled_ns = now;
+	g->stalled_index = applied;
+}
+
+/* Writes are refused one more write timeout later: twice the timeout in all (O6). */
+static bool
+is_stalled(const struct group *g)
+{
+	return g->stalled_ns != 0 &&
+	    clock_now_ns() - g->stalled_ns >= g->conf.write_timeout_ms * NS_PER_MS;
 }
 
 /* What keeps changes from being kept, where it is a disk; or NULL. */
@@ -83,9 +119,11 @@ group_status(struct group *g, struct group_status *ret)
 		ret->disk = g->quarantine;
 	} else {
 		ret->disk = disk_trouble(g);
-		ret->disk_is_fine = ret->disk == NULL;
+		ret->disk_is_fine = g->disk.error == 0 && !io_full(g);
 		if (ret->disk == NULL)
 			ret->disk = blank_text(g);
+		if (ret->disk == NULL && leader != NULL && is_stalled(g))
+			ret->disk = STALLED_TEXT;
 		ret->refused = g->net != NULL && net_refuses_us(g->net, &why) != NULL;
 	}
 	if (!g->started)

@@ -136,6 +136,8 @@ struct group {
 	uint64_t since_ns;	/* of health */
 	uint64_t lost_ns;	/* when the leader was lost; 0: there is one */
 	bool ever_ok;
+	uint64_t stalled_ns;	/* since when entries wait without progress; 0: none wait */
+	raft_index stalled_index; /* the last entry applied at that time */
 	uint64_t contact_ns;	/* while health is ok: proof of it */
 	bool handed_over;	/* by group_hand_over() */
 	bool transferring;

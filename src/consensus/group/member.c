@@ -505,6 +505,25 @@ full_send(struct group *g)
 	}
 }
 
+/*
+ * Enough voters are reachable, but too few of them can store entries.  A follower leaves
+ * this decision to its leader, which may reach voters that the follower does not.
+ */
+static bool
+quorum_needs_full_disk(struct group *g)
+{
+	const struct member *leader = group_leader(g);
+	unsigned n_usable = 0, half = member_voters(g) / 2;
+
+	for (unsigned i = 0; i < g->n_members; i++) {
+		const struct member *m = &g->members[i];
+
+		n_usable += member_votes(g, m) && member_is_alive(g, m) && !m->full;
+	}
+	return (leader == NULL || leader->self || leader->full) && member_alive(g) > half &&
+	    n_usable <= half;
+}
+
 const char *
 member_full(struct group *g)
 {
@@ -519,7 +538,7 @@ member_full(struct group *g)
 		used += (unsigned)snprintf(text + used, sizeof(text) - used,
 		    "%s%s", n++ == 0 ? "" : ", ", m->conf.name);
 	}
-	if (n == 0 || n_voters - n > n_voters / 2)
+	if (n == 0 || (n_voters - n > n_voters / 2 && !quorum_needs_full_disk(g)))
 		return NULL;
 	snprintf(text + used, sizeof(text) - used, ": %s full; changes are "
 	    "possible again when there is room", n == 1 ? "the disk is" :
