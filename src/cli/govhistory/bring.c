@@ -288,27 +288,34 @@ bring_tar(struct tree_draft *d, const char *file, const char *list, const char *
 }
 
 static int
-bring_patch(struct tree_draft *d, const char *file, const char *source)
+bring_patch(struct tree_draft *d, const char *file, const char *source, int strip)
 {
-	static const char script[] =
-	    "for p in 1 0 2 3 4 5; do\n"
-	    "	if patch -d \"$1\" -p$p --dry-run -f < \"$2\" > /dev/null 2>&1; then\n"
-	    "		exec patch -d \"$1\" -p$p -f -s --no-backup-if-mismatch < \"$2\"\n"
-	    "	fi\n"
-	    "done; exit 1";
-	const char *const argv[] = {"sh", "-c", script, "sh", d->top, file, NULL};
-	int code = patch_whole(file, source);
+	char level[16], input[PATH_MAX];
+	/* --forward: do not apply a patch a second time, even if it would match with fuzz. */
+	const char *const argv[] = {"patch", level, "--batch", "--forward", "--silent",
+	    "--no-backup-if-mismatch", "--reject-file=-", "--input", input, NULL};
+	int status, code = patch_whole(file, source);
 
+	if (code == EXIT_OK && realpath(file, input) == NULL)
+		code = gov_fail_errno(file, -errno);
+	if (code == EXIT_OK && strip < 0)
+		code = patch_strip_level(d, file, source, &strip);
 	if (code == EXIT_OK)
 		code = fill_draft(d);
 	if (code != EXIT_OK)
 		return code;
-	return gov_run(NULL, argv) == 0 ? EXIT_OK : gov_fail("%s: nothing was changed: not a "
-	    "directory, a tar file or a patch that applies cleanly", source);
+	snprintf(level, sizeof(level), "-p%d", strip);
+	status = gov_run_into(d->top, argv, STDERR_FILENO);
+	if (status < 0)
+		return gov_fail("%s: cannot run patch(1): %s; install the patch package", source,
+		    strerror(-status));
+	return status == 0 ? EXIT_OK : gov_fail("%s: nothing was changed: not a patch that applies "
+	    "to %s with %s; it may be applied already, or need another -p level", source, d->path,
+	    level);
 }
 
 static int
-bring_file(struct tree_draft *d, int fd, const char *source)
+bring_file(struct tree_draft *d, int fd, const char *source, int strip)
 {
 	static const char script[] =
 	    "tar -tf \"$1\" > \"$2\" 2> /dev/null && sort -u -o \"$2\" \"$2\"";
@@ -321,12 +328,14 @@ bring_file(struct tree_draft *d, int fd, const char *source)
 	code = copy_source(fd, source, file);
 	if (code != EXIT_OK)
 		return code;
-	return gov_run(NULL, argv) == 0 ? bring_tar(d, file, list, source) :
-	    bring_patch(d, file, source);
+	if (gov_run(NULL, argv) != 0)
+		return bring_patch(d, file, source, strip);
+	return strip < 0 ? bring_tar(d, file, list, source) :
+	    gov_usage("%s: is a tar file, but -p applies only to patches", source);
 }
 
 int
-bring(struct tree_draft *d, const char *source)
+bring(struct tree_draft *d, const char *source, int strip)
 {
 	bool is_input = strcmp(source, "-") == 0;
 	int fd = is_input ? dup(STDIN_FILENO) : open(source, O_RDONLY | O_CLOEXEC), code;
@@ -337,9 +346,11 @@ bring(struct tree_draft *d, const char *source)
 	else if (d->mode != 0 && !S_ISDIR(d->mode))
 		code = gov_usage("%s: the target is a file; give its parent directory instead",
 		    d->path);
+	else if (S_ISDIR(st.st_mode) && strip >= 0)
+		code = gov_usage("%s: is a directory, but -p applies only to patches", source);
 	else
 		code = S_ISDIR(st.st_mode) ? overlay_source(d, fd, source) :
-		    bring_file(d, fd, source);
+		    bring_file(d, fd, source, strip);
 	if (fd != -1)
 		close(fd);
 	return code;

@@ -3,10 +3,11 @@
  */
 #include "config.h"
 
+#include "base/limits.h"
 #include "govhistory/draft.h"
 #include "govhistory/govhistory.h"
 
-enum { OPT_CHECK, OPT_MERGE, OPT_DRY_RUN, OPT_CONFIRM, OPT_FOR, OPT_MESSAGE, OPT_GLASS };
+enum { OPT_CHECK, OPT_MERGE, OPT_DRY_RUN, OPT_CONFIRM, OPT_FOR, OPT_MESSAGE, OPT_GLASS, OPT_STRIP };
 
 static int
 apply_run(const struct gov_args *args)
@@ -14,16 +15,20 @@ apply_run(const struct gov_args *args)
 	struct draft_end end = {.check = args->value[OPT_CHECK],
 	    .merge = args->value[OPT_MERGE] != NULL,
 	    .dry_run = args->value[OPT_DRY_RUN] != NULL};
+	const char *strip = args->value[OPT_STRIP];
 	struct tree_draft d;
+	uint64_t level = 0;
 	int code = draft_parse_trial(args->value[OPT_CONFIRM], args->value[OPT_FOR], &end);
 
+	if (strip != NULL && (!gov_parse_rev(strip, &level) || level > LIMIT_PATH))
+		return gov_usage("-p %s: expected a number of path components", strip);
 	if (code == EXIT_OK)
 		code = draft_begin(args, args->argv[1], &d);
 	if (code != EXIT_OK)
 		return code;
 	gov_job_begin(&d.place, "apply");
 	gov_job_step("copying files");
-	code = bring(&d, args->argv[0]);
+	code = bring(&d, args->argv[0], strip != NULL ? (int)level : -1);
 	if (code == EXIT_OK)
 		code = draft_publish(args, &d, &end);
 	draft_fini(&d);
@@ -49,6 +54,8 @@ const struct cmd cmd_apply = {
 		[OPT_FOR] = DRAFT_OPTION_FOR,
 		[OPT_MESSAGE] = DRAFT_OPTION_MESSAGE,
 		[OPT_GLASS] = GOV_OPTION_GLASS,
+		[OPT_STRIP] = { 'p', "strip", "N", "strip N leading components from the file "
+		    "names in a patch (default: inferred from the patch headers)" },
 	},
 	.run = apply_run,
 };

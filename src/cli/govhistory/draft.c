@@ -313,14 +313,17 @@ draft_publish(const struct gov_args *args, struct tree_draft *d, const struct dr
 	int err, code = run_check(d, end);
 
 	if (code != EXIT_OK || end->dry_run)
-		return code != EXIT_OK ? code : show_draft(d);
+		return code != EXIT_OK ? code : args->json ? draft_print_json(d) : show_draft(d);
 	buf_init(&changes, LIMIT_FILE_MAX);
 	for (int i = 0; i < MERGES_MAX && code == EXIT_OK && s.apply.err == -ESTALE; i++) {
 		buf_reset(&changes);
 		if (!draft_compare(d, &changes)) {
 			code = EXIT_FAILED;
 		} else if (changes.len == 0) {
-			printf("%s: nothing to change\n", d->path);
+			if (args->json)
+				gov_print_json(json_pack("{s:i}", "rev", 0));
+			else
+				printf("%s: nothing to change\n", d->path);
 			break;
 		} else if ((err = changes_submit(d->place.mount, buf_slice(&changes), since, end,
 		    &s)) != 0) {

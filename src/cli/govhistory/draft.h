@@ -59,6 +59,8 @@ int draft_read(const struct tree_draft *, uint64_t rev, const char *path, struct
 
 /* draft_changes.c: all differences, as apply_add() has them.  False: says what is wrong. */
 bool draft_compare(const struct tree_draft *, struct buf *ret);
+/* draft_json.c: prints those differences.  Returns an exit code. */
+int draft_print_json(const struct tree_draft *);
 /* draft_merge.c: what was changed since in the same files is brought into the draft.  An
  * exit code; EXIT_CONFLICT: somebody has to look at it. */
 int draft_merge(struct tree_draft *, struct slice changes, uint64_t now, bool try);
@@ -66,7 +68,9 @@ int draft_merge(struct tree_draft *, struct slice changes, uint64_t now, bool tr
 /* bring.c: what somebody has prepared elsewhere comes into a draft that is begun and not filled
  * yet: a directory, a tar file or a patch, "-" being standard input.  An exit code; it prints
  * what is wrong. */
-int bring(struct tree_draft *, const char *source);
+int bring(struct tree_draft *, const char *source, int strip /* as patch -p; -1: infer */);
+/* patch_strip.c: infers that level from the patch in `file'.  Returns an exit code. */
+int patch_strip_level(const struct tree_draft *, const char *file, const char *source, int *ret);
 /* More than one revision may change; says so.  An exit code. */
 int bring_too_many(const char *what);
 /* patch_whole.c: does a patch have all that it speaks of?  patch(1) takes it without what is

@@ -16,12 +16,14 @@ libcli_a_SOURCES += \
 	src/cli/govhistory/difference.c src/cli/govhistory/difference.h \
 	src/cli/govhistory/draft.c src/cli/govhistory/draft.h \
 	src/cli/govhistory/draft_changes.c \
+	src/cli/govhistory/draft_json.c \
 	src/cli/govhistory/draft_merge.c \
 	src/cli/govhistory/fast_export.c \
 	src/cli/govhistory/govhistory.h \
 	src/cli/govhistory/lines.c src/cli/govhistory/lines.h \
 	src/cli/govhistory/pager.c \
 	src/cli/govhistory/patch.c \
+	src/cli/govhistory/patch_strip.c \
 	src/cli/govhistory/patch_whole.c \
 	src/cli/govhistory/phrase.c \
 	src/cli/govhistory/proposal.c src/cli/govhistory/proposal.h \
