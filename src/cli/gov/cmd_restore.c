@@ -30,7 +30,7 @@ struct extraction {
 
 static volatile sig_atomic_t interrupted; /* by that signal */
 
-enum { OPT_TO, OPT_DRY_RUN, OPT_FROM, OPT_MESSAGE, OPT_PARTS, OPT_GLASS };
+enum { OPT_TO, OPT_DRY_RUN, OPT_FROM, OPT_MESSAGE, OPT_PARTS, OPT_GLASS, OPT_IF_REV };
 
 const struct cmd cmd_restore = {
 	.name = "restore",
@@ -52,6 +52,8 @@ const struct cmd cmd_restore = {
 		    "split a restore that is too large for one commit into several commits "
 		    "(not atomic)" },
 		[OPT_GLASS] = GOV_OPTION_GLASS,
+		[OPT_IF_REV] = { 0, "if-rev", "N", "restore only if no PATH has changed since "
+		    "revision N, otherwise exit 4" },
 	},
 	.aliases = { { "split", OPT_PARTS } },
 	.run = restore_run,
@@ -61,6 +63,7 @@ static int
 restore_run(const struct gov_args *args)
 {
 	const char *path = args->argv[0], *from = args->value[OPT_FROM];
+	const char *if_rev = args->value[OPT_IF_REV];
 	struct restore_how how = {.to = args->value[OPT_TO],
 	    .dry_run = args->value[OPT_DRY_RUN] != NULL,
 	    .parts = args->value[OPT_PARTS] != NULL};
@@ -73,6 +76,10 @@ restore_run(const struct gov_args *args)
 	bool drafted;
 	int code;
 
+	if (if_rev != NULL && (!gov_parse_rev(if_rev, &how.if_rev) || how.if_rev == 0))
+		return gov_usage("--if-rev %s: expected a revision number above 0", if_rev);
+	if (if_rev != NULL && (from != NULL || how.parts))
+		return gov_usage("--if-rev cannot be combined with --from or --parts");
 	if (from == NULL)
 		return restore_past(args, &how);
 	if (strcmp(from, "-") == 0 || (stat(from, &st) == 0 && !S_ISREG(st.st_mode)))

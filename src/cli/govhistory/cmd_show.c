@@ -4,7 +4,9 @@
 #include "config.h"
 
 #include <stdio.h>
+#include <time.h>
 
+#include "base/clock.h"
 #include "govhistory/difference.h"
 #include "govhistory/govhistory.h"
 #include "govhistory/proposal.h"
@@ -28,28 +30,35 @@ int
 changes_print_diff(const struct gov_args *args, const struct gov_place *place,
     const struct differences *d)
 {
+	if (args->json)
+		return changes_print_json(place, d, NULL);
+	patch_print(place, d, pager_colours(), stdout);
+	return EXIT_OK;
+}
+
+int
+changes_print_json(const struct gov_place *place, const struct differences *d, json_t *common)
+{
 	char *text = NULL;
 	size_t len = 0;
 	FILE *f;
 	json_t *o;
 
-	if (!args->json) {
-		patch_print(place, d, pager_colours(), stdout);
-		return EXIT_OK;
-	}
 	for (size_t i = 0; i < d->n; i++) {
 		struct differences one = {&d->at[i], 1};
 
 		f = open_memstream(&text, &len);
 		if (f == NULL)
-			return gov_fail("out of memory");
+			exit(gov_fail("out of memory"));
 		patch_print(place, &one, false, f);
 		fclose(f);
 		o = difference_json(place, &d->at[i]);
 		json_object_set_new(o, "diff", json_stringn(text, len));
+		json_object_update(o, common);
 		gov_print_json(o);
 		free(text);
 	}
+	json_decref(common);
 	return EXIT_OK;
 }
 
@@ -71,6 +80,20 @@ print_head(const json_t *change)
 	if (*gov_str(change, "message") != '\0')
 		printf("\n    %s\n", gov_str(change, "message"));
 	putchar('\n');
+}
+
+static json_t *
+head_json(const json_t *change)
+{
+	time_t at = (time_t)(gov_int(change, "time_ns") / (long long)NS_PER_S);
+	char when[32] = "", user[128];
+	struct tm tm;
+
+	if (gmtime_r(&at, &tm) != NULL)
+		strftime(when, sizeof(when), "%FT%TZ", &tm);
+	change_user(change, user, sizeof(user));
+	return json_pack("{s:I, s:s, s:s, s:s*, s:s}", "rev", gov_int(change, "rev"), "time", when,
+	    "host", gov_str(change, "host"), "who", user, "message", gov_str(change, "message"));
 }
 
 json_t *
@@ -152,7 +175,8 @@ show_change(const struct gov_args *args, const struct gov_place *place)
 		pager_begin();
 		print_head(change);
 	}
-	code = changes_print_diff(args, place, &d);
+	code = args->json ? changes_print_json(place, &d, head_json(change)) :
+	    changes_print_diff(args, place, &d);
 	differences_fini(&d);
 	json_decref(change);
 	return code;

@@ -21,6 +21,9 @@ bool changes_differences(const struct gov_place *, const json_t *change, const c
 /* As a patch or, with --json, an object for each file.  An exit code. */
 int changes_print_diff(const struct gov_args *, const struct gov_place *,
     const struct differences *);
+/* The JSON form, with the keys of `common' (may be NULL) added to each object. */
+int changes_print_json(const struct gov_place *, const struct differences *,
+    json_t *common /* takes */);
 
 /* fast_export.c: history for git fast-import(1).  All of it; or with `since`, a revision, tag
  * or time, what came after that, for a repository that has what came before.  What to exit

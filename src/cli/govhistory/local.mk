@@ -29,4 +29,5 @@ libcli_a_SOURCES += \
 	src/cli/govhistory/proposal.c src/cli/govhistory/proposal.h \
 	src/cli/govhistory/proposal_merge.c \
 	src/cli/govhistory/restore.c src/cli/govhistory/restore.h \
+	src/cli/govhistory/restore_rollout.c \
 	src/cli/govhistory/submit.c

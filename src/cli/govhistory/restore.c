@@ -75,6 +75,56 @@ choose_revision(const struct paths *p, const char *path, const char *rel, uint64
 	return gov_fail("%s: no earlier version exists in the retained history", path);
 }
 
+/* If a directory's last change was a rollout, *rel becomes the rolled-out file: other files may
+ * have changed while the rollout ran, and those changes must stay. */
+static int
+choose_target(const struct paths *p, const char *path, char **rel, uint64_t *ret)
+{
+	int code = choose_revision(p, path, *rel, ret);
+	char *file = NULL;
+	uint64_t asked;
+
+	if (code == EXIT_OK && p->how->to == NULL && !p->how->absent)
+		code = restore_find_rollout(&p->place, *rel, *ret, &file);
+	if (file != NULL) {
+		gov_note("%s: the last change was a rollout; restoring only %s/%s", path,
+		    p->place.mount, file);
+		free(*rel);
+		*rel = file;
+		code = choose_revision(p, path, file, ret);
+	}
+	asked = *ret;
+	if (code == EXIT_OK)
+		code = restore_skip_rollout(&p->place, *rel, ret);
+	if (p->how->to != NULL && *ret != asked)
+		gov_note("%s: a rollout was in progress at revision %" PRIu64 "; using the version "
+		    "from before the rollout", path, asked);
+	return code;
+}
+
+/* The state machine repeats this check atomically, from LEVEL_RESTORE_EXPECT on. */
+static int
+check_unchanged(const struct paths *p, const char *path, const char *rel)
+{
+	struct differences d;
+	uint64_t now;
+	int err, code = EXIT_OK;
+
+	err = gov_barrier(p->place.mount, &now);
+	if (err != 0)
+		return gov_fail_barrier(path, err);
+	if (restore_mode_at(&p->place, rel, now) == 0 &&
+	    restore_mode_at(&p->place, rel, p->how->if_rev) == 0)
+		return EXIT_OK;
+	if (!compare_revisions(&p->place, p->how->if_rev, now, rel, &d))
+		return EXIT_FAILED;
+	if (d.n > 0)
+		code = gov_complain(EXIT_CONFLICT, "%s: not restored, because it has changed since "
+		    "revision %" PRIu64 "; preview the rollback again", path, p->how->if_rev);
+	differences_fini(&d);
+	return code;
+}
+
 static int
 add_path(struct paths *p, const struct gov_args *args, unsigned i)
 {
@@ -98,7 +148,9 @@ add_path(struct paths *p, const struct gov_args *args, unsigned i)
 	if (strcmp(p->place.mount, place.mount) != 0)
 		gov_fail("%s: not in the same mount as %s", path, args->argv[0]);
 	else
-		code = choose_revision(p, path, place.rel, &p->revs[i]);
+		code = choose_target(p, path, &place.rel, &p->revs[i]);
+	if (code == EXIT_OK && p->how->if_rev != 0)
+		code = check_unchanged(p, path, place.rel);
 	if (code == EXIT_OK)
 		restore_add(&p->all, p->revs[i], slice_str(place.rel));
 	p->rels[i] = place.rel;
@@ -123,7 +175,9 @@ explain_refusal(const struct gov_args *args, const struct paths *p, const struct
 		    "revisions",
 		    what, r->why);
 	gov_fail("%s: %s", what, r->why);
-	return r->err == -ENODATA ? EXIT_TRIMMED : r->err == -EEXIST ? EXIT_CONFLICT : EXIT_FAILED;
+	return r->err == -ENODATA ? EXIT_TRIMMED :
+	    r->err == -EEXIST || (r->err == -ESTALE && p->how->if_rev != 0) ? EXIT_CONFLICT :
+	    EXIT_FAILED;
 }
 
 static void
@@ -147,6 +201,16 @@ print_restored(const struct gov_args *args, const struct paths *p)
 	}
 }
 
+/* What a later gov restore needs in order to do exactly what the dry run showed. */
+static json_t *
+pin_json(const char *rel, uint64_t to, uint64_t now)
+{
+	json_t *pin = json_pack("{s:I, s:I}", "to", (json_int_t)to, "if_rev", (json_int_t)now);
+
+	gov_json_set_path(pin, rel);
+	return json_pack("{s:o}", "restore", pin);
+}
+
 /* From what is there to what was. */
 static int
 show_restore(const struct gov_args *args, const struct paths *p)
@@ -162,7 +226,8 @@ show_restore(const struct gov_args *args, const struct paths *p)
 	for (int i = 0; i < args->argc && code == EXIT_OK; i++) {
 		if (!compare_revisions(&p->place, now, p->revs[i], p->rels[i], &d))
 			return EXIT_FAILED;
-		code = changes_print_diff(args, &p->place, &d);
+		code = !args->json ? changes_print_diff(args, &p->place, &d) :
+		    changes_print_json(&p->place, &d, pin_json(p->rels[i], p->revs[i], now));
 		differences_fini(&d);
 	}
 	return code;
@@ -270,6 +335,33 @@ restore_parts(struct paths *p, unsigned i, struct govfs_restore *r)
 	return true;
 }
 
+/* Returns false if the cluster (EOPNOTSUPP) or the daemon (EINVAL) is too old for the flag. */
+static bool
+submit_guarded(struct paths *p, unsigned n, struct govfs_restore *r)
+{
+	struct buf pairs;
+
+	buf_init(&pairs, sizeof(r->paths));
+	for (unsigned i = 0; i < n; i++) {
+		restore_add(&pairs, p->how->if_rev, slice_str(p->rels[i]));
+		restore_add(&pairs, p->revs[i], slice_str(p->rels[i]));
+	}
+	*r = (struct govfs_restore){.err = -E2BIG};
+	if (buf_error(&pairs) == 0)
+		submit_paths(p, &pairs, RESTORE_EXPECT, r);
+	buf_fini(&pairs);
+	return r->err != -EOPNOTSUPP && r->err != -EINVAL;
+}
+
+static int
+propose_restore(const struct gov_args *args, const struct paths *p)
+{
+	char path[2 * LIMIT_PATH];
+
+	snprintf(path, sizeof(path), "%s/%s", p->place.mount, p->rels[0]);
+	return draft_from_past(args, path, p->revs[0]);
+}
+
 static int
 restore_operands(const struct gov_args *args, struct paths *p)
 {
@@ -279,7 +371,8 @@ restore_operands(const struct gov_args *args, struct paths *p)
 	if (buf_error(&p->all) != 0)
 		return gov_usage("too many paths; give their parent directory instead");
 	gov_job_step("waiting for the commit");
-	submit_paths(p, &p->all, p->how->absent ? RESTORE_ABSENT : 0, &r);
+	if (p->how->if_rev == 0 || !submit_guarded(p, (unsigned)args->argc, &r))
+		submit_paths(p, &p->all, p->how->absent ? RESTORE_ABSENT : 0, &r);
 	if (r.err == -E2BIG && p->how->parts) {
 		for (unsigned i = 0; i < (unsigned)args->argc && (i == 0 || r.err == 0); i++) {
 			if (!restore_parts(p, i, &r))
@@ -288,7 +381,7 @@ restore_operands(const struct gov_args *args, struct paths *p)
 	}
 	if (r.err == -EACCES && strcmp(r.why, RULES_UNAPPROVED) == 0 && args->argc == 1 &&
 	    p->n_revs == 0 && !p->how->tries)
-		return draft_from_past(args, args->argv[0], p->revs[0]);
+		return propose_restore(args, p);
 	if (r.err != 0)
 		return p->how->tries ? EXIT_FAILED : explain_refusal(args, p, &r);
 	/* Who looks next, here, finds it. */

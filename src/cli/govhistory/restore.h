@@ -11,6 +11,7 @@ enum { RESTORE_PATHS = 1000 };
 
 struct restore_how {
 	const char *to; /* revision, tag or time; NULL: before each was changed last */
+	uint64_t if_rev; /* fail if a path has changed since this revision; 0: no condition */
 	bool absent;	/* only where nothing has the names any more */
 	bool dry_run;	/* show what would change */
 	bool parts;	/* what is too much for one revision, in several */
@@ -21,5 +22,14 @@ struct restore_how {
 int restore_find(const struct gov_args *, const char *path, struct gov_place *ret);
 /* The operands become what they were.  An exit code. */
 int restore_past(const struct gov_args *, const struct restore_how *);
+
+/* restore_rollout.c; both return an exit code.  If the file `rel' was being rolled out at *rev,
+ * moves *rev back to before the first ring. */
+int restore_skip_rollout(const struct gov_place *, const char *rel, uint64_t *rev);
+/* If restoring the directory `rel' to `rev' would only undo the end of a rollout, returns the
+ * path of the rolled-out file, which the caller frees.  Otherwise *ret_file is NULL. */
+int restore_find_rollout(const struct gov_place *, const char *rel, uint64_t rev, char **ret_file);
+/* Returns 0 if the path did not exist at that revision. */
+mode_t restore_mode_at(const struct gov_place *, const char *rel, uint64_t rev);
 
 #endif
