@@ -297,7 +297,7 @@ take_ask(const struct web *w, int asks)
 		return n > 0 || (n == -1 && errno == EINTR);
 	memcpy(&fd, CMSG_DATA(c), sizeof(fd));
 	if (n == sizeof(ask) && IS_ENDED(ask.verb) && IS_ENDED(ask.ticket) &&
-	    IS_ENDED(ask.path) && IS_ENDED(ask.word) && IS_ENDED(ask.why))
+	    IS_ENDED(ask.path) && IS_ENDED(ask.word) && IS_ENDED(ask.if_rev) && IS_ENDED(ask.why))
 		serve_ask(w, &ask, fd);
 	explicit_bzero(&ask, sizeof(ask)); /* the next job is another's */
 	close(fd);

@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <microhttpd.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -70,9 +71,19 @@ refuse_request(struct MHD_Connection *c, unsigned status, const char *text)
 
 /* ---- by the broker ---- */
 
-/* The socket by which its answer comes, behind the status; or -1. */
+/* Waits until `fd' is readable.  Returns false if the client disconnects first. */
+static bool
+client_waits(int client, int fd, int timeout_ms)
+{
+	struct pollfd fds[] = {{.fd = client, .events = POLLRDHUP}, {.fd = fd, .events = POLLIN}};
+
+	return client < 0 || poll(fds, 2, timeout_ms) <= 0 || fds[0].revents == 0;
+}
+
+/* The socket by which its answer comes, behind the status; or -1.  Unless `client' is -1,
+ * the job is cancelled when the peer of that socket disconnects. */
 static int
-send_ask(const struct ask *ask, unsigned *ret_status)
+send_ask(const struct ask *ask, int client, unsigned *ret_status)
 {
 	const struct timeval patience = {.tv_sec = 2 * LIMIT_WEB_JOB_S};
 	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))] = {0};
@@ -89,9 +100,10 @@ send_ask(const struct ask *ask, unsigned *ret_status)
 	*c = (struct cmsghdr){CMSG_LEN(sizeof(int)), SOL_SOCKET, SCM_RIGHTS};
 	memcpy(CMSG_DATA(c), &ends[1], sizeof(int));
 	(void)setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
-	sent = sendmsg(broker, &msg, MSG_NOSIGNAL) == sizeof(*ask);
+	sent = client_waits(client, -1, 0) && sendmsg(broker, &msg, MSG_NOSIGNAL) == sizeof(*ask);
 	close(ends[1]);
-	if (sent && recv(ends[0], status, 4, MSG_WAITALL) == 4) {
+	if (sent && client_waits(client, ends[0], 2000 * LIMIT_WEB_JOB_S) &&
+	    recv(ends[0], status, 4, MSG_WAITALL) == 4) {
 		*ret_status = (unsigned)strtoul(status, NULL, 10);
 		return ends[0];
 	}
@@ -128,11 +140,13 @@ end_answer(void *answer)
 static enum MHD_Result
 respond_by_broker(struct MHD_Connection *c, const struct ask *ask, const char *type)
 {
+	int client = !ask->posted ? -1 :
+	    MHD_get_connection_info(c, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
 	struct answer *a = calloc(1, sizeof(*a));
 	struct MHD_Response *r;
 	unsigned status;
 
-	if (a == NULL || (a->fd = send_ask(ask, &status)) < 0) {
+	if (a == NULL || (a->fd = send_ask(ask, client, &status)) < 0) {
 		free(a);
 		return refuse_request(c, MHD_HTTP_SERVICE_UNAVAILABLE,
 		    "The web UI's backend did not respond.\n");
@@ -178,6 +192,7 @@ serve_verb(struct MHD_Connection *c, const char *verb, bool posted)
 		sizeof(authorization)) ||
 	    !copy_value(c, MHD_GET_ARGUMENT_KIND, "path", ask.path, sizeof(ask.path)) ||
 	    !copy_value(c, MHD_GET_ARGUMENT_KIND, "word", ask.word, sizeof(ask.word)) ||
+	    !copy_value(c, MHD_GET_ARGUMENT_KIND, "if_rev", ask.if_rev, sizeof(ask.if_rev)) ||
 	    !copy_value(c, MHD_GET_ARGUMENT_KIND, "why", ask.why, sizeof(ask.why)))
 		return refuse_request(c, MHD_HTTP_BAD_REQUEST,
 		    "A request parameter is too long.\n");
@@ -202,7 +217,7 @@ serve_metrics(struct MHD_Connection *c)
 
 	buf_init(&text, LIMIT_GOV_TEXT);
 	pthread_mutex_lock(&one_at_a_time);
-	fd = send_ask(&ask, &status);
+	fd = send_ask(&ask, -1, &status);
 	if (fd >= 0 && gov_read(fd, &text) != 0)
 		status = MHD_HTTP_SERVICE_UNAVAILABLE;
 	pthread_mutex_unlock(&one_at_a_time);

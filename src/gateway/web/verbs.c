@@ -7,9 +7,11 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 
 #include <errno.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,6 +27,7 @@
 #define STATE "\2"
 #define WORD "\3"
 #define WHY "\4"
+#define IF_REV "\5" /* likewise optional */
 enum { MOST_WORDS = 9 };
 
 static const struct verb {
@@ -36,7 +39,7 @@ static const struct verb {
     {"show", false, {"show", "--state", STATE, WORD}},
     {"blame", false, {"blame", PATH}},
     {"preview", false, {"restore", "-n", "--to", WORD, PATH}},
-    {"restore", true, {"restore", "--to", WORD, PATH}},
+    {"restore", true, {"restore", "--to", WORD, "--if-rev", IF_REV, PATH}},
     {"freeze", true, {"freeze", "--until", WORD, "--why", WHY, PATH}},
     {"thaw", true, {"thaw", PATH}},
     {"break", true, {"lock", "--break", "--token", WORD, "--why", WHY, PATH}},
@@ -49,7 +52,7 @@ static const char *
 fill_word(const struct web *w, const struct ask *ask, const char *path, const char *word)
 {
 	return *word == *PATH ? path : *word == *STATE ? w->state : *word == *WORD ? ask->word :
-	    *word == *WHY     ? ask->why : word;
+	    *word == *WHY     ? ask->why : *word == *IF_REV ? ask->if_rev : word;
 }
 
 static void __attribute__((noreturn))
@@ -95,8 +98,25 @@ lines_of_output(int fd)
 	return lines;
 }
 
+/* The listener closes `fd' when the client cancels.  This job then exits, which kills gov before
+ * it can submit a change that was stalled.  With pid 0, only checks; else waits for that child. */
+static void
+exit_if_cancelled(int fd, pid_t pid)
+{
+	int child = pid > 0 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
+	struct pollfd fds[] = {{.fd = fd}, {.fd = child, .events = POLLIN}};
+
+	if (poll(fds, 2, child >= 0 ? -1 : 0) > 0 && fds[0].revents != 0) {
+		if (pid > 0)
+			(void)kill(pid, SIGKILL);
+		_exit(0);
+	}
+	if (child >= 0)
+		close(child);
+}
+
 static json_t *
-run_verb(const struct web *w, const struct ask *ask, const struct verb *v, int gov)
+run_verb(const struct web *w, const struct ask *ask, const struct verb *v, int gov, int fd)
 {
 	int out = memfd_create("out", MFD_CLOEXEC), err = memfd_create("err", MFD_CLOEXEC), status;
 	pid_t pid = out >= 0 && err >= 0 ? fork() : -1;
@@ -107,6 +127,7 @@ run_verb(const struct web *w, const struct ask *ask, const struct verb *v, int g
 		become_gov(w, ask, v, gov);
 	if (pid == 0)
 		_exit(1);
+	exit_if_cancelled(fd, pid);
 	if (pid == -1 || waitpid(pid, &status, 0) != pid)
 		return json_pack("{s:i, s:s}", "code", EXIT_FAILED, "error", strerror(errno));
 	if (!WIFEXITED(status))
@@ -177,6 +198,7 @@ verbs_answer(const struct web *w, const struct ask *ask, int gov, int fd)
 		broker_answer(fd, v == end ? 404 : 405, json_pack("{s:s}", "error",
 		    "Unknown API request or wrong HTTP method."));
 	} else {
-		broker_answer(fd, 200, run_verb(w, ask, v, gov));
+		exit_if_cancelled(fd, 0);
+		broker_answer(fd, 200, run_verb(w, ask, v, gov, fd));
 	}
 }

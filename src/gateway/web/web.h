@@ -49,6 +49,7 @@ struct ask {
 	char ticket[TICKET_BYTES]; /* of "login": the code */
 	char path[LIMIT_PATH];	   /* from the tree's root */
 	char word[64];		   /* a revision, a time or a token */
+	char if_rev[24];	   /* of "restore": the revision that the preview showed */
 	char why[LIMIT_MESSAGE + 1];
 };
 

@@ -1,6 +1,6 @@
 // api.js: the server: logging in, asking, and the snapshot as it moves.
 
-import {redraw} from './dom.js';
+import {cancelSignal, redraw} from './dom.js';
 
 // `trouble`: why the snapshot isn't live.  The ticket is this origin's alone, port included.
 export const session = {
@@ -17,9 +17,10 @@ export function logOut(refusal = '') {
   redraw();
 }
 
-async function request(verb, {key = '', word = '', why = ''}, options, ticket = session.ticket) {
+async function request(verb, what, options, ticket = session.ticket) {
+  const {key = '', word = '', why = '', ifRev = ''} = what;
   const query = `path=${key}&word=${encodeURIComponent(word)}&why=${encodeURIComponent(why)}`;
-  const response = await fetch(`api/${verb}?${query}`,
+  const response = await fetch(`api/${verb}?${query}&if_rev=${ifRev}`,
     {...options, headers: {Authorization: `Bearer ${ticket}`}});
   if (response.ok) return response;
   const text = await response.text();
@@ -32,9 +33,9 @@ const unreached = (error, more = '') => (error instanceof TypeError
   ? new Error(`Cannot reach the web UI's server.${more}`) : error);
 
 // Whatever came of the command.
-export async function call(verb, what = {}, method = 'GET') {
+export async function call(verb, what = {}, method = 'GET', signal = null) {
   try {
-    return await (await request(verb, what, {method})).json();
+    return await (await request(verb, what, {method, signal})).json();
   } catch (error) {
     throw unreached(error, method === 'POST'
       ? ' The change may have been applied; check before retrying.' : '');
@@ -42,14 +43,14 @@ export async function call(verb, what = {}, method = 'GET') {
 }
 
 // Throws what gov has said, if it has failed.
-export async function run(verb, what, method) {
-  const answer = await call(verb, what, method);
+export async function run(verb, what, method, signal) {
+  const answer = await call(verb, what, method, signal);
   if (answer.code) throw new Error(answer.error.replace(/^gov: /gm, '').trim());
   return answer;
 }
 
 export async function change(verb, what) {
-  const answer = await run(verb, what, 'POST');
+  const answer = await run(verb, what, 'POST', cancelSignal());
   answers.forEach((kept) => Object.assign(kept, {rev: 0, at: 0}));
   return answer;
 }

@@ -57,10 +57,13 @@ export function askRestore(key, word) {
   const title = `Roll back /${pathOf(key)}`;
   askAfter(title, 'preview', {key, word}, (files) => {
     if (files.length === 0) return ask(title, h('p', null, 'Nothing would change.'));
+    // Not the user's input: '' and '2h' can mean another revision by the time of the click.
+    const [{restore}] = files;
+    const pinned = {key: keyOf(restore), word: restore.to, ifRev: restore.if_rev};
     return ask(title, [h('p', null, 'These changes will be committed atomically:'), diffs(files),
       field('Reason (logged)', 'why', {maxlength: 250})], 'Roll back', async ({why}) => {
-      const {lines: [done]} = await change('restore', {key, word, why});
-      return `/${pathOf(key)} was restored to revision ${done.was}.`;
+      const {lines: [done]} = await change('restore', {...pinned, why});
+      return `/${pathOf(pinned.key)} was restored to revision ${done.was}.`;
     });
   });
 }

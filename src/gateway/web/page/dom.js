@@ -117,6 +117,11 @@ export function field(label, name, more) {
   return h('label', null, label, h('input', {name, autocomplete: 'off', ...more}));
 }
 
+// Aborted when the dialog is closed while its action runs.  The browser may still have the
+// request queued, and would otherwise send it later.
+let submission = new AbortController();
+export const cancelSignal = () => submission.signal;
+
 // Asks before something is changed.  act(fields) does it and returns what to say; what it
 // throws is shown, and the question stays.  Without a verb there is only something to read.
 export function ask(title, body, verb, act) {
@@ -132,12 +137,18 @@ export function ask(title, body, verb, act) {
   async function onsubmit(event) {
     event.preventDefault();
     const fields = Object.fromEntries(new FormData(event.target));
+    const own = submission = new AbortController();
+    const cancel = () => own.abort();
+    dialog.addEventListener('close', cancel);
     draw(true);
     try {
       say(await act(fields));
-      dialog.close();
+      if (!own.signal.aborted) dialog.close();
     } catch (error) {
-      draw(false, error.message);
+      if (!own.signal.aborted) draw(false, error.message);
+      else say('Cancelled. A change that had already reached the cluster is not undone.');
+    } finally {
+      dialog.removeEventListener('close', cancel);
     }
   }
 

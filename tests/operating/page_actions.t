@@ -1,0 +1,15 @@
+#!/usr/bin/env bash
+# The web UI rolls back exactly what it previewed, and a cancelled request never runs.
+# shellcheck source=tests/lib.sh disable=SC2317
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+need chromedriver chromium
+patient_up 1
+A=$(host 1)
+PATH=/usr/bin:$PATH # Debian's python3, which has selenium
+python3 -c 'import selenium' 2> /dev/null || skip_all "there is no python3-selenium"
+wait_for 5 setfattr -n gov.freeze -v '2020-01-01 - 2020-01-02' "$A/config" # needs the feature level
+LINK=$(cluster web 1) || bail_out "the web UI did not start"
+export DIR LINK
+run_actors operating/page_actions.py
+done_testing
