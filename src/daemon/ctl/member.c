@@ -11,6 +11,7 @@
 #include "base/conf.h"
 #include "base/container.h"
 #include "base/hex.h"
+#include "base/line.h"
 #include "ctl/ctl_internal.h"
 #include "invite/invite.h"
 #include "net/net.h"
@@ -22,6 +23,7 @@ struct asking {
 	struct ctl_client *client; /* NULL: it has gone */
 	uint8_t data[32 + 1 + LIMIT_ALLOWED];
 	char name[64]; /* of the host; or of who asks */
+	char message[LIMIT_MESSAGE]; /* the operator's reason */
 	char code[INVITE_TEXT_BYTES]; /* "": the answer is no more than that it's done */
 };
 
@@ -43,8 +45,27 @@ member_answered(struct engine_req *req, const struct outcome *outcome)
 	free(a);
 }
 
+static struct slice
+message_of(const json_t *request)
+{
+	const char *text = json_string_value(json_object_get(request, "message"));
+
+	return slice_str(text != NULL ? text : "");
+}
+
+static bool
+records_messages(struct ctl *ctl)
+{
+	struct store_txn *txn = store_begin(engine_store(ctl->engine), STORE_READ);
+	struct tree_meta meta;
+	bool records = tree_meta_get(txn, &meta) && meta.level >= LEVEL_HOST_MESSAGE;
+
+	store_abort(txn);
+	return records;
+}
+
 static int
-ask_cluster(struct ctl_client *c, struct asking *a)
+ask_cluster(struct ctl_client *c, struct asking *a, struct slice message)
 {
 	const struct author author = a->req.command.stamp.author;
 	int err;
@@ -54,6 +75,9 @@ ask_cluster(struct ctl_client *c, struct asking *a)
 	a->req.owner = a;
 	engine_stamp(c->ctl->engine, &a->req.command);
 	a->req.command.stamp.author = author;
+	if (message.len > 0 && records_messages(c->ctl))
+		a->req.command.stamp.author.message = slice_of(a->message,
+		    line_clean(message, a->message, sizeof(a->message)));
 	a->req.command.stamp.privileged = c->privileged;
 	a->req.command.stamp.uid = c->uid;
 	a->req.command.stamp.gid = c->gid;
@@ -85,7 +109,7 @@ ctl_submit(struct ctl_client *c, const struct command *command)
 		memcpy(a->data, name.ptr, name.len);
 	if (data.len > 0)
 		memcpy(a->data + name.len, data.ptr, data.len);
-	return ask_cluster(c, a);
+	return ask_cluster(c, a, command->stamp.author.message);
 }
 
 void
@@ -188,7 +212,7 @@ answer_part(struct ctl_client *c, json_t *request, json_t *reply)
 		return i == 4 ? -EINVAL : -EBUSY;
 	}
 	a->req.command.flags = parts[i].flag;
-	return ask_cluster(c, a);
+	return ask_cluster(c, a, message_of(request));
 }
 
 /* {"host":..., "allow":[...]}: it may change these places; []: all. */
@@ -209,7 +233,7 @@ answer_allow(struct ctl_client *c, json_t *request, json_t *reply)
 	}
 	a->req.command.kind = COMMAND_allow;
 	a->req.command.data = slice_of(a->data, len);
-	return ask_cluster(c, a);
+	return ask_cluster(c, a, message_of(request));
 }
 
 /* {"voters":N}: so many are to vote; 0: as the cluster is large. */
@@ -223,7 +247,7 @@ answer_voters(struct ctl_client *c, json_t *request, json_t *reply)
 		return -ENOMEM;
 	a->req.command = (struct command){.kind = COMMAND_voters,
 	    .size = n < 0 ? UINT64_MAX : (uint64_t)n};
-	return ask_cluster(c, a);
+	return ask_cluster(c, a, message_of(request));
 }
 
 /* {"host":..., "key":...}: from now on who has that key is that host. */
@@ -243,7 +267,7 @@ answer_accept(struct ctl_client *c, json_t *request, json_t *reply)
 	}
 	a->req.command.flags = MEMBER_REPLACE;
 	a->req.command.data = slice_of(a->data, 32);
-	return ask_cluster(c, a);
+	return ask_cluster(c, a, message_of(request));
 }
 
 /*
@@ -278,7 +302,7 @@ answer_move(struct ctl_client *c, json_t *request, json_t *reply)
 	memcpy(a->data, m.key, sizeof(m.key));
 	memcpy(a->data + sizeof(m.key), address, strlen(address));
 	a->req.command.data = slice_of(a->data, sizeof(m.key) + strlen(address));
-	return ask_cluster(c, a);
+	return ask_cluster(c, a, message_of(request));
 }
 
 /* {"host":...}: it is no member any more. */
@@ -296,7 +320,7 @@ answer_remove(struct ctl_client *c, json_t *request, json_t *reply)
 		return -EBUSY;
 	}
 	a->req.command.flags = MEMBER_REMOVE;
-	return ask_cluster(c, a);
+	return ask_cluster(c, a, message_of(request));
 }
 
 /*
@@ -380,7 +404,7 @@ answer_invite(struct ctl_client *c, json_t *request, json_t *reply)
 	    .expect = engine_tree_time_ns(c->ctl->engine) +
 		(uint64_t)(expires > 0 ? expires : 3600) * NS_PER_S,
 	    .data = slice_of(a->data, 33 + len)};
-	return ask_cluster(c, a);
+	return ask_cluster(c, a, message_of(request));
 }
 
 /* Whose key isn't known yet; until then anybody may pass for it. */

@@ -75,9 +75,12 @@ submit_steering(struct ctl_client *c, json_t *request, json_t *reply, enum comma
 
 	if (err != 0)
 		return err;
-	get_line(request, "why", why, sizeof(why));
+	get_line(request, kind == COMMAND_thaw ? "message" : "why", why, sizeof(why));
 	command.stamp.author.user = steered_by(c, request, by);
-	command.data = kind == COMMAND_thaw ? SLICE_EMPTY : slice_str(why);
+	if (kind == COMMAND_thaw)
+		command.stamp.author.message = slice_str(why);
+	else
+		command.data = slice_str(why);
 	return ctl_submit(c, &command);
 }
 
@@ -110,12 +113,14 @@ answer_confirm(struct ctl_client *c, json_t *request, json_t *reply)
 	    .flags = json_is_true(json_object_get(request, "undo")) ? CONFIRM_NOT : 0};
 	struct store_txn *txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
 	struct tree_meta meta = {0};
-	char by[LIMIT_USER + 1];
+	char by[LIMIT_USER + 1], why[LIMIT_FREEZE_WHY + 1];
 
 	(void)tree_meta_get(txn, &meta);
 	store_abort(txn);
 	if (meta.level < LEVEL_TRIAL)
 		return refuse_old_level(reply);
 	command.stamp.author.user = steered_by(c, request, by);
+	get_line(request, "message", why, sizeof(why));
+	command.stamp.author.message = slice_str(why);
 	return ctl_submit(c, &command);
 }

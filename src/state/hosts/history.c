@@ -8,7 +8,9 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/line.h"
 #include "tree/schema.h"
+#include "tree/tree.h"
 
 static struct slice
 key_of(struct key *k, uint64_t number)
@@ -28,12 +30,31 @@ first_number(struct store_txn *txn)
 }
 
 /* Under number 0 is the newest one's. */
+/* An operator's command has no session.  Its message follows the event, as in gov log. */
+static struct slice
+with_message(struct store_txn *txn, const struct stamp *stamp, const char *what,
+    char text[HISTORY_WHAT])
+{
+	const struct slice event = slice_str(what), mark = slice_str(" # ");
+	size_t len = event.len + mark.len;
+	struct tree_meta meta;
+
+	if (stamp->session != 0 || stamp->author.message.len == 0 || len >= HISTORY_WHAT - 1 ||
+	    !tree_meta_get(txn, &meta) || meta.level < LEVEL_HOST_MESSAGE)
+		return event;
+	(void)slice_copy(text, event);
+	(void)slice_copy(text + event.len, mark);
+	len += line_clean(stamp->author.message, text + len, HISTORY_WHAT - 1 - len);
+	return slice_of(text, len);
+}
+
 void
 history_add(struct store_txn *txn, uint64_t now_ns, const struct stamp *stamp,
     const char *host, const char *what)
 {
 	uint8_t bytes[sizeof(struct history)];
 	struct buf b = schema_value(bytes, sizeof(bytes));
+	char text[HISTORY_WHAT];
 	uint64_t number = 1;
 	struct slice value;
 	struct reader r;
@@ -49,7 +70,7 @@ history_add(struct store_txn *txn, uint64_t now_ns, const struct stamp *stamp,
 	buf_u64(&b, now_ns);
 	buf_u64(&b, stamp->host);
 	buf_slice16(&b, slice_str(host));
-	buf_slice16(&b, slice_str(what));
+	buf_slice16(&b, with_message(txn, stamp, what, text));
 	assert(buf_error(&b) == 0);
 	store_put(txn, key_of(&k, number), buf_slice(&b));
 	if (number > LIMIT_HOSTS_HISTORY)
