@@ -9,6 +9,7 @@
 #include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "gov/command_line.h"
@@ -69,6 +70,8 @@ static int
 resolve_state(struct gov_args *args)
 {
 	static char state[PATH_MAX];
+	const char *configured = gov_configured_state(NULL);
+	char real[PATH_MAX];
 	struct gov_place place;
 
 	if (!gov_find(args, NULL, &place))
@@ -76,6 +79,9 @@ resolve_state(struct gov_args *args)
 	snprintf(state, sizeof(state), "%s", place.control);
 	gov_place_fini(&place);
 	args->state = dirname(state);
+	/* The service is recognized by its configured path, which may be a symlink. */
+	if (realpath(configured, real) != NULL && strcmp(real, args->state) == 0)
+		args->state = configured;
 	return EXIT_OK;
 }
 

@@ -317,7 +317,8 @@ rollout_run(const struct gov_args *args)
 	int err, code;
 
 	if (begins ? aborts : args->value[OPT_RINGS] != NULL || args->value[OPT_WAIT] != NULL)
-		return EXIT_HELP;
+		return gov_misuse(
+		    "rollout: --rings and --wait require NEW; --abort cannot be used with NEW");
 	if (!gov_find(args, r.path, &r.place))
 		return EXIT_FAILED;
 	if (begins && is_znode(&r.place)) {
@@ -341,16 +342,23 @@ rollout_run(const struct gov_args *args)
 const struct cmd cmd_rollout = {
 	.name = "rollout",
 	.args = "FILE [NEW]",
-	.help = "bring a new content to the hosts ring by ring, or go on with that",
+	.help = "deploy a new version of a file in stages (canary rollout)",
+	.example = "gov rollout -r canary,all -w 5m --health-check ./probe /gov/config/f f.new",
 	.min_args = 1,
 	.max_args = 2,
 	.options = {
-		[OPT_RINGS] = { 'r', "rings", "LIST", "as canary,10%,all" },
-		[OPT_WAIT] = { 'w', "wait", "TIME", "in each ring" },
-		[OPT_UNTIL] = { 'u', "until", "CMD", "goes back when this fails" },
-		[OPT_ABORT] = { 0, "abort", NULL, "take one back that is under way" },
+		[OPT_RINGS] = { 'r', "rings", "LIST",
+		    "groups of hosts to update in order, by label or percentage, for example "
+		    "canary,10%,all" },
+		[OPT_WAIT] = { 'w', "wait", "DURATION",
+		    "time to observe each ring before continuing, for example 10m" },
+		[OPT_UNTIL] = { 'u', "until", "CMD",
+		    "health check, run locally during each ring; a nonzero exit rolls back "
+		    "all hosts" },
+		[OPT_ABORT] = { 0, "abort", NULL, "roll back an unfinished rollout" },
 		[OPT_MESSAGE] = GOV_OPTION_MESSAGE,
 		[OPT_GLASS] = GOV_OPTION_GLASS,
 	},
+	.aliases = { { "soak-time", OPT_WAIT }, { "health-check", OPT_UNTIL } },
 	.run = rollout_run,
 };
