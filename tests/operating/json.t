@@ -9,20 +9,11 @@ patient_up 1
 S=(--state "$(state 1)")
 cd "$(host 1)/config" || exit
 
-# Without remarks in brackets, and without what is said in sentences.
-words() {
-	tr '\n' ' ' | sed -E 's/\([^)]*\)+//g; s/[A-Z][^:.]*:/,/g; s/[A-Z][^:.]*\.//g' |
-	    tr -cs 'a-z0-9_' '\n' | grep .
-}
-# listed COMMAND: its entry, which begins with commands, and has keys from column 10 on
+# listed COMMAND: the fields in the subsection of JSON whose title names the command
 listed() {
-	sed -n '/^.Sh JSON/,/^.Ed/p' "$GOV_SRC/man/gov.1.in" | awk -v command="$1" '
-		/^[a-z]/ {
-			own = substr($0, 8, 2) ~ /^. $/ && substr($0, 1, 9) !~ /,/
-			mine = (own ? $1 : $0) ~ "(^|, )" command "(,|$)"
-			if (!own) next
-		}
-		mine && !/^\./ { print substr($0, 10) }' | words
+	sed -n '/^.Sh JSON/,/^.Sh ENVIRONMENT/p' "$GOV_SRC/man/gov.1.in" | awk -v command="$1" '
+		/^\.Ss / { mine = substr($0, 5) ~ "(^|, )" command "(,|$)" }
+		mine && substr($0, 17) ~ /^(integer|string|boolean|array|object)  / { print $1 }'
 }
 snapshot() {
 	sed -n '/^.Sh STATUS REPORT/,/^.Ed/p' "$GOV_SRC/man/govfs-watching.7.in" |
