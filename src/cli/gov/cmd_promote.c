@@ -44,10 +44,13 @@ enum { OPT_YES, OPT_UNFENCED };
 const struct cmd cmd_promote = {
 	.name = "promote",
 	.args = "",
-	.help = "this host follows an archive: it takes that cluster's place",
+	.help = "fail over to this mirror, replacing the primary cluster",
+	.example = "gov promote",
 	.options = {
-		[OPT_YES] = { 'y', "yes", NULL, "don't ask" },
-		[OPT_UNFENCED] = { 0, "unfenced", NULL, "the archive is lost, too: do without it" },
+		[OPT_YES] = { 'y', "yes", NULL, "do not ask for confirmation" },
+		[OPT_UNFENCED] = { 0, "unfenced", NULL,
+		    "proceed without the archive; the old cluster is not fenced and may still "
+		    "accept writes" },
 	},
 	.run = promote_run,
 };
@@ -198,7 +201,8 @@ found_cluster(struct promotion *p)
 		return gov_fail("fix the error above, then run 'gov init --from %s' to create the "
 		    "cluster", tree);
 	(void)unlink(tree);
-	printf("created a new cluster from this host's data; the previous state is in %s.  %s; "
+	fprintf(gov_json_enabled() ? stderr : stdout,
+	    "created a new cluster from this host's data; the previous state is in %s.  %s; "
 	    "then %s\n",
 	    old, gov_start_host(p->state) ? "govfsd is running" : "Start govfsd",
 	    p->invite.address[0] != '\0' ?
@@ -268,5 +272,5 @@ promote_run(const struct gov_args *args)
 	json_decref(p.status);
 	json_decref(p.archive);
 	gov_place_fini(&p.place);
-	return code;
+	return gov_json_done(code);
 }

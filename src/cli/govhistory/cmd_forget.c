@@ -18,10 +18,12 @@ enum { OPT_FORCE };
 const struct cmd cmd_forget = {
 	.name = "forget",
 	.args = "PATH",
-	.help = "forget all that was in a file before, or in all files of a directory",
+	.help = "permanently erase old file contents from history",
+	.example = "gov forget /gov/config/secrets/db",
 	.min_args = 1,
 	.max_args = 1,
-	.options = { [OPT_FORCE] = { 'f', "force", NULL, "don't ask" } },
+	.options = { [OPT_FORCE] = { 'f', "force", NULL, "do not ask for confirmation" } },
+	.aliases = { { "yes", OPT_FORCE } },
 	.run = forget_run,
 };
 
@@ -113,5 +115,5 @@ forget_run(const struct gov_args *args)
 		code = forget_each(&place, files);
 	json_decref(files);
 	gov_place_fini(&place);
-	return code;
+	return gov_json_done(code);
 }

@@ -27,13 +27,16 @@ static int import_run(const struct gov_args *);
 const struct cmd cmd_import = {
 	.name = "import",
 	.args = "zookeeper://HOST[:PORT]/PATH [TO]",
-	.help = "copy a ZooKeeper's nodes to this host's door, or to another",
+	.help = "copy znodes between ZooKeeper and the govfs ZooKeeper gateway",
+	.example = "gov import --follow zookeeper://10.0.0.9:2181/clickhouse",
 	.min_args = 1,
 	.max_args = 2,
 	.options = {
-	    [OPT_FOLLOW] = {'f', "follow", NULL, "and what changes there, until interrupted"},
-	    [OPT_DELETE] = {0, "delete", NULL, "remove the nodes that it doesn't have"},
-	    [OPT_AUTH] = {0, "auth", "FILE", "log in at both by its lines user:password"},
+	    [OPT_FOLLOW] = { 'f', "follow", NULL, "keep copying changes until interrupted" },
+	    [OPT_DELETE] = { 0, "delete", NULL,
+	    "delete destination znodes that do not exist in the source" },
+	    [OPT_AUTH] = { 0, "auth", "FILE",
+	    "authenticate to both servers with the user:password lines in FILE" },
 	},
 	.run = import_run,
 };
