@@ -36,7 +36,7 @@ def text(selector):
 def preview():
     FILE.write_text('good\n')
     FILE.write_text('bad\n')
-    click('.bar button', 'Roll back')
+    click('.bar button', 'earlier version')
     click('dialog button.primary')
     until(lambda: 'good' in text('dialog .added'))
 

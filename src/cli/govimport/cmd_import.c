@@ -34,9 +34,9 @@ const struct cmd cmd_import = {
 	.options = {
 	    [OPT_FOLLOW] = { 'f', "follow", NULL, "keep copying changes until interrupted" },
 	    [OPT_DELETE] = { 0, "delete", NULL,
-	    "delete destination znodes that do not exist in the source" },
+		"delete destination znodes that do not exist in the source" },
 	    [OPT_AUTH] = { 0, "auth", "FILE",
-	    "authenticate to both servers with the user:password lines in FILE" },
+		"authenticate to both servers with the user:password lines in FILE" },
 	},
 	.run = import_run,
 };
