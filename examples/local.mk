@@ -15,7 +15,7 @@ EXTRA_DIST += examples/audit-git examples/audit-syslog examples/audit-syslog.ser
 # govfs_VERSION_ARCH.deb, of this Debian; `examples/deps deb` has what that takes.
 EXTRA_DIST += examples/debian/build examples/debian/control examples/debian/copyright \
 	examples/debian/initialised.conf examples/debian/postrm examples/debian/rules \
-	examples/debian/source/format
+	examples/debian/source/format examples/debian/postinst examples/debian/prerm examples/deb
 deb: dist
 	rm -rf deb
 	$(MKDIR_P) deb
@@ -26,6 +26,11 @@ deb: dist
 CLEANFILES += *.deb
 clean-local:
 	rm -rf deb
+
+doc_DATA = README
+monitoringdir = $(docdir)/examples/monitoring
+monitoring_DATA = examples/monitoring/dashboard.json examples/monitoring/rules.yml
+monitoring_SCRIPTS = examples/monitoring/check_govfs
 
 units = examples/govfs.service examples/govfs-backup.service examples/govfs-doors.service \
 	examples/govfs-archive.service examples/govfs-steps.service
