@@ -1,58 +1,39 @@
 #!/usr/bin/env bash
-# package.t: what `make deb` has made, installed in a copy of this machine that nobody else
-# sees, without these sources: a host begins, takes writes, invites, and goes without a trace.
-# shellcheck source=tests/lib.sh
+# package.t: the Debian package on a minimal system, from installation to purge.
+# shellcheck source=tests/lib.sh disable=SC2016
 . "${GOV_SRC:-$(dirname "$0")/..}/tests/lib.sh"
-need_mounts
-need dpkg ip unshare
-package=$(find "$GOV_BUILD" -maxdepth 1 -name 'govfs_*.deb' | head -n 1)
-[ -n "$package" ] || skip_all 'make deb was not run'
-make_tmp
+. "$GOV_SRC/tests/container.sh"
+need_container
+container_boot
+exec > "$tmp/output"
 
-# apart COMMAND: there
-apart() {
-	unshare --mount --net --pid --fork --kill-child sh -ec '
-		ip link set lo up
-		mount --make-rprivate /
-		mount -t tmpfs over "$0"
-		mkdir "$0/new" "$0/work" "$0/root"
-		cp "$1" "$0/new/govfs.deb"
-		mount -t overlay -o "lowerdir=/,upperdir=$0/new,workdir=$0/work" over "$0/root"
-		cd "$0/root"
-		mount -t proc proc proc
-		mount --rbind /dev dev
-		for dir in tmp run; do mount -t tmpfs tmpfs $dir; done
-		[ ! -d ".$2" ] || mount -t tmpfs tmpfs ".$2"
-		exec chroot . env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin sh -c "$3"' \
-	    "$tmp" "$package" "$GOV_SRC" "$1" {tap_out}>&- {tap_err}>&-
-}
-apart true 2> "$tmp/why" || skip_all "no copy of this machine: $(tail -n 1 "$tmp/why")"
+ok 'the package installs' inside 'dpkg -i /govfs.deb'
+ok 'its programs run' inside 'gov --version; govfsd --version; govfsd --help'
+for file in "$GOV_SRC"/README* "$GOV_SRC"/docs/*.md; do
+	name=${file#"$GOV_SRC"/}
+	ok "it includes $name" inside "test -s /usr/share/doc/govfs/$name"
+done
+is "$(inside 'systemctl is-active govfs govfs-doors govfs-steps' | sort -u)" inactive \
+    'no unit runs or fails before gov init'
+ok 'gov init starts the daemon' inside 'gov init; systemctl is-active govfs'
+ok 'the mount accepts writes' inside 'echo hello > /gov/config/a; grep -x hello /gov/config/a'
+like "$(inside 'gov invite 2> /dev/null')" '*127.0.0.1:7440/*' 'the host can invite others'
+like "$(inside 'gov health')" 'OK*' 'the host is healthy'
 
-apart '
-	said() { "$@" > /tmp/out 2>&1; echo "$? $*: $(tail -n 1 /tmp/out)"; }
-	said dpkg -i /govfs.deb
-	said gov --version
-	said govfsd --version
-	said govfsd --help
-	said gov init
-	govfsd 2> /tmp/log &
-	until [ -d /gov/config ]; do sleep 0.05; done
-	said gov invite
-	echo hello > /gov/config/hello
-	said cat /gov/config/hello
-	said gov health
-	kill $!
-	wait $!
-	said dpkg -P govfs
-	said ls -d /gov /var/lib/govfs /etc/govfs
-' > "$tmp/said"
-while read -r line; do
-	case $line in
-	'0 '* | '2 ls '*) result 0 "${line#* }" ;; # nothing is left to list
-	*) result 1 "$line" ;;
-	esac
-done < "$tmp/said"
-is "$tap_n" 10 'all of that was tried'
-like "$(cat "$tmp/said")" '*gov invite: 127.0.0.1:7440/*cat /gov/config/hello: hello*OK: 1 of 1*' \
-    'it is a host'
+ok 'the optional units start' inside '
+	printf "[doors]\nzookeeper = 127.0.0.1:2181\n" |
+	    install -D -m 644 /dev/stdin /etc/govfs/govfs.conf
+	systemctl -q enable --now govfs-{doors,steps} govfs-{backup,archive}.timer'
+ok 'the package can be purged' inside 'dpkg -P govfs'
+is "$(inside 'systemctl list-units --no-legend "govfs*"')" '' 'no unit is left running or failed'
+is "$(inside 'grep -sh ^gov /proc/[0-9]*/comm')" '' 'no process is left'
+is "$(inside 'find /gov /etc /var/lib -name "gov*" 2> /dev/null')" '' 'no file is left'
+
+ok 'gov init starts a host with a configured state directory' inside '
+	dpkg -i /govfs.deb
+	printf "[host]\nstate = /srv/state\n" | install -D -m 644 /dev/stdin /etc/govfs/govfs.conf
+	gov init 2>&1
+	test -s /srv/state/identity
+	touch /gov/config/a'
+exec >&"$tap_out"
 done_testing

@@ -1,0 +1,153 @@
+# container.sh: Debian packages of govfs, and a container that runs systemd as PID 1.
+# Source it after lib.sh.
+#
+# The container has its own mounts, network, processes and control group.  Its root is an
+# overlay on a minimal Debian that is cached in GOV_DEBIANS, so tests cannot change the cache.
+# shellcheck shell=bash disable=SC2154
+
+debians=${GOV_DEBIANS:-/var/cache/govfs-debian}
+suite=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
+image=$debians/systemd-$suite
+package=$GOV_BUILD/package/govfs.deb
+container_cgroup='' container_init='' container_job=''
+export DEB_BUILD_OPTIONS='noopt nocheck noautodbgsym' DEB_CFLAGS_APPEND=-g1
+
+# cached DIR KEY COMMAND...: run COMMAND to fill DIR, unless DIR is already complete for KEY.
+cached() {
+	local dir=$1 key=$2
+	shift 2
+	mkdir -p "$dir"
+	(
+		flock 9
+		[ "$(cat "$dir/complete" 2> /dev/null)" != "$key" ] || exit 0
+		rm -f "$dir/complete"
+		"$@" > "$dir.log" 2>&1 9>&- && echo "$key" > "$dir/complete"
+	) 9> "$dir.lock" && return
+	diag "$(tail -n 20 "$dir.log")"
+	bail_out "$1 failed; see $dir.log"
+}
+
+build_package() {
+	rm -f "${package%/*}"/*.deb
+	"$GOV_SRC/examples/deb" "${package%/*}" && mv "${package%/*}"/govfs_*.deb "$package"
+}
+
+# build_release_package COMMIT DIR
+build_release_package() {
+	rm -rf "${2:?}"/* && mkdir "$2/src" &&
+	    "$GOV_SRC/examples/deps" deb &&
+	    git -C "$GOV_SRC" archive "$1" | tar -x -C "$2/src" &&
+	    "$2/src/examples/debian/build" "$2/src" "0~$1" &&
+	    mv "$2"/govfs_*.deb "$2/govfs.deb" && rm -rf "$2/src"
+}
+
+# need_release_package COMMIT: sets release_package
+need_release_package() {
+	release_package=$debians/packages/$suite-$1/govfs.deb
+	[ -e "$release_package" ] || git -C "$GOV_SRC" cat-file -e "$1" 2> /dev/null ||
+	    skip_all "release $1 is not in the git history"
+	cached "${release_package%/*}" "$1" build_release_package "$1" "${release_package%/*}"
+}
+
+# build_image DEPENDENCIES
+build_image() {
+	if [ ! -e "$image/bootstrapped" ]; then
+		rm -rf --one-file-system "$image"
+		unshare --mount debootstrap --variant=minbase "$suite" "$image" &&
+		    touch "$image/bootstrapped" || return
+	fi
+	cp /etc/resolv.conf "$image/etc/resolv.conf"
+	printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$image/usr/sbin/policy-rc.d"
+	# shellcheck disable=SC2016
+	TMPDIR=/tmp DEBIAN_FRONTEND=noninteractive unshare --mount --pid --fork \
+	    chroot "$image" sh -ec '
+		mount -t proc proc /proc
+		apt-get update -qq
+		apt-get satisfy -y -qq --no-install-recommends "$0"
+		systemctl disable nginx
+		systemctl mask apt-daily.timer apt-daily-upgrade.timer e2scrub_all.timer \
+		    e2scrub_reap.service fstrim.timer console-getty.service systemd-pstore.service
+		rm /usr/sbin/policy-rc.d' "$1"
+}
+
+# need_container: build $package from the sources, and an image with its dependencies.
+need_container() {
+	local cgroups sources depends
+	need_mounts
+	grep -qx ID=debian /etc/os-release || skip_all 'the package is built on Debian'
+	unshare --mount --net --pid --cgroup --fork true || skip_all 'cannot create namespaces'
+	cgroups=$(findmnt -n -f -t cgroup2 -o TARGET)
+	[ -w "$cgroups" ] || skip_all 'there is no writable cgroup2 file system'
+	need debootstrap
+	make_tmp
+	sources=$(cd "$GOV_SRC" && find README* Makefile.am configure.ac docs examples man src \
+	    -type f -exec sha256sum {} + | sort | sha256sum)
+	cached "${package%/*}" "$sources" build_package
+	depends="$(dpkg-deb -f "$package" Depends), attr, curl, iproute2, nginx, systemd"
+	cached "$image" "$depends" build_image "$depends"
+	mkdir "$tmp"/{upper,work,root}
+	cp "$package" "$tmp/upper/govfs.deb"
+	container_cgroup=$cgroups$(sed -n 's/^0:://p' /proc/self/cgroup)/${tmp##*/}
+	trap 'container_cleanup $?; tap_cleanup' EXIT
+}
+
+# Runs as PID 1.  /proc/sys and /sys are read-only, so systemd cannot configure the real host.
+container_exec_init() {
+	local device
+	mount -t overlay -o "lowerdir=$1,upperdir=$2/upper,workdir=$2/work" root "$2/root"
+	cd "$2/root" || exit
+	mount -t proc proc proc
+	mount --bind -o ro proc/sys proc/sys
+	mount -t sysfs -o ro sys sys
+	mount -t cgroup2 cgroup2 sys/fs/cgroup
+	mount -t tmpfs -o mode=755 dev dev
+	for device in null zero full random urandom tty fuse; do
+		cp -a "/dev/$device" dev
+	done
+	ln -s pts/ptmx dev/ptmx
+	pivot_root . mnt
+	umount -l /mnt
+	mount --make-rshared /
+	exec env -i container=govfs-test /usr/bin/setpriv \
+	    --bounding-set -sys_module,-sys_time,-sys_rawio,-audit_control,-audit_read \
+	    /lib/systemd/systemd
+}
+
+# inside SCRIPT: run shell commands in the container.  A deadlock becomes a failure.
+inside() {
+	timeout -k 5 120 nsenter -t "$container_init" -m -n -p -u -i -C env -i HOME=/root \
+	    PATH=/usr/sbin:/usr/bin:/sbin:/bin bash -ec "$1"
+}
+
+container_has_booted() {
+	container_init=$(pgrep -x -P "$container_job" systemd) &&
+	    [[ $(inside 'systemctl is-system-running --wait') =~ running|degraded ]]
+}
+
+container_boot() {
+	mkdir "$container_cgroup" || bail_out "cannot create $container_cgroup"
+	(
+		echo 0 > "$container_cgroup/cgroup.procs" &&
+		    exec unshare --mount --net --pid --uts --ipc --cgroup --fork --kill-child \
+		    bash -ec "$(declare -f container_exec_init); container_exec_init \"\$@\"" \
+		    init "$image" "$tmp"
+	) < /dev/null > "$tmp/console" 2>&1 {tap_out}>&- {tap_err}>&- &
+	container_job=$!
+	wait_for 12 container_has_booted || bail_out "systemd did not boot: $(cat "$tmp/console")"
+}
+
+# container_stop SIGNAL: RTMIN+4 is an orderly shutdown, KILL a crash.
+container_stop() {
+	kill -s "$1" "${container_init:-$container_job}"
+	wait "$container_job" 2> /dev/null
+	container_init='' container_job=''
+	wait_for 5 find "$container_cgroup" -depth -type d -delete
+}
+
+container_cleanup() {
+	if [ -n "$container_init" ] && [ "$tap_failed$tap_done" != 01 ]; then
+		diag "$(inside "journalctl -q -n ${LOG_LINES:-40}")"
+	fi
+	[ -z "$container_job" ] || container_stop KILL
+	return "$1"
+}
