@@ -27,7 +27,6 @@ CLEANFILES += *.deb
 clean-local:
 	rm -rf deb
 
-doc_DATA = README
 monitoringdir = $(docdir)/examples/monitoring
 monitoring_DATA = examples/monitoring/dashboard.json examples/monitoring/rules.yml
 monitoring_SCRIPTS = examples/monitoring/check_govfs
