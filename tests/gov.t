@@ -443,7 +443,7 @@ remedy='start govfsd on the other voters*gov recover --from-this-host?'
 like "$(cat "$tmp/out")" "readonly: *$remedy*HOST*" 'and says what to do'
 exits 7 'with --json, too' gov status --json "$a" > "$tmp/out"
 exits 2 'health: that is critical' gov health "$a" > "$tmp/out"
-like "$(cat "$tmp/out")" "CRITICAL: h1 *$remedy*" 'with what to do'
+like "$(cat "$tmp/out")" "CRITICAL: no quorum: h1 *$remedy*" 'with what to do'
 is "$(gov cat "$a/config/g")" new 'O6: reading goes on'
 exits 1 'O6: writing fails' gov put "$a/config/g" <<< x 2> "$tmp/err"
 like "$(cat "$tmp/err")" '*Read-only file system*' 'with EROFS'

@@ -366,7 +366,7 @@ judge_checkpoint(struct found *f, int i)
 	checkpoints_path(f->fsck->state_dir, f->kept[i].index, path);
 	snprintf(what, sizeof(what), "checkpoint %016" PRIx64, f->kept[i].index);
 	if (f->whole[i])
-		say_verdict(f, what, FSCK_GOOD, "intact, up to entry %" PRIu64,
+		say_verdict(f, what, FSCK_GOOD, "whole, up to entry %" PRIu64,
 		    f->kept[i].index);
 	else if (!has_other(f, i))
 		say_verdict(f, what, FSCK_WRONG,
@@ -396,10 +396,10 @@ judge_store(struct found *f)
 		    "the local database cannot be rebuilt from this host's files; " FROM_OTHERS);
 	} else if (f->store.good && (goes_on(f, f->store.applied) ||
 	    !f->has_log || !f->log_good)) {
-		say_verdict(f, "tree", FSCK_GOOD, "intact, revision %" PRIu64 ", entry %" PRIu64,
+		say_verdict(f, "tree", FSCK_GOOD, "sound, revision %" PRIu64 ", entry %" PRIu64,
 		    f->store.rev, f->store.applied);
 	} else if (f->store.good) {
-		say_verdict(f, "tree", FSCK_WRONG, "intact up to entry %" PRIu64 ", but the Raft "
+		say_verdict(f, "tree", FSCK_WRONG, "sound, up to entry %" PRIu64 ", but the Raft "
 		    "log does not continue from there; " FROM_OTHERS, f->store.applied);
 	} else if (!f->anew && !has_other(f, -1)) {
 		say_verdict(f, "tree", FSCK_WRONG,
