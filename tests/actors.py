@@ -373,7 +373,7 @@ class Watch:
 
 def terms():
     """Of the leaders there were, as the hosts tell."""
-    return set(re.findall(r'leads, term (\d+)', ''.join(
+    return set(re.findall(r'is the leader, term (\d+)', ''.join(
         read('%s/c/%d/log' % (TMP, host)) for host in (1, 2, 3))))
 
 

@@ -10,7 +10,7 @@ member() { gov member "$@" --state "$(state 1)"; }
 is_now() { gov status --state "$(state "$1")" | grep -Eq "^ok: h$1 is $2"; }
 listed() { gov members --state "$(state 1)" | grep -Eq "^h$1 +$2"; }
 has_no_link() { [ -z "$(ip netns exec "$NET-1" ss -Htn state established dst "10.7.7.$1")" ]; }
-is_out() { [ "$(grep -c 'h3 is no member any more' "$DIR/1/log")" = "$1" ]; } # TIMES
+is_out() { [ "$(grep -c 'h3 is no longer a member' "$DIR/1/log")" = "$1" ]; } # TIMES
 
 net_up 3
 patient_up 3

@@ -50,7 +50,7 @@ ok "and has no leader when an election would be over" \
 others CONT
 ok "O1: it gets what is written now" wait_for 3 sh -c \
     "echo new > '$(host 2)/config/new' && test -s '$(host 1)/config/new'"
-nok "and has not led meanwhile" grep -q 'h1 leads' "$DIR/1/log"
+nok "and has not led meanwhile" grep -q 'h1 is the leader' "$DIR/1/log"
 ok "O2: all are equal" wait_for 3 same 1 2 3 4
 ok "it can vote" member drain h3
 ok "and lead" wait_for 3 gov transfer h1 --state "$(state 2)"

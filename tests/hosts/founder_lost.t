@@ -32,9 +32,9 @@ rm -rf "$(state 1)"
 wait_for 10 accept
 cluster start 1
 ok "it has lost its disk, and begins behind a checkpoint" \
-    wait_for 20 grep -q 'log goes on at' "$DIR/1/log"
+    wait_for 20 grep -q 'log resumes at' "$DIR/1/log"
 ok "O1: it gets what was written since" wait_for 3 test -s "$(host 1)/config/later"
-nok "and has not led meanwhile" grep -q 'h1 leads' "$DIR/1/log"
+nok "and has not led meanwhile" grep -q 'h1 is the leader' "$DIR/1/log"
 ok "it has its vote again" wait_for 3 test ! -e "$(state 1)/no-vote"
 ok "O2: all are equal" wait_for 3 same 1 2 3
 done_testing

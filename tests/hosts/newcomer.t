@@ -28,6 +28,6 @@ cluster kill 9
 member demote h9
 member promote h10
 ok "it takes the place of one that is demoted and silent" wait_for 2 is_now 10 follower
-is "$(grep -o 'h[0-9]* is no member' "$DIR/1/log")" 'h9 is no member' "and of no other"
+is "$(grep -o 'h[0-9]* is no longer' "$DIR/1/log")" 'h9 is no longer' "and of no other"
 nok "its own list had room for all" grep 'No space' "$DIR/10/log"
 done_testing

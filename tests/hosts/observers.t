@@ -127,7 +127,7 @@ ok "then all go on" wait_for 20 same 1 2 3 4 5
 cluster kill 5
 mv "$(state 5)/key" "$tmp/key"
 cluster start 5
-refused() { gov health "$(host 5)" | grep -q "^refused: .* take this host for another one"; }
+refused() { gov health "$(host 5)" | grep -q "^refused: .* rejects this host's key"; }
 ok "gov health says of one with another key that it is refused" wait_for 20 refused
 nok "... and not that the others are gone" grep -q recover <<< "$(gov health "$(host 5)")"
 cluster kill 5

@@ -95,7 +95,7 @@ wait_for 10 has_newer "$before"
 cut_logs
 fault 4 checkpoint_delay_ms 0
 ok "the others' logs have left its checkpoint behind: its log begins all the same" \
-    wait_for 10 grep -q 'log goes on at' "$DIR/4/log"
+    wait_for 10 grep -q 'log resumes at' "$DIR/4/log"
 is "$(grep -c 'fetching a checkpoint' "$DIR/4/log")" "$fetched" "behind one of its own"
 member demote h4
 wait_for 10 is_now observer
@@ -110,7 +110,7 @@ ok "as it still observes" is_now observer
 before=$(newest)
 fault 4 checkpoint_delay_ms 0
 ok "its log begins behind that one, where no other begins at the start" \
-    wait_for 10 grep -q "log goes on at entry $((before + 1))\$" "$DIR/4/log"
+    wait_for 10 grep -q "log resumes at entry $((before + 1))\$" "$DIR/4/log"
 ok "and its programs write" goes_on
 touch "$tmp/end"
 ok "O9: no write has failed" wait $writer

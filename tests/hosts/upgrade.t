@@ -82,8 +82,8 @@ demoted_while_off() {
 	upgrade 2
 	cluster kill 3
 	wait_for 10 gov member demote h3 --state "$(state 1)"
-	wait_for 10 grep -q 'h3 is no member' "$DIR/1/log"
-	wait_for 10 grep -q 'h3 is no member' "$DIR/2/log"
+	wait_for 10 grep -q 'h3 is no \(longer a \)\?member' "$DIR/1/log"
+	wait_for 10 grep -q 'h3 is no \(longer a \)\?member' "$DIR/2/log"
 	cluster start 3
 	ok "one of that release that was demoted while it was off observes" \
 	    wait_for 10 grep -q 'observes from now on\|is now an observer' "$DIR/3/log"

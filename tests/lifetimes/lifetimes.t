@@ -52,7 +52,7 @@ quietly() {
 	return 1
 }
 # leaders: how many there were; each new one may add one ttl to what expires
-leaders() { grep -ho 'leads, term [0-9]*' "$DIR"/*/log | sort -u | wc -l; }
+leaders() { grep -ho 'is the leader, term [0-9]*' "$DIR"/*/log | sort -u | wc -l; }
 watchers=
 # counted I EVENT [NAME]: how often
 counted() { grep -c "^$2 ${3:-}" "$tmp/events.$1"; }

@@ -142,7 +142,7 @@ cluster start $x
 ok "a file of its name hinders no host" wait_for 10 touch "$(host $x)/config/t"
 is "$(cat "$(host $x)/nodes/h$x")" mine "the file is left alone"
 ok "the log says it in a sentence" logged $x \
-    "nodes/h$x doesn't tell of this host: what has the host's name"
+    "status in nodes/h$x: the host's entry"
 like "$(gov why "$(host $x)/nodes/h$x")" "*not a directory*restart govfsd*" \
     "gov why, too"
 stop "$(cluster pid $x)"

@@ -94,7 +94,7 @@ part_reconsider(struct observer *o)
 	store_abort(txn);
 	if (!stays || save_roster(o) != 0)
 		return;
-	log_info("observer: this host is not to vote after all");
+	log_info("observer: the promotion was canceled; this host remains an observer");
 	own_stay(&o->place);
 	o->promoted = 0;
 }
@@ -200,22 +200,21 @@ part_trouble(struct observer *o)
 	if (o->net != NULL && net_twin_text(o->net, o->text, sizeof(o->text)))
 		return o->text;
 	if (part_is_none(o))
-		snprintf(o->text, sizeof(o->text), "this host was removed from its cluster; "
-		    "gov join with a new code, from gov invite on another one, lets it in "
-		    "again");
+		snprintf(o->text, sizeof(o->text), "this host was removed from its cluster; to add "
+		    "it again, run 'gov invite' on a member and 'gov join' here");
 	else if (o->refused == NET_REFUSED_KEY)
-		snprintf(o->text, sizeof(o->text), "the others take this host for another "
-		    "one: if its disk was lost, say there: gov member accept %s KEY, which is "
-		    "in the log of both, and in %s/key", o->conf.name, o->conf.dir);
+		snprintf(o->text, sizeof(o->text), "the cluster rejects this host's key; if its "
+		    "disk was replaced, run 'gov member accept %s KEY' on a member (KEY is the "
+		    "public key in %s/key)", o->conf.name, o->conf.dir);
 	else if (o->disk_error != 0)
-		snprintf(o->text, sizeof(o->text), "the disk fails: %s: %s", o->conf.dir,
+		snprintf(o->text, sizeof(o->text), "disk failure: %s: %s", o->conf.dir,
 		    strerror(-o->disk_error));
 	else if (cluster_has_trouble(o))
-		snprintf(o->text, sizeof(o->text), "%s, which feeds this host, says: %s",
+		snprintf(o->text, sizeof(o->text), "upstream host %s reports: %s",
 		    o->feeds, o->told.trouble);
 	else if (!o->fed && o->health != ENGINE_OK)
-		snprintf(o->text, sizeof(o->text), "no host of the cluster is reached that "
-		    "could feed this one; if they have moved, gov member move says where");
+		snprintf(o->text, sizeof(o->text), "no upstream host is reachable; if the "
+		    "cluster's addresses have changed, update them with 'gov member move'");
 	else
 		return NULL;
 	return o->text;

@@ -242,7 +242,7 @@ on_timer(uv_timer_t *timer)
 	void (*stop_cb)(void *) = s->stop_cb;
 	uint64_t next, now;
 
-	busy("keeping the session");
+	busy("renewing the session");
 	next = keep_run(s);
 	tell_lost(s);
 	now = clock_now_ns();
@@ -304,7 +304,7 @@ session_want(struct session *s)
 	err = engine_submit(s->engine, &s->open_req);
 	s->opening = err == 0;
 	if (err != 0)
-		log_debug("session: open: %s, tried again later",
+		log_debug("session: cannot open a session: %s; will retry",
 		    strerror(-err));
 }
 
@@ -330,7 +330,7 @@ open_done(struct engine_req *req, const struct outcome *outcome)
 			warn_untold(s, outcome);
 		begin_session(s, outcome->value);
 	} else {
-		log_warn("session: cannot be opened: %s, trying again",
+		log_warn("session: cannot open a session: %s; retrying",
 		    outcome->reason != NULL ? outcome->reason
 					    : strerror(-outcome->err));
 		if (outcome->err == -OUTCOME_ESESSION)
@@ -364,12 +364,12 @@ await_level(struct session *s)
 static void
 warn_untold(struct session *s, const struct outcome *outcome)
 {
-	static const char what_to_do[] = "put it right, then restart govfsd";
+	static const char what_to_do[] = "fix the conflict, then restart govfsd";
 
-	log_warn("session: nodes/%s doesn't tell of this host: %s; %s",
+	log_warn("session: cannot publish this host's status in nodes/%s: %s; %s",
 	    engine_name(s->engine), outcome->reason, what_to_do);
 	reason_note(0, SLICE_EMPTY, outcome->ino, -EEXIST,
-	    "nodes/%s doesn't tell of its host: %s; %s",
+	    "cannot publish the host's status in nodes/%s: %s; %s",
 	    engine_name(s->engine), outcome->reason, what_to_do);
 }
 
@@ -415,7 +415,7 @@ on_applied(struct engine_subscriber *sub, const struct engine_applied *a)
 	if (s->ready && s->has_retold && a->command->kind == COMMAND_level)
 		s->retells = true;
 	if (s->ready && a->outcome->err == 0 && ends_session(s, a->command)) {
-		log_warn("session: %016llx was ended, a new one begins",
+		log_warn("session: %016llx was ended by the cluster; opening a new session",
 		    (unsigned long long)s->id);
 		session_lose(s);
 	}

@@ -43,7 +43,7 @@ group_open(const struct group_conf *conf, const struct group_ops *ops,
     void *ctx, uint64_t applied, struct group **ret)
 {
 	struct group *g = calloc(1, sizeof(*g));
-	char why[LIST_TEXT_BYTES + 256] = "the configuration makes no sense";
+	char why[LIST_TEXT_BYTES + 256] = "the Raft configuration is invalid";
 	int err;
 
 	if (g == NULL)
@@ -171,7 +171,7 @@ log_begin(struct group *g, struct wal_recovery *found)
 	if (err == 0 && found->text[0] != '\0')
 		log_info("group: log: %s", found->text);
 	if (err != 0 && err != -EUCLEAN)
-		log_error("group: cannot open the log in %s: %s%s%s", dir,
+		log_error("group: cannot open the Raft log in %s: %s%s%s", dir,
 		    strerror(-err), found->text[0] != '\0' ? ": " : "",
 		    found->text);
 	return err;
@@ -185,20 +185,20 @@ log_use(struct group *g, struct wal_recovery *found, uint64_t applied)
 	int err = logbase_open(g, found);
 
 	if (err == -EUCLEAN)
-		return quarantine_log(g, "entries are missing in the log, and "
-		    "nothing says which");
+		return quarantine_log(g, "entries are missing at the start of the Raft log, and no "
+		    "compaction record covers them");
 	if (err != 0)
 		return err;
 	if (applied + 1 < found->first_index)
-		return quarantine_log(g, "the log begins at entry %llu, but the tree "
-		    "of this host has only those up to %llu",
+		return quarantine_log(g, "the Raft log begins at entry %llu, but the local "
+		    "database has applied entries only up to %llu",
 		    (unsigned long long)found->first_index,
 		    (unsigned long long)applied);
 	if (applied > g->had) /* a log may begin anew before where the tree is */
 		g->had = applied;
 	if (found->last_index < applied && !g->conf.joins)
-		return quarantine_log(g, "the log ends at entry %llu, but %llu entries "
-		    "had been applied: entries are lost",
+		return quarantine_log(g, "the Raft log ends at entry %llu, but %llu entries had "
+		    "been applied: entries are lost",
 		    (unsigned long long)found->last_index,
 		    (unsigned long long)applied);
 	resume_take(g, found, applied);
@@ -211,7 +211,7 @@ log_use(struct group *g, struct wal_recovery *found, uint64_t applied)
 		upto = found->last_index;
 	err = io_load(g, found, upto);
 	if (err == -EUCLEAN)
-		return quarantine_log(g, "the log has lost entries");
+		return quarantine_log(g, "the Raft log has lost entries");
 	g->published = upto;
 	return err;
 }
@@ -225,7 +225,8 @@ quarantine_log(struct group *g, const char *fmt, ...)
 	va_start(ap, fmt);
 	vsnprintf(g->quarantine, sizeof(g->quarantine), fmt, ap);
 	va_end(ap);
-	log_error("group: quarantined, reads go on, no vote and no changes: %s",
+	log_error("group: quarantined; this host serves reads but does not vote or accept writes: "
+	    "%s",
 	    g->quarantine);
 	wal_stop(g->wal, NULL, NULL); /* NULL where it couldn't be opened */
 	g->wal = NULL;
@@ -275,7 +276,7 @@ core_start(struct group *g)
 		return rv;
 	rv = io_start(g);
 	if (rv != 0) {
-		log_error("group: cannot start: %s", raft_strerror(rv));
+		log_error("group: cannot start Raft: %s", raft_strerror(rv));
 		return -EIO;
 	}
 	g->started = true;
@@ -391,7 +392,7 @@ watch_leader(struct group *g)
 	    state == g->epoch_role && g->step.raft.current_term == g->epoch_term))
 		return;
 	if (id != 0 && id != g->epoch_leader)
-		log_info("group: %s leads, term %llu", leader->conf.name,
+		log_info("group: %s is the leader, term %llu", leader->conf.name,
 		    (unsigned long long)g->step.raft.current_term);
 	g->epoch_leader = id;
 	g->epoch_role = state;
@@ -525,9 +526,9 @@ begin_again(struct group *g)
 	if (err == 0 && g->wal != NULL)
 		err = core_start(g);
 	if (err != 0)
-		log_fatal("group: the log cannot go on at entry %llu: %s",
+		log_fatal("group: cannot resume the Raft log at entry %llu: %s",
 		    (unsigned long long)index + 1, strerror(-err));
-	log_info("group: the log goes on at entry %llu",
+	log_info("group: the Raft log resumes at entry %llu",
 	    (unsigned long long)index + 1);
 	blank_tell(g);
 }

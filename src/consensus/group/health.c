@@ -47,18 +47,18 @@ health_update(struct group *g)
 	g->since_ns = now;
 	if (g->health == GROUP_READONLY || g->health == GROUP_LOST) {
 		if (disk_trouble(g) != NULL)
-			log_warn("group: changes are refused: %s",
+			log_warn("group: writes are refused: %s",
 			    disk_trouble(g));
 		else if (leader != NULL)
 			log_warn("group: writes are refused: %s", STALLED_TEXT);
 		else
-			log_warn("group: no leader for %u ms, changes are "
-			    "refused until there is one",
+			log_warn("group: no leader for %u ms; writes are refused until one is "
+			    "elected",
 			    g->conf.write_timeout_ms);
 		g->ops->lost(g->ops_ctx);
 		readindex_fail(g, -EROFS);
 	} else if (was == GROUP_READONLY || was == GROUP_LOST) {
-		log_info("group: changes are possible again");
+		log_info("group: writes are accepted again");
 	}
 	g->ops->status(g->ops_ctx);
 }

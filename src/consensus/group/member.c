@@ -91,7 +91,8 @@ add_member(struct group *g, const struct group_member_conf *c)
 	int err = g->n_members == LIMIT_MEMBERS ? -ENOSPC : net_peer_add(g->net, &peer);
 
 	if (err != 0) {
-		log_warn("group: %s at %s: %s", c->name, c->address, strerror(-err));
+		log_warn("group: cannot add member %s at %s: %s",
+		    c->name, c->address, strerror(-err));
 		return;
 	}
 	g->conf.members[g->n_members] = *c;
@@ -114,7 +115,7 @@ drop_member(struct group *g, unsigned i)
 {
 	struct member *m = &g->members[i], *last = &g->members[g->n_members - 1];
 
-	log_info("group: %s is no member any more", m->conf.name);
+	log_info("group: %s is no longer a member", m->conf.name);
 	net_peer_remove(g->net, m->conf.id);
 	readindex_moved(g, m, NULL);
 	if (m != last) {
@@ -295,8 +296,8 @@ void
 member_hang_up(struct group *g, struct member *m, const char *what)
 {
 	if (!m->complained)
-		log_warn("group: %s: %s is malformed, none of it is taken: "
-		    "closing its connection", m->conf.name, what);
+		log_warn("group: %s sent %s that is malformed; discarding the message and closing "
+		    "the connection", m->conf.name, what);
 	m->complained = true;
 	net_hang_up(g->net, m->conf.id);
 }
@@ -540,8 +541,8 @@ member_full(struct group *g)
 	}
 	if (n == 0 || (n_voters - n > n_voters / 2 && !quorum_needs_full_disk(g)))
 		return NULL;
-	snprintf(text + used, sizeof(text) - used, ": %s full; changes are "
-	    "possible again when there is room", n == 1 ? "the disk is" :
+	snprintf(text + used, sizeof(text) - used, ": %s full; writes resume when space is freed",
+	    n == 1 ? "the disk is" :
 	    "their disks are");
 	return text;
 }
