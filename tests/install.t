@@ -16,6 +16,7 @@ for f in sbin/govfsd sbin/govfs-archive lib/systemd/system/govfs-archive.timer \
     lib/systemd/system/govfs-backup.timer \
     share/bash-completion/completions/gov share/man/man8/govfsd.8 \
     share/man/man1/gov.1 share/man/man5/govfs.conf.5 share/man/man7/govfs.7 \
+    share/doc/govfs/README.md share/doc/govfs/docs/systemd.md \
     share/man/man7/govfs-consistency.7; do
 	ok "it brings $f" test -s "$tmp/root/usr/$f"
 done
@@ -26,6 +27,7 @@ if command -v systemd-analyze > /dev/null; then
 		sed "s|^ExecStart=.*/gov |ExecStart=$GOV |
 		    s|^ExecStart=.*/govfs-doors|ExecStart=$GOV_BUILD/govfs-doors|
 		    s|^ExecStart=.*/govfs-archive|ExecStart=$GOV_BUILD/govfs-archive|
+		    s|^ExecReload=.*/govfsd |ExecReload=$GOVFSD |
 		    s|^ExecStart=.*/govfsd |ExecStart=$GOVFSD |" "$units/$unit" \
 		    > "$tmp/$unit"
 	done

@@ -9,7 +9,7 @@ exec > "$tmp/output"
 
 ok 'the package installs' inside 'dpkg -i /govfs.deb'
 ok 'its programs run' inside 'gov --version; govfsd --version; govfsd --help'
-for file in "$GOV_SRC"/README* "$GOV_SRC"/docs/*.md; do
+for file in "$GOV_SRC"/README.md "$GOV_SRC"/docs/*.md; do
 	name=${file#"$GOV_SRC"/}
 	ok "it includes $name" inside "test -s /usr/share/doc/govfs/$name"
 done

@@ -46,6 +46,7 @@ usage(FILE *to)
 	    "                        in FILE\n"
 	    "  -o strict             linearizable reads: contact the leader on every open\n"
 	    "  -t, --test            check whether the daemon would start; exit 0 or 1\n"
+	    "      --reload PID      reload that daemon and wait for it; exit 0 or 1\n"
 	    "  -h, --help            print this help\n"
 	    "  -V, --version         print the version\n\n"
 	    "Run 'gov init' or 'gov join' before the first start. See govfsd(8).\n", to);

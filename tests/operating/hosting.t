@@ -26,6 +26,15 @@ mkdir "$tmp/backups"
 ok 'the next backup succeeds' backup --keep 2 "$tmp/backups"
 ok 'success clears the alarm' wait_for 3 is_healthy
 
+kill -STOP "$(cluster pid 1)"
+start gov backup --state "$(state 1)" --keep 2 "$tmp/backups"
+wait_for 2 test -s "$(state 1)/backup-attempts"
+{ kill -KILL "$pid" && wait "$pid"; } 2> /dev/null
+kill -CONT "$(cluster pid 1)"
+ok 'a killed backup raises the alarm' wait_for 3 has_alarm
+rm "$(state 1)/backup-attempts"
+ok 'deleting the counter clears the alarm' wait_for 3 is_healthy
+
 cluster down
 nok 'a deploy to a stopped example cluster fails' deploy "$(host 1)"
 nok 'a backup fails while the daemon is stopped' backup --keep 2 "$tmp/backups"
