@@ -1,4 +1,5 @@
 EXTRA_DIST += examples/build examples/cluster examples/deps examples/gov.bash \
+	examples/gov.zsh \
 	examples/govfs.service.in examples/govfs-backup.service.in \
 	examples/govfs-backup.timer examples/govfs-doors.service.in \
 	examples/govfs-archive.service.in examples/govfs-archive.timer \
@@ -45,6 +46,10 @@ install-data-local:
 	$(MKDIR_P) '$(DESTDIR)$(datadir)/bash-completion/completions'
 	$(INSTALL_DATA) '$(srcdir)/examples/gov.bash' \
 	    '$(DESTDIR)$(datadir)/bash-completion/completions/gov'
+	$(MKDIR_P) '$(DESTDIR)$(datadir)/zsh/vendor-completions'
+	$(INSTALL_DATA) '$(srcdir)/examples/gov.zsh' \
+	    '$(DESTDIR)$(datadir)/zsh/vendor-completions/_gov'
 
 uninstall-local:
+	rm -f '$(DESTDIR)$(datadir)/zsh/vendor-completions/_gov'
 	rm -f '$(DESTDIR)$(datadir)/bash-completion/completions/gov'
