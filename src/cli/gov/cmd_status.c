@@ -204,6 +204,8 @@ print_archive(const json_t *st)
 		gov_print("archive: %s has revision %lld, shipped by %s; %.1f s behind",
 		    gov_str(a, "url"), gov_int(a, "rev"), gov_str(a, "by"),
 		    (double)gov_int(a, "behind_ms") / 1000);
+	if (json_object_get(a, "full_url") != NULL)
+		gov_print("    full URL: '%s'", gov_str(a, "full_url"));
 	if (json_object_get(a, "trouble") != NULL)
 		gov_print("    %s", gov_str(a, "trouble"));
 	if (json_object_get(a, "fence") != NULL)

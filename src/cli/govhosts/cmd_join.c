@@ -50,12 +50,12 @@ const struct cmd cmd_join = {
  * what it had; so does a mirror's, and so may one whose state directory was moved away.
  */
 static int
-put_old_aside(const char *state)
+put_old_aside(const char *state, const char *conf)
 {
 	char old[PATH_MAX], control[PATH_MAX + 8];
 	const struct gov_place place = { .control = control };
 	json_t *st = NULL;
-	bool removed;
+	bool removed, replaced;
 	int fd, code;
 
 	snprintf(control, sizeof(control), "%s/control", state);
@@ -64,8 +64,9 @@ put_old_aside(const char *state)
 		return EXIT_OK;
 	}
 	fd = gov_open(&place, json_pack("{s:s}", "request", "status"), &st);
-	removed = fd >= 0 && (json_is_true(json_object_get(st, "removed")) ||
-	    strcmp(gov_str(st, "role"), "mirror") == 0);
+	replaced = strcmp(gov_str(st, "role"), "mirror") == 0 ||
+	    strcmp(gov_str(st, "role"), "fenced") == 0;
+	removed = fd >= 0 && (json_is_true(json_object_get(st, "removed")) || replaced);
 	json_decref(st);
 	if (fd >= 0)
 		close(fd);
@@ -76,7 +77,7 @@ put_old_aside(const char *state)
 		code = host_put_aside(state, old);
 	if (code == EXIT_OK)
 		fprintf(stderr, "gov: this host's previous state is saved in %s\n", old);
-	return code;
+	return code == EXIT_OK && replaced && conf != NULL ? host_forget_cluster(conf) : code;
 }
 
 /* Twice: all of it before the code is used, and then up to where this host has joined. */
@@ -102,7 +103,7 @@ prepare_host(const char *from, const struct join *j, const char *state)
 
 	if (invite_parse(j->code, &invite) != 0)
 		return EXIT_OK; /* that is said next, as of one that has been made before */
-	if (put_old_aside(state) != EXIT_OK)
+	if (put_old_aside(state, j->conf) != EXIT_OK)
 		return EXIT_FAILED;
 	if (from == NULL || identity_load(state, &there) != -ENOENT)
 		return EXIT_OK;
