@@ -129,6 +129,17 @@ nok "a slow validator rejects" wait "$writer"
 settle
 is "$(cat a.slow)" concurrent "and a write from another host in the meantime stays"
 
+touch "$DIR/1/checks/hold"
+install "$bad" a.slow 2> /dev/null &
+writer=$!
+wait_for 5 pgrep -P "$(cluster pid 1)" govfs-check > /dev/null
+kill -HUP "$(cluster pid 1)"
+wait_for 5 grep -q 'handing the mount over' "$DIR/1/log"
+rm "$DIR/1/checks/hold"
+nok "a write is rejected while the daemon restarts" wait "$writer"
+settle
+is "$(cat a.slow)" concurrent "R1: and the old file is back"
+
 rm stale.json
 removed=$EPOCHSECONDS
 for i in 1 2 3; do fault "$i" wall_jump_s 120; done

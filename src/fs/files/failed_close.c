@@ -124,14 +124,23 @@ handle_reported(struct handle *h, int err)
 	h->reported_wrote = h->wrote;
 }
 
+/* A handover halts the replay, and then waits until every close is answered. */
+static bool
+waits_for_replay(const struct failed_close *c)
+{
+	const struct replay *replay = c->files->rq->replay;
+
+	return replay_cursor(replay) < c->want && !replay_halted(replay) &&
+	    clock_now_ns() < c->deadline_ns;
+}
+
 void
 failed_close_resume(struct files *fs)
 {
 	struct failed_close *c, *next;
 
 	DL_FOREACH_SAFE (fs->failed_closes, c, next) {
-		if (c->notifying ||
-		    (replay_cursor(fs->rq->replay) < c->want && clock_now_ns() < c->deadline_ns))
+		if (c->notifying || waits_for_replay(c))
 			continue;
 		DL_DELETE(fs->failed_closes, c);
 		if (c->req != NULL)

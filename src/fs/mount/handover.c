@@ -90,6 +90,7 @@ on_look(uv_timer_t *timer)
 		return;
 	}
 	large_release(m->files); /* else all would wait for other hosts' turns */
+	failed_close_resume(m->files);
 	if (is_overdue(m))
 		checks_give_up(m->conf.checks);
 	/* A check may take seconds, and is no reason for others to wait. */
