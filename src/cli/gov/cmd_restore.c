@@ -13,20 +13,16 @@
 #include "gov/restore_rules.h"
 #include "gov/tarfile.h"
 #include "govcommon/outside.h"
+#include "govhistory/draft.h"
 #include "govhistory/restore.h"
 
 static int	restore_run(const struct gov_args *);
 static int	restore_backup(const struct gov_args *, const struct gov_place *, const char *from,
-		    bool drafted, struct load_facts *);
+		    struct load_facts *);
 
 static int	say_from(const struct gov_args *, const char *from);
 static void	on_signal(int);
 static int	put_uninterrupted(void *, const struct load_entry *);
-
-struct extraction {
-	struct restore *restore;
-	const struct gov_place *place;
-};
 
 static volatile sig_atomic_t interrupted; /* by that signal */
 
@@ -98,8 +94,11 @@ restore_run(const struct gov_args *args)
 		from = fetched;
 	}
 	drafted = how.dry_run || restore_needs_approval(&place);
-	if (code == EXIT_OK)
-		code = restore_backup(args, &place, from, drafted, &facts);
+	if (code == EXIT_OK && drafted)
+		code = restore_through_draft(args, from,
+		    &(const struct draft_end){.dry_run = how.dry_run});
+	else if (code == EXIT_OK)
+		code = restore_backup(args, &place, from, &facts);
 	gov_place_fini(&place);
 	if (drafted)
 		return code; /* the result has been printed */
@@ -141,14 +140,18 @@ say_from(const struct gov_args *args, const char *from)
 }
 
 static int
-extract_backup(struct restore *r, const struct gov_place *place, const char *from,
-    struct load_facts *ret)
+extract_backup(const struct gov_args *args, struct restore *r, const struct gov_place *place,
+    const char *from, struct load_facts *ret)
 {
+	struct ruled_restore ruled = {.restore = r, .place = place};
 	int code = restore_begin(r, place->mount) == 0 ? EXIT_OK : EXIT_FAILED;
 
 	gov_job_step("restoring files");
 	if (code == EXIT_OK)
-		code = tarfile_read(from, put_uninterrupted, &(struct extraction){r, place}, ret);
+		code = tarfile_read(from, put_uninterrupted, &ruled, ret);
+	/* Exchanging a directory bypasses its own validators, so the contents go in first. */
+	if (code == EXIT_OK && interrupted == 0 && ruled.unvalidated)
+		code = restore_through_draft(args, from, &(const struct draft_end){.quiet = true});
 	if (code == EXIT_OK && interrupted == 0 && restore_publish(r) != 0)
 		code = EXIT_FAILED;
 	return code;
@@ -156,7 +159,7 @@ extract_backup(struct restore *r, const struct gov_place *place, const char *fro
 
 static int
 restore_backup(const struct gov_args *args, const struct gov_place *place, const char *from,
-    bool drafted, struct load_facts *ret)
+    struct load_facts *ret)
 {
 	static const int signals[] = { SIGINT, SIGTERM, SIGHUP };
 	struct restore *r;
@@ -165,17 +168,15 @@ restore_backup(const struct gov_args *args, const struct gov_place *place, const
 	r = restore_new(slice_str(place->rel));
 	if (r == NULL)
 		return gov_fail("out of memory");
-	for (size_t i = 0; !drafted && i < sizeof(signals) / sizeof(signals[0]); i++) {
+	for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++) {
 		if (signal(signals[i], on_signal) == SIG_IGN)
 			signal(signals[i], SIG_IGN); /* nohup(1) */
 	}
 	gov_job_begin(place, "restore");
 	gov_job_step("reading the backup");
 	code = tarfile_read(from, restore_look, r, ret);
-	if (code == EXIT_OK && drafted)
-		code = restore_through_draft(r, args, from, args->value[OPT_DRY_RUN] != NULL);
-	else if (code == EXIT_OK && !is_done(args, place, from, ret))
-		code = extract_backup(r, place, from, ret);
+	if (code == EXIT_OK && !is_done(args, place, from, ret))
+		code = extract_backup(args, r, place, from, ret);
 	if (*restore_why(r) != '\0')
 		gov_fail("%s", restore_why(r));
 	if (restore_clean(r) != 0)
@@ -198,7 +199,5 @@ on_signal(int number)
 static int
 put_uninterrupted(void *ctx, const struct load_entry *e)
 {
-	const struct extraction *x = ctx;
-
-	return interrupted != 0 ? -1 : restore_put_keeping_rules(x->restore, x->place, e);
+	return interrupted != 0 ? -1 : restore_put_keeping_rules(ctx, e);
 }

@@ -65,10 +65,25 @@ substitute_rules(struct slice records, int dir_fd, struct buf *ret)
 	return buf_error(ret);
 }
 
-int
-restore_put_keeping_rules(struct restore *r, const struct gov_place *place,
-    const struct load_entry *e)
+static struct slice
+validators_in(struct slice records)
 {
+	char name[LIMIT_XATTR_NAME + 1];
+	struct slice value;
+
+	while (load_xattr(&records, name, &value)) {
+		if (rule_of(slice_str(name)) == RULE_CHECK)
+			return value;
+	}
+	return SLICE_EMPTY;
+}
+
+int
+restore_put_keeping_rules(struct ruled_restore *x, const struct load_entry *e)
+{
+	const struct gov_place *place = x->place;
+	struct restore *r = x->restore;
+	struct slice validators;
 	struct load_entry ruled = *e;
 	char path[LIMIT_PATH];
 	struct buf records;
@@ -84,6 +99,8 @@ restore_put_keeping_rules(struct restore *r, const struct gov_place *place,
 	buf_init(&records, SIZE_MAX);
 	err = fd < 0 ? fd : substitute_rules(e->xattrs, fd, &records);
 	ruled.xattrs = buf_slice(&records);
+	validators = validators_in(ruled.xattrs);
+	x->unvalidated |= validators.len > 0 && !slice_eq(validators, validators_in(e->xattrs));
 	if (err == 0)
 		err = restore_put(r, &ruled);
 	else
@@ -153,25 +170,29 @@ unpack_into_draft(struct restore *r, const struct tree_draft *d, const char *bac
 			return gov_fail_errno(path, -errno);
 		*slash = '/';
 	}
-	if (restore_begin(r, d->aside) != 0 ||
+	if (tarfile_read(backup, restore_look, r, &facts) != EXIT_OK ||
+	    restore_begin(r, d->aside) != 0 ||
 	    tarfile_read(backup, put_local, r, &facts) != EXIT_OK || restore_publish(r) != 0)
 		return EXIT_FAILED;
 	return rename(path, d->top) == 0 ? EXIT_OK : gov_fail_errno(d->top, -errno);
 }
 
 int
-restore_through_draft(struct restore *r, const struct gov_args *args, const char *backup,
-    bool dry_run)
+restore_through_draft(const struct gov_args *args, const char *backup, const struct draft_end *end)
 {
+	struct restore *r;
 	struct tree_draft d;
 	int code = draft_begin(args, args->argv[0], &d);
 
 	if (code != EXIT_OK)
 		return code;
-	code = unpack_into_draft(r, &d, backup);
-	(void)restore_clean(r);
+	r = restore_new(slice_str(d.place.rel));
+	code = r != NULL ? unpack_into_draft(r, &d, backup) : gov_fail("out of memory");
+	if (r != NULL && *restore_why(r) != '\0')
+		code = gov_fail("%s", restore_why(r));
+	restore_free(r);
 	if (code == EXIT_OK)
-		code = draft_publish(args, &d, &(const struct draft_end){.dry_run = dry_run});
+		code = draft_publish(args, &d, end);
 	draft_fini(&d);
 	return code;
 }

@@ -236,7 +236,7 @@ print_published(const struct gov_args *args, const struct tree_draft *d,
 	const struct govfs_apply *a = &s->apply;
 	int code = judge_published(args, d, s);
 
-	if (code != EXIT_OK)
+	if (code != EXIT_OK || end->quiet)
 		return code;
 	if (args->json)
 		gov_print_json(json_pack("{s:I}", "rev", (json_int_t)a->rev));
@@ -320,9 +320,9 @@ draft_publish(const struct gov_args *args, struct tree_draft *d, const struct dr
 		if (!draft_compare(d, &changes)) {
 			code = EXIT_FAILED;
 		} else if (changes.len == 0) {
-			if (args->json)
+			if (args->json && !end->quiet)
 				gov_print_json(json_pack("{s:i}", "rev", 0));
-			else
+			else if (!end->quiet)
 				printf("%s: nothing to change\n", d->path);
 			break;
 		} else if ((err = changes_submit(d->place.mount, buf_slice(&changes), since, end,

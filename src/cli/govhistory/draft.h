@@ -26,6 +26,7 @@ struct draft_end {
 	bool merge;	   /* with what others have changed meanwhile */
 	bool ask;	   /* whether that is to be done */
 	bool dry_run;	   /* show what would change */
+	bool quiet;	   /* print nothing on success */
 	uint32_t trial_s;  /* not 0: it goes back after that time, unless it is confirmed */
 	bool temporary;	   /* as it is meant to */
 	uint64_t replaces; /* not 0: it is proposed, in the place of that proposal */
