@@ -52,6 +52,7 @@ struct log {
 	struct gov_place place;
 	json_t *request;
 	uint64_t left; /* changes still to be shown */
+	long long last_rev; /* of the change shown last */
 	bool json, colours;
 	int host_width, user_width, program_width;
 };
@@ -151,28 +152,60 @@ print_page(struct log *l, json_t *reply)
 			print_change(l, change, &d);
 		differences_fini(&d);
 		l->left--;
+		l->last_rev = gov_int(change, "rev");
 	}
 	json_object_set(l->request, "at", at);
 	return at != NULL;
+}
+
+/* On stderr, because scripts read one change from each line of stdout. */
+static void
+note_evicted(const json_t *evicted)
+{
+	char users[256] = "", user[128];
+	json_t *author;
+	size_t i;
+
+	if (gov_int(evicted, "count") == 0) {
+		gov_note("this log is incomplete: changes were evicted or not recorded");
+		return;
+	}
+	json_array_foreach(json_object_get(evicted, "authors"), i, author) {
+		change_user(author, user, sizeof(user));
+		snprintf(users + strlen(users), sizeof(users) - strlen(users), "%s%.32s",
+		    i == 0 ? "" : ", ", user);
+	}
+	gov_note("this log is incomplete: %lld changes in revisions %lld to %lld were evicted or "
+	    "not recorded (authors include %s)", gov_int(evicted, "count"),
+	    gov_int(evicted, "first"), gov_int(evicted, "last"), users);
 }
 
 static int
 print_all(struct log *l)
 {
 	uint64_t page = FIRST_PAGE;
-	json_t *reply;
+	json_t *reply, *evicted = NULL;
 	bool more = true;
 
 	while (more && l->left > 0 && !ferror(stdout)) {
 		json_object_set_new(l->request, "limit",
 		    json_integer((json_int_t)(l->left < page ? l->left : page)));
 		reply = gov_request(&l->place, json_incref(l->request));
-		if (reply == NULL)
+		if (reply == NULL) {
+			json_decref(evicted);
 			return EXIT_FAILED;
+		}
+		if (evicted == NULL)
+			evicted = json_incref(json_object_get(reply, "evicted"));
 		more = print_page(l, reply);
 		json_decref(reply);
 		page = 4 * FIRST_PAGE;
 	}
+	/* With --max-count, the gap matters only if the listing has reached it. */
+	if (evicted != NULL && (l->left > 0 || l->last_rev < gov_int(evicted, "last")) &&
+	    fflush(stdout) == 0)
+		note_evicted(evicted);
+	json_decref(evicted);
 	return EXIT_OK;
 }
 

@@ -129,6 +129,14 @@ changes_differences(const struct gov_place *place, const json_t *change, const c
 		return compare_revisions(place, rev - 1, rev, path, ret);
 	*ret = (struct differences){0};
 	differences_add(ret, names);
+	for (size_t i = 0; i < ret->n; i++) {
+		if (!difference_is_evicted(&ret->at[i]))
+			continue;
+		gov_fail("%s: its state at revision %llu was evicted from history; 'gov log' still "
+		    "shows the author", ret->at[i].path, (unsigned long long)rev);
+		differences_fini(ret);
+		return false;
+	}
 	differences_pair(ret);
 	return true;
 }
@@ -145,8 +153,8 @@ exact_record(const struct gov_place *place, uint64_t rev)
 	change = changes_last(place, "", rev, true);
 	if (change == NULL || gov_int(change, "rev") == (long long)rev)
 		return change;
-	gov_fail("revision %llu has no history record (changes to ephemeral and TTL files leave "
-	    "none); the previous recorded revision is %lld",
+	gov_fail("revision %llu has no history: its record was evicted, or it changed only "
+	    "ephemeral files or a directory with gov.keep=off; the previous record is %lld",
 	    (unsigned long long)rev, gov_int(change, "rev"));
 	json_decref(change);
 	return NULL;

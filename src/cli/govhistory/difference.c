@@ -136,8 +136,16 @@ is_dir_side(const json_t *side)
 }
 
 bool
+difference_is_evicted(const struct difference *d)
+{
+	return json_object_get(d->is != NULL ? d->is : d->was, "evicted") != NULL;
+}
+
+bool
 difference_in_content(const struct difference *d)
 {
+	if (difference_is_evicted(d))
+		return true;
 	if (d->was == NULL || d->is == NULL)
 		return !is_dir_side(d->was) && !is_dir_side(d->is);
 	return !is_dir_side(d->is) && (gov_int(d->was, "version") != gov_int(d->is, "version") ||
@@ -195,6 +203,8 @@ difference_content(const struct gov_place *place, const struct difference *d, bo
 	const json_t *side = is ? d->is : d->was;
 	const json_t *content = json_object_get(side, "content");
 
+	if (json_object_get(side, "evicted") != NULL)
+		return -ENODATA;
 	if (side == NULL || is_dir_side(side) || gov_int(side, "size") == 0)
 		return 0;
 	if (content == NULL && json_object_get(side, "readable") == NULL)

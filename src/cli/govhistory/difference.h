@@ -27,6 +27,8 @@ void differences_fini(struct differences *);
 
 /* Has it, or had it, another content, or target? */
 bool difference_in_content(const struct difference *);
+/* Only its path and verb are known. */
+bool difference_is_evicted(const struct difference *);
 /* The content of a side; -ENODATA: not kept, or not for the caller.  Of a directory it is empty. */
 int difference_content(const struct gov_place *, const struct difference *, bool is,
     struct buf *ret);

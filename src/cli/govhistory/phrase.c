@@ -162,6 +162,10 @@ difference_print(const struct gov_place *place, const struct difference *d, FILE
 			comma = ", ";
 		}
 	}
+	if (difference_is_evicted(d)) {
+		fputs(" (details evicted)", f);
+		return;
+	}
 	if (difference_in_content(d))
 		print_content(place, d, &comma, f);
 	if (d->was == NULL || d->is == NULL)
@@ -195,6 +199,10 @@ difference_json(const struct gov_place *place, const struct difference *d)
 		gov_json_set_path(from, d->from);
 		json_object_set(o, "from", json_object_get(from, "path"));
 		json_decref(from);
+	}
+	if (difference_is_evicted(d)) {
+		json_object_set_new(o, "evicted", json_true());
+		return o;
 	}
 	if (difference_in_content(d) && difference_count(place, d, &added, &removed)) {
 		json_object_set_new(o, "added", json_integer((json_int_t)added));

@@ -25,6 +25,7 @@
 #include "ctl/ctl_internal.h"
 #include "ctl/history.h"
 #include "ctl/tell.h"
+#include "past/evicted.h"
 #include "past/past.h"
 #include "past/record.h"
 #include "tree/tree.h"
@@ -140,7 +141,7 @@ find_since(struct engine *engine, struct store_txn *txn, const char *text, uint6
 		*ret = meta.rev;
 		return true;
 	}
-	*ret = past_oldest(txn);
+	*ret = past_complete_since(txn);
 	if (strcmp(text, "oldest") == 0 || past_tag(txn, slice_str(text), ret))
 		return true;
 	*ret = 0;
@@ -154,7 +155,7 @@ find_since(struct engine *engine, struct store_txn *txn, const char *text, uint6
 static int
 find_begin(struct feed *f, struct store_txn *txn, json_t *reply)
 {
-	uint64_t oldest = past_oldest(txn), rev;
+	uint64_t oldest = past_complete_since(txn), rev;
 	struct tree_meta meta;
 	char text[200];
 
@@ -301,7 +302,7 @@ add_json(struct feed *f, json_t *o /* takes */)
 static void
 add_records(struct feed *f)
 {
-	uint64_t oldest = past_oldest(f->txn), rev;
+	uint64_t oldest = past_complete_since(f->txn), rev;
 	struct tree_meta meta;
 	json_t *o;
 

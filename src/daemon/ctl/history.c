@@ -13,6 +13,7 @@
 #include "base/hex.h"
 #include "ctl/history.h"
 #include "ctl/tell.h"
+#include "past/evicted.h"
 #include "past/follow.h"
 #include "past/past.h"
 #include "past/record.h"
@@ -110,6 +111,7 @@ static json_t *
 names_of(const struct log_query *a, struct record *r, unsigned *ret_n)
 {
 	struct touched list[2 * LIMIT_RECORD_OPS];
+	const struct record whole = *r;
 	json_t *names = json_array(), *one;
 	struct record_op op;
 	unsigned n = 0;
@@ -122,9 +124,17 @@ names_of(const struct log_query *a, struct record *r, unsigned *ret_n)
 	for (unsigned i = 0; i < n; i++) {
 		struct history_name was = {r->rev - 1, list[i].dir, list[i].name};
 		struct history_name is = {r->rev, list[i].dir, list[i].name};
+		bool evicted = history_is_evicted(a->txn, &whole, &is);
 
-		if (!concerns_path(a, r->rev, &list[i]))
+		if (!concerns_path(a, r->rev, &list[i]) && !(evicted && n == 1))
 			continue;
+		if (evicted) {
+			one = history_tell_evicted(a->sight, a->txn, &whole, &is);
+			if (one != NULL && (*ret_n)++ < a->n_names)
+				json_array_append(names, one);
+			json_decref(one);
+			continue;
+		}
 		if (!a->all && history_is_passing(a->txn, &is, is.dir == a->at.dir &&
 		    slice_eq(is.name, slice_of(a->at.name, a->at.name_len))))
 			continue;
@@ -227,8 +237,12 @@ begin_page(struct log_query *a, json_t *request, json_t *reply)
 	if (!may_ask(a, found))
 		return ctl_refuse(reply, -EACCES,
 		    "permission denied: viewing history requires read permission on the directory");
+	if (!found && past_dir_summary(a->txn, a->at.node, &(struct past_summary){0}))
+		return ctl_refuse(reply, -ENOENT, "no such path, now or in the retained history; "
+		    "part of its directory's history was evicted or not recorded");
 	if (!found)
 		return ctl_refuse(reply, -ENOENT, "no such path, now or in the retained history");
+	history_set_evicted(a->sight, a->txn, &a->at, reply);
 	if (until != 0)
 		follow_until(&a->at, past_rev_at(a->txn, until) + 1);
 	if (rev != 0)
@@ -288,6 +302,7 @@ query_revision(struct query *q, struct slice *ret_bytes)
 		set_int(reply, "rev", rev);
 	(void)tree_meta_get(txn, &meta);
 	set_int(reply, "oldest", past_oldest(txn));
+	set_int(reply, "complete", past_complete_since(txn));
 	set_int(reply, "newest", meta.rev);
 	return 0;
 }

@@ -28,6 +28,17 @@ struct history_name {
 json_t *history_tell(const struct sight *, struct store_txn *, const struct history_name *was,
     const struct history_name *is);
 
+/* history_evicted.c.  Was the state of that name before or after the record evicted? */
+struct record;
+bool history_is_evicted(struct store_txn *, const struct record *, const struct history_name *);
+/* history_tell() for such a name: each side is {"evicted":true, "node":..., "mode":...}. */
+json_t *history_tell_evicted(const struct sight *, struct store_txn *, const struct record *,
+    const struct history_name *);
+/* Adds "evicted" to the reply if records of that path are missing. */
+struct follow;
+void history_set_evicted(const struct sight *, struct store_txn *, const struct follow *,
+    json_t *reply);
+
 /* history_passing.c.  Is that name in this revision only something on the way to another
  * one?  is_asked: it is what the question was about. */
 bool history_is_passing(struct store_txn *, const struct history_name *, bool is_asked);

@@ -12,6 +12,7 @@
 #include "base/hex.h"
 #include "ctl/history.h"
 #include "ctl/tell.h"
+#include "past/evicted.h"
 #include "past/follow.h"
 #include "past/past.h"
 #include "past/record.h"
@@ -49,11 +50,45 @@ static bool
 has_node_changed(const struct compared *c, uint64_t ino)
 {
 	uint64_t old = c->from < c->to ? c->from : c->to, new = c->from + c->to - old;
-	struct attr now;
+	struct attr now, a, b;
 
 	if (tree_node_get(c->txn, ino, &now) && !S_ISDIR(now.mode) && now.attr_rev <= old)
 		return false;
-	return record_before(c->txn, ino, new + 1) > old;
+	if (record_before(c->txn, ino, new + 1) > old || past_evicted_below(c->txn, ino, old, new))
+		return true;
+	return past_is_partial(c->txn, old) && past_node_get(c->txn, old, ino, &a) &&
+	    past_node_get(c->txn, new, ino, &b) && a.attr_rev != b.attr_rev;
+}
+
+/* One retained record separates the revisions, so it names everything that differs. */
+static bool
+is_one_change(const struct compared *c, struct record *ret)
+{
+	return c->from != 0 && !c->is_new && c->to == c->from + 1 && record_get(c->txn, c->to, ret);
+}
+
+/* Could the comparison of this directory miss an entry? */
+static bool
+is_listing_evicted(const struct compared *c)
+{
+	struct record_op op;
+	struct record r;
+	bool touched = !is_one_change(c, &r) || r.n_ops > LIMIT_RECORD_OPS;
+
+	while (!touched && record_op(&r, &op))
+		touched = op.dir == c->dir || op.dir2 == c->dir;
+	return touched && (past_listing_evicted(c->txn, c->to, c->dir) ||
+	    (!c->is_new && past_listing_evicted(c->txn, c->from, c->dir)));
+}
+
+static bool
+is_entry_evicted(const struct compared *c, struct slice name, uint64_t was, uint64_t is)
+{
+	struct record r;
+
+	return ((was != 0 && past_entry_evicted(c->txn, c->from, c->dir, name)) ||
+	    (is != 0 && past_entry_evicted(c->txn, c->to, c->dir, name))) &&
+	    (was != is || !is_one_change(c, &r) || has_node_changed(c, is));
 }
 
 /* What a new file was at the older revision, by another name that nobody has now. */
@@ -107,20 +142,22 @@ add_name(const struct compared *c, struct slice name, uint64_t was, uint64_t is,
 		json_array_append_new(list, o);
 }
 
-/* Names of both revisions, in one order.  True: there are more, behind ret_last. */
-static bool
+/* Names of both revisions, in one order.  1: there are more, behind ret_last; 0; -ENODATA. */
+static int
 list_names(const struct compared *c, char ret_last[LIMIT_NAME], size_t *len, json_t *list)
 {
 	uint64_t until = clock_now_ns() + LIMIT_TURN_MS * NS_PER_MS, was, is;
 	struct slice last, a = SLICE_EMPTY, b = SLICE_EMPTY;
 	bool in_a, in_b;
 
+	if (is_listing_evicted(c))
+		return -ENODATA;
 	for (;;) {
 		last = slice_of(ret_last, *len);
 		in_a = next_at(c->txn, c->is_new ? 0 : c->from, c->dir, last, &a, &was);
 		in_b = next_at(c->txn, c->to, c->dir, last, &b, &is);
 		if (!in_a && !in_b)
-			return false;
+			return 0;
 		if (in_a && in_b && slice_cmp(a, b) < 0)
 			is = 0;
 		else if (in_a && in_b && slice_cmp(a, b) > 0)
@@ -129,9 +166,11 @@ list_names(const struct compared *c, char ret_last[LIMIT_NAME], size_t *len, jso
 			b = a;
 		*len = b.len;
 		memcpy(ret_last, b.ptr, b.len);
+		if (is_entry_evicted(c, slice_of(ret_last, *len), was, is))
+			return -ENODATA;
 		add_name(c, slice_of(ret_last, *len), was, is, list);
 		if (json_array_size(list) >= LIMIT_LOG_PAGE || clock_now_ns() > until)
-			return true;
+			return 1;
 	}
 }
 
@@ -171,6 +210,8 @@ compare_path(const struct compared *c, struct slice path, json_t *list)
 	bool in_a = find_path(c->txn, path, &was, &a), in_b = find_path(c->txn, path, &is, &b);
 	json_t *o;
 
+	if (past_path_evicted(c->txn, c->from, path) || past_path_evicted(c->txn, c->to, path))
+		return -ENODATA;
 	if (!in_a && !in_b)
 		return -ENOENT;
 	if (!in_b)
@@ -215,10 +256,14 @@ query_compare(struct query *q, struct slice *ret_bytes)
 		(void)history_get_path(request, "last", path, LIMIT_NAME, &len);
 		if (len > LIMIT_NAME)
 			err = -ENAMETOOLONG;
-		else if (list_names(&c, path, &len, list))
+		else
+			err = list_names(&c, path, &len, list);
+		if (err > 0)
 			json_set_path(reply, "last", slice_of(path, len));
 	} else if (err == 0) {
 		err = -EINVAL;
 	}
-	return err;
+	if (err == -ENODATA)
+		return ctl_refuse(reply, err, PAST_EVICTED_TEXT);
+	return err < 0 ? err : 0;
 }

@@ -19,6 +19,7 @@
 #include "base/when.h"
 #include "ctl/ctl_internal.h"
 #include "ctl/history.h"
+#include "past/evicted.h"
 #include "past/past.h"
 #include "past/versions.h"
 #include "tree/freezes.h"
@@ -203,6 +204,7 @@ past_reason(const struct sight *s, uint64_t now_ns, struct store_txn *txn,
 	uint64_t rev, dir, node;
 	struct slice last;
 	size_t len;
+	int err;
 
 	*ret = (struct reason){ .at_ns = clock_wall_ns(), .err = -ENOENT };
 	if (nothing_is_there(txn, ret))
@@ -219,8 +221,15 @@ past_reason(const struct sight *s, uint64_t now_ns, struct store_txn *txn,
 	if (rev == 0)
 		return true;
 	past_look(txn, rev);
-	if (walk_to_name(s, txn, path + len, &dir, &last, &node) != 0)
+	err = walk_to_name(s, txn, path + len, &dir, &last, &node);
+	if (err != -EACCES && (past_path_evicted(txn, rev, slice_str(path + len)) ||
+	    (err == 0 && node != 0 && past_listing_evicted(txn, rev, node)))) {
+		ret->err = -ENODATA;
+		return give_reason(ret, PAST_EVICTED_TEXT);
+	}
+	if (err != 0)
 		return false;
+	past_look(txn, rev);
 	if (node == 0)
 		return give_reason(ret, "the path did not exist at revision %" PRIu64, rev);
 	return content_reason(txn, node, ret);

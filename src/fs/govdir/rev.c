@@ -18,6 +18,7 @@
 #include "base/reason.h"
 #include "base/when.h"
 #include "govdir/govdir_internal.h"
+#include "past/evicted.h"
 #include "past/past.h"
 #include "past/record.h"
 #include "tree/tree.h"
@@ -212,6 +213,16 @@ find_entry(struct govdir *g, struct store_txn *t, uint64_t dir, const char *name
 	return true;
 }
 
+/* Why find_entry() has failed. */
+static int
+lookup_error(struct govdir *g, struct store_txn *t, uint64_t dir, const char *name)
+{
+	const struct gov_old *in = gov_is_gate(dir) ? NULL : look_back(g, t, dir);
+
+	return in != NULL && in->kind == OLD_NODE &&
+	    past_entry_evicted(t, in->rev, in->node, slice_str(name)) ? -ENODATA : -ENOENT;
+}
+
 void
 gov_old_lookup(struct govdir *g, fuse_req_t req, uint64_t dir, const char *name)
 {
@@ -219,10 +230,11 @@ gov_old_lookup(struct govdir *g, fuse_req_t req, uint64_t dir, const char *name)
 	struct fuse_entry_param e;
 	struct gov_old o;
 	bool found = find_entry(g, t, dir, name, &e, &o);
+	int err = found ? -ENFILE : lookup_error(g, t, dir, name);
 
 	store_abort(t);
 	if (!found || (gov_old_crowded(g) && gov_old_find(g, e.ino) == NULL)) {
-		reply_errno(req, found ? -ENFILE : -ENOENT);
+		reply_errno(req, err);
 		return;
 	}
 	gov_old_remember(g, &o);
@@ -291,7 +303,9 @@ gov_old_names(struct govdir *g, struct store_txn *t, const struct gov_old *in, s
 			return false;
 		walk_to(w, name);
 		past_look(t, in->rev);
-		if (o.node == 0 || !tree_node_get(t, o.node, &attr))
+		attr.mode = 0; /* an evicted entry is listed, and looking it up fails */
+		if (o.node == 0 ||
+		    (!tree_node_get(t, o.node, &attr) && !past_is_partial(t, in->rev)))
 			continue;
 		each(arg, w->last, gov_old_number(g, &o), attr.mode);
 	}
@@ -311,6 +325,8 @@ gov_old_walk(struct govdir *g, uint64_t dir, struct walk *w, gov_each_fn *each, 
 		more = each_time(g, t, each, arg);
 	else if (in != NULL && in->kind == OLD_OF)
 		more = gov_of_walk(g, t, in, w, each, arg);
+	else if (in != NULL && past_listing_evicted(t, in->rev, in->node))
+		more = -ENODATA;
 	else if (in != NULL)
 		more = gov_old_names(g, t, in, w, each, arg);
 	else if (*w->last != '\0')
@@ -335,6 +351,8 @@ may_open(struct govdir *g, fuse_req_t req, uint64_t ino)
 	else if (o != NULL)
 		err = gov_old_allows(t, o, req) ? past_content(t, o->node, &content)
 						: -EACCES;
+	if (err == 0 && o->kind == OLD_NODE && past_listing_evicted(t, o->rev, o->node))
+		err = -ENODATA;
 	if (err == -EACCES && o->node != 0)
 		reason_note(0, SLICE_EMPTY, o->node, err, "reading revision %" PRIu64 " of this "
 		    "file requires current read permission on both its old and its present path",

@@ -17,6 +17,7 @@
 #include <stdlib.h>
 
 #include "past/access.h"
+#include "past/evicted.h"
 #include "past/past.h"
 #include "past/record.h"
 #include "rules/rules.h"
@@ -44,15 +45,16 @@ static int put_all_back(struct plan *, uint64_t rev, uint64_t was, uint64_t is);
 
 /* ---- the tree as it was ---- */
 
+static int
+refuse_evicted(struct plan *p)
+{
+	return plan_refuse(p, -ENODATA, PAST_EVICTED_TEXT);
+}
+
 static bool
 node_then(struct plan *p, uint64_t rev, uint64_t ino, struct attr *ret)
 {
-	bool found;
-
-	past_look(p->txn, rev);
-	found = tree_node_get(p->txn, ino, ret);
-	past_look(p->txn, 0);
-	return found;
+	return past_node_get(p->txn, rev, ino, ret);
 }
 
 static bool
@@ -433,7 +435,7 @@ put_back(struct plan *p, uint64_t rev, struct old_name *at)
 	int err;
 
 	if (!node_then(p, rev, at->was, &at->then))
-		return 0;
+		return past_is_partial(p->txn, rev) ? refuse_evicted(p) : 0;
 	at->there = tree_lookup(p->txn, at->dir, at->name, &at->now);
 	if (at->there && (tree_life_get(p->txn, at->now.ino, &life) || is_twin(p, rev, at)))
 		return 0;
@@ -508,8 +510,11 @@ put_all_back(struct plan *p, uint64_t rev, uint64_t was, uint64_t is)
 	int err = 0;
 
 	if ((p->whole->flags & RESTORE_ALONE) ||
-	    (was == is && record_before(p->txn, is, UINT64_MAX) <= rev))
+	    (was == is && record_before(p->txn, is, UINT64_MAX) <= rev &&
+	    !past_evicted_below(p->txn, is, rev, UINT64_MAX)))
 		return 0;
+	if (past_listing_evicted(p->txn, rev, was))
+		return refuse_evicted(p);
 	while (err == 0 && next_name_then(p, rev, was, at.name, &at.name, &at.was)) {
 		err = plan_count_name(p);
 		if (err == 0)
@@ -603,6 +608,8 @@ restore_path(struct plan *p, uint64_t rev, struct slice path)
 
 	if ((p->whole->flags & RESTORE_ABSENT) && tree_lookup_path(p->txn, path) != 0)
 		return plan_refuse(p, -EEXIST, "something has that name");
+	if (past_path_evicted(p->txn, rev, path))
+		return refuse_evicted(p);
 	if ((p->whole->flags & RESTORE_ALONE) && !path_then(p, rev, path))
 		return remove_new(p, path);
 	for (;; at.dir = dir) {

@@ -7,6 +7,7 @@
 
 #include <sys/stat.h>
 
+#include "past/evicted.h"
 #include "past/follow.h"
 #include "past/past.h"
 #include "past/record.h"
@@ -39,6 +40,25 @@ component_grants(const struct past_reader *r, const struct attr *a, bool is_last
 	return past_mode_grants(r, a, (is_last ? S_IROTH : 0) | (S_ISDIR(a->mode) ? S_IXOTH : 0));
 }
 
+/* After evictions, the last retained record of a node may predate a chmod and the removal. */
+static bool
+is_removal(struct store_txn *txn, uint64_t rev, uint64_t node)
+{
+	struct record_op op;
+	struct record r;
+
+	if (!past_is_partial(txn, rev))
+		return true;
+	if (!record_get(txn, rev, &r))
+		return false;
+	while (record_op(&r, &op)) {
+		if (op.kind == CHANGE_RENAME ? op.node2 == node :
+		    (op.kind == CHANGE_UNLINK || op.kind == CHANGE_RMDIR) && op.node == node)
+			return true;
+	}
+	return r.n_ops > LIMIT_RECORD_OPS;
+}
+
 /* Moves the transaction to the last revision at which the node existed. */
 static bool
 look_at_latest(struct store_txn *txn, uint64_t node, struct attr *ret)
@@ -49,7 +69,7 @@ look_at_latest(struct store_txn *txn, uint64_t node, struct attr *ret)
 	if (tree_node_get(txn, node, ret))
 		return true;
 	removed = record_before(txn, node, UINT64_MAX);
-	if (removed == 0 || !past_has(txn, removed - 1))
+	if (removed == 0 || !past_has(txn, removed - 1) || !is_removal(txn, removed, node))
 		return false;
 	past_look(txn, removed - 1);
 	return tree_node_get(txn, node, ret);

@@ -292,18 +292,42 @@ index_note_gone(struct buf *gone, const struct record *r)
 	}
 }
 
+/* Eviction leaves some records of a block.  Finds the rows that those still need. */
+static void
+find_surviving_rows(struct store_txn *txn, const struct buf *gone, struct buf *ret)
+{
+	const struct row *rows = (const void *)gone->ptr;
+	struct record r;
+
+	for (size_t i = 0; i < gone->len / sizeof(*rows); i++) {
+		uint64_t block = rows[i].block, at = block * PAST_BLOCK - (block != 0);
+
+		if (i > 0 && rows[i - 1].block == block)
+			continue;
+		for (; record_next(txn, at, &r) && r.rev / PAST_BLOCK == block; at = r.rev)
+			index_note_gone(ret, &r);
+	}
+}
+
 void
 index_del(struct store_txn *txn, struct tree_past *past, struct buf *gone)
 {
-	struct row *rows;
-	size_t n = sort_rows(gone, &rows);
+	struct row *rows, *kept;
+	struct buf surviving;
+	size_t n, n_kept;
 
+	buf_init(&surviving, SIZE_MAX);
+	find_surviving_rows(txn, gone, &surviving);
+	n_kept = sort_rows(&surviving, &kept);
+	n = sort_rows(gone, &rows);
 	for (size_t i = 0; i < n; i++) {
-		if (i > 0 && compare_rows(&rows[i - 1], &rows[i]) == 0)
+		if ((i > 0 && compare_rows(&rows[i - 1], &rows[i]) == 0) || (n_kept > 0 &&
+		    bsearch(&rows[i], kept, n_kept, sizeof(*kept), compare_rows) != NULL))
 			continue;
 		del_row(txn, past, rows[i].ino, rows[i].block);
 		del_row(txn, past, rows[i].ino, ITSELF | rows[i].block);
 	}
+	buf_fini(&surviving);
 }
 
 /* In one block, the first old value after that revision. */

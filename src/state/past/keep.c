@@ -5,7 +5,7 @@
  * are short, and stay as long as the content that is kept longest, so that the tree is
  * whole at each revision.  What is dropped, and when, follows from commands and how long
  * the tree has lived (tree_meta): it is the same on all hosts, and no clock that jumps
- * drops anything.
+ * drops anything.  From LEVEL_EVICT on, evict.c enforces the budget.
  */
 #include "config.h"
 
@@ -15,6 +15,7 @@
 
 #include "base/duration.h"
 #include "past/past_internal.h"
+#include "past/retention.h"
 #include "tree/tree.h"
 
 /* With each command so many go that are too old: more than one can add. */
@@ -34,6 +35,10 @@ parse_keep(struct slice text, uint32_t level, struct past_keep *ret)
 	bool any = false;
 
 	*ret = (struct past_keep){.ns = LIMIT_KEEP_DAYS * DAY_NS};
+	if (level >= LEVEL_EVICT && slice_eq(text, slice_str("off"))) {
+		*ret = (struct past_keep){.off = true};
+		return true;
+	}
 	while (p < end) {
 		if (*p == ' ' || *p == ',' || *p == '\n') {
 			p++;
@@ -243,7 +248,7 @@ past_prune(struct store_txn *txn, struct tree_meta *meta, uint64_t rev, uint64_t
 
 	for (unsigned i = 0; i < DROPPED_AT_ONCE && drop_ended(txn, past, lived_ns);)
 		i++;
-	while (past->bytes > room && record_after(txn, 0) != 0)
+	while (meta->level < LEVEL_EVICT && past->bytes > room && record_after(txn, 0) != 0)
 		drop_blocks(txn, past, at_once);
 	if (rev % PAST_BLOCK != 0)
 		return;
@@ -251,6 +256,8 @@ past_prune(struct store_txn *txn, struct tree_meta *meta, uint64_t rev, uint64_t
 		if (!record_get(txn, record_last(txn, (oldest / PAST_BLOCK + 1) *
 		    PAST_BLOCK), &r) || r.lived_ns + past->keep_ns >= lived_ns)
 			break;
+		if (meta->level >= LEVEL_EVICT)
+			evict_expiring(txn, past, r.rev);
 		drop_blocks(txn, past, 0);
 	}
 }

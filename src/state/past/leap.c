@@ -32,6 +32,15 @@ past_leap(struct store_txn *txn, struct tree_meta *meta, uint64_t rev, uint64_t 
 }
 
 bool
+record_is_leap(const struct record *record)
+{
+	struct record r = *record;
+	struct record_op op;
+
+	return r.nodes.len == 0 && record_op(&r, &op) && op.kind == (enum change_kind)RECORD_LEAP;
+}
+
+bool
 past_gap(struct store_txn *txn, uint64_t rev, struct past_gap *ret)
 {
 	struct record_op op;

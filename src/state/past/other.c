@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "command/command.h"
+#include "past/evicted.h"
 #include "past/record.h"
 #include "tree/tree.h"
 
@@ -155,6 +156,28 @@ before_file(struct store_txn *txn, const struct attr *now, uint64_t named)
 	return (differs ? now->attr_rev : rev) - 1;
 }
 
+/* The last change to the entry, if its record is missing; else 0. */
+static uint64_t
+missing_last_change(struct store_txn *txn, uint64_t dir, struct slice name)
+{
+	uint64_t rev = tree_name_rev(txn, dir, name);
+	struct past_summary below;
+	struct record r;
+	struct attr a;
+
+	if (!tree_lookup(txn, dir, name, &a)) {
+		/* No entry has the empty name, so that asks for the tombstone horizon. */
+		if (rev == tree_name_rev(txn, dir, SLICE_EMPTY))
+			return 0;
+	} else if (S_ISDIR(a.mode)) {
+		return past_dir_summary(txn, a.ino, &below) &&
+		    below.last > record_before(txn, a.ino, UINT64_MAX) ? below.last : 0;
+	} else if (a.rev > rev) {
+		rev = a.rev;
+	}
+	return !record_get(txn, rev, &r) && past_entry_evicted(txn, rev - 1, dir, name) ? rev : 0;
+}
+
 uint64_t
 past_before(struct store_txn *txn, struct slice path, uint64_t found)
 {
@@ -163,13 +186,17 @@ past_before(struct store_txn *txn, struct slice path, uint64_t found)
 	struct attr a;
 	const char *name = path.ptr;
 	size_t at = path.len;
-	uint64_t dir;
+	uint64_t dir, missing;
 
 	while (at > 0 && name[at - 1] != '/')
 		at--;
 	dir = tree_lookup_path(txn, slice_of(name, at));
 	if (!path_valid(path) || !tree_meta_get(txn, &meta))
 		return 0;
+	/* Restoring that revision fails with the reason.  An older one would be the wrong undo. */
+	missing = dir == 0 ? 0 : missing_last_change(txn, dir, slice_of(name + at, path.len - at));
+	if (missing > meta.past.oldest)
+		return missing - 1;
 	if (dir == 0 || !tree_name_get(txn, dir, slice_of(name + at, path.len - at), &n) ||
 	    !tree_node_get(txn, n.ino, &a))
 		return before_end(txn, path, meta.rev, found);

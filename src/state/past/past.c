@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 
+#include "past/retention.h"
 #include "tree/tree.h"
 
 static bool past_get(struct store_txn *, uint64_t at, struct slice key, struct slice *ret);
@@ -36,6 +37,17 @@ past_name_get(struct store_txn *txn, uint64_t rev, uint64_t dir, struct slice na
 
 	past_look(txn, rev);
 	found = tree_name_get(txn, dir, name, ret);
+	past_look(txn, 0);
+	return found;
+}
+
+bool
+past_node_get(struct store_txn *txn, uint64_t rev, uint64_t ino, struct attr *ret)
+{
+	bool found;
+
+	past_look(txn, rev);
+	found = tree_node_get(txn, ino, ret);
 	past_look(txn, 0);
 	return found;
 }
@@ -109,6 +121,16 @@ node_parse(struct slice value, struct attr *ret)
 	return reader_ok(&r);
 }
 
+/* Can the directory's next known state stand in for the one that was evicted? */
+static bool
+is_stable_dir(struct store_txn *txn, uint64_t at, const struct attr *next)
+{
+	struct dir_loss loss;
+
+	return S_ISDIR(next->mode) && dir_loss_get(txn, next->ino, &loss) &&
+	    loss.stable_since != 0 && loss.stable_since <= at && at < loss.below.last;
+}
+
 static bool
 node_at(struct store_txn *txn, uint64_t at, struct slice key, struct attr *ret,
     struct slice *ret_value)
@@ -121,7 +143,9 @@ node_at(struct store_txn *txn, uint64_t at, struct slice key, struct attr *ret,
 		ret_value->len = SCHEMA_ATTR_LEN; /* what was in it is behind */
 	else if (!store_get(txn, key, ret_value))
 		return false;
-	return node_parse(*ret_value, ret) && ret->attr_rev <= at;
+	return node_parse(*ret_value, ret) &&
+	    (ret->attr_rev <= at || is_stable_dir(txn, at, ret)) &&
+	    !hole_covers(txn, ret->ino, HOLE_NODE, at);
 }
 
 bool
@@ -149,6 +173,25 @@ name_at(struct store_txn *txn, uint64_t at, struct slice key, struct slice *ret)
 	return store_get(txn, key, ret) && is_name_at(txn, at, *ret);
 }
 
+/* A record may hold a node twice, the second time with its content. */
+static void
+find_content(struct store_txn *txn, uint64_t ino, uint64_t rev, struct slice *ret)
+{
+	struct slice value;
+	struct reader in;
+	struct record r;
+	uint64_t of;
+
+	if (!record_get(txn, rev, &r))
+		return;
+	for (reader_init(&in, r.values); record_value_next(&in, &of, &value);) {
+		if (of == ino && value.len > SCHEMA_ATTR_LEN) {
+			*ret = value;
+			return;
+		}
+	}
+}
+
 /* Of the version that the node had: of that one alone. */
 static bool
 content_at(struct store_txn *txn, uint64_t at, struct slice key, struct slice *ret)
@@ -162,10 +205,17 @@ content_at(struct store_txn *txn, uint64_t at, struct slice key, struct slice *r
 	    !node_at(txn, at, schema_prefix(&k, FAMILY_NODE, 1, ino, 0), &then, &value) ||
 	    then.size == 0)
 		return false;
-	if (index_node_after(txn, ino, at, true, &value, &rev)) {
-		*ret = slice_of((const uint8_t *)value.ptr + SCHEMA_ATTR_LEN,
-		    value.len - SCHEMA_ATTR_LEN);
-		return node_parse(value, &now) && now.rev == then.rev;
+	/* A busy file has many records without content: stop at the first newer version. */
+	for (rev = at; index_node_after(txn, ino, rev, false, &value, &rev);) {
+		if (value.len == SCHEMA_ATTR_LEN)
+			find_content(txn, ino, rev, &value);
+		if (!node_parse(value, &now) || now.rev > then.rev)
+			return false;
+		if (value.len > SCHEMA_ATTR_LEN) {
+			*ret = slice_of((const uint8_t *)value.ptr + SCHEMA_ATTR_LEN,
+			    value.len - SCHEMA_ATTR_LEN);
+			return now.rev == then.rev;
+		}
 	}
 	return tree_node_get(txn, ino, &now) && now.rev == then.rev &&
 	    store_get(txn, key, ret);
@@ -330,13 +380,15 @@ past_oldest(struct store_txn *txn)
 bool
 past_size(struct store_txn *txn, struct past_size *ret)
 {
+	struct retention state;
 	struct tree_meta meta;
 
 	if (!tree_meta_get(txn, &meta) || meta.past.oldest == 0)
 		return false;
+	retention_get(txn, &state);
 	*ret = (struct past_size){.oldest = meta.past.oldest,
 	    .oldest_ns = meta.past.oldest_ns, .bytes = meta.past.bytes,
-	    .room = meta.settings.tree_bytes / LIMIT_PAST_PART};
+	    .room = retention_budget(&state, &meta)};
 	return true;
 }
 
@@ -378,8 +430,8 @@ past_content(struct store_txn *txn, uint64_t ino, struct slice *ret)
 	struct attr a;
 
 	*ret = tree_content(txn, ino);
-	return ret->len == 0 && tree_node_get(txn, ino, &a) && a.size != 0 &&
-	    !S_ISDIR(a.mode) ? -ENODATA : 0;
+	return ret->len == 0 && (!tree_node_get(txn, ino, &a) ||
+	    (a.size != 0 && !S_ISDIR(a.mode))) ? -ENODATA : 0;
 }
 
 bool

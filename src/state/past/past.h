@@ -7,7 +7,7 @@
  * that reads the tree reads the past unchanged.
  *
  * What came without a record, as all that has a lifetime, isn't there when one looks at
- * a revision before its newest change.
+ * a revision before its newest change.  Neither is what was evicted: see evicted.h.
  */
 #ifndef PAST_PAST_H
 #define PAST_PAST_H
@@ -23,6 +23,9 @@ void past_look(struct store_txn *, uint64_t rev);
 struct tree_name;
 bool past_name_get(struct store_txn *, uint64_t rev, uint64_t dir, struct slice name,
     struct tree_name *ret);
+/* The same for tree_node_get(). */
+struct attr;
+bool past_node_get(struct store_txn *, uint64_t rev, uint64_t ino, struct attr *ret);
 /* The next name in a directory that something has, or had at any time, and what it was after
  * that revision; 0: nothing.  Who looks at that one alone may have to pass a million newer
  * names at once.  The transaction shows the present. */

@@ -62,6 +62,12 @@ void record_annotate(struct store_txn *, struct tree_past *, uint64_t rev,
     struct slice message);
 /* It loses what was in a file. */
 void record_strip(struct store_txn *, struct tree_past *, uint64_t rev, uint64_t ino);
+/* It loses all its contents.  Unlike the two above, this leaves the ledger to the caller. */
+void record_strip_all(struct store_txn *, struct tree_past *, uint64_t rev);
+/* Deletes the old values of a record's `keys`, which must not point into the store. */
+void record_del_rows(struct store_txn *, struct tree_past *, uint64_t rev, struct slice keys);
+/* leap.c */
+bool record_is_leap(const struct record *);
 /* With all that was kept for it, but what is left to index_del(). */
 void record_del(struct store_txn *, struct tree_past *, uint64_t rev, struct buf *gone);
 
@@ -70,6 +76,7 @@ struct past_keep {
 	uint64_t ns;	   /* 0: no content at all */
 	uint64_t versions; /* of a file; 0: any number */
 	uint64_t bytes;	   /* of a file's old versions; 0: any */
+	bool off;	   /* no records either */
 };
 /* That of a directory and those above it: the first gov.keep.  False: there is none. */
 bool past_keep_of(struct store_txn *, struct slice dirs, struct past_keep *ret);

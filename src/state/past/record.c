@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 
+#include "past/retention.h"
 #include "tree/tree.h"
 
 enum { BIT_ASIDE = 1 };
@@ -174,20 +175,48 @@ replace_record(struct store_txn *txn, struct tree_past *past, const struct recor
 	buf_fini(&b);
 }
 
+/* A record is about to change its size.  True: it has left the ledger, until recharge(). */
+static bool
+discharge(struct ledger *l, struct store_txn *txn, uint64_t rev)
+{
+	struct record r;
+
+	ledger_open(l, txn);
+	if (rev > l->state.charged || !record_get(txn, rev, &r))
+		return false;
+	ledger_remove(l, &r);
+	return true;
+}
+
+static void
+recharge(struct ledger *l, uint64_t rev)
+{
+	struct record r;
+
+	if (record_get(l->txn, rev, &r))
+		ledger_add(l, &r);
+	ledger_close(l);
+}
+
 void
 record_annotate(struct store_txn *txn, struct tree_past *past, uint64_t rev,
     struct slice message)
 {
+	struct ledger ledger;
+	bool charged = discharge(&ledger, txn, rev);
 	struct record r;
 
-	if (!record_get(txn, rev, &r))
-		return;
-	r.message = message;
-	replace_record(txn, past, &r);
+	if (record_get(txn, rev, &r)) {
+		r.message = message;
+		replace_record(txn, past, &r);
+	}
+	if (charged)
+		recharge(&ledger, rev);
 }
 
-void
-record_strip(struct store_txn *txn, struct tree_past *past, uint64_t rev, uint64_t ino)
+/* ino 0: of all files. */
+static void
+strip_contents(struct store_txn *txn, struct tree_past *past, uint64_t rev, uint64_t ino)
 {
 	struct slice value;
 	struct reader old;
@@ -199,7 +228,7 @@ record_strip(struct store_txn *txn, struct tree_past *past, uint64_t rev, uint64
 		return;
 	buf_init(&values, SIZE_MAX);
 	for (reader_init(&old, r.values); record_value_next(&old, &of, &value);) {
-		if (of == ino && value.len > SCHEMA_ATTR_LEN)
+		if ((ino == 0 || of == ino) && value.len > SCHEMA_ATTR_LEN)
 			value.len = SCHEMA_ATTR_LEN;
 		record_value_put(&values, of, value, SLICE_EMPTY);
 	}
@@ -208,6 +237,23 @@ record_strip(struct store_txn *txn, struct tree_past *past, uint64_t rev, uint64
 	r.values = buf_slice(&values);
 	replace_record(txn, past, &r);
 	buf_fini(&values);
+}
+
+void
+record_strip(struct store_txn *txn, struct tree_past *past, uint64_t rev, uint64_t ino)
+{
+	struct ledger ledger;
+	bool charged = discharge(&ledger, txn, rev);
+
+	strip_contents(txn, past, rev, ino);
+	if (charged)
+		recharge(&ledger, rev);
+}
+
+void
+record_strip_all(struct store_txn *txn, struct tree_past *past, uint64_t rev)
+{
+	strip_contents(txn, past, rev, 0);
 }
 
 static void
@@ -221,6 +267,15 @@ drop_row(struct store_txn *txn, struct tree_past *past, struct slice key, uint64
 		return;
 	past->bytes -= row.len + value.len + PAST_ROW;
 	store_del(txn, row);
+}
+
+void
+record_del_rows(struct store_txn *txn, struct tree_past *past, uint64_t rev, struct slice keys)
+{
+	struct reader in;
+
+	for (reader_init(&in, keys); reader_left(&in) > 0 && reader_ok(&in);)
+		drop_row(txn, past, reader_slice16(&in, STORE_KEY_MAX), rev);
 }
 
 /* What leads to other rows is copied first, since the store moves; not its old contents, of
@@ -250,8 +305,7 @@ record_del(struct store_txn *txn, struct tree_past *past, uint64_t rev, struct b
 		abort();
 	past->bytes -= key.len + value.len + PAST_ROW;
 	store_del(txn, key);
-	for (reader_init(&in, buf_slice(&keys)); reader_left(&in) > 0 && reader_ok(&in);)
-		drop_row(txn, past, reader_slice16(&in, STORE_KEY_MAX), rev);
+	record_del_rows(txn, past, rev, buf_slice(&keys));
 	/* It counts among the versions of each file. */
 	for (reader_init(&in, buf_slice(&inos)); reader_left(&in) > 0;)
 		schema_del(txn, FAMILY_PAST_SIZE, reader_u64(&in), rev);

@@ -12,6 +12,7 @@
 
 #include "base/container.h"
 #include "past/past_internal.h"
+#include "past/retention.h"
 #include "tree/tree.h"
 
 /* So many saved keys are compared with each new one; of more the store is asked. */
@@ -443,6 +444,31 @@ find_nodes(struct recorder *r, const struct outcome *out, struct buf *ret)
 	ret->len = n * sizeof(*nodes);
 }
 
+static bool
+is_off(struct recorder *r, uint64_t dir)
+{
+	struct past_keep keep;
+
+	return past_keep_of(r->txn, dirs_above(r, dir), &keep) && keep.off;
+}
+
+/* Is all of the change below gov.keep=off?  A hard link may lead out of such a directory. */
+static bool
+is_unrecorded(struct recorder *r, const struct outcome *out)
+{
+	for (unsigned i = 0; i < out->n_changes; i++) {
+		const struct change *ch = &out->changes[i];
+
+		if (ch->kind == CHANGE_GRANT || ch->kind == CHANGE_LOCKS)
+			continue;
+		if (!is_off(r, ch->dir) || (ch->dir2 != 0 && !is_off(r, ch->dir2)) ||
+		    (!S_ISDIR(ch->attr.mode) && (ch->old.nlink > 1 || ch->attr.nlink > 1)) ||
+		    (!S_ISDIR(ch->old2.mode) && ch->old2.nlink > 1))
+			return false;
+	}
+	return true;
+}
+
 void
 recorder_end(struct recorder *r, const struct command *c, const char *message,
     const struct outcome *out, uint64_t now_ns, uint64_t lived_ns, struct tree_meta *meta)
@@ -451,6 +477,7 @@ recorder_end(struct recorder *r, const struct command *c, const char *message,
 	    .host = c->stamp.host, .uid = c->stamp.uid, .user = c->stamp.author.user,
 	    .program = c->stamp.author.program, .message = c->stamp.author.message,
 	    .trace = c->stamp.author.trace};
+	const uint64_t bytes_before = meta->past.bytes;
 	struct tree_session session;
 	struct buf nodes, ops;
 
@@ -474,10 +501,19 @@ recorder_end(struct recorder *r, const struct command *c, const char *message,
 		record.keys = buf_slice(&r->keys);
 		record.values = buf_slice(&r->values);
 		record.nodes = buf_slice(&nodes);
-		record_put(r->txn, meta, &record, buf_slice(&ops));
-		limit_contents(r, &meta->past, lived_ns);
+		reader_init(&record.ops, buf_slice(&ops));
+		if (meta->level >= LEVEL_EVICT && !record_has_content(&record) &&
+		    is_unrecorded(r, out)) {
+			evict_unrecorded(r->txn, &meta->past, &record);
+		} else {
+			record_put(r->txn, meta, &record, buf_slice(&ops));
+			limit_contents(r, &meta->past, lived_ns);
+		}
 	}
 	past_prune(r->txn, meta, r->rev, lived_ns);
+	if (meta->level >= LEVEL_EVICT)
+		evict_step(r->txn, meta, now_ns,
+		    meta->past.bytes > bytes_before ? meta->past.bytes - bytes_before : 0);
 	buf_fini(&ops);
 	buf_fini(&nodes);
 	buf_fini(&r->values);

@@ -46,6 +46,8 @@ void past_leap(struct store_txn *, struct tree_meta *meta, uint64_t rev, uint64_
 /* note, tag and forget.  0, or -errno and a sentence. */
 int past_change(struct store_txn *, const struct command *, struct tree_meta *,
     const char **ret_why);
+/* From LEVEL_EVICT on.  0 bytes: keep the present budget, whatever becomes of the quota. */
+void past_set_budget(struct store_txn *, const struct tree_meta *, uint64_t bytes);
 /* What gov.keep may say. */
 bool past_keep_valid(struct slice text, uint32_t level);
 
