@@ -79,6 +79,7 @@ static const struct {
 	{"propose", ".sr.f"},
 	{"review", ".s..."},
 	{"reinstate", ".sr.f"},
+	{"quota", "..rr."},
 };
 
 static struct store_txn *txn;

@@ -8,7 +8,8 @@
 #include "govcommon/govcommon.h"
 
 extern const struct cmd cmd_apply, cmd_approve, cmd_blame, cmd_confirm, cmd_diff, cmd_edit,
-    cmd_forget, cmd_log, cmd_note, cmd_proposals, cmd_reject, cmd_show, cmd_tag, cmd_undelete;
+    cmd_forget, cmd_log, cmd_note, cmd_proposals, cmd_quota, cmd_reject, cmd_show, cmd_tag,
+    cmd_undelete;
 
 /* cmd_show.c: the newest change of a path ("": of all) up to a revision (0: now), as the
  * daemon tells it; all: also what was only on the way.  NULL: there is none, which has

@@ -9,6 +9,7 @@ libcli_a_SOURCES += \
 	src/cli/govhistory/cmd_log.c \
 	src/cli/govhistory/cmd_note.c \
 	src/cli/govhistory/cmd_proposals.c \
+	src/cli/govhistory/cmd_quota.c \
 	src/cli/govhistory/cmd_show.c \
 	src/cli/govhistory/cmd_tag.c \
 	src/cli/govhistory/cmd_undelete.c \

@@ -15,11 +15,9 @@
 #include "base/clock.h"
 #include "base/wording.h"
 #include "net/net.h"
+#include "status/capacity.h"
 #include "status/monitor_internal.h"
 #include "tree/rules.h"
-
-/* What is worth a warning: percent of the tree that are left. */
-enum { LEFT_PERCENT = 10 };
 
 enum level { WARNING, CRITICAL };
 
@@ -54,7 +52,7 @@ add_alarm(struct health *h, enum level level, const char *code, const char *host
 	if (alarms_get(h->found, a->name) != NULL)
 		return;
 	h->found->n++;
-	h->found->generation += was == NULL;
+	h->found->generation += was == NULL || was->critical != a->critical;
 }
 
 const char *
@@ -251,20 +249,21 @@ look_others_disks(struct health *h)
 static void
 look_quota(struct health *h)
 {
-	const uint64_t most = 100 - LEFT_PERCENT;
-	struct tree_meta m;
+	struct store_txn *txn = h->survey->txn;
+	char text[CAPACITY_TEXT];
+	bool full;
 
-	if (!tree_meta_get(h->survey->txn, &m))
-		return;
-	if (m.bytes > m.settings.tree_bytes / 100 * most ||
-	    m.n_inodes > m.settings.tree_inodes / 100 * most)
-		add_alarm(h, WARNING, "tree-full", "",
-		    "delete files that are no longer needed; writes fail once the quota is reached",
-		    "the cluster's quota is nearly used up: %llu of %llu MiB, and %llu of %llu "
-		    "files",
-		    (unsigned long long)m.bytes >> 20,
-		    (unsigned long long)m.settings.tree_bytes >> 20,
-		    (unsigned long long)m.n_inodes, (unsigned long long)m.settings.tree_inodes);
+	if (capacity_tree(txn, &full, text))
+		add_alarm(h, full ? CRITICAL : WARNING, "tree-full", "",
+		    "run 'gov quota' to see usage by directory; delete files, or raise the quota "
+		    "with its --bytes or --files option", "%s", text);
+	if (capacity_directories(txn, text))
+		add_alarm(h, WARNING, "quota", "", "delete files, or raise the quota with "
+		    "'gov quota DIR --bytes SIZE --files N'", "%s", text);
+	if (capacity_history(txn, h->survey->time_ns, text))
+		add_alarm(h, WARNING, "history-evicted", "", "raise the budget with 'gov quota "
+		    "--history SIZE', or set gov.keep on the busy directory to a shorter time or "
+		    "to off", "%s", text);
 }
 
 /* The copy has lost the cluster, and says so itself. */

@@ -145,6 +145,10 @@ void set_remedy(json_t *, const struct engine_status *);
 /* What is said there, as a line (base/line.h); "" if nothing. */
 void get_line(const json_t *request, const char *key, char *ret, size_t size);
 
+/* quota.c */
+int answer_quota(struct ctl_client *, json_t *request, json_t *reply);
+query_fn query_usage;
+
 /* steer.c */
 int answer_break(struct ctl_client *, json_t *request, json_t *reply);
 int answer_confirm(struct ctl_client *, json_t *request, json_t *reply);

@@ -17,6 +17,7 @@ libdaemon_a_SOURCES += \
 	src/daemon/ctl/member.c \
 	src/daemon/ctl/places.c \
 	src/daemon/ctl/query.c \
+	src/daemon/ctl/quota.c \
 	src/daemon/ctl/sight.c \
 	src/daemon/ctl/sight.h \
 	src/daemon/ctl/tell.c \

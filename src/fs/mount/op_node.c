@@ -249,10 +249,13 @@ op_statfs(fuse_req_t req, fuse_ino_t ino)
 	tree_meta_get(t, &meta);
 	store_abort(t);
 	st.f_bsize = st.f_frsize = 4096;
-	st.f_blocks = LIMIT_TREE_BYTES / 4096;
-	st.f_bfree = st.f_bavail = st.f_blocks - (meta.bytes + 4095) / 4096;
-	st.f_files = LIMIT_TREE_INODES;
-	st.f_ffree = st.f_favail = st.f_files - meta.n_inodes;
+	st.f_blocks = meta.settings.tree_bytes / 4096;
+	st.f_files = meta.settings.tree_inodes;
+	/* Root's reserve lies beyond the quota. */
+	if (meta.bytes < meta.settings.tree_bytes)
+		st.f_bfree = st.f_bavail = (meta.settings.tree_bytes - meta.bytes) / 4096;
+	if (meta.n_inodes < st.f_files)
+		st.f_ffree = st.f_favail = st.f_files - meta.n_inodes;
 	st.f_namemax = LIMIT_NAME;
 	fuse_reply_statfs(req, &st);
 }

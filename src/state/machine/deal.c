@@ -18,6 +18,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/limits_history.h"
 #include "machine/keys.h"
 
 /* Files beside no key that go with its directory: what editors have left there. */
@@ -89,10 +90,12 @@ deal_carry_out(struct machine_step *s)
 	for (reader_init(&r, d.whole->data); err == 0 && deal_next(&r, &item) > 0;) {
 		s->item = item.what == DEAL_GUARD ? 0 : ++n;
 		s->housekeeping = step_level(s, LEVEL_ZNODE) && is_housekeeping(&item);
+		s->ephemeral = item.what == DEAL_CREATE && item.lease.len != 0 &&
+		    item.value.len <= LIMIT_LOCK_FILE_BYTES;
 		err = item.what == DEAL_OPEN ? open_space(&d) : handlers[item.what](&d, &item);
 	}
 	s->item = 0;
-	s->housekeeping = false;
+	s->housekeeping = s->ephemeral = false;
 	return err;
 }
 

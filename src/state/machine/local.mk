@@ -13,6 +13,7 @@ libstate_a_SOURCES += \
 	src/state/machine/machine.c src/state/machine/machine.h \
 	src/state/machine/member.c \
 	src/state/machine/proposal.c \
+	src/state/machine/quota.c src/state/machine/quota.h \
 	src/state/machine/rename.c \
 	src/state/machine/rules.c src/state/machine/rules.h \
 	src/state/machine/session.c \

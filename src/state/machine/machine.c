@@ -17,6 +17,7 @@
 #include "machine/keys.h"
 #include "machine/life.h"
 #include "machine/lock.h"
+#include "machine/quota.h"
 #include "machine/rules.h"
 #include "machine/step.h"
 #include "machine/trial.h"
@@ -195,6 +196,7 @@ static int (*const handlers[])(struct machine_step *) = {
 	[COMMAND_tag] = member_change,
 	[COMMAND_forget] = member_change,
 	[COMMAND_leap] = member_change,
+	[COMMAND_quota] = quota_set,
 	[COMMAND_freeze] = steer,
 	[COMMAND_thaw] = steer,
 	[COMMAND_lock_break] = steer,

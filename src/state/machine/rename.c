@@ -11,6 +11,7 @@
 #include "machine/keys.h"
 #include "machine/life.h"
 #include "machine/machine.h"
+#include "machine/quota.h"
 #include "machine/step.h"
 
 /* One of the two names that a rename is about. */
@@ -61,6 +62,10 @@ dir_rename(struct machine_step *s)
 		err = is_possible(s, &from, &to);
 	if (err == 0)
 		err = lives_may_move(s, &from, &to);
+	if (err == 0)
+		err = quota_may_move(s, &from.old, c->dir, c->dir2, to.old.ino);
+	if (err == 0 && is_exchange(s))
+		err = quota_may_move(s, &to.old, c->dir2, c->dir, from.old.ino);
 	if (err != 0)
 		return err;
 	apply_names(s, &from, &to);

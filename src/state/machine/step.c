@@ -14,6 +14,7 @@
 
 #include "base/duration.h"
 #include "machine/machine.h"
+#include "machine/quota.h"
 #include "tree/rules.h"
 
 static void remove_node(struct machine_step *, const struct attr *);
@@ -140,10 +141,11 @@ step_may_be_born(struct machine_step *s)
 		return step_refuse(s,
 		    s->c->kind == COMMAND_birth ? -EEXIST : -EINVAL,
 		    "the inode number is in use");
-	if (s->meta.n_inodes >= s->meta.settings.tree_inodes)
+	if (s->meta.n_inodes >= s->meta.settings.tree_inodes &&
+	    s->meta.n_inodes >= quota_with_reserve(s, s->meta.settings.tree_inodes))
 		return step_refuse(s, -EDQUOT,
 		    "the cluster's inode quota is used up; delete files that are no longer needed");
-	return 0;
+	return quota_may_create(s);
 }
 
 struct attr
@@ -266,11 +268,13 @@ step_bytes(struct machine_step *s, uint64_t old_size, uint64_t new_size)
 
 	if (new_size <= old_size)
 		return 0;
+	if (s->meta.bytes + (new_size - old_size) > quota)
+		quota = quota_with_reserve(s, quota);
 	if (s->meta.bytes > quota ||
 	    new_size - old_size > quota - s->meta.bytes)
 		return step_refuse(s, -ENOSPC,
 		    "the cluster's size quota is used up; delete files that are no longer needed");
-	return 0;
+	return quota_may_grow(s, new_size - old_size);
 }
 
 uint32_t

@@ -35,6 +35,7 @@ struct machine_step {
 	unsigned item;		/* of a deal, that is carried out; 0 */
 	struct slice dealt;	/* the path of a key that the deal has told of itself */
 	bool housekeeping;	/* a gateway's own files: no rule or quota applies */
+	bool ephemeral;		/* the deal's item creates a small ephemeral key: a lock */
 	bool adopts;		/* a directory has come whose names are to be keys */
 	unsigned n_adopted;	/* names that were looked at for that */
 };

@@ -5,6 +5,7 @@
 
 #include "tree/tree.h"
 
+#include "tree/quotas.h"
 #include "tree/schema.h"
 
 bool
@@ -22,17 +23,21 @@ void
 tree_xattr_put(struct store_txn *txn, uint64_t ino, struct slice name,
     struct slice value)
 {
+	uint64_t before = tree_quota_before(txn, ino);
 	struct key k;
 
 	store_put(txn, schema_key(&k, FAMILY_XATTR, ino, 0, name), value);
+	tree_quota_after(txn, ino, before);
 }
 
 void
 tree_xattr_del(struct store_txn *txn, uint64_t ino, struct slice name)
 {
+	uint64_t before = tree_quota_before(txn, ino);
 	struct key k;
 
 	store_del(txn, schema_key(&k, FAMILY_XATTR, ino, 0, name));
+	tree_quota_after(txn, ino, before);
 }
 
 bool

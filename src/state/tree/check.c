@@ -25,6 +25,7 @@
 #include <stdio.h>
 
 #include "tree/keys.h"
+#include "tree/quotas.h"
 #include "tree/schema.h"
 
 struct tree_tally {
@@ -76,6 +77,7 @@ tree_check(struct store_txn *txn, char *ret_why, size_t why_len)
 		tree_check_locks(txn, &f);
 	tree_check_keys(txn, &f);
 	tree_check_rules(txn, &f);
+	tree_check_quotas(txn, &f);
 	return f.bad ? -EUCLEAN : 0;
 }
 

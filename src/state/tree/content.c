@@ -7,6 +7,7 @@
 
 #include "tree/tree.h"
 
+#include "tree/quotas.h"
 #include "tree/schema.h"
 
 struct slice
@@ -20,17 +21,19 @@ tree_content(struct store_txn *txn, uint64_t ino)
 void
 tree_content_put(struct store_txn *txn, uint64_t ino, struct slice content)
 {
+	uint64_t before = tree_quota_before(txn, ino);
 	struct key k;
 
 	if (content.len == 0)
-		tree_content_del(txn, ino);
+		schema_del(txn, FAMILY_CONTENT, ino, 0);
 	else
 		store_put(txn, schema_prefix(&k, FAMILY_CONTENT, 1, ino, 0),
 		    content);
+	tree_quota_after(txn, ino, before);
 }
 
 void
 tree_content_del(struct store_txn *txn, uint64_t ino)
 {
-	schema_del(txn, FAMILY_CONTENT, ino, 0);
+	tree_content_put(txn, ino, SLICE_EMPTY);
 }

@@ -15,6 +15,7 @@
 #include <assert.h>
 
 #include "command/command.h"
+#include "tree/quotas.h"
 #include "tree/schema.h"
 
 struct tombs {
@@ -85,7 +86,7 @@ tree_name_put(struct store_txn *txn, uint64_t dir, struct slice name,
 {
 	uint8_t bytes[NAME_LEN];
 	struct buf b = schema_value(bytes, sizeof(bytes));
-	struct tree_name old;
+	struct tree_name old = {0};
 	struct key k;
 
 	if (!tree_name_get(txn, dir, name, &old)) {
@@ -100,6 +101,9 @@ tree_name_put(struct store_txn *txn, uint64_t dir, struct slice name,
 	store_put(txn, schema_key(&k, FAMILY_NAME, dir, 0, name),
 	    buf_slice(&b));
 	backlink_put(txn, n->ino, dir, name);
+	if (old.ino != 0)
+		tree_quota_named(txn, dir, old.ino, -1);
+	tree_quota_named(txn, dir, n->ino, 1);
 }
 
 void
@@ -115,6 +119,7 @@ tree_name_del(struct store_txn *txn, uint64_t dir, struct slice name,
 	store_del(txn, schema_key(&k, FAMILY_NAME, dir, 0, name));
 	tree_name_life_del(txn, dir, name);
 	tomb_add(txn, dir, name, rev);
+	tree_quota_named(txn, dir, old.ino, -1);
 }
 
 uint64_t

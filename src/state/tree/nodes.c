@@ -7,6 +7,7 @@
 
 #include <assert.h>
 
+#include "tree/quotas.h"
 #include "tree/schema.h"
 
 bool
@@ -39,4 +40,5 @@ void
 tree_node_del(struct store_txn *txn, uint64_t ino)
 {
 	schema_del(txn, FAMILY_NODE, ino, 0);
+	tree_quota_del(txn, ino);
 }
