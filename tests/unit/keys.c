@@ -36,6 +36,7 @@ static struct random chance;
 static uint64_t range, seq, n_inos, clock_ns, n_unanswered;
 static unsigned n_events[KEY_UNFINISHED + 1], n_deals, n_refused, n_aside, n_leased;
 static char wrong[512];
+static bool keeps_counters, may_skip; /* from LEVEL_ZNODE on, a restore may skip versions */
 
 #define WRONG(...) (wrong[0] == '\0' ? (void)snprintf(wrong, sizeof(wrong), __VA_ARGS__) : (void)0)
 
@@ -72,7 +73,8 @@ take_event(const struct key_event *e, uint64_t rev)
 		k = memset(&mirror[n_seen++], 0, sizeof(*k));
 		strcpy(k->path, path);
 	} else if (e->kind != KEY_DELETED && (e->facts.created != k->facts.created ||
-	    e->facts.version != k->facts.version + (e->kind == KEY_MODIFIED))) {
+	    e->facts.version < k->facts.version + (e->kind == KEY_MODIFIED) ||
+	    (e->facts.version > k->facts.version + (e->kind == KEY_MODIFIED) && !may_skip))) {
 		WRONG("%s is not the next version of itself", path);
 	}
 	if (e->kind <= KEY_MODIFIED && e->facts.modified != rev)
@@ -144,6 +146,7 @@ apply(struct command *c)
 	n_inos += LIMIT_BATCHED;
 	if (!command_valid(c))
 		return -EINVAL;
+	may_skip = keeps_counters && c->kind == COMMAND_restore;
 	machine_apply(txn, c, clock_ns += 10, &out);
 	for (reader_init(&r, buf_slice(&out.keys)); key_event_next(&r, &e) > 0;)
 		take_event(&e, out.rev);
@@ -269,6 +272,7 @@ begin(uint32_t level)
 	txn = store_begin(store, STORE_WRITE);
 	machine_apply(txn, &open, clock_ns += 10, &out);
 	range = out.value;
+	keeps_counters = level >= LEVEL_ZNODE;
 	seq = n_inos = n_seen = 0;
 	outcome_fini(&out);
 	machine_apply(txn, &(const struct command){.kind = COMMAND_level, .size = level},
@@ -342,6 +346,8 @@ main(int argc, char **argv)
 	ok(n_deals == 0 && n_events[KEY_CREATED] == 0, "below its level there is no deal, and no key");
 	for (int i = 0; i < rounds && wrong[0] == '\0'; i++)
 		play(first + (uint64_t)i, LEVEL_DEAL);
+	for (int i = 0; i <= rounds / 3 && wrong[0] == '\0'; i++)
+		play(first + (uint64_t)i, LEVEL_ZNODE);
 	ok(wrong[0] == '\0', "Z2: keys are what their files are, and what the events say");
 	diag("%u deals, %u refused; created %u, modified %u, labelled %u, deleted %u", n_deals,
 	    n_refused, n_events[KEY_CREATED], n_events[KEY_MODIFIED], n_events[KEY_LABELLED],
