@@ -452,6 +452,20 @@ is_zookeepers(const struct remote *r, const char *path)
 	return strcmp(r->root[0] == '\0' ? path : r->root, "/zookeeper") == 0;
 }
 
+/* Would --delete remove this znode of the destination? */
+static bool
+is_removable(struct mirror *m, const char *path)
+{
+	struct jute_stat stat;
+	struct reader answer;
+
+	buf_u8(remote_ask(&m->to, OP_EXISTS, path), false);
+	if (remote_answer(&m->to, &answer) != ZK_OK)
+		return false;
+	jute_stat(&answer, &stat);
+	return stat.owner == 0 && !is_zookeepers(&m->to, path);
+}
+
 static void
 mirror_children(struct mirror *m, const char *path, const struct node *from,
     const struct node *to, enum mirror_depth depth)
@@ -472,7 +486,7 @@ mirror_children(struct mirror *m, const char *path, const struct node *from,
 		if (m->deletes || !from->exists || journal_has(m->journal, below))
 			mirror_path(m, below, MIRROR_ALL);
 		else
-			m->n_extra += !is_zookeepers(&m->to, below);
+			m->n_extra += is_removable(m, below);
 		free(below);
 	}
 }
