@@ -87,6 +87,11 @@ restore_paths(struct mount *m, fuse_req_t req, const struct govfs_restore *asked
 {
 	struct command c = {.kind = COMMAND_restore, .flags = asked->flags};
 
+	/* Older hosts could not decode the command. */
+	if ((c.flags & RESTORE_EXPECT) && !requests_know(m->rq, LEVEL_RESTORE_EXPECT)) {
+		reply_restore(req, -EOPNOTSUPP, 0, "a conditional restore needs feature level 9");
+		return;
+	}
 	if (asked->len <= sizeof(asked->paths))
 		c.data = slice_of(asked->paths, asked->len);
 	batch_submit(m, req, &c);

@@ -178,7 +178,7 @@ flags_allowed(enum command_kind kind)
 	case COMMAND_unlock:
 		return LOCK_FLOCK | UNLOCK_HANDLE | UNLOCK_OWNER;
 	case COMMAND_restore:
-		return RESTORE_ABSENT | RESTORE_ALONE;
+		return RESTORE_ABSENT | RESTORE_ALONE | RESTORE_EXPECT;
 	case COMMAND_trial:
 	case COMMAND_propose:
 		return TRIAL_TEMPORARY;

@@ -636,6 +636,40 @@ is_of_hosts(struct slice path)
 	return slice_eq(path, slice_str("nodes")) || slice_begins(path, "nodes/");
 }
 
+static bool
+has_changed_since(struct plan *p, uint64_t rev, struct slice path)
+{
+	uint64_t was, is = tree_lookup_path(p->txn, path);
+	struct attr a;
+
+	past_look(p->txn, rev);
+	was = tree_lookup_path(p->txn, path);
+	past_look(p->txn, 0);
+	if (was != is || !tree_node_get(p->txn, is, &a))
+		return was != is;
+	return S_ISDIR(a.mode) ? record_before(p->txn, is, UINT64_MAX) > rev ||
+	    past_evicted_below(p->txn, is, rev, UINT64_MAX) :
+	    a.rev > rev || a.attr_rev > rev;
+}
+
+/* Checks the precondition that comes before each path under RESTORE_EXPECT. */
+static int
+take_precondition(struct plan *p, struct reader *r)
+{
+	struct tree_meta meta;
+	struct slice path;
+	uint64_t rev;
+
+	if (!(p->whole->flags & RESTORE_EXPECT) || restore_next(r, &rev, &path) <= 0)
+		return 0;
+	if (!tree_meta_get(p->txn, &meta) || meta.level < LEVEL_RESTORE_EXPECT)
+		return plan_refuse(p, -EOPNOTSUPP, "a conditional restore needs feature level 9");
+	if (!past_has(p->txn, rev) || has_changed_since(p, rev, path))
+		return plan_refuse(p, -ESTALE, "not restored, because the path has changed since "
+		    "the expected revision; preview the rollback again");
+	return 0;
+}
+
 int
 restore_plan(struct plan *p)
 {
@@ -646,7 +680,8 @@ restore_plan(struct plan *p)
 	int err = 0;
 
 	reader_init(&r, p->whole->data);
-	while (err == 0 && restore_next(&r, &rev, &path) > 0) {
+	while (err == 0 && (err = take_precondition(p, &r)) == 0 &&
+	    restore_next(&r, &rev, &path) > 0) {
 		if (!past_has(p->txn, rev))
 			err = plan_refuse(p, -ENODATA, "that revision is not kept");
 		else if (is_of_hosts(path))

@@ -1,0 +1,72 @@
+#!/usr/bin/env bash
+# gov restore treats a rollout as one change, and --if-rev makes a restore conditional.
+# shellcheck source=tests/lib.sh disable=SC2317
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+need jq python3
+patient_up 1
+A=$(host 1)
+d=$A/config/app
+mkdir -p "$d/sub"
+wait_for 5 setfattr -n gov.keep -v 600min "$d" # this spelling needs feature level 9
+f=$d/sub/f
+echo old > "$f"
+echo new > "$tmp/new"
+
+restore() { gov restore "$@" > "$tmp/out" 2> "$tmp/err"; }
+file_is() { is "$(stat -c %F "$f") $(cat "$f") $(ls -A "$d/sub")" "regular file $1 f" "$2"; }
+roll_out() {
+	echo before > "$d/other"
+	gov rollout "$f" "$tmp/new" --rings host=h1,all --wait 1s > "$tmp/out" --until \
+	    "echo during > $d/other; gov sync $d > $tmp/during" || bail_out "the rollout failed"
+}
+
+roll_out
+ok "a file is restored after a rollout" restore "$f"
+file_is old "it has its previous content"
+restore "$f"
+file_is new "a second restore undoes the first"
+ok "a revision during the rollout can be named" restore --to "$(cat "$tmp/during")" "$f"
+file_is old "it leaves no dangling symlink"
+
+roll_out
+ok "a directory is restored after a rollout" restore "$d"
+file_is old "the rollout is undone"
+is "$(cat "$d/other")" during "another change made during the rollout stays"
+
+ln -s nowhere "$d/link" && rm "$d/link" && gov undelete "$d/link" > "$tmp/out"
+is "$(readlink "$d/link")" nowhere "other symlinks are restored as they were"
+
+# Sends the guarded command without the check in gov, as if a change had come just after that
+# check.  Prints the error's name.
+guarded() {
+	python3 - "$A" "$@" <<-'PY'
+	import errno, fcntl, os, struct, sys
+	mount, path, *revs = sys.argv[1:]
+	items = b''.join(struct.pack('<QH', int(r), len(path)) + path.encode() for r in revs)
+	arg = bytearray(struct.pack('Qi244sII12000s', 0, 0, b'', 1 << 27, len(items), items))
+	fcntl.ioctl(os.open(mount, os.O_RDONLY), 3 << 30 | len(arg) << 16 | ord('g') << 8 | 5, arg)
+	print(errno.errorcode.get(-struct.unpack_from('Qi', arg)[1], 'ok'))
+	PY
+}
+
+while read -r path race; do
+	good=$(gov put --print-rev "$f" <<< good)
+	echo bad > "$f"
+	seen=$(gov restore -n --json --to "$good" "$d/$path" | jq -s '.[0].restore.if_rev')
+	(cd "$d/sub" && eval "$race")
+	now=$(gov sync "$d")
+	exits 4 "$path: '$race' is a conflict" restore --to "$good" --if-rev "$seen" "$d/$path"
+	is "$(guarded "config/app/$path" "$seen" "$good")" ESTALE "also in the state machine"
+	echo "$now" > "$d/other"
+	ok "a change elsewhere is no conflict" restore --to "$good" --if-rev "$now" "$d/$path"
+	file_is good "and the restore is made"
+done <<-'EOF'
+	sub/f echo hotfix > f
+	sub/f sed -i s/bad/fixed/ f
+	sub/f chmod 600 f
+	sub/f rm f
+	sub echo x > added
+	sub echo hotfix > f
+EOF
+done_testing
