@@ -461,7 +461,7 @@ host_engine(struct this_host *h, const struct group_conf *group, struct engine *
 	    .name = c->name,
 	    .fenced = h->fenced[0] != '\0' ? h->fenced : NULL};
 
-	scrub_if_due(h->state, group->cluster, group->self);
+	scrub_if_due(h->state, group->cluster, group->self, h->observes);
 	memcpy(mc.cluster, group->cluster, sizeof mc.cluster);
 	if (host_is_apart(h))
 		return mirror_open(&mc, ret);

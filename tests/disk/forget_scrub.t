@@ -10,7 +10,7 @@ secret='correct-horse-battery-staple'
 # The files of a host that contain the secret, including the zstd frames of checkpoints.
 traces() {
 	local file
-	grep -rlaD skip "$secret" "$(state "$1")"
+	grep -srlaD skip "$secret" "$(state "$1")"
 	for file in "$(state "$1")"/checkpoints/*; do
 		LC_ALL=C grep -obUaP '\x28\xb5\x2f\xfd' "$file" | cut -d: -f1 | while read -r at; do
 			tail -c +$((at + 1)) "$file" | zstd -dcq 2> /dev/null
@@ -72,5 +72,21 @@ is "$(cat "$config/other")" 20 "entries after the checkpoint survive in the rewr
 is "$(cat "$(host 1)/.gov/rev/$first/config/other")" first "other files keep their history"
 checkpoint 1
 nok "no further scrub is due" test -e "$(state 1)/scrub-due"
+
+# shellcheck disable=SC2317
+has_role() { gov status --json "$(host 3)" | grep -Eq "\"role\":\"($1)\""; }
+echo "$secret" > "$config/db"
+echo clean > "$config/db"
+gov member demote h3 --state "$(state 1)"
+wait_for 60 has_role observer
+gov forget -f "$config/db" 2> /dev/null
+checkpoint 3
+cluster restart 3
+is "$(traces 3)" '' "a demoted host erases the log that it no longer uses"
+gov member promote h3 --state "$(state 1)"
+wait_for 60 has_role 'follower|leader'
+# shellcheck disable=SC2317
+all_vote() { gov health "$(host 1)" | grep -q 'OK: 3 of 3'; }
+ok "and can become a voter again" wait_for 60 all_vote
 ok "all hosts have one digest" wait_for 60 same 1 2 3
 done_testing

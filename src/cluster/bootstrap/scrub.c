@@ -25,6 +25,7 @@ enum { BATCH_ENTRIES = 1024, BATCH_BYTES = 1 << 20 };
 
 struct scrub {
 	const char *state_dir;
+	bool is_observer;
 	const char *step;	     /* for the error message */
 	struct wal_conf wal_conf;    /* without the directory */
 	uint64_t index;		     /* of the checkpoint that is kept */
@@ -188,8 +189,12 @@ rewrite_log(struct scrub *s, int state_fd)
 	s->step = "rewrite the Raft log";
 	if (err != 0 || (faccessat(state_fd, "wal/vote", F_OK, 0) != 0 && errno == ENOENT))
 		return err;
-	err = copy_log(s, state_path(s, "wal", live), other);
-	if (err == 0 && renameat2(AT_FDCWD, other, AT_FDCWD, live, RENAME_EXCHANGE) != 0)
+	(void)state_path(s, "wal", live);
+	/* A demoted host has left the Raft group: like any observer, it needs no log. */
+	if (!s->is_observer)
+		err = copy_log(s, live, other);
+	if (err == 0 &&
+	    renameat2(AT_FDCWD, live, AT_FDCWD, other, s->is_observer ? 0 : RENAME_EXCHANGE) != 0)
 		err = -errno;
 	/* Appending to a log that a crash could swap back would lose acknowledged entries. */
 	if (err == 0 && fsync(state_fd) != 0)
@@ -230,10 +235,10 @@ scrub_parts(struct scrub *s, int state_fd)
 }
 
 void
-scrub_if_due(const char *state_dir, const uint8_t cluster[16], uint64_t member)
+scrub_if_due(const char *state_dir, const uint8_t cluster[16], uint64_t member, bool is_observer)
 {
 	struct scrub s = {.state_dir = state_dir, .wal_conf.member = member,
-	    .step = "open the local database"};
+	    .is_observer = is_observer, .step = "open the local database"};
 	struct checkpoint kept[CHECKPOINTS_KEPT];
 	char count[24];
 	int fd, err;

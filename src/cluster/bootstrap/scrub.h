@@ -8,12 +8,14 @@
 #ifndef BOOTSTRAP_SCRUB_H
 #define BOOTSTRAP_SCRUB_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /*
  * Call before the engine opens the directory.  Every step is atomic, so the directory is usable
  * after a crash or an error.  Errors are logged, and the next start tries again.
  */
-void scrub_if_due(const char *state_dir, const uint8_t cluster[16], uint64_t member);
+void scrub_if_due(const char *state_dir, const uint8_t cluster[16], uint64_t member,
+    bool is_observer);
 
 #endif

@@ -52,8 +52,7 @@ listen_on(const char *address)
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) != 0 ||
 	    bind(fd, found->ai_addr, found->ai_addrlen) != 0 || listen(fd, SOMAXCONN) != 0) {
 		log_error("zk: cannot listen on %s: %s%s", address, strerror(errno),
-		    errno == EADDRINUSE ? "; stop the other server, or change the port in govfs.conf" :
-		    "");
+		    errno == EADDRINUSE ? "; stop the other server or change the port" : "");
 		if (fd >= 0)
 			(void)close(fd);
 		fd = -1;

@@ -422,7 +422,8 @@ prune_dir(struct plan *p, uint64_t dir)
 		if (err != 0 || slice_eq(name, slice_str(KEY_VALUE)) ||
 		    tree_life_get(p->txn, n.ino, &life) || !tree_node_get(p->txn, n.ino, &a))
 			continue;
-		err = holds_ephemeral(p, n.ino) ? prune_dir(p, n.ino) : plan_remove(p, dir, name, &a);
+		err = holds_ephemeral(p, n.ino) ? prune_dir(p, n.ino) :
+		    plan_remove(p, dir, name, &a);
 	}
 	return err;
 }
