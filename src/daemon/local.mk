@@ -1,4 +1,5 @@
 libdaemon_a_SOURCES += \
+	src/daemon/archive_sync.c src/daemon/archive_sync.h \
 	src/daemon/hook.c src/daemon/hook.h \
 	src/daemon/importer.c src/daemon/importer.h \
 	src/daemon/leap.c src/daemon/leap.h \

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "archive_sync.h"
 #include "base/busy.h"
 #include "base/clock.h"
 #include "base/container.h"
@@ -44,6 +45,7 @@ struct outlets {
 	struct hook hook;    /* without a command: off */
 	uv_timer_t timer;
 	struct helper page, archiver;
+	struct archive_sync archive_sync;
 };
 
 static void
@@ -123,7 +125,7 @@ outlets_look_for_fence(struct this_host *h)
 	pid_t pid;
 
 	child_find("govfs-archive", program, sizeof(program));
-	if (archive_of(h) == NULL || host_is_apart(h) ||
+	if (h->conf.archive_url[0] == '\0' || host_is_apart(h) ||
 	    posix_spawnp(&pid, program, NULL, NULL, (char *const *)(uintptr_t)argv, environ) != 0)
 		return;
 	while (waitpid(pid, NULL, WNOHANG) == 0 && clock_now_ns() < until_ns + 100 * NS_PER_MS) {
@@ -148,6 +150,7 @@ on_outlets_tick(uv_timer_t *timer)
 		keep_page(o);
 	if (archive_of(o->host) != NULL)
 		keep_archiver(o);
+	archive_sync_tick(&o->archive_sync);
 }
 
 struct outlets *
@@ -169,11 +172,11 @@ outlets_open(uv_loop_t *loop, const struct this_host *h, struct status_source *s
 	o->archiver = (struct helper){.name = "govfs-archive", .lack = "archive"};
 	if (archive_of(h) != NULL)
 		monitor_has_archive(o->monitor, archive_of(h));
+	o->archive_sync = (struct archive_sync){.host = h, .engine = o->engine,
+	    .monitor = o->monitor};
 	uv_timer_init(loop, &o->timer);
 	uv_unref((uv_handle_t *)&o->timer);
-	if (o->trace != NULL || o->hook.command != NULL || conf->web[0] != '\0' ||
-	    archive_of(h) != NULL)
-		uv_timer_start(&o->timer, on_outlets_tick, 0, TICK_MS);
+	uv_timer_start(&o->timer, on_outlets_tick, 0, TICK_MS);
 	return o;
 }
 

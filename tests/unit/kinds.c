@@ -79,6 +79,9 @@ static const struct {
 	{"propose", ".sr.f"},
 	{"review", ".s..."},
 	{"reinstate", ".sr.f"},
+	{"archive_declare", "....."},
+	{"archive_disable", "..rr."},
+	{"archive_fence", "..rr."},
 	{"quota", "..rr."},
 };
 

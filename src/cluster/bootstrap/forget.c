@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "machine/machine.h"
 #include "past/recorder.h"
+#include "tree/archiving.h"
 #include "tree/tree.h"
 
 /* Who removes what hosts have said of themselves; nobody else is left. */
@@ -131,6 +132,7 @@ change_tree(struct forget *f)
 	tree_meta_put(f->txn, &meta);
 	end_sessions(f);
 	remove_hosts(f);
+	archiving_inherit(f->txn);
 	remove_nodes(f);
 	end_sessions(f);
 	if (!tree_meta_get(f->txn, &meta))

@@ -28,6 +28,7 @@ enum hindrance {
 enum report_trouble {
 	TROUBLE_DISK = 1 << 0,
 	TROUBLE_DISK_LOW = 1 << 1,
+	TROUBLE_ARCHIVE = 1 << 7, /* it might not notice a fence */
 };
 
 struct report {

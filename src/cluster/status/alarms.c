@@ -17,6 +17,7 @@
 #include "net/net.h"
 #include "status/capacity.h"
 #include "status/monitor_internal.h"
+#include "tree/archiving.h"
 #include "tree/rules.h"
 
 enum level { WARNING, CRITICAL };
@@ -335,6 +336,10 @@ look_archive(struct health *h)
 	else if (trouble != NULL)
 		add_alarm(h, WARNING, "archive", h->st->name, "fix the reported error, and "
 		    "govfs-archive resumes automatically; see govfs-archive(8)", "%s", trouble);
+	if (a->n_gaps > 0)
+		add_alarm(h, WARNING, "archive-gap", "", "run 'govfs-archive verify' to locate the "
+		    "gap; the alarm clears when the gap leaves the retention period",
+		    "some past revisions were never uploaded to the archive");
 	if (a->damage[0] != '\0')
 		add_alarm(h, WARNING, "archive-damaged", "",
 		    "run 'gov checkpoint' on the uploading host so that later revisions can be "
@@ -342,10 +347,39 @@ look_archive(struct health *h)
 		    "archive verification failed: %s", a->damage);
 }
 
+/* From replicated state, so hosts without [archive] raise these too. */
+static void
+look_archive_settings(struct health *h)
+{
+	const struct survey *s = h->survey;
+	struct archiving_fence fence;
+	char text[400];
+
+	if (h->st->engine.apart)
+		return;
+	if (archiving_fence_get(s->txn, &fence))
+		add_alarm(h, CRITICAL, "fenced", "", FENCED_REMEDY,
+		    "mirror %s was promoted, so this cluster rejects writes", fence.promoted);
+	if (archive_has_stopped(s->txn)) {
+		add_alarm(h, WARNING, "archive-stopped", "", "add [archive] to govfs.conf on every "
+		    "voter and standby and reload govfsd; to do without an archive, run "
+		    "'govfs-archive disable'", "changes are no longer archived, because no voter "
+		    "or standby has an [archive] section");
+		return;
+	}
+	for (const struct host_row *o = s->hosts; o < s->hosts + s->n_hosts; o++) {
+		if (o->member != NULL && archive_mismatch(s->txn, o->id, text, sizeof(text)))
+			add_alarm(h, WARNING, "archive-mismatch", o->name, "use the same url, keep "
+			    "and key in [archive] on every voter and standby, and reload govfsd",
+			    "%s %s", o->name, text);
+	}
+}
+
 /* What is most urgent first. */
 static void (*const looks[])(struct health *) = {
 	look_majority, look_disk, look_voters, look_others_disks, look_copy, look_quota,
-	look_clocks, look_observers, look_lag, look_archive, look_backup, look_glass,
+	look_clocks, look_observers, look_lag, look_archive,
+	look_archive_settings, look_backup, look_glass,
 };
 
 void

@@ -45,10 +45,18 @@ struct archive_news {
 	char trouble[400]; /* now */
 	char damage[400];  /* what its last trial has found */
 	char fence[400];
+	char promoted[64];     /* the mirror named in a fence that the cluster has to commit */
+	uint64_t fence_time_s; /* of that fence */
+	bool has_key;	       /* the next field is known */
+	uint64_t key;	       /* fingerprint; 0: no usable key */
+	uint64_t n_gaps;       /* within the retention period; only the uploader counts them */
 };
 void monitor_has_archive(struct monitor *, const char *url); /* borrowed */
 void monitor_archive_told(struct monitor *, const struct archive_news *);
-json_t *monitor_archive(struct monitor *); /* NULL: there is none */
+const struct archive_news *monitor_archive_news(const struct monitor *);
+/* Adds what govfs-archive needs to know about the cluster's settings and fence. */
+void monitor_archive_advise(struct monitor *, json_t *reply);
+json_t *monitor_archive(struct monitor *, bool privileged); /* NULL: there is none */
 
 /* A command of gov says how far it is; it is shown until it doesn't any more. */
 struct job {

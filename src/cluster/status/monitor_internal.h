@@ -130,6 +130,10 @@ bool survey_path(const struct survey *, uint64_t dir, const char *name, uint64_t
 int64_t monitor_disk_low(const struct monitor *);
 
 /* archived.c */
+bool archive_is_unwatched(const struct monitor *); /* this host might not notice a fence */
+bool archive_has_stopped(struct store_txn *);	   /* expected, but configured on no member */
+/* True, with a phrase to follow its name, if that host's settings are not the cluster's. */
+bool archive_mismatch(struct store_txn *, uint64_t host, char *ret, size_t size);
 uint64_t archive_behind_ns(const struct monitor *, uint64_t *ret_revs);
 const char *archive_trouble(const struct monitor *); /* that lasts; NULL: none */
 

@@ -136,7 +136,7 @@ snapshot_make(const struct survey *s)
 	json_set_number(o, "alive", e->n_alive);
 	json_object_set_new(o, "alarms", alarms_json(s->monitor->standing));
 	json_object_set_new(o, "hosts", tell_hosts(s));
-	json_object_set_new(o, "archive", monitor_archive(s->monitor));
+	json_object_set_new(o, "archive", monitor_archive(s->monitor, false));
 	rates_tell(&s->monitor->rates, o);
 	holders_tell(s, o);
 	activity_tell(s, o);

@@ -239,7 +239,8 @@ answer_status(struct ctl_client *c, json_t *request, json_t *reply)
 		    newest_checkpoint(&st.engine));
 	set_history(c->ctl, reply);
 	if (c->ctl->source.monitor != NULL)
-		json_object_set_new(reply, "archive", monitor_archive(c->ctl->source.monitor));
+		json_object_set_new(reply, "archive",
+		    monitor_archive(c->ctl->source.monitor, c->privileged));
 	json_object_set_new(reply, "members", tell_members(c->ctl, &st));
 	json_object_set_new(reply, "observers", observers(c->ctl, &st));
 	status_keys(c->ctl, &st, reply);

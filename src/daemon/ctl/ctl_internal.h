@@ -135,6 +135,7 @@ int answer_digest(struct ctl_client *, json_t *request, json_t *reply);
 void digest_leave(struct digesting *); /* its client goes */
 
 /* watching.c */
+int answer_archive_disable(struct ctl_client *, json_t *request, json_t *reply);
 int answer_archive(struct ctl_client *, json_t *request, json_t *reply);
 int answer_health(struct ctl_client *, json_t *request, json_t *reply);
 int answer_hour(struct ctl_client *, json_t *request, json_t *reply);

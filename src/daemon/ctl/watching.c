@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "base/clock.h"
+#include "base/hex.h"
 #include "base/json.h"
 #include "base/line.h"
 #include "ctl/ctl_internal.h"
@@ -100,7 +101,9 @@ int
 answer_archive(struct ctl_client *c, json_t *request, json_t *reply)
 {
 	struct archive_news news = {.rev = get_count(request, "rev"),
-	    .silent_s = get_count(request, "silent_s")};
+	    .silent_s = get_count(request, "silent_s"), .n_gaps = get_count(request, "gaps"),
+	    .fence_time_s = get_count(request, "fence_time_s")};
+	char key[17];
 	struct store_txn *txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
 	struct tree_applied applied = {0};
 	struct tree_meta meta = {0};
@@ -113,7 +116,12 @@ answer_archive(struct ctl_client *c, json_t *request, json_t *reply)
 	get_line(request, "trouble", news.trouble, sizeof(news.trouble));
 	get_line(request, "damage", news.damage, sizeof(news.damage));
 	get_line(request, "fence", news.fence, sizeof(news.fence));
+	get_line(request, "promoted", news.promoted, sizeof(news.promoted));
+	get_line(request, "key", key, sizeof(key));
+	news.has_key = key[0] != '\0';
+	(void)hex_parse_u64(key, &news.key);
 	monitor_archive_told(c->ctl->source.monitor, &news);
+	monitor_archive_advise(c->ctl->source.monitor, reply);
 	engine_status(c->ctl->engine, &e);
 	json_set_text(reply, "role", e.role);
 	set_int(reply, "index", applied.index);
@@ -124,4 +132,18 @@ answer_archive(struct ctl_client *c, json_t *request, json_t *reply)
 	    NS_PER_S);
 	set_int(reply, "time_ms", engine_time_ns(c->ctl->engine) / NS_PER_MS);
 	return 0;
+}
+
+int
+answer_archive_disable(struct ctl_client *c, json_t *request, json_t *reply)
+{
+	struct store_txn *txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
+	struct tree_meta meta = {0};
+
+	(void)tree_meta_get(txn, &meta);
+	store_abort(txn);
+	if (meta.level < LEVEL_ARCHIVE)
+		return ctl_refuse(reply, -EOPNOTSUPP, "this needs cluster feature level 9; upgrade "
+		    "all hosts first");
+	return ctl_submit(c, &(const struct command){.kind = COMMAND_archive_disable});
 }

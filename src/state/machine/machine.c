@@ -14,6 +14,7 @@
 
 #include "batch/batch.h"
 #include "hosts/hosts.h"
+#include "machine/archive_commands.h"
 #include "machine/keys.h"
 #include "machine/life.h"
 #include "machine/lock.h"
@@ -236,6 +237,9 @@ static int (*const handlers[])(struct machine_step *) = {
 	[COMMAND_withdraw] = trial_end,
 	[COMMAND_propose] = proposal_make,
 	[COMMAND_review] = proposal_review,
+	[COMMAND_archive_declare] = step_archive_declare,
+	[COMMAND_archive_disable] = step_archive_disable,
+	[COMMAND_archive_fence] = step_archive_fence,
 };
 
 static int
@@ -247,7 +251,8 @@ handle_command(struct machine_step *s)
 	assert(s->c->kind == COMMAND_noop || handlers[s->c->kind] != NULL);
 	if (err != 0)
 		return step_refuse(s, err, why);
-	return s->c->kind == COMMAND_noop ? 0 : handlers[s->c->kind](s);
+	err = step_refuse_if_replaced(s);
+	return err != 0 || s->c->kind == COMMAND_noop ? err : handlers[s->c->kind](s);
 }
 
 int

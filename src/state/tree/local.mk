@@ -1,4 +1,5 @@
 libstate_a_SOURCES += \
+	src/state/tree/archiving.c src/state/tree/archiving.h \
 	src/state/tree/attrs.c \
 	src/state/tree/check.c \
 	src/state/tree/check_locks.c \
