@@ -105,8 +105,8 @@ ctl_listens(const struct ctl *ctl)
 static void
 send_on(struct ctl_client *c)
 {
-	static const char text[] = "{\"ok\":false,\"error\":\"EAGAIN\",\"again\":true,\"text\":\"govfsd "
-	    "is restarting; try again\"}\n";
+	static const char text[] = "{\"ok\":false,\"error\":\"EAGAIN\",\"again\":true,"
+	    "\"text\":\"govfsd is restarting; try again\"}\n";
 	uv_buf_t buf = uv_buf_init((char *)(uintptr_t)text, sizeof(text) - 1);
 
 	if (c->reply == NULL && (c->stream == NULL || c->barrier_pending))
