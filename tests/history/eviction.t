@@ -49,15 +49,26 @@ like "$(gov diff "$early" now app 2>&1)" "*evicted*" "so is an incomplete diff"
 like "$(gov show "$early" 2>&1)" "*evicted*" "and showing an evicted change"
 exits 3 "H2: the feed reports the gap" timeout 60 gov watch --since "$good" "$one"
 
+printf "%50000s" secret > app/secret
+printf "%3200s" harmless > app/secret
 churn=$(rev 1)
 as_user /usr/bin/python3 -c '
 import os
+os.unlink("app/secret")
 for i in range(400):
     os.symlink("x" * 3000, f"app/t{i}")
     os.unlink(f"app/t{i}")'
-like "$(ls ".gov/rev/$((churn + 1))/app" 2>&1)" "*No data available" \
+like "$(ls ".gov/rev/$((churn + 2))/app" 2>&1)" "*No data available" \
     "H1: a listing that may lack entries is an error"
 is "$(ls .gov/rev/release/app)" big "H4: the tagged listing is complete"
+
+history_bytes() { gov quota --json | sed -n '1s/.*"history": *\([0-9]*\).*/\1/p'; }
+echo again > app/secret
+like "$(gov log --user root app 2> /dev/null)" "*app/secret (details evicted)*" \
+    "H2: another writer's record outlives the file's evicted removal"
+before=$(history_bytes)
+gov forget --force app/secret 2> /dev/null
+is $((before - $(history_bytes))) 50000 "and gov forget still finds the content in it"
 
 # ---- the quiet files ----
 
@@ -74,7 +85,6 @@ is "$(cat app/deleted)" precious "H4: undelete works even in the busy directory"
 
 mkdir cache
 setfattr -n gov.keep -v off cache
-history_bytes() { gov quota --json | head -n 1 | grep -o '"history": *[0-9]*'; }
 before=$(history_bytes)
 echo 1 > cache/f
 unrecorded=$(rev 1)

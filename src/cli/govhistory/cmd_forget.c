@@ -35,12 +35,13 @@ add_file(json_t *files, const json_t *side)
 		json_object_set_new(files, gov_str(side, "node"), json_true());
 }
 
-/* All that have or had one of these names, as history has them; NULL: that failed. */
+/* Adds all that have or had one of these names to `files`, which it takes; NULL: that failed. */
 static json_t *
-find_files(const struct gov_place *place)
+find_files(const struct gov_place *place, bool by_entry, json_t *files)
 {
-	json_t *request = json_pack("{s:s, s:i}", "request", "log", "names", 512);
-	json_t *files = json_object(), *reply, *change, *name, *at = NULL;
+	json_t *request = json_pack("{s:s, s:i, s:b}", "request", "log", "names", 512, "by_entry",
+	    by_entry);
+	json_t *reply, *change, *name, *at = NULL;
 	size_t i, j;
 
 	gov_json_set_path(request, place->rel);
@@ -109,7 +110,9 @@ forget_run(const struct gov_args *args)
 
 	if (!gov_find_in_tree(args, args->argv[0], &place))
 		return code;
-	files = find_files(&place);
+	files = find_files(&place, false, json_object());
+	if (files != NULL)
+		files = find_files(&place, true, files);
 	if (files != NULL && (args->value[OPT_FORCE] != NULL || !isatty(STDIN_FILENO) ||
 	    is_meant(&place, json_object_size(files))))
 		code = forget_each(&place, files);

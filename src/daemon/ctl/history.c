@@ -28,6 +28,7 @@ struct log_query {
 	json_int_t uid;		 /* that user's here; -1: none has that name */
 	unsigned n_names;	 /* of each change, at most */
 	bool all;		 /* also what was there for a moment */
+	bool by_entry;		 /* only the entry at.name of the directory at.node */
 };
 
 /* ---- where the last page has ended ---- */
@@ -124,8 +125,12 @@ names_of(const struct log_query *a, struct record *r, unsigned *ret_n)
 	for (unsigned i = 0; i < n; i++) {
 		struct history_name was = {r->rev - 1, list[i].dir, list[i].name};
 		struct history_name is = {r->rev, list[i].dir, list[i].name};
-		bool evicted = history_is_evicted(a->txn, &whole, &is);
+		bool evicted;
 
+		if (a->by_entry && (is.dir != a->at.node ||
+		    !slice_eq(is.name, slice_of(a->at.name, a->at.name_len))))
+			continue;
+		evicted = history_is_evicted(a->txn, &whole, &is);
 		if (!concerns_path(a, r->rev, &list[i]) && !(evicted && n == 1))
 			continue;
 		if (evicted) {
@@ -216,6 +221,18 @@ may_ask(const struct log_query *a, bool found)
 	    a->at.dir : a->at.node);
 }
 
+/*
+ * A file whose removal was evicted cannot be found by its name, but other records may still hold
+ * its contents.  Only the directory's records lead to those.
+ */
+static void
+follow_entry(struct log_query *a)
+{
+	a->at.node = a->at.dir;
+	a->at.dir = a->at.since = 0;
+	a->at.before = past_evicted_below(a->txn, a->at.node, 0, UINT64_MAX) ? UINT64_MAX : 0;
+}
+
 static int
 begin_page(struct log_query *a, json_t *request, json_t *reply)
 {
@@ -243,6 +260,8 @@ begin_page(struct log_query *a, json_t *request, json_t *reply)
 	if (!found)
 		return ctl_refuse(reply, -ENOENT, "no such path, now or in the retained history");
 	history_set_evicted(a->sight, a->txn, &a->at, reply);
+	if (a->by_entry)
+		follow_entry(a);
 	if (until != 0)
 		follow_until(&a->at, past_rev_at(a->txn, until) + 1);
 	if (rev != 0)
@@ -254,7 +273,7 @@ begin_page(struct log_query *a, json_t *request, json_t *reply)
  * {"path":..., "limit":N, "names":N} and, if not all of it, "since_ns", "until_ns",
  * "rev" (that one and before), "host", "user" and "uid"; with "all" also
  * what was there only while a file was saved.  Where there is more the answer
- * says "at", which continues it.
+ * says "at", which continues it.  For "by_entry", see follow_entry().
  */
 int
 query_log(struct query *q, struct slice *ret_bytes)
@@ -270,6 +289,7 @@ query_log(struct query *q, struct slice *ret_bytes)
 		.user = json_string_value(json_object_get(request, "user")),
 		.uid = uid != NULL ? json_integer_value(uid) : -1,
 		.all = json_is_true(json_object_get(request, "all")),
+		.by_entry = json_is_true(json_object_get(request, "by_entry")),
 		.n_names = (unsigned)json_integer_value(json_object_get(request, "names")),
 	};
 	int err = begin_page(&a, request, q->reply);
