@@ -75,6 +75,19 @@ gov quota --files 256
 like "$(mkdir other/{1..280} 2>&1)" "*quota exceeded*" "root exhausts the file quota too"
 ok "a user can still create a lock file and lock it" \
     as_user flock locks/job sh -c 'echo 1234 > locks/job'
+gateway_locks() {
+	python3 - "$(cluster zookeeper | tail -n 1)" <<-'END'
+	import sys, zk
+	client = zk.Client(sys.argv[1])
+	client.delete(client.create('/lock-', b'host', mode=3))
+	try:
+	    client.create('/data', b'x')
+	except zk.Refused:
+	    sys.exit(0)
+	sys.exit('a persistent znode used the reserve')
+	END
+}
+ok "a ZooKeeper client can connect and lock, but not add data" gateway_locks
 ok "and delete" as_user rm other/fill
 ok "all hosts agree" wait_for 6 same 1 2 3
 cd / || exit
