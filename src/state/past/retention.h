@@ -12,7 +12,10 @@
 #ifndef PAST_RETENTION_H
 #define PAST_RETENTION_H
 
-#include "base/hash.h"
+/* The tables last for one batch and are small.  See retention_alloc() for the abort. */
+#define uthash_fatal(message) abort()
+#include <uthash.h>
+
 #include "past/evicted.h"
 #include "past/past_internal.h"
 
