@@ -482,8 +482,8 @@ host_compare(const struct this_host *h, struct engine *engine)
 
 	store_abort(txn);
 	if (there && h->conf.has_max_file && h->conf.max_file != meta.settings.max_file)
-		log_warn("govfsd: max_file = %u is ignored: the limit was fixed at %llu bytes when "
-		    "the cluster was created",
+		log_warn("govfsd: max_file = %u is ignored: the cluster's limit is %llu bytes; "
+		    "raise it with 'gov quota --max-file SIZE'",
 		    h->conf.max_file, (unsigned long long)meta.settings.max_file);
 	return there;
 }

@@ -17,7 +17,8 @@
 #define COMMANDS(...) (const struct cmd *const[]){__VA_ARGS__, NULL}
 
 static const struct cmd_group groups[] = {
-	{"Monitoring", COMMANDS(&cmd_health, &cmd_quota, &cmd_status, &cmd_top, &cmd_web, &cmd_why)},
+	{"Monitoring", COMMANDS(&cmd_health, &cmd_quota, &cmd_status, &cmd_top, &cmd_web,
+	    &cmd_why)},
 	{"Files", COMMANDS(&cmd_cat, &cmd_put, &cmd_edit, &cmd_apply, &cmd_watch, &cmd_sync,
 	    &cmd_ttl)},
 	{"Locks and jobs", COMMANDS(&cmd_lock, &cmd_elect, &cmd_step)},

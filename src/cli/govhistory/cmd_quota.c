@@ -127,5 +127,5 @@ quota_run(const struct gov_args *args)
 	if (!sets)
 		print_usage_report(reply, args->json);
 	json_decref(reply);
-	return EXIT_OK;
+	return sets ? gov_json_done(EXIT_OK) : EXIT_OK;
 }

@@ -186,7 +186,7 @@ attr_xattr_set(struct machine_step *s)
 	if (!gov_value_valid(s))
 		return step_refuse(s, -EINVAL, "invalid value: gov.guard takes a path from the "
 		    "mount root (/locks/db), gov.lock_delay a duration up to 60s, and gov.keep a "
-		    "retention (30d, 100 versions, 64M or 0)");
+		    "retention (30d, 100 versions, 64M, 0 or off)");
 	before = exists ? tree_xattr_bytes(c->name, value) : 0;
 	after = tree_xattr_bytes(c->name, c->data);
 	err = step_bytes(s, before, after);
