@@ -100,8 +100,8 @@ content_then(struct plan *p, uint64_t rev, const struct attr *then, struct slice
 	int err;
 
 	if (!may_reveal(p, rev, then))
-		return plan_refuse(p, -EACCES, "you may not read the old version of a file; ask "
-		    "its owner or root to restore it");
+		return plan_refuse(p, -EACCES, "a file's or directory's mode does not allow "
+		    "reading the old version; ask its owner or root to restore it");
 	past_look(p->txn, rev);
 	err = past_content(p->txn, then->ino, ret);
 	past_look(p->txn, 0);
