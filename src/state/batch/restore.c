@@ -107,9 +107,10 @@ content_then(struct plan *p, uint64_t rev, const struct attr *then, struct slice
 	past_look(p->txn, 0);
 	p->bytes += then->size;
 	if (err != 0)
-		return plan_refuse(p, err, "what was in a file then is not kept any more");
+		return plan_refuse(p, err,
+		    "the content of a file at that revision is no longer in the history");
 	return p->bytes <= LIMIT_BATCH_BYTES ? 0 : plan_refuse(p, -E2BIG,
-	    "too much would be written at once: take a part of it");
+	    "too much data for one commit; split the change into smaller parts");
 }
 
 /* ---- one node ---- */
@@ -553,7 +554,7 @@ make_parent(struct plan *p, uint64_t rev, uint64_t dir, struct slice name, uint6
 	struct attr then;
 
 	if (!node_then(p, rev, was, &then))
-		return plan_refuse(p, -ENOENT, "there was nothing of that name");
+		return plan_refuse(p, -ENOENT, "the path did not exist at that revision");
 	c.ino = *ret = plan_number(p);
 	c.mode = then.mode;
 	plan_add(p, &c);
@@ -608,7 +609,7 @@ restore_path(struct plan *p, uint64_t rev, struct slice path)
 	int err;
 
 	if ((p->whole->flags & RESTORE_ABSENT) && tree_lookup_path(p->txn, path) != 0)
-		return plan_refuse(p, -EEXIST, "something has that name");
+		return plan_refuse(p, -EEXIST, "the path already exists");
 	if (past_path_evicted(p->txn, rev, path))
 		return refuse_evicted(p);
 	if ((p->whole->flags & RESTORE_ALONE) && !path_then(p, rev, path))
@@ -616,14 +617,14 @@ restore_path(struct plan *p, uint64_t rev, struct slice path)
 	for (;; at.dir = dir) {
 		at.name = path_next(&rest);
 		if (!name_then(p, rev, was_in, at.name, &at.was))
-			return plan_refuse(p, -ENOENT, "there was nothing of that name");
+			return plan_refuse(p, -ENOENT, "the path did not exist at that revision");
 		if (rest.len == 0)
 			return put_back(p, rev, &at);
 		was_in = at.was;
 		there = tree_lookup(p->txn, at.dir, at.name, &a);
 		dir = there && S_ISDIR(a.mode) ? a.ino : made_dir(p, at.dir, at.name);
 		if (dir == 0 && there)
-			return plan_refuse(p, -ENOTDIR, "what it was in is no directory any more");
+			return plan_refuse(p, -ENOTDIR, "the parent path is no longer a directory");
 		err = dir == 0 ? make_parent(p, rev, at.dir, at.name, at.was, &dir) : 0;
 		if (err != 0)
 			return err;
@@ -684,9 +685,11 @@ restore_plan(struct plan *p)
 	while (err == 0 && (err = take_precondition(p, &r)) == 0 &&
 	    restore_next(&r, &rev, &path) > 0) {
 		if (!past_has(p->txn, rev))
-			err = plan_refuse(p, -ENODATA, "that revision is not kept");
+			err = plan_refuse(p, -ENODATA,
+			    "that revision is not in the retained history");
 		else if (is_of_hosts(path))
-			err = plan_refuse(p, -EPERM, "nodes/ tells of the hosts as they are");
+			err = plan_refuse(p, -EPERM,
+			    "nodes/ shows the current state of the hosts and cannot be restored");
 		else
 			err = restore_path(p, rev, path);
 	}
