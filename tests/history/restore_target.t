@@ -18,7 +18,8 @@ file_is() { is "$(stat -c %F "$f") $(cat "$f") $(ls -A "$d/sub")" "regular file 
 roll_out() {
 	echo before > "$d/other"
 	gov rollout "$f" "$tmp/new" --rings host=h1,all --wait 1s > "$tmp/out" --until \
-	    "echo during > $d/other; gov sync $d > $tmp/during" || bail_out "the rollout failed"
+	    "echo during > $d/other; gov sync $d > $tmp/during
+	    test -e $tmp/b.tar || gov backup --mount $A $tmp/b.tar" || bail_out "the rollout failed"
 }
 
 roll_out
@@ -33,6 +34,12 @@ roll_out
 ok "a directory is restored after a rollout" restore "$d"
 file_is old "the rollout is undone"
 is "$(cat "$d/other")" during "another change made during the rollout stays"
+
+exits 1 "a rollout's symlink is not restored from a backup" restore --from "$tmp/b.tar" "$f"
+like "$(cat "$tmp/err")" '*during a rollout*' "the error says why"
+restore --from "$tmp/b.tar" "$d/sub"
+ok "the advised procedure works" gov rollout --abort "$f" > "$tmp/out"
+file_is old "and gives the old content"
 
 ln -s nowhere "$d/link" && rm "$d/link" && gov undelete "$d/link" > "$tmp/out"
 is "$(readlink "$d/link")" nowhere "other symlinks are restored as they were"

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/rollout_link.h"
 #include "govhistory/difference.h"
 #include "govhistory/restore.h"
 
@@ -28,14 +29,12 @@ last_component(const char *path)
 static bool
 is_rollout_link(const struct gov_place *place, const struct difference *d)
 {
-	char prefix[NAME_MAX + 16];
 	struct buf target;
 	bool found;
 
-	snprintf(prefix, sizeof(prefix), ".%s" WORK_SUFFIX "/@{", last_component(d->path));
 	buf_init(&target, PATH_MAX);
 	found = difference_content(place, d, true, &target) == 0 &&
-	    slice_begins(buf_slice(&target), prefix);
+	    is_rollout_target(buf_slice(&target));
 	buf_fini(&target);
 	return found;
 }

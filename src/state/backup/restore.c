@@ -24,6 +24,7 @@
 #include "backup/format.h"
 #include "base/beneath.h"
 #include "base/ioctl.h"
+#include "base/rollout_link.h"
 
 /* A file that stands elsewhere in the backup, and here under a further name. */
 struct outside {
@@ -145,6 +146,10 @@ restore_look(void *restore, const struct load_entry *e)
 		r->type = e->pax.type;
 		r->found = true;
 	}
+	if (rel.len == 0 && e->pax.type == PAX_SYMLINK && is_rollout_target(link))
+		return fail_restore(r, "%.*s: the backup was made during a rollout of this file; "
+		    "use another backup, or restore the directory and run 'gov rollout --abort'",
+		    (int)e->pax.path.len, (const char *)e->pax.path.ptr);
 	if (e->pax.type != PAX_LINK || is_meant_path(r, link, &rel) ||
 	    find_outside(r, link) != NULL)
 		return 0;
