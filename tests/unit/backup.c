@@ -242,7 +242,7 @@ test_damage(void)
 	for (size_t i = 0; i < all.len;
 	    i += i + 8192 < all.len ? 5003 : 1, n_flips++) {
 		made.ptr[i] ^= 1 << i % 8;
-		if (check(all, &why) != -EBADMSG || strncmp(why, "it ", 3) != 0) {
+		if (check(all, &why) != -EBADMSG || strstr(why, "backup") == NULL) {
 			n_missed++;
 			diag("missed: a bit of byte %zu of %zu", i, all.len);
 		}
