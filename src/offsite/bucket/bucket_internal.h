@@ -80,17 +80,17 @@ struct request {
 };
 /* -ENOENT: no such object; -EEXIST: a condition has failed; -ERANGE: it is shorter. */
 int request_run(struct bucket *, struct request *);
+uint64_t request_time_ns(const struct bucket *); /* since the epoch, as the store accepts it */
 void request_end(struct bucket *);
 void request_escape(struct buf *, const char *); /* as a part of a query */
 
 /* sign.c: the value of Authorization. */
 enum { SIGNATURE_BYTES = 1024, SIGNED_HEADERS = 16 };
-struct curl_slist;
 struct signing {
 	const struct credentials *who;
 	const char *method, *url, *region;
 	const char *when, *body_sum; /* as in x-amz-date and x-amz-content-sha256 */
-	const struct curl_slist *headers; /* "name: value" with lower-case names; all are signed */
+	const char *const *headers;  /* "name: value" with lower-case names; NULL ends them */
 };
 void sign_request(const struct signing *, char ret[SIGNATURE_BYTES]);
 

@@ -114,7 +114,7 @@ copy_field(const json_t *o, const char *key, char *ret, size_t size)
 }
 
 static bool
-parse_output(struct slice text, struct credentials *ret, uint64_t *ret_expires_ns)
+parse_output(struct slice text, uint64_t now_ns, struct credentials *ret, uint64_t *ret_expires_ns)
 {
 	json_t *o = json_loadb(text.ptr, text.len, 0, NULL);
 	const char *expiration = json_string_value(json_object_get(o, "Expiration"));
@@ -123,7 +123,7 @@ parse_output(struct slice text, struct credentials *ret, uint64_t *ret_expires_n
 	    copy_field(o, "SecretAccessKey", ret->secret, sizeof(ret->secret)) &&
 	    copy_field(o, "SessionToken", ret->token, sizeof(ret->token)) &&
 	    ret->id[0] != '\0' && ret->secret[0] != '\0' &&
-	    (expiration == NULL || when_parse(expiration, clock_wall_ns(), ret_expires_ns));
+	    (expiration == NULL || when_parse(expiration, now_ns, ret_expires_ns));
 
 	json_decref(o);
 	return valid;
@@ -139,7 +139,7 @@ refresh_cache(struct bucket *b, struct credential_cache *cache)
 
 	buf_init(&out, OUTPUT_BYTES);
 	err = run_command(b, cache->command, &out);
-	if (err == 0 && !parse_output(buf_slice(&out), &fresh, &expires_ns))
+	if (err == 0 && !parse_output(buf_slice(&out), request_time_ns(b), &fresh, &expires_ns))
 		err = bucket_fail(b, -EACCES, "credential_process printed invalid output; expected "
 		    "JSON with \"Version\": 1, AccessKeyId, SecretAccessKey and optionally "
 		    "SessionToken and Expiration (RFC 3339)");
@@ -157,7 +157,7 @@ int
 credential_process_get(struct bucket *b, const char *command, struct credentials *ret)
 {
 	struct credential_cache *cache = &b->cache;
-	uint64_t now_ns = clock_wall_ns() + (uint64_t)b->skew_s * NS_PER_S;
+	uint64_t now_ns = request_time_ns(b);
 
 	if (strcmp(cache->command, command) != 0) {
 		*cache = (struct credential_cache){0};

@@ -76,6 +76,12 @@ request_run(struct bucket *b, struct request *r)
 	}
 }
 
+uint64_t
+request_time_ns(const struct bucket *b)
+{
+	return clock_wall_ns() + (uint64_t)b->skew_s * NS_PER_S;
+}
+
 void
 request_end(struct bucket *b)
 {
@@ -184,7 +190,8 @@ static void
 set_signed(struct attempt *a, const struct credentials *who)
 {
 	const struct bucket *b = a->bucket;
-	time_t now = (time_t)((int64_t)(clock_wall_ns() / NS_PER_S) + b->skew_s);
+	time_t now = (time_t)(request_time_ns(b) / NS_PER_S);
+	const char *lines[SIGNED_HEADERS + 1] = {0}, **line = lines;
 	const char *host = strstr(a->url, "://") + 3;
 	char text[SIGNATURE_BYTES], when[32] = "";
 	struct tm tm;
@@ -195,8 +202,12 @@ set_signed(struct attempt *a, const struct credentials *who)
 		(void)strftime(when, sizeof(when), "%Y%m%dT%H%M%SZ", &tm);
 	add_header(a, "host: %.*s", (int)strcspn(host, "/"), host);
 	add_header(a, "x-amz-date: %s", when);
+	for (const struct curl_slist *h = a->headers; h != NULL; h = h->next) {
+		assert(line < lines + SIGNED_HEADERS);
+		*line++ = h->data;
+	}
 	sign_request(&(const struct signing){who, a->request->method, a->url, b->region, when,
-	    a->body_sum, a->headers}, text);
+	    a->body_sum, lines}, text);
 	add_header(a, "authorization: %s", text);
 }
 
@@ -372,6 +383,6 @@ judge_answer(struct attempt *a)
 	    (adopts_clock(a) || adopts_region(a, said)))
 		a->verdict = AGAIN_NOW;
 	return bucket_fail(a->bucket, err, "%s %s: %ld %s%s%s%s", r->method,
-	    r->name != NULL ? r->name : "(list objects)", r->status, code, *message != '\0' ? ": " : "",
-	    message, remedy);
+	    r->name != NULL ? r->name : "(list objects)", r->status, code,
+	    *message != '\0' ? ": " : "", message, remedy);
 }

@@ -11,7 +11,6 @@
 #include "bucket/bucket_internal.h"
 
 #include <assert.h>
-#include <curl/curl.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,9 +55,9 @@ hash_canonical_request(const struct signing *s, struct buf *names, uint8_t ret[S
 	struct buf text;
 	size_t n = 0;
 
-	for (const struct curl_slist *h = s->headers; h != NULL; h = h->next) {
+	for (; s->headers[n] != NULL; n++) {
 		assert(n < SIGNED_HEADERS);
-		sorted[n++] = h->data;
+		sorted[n] = s->headers[n];
 	}
 	qsort(sorted, n, sizeof(*sorted), header_cmp);
 	buf_init(&text, SIZE_MAX);
