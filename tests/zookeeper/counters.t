@@ -20,8 +20,6 @@ stats() {
 	client "print([(c.get(p)[0], c.exists(p)[4:7]) for p in
     ('/app', '/app/blocks', '/app/meta', '/app/queue', '/app/null')])"
 }
-# shellcheck disable=SC2317
-is_swept() { [ "$(client "print(c.exists('/box'))")" = None ]; }
 
 client "
 for p in '/app', '/app/blocks', '/app/meta', '/app/queue': c.create(p)
@@ -69,7 +67,7 @@ is "$(client "print(next_number('/app/blocks'), next_number('/app/meta'))")" '10
 for bad in sequence= sequence=-1 version=99999999999999999999 'version=1 x'; do
 	nok "gov.znode rejects '$bad'" setfattr -n gov.znode -v "$bad" "$zk/app" 2> /dev/null
 done
-ok "a restored container is still a container" wait_for 60 is_swept
+ok "a restored container is still a container" wait_for 60 test ! -e "$zk/box"
 
 # The restored cluster has high zxids, like a ZooKeeper.  It is the source from here on.
 client "c.create('/app/read-only', b'old'); c.create('/app/read-only/child')
