@@ -155,29 +155,26 @@ ok "with room again it takes part again" wait_for 20 healthy "$full"
 ok "... and has caught up" wait_for 20 same 1 2 3
 nok "... without a word of the disk" stale "$full"
 # A host that knows already that it has no room for the entry doesn't try to write it.
-ends_halfway() {
-	fill 2>/dev/null
-	fault "$full" wal_write_eio 1
-	date +%N > "$(host "$other")/config/small"
-	poll_for 1 grep -q "cannot write entry .*Input/output" "$DIR/$full/log" && return 0
-	fault "$full" wal_write_eio 0
-	rm "$small/1M" "$small/4k"
-	wait_for 20 healthy "$full" && wait_for 20 same 1 2 3
-	return 1
-}
-ok "a write may end halfway for want of room" wait_for 10 ends_halfway
+# So the write begins first, and its error is held back until the disk is full.
+write_began() { gov debug fault --json --state "$small" | grep -Eq '"wal_write_eio": *0'; }
+fault "$full" wal_sync_hold 1
+fault "$full" wal_write_eio 1
+date +%N > "$(host "$other")/config/small"
+wait_for 5 write_began
+fill 2>/dev/null
+fault "$full" wal_sync_hold 0
+ok "a write may end halfway for want of room" \
+    wait_for 5 grep -q "cannot write entry .*Input/output" "$DIR/$full/log"
 writes_some
 nok "... and that is called no broken disk" grep -q "disk failure" "$DIR/$full/log"
 rm "$small/1M" "$small/4k"
 ok "... and has caught up" wait_for 20 same 1 2 3
-# What a killed daemon had mapped may be freed only after the disk was filled.
-cannot_start() {
-	cluster kill "$full"
-	rm -rf "$small/store"
-	fill
-	! cluster start "$full"
-}
-ok "without its store it can't start there" wait_for 3 cannot_start
+# Truncation frees the space at once, even if the killed daemon's mapping still exists.
+cluster kill "$full"
+truncate -s 0 "$small"/store/*.mdb
+rm -rf "$small/store"
+fill 2>/dev/null
+nok "without its store it can't start there" cluster start "$full" 2>/dev/null
 like "$(tail -n 1 "$DIR/$full/log")" "*disk is full*free some*" \
     "... and says in a sentence what to do"
 rm "$small/1M" "$small/4k"

@@ -5,12 +5,15 @@
 
 need python3
 need_mounts
-CLUSTER_CONF="write_timeout_ms = 1000
+CLUSTER_CONF="write_timeout_ms = 30000
 session_ttl_ms = 3000" cluster_up 3
 leader=$(cluster leader)
 cut=$((leader % 3 + 1))
 other=$((6 - leader - cut))
 F=$(host $cut) L=$(host "$leader")
+# Only this host gives up early: the leader has to keep working while its log is held.
+sed -i 's/^write_timeout_ms.*/write_timeout_ms = 2000/' "$(cluster conf $cut)"
+cluster restart $cut
 mkdir "$L/config/e"
 sync_host "$F"
 
@@ -33,8 +36,8 @@ known() { [ "$(fsynced)" != ETIMEDOUT ]; }
 # session, goes before those that wait.
 exec 4> "$F/config/e/late"
 echo late >&4
-fault "$leader" wal_sync_delay_ms 5000
-fault $other wal_sync_delay_ms 5000
+fault "$leader" wal_sync_hold 1
+fault $other wal_sync_hold 1
 for i in 1 2 3; do
 	(echo "$i" > "$L/config/e/busy$i") 2> /dev/null &
 	wait_for 5 test -e "$L/config/e/busy$i"
@@ -44,21 +47,17 @@ fsynced > "$tmp/said" &
 wait_for 10 more_than "$before"
 fault $cut net_drop_in -1
 ok "L4: the host's session ends" wait_for 30 ended
-fault "$leader" wal_sync_delay_ms 0
-fault $other wal_sync_delay_ms 0
+wait_for 10 test -s "$tmp/said"
+fault "$leader" wal_sync_hold 0
+fault $other wal_sync_hold 0
 fault $cut net_drop_in 0
 wait
 is "$(cat "$tmp/said")" ETIMEDOUT "O5: fsync says ETIMEDOUT when nobody knows"
 ok "O5: then it is known" wait_for 20 known
 last=$(fsynced)
 sync_host "$L"
-if [ "$last" = 0 ]; then # on a busy machine the session may end behind it
-	ok "O5: it was done in time after all" test -e "$L/config/e/late"
-	skip "no commit came too late"
-else
-	is "$last" EIO "O5: and is an error that programs know"
-	nok "O5: since it was not done" test -e "$L/config/e/late"
-fi
+is "$last" EIO "O5: and is an error that programs know"
+nok "O5: since it was not done" test -e "$L/config/e/late"
 
 # ---- also where a lock goes with the session ----
 
