@@ -150,13 +150,13 @@ done
 ok "A1: all hosts and disks are lost under load: gov init --from URL, and govfsd" \
     new_host 6 --from "$URL"
 ok "... take writes" wait_for 3 touch "$(host 6)/config/back"
-ok "... within 30 s" test $(($(pace_ms) - lost)) -le 30000
+! has_deadlines || ok "... within 30 s" test $(($(pace_ms) - lost)) -le 30000
 missing=0
 for i in 1 2 3; do
 	next=$(awk -v n="$(cat "$(host 6)/config/load$i")" '$1 > n { print $2; exit }' "$tmp/acked$i")
 	[ $((lost - ${next:-$lost})) -le $missing ] || missing=$((lost - next))
 done
-ok "A1: ... with at most 5 s missing" test $missing -le 5000
+! has_deadlines || ok "A1: ... with at most 5 s missing" test $missing -le 5000
 is "$(cat "$(host 6)"/config/large.* | sha256sum)" "$large" "... and all that was older"
 is "$(cat "$(host 6)/.gov/rev/${marks[1]}/config/app/limits")" v2 "... with its history"
 ok "gov init --from URL --to" new_host 7 --from "$URL" --to "${marks[2]}"

@@ -20,7 +20,7 @@ wait_for 5 test -e "$(host 1)/.gov/alarms/no-majority.h1"
 
 ok "gov recover succeeds" gov recover --from-this-host --yes --state "$(state 1)" &> "$tmp/output"
 like "$(cat "$tmp/output")" "*$(state 1)/old-1*" "... and says where the old state is"
-ok "... which is intact" gov fsck --state "$(state 1)/old-1" > /dev/null
+ok "... which is intact" gov fsck "$(state 1)/old-1" > /dev/null
 cluster start 1
 ok "the host accepts writes again" cluster ready 60
 is "$(cat "$(host 1)/config/file")" kept "... and has its data"

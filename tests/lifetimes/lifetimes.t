@@ -67,7 +67,7 @@ mkdir "$A/status/t2" "$A/status/t6" "$A/status/app"
 is "$(life "$A/status/t2")" ttl=10s "T2: ... which directories inherit"
 is "$(gov ttl "$A/status/t2" 8s)" ttl=8s "T2: gov ttl sets it"
 is "$(gov ttl "$A/status/t2")" ttl=8s "T2: ... and shows it"
-nok "T2: gov ttl refuses nonsense" gov ttl "$A/status/t2" soon 2>/dev/null
+exits 2 "T2: gov ttl refuses nonsense" gov ttl "$A/status/t2" soon 2>/dev/null
 gov ttl "$A/status/t6" 5s > /dev/null
 wait_for 2 at_rest
 
