@@ -19,7 +19,7 @@ logged() { grep -q "$2" "$DIR/$1/log"; }
 cluster_up 3
 ok "govfsd -t is content, beside a daemon that runs" check 1
 try 's/^listen = .*/listen = 127.0.0.1:9/' \
-    "listen is 127.0.0.1:9, and ?members? has h1 at 127.0.0.1:"
+    "listen is 127.0.0.1:9, but ?members? has h1 at 127.0.0.1:"
 try 's/^h2 = \([^ ]*\).*/h2 = \1 127.0.0.1:7/; s/^h3 = \([^ ]*\).*/h3 = \1 127.0.0.1:7/' \
     "h2 and h3 cannot both be at 127.0.0.1:7"
 try 's/^h3 = .*/&\nd = 4f 127.0.0.4:7440/' "adds d (000000000000004f)"
