@@ -54,7 +54,7 @@ mkdir app/fifth
 like "$(mkdir app/sixth 2>&1)" "*quota exceeded*" "the number of files is limited"
 like "$(as_user "$tmp/gov" quota "$one")" "*95.0 KiB*100.0 KiB*5*5*/app*" \
     "any user sees usage by directory"
-mkdir -p -m 700 private/secret
+mkdir -p private/secret
 chmod 700 private
 nok "except inside a private directory" as_user "$tmp/gov" quota "$one/private"
 gov quota app --bytes none --files none

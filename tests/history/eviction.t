@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # eviction.t: a busy writer loses its own history, and every reader reports the gap.
-# shellcheck disable=SC2317
+# shellcheck disable=SC2016,SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 
 need_mounts
