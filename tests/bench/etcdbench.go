@@ -2,6 +2,7 @@
 //
 //	etcdbench leader                         ENDPOINT...
 //	etcdbench put SECONDS CLIENTS CONNS      ENDPOINT...
+//	etcdbench shared|watched ...             the same, at random on 1,000 keys
 //	etcdbench get SECONDS linear|serial      ENDPOINT
 //	etcdbench wake SECONDS                   FROM TO
 //	etcdbench gap SECONDS                    ENDPOINT
@@ -15,6 +16,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"math/rand"
 	"net"
 	"os"
 	"sort"
@@ -26,6 +28,7 @@ import (
 )
 
 const valueLen = 256
+const nShared = 1000
 
 func main() {
 	if len(os.Args) < 3 {
@@ -36,7 +39,14 @@ func main() {
 	case "leader":
 		leader(args)
 	case "put":
-		put(seconds(args[0]), number(args[1]), number(args[2]), args[3:])
+		put(seconds(args[0]), number(args[1]), number(args[2]), args[3:], key)
+	case "watched":
+		for _, endpoint := range args[3:] {
+			startWatcher(endpoint)
+		}
+		fallthrough
+	case "shared":
+		put(seconds(args[0]), number(args[1]), number(args[2]), args[3:], sharedKey)
 	case "get":
 		get(seconds(args[0]), args[1] == "serial", args[2])
 	case "wake":
@@ -169,7 +179,20 @@ func clients(n int, d time.Duration, conns []*clientv3.Client,
 	fmt.Printf("rate %.0f\n", float64(len(all))/d.Seconds())
 }
 
-func put(d time.Duration, n, n_conns int, endpoints []string) {
+func sharedKey(int) string { return fmt.Sprintf("fill/%d", rand.Intn(nShared)) }
+
+// startWatcher reads the events of the shared keys until the process ends.
+func startWatcher(endpoint string) {
+	events := connect(endpoint).Watch(context.Background(), "fill/",
+		clientv3.WithPrefix(), clientv3.WithCreatedNotify())
+	<-events
+	go func() {
+		for range events {
+		}
+	}()
+}
+
+func put(d time.Duration, n, n_conns int, endpoints []string, key func(int) string) {
 	var conns []*clientv3.Client
 	for i := 0; i < n_conns; i++ {
 		conns = append(conns, connect(endpoints[i%len(endpoints)]))

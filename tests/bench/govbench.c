@@ -2,6 +2,8 @@
  * govbench.c: what users' programs do to a file system, timed from outside.
  *
  *   govbench put SECONDS CLIENTS DIR...   open(O_TRUNC), write 256 B, close
+ *   govbench shared SECONDS CLIENTS DIR...   the same, at random on the files of `fill 1000`
+ *   govbench watched ...                  the same, with an inotify watcher on each DIR
  *   govbench beside PAUSE_MS DIR...       a put in each, a pause, the next, until
  *                                         standard input ends; says "ready" first
  *   govbench disk-beside PAUSE_MS DIR     the same, of raw writes like those of `disk`
@@ -46,6 +48,7 @@ enum {
 	BLOCK_LEN = 4096,
 	N_BLOCKS = 256,
 	N_READ = 64,		/* files that are read in turn */
+	N_SHARED = 1000,	/* files that all clients overwrite */
 	READ_LEN = 1024,
 	MAX_CLIENTS = 256,
 	MAX_SAMPLES = 1 << 18,	/* of a client */
@@ -337,6 +340,45 @@ static int
 put_call(unsigned client, uint64_t n)
 {
 	return put(0, client, n);
+}
+
+/* ---- shared ---- */
+
+static const char *shared_dir;
+
+static int
+shared_prepare(unsigned client, const char *dir)
+{
+	shared_dir = dir;
+	srandom(client + 1);
+	return 0;
+}
+
+static int
+shared_call(unsigned client, uint64_t n)
+{
+	path_set(shared_dir, "f", (uint64_t)random() % N_SHARED);
+	return put(0, client, n);
+}
+
+/* A child reads the directory's events until this process ends. */
+static void
+start_watcher(const char *dir)
+{
+	static char events[1 << 16];
+	int fd = inotify_init1(IN_CLOEXEC);
+	pid_t pid;
+
+	if (fd < 0 || inotify_add_watch(fd, dir, IN_CLOSE_WRITE) < 0 || (pid = fork()) < 0)
+		die("cannot watch %s: %s", dir, strerror(errno));
+	if (pid > 0) {
+		close(fd);
+		return;
+	}
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	while (read(fd, events, sizeof(events)) > 0)
+		;
+	_exit(1);
 }
 
 /* ---- beside ---- */
@@ -692,13 +734,15 @@ main(int argc, char **argv)
 {
 	struct load load = { .n_clients = 1 };
 	const char *what = argc > 3 ? argv[1] : "";
+	bool watched = strcmp(what, "watched") == 0;
+	bool on_shared = watched || strcmp(what, "shared") == 0;
 
 	shared = share(sizeof(*shared));
 	if (argc <= 3)
 		die("usage: govbench WHAT NUMBER ... DIR...");
 	load.seconds = number(argv[2]);
 	load.dirs = argv + 3;
-	if (strcmp(what, "put") == 0 || strcmp(what, "disk") == 0 ||
+	if (on_shared || strcmp(what, "put") == 0 || strcmp(what, "disk") == 0 ||
 	    strcmp(what, "keep") == 0 || strcmp(what, "keep-spread") == 0) {
 		load.n_clients = (unsigned)number(argv[3]);
 		load.dirs++;
@@ -709,6 +753,11 @@ main(int argc, char **argv)
 	if (strcmp(what, "put") == 0) {
 		load.prepare = put_prepare;
 		load.call = put_call;
+	} else if (on_shared) {
+		for (unsigned i = 0; watched && i < load.n_dirs; i++)
+			start_watcher(load.dirs[i]);
+		load.prepare = shared_prepare;
+		load.call = shared_call;
 	} else if (strcmp(what, "beside") == 0 || strcmp(what, "disk-beside") == 0) {
 		bool raw = strcmp(what, "beside") != 0;
 

@@ -4,6 +4,7 @@
  *   zkbench leader                         ENDPOINT...
  *   zkbench put SECONDS CLIENTS CONNS      ENDPOINT...
  *   zkbench create|read ...                the same: new nodes, or their own one
+ *   zkbench shared ...                     the same: puts, at random on 1,000 nodes
  *   zkbench get SECONDS linear|serial      ENDPOINT
  *   zkbench wake SECONDS                   FROM TO
  *   zkbench gap SECONDS                    ENDPOINT
@@ -32,6 +33,7 @@ enum {
 	VALUE_LEN = 256,
 	MAX_CLIENTS = 256,
 	SESSION_MS = 10000,
+	N_SHARED = 1000,
 	N_FILLERS = 16,
 	N_KEEPERS = 48,
 };
@@ -124,6 +126,28 @@ put(struct client *c, uint64_t n)
 
 	snprintf(value, sizeof(value), "%u %llu", c->idx, (unsigned long long)n);
 	return zoo_set(c->zh, c->path, value, sizeof(value), -1);
+}
+
+static int
+put_shared(struct client *c, uint64_t n)
+{
+	snprintf(c->path, sizeof(c->path), "/bench/s%ld", random() % N_SHARED);
+	return put(c, n);
+}
+
+/* The last node is created last, so its presence means that all exist. */
+static void
+make_shared(zhandle_t *zh)
+{
+	char path[64];
+
+	snprintf(path, sizeof(path), "/bench/s%d", N_SHARED - 1);
+	if (zoo_exists(zh, path, 0, NULL) == ZOK)
+		return;
+	for (int i = 0; i < N_SHARED; i++) {
+		snprintf(path, sizeof(path), "/bench/s%d", i);
+		must(make(zh, path, ZOO_PERSISTENT), path);
+	}
 }
 
 static int
@@ -393,7 +417,7 @@ main(int argc, char **argv)
 	if (strcmp(what, "leader") == 0) {
 		leader(argv + 2, (unsigned)argc - 2);
 	} else if (argc > 5 && (strcmp(what, "put") == 0 || strcmp(what, "create") == 0 ||
-	    strcmp(what, "read") == 0)) {
+	    strcmp(what, "read") == 0 || strcmp(what, "shared") == 0)) {
 		zhandle_t *conns[MAX_CLIENTS];
 		unsigned n_conns = (unsigned)atoi(argv[4]);
 
@@ -401,7 +425,10 @@ main(int argc, char **argv)
 			conns[i] = connected(argv[5 + i % ((unsigned)argc - 5)]);
 		for (unsigned i = 0; i < n; i++)
 			client_add(conns[i % n_conns]);
-		run(number, what[0] == 'p' ? put : what[0] == 'c' ? create : get);
+		if (what[0] == 's')
+			make_shared(conns[0]);
+		run(number, what[0] == 's' ? put_shared : what[0] == 'p' ? put :
+		    what[0] == 'c' ? create : get);
 	} else if (strcmp(what, "get") == 0 && argc == 5) {
 		client_add(connected(argv[4]));
 		run(number, strcmp(argv[3], "linear") == 0 ? get_linear : get);
