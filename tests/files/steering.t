@@ -121,7 +121,7 @@ ok "L7: the next one gets it" wait_for 5 test -s "$tmp/second"
 ok "L7: with a greater token" test "$(cat "$tmp/second")" -gt "$token"
 nok "L7: gov lock ends its command" wait "$holder"
 ok "L7: with --token never from who has got it since" \
-    says anew gov lock --break --token "$token" "$A/locks/job"
+    says 'granted again' gov lock --break --token "$token" "$A/locks/job"
 gov lock --break "$C/locks/job" > /dev/null
 sync_host "$B"
 touch "$tmp/broken"
