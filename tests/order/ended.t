@@ -11,7 +11,7 @@ leader=$(cluster leader)
 cut=$((leader % 3 + 1))
 other=$((6 - leader - cut))
 F=$(host $cut) L=$(host "$leader")
-# Only this host gives up early: the leader has to keep working while its log is held.
+# Only this host gives up early: the leader has to keep working while its log is slow.
 sed -i 's/^write_timeout_ms.*/write_timeout_ms = 2000/' "$(cluster conf $cut)"
 cluster restart $cut
 mkdir "$L/config/e"
@@ -36,8 +36,8 @@ known() { [ "$(fsynced)" != ETIMEDOUT ]; }
 # session, goes before those that wait.
 exec 4> "$F/config/e/late"
 echo late >&4
-fault "$leader" wal_sync_hold 1
-fault $other wal_sync_hold 1
+fault "$leader" wal_sync_delay_ms 5000
+fault $other wal_sync_delay_ms 5000
 for i in 1 2 3; do
 	(echo "$i" > "$L/config/e/busy$i") 2> /dev/null &
 	wait_for 5 test -e "$L/config/e/busy$i"
@@ -48,8 +48,8 @@ wait_for 10 more_than "$before"
 fault $cut net_drop_in -1
 ok "L4: the host's session ends" wait_for 30 ended
 wait_for 10 test -s "$tmp/said"
-fault "$leader" wal_sync_hold 0
-fault $other wal_sync_hold 0
+fault "$leader" wal_sync_delay_ms 0
+fault $other wal_sync_delay_ms 0
 fault $cut net_drop_in 0
 wait
 is "$(cat "$tmp/said")" ETIMEDOUT "O5: fsync says ETIMEDOUT when nobody knows"
