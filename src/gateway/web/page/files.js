@@ -91,7 +91,7 @@ export function filesView(snapshot, rest, tab) {
   const current = Object.hasOwn(bodies, tab) ? tab : '';
   return h('section', null,
     h('div', {class: 'bar'}, crumbs(key), h('div', {class: 'buttons'},
-      key && button('Put back an earlier version…', () => askWhen(key)),
+      key && button('Restore an earlier version…', () => askWhen(key)),
       node.type && !frozen.some(here) && button('Freeze…', () => askFreeze(key)))),
     note(node.type && [`${node.owner}, mode ${node.mode}`,
       node.type === 'file' && `, ${bytes(node.size)}`, `, changed ${clock(1000 * node.time_s)}`]),
