@@ -20,6 +20,7 @@ enum {
 	SELECTED_PART = 8,   /* select at least this fraction, to bound the records skipped */
 	RECORD_FIXED = 128,  /* approximate bytes of a record's key and fixed fields */
 	WRITERS_READ = 1024, /* per summary */
+	ACCOUNT_BUCKETS = 2039,
 	ACCOUNT_LEN = 7 * 8 + SIZE_CLASSES * 9,
 };
 
@@ -168,13 +169,17 @@ account_load(struct ledger *l, uint64_t dir, uint64_t writer, struct slice name)
 {
 	size_t n_classes = name.len == 0 ? SIZE_CLASSES : 0;
 	struct slice key, value;
-	struct account *a;
+	struct account *a, **bucket;
 	struct key k;
 
 	key = schema_key(&k, FAMILY_ACCOUNT, dir, writer, name);
-	HASH_FIND(hh, l->accounts, key.ptr, key.len, a);
-	if (a != NULL)
-		return a;
+	if (l->buckets == NULL)
+		l->buckets = retention_alloc(ACCOUNT_BUCKETS * sizeof(struct account *));
+	bucket = &l->buckets[fnv_add(dir ^ writer, name) % ACCOUNT_BUCKETS];
+	for (a = *bucket; a != NULL; a = a->next_in_bucket) {
+		if (slice_eq(a->key, key))
+			return a;
+	}
 	a = retention_alloc(sizeof(*a) + n_classes * sizeof(*a->classes) + key.len);
 	a->dir = dir;
 	a->writer = writer;
@@ -183,7 +188,9 @@ account_load(struct ledger *l, uint64_t dir, uint64_t writer, struct slice name)
 	a->linked = dir == TREE_ROOT && writer == 0;
 	if (store_get(l->txn, key, &value))
 		account_decode(a, value);
-	HASH_ADD_KEYPTR(hh, l->accounts, a->key.ptr, a->key.len, a);
+	a->next_in_bucket = *bucket;
+	a->next = l->accounts;
+	*bucket = l->accounts = a;
 	return a;
 }
 
@@ -230,16 +237,15 @@ ledger_close(struct ledger *l)
 {
 	struct account *a, *next;
 
-	for (a = l->accounts; a != NULL; a = a->hh.next) {
+	for (a = l->accounts; a != NULL; a = a->next) {
 		if (a->dirty && a->bytes == 0)
 			store_del(l->txn, a->key);
 		else if (a->dirty)
 			account_store(l->txn, a);
 	}
-	a = l->accounts;
-	HASH_CLEAR(hh, l->accounts);
-	for (; a != NULL; a = next) {
-		next = a->hh.next;
+	free(l->buckets);
+	for (a = l->accounts; a != NULL; a = next) {
+		next = a->next;
 		free(a);
 	}
 	retention_put(l->txn, &l->state);

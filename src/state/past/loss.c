@@ -16,7 +16,7 @@
 #include <stdlib.h>
 
 struct noted_dir {
-	UT_hash_handle hh;
+	struct noted_dir *next; /* in its bucket */
 	uint64_t ino;
 	struct dir_loss loss;
 	bool is_new; /* not in the store yet */
@@ -235,14 +235,16 @@ losses_open(struct losses *l, struct store_txn *txn)
 static struct dir_loss *
 note_dir(struct losses *l, uint64_t ino, const struct record *r)
 {
-	struct noted_dir *d;
+	struct noted_dir **bucket = &l->dirs[ino % DIR_BUCKETS], *d = *bucket;
 
-	HASH_FIND(hh, l->dirs, &ino, sizeof(ino), d);
+	while (d != NULL && d->ino != ino)
+		d = d->next;
 	if (d == NULL) {
 		d = retention_alloc(sizeof(*d));
 		d->ino = ino;
 		d->is_new = !dir_loss_get(l->txn, ino, &d->loss);
-		HASH_ADD(hh, l->dirs, ino, sizeof(d->ino), d);
+		d->next = *bucket;
+		*bucket = d;
 	}
 	summary_add(&d->loss.below, r->rev, r->rev, 0, r->uid);
 	return &d->loss;
@@ -356,24 +358,34 @@ hole_store(struct losses *l, struct hole h)
 	return n_added;
 }
 
+/* Frees the list.  Returns the number of rows added. */
+static unsigned
+dirs_store(struct store_txn *txn, struct noted_dir *d)
+{
+	struct noted_dir *next;
+	unsigned n_added = 0;
+	struct attr a;
+
+	for (; d != NULL; d = next) {
+		if (!d->is_new || (is_reachable(txn, d->ino, &a) && S_ISDIR(a.mode))) {
+			dir_loss_put(txn, d->ino, &d->loss);
+			n_added += d->is_new;
+		}
+		next = d->next;
+		free(d);
+	}
+	return n_added;
+}
+
 void
 losses_close(struct losses *l, struct retention *state, uint64_t oldest)
 {
 	const struct hole *holes = (const void *)l->holes.ptr;
 	size_t n_holes = l->holes.len / sizeof(*holes);
-	struct noted_dir *d = l->dirs, *next;
 	unsigned n_added = 0;
-	struct attr a;
 
-	HASH_CLEAR(hh, l->dirs);
-	for (; d != NULL; d = next) {
-		if (!d->is_new || (is_reachable(l->txn, d->ino, &a) && S_ISDIR(a.mode))) {
-			dir_loss_put(l->txn, d->ino, &d->loss);
-			n_added += d->is_new;
-		}
-		next = d->hh.next;
-		free(d);
-	}
+	for (unsigned i = 0; i < DIR_BUCKETS; i++)
+		n_added += dirs_store(l->txn, l->dirs[i]);
 	sort_buffer(&l->holes, sizeof(*holes), compare_holes);
 	for (size_t i = 0; i < n_holes;) {
 		struct hole h = holes[i++];

@@ -12,10 +12,6 @@
 #ifndef PAST_RETENTION_H
 #define PAST_RETENTION_H
 
-/* The tables last for one batch and are small.  See retention_alloc() for the abort. */
-#define uthash_fatal(message) abort()
-#include <uthash.h>
-
 #include "past/evicted.h"
 #include "past/past_internal.h"
 
@@ -51,7 +47,7 @@ enum { SIZE_CLASSES = 80 };
  * has the total of each writer in the whole tree.
  */
 struct account {
-	UT_hash_handle hh;
+	struct account *next, *next_in_bucket;
 	uint64_t dir, writer;
 	struct slice key, name; /* both point into this allocation */
 	struct account *parent; /* NULL: the root directory */
@@ -77,7 +73,8 @@ struct account {
 struct ledger {
 	struct store_txn *txn;
 	struct retention state;
-	struct account *accounts; /* uthash, by key; iterated in insertion order */
+	struct account *accounts; /* all that are loaded */
+	struct account **buckets; /* the same, by a hash of the key; NULL while there are none */
 	struct account *recent;	  /* the writer account used last */
 	struct account *recent_total;
 };
@@ -120,10 +117,12 @@ bool dir_loss_get(struct store_txn *, uint64_t dir, struct dir_loss *ret);
 bool hole_covers(struct store_txn *, uint64_t ino, uint64_t kind, uint64_t rev);
 void summary_add(struct past_summary *, uint64_t first, uint64_t last, uint64_t n, uint32_t uid);
 
+enum { DIR_BUCKETS = 127 };
+
 /* The losses of one batch.  Only losses_close() changes the store. */
 struct losses {
 	struct store_txn *txn;
-	struct noted_dir *dirs; /* uthash, by inode number */
+	struct noted_dir *dirs[DIR_BUCKETS]; /* by inode number */
 	struct buf holes;	/* struct hole */
 	struct buf tags;	/* tagged revisions, sorted */
 	bool has_tags;		/* loaded */
