@@ -350,11 +350,18 @@ total_bytes(const struct posix *m)
 	return sum;
 }
 
+/* Root has a reserve of one sixteenth. */
+static uint64_t
+with_reserve(const struct try *t, uint64_t limit)
+{
+	return t->c->stamp.privileged ? limit + limit / 16 : limit;
+}
+
 static int
 quota(const struct try *t, uint64_t old_len, uint64_t new_len)
 {
 	if (new_len > old_len &&
-	    total_bytes(t->m) - old_len + new_len > t->m->max_bytes)
+	    total_bytes(t->m) - old_len + new_len > with_reserve(t, t->m->max_bytes))
 		return -ENOSPC;
 	return 0;
 }
@@ -385,7 +392,7 @@ can_make(const struct try *t, bool fresh, bool node)
 		return -EINVAL;
 	if (posix_node(t->m, c->ino) != NULL)
 		return c->kind == COMMAND_birth ? -EEXIST : -EINVAL;
-	if (t->m->n_nodes >= t->m->max_inodes)
+	if (t->m->n_nodes >= with_reserve(t, t->m->max_inodes))
 		return -EDQUOT;
 	return 0;
 }
