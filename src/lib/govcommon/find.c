@@ -142,7 +142,8 @@ implied_mount(bool in_tree)
 		mount = mount_containing(GOV_MOUNT_DEFAULT);
 	if (mount != NULL)
 		return mount;
-	snprintf(identity, sizeof(identity), "%s/identity", gov_configured_state(NULL));
+	snprintf(identity, sizeof(identity), "%.*s/identity", PATH_MAX,
+	    gov_configured_state(NULL));
 	return access(identity, F_OK) != 0 && errno == ENOENT ? only_mount() : NULL;
 }
 
