@@ -59,6 +59,11 @@ is "$(client "c.delete('/app/blocks'); c.create('/app/blocks')
 print(next_number('/app/blocks'))")" 0 "a znode that a client creates again starts at 0"
 gov restore --to "$old" "$zk/app" > /dev/null
 is "$(client "print(next_number('/app/blocks'))")" 7 "Z6: until its predecessor is restored"
+old=$(rev 1)
+client "c.delete('/app/blocks'); c.create('/app/blocks')"
+gov sync "$zk" > /dev/null
+gov restore --to "$old" --if-rev "$(rev 1)" "$zk/app" > /dev/null
+is "$(client "print(next_number('/app/blocks'))")" 8 "Z6: also by a conditional restore"
 
 setfattr -n gov.znode -v sequence=100 "$zk/app/blocks" "$zk/app/meta"
 setfattr -n gov.znode -v sequence=1 "$zk/app/blocks"

@@ -189,6 +189,8 @@ restored_rev(const struct command *c)
 	uint64_t rev;
 
 	reader_init(&r, c->data);
+	if (c->kind == COMMAND_restore && (c->flags & RESTORE_EXPECT))
+		(void)restore_next(&r, &rev, &path); /* skips the precondition */
 	return c->kind == COMMAND_restore && restore_next(&r, &rev, &path) > 0 ? rev : UINT64_MAX;
 }
 
