@@ -91,4 +91,10 @@ ok "a ZooKeeper client can connect and lock, but not add data" gateway_locks
 ok "and delete" as_user rm other/fill
 ok "all hosts agree" wait_for 6 same 1 2 3
 cd / || exit
+odd=$(host 1)/$'two\nlines'
+gov quota --bytes 1G --files 100000 "$(host 1)"
+mkdir "$odd"
+gov quota --files 5 "$odd"
+like "$(gov log --state "$(state 1)" members)" "*path=/two lines*" \
+    "a directory's name cannot add a line to the membership log"
 done_testing

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "base/limits_history.h"
+#include "base/line.h"
 #include "hosts/history.h"
 #include "past/recorder.h"
 #include "tree/quotas.h"
@@ -92,6 +93,7 @@ log_limits(struct machine_step *s, const uint64_t *values)
 	char bytes[HISTORY_WHAT / 2], by[LIMIT_USER + 1], text[HISTORY_WHAT] = "";
 	struct buf b = {.ptr = (uint8_t *)text, .cap = sizeof(text) - 1, .max = sizeof(text) - 1};
 	struct slice path = slice_str("...");
+	char line[sizeof(bytes)];
 
 	step_person(s, by);
 	buf_printf(&b, "quota user=%s", by);
@@ -101,7 +103,7 @@ log_limits(struct machine_step *s, const uint64_t *values)
 	}
 	(void)tree_node_path(s->txn, s->c->node, bytes, sizeof(bytes), &path);
 	buf_printf(&b, " path=/");
-	buf_raw(&b, path.ptr, path.len);
+	buf_raw(&b, line, line_clean(path, line, sizeof(line)));
 	history_add(s->txn, s->now_ns, &s->c->stamp, "", text);
 }
 
