@@ -63,10 +63,10 @@ diff_since(const struct gov_args *args, const struct gov_place *place, const cha
 {
 	struct differences d;
 	uint64_t a = 0, b = 0;
-	int code = gov_revision(place, from, &a);
+	int code = gov_revision_of(place, place->rel, from, &a);
 
 	if (code == EXIT_OK)
-		code = gov_revision(place, to, &b);
+		code = gov_revision_of(place, place->rel, to, &b);
 	if (code != EXIT_OK)
 		return code;
 	if (!compare_revisions(place, a, b, place->rel, &d))

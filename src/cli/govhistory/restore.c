@@ -59,7 +59,7 @@ choose_revision(const struct paths *p, const char *path, const char *rel, uint64
 	for (int i = 0; i < TRIES && err == -EIO; i++)
 		err = gov_barrier(p->place.mount, ret);
 	if (p->how->to != NULL)
-		return gov_revision(&p->place, p->how->to, ret);
+		return gov_revision_of(&p->place, rel, p->how->to, ret);
 	if (err != 0)
 		return gov_fail_barrier(path, err);
 	snprintf(before.path, sizeof(before.path), "%s", rel);

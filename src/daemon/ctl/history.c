@@ -301,6 +301,22 @@ query_log(struct query *q, struct slice *ret_bytes)
 	return err;
 }
 
+/* False, and the reason in the reply: `rev` may differ from the request's "path" at its time. */
+static bool
+time_is_exact(struct query *q, uint64_t rev)
+{
+	char path[LIMIT_PATH];
+	size_t len;
+
+	if (rev == 0 || !history_get_path(q->request, "path", path, sizeof(path), &len) ||
+	    !past_time_lacks_below(q->txn, rev, slice_of(path, len)))
+		return true;
+	json_object_set_new(q->reply, "text", json_sprintf("the history of this path at that time "
+	    "was evicted, or not recorded (gov.keep=off); name the unaffected files, or use "
+	    "revision %llu, which is older and may lack files", (unsigned long long)rev));
+	return false;
+}
+
 /* {"rev":N}, or {"name":...} of a tag, or else {"time_ns":N}: which revision that is; no
  * "rev" in the answer: none that is kept, or was ever made here, which "text" says. */
 int
@@ -311,14 +327,17 @@ query_revision(struct query *q, struct slice *ret_bytes)
 	struct store_txn *txn = q->txn;
 	struct tree_meta meta = {0};
 	char name[LIMIT_NAME], text[200];
+	bool exact = true;
 	size_t len;
 
 	if ((!history_get_path(q->request, "name", name, sizeof(name), &len) ||
-	    !past_tag(txn, slice_of(name, len), &rev)) && time != NULL)
+	    !past_tag(txn, slice_of(name, len), &rev)) && time != NULL) {
 		rev = past_rev_at(txn, (uint64_t)json_integer_value(time));
+		exact = time_is_exact(q, rev);
+	}
 	if (history_gap(txn, rev, text, sizeof(text)))
 		json_object_set_new(reply, "text", json_string(text));
-	else if (past_has(txn, rev))
+	else if (exact && past_has(txn, rev))
 		set_int(reply, "rev", rev);
 	(void)tree_meta_get(txn, &meta);
 	set_int(reply, "oldest", past_oldest(txn));

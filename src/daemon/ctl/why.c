@@ -117,7 +117,7 @@ past_rev(uint64_t now, struct store_txn *txn, bool by_time, const char *name,
 		rev = past_rev_at(txn, at);
 	} else if (!past_tag(txn, slice_str(name), &rev)) {
 		rev = strtoull(name, &end, 10);
-		if (*end != '\0')
+		if (*end != '\0' && strcmp(end, "+") != 0)
 			give_reason(ret, "no such revision or tag");
 		else if (rev > meta.rev)
 			give_reason(ret, "there is no such revision yet: the newest is %" PRIu64,
@@ -218,11 +218,14 @@ past_reason(const struct sight *s, uint64_t now_ns, struct store_txn *txn,
 	memcpy(name, path, len);
 	name[len] = '\0';
 	rev = past_rev(now_ns, txn, by_time, name, ret);
+	by_time = by_time || name[len - 1] == '+'; /* the target of a link in .gov/at */
 	if (rev == 0)
 		return true;
 	past_look(txn, rev);
 	err = walk_to_name(s, txn, path + len, &dir, &last, &node);
 	if (err != -EACCES && (past_path_evicted(txn, rev, slice_str(path + len)) ||
+	    (by_time && (err == 0 && node != 0 ? past_time_lacks_entry(txn, rev, node) :
+	    past_time_lacks_below(txn, rev, slice_str(path + len)))) ||
 	    (err == 0 && node != 0 && past_listing_evicted(txn, rev, node)))) {
 		ret->err = -ENODATA;
 		return give_reason(ret, PAST_EVICTED_TEXT);

@@ -102,6 +102,7 @@ enum gov_old_kind {
 };
 struct gov_old {
 	enum gov_old_kind kind;
+	bool by_time;	   /* .gov/rev/N+: some time between `rev` and the next retained record */
 	uint64_t rev;
 	uint64_t node;	   /* OLD_NODE, OLD_VERSION */
 	const char *path;  /* OLD_OF; NULL: another.  Owned where the kernel knows it */

@@ -17,11 +17,14 @@
 #include "base/metric.h"
 #include "govdir/govdir_internal.h"
 
+/* In a handover, this bit of the kind holds `by_time`. */
+enum { CARRIED_BY_TIME = 1 << 8 };
+
 static bool
 is_same_old(const struct gov_old *a, const struct gov_old *b)
 {
 	return a->kind == b->kind && a->rev == b->rev && a->node == b->node &&
-	    (a->path == NULL || strcmp(a->path, b->path) == 0);
+	    a->by_time == b->by_time && (a->path == NULL || strcmp(a->path, b->path) == 0);
 }
 
 /* As splitmix64 ends: each bit of what goes in changes half of those that come out. */
@@ -54,6 +57,8 @@ gov_old_number(struct govdir *g, const struct gov_old *of)
 	uint64_t x = mix_bits(mix_bits(of->rev + ((uint64_t)of->kind << 60)) + of->node);
 	const struct gov_old *o;
 
+	if (of->by_time)
+		x = mix_bits(x);
 	for (const char *p = of->path; p != NULL && *p != '\0'; p++)
 		x = mix_bits(x + (uint8_t)*p);
 	/* With a million of them, once in two million runs another has it. */
@@ -139,7 +144,7 @@ govdir_carry_old(struct govdir *g, struct carry *c)
 
 	while (carry_more(c, o != NULL)) {
 		read = o != NULL ? *o : (struct gov_old){0};
-		kind = (uint32_t)read.kind;
+		kind = (uint32_t)read.kind | (read.by_time ? CARRIED_BY_TIME : 0);
 		carry_u64(c, &read.ino);
 		carry_u32(c, &kind);
 		carry_u64(c, &read.rev);
@@ -156,7 +161,8 @@ govdir_carry_old(struct govdir *g, struct carry *c)
 		}
 		if (gov_old_find(g, read.ino) != NULL)
 			carry_damaged();
-		read.kind = (enum gov_old_kind)kind;
+		read.kind = (enum gov_old_kind)(kind & ~(uint32_t)CARRIED_BY_TIME);
+		read.by_time = (kind & CARRIED_BY_TIME) != 0;
 		o = malloc(sizeof *o);
 		assert(o != NULL);
 		*o = read;

@@ -30,14 +30,14 @@ static const struct gov_old of_root = {.kind = OLD_OF, .path = ""};
 
 /* The revision that a text says; false: it is no number, as one writes it. */
 static bool
-parse_rev(const char *text, uint64_t *ret)
+parse_rev(const char *text, const char *suffix, uint64_t *ret)
 {
 	char again[24];
 
 	if (*text < '0' || *text > '9')
 		return false;
 	*ret = strtoull(text, NULL, 10);
-	snprintf(again, sizeof again, "%" PRIu64, *ret);
+	snprintf(again, sizeof again, "%" PRIu64 "%s", *ret, suffix);
 	return strcmp(text, again) == 0;
 }
 
@@ -46,9 +46,11 @@ find_rev(struct store_txn *t, const char *name, struct gov_old *ret)
 {
 	struct past_gap gap;
 	uint64_t rev;
+	bool by_time = !past_tag(t, slice_str(name), &rev) && parse_rev(name, "+", &rev);
 
-	if (parse_rev(name, &rev)) {
-		*ret = (struct gov_old){.kind = OLD_NODE, .rev = rev, .node = TREE_ROOT};
+	if (by_time || parse_rev(name, "", &rev)) {
+		*ret = (struct gov_old){.kind = OLD_NODE, .rev = rev, .node = TREE_ROOT,
+		    .by_time = by_time};
 		return past_has(t, rev) && !past_gap(t, rev, &gap);
 	}
 	if (!past_tag(t, slice_str(name), &rev))
@@ -65,6 +67,7 @@ find_time(struct govdir *g, struct store_txn *t, const char *name, struct gov_ol
 	if (!when_parse(name, now, &at) || at > now)
 		return false;
 	*ret = (struct gov_old){.kind = OLD_LINK, .rev = past_rev_at(t, at)};
+	ret->by_time = past_time_lacks_below(t, ret->rev, SLICE_EMPTY);
 	return ret->rev != 0;
 }
 
@@ -114,7 +117,7 @@ govdir_look_back(struct govdir *g, fuse_req_t req, struct store_txn *t, uint64_t
 static void
 target_of(const struct gov_old *link, char ret[LIMIT_PATH])
 {
-	snprintf(ret, LIMIT_PATH, "../rev/%" PRIu64, link->rev);
+	snprintf(ret, LIMIT_PATH, "../rev/%" PRIu64 "%s", link->rev, link->by_time ? "+" : "");
 }
 
 static void
@@ -213,14 +216,21 @@ find_entry(struct govdir *g, struct store_txn *t, uint64_t dir, const char *name
 	return true;
 }
 
+static bool
+may_lack_entries(struct store_txn *t, const struct gov_old *dir)
+{
+	return past_listing_evicted(t, dir->rev, dir->node) ||
+	    (dir->by_time && past_time_lacks_entry(t, dir->rev, dir->node));
+}
+
 /* Why find_entry() has failed. */
 static int
 lookup_error(struct govdir *g, struct store_txn *t, uint64_t dir, const char *name)
 {
 	const struct gov_old *in = gov_is_gate(dir) ? NULL : look_back(g, t, dir);
 
-	return in != NULL && in->kind == OLD_NODE &&
-	    past_entry_evicted(t, in->rev, in->node, slice_str(name)) ? -ENODATA : -ENOENT;
+	return in != NULL && in->kind == OLD_NODE && (may_lack_entries(t, in) ||
+	    past_entry_evicted(t, in->rev, in->node, slice_str(name))) ? -ENODATA : -ENOENT;
 }
 
 void
@@ -325,7 +335,7 @@ gov_old_walk(struct govdir *g, uint64_t dir, struct walk *w, gov_each_fn *each, 
 		more = each_time(g, t, each, arg);
 	else if (in != NULL && in->kind == OLD_OF)
 		more = gov_of_walk(g, t, in, w, each, arg);
-	else if (in != NULL && past_listing_evicted(t, in->rev, in->node))
+	else if (in != NULL && may_lack_entries(t, in))
 		more = -ENODATA;
 	else if (in != NULL)
 		more = gov_old_names(g, t, in, w, each, arg);
@@ -351,7 +361,7 @@ may_open(struct govdir *g, fuse_req_t req, uint64_t ino)
 	else if (o != NULL)
 		err = gov_old_allows(t, o, req) ? past_content(t, o->node, &content)
 						: -EACCES;
-	if (err == 0 && o->kind == OLD_NODE && past_listing_evicted(t, o->rev, o->node))
+	if (err == 0 && o->kind == OLD_NODE && may_lack_entries(t, o))
 		err = -ENODATA;
 	if (err == -EACCES && o->node != 0)
 		reason_note(0, SLICE_EMPTY, o->node, err, "reading revision %" PRIu64 " of this "

@@ -204,6 +204,8 @@ bool gov_parse_time(const struct gov_place *, const char *text, uint64_t *ret_ns
 /* A number, a tag, or a time as base/when.h has it, also behind an @.  An exit
  * code; it prints what is wrong. */
 int gov_revision(const struct gov_place *, const char *text, uint64_t *ret);
+/* The same, but refuses a time at which the state of the path `rel` is unknown. */
+int gov_revision_of(const struct gov_place *, const char *rel, const char *text, uint64_t *ret);
 /* Is it the one of these, kept or not, rather than a path? */
 bool gov_is_revision(const struct gov_place *, const char *text);
 

@@ -69,9 +69,17 @@ refuse_revision(const char *text, const json_t *request, const json_t *reply)
 int
 gov_revision(const struct gov_place *place, const char *text, uint64_t *ret)
 {
+	return gov_revision_of(place, NULL, text, ret);
+}
+
+int
+gov_revision_of(const struct gov_place *place, const char *rel, const char *text, uint64_t *ret)
+{
 	json_t *request = request_for(place, text), *reply;
 	int code = EXIT_FAILED;
 
+	if (rel != NULL)
+		gov_json_set_path(request, rel);
 	reply = gov_request(place, json_incref(request));
 	if (reply != NULL && json_object_get(reply, "rev") != NULL) {
 		*ret = (uint64_t)gov_int(reply, "rev");

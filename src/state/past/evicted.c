@@ -70,6 +70,44 @@ past_path_evicted(struct store_txn *txn, uint64_t rev, struct slice path)
 	return past_entry_evicted(txn, rev, dir, name);
 }
 
+/* May a missing record between `rev` and the next retained one have added to the subtree? */
+static bool
+gap_adds_below(struct store_txn *txn, uint64_t rev, uint64_t dir)
+{
+	struct dir_loss loss;
+	uint64_t next;
+
+	past_look(txn, 0);
+	if (!dir_loss_get(txn, dir, &loss) || loss.last_added <= rev)
+		return false;
+	next = record_after(txn, rev);
+	return next == 0 || MAX(loss.first_added, rev + 1) < next;
+}
+
+bool
+past_time_lacks_entry(struct store_txn *txn, uint64_t rev, uint64_t dir)
+{
+	struct attr a;
+
+	/* A directory shows a later state only if its own next change is missing. */
+	return gap_adds_below(txn, rev, dir) &&
+	    (!past_node_get(txn, rev, dir, &a) || a.attr_rev > rev);
+}
+
+bool
+past_time_lacks_below(struct store_txn *txn, uint64_t rev, struct slice path)
+{
+	uint64_t node = TREE_ROOT;
+	struct tree_name entry;
+	struct slice name;
+
+	for (; (name = path_next(&path)).len != 0; node = entry.ino) {
+		if (name.len > LIMIT_NAME || !past_name_get(txn, rev, node, name, &entry))
+			return past_time_lacks_entry(txn, rev, node);
+	}
+	return gap_adds_below(txn, rev, node);
+}
+
 bool
 past_dir_summary(struct store_txn *txn, uint64_t dir, struct past_summary *ret)
 {

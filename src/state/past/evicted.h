@@ -30,6 +30,16 @@ bool past_listing_evicted(struct store_txn *, uint64_t rev, uint64_t dir);
 bool past_entry_evicted(struct store_txn *, uint64_t rev, uint64_t dir, struct slice name);
 bool past_path_evicted(struct store_txn *, uint64_t rev, struct slice path);
 
+/*
+ * past_rev_at() finds the last retained record before a time.  If the next records are missing,
+ * an entry that is absent at that revision may have existed at that time.  These functions take
+ * that revision, and leave the transaction at the present.
+ */
+/* May the path, or anything below it, be such an entry? */
+bool past_time_lacks_below(struct store_txn *, uint64_t rev, struct slice path);
+/* May the directory itself have had such an entry? */
+bool past_time_lacks_entry(struct store_txn *, uint64_t rev, uint64_t dir);
+
 /* What remains of a run of missing records. */
 struct past_summary {
 	uint64_t first, last; /* revisions */

@@ -53,6 +53,12 @@ dir_loss_get(struct store_txn *txn, uint64_t dir, struct dir_loss *ret)
 	s->last = reader_u64(&r);
 	s->first = reader_u64(&r);
 	s->count = reader_u64(&r);
+	ret->first_added = reader_u64(&r);
+	ret->last_added = reader_u64(&r);
+	ret->removed.rev = reader_u64(&r);
+	ret->removed.time_ns = reader_u64(&r);
+	ret->modified.rev = reader_u64(&r);
+	ret->modified.time_ns = reader_u64(&r);
 	ret->stable_since = reader_u64(&r);
 	ret->access_changed = reader_u8(&r) != 0;
 	while (reader_left(&r) > 0 && s->n_uids < LIMIT_EVICTED_USERS)
@@ -69,6 +75,12 @@ dir_loss_put(struct store_txn *txn, uint64_t dir, const struct dir_loss *loss)
 	buf_u64(&b, loss->below.last);
 	buf_u64(&b, loss->below.first);
 	buf_u64(&b, loss->below.count);
+	buf_u64(&b, loss->first_added);
+	buf_u64(&b, loss->last_added);
+	buf_u64(&b, loss->removed.rev);
+	buf_u64(&b, loss->removed.time_ns);
+	buf_u64(&b, loss->modified.rev);
+	buf_u64(&b, loss->modified.time_ns);
 	buf_u64(&b, loss->stable_since);
 	buf_u8(&b, loss->access_changed);
 	for (unsigned i = 0; i < loss->below.n_uids; i++)
@@ -278,12 +290,45 @@ note_dir_value(struct losses *l, uint64_t ino, const struct attr *old, const str
 	}
 }
 
+/* One bit for each enum change_kind in the record. */
+static unsigned
+kinds_of_record(struct record r)
+{
+	struct record_op op;
+	unsigned kinds = r.n_ops > LIMIT_RECORD_OPS ? 1U << CHANGE_CREATE : 0; /* unlisted ops */
+
+	while (record_op(&r, &op))
+		kinds |= op.kind < CHANGE_GRANT ? 1U << op.kind : 0;
+	return kinds;
+}
+
+static void
+count_record(struct dir_loss *loss, const struct record *r, unsigned kinds)
+{
+	const unsigned adds = 1U << CHANGE_CREATE | 1U << CHANGE_MKDIR | 1U << CHANGE_SYMLINK |
+	    1U << CHANGE_LINK | 1U << CHANGE_RENAME;
+	const unsigned removes = 1U << CHANGE_UNLINK | 1U << CHANGE_RMDIR;
+	const unsigned modifies = removes | 1U << CHANGE_RENAME | 1U << CHANGE_CONTENT;
+
+	loss->below.count++;
+	if (kinds & adds) {
+		if (loss->first_added == 0 || r->rev < loss->first_added)
+			loss->first_added = r->rev;
+		loss->last_added = MAX(loss->last_added, r->rev);
+	}
+	if ((kinds & removes) && r->rev > loss->removed.rev)
+		loss->removed = (struct lost_change){r->rev, r->time_ns};
+	if ((kinds & modifies) && r->rev > loss->modified.rev)
+		loss->modified = (struct lost_change){r->rev, r->time_ns};
+}
+
 void
 losses_note(struct losses *l, const struct record *r)
 {
 	struct record ops = *r;
 	struct record_op op;
 	uint64_t ino, file = record_op(&ops, &op) && !S_ISDIR(op.mode) ? op.node : 0;
+	unsigned kinds = kinds_of_record(*r);
 	struct slice value;
 	struct reader in;
 	struct hole h;
@@ -292,7 +337,7 @@ losses_note(struct losses *l, const struct record *r)
 	for (reader_init(&in, r->nodes); reader_left(&in) >= sizeof(ino);) {
 		ino = reader_u64(&in);
 		if (ino != file)
-			note_dir(l, ino, r)->below.count++;
+			count_record(note_dir(l, ino, r), r, kinds);
 	}
 	for (reader_init(&in, r->values); record_value_next(&in, &ino, &value);) {
 		struct attr old = attr_of_value(value);

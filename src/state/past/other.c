@@ -10,6 +10,7 @@
 #include "command/command.h"
 #include "past/evicted.h"
 #include "past/record.h"
+#include "past/retention.h"
 #include "tree/tree.h"
 
 /* What one program does without such a pause is one change to people: an editor's ways to
@@ -96,6 +97,8 @@ before_dir(struct store_txn *txn, uint64_t dir, bool gone, uint64_t found)
 {
 	uint64_t rev = record_before(txn, dir, found == 0 ? UINT64_MAX : found + 2), before = rev;
 	uint64_t pause_ns = gone ? PAUSE_REMOVING_NS : PAUSE_NS;
+	struct lost_change lost;
+	struct dir_loss loss;
 	struct record last, r;
 
 	if (found != 0 && rev != found + 1)
@@ -115,6 +118,12 @@ before_dir(struct store_txn *txn, uint64_t dir, bool gone, uint64_t found)
 		rev = before;
 		last = r;
 	}
+	/* If the first steps were evicted, undoing the rest would look like a complete undo.
+	 * Choose a revision that needs a missing record, so that the restore is refused. */
+	(void)dir_loss_get(txn, dir, &loss);
+	lost = gone ? loss.removed : loss.modified;
+	if (lost.rev > before && lost.rev < rev && lost.time_ns + pause_ns >= last.time_ns)
+		return lost.rev - 1;
 	return rev - 1;
 }
 

@@ -421,7 +421,8 @@ past_rev_at(struct store_txn *txn, uint64_t time_ns)
 		else
 			high = middle;
 	}
-	return low;
+	/* The present includes the changes that left no record. */
+	return time_ns >= meta.time_ns && past_is_partial(txn, low) ? meta.rev : low;
 }
 
 int

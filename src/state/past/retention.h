@@ -107,8 +107,16 @@ bool ledger_selects(struct ledger *, struct account *);
 #define HOLE_NODE (UINT64_C(2) << 62)  /* the node's extended attributes are unknown */
 #define HOLE_KINDS (HOLE_NAMES | HOLE_NODE)
 
+struct lost_change {
+	uint64_t rev, time_ns; /* 0: none */
+};
+
 struct dir_loss {
 	struct past_summary below;
+	/* Of the missing records in the subtree: */
+	uint64_t first_added, last_added; /* the range of those that added an entry */
+	struct lost_change removed;	  /* the last that removed an entry */
+	struct lost_change modified;	  /* the last that removed, renamed or rewrote one */
 	/* From this revision on, missing records changed only its times and link count. */
 	uint64_t stable_since; /* 0: no record of the directory itself is missing */
 	bool access_changed;   /* the record at stable_since changed more than that */
