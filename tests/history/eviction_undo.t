@@ -32,6 +32,8 @@ like "$(cat ".gov/at/$moment/app/busy" 2>&1)" "*No data available" \
 like "$(gov why ".gov/at/$moment/app/busy")" "*evicted*" "gov why explains the error"
 like "$(ls ".gov/at/$moment/")" "*app*config*" "the parent directory can be listed"
 is "$(ls ".gov/rev/$before/app")" quiet "the revision before the creation stays exact"
+is "$(cd ".gov/rev/$((before + 2))/app" && echo *)" "busy quiet" \
+    "H1: a listing includes a file whose version was evicted"
 exec 8< ".gov/at/$moment/"
 cluster restart 1
 like "$(ls /proc/self/fd/8/app 2>&1)" "*No data available" "the error survives a handover"

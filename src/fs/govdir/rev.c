@@ -255,6 +255,7 @@ gov_old_lookup(struct govdir *g, fuse_req_t req, uint64_t dir, const char *name)
 bool
 govdir_entry(struct govdir *g, uint64_t dir, const char *name, struct fuse_entry_param *ret)
 {
+	struct fuse_entry_param e;
 	struct store_txn *t;
 	struct gov_old o;
 	bool found;
@@ -262,11 +263,13 @@ govdir_entry(struct govdir *g, uint64_t dir, const char *name, struct fuse_entry
 	if (!gov_is_old(dir) || gov_old_crowded(g))
 		return false;
 	t = requests_view(g->rq);
-	found = find_entry(g, t, dir, name, ret, &o);
+	found = find_entry(g, t, dir, name, &e, &o);
 	store_abort(t);
-	if (found)
-		gov_old_remember(g, &o);
-	return found;
+	if (!found)
+		return false; /* *ret keeps its inode number: readdir(3) skips entries with 0 */
+	gov_old_remember(g, &o);
+	*ret = e;
+	return true;
 }
 
 /* Only links, so that no walk through .gov goes on into the past. */
