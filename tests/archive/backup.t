@@ -207,7 +207,7 @@ echo hello > "$tmp/text"
 now=$(rev 1)
 for bad in cut.tar cut.tar.zst flipped.tar text nothing; do
 	exits 1 "$bad is refused" gov backup --verify "$tmp/$bad" 2> "$tmp/err"
-	like "$(cat "$tmp/err")" "gov: $tmp/$bad: it *" 'with a sentence'
+	like "$(cat "$tmp/err")" "gov: $tmp/$bad: the backup *" 'with a sentence'
 	exits 1 'and nothing comes of it' gov restore "$a/config/app/a" \
 	    --from "$tmp/$bad" 2> "$tmp/err"
 done

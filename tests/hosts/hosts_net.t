@@ -50,7 +50,7 @@ refused() {
 ok "without room on a majority's disks changes are refused" wait_for 60 refused
 like "$(gov why "$(host "$a")/config/big" 2>&1)" "*their disks are full*" \
     "gov why names the disks"
-like "$(gov status "$(host "$a")" 2>&1)" "*disk: h[123], h[123]: *" \
+like "$(gov status "$(host "$a")" 2>&1)" "*h[123], h[123]: their disks are full*" \
     "and gov status"
 like "$(cat "$(host "$a")/.gov/health")" "*stale=h[123], h[123]: *" "and health"
 fault "$b" wal_write_enospc 0

@@ -11,7 +11,7 @@ mount --bind "$(state 1)" "$(state 1)"
 unmount_state() {
 	local status=$?
 	umount -l "$(state 1)"
-	(exit $status)
+	(exit "$status")
 	tap_cleanup
 }
 trap unmount_state EXIT
