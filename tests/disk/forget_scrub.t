@@ -88,5 +88,14 @@ wait_for 60 has_role 'follower|leader'
 # shellcheck disable=SC2317
 all_vote() { gov health "$(host 1)" | grep -q 'OK: 3 of 3'; }
 ok "and can become a voter again" wait_for 60 all_vote
+
+echo again > "$config/db"
+gov forget -f "$config/db" 2> /dev/null
+checkpoint 2
+cluster kill 2
+rm -r "$(state 2)/store"
+cluster up 3
+is "$(cat "$(host 2)/config/db")" again "a host starts without its store while a scrub is due"
+is "$(grep -h 'database is corrupt' "$DIR"/?/log)" '' "no scrubbed store is reported as corrupt"
 ok "all hosts have one digest" wait_for 60 same 1 2 3
 done_testing

@@ -6,7 +6,10 @@
  */
 #include "config.h"
 
+#include <sys/stat.h>
+
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -61,6 +64,11 @@ copy_records(const struct lmdb_home *from, MDB_env *to)
 	return rc == MDB_NOTFOUND ? mdb_env_sync(to, 1) : rc;
 }
 
+/* The copy needs a directory: LMDB records MDB_NOSUBDIR in the meta page, and the audit of every
+ * release treats that flag as corruption. */
+#define COPY_DIR "../store.scrub"
+#define COPY_FILE COPY_DIR "/data.mdb"
+
 int
 store_rewrite_lmdb(struct store *base)
 {
@@ -69,21 +77,26 @@ store_rewrite_lmdb(struct store *base)
 	char path[64];
 	MDB_env *to;
 
-	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d/data.new", dir);
-	if (unlink(path) != 0 && errno != ENOENT)
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d/" COPY_DIR, dir);
+	/* An interrupted lmdb_shrink() leaves old contents in this file. */
+	if (unlinkat(dir, "data.new", 0) != 0 && errno != ENOENT)
+		return -errno;
+	if ((mkdirat(dir, COPY_DIR, 0700) != 0 && errno != EEXIST) ||
+	    (unlinkat(dir, COPY_FILE, 0) != 0 && errno != ENOENT))
 		return -errno;
 	rc = mdb_env_create(&to);
 	if (rc != 0)
 		return lmdb_error(rc);
 	rc = mdb_env_set_mapsize(to, 2 * lmdb_used_bytes(s) + BATCH_BYTES);
 	if (rc == 0)
-		rc = mdb_env_open(to, path, MDB_NOSUBDIR | MDB_NOLOCK, 0600);
+		rc = mdb_env_open(to, path, MDB_NOLOCK, 0600);
 	if (rc == 0)
 		rc = copy_records(s->home, to);
 	mdb_env_close(to);
-	if (rc == 0 && (renameat(dir, "data.new", dir, "data.mdb") != 0 || fsync(dir) != 0))
+	if (rc == 0 && (renameat(dir, COPY_FILE, dir, "data.mdb") != 0 || fsync(dir) != 0))
 		rc = errno;
 	if (rc != 0)
-		(void)unlink(path);
+		(void)unlinkat(dir, COPY_FILE, 0);
+	(void)unlinkat(dir, COPY_DIR, AT_REMOVEDIR);
 	return lmdb_error(rc);
 }
