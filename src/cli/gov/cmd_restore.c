@@ -143,12 +143,14 @@ static int
 extract_backup(const struct gov_args *args, struct restore *r, const struct gov_place *place,
     const char *from, struct load_facts *ret)
 {
-	struct ruled_restore ruled = {.restore = r, .place = place};
+	struct ruled_restore ruled = {.restore = r, .place = place,
+	    .quotas = restore_find_quotas(place)};
 	int code = restore_begin(r, place->mount) == 0 ? EXIT_OK : EXIT_FAILED;
 
 	gov_job_step("restoring files");
 	if (code == EXIT_OK)
 		code = tarfile_read(from, put_uninterrupted, &ruled, ret);
+	json_decref(ruled.quotas);
 	/* Exchanging a directory bypasses its own validators, so the contents go in first. */
 	if (code == EXIT_OK && interrupted == 0 && ruled.unvalidated)
 		code = restore_through_draft(args, from, &(const struct draft_end){.quiet = true});

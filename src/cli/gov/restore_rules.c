@@ -78,6 +78,52 @@ validators_in(struct slice records)
 	return SLICE_EMPTY;
 }
 
+json_t *
+restore_find_quotas(const struct gov_place *place)
+{
+	json_t *request = json_pack("{s:s, s:b}", "request", "usage", "quotas", true);
+	json_t *quotas = json_object(), *reply, *row;
+	size_t i;
+
+	gov_json_set_path(request, place->rel);
+	/* This is refused if the place is not a directory, or if govfsd predates quotas. */
+	reply = gov_try(place, request);
+	json_array_foreach(json_object_get(reply, "usage"), i, row) {
+		char *path = gov_json_path(row, "path");
+
+		json_object_set_nocheck(quotas, path, row);
+		free(path);
+	}
+	json_decref(reply);
+	return quotas;
+}
+
+/* The copy of `path` is still empty, so the quota also applies to the restored files. */
+static int
+copy_quota(const struct ruled_restore *x, const char *path)
+{
+	const json_t *quota = json_object_get(x->quotas, path);
+	const char *top = x->place->rel, *slash = strrchr(top, '/');
+	char copy[2 * LIMIT_PATH];
+	json_t *request, *reply;
+
+	if (quota == NULL)
+		return 0;
+	snprintf(copy, sizeof(copy), "%.*s%s%s", slash != NULL ? (int)(slash + 1 - top) : 0, top,
+	    restore_temp_name(x->restore), path + strlen(top));
+	request = json_pack("{s:s, s:I, s:I}", "request", "quota",
+	    "bytes", gov_int(quota, "bytes_limit"), "files", gov_int(quota, "files_limit"));
+	gov_json_set_path(request, copy);
+	reply = gov_request(x->place, request);
+	if (reply == NULL) {
+		(void)gov_fail("%s: cannot keep the directory's quota, so nothing was restored; "
+		    "run the command as root, or restore the entries individually", path);
+		return -EPERM;
+	}
+	json_decref(reply);
+	return 0;
+}
+
 int
 restore_put_keeping_rules(struct ruled_restore *x, const struct load_entry *e)
 {
@@ -108,7 +154,7 @@ restore_put_keeping_rules(struct ruled_restore *x, const struct load_entry *e)
 	buf_fini(&records);
 	if (fd >= 0)
 		close(fd);
-	return err;
+	return err != 0 ? err : copy_quota(x, path);
 }
 
 static bool
@@ -156,6 +202,35 @@ put_local(void *r, const struct load_entry *e)
 	return restore_put(r, &plain);
 }
 
+/* A draft carries no attributes, so a directory that it creates would be unprotected. */
+static int
+refuse_lost_rules(void *ctx, const struct load_entry *e)
+{
+	const struct gov_place *place = ctx;
+	char name[LIMIT_XATTR_NAME + 1], path[LIMIT_PATH];
+	struct slice records = e->xattrs, value;
+	bool has_rule = false;
+	int fd;
+
+	if (e->pax.type != PAX_DIR || !is_within(e->pax.path, place->rel) ||
+	    e->pax.path.len >= sizeof(path))
+		return 0;
+	while (!has_rule && load_xattr(&records, name, &value))
+		has_rule = rule_of(slice_str(name)) != N_RULES;
+	if (!has_rule)
+		return 0;
+	path[slice_copy(path, e->pax.path).len] = '\0';
+	fd = open_live_directory(place->mount, path);
+	if (fd >= 0)
+		close(fd);
+	if (fd != -ENOENT && fd != -ENOTDIR && fd != -ELOOP)
+		return 0;
+	(void)gov_fail("%s: this deleted directory has %s in the backup, and a proposal cannot "
+	    "restore rules; add --break-glass --message REASON, or restore the other entries "
+	    "individually", path, name);
+	return -EPERM;
+}
+
 /* The draft's spare directory stands in for the mount. */
 static int
 unpack_into_draft(struct restore *r, const struct tree_draft *d, const char *backup)
@@ -181,6 +256,7 @@ int
 restore_through_draft(const struct gov_args *args, const char *backup, const struct draft_end *end)
 {
 	struct restore *r;
+	struct load_facts facts;
 	struct tree_draft d;
 	int code = draft_begin(args, args->argv[0], &d);
 
@@ -191,6 +267,9 @@ restore_through_draft(const struct gov_args *args, const char *backup, const str
 	if (r != NULL && *restore_why(r) != '\0')
 		code = gov_fail("%s", restore_why(r));
 	restore_free(r);
+	/* A quiet draft only validates: the exchange that follows it restores the rules. */
+	if (code == EXIT_OK && !end->dry_run && !end->quiet)
+		code = tarfile_read(backup, refuse_lost_rules, &d.place, &facts);
 	if (code == EXIT_OK)
 		code = draft_publish(args, &d, end);
 	draft_fini(&d);

@@ -149,8 +149,25 @@ usage_json(struct store_txn *txn, const struct usage_row *row)
 	return o;
 }
 
+static json_t *
+quotas_within(const struct query *q, uint64_t top)
+{
+	struct tree_quota quota = {0};
+	json_t *list = json_array();
+
+	while (tree_quota_next(q->txn, quota.dir, &quota)) {
+		const struct usage_row row = {.dir = quota.dir, .used = quota.used};
+
+		if (tree_is_ancestor(q->txn, top, quota.dir) &&
+		    sight_reads(&q->sight, q->txn, 0, quota.dir))
+			json_array_append_new(list, usage_json(q->txn, &row));
+	}
+	return list;
+}
+
 /* {"path":...}: "usage" lists that directory, then the subdirectories that the client may read.
- * "omitted" counts those beyond ROWS_MAX. */
+ * "omitted" counts those beyond ROWS_MAX.  With "quotas", it lists instead the directories at any
+ * depth that have a quota, without counting their history. */
 int
 query_usage(struct query *q, struct slice *ret_bytes)
 {
@@ -161,6 +178,10 @@ query_usage(struct query *q, struct slice *ret_bytes)
 
 	if (err != 0)
 		return err;
+	if (json_is_true(json_object_get(q->request, "quotas"))) {
+		list = quotas_within(q, total.dir);
+		return json_object_set_new(q->reply, "usage", list) == 0 ? 0 : -ENOMEM;
+	}
 	err = count_files(q->txn, &total, &rows);
 	count_history(q->txn, &total, rows);
 	HASH_SORT(rows, compare_usage);

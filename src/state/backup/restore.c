@@ -89,6 +89,12 @@ restore_free(struct restore *r)
 }
 
 const char *
+restore_temp_name(const struct restore *r)
+{
+	return r->temp;
+}
+
+const char *
 restore_why(const struct restore *r)
 {
 	return r->why;

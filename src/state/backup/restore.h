@@ -18,6 +18,8 @@ struct restore *restore_new(struct slice what);
 int restore_look(void *restore, const struct load_entry *);
 /* mount: where the tree is. */
 int restore_begin(struct restore *, const char *mount);
+/* After restore_begin(): the name of the copy, in the same directory as the target. */
+const char *restore_temp_name(const struct restore *);
 /* For every entry again. */
 int restore_put(void *restore, const struct load_entry *);
 int restore_publish(struct restore *);

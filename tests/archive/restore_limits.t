@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# gov restore --from drops neither quotas nor the rules of a deleted directory.
+# shellcheck source=tests/lib.sh
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+need jq setfattr
+patient_up 1
+d=$(host 1)/config/app
+mkdir -p "$d"/{sub/deep,ruled}
+setfattr -n gov.check -v '*.json: json' "$d/ruled"
+seq 1000 > "$d/sub/deep/file"
+gov backup --state "$(state 1)" "$tmp/backup.tar" > /dev/null
+# Without local history, the files have to come from the backup.
+overwrite() { echo new > "$d/sub/deep/file" && gov forget -f "$d" 2> /dev/null; }
+# shellcheck disable=SC2317
+restore() { gov restore --from "$tmp/backup.tar" "$@" "$d" &> "$tmp/out"; }
+limits() { gov quota --json "$1" | jq -sr '.[0] | "\(.bytes_limit)/\(.files_limit)"'; }
+
+overwrite
+gov quota "$d" --files 100
+gov quota "$d/sub/deep" --bytes 1K
+exits 1 "a restore that exceeds a quota fails" restore
+like "$(cat "$tmp/out")" '*quota*' "... names the cause"
+is "$(cat "$d/sub/deep/file") $(ls -A "$d/..")" 'new app' "... and changes nothing"
+gov quota "$d/sub/deep" --bytes 4K
+ok "a restore within the quota succeeds" restore
+is "$(wc -l < "$d/sub/deep/file")" 1000 "... restores the file"
+is "$(limits "$d") $(limits "$d/sub") $(limits "$d/sub/deep")" '0/100 0/0 4096/0' \
+    "... and keeps the quotas"
+
+overwrite
+rmdir "$d/ruled"
+setfattr -n gov.approve -v 1 "$d"
+exits 1 "no proposal is opened that would drop a directory's rules" restore
+like "$(cat "$tmp/out")" '*app/ruled:*gov.check*--break-glass*' "... and the error says why"
+ok "--break-glass restores the directory" restore --break-glass --message outage
+is "$(getfattr --only-values -n gov.check "$d/ruled" 2> /dev/null)" '*.json: json' \
+    "... with its rule"
+done_testing
