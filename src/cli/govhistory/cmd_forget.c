@@ -66,6 +66,30 @@ find_files(const struct gov_place *place, bool by_entry, json_t *files)
 	return files;
 }
 
+/* An older govfsd ignores "displaced", which leaves only the files that the log names. */
+static json_t *
+find_all_files(const struct gov_place *place)
+{
+	json_t *request = json_pack("{s:s, s:b}", "request", "log", "displaced", true);
+	json_t *reply, *files;
+
+	gov_json_set_path(request, place->rel);
+	reply = gov_request(place, request);
+	if (reply == NULL)
+		return NULL;
+	files = json_object();
+	if (!json_is_true(json_object_get(reply, "no_log"))) {
+		files = find_files(place, false, files);
+		if (files != NULL)
+			files = find_files(place, true, files);
+	}
+	/* These come last, because only root may forget a deleted file. */
+	if (files != NULL)
+		json_object_update(files, json_object_get(reply, "displaced"));
+	json_decref(reply);
+	return files;
+}
+
 static bool
 is_meant(const struct gov_place *place, size_t n)
 {
@@ -110,9 +134,7 @@ forget_run(const struct gov_args *args)
 
 	if (!gov_find_in_tree(args, args->argv[0], &place))
 		return code;
-	files = find_files(&place, false, json_object());
-	if (files != NULL)
-		files = find_files(&place, true, files);
+	files = find_all_files(&place);
 	if (files != NULL && (args->value[OPT_FORCE] != NULL || !isatty(STDIN_FILENO) ||
 	    is_meant(&place, json_object_size(files))))
 		code = forget_each(&place, files);

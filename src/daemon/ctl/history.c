@@ -273,12 +273,13 @@ begin_page(struct log_query *a, json_t *request, json_t *reply)
  * {"path":..., "limit":N, "names":N} and, if not all of it, "since_ns", "until_ns",
  * "rev" (that one and before), "host", "user" and "uid"; with "all" also
  * what was there only while a file was saved.  Where there is more the answer
- * says "at", which continues it.  For "by_entry", see follow_entry().
+ * says "at", which continues it.  For "by_entry", see follow_entry().  With "displaced", the
+ * answer is that of history_displaced() instead.
  */
 int
 query_log(struct query *q, struct slice *ret_bytes)
 {
-	json_t *request = q->request, *list = json_array();
+	json_t *request = q->request, *list;
 	json_t *uid = json_object_get(request, "uid");
 	json_int_t limit = json_integer_value(json_object_get(request, "limit"));
 	struct log_query a = {
@@ -292,8 +293,12 @@ query_log(struct query *q, struct slice *ret_bytes)
 		.by_entry = json_is_true(json_object_get(request, "by_entry")),
 		.n_names = (unsigned)json_integer_value(json_object_get(request, "names")),
 	};
-	int err = begin_page(&a, request, q->reply);
+	int err;
 
+	if (json_is_true(json_object_get(request, "displaced")))
+		return history_displaced(q);
+	list = json_array();
+	err = begin_page(&a, request, q->reply);
 	if (err == 0 && fill_page(&a, limit > 0 && limit < LIMIT_LOG_PAGE ? (size_t)limit :
 	    LIMIT_LOG_PAGE, list))
 		json_object_set_new(q->reply, "at", encode_cursor(&a.at));

@@ -39,6 +39,10 @@ struct follow;
 void history_set_evicted(const struct sight *, struct store_txn *, const struct follow *,
     json_t *reply);
 
+/* history_displaced.c.  Answers {"path":...} with "displaced", an object whose keys are the files
+ * that have lost that path or one below it.  "no_log": the log does not know the path. */
+int history_displaced(struct query *);
+
 /* history_passing.c.  Is that name in this revision only something on the way to another
  * one?  is_asked: it is what the question was about. */
 bool history_is_passing(struct store_txn *, const struct history_name *, bool is_asked);

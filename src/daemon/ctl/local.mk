@@ -10,6 +10,7 @@ libdaemon_a_SOURCES += \
 	src/daemon/ctl/history.c src/daemon/ctl/history.h \
 	src/daemon/ctl/history_change.c \
 	src/daemon/ctl/history_compare.c \
+	src/daemon/ctl/history_displaced.c \
 	src/daemon/ctl/history_evicted.c \
 	src/daemon/ctl/history_passing.c \
 	src/daemon/ctl/history_tell.c \
