@@ -15,6 +15,7 @@
 #include <stdlib.h>
 
 #include "hosts/history.h"
+#include "past/reinstated.h"
 
 /* One that is being made. */
 struct trying {
@@ -59,8 +60,11 @@ is_open_trial(struct machine_step *s, uint64_t rev)
 static bool
 is_on_trial(struct machine_step *s, const struct trial_spot *at)
 {
-	const struct attr *a = &at->attr;
+	struct attr original = at->attr;
+	const struct attr *a = &original;
 
+	if (step_level(s, LEVEL_REINSTATE))
+		(void)past_original(s->txn, at->dir, at->name, &original);
 	return (at->dir != 0 && is_open_trial(s, tree_name_rev(s->txn, at->dir, at->name))) ||
 	    (a->ino != 0 && !S_ISDIR(a->mode) &&
 	    (is_open_trial(s, a->rev) || is_open_trial(s, a->attr_rev)));

@@ -15,6 +15,7 @@
 
 #include "base/line.h"
 #include "machine/keys.h"
+#include "past/reinstated.h"
 
 struct withdrawal {
 	struct machine_step *step;
@@ -66,10 +67,14 @@ is_back_already(struct withdrawal *w, const struct trial_path *p, const struct a
 
 /* A touch, or a name that comes and goes in a directory, is no change of it. */
 static bool
-is_as_made(struct withdrawal *w, const struct trial_path *p, const struct attr *a)
+is_as_made(struct withdrawal *w, const struct trial_path *p, const struct trial_spot *at)
 {
-	return a->ino == p->made.ino && (a->ino == 0 || (has_access_of(a, &p->made) &&
-	    (S_ISDIR(a->mode) || a->rev <= w->trial->rev) && !has_lifetime(w, a->ino)));
+	struct attr a = at->attr;
+
+	if (a.ino != p->made.ino && step_level(w->step, LEVEL_REINSTATE))
+		(void)past_original(w->step->txn, at->dir, at->name, &a);
+	return a.ino == p->made.ino && (a.ino == 0 || (has_access_of(&a, &p->made) &&
+	    (S_ISDIR(a.mode) || a.rev <= w->trial->rev) && !has_lifetime(w, at->attr.ino)));
 }
 
 /* Not another one that has the path now: who made the trial may have no right there. */
@@ -147,7 +152,7 @@ take_path_back(struct withdrawal *w, const struct trial_path *p)
 	is_dir = S_ISDIR(a->mode);
 	if (is_back_already(w, p, a))
 		return true;
-	if (!is_as_made(w, p, a))
+	if (!is_as_made(w, p, &at))
 		return false;
 	if (a->ino == p->was.ino)
 		return change_back(w, p, a) == 0;

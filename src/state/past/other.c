@@ -10,6 +10,7 @@
 #include "command/command.h"
 #include "past/evicted.h"
 #include "past/record.h"
+#include "past/reinstated.h"
 #include "past/retention.h"
 #include "tree/tree.h"
 
@@ -82,6 +83,14 @@ same_user(const struct record *a, const struct record *b)
 	return a->host == b->host && a->uid == b->uid;
 }
 
+/* Undoing a rejected write is part of the writer's change. */
+static bool
+same_program(const struct record *earlier, const struct record *later)
+{
+	return record_reinstates(later) ||
+	    (earlier->program.len != 0 && slice_eq(earlier->program, later->program));
+}
+
 static bool
 record_removes(struct record *r)
 {
@@ -108,12 +117,11 @@ before_dir(struct store_txn *txn, uint64_t dir, bool gone, uint64_t found)
 	for (unsigned i = 0; i < TOGETHER_MAX; i++) {
 		before = record_before(txn, dir, before);
 		if (before == 0 || !record_get(txn, before, &r) ||
-		    r.time_ns + pause_ns < last.time_ns)
+		    (r.time_ns + pause_ns < last.time_ns && !record_reinstates(&last)))
 			break;
 		if (gone && !same_user(&r, &last))
 			continue;
-		if (gone ? !record_removes(&r) : !same_user(&r, &last) || r.program.len == 0 ||
-		    !slice_eq(r.program, last.program))
+		if (gone ? !record_removes(&r) : !same_user(&r, &last) || !same_program(&r, &last))
 			break;
 		rev = before;
 		last = r;
@@ -209,6 +217,7 @@ past_before(struct store_txn *txn, struct slice path, uint64_t found)
 	if (dir == 0 || !tree_name_get(txn, dir, slice_of(name + at, path.len - at), &n) ||
 	    !tree_node_get(txn, n.ino, &a))
 		return before_end(txn, path, meta.rev, found);
+	n.rev = past_original(txn, dir, slice_of(name + at, path.len - at), &a);
 	return there_until(txn, path, S_ISDIR(a.mode) ? before_dir(txn, a.ino, false, found) :
 	    before_file(txn, &a, n.rev));
 }
