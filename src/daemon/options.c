@@ -91,8 +91,8 @@ options_parse(int argc, char **argv, struct options *ret)
 			break;
 		case 'o':
 			if (strcmp(optarg, "strict") != 0) {
-				fprintf(stderr, "govfsd: -o %s: there is no "
-					"such option\n", optarg);
+				fprintf(stderr, "govfsd: -o %s: there is no such option; see "
+					"'govfsd --help'\n", optarg);
 				return 2;
 			}
 			ret->strict = true;
@@ -176,7 +176,8 @@ host_mountpoint(struct this_host *h, const struct options *opt, bool taken)
 	err = attach_clear_dead(place);
 	if (err != 0) {
 		log_error("govfsd: %s: %s", place, err == -EBUSY ?
-		    "another govfsd is mounted there" : err == -ETIMEDOUT ?
+		    "another govfsd is mounted there; stop it, or choose another mount "
+		    "point" : err == -ETIMEDOUT ?
 		    "another govfsd is mounted there and is not responding; check whether its "
 		    "process is stopped" : strerror(-err));
 		return err;
@@ -227,9 +228,9 @@ read_code(const char *path, char *ret, size_t size)
 		err = -ENODATA;
 	if (err != 0 && err != -ENOENT)
 		log_error("govfsd: %s: %s", path, err == -ENODATA ?
-		    "the file contains no join token" :
+		    "the file contains no join token; create one with 'gov invite'" :
 		    err == -EILSEQ || err == -EFBIG ?
-		    "the file must contain only the line that 'gov invite' printed" :
+		    "the join file must contain only the line that 'gov invite' printed" :
 		    strerror(-err));
 	return err;
 }
@@ -259,7 +260,8 @@ static int
 read_marks(struct this_host *h)
 {
 	if (mark_get(h->state, MARK_FENCED, h->fenced, sizeof h->fenced) && h->fenced[0] == '\0')
-		strcpy(h->fenced, "this cluster is fenced: a new cluster has replaced it");
+		strcpy(h->fenced, "this cluster is fenced: a new cluster has replaced it, so it "
+		    "rejects writes");
 	if (!mark_get(h->state, MARK_FOLLOWS, h->follows, sizeof h->follows) ||
 	    h->follows[0] != '\0')
 		return 0;

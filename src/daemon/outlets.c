@@ -141,7 +141,7 @@ on_outlets_tick(uv_timer_t *timer)
 {
 	struct outlets *o = container_of(timer, struct outlets, timer);
 
-	busy("supervising the alarm hook, web UI, archive and tracing");
+	busy("govfsd's periodic check of its helpers (alarm command, web UI, archive, tracing)");
 	if (o->trace != NULL)
 		trace_tick(o->trace);
 	if (o->hook.command != NULL)

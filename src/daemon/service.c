@@ -97,7 +97,7 @@ replace_daemon(const struct this_host *h, int pidfd)
 		if (start_time_ns(h) != old_ns && attach_ping(h->mountpoint) == 0)
 			return 0;
 	log_error("govfsd: reload failed: the daemon %s; see 'journalctl -u govfs'",
-	    exited.revents != 0 ? "exited" : "was not replaced in time");
+	    exited.revents != 0 ? "exited" : "was not replaced in time by a new govfsd process");
 	return 1;
 }
 

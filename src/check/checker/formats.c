@@ -111,7 +111,7 @@ wrong_in_ini(const char *p, size_t len, bool *has_key)
 	if (p[blanks] == '=')
 		return "missing key before =";
 	return memchr(p, '=', len) != NULL || memchr(p, ':', len) != NULL ? NULL :
-	    "expected [section], key = value or a comment";
+	    "invalid INI line: expected [section], key = value or a comment";
 }
 
 /* Not by inih, which takes a line of more than 200 bytes for two. */

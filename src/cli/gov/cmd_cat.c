@@ -29,7 +29,7 @@ const struct cmd cmd_cat = {
 	.min_args = 1,
 	.max_args = -1,
 	.options = { [OPT_STRICT] = { 0, "strict", NULL,
-	    "first wait until all earlier commits from any host are visible on this "
+	    "before reading, wait until all earlier commits from any host are visible on this "
 	    "host" } },
 	.run = cat_run,
 };

@@ -33,7 +33,7 @@ enum { OPT_MOUNT };
 static const struct gov_action actions[] = {
 	{ "metrics", "", "print the daemon's metrics in Prometheus format" },
 	{ "digest", "", "print the revision, state digest and integrity check result" },
-	{ "dump", "", "show commits that are not yet visible through the mount" },
+	{ "dump", "", "show committed changes that are not yet visible through the mount" },
 	{ "fault", "[NAME VALUE]", "list the fault injection points, or set one" },
 	{ NULL, NULL, NULL },
 };

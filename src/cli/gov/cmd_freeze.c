@@ -161,6 +161,8 @@ thaw_run(const struct gov_args *args)
 	if (!find_steered(args, args->argv[0], &place))
 		return EXIT_FAILED;
 	code = ask_freeze(&place, json_pack("{s:s}", "request", "thaw"), NULL);
+	if (code != EXIT_OK)
+		(void)gov_fail("cannot thaw %s", args->argv[0]);
 	gov_place_fini(&place);
 	return code;
 }

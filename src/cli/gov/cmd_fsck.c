@@ -50,7 +50,8 @@ fsck_main(const struct gov_args *args)
 	if (worst >= 0)
 		return codes[worst];
 	gov_fail("%s: %s", args->argv[0], worst == -EBUSY ?
-	    "govfsd is using this state directory; stop it first" : worst == -ENOENT ?
+	    "govfsd is using this state directory; stop it first with 'systemctl stop "
+	    "govfs'" : worst == -ENOENT ?
 	    "not a govfs state directory" : strerror(-worst));
 	return 8;
 }

@@ -62,20 +62,20 @@ const struct cmd cmd_init = {
 		[OPT_LISTEN] = { 0, "listen", "ADDR:PORT",
 		    "address at which other hosts connect to this host" },
 		[OPT_CLUSTER] = { 0, "cluster", "HEX",
-		    "cluster ID printed by the first host, for hosts that start together "
+		    "cluster ID printed by the first host, for creating a cluster with --members "
 		    "(default: a new random ID)" },
 		[OPT_MEMBERS] = { 0, "members", "NAME=ID@ADDR:PORT,...",
-		    "all hosts that start together, including this host" },
+		    "list of all initial members of the new cluster, including this host" },
 		[OPT_ID] = { 0, "id", "HEX",
 		    "member ID of this host, up to 16 hexadecimal digits (default: from "
 		    "--members, else random)" },
 		[OPT_FROM] = { 0, "from", "FILE|URL",
-		    "start with the data of this backup file or archive" },
+		    "restore the new cluster's data from this backup file or archive" },
 		[OPT_TO] = { 0, "to", "REV",
 		    "with --from URL: restore to this revision, tag or time (default: the "
 		    "latest)" },
 		[OPT_FOLLOW] = { 0, "follow", "URL",
-		    "become a read-only mirror of the archive at URL" },
+		    "set up this host as a read-only mirror of the archive at URL" },
 		[OPT_MOUNT] = HOST_OPTION_MOUNT,
 	},
 	.aliases = { { "mirror", OPT_FOLLOW } },
@@ -262,7 +262,8 @@ leave_backup(const char *from, const char *state)
 		return EXIT_FAILED;
 	err = import_leave(from, &facts, state);
 	return err == 0 ? EXIT_OK :
-	    gov_fail("cannot stage the backup %s: %s in %s", from, strerror(-err), state);
+	    gov_fail("cannot copy the backup %s: %s in state directory "
+	    "%s", from, strerror(-err), state);
 }
 
 static int
@@ -441,7 +442,8 @@ conf_check(const char *path, struct identity *id)
 	if (conf.has_cluster)
 		memcpy(id->cluster, conf.cluster, sizeof(id->cluster));
 	if (conf.n_members > 0 && conf_member(&conf, id->member) == NULL)
-		return gov_fail("%s: this host, %s, is not among the members",
+		return gov_fail("%s: this host, %s, is not among the members; add it to --members, "
+		    "or correct --name",
 		    path, conf.name);
 	return EXIT_OK;
 }

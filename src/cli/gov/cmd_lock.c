@@ -58,7 +58,7 @@ const struct cmd cmd_lock = {
 		[OPTION_BREAK] = { 0, "break", NULL,
 		    "revoke the lock from its holder; the next waiter acquires it" },
 		[OPTION_TOKEN] = { 0, "token", "N",
-		    "with --break: revoke only if the holder has fencing token N" },
+		    "with --break: revoke the lock only if the holder has fencing token N" },
 		[OPTION_WHY] = { 'm', "why", "TEXT",
 		    "with --break: record TEXT as the reason in 'gov log members'" },
 	},

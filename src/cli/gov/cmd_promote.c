@@ -49,8 +49,8 @@ const struct cmd cmd_promote = {
 	.options = {
 		[OPT_YES] = { 'y', "yes", NULL, "do not ask for confirmation" },
 		[OPT_UNFENCED] = { 0, "unfenced", NULL,
-		    "proceed without the archive; the old cluster is not fenced and may still "
-		    "accept writes" },
+		    "promote even if the archive is unreachable; the old cluster is then not "
+		    "fenced and may still accept writes" },
 	},
 	.run = promote_run,
 };
@@ -111,8 +111,8 @@ put_fence(struct promotion *p)
 	unsetenv("GOV_FENCE");
 	fence = json_object_get(p->archive, "fence");
 	if (hex_parse(gov_str(fence, "cluster"), p->id.cluster, sizeof(p->id.cluster)) != 0)
-		return gov_fail("cannot read the fence marker back from the archive; run 'gov "
-		    "promote' again");
+		return gov_fail("cannot read back the archive's fence marker, which stops writes "
+		    "in the old cluster; run 'gov promote' again");
 	if (invite_parse(gov_str(fence, "code"), &p->invite) != 0)
 		p->invite.address[0] = '\0';
 	if (json_is_true(json_object_get(p->archive, "goes_on")))
@@ -218,9 +218,9 @@ join_promoted(struct promotion *p, const json_t *fence)
 	char old[PATH_MAX];
 
 	if (*code == '\0')
-		return gov_fail("%s has already been promoted; run 'gov invite' on that host and "
-		    "'gov join' here", name);
-	fprintf(stderr, "%s has been promoted already; joining its cluster.\n", name);
+		return gov_fail("mirror %s has already been promoted; run 'gov invite' on that "
+		    "host and 'gov join' here", name);
+	fprintf(stderr, "Mirror %s has been promoted already; joining its cluster.\n", name);
 	if (!host_is_confirmed(p->args->value[OPT_YES] != NULL) ||
 	    leave_old_life(p, old) != EXIT_OK)
 		return EXIT_FAILED;

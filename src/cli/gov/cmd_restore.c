@@ -37,8 +37,8 @@ const struct cmd cmd_restore = {
 	.max_args = -1,
 	.options = {
 		[OPT_TO] = { 't', "to", "REV",
-		    "restore the state at this revision, tag or time (default: before the "
-		    "last change)" },
+		    "restore each PATH as it was at this revision, tag or time (default: before "
+		    "the last change)" },
 		[OPT_DRY_RUN] = { 'n', "dry-run", NULL,
 		    "show the diff without changing anything" },
 		[OPT_FROM] = { 'f', "from", "FILE|URL",

@@ -27,7 +27,8 @@ const struct cmd cmd_sync = {
 		[OPT_ALL] = { 'a', "all", NULL,
 		    "wait for every host that is up, and list the hosts that are down" },
 		[OPT_WITHIN] = { 'w', "within", "DURATION",
-		    "with --all: exit 1 if a host still lags after this time (default: "
+		    "with --all: exit 1 if a host has still not applied the commits after this "
+		    "time (default: "
 		    WITHIN_DEFAULT ")" },
 	},
 	.aliases = { { "timeout", OPT_WITHIN } },

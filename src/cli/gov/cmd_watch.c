@@ -53,8 +53,9 @@ const struct cmd cmd_watch = {
 		    "print each change after this revision, tag or time as JSON, then follow "
 		    "new changes" },
 		[OPT_PROGRESS] = { 0, "progress", NULL,
-		    "with --since: also print the current revision at the start and after 5s "
-		    "without a change" },
+		    "with --since: also print a progress record with the current revision, at "
+		    "startup and after every 5s without a change, so that a reader knows where to "
+		    "resume" },
 	},
 	.run = watch_run,
 };
@@ -76,10 +77,12 @@ watch_run(const struct gov_args *args)
 	output.escape = args->value[OPT_ESCAPE] != NULL;
 	if (count != NULL &&
 	    (!gov_parse_rev(count, &output.left) || output.left == 0))
-		return gov_usage("--count %s: not a number of events", count);
+		return gov_usage("--count %s: not a number of events; expected a whole number, for "
+		    "example 10", count);
 	if (since != NULL)
 		return output.escape || args->argc > 1 ?
-		    gov_misuse("watch: --since takes at most one path, and no --escape") :
+		    gov_misuse("watch: --since takes at most one path, and cannot be combined with "
+		    "--escape") :
 		    watch_since(args, since, output.left,
 			args->value[OPT_PROGRESS] != NULL);
 	if (args->argc == 0 || args->value[OPT_PROGRESS] != NULL)

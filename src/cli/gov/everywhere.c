@@ -45,10 +45,10 @@ say_behind(const json_t *host, uint64_t rev)
 	const char *name = gov_str(host, "host"), *why = gov_str(host, "late");
 
 	if (!is_up(host))
-		gov_note("%s is down; not waiting for it", name);
+		gov_note("host %s is down; not waiting for it", name);
 	else if (json_object_get(host, "replayed") == NULL)
-		gov_note("%s does not report its revision: it has just disconnected, or it or its "
-		    "upstream host runs an older release", name);
+		gov_note("host %s does not report its revision: either it has just disconnected, "
+		    "or it (or the host it replicates from) runs an older release", name);
 	else
 		gov_note("%s is at revision %lld and has not reached %" PRIu64 "%s%s", name,
 		    gov_int(host, "replayed"), rev, *why != '\0' ? ": " : "", why);

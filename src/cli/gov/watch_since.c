@@ -236,7 +236,8 @@ take_feed_line(struct feed_reader *f, json_t *line)
 	} else if (json_is_false(json_object_get(line, "ok"))) {
 		return feed_refused(f, line);
 	} else if (line == NULL) {
-		return gov_fail("cannot parse the reply from govfsd");
+		return gov_fail("cannot parse the reply from govfsd; check that gov and govfsd are "
+		    "the same release");
 	} else {
 		name_user(line);
 		gov_print_json(json_incref(line));

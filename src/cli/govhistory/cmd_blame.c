@@ -199,11 +199,11 @@ blame_revision(const struct gov_args *args, struct blame *b, uint64_t rev)
 		err = difference_content(b->place, &d.at[0], true, &b->text);
 	differences_fini(&d);
 	if (err == -EISDIR)
-		return gov_fail("%s: not a regular file at that revision", args->argv[0]);
+		return gov_fail("%s: not a regular file at the requested revision", args->argv[0]);
 	if (err != 0 || !lines_are_text(buf_slice(&b->text)))
 		return gov_fail("%s: %s", args->argv[0], err == 0 ?
 		    "cannot annotate a binary file" :
-		    "the content is no longer retained, or you lack permission to read it");
+		    "the file's content is no longer retained, or you lack permission to read it");
 	lines_of(buf_slice(&b->text), &b->lines);
 	b->n_left = b->n_places = b->lines.n;
 	b->by = calloc(b->lines.n + 1, sizeof(json_t *));

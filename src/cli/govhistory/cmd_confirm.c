@@ -106,13 +106,14 @@ confirm_run(const struct gov_args *args)
 const struct cmd cmd_confirm = {
 	.name = "confirm",
 	.args = "[PATH]",
-	.help = "keep a change that has a timed rollback, or roll it back now",
+	.help = "confirm a change made with --confirm, or roll it back now",
 	.example = "gov confirm /gov/config/firewall",
 	.max_args = 1,
 	.options = {
 		[OPT_REV] = { 'r', "rev", "N",
 		    "select the change by its revision (default: your only pending change)" },
-		[OPT_UNDO] = { 'u', "undo", NULL, "roll the change back now" },
+		[OPT_UNDO] = { 'u', "undo", NULL, "roll the pending change back now instead of "
+		    "confirming it" },
 		[OPT_MESSAGE] = GOV_OPTION_MESSAGE,
 	},
 	.run = confirm_run,

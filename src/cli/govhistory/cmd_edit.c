@@ -71,10 +71,11 @@ const struct cmd cmd_edit = {
 	.max_args = 1,
 	.options = {
 		[OPT_CHECK] = { 'c', "check", "CMD",
-		    "run this shell command in the modified copy, and commit only if it "
-		    "succeeds" },
+		    "run this shell command in a temporary copy that contains the change, and "
+		    "commit only if the command succeeds" },
 		[OPT_MERGE] = { 'm', "merge", NULL,
-		    "merge concurrent changes to the same files instead of exiting 4" },
+		    "if another writer has changed the same files, merge both changes instead of "
+		    "failing with exit status 4" },
 		[OPT_CONFIRM] = DRAFT_OPTION_CONFIRM,
 		[OPT_FOR] = DRAFT_OPTION_FOR,
 		[OPT_MESSAGE] = DRAFT_OPTION_MESSAGE,

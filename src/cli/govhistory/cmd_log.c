@@ -167,7 +167,8 @@ note_evicted(const json_t *evicted)
 	size_t i;
 
 	if (gov_int(evicted, "count") == 0) {
-		gov_note("this log is incomplete: changes were evicted or not recorded");
+		gov_note("this log is incomplete: changes were evicted or not recorded in the "
+		    "history");
 		return;
 	}
 	json_array_foreach(json_object_get(evicted, "authors"), i, author) {

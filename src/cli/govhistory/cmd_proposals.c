@@ -164,7 +164,8 @@ const struct cmd cmd_proposals = {
 		[OPT_ALL] = { 'a', "all", NULL,
 		    "also list applied, rejected and replaced proposals" },
 		[OPT_MERGE] = { 0, "merge", NULL,
-		    "replace your proposal N with one that includes the changes made since" },
+		    "merge your proposal N with later changes to the same files, and submit the "
+		    "result as a new proposal" },
 		[OPT_COMMENT] = { 'c', "comment", "TEXT", "add a comment to proposal N" },
 	},
 	.aliases = { { "message", OPT_COMMENT } },

@@ -24,12 +24,14 @@ const struct cmd cmd_quota = {
 	.max_args = 1,
 	.options = {
 		[OPT_BYTES] = { 0, "bytes", "SIZE",
-		    "limit the bytes below DIR, for example 100M, or none" },
-		[OPT_FILES] = { 0, "files", "N", "limit the number of entries below DIR, or none" },
+		    "limit the total size of the files below DIR, for example 100M; none removes "
+		    "the limit" },
+		[OPT_FILES] = { 0, "files", "N", "limit the number of files and directories below "
+		    "DIR; none removes the limit" },
 		[OPT_MAX_FILE] = { 0, "max-file", "SIZE",
 		    "raise the cluster's file size limit (at most 4M)" },
 		[OPT_HISTORY] = { 0, "history", "SIZE",
-		    "set the cluster's history budget (initially 256M)" },
+		    "set how much space the cluster uses for old file versions (initially 256M)" },
 	},
 	.run = quota_run,
 };

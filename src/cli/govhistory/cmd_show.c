@@ -22,7 +22,8 @@ const struct cmd cmd_show = {
 	.help = "show one change and its diff (default: the latest change)",
 	.example = "gov show 4711",
 	.max_args = 1,
-	.options = { { 'p', "proposal", "N", "show proposal N instead of a revision" } },
+	.options = { { 'p', "proposal", "N", "show proposal N (a change submitted for approval) "
+	    "instead of a revision" } },
 	.run = show_run,
 };
 

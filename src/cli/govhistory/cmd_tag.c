@@ -16,7 +16,7 @@ enum { OPT_DELETE };
 const struct cmd cmd_tag = {
 	.name = "tag",
 	.args = "[NAME [REVISION]]",
-	.help = "list, create, move or delete names for revisions",
+	.help = "list, create, move or delete tags (names for revisions)",
 	.example = "gov tag before-upgrade",
 	.max_args = 2,
 	.options = { [OPT_DELETE] = { 'd', "delete", NULL, "delete the tag NAME" } },

@@ -80,7 +80,8 @@ look_at_path(struct tree_draft *d)
 	buf_init(&target, LIMIT_FILE_MAX);
 	err = draft_read(d, d->since, d->place.rel, &st, &target);
 	if (err == -ELOOP)
-		code = gov_fail("%s: a component of the path was replaced by a symbolic link",
+		code = gov_fail("%s: a component of the path was replaced by a symbolic link; "
+		    "check the path and run the command again",
 		    d->path);
 	else if (S_ISLNK(st.st_mode))
 		code = gov_usage("%s: is a symbolic link; use its target instead, %.*s", d->path,

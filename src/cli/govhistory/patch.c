@@ -265,7 +265,8 @@ put_file_patch(const struct gov_place *place, const struct output *o, const stru
 			put_texts(o, d, buf_slice(&old), buf_slice(&new));
 		else
 			fprintf(o->f, "# %s\n", err == -ENODATA ?
-			    "the content is no longer retained, or you lack permission to read it" :
+			    "the file's content is no longer retained, or you lack permission to "
+			    "read it" :
 			    strerror(-err));
 	} else {
 		put_comment(place, d, o->f);

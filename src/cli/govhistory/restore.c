@@ -146,7 +146,8 @@ add_path(struct paths *p, const struct gov_args *args, unsigned i)
 		gov_job_step("searching the history");
 	}
 	if (strcmp(p->place.mount, place.mount) != 0)
-		gov_fail("%s: not in the same mount as %s", path, args->argv[0]);
+		gov_fail("%s: not in the same mount as %s; run the command once for each "
+		    "mount", path, args->argv[0]);
 	else
 		code = choose_target(p, path, &place.rel, &p->revs[i]);
 	if (code == EXIT_OK && p->how->if_rev != 0)

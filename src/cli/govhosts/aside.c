@@ -49,7 +49,8 @@ host_end(const char *state, pid_t pid)
 			return EXIT_OK;
 		usleep(50000);
 	}
-	return gov_fail("timed out waiting for govfsd (process %d) to exit", (int)pid);
+	return gov_fail("timed out waiting for govfsd (process %d) to exit; stop it, then run the "
+	    "command again", (int)pid);
 }
 
 int
@@ -133,7 +134,8 @@ host_put_aside(const char *path, char ret[PATH_MAX])
 		    errno == EBUSY ? put_aside_within(path, ret) :
 		    gov_fail("%s: %s", path, strerror(errno));
 	}
-	return gov_fail("%s.old-1 to .old-99 already exist; remove some of them", path);
+	return gov_fail("%s.old-1 to .old-99 already exist; remove some of these old state "
+	    "directories", path);
 }
 
 bool

@@ -29,8 +29,8 @@ const struct cmd cmd_invite = {
 		[OPT_EXPIRES] = { 0, "expires", "DURATION",
 		    "lifetime of the token (default: 1h)" },
 		[OPT_ADDRESS] = { 0, "address", "ADDR:PORT",
-		    "address that the new host contacts (default: this host, then up to two "
-		    "voters)" },
+		    "address that the new host contacts to join (default: the addresses of this "
+		    "host and of up to two voters)" },
 		[OPT_ROLE] = { 0, "role", "voter|observer",
 		    "role of the new host; an observer never votes (default: voter)" },
 		[OPT_ALLOW] = { 0, "allow", "PATH,...",

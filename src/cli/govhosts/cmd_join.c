@@ -155,7 +155,7 @@ join_run(const struct gov_args *args)
 		gov_print_json(json_pack("{s:s, s:s, s:s, s:s}", "name", joined.name,
 		    "address", joined.address, "id", member, "state", joined.state));
 	else
-		printf("%s is a host of the cluster, at %s%s\n", joined.name,
+		printf("host %s has joined the cluster with address %s%s\n", joined.name,
 		    joined.address, runs ? ", and mounted" : "; start govfsd");
 	return EXIT_OK;
 }

@@ -64,9 +64,11 @@ leave_run(const struct gov_args *args)
 		return code;
 	if (gov_stop_host(state))
 		fprintf(gov_json_enabled() ? stderr : stdout,
-		    "%s has left, and govfsd is stopped; %s may be removed\n", host, state);
+		    "%s has left the cluster, and govfsd is stopped; you can now delete the state "
+		    "directory %s\n", host, state);
 	else
 		fprintf(gov_json_enabled() ? stderr : stdout,
-		    "%s has left; stop govfsd, then %s may be removed\n", host, state);
+		    "%s has left the cluster; stop govfsd, then you can delete the state directory "
+		    "%s\n", host, state);
 	return gov_json_done(EXIT_OK);
 }

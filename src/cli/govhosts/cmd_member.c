@@ -17,7 +17,8 @@ static const struct gov_action actions[] = {
 	{ "remove", "HOST", "remove the host from the cluster, even if it is down" },
 	{ "allow", "HOST PATH...", "restrict the host's writes to these paths; / allows all" },
 	{ "accept", "HOST KEY", "accept the new public key of a host that lost its disk" },
-	{ "move", "HOST ADDR:PORT", "set the host's address when there is no quorum" },
+	{ "move", "HOST ADDR:PORT", "tell this host another host's new address; works without a "
+	    "quorum" },
 	{ NULL, NULL, NULL },
 };
 

@@ -28,8 +28,8 @@ const struct cmd cmd_recover = {
 	.needs_state = true,
 	.options = {
 		[OPT_THIS] = { 0, "from-this-host", NULL,
-		    "use this host's data; commits that it has not received are lost "
-		    "(required)" },
+		    "create the new cluster from this host's data; commits that this host has not "
+		    "received are lost (required)" },
 		[OPT_YES] = { 'y', "yes", NULL, "do not ask for confirmation" },
 	},
 	.run = recover_run,
@@ -75,9 +75,11 @@ recover_run(const struct gov_args *args)
 	if (code != EXIT_OK)
 		return code;
 	fprintf(gov_json_enabled() ? stderr : stdout,
-	    "created a new cluster from this host's data, with a backup in %s; the previous "
-	    "state is in %s.  %s; then run 'gov invite' here, and 'gov join' on the other hosts "
-	    "once their state directories are moved away\n", tar, old, gov_start_host(state) ?
+	    "created a new cluster from this host's data, with a backup in %s; the previous state "
+	    "is in %s.\n%s; then run 'gov invite' here, and 'gov join' on the other hosts once "
+	    "govfsd is stopped there and both their state directory and govfs.conf are moved "
+	    "away.\nThen copy your own settings, except [members] and the cluster id, into each "
+	    "new govfs.conf.\n", tar, old, gov_start_host(state) ?
 	    "govfsd is running" : "Start govfsd");
 	return gov_json_done(EXIT_OK);
 }
@@ -96,9 +98,10 @@ is_confirmed(const json_t *st, bool yes)
 		return false;
 	}
 	fprintf(stderr, "%lld of %lld voters are reachable. Continue only if the others are "
-	    "permanently lost.\n"
-	    "This creates a new cluster from this host's revision %lld. Later changes will be "
-	    "lost.\n", gov_int(st, "alive"), gov_int(st, "voters"),
+	    "permanently lost.\nThis creates a new cluster from this host's revision %lld. Any "
+	    "changes that the other hosts committed after that revision will be lost.\nIf several "
+	    "hosts survive, run this on the one with the highest revision in .gov/version.\n",
+	    gov_int(st, "alive"), gov_int(st, "voters"),
 	    gov_int(st, "rev"));
 	return host_is_confirmed(yes);
 }

@@ -32,7 +32,8 @@ const struct cmd cmd_import = {
 	.min_args = 1,
 	.max_args = 2,
 	.options = {
-	    [OPT_FOLLOW] = { 'f', "follow", NULL, "keep copying changes until interrupted" },
+	    [OPT_FOLLOW] = { 'f', "follow", NULL, "after the initial copy, keep copying changes "
+	    "until interrupted" },
 	    [OPT_DELETE] = { 0, "delete", NULL,
 		"delete destination znodes that do not exist in the source" },
 	    [OPT_AUTH] = { 0, "auth", "FILE",

@@ -53,7 +53,7 @@ error_text(enum zk_error err)
 	case ZK_NODE_EXISTS:
 		return "a client of the destination has created this znode; stop that client";
 	default:
-		return "the request failed; see the server's log";
+		return "the ZooKeeper request failed; see that server's log";
 	}
 }
 

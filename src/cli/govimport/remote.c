@@ -35,7 +35,7 @@ send_frame(struct remote *r)
 {
 	jute_set_int(&r->out, 0, (int32_t)(r->out.len - sizeof(int32_t)));
 	if (buf_error(&r->out) != 0)
-		give_up(r, "a znode is too large to send");
+		give_up(r, "a znode is too large to send in one ZooKeeper request");
 	for (size_t at = 0; at < r->out.len;) {
 		ssize_t n = send(r->fd, r->out.ptr + at, r->out.len - at, MSG_NOSIGNAL);
 
@@ -56,7 +56,7 @@ receive_bytes(struct remote *r, size_t len, struct reader *ret)
 		ssize_t n = recv(r->fd, r->in.ptr + at, len - at, 0);
 
 		if (n == 0 || (n < 0 && errno != EINTR))
-			give_up(r, n == 0 ? "the server closed the connection" :
+			give_up(r, n == 0 ? "the ZooKeeper server closed the connection" :
 			    errno == EAGAIN ? "the server timed out" : strerror(errno));
 		at += n > 0 ? (size_t)n : 0;
 	}
@@ -118,7 +118,7 @@ greet_server(struct remote *r)
 	(void)jute_int(&answer);
 	timeout_ms = jute_int(&answer);
 	if (timeout_ms <= 0)
-		give_up(r, "the server refused to open a session");
+		give_up(r, "the ZooKeeper server refused to open a session; see its log");
 	r->quiet_ns = (uint64_t)timeout_ms * NS_PER_MS / 4;
 }
 
@@ -231,7 +231,8 @@ take_frame(struct remote *r, struct reader *ret, enum zk_error *ret_err)
 		r->zxid = (uint64_t)zxid;
 	*ret_err = jute_int(ret);
 	if (!reader_ok(ret))
-		give_up(r, "the reply is not in the ZooKeeper protocol");
+		give_up(r, "the reply is not in the ZooKeeper protocol; check the server's address "
+		    "and port");
 	if (xid != XID_EVENT)
 		return true;
 	(void)jute_long(ret); /* type and state */

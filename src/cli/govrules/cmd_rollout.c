@@ -30,7 +30,8 @@ fail_rollout(const struct rollout *r, int err)
 		    "it with 'gov rollout FILE', or roll it back with --abort", r->path);
 	if (err == -EWOULDBLOCK)
 		return gov_complain(EXIT_CONFLICT,
-		    "%s: another 'gov rollout' is running for this file", r->path);
+		    "%s: another 'gov rollout' is running for this file; wait for it to finish, or "
+		    "stop it", r->path);
 	if (err == -EALREADY)
 		return gov_complain(EXIT_CONFLICT, "%s: another writer replaced the file; the "
 		    "rollout has ended, and that writer's content stays", r->path);
@@ -92,7 +93,8 @@ plan_rings(const struct rollout *r, const char *text)
 			    json_of_text(buf_slice(&selector))));
 		} else {
 			if (buf_error(&selector) != 0)
-				gov_usage("--rings: the list of rings is too long");
+				gov_usage("--rings: the list of rings is too long; use fewer rings "
+				    "or shorter labels");
 			json_decref(rings);
 			rings = NULL;
 		}
@@ -113,7 +115,8 @@ alarms_now(const struct rollout *r)
 	size_t i;
 
 	if (reply == NULL)
-		json_set_text(all, "silent", "this host's govfsd is not responding");
+		json_set_text(all, "silent", "this host's govfsd is not responding; check "
+		    "'systemctl status govfs'");
 	json_array_foreach(json_object_get(reply, "findings"), i, a) {
 		snprintf(name, sizeof(name), "%s %s", gov_str(a, "code"), gov_str(a, "host"));
 		if (strcmp(gov_str(a, "code"), "break-glass") != 0)
@@ -251,7 +254,8 @@ tell_ring(const struct gov_args *args, const struct rollout *r, const json_t *ri
 		gov_print_json(json_pack("{s:s, s:O}", "ring", gov_str(ring, "name"), "hosts",
 		    hosts));
 	else
-		gov_print("%s: ring %s has the new one: %s", r->path, gov_str(ring, "name"), names);
+		gov_print("%s: deployed the new version to ring %s (hosts: %s)",
+		    r->path, gov_str(ring, "name"), names);
 	fflush(stdout);
 	json_decref(hosts);
 }
@@ -266,7 +270,8 @@ end_rollout(const struct gov_args *args, struct rollout *r, bool is_new)
 	if (args->json)
 		gov_print_json(json_pack("{s:s}", "outcome", is_new ? "finished" : "taken back"));
 	else
-		gov_print("%s: all hosts have the %s one", r->path, is_new ? "new" : "old");
+		gov_print("%s: all hosts have the %s version of the "
+		    "file", r->path, is_new ? "new" : "old");
 	return EXIT_OK;
 }
 
@@ -318,7 +323,8 @@ rollout_run(const struct gov_args *args)
 
 	if (begins ? aborts : args->value[OPT_RINGS] != NULL || args->value[OPT_WAIT] != NULL)
 		return gov_misuse(
-		    "rollout: --rings and --wait require NEW; --abort cannot be used with NEW");
+		    "rollout: --rings and --wait require NEW (the file with the new content); "
+		    "--abort cannot be used with NEW");
 	if (!gov_find(args, r.path, &r.place))
 		return EXIT_FAILED;
 	if (begins && is_znode(&r.place)) {
@@ -351,10 +357,11 @@ const struct cmd cmd_rollout = {
 		    "groups of hosts to update in order, by label or percentage, for example "
 		    "canary,10%,all" },
 		[OPT_WAIT] = { 'w', "wait", "DURATION",
-		    "time to observe each ring before continuing, for example 10m" },
+		    "time to observe each group of hosts (ring) before updating the next, for "
+		    "example 10m" },
 		[OPT_UNTIL] = { 'u', "until", "CMD",
-		    "health check, run locally during each ring; a nonzero exit rolls back "
-		    "all hosts" },
+		    "health check command, run on this host while each group of hosts is observed; "
+		    "a nonzero exit rolls back all hosts" },
 		[OPT_ABORT] = { 0, "abort", NULL, "roll back an unfinished rollout" },
 		[OPT_MESSAGE] = GOV_OPTION_MESSAGE,
 		[OPT_GLASS] = GOV_OPTION_GLASS,

@@ -118,7 +118,8 @@ describe_step(const struct gov_args *args, const struct gov_place *place, json_t
 	}
 	json_object_set_new(ret, "hosts", hosts_concerned(place, args->value[OPT_HOSTS]));
 	if (json_array_size(json_object_get(ret, "hosts")) == 0)
-		return gov_fail("--hosts %s: no host has that label", args->value[OPT_HOSTS]);
+		return gov_fail("--hosts %s: no host has that label; labels are set in each host's "
+		    "govfs.conf", args->value[OPT_HOSTS]);
 	json_set_text(ret, "by", gov_person());
 	json_set_number(ret, "since_s", now_s);
 	json_set_number(ret, "until_s", now_s + seconds);
@@ -166,7 +167,8 @@ begin_step(const struct gov_args *args, const struct gov_place *place)
 		if (!json_equal(json_object_get(s.what, "command"),
 		    json_object_get(what, "command")))
 			code = gov_complain(EXIT_CONFLICT,
-			    "%s: a step with this name already exists and runs a different command",
+			    "%s: a step with this name already exists and runs a different "
+			    "command; choose another name",
 			    name);
 		step_close(&s);
 	} else if (err != 0) {
@@ -209,7 +211,7 @@ one_step(const struct gov_args *args, const struct gov_place *place)
 	err = waits ? await_step(place, name, &s) : step_open(place, name, &s);
 	if (err != 0)
 		return gov_fail("%s: %s", name, err == -ENOENT || err == -EBADMSG ?
-		    "there is no such step" : strerror(-err));
+		    "there is no such step; run 'gov step' to list the jobs" : strerror(-err));
 	snprintf(why, sizeof(why), "by %s", gov_person());
 	if (withdraws && (err = step_withdraw(&s, why)) != 0)
 		code = gov_fail_errno(name, err);

@@ -245,7 +245,8 @@ steps_serve(const struct gov_place *place, const char *programs)
 	snprintf(sv.host, sizeof(sv.host), "%s", gov_str(status, "name"));
 	json_decref(status);
 	snprintf(path, sizeof(path), "%s/steps", place->mount);
-	gov_note("%s runs steps with the programs in %s", sv.host, programs);
+	gov_note("host %s is waiting for 'gov step' jobs; job programs are in "
+	    "%s", sv.host, programs);
 	for (;; (void)poll(NULL, 0, LOOK_MS)) {
 		if (stat(path, &st) != 0)
 			seen = (struct timespec){0};

@@ -195,7 +195,7 @@ slow_rows(const json_t *snapshot, bool alone)
 }
 
 const struct pane panes[N_PANES] = {
-    {"Hosts", "no host is known yet", host_rows,
+    {"Hosts", "no hosts have reported their status yet", host_rows,
 	{{"HOST", "host"}, {"ROLE", "role"}, {"STATUS", "is"}, {"ZONE", "zone"},
 	    {"UPSTREAM", "feeder"}, {"REVISION", "replayed", CELL_COUNT},
 	    {"BEHIND", "behind_ms", CELL_MS}, {"WRITES/S", "writes_per_s", CELL_RATE},
@@ -213,7 +213,7 @@ const struct pane panes[N_PANES] = {
 	{{"BUSIEST PATH", "place", CELL_LONG}, {"/S", "paths", CELL_RATE},
 	    {"PROGRAM", "program"}, {"/S", "programs", CELL_RATE}, {"HOST", "host"},
 	    {"/S", "hosts", CELL_RATE}}},
-    {"Slow", "no slow calls on this host in the last ten minutes", slow_rows,
+    {"Slow", "no slow file system calls on this host in the last ten minutes", slow_rows,
 	{{"SLOW CALL", "call"}, {"PATH", "place", CELL_LONG}, {"PROGRAM", "program"},
 	    {"TOOK", "took_ms", CELL_MS}, {"AGO", "age_s", CELL_S}}},
     {"Alarms", NULL, alarm_rows,

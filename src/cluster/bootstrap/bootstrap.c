@@ -51,7 +51,8 @@ bootstrap_begin(const struct bootstrap *f)
 	if (err == 0)
 		(void)mark_put(f->state_dir, BOOTSTRAP_INVITATION, NULL);
 	if (err == 0)
-		log_info("bootstrap: starting a new cluster from revision %llu of another cluster",
+		log_info("bootstrap: starting a new cluster from restored data; the new cluster's "
+		    "revisions begin at %llu",
 		    (unsigned long long)header.rev);
 	else
 		log_error("bootstrap: %s: %s", path, strerror(-err));

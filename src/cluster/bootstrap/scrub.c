@@ -248,7 +248,8 @@ scrub_if_due(const char *state_dir, const uint8_t cluster[16], uint64_t member, 
 		return;
 	if (inherit_has() && kept[0].bytes > LIMIT_AUDIT_HANDOVER) {
 		log_warn("scrub: %s is too large to rewrite while programs wait for the mount; "
-		    "stop and start govfsd to erase forgotten contents", state_dir);
+		    "stop and start govfsd to erase forgotten contents (see 'gov "
+		    "forget')", state_dir);
 		return;
 	}
 	s.index = kept[0].index;

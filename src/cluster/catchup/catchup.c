@@ -204,7 +204,8 @@ other_file(struct catchup *c, uint64_t index, uint64_t size)
 	c->size = size;
 	if (first)
 		return true;
-	log_info("engine: %s now has a different checkpoint; restarting the transfer",
+	log_info("engine: the sending host %s now has a different checkpoint; restarting the "
+	    "transfer",
 	    host_name(c, c->from));
 	ask_pieces_anew(c);
 	return false;
@@ -336,7 +337,8 @@ keep_done(uv_work_t *work, int status)
 	} else if (c->status == -EUCLEAN) {
 		block_damaged(c);
 	} else if (c->status != 0) {
-		give_transfer_up(c, "cannot save the received checkpoint", c->status);
+		give_transfer_up(c, "cannot save the received checkpoint to this host's "
+		    "disk", c->status);
 	} else {
 		if (c->came.len > 0)
 			keep_pieces(c);
@@ -416,7 +418,8 @@ ask_another(struct catchup *c)
 	c->have = c->index + 1;
 	begin_at(c, &(struct archive_part){0});
 	ask_pieces_anew(c);
-	give_transfer_up(c, "no host has an intact checkpoint", -EUCLEAN);
+	give_transfer_up(c, "no host has an intact checkpoint to send to this host (check the "
+	    "voters' disks and run 'gov checkpoint' on the leader)", -EUCLEAN);
 }
 
 /* Each of them once; 0: nobody is left. */
@@ -444,7 +447,8 @@ file_arrived(struct catchup *c)
 	if (lseek(c->fd, 0, SEEK_SET) != 0 ||
 	    archive_open(c->fd, "incoming", &a) != 0) {
 		archive_close(a);
-		give_transfer_up(c, "cannot read the received checkpoint", -EIO);
+		give_transfer_up(c, "cannot read the received checkpoint from this host's "
+		    "disk", -EIO);
 		return;
 	}
 	archive_take_fd(a);

@@ -163,7 +163,7 @@ read_checkpoint(struct found *f, int i)
 	snprintf(f->why[i], sizeof(f->why[i]), "%s", archive_why(a));
 	if (err == 0 && memcmp(archive_header(a)->cluster, f->identity.cluster,
 	    sizeof(f->identity.cluster)) != 0)
-		snprintf(f->why[i], sizeof(f->why[i]), "it belongs to another cluster");
+		snprintf(f->why[i], sizeof(f->why[i]), "the checkpoint belongs to another cluster");
 	else
 		f->whole[i] = err == 0;
 	archive_close(a);

@@ -96,7 +96,7 @@ watch_begin(struct watch *w, uint64_t term)
 			node_arm(w, node, life.ttl_ms);
 	}
 	store_abort(txn);
-	log_debug("lease: watching %zu sessions and %zu ttl files",
+	log_debug("lease: tracking the expiry of %zu sessions and %zu ttl files",
 	    w->sessions.n, w->files.n_heap);
 }
 

@@ -313,7 +313,7 @@ mirror_status(struct engine *e, struct engine_status *ret)
 	    .rev = e->rev,
 	    .since_ns = m->since_ns,
 	    .disk = fenced ? m->conf.fenced : m->disk_error != 0 ?
-	    "cannot write the local database" :
+	    "cannot write the local database; check this host's disk" :
 		"this host is a read-only mirror of an archive; 'gov promote' fails over to it",
 	    .disk_is_fine = m->disk_error == 0,
 	    .removed = fenced,

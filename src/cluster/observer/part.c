@@ -94,7 +94,7 @@ part_reconsider(struct observer *o)
 	store_abort(txn);
 	if (!stays || save_roster(o) != 0)
 		return;
-	log_info("observer: the promotion was canceled; this host remains an observer");
+	log_info("observer: the promotion to voter was canceled; this host remains an observer");
 	own_stay(&o->place);
 	o->promoted = 0;
 }

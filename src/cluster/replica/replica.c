@@ -124,7 +124,7 @@ replica_apply(struct replica *r, uint64_t index, uint64_t term,
 	metric_add(METRIC_entries_applied, 1);
 	if (r->n_items >= TRANSACTION_COMMANDS) {
 		replica_publish(r);
-		busy("catching up with the log");
+		busy("catching up with the Raft log");
 	}
 }
 

@@ -364,7 +364,7 @@ await_level(struct session *s)
 static void
 warn_untold(struct session *s, const struct outcome *outcome)
 {
-	static const char what_to_do[] = "fix the conflict, then restart govfsd";
+	static const char what_to_do[] = "fix that path under nodes/, then restart govfsd";
 
 	log_warn("session: cannot publish this host's status in nodes/%s: %s; %s",
 	    engine_name(s->engine), outcome->reason, what_to_do);

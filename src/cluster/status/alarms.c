@@ -134,7 +134,8 @@ look_voters(struct health *h)
 		if (!m->alive)
 			add_alarm(h, WARNING, "host-down", m->name,
 			    "start govfsd on that host and check its network; if the host is "
-			    "permanently lost, run 'gov member remove HOST'",
+			    "permanently lost, run 'gov member remove HOST' (this needs a quorum; "
+			    "without one, see 'gov help recover')",
 			    "%s (%s) is unreachable", m->name, m->role);
 	}
 	if (e->health == ENGINE_OK && h->st->n_members > 1 &&
@@ -156,7 +157,8 @@ look_observers(struct health *h)
 		    (strcmp(o->state, "lost") == 0 || strcmp(o->state, "suspended") == 0))
 			add_alarm(h, WARNING, "host-down", o->name,
 			    "start govfsd on that host and check its network; if the host is "
-			    "permanently lost, run 'gov member remove HOST'",
+			    "permanently lost, run 'gov member remove HOST' (this needs a quorum; "
+			    "without one, see 'gov help recover')",
 			    "%s (%s) is unreachable", o->name, o->role);
 	}
 }
@@ -262,9 +264,9 @@ look_quota(struct health *h)
 		add_alarm(h, WARNING, "quota", "", "delete files, or raise the quota with "
 		    "'gov quota DIR --bytes SIZE --files N'", "%s", text);
 	if (capacity_history(txn, h->survey->time_ns, text))
-		add_alarm(h, WARNING, "history-evicted", "", "raise the budget with 'gov quota "
-		    "--history SIZE', or set gov.keep on the busy directory to a shorter time or "
-		    "to off", "%s", text);
+		add_alarm(h, WARNING, "history-evicted", "", "raise the history budget with 'gov "
+		    "quota --history SIZE', or set gov.keep on the busy directory to a shorter "
+		    "time or to off", "%s", text);
 }
 
 /* The copy has lost the cluster, and says so itself. */
@@ -338,7 +340,8 @@ look_archive(struct health *h)
 		    "govfs-archive resumes automatically; see govfs-archive(8)", "%s", trouble);
 	if (a->n_gaps > 0)
 		add_alarm(h, WARNING, "archive-gap", "", "run 'govfs-archive verify' to locate the "
-		    "gap; the alarm clears when the gap leaves the retention period",
+		    "missing revisions; the alarm clears when they are older than the retention "
+		    "period",
 		    "some past revisions were never uploaded to the archive");
 	if (a->damage[0] != '\0')
 		add_alarm(h, WARNING, "archive-damaged", "",

@@ -141,7 +141,8 @@ print_shortfall(struct buf *b, struct store_txn *txn, const struct past_shortfal
 	else
 		print_public_path(b, txn, s->dir, s->name);
 	if (s->kind == SHORTFALL_TAG) {
-		buf_printf(b, " was evicted despite a tag: tags protect at most half the budget");
+		buf_printf(b, " was evicted despite a tag: tagged revisions may use at most half "
+		    "of the history budget");
 		return;
 	}
 	buf_printf(b, " is evicted after ");

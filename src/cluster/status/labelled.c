@@ -28,7 +28,7 @@ print_label(struct buf *b, const char *before, const char *value)
 static void
 print_alarm_series(const struct alarms *all, struct buf *b)
 {
-	print_family(b, "alarm", "1 for each alarm that is active on this host");
+	print_family(b, "alarm", "set to 1 for each alarm that is active on this host");
 	for (const struct alarm *a = all->list; a < all->list + all->n; a++) {
 		print_label(b, "govfs_alarm{code", a->code);
 		print_label(b, ",host", a->host);

@@ -202,16 +202,17 @@ host_why(const struct host_row *h, char *ret, size_t size)
 
 	switch ((enum hindrance)r->hindrance) {
 	case HINDRANCE_CATCHING_UP:
-		snprintf(ret, size, "it is fetching a checkpoint (%u %% done)", r->got);
+		snprintf(ret, size, "the host is fetching a checkpoint (%u %% done)", r->got);
 		return "wait for the transfer to finish; until then the host serves stale data";
 	case HINDRANCE_DISK_FAILS:
-		snprintf(ret, size, "its disk is failing or full");
+		snprintf(ret, size, "the host's disk is failing or full");
 		return "run 'gov health' on that host for details";
 	case HINDRANCE_NO_LEADER:
 		snprintf(ret, size, "it cannot reach a leader");
 		return "check the network between that host and the voters";
 	case HINDRANCE_REPLAY:
-		snprintf(ret, size, "%u changes are waiting for delivery to its kernel",
+		snprintf(ret, size, "%u changes are waiting for delivery to its kernel, so its "
+		    "mount is stale",
 		    r->n_queued);
 		return "check that host for high load, or for a process that is stuck in the mount";
 	case HINDRANCE_DISK_SLOW:
@@ -219,7 +220,7 @@ host_why(const struct host_row *h, char *ret, size_t size)
 		    r->disk_p99_us / 1000);
 		return "check for other I/O on the disk that holds that host's state directory";
 	case HINDRANCE_BUSY:
-		snprintf(ret, size, "its govfsd event loop is often stalled");
+		snprintf(ret, size, "the host's govfsd event loop is often stalled");
 		return "check the load on that host; its govfsd log names the slow operations";
 	case HINDRANCE_NONE:
 	case N_HINDRANCES:
@@ -229,7 +230,7 @@ host_why(const struct host_row *h, char *ret, size_t size)
 		snprintf(ret, size, "its upstream host %s is lagging", h->feeder->name);
 		return "fix the lag on the upstream host first";
 	}
-	snprintf(ret, size, "replication to it is slow");
+	snprintf(ret, size, "replication to the host is slow");
 	return "if the lag persists, check the network between that host and the others";
 }
 

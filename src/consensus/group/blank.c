@@ -105,8 +105,8 @@ blank_whole(struct group *g)
 	 * given already. */
 	snprintf(path, sizeof(path), "%s/no-vote", g->conf.dir);
 	if (io_settle(g) && unlink(path) != 0 && errno != ENOENT)
-		log_warn("group: cannot remove %s: %s; remove it, or this host will not vote at "
-		    "first after its next start", path, strerror(errno));
+		log_warn("group: cannot remove %s: %s; remove it, or this host cannot vote after "
+		    "its next start until it has caught up again", path, strerror(errno));
 	if (compat_last_stored(&g->step.raft) > 1)
 		log_info("group: this host has caught up with the other members and can vote");
 	else

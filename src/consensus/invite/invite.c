@@ -283,7 +283,8 @@ ask_one(const struct invite *i, const char *address, const struct newcomer *who,
 		snprintf(why, why_len, "%s: %s", address, err == -ECONNRESET ||
 		    err == -EBADMSG ? "the cluster does not accept this join token, which may be "
 		    "used or expired; create a new one with 'gov invite'" :
-		    err == -EXDEV ? "that address now belongs to another cluster" : strerror(-err));
+		    err == -EXDEV ? "the address in the join token now belongs to another cluster; "
+		    "create a new token with 'gov invite'" : strerror(-err));
 	}
 	if (err == 0)
 		err = read_answer(buf_slice(&answer), ret, why, why_len);

@@ -46,8 +46,9 @@ read_conf(const struct join *j, const struct invite *invite, struct conf *ret, c
 		return err == -ENOENT ? 0 : err;
 	if (ret->has_cluster && memcmp(ret->cluster, invite->cluster,
 	    sizeof(ret->cluster)) != 0)
-		return refuse_value(why, why_len, j->conf, "id in [cluster] names another cluster "
-		    "than the join token; remove that line to move this host to the new cluster");
+		return refuse_value(why, why_len, j->conf, "id in [cluster] differs from the "
+		    "cluster ID in the join token; remove that line to move this host to the new "
+		    "cluster");
 	return ret->n_members == 0 ? 0 : refuse_value(why, why_len, j->conf,
 	    "[members] is only for creating a cluster; remove that section to join an existing "
 	    "one");

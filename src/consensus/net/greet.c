@@ -126,10 +126,10 @@ static int
 refuse_peer(struct net_conn *c, enum net_refusal why)
 {
 	static const char *const texts[] = {
-		[NET_REFUSED_MEMBER] = "it is not a member of this cluster",
-		[NET_REFUSED_PLAIN] = "it did not authenticate, and peer keys are enforced; it is "
-		    "an unknown host or runs an older release",
-		[NET_REFUSED_KEY] = "its key differs from the registered one",
+		[NET_REFUSED_MEMBER] = "the peer is not a member of this cluster",
+		[NET_REFUSED_PLAIN] = "the peer did not authenticate, and peer keys are enforced; "
+		    "it is an unknown host or runs an older release",
+		[NET_REFUSED_KEY] = "the peer's key differs from the key registered for that host",
 	};
 	const struct net_hello *hello = &c->channel.peer;
 	char key[2 * NOISE_KEY + 1];

@@ -96,9 +96,10 @@ tell_down(const struct peer *peer)
 	else if (peer->why == -EACCES)
 		hint = "; the host at that address has an unexpected key";
 	else if (peer->why == -ECONNRESET)
-		hint = "; it closes the connection: check that this host is in its member list";
+		hint = "; that host closes the connection: check that this host is in its member "
+		    "list";
 	else if (peer->in != NULL)
-		hint = "; it can connect to this host: is that port blocked?";
+		hint = "; that host can connect to this host: is that port blocked?";
 	else if (peer->why == -ETIMEDOUT)
 		hint = "; is it down, or the port blocked? If its address has changed, run 'gov "
 		    "member move'";

@@ -245,7 +245,7 @@ scan_header(struct log_scan *s, struct wal_segment *seg, struct slice bytes)
 	} else if (h.chain != s->chain || h.first_index != s->next) {
 		wal_segment_name(seg->seq - 1, name);
 		return say_damage(s->info, name, stop,
-		    "a record is damaged in the middle of the log");
+		    "a Raft log record is damaged in the middle of the log");
 	}
 	seg->first_index = h.first_index;
 	return 0;
@@ -266,7 +266,7 @@ scan_records(struct log_scan *s, const struct wal_segment *seg,
 		if (err == -EUCLEAN) {
 			wal_segment_name(seg->seq, name);
 			return say_damage(s->info, name, at,
-			    "a record is out of sequence");
+			    "a Raft log record is out of sequence");
 		}
 		if (err != 0)
 			return err;
@@ -336,7 +336,7 @@ scan_tail(struct log_scan *s, const struct wal_segment *seg, struct slice bytes,
 		vouched = w->slot.durable;
 	if (vouched > wal_pos(seg->seq, stop))
 		return say_damage(s->info, name, stop,
-		    "a record that had been synced to disk is damaged");
+		    "a Raft log record that had been synced to disk is damaged");
 	s->info->cut_bytes = end - stop;
 	if (end > stop) {
 		snprintf(s->info->file, sizeof(s->info->file), "%s", name);

@@ -107,7 +107,7 @@ refill_done(uv_work_t *work, int status)
 		w->spares[w->work_idx] = w->work_bytes;
 	} else if (!w->space_low) {
 		w->space_low = true;
-		log_error("group: log: cannot allocate the next segment: %s",
+		log_error("group: log: cannot allocate the next Raft log segment: %s",
 		    strerror(-w->work_status));
 	}
 	if (w->stopping) {

@@ -60,10 +60,12 @@ ctl_answer(struct ctl_client *c, const char *line, size_t len)
 	busy(a != NULL ? a->name : "a control request");
 	if (a == NULL) {
 		err = -EINVAL;
-		ctl_set_error(reply, err, "unknown or malformed control request");
+		ctl_set_error(reply, err, "unknown or malformed control request; check that gov "
+		    "and govfsd are the same release");
 	} else if (a->privileged && !c->privileged) {
 		err = -EPERM;
-		ctl_set_error(reply, err, "only root may make this request");
+		ctl_set_error(reply, err, "only root may make this request; run the command with "
+		    "sudo");
 	} else {
 		err = a->query != NULL ? query_begin(c, a->query, request, reply) :
 		    a->run(c, request, reply);
@@ -263,7 +265,8 @@ answer_fault(struct ctl_client *c, json_t *request, json_t *reply)
 	}
 	err = fault_parse(name, &f);
 	if (err != 0)
-		return ctl_refuse(reply, err, "there is no fault point of that name");
+		return ctl_refuse(reply, err, "there is no fault point of that name; run 'gov "
+		    "debug fault' to list them");
 	if (!json_is_integer(value))
 		return -EINVAL;
 	fault_set(f, json_integer_value(value));

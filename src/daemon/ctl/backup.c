@@ -74,7 +74,8 @@ answer_backup(struct ctl_client *c, json_t *request, json_t *reply)
 	if (err != 0) {
 		free(s);
 		return err == -ENOENT ? ctl_refuse(reply, err,
-		    "this host has not received the cluster's data yet") : err;
+		    "this host has not received the cluster's data yet; check its progress with "
+		    "'gov status'") : err;
 	}
 	buf_init(&s->part, 2 * LIMIT_FILE_MAX);
 	s->client = c;

@@ -60,7 +60,8 @@ compute_digest(uv_work_t *work)
 	store_digest_scan(d->txn, d->scanned);
 	d->err = tree_check(d->txn, d->why, sizeof(d->why));
 	if (d->err == 0 && store_error(d->txn) != 0) {
-		snprintf(d->why, sizeof(d->why), "cannot read the local database");
+		snprintf(d->why, sizeof(d->why), "cannot read the local database; see the govfsd "
+		    "log");
 		d->err = store_error(d->txn);
 	}
 	if (d->err == 0 && memcmp(d->kept, d->scanned, sizeof(d->kept)) != 0) {

@@ -65,7 +65,8 @@ answer_tag(struct ctl_client *c, json_t *request, json_t *reply)
 	there = past_tag(txn, command.name, &old);
 	store_abort(txn);
 	return there ? ctl_submit(c, &command) :
-	    ctl_refuse(reply, -ENOENT, "there is no tag of that name");
+	    ctl_refuse(reply, -ENOENT, "there is no tag of that name; run 'gov tag' to list the "
+	    "tags");
 }
 
 int
@@ -114,7 +115,7 @@ answer_leap(struct ctl_client *c, json_t *request, json_t *reply)
 	store_abort(txn);
 	if (meta.level < LEVEL_LEAP)
 		return ctl_refuse(reply, -EOPNOTSUPP,
-		    "cannot raise the revision: upgrade all hosts");
+		    "cannot raise the revision: upgrade all hosts to a release that supports this");
 	/* The other half of the range is left for restores from backup. */
 	if (command.size <= meta.rev || command.size > LIMIT_REVISION / 2)
 		return ctl_refuse(reply, -EINVAL, "cannot raise the revision: the new one must be "

@@ -40,7 +40,8 @@ part_of(const struct status *st, uint64_t id, const struct tree_member *m,
 	if (m->observes && **ret_why == '\0')
 		*ret_why = "becomes an observer once its vote is not needed for quorum";
 	else if (strcmp(in->role, "standby") == 0 && **ret_why == '\0')
-		*ret_why = "the cluster has enough voters, or this host is still catching up";
+		*ret_why = "not voting: the cluster has enough voters, or this host is still "
+		    "catching up";
 	return in->role;
 }
 

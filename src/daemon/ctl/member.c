@@ -176,7 +176,7 @@ about_host(struct ctl_client *c, json_t *request, json_t *reply)
 
 	if (a == NULL) {
 		json_object_set_new(reply, "text", json_string(
-		    "there is no such host in this cluster"));
+		    "there is no such host in this cluster; run 'gov members' to list the hosts"));
 		return NULL;
 	}
 	snprintf(a->name, sizeof(a->name), "%s", host);
@@ -261,7 +261,7 @@ answer_accept(struct ctl_client *c, json_t *request, json_t *reply)
 		return -ENOENT;
 	if (key == NULL || hex_parse(key, a->data, 32) != 0) {
 		json_object_set_new(reply, "text", json_string(
-		    "the key must be 64 hexadecimal digits"));
+		    "the host's public key must be 64 hexadecimal digits"));
 		free(a);
 		return -EINVAL;
 	}

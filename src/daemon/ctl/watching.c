@@ -143,7 +143,7 @@ answer_archive_disable(struct ctl_client *c, json_t *request, json_t *reply)
 	(void)tree_meta_get(txn, &meta);
 	store_abort(txn);
 	if (meta.level < LEVEL_ARCHIVE)
-		return ctl_refuse(reply, -EOPNOTSUPP, "this needs cluster feature level 9; upgrade "
-		    "all hosts first");
+		return ctl_refuse(reply, -EOPNOTSUPP, "this operation needs cluster feature level "
+		    "9; upgrade all hosts first");
 	return ctl_submit(c, &(const struct command){.kind = COMMAND_archive_disable});
 }

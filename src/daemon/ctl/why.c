@@ -112,13 +112,14 @@ past_rev(uint64_t now, struct store_txn *txn, bool by_time, const char *name,
 		give_reason(ret, "invalid time; use for example 2026-12-01T10:00, yesterday, or "
 		    "30m for half an hour ago");
 	} else if (by_time && at > now) {
-		give_reason(ret, "that time is in the future");
+		give_reason(ret, "the requested time is in the future");
 	} else if (by_time) {
 		rev = past_rev_at(txn, at);
 	} else if (!past_tag(txn, slice_str(name), &rev)) {
 		rev = strtoull(name, &end, 10);
 		if (*end != '\0' && strcmp(end, "+") != 0)
-			give_reason(ret, "no such revision or tag");
+			give_reason(ret, "no such revision or tag; list them with 'gov log' or "
+			    "'gov tag'");
 		else if (rev > meta.rev)
 			give_reason(ret, "there is no such revision yet: the newest is %" PRIu64,
 			    meta.rev);

@@ -70,16 +70,16 @@ curl_says(int code)
 {
 	switch (code) {
 	case 6:
-		return "cannot resolve the collector's host name";
+		return "cannot resolve the OpenTelemetry collector's host name";
 	case 7:
-		return "cannot connect to the collector";
+		return "cannot connect to the OpenTelemetry collector";
 	case 22:
 		return "the collector returned an HTTP error; check that this is its OTLP/HTTP "
 		    "port";
 	case 28:
-		return "the request to the collector timed out";
+		return "the request to the OpenTelemetry collector timed out";
 	case 60:
-		return "the collector's certificate is not trusted";
+		return "the OpenTelemetry collector's certificate is not trusted";
 	case 127:
 		return "curl is not installed";
 	default:

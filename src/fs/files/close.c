@@ -227,7 +227,8 @@ flush_last(struct files *fs, struct handle *h)
 	if (!has_new(h) || d->commit != NULL || d->refused || d->failed != 0 ||
 	    handle_lost(fs, h))
 		return;
-	log_debug("mount: inode %llu: committed when its last reference was released",
+	log_debug("mount: inode %llu: committing pending writes because the last reference to the "
+	    "file was closed",
 	    (unsigned long long)h->ino);
 	commit_start(fs, d);
 }

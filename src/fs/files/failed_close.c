@@ -60,7 +60,8 @@ find_cause(struct files *fs, const struct handle *h, int err, struct reason *ret
 		return;
 	*ret = (struct reason){.err = err};
 	snprintf(ret->text, sizeof(ret->text), "%s", err == -EIO && handle_lost(fs, h) ?
-	    "the lock on the file was lost with this host's session" : strerror(-err));
+	    "the lock on the file was lost with this host's session; reopen the file and lock it "
+	    "again" : strerror(-err));
 }
 
 static void

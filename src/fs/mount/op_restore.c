@@ -89,7 +89,8 @@ restore_paths(struct mount *m, fuse_req_t req, const struct govfs_restore *asked
 
 	/* Older hosts could not decode the command. */
 	if ((c.flags & RESTORE_EXPECT) && !requests_know(m->rq, LEVEL_RESTORE_EXPECT)) {
-		reply_restore(req, -EOPNOTSUPP, 0, "a conditional restore needs feature level 9");
+		reply_restore(req, -EOPNOTSUPP, 0, "a conditional restore needs feature level 9; "
+		    "upgrade all hosts first");
 		return;
 	}
 	if (asked->len <= sizeof(asked->paths))

@@ -331,5 +331,5 @@ broker_run(struct web *w, int asks)
 		else if (p[1].revents != 0)
 			p[1].fd = -1;
 	}
-	return gov_fail("the web UI's HTTP server has exited");
+	return gov_fail("the web UI's HTTP server has exited; run 'gov web' again");
 }

@@ -99,8 +99,9 @@ look_at(const struct web *w, const char *path)
 		o = json_object();
 	if (err < 0)
 		json_set_text(o, "problem", err == -ENOTCONN ?
-		    "govfsd is not running on this host" :
-		    err == -ELOOP ? "The path goes through a symbolic link" : strerror(-err));
+		    "govfsd is not running on this host; start it with 'systemctl start govfs'" :
+		    err == -ELOOP ? "The path goes through a symbolic link; open the link's target "
+		    "instead" : strerror(-err));
 	json_object_set_new(o, "absent", json_boolean(err == -ENOENT));
 	if (fd >= 0)
 		close(fd);

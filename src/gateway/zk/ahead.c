@@ -61,7 +61,8 @@ on_too_early(struct copy_ask *ask, int err, struct slice why)
 	struct ahead *a = container_of(ask, struct ahead, ask);
 
 	if (err == 0 || err == -ETIMEDOUT)
-		client_close(a->client, "the result of a pipelined request is unknown");
+		client_close(a->client, "the gateway cannot tell whether the client's pipelined "
+		    "request was committed");
 	forget_from(a);
 }
 
@@ -69,7 +70,7 @@ static void
 on_key_too_early(struct copy_ask *ask, const struct copy_key *k)
 {
 	client_close(container_of(ask, struct ahead, ask)->client,
-	    "pipelined writes completed out of order");
+	    "the client's pipelined writes completed out of order");
 }
 
 /* False: the frame at that place isn't there, or has to wait for its turn. */

@@ -161,7 +161,7 @@ on_input(struct stream *s)
 	zk_session_heard(c);
 	client_serve(c);
 	if (c->state == CLIENT_NEW && stream_input(s).len > FRAME_MORE)
-		client_close(c, "too much data arrived before the handshake finished");
+		client_close(c, "the client sent too much data before the handshake finished");
 }
 
 static void
@@ -191,7 +191,7 @@ next_frame(struct client *c, struct reader *ret)
 			log_warn("zk: closing the connection of %s: its request of %" PRIu32
 			    " bytes is too large (max_file is %" PRIu64 " bytes)", c->address, len,
 			    c->zk->status->max_file);
-		client_close(c, "the request is too large");
+		client_close(c, "the client's request is too large");
 		return 0;
 	}
 	reader_init(ret, reader_raw(&r, len));

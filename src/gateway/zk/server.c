@@ -111,7 +111,8 @@ make_room(struct zk *zk)
 		return false;
 	TAILQ_FOREACH(c, &zk->clients, link) {
 		if (c->state == CLIENT_NEW && !c->stream.closing) {
-			client_close(c, "connection limit reached, and no session yet");
+			client_close(c, "the gateway reached its connection limit, and this client "
+			    "had not opened a session yet");
 			return true;
 		}
 	}
@@ -159,7 +160,8 @@ bound_memory(struct zk *zk, size_t memory)
 			    stream_memory(&c->stream) < most)
 				continue;
 			memory -= stream_memory(&c->stream);
-			client_close(c, "the gateway's buffer limit was reached");
+			client_close(c, "the gateway's memory limit for client buffers was "
+			    "reached");
 		}
 	}
 }
@@ -249,7 +251,8 @@ on_status(void *arg)
 		if (c->state == CLIENT_SESSION && (zk->status->lost || health == DOORWAY_READ_ONLY))
 			client_close(c, "this host is read-only, or govfsd is unreachable");
 		else if (c->state == CLIENT_READ_ONLY && (zk->status->lost || health == DOORWAY_OK))
-			client_close(c, "this host has left read-only mode");
+			client_close(c, "this host has left read-only mode, so read-only clients "
+			    "must reconnect");
 		else if (c->waits)
 			client_serve(c);
 	}

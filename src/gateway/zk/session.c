@@ -292,7 +292,7 @@ zk_session_changed(struct copy_key *k, enum key_event_kind kind)
 	c->file = NULL;
 	if (!c->closes)
 		client_close(c, kind == KEY_DELETED ? "the session has ended" :
-		    "another connection took over the session");
+		    "another connection took over the client's ZooKeeper session");
 }
 
 enum zk_error
@@ -364,7 +364,7 @@ zk_session_tick(struct client *c, uint64_t now_ns)
 
 	if (c->state == CLIENT_NEW ? now_ns > c->came_ns + LIMIT_DOOR_GREETING_S * NS_PER_S :
 	    now_ns > c->heard_ns + timeout_ns)
-		client_close(c, "the handshake or the session timed out");
+		client_close(c, "the client's ZooKeeper handshake or session timed out");
 	else if (c->state == CLIENT_SESSION && now_ns > c->confirmed_ns + timeout_ns)
 		client_close(c, "the leader did not confirm the session within its timeout");
 	else

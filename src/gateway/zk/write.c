@@ -102,7 +102,8 @@ put_results(struct request *rq, const struct operation *ops, unsigned n)
 	if (rq->op == OP_MULTI)
 		jute_put_part(rq->out, OP_ERROR, true, -1);
 	if (!reader_done(&results))
-		client_close(rq->client, "the result of the request is unknown");
+		client_close(rq->client, "the gateway cannot tell whether the client's request was "
+		    "committed");
 	return ZK_OK;
 }
 

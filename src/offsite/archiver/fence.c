@@ -128,7 +128,8 @@ fence_main(const struct call *call)
 	if (open_entered(&v, call) != EXIT_OK)
 		return EXIT_FAILED;
 	err = memcmp(v.cluster, id.cluster, sizeof(id.cluster)) != 0 ?
-	    vault_fail(&v, -EEXIST, "this archive now belongs to another cluster") :
+	    vault_fail(&v, -EEXIST, "this archive now belongs to another cluster; check the "
+	    "archive URL") :
 	    vault_put_fence(&v, &f);
 	if (err == 0)
 		err = await_stillness(&v, &head);

@@ -156,7 +156,7 @@ fetch_main(const struct call *call)
 		code = gov_complain(err == -ERANGE ? EXIT_TRIMMED : err == -EINVAL ? EXIT_USAGE :
 		    EXIT_FAILED, "%s", v.why);
 	else if ((err = call->tar ? write_tar(&m) : write_checkpoint(&m)) != 0)
-		code = gov_fail("cannot write the restored tree: %s", strerror(-err));
+		code = gov_fail("cannot write the restored files: %s", strerror(-err));
 	else
 		gov_note("%s: fetched revision %" PRIu64 " (%s)", bucket_name(v.bucket), m.rev,
 		    when_print(m.time_ns / NS_PER_S, when));

@@ -32,7 +32,7 @@ disable_main(const struct call *call)
 	if (reply == NULL)
 		return EXIT_FAILED;
 	json_decref(reply);
-	gov_print("this cluster no longer expects an archive");
+	gov_print("archiving is disabled: this cluster no longer expects an archive");
 	return EXIT_OK;
 }
 
@@ -69,7 +69,8 @@ refollow_main(const struct call *call)
 	err = mark_put(call->state, MARK_FOLLOWS, call->url);
 	if (err != 0)
 		return gov_fail("%s/" MARK_FOLLOWS ": %s", call->state, strerror(-err));
-	gov_print("this mirror follows %s after 'systemctl reload govfs'", call->url);
+	gov_print("this mirror will follow the archive %s after you run 'systemctl reload "
+	    "govfs'", call->url);
 	return EXIT_OK;
 }
 
@@ -106,8 +107,8 @@ check_successor(struct vault *current, struct vault *old)
 	if (err == 0)
 		err = moment_make(&m, MOMENT_ANY, MOMENT_ANY);
 	if (err == 0 && m.index < head.last)
-		err = vault_fail(current, -EAGAIN, "it has not caught up with the old archive; "
-		    "try again when 'gov status' shows no lag");
+		err = vault_fail(current, -EAGAIN, "the new archive has not caught up with the old "
+		    "archive; try again when 'gov status' shows no lag");
 	if (m.store != NULL)
 		store_pass_on(m.store);
 	moment_fini(&m);

@@ -164,7 +164,8 @@ try_all(struct trial *t)
 			err = good.index == 0 ? 0 : moment_load(m, &good);
 	}
 	if (err == 0 && good.index == 0)
-		return vault_fail(m->vault, -ENOENT, "the archive has no readable checkpoint");
+		return vault_fail(m->vault, -ENOENT, "the archive has no readable checkpoint to "
+		    "restore from; if the cluster is still running, run 'gov health' there");
 	if (err == 0)
 		err = moment_go_on(m, MOMENT_ANY, MOMENT_ANY, MOMENT_ANY);
 	if (err != 0)
@@ -173,7 +174,8 @@ try_all(struct trial *t)
 		judge_hole(t);
 	txn = store_begin(m->store, STORE_READ);
 	if (tree_check(txn, why, sizeof(why)) != 0)
-		found_damage(t, "%s: the newest tree is inconsistent: %s",
+		found_damage(t, "%s: the file system data at the newest revision is inconsistent: "
+		    "%s",
 		    bucket_name(m->vault->bucket), why);
 	store_abort(txn);
 	return check_oldest(t);

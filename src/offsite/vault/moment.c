@@ -219,7 +219,8 @@ too_old(struct moment *m)
 	char when[WHEN_BYTES];
 
 	if (first == NULL)
-		return vault_fail(m->vault, -ENOENT, "the archive has no readable checkpoint");
+		return vault_fail(m->vault, -ENOENT, "the archive has no readable checkpoint to "
+		    "restore from; if the cluster is still running, run 'gov health' there");
 	return vault_fail(m->vault, -ERANGE, "the oldest restorable state is revision %" PRIu64
 	    " (%s); choose a later --to", first->rev, when_print(first->time_s, when));
 }

@@ -73,7 +73,7 @@ vault_get_segment(struct vault *v, const struct object *o, struct buf *plain, st
 	if (err == 0 && (err = unpack_segment(buf_slice(&packed), o, plain, ret)) != 0)
 		(void)vault_fail(v, err, "%s %s", name,
 		    err == -EMEDIUMTYPE ? "was written by a newer govfs; upgrade this host" :
-		    err == -EUCLEAN ? "is corrupt" : "does not fit in memory");
+		    err == -EUCLEAN ? "is corrupt" : "does not fit in this host's memory");
 	buf_fini(&packed);
 	return err;
 }

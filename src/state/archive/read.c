@@ -156,7 +156,7 @@ read_pairs(struct archive *a)
 		    slice_cmp(p->key, last) <= 0 ||
 		    (--a->n_left == 0 && !reader_done(&a->reader)))
 			return fail_at(a, -EUCLEAN, a->block_at,
-			    "block contains invalid keys or values");
+			    "the checkpoint is damaged: a block contains invalid keys or values");
 		last = p->key;
 	}
 	memcpy(a->last, last.ptr, last.len);
@@ -289,7 +289,7 @@ block_parse(struct archive *a, const struct archive_block *b)
 	n = ZSTD_decompress(a->pairs, b->len, a->packed, b->packed_len);
 	if (ZSTD_isError(n) || n != b->len)
 		return fail_at(a, -EUCLEAN, a->block_at,
-		    "block does not decompress to its recorded size");
+		    "the checkpoint is damaged: a block does not decompress to its recorded size");
 	reader_init(&a->reader, slice_of(a->pairs, b->len));
 	a->n_left = b->n;
 	return 0;
@@ -308,12 +308,13 @@ read_end(struct archive *a, const struct archive_block *b)
 	    memcmp(reader_raw(&r, STORE_DIGEST_LEN).ptr, a->digest.bytes,
 		STORE_DIGEST_LEN) != 0)
 		return fail_at(a, -EUCLEAN, a->block_at,
-		    "keys and values do not match the recorded digest");
+		    "the checkpoint is damaged: its keys and values do not match the recorded "
+		    "digest");
 	while ((n = read(a->fd, &more, 1)) < 0 && errno == EINTR)
 		;
 	if (n != 0)
 		return fail_at(a, n < 0 ? -errno : -EUCLEAN, a->offset,
-		    "unexpected data after the end marker");
+		    "the checkpoint is damaged: unexpected data after the end marker");
 	return 1;
 }
 

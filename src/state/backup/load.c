@@ -111,7 +111,8 @@ load_next(struct load *l, struct load_entry *ret)
 			buf_reset(&l->records);
 	}
 	return l->has_head ? read_entry(l, ret) :
-	    fail_load(l, -EBADMSG, "a tar file, but not a govfs backup");
+	    fail_load(l, -EBADMSG, "a tar file, but not a govfs backup; use a file written by 'gov "
+	    "backup'");
 }
 
 static int
@@ -136,7 +137,7 @@ take_input(struct load *l, void *to, size_t len)
 		if (n < 0)
 			return fail_load(l, n, "cannot read the backup after byte %" PRIu64 ": %s",
 			    l->at + got, n == -EBADMSG ?
-			    "the compressed data is damaged" : strerror(-n));
+			    "the compressed data is damaged; use another backup" : strerror(-n));
 		if (n == 0)
 			return fail_load(l, -EBADMSG, l->at + got == 0 ? "the backup is empty" :
 			    "the backup is truncated after byte %" PRIu64, l->at + got);
@@ -187,14 +188,15 @@ read_head(struct load *l)
 
 	if (!pax_next(&left, &key, &value) || l->has_head ||
 	    !slice_eq(key, slice_str("comment")))
-		return fail_load(l, -EBADMSG, "a tar file, but not a govfs backup");
+		return fail_load(l, -EBADMSG, "a tar file, but not a govfs backup; use a file "
+		    "written by 'gov backup'");
 	snprintf(text, sizeof(text), "%.*s", (int)value.len,
 	    (const char *)value.ptr);
 	if (sscanf(text, FORMAT_HEAD_READ, &version, l->facts.cluster,
 	    &l->facts.rev, &l->facts.time_s) != 4)
 		return fail_load(l, -EBADMSG, version > 1 ?
 		    "the backup was written by a newer govfs; upgrade govfs to read it" :
-		    "a tar file, but not a govfs backup");
+		    "a tar file, but not a govfs backup; use a file written by 'gov backup'");
 	l->has_head = true;
 	return 0;
 }
@@ -233,7 +235,8 @@ read_tail(struct load *l, struct slice hash)
 	sum_add(l->sum, l->records.ptr, (const uint8_t *)hash.ptr - l->records.ptr);
 	sum_print(l->sum, sum);
 	if (!slice_eq(hash, slice_str(sum)))
-		return fail_load(l, -EBADMSG, "the backup is damaged: checksum mismatch");
+		return fail_load(l, -EBADMSG, "the backup is damaged: checksum mismatch; use "
+		    "another backup");
 	if (take_input(l, l->block, PAX_BLOCK) != 0)
 		return l->error;
 	n = memcmp(l->block, l->root, PAX_BLOCK);
@@ -246,7 +249,8 @@ read_tail(struct load *l, struct slice hash)
 	while (n == 0 && (n = l->read(l->arg, l->block, PAX_BLOCK)) > 0)
 		n = memcmp(l->block, zeros, n);
 	if (n != 0)
-		return fail_load(l, -EBADMSG, "the backup is damaged at its end");
+		return fail_load(l, -EBADMSG, "the backup is damaged at its end; use another "
+		    "backup");
 	l->done = true;
 	return 0;
 }

@@ -220,7 +220,8 @@ restore_begin(struct restore *r, const char *mount)
 	int err;
 
 	if (!r->found)
-		return fail_restore(r, "not in the backup; list its contents with 'tar -tf'");
+		return fail_restore(r, "the path is not in the backup; list its contents with 'tar "
+		    "-tf'");
 	r->name = slash != NULL ? slash + 1 : r->what;
 	err = open_above(r, mount, slash);
 	if (err != 0)

@@ -10,7 +10,8 @@
 
 #include <errno.h>
 
-static const char stale[] = "one of the files was modified after this change was prepared";
+static const char stale[] = "one of the files was modified after this change was prepared; redo "
+    "the change on the current files";
 
 /* What has a name once all is done that was planned so far. */
 struct spot {

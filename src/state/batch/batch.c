@@ -193,7 +193,7 @@ plan_remove(struct plan *p, uint64_t dir, struct slice name, const struct attr *
 	if (err == 0 && tree_life_get(p->txn, a->ino, &life))
 		err = plan_refuse(p, -EBUSY,
 		    "the change would delete an ephemeral file that belongs to a running program "
-		    "or a host");
+		    "or a host; leave that file out");
 	while (err == 0 && S_ISDIR(a->mode) &&
 	    tree_name_next(p->txn, a->ino, next, &next, &n)) {
 		if (tree_node_get(p->txn, n.ino, &below))

@@ -108,7 +108,8 @@ content_then(struct plan *p, uint64_t rev, const struct attr *then, struct slice
 	p->bytes += then->size;
 	if (err != 0)
 		return plan_refuse(p, err,
-		    "the content of a file at that revision is no longer in the history");
+		    "the content of a file at that revision is no longer in the history; choose a "
+		    "later revision, or restore from a backup");
 	return p->bytes <= LIMIT_BATCH_BYTES ? 0 : plan_refuse(p, -E2BIG,
 	    "too much data for one commit; split the change into smaller parts");
 }
@@ -554,7 +555,8 @@ make_parent(struct plan *p, uint64_t rev, uint64_t dir, struct slice name, uint6
 	struct attr then;
 
 	if (!node_then(p, rev, was, &then))
-		return plan_refuse(p, -ENOENT, "the path did not exist at that revision");
+		return plan_refuse(p, -ENOENT, "the path did not exist at that revision; run 'gov "
+		    "log PATH' to list its revisions");
 	c.ino = *ret = plan_number(p);
 	c.mode = then.mode;
 	plan_add(p, &c);
@@ -617,14 +619,16 @@ restore_path(struct plan *p, uint64_t rev, struct slice path)
 	for (;; at.dir = dir) {
 		at.name = path_next(&rest);
 		if (!name_then(p, rev, was_in, at.name, &at.was))
-			return plan_refuse(p, -ENOENT, "the path did not exist at that revision");
+			return plan_refuse(p, -ENOENT, "the path did not exist at that revision; "
+			    "run 'gov log PATH' to list its revisions");
 		if (rest.len == 0)
 			return put_back(p, rev, &at);
 		was_in = at.was;
 		there = tree_lookup(p->txn, at.dir, at.name, &a);
 		dir = there && S_ISDIR(a.mode) ? a.ino : made_dir(p, at.dir, at.name);
 		if (dir == 0 && there)
-			return plan_refuse(p, -ENOTDIR, "the parent path is no longer a directory");
+			return plan_refuse(p, -ENOTDIR, "the parent path is no longer a directory; "
+			    "restore the parent directory first");
 		err = dir == 0 ? make_parent(p, rev, at.dir, at.name, at.was, &dir) : 0;
 		if (err != 0)
 			return err;
@@ -665,7 +669,8 @@ take_precondition(struct plan *p, struct reader *r)
 	if (!(p->whole->flags & RESTORE_EXPECT) || restore_next(r, &rev, &path) <= 0)
 		return 0;
 	if (!tree_meta_get(p->txn, &meta) || meta.level < LEVEL_RESTORE_EXPECT)
-		return plan_refuse(p, -EOPNOTSUPP, "a conditional restore needs feature level 9");
+		return plan_refuse(p, -EOPNOTSUPP, "a conditional restore needs feature level 9; "
+		    "upgrade all hosts first");
 	if (!past_has(p->txn, rev) || has_changed_since(p, rev, path))
 		return plan_refuse(p, -ESTALE, "not restored, because the path has changed since "
 		    "the expected revision; preview the rollback again");
@@ -686,7 +691,8 @@ restore_plan(struct plan *p)
 	    restore_next(&r, &rev, &path) > 0) {
 		if (!past_has(p->txn, rev))
 			err = plan_refuse(p, -ENODATA,
-			    "that revision is not in the retained history");
+			    "that revision is not in the retained history; run 'gov log' to list "
+			    "the available revisions");
 		else if (is_of_hosts(path))
 			err = plan_refuse(p, -EPERM,
 			    "nodes/ shows the current state of the hosts and cannot be restored");

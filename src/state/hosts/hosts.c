@@ -136,7 +136,8 @@ take_name(struct work *w, struct tree_member *ret, unsigned *ret_n)
 	}
 	if (n >= LIMIT_HOSTS)
 		return refuse_change(w, -ENOSPC,
-		    "the cluster has reached the maximum number of hosts");
+		    "the cluster has reached the maximum number of hosts; remove one with 'gov "
+		    "member remove HOST'");
 	memcpy(ret->name, name.ptr, name.len);
 	ret->name[name.len] = '\0';
 	return 0;
@@ -340,9 +341,11 @@ allow_host(struct work *w)
 	struct tree_member m;
 
 	if (!tree_member_get(w->txn, c->node, &m))
-		return refuse_change(w, -ENOENT, "there is no such host");
+		return refuse_change(w, -ENOENT, "there is no such host in this cluster; run 'gov "
+		    "members' to list the hosts");
 	if (c->data.len > LIMIT_ALLOWED)
-		return refuse_change(w, -E2BIG, "too many allowed paths for one host");
+		return refuse_change(w, -E2BIG, "too many allowed paths for one host; allow a "
+		    "common parent directory instead");
 	tree_allowed_put(w->txn, c->node, c->data);
 	tree_members_changed(w->txn, w->now_ns);
 	note_history(w, m.name, c->data.len == 0 ? "may change all" :

@@ -177,12 +177,14 @@ attr_xattr_set(struct machine_step *s)
 	if (!exists && (c->flags & XATTR_FLAG_REPLACE))
 		return step_refuse(s, -ENODATA, "the extended attribute does not exist");
 	if (c->data.len > LIMIT_XATTR_VALUE)
-		return step_refuse(s, -E2BIG, "the extended attribute value is too long");
+		return step_refuse(s, -E2BIG, "the extended attribute value is too long (limit: "
+		    "4096 bytes)");
 	if (exists && slice_eq(value, c->data))
 		return step_answer(s, &old);
 	if (!exists && xattr_count(s, old.ino) >= LIMIT_XATTRS)
 		return step_refuse(s, -ENOSPC,
-		    "the file has too many attributes");
+		    "the file has too many attributes; remove an extended attribute with 'setfattr "
+		    "-x NAME'");
 	if (!gov_value_valid(s))
 		return step_refuse(s, -EINVAL, "invalid value: gov.guard takes a path from the "
 		    "mount root (/locks/db), gov.lock_delay a duration up to 60s, and gov.keep a "

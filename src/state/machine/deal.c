@@ -83,7 +83,8 @@ deal_carry_out(struct machine_step *s)
 		    "all hosts run a release that supports it");
 	if (s->c->expect != 0 && !session_has_done(s, s->c->expect))
 		return step_refuse(s, -ESTALE,
-		    "the preceding gateway transaction failed, so this one was not applied");
+		    "the preceding ZooKeeper gateway transaction failed, so this one was not "
+		    "applied; retry the request");
 	d.s = s;
 	d.whole = s->c;
 	d.n_numbers = 0;
@@ -109,7 +110,8 @@ refuse_deal(struct dealing *d, int err, const char *why)
 static int
 refuse_stale(struct dealing *d)
 {
-	return refuse_deal(d, -ESTALE, "a znode changed after the transaction was prepared");
+	return refuse_deal(d, -ESTALE, "another writer changed a znode while this ZooKeeper "
+	    "request was in progress; retry the request");
 }
 
 /* ---- keys ---- */
@@ -190,7 +192,8 @@ make_node(struct dealing *d, uint64_t dir, struct slice name, const struct slice
 	int err;
 
 	if (tree_name_ino(d->s->txn, dir, name) != 0)
-		return refuse_deal(d, -EEXIST, "the name is taken by a file that is not a znode");
+		return refuse_deal(d, -EEXIST, "the name is taken by a file that is not a znode; "
+		    "rename or remove that file through the mount");
 	if (content != NULL)
 		c.data = *content;
 	err = change_file(d, dir, &c);
@@ -407,7 +410,8 @@ open_space(struct dealing *d)
 			return err;
 		if (!S_ISDIR(dir.mode))
 			return refuse_deal(d, -ENOTDIR,
-			    "the gateway's root path is not a directory");
+			    "the ZooKeeper gateway's root path is not a directory; move that file "
+			    "away");
 		key_begin_space(d->s, &d->place, &dir);
 	}
 	keys_adopt(d->s);
@@ -427,7 +431,8 @@ find_life(struct dealing *d, const struct deal_item *i, struct tree_life *ret)
 	ret->kind = LIFE_WITH;
 	ret->with = d->key.is.facts.value;
 	if (tree_life_with_count(d->s->txn, ret->with) >= LIMIT_SESSION_NODES)
-		return refuse_deal(d, -EDQUOT, "too many ephemeral znodes in one session");
+		return refuse_deal(d, -EDQUOT, "too many ephemeral znodes in one session; delete "
+		    "some, or use several ZooKeeper sessions");
 	return 0;
 }
 
@@ -458,7 +463,8 @@ find_new_place(struct dealing *d, const struct deal_item *i)
 	if (!tree_key_get(d->s->txn, d->place.dir, name, &there))
 		return 0;
 	return i->flags & DEAL_SEQUENCE ?
-	    refuse_deal(d, -EEXIST, "a znode with the next sequence number already exists") :
+	    refuse_deal(d, -EEXIST, "cannot create a sequential znode: a znode with the next "
+	    "sequence number already exists") :
 	    refuse_stale(d);
 }
 
@@ -477,7 +483,8 @@ create_key(struct dealing *d, const struct deal_item *i)
 		return err;
 	if (life.kind == LIFE_WITH && !tree_node_get(d->s->txn, life.with, &node))
 		return refuse_deal(d, -ENOTDIR,
-		    "an ephemeral znode cannot be created below its own session znode");
+		    "an ephemeral znode cannot be created below the znode that represents its "
+		    "ZooKeeper session");
 	(void)tree_node_get(d->s->txn, d->place.dir, &node);
 	is_file = i->value.len > 0 || life.kind != LIFE_FOREVER || node.nlink >= LIMIT_LINKS;
 	err = make_node(d, d->place.dir, place_name(&d->place), is_file ? &i->value : NULL,
@@ -616,7 +623,8 @@ remove_strays(struct dealing *d, uint64_t dir)
 	for (int i = 0; err == 0 && tree_name_next(d->s->txn, dir, SLICE_EMPTY, &name, &n); i++) {
 		if (i == STRAYS_MAX || !tree_node_get(d->s->txn, n.ino, &a) || S_ISDIR(a.mode))
 			return refuse_deal(d, -ENOTEMPTY,
-			    "the znode's directory contains entries that are not znodes");
+			    "the znode's directory contains entries that are not znodes; remove "
+			    "them through the mount first");
 		err = remove_name(d, dir, slice_copy(copy, name));
 	}
 	return err;

@@ -101,7 +101,8 @@ dir_mkdir(struct machine_step *s)
 		return err;
 	if (dir.nlink >= LIMIT_LINKS)
 		return step_refuse(s, -EMLINK,
-		    "the directory has too many subdirectories");
+		    "the directory has too many subdirectories; remove some, or use another "
+		    "directory");
 	if (tree_depth(s->txn, dir.ino) >= step_depth(s))
 		return step_refuse(s, -ENAMETOOLONG,
 		    "the directory would exceed the maximum nesting depth");

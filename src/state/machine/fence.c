@@ -162,7 +162,7 @@ refuse_fenced(struct machine_step *s, const struct fence *f, uint64_t ino)
 	    token != tree_lock_token(s->txn, f->guarded ? f->nearest : ino))
 		return step_refuse(s, -ESTALE,
 		    "the fencing token is stale: the lock has been granted again since it was "
-		    "issued");
+		    "issued; acquire the lock again");
 	s->out->fenced = false;
 	return 0;
 }

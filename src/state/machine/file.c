@@ -78,7 +78,8 @@ file_birth(struct machine_step *s)
 		return birth_new(s, &dir);
 	if (c->flags & WRITE_EXPECT)
 		return step_refuse(s, -ESTALE,
-		    "another writer created the file first");
+		    "another writer created the file first; read that file before writing it "
+		    "again");
 	if (S_ISDIR(a.mode))
 		return step_refuse(s, -EISDIR,
 		    "a directory with the same name was created before the new file was committed");
@@ -161,7 +162,7 @@ file_write(struct machine_step *s)
 		return err;
 	if ((c->flags & WRITE_EXPECT) && old.rev != c->expect)
 		return step_refuse(s, -ESTALE,
-		    "the file has changed since it was read");
+		    "the file has changed since it was read; read it again and repeat the change");
 	return commit_data(s, &old, c->kind == COMMAND_append);
 }
 
@@ -180,7 +181,7 @@ file_patch(struct machine_step *s)
 	err = get_regular(s, c->node, &old);
 	if (err == 0 && (c->flags & WRITE_EXPECT) && old.rev != c->expect)
 		err = step_refuse(s, -ESTALE,
-		    "the file has changed since it was read");
+		    "the file has changed since it was read; read it again and repeat the change");
 	if (err == 0)
 		err = refuse_unwritable(s, &old);
 	if (err != 0)
@@ -398,5 +399,6 @@ content_memory(size_t len)
 static int
 too_big(struct machine_step *s)
 {
-	return step_refuse(s, -EFBIG, "the file would exceed the size limit (max_file)");
+	return step_refuse(s, -EFBIG, "the file would exceed the size limit (max_file); raise it "
+	    "with 'gov quota --max-file SIZE'");
 }

@@ -144,7 +144,7 @@ host_obstacle(struct machine_step *s, const struct tree_session *session)
 	uint64_t owner;
 
 	if (!facts_valid(s->c->data))
-		return "the host sent an invalid description of itself";
+		return "the host sent an invalid status record for its directory in nodes/";
 	if (!tree_lookup(s->txn, TREE_ROOT, slice_str("nodes"), &nodes))
 		return NULL;
 	s->out->ino = nodes.ino;
@@ -157,7 +157,7 @@ host_obstacle(struct machine_step *s, const struct tree_session *session)
 		return "the host's entry in nodes/ is not a directory";
 	owner = owner_of(s, dir.ino);
 	if (owner != 0 && owner != session->host && session_of_host(s, owner))
-		return "another host of that name is in the cluster";
+		return "another host of that name is in the cluster; each host needs a unique name";
 	for (size_t i = 0; why == NULL && i < sizeof(own) / sizeof(*own); i++)
 		why = no_file(s, dir.ino, slice_str(own[i]));
 	for (reader_init(&r, s->c->data); why == NULL && reader_left(&r) != 0;) {

@@ -35,7 +35,8 @@ life_room(struct machine_step *s, enum life_kind kind)
 	if (kind >= LIFE_SESSION && tree_life_count(s->txn,
 	    s->c->stamp.session) >= LIMIT_SESSION_NODES)
 		return step_refuse(s, -EDQUOT,
-		    "this host has reached its limit of ephemeral files");
+		    "this host has reached its limit of ephemeral files; remove some before "
+		    "creating more");
 	return 0;
 }
 
@@ -187,7 +188,8 @@ life_reap(struct machine_step *s)
 	if (!tree_life_get(s->txn, c->node, &life) || life.session == 0)
 		return 0;
 	if (life.session != c->stamp.session)
-		return step_refuse(s, -EPERM, "the ephemeral file belongs to another session");
+		return step_refuse(s, -EPERM, "the ephemeral file belongs to another session; "
+		    "change it on the host that created it");
 	doom_node(s, c->node, &life);
 	return 0;
 }

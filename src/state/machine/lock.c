@@ -139,7 +139,8 @@ take_range(struct machine_step *s, struct lockset *set, const struct tree_lock *
 static int
 refuse_room(struct machine_step *s)
 {
-	return step_refuse(s, -ENOLCK, "there are too many locks");
+	return step_refuse(s, -ENOLCK, "there are too many locks; release some file locks and try "
+	    "again");
 }
 
 static int

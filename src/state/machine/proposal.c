@@ -281,7 +281,8 @@ proposal_review(struct machine_step *s)
 		return step_refuse(s, -ENOENT,
 		    "no such proposal; run 'gov proposals' to list them");
 	if (p.state != PROPOSAL_OPEN)
-		return step_refuse(s, -EALREADY, "the proposal is no longer open");
+		return step_refuse(s, -EALREADY, "the proposal is no longer open; run 'gov "
+		    "proposals --all' to see its outcome");
 	err = may_review(s, &p);
 	if (err != 0)
 		return err;

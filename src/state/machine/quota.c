@@ -46,7 +46,8 @@ set_tree_limits(struct machine_step *s, const uint64_t *values)
 		    "the cluster's file quota must be from 256 to 4194304");
 	/* Under a lower limit, existing files could not be restored or rolled back. */
 	if (is_outside(values[QUOTA_MAX_FILE], settings->max_file, LIMIT_FILE_MAX))
-		return step_refuse(s, -ERANGE, "max_file can only be raised, to at most 4M");
+		return step_refuse(s, -ERANGE, "the file size limit (--max-file) can only be "
+		    "raised, to at most 4M");
 	/* The default budget follows the quota, but a lower quota must not evict history. */
 	past_set_budget(s->txn, &s->meta,
 	    values[QUOTA_HISTORY] == QUOTA_UNCHANGED ? 0 : values[QUOTA_HISTORY]);
@@ -77,7 +78,8 @@ set_dir_limits(struct machine_step *s, const uint64_t *values)
 	}
 	if (!exists && tree_quotas(s->txn) >= LIMIT_QUOTAS)
 		return step_refuse(s, -ENOSPC,
-		    "1024 directories already have a quota; remove one first");
+		    "1024 directories already have a quota; remove one first with 'gov quota DIR "
+		    "--bytes none --files none'");
 	if (!exists && !tree_usage_add(s->txn, q.dir, LIMIT_QUOTA_COUNTED, &q.used))
 		return step_refuse(s, -E2BIG, "cannot add a quota to a directory with more than "
 		    "131072 entries; set quotas on its subdirectories");

@@ -178,7 +178,8 @@ is_possible(struct machine_step *s, const struct side *from, const struct side *
 	if (moves && ((is_dir(from) && !is_dir(to) && to->dir.nlink >= LIMIT_LINKS) ||
 	    (exchange && is_dir(to) && !is_dir(from) && from->dir.nlink >= LIMIT_LINKS)))
 		return step_refuse(s, -EMLINK,
-		    "the directory has too many subdirectories");
+		    "the directory has too many subdirectories; remove some, or use another "
+		    "directory");
 	if ((is_dir(from) && too_deep(s, from->old.ino, from->dir.ino,
 	    to->dir.ino)) || (exchange && is_dir(to) &&
 	    too_deep(s, to->old.ino, to->dir.ino, from->dir.ino)))

@@ -65,7 +65,7 @@ session_begin(struct machine_step *s)
 	if (tree_session_get(s->txn, c->node, &session)) {
 		if (session.host != c->stamp.host)
 			return step_refuse(s, -EINVAL,
-			    "the session belongs to another host");
+			    "the request used a session that belongs to another host");
 		s->out->value = session.range << RANGE_BITS;
 		host_retell(s, &session);
 		return 0;
@@ -75,7 +75,8 @@ session_begin(struct machine_step *s)
 		return step_refuse(s, -OUTCOME_ESESSION,
 		    "the session has ended");
 	if (s->meta.next_range > UINT32_MAX)
-		return step_refuse(s, -ENOSPC, "no inode numbers are left");
+		return step_refuse(s, -ENOSPC, "no inode numbers are left in this cluster, so "
+		    "files cannot be created");
 	if (tree_session_get(s->txn, host.session, &old)) {
 		end_session(s, &old, slice_eq(slice_str(old.name), c->name) ? END_REPLACED :
 		    END_LOST);
@@ -168,14 +169,16 @@ session_enter(struct machine_step *s)
 
 	if (st->session == 0 || !tree_session_get(s->txn, st->session, &session)) {
 		s->out->err = step_refuse(s, -OUTCOME_ESESSION,
-		    "the session is unknown or has ended");
+		    "this host's session with the cluster is unknown or has ended; check 'gov "
+		    "status' and try again");
 		return SESSION_REFUSED;
 	}
 	done_below = st->done_below > session.done_below ? st->done_below :
 	    session.done_below;
 	if (st->seq < done_below || st->seq - done_below >= LIMIT_WINDOW) {
 		s->out->err = step_refuse(s, -OUTCOME_EWINDOW,
-		    "the request is too old to retry: its result is no longer stored");
+		    "the request is too old to retry: its result is no longer stored; check "
+		    "whether the change was made");
 		return SESSION_REFUSED;
 	}
 	if (outcome_get(s, st->session, st->seq, s->out))

@@ -58,7 +58,8 @@ steer_freeze(struct machine_step *s, const char *by)
 	int err = 0;
 
 	if (c->expect != 0 && c->expect <= s->now_ns)
-		return step_refuse(s, -EINVAL, "the end time of the freeze is in the past");
+		return step_refuse(s, -EINVAL, "the end time of the freeze is in the past; give "
+		    "--until a future time");
 	forget_old_freezes(s);
 	if (tree_freeze_get(s->txn, c->node, &f))
 		err = may_end_freeze(s, &f);
@@ -86,7 +87,7 @@ steer_thaw(struct machine_step *s)
 		return step_refuse(s, -ENODATA, tree_frozen(s->txn, s->c->node, s->now_ns, &f) ?
 		    "the freeze is on a parent directory; run 'gov freeze' to list the frozen "
 		    "paths" :
-		    "the path is not frozen");
+		    "the path is not frozen; run 'gov freeze' to list the frozen paths");
 	err = may_end_freeze(s, &f);
 	if (err == 0)
 		tree_freeze_del(s->txn, f.node);
@@ -126,7 +127,8 @@ steer_break(struct machine_step *s)
 	}
 	lockset_grant(s, &set);
 	lockset_close(s, &set);
-	return held ? 0 : step_refuse(s, -ENOLCK, "the file is not locked");
+	return held ? 0 : step_refuse(s, -ENOLCK, "the file is not locked, so there is no lock to "
+	    "break");
 }
 
 static void

@@ -136,15 +136,18 @@ step_may_be_born(struct machine_step *s)
 
 	if (ino <= s->range || ino - s->range > UINT32_MAX)
 		return step_refuse(s, -EINVAL,
-		    "the inode number is outside the range assigned to this host's session");
+		    "cannot create the file: the inode number is outside the range assigned to "
+		    "this host's session");
 	if (tree_node_get(s->txn, ino, &a))
 		return step_refuse(s,
 		    s->c->kind == COMMAND_birth ? -EEXIST : -EINVAL,
-		    "the inode number is in use");
+		    "cannot create the file: the inode number is in use by another file; try "
+		    "again");
 	if (s->meta.n_inodes >= s->meta.settings.tree_inodes &&
 	    s->meta.n_inodes >= quota_with_reserve(s, s->meta.settings.tree_inodes))
 		return step_refuse(s, -EDQUOT,
-		    "the cluster's inode quota is used up; delete files that are no longer needed");
+		    "the cluster's inode quota is used up; delete files that are no longer needed, "
+		    "or raise it with 'gov quota --files N'");
 	return quota_may_create(s);
 }
 
@@ -273,7 +276,8 @@ step_bytes(struct machine_step *s, uint64_t old_size, uint64_t new_size)
 	if (s->meta.bytes > quota ||
 	    new_size - old_size > quota - s->meta.bytes)
 		return step_refuse(s, -ENOSPC,
-		    "the cluster's size quota is used up; delete files that are no longer needed");
+		    "the cluster's size quota is used up; delete files that are no longer needed, "
+		    "or raise it with 'gov quota --bytes SIZE'");
 	return quota_may_grow(s, new_size - old_size);
 }
 

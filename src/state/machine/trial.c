@@ -294,7 +294,8 @@ trial_end(struct machine_step *s)
 	struct tree_trial t;
 
 	if (!tree_trial_get(s->txn, c->expect, &t))
-		return step_refuse(s, -ENOENT, "that revision is not waiting for confirmation");
+		return step_refuse(s, -ENOENT, "that revision is not waiting for confirmation; run "
+		    "'gov status' to list the pending changes");
 	if (c->kind == COMMAND_withdraw && s->lived_ns < t.until_ns)
 		return 0;
 	if (c->kind == COMMAND_confirm && !may_end_trial(s, &t))
@@ -304,5 +305,6 @@ trial_end(struct machine_step *s)
 		finish_trial(s, &t, state);
 	return t.state == state ? 0 : step_refuse(s, -ESTALE, t.state == TRIAL_CONFIRMED ?
 	    "the change is already confirmed; use 'gov restore' to roll it back" :
-	    "too late: the change has already been rolled back");
+	    "too late: the change has already been rolled back; apply it again if you still need "
+	    "it");
 }

@@ -19,7 +19,8 @@ note_revision(struct store_txn *txn, const struct command *c, struct tree_past *
 	bool may;
 
 	if (!record_get(txn, c->expect, &r)) {
-		*ret_why = "there is no record of that revision";
+		*ret_why = "there is no record of that revision in the history; run 'gov log' to "
+		    "list the revisions";
 		return -ENOENT;
 	}
 	may = c->stamp.host == r.host ? c->stamp.privileged || c->stamp.uid == r.uid :
@@ -76,15 +77,17 @@ tag_revision(struct store_txn *txn, const struct command *c, const char **ret_wh
 		return 0;
 	}
 	if (is_number(c->name)) {
-		*ret_why = "a tag name cannot be a number";
+		*ret_why = "a tag name cannot be a number, because a number is read as a revision";
 		return -EINVAL;
 	}
 	if (!past_has(txn, c->expect)) {
-		*ret_why = "that revision is not in the retained history";
+		*ret_why = "that revision is not in the retained history; run 'gov log' to list "
+		    "the available revisions";
 		return -ENOENT;
 	}
 	if (!past_tag(txn, c->name, &old) && count_tags(txn) >= LIMIT_TAGS) {
-		*ret_why = "too many tags; delete one first";
+		*ret_why = "the cluster has too many tags; list them with 'gov tag' and delete one "
+		    "with 'gov tag -d NAME'";
 		return -ENOSPC;
 	}
 	buf_u64(&b, c->expect);

@@ -91,7 +91,7 @@ pages_read(struct pages *p, unsigned n_threads, pages_pairs_fn *take, void *ctx)
 		err = read_tree(p, &p->meta.keys, n_threads);
 	if (err == 0 && atomic_load(&p->n_seen) != p->meta.last - 1)
 		err = pages_wrong(p, -EUCLEAN, p->meta.txnid & 1,
-		    "some pages are neither used nor free");
+		    "some database pages are neither used nor free");
 	return err;
 }
 
@@ -117,7 +117,7 @@ open_newest(struct pages *p)
 		return err;
 	if (!meta_follows(&metas[0], &metas[1]) && !meta_follows(&metas[1], &metas[0]))
 		return pages_wrong(p, -EUCLEAN, 1,
-		    "the two meta pages are not from consecutive transactions");
+		    "the database's two meta pages are not from consecutive transactions");
 	p->meta = metas[metas[0].txnid < metas[1].txnid];
 	return 0;
 }
@@ -155,7 +155,7 @@ pages_get(struct pages *p, uint64_t page, void *to, size_t len)
 	int err = full_pread(p->fd, to, len, page * p->page_bytes);
 
 	return err == 0 ? 0 : pages_wrong(p, err, page, err == -EUCLEAN ?
-	    "the page is beyond the end of the file" : strerror(-err));
+	    "the page is beyond the end of the database file" : strerror(-err));
 }
 
 /* The first word counts: what others find may come of it. */
@@ -202,7 +202,7 @@ read_tree(struct pages *p, const struct page_tree *tree, unsigned n_threads)
 	    atomic_load(&p->n_long) != tree->n_long ||
 	    atomic_load(&p->n_pairs) != tree->n_pairs)
 		(void)pages_wrong(p, -EUCLEAN, p->meta.txnid & 1,
-		    "B-tree page or entry counts do not match the meta page");
+		    "the database's B-tree page or entry counts do not match the meta page");
 	return atomic_load(&p->error);
 }
 

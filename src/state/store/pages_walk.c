@@ -68,7 +68,8 @@ pages_walk(struct pages *p, const struct page_tree *tree, unsigned thread)
 
 	if (tree->root == NO_PAGE)
 		return tree->depth == 0 ? 0 :
-		    pages_wrong(p, -EUCLEAN, p->meta.txnid & 1, "B-tree has no root page");
+		    pages_wrong(p, -EUCLEAN, p->meta.txnid & 1, "the database's B-tree has no root "
+		    "page");
 	if (tree->depth == 0 || tree->depth > DEPTH_MAX)
 		return pages_wrong(p, -EUCLEAN, p->meta.txnid & 1, "invalid B-tree depth");
 	w.part_level = tree->depth > 2 ? tree->depth - 2u : 0;
@@ -139,7 +140,7 @@ walk_branch(struct page_walk *w, uint64_t number, const uint8_t *page, unsigned 
 		}
 		if (below.to.len != 0 && !key_before(w, below.from, below.to))
 			return pages_wrong(w->p, -EUCLEAN, number,
-			    "keys are out of order");
+			    "damaged database page: keys are out of order");
 		err = walk_page(w, node.head.low | (uint64_t)node.head.high << 32, level + 1,
 		    below);
 		below.from = below.to;
@@ -164,7 +165,7 @@ walk_leaf(struct page_walk *w, uint64_t number, const uint8_t *page, struct rang
 		if (node.key.len == 0 || (i == 0 ? key_before(w, node.key, range.from) :
 		    !key_before(w, last, node.key)))
 			return pages_wrong(w->p, -EUCLEAN, number,
-			    "keys are out of order");
+			    "damaged database page: keys are out of order");
 		last = node.key;
 		if (w->n == sizeof(w->pairs) / sizeof(w->pairs[0]) ||
 		    (w->has_long && node.head.high != 0))
@@ -179,7 +180,8 @@ walk_leaf(struct page_walk *w, uint64_t number, const uint8_t *page, struct rang
 	w->n_pairs += n;
 	if (err == 0 && range.to.len != 0 && !key_before(w, last, range.to))
 		return pages_wrong(w->p, -EUCLEAN, number,
-		    "keys are outside the range of the parent page");
+		    "damaged database page: its B-tree keys are outside the range of the parent "
+		    "page");
 	return err;
 }
 
@@ -221,7 +223,8 @@ open_page(struct page_walk *w, uint64_t number, unsigned level, const uint8_t **
 	int err;
 
 	if (number < 2 || number > w->p->meta.last)
-		return pages_wrong(w->p, -EUCLEAN, number, "page number is out of range");
+		return pages_wrong(w->p, -EUCLEAN, number, "a database page number is out of "
+		    "range");
 	err = read_page(w, number, level, &page);
 	if (err != 0)
 		return err;
@@ -229,22 +232,23 @@ open_page(struct page_walk *w, uint64_t number, unsigned level, const uint8_t **
 	memcpy(&head, page, sizeof(head));
 	if (head.number != number || head.kind != (is_leaf ? PAGE_LEAF : PAGE_BRANCH))
 		return pages_wrong(w->p, -EUCLEAN, number,
-		    "page header has the wrong number or type");
+		    "the database page header has the wrong number or type");
 	if (head.lower <= sizeof(head) || head.lower % 2 != 0 || head.lower > head.upper ||
 	    head.upper > bytes)
 		return pages_wrong(w->p, -EUCLEAN, number,
-		    "page header has invalid free-space bounds");
+		    "the database page header has invalid free-space bounds");
 	for (unsigned i = 0; i < n_nodes(page); i++) {
 		size = node_in_page(w, page, i, &node);
 		if (size == 0)
 			return pages_wrong(w->p, -EUCLEAN, number,
-			    "an entry extends beyond the page");
+			    "damaged database page: an entry extends beyond the page");
 		used += size;
 	}
 	/* They fill it to its end. */
 	if (used != bytes - head.upper)
 		return pages_wrong(w->p, -EUCLEAN, number,
-		    "entry sizes do not add up to the used space of the page");
+		    "damaged database page: entry sizes do not add up to the used space of the "
+		    "page");
 	return 0;
 }
 
@@ -318,17 +322,19 @@ node_value(struct page_walk *w, uint64_t number, const struct page_node *node, s
 	if (node->head.high == 0)
 		return 0;
 	if (node->head.high != NODE_LONG)
-		return pages_wrong(w->p, -EUCLEAN, number, "an entry has invalid flags");
+		return pages_wrong(w->p, -EUCLEAN, number, "damaged database page: an entry has "
+		    "invalid flags");
 	memcpy(&first, node->value, sizeof(first));
 	err = first < 2 || first > w->p->meta.last ?
-	    pages_wrong(w->p, -EUCLEAN, number, "overflow page number is out of range") :
+	    pages_wrong(w->p, -EUCLEAN, number, "damaged database page: an overflow page number is "
+	    "out of range") :
 	    pages_get(w->p, first, &head, sizeof(head));
 	if (err != 0)
 		return err;
 	memcpy(&n, &head.lower, sizeof(n));
 	if (head.number != first || head.kind != PAGE_LONG || n < need)
 		return pages_wrong(w->p, -EUCLEAN, first,
-		    "page header has the wrong number or type");
+		    "the database page header has the wrong number or type");
 	err = note_pages(w, first, n);
 	if (err == 0 && len > w->value_room) {
 		free(w->value);
@@ -364,7 +370,7 @@ note_free(struct page_walk *w, uint64_t number, struct slice key, struct slice p
 		memcpy(&page, at + i * sizeof(page), sizeof(page));
 		if (page >= last)
 			return pages_wrong(w->p, -EUCLEAN, number,
-			    "free list is out of order");
+			    "the database's free list is out of order");
 		err = note_pages(w, page, 1);
 		last = page;
 	}
@@ -379,11 +385,12 @@ note_pages(struct page_walk *w, uint64_t first, uint64_t n)
 
 	if (first < 2 || first > w->p->meta.last || n > w->p->meta.last - first + 1)
 		return pages_wrong(w->p, -EUCLEAN, first,
-		    "page range extends beyond the last page");
+		    "a page range extends beyond the last page of the database");
 	for (uint64_t page = first; page < first + n; page++) {
 		bit = UINT64_C(1) << page % 64;
 		if ((atomic_fetch_or(&w->p->seen[page / 64], bit) & bit) != 0)
-			return pages_wrong(w->p, -EUCLEAN, page, "the page is referenced twice");
+			return pages_wrong(w->p, -EUCLEAN, page, "the page is referenced twice in "
+			    "the database");
 	}
 	atomic_fetch_add(&w->p->n_seen, n);
 	return 0;

@@ -108,7 +108,7 @@ check_node(struct tree_tally *c, struct slice key, struct slice value)
 
 	if (!schema_parse(key, FAMILY_NODE, &ino, NULL, NULL) ||
 	    !tree_node_get(c->txn, ino, &a)) {
-		tree_found(c->f, "an inode record cannot be decoded");
+		tree_found(c->f, "an inode record cannot be decoded from the database");
 		return;
 	}
 	c->n_inodes++;
@@ -211,7 +211,7 @@ check_name(struct tree_tally *c, struct slice key, struct slice value)
 	c->n_names++;
 	if (!schema_parse(key, FAMILY_NAME, &dir, NULL, &name) ||
 	    !tree_name_get(c->txn, dir, name, &n)) {
-		tree_found(c->f, "a directory entry cannot be decoded");
+		tree_found(c->f, "a directory entry cannot be decoded from the database");
 		return;
 	}
 	if (!tree_node_get(c->txn, dir, &a) || !S_ISDIR(a.mode))
@@ -228,7 +228,8 @@ check_name(struct tree_tally *c, struct slice key, struct slice value)
 	if (store_get(c->txn, schema_key(&k, FAMILY_TOMB, dir, 0, name),
 	    &nothing))
 		tree_found(c->f,
-		    "an entry in directory %" PRIu64 " exists but also has a tombstone", dir);
+		    "an entry in directory %" PRIu64 " exists but also has a tombstone (deletion "
+		    "record)", dir);
 	if (dir == TREE_ROOT && slice_eq(name, slice_str(".gov")))
 		tree_found(c->f, "the root directory contains the reserved name .gov");
 }
@@ -243,7 +244,8 @@ check_backlink(struct tree_tally *c, struct slice key, struct slice value)
 	c->n_backlinks++;
 	if (!schema_parse(key, FAMILY_BACKLINK, &ino, &dir, &name) ||
 	    !tree_name_get(c->txn, dir, name, &n) || n.ino != ino)
-		tree_found(c->f, "a backlink refers to a missing directory entry");
+		tree_found(c->f, "a file's parent record in the database refers to a missing "
+		    "directory entry");
 }
 
 static void
@@ -255,7 +257,7 @@ check_content(struct tree_tally *c, struct slice key, struct slice value)
 	if (!schema_parse(key, FAMILY_CONTENT, &ino, NULL, NULL) ||
 	    value.len == 0 || !tree_node_get(c->txn, ino, &a) ||
 	    S_ISDIR(a.mode))
-		tree_found(c->f, "a content record belongs to no file");
+		tree_found(c->f, "the database contains file content that belongs to no file");
 }
 
 static void
@@ -268,7 +270,8 @@ check_xattr(struct tree_tally *c, struct slice key, struct slice value)
 	if (!schema_parse(key, FAMILY_XATTR, &ino, NULL, &name) ||
 	    name.len == 0 || value.len > LIMIT_XATTR_VALUE ||
 	    !tree_node_get(c->txn, ino, &a) || S_ISLNK(a.mode))
-		tree_found(c->f, "an extended attribute is invalid or belongs to no file");
+		tree_found(c->f, "an extended attribute in the database is invalid or belongs to "
+		    "no file");
 	c->bytes += tree_xattr_bytes(name, value);
 }
 
@@ -285,13 +288,15 @@ check_tomb(struct tree_tally *c, struct slice key, struct slice value)
 	rev = reader_u64(&r);
 	if (!schema_parse(key, FAMILY_TOMB, &dir, NULL, &name) ||
 	    !reader_done(&r) || rev > c->meta.rev) {
-		tree_found(c->f, "a tombstone record cannot be decoded");
+		tree_found(c->f, "a deleted file's record (tombstone) in the database cannot be "
+		    "decoded");
 		return;
 	}
 	if (!store_get(c->txn,
 	    schema_key(&k, FAMILY_TOMB_ORDER, rev, dir, name), &nothing))
 		tree_found(c->f,
-		    "a tombstone in directory %" PRIu64 " is missing from the tombstone index",
+		    "a tombstone in directory %" PRIu64 " is missing from the database's index of "
+		    "deleted files",
 		    dir);
 }
 
@@ -304,7 +309,8 @@ check_order(struct tree_tally *c, struct slice key, struct slice value)
 	c->n_orders++;
 	if (!schema_parse(key, FAMILY_TOMB_ORDER, &rev, &dir, &name) ||
 	    tree_name_rev(c->txn, dir, name) != rev)
-		tree_found(c->f, "the tombstone index refers to a missing tombstone");
+		tree_found(c->f, "the database's index of deleted files refers to a missing "
+		    "record");
 }
 
 static void

@@ -199,7 +199,8 @@ check_lives(struct lock_tally *c)
 	while (tree_life_next(c->txn, ino, &ino, &life)) {
 		c->n_owned += life.session != 0;
 		if (!tree_node_get(c->txn, ino, &a)) {
-			tree_found(c->f, "a lifetime record refers to missing inode %" PRIu64, ino);
+			tree_found(c->f, "an ephemeral or TTL file record refers to missing inode "
+			    "%" PRIu64, ino);
 			return;
 		}
 		if (life.session != 0 &&
@@ -214,7 +215,7 @@ check_lives(struct lock_tally *c)
 		    (life.kind == LIFE_WITH ? !tree_node_get(c->txn, life.with, &a) :
 		    life.kind >= LIFE_SESSION && !S_ISDIR(a.mode) &&
 		    !life.doomed && life.session == 0))
-			tree_found(c->f, "inode %" PRIu64 " has an invalid lifetime record",
+			tree_found(c->f, "inode %" PRIu64 " has an invalid gov.lifetime record",
 			    ino);
 	}
 }

@@ -177,5 +177,6 @@ tree_check_quotas(struct store_txn *txn, struct finding *f)
 			tree_found(f, "wrong quota usage for directory %" PRIu64, q.dir);
 	}
 	if (n != tree_quotas(txn))
-		tree_found(f, "wrong number of directory quotas");
+		tree_found(f, "the number of directory quotas in the database does not match the "
+		    "stored count");
 }

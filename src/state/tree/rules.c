@@ -306,7 +306,8 @@ tree_check_rules(struct store_txn *txn, struct finding *f)
 
 	for (uint64_t dir = 0; schema_next(txn, FAMILY_RULED, dir, &dir, &r); n++) {
 		if (!has_rule(txn, dir))
-			tree_found(f, "inode %" PRIu64 " is in the rule index but has no rule",
+			tree_found(f, "inode %" PRIu64 " is in the database's index of directories "
+			    "with rules, but has no rule",
 			    dir);
 	}
 	if (n != tree_n_ruled(txn))
