@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# gov restore --from drops neither quotas nor the rules of a deleted directory.
+# gov restore --from drops no quotas, guards or rules of a deleted directory.
 # shellcheck source=tests/lib.sh
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
@@ -27,6 +27,20 @@ ok "a restore within the quota succeeds" restore
 is "$(wc -l < "$d/sub/deep/file")" 1000 "... restores the file"
 is "$(limits "$d") $(limits "$d/sub") $(limits "$d/sub/deep")" '0/100 0/0 4096/0' \
     "... and keeps the quotas"
+
+overwrite
+touch "$(host 1)/lock"
+setfattr -n gov.guard -v /lock "$d/sub/deep/file"
+exits 1 "a directory that contains a guarded file is not replaced" restore
+like "$(cat "$tmp/out")" '*deep/file,*gov.guard*' "... the error names the file"
+is "$(cat "$d/sub/deep/file") $(ls -A "$d/..")" 'new app' "... nothing changes"
+is "$(getfattr --only-values -n gov.guard "$d/sub/deep/file" 2> /dev/null)" /lock \
+    "... and the guard stays"
+setfattr -x gov.guard "$d/sub/deep/file"
+
+gov backup --state "$(state 1)" --history "$tmp/history" > /dev/null
+exits 1 "a backup with history is refused" restore --from "$tmp/history"
+like "$(cat "$tmp/out")" '*backup with history*gov init --from*' "... with the command to use"
 
 overwrite
 rmdir "$d/ruled"

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "backup/restore.h"
+#include "fsck/fsck.h"
 #include "gov/restore_rules.h"
 #include "gov/tarfile.h"
 #include "govcommon/outside.h"
@@ -84,6 +85,9 @@ restore_run(const struct gov_args *args)
 	if ((how.to != NULL && !outside_is_url(from)) || how.parts || args->argc != 1)
 		return gov_usage("--from restores exactly one path and does not support --parts; "
 		    "--to requires an archive URL");
+	if (fsck_is_archive(from))
+		return gov_fail("%s: a backup with history ('gov backup --history') can only be "
+		    "restored as a whole; create a new cluster with 'gov init --from'", from);
 	code = restore_find(args, path, &place);
 	if (code != EXIT_OK)
 		return code;

@@ -51,7 +51,7 @@ struct restore {
 
 static int put_alone(struct restore *, const struct load_entry *);
 static int put_below(struct restore *, const struct load_entry *, struct slice);
-static const char *find_living(int dir, const char *name);
+static int check_replaceable(struct restore *, int above, const char *name);
 
 struct restore *
 restore_new(struct slice what)
@@ -216,7 +216,7 @@ make_temp_name(struct restore *r)
 int
 restore_begin(struct restore *r, const char *mount)
 {
-	const char *slash = strrchr(r->what, '/'), *living;
+	const char *slash = strrchr(r->what, '/');
 	int err;
 
 	if (!r->found)
@@ -228,10 +228,8 @@ restore_begin(struct restore *r, const char *mount)
 		return fail_restore(r, "cannot open the parent directory: %s%s",
 		    strerror(-err), err == -ENOENT ?
 		    "; restore or create the directory first" : "");
-	living = find_living(r->dir, r->name);
-	if (living != NULL)
-		return fail_restore(r, "restoring would delete %s, which belongs to a running "
-		    "program or a host; restore the other entries individually", living);
+	if (check_replaceable(r, r->dir, r->name) != 0)
+		return -1;
 	err = make_temp_name(r);
 	if (err != 0)
 		return fail_restore(r, "%s", strerror(-err));
@@ -241,20 +239,18 @@ restore_begin(struct restore *r, const char *mount)
 	return r->extract != NULL ? 0 : fail_restore(r, "%s", strerror(ENOMEM));
 }
 
-/* To put another directory in its place would end what such a file says.  NULL:
- * there is none. */
-static const char *
-find_living(int above, const char *name)
+/* Exchanging a directory would delete the ephemeral files and bypass the guards below it. */
+static int
+check_replaceable(struct restore *r, int above, const char *name)
 {
-	static char found[LIMIT_NAME + 1];
 	char value[LIMIT_NAME + 1], path[LIMIT_NAME + 64];
-	const char *ret = NULL;
+	int ret = 0;
 	struct dirent *d;
 	int fd = openat(above, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW |
 	    O_CLOEXEC);
 	DIR *list = fd != -1 ? fdopendir(fd) : NULL;
 
-	while (list != NULL && ret == NULL && (d = readdir(list)) != NULL) {
+	while (list != NULL && ret == 0 && (d = readdir(list)) != NULL) {
 		if (strcmp(d->d_name, ".") == 0 || strcmp(d->d_name, "..") == 0)
 			continue;
 		/* There is no getxattrat(2). */
@@ -262,10 +258,15 @@ find_living(int above, const char *name)
 		if (lgetxattr(path, "gov.owner", value, sizeof(value)) > 0 ||
 		    (lgetxattr(path, FORMAT_LIFETIME, value, sizeof(value)) == strlen("client") &&
 		    memcmp(value, "client", strlen("client")) == 0)) {
-			snprintf(found, sizeof(found), "%s", d->d_name);
-			ret = found;
+			ret = fail_restore(r, "restoring would delete %s, which belongs to a "
+			    "running program or a host; restore the other entries individually",
+			    d->d_name);
+		} else if (lgetxattr(path, "gov.guard", NULL, 0) > 0) {
+			ret = fail_restore(r, "restoring would replace %s/%s, which is protected "
+			    "by a lock (gov.guard); restore the entries individually, and hold "
+			    "the lock for this one", name, d->d_name);
 		} else if (d->d_type == DT_DIR) {
-			ret = find_living(fd, d->d_name);
+			ret = check_replaceable(r, fd, d->d_name);
 		}
 	}
 	if (list != NULL)
