@@ -45,7 +45,7 @@ static int	print_new_host(const struct gov_args *, const struct identity *,
 		    const char *state);
 
 enum { OPT_CONF, OPT_NAME, OPT_LISTEN, OPT_CLUSTER, OPT_MEMBERS, OPT_ID,
-	OPT_FROM, OPT_TO, OPT_FOLLOW, OPT_MOUNT };
+	OPT_FROM, OPT_TO, OPT_FOLLOW, OPT_MOUNT, OPT_STATE };
 
 const struct cmd cmd_init = {
 	.name = "init",
@@ -58,7 +58,8 @@ const struct cmd cmd_init = {
 		    "configuration file to create if it does not exist (default: "
 		    "/etc/govfs/govfs.conf; none with --state)" },
 		[OPT_NAME] = { 0, "name", "NAME",
-		    "name of this host in the cluster (default: the hostname)" },
+		    "name of this host in the cluster (default: from the configuration file, "
+		    "else the whole hostname, including any dots)" },
 		[OPT_LISTEN] = { 0, "listen", "ADDR:PORT",
 		    "address at which other hosts connect to this host" },
 		[OPT_CLUSTER] = { 0, "cluster", "HEX",
@@ -77,6 +78,8 @@ const struct cmd cmd_init = {
 		[OPT_FOLLOW] = { 0, "follow", "URL",
 		    "set up this host as a read-only mirror of the archive at URL" },
 		[OPT_MOUNT] = HOST_OPTION_MOUNT,
+		[OPT_STATE] = { 0, "state", "DIR", "state directory to set up (default: from the "
+		    "configuration file, else " GOV_STATE_DEFAULT ")" },
 	},
 	.aliases = { { "mirror", OPT_FOLLOW } },
 	.run = init_run,

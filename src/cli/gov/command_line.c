@@ -29,17 +29,25 @@ static const struct cmd_option common_options[] = {
     {{'h', "help", NULL, "show this help"}, SLOT_HELP, NULL},
 };
 
+static bool
+has_own_option(const struct cmd *cmd, const char *name)
+{
+	for (int i = 0; i < GOV_OPTIONS_MAX && cmd->options[i].name != NULL; i++) {
+		if (strcmp(cmd->options[i].name, name) == 0)
+			return true;
+	}
+	return false;
+}
+
 size_t
 cmd_list_options(const struct cmd *cmd, struct cmd_option ret[CMD_OPTIONS_MAX])
 {
-	bool has_mount = false;
 	size_t n = 0;
 
 	for (int i = 0; i < GOV_OPTIONS_MAX && cmd->options[i].name != NULL; i++) {
 		const struct gov_option *o = &cmd->options[i];
 
 		ret[n++] = (struct cmd_option){*o, i, NULL};
-		has_mount |= strcmp(o->name, "mount") == 0;
 		for (int k = 0; k < GOV_ALIASES_MAX && cmd->aliases[k].name != NULL; k++) {
 			if (cmd->aliases[k].option == i)
 				ret[n++] = (struct cmd_option){
@@ -47,7 +55,7 @@ cmd_list_options(const struct cmd *cmd, struct cmd_option ret[CMD_OPTIONS_MAX])
 		}
 	}
 	for (size_t i = 0; i < sizeof(common_options) / sizeof(*common_options); i++) {
-		if (!has_mount || common_options[i].slot != SLOT_MOUNT)
+		if (!has_own_option(cmd, common_options[i].option.name))
 			ret[n++] = common_options[i];
 	}
 	return n;
@@ -91,7 +99,7 @@ set_option(const struct cmd_option *o, const char *value, struct gov_args *args)
 		args->value[o->slot] = value != NULL ? value : "";
 	if (strcmp(o->option.name, "mount") == 0)
 		args->mount = value;
-	if (o->slot == SLOT_STATE)
+	if (strcmp(o->option.name, "state") == 0)
 		args->state = value;
 	args->json |= o->slot == SLOT_JSON;
 	args->help |= o->slot == SLOT_HELP;

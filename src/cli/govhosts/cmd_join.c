@@ -18,7 +18,7 @@
 
 static int	join_run(const struct gov_args *);
 
-enum { OPT_CONF, OPT_NAME, OPT_LISTEN, OPT_FROM, OPT_MOUNT };
+enum { OPT_CONF, OPT_NAME, OPT_LISTEN, OPT_FROM, OPT_MOUNT, OPT_STATE };
 
 const struct cmd cmd_join = {
 	.name = "join",
@@ -32,8 +32,8 @@ const struct cmd cmd_join = {
 		    "configuration file to create if it does not exist (default: "
 		    "/etc/govfs/govfs.conf; none with --state)" },
 		[OPT_NAME] = { 0, "name", "NAME",
-		    "name of this host in the cluster (default: the hostname up to the first "
-		    "dot)" },
+		    "name of this host in the cluster (default: from the configuration file if "
+		    "it exists, else the hostname up to the first dot)" },
 		[OPT_LISTEN] = { 0, "listen", "ADDR:PORT",
 		    "address at which other hosts connect to this host (default: the local "
 		    "address that reached the cluster, port 7440)" },
@@ -41,6 +41,8 @@ const struct cmd cmd_join = {
 		    "load the initial data from the cluster's archive instead of from another "
 		    "host" },
 		[OPT_MOUNT] = HOST_OPTION_MOUNT,
+		[OPT_STATE] = { 0, "state", "DIR", "state directory to set up (default: from the "
+		    "configuration file, else " GOV_STATE_DEFAULT ")" },
 	},
 	.run = join_run,
 };
