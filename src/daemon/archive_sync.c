@@ -107,8 +107,8 @@ obey_fence(struct archive_sync *s, struct store_txn *txn)
 	if (err == 0)
 		(void)raise(SIGHUP);
 	else
-		log_error("govfsd: cannot record in %s that this cluster is fenced: %s; stop "
-		    "govfsd", s->host->state, strerror(-err));
+		log_error("govfsd: a promoted mirror has replaced this cluster, but that cannot be "
+		    "saved in %s: %s; stop govfsd", s->host->state, strerror(-err));
 }
 
 void

@@ -59,7 +59,8 @@ refollow_main(const struct call *call)
 	int err, code;
 
 	if (!mark_get(call->state, MARK_FOLLOWS, before, sizeof(before)))
-		return gov_fail("this host is not a mirror; on a voter, change url in [archive]");
+		return gov_fail("this host is not a mirror; to change a voter's archive, set url "
+		    "under [archive] in govfs.conf and reload govfsd");
 	code = open_for_this_cluster(&v, call);
 	if (code == EXIT_OK && vault_check_current(&v) != 0)
 		code = gov_fail("%s", v.why);
