@@ -148,7 +148,7 @@ done_testing() {
 	[ ! -d "$DIR" ] || ! has_deadlines || loops_free >&2 ||
 	    result 1 "nobody's request holds up all others"
 	# Where hosts are killed anyway, nobody would miss one.
-	[ ! -d "$DIR" ] || ! grep -sh "Assertion .* failed" "$DIR"/*/log >&2 ||
+	[ ! -d "$DIR" ] || ! grep -shE "Assertion .* failed|: runtime error: " "$DIR"/*/*log >&2 ||
 	    result 1 "no daemon ends by an assertion"
 	printf '1..%d\n' "$tap_n"
 	tap_done=1
@@ -192,7 +192,7 @@ need_release() {
 wait_for() {
 	poll_for "$@" && return
 	diag "timed out: ${*:2}"
-	echo "wait_for timed out at line ${BASH_LINENO[0]}: ${*:2}" >> "$tap_errors"
+	echo "wait_for timed out: ${*:2}" >> "$tap_errors"
 	return 1
 }
 

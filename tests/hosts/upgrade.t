@@ -117,7 +117,7 @@ while read -r format commit; do
 	if [ "$format" -lt 3 ]; then
 		nok "no rule can be set, which that one wouldn't keep" \
 		    setfattr -n gov.approve -v 1 "$(host 1)/config" 2> /dev/null
-		ok "and ZooKeeper's clients wait" wait_for 10 grep -q 'until all hosts' "$tmp/doors.log"
+		ok "and ZooKeeper's clients wait" wait_for 10 grep -q 'without gateway' "$tmp/doors.log"
 	fi
 	[ "$format" != 1 ] || like "$(gov status --state "$(state 1)")" "*missing:*h3*" \
 	    "and status says that its key is missing"

@@ -1025,9 +1025,9 @@ mount_submit(const struct command *c, uint64_t *ret_ino)
 
 	n->c = *c;
 	assert(c->name.len < SIM_NAME && c->name2.len < SIM_NAME);
-	memcpy(n->name, c->name.ptr, c->name.len);
-	memcpy(n->name2, c->name2.ptr, c->name2.len);
-	memcpy(n->data, c->data.ptr, c->data.len);
+	(void)slice_copy(n->name, c->name);
+	(void)slice_copy(n->name2, c->name2);
+	(void)slice_copy(n->data, c->data);
 	n->c.name.ptr = (const uint8_t *)n->name;
 	n->c.name2.ptr = (const uint8_t *)n->name2;
 	n->c.data.ptr = (const uint8_t *)n->data;

@@ -334,8 +334,13 @@ test_memory(void)
 		usleep(10000); /* a look is due in a while */
 		memory_give_back();
 	}
+#ifdef __SANITIZE_ADDRESS__
+	(void)full;
+	skip(1, "ASan replaces the allocator, and holds on to freed memory");
+#else
 	ok(full - before > 50 << 10 && resident_kib() - before < 8 << 10,
 	    "what was freed goes back to the machine");
+#endif
 	for (int i = 0; i < N; i += STAYS)
 		free(at[i]);
 }

@@ -720,8 +720,13 @@ test_addresses(void)
 	const struct rlimit few = {UINT64_C(4) << 30, UINT64_C(4) << 30};
 	struct store *s;
 	int status = -1;
-	pid_t pid = fork();
+	pid_t pid;
 
+#ifdef __SANITIZE_ADDRESS__
+	skip(1, "ASan cannot run with a limited address space");
+	return;
+#endif
+	pid = fork();
 	if (pid == 0) {
 		if (setrlimit(RLIMIT_AS, &few) != 0 ||
 		    store_open_lmdb(file_of(""), LIMIT_MAP_BYTES, &s) != 0)

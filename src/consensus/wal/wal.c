@@ -291,7 +291,7 @@ int
 wal_keep_logbase(struct wal *w, struct slice logbase)
 {
 	assert(logbase.len <= sizeof(w->slot.logbase));
-	memcpy(w->slot.logbase, logbase.ptr, logbase.len);
+	(void)slice_copy(w->slot.logbase, logbase);
 	w->slot.logbase_len = (uint32_t)logbase.len;
 	return wal_slot_save(w);
 }
