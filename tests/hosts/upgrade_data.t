@@ -33,6 +33,7 @@ install -d -m 1777 "$tmp/public"
 sed -i 's/^\[host\]/&\nlabels = ring=canary/' "$(cluster conf 2)"
 ships prod 1 2 3
 cluster ready 60
+wait_for 10 sh -c "'$GOV' backup --verify '$(url prod)' > /dev/null"
 gateway=$(cluster zookeeper | sed -n 3p)
 config=$(host 1)/config
 
@@ -63,7 +64,7 @@ for name in finished aborted; do
 	    wait_for 5 hosts_read app/$name "old new old"
 done
 gov backup -m "$(host 1)" "$tmp/backup.tar" > /dev/null
-wait_for 10 sh -c "'$GOV' backup --verify '$(url prod)' > /dev/null"
+archived 1
 
 # ---- mixed ----
 
