@@ -11,7 +11,7 @@ SHELL_TESTS = $(filter-out $(check_PROGRAMS) $(C_TESTS),$(patsubst $(top_srcdir)
 	$(wildcard $(top_srcdir)/tests/*.t $(top_srcdir)/tests/*/*.t)))
 EXTRA_DIST += $(SHELL_TESTS) $(patsubst $(top_srcdir)/%,%,$(wildcard \
 	$(top_srcdir)/tests/*.h $(top_srcdir)/tests/*.sh $(top_srcdir)/tests/*.py \
-	$(top_srcdir)/tests/*/*.py $(top_srcdir)/tests/*/seeds)) \
+	$(top_srcdir)/tests/*/*.py $(top_srcdir)/tests/*/*.sh $(top_srcdir)/tests/*/seeds)) \
 	$(C_TESTS:.t=.c) tests/debian tests/one tests/releases tests/run .ci/run \
 	tests/build-release tests/tiers tests/lint tests/eslint.json .clang-tidy
 
