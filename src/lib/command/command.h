@@ -124,7 +124,12 @@ enum {
 	LEVEL_SUBDIRS = 9, /* LIMIT_LINKS does not apply to subdirectories */
 	LEVEL_ACCOUNTS = 9, /* credential_put, credential_del */
 	LEVEL_ROLLOUT = 9, /* command.plan and the rollout commands */
-	LEVEL_NEWEST = 9,
+	LEVEL_SAVE = 10, /* a save that takes several system calls is decided as one */
+	LEVEL_INHERIT_SESSION = 10, /* every new file inherits gov.lifetime=session */
+	LEVEL_PERSON = 10, /* approvals compare the person behind sudo */
+	LEVEL_PACKED_HISTORY = 10, /* history records are packed into blocks */
+	LEVEL_MEMBERSHIP = 10, /* lists of hosts are derived from the membership */
+	LEVEL_NEWEST = 10,
 };
 
 enum { MEMBER_KEY = 32 }; /* bytes of a key, in the data of member and join */
