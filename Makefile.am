@@ -90,6 +90,7 @@ include src/daemon/accounts/local.mk
 include src/daemon/events/local.mk
 include src/daemon/trace/local.mk
 include src/daemon/ctl/local.mk
+include src/daemon/operations/local.mk
 include src/daemon/doorway/local.mk
 include src/gateway/copy/local.mk
 include src/gateway/tls/local.mk

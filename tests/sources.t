@@ -158,7 +158,7 @@ test_libraries()
 	only raft.h '^(raft|logbase|group)/'
 	only fuse_lowlevel.h '^(mount|caller|requests|files|locks|govdir)/'
 	only lmdb.h '^store/store_lmdb'
-	only sodium.h '^nacos/session|^apollo/access_keys|^accounts/|^ctl/accounts|^base/(json|password)|^backup/settings|^base/json|^gate/escape|^net/|^invite/invite\.c|^store/digest\.c|^rules/demand\.c|^govimport/|^machine/key_tombs\.c|^vault/|^bucket/|^etcd/'
+	only sodium.h '^nacos/session|^apollo/access_keys|^accounts/|^operations/accounts/accounts|^base/(json|password)|^backup/settings|^base/json|^gate/escape|^net/|^invite/invite\.c|^store/digest\.c|^rules/demand\.c|^govimport/|^machine/key_tombs\.c|^vault/|^bucket/|^etcd/'
 	only gcrypt.h '^net/noise\.c|^govimport/remote\.c|^bucket/request|^archiver/archiver\.c'
 	only curl/ '^bucket/request|^bucket/courier_main|^govimport/etcd_source'
 	only nghttp2/ '^httpd/http2\.c'
@@ -212,7 +212,7 @@ test_purity()
 	# And so the fault point wall_jump_s moves every wall clock there is.
 	grep -rnE 'CLOCK_REALTIME|gettimeofday|[^_a-z]time\(NULL|clock_wall_ns\(' \
 	    . --include='*.c' | grep -vE '^\./[a-z]*/base/(clock|log|reason)\.c:' |
-	    grep -vE '^\./[a-z]*/(clocks/clocks|engine/engine|bootstrap/bootstrap|observer/observer|govdir/|ctl/|govcommon/|govhistory/|web/)' |
+	    grep -vE '^\./[a-z]*/(clocks/clocks|engine/engine|bootstrap/bootstrap|observer/observer|govdir/|ctl/|operations/|govcommon/|govhistory/|web/)' |
 	    grep -vE '^\./[a-z]*/(apollo/access_keys|bucket/request|archiver/f|gov/cmd_promote)' |
 	    tap "O8: the wall clock is one of several that say what time it is"
 }

@@ -9,10 +9,10 @@
 #include "base/clock.h"
 #include "base/container.h"
 #include "command/failed_writes.h"
-#include "ctl/change.h"
-#include "ctl/history.h"
-#include "ctl/read.h"
-#include "ctl/rollouts.h"
+#include "operations/changes/change.h"
+#include "operations/history/history.h"
+#include "operations/files/read.h"
+#include "operations/changes/rollouts.h"
 
 /* The columns of base/request.def. */
 enum operation_users { ANYBODY, OPERATOR, ROOT };

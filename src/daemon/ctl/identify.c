@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "ctl/accounts.h"
+#include "operations/accounts/accounts.h"
 
 static int
 read_peer_groups(int fd, struct principal *p)

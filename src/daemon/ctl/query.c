@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "base/container.h"
-#include "ctl/history.h"
+#include "operations/history/history.h"
 
 static void begin_reading(struct chore *);
 static void make_answer(struct chore *);

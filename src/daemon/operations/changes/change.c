@@ -1,0 +1,449 @@
+/*
+ * change.c: the steps of a request that writes files: barrier, compilation, submission, reply.
+ */
+#include "config.h"
+
+#include "operations/changes/change.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "base/container.h"
+#include "base/json.h"
+#include "checks/checks.h"
+#include "changes/rollout_option.h"
+#include "ctl/ctl_internal.h"
+#include "rules/rules.h"
+#include "tree/proposals.h"
+
+answer_fn answer_change;
+
+/* Compilations of one request while other writers keep changing its files. */
+enum { COMPILATIONS_MAX = 8 };
+
+/* "if_rev" is listed so that compile_request() can say where it belongs. */
+static const struct change_key apply_keys[] = {{"changes", KEY_LIST, 0},
+    {"if_rev", KEY_NUMBER, 0}, {0}};
+static const struct change_key option_keys[] = {
+    {"message", KEY_STRING, 0}, {"break_glass", KEY_FLAG, 0}, {"base", KEY_NUMBER, 0},
+    {"dry_run", KEY_FLAG, 0}, {"propose", KEY_FLAG, 0}, {"replaces", KEY_NUMBER, 0},
+    {"confirm_s", KEY_NUMBER, LIMIT_TRIAL_S}, {"for_s", KEY_NUMBER, LIMIT_TRIAL_S},
+    {"rollout", KEY_OBJECT, 0}, {"fencing_token", KEY_NUMBER, 0}, {"umask", KEY_MODE, 0}, {0}};
+
+struct change_job {
+	struct chore chore;
+	struct ctl_call *call; /* NULL: the client has gone */
+	bool compiling;	       /* a thread uses the job, so the job outlives its call */
+	unsigned n_compilations;
+	/* The request. */
+	struct principal who;
+	json_t *request;
+	bool dry_run, proposes;
+	uint64_t rollback_s;
+	struct buf plan; /* of the rollout */
+	/* The result of the last compilation. */
+	int err;
+	struct compilation c;
+	struct command command; /* kind 0: nothing to submit */
+};
+
+static answer_fn begin_compilation;
+
+static bool
+is_request(const struct change_job *job, const char *name)
+{
+	return strcmp(json_string_value(json_object_get(job->request, "request")), name) == 0;
+}
+
+static void
+release_job(void *state)
+{
+	struct change_job *job = state;
+
+	job->call = NULL;
+	if (job->compiling)
+		return;
+	principal_fini(&job->who);
+	json_decref(job->request);
+	json_decref(job->c.reply);
+	buf_fini(&job->c.data);
+	buf_fini(&job->plan);
+	free(job);
+}
+
+/* ---- compilation, on a thread ---- */
+
+static int
+compile_single(struct change_job *job)
+{
+	json_t *change = json_object(), *list = json_pack("[o]", change);
+	int err;
+
+	for (const struct change_key *key = change_keys; key->name != NULL; key++)
+		json_object_set(change, key->name, json_object_get(job->request, key->name));
+	if (is_request(job, "delete"))
+		json_object_set_new(change, "delete", json_true());
+	err = change_compile(&job->c, list);
+	json_decref(list);
+	return err;
+}
+
+/* Only write and birth commands carry a fencing token. */
+static int
+make_fenced_write(struct change_job *job, uint64_t token)
+{
+	struct command *c = &job->command;
+	struct attr a = {.ino = TREE_ROOT};
+	struct apply_item item;
+	struct reader r;
+
+	reader_init(&r, c->data);
+	if (token == 0 || c->kind != COMMAND_apply || job->plan.len != 0 ||
+	    apply_next(&r, &item) <= 0 || item.what != APPLY_FILE || !reader_done(&r))
+		return ctl_refuse(job->c.reply, -EINVAL, "a fencing token must be above 0, and "
+		    "applies only to an immediate write of one file's content");
+	*c = (struct command){.kind = COMMAND_birth, .mode = item.mode, .data = item.content,
+	    .token = token, .flags = c->expect != CHANGE_ANY_REV ? WRITE_EXPECT : 0};
+	while (item.path.len != 0) {
+		c->dir = a.ino;
+		c->name = path_next(&item.path);
+		if (!tree_lookup(job->c.txn, c->dir, c->name, &a))
+			return 0;
+	}
+	*c = (struct command){.kind = COMMAND_write, .node = a.ino, .expect = a.rev,
+	    .flags = c->flags, .data = c->data, .token = token};
+	return 0;
+}
+
+static int
+make_apply(struct change_job *job)
+{
+	struct compilation *c = &job->c;
+	struct command *command = &job->command;
+
+	*command = (struct command){.kind = job->proposes || job->dry_run ? COMMAND_propose :
+		job->rollback_s != 0 ? COMMAND_trial : COMMAND_apply,
+	    .expect = c->depends || c->base != CHANGE_ANY_REV ? c->meta.rev : CHANGE_ANY_REV,
+	    .flags = (json_object_get(job->request, "for_s") != NULL ? TRIAL_TEMPORARY : 0) |
+		(job->dry_run ? PROPOSE_DRY_RUN : 0),
+	    .node = job->proposes ? change_number(job->request, "replaces", 0) : 0,
+	    .size = job->rollback_s, .plan = buf_slice(&job->plan), .data = buf_slice(&c->data)};
+	if (c->meta.level < apply_level(command->data))
+		return ctl_refuse_as(c->reply, REFUSAL_upgrade_needed);
+	if (job->dry_run)
+		json_object_update_new(c->reply, json_pack("{s:I, s:b, s:i, s:o}",
+		    "base", (json_int_t)c->meta.rev, "validated", c->data.len == 0, "needs", 0,
+		    "files", change_describe(c->txn, c->who, 0, command->data)));
+	if (c->data.len == 0 || c->data.len > LIMIT_FILE_MAX ||
+	    (job->dry_run && c->meta.level < LEVEL_CHANGE_SET))
+		command->kind = 0;
+	return 0;
+}
+
+static int
+compile_restore(struct change_job *job)
+{
+	bool direct = !job->proposes && job->rollback_s == 0 && job->plan.len == 0;
+	uint32_t flags = is_request(job, "undelete") ? RESTORE_ABSENT : 0;
+	int err;
+
+	if (direct && job->dry_run) /* a plain restore can be larger than an apply */
+		buf_init(&job->c.data, 2 * LIMIT_BATCH_BYTES);
+	err = change_compile_restore(&job->c, job->request, !direct || job->dry_run, &flags);
+	job->command = (struct command){.kind = COMMAND_restore, .flags = flags,
+	    .data = buf_slice(&job->c.data)};
+	return err != 0 || (direct && !job->dry_run) ? err : make_apply(job);
+}
+
+static int
+compile_request(struct change_job *job)
+{
+	const json_t *changes = json_object_get(job->request, "changes");
+	struct compilation *c = &job->c;
+	int err;
+
+	(void)tree_meta_get(c->txn, &c->meta);
+	if (c->meta.level < (job->plan.len != 0 ? LEVEL_ROLLOUT : job->proposes ? LEVEL_RULES :
+	    job->rollback_s != 0 ? LEVEL_TRIAL : LEVEL_HISTORY))
+		return ctl_refuse_as(c->reply, REFUSAL_upgrade_needed);
+	c->copies = job->rollback_s != 0 || c->meta.level < LEVEL_CHANGE_SET;
+	if (is_request(job, "restore") || is_request(job, "undelete"))
+		return compile_restore(job);
+	if (is_request(job, "put") || is_request(job, "delete"))
+		err = compile_single(job);
+	else if (changes == NULL || json_object_get(job->request, "if_rev") != NULL)
+		err = ctl_refuse(c->reply, -EINVAL, "the request needs a list \"changes\", and "
+		    "\"if_rev\" belongs in a change");
+	else
+		err = change_compile(c, changes);
+	return err != 0 ? err : make_apply(job);
+}
+
+static void
+run_compilation(struct chore *chore)
+{
+	struct change_job *job = container_of(chore, struct change_job, chore);
+	json_t *reply = job->c.reply;
+
+	job->err = job->c.txn != NULL ? compile_request(job) : -ECANCELED;
+	if (job->err == 0 && json_object_get(job->request, "fencing_token") != NULL)
+		job->err = make_fenced_write(job, change_number(job->request, "fencing_token", 0));
+	store_abort(job->c.txn);
+	if (json_object_get(reply, "text") != NULL)
+		return;
+	if (job->err == -E2BIG || job->err == -EFBIG)
+		(void)ctl_refuse(reply, job->err, "the change exceeds %u files or %u MiB, the "
+		    "limit for one commit; split it", LIMIT_BATCHED, LIMIT_FILE_MAX >> 20);
+	else if (job->err == -ESTALE)
+		(void)ctl_refuse_as(reply, REFUSAL_conflict);
+}
+
+/* ---- the outcome ---- */
+
+void
+change_tell_errors(const struct outcome *outcome, json_t *reply)
+{
+	struct demand_location at = {0};
+	json_t *error;
+
+	if (outcome_refusal(outcome) != REFUSAL_validation_failed)
+		return;
+	error = json_object();
+	if (checks_location(outcome, &at)) {
+		json_set_path(error, "path", at.path);
+		json_object_set_new(error, "validator", json_of_text(at.check));
+	}
+	if (at.line != 0)
+		json_set_number(error, "line", at.line);
+	if (at.column != 0)
+		json_set_number(error, "column", at.column);
+	json_set_text(error, "text", outcome_text(outcome));
+	json_object_set_new(reply, "errors", json_pack("[o]", error));
+}
+
+static void
+warn_of_unknown_validator(const struct change_job *job, json_t *reply)
+{
+	struct apply_item item;
+	struct reader r;
+	char text[512];
+
+	reader_init(&r, buf_slice(&job->c.data));
+	while (job->command.kind != COMMAND_restore && apply_next(&r, &item) > 0) {
+		if (item.what == APPLY_XATTR && rule_of(item.name) == RULE_CHECK &&
+		    checks_warn_unknown(job->call->ctl->writer.checks, item.content, text,
+			sizeof(text)))
+			json_set_text(reply, "warning", text);
+	}
+}
+
+/* A dry run succeeds even if the change would fail, so that the caller gets the diff. */
+static void
+finish_dry_run(const struct change_job *job, const struct outcome *outcome, json_t *reply)
+{
+	json_t *failure = outcome->err != 0 ? json_copy(reply) : NULL;
+
+	json_object_clear(reply);
+	json_object_update(reply, job->c.reply);
+	json_object_update_new(reply, json_pack("{s:b, s:i, s:b, s:I, s:o*}", "ok", true, "rev", 0,
+	    "validated", outcome->err == 0,
+	    "needs", outcome->err == 0 ? (json_int_t)outcome->value : 0, "failure", failure));
+}
+
+static int
+finish_change(struct ctl_call *call, const struct outcome *outcome, json_t *reply)
+{
+	struct change_job *job = call->state;
+	enum refusal refusal = outcome_refusal(outcome);
+	bool must_propose = refusal == REFUSAL_needs_approval && !job->proposes &&
+	    change_flag(job->request, "propose") && job->command.token == 0;
+	bool may_retry = refusal == REFUSAL_conflict && job->n_compilations < COMPILATIONS_MAX &&
+	    !(job->command.flags & RESTORE_EXPECT);
+
+	if (must_propose || may_retry) {
+		job->proposes |= must_propose;
+		return begin_compilation(call, job->request, reply);
+	}
+	if (outcome->err != 0)
+		change_tell_errors(outcome, reply);
+	else
+		warn_of_unknown_validator(job, job->c.reply);
+	if (job->dry_run) {
+		finish_dry_run(job, outcome, reply);
+	} else if (outcome->err == 0) {
+		json_object_update(reply, job->c.reply);
+		change_tell_commit(call, outcome->rev, reply);
+		if (job->proposes)
+			json_set_number(reply, "proposal", outcome->value);
+	}
+	return 0;
+}
+
+/* ---- the steps, on the event loop ---- */
+
+static uint32_t
+count_items(struct slice items)
+{
+	struct apply_item item;
+	struct reader r;
+	uint32_t n = 0;
+
+	for (reader_init(&r, items); apply_next(&r, &item) > 0;)
+		n++;
+	return n;
+}
+
+/* A session has 2^32 inode numbers, so a small write must not reserve thousands. */
+static uint32_t
+inos_needed(const struct command *c)
+{
+	if (c->token != 0)
+		return 1;
+	if (c->kind != COMMAND_apply || c->plan.len != 0)
+		return 2 * LIMIT_BATCHED;
+	return count_items(c->data);
+}
+
+static bool
+repeats_proposal(struct store_txn *txn, const struct tree_proposal *p, const struct principal *who,
+    const struct command *c)
+{
+	struct command old;
+
+	return p->state == PROPOSAL_OPEN && p->is_account == (*who->account != '\0') &&
+	    slice_eq(p->message, slice_str(who->message)) &&
+	    command_decode(tree_proposed(txn, p->id), &old) == 0 && old.stamp.uid == who->uid &&
+	    old.uid == c->uid && slice_eq(old.name, c->name) && old.flags == c->flags &&
+	    old.size == c->size && slice_eq(old.plan, c->plan) && slice_eq(old.data, c->data) &&
+	    count_items(c->data) <= LIMIT_STALE_LOOKS && !tree_proposal_is_stale(txn, p);
+}
+
+/* Returns the caller's identical proposal if it is open and known not to be stale, or else 0. */
+static uint64_t
+find_repeated_proposal(const struct ctl_call *call, const struct command *c)
+{
+	struct store_txn *txn = store_begin(engine_store(call->ctl->engine), STORE_READ);
+	struct tree_proposal p = {0};
+	bool found = false;
+
+	while (!found && tree_proposal_next(txn, p.id, &p))
+		found = repeats_proposal(txn, &p, &call->caller, c);
+	store_abort(txn);
+	return found ? p.id : 0;
+}
+
+static int
+submit_compiled(struct ctl_call *call, json_t *request, json_t *reply)
+{
+	struct change_job *job = call->state;
+	struct command command = job->command;
+	char name[LIMIT_USER + 1];
+	uint64_t existing;
+
+	if (job->err != 0 || command.kind == 0) {
+		json_object_update(reply, job->c.reply);
+		if (job->err == 0)
+			json_set_number(reply, "rev", 0);
+		return job->err;
+	}
+	if (command.kind == COMMAND_propose)
+		change_set_person(call, &command, name);
+	if (job->proposes && !job->dry_run && command.node == 0 &&
+	    (existing = find_repeated_proposal(call, &command)) != 0)
+		return finish_change(call, &(const struct outcome){.value = existing}, reply);
+	command.ino = ctl_new_inos(call->ctl, inos_needed(&command));
+	return ctl_submit_then(call, &command, finish_change);
+}
+
+static void
+open_snapshot(struct chore *chore)
+{
+	struct change_job *job = container_of(chore, struct change_job, chore);
+
+	if (job->call != NULL)
+		job->c.txn = store_begin(engine_store(job->call->ctl->engine), STORE_READ);
+}
+
+static void
+on_compiled(struct chore *chore)
+{
+	struct change_job *job = container_of(chore, struct change_job, chore);
+
+	job->compiling = false;
+	if (job->call != NULL)
+		ctl_continue(job->call, submit_compiled);
+	else
+		release_job(job);
+}
+
+static int
+begin_compilation(struct ctl_call *call, json_t *request, json_t *reply)
+{
+	struct change_job *job = call->state;
+
+	if (call->ctl->rests)
+		return ctl_refuse_as(reply, REFUSAL_restarting);
+	json_decref(job->c.reply);
+	buf_fini(&job->c.data);
+	job->c = (struct compilation){.who = &job->who, .reply = json_object(),
+	    .base = change_number(request, "base", CHANGE_ANY_REV),
+	    .umask = (uint32_t)change_number(request, "umask", 022)};
+	buf_init(&job->c.data, LIMIT_FILE_MAX);
+	job->compiling = true;
+	job->n_compilations++;
+	job->chore = (struct chore){.uid = job->who.uid, .begin = open_snapshot,
+	    .work = run_compilation, .done = on_compiled};
+	chores_add(&call->ctl->chores, &job->chore);
+	return CTL_PENDING;
+}
+
+static const struct change_key *
+argument_keys(const struct change_job *job)
+{
+	if (is_request(job, "restore") || is_request(job, "undelete"))
+		return restore_keys;
+	return is_request(job, "put") || is_request(job, "delete") ? change_keys : apply_keys;
+}
+
+static int
+parse_change_options(struct change_job *job, json_t *request, json_t *reply)
+{
+	const json_t *rollout = json_object_get(request, "rollout");
+	int n_timers = (json_object_get(request, "confirm_s") != NULL) +
+	    (json_object_get(request, "for_s") != NULL);
+	const char *mistake;
+
+	if (change_check_request(request, option_keys, argument_keys(job), reply) != 0)
+		return -EINVAL;
+	job->dry_run = change_flag(request, "dry_run");
+	job->proposes = is_request(job, "propose");
+	job->rollback_s = change_number(request, "confirm_s", change_number(request, "for_s", 0));
+	if (n_timers != (job->rollback_s != 0))
+		return ctl_refuse(reply, -EINVAL,
+		    "give either \"confirm_s\" or \"for_s\", with a value above 0");
+	buf_init(&job->plan, LIMIT_FILE_MAX);
+	mistake = rollout != NULL ? rollout_plan_from_json(rollout, &job->plan) : NULL;
+	return mistake != NULL ? ctl_refuse(reply, -EINVAL, "%s", mistake) : 0;
+}
+
+/* The barrier makes a refusal by the compiler as up to date as a refusal by the state machine. */
+int
+answer_change(struct ctl_call *call, json_t *request, json_t *reply)
+{
+	struct change_job *job = calloc(1, sizeof(*job));
+	int err;
+
+	if (job == NULL)
+		return -ENOMEM;
+	job->call = call;
+	job->request = json_incref(request);
+	call->state = job;
+	call->cleanup = release_job;
+	err = principal_copy(&call->caller, &job->who);
+	if (err == 0)
+		err = parse_change_options(job, request, reply);
+	call->is_query = job->dry_run; /* the reply can be large */
+	if (err == 0)
+		err = ctl_barrier(call, begin_compilation);
+	return err == -EROFS ? ctl_refuse_as(reply, REFUSAL_no_quorum) : err;
+}

@@ -1,0 +1,158 @@
+/*
+ * change_restore.c: compiles "restore" and "undelete", and answers "previous".
+ */
+#include "config.h"
+
+#include <sys/stat.h>
+
+#include <errno.h>
+
+#include "base/json.h"
+#include "base/rollout_link.h"
+#include "batch/batch.h"
+#include "operations/changes/change.h"
+#include "operations/history/history.h"
+#include "past/past.h"
+#include "tree/rollouts.h"
+
+query_fn query_previous;
+
+const struct change_key restore_keys[] = {{"paths", KEY_LIST, 0}, {"to", KEY_NUMBER, 0},
+    {"if_rev", KEY_NUMBER, 0}, {"shallow", KEY_FLAG, 0}, {"path", KEY_STRING, 0},
+    {"path_hex", KEY_STRING, 0}, {0}};
+static const struct change_key restored_path_keys[] = {{"path", KEY_STRING, 0},
+    {"path_hex", KEY_STRING, 0}, {"to", KEY_NUMBER, 0}, {0}};
+
+/* The caller must be able to search the parent directories that still exist. */
+static int
+get_reachable_path(const struct compilation *c, json_t *o, char ret[LIMIT_PATH])
+{
+	const struct tree_user user = sight_user(c->who);
+	int err = change_get_path(c, o, "path", ret);
+	struct slice rest = slice_str(ret);
+	struct attr a;
+	bool exists = tree_node_get(c->txn, TREE_ROOT, &a);
+
+	while (err == 0 && exists && S_ISDIR(a.mode) && rest.len != 0) {
+		if (!tree_permits(c->txn, &a, &user, X_OK))
+			return -EACCES;
+		exists = tree_lookup(c->txn, a.ino, path_next(&rest), &a);
+	}
+	return err;
+}
+
+static uint64_t
+previous_revision(struct store_txn *txn, const char *path)
+{
+	uint64_t rev = 0, older;
+
+	while ((older = past_before(txn, slice_str(path), rev)) != rev)
+		rev = older;
+	return rev;
+}
+
+int
+query_previous(struct query *q, struct slice *ret_bytes)
+{
+	const struct compilation c = {.txn = q->txn, .who = &q->caller, .reply = q->reply};
+	char path[LIMIT_PATH];
+	int err = get_reachable_path(&c, q->request, path);
+
+	if (err == 0)
+		json_set_number(q->reply, "to", previous_revision(q->txn, path));
+	return err;
+}
+
+/* Rollouts below feature level 9 replace the file by a symlink, which would now dangle. */
+static uint64_t
+before_rollout_links(struct store_txn *txn, const char *path, uint64_t rev)
+{
+	struct attr a;
+
+	while (rev != 0 && past_has(txn, rev)) {
+		past_look(txn, rev);
+		if (!tree_node_get(txn, tree_lookup_path(txn, slice_str(path)), &a) ||
+		    !S_ISLNK(a.mode) || !is_rollout_target(tree_content(txn, a.ino)))
+			break;
+		past_look(txn, 0);
+		rev = a.rev - 1;
+	}
+	past_look(txn, 0);
+	return rev;
+}
+
+static int
+add_restored_path(struct compilation *c, const json_t *request, json_t *one, struct buf *paths)
+{
+	uint64_t rev = change_number(one, "to", change_number(request, "to", 0));
+	char path[LIMIT_PATH];
+	json_t *restored;
+	int err;
+
+	if (one != request && change_check_object(one, restored_path_keys, c->reply) != 0)
+		return -EINVAL;
+	err = get_reachable_path(c, one, path);
+	if (err != 0)
+		return err;
+	/* Even if the tree needs no change, the rollout's hosts would keep the new version. */
+	if (rollout_holds(c->txn, tree_lookup_path(c->txn, slice_str(path)))) {
+		json_set_path(c->reply, "path", slice_str(path));
+		return ctl_refuse_as(c->reply, REFUSAL_rollout_in_progress);
+	}
+	if (rev == 0)
+		rev = before_rollout_links(c->txn, path, previous_revision(c->txn, path));
+	if (rev == 0) {
+		json_set_path(c->reply, "path", slice_str(path));
+		return ctl_refuse(c->reply, -ENOENT,
+		    "no earlier version exists in the retained history");
+	}
+	if (c->base != CHANGE_ANY_REV)
+		restore_add(paths, c->base, slice_str(path));
+	restore_add(paths, rev, slice_str(path));
+	restored = json_pack("{s:I}", "to", (json_int_t)rev);
+	json_set_path(restored, "path", slice_str(path));
+	json_array_append_new(json_object_get(c->reply, "restored"), restored);
+	return buf_error(paths) != 0 ? -E2BIG : 0;
+}
+
+static int
+convert_to_items(struct compilation *c, uint32_t flags)
+{
+	struct buf paths = c->data;
+	struct command restore = {.kind = COMMAND_restore, .flags = flags,
+	    .data = buf_slice(&paths)};
+	const char *why = NULL;
+	int err;
+
+	principal_stamp(c->who, c->meta.level, &restore.stamp);
+	buf_init(&c->data, paths.max);
+	err = restore_as_items(c->txn, &restore, &c->data, &why);
+	buf_fini(&paths);
+	c->base = c->meta.rev;
+	return why != NULL ? ctl_refuse(c->reply, err, "%s", why) : err;
+}
+
+int
+change_compile_restore(struct compilation *c, json_t *request, bool as_items, uint32_t *flags)
+{
+	const json_t *list = json_object_get(request, "paths");
+	int err = 0;
+
+	if (json_array_size(list) > LIMIT_BATCHED)
+		return -E2BIG;
+	c->base = change_number(request, "if_rev", c->base);
+	if (c->base != CHANGE_ANY_REV && c->meta.level < LEVEL_RESTORE_EXPECT)
+		return ctl_refuse_as(c->reply, REFUSAL_upgrade_needed);
+	*flags |= (c->base != CHANGE_ANY_REV ? RESTORE_EXPECT : 0) |
+	    (change_flag(request, "shallow") ? RESTORE_ALONE : 0);
+	json_object_set_new(c->reply, "restored", json_array());
+	if (json_array_size(list) == 0)
+		err = add_restored_path(c, request, request, &c->data);
+	for (size_t i = 0; err == 0 && i < json_array_size(list); i++)
+		err = add_restored_path(c, request, json_array_get(list, i), &c->data);
+	if (err == 0 && as_items)
+		err = convert_to_items(c, *flags);
+	if (err != 0)
+		json_object_del(c->reply, "restored");
+	return err;
+}

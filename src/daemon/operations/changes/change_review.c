@@ -1,0 +1,203 @@
+/*
+ * change_review.c: shows change sets and proposals, and submits reviews.
+ */
+#include "config.h"
+
+#include <sys/stat.h>
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "base/json.h"
+#include "changes/items.h"
+#include "changes/rollout_option.h"
+#include "operations/changes/change.h"
+#include "ctl/ctl_internal.h"
+#include "past/evicted.h"
+#include "past/past.h"
+#include "status/proposal_json.h"
+#include "tree/approvers.h"
+#include "tree/rollouts.h"
+
+answer_fn answer_review;
+query_fn query_proposal, query_proposals;
+
+static const struct change_key review_keys[] = {{"id", KEY_NUMBER, 0}, {"verdict", KEY_STRING, 0},
+    {"message", KEY_STRING, 0}, {"all", KEY_FLAG, 0}, {0}};
+
+struct old_tree {
+	struct store_txn *txn;
+	const struct principal *who;
+	uint64_t rev;
+};
+
+static int
+read_old_path(const void *arg, const char *path, uint32_t *ret_mode, struct buf *ret)
+{
+	const struct old_tree *t = arg;
+	struct slice content = SLICE_EMPTY;
+	struct attr a;
+	int err;
+
+	if (t->rev != 0 &&
+	    (!past_has(t->txn, t->rev) || past_path_evicted(t->txn, t->rev, slice_str(path))))
+		return -ENODATA;
+	past_look(t->txn, t->rev);
+	err = tree_node_get(t->txn, tree_lookup_path(t->txn, slice_str(path)), &a) ? 0 : -ENOENT;
+	if (err == 0) {
+		*ret_mode = a.mode;
+		err = S_ISDIR(a.mode) ? 0 : past_content(t->txn, a.ino, &content);
+	}
+	past_look(t->txn, 0);
+	if (err != 0 || !sight_reads(t->who, t->txn, t->rev, a.ino))
+		return err != 0 ? err : -EACCES;
+	buf_raw(ret, content.ptr, content.len);
+	return buf_error(ret);
+}
+
+json_t *
+change_describe(struct store_txn *txn, const struct principal *who, uint64_t rev,
+    struct slice items)
+{
+	const struct old_tree tree = {txn, who, rev};
+
+	return items_describe(items, &(const struct items_origin){read_old_path, &tree});
+}
+
+static bool
+may_see_changes(struct store_txn *txn, const struct principal *who, const struct tree_proposal *p)
+{
+	const struct command review = {.kind = COMMAND_review, .expect = p->id};
+	const struct tree_user user = sight_user(who);
+
+	return (who->privileged || who->uid == p->person || tree_may_review(txn, p->dir, &user)) &&
+	    scope_covers_command(&who->scope, txn, &review);
+}
+
+static bool
+may_see_summary(struct store_txn *txn, const struct principal *who, const struct tree_proposal *p)
+{
+	return may_see_changes(txn, who, p) || sight_reads(who, txn, 0, p->dir);
+}
+
+int
+query_proposals(struct query *q, struct slice *ret_bytes)
+{
+	struct tree_proposal p = {0};
+	json_t *list;
+
+	if (change_check_keys(q->request, review_keys, q->reply) != 0)
+		return -EINVAL;
+	list = json_array();
+	while (tree_proposal_next(q->txn, p.id, &p)) {
+		if ((p.state == PROPOSAL_OPEN || change_flag(q->request, "all")) &&
+		    may_see_summary(q->txn, &q->caller, &p))
+			json_array_append_new(list, proposal_json(q->txn, &p));
+	}
+	json_object_set_new(q->reply, "proposals", list);
+	return 0;
+}
+
+int
+query_proposal(struct query *q, struct slice *ret_bytes)
+{
+	struct tree_proposal p;
+	struct command c;
+
+	if (change_check_keys(q->request, review_keys, q->reply) != 0)
+		return -EINVAL;
+	if (!tree_proposal_get(q->txn, change_number(q->request, "id", 0), &p))
+		return ctl_refuse(q->reply, -ENOENT,
+		    "no such proposal; run 'gov proposals' to list them");
+	if (!may_see_summary(q->txn, &q->caller, &p))
+		return -EACCES;
+	json_object_update_new(q->reply, proposal_json(q->txn, &p));
+	if (!may_see_changes(q->txn, &q->caller, &p) ||
+	    command_decode(tree_proposed(q->txn, p.id), &c) != 0)
+		return 0;
+	if (c.size != 0)
+		json_set_number(q->reply, c.flags & TRIAL_TEMPORARY ? "for_s" : "confirm_s",
+		    c.size);
+	json_object_set_new(q->reply, "rollout", rollout_plan_to_json(c.plan));
+	if (change_flag(q->request, "encoded")) { /* gov prints and merges the items itself */
+		json_set_bytes(q->reply, "items", c.data);
+		return 0;
+	}
+	json_object_set_new(q->reply, "changes", items_to_changes(c.data));
+	json_object_set_new(q->reply, "files", change_describe(q->txn, &q->caller,
+	    tree_proposal_is_stale(q->txn, &p) ? p.base : 0, c.data));
+	return 0;
+}
+
+/* A token for root must not be able to pose as a second person. */
+void
+change_set_person(const struct ctl_call *call, struct command *c, char name[LIMIT_USER + 1])
+{
+	const struct principal *who = &call->caller;
+
+	c->uid = who->uid;
+	snprintf(name, LIMIT_USER + 1, "%s", *who->account != '\0' ? who->account : who->user);
+	if (json_object_get(call->request, "token") == NULL) {
+		get_line(call->request, "by", name, LIMIT_USER + 1);
+		if (who->privileged)
+			c->uid = (uint32_t)change_number(call->request, "sudo_uid", who->uid);
+	}
+	if (*name == '\0')
+		snprintf(name, LIMIT_USER + 1, "%u", c->uid);
+	c->name = slice_str(name);
+}
+
+void
+change_tell_commit(const struct ctl_call *call, uint64_t rev, json_t *reply)
+{
+	struct store_txn *txn = store_begin(engine_store(call->ctl->engine), STORE_READ);
+	struct tree_rollout rollout;
+
+	json_set_number(reply, "rev", rev);
+	if (rev != 0 && tree_rollout_get(txn, rev, &rollout))
+		json_set_number(reply, "rollout", rev);
+	store_abort(txn);
+}
+
+static int
+finish_review(struct ctl_call *call, const struct outcome *outcome, json_t *reply)
+{
+	struct tree_proposal p;
+	struct store_txn *txn;
+
+	if (outcome->err != 0) {
+		change_tell_errors(outcome, reply);
+		return 0;
+	}
+	txn = store_begin(engine_store(call->ctl->engine), STORE_READ);
+	if (tree_proposal_get(txn, change_number(call->request, "id", 0), &p))
+		json_object_update_new(reply, proposal_json(txn, &p));
+	store_abort(txn);
+	if (outcome->rev != 0)
+		change_tell_commit(call, outcome->rev, reply);
+	return 0;
+}
+
+int
+answer_review(struct ctl_call *call, json_t *request, json_t *reply)
+{
+	struct command c = {.kind = COMMAND_review, .expect = change_number(request, "id", 0)};
+	char verdict[16], text[LIMIT_MESSAGE + 1], name[LIMIT_USER + 1];
+
+	if (change_check_request(request, review_keys, NULL, reply) != 0)
+		return -EINVAL;
+	get_line(request, "verdict", verdict, sizeof(verdict));
+	get_line(request, "message", text, sizeof(text));
+	c.flags = strcmp(verdict, "approve") == 0 ? REVIEW_APPROVE :
+	    strcmp(verdict, "reject") == 0 ? REVIEW_REJECT : 0;
+	if (c.flags == 0 && strcmp(verdict, "comment") != 0)
+		return ctl_refuse(reply, -EINVAL, "\"verdict\" must be approve, reject or comment");
+	if (c.flags != REVIEW_APPROVE && *text == '\0')
+		return ctl_refuse(reply, -EINVAL, "a comment or a rejection requires a message");
+	if (ctl_level(call->ctl) < LEVEL_RULES)
+		return ctl_refuse_as(reply, REFUSAL_upgrade_needed);
+	change_set_person(call, &c, name);
+	c.data = slice_str(text);
+	c.ino = ctl_new_inos(call->ctl, 2 * LIMIT_BATCHED);
+	return ctl_submit_then(call, &c, finish_review);
+}

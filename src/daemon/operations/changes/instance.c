@@ -1,0 +1,127 @@
+/*
+ * instance.c: the "instance" request, which disables or enables a service instance.
+ *
+ * It becomes a put or delete of the flag file, so permissions and rules apply as usual.
+ */
+#include "config.h"
+
+#include <stdlib.h>
+
+#include "base/json.h"
+#include "operations/changes/change.h"
+#include "operations/history/history.h"
+#include "status/registry.h"
+
+answer_fn answer_change, answer_instance;
+
+struct flag_request {
+	char dir[LIMIT_PATH + 1];
+	const char *name; /* after the end of dir */
+	char flag[LIMIT_NAME + 1];
+	int disables, forces;
+};
+
+static int
+parse_flag_request(json_t *request, json_t *reply, struct flag_request *f)
+{
+	const struct service_root *root;
+	char *slash;
+	size_t len;
+
+	if (json_unpack(request, "{s:b, s?b}", "disabled", &f->disables, "force", &f->forces) != 0)
+		return ctl_refuse(reply, -EINVAL, "disabled and force must be true or false");
+	if (!history_get_path(request, "path", f->dir, LIMIT_PATH, &len) || strlen(f->dir) != len ||
+	    (slash = strrchr(f->dir, '/')) == NULL)
+		return ctl_refuse(reply, -EINVAL, "path must name an instance's file");
+	*slash = '\0';
+	f->name = slash + 1;
+	root = service_root_of(f->dir);
+	if (root == NULL || !instance_name_valid(root, f->name))
+		return ctl_refuse(reply, -EINVAL, "not an instance; instances are the files below "
+		    "status and nacos/naming, except hidden files");
+	if (!instance_flag_name(root, f->name, f->flag))
+		return ctl_refuse(reply, -ENAMETOOLONG, "the instance's name is too long for a "
+		    "disabled flag; register it under a shorter name");
+	return 0;
+}
+
+/* 1: the flag has to change; 0: it is already as requested; or -errno. */
+static int
+flag_must_change(struct ctl_call *call, const struct flag_request *f)
+{
+	struct store_txn *txn = store_begin(engine_store(call->ctl->engine), STORE_READ);
+	struct registry *r = registry_open(call->ctl->source.monitor, txn, &call->caller);
+	struct instance i = {0};
+	struct tree_life life;
+	struct service s;
+	int result = registry_service(r, f->dir, &s);
+
+	if (result == 0 && !registry_find(r, &s, slice_str(f->name), &i))
+		result = -ENOENT;
+	if (result == -ENOENT && f->forces)
+		result = f->disables;
+	else if (result == 0 && f->disables) /* a flag that was made by hand may have a TTL */
+		result = i.flag.ino == 0 || tree_life_get(txn, i.flag.ino, &life);
+	else if (result == 0)
+		result = i.flag.ino != 0 ? 1 : i.state == INSTANCE_DISABLED ? -EBUSY : 0;
+	registry_close(r);
+	store_abort(txn);
+	return result;
+}
+
+static json_t *
+make_flag_put(const struct ctl_call *call)
+{
+	char name[LIMIT_USER + 1], *content;
+	struct command person = {0};
+	json_t *fields, *put;
+
+	change_set_person(call, &person, name);
+	fields = json_pack("{s:o, s:o}", "by", json_of_text(person.name),
+	    "why", json_of_text(slice_str(call->caller.message)));
+	content = json_dumps(fields, JSON_COMPACT);
+	put = json_pack("{s:s, s:s+, s:b, s:{s:s}}", "request", "put", "content", content, "\n",
+	    "parents", true, "attributes", "gov.lifetime", "forever");
+	free(content);
+	json_decref(fields);
+	return put;
+}
+
+static int
+change_instance_flag(struct ctl_call *call, json_t *request, json_t *reply)
+{
+	char path[LIMIT_SERVICE_PATH + LIMIT_NAME + 1];
+	struct flag_request f = {.name = ""};
+	json_t *change;
+	int result = parse_flag_request(request, reply, &f);
+
+	if (result == 0)
+		result = flag_must_change(call, &f);
+	if (result == -ENOENT)
+		return ctl_refuse(reply, result,
+		    "no such instance; 'gov services --all' lists them");
+	if (result == -EBUSY)
+		return ctl_refuse(reply, result, "the instance registered itself with "
+		    "\"enabled\":false; change that in its Nacos client");
+	if (result == 0)
+		json_set_number(reply, "rev", 0);
+	if (result <= 0)
+		return result;
+	change = f.disables ? make_flag_put(call) : json_pack("{s:s}", "request", "delete");
+	if (change == NULL)
+		return -ENOMEM;
+	(void)stpcpy(stpcpy(stpcpy(path, f.dir), "/"), f.flag);
+	json_set_path(change, "path", slice_str(path));
+	json_object_set_new(change, "propose", json_true());
+	result = answer_change(call, change, reply);
+	json_decref(change);
+	return result;
+}
+
+int
+answer_instance(struct ctl_call *call, json_t *request, json_t *reply)
+{
+	int err = ctl_barrier(call, change_instance_flag);
+
+	return err == -EROFS ? ctl_refuse_as(reply, REFUSAL_no_quorum) : err;
+}

@@ -1,0 +1,115 @@
+/*
+ * steer.c: freeze, thaw, break a lock, confirm a trial.  The machine decides who may.
+ *
+ * {"path":..., "by":..., "why":...}.  "by" is the client's word, since to look up a user may
+ * wait for a network: so of all but root the number is kept beside it.
+ */
+#include "config.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "ctl/ctl_internal.h"
+#include "operations/history/history.h"
+#include "tree/tree.h"
+
+static struct slice
+steered_by(const struct ctl_call *c, json_t *request, char ret[LIMIT_USER + 1])
+{
+	char uid[13] = "";
+
+	if (!c->caller.privileged)
+		snprintf(uid, sizeof(uid), "(%u)", (unsigned)c->caller.uid);
+	get_line(request, "by", ret, LIMIT_USER + 1 - (c->caller.privileged ? 0 : sizeof(uid)));
+	memcpy(ret + strlen(ret), uid, strlen(uid) + 1);
+	return slice_str(ret);
+}
+
+/* 0, or -errno. */
+static int
+find_steered(struct ctl_call *c, json_t *request, json_t *reply, struct command *ret)
+{
+	struct store_txn *txn;
+	struct tree_meta meta = {0};
+	char path[LIMIT_PATH];
+	struct slice name;
+	size_t len = 0;
+	uint64_t dir;
+	int err;
+
+	(void)history_get_path(request, "path", path, sizeof(path) - 1, &len);
+	if (len >= sizeof(path))
+		return -ENAMETOOLONG;
+	path[len] = '\0';
+	txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
+	(void)tree_meta_get(txn, &meta);
+	err = walk_to_name(&c->caller, txn, path, &dir, &name, &ret->node);
+	if (err == 0 && ret->kind == COMMAND_lock_break && ret->expect == 0)
+		ret->expect = tree_lock_token(txn, ret->node);
+	store_abort(txn);
+	if (meta.level < LEVEL_STEER)
+		return ctl_refuse_as(reply, REFUSAL_upgrade_needed);
+	return err != 0 ? err : ret->node == 0 ? -ENOENT : 0;
+}
+
+static int
+submit_steering(struct ctl_call *c, json_t *request, json_t *reply, enum command_kind kind,
+    const char *expect)
+{
+	json_int_t number = json_integer_value(json_object_get(request, expect));
+	struct command command = {.kind = kind, .expect = number > 0 ? (uint64_t)number : 0};
+	char by[LIMIT_USER + 1], why[LIMIT_FREEZE_WHY + 1];
+	int err = find_steered(c, request, reply, &command);
+
+	if (err != 0)
+		return err;
+	get_line(request, kind == COMMAND_thaw ? "message" : "why", why, sizeof(why));
+	command.stamp.author.user = steered_by(c, request, by);
+	if (kind == COMMAND_thaw)
+		command.stamp.author.message = slice_str(why);
+	else
+		command.data = slice_str(why);
+	return ctl_submit(c, &command);
+}
+
+/* With "until_ns", if it is to end by itself. */
+int
+answer_freeze(struct ctl_call *c, json_t *request, json_t *reply)
+{
+	return submit_steering(c, request, reply, COMMAND_freeze, "until_ns");
+}
+
+int
+answer_thaw(struct ctl_call *c, json_t *request, json_t *reply)
+{
+	return submit_steering(c, request, reply, COMMAND_thaw, "");
+}
+
+/* With the "token" of the holder that somebody has seen; else of who has it now. */
+int
+answer_break(struct ctl_call *c, json_t *request, json_t *reply)
+{
+	return submit_steering(c, request, reply, COMMAND_lock_break,
+	    json_object_get(request, "fencing_token") != NULL ? "fencing_token" : "token");
+}
+
+/* {"rev":..., "undo":..., "by":...} */
+int
+answer_confirm(struct ctl_call *c, json_t *request, json_t *reply)
+{
+	struct command command = {.kind = COMMAND_confirm,
+	    .expect = (uint64_t)json_integer_value(json_object_get(request, "rev")),
+	    .flags = json_is_true(json_object_get(request, "undo")) ? CONFIRM_NOT : 0};
+	struct store_txn *txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
+	struct tree_meta meta = {0};
+	char by[LIMIT_USER + 1], why[LIMIT_FREEZE_WHY + 1];
+
+	(void)tree_meta_get(txn, &meta);
+	store_abort(txn);
+	if (meta.level < LEVEL_TRIAL)
+		return ctl_refuse_as(reply, REFUSAL_upgrade_needed);
+	command.stamp.author.user = steered_by(c, request, by);
+	get_line(request, "message", why, sizeof(why));
+	command.stamp.author.message = slice_str(why);
+	return ctl_submit(c, &command);
+}

@@ -1,0 +1,172 @@
+/*
+ * list.c: the "list" request.
+ *
+ * Entries come depth first, in the byte order of their names.  The cursor of a page is the last
+ * path visited, so the daemon keeps no state between pages.  The cursor is relative to the listed
+ * directory, and hexadecimal because a name need not be UTF-8.
+ */
+#include "config.h"
+
+#include "operations/files/list.h"
+
+#include <sys/stat.h>
+
+#include "base/hex.h"
+#include "base/json.h"
+#include "past/evicted.h"
+#include "past/past.h"
+
+static bool
+next_name(const struct read_cursor *c, struct slice after, struct slice *ret)
+{
+	struct tree_name entry;
+
+	if (c->at != 0)
+		past_look(c->query->txn, c->at);
+	return tree_name_next(c->query->txn, c->node.ino, after, ret, &entry);
+}
+
+int
+list_check(struct read_cursor *c)
+{
+	if (!read_allowed(c))
+		return -EACCES;
+	return c->at != 0 && past_listing_evicted(c->query->txn, c->at, c->node.ino) ? -ENODATA : 0;
+}
+
+void
+list_mark(struct listing *l)
+{
+	const struct read_cursor *c = &l->cursor;
+
+	hex_print((const uint8_t *)c->path + l->top_len, c->path_len - l->top_len, l->next);
+}
+
+bool
+list_is_full(const struct listing *l)
+{
+	return json_array_size(l->entries) >= l->limit || l->cursor.reply_bytes >= LIMIT_LIST_BYTES;
+}
+
+static int
+add_entry(struct listing *l, bool has_node, int err)
+{
+	struct read_cursor *c = &l->cursor;
+	json_t *entry;
+
+	if (list_is_full(l))
+		return PAGE_FULL;
+	entry = json_object();
+	if (has_node && scope_covers(&c->query->caller.scope, read_path(c))) {
+		int missing = read_describe(c, entry);
+
+		err = missing != 0 ? missing : err;
+	} else {
+		json_set_path(entry, "path", read_path(c));
+		if (has_node)
+			json_set_text(entry, "type", node_type_name(c->node.mode));
+	}
+	if (err != 0)
+		json_set_text(entry, "refusal", refusal_info(refusal_of_errno(err))->code);
+	list_mark(l);
+	return json_array_append_new(l->entries, entry) == 0 ? 0 : -ENOMEM;
+}
+
+/* NOLINTBEGIN(misc-no-recursion): LIMIT_PATH bounds the depth, and the frames are small. */
+static int list_directory(struct listing *, struct slice after);
+
+/* resume: the entry was on an earlier page, which ended at that path below it; or NULL. */
+static int
+visit(struct listing *l, struct slice name, const struct slice *resume)
+{
+	struct read_cursor *c = &l->cursor;
+	int err = read_enter(c, name), status = 0;
+	bool has_node = err == 0, descends = has_node && l->recursive && S_ISDIR(c->node.mode);
+
+	if (err == -ENAMETOOLONG)
+		return err;
+	if (err == -ENOENT || !scope_leads_to(&c->query->caller.scope, read_path(c)))
+		return 0;
+	if (descends)
+		err = list_check(c);
+	if (resume == NULL)
+		status = l->visit(l, has_node, err);
+	if (status != 0 || !descends || err != 0)
+		return status;
+	return list_directory(l, resume != NULL ? *resume : SLICE_EMPTY);
+}
+
+static int
+list_directory(struct listing *l, struct slice after)
+{
+	struct read_cursor *c = &l->cursor;
+	const struct attr dir = c->node;
+	const size_t dir_len = c->path_len;
+	struct slice name = path_next(&after);
+	int status = name.len != 0 ? visit(l, name, &after) : 0;
+
+	while (status == 0) {
+		c->node = dir;
+		c->path_len = dir_len;
+		if (!next_name(c, name, &name))
+			break;
+		status = visit(l, name, NULL);
+	}
+	return status;
+}
+/* NOLINTEND(misc-no-recursion) */
+
+bool
+list_parse_after(const json_t *request, uint8_t ret[LIMIT_PATH], size_t *ret_len)
+{
+	const json_t *cursor = json_object_get(request, "after");
+
+	*ret_len = json_string_length(cursor) / 2;
+	return cursor == NULL || (json_is_string(cursor) && *ret_len <= LIMIT_PATH &&
+	    hex_parse(json_string_value(cursor), ret, *ret_len) == 0);
+}
+
+static bool
+parse_paging(const json_t *request, struct listing *l, uint8_t after[LIMIT_PATH], size_t *ret_len)
+{
+	const json_t *limit = json_object_get(request, "limit");
+	json_int_t n = limit != NULL ? json_integer_value(limit) : LIMIT_LIST_PAGE;
+
+	l->limit = n < LIMIT_LIST_PAGE ? (size_t)n : LIMIT_LIST_PAGE;
+	return n > 0 && get_flag(request, "recursive", &l->recursive) &&
+	    list_parse_after(request, after, ret_len);
+}
+
+int
+list_page(struct listing *l, struct query *q)
+{
+	uint8_t after[LIMIT_PATH];
+	size_t after_len;
+	int err;
+
+	if (!parse_paging(q->request, l, after, &after_len))
+		return ctl_refuse(q->reply, -EINVAL, "limit must be a positive integer, recursive "
+		    "true or false, and after the value of next in the previous reply");
+	err = read_begin(&l->cursor, q);
+	if (err != 0)
+		return err;
+	err = S_ISDIR(l->cursor.node.mode) ? list_check(&l->cursor) : -ENOTDIR;
+	if (err != 0)
+		return err == -ENODATA ? ctl_refuse(q->reply, err, PAST_EVICTED_TEXT) : err;
+	json_set_path(q->reply, "path", read_path(&l->cursor));
+	l->top_len = l->cursor.path_len;
+	l->entries = json_array();
+	err = list_directory(l, slice_of(after, after_len));
+	if (err >= 0)
+		json_object_set(q->reply, "entries", l->entries);
+	if (err == PAGE_FULL)
+		json_set_text(q->reply, "next", l->next);
+	json_decref(l->entries);
+	return err < 0 ? err : 0;
+}
+
+int
+query_list(struct query *q, struct slice *ret_bytes)
+{
+	return list_page(&(struct listing){.visit = add_entry}, q);
+}

@@ -1,0 +1,164 @@
+/*
+ * search.c: the "search" request.
+ *
+ * There is no index for writers to maintain.  A query thread scans the memory-mapped tree, one
+ * short read transaction per page.
+ */
+#include "config.h"
+
+#include <sys/stat.h>
+
+#include "base/clock.h"
+#include "base/container.h"
+#include "base/json.h"
+#include "base/limits_api.h"
+#include "operations/files/list.h"
+
+query_fn query_search;
+
+struct search {
+	struct listing listing;
+	char text[LIMIT_SEARCH_TEXT];
+	size_t text_len;
+	bool in_path, in_content, match_case;
+	struct buf folded;
+	uint64_t deadline_ns, n_scanned;
+};
+
+/* Folds only ASCII, so that offsets stay the same in any encoding.  Valid until the next call. */
+static struct slice
+fold_case(struct search *s, struct slice text)
+{
+	const uint8_t *from = text.ptr;
+	uint8_t *to;
+
+	if (s->match_case || text.len == 0)
+		return text;
+	s->folded.len = 0;
+	to = buf_grow(&s->folded, text.len);
+	for (size_t i = 0; to != NULL && i < text.len; i++)
+		to[i] = from[i] >= 'A' && from[i] <= 'Z' ? from[i] + ('a' - 'A') : from[i];
+	return buf_slice(&s->folded);
+}
+
+/* Moves *at to the next match. */
+static bool
+find_text(const struct search *s, struct slice folded, size_t *at)
+{
+	const char *base = folded.ptr;
+	const char *hit = *at >= folded.len ? NULL :
+	    memmem(base + *at, folded.len - *at, s->text, s->text_len);
+
+	if (hit != NULL)
+		*at = (size_t)(hit - base);
+	return hit != NULL;
+}
+
+/* The part of a line around the match at `at', cut between UTF-8 characters. */
+static struct slice
+excerpt(const uint8_t *line, size_t len, size_t at)
+{
+	const size_t context = (LIMIT_SEARCH_EXCERPT - LIMIT_SEARCH_TEXT) / 2;
+	size_t start = len > LIMIT_SEARCH_EXCERPT && at > context ? at - context : 0;
+	size_t end = len - start > LIMIT_SEARCH_EXCERPT ? start + LIMIT_SEARCH_EXCERPT : len;
+
+	while (start < at && (line[start] & 0xc0) == 0x80)
+		start++;
+	while (end > at && end < len && (line[end] & 0xc0) == 0x80)
+		end--;
+	return slice_of(line + start, end - start - (end > at && line[end - 1] == '\r'));
+}
+
+/* NULL: nothing matches, or the file is binary. */
+static json_t *
+matching_lines(struct search *s, struct slice content)
+{
+	const struct slice folded = fold_case(s, content);
+	const uint8_t *bytes = content.ptr;
+	size_t at = 0, start = 0;
+	json_t *lines;
+
+	if (!find_text(s, folded, &at) || memchr(bytes, '\0', content.len) != NULL)
+		return NULL;
+	lines = json_array();
+	for (int number = 1; json_array_size(lines) < LIMIT_SEARCH_LINES; number++) {
+		const uint8_t *newline = memchr(bytes + start, '\n', content.len - start);
+		size_t end = newline != NULL ? (size_t)(newline - bytes) : content.len;
+
+		if (at <= end) {
+			struct slice text = excerpt(bytes + start, end - start, at - start);
+
+			json_array_append_new(lines,
+			    json_pack("{s:i, s:o}", "line", number, "text", json_of_text(text)));
+			s->listing.cursor.reply_bytes += text.len;
+			at = end + 1;
+			if (!find_text(s, folded, &at))
+				break;
+		}
+		start = end + 1;
+	}
+	return lines;
+}
+
+static void
+search_node(struct search *s)
+{
+	struct read_cursor *c = &s->listing.cursor;
+	size_t at = 0;
+	bool path_matches = s->in_path && find_text(s, fold_case(s, read_path(c)), &at);
+	json_t *lines = NULL, *entry;
+	struct slice content;
+
+	s->n_scanned++;
+	if (s->in_content && S_ISREG(c->node.mode) && read_content(c, &content) == 0)
+		lines = matching_lines(s, content);
+	if (!path_matches && lines == NULL)
+		return;
+	entry = json_pack("{s:b, s:o}", "path_matches", path_matches, "matches",
+	    lines != NULL ? lines : json_array());
+	(void)read_describe(c, entry); /* only a link's target can be missing */
+	json_array_append_new(s->listing.entries, entry);
+}
+
+static int
+visit_for_search(struct listing *l, bool has_node, int err)
+{
+	struct search *s = container_of(l, struct search, listing);
+
+	if (has_node && scope_covers(&l->cursor.query->caller.scope, read_path(&l->cursor)))
+		search_node(s);
+	if (!list_is_full(l) && clock_now_ns() < s->deadline_ns)
+		return 0;
+	list_mark(l);
+	return PAGE_FULL;
+}
+
+int
+query_search(struct query *q, struct slice *ret_bytes)
+{
+	const json_t *text = json_object_get(q->request, "q");
+	const char *in = json_string_value(json_object_get(q->request, "in"));
+	const bool in_both = in == NULL || strcmp(in, "both") == 0;
+	struct search s = {
+	    .listing = {.visit = visit_for_search, .recursive = true},
+	    .text_len = json_string_length(text),
+	    .in_path = in_both || strcmp(in, "path") == 0,
+	    .in_content = in_both || strcmp(in, "content") == 0,
+	    .deadline_ns = clock_now_ns() + LIMIT_SEARCH_PAGE_MS * NS_PER_MS,
+	};
+	int err;
+
+	if (s.text_len == 0 || s.text_len > sizeof(s.text) || !(s.in_path || s.in_content) ||
+	    !get_flag(q->request, "match_case", &s.match_case))
+		return ctl_refuse(q->reply, -EINVAL, "\"q\" must have 1 to %d bytes, \"in\" must "
+		    "be path, content or both, and \"match_case\" true or false",
+		    LIMIT_SEARCH_TEXT);
+	buf_init(&s.folded, LIMIT_FILE_MAX);
+	(void)slice_copy(s.text, fold_case(&s, slice_of(json_string_value(text), s.text_len)));
+	err = list_page(&s.listing, q);
+	json_set_number(q->reply, "scanned", s.n_scanned);
+	if (err == 0)
+		err = buf_error(&s.folded);
+	buf_fini(&s.folded);
+	return err;
+}

@@ -1,0 +1,164 @@
+/*
+ * history_displaced.c: finds the files that a path led to through directories since replaced.
+ *
+ * The log of a path follows only the directories that are on that path now.  After a directory
+ * was deleted and created again, or exchanged with another one, .gov/rev still shows the old
+ * directory's files under the same path, so gov forget has to erase those too.
+ * Key journals hold old values as well, even of files that have no history.
+ */
+#include "config.h"
+
+#include <sys/param.h>
+#include <sys/stat.h>
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "operations/history/history.h"
+#include "past/follow.h"
+#include "past/past.h"
+#include "tree/key_journal.h"
+#include "tree/tree.h"
+
+struct displaced_search {
+	const struct principal *sight;
+	struct store_txn *txn;
+	uint64_t oldest; /* retained revision */
+	json_t *files;
+};
+
+/* A node, and the revisions during which it had the path that the search has taken. */
+struct tenure {
+	uint64_t node, since, until; /* until is exclusive; UINT64_MAX: it still has the path */
+	unsigned depth;
+};
+
+static int search_directory(const struct displaced_search *, const struct tenure *, struct slice);
+
+static int
+add_displaced(const struct displaced_search *s, uint64_t file)
+{
+	char id[17];
+
+	(void)snprintf(id, sizeof(id), "%016" PRIx64, file);
+	return json_object_set_new(s->files, id, json_true()) != 0 ? -ENOMEM : 0;
+}
+
+/* NOLINTBEGIN(misc-no-recursion): bounded by LIMIT_DEPTH */
+static int
+search_node(const struct displaced_search *s, const struct tenure *dir,
+    const struct past_name *entry, struct slice rest)
+{
+	struct tenure t = {entry->ino, MAX(dir->since, entry->since),
+	    MIN(dir->until, entry->until), dir->depth + 1};
+	struct slice ahead = rest;
+	struct attr a;
+	bool known;
+
+	if (t.since >= t.until || t.depth > LIMIT_DEPTH)
+		return 0;
+	/* If its attributes were evicted, the node may be either a file or a directory. */
+	known = past_node_get(s->txn, t.until == UINT64_MAX ? 0 : t.until - 1, t.node, &a);
+	if (t.until != UINT64_MAX && path_next(&ahead).len == 0 && !(known && S_ISDIR(a.mode)) &&
+	    add_displaced(s, t.node) != 0)
+		return -ENOMEM;
+	return known && !S_ISDIR(a.mode) ? 0 : search_directory(s, &t, rest);
+}
+
+static int
+search_entry(const struct displaced_search *s, const struct tenure *dir, struct slice name,
+    struct slice rest)
+{
+	struct past_name entry = {.until = dir->since};
+	struct tree_name now;
+	int err = 0;
+
+	while (err == 0 && entry.until < dir->until &&
+	    past_name_after(s->txn, dir->node, name, entry.until, &entry))
+		err = search_node(s, dir, &entry, rest);
+	if (err == 0 && tree_name_get(s->txn, dir->node, name, &now))
+		err = search_node(s, dir, &(struct past_name){now.ino, now.rev, UINT64_MAX}, rest);
+	return err;
+}
+
+static int
+search_directory(const struct displaced_search *s, const struct tenure *dir, struct slice rest)
+{
+	struct slice name = path_next(&rest), ahead = rest;
+	uint64_t rev = dir->until == UINT64_MAX ? 0 : dir->until - 1, ino;
+	int err = 0;
+
+	/* The check of the last directory covers the way to it. */
+	if (path_next(&ahead).len == 0 && !sight_reads(s->sight, s->txn, rev, dir->node))
+		return 0;
+	if (name.len > 0)
+		return name.len > LIMIT_NAME ? -ENAMETOOLONG : search_entry(s, dir, name, rest);
+	while (err == 0 && past_name_step(s->txn, s->oldest, dir->node, name, &name, &ino))
+		err = search_entry(s, dir, name, rest);
+	return err;
+}
+/* NOLINTEND(misc-no-recursion) */
+
+static bool
+may_know_row(const struct displaced_search *s, const struct space *space,
+    const struct key_undo *row, uint64_t file)
+{
+	struct key_access access;
+	struct reader r;
+
+	reader_init(&r, row->access);
+	key_access_get(&r, &access);
+	return space_scope_covers(space, &s->sight->scope, row->path) && (s->sight->privileged ||
+	    access.uid == s->sight->uid || sight_reads(s->sight, s->txn, 0, file));
+}
+
+/* `path' starts at the tree's root. */
+static int
+search_journal(const struct displaced_search *s, const struct space *space, struct slice path)
+{
+	struct slice key = path, name = path_next(&key), rest;
+	struct key_journal j;
+	struct key_undo row;
+	bool is_value = false;
+	int err = 0;
+
+	if ((name.len > 0 && space_of_path(name) != space) ||
+	    !tree_journal_get(s->txn, space->id, &j))
+		return 0;
+	rest = key = name.len > 0 ? space_key_path(space, path) : SLICE_EMPTY;
+	while (rest.len > 0)
+		is_value = slice_eq(path_next(&rest), slice_str(KEY_VALUE));
+	if (is_value)
+		key.len -= MIN(key.len, strlen("/" KEY_VALUE));
+	for (uint64_t n = j.first; err == 0 && tree_journal_row(s->txn, &j, n, &row); n++) {
+		bool is_meant = is_value ? slice_eq(row.path, key) : key_is_within(row.path, key);
+		uint64_t file = is_meant ? tree_journal_file(s->txn, &j, n) : 0;
+
+		if (file != 0 && may_know_row(s, space, &row, file))
+			err = add_displaced(s, file);
+	}
+	return err;
+}
+
+int
+history_displaced(struct query *q)
+{
+	struct displaced_search s = {&q->caller, q->txn, past_oldest(q->txn), json_object()};
+	const struct tenure root = {TREE_ROOT, s.oldest, UINT64_MAX, 0};
+	char path[LIMIT_PATH];
+	struct follow at;
+	size_t len = 0;
+	int err;
+
+	if (json_object_set_new(q->reply, "displaced", s.files) != 0)
+		return -ENOMEM;
+	if (!history_get_path(q->request, "path", path, sizeof(path), &len) && len != 0)
+		return -ENAMETOOLONG;
+	err = s.oldest == 0 ? 0 : search_directory(&s, &root, slice_of(path, len));
+	for (int i = 0; err == 0 && i < N_SPACES; i++)
+		err = search_journal(&s, &spaces[i], slice_of(path, len));
+	if (json_object_size(s.files) > 0 && !follow_path(q->txn, slice_of(path, len), &at))
+		json_object_set_new(q->reply, "no_log", json_true());
+	return err;
+}

@@ -1,0 +1,135 @@
+/*
+ * history_passing.c: what programs do on the way, when they save a file.
+ *
+ * They write another one and put it in its place, or move the old one aside and make a new
+ * one; editors note beside a file that they have it open.  Who asks what has happened means
+ * the file that was saved.
+ */
+#include "config.h"
+
+#include <sys/stat.h>
+
+#include "base/clock.h"
+#include "operations/history/history.h"
+#include "past/follow.h"
+#include "past/past.h"
+#include "past/record.h"
+#include "tree/tree.h"
+
+/* Can both revisions be steps of one thing that somebody has done?  His programs may be
+ * several, as in a script. */
+static bool
+is_moment(struct store_txn *txn, uint64_t from, uint64_t to)
+{
+	struct record a, b;
+
+	return record_get(txn, from, &a) && record_get(txn, to, &b) &&
+	    b.time_ns - a.time_ns <= LIMIT_SAVING_MS * NS_PER_MS && a.host == b.host &&
+	    a.uid == b.uid && slice_eq(a.user, b.user);
+}
+
+static bool
+find_name_at(struct store_txn *txn, const struct history_name *n, uint64_t rev,
+    struct tree_name *ret)
+{
+	bool found;
+
+	if (!past_has(txn, rev))
+		return false;
+	past_look(txn, rev);
+	found = tree_name_get(txn, n->dir, n->name, ret);
+	past_look(txn, 0);
+	return found;
+}
+
+/* Swap files and locks of editors: .f.swp, .#f, #f#. */
+static bool
+is_beside(struct slice name)
+{
+	const char *p = name.ptr;
+
+	if (name.len > 5 && *p == '.' && memmem(p + name.len - 5, 5, ".sw", 3) != NULL)
+		return true;
+	return name.len > 2 && ((p[0] == '.' && p[1] == '#') ||
+	    (p[0] == '#' && p[name.len - 1] == '#'));
+}
+
+/* The name was taken at that revision: is there another node at once, or soon? */
+static bool
+is_given_again(struct store_txn *txn, const struct history_name *n, uint64_t rev)
+{
+	struct past_name later;
+	struct tree_name now;
+
+	if (past_name_after(txn, n->dir, n->name, rev, &later))
+		return is_moment(txn, rev, later.since);
+	return tree_name_get(txn, n->dir, n->name, &now) && is_moment(txn, rev, now.rev);
+}
+
+/* It was given at that revision: had another node it a moment before? */
+static bool
+was_taken(struct store_txn *txn, const struct history_name *n, uint64_t rev)
+{
+	struct past_name last;
+
+	return past_name_before(txn, n->dir, n->name, rev, &last) &&
+	    is_moment(txn, last.until, rev);
+}
+
+/* A file is made, and then gets its mode and content: until then it is nothing.  Is it so
+ * after that revision, and `next` only the next step? */
+static bool
+is_unfinished(struct store_txn *txn, const struct tree_name *it, uint64_t rev, uint64_t next)
+{
+	struct attr a;
+	bool is_new;
+
+	if (next == 0 || !past_has(txn, it->rev - 1) || !is_moment(txn, it->rev, next))
+		return false;
+	past_look(txn, it->rev - 1);
+	is_new = !tree_node_get(txn, it->ino, &a);
+	past_look(txn, rev);
+	is_new = is_new && tree_node_get(txn, it->ino, &a) && S_ISREG(a.mode) && a.size == 0;
+	past_look(txn, 0);
+	return is_new;
+}
+
+bool
+history_is_passing(struct store_txn *txn, const struct history_name *n, bool is_asked)
+{
+	struct past_name later;
+	struct tree_name it;
+	uint64_t until = n->rev;
+
+	if (!find_name_at(txn, n, n->rev, &it)) {
+		if (!find_name_at(txn, n, n->rev - 1, &it) || is_given_again(txn, n, n->rev))
+			return true;
+	} else if (is_unfinished(txn, &it, n->rev,
+	    past_node_next(txn, it.ino, n->rev))) {
+		return true;
+	} else if (past_name_after(txn, n->dir, n->name, n->rev, &later)) {
+		until = later.until;
+	} else {
+		return !is_asked && is_beside(n->name);
+	}
+	return !is_asked && (is_beside(n->name) || (is_moment(txn, it.rev, until) &&
+	    !was_taken(txn, n, it.rev) && !is_given_again(txn, n, until)));
+}
+
+void
+history_settle(struct store_txn *txn, struct history_name *was)
+{
+	uint64_t rev = was->rev + 1;
+	struct past_name last;
+	struct tree_name it;
+
+	if (find_name_at(txn, was, was->rev, &it)) {
+		if (!is_unfinished(txn, &it, was->rev, rev))
+			return;
+		was->rev = it.rev - 1;
+	}
+	if (!find_name_at(txn, was, was->rev, &it) &&
+	    past_name_before(txn, was->dir, was->name, was->rev, &last) &&
+	    is_moment(txn, last.until, rev) && past_has(txn, last.until - 1))
+		was->rev = last.until - 1;
+}
