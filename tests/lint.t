@@ -3,8 +3,6 @@
 # shellcheck source=tests/lib.sh
 . "${GOV_SRC:-$(dirname "$0")/..}/tests/lib.sh"
 make_tmp
-[ "$(id -u)" = 0 ] || "$GOV_SRC/examples/deps" javascript &> /dev/null ||
-    skip_all "the JavaScript linters are missing; run 'sudo examples/deps javascript'"
 
 "$GOV_SRC/tests/lint" > "$tmp/findings" 2>&1
 status=$?
