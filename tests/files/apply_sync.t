@@ -52,6 +52,23 @@ ok "a git patch with every kind of change" apply - "$d" < <(git -C repo diff --c
 ok "gives the same files as git" equal
 ok "and the same mode" test ! -x "$d/run"
 
+mkdir template "$M/config/checked" && echo 'port=@PORT@' > template/a
+echo other > "$M/config/checked/b"
+checked() { gov apply "$@" template "$M/config/checked" > out 2> err; }
+fill='sed -i s/@PORT@/80/ a && chmod 750 a'
+checked -n --check "$fill"
+like "$(cat out)" '*+port=80*' "a dry run shows the edits of the --check command"
+ok "a --check command may edit the copy" checked --check "$fill && touch log && echo x > b"
+is "$(cat "$M/config/checked/a") $(stat -c %a "$M/config/checked/a")" 'port=80 750' \
+    "the checked content and mode are committed"
+is "$(ls -m "$M/config/checked") $(cat "$M/config/checked/b")" 'a, b other' \
+    "files outside the change are not"
+like "$(cat err)" '*config/checked/b: *not committed*' "a warning names the discarded edit"
+checked --check "$fill"
+like "$(cat out)" '*nothing to change' "a second run of the same command changes nothing"
+nok "a command that renames a file of the change fails" checked --check 'mv a c'
+is "$(cat "$M/config/checked/a")" port=80 "and the unchecked content is not committed"
+
 mkdir -p root/{zk,etcd} && echo 1 | tee root/zk/k > root/etcd/k
 before=$(rev 1)
 ok "the target can be the root" gov apply --delete --check 'test -f zk/k' root "$M" > out

@@ -182,6 +182,19 @@ is_as_in_base(const struct changeset *set, const struct staged_file *f, struct s
 	return same;
 }
 
+bool
+changeset_amend(struct changeset *set, struct staged_file *f, struct slice content)
+{
+	set->n_staged -= f->rewritten;
+	set->bytes -= f->content.len;
+	f->rewritten = false;
+	buf_reset(&f->content);
+	/* After a merge, the tree no longer has the content of the base. */
+	if (set->merged || !is_as_in_base(set, f, content))
+		changeset_rewrite(set, f, content);
+	return f->rewritten;
+}
+
 static void
 stage_meta(struct staged_file *f, const struct file_meta *source, enum stage_policy policy)
 {

@@ -54,6 +54,8 @@ int changeset_stage(struct changeset *, const char *path, const struct file_meta
     struct slice content, enum stage_policy);
 /* Replaces the content of a regular file that was staged before. */
 void changeset_rewrite(struct changeset *, struct staged_file *, struct slice content);
+/* Likewise, but drops the file from the change, and returns false, if the base has this content. */
+bool changeset_amend(struct changeset *, struct staged_file *, struct slice content);
 /* Looks up everything below the target, and sorts the files so that parents come first.  If the
  * target is the root, this and the next function cover only the staged top-level entries. */
 int changeset_load(struct changeset *);
@@ -74,6 +76,8 @@ struct working_copy {
 	const char *name;	  /* the last component of top */
 };
 int working_copy_create(struct changeset *, struct working_copy *ret);
+/* Stages what a --check command did to the content and mode of the source's files. */
+int working_copy_take_edits(struct changeset *, const struct working_copy *);
 void working_copy_remove(struct working_copy *);
 
 /* changeset_tar.c.  Sets *ret_is_tar to false, and stages nothing, if it is not a tar file. */

@@ -90,6 +90,8 @@ run_check_command(struct changeset *set, const char *command)
 	    (status = gov_run(S_ISDIR(set->top->now.mode) ? copy.top : copy.dir, argv)) != 0)
 		code = gov_fail("%s: nothing was changed: the --check command exited with status "
 		    "%d", set->target, status);
+	if (code == EXIT_OK)
+		code = working_copy_take_edits(set, &copy);
 	working_copy_remove(&copy);
 	return code;
 }
@@ -231,8 +233,8 @@ changeset_commit(struct changeset *set, const struct commit_options *options)
 	buf_init(&items, LIMIT_FILE_MAX);
 	for (int attempt = 1; code == EXIT_OK && again; attempt++) {
 		buf_reset(&items);
-		if ((code = changeset_encode(set, &items)) != EXIT_OK ||
-		    (code = run_check_command(set, options->check)) != EXIT_OK || options->dry_run)
+		if ((code = run_check_command(set, options->check)) != EXIT_OK ||
+		    (code = changeset_encode(set, &items)) != EXIT_OK || options->dry_run)
 			break;
 		reply = send_changes(set, options, buf_slice(&items), base);
 		again = gov_refusal(reply) == REFUSAL_conflict && attempt < ATTEMPTS_MAX;

@@ -167,6 +167,66 @@ working_copy_create(struct changeset *set, struct working_copy *ret)
 	return code;
 }
 
+/*
+ * Files that the source does not have are not part of the change, so a command's logs and caches
+ * stay out of the tree.  A file that was removed or renamed cannot be committed as it was checked.
+ */
+static int
+take_edit(struct changeset *set, struct staged_file *f, int dir, const char *name)
+{
+	struct buf before, after;
+	struct stat st = {0};
+	int err, code;
+	bool is_there, is_edited;
+
+	buf_init(&before, SIZE_MAX);
+	buf_init(&after, LIMIT_TREE_BYTES);
+	code = changeset_read(set, f, &before);
+	err = beneath_read(dir, name, &st, &after);
+	is_there = err == 0 && (st.st_mode & S_IFMT) == (f->now.mode & S_IFMT);
+	is_edited = !is_there || !slice_eq(buf_slice(&before), buf_slice(&after));
+	if (code != EXIT_OK)
+		goto out;
+	if (!f->wanted) {
+		if (is_edited)
+			gov_note("%s: the --check command changed this file, but the file is not in "
+			    "the source, so that edit is not committed", f->path);
+		goto out;
+	}
+	if (!is_there) {
+		code = changeset_fail(f->path, err == 0 || err == -ENOENT || err == -EINVAL ?
+		    "the --check command removed this file or changed its type" : strerror(-err));
+		goto out;
+	}
+	if (S_ISREG(st.st_mode))
+		f->now.mode = (f->now.mode & ~0777U) | (st.st_mode & 0777);
+	if (is_edited && !changeset_amend(set, f, buf_slice(&after)))
+		code = changeset_refuse_reverts(set);
+out:
+	buf_fini(&before);
+	buf_fini(&after);
+	return code;
+}
+
+int
+working_copy_take_edits(struct changeset *set, const struct working_copy *copy)
+{
+	int dir = open(copy->dir, O_PATH | O_DIRECTORY | O_CLOEXEC), code = EXIT_OK;
+	char name[LIMIT_PATH];
+
+	if (dir < 0)
+		return fail_source(copy->dir, -errno);
+	for (struct staged_file *f = set->files; code == EXIT_OK && f != NULL; f = f->hh.next) {
+		if (f->now.mode == 0 || S_ISDIR(f->now.mode))
+			continue;
+		code = changeset_join(copy->name, f->path + strlen(set->top->path), name);
+		if (code == EXIT_OK)
+			code = take_edit(set, f, dir, name);
+	}
+	close(dir);
+	return code;
+}
+
 static int
 unlock_directory(const char *path, const struct stat *st, int type, struct FTW *where)
 {
