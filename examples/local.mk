@@ -21,7 +21,9 @@ deb: dist
 	rm -rf deb
 	$(MKDIR_P) deb
 	tar -C deb -xf $(distdir).tar.xz
-	'$(abs_top_srcdir)/examples/debian/build' deb/$(distdir) $(VERSION)
+	'$(abs_top_srcdir)/examples/debian/build' deb/$(distdir) \
+	    "$$(cat deb/$(distdir)/.tarball-version)"
+	rm -f govfs_*.deb govfs-dbgsym_*.deb
 	cp deb/*.deb .
 .PHONY: deb
 CLEANFILES += *.deb

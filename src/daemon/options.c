@@ -17,6 +17,7 @@
 
 #include "attach/attach.h"
 #include "attach/mountpoint.h"
+#include "base/build_version.h"
 #include "base/identity.h"
 #include "base/log.h"
 #include "base/marks.h"
@@ -119,7 +120,7 @@ options_parse(int argc, char **argv, struct options *ret)
 		case 'h':
 			exit(usage(stdout));
 		case 'V':
-			puts("govfsd " PACKAGE_VERSION);
+			printf("govfsd %s\n", build_version);
 			exit(0);
 		default:
 			return usage(stderr);
@@ -539,11 +540,11 @@ host_session(const struct this_host *h, uv_loop_t *loop, struct engine *engine,
     struct carry *taken, struct session **ret)
 {
 	const struct conf_member *m = conf_member(&h->conf, engine_self(engine));
-	char address[CONF_ADDRESS_BYTES + 1];
+	char address[CONF_ADDRESS_BYTES + 1], version[BUILD_VERSION_BYTES];
 	const struct session_fact facts[] = {
 	    {"address", address},
 	    {"role", h->observes ? "observer\n" : "voter\n"},
-	    {"version", PACKAGE_VERSION "\n"},
+	    {"version", version},
 	    {"labels", h->conf.labels},
 	};
 	struct session_conf sc = {.loop = loop,
@@ -556,6 +557,7 @@ host_session(const struct this_host *h, uv_loop_t *loop, struct engine *engine,
 	    .taken = taken};
 
 	snprintf(address, sizeof address, "%s\n", m != NULL ? m->address : h->conf.listen);
+	snprintf(version, sizeof version, "%s\n", build_version);
 	sc.facts_differ = facts_differ(&sc);
 	return session_open(&sc, ret);
 }

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/build_version.h"
 #include "gov/command_line.h"
 #include "gov/files.h"
 #include "govaccounts/govaccounts.h"
@@ -130,7 +131,7 @@ dispatch(int argc, char **argv)
 	    strcmp(argv[1], "help") == 0)
 		return show_help(argv[2]);
 	if (strcmp(argv[1], "--version") == 0) {
-		puts(PACKAGE_STRING);
+		printf("govfs %s\n", build_version);
 		return EXIT_OK;
 	}
 	if (strcmp(argv[1], "--completion") == 0)

@@ -3,6 +3,7 @@
  */
 #include "config.h"
 
+#include "base/build_version.h"
 #include "base/clock.h"
 #include "status/monitor_internal.h"
 #include "tree/proposals.h"
@@ -69,7 +70,7 @@ labelled_print(const struct survey *s, struct buf *b)
 	const struct host_row *end = s->hosts + s->n_hosts;
 
 	metric_print_gauge(b, "build_info", "Always 1; the label is the version of govfsd");
-	buf_printf(b, "govfs_build_info{version=\"%s\"} 1\n", PACKAGE_VERSION);
+	buf_printf(b, "govfs_build_info{version=\"%s\"} 1\n", build_version);
 	print_tree_series(s->txn, b);
 	print_alarm_series(s->monitor->standing, b);
 	metric_print_gauge(b, "host_up", "1 if the labeled host is up, as seen from this host");

@@ -9,6 +9,7 @@
 #include <endian.h>
 #include <stdlib.h>
 
+#include "base/build_version.h"
 #include "base/json.h"
 #include "base/line.h"
 #include "base/reader.h"
@@ -131,7 +132,7 @@ span_encode_request(struct slice batch, size_t n_spans, const char *host, struct
 	struct reader r;
 
 	add_span_text(&attributes, "service.name", slice_str("govfs"));
-	add_span_text(&attributes, "service.version", slice_str(PACKAGE_VERSION));
+	add_span_text(&attributes, "service.version", slice_str(build_version));
 	add_span_text(&attributes, "service.instance.id", slice_str(host));
 	add_span_text(&attributes, "host.name", slice_str(host));
 	resource.attributes = attributes.list;

@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "apollo/apollo.h"
+#include "base/build_version.h"
 #include "base/inherit.h"
 #include "base/log.h"
 #include "base/privileges.h"
@@ -124,7 +125,10 @@ configure_doors(int argc, char **argv)
 	while ((c = getopt_long(argc, argv, "c:hV", options, NULL)) == 'c' || c == 's' || c == 'o')
 		*(c == 'c' ? &path : c == 's' ? &state : &only) = optarg;
 	if (c == 'h' || c == 'V') {
-		fputs(c == 'h' ? usage : "govfs-doors " PACKAGE_VERSION "\n", stdout);
+		if (c == 'h')
+			fputs(usage, stdout);
+		else
+			printf("govfs-doors %s\n", build_version);
 		exit(0);
 	}
 	if (c != -1 || optind != argc) {

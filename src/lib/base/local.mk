@@ -61,3 +61,17 @@ libcommon_a_SOURCES += \
 libcommon_a_SOURCES += src/lib/base/privileges.c src/lib/base/privileges.h
 libcommon_a_SOURCES += src/lib/base/limits_fetches.h src/lib/base/properties.c \
 	src/lib/base/properties.h
+
+# The generated file is rewritten only when the version changes, and nothing else depends on it.
+print_version = '$(abs_top_srcdir)/src/lib/base/build-version' '$(abs_top_srcdir)' $(VERSION)
+EXTRA_DIST += src/lib/base/build-version
+libcommon_a_SOURCES += src/lib/base/build_version.h
+nodist_libcommon_a_SOURCES = build_version.c
+CLEANFILES += build_version.c
+build_version.c: always
+	@version=$$($(print_version)) && { grep -qsF "\"$$version\"" $@ || printf '%s\n' \
+	    '#include "base/build_version.h"' "const char build_version[] = \"$$version\";" \
+	    '_Static_assert(sizeof build_version < BUILD_VERSION_BYTES, "version too long");' > $@; }
+dist-hook:
+	$(print_version) > $(distdir)/.tarball-version
+.PHONY: always
