@@ -710,7 +710,7 @@ paths:
   /services:
     get:
       summary: List services, or the instances of one service or of all
-      description: docs/service-discovery.md describes the fields.
+      description: govfs-control(7) describes the fields.
       parameters:
         - {name: name, in: query, schema: {type: string}}
         - {name: instances, in: query, schema: {type: boolean}}

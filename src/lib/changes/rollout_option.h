@@ -1,5 +1,5 @@
 /*
- * rollout_option.h: a rollout's plan as the JSON option of a change set; see docs/rollouts.md.
+ * rollout_option.h: a rollout's plan as the JSON option of a change set; see govfs-control(7).
  */
 #ifndef CHANGES_ROLLOUT_OPTION_H
 #define CHANGES_ROLLOUT_OPTION_H

@@ -1,5 +1,5 @@
 /*
- * rollouts.h: the control requests that list, show and steer rollouts; see docs/rollouts.md.
+ * rollouts.h: the control requests that list, show and steer rollouts; see govfs-control(7).
  */
 #ifndef CTL_ROLLOUTS_H
 #define CTL_ROLLOUTS_H
