@@ -54,7 +54,9 @@ is "$(json .error sync "$A/absent")" failed "once, even from a child process"
 is "$(gov cat --bogus --json 2> err | jq -r .error)" usage "a usage error prints JSON"
 is "$(flock "$A/locks/l" gov lock --json -n "$A/locks/l" true 2> err | jq -r .error)" conflict \
     "a held lock prints JSON"
-is "$(json .exit_code lock "$A/locks/l" sh -c 'exit 7')" 7 "lock reports the exit code"
+is "$(gov lock --json "$A/locks/l" echo own)" own "lock leaves standard output to its command"
+is "$(gov elect --json --mount "$A" e sh -c 'echo own; exit 7'; echo $?)" $'own\n7' \
+    "so does elect, even if the command fails"
 while read -ra words; do
 	is "$(json .ok "${words[@]}" < /dev/null)" true "${words[0]} reports success"
 done <<-EOF

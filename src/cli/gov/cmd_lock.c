@@ -302,10 +302,9 @@ run_locked(const struct target *t, const struct gov_args *args)
 	code = take_lock(t, args, &fd);
 	if (code != 0)
 		return code;
-	code = guard_run(t->path, fd, args->argv + 1, &steps);
-	if (args->json)
-		gov_print_json(json_pack("{s:b, s:i}", "ok", code == 0, "exit_code", code));
-	return code;
+	/* From here on, standard output belongs to the command, even if it fails. */
+	gov_json_note_printed();
+	return guard_run(t->path, fd, args->argv + 1, &steps);
 }
 
 static int
