@@ -105,6 +105,7 @@ struct commit_options {
 	bool temporary;	     /* --for rather than --confirm */
 	json_t *extra;	     /* more keys for the request; borrowed, or NULL */
 	json_t **ret_reply;  /* gets the reply of a successful commit; or NULL */
+	void (*before_send)(void); /* called when the change is about to be sent; or NULL */
 };
 #define CHANGESET_OPTION_CONFIRM \
 	{ 0, "confirm", "DURATION", "roll the change back unless 'gov confirm' is run within " \
@@ -129,7 +130,7 @@ int items_rebase(struct slice items, const struct tree_snapshot *from, uint64_t 
 /* cmd_apply.c: commits a file, a directory or standard input ("-") as the new target.  Prints
  * nothing on success; *ret_reply then has "rev", which is 0 if nothing differs. */
 int changeset_apply_source(const struct gov_args *, const char *target, const char *source,
-    json_t *extra /* takes */, json_t **ret_reply);
+    json_t *extra /* takes */, void (*before_send)(void), json_t **ret_reply);
 /* Fails if a staged file has its committed content while another version is being rolled out. */
 int changeset_refuse_reverts(struct changeset *);
 

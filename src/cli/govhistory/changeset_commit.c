@@ -218,6 +218,8 @@ send_changes(const struct changeset *set, const struct commit_options *options,
 		return json_pack("{s:b, s:i}", "ok", true, "rev", 0);
 	request = commit_request("apply", options);
 	json_set_number(request, "base", base);
+	if (options->before_send != NULL)
+		options->before_send();
 	return submit_items(&set->place, request, items);
 }
 

@@ -138,11 +138,12 @@ apply_source(const struct gov_args *args, const char *target, const struct apply
 
 int
 changeset_apply_source(const struct gov_args *args, const char *target, const char *source,
-    json_t *extra, json_t **ret_reply)
+    json_t *extra, void (*before_send)(void), json_t **ret_reply)
 {
 	int code = apply_source(args, target,
 	    &(const struct apply_source){.name = source, .strip = -1, .is_content = true},
-	    &(const struct commit_options){.quiet = true, .extra = extra, .ret_reply = ret_reply});
+	    &(const struct commit_options){.quiet = true, .extra = extra, .ret_reply = ret_reply,
+		.before_send = before_send});
 
 	json_decref(extra);
 	return code;

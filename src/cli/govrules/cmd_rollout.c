@@ -138,6 +138,11 @@ report_progress(const struct rollout_client *client, long long id)
 	if (strcmp(state, "no_checker") == 0)
 		gov_note("%s: %s; run 'gov rollout PATH' with --health-check CMD or --promote",
 		    client->path, gov_str(r, "text"));
+	else if (json_is_true(json_object_get(r, "open")) &&
+	    strcmp(gov_str(json_object_get(r, "plan"), "check"), ROLLOUT_PAUSE_CHECK) == 0 &&
+	    json_object_get(r, "checker") == NULL)
+		gov_note("%s: the rollout stays paused at this ring; run 'gov rollout PATH' to "
+		    "continue", client->path);
 	json_decref(r);
 	return code;
 }
@@ -153,7 +158,8 @@ start_rollout(const struct gov_args *args, const struct rollout_client *client)
 	if (options == NULL)
 		return EXIT_USAGE;
 	rollout_health_init(&health, client);
-	code = changeset_apply_source(args, client->path, args->argv[1], options, &reply);
+	code = changeset_apply_source(args, client->path, args->argv[1], options,
+	    args->value[OPT_DETACH] == NULL ? rollout_defer_signals : NULL, &reply);
 	id = gov_int(reply, "rollout");
 	json_decref(reply);
 	if (code == EXIT_PROPOSED && client->check != NULL)
@@ -170,15 +176,19 @@ start_rollout(const struct gov_args *args, const struct rollout_client *client)
 }
 
 static int
-resume_rollout(const struct rollout_client *client, const json_t *r)
+resume_rollout(struct rollout_client *client, const json_t *r)
 {
+	const char *stored = gov_str(json_object_get(r, "plan"), "check");
 	struct rollout_health health;
-	int code = rollout_require_check(client, gov_str(r, "by"),
-	    gov_str(json_object_get(r, "plan"), "check"));
+	int code;
 
+	if (client->check == NULL && strcmp(stored, ROLLOUT_PAUSE_CHECK) == 0)
+		client->check = ROLLOUT_PAUSE_CHECK;
+	code = rollout_require_check(client, gov_str(r, "by"), stored);
 	if (code != EXIT_OK)
 		return code;
 	rollout_health_init(&health, client);
+	rollout_defer_signals();
 	code = rollout_follow(&health, gov_int(r, "id"), (unsigned)gov_int(r, "ring_index"));
 	rollout_health_fini(&health);
 	return code;
@@ -275,7 +285,7 @@ show_rollouts(const struct rollout_client *client, bool all)
 }
 
 static int
-act_on_rollout(const struct gov_args *args, const struct rollout_client *client)
+act_on_rollout(const struct gov_args *args, struct rollout_client *client)
 {
 	json_t *reply = list_rollouts(client, false), *list = json_object_get(reply, "rollouts");
 	const json_t *r = json_array_get(list, 0);
@@ -333,6 +343,8 @@ rollout_run(const struct gov_args *args)
 	else
 		code = act_on_rollout(args, &client);
 	gov_place_fini(&client.place);
+	(void)fflush(stdout);
+	rollout_deliver_signals();
 	return code;
 }
 

@@ -6,6 +6,7 @@ libcli_a_SOURCES += \
 	src/cli/govrules/hosts.c \
 	src/cli/govrules/notes.c \
 	src/cli/govrules/rollout.h \
+	src/cli/govrules/rollout_cancel.c \
 	src/cli/govrules/rollout_follow.c \
 	src/cli/govrules/rollout_health.c \
 	src/cli/govrules/rollout_legacy.c \

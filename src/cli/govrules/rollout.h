@@ -38,10 +38,18 @@ void rollout_health_check(struct rollout_health *); /* starts the check */
 enum health_news rollout_health_poll(struct rollout_health *);
 uint64_t rollout_check_interval_ns(uint64_t wait_s);
 
+/* rollout_cancel.c: SIGINT and SIGTERM pause the rollout before they end the process. */
+void rollout_defer_signals(void);
+bool rollout_is_cancelled(void); /* is a deferred signal pending? */
+void rollout_pause(const struct rollout_client *, long long id); /* prints what happens next */
+void rollout_deliver_signals(void); /* a pending signal ends the process */
+
 /* rollout_follow.c */
+/* Repeats the request while govfsd restarts or has no quorum.  NULL: govfsd has not answered. */
+json_t *rollout_ask(const struct rollout_client *, json_t *request /* takes */);
 /* The rollout, without its diff.  Waits out a restart of govfsd.  NULL: the error is printed. */
 json_t *rollout_fetch(const struct rollout_client *, long long id, bool with_hosts);
-/* Reports progress and watches the rollout's health until it ends. */
+/* Reports progress and watches the rollout's health until it ends or is cancelled. */
 int rollout_follow(struct rollout_health *, long long id, unsigned first_ring);
 /* A stored health check is never run, since any writer of the files could have root run it. */
 int rollout_require_check(const struct rollout_client *, const char *by, const char *stored);

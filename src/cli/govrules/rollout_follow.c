@@ -14,6 +14,8 @@
 
 enum {
 	PATIENCE_S = 60, /* with a daemon that is down or has no quorum */
+	CANCELLED_PATIENCE_S = 5,
+	ORPHAN_S = 2, /* for govfsd to notice that the previous checker has exited */
 	RENEW_S = LIMIT_ROLLOUT_LEASE_S / 4,
 };
 
@@ -35,22 +37,35 @@ refusal_in(const json_t *reply)
 	return reply == NULL ? REFUSAL_restarting : gov_refusal(reply);
 }
 
-/* Only for requests that are safe to repeat.  NULL: govfsd has not answered. */
-static json_t *
-ask_patiently(const struct rollout_client *client, json_t *request /* takes */)
+static uint64_t
+patience_s(enum refusal refusal)
 {
-	const uint64_t until_ns = clock_now_ns() + PATIENCE_S * NS_PER_S;
+	switch (refusal) {
+	case REFUSAL_restarting:
+	case REFUSAL_no_quorum:
+	case REFUSAL_try_again:
+	case REFUSAL_outcome_unknown:
+		return rollout_is_cancelled() ? CANCELLED_PATIENCE_S : PATIENCE_S;
+	case REFUSAL_checker_running:
+		return ORPHAN_S;
+	default:
+		return 0;
+	}
+}
+
+/* Only for requests that are safe to repeat. */
+json_t *
+rollout_ask(const struct rollout_client *client, json_t *request /* takes */)
+{
+	const uint64_t began_ns = clock_now_ns();
 
 	for (;;) {
 		json_t *reply = NULL;
 		int fd = gov_open(&client->place, json_deep_copy(request), &reply);
-		enum refusal refusal = refusal_in(reply);
 
 		if (fd >= 0)
 			close(fd);
-		if (clock_now_ns() >= until_ns || (refusal != REFUSAL_restarting &&
-		    refusal != REFUSAL_no_quorum && refusal != REFUSAL_try_again &&
-		    refusal != REFUSAL_outcome_unknown)) {
+		if (clock_now_ns() - began_ns >= patience_s(refusal_in(reply)) * NS_PER_S) {
 			json_decref(request);
 			return reply;
 		}
@@ -76,7 +91,7 @@ send_report(const struct follower *f, json_t *request /* takes */)
 	int code = EXIT_OK;
 
 	json_set_number(request, "id", (uint64_t)f->id);
-	reply = ask_patiently(f->client, request);
+	reply = rollout_ask(f->client, request);
 	if (refusal_in(reply) != REFUSAL_NONE && refusal_in(reply) != REFUSAL_no_rollout)
 		code = fail_following(f->client, reply);
 	json_decref(reply);
@@ -86,7 +101,7 @@ send_report(const struct follower *f, json_t *request /* takes */)
 json_t *
 rollout_fetch(const struct rollout_client *client, long long id, bool with_hosts)
 {
-	json_t *reply = ask_patiently(client, json_pack("{s:s, s:I, s:b, s:b}", "request",
+	json_t *reply = rollout_ask(client, json_pack("{s:s, s:I, s:b, s:b}", "request",
 	    "rollout", "id", (json_int_t)id, "hosts", with_hosts, "diff", false));
 
 	if (refusal_in(reply) == REFUSAL_NONE)
@@ -100,6 +115,12 @@ static bool
 is_in_state(const json_t *rollout, const char *state)
 {
 	return strcmp(gov_str(rollout, "state"), state) == 0;
+}
+
+static bool
+is_open(const json_t *rollout)
+{
+	return json_is_true(json_object_get(rollout, "open"));
 }
 
 static void
@@ -118,6 +139,15 @@ rings_deployed(const json_t *rollout)
 	    !(is_in_state(rollout, "deploying") || is_in_state(rollout, "no_host"));
 }
 
+/* A rollout that was cancelled is still paused for a moment after it is continued. */
+static bool
+needs_attention(const json_t *rollout)
+{
+	if (is_in_state(rollout, "paused"))
+		return json_is_true(json_object_get(json_object_get(rollout, "plan"), "manual"));
+	return is_in_state(rollout, "no_host") || is_in_state(rollout, "blocked");
+}
+
 static int
 look_at_rollout(struct follower *f)
 {
@@ -134,8 +164,7 @@ look_at_rollout(struct follower *f)
 		rollout_print_ring_of(f->client, now, f->n_announced++);
 		schedule_check(f);
 	}
-	if (!is_in_state(now, gov_str(before, "state")) && (is_in_state(now, "paused") ||
-	    is_in_state(now, "no_host") || is_in_state(now, "blocked")))
+	if (!is_in_state(now, gov_str(before, "state")) && needs_attention(now))
 		gov_note("%s: ring %s: %s", f->client->path, gov_str(now, "ring"),
 		    gov_str(now, "text"));
 	json_decref(before);
@@ -182,6 +211,8 @@ watch_health(struct follower *f)
 	if (news == HEALTH_FAILED)
 		return send_report(f, json_pack("{s:s, s:s, s:o}", "request", "rollout-abort",
 		    "cause", f->health->cause, "detail", json_of_text(slice_str(f->health->why))));
+	if (rollout_is_cancelled())
+		return EXIT_OK;
 	if (news == HEALTH_PASSED && f->verdict_on >= 0)
 		return report_check(f, f->verdict_on);
 	if (f->client->check != NULL && clock_now_ns() >= f->renew_ns)
@@ -209,9 +240,11 @@ rollout_follow(struct rollout_health *health, long long id, unsigned first_ring)
 	int code = f.client->check != NULL ? report_check(&f, -1) : EXIT_OK;
 
 	while (code == EXIT_OK && (code = look_at_rollout(&f)) == EXIT_OK &&
-	    json_is_true(json_object_get(f.rollout, "open")))
+	    is_open(f.rollout) && !rollout_is_cancelled())
 		code = watch_health(&f);
-	if (code == EXIT_OK)
+	if (rollout_is_cancelled() && (f.rollout == NULL || is_open(f.rollout)))
+		rollout_pause(f.client, id);
+	else if (code == EXIT_OK)
 		code = report_outcome(&f);
 	if (health->cause != NULL && !is_in_state(f.rollout, "rolled_back"))
 		gov_note("%s: %s, but the change was not rolled back; run 'gov %s PATH'",

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "changes/rollout_option.h"
 #include "changes/unified.h"
 #include "command/rollout_plan.h"
 #include "govrules/rollout.h"
@@ -121,7 +122,8 @@ rollout_print_details(const json_t *r)
 	    json_is_true(json_object_get(plan, "manual")) ? "manual" : "automatic");
 	if (*gov_str(r, "message") != '\0')
 		gov_print("message: %s", gov_str(r, "message"));
-	if (*gov_str(plan, "check") != '\0')
+	if (*gov_str(plan, "check") != '\0' &&
+	    strcmp(gov_str(plan, "check"), ROLLOUT_PAUSE_CHECK) != 0)
 		gov_print("health check: %s", gov_str(plan, "check"));
 	if (checker != NULL)
 		gov_print("checked by: PID %lld on %s", gov_int(checker, "pid"),

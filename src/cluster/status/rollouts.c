@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/line.h"
+#include "changes/rollout_option.h"
 #include "status/monitor_internal.h"
 
 enum { PHRASE_SIZE = LIMIT_ROLLOUT_DETAIL + 200, PATH_SHOWN = 160, RING_SHOWN = 64 };
@@ -29,12 +30,6 @@ static const struct {
 };
 
 const char *
-rollout_state_name(enum rollout_state state)
-{
-	return states[state].name;
-}
-
-const char *
 rollout_cause_name(enum rollout_cause cause)
 {
 	static const char *const names[] = {"", [ROLLOUT_ABORTED] = "aborted",
@@ -52,12 +47,27 @@ obstacle_text(int error)
 	return error == ESTALE ? "a file has expired, or its lock is not held" : strerror(error);
 }
 
+static bool
+is_cancelled(const struct tree_rollout *r)
+{
+	return r->state == ROLLOUT_NO_CHECKER && strcmp(r->plan.check, ROLLOUT_PAUSE_CHECK) == 0;
+}
+
+bool
+rollout_is_paused(const struct tree_rollout *r)
+{
+	return r->state == ROLLOUT_PAUSED || is_cancelled(r);
+}
+
 static void
 print_phrase(const struct tree_rollout *r, char ret[PHRASE_SIZE])
 {
 	if (r->state == ROLLOUT_BLOCKED)
 		snprintf(ret, PHRASE_SIZE, "%s: %s", states[r->state].text,
 		    obstacle_text((int)r->error));
+	else if (is_cancelled(r))
+		snprintf(ret, PHRASE_SIZE, "paused, because 'gov rollout' was cancelled; run 'gov "
+		    "rollout PATH' to continue");
 	else if (r->state != ROLLOUT_ROLLED_BACK)
 		snprintf(ret, PHRASE_SIZE, "%s", states[r->state].text);
 	else if (r->cause == ROLLOUT_HOST_LOST)
@@ -95,14 +105,15 @@ rollout_is_stalled(const struct tree_rollout *r, uint64_t time_ns)
 {
 	if (r->state == ROLLOUT_DEPLOYING)
 		return time_ns > r->changed_ns + LIMIT_ROLLOUT_DEPLOY_S * NS_PER_S;
-	return r->state == ROLLOUT_NO_HOST || r->state == ROLLOUT_NO_CHECKER ||
-	    r->state == ROLLOUT_BLOCKED;
+	return r->state == ROLLOUT_NO_HOST || r->state == ROLLOUT_BLOCKED ||
+	    (r->state == ROLLOUT_NO_CHECKER && !is_cancelled(r));
 }
 
 json_t *
 rollout_summary(struct store_txn *txn, const struct tree_rollout *r, uint64_t time_ns)
 {
-	json_t *o = json_pack("{s:s, s:b, s:b, s:o}", "state", rollout_state_name(r->state), "open",
+	json_t *o = json_pack("{s:s, s:b, s:b, s:o}", "state",
+	    states[rollout_is_paused(r) ? ROLLOUT_PAUSED : r->state].name, "open",
 	    rollout_is_open(r), "stalled", rollout_is_stalled(r, time_ns), "ring",
 	    json_of_text(rollout_ring(&r->plan, r->ring)));
 	char phrase[PHRASE_SIZE];

@@ -11,7 +11,7 @@
 
 struct survey;
 
-const char *rollout_state_name(enum rollout_state);
+bool rollout_is_paused(const struct tree_rollout *); /* also by a cancelled gov rollout */
 const char *rollout_cause_name(enum rollout_cause);
 /* One sentence.  It names a file only if every user may read that file. */
 void rollout_describe(struct store_txn *, const struct tree_rollout *, char *ret, size_t size);

@@ -80,7 +80,7 @@ rollout_subject(struct store_txn *txn, const struct tree_rollout *r, uint64_t ti
 {
 	*ret = (struct subject){.state = (uint64_t)r->ring << 8 | r->state,
 	    .level = r->state == ROLLOUT_ROLLED_BACK ? "warning" : "ok",
-	    .event = r->state == ROLLOUT_PAUSED ? "rollout-paused" :
+	    .event = rollout_is_paused(r) ? "rollout-paused" :
 		r->state == ROLLOUT_FINISHED ? "rollout-finished" :
 		r->state == ROLLOUT_ROLLED_BACK ? "rollout-rolled-back" : NULL};
 	snprintf(ret->name, sizeof(ret->name), SUBJECT_ROLLOUT "%" PRIu64, r->id);
