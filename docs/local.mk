@@ -4,7 +4,7 @@ dist_guides_DATA = $(patsubst $(srcdir)/%,%,$(wildcard $(srcdir)/docs/*.md))
 
 # Install the files that the guides link to, at the same relative paths.
 nobase_dist_doc_DATA = README.md CONTRIBUTING LICENSE man/page.png \
-	examples/audit-syslog.service examples/dnsmasq.conf
+	examples/README.md examples/audit-syslog.service examples/dnsmasq.conf
 recipesdir = $(docdir)/examples
 recipes_SCRIPTS = $(addprefix examples/,audit-git audit-syslog barrier cluster cron-once \
 	elect-primary feature-flag hosts-with instances mailbox queue register-by-descriptor \

@@ -35,7 +35,7 @@ def broken_mentions(source):
 
 
 def main():
-    pages = [Path("README.md"), *Path("docs").glob("*.md")]
+    pages = [Path("README.md"), Path("examples/README.md"), *Path("docs").glob("*.md")]
     others = [Path("CONTRIBUTING"), Path("src/README"), *Path("man").glob("*.in"),
               *Path("src").rglob("*.[ch]")]
     broken = [f"{page}: {link}" for page in pages for link in broken_links(page)]

@@ -105,6 +105,11 @@ is "$(grep -A1000 '^.Sh DESCRIPTION' man/govfs.7.in | grep '^.Sh' | sed -n 2p)" 
 ok 'the README names the two commands' \
     grep -q 'examples/quickstart' README
 ok 'the README names tests/run' grep -q 'tests/run' README
+for e in examples/*; do
+	e=${e#examples/}
+	case $e in README.md | local.mk) continue ;; esac
+	ok "the index of examples lists $e" grep -qE "[[\`]$e/?[]\`]" examples/README.md
+done
 for e in audit-git audit-syslog cron-once elect-primary hosts-with mailbox register-by-descriptor \
     registry-conformance.sh worker-id dnsmasq.conf feature-flag reload-on-change scrape-me \
     secret-for barrier queue; do
