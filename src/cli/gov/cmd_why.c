@@ -204,7 +204,7 @@ tell_refusal(const char *path, const char *what)
 		return NULL;
 	g = getgrgid(st.st_gid);
 	return json_sprintf("%s belongs to %s and group %s, with mode %04o: "
-	    "%s may not %s", path, user_name(st.st_uid, owner),
+	    "the user %s may not %s", path, user_name(st.st_uid, owner),
 	    name_or(g != NULL ? g->gr_name : NULL, st.st_gid, group),
 	    st.st_mode & 07777, user_name(geteuid(), caller), what);
 }

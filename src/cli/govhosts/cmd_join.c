@@ -198,6 +198,6 @@ join_run(const struct gov_args *args)
 		print_joined_json(joined.name, joined.address, joined.id, joined.state, true);
 	else
 		printf("host %s has joined the cluster with address %s%s\n", joined.name,
-		    joined.address, runs ? ", and mounted" : "; start govfsd");
+		    joined.address, runs ? "; the tree is mounted" : "; start govfsd");
 	return EXIT_OK;
 }
