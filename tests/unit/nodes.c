@@ -375,6 +375,55 @@ test_time(void)
 	end();
 }
 
+static int
+set_member(uint64_t id, const char *name, uint32_t flags)
+{
+	static const char key[32];
+
+	return apply(&(struct command){.kind = COMMAND_member, .node = id, .flags = flags,
+	    .name = slice_str(name), .data = slice_of(key, sizeof(key)), .stamp.privileged = true});
+}
+
+static int
+set_level(uint32_t level)
+{
+	return apply(&(struct command){.kind = COMMAND_level, .size = level,
+	    .stamp.privileged = true});
+}
+
+static bool
+exists(const char *path)
+{
+	return tree_lookup_path(txn, slice_str(path)) != 0;
+}
+
+static void
+test_membership(void)
+{
+	begin();
+	assert(set_level(LEVEL_MEMBERSHIP - 1) == 0);
+	assert(set_member(1, "a", 0) == 0 && open_as("a", 100) == 0);
+	assert(set_member(2, "b", 0) == 0 && open_as("b", 200) == 0);
+	assert(set_member(3, "c", 0) == 0 && open_as("c", 300) == 0);
+	assert(set_member(2, "b", MEMBER_GONE) == 0);
+	ok(exists("nodes/b/state"), "at level 9, a removed host keeps its directory");
+	assert(set_level(LEVEL_MEMBERSHIP) == 0);
+	ok(!exists("nodes/b") && exists("nodes/c"), "raising the level deletes that directory");
+
+	assert(set_member(3, "c", MEMBER_GONE) == 0);
+	ok(!exists("nodes/c"), "a removal deletes the directory");
+	assert(open_as("c", 301) == 0);
+	ok(!exists("nodes/c"), "a delayed session does not create it again");
+	assert(set_member(4, "c", 0) == 0 && open_as("c", 400) == 0);
+	assert(leader(COMMAND_session_expire, 301) == 0);
+	ok(strcmp(text("nodes/c/state"), "online\n") == 0,
+	    "a replacement is online, although the old session ends after it has joined");
+
+	assert(open_as("d", 401) == 0 && set_member(4, "d", 0) == 0);
+	ok(!exists("nodes/c") && exists("nodes/d/state"), "a renamed host has one directory");
+	end();
+}
+
 int
 main(void)
 {
@@ -383,5 +432,6 @@ main(void)
 	test_obstacles();
 	test_limits();
 	test_time();
+	test_membership();
 	return done_testing();
 }

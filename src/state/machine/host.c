@@ -5,6 +5,9 @@
  * session tells the facts of its host, whatever happens to it the state.  The
  * quotas don't count here: a full tree must not hide that a host is lost.  What
  * an operator has put in the way is left alone, and hinders no session.
+ *
+ * From LEVEL_MEMBERSHIP on, only members have a directory.  Rings, steps and scripts
+ * can therefore take nodes/ as the list of hosts.
  */
 #include "config.h"
 
@@ -14,10 +17,17 @@
 #include <stdio.h>
 
 #include "base/hex.h"
+#include "machine/life.h"
 #include "machine/step.h"
 
 /* Roomier than any time: the compiler knows no year's bound. */
 enum { ID_DIGITS = 16, TIME_TEXT = 72 };
+
+/* The files that govfs writes, in the order of deletion.  Others belong to an operator. */
+static const char *const status_files[] = {
+	"state", "since", "id", "address", "role", "version", "labels",
+};
+enum { N_STATUS_FILES = sizeof(status_files) / sizeof(*status_files) };
 
 /* A host's directory, and the numbers for what is made in it. */
 struct host_dir {
@@ -31,6 +41,9 @@ static const char *host_obstacle(struct machine_step *, const struct tree_sessio
 static const char *no_file(struct machine_step *, uint64_t dir, struct slice name);
 static bool find_host_dir(struct machine_step *, const char *name, struct attr *ret);
 static uint64_t owner_of(struct machine_step *, uint64_t dir);
+static bool is_removed(struct machine_step *, uint64_t host);
+static bool is_stale(struct machine_step *, uint64_t dir, const char *name);
+static void remove_name(struct machine_step *, uint64_t dir, const char *name);
 static void enter_dir(struct host_dir *, struct slice name);
 static void write_fact(struct host_dir *, struct slice name, struct slice text);
 static void update_file(struct machine_step *, uint64_t dir, const char *name,
@@ -49,6 +62,8 @@ host_begin(struct machine_step *s, const struct tree_session *session)
 
 	if (s->c->data.len == 0)
 		return; /* of a proposer without a tree to tell it in */
+	if (is_removed(s, session->host))
+		return; /* the command was delayed until after the removal */
 	s->out->reason = host_obstacle(s, session);
 	if (s->out->reason != NULL) {
 		host_state(s, session, "online\n"); /* if it can be told */
@@ -113,7 +128,65 @@ host_state(struct machine_step *s, const struct tree_session *session,
 	s->aside = false;
 }
 
+bool
+host_prune(struct machine_step *s, const char *name)
+{
+	struct attr dir;
+
+	if (!step_level(s, LEVEL_MEMBERSHIP) || !find_host_dir(s, name, &dir) ||
+	    !is_stale(s, dir.ino, name))
+		return false;
+	s->aside = true;
+	for (size_t i = 0; i < N_STATUS_FILES; i++)
+		remove_name(s, dir.ino, status_files[i]);
+	remove_name(s, tree_parent(s->txn, dir.ino), name);
+	s->aside = false;
+	return true;
+}
+
+void
+host_prune_all(struct machine_step *s)
+{
+	const uint64_t nodes = tree_name_ino(s->txn, TREE_ROOT, slice_str("nodes"));
+	unsigned n_left = LIMIT_BATCHED / (N_STATUS_FILES + 1);
+	char name[LIMIT_NAME + 1] = "";
+	struct tree_name entry;
+	struct slice next;
+
+	while (n_left > 0 && tree_name_next(s->txn, nodes, slice_str(name), &next, &entry)) {
+		dir_set_name(name, next);
+		n_left -= host_prune(s, name);
+	}
+}
+
 /* ---- what is there ---- */
+
+/* A restored tree has no members until its first host has registered. */
+static bool
+is_removed(struct machine_step *s, uint64_t host)
+{
+	struct tree_member m;
+	uint64_t first;
+
+	return step_level(s, LEVEL_MEMBERSHIP) && !tree_member_get(s->txn, host, &m) &&
+	    tree_member_next(s->txn, 0, &first, &m);
+}
+
+/* A renamed host publishes its new directory before the membership has the new name. */
+static bool
+is_stale(struct machine_step *s, uint64_t dir, const char *name)
+{
+	struct slice state = tree_content(s->txn, tree_name_ino(s->txn, dir, slice_str("state")));
+	const bool has_session = slice_begins(state, "online") || slice_begins(state, "suspended");
+	const uint64_t owner = owner_of(s, dir);
+	struct tree_member m;
+
+	if (owner == 0)
+		return false;
+	if (!tree_member_get(s->txn, owner, &m))
+		return is_removed(s, owner);
+	return strcmp(m.name, name) != 0 && !has_session;
+}
 
 static bool
 facts_valid(struct slice facts)
@@ -206,6 +279,23 @@ owner_of(struct machine_step *s, uint64_t dir)
 }
 
 /* ---- what changes ---- */
+
+/* A directory that is not empty stays. */
+static void
+remove_name(struct machine_step *s, uint64_t dir, const char *name)
+{
+	struct attr parent, old, now;
+
+	if (!tree_node_get(s->txn, dir, &parent) ||
+	    !tree_lookup(s->txn, dir, slice_str(name), &old) ||
+	    (S_ISDIR(old.mode) && !tree_dir_empty(s->txn, old.ino)))
+		return;
+	now = old;
+	now.nlink = S_ISDIR(old.mode) ? 0 : old.nlink - 1;
+	dir_take_name(s, &parent, slice_str(name), &old, &now,
+	    S_ISDIR(old.mode) ? CHANGE_RMDIR : CHANGE_UNLINK);
+	life_let_go(s, dir);
+}
 
 /* Down into a directory, made if absent. */
 static void

@@ -2,7 +2,8 @@
  * member.c: what the cluster's hosts know, and who they are (hosts/hosts.h), and what is
  * remembered of changes (past/past.h).
  *
- * No part of what users see, so no revision; but for the one that comes after a leap.
+ * No part of what users see, so no revision, except after a leap and when a host's
+ * directory in nodes/ is deleted.
  */
 #include "config.h"
 
@@ -17,6 +18,8 @@
 static int
 raise_level(struct machine_step *s)
 {
+	const bool is_recorded = step_level(s, LEVEL_HISTORY);
+
 	if (s->c->size <= s->meta.level)
 		return 0;
 	if (s->meta.level < LEVEL_HISTORY && s->c->size >= LEVEL_HISTORY)
@@ -25,7 +28,21 @@ raise_level(struct machine_step *s)
 		s->meta.clock_ns = s->meta.lived_ns = s->now_ns;
 	s->meta.level = (uint32_t)s->c->size;
 	s->meta_changed = true;
+	if (is_recorded) /* otherwise, history would lack this revision */
+		host_prune_all(s);
 	return 0;
+}
+
+static int
+change_member(struct machine_step *s, const char **ret_why)
+{
+	struct tree_member before;
+	const bool was_member = tree_member_get(s->txn, s->c->node, &before);
+	int err = hosts_change(s->txn, s->c, s->now_ns, s->lived_ns, ret_why);
+
+	if (err == 0 && was_member && host_prune(s, before.name))
+		host_prune_all(s); /* what earlier levels have left */
+	return err;
 }
 
 /* The revision that it makes is the first one. */
@@ -77,6 +94,9 @@ member_change(struct machine_step *s)
 		if (err == 0 && s->c->kind == COMMAND_forget)
 			journal_forget(s, s->c->node);
 		s->meta_changed = true;
+		break;
+	case COMMAND_member:
+		err = change_member(s, &why);
 		break;
 	default:
 		err = hosts_change(s->txn, s->c, s->now_ns, s->lived_ns, &why);

@@ -92,6 +92,10 @@ void host_begin(struct machine_step *, const struct tree_session *);
 void host_retell(struct machine_step *, const struct tree_session *);
 void host_state(struct machine_step *, const struct tree_session *,
     const char *state);
+/* Deletes nodes/NAME if its host was removed or renamed, and returns whether it was. */
+bool host_prune(struct machine_step *, const char *name);
+/* The same for as many directories as one revision can hold. */
+void host_prune_all(struct machine_step *);
 
 /* Is that level of the vocabulary in use?  What older commands do by newer rules
  * depends on it: see command.h. */
