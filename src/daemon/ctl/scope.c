@@ -38,7 +38,8 @@ covers_apply(const struct scope *scope, struct slice data)
 
 	reader_init(&r, data);
 	while ((more = apply_next(&r, &item)) > 0 && scope_covers(scope, item.path) &&
-	    (item.what != APPLY_RENAME || scope_covers(scope, item.content)))
+	    ((item.what != APPLY_RENAME && item.what != APPLY_HARDLINK) ||
+		scope_covers(scope, item.content)))
 		continue;
 	return more == 0;
 }

@@ -52,7 +52,7 @@ tell_proposed(struct mount *m, fuse_req_t req, const struct govfs_proposed *aske
 		err = -ENOENT;
 	else if (!may_see_proposed(t, req, &p))
 		err = -EACCES;
-	else if (apply_level(c.data) == LEVEL_CHANGE_SET)
+	else if (apply_level(c.data) >= LEVEL_CHANGE_SET)
 		err = -EOPNOTSUPP; /* an older gov would show only a part of the proposal */
 	else if (told.piece.at > c.data.len)
 		err = -EINVAL;

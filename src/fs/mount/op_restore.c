@@ -143,7 +143,7 @@ apply_pieces(struct mount *m, fuse_req_t req, struct handle *h, const void *in, 
 	    .expect = asked.trial.apply.since, .size = asked.trial.seconds, .node = asked.replaces,
 	    .flags = asked.trial.temporary ? TRIAL_TEMPORARY : 0, .data = buf_slice(&h->text)};
 	propose_person(&asked.person, &c);
-	if (apply_level(c.data) == LEVEL_CHANGE_SET)
+	if (apply_level(c.data) >= LEVEL_CHANGE_SET)
 		reply_restore(req, -EOPNOTSUPP, 0, "this change needs the control socket");
 	else
 		batch_submit(m, req, &c);

@@ -5,6 +5,7 @@
 
 #include "command/command.h"
 
+#include <assert.h>
 #include <errno.h>
 
 #include "command/deal.h"
@@ -29,6 +30,27 @@ apply_add(struct buf *b, const struct apply_item *i)
 		buf_slice16(b, i->name);
 }
 
+void
+apply_add_mtime(struct buf *b, struct slice path, uint64_t mtime_ns)
+{
+	uint8_t bytes[sizeof(mtime_ns)];
+
+	for (size_t i = 0; i < sizeof(bytes); i++)
+		bytes[i] = (uint8_t)(mtime_ns >> (8 * i));
+	apply_add(b, &(const struct apply_item){APPLY_MTIME, .path = path,
+	    .content = slice_of(bytes, sizeof(bytes))});
+}
+
+uint64_t
+apply_mtime(const struct apply_item *i)
+{
+	struct reader r;
+
+	assert(i->what == APPLY_MTIME);
+	reader_init(&r, i->content);
+	return reader_u64(&r);
+}
+
 static bool
 is_valid(const struct apply_item *i)
 {
@@ -48,6 +70,9 @@ is_valid(const struct apply_item *i)
 		return i->name.len != 0 && memchr(i->name.ptr, '\0', i->name.len) == NULL &&
 		    i->content.len <=
 		    (i->what == APPLY_XATTR ? key_xattr_limit(i->name, LEVEL_NEWEST) : 0);
+	case APPLY_MTIME:
+		return i->content.len == sizeof(uint64_t) && apply_mtime(i) <= INT64_MAX;
+	case APPLY_HARDLINK:
 	case APPLY_RENAME:
 		return i->content.len <= LIMIT_PATH && path_valid(i->content);
 	case APPLY_UNCHANGED:
@@ -83,12 +108,15 @@ apply_next(struct reader *r, struct apply_item *ret)
 uint32_t
 apply_level(struct slice items)
 {
+	uint32_t level = LEVEL_HISTORY;
 	struct apply_item item;
 	struct reader r;
 
 	for (reader_init(&r, items); apply_next(&r, &item) > 0;) {
+		if (item.what > APPLY_UNCHANGED)
+			return LEVEL_APPLY_TIMES;
 		if (item.what > APPLY_ATTR || (item.flags & CREATE_NO_ACL))
-			return LEVEL_CHANGE_SET;
+			level = LEVEL_CHANGE_SET;
 	}
-	return LEVEL_HISTORY;
+	return level;
 }

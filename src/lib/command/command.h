@@ -129,6 +129,7 @@ enum {
 	LEVEL_PERSON = 10, /* approvals compare the person behind sudo */
 	LEVEL_PACKED_HISTORY = 10, /* history records are packed into blocks */
 	LEVEL_MEMBERSHIP = 10, /* lists of hosts are derived from the membership */
+	LEVEL_APPLY_TIMES = 10, /* apply items after APPLY_UNCHANGED */
 	LEVEL_NEWEST = 10,
 };
 
@@ -342,6 +343,8 @@ enum apply_what {
 	APPLY_UNXATTR,	  /* removes the extended attribute `name' */
 	APPLY_RENAME,	  /* content: the old path; the new path must be free */
 	APPLY_UNCHANGED,  /* only a precondition */
+	APPLY_MTIME,	  /* content: the modification time; see apply_mtime() */
+	APPLY_HARDLINK,	  /* content: the path of the file; the new path must be free */
 };
 struct apply_item {
 	enum apply_what what;
@@ -350,6 +353,8 @@ struct apply_item {
 };
 void apply_add(struct buf *, const struct apply_item *);
 int apply_next(struct reader *, struct apply_item *ret); /* as restore_next() */
+void apply_add_mtime(struct buf *, struct slice path, uint64_t mtime_ns);
+uint64_t apply_mtime(const struct apply_item *); /* nanoseconds since the epoch */
 uint32_t apply_level(struct slice items); /* the feature level that the items need */
 
 /* Is it a path from the root, without a slash before it, "." or ".."? */

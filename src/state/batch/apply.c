@@ -42,6 +42,8 @@ look_at_spot(struct plan *p, struct spot *s)
 		s->now = (struct attr){0};
 		s->is_dir = d->c.kind == COMMAND_mkdir;
 		s->ino = d->c.kind == COMMAND_unlink || d->c.kind == COMMAND_rmdir ? 0 : d->c.ino;
+		if (d->c.kind == COMMAND_link)
+			s->ino = d->c.node;
 	}
 }
 
@@ -114,6 +116,26 @@ translate_rename(struct plan *p, struct slice source, const struct spot *to, str
 	return 0;
 }
 
+/* No kernel has applied fs.protected_hardlinks, so users link only their own files. */
+static int
+translate_hardlink(struct plan *p, struct slice source, const struct spot *to, struct command *ret)
+{
+	const struct stamp *st = &p->whole->stamp;
+	struct spot from;
+	int err = find_spot(p, source, &from);
+
+	if (err != 0)
+		return err;
+	if (from.ino == 0 || to->ino != 0 || spot_has_changed(p, &from))
+		return plan_refuse(p, -ESTALE, stale);
+	if (!st->privileged && tree_node_get(p->txn, from.ino, &from.now) &&
+	    from.now.uid != st->uid)
+		return plan_refuse(p, -EPERM, "only root or a file's owner can link to the file");
+	*ret = (struct command){.kind = COMMAND_link, .node = from.ino, .dir = to->dir,
+	    .name = to->name};
+	return 0;
+}
+
 /* The one command that does it; kind 0: there is nothing to do. */
 static int
 translate_item(struct plan *p, const struct apply_item *i, const struct spot *s,
@@ -127,7 +149,8 @@ translate_item(struct plan *p, const struct apply_item *i, const struct spot *s,
 	    (i->what == APPLY_RENAME || (is_xattr && s->now.ino != 0)))
 		return plan_refuse(p, -EOPNOTSUPP, "a timed rollback cannot undo changes to the "
 		    "extended attributes of existing files; make those changes separately");
-	if ((i->what == APPLY_REMOVE || i->what == APPLY_ATTR || is_xattr) && s->ino == 0)
+	if ((i->what == APPLY_REMOVE || i->what == APPLY_ATTR || i->what == APPLY_MTIME ||
+	    is_xattr) && s->ino == 0)
 		return plan_refuse(p, -ESTALE, stale);
 	if ((i->what == APPLY_DIR || i->what == APPLY_LINK) && s->ino != 0 &&
 	    !(i->what == APPLY_DIR && s->is_dir))
@@ -159,6 +182,12 @@ translate_item(struct plan *p, const struct apply_item *i, const struct spot *s,
 		break;
 	case APPLY_RENAME:
 		return translate_rename(p, i->content, s, ret);
+	case APPLY_HARDLINK:
+		return translate_hardlink(p, i->content, s, ret);
+	case APPLY_MTIME:
+		c = (struct command){.kind = COMMAND_setattr, .node = s->ino,
+		    .flags = SETATTR_MTIME, .mtime_ns = apply_mtime(i)};
+		break;
 	case APPLY_UNCHANGED:
 		break;
 	}
@@ -176,11 +205,12 @@ apply_plan(struct plan *p)
 	struct spot spot;
 	struct reader r;
 	struct tree_meta meta = {0};
+	uint32_t level = apply_level(p->whole->data);
 	int err = 0;
 
 	(void)tree_meta_get(p->txn, &meta);
 	p->checks_parents = meta.level >= LEVEL_CHANGE_SET;
-	if (meta.level < LEVEL_CHANGE_SET && apply_level(p->whole->data) == LEVEL_CHANGE_SET)
+	if (level >= LEVEL_CHANGE_SET && meta.level < level)
 		return -EINVAL;
 	reader_init(&r, p->whole->data);
 	while (err == 0 && apply_next(&r, &item) > 0) {
