@@ -711,6 +711,55 @@ test_moves(void)
 	end();
 }
 
+static void
+test_inherited_session(void)
+{
+	uint64_t web, sub, legacy, f, kept, shared, dir;
+	struct tree_meta meta;
+
+	begin();
+	web = made(COMMAND_mkdir, A, CONFIG, "web");
+	assert(set(A, web, "gov.lifetime", "session") == 0);
+	assert(tree_meta_get(txn, &meta));
+	meta.level = LEVEL_INHERIT_SESSION - 1;
+	tree_meta_put(txn, &meta);
+	legacy = made(COMMAND_birth, B, web, "legacy");
+	is_int(life(legacy).kind, LIFE_FOREVER, "at level 9, only a claimed name inherits session");
+
+	assert(tree_meta_get(txn, &meta));
+	meta.level = LEVEL_INHERIT_SESSION;
+	tree_meta_put(txn, &meta);
+	f = made(COMMAND_birth, B, web, "by-shell");
+	ok(life(f).kind == LIFE_SESSION && life(f).session == B, "T3: a redirection inherits it");
+	f = made(COMMAND_create, B, web, "by-touch");
+	is_int(life(f).kind, LIFE_SESSION, "T3: so does an open without O_EXCL");
+	sub = made(COMMAND_mkdir, A, web, "sub");
+	f = made(COMMAND_birth, B, sub, "below");
+	ok(life(f).kind == LIFE_SESSION && life(f).session == B, "T3: also in a subdirectory");
+
+	shared = made(COMMAND_birth, B, LOCKS, "flock");
+	dir = made(COMMAND_mkdir, A, LOCKS, "team");
+	f = made(COMMAND_birth, B, dir, "flock");
+	ok(life(shared).kind == LIFE_FOREVER && life(f).kind == LIFE_FOREVER,
+	    "below /locks, a file that all hosts lock stays permanent");
+	assert(move(B, LOCKS, "team", web, "team") == 0);
+	ok(life(f).kind == LIFE_SESSION && life(f).session == B,
+	    "T9: moved out of /locks with its directory, it takes the new place's lifetime");
+
+	kept = made(COMMAND_birth, B, web, "kept");
+	assert(set(B, kept, "gov.lifetime", "forever") == 0);
+	assert(move(B, web, "kept", STATUS, "kept") == 0);
+	is_int(life(kept).kind, LIFE_FOREVER, "T9: forever, set on the file, survives a move");
+
+	whole();
+	assert(session_expire(B) == 0);
+	ok(!there("/config/web/by-shell") && !there("/config/web/by-touch") &&
+	    !there("/config/web/sub/below") && !there("/config/web/team"),
+	    "T3: the files end with the session");
+	ok(there("/config/web/legacy") && there("/locks/flock"), "the permanent ones stay");
+	end();
+}
+
 int
 main(void)
 {
@@ -718,6 +767,7 @@ main(void)
 	test_moves();
 	test_ttl();
 	test_session();
+	test_inherited_session();
 	test_link();
 	test_open();
 	test_guard();

@@ -15,10 +15,18 @@
 #include <errno.h>
 #include <string.h>
 
+/* A rename between two directories. */
+struct life_move {
+	uint64_t to;
+	bool source_needs_claim; /* session_needs_claim() of the directory that it leaves */
+};
+
+static bool session_needs_claim(struct machine_step *, uint64_t dir);
 static bool is_another_place(struct machine_step *, uint64_t from, uint64_t to);
-static bool takes_place(struct machine_step *, uint64_t ino, uint64_t from);
-static void inherit_anew(struct machine_step *, const struct attr *node,
-    uint64_t from, uint64_t to, bool claims);
+static bool takes_place(struct machine_step *, const struct life_move *, uint64_t ino,
+    uint64_t from);
+static void inherit_anew(struct machine_step *, const struct life_move *, const struct attr *node,
+    uint64_t from, bool claims);
 static bool is_locked(struct machine_step *, uint64_t ino);
 static void doom_node(struct machine_step *, uint64_t ino, const struct tree_life *);
 static void remove_names(struct machine_step *, uint64_t ino);
@@ -51,7 +59,7 @@ life_inherit(struct machine_step *s, const struct attr *dir, const struct attr *
 		return;
 	own.kind = life.kind;
 	own.ttl_ms = life.ttl_ms;
-	if (life.kind == LIFE_SESSION && !claims)
+	if (life.kind == LIFE_SESSION && !claims && session_needs_claim(s, dir->ino))
 		return;
 	/* No handle ever holds a link. */
 	if (life.kind == LIFE_OPEN && S_ISLNK(node->mode))
@@ -68,10 +76,13 @@ int
 life_may_move(struct machine_step *s, const struct attr *node, uint64_t from,
     uint64_t to)
 {
+	struct life_move move = {.to = to};
 	struct tree_life life = {0};
 
-	if (!step_level(s, 2) || !is_another_place(s, from, to) ||
-	    !takes_place(s, node->ino, from))
+	if (!step_level(s, 2) || !is_another_place(s, from, to))
+		return 0;
+	move.source_needs_claim = session_needs_claim(s, from);
+	if (!takes_place(s, &move, node->ino, from))
 		return 0;
 	if (S_ISDIR(node->mode) &&
 	    step_count_below(s, node->ino, LIMIT_MOVED_LIVES) >= LIMIT_MOVED_LIVES)
@@ -85,7 +96,24 @@ void
 life_moved(struct machine_step *s, const struct attr *node, uint64_t from, uint64_t to)
 {
 	if (step_level(s, 2) && is_another_place(s, from, to))
-		inherit_anew(s, node, from, to, true);
+		inherit_anew(s, &(const struct life_move){to, session_needs_claim(s, from)}, node,
+		    from, true);
+}
+
+/*
+ * Below /locks, only a name that is itself a lock ends with the session.  A file that flock(1)
+ * creates there is shared by all hosts, so it must not belong to the first one.  Before
+ * LEVEL_INHERIT_SESSION, this rule applied to every directory.
+ */
+static bool
+session_needs_claim(struct machine_step *s, uint64_t dir)
+{
+	uint64_t locks;
+
+	if (!step_level(s, LEVEL_INHERIT_SESSION))
+		return true;
+	locks = tree_name_ino(s->txn, TREE_ROOT, slice_str("locks"));
+	return tree_is_ancestor(s->txn, locks, dir);
 }
 
 /* Does a file made in one directory live otherwise than one made in the other? */
@@ -96,46 +124,50 @@ is_another_place(struct machine_step *s, uint64_t from, uint64_t to)
 
 	(void)tree_life_get(s->txn, from, &a);
 	(void)tree_life_get(s->txn, to, &b);
-	return from != to && (a.kind != b.kind || a.ttl_ms != b.ttl_ms);
+	if (from == to)
+		return false;
+	if (a.kind == LIFE_SESSION && b.kind == LIFE_SESSION)
+		return session_needs_claim(s, from) && !session_needs_claim(s, to);
+	return a.kind != b.kind || a.ttl_ms != b.ttl_ms;
 }
 
 /*
  * Not where somebody has said how long this very node lives: `forever` leaves no
- * trace but that it lacks what its directory gives.  (`session` is given only to
- * names that were claimed.)
+ * trace but that it lacks what its directory gives.  Where `session` is given only to
+ * names that were claimed, lacking it says nothing.
  */
 static bool
-takes_place(struct machine_step *s, uint64_t ino, uint64_t from)
+takes_place(struct machine_step *s, const struct life_move *move, uint64_t ino, uint64_t from)
 {
 	struct tree_life own, there;
 
 	if (tree_life_get(s->txn, ino, &own))
 		return !own.set && !own.doomed;
 	return !tree_life_get(s->txn, from, &there) ||
-	    there.kind == LIFE_SESSION;
+	    (there.kind == LIFE_SESSION && move->source_needs_claim);
 }
 
 /* The new place gives what it gives to a file that is made there; an `open` or
  * `process` file needs a holder, which what has moved has not, so it stays as
  * long as the host's session. */
 static void
-inherit_anew(struct machine_step *s, const struct attr *node, uint64_t from,
-    uint64_t to, bool claims)
+inherit_anew(struct machine_step *s, const struct life_move *move, const struct attr *node,
+    uint64_t from, bool claims)
 {
 	struct tree_life was = {0}, now = {0};
-	struct attr dir = {.ino = to}, a;
+	struct attr dir = {.ino = move->to}, a;
 	struct slice name = SLICE_EMPTY;
 	char copy[LIMIT_NAME];
 	struct tree_name n;
 
-	if (!takes_place(s, node->ino, from))
+	if (!takes_place(s, move, node->ino, from))
 		return;
 	/* Those below first: they are compared with what it gave them. */
 	while (S_ISDIR(node->mode) &&
 	    tree_name_next(s->txn, node->ino, name, &name, &n)) {
 		name = slice_copy(copy, name);
 		if (tree_node_get(s->txn, n.ino, &a))
-			inherit_anew(s, &a, node->ino, to, false);
+			inherit_anew(s, move, &a, node->ino, false);
 	}
 	(void)tree_life_get(s->txn, node->ino, &was);
 	tree_life_del(s->txn, node->ino);

@@ -9,7 +9,7 @@
 /* May the session own one more, made in or moved to such a lifetime? */
 int life_room(struct machine_step *, enum life_kind);
 /* A node was made in a directory.  `claims`: by O_EXCL, mkdir, symlink or a birth
- * on condition, the ways to take a name; only those inherit `session`. */
+ * on condition, the ways to take a name; below /locks, only those inherit `session`. */
 void life_inherit(struct machine_step *, const struct attr *dir,
     const struct attr *node, bool claims);
 /*
