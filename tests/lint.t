@@ -15,8 +15,18 @@ finds() { # FILE CONTENT FINDING
 	like "$("$GOV_SRC/tests/lint" "$tmp/$1" 2>&1; echo "status $?")" "*$3*status 1" \
 	    "the mistake in $1 is found"
 }
-cp "$GOV_SRC/.clang-tidy" "$tmp"
+export LINT_CACHE=$tmp/cache
 finds null.c 'int main(void) { int *p = 0; return *p; }' NullDereference
 finds unquoted.t "#!/bin/sh\nrm \$1" SC2086
 finds untyped.py 'import os\n\n\ndef f(x):\n    return x' 'F401*no-untyped-def'
+finds reserved.c 'int _Count;' reserved-identifier
+finds unset.t "#!/bin/bash\n. tests/lib.sh\necho \"\$tmp \$tpm\"" 'SC2154*tpm'
+
+echo '#define DIVISOR 1' > "$tmp/divisor.h"
+printf '#include "divisor.h"\nint f(int n) { return n / DIVISOR; }\n' > "$tmp/divide.c"
+ok "a correct file passes" "$GOV_SRC/tests/lint" "$tmp/divide.c"
+is "$(find "$LINT_CACHE" -type f | wc -l)" 1 "only that result is cached"
+echo '#define DIVISOR 0' > "$tmp/divisor.h"
+like "$("$GOV_SRC/tests/lint" "$tmp/divide.c"; echo "status $?")" '*ivision by zero*status 1' \
+    "a file is checked again when its header changes"
 done_testing
