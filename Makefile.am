@@ -45,6 +45,7 @@ unique-symbols.o: $(noinst_LIBRARIES)
 include src/lib/base/local.mk
 include src/lib/command/local.mk
 include src/lib/changes/local.mk
+include src/lib/protocol/local.mk
 include src/lib/rules/local.mk
 include src/lib/roles/local.mk
 include src/lib/govcommon/local.mk

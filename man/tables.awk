@@ -71,7 +71,7 @@ function wrap(text,	words, n, i, line, out)
 	    "\n" wrap(toupper(substr(quoted[2], 1, 1)) substr(quoted[2], 2))
 }
 
-/^REQUEST\(/ {
+/^OPERATION\(/ {
 	split($0, col, /(", |, |\(")/)
 	list["REQUEST"] = list["REQUEST"] ".It " col[2] " Ta " tolower(col[3]) " Ta " \
 	    (col[4] == "READS" ? "reads" : "writes") " Ta " \

@@ -37,6 +37,7 @@
 #include "base/watchdog.h"
 #include "caller/caller.h"
 #include "ctl/ctl.h"
+#include "operations/operations.h"
 #include "doorway/doorway.h"
 #include "engine/engine_group.h"
 #include "importer.h"
@@ -280,7 +281,7 @@ open_faces(struct daemon *d, const struct options *opt, const struct group_conf 
 		return err;
 	d->outlets = outlets_open(&d->loop, &d->host, &source, d->reports);
 	snprintf(path, sizeof path, "%s/control", d->host.state);
-	err = ctl_open(&d->loop, path, d->control, &source, &d->ctl);
+	err = ctl_open(&d->loop, path, d->control, &source, &control_operations, &d->ctl);
 	if (err != 0) {
 		log_error("govfsd: %s: %s", path, strerror(-err));
 		return err;

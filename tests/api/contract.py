@@ -1,4 +1,4 @@
-"""Uses the HTTP API on one host, and validates every reply against openapi.yaml."""
+"""Uses the HTTP API on one host, and validates every reply against its OpenAPI document."""
 import fcntl
 import json
 import os
@@ -22,6 +22,18 @@ def schema_of(part):
     return part.get('content', {}).get('application/json', {}).get('schema', {})
 
 
+def make_strict(node):
+    """A reply key that the document lacks is an error here, although clients must ignore it."""
+    if isinstance(node, dict):
+        if node.get('type') == 'object' and 'properties' in node:
+            node['additionalProperties'] = False
+        if node.get('nullable') is True:
+            node['type'] = [node['type'], 'null']
+    if isinstance(node, (dict, list)):
+        for child in node.values() if isinstance(node, dict) else node:
+            make_strict(child)
+
+
 class Checked(Api):
     def call(self, method, route, body=None, **arguments):
         response = super().call(method, route, body, **arguments)
@@ -39,31 +51,43 @@ def log_in(name):
                                         password=name + '-password')['token'])
 
 
-def documented_arguments(operation):
-    body = schema_of(operation.get('requestBody', {}))
-    found = {(p['name'], p['schema']['type'], p['in'] == 'query' and p.get('required', False))
-             for p in operation.get('parameters', []) if p['in'] != 'header'}
-    return found | {(name, value['type'], name in body.get('required', []))
-                    for name, value in body.get('properties', {}).items()}
+def has_required_arguments(operation):
+    return any(parameter['required'] for parameter in operation['parameters'])
 
 
-def table_of_routes():
-    types = {'int': 'integer', 'flag': 'boolean', 'list': 'array', 'object': 'object'}
-    with open(os.environ['GOV_SRC'] + '/src/gateway/web/routes.def') as f:
-        text = f.read()
-    for name, value in re.findall(r'^#define (\w+) (.*)', text, re.M):
-        text = text.replace(name, value)
-    for method, pattern, rest in re.findall(r'^ROUTE\((\w+), "(.*?)"(.*?)\)$', text, re.M | re.S):
-        words = re.findall(r'(\w+)(!?):?(\w*)', ''.join(re.findall(r'\.args =([^,]*)', rest)))
-        yield (method, pattern), {(n, types.get(t, 'string'), bool(r)) for n, r, t in words}
+def test_plain_reads():
+    plain = [key for key in OPERATIONS if key[0] == 'GET' and '{' not in key[1]
+             and key[1] not in ('watch', 'events') and not has_required_arguments(OPERATIONS[key])]
+    check('every GET without required arguments succeeds',
+          [key for key in plain if root.call(*key).status != 200], [])
+
+
+def test_busy_replies():
+    """Fills the lists that are empty in a new cluster, so that their entries are validated."""
+    root.put('status/web/one', 'up')
+    root.post('instances/disable', path='status/web/one', message='test')
+    root.post('tokens', name='listed')
+    root.put('config/timed', '1')
+    root.put('config/timed', '2', confirm_s=3600)
+    root.post('changes', changes=[{'path': 'config/w/file', 'content': 'new'}],
+              rollout={'rings': 'all', 'manual': True})
+    root.post('freeze', path='config/d')
+    fcntl.flock(os.open(MOUNT + '/locks/listed', os.O_CREAT | os.O_WRONLY), fcntl.LOCK_EX)
+    test_plain_reads()
+    check('lists have entries to validate',
+          [route for route, key, query in [
+              ('services', 'instances', {'instances': True}),
+              ('tokens', 'tokens', {'logins': True}),
+              ('proposals', 'proposals', {'all': True}), ('rollouts', 'rollouts', {'all': True}),
+              ('list', 'entries', {'attributes': True, 'content': True, 'path': 'config'}),
+              ('history', 'changes', {'all': True})] if not root.get(route, **query)[key]], [])
+    check('a dry run describes its files',
+          root.post('restore', path='config/b/file', dry_run=True)['files'][0]['what'], 'changed')
 
 
 def test_description():
-    table = dict(table_of_routes())
-    check('openapi.yaml and routes.def have the same routes', table.keys() ^ OPERATIONS.keys(),
-          set())
-    check('and the same arguments, types and required arguments',
-          [key for key, op in OPERATIONS.items() if documented_arguments(op) != table[key]], [])
+    ids = [operation['operationId'] for operation in OPERATIONS.values()]
+    check('each operation has its own ID', len(set(ids)), len(ids))
     requests = {key: (key[0], re.sub(r'{\w+}', '1', key[1])) for key in OPERATIONS}
     check('the server has each route, and refuses unknown arguments',
           [r for r in requests.values() if root.outcome(*r, request='status') != INVALID], [])
@@ -73,10 +97,7 @@ def test_description():
     check('all other routes return 401 without a token',
           [key for key, op in OPERATIONS.items() if 'security' not in op
            and anonymous.outcome(*requests[key]) != (401, 'unauthenticated')], [])
-    plain = [key for key in OPERATIONS if key[0] == 'GET' and '{' not in key[1]
-             and key[1] not in ('watch', 'events') and not any(a[2] for a in table[key])]
-    check('every GET without required arguments succeeds',
-          [key for key in plain if root.call(*key).status != 200], [])
+    test_plain_reads()
     check('unknown routes are 404, and wrong methods 405 with Allow',
           (root.call('GET', 'none').status, root.call('POST', 'files/x').headers['Allow']),
           (404, 'GET, PUT, DELETE'))
@@ -164,8 +185,6 @@ def test_diff():
     check('two revisions are compared, in either direction',
           diff(bob, '', **{'from': rev}) + diff(bob, to=rev),
           [('value', 'changed', '-new\n+two\n'), ('value', 'changed', '-two\n+new\n')])
-    check('blame names the revision',
-          bob.get('blame', path='config/d/new/value')['lines'][0]['rev'], later)
     names = sorted(f'many/{n}' for n in range(1100))
     root.post('changes', changes=[{'path': 'config/d/new/' + name, 'content': '', 'parents': True}
                                   for name in names])
@@ -173,6 +192,36 @@ def test_diff():
           [f[0] for f in diff(root, **{'from': later})], ['many'] + names)
     check('the released look route joins pages too',
           len(root.get('../look', path='config/d/new/many')['names']), len(names))
+
+
+def test_blame():
+    root.post('changes', changes=[{'path': 'config/b', 'directory': True, 'mode': '0777'}])
+    first = root.put('config/b/file', 'a\nb\nc\n', mode='0666')
+    second = ann.put('config/b/file', 'a\nB\nc\nd\n')
+    with open(MOUNT + '/config/b/.file.tmp', 'w') as f:
+        f.write('z\na\nB\nc\nd\n')
+    os.rename(f.name, MOUNT + '/config/b/file')
+    for n in range(300):  # more than one page of the log
+        last = root.put('config/b/file', f'z\na\nB\nc\nd\n{n}')
+    lines = bob.get('blame', path='config/b/file')['lines']
+    check('blame follows a file through an editor\'s save',
+          [(line['text'], line['rev']) for line in lines[1:]],
+          [('a', first), ('B', second), ('c', first), ('d', second), ('299', last)])
+    check('and agrees with gov blame',
+          [{key: value for key, value in line.items() if key != 'uid'} for line in lines],
+          bob.get('../blame', path='config/b/file')['lines'])
+    moved = ann.put('config/b/old', 'x\n')  # one user's write and rename would be a save
+    os.rename(MOUNT + '/config/b/old', MOUNT + '/config/b/new')
+    check('a rename changes no line', bob.get('blame', path='config/b/new')['lines'][0]['rev'],
+          moved)
+    root.put('config/b/private', 'x', mode='0600')
+    root.put('config/b/binary', b'\0')
+    check('blame refuses unreadable, binary and missing files, and directories',
+          [bob.call('GET', 'blame', path='config/b/' + name).status
+           for name in ('private', 'binary', 'none', '')], [403, 400, 404, 400])
+    below = Checked(LINK, root.post('tokens', name='below', paths=['config/b/file/x'])['token'])
+    check('a token for a path below a file cannot read that file',
+          below.outcome('GET', 'blame', path='config/b/file'), (403, 'out_of_scope'))
 
 
 def test_review_and_rollout():
@@ -275,9 +324,11 @@ def test_stalled_daemon():
           root.call('GET', 'files/config/cancelled').status, 404)
 
 
+make_strict(SPEC)
 anonymous, root = Checked(LINK), follow_link(LINK, Checked)
 ann, bob = log_in('ann'), log_in('bob')
-for test in (test_description, test_files, test_search, test_diff, test_review_and_rollout,
-             test_steering, test_streams, test_stalled_daemon):
+for test in (test_description, test_files, test_search, test_diff, test_blame,
+             test_review_and_rollout, test_steering, test_streams, test_busy_replies,
+             test_stalled_daemon):
     test()
 print('done\t')

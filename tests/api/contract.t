@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# openapi.yaml describes the server, and each route does its job: see contract.py.
+# The OpenAPI document describes the server, and each route does its job: see contract.py.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/api/api.sh"
 python3 -c 'import jsonschema, yaml' || skip_all "needs python3-jsonschema and python3-yaml"
 patient_up 1

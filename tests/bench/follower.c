@@ -17,6 +17,7 @@
 
 #include "../../src/daemon/options.h"
 #include "ctl/ctl.h"
+#include "operations/operations.h"
 #include "engine/engine.h"
 #include "relay/relay.h"
 #include "session/session.h"
@@ -72,7 +73,7 @@ main(int argc, char **argv)
 	sc.ttl_ms = host.conf.session_ttl_ms;
 	snprintf(path, sizeof(path), "%s/control", host.state);
 	if (session_open(&sc, &session) != 0 ||
-	    ctl_open(group.loop, path, -1, &source, &ctl) != 0)
+	    ctl_open(group.loop, path, -1, &source, &control_operations, &ctl) != 0)
 		return 1;
 	return uv_run(group.loop, UV_RUN_DEFAULT);
 }

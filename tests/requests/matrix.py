@@ -318,8 +318,8 @@ def test_reads(way, rule, callers, label):
 
 def test_operation_table():
     """Covers operations that are added later, too."""
-    with open(os.environ['GOV_SRC'] + '/src/lib/base/request.def') as f:
-        rows = re.findall(r'^REQUEST\("(\S+)", (\w+), (\w+), (\w+)', f.read(), re.M)
+    with open(os.environ['GOV_SRC'] + '/src/lib/protocol/operations.def') as f:
+        rows = re.findall(r'^OPERATION\("(\S+)", (\w+), (\w+), (\w+)', f.read(), re.M)
     with acting_as(5005):
         user = Control(SOCKET)
     for code, control, names in [

@@ -19,6 +19,7 @@
 #include "base/reason.h"
 #include "base/limits_requests.h"
 #include "ctl/ctl.h"
+#include "operations/operations.h"
 #include "reports/reports.h"
 #include "status/monitor.h"
 #include "tests/fake/engine_local.h"
@@ -518,7 +519,7 @@ test_rest(const struct status_source *source)
 	ok(o != NULL && json_object_get(o, "again") == NULL,
 	    "who has asked for a change hears what came of it");
 	json_decref(o);
-	assert(ctl_open(&loop, path, dup(ctl_listens(ctl)), source, &next) == 0);
+	assert(ctl_open(&loop, path, dup(ctl_listens(ctl)), source, &control_operations, &next) == 0);
 	o = hear(late);
 	ok(is_ok(o), "and who comes in between is answered by the next one");
 	json_decref(o);
@@ -527,7 +528,7 @@ test_rest(const struct status_source *source)
 		while (!done)
 			(void)uv_run(&loop, UV_RUN_ONCE);
 	}
-	assert(ctl_open(&loop, path, -1, source, &ctl) == 0);
+	assert(ctl_open(&loop, path, -1, source, &control_operations, &ctl) == 0);
 	close(digest);
 	close(change);
 	close(late);
@@ -555,10 +556,10 @@ main(void)
 	memset(deep, 'd', sizeof(deep));
 	deep[0] = '/';
 	deep[sizeof(deep) - 1] = '\0';
-	is_int(ctl_open(&loop, deep, -1, &source, &ctl), -ENAMETOOLONG,
+	is_int(ctl_open(&loop, deep, -1, &source, &control_operations, &ctl), -ENAMETOOLONG,
 	    "a socket's name has a limit, and it is said");
 	assert(mknod(path, S_IFREG | 0600, 0) == 0);
-	is_int(ctl_open(&loop, path, -1, &source, &ctl), 0,
+	is_int(ctl_open(&loop, path, -1, &source, &control_operations, &ctl), 0,
 	    "what a crash left at the socket's place is replaced");
 	test_status(&lagging);
 	test_why();

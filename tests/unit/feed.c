@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "ctl/ctl.h"
+#include "operations/operations.h"
 #include "past/past.h"
 #include "tests/fake/engine_local.h"
 #include "tests/fake/store_mem.h"
@@ -410,7 +411,7 @@ main(void)
 	assert(uv_loop_init(&loop) == 0 && store_open_mem(&store) == 0);
 	assert(engine_local_open(&loop, store, 0, &engine) == 0);
 	source.engine = engine;
-	assert(ctl_open(&loop, path, -1, &source, &ctl) == 0);
+	assert(ctl_open(&loop, path, -1, &source, &control_operations, &ctl) == 0);
 	begin();
 	test_order();
 	test_author();

@@ -30,4 +30,6 @@ int gov_fail_why(const struct gov_args *, const char *path, int err);
 /* Where to read on; to stderr, which scripts don't parse. */
 void gov_name_manual(void);
 
+int web_request_run(void); /* web_request.c */
+
 #endif

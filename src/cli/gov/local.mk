@@ -31,6 +31,7 @@ libcli_a_SOURCES += \
 	src/cli/gov/tarfile.c \
 	src/cli/gov/tarfile.h \
 	src/cli/gov/watch.c \
+	src/cli/gov/web_request.c \
 	src/cli/gov/whole.c \
 	src/cli/gov/whole.h \
 	src/cli/gov/watch.h \

@@ -44,8 +44,6 @@ call_cancel(struct ctl_call *c)
 		engine_barrier_cancel(c->ctl->engine, &c->barrier);
 	if (c->checkpoint_pending)
 		engine_checkpoint_cancel(c->ctl->engine, &c->checkpoint);
-	if (c->digesting != NULL)
-		digest_leave(c->digesting);
 	if (c->submission != NULL)
 		ctl_abandon(c->submission);
 	if (c->query != NULL)
@@ -53,7 +51,6 @@ call_cancel(struct ctl_call *c)
 	if (c->stream != NULL)
 		c->stream->end(c->stream);
 	c->barrier_pending = c->checkpoint_pending = false;
-	c->digesting = NULL;
 	c->submission = NULL;
 	c->query = NULL;
 	c->stream = NULL;

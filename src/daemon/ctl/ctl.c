@@ -26,7 +26,7 @@ enum { N_OWN = 3, N_AT_REST = 2 };
 
 int
 ctl_open(uv_loop_t *loop, const char *path, int taken, const struct status_source *source,
-    struct ctl **ret)
+    const struct ctl_service *service, struct ctl **ret)
 {
 	struct sockaddr_un sun;
 	struct ctl *ctl;
@@ -48,6 +48,7 @@ ctl_open(uv_loop_t *loop, const char *path, int taken, const struct status_sourc
 	}
 	ctl->opened_ns = clock_now_ns();
 	ctl->engine = source->engine;
+	ctl->service = service;
 	ctl->source = *source;
 	ctl->host = (struct ctl_host){"", "", ""};
 	ctl->timer.data = ctl;
@@ -61,9 +62,7 @@ ctl_open(uv_loop_t *loop, const char *path, int taken, const struct status_sourc
 		ctl_stop(ctl, NULL, NULL);
 		return err;
 	}
-	backup_load(ctl);
-	feeds_open(ctl);
-	event_streams_open(ctl);
+	service->open(ctl);
 	*ret = ctl;
 	return 0;
 }
@@ -136,8 +135,7 @@ ctl_stop(struct ctl *ctl, void (*cb)(void *), void *arg)
 	ctl->stopped_arg = arg;
 	while (ctl->clients != NULL)
 		connection_close(ctl->clients);
-	feeds_close(ctl);
-	event_streams_close(ctl);
+	ctl->service->close(ctl);
 	unlink(ctl->path);
 	uv_close((uv_handle_t *)&ctl->door, on_own_closed);
 	uv_close((uv_handle_t *)&ctl->timer, on_own_closed);

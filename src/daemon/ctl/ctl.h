@@ -2,7 +2,7 @@
  * ctl.h: what an operator may ask the daemon, over STATE/control.
  *
  * A unix stream socket with one JSON object per line in both directions.  govfs-control(7)
- * describes the protocol, and base/request.def lists the operations.  Anybody may connect, so
+ * describes the protocol, and protocol/operations.def lists the operations.  Anybody may connect, so
  * all input is untrusted.
  *
  * Everything runs on the loop thread.
@@ -15,6 +15,7 @@
 #include "status/status.h"
 
 struct ctl;
+struct ctl_service;
 
 /* What resolving a symbolic link needs.  The strings must outlive the ctl. */
 struct ctl_host {
@@ -38,7 +39,7 @@ struct ctl_writer {
  * -ENAMETOOLONG: longer than a unix socket's name may be (107 bytes).
  */
 int ctl_open(uv_loop_t *, const char *path, int taken, const struct status_source *,
-    struct ctl **ret);
+    const struct ctl_service *, struct ctl **ret);
 void ctl_set_host(struct ctl *, const struct ctl_host *);
 void ctl_set_writer(struct ctl *, const struct ctl_writer *);
 /* For the next govfsd, which answers from now on: at cb nobody reads the engine's store

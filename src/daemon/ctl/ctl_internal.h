@@ -60,7 +60,6 @@ struct ctl_call {
 	struct engine_barrier barrier;
 	answer_fn *after_barrier;
 	struct engine_checkpoint checkpoint;
-	struct digesting *digesting;
 	struct ctl_submission *submission;
 	struct query *query;
 	struct stream *stream; /* follows the reply */
@@ -92,6 +91,7 @@ struct ctl {
 	uv_poll_t door; /* of listens; data: this ctl */
 	int listens;	/* the socket */
 	uv_timer_t timer; /* a tick a second; data: this ctl */
+	const struct ctl_service *service;
 	struct status_source source;
 	struct engine *engine; /* the same */
 	struct ctl_writer writer;
@@ -163,9 +163,7 @@ uint64_t ctl_new_inos(struct ctl *, uint32_t n); /* 0 makes ctl_submit() report 
 /* scope.c */
 bool scope_covers_command(const struct scope *, struct store_txn *, const struct command *);
 
-/* answer.c */
-answer_fn answer_barrier, answer_checkpoint, answer_dump, answer_fault, answer_metrics,
-    answer_status;
+/* messages.c */
 /* Makes the reply that refusal and returns its errno.  ctl_refuse() can replace the text. */
 int ctl_refuse_as(json_t *reply, enum refusal);
 
@@ -193,6 +191,11 @@ struct query {
 	struct ctl_call *client; /* NULL: it has gone */
 	/* 0, or -errno; bytes that come behind the reply are borrowed from the transaction. */
 	int (*answer)(struct query *, struct slice *ret_bytes);
+	/* A long query returns CTL_PENDING to be called again, with a new transaction.  It keeps
+	 * its progress here. */
+	void *state;
+	void (*cleanup)(void *state);
+	int result; /* of the last call of answer() */
 	/* The thread's alone until it is done. */
 	struct store_txn *txn;
 	struct principal caller;
@@ -204,25 +207,8 @@ struct query {
 typedef int query_fn(struct query *, struct slice *ret_bytes);
 int query_begin(struct ctl_call *, query_fn *, json_t *request, json_t *reply); /* 1, or -errno */
 
-/* why.c: walks to the last name of path, which need not exist.  0: *ret_dir and *ret_name
- * are set, *ret_node is 0 if absent.  The name points into path. */
-int walk_to_name(const struct principal *, struct store_txn *, const char *path, uint64_t *ret_dir,
-    struct slice *ret_name, uint64_t *ret_node);
-int answer_why(struct ctl_call *, json_t *request, json_t *reply);
-
-/* digest.c */
-int answer_digest(struct ctl_call *, json_t *request, json_t *reply);
-void digest_leave(struct digesting *); /* its client goes */
-
-/* watching.c */
-int answer_archive_disable(struct ctl_call *, json_t *request, json_t *reply);
-int answer_archive(struct ctl_call *, json_t *request, json_t *reply);
-int answer_health(struct ctl_call *, json_t *request, json_t *reply);
-int answer_hour(struct ctl_call *, json_t *request, json_t *reply);
-int answer_progress(struct ctl_call *, json_t *request, json_t *reply);
-int answer_snapshot(struct ctl_call *, json_t *request, json_t *reply);
-/* majority_remedy(), as a key, unless something is to be mended on this host first. */
-void set_remedy(json_t *, const struct engine_status *);
+/* A name or path as json_set_path() sets it; false: there is none, or it is too long. */
+bool history_get_path(json_t *, const char *key, char *ret, size_t size, size_t *ret_len);
 /* What is said there, as a line (base/line.h); "" if nothing. */
 void get_line(const json_t *request, const char *key, char *ret, size_t size);
 
@@ -240,68 +226,22 @@ request_string(const json_t *request, const char *key)
 	return string_slice(json_object_get(request, key));
 }
 
-/* quota.c */
-int answer_quota(struct ctl_call *, json_t *request, json_t *reply);
-query_fn query_usage;
-
-/* steer.c */
-int answer_break(struct ctl_call *, json_t *request, json_t *reply);
-int answer_confirm(struct ctl_call *, json_t *request, json_t *reply);
-int answer_freeze(struct ctl_call *, json_t *request, json_t *reply);
-int answer_thaw(struct ctl_call *, json_t *request, json_t *reply);
-
-/* member.c */
-int answer_accept(struct ctl_call *, json_t *request, json_t *reply);
-int answer_move(struct ctl_call *, json_t *request, json_t *reply);
-int answer_invite(struct ctl_call *, json_t *request, json_t *reply);
-int answer_remove(struct ctl_call *, json_t *request, json_t *reply);
-int answer_allow(struct ctl_call *, json_t *request, json_t *reply);
-int answer_part(struct ctl_call *, json_t *request, json_t *reply);
-int answer_voters(struct ctl_call *, json_t *request, json_t *reply);
-void status_keys(struct ctl *, const struct status *, json_t *reply);
-
-/* history_change.c */
-int answer_forget(struct ctl_call *, json_t *request, json_t *reply);
-int answer_leap(struct ctl_call *, json_t *request, json_t *reply);
-int answer_note(struct ctl_call *, json_t *request, json_t *reply);
-int answer_tag(struct ctl_call *, json_t *request, json_t *reply);
-query_fn query_tags;
-
-/* history_compare.c */
-query_fn query_compare;
-
-/* history.c */
-query_fn query_log, query_content, query_revision;
-
-/* hosts.c */
-int answer_history(struct ctl_call *, json_t *request, json_t *reply);
-int answer_hosts(struct ctl_call *, json_t *request, json_t *reply);
-/* The file of that name in nodes/HOST, as a key; its lines are shown as words. */
-void set_told(json_t *, struct store_txn *, const char *host, const char *file);
-void set_host_state(json_t *, struct store_txn *, const struct status *, uint64_t id,
-    const char *host);
-/* Those that have no part in the group: a list, as members are. */
-json_t *observers(struct ctl *, const struct status *);
-
-/* backup.c */
-int answer_backup(struct ctl_call *, json_t *request, json_t *reply);
-int answer_backed_up(struct ctl_call *, json_t *request, json_t *reply);
-void backup_load(struct ctl *);
-
 /* watches.c.  Checks the scope and the limits, and counts the call as a watch of that path. */
 int admit_watch(struct ctl_call *, struct slice path, json_t *reply);
 /* Stops a watch whose token has expired, was revoked or has other permissions now. */
 void reauthenticate_watch(struct ctl_call *);
 answer_fn answer_cancel;
 
-/* events.c */
-answer_fn answer_events;
-void event_streams_open(struct ctl *);
-void event_streams_close(struct ctl *);
+/* What a ctl serves. */
+struct ctl_handler {
+	answer_fn *run;	 /* on the event loop, or */
+	query_fn *query; /* in a thread */
+};
 
-/* feed.c */
-int answer_feed(struct ctl_call *, json_t *request, json_t *reply);
-void feeds_open(struct ctl *);
-void feeds_close(struct ctl *);
+struct ctl_service {
+	const struct ctl_handler *handlers; /* one for each of operations[] */
+	void (*open)(struct ctl *);
+	void (*close)(struct ctl *);
+};
 
 #endif

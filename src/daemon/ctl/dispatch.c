@@ -1,5 +1,5 @@
 /*
- * dispatch.c: the operation table.  Every request is identified and authorized here.
+ * dispatch.c: every request is identified, authorized and checked here, by protocol/operations.def.
  */
 #include "config.h"
 
@@ -9,51 +9,13 @@
 #include "base/clock.h"
 #include "base/container.h"
 #include "command/failed_writes.h"
-#include "operations/changes/change.h"
-#include "operations/history/history.h"
-#include "operations/files/read.h"
-#include "operations/changes/rollouts.h"
+#include "ctl/ctl_internal.h"
+#include "protocol/operations.h"
 
-/* The columns of base/request.def. */
-enum operation_users { ANYBODY, OPERATOR, ROOT };
-enum operation_effect { READS, WRITES, WRITES_ONCE };
-enum operation_scope { WHOLE_TREE, BY_PATH, BY_HANDLER };
-
-struct operation {
-	const char *name;
-	answer_fn *run;	 /* on the event loop, or */
-	query_fn *query; /* in a thread */
-	enum operation_users users;
-	enum operation_effect effect;
-	enum operation_scope scope;
-};
-
-#define RUN(fn) answer_fn fn;
-#define QUERY(fn) query_fn fn;
-#define REQUEST(name, users, effect, scope, handler) handler
-#include "base/request.def"
-#undef REQUEST
-#undef QUERY
-#undef RUN
-
-static const struct operation operations[] = {
-#define RUN(fn) fn, NULL
-#define QUERY(fn) NULL, fn
-#define REQUEST(name, users, effect, scope, handler) {name, handler, users, effect, scope},
-#include "base/request.def"
-#undef REQUEST
-};
-
-static const struct operation *
-find_operation(const json_t *request)
+static const struct ctl_handler *
+handler_of(const struct ctl_call *c)
 {
-	const char *name = json_string_value(json_object_get(request, "request"));
-
-	for (size_t i = 0; name != NULL && i < sizeof(operations) / sizeof(*operations); i++) {
-		if (strcmp(operations[i].name, name) == 0)
-			return &operations[i];
-	}
-	return NULL;
+	return &c->ctl->service->handlers[c->operation - operations];
 }
 
 /* Some handlers ignore "path_hex", so "path" must pass on its own too. */
@@ -74,14 +36,15 @@ authorize(const struct operation *op, const struct principal *caller, json_t *re
 {
 	const struct scope *scope = &caller->scope;
 
-	if (op->users == ROOT && !caller->privileged)
+	if (op->users == USERS_ROOT && !caller->privileged)
 		return REFUSAL_root_only;
-	if (op->users == OPERATOR && !caller->privileged && !caller->is_operator)
+	if (op->users == USERS_OPERATOR && !caller->privileged && !caller->is_operator)
 		return REFUSAL_operator_only;
-	if (op->effect != READS && scope->read_only)
+	if (op->effect != EFFECT_READS && scope->read_only)
 		return REFUSAL_read_only_token;
-	if (scope->paths_len != 0 &&
-	    (op->scope == WHOLE_TREE || (op->scope == BY_PATH && !path_in_scope(scope, request))))
+	if (scope->paths_len != 0 && op->scope == SCOPE_WHOLE_TREE)
+		return REFUSAL_out_of_scope;
+	if (scope->paths_len != 0 && op->scope == SCOPE_BY_PATH && !path_in_scope(scope, request))
 		return REFUSAL_out_of_scope;
 	return REFUSAL_NONE;
 }
@@ -89,26 +52,28 @@ authorize(const struct operation *op, const struct principal *caller, json_t *re
 static int
 run_operation(struct ctl_call *c, json_t *request, json_t *reply)
 {
-	const struct operation *op = c->operation;
+	const struct ctl_handler *handler = handler_of(c);
 
-	busy(op->name);
-	return op->query != NULL ? query_begin(c, op->query, request, reply) :
-	    op->run(c, request, reply);
+	busy(c->operation->name);
+	if (handler->query != NULL)
+		return query_begin(c, handler->query, request, reply);
+	return handler->run(c, request, reply);
 }
 
 static int
 admit_request(struct ctl_call *c, json_t *request, json_t *reply)
 {
 	const json_t *id = json_object_get(request, "request_id");
+	const json_t *sync = json_object_get(request, "sync");
+	struct schema_error error;
 	enum refusal refusal;
-	bool syncs = false;
 
 	if (id != NULL && !json_is_integer(id))
 		return ctl_refuse(reply, -EINVAL, "request_id must be an integer");
 	c->has_id = id != NULL;
 	c->id = json_integer_value(id);
 	c->connection->persistent = c->connection->persistent || c->has_id;
-	c->operation = find_operation(request);
+	c->operation = operation_find(json_string_value(json_object_get(request, "request")));
 	if (c->operation == NULL)
 		return ctl_refuse_as(reply, REFUSAL_unknown_request);
 	refusal = ctl_identify(c, &c->caller);
@@ -120,13 +85,14 @@ admit_request(struct ctl_call *c, json_t *request, json_t *reply)
 		refusal = authorize(c->operation, &c->caller, request);
 	if (refusal != REFUSAL_NONE)
 		return ctl_refuse_as(reply, refusal);
-	if (c->operation->effect != READS &&
-	    change_check_write(c->operation->name, request, reply) != 0)
-		return -EINVAL;
-	c->is_query = c->operation->query != NULL;
-	if (!get_flag(request, "sync", &syncs))
+	if (!operation_check(c->operation, request, &error))
+		return ctl_refuse(reply, -EINVAL, "%s", error.text);
+	if (sync != NULL && !json_is_boolean(sync))
 		return ctl_refuse(reply, -EINVAL, "sync must be true or false");
-	return syncs ? ctl_barrier(c, run_operation) : run_operation(c, request, reply);
+	c->is_query = handler_of(c)->query != NULL;
+	if (json_is_true(sync))
+		return ctl_barrier(c, run_operation);
+	return run_operation(c, request, reply);
 }
 
 void
@@ -144,7 +110,7 @@ ctl_count_failure(const struct ctl_call *c, const json_t *reply)
 	const char *code = json_string_value(json_object_get(reply, "refusal"));
 	const json_t *path;
 
-	if (code == NULL || c->operation == NULL || c->operation->effect == READS ||
+	if (code == NULL || c->operation == NULL || c->operation->effect == EFFECT_READS ||
 	    json_is_true(json_object_get(c->request, "dry_run")))
 		return;
 	path = json_object_get(json_object_get(reply, "path") != NULL ? reply : c->request, "path");

@@ -6,7 +6,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "operations/accounts/accounts.h"
+#include "accounts/tokens.h"
+#include "ctl/ctl_internal.h"
 
 static int
 read_peer_groups(int fd, struct principal *p)

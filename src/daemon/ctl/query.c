@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "base/container.h"
-#include "operations/history/history.h"
+#include "ctl/ctl_internal.h"
 
 static void begin_reading(struct chore *);
 static void make_answer(struct chore *);
@@ -49,23 +49,31 @@ begin_reading(struct chore *chore)
 		q->txn = store_begin(engine_store(q->ctl->engine), STORE_READ);
 }
 
+static void
+finish_query(struct query *q, struct slice bytes)
+{
+	if (q->result < 0)
+		ctl_set_error(q->reply, q->result, NULL);
+	q->text = ctl_text(q->reply, bytes, &q->len);
+	if (q->cleanup != NULL)
+		q->cleanup(q->state);
+	json_decref(q->reply);
+	json_decref(q->request);
+	principal_fini(&q->caller);
+}
+
 /* All of it here, also the text: what is long takes a while to write. */
 static void
 make_answer(struct chore *chore)
 {
 	struct query *q = container_of(chore, struct query, chore);
 	struct slice bytes = SLICE_EMPTY;
-	int err = -EAGAIN;
 
-	if (q->txn != NULL)
-		err = q->answer(q, &bytes);
-	if (err < 0)
-		ctl_set_error(q->reply, err, NULL);
-	q->text = ctl_text(q->reply, bytes, &q->len);
+	q->result = q->txn != NULL ? q->answer(q, &bytes) : -EAGAIN;
+	if (q->result != CTL_PENDING)
+		finish_query(q, bytes);
 	store_abort(q->txn);
-	json_decref(q->reply);
-	json_decref(q->request);
-	principal_fini(&q->caller);
+	q->txn = NULL;
 }
 
 static void
@@ -73,6 +81,14 @@ send_answer(struct chore *chore)
 {
 	struct query *q = container_of(chore, struct query, chore);
 
+	if (q->result == CTL_PENDING && q->client != NULL && !q->ctl->rests) {
+		chores_add(&q->ctl->chores, &q->chore);
+		return;
+	}
+	if (q->result == CTL_PENDING) {
+		q->result = ctl_refuse_as(q->reply, REFUSAL_restarting);
+		finish_query(q, SLICE_EMPTY);
+	}
 	if (q->client != NULL) {
 		q->client->query = NULL;
 		ctl_send(q->client, q->text, q->len);

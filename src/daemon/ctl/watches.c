@@ -79,8 +79,6 @@ answer_cancel(struct ctl_call *c, json_t *request, json_t *reply)
 	const json_t *id = json_object_get(request, "watch");
 	struct ctl_call *w;
 
-	if (!json_is_integer(id))
-		return ctl_refuse(reply, -EINVAL, "watch must be the request_id of a watch");
 	DL_FOREACH (c->connection->calls, w) {
 		if (w->id == json_integer_value(id) && w->stream != NULL &&
 		    w->stream->stop != NULL) {

@@ -1,4 +1,7 @@
 libdaemon_a_SOURCES += \
+	src/daemon/operations/handlers.h \
+	src/daemon/operations/operations.c \
+	src/daemon/operations/operations.h \
 	src/daemon/operations/accounts/accounts.c \
 	src/daemon/operations/accounts/accounts.h \
 	src/daemon/operations/accounts/tokens.c \
@@ -11,9 +14,7 @@ libdaemon_a_SOURCES += \
 	src/daemon/operations/changes/instance.c \
 	src/daemon/operations/changes/quota.c \
 	src/daemon/operations/changes/rollouts.c \
-	src/daemon/operations/changes/rollouts.h \
 	src/daemon/operations/changes/steer.c \
-	src/daemon/operations/changes/write_keys.c \
 	src/daemon/operations/cluster/backup.c \
 	src/daemon/operations/cluster/digest.c \
 	src/daemon/operations/cluster/hosts.c \
@@ -27,6 +28,7 @@ libdaemon_a_SOURCES += \
 	src/daemon/operations/files/search.c \
 	src/daemon/operations/files/services.c \
 	src/daemon/operations/files/why.c \
+	src/daemon/operations/history/blame.c \
 	src/daemon/operations/history/diff.c \
 	src/daemon/operations/history/history.c \
 	src/daemon/operations/history/history.h \

@@ -6,6 +6,7 @@
  */
 #include "config.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "base/json_values.h"
@@ -13,12 +14,12 @@
 
 enum { NAME_BYTES = 32 };
 
-struct argument {
-	char name[NAME_BYTES];
-	char hex_name[NAME_BYTES + 4]; /* the alternative key of a path */
-	struct slice type;
-	bool is_required;
-};
+/* The arguments of the routes that run a command instead of an operation. */
+static const struct schema command_text = {.kind = SCHEMA_TEXT};
+static const struct schema command_path = {.kind = SCHEMA_PATH};
+static const struct schema command_args = {.kind = SCHEMA_OBJECT,
+    .fields = (const struct schema_field[]){{""}, {"path", &command_path},
+	{"word", &command_text}, {"why", &command_text}, {"if_rev", &command_text}, {0}}};
 
 struct slice
 next_field(struct slice *rest, char separator)
@@ -31,91 +32,66 @@ next_field(struct slice *rest, char separator)
 	return slice_of(start, len);
 }
 
-static struct slice
-arguments_of(const struct route *route)
+struct slice
+route_names(const char *names)
 {
-	return slice_str(route->args != NULL ? route->args : "");
+	return slice_str(names != NULL ? names : "");
 }
 
-static bool
-next_argument(struct slice *list, struct argument *ret)
+const struct schema_field *
+route_next_argument(const struct route *route, struct slice *names)
 {
-	struct slice name = SLICE_EMPTY;
+	const struct schema_field *field;
+	char name[NAME_BYTES];
+	struct slice word;
 
-	while (name.len == 0) {
-		if (list->len == 0)
-			return false;
-		ret->type = next_field(list, ' ');
-		name = next_field(&ret->type, ':');
+	if (names->len == 0)
+		return NULL;
+	word = next_field(names, ' ');
+	assert(word.len < sizeof(name));
+	name[slice_copy(name, word).len] = '\0';
+	if (route->start == start_worker)
+		field = schema_find(&command_args, name);
+	else
+		field = operation_argument(operation_find(route->operation), name);
+	assert(field != NULL);
+	return field;
+}
+
+bool
+route_requires(const struct route *route, const struct schema_field *field)
+{
+	const struct operation *op = operation_find(route->operation);
+
+	return op != NULL && op->args != NULL && schema_requires(op->args, field);
+}
+
+static const struct schema_field *
+find_argument(const struct exchange *x, const char *key)
+{
+	struct slice names = route_names(x->route->args);
+	const struct schema_field *field;
+
+	if (strcmp(key, "sync") == 0 && exchange_is(x, "GET") && !x->route->is_public)
+		return schema_find(&schema_Request, key);
+	while ((field = route_next_argument(x->route, &names)) != NULL) {
+		if (schema_has_key(field, key))
+			break;
 	}
-	ret->is_required = ((const char *)name.ptr)[name.len - 1] == '!';
-	snprintf(ret->name, sizeof(ret->name), "%.*s", (int)name.len - ret->is_required,
-	    (const char *)name.ptr);
-	snprintf(ret->hex_name, sizeof(ret->hex_name), "%s_hex", ret->name);
-	return true;
-}
-
-static bool
-has_type(const struct argument *a, const char *type)
-{
-	return slice_eq(a->type, slice_str(type));
-}
-
-static bool
-find_argument(const struct exchange *x, const char *name, struct argument *ret)
-{
-	struct slice list = arguments_of(x->route);
-
-	if (strcmp(name, "sync") == 0 && exchange_is(x, "GET") && !x->route->is_public)
-		list = slice_str("sync:flag");
-	while (next_argument(&list, ret)) {
-		if (strcmp(ret->name, name) == 0 ||
-		    (has_type(ret, "path") && strcmp(ret->hex_name, name) == 0))
-			return true;
-	}
-	return false;
-}
-
-/* Returns NULL if the value has the argument's type. */
-static const char *
-type_mismatch(const struct argument *a, const json_t *value)
-{
-	if (has_type(a, "int"))
-		return json_is_integer(value) && json_integer_value(value) >= 0 ? NULL :
-		    "a non-negative integer";
-	if (has_type(a, "flag"))
-		return json_is_boolean(value) ? NULL : "true or false";
-	if (has_type(a, "list"))
-		return json_is_array(value) ? NULL : "an array";
-	if (has_type(a, "object"))
-		return json_is_object(value) ? NULL : "an object";
-	return json_is_string(value) ? NULL : "a UTF-8 string";
-}
-
-/* Some operations would take a path that they cannot decode for the root. */
-static bool
-is_decodable_path(const json_t *value, bool is_hex)
-{
-	size_t len = json_string_length(value);
-
-	return !is_hex ? len < LIMIT_PATH : len % 2 == 0 && len / 2 < LIMIT_PATH &&
-	    strspn(json_string_value(value), "0123456789abcdefABCDEF") == len;
+	return field;
 }
 
 static bool
 set_value(struct exchange *x, const char *name, json_t *value)
 {
-	const char *expected;
-	struct argument a;
+	const struct schema_field *field = find_argument(x, name);
+	struct schema_error error;
 
-	if (!find_argument(x, name, &a))
+	if (field == NULL)
 		return x->route->is_unversioned || respond_refusal(x, REFUSAL_invalid,
 		    "unknown argument \"%.40s\"; see /api/v1/openapi.yaml", name);
-	expected = type_mismatch(&a, value);
-	if (expected != NULL)
-		return respond_refusal(x, REFUSAL_invalid, "\"%s\" must be %s", name, expected);
-	if (has_type(&a, "path") && !is_decodable_path(value, strcmp(name, a.name) != 0))
-		return respond_refusal(x, REFUSAL_invalid, "\"%s\" is malformed or too long", name);
+	if (!schema_check_field(field, name, value, &error))
+		return respond_refusal(x, REFUSAL_invalid, "%s", error.text);
 	json_object_set(x->request, name, value);
 	return true;
 }
@@ -123,20 +99,23 @@ set_value(struct exchange *x, const char *name, json_t *value)
 static bool
 set_text(struct exchange *x, const char *name, struct slice text)
 {
-	struct argument a;
+	const struct schema_field *field = find_argument(x, name);
 	json_t *value;
 	bool ok;
 
-	if (!find_argument(x, name, &a))
+	if (field == NULL)
 		return set_value(x, name, NULL);
 	if (text.ptr == NULL || memchr(text.ptr, '\0', text.len) != NULL)
 		return respond_refusal(x, REFUSAL_invalid, "\"%s\" contains a NUL byte", name);
-	if (has_type(&a, "path") && strcmp(name, a.name) == 0 && text.len < LIMIT_PATH) {
+	if (field->type->kind == SCHEMA_PATH && strcmp(name, field->name) == 0 &&
+	    text.len < LIMIT_PATH) {
 		json_set_path(x->request, name, text);
 		return true;
 	}
-	value = a.type.len == 0 || has_type(&a, "path") ? json_stringn(text.ptr, text.len) :
-	    json_loadb(text.ptr, text.len, JSON_DECODE_ANY, NULL);
+	if (field->type->kind == SCHEMA_FLAG || field->type->kind == SCHEMA_COUNT)
+		value = json_loadb(text.ptr, text.len, JSON_DECODE_ANY, NULL);
+	else
+		value = json_stringn(text.ptr, text.len);
 	ok = set_value(x, name, value);
 	json_decref(value);
 	return ok;
@@ -163,10 +142,12 @@ parse_captures(struct exchange *x)
 static bool
 check_not_captured(struct exchange *x, const char *name)
 {
-	struct argument a;
+	const struct schema_field *field = find_argument(x, name);
 
-	return !find_argument(x, name, &a) || json_object_get(x->captures, a.name) == NULL ||
-	    respond_refusal(x, REFUSAL_invalid, "\"%s\" is already part of the URL", a.name);
+	if (field == NULL || json_object_get(x->captures, field->name) == NULL)
+		return true;
+	return respond_refusal(x, REFUSAL_invalid, "\"%s\" is already part of the URL",
+	    field->name);
 }
 
 static bool
@@ -231,15 +212,16 @@ parse_body(struct exchange *x)
 static bool
 complete_arguments(struct exchange *x)
 {
-	struct argument a;
+	struct slice names = route_names(x->route->args);
+	const struct schema_field *field;
 
-	for (struct slice list = arguments_of(x->route); next_argument(&list, &a);) {
-		if (json_object_get(x->request, a.name) != NULL ||
-		    json_object_get(x->request, a.hex_name) != NULL)
+	while ((field = route_next_argument(x->route, &names)) != NULL) {
+		if (schema_is_given(field, x->request))
 			continue;
-		if (a.is_required)
-			return respond_refusal(x, REFUSAL_invalid, "\"%s\" is required", a.name);
-		if (strcmp(a.name, "path") == 0 && exchange_is(x, "GET"))
+		if (route_requires(x->route, field))
+			return respond_refusal(x, REFUSAL_invalid, "\"%s\" is required",
+			    field->name);
+		if (strcmp(field->name, "path") == 0 && exchange_is(x, "GET"))
 			json_set_text(x->request, "path", "");
 	}
 	return true;

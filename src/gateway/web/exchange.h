@@ -13,6 +13,7 @@
 #include "base/json.h"
 #include "base/limits_api.h"
 #include "httpd/http.h"
+#include "protocol/operations.h"
 #include "web/web.h"
 
 struct exchange;
@@ -25,10 +26,14 @@ enum slots { SLOTS_NONE, SLOTS_WATCH, SLOTS_STATUS, SLOTS_WORKER, N_SLOTS };
 struct route {
 	const char *method;
 	const char *pattern;   /* {NAME} captures one segment, and {path} the rest of the URL */
-	const char *operation; /* in base/request.def, or for start_worker() in commands.c */
-	/* NAME[!][:TYPE] ..., where "!" means required, and TYPE is int, flag, path, list or object
-	 * (default: string).  A POST takes them from a JSON body, other methods from the query. */
+	const char *operation; /* in protocol/operations.def, or for start_worker() a command */
+	const char *id, *summary, *help; /* for the OpenAPI document; id is NULL if unversioned */
+	/* The names of the operation's arguments that a client may give, separated by spaces.  A
+	 * POST takes them from a JSON body, other methods from the query. */
 	const char *args;
+	const char *headers;	    /* the names of the request headers that act as arguments */
+	const char *media;	    /* the type of the response, unless that is JSON */
+	const struct schema *reply; /* default: that of the operation */
 	const char *preset; /* a JSON object of default arguments */
 	start_fn *start;    /* default: exchange_forward() */
 	reply_fn *respond;  /* also gets refusals; default: respond_reply() */
@@ -36,6 +41,8 @@ struct route {
 	bool is_public;	     /* needs no login, and ignores any */
 	bool is_unversioned; /* takes all arguments from the query, and ignores unknown ones */
 };
+
+extern const struct route routes[]; /* the last one has no method */
 
 struct exchange {
 	const struct web *web;
@@ -69,6 +76,10 @@ const char *request_header(const struct http_call *, const char *name); /* "" if
 
 /* arguments.c: sets the request.  False: an error was sent. */
 bool arguments_parse(struct exchange *);
+/* The next of the route's arguments, or NULL.  `names' starts as route_names(route->args). */
+const struct schema_field *route_next_argument(const struct route *, struct slice *names);
+bool route_requires(const struct route *, const struct schema_field *);
+struct slice route_names(const char *names); /* NULL: none */
 /* Returns the text before the separator, and leaves the text after it in `rest'. */
 struct slice next_field(struct slice *rest, char separator);
 
@@ -89,8 +100,11 @@ void respond_error(struct exchange *, unsigned status, json_t *reply); /* 0: the
 bool respond_refusal(struct exchange *, enum refusal, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 bool respond_if_refused(struct exchange *, json_t *reply);
-start_fn start_health, start_openapi;
+start_fn start_health;
 reply_fn respond_reply, respond_health, respond_metrics;
+
+/* openapi.c */
+start_fn start_openapi;
 
 /* auth.c: sets the credentials.  False: an error was sent. */
 bool auth_identify(struct exchange *);
@@ -100,7 +114,7 @@ reply_fn respond_login, respond_logout, respond_whoami;
 
 /* file_routes.c */
 start_fn start_file_write;
-reply_fn respond_file, respond_file_write, respond_commit, respond_search;
+reply_fn respond_file, respond_file_write, respond_commit, respond_search, respond_blame;
 
 /* streams.c */
 start_fn start_watch;
@@ -111,10 +125,7 @@ reply_fn respond_look;
 
 /* workers.c: the route gets {"code":EXIT_STATUS, "lines":[...], "error":STDERR}. */
 start_fn start_worker;
-reply_fn respond_command, respond_lines;
+reply_fn respond_command;
 void web_worker_stop(struct web_worker *); /* NULL is fine */
-
-/* commands.c: in a worker, prints lines of JSON and returns an exit status. */
-int web_command_run(const struct exchange *);
 
 #endif

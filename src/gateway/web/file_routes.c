@@ -3,6 +3,7 @@
  */
 #include "config.h"
 
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -199,4 +200,34 @@ respond_search(struct exchange *x, json_t *reply)
 	json_set_number(x->request, "limit", left);
 	json_object_del(x->request, "sync");
 	exchange_forward(x);
+}
+
+/* Names users as 'gov blame --json' does.  govfsd never looks them up, because that may block. */
+void
+respond_blame(struct exchange *x, json_t *reply)
+{
+	json_t *names = json_object(), *line;
+	char uid[24];
+	size_t i;
+
+	json_array_foreach(json_object_get(reply, "lines"), i, line) {
+		const char *behind = gov_str(line, "user");
+		json_t *name;
+
+		if (json_object_get(line, "uid") == NULL)
+			continue;
+		snprintf(uid, sizeof(uid), "%lld", gov_int(line, "uid"));
+		if (json_object_get(names, uid) == NULL) {
+			const struct passwd *pw = getpwuid((uid_t)gov_int(line, "uid"));
+
+			json_set_text(names, uid, pw != NULL ? pw->pw_name : uid);
+		}
+		if (*behind != '\0')
+			name = json_sprintf("%s (%s)", behind, gov_str(names, uid));
+		else
+			name = json_string(gov_str(names, uid));
+		json_object_set_new(line, "user", name);
+	}
+	json_decref(names);
+	respond_reply(x, reply);
 }

@@ -17,12 +17,6 @@
 /* Everything except the console's own files can contain users' bytes, and must never run. */
 #define DATA_POLICY "default-src 'none'; frame-ancestors 'none'; sandbox"
 
-#ifndef OPENAPI_FILE /* for tools that run at the top of the source tree */
-#define OPENAPI_FILE "src/gateway/web/openapi.yaml"
-#endif
-extern const char web_openapi[];
-__asm__(".pushsection .rodata\nweb_openapi:\n.incbin \"" OPENAPI_FILE "\"\n.byte 0\n.popsection");
-
 void
 respond_headers(struct http_call *call, bool is_page)
 {
@@ -156,10 +150,4 @@ respond_metrics(struct exchange *x, json_t *reply)
 	if (!respond_if_refused(x, reply))
 		http_respond(x->call, 200, "text/plain; version=0.0.4; charset=utf-8",
 		    slice_str(gov_str(reply, "text")));
-}
-
-void
-start_openapi(struct exchange *x)
-{
-	http_respond(x->call, 200, "application/yaml", slice_str(web_openapi));
 }

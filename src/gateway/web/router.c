@@ -11,13 +11,16 @@
 
 #define UNVERSIONED(method, pattern, ...) {#method, pattern, __VA_ARGS__, .is_unversioned = true}
 #define COMMAND_ROUTE(method, name) \
-	UNVERSIONED(method, "/api/" name, name, .args = "path:path word why if_rev", \
+	UNVERSIONED(method, "/api/" name, name, .args = "path word why if_rev", \
 	    .slots = SLOTS_WORKER, .start = start_worker, .respond = respond_command)
 
-static const struct route routes[] = {
-#define ROUTE(method, pattern, ...) {#method, "/api/v1/" pattern, __VA_ARGS__},
-#include "web/routes.def"
-#undef ROUTE
+const struct route routes[] = {
+#define OPERATION(...)
+#define ROUTE(operation, method, pattern, ...) \
+	{#method, "/api/v1/" pattern, operation, __VA_ARGS__},
+#include "protocol/operations.def"
+    ROUTE("", GET, "openapi.yaml", "getOpenApi", "Get this document", .is_public = true,
+	.media = "application/yaml", .start = start_openapi)
     UNVERSIONED(GET, "/healthz", "status", .is_public = true, .start = start_health,
 	.respond = respond_health),
     UNVERSIONED(GET, "/metrics", "metrics", .is_public = true, .respond = respond_metrics),
@@ -25,7 +28,7 @@ static const struct route routes[] = {
     UNVERSIONED(GET, "/api/login", "", .is_public = true, .start = start_ticket),
     UNVERSIONED(GET, "/api/events", "snapshot", .slots = SLOTS_STATUS, .respond = respond_events),
     UNVERSIONED(GET, "/api/hour", "hour"),
-    UNVERSIONED(GET, "/api/look", "get", .args = "path:path", .preset = "{\"follow\":false}",
+    UNVERSIONED(GET, "/api/look", "get", .args = "path", .preset = "{\"follow\":false}",
 	.respond = respond_look),
     COMMAND_ROUTE(GET, "log"),
     COMMAND_ROUTE(GET, "show"),
@@ -38,6 +41,7 @@ static const struct route routes[] = {
     COMMAND_ROUTE(POST, "confirm"),
     COMMAND_ROUTE(POST, "undo"),
     COMMAND_ROUTE(POST, "sync"),
+    {0},
 };
 
 static struct exchange *slot_holders[N_SLOTS];
@@ -96,7 +100,7 @@ find_route(struct exchange *x)
 	char allowed[64] = "";
 	json_t *error;
 
-	for (const struct route *r = routes; r < routes + sizeof(routes) / sizeof(*r); r++) {
+	for (const struct route *r = routes; r->method != NULL; r++) {
 		size_t len = strlen(allowed);
 
 		if (!pattern_matches(slice_str(r->pattern), x->call->path, x->captures))

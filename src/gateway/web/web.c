@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 
 #include <errno.h>
+#include <fcntl.h>
 #include <getopt.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
@@ -20,6 +21,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "base/conf.h"
 #include "base/limits_doors.h"
 #include "base/limits_requests.h"
@@ -133,8 +135,11 @@ serve(struct web *w, pid_t parent, int links)
 	/* Behind a proxy, all clients have one address. */
 	static const struct conf conf = {.connections_per_address = LIMIT_DOOR_CLIENTS / 4};
 	static struct gate gate;
+	char gov[PATH_MAX];
 	struct rlimit files;
 
+	child_find("gov", gov, sizeof(gov));
+	w->gov = open(gov, O_PATH | O_CLOEXEC);
 	if (chdir(w->state) != 0)
 		return gov_fail("%s: %s", w->state, strerror(errno));
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0)

@@ -25,6 +25,7 @@ struct web {
 	struct gov_place place; /* its daemon */
 	bool served;		/* started by govfsd, not by 'gov web' */
 	int listens;		/* for browsers */
+	int gov;		/* that program, opened while its directory was accessible; or -1 */
 	char url[320];
 	struct tls_server *tls; /* NULL: plain HTTP */
 	bool json;

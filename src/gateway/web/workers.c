@@ -1,5 +1,5 @@
 /*
- * workers.c: runs a function of commands.c in a child process, because those functions block.
+ * workers.c: runs gov for the unversioned routes whose released format is its output.
  */
 #include "config.h"
 
@@ -24,22 +24,37 @@ struct web_worker {
 	int out, err; /* memory files */
 };
 
+/* The token travels in a memory file, because other users can read a command line. */
+static int
+write_input(const struct exchange *x)
+{
+	json_t *input = json_pack("{s:O, s:O, s:s, s:s, s:s, s:I}", "request", x->request,
+	    "credentials", x->credentials, "control", WEB_CONTROL, "root", x->web->mount, "person",
+	    gov_str(x->caller, "person"), "uid", (json_int_t)gov_int(x->caller, "uid"));
+	int fd = memfd_create("in", MFD_CLOEXEC);
+
+	if (json_dumpfd(input, fd, JSON_COMPACT) != 0 || lseek(fd, 0, SEEK_SET) != 0)
+		return -1;
+	return fd;
+}
+
 static void __attribute__((noreturn))
-run_child(const struct web_worker *w)
+exec_gov(const struct web_worker *w)
 {
 	const struct rlimit output = {LIMIT_WEB_ANSWER, LIMIT_WEB_ANSWER};
-	int code;
+	char name[] = "gov", option[] = "--web-request";
 
-	signal(SIGCHLD, SIG_DFL);
 	signal(SIGXFSZ, SIG_DFL);
-	if (dup2(w->out, STDOUT_FILENO) < 0 || dup2(w->err, STDERR_FILENO) < 0)
+	if (dup2(write_input(w->exchange), STDIN_FILENO) < 0 || dup2(w->out, STDOUT_FILENO) < 0 ||
+	    dup2(w->err, STDERR_FILENO) < 0)
 		_exit(EXIT_FAILED);
-	closefrom(STDERR_FILENO + 1);
+	(void)close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 	(void)setrlimit(RLIMIT_FSIZE, &output);
 	alarm(LIMIT_WEB_JOB_S);
-	code = web_command_run(w->exchange);
-	_exit(fflush(stdout) == 0 ? code : EXIT_FAILED);
+	fexecve(w->exchange->web->gov, (char *[]){name, option, NULL}, environ);
+	_exit(gov_fail("govfs-web cannot run gov: %s; install both programs together",
+	    strerror(errno)));
 }
 
 static json_t *
@@ -117,7 +132,7 @@ start_worker(struct exchange *x)
 	uv_signal_start(&w->exited, on_child_signal, SIGCHLD);
 	w->pid = w->out >= 0 && w->err >= 0 ? fork() : -1;
 	if (w->pid == 0)
-		run_child(w);
+		exec_gov(w);
 	if (w->pid > 0) {
 		x->worker = w;
 		return;
@@ -139,24 +154,4 @@ void
 respond_command(struct exchange *x, json_t *result)
 {
 	respond_json(x->call, 200, result);
-}
-
-/* A command that fails prints one error object. */
-void
-respond_lines(struct exchange *x, json_t *result)
-{
-	const json_t *first = json_array_get(json_object_get(result, "lines"), 0);
-	const char *code = gov_str(first, "refusal");
-
-	if (gov_int(result, "code") == EXIT_UNKNOWN) {
-		(void)respond_refusal(x, REFUSAL_internal, "%s", gov_str(result, "error"));
-	} else if (gov_int(result, "code") != EXIT_OK) {
-		(void)respond_refusal(x, *code != '\0' ? refusal_parse(code) : REFUSAL_invalid,
-		    "%s", gov_str(first, "text"));
-	} else {
-		json_object_del(result, "code");
-		json_object_del(result, "error");
-		json_object_set_new(result, "ok", json_true());
-		respond_json(x->call, 200, result);
-	}
 }

@@ -44,7 +44,6 @@ libcommon_a_SOURCES += \
 	src/lib/base/posix_acl.c src/lib/base/posix_acl.h \
 	src/lib/base/reader.c src/lib/base/reader.h \
 	src/lib/base/reason.c src/lib/base/reason.h \
-	src/lib/base/request.def \
 	src/lib/base/size.c src/lib/base/size.h \
 	src/lib/base/rollout_link.h \
 	src/lib/base/slice.h src/lib/base/split.h \

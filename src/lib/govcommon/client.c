@@ -22,6 +22,7 @@
 #include "base/limits.h"
 #include "govcommon/delegate.h"
 #include "govcommon/govcommon.h"
+#include "protocol/operations.h"
 
 static int	ask_once(const struct gov_place *, json_t *request, bool more, json_t **ret_reply);
 static int	send_line(int fd, json_t *request);
@@ -54,20 +55,9 @@ struct source {
 bool
 gov_writes_once(const json_t *request)
 {
-	static const struct { const char *name; bool once; } requests[] = {
-#define WRITES_ONCE true
-#define WRITES false
-#define READS false
-#define REQUEST(name, users, effect, scope, handler) { name, effect },
-#include "base/request.def"
-#undef REQUEST
-	};
-	const char *name = gov_str(request, "request");
+	const struct operation *op = operation_find(gov_str(request, "request"));
 
-	for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++)
-		if (strcmp(requests[i].name, name) == 0)
-			return requests[i].once;
-	return false;
+	return op != NULL && op->effect == EFFECT_WRITES_ONCE;
 }
 
 /* Is there another daemon to ask?  err: what came of it; 0: an answer. */

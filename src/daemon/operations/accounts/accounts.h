@@ -5,15 +5,7 @@
 #define CTL_ACCOUNTS_H
 
 #include "accounts/tokens.h"
-#include "ctl/ctl_internal.h"
-
-/* accounts.c */
-answer_fn answer_account_put, answer_account_delete, answer_credential_import;
-query_fn query_accounts;
-/* tokens.c */
-answer_fn answer_token_create, answer_token_revoke, answer_login, answer_login_local,
-    answer_logout, answer_password, answer_whoami;
-query_fn query_tokens;
+#include "operations/handlers.h"
 
 /* A record under construction, with the memory that its slices borrow. */
 struct credential_draft {

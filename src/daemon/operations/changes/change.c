@@ -12,23 +12,14 @@
 #include "base/json.h"
 #include "checks/checks.h"
 #include "changes/rollout_option.h"
-#include "ctl/ctl_internal.h"
+#include "operations/handlers.h"
+#include "protocol/operations.h"
 #include "rules/rules.h"
 #include "tree/proposals.h"
 
-answer_fn answer_change;
 
 /* Compilations of one request while other writers keep changing its files. */
 enum { COMPILATIONS_MAX = 8 };
-
-/* "if_rev" is listed so that compile_request() can say where it belongs. */
-static const struct change_key apply_keys[] = {{"changes", KEY_LIST, 0},
-    {"if_rev", KEY_NUMBER, 0}, {0}};
-static const struct change_key option_keys[] = {
-    {"message", KEY_STRING, 0}, {"break_glass", KEY_FLAG, 0}, {"base", KEY_NUMBER, 0},
-    {"dry_run", KEY_FLAG, 0}, {"propose", KEY_FLAG, 0}, {"replaces", KEY_NUMBER, 0},
-    {"confirm_s", KEY_NUMBER, LIMIT_TRIAL_S}, {"for_s", KEY_NUMBER, LIMIT_TRIAL_S},
-    {"rollout", KEY_OBJECT, 0}, {"fencing_token", KEY_NUMBER, 0}, {"umask", KEY_MODE, 0}, {0}};
 
 struct change_job {
 	struct chore chore;
@@ -77,10 +68,14 @@ static int
 compile_single(struct change_job *job)
 {
 	json_t *change = json_object(), *list = json_pack("[o]", change);
+	const char *key;
+	json_t *value;
 	int err;
 
-	for (const struct change_key *key = change_keys; key->name != NULL; key++)
-		json_object_set(change, key->name, json_object_get(job->request, key->name));
+	json_object_foreach(job->request, key, value) {
+		if (schema_find(&schema_Change, key) != NULL)
+			json_object_set(change, key, value);
+	}
 	if (is_request(job, "delete"))
 		json_object_set_new(change, "delete", json_true());
 	err = change_compile(&job->c, list);
@@ -397,14 +392,6 @@ begin_compilation(struct ctl_call *call, json_t *request, json_t *reply)
 	return CTL_PENDING;
 }
 
-static const struct change_key *
-argument_keys(const struct change_job *job)
-{
-	if (is_request(job, "restore") || is_request(job, "undelete"))
-		return restore_keys;
-	return is_request(job, "put") || is_request(job, "delete") ? change_keys : apply_keys;
-}
-
 static int
 parse_change_options(struct change_job *job, json_t *request, json_t *reply)
 {
@@ -413,8 +400,6 @@ parse_change_options(struct change_job *job, json_t *request, json_t *reply)
 	    (json_object_get(request, "for_s") != NULL);
 	const char *mistake;
 
-	if (change_check_request(request, option_keys, argument_keys(job), reply) != 0)
-		return -EINVAL;
 	job->dry_run = change_flag(request, "dry_run");
 	job->proposes = is_request(job, "propose");
 	job->rollback_s = change_number(request, "confirm_s", change_number(request, "for_s", 0));

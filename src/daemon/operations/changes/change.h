@@ -48,27 +48,10 @@ void change_tell_commit(const struct ctl_call *, uint64_t rev, json_t *reply);
 /* Adds "errors" if a validator caused the failure. */
 void change_tell_errors(const struct outcome *, json_t *reply);
 
-/* Argument parsers.  They return 0, or -errno with the explanation in the reply. */
-struct change_key {
-	const char *name; /* NULL ends a list */
-	enum { KEY_STRING, KEY_FLAG, KEY_NUMBER, KEY_OBJECT, KEY_LIST, KEY_MODE } type;
-	uint64_t max; /* KEY_NUMBER; 0: no limit */
-};
-int change_check_keys(const json_t *, const struct change_key *, json_t *reply);
-/* Also refuses unknown keys, so that a misspelled "dry_run" or "if_rev" does not become an
- * unconditional write.  `more' is a second table, or NULL. */
-int change_check_request(json_t *, const struct change_key *, const struct change_key *more,
-    json_t *reply);
-/* The same for an object inside a request. */
-int change_check_object(json_t *, const struct change_key *, json_t *reply);
-/* The same for any request that writes, with the keys in write_keys.c. */
-int change_check_write(const char *name, json_t *request, json_t *reply);
-extern const struct change_key restore_keys[];
+/* 0, or -errno with the explanation in the reply. */
 int change_get_path(const struct compilation *, json_t *, const char *key, char ret[LIMIT_PATH]);
-/* These two rely on change_check_keys(). */
+/* These two rely on operation_check(). */
 uint64_t change_number(const json_t *, const char *key, uint64_t absent);
 bool change_flag(const json_t *, const char *key);
-/* The keys of one change. */
-extern const struct change_key change_keys[];
 
 #endif

@@ -20,15 +20,6 @@
 #include "operations/history/history.h"
 #include "tree/permission.h"
 
-const struct change_key change_keys[] = {{"path", KEY_STRING, 0}, {"path_hex", KEY_STRING, 0},
-    {"content", KEY_STRING, 0}, {"content_base64", KEY_STRING, 0}, {"directory", KEY_FLAG, 0},
-    {"symlink", KEY_STRING, 0}, {"symlink_hex", KEY_STRING, 0}, {"from", KEY_STRING, 0},
-    {"from_hex", KEY_STRING, 0}, {"delete", KEY_FLAG, 0}, {"recursive", KEY_FLAG, 0},
-    {"if_rev", KEY_NUMBER, 0}, {"parents", KEY_FLAG, 0}, {"mode", KEY_MODE, 0},
-    {"create_mode", KEY_MODE, 0}, {"uid", KEY_NUMBER, UINT32_MAX - 1},
-    {"gid", KEY_NUMBER, UINT32_MAX - 1}, {"attributes", KEY_OBJECT, 0},
-    {"if_node", KEY_STRING, 0}, {0}};
-
 /* A directory entry, as it is after the changes compiled so far. */
 struct pending_entry {
 	struct pending_key {
@@ -343,7 +334,6 @@ has_either(const json_t *o, const char *key, const char *other)
 	return json_object_get(o, key) != NULL || json_object_get(o, other) != NULL;
 }
 
-/* A misspelled "if_rev" must not turn into an unconditional write. */
 static int
 parse_action(json_t *change, json_t *reply, enum apply_what *ret)
 {
@@ -352,17 +342,8 @@ parse_action(json_t *change, json_t *reply, enum apply_what *ret)
 	    [APPLY_DIR] = change_flag(change, "directory"),
 	    [APPLY_LINK] = has_either(change, "symlink", "symlink_hex"),
 	    [APPLY_RENAME] = has_either(change, "from", "from_hex")};
-	const struct change_key *known;
-	const char *key;
-	json_t *value;
 
 	*ret = APPLY_ATTR;
-	json_object_foreach(change, key, value) {
-		for (known = change_keys; known->name != NULL && strcmp(known->name, key) != 0;)
-			known++;
-		if (known->name == NULL)
-			return ctl_refuse(reply, -EINVAL, "unknown key \"%.64s\" in a change", key);
-	}
 	for (enum apply_what what = APPLY_REMOVE; what <= APPLY_RENAME; what++) {
 		if (given[what] && *ret != APPLY_ATTR)
 			return ctl_refuse(reply, -EINVAL, "a change takes only one of content, "
@@ -375,7 +356,7 @@ parse_action(json_t *change, json_t *reply, enum apply_what *ret)
 		    "example");
 	if (json_object_get(change, "if_node") != NULL && json_object_get(change, "if_rev") == NULL)
 		return ctl_refuse(reply, -EINVAL, "\"if_node\" requires \"if_rev\"");
-	return change_check_keys(change, change_keys, reply);
+	return 0;
 }
 
 /* Files of one commit share a revision, and a rename can put one in the place of another. */

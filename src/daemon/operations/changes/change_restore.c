@@ -15,13 +15,6 @@
 #include "past/past.h"
 #include "tree/rollouts.h"
 
-query_fn query_previous;
-
-const struct change_key restore_keys[] = {{"paths", KEY_LIST, 0}, {"to", KEY_NUMBER, 0},
-    {"if_rev", KEY_NUMBER, 0}, {"shallow", KEY_FLAG, 0}, {"path", KEY_STRING, 0},
-    {"path_hex", KEY_STRING, 0}, {0}};
-static const struct change_key restored_path_keys[] = {{"path", KEY_STRING, 0},
-    {"path_hex", KEY_STRING, 0}, {"to", KEY_NUMBER, 0}, {0}};
 
 /* The caller must be able to search the parent directories that still exist. */
 static int
@@ -89,8 +82,6 @@ add_restored_path(struct compilation *c, const json_t *request, json_t *one, str
 	json_t *restored;
 	int err;
 
-	if (one != request && change_check_object(one, restored_path_keys, c->reply) != 0)
-		return -EINVAL;
 	err = get_reachable_path(c, one, path);
 	if (err != 0)
 		return err;

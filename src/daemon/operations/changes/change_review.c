@@ -12,18 +12,13 @@
 #include "changes/items.h"
 #include "changes/rollout_option.h"
 #include "operations/changes/change.h"
-#include "ctl/ctl_internal.h"
+#include "operations/handlers.h"
 #include "past/evicted.h"
 #include "past/past.h"
 #include "status/proposal_json.h"
 #include "tree/approvers.h"
 #include "tree/rollouts.h"
 
-answer_fn answer_review;
-query_fn query_proposal, query_proposals;
-
-static const struct change_key review_keys[] = {{"id", KEY_NUMBER, 0}, {"verdict", KEY_STRING, 0},
-    {"message", KEY_STRING, 0}, {"all", KEY_FLAG, 0}, {0}};
 
 struct old_tree {
 	struct store_txn *txn;
@@ -86,8 +81,6 @@ query_proposals(struct query *q, struct slice *ret_bytes)
 	struct tree_proposal p = {0};
 	json_t *list;
 
-	if (change_check_keys(q->request, review_keys, q->reply) != 0)
-		return -EINVAL;
 	list = json_array();
 	while (tree_proposal_next(q->txn, p.id, &p)) {
 		if ((p.state == PROPOSAL_OPEN || change_flag(q->request, "all")) &&
@@ -104,8 +97,6 @@ query_proposal(struct query *q, struct slice *ret_bytes)
 	struct tree_proposal p;
 	struct command c;
 
-	if (change_check_keys(q->request, review_keys, q->reply) != 0)
-		return -EINVAL;
 	if (!tree_proposal_get(q->txn, change_number(q->request, "id", 0), &p))
 		return ctl_refuse(q->reply, -ENOENT,
 		    "no such proposal; run 'gov proposals' to list them");
@@ -184,14 +175,10 @@ answer_review(struct ctl_call *call, json_t *request, json_t *reply)
 	struct command c = {.kind = COMMAND_review, .expect = change_number(request, "id", 0)};
 	char verdict[16], text[LIMIT_MESSAGE + 1], name[LIMIT_USER + 1];
 
-	if (change_check_request(request, review_keys, NULL, reply) != 0)
-		return -EINVAL;
 	get_line(request, "verdict", verdict, sizeof(verdict));
 	get_line(request, "message", text, sizeof(text));
 	c.flags = strcmp(verdict, "approve") == 0 ? REVIEW_APPROVE :
 	    strcmp(verdict, "reject") == 0 ? REVIEW_REJECT : 0;
-	if (c.flags == 0 && strcmp(verdict, "comment") != 0)
-		return ctl_refuse(reply, -EINVAL, "\"verdict\" must be approve, reject or comment");
 	if (c.flags != REVIEW_APPROVE && *text == '\0')
 		return ctl_refuse(reply, -EINVAL, "a comment or a rejection requires a message");
 	if (ctl_level(call->ctl) < LEVEL_RULES)

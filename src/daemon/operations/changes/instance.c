@@ -12,7 +12,6 @@
 #include "operations/history/history.h"
 #include "status/registry.h"
 
-answer_fn answer_change, answer_instance;
 
 struct flag_request {
 	char dir[LIMIT_PATH + 1];
@@ -28,8 +27,8 @@ parse_flag_request(json_t *request, json_t *reply, struct flag_request *f)
 	char *slash;
 	size_t len;
 
-	if (json_unpack(request, "{s:b, s?b}", "disabled", &f->disables, "force", &f->forces) != 0)
-		return ctl_refuse(reply, -EINVAL, "disabled and force must be true or false");
+	f->disables = change_flag(request, "disabled");
+	f->forces = change_flag(request, "force");
 	if (!history_get_path(request, "path", f->dir, LIMIT_PATH, &len) || strlen(f->dir) != len ||
 	    (slash = strrchr(f->dir, '/')) == NULL)
 		return ctl_refuse(reply, -EINVAL, "path must name an instance's file");

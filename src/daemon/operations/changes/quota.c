@@ -215,11 +215,9 @@ answer_quota(struct ctl_call *c, json_t *request, json_t *reply)
 
 	for (unsigned i = 0; i < QUOTA_FIELDS; i++) {
 		json_t *given = json_object_get(request, keys[i]);
-		json_int_t value = json_is_integer(given) ? json_integer_value(given) : -1;
 
-		if (given != NULL && value < 0)
-			return ctl_refuse(reply, -EINVAL, "%s must be a whole number", keys[i]);
-		buf_u64(&data, given == NULL ? QUOTA_UNCHANGED : (uint64_t)value);
+		buf_u64(&data, given != NULL ? (uint64_t)json_integer_value(given) :
+		    QUOTA_UNCHANGED);
 	}
 	txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
 	(void)tree_meta_get(txn, &meta);

@@ -1,12 +1,10 @@
 /*
- * rollouts.c: see rollouts.h.
+ * rollouts.c: the control requests that list, show and steer rollouts; see govfs-control(7).
  *
  * A caller sees a rollout only if it may read all of the rollout's files.  The state machine
  * decides who may steer one.
  */
 #include "config.h"
-
-#include "operations/changes/rollouts.h"
 
 #include <stdlib.h>
 
@@ -204,48 +202,39 @@ reply_steered(struct ctl_call *c, const struct outcome *outcome, json_t *reply)
 
 /* No rollout exists below LEVEL_ROLLOUT, so finding one also checks the level. */
 static int
-steer_rollout(struct ctl_call *c, struct command *command, const struct change_key *keys,
-    json_t *reply)
+steer_rollout(struct ctl_call *c, struct command *command, json_t *reply)
 {
 	struct store_txn *txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
 	struct tree_rollout r = {0};
 	int err = find_rollout(&c->caller, txn, c->request, reply, &r);
 
 	store_abort(txn);
-	if (err == 0)
-		err = change_check_request(c->request, keys, NULL, reply);
 	command->expect = r.id;
 	return err != 0 ? err : ctl_submit_then(c, command, reply_steered);
 }
 
 /* 1 + the index in that member, or 0 if the member is absent. */
-static bool
-get_ring_number(json_t *request, const char *key, uint64_t *ret)
+static uint64_t
+get_ring_number(json_t *request, const char *key)
 {
 	const json_t *index = json_object_get(request, key);
 
-	*ret = index == NULL ? 0 : (uint64_t)json_integer_value(index) + 1;
-	return index == NULL || (json_is_integer(index) && json_integer_value(index) >= 0);
+	return index == NULL ? 0 : (uint64_t)json_integer_value(index) + 1;
 }
 
 int
 answer_rollout_promote(struct ctl_call *c, json_t *request, json_t *reply)
 {
-	static const struct change_key keys[] = {{"id", KEY_NUMBER, 0}, {"full", KEY_FLAG, 0},
-	    {"ring_index", KEY_NUMBER, 0}, {0}};
 	struct command command = {.kind = COMMAND_rollout_promote,
 	    .flags = json_is_true(json_object_get(request, "full")) ? PROMOTE_FULL : 0};
 
-	if (!get_ring_number(request, "ring_index", &command.size))
-		return ctl_refuse(reply, -EINVAL, "\"ring_index\" must be a number from 0");
-	return steer_rollout(c, &command, keys, reply);
+	command.size = get_ring_number(request, "ring_index");
+	return steer_rollout(c, &command, reply);
 }
 
 int
 answer_rollout_abort(struct ctl_call *c, json_t *request, json_t *reply)
 {
-	static const struct change_key keys[] = {{"id", KEY_NUMBER, 0}, {"cause", KEY_STRING, 0},
-	    {"detail", KEY_STRING, 0}, {0}};
 	const char *cause = json_string_value(json_object_get(request, "cause"));
 	struct command command = {.kind = COMMAND_rollout_abort, .size = ROLLOUT_ABORTED};
 	char detail[LIMIT_ROLLOUT_DETAIL + 1];
@@ -257,7 +246,7 @@ answer_rollout_abort(struct ctl_call *c, json_t *request, json_t *reply)
 	get_line(request, command.size == ROLLOUT_ABORTED ? "message" : "detail", detail,
 	    sizeof(detail));
 	command.data = slice_str(detail);
-	return steer_rollout(c, &command, keys, reply);
+	return steer_rollout(c, &command, reply);
 }
 
 static uint64_t
@@ -276,14 +265,11 @@ client_pid(const struct ctl_call *c)
 int
 answer_rollout_check(struct ctl_call *c, json_t *request, json_t *reply)
 {
-	static const struct change_key keys[] = {{"id", KEY_NUMBER, 0}, {"check", KEY_STRING, 0},
-	    {"passed", KEY_NUMBER, 0}, {0}};
 	struct command command = {.kind = COMMAND_rollout_check, .node = client_pid(c)};
 	char check[LIMIT_ROLLOUT_CHECK + 1];
 
-	if (!get_ring_number(request, "passed", &command.size))
-		return ctl_refuse(reply, -EINVAL, "\"passed\" must be a ring's index, from 0");
+	command.size = get_ring_number(request, "passed");
 	get_line(request, "check", check, sizeof(check));
 	command.data = slice_str(check);
-	return steer_rollout(c, &command, keys, reply);
+	return steer_rollout(c, &command, reply);
 }

@@ -9,7 +9,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "ctl/ctl_internal.h"
+#include "operations/handlers.h"
 #include "operations/history/history.h"
 #include "tree/tree.h"
 

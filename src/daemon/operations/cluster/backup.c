@@ -21,7 +21,7 @@
 #include "base/identity.h"
 #include "base/log.h"
 #include "base/metric.h"
-#include "ctl/ctl_internal.h"
+#include "operations/handlers.h"
 
 #define PART_BYTES (256u << 10)
 

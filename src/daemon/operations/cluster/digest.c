@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 #include "base/hex.h"
-#include "ctl/ctl_internal.h"
+#include "operations/handlers.h"
 #include "tree/tree.h"
 
 struct digesting {
@@ -26,6 +26,7 @@ struct digesting {
 };
 
 static void compute_digest(uv_work_t *);
+static void digest_leave(void *);
 static void send_digest(uv_work_t *, int status);
 
 int
@@ -45,7 +46,8 @@ answer_digest(struct ctl_call *c, json_t *request, json_t *reply)
 		free(d);
 		return -ENOMEM;
 	}
-	c->digesting = d;
+	c->state = d;
+	c->cleanup = digest_leave;
 	c->ctl->n_open++;
 	return 1;
 }
@@ -80,7 +82,7 @@ send_digest(uv_work_t *work, int status)
 
 	store_abort(d->txn);
 	if (d->client != NULL) {
-		d->client->digesting = NULL;
+		d->client->cleanup = NULL;
 		hex_print(d->kept, STORE_DIGEST_LEN, hex);
 		ctl_reply(d->client, json_pack("{s:b, s:I, s:s, s:s}", "ok", 1, "rev",
 		    (json_int_t)d->meta.rev, "digest", hex, "check",
@@ -90,9 +92,11 @@ send_digest(uv_work_t *work, int status)
 	ctl_closed(ctl);
 }
 
-void
-digest_leave(struct digesting *d)
+static void
+digest_leave(void *state)
 {
+	struct digesting *d = state;
+
 	store_interrupt(d->txn);
 	d->client = NULL;
 }

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "ctl/ctl_internal.h"
+#include "operations/handlers.h"
 #include "hosts/history.h"
 #include "status/monitor.h"
 #include "tree/tree.h"

@@ -10,7 +10,7 @@
 #include "base/clock.h"
 #include "base/conf.h"
 #include "base/hex.h"
-#include "ctl/ctl_internal.h"
+#include "operations/handlers.h"
 #include "invite/invite.h"
 #include "net/net.h"
 #include "tree/tree.h"

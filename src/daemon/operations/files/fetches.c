@@ -76,8 +76,6 @@ query_fetches(struct query *q, struct slice *ret_bytes)
 		return err;
 	if (c.at != 0)
 		return ctl_refuse(q->reply, -EINVAL, "fetches have no history; omit at");
-	if (!scope_covers(&q->caller.scope, read_path(&c)))
-		return ctl_refuse_as(q->reply, REFUSAL_out_of_scope);
 	if (!read_allowed(&c))
 		return -EACCES;
 	rev = served_revision(q->txn, read_path(&c));

@@ -57,7 +57,7 @@ add_entry(struct listing *l, bool has_node, int err)
 	if (list_is_full(l))
 		return PAGE_FULL;
 	entry = json_object();
-	if (has_node && scope_covers(&c->query->caller.scope, read_path(c))) {
+	if (has_node && read_in_scope(c)) {
 		int missing = read_describe(c, entry);
 
 		err = missing != 0 ? missing : err;
@@ -85,7 +85,7 @@ visit(struct listing *l, struct slice name, const struct slice *resume)
 
 	if (err == -ENAMETOOLONG)
 		return err;
-	if (err == -ENOENT || !scope_leads_to(&c->query->caller.scope, read_path(c)))
+	if (err == -ENOENT || !read_is_visible(c))
 		return 0;
 	if (descends)
 		err = list_check(c);
@@ -147,6 +147,7 @@ list_page(struct listing *l, struct query *q)
 	if (!parse_paging(q->request, l, after, &after_len))
 		return ctl_refuse(q->reply, -EINVAL, "limit must be a positive integer, recursive "
 		    "true or false, and after the value of next in the previous reply");
+	l->cursor.may_begin_above = true;
 	err = read_begin(&l->cursor, q);
 	if (err != 0)
 		return err;

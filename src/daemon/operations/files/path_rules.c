@@ -12,7 +12,6 @@
 #include "tree/freezes.h"
 #include "tree/rules.h"
 
-query_fn query_rules;
 
 /* Appends the object to a list of the reply.  A hard link can bring in the rules of a directory
  * that the caller cannot see, whose path is then left out. */
@@ -107,7 +106,7 @@ describe_rules(const struct read_cursor *c, struct slice file)
 int
 query_rules(struct query *q, struct slice *ret_bytes)
 {
-	struct read_cursor c = {0};
+	struct read_cursor c = {.may_begin_above = true};
 	struct slice rest, name, file = SLICE_EMPTY;
 	char asked[LIMIT_PATH];
 	int err = json_object_get(q->request, "at") != NULL ? -EINVAL : read_begin(&c, q);

@@ -57,10 +57,24 @@ view(const struct read_cursor *c)
 
 /* The scope is checked by path, which unlike the node distinguishes hard links. */
 bool
+read_in_scope(const struct read_cursor *c)
+{
+	return scope_covers(&c->query->caller.scope, read_path(c));
+}
+
+bool
+read_is_visible(const struct read_cursor *c)
+{
+	return scope_leads_to(&c->query->caller.scope, read_path(c));
+}
+
+bool
 read_allowed(struct read_cursor *c)
 {
 	const struct tree_user user = sight_user(&c->query->caller);
 
+	if (S_ISDIR(c->node.mode) ? !read_is_visible(c) : !read_in_scope(c))
+		return false;
 	if (c->at != 0)
 		return past_may_read(&user, c->query->txn, c->at, c->node.ino);
 	return tree_permits(view(c), &c->node, &user, S_ISDIR(c->node.mode) ? R_OK | X_OK : R_OK);
@@ -165,7 +179,7 @@ resolve_name(struct read_cursor *c, struct slice name)
 	if (slice_eq(name, slice_str("..")))
 		return go_up(c, tree_parent(view(c), dir));
 	err = read_enter(c, name);
-	if (!scope_leads_to(&caller->scope, read_path(c)))
+	if (!read_is_visible(c))
 		return ctl_refuse_as(c->query->reply, REFUSAL_out_of_scope);
 	return may_know(c, dir, err == 0) ? err : -EACCES;
 }
@@ -217,7 +231,10 @@ read_begin(struct read_cursor *c, struct query *q)
 		return -ENODATA;
 	json_set_number(q->reply, "at", c->at != 0 ? c->at : meta.rev);
 	(void)prepend(&pending, read_path(c));
-	return resolve(c, &pending, follow);
+	err = resolve(c, &pending, follow);
+	if (err == 0 && !c->may_begin_above && !read_in_scope(c))
+		return ctl_refuse_as(q->reply, REFUSAL_out_of_scope);
+	return err;
 }
 
 /* As on the mount, only the values of user.* need read permission. */
@@ -271,6 +288,8 @@ read_describe(struct read_cursor *c, json_t *o)
 	struct slice content;
 	int err;
 
+	if (!read_in_scope(c))
+		return -EACCES;
 	describe_metadata(c, o);
 	if (c->wants_attributes)
 		describe_attributes(c, o, read_allowed(c));
@@ -294,8 +313,6 @@ query_get(struct query *q, struct slice *ret_bytes)
 
 	if (err != 0)
 		return err;
-	if (!scope_covers(&q->caller.scope, read_path(&c)))
-		return ctl_refuse_as(q->reply, REFUSAL_out_of_scope);
 	err = read_describe(&c, q->reply);
 	return err != -ENODATA ? err : ctl_refuse(q->reply, err, "the content at that revision is "
 	    "no longer retained; 'gov log PATH' lists the retained changes");

@@ -4,7 +4,7 @@
 #ifndef CTL_READ_H
 #define CTL_READ_H
 
-#include "ctl/ctl_internal.h"
+#include "operations/handlers.h"
 #include "tree/tree.h"
 
 /* A position in the tree, on behalf of a query. */
@@ -15,27 +15,29 @@ struct read_cursor {
 	size_t path_len; /* the node's path, without links */
 	char path[LIMIT_PATH];
 	bool sees_rollouts; /* a rollout is open, and may have reached this host */
+	bool may_begin_above; /* a walk may start above the caller's allowed paths */
 	bool wants_content, wants_attributes;
 	size_t reply_bytes; /* roughly, of everything described so far */
 };
 
-/* Resolves the request's "path" at its revision "at".  0, or -errno and the reply says why.
- * The result may be a directory above the caller's allowed paths. */
+/* Resolves the request's "path" at its revision "at".  0, or -errno and the reply says why. */
 int read_begin(struct read_cursor *, struct query *);
 struct slice read_path(const struct read_cursor *);
 /* Moves to an entry of the current directory, without following a link. */
 int read_enter(struct read_cursor *, struct slice name);
+/* Is the position at or below one of the caller's allowed paths?  Or at least on the way to one? */
+bool read_in_scope(const struct read_cursor *);
+bool read_is_visible(const struct read_cursor *);
 /* May the caller read the current file, or list the current directory? */
 bool read_allowed(struct read_cursor *);
 /* The content of the current file or link, borrowed from the transaction.  0 or -errno. */
 int read_content(struct read_cursor *, struct slice *ret);
-/* Adds the node's fields.  -EACCES and -ENODATA mean that only its content is missing. */
+/* Adds the fields of a node in scope.  -EACCES and -ENODATA: its content is missing. */
 int read_describe(struct read_cursor *, json_t *);
 
 const char *node_type_name(uint32_t mode);
 /* False: the request has that key with another type than boolean. */
 bool get_flag(const json_t *request, const char *key, bool *value);
 
-query_fn query_fetches, query_get, query_list;
 
 #endif

@@ -14,7 +14,6 @@
 #include "base/limits_api.h"
 #include "operations/files/list.h"
 
-query_fn query_search;
 
 struct search {
 	struct listing listing;
@@ -125,7 +124,7 @@ visit_for_search(struct listing *l, bool has_node, int err)
 {
 	struct search *s = container_of(l, struct search, listing);
 
-	if (has_node && scope_covers(&l->cursor.query->caller.scope, read_path(&l->cursor)))
+	if (has_node && read_in_scope(&l->cursor))
 		search_node(s);
 	if (!list_is_full(l) && clock_now_ns() < s->deadline_ns)
 		return 0;

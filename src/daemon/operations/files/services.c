@@ -16,7 +16,6 @@
 #include "status/registry.h"
 #include "tree/life_text.h"
 
-answer_fn answer_services;
 
 enum { CURSOR_BYTES = LIMIT_SERVICE_PATH + LIMIT_NAME + 1, FLAG_BYTES_MAX = 8192 };
 

@@ -17,7 +17,7 @@
 #include "base/metric.h"
 #include "base/reason.h"
 #include "base/when.h"
-#include "ctl/ctl_internal.h"
+#include "operations/handlers.h"
 #include "operations/history/history.h"
 #include "past/evicted.h"
 #include "past/past.h"

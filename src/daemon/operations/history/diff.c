@@ -18,7 +18,6 @@
 #include "operations/files/list.h"
 #include "past/past.h"
 
-query_fn query_diff;
 
 enum { OLD, NEW, N_SIDES };
 
@@ -183,7 +182,7 @@ compare_entry(struct comparison *c, struct slice name, const struct slice *resum
 			c->sides[i].node = (struct attr){0};
 		evicted = evicted || (err == -ENODATA && S_ISDIR(parents[i].mode));
 	}
-	if (scope_leads_to(&c->query->caller.scope, read_path(&c->sides[NEW])))
+	if (read_is_visible(&c->sides[NEW]))
 		status = compare_trees(c, evicted, resume);
 	for (int i = 0; i < N_SIDES; i++) {
 		c->sides[i].node = parents[i];
@@ -204,7 +203,7 @@ compare_trees(struct comparison *c, bool evicted, const struct slice *resume)
 		return resume == NULL ? end_page_if_full(c) : 0;
 	for (int i = 0; i < N_SIDES; i++)
 		hidden = hidden || (S_ISDIR(c->sides[i].node.mode) && list_check(side(c, i)) != 0);
-	if (resume == NULL && scope_covers(&c->query->caller.scope, read_path(&c->sides[NEW])))
+	if (resume == NULL && read_in_scope(&c->sides[NEW]))
 		status = compare_nodes(c, hidden);
 	if (resume == NULL && status == 0)
 		status = end_page_if_full(c);
@@ -236,6 +235,7 @@ open_side(struct comparison *c, int i, json_t *rev)
 	c->query->request = json_pack("{s:b, s:b, s:O*}", "follow", 0, "committed", 1, "at", rev);
 	json_set_path(c->query->request, "path", slice_of(path, len));
 	cursor->wants_attributes = true;
+	cursor->may_begin_above = true;
 	err = read_begin(side(c, i), c->query);
 	json_decref(c->query->request);
 	c->query->request = request;
@@ -275,7 +275,7 @@ open_sides(struct comparison *c)
 	old = read_path(&c->sides[OLD]);
 	now = read_path(&c->sides[NEW]);
 	if (!slice_eq(old, now) &&
-	    !(scope_covers(&q->caller.scope, old) && scope_covers(&q->caller.scope, now)))
+	    !(read_in_scope(&c->sides[OLD]) && read_in_scope(&c->sides[NEW])))
 		return ctl_refuse_as(q->reply, REFUSAL_out_of_scope);
 	return exists(c, OLD) || exists(c, NEW) ? 0 : -ENOENT;
 }

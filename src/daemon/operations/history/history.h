@@ -12,7 +12,7 @@
 #include <jansson.h>
 
 #include "base/slice.h"
-#include "ctl/ctl_internal.h"
+#include "operations/handlers.h"
 #include "ctl/sight.h"
 
 /* What has, or had, a name after a revision; 0: that isn't asked. */
@@ -54,9 +54,6 @@ bool history_has_changed(struct store_txn *, uint64_t from, uint64_t to, uint64_
 
 /* The value of an extended attribute: text, or 0x and hexadecimal digits. */
 json_t *xattr_text(struct slice value);
-
-/* A name or path as json_set_path() sets it; false: there is none, or it is too long. */
-bool history_get_path(json_t *, const char *key, char *ret, size_t size, size_t *ret_len);
 
 /* Is it one that this cluster has never made (past_gap())?  A sentence then. */
 bool history_gap(struct store_txn *, uint64_t rev, char *ret, size_t size);

@@ -16,26 +16,6 @@
 #include "past/past.h"
 #include "tree/tree.h"
 
-bool
-history_get_path(json_t *obj, const char *key, char *ret, size_t size, size_t *ret_len)
-{
-	json_t *text = json_object_get(obj, key);
-	const char *hex;
-	char name[32];
-
-	snprintf(name, sizeof(name), "%s_hex", key);
-	hex = json_string_value(json_object_get(obj, name));
-	if (hex != NULL) {
-		*ret_len = strlen(hex) / 2;
-		return *ret_len <= size && hex_parse(hex, (uint8_t *)ret, *ret_len) == 0;
-	}
-	*ret_len = json_string_length(text);
-	if (!json_is_string(text) || *ret_len > size)
-		return false;
-	memcpy(ret, json_string_value(text), *ret_len);
-	return true;
-}
-
 /* NULL: it is no text.  Many readers of JSON refuse a NUL in one. */
 static json_t *
 text_or_null(struct slice s)

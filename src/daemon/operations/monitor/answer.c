@@ -1,86 +1,24 @@
 /*
- * answer.c: the requests of the control socket and their answers.
+ * answer.c: the requests for this host's status, barriers, checkpoints and fault points.
  *
- * An answer is {"ok":true, ...} or {"ok":false, "error":"EPERM", "text":"a
- * sentence"}.  64-bit ids are hexadecimal strings: JSON numbers lose bits.
+ * 64-bit ids are hexadecimal strings: JSON numbers lose bits.
  */
 #include "config.h"
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 
 #include "base/clock.h"
 #include "base/container.h"
 #include "base/fault.h"
 #include "base/metric.h"
-#include "ctl/ctl_internal.h"
+#include "operations/handlers.h"
 #include "operations/history/tell.h"
 #include "past/past.h"
 #include "session/session.h"
 #include "status/monitor.h"
 #include "status/rollouts.h"
-
-int
-ctl_refuse_as(json_t *reply, enum refusal refusal)
-{
-	const struct refusal_info *info = refusal_info(refusal);
-
-	ctl_set_error(reply, info->err, info->text);
-	json_object_set_new(reply, "refusal", json_string(info->code));
-	return info->err;
-}
-
-void
-ctl_set_error(json_t *reply, int err, const char *text)
-{
-	const char *code = json_string_value(json_object_get(reply, "refusal"));
-	const char *name = strerrorname_np(-err);
-
-	json_object_set_new(reply, "ok", json_false());
-	json_object_set_new(reply, "error",
-	    json_string(name != NULL ? name : "EIO"));
-	if (code == NULL || refusal_info(refusal_parse(code))->err != err)
-		json_set_text(reply, "refusal", refusal_info(refusal_of_errno(err))->code);
-	if (text == NULL && json_object_get(reply, "text") != NULL)
-		return;
-	json_set_text(reply, "text", text != NULL ? text : strerror(-err));
-}
-
-json_t *
-ctl_error(int err, const char *text)
-{
-	json_t *reply = json_object();
-
-	ctl_set_error(reply, err, text);
-	return reply;
-}
-
-int
-ctl_refuse(json_t *reply, int err, const char *fmt, ...)
-{
-	char text[256];
-	va_list ap;
-
-	va_start(ap, fmt);
-	vsnprintf(text, sizeof(text), fmt, ap);
-	va_end(ap);
-	json_set_text(reply, "text", text);
-	return err;
-}
-
-void
-set_text(json_t *obj, const char *key, const char *bytes, size_t len)
-{
-	json_object_set_new(obj, key, json_of_text(slice_of(bytes, len)));
-}
-
-void
-set_int(json_t *obj, const char *key, json_int_t n)
-{
-	json_object_set_new(obj, key, json_integer(n));
-}
 
 static json_t *
 newest_checkpoint(const struct engine_status *st)

@@ -11,7 +11,7 @@
 
 #include "base/container.h"
 #include "base/json.h"
-#include "ctl/ctl_internal.h"
+#include "operations/handlers.h"
 #include "status/monitor.h"
 #include "status/registry.h"
 #include "tree/quotas.h"
@@ -153,8 +153,6 @@ answer_metrics(struct ctl_call *call, json_t *request, json_t *reply)
 
 	if (format == NULL)
 		return answer_classic_metrics(call, reply);
-	if (!json_is_string(format) || strcmp(json_string_value(format), "prometheus") != 0)
-		return ctl_refuse(reply, -EINVAL, "format must be \"prometheus\", or absent");
 	sc = calloc(1, sizeof(*sc));
 	if (sc == NULL || principal_copy(&call->caller, &sc->caller) != 0) {
 		free(sc);

@@ -10,7 +10,7 @@
 #include "base/hex.h"
 #include "base/json.h"
 #include "base/line.h"
-#include "ctl/ctl_internal.h"
+#include "operations/handlers.h"
 #include "status/monitor.h"
 #include "status/rollouts.h"
 #include "tree/tree.h"
@@ -44,7 +44,6 @@ answer_health(struct ctl_call *c, json_t *request, json_t *reply)
 	return 0;
 }
 
-answer_fn answer_alarm_history;
 
 int
 answer_alarm_history(struct ctl_call *c, json_t *request, json_t *reply)
@@ -76,15 +75,6 @@ answer_hour(struct ctl_call *c, json_t *request, json_t *reply)
 {
 	json_object_set_new(reply, "points", monitor_hour(c->ctl->source.monitor));
 	return 0;
-}
-
-void
-get_line(const json_t *request, const char *key, char *ret, size_t size)
-{
-	const json_t *text = json_object_get(request, key);
-
-	ret[line_clean(slice_of(json_string_value(text), json_string_length(text)), ret,
-	    size - 1)] = '\0';
 }
 
 static uint64_t

@@ -21,7 +21,7 @@
 
 #include "base/container.h"
 #include "base/when.h"
-#include "ctl/ctl_internal.h"
+#include "operations/handlers.h"
 #include "operations/history/history.h"
 #include "operations/history/tell.h"
 #include "past/evicted.h"

@@ -1,9 +1,9 @@
 /*
- * commands.c: the routes whose format is the JSON output of a gov command.
+ * web_request.c: serves the unversioned routes of govfs-web, such as /api/log.
  *
- * They call the command's own code, so that the two formats cannot drift apart.  gov_delegate()
- * confines that code to the control socket and the client's token.  Do not add routes here: add a
- * control operation and a row in routes.def.
+ * Their released format is the JSON output of a gov command, so govfs-web runs "gov --web-request"
+ * for them, with the request on standard input.  gov_delegate() confines the command to the control
+ * socket and the client's token.  Do not add routes here, but to protocol/operations.def.
  */
 #include "config.h"
 
@@ -14,7 +14,6 @@
 #include "govcommon/delegate.h"
 #include "govhistory/govhistory.h"
 #include "govhistory/restore.h"
-#include "web/exchange.h"
 
 struct web_command {
 	const char *name;
@@ -80,26 +79,35 @@ run_named(const char *name, struct gov_args *args, const json_t *request)
 }
 
 int
-web_command_run(const struct exchange *x)
+web_request_run(void)
 {
 	static struct gov_delegation client;
-	const char *name = x->route->operation, *why = parameter(x->request, "why");
-	char operand[2 * LIMIT_PATH], *path = gov_json_path(x->request, "path");
+	static json_t *input;
+	const json_t *request;
+	const char *name, *why;
+	char operand[2 * LIMIT_PATH], *path;
 	struct gov_args args = {.json = true, .argv = (char *[]){operand, NULL}};
 
+	input = json_loadf(stdin, 0, NULL);
+	request = json_object_get(input, "request");
+	client = (struct gov_delegation){.control = gov_str(input, "control"),
+	    .root = gov_str(input, "root"), .person = gov_str(input, "person"),
+	    .uid = (uid_t)gov_int(input, "uid"), .keys = json_object_get(input, "credentials")};
+	if (!json_is_object(request) || !json_is_string(json_object_get(client.keys, "token")))
+		return gov_usage("--web-request is used only by govfs-web");
+	name = gov_str(request, "request");
+	why = parameter(request, "why");
+	path = gov_json_path(request, "path");
 	if (strcmp(name, "show") == 0)
-		snprintf(operand, sizeof(operand), "%s", gov_str(x->request, "word"));
+		snprintf(operand, sizeof(operand), "%s", gov_str(request, "word"));
 	else
-		snprintf(operand, sizeof(operand), "%s/%s", x->web->mount, path);
+		snprintf(operand, sizeof(operand), "%s/%s", client.root, path);
 	free(path);
 	args.argc = *operand != '\0';
-	client = (struct gov_delegation){.control = WEB_CONTROL, .root = x->web->mount,
-	    .person = gov_str(x->caller, "person"), .uid = (uid_t)gov_int(x->caller, "uid"),
-	    .keys = x->credentials};
-	json_object_set(client.keys, "sync", json_object_get(x->request, "sync"));
+	json_object_set(client.keys, "sync", json_object_get(request, "sync"));
 	gov_delegate(&client);
 	gov_json_enable();
 	if (clearenv() != 0 || (why != NULL && setenv("GOV_MESSAGE", why, 1) != 0))
 		return gov_fail("out of memory");
-	return gov_json_finish(run_named(name, &args, x->request));
+	return gov_json_finish(run_named(name, &args, request));
 }

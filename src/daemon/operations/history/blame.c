@@ -1,0 +1,206 @@
+/*
+ * blame.c: the "blame" request.
+ *
+ * It reads the file's log as a client would, so the same permissions apply.  Each turn of the query
+ * takes one page, and old versions never change between turns.
+ */
+#include "config.h"
+
+#include <sys/stat.h>
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "base/hex.h"
+#include "base/json.h"
+#include "changes/blame.h"
+#include "operations/files/read.h"
+#include "past/past.h"
+
+/* Roughly, what a line adds to the reply besides its text. */
+enum { LINE_BYTES = 56 };
+
+struct blame_query {
+	struct buf text;
+	struct blame blame;
+	json_t *log;  /* the request for the next page; NULL: the log has ended */
+	json_t *page; /* the changes of the current one that are left */
+};
+
+static void
+free_blame(void *state)
+{
+	struct blame_query *b = state;
+
+	blame_fini(&b->blame);
+	buf_fini(&b->text);
+	json_decref(b->log);
+	json_decref(b->page);
+	free(b);
+}
+
+static int
+begin_blame(struct query *q, struct blame_query *b)
+{
+	struct read_cursor c = {0};
+	struct slice text;
+	int err = read_begin(&c, q);
+
+	if (err != 0)
+		return err;
+	c.sees_rollouts = false; /* history has only committed versions */
+	if (!S_ISREG(c.node.mode))
+		return ctl_refuse(q->reply, -EINVAL, "not a regular file");
+	err = read_content(&c, &text);
+	if (err != 0)
+		return err;
+	if (!lines_are_text(text))
+		return ctl_refuse(q->reply, -EINVAL, "cannot annotate a binary file");
+	buf_init(&b->text, LIMIT_FILE_MAX);
+	buf_raw(&b->text, text.ptr, text.len);
+	if (buf_error(&b->text) != 0 || !blame_init(&b->blame, buf_slice(&b->text)))
+		return -ENOMEM;
+	if (text.len + b->blame.lines.n * LINE_BYTES > LIMIT_WEB_ANSWER)
+		return ctl_refuse(q->reply, -EFBIG, "the file has too many lines; use 'gov blame'");
+	b->log = json_pack("{s:i, s:O}", "names", 4, "rev", json_object_get(q->reply, "at"));
+	json_set_path(b->log, "path", read_path(&c));
+	json_object_del(q->reply, "at");
+	return 0;
+}
+
+static int
+read_log_page(struct query *q, struct blame_query *b)
+{
+	struct query log = *q;
+	int err;
+
+	log.request = b->log;
+	log.reply = json_object();
+	err = query_log(&log, NULL);
+	json_decref(b->page);
+	b->page = json_incref(json_object_get(log.reply, "changes"));
+	if (err != 0)
+		json_object_set(q->reply, "text", json_object_get(log.reply, "text"));
+	if (json_object_set(b->log, "at", json_object_get(log.reply, "at")) != 0) {
+		json_decref(b->log);
+		b->log = NULL;
+	}
+	json_decref(log.reply);
+	return err;
+}
+
+/* A version is a "was" or "is" of the log.  False: it is not retained, or not readable. */
+static bool
+read_version(const struct query *q, const json_t *version, struct slice *ret)
+{
+	const uint64_t rev = (uint64_t)json_integer_value(json_object_get(version, "at"));
+	const char *node = json_string_value(json_object_get(version, "node"));
+	uint64_t ino;
+	int err;
+
+	*ret = SLICE_EMPTY;
+	if (version == NULL)
+		return true;
+	if (json_object_get(version, "evicted") != NULL || hex_parse_u64(node, &ino) != 0)
+		return false;
+	if (json_integer_value(json_object_get(version, "size")) == 0)
+		return true;
+	if (!past_has(q->txn, rev) || !sight_reads(&q->caller, q->txn, rev, ino))
+		return false;
+	past_look(q->txn, rev);
+	err = past_content(q->txn, ino, ret);
+	past_look(q->txn, 0);
+	return err == 0;
+}
+
+/* The log reports a rename as two names: one that lost the file, and one that gained it. */
+static const json_t *
+version_before(const json_t *names, const json_t *name)
+{
+	const json_t *node = json_object_get(json_object_get(name, "is"), "node"), *other;
+	size_t i;
+
+	if (json_object_get(name, "was") != NULL)
+		return json_object_get(name, "was");
+	json_array_foreach(names, i, other) {
+		const json_t *was = json_object_get(other, "was");
+
+		if (json_equal(json_object_get(was, "node"), node))
+			return was;
+	}
+	return NULL;
+}
+
+/* False: nothing is known about older versions. */
+static bool
+blame_change(const struct query *q, struct blame *blame, json_t *change)
+{
+	const json_t *names = json_object_get(change, "names"), *name;
+	struct slice old, new;
+	size_t i;
+
+	json_array_foreach(names, i, name) {
+		const json_t *is = json_object_get(name, "is");
+
+		if (is == NULL || S_ISDIR(json_integer_value(json_object_get(is, "mode"))))
+			continue;
+		return read_version(q, version_before(names, name), &old) &&
+		    read_version(q, is, &new) && blame_step(blame, change, old, new);
+	}
+	return true;
+}
+
+static json_t *
+describe_lines(const struct blame *blame)
+{
+	json_t *lines = json_array();
+
+	for (size_t i = 0; i < blame->lines.n; i++) {
+		const json_t *change = blame->by[i];
+		const char *text = blame->lines.at[i].ptr;
+		size_t len = blame->lines.at[i].len;
+		json_t *line = json_pack("{s:I, s:I, s:o}", "line", (json_int_t)i + 1, "rev",
+		    json_integer_value(json_object_get(change, "rev")), "user",
+		    json_of_text(request_string(change, "user")));
+
+		assert(len > 0);
+		len -= text[len - 1] == '\n';
+		json_object_set(line, "uid", json_object_get(change, "uid"));
+		json_object_set_new(line, "text", json_stringn(text, len));
+		json_array_append_new(lines, line);
+	}
+	return lines;
+}
+
+int
+query_blame(struct query *q, struct slice *ret_bytes)
+{
+	const uint64_t until_ns = clock_now_ns() + LIMIT_TURN_MS * NS_PER_MS;
+	struct blame_query *b = q->state;
+	int err = 0;
+
+	if (b == NULL) {
+		b = q->state = calloc(1, sizeof(*b));
+		if (b == NULL)
+			return -ENOMEM;
+		q->cleanup = free_blame;
+		err = begin_blame(q, b);
+	}
+	while (err == 0 && b->blame.n_left > 0) {
+		if (json_array_size(b->page) > 0) {
+			if (!blame_change(q, &b->blame, json_array_get(b->page, 0)))
+				break;
+			json_array_remove(b->page, 0);
+		} else if (b->log != NULL) {
+			err = read_log_page(q, b);
+		} else {
+			break;
+		}
+		if (err == 0 && clock_now_ns() >= until_ns)
+			return CTL_PENDING;
+	}
+	if (err == 0)
+		json_object_set_new(q->reply, "lines", describe_lines(&b->blame));
+	return err;
+}
