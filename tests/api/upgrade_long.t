@@ -3,7 +3,7 @@
 # shellcheck disable=SC2154
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/api/api.sh"
 need curl jq
-need_release
+need_release 4b547d32
 GOV=$release/gov GOVFSD=$release/govfsd patient_up 3
 mkdir "$(host 1)/config/app"
 wait_for 5 gov tag --state "$(state 1)" before-upgrade

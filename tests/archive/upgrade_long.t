@@ -8,7 +8,7 @@ STORE=s3.py
 # shellcheck source=tests/archive.sh
 . "$GOV_SRC/tests/archive.sh"
 
-need_release
+need_release 4b547d32
 store_up
 GOV=$release/gov GOVFSD=$release/govfsd patient_up 3
 # The strict S3 server rejects the uploads of the previous release.

@@ -5,7 +5,7 @@
 need_mounts
 . "$GOV_SRC/tests/zookeeper/helpers.sh"
 need etcdctl jq python3
-need_release
+need_release 4b547d32
 GOV=$release/gov GOVFSD=$release/govfsd patient_up 2
 upgrade() { cluster kill "$1" && cluster start "$1" && cluster ready; }
 creates() { client "c.create('/$1', b'x'); c.create('/$1/child')"; }

@@ -4,7 +4,7 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need setfattr
-need_release
+need_release 4b547d32
 GOV=$release/gov GOVFSD=$release/govfsd patient_up 3
 mkdir "$(host 1)/config/app" "$tmp/new"
 wait_for 5 setfattr -n gov.check -v '*.json: json' "$(host 1)/config/app"

@@ -4,7 +4,7 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 
 need_mounts
-need_release
+need_release 4b547d32
 GOVFSD=$release/govfsd GOV=$release/gov patient_up 3
 one=$(host 1)
 wait_for 6 setfattr -n gov.keep -v 1y "$one/config"

@@ -8,7 +8,7 @@ STORE='file'
 . "$GOV_SRC/tests/archive.sh"
 need_mounts
 need jq python3 setfattr setpriv
-need_release
+need_release 4b547d32
 old=$release new=$GOV_BUILD
 
 use() { export GOV=$1/gov GOVFSD=$1/govfsd GOVFS_DOORS=$1/govfs-doors; }

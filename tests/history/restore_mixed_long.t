@@ -4,7 +4,7 @@
 # shellcheck source=tests/lib.sh disable=SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
-need_release
+need_release 4b547d32
 GOVFSD=$release/govfsd patient_up 2
 old=$(host 1)/config new=$(host 2)/config
 wait_for 5 setfattr -n gov.freeze -v '2020-01-01 - 2020-01-02' "$old" # needs the feature level
