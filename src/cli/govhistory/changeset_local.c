@@ -189,7 +189,7 @@ take_edit(struct changeset *set, struct staged_file *f, int dir, const char *nam
 		goto out;
 	if (!f->wanted) {
 		if (is_edited)
-			gov_note("%s: the --check command changed this file, but the file is not in "
+			gov_note("%s: the --check command changed this file, but it is not in "
 			    "the source, so that edit is not committed", f->path);
 		goto out;
 	}

@@ -9,7 +9,7 @@
 #include <signal.h>
 
 #include "base/json.h"
-#include "changes/rollout_option.h"
+#include "command/rollout_plan.h"
 #include "govrules/rollout.h"
 
 static const int cancel_signals[] = {SIGINT, SIGTERM};
@@ -24,7 +24,8 @@ mask_cancel_signals(int how)
 
 	(void)sigemptyset(&set);
 	for (size_t i = 0; i < N_CANCEL_SIGNALS; i++) {
-		if (sigaction(cancel_signals[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
+		if (sigaction(cancel_signals[i], NULL, &action) == 0 &&
+		    action.sa_handler != SIG_IGN)
 			(void)sigaddset(&set, cancel_signals[i]);
 	}
 	(void)sigprocmask(how, &set, NULL);

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "base/json.h"
-#include "changes/rollout_option.h"
 #include "changes/unified.h"
 #include "command/rollout_plan.h"
 #include "govrules/rollout.h"

@@ -10,7 +10,6 @@
 
 #include "base/clock.h"
 #include "base/line.h"
-#include "changes/rollout_option.h"
 #include "status/monitor_internal.h"
 
 enum { PHRASE_SIZE = LIMIT_ROLLOUT_DETAIL + 200, PATH_SHOWN = 160, RING_SHOWN = 64 };

@@ -8,13 +8,6 @@
 
 #include "command/rollout_plan.h"
 
-/*
- * A cancelled `gov rollout' pauses its rollout by declaring this health check, which always
- * succeeds, and exiting.  No ring passes until another process runs the check, so every release
- * that has rollouts obeys the pause.
- */
-#define ROLLOUT_PAUSE_CHECK ": cancelled"
-
 /* Appends the encoded plan.  Returns NULL, or a sentence about the invalid member. */
 const char *rollout_plan_from_json(const json_t *option, struct buf *ret);
 json_t *rollout_plan_json(const struct rollout_plan *);

@@ -17,6 +17,13 @@ struct rollout_plan {
 	bool manual; /* pause after each ring until somebody promotes the rollout */
 };
 
+/*
+ * A cancelled `gov rollout' pauses its rollout by declaring this health check, which always
+ * succeeds, and exiting.  No ring passes until another process runs the check, so every release
+ * that has rollouts obeys the pause.
+ */
+#define ROLLOUT_PAUSE_CHECK ": cancelled"
+
 void rollout_plan_encode(struct buf *, const struct rollout_plan *);
 bool rollout_plan_decode(struct slice bytes, struct rollout_plan *ret); /* false: invalid */
 
