@@ -116,15 +116,12 @@ cluster start 1
 quick() {
 	local ms
 	ms=$(gov checkpoint --json --state "$S" | sed 's/.*"took_ms": *//; s/[^0-9].*//')
-	[ "$ms" -lt 50 ]
+	[ "$ms" -lt 100 ] # LIMIT_CHECKPOINT_STOP_MS
 }
-if poll_for 2 quick; then
-	was=$(newest)
-	echo last > "$(host 1)/config/last"
-	cluster down
-	ok "a clean stop leaves a checkpoint" [ "$(newest)" != "$was" ]
-	exits 0 "... a whole one" check
-else
-	skip "this disk is slow"
-fi
+wait_for 6 quick
+was=$(newest)
+echo last > "$(host 1)/config/last"
+cluster down
+ok "a clean stop leaves a checkpoint" [ "$(newest)" != "$was" ]
+exits 0 "... a whole one" check
 done_testing

@@ -27,42 +27,45 @@ try:
 except OSError as e:
     print(errno.errorcode[e.errno])'
 }
-proposed() { metric $cut govfs_commands_proposed; }
-more_than() { [ "$(proposed)" -gt "$1" ]; }
+# raises I METRIC COMMAND...: starts the command, and waits until host I has counted its effect
+raises() {
+	local before
+	before=$(metric "$1" "$2")
+	"${@:3}" &
+	wait_for 10 exceeds "$1" "$2" "$before"
+}
+exceeds() { [ "$(metric "$1" "$2")" -gt "$3" ]; }
+write() { (echo x > "$L/config/e/$1") 2> /dev/null; }
 ended() { grep -q 'was not renewed; expiring it' "$DIR/$leader/log"; }
 known() { [ "$(fsynced)" != ETIMEDOUT ]; }
 
-# The log has enough to do until then: the leader's own command, which ends the
-# session, goes before those that wait.
+# A leader has two entries in flight for clients, and a third for its own commands.  With two
+# held, the commit waits at the leader, and the session's suspension takes the third.  Then
+# only the first entry is committed, which makes room for the session's expiry alone.
 exec 4> "$F/config/e/late"
 echo late >&4
-fault "$leader" wal_sync_delay_ms 5000
-fault $other wal_sync_delay_ms 5000
-for i in 1 2 3; do
-	(echo "$i" > "$L/config/e/busy$i") 2> /dev/null &
-	wait_for 5 test -e "$L/config/e/busy$i"
-done
-before=$(proposed)
-fsynced > "$tmp/said" &
-wait_for 10 more_than "$before"
+wait_for 5 same 1 2 3
+fault "$leader" wal_sync_hold 1
+fault $cut wal_sync_hold 1
+raises $other govfs_wal_writes write first
+fault $other wal_sync_hold 1
+raises "$leader" govfs_commands_proposed write second
+raises $cut govfs_commands_proposed fsynced > "$tmp/said"
 fault $cut net_drop_in -1
-ok "L4: the host's session ends" wait_for 30 ended
+wait_for 5 grep -q 'marking it suspended' "$DIR/$leader/log"
+fault "$leader" wal_sync_hold 0
+ok "L4: the host's session ends" wait_for 5 ended
 wait_for 10 test -s "$tmp/said"
-fault "$leader" wal_sync_delay_ms 0
-fault $other wal_sync_delay_ms 0
+fault $other wal_sync_hold 0
+fault $cut wal_sync_hold 0
 fault $cut net_drop_in 0
 wait
 is "$(cat "$tmp/said")" ETIMEDOUT "O5: fsync says ETIMEDOUT when nobody knows"
 ok "O5: then it is known" wait_for 20 known
 last=$(fsynced)
 sync_host "$L"
-if [ "$last" = 0 ]; then # on a busy machine the session may end behind it
-	ok "O5: it was done in time after all" test -e "$L/config/e/late"
-	skip "no commit came too late"
-else
-	is "$last" EIO "O5: and is an error that programs know"
-	nok "O5: since it was not done" test -e "$L/config/e/late"
-fi
+is "$last" EIO "O5: and is an error that programs know"
+nok "O5: since it was not done" test -e "$L/config/e/late"
 
 # ---- also where a lock goes with the session ----
 
