@@ -14,7 +14,7 @@ is "$(mounts)" 3 'three mounts, of type fuse.govfs'
 # shellcheck disable=SC2012
 is "$(ls "$(host 1)" | tr '\n' ' ')" 'config locks nodes status ' \
     'a new tree has its four directories'
-nok 'nobody lists .gov' grep -q gov <<< "$(ls -A "$(host 1)")"
+omits gov 0 'nobody lists .gov' ls -A "$(host 1)"
 ok 'but it is there' test -r "$(host 1)/.gov/health"
 shows_rev() { [ "$(rev 1)" = "$1" ]; }
 ok 'the tree is formatted, each of three hosts has told of itself: no more' \

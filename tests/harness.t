@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The helpers of lib.sh fail when they should.
-# shellcheck source=tests/lib.sh
+# shellcheck source=tests/lib.sh disable=SC2016
 . "${GOV_SRC:-$(dirname "$0")/..}/tests/lib.sh"
 
 script() { bash -c ". \"\$GOV_SRC/tests/lib.sh\"; ok first true; $1; done_testing" &> /dev/null; }
@@ -11,6 +11,11 @@ exits 1 "nok rejects a crash" script "nok x sh -c 'kill -SEGV \$\$'"
 exits 1 "nok rejects a misspelled program" script 'nok x flase'
 exits 1 "nok rejects a misspelled gov command" script 'nok x gov staus'
 exits 1 "nok rejects grep on a missing file" script 'nok x grep -q a /nonexistent'
+exits 0 "is accepts a command that prints nothing" script 'is "$(true)" "" x'
+exits 1 "is rejects a command that prints nothing because it fails" script 'is "$(false)" "" x'
+exits 0 "omits accepts other output" script 'omits secret 0 x echo public'
+exits 1 "omits rejects a match, also in an error" script 'omits secret 2 x ls /secret'
+exits 1 "omits rejects a crash" script "omits secret 0 x sh -c 'kill -SEGV \$\$'"
 exits 1 "a misspelled program in a pipeline fails the script" script 'flase | cat'
 exits 1 "an ignored wait_for timeout fails the script" script 'wait_for 0 false'
 exits 1 "... also from a subshell" script '(wait_for 0 false)'

@@ -34,7 +34,7 @@ if command -v systemd-analyze > /dev/null; then
 	done
 	MANPATH=$tmp/root/usr/share/man systemd-analyze verify \
 	    "$tmp"/govfs*.{service,timer} > "$tmp/out" 2>&1
-	is "$(grep govfs "$tmp/out" | grep -v 'man .* failed')" '' \
+	is "$(grep govfs "$tmp/out" | matching -v 'man .* failed')" '' \
 	    'systemd finds nothing wrong with the units'
 else
 	skip 'there is no systemd-analyze'

@@ -97,13 +97,28 @@ command_not_found_handle() {
 	return 127
 }
 
-# is GOT WANT DESCRIPTION
+# is GOT WANT DESCRIPTION.  A command that crashes prints nothing either, so
+# `is "$(COMMAND)" ''` also requires that the command succeeds: bash leaves the status of the
+# last substitution in $?.
 is() {
-	local status=0
-	[ "$1" = "$2" ] || status=1
+	local substituted=$? status=0
+	[ "$1" = "$2" ] && { [ -n "$1" ] || [ "$substituted" = 0 ]; } || status=1
 	result "$status" "$3"
-	[ "$status" = 0 ] || diag "got: $1
+	[ "$status" = 0 ] || diag "got: ${1:-nothing, with exit code $substituted}
 want: $2"
+}
+
+# matching GREP-ARGUMENTS...: grep, but finding nothing is a success
+matching() { grep "$@" || [ $? = 1 ]; }
+
+# omits REGEX CODE DESCRIPTION COMMAND...: the command exits with that code, and no line of
+# its output or error output matches the extended regular expression
+omits() {
+	local regex=$1 want=$2 tap_text=$3 output status=0
+	shift 3
+	output=$("$@" 2>&1) || status=$?
+	is "exit code $status$(matching -aE -e "$regex" <<< "$output" || echo ', bad regex')" \
+	    "exit code $want" "$tap_text"
 }
 
 # like GOT PATTERN DESCRIPTION: as [[ GOT == PATTERN ]]

@@ -26,8 +26,8 @@ ok 'the optional units start' inside '
 	systemctl -q enable --now govfs-{doors,steps} govfs-{backup,archive}.timer'
 ok 'the package can be purged' inside 'dpkg -P govfs'
 is "$(inside 'systemctl list-units --no-legend "govfs*"')" '' 'no unit is left running or failed'
-is "$(inside 'grep -sh ^gov /proc/[0-9]*/comm')" '' 'no process is left'
-is "$(inside 'find /gov /etc /var/lib -name "gov*" 2> /dev/null')" '' 'no file is left'
+is "$(inside '! grep -sh ^gov /proc/[0-9]*/comm')" '' 'no process is left'
+is "$(inside 'find /etc /var/lib -name "gov*"; [ ! -e /gov ] || find /gov')" '' 'no file is left'
 
 ok 'gov init starts a host with a configured state directory' inside '
 	dpkg -i /govfs.deb

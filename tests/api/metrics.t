@@ -56,5 +56,6 @@ for name in fuse_requests behind_ms 'request_time_seconds{quantile="0.99"}'; do
 	like "$(value "$name")" '[0-9]*' "/metrics keeps $name"
 done
 nok "and names no file" grep 'config/team\|service=' "$tmp/text"
-nok "promtool can still parse it" grep error <<< "$(promtool check metrics < "$tmp/text" 2>&1)"
+# Exit code 3: it has objections to the names, which are fixed.
+omits error 3 "promtool can still parse it" promtool check metrics < "$tmp/text"
 done_testing

@@ -100,7 +100,7 @@ joins_from_archive() {
 	    wait_for 3 same 1 "$1"
 }
 ok "a new observer begins with the archive" joins_from_archive 4 observer
-is "$(ls "$(state 4)/checkpoints" 2> /dev/null)" "" "... and gets no tree from another host"
+is "$(find "$(state 4)" -path '*/checkpoints/*')" "" "... and gets no tree from another host"
 ok "so does one that may vote" joins_from_archive 5 voter
 cluster remove 5
 like "$(gov join "$(invite 9)" --from "$URL" --state "$tmp/j" 2>&1)" \

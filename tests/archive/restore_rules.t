@@ -38,7 +38,7 @@ ok "valid content is restored" restore "$valid" "$d"
 is "$(cat "$d/a.json") $(attribute user.note "$d")" '{} old' "... with its attributes"
 is "$(attribute gov.check "$d")" '*.json: json' "the directory keeps its rule"
 is "$(attribute gov.check "$d/sub")" '*.conf: json' "a subdirectory keeps its rule"
-is "$(attribute gov.check "$d/relaxed")" '' "a removed rule stays removed"
+nok "a removed rule stays removed" attribute gov.check "$d/relaxed"
 is "$(attribute gov.check "$d/gone")" '*.yaml: yaml' "a deleted directory returns with its rule"
 
 overwrite

@@ -31,7 +31,7 @@ try() {
 }
 stop() {
 	"$@" examples/quickstart stop
-	is "$(ls home; pgrep -f "$DIR/")" '' 'stop leaves no files or processes'
+	is "$(ls home && ! pgrep -f "$DIR/")" '' 'stop leaves no files or processes'
 }
 
 try root "> $DIR/1/gov/config/limits" env

@@ -16,6 +16,7 @@ traces() {
 			tail -c +$((at + 1)) "$file" | zstd -dcq 2> /dev/null
 		done | grep -a "$secret" > /dev/null && echo "$file"
 	done
+	[ -d "$(state "$1")" ]
 }
 checkpoint() {
 	cluster ready 60 && sync_host "$(host "$1")" && gov checkpoint "$(host "$1")" > /dev/null
@@ -96,6 +97,6 @@ cluster kill 2
 rm -r "$(state 2)/store"
 cluster up 3
 is "$(cat "$(host 2)/config/db")" again "a host starts without its store while a scrub is due"
-is "$(grep -h 'database is corrupt' "$DIR"/?/log)" '' "no scrubbed store is reported as corrupt"
+is "$(matching -h 'database is corrupt' "$DIR"/?/log)" '' "no scrubbed store is reported as corrupt"
 ok "all hosts have one digest" wait_for 60 same 1 2 3
 done_testing

@@ -42,7 +42,8 @@ refused "a missing password is reported" 'user name is empty' \
 exits 2 "a URL without a host is a usage error" import etcds:///app 2> /dev/null
 like "$(import "etcds://$real/app/")" '3 keys and 1 leases*3 created*' "a prefix is imported"
 like "$(import "etcds://$real")" '1508 keys*1505 created, 0 changed*' "then the rest"
-is "$(diff <(at_source everything) <(everything) | head)" '' \
+ok "the source lists its keys" at_source everything > "$tmp/source.keys"
+is "$(diff "$tmp/source.keys" <(everything) | head)" '' \
     "K2: keys, values, revisions, versions and leases are the same"
 ok "a client renews its old lease" quiet etcdctl lease keep-alive --once "$lease"
 like "$(events_after "$(at_source revision)")" '*compacted*' "K2: its watch has to list again"

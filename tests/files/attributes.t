@@ -125,7 +125,7 @@ for round in 1 2 3; do
 	one=$(python3 "$tmp/shown.py" "$(host 1)/config/a")
 	is "$(python3 "$tmp/shown.py" "$(host 2)/config/a")" "$one" \
 	    "F7: both hosts show the same (round $round)"
-	nok "F7: and the size that is read" grep but <<< "$one"
+	nok "F7: and the size that is read" grep -e but -e '^$' <<< "$one"
 done
 ok "F7: and have the same tree" wait_for 5 same 1 2
 done_testing

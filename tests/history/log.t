@@ -116,12 +116,12 @@ chmod 711 "$DIR" "$tmp"
 mkdir -m 700 "$one/config/private"
 echo secret > "$one/config/private/key"
 as_nobody() { setpriv --reuid 65534 --regid 65534 --clear-groups "$@"; }
-nok "a user isn't told what he may not read" eval \
-    'as_nobody "$GOV" log --state "$(state 1)" | grep private/key'
+omits private/key 0 "a user isn't told what he may not read" \
+    as_nobody "$GOV" log --state "$(state 1)"
 exits 1 "nor whether it is there" as_nobody "$GOV" log --state "$(state 1)" config/private/x
 chmod 755 "$one/config/private"
-nok "also when he may read the directory since" eval \
-    'as_nobody "$GOV" log --state "$(state 1)" | grep private/key'
+omits private/key 0 "also when he may read the directory since" \
+    as_nobody "$GOV" log --state "$(state 1)"
 is "$(as_nobody "$GOV" log --state "$(state 1)" config/app | wc -l)" \
     "$(log config/app | wc -l)" "he is told the rest"
 

@@ -157,7 +157,7 @@ is "$(find "$then/$bad/config" -newer "$then/$good/config/app/conf.d/20" -type f
 is "$(cd "$was/conf.d" && /bin/pwd)" "$was/conf.d" "one can stand there"
 is "$(cd "$was/conf.d" && cd ../.. && ls)" app "and go up"
 ok "stat -f" quiet stat -f -c '' "$was"
-nok "no walk through the tree leads there" grep -q gov <(find "$A" -name '.gov*')
+is "$(find "$A" -name '.gov*')" '' "no walk through the tree leads there"
 is "$(find "$A/.gov" -path '*/rev/*/*' | wc -l)" 0 "nor one through .gov"
 for name in 0 999999 "0$good" "+$good" " $good" x "$good.0"; do
 	nok "there is no revision \"$name\"" test -e "$then/$name"

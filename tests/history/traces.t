@@ -23,7 +23,7 @@ ok "H5: gov log has the TRACEPARENT of who has changed it" wait_for 10 begun
 like "$(gov log -n 1 "$A/config/f")" "*$trace*" "also for people"
 sync_host "$D"
 is "$(attribute "$D/config/f")" "$parent" "H5: and on any host the file has it"
-nok "but not for who copies attributes" grep traceparent <<< "$(getfattr -d "$D/config/f" 2>&1)"
+omits traceparent 0 "but not for who copies attributes" getfattr -d "$D/config/f"
 
 gov watch --json "$D/config" > "$tmp/events" &
 watcher=$!

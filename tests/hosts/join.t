@@ -51,7 +51,7 @@ for i in 2 3 4 5; do [ -d "$DIR/$i" ] && left="$left $i"; done
 read -r a b c <<< "$left"
 rm "$tmp/write"
 wait "$writing"
-is "$(cat "$tmp/refused" 2> /dev/null)" "" "no write was refused meanwhile"
+is "$(cat "$tmp/refused")" "" "no write was refused meanwhile"
 sync_host "$(host "$a")"
 ok "and none is lost" all_there "$a"
 ok "all have the same tree" wait_for 10 same 1 "$a" "$b" "$c"

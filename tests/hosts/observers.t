@@ -84,7 +84,7 @@ for i in 1 2 3; do # whoever feeds it
 done
 rm "$tmp/write"
 wait "$writing"
-is "$(cat "$tmp/refused" 2> /dev/null)" "" "none was refused"
+is "$(cat "$tmp/refused")" "" "none was refused"
 for i in 1 2 3 4; do sync_host "$(host "$i")"; done
 ok "none is lost" all_there 1
 ok "all have the same tree" wait_for 20 same 1 2 3 4
@@ -130,7 +130,7 @@ mv "$(state 5)/key" "$tmp/key"
 cluster start 5
 refused() { gov health "$(host 5)" | grep -q "^refused: .* rejects this host's key"; }
 ok "gov health says of one with another key that it is refused" wait_for 20 refused
-nok "... and not that the others are gone" grep -q recover <<< "$(gov health "$(host 5)")"
+omits recover 2 "... and not that the others are gone" gov health "$(host 5)"
 cluster kill 5
 mv "$tmp/key" "$(state 5)/key"
 cluster start 5

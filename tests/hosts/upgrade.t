@@ -140,7 +140,7 @@ while read -r format commit; do
 	sync_host "$(host 3)"
 	is "$(tree 3)" "$before" "nothing is lost or changed"
 	same_lines 1 "so is each line that was written meanwhile"
-	is "$(cat "$tmp/refused" "$tmp/errors" 2>/dev/null)" "" "none was refused"
+	is "$(cat "$tmp/refused" 2> /dev/null; cat "$tmp/errors")" "" "none was refused"
 	ok "all have the same tree" wait_for 5 same 1 2 3
 
 	# A log that was begun by the old release is read as it was.

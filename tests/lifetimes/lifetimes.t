@@ -115,7 +115,7 @@ ok "T6: touch, utimens and equal rewrites: no revision, no log entry" \
     quietly refreshes
 echo x > "$A/status/t6/next"
 wait_for 2 told 2 CREATE next
-is "$(grep -vE '^(OPEN|ACCESS|CLOSE_NOWRITE)| next$' "$tmp/events.2")" "" \
+is "$(matching -vE '^(OPEN|ACCESS|CLOSE_NOWRITE)| next$' "$tmp/events.2")" "" \
     "T6: ... and no event on a host that doesn't write"
 was=$(rev 1)
 echo other > "$A/status/t6/g"

@@ -115,8 +115,7 @@ pid=$(cluster pid $x)
 kill -STOP "$pid"
 ok "a host that stands still for long is lost" \
     wait_for 15 state_is $x lost "$leader" $y
-nok "hosts-with lists it no more" grep -qx "h$x" \
-    <<< "$(TREE=$(host $y) "$GOV_SRC/examples/hosts-with")"
+omits "^h$x\$" 0 "hosts-with lists it no more" env TREE="$(host $y)" "$GOV_SRC/examples/hosts-with"
 kill -CONT "$pid"
 ok "it is online when it goes on" wait_for 15 state_is $x online 1 2 3
 ok "before that it is suspended, and online as soon as it is heard of" \

@@ -18,9 +18,10 @@ is_lost() { [ "$(on 1 services . --json | jq -r '.host + " " + .cause')" = "h3 h
 partition -1
 ok "an isolated observer records its alarm" \
     wait_for 90 recorded 3 '.name == "isolated.h3" and .level == "critical" and .ended_s == null'
-is "$(on 3 health --json | jq -r '.findings[] | select(.host != "h3" or .code == "no-majority")')" \
-    "" "it raises no alarm about the cluster"
-nok "and does not advise recovery" grep recover <<< "$(on 3 health; on 3 status)"
+is "$(on 3 health --json | jq -c '.findings | map(select(.host != "h3" or .code == "no-majority"))')" \
+    '[]' "it raises no alarm about the cluster"
+omits recover 2 "and does not advise recovery" on 3 health
+omits recover 8 "... nor does gov status" on 3 status
 ok "the voters list its instance as lost" wait_for 90 is_lost
 partition 0
 ok "the end of the alarm is recorded" \

@@ -9,7 +9,7 @@ A=$(host 1) B=$(host 2)
 GOV_STATE=$(state 1)
 export GOV_STATE
 
-show() { gov services --json "$1" | jq -r "$2" | paste -sd ' '; }
+show() (set -o pipefail && gov services --json "$1" | jq -r "$2" | paste -sd ' ')
 shows() { [ "$(show "$1" "$2" 2> /dev/null)" = "$3" ]; }
 consumer() { sync_host "$B" && TREE=$B "$GOV_SRC/examples/instances" "$1" | paste -sd ' '; }
 as_user() { setpriv --reuid 4001 --regid 4001 --clear-groups "$@"; }
@@ -83,8 +83,7 @@ mkdir -m 700 "$A/status/secret"
 touch "$A/status/secret/s"
 (umask 077 && echo password > "$A/status/web/private")
 expire "$A/status/secret/s"
-nok "users see no private names or content" \
-    grep 'secret\|password' <<< "$(as_user gov services --all)"
+omits 'secret|password' 0 "users see no private names or content" as_user gov services --all
 rmdir "$A/status/secret"
 is "$(as_user gov services --all | grep -c secret) $(show secret .state)" "0 lost" \
     "nor the lost instances of a deleted private service"

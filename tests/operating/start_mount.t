@@ -105,8 +105,7 @@ wait_for 10 hangs
 ls "$tmp/gov/config" > "$tmp/out" 2>&1 &
 reader=$!
 ok "a daemon whose loop hangs ends" wait_for 40 gone
-wait "$reader"
-nok "who waited for it is told" test -s <(grep -x x "$tmp/out")
+exits 2 "who waited for it is told" wait "$reader"
 like "$(cat "$tmp/log")" '*watchdog: the event loop has been stuck for 30 s*' \
     "the log says what it was"
 nok "the mount fails, and shows nothing else" ls "$tmp/gov" 2> /dev/null

@@ -49,11 +49,11 @@ is "$(api "$nobody" 'look?path=config/open' | jq -r .text)" two "a user reads wh
 for request in look?path=config/secret blame?path=config/secret log?path=config \
     preview?path=config/secret "show?word=$(getfattr --only-values -n gov.rev \
     "$A/config/secret" 2> /dev/null)"; do
-	nok "and nothing else: ${request%%\?*}" grep hidden <<< "$(api "$nobody" "$request")"
+	omits hidden 0 "and nothing else: ${request%%\?*}" api "$nobody" "$request"
 done
 is "$(api "$root" 'look?path=config/secret' | jq -r .text)" hidden2 "root does"
 for path in ../../../../../../etc/passwd /etc/passwd config/out/passwd; do
-	nok "nothing outside of the tree: $path" grep root: <<< "$(api "$root" "look?path=$path")"
+	omits root: 0 "nothing outside of the tree: $path" api "$root" "look?path=$path"
 done
 api "$nobody" 'restore?path=config/open' -X POST > /dev/null
 api "$root" 'restore?path=config/open' > /dev/null
@@ -73,8 +73,8 @@ ok "a login outlasts a restart" wait_for 5 answers
 mapfile -t servers < <(ps -o pid= -o comm= --ppid "$(cluster pid 1)" |
     awk '$2 == "govfs-web" { print $1 }')
 is "${#servers[@]}" 1 "there is one server then"
-nok "which has nothing of the mount: that would hang when govfsd dies" \
-    grep /dev/fuse <<< "$(ls -l "/proc/${servers[0]}/fd")"
+is "$(find "/proc/${servers[0]}/fd" -ignore_readdir_race -lname /dev/fuse)" '' \
+    "which has nothing of the mount: that would hang when govfsd dies"
 kill -KILL "${servers[0]}"
 ok "one that is killed comes back" wait_for 10 answers
 like "$(get "${url}metrics")" "*govfs_has_leader 1*govfs_host_up{host=\"h1\"*" \
