@@ -70,6 +70,14 @@ idmap_list(const struct idmap *m)
 }
 
 void
+idmap_free_all(struct idmap *m)
+{
+	for (size_t i = 0; i < m->n_slots; i++)
+		free(m->slots[i].object);
+	idmap_fini(m);
+}
+
+void
 idmap_fini(struct idmap *m)
 {
 	free(m->slots);

@@ -23,5 +23,6 @@ void idmap_remove(struct idmap *, uint64_t id);		   /* it has one */
 /* All objects in no order, and NULL: a copy, so the map may change.  To be freed. */
 void **idmap_list(const struct idmap *);
 void idmap_fini(struct idmap *);
+void idmap_free_all(struct idmap *); /* free(3) for each object, and then idmap_fini() */
 
 #endif

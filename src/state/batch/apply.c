@@ -27,23 +27,21 @@ struct spot {
 static void
 look_at_spot(struct plan *p, struct spot *s)
 {
+	const struct command *c = plan_last_of_name(p, s->dir, s->name);
+
 	s->now = (struct attr){0};
-	(void)tree_lookup(p->txn, s->dir, s->name, &s->now);
-	s->ino = s->now.ino;
-	s->is_dir = S_ISDIR(s->now.mode);
-	for (const struct deed *d = p->first; d != NULL; d = d->next) {
-		if (d->c.dir2 == s->dir && slice_eq(d->c.name2, s->name)) {
-			s->now = (struct attr){0};
-			s->is_dir = S_ISDIR(d->c.mode);
-			s->ino = d->c.node;
-		}
-		if (d->c.dir != s->dir || !slice_eq(d->c.name, s->name))
-			continue;
-		s->now = (struct attr){0};
-		s->is_dir = d->c.kind == COMMAND_mkdir;
-		s->ino = d->c.kind == COMMAND_unlink || d->c.kind == COMMAND_rmdir ? 0 : d->c.ino;
-		if (d->c.kind == COMMAND_link)
-			s->ino = d->c.node;
+	if (c == NULL) {
+		(void)tree_lookup(p->txn, s->dir, s->name, &s->now);
+		s->ino = s->now.ino;
+		s->is_dir = S_ISDIR(s->now.mode);
+	} else if (c->dir == s->dir && slice_eq(c->name, s->name)) {
+		s->ino = c->kind == COMMAND_unlink || c->kind == COMMAND_rmdir ? 0 : c->ino;
+		if (c->kind == COMMAND_link)
+			s->ino = c->node;
+		s->is_dir = c->kind == COMMAND_mkdir;
+	} else { /* the target of a rename */
+		s->ino = c->node;
+		s->is_dir = S_ISDIR(c->mode);
 	}
 }
 
@@ -105,11 +103,9 @@ translate_rename(struct plan *p, struct slice source, const struct spot *to, str
 		return err;
 	if (from.now.ino == 0 || to->ino != 0 || spot_has_changed(p, &from))
 		return plan_refuse(p, -ESTALE, stale);
-	for (const struct deed *d = p->first; d != NULL; d = d->next) {
-		if (d->c.node == from.ino)
-			return plan_refuse(p, -EINVAL, "a change set must rename a file before it "
-			    "changes that file; reorder the changes");
-	}
+	if (plan_has_node(p, from.ino))
+		return plan_refuse(p, -EINVAL, "a change set must rename a file before it "
+		    "changes that file; reorder the changes");
 	*ret = (struct command){.kind = COMMAND_rename, .dir = from.dir, .name = from.name,
 	    .node = from.ino, .mode = from.now.mode, .dir2 = to->dir, .name2 = to->name,
 	    .flags = RENAME_FLAG_NOREPLACE};

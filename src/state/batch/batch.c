@@ -106,22 +106,30 @@ batch_carry_out(struct store_txn *txn, const struct command *c, const struct bat
     const char **ret_why)
 {
 	struct plan plan = {.txn = txn, .whole = c, .machine = machine, .end = &plan.first};
-	struct deed *d;
 	int err = c->kind == COMMAND_restore ? restore_plan(&plan) :
 	    c->kind == COMMAND_reinstate     ? reinstate_plan(&plan) :
 	    c->kind == COMMAND_fill	     ? fill_plan(&plan) : apply_plan(&plan);
 
 	if (err == 0)
 		err = batch_all_or_none(txn, carry_out_plan, &plan);
-	while ((d = plan.first) != NULL) {
-		plan.first = d->next;
-		free(d);
-	}
+	plan_fini(&plan);
 	*ret_why = plan.why;
 	return err;
 }
 
 /* ---- the plan ---- */
+
+void
+plan_fini(struct plan *p)
+{
+	struct deed *d;
+
+	plan_index_fini(p);
+	while ((d = p->first) != NULL) {
+		p->first = d->next;
+		free(d);
+	}
+}
 
 int
 plan_refuse(struct plan *p, int err, const char *why)
@@ -171,6 +179,7 @@ plan_add(struct plan *p, const struct command *c)
 	d->c.data = copy_slice(&to, c->data);
 	*p->end = d;
 	p->end = &d->next;
+	plan_index_add(p, d);
 }
 
 uint64_t

@@ -4,6 +4,7 @@
 #ifndef BATCH_BATCH_INTERNAL_H
 #define BATCH_BATCH_INTERNAL_H
 
+#include "base/idmap.h"
 #include "batch/batch.h"
 #include "tree/tree.h"
 
@@ -25,12 +26,15 @@ struct plan {
 	uint64_t n_names; /* looked at */
 	uint64_t bytes;	  /* of new content */
 	uint64_t compared; /* bytes, to find out that there is nothing to do */
-	struct twin *twins; /* restore.c's */
+	struct planned_name *names; /* plan_index.c: the names that the deeds change */
+	struct idmap nodes;	    /* plan_index.c: the first deed for each c.node */
+	struct idmap twins, moved;  /* restore.c: struct twin, by the node's old number */
 	bool copies; /* restore: plan no renames and no hard links */
 	bool checks_parents; /* apply: from LEVEL_CHANGE_SET on */
 	const char *why;
 };
 
+void plan_fini(struct plan *);
 int plan_refuse(struct plan *, int err, const char *why);
 /* One more node, or name: -E2BIG if there are too many. */
 int plan_count_node(struct plan *);
@@ -40,6 +44,15 @@ void plan_add(struct plan *, const struct command *);
 uint64_t plan_number(struct plan *); /* of a new node */
 /* The name goes, with all that is below it. */
 int plan_remove(struct plan *, uint64_t dir, struct slice name, const struct attr *);
+
+/* plan_index.c: lookups in the deeds planned so far, each in constant time. */
+void plan_index_add(struct plan *, struct deed *);
+void plan_index_fini(struct plan *);
+/* The last command with that name as its source or target; NULL: none. */
+const struct command *plan_last_of_name(const struct plan *, uint64_t dir, struct slice name);
+/* The first directory that is to be made under that name; 0: none. */
+uint64_t plan_made_dir(const struct plan *, uint64_t dir, struct slice name);
+bool plan_has_node(const struct plan *, uint64_t node);
 
 /* restore.c: paths become what they were. */
 int restore_plan(struct plan *);

@@ -25,9 +25,7 @@
 
 /* What became of a node that had several names, or has moved back. */
 struct twin {
-	uint64_t was, is;
-	bool moved;
-	struct twin *next;
+	uint64_t is;
 };
 
 /* A name that is to be what it was. */
@@ -352,11 +350,7 @@ can_stay(const struct old_name *at)
 static struct twin *
 find_twin(struct plan *p, uint64_t was, bool moved)
 {
-	struct twin *t = p->twins;
-
-	while (t != NULL && (t->was != was || t->moved != moved))
-		t = t->next;
-	return t;
+	return idmap_find(moved ? &p->moved : &p->twins, was);
 }
 
 static void
@@ -371,12 +365,15 @@ add_link(struct plan *p, const struct old_name *at, uint64_t node)
 static void
 add_twin(struct plan *p, uint64_t was, uint64_t is, bool moved)
 {
-	struct twin *t = malloc(sizeof(*t));
+	struct twin *t = find_twin(p, was, moved);
 
-	if (t == NULL)
-		abort();
-	*t = (struct twin){.was = was, .is = is, .moved = moved, .next = p->twins};
-	p->twins = t;
+	if (t == NULL) {
+		t = malloc(sizeof(*t));
+		if (t == NULL)
+			abort();
+		idmap_add(moved ? &p->moved : &p->twins, was, t);
+	}
+	t->is = is;
 }
 
 /* One that has the name already, or gets it without being made. */
@@ -561,17 +558,6 @@ put_all_back(struct plan *p, uint64_t rev, uint64_t was, uint64_t is)
 
 /* ---- a path ---- */
 
-/* One that another path has made already, or led through; 0: none. */
-static uint64_t
-made_dir(const struct plan *p, uint64_t dir, struct slice name)
-{
-	for (const struct deed *d = p->first; d != NULL; d = d->next) {
-		if (d->c.kind == COMMAND_mkdir && d->c.dir == dir && slice_eq(d->c.name, name))
-			return d->c.ino;
-	}
-	return 0;
-}
-
 /* A directory on the way that is gone: it is made, and nothing else in it. */
 static int
 make_parent(struct plan *p, uint64_t rev, uint64_t dir, struct slice name, uint64_t was,
@@ -651,7 +637,7 @@ restore_path(struct plan *p, uint64_t rev, struct slice path)
 			return put_back(p, rev, &at);
 		was_in = at.was;
 		there = tree_lookup(p->txn, at.dir, at.name, &a);
-		dir = there && S_ISDIR(a.mode) ? a.ino : made_dir(p, at.dir, at.name);
+		dir = there && S_ISDIR(a.mode) ? a.ino : plan_made_dir(p, at.dir, at.name);
 		if (dir == 0 && there)
 			return plan_refuse(p, -ENOTDIR, "the parent path is no longer a directory; "
 			    "restore the parent directory first");
@@ -708,7 +694,6 @@ restore_plan(struct plan *p)
 {
 	struct slice path;
 	struct reader r;
-	struct twin *t;
 	uint64_t rev;
 	int err = 0;
 
@@ -725,9 +710,7 @@ restore_plan(struct plan *p)
 		else
 			err = restore_path(p, rev, path);
 	}
-	while ((t = p->twins) != NULL) {
-		p->twins = t->next;
-		free(t);
-	}
+	idmap_free_all(&p->twins);
+	idmap_free_all(&p->moved);
 	return err;
 }

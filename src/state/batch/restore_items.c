@@ -136,10 +136,7 @@ restore_as_items(struct store_txn *txn, const struct command *restore, struct bu
 	err = restore_plan(&x->plan);
 	for (d = x->plan.first; err == 0 && d != NULL; d = d->next)
 		err = export_deed(x, &d->c, ret);
-	while ((d = x->plan.first) != NULL) {
-		x->plan.first = d->next;
-		free(d);
-	}
+	plan_fini(&x->plan);
 	*ret_why = x->plan.why;
 	free(x);
 	return err;

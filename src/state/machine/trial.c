@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -117,21 +118,36 @@ keep_old_path(struct trying *t, struct slice path)
 }
 
 static int
+compare_paths(const void *a, const void *b)
+{
+	return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+static void
+keep_borrowed(void *path)
+{
+}
+
+static int
 keep_old_paths(struct trying *t)
 {
 	struct apply_item item;
 	struct reader r;
-	uint32_t n = 0, i;
+	void *seen = NULL; /* tsearch(3) tree of pointers into t->paths */
+	uint32_t n = 0;
 	int err = 0;
 
 	/* One with more items is refused as any apply. */
 	reader_init(&r, t->step->c->data);
 	while (err == 0 && n++ < LIMIT_BATCHED && apply_next(&r, &item) > 0) {
-		for (i = t->trial.n_paths; i > 0 && !slice_eq(t->paths[i - 1], item.path); i--)
-			;
-		if (i == 0)
-			err = keep_old_path(t, item.path);
+		if (tfind(&item.path, &seen, compare_paths) != NULL)
+			continue;
+		err = keep_old_path(t, item.path);
+		if (err == 0 &&
+		    tsearch(&t->paths[t->trial.n_paths - 1], &seen, compare_paths) == NULL)
+			abort();
 	}
+	tdestroy(seen, keep_borrowed);
 	return err;
 }
 

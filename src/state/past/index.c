@@ -335,17 +335,14 @@ static bool
 node_in_block(struct store_txn *txn, uint64_t block, uint64_t ino, uint64_t rev,
     bool with_content, struct slice *ret, uint64_t *ret_rev)
 {
-	struct reader values;
 	struct record r;
-	uint64_t of;
 
 	if (block != 0 && rev < block * PAST_BLOCK)
 		rev = block * PAST_BLOCK - 1;
 	for (; record_next(txn, rev, &r) && r.rev / PAST_BLOCK == block; rev = r.rev) {
-		for (reader_init(&values, r.values); record_value_next(&values, &of, ret);) {
+		if (record_find_value(txn, &r, ino, with_content, ret)) {
 			*ret_rev = r.rev;
-			if (of == ino && (!with_content || ret->len > SCHEMA_ATTR_LEN))
-				return true;
+			return true;
 		}
 	}
 	return false;

@@ -149,15 +149,17 @@ next_counted(struct store_txn *txn, uint64_t ino, uint64_t rev, uint64_t *ret_re
 }
 
 static void
-drop_content(struct store_txn *txn, struct tree_past *past, uint64_t ino, uint64_t rev)
+drop_content(struct store_txn *txn, struct buf *dropped, uint64_t ino, uint64_t rev)
 {
+	const struct old_content content = {.rev = rev, .ino = ino};
+
 	schema_del(txn, FAMILY_PAST_SIZE, ino, rev);
-	record_strip(txn, past, rev, ino);
+	buf_raw(dropped, &content, sizeof(content));
 }
 
 /* The oldest versions of a file go until no more are left than may be. */
 static void
-limit_versions(struct store_txn *txn, struct tree_past *past, uint64_t ino,
+limit_versions(struct store_txn *txn, struct buf *dropped, uint64_t ino,
     const struct past_keep *keep)
 {
 	uint64_t n = 0, bytes = 0, rev, size;
@@ -168,17 +170,19 @@ limit_versions(struct store_txn *txn, struct tree_past *past, uint64_t ino,
 	    (keep->bytes != 0 && bytes > keep->bytes)) &&
 	    next_counted(txn, ino, rev, &rev, &size); n--) {
 		bytes -= size;
-		drop_content(txn, past, ino, rev);
+		drop_content(txn, dropped, ino, rev);
 	}
 }
 
 void
 past_keep_apply(struct store_txn *txn, struct tree_past *past, const struct past_keep *keep,
-    uint64_t ino, uint64_t rev, uint64_t bytes, uint64_t lived_ns)
+    const struct old_content *kept, uint64_t bytes, uint64_t lived_ns, struct buf *dropped)
 {
+	const uint64_t ino = kept->ino, rev = kept->rev;
+
 	if (keep->versions != 0 || keep->bytes != 0) {
 		schema_put_number(txn, FAMILY_PAST_SIZE, ino, rev, bytes);
-		limit_versions(txn, past, ino, keep);
+		limit_versions(txn, dropped, ino, keep);
 	}
 	if (keep->ns > past->keep_ns)
 		past->keep_ns = keep->ns;
@@ -190,15 +194,18 @@ void
 past_forget_all(struct store_txn *txn, struct tree_past *past, uint64_t ino)
 {
 	struct slice value;
+	struct buf dropped;
 	uint64_t rev = 0;
 
+	buf_init(&dropped, SIZE_MAX);
 	while (index_node_after(txn, ino, rev, true, &value, &rev))
-		drop_content(txn, past, ino, rev);
+		drop_content(txn, &dropped, ino, rev);
+	record_strip(txn, past, &dropped);
 }
 
 /* A content whose time has come; false: none. */
 static bool
-drop_ended(struct store_txn *txn, struct tree_past *past, uint64_t lived_ns)
+drop_ended(struct store_txn *txn, struct buf *dropped, uint64_t lived_ns)
 {
 	uint64_t at, ino, rev;
 	struct key k;
@@ -208,7 +215,7 @@ drop_ended(struct store_txn *txn, struct tree_past *past, uint64_t lived_ns)
 		return false;
 	rev = schema_get_number(txn, FAMILY_PAST_END, at, ino);
 	schema_del(txn, FAMILY_PAST_END, at, ino);
-	drop_content(txn, past, ino, rev);
+	drop_content(txn, dropped, ino, rev);
 	return true;
 }
 
@@ -244,10 +251,13 @@ past_prune(struct store_txn *txn, struct tree_meta *meta, uint64_t rev, uint64_t
 	uint64_t room = meta->settings.tree_bytes / LIMIT_PAST_PART, oldest;
 	uint64_t at_once = meta->level < LEVEL_PRUNE ? 0 :
 	    MIN(LIMIT_PRUNED_BYTES, room / LIMIT_PRUNED_PART);
+	struct buf dropped;
 	struct record r;
 
-	for (unsigned i = 0; i < DROPPED_AT_ONCE && drop_ended(txn, past, lived_ns);)
+	buf_init(&dropped, SIZE_MAX);
+	for (unsigned i = 0; i < DROPPED_AT_ONCE && drop_ended(txn, &dropped, lived_ns);)
 		i++;
+	record_strip(txn, past, &dropped);
 	while (meta->level < LEVEL_EVICT && past->bytes > room && record_after(txn, 0) != 0)
 		drop_blocks(txn, past, at_once);
 	if (rev % PAST_BLOCK != 0)

@@ -12,6 +12,7 @@ libstate_a_SOURCES += \
 	src/state/past/other.c \
 	src/state/past/past.c src/state/past/past.h src/state/past/past_internal.h \
 	src/state/past/record.c src/state/past/record.h \
+	src/state/past/record_cache.c \
 	src/state/past/reinstated.c src/state/past/reinstated.h \
 	src/state/past/recorder.c src/state/past/recorder.h \
 	src/state/past/retention.c src/state/past/retention.h \

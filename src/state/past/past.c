@@ -177,19 +177,10 @@ name_at(struct store_txn *txn, uint64_t at, struct slice key, struct slice *ret)
 static void
 find_content(struct store_txn *txn, uint64_t ino, uint64_t rev, struct slice *ret)
 {
-	struct slice value;
-	struct reader in;
 	struct record r;
-	uint64_t of;
 
-	if (!record_get(txn, rev, &r))
-		return;
-	for (reader_init(&in, r.values); record_value_next(&in, &of, &value);) {
-		if (of == ino && value.len > SCHEMA_ATTR_LEN) {
-			*ret = value;
-			return;
-		}
-	}
+	if (record_get(txn, rev, &r))
+		(void)record_find_value(txn, &r, ino, true, ret);
 }
 
 /* Of the version that the node had: of that one alone. */

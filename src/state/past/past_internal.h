@@ -60,12 +60,21 @@ bool record_next(struct store_txn *, uint64_t rev, struct record *ret);
 /* Its message is another one. */
 void record_annotate(struct store_txn *, struct tree_past *, uint64_t rev,
     struct slice message);
-/* It loses what was in a file. */
-void record_strip(struct store_txn *, struct tree_past *, uint64_t rev, uint64_t ino);
+/* Removes old contents: an array of struct old_content, which is freed.  Each record is
+ * rewritten once, however many of its files are listed. */
+struct old_content {
+	uint64_t rev, ino;
+};
+void record_strip(struct store_txn *, struct tree_past *, struct buf *contents);
 /* It loses all its contents.  Unlike the two above, this leaves the ledger to the caller. */
 void record_strip_all(struct store_txn *, struct tree_past *, uint64_t rev);
 /* Deletes the old values of a record's `keys`, which must not point into the store. */
 void record_del_rows(struct store_txn *, struct tree_past *, uint64_t rev, struct slice keys);
+/* record_cache.c: the first old value of a node in a record; with_content: the first that has
+ * a content.  Repeated searches of a record with many values take constant time. */
+bool record_find_value(struct store_txn *, const struct record *, uint64_t ino, bool with_content,
+    struct slice *ret);
+void record_cache_forget(struct store_txn *, uint64_t rev); /* the record has changed */
 /* leap.c */
 bool record_is_leap(const struct record *);
 /* With all that was kept for it, but what is left to index_del(). */
@@ -80,9 +89,10 @@ struct past_keep {
 };
 /* That of a directory and those above it: the first gov.keep.  False: there is none. */
 bool past_keep_of(struct store_txn *, struct slice dirs, struct past_keep *ret);
-/* An old content was kept at that revision: others of the file may have to go. */
+/* An old content was kept.  Adds the file's contents that now have to go to `dropped', for
+ * record_strip(). */
 void past_keep_apply(struct store_txn *, struct tree_past *, const struct past_keep *,
-    uint64_t ino, uint64_t rev, uint64_t bytes, uint64_t lived_ns);
+    const struct old_content *kept, uint64_t bytes, uint64_t lived_ns, struct buf *dropped);
 /* All old contents of a file. */
 void past_forget_all(struct store_txn *, struct tree_past *, uint64_t ino);
 /* What is too old, or too much, goes: a little with each command. */

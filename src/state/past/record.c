@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 
+#include "base/idmap.h"
 #include "past/retention.h"
 #include "tree/tree.h"
 
@@ -172,6 +173,7 @@ replace_record(struct store_txn *txn, struct tree_past *past, const struct recor
 	if (store_get(txn, key, &old))
 		past->bytes += b.len - old.len;
 	store_put(txn, key, buf_slice(&b));
+	record_cache_forget(txn, r->rev);
 	buf_fini(&b);
 }
 
@@ -214,23 +216,35 @@ record_annotate(struct store_txn *txn, struct tree_past *past, uint64_t rev,
 		recharge(&ledger, rev);
 }
 
-/* ino 0: of all files. */
-static void
-strip_contents(struct store_txn *txn, struct tree_past *past, uint64_t rev, uint64_t ino)
+static int
+compare_contents(const void *a, const void *b)
 {
+	const struct old_content *x = a, *y = b;
+
+	if (x->rev != y->rev)
+		return x->rev < y->rev ? -1 : 1;
+	return (x->ino > y->ino) - (x->ino < y->ino);
+}
+
+/* Strips the contents in the sorted list, or all of the record's if the list is NULL. */
+static void
+strip_contents(struct store_txn *txn, struct tree_past *past, uint64_t rev,
+    const struct old_content *sorted, size_t n)
+{
+	struct old_content of = {.rev = rev};
 	struct slice value;
 	struct reader old;
 	struct record r;
 	struct buf values;
-	uint64_t of;
 
 	if (!record_get(txn, rev, &r))
 		return;
 	buf_init(&values, SIZE_MAX);
-	for (reader_init(&old, r.values); record_value_next(&old, &of, &value);) {
-		if ((ino == 0 || of == ino) && value.len > SCHEMA_ATTR_LEN)
+	for (reader_init(&old, r.values); record_value_next(&old, &of.ino, &value);) {
+		if (value.len > SCHEMA_ATTR_LEN && (sorted == NULL ||
+		    bsearch(&of, sorted, n, sizeof(of), compare_contents) != NULL))
 			value.len = SCHEMA_ATTR_LEN;
-		record_value_put(&values, of, value, SLICE_EMPTY);
+		record_value_put(&values, of.ino, value, SLICE_EMPTY);
 	}
 	if (buf_error(&values) != 0)
 		abort();
@@ -240,20 +254,41 @@ strip_contents(struct store_txn *txn, struct tree_past *past, uint64_t rev, uint
 }
 
 void
-record_strip(struct store_txn *txn, struct tree_past *past, uint64_t rev, uint64_t ino)
+record_strip(struct store_txn *txn, struct tree_past *past, struct buf *contents)
 {
-	struct ledger ledger;
-	bool charged = discharge(&ledger, txn, rev);
+	const struct old_content *listed = (const void *)contents->ptr;
+	const size_t n = contents->len / sizeof(*listed);
+	struct old_content *sorted;
+	struct idmap done = {0};
 
-	strip_contents(txn, past, rev, ino);
-	if (charged)
-		recharge(&ledger, rev);
+	if (buf_error(contents) != 0)
+		abort(); /* as in recorder.c */
+	if (n == 0)
+		return;
+	sorted = memcpy(retention_alloc(contents->len), listed, contents->len);
+	qsort(sorted, n, sizeof(*sorted), compare_contents);
+	/* In the listed order, on which the ledger's new accounts can depend. */
+	for (size_t i = 0; i < n; i++) {
+		struct ledger ledger;
+		bool charged;
+
+		if (idmap_find(&done, listed[i].rev) != NULL)
+			continue;
+		idmap_add(&done, listed[i].rev, sorted);
+		charged = discharge(&ledger, txn, listed[i].rev);
+		strip_contents(txn, past, listed[i].rev, sorted, n);
+		if (charged)
+			recharge(&ledger, listed[i].rev);
+	}
+	idmap_fini(&done);
+	free(sorted);
+	buf_fini(contents);
 }
 
 void
 record_strip_all(struct store_txn *txn, struct tree_past *past, uint64_t rev)
 {
-	strip_contents(txn, past, rev, 0);
+	strip_contents(txn, past, rev, NULL, 0);
 }
 
 static void
@@ -305,6 +340,7 @@ record_del(struct store_txn *txn, struct tree_past *past, uint64_t rev, struct b
 		abort();
 	past->bytes -= key.len + value.len + PAST_ROW;
 	store_del(txn, key);
+	record_cache_forget(txn, rev);
 	record_del_rows(txn, past, rev, buf_slice(&keys));
 	/* It counts among the versions of each file. */
 	for (reader_init(&in, buf_slice(&inos)); reader_left(&in) > 0;)

@@ -365,19 +365,21 @@ keep_values(struct recorder *r, struct tree_past *past)
 static void
 limit_contents(struct recorder *r, struct tree_past *past, uint64_t lived_ns)
 {
+	struct old_content kept = {.rev = r->rev};
 	struct past_keep keep;
+	struct buf dropped;
 	struct reader in;
 	struct saved s;
-	uint64_t ino;
 
+	buf_init(&dropped, SIZE_MAX);
 	for (reader_init(&in, buf_slice(&r->saved)); saved_next(&in, &s);) {
-		if ((ino = node_of(s.key, FAMILY_CONTENT)) == 0 ||
+		if ((kept.ino = node_of(s.key, FAMILY_CONTENT)) == 0 ||
 		    (!past_keep_of(r->txn, dirs_above(r, s.dir), &keep) &&
 		    keep.ns == past->keep_ns))
 			continue;
-		past_keep_apply(r->txn, past, &keep, ino, r->rev, s.value.len,
-		    lived_ns);
+		past_keep_apply(r->txn, past, &keep, &kept, s.value.len, lived_ns, &dropped);
 	}
+	record_strip(r->txn, past, &dropped);
 }
 
 static void

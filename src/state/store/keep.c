@@ -47,6 +47,28 @@ store_drop(struct store *s)
 	s->kept = NULL;
 }
 
+void *
+store_memo(const struct store_txn *t)
+{
+	return t->memo;
+}
+
+void
+store_set_memo(struct store_txn *t, void *memo, void (*drop)(void *))
+{
+	assert(t->memo == NULL);
+	t->memo = memo;
+	t->drop_memo = drop;
+}
+
+void
+store_drop_memo(struct store_txn *t)
+{
+	if (t->memo != NULL)
+		t->drop_memo(t->memo);
+	t->memo = NULL;
+}
+
 void
 store_interrupt(struct store_txn *t)
 {

@@ -123,6 +123,7 @@ store_commit(struct store_txn *t)
 		return err;
 	}
 	s->writing = false;
+	store_drop_memo(t);
 	err = s->ops->commit(t);
 	if (err != 0) {
 		forget_cached(s);
@@ -142,6 +143,7 @@ store_abort(struct store_txn *t)
 		t->store->writing = false;
 		forget_cached(t->store);
 	}
+	store_drop_memo(t);
 	t->ops->abort(t);
 }
 

@@ -77,6 +77,11 @@ void *store_attached(const struct store_txn *);
 void store_keep(struct store_txn *, void *what, void (*drop)(void *));
 void *store_take(struct store_txn *); /* it is the caller's again; NULL: none */
 
+/* A cache that lasts until the transaction ends, or until store_release().  There is one
+ * slot, which history uses.  NULL: none is set. */
+void *store_memo(const struct store_txn *);
+void store_set_memo(struct store_txn *, void *memo, void (*drop)(void *));
+
 struct store_txn *store_begin(struct store *, enum store_mode); /* never NULL */
 int store_commit(struct store_txn *); /* ends it, whatever the answer */
 void store_abort(struct store_txn *); /* NULL is fine */

@@ -98,7 +98,11 @@ struct store_txn {
 	const struct store_lens *lens; /* NULL: none */
 	uint64_t at;	      /* what it is to show */
 	struct store_watcher *watcher; /* NULL: nobody */
+	void *memo;		       /* store_memo() */
+	void (*drop_memo)(void *);     /* frees it */
 };
+
+void store_drop_memo(struct store_txn *); /* keep.c */
 
 /* A replicated key comes or goes. */
 static inline void
