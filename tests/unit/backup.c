@@ -125,7 +125,7 @@ make_backup(struct buf *to, size_t part)
 	int more;
 
 	buf_init(to, 64u << 20);
-	assert(dump_open(store_begin(store, STORE_READ), &conf, &d) == 0);
+	assert(dump_open(store, &conf, &d) == 0);
 	while ((more = dump_more(d, to, part)) == 1)
 		continue;
 	assert(more == 0);

@@ -118,12 +118,10 @@ same(struct store *a, struct store *b)
 static int
 audit(struct store *s)
 {
-	struct store_txn *t = store_begin(s, STORE_READ);
-	struct audit *a = audit_begin(t);
+	struct audit *a = audit_begin(s);
 	int err = audit_run(a);
 
 	audit_end(a);
-	store_abort(t);
 	return err;
 }
 
@@ -146,23 +144,16 @@ test_sound(struct store *lmdb, struct store *mem)
 static void
 test_old(struct store *lmdb, struct store *mem)
 {
-	struct store_txn *t = store_begin(lmdb, STORE_READ);
-	struct audit *old = audit_begin(t);
+	struct audit *old = audit_begin(lmdb);
 
 	for (int turn = 0; turn < 5; turn++)
 		write_some(lmdb, mem, 30, true);
 	is_int(audit_run(old), 0, "what an old reader sees is sound");
 	audit_end(old);
-	old = audit_begin(t);
-	is_int(audit_run(old), -ESTALE, "who begins too late is told so");
-	audit_end(old);
-	store_abort(t);
-	t = store_begin(lmdb, STORE_READ);
-	old = audit_begin(t);
+	old = audit_begin(lmdb);
 	audit_stop(old);
 	is_int(audit_run(old), -ECANCELED, "O9: a restart doesn't wait until all is read");
 	audit_end(old);
-	store_abort(t);
 }
 
 /* It changes this host's own keys, and leaves the digest of them that it doesn't know. */

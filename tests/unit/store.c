@@ -646,45 +646,6 @@ test_one_process(void)
 	store_close(s);
 }
 
-static off_t
-file_bytes(void)
-{
-	struct stat st;
-
-	return stat(file_of("data.mdb"), &st) == 0 ? st.st_size : -1;
-}
-
-/* A reader keeps what others replace meanwhile. */
-static void
-test_shrink(void)
-{
-	static uint8_t value[1 << 20];
-	struct store *s = open_lmdb(MAP_BYTES);
-	struct store_txn *reader = store_begin(s, STORE_READ), *t;
-	off_t before;
-	int i;
-
-	for (i = 0; i < 160; i++) {
-		t = store_begin(s, STORE_WRITE);
-		value[0] = (uint8_t)i;
-		store_put(t, slice_str("replaced"), slice_of(value, sizeof(value)));
-		(void)store_commit(t);
-	}
-	store_abort(reader);
-	store_close(s);
-	before = file_bytes();
-	ok(before > 160 << 20, "a file grows while it is read");
-	put_one("new");
-	ok(file_bytes() < before / 32, "and gives that back at the next start: %lld of %lld "
-	    "bytes are left", (long long)file_bytes(), (long long)before);
-	s = open_lmdb(MAP_BYTES);
-	t = store_begin(s, STORE_READ);
-	ok(digest_right(t) && has(t, "new", "value"), "with all that is in it");
-	store_abort(t);
-	store_close(s);
-	remove_store();
-}
-
 /* As many as may ask at a time, and each of another moment. */
 static void
 test_readers(void)
@@ -1186,7 +1147,6 @@ main(void)
 	test_full();
 	test_grow();
 	test_one_process();
-	test_shrink();
 	test_readers();
 	test_addresses();
 	test_stamp();

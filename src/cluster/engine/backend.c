@@ -61,6 +61,8 @@ backend_join(struct backend *b, uv_loop_t *loop, const char *dir,
     const struct catchup_ops *ops,
     void (*ready)(void *, const struct archive_header *, struct replica_next *))
 {
+	char store_dir[LIMIT_PATH];
+
 	b->engine.store = replica_store(b->replica);
 	b->engine.rev = replica_rev(b->replica);
 	b->catchup = (struct catchup){.loop = loop, .ops = ops, .ctx = b};
@@ -71,6 +73,8 @@ backend_join(struct backend *b, uv_loop_t *loop, const char *dir,
 	    .ended = on_jump_ended,
 	    .ctx = b};
 	b->writeback = (struct writeback){.loop = loop, .store = b->engine.store};
+	snprintf(store_dir, sizeof(store_dir), "%s/store", dir);
+	compactor_init(&b->compactor, loop, b->engine.store, store_dir);
 	b->scan = (struct scan){.loop = loop,
 	    .store = b->engine.store,
 	    .damaged = on_damaged,
@@ -91,7 +95,7 @@ backend_tick(struct backend *b)
 	bool streams = b->large_ns != 0 &&
 	    clock_now_ns() - b->large_ns < LIMIT_CHECKPOINT_RESTS_S * NS_PER_S;
 
-	if (b->checkpointer.damaged)
+	if (compactor_tick(&b->compactor) || b->checkpointer.damaged)
 		scan_again(&b->scan);
 	b->checkpointer.damaged = false;
 	catchup_tick(&b->catchup);
@@ -232,9 +236,15 @@ scan_closed(void *arg)
 }
 
 static void
-jump_closed(void *arg)
+compactor_closed(void *arg)
 {
 	scan_close(&((struct backend *)arg)->scan, scan_closed, arg);
+}
+
+static void
+jump_closed(void *arg)
+{
+	compactor_close(&((struct backend *)arg)->compactor, compactor_closed, arg);
 }
 
 static void

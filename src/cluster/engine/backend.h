@@ -14,6 +14,7 @@
 #include "engine/pending.h"
 #include "engine/turn.h"
 #include "replica/replica.h"
+#include "store/compact.h"
 #include "store/scan.h"
 #include "store/writeback.h"
 
@@ -26,6 +27,7 @@ struct backend {
 	struct catchup catchup;
 	struct jump jump;
 	struct scan scan;
+	struct compactor compactor;
 	struct writeback writeback;
 	uint64_t large_ns; /* when the last large entry has come; 0: none */
 	bool differs;	  /* our tree is wrong, and is to come anew */

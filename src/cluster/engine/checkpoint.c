@@ -116,7 +116,7 @@ checkpoint_tick(struct checkpointer *c, bool streams)
 		atomic_store(&c->progress.rests, streams && may_rest(c));
 }
 
-/* Nobody waits for it, and it has not kept the store from using pages again for too long. */
+/* Nobody waits for it, and the log has not grown too much meanwhile. */
 static bool
 may_rest(struct checkpointer *c)
 {
@@ -251,9 +251,10 @@ prepare_checkpoint(struct checkpointer *c)
 		group_configuration(c->group, &c->members);
 	c->header.members = buf_slice(&c->members);
 	c->progress = (struct archive_progress){0};
-	c->txn = store_begin(c->store, STORE_READ);
+	c->txn = store_snapshot(c->store, NULL);
 	store_careful(c->txn);
 	c->n_forgets = schema_get_number(c->txn, FAMILY_FORGETS, 0, 0);
+	store_release(c->txn); /* the thread may start late */
 }
 
 static int

@@ -1,7 +1,7 @@
 /*
  * checkpoint.h: a host makes its checkpoints beside its work.
  *
- * A thread writes what a read transaction sees, while the loop goes on.  When two of
+ * A thread writes a snapshot of the store, while the loop goes on.  When two of
  * them are there, the log up to the older one's entry may go.  Nobody depends on a
  * checkpoint that fails: the log stays, and it is tried again.
  */

@@ -113,7 +113,7 @@ write_tar(struct moment *m)
 
 	memcpy(conf.cluster, m->vault->cluster, sizeof(conf.cluster));
 	buf_init(&part, PART_BYTES + 2 * LIMIT_FILE_MAX);
-	err = dump_open(store_begin(m->store, STORE_READ), &conf, &d);
+	err = dump_open(m->store, &conf, &d);
 	while (err == 0 && more == 1) {
 		buf_reset(&part);
 		more = dump_more(d, &part, PART_BYTES);

@@ -126,6 +126,7 @@ write_pairs(struct writer *w, struct store_txn *txn)
 {
 	static const uint8_t first = STORE_REPLICATED;
 	struct slice key = slice_of(&first, 1), value;
+	uint8_t last[STORE_KEY_MAX];
 	bool after = false;
 	int err = 0;
 
@@ -135,9 +136,14 @@ write_pairs(struct writer *w, struct store_txn *txn)
 			return -EUCLEAN;
 		pair_add(w, key, value);
 		after = true;
-		if (w->pairs.len >= LIMIT_ARCHIVE_BLOCK)
-			err = block_flush(w);
+		if (w->pairs.len < LIMIT_ARCHIVE_BLOCK)
+			continue;
+		/* Hashing, compressing and waiting for the disk need no pages of the store. */
+		key = slice_copy(last, key);
+		store_release_before(txn, key);
+		err = block_flush(w);
 	}
+	store_release(txn);
 	if (err == 0)
 		err = store_error(txn);
 	return err == 0 && w->n > 0 ? block_flush(w) : err;

@@ -1,8 +1,8 @@
 /*
  * dump.c: a walk through the tree, which goes on where it stopped.
  *
- * What a read transaction hands out is borrowed until it ends: so names are kept
- * where they are.
+ * A backup goes at its client's pace, so it reads a snapshot and holds no pages of the store
+ * between two parts.  Names that outlast a part are copied.
  */
 #include "config.h"
 
@@ -22,6 +22,7 @@
 #include "base/hex.h"
 #include "base/limits_accounts.h"
 #include "tree/keys.h"
+#include "tree/schema.h"
 #include "tree/tree.h"
 
 /* A directory on the way, and the newest name in it that was looked at. */
@@ -31,6 +32,7 @@ struct dump_level {
 	struct slice name;
 	struct slice mortal; /* the next that ends with a session; empty: none */
 	size_t path_len;     /* of the directory's own */
+	char name_copy[LIMIT_NAME], mortal_copy[LIMIT_NAME];
 };
 
 /* Where a file with several names came first. */
@@ -39,6 +41,7 @@ struct linked_file {
 	uint64_t dir;
 	struct slice name;
 	UT_hash_handle hh;
+	char name_copy[];
 };
 
 struct dump {
@@ -55,6 +58,8 @@ struct dump {
 	struct dump_level levels[LIMIT_DEPTH + 2];
 };
 
+static bool is_history(struct slice key);
+static struct slice copy_name(struct dump *, char *to, struct slice name);
 static void write_head(struct dump *, struct buf *);
 static void write_tail(struct dump *, struct buf *, size_t from);
 static void step_on(struct dump *, struct buf *);
@@ -75,17 +80,17 @@ static void put_life(struct dump *, const struct tree_life *above,
     const struct tree_life *);
 
 int
-dump_open(struct store_txn *txn, const struct dump_conf *conf, struct dump **ret)
+dump_open(struct store *store, const struct dump_conf *conf, struct dump **ret)
 {
 	struct dump *d = calloc(1, sizeof(*d));
+	struct store_txn *txn;
 	int err;
 
 	if (d == NULL || (d->sum = sum_new()) == NULL) {
 		free(d);
-		store_abort(txn);
 		return -ENOMEM;
 	}
-	d->txn = txn;
+	d->txn = txn = store_snapshot(store, is_history);
 	store_careful(txn);
 	d->conf = *conf;
 	buf_init(&d->path, (LIMIT_DEPTH + 2) * (LIMIT_NAME + 1));
@@ -97,6 +102,7 @@ dump_open(struct store_txn *txn, const struct dump_conf *conf, struct dump **ret
 		dump_close(d);
 		return err != 0 ? err : -ENOENT;
 	}
+	store_release(txn);
 	*ret = d;
 	return 0;
 }
@@ -151,7 +157,33 @@ dump_more(struct dump *d, struct buf *out, size_t enough)
 		write_tail(d, out, from);
 	else
 		sum_add(d->sum, out->ptr + from, out->len - from);
+	store_release(d->txn);
 	return buf_error(out) != 0 ? buf_error(out) : !d->done;
+}
+
+/* History is not backed up, and under load it is most of what changes. */
+static bool
+is_history(struct slice key)
+{
+	switch (*(const uint8_t *)key.ptr) {
+	case FAMILY_PAST:
+	case FAMILY_RECORD:
+	case FAMILY_RECORD_NODE:
+	case FAMILY_JOURNAL_ROW:
+	case FAMILY_JOURNAL_FILE:
+		return true;
+	default:
+		return false;
+	}
+}
+
+static struct slice
+copy_name(struct dump *d, char *to, struct slice name)
+{
+	if (name.len <= LIMIT_NAME)
+		return slice_copy(to, name);
+	d->error = -EUCLEAN;
+	return SLICE_EMPTY;
 }
 
 static void
@@ -223,6 +255,7 @@ step_on(struct dump *d, struct buf *out)
 		d->depth--;
 		return;
 	}
+	l->name = copy_name(d, l->name_copy, l->name);
 	if (l->mortal.len != 0 && slice_eq(l->name, l->mortal)) {
 		find_mortal(d, l, l->name);
 		return;
@@ -278,7 +311,7 @@ find_mortal(struct dump *d, struct dump_level *l, struct slice after)
 	l->mortal = SLICE_EMPTY;
 	if (tree_name_life_next(d->txn, l->ino, after, &dir, &name, &session) &&
 	    dir == l->ino)
-		l->mortal = name;
+		l->mortal = copy_name(d, l->mortal_copy, name);
 }
 
 /* True of this moment only: who holds it, or is there. */
@@ -303,12 +336,13 @@ find_first(struct dump *d, const struct attr *a, const struct dump_level *l)
 		put_first_path(d, s);
 		return;
 	}
-	s = malloc(sizeof(*s));
+	s = malloc(sizeof(*s) + l->name.len);
 	if (s == NULL) {
 		d->error = -ENOMEM;
 		return;
 	}
-	*s = (struct linked_file){.ino = a->ino, .dir = l->ino, .name = l->name};
+	*s = (struct linked_file){.ino = a->ino, .dir = l->ino};
+	s->name = slice_copy(s->name_copy, l->name);
 	HASH_ADD(hh, d->seen, ino, sizeof(s->ino), s);
 }
 

@@ -17,10 +17,9 @@ struct dump_conf {
 
 struct dump;
 
-/* The transaction is the dump's from here on, and ends with it.  -ENOENT: there is
- * no tree yet; -ENOMEM. */
-int dump_open(struct store_txn * /* takes */, const struct dump_conf *,
-    struct dump **ret);
+/* Of the store's present state, on the thread that owns the store.  -ENOENT: there is no tree
+ * yet; -ENOMEM. */
+int dump_open(struct store *, const struct dump_conf *, struct dump **ret);
 void dump_close(struct dump *); /* NULL is fine */
 uint64_t dump_rev(const struct dump *);
 uint64_t dump_nodes(const struct dump *); /* about as many will come */

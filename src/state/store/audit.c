@@ -19,6 +19,9 @@
 #include "store/store_internal.h"
 #include "store/trust.h"
 
+/* Hashed in one transaction of a snapshot. */
+enum { PAIRS_AT_ONCE = 256, BYTES_AT_ONCE = 256 << 10 };
+
 /* What one thread has seen; none writes into another's line of the processor's cache. */
 struct audit_seen {
 	_Alignas(64) struct digest found[N_DIGESTS];
@@ -30,13 +33,17 @@ struct audit_seen {
 };
 
 struct audit {
-	struct store_txn *txn;
+	struct store_txn *txn;	    /* holds the pages until they are checked */
+	struct store_txn *snapshot; /* for the digests */
+	atomic_bool stopped;
 	struct pages *pages; /* NULL: it is in memory */
 	int err;	     /* of pages_open() */
 };
 
 static int judge_pages(const struct pages *, int err);
-static int run_audit(struct pages *, unsigned n_threads, bool starts);
+static int run_audit(struct pages *, unsigned n_threads);
+static void skip_pairs(void *, unsigned thread, struct digest_pair *, size_t n);
+static int audit_digests(struct audit *);
 static void count_pairs(void *, unsigned thread, struct digest_pair *, size_t n);
 static bool without_tail(struct digest_pair *);
 static void count_hidden(struct audit_seen *, struct slice key, struct slice value);
@@ -60,8 +67,7 @@ audit_file(int dir_fd, bool *ret)
 	}
 	err = pages_open(fd, PAGES_NEWEST, &pages);
 	if (err == 0)
-		err = run_audit(pages, n < 1 ? 1 : n > PAGES_THREADS ? PAGES_THREADS : (unsigned)n,
-		    true);
+		err = run_audit(pages, n < 1 ? 1 : n > PAGES_THREADS ? PAGES_THREADS : (unsigned)n);
 	err = judge_pages(pages, err);
 	pages_close(pages);
 	(void)close(fd);
@@ -76,36 +82,37 @@ audit_was_done(const struct store *s)
 }
 
 struct audit *
-audit_begin(struct store_txn *txn)
+audit_begin(struct store *store)
 {
 	struct audit *a = calloc(1, sizeof(*a));
 
 	if (a == NULL)
 		return NULL;
-	a->txn = txn;
-	store_careful(txn);
-	if (txn->error == 0 && txn->ops->pages != NULL)
-		a->err = txn->ops->pages(txn, &a->pages);
+	a->txn = store_begin(store, STORE_READ);
+	a->snapshot = store_snapshot(store, NULL);
+	a->err = a->txn->error != 0 ? a->txn->error : a->snapshot->error;
+	if (a->err == 0 && a->txn->ops->pages != NULL)
+		a->err = a->txn->ops->pages(a->txn, &a->pages);
 	return a;
 }
 
 int
 audit_run(struct audit *a)
 {
-	uint8_t kept[STORE_DIGEST_LEN], found[STORE_DIGEST_LEN];
-
+	/* The pages come first, because LMDB would believe damaged ones. */
 	if (a->err == 0 && a->pages != NULL)
-		a->err = run_audit(a->pages, 1, false);
-	if (a->err != 0 || a->pages != NULL)
-		return judge_pages(a->pages, a->err);
-	store_digest(a->txn, kept);
-	store_digest_scan(a->txn, found);
-	return memcmp(kept, found, sizeof(kept)) != 0 ? -EUCLEAN : store_error(a->txn);
+		a->err = pages_read(a->pages, 1, skip_pairs, NULL);
+	store_abort(a->txn);
+	a->txn = NULL;
+	if (a->err == 0)
+		a->err = audit_digests(a);
+	return judge_pages(a->pages, a->err);
 }
 
 void
 audit_stop(struct audit *a)
 {
+	atomic_store(&a->stopped, true);
 	if (a->pages != NULL)
 		pages_stop(a->pages);
 }
@@ -113,8 +120,11 @@ audit_stop(struct audit *a)
 void
 audit_end(struct audit *a)
 {
-	if (a != NULL)
-		pages_close(a->pages);
+	if (a == NULL)
+		return;
+	pages_close(a->pages);
+	store_abort(a->txn);
+	store_abort(a->snapshot);
 	free(a);
 }
 
@@ -142,21 +152,59 @@ judge_pages(const struct pages *pages, int err)
 	if (err != -EUCLEAN && err != -EIO)
 		return err;
 	log_error("store: the local database is corrupt (%s); check this host's disk and memory",
-	    *pages_why(pages) != '\0' ? pages_why(pages) :
+	    pages != NULL && *pages_why(pages) != '\0' ? pages_why(pages) :
 	    "digest mismatch");
 	return -EUCLEAN;
 }
 
 static int
-run_audit(struct pages *pages, unsigned n_threads, bool starts)
+run_audit(struct pages *pages, unsigned n_threads)
 {
 	struct audit_seen seen[PAGES_THREADS] = {0};
 	int err;
 
 	for (unsigned i = 0; i < n_threads; i++)
-		seen[i].starts = starts;
+		seen[i].starts = true;
 	err = pages_read(pages, n_threads, count_pairs, seen);
 	return err != 0 || digests_agree(seen, n_threads) ? err : -EUCLEAN;
+}
+
+static void
+skip_pairs(void *ctx, unsigned thread, struct digest_pair *pairs, size_t n)
+{
+}
+
+/* Reads the values as they are stored, with their hashes, and the store's own keys. */
+static int
+audit_digests(struct audit *a)
+{
+	struct store_txn *t = a->snapshot;
+	uint8_t last[STORE_KEY_MAX] = {0};
+	struct slice key = slice_of(last, 1);
+	struct audit_seen seen = {0};
+	int err = 0;
+
+	while (err == 0) {
+		struct digest_pair pairs[PAIRS_AT_ONCE];
+		size_t n = 0, bytes = 0;
+
+		while (n < PAIRS_AT_ONCE && bytes < BYTES_AT_ONCE &&
+		    (err = t->ops->seek(t, key, true, &pairs[n].key, &pairs[n].value)) == 0) {
+			key = pairs[n].key;
+			bytes += pairs[n++].value.len;
+		}
+		if (key.len > STORE_KEY_MAX)
+			return -EUCLEAN;
+		if (n > 0)
+			key = slice_copy(last, key);
+		count_pairs(&seen, 0, pairs, n);
+		store_release_before(t, key);
+		if (atomic_load(&a->stopped))
+			return -ECANCELED;
+	}
+	if (err != -ENOENT)
+		return err;
+	return digests_agree(&seen, 1) ? 0 : -EUCLEAN;
 }
 
 static void

@@ -16,10 +16,12 @@ int audit_file(int dir_fd, bool *ret);
 /* Before this store was opened? */
 bool audit_was_done(const struct store *);
 
-/* What a read transaction sees, while others are written.  To be begun by the thread that
- * has begun that, before anything else; its transaction is borrowed until the end. */
+/*
+ * An open store, while it is written.  To be begun by the thread that owns the store.  Only the
+ * check of the pages needs one read transaction; the slower hashing reads a snapshot.
+ */
 struct audit;
-struct audit *audit_begin(struct store_txn *); /* NULL: there is no memory */
+struct audit *audit_begin(struct store *); /* NULL: there is no memory */
 /* On any thread.  As above, or another -errno: what kept it from looking. */
 int audit_run(struct audit *);
 void audit_stop(struct audit *); /* from any other one: -ECANCELED, soon */

@@ -4,7 +4,7 @@ libstate_a_SOURCES += \
 	src/state/store/store.c src/state/store/store.h src/state/store/store_internal.h \
 	src/state/store/store_lmdb.c src/state/store/store_lmdb.h \
 	src/state/store/store_lmdb_open.c src/state/store/store_lmdb_room.c \
-	src/state/store/store_lmdb_shrink.c \
+	src/state/store/compact.c src/state/store/compact.h src/state/store/snapshot.c \
 	src/state/store/cache.c src/state/store/cache.h src/state/store/first.c src/state/store/keep.c \
 	src/state/store/audit.c src/state/store/audit.h src/state/store/scan.c src/state/store/scan.h \
 	src/state/store/pages.c src/state/store/pages.h src/state/store/pages_internal.h \

@@ -25,7 +25,6 @@ scan_done(uv_work_t *work, int status)
 	struct scan *s = work->data;
 
 	audit_end(s->audit);
-	store_abort(s->txn);
 	s->running = false;
 	s->next_ns = clock_now_ns() + LIMIT_SCAN_S * NS_PER_S;
 	if (s->closed != NULL)
@@ -53,15 +52,12 @@ scan_tick(struct scan *s)
 	s->begun = true;
 	if (s->running || s->closed != NULL || clock_now_ns() < s->next_ns)
 		return;
-	s->txn = store_begin(s->store, STORE_READ);
-	s->audit = audit_begin(s->txn);
+	s->audit = audit_begin(s->store);
 	s->work.data = s;
 	s->running = s->audit != NULL &&
 	    uv_queue_work(s->loop, &s->work, scan_work, scan_done) == 0;
-	if (!s->running) {
+	if (!s->running)
 		audit_end(s->audit);
-		store_abort(s->txn);
-	}
 }
 
 void

@@ -20,7 +20,6 @@ struct scan {
 	/* The rest is scan.c's. */
 	uint64_t next_ns;
 	uv_work_t work;
-	struct store_txn *txn;
 	struct audit *audit;
 	bool begun, running;
 	bool stale; /* what is being read is another store's by now */

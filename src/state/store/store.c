@@ -17,6 +17,8 @@ const struct slice store_digest_keys[N_DIGESTS] = {
 };
 static const struct slice first_visible = {"\1", 1};
 
+enum { CHANGED_KEPT = 64 << 10 }; /* memory of store->changed between transactions */
+
 _Static_assert(STORE_DIGEST_LEN == DIGEST_LEN, "one length");
 
 static bool get_raw(struct store_txn *, struct slice key, struct slice *ret);
@@ -30,6 +32,7 @@ static void subtract_hash(struct store_txn *, struct cached *);
 static void put_through(struct store_txn *, struct cached *);
 typedef int put_fn(struct store_txn *, struct slice, struct slice, struct slice);
 static void put_hashed(struct store_txn *, struct cached *, put_fn *);
+static void put_raw(struct store_txn *, struct slice key, struct slice value, struct slice tail);
 static void write_back(struct store_txn *);
 static void forget_cached(struct store *);
 static void load_digest(struct store_txn *);
@@ -47,6 +50,8 @@ store_close(struct store *s)
 	assert(!s->writing);
 	store_drop(s);
 	cache_free(s->cache);
+	buf_fini(&s->changed);
+	snapshots_detach(s);
 	s->ops->close(s);
 }
 
@@ -57,6 +62,10 @@ store_replace(struct store *s, struct store *by)
 	forget_cached(s);
 	store_drop(by);
 	cache_free(by->cache);
+	buf_fini(&by->changed);
+	assert(by->snapshots == NULL);
+	snapshots_detach(s);
+	s->change_log = NULL;
 	s->ops->replace(s, by);
 }
 
@@ -98,6 +107,8 @@ store_begin(struct store *s, enum store_mode mode)
 	if (mode == STORE_READ)
 		return t;
 	s->writing = true;
+	s->changed.max = SIZE_MAX;
+	buf_reuse(&s->changed, CHANGED_KEPT);
 	if (s->cache == NULL)
 		s->cache = cache_new();
 	if (s->cache != NULL)
@@ -118,12 +129,17 @@ store_commit(struct store_txn *t)
 	if (t->digest_changed || t->own_changed)
 		put_digests(t);
 	err = t->error;
+	if (err == 0 && t->mode == STORE_WRITE)
+		err = buf_error(&s->changed);
 	if (t->mode == STORE_READ || err != 0) {
 		store_abort(t);
 		return err;
 	}
 	s->writing = false;
 	store_drop_memo(t);
+	snapshots_save(s);
+	if (s->change_log != NULL)
+		buf_raw(s->change_log, s->changed.ptr, s->changed.len);
 	err = s->ops->commit(t);
 	if (err != 0) {
 		forget_cached(s);
@@ -271,8 +287,7 @@ store_put(struct store_txn *t, struct slice key, struct slice value)
 		t->watcher->changing(t->watcher, key, &value);
 	if (!is_replicated(key)) {
 		count_own(t, key, &value);
-		if (t->error == 0)
-			(void)txn_check(t, t->ops->put(t, key, value, SLICE_EMPTY));
+		put_raw(t, key, value, SLICE_EMPTY);
 		return;
 	}
 	v = look_up(t, key, &unkept);
@@ -369,6 +384,7 @@ store_del(struct store_txn *t, struct slice key)
 	} else {
 		count_own(t, key, NULL);
 	}
+	buf_slice16(&t->store->changed, key);
 	if (t->error == 0)
 		(void)txn_check(t, t->ops->del(t, key));
 }
@@ -470,9 +486,18 @@ put_hashed(struct store_txn *t, struct cached *v, put_fn *put)
 	v->hashed = v->counted = true;
 	if (v->value.len > LONG_VALUE)
 		tail = slice_of(v->hash, DIGEST_LEN);
+	buf_slice16(&t->store->changed, v->key);
 	if (t->error == 0)
 		(void)txn_check(t, (put != NULL ? put : t->ops->put)(t,
 		    v->key, v->value, tail));
+}
+
+static void
+put_raw(struct store_txn *t, struct slice key, struct slice value, struct slice tail)
+{
+	buf_slice16(&t->store->changed, key);
+	if (t->error == 0)
+		(void)txn_check(t, t->ops->put(t, key, value, tail));
 }
 
 /* What was kept back until now, and is still to be put. */
@@ -567,12 +592,8 @@ put_digests(struct store_txn *t)
 	load_digest(t);
 	own = slice_of(t->own.bytes, DIGEST_LEN);
 	replicated = slice_of(t->digest.bytes, DIGEST_LEN);
-	if (t->error == 0)
-		(void)txn_check(t, t->ops->put(t, store_digest_keys[DIGEST_REPLICATED],
-		    replicated, SLICE_EMPTY));
-	if (t->error == 0)
-		(void)txn_check(t, t->ops->put(t, store_digest_keys[DIGEST_OWN], own,
-		    replicated));
+	put_raw(t, store_digest_keys[DIGEST_REPLICATED], replicated, SLICE_EMPTY);
+	put_raw(t, store_digest_keys[DIGEST_OWN], own, replicated);
 }
 
 /* -ENOENT is an answer; every other failure sticks. */

@@ -83,6 +83,19 @@ void *store_memo(const struct store_txn *);
 void store_set_memo(struct store_txn *, void *memo, void (*drop)(void *));
 
 struct store_txn *store_begin(struct store *, enum store_mode); /* never NULL */
+/*
+ * A read transaction for long work, such as a checkpoint.  While an ordinary reader is open, the
+ * database cannot reuse pages, so its file grows with every commit.  A snapshot holds pages only
+ * from a read until the next store_release(); the writer saves the values that it replaces in
+ * memory instead.  It does not support store_seek_back().
+ *
+ * `ignores' names the keys that the reader never reads, and that need not be saved; NULL: none.
+ */
+struct store_txn *store_snapshot(struct store *, bool (*ignores)(struct slice key));
+/* The caller has finished with all keys and values that it has borrowed so far. */
+void store_release(struct store_txn *);
+/* The same, and the caller will not read keys before that one again, except for the digest. */
+void store_release_before(struct store_txn *, struct slice key);
 int store_commit(struct store_txn *); /* ends it, whatever the answer */
 void store_abort(struct store_txn *); /* NULL is fine */
 int store_error(const struct store_txn *); /* the sticky error, 0 if none */

@@ -10,6 +10,7 @@
 
 #include <stdatomic.h>
 
+#include "base/buf.h"
 #include "store/digest.h"
 #include "store/store.h"
 #include "store/cache.h"
@@ -44,6 +45,10 @@ struct store_ops {
 	int (*vouch)(struct store *, bool);
 	/* What a read transaction sees, as pages_open() says.  NULL: there are none. */
 	int (*pages)(struct store_txn *, struct pages **ret);
+	/* A reader lets go of its pages, and later goes on with the newest commit, on any thread.
+	 * NULL: long readers cost nothing. */
+	void (*pause)(struct store_txn *);
+	int (*resume)(struct store_txn *);
 };
 
 /*
@@ -77,7 +82,17 @@ struct store {
 	void *attached; /* borrowed: store_attach() */
 	void *kept; /* store_keep() */
 	void (*drop)(void *); /* frees it */
+	/* Keys that the write transaction has changed so far, each as buf_slice16().  A snapshot
+	 * can begin in the middle of that transaction, so they are always listed. */
+	struct buf changed;
+	struct buf *change_log;	    /* each commit appends `changed' there; NULL: none */
+	struct snapshot *snapshots; /* that need old values */
 };
+
+/* snapshot.c.  The old values that one snapshot keeps in memory, at most. */
+#define SNAPSHOT_BYTES_MAX (UINT64_C(64) << 20)
+void snapshots_save(struct store *);   /* before each commit */
+void snapshots_detach(struct store *); /* the file that they read will not change again */
 
 void store_drop(struct store *); /* keep.c: what is kept may not be true any more */
 

@@ -22,6 +22,8 @@
 
 /* What even a small commit writes: the ways down to a few keys, and to the free pages. */
 enum { COMMIT_PAGES = 16 };
+/* A reader that lasts for fewer commits delays the reuse of only a few pages. */
+enum { LONG_READER_COMMITS = 8 };
 /* Of so many bytes a copy takes longer than the put. */
 enum { COPIED_MAX = 4096 };
 
@@ -31,6 +33,7 @@ struct lmdb_txn {
 	MDB_txn *txn;	    /* NULL: begin failed */
 	MDB_cursor *cursor; /* for seeks, made by the first */
 	struct slice at;    /* a reader's key there */
+	bool holds_pages;   /* a reader that counts in home->n_readers */
 	uint8_t *scratch;   /* copy of a value being put */
 	size_t scratch_len; /* its allocation */
 	/* All long values that it has lent lie between these; 0: there are none. */
@@ -55,6 +58,9 @@ static int put_in_place(struct lmdb_txn *, MDB_val *key, struct slice, struct sl
     unsigned flags);
 static int lmdb_del(struct store_txn *, struct slice);
 static int lmdb_pages(struct store_txn *, struct pages **ret);
+static void lmdb_pause(struct store_txn *);
+static int lmdb_resume(struct store_txn *);
+static void count_reader(struct lmdb_txn *, bool holds_pages);
 static struct lmdb_txn *renew_spare(struct lmdb_home *);
 static void txn_free(struct lmdb_txn *);
 static struct slice lend_value(struct lmdb_txn *, MDB_val);
@@ -77,6 +83,8 @@ const struct store_ops lmdb_ops = {
     .room_low = lmdb_room_low,
     .vouch = lmdb_vouch,
     .pages = lmdb_pages,
+    .pause = lmdb_pause,
+    .resume = lmdb_resume,
 };
 
 static struct store_txn *
@@ -108,7 +116,45 @@ lmdb_begin(struct store *base, enum store_mode mode)
 		rc = mdb_txn_begin(s->home->env, NULL,
 		    mode == STORE_READ ? MDB_RDONLY : 0, &t->txn);
 	t->base.error = lmdb_error(rc);
+	count_reader(t, mode == STORE_READ && rc == 0);
 	return &t->base;
+}
+
+static void
+count_reader(struct lmdb_txn *t, bool holds_pages)
+{
+	if (holds_pages && !t->holds_pages)
+		atomic_fetch_add(&t->home->n_readers, 1);
+	else if (!holds_pages && t->holds_pages)
+		atomic_fetch_sub(&t->home->n_readers, 1);
+	t->holds_pages = holds_pages;
+}
+
+static void
+lmdb_pause(struct store_txn *base)
+{
+	struct lmdb_txn *t = container_of(base, struct lmdb_txn, base);
+
+	if (t->holds_pages)
+		mdb_txn_reset(t->txn);
+	count_reader(t, false);
+}
+
+static int
+lmdb_resume(struct store_txn *base)
+{
+	struct lmdb_txn *t = container_of(base, struct lmdb_txn, base);
+	int rc = mdb_txn_renew(t->txn);
+
+	if (rc != 0)
+		return lmdb_error(rc);
+	count_reader(t, true);
+	t->at = SLICE_EMPTY;
+	if (t->cursor != NULL && mdb_cursor_renew(t->txn, t->cursor) != 0) {
+		mdb_cursor_close(t->cursor);
+		t->cursor = NULL;
+	}
+	return 0;
 }
 
 void
@@ -129,16 +175,11 @@ renew_spare(struct lmdb_home *h)
 		return NULL;
 	t->base.error = 0;
 	atomic_store(&t->base.interrupted, false);
-	t->at = SLICE_EMPTY;
 	t->base.digest_loaded = false;
 	t->base.digest = (struct digest){0};
-	if (mdb_txn_renew(t->txn) != 0) {
+	if (lmdb_resume(&t->base) != 0) {
 		txn_free(t);
 		return NULL;
-	}
-	if (t->cursor != NULL && mdb_cursor_renew(t->txn, t->cursor) != 0) {
-		mdb_cursor_close(t->cursor);
-		t->cursor = NULL;
 	}
 	return t;
 }
@@ -155,7 +196,8 @@ lmdb_commit(struct store_txn *base)
 	if (t->cursor != NULL)
 		mdb_cursor_close(t->cursor);
 	t->cursor = NULL;
-	if (atomic_load(&s->home->n_users) > 1)
+	s->n_beside_reader = atomic_load(&s->home->n_readers) > 0 ? s->n_beside_reader + 1 : 0;
+	if (s->n_beside_reader > LONG_READER_COMMITS)
 		s->lasting_bytes += COMMIT_PAGES * s->page_bytes;
 	rc = mdb_txn_commit(t->txn);
 	t->txn = NULL;
@@ -172,7 +214,7 @@ lmdb_abort(struct store_txn *base)
 	bool reader = base->mode == STORE_READ, kept = false;
 
 	if (reader && t->txn != NULL) {
-		mdb_txn_reset(t->txn);
+		lmdb_pause(base);
 		kept = atomic_compare_exchange_strong(&home->spare, &none, t);
 	}
 	if (!kept)

@@ -2,7 +2,7 @@
  * store_lmdb.h: between the files of the store on disk.
  *
  * store_lmdb.c has its transactions and LMDB's codes, store_lmdb_open.c the
- * directory, store_lmdb_room.c the room in it, store_lmdb_shrink.c less of that.
+ * directory, store_lmdb_room.c the room in it.
  */
 #ifndef STORE_STORE_LMDB_H
 #define STORE_STORE_LMDB_H
@@ -26,6 +26,7 @@ struct lmdb_home {
 	int dir_fd;
 	int lock_fd; /* locked: one process at a time */
 	atomic_uint n_users;
+	atomic_uint n_readers; /* of those, the transactions that hold pages */
 	_Atomic(struct lmdb_txn *) spare; /* a read transaction, reset */
 };
 
@@ -40,6 +41,7 @@ struct store_lmdb {
 	bool room_low;	       /* and no more could be had */
 	uint64_t retry_ns;     /* ask for them again then */
 	uint64_t lasting_bytes; /* written somewhere in the file for good: writeback.h */
+	unsigned n_beside_reader; /* commits in a row while a reader held pages */
 };
 
 extern const struct store_ops lmdb_ops;
@@ -61,9 +63,7 @@ int lmdb_room_map(struct store_lmdb *);
 bool lmdb_room_addresses(uint64_t map_bytes);
 void lmdb_room_disk(struct store_lmdb *);
 uint64_t lmdb_used_bytes(struct store_lmdb *); /* of the file, with what is free in it */
+uint64_t lmdb_free_bytes(struct store_lmdb *);
 bool lmdb_room_low(struct store *);
-
-/* store_lmdb_shrink.c.  True: there is a smaller file, which has to be opened. */
-bool lmdb_shrink(struct store_lmdb *);
 
 #endif

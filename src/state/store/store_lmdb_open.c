@@ -56,11 +56,6 @@ store_open_lmdb(const char *dir, uint64_t map_bytes, struct store **ret)
 	err = open_dir(s->home, dir, &s->base.audited);
 	if (err == 0)
 		err = open_db(s, dir, map_bytes);
-	if (err == 0 && lmdb_shrink(s)) {
-		mdb_env_close(s->home->env);
-		s->home->env = NULL;
-		err = open_db(s, dir, map_bytes);
-	}
 	if (err != 0) {
 		lmdb_leave(s->home);
 		free(s);

@@ -15,6 +15,7 @@
 
 #include "base/container.h"
 #include "base/watchdog.h"
+#include "store/compact.h"
 #include "store/store_lmdb.h"
 
 /* Bounds the dirty pages of one transaction. */
@@ -77,13 +78,18 @@ store_rewrite_lmdb(struct store *base)
 	char path[64];
 	MDB_env *to;
 
-	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d/" COPY_DIR, dir);
-	/* An interrupted lmdb_shrink() leaves old contents in this file. */
+	/* An interrupted compaction leaves old contents: in this directory, or in data.new
+	 * if an earlier release ran it. */
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d/../store" COMPACT_SUFFIX, dir);
+	rc = store_remove_lmdb(path);
+	if (rc != 0)
+		return rc;
 	if (unlinkat(dir, "data.new", 0) != 0 && errno != ENOENT)
 		return -errno;
 	if ((mkdirat(dir, COPY_DIR, 0700) != 0 && errno != EEXIST) ||
 	    (unlinkat(dir, COPY_FILE, 0) != 0 && errno != ENOENT))
 		return -errno;
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d/" COPY_DIR, dir);
 	rc = mdb_env_create(&to);
 	if (rc != 0)
 		return lmdb_error(rc);

@@ -18,6 +18,8 @@
 #include "store/store_lmdb.h"
 
 #define ROOM_RETRY_MS 100
+/* LMDB has a table of its own for them; so mdb_stat(1) looks at it. */
+#define FREE_PAGES ((MDB_dbi)0)
 
 /*
  * Room in the map for twice what is in use, a transaction that copies all of
@@ -111,4 +113,26 @@ lmdb_used_bytes(struct store_lmdb *s)
 
 	(void)mdb_env_info(s->home->env, &info);
 	return (uint64_t)(info.me_last_pgno + 1) * s->page_bytes;
+}
+
+uint64_t
+lmdb_free_bytes(struct store_lmdb *s)
+{
+	MDB_cursor *cursor;
+	MDB_val key, pages;
+	MDB_txn *txn;
+	uint64_t n = 0;
+	size_t here;
+
+	if (mdb_txn_begin(s->home->env, NULL, MDB_RDONLY, &txn) != 0)
+		return 0;
+	if (mdb_cursor_open(txn, FREE_PAGES, &cursor) == 0) {
+		while (mdb_cursor_get(cursor, &key, &pages, MDB_NEXT) == 0) {
+			memcpy(&here, pages.mv_data, sizeof(here));
+			n += here;
+		}
+		mdb_cursor_close(cursor);
+	}
+	mdb_txn_abort(txn);
+	return n * s->page_bytes;
 }

@@ -74,8 +74,7 @@ answer_backup(struct ctl_call *c, json_t *request, json_t *reply)
 	state_path(c->ctl, ".", dir);
 	if (identity_load(dir, &id) == 0)
 		memcpy(conf.cluster, id.cluster, sizeof(conf.cluster));
-	err = dump_open(store_begin(engine_store(c->ctl->engine), STORE_READ),
-	    &conf, &s->dump);
+	err = dump_open(engine_store(c->ctl->engine), &conf, &s->dump);
 	if (err != 0) {
 		free(s);
 		return err == -ENOENT ? ctl_refuse(reply, err,
