@@ -8,11 +8,9 @@ STORE=s3.py
 # shellcheck source=tests/archive.sh
 . "$GOV_SRC/tests/archive.sh"
 
-need_release 4b547d32
+need_release
 store_up
 GOV=$release/gov GOVFSD=$release/govfsd patient_up 3
-# The strict S3 server rejects the uploads of the previous release.
-STORE="file"
 URL=$(url one)
 ships one 1 2 3
 write() { echo "$2" | gov put "$(host "$1")/config/$2" && archived "$1"; }

@@ -1,10 +1,13 @@
 #!/usr/bin/env bash
-# Both releases of gov change files through both releases of govfsd, at feature level 8.
+# In a mixed cluster, both releases of gov change files through both releases of govfsd.  The old
+# release is the newest one, or UPGRADE_FROM.
 # shellcheck source=tests/lib.sh disable=SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+# shellcheck source=tests/upgrades.sh
+. "$GOV_SRC/tests/upgrades.sh"
 need_mounts
 need setfattr
-need_release 4b547d32
+need_release ${UPGRADE_FROM:+"$UPGRADE_FROM"}
 GOV=$release/gov GOVFSD=$release/govfsd patient_up 3
 mkdir "$(host 1)/config/app" "$tmp/new"
 wait_for 5 setfattr -n gov.check -v '*.json: json' "$(host 1)/config/app"
@@ -33,12 +36,15 @@ exercise() { # LABEL GOV HOST
 
 ok "host 1 is upgraded" upgrade 1
 exercise "new gov, new govfsd" "$GOV" 1
-exercise "new gov, old govfsd" "$GOV" 2
+if [ "$(newest_level "$release")" -ge 9 ]; then # gov sends the control requests of that level
+	exercise "new gov, old govfsd" "$GOV" 2
+fi
 exercise "old gov, new govfsd" "$release/gov" 1
 ok "the hosts have one digest" wait_for 15 same 1 2 3
 ok "host 2 is upgraded" upgrade 2
 ok "host 3 is upgraded" upgrade 3
-has_level_9() { [ -z "$(gov apply -n "$tmp/new" "$(host 1)/config/app" 2>&1 > "$tmp/out")" ]; }
-ok "after the upgrade, a dry run validates" wait_for 15 has_level_9
-exercise "old gov, level 9" "$release/gov" 1
+ok "the feature level rises" wait_for 15 uses_newest_level 1
+validates() { [ -z "$(gov apply -n "$tmp/new" "$(host 1)/config/app" 2>&1 > "$tmp/out")" ]; }
+ok "after the upgrade, a dry run validates" validates
+exercise "old gov, new level" "$release/gov" 1
 done_testing

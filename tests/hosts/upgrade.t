@@ -3,6 +3,7 @@
 # format of its own (tests/releases): the tree stays whole and the same on all,
 # and what only the new release knows waits until every host has it.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+. "$GOV_SRC/tests/upgrades.sh"
 need_mounts
 need git python3 setfattr
 
@@ -43,8 +44,6 @@ write_no_more() {
 	wait "$writer"
 	lines=$(cat "$tmp/written")
 }
-newest=$(sed -n 's/.*LEVEL_NEWEST = \([0-9]*\),/\1/p' "$GOV_SRC/src/lib/command/command.h")
-in_use() { grep -q "level $newest\(: it is\| is now\) in use" "$DIR/$1/log"; }
 open_door() { # on host 1; govfs.conf stays one that the old release reads
 	door=127.0.0.1:$(free_port)
 	printf '[doors]\nzookeeper = %s\n' "$door" > "$tmp/doors.conf"
@@ -112,7 +111,7 @@ while read -r format commit; do
 	write_no_more
 	ok "the upgraded and the old one have the same tree" wait_for 5 same 1 2 3
 	same_lines 3 "each line of the writer is there once"
-	nok "while one host is old, nothing new is in use" in_use 1
+	nok "while one host is old, nothing new is in use" uses_newest_level 1
 	open_door
 	if [ "$format" -lt 3 ]; then
 		nok "no rule can be set, which that one wouldn't keep" \
@@ -129,10 +128,10 @@ while read -r format commit; do
 	upgrade 3
 	if [ "$format" != 1 ]; then
 		ok "it follows the upgraded ones" wait_for 10 test -s "$(host 4)/lines.1"
-		nok "for whose sake nothing new is in use" poll_for 1 in_use 1
+		nok "for whose sake nothing new is in use" poll_for 1 uses_newest_level 1
 		upgrade 4
 	fi
-	ok "with the last one the new vocabulary is" wait_for 20 in_use 3
+	ok "with the last one the new vocabulary is" wait_for 20 uses_newest_level 3
 	ok "and links are sealed" wait_for 10 sealed 1
 	ok "and ZooKeeper's clients get in" wait_for 10 client_writes
 	kill $doors
