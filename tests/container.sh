@@ -38,7 +38,8 @@ build_release_package() {
 	rm -rf "${2:?}"/* && mkdir "$2/src" &&
 	    "$GOV_SRC/examples/deps" deb &&
 	    git -C "$GOV_SRC" archive "$1" | tar -x -C "$2/src" &&
-	    "$2/src/examples/debian/build" "$2/src" "0~$1" &&
+	    "$2/src/examples/debian/build" "$2/src" \
+	        "$(sed -n 's/^AC_INIT(.govfs., .\([0-9.]*\).*/\1/p' "$2/src/configure.ac")" &&
 	    mv "$2"/govfs_*.deb "$2/govfs.deb" && rm -rf "$2/src"
 }
 

@@ -4,6 +4,7 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/container.sh"
 need_container
+need_release_package 3f806d90
 "$GOV_SRC/examples/deps" deploy || bail_out 'cannot install Ansible'
 
 # container.sh describes one container in its variables; on_b substitutes those of the second.
@@ -63,4 +64,32 @@ like "$(play -l b -e log=wrong -e govfs_package=)" '*failed to validate*exit 2' 
     'an invalid configuration is not installed'
 like "$(play -l b -e log=warn -e govfs_package=)" '*Reload govfsd*exit 0' \
     'a new configuration is loaded'
+
+# ---- an upgrade from the last release that called itself 0.1.0 ----
+
+inside 'dpkg --purge govfs' > /dev/null
+on_b inside 'dpkg --purge govfs' > /dev/null
+version=$(dpkg-deb -f "$package" Version)
+hosts_run() { [ "$(inside 'cat /gov/nodes/[ab]/version' | xargs)" = "$1 $1" ]; }
+like "$(play -e govfs_package="$release_package")" '*exit 0' 'the role installs that release'
+ok 'both hosts run 0.1.0' wait_for 5 hosts_run 0.1.0
+inside 'gov put /gov/config/file <<< before
+	systemd-run -q flock /gov/locks/held sh -c "touch /run/held; sleep infinity"' > /dev/null
+wait_for 5 inside 'test -e /run/held'
+like "$(play)" '*exit 0' 'the role upgrades it'
+is "$(on_b inside 'gov --version; dpkg-query -W govfs' | xargs)" "govfs $version govfs $version" \
+    'the programs and the package have the same new version'
+ok 'both hosts run that version' wait_for 5 hosts_run "$version"
+is "$(on_b inside 'gov cat --strict /gov/config/file')" before 'the files are kept'
+exits 9 'so is a lock' on_b inside 'flock -n -E 9 /gov/locks/held true'
+like "$(play)" '*RECAP* changed=0 * changed=0 *exit 0' 'another run changes nothing'
+
+dpkg-deb -R "$package" "$tmp/rebuilt" && dpkg-deb -Znone -b "$tmp/rebuilt" "$tmp/rebuilt.deb" >&2
+on_b inside 'install -D /dev/stdin /etc/systemd/system/govfs.service.d/fail.conf' <<'EOF'
+[Service]
+ExecReload=
+ExecReload=/bin/false
+EOF
+like "$(play -l b -e govfs_package="$tmp/rebuilt.deb")" '*Run the installed govfsd*fatal*exit 2' \
+    'a rebuild of the same version is installed, and a failed reload fails the run'
 done_testing

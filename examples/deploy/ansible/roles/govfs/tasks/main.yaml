@@ -12,6 +12,14 @@
       ansible.builtin.apt: {deb: /var/cache/govfs.deb}
       when: not (ansible_check_mode and govfs_copy is changed)
       throttle: 1
+      register: govfs_install
+
+    # apt skips a package with the installed version, for example a build of uncommitted edits.
+    - name: Install another build of the same version
+      ansible.builtin.command: dpkg -i /var/cache/govfs.deb
+      when: govfs_copy is changed and govfs_install is not changed
+      changed_when: true
+      throttle: 1
 
 # Hosts outside --limit are asked too.  Otherwise a new host would create a second cluster.
 - name: Look for initialized hosts
@@ -49,6 +57,19 @@
 
 - name: Enable and start govfsd
   ansible.builtin.systemd: {name: govfs, enabled: true, state: started}
+
+# The package only warns if the new govfsd cannot take over.
+- name: Look for a govfsd that is older than the installed one
+  ansible.builtin.shell: test "/proc/$(systemctl show -P MainPID govfs)/exe" -ef /usr/sbin/govfsd
+  when: inventory_hostname in govfs_members
+  register: govfs_is_current
+  changed_when: false
+  failed_when: false
+
+- name: Run the installed govfsd
+  ansible.builtin.systemd: {name: govfs, state: reloaded}
+  when: govfs_is_current.rc | default(0) != 0
+  throttle: 1
 
 - name: Join the cluster
   when: inventory_hostname not in govfs_members and govfs_init is skipped and not ansible_check_mode
