@@ -4,6 +4,7 @@ import json
 import os
 import re
 import signal
+import subprocess
 import sys
 
 import jsonschema
@@ -253,6 +254,31 @@ def test_review_and_rollout():
           (ann.get(rollout)['actor'], bob.call('GET', 'files/' + path).body), ('ann', b'1'))
 
 
+def test_sudo():
+    def gov(user, *words):
+        return subprocess.run([os.environ['GOV_BUILD'] + '/gov', *words, '--mount', MOUNT],
+                              env={**os.environ, 'SUDO_USER': user}, capture_output=True, text=True)
+
+    def propose(api, content):
+        return str(api.must('PUT', 'files/config/sudo/file', content, propose=True)['proposal'])
+
+    def approve(api, proposal):
+        return api.call('POST', f'proposals/{proposal}/review', {'verdict': 'approve'}).status
+    root.put('config/sudo/file', '0')
+    os.setxattr(MOUNT + '/config/sudo', 'gov.approve', b'1')
+    author, other = (follow_link(gov(user, 'web').stdout.strip(), Checked)
+                     for user in ('daemon', 'bin'))
+    tokens = [Checked(LINK, token) for token in (
+        author.post('tokens', name='by-login')['token'],
+        gov('daemon', 'token', 'create', 'by-sudo').stdout.strip())]
+    proposal = propose(author, '1')
+    check('a login from sudo gov web cannot approve its proposal by sudo or a token',
+          [gov('daemon', 'approve', proposal).returncode] + [approve(t, proposal) for t in tokens],
+          [1, 403, 403])
+    check('a second administrator can, in the console', approve(other, proposal), 200)
+    check('or with sudo', gov('bin', 'approve', propose(tokens[0], '2')).returncode, 0)
+
+
 def test_steering():
     first = root.put('config/f/file', '1')
     root.post('confirm', rev=root.put('config/f/file', '2', confirm_s=3600))
@@ -328,7 +354,7 @@ make_strict(SPEC)
 anonymous, root = Checked(LINK), follow_link(LINK, Checked)
 ann, bob = log_in('ann'), log_in('bob')
 for test in (test_description, test_files, test_search, test_diff, test_blame,
-             test_review_and_rollout, test_steering, test_streams, test_busy_replies,
-             test_stalled_daemon):
+             test_review_and_rollout, test_sudo, test_steering, test_streams,
+             test_busy_replies, test_stalled_daemon):
     test()
 print('done\t')

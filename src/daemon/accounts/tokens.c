@@ -134,6 +134,8 @@ fill_principal(const struct credential *token, const struct credential *identity
 	p->uid = identity->uid;
 	p->gid = identity->gid;
 	p->privileged = (identity->flags & CREDENTIAL_PRIVILEGED) != 0;
+	p->has_sudo_uid = (identity->flags & CREDENTIAL_SUDO) != 0;
+	p->sudo_uid = identity->sudo_uid;
 	p->is_operator = (identity->flags & CREDENTIAL_OPERATOR) != 0;
 	(void)slice_copy(p->account, identity->account);
 	(void)slice_copy(p->user, identity->account.len > 0 ? identity->account : identity->user);

@@ -3,6 +3,7 @@
  */
 #include "config.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -58,6 +59,29 @@ has_api_token(const json_t *request)
 	    slice_eq(request_string(request, "request"), slice_str("break")));
 }
 
+/* Only a local process can state this, so that a token for root cannot pose as a second person. */
+static void
+read_sudo_user(const json_t *request, struct principal *p)
+{
+	const json_t *uid = json_object_get(request, "sudo_uid");
+
+	assert(p->privileged);
+	get_line(request, "sudo_user", p->user, sizeof(p->user));
+	p->has_sudo_uid = json_is_integer(uid) && json_integer_value(uid) >= 0 &&
+	    json_integer_value(uid) < UINT32_MAX;
+	p->sudo_uid = p->has_sudo_uid ? (uint32_t)json_integer_value(uid) : 0;
+}
+
+/* Looking up a user may wait for a network, so clients supply names.  A token's name prevails. */
+static void
+read_name(const json_t *request, struct principal *p)
+{
+	if (!has_api_token(request) || p->user[0] == '\0')
+		get_line(request, "by", p->name, sizeof(p->name));
+	if (p->name[0] == '\0')
+		memcpy(p->name, p->user, sizeof(p->name));
+}
+
 /* A request with a token never falls back to the identity of the process that forwards it. */
 static enum refusal
 authenticate(const struct ctl_call *c, struct principal *ret)
@@ -70,7 +94,7 @@ authenticate(const struct ctl_call *c, struct principal *ret)
 	if (principal_copy(&c->connection->peer, ret) != 0)
 		return REFUSAL_internal;
 	if (ret->privileged)
-		get_line(c->request, "sudo_user", ret->user, sizeof(ret->user));
+		read_sudo_user(c->request, ret);
 	return REFUSAL_NONE;
 }
 
@@ -111,6 +135,7 @@ ctl_identify(const struct ctl_call *c, struct principal *ret)
 	if (refusal != REFUSAL_NONE)
 		return refusal;
 	ret->host = engine_self(c->ctl->engine);
+	read_name(request, ret);
 	get_line(request, "program", ret->program, sizeof(ret->program));
 	principal_set_message(ret, request_string(request, "message"),
 	    json_is_true(json_object_get(request, "break_glass")));

@@ -5,8 +5,10 @@
 
 #include "command/principal.h"
 
+#include <assert.h>
 #include <endian.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/line.h"
@@ -80,6 +82,18 @@ principal_stamp(const struct principal *p, uint32_t level, struct stamp *st)
 	st->author.message = slice_str(p->message);
 	if (level >= LEVEL_TRACE)
 		st->author.trace = slice_str(p->trace);
+}
+
+void
+principal_set_person(const struct principal *p, struct command *c, char name[LIMIT_USER + 1])
+{
+	assert(p->privileged || !p->has_sudo_uid);
+	c->uid = p->has_sudo_uid ? p->sudo_uid : p->uid;
+	if (p->name[0] != '\0')
+		memcpy(name, p->name, sizeof(p->name));
+	else
+		snprintf(name, LIMIT_USER + 1, "%u", c->uid);
+	c->name = slice_str(name);
 }
 
 int

@@ -29,8 +29,12 @@ struct principal {
 	char account[LIMIT_USER + 1]; /* "": a local user */
 	uint64_t host;		      /* member ID of the host that received the request */
 	struct scope scope;
+	/* Stated by a privileged caller, or by the one who created its token. */
+	bool has_sudo_uid;
+	uint32_t sudo_uid; /* the user behind sudo */
 	/* Stated by the caller and recorded in history.  Lines (base/line.h); "": unknown. */
 	char user[LIMIT_USER + 1]; /* for example the user behind sudo; an account overrides it */
+	char name[LIMIT_USER + 1]; /* of the person, as proposals and freezes show it */
 	char program[LIMIT_COMM];
 	char message[LIMIT_MESSAGE + 1]; /* set by principal_set_message() */
 	char trace[TRACEPARENT_LEN + 1];
@@ -47,6 +51,9 @@ void principal_fini(struct principal *);
  * carry them.  The stamp borrows from the principal.
  */
 void principal_stamp(const struct principal *, uint32_t level, struct stamp *);
+
+/* Sets the proposer or reviewer of a command, which borrows `name'. */
+void principal_set_person(const struct principal *, struct command *, char name[LIMIT_USER + 1]);
 
 /* May the caller read everything, so that replies need no filtering? */
 static inline bool

@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -102,6 +103,23 @@ add_default(json_t *request, const char *key, const char *text)
 		    json_of_text(slice_of(text, strnlen(text, 2 * (size_t)LIMIT_MESSAGE))));
 }
 
+/* Approvals count user IDs, so that a person is the same with and without sudo(8). */
+static void
+add_sudo_uid(json_t *request)
+{
+	const char *number = getenv("SUDO_UID");
+	const struct passwd *pw;
+
+	if (json_object_get(request, "sudo_user") == NULL ||
+	    json_object_get(request, "sudo_uid") != NULL)
+		return;
+	pw = getpwnam(gov_str(request, "sudo_user"));
+	if (pw != NULL)
+		json_set_number(request, "sudo_uid", pw->pw_uid);
+	else if (number != NULL)
+		json_set_number(request, "sudo_uid", (uint32_t)strtoul(number, NULL, 10));
+}
+
 void
 gov_add_author(json_t *request)
 {
@@ -116,5 +134,6 @@ gov_add_author(json_t *request)
 	add_default(request, "program", program_invocation_short_name);
 	add_default(request, "sudo_user", getenv("SUDO_USER"));
 	add_default(request, "sudo_user", getenv("DOAS_USER"));
+	add_sudo_uid(request);
 	add_default(request, "traceparent", getenv("TRACEPARENT"));
 }

@@ -74,6 +74,8 @@ step_credential_put(struct machine_step *s)
 
 	if (!step_level(s, LEVEL_ACCOUNTS) || !credential_decode(s->c->data, &c))
 		return -EINVAL;
+	if ((c.flags & CREDENTIAL_SUDO) && !step_level(s, LEVEL_PERSON))
+		return -EINVAL;
 	owner = credential_owner(c.account, c.uid);
 	if (credential_get(s->txn, owner, c.digest, &old)) {
 		old_checksum = credential_checksum(&old);

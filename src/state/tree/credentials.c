@@ -41,6 +41,8 @@ credential_encode(struct buf *b, const struct credential *c)
 	buf_slice16(b, c->paths);
 	buf_u64(b, c->created_s);
 	buf_u64(b, c->expires_s);
+	if (c->flags & CREDENTIAL_SUDO)
+		buf_u32(b, c->sudo_uid);
 }
 
 static bool
@@ -50,6 +52,8 @@ is_well_formed(const struct credential *c)
 	    !line_valid(c->name) || !line_valid(c->user) || !line_valid(c->password) ||
 	    (c->account.len > 0 && !credential_name_valid(c->account)) ||
 	    (c->paths.len > 0 && ((const char *)c->paths.ptr)[c->paths.len - 1] != '\0'))
+		return false;
+	if ((c->flags & CREDENTIAL_SUDO) && !(c->flags & CREDENTIAL_PRIVILEGED))
 		return false;
 	switch (c->kind) {
 	case CREDENTIAL_ACCOUNT:
@@ -81,6 +85,7 @@ credential_decode(struct slice bytes, struct credential *ret)
 	ret->paths = reader_slice16(&r, LIMIT_SCOPE_BYTES);
 	ret->created_s = reader_u64(&r);
 	ret->expires_s = reader_u64(&r);
+	ret->sudo_uid = ret->flags & CREDENTIAL_SUDO ? reader_u32(&r) : 0;
 	return reader_done(&r) && is_well_formed(ret);
 }
 

@@ -19,7 +19,8 @@ enum {
 	CREDENTIAL_PRIVILEGED = 1 << 1,
 	CREDENTIAL_OPERATOR = 1 << 2, /* may drain hosts and transfer leadership */
 	CREDENTIAL_PROXY = 1 << 3,    /* a token that only vouches for accounts */
-	CREDENTIAL_FLAGS = (1 << 4) - 1,
+	CREDENTIAL_SUDO = 1 << 4,     /* has sudo_uid; from LEVEL_PERSON */
+	CREDENTIAL_FLAGS = (1 << 5) - 1,
 };
 
 enum { CREDENTIAL_DIGEST = 32, CREDENTIAL_PASSWORD_HASH = 127, CREDENTIAL_ENCODED = 8192 };
@@ -35,6 +36,7 @@ struct credential {
 	struct slice password;
 	/* The identity.  An account's tokens take it from the account on every use instead. */
 	uint32_t uid, gid;
+	uint32_t sudo_uid;   /* the user behind sudo when a privileged record was created */
 	struct slice groups; /* little-endian u32 */
 	struct slice user;   /* name of the local user who created the record */
 	struct slice paths;  /* as in struct scope */

@@ -40,13 +40,19 @@ presented_kind(struct ctl_call *c)
 }
 
 static void
-draft_from_caller(struct credential_draft *d, const struct principal *caller)
+draft_from_caller(struct credential_draft *d, const struct ctl_call *c)
 {
+	const struct principal *caller = &c->caller;
+
 	d->record.uid = caller->uid;
 	d->record.gid = caller->gid;
 	d->record.user = slice_str(caller->user);
 	d->record.flags = (caller->privileged ? CREDENTIAL_PRIVILEGED : 0) |
 	    (caller->scope.read_only ? CREDENTIAL_READ_ONLY : 0);
+	if (caller->has_sudo_uid && ctl_level(c->ctl) >= LEVEL_PERSON) {
+		d->record.flags |= CREDENTIAL_SUDO;
+		d->record.sudo_uid = caller->sudo_uid;
+	}
 	d->record.paths = slice_of(caller->scope.paths, caller->scope.paths_len);
 	draft_set_groups(d, caller->groups, caller->n_groups);
 }
@@ -68,7 +74,7 @@ draft_token(struct ctl_call *c, struct credential_draft *d, const json_t *reques
 		return ctl_refuse(reply, -EINVAL, "a token or account name has 1 to %d letters, "
 		    "digits and characters from . _ - @ +", LIMIT_USER);
 	if (t->account.len == 0)
-		draft_from_caller(d, &c->caller);
+		draft_from_caller(d, c);
 	if (!draft_take_flag(d, request, "read_only", CREDENTIAL_READ_ONLY) ||
 	    !draft_take_flag(d, request, "proxy", CREDENTIAL_PROXY) ||
 	    (lifetime != NULL && (json_integer_value(lifetime) <= 0 ||
@@ -284,7 +290,7 @@ answer_login_local(struct ctl_call *c, json_t *request, json_t *reply)
 
 	if (json_object_get(request, "token") != NULL)
 		return ctl_refuse(reply, -EPERM, "a token cannot be exchanged for a login");
-	draft_from_caller(&d, &c->caller);
+	draft_from_caller(&d, c);
 	return begin_login_call(c, (struct login_request){.local_user = &d.record}, reply);
 }
 

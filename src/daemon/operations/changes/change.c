@@ -342,7 +342,7 @@ submit_compiled(struct ctl_call *call, json_t *request, json_t *reply)
 		return job->err;
 	}
 	if (command.kind == COMMAND_propose)
-		change_set_person(call, &command, name);
+		principal_set_person(&call->caller, &command, name);
 	if (job->proposes && !job->dry_run && command.node == 0 &&
 	    (existing = find_repeated_proposal(call, &command)) != 0)
 		return finish_change(call, &(const struct outcome){.value = existing}, reply);

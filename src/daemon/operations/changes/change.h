@@ -41,8 +41,6 @@ json_t *change_describe(struct store_txn *, const struct principal *, uint64_t r
     struct slice items);
 
 struct ctl_call;
-/* Sets the proposer or reviewer of a command, which borrows `name'. */
-void change_set_person(const struct ctl_call *, struct command *, char name[LIMIT_USER + 1]);
 /* Adds "rev" to a reply, and "rollout" if that revision started one. */
 void change_tell_commit(const struct ctl_call *, uint64_t rev, json_t *reply);
 /* Adds "errors" if a validator caused the failure. */

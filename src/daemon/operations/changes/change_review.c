@@ -120,24 +120,6 @@ query_proposal(struct query *q, struct slice *ret_bytes)
 	return 0;
 }
 
-/* A token for root must not be able to pose as a second person. */
-void
-change_set_person(const struct ctl_call *call, struct command *c, char name[LIMIT_USER + 1])
-{
-	const struct principal *who = &call->caller;
-
-	c->uid = who->uid;
-	snprintf(name, LIMIT_USER + 1, "%s", *who->account != '\0' ? who->account : who->user);
-	if (json_object_get(call->request, "token") == NULL) {
-		get_line(call->request, "by", name, LIMIT_USER + 1);
-		if (who->privileged)
-			c->uid = (uint32_t)change_number(call->request, "sudo_uid", who->uid);
-	}
-	if (*name == '\0')
-		snprintf(name, LIMIT_USER + 1, "%u", c->uid);
-	c->name = slice_str(name);
-}
-
 void
 change_tell_commit(const struct ctl_call *call, uint64_t rev, json_t *reply)
 {
@@ -183,7 +165,7 @@ answer_review(struct ctl_call *call, json_t *request, json_t *reply)
 		return ctl_refuse(reply, -EINVAL, "a comment or a rejection requires a message");
 	if (ctl_level(call->ctl) < LEVEL_RULES)
 		return ctl_refuse_as(reply, REFUSAL_upgrade_needed);
-	change_set_person(call, &c, name);
+	principal_set_person(&call->caller, &c, name);
 	c.data = slice_str(text);
 	c.ino = ctl_new_inos(call->ctl, 2 * LIMIT_BATCHED);
 	return ctl_submit_then(call, &c, finish_review);

@@ -75,7 +75,7 @@ make_flag_put(const struct ctl_call *call)
 	struct command person = {0};
 	json_t *fields, *put;
 
-	change_set_person(call, &person, name);
+	principal_set_person(&call->caller, &person, name);
 	fields = json_pack("{s:o, s:o}", "by", json_of_text(person.name),
 	    "why", json_of_text(slice_str(call->caller.message)));
 	content = json_dumps(fields, JSON_COMPACT);

@@ -209,7 +209,6 @@ answer_quota(struct ctl_call *c, json_t *request, json_t *reply)
 	struct command command = {.kind = COMMAND_quota};
 	const struct principal root = {.privileged = true};
 	struct tree_meta meta = {0};
-	char by[LIMIT_USER + 1];
 	struct store_txn *txn;
 	int err;
 
@@ -228,8 +227,7 @@ answer_quota(struct ctl_call *c, json_t *request, json_t *reply)
 	if (meta.level < LEVEL_QUOTA)
 		return ctl_refuse(reply, -EOPNOTSUPP, "limits cannot be changed until all hosts "
 		    "run a release that supports it; upgrade the remaining hosts");
-	get_line(request, "by", by, sizeof(by));
-	command.stamp.author.user = slice_str(by);
+	command.stamp.author.user = slice_str(c->caller.name);
 	command.data = buf_slice(&data);
 	return ctl_submit(c, &command);
 }

@@ -9,18 +9,20 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/line.h"
 #include "operations/handlers.h"
 #include "operations/history/history.h"
 #include "tree/tree.h"
 
 static struct slice
-steered_by(const struct ctl_call *c, json_t *request, char ret[LIMIT_USER + 1])
+steered_by(const struct ctl_call *c, char ret[LIMIT_USER + 1])
 {
 	char uid[13] = "";
+	const size_t room = LIMIT_USER - (c->caller.privileged ? 0 : sizeof(uid));
 
 	if (!c->caller.privileged)
 		snprintf(uid, sizeof(uid), "(%u)", (unsigned)c->caller.uid);
-	get_line(request, "by", ret, LIMIT_USER + 1 - (c->caller.privileged ? 0 : sizeof(uid)));
+	ret[line_clean(slice_str(c->caller.name), ret, room)] = '\0';
 	memcpy(ret + strlen(ret), uid, strlen(uid) + 1);
 	return slice_str(ret);
 }
@@ -64,7 +66,7 @@ submit_steering(struct ctl_call *c, json_t *request, json_t *reply, enum command
 	if (err != 0)
 		return err;
 	get_line(request, kind == COMMAND_thaw ? "message" : "why", why, sizeof(why));
-	command.stamp.author.user = steered_by(c, request, by);
+	command.stamp.author.user = steered_by(c, by);
 	if (kind == COMMAND_thaw)
 		command.stamp.author.message = slice_str(why);
 	else
@@ -108,7 +110,7 @@ answer_confirm(struct ctl_call *c, json_t *request, json_t *reply)
 	store_abort(txn);
 	if (meta.level < LEVEL_TRIAL)
 		return ctl_refuse_as(reply, REFUSAL_upgrade_needed);
-	command.stamp.author.user = steered_by(c, request, by);
+	command.stamp.author.user = steered_by(c, by);
 	get_line(request, "message", why, sizeof(why));
 	command.stamp.author.message = slice_str(why);
 	return ctl_submit(c, &command);
