@@ -28,7 +28,8 @@ tests_libtest_a_SOURCES = tests/unit/asker.c tests/unit/asker.h \
 	tests/model/posix.c tests/model/posix.h \
 	tests/fake/player.c tests/fake/player.h
 TEST_LIBS = tests/libtest.a libcli.a libgateway.a liboffsite.a libdaemon.a libfs.a $(COMMON_LIBS) \
-	$(PROTOBUF_C_LIBS) $(RAFT_LIBS) $(FUSE_LIBS) $(CURL_LIBS) $(EXPAT_LIBS) $(URING_LIBS)
+	$(PROTOBUF_C_LIBS) $(RAFT_LIBS) $(FUSE_LIBS) $(CURL_LIBS) $(EXPAT_LIBS) $(URING_LIBS) \
+	$(GNUTLS_LIBS)
 
 # _FORTIFY_SOURCE warns about each unchecked set-up call, which a later assertion covers.
 tests/%.$(OBJEXT): AM_CFLAGS += -Wno-unused-result

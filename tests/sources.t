@@ -159,7 +159,7 @@ test_libraries()
 	only fuse_lowlevel.h '^(mount|caller|requests|files|locks|govdir)/'
 	only lmdb.h '^store/store_lmdb'
 	only sodium.h '^nacos/session|^apollo/access_keys|^accounts/|^operations/accounts/accounts|^base/(json|password)|^backup/settings|^base/json|^gate/escape|^net/|^invite/invite\.c|^store/digest\.c|^rules/demand\.c|^govimport/|^machine/key_tombs\.c|^vault/|^bucket/|^etcd/'
-	only gcrypt.h '^net/noise\.c|^govimport/remote\.c|^bucket/request|^archiver/archiver\.c'
+	only gcrypt.h '^net/noise\.c|^govimport/remote\.c'
 	only curl/ '^bucket/request|^bucket/courier_main|^govimport/etcd_source'
 	only nghttp2/ '^httpd/http2\.c'
 	only http_parser.h '^httpd/http1\.c'
@@ -169,7 +169,7 @@ test_libraries()
 	only inotifytools/ '^gov/'
 	only libsmartcols '^gov/|^govservices/|^govtop/sheet\.c'
 	only curses.h '^govtop/screen\.c'
-	only gnutls/ '^nacos/configs|^apollo/access_keys|^(tls|gate|zk|web)/'
+	only gnutls/ '^bucket/request|^nacos/configs|^apollo/access_keys|^(tls|gate|zk|web)/'
 }
 
 # only HEADER PATTERN: no file included HEADER but those matching PATTERN.

@@ -6,7 +6,6 @@
 #include "archiver/archiver.h"
 
 #include <errno.h>
-#include <gcrypt.h>
 #include <getopt.h>
 #include <signal.h>
 #include <stdio.h>
@@ -123,7 +122,6 @@ main(int argc, char **argv)
 	find_url(&call, argv[optind + 1]);
 	signal(SIGPIPE, SIG_IGN);
 	umask(077);
-	(void)gcry_check_version(NULL);
 	for (size_t i = 0; i < sizeof(verbs) / sizeof(*verbs); i++) {
 		if (strcmp(verbs[i].name, argv[optind]) == 0)
 			return verbs[i].run(&call);

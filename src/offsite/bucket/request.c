@@ -13,7 +13,7 @@
 #include <curl/curl.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <gcrypt.h>
+#include <gnutls/crypto.h>
 #include <poll.h>
 #include <sodium.h>
 #include <stdarg.h>
@@ -253,15 +253,16 @@ set_body(struct attempt *a)
 
 	if (body.len == 0)
 		body = slice_str("");
-	gcry_md_hash_buffer(GCRY_MD_SHA256, sum, body.ptr, body.len);
+	/* Unlike libsodium, GnuTLS has MD5 and uses the processor's SHA instructions. */
+	if (gnutls_hash_fast(GNUTLS_DIG_SHA256, body.ptr, body.len, sum) != 0)
+		crypto_hash_sha256(sum, body.ptr, body.len);
 	hex_print(sum, sizeof(sum), a->body_sum);
 	add_header(a, "x-amz-content-sha256: %s", a->body_sum);
 	if (a->request->method[0] != 'P')
 		return;
 	add_header(a, "content-type: application/octet-stream");
-	if (gcry_md_test_algo(GCRY_MD_MD5) != 0)
+	if (gnutls_hash_fast(GNUTLS_DIG_MD5, body.ptr, body.len, sum) != 0)
 		return; /* FIPS */
-	gcry_md_hash_buffer(GCRY_MD_MD5, sum, body.ptr, body.len);
 	add_header(a, "content-md5: %s", sodium_bin2base64(text, sizeof(text), sum, 16,
 	    sodium_base64_VARIANT_ORIGINAL));
 }
