@@ -97,11 +97,19 @@ check_layer()
 
 test_circles()
 {
-	sed -n 's|^\([a-z/]*\): *|\1 |p' LAYERS | tr -s ' ' | circles |
+	layer_edges | circles |
 	    tap "no components or modules include each other in a circle"
 
 	includes . | sed -n 's|^\./[a-z]*/\(.*\.h\):"|\1 |p' | circles |
 	    tap "no headers include each other in a circle"
+}
+
+# Including a single header of another component depends on that component.
+layer_edges()
+{
+	for dir in */*/; do
+		echo "s|\\([: ]\\)$(basename "$dir")/[a-z_/]*\\.h|\\1${dir%%/*}/|g"
+	done | sed -f - LAYERS | sed -n 's|^\([a-z/]*\): *|\1 |p' | tr -s ' '
 }
 
 # circles: from lines "what, and what it needs", those that stand in one.
