@@ -83,9 +83,11 @@ AC_CHECK_HEADER([lmdb.h], [], [AC_MSG_ERROR([lmdb.h is missing (liblmdb-dev)])])
 AC_CHECK_HEADER([uthash.h], [], [AC_MSG_ERROR([uthash.h is missing (uthash-dev)])])
 AC_CHECK_HEADER([inotifytools/inotifytools.h], [],
   [AC_MSG_ERROR([inotifytools is missing (libinotifytools0-dev)])])
-AC_CHECK_HEADER([http_parser.h], [],
-  [AC_MSG_ERROR([http_parser.h is missing (libhttp-parser-dev)])])
-AC_SUBST([HTTP_PARSER_LIBS], [-lhttp_parser])
+# http-parser is unmaintained, but Debian 12 has no llhttp library.
+PKG_CHECK_MODULES([HTTP_PARSER], [libllhttp >= 9],
+  [AC_DEFINE([HAVE_LLHTTP], [1], [Parse HTTP/1.1 with llhttp instead of http-parser.])],
+  [AC_CHECK_HEADER([http_parser.h], [HTTP_PARSER_LIBS=-lhttp_parser],
+    [AC_MSG_ERROR([llhttp is missing (libllhttp-dev, or on Debian 12 libhttp-parser-dev)])])])
 AC_SUBST([LMDB_LIBS], [-llmdb])
 AC_SUBST([INOTIFYTOOLS_LIBS], [-linotifytools])
 

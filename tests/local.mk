@@ -167,6 +167,10 @@ tests_fuzz_etcd_LDADD = $(GATE_LIBS)
 tests_fuzz_etcd_LDFLAGS = -fsanitize=fuzzer
 $(tests_fuzz_etcd_OBJECTS): AM_CPPFLAGS += -Isrc/gateway
 $(tests_fuzz_etcd_OBJECTS): | src/gateway/etcd/rpc.pb-c.h
+noinst_PROGRAMS += tests/fuzz/http
+tests_fuzz_http_SOURCES = tests/fuzz/http.c
+tests_fuzz_http_LDADD = $(GATE_LIBS)
+tests_fuzz_http_LDFLAGS = -fsanitize=fuzzer
 noinst_PROGRAMS += tests/fuzz/nacos
 tests_fuzz_nacos_SOURCES = tests/fuzz/nacos.c
 tests_fuzz_nacos_LDADD = $(GATE_LIBS)

@@ -171,6 +171,7 @@ test_libraries()
 	only curl/ '^bucket/request|^bucket/courier_main|^govimport/etcd_source'
 	only nghttp2/ '^httpd/http2\.c'
 	only http_parser.h '^httpd/http1\.c'
+	only llhttp.h '^httpd/http1\.c'
 	only sasl/ '^zk/sasl\.c'
 	only gssapi/ '^zk/kerberos\.c'
 	only ini.h '^base/conf\.c|^bucket/credentials\.c'

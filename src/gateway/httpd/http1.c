@@ -1,5 +1,5 @@
 /*
- * http1.c: HTTP/1.0 and HTTP/1.1, with http-parser.
+ * http1.c: HTTP/1.0 and HTTP/1.1, with llhttp, or with http-parser where the system lacks that.
  *
  * A connection has one call at a time.  Pipelined requests wait in the socket's buffer.
  */
@@ -7,10 +7,21 @@
 
 #include "httpd/httpd_internal.h"
 
+#include <assert.h>
 #include <ctype.h>
-#include <http_parser.h>
 #include <stdlib.h>
 #include <strings.h>
+
+/* The libraries agree on callbacks and the fields used here; run_parser() has the difference. */
+#ifdef HAVE_LLHTTP
+#include <llhttp.h>
+typedef llhttp_t http_parser;
+typedef llhttp_settings_t http_parser_settings;
+#define http_method_str llhttp_method_name
+#define http_should_keep_alive llhttp_should_keep_alive
+#else
+#include <http_parser.h>
+#endif
 
 /* Closing a socket with unread input resets it, and the client may lose the response.  After the
  * last response, input is therefore discarded until the client closes, or for this long. */
@@ -20,6 +31,7 @@ enum http1_state { HTTP1_OPEN, HTTP1_CLOSING, HTTP1_LINGERING };
 
 struct http1 {
 	http_parser parser;
+	int status; /* the parser's: HPE_OK, HPE_PAUSED or an error */
 	enum http1_state state;
 	bool in_value; /* the call's headers end with a value that has no NUL yet */
 	bool keeps_alive;
@@ -127,8 +139,36 @@ on_complete(http_parser *p)
 {
 	((struct http1 *)p)->keeps_alive = http_should_keep_alive(p);
 	httpd_call_end_request(current_call(p));
+#ifdef HAVE_LLHTTP
+	return HPE_PAUSED;
+#else
 	http_parser_pause(p, 1);
 	return 0;
+#endif
+}
+
+static const http_parser_settings callbacks = {.on_message_begin = on_begin, .on_url = on_value,
+    .on_header_field = on_name, .on_header_value = on_value, .on_headers_complete = on_headers,
+    .on_body = on_body, .on_message_complete = on_complete};
+
+/* Returns the number of bytes used.  The parser pauses at the end of a request. */
+static size_t
+run_parser(struct http1 *h, struct slice in)
+{
+	size_t used;
+
+	assert(h->status == HPE_OK && in.len > 0);
+#ifdef HAVE_LLHTTP
+	h->status = (int)llhttp_execute(&h->parser, in.ptr, in.len);
+	used = in.len;
+	if (h->status == HPE_PAUSED)
+		used = (size_t)(llhttp_get_error_pos(&h->parser) - (const char *)in.ptr);
+#else
+	used = http_parser_execute(&h->parser, &callbacks, in.ptr, in.len);
+	h->status = (int)h->parser.http_errno;
+#endif
+	assert(used <= in.len);
+	return used;
 }
 
 static void
@@ -136,8 +176,13 @@ expect_request(struct httpd_conn *c)
 {
 	struct http1 *h = c->parser;
 
-	*h = (struct http1){.parser.data = c};
+	*h = (struct http1){.status = HPE_OK};
+#ifdef HAVE_LLHTTP
+	llhttp_init(&h->parser, HTTP_REQUEST, &callbacks);
+#else
 	http_parser_init(&h->parser, HTTP_REQUEST);
+#endif
+	h->parser.data = c;
 }
 
 static bool
@@ -152,10 +197,6 @@ open_http1(struct httpd_conn *c)
 static void
 parse_http1(struct httpd_conn *c)
 {
-	static const http_parser_settings settings = {.on_message_begin = on_begin,
-	    .on_url = on_value, .on_header_field = on_name, .on_header_value = on_value,
-	    .on_headers_complete = on_headers, .on_body = on_body,
-	    .on_message_complete = on_complete};
 	struct stream *s = &c->pub.base.stream;
 	struct slice in = stream_input(s);
 	struct http1 *h = c->parser;
@@ -164,18 +205,37 @@ parse_http1(struct httpd_conn *c)
 		stream_take(s, in.len);
 		return;
 	}
-	if (in.len > 0 && h->parser.http_errno == HPE_OK &&
-	    (c->calls == NULL || !httpd_is_over(c->calls)))
-		stream_take(s, http_parser_execute(&h->parser, &settings, in.ptr, in.len));
+	if (in.len > 0 && h->status == HPE_OK && (c->calls == NULL || !httpd_is_over(c->calls)))
+		stream_take(s, run_parser(h, in));
 	/* With a full buffer the socket is not read, so a disconnect would go unnoticed. */
 	if (stream_input(s).len >= HTTPD_SOCKET_BYTES)
 		set_deadline(c, LIMIT_HTTP_IDLE_S);
-	if (h->parser.http_errno == HPE_OK || h->parser.http_errno == HPE_PAUSED)
+	if (h->status == HPE_OK || h->status == HPE_PAUSED)
 		return;
 	if (c->calls != NULL || httpd_call_open(c) != NULL)
 		httpd_refuse(c->calls, 400, "The request is not valid HTTP/1.1.\n");
 	else
 		gate_conn_close(&c->pub.base, "out of memory");
+}
+
+/* llhttp has none.  Clients must not depend on them (RFC 9112, section 4). */
+static const char *
+reason_phrase(unsigned status)
+{
+	static const char *const phrases[] = {[200] = "OK", [202] = "Accepted",
+	    [204] = "No Content", [304] = "Not Modified", [400] = "Bad Request",
+	    [401] = "Unauthorized", [403] = "Forbidden", [404] = "Not Found",
+	    [405] = "Method Not Allowed", [408] = "Request Timeout", [409] = "Conflict",
+	    [410] = "Gone", [412] = "Precondition Failed", [413] = "Payload Too Large",
+	    [415] = "Unsupported Media Type", [422] = "Unprocessable Entity", [423] = "Locked",
+	    [429] = "Too Many Requests", [431] = "Request Header Fields Too Large",
+	    [500] = "Internal Server Error", [501] = "Not Implemented",
+	    [503] = "Service Unavailable", [504] = "Gateway Timeout",
+	    [507] = "Insufficient Storage"};
+
+	if (status >= sizeof(phrases) / sizeof(*phrases) || phrases[status] == NULL)
+		return "";
+	return phrases[status];
 }
 
 static void
@@ -185,7 +245,7 @@ put_headers(struct httpd_call *call, struct http1 *h, struct buf *out)
 
 	call->sent_headers = true;
 	h->keeps_alive &= call->has_length || call->is_chunked || !call->has_body;
-	buf_printf(out, "HTTP/1.1 %u %s\r\n", call->status, http_status_str(call->status));
+	buf_printf(out, "HTTP/1.1 %u %s\r\n", call->status, reason_phrase(call->status));
 	for (size_t at = 0; httpd_field_next(&call->out_headers, &at, &name, &value);) {
 		/* Some clients look headers up in their customary spelling. */
 		for (size_t i = 0; name[i] != '\0'; i++)

@@ -11,6 +11,7 @@ libgateway_a_SOURCES += \
 	src/gateway/httpd/protobuf.h \
 	src/gateway/httpd/response.c \
 	src/gateway/httpd/server.c
+src/gateway/httpd/http1.$(OBJEXT): AM_CPPFLAGS += $(HTTP_PARSER_CFLAGS)
 
 check_PROGRAMS += tests/gateway/echo
 tests_gateway_echo_SOURCES = tests/gateway/echo.c
