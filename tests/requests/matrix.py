@@ -2,6 +2,7 @@
 
 To add a protocol, add a row to WRITERS and to READERS.  A row names the kinds of caller that the
 protocol can authenticate, the directory that it can reach, and how it reports a refusal code.
+Apollo's protocol has no writes.
 """
 import collections
 import errno
@@ -11,6 +12,8 @@ import re
 import subprocess
 import sys
 
+import apollo_client
+import etcd_client
 import zk
 from client import Api
 from control import Control, acting_as, check
@@ -26,7 +29,8 @@ with open(os.environ['GOV_SRC'] + '/src/lib/command/refusal.def') as table:
 # `refusal` is what the caller gets for writing a team's file on which no rule is set.
 Caller = collections.namedtuple('Caller', 'name kind uid groups refusal token is_root',
                                 defaults=[(), None, None, False])
-Way = collections.namedtuple('Way', 'name kinds top run shows', defaults=[lambda code: code])
+Way = collections.namedtuple('Way', 'name kinds top run shows suffix',
+                             defaults=[lambda code: code, ''])
 Rule = collections.namedtuple('Rule', 'name set_up refusal content', defaults=['{"new": %d}'])
 
 
@@ -65,7 +69,14 @@ def make_callers(tops):
         token_caller('token for this path', None, '--path', paths),
         token_caller('token for another path', 'out_of_scope', '--path', MOUNT + '/config/mat'),
         token_caller('member account', None, '--account=member', kind='account'),
+        token_caller('read-only account token', 'read_only_token', '--account=member',
+                     '--read-only', kind='account'),
+        token_caller('account token for another path', 'out_of_scope', '--account=member',
+                     '--path', MOUNT + '/config/mat', kind='account'),
         token_caller('stranger account', 'permission_denied', '--account=stranger', kind='account'),
+        Caller('access key', 'key', 65534, token='key-of-this-application'),
+        Caller('wrong access key', 'key', 65534, (), 'unauthenticated', 'key-of-another'),
+        Caller('no access key', 'key', 65534, (), 'unauthenticated'),
     ]
 
 
@@ -106,9 +117,9 @@ RULES = [
 ]
 
 
-def make_file(top, label, rule):
+def make_file(way, label, rule):
     """A file that its owner, TEAM and GUESTS may use, under that rule."""
-    path = f'{top}/{label}/team/secret-name'
+    path = f'{way.top}/{label}/team/secret-name{way.suffix}'
     file = f'{MOUNT}/{path}'
     directory = os.path.dirname(file)
     os.makedirs(directory)
@@ -125,7 +136,8 @@ def make_file(top, label, rule):
 def expected_refusals(caller, rule):
     """If several refusals apply, any of them is right."""
     # An anonymous gateway client acts as the owner of each file, and is bound by znode ACLs.
-    exempt = rule is CLOSED and (caller.is_root or caller.kind == 'anonymous')
+    # Apollo clients are bound only by access keys.
+    exempt = rule is CLOSED and (caller.is_root or caller.kind in ('anonymous', 'key'))
     return {caller.refusal, None if exempt else rule.refusal} - {None}
 
 
@@ -188,6 +200,25 @@ def write_zookeeper(caller, path, content):
 def zookeeper_error(code):
     return {'validation_failed': 'bad arguments',
             'quota_exceeded': 'system', 'rollout_in_progress': 'system'}.get(code, 'no auth')
+
+
+def call_etcd(caller, method, key, **more):
+    client = etcd_client.Client(os.environ['ETCD'])
+    client.headers['Authorization'] = caller.token
+    return client.attempt(method, key=key, **more)
+
+
+def etcd_key(path):
+    return path[len('etcd'):].encode()
+
+
+def write_etcd(caller, path, content):
+    reply = call_etcd(caller, 'kv/put', etcd_key(path), value=content.encode())
+    return reply.removeprefix('etcdserver: ') if isinstance(reply, str) else None
+
+
+def etcd_error(code):
+    return 'mvcc: database space exceeded' if code == 'quota_exceeded' else 'permission denied'
 
 
 def nacos_names(path):
@@ -256,6 +287,27 @@ def read_events(caller, path):
     return control.drain(events)
 
 
+def read_etcd(caller, path):
+    return call_etcd(caller, 'kv/range', etcd_key(path))
+
+
+def read_etcd_keys(caller, path):
+    return call_etcd(caller, 'kv/range', keys_only=True,
+                     **etcd_client.prefix(etcd_key(os.path.dirname(path) + '/')))
+
+
+def apollo(route):
+    def read(caller, path):
+        namespace = path.removeprefix('apollo/')
+        Control(SOCKET).must('put', path=f'apollo/{namespace.split("/")[0]}/%secrets',
+                             content='key-of-this-application\n', mode='0600')
+        # The gateway follows the tree asynchronously.
+        etcd_client.wait_until(lambda: apollo_client.get(f'/{route}/{namespace}')[0] == 401)
+        status, body = apollo_client.get(f'/{route}/{namespace}', key=caller.token)
+        return body if status == 200 or 'secret-content' in str(body) else ''
+    return read
+
+
 def parent(file):
     return os.path.dirname(file['path'])
 
@@ -269,6 +321,7 @@ WRITERS = [
     Way('the apply request', ANY, TOP, write_apply),
     Way('HTTP', REMOTE, TOP, write_http),
     Way('ZooKeeper', {'anonymous'}, 'zk/matrix', write_zookeeper, zookeeper_error),
+    Way('etcd', {'account'}, 'etcd/matrix', write_etcd, etcd_error),
     Way('Nacos', {'account'}, 'nacos/config', write_nacos),
     Way('Nacos gRPC', {'account'}, 'nacos/config', write_nacos_grpc),
 ]
@@ -291,13 +344,17 @@ READERS = [
     Way('/api/log', REMOTE, TOP, route('../log', lambda f: {'path': parent(f)})),
     Way('watch', ANY, TOP, read_watch),
     Way('events', ANY, TOP, read_events),
+    Way('etcd', {'account'}, 'etcd/matrix', read_etcd),
+    Way('etcd keys by prefix', {'account'}, 'etcd/matrix', read_etcd_keys),
+    Way('Apollo', {'key'}, 'apollo', apollo('configs'), suffix='.txt'),
+    Way('Apollo raw', {'key'}, 'apollo', apollo('configfiles/raw'), suffix='.txt'),
     Way('Nacos', {'account'}, 'nacos/config', call_nacos),
     Way('Nacos gRPC', {'account'}, 'nacos/config', call_nacos_grpc),
 ]
 
 
 def test_writes(way, rule, callers, label):
-    path, wrong = make_file(way.top, label, rule), {}
+    path, wrong = make_file(way, label, rule), {}
     for n, caller in enumerate(callers):
         refusals = expected_refusals(caller, rule)
         content = facts(path)['content'] if refusals else rule.content % n
@@ -310,7 +367,7 @@ def test_writes(way, rule, callers, label):
 
 
 def test_reads(way, rule, callers, label):
-    path = make_file(way.top, label, rule)
+    path = make_file(way, label, rule)
     check(f'reading by {way.name} under {rule.name}, {len(callers)} callers',
           [c.name for c in callers if 'secret-' in str(way.run(c, path))],
           [c.name for c in callers if expected_refusals(c, rule) <= {'read_only_token'}])
