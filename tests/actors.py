@@ -18,6 +18,7 @@ import ctypes, errno, functools, json, os, random, re, select, signal, subproces
 import sys, time
 
 PATIENCE = 10
+DEADLINES = os.environ.get('GOV_DEADLINES') != '0'  # see has_deadlines in lib.sh
 ROUNDS = 10
 STALL_NS = 1e8  # as much is lost by a machine that stands still
 
@@ -361,7 +362,7 @@ class Watch:
         ok(took >= ms, '%s (%d ms)' % (text, took))
 
     def within(self, ms, text):
-        if os.environ.get('GOV_DEADLINES') == '0':  # see has_deadlines in lib.sh
+        if not DEADLINES:
             return
         took = self.ms()
         if KEPT and took >= ms and self.lost_ns() > STALL_NS:

@@ -479,6 +479,15 @@ reap(pid_t pid, unsigned ms)
 	return false;
 }
 
+/* As in lib.sh. */
+static bool
+has_deadlines(void)
+{
+	const char *value = getenv("GOV_DEADLINES");
+
+	return value == NULL || strcmp(value, "0") != 0;
+}
+
 static void
 play(unsigned seconds, unsigned per_s, unsigned commit_ms, unsigned seed,
     bool kill_helper)
@@ -549,7 +558,8 @@ play(unsigned seconds, unsigned per_s, unsigned commit_ms, unsigned seed,
 	    (unsigned long long)stage->lag_us,
 	    kill_helper ? ", helper killed" : "");
 	ok(!hang, "O7: every call returned");
-	ok(stage->user[SLOWEST_US] < 2100000, "O7: no call took over 2 s");
+	if (has_deadlines())
+		ok(stage->user[SLOWEST_US] < 2100000, "O7: no call took over 2 s");
 	ok(calm, "the replay catches up");
 	ok(!hang && player_compare(stage),
 	    "the kernel's view is the committed tree");

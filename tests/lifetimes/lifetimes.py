@@ -56,8 +56,9 @@ def expiry(n, ttl):
         print('#\thost %d: removed %.3f to %.3f s after the ttl' % (i + 1,
             first, last))
         ok(first >= 0, 'T2: host %d: never before the ttl' % (i + 1), first)
-        ok(last <= 1.5 + ttl * watch.leaders(), 'T2: host %d: at most 1.5 s '
-            'after it' % (i + 1), last)
+        if DEADLINES:
+            ok(last <= 1.5 + ttl * watch.leaders(), 'T2: host %d: at most 1.5 s '
+                'after it' % (i + 1), last)
 
 
 @rounds(lambda: None)
@@ -112,9 +113,9 @@ def fresh(seconds):
                 latest[host, what] = max(low, latest.get((host, what), 0))
         time.sleep(0.02)
     thread.join()
-    ok(not stale, 'T6: mtime, gov.age and gov.expires are fresh within 1 s '
-        'on all hosts', stale[:5])
-    ok(not back, 'T6: ... and never go back', back[:5])
+    ok(not back, 'T6: mtime, gov.age and gov.expires never go back', back[:5])
+    if DEADLINES:
+        ok(not stale, 'T6: ... and are fresh within 1 s on all hosts', stale[:5])
 
 
 def crowd(n):

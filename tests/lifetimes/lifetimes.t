@@ -309,7 +309,7 @@ ok "T3 L4: they go when the dead host's session has expired" \
 took=$(($(pace_ms) - at))
 diag "session ttl $SESSION_TTL ms: they went $took ms after the kill"
 ok "T3 L4: not before" test "$first" -ge "$lease"
-ok "T3 L4: ... and soon after" test "$took" -le \
+! has_deadlines || ok "T3 L4: ... and soon after" test "$took" -le \
     $((SESSION_TTL * (1 + $(leaders) - terms) + 1500))
 ok "T3: plain files stay" there "$O/locks/plain"
 ok "T3: what a link pointed to stays" shows "$O/config/target" data
@@ -424,7 +424,7 @@ wait $toucher 2>/dev/null
 terms=$(leaders) at=$(pace_ms)
 wait_for 5 gone_everywhere status/app/web-1
 took=$(($(pace_ms) - at))
-ok "T2: it goes when the touches end, 4.5 s after the last" \
+! has_deadlines || ok "T2: it goes when the touches end, 4.5 s after the last" \
     test $took -le $((4700 + 3000 * ($(leaders) - terms)))
 ok "T2: ... not before 3 s are over" \
     test $(($(now_ms) - $(cat "$tmp/touched"))) -ge 3000

@@ -397,16 +397,16 @@ def test_kills():
             times.append(watch.ms())
             holder.end()
             if got is not None:
-                times.append(99999)
                 break
             waiter('flock(fd, LOCK_UN)' if 'flock' in take else
                 next_take.replace('WRLCK', 'UNLCK'))
         times.sort()
         # One late of twenty, if the machine had other things to do.
-        ok(times[len(times) * 19 // 20 - 1] < RELEASE_MS and times[-1] < 2000,
+        in_time = times[len(times) * 19 // 20 - 1] < RELEASE_MS and times[-1] < 2000
+        ok(got is None and (in_time or not DEADLINES),
             'L3: %d holders of a lock by %s killed, free in %d ms at '
             'most (median %d)' % (len(times), kind, times[-1],
-            times[len(times) // 2]), times)
+            times[len(times) // 2]), got, times)
         end_all()
 
 
