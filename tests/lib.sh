@@ -152,7 +152,8 @@ bail_out() {
 	exit 1
 }
 
-# loops_free: no daemon's loop has worked for half a second before others had their turn
+# loops_free: no daemon's loop has worked for half a second before others had their turn.
+# The limit is on CPU time, so GOV_LOOP_LIMIT=1 can check it in a run without deadlines.
 loops_free() {
 	! grep -hE 'loop: .* for ([5-9]..|[0-9]{4,}) ms, and worked for ([5-9]..|[0-9]{4,}) ms' \
 	    "$DIR"/*/log
@@ -160,7 +161,7 @@ loops_free() {
 
 done_testing() {
 	[ ! -s "$tap_errors" ] || result 1 "$(head -n 1 "$tap_errors")"
-	[ ! -d "$DIR" ] || ! has_deadlines || loops_free >&2 ||
+	[ ! -d "$DIR" ] || [ "${GOV_LOOP_LIMIT:-${GOV_DEADLINES:-1}}" = 0 ] || loops_free >&2 ||
 	    result 1 "nobody's request holds up all others"
 	# Where hosts are killed anyway, nobody would miss one.
 	[ ! -d "$DIR" ] || ! grep -shE "Assertion .* failed|: runtime error: " "$DIR"/*/*log >&2 ||
@@ -176,7 +177,7 @@ done_testing() {
 need() {
 	local program
 	for program; do
-		command -v "$program" >/dev/null || skip_all "there is no $program"
+		command -v "$program" >/dev/null || skip_all "needs the program $program"
 	done
 }
 
