@@ -301,6 +301,11 @@ ok 'a directory gets a file with a name' gov backup --keep 2 -m "$a" \
     "$tmp/kept" > "$tmp/said"
 is "$(find "$tmp/kept" -type f -user 0 | wc -l)" 3 'and keeps the newest, and all else'
 ok 'what somebody else has put there takes no place' ls "${theirs[@]}" > "$tmp/said"
+touch "$tmp/kept/govfs-20000101-000000.history"
+ok 'a backup with history can go to a directory' gov backup --history --keep 1 -m "$a" \
+    "$tmp/kept" > "$tmp/said"
+is "$(find "$tmp/kept" -name '*.history' -size +0 | wc -l) $(find "$tmp/kept" -type f -user 0 | wc -l)" \
+    '1 4' 'and replaces only backups with history'
 ok 'the oldest is gone' test ! -e "$tmp/kept/govfs-20200101-000000.tar.zst"
 exits 2 'a name that promises something else is refused' gov backup -m "$a" \
     "$tmp/b.tar.gz" 2> "$tmp/err"

@@ -43,6 +43,8 @@ static int	verify_backup(const struct gov_args *, const char *path);
 static int	verify_archive(const struct gov_args *, const char *url);
 static int	make_backup(const struct gov_args *, const char *path, bool is_dir,
 		    uint64_t n_keep);
+static int	make_history_backup(const struct gov_args *, const char *dir, uint64_t n_keep);
+static int	remove_old_backups(const char *newest, uint64_t n_keep);
 static int	make_once(const struct gov_place *, const char *path, bool is_dir,
 		    struct transfer *, struct load_facts *);
 static int	open_backup(const char *path, bool is_dir, time_t, struct transfer *);
@@ -93,13 +95,13 @@ backup_run(const struct gov_args *args)
 static int
 begin_attempt(const struct gov_args *args)
 {
+	const char *state = gov_selected_state(args);
 	struct gov_place place;
 	int attempt;
 
-	if (args->state != NULL)
-		return attempts_begin(args->state, ATTEMPTS_BACKUP);
-	if (args->value[OPT_MOUNT] == NULL)
-		return attempts_begin(gov_configured_state(NULL), ATTEMPTS_BACKUP);
+	if (args->state != NULL || args->value[OPT_MOUNT] == NULL)
+		return attempts_begin(state != NULL ? state : gov_configured_state(NULL),
+		    ATTEMPTS_BACKUP);
 	if (!gov_find(args, args->value[OPT_MOUNT], &place))
 		return -1;
 	attempt = attempts_begin(dirname(place.control), ATTEMPTS_BACKUP);
@@ -127,8 +129,8 @@ backup_or_verify(const struct gov_args *args)
 	if (!is_dir && keep != NULL)
 		return gov_usage("--keep requires a directory, but %s is not one", path);
 	if (args->value[OPT_HISTORY] != NULL)
-		return is_dir ? gov_usage("--history requires a file name, but %s is a directory",
-		    path) : whole_make(args, args->value[OPT_MOUNT], path);
+		return is_dir ? make_history_backup(args, path, n_keep) :
+		    whole_make(args, args->value[OPT_MOUNT], path);
 	if (!is_dir && (why = bad_name(path)) != NULL)
 		return gov_usage("%s: %s", path, why);
 	return make_backup(args, path, is_dir, n_keep);
@@ -184,7 +186,7 @@ make_backup(const struct gov_args *args, const char *path, bool is_dir, uint64_t
 	static struct transfer t;
 	struct load_facts facts;
 	struct gov_place place;
-	int code = AGAIN, err;
+	int code = AGAIN;
 	bool newest;
 
 	if (!gov_find(args, args->value[OPT_MOUNT], &place))
@@ -207,10 +209,30 @@ make_backup(const struct gov_args *args, const char *path, bool is_dir, uint64_t
 	if (code != EXIT_OK || strcmp(path, "-") == 0)
 		return code;
 	tarfile_tell(args, t.path, &facts);
-	/* Old ones go only where there is a new one. */
-	if (n_keep > 0 && (err = file_rotate(t.path, n_keep)) != 0)
-		return gov_fail("%s: cannot remove an old backup: %s", path, strerror(-err));
-	return EXIT_OK;
+	return remove_old_backups(t.path, n_keep);
+}
+
+static int
+make_history_backup(const struct gov_args *args, const char *dir, uint64_t n_keep)
+{
+	char name[FILE_NAME_BYTES], path[PATH_MAX];
+	int code;
+
+	file_name((time_t)(clock_wall_ns() / NS_PER_S), ".history", name);
+	if ((size_t)snprintf(path, sizeof(path), "%s/%s", dir, name) >= sizeof(path))
+		return gov_fail("%s: %s", dir, strerror(ENAMETOOLONG));
+	code = whole_make(args, args->value[OPT_MOUNT], path);
+	return code == EXIT_OK ? remove_old_backups(path, n_keep) : code;
+}
+
+/* Call it only after the new backup is complete. */
+static int
+remove_old_backups(const char *newest, uint64_t n_keep)
+{
+	int err = n_keep > 0 ? file_rotate(newest, n_keep) : 0;
+
+	return err == 0 ? EXIT_OK :
+	    gov_fail("cannot remove a backup older than %s: %s", newest, strerror(-err));
 }
 
 static int
@@ -243,7 +265,7 @@ open_backup(const char *path, bool is_dir, time_t when, struct transfer *t)
 	int err;
 
 	if (is_dir)
-		file_name(when, name);
+		file_name(when, ".tar.zst", name);
 	if ((size_t)snprintf(t->path, sizeof(t->path), "%s%s%s", path,
 	    is_dir ? "/" : "", name) >= sizeof(t->path))
 		return gov_fail("%s: %s", path, strerror(ENAMETOOLONG));

@@ -192,9 +192,8 @@ control_of(const char *mount)
 	return strdup(target);
 }
 
-/* --state, or else GOV_STATE; NULL: neither applies. */
-static const char *
-selected_state(const struct gov_args *args)
+const char *
+gov_selected_state(const struct gov_args *args)
 {
 	const char *variable = getenv("GOV_STATE");
 
@@ -245,7 +244,7 @@ find_delegated(const struct gov_delegation *client, const char *path, struct gov
 static int
 find_unmounted(const struct gov_args *args, const char *path, struct gov_place *ret)
 {
-	const char *state = selected_state(args), *root;
+	const char *state = gov_selected_state(args), *root;
 	json_t *status = NULL;
 	char *mount;
 	int fd;
@@ -292,7 +291,7 @@ gov_find_unmounted(const struct gov_args *args, const char *path, struct gov_pla
 static bool
 find_daemon(const struct gov_args *args, const char *path, bool in_tree, struct gov_place *ret)
 {
-	const char *state = path == NULL ? selected_state(args) : args->state;
+	const char *state = path == NULL ? gov_selected_state(args) : args->state;
 	char *abs;
 
 	*ret = (struct gov_place){ 0 };

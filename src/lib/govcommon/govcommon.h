@@ -112,6 +112,8 @@ bool gov_parse_rev(const char *, uint64_t *ret);
 /* The state directory in that configuration file (NULL: the default file), or the default if
  * the file cannot be loaded.  Valid until the next call with another file. */
 const char *gov_configured_state(const char *conf_path);
+/* --state, or else GOV_STATE; NULL: neither applies. */
+const char *gov_selected_state(const struct gov_args *);
 struct gov_place {
 	char *mount;	/* mount point; NULL: --state was given, or no mount */
 	char *rel;	/* path below it, "" for the root; NULL without path.  From

@@ -356,16 +356,18 @@ outfile_copy(int from, const char *path)
 
 #define D "[0-9]"
 static const char name_pattern[] =
-    "govfs-" D D D D D D D D "-" D D D D D D ".tar.zst";
+    "govfs-" D D D D D D D D "-" D D D D D D ".*";
 #undef D
 
 void
-file_name(time_t when, char ret[FILE_NAME_BYTES])
+file_name(time_t when, const char *suffix, char ret[FILE_NAME_BYTES])
 {
 	struct tm tm = {0};
+	size_t len;
 
 	(void)gmtime_r(&when, &tm);
-	(void)strftime(ret, FILE_NAME_BYTES, "govfs-%Y%m%d-%H%M%S.tar.zst", &tm);
+	len = strftime(ret, FILE_NAME_BYTES, "govfs-%Y%m%d-%H%M%S", &tm);
+	(void)snprintf(ret + len, FILE_NAME_BYTES - len, "%s", suffix);
 }
 
 static int
@@ -401,7 +403,8 @@ file_rotate(const char *newest, unsigned long keep)
 	    (n = scandirat(dir, ".", &list, is_backup_name, alphasort)) == -1)
 		err = -errno;
 	for (int i = n - 1; i >= 0; i--) {
-		if (err == 0 && is_our_backup(dir, list[i]->d_name, &st) && ++n_kept > keep &&
+		if (err == 0 && strcmp(strchr(list[i]->d_name, '.'), strchr(name, '.')) == 0 &&
+		    is_our_backup(dir, list[i]->d_name, &st) && ++n_kept > keep &&
 		    unlinkat(dir, list[i]->d_name, 0) == -1 && errno != ENOENT)
 			err = -errno;
 		free(list[i]);

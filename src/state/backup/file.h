@@ -35,9 +35,9 @@ int outfile_copy(int from, const char *path);
 
 /* A directory of backups: their names tell when they were made, and sort by it. */
 enum { FILE_NAME_BYTES = 64 };
-void file_name(time_t, char ret[FILE_NAME_BYTES]);
-/* That one, whose path has a slash, was made now: of others beside it with such a name, and
- * of the same owner, the oldest go, until there are so many with it. */
+void file_name(time_t, const char *suffix, char ret[FILE_NAME_BYTES]);
+/* That one, whose path has a slash, was made now: of others beside it with such a name, the
+ * same suffix and the same owner, the oldest go, until there are so many with it. */
 int file_rotate(const char *newest, unsigned long keep);
 
 #endif
