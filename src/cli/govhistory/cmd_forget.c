@@ -118,6 +118,7 @@ forget_each(const struct gov_place *place, json_t *files)
 	fputs("The old contents are removed from history, but are still on disk. To erase them,\n"
 	    "run this on every host, one host at a time:\n"
 	    "    gov sync && gov checkpoint && systemctl stop govfs && systemctl start govfs\n"
+	    "In a container, run the first two commands and restart the container.\n"
 	    "Each host must then log \"scrub: erased forgotten contents\". If a host runs an\n"
 	    "older release, upgrade it and repeat 'gov forget' first. Earlier backups keep the\n"
 	    "contents, and so does the archive until it is purged: see govfs-archive(8).\n",

@@ -72,7 +72,8 @@ majority_remedy(const struct engine_status *e)
 		return NULL;
 	if (is_isolated_observer(e))
 		return "check the network between this host and the voters, and run 'gov health' "
-		    "on a voter: the cluster itself may be healthy";
+		    "on a voter: the cluster itself may be healthy; if it was recovered or "
+		    "restored, join this host again with a new token";
 	if (e->n_alive > e->n_voters / 2 || strcmp(e->role, "observer") == 0)
 		return "run 'gov health' on each voter; start the voters that are down, free or "
 		    "repair their disks, and check the network in both directions";
@@ -85,12 +86,14 @@ look_majority(struct health *h)
 {
 	const struct engine_status *e = &h->st->engine;
 	const char *remedy = majority_remedy(e);
+	const struct net *links = engine_links(h->survey->monitor->engine);
+	const char *foreign = links == NULL ? NULL : net_foreign_peer(links);
 
 	if (e->removed && e->apart)
 		add_alarm(h, CRITICAL, "fenced", "", FENCED_REMEDY, "%s", e->disk);
 	else if (e->removed)
 		add_alarm(h, CRITICAL, "removed", h->st->name,
-		    "to add this host again, run 'gov join' with a new state directory",
+		    "to add this host again, run 'gov invite' on a member and 'gov join' here",
 		    "%s was removed from its cluster", h->st->name);
 	else if (e->health == ENGINE_SUSPENDED)
 		add_alarm(h, WARNING, "no-leader", h->st->name,
@@ -99,8 +102,15 @@ look_majority(struct health *h)
 		    "%s is waiting for a leader; writes are delayed", h->st->name);
 	else if (e->refused && e->disk != NULL && e->disk_is_fine)
 		add_alarm(h, CRITICAL, "refused", h->st->name,
-		    "run 'gov members' on another host to check that this host is still a member",
+		    "run 'gov members' on another host; if it lists this host, run the 'gov member "
+		    "accept' command there, which needs a quorum; otherwise, join this host again",
 		    "%s: %s", h->st->name, e->disk);
+	else if (remedy != NULL && foreign != NULL)
+		add_alarm(h, CRITICAL, is_isolated_observer(e) ? "isolated" : "no-majority",
+		    h->st->name, "if the cluster was recovered or restored, join this host to the "
+		    "new cluster with a token from 'gov invite' (see quorum-loss.md); otherwise, "
+		    "check that host's address", "%s has no quorum and serves old data: the host "
+		    "at %s's address belongs to another cluster", h->st->name, foreign);
 	else if (remedy != NULL && is_isolated_observer(e) && (e->disk == NULL || e->disk_is_fine))
 		add_alarm(h, CRITICAL, "isolated", h->st->name, remedy, "observer %s cannot reach "
 		    "a leader, so its writes fail and its reads may be stale", h->st->name);
@@ -306,7 +316,8 @@ look_backup(struct health *h)
 
 	if (n > 0)
 		add_alarm(h, WARNING, "backup-failed", h->st->name, "see 'journalctl -u "
-		    "govfs-backup', fix the cause and run 'systemctl start govfs-backup'",
+		    "govfs-backup', fix the cause and run 'systemctl start govfs-backup'; in a "
+		    "container, see its log and run 'govfs-container backup'",
 		    "the last scheduled backup on %s failed (consecutive failures: %llu)",
 		    h->st->name, (unsigned long long)n);
 }
@@ -425,7 +436,8 @@ look_gateways(struct health *h)
 		}
 		if (end > names)
 			add_alarm(h, WARNING, "gateway-down", o->name,
-			    "run 'systemctl status govfs-doors' on that host",
+			    "run 'systemctl status govfs-doors' on that host, or see its "
+			    "container's log",
 			    "a gateway is configured but not running on %s: %s", o->name, names);
 	}
 }

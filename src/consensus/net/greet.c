@@ -54,6 +54,7 @@ net_greeted(struct net_conn *c)
 		return refuse_peer(c, NET_REFUSED_MEMBER);
 	if (c->dialled) {
 		peer->refuses = NET_WELCOME;
+		net->foreign[0] = '\0';
 		return 0;
 	}
 	in = hello->bulk ? &peer->bulk_in : &peer->in;
@@ -118,8 +119,16 @@ tell_cluster(struct net *net, const char *name, uint64_t id, const uint8_t clust
 void
 net_other_cluster(struct net_conn *c)
 {
-	if (c->peer != NULL)
-		tell_cluster(c->net, c->peer->name, c->peer->id, c->channel.secure.cluster);
+	if (c->peer == NULL)
+		return;
+	snprintf(c->net->foreign, sizeof(c->net->foreign), "%s", c->peer->name);
+	tell_cluster(c->net, c->peer->name, c->peer->id, c->channel.secure.cluster);
+}
+
+const char *
+net_foreign_peer(const struct net *net)
+{
+	return net->foreign[0] != '\0' ? net->foreign : NULL;
 }
 
 static int

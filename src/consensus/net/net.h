@@ -160,6 +160,8 @@ int net_peer_key(struct net *, uint64_t peer, const uint8_t key[NET_KEY]);
 bool net_peer_proven(const struct net *, uint64_t peer, uint8_t ret[NET_KEY]);
 /* Who takes no frame of ours, and why: its name; or NULL. */
 const char *net_refuses_us(const struct net *, enum net_refusal *ret_why);
+/* The peer at whose address another cluster has answered since any peer last did; or NULL. */
+const char *net_foreign_peer(const struct net *);
 enum net_refusal net_peer_refuses(const struct net *, uint64_t id);
 /* It is of a release that seals its links: a plain one is dialled anew. */
 void net_peer_seals(struct net *, uint64_t peer);

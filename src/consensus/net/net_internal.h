@@ -127,6 +127,7 @@ struct net {
 	uint64_t last_guest;
 	const struct net_followers *followers; /* NULL: there can be none */
 	void *followers_ctx;
+	char foreign[NET_NAME];	/* see net_foreign_peer() */
 	uint64_t refused[16];	/* ids already told of in the log */
 	unsigned n_refused;	/* newest first, wraps */
 };
