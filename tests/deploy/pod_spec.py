@@ -1,6 +1,8 @@
 """pod_spec.py MANIFEST DIR ROOT NETNS: prints the runc configuration for a manifest's pod.
 
-DIR is named after the pod and holds its volumes.  Its parent holds hosts and image.json.
+DIR is named after the pod and holds its volumes.  Its parent holds hosts, image.json and
+bucket, which is shared as /mnt.  The file NAMESPACE.env there has further variables,
+and the directory NAMESPACE has the files of the Secrets.
 """
 import json
 import pathlib
@@ -9,7 +11,9 @@ import sys
 import yaml
 
 manifest, bundle, root, netns = map(pathlib.Path, sys.argv[1:])
-pod = list(yaml.safe_load_all(manifest.read_text()))[-1]["spec"]["template"]["spec"]
+workload = list(yaml.safe_load_all(manifest.read_text()))[-1]
+namespace = workload["metadata"]["namespace"]
+pod = workload["spec"]["template"]["spec"]
 container = pod["containers"][0]
 security = pod.get("securityContext", {}) | container["securityContext"]
 image = json.loads((bundle.parent / "image.json").read_text())["OCIv1"]["config"]
@@ -19,7 +23,9 @@ privileged = security.get("privileged", False)
 capabilities = ["CAP_" + name for name in """SYS_ADMIN SYS_PTRACE DAC_READ_SEARCH LINUX_IMMUTABLE
     CHOWN DAC_OVERRIDE FOWNER KILL SETUID SETGID""".split() if privileged]
 fuse = [{"type": "c", "major": 10, "minor": 229}] if privileged else []
-variables = [f"{v['name']}={v.get('value', bundle.name)}" for v in container["env"]]
+variables = {v["name"]: v.get("value", bundle.name) for v in container["env"]}
+variables.update(line.split("=", 1)
+                 for line in (bundle.parent / f"{namespace}.env").read_text().splitlines())
 namespaces = ["mount", "uts", "ipc"] + ([] if pod.get("hostPID") else ["pid"])
 
 
@@ -35,7 +41,7 @@ json.dump({
     "root": {"path": str(root), "readonly": security.get("readOnlyRootFilesystem", False)},
     "process": {
         "args": image["Entrypoint"] + image["Cmd"],
-        "env": image["Env"] + variables + ["GOVFS_DOORS_ETCD=2379"],
+        "env": image["Env"] + [f"{name}={value}" for name, value in variables.items() if value],
         "cwd": "/",
         "user": {"uid": security["runAsUser"], "gid": security["runAsGroup"]},
         "noNewPrivileges": not privileged,
@@ -45,8 +51,11 @@ json.dump({
         {"destination": "/proc", "type": "proc", "source": "proc"},
         {"destination": "/dev", "type": "tmpfs", "source": "dev"},
         bind(bundle.parent / "hosts", {"mountPath": "/etc/hosts"}),
+        bind(bundle.parent / "bucket", {"mountPath": "/mnt"}),
+        bind(bundle.parent / namespace, {"mountPath": "/etc/govfs", "readOnly": True}),
         bind("/dev/null", {"mountPath": "/etc/resolv.conf"}),
-    ] + [bind(bundle / volume["name"], volume) for volume in container["volumeMounts"]],
+    ] + [bind(bundle / volume["name"], volume) for volume in container["volumeMounts"]
+         if volume["mountPath"] != "/etc/govfs"],
     "linux": {
         "namespaces": [{"type": "network", "path": str(netns)}] + [{"type": n} for n in namespaces],
         "rootfsPropagation": "rshared" if privileged else "rprivate",

@@ -7,6 +7,16 @@ metadata:
   labels:
     pod-security.kubernetes.io/enforce: privileged
 ---
+# Some clusters, such as GKE, admit critical pods outside kube-system only with this quota.
+apiVersion: v1
+kind: ResourceQuota
+metadata: {name: critical-pods, namespace: govfs-mounts}
+spec:
+  hard: {pods: "4096"}
+  scopeSelector:
+    matchExpressions:
+      - {scopeName: PriorityClass, operator: In, values: [system-node-critical]}
+---
 apiVersion: apps/v1
 kind: DaemonSet
 metadata: {name: govfs-mount, namespace: govfs-mounts}
@@ -25,6 +35,9 @@ spec:
       dnsPolicy: ClusterFirstWithHostNet
       priorityClassName: system-node-critical
       nodeSelector: {kubernetes.io/os: linux}
+      # Applications need the mount on tainted nodes too.
+      tolerations:
+        - {operator: Exists}
       containers:
         - name: govfs
           image: localhost/govfs

@@ -5,6 +5,7 @@
 
 #include "govhosts/govhosts.h"
 
+#include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -18,22 +19,77 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* Who listens there. */
-pid_t
-host_pid(const char *control)
+/* The open file STATE.restart while this process delays the restart of govfsd, or -1. */
+static int restart_fd = -1;
+
+static int
+find_listener(const char *control, pid_t *ret)
 {
 	struct sockaddr_un sun = { .sun_family = AF_UNIX };
 	struct ucred peer = { 0 };
 	socklen_t len = sizeof(peer);
-	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0), err = 0;
 
 	snprintf(sun.sun_path, sizeof(sun.sun_path), "%s", control);
 	if (fd == -1 || connect(fd, (struct sockaddr *)&sun, sizeof(sun)) != 0 ||
 	    getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0)
-		(void)gov_fail("%s: %s", control, strerror(errno));
+		err = -errno;
 	if (fd != -1)
 		close(fd);
-	return peer.pid;
+	*ret = peer.pid;
+	return err;
+}
+
+pid_t
+host_pid(const char *control)
+{
+	pid_t pid;
+	int err = find_listener(control, &pid);
+
+	if (err != 0)
+		(void)gov_fail("%s: %s", control, strerror(-err));
+	return pid;
+}
+
+/*
+ * A container ends with its govfsd, which would kill this command.  So govfs-container creates
+ * STATE.restart.  If govfsd exits and that file is not empty, govfs-container waits for the
+ * file's lock and starts govfsd again.
+ */
+static int
+request_restart(const char *state)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s.restart", state);
+	restart_fd = open(path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
+	if (restart_fd == -1 && errno == ENOENT)
+		return EXIT_OK;
+	if (restart_fd == -1 || flock(restart_fd, LOCK_EX | LOCK_NB) != 0 ||
+	    write(restart_fd, "\n", 1) != 1)
+		return gov_fail("%s: %s", path, errno == EWOULDBLOCK ?
+		    "another command is replacing this host's state; wait for it" :
+		    strerror(errno));
+	return EXIT_OK;
+}
+
+bool
+host_start(const char *state)
+{
+	char control[PATH_MAX];
+	pid_t pid;
+
+	if (restart_fd == -1)
+		return gov_start_host(state);
+	close(restart_fd);
+	restart_fd = -1;
+	snprintf(control, sizeof(control), "%s/control", state);
+	for (int i = 0; i < 1200; i++) {
+		if (find_listener(control, &pid) == 0)
+			return true;
+		usleep(50000);
+	}
+	return false;
 }
 
 int
@@ -42,6 +98,8 @@ host_end(const char *state, pid_t pid)
 	if (pid <= 0) /* where we run it has no number */
 		return gov_fail("the govfsd for %s runs outside this container; run the command "
 		    "where govfsd runs", state);
+	if (request_restart(state) != EXIT_OK)
+		return EXIT_FAILED;
 	if (!gov_stop_host(state))
 		(void)kill(pid, SIGTERM);
 	for (int i = 0; i < 600; i++) {

@@ -11,6 +11,7 @@
 #include "base/conf.h"
 #include "base/hex.h"
 #include "base/identity.h"
+#include "base/text.h"
 #include "govcommon/outside.h"
 #include "govhosts/existing.h"
 #include "govhosts/govhosts.h"
@@ -23,7 +24,7 @@ enum { OPT_CONF, OPT_NAME, OPT_LISTEN, OPT_FROM, OPT_MOUNT, OPT_STATE, OPT_IF_NE
 
 const struct cmd cmd_join = {
 	.name = "join",
-	.args = "TOKEN",
+	.args = "TOKEN | -",
 	.help = "add this host to a cluster, using a token from 'gov invite'",
 	.example = "gov join --name b \"$token\"",
 	.min_args = 1,
@@ -150,19 +151,44 @@ keep_member(const struct gov_args *args, const struct join *j, const struct invi
 	return EXIT_OK;
 }
 
+/* Every user can read a command line.  Unreadable input is reported as an invalid token. */
+static const char *
+read_token(const char *operand)
+{
+	static char token[512];
+	char bytes[2 * sizeof(token)];
+	size_t len;
+
+	if (strcmp(operand, "-") != 0)
+		return operand;
+	len = fread(bytes, 1, sizeof(bytes), stdin);
+	return text_decode(slice_of(bytes, len), token, sizeof(token), &len) == 0 ? token : "";
+}
+
+/* NULL: the configuration file names it.  In a container, only GOV_STATE does. */
+static const char *
+requested_state(const struct gov_args *args)
+{
+	const char *state = gov_selected_state(args);
+
+	if (args->state != NULL || args->value[OPT_CONF] != NULL)
+		return args->state;
+	return state != NULL && strcmp(state, gov_configured_state(NULL)) != 0 ? state : NULL;
+}
+
 static int
 join_run(const struct gov_args *args)
 {
-	const struct join join = { .code = args->argv[0], .state = args->state,
-	    .mount = args->mount,
-	    .conf = args->value[OPT_CONF] == NULL && args->state == NULL ?
+	const struct join join = { .code = read_token(args->argv[0]),
+	    .state = requested_state(args), .mount = args->mount,
+	    .conf = args->value[OPT_CONF] == NULL && requested_state(args) == NULL ?
 		CONF_DEFAULT_PATH : args->value[OPT_CONF],
 	    .name = args->value[OPT_NAME], .listen = args->value[OPT_LISTEN] };
 	char why[512] = "", member[17];
 	struct joined joined;
 	struct identity there;
 	struct invite invite;
-	const char *state = args->state, *from = args->value[OPT_FROM];
+	const char *state = join.state, *from = args->value[OPT_FROM];
 	bool runs;
 	int err;
 
@@ -193,7 +219,7 @@ join_run(const struct gov_args *args)
 		(void)seed_from(from, &join, state, "--member", member);
 		(void)outside_take_seed(state);
 	}
-	runs = gov_start_host(joined.state);
+	runs = host_start(joined.state);
 	if (args->json)
 		print_joined_json(joined.name, joined.address, joined.id, joined.state, true);
 	else

@@ -79,7 +79,8 @@ recover_run(const struct gov_args *args)
 	    "is in %s.\n%s; then run 'gov invite' here, and 'gov join' on the other hosts once "
 	    "govfsd is stopped there and both their state directory and govfs.conf are moved "
 	    "away.\nThen copy your own settings, except [members] and the cluster id, into each "
-	    "new govfs.conf.\n", tar, old, gov_start_host(state) ?
+	    "new govfs.conf.\nA container needs only the token, in its join file or in "
+	    "GOVFS_JOIN.\n", tar, old, host_start(state) ?
 	    "govfsd is running" : "Start govfsd");
 	return gov_json_done(EXIT_OK);
 }

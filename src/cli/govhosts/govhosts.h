@@ -23,6 +23,8 @@ extern const struct cmd cmd_invite, cmd_join, cmd_leave, cmd_member,
 pid_t host_pid(const char *control);
 /* By systemd, if it has started that. */
 int host_end(const char *state, pid_t);
+/* Has systemd or the container's entry point start govfsd; false: the user must. */
+bool host_start(const char *state);
 /* Where it is then. */
 int host_put_aside(const char *state, char ret[PATH_MAX]);
 /* What names the old cluster and its hosts becomes a comment. */

@@ -172,6 +172,7 @@ join_cluster(const struct join *j, struct joined *ret, char *why, size_t why_len
 	int err;
 
 	ret->lacks[0] = '\0';
+	ret->conf_was_there = false;
 	if (invite_parse(j->code, &invite) != 0) {
 		snprintf(why, why_len, "invalid join token; paste the whole line that 'gov invite' "
 		    "printed (ADDRESS:PORT/CLUSTER/SECRET)");

@@ -84,6 +84,9 @@ mountpoint_protect(const char *path, bool permanent)
 {
 	DIR *dir = attach_id(path) >= 0 ? open_covered(path) : opendir(path);
 
+	/* govfs-container keeps a disconnected FUSE mount here, which refuses all access. */
+	if (dir == NULL && errno == ENOTCONN)
+		return;
 	/* A directory with files may be a typo in govfs.conf, so leave its attributes alone. */
 	if (dir != NULL && has_entries(dir))
 		log_warn("mount: %s is not empty: the mount hides local files, which are not "

@@ -1,0 +1,79 @@
+# guide.sh: runs the commands of a page in docs/ as a reader would.  Source it after lib.sh.
+#
+# An "sh" block is a script for one host.  In a "console" block, "b# COMMAND" is a command for
+# host b, and other lines are its expected output.  The test defines
+#
+#   run_on HOST SCRIPT     run SCRIPT, and fail if any of its commands fails
+#
+# and sets `placeholders` to what a reader would type instead of the page's examples.  The word
+# TOKEN stands for the last join token that a command has printed.
+# shellcheck shell=bash disable=SC2154
+
+declare -A placeholders=()
+
+# guide_blocks PAGE: prints "HEADING<tab>NUMBER<tab>KIND<tab>LINE" for each line of each block.
+guide_blocks() {
+	awk -v OFS='\t' '
+	    /^ *```/ {
+		if (open) { open = 0; next }
+		open = 1; indent = index($0, "`"); kind = substr($0, indent + 3)
+		n += kind ~ /^(sh|console)$/
+		next
+	    }
+	    open && kind ~ /^(sh|console)$/ { print heading, n, kind, substr($0, indent) }
+	    !open && sub(/^#+ /, "") { heading = $0; n = 0 }' "$GOV_SRC/docs/$1"
+}
+
+guide_run() {
+	local script=$2 word status=0
+	for word in "${!placeholders[@]}"; do
+		script=${script//"$word"/"${placeholders[$word]}"}
+	done
+	script=${script//TOKEN/$(cat "$tmp/guide.token" 2> /dev/null)}
+	run_on "$1" "$script" > "$tmp/guide.out" 2> "$tmp/guide.err" < /dev/null || status=$?
+	word=$(grep -E '^[^ ]+/[0-9a-f]{32}/[0-9a-f]{32}$' "$tmp/guide.out") &&
+	    echo "$word" > "$tmp/guide.token"
+	[ "$status" = 0 ] || diag "on $1, status $status: $script
+$(cat "$tmp"/guide.{out,err})"
+	return "$status"
+}
+
+guide_console() {
+	local line lines
+	mapfile -t lines <<< "$1"
+	for line in "${lines[@]}"; do
+		if [[ $line =~ ^([a-z])#\ (.*) ]]; then
+			guide_run "${BASH_REMATCH[@]:1}" || return
+		else
+			grep -qxF -- "$line" "$tmp/guide.out" ||
+			    { diag "missing output: $line"; return 1; }
+		fi
+	done
+}
+
+# follow PAGE HEADING [NUMBER [HOST]]: runs a block of a section (default: the first, on host a).
+# Later steps depend on it, so a failure ends the test.  The output is in $tmp/guide.out.
+follow() {
+	local title="$1: $2, block ${3:-1}" block
+	block=$(guide_blocks "$1" | awk -F '\t' -v h="$2" -v n="${3:-1}" '$1 == h && $2 == n')
+	[ -n "$block" ] || bail_out "$title does not exist"
+	echo "$title" >> "$tmp/guide.followed"
+	if [ "$(cut -f 3 <<< "$block" | uniq)" = sh ]; then
+		guide_run "${4:-a}" "$(cut -f 4- <<< "$block")"
+	else
+		guide_console "$(cut -f 4- <<< "$block")"
+	fi || bail_out "$title fails"
+	result 0 "$title"
+}
+
+# followed_all PAGE...: a block that is added to a page must be added to the test.
+followed_all() {
+	local page
+	for page; do
+		is "$(guide_blocks "$page" | awk -F '\t' -v page="$page" '
+		    NR == FNR { followed[$0]; next }
+		    { title = page ": " $1 ", block " $2 }
+		    !(title in followed) { print title }' "$tmp/guide.followed" - | uniq)" \
+		    '' "every block of $page was run"
+	done
+}
