@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/ioctl.h"
 #include "base/json.h"
 #include "gov/files.h"
 #include "gov/gov.h"
@@ -75,10 +76,11 @@ read_by_mount(const struct gov_args *args, const char *path, uint64_t *ret_rev, 
 		return code;
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	err = fd == -1 ? -errno : gov_read(fd, data);
+	/* The path may have a newer version by now.  Old revisions in .gov lack the ioctl. */
+	if (err == 0 && args->json && ioctl(fd, GOVFS_IOC_VERSION, ret_rev) != 0)
+		(void)gov_file_rev(path, ret_rev);
 	if (fd != -1)
 		close(fd);
-	if (err == 0 && args->json)
-		gov_file_rev(path, ret_rev);
 	return err != 0 ? gov_fail_errno(path, err) : EXIT_OK;
 }
 
