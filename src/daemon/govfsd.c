@@ -257,6 +257,12 @@ reveal_revision(void *arg, uint64_t rev)
 		mount_reveal(d->mount, rev);
 }
 
+static void
+connect_by_mount(void *arg, int fd, struct principal *caller)
+{
+	ctl_adopt(((struct daemon *)arg)->ctl, fd, caller);
+}
+
 static int
 open_faces(struct daemon *d, const struct options *opt, const struct group_conf *group)
 {
@@ -268,6 +274,7 @@ open_faces(struct daemon *d, const struct options *opt, const struct group_conf 
 	    .labels = d->host.conf.labels,
 	    .strict = opt->strict,
 	    .gone = on_gone,
+	    .connect = connect_by_mount,
 	    .arg = d,
 	    .taken = d->succeeds ? &d->taken : NULL,
 	};

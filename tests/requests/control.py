@@ -1,8 +1,11 @@
 """A client of the control socket, and result lines for run_actors in tests/lib.sh."""
 import contextlib
+import fcntl
 import json
 import os
+import select
 import socket
+import struct
 
 
 def check(text, got, want=True):
@@ -25,12 +28,43 @@ def acting_as(uid, groups=()):
         os.setgroups([])
 
 
+class MountConnection:
+    """The calls of a socket that Control needs, on MOUNT/.gov/request; see base/ioctl.h."""
+    CHUNK = 16000
+    SEND = 1 << 30 | (CHUNK + 4) << 16 | ord('g') << 8 | 13
+    RECEIVE = 2 << 30 | CHUNK << 16 | ord('g') << 8 | 14
+
+    def __init__(self, path):
+        self.file = open(path, 'r+b', buffering=0)
+        self.received = b''
+
+    def sendall(self, data):
+        while data:
+            part = data[:self.CHUNK]
+            select.select([], [self.file], [])
+            chunk = bytearray(struct.pack(f'I{self.CHUNK}s', len(part), part))
+            data = data[fcntl.ioctl(self.file, self.SEND, chunk):]
+
+    def readline(self):
+        while b'\n' not in self.received:
+            select.select([self.file], [], [])
+            chunk = bytearray(self.CHUNK)
+            n = fcntl.ioctl(self.file, self.RECEIVE, chunk)
+            assert n > 0, 'govfsd closed the connection'
+            self.received += chunk[:n]
+        line, self.received = self.received.split(b'\n', 1)
+        return line
+
+
 class Control:
     def __init__(self, path, /, **defaults):
-        self.socket = socket.socket(socket.AF_UNIX)
-        self.socket.connect(path)
-        self.socket.settimeout(120)
-        self.lines = self.socket.makefile('rb')
+        if path.endswith('/.gov/request'):
+            self.socket = self.lines = MountConnection(path)
+        else:
+            self.socket = socket.socket(socket.AF_UNIX)
+            self.socket.connect(path)
+            self.socket.settimeout(120)
+            self.lines = self.socket.makefile('rb')
         self.defaults = defaults
         self.last_id = 0
         self.received = {}

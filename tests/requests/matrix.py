@@ -85,6 +85,11 @@ def connect(caller):
         return Control(SOCKET, **({'token': caller.token} if caller.token else {}))
 
 
+def connect_by_mount(caller):
+    with acting_as(caller.uid, caller.groups):
+        return Control(MOUNT + '/.gov/request')
+
+
 # ---- rules ----
 
 def attribute(name, value):
@@ -169,6 +174,10 @@ def gov_error(code):
 def write_put(caller, path, content):
     return connect(caller).call('put', path=path, content=content,
                                 message='break-glass: only text').get('refusal')
+
+
+def write_mount_only(caller, path, content):
+    return connect_by_mount(caller).call('put', path=path, content=content).get('refusal')
 
 
 def write_apply(caller, path, content):
@@ -258,8 +267,8 @@ def facts(path):
     return Control(SOCKET).must('get', path=path)
 
 
-def request(name, arguments):
-    return lambda caller, path: connect(caller).call(name, **arguments(facts(path)))
+def request(name, arguments, by=connect):
+    return lambda caller, path: by(caller).call(name, **arguments(facts(path)))
 
 
 def route(name, arguments):
@@ -319,6 +328,7 @@ WRITERS = [
     Way('gov put', LOCAL, TOP, write_gov, gov_error),
     Way('the put request', ANY, TOP, write_put),
     Way('the apply request', ANY, TOP, write_apply),
+    Way('a request through the mount', LOCAL, TOP, write_mount_only),
     Way('HTTP', REMOTE, TOP, write_http),
     Way('ZooKeeper', {'anonymous'}, 'zk/matrix', write_zookeeper, zookeeper_error),
     Way('etcd', {'account'}, 'etcd/matrix', write_etcd, etcd_error),
@@ -329,6 +339,10 @@ READERS = [
     Way('the mount', LOCAL, TOP, read_mount),
     Way('.gov/rev', LOCAL, TOP, lambda c, p: read_mount(c, f'.gov/rev/{facts(p)["at"]}/{p}')),
     Way('get', ANY, TOP, request('get', lambda f: {'path': f['path']})),
+    Way('get through the mount', LOCAL, TOP,
+        request('get', lambda f: {'path': f['path']}, connect_by_mount)),
+    Way('log through the mount', LOCAL, TOP,
+        request('log', lambda f: {'path': parent(f), 'names': 9}, connect_by_mount)),
     Way('get at', ANY, TOP, request('get', lambda f: {'path': f['path'], 'at': f['attr_rev']})),
     Way('list', ANY, TOP, request('list', lambda f: {'path': parent(f), 'content': True})),
     Way('list at', ANY, TOP, request('list', lambda f: {'path': parent(f), 'at': f['attr_rev']})),
@@ -381,6 +395,9 @@ def test_operation_table():
         user = Control(SOCKET)
     for code, control, names in [
         ('root_only', user, [r[0] for r in rows if r[1] == 'ROOT']),
+        ('socket_only', Control(MOUNT + '/.gov/request'),
+         [r[0] for r in rows if r[1] != 'ANYBODY']),
+        ('socket_only', Control(MOUNT + '/.gov/request', token=''), [r[0] for r in rows]),
         ('unauthenticated', Control(SOCKET, token=''), [r[0] for r in rows]),
         ('read_only_token', Control(SOCKET, scope={'read_only': True}),
          [r[0] for r in rows if r[2] != 'READS']),

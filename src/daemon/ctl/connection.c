@@ -306,7 +306,7 @@ advance(struct ctl_connection *conn)
 /* ---- connections ---- */
 
 void
-connection_open(struct ctl *ctl, int fd, struct principal *peer)
+connection_open(struct ctl *ctl, int fd, struct principal *peer, bool by_mount)
 {
 	struct ctl_connection *conn = calloc(1, sizeof(*conn));
 
@@ -318,6 +318,7 @@ connection_open(struct ctl *ctl, int fd, struct principal *peer)
 	}
 	conn->ctl = ctl;
 	conn->peer = *peer;
+	conn->by_mount = by_mount;
 	buf_init(&conn->input, LIMIT_CTL_REQUEST + READ_BYTES);
 	uv_pipe_init(ctl->door.loop, &conn->pipe, 0);
 	conn->pipe.data = conn;

@@ -44,6 +44,7 @@ struct ctl_connection {
 	unsigned n_watches;	     /* among the calls */
 	bool persistent;	     /* it has used a request ID, and may stay idle */
 	bool stays;		     /* it carries a feed without a request ID */
+	bool by_mount;		     /* see ctl_adopt() */
 	bool input_ended, closing;
 };
 
@@ -121,7 +122,8 @@ void door_watch(struct ctl *); /* once more, after it had to wait */
 bool place_for(struct ctl *, uid_t, bool privileged, bool stays);
 
 /* connection.c */
-void connection_open(struct ctl *, int fd /* takes */, struct principal *peer /* takes */);
+void connection_open(struct ctl *, int fd /* takes */, struct principal *peer /* takes */,
+    bool by_mount);
 void connection_tick(struct ctl_connection *); /* each second */
 /* Before a restart: closes the connection once its submitted commands are answered. */
 void connection_rest(struct ctl_connection *);

@@ -49,6 +49,24 @@ authorize(const struct operation *op, const struct principal *caller, json_t *re
 	return REFUSAL_NONE;
 }
 
+/*
+ * Sharing the mount with a container gives its root user all files, but must not give it the
+ * cluster: no administration, and no credentials with which to come back by another way.
+ */
+static enum refusal
+authorize_mount(const struct ctl_call *c)
+{
+	const struct operation *op = c->operation;
+
+	if (!c->connection->by_mount)
+		return REFUSAL_NONE;
+	if (op->users != USERS_ANYBODY || json_object_get(c->request, "token") != NULL)
+		return REFUSAL_socket_only;
+	if (op->effect != EFFECT_READS && c->connection->peer.scope.read_only)
+		return REFUSAL_read_only_mount;
+	return REFUSAL_NONE;
+}
+
 static int
 run_operation(struct ctl_call *c, json_t *request, json_t *reply)
 {
@@ -76,7 +94,9 @@ admit_request(struct ctl_call *c, json_t *request, json_t *reply)
 	c->operation = operation_find(json_string_value(json_object_get(request, "request")));
 	if (c->operation == NULL)
 		return ctl_refuse_as(reply, REFUSAL_unknown_request);
-	refusal = ctl_identify(c, &c->caller);
+	refusal = authorize_mount(c);
+	if (refusal == REFUSAL_NONE)
+		refusal = ctl_identify(c, &c->caller);
 	/* A token from another host may not have been replicated here yet. */
 	if (refusal == REFUSAL_unauthenticated && c->after_barrier == NULL &&
 	    ctl_barrier(c, admit_request) == CTL_PENDING)

@@ -23,7 +23,7 @@
 #include "ctl/ctl_internal.h"
 
 static void on_knock(uv_poll_t *, int status, int events);
-static void admit_client(struct ctl *, int fd);
+static void admit_client(struct ctl *, int fd, struct principal *, bool by_mount);
 
 /* ---- the socket ---- */
 
@@ -87,9 +87,13 @@ on_knock(uv_poll_t *door, int status, int events)
 {
 	struct ctl *ctl = door->data;
 	int fd = accept4(ctl->listens, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	struct principal peer;
 
 	if (fd >= 0) {
-		admit_client(ctl, fd);
+		if (principal_of_peer(fd, &peer) == 0)
+			admit_client(ctl, fd, &peer, false);
+		else
+			close(fd);
 	} else if (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS) {
 		log_warn("ctl: cannot accept a client: %s; will retry", strerror(errno));
 		uv_poll_stop(door); /* until the next tick */
@@ -160,23 +164,25 @@ place_for(struct ctl *ctl, uid_t uid, bool privileged, bool stays)
 	return c != NULL;
 }
 
-/* Takes fd. */
+/* Takes fd and the peer. */
 static void
-admit_client(struct ctl *ctl, int fd)
+admit_client(struct ctl *ctl, int fd, struct principal *peer, bool by_mount)
 {
 	static const char full[] = "{\"ok\":false,\"error\":\"EAGAIN\",\"text\":\"govfsd has too "
 	    "many clients; try again\",\"refusal\":\"try_again\"}\n";
-	struct principal peer;
 
-	if (principal_of_peer(fd, &peer) != 0) {
-		close(fd);
+	if (place_for(ctl, peer->uid, peer->privileged, false)) {
+		connection_open(ctl, fd, peer, by_mount);
 		return;
 	}
-	if (!place_for(ctl, peer.uid, peer.privileged, false)) {
-		(void)send(fd, full, sizeof(full) - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
-		principal_fini(&peer);
-		close(fd);
-		return;
-	}
-	connection_open(ctl, fd, &peer);
+	(void)send(fd, full, sizeof(full) - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+	principal_fini(peer);
+	close(fd);
+}
+
+void
+ctl_adopt(struct ctl *ctl, int fd, struct principal *caller)
+{
+	assert(!ctl->rests); /* the mount rests first */
+	admit_client(ctl, fd, caller, true);
 }

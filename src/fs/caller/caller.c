@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/capability.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -133,6 +134,15 @@ caller_killed(pid_t tid)
 	pending = proc_number(status, "\nSigPnd:", 16, 0) |
 	    proc_number(status, "\nShdPnd:", 16, 0);
 	return (pending >> (SIGKILL - 1) & 1) != 0;
+}
+
+bool
+caller_overrides_modes(pid_t tid)
+{
+	char status[4096];
+
+	return proc_read(tid, "status", status, sizeof status) &&
+	    (proc_number(status, "\nCapEff:", 16, 0) >> CAP_DAC_OVERRIDE & 1) != 0;
 }
 
 /*

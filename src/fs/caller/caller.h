@@ -36,6 +36,7 @@ void caller_comm(pid_t tid, char ret[LIMIT_COMM]); /* as the name of a file; or 
 bool caller_killed(pid_t tid);	 /* SIGKILL is pending */
 bool caller_dying(pid_t tid);	 /* exiting because of a fatal signal, and has
 				  * given up its descriptors */
+bool caller_overrides_modes(pid_t tid); /* has CAP_DAC_OVERRIDE; false if unknown */
 bool caller_alive(pid_t pid);
 bool caller_runnable(pid_t tid); /* runs, or waits for a processor */
 /* Its thread group id, and how many descriptors that has, of any file; 0: can't

@@ -35,6 +35,7 @@ static const struct fixed {
     [GOV_ALARMS] = {"alarms", S_IFDIR | 0555, false},
     [GOV_SNAPSHOT] = {"snapshot", S_IFREG | 0444, false},
     [GOV_PROPOSALS] = {"proposals", S_IFDIR | 0555, false},
+    [GOV_REQUEST] = {"request", S_IFREG | 0666, false},
 };
 
 static uint64_t find_ino(struct govdir *, uint64_t dir, const char *name);
@@ -44,6 +45,12 @@ const char *
 gov_fixed_name(enum gov_fixed i)
 {
 	return fixed[i].name;
+}
+
+bool
+govdir_is_request(uint64_t ino)
+{
+	return ino == gov_ino(GOV_REQUEST);
 }
 
 static bool

@@ -42,6 +42,7 @@ void govdir_readlink(struct govdir *, fuse_req_t, uint64_t ino);
  * -ESTALE: it went. */
 int govdir_walk(struct govdir *, uint64_t dir, struct walk *, gov_each_fn *each, void *arg);
 
+bool govdir_is_request(uint64_t ino); /* .gov/request, which mount/op_control.c serves */
 bool govdir_is_past(uint64_t ino);
 /* The past alone.  0, or why this directory can't be listed. */
 int govdir_opendir(struct govdir *, fuse_req_t, uint64_t ino, struct fuse_file_info *);

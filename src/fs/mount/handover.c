@@ -240,6 +240,7 @@ mount_hand_over(struct mount *m, struct mount_taken *to)
 	struct parked *p, *next;
 
 	reply_release(m->rq);
+	control_hand_over(m);
 	DL_FOREACH_SAFE (m->rq->parked, p, next) {
 		if (p->kind == PARKED_LOCK)
 			continue;

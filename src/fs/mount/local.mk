@@ -8,6 +8,7 @@ libfs_a_SOURCES += \
 	src/fs/mount/mount.c src/fs/mount/mount.h \
 	src/fs/mount/mount_internal.h \
 	src/fs/mount/nap.c src/fs/mount/nap.h \
+	src/fs/mount/op_control.c \
 	src/fs/mount/op_copy.c \
 	src/fs/mount/op_create.c \
 	src/fs/mount/op_dir.c \

@@ -463,6 +463,7 @@ on_replay_stopped(void *arg)
 	struct mount *m = arg;
 
 	locks_stop(m->locks);
+	control_stop(m);
 	m->n_closing = 5;
 	uv_close((uv_handle_t *)&m->napping, on_mount_closed);
 	uv_close((uv_handle_t *)&m->poll, on_mount_closed);

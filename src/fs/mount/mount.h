@@ -18,6 +18,7 @@
 #include "status/status.h"
 
 struct mount;
+struct principal;
 
 struct mount_conf {
 	uv_loop_t *loop;
@@ -32,6 +33,8 @@ struct mount_conf {
 	/* The file system has been unmounted, or the kernel has let go of it;
 	 * the daemon should end. */
 	void (*gone)(void *arg);
+	/* A program has opened .gov/request: serve control requests on that socket. */
+	void (*connect)(void *arg, int fd /* takes */, struct principal * /* takes */);
 	void *arg;
 	/* Not NULL: the mount is there, and its last daemon has handed it over. */
 	const struct mount_taken *taken;

@@ -52,6 +52,7 @@ struct mount {
 	struct dir_reader *readers; /* who waits for a listing: op_dir.c */
 	uint32_t reader_uid;	    /* who had the last one */
 	uv_idle_t reads;	    /* while there are any */
+	struct tunnel *tunnels;	    /* open files of .gov/request: op_control.c */
 	struct kview *kview;
 	struct govdir *gov;
 	struct replay *replay;
@@ -177,6 +178,16 @@ void op_setxattr(fuse_req_t, fuse_ino_t, const char *, const char *, size_t,
     int);
 void op_listxattr(fuse_req_t, fuse_ino_t, size_t);
 void op_removexattr(fuse_req_t, fuse_ino_t, const char *);
+
+/* op_control.c: .gov/request */
+void control_open(struct mount *, fuse_req_t, uint64_t ino, struct fuse_file_info *);
+void control_ioctl(struct mount *, fuse_req_t, struct handle *, unsigned cmd, const void *in,
+    size_t in_size);
+void control_poll(struct mount *, fuse_req_t, const struct handle *, unsigned events,
+    struct fuse_pollhandle * /* takes */);
+void control_release(struct mount *, const struct handle *); /* any handle */
+void control_hand_over(struct mount *); /* before the handles are carried */
+void control_stop(struct mount *);
 
 /* op_restore.c: what a directory is asked so; false: nothing of that. */
 bool restore_ioctl(struct mount *, fuse_req_t, struct handle *, unsigned cmd, const void *in,

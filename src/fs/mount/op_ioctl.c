@@ -50,7 +50,9 @@ op_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned cmd, void *arg,
 
 	if (h != NULL && h->is_dir && restore_ioctl(m, req, h, cmd, in, in_size))
 		return;
-	if (h == NULL || h->node == NULL || h->is_dir) {
+	if (h != NULL && govdir_is_request(ino)) {
+		control_ioctl(m, req, h, cmd, in, in_size);
+	} else if (h == NULL || h->node == NULL || h->is_dir) {
 		reply_errno(req, -ENOTTY);
 	} else if (cmd == GOVFS_IOC_EXPECT && in_size == sizeof value) {
 		memcpy(&value, in, sizeof value);
@@ -81,6 +83,10 @@ op_poll(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 	struct mount *m = mount_of(req);
 	struct handle *h = handle_get(m->files, fi);
 
+	if (h != NULL && govdir_is_request(ino)) {
+		control_poll(m, req, h, fi->poll_events, ph);
+		return;
+	}
 	if (h != NULL && kview_is_outside(ino) && !m->rests) {
 		govdir_poll(m->gov, req, h, ph);
 		return;

@@ -96,6 +96,10 @@ op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		open_by_helper(m, req, ino, fi);
 		return;
 	}
+	if (govdir_is_request(ino)) {
+		control_open(m, req, ino, fi);
+		return;
+	}
 	if (kview_is_outside(ino)) {
 		govdir_open(m->gov, req, ino, fi);
 		return;

@@ -122,6 +122,7 @@ op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	if (h == NULL)
 		return;
 	if (h->node == NULL) {
+		control_release(m, h);
 		govdir_released(m->gov, h);
 		handle_free(m->files, h);
 		return;

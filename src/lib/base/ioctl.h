@@ -97,4 +97,17 @@ struct govfs_before {
 };
 #define GOVFS_IOC_BEFORE _IOWR('g', 6, struct govfs_before)
 
+/*
+ * Of .gov/request: each open file is a connection that carries the protocol of govfs-control(7).
+ * Both calls return a number of bytes, or fail with EAGAIN; wait with poll(2).  Sending 0 bytes
+ * ends the input, and receiving 0 bytes means that govfsd has closed the connection.
+ */
+enum { GOVFS_CHUNK_BYTES = 16000 };
+struct govfs_chunk {
+	uint32_t len;
+	uint8_t bytes[GOVFS_CHUNK_BYTES];
+};
+#define GOVFS_IOC_SEND _IOW('g', 13, struct govfs_chunk)
+#define GOVFS_IOC_RECEIVE _IOR('g', 14, uint8_t[GOVFS_CHUNK_BYTES])
+
 #endif

@@ -7,6 +7,7 @@
 
 #include <sys/stat.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -28,13 +29,19 @@ struct item_walk {
 	bool hidden; /* the old content is not available */
 };
 
-static json_t *
-attribute_value(struct slice value)
+json_t *
+items_attribute_value(struct slice value)
 {
 	char hex[2 * LIMIT_KEY_NAME + 3] = "0x";
+	json_t *text = NULL;
 
-	if (line_valid(value) && !slice_begins(value, "0x"))
-		return json_of_text(value);
+	assert(value.len <= LIMIT_KEY_NAME);
+	if (value.len == 0)
+		return json_string("");
+	if (memchr(value.ptr, '\0', value.len) == NULL && !slice_begins(value, "0x"))
+		text = json_stringn(value.ptr, value.len);
+	if (text != NULL)
+		return text;
 	hex_print(value.ptr, value.len, hex + 2);
 	return json_string(hex);
 }
@@ -46,8 +53,16 @@ item_metadata(const struct apply_item *i)
 	json_t *o = json_object(), *name;
 
 	json_set_path(o, "path", i->path);
-	if (i->what == APPLY_LINK || i->what == APPLY_RENAME)
-		json_set_path(o, i->what == APPLY_LINK ? "symlink" : "from", i->content);
+	if (i->what == APPLY_LINK)
+		json_set_path(o, "symlink", i->content);
+	else if (i->what == APPLY_RENAME)
+		json_set_path(o, "from", i->content);
+	else if (i->what == APPLY_HARDLINK)
+		json_set_path(o, "hardlink", i->content);
+	else if (i->what == APPLY_MTIME)
+		json_set_number(o, "mtime_ns", apply_mtime(i));
+	if (i->flags & RENAME_FLAG_EXCHANGE)
+		json_object_set_new(o, "exchange", json_true());
 	if (i->flags & SETATTR_MODE)
 		json_object_set_new(o, "mode", json_sprintf("%04o", i->mode));
 	if (i->flags & SETATTR_UID)
@@ -58,7 +73,7 @@ item_metadata(const struct apply_item *i)
 		return o;
 	name = json_of_text(i->name);
 	json_object_set_new(o, "attributes", json_pack("{s:o}", json_string_value(name),
-	    i->what == APPLY_XATTR ? attribute_value(i->content) : json_null()));
+	    i->what == APPLY_XATTR ? items_attribute_value(i->content) : json_null()));
 	json_decref(name);
 	return o;
 }
@@ -80,6 +95,8 @@ items_to_changes(struct slice items)
 			json_set_bytes(o, "content", i.content);
 		if (i.what == APPLY_FILE || i.what == APPLY_DIR)
 			json_set_number(o, "create_mode", i.mode);
+		if (i.flags & CREATE_NO_ACL)
+			json_object_set_new(o, "inherit_acl", json_false());
 		json_array_append_new(changes, o);
 	}
 	return changes;
@@ -123,7 +140,8 @@ static bool
 item_creates(const struct item_walk *w)
 {
 	return w->old_mode == 0 && !w->hidden && (w->item.what == APPLY_FILE ||
-	    w->item.what == APPLY_DIR || w->item.what == APPLY_LINK);
+	    w->item.what == APPLY_DIR || w->item.what == APPLY_LINK ||
+	    w->item.what == APPLY_HARDLINK);
 }
 
 static bool
@@ -179,7 +197,7 @@ items_describe(struct slice items, const struct items_origin *origin)
 		if (type != 0)
 			json_set_text(o, "type", S_ISDIR(type) ? "directory" :
 			    S_ISLNK(type) ? "link" : "file");
-		if (item_creates(&w) && what != APPLY_LINK)
+		if (item_creates(&w) && (what == APPLY_FILE || what == APPLY_DIR))
 			json_object_set_new(o, "mode", json_sprintf("%04o", w.item.mode));
 		if (w.hidden)
 			json_object_set_new(o, "hidden", json_true());
@@ -212,7 +230,12 @@ print_item_comment(const struct item_walk *w, FILE *f)
 	else if (i->what == APPLY_LINK)
 		print_escaped(f, " is a link to ", i->content);
 	else if (i->what == APPLY_RENAME)
-		print_escaped(f, " is renamed from ", i->content);
+		print_escaped(f, i->flags & RENAME_FLAG_EXCHANGE ? " is exchanged with " :
+		    " is renamed from ", i->content);
+	else if (i->what == APPLY_HARDLINK)
+		print_escaped(f, " is a hard link to ", i->content);
+	else if (i->what == APPLY_MTIME)
+		fputs(" gets another modification time", f);
 	else if (i->what != APPLY_ATTR)
 		print_escaped(f, i->what == APPLY_XATTR ? " gets attribute " : " loses attribute ",
 		    i->name);

@@ -18,6 +18,8 @@ struct items_origin {
 	const void *arg;
 };
 
+/* The value of an extended attribute: text, or 0x and hexadecimal digits. */
+json_t *items_attribute_value(struct slice);
 /* The "changes" of a request. */
 json_t *items_to_changes(struct slice items);
 /* The "files" of a dry run. */

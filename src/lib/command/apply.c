@@ -54,10 +54,13 @@ apply_mtime(const struct apply_item *i)
 static bool
 is_valid(const struct apply_item *i)
 {
-	const uint32_t attr = SETATTR_MODE | SETATTR_UID | SETATTR_GID;
+	uint32_t flags = CREATE_NO_ACL;
 
-	if (!path_valid(i->path) || (i->mode & ~(uint32_t)07777) != 0 ||
-	    (i->flags & ~(i->what == APPLY_ATTR ? attr : CREATE_NO_ACL)) != 0)
+	if (i->what == APPLY_ATTR)
+		flags = SETATTR_MODE | SETATTR_UID | SETATTR_GID;
+	else if (i->what == APPLY_RENAME)
+		flags |= RENAME_FLAG_EXCHANGE;
+	if (!path_valid(i->path) || (i->mode & ~(uint32_t)07777) != 0 || (i->flags & ~flags) != 0)
 		return false;
 	switch (i->what) {
 	case APPLY_FILE:
@@ -113,7 +116,7 @@ apply_level(struct slice items)
 	struct reader r;
 
 	for (reader_init(&r, items); apply_next(&r, &item) > 0;) {
-		if (item.what > APPLY_UNCHANGED)
+		if (item.what > APPLY_UNCHANGED || (item.flags & RENAME_FLAG_EXCHANGE))
 			return LEVEL_APPLY_TIMES;
 		if (item.what > APPLY_ATTR || (item.flags & CREATE_NO_ACL))
 			level = LEVEL_CHANGE_SET;

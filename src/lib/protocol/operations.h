@@ -7,7 +7,7 @@
 #include "protocol/schema.h"
 
 /* operations.def explains these columns. */
-enum operation_users { USERS_ANYBODY, USERS_OPERATOR, USERS_ROOT };
+enum operation_users { USERS_ANYBODY, USERS_SOCKET, USERS_OPERATOR, USERS_ROOT };
 enum operation_effect { EFFECT_READS, EFFECT_WRITES, EFFECT_WRITES_ONCE };
 enum operation_scope { SCOPE_WHOLE_TREE, SCOPE_BY_PATH, SCOPE_BY_HANDLER };
 enum operation_check { CHECK_ALWAYS, CHECK_WITH_ID, CHECK_NEVER };

@@ -7,6 +7,7 @@
 
 #include <fcntl.h>
 #include <grp.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -104,18 +105,22 @@ static const char *
 pin_group(const char *name, struct buf *value)
 {
 	FILE *file = fopen("/etc/group", "re");
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* of fgetgrent(3)'s buffer */
 	const struct group *g = NULL;
 
+	pthread_mutex_lock(&lock);
 	if (file != NULL) {
 		do
 			g = fgetgrent(file);
 		while (g != NULL && strcmp(g->gr_name, name) != 0);
 		(void)fclose(file);
 	}
+	if (g != NULL)
+		buf_printf(value, "[%u]", (unsigned)g->gr_gid);
+	pthread_mutex_unlock(&lock);
 	if (g == NULL)
 		return "the group in gov.approve is not in this host's /etc/group; give its number "
 		    "instead, as shown by 'getent group NAME'";
-	buf_printf(value, "[%u]", (unsigned)g->gr_gid);
 	return NULL;
 }
 

@@ -112,6 +112,29 @@ translate_rename(struct plan *p, struct slice source, const struct spot *to, str
 	return 0;
 }
 
+/* look_at_spot() cannot follow an exchange, so that must be the only item. */
+static int
+translate_exchange(struct plan *p, const struct apply_item *i, const struct spot *to,
+    struct command *ret)
+{
+	struct apply_item first;
+	struct spot from;
+	struct reader r;
+	int err = find_spot(p, i->content, &from);
+
+	if (err != 0)
+		return err;
+	reader_init(&r, p->whole->data);
+	if (apply_next(&r, &first) <= 0 || !reader_done(&r))
+		return plan_refuse(p, -EINVAL, "an exchange must be the only change");
+	if (from.ino == 0 || to->ino == 0 || spot_has_changed(p, &from))
+		return plan_refuse(p, -ESTALE, stale);
+	*ret = (struct command){.kind = COMMAND_rename, .dir = from.dir, .name = from.name,
+	    .node = from.ino, .dir2 = to->dir, .name2 = to->name, .node2 = to->ino,
+	    .flags = RENAME_FLAG_EXCHANGE};
+	return 0;
+}
+
 /* No kernel has applied fs.protected_hardlinks, so users link only their own files. */
 static int
 translate_hardlink(struct plan *p, struct slice source, const struct spot *to, struct command *ret)
@@ -177,6 +200,8 @@ translate_item(struct plan *p, const struct apply_item *i, const struct spot *s,
 		    .kind = i->what == APPLY_XATTR ? COMMAND_setxattr : COMMAND_removexattr};
 		break;
 	case APPLY_RENAME:
+		if (i->flags & RENAME_FLAG_EXCHANGE)
+			return translate_exchange(p, i, s, ret);
 		return translate_rename(p, i->content, s, ret);
 	case APPLY_HARDLINK:
 		return translate_hardlink(p, i->content, s, ret);

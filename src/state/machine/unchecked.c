@@ -283,7 +283,8 @@ gather_new_aliases(struct gathering *g, uint64_t dir, uint64_t moved)
 }
 
 static void
-gather_moved(struct gathering *g, uint64_t from, const char *old, uint64_t dir, const char *name)
+gather_moved(struct gathering *g, uint64_t from, const char *old, uint64_t dir, const char *name,
+    bool swaps)
 {
 	struct attr a;
 
@@ -292,8 +293,6 @@ gather_moved(struct gathering *g, uint64_t from, const char *old, uint64_t dir, 
 		return;
 	if (tree_is_staged(g->txn, dir, slice_str(name))) {
 		/* Only a restore may suspend rules: it swaps the old directory out. */
-		bool swaps = g->c->kind == COMMAND_rename && (g->c->flags & RENAME_FLAG_EXCHANGE);
-
 		if (!tree_is_staged(g->txn, from, slice_str(old)) &&
 		    tree_has_binding_rule(g->txn, a.ino, swaps ? &g->c->stamp : NULL))
 			g->invalid = "the directory has rules, and this name is reserved for "
@@ -370,13 +369,13 @@ gather_change(struct gathering *g, const struct change *ch)
 			gather_name(g, ch->dir, slice_str(ch->name), 0);
 		break;
 	case CHANGE_EXCHANGE:
-		gather_moved(g, ch->dir2, ch->name2, ch->dir, ch->name);
-		gather_moved(g, ch->dir, ch->name, ch->dir2, ch->name2);
+		gather_moved(g, ch->dir2, ch->name2, ch->dir, ch->name, true);
+		gather_moved(g, ch->dir, ch->name, ch->dir2, ch->name2, true);
 		break;
 	case CHANGE_RENAME:
 		/* A deal renames only to move an unchanged value to KEY_VALUE. */
 		if (g->c->kind != COMMAND_deal && !comes_back(g, ch))
-			gather_moved(g, ch->dir, ch->name, ch->dir2, ch->name2);
+			gather_moved(g, ch->dir, ch->name, ch->dir2, ch->name2, false);
 		break;
 	default:
 		break;

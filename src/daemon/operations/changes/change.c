@@ -5,9 +5,11 @@
 
 #include "operations/changes/change.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/clock.h"
 #include "base/container.h"
 #include "base/json.h"
 #include "checks/checks.h"
@@ -20,6 +22,8 @@
 
 /* Compilations of one request while other writers keep changing its files. */
 enum { COMPILATIONS_MAX = 8 };
+/* Of one apply item, beside its content. */
+enum { ITEM_BYTES = LIMIT_PATH + 32 };
 
 struct change_job {
 	struct chore chore;
@@ -83,9 +87,9 @@ compile_single(struct change_job *job)
 	return err;
 }
 
-/* Only write and birth commands carry a fencing token. */
+/* Only write and birth commands carry a fencing token, or have room for the largest file. */
 static int
-make_fenced_write(struct change_job *job, uint64_t token)
+make_plain_write(struct change_job *job, uint64_t token)
 {
 	struct command *c = &job->command;
 	struct attr a = {.ino = TREE_ROOT};
@@ -93,12 +97,13 @@ make_fenced_write(struct change_job *job, uint64_t token)
 	struct reader r;
 
 	reader_init(&r, c->data);
-	if (token == 0 || c->kind != COMMAND_apply || job->plan.len != 0 ||
-	    apply_next(&r, &item) <= 0 || item.what != APPLY_FILE || !reader_done(&r))
-		return ctl_refuse(job->c.reply, -EINVAL, "a fencing token must be above 0, and "
-		    "applies only to an immediate write of one file's content");
+	if (c->kind != COMMAND_apply || job->plan.len != 0 || apply_next(&r, &item) <= 0 ||
+	    item.what != APPLY_FILE || !reader_done(&r))
+		return -EFBIG;
 	*c = (struct command){.kind = COMMAND_birth, .mode = item.mode, .data = item.content,
 	    .token = token, .flags = c->expect != CHANGE_ANY_REV ? WRITE_EXPECT : 0};
+	if (item.flags & CREATE_NO_ACL)
+		c->flags |= CREATE_NO_ACL;
 	while (item.path.len != 0) {
 		c->dir = a.ino;
 		c->name = path_next(&item.path);
@@ -106,8 +111,17 @@ make_fenced_write(struct change_job *job, uint64_t token)
 			return 0;
 	}
 	*c = (struct command){.kind = COMMAND_write, .node = a.ino, .expect = a.rev,
-	    .flags = c->flags, .data = c->data, .token = token};
+	    .flags = c->flags & WRITE_EXPECT, .data = c->data, .token = token};
 	return 0;
+}
+
+static int
+make_fenced_write(struct change_job *job, uint64_t token)
+{
+	if (token != 0 && make_plain_write(job, token) == 0)
+		return 0;
+	return ctl_refuse(job->c.reply, -EINVAL, "a fencing token must be above 0, and applies "
+	    "only to an immediate write of one file's content");
 }
 
 static int
@@ -129,8 +143,8 @@ make_apply(struct change_job *job)
 		json_object_update_new(c->reply, json_pack("{s:I, s:b, s:i, s:o}",
 		    "base", (json_int_t)c->meta.rev, "validated", c->data.len == 0, "needs", 0,
 		    "files", change_describe(c->txn, c->who, 0, command->data)));
-	if (c->data.len == 0 || c->data.len > LIMIT_FILE_MAX ||
-	    (job->dry_run && c->meta.level < LEVEL_CHANGE_SET))
+	if (c->data.len == 0 || (job->dry_run &&
+	    (c->data.len > LIMIT_FILE_MAX || c->meta.level < LEVEL_CHANGE_SET)))
 		command->kind = 0;
 	return 0;
 }
@@ -183,6 +197,8 @@ run_compilation(struct chore *chore)
 	job->err = job->c.txn != NULL ? compile_request(job) : -ECANCELED;
 	if (job->err == 0 && json_object_get(job->request, "fencing_token") != NULL)
 		job->err = make_fenced_write(job, change_number(job->request, "fencing_token", 0));
+	else if (job->err == 0 && job->command.kind != 0 && job->c.data.len > LIMIT_FILE_MAX)
+		job->err = make_plain_write(job, 0);
 	store_abort(job->c.txn);
 	if (json_object_get(reply, "text") != NULL)
 		return;
@@ -194,6 +210,19 @@ run_compilation(struct chore *chore)
 }
 
 /* ---- the outcome ---- */
+
+void
+change_skip(json_t *reply, struct slice path, enum refusal why)
+{
+	const struct refusal_info *info = refusal_info(why);
+	json_t *skip = json_pack("{s:s, s:s}", "refusal", info->code, "text", info->text);
+
+	assert(why != REFUSAL_NONE);
+	json_set_path(skip, "path", path);
+	if (json_object_get(reply, "skipped") == NULL)
+		json_object_set_new(reply, "skipped", json_array());
+	json_array_append_new(json_object_get(reply, "skipped"), skip);
+}
 
 void
 change_tell_errors(const struct outcome *outcome, json_t *reply)
@@ -292,7 +321,7 @@ count_items(struct slice items)
 static uint32_t
 inos_needed(const struct command *c)
 {
-	if (c->token != 0)
+	if (c->kind == COMMAND_birth || c->kind == COMMAND_write)
 		return 1;
 	if (c->kind != COMMAND_apply || c->plan.len != 0)
 		return 2 * LIMIT_BATCHED;
@@ -382,8 +411,9 @@ begin_compilation(struct ctl_call *call, json_t *request, json_t *reply)
 	buf_fini(&job->c.data);
 	job->c = (struct compilation){.who = &job->who, .reply = json_object(),
 	    .base = change_number(request, "base", CHANGE_ANY_REV),
+	    .now_s = engine_time_ns(call->ctl->engine) / NS_PER_S,
 	    .umask = (uint32_t)change_number(request, "umask", 022)};
-	buf_init(&job->c.data, LIMIT_FILE_MAX);
+	buf_init(&job->c.data, LIMIT_FILE_MAX + ITEM_BYTES);
 	job->compiling = true;
 	job->n_compilations++;
 	job->chore = (struct chore){.uid = job->who.uid, .begin = open_snapshot,

@@ -23,6 +23,7 @@ struct compilation {
 	const struct principal *who;
 	struct tree_meta meta;
 	uint64_t base;	/* the option, or CHANGE_ANY_REV */
+	uint64_t now_s; /* cluster time */
 	uint32_t umask;
 	bool copies;	/* express a rename as a copy and a deletion */
 	/* Output. */
@@ -43,6 +44,8 @@ json_t *change_describe(struct store_txn *, const struct principal *, uint64_t r
 struct ctl_call;
 /* Adds "rev" to a reply, and "rollout" if that revision started one. */
 void change_tell_commit(const struct ctl_call *, uint64_t rev, json_t *reply);
+/* Lists a path that the request should have changed, but did not; see govcommon/result.h. */
+void change_skip(json_t *reply, struct slice path, enum refusal why);
 /* Adds "errors" if a validator caused the failure. */
 void change_tell_errors(const struct outcome *, json_t *reply);
 

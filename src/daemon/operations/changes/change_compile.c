@@ -18,6 +18,7 @@
 #include "command/deal.h"
 #include "operations/changes/change.h"
 #include "operations/history/history.h"
+#include "rules/pin.h"
 #include "tree/permission.h"
 
 /* A directory entry, as it is after the changes compiled so far. */
@@ -39,6 +40,7 @@ struct compiler {
 	struct tree_user user;
 	struct pending_entry root, *entries;
 	unsigned n_items;
+	uint32_t create_flags; /* of the current change */
 	char path[LIMIT_PATH], from[LIMIT_PATH];
 };
 
@@ -119,7 +121,7 @@ emit_node(struct compiler *k, struct pending_entry *e, struct slice path, uint32
 {
 	int err = emit_item(k, e, &(const struct apply_item){.path = path, .content = content,
 	    .what = S_ISDIR(mode) ? APPLY_DIR : S_ISLNK(mode) ? APPLY_LINK : APPLY_FILE,
-	    .mode = mode & 07777});
+	    .mode = mode & 07777, .flags = k->create_flags});
 
 	if (e->attr.ino == 0)
 		e->attr = (struct attr){.ino = BATCH_UNUSED_INO + k->n_items, .mode = mode};
@@ -238,6 +240,72 @@ compile_rename(struct compiler *k, struct pending_entry *from, struct pending_en
 }
 
 static int
+compile_exchange(struct compiler *k, const struct pending_entry *from, struct pending_entry *to)
+{
+	if (from->attr.ino == 0 || to->attr.ino == 0)
+		return -ENOENT;
+	k->c->depends = true;
+	return emit_item(k, to, &(const struct apply_item){APPLY_RENAME, RENAME_FLAG_EXCHANGE,
+	    .path = slice_str(k->path), .content = slice_str(k->from)});
+}
+
+static int
+compile_hardlink(struct compiler *k, struct pending_entry *to, json_t *change)
+{
+	struct pending_entry *from = NULL;
+	int err = change_get_path(k->c, change, "hardlink", k->from);
+
+	if (err == 0)
+		err = find_entry(k, k->from, false, &from);
+	if (err != 0)
+		return err;
+	if (from->attr.ino == 0)
+		return -ENOENT;
+	if (to->attr.ino != 0)
+		return -EEXIST;
+	err = emit_item(k, to, &(const struct apply_item){APPLY_HARDLINK, .path = slice_str(k->path),
+	    .content = slice_str(k->from)});
+	to->attr = from->attr;
+	return err;
+}
+
+static int
+compile_mtime(struct compiler *k, struct pending_entry *e, uint64_t mtime_ns)
+{
+	struct apply_item item;
+	struct buf encoded;
+	struct reader r;
+	int err;
+
+	buf_init(&encoded, SIZE_MAX);
+	apply_add_mtime(&encoded, slice_str(k->path), mtime_ns);
+	reader_init(&r, buf_slice(&encoded));
+	err = apply_next(&r, &item) > 0 ? emit_item(k, e, &item) : -ENOMEM;
+	buf_fini(&encoded);
+	return err;
+}
+
+/* The name of a time zone or group in a rule is resolved on this host, as for setxattr(2). */
+static int
+emit_xattr(struct compiler *k, struct pending_entry *e, struct apply_item item)
+{
+	const char *mistake;
+	struct buf value;
+	int err;
+
+	buf_init(&value, SIZE_MAX);
+	buf_raw(&value, item.content.ptr, item.content.len);
+	mistake = rule_pin(rule_of(item.name), &value, k->c->now_s);
+	item.content = buf_slice(&value);
+	if (mistake != NULL)
+		err = ctl_refuse(k->c->reply, -EINVAL, "%s", mistake);
+	else
+		err = emit_item(k, e, &item);
+	buf_fini(&value);
+	return err;
+}
+
+static int
 compile_content(struct compiler *k, struct pending_entry *e, const json_t *change)
 {
 	struct buf content;
@@ -293,7 +361,9 @@ compile_xattr(struct compiler *k, struct pending_entry *e, const char *name, con
 	    (is_hex && hex_parse(json_string_value(value) + 2, bytes, i.content.len) != 0))
 		return ctl_refuse(k->c->reply, -EINVAL, "each attribute needs a name, and null or "
 		    "a string of up to %zu bytes", limit);
-	if (i.what == APPLY_UNXATTR && !slice_eq(i.name, slice_str("gov.lifetime")) &&
+	if (i.what == APPLY_XATTR)
+		return emit_xattr(k, e, i);
+	if (!slice_eq(i.name, slice_str("gov.lifetime")) &&
 	    !tree_xattr_get(k->c->txn, e->attr.ino, i.name, &old))
 		return 0;
 	return emit_item(k, e, &i);
@@ -321,8 +391,11 @@ compile_metadata(struct compiler *k, struct pending_entry *e, json_t *change)
 	    .gid = (uint32_t)change_number(change, "gid", 0)};
 	json_t *attributes = json_object_get(change, "attributes"), *value;
 	const char *name;
-	int err = a->ino == 0 && (i.flags != 0 || attributes != NULL) ? -ENOENT : 0;
+	bool has_mtime = json_object_get(change, "mtime_ns") != NULL;
+	int err = a->ino == 0 && (i.flags != 0 || attributes != NULL || has_mtime) ? -ENOENT : 0;
 
+	if (err == 0 && has_mtime)
+		err = compile_mtime(k, e, change_number(change, "mtime_ns", 0));
 	json_object_foreach(attributes, name, value)
 		err = err != 0 ? err : compile_xattr(k, e, name, value);
 	return err != 0 || i.flags == 0 ? err : emit_item(k, e, &i);
@@ -341,19 +414,22 @@ parse_action(json_t *change, json_t *reply, enum apply_what *ret)
 	    [APPLY_FILE] = has_either(change, "content", "content_base64"),
 	    [APPLY_DIR] = change_flag(change, "directory"),
 	    [APPLY_LINK] = has_either(change, "symlink", "symlink_hex"),
-	    [APPLY_RENAME] = has_either(change, "from", "from_hex")};
+	    [APPLY_RENAME] = has_either(change, "from", "from_hex"),
+	    [APPLY_HARDLINK] = has_either(change, "hardlink", "hardlink_hex")};
 
 	*ret = APPLY_ATTR;
-	for (enum apply_what what = APPLY_REMOVE; what <= APPLY_RENAME; what++) {
+	for (enum apply_what what = APPLY_REMOVE; what <= APPLY_HARDLINK; what++) {
 		if (given[what] && *ret != APPLY_ATTR)
 			return ctl_refuse(reply, -EINVAL, "a change takes only one of content, "
-			    "directory, symlink, from and delete");
+			    "directory, symlink, hardlink, from and delete");
 		*ret = given[what] ? what : *ret;
 	}
 	if (*ret == APPLY_ATTR && !has_either(change, "mode", "attributes") &&
-	    !has_either(change, "uid", "gid") && json_object_get(change, "if_rev") == NULL)
+	    !has_either(change, "uid", "gid") && !has_either(change, "if_rev", "mtime_ns"))
 		return ctl_refuse(reply, -EINVAL, "the change has no action; add \"content\", for "
 		    "example");
+	if (change_flag(change, "exchange") && *ret != APPLY_RENAME)
+		return ctl_refuse(reply, -EINVAL, "\"exchange\" requires \"from\"");
 	if (json_object_get(change, "if_node") != NULL && json_object_get(change, "if_rev") == NULL)
 		return ctl_refuse(reply, -EINVAL, "\"if_node\" requires \"if_rev\"");
 	return 0;
@@ -399,6 +475,7 @@ compile_change(struct compiler *k, json_t *change)
 	enum apply_what what;
 	int err;
 
+	k->create_flags = json_is_false(json_object_get(change, "inherit_acl")) ? CREATE_NO_ACL : 0;
 	if ((err = change_get_path(k->c, change, "path", k->path)) != 0 ||
 	    (err = parse_action(change, k->c->reply, &what)) != 0 ||
 	    (what == APPLY_RENAME && (err = change_get_path(k->c, change, "from", k->from)) != 0) ||
@@ -411,6 +488,10 @@ compile_change(struct compiler *k, json_t *change)
 		err = compile_content(k, e, change);
 	else if (what == APPLY_LINK)
 		err = compile_symlink(k, e, change);
+	else if (what == APPLY_HARDLINK)
+		err = compile_hardlink(k, e, change);
+	else if (what == APPLY_RENAME && change_flag(change, "exchange"))
+		err = compile_exchange(k, subject, e);
 	else if (what == APPLY_RENAME)
 		err = compile_rename(k, subject, e);
 	else if (what == APPLY_DIR && !S_ISDIR(e->attr.mode))

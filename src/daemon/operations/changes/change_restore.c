@@ -79,6 +79,7 @@ add_restored_path(struct compilation *c, const json_t *request, json_t *one, str
 {
 	uint64_t rev = change_number(one, "to", change_number(request, "to", 0));
 	char path[LIMIT_PATH];
+	struct tree_life life;
 	json_t *restored;
 	int err;
 
@@ -90,6 +91,9 @@ add_restored_path(struct compilation *c, const json_t *request, json_t *one, str
 		json_set_path(c->reply, "path", slice_str(path));
 		return ctl_refuse_as(c->reply, REFUSAL_rollout_in_progress);
 	}
+	if (tree_life_get(c->txn, tree_lookup_path(c->txn, slice_str(path)), &life) &&
+	    !change_flag(request, "shallow"))
+		change_skip(c->reply, slice_str(path), REFUSAL_ephemeral);
 	if (rev == 0)
 		rev = before_rollout_links(c->txn, path, previous_revision(c->txn, path));
 	if (rev == 0) {
@@ -143,7 +147,9 @@ change_compile_restore(struct compilation *c, json_t *request, bool as_items, ui
 		err = add_restored_path(c, request, json_array_get(list, i), &c->data);
 	if (err == 0 && as_items)
 		err = convert_to_items(c, *flags);
-	if (err != 0)
+	if (err != 0) {
 		json_object_del(c->reply, "restored");
+		json_object_del(c->reply, "skipped");
+	}
 	return err;
 }

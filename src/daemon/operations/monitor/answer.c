@@ -112,6 +112,7 @@ answer_status(struct ctl_call *c, json_t *request, json_t *reply)
 	json_object_set_new(reply, "leader",
 	    json_string(st.engine.leader_name));
 	json_set_id(reply, "leader_id", st.engine.leader);
+	set_int(reply, "feature_level", ctl_level(c->ctl));
 	set_int(reply, "term", st.engine.term);
 	set_int(reply, "commit", st.engine.commit);
 	set_int(reply, "applied", st.engine.applied);
