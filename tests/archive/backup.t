@@ -252,17 +252,23 @@ ok 'with all that it had, and nothing else' alike "$tmp/before" "$tmp/after"
 is "$(find "$a/config" -maxdepth 2 -name '.gov-*')" '' 'and nothing is left over'
 like "$(gov log -n 1 "$a/config/app/big")" '*app/big *# restored from the backup*' \
     'in it, too, files keep their past'
-# History knows nothing of lifetimes: this one is made anew, beside.
+# This one exceeds a commit, so it is made anew, beside.
 mkdir "$a/config/many"
-for n in $(seq 300); do echo "$n" > "$a/config/many/$n"; done
-gov ttl "$a/config/many/1" 1h > "$tmp/said"
+for n in 1 2 3 4 5; do head -c 1M /dev/zero > "$a/config/many/$n"; done
 gov backup -m "$a" "$tmp/many.tar.zst" > "$tmp/said"
-gov restore "$a/config/many" --from "$tmp/many.tar.zst" > "$tmp/said" &
-begun() { [ -n "$(find "$a/config" -maxdepth 1 -name '.gov-restore-*')" ]; }
-wait_for 10 begun
+truncate -s 1 "$a/config/many"/*
+now=$(rev 1)
+fault 1 wal_sync_hold 1; fault 2 wal_sync_hold 1
+"$GOV" restore "$a/config/many" --from "$tmp/many.tar.zst" > "$tmp/said" &
+awaits_commit() { gov top --json --mount "$a" | grep -q 'waiting for the commit'; }
+wait_for 10 awaits_commit
 kill $!
+fault 1 wal_sync_hold 0; fault 2 wal_sync_hold 0
 exits 143 'one that is interrupted ends' wait $!
-nok 'and leaves nothing over' begun
+sync_host "$a"
+ok 'after it had begun' test "$(rev 1)" -gt "$now"
+is "$(find "$a/config" -maxdepth 1 -name '.gov-restore-*'; cat "$a/config/many"/* | wc -c)" 5 \
+    'and leaves nothing over'
 ok 'a part of it, whose links lead out of it' gov restore \
     "$a/config/app/shared" --from "$tmp/b.tar.zst" > "$tmp/said"
 ok 'has their content' cmp "$a/config/app/shared/big" "$a/config/app/big"

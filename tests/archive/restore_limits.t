@@ -45,8 +45,9 @@ like "$(cat "$tmp/out")" '*backup with history*gov init --from*' "... with the c
 overwrite
 rmdir "$d/ruled"
 setfattr -n gov.approve -v 1 "$d"
-exits 1 "no proposal is opened that would drop a directory's rules" restore
-like "$(cat "$tmp/out")" '*app/ruled:*gov.check*--break-glass*' "... and the error says why"
+exits 9 "restoring a deleted directory under gov.approve opens a proposal" restore
+like "$(gov proposals --mount "$(host 1)" 1)" '*app/ruled gets attribute gov.check=*' \
+    "... which includes the directory's rule"
 ok "--break-glass restores the directory" restore --break-glass --message outage
 is "$(getfattr --only-values -n gov.check "$d/ruled" 2> /dev/null)" '*.json: json' \
     "... with its rule"

@@ -21,11 +21,6 @@ commit_changes(const struct gov_place *place, const char *what, json_t *changes,
 	json_t *request, *reply;
 	int code;
 
-	if (submit_uses_mount(place)) {
-		json_decref(changes);
-		return gov_fail("%s: govfsd is too old for this command, or its control socket is "
-		    "not accessible; use mkdir, rm or setfattr on the mount", what);
-	}
 	request = commit_request("apply", &options);
 	json_object_set_new(request, "changes", changes);
 	json_set_number(request, "umask", 0777 & ~submit_default_mode(S_IFDIR));

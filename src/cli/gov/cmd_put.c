@@ -4,10 +4,12 @@
 #include "config.h"
 
 #include <sys/stat.h>
+#include <sys/xattr.h>
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -230,6 +232,21 @@ put_as_changeset(const struct gov_args *args, struct gov_place *place,
 	return code;
 }
 
+/* True if the file's directory is missing, and would get no lifetime from its ancestors. */
+static bool
+lacks_permanent_parent(const char *path)
+{
+	char copy[PATH_MAX], lifetime[16] = "";
+	char *dir = copy;
+	unsigned n_missing = 0;
+
+	snprintf(copy, sizeof(copy), "%s", path);
+	while (getxattr(dir = dirname(dir), "gov.lifetime", lifetime, sizeof(lifetime) - 1) < 0 &&
+	    errno == ENOENT && strlen(dir) > 1)
+		n_missing++;
+	return n_missing != 0 && strcmp(lifetime, "forever") == 0;
+}
+
 /* A plain put uses the mount, which ties an ephemeral file to its writer and refreshes a TTL. */
 static int
 put_data(const struct gov_args *args, struct gov_place *place, const struct condition *only,
@@ -237,10 +254,14 @@ put_data(const struct gov_args *args, struct gov_place *place, const struct cond
 {
 	const char *path = args->argv[0];
 	uint64_t rev = 0;
-	int err = place->mount != NULL && args->value[OPT_PARENTS] != NULL ? make_parents(path) : 0;
+	bool parents = args->value[OPT_PARENTS] != NULL;
+	int err;
 
-	if (place->mount == NULL || (err == 0 && options->rollback_s != 0))
+	/* Only a change set creates the directories and the file in one commit. */
+	if (place->mount == NULL || options->rollback_s != 0 ||
+	    (parents && only->token == 0 && lacks_permanent_parent(path)))
 		return put_as_changeset(args, place, only, options, data, false);
+	err = parents ? make_parents(path) : 0;
 	if (err == 0)
 		err = put_content(path, only, data, &rev);
 	if (err == -EACCES && only->token == 0 && !submit_breaks_glass())

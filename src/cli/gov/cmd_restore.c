@@ -4,28 +4,19 @@
 #include "config.h"
 
 #include <limits.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include "backup/restore.h"
 #include "fsck/fsck.h"
-#include "gov/restore_rules.h"
+#include "gov/restore_backup.h"
 #include "gov/tarfile.h"
 #include "govcommon/outside.h"
 #include "govhistory/changeset.h"
 #include "govhistory/restore.h"
 
 static int	restore_run(const struct gov_args *);
-static int	restore_backup(const struct gov_args *, const struct gov_place *, const char *from,
-		    struct load_facts *);
-
 static int	say_from(const struct gov_args *, const char *from);
-static void	on_signal(int);
-static int	put_uninterrupted(void *, const struct load_entry *);
-
-static volatile sig_atomic_t interrupted; /* by that signal */
 
 enum { OPT_TO, OPT_DRY_RUN, OPT_FROM, OPT_MESSAGE, OPT_PARTS, OPT_GLASS, OPT_IF_REV, OPT_CONFIRM,
 	OPT_FOR };
@@ -85,10 +76,8 @@ restore_run(const struct gov_args *args)
 	struct outside archive = {.verb = "fetch", .url = from, .option = "--to", .value = how.to,
 	    .flag = "--tar"};
 	char state[PATH_MAX], fetched[32];
-	struct load_facts facts;
 	struct gov_place place;
 	struct stat st;
-	bool drafted;
 	int code;
 
 	if (parse_conditions(args, &how) != EXIT_OK)
@@ -113,35 +102,9 @@ restore_run(const struct gov_args *args)
 		code = outside_file(&archive, fetched);
 		from = fetched;
 	}
-	drafted = how.dry_run || how.commit.rollback_s != 0 || place.mount == NULL ||
-	    restore_needs_approval(&place);
-	how.commit.dry_run = how.dry_run;
-	if (code == EXIT_OK && drafted)
-		code = restore_as_changeset(args, from, &how.commit);
-	else if (code == EXIT_OK)
-		code = restore_backup(args, &place, from, &facts);
 	gov_place_fini(&place);
-	if (drafted)
-		return code; /* the result has been printed */
-	if (code == EXIT_OK && args->json)
-		tarfile_tell(args, path, &facts);
-	else if (code == EXIT_OK)
-		gov_print("%s: as it was at revision %llu", path,
-		    (unsigned long long)facts.rev);
-	return code;
-}
-
-/* Where history has the same, that is all: EXIT_OK, and nothing is left to do. */
-static bool
-is_done(const struct gov_args *args, const struct gov_place *place, const char *from,
-    const struct load_facts *facts)
-{
-	char rev[24];
-	const struct restore_how how = {.to = rev, .tries = true};
-
-	snprintf(rev, sizeof(rev), "%llu", (unsigned long long)facts->rev);
-	return remembered(place, from, facts) && interrupted == 0 &&
-	    restore_past(args, &how) == EXIT_OK;
+	how.commit.dry_run = how.dry_run;
+	return code != EXIT_OK ? code : restore_backup(args, from, &how.commit);
 }
 
 /* The log is to tell what it was. */
@@ -151,7 +114,6 @@ say_from(const struct gov_args *args, const char *from)
 	const char *slash = strrchr(from, '/');
 	char text[NAME_MAX + 32];
 
-	gov_prepare_mount_write();
 	if (outside_is_url(from))
 		snprintf(text, sizeof(text), "restored from the archive %.*s",
 		    (int)strcspn(from, "?"), from);
@@ -159,69 +121,4 @@ say_from(const struct gov_args *args, const char *from)
 		snprintf(text, sizeof(text), "restored from the backup %s",
 		    slash != NULL ? slash + 1 : from);
 	return gov_say_unless(args, text);
-}
-
-static int
-extract_backup(const struct gov_args *args, struct restore *r, const struct gov_place *place,
-    const char *from, struct load_facts *ret)
-{
-	struct ruled_restore ruled = {.restore = r, .place = place,
-	    .quotas = restore_find_quotas(place)};
-	int code = restore_begin(r, place->mount) == 0 ? EXIT_OK : EXIT_FAILED;
-
-	gov_job_step("restoring files");
-	if (code == EXIT_OK)
-		code = tarfile_read(from, put_uninterrupted, &ruled, ret);
-	json_decref(ruled.quotas);
-	/* Exchanging a directory bypasses its own validators, so the contents go in first. */
-	if (code == EXIT_OK && interrupted == 0 && ruled.unvalidated)
-		code = restore_as_changeset(args, from, &(struct commit_options){.quiet = true});
-	if (code == EXIT_OK && interrupted == 0 && restore_publish(r) != 0)
-		code = EXIT_FAILED;
-	return code;
-}
-
-static int
-restore_backup(const struct gov_args *args, const struct gov_place *place, const char *from,
-    struct load_facts *ret)
-{
-	static const int signals[] = { SIGINT, SIGTERM, SIGHUP };
-	struct restore *r;
-	int code;
-
-	r = restore_new(slice_str(place->rel));
-	if (r == NULL)
-		return gov_fail("out of memory");
-	for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++) {
-		if (signal(signals[i], on_signal) == SIG_IGN)
-			signal(signals[i], SIG_IGN); /* nohup(1) */
-	}
-	gov_job_begin(place, "restore");
-	gov_job_step("reading the backup");
-	code = tarfile_read(from, restore_look, r, ret);
-	if (code == EXIT_OK && !is_done(args, place, from, ret))
-		code = extract_backup(args, r, place, from, ret);
-	if (*restore_why(r) != '\0')
-		gov_fail("%s", restore_why(r));
-	if (restore_clean(r) != 0)
-		code = gov_fail("%s", restore_why(r));
-	restore_free(r);
-	if (interrupted != 0) { /* as if it had never been held up */
-		signal(interrupted, SIG_DFL);
-		raise(interrupted);
-	}
-	return code;
-}
-
-/* What was made so far has to go first. */
-static void
-on_signal(int number)
-{
-	interrupted = number;
-}
-
-static int
-put_uninterrupted(void *ctx, const struct load_entry *e)
-{
-	return interrupted != 0 ? -1 : restore_put_keeping_rules(ctx, e);
 }

@@ -9,6 +9,8 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "base/duration.h"
+#include "base/limits.h"
 #include "gov/files.h"
 #include "gov/gov.h"
 
@@ -41,6 +43,22 @@ print_lifetime(const struct gov_args *args, const char *path, const char *value)
 	return EXIT_OK;
 }
 
+static bool
+is_valid_ttl(const char *ttl)
+{
+	uint64_t ns;
+
+	return duration_parse(slice_str(ttl), DURATION_S, &ns) &&
+	    ns / DURATION_MS >= LIMIT_TTL_MIN_MS && ns / DURATION_MS <= LIMIT_TTL_MAX_MS;
+}
+
+static int
+refuse_duration(const char *ttl)
+{
+	return gov_usage("%s: expected a duration from 100ms to 365d, for example 500ms, 10s, 5m, "
+	    "24h or 30d", ttl);
+}
+
 static int
 ttl_by_socket(const struct gov_args *args, struct gov_place *place /* takes */)
 {
@@ -51,7 +69,10 @@ ttl_by_socket(const struct gov_args *args, struct gov_place *place /* takes */)
 
 	if (code == EXIT_OK && args->argc == 2) {
 		snprintf(value, sizeof value, "ttl=%s", args->argv[1]);
-		code = set_attribute(place, path, "gov.lifetime", value);
+		if (is_valid_ttl(args->argv[1]))
+			code = set_attribute(place, path, "gov.lifetime", value);
+		else
+			code = refuse_duration(args->argv[1]);
 	}
 	if (code == EXIT_OK)
 		code = gov_fail_reply(path, facts = file_facts(place, place->rel, true));
@@ -87,8 +108,7 @@ ttl_run(const struct gov_args *args)
 		err = setxattr(path, "gov.lifetime", value, strlen(value), 0) ==
 		    0 ? 0 : -errno;
 		if (err == -EINVAL)
-			return gov_usage("%s: expected a duration from 100ms to 365d, for example "
-			    "500ms, 10s, 5m, 24h or 30d", ttl);
+			return refuse_duration(ttl);
 		if (err != 0)
 			return gov_fail_why(args, path, err);
 	}

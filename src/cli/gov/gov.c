@@ -16,6 +16,7 @@
 #include "gov/command_line.h"
 #include "gov/files.h"
 #include "govaccounts/govaccounts.h"
+#include "govcommon/tunnel.h"
 #include "govservices/govservices.h"
 
 #define COMMANDS(...) (const struct cmd *const[]){__VA_ARGS__, NULL}
@@ -85,6 +86,10 @@ resolve_state(struct gov_args *args)
 		return EXIT_FAILED;
 	snprintf(state, sizeof(state), "%s", place.control);
 	gov_place_fini(&place);
+	if (gov_is_tunnel(state)) {
+		gov_json_note_refusal(REFUSAL_socket_only);
+		return gov_fail("%s", refusal_info(REFUSAL_socket_only)->text);
+	}
 	args->state = dirname(state);
 	/* The service is recognized by its configured path, which may be a symlink. */
 	if (realpath(configured, real) != NULL && strcmp(real, args->state) == 0)

@@ -26,8 +26,8 @@ libcli_a_SOURCES += \
 	src/cli/gov/guard.h \
 	src/cli/gov/help.c \
 	src/cli/gov/operand.c \
-	src/cli/gov/remembered.c \
-	src/cli/gov/restore_rules.c src/cli/gov/restore_rules.h \
+	src/cli/gov/restore_backup.c src/cli/gov/restore_backup.h \
+	src/cli/gov/restore_large.c src/cli/gov/restore_stage.c \
 	src/cli/gov/tarfile.c \
 	src/cli/gov/tarfile.h \
 	src/cli/gov/watch.c \

@@ -19,11 +19,6 @@ int tarfile_read(const char *path, tarfile_each_fn *each, void *arg,
 void tarfile_progress(const char *what, uint64_t done, uint64_t total);
 void tarfile_progress_end(void); /* takes it away */
 
-/* remembered.c: does the tree's own history have what is in it, at and below place->rel, all of
- * it, under the revision of the backup?  Then it comes back as by gov restore --to: each file
- * stays the same one, and its log tells what has changed. */
-bool remembered(const struct gov_place *, const char *backup, const struct load_facts *);
-
 /* Prints what there is of a backup, as a line or as JSON. */
 void tarfile_tell(const struct gov_args *, const char *path, const struct load_facts *);
 

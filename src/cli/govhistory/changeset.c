@@ -1,14 +1,15 @@
 /*
- * changeset.c: stages files, and encodes how they differ from the base revision.
+ * changeset.c: stages files on top of the base revision.
  */
 #include "config.h"
 
 #include "govhistory/changeset.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
-#include <unistd.h>
 
+#include "base/json.h"
 #include "govhistory/submit.h"
 
 int
@@ -52,10 +53,40 @@ parent_path(const char *path, char ret[LIMIT_PATH])
 }
 
 struct staged_file *
+changeset_parent(const struct changeset *set, const struct staged_file *f)
+{
+	struct staged_file *parent;
+	char dir[LIMIT_PATH];
+
+	if (f == set->top)
+		return NULL;
+	parent_path(f->path, dir);
+	HASH_FIND_STR(set->files, dir, parent);
+	return parent;
+}
+
+/* Takes the facts. */
+static struct staged_file *
+add_file(struct changeset *set, const char *path, json_t *facts)
+{
+	struct staged_file *f = calloc(1, sizeof(*f) + strlen(path) + 1);
+
+	if (f == NULL)
+		exit(gov_fail("out of memory"));
+	(void)slice_copy(f->path, slice_str(path));
+	f->facts = facts;
+	f->old = f->now = snapshot_meta(facts);
+	buf_init(&f->content, SIZE_MAX);
+	buf_init(&f->attributes, SIZE_MAX);
+	HASH_ADD_STR(set->files, path, f);
+	return f;
+}
+
+struct staged_file *
 changeset_find(struct changeset *set, const char *path)
 {
 	struct staged_file *f, *parent;
-	struct file_meta old = {0};
+	json_t *facts = NULL;
 	char dir[LIMIT_PATH];
 	int err = 0;
 
@@ -65,19 +96,11 @@ changeset_find(struct changeset *set, const char *path)
 	parent_path(path, dir);
 	HASH_FIND_STR(set->files, dir, parent);
 	if (parent == NULL || S_ISDIR(parent->old.mode))
-		err = snapshot_stat(&set->base, path, &old);
-	if (err != 0 && err != -ENOENT && err != -ENOTDIR && err != -ELOOP) {
-		(void)changeset_fail(path, strerror(-err));
-		return NULL;
-	}
-	f = calloc(1, sizeof(*f) + strlen(path) + 1);
-	if (f == NULL)
-		exit(gov_fail("out of memory"));
-	(void)slice_copy(f->path, slice_str(path));
-	f->old = f->now = old;
-	buf_init(&f->content, SIZE_MAX);
-	HASH_ADD_STR(set->files, path, f);
-	return f;
+		err = snapshot_facts(&set->base, path, &facts);
+	if (err == 0 || err == -ENOENT || err == -ENOTDIR || err == -ELOOP)
+		return add_file(set, path, facts);
+	(void)changeset_fail(path, strerror(-err));
+	return NULL;
 }
 
 int
@@ -106,9 +129,10 @@ check_target(struct changeset *set)
 	parent_path(set->top->path, dir);
 	if (set->top->old.mode == 0 &&
 	    (snapshot_stat(&set->base, dir, &parent) != 0 || !S_ISDIR(parent.mode)))
-		return gov_fail("%s: the parent directory does not exist, or holds ephemeral or "
-		    "TTL files; write those with 'gov put'", set->target);
-	if (!S_ISLNK(set->top->old.mode))
+		return gov_fail("%s: the parent directory does not exist%s", set->target,
+		    set->base.is_live ? "; create or restore it first" :
+		    ", or holds ephemeral or TTL files; write those with 'gov put'");
+	if (!S_ISLNK(set->top->old.mode) || set->unbounded)
 		return EXIT_OK;
 	buf_init(&link, LIMIT_PATH);
 	code = changeset_read(set, set->top, &link);
@@ -119,20 +143,40 @@ check_target(struct changeset *set)
 	return code;
 }
 
+/* In a user namespace, geteuid() is not the user that owns our files in the tree. */
+static int
+identify_caller(struct changeset *set)
+{
+	json_t *reply = gov_call(&set->place, json_pack("{s:s}", "request", "whoami"));
+	int code = gov_fail_reply(set->target, reply);
+
+	set->uid = (uint32_t)gov_int(reply, "uid");
+	set->gid = (uint32_t)gov_int(reply, "gid");
+	json_decref(reply);
+	return code;
+}
+
 int
-changeset_begin(struct changeset *set, const struct gov_args *args, const char *target)
+changeset_open(struct changeset *set)
 {
 	int err;
 
-	*set = (struct changeset){.args = args, .target = target, .base.place = &set->place};
-	if (!gov_find(args, target, &set->place))
+	assert(set->files == NULL && set->place.rel != NULL);
+	set->base.place = &set->place;
+	if (identify_caller(set) != EXIT_OK)
 		return EXIT_FAILED;
-	submit_prepare(&set->place);
 	err = gov_sync(&set->place, &set->base.rev);
 	if (err != 0)
-		return gov_fail_barrier(target, err);
+		return gov_fail_barrier(set->target, err);
 	set->top = changeset_find(set, set->place.rel);
 	return set->top != NULL ? check_target(set) : EXIT_FAILED;
+}
+
+int
+changeset_begin(struct changeset *set, const struct gov_args *args, const char *target)
+{
+	*set = (struct changeset){.args = args, .target = target};
+	return gov_find(args, target, &set->place) ? changeset_open(set) : EXIT_FAILED;
 }
 
 void
@@ -143,7 +187,9 @@ changeset_fini(struct changeset *set)
 	HASH_CLEAR(hh, set->files);
 	for (; f != NULL; f = next) {
 		next = f->hh.next;
+		json_decref(f->facts);
 		buf_fini(&f->content);
+		buf_fini(&f->attributes);
 		free(f);
 	}
 	gov_place_fini(&set->place);
@@ -169,12 +215,53 @@ changeset_rewrite(struct changeset *set, struct staged_file *f, struct slice con
 		exit(gov_fail("out of memory"));
 }
 
+/* A symbolic link cannot be changed in place. */
+bool
+changeset_keeps_node(const struct staged_file *f)
+{
+	return same_type(f->old.mode, f->now.mode) && !f->replaced &&
+	    !(S_ISLNK(f->old.mode) && f->rewritten);
+}
+
+void
+changeset_set_attribute(struct staged_file *f, const char *name, const struct slice *value)
+{
+	struct apply_item item = {APPLY_UNXATTR, .path = slice_str(f->path),
+	    .name = slice_str(name)};
+	const json_t *old = NULL;
+	json_t *wanted = NULL;
+
+	assert(f->wanted);
+	if (changeset_keeps_node(f) && strcmp(name, "gov.lifetime") == 0)
+		old = json_object_get(f->facts, "lifetime");
+	else if (changeset_keeps_node(f))
+		old = json_object_get(json_object_get(f->facts, "attributes"), name);
+	if (value != NULL) {
+		item.what = APPLY_XATTR;
+		item.content = *value;
+		wanted = items_attribute_value(*value);
+	}
+	if (old != wanted && !json_equal(old, wanted))
+		apply_add(&f->attributes, &item);
+	json_decref(wanted);
+	if (buf_error(&f->attributes) != 0)
+		exit(gov_fail("out of memory"));
+}
+
+bool
+changeset_is_full(const struct changeset *set)
+{
+	return set->n_staged > LIMIT_BATCHED || set->bytes > LIMIT_FILE_MAX;
+}
+
 static bool
 is_as_in_base(const struct changeset *set, const struct staged_file *f, struct slice content)
 {
 	struct buf old;
-	bool same = !f->rewritten && same_type(f->old.mode, f->now.mode);
+	bool same = !f->rewritten && changeset_keeps_node(f);
 
+	if (S_ISREG(f->old.mode) && (size_t)gov_int(f->facts, "size") != content.len)
+		return false;
 	buf_init(&old, content.len);
 	same = same && (S_ISDIR(f->old.mode) ||
 	    (snapshot_read(&set->base, f->path, &old) == 0 && slice_eq(buf_slice(&old), content)));
@@ -195,18 +282,42 @@ changeset_amend(struct changeset *set, struct staged_file *f, struct slice conte
 	return f->rewritten;
 }
 
-static void
-stage_meta(struct staged_file *f, const struct file_meta *source, enum stage_policy policy)
+/* As with cp(1), a new file is never more open than its source.  A source may have no mode. */
+static uint32_t
+new_file_mode(uint32_t source)
 {
-	uint32_t type = source->mode & S_IFMT;
+	uint32_t type = source & S_IFMT, mode = submit_default_mode(type);
 
-	if (!same_type(f->now.mode, type))
-		f->now = same_type(f->old.mode, type) ? f->old :
-		    (struct file_meta){.mode = type | submit_default_mode(type)};
-	if (policy == STAGE_SYNC && S_ISREG(type) && ((f->now.mode ^ source->mode) & S_IXUSR))
-		f->now.mode = source->mode & S_IXUSR ? f->now.mode | (f->now.mode & 0444) >> 2 :
-		    f->now.mode & ~0111U;
-	if (policy == STAGE_EXACT && geteuid() == 0)
+	if (S_ISLNK(type))
+		return type | 0777;
+	if ((source & 0777) != 0)
+		mode &= source | 0700;
+	return type | mode;
+}
+
+void
+changeset_set_executable(struct staged_file *f, bool executable)
+{
+	if (!S_ISREG(f->now.mode) || executable == ((f->now.mode & S_IXUSR) != 0))
+		return;
+	if (executable)
+		f->now.mode |= (f->now.mode & 0444) >> 2;
+	else
+		f->now.mode &= ~0111U;
+}
+
+static void
+stage_meta(const struct changeset *set, struct staged_file *f, const struct file_meta *source,
+    enum stage_policy policy)
+{
+	if (!same_type(f->now.mode, source->mode) && same_type(f->old.mode, source->mode))
+		f->now = f->old;
+	else if (!same_type(f->now.mode, source->mode))
+		f->now = (struct file_meta){new_file_mode(source->mode), set->uid, set->gid};
+	f->restored = policy == STAGE_RESTORE;
+	if (policy == STAGE_SYNC)
+		changeset_set_executable(f, (source->mode & S_IXUSR) != 0);
+	else if (policy == STAGE_RESTORE || (policy == STAGE_EXACT && set->uid == 0))
 		f->now = *source;
 	else if (policy == STAGE_EXACT)
 		f->now.mode = source->mode;
@@ -233,11 +344,12 @@ stage_one(struct changeset *set, const char *path, const struct file_meta *sourc
 		    "the source is a directory, but the target is a symbolic link" :
 		    "the source is a directory, but the target is a file");
 	f->wanted = true;
-	stage_meta(f, source, policy);
+	stage_meta(set, f, source, policy);
 	if (!is_as_in_base(set, f, content))
 		changeset_rewrite(set, f, content);
-	return set->n_staged > LIMIT_BATCHED || set->bytes > LIMIT_FILE_MAX ?
-	    changeset_too_large(set->target) : EXIT_OK;
+	if (changeset_is_full(set) && !set->unbounded)
+		return changeset_too_large(set->target);
+	return EXIT_OK;
 }
 
 int
@@ -249,7 +361,7 @@ changeset_stage(struct changeset *set, const char *path, const struct file_meta 
 
 	gov_job_count(HASH_COUNT(set->files), 0);
 	for (const char *slash = path + strlen(set->top->path);
-	    code == EXIT_OK && (slash = strchr(slash, '/')) != NULL; slash++) {
+	    code == EXIT_OK && policy != STAGE_RESTORE && (slash = strchr(slash, '/')) != NULL; slash++) {
 		snprintf(dir, sizeof(dir), "%.*s", (int)(slash - path), path);
 		code = stage_one(set, dir, &(const struct file_meta){.mode = S_IFDIR}, SLICE_EMPTY,
 		    policy == STAGE_CONTENT ? policy : STAGE_SYNC);
@@ -268,23 +380,30 @@ compare_staged(const struct staged_file *a, const struct staged_file *b)
 static int
 load_entries(struct changeset *set, const char *dir)
 {
-	char path[LIMIT_PATH];
-	struct buf names;
-	int err, code = EXIT_OK;
+	json_t *entries = json_array(), *entry;
+	int err = snapshot_list(&set->base, dir, entries);
+	int code = err == 0 ? EXIT_OK : changeset_fail(dir, strerror(-err));
+	size_t i;
 
-	buf_init(&names, SIZE_MAX);
-	err = snapshot_list(&set->base, dir, &names);
-	if (err != 0)
-		code = changeset_fail(dir, strerror(-err));
-	for (size_t at = 0; code == EXIT_OK && at < names.len;) {
-		const char *name = (const char *)names.ptr + at;
+	json_array_foreach(entries, i, entry) {
+		char *path = gov_json_path(entry, "path");
+		struct staged_file *f;
 
-		if (changeset_join(dir, name, path) != EXIT_OK || changeset_find(set, path) == NULL)
-			code = EXIT_FAILED;
-		at += strlen(name) + 1;
+		HASH_FIND_STR(set->files, path, f);
+		if (f == NULL && json_object_get(entry, "mode") != NULL)
+			(void)add_file(set, path, json_incref(entry));
+		else if (f == NULL && code == EXIT_OK)
+			code = changeset_fail(path, "the file is not in the retained history");
+		free(path);
 	}
-	buf_fini(&names);
+	json_decref(entries);
 	return code;
+}
+
+void
+changeset_sort(struct changeset *set)
+{
+	HASH_SORT(set->files, compare_staged);
 }
 
 int
@@ -296,12 +415,12 @@ changeset_load(struct changeset *set)
 		    load_entries(set, f->path) != EXIT_OK)
 			return EXIT_FAILED;
 	}
-	HASH_SORT(set->files, compare_staged);
+	changeset_sort(set);
 	return EXIT_OK;
 }
 
-static struct staged_file *
-last_staged(const struct changeset *set)
+struct staged_file *
+changeset_last(const struct changeset *set)
 {
 	struct staged_file *f = set->top;
 
@@ -325,17 +444,14 @@ changeset_is_git(const struct changeset *set, const char *path)
 int
 changeset_prune(struct changeset *set, enum stage_policy policy)
 {
-	struct staged_file *parent;
-	char dir[LIMIT_PATH];
-
 	if (changeset_load(set) != EXIT_OK)
 		return EXIT_FAILED;
-	for (struct staged_file *f = last_staged(set); f != NULL; f = f->hh.prev) {
+	for (struct staged_file *f = changeset_last(set); f != NULL; f = f->hh.prev) {
+		struct staged_file *parent = changeset_parent(set, f);
+
 		if (!f->wanted && policy == STAGE_SYNC)
 			f->wanted = changeset_is_git(set, f->path) ||
-			    (!S_ISDIR(f->old.mode) && snapshot_is_ephemeral(&set->base, f->path));
-		parent_path(f->path, dir);
-		HASH_FIND_STR(set->files, dir, parent);
+			    (!S_ISDIR(f->old.mode) && json_object_get(f->facts, "lifetime") != NULL);
 		if (!f->wanted)
 			f->now.mode = 0;
 		else if (parent != NULL && !S_ISDIR(parent->now.mode))
@@ -345,56 +461,4 @@ changeset_prune(struct changeset *set, enum stage_policy policy)
 			parent->wanted = true;
 	}
 	return EXIT_OK;
-}
-
-/* ---- encoding ---- */
-
-/* Does the old node remain?  A symbolic link cannot be changed in place. */
-static bool
-keeps_node(const struct staged_file *f)
-{
-	return same_type(f->old.mode, f->now.mode) && !(S_ISLNK(f->old.mode) && f->rewritten);
-}
-
-static uint32_t
-changed_attributes(const struct staged_file *f)
-{
-	const struct file_meta old = keeps_node(f) ? f->old :
-	    (struct file_meta){.mode = f->now.mode};
-	bool chown = geteuid() == 0 && (old.uid != f->now.uid || old.gid != f->now.gid);
-
-	return (chown ? SETATTR_UID | SETATTR_GID : 0) |
-	    (old.mode != f->now.mode && !S_ISLNK(old.mode) ? SETATTR_MODE : 0);
-}
-
-static void
-encode_staged(const struct staged_file *f, enum apply_what what, struct buf *ret)
-{
-	apply_add(ret, &(const struct apply_item){.what = what, .path = slice_str(f->path),
-	    .flags = what == APPLY_ATTR ? changed_attributes(f) : 0, .mode = f->now.mode & 07777,
-	    .uid = f->now.uid, .gid = f->now.gid, .content =
-		what == APPLY_FILE || what == APPLY_LINK ? buf_slice(&f->content) : SLICE_EMPTY});
-}
-
-/* Modes change last, because a new mode may forbid the other changes. */
-int
-changeset_encode(struct changeset *set, struct buf *ret)
-{
-	const struct staged_file *f;
-
-	HASH_SORT(set->files, compare_staged);
-	for (f = last_staged(set); f != NULL; f = f->hh.prev) {
-		if (f->old.mode != 0 && !keeps_node(f))
-			encode_staged(f, APPLY_REMOVE, ret);
-	}
-	for (f = set->files; f != NULL; f = f->hh.next) {
-		if (f->now.mode != 0 && f->rewritten)
-			encode_staged(f, S_ISDIR(f->now.mode) ? APPLY_DIR :
-			    S_ISLNK(f->now.mode) ? APPLY_LINK : APPLY_FILE, ret);
-	}
-	for (f = last_staged(set); f != NULL; f = f->hh.prev) {
-		if (f->now.mode != 0 && changed_attributes(f) != 0)
-			encode_staged(f, APPLY_ATTR, ret);
-	}
-	return buf_error(ret) == 0 ? EXIT_OK : changeset_too_large(set->target);
 }

@@ -14,9 +14,16 @@
 
 struct staged_file {
 	struct file_meta old, now;
+	json_t *facts;	    /* of the base, as snapshot_facts() returns them; NULL: absent */
 	struct buf content; /* the new content or link target, if `rewritten' */
+	struct buf attributes;		  /* APPLY_XATTR and APPLY_UNXATTR items */
+	const struct staged_file *linked; /* the path becomes a hard link to that file */
+	uint64_t mtime_ns;		  /* if `has_mtime' */
+	bool has_mtime;
 	bool rewritten;
-	bool wanted; /* a source has it, so changeset_prune() keeps it */
+	bool replaced; /* it becomes a new node, although the old one has the same type */
+	bool wanted;   /* a source has it, so changeset_prune() keeps it */
+	bool restored; /* by STAGE_RESTORE: it inherits no group or ACL from its directory */
 	UT_hash_handle hh;
 	char path[];
 };
@@ -29,6 +36,8 @@ struct changeset {
 	struct staged_file *files, *top; /* every path looked at so far; the target */
 	unsigned n_staged;		 /* new or rewritten files */
 	uint64_t bytes;			 /* of their content */
+	uint32_t uid, gid;		 /* the caller, as govfsd sees it */
+	bool unbounded;			 /* it may exceed one commit; see changeset_is_full() */
 	bool merged;			 /* another writer's changes were merged in */
 };
 
@@ -37,10 +46,12 @@ enum stage_policy {
 	STAGE_CONTENT, /* content only; a directory never replaces a file, or the reverse */
 	STAGE_SYNC,    /* also the type and the executable bits */
 	STAGE_EXACT,   /* the type and the mode, and for root the owner */
+	STAGE_RESTORE, /* the type, the mode and the owner */
 };
 
 /* changeset.c.  The set needs changeset_fini() after a failure too, and must not be moved. */
 int changeset_begin(struct changeset *, const struct gov_args *, const char *target);
+int changeset_open(struct changeset *); /* the same, if args, target and place are set */
 void changeset_fini(struct changeset *);
 /* Prints "OBJECT: nothing was changed: CAUSE". */
 int changeset_fail(const char *object, const char *cause);
@@ -49,13 +60,20 @@ int changeset_too_large(const char *object);
 int changeset_join(const char *dir, const char *name, char ret[LIMIT_PATH]);
 struct staged_file *changeset_find(struct changeset *, const char *path);
 int changeset_read(const struct changeset *, const struct staged_file *, struct buf *ret);
-/* Creates missing parents too. */
+/* Creates missing parents too, except for STAGE_RESTORE. */
 int changeset_stage(struct changeset *, const char *path, const struct file_meta *,
     struct slice content, enum stage_policy);
 /* Replaces the content of a regular file that was staged before. */
 void changeset_rewrite(struct changeset *, struct staged_file *, struct slice content);
 /* Likewise, but drops the file from the change, and returns false, if the base has this content. */
 bool changeset_amend(struct changeset *, struct staged_file *, struct slice content);
+/* Adds execute permission for those who may read, or removes it from everybody. */
+void changeset_set_executable(struct staged_file *, bool);
+/* Sets an extended attribute unless the file has that value; a NULL value removes it. */
+void changeset_set_attribute(struct staged_file *, const char *name, const struct slice *value);
+/* Does the old node remain, with its attributes? */
+bool changeset_keeps_node(const struct staged_file *);
+bool changeset_is_full(const struct changeset *); /* too much content for one commit */
 /* Looks up everything below the target, and sorts the files so that parents come first.  If the
  * target is the root, this and the next function cover only the staged top-level entries. */
 int changeset_load(struct changeset *);
@@ -63,6 +81,12 @@ int changeset_load(struct changeset *);
 int changeset_prune(struct changeset *, enum stage_policy);
 /* Is the path in a .git below the target? */
 bool changeset_is_git(const struct changeset *, const char *path);
+/* The staged file of the parent directory; NULL for the target. */
+struct staged_file *changeset_parent(const struct changeset *, const struct staged_file *);
+void changeset_sort(struct changeset *); /* parents first */
+struct staged_file *changeset_last(const struct changeset *);
+
+/* changeset_encode.c: appends the apply items that turn the base into the staged files. */
 int changeset_encode(struct changeset *, struct buf *ret);
 
 /* changeset_local.c: stages the entry `name' of a local directory as the target. */

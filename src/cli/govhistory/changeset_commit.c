@@ -8,6 +8,7 @@
 
 #include "base/json.h"
 #include "base/when.h"
+#include "govcommon/result.h"
 #include "govhistory/changeset.h"
 #include "govhistory/govhistory.h"
 #include "govhistory/submit.h"
@@ -51,28 +52,28 @@ int
 commit_report(const struct gov_args *args, const char *target,
     const struct commit_options *options, const json_t *reply)
 {
-	enum refusal refusal = gov_refusal(reply);
+	const struct gov_result result = gov_result_of(reply);
 	long long proposal = gov_int(reply, "proposal");
 
-	if (reply == NULL || refusal == REFUSAL_outcome_unknown)
+	if (reply == NULL || result.refusal == REFUSAL_outcome_unknown ||
+	    result.refusal == REFUSAL_incomplete)
 		return gov_fail_reply(target, reply);
-	if (refusal != REFUSAL_NONE) {
-		gov_json_note_refusal(refusal);
+	if (result.refusal != REFUSAL_NONE) {
+		gov_json_note_refusal(result.refusal);
 		(void)changeset_fail(*gov_str(reply, "path") != '\0' ? gov_str(reply, "path") :
-		    target, gov_str(reply, "text"));
-		return refusal_info(refusal)->exit_status;
+		    target, result.text);
+		return result.exit_status;
 	}
 	if (proposal != 0) {
 		if (args->json)
 			gov_print_json(json_pack("{s:I}", "proposal", proposal));
 		gov_note("%s: not changed yet: proposal %lld needs approval; ask a reviewer to "
 		    "run: gov approve %lld", target, proposal, proposal);
-		return EXIT_PROPOSED;
 	}
 	if (options->rollback_s != 0 && !options->temporary && gov_int(reply, "rev") != 0)
 		gov_note("the change will be rolled back in %" PRIu32 " s unless you run: gov "
 		    "confirm --rev %lld", options->rollback_s, gov_int(reply, "rev"));
-	return EXIT_OK;
+	return result.exit_status;
 }
 
 static int
@@ -136,8 +137,7 @@ preview_changes(const struct changeset *set, const struct commit_options *option
 	else if (gov_int(reply, "needs") != 0)
 		gov_note("%s: the change would need approval", set->target);
 	else if (json_is_false(json_object_get(reply, "validated")))
-		gov_note("%s: validators were not run; that needs the control socket and feature "
-		    "level 9", set->target);
+		gov_note("%s: validators were not run; that needs feature level 9", set->target);
 	json_decref(reply);
 	return code;
 }
@@ -173,7 +173,7 @@ static int
 resolve_conflict(struct changeset *set, const struct commit_options *options, struct slice items,
     uint64_t *rev)
 {
-	const struct tree_snapshot from = {&set->place, *rev};
+	const struct tree_snapshot from = {&set->place, .rev = *rev};
 	int code, err = gov_sync(&set->place, rev);
 	struct buf merged;
 
@@ -217,7 +217,8 @@ send_changes(const struct changeset *set, const struct commit_options *options,
 	if (items.len == 0)
 		return json_pack("{s:b, s:i}", "ok", true, "rev", 0);
 	request = commit_request("apply", options);
-	json_set_number(request, "base", base);
+	if (!set->base.is_live) /* a restore overwrites what others write meanwhile */
+		json_set_number(request, "base", base);
 	if (options->before_send != NULL)
 		options->before_send();
 	return submit_items(&set->place, request, items);

@@ -115,9 +115,9 @@ create_local(const char *path, uint32_t mode, struct buf *content)
 }
 
 static int
-set_local_meta(const char *path, const struct file_meta *meta)
+set_local_meta(const struct changeset *set, const char *path, const struct file_meta *meta)
 {
-	if (geteuid() == 0 && lchown(path, meta->uid, meta->gid) != 0)
+	if (set->uid == 0 && lchown(path, meta->uid, meta->gid) != 0)
 		return -errno;
 	return S_ISLNK(meta->mode) || chmod(path, meta->mode & 07777) == 0 ? 0 : -errno;
 }
@@ -133,7 +133,7 @@ export_staged(struct changeset *set, const struct staged_file *f, const char *to
 		return code;
 	buf_init(&content, SIZE_MAX);
 	if (meta)
-		err = set_local_meta(path, &f->now);
+		err = set_local_meta(set, path, &f->now);
 	else if ((code = changeset_read(set, f, &content)) == EXIT_OK)
 		err = create_local(path, f->now.mode, &content);
 	buf_fini(&content);

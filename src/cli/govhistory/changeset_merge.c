@@ -18,7 +18,7 @@ static void
 read_file_version(const struct gov_place *place, uint64_t rev, const char *path,
     struct file_version *ret)
 {
-	const struct tree_snapshot snapshot = {place, rev};
+	const struct tree_snapshot snapshot = {place, .rev = rev};
 	int err;
 
 	ret->mode = 0;
@@ -83,7 +83,7 @@ items_rebase(struct slice items, const struct tree_snapshot *from, uint64_t to, 
 		if (item.what == APPLY_UNCHANGED) /* the precondition would be lost */
 			return gov_complain(EXIT_CONFLICT,
 			    "a change with preconditions cannot be merged");
-		if (item.what == APPLY_ATTR || item.what == APPLY_DIR)
+		if (item.what == APPLY_ATTR || item.what == APPLY_DIR || item.what == APPLY_MTIME)
 			apply_add(ret, &item);
 		else if (!rebase_item(item, from, to, merge, ret))
 			code = EXIT_CONFLICT;

@@ -4,6 +4,7 @@
 #include "config.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 #include "changes/patchfile.h"
 #include "govhistory/changeset.h"
@@ -125,16 +126,17 @@ static bool
 is_emptied(struct changeset *set, const struct staged_file *dir)
 {
 	const struct staged_file *f;
-	char path[LIMIT_PATH];
-	struct buf names;
-	bool empty;
+	json_t *entries = json_array();
+	bool empty = !dir->wanted && snapshot_list(&set->base, dir->path, entries) == 0;
 
-	buf_init(&names, SIZE_MAX);
-	empty = !dir->wanted && snapshot_list(&set->base, dir->path, &names) == 0;
-	for (size_t at = 0; empty && at < names.len; at += strlen((char *)names.ptr + at) + 1)
-		empty = changeset_join(dir->path, (char *)names.ptr + at, path) == EXIT_OK &&
-		    (f = changeset_find(set, path)) != NULL && f->now.mode == 0;
-	buf_fini(&names);
+	for (size_t i = 0; empty && i < json_array_size(entries); i++) {
+		char *path = gov_json_path(json_array_get(entries, i), "path");
+
+		f = changeset_find(set, path);
+		empty = f != NULL && f->now.mode == 0;
+		free(path);
+	}
+	json_decref(entries);
 	return empty;
 }
 

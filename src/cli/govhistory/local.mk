@@ -1,6 +1,7 @@
 libcli_a_SOURCES += \
 	src/cli/govhistory/changeset.c src/cli/govhistory/changeset.h \
 	src/cli/govhistory/changeset_commit.c \
+	src/cli/govhistory/changeset_encode.c \
 	src/cli/govhistory/changeset_local.c \
 	src/cli/govhistory/changeset_merge.c \
 	src/cli/govhistory/changeset_patch.c \
@@ -30,5 +31,4 @@ libcli_a_SOURCES += \
 	src/cli/govhistory/restore.c src/cli/govhistory/restore.h \
 	src/cli/govhistory/restore_rollout.c \
 	src/cli/govhistory/snapshot.c src/cli/govhistory/snapshot.h \
-	src/cli/govhistory/submit.c src/cli/govhistory/submit.h \
-	src/cli/govhistory/submit_mount.c
+	src/cli/govhistory/submit.c src/cli/govhistory/submit.h

@@ -39,19 +39,6 @@ proposal_read(struct proposal *p)
 	return EXIT_OK;
 }
 
-/* With --state, an older govfsd still needs its mount for reviews. */
-static void
-find_optional_mount(struct gov_place *place)
-{
-	json_t *status = place->mount != NULL ? NULL :
-	    gov_try(place, json_pack("{s:s}", "request", "status"));
-	uint64_t rev;
-
-	if (gov_file_rev(gov_str(status, "mountpoint"), &rev) == 0)
-		place->mount = strdup(gov_str(status, "mountpoint"));
-	json_decref(status);
-}
-
 int
 proposal_open(const struct gov_args *args, const char *id, struct proposal *ret)
 {
@@ -63,8 +50,6 @@ proposal_open(const struct gov_args *args, const char *id, struct proposal *ret)
 		return gov_usage("%s: not a proposal number", id);
 	if (!gov_find_in_tree(args, "", &ret->place))
 		return EXIT_FAILED;
-	find_optional_mount(&ret->place);
-	submit_prepare(&ret->place);
 	(void)gov_sync(&ret->place, &shown);
 	code = id != NULL ? proposal_read(ret) : EXIT_OK;
 	if (code != EXIT_OK)
@@ -140,7 +125,7 @@ fail_without_items(const struct proposal *p)
 static int
 print_changes(const struct proposal *p)
 {
-	struct tree_snapshot base = {&p->place, (uint64_t)gov_int(p->facts, "base")};
+	struct tree_snapshot base = {&p->place, .rev = (uint64_t)gov_int(p->facts, "base")};
 	const struct items_origin origin = snapshot_origin(&base);
 	const json_t *rollout = json_object_get(p->options, "rollout");
 	long long confirm_s = gov_int(p->options, "confirm_s");
@@ -181,7 +166,7 @@ replace_proposal(const struct gov_args *args, const struct proposal *p, struct s
 int
 proposal_merge(const struct gov_args *args, const struct proposal *p)
 {
-	const struct tree_snapshot base = {&p->place, (uint64_t)gov_int(p->facts, "base")};
+	const struct tree_snapshot base = {&p->place, .rev = (uint64_t)gov_int(p->facts, "base")};
 	struct buf merged;
 	uint64_t now;
 	int code = gov_say_unless(args, gov_str(p->facts, "message"));

@@ -13,7 +13,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/ioctl.h"
 #include "base/json.h"
 #include "command/command.h"
 #include "govhistory/changeset.h"
@@ -21,7 +20,7 @@
 #include "govhistory/govhistory.h"
 #include "govhistory/submit.h"
 
-enum { TRIES = 3, PATHS_BYTES = sizeof(((struct govfs_restore *)NULL)->paths) };
+enum { TRIES = 3, PATHS_BYTES = 1 << 20 };
 
 /* All of one tree: the first path says which. */
 struct paths {
@@ -41,7 +40,6 @@ restore_find(const struct gov_args *args, const char *path, struct gov_place *re
 {
 	if (!gov_find(args, path, ret) || ret->rel == NULL)
 		return EXIT_FAILED;
-	submit_prepare(ret);
 	if (*ret->rel != '\0')
 		return EXIT_OK;
 	gov_place_fini(ret);
@@ -169,8 +167,9 @@ explain_refusal(const struct gov_args *args, const struct paths *p)
 	if (p->refusal == REFUSAL_too_many_changes && !p->how->parts)
 		return gov_fail("%s: %s, or use 'gov restore --parts' to restore in several "
 		    "revisions", what, gov_str(p->reply, "text"));
-	return gov_fail_reply(p->refusal == REFUSAL_outcome_unknown ? args->argv[0] : what,
-	    p->reply);
+	if (p->refusal == REFUSAL_outcome_unknown || p->refusal == REFUSAL_incomplete)
+		what = args->argv[0];
+	return gov_fail_reply(what, p->reply);
 }
 
 static void
@@ -233,7 +232,7 @@ submit_paths(struct paths *p, const struct buf *all, json_t *request)
 	json_decref(p->reply);
 	p->reply = submit_restore(&p->place, request, buf_slice(all));
 	p->refusal = gov_refusal(p->reply);
-	if (p->refusal == REFUSAL_NONE && gov_int(p->reply, "rev") != 0) {
+	if (gov_int(p->reply, "rev") != 0) {
 		p->rev = (uint64_t)gov_int(p->reply, "rev");
 		p->n_revs++;
 	}
@@ -327,32 +326,9 @@ submit_all(struct paths *p, uint64_t if_rev)
 {
 	json_t *request = commit_request(p->how->absent ? "undelete" : "restore", &p->how->commit);
 
-	if (p->how->tries)
-		json_object_del(request, "propose");
 	if (if_rev != 0)
 		json_set_number(request, "if_rev", if_rev);
 	submit_paths(p, &p->all, request);
-}
-
-/* The ioctls cannot propose a restore, so a copy of the old version is proposed instead. */
-static int
-propose_copy(const struct gov_args *args, const struct paths *p)
-{
-	const struct commit_options options = {.extra = json_pack("{s:s}", "request", "propose")};
-	char path[2 * LIMIT_PATH], then[2 * LIMIT_PATH];
-	struct changeset set;
-	int code;
-
-	snprintf(path, sizeof(path), "%s/%s", p->place.mount, p->rels[0]);
-	snprintf(then, sizeof(then), "%s/.gov/rev/%" PRIu64, p->place.mount, p->revs[0]);
-	code = changeset_begin(&set, args, path);
-	if (code == EXIT_OK)
-		code = changeset_replace(&set, then, p->rels[0]);
-	if (code == EXIT_OK)
-		code = changeset_commit(&set, &options);
-	changeset_fini(&set);
-	json_decref(options.extra);
-	return code;
 }
 
 static int
@@ -373,11 +349,6 @@ restore_operands(const struct gov_args *args, struct paths *p)
 				return EXIT_FAILED;
 		}
 	}
-	if (p->how->tries)
-		return p->refusal == REFUSAL_NONE ? EXIT_OK : EXIT_FAILED;
-	if (p->refusal == REFUSAL_permission_denied && submit_uses_mount(&p->place) &&
-	    args->argc == 1 && p->n_revs == 0 && !submit_breaks_glass())
-		return propose_copy(args, p);
 	if (p->refusal != REFUSAL_NONE)
 		return explain_refusal(args, p);
 	code = commit_report(args, args->argv[0], &p->how->commit, p->reply);

@@ -15,7 +15,6 @@ struct restore_how {
 	bool absent;	/* only where nothing has the names any more */
 	bool dry_run;	/* show what would change */
 	bool parts;	/* what is too much for one revision, in several */
-	bool tries;	/* there is another way: says nothing of what comes of it */
 	struct commit_options commit; /* only the timed rollback */
 };
 

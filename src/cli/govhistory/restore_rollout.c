@@ -44,7 +44,7 @@ restore_mode_at(const struct gov_place *place, const char *rel, uint64_t rev)
 {
 	struct file_meta meta = {0};
 
-	(void)snapshot_stat(&(const struct tree_snapshot){place, rev}, rel, &meta);
+	(void)snapshot_stat(&(const struct tree_snapshot){place, .rev = rev}, rel, &meta);
 	return meta.mode;
 }
 

@@ -5,96 +5,101 @@
 
 #include "govhistory/snapshot.h"
 
-#include <sys/xattr.h>
-
-#include <dirent.h>
+#include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
 #include <stdlib.h>
-#include <unistd.h>
 
-#include "base/beneath.h"
 #include "base/json.h"
+#include "govcommon/connection.h"
+#include "govcommon/delegate.h"
 
-static int
-open_in_revision(const struct tree_snapshot *s, const char *path, int flags)
+/* A change set makes a request or two for each file, so they share one connection. */
+static json_t *
+call_daemon(const char *control, json_t *request)
 {
-	char top[2 * LIMIT_PATH];
-	int root, fd;
+	static struct gov_connection connection;
+	json_t *reply = NULL;
+	int err;
 
-	snprintf(top, sizeof(top), "%s/.gov/rev/%" PRIu64, s->place->mount, s->rev);
-	root = open(top, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	if (root < 0)
-		return errno == ENOENT ? -ENODATA : -errno;
-	fd = beneath_open(root, *path != '\0' ? path : ".", flags);
-	close(root);
-	return fd;
+	if (connection.control == NULL)
+		gov_connection_init(&connection, strdup(control));
+	assert(strcmp(connection.control, control) == 0); /* one command, one daemon */
+	err = gov_delegate_request(request);
+	if (err == 0)
+		err = gov_connection_call(&connection, request, &reply);
+	json_decref(request);
+	if (err != 0)
+		exit(gov_fail_daemon(control, err));
+	return reply;
 }
 
-/* Takes the request.  The caller frees *ret, after a failure too. */
+/* Takes the request.  Sets *ret only on success. */
 static int
 ask_in_revision(const struct tree_snapshot *s, const char *path, json_t *request, json_t **ret)
 {
+	json_t *reply;
 	char *resolved;
 	int err;
 
 	gov_json_set_path(request, path);
-	json_set_number(request, "at", s->rev);
+	if (s->is_live)
+		json_object_set_new(request, "committed", json_true());
+	else
+		json_set_number(request, "at", s->rev);
 	json_object_set_new(request, "follow", json_false());
-	*ret = gov_call(s->place, request);
-	err = refusal_info(gov_refusal(*ret))->err;
-	resolved = gov_json_path(*ret, "path");
+	reply = call_daemon(s->place->control, request);
+	err = refusal_info(gov_refusal(reply))->err;
+	resolved = gov_json_path(reply, "path");
 	if (err == -EXDEV || (err == 0 && strcmp(resolved, path) != 0))
 		err = -ELOOP;
 	free(resolved);
-	return err;
-}
-
-static json_t *
-get_request(bool content)
-{
-	return json_pack("{s:s, s:b}", "request", "get", "content", content);
-}
-
-static int
-stat_by_socket(const struct tree_snapshot *s, const char *path, struct file_meta *ret)
-{
-	json_t *reply;
-	int err = ask_in_revision(s, path, get_request(false), &reply);
-	const char *name = gov_str(reply, "type");
-	uint32_t type = strcmp(name, "file") == 0 ? S_IFREG :
-	    strcmp(name, "directory") == 0 ? S_IFDIR : S_IFLNK;
-
 	if (err == 0)
-		*ret = (struct file_meta){type | (uint32_t)strtoul(gov_str(reply, "mode"), NULL, 8),
-		    (uint32_t)gov_int(reply, "uid"), (uint32_t)gov_int(reply, "gid")};
-	json_decref(reply);
+		*ret = reply;
+	else
+		json_decref(reply);
 	return err;
+}
+
+int
+snapshot_facts(const struct tree_snapshot *s, const char *path, json_t **ret)
+{
+	return ask_in_revision(s, path, json_pack("{s:s, s:b, s:b}", "request", "get",
+	    "content", false, "attributes", true), ret);
+}
+
+struct file_meta
+snapshot_meta(const json_t *facts)
+{
+	const char *type = gov_str(facts, "type");
+	struct file_meta meta = {(uint32_t)strtoul(gov_str(facts, "mode"), NULL, 8),
+	    (uint32_t)gov_int(facts, "uid"), (uint32_t)gov_int(facts, "gid")};
+
+	if (strcmp(type, "file") == 0)
+		meta.mode |= S_IFREG;
+	else if (strcmp(type, "directory") == 0)
+		meta.mode |= S_IFDIR;
+	else if (strcmp(type, "link") == 0)
+		meta.mode |= S_IFLNK;
+	return meta;
 }
 
 int
 snapshot_stat(const struct tree_snapshot *s, const char *path, struct file_meta *ret)
 {
-	struct stat st = {0};
-	int fd, err;
+	json_t *facts = NULL;
+	int err = snapshot_facts(s, path, &facts);
 
-	if (s->place->mount == NULL)
-		return stat_by_socket(s, path, ret);
-	fd = open_in_revision(s, path, O_PATH);
-	if (fd < 0)
-		return fd;
-	err = fstat(fd, &st) == 0 ? 0 : -errno;
-	close(fd);
-	*ret = (struct file_meta){st.st_mode, st.st_uid, st.st_gid};
+	if (err == 0)
+		*ret = snapshot_meta(facts);
+	json_decref(facts);
 	return err;
 }
 
-static int
-read_by_socket(const struct tree_snapshot *s, const char *path, struct buf *ret)
+int
+snapshot_read(const struct tree_snapshot *s, const char *path, struct buf *ret)
 {
-	json_t *reply;
-	int err = ask_in_revision(s, path, get_request(true), &reply);
+	json_t *reply = NULL;
+	int err = ask_in_revision(s, path, json_pack("{s:s}", "request", "get"), &reply);
 	char *target = gov_json_path(reply, "symlink");
 
 	if (err == 0 && *target != '\0')
@@ -107,83 +112,22 @@ read_by_socket(const struct tree_snapshot *s, const char *path, struct buf *ret)
 }
 
 int
-snapshot_read(const struct tree_snapshot *s, const char *path, struct buf *ret)
+snapshot_list(const struct tree_snapshot *s, const char *path, json_t *ret)
 {
-	struct stat st;
-	int root, err;
-
-	if (s->place->mount == NULL)
-		return read_by_socket(s, path, ret);
-	root = open_in_revision(s, "", O_PATH);
-	if (root < 0)
-		return root;
-	err = beneath_read(root, path, &st, ret);
-	close(root);
-	return err;
-}
-
-static int
-list_by_socket(const struct tree_snapshot *s, const char *path, struct buf *ret)
-{
-	json_t *reply = NULL, *request, *entry;
-	size_t i;
+	json_t *reply = NULL, *request;
 	int err;
 
 	do {
-		request = json_pack("{s:s, s:O*}", "request", "list", "after",
-		    json_object_get(reply, "next"));
+		request = json_pack("{s:s, s:b, s:O*}", "request", "list", "attributes", true,
+		    "after", json_object_get(reply, "next"));
 		json_decref(reply);
+		reply = NULL;
 		err = ask_in_revision(s, path, request, &reply);
-		json_array_foreach(json_object_get(reply, "entries"), i, entry) {
-			char *child = gov_json_path(entry, "path");
-
-			buf_raw(ret, basename(child), strlen(basename(child)) + 1);
-			free(child);
-		}
+		if (err == 0 && json_array_extend(ret, json_object_get(reply, "entries")) != 0)
+			err = -ENOMEM;
 	} while (err == 0 && json_object_get(reply, "next") != NULL);
 	json_decref(reply);
-	return err != 0 ? err : buf_error(ret);
-}
-
-int
-snapshot_list(const struct tree_snapshot *s, const char *path, struct buf *ret)
-{
-	struct dirent **names = NULL;
-	int fd, n, err;
-
-	if (s->place->mount == NULL)
-		return list_by_socket(s, path, ret);
-	fd = open_in_revision(s, path, O_PATH | O_DIRECTORY);
-	if (fd < 0)
-		return fd;
-	n = scandirat(fd, ".", &names, NULL, NULL);
-	err = n < 0 ? -errno : 0;
-	close(fd);
-	for (int i = 0; i < n; i++) {
-		if (path_valid(slice_str(names[i]->d_name)))
-			buf_raw(ret, names[i]->d_name, strlen(names[i]->d_name) + 1);
-		free(names[i]);
-	}
-	free(names);
-	return err != 0 ? err : buf_error(ret);
-}
-
-bool
-snapshot_is_ephemeral(const struct tree_snapshot *s, const char *path)
-{
-	char live[2 * LIMIT_PATH], lifetime[64] = "";
-	json_t *reply;
-
-	if (s->place->mount != NULL) {
-		snprintf(live, sizeof(live), "%s/%s", s->place->mount, path);
-		if (lgetxattr(live, "gov.lifetime", lifetime, sizeof(lifetime) - 1) < 0)
-			return false;
-	} else {
-		(void)ask_in_revision(s, path, get_request(false), &reply);
-		snprintf(lifetime, sizeof(lifetime), "%s", gov_str(reply, "lifetime"));
-		json_decref(reply);
-	}
-	return *lifetime != '\0' && !slice_begins(slice_str(lifetime), "forever");
+	return err;
 }
 
 static int

@@ -1,8 +1,8 @@
 /*
- * snapshot.h: reads the tree at one revision, through the mount or else the control socket.
+ * snapshot.h: reads the tree at one revision.
  *
  * Paths start at the root of the tree.  Symbolic links are never followed (-ELOOP).  Functions
- * return 0 or -errno.
+ * return 0 or -errno, and exit if govfsd does not answer.
  */
 #ifndef GOVHISTORY_SNAPSHOT_H
 #define GOVHISTORY_SNAPSHOT_H
@@ -13,6 +13,7 @@
 struct tree_snapshot {
 	const struct gov_place *place;
 	uint64_t rev;
+	bool is_live; /* read the present instead, which has ephemeral and TTL files too */
 };
 
 struct file_meta {
@@ -20,13 +21,14 @@ struct file_meta {
 	uint32_t uid, gid;
 };
 
+/* The caller frees *ret: the reply to "get", with attributes but without content. */
+int snapshot_facts(const struct tree_snapshot *, const char *path, json_t **ret);
+struct file_meta snapshot_meta(const json_t *facts); /* NULL: zeros */
 int snapshot_stat(const struct tree_snapshot *, const char *path, struct file_meta *ret);
 /* Appends a file's content or a link's target. */
 int snapshot_read(const struct tree_snapshot *, const char *path, struct buf *ret);
-/* Appends the names in a directory, each with its NUL. */
-int snapshot_list(const struct tree_snapshot *, const char *path, struct buf *ret);
-/* Is it an ephemeral or TTL file now? */
-bool snapshot_is_ephemeral(const struct tree_snapshot *, const char *path);
+/* Appends the facts of each entry of a directory to a JSON array. */
+int snapshot_list(const struct tree_snapshot *, const char *path, json_t *ret);
 struct items_origin snapshot_origin(const struct tree_snapshot *); /* borrows the snapshot */
 
 #endif

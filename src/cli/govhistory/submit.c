@@ -14,28 +14,6 @@
 #include "rules/rules.h"
 
 bool
-submit_uses_mount(const struct gov_place *place)
-{
-	static bool probed, has_socket; /* one command talks to one daemon */
-
-	if (place->mount != NULL && !probed) {
-		json_t *reply = gov_try(place, json_pack("{s:s}", "request", "proposals"));
-
-		probed = true;
-		has_socket = reply != NULL;
-		json_decref(reply);
-	}
-	return place->mount != NULL && !has_socket;
-}
-
-void
-submit_prepare(const struct gov_place *place)
-{
-	if (submit_uses_mount(place))
-		gov_prepare_mount_write();
-}
-
-bool
 submit_breaks_glass(void)
 {
 	const char *message = getenv("GOV_MESSAGE");
@@ -71,8 +49,8 @@ add_person(json_t *request)
 	    sudo != NULL ? (uint32_t)strtoul(sudo, NULL, 10) : getuid());
 }
 
-static json_t *
-deliver_request(const struct gov_place *place, json_t *request, struct slice data)
+json_t *
+submit_request(const struct gov_place *place, json_t *request)
 {
 	struct gov_place patient = *place;
 	json_t *reply;
@@ -81,18 +59,10 @@ deliver_request(const struct gov_place *place, json_t *request, struct slice dat
 	/* Validators and elections can take longer than the usual timeout. */
 	patient.attended = gov_writes_once(request);
 	add_person(request);
-	reply = submit_uses_mount(place) ? submit_to_mount(place->mount, request, data) :
-	    gov_call(&patient, json_incref(request));
-	json_decref(request);
+	reply = gov_call(&patient, request);
 	if (place->mount != NULL && gov_int(reply, "rev") != 0)
 		(void)gov_barrier(place->mount, &shown);
 	return reply;
-}
-
-json_t *
-submit_request(const struct gov_place *place, json_t *request)
-{
-	return deliver_request(place, request, SLICE_EMPTY);
 }
 
 static void
@@ -109,12 +79,11 @@ submit_items(const struct gov_place *place, json_t *request, struct slice items)
 	size_t i;
 
 	gov_job_step("waiting for the commit");
-	if (submit_uses_mount(place))
-		return deliver_request(place, request, items);
 	changes = items_to_changes(items);
 	/* Default modes are left to govfsd, because a default ACL overrides the umask. */
 	json_array_foreach(changes, i, change) {
-		if (gov_int(change, "create_mode") == submit_default_mode(
+		if (json_object_get(change, "inherit_acl") == NULL &&
+		    gov_int(change, "create_mode") == submit_default_mode(
 		    json_object_get(change, "directory") != NULL ? S_IFDIR : S_IFREG))
 			json_object_del(change, "create_mode");
 	}
@@ -122,7 +91,7 @@ submit_items(const struct gov_place *place, json_t *request, struct slice items)
 	move_key(request, json_array_get(changes, 0), "if_rev");
 	move_key(request, json_array_get(changes, 0), "parents");
 	json_object_set_new(request, "changes", changes);
-	return deliver_request(place, request, items);
+	return submit_request(place, request);
 }
 
 json_t *
@@ -140,5 +109,5 @@ submit_restore(const struct gov_place *place, json_t *request, struct slice path
 		json_array_append_new(list, one);
 	}
 	json_object_set_new(request, "paths", list);
-	return deliver_request(place, request, paths);
+	return submit_request(place, request);
 }

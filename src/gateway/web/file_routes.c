@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/limits_requests.h"
+#include "govcommon/result.h"
 #include "web/exchange.h"
 
 enum { ETAG_BYTES = 48, NODE_DIGITS = 16 };
@@ -104,7 +105,7 @@ start_file_write(struct exchange *x)
 static bool
 is_pending(const json_t *reply)
 {
-	return gov_int(reply, "proposal") != 0 || gov_int(reply, "rollout") != 0;
+	return gov_result_of(reply).http_status == 202;
 }
 
 /* Turns the reply to a dry run into the error of the real request, and keeps the diff. */
@@ -128,7 +129,7 @@ respond_commit(struct exchange *x, json_t *reply)
 {
 	adopt_dry_run_failure(x, reply);
 	if (!respond_if_refused(x, reply))
-		respond_json(x->call, is_pending(reply) ? 202 : 200, reply);
+		respond_json(x->call, (unsigned)gov_result_of(reply).http_status, reply);
 }
 
 /* If another writer came in between, the client must not get the ETag of content it never saw. */

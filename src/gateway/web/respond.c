@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "govcommon/result.h"
 #include "web/exchange.h"
 
 #define PAGE_POLICY \
@@ -56,8 +57,11 @@ refusal_reply(enum refusal refusal, const char *text)
 void
 reply_to_error(json_t *reply)
 {
-	json_set_text(reply, "code", refusal_info(gov_refusal(reply))->code);
-	json_set_text(reply, "cause", gov_str(reply, "text"));
+	const struct gov_result result = gov_result_of(reply);
+
+	json_set_text(reply, "code", refusal_info(result.refusal)->code);
+	json_set_text(reply, "cause", result.text);
+	json_object_set_new(reply, "ok", json_false());
 	json_object_del(reply, "refusal");
 	json_object_del(reply, "text");
 	json_object_del(reply, "error");
@@ -75,7 +79,7 @@ void
 respond_error(struct exchange *x, unsigned status, json_t *reply)
 {
 	if (status == 0)
-		status = (unsigned)refusal_info(gov_refusal(reply))->http_status;
+		status = (unsigned)gov_result_of(reply).http_status;
 	if (status == 401 && is_console_behind_basic_auth(x->call))
 		status = 403;
 	if (status == 401)

@@ -22,6 +22,7 @@
 #include "base/limits.h"
 #include "govcommon/delegate.h"
 #include "govcommon/govcommon.h"
+#include "govcommon/tunnel.h"
 #include "protocol/operations.h"
 
 static int	ask_once(const struct gov_place *, json_t *request, bool more, json_t **ret_reply);
@@ -117,25 +118,6 @@ gov_request(const struct gov_place *place, json_t *request)
 	return reply != NULL ? check_reply(reply) : NULL;
 }
 
-enum refusal
-gov_refusal(const json_t *reply)
-{
-	return json_is_true(json_object_get(reply, "ok")) ? REFUSAL_NONE :
-	    refusal_parse(gov_str(reply, "refusal"));
-}
-
-int
-gov_fail_reply(const char *what, const json_t *reply)
-{
-	enum refusal refusal = gov_refusal(reply);
-
-	if (reply != NULL && refusal != REFUSAL_NONE) {
-		gov_json_note_refusal(refusal);
-		gov_fail("%s: %s", what, gov_str(reply, "text"));
-	}
-	return refusal_info(refusal)->exit_status;
-}
-
 json_t *
 gov_call(const struct gov_place *place, json_t *request)
 {
@@ -199,7 +181,7 @@ gov_ask(const struct gov_args *args, const char *path, json_t *request)
 static json_t *
 check_reply(json_t *reply)
 {
-	if (json_is_true(json_object_get(reply, "ok"))) {
+	if (gov_refusal(reply) == REFUSAL_NONE) {
 		json_object_del(reply, "ok");
 		return reply;
 	}
@@ -233,6 +215,10 @@ gov_stream(const struct gov_place *place, json_t *request, json_t **ret_reply)
 int
 gov_fail_daemon(const char *control, int err)
 {
+	if (err == -ENOENT && gov_is_tunnel(control))
+		return gov_fail("%s: the control socket is out of reach, and the running govfsd is "
+		    "too old to take requests through the mount; reload it with the current "
+		    "release", control);
 	switch (-err) {
 	case EAGAIN: /* SO_SNDTIMEO, SO_RCVTIMEO */
 		return gov_no_answer(control);
@@ -258,18 +244,19 @@ gov_dial(const char *path, bool patient)
 	struct sockaddr_un sun = { .sun_family = AF_UNIX };
 	struct timeval wait = { .tv_sec = LIMIT_CTL_ANSWER_S };
 	struct timeval answer = { .tv_sec = patient ? 0 : wait.tv_sec };
+	bool is_tunnel = gov_is_tunnel(path);
 	int fd, err;
 
-	if (strlen(path) >= sizeof(sun.sun_path))
+	if (!is_tunnel && strlen(path) >= sizeof(sun.sun_path))
 		return -ENAMETOOLONG;
-	strcpy(sun.sun_path, path);
-	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (fd == -1)
-		return -errno;
+	snprintf(sun.sun_path, sizeof(sun.sun_path), "%s", path);
+	fd = is_tunnel ? gov_tunnel_open(path) : socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (fd < 0)
+		return is_tunnel ? fd : -errno;
 	/* connect(2) waits, too, for a place in the daemon's backlog. */
 	if (setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof(wait)) ||
 	    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &answer, sizeof(answer)) ||
-	    connect(fd, (struct sockaddr *)&sun, sizeof(sun)) == -1) {
+	    (!is_tunnel && connect(fd, (struct sockaddr *)&sun, sizeof(sun)) == -1)) {
 		err = -errno;
 		close(fd);
 		return err;

@@ -4,6 +4,7 @@
 #include "config.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <mntent.h>
 #include <pthread.h>
@@ -18,6 +19,7 @@
 #include "command/command.h"
 #include "govcommon/delegate.h"
 #include "govcommon/govcommon.h"
+#include "govcommon/tunnel.h"
 
 /*
  * Real path of everything but a last name, which may be absent, or be a
@@ -171,7 +173,7 @@ select_mount(const char *given, const char *path, struct gov_place *place)
 	return false;
 }
 
-/* The daemon of a mount, as the mount names it. */
+/* The daemon of a mount: its socket or, where that is out of reach, the mount itself. */
 static char *
 control_of(const char *mount)
 {
@@ -189,6 +191,8 @@ control_of(const char *mount)
 		return NULL;
 	}
 	target[n] = '\0';
+	if (faccessat(AT_FDCWD, target, W_OK, AT_EACCESS) != 0)
+		snprintf(target, sizeof(target), "%s" GOV_TUNNEL_NAME, mount);
 	return strdup(target);
 }
 

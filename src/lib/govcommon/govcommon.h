@@ -118,7 +118,7 @@ struct gov_place {
 	char *mount;	/* mount point; NULL: --state was given, or no mount */
 	char *rel;	/* path below it, "" for the root; NULL without path.  From
 			 * gov_find() there is no slash at its end */
-	char *control;	/* its control socket */
+	char *control;	/* its control socket, or MOUNT/.gov/request */
 	bool attended;	/* gov_attend() looks after its daemon */
 };
 /* path may be NULL.  Prints what is wrong and returns false; ends the program
@@ -222,6 +222,7 @@ int gov_json_done(int code);
 int gov_json_finish(int code);
 void gov_json_note_error(int code, const char *text);
 void gov_json_note_refusal(enum refusal);
+void gov_json_note_incomplete(const json_t *reply); /* its "rev" and "skipped" */
 void gov_json_note_printed(void); /* a child process has printed the result */
 
 /* revision.c: when_parse(), by the tree's time: this host's clock may be wrong. */

@@ -10,6 +10,8 @@ libcommon_a_SOURCES += \
 	src/lib/govcommon/message.c \
 	src/lib/govcommon/outside.c src/lib/govcommon/outside.h \
 	src/lib/govcommon/person.c \
+	src/lib/govcommon/result.c src/lib/govcommon/result.h \
 	src/lib/govcommon/revision.c \
-	src/lib/govcommon/run.c
+	src/lib/govcommon/run.c \
+	src/lib/govcommon/tunnel.c src/lib/govcommon/tunnel.h
 libcommon_a_SOURCES += src/lib/govcommon/connection.c src/lib/govcommon/connection.h

@@ -272,7 +272,7 @@ extract_node(int dir, const char *name, const struct load_entry *e)
 	return e->pax.type == PAX_FILE ? make_file(dir, name, e) : -EINVAL;
 }
 
-int
+static int
 extract_content(int fd, const struct load_entry *e)
 {
 	struct timespec times[2];

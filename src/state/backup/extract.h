@@ -27,8 +27,6 @@ void extract_close(struct extract *); /* NULL is fine */
 /* One file, by a name that is free: whole in one commit where it has no
  * attributes.  Links are for extract_put() alone. */
 int extract_node(int dir, const char *name, const struct load_entry *);
-/* Content and times of an empty file that is open. */
-int extract_content(int fd, const struct load_entry *);
 /* rm -r, without a word about what is absent. */
 int extract_remove(int dir, const char *name);
 

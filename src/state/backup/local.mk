@@ -16,6 +16,4 @@ libstate_a_SOURCES += \
 	src/state/backup/load.h \
 	src/state/backup/pax.c \
 	src/state/backup/pax.h \
-	src/state/backup/restore.c \
-	src/state/backup/restore.h \
 	src/state/backup/sum.c
