@@ -51,6 +51,7 @@
 #include "replay/protocol.h"
 #include "reports/reports.h"
 #include "restart_guard.h"
+#include "served.h"
 #include "service.h"
 #include "session/session.h"
 #include "signals.h"
@@ -61,6 +62,7 @@ struct daemon {
 	uv_loop_t loop;
 	struct this_host host; /* as it was started */
 	struct engine *engine;
+	struct served served;
 	struct reports *reports;
 	struct relay *relay;
 	struct outlets *outlets;
@@ -154,7 +156,8 @@ show_mount(struct daemon *d)
 static void
 tell_ready(struct daemon *d)
 {
-	bool takes_changes = session_ready(d->session);
+	bool takes_changes = session_ready(d->session) &&
+	    (d->mount == NULL || !mount_refuses_reads(d->mount));
 
 	if (takes_changes && !d->compared)
 		d->compared = host_compare(&d->host, d->engine);
@@ -332,6 +335,7 @@ on_session_stopped(void *arg)
 	struct daemon *d = arg;
 
 	outlets_stop(d->outlets);
+	served_stop(&d->served);
 	relay_close(d->relay);
 	engine_stop(d->engine, on_engine_stopped, d);
 }
@@ -426,6 +430,7 @@ on_ctl_rests(void *arg)
 	struct daemon *d = arg;
 
 	outlets_stop(d->outlets);
+	served_stop(&d->served);
 	relay_close(d->relay);
 	engine_stop(d->engine, hand_over, d);
 }
@@ -586,6 +591,16 @@ find_place(struct daemon *d, const struct options *opt, const struct group_conf 
 	return find_place(d, opt, group);
 }
 
+static enum served_role
+served_role_of(const struct this_host *h)
+{
+	if (h->fenced[0] != '\0')
+		return SERVED_FENCED;
+	if (h->follows[0] != '\0')
+		return SERVED_MIRROR;
+	return h->observes ? SERVED_OBSERVER : SERVED_HAS_LOG;
+}
+
 static int
 run_daemon(struct daemon *d, struct options *opt)
 {
@@ -625,6 +640,7 @@ run_daemon(struct daemon *d, struct options *opt)
 	if (err != 0 || host_engine(&d->host, &group, &d->engine) != 0 ||
 	    relay_open(d->engine, d->reports, d->host.state, &d->relay) != 0)
 		return 1;
+	served_start(&d->served, &d->loop, d->engine, d->host.state, served_role_of(&d->host));
 	d->starts = false;
 	d->succeeds = d->succeeds &&
 	    successor_fits(&d->taken, engine_rev(d->engine), mount_place(d));

@@ -9,6 +9,7 @@ libdaemon_a_SOURCES += \
 	src/daemon/outlets.c src/daemon/outlets.h \
 	src/daemon/restart_guard.c src/daemon/restart_guard.h \
 	src/daemon/rollout_agent.c src/daemon/rollout_agent.h \
+	src/daemon/served.c src/daemon/served.h \
 	src/daemon/service.c src/daemon/service.h \
 	src/daemon/signals.c src/daemon/signals.h \
 	src/daemon/successor.c src/daemon/successor.h

@@ -167,6 +167,7 @@ backend_status(const struct backend *b, struct engine_status *ret)
 
 	ret->catching_up = got >= 0;
 	ret->got = got >= 0 ? (unsigned)got : 0;
+	ret->was_rebuilt = !replica_was_kept(b->replica);
 	checkpoint_status(&b->checkpointer, ret);
 }
 

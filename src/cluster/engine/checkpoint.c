@@ -187,6 +187,7 @@ checkpoint_ask(struct checkpointer *c, struct engine_checkpoint *req)
 	hurry_checkpoint(c, NICE_WANTED);
 	err = c->running ? 0 : begin_checkpoint(c, NICE_WANTED);
 
+	req->index = tree_applied_index(c->store); /* the least that will do */
 	if (err == 0)
 		TAILQ_INSERT_TAIL(&c->waiting, req, link);
 	return err;
@@ -328,6 +329,8 @@ make_checkpoint(void *arg)
 static void
 finish_checkpoint(struct checkpointer *c)
 {
+	int err;
+
 	(void)uv_thread_join(&c->thread);
 	c->running = false;
 	if (c->status == 0)
@@ -335,6 +338,12 @@ finish_checkpoint(struct checkpointer *c)
 	else if (c->status != -ECANCELED)
 		checkpoint_failed(c);
 	answer_askers(c, c->status);
+	/* These asked while it was being written, and need the changes since it began. */
+	if (!TAILQ_EMPTY(&c->waiting)) {
+		err = c->stopping ? -ECANCELED : begin_checkpoint(c, NICE_WANTED);
+		if (err != 0)
+			answer_askers(c, err);
+	}
 }
 
 static void
@@ -380,7 +389,8 @@ answer_askers(struct checkpointer *c, int err)
 	struct engine_checkpoint *req;
 
 	c->answers = true;
-	while ((req = TAILQ_FIRST(&c->waiting)) != NULL) {
+	while ((req = TAILQ_FIRST(&c->waiting)) != NULL &&
+	    (err != 0 || req->index <= c->header.index)) {
 		TAILQ_REMOVE(&c->waiting, req, link);
 		req->index = c->header.index;
 		req->rev = c->header.rev;

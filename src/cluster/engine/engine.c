@@ -74,6 +74,18 @@ engine_renew_cancel(struct engine *e, struct engine_renewal *renewal)
 	e->ops->renew_cancel(e, renewal);
 }
 
+uint64_t
+engine_read_floor(struct engine *e)
+{
+	return e->read_floor;
+}
+
+void
+engine_set_read_floor(struct engine *e, uint64_t rev)
+{
+	e->read_floor = rev;
+}
+
 int
 engine_checkpoint(struct engine *e, struct engine_checkpoint *req)
 {

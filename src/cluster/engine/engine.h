@@ -48,6 +48,7 @@ struct engine_status {
 	uint64_t checkpoint_bytes, checkpoint_ns; /* size; since the epoch */
 	bool catching_up;  /* it gets a checkpoint, and serves its old tree */
 	unsigned got;	   /* percent of it */
+	bool was_rebuilt;  /* this process did not find a usable local database */
 };
 
 /* A peer as the leader's heartbeats tell it; for `gov status`. */
@@ -195,7 +196,11 @@ void engine_barrier_cancel(struct engine *, struct engine_barrier *);
 /* 0, or at once (no done): -EROFS, -EAGAIN. */
 int engine_renew(struct engine *, struct engine_renewal *);
 void engine_renew_cancel(struct engine *, struct engine_renewal *);
-/* Makes a checkpoint, or waits for the one that is being made.  -errno at once
+/* Reads are refused while what they would show is older than this revision; see
+ * daemon/served.h.  It is 0 unless it was set. */
+uint64_t engine_read_floor(struct engine *);
+void engine_set_read_floor(struct engine *, uint64_t rev);
+/* Waits for a checkpoint that has all that is applied by now.  -errno at once
  * (no done): it can't begin; -EOPNOTSUPP: the backend has none. */
 int engine_checkpoint(struct engine *, struct engine_checkpoint *);
 void engine_checkpoint_cancel(struct engine *, struct engine_checkpoint *);

@@ -40,6 +40,7 @@ struct engine {
 	const struct engine_ops *ops;
 	struct store *store;	/* the committed tree */
 	uint64_t rev;		/* published */
+	uint64_t read_floor;	/* engine_read_floor() */
 	uint64_t plain_rev;	/* no rollout was open at this revision */
 	uint64_t self;		/* member id */
 	char name[64];		/* host name */

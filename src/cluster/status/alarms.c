@@ -13,6 +13,7 @@
 
 #include "base/attempts.h"
 #include "base/clock.h"
+#include "base/line.h"
 #include "base/wording.h"
 #include "net/net.h"
 #include "status/capacity.h"
@@ -207,6 +208,30 @@ look_lag(struct health *h)
 		    "wait for the host to catch up; if the lag persists, check its CPU and disk "
 		    "load",
 		    "%s is lagging, so reads on it may be stale", h->st->name);
+}
+
+static void
+look_stale_tree(struct health *h)
+{
+	const struct status *st = h->st;
+	bool is_starting = !st->engine.apart &&
+	    (st->engine.health == ENGINE_OK || st->engine.health == ENGINE_SUSPENDED);
+	char name[LIMIT_NAME + 1];
+
+	if (st->refuses_reads)
+		add_alarm(h, is_starting ? WARNING : CRITICAL, "not-loaded", st->name,
+		    "reads resume when the host has caught up; check that it can reach a quorum of "
+		    "the voters or, on a mirror, the archive",
+		    "%s refuses reads, because its copy of the tree is missing or out of date",
+		    st->name);
+	if (st->mount.blocked_name == NULL)
+		return;
+	name[line_clean(slice_str(st->mount.blocked_name), name, sizeof(name) - 1)] = '\0';
+	add_alarm(h, CRITICAL, "replay-blocked", st->name,
+	    "list the mounts inside the govfs mount with 'findmnt -R', and unmount the one that "
+	    "covers that name",
+	    "%s still shows '%s', which another host has renamed, replaced or deleted; it is "
+	    "probably a mount point here", st->name, name);
 }
 
 static void
@@ -461,8 +486,8 @@ look_user_ids(struct health *h)
 
 /* What is most urgent first. */
 static void (*const looks[])(struct health *) = {
-	look_majority, look_disk, look_voters, look_others_disks, look_copy, look_quota,
-	look_gateways, look_clocks, look_observers, look_lag, look_archive,
+	look_majority, look_stale_tree, look_disk, look_voters, look_others_disks, look_copy,
+	look_quota, look_gateways, look_clocks, look_observers, look_lag, look_archive,
 	look_archive_settings, look_backup, look_rollouts, look_glass, look_user_ids,
 };
 

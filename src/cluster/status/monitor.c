@@ -125,6 +125,8 @@ own_hindrance(const struct monitor *m, const struct status *st, uint64_t disk_ns
 		return HINDRANCE_DISK_FAILS;
 	if (st->engine.health != ENGINE_OK)
 		return HINDRANCE_NO_LEADER;
+	if (st->mount.blocked_name != NULL)
+		return HINDRANCE_REPLAY_BLOCKED;
 	if (st->mount.lag_ns > LIMIT_LAG_MS * NS_PER_MS / 2)
 		return HINDRANCE_REPLAY;
 	if (disk_ns > HINDERS_NS)

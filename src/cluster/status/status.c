@@ -37,6 +37,8 @@ health_of(const struct status *s)
 	case ENGINE_OK:
 		break;
 	}
+	if (s->refuses_reads || s->mount.blocked_name != NULL)
+		return "lagging";
 	return s->mount.lagging || s->engine.catching_up ? "lagging" : "ok";
 }
 
@@ -59,6 +61,7 @@ status_take(const struct status_source *from, struct status *ret)
 	ret->mount.since_ns = ret->engine.since_ns;
 	if (from->mount != NULL)
 		from->mount(from->arg, &ret->mount);
+	ret->refuses_reads = ret->mount.cursor < engine_read_floor(from->engine);
 	ret->health = health_of(ret);
 	ret->clock_ahead_ns = engine_clock_ahead_ns(from->engine);
 	ret->tree_ahead_ns = engine_tree_ahead_ns(from->engine);

@@ -15,6 +15,7 @@ struct monitor;
 struct status_mount {
 	const char *mountpoint;
 	uint64_t cursor;	/* revision replayed to the kernel */
+	const char *blocked_name; /* replay_blocked_name() */
 	uint64_t lag_ns;	/* age of the oldest change not replayed; 0 */
 	unsigned n_queued;	/* of them */
 	unsigned n_parked;	/* requests waiting for replay */
@@ -33,6 +34,7 @@ struct status {
 	const char *health; /* ok, lagging, suspended, readonly or lost */
 	struct engine_status engine;
 	struct status_mount mount;
+	bool refuses_reads; /* engine_read_floor() */
 	int64_t clock_ahead_ns;	/* engine_clock_ahead_ns() */
 	uint64_t tree_ahead_ns;	/* engine_tree_ahead_ns() */
 	unsigned n_members;

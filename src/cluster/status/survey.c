@@ -215,6 +215,10 @@ host_why(const struct host_row *h, char *ret, size_t size)
 		    "mount is stale",
 		    r->n_queued);
 		return "check that host for high load, or for a process that is stuck in the mount";
+	case HINDRANCE_REPLAY_BLOCKED:
+		snprintf(ret, size, "a rename or deletion cannot be delivered to its kernel, "
+		    "probably because of a mount point");
+		return "run 'gov health' on that host for details";
 	case HINDRANCE_DISK_SLOW:
 		snprintf(ret, size, "its disk is slow (p99 write latency %u ms)",
 		    r->disk_p99_us / 1000);

@@ -4,6 +4,7 @@
 #include "config.h"
 
 #include <assert.h>
+#include <string.h>
 
 #include "base/busy.h"
 #include "base/clock.h"
@@ -78,6 +79,24 @@ run_operation(struct ctl_call *c, json_t *request, json_t *reply)
 	return handler->run(c, request, reply);
 }
 
+static bool
+reads_tree(const struct ctl_call *c)
+{
+	const char *name = c->operation->name;
+
+	return c->is_query || strcmp(name, "services") == 0 || strcmp(name, "backup") == 0;
+}
+
+/* The local tree is too old to be served; see govfs-consistency(7) O12. */
+static int
+run_when_loaded(struct ctl_call *c, json_t *reply)
+{
+	if (ctl_barrier(c, run_operation) == CTL_PENDING)
+		return CTL_PENDING;
+	return ctl_refuse(reply, -EROFS, "this host refuses reads, because its copy of the tree is "
+	    "missing or out of date; run 'gov health' for details");
+}
+
 static int
 admit_request(struct ctl_call *c, json_t *request, json_t *reply)
 {
@@ -110,6 +129,8 @@ admit_request(struct ctl_call *c, json_t *request, json_t *reply)
 	if (sync != NULL && !json_is_boolean(sync))
 		return ctl_refuse(reply, -EINVAL, "sync must be true or false");
 	c->is_query = handler_of(c)->query != NULL;
+	if (engine_rev(c->ctl->engine) < engine_read_floor(c->ctl->engine) && reads_tree(c))
+		return run_when_loaded(c, reply);
 	if (json_is_true(sync))
 		return ctl_barrier(c, run_operation);
 	return run_operation(c, request, reply);

@@ -172,7 +172,7 @@ find_health(struct door *d, struct engine_status *ret, struct tree_meta *ret_met
 	engine_status(w->conf.engine, ret);
 	w->level = ret_meta->level;
 	/* Not even read-only clients may take an incomplete tree for the real one. */
-	if (restoring || ret_meta->rev == 0)
+	if (restoring || ret_meta->rev == 0 || ret_meta->rev < engine_read_floor(w->conf.engine))
 		return DOORWAY_WAITS;
 	if (!engine_writable(w->conf.engine))
 		return DOORWAY_READ_ONLY;

@@ -22,6 +22,9 @@
  * on to a third, from the engine they can't, and the second may be of a part that the
  * host has lost meanwhile, so that nobody listens to it.  Only then are they.
  *
+ * While the tree is too old to be served (O12), reads are refused here.  They cannot wait: a
+ * lookup holds its directory's lock, which the replay needs to bring the tree up to date.
+ *
  * Readers of history wait here for a moment while others wait for a late replay: the kernel
  * has one queue, where each request of the helper would stand behind one of each of them.
  */
@@ -227,6 +230,34 @@ still_waits(const struct mount *m, const struct early *e)
 	    clock_now_ns() < e->yields_ns && yields_to_replay(m, &e->in);
 }
 
+/* Does it look at the tree?  Not the calls that lead to .gov, where the host says what is wrong. */
+static bool
+reads_tree(const struct fuse_in_header *in)
+{
+	if (kview_is_outside(in->nodeid))
+		return false;
+	switch (in->opcode) {
+	case FUSE_LOOKUP:
+		return in->nodeid != TREE_ROOT || strcmp((const char *)(in + 1), ".gov") != 0;
+	case FUSE_GETATTR:
+		return in->nodeid != TREE_ROOT;
+	case FUSE_OPEN:
+	case FUSE_OPENDIR:
+	case FUSE_READLINK:
+		return true;
+	default:
+		return false;
+	}
+}
+
+bool
+mount_refuses_reads(const struct mount *m)
+{
+	uint64_t floor = engine_read_floor(m->conf.engine);
+
+	return floor != 0 && replay_cursor(m->replay) < floor;
+}
+
 bool
 early_keep(struct mount *m)
 {
@@ -240,6 +271,10 @@ early_keep(struct mount *m)
 		return false;
 	if (m->rests)
 		return keep_for_next(m, in);
+	if (mount_refuses_reads(m) && reads_tree(in)) {
+		refuse_early(m, in, -EIO);
+		return true;
+	}
 	if (yields_to_replay(m, in) && session_ready(m->conf.session)) {
 		early_add(m, in, false);
 		m->early->prev->yields_ns = clock_now_ns() + LIMIT_YIELD_MS * NS_PER_MS;

@@ -433,7 +433,8 @@ mount_status(void *mount, struct status_mount *ret)
 
 	*ret = (struct status_mount){
 	    .mountpoint = m->conf.mountpoint,
-	    .cursor = replay_cursor(m->replay),
+	    .cursor = replay_shown(m->replay),
+	    .blocked_name = replay_blocked_name(m->replay),
 	    .lag_ns = oldest == 0 ? 0 : now - oldest,
 	    .n_queued = replay_length(m->replay),
 	    .n_parked = m->rq->n_parked,

@@ -54,6 +54,8 @@ int mount_open(const struct mount_conf *, struct mount **ret);
 int mount_show(struct mount *, const char *mountpoint /* outlives it */);
 /* Somebody on this host was told of that revision otherwise: who opens a file finds it. */
 void mount_reveal(void *mount, uint64_t rev);
+/* Does the mount still show a tree below engine_read_floor()? */
+bool mount_refuses_reads(const struct mount *);
 /* For struct status_source. */
 void mount_status(void *mount, struct status_mount *ret);
 /* Unmounts (lazily: programs may have files open), then cb on the loop. */

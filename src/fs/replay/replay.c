@@ -5,6 +5,8 @@
 
 #include "replay/replay.h"
 
+#include <sys/param.h>
+
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +24,9 @@
 
 /* A name that can't be reconciled now is looked at again after this. */
 #define RECONCILE_PAUSE_MS 5
+/* After so many rounds it probably waits for an operator, and the pause is longer. */
+#define RECONCILE_QUICK_ROUNDS 200
+#define RECONCILE_LONG_PAUSE_MS 200
 
 static bool has_room(const struct replay *);
 static void lag_behind(struct replay *, const struct change *);
@@ -46,7 +51,7 @@ replay_open(const struct replay_conf *conf, struct replay **ret)
 	assert(r != NULL);
 	r->conf = *conf;
 	r->next_id = 1;
-	r->cursor = r->paths_rev = engine_rev(conf->engine);
+	r->cursor = r->reported = r->paths_rev = engine_rev(conf->engine);
 	uv_timer_init(conf->loop, &r->delay);
 	r->delay.data = r;
 	err = helper_start(r);
@@ -394,10 +399,50 @@ replay_cursor(const struct replay *r)
 	return to > r->cursor ? to : r->cursor;
 }
 
+static const struct op *
+oldest_owed(const struct replay *r)
+{
+	const struct op *oldest = NULL;
+	unsigned left = r->n_owed;
+
+	/* Operations that are put off go to the end of the queue, so look from there. */
+	for (const struct op *op = r->queue; left > 0;) {
+		op = op->prev;
+		if (op->owed_rev == 0)
+			continue;
+		left--;
+		if (oldest == NULL || op->owed_rev < oldest->owed_rev)
+			oldest = op;
+	}
+	return oldest;
+}
+
+uint64_t
+replay_shown(const struct replay *r)
+{
+	const struct op *owed = oldest_owed(r);
+	uint64_t cursor = replay_cursor(r);
+
+	return owed != NULL ? MIN(cursor, owed->owed_rev - 1) : cursor;
+}
+
 uint64_t
 replay_told(const struct replay *r)
 {
-	return r->due != NULL ? r->due->rev - 1 : replay_cursor(r);
+	uint64_t shown = replay_shown(r);
+
+	return r->due != NULL ? MIN(shown, r->due->rev - 1) : shown;
+}
+
+const char *
+replay_blocked_name(const struct replay *r)
+{
+	const struct op *owed = oldest_owed(r);
+
+	if (owed == NULL || owed->rounds == 0 ||
+	    clock_now_ns() - owed->first_round_ns < LIMIT_LAG_MS * NS_PER_MS)
+		return NULL;
+	return owed->change.name;
 }
 
 unsigned
@@ -442,11 +487,18 @@ reconcile_op(struct replay *r, struct store_txn *t, struct op *op)
 	case RECONCILE_LATER:
 		r->n_in_vain = in_vain;
 		op->tries = 0;
+		if (op->rounds == 0)
+			op->first_round_ns = clock_now_ns();
 		if (r->behind_rev == 0) /* else what it waits for may come */
 			op->rounds++;
+		if (op->owed_rev == 0) {
+			op->owed_rev = MAX(MIN(op->rev, engine_rev(r->conf.engine)), 1);
+			r->n_owed++;
+		}
 		op->rev = engine_rev(r->conf.engine) + 1;
-		op->not_before_ns = clock_now_ns() +
-		    RECONCILE_PAUSE_MS * NS_PER_MS;
+		op->not_before_ns = clock_now_ns() + NS_PER_MS *
+		    (op->rounds < RECONCILE_QUICK_ROUNDS ? RECONCILE_PAUSE_MS :
+		    RECONCILE_LONG_PAUSE_MS);
 		DL_DELETE(r->queue, op);
 		DL_APPEND(r->queue, op);
 		if (op->rounds % 100 == 99)
@@ -571,16 +623,21 @@ on_delay(uv_timer_t *timer)
 static void
 cursor_update(struct replay *r)
 {
-	uint64_t to = replay_cursor(r);
+	uint64_t to = replay_cursor(r), shown;
 
 	metric_set(METRIC_replay_queue, r->n_queued);
 	metric_set(METRIC_replay_behind, kview_lagging(r->conf.kview));
 	if (to != r->cursor) {
 		stage_passed(STAGE_REPLAY, r->cursor + 1, to, 0);
 		r->cursor = to;
-		engine_report_replayed(r->conf.engine, r->cursor);
 	} else if (!r->wakes) {
 		return;
+	}
+	/* A name that is queued again must not take back what other hosts were told. */
+	shown = replay_shown(r);
+	if (shown > r->reported) {
+		r->reported = shown;
+		engine_report_replayed(r->conf.engine, shown);
 	}
 	r->wakes = false;
 	r->conf.moved(r->conf.arg);
@@ -594,6 +651,10 @@ take_out(struct replay *r, struct op *op)
 	else
 		DL_DELETE(r->queue, op);
 	r->n_queued--;
+	if (op->owed_rev != 0) {
+		r->n_owed--;
+		r->wakes = true; /* a barrier may wait for this one alone */
+	}
 }
 
 static void

@@ -94,7 +94,14 @@ void replay_pump(struct replay *);
 void replay_kernel_heard(struct replay *);
 
 uint64_t replay_cursor(const struct replay *);
+/*
+ * A name that cannot be reconciled yet, for example because it is a mount point, lets the cursor
+ * pass, so that other files stay usable.  This is the cursor without that exception.
+ */
+uint64_t replay_shown(const struct replay *);
 uint64_t replay_told(const struct replay *); /* and its events were raised */
+/* The oldest such name, if it has waited for LIMIT_LAG_MS; or NULL.  Valid until the next pump. */
+const char *replay_blocked_name(const struct replay *);
 /* The cursor that an open of the node for writing alone waits for, in the place of `want`. */
 uint64_t replay_blind_want(const struct replay *, const struct knode *, uint64_t want);
 unsigned replay_length(const struct replay *);

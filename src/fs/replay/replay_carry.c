@@ -76,6 +76,7 @@ replay_carry(struct replay *r, struct carry *c)
 	r->queue = r->due;
 	r->due = NULL;
 	carry_u64(c, &r->cursor);
+	r->reported = r->cursor;
 	r->n_queued = ops_carry(r, c, &r->queue);
 	(void)ops_carry(r, c, &r->aside);
 }

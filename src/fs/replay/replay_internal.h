@@ -24,6 +24,8 @@ struct op {
 			      * goes is queued */
 	unsigned tries;	     /* of this operation, or steps of this round */
 	unsigned rounds;     /* OP_RECONCILE: times it was put off */
+	uint64_t first_round_ns; /* and since when: clock_now_ns() */
+	uint64_t owed_rev;   /* OP_RECONCILE: rev before it was first put off; 0 */
 	uint64_t not_before_ns; /* OP_RECONCILE put off: clock_now_ns(); 0 */
 	struct op *prev, *next;
 };
@@ -44,8 +46,10 @@ struct replay {
 	struct merge *merges; /* hash: nodes whose content is queued; merge.c */
 	bool merges_more;    /* events come late; merge.c */
 	unsigned n_queued;   /* in both */
+	unsigned n_owed;     /* of those, with an owed_rev */
 	unsigned n_in_vain; /* reconciled since something last came of it */
 	uint64_t cursor;
+	uint64_t reported; /* to the engine: replay_shown(), but it never decreases */
 	uint64_t paths_rev; /* behind it only regular files have changed; blind.c */
 	bool wakes; /* a content has moved: somebody may wait for that alone */
 	/* Once the queue was full, names and nodes lag (kview.h) until all of
