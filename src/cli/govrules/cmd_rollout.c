@@ -344,7 +344,7 @@ rollout_run(const struct gov_args *args)
 		code = act_on_rollout(args, &client);
 	gov_place_fini(&client.place);
 	(void)fflush(stdout);
-	rollout_deliver_signals();
+	rollout_deliver_signal();
 	return code;
 }
 

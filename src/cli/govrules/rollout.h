@@ -40,9 +40,10 @@ uint64_t rollout_check_interval_ns(uint64_t wait_s);
 
 /* rollout_cancel.c: SIGINT and SIGTERM pause the rollout before they end the process. */
 void rollout_defer_signals(void);
-bool rollout_is_cancelled(void); /* is a deferred signal pending? */
+bool rollout_is_cancelled(void); /* has a deferred signal arrived? */
 void rollout_pause(const struct rollout_client *, long long id); /* prints what happens next */
-void rollout_deliver_signals(void); /* a pending signal ends the process */
+void rollout_deliver_signal(void);  /* if one has arrived, it ends the process */
+void rollout_unblock_signals(void); /* for a child process */
 
 /* rollout_follow.c */
 /* Repeats the request while govfsd restarts or has no quorum.  NULL: govfsd has not answered. */

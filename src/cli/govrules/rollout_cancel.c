@@ -1,60 +1,96 @@
 /*
  * rollout_cancel.c: pauses a rollout when gov rollout gets SIGINT or SIGTERM.
  *
- * The signals are blocked from the moment that a rollout can exist.  The process still dies of the
- * signal afterwards, so a shell script that runs it stops too.
+ * From the moment that a rollout can exist, a thread receives the signals, so that they interrupt
+ * no request.  The process still dies of the signal afterwards, so a script that runs it stops too.
  */
 #include "config.h"
 
+#include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
+#include <unistd.h>
 
+#include "base/fullio.h"
 #include "base/json.h"
 #include "command/rollout_plan.h"
 #include "govrules/rollout.h"
 
-static const int cancel_signals[] = {SIGINT, SIGTERM};
-enum { N_CANCEL_SIGNALS = sizeof(cancel_signals) / sizeof(*cancel_signals) };
+enum { PAUSE_TIMEOUT_S = 15 };
 
-/* An ignored signal is left alone, because Linux would keep it pending while it is blocked. */
+static sigset_t deferred; /* constant once the thread runs */
+static bool is_deferring;
+static atomic_int received; /* the first signal; 0: none */
+
 static void
-mask_cancel_signals(int how)
+die_of(int sig)
 {
-	struct sigaction action;
-	sigset_t set;
-
-	(void)sigemptyset(&set);
-	for (size_t i = 0; i < N_CANCEL_SIGNALS; i++) {
-		if (sigaction(cancel_signals[i], NULL, &action) == 0 &&
-		    action.sa_handler != SIG_IGN)
-			(void)sigaddset(&set, cancel_signals[i]);
-	}
-	(void)sigprocmask(how, &set, NULL);
+	rollout_unblock_signals();
+	(void)raise(sig);
 }
 
+/* A govfsd that hangs must not keep the process alive.  The main thread may hold stdio's locks. */
+static void *
+await_signals(void *unused)
+{
+	static const char text[] = "gov: the rollout could not be paused in time and may continue; "
+	    "see 'gov rollout --status PATH'\n";
+	int sig;
+
+	if (sigwait(&deferred, &sig) != 0)
+		return NULL;
+	received = sig;
+	/* Further signals do not shorten the wait: timeout(1) and CI runners send several. */
+	for (unsigned left = PAUSE_TIMEOUT_S; left != 0;)
+		left = sleep(left);
+	(void)full_write(STDERR_FILENO, text, sizeof(text) - 1);
+	die_of(sig);
+	return NULL;
+}
+
+/* An ignored signal is left alone, because Linux would keep it pending while it is blocked. */
 void
 rollout_defer_signals(void)
 {
-	mask_cancel_signals(SIG_BLOCK);
+	static const int signals[] = {SIGINT, SIGTERM};
+	struct sigaction action;
+	pthread_t thread;
+
+	if (is_deferring)
+		return;
+	(void)sigemptyset(&deferred);
+	for (size_t i = 0; i < sizeof(signals) / sizeof(*signals); i++) {
+		if (sigaction(signals[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
+			(void)sigaddset(&deferred, signals[i]);
+	}
+	is_deferring = true;
+	(void)pthread_sigmask(SIG_BLOCK, &deferred, NULL);
+	if (pthread_create(&thread, NULL, await_signals, NULL) == 0) {
+		(void)pthread_detach(thread);
+	} else {
+		gov_note("cannot start a thread, so a signal will not pause the rollout");
+		rollout_unblock_signals();
+	}
 }
 
 void
-rollout_deliver_signals(void)
+rollout_unblock_signals(void)
 {
-	mask_cancel_signals(SIG_UNBLOCK);
+	if (is_deferring)
+		(void)pthread_sigmask(SIG_UNBLOCK, &deferred, NULL);
 }
 
 bool
 rollout_is_cancelled(void)
 {
-	sigset_t pending;
+	return received != 0;
+}
 
-	if (sigpending(&pending) != 0)
-		return false;
-	for (size_t i = 0; i < N_CANCEL_SIGNALS; i++) {
-		if (sigismember(&pending, cancel_signals[i]) == 1)
-			return true;
-	}
-	return false;
+void
+rollout_deliver_signal(void)
+{
+	if (rollout_is_cancelled())
+		die_of(received);
 }
 
 /* The ring "all" of a manual rollout finishes without a promotion, unless it is the first ring. */

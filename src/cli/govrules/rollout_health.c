@@ -91,7 +91,7 @@ rollout_health_check(struct rollout_health *h)
 	if (pid == 0) {
 		(void)setpgid(0, 0);
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-		rollout_deliver_signals();
+		rollout_unblock_signals();
 		if (gov_json_enabled())
 			(void)dup2(STDERR_FILENO, STDOUT_FILENO);
 		execl("/bin/sh", "sh", "-c", h->client->check, (char *)NULL);
