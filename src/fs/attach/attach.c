@@ -184,6 +184,46 @@ attach_id(const char *mountpoint)
 	return found;
 }
 
+/* The "MAJOR:MINOR" of a mount; "" if it is gone. */
+static void
+find_device(int id, char ret[32])
+{
+	FILE *f = fopen("/proc/self/mountinfo", "re");
+	char *line = NULL;
+	size_t cap = 0;
+
+	*ret = '\0';
+	while (f != NULL && *ret == '\0' && getline(&line, &cap, f) > 0) {
+		if (atoi(line) == id)
+			(void)sscanf(line, "%*d %*d %31s", ret);
+	}
+	free(line);
+	if (f != NULL)
+		fclose(f);
+}
+
+bool
+attach_is_writable_for(int id, pid_t pid)
+{
+	char path[48], ours[32], device[32], mode[3], *line = NULL;
+	bool writable = false;
+	size_t cap = 0;
+	FILE *f;
+
+	find_device(id, ours);
+	snprintf(path, sizeof(path), "/proc/%d/mountinfo", (int)pid);
+	f = *ours != '\0' ? fopen(path, "re") : NULL;
+	if (f == NULL)
+		return true;
+	/* The fourth field is the directory of the file system that is mounted. */
+	while (!writable && getline(&line, &cap, f) > 0)
+		writable = sscanf(line, "%*d %*d %31s /%*[ ]%*s %2s", device, mode) == 2 &&
+		    strcmp(device, ours) == 0 && strcmp(mode, "rw") == 0;
+	free(line);
+	fclose(f);
+	return writable;
+}
+
 bool
 attach_exists(int id)
 {

@@ -8,6 +8,7 @@
 #define ATTACH_ATTACH_H
 
 #include <stdbool.h>
+#include <sys/types.h>
 
 /* Mounts what fuse_fd serves, and gives a detached clone of that, for the helper. */
 int attach_new(const char *mountpoint, int fuse_fd, int *ret_private_fd);
@@ -17,6 +18,8 @@ int attach_private(const char *mountpoint, int *ret_private_fd);
 int attach_also(const char *mountpoint, const char *another);
 int attach_end(const char *mountpoint);
 int attach_id(const char *mountpoint); /* -1: nothing of ours is there */
+/* Is the whole file system of that mount writable somewhere for the process?  True if unknown. */
+bool attach_is_writable_for(int id, pid_t);
 bool attach_exists(int id); /* still mounted, be it below another */
 
 /* 0: a daemon answers; -ETIMEDOUT after LIMIT_MOUNT_ANSWER_MS; -ENOTCONN: the mount is dead. */

@@ -11,7 +11,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "attach/attach.h"
 #include "base/ioctl.h"
+#include "command/refusal.h"
 #include "mount/mount_internal.h"
 #include "past/past.h"
 
@@ -40,6 +42,11 @@ batch_submit(struct mount *m, fuse_req_t req, const struct command *asked)
 	struct submission *p;
 	struct command *c;
 
+	/* The kernel applies neither a read-only bind mount nor its subdirectory to an ioctl. */
+	if (!attach_is_writable_for(m->mount_id, fuse_req_ctx(req)->pid)) {
+		reply_restore(req, -EROFS, 0, refusal_info(REFUSAL_read_only_mount)->text);
+		return;
+	}
 	if (is_reviewed && !requests_know(m->rq, LEVEL_RULES)) {
 		reply_restore(req, -EOPNOTSUPP, 0,
 		    "proposals are not available until all hosts run a release that supports them");
