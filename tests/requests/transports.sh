@@ -1,4 +1,4 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2016
 # For tests that reach host 1's govfsd in one way only.  Each function runs its arguments.
 both() { "$@"; }
 socket_only() {

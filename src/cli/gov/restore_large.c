@@ -154,7 +154,7 @@ commit_in_parts(const struct large_restore *x, struct changeset *set, bool inter
 	for (reader_init(&r, buf_slice(&items)); code == EXIT_OK && apply_next(&r, &item) > 0;) {
 		const json_t *quota = live_quota(x, &item);
 
-		/* A file in a directory of ephemeral files needs its lifetime in the same commit. */
+		/* A new file needs its lifetime in the same commit, or it inherits one. */
 		if ((n >= PART_ITEMS && item.what != APPLY_XATTR) ||
 		    (item.what == APPLY_FILE && part.len + item.content.len > PART_BYTES) ||
 		    part.len >= LIMIT_FILE_MAX / 2) {

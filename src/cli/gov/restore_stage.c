@@ -242,7 +242,7 @@ stage_path(struct stager *s, struct slice path, const struct load_entry *e, stru
 	parent = changeset_parent(s->set, f);
 	if (f->wanted || (f != s->set->top &&
 	    (parent == NULL || !parent->wanted || !S_ISDIR(parent->now.mode))))
-		return changeset_fail(staged, "the backup has this path twice, or lacks its parent");
+		return changeset_fail(staged, "the backup repeats this path, or lacks its parent");
 	if (l != NULL && l->first == NULL)
 		l->first = f;
 	else if (l != NULL && stage_hard_link(s, f, l->first))

@@ -360,8 +360,10 @@ changeset_stage(struct changeset *set, const char *path, const struct file_meta 
 	int code = EXIT_OK;
 
 	gov_job_count(HASH_COUNT(set->files), 0);
+	if (policy == STAGE_RESTORE)
+		return stage_one(set, path, source, content, policy);
 	for (const char *slash = path + strlen(set->top->path);
-	    code == EXIT_OK && policy != STAGE_RESTORE && (slash = strchr(slash, '/')) != NULL; slash++) {
+	    code == EXIT_OK && (slash = strchr(slash, '/')) != NULL; slash++) {
 		snprintf(dir, sizeof(dir), "%.*s", (int)(slash - path), path);
 		code = stage_one(set, dir, &(const struct file_meta){.mode = S_IFDIR}, SLICE_EMPTY,
 		    policy == STAGE_CONTENT ? policy : STAGE_SYNC);
@@ -451,7 +453,7 @@ changeset_prune(struct changeset *set, enum stage_policy policy)
 
 		if (!f->wanted && policy == STAGE_SYNC)
 			f->wanted = changeset_is_git(set, f->path) ||
-			    (!S_ISDIR(f->old.mode) && json_object_get(f->facts, "lifetime") != NULL);
+			    (!S_ISDIR(f->old.mode) && *gov_str(f->facts, "lifetime") != '\0');
 		if (!f->wanted)
 			f->now.mode = 0;
 		else if (parent != NULL && !S_ISDIR(parent->now.mode))

@@ -23,7 +23,7 @@ struct staged_file {
 	bool rewritten;
 	bool replaced; /* it becomes a new node, although the old one has the same type */
 	bool wanted;   /* a source has it, so changeset_prune() keeps it */
-	bool restored; /* by STAGE_RESTORE: it inherits no group or ACL from its directory */
+	bool restored; /* or renamed: it inherits no group or ACL from its directory */
 	UT_hash_handle hh;
 	char path[];
 };

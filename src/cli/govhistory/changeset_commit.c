@@ -190,11 +190,24 @@ resolve_conflict(struct changeset *set, const struct commit_options *options, st
 	return code;
 }
 
+static void
+note_deletions(const struct changeset *set)
+{
+	unsigned n = 0;
+
+	for (const struct staged_file *f = set->files; f != NULL; f = f->hh.next)
+		n += f->old.mode != 0 && !S_ISDIR(f->old.mode) && f->now.mode == 0;
+	if (n != 0)
+		gov_note("%s: deleted %u file%s", set->target, n, n == 1 ? "" : "s");
+}
+
 static int
 report_commit(const struct changeset *set, const struct commit_options *options, json_t *reply)
 {
 	int code = commit_report(set->args, set->target, options, reply);
 
+	if (code == EXIT_OK)
+		note_deletions(set);
 	if (code == EXIT_OK && options->ret_reply != NULL)
 		*options->ret_reply = json_incref(reply);
 	if (code != EXIT_OK || options->quiet)

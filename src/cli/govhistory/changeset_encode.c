@@ -145,23 +145,23 @@ changeset_encode(struct changeset *set, struct buf *ret)
 	const struct staged_file *f;
 
 	changeset_sort(set);
-	if (set->top->restored) {
-		find_inheritance(&e);
-		forget_directory_times(set);
-	}
+	find_inheritance(&e);
+	forget_directory_times(set);
 	for (f = changeset_last(set); f != NULL; f = f->hh.prev) {
 		if (f->old.mode != 0 && !changeset_keeps_node(f))
-			apply_add(ret, &(struct apply_item){APPLY_REMOVE, .path = slice_str(f->path)});
+			apply_add(ret, &(struct apply_item){APPLY_REMOVE,
+			    .path = slice_str(f->path)});
 	}
 	for (f = set->files; f != NULL; f = f->hh.next) {
 		if (f->now.mode != 0 && f->rewritten)
 			encode_content(&e, f);
-		encode_attributes(&e, f, false);
+		if (f->now.mode != 0)
+			encode_attributes(&e, f, false);
 	}
 	for (f = set->files; f != NULL; f = f->hh.next) {
 		if (f->linked != NULL && !changeset_keeps_node(f))
-			apply_add(ret, &(struct apply_item){APPLY_HARDLINK, .path = slice_str(f->path),
-			    .content = slice_str(f->linked->path)});
+			apply_add(ret, &(struct apply_item){APPLY_HARDLINK,
+			    .path = slice_str(f->path), .content = slice_str(f->linked->path)});
 	}
 	for (f = changeset_last(set); f != NULL; f = f->hh.prev) {
 		if (f->now.mode == 0 || f->linked != NULL)

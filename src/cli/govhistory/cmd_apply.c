@@ -67,6 +67,16 @@ stage_source(struct changeset *set, const struct apply_source *s)
 	return code;
 }
 
+static bool
+has_staged_file(const struct changeset *set)
+{
+	for (const struct staged_file *f = set->files; f != NULL; f = f->hh.next) {
+		if (f->wanted && !S_ISDIR(f->now.mode))
+			return true;
+	}
+	return false;
+}
+
 static int
 stage_directory(struct changeset *set, const struct apply_source *s)
 {
@@ -83,7 +93,7 @@ stage_directory(struct changeset *set, const struct apply_source *s)
 		code = stage_source(set, s);
 	if (code != EXIT_OK || s->policy != STAGE_SYNC)
 		return code;
-	if (HASH_COUNT(set->files) == 1) /* more likely a failed checkout than a wish */
+	if (!has_staged_file(set)) /* more likely a failed checkout than a wish */
 		return changeset_fail(s->name, "the source is empty, so --delete would remove "
 		    "every file; use 'rm -r' if you mean that");
 	return changeset_prune(set, STAGE_SYNC);

@@ -90,10 +90,12 @@ confirm_run(const struct gov_args *args)
 		request = json_pack("{s:s, s:I, s:b}", "request", "confirm", "rev", (json_int_t)rev,
 		    "undo", undo);
 		json_set_text(request, "by", gov_person());
+		if (undo) /* this host must know the change, to tell which paths are skipped */
+			json_object_set_new(request, "sync", json_true());
 		reply = gov_request(&place, request);
 		code = reply != NULL ? EXIT_OK : EXIT_FAILED;
 	}
-	if (code == EXIT_OK && undo && place.mount != NULL)
+	if (undo && place.mount != NULL)
 		(void)gov_barrier(place.mount, &shown);
 	if (code == EXIT_OK && args->json)
 		gov_print_json(json_pack("{s:I}", "rev", (json_int_t)rev));

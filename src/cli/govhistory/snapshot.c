@@ -7,6 +7,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 
 #include "base/json.h"
@@ -18,12 +19,15 @@ static json_t *
 call_daemon(const char *control, json_t *request)
 {
 	static struct gov_connection connection;
+	static char path[PATH_MAX];
 	json_t *reply = NULL;
 	int err;
 
-	if (connection.control == NULL)
-		gov_connection_init(&connection, strdup(control));
-	assert(strcmp(connection.control, control) == 0); /* one command, one daemon */
+	if (*path == '\0') {
+		snprintf(path, sizeof(path), "%s", control);
+		gov_connection_init(&connection, path);
+	}
+	assert(strncmp(path, control, sizeof(path) - 1) == 0); /* one command, one daemon */
 	err = gov_delegate_request(request);
 	if (err == 0)
 		err = gov_connection_call(&connection, request, &reply);

@@ -97,7 +97,8 @@ open_tunnel(struct mount *m, fuse_req_t req, struct handle *h, int flags)
 	int err = identify_opener(req, flags, &caller);
 
 	assert(t != NULL && find_tunnel(m, h) == NULL);
-	if (err == 0 && socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, fds) != 0)
+	if (err == 0 &&
+	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, fds) != 0)
 		err = -errno;
 	if (err != 0) {
 		principal_fini(&caller);

@@ -20,6 +20,7 @@ struct patch_parser {
 	size_t at;	    /* the current line */
 	struct slice title; /* the rest of the last "diff --git" or "Index:" line */
 	unsigned n_files;
+	bool in_message; /* between the first line of a commit and its first diff */
 };
 
 static void *
@@ -160,6 +161,8 @@ add_patch_file(struct patch_parser *p)
 
 	DL_APPEND(p->patch->files, f);
 	p->n_files++;
+	f->begins_commit = p->in_message;
+	p->in_message = false;
 	return f;
 }
 
@@ -190,13 +193,15 @@ parse_git_header(struct patch_file *f, struct slice line)
 	f->creates |= slice_begins(line, "new file mode ");
 	if (take_prefix(&line, "new file mode ") || take_prefix(&line, "new mode "))
 		f->mode = take_number(&line, 8, 6, &mode) ? (uint32_t)mode & 0777 : 0;
+	else if (take_prefix(&line, "old mode "))
+		f->old_mode = take_number(&line, 8, 6, &mode) ? (uint32_t)mode & 0777 : 0;
 	else if (slice_begins(line, "deleted file mode "))
 		f->deletes = true;
 	else if (slice_begins(line, "rename "))
 		return f->renames = true;
 	else if (slice_begins(line, "copy "))
 		return f->copies = true;
-	else if (!slice_begins(line, "index ") && !slice_begins(line, "old mode "))
+	else if (!slice_begins(line, "index "))
 		return slice_begins(line, "similarity ") || slice_begins(line, "dissimilarity ");
 	f->is_symlink |= is_symlink;
 	return true;
@@ -395,9 +400,11 @@ parse_patch_section(struct patch_parser *p)
 
 	if (at_file_names(p))
 		return parse_names_and_hunks(p, add_patch_file(p));
-	if (is_omission(p, line))
+	if (slice_begins(line, "From ") && take_suffix(&line, " Mon Sep 17 00:00:00 2001"))
+		p->in_message = true;
+	if (!p->in_message && is_omission(p, line))
 		return -ENODATA;
-	if (slice_begins(line, "@@ -"))
+	if (!p->in_message && slice_begins(line, "@@ -"))
 		return -EBADMSG;
 	p->at++;
 	if (take_prefix(&line, "Index: "))
@@ -416,6 +423,28 @@ parse_patch_section(struct patch_parser *p)
 	return f->creates || f->deletes || f->renames || f->copies || f->mode != 0 ? 0 : -EBADMSG;
 }
 
+bool
+patchfile_strip_cr(struct slice text, struct buf *ret)
+{
+	struct lines lines;
+	size_t n_crlf = 0, n_lf = 0;
+
+	lines_of(text, &lines);
+	for (size_t i = 0; i < lines.n; i++) {
+		struct slice line = lines.at[i];
+
+		if (take_suffix(&line, "\r\n"))
+			n_crlf++;
+		else if (take_suffix(&line, "\n"))
+			n_lf++;
+		buf_raw(ret, line.ptr, line.len);
+		if (line.len != lines.at[i].len)
+			buf_u8(ret, '\n');
+	}
+	lines_fini(&lines);
+	return n_crlf != 0 && n_lf == 0 && buf_error(ret) == 0;
+}
+
 int
 patchfile_parse(struct slice text, struct patchfile *ret)
 {
@@ -423,7 +452,10 @@ patchfile_parse(struct slice text, struct patchfile *ret)
 	int err = 0;
 
 	*ret = (struct patchfile){0};
-	lines_of(text, &p.lines);
+	(void)take_prefix(&text, "\xef\xbb\xbf"); /* a byte-order mark */
+	buf_init(&ret->converted, SIZE_MAX);
+	ret->is_crlf = patchfile_strip_cr(text, &ret->converted);
+	lines_of(ret->is_crlf ? buf_slice(&ret->converted) : text, &p.lines);
 	while (err == 0 && p.at < p.lines.n)
 		err = p.n_files > LIMIT_BATCHED ? -E2BIG : parse_patch_section(&p);
 	ret->line = p.at + 1;
@@ -448,4 +480,5 @@ patchfile_fini(struct patchfile *patch)
 		free(f);
 	}
 	patch->files = NULL;
+	buf_fini(&patch->converted);
 }

@@ -6,8 +6,6 @@
 #include "rules/pin.h"
 
 #include <fcntl.h>
-#include <grp.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -105,22 +103,28 @@ static const char *
 pin_group(const char *name, struct buf *value)
 {
 	FILE *file = fopen("/etc/group", "re");
-	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* of fgetgrent(3)'s buffer */
-	const struct group *g = NULL;
+	size_t len = strlen(name), cap = 0;
+	char *line = NULL;
+	bool found = false;
+	unsigned gid = 0;
 
-	pthread_mutex_lock(&lock);
-	if (file != NULL) {
-		do
-			g = fgetgrent(file);
-		while (g != NULL && strcmp(g->gr_name, name) != 0);
-		(void)fclose(file);
+	/* Nor fgetgrent(3), whose buffer the threads that compile change sets would share. */
+	while (file != NULL && !found && getline(&line, &cap, file) > 0) {
+		const char *field = NULL;
+
+		if (strncmp(line, name, len) == 0 && line[len] == ':')
+			field = strchr(line + len + 1, ':');
+		found = field != NULL && field[1] >= '0' && field[1] <= '9';
+		if (found)
+			gid = (unsigned)strtoul(field + 1, NULL, 10);
 	}
-	if (g != NULL)
-		buf_printf(value, "[%u]", (unsigned)g->gr_gid);
-	pthread_mutex_unlock(&lock);
-	if (g == NULL)
+	free(line);
+	if (file != NULL)
+		(void)fclose(file);
+	if (!found)
 		return "the group in gov.approve is not in this host's /etc/group; give its number "
 		    "instead, as shown by 'getent group NAME'";
+	buf_printf(value, "[%u]", gid);
 	return NULL;
 }
 

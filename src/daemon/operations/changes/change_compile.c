@@ -263,8 +263,8 @@ compile_hardlink(struct compiler *k, struct pending_entry *to, json_t *change)
 		return -ENOENT;
 	if (to->attr.ino != 0)
 		return -EEXIST;
-	err = emit_item(k, to, &(const struct apply_item){APPLY_HARDLINK, .path = slice_str(k->path),
-	    .content = slice_str(k->from)});
+	err = emit_item(k, to, &(const struct apply_item){APPLY_HARDLINK,
+	    .path = slice_str(k->path), .content = slice_str(k->from)});
 	to->attr = from->attr;
 	return err;
 }

@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "base/line.h"
+#include "operations/changes/change.h"
 #include "operations/handlers.h"
 #include "operations/history/history.h"
 #include "tree/tree.h"
@@ -113,5 +114,7 @@ answer_confirm(struct ctl_call *c, json_t *request, json_t *reply)
 	command.stamp.author.user = steered_by(c, by);
 	get_line(request, "message", why, sizeof(why));
 	command.stamp.author.message = slice_str(why);
+	if (command.flags & CONFIRM_NOT)
+		return change_submit_undo(c, &command);
 	return ctl_submit(c, &command);
 }

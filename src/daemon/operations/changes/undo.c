@@ -1,0 +1,96 @@
+/*
+ * undo.c: finds the paths that the rollback of a timed change has skipped.
+ *
+ * The state machine leaves a path alone if it was changed again, and then forgets the old
+ * versions.  So they are noted before the command, and compared with the tree after it.
+ */
+#include "config.h"
+
+#include <sys/stat.h>
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+
+#include "ctl/ctl_internal.h"
+#include "operations/changes/change.h"
+#include "tree/tree.h"
+#include "tree/trials.h"
+
+static void
+free_versions(void *versions)
+{
+	buf_fini(versions);
+	free(versions);
+}
+
+static bool
+is_rolled_back(struct store_txn *txn, const struct apply_item *old)
+{
+	struct attr a;
+
+	if (!tree_node_get(txn, tree_lookup_path(txn, old->path), &a))
+		return old->what == APPLY_REMOVE;
+	if (old->what == APPLY_REMOVE || (a.mode & 07777) != old->mode || a.uid != old->uid ||
+	    a.gid != old->gid || S_ISDIR(a.mode) != (old->what == APPLY_DIR))
+		return false;
+	return S_ISDIR(a.mode) || slice_eq(tree_content(txn, a.ino), old->content);
+}
+
+static int
+finish_undo(struct ctl_call *call, const struct outcome *outcome, json_t *reply)
+{
+	struct apply_item old;
+	struct store_txn *txn;
+	struct reader r;
+
+	if (outcome->err != 0)
+		return 0;
+	txn = store_begin(engine_store(call->ctl->engine), STORE_READ);
+	for (reader_init(&r, buf_slice(call->state)); apply_next(&r, &old) > 0;) {
+		if (!is_rolled_back(txn, &old))
+			change_skip(reply, old.path, REFUSAL_changed_since);
+	}
+	store_abort(txn);
+	return 0;
+}
+
+static void
+note_versions(struct store_txn *txn, uint64_t rev, struct buf *ret)
+{
+	struct trial_path p;
+	struct buf room;
+
+	buf_init(&room, SIZE_MAX);
+	for (uint32_t n = 0; tree_trial_path_get(txn, rev, n, &room, &p); n++) {
+		struct apply_item old = {APPLY_FILE, .path = p.path, .content = p.content,
+		    .mode = p.was.mode & 07777, .uid = p.was.uid, .gid = p.was.gid};
+
+		if (p.was.ino == 0)
+			old.what = APPLY_REMOVE;
+		else if (S_ISDIR(p.was.mode))
+			old.what = APPLY_DIR;
+		apply_add(ret, &old);
+	}
+	buf_fini(&room);
+}
+
+int
+change_submit_undo(struct ctl_call *call, const struct command *confirm)
+{
+	struct buf *versions = malloc(sizeof(*versions));
+	struct store_txn *txn;
+
+	assert(confirm->kind == COMMAND_confirm && call->state == NULL);
+	if (versions == NULL)
+		return -ENOMEM;
+	buf_init(versions, SIZE_MAX);
+	call->state = versions;
+	call->cleanup = free_versions;
+	txn = store_begin(engine_store(call->ctl->engine), STORE_READ);
+	note_versions(txn, confirm->expect, versions);
+	store_abort(txn);
+	if (buf_error(versions) != 0)
+		return -ENOMEM;
+	return ctl_submit_then(call, confirm, finish_undo);
+}
