@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154,SC2034
 # The "etcd" part of tests/bench/run: etcd's Go client against the etcd gateway and against etcd.
 # Both hold ETCD_KEYS keys (default: 100,000).  Run this part alone to compare memory.
-# Rounds that would end after ETCD_SECONDS (default: 170) are skipped.
+# Rounds that would end after ETCD_SECONDS (default: 1,200) are skipped.
 
 etcd_load() { load "$column" "etcd_$1" client etcd3 "${@:2}"; } # FIGURE LOAD...
 
@@ -40,13 +40,13 @@ etcd_failover() {
 etcd_round() { # ROUND
 	local column leads to server_pids what began
 	[ -n "$peers" ] || die "this part needs etcd's client; run examples/deps bench"
-	[ "$1" != 1 ] || etcd_deadline=$((SECONDS + ${ETCD_SECONDS:-170})) etcd_round_seconds=0
+	[ "$1" != 1 ] || etcd_deadline=$((SECONDS + ${ETCD_SECONDS:-1200})) etcd_round_seconds=0
 	if ((SECONDS + etcd_round_seconds > etcd_deadline)); then
 		echo "etcd API: round $1 was skipped to end in time; raise ETCD_SECONDS to run it"
 		return
 	fi
 	etcd_round_seconds=0
-	for column in govfs etcd; do
+	for column in $(shuf -e govfs etcd); do
 		etcd_select
 		if [ "$1" = 1 ]; then
 			client etcd3 populate "${ETCD_KEYS:-100000}" "${to[@]}" ||

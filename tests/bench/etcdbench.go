@@ -98,9 +98,18 @@ func connect(endpoint string) *clientv3.Client {
 	return c
 }
 
-// value is another one each time, as the files of govbench are.
+// value is another one each time, and like the contents of content.h.
 func value(client, n int) string {
-	return fmt.Sprintf("%-*s", valueLen, fmt.Sprintf("%d %d", client, n))
+	seed := uint64(time.Now().UnixNano()) + uint64(client)<<48 + uint64(n)
+	var text []byte
+	for len(text) < valueLen {
+		seed = seed*6364136223846793005 + 1442695040888963407
+		text = fmt.Appendf(text,
+			"- {address: 10.%d.%d.%d, port: %d, weight: %d, build: %08x}\n",
+			seed>>60, seed>>52&255, seed>>44&255, 8000+(seed>>36&255), seed>>30&63,
+			uint32(seed>>12))
+	}
+	return string(text[:valueLen])
 }
 
 func key(client int) string { return fmt.Sprintf("bench/%d", client) }

@@ -43,6 +43,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "content.h"
+
 enum {
 	FILE_LEN = 256,
 	BLOCK_LEN = 4096,
@@ -316,9 +318,7 @@ put(int flags, unsigned client, uint64_t n)
 	char text[FILE_LEN];
 	int fd, err = 0;
 
-	memset(text, ' ', sizeof(text));
-	snprintf(text, sizeof(text), "%u %llu %d", client,
-	    (unsigned long long)n, (int)getpid());
+	content_fill(text, sizeof(text), now_ns() + ((uint64_t)client << 48) + n);
 	fd = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC | flags, 0644);
 	if (fd < 0)
 		return -errno;

@@ -2,7 +2,7 @@
 # is asserted.  PARTS="wake read": some of it alone, see run.  `examples/deps bench`
 # installs what it compares with.
 EXTRA_PROGRAMS = tests/bench/govbench tests/bench/follower tests/bench/hollow
-tests_bench_govbench_SOURCES = tests/bench/govbench.c
+tests_bench_govbench_SOURCES = tests/bench/govbench.c tests/bench/content.h
 tests_bench_hollow_SOURCES = tests/bench/hollow.c
 tests_bench_hollow_LDADD = $(FUSE_LIBS)
 tests_bench_follower_SOURCES = tests/bench/follower.c src/daemon/options.c

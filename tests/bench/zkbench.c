@@ -29,6 +29,8 @@
 #include <unistd.h>
 #include <zookeeper/zookeeper.h>
 
+#include "content.h"
+
 enum {
 	VALUE_LEN = 256,
 	MAX_CLIENTS = 256,
@@ -122,9 +124,10 @@ make(zhandle_t *zh, const char *path, int mode)
 static int
 put(struct client *c, uint64_t n)
 {
-	char value[VALUE_LEN] = "";
+	char value[VALUE_LEN];
 
-	snprintf(value, sizeof(value), "%u %llu", c->idx, (unsigned long long)n);
+	content_fill(value, sizeof(value),
+	    ((uint64_t)c->idx << 48) + ((uint64_t)getpid() << 24) + n);
 	return zoo_set(c->zh, c->path, value, sizeof(value), -1);
 }
 
