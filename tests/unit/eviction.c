@@ -16,6 +16,7 @@
 
 #include "machine/machine.h"
 #include "past/recorder.h"
+#include "past/pack.h"
 #include "past/retention.h"
 #include "tests/fake/store_mem.h"
 #include "tests/random.h"
@@ -211,9 +212,24 @@ family_bytes(uint8_t family)
 	uint64_t bytes = 0;
 
 	while (store_seek(txn, key, true, &key, &value) && *(const uint8_t *)key.ptr == family) {
-		if (family != FAMILY_RECORD_NODE || value.len == 0)
+		if (family == FAMILY_RECORD_GROUP)
+			bytes += value.len / sizeof(uint16_t) * INDEX_ENTRY_COST;
+		else if (family != FAMILY_RECORD_NODE || value.len == 0)
 			bytes += key.len + value.len + PAST_ROW;
 	}
+	return bytes;
+}
+
+/* Packed records count as if they were rows. */
+static uint64_t
+record_bytes(void)
+{
+	struct slice record;
+	uint64_t bytes = 0;
+	struct key k;
+
+	for (uint64_t rev = 0; record_load_next(txn, rev, &rev, &record);)
+		bytes += record_key(&k, rev).len + record.len + PAST_ROW;
 	return bytes;
 }
 
@@ -236,8 +252,8 @@ are_sums_right(void)
 		return false;
 	}
 	return charged == in_root + state.pinned_bytes && meta().past.bytes ==
-	    family_bytes(FAMILY_RECORD) + family_bytes(FAMILY_PAST) +
-	    family_bytes(FAMILY_RECORD_NODE);
+	    record_bytes() + family_bytes(FAMILY_PAST) + family_bytes(FAMILY_RECORD_NODE) +
+	    family_bytes(FAMILY_RECORD_GROUP);
 }
 
 static bool
@@ -379,7 +395,8 @@ expires_completely(void)
 	for (unsigned i = 0; i < N_REVS; i++)
 		(void)put("status/beat", 8);
 	return meta().past.bytes == 0 && family_bytes(FAMILY_ACCOUNT) == 0 &&
-	    family_bytes(FAMILY_PINNED) == 0 && are_sums_right();
+	    family_bytes(FAMILY_PINNED) == 0 && family_bytes(FAMILY_PACK) == 0 &&
+	    are_sums_right();
 }
 
 static void
@@ -405,6 +422,8 @@ run_model(uint64_t seed, uint8_t ret_digest[STORE_DIGEST_LEN])
 			model.states[rev][i] = state_of(0, model.paths[i]);
 		if (rev == 100)
 			raise_level(LEVEL_EVICT);
+		if (rev == 400 && seed % 2 == 1)
+			raise_level(LEVEL_PACKED_HISTORY);
 		if (rev % 100 == 0)
 			check_model();
 	}
@@ -454,7 +473,7 @@ test_quiet_file(enum flood flood, const char *dir)
 	struct retention state;
 	struct record r;
 
-	begin(LEVEL_EVICT, BUDGET);
+	begin(*dir == '\0' ? LEVEL_EVICT : LEVEL_PACKED_HISTORY, BUDGET);
 	first = meta().rev + 1;
 	for (unsigned i = 0; i < VERSIONS; i++) {
 		kept = kept && put("config/quiet", 64) == 0;

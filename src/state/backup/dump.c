@@ -169,6 +169,8 @@ is_history(struct slice key)
 	case FAMILY_PAST:
 	case FAMILY_RECORD:
 	case FAMILY_RECORD_NODE:
+	case FAMILY_RECORD_GROUP:
+	case FAMILY_PACK:
 	case FAMILY_JOURNAL_ROW:
 	case FAMILY_JOURNAL_FILE:
 		return true;

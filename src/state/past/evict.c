@@ -213,6 +213,7 @@ sweep_records(struct sweep *s)
 		}
 		state->hand = r.rev;
 		visit_record(s, &r);
+		record_release(s->txn);
 		state->pass_bytes += before - past->bytes;
 	}
 }
@@ -243,6 +244,7 @@ charge_records(struct ledger *l, uint64_t n)
 			return false;
 		ledger_add(l, &r);
 		l->state.charged = r.rev;
+		record_release(l->txn);
 	}
 	return true;
 }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "command/command.h"
+#include "past/pack.h"
 
 static uint64_t
 ino_at(struct slice nodes, size_t i)
@@ -26,11 +27,6 @@ has_node(const struct record *r, uint64_t ino)
 			return true;
 	return false;
 }
-
-/* What was changed itself, so that the block has an old value of it, has its rows behind
- * those of what has only something below it that was: a directory at the top is in each
- * block, and changes once in a year. */
-#define ITSELF (UINT64_C(1) << 63)
 
 /* Its nodes: first those with an old value, whose row is the only one then.  Copied, since
  * the store moves. */
@@ -144,10 +140,9 @@ find_rows(struct store_txn *txn, uint64_t rev, struct buf *ret)
 static void
 index_after(struct store_txn *txn, struct tree_past *past, uint64_t rev)
 {
-	struct slice key, value;
+	const struct index_rows index = index_rows_of(txn);
 	struct buf found;
 	struct row *rows;
-	struct key k;
 	size_t n;
 
 	buf_init(&found, SIZE_MAX);
@@ -159,11 +154,10 @@ index_after(struct store_txn *txn, struct tree_past *past, uint64_t rev)
 		if (i > 0 && rows[i - 1].ino == rows[i].ino &&
 		    (rows[i - 1].block & ~ITSELF) == block)
 			continue;
-		key = schema_prefix(&k, FAMILY_RECORD_NODE, 2, rows[i].ino, rows[i].block);
-		if (block == rev / PAST_BLOCK && store_get(txn, key, &value))
+		if (block == rev / PAST_BLOCK && index_row_has(&index, rows[i].ino, rows[i].block))
 			continue;
-		store_add(txn, key, SLICE_EMPTY);
-		past->bytes += key.len + PAST_ROW;
+		index_row_add(&index, rows[i].ino, rows[i].block);
+		past->bytes += INDEX_ENTRY_COST;
 	}
 	buf_fini(&found);
 }
@@ -264,19 +258,6 @@ index_add(struct store_txn *txn, struct tree_meta *meta, const struct record *ad
 	unindexed_put(txn, &u);
 }
 
-static void
-del_row(struct store_txn *txn, struct tree_past *past, uint64_t ino, uint64_t block)
-{
-	struct slice key, value;
-	struct key k;
-
-	key = schema_prefix(&k, FAMILY_RECORD_NODE, 2, ino, block);
-	if (!store_get(txn, key, &value))
-		return;
-	store_del(txn, key);
-	past->bytes -= key.len + PAST_ROW;
-}
-
 void
 index_note_gone(struct buf *gone, const struct record *r)
 {
@@ -292,7 +273,8 @@ index_note_gone(struct buf *gone, const struct record *r)
 	}
 }
 
-/* Eviction leaves some records of a block.  Finds the rows that those still need. */
+/* Eviction leaves some records of a block.  Finds the rows that those still need, and
+ * repacks them. */
 static void
 find_surviving_rows(struct store_txn *txn, const struct buf *gone, struct buf *ret)
 {
@@ -300,18 +282,20 @@ find_surviving_rows(struct store_txn *txn, const struct buf *gone, struct buf *r
 	struct record r;
 
 	for (size_t i = 0; i < gone->len / sizeof(*rows); i++) {
-		uint64_t block = rows[i].block, at = block * PAST_BLOCK - (block != 0);
+		uint64_t block = rows[i].block;
 
 		if (i > 0 && rows[i - 1].block == block)
 			continue;
-		for (; record_next(txn, at, &r) && r.rev / PAST_BLOCK == block; at = r.rev)
+		for (uint64_t at = 0; record_peek(txn, block, at, &r); at = r.rev)
 			index_note_gone(ret, &r);
+		pack_purge(txn, block);
 	}
 }
 
 void
 index_del(struct store_txn *txn, struct tree_past *past, struct buf *gone)
 {
+	const struct index_rows index = index_rows_of(txn);
 	struct row *rows, *kept;
 	struct buf surviving;
 	size_t n, n_kept;
@@ -324,8 +308,10 @@ index_del(struct store_txn *txn, struct tree_past *past, struct buf *gone)
 		if ((i > 0 && compare_rows(&rows[i - 1], &rows[i]) == 0) || (n_kept > 0 &&
 		    bsearch(&rows[i], kept, n_kept, sizeof(*kept), compare_rows) != NULL))
 			continue;
-		del_row(txn, past, rows[i].ino, rows[i].block);
-		del_row(txn, past, rows[i].ino, ITSELF | rows[i].block);
+		if (index_row_del(&index, rows[i].ino, rows[i].block))
+			past->bytes -= INDEX_ENTRY_COST;
+		if (index_row_del(&index, rows[i].ino, ITSELF | rows[i].block))
+			past->bytes -= INDEX_ENTRY_COST;
 	}
 	buf_fini(&surviving);
 }
@@ -337,13 +323,13 @@ node_in_block(struct store_txn *txn, uint64_t block, uint64_t ino, uint64_t rev,
 {
 	struct record r;
 
-	if (block != 0 && rev < block * PAST_BLOCK)
-		rev = block * PAST_BLOCK - 1;
-	for (; record_next(txn, rev, &r) && r.rev / PAST_BLOCK == block; rev = r.rev) {
-		if (record_find_value(txn, &r, ino, with_content, ret)) {
-			*ret_rev = r.rev;
-			return true;
-		}
+	for (; record_peek(txn, block, rev, &r); rev = r.rev) {
+		if (!record_find_value(txn, &r, ino, with_content, ret))
+			continue;
+		*ret_rev = r.rev;
+		/* Again, for a value that stays valid. */
+		return record_get(txn, r.rev, &r) &&
+		    record_find_value(txn, &r, ino, with_content, ret);
 	}
 	return false;
 }
@@ -352,19 +338,17 @@ bool
 index_node_after(struct store_txn *txn, uint64_t ino, uint64_t rev, bool with_content,
     struct slice *ret, uint64_t *ret_rev)
 {
-	uint64_t last = record_last(txn, UINT64_MAX), block = (rev + 1) / PAST_BLOCK, of;
-	struct slice key, value;
+	uint64_t last = record_last(txn, UINT64_MAX), block = (rev + 1) / PAST_BLOCK;
+	struct index_rows index;
 	uint8_t bits;
-	struct key k;
 
 	if (last <= rev)
 		return false;
+	index = index_rows_of(txn);
 	for (; block <= last / PAST_BLOCK; block++) {
-		if (!store_seek(txn, schema_prefix(&k, FAMILY_RECORD_NODE, 2, ino,
-		    ITSELF | block), false, &key, &value) ||
-		    !schema_parse(key, FAMILY_RECORD_NODE, &of, &block, NULL) || of != ino)
+		block = index_row_from(&index, ino, ITSELF | block);
+		if (block == UINT64_MAX)
 			break;
-		block &= ~ITSELF;
 		if (node_in_block(txn, block, ino, rev, with_content, ret, ret_rev))
 			return true;
 	}
@@ -380,35 +364,21 @@ index_node_after(struct store_txn *txn, uint64_t ino, uint64_t rev, bool with_co
 static uint64_t
 before_in_block(struct store_txn *txn, uint64_t block, uint64_t ino, uint64_t rev)
 {
-	uint64_t at = block * PAST_BLOCK, found = 0;
+	uint64_t found = 0;
 	struct record r;
 
-	for (at -= at != 0; record_next(txn, at, &r) && r.rev < rev &&
-	    r.rev / PAST_BLOCK == block; at = r.rev) {
+	for (uint64_t at = 0; record_peek(txn, block, at, &r) && r.rev < rev; at = r.rev) {
 		if (has_node(&r, ino))
 			found = r.rev;
 	}
 	return found;
 }
 
-/* The last one before that block with such a row; UINT64_MAX: none. */
-static uint64_t
-block_before(struct store_txn *txn, uint64_t ino, uint64_t block, uint64_t itself)
-{
-	struct slice key, value;
-	uint64_t of, found;
-	struct key k;
-
-	return store_seek_back(txn, schema_prefix(&k, FAMILY_RECORD_NODE, 2, ino,
-	    itself | block), &key, &value) &&
-	    schema_parse(key, FAMILY_RECORD_NODE, &of, &found, NULL) && of == ino &&
-	    (found & ITSELF) == itself ? found & ~ITSELF : UINT64_MAX;
-}
-
 uint64_t
 record_before(struct store_txn *txn, uint64_t ino, uint64_t rev)
 {
 	uint64_t last = record_last(txn, UINT64_MAX), found = 0, block, other;
+	const struct index_rows index = index_rows_of(txn);
 	uint8_t bits;
 	uint64_t open = first_open_block(txn, last, ino, &bits);
 
@@ -416,8 +386,8 @@ record_before(struct store_txn *txn, uint64_t ino, uint64_t rev)
 		if (rev > block * PAST_BLOCK && (bits & filter_bit(block)) != 0)
 			found = before_in_block(txn, block, ino, rev);
 	for (block = (rev - (rev != 0)) / PAST_BLOCK + 1; found == 0;) {
-		other = block_before(txn, ino, block, ITSELF);
-		block = block_before(txn, ino, block, 0);
+		other = index_row_before(&index, ino, ITSELF | block);
+		block = index_row_before(&index, ino, block);
 		if (block == UINT64_MAX || (other != UINT64_MAX && other > block))
 			block = other;
 		if (block == UINT64_MAX)

@@ -198,8 +198,10 @@ past_forget_all(struct store_txn *txn, struct tree_past *past, uint64_t ino)
 	uint64_t rev = 0;
 
 	buf_init(&dropped, SIZE_MAX);
-	while (index_node_after(txn, ino, rev, true, &value, &rev))
+	while (index_node_after(txn, ino, rev, true, &value, &rev)) {
 		drop_content(txn, &dropped, ino, rev);
+		record_release(txn);
+	}
 	record_strip(txn, past, &dropped);
 }
 

@@ -57,6 +57,8 @@ void record_value_put(struct buf *, uint64_t ino, struct slice attr, struct slic
 bool record_value_next(struct reader *, uint64_t *ret_ino, struct slice *ret);
 /* The next one after that revision. */
 bool record_next(struct store_txn *, uint64_t rev, struct record *ret);
+/* The same within one block.  Cheaper, but valid only until another record is read. */
+bool record_peek(struct store_txn *, uint64_t block, uint64_t rev, struct record *ret);
 /* Its message is another one. */
 void record_annotate(struct store_txn *, struct tree_past *, uint64_t rev,
     struct slice message);
@@ -74,7 +76,6 @@ void record_del_rows(struct store_txn *, struct tree_past *, uint64_t rev, struc
  * a content.  Repeated searches of a record with many values take constant time. */
 bool record_find_value(struct store_txn *, const struct record *, uint64_t ino, bool with_content,
     struct slice *ret);
-void record_cache_forget(struct store_txn *, uint64_t rev); /* the record has changed */
 /* leap.c */
 bool record_is_leap(const struct record *);
 /* With all that was kept for it, but what is left to index_del(). */

@@ -11,17 +11,12 @@
 #include <stdlib.h>
 
 #include "base/idmap.h"
+#include "past/pack.h"
 #include "past/retention.h"
 #include "tree/tree.h"
 
 enum { BIT_ASIDE = 1 };
 enum { USUAL_LEN = 256 }; /* of a record, without its values */
-
-static struct slice
-record_key(struct key *k, uint64_t rev)
-{
-	return schema_prefix(k, FAMILY_RECORD, 1, rev, 0);
-}
 
 void
 record_ops(const struct outcome *out, struct buf *ret, unsigned *ret_n)
@@ -155,25 +150,21 @@ bool
 record_get(struct store_txn *txn, uint64_t rev, struct record *ret)
 {
 	struct slice value;
-	struct key k;
 
-	return store_get(txn, record_key(&k, rev), &value) && parse_record(value, rev, ret);
+	return record_load(txn, rev, &value) && parse_record(value, rev, ret);
 }
 
 /* One is another now, in the same place. */
 static void
 replace_record(struct store_txn *txn, struct tree_past *past, const struct record *r)
 {
-	struct slice key, old;
+	struct slice old;
 	struct buf b;
-	struct key k;
 
 	encode_record(&b, r, slice_of(r->ops.ptr, reader_left(&r->ops)));
-	key = record_key(&k, r->rev);
-	if (store_get(txn, key, &old))
+	if (record_load(txn, r->rev, &old))
 		past->bytes += b.len - old.len;
-	store_put(txn, key, buf_slice(&b));
-	record_cache_forget(txn, r->rev);
+	record_overwrite(txn, r->rev, buf_slice(&b));
 	buf_fini(&b);
 }
 
@@ -211,6 +202,7 @@ record_annotate(struct store_txn *txn, struct tree_past *past, uint64_t rev,
 	if (record_get(txn, rev, &r)) {
 		r.message = message;
 		replace_record(txn, past, &r);
+		pack_purge(txn, rev / PAST_BLOCK);
 	}
 	if (charged)
 		recharge(&ledger, rev);
@@ -279,6 +271,11 @@ record_strip(struct store_txn *txn, struct tree_past *past, struct buf *contents
 		strip_contents(txn, past, listed[i].rev, sorted, n);
 		if (charged)
 			recharge(&ledger, listed[i].rev);
+		record_release(txn);
+	}
+	for (size_t i = 0; i < n; i++) {
+		if (i == 0 || sorted[i].rev / PAST_BLOCK != sorted[i - 1].rev / PAST_BLOCK)
+			pack_purge(txn, sorted[i].rev / PAST_BLOCK);
 	}
 	idmap_fini(&done);
 	free(sorted);
@@ -289,6 +286,7 @@ void
 record_strip_all(struct store_txn *txn, struct tree_past *past, uint64_t rev)
 {
 	strip_contents(txn, past, rev, NULL, 0);
+	pack_purge(txn, rev / PAST_BLOCK);
 }
 
 static void
@@ -326,7 +324,7 @@ record_del(struct store_txn *txn, struct tree_past *past, uint64_t rev, struct b
 	uint64_t ino;
 
 	key = record_key(&k, rev);
-	if (!store_get(txn, key, &value))
+	if (!record_load(txn, rev, &value))
 		return;
 	buf_init(&keys, SIZE_MAX);
 	buf_init(&inos, SIZE_MAX);
@@ -339,8 +337,7 @@ record_del(struct store_txn *txn, struct tree_past *past, uint64_t rev, struct b
 	if (buf_error(&keys) != 0 || buf_error(&inos) != 0)
 		abort();
 	past->bytes -= key.len + value.len + PAST_ROW;
-	store_del(txn, key);
-	record_cache_forget(txn, rev);
+	record_remove(txn, rev);
 	record_del_rows(txn, past, rev, buf_slice(&keys));
 	/* It counts among the versions of each file. */
 	for (reader_init(&in, buf_slice(&inos)); reader_left(&in) > 0;)
@@ -352,28 +349,15 @@ record_del(struct store_txn *txn, struct tree_past *past, uint64_t rev, struct b
 bool
 record_next(struct store_txn *txn, uint64_t rev, struct record *ret)
 {
-	struct slice key, value;
-	struct key k;
+	struct slice value;
 
-	return store_seek(txn, record_key(&k, rev), true, &key, &value) &&
-	    schema_parse(key, FAMILY_RECORD, &rev, NULL, NULL) && parse_record(value, rev, ret);
+	return record_load_next(txn, rev, &rev, &value) && parse_record(value, rev, ret);
 }
 
-uint64_t
-record_last(struct store_txn *txn, uint64_t before)
+bool
+record_peek(struct store_txn *txn, uint64_t block, uint64_t rev, struct record *ret)
 {
-	struct slice key, value;
-	struct key k;
-	uint64_t rev;
+	struct slice value;
 
-	return store_seek_back(txn, record_key(&k, before), &key, &value) &&
-	    schema_parse(key, FAMILY_RECORD, &rev, NULL, NULL) ? rev : 0;
-}
-
-uint64_t
-record_after(struct store_txn *txn, uint64_t rev)
-{
-	struct record r;
-
-	return record_next(txn, rev, &r) ? r.rev : 0;
+	return record_load_in_block(txn, block, rev, &rev, &value) && parse_record(value, rev, ret);
 }

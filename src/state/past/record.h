@@ -39,6 +39,9 @@ enum { RECORD_LEAP = 255 };
 
 /* False: nothing is kept of that revision. */
 bool record_get(struct store_txn *, uint64_t rev, struct record *ret);
+/* The caller has finished with all records and old values that it has read.  Packed records are
+ * copied for their reader, so a loop over all of history needs this to bound its memory. */
+void record_release(struct store_txn *);
 /* The next one of a record; false: no more. */
 bool record_op(struct record *, struct record_op *ret);
 

@@ -1,6 +1,9 @@
 /*
  * record_cache.c: what a transaction remembers about the records that it has read.
  *
+ * A reader may keep a record while it reads any number of others, so a packed record is copied
+ * out of its decompressed pack, once per transaction.
+ *
  * One record can hold the old values of thousands of files, and a restore or a diff looks up
  * each of them.  Such a record gets a sorted index of its values.
  */
@@ -8,7 +11,7 @@
 
 #include <stdlib.h>
 
-#include "base/idmap.h"
+#include "past/pack.h"
 #include "past/retention.h"
 
 enum {
@@ -25,34 +28,78 @@ struct value_index {
 	} values[];		      /* sorted by ino, then by offset */
 };
 
-struct record_cache {
-	struct idmap indexes; /* struct value_index, by revision */
-	unsigned n_long_scans;
+struct lent_record {
+	struct lent_record *next;
+	size_t len;
+	uint8_t bytes[];
 };
+
+static void
+free_lent(struct record_cache *cache)
+{
+	struct lent_record *lent;
+
+	while ((lent = cache->all) != NULL) {
+		cache->all = lent->next;
+		free(lent);
+	}
+	idmap_fini(&cache->lent);
+}
 
 static void
 free_cache(void *memo)
 {
 	struct record_cache *cache = memo;
 
+	for (unsigned i = 0; i < CACHED_PACKS; i++)
+		buf_fini(&cache->packs[i].plain);
+	free_lent(cache);
 	idmap_free_all(&cache->indexes);
 	free(cache);
 }
 
-static struct record_cache *
-cache_of(struct store_txn *txn)
+struct record_cache *
+record_cache_of(struct store_txn *txn)
 {
 	if (store_memo(txn) == NULL)
 		store_set_memo(txn, retention_alloc(sizeof(struct record_cache)), free_cache);
 	return store_memo(txn);
 }
 
+struct slice
+record_cache_lend(struct store_txn *txn, uint64_t rev, struct slice record)
+{
+	struct record_cache *cache = record_cache_of(txn);
+	struct lent_record *lent = idmap_find(&cache->lent, rev);
+
+	if (lent == NULL) {
+		lent = retention_alloc(sizeof(*lent) + record.len);
+		lent->len = slice_copy(lent->bytes, record).len;
+		lent->next = cache->all;
+		cache->all = lent;
+		idmap_add(&cache->lent, rev, lent);
+	}
+	return slice_of(lent->bytes, lent->len);
+}
+
+void
+record_release(struct store_txn *txn)
+{
+	if (store_memo(txn) != NULL)
+		free_lent(store_memo(txn));
+}
+
 void
 record_cache_forget(struct store_txn *txn, uint64_t rev)
 {
 	struct record_cache *cache = store_memo(txn);
-	struct value_index *index = cache != NULL ? idmap_find(&cache->indexes, rev) : NULL;
+	struct value_index *index;
 
+	if (cache == NULL)
+		return;
+	if (idmap_find(&cache->lent, rev) != NULL)
+		idmap_remove(&cache->lent, rev);
+	index = idmap_find(&cache->indexes, rev);
 	if (index != NULL)
 		idmap_remove(&cache->indexes, rev);
 	free(index);
@@ -96,7 +143,7 @@ build_index(struct record_cache *cache, const struct record *r)
 static const struct value_index *
 index_of(struct store_txn *txn, const struct record *r)
 {
-	struct record_cache *cache = cache_of(txn);
+	struct record_cache *cache = record_cache_of(txn);
 	const struct value_index *index = idmap_find(&cache->indexes, r->rev);
 
 	if (index == NULL && ++cache->n_long_scans > LONG_SCANS)

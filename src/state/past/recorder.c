@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 #include "base/container.h"
-#include "past/past_internal.h"
+#include "past/pack.h"
 #include "past/retention.h"
 #include "tree/tree.h"
 
@@ -28,6 +28,7 @@ static void save_content(struct recorder *, struct slice key, uint64_t ino,
 void
 recorder_begin(struct recorder *r, struct store_txn *txn, uint64_t rev)
 {
+	record_release(txn); /* those that the previous command has read */
 	r->watcher.changing = note_change;
 	r->txn = txn;
 	r->rev = rev;
@@ -517,6 +518,8 @@ recorder_end(struct recorder *r, const struct command *c, const char *message,
 	if (meta->level >= LEVEL_EVICT)
 		evict_step(r->txn, meta, now_ns,
 		    meta->past.bytes > bytes_before ? meta->past.bytes - bytes_before : 0);
+	if (meta->level >= LEVEL_PACKED_HISTORY)
+		pack_step(r->txn, &meta->past);
 	buf_fini(&ops);
 	buf_fini(&nodes);
 	buf_fini(&r->values);

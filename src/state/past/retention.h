@@ -6,8 +6,6 @@
  *   loss.c       notes what a removed record made unknown
  *   evicted.c    answers readers from those notes
  *   retention.c  stores the state that they share
- *
- * Records and their index keep the format of earlier levels, so nothing is converted.
  */
 #ifndef PAST_RETENTION_H
 #define PAST_RETENTION_H

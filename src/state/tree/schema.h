@@ -94,6 +94,10 @@ enum family {
 	FAMILY_ROLLOUT_AUTHOR = 0x81, /* (id) -> its author's stamp, while it is open */
 	FAMILY_STAGED = 0x82,	/* (ino) -> struct tree_staged; (0) -> how many */
 	FAMILY_REACHED = 0x83,	/* (id, member id) -> enum rollout_reach */
+	/* From level 10 on: past/pack.h. */
+	FAMILY_PACKING = 0xfb,	/* () -> struct packing */
+	FAMILY_RECORD_GROUP = 0xfc, /* (ino, first block of a group) -> offsets of blocks */
+	FAMILY_PACK = 0xfd,	/* (block, piece) -> compressed records */
 	/* Behind all others: each one is appended. */
 	FAMILY_RECORD = 0xfe,	/* (rev) -> struct record */
 };

@@ -100,6 +100,7 @@ count_history(struct store_txn *txn, struct usage_row *total, struct usage_row *
 	while (record_get(txn, record_after(txn, r.rev), &r)) {
 		uint64_t bytes = past_record_cost(txn, &r, &dir);
 
+		record_release(txn);
 		if (dir != last_dir)
 			row = find_row(txn, dir, r.rev, total, rows);
 		last_dir = dir;
