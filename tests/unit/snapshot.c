@@ -428,6 +428,7 @@ main(void)
 	if (uv_loop_init(&loop) != 0)
 		bail_out("uv_loop_init");
 	test_compaction(&loop);
+	(void)uv_loop_close(&loop);
 	start_again();
 	test_limit();
 	close_disk();
