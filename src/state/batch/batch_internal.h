@@ -6,6 +6,7 @@
 
 #include "base/idmap.h"
 #include "batch/batch.h"
+#include "tree/name_map.h"
 #include "tree/tree.h"
 
 /* One change to be made.  Its slices point behind it. */
@@ -26,8 +27,10 @@ struct plan {
 	uint64_t n_names; /* looked at */
 	uint64_t bytes;	  /* of new content */
 	uint64_t compared; /* bytes, to find out that there is nothing to do */
-	struct planned_name *names; /* plan_index.c: the names that the deeds change */
-	struct idmap nodes;	    /* plan_index.c: the first deed for each c.node */
+	/* plan_index.c: struct command of the deeds. */
+	struct name_map names;	   /* the last one with that source or target */
+	struct name_map made_dirs; /* the first mkdir */
+	struct idmap nodes;	   /* the first one with that c.node */
 	struct idmap twins, moved;  /* restore.c: struct twin, by the node's old number */
 	bool copies; /* restore: plan no renames and no hard links */
 	bool checks_parents; /* apply: from LEVEL_CHANGE_SET on */

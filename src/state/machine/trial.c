@@ -11,12 +11,12 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "hosts/history.h"
 #include "past/reinstated.h"
+#include "tree/name_map.h"
 
 /* One that is being made. */
 struct trying {
@@ -118,36 +118,23 @@ keep_old_path(struct trying *t, struct slice path)
 }
 
 static int
-compare_paths(const void *a, const void *b)
-{
-	return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
-}
-
-static void
-keep_borrowed(void *path)
-{
-}
-
-static int
 keep_old_paths(struct trying *t)
 {
 	struct apply_item item;
 	struct reader r;
-	void *seen = NULL; /* tsearch(3) tree of pointers into t->paths */
+	struct name_map seen = {0};
 	uint32_t n = 0;
 	int err = 0;
 
 	/* One with more items is refused as any apply. */
 	reader_init(&r, t->step->c->data);
 	while (err == 0 && n++ < LIMIT_BATCHED && apply_next(&r, &item) > 0) {
-		if (tfind(&item.path, &seen, compare_paths) != NULL)
+		if (name_map_find(&seen, 0, item.path) != NULL)
 			continue;
+		name_map_put(&seen, 0, item.path, t);
 		err = keep_old_path(t, item.path);
-		if (err == 0 &&
-		    tsearch(&t->paths[t->trial.n_paths - 1], &seen, compare_paths) == NULL)
-			abort();
 	}
-	tdestroy(seen, keep_borrowed);
+	name_map_fini(&seen);
 	return err;
 }
 

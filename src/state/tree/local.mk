@@ -15,6 +15,7 @@ libstate_a_SOURCES += \
 	src/state/tree/locks.c \
 	src/state/tree/members.c \
 	src/state/tree/meta.c \
+	src/state/tree/name_map.c src/state/tree/name_map.h \
 	src/state/tree/names.c \
 	src/state/tree/nodes.c \
 	src/state/tree/notices.c src/state/tree/notices.h \
