@@ -221,8 +221,10 @@ on_step_done(uv_work_t *work, int status)
 	else if (c->err != 0)
 		end_compaction(c, c->err);
 	else if (c->state == COMPACT_CHASING && !c->store->writing &&
-	    c->changed.len <= (size_t)LAST_BYTES << MIN(c->n_chases++, LAST_DOUBLINGS))
+	    c->changed.len <= (size_t)LAST_BYTES << MIN(c->n_chases, LAST_DOUBLINGS))
 		end_compaction(c, switch_to_copy(c));
+	else if (c->state == COMPACT_CHASING)
+		c->n_chases++;
 	else if (c->has_all)
 		c->state = COMPACT_CHASING;
 	begin_step(c);
