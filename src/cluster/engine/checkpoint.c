@@ -320,7 +320,8 @@ make_checkpoint(void *arg)
 	c->status = checkpoints_make(c->dir, c->txn, &c->header, &c->progress);
 	if (c->status == 0)
 		c->status = mark_scrub_due(c->dir, c->n_forgets);
-	for (int64_t ms = 0; ms < fault_get(FAULT_checkpoint_delay_ms); ms += 10)
+	for (int64_t ms = 0; ms < fault_get(FAULT_checkpoint_delay_ms) &&
+	    !atomic_load(&c->progress.stop); ms += 10)
 		uv_sleep(10);
 	c->took_ns = clock_now_ns() - c->began_ns;
 	atomic_store(&c->ended, true);
