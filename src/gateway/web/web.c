@@ -139,7 +139,7 @@ serve(struct web *w, pid_t parent, int links)
 	struct rlimit files;
 
 	child_find("gov", gov, sizeof(gov));
-	w->gov = open(gov, O_PATH | O_CLOEXEC);
+	w->gov = *gov == '/' ? open(gov, O_PATH | O_CLOEXEC) : -1;
 	if (chdir(w->state) != 0)
 		return gov_fail("%s: %s", w->state, strerror(errno));
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0)

@@ -44,7 +44,7 @@ static const struct schema schema_revision = {.kind = SCHEMA_REVISION};
 
 #define ARGS(...) .args = SCHEMA(FIELDS(__VA_ARGS__))
 #define REPLY(...) .reply = SCHEMA(FIELDS(FLAG(ok), __VA_ARGS__))
-#define REPLY_OF(type) .reply = &schema_##type
+#define REPLY_OF(type) .reply = (&schema_##type)
 #define UNCHECKED_WITHOUT_ID .check = CHECK_WITH_ID
 #define UNCHECKED .check = CHECK_NEVER
 #define OPERATION(name, users, effect, scope, handler, ...) \

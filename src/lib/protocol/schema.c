@@ -132,7 +132,7 @@ expected_kind(enum schema_kind kind, const json_t *value)
 		return json_is_string(value) || json_is_integer(value) ? NULL :
 		    "a revision number or a string";
 	case SCHEMA_LIST:
-		return json_is_array(value) ? NULL : "a list";
+		return json_is_array(value) ? NULL : "an array";
 	case SCHEMA_MAP:
 	case SCHEMA_OBJECT:
 		return json_is_object(value) ? NULL : "an object";
