@@ -6,6 +6,7 @@
 
 #include "accounts/login.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -20,12 +21,21 @@
 
 enum { PROOF_BYTES = 32 };
 
+/* Who holds the attempt.  It goes through these in order, and can end in any but the second. */
+enum attempt_state {
+	ATTEMPT_WAITING,    /* the queue */
+	ATTEMPT_BARRIER,    /* the engine */
+	ATTEMPT_CHECKING,   /* a thread */
+	ATTEMPT_COMMITTING, /* the engine */
+};
+
 struct login_attempt {
+	enum attempt_state state;
 	TAILQ_ENTRY(login_attempt) link;
 	struct login *login; /* NULL: cancelled, and the engine may be gone */
 	uv_loop_t *loop;
 	struct engine *engine;
-	bool shared, is_local_user, awaits_barrier, password_matches;
+	bool shared, is_local_user, password_matches;
 	char account[LIMIT_USER + 1], source[LIMIT_USER + 1];
 	char password_bytes[2][LIMIT_PASSWORD];
 	struct slice password, new_password;
@@ -50,6 +60,14 @@ static struct shared_login {
 } shared_logins[LIMIT_SHARED_LOGINS];
 
 static void run_next(void);
+
+static void
+advance(struct login_attempt *a, enum attempt_state next)
+{
+	assert(a == running);
+	assert(next == a->state + 1);
+	a->state = next;
+}
 
 static uint64_t
 now_s(const struct login_attempt *a)
@@ -144,6 +162,7 @@ finish(struct login_attempt *a, enum refusal refusal)
 {
 	struct login *login = a->login;
 
+	assert(a == running && a->state >= ATTEMPT_CHECKING);
 	free_attempt(a);
 	running = NULL;
 	if (login != NULL) {
@@ -229,6 +248,7 @@ on_checked(uv_work_t *work, int status)
 		finish(a, REFUSAL_login_failed);
 		return;
 	}
+	advance(a, ATTEMPT_COMMITTING);
 	err = submit_record(a);
 	if (err != 0)
 		finish(a, conclude(a, err));
@@ -259,7 +279,7 @@ on_barrier(struct engine_barrier *barrier, int err)
 	struct credential account;
 	struct store_txn *txn;
 
-	a->awaits_barrier = false;
+	advance(a, ATTEMPT_CHECKING);
 	if (!a->is_local_user) {
 		txn = store_begin(engine_store(a->engine), STORE_READ);
 		if (credential_get_account(txn, slice_str(a->account), &account))
@@ -284,9 +304,10 @@ decide_early(struct login_attempt *a)
 static void
 start(struct login_attempt *a)
 {
+	assert(running == NULL);
 	running = a;
 	a->barrier.done = on_barrier;
-	a->awaits_barrier = true;
+	advance(a, ATTEMPT_BARRIER);
 	if (!has_quorum(a->engine) || engine_barrier(a->engine, &a->barrier) != 0)
 		on_barrier(&a->barrier, -EROFS);
 }
@@ -374,13 +395,13 @@ login_cancel(struct login *login)
 
 	if (a == NULL)
 		return;
-	if (a != running) {
+	if (a->state == ATTEMPT_WAITING) {
 		TAILQ_REMOVE(&waiting, a, link);
 		free_attempt(a);
 		return;
 	}
 	/* The check still runs, so that a failure counts and the next attempt starts. */
-	if (a->awaits_barrier) {
+	if (a->state == ATTEMPT_BARRIER) {
 		engine_barrier_cancel(a->engine, &a->barrier);
 		on_barrier(&a->barrier, -ECANCELED);
 	}
