@@ -2,8 +2,8 @@
  * ctl.h: what an operator may ask the daemon, over STATE/control.
  *
  * A unix stream socket with one JSON object per line in both directions.  govfs-control(7)
- * describes the protocol, and protocol/operations.def lists the operations.  Anybody may connect, so
- * all input is untrusted.
+ * describes the protocol, and protocol/operations.def lists the operations.  Anybody may
+ * connect, so all input is untrusted.
  *
  * Everything runs on the loop thread.
  */
