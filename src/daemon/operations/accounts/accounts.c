@@ -19,7 +19,7 @@
 
 /* ---- shared with tokens.c ---- */
 
-bool
+void
 draft_take_flag(struct credential_draft *d, const json_t *request, const char *key, uint32_t flag)
 {
 	const json_t *value = json_object_get(request, key);
@@ -28,7 +28,6 @@ draft_take_flag(struct credential_draft *d, const json_t *request, const char *k
 		d->record.flags |= flag;
 	if (json_is_false(value))
 		d->record.flags &= ~flag;
-	return value == NULL || json_is_boolean(value);
 }
 
 bool
@@ -45,7 +44,7 @@ draft_take_paths(struct credential_draft *d, const json_t *request)
 			return false;
 	}
 	d->record.paths = slice_of(d->scope.paths, d->scope.paths_len);
-	return json_is_array(paths);
+	return true;
 }
 
 void
@@ -182,9 +181,9 @@ take_account_fields(struct credential_draft *d, const json_t *request, json_t *r
 		    "have at most %d groups", LIMIT_ALL_GROUPS);
 	a->flags &= ~(uint32_t)CREDENTIAL_PRIVILEGED;
 	a->flags |= a->uid == 0 ? CREDENTIAL_PRIVILEGED : 0;
-	return draft_take_flag(d, request, "read_only", CREDENTIAL_READ_ONLY) &&
-	    draft_take_flag(d, request, "operator", CREDENTIAL_OPERATOR) &&
-	    draft_take_paths(d, request) ? 0 : -EINVAL;
+	draft_take_flag(d, request, "read_only", CREDENTIAL_READ_ONLY);
+	draft_take_flag(d, request, "operator", CREDENTIAL_OPERATOR);
+	return draft_take_paths(d, request) ? 0 : -EINVAL;
 }
 
 static int

@@ -14,8 +14,8 @@ struct credential_draft {
 	struct scope scope;
 };
 
-/* Sets a flag or the paths if the request has that key.  False: the value is invalid. */
-bool draft_take_flag(struct credential_draft *, const json_t *request, const char *key,
+/* Sets a flag or the paths if the request has that key.  False: a path is invalid. */
+void draft_take_flag(struct credential_draft *, const json_t *request, const char *key,
     uint32_t flag);
 bool draft_take_paths(struct credential_draft *, const json_t *request);
 void draft_set_groups(struct credential_draft *, const uint32_t *groups, unsigned n);

@@ -75,10 +75,9 @@ draft_token(struct ctl_call *c, struct credential_draft *d, const json_t *reques
 		    "digits and characters from . _ - @ +", LIMIT_USER);
 	if (t->account.len == 0)
 		draft_from_caller(d, c);
-	if (!draft_take_flag(d, request, "read_only", CREDENTIAL_READ_ONLY) ||
-	    !draft_take_flag(d, request, "proxy", CREDENTIAL_PROXY) ||
-	    (lifetime != NULL && (json_integer_value(lifetime) <= 0 ||
-	    json_integer_value(lifetime) > UINT32_MAX)))
+	draft_take_flag(d, request, "read_only", CREDENTIAL_READ_ONLY);
+	draft_take_flag(d, request, "proxy", CREDENTIAL_PROXY);
+	if (lifetime != NULL && json_integer_value(lifetime) == 0)
 		return -EINVAL;
 	if (!draft_take_paths(d, request))
 		return ctl_refuse(reply, -EINVAL, "allowed paths must be inside the tree, and at "

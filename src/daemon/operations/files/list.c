@@ -122,7 +122,7 @@ list_parse_after(const json_t *request, uint8_t ret[LIMIT_PATH], size_t *ret_len
 	const json_t *cursor = json_object_get(request, "after");
 
 	*ret_len = json_string_length(cursor) / 2;
-	return cursor == NULL || (json_is_string(cursor) && *ret_len <= LIMIT_PATH &&
+	return cursor == NULL || (*ret_len <= LIMIT_PATH &&
 	    hex_parse(json_string_value(cursor), ret, *ret_len) == 0);
 }
 
@@ -133,8 +133,8 @@ parse_paging(const json_t *request, struct listing *l, uint8_t after[LIMIT_PATH]
 	json_int_t n = limit != NULL ? json_integer_value(limit) : LIMIT_LIST_PAGE;
 
 	l->limit = n < LIMIT_LIST_PAGE ? (size_t)n : LIMIT_LIST_PAGE;
-	return n > 0 && get_flag(request, "recursive", &l->recursive) &&
-	    list_parse_after(request, after, ret_len);
+	l->recursive = get_flag(request, "recursive", l->recursive);
+	return n > 0 && list_parse_after(request, after, ret_len);
 }
 
 int
@@ -145,8 +145,8 @@ list_page(struct listing *l, struct query *q)
 	int err;
 
 	if (!parse_paging(q->request, l, after, &after_len))
-		return ctl_refuse(q->reply, -EINVAL, "limit must be a positive integer, recursive "
-		    "true or false, and after the value of next in the previous reply");
+		return ctl_refuse(q->reply, -EINVAL, "limit must be a positive integer, and "
+		    "after the value of next in the previous reply");
 	l->cursor.may_begin_above = true;
 	err = read_begin(&l->cursor, q);
 	if (err != 0)

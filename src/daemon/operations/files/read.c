@@ -29,13 +29,11 @@ node_type_name(uint32_t mode)
 }
 
 bool
-get_flag(const json_t *request, const char *key, bool *value)
+get_flag(const json_t *request, const char *key, bool absent)
 {
 	const json_t *flag = json_object_get(request, key);
 
-	if (flag != NULL)
-		*value = json_is_true(flag);
-	return flag == NULL || json_is_boolean(flag);
+	return flag != NULL ? json_is_true(flag) : absent;
 }
 
 struct slice
@@ -209,21 +207,17 @@ read_begin(struct read_cursor *c, struct query *q)
 	const json_t *at = json_object_get(q->request, "at");
 	struct pending_path pending = {0};
 	struct tree_meta meta = {0};
-	bool follow = true, committed = false;
 	int err = 0;
 
 	c->query = q;
 	if (!history_get_path(q->request, "path", c->path, sizeof(c->path), &c->path_len))
 		return ctl_refuse(q->reply, -EINVAL, "path must be a string of at most %d bytes",
 		    LIMIT_PATH);
-	if (!get_flag(q->request, "follow", &follow) ||
-	    !get_flag(q->request, "committed", &committed) ||
-	    !get_flag(q->request, "content", &c->wants_content) ||
-	    !get_flag(q->request, "attributes", &c->wants_attributes) ||
-	    (at != NULL && json_integer_value(at) <= 0))
-		return ctl_refuse(q->reply, -EINVAL, "follow, committed, content and attributes "
-		    "must be true or false, and at must be a revision number");
-	c->sees_rollouts = !committed && tree_n_staged(q->txn) != 0;
+	if (at != NULL && json_integer_value(at) <= 0)
+		return ctl_refuse(q->reply, -EINVAL, "at must be a revision number");
+	c->wants_content = get_flag(q->request, "content", c->wants_content);
+	c->wants_attributes = get_flag(q->request, "attributes", c->wants_attributes);
+	c->sees_rollouts = !get_flag(q->request, "committed", false) && tree_n_staged(q->txn) != 0;
 	(void)tree_meta_get(q->txn, &meta);
 	if (at != NULL)
 		err = history_rev(q->txn, q->request, "at", q->reply, &c->at);
@@ -231,7 +225,7 @@ read_begin(struct read_cursor *c, struct query *q)
 		return -ENODATA;
 	json_set_number(q->reply, "at", c->at != 0 ? c->at : meta.rev);
 	(void)prepend(&pending, read_path(c));
-	err = resolve(c, &pending, follow);
+	err = resolve(c, &pending, get_flag(q->request, "follow", true));
 	if (err == 0 && !c->may_begin_above && !read_in_scope(c))
 		return ctl_refuse_as(q->reply, REFUSAL_out_of_scope);
 	return err;

@@ -36,8 +36,7 @@ int read_content(struct read_cursor *, struct slice *ret);
 int read_describe(struct read_cursor *, json_t *);
 
 const char *node_type_name(uint32_t mode);
-/* False: the request has that key with another type than boolean. */
-bool get_flag(const json_t *request, const char *key, bool *value);
+bool get_flag(const json_t *request, const char *key, bool absent);
 
 
 #endif

@@ -143,14 +143,13 @@ query_search(struct query *q, struct slice *ret_bytes)
 	    .text_len = json_string_length(text),
 	    .in_path = in_both || strcmp(in, "path") == 0,
 	    .in_content = in_both || strcmp(in, "content") == 0,
+	    .match_case = get_flag(q->request, "match_case", false),
 	    .deadline_ns = clock_now_ns() + LIMIT_SEARCH_PAGE_MS * NS_PER_MS,
 	};
 	int err;
 
-	if (s.text_len == 0 || s.text_len > sizeof(s.text) || !(s.in_path || s.in_content) ||
-	    !get_flag(q->request, "match_case", &s.match_case))
-		return ctl_refuse(q->reply, -EINVAL, "\"q\" must have 1 to %d bytes, \"in\" must "
-		    "be path, content or both, and \"match_case\" true or false",
+	if (s.text_len == 0 || s.text_len > sizeof(s.text))
+		return ctl_refuse(q->reply, -EINVAL, "\"q\" must have 1 to %d bytes",
 		    LIMIT_SEARCH_TEXT);
 	buf_init(&s.folded, LIMIT_FILE_MAX);
 	(void)slice_copy(s.text, fold_case(&s, slice_of(json_string_value(text), s.text_len)));
