@@ -75,6 +75,7 @@ gov quota --files 256
 like "$(mkdir other/{1..280} 2>&1)" "*quota exceeded*" "root exhausts the file quota too"
 ok "a user can still create a lock file and lock it" \
     as_user flock locks/job sh -c 'echo 1234 > locks/job'
+is "$(cat locks/job)" 1234 "and write its process ID"
 gateway_locks() {
 	python3 - "$(cluster zookeeper | tail -n 1)" <<-'END'
 	import sys, zk

@@ -107,6 +107,8 @@ sample(enum command_kind kind)
 	c.data = f & F_DATA ? slice_str("data of a command") : SLICE_EMPTY;
 	if (kind == COMMAND_patch) /* one piece: at 7, "parts" */
 		c.data = slice_of("\7\0\0\0\0\0\0\0\5\0\0\0parts", 17);
+	if (kind == COMMAND_put_back) /* content "old", and user.a=b */
+		c.data = slice_of("\3\0\0\0old\6\0user.a\1\0\0\0b", 20);
 	if (kind == COMMAND_restore) /* to revision 7, "config/a" */
 		c.data = slice_of("\7\0\0\0\0\0\0\0\10\0config/a", 18);
 	/* remove "a" */

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "command/deal.h"
+#include "command/saved_file.h"
 #include "machine/machine.h"
 #include "tests/fake/store_mem.h"
 #include "tests/tap.h"
@@ -79,6 +80,8 @@ static const struct {
 	{"propose", ".sr.f"},
 	{"review", ".s..."},
 	{"reinstate", ".sr.f"},
+	{"put_back", ".sr.f"},
+	{"create_end", ".s..."},
 	{"archive_declare", "....."},
 	{"archive_disable", "..rr."},
 	{"archive_fence", "..rr."},
@@ -186,6 +189,8 @@ data(enum command_kind kind, const char *path, struct buf *b)
 	buf_init(b, LIMIT_COMMAND);
 	if (kind == COMMAND_patch)
 		patch_add(b, 0, slice_str("x"));
+	else if (kind == COMMAND_put_back)
+		saved_file_add_content(b, item.content);
 	else if (kind == COMMAND_restore)
 		restore_add(b, before, slice_str(path));
 	else if (kind == COMMAND_apply || kind == COMMAND_trial || kind == COMMAND_propose)
@@ -234,7 +239,7 @@ judge(enum command_kind kind, uint64_t host, const char *place, bool guarded, bo
 	    kind == COMMAND_restore ? RESTORE_ALONE : 0;
 	if (kind == COMMAND_deal)
 		c.name = slice_str("config");
-	if (kind == COMMAND_reinstate)
+	if (kind == COMMAND_reinstate || kind == COMMAND_put_back)
 		c.name = slice_str("f");
 	if (kind == COMMAND_propose)
 		c.node = 0;

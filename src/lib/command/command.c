@@ -14,6 +14,7 @@
 #include "base/traceparent.h"
 #include "command/deal.h"
 #include "command/rollout_plan.h"
+#include "command/saved_file.h"
 
 #include <sys/stat.h>
 
@@ -180,19 +181,20 @@ flags_allowed(enum command_kind kind)
 {
 	switch (kind) {
 	case COMMAND_create:
-		return CREATE_EXCL;
+		return CREATE_EXCL | CREATE_PENDING;
 	case COMMAND_birth:
 		return BIRTH_APPEND | BIRTH_OWNER | WRITE_KEEP_MTIME |
-		    WRITE_EXPECT;
+		    WRITE_EXPECT | WRITE_COMPLETE;
 	case COMMAND_rename:
 		return RENAME_FLAG_NOREPLACE | RENAME_FLAG_EXCHANGE;
 	case COMMAND_write:
+		return WRITE_KEEP_MTIME | WRITE_EXPECT | WRITE_CREATOR | WRITE_COMPLETE;
 	case COMMAND_append:
 	case COMMAND_patch:
 		return WRITE_KEEP_MTIME | WRITE_EXPECT | WRITE_CREATOR;
 	case COMMAND_fill:
 		return SETATTR_MODE | SETATTR_UID | SETATTR_GID |
-		    WRITE_KEEP_MTIME | WRITE_EXPECT | WRITE_CREATOR | FILL_WHOLE;
+		    WRITE_KEEP_MTIME | WRITE_EXPECT | WRITE_CREATOR | FILL_WHOLE | WRITE_COMPLETE;
 	case COMMAND_setattr:
 		return SETATTR_MODE | SETATTR_UID | SETATTR_GID |
 		    SETATTR_ATIME | SETATTR_MTIME | SETATTR_ATIME_NOW |
@@ -244,6 +246,8 @@ data_max(enum command_kind kind)
 	case COMMAND_patch:
 	case COMMAND_fill:
 		return LIMIT_FILE_MAX + LIMIT_PATCH_PIECES * PATCH_HEADER;
+	case COMMAND_put_back:
+		return SAVED_FILE_MAX;
 	default:
 		return LIMIT_FILE_MAX;
 	}
@@ -312,6 +316,7 @@ command_valid(const struct command *c)
 		return false;
 	if ((c->kind == COMMAND_patch && !patch_valid(c->data)) ||
 	    (c->kind == COMMAND_fill && !fill_valid(c)) ||
+	    (c->kind == COMMAND_put_back && !saved_file_valid(c->data, c->mode)) ||
 	    (c->kind == COMMAND_restore && !restore_valid(c->data)) ||
 	    (c->kind == COMMAND_apply && !apply_valid(c->data)) ||
 	    ((c->kind == COMMAND_trial || c->kind == COMMAND_propose) &&

@@ -165,6 +165,11 @@ enum command_flag {
 	/* create: the name must be free; without it a regular file that has
 	 * the name is what was asked for (ino of the outcome, no change) */
 	CREATE_EXCL = 1 << 15,
+	/* create, from LEVEL_SAVE on: the creator has the file open for writing.  The file is
+	 * pending until its first content or a create_end (the bit is that of another kind) */
+	CREATE_PENDING = 1 << 17,
+	/* birth, write, fill, from LEVEL_SAVE on: validate the content even if it is empty */
+	WRITE_COMPLETE = 1 << 18,
 	/* birth: chown came before it; uid and gid are to be the file's */
 	BIRTH_OWNER = 1 << 16,
 	/* lock, unlock: flock(2); without it a byte range of fcntl(2) */

@@ -5,7 +5,8 @@ libcommon_a_SOURCES += \
 	src/lib/command/deal.c src/lib/command/deal.h \
 	src/lib/command/entry.c \
 	src/lib/command/outcome.c src/lib/command/outcome.h \
-	src/lib/command/restore.c
+	src/lib/command/restore.c \
+	src/lib/command/saved_file.c src/lib/command/saved_file.h
 libcommon_a_SOURCES += src/lib/command/key_counters.c src/lib/command/key_counters.h
 libcommon_a_SOURCES += src/lib/command/principal.c src/lib/command/principal.h \
 	src/lib/command/refusal.c src/lib/command/refusal.def src/lib/command/refusal.h

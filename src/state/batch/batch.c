@@ -108,6 +108,7 @@ batch_carry_out(struct store_txn *txn, const struct command *c, const struct bat
 	struct plan plan = {.txn = txn, .whole = c, .machine = machine, .end = &plan.first};
 	int err = c->kind == COMMAND_restore ? restore_plan(&plan) :
 	    c->kind == COMMAND_reinstate     ? reinstate_plan(&plan) :
+	    c->kind == COMMAND_put_back	     ? put_back_plan(&plan) :
 	    c->kind == COMMAND_fill	     ? fill_plan(&plan) : apply_plan(&plan);
 
 	if (err == 0)

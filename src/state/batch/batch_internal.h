@@ -65,8 +65,9 @@ bool restore_dir_unmoved(struct plan *, uint64_t rev, uint64_t dir);
 int restore_copy(struct plan *, uint64_t rev, const struct attr *then, uint64_t dir,
     struct slice name);
 
-/* reinstate.c: the file that a rejected write has displaced comes back. */
-int reinstate_plan(struct plan *);
+/* reinstate.c: the file that a failed save has displaced comes back. */
+int reinstate_plan(struct plan *); /* from history */
+int put_back_plan(struct plan *);  /* from the command */
 
 /* apply.c: files become what comes with the command. */
 int apply_plan(struct plan *);

@@ -1,14 +1,17 @@
 /*
- * reinstate.c: undo the first steps of a write whose content a validator has rejected.
+ * reinstate.c: undo the first steps of a save that has failed.
  *
  * git, install, tar and sed -i.bak remove or rename the old file before they offer the new
- * content, and many programs first create an empty file.  Validators allow those steps.  After a
- * rejection, the writer's host sends this command to remove the empty file and to copy the old
- * one back from history.  The command changes nothing if somebody else has used the name since.
+ * content, and many programs first create an empty file.  If the content is then refused, the
+ * writer's host sends a command that removes the empty file and brings the old one back.  The
+ * command changes nothing if somebody else has used the name since.
  *
- *   dir, name  the target of the rejected write
+ *   dir, name  the target of the save
  *   node       the empty file that the writer created there; 0: none
- *   expect     the cluster time at which the write was submitted
+ *
+ * reinstate takes the old file from history; `expect' is the cluster time at which the write was
+ * submitted.  put_back carries the old file (command/saved_file.h); `expect' is the revision in
+ * which that file lost the name.
  */
 #include "config.h"
 
@@ -18,6 +21,7 @@
 
 #include <errno.h>
 
+#include "command/saved_file.h"
 #include "past/follow.h"
 #include "past/past.h"
 #include "past/record.h"
@@ -98,4 +102,56 @@ reinstate_plan(struct plan *p)
 	err = restore_copy(p, rev, &a, c->dir, c->name);
 	p->whole = c;
 	return err;
+}
+
+static void
+plan_saved_file(struct plan *p)
+{
+	const struct command *saved = p->whole;
+	struct command c = {.kind = COMMAND_symlink, .dir = saved->dir, .name = saved->name,
+	    .ino = plan_number(p), .mode = saved->mode, .uid = saved->uid, .gid = saved->gid};
+	const uint64_t ino = c.ino;
+	struct reader r;
+
+	if (S_ISREG(saved->mode)) {
+		c.kind = COMMAND_birth;
+		c.flags = BIRTH_OWNER | WRITE_EXPECT | CREATE_NO_ACL;
+	}
+	reader_init(&r, saved->data);
+	c.data = saved_file_content(&r);
+	plan_add(p, &c);
+	c = (struct command){.kind = COMMAND_setxattr, .node = ino};
+	while (saved_file_next_xattr(&r, &c.name, &c.data))
+		plan_add(p, &c);
+	c = (struct command){.kind = COMMAND_setattr, .node = ino, .mode = saved->mode,
+	    .uid = saved->uid, .gid = saved->gid, .atime_ns = saved->atime_ns,
+	    .mtime_ns = saved->mtime_ns,
+	    .flags = SETATTR_UID | SETATTR_GID | SETATTR_ATIME | SETATTR_MTIME};
+	if (S_ISREG(saved->mode))
+		c.flags |= SETATTR_MODE;
+	plan_add(p, &c);
+}
+
+int
+put_back_plan(struct plan *p)
+{
+	const struct command *c = p->whole;
+	struct command privileged = *c;
+	struct attr a;
+	int err = 0;
+
+	if (tree_lookup(p->txn, c->dir, c->name, &a)) {
+		if (!is_placeholder(p, &a))
+			return 0;
+		err = plan_remove(p, c->dir, c->name, &a);
+	} else if (tree_name_rev(p->txn, c->dir, c->name) > c->expect) {
+		return 0;
+	}
+	if (err != 0)
+		return err;
+	privileged.stamp.privileged = true; /* as above */
+	p->whole = &privileged;
+	plan_saved_file(p);
+	p->whole = c;
+	return 0;
 }

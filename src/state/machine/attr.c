@@ -31,6 +31,7 @@ static int xattr_node(struct machine_step *, struct attr *ret);
 static bool is_gov_xattr(const struct machine_step *, struct slice name);
 static int gov_node(struct machine_step *, const struct attr *);
 static bool gov_value_valid(const struct machine_step *);
+static bool deliver_valid(struct slice value, const struct attr *);
 static bool has_dots(struct slice path);
 static unsigned xattr_count(struct machine_step *, uint64_t ino);
 
@@ -200,6 +201,9 @@ attr_xattr_set(struct machine_step *s)
 	err = exists ? 0 : attr_may_add_xattr(s, old.ino);
 	if (err != 0)
 		return err;
+	if (slice_eq(c->name, slice_str("gov.deliver")) && !deliver_valid(c->data, &old))
+		return step_refuse(s, -EINVAL,
+		    "gov.deliver can be set only on a directory, to rename or write");
 	if (!gov_value_valid(s))
 		return step_refuse(s, -EINVAL, "invalid value: gov.guard takes a path from the "
 		    "mount root (/locks/db), gov.lock_delay a duration up to 60s, and gov.keep a "
@@ -269,6 +273,9 @@ xattr_node(struct machine_step *s, struct attr *ret)
 	if (slice_eq(c->name, slice_str("gov.keep")))
 		return step_refuse(s, -EOPNOTSUPP,
 		    "history is not available until all hosts run a release that supports it");
+	if (slice_eq(c->name, slice_str("gov.deliver")))
+		return step_refuse(s, -EOPNOTSUPP,
+		    "gov.deliver is not available until all hosts run a release that supports it");
 	if (!slice_begins(c->name, "user."))
 		return step_refuse(s, -EOPNOTSUPP,
 		    "only attributes named user.* can be set");
@@ -298,6 +305,7 @@ is_gov_xattr(const struct machine_step *s, struct slice name)
 	    slice_eq(name, slice_str("gov.guard")) ||
 	    (slice_eq(name, slice_str(KEY_COUNTERS_XATTR)) && step_level(s, LEVEL_ZNODE)) ||
 	    slice_eq(name, slice_str("gov.lock_delay")) ||
+	    (slice_eq(name, slice_str("gov.deliver")) && step_level(s, LEVEL_SAVE)) ||
 	    (slice_eq(name, slice_str("gov.keep")) && step_level(s, LEVEL_HISTORY));
 }
 
@@ -329,6 +337,13 @@ gov_value_valid(const struct machine_step *s)
 	if (slice_eq(c->name, slice_str("gov.keep")))
 		return past_keep_valid(c->data, s->meta.level);
 	return true;
+}
+
+static bool
+deliver_valid(struct slice value, const struct attr *node)
+{
+	return S_ISDIR(node->mode) &&
+	    (slice_eq(value, slice_str("rename")) || slice_eq(value, slice_str("write")));
 }
 
 /* No name in the tree is `.' or `..': whoever wrote that would be told ESTALE by a

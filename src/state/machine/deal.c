@@ -22,6 +22,7 @@
 #include "base/limits_history.h"
 #include "base/posix_acl.h"
 #include "machine/dealing.h"
+#include "tree/pending.h"
 
 /* Files beside no key that go with its directory: what editors have left there. */
 enum { STRAYS_MAX = 256 };
@@ -223,6 +224,8 @@ make_node(struct dealing *d, uint64_t dir, struct slice name, const struct slice
 	    .mode = mode_of(content == NULL, private)};
 	int err;
 
+	if (tree_is_pending(d->s->txn, tree_name_ino(d->s->txn, dir, name)))
+		return deal_refuse_stale(d); /* it becomes a key in a moment */
 	if (tree_name_ino(d->s->txn, dir, name) != 0)
 		return deal_refuse(d, -EEXIST, "the name is taken by a file that is not a znode; "
 		    "rename or remove that file through the mount");

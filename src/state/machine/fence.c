@@ -37,6 +37,17 @@ static void note_guards_of_path(struct machine_step *, uint64_t dir, struct fenc
 static bool holds_lock(struct machine_step *, uint64_t node);
 
 int
+fence_check_rules(struct machine_step *s)
+{
+	int err;
+
+	if (is_frozen(s, s->c))
+		return step_refuse_as(s, REFUSAL_frozen, NULL);
+	err = rollout_fence(s);
+	return err != 0 ? err : rules_meet(s);
+}
+
+int
 fence_check(struct machine_step *s)
 {
 	const struct command *c = s->c;
@@ -44,11 +55,7 @@ fence_check(struct machine_step *s)
 
 	if (s->housekeeping)
 		return 0;
-	if (is_frozen(s, c))
-		return step_refuse_as(s, REFUSAL_frozen, NULL);
-	err = rollout_fence(s);
-	if (err == 0)
-		err = rules_meet(s);
+	err = fence_check_rules(s);
 	if (err != 0)
 		return err;
 	switch (command_object(c->kind)) {

@@ -10,9 +10,11 @@
 #include <unistd.h>
 
 #include "machine/acl.h"
+#include "machine/keys.h"
 #include "machine/life.h"
 #include "machine/machine.h"
 #include "machine/step.h"
+#include "tree/pending.h"
 #include "tree/permission.h"
 
 static int birth_new(struct machine_step *, struct attr *dir);
@@ -66,7 +68,22 @@ file_create(struct machine_step *s)
 	dir_make_name(s, &dir, c->name, &a, ch);
 	acl_inherit(s, &a);
 	life_inherit(s, &dir, &a, c->flags & CREATE_EXCL);
+	if (c->flags & CREATE_PENDING)
+		keys_note_pending(s, dir.ino, a.ino);
 	return step_answer(s, &a);
+}
+
+/* Outside a gateway's directory, only the mounts care that a file was pending. */
+int
+file_create_end(struct machine_step *s)
+{
+	struct attr old, now;
+
+	if (!tree_pending_del(s->txn, s->c->node) || !tree_node_get(s->txn, s->c->node, &old))
+		return 0;
+	now = old;
+	attr_commit(s, &old, &now)->aside = true; /* keys_follow() makes it a key */
+	return 0;
 }
 
 int

@@ -15,6 +15,7 @@
 #include "machine/dealing.h"
 #include "machine/journal.h"
 #include "tree/fetches.h"
+#include "tree/pending.h"
 #include "tree/permission.h"
 
 static struct attr
@@ -106,10 +107,13 @@ create_node(struct dealing *d, uint64_t dir, struct slice name, const struct sli
 	struct command c = {.kind = content == NULL ? COMMAND_mkdir : COMMAND_birth, .dir = dir,
 	    .name = name, .ino = d->whole->ino + d->n_numbers++,
 	    .mode = flat_inherited_mode(d->s, &parent, content == NULL)};
+	const uint64_t taken = tree_name_ino(d->s->txn, dir, name);
 	struct slice after;
 	uint64_t unadopted;
 
-	if (tree_name_ino(d->s->txn, dir, name) != 0)
+	if (taken != 0 && tree_is_pending(d->s->txn, taken))
+		return deal_refuse_stale(d); /* it becomes a key in a moment */
+	if (taken != 0)
 		return tree_unadopted_first(d->s->txn, &unadopted, &after) ? deal_refuse_stale(d) :
 		    deal_refuse(d, -EEXIST, "the name is taken by something that is not a key, "
 		    "such as a symbolic link; rename or remove it through the mount");

@@ -23,6 +23,7 @@
 
 #include "machine/journal.h"
 #include "machine/life.h"
+#include "tree/pending.h"
 
 /* Names of one file that are looked at. */
 enum { NAMES_MAX = 16 };
@@ -162,6 +163,13 @@ keys_follow(struct machine_step *s)
 	s->out->ino = ino;
 }
 
+void
+keys_note_pending(struct machine_step *s, uint64_t dir, uint64_t ino)
+{
+	if (step_level(s, LEVEL_SAVE) && is_key_dir(s, dir))
+		tree_pending_put(s->txn, ino, s->c->stamp.session);
+}
+
 int
 keys_may_move(struct machine_step *s, const struct attr *node)
 {
@@ -200,6 +208,8 @@ follow_change(struct machine_step *s, const struct change *of_outcome)
 	    (of_outcome->dir2 == of_outcome->dir || !is_key_dir(s, of_outcome->dir2)))
 		return;
 	ch = *of_outcome;
+	if (ch.kind != CHANGE_CREATE && ch.kind != CHANGE_ATTR && step_level(s, LEVEL_SAVE))
+		(void)tree_pending_del(s->txn, ch.node);
 	if (!of_node) {
 		/* What is kept of a directory goes by its number: first where it was. */
 		drop_if_moved(s, ch.dir, ch.name);
@@ -297,6 +307,12 @@ is_apollo_secrets(struct machine_step *s, const struct key_place *p)
 	    slice_eq(place_name(p), slice_str("%secrets"));
 }
 
+static bool
+is_pending(struct machine_step *s, const struct attr *a)
+{
+	return S_ISREG(a->mode) && a->size == 0 && tree_is_pending(s->txn, a->ino);
+}
+
 static void
 look_at_name(struct machine_step *s, uint64_t dir, struct slice name, bool written)
 {
@@ -309,7 +325,7 @@ look_at_name(struct machine_step *s, uint64_t dir, struct slice name, bool writt
 		return;
 	had = key_hold(s, &p, &k);
 	there = tree_lookup(s->txn, p.dir, place_name(&p), &a) &&
-	    (!S_ISLNK(a.mode) || is_apollo_secrets(s, &p));
+	    (!S_ISLNK(a.mode) || is_apollo_secrets(s, &p)) && !is_pending(s, &a);
 	if (had && !there && k.is.dir == 0 &&
 	    is_aside(s, k.is.facts.value, p.dir, place_name(&p)))
 		there = tree_node_get(s->txn, k.is.facts.value, &a);
@@ -333,7 +349,8 @@ value_of(struct machine_step *s, const struct attr *node, uint64_t before)
 
 	if (!S_ISDIR(node->mode))
 		return node->ino;
-	if (tree_lookup(s->txn, node->ino, slice_str(KEY_VALUE), &a) && S_ISREG(a.mode))
+	if (tree_lookup(s->txn, node->ino, slice_str(KEY_VALUE), &a) && S_ISREG(a.mode) &&
+	    !is_pending(s, &a))
 		return a.ino;
 	return is_aside(s, before, node->ino, slice_str(KEY_VALUE)) ? before : 0;
 }

@@ -28,6 +28,8 @@ bool key_hold(struct machine_step *, const struct key_place *, struct key_held *
 /* The changes that were made since the last call: what lives with a file that has gone goes,
  * too, and keys become what their files are. */
 void keys_follow(struct machine_step *);
+/* A file was created in `dir' with CREATE_PENDING (tree/pending.h). */
+void keys_note_pending(struct machine_step *, uint64_t dir, uint64_t ino);
 /* -EXDEV: it is a key with more below it than one command can take away. */
 int keys_may_move(struct machine_step *, const struct attr *node);
 

@@ -38,5 +38,6 @@ bool life_is_others(struct machine_step *, uint64_t ino);
 
 /* fence.c: may this session write there?  Guards, tokens and owners. */
 int fence_check(struct machine_step *);
+int fence_check_rules(struct machine_step *); /* only freezes, rollouts and rules */
 
 #endif

@@ -16,6 +16,7 @@ libstate_a_SOURCES += \
 	src/state/machine/lockset.c \
 	src/state/machine/machine.c src/state/machine/machine.h \
 	src/state/machine/member.c \
+	src/state/machine/precheck.c src/state/machine/precheck.h \
 	src/state/machine/proposal.c \
 	src/state/machine/quota.c src/state/machine/quota.h \
 	src/state/machine/rename.c \

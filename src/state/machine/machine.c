@@ -39,6 +39,7 @@ static void format_dir(struct machine_step *, struct attr *root, const char *nam
 static int handle_checked(struct machine_step *);
 static int handle_command(struct machine_step *);
 static int change_many(struct machine_step *);
+static int put_back(struct machine_step *);
 static void step_fini(struct machine_step *);
 
 void
@@ -198,6 +199,7 @@ static int (*const handlers[])(struct machine_step *) = {
 	[COMMAND_thaw] = steer,
 	[COMMAND_lock_break] = steer,
 	[COMMAND_create] = file_create,
+	[COMMAND_create_end] = file_create_end,
 	[COMMAND_birth] = file_birth,
 	[COMMAND_mkdir] = dir_mkdir,
 	[COMMAND_symlink] = dir_symlink,
@@ -225,6 +227,7 @@ static int (*const handlers[])(struct machine_step *) = {
 	[COMMAND_reap] = life_reap,
 	[COMMAND_restore] = change_many,
 	[COMMAND_reinstate] = change_many,
+	[COMMAND_put_back] = put_back,
 	[COMMAND_apply] = change_many,
 	[COMMAND_fill] = change_many,
 	[COMMAND_deal] = change_many,
@@ -344,6 +347,21 @@ change_many(struct machine_step *s)
 	if (s->c->kind == COMMAND_deal || s->c->kind == COMMAND_trial)
 		return step_all_or_none(s, carry_out_more, s);
 	return undo_step(s, &before, step_batch(s));
+}
+
+/* Like a timed rollback, it ignores quotas: a full directory is why many saves fail. */
+static int
+put_back(struct machine_step *s)
+{
+	const struct tree_settings settings = s->meta.settings;
+	int err;
+
+	if (!step_level(s, LEVEL_SAVE))
+		return -EOPNOTSUPP;
+	s->meta.settings.tree_bytes = s->meta.settings.tree_inodes = UINT64_MAX;
+	err = change_many(s);
+	s->meta.settings = settings;
+	return err;
 }
 
 static void

@@ -142,15 +142,34 @@ changed_node(const struct machine_step *s)
 }
 
 static bool
+has_session_lifetime(const struct machine_step *s, uint64_t node)
+{
+	struct tree_life life;
+
+	return tree_life_get(s->txn, node, &life) && life.kind == LIFE_SESSION;
+}
+
+/* A file that flock(1) has created in /gov/locks has no lifetime of its own. */
+static bool
+is_in_lock_directory(const struct machine_step *s, uint64_t node)
+{
+	struct slice name;
+	uint64_t dir;
+
+	return step_level(s, LEVEL_SAVE) &&
+	    tree_backlink_next(s->txn, node, 0, SLICE_EMPTY, &dir, &name) &&
+	    has_session_lifetime(s, dir);
+}
+
+static bool
 is_lock_file(const struct machine_step *s)
 {
 	const struct command *c = s->c;
 	uint64_t node = changed_node(s);
-	struct tree_life life;
 
 	return c->kind != COMMAND_patch && c->kind != COMMAND_setxattr &&
 	    c->data.len + c->size + tree_content(s->txn, node).len <= LIMIT_LOCK_FILE_BYTES &&
-	    tree_life_get(s->txn, node != 0 ? node : c->dir, &life) && life.kind == LIFE_SESSION;
+	    (has_session_lifetime(s, node != 0 ? node : c->dir) || is_in_lock_directory(s, node));
 }
 
 /* A timed rollback ignores all quotas (withdraw.c). */

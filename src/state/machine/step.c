@@ -148,6 +148,12 @@ step_may_be_born(struct machine_step *s)
 		    s->c->kind == COMMAND_birth ? -EEXIST : -EINVAL,
 		    "cannot create the file: the inode number is in use by another file; try "
 		    "again");
+	return step_may_add_inode(s);
+}
+
+int
+step_may_add_inode(struct machine_step *s)
+{
 	if (s->meta.n_inodes >= s->meta.settings.tree_inodes &&
 	    s->meta.n_inodes >= quota_with_reserve(s, s->meta.settings.tree_inodes))
 		return step_refuse(s, -EDQUOT,

@@ -47,6 +47,7 @@ struct machine_step {
 
 /* The handlers, one per command. */
 int file_create(struct machine_step *);
+int file_create_end(struct machine_step *);
 int file_birth(struct machine_step *);
 int file_write(struct machine_step *); /* and append */
 int file_patch(struct machine_step *);
@@ -141,6 +142,7 @@ int step_may_remove(struct machine_step *, const struct attr *dir,
 void step_touch_dir(struct machine_step *, struct attr *dir);
 /* May there be one more node, with the command's number? */
 int step_may_be_born(struct machine_step *);
+int step_may_add_inode(struct machine_step *); /* the quotas alone */
 struct attr step_new_node(struct machine_step *, const struct attr *dir, uint32_t mode,
     uint64_t ino);
 /* A node has one name less, or none (now->nlink 0): then it goes, with all that

@@ -329,6 +329,13 @@ comes_back(struct gathering *g, const struct change *ch)
 	return false;
 }
 
+static bool
+is_complete_write(const struct command *c)
+{
+	return (c->kind == COMMAND_birth || c->kind == COMMAND_write || c->kind == COMMAND_fill) &&
+	    (c->flags & WRITE_COMPLETE) != 0;
+}
+
 /* An empty file is the first half of many a write, but a change set is complete. */
 static bool
 may_be_filled_later(const struct gathering *g, const struct change *ch)
@@ -337,6 +344,8 @@ may_be_filled_later(const struct gathering *g, const struct change *ch)
 	const struct space *space = kind == COMMAND_deal ? space_of_path(g->c->name) : NULL;
 	struct tree_life life;
 
+	if (is_complete_write(g->c))
+		return false;
 	/* A put is complete too.  Only locks, which are empty leased keys, stay exempt. */
 	if (space != NULL && space->is_flat && !tree_life_get(g->txn, ch->node, &life))
 		return false;
@@ -463,6 +472,16 @@ gather_dependents(struct gathering *g, const struct change *ch)
 	}
 }
 
+/* The file was exempt when it was created, and the write that completes it changes nothing. */
+static void
+gather_closed_empty(struct gathering *g)
+{
+	const struct change as_if = {.kind = CHANGE_CONTENT, .node = g->c->node};
+
+	gather_change(g, &as_if);
+	gather_dependents(g, &as_if);
+}
+
 /*
  * Views without a main file stay out of the hash.  Their files are independent of each other,
  * and concurrent writers would otherwise keep invalidating each other's validation.
@@ -505,6 +524,8 @@ refuse_unchecked(struct machine_step *s)
 		gather_change(&g, &out->changes[i]);
 	for (unsigned i = 0; g.knows_views && i < out->n_changes; i++)
 		gather_dependents(&g, &out->changes[i]);
+	if (is_complete_write(s->c) && s->c->kind != COMMAND_birth && s->c->data.len == 0)
+		gather_closed_empty(&g);
 	if (buf_error(g.list) == -ENOMEM)
 		abort(); /* no memory is our end, never an outcome: hosts would differ */
 	if (g.is_secret || g.invalid != NULL || is_too_much(&g)) {

@@ -11,6 +11,7 @@
 #include <inttypes.h>
 
 #include "base/posix_acl.h"
+#include "tree/pending.h"
 #include "tree/schema.h"
 #include "tree/tree.h"
 
@@ -248,7 +249,7 @@ is_its_value(struct store_txn *txn, uint64_t dir, struct slice name, uint64_t va
 	struct attr a;
 	uint64_t in;
 
-	if (tree_lookup(txn, dir, name, &a) &&
+	if (tree_lookup(txn, dir, name, &a) && !tree_is_pending(txn, a.ino) &&
 	    (S_ISREG(a.mode) || (S_ISLNK(a.mode) && a.ino == value)))
 		return a.ino == value;
 	return value == 0 || (tree_node_get(txn, value, &a) &&

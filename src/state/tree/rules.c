@@ -233,6 +233,7 @@ tree_checks_concern(struct store_txn *txn, const struct command *c)
 			return false;
 		break;
 	case COMMAND_reinstate: /* the old file must return even if the validator is broken */
+	case COMMAND_put_back:
 		return false;
 	default:
 		return many && tree_n_ruled(txn) != 0;

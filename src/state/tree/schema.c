@@ -60,6 +60,7 @@ static const struct layout layouts[] = {
 	[FAMILY_JOURNAL_FILE] = {true, 2, false},
 	[FAMILY_FETCH] = {true, 2, true},
 	[FAMILY_FETCH_ORDER] = {true, 2, false},
+	[FAMILY_PENDING] = {true, 1, false},
 	[FAMILY_ASIDE] = {true, 1, false},
 	[FAMILY_LIFE_WITH] = {true, 2, false},
 	[FAMILY_FREEZE] = {true, 1, false},

@@ -98,6 +98,8 @@ enum family {
 	FAMILY_PACKING = 0xfb,	/* () -> struct packing */
 	FAMILY_RECORD_GROUP = 0xfc, /* (ino, first block of a group) -> offsets of blocks */
 	FAMILY_PACK = 0xfd,	/* (block, piece) -> compressed records */
+	/* From level 10 on: pending.h. */
+	FAMILY_PENDING = 0x68,	/* (ino) -> the session that created it */
 	/* Behind all others: each one is appended. */
 	FAMILY_RECORD = 0xfe,	/* (rev) -> struct record */
 };
