@@ -27,6 +27,19 @@ is "$(stat -c %a "$space" "$space/app" "$space/app/conf" | xargs)" '700 700 600'
     "K3: keys are private by default"
 causes "K1: an editor's save is one put" 'PUT /app/conf two' save_like_vi "$space/app/conf" two
 causes "so is sed -i" 'PUT /app/leader you' sed -i s/me/you/ "$space/app/leader"
+echo copied > "$tmp/value"
+causes "F12: cp to a new key is one put" 'PUT /app/new copied' cp "$tmp/value" "$space/app/new"
+causes "F12: so is cp to the value of a directory" 'PUT /app copied' \
+    cp "$tmp/value" "$space/app/%data"
+create_empty() { (set -C && : > "$space$1") && wait_for 5 has_key "$1"; }
+has_key() { ! is_missing "$1"; }
+causes "F12: a file that is closed empty becomes a key" 'PUT /app/empty' create_empty /app/empty
+set -C
+exec 7> "$space/app/open"
+set +C
+ok "F12: so does one that stays open" wait_for 5 has_key /app/open
+exec 7>&-
+rm "$space"/app/{new,%data,empty,open}
 causes "chmod is no event" '' chmod 640 "$space/app/conf"
 causes "mv deletes and creates" 'DELETE /app/leader PUT /app/chief you' \
     mv "$space/app/leader" "$space/app/chief"

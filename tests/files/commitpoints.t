@@ -120,8 +120,8 @@ cat > "$tmp/refused.py" <<'EOP'
 import os, sys
 how, new, name = sys.argv[1:]
 fd = os.open(new, os.O_RDWR | os.O_CREAT | os.O_EXCL)
-os.setxattr(new, "gov.guard", b"/locks/nobody")
 os.write(fd, b"text")
+os.setxattr(new, "gov.guard", b"/locks/nobody")
 for i in "ab":              # and again: it has not been committed since
     try:
         (os.rename if how == "rename" else os.link)(new, name)

@@ -175,8 +175,12 @@ test_limits(void)
 	fd = open("big", O_WRONLY | O_CREAT | O_TRUNC, 0644);
 	is_int(write(fd, big, 1 << 20), 1 << 20, "F8: a file of 1 MiB");
 	fails(write(fd, "x", 1), EFBIG, "F8: EFBIG at the write that passes");
-	fails(pwrite(fd, "x", 1, 5 << 20), EFBIG, "F8: also behind a hole");
+	fails(close(fd), EFBIG, "F11: after that, close commits nothing");
+	fd = open("big", O_WRONLY | O_CREAT | O_TRUNC, 0644);
 	fails(ftruncate(fd, (1 << 20) + 1), EFBIG, "F8: by ftruncate");
+	close(fd);
+	fd = open("big", O_WRONLY | O_CREAT | O_TRUNC, 0644);
+	is_int(write(fd, big, 1 << 20), 1 << 20, "F8: the same without the extra byte");
 	works(close(fd), "F8: what fits is committed");
 	is_int(stat_of("big").st_size, 1 << 20, "F8: with its size");
 	fails(truncate("big", 2 << 20), EFBIG, "F8: by truncate");
@@ -184,6 +188,7 @@ test_limits(void)
 	fails(write(fd, "x", 1), EFBIG, "F8: by appending");
 	close(fd);
 	fd = open("big", O_WRONLY);
+	fails(pwrite(fd, "x", 1, 5 << 20), EFBIG, "F8: also behind a hole");
 	fails(fallocate(fd, 0, 0, 2 << 20), EFBIG, "F8: by fallocate");
 	close(fd);
 	truncate("big", 0);

@@ -69,7 +69,15 @@ has_new(const struct handle *h)
 
 	return d != NULL &&
 	    ((d->dirty && (h->wrote > d->n_committed || draft_only_given(d))) ||
-	    (h->creator && h->node->is_deferred && !h->node->creating));
+	    (h->creator && h->node->is_deferred && !h->node->creating) ||
+	    (h->creator && d->save == SAVE_REPLACING));
+}
+
+static void
+commit_last_close(struct flusher *f)
+{
+	save_last_close(f->files, f->handle);
+	large_wait(f);
 }
 
 static void
@@ -86,8 +94,9 @@ commit_closed(struct flusher *f, struct handle *h, uint64_t owner,
 	if (!has_new(h) || h->draft->failed != 0)
 		return;
 	wrote = flush_has_written(h->draft, owner);
-	if (plainly_last(h, process, n_descriptors) ||
-	    process <= 0 || /* of another pid namespace: nothing is known */
+	if (plainly_last(h, process, n_descriptors))
+		commit_last_close(f);
+	else if (process <= 0 || /* of another pid namespace: nothing is known */
 	    (wrote && held_is_shown(f->files, h->draft, owner)))
 		large_wait(f);
 	else if (process == h->opener || wrote || h->orphan)
@@ -183,7 +192,7 @@ on_looked(struct look *look, bool open)
 	if (open)
 		h->orphan |= d->process == h->opener && draft_only_cut(h->draft);
 	else
-		large_wait(d->flusher);
+		commit_last_close(d->flusher);
 	flusher_end(d->flusher, open ? 0 : flush_owed(h));
 	h->n_locking--;
 	handle_idle(fs, h);
@@ -226,6 +235,9 @@ flush_last(struct files *fs, struct handle *h)
 
 	if (!has_new(h) || d->commit != NULL || d->refused || d->failed != 0 ||
 	    handle_lost(fs, h))
+		return;
+	save_last_close(fs, h);
+	if (!commit_needed(d))
 		return;
 	log_debug("mount: inode %llu: committing pending writes because the last reference to the "
 	    "file was closed",

@@ -157,6 +157,10 @@ commit_start(struct files *fs, struct draft *d)
 		flush_answer(fs, d, d->failed);
 		return;
 	}
+	if (save_is_incomplete(fs, d)) {
+		flush_answer(fs, d, d->failed);
+		return;
+	}
 	/* A file that is still to be created is at no revision. */
 	if (d->expects && (d->expect_rev == GOVFS_EXPECT_NEVER ||
 	    (creates && d->expect_rev != 0))) {
@@ -178,6 +182,7 @@ commit_start(struct files *fs, struct draft *d)
 		fill_create(fs, p, d);
 	else
 		fill_write(fs, p, d);
+	save_prepare_commit(d, p);
 	take_draft(fs, p, d);
 	/* Written under a lock, it is void when the lock is lost. */
 	p->ereq.only_session = d->lock_session;

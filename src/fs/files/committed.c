@@ -10,6 +10,7 @@
 #include "base/container.h"
 #include "base/metric.h"
 #include "files/files_internal.h"
+#include "requests/save_undo.h"
 
 static bool note_created(struct files *, const struct knode *,
     const struct engine_applied *);
@@ -119,8 +120,11 @@ commit_finish(struct submission *p, const struct outcome *outcome)
 		note_failed(fs, p, err, outcome->refusal != REFUSAL_NONE);
 	/* The handle has no file any more.  Further writes would be lost without an error, and
 	 * a later close would create an empty file. */
-	if (p->undone || (checks_rejected(outcome) && p->ereq.command.kind == COMMAND_birth))
+	if (p->undone || (p->ereq.command.kind == COMMAND_birth &&
+	    (checks_rejected(outcome) || save_is_out_of_space(err)))) {
 		d->failed = err;
+		save_end(fs, d);
+	}
 	if (!kernel_knows(p, outcome))
 		kview_invalidate(fs->kview, node->ino);
 	version_drop(fs, d->account, p->version);
@@ -220,6 +224,9 @@ note_committed(struct files *fs, struct submission *p, const struct outcome *out
 		d->cut_behind = false;
 		commit_known(d->file, d->process, outcome);
 	}
+	announce_committed(fs, d, outcome);
+	if (outcome->attr.size != 0 || d->save == SAVE_CLOSED_EMPTY)
+		save_end(fs, d);
 	move_on(fs, p, others, rev);
 	if (!d->sent.early || !d->sent.cut) /* else others have, and he replaces that */
 		d->cutter = draft_only_cut(d) ? d->cutter : NULL;

@@ -97,6 +97,7 @@ draft_leave(struct files *fs, struct handle *h)
 		return;
 	assert(d->commit == NULL && d->flushes == NULL);
 	draft_drop(fs, d);
+	save_end(fs, d);
 	parts_free(fs, d->account, &d->sent.parts);
 	buf_fini(&d->bytes);
 	who_unref(d->who);
@@ -262,6 +263,8 @@ draft_unpin(struct files *fs, const struct draft *d)
 void
 draft_drop(struct files *fs, struct draft *d)
 {
+	if (d->dirty)
+		announce_dropped(fs, d);
 	draft_unpin(fs, d);
 	d->cutter = NULL;
 	account_let_go(fs, d->account, d->bytes.len);
@@ -409,7 +412,7 @@ note_written(struct files *fs, struct handle *h)
 	draft_set_dirty(fs, d, true);
 	h->wrote = ++d->generation;
 	d->keep_times = false;
-	d->refused = false;
+	d->refused = d->lacks_write = false;
 	if (h->lock_session != 0)
 		d->lock_session = h->lock_session;
 	if (h->node->deferred != NULL)

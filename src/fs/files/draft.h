@@ -77,6 +77,15 @@ struct draft {
 	uint64_t expect_rev;
 	uint64_t token;	      /* GOVFS_IOC_TOKEN; 0: none */
 	uint64_t lock_session; /* some was written under locks of it; 0: none */
+	/* The save that it is part of: save.c. */
+	enum {
+		SAVE_NONE,	   /* its commits and its close need nothing special */
+		SAVE_REPLACING,	   /* `previous' had content, and this file has none yet */
+		SAVE_CLOSED_EMPTY, /* the same after the last close: validate it */
+		SAVE_WRITE_FAILED, /* to be undone at the next close */
+	} save;
+	bool lacks_write; /* its last write(2) found no quorum, and was not repeated */
+	struct removed *previous; /* owned: the file that it replaces; or NULL */
 	/* What came of that. */
 	bool refused;	      /* its last commit failed: RELEASE drops it */
 	int failed;	      /* until the file is reopened: -ESTALE, a commit was

@@ -19,12 +19,14 @@
 #include "base/metric.h"
 #include "base/reason.h"
 #include "files/files_internal.h"
+#include "requests/save_undo.h"
 
 struct failed_close {
 	struct files *files;
 	fuse_req_t req; /* NULL: the file was committed at its release, and nobody waits */
 	int err;
 	bool notifying;	      /* the terminal notice is under way */
+	bool undoing;	      /* so is the undo of the save */
 	uint64_t want;	      /* revision that this mount should show before the close returns */
 	uint64_t deadline_ns; /* for that */
 	struct failed_close *prev, *next; /* files->failed_closes */
@@ -76,6 +78,25 @@ on_notified(void *arg)
 	failed_close_resume(c->files);
 }
 
+/* The next command of a script should find the file that was put back (save_undo.h). */
+static void
+await_replay(struct failed_close *c)
+{
+	c->want = engine_rev(c->files->engine);
+	c->deadline_ns = clock_now_ns() + LIMIT_PARK_MS * NS_PER_MS;
+}
+
+static void
+on_undone(void *arg, bool changed)
+{
+	struct failed_close *c = arg;
+
+	c->undoing = false;
+	if (changed)
+		await_replay(c);
+	failed_close_resume(c->files);
+}
+
 static void
 report_failure(struct failed_close *c, const struct handle *h)
 {
@@ -100,6 +121,7 @@ void
 close_reply(struct files *fs, fuse_req_t req, struct handle *h, int err)
 {
 	struct failed_close *c;
+	struct reason why;
 
 	if (err == 0) {
 		reply_errno(req, 0);
@@ -107,18 +129,17 @@ close_reply(struct files *fs, fuse_req_t req, struct handle *h, int err)
 	}
 	c = calloc(1, sizeof(*c));
 	assert(c != NULL);
-	*c = (struct failed_close){.files = fs, .req = req, .err = err};
-	/* The next command of a script should find the file that was put back (rejected.c). */
-	if (err == -EINVAL) {
-		c->want = engine_rev(fs->engine);
-		c->deadline_ns = clock_now_ns() + LIMIT_PARK_MS * NS_PER_MS;
-	}
+	*c = (struct failed_close){.files = fs, .req = req, .err = err, .undoing = true};
+	if (err == -EINVAL || (h->creator && save_is_out_of_space(err)))
+		await_replay(c);
 	DL_APPEND(fs->failed_closes, c);
 	/* Some errors stick to the handle, and every copy of the descriptor would repeat them. */
 	if (h->reported != err || h->reported_wrote != h->wrote)
 		report_failure(c, h);
 	handle_reported(h, err);
-	failed_close_resume(fs);
+	find_cause(fs, h, err, &why);
+	if (!save_undo_at_close(fs, h->draft, &why, on_undone, c))
+		on_undone(c, false);
 }
 
 void
@@ -144,7 +165,7 @@ failed_close_resume(struct files *fs)
 	struct failed_close *c, *next;
 
 	DL_FOREACH_SAFE (fs->failed_closes, c, next) {
-		if (c->notifying || waits_for_replay(c))
+		if (c->notifying || c->undoing || waits_for_replay(c))
 			continue;
 		DL_DELETE(fs->failed_closes, c);
 		if (c->req != NULL)

@@ -155,8 +155,10 @@ files_carried(struct files *fs)
 
 	DL_FOREACH (fs->known, f)
 		DL_FOREACH (f->drafts, d)
-			if (d->dirty)
+			if (d->dirty) {
+				d->file->looked_at = true; /* the last process does not say */
 				flush_keep(fs, d);
+			}
 	free(fs->versions.at);
 	memset(&fs->versions, 0, sizeof fs->versions); /* the next process counts anew */
 }

@@ -39,6 +39,7 @@ struct file {
 	uint64_t written_rev;	 /* none; and its version then */
 	bool has_ranges, has_flock; /* byte ranges, or the whole, were locked here,
 				     * maybe */
+	bool looked_at;		 /* while it had uncommitted writes: announce.c */
 	bool moving;		 /* it is to get new content: reading.c */
 	uint64_t rewritten_ns;	 /* when its content was replaced last:
 				  * clock_now_ns(); 0: not while it is known */
@@ -78,6 +79,21 @@ void reading_moved(struct files *, uint64_t ino);
 bool reading_waits(const struct handle *); /* the open(2) of a reader */
 /* Its content was replaced a moment ago. */
 bool reading_changed(const struct handle *);
+
+/* announce.c: that thread has looked at the node, which may be NULL. */
+void announce_look(struct files *, const struct knode *, pid_t tid);
+
+/* pending.c */
+void pending_applied(struct files *, const struct engine_applied *);
+void pending_tick(struct files *);
+/* Is that thread's open(2) to wait for the file's first content?  It does while the next holds. */
+bool pending_must_wait(const struct files *, const struct handle *, pid_t tid);
+bool pending_is_incomplete(const struct files *, const struct handle *);
+
+/* save.c */
+/* The handle has created its file, in the place of `previous' unless that is NULL. */
+void save_begin(struct files *, struct handle *, struct removed *previous, int open_flags);
+void save_write_failed(struct files *, struct handle *, int err);
 
 /* past.c */
 void past_pass(struct files *); /* the cursor has moved */

@@ -8,6 +8,7 @@
 
 #include "files/files.h"
 #include "machine/machine.h"
+#include "replay/rename_event.h"
 
 /* An open(2) for reading alone. */
 struct reading {
@@ -43,6 +44,8 @@ struct files {
 	uint64_t max_file_rev;
 	struct flusher *flushers;
 	struct failed_close *failed_closes; /* that are not answered yet */
+	struct pending *pending; /* hash by ino, oldest first: pending.c */
+	unsigned n_create_ends;	 /* its commands under way */
 	struct large large;
 	struct kept *kept;    /* drafts of files that are kept open */
 	struct machine_heir heir; /* past.c, with the next three */
@@ -123,6 +126,25 @@ void file_written(struct file *, pid_t process, uint64_t before, uint64_t rev);
 /* Before a handle is read: for the page cache, or for itself. */
 void reading_pages(struct files *, struct handle *);
 void reading_plain(struct files *, struct handle *, uint64_t off);
+
+/* announce.c: the draft was committed; or it is about to be discarded. */
+void announce_committed(struct files *, const struct draft *, const struct outcome *);
+void announce_dropped(struct files *, const struct draft *);
+
+/* pending.c: the draft's last handle is released. */
+void pending_released(struct files *, const struct draft *);
+
+/* save.c */
+struct reason;
+void save_last_close(struct files *, struct handle *); /* before its commit */
+bool save_is_incomplete(struct files *, struct draft *); /* then it has failed */
+void save_prepare_commit(struct draft *, struct submission *);
+void save_end(struct files *, struct draft *); /* the previous file is no longer needed */
+/* True: a write has failed, and done() follows the undo (requests/save_undo.h).  NULL is fine. */
+bool save_undo_at_close(struct files *, struct draft *, const struct reason *,
+    void (*done)(void *, bool changed), void *arg);
+/* The draft's last handle is released.  True: the save is being undone. */
+bool save_released(struct files *, struct draft *);
 
 /* kept.c */
 /* It has something new, maybe of a file that is to be committed while it stays open. */

@@ -118,9 +118,13 @@ end_handle(struct files *fs, struct handle *h)
 	const struct knode *node = h->node;
 	const struct deferred *d = node->deferred;
 
-	/* A commit has failed, and no close is left to return the error. */
-	if (h->draft != NULL && h->draft->n_handles == 1 && h->draft->owed != 0)
-		close_reply(fs, NULL, h, h->draft->owed);
+	if (h->draft != NULL && h->draft->n_handles == 1) {
+		/* A commit has failed, and no close is left to return the error. */
+		if (h->draft->owed != 0)
+			close_reply(fs, NULL, h, h->draft->owed);
+		if (!save_released(fs, h->draft))
+			pending_released(fs, h->draft);
+	}
 	if (node->n_users == 1 && node->is_deferred) {
 		if (d != NULL)
 			replay_reconcile(fs->rq->replay, d->dir,

@@ -1,5 +1,6 @@
 libfs_a_SOURCES += \
 	src/fs/files/account.c \
+	src/fs/files/announce.c \
 	src/fs/files/close.c \
 	src/fs/files/commit.c src/fs/files/committed.c \
 	src/fs/files/draft.c src/fs/files/draft.h \
@@ -16,7 +17,9 @@ libfs_a_SOURCES += \
 	src/fs/files/listing.c \
 	src/fs/files/parts.c \
 	src/fs/files/past.c \
+	src/fs/files/pending.c \
 	src/fs/files/read.c \
 	src/fs/files/reading.c \
+	src/fs/files/save.c \
 	src/fs/files/shown.c src/fs/files/shown.h \
 	src/fs/files/version.c src/fs/files/version.h

@@ -155,6 +155,8 @@ read_parts(struct files *fs, struct handle *h, const struct read *r,
 	if (err != 0)
 		return err;
 	shown(&v, h->file->drafts, &who, &s);
+	if (h->draft == NULL || s.own != h->draft)
+		announce_look(fs, h->node, fuse_req_ctx(r->req)->pid);
 	if (h->writes && (s.own == NULL || s.own == h->draft))
 		note_read(h, s.own);
 	for (int i = 0; i < SHOWN_PARTS; i++) {
@@ -187,6 +189,8 @@ file_shown(struct files *fs, fuse_req_t req, uint64_t ino, const struct handle *
 		who.process = caller_process(fuse_req_ctx(req)->pid);
 	}
 	shown(&v, all, &who, ret);
+	if (ret->own == NULL)
+		announce_look(fs, node, fuse_req_ctx(req)->pid);
 	return true;
 }
 

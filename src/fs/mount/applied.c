@@ -95,6 +95,9 @@ mount_applied(struct engine_subscriber *sub, const struct engine_applied *a)
 	reply_hold(m->rq);
 	kview_untouch(m->kview, a->command, a->outcome);
 	remember_trace(m, a);
+	if (kind == COMMAND_forget)
+		removed_forget_all(&m->rq->removed);
+	pending_applied(m->files, a);
 	locks_applied(m->locks, a);
 	govdir_applied(m->gov, a);
 	if (outcome_moves_host(a->outcome, engine_self(m->conf.engine))) {

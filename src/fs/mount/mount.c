@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "base/metric.h"
 #include "mount/mount_internal.h"
+#include "requests/save_undo.h"
 
 /* How often bounds of parked requests are looked at, while there are any. */
 #define TICK_MS 100
@@ -313,6 +314,9 @@ on_tick(uv_timer_t *timer)
 	device_interrupted(m);
 	moves_tick(m->rq, TICK_MS);
 	locks_tick(m->locks, clock_now_ns());
+	removed_expire(&m->rq->removed, engine_time_ns(m->conf.engine));
+	save_undo_tick(m->rq);
+	pending_tick(m->files);
 	park_expire(m->rq, clock_now_ns());
 	park_release(m->rq);
 	large_tick(m->files);
@@ -343,6 +347,7 @@ on_turn(struct engine_subscriber *sub)
 	large_turn(m->files);
 	govdir_turn(m->gov);
 	replay_pump(m->replay);
+	park_release(m->rq); /* a create_end makes no revision, so it does not move the cursor */
 }
 
 static void

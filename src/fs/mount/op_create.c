@@ -8,9 +8,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "mount/acl.h"
 #include "mount/mount_internal.h"
 #include "requests/noflush.h"
+#include "requests/save_undo.h"
 #include "tree/permission.h"
 #include "tree/tree.h"
 
@@ -78,6 +80,7 @@ create_deferred(struct mount *m, fuse_req_t req, uint64_t dir, const char *name,
 	struct store_txn *t;
 	struct handle *h;
 	struct attr parent = {0}, attr;
+	struct removed *previous = removed_find(m->rq, dir, slice_str(name), ctx->uid);
 	struct slice acl;
 
 	if (ino == 0) { /* all are used: the next session has others */
@@ -109,18 +112,41 @@ create_deferred(struct mount *m, fuse_req_t req, uint64_t dir, const char *name,
 	draft_join(m->files, h, ctx->pid);
 	if ((fi->flags & O_TRUNC) != 0)
 		h->draft->cutter = h;
+	save_begin(m->files, h, previous, fi->flags);
 	reply_created(m, req, h, fi);
+}
+
+/* The program has removed the old file, and cannot create the new one. */
+static void
+put_back_later(struct mount *m, fuse_req_t req, struct removed *previous)
+{
+	struct credentials cred;
+
+	if (previous == NULL || previous->process != caller_process(fuse_req_ctx(req)->pid))
+		return;
+	credentials_of(req, &cred);
+	save_undo(m->rq, &(const struct failed_save){.dir = previous->at.dir,
+	    .name = slice_str(previous->at.name), .previous = previous, .cred = &cred,
+	    .began_ns = clock_now_ns()}, NULL, NULL);
 }
 
 /* Said at once: shells take no notice of what close(2) says.  ino: what has that name, or 0. */
 static bool
 is_refused(struct mount *m, fuse_req_t req, uint64_t dir, const char *name, uint64_t ino, int flags)
 {
+	const struct command c = {.kind = ino != 0 ? COMMAND_write : COMMAND_birth, .dir = dir,
+	    .name = slice_str(name), .node = ino};
+	struct removed *previous = removed_find(m->rq, dir, c.name, fuse_req_ctx(req)->uid);
 	int err = ino != 0 && !handle_will_write(flags) ? 0 :
-	    requests_refusal(m->rq, req, ino != 0 ? ino : dir, dir, slice_str(name), 0);
+	    requests_precheck(m->rq, req, &c, PRECHECK_OPEN, 0);
 
-	if (err == 0 && ino == 0 && !requests_writable(m->rq))
+	/* It fails a step later, where the reply can wait until the previous file is back. */
+	if (previous != NULL && save_is_out_of_space(err))
+		err = 0;
+	if (err == 0 && ino == 0 && !requests_writable(m->rq)) {
 		err = requests_refuse(m->rq, req, REFUSAL_no_quorum, dir, slice_str(name), 0);
+		put_back_later(m, req, previous);
+	}
 	if (err != 0)
 		reply_errno(req, err);
 	return err != 0;
@@ -184,6 +210,9 @@ op_create(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 	p->ereq.command.ino = session_new_ino(m->conf.session);
 	p->ereq.command.mode = S_IFREG | (mode & 07777);
 	p->ereq.command.flags = fi->flags & O_EXCL ? CREATE_EXCL : 0;
+	if ((fi->flags & O_ACCMODE) != O_RDONLY && requests_know(m->rq, LEVEL_SAVE))
+		p->ereq.command.flags |= CREATE_PENDING;
+	p->removed = removed_ref(removed_find(m->rq, dir, slice_str(name), fuse_req_ctx(req)->uid));
 	submission_send(p, NULL);
 }
 
@@ -200,6 +229,8 @@ finish_create(struct submission *p, const struct outcome *outcome)
 		p->account = NULL;
 		h->creator = true;
 		(void)open_pin(m, h); /* if not now, when it is read */
+		draft_join(m->files, h, p->tid);
+		save_begin(m->files, h, p->removed, p->fi.flags);
 		reply_created(m, p->req, h, &p->fi);
 		life_begin(m->locks, ino, caller_process(p->tid), false);
 	} else if (err == 0) {

@@ -15,6 +15,7 @@
 #include "base/reason.h"
 #include "mount/acl.h"
 #include "mount/mount_internal.h"
+#include "replay/rename_event.h"
 #include "tree/tree.h"
 
 static void finish_name(struct submission *, const struct outcome *);
@@ -49,6 +50,10 @@ begin_removal(fuse_req_t req, uint64_t dir, const char *name, uint64_t dir2,
 
 	if (!helper)
 		return m;
+	if (rename_event_rename(m->replay, dir, slice_str(name))) {
+		reply_errno(req, 0);
+		return NULL;
+	}
 	moves_told(m->rq, req);
 	reply_errno(req, replay_enact_name(m->replay, dir, slice_str(name),
 	    dir2, slice_str(name2), &ino));
@@ -221,6 +226,7 @@ void
 op_unlink(fuse_req_t req, fuse_ino_t dir, const char *name)
 {
 	struct mount *m = begin_removal(req, dir, name, 0, "");
+	struct submission *p;
 	uint64_t ino;
 
 	if (m == NULL || !may_change(m, req, dir, name))
@@ -234,8 +240,9 @@ op_unlink(fuse_req_t req, fuse_ino_t dir, const char *name)
 	}
 	if (drop_deferred(m, req, dir, name, ino))
 		return;
-	submission_send(name_command(m, req, COMMAND_unlink, dir, name, ino),
-	    NULL);
+	p = name_command(m, req, COMMAND_unlink, dir, name, ino);
+	removed_copy(p);
+	submission_send(p, NULL);
 }
 
 /* Names count that are shown and not committed: those of deferred creates. */

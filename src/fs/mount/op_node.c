@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "mount/mount_internal.h"
+#include "replay/rename_event.h"
 #include "tree/tree.h"
 
 static void ask_for_name(struct mount *, fuse_req_t, uint64_t dir,
@@ -75,6 +76,23 @@ lookup_stage(struct mount *m, fuse_req_t req)
 		kview_forget(m->kview, KVIEW_STAGE, 1);
 }
 
+/* Neither entry lasts.  False: the helper is doing something else. */
+static bool
+lookup_for_rename_event(struct mount *m, fuse_req_t req, uint64_t dir, struct slice name)
+{
+	struct fuse_entry_param e = {0};
+
+	if (rename_event_lookup_source(m->replay, dir, name)) {
+		e.ino = e.attr.st_ino = RENAME_EVENT_STAND_IN;
+		e.attr.st_mode = S_IFREG;
+		e.attr.st_nlink = 1;
+	} else if (!rename_event_lookup_target(m->replay, dir, name)) {
+		return false;
+	}
+	reply_entry(m->rq, req, &e);
+	return true;
+}
+
 void
 op_lookup(fuse_req_t req, fuse_ino_t dir, const char *name)
 {
@@ -89,6 +107,8 @@ op_lookup(fuse_req_t req, fuse_ino_t dir, const char *name)
 		lookup_stage(m, req);
 		return;
 	}
+	if (helper && lookup_for_rename_event(m, req, dir, slice_str(name)))
+		return;
 	if (govdir_lookup(m->gov, req, dir, name, helper))
 		return;
 	if (strlen(name) > LIMIT_NAME) {

@@ -107,7 +107,8 @@ op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	/* Said here, too: shells take no notice of what close(2) says. */
 	err = !writes ? 0 : !requests_writable(m->rq) ?
 	    requests_refuse(m->rq, req, REFUSAL_no_quorum, 0, SLICE_EMPTY, ino) :
-	    requests_refusal(m->rq, req, kview_real(m->kview, ino), 0, SLICE_EMPTY, ino);
+	    requests_precheck(m->rq, req, &(const struct command){.kind = COMMAND_write,
+	    .node = kview_real(m->kview, ino)}, PRECHECK_OPEN, ino);
 	if (err != 0) {
 		reply_errno(req, err);
 		return;
@@ -115,6 +116,9 @@ op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	h = open_handle(m, req, 0, SLICE_EMPTY, ino, fi->flags);
 	if (h == NULL)
 		return;
+	if (h->pin != NULL)
+		announce_look(m->files, h->node, fuse_req_ctx(req)->pid);
+	h->awaits_content = pending_must_wait(m->files, h, fuse_req_ctx(req)->pid);
 	if (h->pin != NULL && h->pin->rev > want)
 		want = h->pin->rev;
 	else if (writes && is_removed_unseen(m, h->node))
@@ -146,7 +150,10 @@ open_wait(struct mount *m, fuse_req_t req, struct handle *h,
 bool
 open_is_held(const struct parked *p)
 {
-	return reading_waits(p->handle);
+	const struct handle *h = p->handle;
+
+	return reading_waits(h) ||
+	    (h->awaits_content && pending_is_incomplete(p->rq->mount->files, h));
 }
 
 /* What is opened is what is committed now, not when the request came. */
@@ -237,6 +244,8 @@ open_go_on(void *mount, const struct parked *p)
 		err = -ESTALE;
 	else if (!h->is_dir && !h->writes)
 		err = version_get(m->files, h, &h->pin);
+	else if (h->awaits_content)
+		handle_refresh(m->files, h);
 	if (err == -ESTALE && asked_again && !has_name(m, h->node)) {
 		err = -ENOENT; /* it was removed twice on the way: nobody asks more */
 	} else if (err == -ESTALE) {
@@ -253,6 +262,8 @@ open_go_on(void *mount, const struct parked *p)
 		return;
 	}
 	reading_begins(m->files, h);
+	if (h->reads)
+		announce_look(m->files, h->node, p->tid);
 	fi.fh = handle_fh(h);
 	if (h->is_dir) {
 		fi.cache_readdir = fi.keep_cache = !m->conf.strict;

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "mount/mount_internal.h"
+#include "requests/save_undo.h"
 
 #define FUSE_SET_ATTR_TIMES \
 	(FUSE_SET_ATTR_ATIME | FUSE_SET_ATTR_MTIME | FUSE_SET_ATTR_CTIME | \
@@ -91,6 +92,8 @@ setattr_size(struct mount *m, fuse_req_t req, struct handle *h, uint64_t ino,
 		err = size > files_max_size(m->files) ? -EFBIG
 		    : draft_truncate(m->files, h, size);
 		handle_refused(m->files, h, err);
+		if (save_is_out_of_space(err))
+			save_write_failed(m->files, h, err);
 		if (err != 0)
 			reply_errno(req, err);
 		else
@@ -183,8 +186,7 @@ goes_on_removed(struct mount *m, const struct submission *p, const struct outcom
 	const struct knode *node = kview_find(m->kview, p->ino);
 
 	return outcome->err == -ENOENT && p->ereq.command.kind == COMMAND_setattr &&
-	    node != NULL && node->own_attr && node->alias == 0 &&
-	    file_handles(node) != NULL;
+	    node != NULL && node->own_attr && file_handles(node) != NULL;
 }
 
 static void

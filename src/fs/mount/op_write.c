@@ -15,6 +15,67 @@ lost_says(const struct handle *h)
 	return draft_failed(h) == -ETIMEDOUT ? -ETIMEDOUT : -EIO;
 }
 
+/* Writing a TTL file's own bytes again only refreshes it (T6), which no rule refuses. */
+static bool
+may_be_refresh(struct mount *m, uint64_t node, struct slice data, uint64_t off)
+{
+	struct store_txn *t;
+	struct slice content;
+	bool is_same;
+
+	if (requests_life(m->rq, node) != LIFE_TTL)
+		return false;
+	t = requests_view(m->rq);
+	content = tree_content(t, node);
+	is_same = off + data.len <= content.len &&
+	    slice_eq(slice_of((const char *)content.ptr + off, data.len), data);
+	store_abort(t);
+	return is_same;
+}
+
+/* Shells ignore the result of close(2), so a refusal that is known already is reported here. */
+static int
+precheck_write(struct mount *m, fuse_req_t req, const struct handle *h, struct slice data,
+    uint64_t off, bool appends)
+{
+	const struct deferred *deferred = h->node->deferred;
+	const struct draft *d = h->draft;
+	struct command c = {.kind = COMMAND_write, .node = kview_real(m->kview, h->ino),
+	    .token = d->token, .size = appends ? d->bytes.len + data.len : off + data.len};
+
+	if (!appends && may_be_refresh(m, c.node, data, off))
+		return 0;
+	if (appends && !d->whole)
+		c.kind = COMMAND_append;
+	if (deferred != NULL) {
+		c.kind = COMMAND_birth;
+		c.dir = deferred->dir;
+		c.name = slice_str(deferred->name);
+		c.node = 0;
+	}
+	return requests_precheck(m->rq, req, &c, PRECHECK_WRITE, h->ino);
+}
+
+static int
+write_draft(struct mount *m, fuse_req_t req, struct handle *h, struct slice data, uint64_t off,
+    bool appends)
+{
+	int err = requests_writable(m->rq) ? precheck_write(m, req, h, data, off, appends) :
+	    requests_refuse(m->rq, req, REFUSAL_no_quorum, 0, SLICE_EMPTY, h->ino);
+
+	if (err == 0) {
+		err = appends ? draft_append(m->files, h, data.ptr, data.len) :
+		    draft_write(m->files, h, data.ptr, data.len, off);
+		if (err == -EFBIG)
+			(void)requests_refuse(m->rq, req, REFUSAL_too_large, 0, SLICE_EMPTY,
+			    h->ino);
+		handle_refused(m->files, h, err);
+	}
+	if (err != 0)
+		save_write_failed(m->files, h, err);
+	return err;
+}
+
 void
 op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size,
     off_t off, struct fuse_file_info *fi)
@@ -31,17 +92,10 @@ op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size,
 		err = lost_says(h);
 	else if (draft_failed(h) != 0)
 		err = draft_failed(h);
-	else if (!requests_writable(m->rq))
-		err = requests_refuse(m->rq, req, REFUSAL_no_quorum, 0, SLICE_EMPTY, ino);
-	else if ((fi->flags & O_APPEND) != 0)
-		err = draft_append(m->files, h, bytes, size);
 	else
-		err = draft_write(m->files, h, bytes, size, (uint64_t)off);
-	if (err == -EFBIG)
-		err = requests_refuse(m->rq, req, REFUSAL_too_large, 0, SLICE_EMPTY, ino);
+		err = write_draft(m, req, h, slice_of(bytes, size), (uint64_t)off,
+		    (fi->flags & O_APPEND) != 0);
 	if (err != 0) {
-		if (h != NULL)
-			handle_refused(m->files, h, err);
 		reply_errno(req, err);
 		return;
 	}

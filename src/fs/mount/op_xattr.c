@@ -75,6 +75,7 @@ is_settable(const char *name)
 	    strcmp(name, "gov.guard") == 0 || strcmp(name, "gov.keep") == 0 ||
 	    strcmp(name, "gov.lock_delay") == 0 || strcmp(name, "gov.acl") == 0 ||
 	    strcmp(name, "gov.znode") == 0 || posix_acl_is_name(slice_str(name)) ||
+	    strcmp(name, "gov.deliver") == 0 ||
 	    strcmp(name, "gov.key") == 0 || rule_of(slice_str(name)) != N_RULES;
 }
 
@@ -102,6 +103,7 @@ get_rev(struct mount *m, fuse_req_t req, uint64_t ino, size_t size)
 {
 	struct attr attr;
 
+	announce_look(m->files, kview_find(m->kview, ino), fuse_req_ctx(req)->pid);
 	if (requests_attr(m->rq, ino, &attr) && attr.rev != 0)
 		reply_number(req, attr.rev, size);
 	else

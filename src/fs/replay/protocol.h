@@ -7,6 +7,7 @@
 #ifndef REPLAY_PROTOCOL_H
 #define REPLAY_PROTOCOL_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/limits.h"
@@ -37,6 +38,7 @@ struct helper_request {
 	uint64_t id;
 	uint32_t op;	    /* enum helper_op */
 	uint32_t mode;	    /* of new nodes */
+	bool then_renames;  /* IN_MOVED_TO follows: rename_event.h */
 	uint64_t dir, dir2; /* nodeids of directories */
 	union {
 		struct {
@@ -54,6 +56,7 @@ struct helper_answer {
 
 /* The way to KVIEW_STAGE, for the helper alone: in .gov, which is ours. */
 #define HELPER_STAGE ".stage"
+#define HELPER_STAND_IN "stand-in" /* a name there: rename_event.h */
 
 /* File descriptors that the helper finds open. */
 #define HELPER_FD_SOCKET 3

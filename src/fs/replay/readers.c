@@ -27,7 +27,7 @@ readers_wait(struct replay *r, struct op *op)
 	const struct change *c = &op->change;
 	enum replay_wait wait = REPLAY_NOW;
 
-	if (op->kind != OP_CHANGE || op->shown)
+	if (op->kind != OP_CHANGE || op->shown || op->announces)
 		return REPLAY_NOW;
 	if (c->kind == CHANGE_CONTENT)
 		wait = r->conf.content(r->conf.arg, c->node);

@@ -134,6 +134,24 @@ replay_push(struct replay *r, const struct change *change, bool has_content)
 }
 
 void
+replay_announce(struct replay *r, const struct change *change)
+{
+	assert(change->kind == CHANGE_CONTENT && change->old.attr_rev == change->attr.attr_rev);
+	if (r->stopping)
+		return;
+	if (change->attr.nlink > 1)
+		merge_not(r, change->node); /* each name gets an event */
+	if (r->behind_rev == 0 && has_room(r)) {
+		kview_expect(r->conf.kview, change);
+		replay_add(r, change, false);
+		r->queue->prev->announces = true;
+	} else {
+		lag_behind(r, change);
+	}
+	uv_timer_start(&r->delay, on_delay, 0, 0);
+}
+
+void
 replay_jump(struct replay *r, const struct change *change)
 {
 	if ((kview_is_unheard(r->conf.kview, change) ||

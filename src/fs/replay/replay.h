@@ -67,6 +67,9 @@ void replay_carry(struct replay *, struct carry *);
 
 /* A commit of another host; has_content: it made a file with its first content. */
 void replay_push(struct replay *, const struct change *, bool has_content);
+/* Raises the events of a CHANGE_CONTENT that this kernel shows already, on the next loop
+ * iteration.  `old' and `attr' are both what it shows. */
+void replay_announce(struct replay *, const struct change *);
 /* What differs where the committed tree has become a much later one. */
 void replay_jump(struct replay *, const struct change *);
 /* Lead this name to what is committed, as soon as its turn comes.  `force`: a

@@ -148,6 +148,9 @@ enact_request(const struct helper_request *r, uint32_t *step)
 			err = -errno;
 	} else if (err == 0 && enact_one(r, d, d2, step) != 0) {
 		err = -errno;
+	} else if (err == 0 && r->then_renames) {
+		(void)renameat2(stage_fd, HELPER_STAND_IN, d2 >= 0 ? d2 : d,
+		    d2 >= 0 ? r->name2 : r->name, 0);
 	}
 	if (d2 >= 0)
 		close(d2);

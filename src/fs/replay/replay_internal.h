@@ -17,6 +17,7 @@ struct op {
 	bool has_content;    /* CREATE with its first content */
 	bool superseded;     /* CONTENT: a newer one waits behind it */
 	bool shown;	     /* CONTENT: it is in replay->due */
+	bool announces;	     /* CONTENT: only its event is new (replay_announce) */
 	bool force;	     /* OP_RECONCILE: deferred creates go as well */
 	uint64_t goes;	     /* and this, even if changes of the name are to
 			      * come: what was there first; 0: not looked yet */
@@ -64,6 +65,12 @@ struct replay {
 	bool notifying;	     /* the oldest notification, not current */
 	bool moved;	     /* its request has come, and the view has moved */
 	bool expected;	     /* current is a queued change, not a step of ours */
+	enum {
+		RENAME_EVENT_NONE,
+		RENAME_EVENT_PLANNED,
+		RENAME_EVENT_BEGUN,
+		RENAME_EVENT_TARGET_FREE,
+	} rename_event;
 	struct change current;
 	struct helper_request request;
 	uint64_t sent_ns;
@@ -123,6 +130,9 @@ uint64_t merge_until(struct replay *, const struct op *);
 void merge_not(struct replay *, uint64_t ino);
 void merge_done(struct replay *, const struct op *);
 void merge_carry(struct replay *, struct carry *, struct op *);
+
+/* rename_event.c: decides whether IN_MOVED_TO follows the request that is about to be sent. */
+void rename_event_plan(struct replay *);
 
 /* prune.c */
 void prune_after_call(struct replay *, struct store_txn *);

@@ -3,7 +3,8 @@ libfs_a_SOURCES += \
 	src/fs/requests/credentials.c src/fs/requests/credentials.h \
 	src/fs/requests/moves.c \
 	src/fs/requests/park.c \
-	src/fs/requests/rejected.c \
+	src/fs/requests/removed.c src/fs/requests/removed.h \
+	src/fs/requests/save_undo.c src/fs/requests/save_undo.h \
 	src/fs/requests/reply.c \
 	src/fs/requests/request_carry.c \
 	src/fs/requests/requests.c src/fs/requests/requests.h \

@@ -13,8 +13,6 @@
 #include "command/failed_writes.h"
 #include "caller/caller.h"
 #include "tree/freezes.h"
-#include "tree/rollouts.h"
-#include "tree/rules.h"
 
 struct requests *
 requests_of(fuse_req_t req)
@@ -66,64 +64,30 @@ requests_refuse(struct requests *rq, fuse_req_t req, enum refusal refusal, uint6
 	return refusal_info(refusal)->err;
 }
 
-static enum refusal
-ruling_of(struct requests *rq, struct store_txn *t, fuse_req_t req, const struct ruled *ruled,
-    const char **ret_why)
+int
+requests_precheck(struct requests *rq, fuse_req_t req, const struct command *write,
+    enum precheck_stage stage, uint64_t ino)
 {
 	const struct fuse_ctx *ctx = fuse_req_ctx(req);
 	struct who *who = who_get(rq->callers, ctx->pid);
-	struct stamp st = {.host = engine_self(rq->engine), .uid = ctx->uid,
-	    .privileged = ctx->uid == 0,
+	struct store_txn *t = requests_view(rq);
+	struct command c = *write;
+	struct outcome outcome;
+	enum refusal refusal;
+
+	c.stamp = (struct stamp){.host = engine_self(rq->engine),
+	    .session = session_id(rq->session), .uid = ctx->uid, .privileged = ctx->uid == 0,
 	    .author.message = who != NULL ? who->message : SLICE_EMPTY};
-	const struct refusal_info *refusal;
-	struct ruling ruling;
-
-	tree_ruling(t, ruled, &st, engine_tree_time_ns(rq->engine), &ruling);
-	refusal = refusal_info(ruling_refusal(&ruling, &st));
-	who_unref(who);
-	*ret_why = refusal->text;
-	return refusal->refusal;
-}
-
-static bool
-is_in_rollout(struct store_txn *t, uint64_t node, uint64_t dir, struct slice name, uint64_t ino)
-{
-	struct tree_staged file;
-
-	if (!tree_staged_get(t, node, &file))
-		return false;
-	reason_note(dir, name, ino, -EBUSY, "%s", refusal_info(REFUSAL_rollout_in_progress)->text);
-	return true;
-}
-
-int
-requests_refusal(struct requests *rq, fuse_req_t req, uint64_t node, uint64_t dir,
-    struct slice name, uint64_t ino)
-{
-	struct store_txn *t;
-	struct ruled ruled;
-	const char *why;
-	enum refusal refusal = REFUSAL_NONE;
-
-	if (requests_frozen(rq, node, dir, name, ino))
-		return requests_refuse(rq, req, REFUSAL_frozen, dir, name, node);
-	t = requests_view(rq);
-	if (is_in_rollout(t, node, dir, name, ino)) {
-		store_abort(t);
-		return requests_refuse(rq, req, REFUSAL_rollout_in_progress, dir, name, node);
-	}
-	ruled.n = 0;
-	if (tree_n_ruled(t) != 0 && node == dir)
-		tree_ruled_in(t, dir, &ruled);
-	else if (tree_n_ruled(t) != 0)
-		tree_ruled_above(t, node, &ruled);
-	if (ruled.n != 0)
-		refusal = ruling_of(rq, t, req, &ruled, &why);
+	(void)machine_precheck(t, &c, stage, engine_tree_time_ns(rq->engine), &outcome);
 	store_abort(t);
-	if (refusal == REFUSAL_NONE)
+	who_unref(who);
+	if (outcome.err == 0)
 		return 0;
-	reason_note(dir, name, ino, refusal_info(refusal)->err, "%s", why);
-	return requests_refuse(rq, req, refusal, dir, name, node);
+	refusal = outcome_refusal(&outcome);
+	if (refusal != REFUSAL_frozen ||
+	    !requests_frozen(rq, c.node != 0 ? c.node : c.dir, c.dir, c.name, ino))
+		reason_note(c.dir, c.name, ino, outcome.err, "%s", outcome_text(&outcome));
+	return requests_refuse(rq, req, refusal, c.dir, c.name, c.node);
 }
 
 bool
@@ -211,6 +175,7 @@ requests_free(struct requests *rq)
 	if (rq == NULL)
 		return;
 	tid_free_all(rq);
+	removed_forget_all(&rq->removed);
 	ring_free(rq->ring);
 	free(rq);
 }

@@ -17,7 +17,9 @@
 #include "engine/engine.h"
 #include "kview/kview.h"
 #include "replay/replay.h"
+#include "machine/precheck.h"
 #include "requests/credentials.h"
+#include "requests/removed.h"
 #include "rules/labels.h"
 #include "requests/ring.h"
 #include "session/session.h"
@@ -52,7 +54,8 @@ struct submission {
 	bool gives_up;	      /* any signal ends it, not only a kill */
 	bool is_told;	      /* its outcome is told to the kernel by an answer,
 			       * if not to this request */
-	bool undone;	      /* rejected, and its name may lead to another file now */
+	bool undone;	      /* refused, and its name may lead to another file now */
+	struct removed *removed; /* owned: what it unlinks, or what its save replaces; or NULL */
 	/* For who made it. */
 	struct version *version; /* the draft on its way; the handle's */
 	struct handle *handle;
@@ -160,6 +163,8 @@ struct requests {
 	uint64_t n_late, late_ns; /* parked ones that went on too early, and when
 				   * that was last */
 	struct parked_calls calls[N_PARKED_KINDS];
+	struct removed_files removed;
+	struct undo *undos; /* that wait for a quorum: save_undo.c */
 	struct tid *tids;
 	struct moves moves;
 	/* Times that the replay has made path walks old (struct replay_conf), and when last. */
@@ -187,9 +192,11 @@ void requests_reveal(struct requests *, uint64_t rev);
 /* Counts and traces a write that is refused before it becomes a command.  Returns -errno. */
 int requests_refuse(struct requests *, fuse_req_t, enum refusal, uint64_t dir, struct slice name,
     uint64_t ino);
-/* What a change of that node, or a new name where node is dir, would be told by a freeze or
- * by rules: 0 or -errno; `gov why' says it as by the next. */
-int requests_refusal(struct requests *, fuse_req_t, uint64_t node, uint64_t dir, struct slice name,
+/*
+ * Would the caller's write be refused (machine/precheck.h)?  0, or -errno, which is counted and
+ * explained for `gov why' like a refused command.  ino: the kernel's number for the file, or 0.
+ */
+int requests_precheck(struct requests *, fuse_req_t, const struct command *, enum precheck_stage,
     uint64_t ino);
 /* Is that node frozen?  Then `gov why' says so of that name in dir, and of ino. */
 bool requests_frozen(struct requests *, uint64_t node, uint64_t dir, struct slice name,
@@ -310,10 +317,6 @@ void park_getattr(struct requests *, fuse_req_t, uint64_t ino, uint64_t want);
 void park_release(struct requests *); /* the cursor has moved */
 void park_interrupts(struct requests *);
 void park_expire(struct requests *, uint64_t now_ns);
-
-/* rejected.c */
-/* True: a validator has rejected the submission, and finish() follows the clean-up. */
-bool rejected_undo(struct submission *, const struct outcome *);
 
 /* submit.c */
 struct submission *submission_new(struct requests *, void *arg, fuse_req_t,

@@ -17,6 +17,7 @@
 #include "base/slow.h"
 #include "command/failed_writes.h"
 #include "requests/requests.h"
+#include "requests/save_undo.h"
 #include "caller/caller.h"
 
 static uint64_t seen_rev(struct requests *, const struct command *);
@@ -76,6 +77,7 @@ submission_free(struct submission *p)
 	buf_fini(&p->data);
 	buf_fini(&p->more_groups);
 	who_unref(p->who);
+	removed_unref(p->removed);
 	free(p);
 }
 
@@ -240,6 +242,7 @@ on_submission_done(struct engine_req *ereq, const struct outcome *outcome)
 	if (outcome->err == -EINVAL && ereq->command.kind == COMMAND_rename &&
 	    outcome->reason != NULL)
 		note_failure(p, ereq->command.dir2, ereq->command.name2, 0, outcome);
-	if (!rejected_undo(p, outcome))
+	removed_note(p, outcome);
+	if (!save_undo_refused(p, outcome))
 		p->finish(p, outcome);
 }

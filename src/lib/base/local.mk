@@ -74,3 +74,4 @@ build_version.c: always
 dist-hook:
 	$(print_version) > $(distdir)/.tarball-version
 .PHONY: always
+libcommon_a_SOURCES += src/lib/base/limits_save.h
