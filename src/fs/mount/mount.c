@@ -400,6 +400,8 @@ on_rerouted(void *arg)
 
 	m->rq->n_reroutes++;
 	m->rq->reroute_ns = clock_now_ns();
+	if (m->rq->revealed > replay_cursor(m->replay))
+		m->rq->late_reroute_ns = m->rq->reroute_ns;
 }
 
 static enum replay_wait

@@ -12,6 +12,8 @@
 
 /* What the replay has changed that recently may have changed under a path walk. */
 #define REROUTE_NS (20 * NS_PER_MS)
+/* The same where O3 depends on it: a thread can lose its processor in the middle of a walk. */
+#define LATE_REROUTE_NS NS_PER_S
 
 struct handle *
 open_new(struct mount *m, fuse_req_t req, struct account *account /* takes */,
@@ -130,6 +132,15 @@ op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 /* ---- answering when the replay is there ---- */
 
+/* A thread's walk began after its previous open, so it repeats at most one open per reroute. */
+static bool
+may_be_misled(struct requests *rq, pid_t thread)
+{
+	return rq->late_reroute_ns != 0 &&
+	    clock_now_ns() - rq->late_reroute_ns < LATE_REROUTE_NS &&
+	    tid_of(rq, thread)->open_reroutes != rq->n_reroutes;
+}
+
 void
 open_wait(struct mount *m, fuse_req_t req, struct handle *h,
     struct fuse_file_info *fi, enum parked_kind kind, uint64_t want)
@@ -137,7 +148,8 @@ open_wait(struct mount *m, fuse_req_t req, struct handle *h,
 	const struct parked p = {.rq = m->rq, .kind = kind, .req = req,
 	    .tid = fuse_req_ctx(req)->pid, .ino = h->ino, .handle = h,
 	    .fi = *fi, .want = want, .n_unnamed = h->node->n_unnamed,
-	    .n_reroutes = m->rq->n_reroutes, .walked_ns = m->rq->moves.walked_ns};
+	    .n_reroutes = m->rq->n_reroutes, .walked_ns = m->rq->moves.walked_ns,
+	    .maybe_misled = may_be_misled(m->rq, fuse_req_ctx(req)->pid)};
 
 	if (m->conf.strict)
 		park_ask(park_add(&p));
@@ -214,7 +226,7 @@ walked_wrong(struct mount *m, const struct parked *p)
 	tid->stale_ino = 0;
 	/* Without a name; or that, or something on the way, changed while the open was parked. */
 	if (!has_name(m, p->handle->node) || p->handle->node->n_unnamed != p->n_unnamed ||
-	    m->rq->n_reroutes != p->n_reroutes)
+	    m->rq->n_reroutes != p->n_reroutes || p->maybe_misled)
 		return true;
 	/* Other hosts may have seen a rename of this one's before its kernel,
 	 * which goes on when the caller gets a processor. */
@@ -240,6 +252,7 @@ open_go_on(void *mount, const struct parked *p)
 	if (tid->missed != 0) /* the retry had ended, this is the next open */
 		tid->stale_ino = tid->missed = 0;
 	asked_again = tid->stale_ino != 0;
+	tid->open_reroutes = m->rq->n_reroutes;
 	if (walked_wrong(m, p))
 		err = -ESTALE;
 	else if (!h->is_dir && !h->writes)

@@ -86,6 +86,7 @@ struct parked {
 	uint64_t n_unnamed;   /* the node's, when the OPEN came */
 	uint64_t n_reroutes;  /* that of struct requests, */
 	uint64_t walked_ns;   /* and of struct moves, then */
+	bool maybe_misled;    /* by a link or directory that moved just before the OPEN came */
 	uint64_t began_ns;
 	uint64_t deadline_ns;
 	bool asking;	      /* waits for the leader first (strict, sync) */
@@ -114,6 +115,7 @@ struct tid {
 	uint64_t lookup_ino;	/* answer of its last LOOKUP; 0: none */
 	uint64_t lookup_cursor;
 	uint64_t lookup_reroutes; /* requests->n_reroutes then */
+	uint64_t open_reroutes; /* the same when its last OPEN was answered */
 	uint64_t stale_ino;	/* OPEN was told ESTALE for it, or LOOKUP for a name
 				 * in it; 0: no */
 	uint64_t stale_want;
@@ -169,6 +171,7 @@ struct requests {
 	struct moves moves;
 	/* Times that the replay has made path walks old (struct replay_conf), and when last. */
 	uint64_t n_reroutes, reroute_ns;
+	uint64_t late_reroute_ns; /* the last one that came after a program was told of it */
 	bool holding;	   /* reply_hold() */
 	struct ring *ring; /* answers that are held; owned */
 	bool lacks_acls;   /* the kernel checks only modes: see mount/acl.h */
