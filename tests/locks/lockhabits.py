@@ -255,12 +255,12 @@ def test_refused():
         name = own_directory() + '/refused'
         with open(HOST[1] + '/' + name, 'w') as f:
             f.write('old')
-        os.setxattr(HOST[1] + '/' + name, 'gov.guard', b'/locks/db')
         everywhere(name)
         p('fd = opened(%r, os.O_RDWR)' % name)
         q('fd = opened(%r, os.O_RDWR)' % name)
         p(take)
-        p('os.pwrite(fd, b"new", 0)')
+        p('os.pwrite(fd, b"ne", 0)')  # a complete rewrite would be committed by a timer
+        os.setxattr(HOST[1] + '/' + name, 'gov.guard', b'/locks/db')
         eq(p(free), 'ESTALE', 'F2: unlocking by %s tells what is refused' % way)
         eq(q(take, 5), None, 'L3: ... and frees the lock')
         eq(q('os.pread(fd, 9, 0).decode()'), 'old', 'F2: ... of the old text')
