@@ -10,6 +10,7 @@ x-voter: &voter
   environment:
     GOVFS_CLUSTER: compose-example
     GOVFS_VOTERS: a=a:7440 b=b:7440 c=c:7440
+    GOVFS_BACKUPS: /var/backups/govfs
     # Every container on this project's network can read and write the etcd keys.
     GOVFS_DOORS_ETCD: 0.0.0.0:2379
     GOVFS_DOORS_ETCD_AUTH: none
@@ -22,17 +23,20 @@ services:
   a:
     <<: *voter
     hostname: a
-    volumes: ["a:/var/lib/govfs"]
+    volumes: ["a:/var/lib/govfs", "a-backups:/var/backups/govfs"]
   b:
     <<: *voter
     hostname: b
-    volumes: ["b:/var/lib/govfs"]
+    volumes: ["b:/var/lib/govfs", "b-backups:/var/backups/govfs"]
   c:
     <<: *voter
     hostname: c
-    volumes: ["c:/var/lib/govfs"]
+    volumes: ["c:/var/lib/govfs", "c-backups:/var/backups/govfs"]
 
 volumes:
   a:
   b:
   c:
+  a-backups:
+  b-backups:
+  c-backups:

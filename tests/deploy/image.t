@@ -44,6 +44,8 @@ ok 'a voter serves HTTPS' wait_for 5 \
     pod govfs-1 curl -fsko /dev/null https://govfs-0.peers.govfs.svc:7441/metrics
 ok 'a ready voter has opened the gateway that a variable enables' \
     pod govfs-1 curl -fso /dev/null 127.0.0.1:2379/v3/kv/put -d '{"key": "L2s="}'
+ok "govfs-archive finds the container's configuration" \
+    pod govfs-1 govfs-archive disable > /dev/null
 
 for leader in govfs-{0,1,2} none; do
 	[ "$(pod "$leader" gov status --json | jq -r .role)" != leader ] || break

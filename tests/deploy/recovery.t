@@ -61,6 +61,13 @@ sed -i /WEB/d "$work/govfs.env"
 ok 'a ready voter has opened its gateway' \
     pod govfs-0 curl -fso /dev/null 127.0.0.1:2379/v3/kv/put -d '{"key": "L2s="}'
 has_recovered 1
+ok 'gov log works through the mount alone' gov log "$tree/config/file" > /dev/null
+n_starts() { grep -c 'govfsd: serving' "$work/govfs-0/log"; }
+has_reloaded() { [ "$(n_starts)" -gt "$1" ]; }
+before=$(n_starts)
+runtime kill "govfs-0.$$" HUP
+ok 'SIGHUP reloads govfsd' wait_for 5 has_reloaded "$before"
+ok 'and the container goes on' ready govfs-0
 
 # ---- the node's pod is replaced ----
 python3 - "$tree/config/file" "$tmp/stop" > "$tmp/errors" <<-'PY' &
