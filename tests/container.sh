@@ -4,6 +4,7 @@
 # The container has its own mounts, network, processes and control group.  Its root is an
 # overlay on a minimal Debian that is cached in GOV_DEBIANS, so tests cannot change the cache.
 # Set GOV_PACKAGE to test an existing package instead of building one.
+# If a test sets container_shared to a directory, containers see that directory as /srv.
 # shellcheck shell=bash disable=SC2154
 
 debians=${GOV_DEBIANS:-/var/cache/govfs-debian}
@@ -108,6 +109,7 @@ container_exec_init() {
 		cp -a "/dev/$device" dev
 	done
 	ln -s pts/ptmx dev/ptmx
+	[ -z "$3" ] || mount --bind "$3" srv
 	pivot_root . mnt
 	umount -l /mnt
 	mount --make-rshared /
@@ -133,7 +135,7 @@ container_boot() {
 		echo 0 > "$container_cgroup/cgroup.procs" &&
 		    exec unshare --mount --net --pid --uts --ipc --cgroup --fork --kill-child \
 		    bash -ec "$(declare -f container_exec_init); container_exec_init \"\$@\"" \
-		    init "$image" "$tmp"
+		    init "$image" "$tmp" "${container_shared:-}"
 	) < /dev/null > "$tmp/console" 2>&1 {tap_out}>&- {tap_err}>&- &
 	container_job=$!
 	wait_for 12 container_has_booted || bail_out "systemd did not boot: $(cat "$tmp/console")"

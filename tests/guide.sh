@@ -5,8 +5,8 @@
 #
 #   run_on HOST SCRIPT     run SCRIPT, and fail if any of its commands fails
 #
-# and sets `placeholders` to what a reader would type instead of the page's examples.  The word
-# TOKEN stands for the last join token that a command has printed.
+# and sets `placeholders` to what a reader would type instead of the page's examples.  The words
+# TOKEN and KEY stand for the last join token and public key that a command has printed.
 # shellcheck shell=bash disable=SC2154
 
 declare -A placeholders=()
@@ -30,9 +30,11 @@ guide_run() {
 		script=${script//"$word"/"${placeholders[$word]}"}
 	done
 	script=${script//TOKEN/$(cat "$tmp/guide.token" 2> /dev/null)}
+	script=${script// KEY/ $(cat "$tmp/guide.key" 2> /dev/null)}
 	run_on "$1" "$script" > "$tmp/guide.out" 2> "$tmp/guide.err" < /dev/null || status=$?
 	word=$(grep -E '^[^ ]+/[0-9a-f]{32}/[0-9a-f]{32}$' "$tmp/guide.out") &&
 	    echo "$word" > "$tmp/guide.token"
+	word=$(grep -xE '[0-9a-f]{64}' "$tmp/guide.out") && echo "$word" > "$tmp/guide.key"
 	[ "$status" = 0 ] || diag "on $1, status $status: $script
 $(cat "$tmp"/guide.{out,err})"
 	return "$status"

@@ -37,8 +37,8 @@ wait_for 10 gov member remove --state "$(state 1)" h3
 only_note_stays() { [ "$(ls "$A/nodes/h3")" = note ]; }
 ok "a removal keeps an operator's own file" wait_for 5 only_note_stays
 rm -r "$(state 3)" "$DIR/3/govfs.conf"
-gov join -c "$DIR/3/govfs.conf" --state "$(state 3)" --name h3 --listen "$listen" "$token" \
-    > /dev/null
+gov join -c "$DIR/3/govfs.conf" --state "$(state 3)" --name h3 --listen "$listen" - \
+    <<< "$token" > /dev/null
 cluster start 3
 ok 'a replacement with the same name is online' wait_for 10 grep -qx online "$A/nodes/h3/state"
 is "member = $(cat "$A/nodes/h3/id")" "$(grep ^member "$(state 3)/identity")" 'with its own ID'

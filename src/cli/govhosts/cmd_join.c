@@ -83,7 +83,7 @@ put_old_aside(const char *state, const char *conf)
 		code = host_put_aside(state, old);
 	if (code == EXIT_OK)
 		fprintf(stderr, "gov: this host's previous state is saved in %s\n", old);
-	return code == EXIT_OK && replaced && conf != NULL ? host_forget_cluster(conf) : code;
+	return code == EXIT_OK && conf != NULL ? host_forget_cluster(conf) : code;
 }
 
 /* Twice: all of it before the code is used, and then up to where this host has joined. */
