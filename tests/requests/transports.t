@@ -94,6 +94,14 @@ gov restore --from backup.tar $D/saved
 for n in 1 2 3 4 5; do echo x | gov put $D/saved.large/$n; done
 gov restore --from backup.tar $D/saved.large
 gov restore --from backup.tar $D/none
+echo 8 | gov put $D/app/n
+gov note $WHERE $R why
+gov show $WHERE --json $R | jq -c '[.rev, .diff, .message]'
+gov watch --json --since $((R - 1)) --count 1 $D/app | jq .rev
+gov sync $D
+echo 9 | gov rollout --rings all --manual --detach $D/app/n - > /dev/null
+gov rollout --abort $D/app/n > /dev/null
+gov cat --strict $D/app/n
 gov quota --json $D/app | jq -c 'del(.history)'
 gov health $WHERE --json | jq .name
 END
@@ -139,7 +147,8 @@ for way in "${ways[@]}"; do
 done
 
 is "$(sed -n 's/^exit //p' output.both | xargs)" "0 4 0 0 4 0 0 1 0 0 0 0 1 0 0 0 0 0 0 0 4 1 0 0 \
-0 0 0 0 1 0 0 1 0 2 0 0 0 0 9 9 0 1 0 0 0 0 0 0 0 0 0 1 0 0" "the exit statuses are the expected ones"
+0 0 0 0 1 0 0 1 0 2 0 0 0 0 9 9 0 1 0 0 0 0 0 0 0 0 0 1 0 0 0 0 0 0 0 0 0 0" \
+    "the exit statuses are the expected ones"
 like "$(cat output.both)" '*Europe/Berlin\[CET*' "gov attr resolves the name of a time zone"
 like "$(cat tree.both)" '*./app/sub/key f 600 *' "gov apply keeps a private file private"
 for way in socket_only mount_only; do

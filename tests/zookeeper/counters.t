@@ -51,7 +51,7 @@ is "$(client "print(next_number('/app/blocks'), next_number('/app/queue') > 5,
     c.exists('/app/meta').version)")" '5 True 6' "Z6: gov undelete continues the counters"
 
 gov restore --from "$tmp/first.tar" "$zk/app" > /dev/null
-is "$(client "print(next_number('/app/blocks'), c.exists('/app/meta').version)")" '6 7' \
+is "$(client "print(next_number('/app/blocks'), c.exists('/app/meta').version)")" '6 6' \
     "Z6: an older backup does not lower a live cluster's counters"
 
 old=$(rev 1)

@@ -5,6 +5,8 @@
 
 #include "gov/restore_backup.h"
 
+#include <errno.h>
+
 #include "gov/tarfile.h"
 
 static bool
@@ -96,6 +98,29 @@ commit_restore(struct backup_restore *r, const struct commit_options *given)
 	return code != EXIT_OK ? code : changeset_commit(set, &options);
 }
 
+/* Gateways remove the directories that a deleted key leaves empty, so those come back too. */
+static int
+open_target(struct backup_restore *r)
+{
+	struct gov_place *place = &r->live.place;
+	const struct tree_snapshot now = {.place = place, .is_live = true};
+	char parent[LIMIT_PATH], *slash;
+	struct file_meta meta;
+	uint64_t rev;
+
+	if (snprintf(r->path, sizeof(r->path), "%s", place->rel) >= (int)sizeof(r->path))
+		return gov_fail_errno(r->live.target, -ENAMETOOLONG);
+	(void)gov_sync(place, &rev); /* changeset_open() reports a failure */
+	memcpy(parent, r->path, sizeof(parent));
+	while ((slash = strrchr(parent, '/')) != NULL) {
+		*slash = '\0';
+		if (snapshot_stat(&now, parent, &meta) != -ENOENT)
+			break;
+		place->rel[slash - parent] = '\0';
+	}
+	return changeset_open(&r->live);
+}
+
 int
 restore_backup(const struct gov_args *args, const char *file, const struct commit_options *options)
 {
@@ -103,7 +128,7 @@ restore_backup(const struct gov_args *args, const char *file, const struct commi
 	struct backup_restore r = {.file = file,
 	    .is_direct = !options->dry_run && options->rollback_s == 0,
 	    .live = {.args = args, .target = path, .base.is_live = true, .unbounded = true}};
-	int code = gov_find(args, path, &r.live.place) ? changeset_open(&r.live) : EXIT_FAILED;
+	int code = gov_find(args, path, &r.live.place) ? open_target(&r) : EXIT_FAILED;
 
 	if (code == EXIT_OK) {
 		gov_job_begin(&r.live.place, "restore");

@@ -12,6 +12,7 @@
 
 struct backup_restore {
 	const char *file;	  /* the backup */
+	char path[LIMIT_PATH];	  /* to restore; the target is its highest missing ancestor */
 	struct load_facts facts;  /* of the backup, once it has been read */
 	struct changeset live;	  /* turns the target into the backup's version */
 	bool is_direct;		  /* not a dry run, and without a timed rollback */

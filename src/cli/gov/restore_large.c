@@ -61,7 +61,15 @@ open_temp(const struct large_restore *x, struct changeset *ret)
 	return changeset_open(ret);
 }
 
-/* An exchange bypasses the rules inside the directory, so they must not have a say. */
+static int
+refuse_size(const struct backup_restore *r, const char *obstacle)
+{
+	gov_json_note_refusal(REFUSAL_too_many_changes);
+	return gov_fail("%s: nothing was changed: the restore exceeds one commit, and %s; restore "
+	    "the entries individually", r->live.target, obstacle);
+}
+
+/* An exchange bypasses the rules inside the directory. */
 static int
 refuse_ruled(const struct backup_restore *r)
 {
@@ -70,9 +78,11 @@ refuse_ruled(const struct backup_restore *r)
 
 		if (json_object_get(attributes, rule_names[RULE_APPROVE]) != NULL &&
 		    !submit_breaks_glass())
-			return changeset_too_large(r->live.target);
+			return refuse_size(r, "needs approval");
 	}
-	return r->new_validators ? changeset_too_large(r->live.target) : EXIT_OK;
+	if (r->new_validators)
+		return refuse_size(r, "a directory has other validators than in the backup");
+	return EXIT_OK;
 }
 
 static json_t *
@@ -269,7 +279,7 @@ restore_by_exchange(struct backup_restore *r)
 
 	assert(r->is_direct);
 	if (code == EXIT_OK && r->level < LEVEL_APPLY_TIMES && r->live.place.mount == NULL)
-		code = changeset_too_large(r->live.target);
+		code = refuse_size(r, "needs a mount until all hosts run this release");
 	if (code != EXIT_OK || choose_temp(&x) != EXIT_OK)
 		return EXIT_FAILED;
 	if (r->level < LEVEL_APPLY_TIMES)

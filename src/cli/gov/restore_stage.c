@@ -27,16 +27,25 @@ struct stager {
 	struct changeset *set;
 	struct linked_file *linked;
 	json_t *kept_nodes; /* the set of live nodes that a staged file continues */
+	bool found;	    /* the backup has the path */
 	json_t *ttl_dirs;   /* the set of the backup's directories that pass on a TTL */
 };
 
 static bool
+is_within(struct slice path, struct slice top)
+{
+	return path.len >= top.len && slice_eq(slice_of(path.ptr, top.len), top) &&
+	    (path.len == top.len || ((const char *)path.ptr)[top.len] == '/');
+}
+
+/* A missing ancestor is restored without its other entries. */
+static bool
 is_restored(const struct stager *s, struct slice path)
 {
-	const char *top = s->restore->live.top->path;
-	size_t len = strlen(top);
+	const struct slice wanted = slice_str(s->restore->path);
 
-	return slice_begins(path, top) && (path.len == len || ((const char *)path.ptr)[len] == '/');
+	return is_within(path, wanted) ||
+	    (is_within(wanted, path) && is_within(path, slice_str(s->restore->live.top->path)));
 }
 
 static struct linked_file *
@@ -192,7 +201,8 @@ stage_node(struct stager *s, struct staged_file *f, const struct staged_file *li
 		meta.mode = S_IFLNK | 0777;
 		content = pax->link;
 	}
-	if (f == s->set->top && S_ISLNK(meta.mode) && is_rollout_target(content))
+	if (S_ISLNK(meta.mode) && is_rollout_target(content) &&
+	    slice_eq(pax->path, slice_str(s->restore->path)))
 		return changeset_fail(s->set->target, "the backup was made during a rollout of "
 		    "this file; use another backup, or restore the directory and run 'gov rollout "
 		    "--abort'");
@@ -261,6 +271,8 @@ stage_entry(void *arg, const struct load_entry *e)
 		note_ttl_directory(s, e);
 	else if (l != NULL && e->pax.type != PAX_LINK)
 		keep_entry(l, e);
+	if (slice_eq(e->pax.path, slice_str(s->restore->path)))
+		s->found = true;
 	if (!is_restored(s, e->pax.path) ||
 	    (s->set == &s->restore->live && changeset_is_full(s->set)))
 		return EXIT_OK;
@@ -300,7 +312,7 @@ restore_stage(struct backup_restore *r, struct changeset *set)
 	code = tarfile_read(r->file, note_hard_link, &s, &r->facts);
 	if (code == EXIT_OK)
 		code = tarfile_read(r->file, stage_entry, &s, &r->facts);
-	if (code == EXIT_OK && !set->top->wanted)
+	if (code == EXIT_OK && !s.found)
 		code = gov_fail("%s: the path is not in the backup; list its contents with 'tar "
 		    "-tf'", set->target);
 	stager_fini(&s);

@@ -129,9 +129,8 @@ check_target(struct changeset *set)
 	parent_path(set->top->path, dir);
 	if (set->top->old.mode == 0 &&
 	    (snapshot_stat(&set->base, dir, &parent) != 0 || !S_ISDIR(parent.mode)))
-		return gov_fail("%s: the parent directory does not exist%s", set->target,
-		    set->base.is_live ? "; create or restore it first" :
-		    ", or holds ephemeral or TTL files; write those with 'gov put'");
+		return gov_fail("%s: the parent directory does not exist, or holds ephemeral or "
+		    "TTL files; write those with 'gov put'", set->target);
 	if (!S_ISLNK(set->top->old.mode) || set->unbounded)
 		return EXIT_OK;
 	buf_init(&link, LIMIT_PATH);

@@ -15,18 +15,14 @@
 struct encoder {
 	const struct changeset *set;
 	struct buf *items;
-	bool inherits_acl, inherits_group; /* a new file could, from a directory of the base */
+	json_t *above; /* the facts of the target's directory; or NULL */
+	bool inherits; /* a directory of the base may decide a new file's group or mode */
 };
 
-static void
-note_inheritance(struct encoder *e, const json_t *dir)
+static bool
+has_default_acl(const json_t *facts)
 {
-	if (!S_ISDIR(snapshot_meta(dir).mode))
-		return;
-	if (json_object_get(json_object_get(dir, "attributes"), POSIX_ACL_DEFAULT) != NULL)
-		e->inherits_acl = true;
-	if (snapshot_meta(dir).mode & S_ISGID)
-		e->inherits_group = true;
+	return json_object_get(json_object_get(facts, "attributes"), POSIX_ACL_DEFAULT) != NULL;
 }
 
 static void
@@ -34,14 +30,27 @@ find_inheritance(struct encoder *e)
 {
 	const char *top = e->set->top->path, *slash = strrchr(top, '/');
 	char parent[LIMIT_PATH];
-	json_t *facts = NULL;
 
 	snprintf(parent, sizeof(parent), "%.*s", slash != NULL ? (int)(slash - top) : 0, top);
-	(void)snapshot_facts(&e->set->base, parent, &facts);
-	note_inheritance(e, facts);
-	json_decref(facts);
-	for (const struct staged_file *f = e->set->files; f != NULL; f = f->hh.next)
-		note_inheritance(e, f->facts);
+	(void)snapshot_facts(&e->set->base, parent, &e->above);
+	e->inherits = (snapshot_meta(e->above).mode & S_ISGID) || has_default_acl(e->above);
+	for (const struct staged_file *f = e->set->files; f != NULL; f = f->hh.next) {
+		if (S_ISDIR(f->old.mode) && ((f->old.mode & S_ISGID) || has_default_acl(f->facts)))
+			e->inherits = true;
+	}
+}
+
+/* A restored directory gets its default ACL after its files, but any other new one inherits it. */
+static bool
+would_inherit_acl(const struct encoder *e, const struct staged_file *f)
+{
+	const struct staged_file *dir = changeset_parent(e->set, f);
+
+	while (dir != NULL && !changeset_keeps_node(dir) && !dir->restored)
+		dir = changeset_parent(e->set, dir);
+	if (dir == NULL)
+		return has_default_acl(e->above);
+	return changeset_keeps_node(dir) && has_default_acl(dir->facts);
 }
 
 /* A restored directory stays private until it is complete, which can take several commits. */
@@ -90,7 +99,8 @@ encode_content(struct encoder *e, const struct staged_file *f)
 		item.what = APPLY_LINK;
 	else
 		assert(S_ISREG(f->now.mode));
-	if (f->restored && e->inherits_acl && !S_ISLNK(f->now.mode))
+	if (f->restored && !changeset_keeps_node(f) && !S_ISLNK(f->now.mode) &&
+	    would_inherit_acl(e, f))
 		item.flags = CREATE_NO_ACL;
 	apply_add(e->items, &item);
 }
@@ -101,17 +111,18 @@ encode_access(struct encoder *e, const struct staged_file *f)
 	struct apply_item item = {APPLY_ATTR, .path = slice_str(f->path),
 	    .mode = f->now.mode & 07777, .uid = f->now.uid, .gid = f->now.gid};
 	struct file_meta old = {creation_mode(f), e->set->uid, e->set->gid};
-	bool is_new = !changeset_keeps_node(f);
+	bool may_inherit = !changeset_keeps_node(f) && f->restored && e->inherits;
 
-	if (!is_new)
+	if (changeset_keeps_node(f))
 		old = f->old;
-	if (old.uid != f->now.uid || old.gid != f->now.gid ||
-	    (is_new && f->restored && e->inherits_group))
+	if (old.uid != f->now.uid || old.gid != f->now.gid || may_inherit)
 		item.flags = SETATTR_UID | SETATTR_GID;
-	/* A change of owner clears set-ID bits, and a new directory can inherit one. */
-	if (!S_ISLNK(f->now.mode) && ((old.mode & 07777) != item.mode ||
-	    (item.flags != 0 && ((item.mode & 06000) != 0 || (is_new && S_ISDIR(f->now.mode))))))
+	/* A change of owner clears set-ID bits. */
+	if ((old.mode & 07777) != item.mode || may_inherit ||
+	    (item.flags != 0 && (item.mode & 06000) != 0))
 		item.flags |= SETATTR_MODE;
+	if (S_ISLNK(f->now.mode))
+		item.flags &= ~(uint32_t)SETATTR_MODE;
 	if (item.flags != 0)
 		apply_add(e->items, &item);
 }
@@ -170,5 +181,6 @@ changeset_encode(struct changeset *set, struct buf *ret)
 		encode_mtime(&e, f);
 		encode_attributes(&e, f, true);
 	}
+	json_decref(e.above);
 	return buf_error(ret) == 0 ? EXIT_OK : changeset_too_large(set->target);
 }

@@ -1,0 +1,61 @@
+#!/usr/bin/env bash
+# gov restore --from, where the differences exceed one commit.
+# shellcheck source=tests/lib.sh disable=SC2317
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+need jq python3 setfacl setpriv
+CLUSTER_CONF='max_file = 4M' cluster_up 1
+install -D "$GOV" "$tmp/bin/gov" # the build directory may be closed to other users
+top=$(host 1)/config
+d=$top/app
+mkdir -p "$d/sub" "$top/many" "$top/own"
+head -c 4M /dev/urandom | tee "$d/sub/largest" "$top/largest" "$top/own/largest" > "$tmp/largest"
+echo '{}' | tee "$top/own/small" > "$d/a.json"
+setfattr -n gov.check -v '*.json: json' "$d"
+chmod 400 "$top/own/small"
+chown -R 4001:4002 "$top/own"
+mkdir "$tmp/many"
+(cd "$tmp/many" && seq 2100 | xargs touch)
+gov apply "$tmp/many" "$top/many" > /dev/null
+gov backup -m "$(host 1)" "$tmp/backup.tar" > /dev/null
+restore() { gov restore --from "$tmp/backup.tar" "$@" > /dev/null; }
+leftovers() { find "$top" -maxdepth 1 -name '.gov-restore-*'; }
+
+echo x > "$top/largest"
+ok "a file of the largest size is restored" restore "$top/largest"
+ok "... whole" cmp "$tmp/largest" "$top/largest"
+
+gov rm -r "$top/many"
+restore "$top/many/7"
+is "$(ls "$top/many")" 7 "a file is restored with its missing directory"
+gov rm -r "$top/many"
+ok "a deleted directory with many files is restored" restore "$top/many"
+is "$(find "$top/many" -type f | wc -l)" 2100 "... with all of them"
+
+echo x > "$d/sub/largest"
+gov quota "$d/sub" --bytes 1M
+setfacl -d -m u:4003:rwx "$top"
+like "$(restore "$d" 2>&1)" '*quota*' "a quota limits the restore"
+is "$(cat "$d/sub/largest"; leftovers)" x "... which changes nothing"
+gov quota "$d/sub" --bytes 5M
+ok "within the quota, the restore succeeds" restore "$d"
+ok "... with the old content" cmp "$tmp/largest" "$d/sub/largest"
+is "$(gov quota --json "$d/sub" | jq -s '.[0].bytes_limit')" $((5 << 20)) "... and the quota"
+is "$(gov attr "$d")" 'gov.check = *.json: json' "... and the rule, but no inherited ACL"
+setfacl -k "$top"
+
+echo x > "$d/sub/largest"
+setfattr -n gov.approve -v 1 "$d/sub"
+like "$(restore "$d" 2>&1)" '*needs approval*' "R2: the exchange does not bypass an approval rule"
+setfattr -n gov.check -v '*.json: json, largest: nonempty' "$d"
+like "$(restore --break-glass -m outage "$d" 2>&1)" '*other validators*' \
+    "R1: nor validators that are newer than the backup"
+is "$(cat "$d/sub/largest"; leftovers)" x "... and neither attempt changes anything"
+
+chmod 644 "$tmp/backup.tar"
+chmod 1777 "$top"
+rm "$top/own"/*
+ok "an ordinary user restores a directory" setpriv --reuid 4001 --regid 4001 --groups 4002 \
+    "$tmp/bin/gov" restore --from "$tmp/backup.tar" "$top/own" > /dev/null
+is "$(stat -c '%a %u:%g' "$top/own/small"; leftovers)" '400 4001:4002' "... with modes and groups"
+done_testing
