@@ -13,6 +13,7 @@ BEGIN {
 	syntax["SIZE"] = "bytes"
 	syntax["SPAN"] = "duration"
 	syntax["TIME"] = "milliseconds"
+	syntax["TLS"] = "optional|required|certificate"
 }
 
 function flush(	text, head, f, name, item, key, n)

@@ -158,7 +158,7 @@ add_writes(struct call *c, struct plan *plan)
 		if (del == NULL)
 			continue;
 		plan->n_deleted += mvcc_count(&c->etcd->index, SPAN_OF(del), INT64_MAX);
-		if (plan->n_deleted > LIMIT_DEAL_CLEARED)
+		if (plan->n_deleted > deal_clear_limit(c->etcd->gate->status->level))
 			return ETCD_TOO_MANY_DELETES;
 		call_add_delete(c, SPAN_OF(del));
 	}

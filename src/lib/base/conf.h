@@ -29,7 +29,15 @@ enum { /* with the NUL */
 };
 
 /* What a gateway requires of its clients. */
-enum conf_auth { CONF_AUTH_UNSET, CONF_AUTH_NONE, CONF_AUTH_CERTIFICATE, CONF_AUTH_PASSWORD };
+enum conf_auth {
+	CONF_AUTH_UNSET,
+	CONF_AUTH_NONE,
+	CONF_AUTH_CERTIFICATE,
+	CONF_AUTH_PASSWORD,
+	CONF_AUTH_LOCAL,       /* the client acts as the Unix user that owns its socket */
+	CONF_AUTH_COMMON_NAME, /* the client acts as the account that its certificate names */
+};
+enum conf_tls { CONF_TLS_OPTIONAL, CONF_TLS_REQUIRED, CONF_TLS_CERTIFICATE };
 /* The parts of a Kerberos principal that are left out of a client's identity; a bit mask. */
 enum conf_strip { CONF_STRIP_NOTHING, CONF_STRIP_HOST, CONF_STRIP_REALM, CONF_STRIP_BOTH };
 
@@ -53,9 +61,13 @@ struct conf {
 	uint32_t max_file;		/* bytes */
 	char zookeeper[CONF_ADDRESS_BYTES]; /* [doors]; "": none, as of the files */
 	char etcd[CONF_ADDRESS_BYTES], etcd_members[LIMIT_PATH];
-	char apollo[CONF_ADDRESS_BYTES];
+	char etcd_metrics[CONF_ADDRESS_BYTES];
+	uint32_t etcd_max_request, etcd_max_txn_ops;
+	char apollo[CONF_ADDRESS_BYTES], apollo_members[LIMIT_PATH];
 	char nacos[CONF_ADDRESS_BYTES];
 	enum conf_auth zookeeper_auth, etcd_auth, apollo_auth, nacos_auth;
+	enum conf_tls zookeeper_tls, etcd_tls, apollo_tls, nacos_tls;
+	char service_paths[LIMIT_PATH];
 	uint32_t connections_per_address;
 	char sasl_passwords[LIMIT_PATH], sasl_keytab[LIMIT_PATH];
 	enum conf_strip sasl_strip;

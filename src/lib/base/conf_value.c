@@ -78,8 +78,9 @@ is_text_of(enum conf_type type, const char *value)
 static int
 parse_choice(enum conf_type type, const char *value, unsigned *ret)
 {
-	static const char *const words[N_CONF_TYPES][4] = {
-	    [CONF_AUTH] = {NULL, "none", "certificate", "password"},
+	static const char *const words[N_CONF_TYPES][6] = {
+	    [CONF_AUTH] = {NULL, "none", "certificate", "password", "local", "common_name"},
+	    [CONF_TLS] = {"optional", "required", "certificate"},
 	    [CONF_STRIP] = {"nothing", "host", "realm", "both"},
 	};
 
@@ -129,6 +130,7 @@ conf_value_set(struct conf *conf, const struct conf_key *key, const char *value)
 		*(uint32_t *)field = (uint32_t)(ns / DURATION_S);
 		return 0;
 	case CONF_AUTH:
+	case CONF_TLS:
 	case CONF_STRIP:
 		return parse_choice(key->type, value, field);
 	case CONF_LABELS:
@@ -160,7 +162,8 @@ conf_value_kind(const struct conf_key *key)
 	    [CONF_NAME] = "up to 63 letters, digits, `.', `_', `-'",
 	    [CONF_ADDRESS] = "ADDRESS:PORT",
 	    [CONF_DOOR] = "PORT or ADDRESS:PORT",
-	    [CONF_AUTH] = "none, certificate or password",
+	    [CONF_AUTH] = "none, local, certificate, common_name or password",
+	    [CONF_TLS] = "optional, required or certificate",
 	    [CONF_STRIP] = "nothing, host, realm or both",
 	    [CONF_PATH] = "an absolute path",
 	    [CONF_COMMAND] = "a shorter command",

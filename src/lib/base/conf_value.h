@@ -11,6 +11,7 @@ enum conf_type { /* as conf.def calls them */
 	CONF_ADDRESS,
 	CONF_DOOR,
 	CONF_AUTH,
+	CONF_TLS,
 	CONF_STRIP,
 	CONF_PATH,
 	CONF_COMMAND,

@@ -130,6 +130,8 @@ enum {
 	LEVEL_PACKED_HISTORY = 10, /* history records are packed into blocks */
 	LEVEL_MEMBERSHIP = 10, /* lists of hosts are derived from the membership */
 	LEVEL_APPLY_TIMES = 10, /* apply items after APPLY_UNCHANGED */
+	LEVEL_COMPARE = 10, /* DEAL_COMPARE */
+	LEVEL_KEY_LIMITS = 10, /* larger range deletions; the journal grows with the quota */
 	LEVEL_NEWEST = 10,
 };
 

@@ -87,6 +87,12 @@ may_create(const struct deal_item *i)
 	return i->what == DEAL_CREATE || i->what == DEAL_SET;
 }
 
+static bool
+has_value(const struct deal_item *i)
+{
+	return may_create(i) || i->what == DEAL_PUT || i->what >= DEAL_FETCHED;
+}
+
 void
 deal_add(struct buf *b, const struct deal_item *i)
 {
@@ -107,7 +113,7 @@ deal_add(struct buf *b, const struct deal_item *i)
 	}
 	if (i->what >= DEAL_EXPECT || (i->flags & DEAL_IMPORTED))
 		buf_u64(b, i->modified);
-	if (may_create(i) || i->what == DEAL_PUT || i->what == DEAL_FETCHED)
+	if (has_value(i))
 		buf_slice32(b, i->value);
 	if (may_create(i) || i->what == DEAL_LABEL)
 		buf_slice16(b, i->labels[LABEL_ACL]);
@@ -143,7 +149,7 @@ deal_next(struct reader *r, struct deal_item *ret)
 	}
 	if (i.what >= DEAL_EXPECT || (i.flags & DEAL_IMPORTED))
 		i.modified = reader_u64(r);
-	if (may_create(&i) || i.what == DEAL_PUT || i.what == DEAL_FETCHED)
+	if (has_value(&i))
 		i.value = reader_slice32(r, LIMIT_FILE_MAX);
 	if (may_create(&i) || i.what == DEAL_LABEL)
 		i.labels[LABEL_ACL] = reader_slice16(r, LIMIT_XATTR_VALUE);
@@ -184,9 +190,10 @@ item_valid(const struct deal_item *i)
 	    [DEAL_EXPECT] = DEAL_CREATED,
 	    [DEAL_UNCHANGED] = DEAL_CREATED | DEAL_PREFIX,
 	    [DEAL_FETCHED] = 0,
+	    [DEAL_COMPARE] = DEAL_IF_ANY | DEAL_OF_VERSION | DEAL_OF_MODIFIED | DEAL_OF_MARK,
 	};
 
-	if (i->what < DEAL_OPEN || i->what > DEAL_FETCHED || (i->flags & ~flags[i->what]) != 0 ||
+	if (i->what < DEAL_OPEN || i->what > DEAL_COMPARE || (i->flags & ~flags[i->what]) != 0 ||
 	    ((i->flags & DEAL_NULL) && i->value.len > 0))
 		return false;
 	if ((i->what == DEAL_RAISE || i->what == DEAL_SET) &&
@@ -210,13 +217,14 @@ item_valid(const struct deal_item *i)
 bool
 deal_is_guard(const struct deal_item *i)
 {
-	return i->what == DEAL_GUARD || i->what == DEAL_EXPECT || i->what == DEAL_UNCHANGED;
+	return i->what == DEAL_GUARD || i->what == DEAL_EXPECT || i->what == DEAL_UNCHANGED ||
+	    i->what == DEAL_COMPARE;
 }
 
 bool
 deal_fits_space(const struct deal_item *i, const struct space *space)
 {
-	if (i->what == DEAL_FETCHED)
+	if (i->what >= DEAL_FETCHED)
 		return space->is_flat;
 	return i->what == DEAL_OPEN || (!space->is_read_only &&
 	    space->is_flat == (i->what >= DEAL_SET) &&
@@ -231,14 +239,22 @@ deal_level(struct slice data)
 	struct reader r;
 
 	for (reader_init(&r, data); deal_next(&r, &item) > 0;) {
+		if (item.what == DEAL_COMPARE)
+			return LEVEL_COMPARE;
 		if (item.what >= DEAL_SET || ++n > LIMIT_BATCHED ||
 		    item.labels[LABEL_NAME].len > LIMIT_XATTR_VALUE)
-			return LEVEL_FLAT;
+			level = LEVEL_FLAT;
 		if (item.what == DEAL_RAISE ||
 		    (item.what == DEAL_GUARD && (item.flags & DEAL_COUNTER)))
 			level = LEVEL_ZNODE;
 	}
 	return level;
+}
+
+uint32_t
+deal_clear_limit(uint32_t level)
+{
+	return level >= LEVEL_KEY_LIMITS ? LIMIT_DEAL_CLEARED : LIMIT_DEAL_CLEARED_FLAT;
 }
 
 static uint32_t

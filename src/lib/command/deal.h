@@ -82,7 +82,7 @@ enum deal_what {
 	 */
 	DEAL_SET,
 	DEAL_REMOVE, /* the key if it exists, and the keys leased to it; not the keys below it */
-	DEAL_CLEAR,  /* all keys below the path, not its own; -E2BIG above LIMIT_DEAL_CLEARED */
+	DEAL_CLEAR,  /* all keys below the path, not its own; -E2BIG above deal_clear_limit() */
 	DEAL_EXPECT, /* guard: the key was last modified at `modified'; 0: it does not exist */
 
 	/* Spaces with a journal.  Guard: no key at or below the path changed after `modified'. */
@@ -95,6 +95,11 @@ enum deal_what {
 	 * none), without a new revision.  `value' is its address, application and label, each
 	 * with a 16-bit length. */
 	DEAL_FETCHED,
+
+	/* Flat spaces, LEVEL_COMPARE.  Guard: the key exists, and its value compares to `value' in
+	 * one of the ways that the flags allow.  With a DEAL_OF flag, that fact is compared to
+	 * `modified' instead, both as signed numbers. */
+	DEAL_COMPARE,
 };
 
 enum deal_flag {
@@ -110,6 +115,13 @@ enum deal_flag {
 	DEAL_COUNTER = 1 << 2, /* GUARD, LEVEL_ZNODE: its next sequence number is `version' */
 	DEAL_PREFIX = 1 << 1,  /* UNCHANGED: of the keys whose paths begin with these bytes */
 	DEAL_CREATED = 1 << 2, /* EXPECT, UNCHANGED: only the creation of a key counts */
+	DEAL_IF_LESS = 1 << 0, /* COMPARE, like those that follow */
+	DEAL_IF_EQUAL = 1 << 1,
+	DEAL_IF_GREATER = 1 << 2,
+	DEAL_IF_ANY = DEAL_IF_LESS | DEAL_IF_EQUAL | DEAL_IF_GREATER,
+	DEAL_OF_VERSION = 1 << 3,
+	DEAL_OF_MODIFIED = 1 << 4,
+	DEAL_OF_MARK = 1 << 5,
 };
 
 /* What a kind has no use for doesn't travel. */
@@ -133,6 +145,8 @@ bool deal_is_guard(const struct deal_item *);
 bool deal_fits_space(const struct deal_item *, const struct space *);
 /* The lowest feature level at which all hosts understand it. */
 uint32_t deal_level(struct slice data);
+/* How many keys one deal may clear at that feature level. */
+uint32_t deal_clear_limit(uint32_t level);
 /* How many inode numbers it may need; 0: it is no deal. */
 uint32_t deal_numbers(struct slice data);
 

@@ -10,12 +10,15 @@
 
 /* Items of one deal from LEVEL_FLAT on; before that, LIMIT_BATCHED. */
 #define LIMIT_DEAL_ITEMS 65535
-/* Keys that the DEAL_CLEAR items of one deal remove. */
-#define LIMIT_DEAL_CLEARED 16384
+/* Keys that the DEAL_CLEAR items of one deal remove, from LEVEL_KEY_LIMITS on and before. */
+#define LIMIT_DEAL_CLEARED 65536
+#define LIMIT_DEAL_CLEARED_FLAT 16384
 /* Bytes of LABEL_NAME from LEVEL_FLAT on; before that, LIMIT_XATTR_VALUE. */
 #define LIMIT_KEY_NAME 16384
-/* Size of a journal.  Above it, the oldest revisions are compacted. */
+/* Size of a journal.  Above it, the oldest revisions are compacted.  From LEVEL_KEY_LIMITS on,
+ * the tree's quota divided by LIMIT_JOURNAL_SHARE applies if that is more. */
 #define LIMIT_JOURNAL_BYTES (UINT64_C(256) << 20)
+#define LIMIT_JOURNAL_SHARE 4
 
 enum space_id { SPACE_ZK, SPACE_ETCD, SPACE_NACOS, SPACE_APOLLO, N_SPACES };
 

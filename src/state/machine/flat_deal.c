@@ -418,9 +418,10 @@ clear_directory(struct dealing *d, uint64_t dir) /* NOLINT(misc-no-recursion) */
 		if (!place_enter(&d->place, dir, name))
 			continue;
 		name = place_name(&d->place);
-		if (d->key.is.facts.value != 0 && ++d->n_cleared > LIMIT_DEAL_CLEARED)
+		if (d->key.is.facts.value != 0 &&
+		    ++d->n_cleared > deal_clear_limit(d->s->meta.level))
 			return deal_refuse(d, -E2BIG, "the range has too many keys to delete in "
-			    "one revision (limit: 16384); delete smaller ranges");
+			    "one revision; delete smaller ranges");
 		if (d->key.is.facts.value != 0)
 			err = remove_value(d);
 		if (err == 0 && tree_children_get(d->s->txn, below, &children) &&
@@ -451,6 +452,31 @@ compact_journal(struct dealing *d, uint64_t rev)
 	return err;
 }
 
+static int
+compare_signed(uint64_t a, uint64_t b)
+{
+	return ((int64_t)a > (int64_t)b) - ((int64_t)a < (int64_t)b);
+}
+
+static bool
+comparison_holds(struct dealing *d, const struct deal_item *i)
+{
+	const struct key_facts *facts = &d->key.is.facts;
+	int order;
+
+	if (!find_value(d, i->path))
+		return false;
+	if (i->flags & DEAL_OF_VERSION)
+		order = compare_signed(facts->version, i->modified);
+	else if (i->flags & DEAL_OF_MODIFIED)
+		order = compare_signed(facts->modified, i->modified);
+	else if (i->flags & DEAL_OF_MARK)
+		order = compare_signed(facts->mark, i->modified);
+	else
+		order = slice_cmp(tree_content(d->s->txn, facts->value), i->value);
+	return i->flags & (order < 0 ? DEAL_IF_LESS : order > 0 ? DEAL_IF_GREATER : DEAL_IF_EQUAL);
+}
+
 static bool
 guard_holds(struct dealing *d, const struct deal_item *i)
 {
@@ -458,6 +484,8 @@ guard_holds(struct dealing *d, const struct deal_item *i)
 
 	if (i->what == DEAL_UNCHANGED)
 		return !journal_has_changes(d->s, d->flat, i);
+	if (i->what == DEAL_COMPARE)
+		return comparison_holds(d, i);
 	if (!find_value(d, i->path))
 		return i->modified == 0;
 	return i->modified == (i->flags & DEAL_CREATED ? facts->created : facts->modified);

@@ -82,6 +82,14 @@ raise_floor(struct machine_step *s, struct key_journal *j, uint64_t floor)
 	    .path = slice_str(spaces[j->space].name)});
 }
 
+static uint64_t
+size_limit(struct machine_step *s)
+{
+	if (!step_level(s, LEVEL_KEY_LIMITS))
+		return LIMIT_JOURNAL_BYTES;
+	return MAX(LIMIT_JOURNAL_BYTES, s->meta.settings.tree_bytes / LIMIT_JOURNAL_SHARE);
+}
+
 /* Prunes up to `n_rows', and as many more as the size limit requires. */
 static void
 prune_and_store(struct machine_step *s, struct key_journal *j, unsigned n_rows)
@@ -90,7 +98,7 @@ prune_and_store(struct machine_step *s, struct key_journal *j, unsigned n_rows)
 
 	while (n_rows > 0 && tree_journal_prune(s->txn, j))
 		n_rows--;
-	while (j->bytes > LIMIT_JOURNAL_BYTES) {
+	while (j->bytes > size_limit(s)) {
 		if (tree_journal_prune(s->txn, j))
 			continue;
 		if (j->floor >= s->rev ||
