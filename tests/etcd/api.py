@@ -104,10 +104,50 @@ def test_contention():
         check(sum(pool.map(work, range(4))), 120, "E1: racing range deletes count each key once")
 
 
+def test_hot_key():
+    lease = grant()
+    start = c.put(b"/hot", b"a", lease=lease)
+    always = [{"target": "VALUE", "result": "NOT_EQUAL", "value": b"closed"},
+              {"target": "VERSION", "result": "LESS", "version": 10**6},
+              {"target": "MOD", "result": "GREATER", "mod_revision": start - 1},
+              {"target": "LEASE", "result": "EQUAL", "lease": lease}]
+
+    def txn(compare, value):
+        put = {"key": b"/hot", "value": value, "lease": lease}
+        return c.send("kv/txn", {"compare": [{"key": b"/hot", **one} for one in compare],
+                                 "success": [{"request_put": put}]})
+
+    def winners(calls):
+        return sum(call.receive().get("succeeded", False) for call in calls)
+
+    check(winners([txn(always, b"az"[i % 2:][:1]) for i in range(300)]), 300,
+          "E1: comparisons that stay true do not conflict")
+    check(winners([txn([{"target": "VERSION", "result": "LESS", "version": 311}], b"a")
+                   for _ in range(50)]), 10, "E1: a bound on the version admits exactly so many")
+    check(winners([txn(always, b"closed") for _ in range(50)]), 1,
+          "E1: the first write that falsifies a comparison stops the others")
+
+
+def test_resumed_watches():
+    start, keys = c.put(b"/rare/old"), [b"/rare/a", b"/rare/b", b"/rare/a"]
+    for key in keys:
+        c.call("kv/txn", success=[{"request_put": {"key": b"/noise/%d" % i}} for i in range(128)])
+        c.put(key)
+        c.call("kv/deleterange", key=b"/rare/old")
+    c.call("kv/deleterange", **prefix(b"/noise/"))
+    last = c.put(b"/rare/a")
+    for span, want in (({"key": b"/rare/a"}, [b"/rare/a"] * 3),
+                       (prefix(b"/rare/"), [keys[0], b"/rare/old", *keys[1:], b"/rare/a"])):
+        events = events_until(c.watch(**span, start_revision=start + 1), last)
+        check([event["kv"]["key"] for event in events], want,
+              "E3: a watch that skips unrelated changes misses none of its own")
+
+
 quiet = c.watch(key=b"/quiet", progress_notify=True)
 expiring = c.watch(key=b"/expiring", prev_kv=True, filters=["NOPUT"])
 c.put(b"/expiring", b"last", lease=grant(5))
-for test in test_watch_control, test_fragments, test_lock, test_election, test_contention:
+for test in (test_watch_control, test_fragments, test_lock, test_election, test_contention,
+             test_hot_key, test_resumed_watches):
     test()
 check(next(expiring)["events"][0]["prev_kv"]["value"], b"last", "E4: expiry deletes the key")
 check(list(next(quiet)), ["header"], "a quiet watch gets progress notifications")

@@ -56,6 +56,17 @@ curl -sN -H "Authorization: $token" -d '{"create_request":{"key":"L2FwcC9rZXk="}
 ok "a new gateway accepts the token" wait_for 5 grep -q created "$tmp/watch"
 like "$(ETCDCTL_USER=app:wrong value /app/key 2>&1)" '*authentication failed*' \
     "E6: a wrong password is refused"
+log_in() { curl -s -d "{\"name\":\"app\",\"password\":\"$1\"}" "$ENDPOINTS/v3/auth/authenticate"; }
+for _ in {1..7}; do log_in outdated; done > /dev/null
+like "$(log_in app-password)" '*"token"*' "one outdated password does not lock out the correct one"
+logins() { gov token --state "$(state 1)" logins --json | jq -s 'map(.expires_s) | max'; }
+is_extended() { [ "$(logins)" -gt $((expires + 3600)) ]; }
+expires=$(logins)
+fault 1 wall_jump_s 7200
+ok "a login that is in use is extended" wait_for 10 is_extended
+for i in {1..5}; do log_in "guess-$i"; done > /dev/null
+like "$(log_in guess-6)" '*too many requests*' \
+    "different guesses are limited, and the error says so"
 account remove app
 ok "E6: removing the account ends its watch" wait_for 5 grep -q revoked "$tmp/watch"
 unset ETCDCTL_USER
@@ -68,13 +79,13 @@ certify ca
 certify server -CA "$tmp/ca.crt" -CAkey "$tmp/ca.key" -addext "subjectAltName=IP:${ENDPOINTS%:*}"
 certify client -CA "$tmp/ca.crt" -CAkey "$tmp/ca.key"
 restart_with "tls_certificate = $tmp/server.crt" "tls_key = $tmp/server.key" \
-    "tls_ca = $tmp/ca.crt" 'etcd_members = https://127.0.0.1:1, https://127.0.0.1:2'
+    "tls_ca = $tmp/ca.crt" 'etcd_members = https://127.0.0.2:1, https://127.0.0.2:2'
 export ETCDCTL_ENDPOINTS=https://$ENDPOINTS ETCDCTL_CACERT=$tmp/ca.crt
 export ETCDCTL_CERT=$tmp/client.crt ETCDCTL_KEY=$tmp/client.key
 ok "a client with a certificate writes" put /certified v
 like "$(gov log "$space/certified")" '*CN=client*' "history names the certificate"
 is "$(etcdctl member list | cut -d, -f5 | sort | xargs)" \
-    "$(printf 'https://%s\n' "$ENDPOINTS" 127.0.0.1:{1,2} | sort | xargs)" \
+    "$(printf 'https://%s\n' "$ENDPOINTS" 127.0.0.2:{1,2} | sort | xargs)" \
     "member list has this gateway and the configured ones"
 nok "E6: TLS without a certificate is refused" \
     curl -sf --cacert "$tmp/ca.crt" "https://$ENDPOINTS/version"

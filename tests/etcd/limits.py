@@ -23,8 +23,8 @@ class Grpc:
     def frame(self, kind, flags, stream, body):
         self.sock.sendall(struct.pack(">IBBI", len(body), kind, flags, stream)[1:] + body)
 
-    def call(self, method, message):
-        headers = {":method": "POST", ":scheme": "http", ":authority": "test",
+    def call(self, method, message, authority="test"):
+        headers = {":method": "POST", ":scheme": "http", ":authority": authority,
                    ":path": "/etcdserverpb." + method, "content-type": "application/grpc"}
         self.stream += 2
         self.frame(HEADERS, END_HEADERS, self.stream, "".join(
@@ -90,6 +90,21 @@ def test_requests():
     check(status(b"{}", {"Origin": "null"}), 403, "a web page cannot send requests")
 
 
+def test_old_client():
+    c.put(b"/old", b"the-value")
+    client = Grpc()
+    client.call("KV/Range", field(1, b"/old"), "#initially=[http://a:2379;http://b:2379]")
+    check(b"the-value" in next(client.read()), True, "the authority of client 3.5.0 is accepted")
+    invalid = Grpc()
+    invalid.call("KV/Range", field(1, b"/old"), "a\r\nb")
+
+    def is_logged():
+        with open(f"{os.environ['DIR']}/1/etcd.log") as log:
+            return "not valid HTTP/2" in log.read()
+    wait_until(is_logged)
+    check(is_logged(), True, "a call with an invalid header is rejected and logged")
+
+
 def test_slow_readers():
     span = field(1, b"/slow/") + field(2, b"/slow0")
     watcher, reader, flood, value = Grpc(), Grpc(), Grpc(), b"v" * 500000
@@ -116,5 +131,6 @@ def test_slow_readers():
 
 wait_until(lambda: metric("etcd_debugging_mvcc_watcher_total") == 0)
 test_requests()
+test_old_client()
 test_slow_readers()
 print("done")

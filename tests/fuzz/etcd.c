@@ -6,6 +6,7 @@
 #include <assert.h>
 
 #include "etcd/keypath.h"
+#include "base/limits.h"
 #include "etcd/proto_json.h"
 #include "etcd/validate.h"
 
@@ -16,11 +17,11 @@ decode_op(struct slice bytes)
 {
 	Etcd__RequestOp *op;
 
-	if (proto_check(&etcd__request_op__descriptor, bytes) < 0)
+	if (proto_check(&etcd__request_op__descriptor, bytes, LIMIT_ETCD_FIELDS) < 0)
 		return;
 	op = etcd__request_op__unpack(NULL, bytes.len, bytes.ptr);
 	if (op != NULL)
-		(void)etcd_validate(op);
+		(void)etcd_validate(op, LIMIT_ETCD_OPS);
 	etcd__request_op__free_unpacked(op, NULL);
 }
 
@@ -46,9 +47,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct slice input = slice_of(data, size), text = input;
 	struct buf out;
 
-	buf_init(&out, LIMIT_ETCD_REQUEST);
+	buf_init(&out, LIMIT_FILE_MAX);
 	decode_op(input);
-	if (proto_from_json(&etcd__request_op__descriptor, &text, &out) == 0)
+	if (proto_from_json(&etcd__request_op__descriptor, &text, LIMIT_ETCD_FIELDS, &out) == 0)
 		decode_op(buf_slice(&out));
 	(void)etcd_path_to_key(input, SLICE_EMPTY, &out);
 	map_key(input, &out);

@@ -61,6 +61,17 @@ print_alarm_history(const struct gov_args *args)
 	return EXIT_OK;
 }
 
+/* A notice does not affect the level or the exit status. */
+static void
+print_notices(const json_t *notices)
+{
+	json_t *notice;
+	size_t i;
+
+	json_array_foreach(notices, i, notice)
+		printf("notice: %s\n    %s\n", gov_str(notice, "text"), gov_str(notice, "remedy"));
+}
+
 static int
 health_run(const struct gov_args *args)
 {
@@ -83,6 +94,7 @@ health_run(const struct gov_args *args)
 		return code;
 	}
 	print_findings(reply);
+	print_notices(json_object_get(reply, "notices"));
 	rollouts_print(json_object_get(reply, "rollouts"));
 	json_decref(reply);
 	return code;

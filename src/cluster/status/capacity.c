@@ -78,6 +78,15 @@ print_quota(struct buf *b, const struct tree_quota *q)
 }
 
 bool
+capacity_is_full(const struct tree_meta *m)
+{
+	const struct tree_settings *limits = &m->settings;
+
+	return m->n_inodes >= limits->tree_inodes ||
+	    m->bytes + MIN(limits->max_file, limits->tree_bytes / FULL_PART) > limits->tree_bytes;
+}
+
+bool
 capacity_tree(struct store_txn *txn, bool *ret_full, char ret[CAPACITY_TEXT])
 {
 	struct buf b = text_buffer(ret);
@@ -88,9 +97,7 @@ capacity_tree(struct store_txn *txn, bool *ret_full, char ret[CAPACITY_TEXT])
 		return false;
 	q = (struct tree_quota){TREE_ROOT, {m.settings.tree_bytes, m.settings.tree_inodes},
 	    {m.bytes, m.n_inodes}};
-	/* Writes start to fail as soon as a file of the maximum size does not fit. */
-	*ret_full = m.n_inodes >= q.limit.files ||
-	    m.bytes + MIN(m.settings.max_file, q.limit.bytes / FULL_PART) > q.limit.bytes;
+	*ret_full = capacity_is_full(&m);
 	buf_printf(&b, "the cluster's quota is %s: ",
 	    *ret_full ? "used up, and writes fail" : "nearly used up");
 	print_quota(&b, &q);

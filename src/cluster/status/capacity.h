@@ -15,4 +15,8 @@ bool capacity_tree(struct store_txn *, bool *ret_full, char ret[CAPACITY_TEXT]);
 bool capacity_directories(struct store_txn *, char ret[CAPACITY_TEXT]);
 bool capacity_history(struct store_txn *, uint64_t now_ns, char ret[CAPACITY_TEXT]);
 
+/* Writes start to fail as soon as a file of the maximum size does not fit. */
+struct tree_meta;
+bool capacity_is_full(const struct tree_meta *);
+
 #endif

@@ -1,13 +1,20 @@
 /*
- * gateways.c: which of the gateways in this host's configuration are not running.
+ * gateways.c: which of this host's gateways are not running, and which expose private files.
  */
 #include "config.h"
 
+#include <sys/stat.h>
+
 #include "base/clock.h"
+#include "command/deal.h"
 #include "status/monitor_internal.h"
+#include "tree/keys.h"
+#include "tree/permission.h"
 
 /* Longer than a restart of govfs-doors takes. */
 #define GATEWAY_GRACE_NS (10 * NS_PER_S)
+/* The search for a private file runs on the event loop. */
+enum { SEARCHED_KEYS = 10000, SEARCHED_DEPTH = 64 };
 
 void
 monitor_expect_gateway(struct monitor *m, const struct space *space)
@@ -16,8 +23,9 @@ monitor_expect_gateway(struct monitor *m, const struct space *space)
 }
 
 void
-monitor_gateway_seen(struct monitor *m, const struct space *space)
+monitor_gateway_seen(struct monitor *m, const struct space *space, bool has_default_auth)
 {
+	m->gateway_open_ns[space->id] = has_default_auth ? clock_now_ns() : 0;
 	if (m->gateway_seen_ns[space->id] != 0)
 		m->gateway_seen_ns[space->id] = clock_now_ns();
 }
@@ -34,4 +42,63 @@ monitor_gateway_troubles(const struct monitor *m)
 			troubles |= (unsigned)TROUBLE_GATEWAY << i;
 	}
 	return (uint8_t)troubles;
+}
+
+static bool
+is_private(struct store_txn *txn, uint64_t ino)
+{
+	struct attr a;
+
+	return ino != 0 && tree_node_get(txn, ino, &a) &&
+	    !(tree_safe_mode(txn, &a) & (S_ISDIR(a.mode) ? S_IXOTH : S_IROTH));
+}
+
+/* NOLINTBEGIN(misc-no-recursion): up to SEARCHED_DEPTH */
+static bool
+has_private_key(struct store_txn *txn, const struct space *space, uint64_t dir, unsigned depth,
+    unsigned *n_searched)
+{
+	struct slice name = SLICE_EMPTY;
+	struct tree_key k;
+
+	if (is_private(txn, dir))
+		return true;
+	while (++*n_searched <= SEARCHED_KEYS && tree_key_next(txn, dir, name, &name, &k)) {
+		/* The gateway serves neither of these names, and it enforces a znode's ACL. */
+		if (slice_eq(name, slice_str(KEY_SESSIONS)) || slice_eq(name, slice_str("%secrets")))
+			continue;
+		if ((space->is_flat || k.labels[LABEL_ACL].len == 0) &&
+		    is_private(txn, k.facts.value))
+			return true;
+		if (k.dir != 0 && depth < SEARCHED_DEPTH &&
+		    has_private_key(txn, space, k.dir, depth + 1, n_searched))
+			return true;
+	}
+	return false;
+}
+/* NOLINTEND(misc-no-recursion) */
+
+json_t *
+monitor_gateway_notices(struct monitor *m)
+{
+	struct store_txn *txn = store_begin(engine_store(m->engine), STORE_READ);
+	json_t *notices = json_array();
+
+	for (const struct space *s = spaces; s < spaces + N_SPACES; s++) {
+		const uint64_t seen_ns = m->gateway_open_ns[s->id];
+		unsigned n_searched = 0;
+		struct tree_key top;
+
+		if (seen_ns == 0 || clock_now_ns() - seen_ns > GATEWAY_GRACE_NS ||
+		    !tree_key_get(txn, TREE_ROOT, slice_str(s->name), &top) ||
+		    !has_private_key(txn, s, top.dir, 0, &n_searched))
+			continue;
+		json_array_append_new(notices, json_pack("{ss so so}", "code", "gateway-open",
+		    "text", json_sprintf("every local user can access private files below /%s "
+			"through the %s gateway", s->name, s->title),
+		    "remedy", json_sprintf("set %s_auth under [doors] to %s, or to none to accept "
+			"this", s->program, s->is_flat ? "local" : "password")));
+	}
+	store_abort(txn);
+	return notices;
 }

@@ -11,6 +11,7 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <xxhash.h>
 
 #include "accounts/throttle.h"
 #include "base/clock.h"
@@ -19,7 +20,7 @@
 #include "base/log.h"
 #include "base/password.h"
 
-enum { PROOF_BYTES = 32 };
+enum { PROOF_BYTES = 32, N_FAILURES = 4096, HOST_ONLY_S = 10 };
 
 /* Who holds the attempt.  It goes through these in order, and can end in any but the second. */
 enum attempt_state {
@@ -36,6 +37,8 @@ struct login_attempt {
 	uv_loop_t *loop;
 	struct engine *engine;
 	bool shared, is_local_user, password_matches;
+	bool is_repeated_failure;
+	uint64_t failure; /* identifies this guess, while the account keeps its password */
 	char account[LIMIT_USER + 1], source[LIMIT_USER + 1];
 	char password_bytes[2][LIMIT_PASSWORD];
 	struct slice password, new_password;
@@ -57,7 +60,12 @@ static struct shared_login {
 	uint8_t proof[PROOF_BYTES];
 	char token[TOKEN_TEXT];
 	uint64_t expires_s;
+	bool this_host_only;
 } shared_logins[LIMIT_SHARED_LOGINS];
+
+/* A client with an outdated password repeats it forever.  Those are no new guesses, and counting
+ * them would lock out the account's other clients. */
+static uint64_t failures[N_FAILURES];
 
 static void run_next(void);
 
@@ -127,7 +135,8 @@ reuse_shared(struct login_attempt *a)
 		return false;
 	principal_fini(&p);
 	memcpy(a->login->token, s->token, TOKEN_TEXT);
-	a->login->expires_in_s = s->expires_s - now_s(a);
+	a->login->this_host_only = s->this_host_only;
+	a->login->expires_in_s = s->this_host_only ? HOST_ONLY_S : s->expires_s - now_s(a);
 	return true;
 }
 
@@ -138,9 +147,23 @@ remember_shared(const struct login_attempt *a)
 
 	memcpy(s->proof, a->proof, PROOF_BYTES);
 	memcpy(s->token, a->login->token, TOKEN_TEXT);
-	/* Other hosts reject a local token, so hand it out only for the next few seconds. */
-	s->expires_s = now_s(a) + (a->login->this_host_only ? LIMIT_LOGIN_S / 2 + 10 :
-	    LIMIT_LOGIN_S);
+	s->this_host_only = a->login->this_host_only;
+	s->expires_s = now_s(a) + LIMIT_LOGIN_S;
+	/* Other hosts reject a local token, so it is offered only for a few seconds. */
+	if (s->this_host_only) {
+		s->expires_s = now_s(a) + LIMIT_LOGIN_S / 2 + HOST_ONLY_S;
+		a->login->expires_in_s = HOST_ONLY_S;
+	}
+}
+
+static void
+look_up_failure(struct login_attempt *a)
+{
+	a->failure = XXH3_64bits(a->proof, PROOF_BYTES);
+	a->failure = XXH3_64bits_withSeed(a->source, strlen(a->source), a->failure);
+	a->failure = XXH3_64bits_withSeed(a->identity.password.ptr, a->identity.password.len,
+	    a->failure);
+	a->is_repeated_failure = a->shared && failures[a->failure % N_FAILURES] == a->failure;
 }
 
 /* ---- the stages of an attempt, last first ---- */
@@ -238,7 +261,9 @@ on_checked(uv_work_t *work, int status)
 	struct login_attempt *a = container_of(work, struct login_attempt, work);
 	int err;
 
-	if (!a->password_matches) {
+	if (!a->password_matches && !a->is_repeated_failure) {
+		if (a->shared)
+			failures[a->failure % N_FAILURES] = a->failure;
 		throttle_count_failure(a->account, a->source, clock_now_ns());
 		/* An unknown name is often a password typed into the wrong field. */
 		log_warn("login: failed for %s from %s",
@@ -259,6 +284,8 @@ check_password(uv_work_t *work)
 {
 	struct login_attempt *a = container_of(work, struct login_attempt, work);
 
+	if (a->is_repeated_failure)
+		return;
 	a->password_matches = a->is_local_user ||
 	    (password_verify(a->identity.password, a->password) &&
 	    (a->new_password.len == 0 || password_hash(a->new_password, a->new_hash)));
@@ -285,6 +312,7 @@ on_barrier(struct engine_barrier *barrier, int err)
 		if (credential_get_account(txn, slice_str(a->account), &account))
 			(void)keep_identity(a, &account);
 		store_abort(txn);
+		look_up_failure(a);
 	}
 	(void)uv_queue_work(a->loop, &a->work, check_password, on_checked);
 }

@@ -28,6 +28,15 @@ static struct local_login {
 	struct credential record;
 } local_logins[LIMIT_LOCAL_LOGINS];
 
+enum { EXTEND_AFTER_S = 3600 };
+
+/* One at a time suffices: gateways present every token that is in use once a second. */
+static struct {
+	struct engine_req req;
+	struct buf record;
+	bool is_running;
+} extension;
+
 static void
 identify(const struct token_bytes *bytes, struct token_id *ret)
 {
@@ -158,6 +167,66 @@ token_resolve(struct engine *engine, struct slice token, struct slice as, struct
 	if (refusal == REFUSAL_NONE)
 		*ret = p;
 	return refusal;
+}
+
+enum refusal
+token_resolve_account(struct engine *engine, struct slice name, struct principal *ret)
+{
+	struct store_txn *txn = store_begin(engine_store(engine), STORE_READ);
+	enum refusal refusal = REFUSAL_unauthenticated;
+	struct principal p = {.host = engine_self(engine)};
+	struct credential account;
+
+	if (credential_name_valid(name) && credential_get_account(txn, name, &account))
+		refusal = fill_principal(&account, &account, &p);
+	store_abort(txn);
+	if (refusal == REFUSAL_NONE)
+		*ret = p;
+	return refusal;
+}
+
+static void
+on_extended(struct engine_req *req, const struct outcome *outcome)
+{
+	buf_fini(&extension.record);
+	extension.is_running = false;
+}
+
+/* The checksum makes the command fail if the login is revoked in the meantime. */
+static void
+submit_extension(struct engine *engine, struct credential *login, uint64_t now_s)
+{
+	struct command *command = &extension.req.command;
+
+	extension.req = (struct engine_req){.done = on_extended, .owner = &extension};
+	command->kind = COMMAND_credential_put;
+	command->expect = credential_checksum(login);
+	login->expires_s = now_s + LIMIT_LOGIN_S;
+	buf_init(&extension.record, CREDENTIAL_ENCODED);
+	credential_encode(&extension.record, login);
+	command->data = buf_slice(&extension.record);
+	engine_stamp(engine, command);
+	extension.is_running = engine_submit(engine, &extension.req) == 0;
+	if (!extension.is_running)
+		buf_fini(&extension.record);
+}
+
+void
+token_extend(struct engine *engine, struct slice token)
+{
+	const uint64_t now_s = engine_time_ns(engine) / NS_PER_S;
+	struct credential login;
+	struct store_txn *txn;
+	struct token_id id;
+
+	if (extension.is_running || !token_parse(token, &id))
+		return;
+	txn = store_begin(engine_store(engine), STORE_READ);
+	if (credential_get(txn, id.owner, slice_of(id.digest, sizeof(id.digest)), &login) &&
+	    login.kind == CREDENTIAL_LOGIN && login.expires_s > now_s &&
+	    login.expires_s + EXTEND_AFTER_S < now_s + LIMIT_LOGIN_S)
+		submit_extension(engine, &login, now_s);
+	store_abort(txn);
 }
 
 /*

@@ -35,6 +35,11 @@ bool token_find(struct engine *, struct store_txn *, struct slice token, struct 
 enum refusal token_resolve(struct engine *, struct slice token, struct slice as,
     struct principal *ret);
 
+/* The same for an account whose client was authenticated in another way. */
+enum refusal token_resolve_account(struct engine *, struct slice name, struct principal *ret);
+/* Extends a replicated login that is in use, at most once an hour.  Does not wait. */
+void token_extend(struct engine *, struct slice token);
+
 /* Logins that could not be replicated.  They are valid on this host until govfsd restarts. */
 int token_add_local(struct slice record);
 bool token_remove_local(const struct token_id *);

@@ -22,6 +22,7 @@
 #include "base/container.h"
 #include "base/log.h"
 #include "base/metric.h"
+#include "status/capacity.h"
 #include "status/monitor.h"
 #include "tree/keys.h"
 #include "tree/tree.h"
@@ -204,6 +205,30 @@ count_peers(struct engine *engine)
 }
 
 static void
+put_member(struct buf *out, uint64_t id, const char *name, const char *address)
+{
+	buf_u64(out, id);
+	buf_slice16(out, slice_str(name));
+	buf_slice16(out, slice_str(address));
+}
+
+/* The Raft members, and this host if it is not one of them. */
+static void
+put_members(struct buf *out, struct engine *engine)
+{
+	struct engine_member members[LIMIT_MEMBERS];
+	unsigned n = engine_members(engine, members, LIMIT_MEMBERS);
+	bool has_self = false;
+
+	for (unsigned i = 0; i < n; i++) {
+		put_member(out, members[i].id, members[i].name, members[i].address);
+		has_self |= members[i].id == engine_self(engine);
+	}
+	if (!has_self)
+		put_member(out, engine_self(engine), engine_name(engine), "");
+}
+
+static void
 tell_status(struct door *d)
 {
 	struct buf *out = &d->stream.out;
@@ -211,7 +236,7 @@ tell_status(struct door *d)
 	struct engine_status status;
 	struct tree_meta meta;
 
-	monitor_gateway_seen(d->way->conf.monitor, d->space);
+	monitor_gateway_seen(d->way->conf.monitor, d->space, d->has_default_auth);
 	buf_u8(out, (uint8_t)find_health(d, &status, &meta));
 	buf_slice16(out, slice_str(status.role));
 	buf_u64(out, engine_tree_time_ns(d->way->conf.engine));
@@ -224,6 +249,12 @@ tell_status(struct door *d)
 		buf_u64(out, engine_self(d->way->conf.engine));
 		buf_u64(out, status.leader);
 		buf_u32(out, count_peers(d->way->conf.engine));
+	}
+	if (d->version > 2) {
+		buf_u64(out, meta.settings.tree_bytes);
+		buf_u64(out, meta.bytes);
+		buf_u8(out, meta.rev != 0 && capacity_is_full(&meta));
+		put_members(out, d->way->conf.engine);
 	}
 	doorway_end(out, at);
 	stream_flush(&d->stream);
@@ -383,8 +414,9 @@ take_hello(struct door *d, struct reader *r)
 	struct slice name = reader_slice16(r, LIMIT_NAME);
 	const struct space *space = space_of_path(name);
 
+	d->has_default_auth = version > 2 && reader_u8(r) != 0;
 	if (!reader_done(r) || space == NULL || !slice_eq(name, slice_str(space->name)) ||
-	    (version != DOORWAY_VERSION && (version != 1 || space->is_flat)))
+	    version > DOORWAY_VERSION || version < (space->is_flat ? 2 : 1))
 		return false;
 	d->snapshot = snapshot_new(engine_store(d->way->conf.engine), space, version);
 	if (d->snapshot == NULL)

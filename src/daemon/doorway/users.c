@@ -7,18 +7,64 @@
 
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/container.h"
+#include "base/line.h"
 #include "command/deal.h"
+
+#define GROUPS_MAX (DOORWAY_CREDENTIAL / sizeof(uint32_t))
+
+/* Only an account's transactions are checked against its uid, so the user is given as one. */
+static bool
+read_asserted_user(struct reader *r, struct principal *ret)
+{
+	struct slice name = reader_slice16(r, LIMIT_USER);
+	uint32_t groups[GROUPS_MAX];
+	unsigned n = 0;
+
+	ret->uid = reader_u32(r);
+	ret->gid = reader_u32(r);
+	while (n < GROUPS_MAX && reader_ok(r) && reader_left(r) > 0)
+		groups[n++] = reader_u32(r);
+	if (!reader_done(r) || !line_valid(name))
+		return false;
+	ret->privileged = ret->uid == 0 || ret->uid == geteuid();
+	(void)slice_copy(ret->account, name);
+	(void)slice_copy(ret->user, name);
+	return n == 0 || principal_set_groups(ret, groups, n) == 0;
+}
+
+static bool
+resolve_assertion(struct door *d, struct slice assertion, struct principal *ret)
+{
+	struct engine *engine = d->way->conf.engine;
+	enum doorway_assertion kind;
+	struct reader r;
+
+	reader_init(&r, assertion);
+	(void)reader_u8(&r);
+	kind = reader_u8(&r);
+	if (kind == DOORWAY_ASSERT_ACCOUNT)
+		return token_resolve_account(engine, reader_rest(&r), ret) == REFUSAL_NONE;
+	ret->host = engine_self(engine);
+	return kind == DOORWAY_ASSERT_USER && read_asserted_user(&r, ret);
+}
 
 /* A deal without an account runs as the owner of each file, so a local user's token cannot do. */
 static bool
 resolve_account(struct door *d, struct slice token, struct principal *ret)
 {
+	bool is_valid;
+
 	*ret = (struct principal){0};
-	if (token_resolve(d->way->conf.engine, token, SLICE_EMPTY, ret) == REFUSAL_NONE &&
-	    ret->account[0] != '\0')
+	if (doorway_is_assertion(token))
+		is_valid = d->version > 2 && resolve_assertion(d, token, ret);
+	else
+		is_valid = token_resolve(d->way->conf.engine, token, SLICE_EMPTY, ret) ==
+		    REFUSAL_NONE;
+	if (is_valid && ret->account[0] != '\0')
 		return true;
 	principal_fini(ret);
 	return false;
@@ -44,6 +90,8 @@ door_answer_user(struct door *d, uint64_t id, struct slice token, uint64_t expir
 	buf_raw(out, p.groups, p.n_groups * sizeof(*p.groups));
 	doorway_end(out, at);
 	principal_fini(&p);
+	if (doorway_health(d) == DOORWAY_OK)
+		token_extend(d->way->conf.engine, token);
 	return true;
 }
 
@@ -118,5 +166,12 @@ door_identify_writer(struct door *d, struct slice token, struct slice items, str
 {
 	if (!resolve_account(d, token, ret))
 		return REFUSAL_unauthenticated;
+	/* A gateway's word must not gain it root's privileges.  Such a client writes as the owner
+	 * of each file, as the gateway itself can. */
+	if (doorway_is_assertion(token) && ret->privileged) {
+		ret->privileged = false;
+		ret->account[0] = '\0';
+		ret->uid = d->uid;
+	}
 	return check_scope(d->space, &ret->scope, items);
 }

@@ -11,7 +11,8 @@
  * answer comes behind all that was committed before.
  *
  * Version 2 appends the fields marked "+" and adds the frames after BYE.  Both ends still speak
- * version 1 for ZooKeeper, because govfsd and govfs-doors are restarted separately.
+ * version 1 for ZooKeeper, because govfsd and govfs-doors are restarted separately.  Version 3
+ * appends the fields marked "++" and accepts assertions; both ends still speak version 2.
  */
 #ifndef DOORWAY_WIRE_H
 #define DOORWAY_WIRE_H
@@ -22,17 +23,34 @@
 #define DOORWAY_OUTSIDE "doors"
 #define DOORWAY_INSIDE "way"
 #define DOORWAY_SOCKET "socket"
-#define DOORWAY_VERSION 2
+#define DOORWAY_VERSION 3
 #define DOORWAY_CREDENTIAL 1024 /* bytes of a name, password or token */
 
+/*
+ * An assertion takes the place of a token for a client that the gateway has identified itself.
+ * It starts with a NUL and one of these, so a gateway must not pass on a client's token that
+ * starts with a NUL.  Gateways of version 2 do pass them on, and so cannot assert anything.
+ */
+enum doorway_assertion {
+	DOORWAY_ASSERT_ACCOUNT = 1, /* its name */
+	DOORWAY_ASSERT_USER,	    /* name, uid, gid, groups */
+};
+
+static inline bool
+doorway_is_assertion(struct slice token)
+{
+	return token.len > 0 && *(const char *)token.ptr == '\0';
+}
+
 enum doorway_frame {
-	DOORWAY_HELLO = 1, /* version, space */
+	DOORWAY_HELLO = 1, /* version, space ++ whether its _auth key is unset */
 	DOORWAY_DEAL,	   /* id, that of a deal it follows or 0, user, message, items */
 	DOORWAY_BARRIER,   /* id */
 	DOORWAY_RENEW,	   /* id, files of keys that have a ttl */
 
 	/* enum doorway_health, role, the tree's time, max_file, cluster
-	 * + feature level, Raft term and index, this host, the leader, reachable peers */
+	 * + feature level, Raft term and index, this host, the leader, reachable peers
+	 * ++ the tree's quota, its usage, whether it is full, then members: ID, name, address */
 	DOORWAY_STATUS,
 	DOORWAY_KEYS,	 /* events */
 	DOORWAY_WHOLE,	 /* revision + floor */

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "copy/access.h"
+#include "gate/identity.h"
 
 #define SECRETS_FILE "/%secrets"
 enum { SECRETS_MAX_BYTES = 4096, SHA1_BYTES = 20, MAX_SKEW_MS = 60000 };
@@ -89,6 +90,10 @@ apollo_admit(struct apollo_request *rq)
 
 	if (!gate_is_readable(gate))
 		return apollo_fail_unavailable(rq->call);
+	if (gate_asserts_identity(gate) && rq->user == NULL) /* govfsd has not answered in time */
+		return apollo_fail_unavailable(rq->call);
+	if (!apollo_check_readable(rq, rq->app.file, NULL))
+		return false;
 	memcpy(path + slice_copy(path, rq->app.file).len, SECRETS_FILE, sizeof(SECRETS_FILE));
 	secrets = copy_find(gate->copy, slice_str(path));
 	if (secrets == NULL)

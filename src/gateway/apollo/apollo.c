@@ -10,7 +10,23 @@
 
 enum { MAX_SEGMENTS = 5, MAX_BODY_BYTES = 4096 };
 
-/* Only the address that the client dialled is known to work through proxies and NAT. */
+static json_t *
+list_members(const char *list)
+{
+	json_t *members = json_array();
+
+	while (*(list += strspn(list, ", ")) != '\0') {
+		size_t len = strcspn(list, ", "), url_len = len - (list[len - 1] == '/');
+
+		json_array_append_new(members, json_pack("{ss ss% ss%+}",
+		    "appName", "APOLLO-CONFIGSERVICE", "instanceId", list, url_len,
+		    "homepageUrl", list, url_len, "/"));
+		list += len;
+	}
+	return members;
+}
+
+/* Without apollo_members, only the address that the client dialled is known to work. */
 static void
 answer_discovery(struct http_call *call)
 {
@@ -20,7 +36,11 @@ answer_discovery(struct http_call *call)
 	bool is_secure = conn->tls != NULL ||
 	    slice_eq(http_header(call, "x-forwarded-proto"), slice_str("https"));
 
-	if (apollo_check_name(call, "the Host header", slice_str(host)))
+	if (conn->gate->conf->apollo_members[0] != '\0')
+		apollo_respond(call, 200, list_members(conn->gate->conf->apollo_members));
+	else if (conn->gate->status->lost)
+		apollo_fail_unavailable(call);
+	else if (apollo_check_name(call, "the Host header", slice_str(host)))
 		apollo_respond(call, 200, json_pack("[{ss ss ss++}]",
 		    "appName", "APOLLO-CONFIGSERVICE", "instanceId", host,
 		    "homepageUrl", is_secure ? "https://" : "http://", host, "/"));

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "apollo/request.h"
 #include "base/container.h"
@@ -49,6 +50,20 @@ rank_file(const struct config_fetch *c, const struct apollo_file *f)
 	return NO_RANK;
 }
 
+/* Apollo ignores the case of a cluster's name, so a client that moved here may rely on that. */
+static void
+warn_of_case(const struct config_fetch *c, const struct apollo_file *f)
+{
+	const struct slice cluster = c->rq.clusters[0].file;
+
+	if (cluster.len > 0 && cluster.len == f->directory.len &&
+	    strncasecmp(cluster.ptr, f->directory.ptr, cluster.len) == 0)
+		gate_limit(c->rq.apollo->gate, "%s asks for cluster %.*s, so apollo/%.*s is not "
+		    "served; cluster names are case-sensitive", c->rq.call->conn->base.address,
+		    (int)cluster.len, (const char *)cluster.ptr, (int)f->path.len,
+		    (const char *)f->path.ptr);
+}
+
 /* If names differ only in case, byte order makes all gateways choose the same file. */
 static struct apollo_file *
 choose_file(const struct config_fetch *c, const struct apollo_namespace *ns)
@@ -59,6 +74,8 @@ choose_file(const struct config_fetch *c, const struct apollo_namespace *ns)
 	for (struct apollo_file *f = ns != NULL ? ns->files : NULL; f != NULL; f = f->next) {
 		int rank = rank_file(c, f);
 
+		if (rank == NO_RANK)
+			warn_of_case(c, f);
 		if (rank < best_rank ||
 		    (rank == best_rank && best != NULL && slice_cmp(f->path, best->path) > 0)) {
 			best = f;
@@ -84,10 +101,12 @@ note_fetches(const struct config_fetch *c, const struct apollo_namespace *ns,
 
 /* Clients keep their last configuration after an error.  A fallback file would replace it. */
 static bool
-check_file(const struct config_fetch *c, struct apollo_file *f)
+check_file(struct config_fetch *c, struct apollo_file *f)
 {
 	char path[3 * GATE_NAME_BYTES];
 
+	if (f != NULL && !apollo_check_readable(&c->rq, f->path, f->version))
+		return false;
 	if (f == NULL || apollo_file_parse(f))
 		return true;
 	path[line_show(f->path, path, sizeof(path) - 1)] = '\0';
@@ -147,7 +166,7 @@ send_properties(struct http_call *call, json_t *values /* takes */)
 }
 
 static bool
-send_files(const struct config_fetch *c, struct apollo_file *own, struct apollo_file *shared)
+send_files(struct config_fetch *c, struct apollo_file *own, struct apollo_file *shared)
 {
 	struct apollo_file *top = own != NULL ? own : shared, *base = own != NULL ? shared : NULL;
 	struct http_call *call = c->rq.call;
@@ -212,10 +231,14 @@ answer_fetch(struct config_fetch *c)
 static void
 run_fetch(struct gate_request *wait)
 {
+	struct config_fetch *c = container_of(wait, struct config_fetch, rq.wait);
+
+	if (!apollo_identify(&c->rq))
+		return;
 	if (wait->phase == GATE_FRESH)
 		gate_sync(wait);
 	else
-		answer_fetch(container_of(wait, struct config_fetch, rq.wait));
+		answer_fetch(c);
 }
 
 /* Applications must be able to start while the cluster has no leader. */
@@ -238,7 +261,7 @@ on_fetch_ended(struct http_call *call)
 {
 	struct config_fetch *c = call->state;
 
-	gate_cancel(&c->rq.wait);
+	apollo_request_fini(&c->rq);
 	gate_conn_charge(&call->conn->base, -(ssize_t)(sizeof(*c) + call->path.len));
 	buf_fini(&c->app);
 	buf_fini(&c->cluster);

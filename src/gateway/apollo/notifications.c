@@ -15,7 +15,7 @@
 #include "apollo/request.h"
 #include "base/container.h"
 
-enum { POLL_MS = 60000 };
+enum { POLL_MS = 60000, CHECK_MS = 3000 };
 
 struct apollo_watch {
 	struct apollo_watch *prev, *next;
@@ -33,6 +33,7 @@ struct apollo_poll {
 	struct apollo_request rq;
 	struct apollo_poll *prev, *next; /* in apollo.woken; prev is NULL otherwise */
 	bool is_waiting;
+	unsigned waited_ms;
 	ssize_t charged_bytes;
 	size_t n_subscriptions;
 	struct subscription subscriptions[];
@@ -132,14 +133,19 @@ check_poll(struct apollo_poll *p, bool corrects)
 
 /* Without a quorum, "not modified" may be false.  An error makes clients try another gateway. */
 static void
-on_poll_expired(struct http_call *call)
+on_poll_timer(struct http_call *call)
 {
 	struct apollo_poll *p = call->state;
 	const struct gate *gate = p->rq.apollo->gate;
 
+	p->waited_ms += CHECK_MS;
+	if (p->waited_ms < POLL_MS && !gate_is_stranded(gate)) {
+		http_set_timer(call, CHECK_MS, on_poll_timer);
+		return;
+	}
 	if (gate_is_readable(gate))
 		check_poll(p, gate->status->health == DOORWAY_OK);
-	if (p->is_waiting && (gate->status->lost || gate->status->health == DOORWAY_READ_ONLY))
+	if (p->is_waiting && gate_is_stranded(gate))
 		apollo_fail_unavailable(call);
 	else if (p->is_waiting)
 		http_respond(call, 304, NULL, SLICE_EMPTY);
@@ -151,7 +157,7 @@ run_poll(struct gate_request *wait)
 {
 	struct apollo_poll *p = container_of(wait, struct apollo_poll, rq.wait);
 
-	if (!apollo_admit(&p->rq))
+	if (!apollo_identify(&p->rq) || !apollo_admit(&p->rq))
 		return;
 	for (size_t i = 0; i < p->n_subscriptions; i++) {
 		struct subscription *s = &p->subscriptions[i];
@@ -165,7 +171,7 @@ run_poll(struct gate_request *wait)
 		}
 		s->initial_id = notification_id(p, s);
 	}
-	http_set_timer(p->rq.call, POLL_MS, on_poll_expired);
+	http_set_timer(p->rq.call, CHECK_MS, on_poll_timer);
 	check_poll(p, false);
 }
 
@@ -186,7 +192,7 @@ on_poll_ended(struct http_call *call)
 	struct apollo_poll *p = call->state;
 	struct apollo *a = call->arg;
 
-	gate_cancel(&p->rq.wait);
+	apollo_request_fini(&p->rq);
 	if (p->prev != NULL)
 		DL_DELETE(a->woken, p);
 	for (size_t i = 0; i < p->n_subscriptions; i++)

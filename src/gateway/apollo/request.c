@@ -11,6 +11,7 @@
 
 #include "base/json.h"
 #include "base/line.h"
+#include "gate/identity.h"
 
 bool
 apollo_request_init(struct apollo_request *rq, struct http_call *call, struct slice app,
@@ -31,6 +32,40 @@ apollo_request_init(struct apollo_request *rq, struct http_call *call, struct sl
 	apollo_name_set(&rq->clusters[1], center);
 	apollo_name_set(&rq->clusters[2], fallback);
 	return true;
+}
+
+void
+apollo_request_fini(struct apollo_request *rq)
+{
+	gate_cancel(&rq->wait);
+	copy_user_release(rq->user);
+}
+
+bool
+apollo_identify(struct apollo_request *rq)
+{
+	enum gate_identity identity;
+
+	if (!gate_asserts_identity(rq->apollo->gate) || rq->user != NULL)
+		return true;
+	if (rq->wait.phase == GATE_FAILED)
+		return apollo_fail_unavailable(rq->call);
+	identity = gate_identify(&rq->wait, &rq->call->conn->base, SLICE_EMPTY, &rq->user);
+	if (identity == GATE_IDENTIFIED)
+		gate_begin(&rq->wait);
+	else if (identity != GATE_IDENTIFYING)
+		apollo_fail(rq->call, 401, "no account has the common name of this certificate");
+	return false;
+}
+
+bool
+apollo_check_readable(struct apollo_request *rq, struct slice path, const struct copy_version *v)
+{
+	if (copy_may_read(rq->apollo->gate->copy, rq->user, path, v))
+		return true;
+	gate_log_refused_read(&rq->call->conn->base, rq->user, path);
+	return apollo_fail(rq->call, 403, "this user may not read the namespace; check the file "
+	    "modes, ACLs and the account's allowed paths");
 }
 
 bool
@@ -81,12 +116,16 @@ apollo_respond(struct http_call *call, unsigned status, json_t *body)
 bool
 apollo_fail(struct http_call *call, unsigned status, const char *fmt, ...)
 {
-	char text[1024];
+	char text[1024], path[200];
 	va_list ap;
 
 	va_start(ap, fmt);
 	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
+	if (status == 401)
+		gate_limit(call->conn->base.gate, "a read from %s was refused: %.*s: %s",
+		    call->conn->base.address, (int)line_show(call->path, path, sizeof(path)), path,
+		    text);
 	apollo_respond(call, status,
 	    json_pack("{siso}", "status", (int)status, "message", json_of_text(slice_str(text))));
 	return false;

@@ -31,6 +31,7 @@ struct apollo_request {
 	struct gate_request wait;
 	struct apollo *apollo;
 	struct http_call *call;
+	struct copy_user *user; /* held; NULL unless connections identify their clients */
 	struct apollo_name app, clusters[APOLLO_CLUSTERS]; /* a cluster may be empty */
 };
 
@@ -48,6 +49,11 @@ void apollo_respond(struct http_call *, unsigned status, json_t * /* takes */);
 bool apollo_fail(struct http_call *, unsigned status, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 bool apollo_fail_unavailable(struct http_call *);
+
+/* Call this first in `run'.  False: the request has failed, is waiting, or has been restarted. */
+bool apollo_identify(struct apollo_request *);
+bool apollo_check_readable(struct apollo_request *, struct slice path, const struct copy_version *);
+void apollo_request_fini(struct apollo_request *);
 
 /* access_keys.c: checks that the copy is readable, and that the client may read it. */
 bool apollo_admit(struct apollo_request *);

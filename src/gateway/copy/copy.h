@@ -15,6 +15,7 @@
 #include <uthash.h>
 #include <uv.h>
 
+#include "base/limits.h"
 #include "command/deal.h"
 #include "copy/users.h"
 #include "copy/versions.h"
@@ -69,6 +70,8 @@ struct copy_conf {
 	void (*whole)(void *arg, bool missed);
 	void (*status)(void *arg); /* another copy_status() */
 	void *arg;
+	bool has_default_auth; /* for gov health: clients are admitted because no _auth key is set */
+	bool needs_assertions; /* wait for a govfsd that accepts them (doorway/wire.h) */
 
 	/* Flat spaces.  Each of these may be NULL, and so may `changed'. */
 	/* At most once per key and revision, after the copy has taken the whole revision. */
@@ -83,6 +86,11 @@ struct copy_conf {
 	 * Other spaces get updates for the differences instead, at the current revision.
 	 */
 	void (*reset)(void *arg);
+};
+
+struct copy_member {
+	uint64_t id;
+	char name[64], address[64]; /* of govfsd; the address may be empty */
 };
 
 struct copy_status {
@@ -100,6 +108,11 @@ struct copy_status {
 	uint64_t host, leader; /* member IDs; leader 0: unknown */
 	uint32_t n_peers;      /* the other Raft members that are reachable */
 	uint32_t level;	       /* the cluster's feature level; 0: govfsd is too old to say */
+	/* These are also 0 if govfsd is too old. */
+	uint64_t quota_bytes, used_bytes; /* of the whole tree */
+	bool is_full;			  /* writes are failing because of the quota */
+	unsigned n_members;
+	struct copy_member members[LIMIT_MEMBERS + 1]; /* the Raft members and this host */
 };
 
 struct copy *copy_open(const struct copy_conf *); /* for the life of the process */

@@ -19,6 +19,7 @@
 #include "base/container.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "command/command.h"
 
 /* Between two attempts: clients wait for the next govfsd; and nobody does. */
 #define SOON_MS 10
@@ -119,8 +120,18 @@ dial_daemon(uv_timer_t *timer)
 	at = doorway_begin(&c->stream.out, DOORWAY_HELLO);
 	buf_u32(&c->stream.out, c->version);
 	buf_slice16(&c->stream.out, slice_str(c->conf.space));
+	if (c->version > 2)
+		buf_u8(&c->stream.out, c->conf.has_default_auth);
 	doorway_end(&c->stream.out, at);
 	stream_flush(&c->stream);
+}
+
+static uint32_t
+oldest_version(const struct copy *c)
+{
+	if (c->conf.needs_assertions)
+		return 3;
+	return c->space->is_flat ? 2 : 1;
 }
 
 static void
@@ -132,7 +143,8 @@ on_closed(struct stream *s)
 
 	c->connected = c->status.whole = false;
 	/* An older govfsd closes the connection when it sees a version that it does not know. */
-	c->version = c->was_greeted || c->space->is_flat || c->version == 1 ? DOORWAY_VERSION : 1;
+	c->version = c->was_greeted || c->version == oldest_version(c) ? DOORWAY_VERSION :
+	    c->version - 1;
 	if (c->down_ns == 0)
 		c->down_ns = clock_now_ns();
 	while ((a = c->asks) != NULL) {
@@ -160,20 +172,40 @@ send_or_drop(struct stream *s, const void *bytes, size_t len)
 
 /* ---- what govfsd says ---- */
 
+static void
+take_text(struct reader *r, char *ret, size_t size)
+{
+	ret[slice_copy(ret, reader_slice16(r, size - 1)).len] = '\0';
+}
+
+static void
+take_cluster_facts(struct copy_status *status, struct reader *r)
+{
+	status->quota_bytes = reader_u64(r);
+	status->used_bytes = reader_u64(r);
+	status->is_full = reader_u8(r) != 0;
+	while (reader_ok(r) && reader_left(r) > 0 && status->n_members <= LIMIT_MEMBERS) {
+		struct copy_member *m = &status->members[status->n_members++];
+
+		m->id = reader_u64(r);
+		take_text(r, m->name, sizeof(m->name));
+		take_text(r, m->address, sizeof(m->address));
+	}
+}
+
 static bool
 take_status(struct copy *c, struct reader *r)
 {
 	const struct copy_status was = c->status;
-	struct slice role;
 
 	c->status.health = reader_u8(r);
-	role = reader_slice16(r, sizeof(c->status.role) - 1);
-	c->status.role[slice_copy(c->status.role, role).len] = '\0';
+	take_text(r, c->status.role, sizeof(c->status.role));
 	c->tree_ns = reader_u64(r);
 	c->told_ns = clock_now_ns();
 	c->status.max_file = reader_u64(r);
 	c->status.cluster = reader_u64(r);
-	c->status.level = 0;
+	c->status.level = c->status.n_members = 0;
+	c->status.is_full = false;
 	if (c->version > 1) {
 		c->status.level = reader_u32(r);
 		c->status.term = reader_u64(r);
@@ -183,7 +215,12 @@ take_status(struct copy *c, struct reader *r)
 		c->status.leader = reader_u64(r);
 		c->status.n_peers = reader_u32(r);
 	}
+	if (c->version > 2)
+		take_cluster_facts(&c->status, r);
 	c->was_greeted = true;
+	/* The previous govfsd may have closed a connection only because it was stopping. */
+	if (!c->status.whole && c->version == 2 && c->status.level > LEVEL_FLAT)
+		stream_close(&c->stream);
 	users_recheck(c);
 	if (c->status.health != was.health)
 		c->conf.status(c->conf.arg);

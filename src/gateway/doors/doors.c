@@ -14,6 +14,7 @@
 #include <getopt.h>
 #include <pwd.h>
 #include <signal.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -49,10 +50,12 @@ static struct stat entered;	      /* as that was */
 
 static const struct protocol {
 	const char *key, *space, *address;
-	enum conf_auth *auth;
+	const enum conf_auth *auth;
+	const enum conf_tls *tls;
 	bool (*open)(struct gate *);
 } protocols[] = {
-#define DOOR(key, space) {#key, #space, conf.key, &conf.key##_auth, space##_open},
+#define DOOR(key, space) \
+	{#key, #space, conf.key, &conf.key##_auth, &conf.key##_tls, space##_open},
 #include "base/doors.def"
 #undef DOOR
 };
@@ -61,29 +64,79 @@ enum { N_PROTOCOLS = sizeof(protocols) / sizeof(*protocols) };
 static const struct protocol *chosen[N_PROTOCOLS];
 static size_t n_chosen;
 
-/* Applies the default.  Exits if a port would be open to other hosts by accident. */
-static void
-settle_auth(const struct protocol *p)
+/* ZooKeeper configurations that predate the setting must keep working (gate/conn.c). */
+static enum conf_auth
+effective_auth(const struct protocol *p)
 {
-	if (*p->auth == CONF_AUTH_CERTIFICATE && conf.tls_ca[0] == '\0') {
-		log_error("doors: '%s_auth = certificate' needs tls_ca under [doors] in govfs.conf",
-		    p->key);
-		exit(EXIT_MISCONFIGURED);
-	}
-	/* ZooKeeper configurations that predate the setting must keep working. */
 	if (*p->auth != CONF_AUTH_UNSET || p->open == zk_open)
-		return;
-	*p->auth = conf.tls_ca[0] != '\0' ? CONF_AUTH_CERTIFICATE : CONF_AUTH_NONE;
-	if (*p->auth == CONF_AUTH_NONE && !gate_is_loopback(p->address)) {
-		log_error("doors: '%s = %s' would let other hosts in without authentication; set "
+		return *p->auth;
+	return conf.tls_ca[0] != '\0' ? CONF_AUTH_CERTIFICATE : CONF_AUTH_NONE;
+}
+
+/* Are local users admitted only because the operator has not chosen? */
+static bool
+has_default_auth(const struct protocol *p)
+{
+	return *p->auth == CONF_AUTH_UNSET && effective_auth(p) != CONF_AUTH_CERTIFICATE &&
+	    *p->tls != CONF_TLS_CERTIFICATE;
+}
+
+static void __attribute__((noreturn, format(printf, 1, 2)))
+refuse_settings(const char *fmt, ...)
+{
+	char text[512];
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	log_error("doors: %s", text);
+	exit(EXIT_MISCONFIGURED);
+}
+
+/* Exits if a setting cannot work, or if a port would be open to other hosts by accident. */
+static void
+check_access_settings(const struct protocol *p)
+{
+	const enum conf_auth auth = effective_auth(p);
+	const bool has_ca = conf.tls_ca[0] != '\0';
+
+	if (p->open == zk_open && (auth == CONF_AUTH_LOCAL || auth == CONF_AUTH_COMMON_NAME))
+		refuse_settings("zookeeper_auth must be none, certificate or password: ZooKeeper "
+		    "clients are checked against znode ACLs, not file modes");
+	if (!has_ca && (auth == CONF_AUTH_CERTIFICATE || auth == CONF_AUTH_COMMON_NAME))
+		refuse_settings("'%s_auth = %s' needs tls_ca under [doors] in govfs.conf", p->key,
+		    auth == CONF_AUTH_CERTIFICATE ? "certificate" : "common_name");
+	if (!has_ca && *p->tls == CONF_TLS_CERTIFICATE)
+		refuse_settings("'%s_tls = certificate' needs tls_ca under [doors] in govfs.conf",
+		    p->key);
+	if (conf.tls_certificate[0] == '\0' &&
+	    (*p->tls != CONF_TLS_OPTIONAL || auth == CONF_AUTH_COMMON_NAME))
+		refuse_settings("the %s gateway requires TLS; set tls_certificate under [doors] in "
+		    "govfs.conf", p->key);
+	if (auth == CONF_AUTH_LOCAL && !gate_is_loopback(p->address))
+		refuse_settings("'%s_auth = local' needs a loopback address, not %s", p->key,
+		    p->address);
+	if (*p->auth == CONF_AUTH_UNSET && auth == CONF_AUTH_NONE && !gate_is_loopback(p->address))
+		refuse_settings("'%s = %s' would let other hosts in without authentication; set "
 		    "%s_auth under [doors] to certificate or password, or to none to allow this",
 		    p->key, p->address, p->key);
-		exit(EXIT_MISCONFIGURED);
-	}
-	if (*p->auth == CONF_AUTH_NONE)
-		log_warn("doors: every local user can access /%s through %s, regardless of file "
-		    "modes; set %s_auth under [doors] to password, or to none to accept this",
-		    p->space, p->address, p->key);
+}
+
+static void
+warn_of_weak_settings(const struct protocol *p)
+{
+	const bool has_ca = conf.tls_ca[0] != '\0';
+
+	if (has_default_auth(p))
+		log_warn("doors: %s can access /%s through %s, regardless of file modes; set "
+		    "%s_auth under [doors] to %s, or to none to accept this",
+		    has_ca || gate_is_loopback(p->address) ? "every local user" : "every host",
+		    p->space, p->address, p->key, p->open == zk_open ? "password" : "local");
+	if (has_ca && *p->auth == CONF_AUTH_PASSWORD && *p->tls == CONF_TLS_OPTIONAL)
+		log_warn("doors: despite tls_ca, '%s_auth = password' admits clients without a "
+		    "certificate, and without TLS; to require both, set '%s_tls = certificate'",
+		    p->key, p->key);
 }
 
 static void
@@ -91,7 +144,8 @@ choose_protocols(const char *path, const char *only)
 {
 	for (const struct protocol *p = protocols; p < protocols + N_PROTOCOLS; p++) {
 		if (p->address[0] != '\0' && (only == NULL || strcmp(only, p->key) == 0)) {
-			settle_auth(p);
+			check_access_settings(p);
+			warn_of_weak_settings(p);
 			chosen[n_chosen++] = p;
 		}
 	}
@@ -183,7 +237,9 @@ run_gateway(const struct protocol *p, struct passwd user, pid_t supervisor)
 	uv_loop_t *loop = uv_default_loop();
 
 	gate_init(&gate, loop, &conf, p->space, p->address);
-	gate.auth = *p->auth;
+	gate.auth = effective_auth(p);
+	gate.transport = *p->tls;
+	gate.has_default_auth = has_default_auth(p);
 	if (conf.tls_certificate[0] != '\0' &&
 	    (gate.tls = tls_server_open(conf.tls_certificate, conf.tls_key, conf.tls_ca)) == NULL)
 		return 1;

@@ -7,7 +7,9 @@
 
 #include <errno.h>
 
+#include "command/refusal.h"
 #include "etcd/rpc.pb-c.h"
+#include "gate/identity.h"
 
 enum { AUTHENTICATE_TOKEN = 2 };
 
@@ -18,7 +20,7 @@ run_authenticate(struct call *c)
 	struct slice name = slice_str(rq->name), password = slice_str(rq->password);
 	const char *address = c->http->conn->base.address;
 
-	if (c->etcd->gate->auth != CONF_AUTH_PASSWORD)
+	if (!gate_has_users(c->etcd->gate))
 		call_finish(c, ETCD_AUTH_DISABLED);
 	else if (name.len > LIMIT_ETCD_CREDENTIAL || password.len > LIMIT_ETCD_CREDENTIAL)
 		call_finish(c, ETCD_AUTH_FAILED);
@@ -41,7 +43,9 @@ login_accepted(struct call *c, int64_t rev)
 static bool
 login_refused(struct call *c, int err)
 {
-	call_finish(c, err == -EACCES ? ETCD_AUTH_FAILED : ETCD_TOO_MANY_REQUESTS);
+	bool is_wrong = err == -EACCES && c->wait.ask.refusal != REFUSAL_too_many_logins;
+
+	call_finish(c, is_wrong ? ETCD_AUTH_FAILED : ETCD_TOO_MANY_REQUESTS);
 	return true;
 }
 
@@ -50,7 +54,7 @@ run_auth_status(struct call *c)
 {
 	Etcd__AuthStatusResponse response = ETCD__AUTH_STATUS_RESPONSE__INIT;
 
-	response.enabled = c->etcd->gate->auth == CONF_AUTH_PASSWORD;
+	response.enabled = gate_has_users(c->etcd->gate);
 	call_respond(c, etcd_revision(c->etcd), &response.base);
 }
 

@@ -9,9 +9,13 @@
 
 #include <utlist.h>
 
+#include "base/clock.h"
 #include "base/container.h"
+#include "command/refusal.h"
 #include "etcd/alloc.h"
+#include "etcd/keypath.h"
 #include "etcd/proto_json.h"
+#include "gate/identity.h"
 
 enum { DECODED_FIELD_BYTES = 128 }; /* estimate, for the connection's memory budget */
 
@@ -36,6 +40,7 @@ on_ended(struct http_call *http)
 	unwake(c);
 	DL_DELETE(c->etcd->calls, c);
 	copy_user_release(c->user);
+	buf_fini(&c->first_change);
 	protobuf_c_message_free_unpacked(c->request, NULL);
 	free(c);
 }
@@ -54,13 +59,13 @@ on_writable(struct http_call *http)
 static void
 take_request(struct call *c, struct slice bytes)
 {
-	int n_fields = proto_check(c->method->request, bytes);
+	int n_fields = proto_check(c->method->request, bytes, c->etcd->max_fields);
 	ProtobufCMessage *request = NULL;
 
 	c->etcd->n_requests++;
 	if (c->is_finished)
 		return;
-	if (bytes.len > LIMIT_ETCD_REQUEST) {
+	if (bytes.len > c->etcd->gate->conf->etcd_max_request) {
 		call_finish(c, ETCD_TOO_LARGE);
 		return;
 	}
@@ -93,9 +98,9 @@ take_json_body(struct call *c)
 	struct slice text = c->http->body;
 	struct buf bytes;
 
-	buf_init(&bytes, 4 * (size_t)LIMIT_ETCD_REQUEST);
+	buf_init(&bytes, 4 * (size_t)c->etcd->gate->conf->etcd_max_request);
 	for (unsigned n = 0; !c->is_finished && (n == 0 || text.len > 0); n++) {
-		int err = proto_from_json(c->method->request, &text, &bytes);
+		int err = proto_from_json(c->method->request, &text, c->etcd->max_fields, &bytes);
 
 		if (err == -E2BIG || n == LIMIT_ETCD_KEEPALIVES)
 			call_finish(c, ETCD_TOO_MANY_OPS);
@@ -125,26 +130,20 @@ find_token(const struct http_call *http)
 static bool
 identify_user(struct call *c)
 {
-	struct gate *gate = c->etcd->gate;
-	struct slice token;
+	static const enum etcd_error errors[] = {[GATE_NO_TOKEN] = ETCD_NO_USER,
+	    [GATE_BAD_TOKEN] = ETCD_INVALID_TOKEN, [GATE_NO_ACCOUNT] = ETCD_DENIED};
+	enum gate_identity identity;
 
-	if (gate->auth != CONF_AUTH_PASSWORD || c->method->is_public)
+	if (!gate_has_users(c->etcd->gate) || c->method->is_public)
 		return true;
-	if (c->wait.phase == GATE_DEALT && c->wait.err == 0) {
-		c->user = copy_user_hold(c->wait.ask.user);
-		c->is_admitted = true;
-		call_restart(c);
-		return false;
-	}
-	token = find_token(c->http);
-	if (c->wait.phase == GATE_DEALT || token.len == 0 || token.len > LIMIT_ETCD_CREDENTIAL) {
-		call_finish(c, token.len == 0 ? ETCD_NO_USER : ETCD_INVALID_TOKEN);
-		return false;
-	}
-	c->user = copy_user_hold(copy_user_find(gate->copy, token));
-	if (c->user == NULL)
-		copy_identify(gate->copy, gate_ask(&c->wait), token);
-	return c->user != NULL;
+	identity = gate_identify(&c->wait, &c->http->conn->base, find_token(c->http), &c->user);
+	if (errors[identity] != ETCD_OK)
+		call_finish(c, errors[identity]);
+	if (identity != GATE_IDENTIFIED || c->wait.phase != GATE_DEALT)
+		return identity == GATE_IDENTIFIED;
+	c->is_admitted = true;
+	call_restart(c);
+	return false;
 }
 
 static enum etcd_error
@@ -183,13 +182,18 @@ static void
 report_refusal(struct call *c)
 {
 	struct slice why = c->wait.why.len > 0 ? c->wait.why : slice_str(strerror(-c->wait.err));
+	struct slice key = buf_slice(&c->first_change);
 
 	if (c->method->refused != NULL && c->method->refused(c, c->wait.err))
 		return;
+	if (etcd_path_to_key(key, SLICE_EMPTY, &c->etcd->key))
+		key = buf_slice(&c->etcd->key);
 	if (c->wait.err != -ENOLINK)
-		gate_limit(c->etcd->gate, "a write from %s was refused: %.*s",
-		    c->http->conn->base.address, (int)why.len, (const char *)why.ptr);
-	call_finish(c, translate_error(c->wait.err));
+		gate_log_refused_write(&c->http->conn->base, c->user, key, why);
+	if (c->wait.err == -EFBIG && c->wait.ask.refusal != REFUSAL_request_too_large)
+		call_finish(c, ETCD_VALUE_TOO_LARGE);
+	else
+		call_finish(c, translate_error(c->wait.err));
 }
 
 static void
@@ -235,6 +239,8 @@ call_new(struct http_call *http, const struct method *method)
 	c->method = method;
 	c->http = http;
 	c->state = c + 1;
+	c->began_ns = clock_now_ns();
+	buf_init(&c->first_change, LIMIT_PATH);
 	c->wait.gate = c->etcd->gate;
 	c->wait.run = on_run;
 	DL_APPEND(c->etcd->calls, c);
@@ -305,11 +311,14 @@ calls_resume(struct etcd *e)
 	if (!gate_is_readable(e->gate))
 		return;
 	DL_COUNT2(e->woken, c, n, woken_next);
-	while (n-- > 0 && (c = e->woken) != NULL) {
+	e->n_scanned = 0;
+	while (n-- > 0 && e->n_scanned < ETCD_SCANNED_PER_TURN && (c = e->woken) != NULL) {
 		unwake(c);
 		if (!c->is_finished)
 			c->method->resume(c);
 	}
+	if (e->woken != NULL)
+		gate_wake(e->gate);
 }
 
 void
@@ -352,11 +361,16 @@ call_add_item(struct call *c, const struct deal_item *item)
 void
 call_submit(struct call *c)
 {
-	if (buf_error(&c->etcd->items) != 0)
+	struct slice items = buf_slice(&c->etcd->items), path;
+
+	if (buf_error(&c->etcd->items) != 0) {
 		call_finish(c, ETCD_TOO_LARGE);
-	else
-		gate_submit(&c->wait, c->user, c->http->conn->base.subject,
-		    buf_slice(&c->etcd->items));
+		return;
+	}
+	path = gate_first_change(items);
+	buf_reset(&c->first_change);
+	buf_raw(&c->first_change, path.ptr, path.len);
+	gate_submit(&c->wait, c->user, c->http->conn->base.subject, items);
 }
 
 void

@@ -20,8 +20,12 @@ enum etcd_error {
 #undef ERROR
 };
 
+/* How much the resumed calls may examine before the clients' input is read again. */
+enum { ETCD_SCANNED_PER_TURN = 50000 };
+
 struct etcd {
 	struct gate *gate;
+	struct gate *probes; /* listens on etcd_metrics; or NULL */
 	struct mvcc index;
 	struct interests interests;
 	struct call *calls;	/* all */
@@ -31,7 +35,10 @@ struct etcd {
 	int64_t notified_rev;	/* interests know of all changes up to this revision */
 	int64_t prune_rev;	/* the compaction floor one second ago */
 	int64_t next_prune_rev; /* and at the last full second */
+	size_t n_scanned;	/* journal entries and keys that this calls_resume() has examined */
+	size_t max_fields;	/* of a request */
 	uint64_t n_ticks;
+	struct etcd_metrics *metrics;
 	uint64_t n_requests, n_failures, n_watches, n_events; /* for /metrics */
 };
 
@@ -43,6 +50,8 @@ struct call {
 	struct copy_user *user; /* held; NULL if logins are not required */
 	void *request;		/* decoded; NULL if the client streams */
 	void *state;		/* the method's, zeroed at first */
+	struct buf first_change; /* the path that its latest deal changes first, for the log */
+	uint64_t began_ns;
 	bool is_finished;	/* further responses are discarded */
 
 	/* Private to call.c and output.c. */
@@ -76,6 +85,12 @@ static inline int64_t
 etcd_revision(const struct etcd *e)
 {
 	return (int64_t)e->gate->status->rev;
+}
+
+static inline bool
+etcd_has_leader(const struct etcd *e)
+{
+	return e->gate->status->whole && e->gate->status->health == DOORWAY_OK;
 }
 
 static inline int64_t

@@ -11,6 +11,7 @@
 #include "etcd/alloc.h"
 #include "etcd/keypath.h"
 #include "etcd/methods.h"
+#include "etcd/metrics.h"
 
 enum { PRUNED_PER_TICK = 20000 }; /* a few milliseconds of work */
 
@@ -57,10 +58,10 @@ on_whole(void *arg, bool missed)
 	struct etcd *e = arg;
 
 	on_advanced(e);
-	if (e->gate->status->max_file < LIMIT_ETCD_REQUEST)
+	if (e->gate->status->max_file < e->gate->conf->etcd_max_request)
 		log_warn("etcd: values are limited to the cluster's max_file of %" PRIu64 " bytes, "
-		    "but etcd accepts %u; see LIMITS in govfs-etcd(7) to raise it",
-		    e->gate->status->max_file, LIMIT_ETCD_REQUEST);
+		    "but etcd accepts %u; raise it with 'gov quota --max-file SIZE'",
+		    e->gate->status->max_file, e->gate->conf->etcd_max_request);
 }
 
 /* Watches that were woken while the copy was incomplete can continue now. */
@@ -78,6 +79,7 @@ on_tick(void *arg)
 {
 	struct etcd *e = arg;
 
+	etcd_note_leader(e);
 	(void)mvcc_prune(&e->index, e->prune_rev, PRUNED_PER_TICK);
 	if (++e->n_ticks % (1000 / GATE_TICK_MS) != 0)
 		return;
@@ -93,6 +95,23 @@ on_flush(void *arg)
 	calls_resume(arg);
 }
 
+/* A gate of its own, without a copy, so that it admits clients that the main one would refuse. */
+static bool
+listen_for_probes(struct etcd *e)
+{
+	const struct conf *conf = e->gate->conf;
+	struct gate *probes;
+
+	if (conf->etcd_metrics[0] == '\0')
+		return true;
+	probes = e->probes = etcd_alloc(sizeof(*probes));
+	gate_init(probes, e->gate->loop, conf, e->gate->name, conf->etcd_metrics);
+	probes->auth = CONF_AUTH_NONE;
+	probes->tls = e->gate->tls;
+	return http_listen(probes,
+	    &(const struct http_conf){.request = etcd_route_probe, .arg = e});
+}
+
 bool
 etcd_open(struct gate *gate)
 {
@@ -100,6 +119,11 @@ etcd_open(struct gate *gate)
 
 	memory_begin();
 	e->gate = gate;
+	e->metrics = etcd_metrics_new();
+	e->max_fields = LIMIT_ETCD_FIELDS;
+	if (gate->conf->etcd_max_txn_ops > LIMIT_ETCD_OPS)
+		e->max_fields += (size_t)LIMIT_ETCD_OP_FIELDS *
+		    (gate->conf->etcd_max_txn_ops - LIMIT_ETCD_OPS);
 	buf_init(&e->items, LIMIT_FILE_MAX);
 	buf_init(&e->key, LIMIT_ETCD_KEY);
 	gate->arg = e;
@@ -110,5 +134,6 @@ etcd_open(struct gate *gate)
 	    .status = on_status});
 	/* The margin is for base64, and lets slightly larger requests get etcd's own error. */
 	return http_listen(gate, &(const struct http_conf){.request = etcd_route_http, .arg = e,
-	    .max_request = LIMIT_ETCD_REQUEST * 3 / 2, .methods = etcd_grpc_methods()});
+	    .max_request = (size_t)gate->conf->etcd_max_request * 3 / 2,
+	    .methods = etcd_grpc_methods()}) && listen_for_probes(e);
 }

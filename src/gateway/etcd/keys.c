@@ -7,6 +7,7 @@
 
 #include "etcd/keypath.h"
 #include "etcd/limits_etcd.h"
+#include "gate/identity.h"
 
 enum { N_CHECKED_SPANS = 16, CHECKED_KEYS_MIN = 64 };
 
@@ -27,8 +28,11 @@ call_may_read(const struct call *c, const struct kv *kv)
 		return true;
 	if (kv->data == NULL && kv->older != NULL)
 		kv = kv->older;
-	return etcd_key_to_path(kv_key(kv), &file) &&
-	    copy_may_read(c->etcd->gate->copy, c->user, file.path, kv->data);
+	if (etcd_key_to_path(kv_key(kv), &file) &&
+	    copy_may_read(c->etcd->gate->copy, c->user, file.path, kv->data))
+		return true;
+	gate_log_refused_read(&c->http->conn->base, c->user, kv_key(kv));
+	return false;
 }
 
 static bool
@@ -117,7 +121,10 @@ call_may_read_span(const struct call *c, struct key_span span, int64_t rev)
 		return false;
 	/* The prefix, taken as a key, is in the directory that contains the span. */
 	(void)etcd_key_to_path(span_prefix(span), &file);
-	return copy_may_read(c->etcd->gate->copy, c->user, file.path, NULL);
+	if (copy_may_read(c->etcd->gate->copy, c->user, file.path, NULL))
+		return true;
+	gate_log_refused_read(&c->http->conn->base, c->user, span.key);
+	return false;
 }
 
 void
@@ -140,6 +147,17 @@ call_add_guard(struct call *c, struct key_span span, unsigned flags)
 	}
 	item.path = file.path;
 	call_add_item(c, &item);
+}
+
+void
+call_add_comparison(struct call *c, struct slice key, unsigned flags, int64_t number,
+    struct slice value)
+{
+	struct key_path file;
+
+	if (etcd_key_to_path(key, &file))
+		call_add_item(c, &(const struct deal_item){.what = DEAL_COMPARE, .flags = flags,
+		    .path = file.path, .modified = (uint64_t)number, .value = value});
 }
 
 static bool
@@ -195,10 +213,43 @@ add_remove(struct call *c, struct slice key)
 		call_add_item(c, &(const struct deal_item){.what = DEAL_REMOVE, .path = file.path});
 }
 
+/* The beginning of a key, up to its first slash after the prefix; empty if there is none. */
+static struct slice
+subdirectory_of(struct slice key, struct slice prefix)
+{
+	const char *start = key.ptr, *slash = memchr(start + prefix.len, '/', key.len - prefix.len);
+
+	return slash != NULL ? slice_of(start, (size_t)(slash - start) + 1) : SLICE_EMPTY;
+}
+
+/* A prefix such as /db covers whole directories.  Clearing them keeps the deal small. */
+static void
+add_removes(struct call *c, struct key_span span)
+{
+	struct slice cleared = SLICE_EMPTY;
+	struct mvcc_scan scan;
+	struct key_path dir;
+
+	mvcc_scan(&c->etcd->index, span, etcd_revision(c->etcd), false, &scan);
+	for (struct kv *kv; (kv = mvcc_next(&scan)) != NULL;) {
+		struct slice below = span_is_prefix(span) ? subdirectory_of(kv_key(kv), span.key) :
+		    SLICE_EMPTY;
+
+		if (below.len > 0 && slice_eq(below, cleared))
+			continue;
+		if (below.len > 0 && etcd_prefix_to_directory(below, &dir)) {
+			call_add_item(c,
+			    &(const struct deal_item){.what = DEAL_CLEAR, .path = dir.path});
+			cleared = below;
+		} else {
+			add_remove(c, kv_key(kv));
+		}
+	}
+}
+
 void
 call_add_delete(struct call *c, struct key_span span)
 {
-	struct mvcc_scan scan;
 	struct key_path dir;
 
 	if (span.end.len == 0) {
@@ -206,8 +257,6 @@ call_add_delete(struct call *c, struct key_span span)
 	} else if (is_directory(span, &dir)) {
 		call_add_item(c, &(const struct deal_item){.what = DEAL_CLEAR, .path = dir.path});
 	} else {
-		mvcc_scan(&c->etcd->index, span, etcd_revision(c->etcd), false, &scan);
-		for (struct kv *kv; (kv = mvcc_next(&scan)) != NULL;)
-			add_remove(c, kv_key(kv));
+		add_removes(c, span);
 	}
 }

@@ -6,7 +6,7 @@
 
 #include "etcd/call.h"
 
-/* For a deletion, the permissions of the deleted version count. */
+/* Both log a refusal.  For a deletion, the permissions of the deleted version count. */
 bool call_may_read(const struct call *, const struct kv *);
 /* May the user read every key that the span has at `rev', and learn that there are no others? */
 bool call_may_read_span(const struct call *, struct key_span, int64_t rev);
@@ -14,6 +14,9 @@ bool call_may_read_span(const struct call *, struct key_span, int64_t rev);
 /* Makes the deal fail if the span no longer is as in the index.  For a single key, DEAL_CREATED
  * tolerates updates.  For a range, it tolerates updates and deletions. */
 void call_add_guard(struct call *, struct key_span, unsigned flags);
+/* Makes the deal fail unless the key exists, and DEAL_COMPARE with these arguments holds. */
+void call_add_comparison(struct call *, struct slice key, unsigned flags, int64_t number,
+    struct slice value);
 enum etcd_error call_add_put(struct call *, struct slice key, struct slice value, int64_t lease,
     unsigned flags);
 /* Deleting a span takes a guard, which must precede all changes, and then the change. */

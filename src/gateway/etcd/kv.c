@@ -10,8 +10,11 @@
 
 #include "etcd/methods.h"
 
+#include <sys/param.h>
+
 #include <errno.h>
 
+#include "command/command.h"
 #include "etcd/alloc.h"
 #include "etcd/keys.h"
 #include "etcd/range.h"
@@ -76,6 +79,33 @@ ignores_updates(const Etcd__Compare *compare)
 	    (compare->target == ETCD__COMPARE__TARGET__MOD && compare->mod_revision == 0));
 }
 
+/* Guards the result instead of the key's revision, so that writers of a hot key do not conflict. */
+static void
+guard_result(struct call *c, const Etcd__Compare *compare, bool result)
+{
+	static const unsigned orders[] = {
+	    [ETCD__COMPARE__RESULT__EQUAL] = DEAL_IF_EQUAL,
+	    [ETCD__COMPARE__RESULT__GREATER] = DEAL_IF_GREATER,
+	    [ETCD__COMPARE__RESULT__LESS] = DEAL_IF_LESS,
+	    [ETCD__COMPARE__RESULT__NOT_EQUAL] = DEAL_IF_LESS | DEAL_IF_GREATER,
+	};
+	const unsigned flags = result ? orders[compare->result] :
+	    DEAL_IF_ANY & ~orders[compare->result];
+	const struct slice key = proto_slice(compare->key);
+
+	/* The state machine counts versions from 0. */
+	if (compare->target == ETCD__COMPARE__TARGET__VERSION)
+		call_add_comparison(c, key, flags | DEAL_OF_VERSION, MAX(compare->version, 0) - 1,
+		    SLICE_EMPTY);
+	else if (compare->target == ETCD__COMPARE__TARGET__MOD)
+		call_add_comparison(c, key, flags | DEAL_OF_MODIFIED, compare->mod_revision,
+		    SLICE_EMPTY);
+	else if (compare->target == ETCD__COMPARE__TARGET__LEASE)
+		call_add_comparison(c, key, flags | DEAL_OF_MARK, compare->lease, SLICE_EMPTY);
+	else
+		call_add_comparison(c, key, flags, 0, proto_slice(compare->value));
+}
+
 /* A missing key has zero for all numbers, but fails every comparison of its value. */
 static bool
 evaluate_compare(struct call *c, const Etcd__Compare *compare)
@@ -84,9 +114,13 @@ evaluate_compare(struct call *c, const Etcd__Compare *compare)
 	struct mvcc_scan scan;
 	struct kv *kv;
 
-	call_add_guard(c, SPAN_OF(compare), ignores_updates(compare) ? DEAL_CREATED : 0);
 	mvcc_scan(&c->etcd->index, SPAN_OF(compare), etcd_revision(c->etcd), false, &scan);
 	kv = mvcc_next(&scan);
+	if (kv != NULL && compare->range_end.len == 0 && !ignores_updates(compare) &&
+	    c->etcd->gate->status->level >= LEVEL_COMPARE)
+		guard_result(c, compare, version_matches(kv->data, compare));
+	else
+		call_add_guard(c, SPAN_OF(compare), ignores_updates(compare) ? DEAL_CREATED : 0);
 	if (kv == NULL)
 		return compare->target != ETCD__COMPARE__TARGET__VALUE &&
 		    version_matches(&missing, compare);
@@ -301,7 +335,7 @@ is_serializable(const Etcd__RequestOp *op)
 static void
 run_op(struct call *c, Etcd__RequestOp op)
 {
-	enum etcd_error error = etcd_validate(&op);
+	enum etcd_error error = etcd_validate(&op, c->etcd->gate->conf->etcd_max_txn_ops);
 	int64_t rev = etcd_revision(c->etcd);
 	struct plan *plan = c->state;
 

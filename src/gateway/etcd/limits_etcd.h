@@ -4,13 +4,14 @@
 #ifndef ETCD_LIMITS_ETCD_H
 #define ETCD_LIMITS_ETCD_H
 
-/* Bytes of one request, and operations of one transaction: etcd's defaults. */
-#define LIMIT_ETCD_REQUEST (1536u << 10)
+/* The default of etcd_max_txn_ops. */
 #define LIMIT_ETCD_OPS 128
 /* Levels of nested transactions. */
 #define LIMIT_ETCD_DEPTH 8
-/* Fields of one request.  A two-byte field can decode to a hundred bytes. */
+/* Fields of one request, and more for each operation that is allowed beyond the default.  A
+ * two-byte field can decode to a hundred bytes. */
 #define LIMIT_ETCD_FIELDS 8192
+#define LIMIT_ETCD_OP_FIELDS 24
 /* Bytes of one response.  A gRPC response is sent in pieces; a JSON response is built whole. */
 #define LIMIT_ETCD_RESPONSE 0x7fffffffu
 #define LIMIT_ETCD_JSON_RESPONSE (32u << 20)

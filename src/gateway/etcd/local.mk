@@ -5,6 +5,7 @@ libgateway_a_SOURCES += src/gateway/etcd/limits_etcd.h \
 	src/gateway/etcd/interest.h src/gateway/etcd/keypath.c src/gateway/etcd/keypath.h \
 	src/gateway/etcd/keys.c src/gateway/etcd/keys.h src/gateway/etcd/kv.c \
 	src/gateway/etcd/lease.c src/gateway/etcd/methods.c src/gateway/etcd/methods.h \
+	src/gateway/etcd/members.c src/gateway/etcd/metrics.c src/gateway/etcd/metrics.h \
 	src/gateway/etcd/mvcc.c src/gateway/etcd/mvcc.h src/gateway/etcd/output.c \
 	src/gateway/etcd/proto.c src/gateway/etcd/proto.h src/gateway/etcd/proto_json.c \
 	src/gateway/etcd/proto_json.h src/gateway/etcd/range.c src/gateway/etcd/range.h \

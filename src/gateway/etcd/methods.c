@@ -5,6 +5,7 @@
 
 #include "etcd/methods.h"
 
+#include "etcd/metrics.h"
 #include "etcd/rpc.pb-c.h"
 
 static const struct method use_account = {&etcd__empty__descriptor, .refusal = ETCD_USE_ACCOUNT};
@@ -84,6 +85,29 @@ etcd_grpc_methods(void)
 	return methods;
 }
 
+size_t
+etcd_route_count(void)
+{
+	return N_ROUTES;
+}
+
+size_t
+etcd_route_of(const struct method *method)
+{
+	size_t i = 0;
+
+	while (i < N_ROUTES - 1 && routes[i].method != method)
+		i++;
+	return i;
+}
+
+const char *
+etcd_route_path(size_t route, const struct method **ret)
+{
+	*ret = routes[route].method;
+	return routes[route].grpc;
+}
+
 static const struct method *
 find_json_method(struct slice path)
 {
@@ -119,8 +143,16 @@ etcd_route_http(struct http_call *http)
 	} else if (method != NULL) {
 		http_add_header(http, "allow", "POST");
 		http_respond(http, 405, "text/plain", slice_str("this path requires POST\n"));
-	} else if (has_path(http, "/health") || has_path(http, "/readyz") ||
-	    has_path(http, "/livez")) {
+	} else {
+		etcd_route_probe(http);
+	}
+}
+
+void
+etcd_route_probe(struct http_call *http)
+{
+	if (has_path(http, "/health") || has_path(http, "/readyz") || has_path(http, "/livez") ||
+	    slice_begins(http->path, "/readyz/") || slice_begins(http->path, "/livez/")) {
 		etcd_serve_health(http);
 	} else if (has_path(http, "/version")) {
 		etcd_serve_version(http);

@@ -17,11 +17,15 @@ extern const struct method etcd_member_list, etcd_status, etcd_alarm, etcd_defra
 /* methods.c */
 const struct grpc_method *etcd_grpc_methods(void);
 void etcd_route_http(struct http_call *);
+void etcd_route_probe(struct http_call *); /* only health, version and metrics */
+/* Routes are numbered from 0.  A route's gRPC path is NULL if it has none. */
+size_t etcd_route_count(void);
+size_t etcd_route_of(const struct method *);
+const char *etcd_route_path(size_t route, const struct method **ret);
 
 /* status.c */
 void etcd_serve_health(struct http_call *);
 void etcd_serve_version(struct http_call *);
-void etcd_serve_metrics(struct http_call *);
 
 /* lease.c */
 const struct copy_key *etcd_find_lease(const struct etcd *, int64_t id); /* NULL: none */

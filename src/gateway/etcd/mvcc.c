@@ -416,3 +416,18 @@ mvcc_next(struct mvcc_scan *scan)
 		kv = kv_at(mvcc_next_newest(scan), scan->rev);
 	return kv;
 }
+
+int64_t
+mvcc_next_change(const struct mvcc *m, struct key_span span, int64_t rev, size_t max)
+{
+	int64_t first = INT64_MAX;
+	struct mvcc_scan scan;
+	size_t n = 0;
+
+	mvcc_scan(m, span, rev - 1, false, &scan);
+	for (const struct kv *kv; n++ < max && (kv = mvcc_next_newest(&scan)) != NULL;) {
+		for (; kv != NULL && kv->since >= rev && n++ < max; kv = kv->older)
+			first = kv->since < first ? kv->since : first;
+	}
+	return n > max ? rev : first;
+}

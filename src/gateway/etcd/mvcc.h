@@ -62,6 +62,10 @@ size_t mvcc_count(const struct mvcc *, struct key_span, int64_t rev);
 /* Returns the journal index of the first change at or after `rev'. */
 size_t mvcc_seek(const struct mvcc *, int64_t rev);
 
+/* Returns the first revision from `rev' on that changed the span, or INT64_MAX if none did.  Gives
+ * up and returns `rev' after examining `max' keys and versions. */
+int64_t mvcc_next_change(const struct mvcc *, struct key_span, int64_t rev, size_t max);
+
 typedef void mvcc_visit_fn(void *arg, const struct kv *);
 /* Visits the keys that are attached to a lease now, in key order. */
 void mvcc_visit_leased(const struct mvcc *, int64_t lease, mvcc_visit_fn *, void *arg);

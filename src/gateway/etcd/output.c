@@ -9,6 +9,7 @@
 
 #include "base/json.h"
 #include "etcd/alloc.h"
+#include "etcd/metrics.h"
 #include "etcd/proto_json.h"
 
 #define JSON_TYPE "application/json"
@@ -222,6 +223,7 @@ call_finish(struct call *c, enum etcd_error error)
 	c->is_finished = true;
 	c->error = error;
 	c->etcd->n_failures += error != ETCD_OK;
+	etcd_count_call(c, errors[error].status);
 	if (c->queue == NULL)
 		send_status(c);
 }

@@ -5,10 +5,13 @@
 
 #include "etcd/proto.h"
 
+#include <sys/types.h>
+
 #include <errno.h>
 
 static int
-count_fields(const ProtobufCMessageDescriptor *type, struct slice input, unsigned depth, size_t *n)
+count_fields(const ProtobufCMessageDescriptor *type, struct slice input, unsigned depth,
+    ssize_t *n_left)
 {
 	uint64_t seen = 0;
 	int err = depth > PROTO_DEPTH_MAX ? -E2BIG : 0;
@@ -22,8 +25,9 @@ count_fields(const ProtobufCMessageDescriptor *type, struct slice input, unsigne
 			return -EBADMSG;
 		field = protobuf_c_message_descriptor_get_field(type, f.id);
 		/* A packed list has up to one element per byte. */
-		*n += 1 + (field != NULL && field->type == PROTOBUF_C_TYPE_ENUM ? f.bytes.len : 0);
-		if (*n > LIMIT_ETCD_FIELDS)
+		if (field != NULL && field->type == PROTOBUF_C_TYPE_ENUM)
+			*n_left -= (ssize_t)f.bytes.len;
+		if (--*n_left < 0)
 			return -E2BIG;
 		if (field == NULL || field->type != PROTOBUF_C_TYPE_MESSAGE)
 			continue;
@@ -32,16 +36,16 @@ count_fields(const ProtobufCMessageDescriptor *type, struct slice input, unsigne
 		if (!f.has_bytes || ((seen & bit) && field->label != PROTOBUF_C_LABEL_REPEATED))
 			return -EBADMSG;
 		seen |= bit;
-		err = count_fields(field->descriptor, f.bytes, depth + 1, n);
+		err = count_fields(field->descriptor, f.bytes, depth + 1, n_left);
 	}
 	return err;
 }
 
 int
-proto_check(const ProtobufCMessageDescriptor *type, struct slice message)
+proto_check(const ProtobufCMessageDescriptor *type, struct slice message, size_t max_fields)
 {
-	size_t n = 0;
-	int err = count_fields(type, message, 1, &n);
+	ssize_t n_left = (ssize_t)max_fields;
+	int err = count_fields(type, message, 1, &n_left);
 
-	return err != 0 ? err : (int)n;
+	return err != 0 ? err : (int)((ssize_t)max_fields - n_left);
 }

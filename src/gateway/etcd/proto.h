@@ -16,7 +16,7 @@
 enum { PROTO_DEPTH_MAX = 2 * LIMIT_ETCD_DEPTH + 1 }; /* each Txn level is two messages */
 
 /* Returns the number of fields, -EBADMSG, or -E2BIG for too many fields or levels. */
-int proto_check(const ProtobufCMessageDescriptor *, struct slice message);
+int proto_check(const ProtobufCMessageDescriptor *, struct slice message, size_t max_fields);
 
 static inline struct slice
 proto_slice(ProtobufCBinaryData bytes)

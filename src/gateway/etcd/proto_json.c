@@ -138,7 +138,7 @@ encode_object(const ProtobufCMessageDescriptor *type, json_t *object, unsigned d
  * Returns its length, or -E2BIG.  Syntax errors are left to jansson.
  */
 static ssize_t
-measure_object(const char *text, size_t len)
+measure_object(const char *text, size_t len, size_t max_values)
 {
 	unsigned n_values = 0;
 	bool quoted = false;
@@ -153,7 +153,7 @@ measure_object(const char *text, size_t len)
 			continue;
 		}
 		depth += (c == '{') - (c == '}');
-		if ((c == ',' || c == '{' || c == '[') && ++n_values > LIMIT_ETCD_FIELDS)
+		if ((c == ',' || c == '{' || c == '[') && ++n_values > max_values)
 			return -E2BIG;
 		if (c == '}' && depth == 0)
 			return (ssize_t)i + 1;
@@ -162,10 +162,11 @@ measure_object(const char *text, size_t len)
 }
 
 int
-proto_from_json(const ProtobufCMessageDescriptor *type, struct slice *text, struct buf *ret)
+proto_from_json(const ProtobufCMessageDescriptor *type, struct slice *text, size_t max_fields,
+    struct buf *ret)
 {
 	const char *chars = text->ptr;
-	ssize_t measured = measure_object(chars, text->len);
+	ssize_t measured = measure_object(chars, text->len, max_fields);
 	size_t len = (size_t)measured;
 	json_t *object;
 	int err;

@@ -13,7 +13,8 @@
  * Takes one JSON object and the white space after it off `text', and appends its protobuf
  * encoding.  Returns 0, -EBADMSG, or -E2BIG for too many fields or levels.
  */
-int proto_from_json(const ProtobufCMessageDescriptor *, struct slice *text, struct buf *ret);
+int proto_from_json(const ProtobufCMessageDescriptor *, struct slice *text, size_t max_fields,
+    struct buf *ret);
 /* Appends the JSON for one of our responses.  Elements of a list must be adjacent in it. */
 void proto_to_json(const ProtobufCMessageDescriptor *, struct slice message, struct buf *ret);
 

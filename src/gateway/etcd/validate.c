@@ -7,7 +7,18 @@
 
 #include <sys/param.h>
 
+#include "etcd/alloc.h"
 #include "etcd/range.h"
+
+/* A put or deletion that one operation of a branch may perform. */
+struct write {
+	struct key_span span;
+	size_t op_idx;
+};
+
+struct writes {
+	struct buf puts, deletes; /* of struct write */
+};
 
 static enum etcd_error check_op(const Etcd__RequestOp *, size_t max_ops);
 
@@ -80,50 +91,95 @@ check_op(const Etcd__RequestOp *op, size_t max_ops)
 	return op->request_txn != NULL ? check_txn(op->request_txn, max_ops) : ETCD_KEY_NOT_FOUND;
 }
 
-static bool
-may_write(const Etcd__RequestOp *op, struct slice key)
+static void
+collect_writes(const Etcd__RequestOp *op, size_t op_idx, struct writes *ret)
 {
-	for (size_t i = 0; op->request_txn != NULL && i < n_ops(op->request_txn); i++) {
-		if (may_write(nth_op(op->request_txn, i), key))
-			return true;
+	struct write write = {.op_idx = op_idx};
+	struct buf *list = &ret->deletes;
+
+	for (size_t i = 0; op->request_txn != NULL && i < n_ops(op->request_txn); i++)
+		collect_writes(nth_op(op->request_txn, i), op_idx, ret);
+	if (op->request_put != NULL) {
+		write.span.key = proto_slice(op->request_put->key);
+		list = &ret->puts;
+	} else if (op->request_delete_range != NULL) {
+		write.span = SPAN_OF(op->request_delete_range);
+	} else {
+		return;
 	}
-	if (op->request_delete_range != NULL)
-		return span_locate(SPAN_OF(op->request_delete_range), key) == 0;
-	return op->request_put != NULL && slice_eq(proto_slice(op->request_put->key), key);
+	memcpy(etcd_allocated(buf_grow(list, sizeof(write))), &write, sizeof(write));
 }
 
-/* May `op' put a key that `other' may put or delete? */
-static bool
-collides(const Etcd__RequestOp *op, const Etcd__RequestOp *other)
+static int
+compare_writes(const void *a, const void *b)
 {
-	for (size_t i = 0; op->request_txn != NULL && i < n_ops(op->request_txn); i++) {
-		if (collides(nth_op(op->request_txn, i), other))
-			return true;
-	}
-	return op->request_put != NULL && may_write(other, proto_slice(op->request_put->key));
+	return slice_cmp(((const struct write *)a)->span.key, ((const struct write *)b)->span.key);
 }
 
-/* Compares all pairs in a branch; LIMIT_ETCD_FIELDS keeps their number small. */
+/* Does another operation put a key that this deletion covers?  `puts' is sorted. */
 static bool
-has_duplicates(const Etcd__TxnRequest *txn)
+deletes_a_put(const struct write *deletion, const struct write *puts, size_t n_puts)
 {
-	for (size_t i = 0; txn != NULL && i < n_ops(txn); i++) {
-		const Etcd__RequestOp *op = nth_op(txn, i);
+	size_t low = 0, high = n_puts;
 
-		for (size_t j = i < txn->n_success ? 0 : txn->n_success; j < i; j++) {
-			if (collides(op, nth_op(txn, j)) || collides(nth_op(txn, j), op))
-				return true;
-		}
-		if (has_duplicates(op->request_txn))
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (compare_writes(&puts[middle], deletion) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	for (; low < n_puts && span_locate(deletion->span, puts[low].span.key) == 0; low++) {
+		if (puts[low].op_idx != deletion->op_idx)
 			return true;
 	}
 	return false;
 }
 
-enum etcd_error
-etcd_validate(const Etcd__RequestOp *op)
+/* May one operation of the branch put a key that another one may put or delete? */
+static bool
+has_collision(Etcd__RequestOp *const *ops, size_t n)
 {
-	enum etcd_error error = check_op(op, LIMIT_ETCD_OPS);
+	struct writes writes = {.puts.max = SIZE_MAX, .deletes.max = SIZE_MAX};
+	const struct write *puts, *deletes;
+	bool found = false;
+	size_t n_puts;
+
+	for (size_t i = 0; n > 1 && i < n; i++)
+		collect_writes(ops[i], i, &writes);
+	n_puts = writes.puts.len / sizeof(*puts);
+	if (n_puts > 1)
+		qsort(writes.puts.ptr, n_puts, sizeof(*puts), compare_writes);
+	puts = (const void *)writes.puts.ptr;
+	deletes = (const void *)writes.deletes.ptr;
+	for (size_t i = 1; !found && i < n_puts; i++)
+		found = puts[i].op_idx != puts[i - 1].op_idx &&
+		    compare_writes(&puts[i], &puts[i - 1]) == 0;
+	for (size_t i = 0; !found && i < writes.deletes.len / sizeof(*deletes); i++)
+		found = deletes_a_put(&deletes[i], puts, n_puts);
+	buf_fini(&writes.puts);
+	buf_fini(&writes.deletes);
+	return found;
+}
+
+static bool
+has_duplicates(const Etcd__TxnRequest *txn)
+{
+	if (txn == NULL)
+		return false;
+	for (size_t i = 0; i < n_ops(txn); i++) {
+		if (has_duplicates(nth_op(txn, i)->request_txn))
+			return true;
+	}
+	return has_collision(txn->success, txn->n_success) ||
+	    has_collision(txn->failure, txn->n_failure);
+}
+
+enum etcd_error
+etcd_validate(const Etcd__RequestOp *op, size_t max_ops)
+{
+	enum etcd_error error = check_op(op, max_ops);
 
 	return error == ETCD_OK && has_duplicates(op->request_txn) ? ETCD_DUPLICATE_KEY : error;
 }

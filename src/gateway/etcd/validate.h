@@ -8,6 +8,6 @@
 #include "etcd/rpc.pb-c.h"
 
 /* A valid operation has exactly one request, and never changes a key twice. */
-enum etcd_error etcd_validate(const Etcd__RequestOp *);
+enum etcd_error etcd_validate(const Etcd__RequestOp *, size_t max_ops);
 
 #endif

@@ -31,7 +31,8 @@ enum {
 	NO_WATCH = -1,
 	PROGRESS_INTERVAL_S = 5,
 	BATCH_BYTES = 32 << 10,	   /* a response of this size takes no further revision */
-	SCANNED_PER_TURN = 50000, /* journal entries for one stream, before others are served */
+	MISSES_BEFORE_SKIP = 16,
+	WATCH_COST = 16, /* of advancing a watch at all, in journal entries */
 };
 
 struct watch {
@@ -45,6 +46,11 @@ struct watch {
 	struct watch *prev, *next; /* in `pending'; prev is NULL while idle */
 	UT_hash_handle hh;
 	char keys[]; /* of the span */
+};
+
+/* Journal entries in a row that did not concern a watch. */
+struct misses {
+	size_t n, before_skip;
 };
 
 struct watch_stream {
@@ -216,11 +222,12 @@ add_event(struct watch *w, struct kv *kv, struct reply *r)
 {
 	struct kv *old = w->prev_kv ? kv_at(kv->older, INT64_MAX) : NULL;
 	size_t size = kv->head_len + kv_value(kv).len + (old != NULL ? kv_value(old).len : 0);
+	const size_t max_bytes = w->call->etcd->gate->conf->etcd_max_request;
 	struct reply_mark mark;
 
 	if (!call_may_read(w->call, kv) || (old != NULL && !call_may_read(w->call, old)))
 		return false;
-	if (w->fragment && reply_size(r) > 0 && reply_size(r) + size > LIMIT_ETCD_REQUEST) {
+	if (w->fragment && reply_size(r) > 0 && reply_size(r) + size > max_bytes) {
 		proto_number(&r->bytes, WATCH_FRAGMENT, true);
 		send_response(w->call, w->id, kv->since, r);
 	}
@@ -234,29 +241,64 @@ add_event(struct watch *w, struct kv *kv, struct reply *r)
 	return true;
 }
 
-/* Sends the next batch of events.  Returns the number of journal entries that it examined. */
+/*
+ * Returns the journal index at which to continue.  After a run of unrelated changes, the versions
+ * of the watched keys may show sooner than the journal where the next event is.  Each attempt may
+ * cost as much as the run, and the next one waits for a run twice as long.
+ */
 static size_t
+skip_unrelated(struct watch *w, size_t i, struct misses *misses)
+{
+	struct etcd *e = w->call->etcd;
+	const int64_t rev = e->index.journal[i]->since;
+	int64_t next;
+
+	if (misses->n < misses->before_skip)
+		return i;
+	next = mvcc_next_change(&e->index, w->interest.span, rev, misses->n);
+	e->n_scanned += misses->n;
+	misses->n = 0;
+	if (next > rev)
+		return mvcc_seek(&e->index, next);
+	misses->before_skip *= 2;
+	return i;
+}
+
+/* Sends the next batch of events. */
+static void
 advance_watch(struct watch *w)
 {
-	const struct mvcc *index = &w->call->etcd->index;
-	size_t start = mvcc_seek(index, w->next_rev), i;
+	struct etcd *e = w->call->etcd;
+	const struct mvcc *index = &e->index;
+	struct misses misses = {.before_skip = MISSES_BEFORE_SKIP};
+	size_t i = mvcc_seek(index, w->next_rev);
 	int64_t rev = 0;
 	struct reply r;
 
 	reply_init(&r);
-	for (i = start; i < index->end; i++) {
-		struct kv *kv = index->journal[i];
+	e->n_scanned += WATCH_COST;
+	for (; i < index->end; i++, e->n_scanned++) {
+		struct kv *kv;
 
-		if (kv->since != rev &&
-		    (reply_size(&r) >= BATCH_BYTES || i - start >= SCANNED_PER_TURN))
-			break;
+		if (index->journal[i]->since != rev && rev != 0) {
+			if (reply_size(&r) >= BATCH_BYTES || e->n_scanned >= ETCD_SCANNED_PER_TURN)
+				break;
+			i = skip_unrelated(w, i, &misses);
+			if (i == index->end)
+				break;
+		}
+		kv = index->journal[i];
 		rev = kv->since;
-		if (span_locate(w->interest.span, kv_key(kv)) != 0 ||
-		    (kv->data != NULL ? w->no_put : w->no_delete) || add_event(w, kv, &r))
+		if (span_locate(w->interest.span, kv_key(kv)) != 0) {
+			misses.n++;
+			continue;
+		}
+		misses.n = 0;
+		if ((kv->data != NULL ? w->no_put : w->no_delete) || add_event(w, kv, &r))
 			continue;
 		reply_fini(&r);
 		cancel_watch(w, 0, DENIED_REASON);
-		return i - start;
+		return;
 	}
 	if (i < index->end)
 		make_pending(&w->interest, index->journal[i]->since);
@@ -267,7 +309,6 @@ advance_watch(struct watch *w)
 	if (reply_size(&r) > 0 || (w->owes_progress && w->next_rev == rev + 1))
 		send_response(w->call, w->id, rev, &r);
 	w->owes_progress = false;
-	return i - start;
 }
 
 /* A client resumes from the reported revision, which must not take any watch backwards. */
@@ -291,12 +332,11 @@ static void
 on_resume(struct call *c)
 {
 	struct watch_stream *s = c->state;
-	size_t n_scanned = 0;
 
 	while (s->pending != NULL && call_is_writable(c)) {
 		struct watch *w = s->pending;
 
-		if (n_scanned >= SCANNED_PER_TURN) {
+		if (c->etcd->n_scanned >= ETCD_SCANNED_PER_TURN) {
 			call_wake(c);
 			return;
 		}
@@ -304,7 +344,7 @@ on_resume(struct call *c)
 		if (w->next_rev < etcd_floor(c->etcd))
 			cancel_watch(w, etcd_floor(c->etcd), "");
 		else
-			n_scanned += advance_watch(w);
+			advance_watch(w);
 	}
 	if (s->pending == NULL && s->owes_progress)
 		answer_progress_request(c);

@@ -104,8 +104,22 @@ needs_certificate(const struct gate_conn *c)
 {
 	const struct gate *g = c->gate;
 
-	return g->auth == CONF_AUTH_CERTIFICATE || (g->auth == CONF_AUTH_UNSET &&
-	    g->conf->tls_ca[0] != '\0' && !gate_ip_is_loopback(&c->ip));
+	if (g->auth == CONF_AUTH_CERTIFICATE || g->auth == CONF_AUTH_COMMON_NAME ||
+	    g->transport == CONF_TLS_CERTIFICATE)
+		return true;
+	return g->auth == CONF_AUTH_UNSET && g->conf->tls_ca[0] != '\0' &&
+	    !gate_ip_is_loopback(&c->ip);
+}
+
+/* NULL, or why the client is refused. */
+static const char *
+check_client(struct gate_conn *c)
+{
+	if (c->subject == NULL && needs_certificate(c))
+		return "a client certificate with a subject, signed by tls_ca, is required";
+	if (c->tls == NULL && c->gate->transport == CONF_TLS_REQUIRED)
+		return "the client uses plain text, but this gateway requires TLS";
+	return gate_assert_identity(c);
 }
 
 static void
@@ -132,6 +146,8 @@ detect_tls(struct gate_conn *c)
 static void
 admit_client(struct gate_conn *c)
 {
+	const char *refusal;
+
 	if (!c->has_spoken)
 		detect_tls(c);
 	if (!c->has_spoken || c->stream.closing)
@@ -147,10 +163,10 @@ admit_client(struct gate_conn *c)
 		return;
 	}
 	c->subject = c->tls != NULL ? tls_session_subject(c->tls) : NULL;
-	c->is_admitted = c->subject != NULL || !needs_certificate(c);
+	refusal = check_client(c);
+	c->is_admitted = refusal == NULL;
 	if (!c->is_admitted) {
-		gate_limit(c->gate, "rejected %s: a client certificate with a subject, signed by "
-		    "tls_ca, is required", c->address);
+		gate_limit(c->gate, "rejected %s: %s", c->address, refusal);
 		stream_close(&c->stream);
 	}
 }
@@ -226,6 +242,7 @@ on_closed(struct stream *s)
 	}
 	tls_session_close(c->tls);
 	free(c->subject);
+	buf_fini(&c->assertion);
 	free(c);
 }
 

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "base/log.h"
+#include "gate/identity.h"
 
 enum { LOG_INTERVAL_MS = 10000, LOG_KINDS = 64 };
 
@@ -97,6 +98,8 @@ gate_follow(struct gate *g, const struct copy_conf *conf)
 	g->is_flat = space_of_path(slice_str(conf->space))->is_flat;
 	full.loop = g->loop;
 	full.socket = DOORWAY_SOCKET;
+	full.has_default_auth = g->has_default_auth;
+	full.needs_assertions = gate_asserts_identity(g);
 	full.whole = conf->whole != NULL ? conf->whole : ignore_whole;
 	full.status = conf->status != NULL ? conf->status : ignore_status;
 	g->copy = copy_open(&full);
@@ -108,6 +111,12 @@ gate_is_readable(const struct gate *g)
 {
 	/* ZooKeeper's space does not exist until its first client creates it. */
 	return g->is_flat ? copy_is_ready(g->copy) : g->status->whole && !g->status->adopts;
+}
+
+bool
+gate_is_stranded(const struct gate *g)
+{
+	return g->status->lost || g->status->health == DOORWAY_READ_ONLY;
 }
 
 /* An active idle handle is enough to keep libuv from waiting. */

@@ -5,8 +5,8 @@
  * (base/doors.def).  That function opens its ports with gate_listen() or http_listen(), and
  * calls gate_follow().  The process then drops its privileges and runs the event loop.
  *
- * See also conn.h (connections), request.h (barriers and retries), renewal.h (leases) and
- * escape.h (file names).
+ * See also conn.h (connections), request.h (barriers and retries), renewal.h (leases),
+ * identity.h (users) and escape.h (file names).
  */
 #ifndef GATE_GATE_H
 #define GATE_GATE_H
@@ -24,7 +24,9 @@ struct gate {
 	const char *name;		  /* prefix of log lines, for example "etcd" */
 	const char *address;		  /* HOST:PORT from the protocol's key under [doors] */
 	int bound_fd;			  /* from gate_bind(), to use instead of `address'; or -1 */
-	enum conf_auth auth;		  /* the protocol enforces CONF_AUTH_PASSWORD */
+	enum conf_auth auth;		  /* the protocol enforces identities (identity.h) */
+	enum conf_tls transport;
+	bool has_default_auth;		  /* no key under [doors] restricts its clients */
 	struct tls_server *tls;		  /* NULL if no certificate is configured */
 	struct copy *copy;		  /* set by gate_follow() */
 	const struct copy_status *status; /* likewise */
@@ -56,6 +58,8 @@ void gate_init(struct gate *, uv_loop_t *, const struct conf *, const char *name
 void gate_follow(struct gate *, const struct copy_conf *);
 /* Whether the copy is complete, and may therefore be shown to clients. */
 bool gate_is_readable(const struct gate *);
+/* This host has lost its quorum or govfsd, so clients should try another gateway. */
+bool gate_is_stranded(const struct gate *);
 /* Makes the event loop run another iteration, with the flush hook, without waiting for input. */
 void gate_wake(struct gate *);
 /* Zeroed memory, for free(3).  Exits if there is none. */

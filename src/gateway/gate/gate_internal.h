@@ -18,6 +18,10 @@ void gate_conns_accept(struct gate *, int fd, const struct sockaddr_storage *,
 /* Closes the oldest connection that is not established.  False if there is none. */
 bool gate_conns_evict(struct gate *);
 
+/* These set the connection's assertion, if any.  NULL, or why the client is refused. */
+const char *gate_assert_identity(struct gate_conn *);
+const char *gate_assert_local_user(struct gate_conn *);
+
 /* IPv4 addresses are mapped to IPv6. */
 struct in6_addr gate_ip_of(const void *sockaddr);
 bool gate_ip_is_loopback(const struct in6_addr *);

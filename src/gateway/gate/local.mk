@@ -8,7 +8,10 @@ libgateway_a_SOURCES += \
 	src/gateway/gate/gate.c \
 	src/gateway/gate/gate.h \
 	src/gateway/gate/gate_internal.h \
+	src/gateway/gate/identity.c \
+	src/gateway/gate/identity.h \
 	src/gateway/gate/listener.c \
+	src/gateway/gate/local_user.c \
 	src/gateway/gate/renewal.c \
 	src/gateway/gate/renewal.h \
 	src/gateway/gate/request.c \

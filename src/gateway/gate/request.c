@@ -5,6 +5,8 @@
 
 #include "gate/request.h"
 
+#include <sys/param.h>
+
 #include <assert.h>
 #include <errno.h>
 #include <utlist.h>
@@ -12,6 +14,14 @@
 #include "base/container.h"
 #include "base/limits_gateway.h"
 #include "gate/gate_internal.h"
+
+enum {
+	IMMEDIATE_RETRIES = 2,
+	BACKOFF_STEP_MS = 2,
+	BACKOFF_MAX_MS = 100,
+	/* A name whose file is being created through the mount is stale for up to a second. */
+	RETRY_AT_LEAST_MS = 2000,
+};
 
 struct barrier {
 	struct copy_ask ask;
@@ -22,6 +32,9 @@ struct gate_requests {
 	struct gate_request *parked;   /* waiting for the copy or for a leader */
 	struct gate_request *retrying; /* taken from `parked' */
 	struct gate_request *unsynced; /* waiting for the next barrier to start */
+	struct gate_request *delayed;  /* waiting for retry_ms after a conflict */
+	struct gate_request *due;      /* taken from `delayed' */
+	uv_timer_t backoff;	       /* runs while any request is delayed */
 	struct barrier barriers[LIMIT_GATE_BARRIERS];
 	bool could_submit; /* at the last flush */
 };
@@ -112,21 +125,64 @@ on_barrier(struct copy_ask *ask, int err, struct slice why)
 }
 
 static void
+on_backoff(uv_timer_t *timer)
+{
+	struct gate_requests *all = container_of(timer, struct gate_requests, backoff);
+	struct gate_request *rq, *next;
+
+	DL_FOREACH_SAFE (all->delayed, rq, next) {
+		if (rq->retry_ms <= uv_now(timer->loop))
+			move_request(rq, &all->due);
+	}
+	while (all->due != NULL)
+		run_request(all->due, GATE_SYNCED, 0, SLICE_EMPTY);
+	if (all->delayed == NULL)
+		uv_timer_stop(timer);
+}
+
+/* Only one of the requests that retry together can win, so the nanoseconds spread them out. */
+static void
+delay_request(struct gate_request *rq)
+{
+	struct gate_requests *all = rq->gate->requests;
+	uint32_t window_ms = MIN(rq->n_conflicts * rq->n_conflicts, BACKOFF_MAX_MS);
+
+	rq->retry_ms = uv_now(rq->gate->loop) + uv_hrtime() % window_ms;
+	move_request(rq, &all->delayed);
+	if (!uv_is_active((uv_handle_t *)&all->backoff))
+		uv_timer_start(&all->backoff, on_backoff, BACKOFF_STEP_MS, BACKOFF_STEP_MS);
+}
+
+static void
+on_conflict(struct gate_request *rq, struct slice why)
+{
+	const uint64_t now_ms = uv_now(rq->gate->loop);
+
+	if (rq->n_conflicts++ == 0)
+		rq->first_conflict_ms = now_ms;
+	if (rq->n_conflicts <= IMMEDIATE_RETRIES) {
+		run_request(rq, GATE_SYNCED, 0, SLICE_EMPTY);
+	} else if (rq->n_conflicts <= LIMIT_CLIENT_TRIES ||
+	    now_ms - rq->first_conflict_ms < RETRY_AT_LEAST_MS) {
+		delay_request(rq);
+	} else {
+		gate_limit(rq->gate, "a request failed after %u conflicts with other writes",
+		    rq->n_conflicts);
+		run_request(rq, GATE_FAILED, -ESTALE, why);
+	}
+}
+
+static void
 on_dealt(struct copy_ask *ask, int err, struct slice why)
 {
 	struct gate_request *rq = container_of(ask, struct gate_request, ask);
 
-	if (err == -EAGAIN) {
+	if (err == -EAGAIN)
 		park_request(rq);
-	} else if (err != -ESTALE) {
+	else if (err == -ESTALE)
+		on_conflict(rq, why);
+	else
 		run_request(rq, err == -ETIMEDOUT ? GATE_FAILED : GATE_DEALT, err, why);
-	} else if (++rq->n_conflicts <= LIMIT_CLIENT_TRIES) {
-		run_request(rq, GATE_SYNCED, 0, SLICE_EMPTY);
-	} else {
-		gate_limit(rq->gate, "a request failed after %d conflicts with other writes",
-		    LIMIT_CLIENT_TRIES);
-		run_request(rq, GATE_FAILED, err, why);
-	}
 }
 
 struct copy_ask *
@@ -189,6 +245,7 @@ void
 gate_requests_init(struct gate *g)
 {
 	g->requests = gate_allocate(sizeof(*g->requests));
+	uv_timer_init(g->loop, &g->requests->backoff);
 	for (int i = 0; i < LIMIT_GATE_BARRIERS; i++)
 		g->requests->barriers[i].ask.done = on_barrier;
 }
@@ -203,8 +260,7 @@ gate_requests_tick(struct gate *g)
 	while (all->retrying != NULL) {
 		struct gate_request *rq = all->retrying;
 
-		if (!rq->patient && (uv_now(g->loop) >= rq->deadline_ms || g->status->lost ||
-		    g->status->health == DOORWAY_READ_ONLY)) {
+		if (!rq->patient && (uv_now(g->loop) >= rq->deadline_ms || gate_is_stranded(g))) {
 			rq->needs_barrier = false;
 			run_request(rq, GATE_FAILED, -EAGAIN, SLICE_EMPTY);
 		} else if (rq->needs_barrier) {

@@ -14,8 +14,8 @@
  *	else
  *		reply(0);
  *
- * Conflicts, elections and restarts of govfsd all lead to another evaluation.  The copy is
- * readable whenever `run' is called in the phase GATE_FRESH or GATE_SYNCED.
+ * Conflicts (with a growing delay), elections and restarts of govfsd all lead to another
+ * evaluation.  The copy is readable whenever `run' is called in GATE_FRESH or GATE_SYNCED.
  */
 #ifndef GATE_REQUEST_H
 #define GATE_REQUEST_H
@@ -45,6 +45,7 @@ struct gate_request {
 	/* Private to request.c. */
 	bool needs_barrier;
 	unsigned n_conflicts;
+	uint64_t first_conflict_ms, retry_ms;
 	uint64_t deadline_ms;
 	struct gate_request **queue, *prev, *next;
 };

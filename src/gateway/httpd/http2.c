@@ -93,6 +93,17 @@ on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame, void *con
 	return nghttp2_session_set_stream_user_data(session, call->stream_id, call);
 }
 
+/*
+ * nghttp2's own validation is off, because it refuses the authority "#initially=[URL]" of etcd's
+ * Go client 3.5.0.  Nothing is forwarded, so only bytes that could corrupt a field list matter.
+ */
+static bool
+is_valid_field(nghttp2_vec name, nghttp2_vec value)
+{
+	return nghttp2_check_header_name(name.base, name.len) &&
+	    nghttp2_check_header_value(value.base, value.len);
+}
+
 static int
 on_header(nghttp2_session *session, const nghttp2_frame *frame, nghttp2_rcbuf *name_buf,
     nghttp2_rcbuf *value_buf, uint8_t flags, void *conn)
@@ -108,6 +119,11 @@ on_header(nghttp2_session *session, const nghttp2_frame *frame, nghttp2_rcbuf *n
 	call->header_bytes += n.len + v.len;
 	if (call->header_bytes / 8 > LIMIT_HTTP_HEADERS)
 		return NGHTTP2_ERR_CALLBACK_FAILURE;
+	if (!is_valid_field(n, v)) {
+		(void)nghttp2_submit_rst_stream(session, 0, call->stream_id,
+		    NGHTTP2_PROTOCOL_ERROR);
+		return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+	}
 	if (slice_eq(name, slice_str(":authority")))
 		name = slice_str("host");
 	if (call->request == REQUEST_HEADERS)
@@ -172,6 +188,12 @@ on_frame_sent(nghttp2_session *session, const nghttp2_frame *frame, void *conn)
 	    frame->rst_stream.error_code == NGHTTP2_REFUSED_STREAM)
 		gate_limit(base->gate, "rejected a call from %s: its connection has %d open calls",
 		    base->address, LIMIT_HTTP_STREAMS);
+	else if (frame->hd.type == NGHTTP2_RST_STREAM &&
+	    frame->rst_stream.error_code != NGHTTP2_NO_ERROR &&
+	    frame->rst_stream.error_code != NGHTTP2_INTERNAL_ERROR)
+		gate_limit(base->gate, "rejected a call from %s: its headers or frames are not "
+		    "valid HTTP/2 (%s)", base->address,
+		    nghttp2_http2_strerror(frame->rst_stream.error_code));
 	/* The response is complete, so the client can stop sending (RFC 9113, 8.1). */
 	if (ends_stream(frame) && nghttp2_session_get_stream_remote_close(session, id) == 0)
 		return nghttp2_submit_rst_stream(session, 0, id, NGHTTP2_NO_ERROR);
@@ -294,6 +316,7 @@ make_session(struct httpd_conn *c)
 		nghttp2_session_callbacks_set_send_data_callback(cb, put_data);
 		nghttp2_option_set_no_auto_window_update(option, 1);
 		nghttp2_option_set_no_closed_streams(option, 1);
+		nghttp2_option_set_no_http_messaging(option, 1);
 		/* The default of 33 a second is too low: gRPC clients cancel calls routinely. */
 		if (set_reset_rate_limit != NULL)
 			set_reset_rate_limit(option, UINT64_C(4) * LIMIT_HTTP_RESETS,

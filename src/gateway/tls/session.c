@@ -180,25 +180,51 @@ format_subject(const gnutls_datum_t *name)
 	return NULL;
 }
 
-char *
-tls_session_subject(const struct tls_session *s)
+static bool
+load_client_certificate(const struct tls_session *s, gnutls_x509_crt_t *ret)
 {
 	unsigned n = 0;
 	const gnutls_datum_t *chain = gnutls_certificate_get_peers(s->gnutls, &n);
+
+	if (!s->is_ready || chain == NULL || n == 0 || gnutls_x509_crt_init(ret) < 0)
+		return false;
+	if (gnutls_x509_crt_import(*ret, chain, GNUTLS_X509_FMT_DER) == 0)
+		return true;
+	gnutls_x509_crt_deinit(*ret);
+	return false;
+}
+
+char *
+tls_session_subject(const struct tls_session *s)
+{
 	gnutls_x509_crt_t certificate;
 	gnutls_datum_t name;
 	char *subject = NULL;
-	int err;
 
-	if (!s->is_ready || chain == NULL || n == 0 || gnutls_x509_crt_init(&certificate) < 0)
+	if (!load_client_certificate(s, &certificate))
 		return NULL;
-	err = gnutls_x509_crt_import(certificate, chain, GNUTLS_X509_FMT_DER);
-	if (err == 0)
-		err = gnutls_x509_crt_get_dn3(certificate, &name, GNUTLS_X509_DN_FLAG_COMPAT);
-	if (err == 0) {
+	if (gnutls_x509_crt_get_dn3(certificate, &name, GNUTLS_X509_DN_FLAG_COMPAT) == 0) {
 		subject = format_subject(&name);
 		gnutls_free(name.data);
 	}
 	gnutls_x509_crt_deinit(certificate);
 	return subject;
+}
+
+bool
+tls_session_common_name(const struct tls_session *s, char *ret, size_t size)
+{
+	const char *oid = GNUTLS_OID_X520_COMMON_NAME;
+	gnutls_x509_crt_t certificate;
+	size_t second_size = 0;
+	bool found;
+
+	if (!load_client_certificate(s, &certificate))
+		return false;
+	found = gnutls_x509_crt_get_dn_by_oid(certificate, oid, 0, 0, ret, &size) == 0 &&
+	    strlen(ret) == size &&
+	    gnutls_x509_crt_get_dn_by_oid(certificate, oid, 1, 0, NULL, &second_size) ==
+	    GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE;
+	gnutls_x509_crt_deinit(certificate);
+	return found;
 }

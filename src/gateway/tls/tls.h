@@ -45,5 +45,7 @@ void tls_session_shutdown(struct tls_session *);
 const char *tls_session_error(const struct tls_session *); /* explains EPROTO */
 /* The subject of the verified client certificate, which the caller frees; or NULL. */
 char *tls_session_subject(const struct tls_session *);
+/* Its common name.  False unless it has exactly one, which fits. */
+bool tls_session_common_name(const struct tls_session *, char *ret, size_t size);
 
 #endif

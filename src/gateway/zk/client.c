@@ -483,16 +483,33 @@ carry_out(struct request *rq)
 	}
 }
 
+/* Most requests begin with their path. */
+static void
+log_denial(const struct request *rq, struct reader body)
+{
+	struct slice names = buf_slice(&rq->client->who.names), scheme, user = SLICE_EMPTY;
+	char shown_user[LIMIT_USER], shown_path[256];
+
+	(void)acl_who_next(&names, &scheme, &user);
+	gate_limit(rq->client->zk->gate, "a request from %s was refused: user %.*s, znode %.*s; "
+	    "check the ACLs of the znode and its parent", rq->client->conn.address,
+	    (int)line_show(user.len > 0 ? user : slice_str("anonymous"), shown_user,
+		sizeof(shown_user)), shown_user,
+	    (int)line_show(jute_bytes(&body), shown_path, sizeof(shown_path)), shown_path);
+}
+
 static enum zk_error
 answer_request(struct client *c, struct reader *r)
 {
 	struct request rq = {.client = c, .r = r, .out = &c->conn.stream.out};
 	int32_t xid = jute_int(r);
+	struct reader body;
 	enum zk_error err;
 	bool again;
 	size_t at;
 
 	rq.op = jute_int(r);
+	body = *r;
 	again = rq.op == OP_SET_WATCHES || rq.op == OP_SET_WATCHES2;
 	err = check_login(&rq);
 	if (again && err == ZK_OK)
@@ -509,6 +526,8 @@ answer_request(struct client *c, struct reader *r)
 		rq.out->len = at + (err == ZK_WAITS ? 0 : HEADER_BYTES);
 	if (err == ZK_WAITS)
 		return err;
+	if (err == ZK_NO_AUTH && c->first.phase != GATE_DEALT)
+		log_denial(&rq, body);
 	jute_set_int(rq.out, at + AT_ERROR, err);
 	client_end_frame(c, at);
 	if (rq.op == OP_CLOSE_SESSION || err == ZK_AUTH_FAILED || err == ZK_MARSHALLING ||
