@@ -181,6 +181,7 @@ outlets_open(uv_loop_t *loop, const struct this_host *h, struct status_source *s
 	o->archiver = (struct helper){.name = "govfs-archive", .lack = "archive"};
 	if (archive_of(h) != NULL)
 		monitor_has_archive(o->monitor, archive_of(h));
+	monitor_list_services(o->monitor, conf->service_paths);
 #define DOOR(key, space) \
 	if (conf->key[0] != '\0') \
 		monitor_expect_gateway(o->monitor, space_of_path(slice_str(#space)));

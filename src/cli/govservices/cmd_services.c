@@ -89,6 +89,8 @@ fill_instance_line(struct libscols_line *line, const json_t *row)
 	else if (gov_int(row, "lost_s") != 0)
 		format_cell(line, 6, "%s at %s", gov_str(row, "cause"),
 		    when_print((uint64_t)gov_int(row, "lost_s"), when));
+	else if (*gov_str(row, "cause") != '\0')
+		format_cell(line, 6, "%s", gov_str(row, "cause"));
 }
 
 static const struct service_table {

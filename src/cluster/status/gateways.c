@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "command/deal.h"
 #include "status/monitor_internal.h"
 #include "tree/keys.h"
@@ -15,6 +16,19 @@
 #define GATEWAY_GRACE_NS (10 * NS_PER_S)
 /* The search for a private file runs on the event loop. */
 enum { SEARCHED_KEYS = 10000, SEARCHED_DEPTH = 64 };
+
+void
+monitor_list_services(struct monitor *m, const char *paths)
+{
+	char dir[LIMIT_SERVICE_PATH];
+
+	m->instances.service_paths = paths;
+	while (service_paths_next(&paths, dir)) {
+		if (service_root_of(dir) == NULL || !service_root_of(dir)->needs_lease)
+			log_warn("services: ignoring %s; 'services' under [doors] takes paths that "
+			    "start with zk/ or etcd/", dir);
+	}
+}
 
 void
 monitor_expect_gateway(struct monitor *m, const struct space *space)
@@ -65,7 +79,8 @@ has_private_key(struct store_txn *txn, const struct space *space, uint64_t dir, 
 		return true;
 	while (++*n_searched <= SEARCHED_KEYS && tree_key_next(txn, dir, name, &name, &k)) {
 		/* The gateway serves neither of these names, and it enforces a znode's ACL. */
-		if (slice_eq(name, slice_str(KEY_SESSIONS)) || slice_eq(name, slice_str("%secrets")))
+		if (slice_eq(name, slice_str(KEY_SESSIONS)) ||
+		    slice_eq(name, slice_str("%secrets")))
 			continue;
 		if ((space->is_flat || k.labels[LABEL_ACL].len == 0) &&
 		    is_private(txn, k.facts.value))

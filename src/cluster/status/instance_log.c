@@ -106,8 +106,9 @@ note_losses(struct instance_log *log, struct store_txn *txn, const struct engine
 		if (c->kind != CHANGE_UNLINK)
 			continue;
 		if (c->dir != lost.dir_ino)
-			root = find_service_dir(txn, c, end, lost.dir) ? service_root_of(lost.dir) :
-			    NULL;
+			root = find_service_dir(txn, c, end, lost.dir) &&
+			    service_is_listed(log->service_paths, lost.dir) ?
+			    service_root_of(lost.dir) : NULL;
 		lost.dir_ino = c->dir;
 		if (root == NULL || !instance_name_valid(root, c->name))
 			continue;

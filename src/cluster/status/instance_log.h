@@ -28,6 +28,7 @@ struct inode_ranges {
 };
 
 struct instance_log {
+	const char *service_paths; /* see service_is_listed(); may be NULL */
 	struct inode_ranges ranges;
 	bool dir_filter[4093]; /* by inode number: a directory may have lost instances */
 	uint64_t n_lost; /* ever; `lost' is a ring */

@@ -17,7 +17,7 @@
 #include "status/monitor_internal.h"
 #include "tree/permission.h"
 
-/* Larger content is not searched for "enabled". */
+/* Larger content is not searched for "enabled" and "healthy". */
 enum { PARSED_BYTES_MAX = 65536 };
 
 const char *const instance_state_names[N_INSTANCE_STATES] = {"up", "disabled", "lost"};
@@ -26,6 +26,7 @@ struct registry {
 	struct store_txn *txn;
 	struct tree_user user;
 	const struct scope *scope;
+	const char *service_paths;
 	char **dirs; /* owned, as is each path */
 	size_t n_dirs, n_lost;
 	struct inode_ranges ranges;
@@ -63,6 +64,7 @@ registry_open(struct monitor *m, struct store_txn *txn, const struct principal *
 	    .gid = caller->gid, .groups = caller->groups, .n_groups = caller->n_groups};
 	r->scope = &caller->scope;
 	r->ranges = log->ranges;
+	r->service_paths = log->service_paths != NULL ? log->service_paths : "";
 	for (size_t i = 0; i < n; i++) {
 		if (log->lost[i].time_ns + LIMIT_LOST_INSTANCE_S * NS_PER_S > now_ns)
 			r->lost[r->n_lost++] = log->lost[i];
@@ -112,6 +114,8 @@ registry_service(struct registry *r, const char *dir, struct service *ret)
 	*ret = (struct service){.dir = dir, .root = service_root_of(dir)};
 	if (ret->root == NULL)
 		return -EINVAL;
+	if (!service_is_listed(r->service_paths, dir))
+		return -ENOENT;
 	if (!scope_leads_to(r->scope, rest))
 		return -EACCES;
 	if (!tree_node_get(r->txn, TREE_ROOT, &a))
@@ -168,12 +172,34 @@ compare_dirs(const void *a, const void *b)
 	return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
+/* One configured path may be below another. */
+static void
+drop_repeated_dirs(struct registry *r)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < r->n_dirs; i++) {
+		if (n > 0 && strcmp(r->dirs[i], r->dirs[n - 1]) == 0)
+			free(r->dirs[i]);
+		else
+			r->dirs[n++] = r->dirs[i];
+	}
+	r->n_dirs = n;
+}
+
 char *const *
 registry_dirs(struct registry *r, size_t *ret_n)
 {
+	const char *list = r->service_paths;
+	char path[LIMIT_SERVICE_PATH];
+
 	assert(r->n_dirs == 0);
-	for (int i = 0; i < N_SERVICE_ROOTS; i++)
-		add_service_dir(r, service_roots[i].path);
+	for (int i = 0; i < N_SERVICE_ROOTS; i++) {
+		if (!service_roots[i].needs_lease)
+			add_service_dir(r, service_roots[i].path);
+	}
+	while (service_paths_next(&list, path))
+		add_service_dir(r, path);
 	for (size_t i = 0; i < r->n_dirs; i++)
 		add_subdirectories(r, r->dirs[i]);
 	for (size_t i = 0; i < r->n_lost; i++) {
@@ -184,6 +210,7 @@ registry_dirs(struct registry *r, size_t *ret_n)
 			add_service_dir(r, dir);
 	}
 	qsort(r->dirs, r->n_dirs, sizeof(*r->dirs), compare_dirs);
+	drop_repeated_dirs(r);
 	*ret_n = r->n_dirs;
 	return r->dirs;
 }
@@ -197,20 +224,31 @@ registry_read(struct registry *r, const struct attr *a, struct slice *ret)
 	return true;
 }
 
-static bool
-disables_itself(struct registry *r, const struct attr *file)
+static enum instance_state
+stated_state(struct registry *r, const struct attr *file)
 {
+	enum instance_state state = INSTANCE_UP;
 	struct slice content;
 	json_t *fields;
-	bool disabled;
 
 	if (file->size == 0 || file->size > PARSED_BYTES_MAX || !registry_read(r, file, &content) ||
 	    memmem(content.ptr, content.len, "false", strlen("false")) == NULL)
-		return false;
+		return INSTANCE_UP;
 	fields = json_loadb(content.ptr, content.len, 0, NULL);
-	disabled = json_is_false(json_object_get(fields, "enabled"));
+	if (json_is_false(json_object_get(fields, "enabled")))
+		state = INSTANCE_DISABLED;
+	else if (json_is_false(json_object_get(fields, "healthy")))
+		state = INSTANCE_LOST;
 	json_decref(fields);
-	return disabled;
+	return state;
+}
+
+static bool
+is_leased(struct registry *r, uint64_t ino)
+{
+	struct tree_life life;
+
+	return ino != 0 && tree_life_get(r->txn, ino, &life) && life.kind == LIFE_WITH;
 }
 
 bool
@@ -225,17 +263,21 @@ registry_find(struct registry *r, const struct service *s, struct slice name, st
 		return false;
 	if (!tree_lookup(r->txn, s->ino, name, &i->file) || S_ISDIR(i->file.mode))
 		i->file = (struct attr){0};
+	if (s->root->needs_lease && !is_leased(r, i->file.ino))
+		i->file = (struct attr){0};
 	if (!instance_flag_name(s->root, i->name, flag) ||
 	    !tree_lookup(r->txn, s->ino, slice_str(flag), &i->flag))
 		i->flag = (struct attr){0};
 	i->lost = i->file.ino == 0 ? seek_lost(r, s, i->name, false) : NULL;
 	if (i->lost != NULL && strcmp(i->lost->name, i->name) != 0)
 		i->lost = NULL;
-	if (i->flag.ino != 0 || (s->root->has_enabled_key && disables_itself(r, &i->file)))
+	if (i->flag.ino != 0)
 		i->state = INSTANCE_DISABLED;
+	else if (i->file.ino == 0)
+		i->state = INSTANCE_LOST;
 	else
-		i->state = i->file.ino != 0 ? INSTANCE_UP : INSTANCE_LOST;
-	return i->state != INSTANCE_LOST || i->lost != NULL;
+		i->state = s->root->has_nacos_settings ? stated_state(r, &i->file) : INSTANCE_UP;
+	return i->flag.ino != 0 || i->file.ino != 0 || i->lost != NULL;
 }
 
 /* A flag stands for its instance only if neither a file nor a record of its loss does. */

@@ -24,15 +24,18 @@
 
 /* Gateways cannot see names that start with a dot, so this flag is only a suffix. */
 #define INSTANCE_FLAG_NACOS "%disabled"
+/* The suffix of the file in which the Nacos gateway keeps an operator's update of an instance. */
+#define INSTANCE_UPDATE_NACOS "%update"
 
 struct service_root {
 	const char *path;
 	const char *name_prefix; /* of its services */
-	const char *flag_prefix, *flag_suffix;
-	bool has_enabled_key; /* an instance can disable itself with "enabled":false */
+	const char *flag_prefix, *flag_suffix; /* NULL: its clients would ignore a flag */
+	bool has_nacos_settings; /* an instance's content can say "enabled" or "healthy": false */
+	bool needs_lease;	 /* only leased files below the configured paths are instances */
 };
 
-enum { N_SERVICE_ROOTS = 2 };
+enum { N_SERVICE_ROOTS = 4 };
 extern const struct service_root service_roots[N_SERVICE_ROOTS];
 
 /* The root at or above a directory; NULL if the directory cannot be a service. */
@@ -41,11 +44,16 @@ const struct service_root *service_root_of(const char *dir);
 void service_name(const char *dir, char ret[LIMIT_SERVICE_PATH]);
 bool service_dir(const char *name, char ret[LIMIT_SERVICE_PATH]);
 
-/* False: the flag's name would be too long. */
+/* Takes one directory off `services' under [doors].  False at the end of that list. */
+bool service_paths_next(const char **list, char ret[LIMIT_SERVICE_PATH]);
+/* Is the directory at or below one of them, or in a root that needs no configuration? */
+bool service_is_listed(const char *list, const char *dir);
+
+/* False: the flag's name would be too long, or the root has no flags. */
 bool instance_flag_name(const struct service_root *, const char *name, char ret[LIMIT_NAME + 1]);
 /* The instance that a file disables; empty if the file is not a flag. */
 struct slice instance_of_flag(const struct service_root *, const char *file);
-/* Hidden files and flags are not instances. */
+/* Hidden files, flags and updates are not instances. */
 bool instance_name_valid(const struct service_root *, const char *file);
 
 #endif

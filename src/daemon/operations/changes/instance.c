@@ -38,6 +38,9 @@ parse_flag_request(json_t *request, json_t *reply, struct flag_request *f)
 	if (root == NULL || !instance_name_valid(root, f->name))
 		return ctl_refuse(reply, -EINVAL, "not an instance; instances are the files below "
 		    "status and nacos/naming, except hidden files");
+	if (root->flag_suffix == NULL)
+		return ctl_refuse(reply, -EINVAL, "ZooKeeper and etcd instances cannot be "
+		    "disabled, because their consumers would not notice; stop the instance");
 	if (!instance_flag_name(root, f->name, f->flag))
 		return ctl_refuse(reply, -ENAMETOOLONG, "the instance's name is too long for a "
 		    "disabled flag; register it under a shorter name");

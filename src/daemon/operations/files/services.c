@@ -123,6 +123,8 @@ list_instances(struct service_page *p, const struct service *s)
 		if (i.lost != NULL) {
 			json_set_number(row, "lost_s", i.lost->time_ns / NS_PER_S);
 			json_set_text(row, "cause", i.lost->cause);
+		} else if (i.state == INSTANCE_LOST) {
+			json_set_text(row, "cause", "unhealthy");
 		}
 	}
 }

@@ -73,7 +73,7 @@ function status(snapshot, {state, disabled, registered, lost_s: lost, cause}) {
   return [badge(TONES[state], state),
     disabled && note(name([disabled.by, disabled.why].filter(Boolean).join(': '))),
     lost ? note(`${cause?.replace('-', ' ') ?? 'lost'} ${since(snapshot, lost)} ago`)
-      : !registered && note('not registered')];
+      : (!registered || cause) && note(cause ?? 'not registered')];
 }
 
 /** @param {Instance} instance */
@@ -101,7 +101,8 @@ function instanceList(snapshot, all, {rest, tab}) {
         ['Metadata', metadata, 'minor'],
         ['Heartbeat', ({heartbeat_age_s: age}) => (age === undefined ? '–'
           : `${duration(1000 * age)} ago`), 'number minor'],
-        ['Action', (one) => mayWrite() && toggle(one, up), 'number'],
+        ['Action', (one) => mayWrite() && !/^(zk|etcd)\//.test(one.path) && toggle(one, up),
+          'number'],
       ], rows, (one) => keyOf(one)))];
 }
 
