@@ -168,7 +168,7 @@ test_libraries()
 	only lmdb.h '^store/store_lmdb'
 	only sodium.h '^nacos/session|^apollo/access_keys|^accounts/|^operations/accounts/accounts|^base/(json|password)|^backup/settings|^base/json|^gate/escape|^net/|^invite/invite\.c|^store/digest\.c|^rules/demand\.c|^govimport/|^machine/key_tombs\.c|^vault/|^bucket/|^etcd/'
 	only gcrypt.h '^net/noise\.c|^govimport/remote\.c'
-	only curl/ '^bucket/request|^bucket/courier_main|^govimport/etcd_source'
+	only curl/ '^bucket/request|^bucket/courier_main|^govimport/grpc_client'
 	only nghttp2/ '^httpd/http2\.c'
 	only http_parser.h '^httpd/http1\.c'
 	only llhttp.h '^httpd/http1\.c'

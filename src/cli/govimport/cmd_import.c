@@ -37,7 +37,7 @@ const struct cmd cmd_import = {
 	.max_args = 2,
 	.options = {
 	    [OPT_FOLLOW] = { 'f', "follow", NULL, "after the initial copy, keep copying changes "
-	    "until interrupted (ZooKeeper only)" },
+	    "until interrupted" },
 	    [OPT_DELETE] = { 0, "delete", NULL,
 		"delete destination znodes or keys that do not exist in the source" },
 	    [OPT_AUTH] = { 0, "auth", "FILE",
@@ -48,8 +48,8 @@ const struct cmd cmd_import = {
 	    [OPT_ENV] = { 0, "env", "NAME", "import this environment of an Apollo export" },
 	    [OPT_NAMESPACE] = { 0, "namespace", "ID",
 		"import a Nacos export into this namespace (default: public)" },
-	    [OPT_DRY_RUN] = { 'n', "dry-run", NULL, "show what an export file would change, and "
-	    "run validators, without changing anything" },
+	    [OPT_DRY_RUN] = { 'n', "dry-run", NULL, "show what an export file or etcd would "
+	    "change, without changing anything" },
 	},
 	.run = import_run,
 };
@@ -96,15 +96,22 @@ mirror_changed(struct mirror *m)
 	free(c);
 }
 
-/* A second interrupt ends it at once. */
+/* A second interrupt ends the program at once. */
 static void
-follow_source(struct mirror *m)
+catch_interrupt(void)
 {
 	const struct sigaction once = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
-	struct pollfd events = {.fd = m->from.fd, .events = POLLIN};
 
 	(void)sigaction(SIGINT, &once, NULL);
 	(void)sigaction(SIGTERM, &once, NULL);
+}
+
+static void
+follow_source(struct mirror *m)
+{
+	struct pollfd events = {.fd = m->from.fd, .events = POLLIN};
+
+	catch_interrupt();
 	m->watches = true;
 	m->from.told = on_told;
 	mirror_path(m, "", MIRROR_ALL);
@@ -245,14 +252,17 @@ print_counts(const struct gov_args *args, const struct mirror *m)
 static int
 import_from_etcd(const struct gov_args *args)
 {
-	struct etcd_source source = {.ca_file = args->value[OPT_CACERT],
-	    .cert_file = args->value[OPT_CERT], .key_file = args->value[OPT_KEY]};
+	struct etcd_source source = {.target = {.ca_file = args->value[OPT_CACERT],
+	    .cert_file = args->value[OPT_CERT], .key_file = args->value[OPT_KEY]}};
+	struct etcd_import_options options = {.deletes = args->value[OPT_DELETE] != NULL,
+	    .is_dry_run = args->value[OPT_DRY_RUN] != NULL};
 	char text[AUTH_BYTES], *rest = text;
 	int code;
 
-	if (args->argc > 1 || args->value[OPT_FOLLOW] != NULL)
-		return gov_usage("an import from etcd takes neither a destination nor --follow; "
-		    "run it again to copy later changes");
+	if (args->argc > 1)
+		return gov_usage("an import from etcd takes no destination");
+	if (options.is_dry_run && args->value[OPT_FOLLOW] != NULL)
+		return gov_usage("--dry-run and --follow cannot be combined");
 	if (args->value[OPT_AUTH] != NULL) {
 		if (read_auth(args->value[OPT_AUTH], text) != EXIT_OK)
 			return EXIT_FAILED;
@@ -263,7 +273,11 @@ import_from_etcd(const struct gov_args *args)
 	}
 	if (!etcd_source_open(&source, args->argv[0]))
 		return gov_usage("invalid source: expected etcd[s]://HOST[:PORT][/PREFIX]");
-	code = etcd_import(args, &source, args->value[OPT_DELETE] != NULL);
+	if (args->value[OPT_FOLLOW] != NULL) {
+		catch_interrupt();
+		options.follow_until = &interrupted;
+	}
+	code = etcd_import(args, &source, &options);
 	etcd_source_close(&source);
 	return code;
 }
@@ -273,8 +287,8 @@ import_from_file(const struct gov_args *args)
 {
 	if (args->argc < 2)
 		return gov_usage("invalid source %s: expected zookeeper://HOST[:PORT]/PATH, an "
-		    "etcd URL, or an export file followed by /gov/apollo or /gov/nacos",
-		    args->argv[0]);
+		    "etcd URL, or an export file followed by /gov/apollo or /gov/nacos. To import "
+		    "an etcd snapshot, restore it into a temporary etcd first", args->argv[0]);
 	if (args->value[OPT_FOLLOW] != NULL || args->value[OPT_DELETE] != NULL ||
 	    args->value[OPT_AUTH] != NULL)
 		return gov_usage("--follow, --delete and --auth do not apply to an export file");
@@ -294,11 +308,12 @@ import_run(const struct gov_args *args)
 	/* HOST:PORT without a scheme is a mistyped address, not a missing file. */
 	if (strchr(args->argv[0], ':') == NULL || access(args->argv[0], F_OK) == 0)
 		return import_from_file(args);
-	if (args->value[OPT_ENV] != NULL || args->value[OPT_NAMESPACE] != NULL ||
-	    args->value[OPT_DRY_RUN] != NULL)
-		return gov_usage("--env, --namespace and --dry-run apply only to an export file");
+	if (args->value[OPT_ENV] != NULL || args->value[OPT_NAMESPACE] != NULL)
+		return gov_usage("--env and --namespace apply only to an export file");
 	if (slice_begins(slice_str(args->argv[0]), "etcd"))
 		return import_from_etcd(args);
+	if (args->value[OPT_DRY_RUN] != NULL)
+		return gov_usage("--dry-run applies only to an export file or to etcd");
 	if (!remote_open(&m.from, args->argv[0]))
 		return gov_usage("invalid source %s: expected zookeeper://HOST[:PORT]/PATH",
 		    args->argv[0]);

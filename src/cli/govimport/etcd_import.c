@@ -31,14 +31,17 @@ enum {
 	BATCH_BYTES = 1 << 20,
 	ITEM_BYTES = 2 * LIMIT_PATH + LIMIT_KEY_NAME, /* at most, besides its value */
 	WAIT_S = 120,
+	FOLLOW_WAIT_MS = 100,
+	RENEW_MS = 500,
 };
 
 struct etcd_import {
 	struct etcd_source *source;
-	int64_t revision; /* of the source */
-	json_t *leased;	  /* lease ID -> its keys */
-	json_t *seen;	  /* the set of the source's paths */
-	struct buf key, value;
+	struct etcd_import_options options;
+	int64_t revision; /* of the source, up to which its changes have been read */
+	json_t *seen;	  /* the path of each of the source's keys -> its lease ID, or 0 */
+	json_t *earlier;  /* the same before the current pass; or NULL */
+	struct buf key;
 
 	struct gov_place place;
 	char socket[64];
@@ -48,7 +51,8 @@ struct etcd_import {
 	struct buf items;
 	unsigned n_items;
 
-	json_int_t n_keys, n_made, n_changed, n_removed, n_extra, n_leases, n_failed;
+	json_int_t n_made, n_changed, n_removed, n_extra, n_failed;
+	json_int_t n_unmapped; /* keys that are not in `seen', because they have no path */
 };
 
 /* ---- the destination ---- */
@@ -71,8 +75,10 @@ static void
 wait_until_writable(struct etcd_import *m)
 {
 	const uint64_t deadline_ns = clock_now_ns() + WAIT_S * NS_PER_S;
+	const struct copy_status *status = copy_status(m->copy);
 
-	while (!copy_is_ready(m->copy) || copy_status(m->copy)->health != DOORWAY_OK) {
+	while (!(m->options.is_dry_run ? status->whole : copy_is_ready(m->copy)) ||
+	    status->health != DOORWAY_OK) {
 		if (clock_now_ns() > deadline_ns)
 			exit(gov_fail("/etcd is not writable; run 'gov health', and check that all "
 			    "hosts run this release"));
@@ -93,6 +99,14 @@ on_answer(struct copy_ask *ask, int err, struct slice why)
 	    (const char *)why.ptr));
 }
 
+static void
+await_answer(struct etcd_import *m)
+{
+	copy_flush(m->copy);
+	while (m->ask.id != 0)
+		(void)uv_run(uv_default_loop(), UV_RUN_ONCE);
+}
+
 /* Without items, this is a read barrier. */
 static void
 commit_batch(struct etcd_import *m)
@@ -108,9 +122,7 @@ commit_batch(struct etcd_import *m)
 		else
 			copy_deal(m->copy, &m->ask, NULL, slice_of(user, len),
 			    slice_str("gov import"), buf_slice(&m->items));
-		copy_flush(m->copy);
-		while (m->ask.id != 0)
-			(void)uv_run(uv_default_loop(), UV_RUN_ONCE);
+		await_answer(m);
 		if (m->err != 0) /* until the next status, which comes every second */
 			(void)uv_run(uv_default_loop(), UV_RUN_ONCE);
 	} while (m->err != 0);
@@ -121,6 +133,8 @@ commit_batch(struct etcd_import *m)
 static void
 add_to_batch(struct etcd_import *m, const struct deal_item *item)
 {
+	if (m->options.is_dry_run)
+		return;
 	if (m->n_items == BATCH_ITEMS || m->items.len + item->value.len > BATCH_BYTES)
 		commit_batch(m);
 	deal_add(&m->items, item);
@@ -146,7 +160,7 @@ connect_to_daemon(struct etcd_import *m)
 	(void)snprintf(m->socket, sizeof(m->socket), "/proc/self/fd/%d/" DOORWAY_SOCKET, dir);
 	m->copy = copy_open(&(const struct copy_conf){.loop = uv_default_loop(), .arg = m,
 	    .socket = m->socket, .space = spaces[SPACE_ETCD].name, .whole = on_loaded,
-	    .status = on_health});
+	    .status = on_health, .only_reads = m->options.is_dry_run});
 	commit_batch(m);
 }
 
@@ -162,13 +176,14 @@ leap_past_source(struct etcd_import *m)
 	const uint64_t margin = 1000000;
 	json_t *reply;
 
-	if (status->floor > (uint64_t)m->revision)
+	if (status->floor > (uint64_t)m->revision || m->options.is_dry_run)
 		return;
 	reply = gov_request(&m->place, json_pack("{s:s, s:I}", "request", "leap", "rev",
 	    (json_int_t)(MAX(status->rev, (uint64_t)m->revision) + margin)));
 	if (reply == NULL)
 		exit(EXIT_FAILED);
 	json_decref(reply);
+	commit_batch(m);
 }
 
 /* ---- keys ---- */
@@ -181,27 +196,27 @@ skip_key(struct etcd_import *m, struct slice key, const char *why)
 }
 
 static void
-import_key(struct etcd_import *m, const json_t *kv, struct slice lease)
+import_key(struct etcd_import *m, const struct etcd_kv *kv)
 {
-	const struct slice key = etcd_field_bytes(kv, "key", &m->key);
-	struct deal_item item = {.what = DEAL_SET, .flags = DEAL_IMPORTED, .lease = lease,
-	    .value = etcd_field_bytes(kv, "value", &m->value),
-	    .created = (uint64_t)etcd_field_number(kv, "create_revision"),
-	    .modified = (uint64_t)etcd_field_number(kv, "mod_revision"),
-	    .version = (uint64_t)etcd_field_number(kv, "version") - 1,
-	    .mark = (uint64_t)etcd_field_number(kv, "lease")};
+	const struct slice key = kv->key;
+	struct deal_item item = {.what = DEAL_SET, .flags = DEAL_IMPORTED, .value = kv->value,
+	    .created = (uint64_t)kv->created, .modified = (uint64_t)kv->modified,
+	    .version = (uint64_t)kv->version - 1, .mark = (uint64_t)kv->lease};
 	const struct copy_version *have;
 	const struct copy_key *k;
-	struct key_path file;
+	struct key_path file, lease_file;
 
-	m->n_keys++;
 	if (!etcd_key_to_path(key, &file) || item.version >= KEY_COUNTER_MAX) {
 		skip_key(m, key, "the key is too long, or its version is invalid");
+		m->n_unmapped++;
 		return;
 	}
 	item.path = file.path;
 	item.labels[LABEL_NAME] = file.label;
-	if (json_object_setn_new_nocheck(m->seen, file.path.ptr, file.path.len, json_true()) != 0)
+	etcd_lease_to_path(kv->lease, &lease_file);
+	item.lease = kv->lease != 0 ? lease_file.path : SLICE_EMPTY;
+	if (json_object_setn_new_nocheck(m->seen, file.path.ptr, file.path.len,
+	    json_integer(kv->lease)) != 0)
 		exit(gov_fail("out of memory"));
 	if (item.value.len > MIN(copy_status(m->copy)->max_file, LIMIT_FILE_MAX - ITEM_BYTES)) {
 		skip_key(m, key, "the value is too large; see 'gov quota --max-file SIZE'");
@@ -216,33 +231,26 @@ import_key(struct etcd_import *m, const json_t *kv, struct slice lease)
 	add_to_batch(m, &item);
 }
 
-/* Nothing renews the imported leases until the clients move, so they are imported last. */
 static void
-defer_leased_key(struct etcd_import *m, json_t *kv)
+remove_path(struct etcd_import *m, struct slice path)
 {
-	const char *id = gov_str(kv, "lease");
-
-	if (json_object_get(m->leased, id) == NULL)
-		(void)json_object_set_new(m->leased, id, json_array());
-	if (json_array_append(json_object_get(m->leased, id), kv) != 0)
-		exit(gov_fail("out of memory"));
+	add_to_batch(m, &(const struct deal_item){.what = DEAL_REMOVE, .path = path});
+	m->n_removed++;
 }
 
-static void
-import_lease(struct etcd_import *m, const char *id, const json_t *keys)
+/* ---- leases ---- */
+
+/* Starts the lease with its full TTL.  False if it has expired since its key was read. */
+static bool
+import_lease(struct etcd_import *m, int64_t lease)
 {
-	json_t *kv, *reply = etcd_source_call(m->source, "lease/timetolive",
-	    json_pack("{s:s}", "ID", id));
-	const int64_t lease = etcd_field_number(json_array_get(keys, 0), "lease");
-	int64_t ttl_s = etcd_field_number(reply, "grantedTTL");
+	int64_t ttl_s = MIN(etcd_source_lease_s(m->source, lease),
+	    (int64_t)(LIMIT_TTL_MAX_MS / 1000));
 	struct key_path file;
 	char text[24];
-	size_t i;
 
-	json_decref(reply);
 	if (ttl_s <= 0)
-		return; /* it has expired since the keys were listed */
-	ttl_s = MIN(ttl_s, (int64_t)(LIMIT_TTL_MAX_MS / 1000));
+		return false;
 	etcd_lease_to_path(lease, &file);
 	(void)snprintf(text, sizeof(text), "%" PRId64 "\n", ttl_s);
 	add_to_batch(m, &(const struct deal_item){.what = DEAL_SET, .path = file.path,
@@ -250,117 +258,324 @@ import_lease(struct etcd_import *m, const char *id, const json_t *keys)
 	/* If an earlier run's lease has just expired, the copy must show that its keys are gone. */
 	if (copy_find(m->copy, file.path) != NULL)
 		commit_batch(m);
-	m->n_leases++;
-	json_array_foreach(keys, i, kv)
-		import_key(m, kv, file.path);
+	return true;
 }
 
-/* The first key after all keys with the prefix; a single NUL stands for no limit. */
+/* The leases that the source's keys have, as a set of the paths of their files. */
 static json_t *
-range_end(struct etcd_import *m)
+leases_in_use(const struct etcd_import *m)
 {
-	struct buf *end = &m->value;
+	json_t *leases = json_object(), *lease;
+	struct key_path file;
+	const char *path;
 
-	buf_reset(end);
-	buf_raw(end, m->source->prefix, strlen(m->source->prefix));
-	while (end->len > 0 && ++end->ptr[end->len - 1] == 0)
-		end->len--;
-	return etcd_json_bytes(end->len > 0 ? buf_slice(end) : slice_of("", 1));
+	json_object_foreach(m->seen, path, lease) {
+		if (json_integer_value(lease) == 0)
+			continue;
+		etcd_lease_to_path(json_integer_value(lease), &file);
+		(void)json_object_setn_new(leases, file.path.ptr, file.path.len, json_true());
+	}
+	return leases;
 }
 
-static json_t *
-read_page(struct etcd_import *m, struct slice from)
+static void
+renew_files(struct etcd_import *m, const uint64_t *files, unsigned n)
 {
-	return etcd_source_call(m->source, "kv/range", json_pack("{s:o, s:o, s:i, s:I}",
-	    "key", etcd_json_bytes(from.len > 0 ? from : slice_of("", 1)), "range_end",
-	    range_end(m), "limit", PAGE_KEYS, "revision", (json_int_t)m->revision));
+	if (!copy_status(m->copy)->whole)
+		return;
+	copy_renew(m->copy, &m->ask, files, n);
+	await_answer(m);
 }
 
-/* Takes the page.  Returns the next one, or NULL. */
-static json_t *
-import_page(struct etcd_import *m, json_t *page)
+/* The clients still renew their leases at the source.  catch_up() repairs what expires anyway. */
+static void
+renew_leases(struct etcd_import *m)
 {
-	const bool has_more = json_is_true(json_object_get(page, "more"));
-	json_t *kvs = json_object_get(page, "kvs"), *kv;
+	static uint64_t files[LIMIT_RENEW_NODES];
+	json_t *leases = leases_in_use(m), *unused;
+	const char *path;
+	unsigned n = 0;
+
+	json_object_foreach(leases, path, unused) {
+		const struct copy_key *k = copy_find(m->copy, slice_str(path));
+
+		if (k != NULL)
+			files[n++] = k->facts.value;
+		if (n == LIMIT_RENEW_NODES) {
+			renew_files(m, files, n);
+			n = 0;
+		}
+	}
+	if (n > 0)
+		renew_files(m, files, n);
+	json_decref(leases);
+}
+
+/* ---- a whole pass ---- */
+
+/* Nothing renews the imported leases during a pass, so their keys are imported last. */
+static void
+defer_leased_key(json_t *deferred, const struct etcd_kv *kv)
+{
+	char id[24];
+
+	(void)snprintf(id, sizeof(id), "%" PRId64, kv->lease);
+	if (json_object_get(deferred, id) == NULL)
+		(void)json_object_set_new(deferred, id, json_array());
+	if (json_array_append_new(json_object_get(deferred, id),
+	    json_stringn_nocheck(kv->encoded.ptr, kv->encoded.len)) != 0)
+		exit(gov_fail("out of memory"));
+}
+
+static void
+import_leased_keys(struct etcd_import *m, const json_t *keys)
+{
+	json_t *bytes;
 	size_t i;
 
-	json_array_foreach(kvs, i, kv) {
-		if (etcd_field_number(kv, "lease") != 0)
-			defer_leased_key(m, kv);
-		else
-			import_key(m, kv, SLICE_EMPTY);
+	json_array_foreach(keys, i, bytes) {
+		struct etcd_kv kv = etcd_kv_decode(slice_of(json_string_value(bytes),
+		    json_string_length(bytes)));
+
+		if (i == 0 && !import_lease(m, kv.lease))
+			return;
+		import_key(m, &kv);
 	}
-	if (has_more && etcd_field_bytes(json_array_get(kvs, i - 1), "key", &m->key).len == 0)
-		exit(gov_fail("etcd at %s returned an empty page of keys", m->source->base));
-	json_decref(page);
+}
+
+/* Leaves the first key of the next page in m->key. */
+static void
+import_page(struct etcd_import *m, struct etcd_batch *page, json_t *deferred)
+{
+	struct etcd_kv kv = {0};
+
+	while (etcd_batch_next(page, &kv)) {
+		if (kv.lease != 0)
+			defer_leased_key(deferred, &kv);
+		else
+			import_key(m, &kv);
+	}
+	if (page->has_more && kv.key.len == 0)
+		exit(gov_fail("etcd at %s returned an empty page of keys", m->source->target.base));
+	buf_reset(&m->key);
+	buf_raw(&m->key, kv.key.ptr, kv.key.len);
 	buf_u8(&m->key, 0);
-	return has_more ? read_page(m, buf_slice(&m->key)) : NULL;
 }
 
 /* The paths are collected first, because each commit changes the copy. */
 static void
-handle_extra_keys(struct etcd_import *m, bool deletes)
+handle_extra_keys(struct etcd_import *m)
 {
 	const struct copy_key *top = copy_find(m->copy, SLICE_EMPTY);
 	struct buf paths = {.max = SIZE_MAX};
 	struct reader r;
 
 	for (const struct copy_key *k = top; k != NULL; k = copy_next(k, top)) {
-		if (k->current != NULL && etcd_path_to_key(k->path, k->current->name, &m->key) &&
-		    slice_begins(buf_slice(&m->key), m->source->prefix) &&
-		    json_object_getn(m->seen, k->path.ptr, k->path.len) == NULL) {
+		if (k->current == NULL || !etcd_path_to_key(k->path, k->current->name, &m->key) ||
+		    !slice_begins(buf_slice(&m->key), m->source->prefix) ||
+		    json_object_getn(m->seen, k->path.ptr, k->path.len) != NULL)
+			continue;
+		if (m->options.deletes || json_object_getn(m->earlier, k->path.ptr, k->path.len))
 			buf_slice16(&paths, k->path);
-			*(deletes ? &m->n_removed : &m->n_extra) += 1;
-		}
+		else
+			m->n_extra++;
 	}
 	if (buf_error(&paths) != 0)
 		exit(gov_fail("out of memory"));
-	for (reader_init(&r, buf_slice(&paths)); deletes && reader_left(&r) > 0;)
-		add_to_batch(m, &(const struct deal_item){.what = DEAL_REMOVE,
-		    .path = reader_slice16(&r, LIMIT_PATH)});
+	for (reader_init(&r, buf_slice(&paths)); reader_left(&r) > 0;)
+		remove_path(m, reader_slice16(&r, LIMIT_PATH));
 	buf_fini(&paths);
+}
+
+static void
+copy_all_keys(struct etcd_import *m)
+{
+	struct etcd_page_request request = {.limit = PAGE_KEYS};
+	struct etcd_batch page = etcd_source_page(m->source, &request);
+	json_t *deferred = json_object(), *keys;
+	const char *id;
+
+	m->earlier = m->seen;
+	m->seen = json_object();
+	m->n_extra = m->n_failed = m->n_unmapped = 0;
+	m->revision = request.revision = page.revision;
+	if (m->copy == NULL) /* only now, so that a wrong source changes nothing */
+		connect_to_daemon(m);
+	leap_past_source(m);
+	import_page(m, &page, deferred);
+	while (page.has_more) {
+		request.from = buf_slice(&m->key);
+		page = etcd_source_page(m->source, &request);
+		import_page(m, &page, deferred);
+	}
+	json_object_foreach(deferred, id, keys)
+		import_leased_keys(m, keys);
+	json_decref(deferred);
+	commit_batch(m);
+	handle_extra_keys(m);
+	commit_batch(m);
+	json_decref(m->earlier);
+	m->earlier = NULL;
+}
+
+/* ---- following ---- */
+
+static void
+import_change(struct etcd_import *m, const struct etcd_kv *kv)
+{
+	struct key_path file;
+	bool exists = !kv->is_deleted;
+
+	etcd_lease_to_path(kv->lease, &file);
+	if (exists && kv->lease != 0 && copy_find(m->copy, file.path) == NULL) {
+		exists = import_lease(m, kv->lease);
+		commit_batch(m);
+	}
+	if (exists)
+		import_key(m, kv);
+	else if (etcd_key_to_path(kv->key, &file) &&
+	    json_object_deln(m->seen, file.path.ptr, file.path.len) == 0)
+		remove_path(m, file.path);
+}
+
+static void
+import_changes(struct etcd_import *m, struct etcd_batch *batch)
+{
+	struct etcd_kv kv;
+
+	while (etcd_batch_next(batch, &kv)) {
+		m->revision = MAX(m->revision, kv.modified);
+		leap_past_source(m);
+		import_change(m, &kv);
+	}
+}
+
+static bool
+has_all_keys(const struct etcd_import *m)
+{
+	const char *path;
+	json_t *unused;
+
+	json_object_foreach(m->seen, path, unused) {
+		const struct copy_key *k = copy_find(m->copy, slice_str(path));
+
+		if (k == NULL || k->current == NULL)
+			return false;
+	}
+	return true;
+}
+
+/*
+ * The clients are down meanwhile, so this reads only the keys that the watch has not delivered.
+ * A deletion that was missed shows in the number of keys, and takes a whole pass to find.
+ */
+static void
+catch_up(struct etcd_import *m)
+{
+	struct etcd_batch page = etcd_source_page(m->source,
+	    &(const struct etcd_page_request){.modified_after = m->revision});
+
+	import_changes(m, &page);
+	m->revision = page.revision;
+	leap_past_source(m);
+	commit_batch(m);
+	if (m->n_failed > 0 || page.count != (int64_t)json_object_size(m->seen) || !has_all_keys(m))
+		copy_all_keys(m);
+	renew_leases(m);
+}
+
+static void
+follow_changes(struct etcd_import *m)
+{
+	uint64_t renew_ns = 0;
+	struct etcd_batch events;
+
+	etcd_source_watch(m->source, m->revision + 1);
+	gov_note("%zu keys copied; now following changes. To finish, stop the clients and press "
+	    "Ctrl-C", json_object_size(m->seen));
+	while (!*m->options.follow_until) {
+		/* Changes that have already arrived share a commit. */
+		if (etcd_source_events(m->source, m->n_items > 0 ? 0 : FOLLOW_WAIT_MS, &events))
+			import_changes(m, &events);
+		else if (m->n_items > 0)
+			commit_batch(m);
+		if (clock_now_ns() < renew_ns)
+			continue;
+		commit_batch(m);
+		renew_leases(m);
+		renew_ns = clock_now_ns() + RENEW_MS * NS_PER_MS;
+	}
+	commit_batch(m);
+	catch_up(m);
+}
+
+/* ---- the report ---- */
+
+/* A trailing slash is easily typed, but it is part of the prefix. */
+static void
+warn_of_omitted_keys(struct etcd_import *m)
+{
+	const struct slice prefix = slice_str(m->source->prefix), nul = slice_of("", 1);
+	int64_t before, after;
+
+	if (prefix.len == 0 || m->source->prefix[prefix.len - 1] != '/')
+		return;
+	if (prefix.len > 1) {
+		if (etcd_source_count(m->source, slice_of(prefix.ptr, prefix.len - 1),
+		    SLICE_EMPTY) > 0)
+			gov_note("warning: the key %.*s is omitted, because the URL ends with a "
+			    "slash", (int)prefix.len - 1, m->source->prefix);
+		return;
+	}
+	before = etcd_source_count(m->source, nul, prefix);
+	after = etcd_source_count(m->source, slice_str("0"), nul); /* the byte after a slash */
+	if (before < 0 || after < 0)
+		gov_note("warning: any keys that do not start with a slash are omitted; to include "
+		    "them, remove the slash from the URL");
+	else if (before + after > 0)
+		gov_note("warning: %" PRId64 " keys that do not start with a slash are omitted; to "
+		    "include them, remove the slash from the URL", before + after);
 }
 
 static int
 report_import(const struct gov_args *args, const struct etcd_import *m)
 {
+	const json_int_t n_keys = (json_int_t)json_object_size(m->seen) + m->n_unmapped;
+	json_t *leases = leases_in_use(m);
+	const json_int_t n_leases = (json_int_t)json_object_size(leases);
+
+	json_decref(leases);
 	if (m->n_extra > 0)
 		gov_note("kept %lld keys that exist only at the destination; use --delete to "
 		    "remove them", m->n_extra);
+	if (m->options.is_dry_run)
+		gov_note("this is a dry run, so nothing was changed");
 	if (args->json)
-		gov_print_json(json_pack("{sIsIsIsIsIsIsI}", "keys", m->n_keys, "made", m->n_made,
-		    "changed", m->n_changed, "removed", m->n_removed, "leases", m->n_leases,
+		gov_print_json(json_pack("{sIsIsIsIsIsIsI}", "keys", n_keys, "made", m->n_made,
+		    "changed", m->n_changed, "removed", m->n_removed, "leases", n_leases,
 		    "failed", m->n_failed, "source_revision", (json_int_t)m->revision));
 	else
 		printf("%lld keys and %lld leases at revision %" PRId64 ": %lld created, "
-		    "%lld changed, %lld removed\n", m->n_keys, m->n_leases, m->revision, m->n_made,
+		    "%lld changed, %lld removed\n", n_keys, n_leases, m->revision, m->n_made,
 		    m->n_changed, m->n_removed);
 	return m->n_failed == 0 ? EXIT_OK : gov_fail("%lld keys could not be imported; fix the "
 	    "errors above and run the same command again", m->n_failed);
 }
 
 int
-etcd_import(const struct gov_args *args, struct etcd_source *source, bool deletes)
+etcd_import(const struct gov_args *args, struct etcd_source *source,
+    const struct etcd_import_options *options)
 {
 	static struct etcd_import m; /* the copy refers to it for the life of the process */
-	json_t *page, *keys;
-	const char *id;
 
-	m = (struct etcd_import){.source = source, .leased = json_object(), .seen = json_object(),
-	    .key.max = SIZE_MAX, .value.max = SIZE_MAX, .items.max = SIZE_MAX};
+	m = (struct etcd_import){.source = source, .options = *options, .key.max = SIZE_MAX,
+	    .items.max = SIZE_MAX};
 	if (!gov_find(args, NULL, &m.place))
 		return EXIT_FAILED;
-	page = read_page(&m, slice_str(source->prefix));
-	m.revision = etcd_field_number(json_object_get(page, "header"), "revision");
-	connect_to_daemon(&m);
-	leap_past_source(&m);
-	while (page != NULL)
-		page = import_page(&m, page);
-	json_object_foreach(m.leased, id, keys)
-		import_lease(&m, id, keys);
-	commit_batch(&m);
-	handle_extra_keys(&m, deletes);
-	commit_batch(&m);
+	warn_of_omitted_keys(&m);
+	copy_all_keys(&m);
+	if (options->follow_until != NULL)
+		follow_changes(&m);
 	gov_place_fini(&m.place);
 	return report_import(args, &m);
 }

@@ -1,96 +1,107 @@
 /*
- * etcd_source.c: see etcd_source.h.
+ * etcd_source.c: see etcd_source.h.  The field numbers are those of etcd's rpc.proto.
  */
 #include "config.h"
 
 #include "govimport/etcd_source.h"
 
-#define CURL_DISABLE_TYPECHECK
-#include <curl/curl.h>
-#include <errno.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "changes/library.h"
+#include "base/line.h"
+#include "base/protobuf.h"
 #include "govcommon/govcommon.h"
 
-#define RESPONSE_BYTES ((size_t)1 << 30)
-#define CONNECT_S 10L
 #define REQUEST_S 120L
-enum { HTTP_OK = 200, HTTP_UNAUTHORIZED = 401, BASE64 = sodium_base64_VARIANT_ORIGINAL };
 
-#define CURL_SYMBOLS(X) X(curl_easy_init) X(curl_easy_setopt) X(curl_easy_perform) \
-	X(curl_easy_getinfo) X(curl_easy_cleanup) X(curl_slist_append) X(curl_slist_free_all)
+enum { RESPONSE_HEADER = 1, HEADER_REVISION = 3 };
+enum { LOGIN_NAME = 1, LOGIN_PASSWORD, LOGIN_TOKEN = 2 };
+enum { RANGE_KEY = 1, RANGE_END, RANGE_LIMIT, RANGE_REVISION, RANGE_COUNT_ONLY = 9,
+	RANGE_MIN_MODIFIED };
+enum { PAGE_KVS = 2, PAGE_MORE, PAGE_COUNT };
+enum { KV_KEY = 1, KV_CREATED, KV_MODIFIED, KV_VERSION, KV_VALUE, KV_LEASE };
+enum { LEASE_ID = 1, LEASE_GRANTED_TTL = 4 };
+enum { WATCH_CREATE = 1, WATCH_START_REVISION = 3 };
+enum { WATCH_CANCELED = 4, WATCH_CANCEL_REASON = 6, WATCH_EVENTS = 11 };
+enum { EVENT_IS_DELETE = 1, EVENT_KV };
 
-static struct {
-	CURL_SYMBOLS(LIBRARY_FIELD)
-} lib;
-static char curl_error[CURL_ERROR_SIZE];
-
-static size_t
-on_response_data(const char *bytes, size_t size, size_t n, void *response)
+static bool
+next_field(struct slice *message, struct proto_field *ret)
 {
-	buf_raw(response, bytes, size * n);
-	return buf_error(response) == 0 ? size * n : 0;
+	if (message->len == 0)
+		return false;
+	if (!proto_next(message, ret))
+		exit(gov_fail("cannot decode etcd's response"));
+	return true;
 }
 
-/* Returns NULL if the response is not JSON. */
-static json_t *
-post_json(struct etcd_source *s, const char *method, const json_t *request, long *ret_status)
+/* An absent field is zero and empty. */
+static struct proto_field
+find_field(struct slice message, unsigned id)
 {
-	char *body = json_dumps(request, JSON_COMPACT), url[sizeof(s->base) + 64];
-	struct buf response;
-	json_t *reply;
+	struct proto_field field;
 
-	if (body == NULL)
-		exit(gov_fail("cannot encode the request; the user and password must be UTF-8"));
-	buf_init(&response, RESPONSE_BYTES);
-	(void)snprintf(url, sizeof(url), "%s/v3/%s", s->base, method);
-	lib.curl_easy_setopt(s->curl, CURLOPT_URL, url);
-	lib.curl_easy_setopt(s->curl, CURLOPT_POSTFIELDS, body);
-	lib.curl_easy_setopt(s->curl, CURLOPT_HTTPHEADER, s->headers);
-	lib.curl_easy_setopt(s->curl, CURLOPT_WRITEDATA, &response);
-	if (lib.curl_easy_perform(s->curl) != CURLE_OK)
-		exit(gov_fail("cannot read from etcd at %s: %s; check the address, and use "
-		    "etcds:// for TLS", s->base, curl_error));
-	lib.curl_easy_getinfo(s->curl, CURLINFO_RESPONSE_CODE, ret_status);
-	reply = json_loadb((const char *)response.ptr, response.len, 0, NULL);
-	buf_fini(&response);
-	free(body);
-	return reply;
+	while (next_field(&message, &field)) {
+		if (field.id == id)
+			return field;
+	}
+	return (struct proto_field){0};
 }
 
-static void
-require_success(const struct etcd_source *s, const json_t *reply, long status)
+static int64_t
+find_number(struct slice message, unsigned id)
 {
-	if (status == HTTP_OK && json_is_object(json_object_get(reply, "header")))
-		return;
-	if (*gov_str(reply, "message") != '\0')
-		exit(gov_fail("etcd at %s refused the request: %s", s->base,
-		    gov_str(reply, "message")));
-	exit(gov_fail("%s did not answer like etcd's JSON gateway (HTTP status %ld); the import "
-	    "needs etcd 3.4 or later with enable-grpc-gateway", s->base, status));
+	return (int64_t)find_field(message, id).number;
+}
+
+static void __attribute__((noreturn))
+fail_refused(const struct etcd_source *s, const struct grpc_client *client)
+{
+	exit(gov_fail("etcd at %s refused the request: %s", s->target.base,
+	    grpc_client_error(client)));
+}
+
+static int
+call_once(struct grpc_client *client, const char *method, const struct buf *request,
+    struct slice *ret)
+{
+	if (buf_error(request) != 0)
+		exit(gov_fail("out of memory"));
+	grpc_client_begin(client, method, buf_slice(request), REQUEST_S);
+	return grpc_client_finish(client, ret);
 }
 
 static void
 log_in_to_source(struct etcd_source *s)
 {
-	json_t *request = json_pack("{s:s, s:s}", "name", s->user, "password", s->password), *reply;
-	long status = 0;
-	char *header;
+	struct buf request = {.max = SIZE_MAX};
+	struct slice response = SLICE_EMPTY, token;
 
-	lib.curl_slist_free_all(s->headers);
-	s->headers = NULL;
-	reply = post_json(s, "auth/authenticate", request, &status);
-	require_success(s, reply, status);
-	if (asprintf(&header, "Authorization: %s", gov_str(reply, "token")) < 0)
-		exit(gov_fail("out of memory"));
-	header[strcspn(header, "\r\n")] = '\0';
-	s->headers = lib.curl_slist_append(NULL, header);
-	free(header);
-	json_decref(request);
-	json_decref(reply);
+	s->target.token[0] = '\0';
+	proto_bytes(&request, LOGIN_NAME, slice_str(s->user));
+	proto_bytes(&request, LOGIN_PASSWORD, slice_str(s->password));
+	if (call_once(s->queries, "/etcdserverpb.Auth/Authenticate", &request, &response) != 0)
+		fail_refused(s, s->queries);
+	token = find_field(response, LOGIN_TOKEN).bytes;
+	if (token.len >= sizeof(s->target.token) || !line_valid(token))
+		exit(gov_fail("etcd at %s sent an invalid token", s->target.base));
+	s->target.token[slice_copy(s->target.token, token).len] = '\0';
+	buf_fini(&request);
+}
+
+/* Frees the request. */
+static bool
+call_source(struct etcd_source *s, struct grpc_client *client, const char *method,
+    struct buf *request, struct slice *ret)
+{
+	int status = call_once(client, method, request, ret);
+
+	if (status == GRPC_CLIENT_UNAUTHENTICATED && s->user != NULL) { /* the token has expired */
+		log_in_to_source(s);
+		status = call_once(client, method, request, ret);
+	}
+	buf_fini(request);
+	return status == GRPC_CLIENT_OK;
 }
 
 static bool
@@ -108,30 +119,18 @@ parse_source_url(struct etcd_source *s, const char *url)
 		return false;
 	s->prefix = host + len;
 	colon = host[len - 1] == ']' ? NULL : memchr(host, ':', len);
-	return (size_t)snprintf(s->base, sizeof(s->base), "http%s://%.*s%s", is_tls ? "s" : "",
-	    (int)len, host, colon != NULL ? "" : ":2379") < sizeof(s->base);
+	return (size_t)snprintf(s->target.base, sizeof(s->target.base), "http%s://%.*s%s",
+	    is_tls ? "s" : "", (int)len, host, colon != NULL ? "" : ":2379") <
+	    sizeof(s->target.base);
 }
 
 bool
 etcd_source_open(struct etcd_source *s, const char *url)
 {
-	static const struct library_symbol symbols[] = {CURL_SYMBOLS(LIBRARY_SYMBOL) {NULL, NULL}};
-
 	if (!parse_source_url(s, url))
 		return false;
-	if (library_load("libcurl.so.4", symbols) || library_load("libcurl-gnutls.so.4", symbols))
-		s->curl = lib.curl_easy_init();
-	if (s->curl == NULL)
-		exit(gov_fail("cannot load libcurl; install the package libcurl4"));
-	lib.curl_easy_setopt(s->curl, CURLOPT_ERRORBUFFER, curl_error);
-	lib.curl_easy_setopt(s->curl, CURLOPT_WRITEFUNCTION, on_response_data);
-	lib.curl_easy_setopt(s->curl, CURLOPT_CONNECTTIMEOUT, CONNECT_S);
-	lib.curl_easy_setopt(s->curl, CURLOPT_TIMEOUT, REQUEST_S);
-	lib.curl_easy_setopt(s->curl, CURLOPT_PROXY, ""); /* the values may be secrets */
-	lib.curl_easy_setopt(s->curl, CURLOPT_SSLCERT, s->cert_file);
-	lib.curl_easy_setopt(s->curl, CURLOPT_SSLKEY, s->key_file);
-	if (s->ca_file != NULL)
-		lib.curl_easy_setopt(s->curl, CURLOPT_CAINFO, s->ca_file);
+	s->pages = grpc_client_open(&s->target);
+	s->queries = grpc_client_open(&s->target);
 	if (s->user != NULL)
 		log_in_to_source(s);
 	return true;
@@ -140,61 +139,143 @@ etcd_source_open(struct etcd_source *s, const char *url)
 void
 etcd_source_close(struct etcd_source *s)
 {
-	lib.curl_easy_cleanup(s->curl);
-	lib.curl_slist_free_all(s->headers);
+	grpc_client_close(s->pages);
+	grpc_client_close(s->queries);
+	grpc_client_close(s->watch);
 }
 
-json_t *
-etcd_source_call(struct etcd_source *s, const char *method, json_t *request)
+/* Ranges and watches start with the same two fields.  A single NUL stands for no limit. */
+static void
+put_span(const struct etcd_source *s, struct slice from, struct buf *request)
 {
-	long status = 0;
-	json_t *reply = post_json(s, method, request, &status);
+	struct buf end = {.max = SIZE_MAX};
 
-	if (status == HTTP_UNAUTHORIZED && s->user != NULL) { /* the token has expired */
-		json_decref(reply);
-		log_in_to_source(s);
-		reply = post_json(s, method, request, &status);
-	}
-	json_decref(request);
-	require_success(s, reply, status);
-	return reply;
-}
-
-json_t *
-etcd_json_bytes(struct slice bytes)
-{
-	size_t size = sodium_base64_encoded_len(bytes.len, BASE64);
-	char *text = malloc(size);
-	json_t *string;
-
-	if (text == NULL)
+	if (from.len == 0)
+		from = slice_str(s->prefix);
+	buf_raw(&end, s->prefix, strlen(s->prefix));
+	if (buf_error(&end) != 0)
 		exit(gov_fail("out of memory"));
-	string = json_string(sodium_bin2base64(text, size, bytes.ptr, bytes.len, BASE64));
-	free(text);
-	return string;
+	while (end.len > 0 && ++end.ptr[end.len - 1] == 0)
+		end.len--;
+	proto_bytes(request, RANGE_KEY, from.len > 0 ? from : slice_of("", 1));
+	proto_bytes(request, RANGE_END, end.len > 0 ? buf_slice(&end) : slice_of("", 1));
+	buf_fini(&end);
 }
 
-struct slice
-etcd_field_bytes(const json_t *object, const char *field, struct buf *memory)
+static int64_t
+find_revision(struct slice response)
 {
-	const struct slice text = slice_str(gov_str(object, field));
+	return find_number(find_field(response, RESPONSE_HEADER).bytes, HEADER_REVISION);
+}
 
-	buf_reset(memory);
-	if (!buf_reserve(memory, text.len + 1) || sodium_base642bin(memory->ptr, text.len, text.ptr,
-	    text.len, NULL, &memory->len, NULL, BASE64) != 0)
-		exit(gov_fail("cannot decode the field '%s' in etcd's response", field));
-	return buf_slice(memory);
+struct etcd_batch
+etcd_source_page(struct etcd_source *s, const struct etcd_page_request *page)
+{
+	struct buf request = {.max = SIZE_MAX};
+	struct slice response = SLICE_EMPTY;
+
+	put_span(s, page->from, &request);
+	proto_number(&request, RANGE_LIMIT, page->limit);
+	proto_number(&request, RANGE_REVISION, page->revision);
+	if (page->modified_after > 0)
+		proto_number(&request, RANGE_MIN_MODIFIED, page->modified_after + 1);
+	if (!call_source(s, s->pages, "/etcdserverpb.KV/Range", &request, &response))
+		fail_refused(s, s->pages);
+	return (struct etcd_batch){.revision = find_revision(response), .rest = response,
+	    .count = find_number(response, PAGE_COUNT),
+	    .has_more = find_number(response, PAGE_MORE) != 0};
 }
 
 int64_t
-etcd_field_number(const json_t *object, const char *field)
+etcd_source_lease_s(struct etcd_source *s, int64_t lease)
 {
-	char *end;
-	int64_t n;
+	struct buf request = {.max = SIZE_MAX};
+	struct slice response = SLICE_EMPTY;
 
-	errno = 0;
-	n = strtoll(gov_str(object, field), &end, 10);
-	if (errno != 0 || *end != '\0')
-		exit(gov_fail("cannot decode the field '%s' in etcd's response", field));
-	return n;
+	proto_number(&request, LEASE_ID, lease);
+	if (!call_source(s, s->queries, "/etcdserverpb.Lease/LeaseTimeToLive", &request, &response))
+		fail_refused(s, s->queries);
+	return find_number(response, LEASE_GRANTED_TTL);
+}
+
+int64_t
+etcd_source_count(struct etcd_source *s, struct slice key, struct slice end)
+{
+	struct buf request = {.max = SIZE_MAX};
+	struct slice response = SLICE_EMPTY;
+
+	proto_bytes(&request, RANGE_KEY, key);
+	proto_bytes(&request, RANGE_END, end);
+	proto_number(&request, RANGE_COUNT_ONLY, true);
+	if (!call_source(s, s->queries, "/etcdserverpb.KV/Range", &request, &response))
+		return -1;
+	return find_number(response, PAGE_COUNT);
+}
+
+void
+etcd_source_watch(struct etcd_source *s, int64_t revision)
+{
+	struct buf create = {.max = SIZE_MAX}, request = {.max = SIZE_MAX};
+
+	put_span(s, SLICE_EMPTY, &create);
+	proto_number(&create, WATCH_START_REVISION, revision);
+	proto_bytes(&request, WATCH_CREATE, buf_slice(&create));
+	if (buf_error(&create) != 0 || buf_error(&request) != 0)
+		exit(gov_fail("out of memory"));
+	if (s->user != NULL) /* the token may have expired during the copy */
+		log_in_to_source(s);
+	s->watch = grpc_client_open(&s->target);
+	grpc_client_begin(s->watch, "/etcdserverpb.Watch/Watch", buf_slice(&request), 0);
+	buf_fini(&create);
+	buf_fini(&request);
+}
+
+static void __attribute__((noreturn))
+fail_watch(const struct etcd_source *s, struct slice why)
+{
+	char text[256];
+
+	exit(gov_fail("etcd at %s ended the watch: %.*s; run the same command again",
+	    s->target.base, (int)line_clean(why.len > 0 ? why : slice_str("it was compacted"), text,
+	    sizeof(text)), text));
+}
+
+bool
+etcd_source_events(struct etcd_source *s, int wait_ms, struct etcd_batch *ret)
+{
+	struct slice response = SLICE_EMPTY;
+	enum grpc_progress progress = grpc_client_next(s->watch, wait_ms, &response);
+
+	if (progress == GRPC_CLIENT_ENDED)
+		fail_watch(s, slice_str(grpc_client_error(s->watch)));
+	if (find_number(response, WATCH_CANCELED) != 0)
+		fail_watch(s, find_field(response, WATCH_CANCEL_REASON).bytes);
+	*ret = (struct etcd_batch){.revision = find_revision(response), .rest = response,
+	    .has_events = true};
+	return progress == GRPC_CLIENT_MESSAGE;
+}
+
+struct etcd_kv
+etcd_kv_decode(struct slice kv)
+{
+	return (struct etcd_kv){.encoded = kv, .key = find_field(kv, KV_KEY).bytes,
+	    .value = find_field(kv, KV_VALUE).bytes, .created = find_number(kv, KV_CREATED),
+	    .modified = find_number(kv, KV_MODIFIED), .version = find_number(kv, KV_VERSION),
+	    .lease = find_number(kv, KV_LEASE)};
+}
+
+bool
+etcd_batch_next(struct etcd_batch *batch, struct etcd_kv *ret)
+{
+	struct proto_field field;
+
+	while (next_field(&batch->rest, &field)) {
+		if (field.id != (batch->has_events ? (unsigned)WATCH_EVENTS : (unsigned)PAGE_KVS))
+			continue;
+		*ret = etcd_kv_decode(batch->has_events ? find_field(field.bytes, EVENT_KV).bytes :
+		    field.bytes);
+		ret->is_deleted = batch->has_events && find_number(field.bytes, EVENT_IS_DELETE);
+		return true;
+	}
+	return false;
 }

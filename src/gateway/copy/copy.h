@@ -70,7 +70,8 @@ struct copy_conf {
 	void (*whole)(void *arg, bool missed);
 	void (*status)(void *arg); /* another copy_status() */
 	void *arg;
-	bool has_default_auth; /* for gov health: clients are admitted because no _auth key is set */
+	bool has_default_auth; /* for gov health: no _auth key restricts the clients */
+	bool only_reads;       /* do not create the space, or turn its files into keys */
 	bool needs_assertions; /* wait for a govfsd that accepts them (doorway/wire.h) */
 
 	/* Flat spaces.  Each of these may be NULL, and so may `changed'. */

@@ -493,8 +493,8 @@ adopt_space(struct copy *c)
 	struct buf item = {.ptr = bytes, .cap = sizeof(bytes), .max = sizeof(bytes)};
 	bool is_needed = c->unfinished || (c->space->is_flat && c->keys == NULL);
 
-	if (!is_needed || !c->status.whole || c->status.health != DOORWAY_OK ||
-	    c->adoption.id != 0 || clock_now_ns() < c->adopt_ns)
+	if (!is_needed || c->conf.only_reads || !c->status.whole ||
+	    c->status.health != DOORWAY_OK || c->adoption.id != 0 || clock_now_ns() < c->adopt_ns)
 		return;
 	c->unfinished = false;
 	c->adoption.done = on_adopted;

@@ -10,8 +10,8 @@
 #include <protobuf-c/protobuf-c.h>
 
 #include "base/buf.h"
+#include "base/protobuf.h"
 #include "etcd/limits_etcd.h"
-#include "httpd/protobuf.h"
 
 enum { PROTO_DEPTH_MAX = 2 * LIMIT_ETCD_DEPTH + 1 }; /* each Txn level is two messages */
 

@@ -7,8 +7,6 @@ libgateway_a_SOURCES += \
 	src/gateway/httpd/http1.c \
 	src/gateway/httpd/http2.c \
 	src/gateway/httpd/httpd_internal.h \
-	src/gateway/httpd/protobuf.c \
-	src/gateway/httpd/protobuf.h \
 	src/gateway/httpd/response.c \
 	src/gateway/httpd/server.c
 src/gateway/httpd/http1.$(OBJEXT): AM_CPPFLAGS += $(HTTP_PARSER_CFLAGS)

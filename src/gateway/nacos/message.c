@@ -9,12 +9,12 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/protobuf.h"
 #include "base/split.h"
-#include "httpd/protobuf.h"
 
 /* Protobuf field numbers. */
 enum { PAYLOAD_METADATA = 2, PAYLOAD_BODY = 3 };
-enum { METADATA_TYPE = 3, METADATA_HEADER = 7 };
+enum { METADATA_TYPE = 3, METADATA_HEADER = 7, METADATA_CLIENT_IP = 8 };
 enum { PAIR_KEY = 1, PAIR_VALUE = 2 }; /* of a map entry, and of an Any */
 
 static bool
@@ -41,6 +41,7 @@ nacos_payload_decode(struct slice bytes, struct nacos_payload *ret)
 	ret->token = ret->app = SLICE_EMPTY;
 	if (!find_field(bytes, PAYLOAD_METADATA, &metadata) ||
 	    !find_field(bytes, PAYLOAD_BODY, &body) ||
+	    !find_field(metadata, METADATA_CLIENT_IP, &ret->client_ip) ||
 	    !find_field(metadata, METADATA_TYPE, &ret->type))
 		return false;
 	while (proto_next(&metadata, &field)) {

@@ -16,6 +16,7 @@ struct nacos_payload {
 	struct slice type;  /* for example "ConfigQueryRequest" */
 	struct slice token; /* the header accessToken; not encoded */
 	struct slice app;   /* the header Client-AppName; not encoded */
+	struct slice client_ip; /* not encoded */
 	struct slice json;
 };
 bool nacos_payload_decode(struct slice, struct nacos_payload *ret);

@@ -4,6 +4,7 @@ libcommon_a_SOURCES += \
 	src/lib/base/limits_accounts.h src/lib/base/limits_api.h \
 	src/lib/base/password.c \
 	src/lib/base/password.h \
+	src/lib/base/protobuf.c src/lib/base/protobuf.h \
 	src/lib/base/attempts.c src/lib/base/attempts.h \
 	src/lib/base/beneath.c src/lib/base/beneath.h \
 	src/lib/base/buf.c src/lib/base/buf.h \

@@ -1,8 +1,8 @@
 /*
  * protobuf.h: reading and writing single fields of gRPC messages.
  */
-#ifndef HTTPD_PROTOBUF_H
-#define HTTPD_PROTOBUF_H
+#ifndef BASE_PROTOBUF_H
+#define BASE_PROTOBUF_H
 
 #include "base/buf.h"
 

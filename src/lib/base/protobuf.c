@@ -3,9 +3,9 @@
  */
 #include "config.h"
 
-#include "httpd/protobuf.h"
+#include "base/protobuf.h"
 
-#include <protobuf-c/protobuf-c.h>
+enum { WIRE_VARINT, WIRE_64BIT, WIRE_LENGTH_PREFIXED, WIRE_32BIT = 5 };
 
 static bool
 take_bytes(struct slice *input, uint64_t len, struct slice *ret)
@@ -41,13 +41,13 @@ proto_next(struct slice *input, struct proto_field *ret)
 		return false;
 	*ret = (struct proto_field){.id = (unsigned)(tag >> 3)};
 	switch (tag & 7) {
-	case PROTOBUF_C_WIRE_TYPE_VARINT:
+	case WIRE_VARINT:
 		return take_varint(input, &ret->number);
-	case PROTOBUF_C_WIRE_TYPE_64BIT:
+	case WIRE_64BIT:
 		return take_bytes(input, 8, &ret->bytes);
-	case PROTOBUF_C_WIRE_TYPE_32BIT:
+	case WIRE_32BIT:
 		return take_bytes(input, 4, &ret->bytes);
-	case PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED:
+	case WIRE_LENGTH_PREFIXED:
 		ret->has_bytes = true;
 		return take_varint(input, &len) && take_bytes(input, len, &ret->bytes);
 	default:
@@ -84,7 +84,7 @@ proto_number(struct buf *out, unsigned id, int64_t value)
 {
 	if (value == 0)
 		return;
-	proto_varint(out, id << 3 | PROTOBUF_C_WIRE_TYPE_VARINT);
+	proto_varint(out, id << 3 | WIRE_VARINT);
 	proto_varint(out, (uint64_t)value);
 }
 
@@ -100,7 +100,7 @@ proto_bytes(struct buf *out, unsigned id, struct slice value)
 void
 proto_length(struct buf *out, unsigned id, size_t len)
 {
-	proto_varint(out, id << 3 | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED);
+	proto_varint(out, id << 3 | WIRE_LENGTH_PREFIXED);
 	proto_varint(out, len);
 }
 
