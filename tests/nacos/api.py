@@ -183,6 +183,7 @@ def test_rules():
     client = Grpc(SERVER)
     gov('freeze', '-m', 'sale', SPACE / 'config')
     check('N4: a freeze refuses a publish', publish('r', '3')['message'].startswith('frozen: '))
+    check('but not an unchanged one', publish('r', '2', group='ruled')['success'])
     client.call('Instance', **registration('live', 1))
     web.call('POST', 'ns/instance', serviceName='live', ip='a', port=2, metadata=LONG_LIFE)
     gov('thaw', SPACE / 'config')
@@ -247,16 +248,117 @@ def test_invalid():
         ('a long name', publish('x' * 246, 'x'), 400),
         ('no content', publish('x', None), 400),
         ('too much content', publish('x', 'x' * 1100000), 413),
-        ('a beta release', publish('x', 'x', additionMap={'betaIps': 'a'}), 501),
+        ('a tagged release', publish('x', 'x', additionMap={'tag': 'a'}), 501),
+        ('an empty beta address', publish('x', 'x', additionMap={'betaIps': 'a,,b'}), 400),
+        ('no stream', Grpc(SERVER, has_stream=False).call('ConfigQuery', dataId='a'), 301),
+        ('a health check without a stream', Grpc(SERVER, has_stream=False).call('HealthCheck'),
+         503),
         ('no instance', rpc.call('Instance', **{**registration('s', 1), 'instance': None}), 400),
     ]:
         check(f'{text} fails with a reason', (got['errorCode'], 'message' in got), (code, True))
-    for header, status in ('Origin', 403), ('betaIps', 501):
-        check(f'a publish with {header} is refused',
-              web.call('POST', 'cs/configs', {header: 'x'}, dataId='x', content='x')[0], status)
+    check('a publish with Origin is refused',
+          web.call('POST', 'cs/configs', {'Origin': 'x'}, dataId='x', content='x')[0], 403)
     check('invalid polls', [web.listen(e).receive()[0] for e in ('', 'a\1', 'a\2' * 6)], [400] * 3)
-    check('an unknown path is not a 404', web.call('GET', '/nacos/v2/cs/config')[0], 501)
+    check('an unknown path is not a 404', web.call('GET', '/nacos/v2/cs/history')[0], 501)
+    check('nor is a search', get('*yaml', search='blur')[0], 501)
     check('none of these changed anything', revision(), before)
+
+
+def test_updates():
+    def state():
+        return [(h['weight'], h['metadata']) for h in hosts('u')]
+
+    def update(**settings):
+        return web.call('PUT', 'ns/instance', serviceName='u', ip='127.0.0.1', port=1, **settings)
+
+    def reconnect():
+        clients.append(Grpc(SERVER))
+        clients[-1].call('Instance', **registration('u', 1, metadata={'version': '2'}))
+
+    clients = []
+    check('an unknown instance cannot be updated', update(weight=1)[0], 409)
+    reconnect()
+    update(enabled='false')
+    reconnect()
+    check('a drained instance stays drained when it registers again', state(), [])
+    update(enabled='true')
+    check('and returns with its metadata', state(), [(1, {'version': '2'})])
+    update(weight=0, metadata='a=1')
+    update(metadata='b=2')
+    want = [(0, {'version': '2', 'b': '2'})]
+    check("updates overlay the client's settings", state(), want)
+    reconnect()
+    check('also after a reconnect', state(), want)
+    revision()
+    check('the update has a TTL', os.getxattr(SERVICES / 'u/127.0.0.1:1@DEFAULT%update',
+                                              'gov.lifetime').startswith(b'ttl'))
+
+
+def test_shared_address():
+    def names():
+        return [h['metadata']['name'] for h in hosts('vip')]
+
+    clients = {name: Grpc(SERVER) for name in 'abc'}
+    for name, client in clients.items():
+        client.call('Instance', **registration('vip', 1, metadata={'name': name}))
+    clients['b'].call('Instance', **registration('vip', 1, 'deregisterInstance'))
+    clients['c'].socket.close()
+    check('N2: an instance returns when another client with its address stops',
+          eventually(lambda: names() == ['a']))
+    clients['a'].call('Instance', **registration('vip', 1, 'deregisterInstance'))
+    check('and ends with its last client', names(), [])
+
+
+def test_betas():
+    def seen_by(*addresses):
+        return [web.call('GET', 'cs/configs', {'X-Forwarded-For': a}, dataId='b')[1]
+                for a in addresses]
+
+    publish('b', 'old')
+    poll = Http(SERVER).listen(f'b\2{GROUP}\2{md5("old")}\1')
+    publish('b', 'new', additionMap={'betaIps': '127.0.0.1, 10.0.0.2'})
+    check('N1: a beta release notifies its clients', poll.receive(), (200, f'b%02{GROUP}%01'))
+    got = rpc.call('ConfigQuery', dataId='b')
+    check('only they get it', (got['content'], got['beta'], seen_by('10.0.0.2', '10.0.0.3')),
+          ('new', True, ['new', 'old']))
+    web.call('POST', 'cs/configs', {'betaIps': '10.0.0.3'}, dataId='b', content='newer')
+    check('the next one replaces it', seen_by('10.0.0.2', '10.0.0.3'), ['old', 'newer'])
+    web.call('DELETE', 'cs/configs', dataId='b', beta='true')
+    check('stopping it keeps the regular release', seen_by('10.0.0.3'), ['old'])
+
+
+def test_newer_apis():
+    def call(method, path, **parameters):
+        status, text = web.call(method, '/nacos/' + path, **parameters)
+        body = json.loads(text)
+        return body['data'] if (status, body['code']) == (200, 0) else (status, body['code'])
+
+    config = {'namespaceId': 'prod', 'dataId': 'n'}
+    one = {'namespaceId': 'prod', 'serviceName': 'n', 'ip': 'a', 'port': 1, 'metadata': LONG_LIFE}
+    check('version 2 publishes', call('POST', 'v2/cs/config', **config, group='G', content='x'))
+    check('all versions read that', (
+        get('n', tenant='prod', group='G')[1], call('GET', 'v2/cs/config', **config, group='G'),
+        call('GET', 'v3/client/cs/config', **config, groupName='G')['content']), ('x', 'x', 'x'))
+    check('a missing configuration', [call('GET', path, **config) for path in (
+        'v2/cs/config', 'v3/client/cs/config')], [(404, 20004), (200, 20004)])
+    check('version 3 registers and sends heartbeats', [
+        call('POST', 'v3/client/ns/instance', **one, heartBeat=beat)
+        for beat in ('true', 'false', 'true')], [(200, 21003), 'ok', 'ok'])
+    check('both list the instance', (
+        call('GET', 'v2/ns/instance/list', **one)['hosts'][0]['ip'],
+        call('GET', 'v3/client/ns/instance/list', **one)[0]['ip'],
+        call('GET', 'v3/client/ns/instance/list', **one, clusterName='other'),
+        call('GET', 'v2/ns/service/list', namespaceId='prod')),
+        ('a', 'a', [], {'count': 1, 'services': ['n']}))
+    namespaces = json.loads(web.call('GET', 'console/namespaces')[1])['data']
+    check('the namespaces', ([n['namespace'] for n in namespaces], namespaces[1]['configCount']),
+          (['', 'prod'], 1))
+    gov('account', 'add', 'early', '--uid=4002', stdin='early-password')
+    logins = [json.loads(web.call('POST', 'auth/login', username='early', password=password)[1])
+              for password in ('early-password', 'wrong')]
+    check('before nacos_auth is set, a token is either real or short-lived',
+          [(login['accessToken'][:4], login['tokenTtl'] > 60) for login in logins],
+          [('gov_', True), ('anon', False)])
 
 
 def test_logins():
@@ -275,6 +377,16 @@ def test_logins():
         client.call('ConfigPublish', dataId='typed', content='x', casMd5='guess'),
         client.call('SubscribeService', serviceName='h', subscribe=True),
         client.call('Instance', **registration('h', 9)))], [403] * 4)
+    contexts = [{'dataId': name, 'md5': 'old'} for name in ('typed', 'x' * 300, 'a.yml')]
+    changed = client.call('ConfigBatchListen', configListenContexts=contexts)['changedConfigs']
+    check('N1: a private or invalid entry does not fail a batch', [c['dataId'] for c in changed],
+          ['a.yml'])
+    check('only the Rust client gets a refused registration as an ErrorResponse', [
+        Grpc(SERVER, agent=agent).call('Instance', **registration('h', 9))['@']
+        for agent in ('grpc-java-netty/1.64.2', 'tonic/0.12')],
+        ['InstanceResponse', 'ErrorResponse'])
+    check('too many guesses get status 429', [web.call(
+        'POST', 'auth/login', username='app', password=f'guess-{n}')[0] for n in range(7)][-1], 429)
     gov('account', 'remove', 'app')
     check('N4: removing the account closes its connection', client.gets_closed())
 

@@ -60,7 +60,8 @@ def fields(data):
 class Grpc:
     """Responses and pushes are dictionaries, with their type under the key "@"."""
 
-    def __init__(self, server, token=''):
+    def __init__(self, server, token='', has_stream=True, agent='tonic/0.12'):
+        self.agent = agent
         host, port = server.rsplit(':', 1)
         self.socket = socket.create_connection((host, int(port) + 1000), TIMEOUT_S)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -69,14 +70,18 @@ class Grpc:
         self.input = collections.defaultdict(bytes)
         self.begun = set()  # streams that have their response headers
         self.headers = {'accessToken': token, 'Client-AppName': 'shop'}
-        self.id = self.call('ServerCheck', module='internal')['connectionId']
+        self.check = self.call('ServerCheck', module='internal')
+        if not has_stream:
+            return
+        self.id = self.check['connectionId']
         self.stream = self.open('/BiRequestStream/requestBiStream')
         self.write(self.stream, 'ConnectionSetup', b'{"labels":{"source":"sdk"},"tenant":null}')
 
     def open(self, path):
         stream = self.h2.get_next_available_stream_id()
         self.h2.send_headers(stream, [(':method', 'POST'), (':scheme', 'http'), (':path', path),
-                                      (':authority', 'test'), ('content-type', 'application/grpc')])
+                                      (':authority', 'test'), ('content-type', 'application/grpc'),
+                                      ('user-agent', self.agent)])
         return stream
 
     def pump(self):

@@ -12,6 +12,8 @@
 
 #include "base/container.h"
 #include "command/refusal.h"
+#include "gate/fetches.h"
+#include "gate/identity.h"
 
 enum { DECODED_VALUE_BYTES = 192 }; /* estimate, for the connection's memory budget */
 
@@ -89,6 +91,13 @@ report_failure(struct nacos_call *c)
 		report_refusal(c, refusal_of_errno(wait->err), wait->why);
 }
 
+static bool
+is_change_control(enum refusal refusal)
+{
+	return refusal == REFUSAL_frozen || refusal == REFUSAL_freeze_window ||
+	    refusal == REFUSAL_needs_approval;
+}
+
 static void
 on_run(struct gate_request *wait)
 {
@@ -97,10 +106,15 @@ on_run(struct gate_request *wait)
 	if (c->is_finished)
 		return;
 	buf_reuse(&c->nacos->items, 64 << 10);
+	/* Dubbo publishes its unchanged metadata at every start. */
+	if (wait->phase == GATE_DEALT && c->is_unchanged && is_change_control(wait->ask.refusal)) {
+		nacos_succeed(c, NULL);
+		return;
+	}
 	/* Clients register again in the background, where nobody sees a refusal. */
 	if (wait->phase == GATE_DEALT && wait->err != 0 && wait->ask.refusal != REFUSAL_NONE)
-		gate_limit(wait->gate, "a write from %s was refused: %s",
-		    c->http->conn->base.address, refusal_info(wait->ask.refusal)->code);
+		gate_log_refused_write(&c->http->conn->base, c->user, buf_slice(&c->first_change),
+		    slice_str(refusal_info(wait->ask.refusal)->code));
 	if (wait->err != 0 && !(c->accepts_stale && gate_is_readable(wait->gate)))
 		report_failure(c);
 	else if (wait->phase == GATE_DEALT)
@@ -109,10 +123,11 @@ on_run(struct gate_request *wait)
 		c->run(c);
 }
 
+/* Takes the user, who may be NULL. */
 static void
 admit_user(struct nacos_call *c, struct copy_user *user)
 {
-	c->user = copy_user_hold(user);
+	c->user = user;
 	if (c->session != NULL) {
 		copy_user_release(c->session->user);
 		c->session->user = copy_user_hold(user);
@@ -121,30 +136,53 @@ admit_user(struct nacos_call *c, struct copy_user *user)
 	gate_begin(&c->wait);
 }
 
+/* A gateway that needs no login still issues real tokens, which stay valid when it starts to. */
 static void
-on_authenticate(struct gate_request *wait)
+on_log_in(struct gate_request *wait)
 {
 	struct nacos_call *c = container_of(wait, struct nacos_call, wait);
-	struct copy *copy = wait->gate->copy;
-	struct slice ip = SLICE_EMPTY, port;
 
-	if (wait->err == -EACCES) {
-		report_refusal(c, c->username.len > 0 ? REFUSAL_login_failed :
-		    REFUSAL_unauthenticated, SLICE_EMPTY);
-	} else if (wait->err != 0) {
+	if (wait->err != 0 && !gate_has_users(wait->gate))
+		admit_user(c, NULL);
+	else if (wait->err == -EACCES && wait->ask.refusal != REFUSAL_too_many_logins)
+		report_refusal(c, REFUSAL_login_failed, SLICE_EMPTY);
+	else if (wait->err != 0)
 		report_failure(c);
-	} else if (wait->phase == GATE_DEALT) {
-		admit_user(c, wait->ask.user);
-	} else if (c->username.len > 0) {
-		(void)nacos_split_last(slice_str(c->http->conn->base.address), ':', &ip, &port);
-		copy_login(copy, gate_ask(wait), c->username, c->password, ip);
-	} else if (c->token.len == 0) {
+	else if (wait->phase == GATE_DEALT)
+		admit_user(c, copy_user_hold(wait->ask.user));
+	else
+		copy_login(wait->gate->copy, gate_ask(wait), c->username, c->password,
+		    gate_client_address(&c->http->conn->base, SLICE_EMPTY));
+}
+
+static void
+on_identify(struct gate_request *wait)
+{
+	struct nacos_call *c = container_of(wait, struct nacos_call, wait);
+	struct slice token = slice_eq(c->token, slice_str(NACOS_NO_TOKEN)) ? SLICE_EMPTY : c->token;
+	struct copy_user *user = NULL;
+
+	if (wait->phase == GATE_FAILED) {
+		report_failure(c);
+		return;
+	}
+	switch (gate_identify(wait, &c->http->conn->base, token, &user)) {
+	case GATE_IDENTIFIED:
+		admit_user(c, user);
+		break;
+	case GATE_IDENTIFYING:
+		break;
+	case GATE_NO_TOKEN:
 		report_refusal(c, REFUSAL_unauthenticated, slice_str("this gateway requires a "
 		    "login; set the client's username and password to those of a govfs account"));
-	} else if (copy_user_find(copy, c->token) != NULL) {
-		admit_user(c, copy_user_find(copy, c->token));
-	} else {
-		copy_identify(copy, gate_ask(wait), c->token);
+		break;
+	case GATE_BAD_TOKEN:
+		report_refusal(c, REFUSAL_unauthenticated, SLICE_EMPTY);
+		break;
+	case GATE_NO_ACCOUNT:
+		report_refusal(c, REFUSAL_unauthenticated,
+		    slice_str("no account has the common name of this certificate"));
+		break;
 	}
 }
 
@@ -153,7 +191,7 @@ nacos_take_turn(struct nacos_call *c)
 {
 	if (c->turn_prev == NULL)
 		DL_APPEND2(c->session->registrations, c, turn_prev, turn_next);
-	return c->session->registrations == c;
+	return c->session->registrations == c && !gate_is_waiting(&c->session->reclaim);
 }
 
 static void
@@ -179,6 +217,7 @@ on_ended(struct http_call *http)
 	gate_conn_charge(&http->conn->base, -c->charged_bytes);
 	DL_DELETE(c->nacos->calls, c);
 	copy_user_release(c->user);
+	buf_fini(&c->first_change);
 	json_decref(c->args);
 	json_decref(c->result);
 	free(c);
@@ -202,7 +241,7 @@ nacos_call_new(struct http_call *http)
 	c->nacos = http->arg;
 	c->http = http;
 	c->wait.gate = c->nacos->gate;
-	c->wait.run = c->wait.gate->auth == CONF_AUTH_PASSWORD ? on_authenticate : on_run;
+	buf_init(&c->first_change, LIMIT_PATH);
 	c->poll = (struct nacos_watcher){.nacos = c->nacos, .conn = &http->conn->base,
 	    .deliver = on_poll_woken};
 	buf_init(&c->list, LIMIT_NACOS_MESSAGE);
@@ -223,7 +262,12 @@ void
 nacos_call_start(struct nacos_call *c)
 {
 	const char *invalid = nacos_invalid_field(c->args);
+	const bool has_users = gate_has_users(c->nacos->gate);
 
+	if (c->username.len > 0 && (has_users || c->is_login))
+		c->wait.run = on_log_in;
+	else
+		c->wait.run = has_users && !c->is_public ? on_identify : on_run;
 	if (invalid != NULL)
 		nacos_fail(c, NACOS_INVALID, "%s must be a string of at most %d bytes, without NUL",
 		    invalid, LIMIT_NACOS_TEXT);
@@ -251,37 +295,51 @@ nacos_sync_if_possible(struct nacos_call *c)
 }
 
 bool
+nacos_may_read(struct nacos_call *c, const char *path)
+{
+	if (copy_may_read(c->nacos->gate->copy, c->user, slice_str(path), NULL))
+		return true;
+	gate_log_refused_read(&c->http->conn->base, c->user, slice_str(path));
+	return false;
+}
+
+bool
 nacos_check_readable(struct nacos_call *c, const char *path)
 {
-	return copy_may_read(c->nacos->gate->copy, c->user, slice_str(path), NULL) ||
+	return nacos_may_read(c, path) ||
 	    nacos_fail(c, NACOS_DENIED, "permission_denied: this account may not read the "
 	    "configuration or service; check the file modes, ACLs and the account's allowed paths");
 }
 
 void
-nacos_expect(struct nacos_call *c, const char *path)
+nacos_expect(struct nacos *n, const char *path)
 {
-	const struct copy_key *key = nacos_find_file(c->nacos, path);
+	const struct copy_key *key = nacos_find_file(n, path);
 
-	deal_add(&c->nacos->items, &(const struct deal_item){.what = DEAL_EXPECT,
+	deal_add(&n->items, &(const struct deal_item){.what = DEAL_EXPECT,
 	    .path = slice_str(path), .modified = key != NULL ? key->facts.modified : 0});
 }
 
 void
 nacos_submit(struct nacos_call *c)
 {
-	if (buf_error(&c->nacos->items) != 0)
+	struct slice items = buf_slice(&c->nacos->items), path;
+
+	if (buf_error(&c->nacos->items) != 0) {
 		report_refusal(c, REFUSAL_request_too_large, SLICE_EMPTY);
-	else
-		gate_submit(&c->wait, c->user, c->http->conn->base.subject,
-		    buf_slice(&c->nacos->items));
+		return;
+	}
+	path = gate_first_change(items);
+	buf_reset(&c->first_change);
+	buf_raw(&c->first_change, path.ptr, path.len);
+	gate_submit(&c->wait, c->user, c->http->conn->base.subject, items);
 }
 
 /* Long polls and heartbeats wait outside the gate, which would otherwise fail them. */
 void
 nacos_calls_second(struct nacos *n)
 {
-	if (!nacos_is_stranded(n))
+	if (!gate_is_stranded(n->gate))
 		return;
 	for (struct nacos_call *c = n->calls; c != NULL; c = c->next) {
 		if (!c->is_finished && !gate_is_waiting(&c->wait))

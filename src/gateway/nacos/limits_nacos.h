@@ -20,5 +20,7 @@
 #define LIMIT_NACOS_SILENCE_S 20
 /* Its instances outlive their gateway by this long.  The Rust client needs 10 s to move. */
 #define LIMIT_NACOS_SESSION_S 30
+/* An update outlives its instance by this long, as in Nacos. */
+#define LIMIT_NACOS_UPDATE_S 60
 
 #endif

@@ -1,4 +1,5 @@
 libgateway_a_SOURCES += src/gateway/nacos/limits_nacos.h \
+	src/gateway/nacos/beta.c \
 	src/gateway/nacos/call.c \
 	src/gateway/nacos/configs.c \
 	src/gateway/nacos/discovery.c \
@@ -9,11 +10,15 @@ libgateway_a_SOURCES += src/gateway/nacos/limits_nacos.h \
 	src/gateway/nacos/nacos.c \
 	src/gateway/nacos/nacos.h \
 	src/gateway/nacos/nacos_internal.h \
+	src/gateway/nacos/namespaces.c \
 	src/gateway/nacos/names.c \
 	src/gateway/nacos/names.h \
 	src/gateway/nacos/registration.c \
+	src/gateway/nacos/responses.c \
+	src/gateway/nacos/responses.h \
 	src/gateway/nacos/routes.c \
 	src/gateway/nacos/rpc.c \
 	src/gateway/nacos/session.c \
+	src/gateway/nacos/updates.c \
 	src/gateway/nacos/watch.c
 EXTRA_DIST += tests/nacos/client.js

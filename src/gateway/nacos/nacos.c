@@ -12,12 +12,6 @@
 
 enum { GRPC_PORT_OFFSET = 1000 }; /* clients compute the port themselves */
 
-bool
-nacos_is_stranded(const struct nacos *n)
-{
-	return n->gate->status->lost || n->gate->status->health == DOORWAY_READ_ONLY;
-}
-
 struct copy_key *
 nacos_find_file(const struct nacos *n, const char *path)
 {
@@ -44,6 +38,7 @@ on_updated(void *arg, const struct copy_update *u)
 		on_changed(n, key, KEY_MODIFIED);
 	nacos_watches_note(n, u->path);
 	nacos_sessions_note(n, u);
+	nacos_updates_note(n, u);
 }
 
 /* A push contains a service's whole list, so the changes of one tick share a push. */
@@ -58,6 +53,7 @@ on_tick(void *arg)
 		return;
 	nacos_calls_second(n);
 	nacos_sessions_second(n);
+	nacos_updates_second(n);
 	memory_give_back();
 }
 
@@ -65,6 +61,7 @@ static void
 on_flush(void *arg)
 {
 	nacos_watches_deliver(arg, NACOS_CONFIG);
+	nacos_sessions_reclaim(arg);
 }
 
 bool

@@ -29,6 +29,8 @@ enum nacos_status {
 /* The mark of an instance with HTTP heartbeats.  A gRPC instance has its session's ID as its mark,
  * and a persistent one has 0. */
 enum { NACOS_MARK_HEARTBEAT = 1 };
+enum { NACOS_BEAT_OK = 10200, NACOS_BEAT_UNKNOWN = 20404 };
+#define NACOS_NO_TOKEN "anonymous" /* what a login returns if there is no account */
 enum nacos_kind { NACOS_CONFIG, NACOS_SERVICE, NACOS_KINDS };
 
 struct nacos {
@@ -39,6 +41,8 @@ struct nacos {
 	struct nacos_topic *changed[NACOS_KINDS]; /* their watches are not yet due */
 	struct nacos_watcher *woken;		  /* they have due watches */
 	struct buf items;			  /* the deal that is being built */
+	struct nacos_update *updates;		  /* uthash, by the instance's path */
+	bool has_vacancy;			  /* a displaced instance may be able to return */
 	uint64_t list_time_ms;			  /* the latest lastRefTime */
 	unsigned n_ticks;
 };
@@ -60,6 +64,9 @@ struct nacos_session {
 	struct http_call *stream; /* for pushes; NULL until the client opens it */
 	struct copy_user *user;	  /* of its latest authenticated request */
 	json_t *instances;	  /* {service path: {instance path: true}}, as in the copy */
+	/* {service path: {instance path: settings}}: another client has registered that address. */
+	json_t *displaced;
+	struct gate_request reclaim;	  /* of those; it never overlaps a registration */
 	struct nacos_call *registrations; /* only the first one runs */
 	struct gate_renewal renewal;
 	struct gate_request removal; /* of its file, after the connection has closed */
@@ -77,7 +84,8 @@ struct nacos_call {
 	const void *route;	       /* the transport's table row */
 	json_t *args;
 	struct slice token, username, password;
-	struct slice app; /* the name that the client states */
+	struct slice app, client_ip; /* as the client states them; may be empty */
+	bool is_login, is_public;
 	/* The operation.  It is called again after each wait, until it finishes or submits. */
 	void (*run)(struct nacos_call *);
 	/* Sends the result, which has only "message" unless the status is NACOS_OK. */
@@ -94,14 +102,14 @@ struct nacos_call {
 	/* Set by call.c. */
 	struct gate_request wait;
 	struct copy_user *user; /* NULL if no login is required */
+	struct buf first_change; /* the path that its latest deal changes first, for the log */
 	bool accepts_stale, is_finished;
+	bool is_unchanged; /* its deal changes nothing, so a freeze need not fail the call */
 	ssize_t charged_bytes;
 	struct nacos_call *prev, *next;
 };
 
 /* nacos.c */
-/* This host has lost its quorum or govfsd, so clients should try another gateway. */
-bool nacos_is_stranded(const struct nacos *);
 struct copy_key *nacos_find_file(const struct nacos *, const char *path); /* NULL: none */
 
 /* call.c.  After a false result the operation returns: the call is finished or waiting. */
@@ -115,9 +123,10 @@ void nacos_fail_unavailable(struct nacos_call *);
 bool nacos_sync(struct nacos_call *);
 bool nacos_sync_if_possible(struct nacos_call *); /* without a leader, reads are local */
 bool nacos_take_turn(struct nacos_call *);	  /* among the session's registrations */
+bool nacos_may_read(struct nacos_call *, const char *path); /* only logs a refusal */
 bool nacos_check_readable(struct nacos_call *, const char *path);
 /* Adds a guard: the file is still as in the copy, or still missing. */
-void nacos_expect(struct nacos_call *, const char *path);
+void nacos_expect(struct nacos *, const char *path);
 void nacos_submit(struct nacos_call *); /* nacos->items */
 void nacos_calls_second(struct nacos *);
 
@@ -136,6 +145,24 @@ void nacos_publish_config(struct nacos_call *);
 void nacos_remove_config(struct nacos_call *);
 void nacos_listen_configs(struct nacos_call *);
 
+/* beta.c.  Each `config' is the path of the regular release. */
+struct copy_key *nacos_find_beta(const struct nacos_call *, const char *config); /* or NULL */
+/* Makes the addresses, which may be none, the only ones that get the item's content. */
+bool nacos_add_betas(struct nacos_call *, const char *config, struct slice addresses,
+    struct deal_item);
+/* If the path is a beta release's, finds that of the regular release. */
+bool nacos_regular_path(struct slice path, struct nacos_path *ret);
+
+/* namespaces.c */
+void nacos_list_namespaces(struct nacos_call *);
+
+/* updates.c */
+void nacos_update_instance(struct nacos_call *);
+/* Overlays the instance's update, if any, and adds a guard for that. */
+void nacos_apply_update(struct nacos *, const char *path, json_t *settings);
+void nacos_updates_note(struct nacos *, const struct copy_update *);
+void nacos_updates_second(struct nacos *);
+
 /* discovery.c */
 bool nacos_service_path(const json_t *args, struct nacos_path *ret);
 /* Appends the ServiceInfo for a valid subject.  HTTP clients expect the name GROUP@@SERVICE. */
@@ -148,7 +175,9 @@ void nacos_list_services(struct nacos_call *);
 /* registration.c */
 void nacos_register(struct nacos_call *);
 void nacos_deregister(struct nacos_call *);
-void nacos_update_instance(struct nacos_call *);
+bool nacos_find_instance(struct nacos_call *, const json_t *instance, struct nacos_path *ret);
+/* Adds the item, with the settings as its value.  False if they are too large. */
+bool nacos_add_settings(struct nacos *, struct deal_item, const json_t *settings);
 void nacos_heartbeat(struct nacos_call *);
 void nacos_change_instances(struct nacos_call *); /* gRPC */
 
@@ -158,6 +187,7 @@ void nacos_session_open_stream(struct http_call *);
 void nacos_session_closed(struct http_conn *, void *nacos);
 void nacos_sessions_note(struct nacos *, const struct copy_update *);
 void nacos_sessions_second(struct nacos *);
+void nacos_sessions_reclaim(struct nacos *);
 
 /* routes.c and rpc.c */
 void nacos_route_http(struct http_call *);

@@ -7,9 +7,7 @@
 
 #include "base/container.h"
 
-enum { BEAT_OK = 10200, BEAT_UNKNOWN_INSTANCE = 20404 };
-
-enum lifetime { LIFE_PERSISTENT, LIFE_HEARTBEAT, LIFE_SESSION, LIFE_UNCHANGED };
+enum lifetime { LIFE_PERSISTENT, LIFE_HEARTBEAT, LIFE_SESSION };
 
 /* HTTP clients send the instance's fields as parameters, except in a heartbeat. */
 static json_t *
@@ -20,8 +18,8 @@ given_instance(const struct nacos_call *c)
 	return instance != NULL ? instance : c->args;
 }
 
-static bool
-find_path(struct nacos_call *c, const json_t *instance, struct nacos_path *ret)
+bool
+nacos_find_instance(struct nacos_call *c, const json_t *instance, struct nacos_path *ret)
 {
 	const char *mistake = nacos_service_path(c->args, ret) ?
 	    nacos_instance_path(instance, ret) : NACOS_BAD_NAME;
@@ -37,34 +35,43 @@ note_beat_result(struct nacos_call *c, int code, const json_t *settings)
 	    (json_int_t)nacos_instance_beat_ms(settings), "lightBeatEnabled", false);
 }
 
+bool
+nacos_add_settings(struct nacos *n, struct deal_item item, const json_t *settings)
+{
+	struct buf content;
+	bool fits;
+
+	buf_init(&content, LIMIT_NACOS_INSTANCE);
+	nacos_dump(settings, &content);
+	buf_u8(&content, '\n');
+	fits = buf_error(&content) == 0;
+	item.value = buf_slice(&content);
+	if (fits)
+		deal_add(&n->items, &item);
+	buf_fini(&content);
+	return fits;
+}
+
 static bool
 add_instance(struct nacos_call *c, const char *path, const json_t *instance, enum lifetime life)
 {
 	struct deal_item item = {.what = DEAL_SET, .path = slice_str(path)};
 	json_t *settings = NULL;
 	const char *mistake = nacos_instance_settings(instance, &settings);
-	struct buf content;
 	bool fits;
 
 	if (mistake != NULL)
 		return nacos_fail(c, NACOS_INVALID, "%s", mistake);
+	nacos_apply_update(c->nacos, path, settings);
 	if (life == LIFE_HEARTBEAT) {
 		item.ttl_ms = nacos_instance_ttl_ms(settings);
 		item.mark = NACOS_MARK_HEARTBEAT;
-		note_beat_result(c, BEAT_OK, settings);
+		note_beat_result(c, NACOS_BEAT_OK, settings);
 	} else if (life == LIFE_SESSION) {
 		item.lease = slice_str(c->session->path);
 		item.mark = c->session->id;
-	} else if (life == LIFE_UNCHANGED) {
-		item.flags = DEAL_KEEP_LEASE;
 	}
-	buf_init(&content, LIMIT_NACOS_INSTANCE);
-	nacos_dump(settings, &content);
-	buf_u8(&content, '\n');
-	fits = buf_error(&content) == 0;
-	item.value = buf_slice(&content);
-	deal_add(&c->nacos->items, &item);
-	buf_fini(&content);
+	fits = nacos_add_settings(c->nacos, item, settings);
 	json_decref(settings);
 	return fits || nacos_fail(c, NACOS_TOO_LARGE, "the instance's metadata exceeds 32 KiB");
 }
@@ -82,7 +89,7 @@ write_instance(struct nacos_call *c, enum lifetime life)
 	const json_t *instance = given_instance(c);
 	struct nacos_path path;
 
-	if (find_path(c, instance, &path) && add_instance(c, path.text, instance, life))
+	if (nacos_find_instance(c, instance, &path) && add_instance(c, path.text, instance, life))
 		nacos_submit(c);
 }
 
@@ -94,17 +101,11 @@ nacos_register(struct nacos_call *c)
 }
 
 void
-nacos_update_instance(struct nacos_call *c)
-{
-	write_instance(c, LIFE_UNCHANGED);
-}
-
-void
 nacos_deregister(struct nacos_call *c)
 {
 	struct nacos_path path;
 
-	if (!find_path(c, given_instance(c), &path))
+	if (!nacos_find_instance(c, given_instance(c), &path))
 		return;
 	add_removal(c, path.text);
 	nacos_submit(c);
@@ -125,7 +126,7 @@ renew_instance(struct nacos_call *c, const struct copy_key *key)
 	json_t *settings;
 
 	(void)nacos_instance_read(key->value, &settings);
-	note_beat_result(c, BEAT_OK, settings);
+	note_beat_result(c, NACOS_BEAT_OK, settings);
 	json_decref(settings);
 	c->renewal.file = key->facts.value;
 	c->renewal.confirmed = on_renewed;
@@ -138,16 +139,17 @@ nacos_heartbeat(struct nacos_call *c)
 	const struct copy_key *key;
 	struct nacos_path path;
 
-	if (!find_path(c, given_instance(c), &path) || !nacos_check_readable(c, path.text))
+	if (!nacos_find_instance(c, given_instance(c), &path) ||
+	    !nacos_check_readable(c, path.text))
 		return;
 	key = nacos_find_file(c->nacos, path.text);
 	if (key != NULL) {
 		renew_instance(c, key);
 	} else if (given_instance(c) != c->args) {
-		nacos_expect(c, path.text);
+		nacos_expect(c->nacos, path.text);
 		write_instance(c, LIFE_HEARTBEAT);
 	} else if (nacos_sync(c)) {
-		note_beat_result(c, BEAT_UNKNOWN_INSTANCE, NULL);
+		note_beat_result(c, NACOS_BEAT_UNKNOWN, NULL);
 		nacos_succeed(c, json_incref(c->result));
 	}
 }
@@ -168,7 +170,7 @@ add_session_instances(struct nacos_call *c, const json_t *instances, json_t *obs
 		s->may_have_file = true;
 	}
 	json_array_foreach(instances, i, instance) {
-		if (!find_path(c, instance, &path) ||
+		if (!nacos_find_instance(c, instance, &path) ||
 		    !add_instance(c, path.text, instance, LIFE_SESSION))
 			return false;
 		(void)json_object_del(obsolete, path.text);
@@ -183,9 +185,10 @@ replace_instances(struct nacos_call *c, const char *service, json_t *instances)
 	json_t *obsolete = json_copy(json_object_get(c->session->instances, service)), *unused;
 	const char *path;
 
+	(void)json_object_del(c->session->displaced, service);
 	/* Another connection may be taking these instances over. */
 	json_object_foreach(obsolete, path, unused)
-		nacos_expect(c, path);
+		nacos_expect(c->nacos, path);
 	if (add_session_instances(c, instances, obsolete)) {
 		json_object_foreach(obsolete, path, unused)
 			add_removal(c, path);

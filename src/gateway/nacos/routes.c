@@ -1,28 +1,27 @@
 /*
- * routes.c: the HTTP protocol of Nacos 1, and the login of all versions.
+ * routes.c: the HTTP requests of Nacos 1, 2 and 3.
  */
 #include "config.h"
 
-#include "nacos/nacos_internal.h"
+#include "nacos/responses.h"
 
 #include <sys/param.h>
 
 #include <stdlib.h>
 
 #include "base/clock.h"
-#include "base/limits_accounts.h"
-
-#define TEXT_TYPE "text/plain;charset=UTF-8"
-#define JSON_TYPE "application/json;charset=UTF-8"
+#include "base/split.h"
 
 /* A long poll ends this much before the client gives up. */
 enum { POLL_MARGIN_MS = 500 };
 enum { VALUES_PER_CONTEXT = 5 };
+/* Java clients before 2.5 keep a token for its whole lifetime, even if it is refused. */
+enum { PROVISIONAL_TOKEN_S = 10 };
 
 struct route {
 	const char *method, *path;
 	void (*run)(struct nacos_call *);
-	void (*send)(struct nacos_call *, json_t *result);
+	nacos_send_fn *send;
 };
 
 /* ---- operations that only HTTP has ---- */
@@ -30,13 +29,24 @@ struct route {
 static void
 report_login(struct nacos_call *c)
 {
-	struct slice token = c->user != NULL ? copy_user_token(c->user) : slice_str("anonymous");
+	struct slice token = c->user != NULL ? copy_user_token(c->user) : SLICE_EMPTY;
 	uint64_t expires_ns = c->user != NULL ? copy_user_expires_ns(c->user) : 0;
 	uint64_t now_ns = copy_time_ns(c->nacos->gate->copy);
-	uint64_t ttl_s = expires_ns > now_ns ? (expires_ns - now_ns) / NS_PER_S : LIMIT_LOGIN_S;
+	uint64_t ttl_s = expires_ns > now_ns ? (expires_ns - now_ns) / NS_PER_S : 0;
 
+	if (token.len == 0 || doorway_is_assertion(token))
+		token = slice_str(NACOS_NO_TOKEN);
 	nacos_succeed(c, json_pack("{so sI sb}", "accessToken", json_of_text(token),
-	    "tokenTtl", (json_int_t)ttl_s, "globalAdmin", false));
+	    "tokenTtl", (json_int_t)MAX(ttl_s, PROVISIONAL_TOKEN_S), "globalAdmin", false));
+}
+
+static void
+register_or_beat(struct nacos_call *c)
+{
+	if (nacos_flag(c->args, "heartBeat", false))
+		nacos_heartbeat(c);
+	else
+		nacos_register(c);
 }
 
 /* Needs no login, so that a load balancer can ask. */
@@ -49,71 +59,11 @@ report_health(struct nacos_call *c)
 		nacos_fail_unavailable(c);
 }
 
-/* ---- responses ---- */
-
+/* A failed liveness probe restarts the gateway, which would not bring a quorum back. */
 static void
-send_true(struct nacos_call *c, json_t *result)
+report_liveness(struct nacos_call *c)
 {
-	http_respond(c->http, NACOS_OK, JSON_TYPE, slice_str("true"));
-}
-
-static void
-send_ok(struct nacos_call *c, json_t *result)
-{
-	http_respond(c->http, NACOS_OK, TEXT_TYPE, slice_str("ok"));
-}
-
-static void
-send_json(struct nacos_call *c, json_t *result)
-{
-	char *text = json_dumps(result, JSON_COMPACT);
-
-	http_respond(c->http, NACOS_OK, JSON_TYPE, slice_str(text));
-	free(text);
-}
-
-static void
-send_list(struct nacos_call *c, json_t *result)
-{
-	http_respond(c->http, NACOS_OK, JSON_TYPE, buf_slice(&c->list));
-}
-
-static void
-send_services(struct nacos_call *c, json_t *result)
-{
-	(void)json_object_set(result, "doms", json_object_get(result, "serviceNames"));
-	(void)json_object_del(result, "serviceNames");
-	send_json(c, result);
-}
-
-static void
-send_content(struct nacos_call *c, json_t *result)
-{
-	http_add_header(c->http, "config-type", nacos_text(result, "contentType").ptr);
-	http_add_header(c->http, "content-md5", nacos_text(result, "md5").ptr);
-	http_add_header(c->http, "cache-control", "no-store");
-	http_respond(c->http, NACOS_OK, TEXT_TYPE, nacos_text(result, "content"));
-}
-
-static void
-send_changes(struct nacos_call *c, json_t *result)
-{
-	struct buf text;
-	json_t *config;
-	size_t i;
-
-	buf_init(&text, 3 * (size_t)LIMIT_NACOS_MESSAGE);
-	json_array_foreach(json_object_get(result, "changedConfigs"), i, config) {
-		http_encode(nacos_text(config, "dataId"), &text);
-		buf_printf(&text, "%%02");
-		http_encode(nacos_text(config, "group"), &text);
-		if (nacos_text(config, "tenant").len > 0)
-			buf_printf(&text, "%%02");
-		http_encode(nacos_text(config, "tenant"), &text);
-		buf_printf(&text, "%%01");
-	}
-	http_respond(c->http, NACOS_OK, TEXT_TYPE, buf_slice(&text));
-	buf_fini(&text);
+	nacos_succeed(c, NULL);
 }
 
 static void
@@ -124,27 +74,51 @@ respond_http(struct nacos_call *c, unsigned status, json_t *result)
 	if (status == NACOS_OK)
 		route->send(c, result);
 	else
-		http_respond(c->http, status, TEXT_TYPE, nacos_text(result, "message"));
+		nacos_send_failure(c, status, result);
 }
 
 /* ---- requests ---- */
 
 static const struct route routes[] = {
-    {"GET", "/nacos/v1/cs/configs", nacos_query_config, send_content},
-    {"POST", "/nacos/v1/cs/configs", nacos_publish_config, send_true},
-    {"DELETE", "/nacos/v1/cs/configs", nacos_remove_config, send_true},
-    {"POST", "/nacos/v1/cs/configs/listener", nacos_listen_configs, send_changes},
-    {"POST", "/nacos/v1/ns/instance", nacos_register, send_ok},
-    {"PUT", "/nacos/v1/ns/instance", nacos_update_instance, send_ok},
-    {"DELETE", "/nacos/v1/ns/instance", nacos_deregister, send_ok},
-    {"PUT", "/nacos/v1/ns/instance/beat", nacos_heartbeat, send_json},
-    {"GET", "/nacos/v1/ns/instance/list", nacos_query_service, send_list},
-    {"GET", "/nacos/v1/ns/service/list", nacos_list_services, send_services},
-    {"GET", "/nacos/v1/ns/operator/metrics", report_health, send_json},
-    {"GET", "/nacos/v3/admin/core/state/liveness", report_health, send_json},
-    {"POST", "/nacos/v1/auth/login", report_login, send_json},
-    {"POST", "/nacos/v1/auth/users/login", report_login, send_json},
-    {"POST", "/nacos/v3/auth/user/login", report_login, send_json},
+    {"GET", "/nacos/v1/cs/configs", nacos_query_config, nacos_send_content},
+    {"POST", "/nacos/v1/cs/configs", nacos_publish_config, nacos_send_true},
+    {"DELETE", "/nacos/v1/cs/configs", nacos_remove_config, nacos_send_true},
+    {"POST", "/nacos/v1/cs/configs/listener", nacos_listen_configs, nacos_send_changes},
+    {"POST", "/nacos/v1/ns/instance", nacos_register, nacos_send_ok},
+    {"PUT", "/nacos/v1/ns/instance", nacos_update_instance, nacos_send_ok},
+    {"DELETE", "/nacos/v1/ns/instance", nacos_deregister, nacos_send_ok},
+    {"PUT", "/nacos/v1/ns/instance/beat", nacos_heartbeat, nacos_send_json},
+    {"GET", "/nacos/v1/ns/instance/list", nacos_query_service, nacos_send_list},
+    {"GET", "/nacos/v1/ns/service/list", nacos_list_services, nacos_send_services},
+    {"GET", "/nacos/v1/ns/operator/metrics", report_health, nacos_send_json},
+    {"GET", "/nacos/v3/admin/core/state/liveness", report_health, nacos_send_json},
+    {"GET", "/nacos/v1/console/namespaces", nacos_list_namespaces, nacos_send_namespaces},
+    {"GET", "/nacos/v1/console/health/readiness", report_health, nacos_send_healthy},
+    {"GET", "/nacos/v1/console/health/liveness", report_liveness, nacos_send_healthy},
+    {"GET", "/nacos/actuator/health", report_health, nacos_send_json},
+
+    {"GET", "/nacos/v2/cs/config", nacos_query_config, nacos_wrap_content},
+    {"POST", "/nacos/v2/cs/config", nacos_publish_config, nacos_wrap_true},
+    {"DELETE", "/nacos/v2/cs/config", nacos_remove_config, nacos_wrap_true},
+    {"POST", "/nacos/v2/ns/instance", nacos_register, nacos_wrap_ok},
+    {"PUT", "/nacos/v2/ns/instance", nacos_update_instance, nacos_wrap_ok},
+    {"DELETE", "/nacos/v2/ns/instance", nacos_deregister, nacos_wrap_ok},
+    {"PUT", "/nacos/v2/ns/instance/beat", nacos_heartbeat, nacos_send_json},
+    {"GET", "/nacos/v2/ns/instance/list", nacos_query_service, nacos_wrap_list},
+    {"GET", "/nacos/v2/ns/service/list", nacos_list_services, nacos_wrap_services},
+    {"GET", "/nacos/v2/console/namespace/list", nacos_list_namespaces, nacos_wrap_namespaces},
+    {"GET", "/nacos/v2/console/health/readiness", report_health, nacos_wrap_ok},
+    {"GET", "/nacos/v2/console/health/liveness", report_liveness, nacos_wrap_ok},
+
+    {"GET", "/nacos/v3/client/cs/config", nacos_query_config, nacos_wrap_config},
+    {"POST", "/nacos/v3/client/ns/instance", register_or_beat, nacos_wrap_ok},
+    {"DELETE", "/nacos/v3/client/ns/instance", nacos_deregister, nacos_wrap_ok},
+    {"GET", "/nacos/v3/client/ns/instance/list", nacos_query_service, nacos_wrap_hosts},
+    {"GET", "/nacos/v3/admin/core/state/readiness", report_health, nacos_wrap_ok},
+
+    {"POST", "/nacos/v1/auth/login", report_login, nacos_send_json},
+    {"POST", "/nacos/v1/auth/users/login", report_login, nacos_send_json},
+    {"POST", "/nacos/v3/auth/user/login", report_login, nacos_send_json},
     {NULL, NULL, NULL, NULL},
 };
 
@@ -157,20 +131,41 @@ take_argument(struct nacos_call *c, const char *name, struct slice value)
 }
 
 static bool
+take_newer_names(struct nacos_call *c, bool is_config)
+{
+	if (!is_config)
+		return take_argument(c, "clusters", http_param(c->http, "clusterName"));
+	return take_argument(c, "tenant", http_param(c->http, "namespaceId")) &&
+	    take_argument(c, "group", http_param(c->http, "groupName"));
+}
+
+/* These share a path with the query, whose 404 or content would be a wrong answer to them. */
+static bool
+is_admin_query(struct nacos_call *c)
+{
+	return c->run == nacos_query_config && (http_param(c->http, "search").len > 0 ||
+	    http_param(c->http, "show").len > 0 || http_param(c->http, "export").len > 0 ||
+	    slice_eq(http_param(c->http, "beta"), slice_str("true")));
+}
+
+static bool
 take_arguments(struct nacos_call *c)
 {
 	static const char *const config_names[] = {"dataId", "group", "tenant", "content", "type",
 	    "casMd5", "beta", "betaIps", "tag", "grayName", "encryptedDataKey", NULL};
 	static const char *const naming_names[] = {"serviceName", "groupName", "clusterName",
 	    "cluster", "clusters", "ip", "port", "weight", "enable", "enabled", "healthy",
-	    "ephemeral", "metadata", "healthyOnly", "pageNo", "pageSize", NULL};
-	bool is_config = slice_begins(c->http->path, "/nacos/v1/cs/");
+	    "ephemeral", "metadata", "healthyOnly", "pageNo", "pageSize", "heartBeat", NULL};
+	const struct route *route = c->route;
+	bool is_config = strstr(route->path, "/cs/") != NULL;
 
 	c->args = json_object();
 	for (const char *const *name = is_config ? config_names : naming_names; *name; name++) {
 		if (!take_argument(c, *name, http_param(c->http, *name)))
 			return false;
 	}
+	if (!slice_begins(c->http->path, "/nacos/v1/") && !take_newer_names(c, is_config))
+		return false;
 	return take_argument(c, "namespace", http_param(c->http, "namespaceId")) &&
 	    take_argument(c, "casMd5", http_header(c->http, "casmd5")) &&
 	    take_argument(c, "betaIps", http_header(c->http, "betaips"));
@@ -186,7 +181,7 @@ take_credentials(struct nacos_call *c)
 		c->token = http_header(c->http, "accesstoken");
 	if (c->token.len == 0 && slice_begins(authorization, "Bearer "))
 		c->token = slice_str((const char *)authorization.ptr + strlen("Bearer "));
-	if (c->token.len == 0 || c->run == report_login) {
+	if (c->token.len == 0 || c->is_login) {
 		c->username = http_param(c->http, "username");
 		c->password = http_param(c->http, "password");
 	}
@@ -237,8 +232,11 @@ take_beat(struct nacos_call *c)
 static void
 start_call(struct nacos_call *c)
 {
+	struct slice proxies = http_header(c->http, "x-forwarded-for");
 	size_t n_values = json_object_size(c->args);
 
+	c->is_login = c->run == report_login;
+	c->client_ip = proxies.len > 0 ? slice_split(&proxies, ',') : SLICE_EMPTY;
 	take_credentials(c);
 	c->app = http_header(c->http, "client-appname");
 	if (c->run == nacos_listen_configs)
@@ -265,11 +263,11 @@ nacos_route_http(struct http_call *http)
 	/* Any web page can make a browser post a form to a port on loopback. */
 	if (http_header(http, "origin").ptr != NULL)
 		nacos_fail(c, NACOS_DENIED, "requests from web pages are refused");
-	else if (route->run == NULL) /* clients would take a 404 for a missing configuration */
-		nacos_fail(c, NACOS_UNSUPPORTED, "this gateway supports only the client API below "
-		    "/nacos/v1; see govfs-nacos(7)");
-	else if (route->run == report_health)
-		report_health(c);
+	else if (route->run == NULL || is_admin_query(c)) /* a 404 means a missing configuration */
+		nacos_fail(c, NACOS_UNSUPPORTED, "this gateway supports only the client API; see "
+		    "govfs-nacos(7)");
+	else if (route->run == report_health || route->run == report_liveness)
+		route->run(c);
 	else if (take_arguments(c))
 		start_call(c);
 }

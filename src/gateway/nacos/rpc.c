@@ -5,7 +5,8 @@
 
 #include "nacos/nacos_internal.h"
 
-enum { RESULT_OK = 200, RESULT_FAILED = 500, ERROR_NO_CONFIG = 300, ERROR_NO_HANDLER = 302 };
+enum { RESULT_OK = 200, RESULT_FAILED = 500 };
+enum { ERROR_NO_CONFIG = 300, ERROR_NO_STREAM = 301, ERROR_NO_HANDLER = 302 };
 
 struct rpc_type {
 	const char *request, *response;
@@ -13,16 +14,28 @@ struct rpc_type {
 	const char *required; /* fields without which the Rust client cannot decode a failure */
 };
 
-/* Needs neither a login nor the cluster. */
+/* Needs no login.  A client stays with the gateway that passes, so that must be able to read. */
 static void
 check_connection(struct nacos_call *c)
 {
 	nacos_succeed(c, json_pack("{ss}", "connectionId", strchr(c->session->path, '/') + 1));
 }
 
+/* A restart of govfsd passes.  The Python client takes the codes 300 to 399 for healthy. */
+static void
+check_health(struct nacos_call *c)
+{
+	if (c->nacos->gate->status->lost)
+		nacos_fail_unavailable(c);
+	else if (c->session->stream == NULL)
+		nacos_fail(c, NACOS_UNAVAILABLE, "this connection has no stream; connect again");
+	else
+		check_connection(c);
+}
+
 static const struct rpc_type rpc_types[] = {
     {"ServerCheckRequest", "ServerCheckResponse", check_connection, NULL},
-    {"HealthCheckRequest", "HealthCheckResponse", check_connection, NULL},
+    {"HealthCheckRequest", "HealthCheckResponse", check_health, NULL},
     {"ConfigQueryRequest", "ConfigQueryResponse", nacos_query_config,
 	"{\"lastModified\":0,\"beta\":false}"},
     {"ConfigPublishRequest", "ConfigPublishResponse", nacos_publish_config, NULL},
@@ -63,6 +76,24 @@ nacos_send(struct http_call *http, const char *type, const json_t *body, struct 
 	return fits;
 }
 
+/*
+ * The Java client tries another server only after an ErrorResponse, but logs in again only after
+ * the usual response.  The Rust client takes any InstanceResponse for a success.
+ */
+static bool
+needs_error_response(const struct nacos_call *c, unsigned status)
+{
+	const struct slice agent = http_header(c->http, "user-agent");
+	const struct rpc_type *type = c->route;
+
+	if (status == NACOS_UNAVAILABLE || status == ERROR_NO_STREAM)
+		return true;
+	if (type->run != nacos_change_instances)
+		return false;
+	return status != NACOS_DENIED || !slice_begins(agent, "grpc-") ||
+	    slice_begins(agent, "grpc-rust");
+}
+
 static void
 respond_rpc(struct nacos_call *c, unsigned status, json_t *result)
 {
@@ -71,8 +102,7 @@ respond_rpc(struct nacos_call *c, unsigned status, json_t *result)
 	const char *response = type->response;
 	bool ok = status == NACOS_OK;
 
-	/* When the Rust client registers again, it takes any InstanceResponse for a success. */
-	if (!ok && type->run == nacos_change_instances)
+	if (!ok && needs_error_response(c, status))
 		response = "ErrorResponse";
 	(void)json_object_update_new(result, json_pack("{si si sb ss}",
 	    "resultCode", ok ? RESULT_OK : RESULT_FAILED, "errorCode", ok ? 0 : (int)error,
@@ -105,6 +135,8 @@ on_request(struct http_call *http, struct slice bytes)
 	c->respond = respond_rpc;
 	c->token = payload.token;
 	c->app = payload.app;
+	c->client_ip = payload.client_ip;
+	c->is_public = type->run == check_connection;
 	c->args = nacos_parse_object(payload.json);
 	nacos_call_charge(c, bytes.len, c->args != NULL ? nacos_count_values(payload.json) : 0);
 	if (type->run == NULL)
@@ -113,8 +145,10 @@ on_request(struct http_call *http, struct slice bytes)
 	else if (c->args == NULL)
 		nacos_fail(c, NACOS_INVALID, "the body must be a JSON object of at most %d values",
 		    LIMIT_NACOS_VALUES);
-	else if (type->run == check_connection)
-		check_connection(c);
+	else if (type->run == check_health)
+		check_health(c);
+	else if (c->session->stream == NULL && !c->is_public)
+		nacos_fail(c, ERROR_NO_STREAM, "Connection is unregistered.");
 	else
 		nacos_call_start(c);
 }

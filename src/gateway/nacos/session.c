@@ -13,6 +13,8 @@
 #include <stdlib.h>
 
 #include "base/container.h"
+#include "command/refusal.h"
+#include "gate/identity.h"
 
 enum { RENEW_S = 3, PROBE_S = LIMIT_NACOS_SILENCE_S / 2 };
 
@@ -76,6 +78,62 @@ on_woken(struct nacos_watcher *watcher)
 	}
 }
 
+static void
+add_vacant(struct nacos_session *s, json_t *paths)
+{
+	struct nacos *n = s->watcher.nacos;
+	json_t *settings;
+	const char *path;
+
+	json_object_foreach(paths, path, settings) {
+		if (nacos_find_file(n, path) != NULL)
+			continue;
+		nacos_expect(n, path);
+		nacos_apply_update(n, path, settings);
+		(void)nacos_add_settings(n, (struct deal_item){.what = DEAL_SET,
+		    .path = slice_str(path), .lease = slice_str(s->path), .mark = s->id}, settings);
+	}
+}
+
+/* Registers the displaced instances whose files are gone.  keep_alive() retries a failure. */
+static void
+reclaim_instances(struct gate_request *reclaim)
+{
+	struct nacos_session *s = container_of(reclaim, struct nacos_session, reclaim);
+	struct buf *items = &s->watcher.nacos->items;
+	const char *service;
+	json_t *paths;
+
+	buf_reset(items);
+	if (reclaim->phase == GATE_DEALT && reclaim->err != 0) {
+		gate_log_refused_write(s->watcher.conn, s->user, slice_str(NACOS_SERVICES),
+		    slice_str(refusal_info(reclaim->ask.refusal)->code));
+	} else if (reclaim->phase == GATE_FRESH || reclaim->phase == GATE_SYNCED) {
+		json_object_foreach(s->displaced, service, paths)
+			add_vacant(s, paths);
+	}
+	if (items->len > 0 && buf_error(items) == 0)
+		gate_submit(reclaim, s->user, s->watcher.conn->subject, buf_slice(items));
+	else if (s->registrations != NULL)
+		gate_begin(&s->registrations->wait);
+}
+
+static void
+begin_reclaim(struct nacos_session *s)
+{
+	if (json_object_size(s->displaced) > 0 && s->registrations == NULL &&
+	    !gate_is_waiting(&s->reclaim) && !s->watcher.conn->stream.closing)
+		gate_begin(&s->reclaim);
+}
+
+void
+nacos_sessions_reclaim(struct nacos *n)
+{
+	for (struct nacos_session *s = n->sessions; n->has_vacancy && s != NULL; s = s->hh.next)
+		begin_reclaim(s);
+	n->has_vacancy = false;
+}
+
 struct nacos_session *
 nacos_session_heard(struct http_call *http)
 {
@@ -90,6 +148,8 @@ nacos_session_heard(struct http_call *http)
 			randombytes_buf(&s->id, sizeof(s->id));
 		(void)snprintf(s->path, sizeof(s->path), "%s/%016" PRIx64, KEY_SESSIONS, s->id);
 		s->instances = json_object();
+		s->displaced = json_object();
+		s->reclaim = (struct gate_request){.gate = n->gate, .run = reclaim_instances};
 		HASH_ADD(hh, n->sessions, id, sizeof(s->id), s);
 	}
 	s->silent_s = 0;
@@ -160,6 +220,8 @@ nacos_session_closed(struct http_conn *conn, void *nacos)
 	gate_renewal_cancel(&s->renewal);
 	copy_user_release(s->user);
 	json_decref(s->instances);
+	json_decref(s->displaced);
+	gate_cancel(&s->reclaim);
 	/* Without a leader, the client has probably left for another gateway. */
 	if (!s->may_have_file || s->is_evicted || n->gate->status->health != DOORWAY_OK) {
 		free(s);
@@ -179,25 +241,45 @@ find_owner(const struct nacos *n, const struct copy_version *version)
 	return s;
 }
 
+/* Sets or, without a value, deletes an entry of {service path: {instance path: value}}. */
 static void
-note_instance(struct nacos_session *s, struct slice path, bool is_owned)
+set_entry(json_t *services, struct slice path, json_t *value /* takes */)
 {
-	struct slice service, name;
+	struct slice service = SLICE_EMPTY, name;
 	json_t *paths;
 
-	if (s == NULL || !nacos_split_last(path, '/', &service, &name))
-		return;
-	paths = json_object_getn(s->instances, service.ptr, service.len);
+	(void)nacos_split_last(path, '/', &service, &name);
+	paths = json_object_getn(services, service.ptr, service.len);
 	if (paths == NULL) {
 		paths = json_object();
-		(void)json_object_setn_new_nocheck(s->instances, service.ptr, service.len, paths);
+		(void)json_object_setn_new_nocheck(services, service.ptr, service.len, paths);
 	}
-	if (is_owned)
-		(void)json_object_setn_new_nocheck(paths, path.ptr, path.len, json_true());
+	if (value != NULL)
+		(void)json_object_setn_new_nocheck(paths, path.ptr, path.len, value);
 	else
 		(void)json_object_deln(paths, path.ptr, path.len);
 	if (json_object_size(paths) == 0)
-		(void)json_object_deln(s->instances, service.ptr, service.len);
+		(void)json_object_deln(services, service.ptr, service.len);
+}
+
+/* Replicas behind one virtual address share a file.  The one that loses it takes it back later. */
+static void
+note_instance(struct nacos *n, const struct copy_update *u)
+{
+	struct nacos_session *old_owner = find_owner(n, u->old), *owner = find_owner(n, u->now);
+	json_t *settings;
+
+	if (old_owner != NULL)
+		set_entry(old_owner->instances, u->path, NULL);
+	if (old_owner != NULL && u->now != NULL && owner != old_owner) {
+		(void)nacos_instance_read(u->old->value, &settings);
+		set_entry(old_owner->displaced, u->path, settings);
+	}
+	if (owner != NULL) {
+		set_entry(owner->instances, u->path, json_true());
+		set_entry(owner->displaced, u->path, NULL);
+	}
+	n->has_vacancy |= u->now == NULL;
 }
 
 void
@@ -205,12 +287,10 @@ nacos_sessions_note(struct nacos *n, const struct copy_update *u)
 {
 	struct nacos_session *old_owner = find_owner(n, u->old);
 
-	if (!key_is_lease(u->path)) {
-		note_instance(old_owner, u->path, false);
-		note_instance(find_owner(n, u->now), u->path, true);
-	} else if (old_owner != NULL && u->now == NULL) {
+	if (slice_begins(u->path, NACOS_SERVICES "/"))
+		note_instance(n, u);
+	else if (key_is_lease(u->path) && old_owner != NULL && u->now == NULL)
 		evict_session(old_owner, "its session file is gone");
-	}
 }
 
 static void
@@ -218,11 +298,12 @@ keep_alive(struct nacos *n, struct nacos_session *s)
 {
 	const struct copy_key *file = nacos_find_file(n, s->path);
 
-	if (nacos_is_stranded(n)) {
+	if (gate_is_stranded(n->gate)) {
 		evict_session(s, "this host has no quorum");
 	} else if (file != NULL) {
 		s->renewal.file = file->facts.value;
 		gate_renew(n->gate, &s->renewal, false);
+		begin_reclaim(s);
 	}
 }
 

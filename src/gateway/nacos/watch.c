@@ -154,10 +154,13 @@ void
 nacos_watches_note(struct nacos *n, struct slice path)
 {
 	struct nacos_topic *topic;
+	struct nacos_path regular;
 	struct slice instance;
 
 	if (kind_of(path) == NACOS_SERVICE)
 		(void)nacos_split_last(path, '/', &path, &instance);
+	else if (nacos_regular_path(path, &regular))
+		path = slice_str(regular.text);
 	HASH_FIND(hh, n->topics, path.ptr, (unsigned)path.len, topic);
 	if (topic != NULL && topic->prev == NULL)
 		DL_APPEND(n->changed[topic->kind], topic);

@@ -1,0 +1,220 @@
+/*
+ * responses.c: see responses.h.
+ */
+#include "config.h"
+
+#include "nacos/responses.h"
+
+#include <stdlib.h>
+
+#define TEXT_TYPE "text/plain;charset=UTF-8"
+#define JSON_TYPE "application/json;charset=UTF-8"
+
+/* The field `code' of versions 2 and 3. */
+enum {
+	CODE_OK = 0,
+	CODE_ACCESS_DENIED = 10001,
+	CODE_INVALID = 20002,
+	CODE_NOT_FOUND = 20004,
+	CODE_CONFLICT = 20005,
+	CODE_NO_INSTANCE = 21003,
+	CODE_SERVER_ERROR = 30000,
+};
+
+/* ---- version 1 ---- */
+
+void
+nacos_send_true(struct nacos_call *c, json_t *result)
+{
+	http_respond(c->http, NACOS_OK, JSON_TYPE, slice_str("true"));
+}
+
+void
+nacos_send_ok(struct nacos_call *c, json_t *result)
+{
+	http_respond(c->http, NACOS_OK, TEXT_TYPE, slice_str("ok"));
+}
+
+void
+nacos_send_json(struct nacos_call *c, json_t *result)
+{
+	char *text = json_dumps(result, JSON_COMPACT);
+
+	http_respond(c->http, NACOS_OK, JSON_TYPE, slice_str(text));
+	free(text);
+}
+
+void
+nacos_send_list(struct nacos_call *c, json_t *result)
+{
+	http_respond(c->http, NACOS_OK, JSON_TYPE, buf_slice(&c->list));
+}
+
+void
+nacos_send_services(struct nacos_call *c, json_t *result)
+{
+	(void)json_object_set(result, "doms", json_object_get(result, "serviceNames"));
+	(void)json_object_del(result, "serviceNames");
+	nacos_send_json(c, result);
+}
+
+void
+nacos_send_content(struct nacos_call *c, json_t *result)
+{
+	http_add_header(c->http, "config-type", nacos_text(result, "contentType").ptr);
+	http_add_header(c->http, "content-md5", nacos_text(result, "md5").ptr);
+	http_add_header(c->http, "cache-control", "no-store");
+	if (nacos_flag(result, "beta", false))
+		http_add_header(c->http, "isbeta", "true");
+	http_respond(c->http, NACOS_OK, TEXT_TYPE, nacos_text(result, "content"));
+}
+
+void
+nacos_send_changes(struct nacos_call *c, json_t *result)
+{
+	struct buf text;
+	json_t *config;
+	size_t i;
+
+	buf_init(&text, 3 * (size_t)LIMIT_NACOS_MESSAGE);
+	json_array_foreach(json_object_get(result, "changedConfigs"), i, config) {
+		http_encode(nacos_text(config, "dataId"), &text);
+		buf_printf(&text, "%%02");
+		http_encode(nacos_text(config, "group"), &text);
+		if (nacos_text(config, "tenant").len > 0)
+			buf_printf(&text, "%%02");
+		http_encode(nacos_text(config, "tenant"), &text);
+		buf_printf(&text, "%%01");
+	}
+	http_respond(c->http, NACOS_OK, TEXT_TYPE, buf_slice(&text));
+	buf_fini(&text);
+}
+
+void
+nacos_send_namespaces(struct nacos_call *c, json_t *result)
+{
+	json_t *body = json_pack("{si sn sO}", "code", NACOS_OK, "message", "data",
+	    json_object_get(result, "namespaces"));
+
+	nacos_send_json(c, body);
+	json_decref(body);
+}
+
+void
+nacos_send_healthy(struct nacos_call *c, json_t *result)
+{
+	http_respond(c->http, NACOS_OK, TEXT_TYPE, slice_str("OK"));
+}
+
+/* ---- versions 2 and 3 ---- */
+
+static void
+send_envelope(struct nacos_call *c, unsigned status, int code, const char *message, json_t *data)
+{
+	json_t *body = json_pack("{si ss sO?}", "code", code, "message", message, "data", data);
+	char *text = json_dumps(body, JSON_COMPACT | JSON_REAL_PRECISION(15));
+
+	http_respond(c->http, status, JSON_TYPE, slice_str(text));
+	free(text);
+	json_decref(body);
+}
+
+static void
+send_data(struct nacos_call *c, json_t *data /* takes */)
+{
+	send_envelope(c, NACOS_OK, CODE_OK, "success", data);
+	json_decref(data);
+}
+
+void
+nacos_wrap_true(struct nacos_call *c, json_t *result)
+{
+	send_data(c, json_true());
+}
+
+void
+nacos_wrap_ok(struct nacos_call *c, json_t *result)
+{
+	if ((int)nacos_number(result, "code", 0) == NACOS_BEAT_UNKNOWN)
+		send_envelope(c, NACOS_OK, CODE_NO_INSTANCE, "instance not found", NULL);
+	else
+		send_data(c, json_string("ok"));
+}
+
+void
+nacos_wrap_json(struct nacos_call *c, json_t *result)
+{
+	send_data(c, json_incref(result));
+}
+
+void
+nacos_wrap_content(struct nacos_call *c, json_t *result)
+{
+	send_data(c, json_incref(json_object_get(result, "content")));
+}
+
+void
+nacos_wrap_config(struct nacos_call *c, json_t *result)
+{
+	(void)json_object_update_new(result, json_pack("{si si sb}", "resultCode", NACOS_OK,
+	    "errorCode", 0, "success", true));
+	nacos_wrap_json(c, result);
+}
+
+static json_t *
+decode_list(const struct nacos_call *c)
+{
+	return json_loadb((const char *)c->list.ptr, c->list.len, JSON_ALLOW_NUL, NULL);
+}
+
+void
+nacos_wrap_list(struct nacos_call *c, json_t *result)
+{
+	send_data(c, decode_list(c));
+}
+
+void
+nacos_wrap_hosts(struct nacos_call *c, json_t *result)
+{
+	json_t *list = decode_list(c);
+
+	send_data(c, json_incref(json_object_get(list, "hosts")));
+	json_decref(list);
+}
+
+void
+nacos_wrap_services(struct nacos_call *c, json_t *result)
+{
+	send_data(c, json_pack("{sO sO}", "count", json_object_get(result, "count"),
+	    "services", json_object_get(result, "serviceNames")));
+}
+
+void
+nacos_wrap_namespaces(struct nacos_call *c, json_t *result)
+{
+	send_data(c, json_incref(json_object_get(result, "namespaces")));
+}
+
+void
+nacos_send_failure(struct nacos_call *c, unsigned status, json_t *result)
+{
+	const bool is_v3 = slice_begins(c->http->path, "/nacos/v3/client/");
+	const struct slice message = nacos_text(result, "message");
+	int code = CODE_SERVER_ERROR;
+
+	if (!is_v3 && !slice_begins(c->http->path, "/nacos/v2/")) {
+		http_respond(c->http, status, TEXT_TYPE, message);
+		return;
+	}
+	if (status == NACOS_INVALID)
+		code = CODE_INVALID;
+	else if (status == NACOS_DENIED)
+		code = CODE_ACCESS_DENIED;
+	else if (status == NACOS_NOT_FOUND)
+		code = CODE_NOT_FOUND;
+	else if (status == NACOS_CONFLICT)
+		code = CODE_CONFLICT;
+	/* Version 3 reports a missing configuration only in the body. */
+	send_envelope(c, is_v3 && code == CODE_NOT_FOUND ? NACOS_OK : status, code, message.ptr,
+	    NULL);
+}
