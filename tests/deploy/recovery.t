@@ -53,14 +53,22 @@ for i in 0 1 2; do start govfs-$i; done
 ready govfs-{0,1,2} || bail_out 'the voters do not form a cluster'
 invite() { pod govfs-0 gov invite --role observer > "$work/govfs-mounts/join"; }
 wait_for 6 invite
+echo GOVFS_HOST_NAME=removed > "$work/govfs-mounts.env"
+start node
+ready node && stop node && pod govfs-0 gov member remove removed
+rm -r "$work/node/state"
+: > "$work/govfs-mounts.env"
+invite
 start node
 ready node && put govfs-0 1
+ok 'the previous release keeps a removed host in nodes/' test -d "$tree/nodes/removed"
 placeholders[IMAGE]=$work/image.new/root
 follow $page Upgrade
 sed -i /WEB/d "$work/govfs.env"
 ok 'a ready voter has opened its gateway' \
     pod govfs-0 curl -fso /dev/null 127.0.0.1:2379/v3/kv/put -d '{"key": "L2s="}'
 has_recovered 1
+ok 'the upgrade deletes that directory' wait_for 5 test ! -e "$tree/nodes/removed"
 ok 'gov log works through the mount alone' gov log "$tree/config/file" > /dev/null
 n_starts() { grep -c 'govfsd: serving' "$work/govfs-0/log"; }
 has_reloaded() { [ "$(n_starts)" -gt "$1" ]; }
@@ -83,10 +91,21 @@ python3 - "$tree/config/file" "$tmp/stop" > "$tmp/errors" <<-'PY' &
 PY
 reader=$!
 replace node
+runtime delete -f "node.$$" 2> /dev/null
+start node
+ready node
 touch "$tmp/stop"
 wait $reader
-is "$(cat "$tmp/errors")" ENOTCONN 'while the pod is replaced, no file seems to be missing'
+is "$(cat "$tmp/errors")" ENOTCONN 'while the pod is replaced or killed, no file seems to be missing'
 is "$(grep -c " $tree " /proc/self/mountinfo)" 2 'and mounts do not pile up'
+
+# ---- the voters are created again, with the same cluster ID and no data ----
+follow $page 'Restore the cluster' 1
+follow $page 'Restore the cluster' 4
+ready govfs-{1,2} && put govfs-0 1+
+follow $page 'Join the other hosts' 2
+ok 'the node has moved to the new voters' wait_for 9 \
+    pod govfs-0 gov cat nodes/node/state > /dev/null
 
 # ---- one voter is lost ----
 follow $page 'Replace a voter' 1
