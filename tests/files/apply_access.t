@@ -62,4 +62,10 @@ before=$(rev 1)
 gov ttl "$d/a" 1h > /dev/null
 exits 1 "so does a restore that skips a TTL file" gov restore --to "$before" "$d/a" 2> out
 like "$(cat out)" '*/config/app/a: skipped: *TTL*' "... which it names"
+
+echo "echo edited > \"\$1\" && kill -9 $(cluster pid 1)" > editor
+echo original > "$d/f"
+TMPDIR=$tmp VISUAL="sh $tmp/editor" gov edit "$d/f" 2> out
+is "$(cat "$(sed -n 's/^gov: your edits are saved in //p' out)")" edited \
+    "gov edit says where the edits are if govfsd has died meanwhile"
 done_testing

@@ -14,12 +14,14 @@
 #include "govcommon/connection.h"
 #include "govcommon/delegate.h"
 
-/* A change set makes a request or two for each file, so they share one connection. */
+/* A change set makes a request or two for each file, so they share one connection.
+ * NULL: govfsd did not answer, which is printed once. */
 static json_t *
 call_daemon(const char *control, json_t *request)
 {
 	static struct gov_connection connection;
 	static char path[PATH_MAX];
+	static bool failed;
 	json_t *reply = NULL;
 	int err;
 
@@ -29,11 +31,13 @@ call_daemon(const char *control, json_t *request)
 	}
 	assert(strncmp(path, control, sizeof(path) - 1) == 0); /* one command, one daemon */
 	err = gov_delegate_request(request);
-	if (err == 0)
+	if (err == 0 && !failed)
 		err = gov_connection_call(&connection, request, &reply);
 	json_decref(request);
-	if (err != 0)
-		exit(gov_fail_daemon(control, err));
+	if (err != 0) {
+		failed = true;
+		(void)gov_fail_daemon(control, err);
+	}
 	return reply;
 }
 
@@ -52,6 +56,8 @@ ask_in_revision(const struct tree_snapshot *s, const char *path, json_t *request
 		json_set_number(request, "at", s->rev);
 	json_object_set_new(request, "follow", json_false());
 	reply = call_daemon(s->place->control, request);
+	if (reply == NULL)
+		return -ENOTCONN;
 	err = refusal_info(gov_refusal(reply))->err;
 	resolved = gov_json_path(reply, "path");
 	if (err == -EXDEV || (err == 0 && strcmp(resolved, path) != 0))

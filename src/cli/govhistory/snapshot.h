@@ -2,7 +2,7 @@
  * snapshot.h: reads the tree at one revision.
  *
  * Paths start at the root of the tree.  Symbolic links are never followed (-ELOOP).  Functions
- * return 0 or -errno, and exit if govfsd does not answer.
+ * return 0 or -errno; -ENOTCONN once govfsd has failed to answer.
  */
 #ifndef GOVHISTORY_SNAPSHOT_H
 #define GOVHISTORY_SNAPSHOT_H
