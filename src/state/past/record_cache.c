@@ -16,7 +16,7 @@
 
 enum {
 	SHORT_SCAN = 32,      /* values that are searched without an index */
-	LONG_SCANS = 32,      /* per transaction, before indexes are worth building */
+	LONG_SCANS = 8,       /* per transaction, before indexes are worth building */
 	INDEXED_RECORDS = 64, /* per transaction */
 };
 
