@@ -245,6 +245,19 @@ strip_contents(struct store_txn *txn, struct tree_past *past, uint64_t rev,
 	buf_fini(&values);
 }
 
+static void
+strip_charged(struct store_txn *txn, struct tree_past *past, uint64_t rev,
+    const struct old_content *sorted, size_t n)
+{
+	struct ledger ledger;
+	bool charged = discharge(&ledger, txn, rev);
+
+	strip_contents(txn, past, rev, sorted, n);
+	if (charged)
+		recharge(&ledger, rev);
+	record_release(txn);
+}
+
 void
 record_strip(struct store_txn *txn, struct tree_past *past, struct buf *contents)
 {
@@ -261,21 +274,14 @@ record_strip(struct store_txn *txn, struct tree_past *past, struct buf *contents
 	qsort(sorted, n, sizeof(*sorted), compare_contents);
 	/* In the listed order, on which the ledger's new accounts can depend. */
 	for (size_t i = 0; i < n; i++) {
-		struct ledger ledger;
-		bool charged;
+		const uint64_t rev = listed[i].rev;
 
-		if (idmap_find(&done, listed[i].rev) != NULL)
-			continue;
-		idmap_add(&done, listed[i].rev, sorted);
-		charged = discharge(&ledger, txn, listed[i].rev);
-		strip_contents(txn, past, listed[i].rev, sorted, n);
-		if (charged)
-			recharge(&ledger, listed[i].rev);
-		record_release(txn);
-	}
-	for (size_t i = 0; i < n; i++) {
-		if (i == 0 || sorted[i].rev / PAST_BLOCK != sorted[i - 1].rev / PAST_BLOCK)
-			pack_purge(txn, sorted[i].rev / PAST_BLOCK);
+		if (idmap_find(&done, rev) == NULL) {
+			idmap_add(&done, rev, sorted);
+			strip_charged(txn, past, rev, sorted, n);
+		}
+		if (i + 1 == n || listed[i + 1].rev / PAST_BLOCK != rev / PAST_BLOCK)
+			pack_purge(txn, rev / PAST_BLOCK);
 	}
 	idmap_fini(&done);
 	free(sorted);
