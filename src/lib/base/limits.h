@@ -158,7 +158,7 @@
  * disk for checkpoints is never more than for the log. */
 #define LIMIT_CHECKPOINT_LOG (UINT64_C(64) << 20)
 /* For so many seconds after an entry of LIMIT_LARGE_UNASKED, as more may come, it rests so many
- * times as long as it works.  But the store can use no page again meanwhile: no block's rest is
+ * times as long as it works.  But its snapshot takes more memory meanwhile: no block's rest is
  * longer than the third, and none is taken when the log has grown by the last. */
 #define LIMIT_CHECKPOINT_RESTS_S 5
 #define LIMIT_CHECKPOINT_RESTS 3
@@ -204,9 +204,9 @@
 #define LIMIT_LULL_MS 50
 /* The small changes that have waited behind it go first. */
 #define LIMIT_LULL_AFTER_MS 10
-/* Free in the store's file: so much, and half of it, is given back at the next start.  It
- * takes as long as to look at what is left (LIMIT_AUDIT_BYTES), and comes again where others
- * write while the store is read. */
+/* The database file is compacted when this much of it is free, and a quarter of the file
+ * (store/compact.h).  Less would not be worth copying the data, because short readers and large
+ * transactions soon need some free pages again. */
 #define LIMIT_STORE_FREE (UINT64_C(64) << 20)
 /* Revisions whose records wait to be indexed together, unless one is about more nodes than the
  * second: the last writer waits for all.  Hosts must agree on both (LEVEL_INDEX). */
