@@ -264,6 +264,8 @@ reply_created(struct mount *m, fuse_req_t req, struct handle *h,
 	draft_join(m->files, h, fuse_req_ctx(req)->pid);
 	if (attr.rev > want)
 		want = attr.rev;
+	if (h->node->is_deferred && h->creator && !h->reads)
+		want = replay_blind_want(m->replay, h->node, want);
 	if (replay_cursor(m->replay) < want) {
 		kview_wait(m->kview, h->ino, want);
 		tid = tid_of(m->rq, fuse_req_ctx(req)->pid);

@@ -21,7 +21,7 @@ blind_may_pass(const struct change *c)
 uint64_t
 replay_blind_want(const struct replay *r, const struct knode *node, uint64_t want)
 {
-	if (!kview_is_settled(node))
+	if (!kview_is_settled(node) && !node->is_deferred)
 		return want;
 	return MIN(want, MAX(r->paths_rev, want - MIN(want, LIMIT_BLIND_AHEAD)));
 }

@@ -39,6 +39,7 @@ struct helper_request {
 	uint32_t op;	    /* enum helper_op */
 	uint32_t mode;	    /* of new nodes */
 	bool then_renames;  /* IN_MOVED_TO follows: rename_event.h */
+	bool keeps_dir;	    /* `dir' may stay open for the next request */
 	uint64_t dir, dir2; /* nodeids of directories */
 	union {
 		struct {

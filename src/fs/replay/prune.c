@@ -76,6 +76,15 @@ burst_in(struct replay *r, uint64_t dir)
 	return b;
 }
 
+bool
+prune_is_next(const struct replay *r, uint64_t dir)
+{
+	for (const struct burst *b = r->bursts; b < r->bursts + LIMIT_BURSTS; b++)
+		if (b->dir == dir)
+			return b->n_calls + 1 >= b->prunes_at;
+	return false;
+}
+
 void
 prune_after_call(struct replay *r, struct store_txn *t)
 {

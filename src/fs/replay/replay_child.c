@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -34,10 +35,22 @@ struct fuse_handle {
 static const struct timespec modified[2] = {{0, UTIME_OMIT}, {0, UTIME_NOW}};
 static int root_fd, stage_fd = -1;
 
+/*
+ * The directory of the last request.  Opening one by its handle expires its entry in the kernel,
+ * which costs every local program that passes through it a LOOKUP.  While it is open, the kernel
+ * cannot forget it or raise its IN_DELETE_SELF, so it is closed as soon as a burst is over.
+ */
+#define KEPT_DIR_MS 5
+static struct {
+	uint64_t ino;
+	int fd; /* -1: none */
+} kept_dir = {.fd = -1};
+
 static int enact_request(const struct helper_request *, uint32_t *step);
 static int enact_content(int dir, const char *name, uint32_t *step);
 static int enact_shown(int dir, const char *name, uint32_t *step);
 static int open_node_dir(uint64_t ino);
+static bool receive_request(struct helper_request *);
 
 int
 replay_child(void)
@@ -58,8 +71,7 @@ replay_child(void)
 	close(HELPER_FD_MOUNT);
 	if (send(HELPER_FD_SOCKET, &answer, sizeof answer, 0) < 0)
 		return 1;
-	while (recv(HELPER_FD_SOCKET, &req, sizeof req, 0) ==
-	    (ssize_t)sizeof req) {
+	while (receive_request(&req)) {
 		answer.id = req.id;
 		answer.step = 0;
 		answer.err = enact_request(&req, &answer.step);
@@ -68,6 +80,24 @@ replay_child(void)
 			break;
 	}
 	return 0;
+}
+
+static void
+close_kept_dir(void)
+{
+	if (kept_dir.fd >= 0)
+		close(kept_dir.fd);
+	kept_dir.fd = -1;
+}
+
+static bool
+receive_request(struct helper_request *ret)
+{
+	struct pollfd daemon = {.fd = HELPER_FD_SOCKET, .events = POLLIN};
+
+	if (kept_dir.fd >= 0 && poll(&daemon, 1, KEPT_DIR_MS) <= 0)
+		close_kept_dir();
+	return recv(HELPER_FD_SOCKET, ret, sizeof *ret, 0) == (ssize_t)sizeof *ret;
 }
 
 static int
@@ -85,7 +115,7 @@ enact_one(const struct helper_request *r, int d, int d2, uint32_t *step)
 		if (mknodat(d, r->name, S_IFREG | (r->mode & 07777), 0) != 0)
 			return -1;
 		*step = 1;
-		return enact_content(d, r->name, step);
+		return enact_shown(d, r->name, step);
 	case HELPER_CREATE_EMPTY:
 		if (mknodat(d, r->name, S_IFREG | (r->mode & 07777), 0) != 0)
 			return -1;
@@ -132,13 +162,19 @@ enact_request(const struct helper_request *r, uint32_t *step)
 {
 	int d, d2 = -1, err = 0;
 
+	if (kept_dir.ino != r->dir)
+		close_kept_dir();
 	if (r->op == HELPER_NOTIFY || r->op == HELPER_NOTIFY_DIR)
 		return enact_one(r, root_fd, -1, step) != 0 ? -errno : 0;
-	d = r->name[0] == '\0' ? root_fd : open_node_dir(r->dir);
+	if (r->name[0] != '\0' && kept_dir.fd < 0) {
+		kept_dir.ino = r->dir;
+		kept_dir.fd = open_node_dir(r->dir);
+	}
+	d = r->name[0] == '\0' ? root_fd : kept_dir.fd;
 	if (d < 0)
 		return -errno;
 	if (r->name2[0] != '\0') {
-		d2 = open_node_dir(r->dir2);
+		d2 = r->dir2 == r->dir ? d : open_node_dir(r->dir2);
 		if (d2 < 0)
 			err = -errno;
 	}
@@ -152,10 +188,10 @@ enact_request(const struct helper_request *r, uint32_t *step)
 		(void)renameat2(stage_fd, HELPER_STAND_IN, d2 >= 0 ? d2 : d,
 		    d2 >= 0 ? r->name2 : r->name, 0);
 	}
-	if (d2 >= 0)
+	if (d2 >= 0 && d2 != d)
 		close(d2);
-	if (d != root_fd)
-		close(d);
+	if (err != 0 || !r->keeps_dir)
+		close_kept_dir();
 	return err;
 }
 

@@ -135,6 +135,7 @@ void merge_carry(struct replay *, struct carry *, struct op *);
 void rename_event_plan(struct replay *);
 
 /* prune.c */
+bool prune_is_next(const struct replay *, uint64_t dir); /* after one more call there */
 void prune_after_call(struct replay *, struct store_txn *);
 
 /* notify.c */
