@@ -45,6 +45,12 @@ ok "F11: and leaves no file" test ! -e new
 
 fails_intact "an empty install under a validator" f.json install "$tmp/empty" f.json
 fails_intact "a failed generator after rm" f.json sh -c 'rm f.json; exec cat /dev/null > f.json'
+fails_intact "an empty save as by vim" f.json python3 -c '
+import os
+os.rename("f.json", "f.json~")
+fd = os.open("f.json", os.O_WRONLY | os.O_CREAT)
+os.ftruncate(fd, 0)
+os.fsync(fd)'
 ok "a child can still write a replacement that its parent has closed" python3 -c '
 import os, subprocess
 os.unlink("f.json")

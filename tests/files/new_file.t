@@ -42,6 +42,7 @@ read_new() {
 is "$(read_new 2 O_EXCL write)" "'1234'" "F12: another host reads the first content"
 is "$(read_new 1 O_EXCL write)" "'1234'" "F12: so does the creator's host"
 is "$(read_new 1 O_TRUNC write)" "'1234'" "F12: also without O_EXCL"
+is "$(read_new 1 O_TRUNC nothing)" "''" "F12: and before the first write"
 is "$(read_new 2 O_EXCL nothing)" "''" "F12: the wait ends when the creator closes an empty file"
 
 waits_of() { # I COMMAND...: how many requests of the command waited on that host

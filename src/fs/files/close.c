@@ -76,7 +76,7 @@ has_new(const struct handle *h)
 static void
 commit_last_close(struct flusher *f)
 {
-	save_last_close(f->files, f->handle);
+	save_complete(f->files, f->handle);
 	large_wait(f);
 }
 
@@ -236,7 +236,7 @@ flush_last(struct files *fs, struct handle *h)
 	if (!has_new(h) || d->commit != NULL || d->refused || d->failed != 0 ||
 	    handle_lost(fs, h))
 		return;
-	save_last_close(fs, h);
+	save_complete(fs, h);
 	if (!commit_needed(d))
 		return;
 	log_debug("mount: inode %llu: committing pending writes because the last reference to the "

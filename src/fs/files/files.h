@@ -93,6 +93,7 @@ bool pending_is_incomplete(const struct files *, const struct handle *);
 /* save.c */
 /* The handle has created its file, in the place of `previous' unless that is NULL. */
 void save_begin(struct files *, struct handle *, struct removed *previous, int open_flags);
+void save_truncated(struct draft *); /* to nothing, as by O_TRUNC */
 void save_write_failed(struct files *, struct handle *, int err);
 
 /* past.c */

@@ -136,7 +136,7 @@ void pending_released(struct files *, const struct draft *);
 
 /* save.c */
 struct reason;
-void save_last_close(struct files *, struct handle *); /* before its commit */
+void save_complete(struct files *, struct handle *); /* by fsync or the last close */
 bool save_is_incomplete(struct files *, struct draft *); /* then it has failed */
 void save_prepare_commit(struct draft *, struct submission *);
 void save_end(struct files *, struct draft *); /* the previous file is no longer needed */

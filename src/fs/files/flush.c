@@ -28,6 +28,8 @@ flush_sync(struct files *fs, fuse_req_t req, struct handle *h, size_t written)
 	f = flusher_new(fs, req, h);
 	f->written = written;
 	f->err = flush_owed(h);
+	if (d != NULL && d->failed == 0)
+		save_complete(fs, h);
 	/* Who has written nothing means what others have, as sync(1) does. */
 	if (d != NULL && commit_needed(d))
 		large_wait(f);

@@ -89,7 +89,7 @@ pending_applied(struct files *fs, const struct engine_applied *a)
 
 /* Without O_EXCL, only the writer's host shows the name before the content. */
 static bool
-is_deferred_with_data(const struct files *fs, const struct knode *node)
+is_deferred_and_open(const struct files *fs, const struct knode *node)
 {
 	const struct draft *d;
 
@@ -97,7 +97,7 @@ is_deferred_with_data(const struct files *fs, const struct knode *node)
 	    engine_time_ns(fs->engine) - node->attr.ctime_ns > PENDING_NS)
 		return false;
 	DL_FOREACH (node->file->drafts, d) {
-		if (d->made && (d->bytes.len != 0 || d->commit != NULL))
+		if (d->made && d->failed == 0 && (d->n_open > 0 || d->commit != NULL))
 			return true;
 	}
 	return false;
@@ -109,7 +109,7 @@ pending_is_incomplete(const struct files *fs, const struct handle *h)
 	const struct pending *p = find_pending(fs, h->ino);
 
 	if (p == NULL)
-		return is_deferred_with_data(fs, h->node);
+		return is_deferred_and_open(fs, h->node);
 	if (clock_now_ns() >= p->deadline_ns)
 		return false;
 	return p->state == PENDING_WAITING || replay_cursor(fs->rq->replay) < p->rev;

@@ -65,6 +65,13 @@ needs_empty_validation(struct files *fs, const struct draft *d)
 }
 
 void
+save_truncated(struct draft *d)
+{
+	if (d->previous != NULL && d->previous->attr.size != 0 && d->save == SAVE_NONE)
+		d->save = SAVE_REPLACING;
+}
+
+void
 save_begin(struct files *fs, struct handle *h, struct removed *previous, int open_flags)
 {
 	struct draft *d = h->draft;
@@ -76,8 +83,8 @@ save_begin(struct files *fs, struct handle *h, struct removed *previous, int ope
 	d->previous = removed_ref(previous);
 	account_hold(fs, d->account, previous->data.len);
 	/* touch(1) and programs that open a lock file use neither flag. */
-	if (previous->attr.size != 0 && (open_flags & (O_EXCL | O_TRUNC)) != 0)
-		d->save = SAVE_REPLACING;
+	if ((open_flags & (O_EXCL | O_TRUNC)) != 0)
+		save_truncated(d);
 	/* As after O_TRUNC, a child that has inherited the descriptor may still write the file. */
 	if (needs_empty_validation(fs, d))
 		(void)draft_truncate(fs, h, 0);
@@ -95,7 +102,7 @@ save_end(struct files *fs, struct draft *d)
 }
 
 void
-save_last_close(struct files *fs, struct handle *h)
+save_complete(struct files *fs, struct handle *h)
 {
 	struct draft *d = h->draft;
 

@@ -94,6 +94,8 @@ setattr_size(struct mount *m, fuse_req_t req, struct handle *h, uint64_t ino,
 		handle_refused(m->files, h, err);
 		if (save_is_out_of_space(err))
 			save_write_failed(m->files, h, err);
+		else if (err == 0 && size == 0)
+			save_truncated(h->draft);
 		if (err != 0)
 			reply_errno(req, err);
 		else
