@@ -65,6 +65,21 @@ try:
 except OSError:
     pass')" MODIFY:f "W4: a writer that watches its own file learns that its write was discarded"
 
+for i in 1 2; do
+	is "$(python3 - "$(host $i)/config/d/f" "$A/d/f" <<-'PY'
+	import os, subprocess, sys, time
+	from mounts import sync
+	fd = os.open(sys.argv[1], os.O_RDONLY)
+	os.read(fd, 99)
+	time.sleep(1)  # F1: until then, a descriptor shows one version
+	for value in 'a', 'b':
+	    subprocess.run(['sh', '-c', 'echo $0 > $1', value, sys.argv[2]], check=True)
+	    sync(sys.argv[1])
+	    print(os.pread(fd, 99, 0).decode().strip(), end='')
+	PY
+	)" ab "W4: on host $i, a watcher that keeps the file open reads the new content at once"
+done
+
 nok "gov.deliver takes only its two values" setfattr -n gov.deliver -v move "$A/d" 2> /dev/null
 nok "and only on a directory" setfattr -n gov.deliver -v rename "$A/d/f" 2> /dev/null
 setfattr -n gov.deliver -v rename "$A/d"

@@ -20,18 +20,20 @@ read_new() {
 	    return 'govfs_parked 0' not in metrics.splitlines()
 	for n in range(30):
 	    name = f'/{os.getpid()}.{n}'
-	    pipe = os.pipe()
+	    pipe, synced = os.pipe(), os.pipe()
 	    if os.fork() == 0:  # the reader is not the creator's child
 	        began = time.monotonic()
 	        fd = os.open(mine + name, os.O_WRONLY | os.O_CREAT | getattr(os, flags))
 	        os.write(fd, b'1234' if action == 'write' else b'')
 	        os.write(pipe[1], b'x')
+	        os.read(synced[0], 1)
 	        while not is_parked() and time.monotonic() < began + 1:
 	            pass
 	        os.close(fd)
 	        os._exit(time.monotonic() > began + 0.9)
 	    os.read(pipe[0], 1)
 	    sync(theirs)
+	    os.write(synced[1], b'x')
 	    with open(theirs + name) as f:
 	        content = f.read()
 	    if os.wait()[1] == 0:

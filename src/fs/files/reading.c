@@ -112,11 +112,16 @@ void
 reading_plain(struct files *fs, struct handle *h, uint64_t off)
 {
 	uint64_t since = h->file->rewritten_ns;
+	bool is_read_again = h->read_to != 0 &&
+	    clock_now_ns() - fs->readings[h->idx].since_ns > LIMIT_READ_MS * NS_PER_MS;
 
 	/* Who has read a part may map the rest, as the dynamic linker does. */
 	if (h->pin != NULL && off >= h->pin->size)
 		fs->readings[h->idx].done = true;
-	if (off == 0 && since != 0 &&
-	    clock_now_ns() - since > LIMIT_READ_AGAIN_MS * NS_PER_MS)
+	if (off != 0 || since == 0)
+		return;
+	/* A watcher that keeps the file open reads it again as soon as it is woken (W4). */
+	if (clock_now_ns() - since > LIMIT_READ_AGAIN_MS * NS_PER_MS ||
+	    (!h->writes && is_read_again))
 		handle_refresh(fs, h);
 }
