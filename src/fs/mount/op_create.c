@@ -174,6 +174,7 @@ op_create(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode,
 		reply_errno(req, govdir_refusal(dir));
 		return;
 	}
+	tid_creates(m->rq, fuse_req_ctx(req)->pid);
 	t = requests_view(m->rq);
 	ino = kview_lookup(m->kview, t, dir, slice_str(name));
 	if (ino == 0)

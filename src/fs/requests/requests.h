@@ -292,6 +292,8 @@ struct tid *tid_find(struct requests *, pid_t tid);
 /* Its LOOKUP is being answered with that. */
 void tid_looked_up(struct requests *, pid_t tid, uint64_t dir,
     const char *name, const struct fuse_entry_param *);
+/* Its CREATE ends the retry of an open, so its next OPEN is a first attempt. */
+void tid_creates(struct requests *, pid_t tid);
 /* Of each request, before libfuse has it. */
 void tid_asks(struct requests *, pid_t tid, uint32_t opcode, uint64_t ino);
 /* It was told of a change in dir, and so is whoever waits for its end: their next

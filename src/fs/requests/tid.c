@@ -87,6 +87,15 @@ tid_looked_up(struct requests *rq, pid_t who, uint64_t dir, const char *name,
 		tid->missed = mark;
 }
 
+void
+tid_creates(struct requests *rq, pid_t who)
+{
+	struct tid *tid = tid_find(rq, who);
+
+	if (tid != NULL)
+		tid->stale_ino = tid->missed = 0;
+}
+
 /* What the kernel asks on its way to a change. */
 static bool
 is_on_the_way(uint32_t opcode)
