@@ -53,6 +53,12 @@ for look in 'cat f' 'stat f' 'ls -l' 'getfattr -n gov.rev f'; do
 	    "W4: IN_MODIFY follows the commit after: $look"
 done
 is "$(events "$A/d" 'fd = begin(); run("cat f"); os.fsync(fd)')" MODIFY:f "W4: also after fsync"
+raised() { metric 1 govfs_replay_ops; }
+has_raised() { [ "$(raised)" -ge "$1" ]; }
+echo old > "$A/repeated"
+before=$(raised)
+(exec 7> "$A/repeated" && echo new >&7 && cat "$A/repeated" > /dev/null)
+ok "W4: the event is repeated for libraries that drop events" wait_for 5 has_raised $((before + 2))
 ln "$A/d/f" "$A/d/g"
 is "$(events "$A/d" 'fd = begin("g"); run("cat g"); os.fsync(fd)')" 'MODIFY:f MODIFY:g' \
     "W4: for every hard link"

@@ -4,10 +4,12 @@
  * The kernel raises IN_MODIFY at write(2), when other processes still see the old content.  A
  * watcher can miss the change only if it looks at the file before the commit, and every such look
  * reaches the daemon, because the kernel caches no attributes of a file with uncommitted writes.
- * So only a file that somebody has looked at gets a second event.
+ * So only a file that somebody has looked at gets a second event.  It gets a third a little later,
+ * for libraries that ignore events for a while after the one that made them read too early.
  */
 #include "config.h"
 
+#include "base/clock.h"
 #include "base/limits_save.h"
 #include "files/files_internal.h"
 
@@ -19,20 +21,16 @@ announce_look(struct files *fs, const struct knode *node, pid_t tid)
 }
 
 static void
-announce(struct files *fs, const struct draft *d)
+raise_events(struct files *fs, const struct knode *node, bool is_closed)
 {
-	const struct knode *node = d->file->node;
 	struct change c = {.kind = CHANGE_CONTENT, .rev = engine_rev(fs->engine),
-	    .node = node->ino};
+	    .node = node->ino, .truncated = !is_closed};
 	struct slice name = SLICE_EMPTY;
 	struct store_txn *t;
 	unsigned n = 0;
 
-	d->file->looked_at = false;
 	if (node->is_deferred || node->alias != 0)
 		return; /* the replay replaces or removes its name, which raises events */
-	/* IN_CLOSE_WRITE is still to come, unless the file was committed after its last close. */
-	c.truncated = d->n_open > 0;
 	t = requests_view(fs->rq);
 	if (kview_attr(fs->kview, t, node->ino, &c.attr)) {
 		c.old = c.attr;
@@ -43,6 +41,41 @@ announce(struct files *fs, const struct draft *d)
 		}
 	}
 	store_abort(t);
+}
+
+void
+announce_cancel(struct files *fs, struct file *f)
+{
+	if (f->repeat_ns != 0)
+		DL_DELETE2(fs->repeats, f, prev_repeat, next_repeat);
+	f->repeat_ns = 0;
+}
+
+static void
+announce(struct files *fs, const struct draft *d)
+{
+	struct file *f = d->file;
+
+	/* IN_CLOSE_WRITE is still to come, unless the file was committed after its last close. */
+	raise_events(fs, f->node, d->n_open == 0);
+	if (!f->looked_at)
+		return;
+	f->looked_at = false;
+	announce_cancel(fs, f);
+	f->repeat_ns = clock_now_ns() + LIMIT_ANNOUNCE_REPEAT_MS * NS_PER_MS;
+	DL_APPEND2(fs->repeats, f, prev_repeat, next_repeat);
+}
+
+void
+announce_tick(struct files *fs)
+{
+	const uint64_t now_ns = clock_now_ns();
+	struct file *f;
+
+	while ((f = fs->repeats) != NULL && f->repeat_ns <= now_ns) {
+		announce_cancel(fs, f);
+		raise_events(fs, f->node, false);
+	}
 }
 
 /* With gov.deliver=rename, the kernel's own events are never enough. */

@@ -98,6 +98,7 @@ file_forget(struct files *fs, struct file *f)
 	if (f == NULL)
 		return;
 	assert(f->handles == NULL && f->version == NULL);
+	announce_cancel(fs, f);
 	DL_DELETE(fs->known, f);
 	free(f);
 }

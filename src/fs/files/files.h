@@ -40,6 +40,8 @@ struct file {
 	bool has_ranges, has_flock; /* byte ranges, or the whole, were locked here,
 				     * maybe */
 	bool looked_at;		 /* while it had uncommitted writes: announce.c */
+	uint64_t repeat_ns;	 /* when its event is due again; 0: it is not */
+	struct file *prev_repeat, *next_repeat; /* files->repeats */
 	bool moving;		 /* it is to get new content: reading.c */
 	uint64_t rewritten_ns;	 /* when its content was replaced last:
 				  * clock_now_ns(); 0: not while it is known */
@@ -82,6 +84,7 @@ bool reading_changed(const struct handle *);
 
 /* announce.c: that thread has looked at the node, which may be NULL. */
 void announce_look(struct files *, const struct knode *, pid_t tid);
+void announce_tick(struct files *);
 
 /* pending.c */
 void pending_applied(struct files *, const struct engine_applied *);

@@ -45,6 +45,7 @@ struct files {
 	struct flusher *flushers;
 	struct failed_close *failed_closes; /* that are not answered yet */
 	struct pending *pending; /* hash by ino, oldest first: pending.c */
+	struct file *repeats;	 /* by repeat_ns: announce.c */
 	unsigned n_create_ends;	 /* its commands under way */
 	struct large large;
 	struct kept *kept;    /* drafts of files that are kept open */
@@ -130,6 +131,7 @@ void reading_plain(struct files *, struct handle *, uint64_t off);
 /* announce.c: the draft was committed; or it is about to be discarded. */
 void announce_committed(struct files *, const struct draft *, const struct outcome *);
 void announce_dropped(struct files *, const struct draft *);
+void announce_cancel(struct files *, struct file *); /* its repeated event */
 
 /* pending.c: the draft's last handle is released. */
 void pending_released(struct files *, const struct draft *);

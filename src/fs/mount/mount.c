@@ -317,6 +317,7 @@ on_tick(uv_timer_t *timer)
 	removed_expire(&m->rq->removed, engine_time_ns(m->conf.engine));
 	save_undo_tick(m->rq);
 	pending_tick(m->files);
+	announce_tick(m->files);
 	park_expire(m->rq, clock_now_ns());
 	park_release(m->rq);
 	large_tick(m->files);

@@ -17,5 +17,7 @@
 #define LIMIT_PENDING_FILES 65536
 /* Hard links of one file for which the writer's host repeats an event. */
 #define LIMIT_ANNOUNCED_NAMES 16
+/* The last such event comes no sooner than this.  chokidar ignores events for 50 ms. */
+#define LIMIT_ANNOUNCE_REPEAT_MS 100
 
 #endif
