@@ -77,7 +77,7 @@ kill $!
 
 like "$(etcdctl endpoint health 2>&1)" '*is healthy*' "endpoint health"
 like "$(via "$(cluster leader)" etcdctl endpoint status)" '*, 3.5.24, *B, true, *' "endpoint status"
-like "$(etcdctl member list)" "*http://${endpoint[1]}, false" "member list"
+like "$(etcdctl member list)" "*h1, , http://${endpoint[1]}, false*" "member list"
 ok "alarm list" etcdctl alarm list
 ok "defrag" etcdctl defrag > /dev/null
 like "$(etcdctl snapshot save "$tmp/snapshot" 2>&1)" '*gov backup*' "snapshot names gov backup"

@@ -21,7 +21,7 @@ like "$(put_many d 6001)" '*too many operations*' "up to its value"
 put /db x
 put /dbx x
 put /dc x
-deleted=$(etcdctl --command-timeout 120s del --prefix /db)
+deleted=$(in_python "print(c.call('kv/deleterange', **prefix(b'/db'))['deleted'])")
 is "$deleted $(etcdctl get --prefix --keys-only / | xargs)" '17002 /dc' \
     "one request deletes a prefix with 17,002 keys"
 refused "a value above max_file names the remedy" 'gov quota --max-file' put_large 1100000

@@ -20,7 +20,7 @@ quiet gov freeze -m sale "$space"
 nacos_up
 ok "N1: a change made while the client was disconnected arrives" wait_for 8 has_latest grpc hosts 3
 ok "the gateway logs the refused registration" \
-    wait_for 8 grep -q 'was refused: frozen' "$DIR/1/nacos.log"
+    wait_for 8 grep -q 'was refused: .*: frozen' "$DIR/1/nacos.log"
 quiet gov thaw "$space"
 ok "N2: the client registers again after the thaw" wait_for 8 has_latest grpc hosts '2 3'
 kill "${client_pid[@]}"

@@ -323,15 +323,55 @@ test_limits(void)
 	(void)tree_journal_get(txn, SPACE_ETCD, &j);
 	ok(j.bytes <= LIMIT_JOURNAL_BYTES && j.floor > 0 && j.floor < rev - 32 && copies_agree(),
 	    "a full journal loses only its oldest revisions");
-	for (int i = 0; i < LIMIT_DEAL_CLEARED; i++) {
+	for (int i = 0; i < LIMIT_DEAL_CLEARED_FLAT; i++) {
 		(void)snprintf(path, sizeof(path), "registry/%05d", i);
 		deal_add(&b, ITEM(DEAL_SET, path));
 	}
 	is_int(deal_all(&b), 0, "a deal has 16,384 items");
 	ok(deal(ITEM(DEAL_CLEAR, "")) == -E2BIG && ino_of("etcd/a") != 0,
 	    "a range that is too large is refused as a whole");
-	ok(deal(ITEM(DEAL_CLEAR, "registry")) == 0 && live.n_updates == LIMIT_DEAL_CLEARED,
+	ok(deal(ITEM(DEAL_CLEAR, "registry")) == 0 && live.n_updates == LIMIT_DEAL_CLEARED_FLAT,
 	    "the largest range is deleted in one revision");
+}
+
+static void
+test_journal_grows_with_quota(void)
+{
+	struct key_journal j;
+	struct tree_meta meta;
+
+	begin(LEVEL_KEY_LIMITS);
+	(void)SET("a", "value");
+	(void)tree_meta_get(txn, &meta);
+	meta.settings.tree_bytes = LIMIT_JOURNAL_BYTES * LIMIT_JOURNAL_SHARE * 2;
+	tree_meta_put(txn, &meta);
+	(void)tree_journal_get(txn, SPACE_ETCD, &j);
+	j.bytes = LIMIT_JOURNAL_BYTES;
+	tree_journal_put(txn, &j);
+	(void)SET("a", "value");
+	(void)tree_journal_get(txn, SPACE_ETCD, &j);
+	ok(j.bytes > LIMIT_JOURNAL_BYTES && j.floor == 0, "a larger quota allows a larger journal");
+}
+
+static int
+compare_with(const char *path, const char *value, unsigned flags)
+{
+	return deal(ITEM(DEAL_COMPARE, path, .value = slice_str(value), .flags = flags));
+}
+
+static void
+test_comparisons(void)
+{
+	begin(LEVEL_FLAT);
+	(void)SET("a", "m");
+	is_int(compare_with("a", "m", DEAL_IF_EQUAL), -EOPNOTSUPP, "a comparison needs level 10");
+	begin(LEVEL_COMPARE);
+	(void)SET("a", "m");
+	ok(compare_with("a", "m", DEAL_IF_EQUAL) == 0 && compare_with("a", "z", DEAL_IF_LESS) == 0,
+	    "a true comparison holds");
+	is_int(compare_with("a", "m", DEAL_IF_LESS | DEAL_IF_GREATER), -ESTALE,
+	    "a false one fails");
+	is_int(compare_with("b", "m", DEAL_IF_ANY), -ESTALE, "so does one of a missing key");
 }
 
 static void
@@ -466,6 +506,8 @@ main(int argc, char **argv)
 	test_guards();
 	test_accounts();
 	test_limits();
+	test_journal_grows_with_quota();
+	test_comparisons();
 	test_other_spaces();
 	while (seed < end && play(seed))
 		seed++;

@@ -9,7 +9,7 @@
 
 #include "nacos/nacos_internal.h"
 
-#include <stdio.h>
+#include <assert.h>
 #include <stdlib.h>
 
 #include "rules/instances.h"
@@ -25,7 +25,8 @@ struct nacos_update {
 static const char *
 update_path(const char *instance, struct nacos_path *ret)
 {
-	(void)snprintf(ret->text, sizeof(ret->text), "%s%s", instance, INSTANCE_UPDATE_NACOS);
+	assert(strlen(instance) + sizeof(INSTANCE_UPDATE_NACOS) <= sizeof(ret->text));
+	(void)stpcpy(stpcpy(ret->text, instance), INSTANCE_UPDATE_NACOS);
 	return ret->text;
 }
 
@@ -135,7 +136,8 @@ nacos_updates_note(struct nacos *n, const struct copy_update *u)
 	const size_t suffix_len = strlen(INSTANCE_UPDATE_NACOS), len = u->path.len - suffix_len;
 	struct nacos_update *update;
 
-	if (u->path.len <= suffix_len || !slice_begins(u->path, NACOS_SERVICES "/") ||
+	if (u->path.len <= suffix_len || u->path.len >= sizeof(struct nacos_path) ||
+	    !slice_begins(u->path, NACOS_SERVICES "/") ||
 	    memcmp((const char *)u->path.ptr + len, INSTANCE_UPDATE_NACOS, suffix_len) != 0)
 		return;
 	HASH_FIND(hh, n->updates, u->path.ptr, (unsigned)len, update);
