@@ -9,6 +9,7 @@
 #include <assert.h>
 
 #include "base/posix_acl.h"
+#include "command/spaces.h"
 #include "govhistory/changeset.h"
 #include "rules/rules.h"
 
@@ -100,7 +101,7 @@ encode_content(struct encoder *e, const struct staged_file *f)
 	else
 		assert(S_ISREG(f->now.mode));
 	if (f->restored && !changeset_keeps_node(f) && !S_ISLNK(f->now.mode) &&
-	    would_inherit_acl(e, f))
+	    (would_inherit_acl(e, f) || space_of_path(item.path) == &spaces[SPACE_ZK]))
 		item.flags = CREATE_NO_ACL;
 	apply_add(e->items, &item);
 }

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "batch/batch_internal.h"
+#include "command/spaces.h"
 #include "tree/permission.h"
 #include "tree/rules.h"
 
@@ -105,7 +106,8 @@ export_deed(struct restore_export *x, const struct command *c, struct buf *items
 	if (i.what == APPLY_REMOVE && tree_node_get(x->plan.txn, c->dir, &dir) &&
 	    tree_access(x->plan.txn, &dir, &c->stamp, R_OK | X_OK) != 0)
 		return -EACCES; /* the item would reveal a name */
-	if (c->ino != 0 && tree_default_acl(x->plan.txn, x->existing, &acl))
+	if (c->ino != 0 && (tree_default_acl(x->plan.txn, x->existing, &acl) ||
+	    (x->level >= LEVEL_ZNODE_ACL && space_of_path(i.path) == &spaces[SPACE_ZK])))
 		i.flags = CREATE_NO_ACL;
 	if (c->kind == COMMAND_write && slice_eq(c->data, tree_content(x->plan.txn, c->node)))
 		return 0;

@@ -132,25 +132,37 @@ remember_acl(struct machine_step *s, uint64_t hash, struct slice acl)
 
 	buf_u64(&b, hash);
 	buf_u64(&b, s->lived_ns + LIMIT_KEY_ACL_S * UINT64_C(1000000000));
-	buf_raw(&b, acl.ptr, acl.len);
+	if (acl.len != 0)
+		buf_raw(&b, acl.ptr, acl.len);
 	schema_put(s->txn, FAMILY_KEY_TOMB, TOMB_ACL, hash % LIMIT_KEY_ACLS, &b);
 }
 
-struct slice
-key_tomb_take_acl(struct machine_step *s, const struct key_place *p,
+bool
+key_tomb_take_acl(struct machine_step *s, const struct key_place *p, struct slice *ret_acl,
     uint8_t ret[LIMIT_XATTR_VALUE])
 {
 	uint64_t hash = path_hash(p);
-	struct slice acl = SLICE_EMPTY;
 	struct reader r;
+	bool found;
 
 	if (!schema_get(s->txn, FAMILY_KEY_TOMB, TOMB_ACL, hash % LIMIT_KEY_ACLS, &r) ||
 	    reader_u64(&r) != hash)
-		return acl;
-	if (reader_u64(&r) >= s->lived_ns && reader_left(&r) <= LIMIT_XATTR_VALUE)
-		acl = slice_copy(ret, reader_rest(&r));
+		return false;
+	found = reader_u64(&r) >= s->lived_ns && reader_left(&r) <= LIMIT_XATTR_VALUE;
+	if (found)
+		*ret_acl = slice_copy(ret, reader_rest(&r));
 	schema_del(s->txn, FAMILY_KEY_TOMB, TOMB_ACL, hash % LIMIT_KEY_ACLS);
-	return acl;
+	return found;
+}
+
+/* An open znode that is replaced below a protected one must not inherit that ACL. */
+static bool
+would_inherit_acl(struct machine_step *s, const struct key_place *p)
+{
+	struct slice acl;
+
+	return step_level(s, LEVEL_ZNODE_ACL) &&
+	    tree_xattr_get(s->txn, p->dir, slice_str(key_label_names[LABEL_ACL]), &acl);
 }
 
 void
@@ -165,7 +177,8 @@ key_tomb_add(struct machine_step *s, const struct key_place *p, const struct tre
 	    tree_is_sessions_dir(s->txn, p->dir))
 		return;
 	hash = path_hash(p);
-	if (!is_flat && s->c->kind == COMMAND_unlink && k->labels[LABEL_ACL].len > 0)
+	if (!is_flat && s->c->kind == COMMAND_unlink &&
+	    (k->labels[LABEL_ACL].len > 0 || would_inherit_acl(s, p)))
 		remember_acl(s, hash, k->labels[LABEL_ACL]);
 	if (is_flat)
 		tomb.counters.version = k->facts.version;

@@ -164,6 +164,15 @@ keys_follow(struct machine_step *s)
 }
 
 void
+keys_follow_part(struct machine_step *s, const struct command *part)
+{
+	s->restores_node = (part->kind == COMMAND_birth || part->kind == COMMAND_mkdir) &&
+	    (part->flags & CREATE_NO_ACL);
+	keys_follow(s);
+	s->restores_node = false;
+}
+
+void
 keys_note_pending(struct machine_step *s, uint64_t dir, uint64_t ino)
 {
 	if (step_level(s, LEVEL_SAVE) && is_key_dir(s, dir))
@@ -402,6 +411,16 @@ key_inherit(struct machine_step *s, const struct tree_key *k, const struct attr 
 		attr_commit(s, node, &now)->aside = true;
 }
 
+/* A client states an ACL with each create, but an editor cannot.  A restore, and a directory that
+ * is moved in with its contents, bring the ACLs that their znodes are meant to have. */
+static bool
+inherits_parent_acl(struct machine_step *s, const struct attr *node)
+{
+	return step_level(s, LEVEL_ZNODE_ACL) && !s->restores_node && !s->adopts &&
+	    s->c->kind != COMMAND_restore && s->c->kind != COMMAND_deal &&
+	    (!S_ISDIR(node->mode) || tree_dir_empty(s->txn, node->ino));
+}
+
 /* A file operation, not a deal, has created the name. */
 static void
 begin_from_file(struct machine_step *s, const struct key_place *p, const struct attr *node)
@@ -411,11 +430,17 @@ begin_from_file(struct machine_step *s, const struct key_place *p, const struct 
 	struct key_counters seed;
 
 	if (step_level(s, LEVEL_ZNODE) && place_flat_space(p) == NULL) {
+		bool replaces = key_tomb_take_acl(s, p, &unlinked.labels[LABEL_ACL], acl) &&
+		    S_ISREG(node->mode);
+		bool inherits = !replaces && inherits_parent_acl(s, node);
+
 		/* A seed has the exact number, so none needs to be guessed from names. */
 		if (!tree_key_seed_get(s->txn, p->dir, &seed))
 			key_pass_number(s, p->dir, place_name(p), LIMIT_SEQUENCE_ADOPTED);
-		unlinked.labels[LABEL_ACL] = key_tomb_take_acl(s, p, acl);
-		if (S_ISREG(node->mode) && s->c->kind != COMMAND_restore)
+		if (inherits)
+			unlinked.labels[LABEL_ACL] =
+			    slice_copy(acl, label_of(s, p->dir, LABEL_ACL));
+		if (inherits || (replaces && s->c->kind != COMMAND_restore))
 			key_inherit(s, &unlinked, node, key_label_names);
 	}
 	if (S_ISDIR(node->mode))

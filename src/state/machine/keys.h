@@ -28,6 +28,7 @@ bool key_hold(struct machine_step *, const struct key_place *, struct key_held *
 /* The changes that were made since the last call: what lives with a file that has gone goes,
  * too, and keys become what their files are. */
 void keys_follow(struct machine_step *);
+void keys_follow_part(struct machine_step *, const struct command *); /* of a batch */
 /* A file was created in `dir' with CREATE_PENDING (tree/pending.h). */
 void keys_note_pending(struct machine_step *, uint64_t dir, uint64_t ino);
 /* -EXDEV: it is a key with more below it than one command can take away. */
@@ -92,7 +93,7 @@ void key_tomb_add(struct machine_step *, const struct key_place *, const struct 
 struct key_counters key_tomb_counters(struct machine_step *, const struct key_place *,
     uint64_t created);
 /* The ACL of a file that was unlinked from this path a moment ago, or an empty slice. */
-struct slice key_tomb_take_acl(struct machine_step *, const struct key_place *,
+bool key_tomb_take_acl(struct machine_step *, const struct key_place *, struct slice *ret_acl,
     uint8_t ret[LIMIT_XATTR_VALUE]);
 
 #endif

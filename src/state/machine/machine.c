@@ -286,7 +286,7 @@ carry_out(void *s, const struct command *c)
 	int err = step_carry_out(s, c);
 
 	if (err == 0)
-		keys_follow(s);
+		keys_follow_part(s, c);
 	return err;
 }
 
