@@ -130,8 +130,10 @@ print_changes(const struct proposal *p)
 	const json_t *rollout = json_object_get(p->options, "rollout");
 	long long confirm_s = gov_int(p->options, "confirm_s");
 	long long rollback_s = confirm_s + gov_int(p->options, "for_s");
+	const json_t *hidden = json_object_get(p->facts, "hidden"), *file;
+	size_t i;
 
-	if (p->items.len == 0)
+	if (p->items.len == 0 && hidden == NULL)
 		return fail_without_items(p);
 	if (strcmp(gov_str(p->facts, "state"), "open") == 0) /* the base may not be retained */
 		(void)gov_sync(&p->place, &base.rev);
@@ -142,6 +144,9 @@ print_changes(const struct proposal *p)
 		gov_print("The change is rolled back after %lld s%s", rollback_s,
 		    confirm_s == 0 ? "" : ", unless its author confirms it");
 	putchar('\n');
+	json_array_foreach(hidden, i, file)
+		gov_print("# %s gets new content, which you lack permission to read",
+		    gov_str(file, "path"));
 	items_print(buf_slice(&p->items), &origin,
 	    &(const struct diff_output){stdout, pager_colours()});
 	return EXIT_OK;

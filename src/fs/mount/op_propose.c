@@ -29,13 +29,26 @@ submit_review(struct mount *m, fuse_req_t req, const struct govfs_review *asked)
 	batch_submit(m, req, &c);
 }
 
-/* What would be in files is for who is to judge it, whatever their modes. */
+/* This ioctl cannot leave files out, so a reviewer must be able to read all of them. */
 static bool
-may_see_proposed(struct store_txn *t, fuse_req_t req, const struct tree_proposal *p)
+may_see_proposed(struct store_txn *t, fuse_req_t req, const struct tree_proposal *p,
+    struct slice items)
 {
 	const struct tree_user user = credentials_user(req);
+	struct buf shown, hidden;
+	bool is_whole;
 
-	return user.uid == p->person || tree_may_review(t, p->dir, &user);
+	if (user.uid == p->person)
+		return true;
+	if (!tree_may_review(t, p->dir, &user))
+		return false;
+	buf_init(&shown, SIZE_MAX);
+	buf_init(&hidden, SIZE_MAX);
+	tree_proposal_redact(t, items, &user, &shown, &hidden);
+	is_whole = hidden.len == 0 && buf_error(&hidden) == 0;
+	buf_fini(&shown);
+	buf_fini(&hidden);
+	return is_whole;
 }
 
 static void
@@ -50,7 +63,7 @@ tell_proposed(struct mount *m, fuse_req_t req, const struct govfs_proposed *aske
 	if (!tree_proposal_get(t, told.id, &p) ||
 	    command_decode(tree_proposed(t, told.id), &c) != 0)
 		err = -ENOENT;
-	else if (!may_see_proposed(t, req, &p))
+	else if (!may_see_proposed(t, req, &p, c.data))
 		err = -EACCES;
 	else if (apply_level(c.data) >= LEVEL_CHANGE_SET)
 		err = -EOPNOTSUPP; /* an older gov would show only a part of the proposal */

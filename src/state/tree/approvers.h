@@ -12,6 +12,11 @@ bool tree_may_approve(struct store_txn *, uint64_t dir, const struct tree_user *
 /* To see, comment on and reject proposals: approvers, and users who may write the directory. */
 bool tree_may_review(struct store_txn *, uint64_t dir, const struct tree_user *);
 
+/* Copies a proposal's items to `ret', except the contents of files that the user may not read.
+ * Those items go to `ret_hidden', without their content. */
+void tree_proposal_redact(struct store_txn *, struct slice items, const struct tree_user *,
+    struct buf *ret, struct buf *ret_hidden);
+
 struct tree_person {
 	uint32_t uid;	   /* for root, the user behind sudo(8) */
 	bool is_account;

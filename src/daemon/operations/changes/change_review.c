@@ -91,6 +91,54 @@ query_proposals(struct query *q, struct slice *ret_bytes)
 	return 0;
 }
 
+/* A hidden file stays in "files", so that no client shows the proposal as smaller than it is. */
+static void
+tell_hidden(json_t *reply, struct slice hidden)
+{
+	json_t *list = json_array(), *files = json_object_get(reply, "files");
+	struct apply_item item;
+	struct reader r;
+
+	for (reader_init(&r, hidden); apply_next(&r, &item) > 0;) {
+		json_t *o = json_pack("{s:s, s:s, s:b, s:s}", "what", "changed", "type", "file",
+		    "hidden", true, "diff", "# you lack permission to read this file\n");
+
+		json_set_path(o, "path", item.path);
+		if (files != NULL)
+			json_array_append(files, o);
+		json_array_append_new(list, o);
+	}
+	json_object_set_new(reply, "hidden", list);
+}
+
+static int
+tell_proposed_items(struct query *q, const struct tree_proposal *p, struct slice items)
+{
+	const struct tree_user user = sight_user(&q->caller);
+	struct buf shown, hidden;
+	int err;
+
+	buf_init(&shown, SIZE_MAX);
+	buf_init(&hidden, SIZE_MAX);
+	if (q->caller.uid != p->person) {
+		tree_proposal_redact(q->txn, items, &user, &shown, &hidden);
+		items = buf_slice(&shown);
+	}
+	err = buf_error(&shown) != 0 ? buf_error(&shown) : buf_error(&hidden);
+	if (err == 0 && change_flag(q->request, "encoded")) { /* gov prints and merges the items */
+		json_set_bytes(q->reply, "items", items);
+	} else if (err == 0) {
+		json_object_set_new(q->reply, "changes", items_to_changes(items));
+		json_object_set_new(q->reply, "files", change_describe(q->txn, &q->caller,
+		    tree_proposal_is_stale(q->txn, p) ? p->base : 0, items));
+	}
+	if (err == 0 && hidden.len != 0)
+		tell_hidden(q->reply, buf_slice(&hidden));
+	buf_fini(&shown);
+	buf_fini(&hidden);
+	return err;
+}
+
 int
 query_proposal(struct query *q, struct slice *ret_bytes)
 {
@@ -110,14 +158,7 @@ query_proposal(struct query *q, struct slice *ret_bytes)
 		json_set_number(q->reply, c.flags & TRIAL_TEMPORARY ? "for_s" : "confirm_s",
 		    c.size);
 	json_object_set_new(q->reply, "rollout", rollout_plan_to_json(c.plan));
-	if (change_flag(q->request, "encoded")) { /* gov prints and merges the items itself */
-		json_set_bytes(q->reply, "items", c.data);
-		return 0;
-	}
-	json_object_set_new(q->reply, "changes", items_to_changes(c.data));
-	json_object_set_new(q->reply, "files", change_describe(q->txn, &q->caller,
-	    tree_proposal_is_stale(q->txn, &p) ? p.base : 0, c.data));
-	return 0;
+	return tell_proposed_items(q, &p, c.data);
 }
 
 void
