@@ -172,6 +172,47 @@ put_xattrs_back(struct plan *p, uint64_t rev, uint64_t was, uint64_t is)
 	}
 }
 
+static bool
+is_undoable_restore(struct plan *p)
+{
+	struct tree_meta meta;
+
+	return p->whole->kind == COMMAND_restore && tree_meta_get(p->txn, &meta) &&
+	    meta.level >= LEVEL_RESTORE_UNDO;
+}
+
+/*
+ * Only root can give a file away, so a user who restores a colleague's file becomes its owner, as
+ * with cp(1).  `gid' is a group that the file can have without the user being a member.
+ */
+static struct attr
+adopted_attr(struct plan *p, uint64_t rev, const struct attr *then, uint32_t gid)
+{
+	const struct stamp *st = &p->whole->stamp;
+	struct attr a = *then;
+
+	if (st->privileged || a.uid == st->uid || !is_undoable_restore(p) ||
+	    !may_reveal(p, rev, then))
+		return a;
+	a.uid = st->uid;
+	if (!S_ISDIR(a.mode))
+		a.mode &= ~(uint32_t)(S_ISUID | S_ISGID);
+	if (a.gid != gid && !stamp_in_group(st, a.gid)) {
+		a.gid = st->gid; /* the new group gets no more than everybody had */
+		a.mode &= ~0070U | (a.mode & 0007) << 3;
+	}
+	return a;
+}
+
+/* The group that a new node gets in the directory. */
+static uint32_t
+inherited_group(struct plan *p, uint64_t dir)
+{
+	struct attr a;
+
+	return tree_node_get(p->txn, dir, &a) && (a.mode & S_ISGID) ? a.gid : p->whole->stamp.gid;
+}
+
 /* Times are an owner's to set; who may only write leaves them as they come. */
 static void
 put_attr_back(struct plan *p, const struct attr *then, uint64_t is, uint32_t owner)
@@ -229,6 +270,7 @@ change_node(struct plan *p, uint64_t rev, const struct old_name *at)
 	    .flags = WRITE_KEEP_MTIME, .mtime_ns = then->mtime_ns,
 	    .atime_ns = then->atime_ns};
 	const struct stamp *st = &p->whole->stamp;
+	struct attr wanted;
 	int err;
 
 	if (now->ino == at->was && now->attr_rev == then->attr_rev)
@@ -243,8 +285,9 @@ change_node(struct plan *p, uint64_t rev, const struct old_name *at)
 		plan_add(p, &c);
 	}
 	put_xattrs_back(p, rev, at->was, now->ino);
+	wanted = st->uid == now->uid ? adopted_attr(p, rev, then, now->gid) : *then;
 	if (!same_attr(then, now) || st->privileged || st->uid == now->uid)
-		put_attr_back(p, then, now->ino, now->uid);
+		put_attr_back(p, &wanted, now->ino, now->uid);
 	return 0;
 }
 
@@ -253,8 +296,9 @@ static int
 make_node(struct plan *p, uint64_t rev, struct old_name *at)
 {
 	const struct attr *then = &at->then;
+	const struct attr wanted = adopted_attr(p, rev, then, inherited_group(p, at->dir));
 	struct command c = {.kind = COMMAND_birth, .dir = at->dir, .name = at->name,
-	    .ino = plan_number(p), .mode = then->mode, .uid = then->uid, .gid = then->gid,
+	    .ino = plan_number(p), .mode = wanted.mode, .uid = wanted.uid, .gid = wanted.gid,
 	    .flags = BIRTH_OWNER | WRITE_KEEP_MTIME | WRITE_EXPECT | CREATE_NO_ACL,
 	    .atime_ns = then->atime_ns, .mtime_ns = then->mtime_ns};
 	uint64_t is = c.ino;
@@ -276,7 +320,7 @@ make_node(struct plan *p, uint64_t rev, struct old_name *at)
 	if (S_ISDIR(then->mode))
 		err = put_all_back(p, rev, at->was, is);
 	put_xattrs_back(p, rev, at->was, is);
-	put_attr_back(p, then, is, p->whole->stamp.uid);
+	put_attr_back(p, &wanted, is, p->whole->stamp.uid);
 	at->now = *then;
 	at->now.ino = is;
 	return err;
@@ -569,6 +613,7 @@ make_parent(struct plan *p, uint64_t rev, uint64_t dir, struct slice name, uint6
 	if (!node_then(p, rev, was, &then))
 		return plan_refuse(p, -ENOENT, "the path did not exist at that revision; run 'gov "
 		    "log PATH' to list its revisions");
+	then = adopted_attr(p, rev, &then, inherited_group(p, dir));
 	c.ino = *ret = plan_number(p);
 	c.mode = then.mode;
 	plan_add(p, &c);
@@ -689,6 +734,21 @@ take_precondition(struct plan *p, struct reader *r)
 	return 0;
 }
 
+/* A restore can be undone, so it must not delete a file that history would not retain. */
+static int
+refuse_permanent_loss(struct plan *p)
+{
+	if (!is_undoable_restore(p))
+		return 0;
+	for (const struct deed *d = p->first; d != NULL; d = d->next) {
+		if (d->c.kind == COMMAND_unlink && !past_retains_deleted(p->txn, d->c.dir))
+			return plan_refuse(p, -ENODATA, "the restore would permanently delete a "
+			    "newer file below a directory with gov.keep=off or 0; restore the "
+			    "other paths by name, or remove that file first");
+	}
+	return 0;
+}
+
 int
 restore_plan(struct plan *p)
 {
@@ -712,5 +772,5 @@ restore_plan(struct plan *p)
 	}
 	idmap_free_all(&p->twins);
 	idmap_free_all(&p->moved);
-	return err;
+	return err != 0 ? err : refuse_permanent_loss(p);
 }

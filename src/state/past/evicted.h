@@ -19,6 +19,9 @@
 	"the history of this path at that revision was evicted, or not recorded " \
 	"(gov.keep=off); 'gov log PATH' lists the retained changes"
 
+/* Does gov.keep let history retain the content of a file that is deleted from the directory? */
+bool past_retains_deleted(struct store_txn *, uint64_t dir);
+
 /* No record after this revision was evicted, so a complete feed can start there. */
 uint64_t past_complete_since(struct store_txn *);
 /* Is anything missing from the tree at `rev`?  If so, a name without a node is evicted. */

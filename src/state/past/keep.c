@@ -14,6 +14,7 @@
 #include <sys/param.h>
 
 #include "base/duration.h"
+#include "past/evicted.h"
 #include "past/past_internal.h"
 #include "past/retention.h"
 #include "tree/tree.h"
@@ -126,6 +127,18 @@ past_keep_of(struct store_txn *txn, struct slice dirs, struct past_keep *ret)
 	}
 	*ret = (struct past_keep){.ns = LIMIT_KEEP_DAYS * DAY_NS};
 	return false;
+}
+
+bool
+past_retains_deleted(struct store_txn *txn, uint64_t dir)
+{
+	struct past_keep keep;
+	struct slice name;
+
+	while (!past_keep_of(txn, slice_of(&dir, sizeof(dir)), &keep) &&
+	    tree_backlink_next(txn, dir, 0, SLICE_EMPTY, &dir, &name))
+		continue;
+	return !keep.off && keep.ns != 0;
 }
 
 /* ---- what goes ---- */

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "command/command.h"
+#include "command/spaces.h"
 #include "past/evicted.h"
 #include "past/record.h"
 #include "past/reinstated.h"
@@ -83,12 +84,23 @@ same_user(const struct record *a, const struct record *b)
 	return a->host == b->host && a->uid == b->uid;
 }
 
+/* History does not tell a gateway's clients apart, so each of their requests stands alone. */
+static bool
+is_from_gateway(const struct record *r)
+{
+	for (int i = 0; i < N_SPACES; i++) {
+		if (slice_eq(r->program, slice_str(spaces[i].program)))
+			return true;
+	}
+	return false;
+}
+
 /* Undoing a rejected write is part of the writer's change. */
 static bool
 same_program(const struct record *earlier, const struct record *later)
 {
-	return record_reinstates(later) ||
-	    (earlier->program.len != 0 && slice_eq(earlier->program, later->program));
+	return record_reinstates(later) || (earlier->program.len != 0 &&
+	    slice_eq(earlier->program, later->program) && !is_from_gateway(later));
 }
 
 static bool
