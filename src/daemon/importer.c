@@ -18,6 +18,7 @@
 #include "backup/import.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/marks.h"
 #include "engine/engine.h"
 #include "import_settings.h"
 #include "leap.h"
@@ -29,6 +30,7 @@ enum { EXIT_QUOTAS_LOST = 2 };
 
 static struct {
 	uv_process_t process;
+	char state_dir[PATH_MAX];
 	bool begun, over;
 	bool stopped; /* by us: not over, and to begin anew */
 } importer;
@@ -81,6 +83,20 @@ importer_main(const char *state_dir, const char *mountpoint)
 	return 1;
 }
 
+/* The marks raise alarms, because nobody waits for the import. */
+static void
+set_mark(const char *name, bool present)
+{
+	char line[8];
+	int err = 0;
+
+	if (present || mark_get(importer.state_dir, name, line, sizeof(line)))
+		err = mark_put(importer.state_dir, name, present ? "yes" : NULL);
+	if (err != 0)
+		log_error("govfsd: cannot update %s/%s: %s", importer.state_dir, name,
+		    strerror(-err));
+}
+
 static void
 on_closed(uv_handle_t *process)
 {
@@ -93,6 +109,10 @@ on_exit(uv_process_t *process, int64_t status, int sig)
 {
 	importer.over = !importer.stopped;
 	uv_close((uv_handle_t *)process, on_closed);
+	if (importer.over && status == EXIT_QUOTAS_LOST)
+		set_mark(MARK_QUOTAS_LOST, true);
+	else if (importer.over && (status != 0 || sig != 0))
+		set_mark(MARK_IMPORT_FAILED, true);
 	if (importer.over && status == EXIT_QUOTAS_LOST)
 		log_error("govfsd: the backup was not imported completely: the quotas logged above "
 		    "are missing; set them with 'gov quota'");
@@ -136,6 +156,8 @@ importer_busy(uv_loop_t *loop, struct engine *engine, const char *state_dir,
 	if (!importer.over && waits_for_level(engine))
 		return true;
 	importer.begun = true;
+	snprintf(importer.state_dir, sizeof(importer.state_dir), "%s", state_dir);
+	set_mark(MARK_IMPORT_FAILED, false);
 	if (importer.over)
 		return false;
 	leap_tick(engine, state_dir); /* first, so that no restored znode gets a low zxid */
@@ -147,6 +169,7 @@ importer_busy(uv_loop_t *loop, struct engine *engine, const char *state_dir,
 	if (err == 0)
 		return true;
 	log_error("govfsd: cannot start the import process: %s", uv_strerror(err));
+	set_mark(MARK_IMPORT_FAILED, true);
 	uv_close((uv_handle_t *)&importer.process, NULL);
 	importer.over = true;
 	return false;

@@ -14,6 +14,7 @@
 #include "base/attempts.h"
 #include "base/clock.h"
 #include "base/line.h"
+#include "base/marks.h"
 #include "base/wording.h"
 #include "net/net.h"
 #include "status/capacity.h"
@@ -21,6 +22,7 @@
 #include "status/rollouts.h"
 #include "tree/archiving.h"
 #include "tree/rules.h"
+#include "tree/trials.h"
 
 enum level { WARNING, CRITICAL };
 
@@ -348,6 +350,38 @@ look_backup(struct health *h)
 }
 
 static void
+look_import(struct health *h)
+{
+	const char *dir = h->survey->monitor->state_dir;
+	char line[8];
+
+	if (mark_get(dir, MARK_IMPORT_FAILED, line, sizeof(line)))
+		add_alarm(h, CRITICAL, "restore-failed", h->st->name, "find the cause in the "
+		    "govfsd log, fix it and restart govfsd, which repeats the import",
+		    "the backup was not imported completely on %s, so files are missing",
+		    h->st->name);
+	if (mark_get(dir, MARK_QUOTAS_LOST, line, sizeof(line)))
+		add_alarm(h, WARNING, "quotas-lost", h->st->name, "set the quotas that the govfsd "
+		    "log names with 'gov quota', then delete the file " MARK_QUOTAS_LOST " in the "
+		    "state directory", "some quotas in the backup were not restored on %s",
+		    h->st->name);
+}
+
+static void
+look_rollbacks(struct health *h)
+{
+	struct trial_shortfall s;
+
+	if (tree_trial_shortfall_get(h->survey->txn, &s) &&
+	    h->survey->time_ns < s.at_ns + LIMIT_GLASS_S * NS_PER_S)
+		add_alarm(h, WARNING, "rollback-incomplete", "", "'gov log members' names the "
+		    "paths; check that they work with the files that were rolled back. The alarm "
+		    "clears after an hour", "the timed rollback of revision %llu skipped %u "
+		    "path%s that had changed again", (unsigned long long)s.rev, s.n_skipped,
+		    s.n_skipped == 1 ? "" : "s");
+}
+
+static void
 look_glass(struct health *h)
 {
 	struct tree_glass g;
@@ -486,7 +520,8 @@ look_user_ids(struct health *h)
 
 /* What is most urgent first. */
 static void (*const looks[])(struct health *) = {
-	look_majority, look_stale_tree, look_disk, look_voters, look_others_disks, look_copy,
+	look_majority, look_stale_tree, look_disk, look_import, look_voters, look_others_disks,
+	look_copy, look_rollbacks,
 	look_quota, look_gateways, look_clocks, look_observers, look_lag, look_archive,
 	look_archive_settings, look_backup, look_rollouts, look_glass, look_user_ids,
 };

@@ -18,6 +18,9 @@
 /* bootstrap/scrub.h.  Each holds a count of forget commands. */
 #define MARK_SCRUB_DUE "scrub-due"   /* those that the newest checkpoint includes */
 #define MARK_SCRUB_DONE "scrub-done" /* those that the last scrub covered */
+/* daemon/importer.c: the outcome of the import after 'gov init --from'. */
+#define MARK_IMPORT_FAILED "import-failed"
+#define MARK_QUOTAS_LOST "quotas-lost"
 /* What a host that follows gets next, whole once it has that name, until it removes it. */
 #define NEXT_SEGMENT "next.segment"
 #define NEXT_TREE "next.tree"

@@ -151,6 +151,9 @@ note_new_paths(struct trying *t)
 		trial_look(s, p.path, &at);
 		p.made = trial_node_of(&at.attr);
 		tree_trial_path_put(s->txn, s->rev, n, &p);
+		if (step_level(s, LEVEL_TRIAL_CONTENT) && at.attr.ino != 0 &&
+		    !S_ISDIR(at.attr.mode))
+			tree_trial_content_put(s->txn, s->rev, n, at.attr.ino);
 		err = refuse_mortal(s, &at.attr);
 	}
 	return err;
@@ -277,6 +280,9 @@ finish_trial(struct machine_step *s, struct tree_trial *t, enum trial_state stat
 	if (n_kept != 0)
 		snprintf(what + len, sizeof(what) - (size_t)len,
 		    "; %u changed since, and kept: %s", n_kept, kept);
+	if (n_kept != 0 && step_level(s, LEVEL_TRIAL_CONTENT))
+		tree_trial_shortfall_put(s->txn,
+		    &(const struct trial_shortfall){t->rev, s->now_ns, n_kept});
 	history_add(s->txn, s->now_ns, &s->c->stamp, "", what);
 	s->message = strdup(what);
 	if (s->message == NULL)

@@ -21,6 +21,7 @@ struct withdrawal {
 	struct machine_step *step;
 	const struct tree_trial *trial;
 	uint64_t next_ino;
+	bool same_content; /* the current path was rewritten, but has the trial's content */
 };
 
 static int
@@ -36,7 +37,7 @@ carry_back(struct withdrawal *w, int (*handler)(struct machine_step *), struct c
 	s->changed = false;
 	err = handler(s);
 	s->changed = s->changed || changed;
-	keys_follow(s);
+	keys_follow_part(s, &c);
 	s->c = whole;
 	return err;
 }
@@ -74,7 +75,8 @@ is_as_made(struct withdrawal *w, const struct trial_path *p, const struct trial_
 	if (a.ino != p->made.ino && step_level(w->step, LEVEL_REINSTATE))
 		(void)past_original(w->step->txn, at->dir, at->name, &a);
 	return a.ino == p->made.ino && (a.ino == 0 || (has_access_of(&a, &p->made) &&
-	    (S_ISDIR(a.mode) || a.rev <= w->trial->rev) && !has_lifetime(w, at->attr.ino)));
+	    (S_ISDIR(a.mode) || a.rev <= w->trial->rev || w->same_content) &&
+	    !has_lifetime(w, at->attr.ino)));
 }
 
 /* Not another one that has the path now: who made the trial may have no right there. */
@@ -100,7 +102,7 @@ put_access_back(struct withdrawal *w, const struct trial_path *p, uint64_t ino)
 static int
 change_back(struct withdrawal *w, const struct trial_path *p, const struct attr *a)
 {
-	int err = !S_ISREG(a->mode) || a->rev != w->trial->rev ? 0 :
+	int err = !S_ISREG(a->mode) || (a->rev != w->trial->rev && !w->same_content) ? 0 :
 	    carry_back(w, file_write, (struct command){.kind = COMMAND_write, .node = a->ino,
 		.data = p->content});
 
@@ -139,9 +141,46 @@ make_again(struct withdrawal *w, const struct trial_path *p, const struct trial_
 	return err != 0 ? err : put_access_back(w, p, c.ino);
 }
 
+static bool
+has_same_access(const struct trial_node *a, const struct trial_node *b)
+{
+	return a->mode == b->mode && a->uid == b->uid && a->gid == b->gid;
+}
+
+/*
+ * A chmod, or a rewrite with the same content, does not exempt a path from the rollback.  So the
+ * path's record is updated to the file that is there now, which keeps its later mode and owner.
+ * Another user's copy does not count: the old content must not end up in that user's file.
+ */
+static void
+follow_harmless_changes(struct withdrawal *w, uint32_t n, struct trial_path *p,
+    const struct trial_spot *at)
+{
+	const struct attr *a = &at->attr;
+	const bool is_new = p->was.ino == 0, in_place = p->was.ino == p->made.ino;
+	struct trial_node now = {a->ino, a->mode, a->uid, a->gid};
+	bool matches;
+
+	if (a->ino == 0 || ((a->mode ^ p->made.mode) & S_IFMT) != 0)
+		return;
+	matches = (a->ino != p->made.ino || a->rev > w->trial->rev) &&
+	    tree_trial_content_matches(w->step->txn, w->trial->rev, n, a);
+	if (a->ino != p->made.ino && (!matches || a->uid != p->made.uid || a->nlink != 1 ||
+	    (!is_new && !is_old_directory(w, p, at->dir))))
+		return;
+	if (in_place && has_same_access(&p->was, &p->made))
+		p->was = now;
+	else if (!is_new && !has_same_access(&now, &p->made))
+		return; /* the rollback would have to override the later mode or owner */
+	else if (in_place)
+		p->was.ino = now.ino;
+	p->made = now;
+	w->same_content = matches;
+}
+
 /* False: it stays as it is. */
 static bool
-take_path_back(struct withdrawal *w, const struct trial_path *p)
+take_path_back(struct withdrawal *w, uint32_t n, struct trial_path *p)
 {
 	struct trial_spot at;
 	const struct attr *a = &at.attr;
@@ -150,6 +189,9 @@ take_path_back(struct withdrawal *w, const struct trial_path *p)
 
 	trial_look(w->step, p->path, &at);
 	is_dir = S_ISDIR(a->mode);
+	w->same_content = false;
+	if (step_level(w->step, LEVEL_TRIAL_CONTENT))
+		follow_harmless_changes(w, n, p, &at);
 	if (is_back_already(w, p, a))
 		return true;
 	if (!is_as_made(w, p, &at))
@@ -196,7 +238,7 @@ withdraw(struct machine_step *s, const struct tree_trial *t, char *ret_kept, siz
 	s->meta.settings.tree_bytes = s->meta.settings.tree_inodes = UINT64_MAX;
 	for (uint32_t n = t->n_paths; n > 0; n--) {
 		if (tree_trial_path_get(s->txn, t->rev, n - 1, &room, &p) &&
-		    !take_path_back(&w, &p)) {
+		    !take_path_back(&w, n - 1, &p)) {
 			name_kept(p.path, ret_kept, size);
 			n_kept++;
 		}

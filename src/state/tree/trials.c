@@ -5,9 +5,15 @@
 
 #include "tree/trials.h"
 
+#include <sys/stat.h>
+
 #include <stdlib.h>
 
+#include "store/digest.h"
 #include "tree/schema.h"
+
+/* In FAMILY_TRIAL_PATH, a path's hash has this bit in its number; (0, 0) is the shortfall. */
+#define HASH_ROW (UINT64_C(1) << 32)
 
 static bool
 parse_trial(struct reader *r, uint64_t rev, struct tree_trial *ret)
@@ -130,5 +136,62 @@ tree_trial_path_put(struct store_txn *txn, uint64_t rev, uint32_t n, const struc
 void
 tree_trial_path_del(struct store_txn *txn, uint64_t rev, uint32_t n)
 {
+	struct reader r;
+
 	schema_del(txn, FAMILY_TRIAL_PATH, rev, n);
+	if (schema_get(txn, FAMILY_TRIAL_PATH, rev, HASH_ROW | n, &r))
+		schema_del(txn, FAMILY_TRIAL_PATH, rev, HASH_ROW | n);
+}
+
+static struct slice
+hash_content(struct store_txn *txn, uint64_t ino, uint8_t ret[DIGEST_LEN])
+{
+	digest_hash(slice_str("trial"), tree_content(txn, ino), ret);
+	return slice_of(ret, DIGEST_LEN);
+}
+
+void
+tree_trial_content_put(struct store_txn *txn, uint64_t rev, uint32_t n, uint64_t ino)
+{
+	uint8_t hash[DIGEST_LEN];
+	struct key k;
+
+	store_put(txn, schema_key(&k, FAMILY_TRIAL_PATH, rev, HASH_ROW | n, SLICE_EMPTY),
+	    hash_content(txn, ino, hash));
+}
+
+bool
+tree_trial_content_matches(struct store_txn *txn, uint64_t rev, uint32_t n, const struct attr *a)
+{
+	uint8_t hash[DIGEST_LEN];
+	struct reader r;
+
+	return a->ino != 0 && !S_ISDIR(a->mode) &&
+	    schema_get(txn, FAMILY_TRIAL_PATH, rev, HASH_ROW | n, &r) &&
+	    slice_eq(reader_rest(&r), hash_content(txn, a->ino, hash));
+}
+
+bool
+tree_trial_shortfall_get(struct store_txn *txn, struct trial_shortfall *ret)
+{
+	struct reader r;
+
+	if (!schema_get(txn, FAMILY_TRIAL_PATH, 0, 0, &r))
+		return false;
+	ret->rev = reader_u64(&r);
+	ret->at_ns = reader_u64(&r);
+	ret->n_skipped = reader_u32(&r);
+	return reader_done(&r);
+}
+
+void
+tree_trial_shortfall_put(struct store_txn *txn, const struct trial_shortfall *s)
+{
+	uint8_t bytes[sizeof(*s)];
+	struct buf b = schema_value(bytes, sizeof(bytes));
+
+	buf_u64(&b, s->rev);
+	buf_u64(&b, s->at_ns);
+	buf_u32(&b, s->n_skipped);
+	schema_put(txn, FAMILY_TRIAL_PATH, 0, 0, &b);
 }

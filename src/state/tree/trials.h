@@ -50,4 +50,17 @@ bool tree_trial_path_get(struct store_txn *, uint64_t rev, uint32_t n, struct bu
 void tree_trial_path_put(struct store_txn *, uint64_t rev, uint32_t n, const struct trial_path *);
 void tree_trial_path_del(struct store_txn *, uint64_t rev, uint32_t n);
 
+/* From LEVEL_TRIAL_CONTENT on, the hash of the content that the trial gave to its n-th path. */
+void tree_trial_content_put(struct store_txn *, uint64_t rev, uint32_t n, uint64_t ino);
+/* Does the file or link have that content?  False also if the trial has no hash. */
+bool tree_trial_content_matches(struct store_txn *, uint64_t rev, uint32_t n, const struct attr *);
+
+/* The latest rollback that skipped paths, from LEVEL_TRIAL_CONTENT on. */
+struct trial_shortfall {
+	uint64_t rev, at_ns;
+	uint32_t n_skipped;
+};
+bool tree_trial_shortfall_get(struct store_txn *, struct trial_shortfall *ret);
+void tree_trial_shortfall_put(struct store_txn *, const struct trial_shortfall *);
+
 #endif

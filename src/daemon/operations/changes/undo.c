@@ -17,6 +17,9 @@
 #include "tree/tree.h"
 #include "tree/trials.h"
 
+/* In place of a mode: the change left the mode and owner alone, so later ones may stay. */
+enum { ANY_ACCESS = 07777 };
+
 static void
 free_versions(void *versions)
 {
@@ -31,8 +34,10 @@ is_rolled_back(struct store_txn *txn, const struct apply_item *old)
 
 	if (!tree_node_get(txn, tree_lookup_path(txn, old->path), &a))
 		return old->what == APPLY_REMOVE;
-	if (old->what == APPLY_REMOVE || (a.mode & 07777) != old->mode || a.uid != old->uid ||
-	    a.gid != old->gid || S_ISDIR(a.mode) != (old->what == APPLY_DIR))
+	if (old->what == APPLY_REMOVE || S_ISDIR(a.mode) != (old->what == APPLY_DIR))
+		return false;
+	if (old->mode != ANY_ACCESS &&
+	    ((a.mode & 07777) != old->mode || a.uid != old->uid || a.gid != old->gid))
 		return false;
 	return S_ISDIR(a.mode) || slice_eq(tree_content(txn, a.ino), old->content);
 }
@@ -66,6 +71,9 @@ note_versions(struct store_txn *txn, uint64_t rev, struct buf *ret)
 		struct apply_item old = {APPLY_FILE, .path = p.path, .content = p.content,
 		    .mode = p.was.mode & 07777, .uid = p.was.uid, .gid = p.was.gid};
 
+		if (p.was.ino == p.made.ino && p.was.mode == p.made.mode &&
+		    p.was.uid == p.made.uid && p.was.gid == p.made.gid)
+			old.mode = ANY_ACCESS;
 		if (p.was.ino == 0)
 			old.what = APPLY_REMOVE;
 		else if (S_ISDIR(p.was.mode))
