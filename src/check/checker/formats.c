@@ -132,6 +132,34 @@ has_unique_keys(yaml_document_t *doc)
 	return unique;
 }
 
+/* Jansson has a limit of its own, and INI and properties files do not nest. */
+enum { DEPTH_MAX = 256 };
+#define TOO_DEEP "nested more than 256 levels deep"
+
+/* LibYAML takes quadratic time on nested input.  Syntax errors are left to the loader. */
+static bool
+has_shallow_yaml(struct slice text)
+{
+	yaml_event_t e;
+	yaml_parser_t p;
+	unsigned depth = 0;
+	bool good = true, more = true;
+
+	if (!yaml_parser_initialize(&p))
+		return wrong_at(1, 1, "out of memory");
+	yaml_parser_set_input_string(&p, text.len != 0 ? text.ptr : "", text.len);
+	while (good && more && yaml_parser_parse(&p, &e)) {
+		depth += e.type == YAML_SEQUENCE_START_EVENT || e.type == YAML_MAPPING_START_EVENT;
+		depth -= e.type == YAML_SEQUENCE_END_EVENT || e.type == YAML_MAPPING_END_EVENT;
+		more = e.type != YAML_STREAM_END_EVENT;
+		if (depth > DEPTH_MAX)
+			good = wrong_at(e.start_mark.line + 1, e.start_mark.column + 1, TOO_DEEP);
+		yaml_event_delete(&e);
+	}
+	yaml_parser_delete(&p);
+	return good;
+}
+
 /* All its documents; they are composed, so that an alias has to have its anchor. */
 static bool
 check_yaml(struct slice text)
@@ -140,6 +168,8 @@ check_yaml(struct slice text)
 	yaml_parser_t p;
 	bool good = true, more = true, unique = true;
 
+	if (!has_shallow_yaml(text))
+		return false;
 	if (!yaml_parser_initialize(&p))
 		return wrong_at(1, 1, "out of memory");
 	yaml_parser_set_input_string(&p, text.len != 0 ? text.ptr : "", text.len);
@@ -169,20 +199,44 @@ note_encoding(void *ret, const XML_Char *name, XML_Encoding *info)
 	return XML_STATUS_ERROR;
 }
 
+struct xml_nesting {
+	XML_Parser parser;
+	unsigned depth;
+};
+
+static void
+enter_element(void *nesting, const XML_Char *name, const XML_Char **attributes)
+{
+	struct xml_nesting *n = nesting;
+
+	if (++n->depth > DEPTH_MAX)
+		(void)XML_StopParser(n->parser, XML_FALSE);
+}
+
+static void
+leave_element(void *nesting, const XML_Char *name)
+{
+	((struct xml_nesting *)nesting)->depth--;
+}
+
 /* If Expat does not know the declared encoding, nothing is printed and `ret_unknown' is set. */
 static bool
 parse_xml(struct slice text, const char *encoding, char ret_unknown[ENCODING_NAME])
 {
 	XML_Parser p = XML_ParserCreate(encoding);
+	struct xml_nesting nesting = {p, 0};
 	bool good;
 
 	*ret_unknown = '\0';
 	if (p == NULL)
 		return wrong_at(1, 1, "out of memory");
+	XML_SetUserData(p, &nesting);
+	XML_SetElementHandler(p, enter_element, leave_element);
 	XML_SetUnknownEncodingHandler(p, note_encoding, ret_unknown);
 	good = XML_Parse(p, text.ptr, (int)text.len, XML_TRUE) == XML_STATUS_OK;
 	if (!good && *ret_unknown == '\0')
 		(void)wrong_at(XML_GetCurrentLineNumber64(p), XML_GetCurrentColumnNumber64(p) + 1,
+		    XML_GetErrorCode(p) == XML_ERROR_ABORTED ? TOO_DEEP :
 		    XML_ErrorString(XML_GetErrorCode(p)));
 	XML_ParserFree(p);
 	return good;

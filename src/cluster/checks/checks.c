@@ -271,8 +271,14 @@ checks_warn_unknown(const struct checks *cs, struct slice rule, char *ret, size_
 {
 	struct slice name;
 
-	if (!validator_find_unknown(cs->programs, rule, &name))
-		return false;
+	if (!validator_find_unknown(cs->programs, rule, &name)) {
+		if (!validator_find_odd_pattern(rule, &name))
+			return false;
+		snprintf(ret, size, "the pattern '%.*s' probably matches no file: a pattern covers "
+		    "a whole file name, and spaces separate alternatives, for example '*.yml "
+		    "*.yaml: yaml'", (int)name.len, (const char *)name.ptr);
+		return true;
+	}
 	snprintf(ret, size, "unknown validator '%.*s': this host rejects matching files until you "
 	    "correct the rule or install the validator in %.200s; see govfs-check(8)",
 	    (int)name.len, (const char *)name.ptr, cs->programs);

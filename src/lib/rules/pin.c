@@ -5,6 +5,7 @@
 
 #include "rules/pin.h"
 
+#include <ctype.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -128,8 +129,41 @@ pin_group(const char *name, struct buf *value)
 	return NULL;
 }
 
-const char *
-rule_pin(enum rule_kind kind, struct buf *value, uint64_t now_s)
+/* Removes what editors add to a value that was saved in a file. */
+static void
+strip_file_marks(struct buf *value)
+{
+	size_t len = 0, i = slice_begins(buf_slice(value), "\xef\xbb\xbf") ? 3 : 0;
+
+	for (; i < value->len; i++) {
+		if (value->ptr[i] != '\r')
+			value->ptr[len++] = value->ptr[i];
+	}
+	while (len > 0 && isspace(value->ptr[len - 1]))
+		len--;
+	value->len = len;
+}
+
+/* date(1) prints an offset as +0100, and the rule's syntax has +01:00. */
+static void
+separate_offset(struct buf *value)
+{
+	const uint8_t *word = value->len > 6 ? value->ptr + value->len - 6 : NULL;
+	char minutes[3] = "";
+
+	if (word == NULL || word[0] != ' ' || (word[1] != '+' && word[1] != '-'))
+		return;
+	for (int i = 2; i < 6; i++) {
+		if (!isdigit(word[i]))
+			return;
+	}
+	memcpy(minutes, word + 4, 2);
+	value->len -= 2;
+	buf_printf(value, ":%s", minutes);
+}
+
+static const char *
+pin_last_word(enum rule_kind kind, struct buf *value, uint64_t now_s)
 {
 	const uint8_t *blank = value->len == 0 ? NULL : memrchr(value->ptr, ' ', value->len);
 	char name[LIMIT_NAME + 1];
@@ -145,4 +179,15 @@ rule_pin(enum rule_kind kind, struct buf *value, uint64_t now_s)
 	if (kind == RULE_APPROVE && memmem(head.ptr, head.len, " from", 5) != NULL)
 		return pin_group(name, value);
 	return NULL;
+}
+
+const char *
+rule_pin(enum rule_kind kind, struct buf *value, uint64_t now_s)
+{
+	if (rule_mistake(kind, buf_slice(value)) == NULL)
+		return NULL;
+	strip_file_marks(value);
+	if (kind == RULE_FREEZE)
+		separate_offset(value);
+	return pin_last_word(kind, value, now_s);
 }

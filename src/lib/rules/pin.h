@@ -13,7 +13,8 @@
 #include "base/buf.h"
 #include "rules/rules.h"
 
-/* Appends the definition if the value ends in a name.  NULL, or why the name can't be used. */
+/* Appends the definition if the value ends in a name, and removes line ends and a byte-order mark
+ * from an invalid value.  NULL, or why the name cannot be used. */
 const char *rule_pin(enum rule_kind, struct buf *value, uint64_t now_s);
 
 #endif

@@ -11,6 +11,37 @@
 #include "rules/rules.h"
 
 static bool
+is_odd_pattern(struct slice pattern)
+{
+	static const char *const extensions[] = {".conf", ".ini", ".json", ".properties", ".toml",
+	    ".xml", ".yaml", ".yml"};
+
+	for (size_t i = 0; i < sizeof(extensions) / sizeof(*extensions); i++) {
+		if (slice_eq(pattern, slice_str(extensions[i])))
+			return true;
+	}
+	for (const char *c = "|{}/"; *c != '\0' && pattern.len != 0; c++) {
+		if (memchr(pattern.ptr, *c, pattern.len) != NULL)
+			return true;
+	}
+	return false;
+}
+
+bool
+validator_find_odd_pattern(struct slice rule, struct slice *ret_pattern)
+{
+	struct rule_patterns p = {.rest = rule};
+
+	while (rule_next_pattern(&p)) {
+		if (is_odd_pattern(p.pattern)) {
+			*ret_pattern = p.pattern;
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool
 is_installed_in(const char *base, const char *below, struct slice name, char ret_dir[PATH_MAX])
 {
 	char path[PATH_MAX];

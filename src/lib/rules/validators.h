@@ -19,6 +19,8 @@ enum builtin_validator {
 	VALIDATOR_PROGRAM, /* not built in */
 };
 enum builtin_validator validator_kind(struct slice name);
+/* The first pattern in a gov.check value that is valid, but hardly matches what was meant. */
+bool validator_find_odd_pattern(struct slice rule, struct slice *ret_pattern);
 
 /* The remaining functions look at the local file system: the state machine must not call them. */
 
