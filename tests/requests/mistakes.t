@@ -74,6 +74,7 @@ is "$(gov proposals --mount "$(host 1)" --all --json | jq -c '[.state, .rev]')" 
 ok "a restore works again" quiet gov restore --to "$before" "$app"
 mkdir "$tmp/new"
 echo 1 > "$tmp/new/b"
+cp -rT "$app" "$tmp/new"
 quiet gov rollout "$app" "$tmp/new" --rings all --manual --detach
 said "*create new files with 'gov put'*" "a rollout of a new file gives the next step"
 

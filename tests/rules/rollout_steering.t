@@ -64,7 +64,7 @@ exits 4 "so is a second rollout" start
 mkdir "$tmp/revert" && echo old > "$tmp/revert/a"
 exits 4 "R7: and a revert, although the tree still has its content" \
     quiet gov apply "$tmp/revert" "$app"
-ok "other files in the directory can change" touch "$app/other"
+ok "other files in the directory can change" touch "$app/other" "$tmp/new/other"
 
 cluster restart 2
 is "$(versions app/a)" "old newer old" "the canary keeps its version across a reload"

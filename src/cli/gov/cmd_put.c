@@ -25,6 +25,7 @@
 #include "gov/files.h"
 #include "gov/gov.h"
 #include "govhistory/changeset.h"
+#include "govhistory/upcoming.h"
 #include "govhistory/submit.h"
 
 /* What the commit is conditional on. */
@@ -225,6 +226,8 @@ put_as_changeset(const struct gov_args *args, struct gov_place *place,
 		code = print_conflict(args, (uint64_t)gov_int(reply, "current_rev"), true);
 	else
 		code = commit_report(args, path, options, reply);
+	if (code == EXIT_OK && options->rollback_s == 0)
+		code = upcoming_refuse_rollback(place);
 	if (code == EXIT_OK)
 		print_put(args, gov_int(reply, "rev") != 0 ? (uint64_t)gov_int(reply, "rev") :
 		    unchanged_revision(place, data));
@@ -270,6 +273,8 @@ put_data(const struct gov_args *args, struct gov_place *place, const struct cond
 		return put_as_changeset(args, place, only, options, data, false);
 	if (err != 0)
 		return put_failed(args, path, err);
+	if (place->rel != NULL && upcoming_refuse_rollback(place) != EXIT_OK)
+		return EXIT_CONFLICT; /* the file had this content already, but will lose it */
 	print_put(args, rev);
 	return EXIT_OK;
 }

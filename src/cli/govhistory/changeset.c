@@ -313,6 +313,8 @@ stage_meta(const struct changeset *set, struct staged_file *f, const struct file
 		f->now = f->old;
 	else if (!same_type(f->now.mode, source->mode))
 		f->now = (struct file_meta){new_file_mode(source->mode), set->uid, set->gid};
+	if ((source->mode & 0777) != 0)
+		f->is_private = (source->mode & 0044) != 0044;
 	f->restored = policy == STAGE_RESTORE;
 	if (policy == STAGE_SYNC)
 		changeset_set_executable(f, (source->mode & S_IXUSR) != 0);
@@ -447,6 +449,7 @@ changeset_prune(struct changeset *set, enum stage_policy policy)
 {
 	if (changeset_load(set) != EXIT_OK)
 		return EXIT_FAILED;
+	set->pruned = true;
 	for (struct staged_file *f = changeset_last(set); f != NULL; f = f->hh.prev) {
 		struct staged_file *parent = changeset_parent(set, f);
 

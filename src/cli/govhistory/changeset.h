@@ -20,6 +20,7 @@ struct staged_file {
 	const struct staged_file *linked; /* the path becomes a hard link to that file */
 	uint64_t mtime_ns;		  /* if `has_mtime' */
 	bool has_mtime;
+	bool is_private; /* its source is not readable by all, which no default ACL may override */
 	bool rewritten;
 	bool replaced; /* it becomes a new node, although the old one has the same type */
 	bool wanted;   /* a source has it, so changeset_prune() keeps it */
@@ -38,6 +39,7 @@ struct changeset {
 	uint64_t bytes;			 /* of their content */
 	uint32_t uid, gid;		 /* the caller, as govfsd sees it */
 	bool unbounded;			 /* it may exceed one commit; see changeset_is_full() */
+	bool pruned;			 /* paths that no source has are to be absent */
 	bool merged;			 /* another writer's changes were merged in */
 };
 
@@ -155,7 +157,9 @@ int items_rebase(struct slice items, const struct tree_snapshot *from, uint64_t 
  * nothing on success; *ret_reply then has "rev", which is 0 if nothing differs. */
 int changeset_apply_source(const struct gov_args *, const char *target, const char *source,
     json_t *extra /* takes */, void (*before_send)(void), json_t **ret_reply);
-/* Fails if a staged file has its committed content while another version is being rolled out. */
+/* changeset_rollout.c: fails if the directory `source' lacks a file or changes a mode. */
+int changeset_check_rollout(struct changeset *, const char *source);
+/* upcoming.c: fails if a path stays as it is while a pending operation is about to change it. */
 int changeset_refuse_reverts(struct changeset *);
 
 #endif

@@ -76,6 +76,19 @@ commit_report(const struct gov_args *args, const char *target,
 	return result.exit_status;
 }
 
+static json_t *
+apply_request(const struct changeset *set, const struct commit_options *options)
+{
+	json_t *request = commit_request("apply", options), *paths = json_object();
+
+	for (const struct staged_file *f = set->files; f != NULL; f = f->hh.next) {
+		if (f->is_private)
+			json_object_set_new_nocheck(paths, f->path, json_true());
+	}
+	json_object_set_new(request, SUBMIT_PRIVATE, paths);
+	return request;
+}
+
 static int
 run_check_command(struct changeset *set, const char *command)
 {
@@ -126,7 +139,7 @@ preview_changes(const struct changeset *set, const struct commit_options *option
 	int code = EXIT_OK;
 
 	reply = items.len == 0 ? NULL :
-	    submit_items(&set->place, commit_request("apply", options), items);
+	    submit_items(&set->place, apply_request(set, options), items);
 	print_preview(set, items);
 	failure = gov_refusal(reply) != REFUSAL_NONE ? reply : json_object_get(reply, "failure");
 	if (gov_refusal(failure) == REFUSAL_validation_failed)
@@ -229,7 +242,7 @@ send_changes(const struct changeset *set, const struct commit_options *options,
 
 	if (items.len == 0)
 		return json_pack("{s:b, s:i}", "ok", true, "rev", 0);
-	request = commit_request("apply", options);
+	request = apply_request(set, options);
 	if (!set->base.is_live) /* a restore overwrites what others write meanwhile */
 		json_set_number(request, "base", base);
 	if (options->before_send != NULL)

@@ -99,36 +99,6 @@ stage_directory(struct changeset *set, const struct apply_source *s)
 	return changeset_prune(set, STAGE_SYNC);
 }
 
-/*
- * A file with its committed content is not sent, so govfsd cannot refuse it.  But if that file is
- * being rolled out, the source is a revert, which the end of the rollout would overwrite.
- */
-int
-changeset_refuse_reverts(struct changeset *set)
-{
-	json_t *reply = gov_try(&set->place, json_pack("{s:s}", "request", "rollouts"));
-	json_t *rollout, *file;
-	int code = EXIT_OK;
-	size_t i, j;
-
-	json_array_foreach(json_object_get(reply, "rollouts"), i, rollout) {
-		json_array_foreach(json_object_get(rollout, "files"), j, file) {
-			char *path = gov_json_path(file, "path");
-			struct staged_file *f;
-
-			HASH_FIND_STR(set->files, path, f);
-			if (code == EXIT_OK && f != NULL && f->wanted && !f->rewritten) {
-				gov_json_note_refusal(REFUSAL_rollout_in_progress);
-				code = gov_complain(EXIT_CONFLICT, "/%s: %s", path,
-				    refusal_info(REFUSAL_rollout_in_progress)->text);
-			}
-			free(path);
-		}
-	}
-	json_decref(reply);
-	return code;
-}
-
 static int
 apply_source(const struct gov_args *args, const char *target, const struct apply_source *s,
     const struct commit_options *options)
@@ -140,6 +110,8 @@ apply_source(const struct gov_args *args, const char *target, const struct apply
 		code = s->is_content ? stage_source(&set, s) : stage_directory(&set, s);
 	if (code == EXIT_OK)
 		code = changeset_refuse_reverts(&set);
+	if (code == EXIT_OK && s->is_content)
+		code = changeset_check_rollout(&set, s->name);
 	if (code == EXIT_OK)
 		code = changeset_commit(&set, options);
 	changeset_fini(&set);

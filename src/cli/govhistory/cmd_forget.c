@@ -10,10 +10,14 @@
 
 #include "govhistory/difference.h"
 #include "govhistory/govhistory.h"
+#include "govhistory/upcoming.h"
 
 static int	forget_run(const struct gov_args *);
 
-enum { OPT_FORCE };
+enum { OPT_FORCE, OPT_MISSING };
+
+/* The root directory has no content, so forgetting it only makes a scrub due. */
+#define ROOT_NODE "0000000000000001"
 
 const struct cmd cmd_forget = {
 	.name = "forget",
@@ -22,7 +26,11 @@ const struct cmd cmd_forget = {
 	.example = "gov forget /gov/config/secrets/db",
 	.min_args = 1,
 	.max_args = 1,
-	.options = { [OPT_FORCE] = { 'f', "force", NULL, "do not ask for confirmation" } },
+	.options = {
+		[OPT_FORCE] = { 'f', "force", NULL, "do not ask for confirmation" },
+		[OPT_MISSING] = { 0, "missing-ok", NULL, "prepare the scrub even if PATH does not "
+		    "exist and has no history, for example an expired TTL file" },
+	},
 	.aliases = { { "yes", OPT_FORCE } },
 	.run = forget_run,
 };
@@ -68,15 +76,20 @@ find_files(const struct gov_place *place, bool by_entry, json_t *files)
 
 /* An older govfsd ignores "displaced", which leaves only the files that the log names. */
 static json_t *
-find_all_files(const struct gov_place *place)
+find_all_files(const struct gov_place *place, bool missing_ok)
 {
-	json_t *request = json_pack("{s:s, s:b}", "request", "log", "displaced", true);
-	json_t *reply, *files;
+	json_t *request = json_pack("{s:s, s:b, s:b}", "request", "log", "displaced", true,
+	    "all", missing_ok);
+	json_t *reply, *files, *copy;
+	size_t i;
 
 	gov_json_set_path(request, place->rel);
 	reply = gov_request(place, request);
 	if (reply == NULL)
 		return NULL;
+	json_array_foreach(json_object_get(reply, "copies"), i, copy)
+		gov_note("%s, in the same directory, looks like an editor's copy of the file; "
+		    "delete it and repeat this command", json_string_value(copy));
 	files = json_object();
 	if (!json_is_true(json_object_get(reply, "no_log"))) {
 		files = find_files(place, false, files);
@@ -88,6 +101,34 @@ find_all_files(const struct gov_place *place)
 		json_object_update(files, json_object_get(reply, "displaced"));
 	json_decref(reply);
 	return files;
+}
+
+/* A file without history is still in the Raft log, and only a forget command triggers a scrub. */
+static void
+add_current_node(const struct gov_place *place, json_t *files)
+{
+	json_t *request = json_pack("{s:s, s:b}", "request", "get", "content", false), *reply;
+	const char *node;
+
+	gov_json_set_path(request, place->rel);
+	reply = gov_try(place, request);
+	node = gov_str(reply, "node");
+	json_object_set_new(files, *node != '\0' ? node : ROOT_NODE, json_true());
+	json_decref(reply);
+}
+
+/* Pending operations have their own copies, which neither the command nor the scrub erases. */
+static int
+report_pending_copies(const struct gov_place *place)
+{
+	json_t *list = upcoming_find(place), *entry;
+	size_t i, n = json_array_size(list);
+
+	json_array_foreach(list, i, entry)
+		(void)upcoming_refuse(entry);
+	json_decref(list);
+	return n == 0 ? EXIT_OK : gov_complain(EXIT_CONFLICT, "the history is erased, but these "
+	    "operations still hold copies; end them, and repeat this command before the scrub");
 }
 
 static bool
@@ -108,6 +149,8 @@ forget_each(const struct gov_place *place, json_t *files)
 	const char *node;
 	json_t *one, *reply;
 
+	if (json_object_size(files) == 0)
+		add_current_node(place, files);
 	json_object_foreach(files, node, one) {
 		reply = gov_request(place, json_pack("{s:s, s:s}", "request", "forget", "node",
 		    node));
@@ -115,6 +158,8 @@ forget_each(const struct gov_place *place, json_t *files)
 			return EXIT_FAILED;
 		json_decref(reply);
 	}
+	if (report_pending_copies(place) != EXIT_OK)
+		return EXIT_CONFLICT;
 	fputs("The old contents are removed from history, but are still on disk. To erase them,\n"
 	    "run this on every host, one host at a time:\n"
 	    "    gov sync && gov checkpoint && systemctl stop govfs && systemctl start govfs\n"
@@ -135,7 +180,7 @@ forget_run(const struct gov_args *args)
 
 	if (!gov_find_in_tree(args, args->argv[0], &place))
 		return code;
-	files = find_all_files(&place);
+	files = find_all_files(&place, args->value[OPT_MISSING] != NULL);
 	if (files != NULL && (args->value[OPT_FORCE] != NULL || !isatty(STDIN_FILENO) ||
 	    is_meant(&place, json_object_size(files))))
 		code = forget_each(&place, files);

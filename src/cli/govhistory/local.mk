@@ -5,6 +5,7 @@ libcli_a_SOURCES += \
 	src/cli/govhistory/changeset_local.c \
 	src/cli/govhistory/changeset_merge.c \
 	src/cli/govhistory/changeset_patch.c \
+	src/cli/govhistory/changeset_rollout.c \
 	src/cli/govhistory/changeset_tar.c \
 	src/cli/govhistory/cmd_apply.c \
 	src/cli/govhistory/cmd_blame.c \
@@ -26,6 +27,7 @@ libcli_a_SOURCES += \
 	src/cli/govhistory/pager.c \
 	src/cli/govhistory/patch.c \
 	src/cli/govhistory/patch_strip.c \
+	src/cli/govhistory/upcoming.c src/cli/govhistory/upcoming.h \
 	src/cli/govhistory/phrase.c \
 	src/cli/govhistory/proposal.c src/cli/govhistory/proposal.h \
 	src/cli/govhistory/restore.c src/cli/govhistory/restore.h \

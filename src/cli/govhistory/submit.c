@@ -82,11 +82,16 @@ submit_items(const struct gov_place *place, json_t *request, struct slice items)
 	changes = items_to_changes(items);
 	/* Default modes are left to govfsd, because a default ACL overrides the umask. */
 	json_array_foreach(changes, i, change) {
+		char *path = gov_json_path(change, "path");
+
 		if (json_object_get(change, "inherit_acl") == NULL &&
+		    json_object_get(json_object_get(request, SUBMIT_PRIVATE), path) == NULL &&
 		    gov_int(change, "create_mode") == submit_default_mode(
 		    json_object_get(change, "directory") != NULL ? S_IFDIR : S_IFREG))
 			json_object_del(change, "create_mode");
+		free(path);
 	}
+	json_object_del(request, SUBMIT_PRIVATE);
 	json_set_number(request, "umask", current_umask());
 	move_key(request, json_array_get(changes, 0), "if_rev");
 	move_key(request, json_array_get(changes, 0), "parents");

@@ -12,6 +12,8 @@
 /* "review", "proposal", "proposals" and "previous". */
 json_t *submit_request(const struct gov_place *, json_t *);
 /* "apply" and "propose".  The request's "if_rev" and "parents" apply to the first item. */
+/* The key SUBMIT_PRIVATE, which is not sent, is a set of paths whose mode is no mere default. */
+#define SUBMIT_PRIVATE "private"
 json_t *submit_items(const struct gov_place *, json_t *, struct slice items);
 /* "restore" and "undelete", with paths from restore_add(). */
 json_t *submit_restore(const struct gov_place *, json_t *, struct slice paths);

@@ -60,16 +60,43 @@ rollout_print_ring_of(const struct rollout_client *client, const json_t *rollout
 	rollout_print_ring(client, ring, names);
 }
 
+/* Names the unreachable hosts that may have received the new version, and counts them. */
+static unsigned
+note_unreachable_hosts(const struct rollout_client *client, const json_t *rollout)
+{
+	json_t *reply, *host;
+	unsigned n = 0;
+	size_t i;
+
+	if (rollout == NULL)
+		return 0;
+	reply = gov_try(&client->place, json_pack("{s:s, s:I, s:b}", "request", "rollout", "id",
+	    gov_int(rollout, "id"), "diff", false));
+	json_array_foreach(json_object_get(reply, "hosts"), i, host) {
+		if (json_is_true(json_object_get(host, "online")) ||
+		    gov_int(host, "ring_index") > gov_int(reply, "ring_index"))
+			continue;
+		gov_note("%s: %s is unreachable, and may serve the new version until it reconnects",
+		    client->path, gov_str(host, "name"));
+		n++;
+	}
+	json_decref(reply);
+	return n;
+}
+
 void
 rollout_print_outcome(const struct rollout_client *client, bool finished, const json_t *rollout)
 {
+	const bool is_partial = !finished && note_unreachable_hosts(client, rollout) != 0;
+
 	sync_own_mount(client);
 	if (gov_json_enabled())
 		gov_print_json(json_pack("{s:s, s:O*}", "outcome",
 		    finished ? "finished" : "taken back", "rev", json_object_get(rollout, "rev")));
 	else
-		gov_print("%s: all hosts have the %s version of the file%s", client->path,
-		    finished ? "new" : "old", gov_int(rollout, "n_files") > 1 ? "s" : "");
+		gov_print("%s: all %shosts have the %s version of the file%s", client->path,
+		    is_partial ? "reachable " : "", finished ? "new" : "old",
+		    gov_int(rollout, "n_files") > 1 ? "s" : "");
 	if (finished && gov_int(rollout, "confirm_s") != 0)
 		gov_note("revision %lld will be rolled back in %lld s unless its author or root "
 		    "runs 'gov confirm'", gov_int(rollout, "rev"), gov_int(rollout, "confirm_s"));

@@ -55,12 +55,32 @@ remove_files_except(const char *path, const char *keep)
 	if (dir == NULL)
 		return errno == ENOENT ? 0 : -errno;
 	while (err == 0 && (d = readdir(dir)) != NULL) {
-		if (d->d_name[0] != '.' && strcmp(d->d_name, keep) != 0 &&
-		    unlinkat(dirfd(dir), d->d_name, 0) != 0)
+		if (strcmp(d->d_name, ".") != 0 && strcmp(d->d_name, "..") != 0 &&
+		    strcmp(d->d_name, keep) != 0 && unlinkat(dirfd(dir), d->d_name, 0) != 0)
 			err = -errno;
 	}
 	if (err == 0 && fsync(dirfd(dir)) != 0)
 		err = -errno;
+	(void)closedir(dir);
+	return err;
+}
+
+/* Validators keep rejected content in refused/UID; see checker/keep.c. */
+static int
+remove_rejected_files(const struct scrub *s)
+{
+	char top[LIMIT_PATH], path[LIMIT_PATH + sizeof(((struct dirent *)NULL)->d_name)];
+	DIR *dir = opendir(state_path(s, "refused", top));
+	const struct dirent *d;
+	int err = 0;
+
+	if (dir == NULL)
+		return errno == ENOENT ? 0 : -errno;
+	while (err == 0 && (d = readdir(dir)) != NULL) {
+		(void)snprintf(path, sizeof(path), "%s/%s", top, d->d_name);
+		if (d->d_name[0] != '.')
+			err = remove_files_except(path, "");
+	}
 	(void)closedir(dir);
 	return err;
 }
@@ -223,6 +243,10 @@ scrub_parts(struct scrub *s, int state_fd)
 		s->step = "remove older checkpoints";
 		err = remove_files_except(state_path(s, "checkpoints", path),
 		    strrchr(s->checkpoint, '/') + 1);
+	}
+	if (err == 0) {
+		s->step = "remove the files that validators rejected";
+		err = remove_rejected_files(s);
 	}
 	if (err == 0) {
 		s->step = "rewrite the local database";

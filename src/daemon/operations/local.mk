@@ -15,6 +15,7 @@ libdaemon_a_SOURCES += \
 	src/daemon/operations/changes/quota.c \
 	src/daemon/operations/changes/rollouts.c \
 	src/daemon/operations/changes/steer.c \
+	src/daemon/operations/changes/pending.c \
 	src/daemon/operations/changes/undo.c \
 	src/daemon/operations/cluster/backup.c \
 	src/daemon/operations/cluster/digest.c \

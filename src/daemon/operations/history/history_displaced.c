@@ -15,6 +15,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "operations/history/history.h"
 #include "past/follow.h"
 #include "past/past.h"
@@ -26,6 +27,7 @@ struct displaced_search {
 	struct store_txn *txn;
 	uint64_t oldest; /* retained revision */
 	json_t *files;
+	json_t *copies; /* names of editors' copies that still exist */
 };
 
 /* A node, and the revisions during which it had the path that the search has taken. */
@@ -82,6 +84,30 @@ search_entry(const struct displaced_search *s, const struct tenure *dir, struct 
 	return err;
 }
 
+/* The swap, backup and undo files of vim, Emacs and nano, which they create next to a file. */
+static int
+search_editor_copies(const struct displaced_search *s, const struct tenure *dir, struct slice name)
+{
+	static const struct {
+		const char *prefix, *suffix;
+	} forms[] = {{"", "~"}, {"#", "#"}, {"", ".save"}, {".", ".un~"}, {".", ".swp"},
+	    {".", ".swo"}, {".", ".swn"}};
+	const bool is_dot = slice_begins(name, ".");
+	char copy[LIMIT_NAME + 1];
+	int err = 0;
+
+	for (size_t i = 0; err == 0 && i < sizeof(forms) / sizeof(*forms); i++) {
+		if (snprintf(copy, sizeof(copy), "%s%.*s%s",
+		    is_dot && *forms[i].prefix == '.' ? "" : forms[i].prefix, (int)name.len,
+		    (const char *)name.ptr, forms[i].suffix) >= (int)sizeof(copy))
+			continue;
+		err = search_entry(s, dir, slice_str(copy), SLICE_EMPTY);
+		if (dir->until == UINT64_MAX && tree_name_ino(s->txn, dir->node, slice_str(copy)))
+			json_array_append_new(s->copies, json_of_text(slice_str(copy)));
+	}
+	return err;
+}
+
 static int
 search_directory(const struct displaced_search *s, const struct tenure *dir, struct slice rest)
 {
@@ -92,8 +118,12 @@ search_directory(const struct displaced_search *s, const struct tenure *dir, str
 	/* The check of the last directory covers the way to it. */
 	if (path_next(&ahead).len == 0 && !sight_reads(s->sight, s->txn, rev, dir->node))
 		return 0;
+	if (name.len > LIMIT_NAME)
+		return -ENAMETOOLONG;
+	if (name.len > 0 && rest.len == 0)
+		err = search_editor_copies(s, dir, name);
 	if (name.len > 0)
-		return name.len > LIMIT_NAME ? -ENAMETOOLONG : search_entry(s, dir, name, rest);
+		return err != 0 ? err : search_entry(s, dir, name, rest);
 	while (err == 0 && past_name_step(s->txn, s->oldest, dir->node, name, &name, &ino))
 		err = search_entry(s, dir, name, rest);
 	return err;
@@ -144,21 +174,24 @@ search_journal(const struct displaced_search *s, const struct space *space, stru
 int
 history_displaced(struct query *q)
 {
-	struct displaced_search s = {&q->caller, q->txn, past_oldest(q->txn), json_object()};
+	struct displaced_search s = {&q->caller, q->txn, past_oldest(q->txn), json_object(),
+	    json_array()};
 	const struct tenure root = {TREE_ROOT, s.oldest, UINT64_MAX, 0};
 	char path[LIMIT_PATH];
 	struct follow at;
 	size_t len = 0;
 	int err;
 
-	if (json_object_set_new(q->reply, "displaced", s.files) != 0)
+	err = json_object_set_new(q->reply, "copies", s.copies);
+	if (json_object_set_new(q->reply, "displaced", s.files) != 0 || err != 0)
 		return -ENOMEM;
 	if (!history_get_path(q->request, "path", path, sizeof(path), &len) && len != 0)
 		return -ENAMETOOLONG;
 	err = s.oldest == 0 ? 0 : search_directory(&s, &root, slice_of(path, len));
 	for (int i = 0; err == 0 && i < N_SPACES; i++)
 		err = search_journal(&s, &spaces[i], slice_of(path, len));
-	if (json_object_size(s.files) > 0 && !follow_path(q->txn, slice_of(path, len), &at))
+	if ((json_object_size(s.files) > 0 || json_is_true(json_object_get(q->request, "all"))) &&
+	    !follow_path(q->txn, slice_of(path, len), &at))
 		json_object_set_new(q->reply, "no_log", json_true());
 	return err;
 }
