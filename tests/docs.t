@@ -85,9 +85,9 @@ else
 	skip "there is no $GOV"
 fi
 
-named=$(grep -rohwE '[UEKNFOPTLWHRAZ][0-9]+' tests --include=*.t --include=*.c --include=*.py |
+named=$(grep -rohwE '[UEKNFOPTLWHRASZ][0-9]+' tests --include=*.t --include=*.c --include=*.py |
     sort -u)
-for id in E{1..6} K{1..4} N{1..4} P{1..4} U{1..3} \
+for id in E{1..6} K{1..4} N{1..4} P{1..4} U{1..3} S{1..4} \
     F{1..10} O{1..11} T{1..10} L{1..7} W{1..3} H{1..6} R{1..8} A{1..9} Z{1..7}; do
 	ok "govfs-consistency(7) has the promise $id" \
 	    has govfs-consistency.7 " $id "

@@ -92,11 +92,13 @@ include tests/bench/local.mk
 include tests/long/local.mk
 include tests/soak/local.mk
 
-# The prover alone, for MINUTES; it says which seeds have failed.
+# The prover for MINUTES, then the random operator for a third of that; both print failed seeds.
 .PHONY: soak soak-guards soak-all
 soak: all tests/pace
 	$(SOAK) SOAK_SECONDS=$$(($${MINUTES:-60} * 60)) \
 	    $(abs_top_srcdir)/tests/soak/soak.t
+	$(SOAK) OPERATOR_SEEDS= OPERATOR_STEPS=200 OPERATOR_SECONDS=$$(($${MINUTES:-60} * 20)) \
+	    $(abs_top_srcdir)/tests/safety/operator.t
 
 # The archive, at stores that others have written: those of STORES that are in PATH.  They
 # have a network of their own, and reach nobody.

@@ -1,0 +1,84 @@
+#!/usr/bin/env bash
+# S2: a command succeeds only if all of its work is done, and stays done.
+# shellcheck source=tests/safety/helpers.sh
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/safety/helpers.sh"
+
+fresh rollback
+mkdir timed
+for f in chmod sed both; do echo old > "$d/$f" && echo new > "timed/$f"; done
+echo new > timed/created
+quiet gov apply --confirm 1h timed "$d"
+exits 4 "S2: applying the same files fails while their rollback is pending" \
+    quiet gov apply timed "$d"
+said '*gov confirm --rev*' "... and names the next step"
+exits 4 "S2: so does gov put" quiet gov put "$d/sed" <<< new
+sed -i s/absent/x/ "$d"/{sed,both,created}
+chmod 600 "$d"/{chmod,both,created}
+ok "H6: a chmod or a no-op sed -i exempts no file" quiet gov confirm --undo "$d"
+is "$(cd "$d" && grep . ./* | xargs)" './both:old ./chmod:old ./sed:old' "all files are back"
+is "$(stat -c %a "$d"/{chmod,both,sed} | xargs)" '600 600 644' "S1: the later modes stay"
+nok "a complete rollback raises no alarm" has_alarm rollback-incomplete
+
+quiet gov apply --confirm 1h timed "$d"
+echo later > "$d/sed"
+install -o 4001 /dev/stdin "$d/copy" <<< new
+mv "$d/copy" "$d/both"
+exits 1 "S2: a rollback that skips files fails" quiet gov confirm --undo "$d"
+is "$(cat "$d"/{sed,both,chmod} | xargs)" 'later new old' \
+    "S1: old content is not written into another user's file"
+ok "S2: and it raises an alarm" wait_for 20 has_alarm rollback-incomplete
+
+fresh deletion
+mkdir one
+echo 1 | tee "$d"/{kept,deleted} > one/kept
+quiet gov apply --delete --for 1h one "$d"
+exits 4 "S2: --delete fails if a rollback will bring a file back" quiet gov apply --delete one "$d"
+ok "without --delete, that file is not the source's concern" quiet gov apply one "$d"
+
+fresh proposed 777
+install -m 666 one/kept "$d"
+setfattr -n gov.approve -v 1 "$d"
+exits 9 "a change is proposed" quiet gov put "$d/kept" <<< 2
+exits 4 "S2: applying its revert fails while the proposal is open" quiet gov apply one "$d"
+ok "somebody else's proposal blocks nobody" quiet as 4001 4001 ./gov apply one "$d"
+said '*proposal 1 will change*' "... but is mentioned"
+
+fresh rollout
+echo 1 | tee "$d/a" > "$d/b"
+cp -r "$d" work
+roll() { quiet gov rollout "$d" work --rings all --manual --detach; }
+echo 2 > work/a
+chmod +x work/b
+exits 1 "S2: a rollout refuses a mode change" roll
+rm work/b
+exits 1 "S2: and a deletion" roll
+said '*rollout/b*cannot delete*' "... which it names"
+echo 1 > work/b
+touch -d '1 hour ago' work/b
+echo colleague > "$d/b"
+ok "a rollout of an older copy starts" roll
+said '*rollout/b: the file is newer than your copy*' "... with a warning"
+
+# The importer is killed as by a memory shortage.  A FIFO in place of the backup keeps it waiting.
+gov backup --mount "$mount" backup.tar &> /dev/null
+mkdir restored
+quiet gov init -c "$tmp/conf" --state "$tmp/state" --mount "$tmp/restored" --name new \
+    --listen "127.0.0.1:$(free_port)" --from backup.tar
+mv state/import import
+mkfifo state/import
+start_restored() { "${GOV%/*}/govfsd" -c "$tmp/conf" 2>> log & pid=$!; }
+stop_restored() { kill "$pid" && wait "$pid"; }
+health_says() { { gov health --state "$tmp/state" 2>&1 || :; } | grep "$1" > /dev/null; }
+start_restored
+wait_for 60 pgrep -P "$pid" -f -- --import > /dev/null
+kill -KILL "$(pgrep -P "$pid" -f -- --import)"
+ok "S2: a failed import is critical" wait_for 60 health_says 'not imported completely'
+stop_restored
+mv import state/import
+start_restored
+ok "a restart completes it" wait_for 60 test -e restored/config/rollback/sed
+ok "and clears the alarm" wait_for 60 health_says ^OK
+stop_restored
+umount -l restored 2> /dev/null
+chattr -i restored 2> /dev/null
+done_testing
