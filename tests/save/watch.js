@@ -1,0 +1,29 @@
+// A watcher that uses Node's fs.watch, or chokidar.  See watchers.py.
+/* eslint-env node */
+'use strict';
+const crypto = require('crypto');
+const fs = require('fs');
+
+const [library, ...directories] = process.argv.slice(2);
+
+function reload(file) {
+  if (!file.endsWith('.json')) return;
+  let content;
+  try {
+    content = fs.readFileSync(file);
+  } catch (unreadable) {
+    return;
+  }
+  console.log(crypto.createHash('md5').update(content).digest('hex'), file);
+}
+
+if (library === 'chokidar') {
+  // chokidar drops a change within 50 ms of another, so it sometimes misses a save on a disk.
+  require('chokidar').watch(directories, { ignoreInitial: true })
+    .on('add', reload).on('change', reload).on('ready', () => console.log('ready'));
+} else {
+  for (const directory of directories) {
+    fs.watch(directory, (event, name) => reload(`${directory}/${name}`));
+  }
+  console.log('ready');
+}
