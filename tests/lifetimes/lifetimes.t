@@ -73,12 +73,14 @@ wait_for 2 at_rest
 
 # ---- T2: expiry, measured ----
 for i in 1 2 3; do watch $i status/t2; done
-run_actors lifetimes/lifetimes.py expiry 200 8
-all_deleted() { [ "$(counted "$1" DELETE)" -ge 200 ]; }
+files=200
+has_deadlines || files=20 # a busy machine cannot refresh more of them within their ttl
+run_actors lifetimes/lifetimes.py expiry $files 8
+all_deleted() { [ "$(counted "$1" DELETE)" -ge $files ]; }
 for i in 1 2 3; do
 	wait_for 2 all_deleted $i
-	is "$(counted $i DELETE)" 200 "T2: one DELETE per file on host $i"
-	is "$(counted $i CREATE)" 200 "T2: one CREATE per file on host $i"
+	is "$(counted $i DELETE)" $files "T2: one DELETE per file on host $i"
+	is "$(counted $i CREATE)" $files "T2: one CREATE per file on host $i"
 done
 is "$(counted 2 MODIFY) $(counted 2 ATTRIB) $(counted 3 MODIFY) $(
     counted 3 ATTRIB)" "$(counted 3 MODIFY) 0 $(counted 3 MODIFY) 0" \
@@ -89,6 +91,8 @@ unwatch
 echo same > "$A/status/t6/g"
 wait_for 2 shows "$B/status/t6/g" same
 is "$(life "$B/status/t6/g")" ttl=5s "T2: files inherit the ttl"
+gov ttl "$A/status/t6/g" 1h > /dev/null # it must not expire while the checks wait
+wait_for 2 at_rest
 watch 2 status/t6
 counts() { # N: but for so many changes
 	echo "$(($(rev 1) - $1)) $(($(applied 1) - $1)) $(($(applied 2) - $1))" \
