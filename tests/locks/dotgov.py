@@ -461,7 +461,7 @@ def steady_text():
     eq(os.read(fd, 100).decode(), new, 'from the start it is the new one')
     os.close(fd)
     for name in os.listdir(gov(1, '')):
-        if not os.path.isfile(gov(1, name)):
+        if name == 'request' or not os.path.isfile(gov(1, name)):  # request is a channel
             continue
         fd = os.open(gov(1, name), os.O_RDONLY)
         bits = b''
