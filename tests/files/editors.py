@@ -17,7 +17,8 @@ class Vim:
         if self.pid == 0:
             os.environ.update(TERM='vt100', LINES='24', COLUMNS='80',
                 LC_ALL='C', HOME=TMP)
-            os.execvp('vim', ['vim', '-N', '-u', 'NONE', '-i', 'NONE'] +
+            # nomore: a warning that is longer than the screen would wait for a key
+            os.execvp('vim', ['vim', '-N', '-u', 'NONE', '-i', 'NONE', '--cmd', 'set nomore'] +
                 list(options) + [path])
         Vim.all.append(self)
 
