@@ -17,9 +17,11 @@ function reload(file) {
   console.log(crypto.createHash('md5').update(content).digest('hex'), file);
 }
 
-if (library === 'chokidar') {
+if (library.startsWith('chokidar')) {
   // chokidar drops a change within 50 ms of another, so it sometimes misses a save on a disk.
-  require('chokidar').watch(directories, { ignoreInitial: true })
+  // It does not with awaitWriteFinish.
+  const awaitWriteFinish = library === 'chokidar-await' && { stabilityThreshold: 200 };
+  require('chokidar').watch(directories, { ignoreInitial: true, awaitWriteFinish })
     .on('add', reload).on('change', reload).on('ready', () => console.log('ready'));
 } else {
   for (const directory of directories) {

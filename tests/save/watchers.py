@@ -20,7 +20,7 @@ INOTIFY_EVENTS = {
     'close_write': 'close_write',
     'moved_to': 'moved_to',
 }
-LIBRARIES = ['fsnotify', 'java', 'node', 'chokidar', 'watchdog']
+LIBRARIES = ['fsnotify', 'java', 'node', 'chokidar', 'chokidar-await', 'watchdog']
 WATCHERS = LIBRARIES + list(INOTIFY_EVENTS)
 
 
@@ -47,7 +47,7 @@ def build(name, scratch):
     if name == 'java':
         subprocess.run(['javac', '-d', scratch, f'{HERE}/Watch.java'], check=True)
         return ['java', '-Xmx64m', '-XX:TieredStopAtLevel=1', '-cp', scratch, 'Watch']
-    if name in ('node', 'chokidar'):
+    if name in ('node', 'chokidar', 'chokidar-await'):
         return ['env', 'NODE_PATH=/usr/share/nodejs', 'node', f'{HERE}/watch.js', name]
     if name == 'watchdog':
         return ['/usr/bin/python3', f'{HERE}/watch_watchdog.py']

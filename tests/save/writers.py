@@ -28,7 +28,8 @@ class Writer:
     # It prints a line after it has written, and closes the file when its standard input ends.
     closes_late: bool = False
     # After an error, it deletes the file and renames its backup into place.  On any file system,
-    # that last step raises neither IN_MODIFY nor IN_CLOSE_WRITE.
+    # that last step raises neither IN_MODIFY nor IN_CLOSE_WRITE, and comes so soon that chokidar
+    # can drop its event.
     recovers_by_rename: bool = False
     top: str = 'config'
     # Outcomes that this writer cannot have, with the reasons.
