@@ -1,8 +1,9 @@
 /*
  * upstream.c: the persistent connections to govfsd.
  *
- * govfsd limits the requests in progress per connection.  Each kind of traffic therefore has its
- * own, so that stalled writes or a flood of logins cannot delay reads and health checks.
+ * govfsd stops reading a connection that has a large request, or several queries, in progress.
+ * Each client therefore borrows one connection for its reads and one for its writes, so that it
+ * can delay only itself.  Watches, logins and health checks have connections of their own.
  */
 #include "config.h"
 
@@ -15,13 +16,20 @@
 #include "govcommon/connection.h"
 #include "web/exchange.h"
 
-enum { LANE_READS, LANE_WRITES, LANE_WATCHES, LANE_LOGINS, LANE_HEALTH, N_LANES };
+/* govfsd admits LIMIT_CTL_CLIENTS / 2 connections of all unprivileged processes together. */
+enum { N_CLIENT_LANES = 16 };
+enum { LANE_WATCHES = N_CLIENT_LANES, LANE_LOGINS, LANE_HEALTH, N_LANES };
 enum { MAX_TRIES = 3 };
 
 struct lane {
 	struct gov_connection connection;
 	uv_poll_t *poll;	  /* NULL while disconnected */
 	struct exchange *waiting; /* by request ID */
+	/* The rest matters only for the lanes that clients borrow. */
+	json_t *borrower;      /* the credentials of the last client to find the lane idle */
+	bool is_for_reads;     /* of that client */
+	unsigned n_unanswered; /* includes cancelled requests, on which govfsd still works */
+	uint64_t progress_ms;  /* when the lane was borrowed, or last got a reply */
 };
 
 static struct lane lanes[N_LANES];
@@ -34,6 +42,30 @@ is_operation(const json_t *request, const char *name)
 	return strcmp(gov_str(request, "request"), name) == 0;
 }
 
+/* If all lanes are borrowed, the client shares the one that is least likely to be stalled. */
+static struct lane *
+borrow_lane(const struct exchange *x)
+{
+	const bool reads = exchange_is(x, "GET");
+	struct lane *idle = NULL, *liveliest = lanes;
+
+	for (struct lane *lane = lanes; lane < lanes + N_CLIENT_LANES; lane++) {
+		if (lane->n_unanswered == 0)
+			idle = idle != NULL ? idle : lane;
+		else if (lane->is_for_reads == reads && json_equal(lane->borrower, x->credentials))
+			return lane;
+		else if (lane->progress_ms > liveliest->progress_ms)
+			liveliest = lane;
+	}
+	if (idle == NULL)
+		return liveliest;
+	json_decref(idle->borrower);
+	idle->borrower = json_incref(x->credentials);
+	idle->is_for_reads = reads;
+	idle->progress_ms = uv_now(uv_default_loop());
+	return idle;
+}
+
 static struct lane *
 choose_lane(const struct exchange *x)
 {
@@ -43,7 +75,7 @@ choose_lane(const struct exchange *x)
 		return &lanes[LANE_WATCHES];
 	if (x->route->is_public)
 		return &lanes[LANE_HEALTH];
-	return &lanes[exchange_is(x, "GET") ? LANE_READS : LANE_WRITES];
+	return borrow_lane(x);
 }
 
 /* Returns the request's ID or -errno. */
@@ -112,6 +144,7 @@ transmit(struct exchange *x)
 		    unavailable());
 	} else {
 		x->lane = lane;
+		lane->n_unanswered++;
 		HASH_ADD(hh, lane->waiting, id, sizeof(x->id), x);
 	}
 }
@@ -161,6 +194,9 @@ dispatch_line(struct lane *lane, json_t *line /* takes */)
 	const bool continues = lane == &lanes[LANE_WATCHES] && !json_is_false(ok);
 	struct exchange *x;
 
+	if (lane->n_unanswered > 0)
+		lane->n_unanswered--;
+	lane->progress_ms = uv_now(uv_default_loop());
 	HASH_FIND(hh, lane->waiting, &id, sizeof(id), x);
 	if (x == NULL) {
 		/* The first cancellation may have overtaken a watch that was still starting. */
@@ -191,6 +227,7 @@ reset_lane(struct lane *lane, int err)
 	HASH_CLEAR(hh, lane->waiting);
 	uv_close((uv_handle_t *)lane->poll, free_handle);
 	lane->poll = NULL;
+	lane->n_unanswered = 0;
 	gov_connection_close(&lane->connection);
 	for (; x != NULL; x = next) {
 		next = x->hh.next;
