@@ -41,11 +41,21 @@ steer(struct machine_step *s)
 	return err;
 }
 
+/* An operator account's command is privileged, so that it need not own the path. */
+static bool
+is_by_root(struct machine_step *s)
+{
+	const struct stamp *st = &s->c->stamp;
+
+	return st->privileged &&
+	    (st->uid == 0 || !st->is_account || !step_level(s, LEVEL_OPERATOR));
+}
+
 /* What root has frozen its owner doesn't thaw, nor shorten. */
 static int
 may_end_freeze(struct machine_step *s, const struct tree_freeze *f)
 {
-	return s->c->stamp.privileged || s->c->stamp.uid == f->uid ? 0 :
+	return is_by_root(s) || s->c->stamp.uid == f->uid ? 0 :
 	    step_refuse(s, -EPERM,
 	    "only root or the user who froze the path can change or end the freeze");
 }
@@ -63,7 +73,7 @@ steer_freeze(struct machine_step *s, const char *by)
 	forget_old_freezes(s);
 	if (tree_freeze_get(s->txn, c->node, &f))
 		err = may_end_freeze(s, &f);
-	else if (tree_freezes(s->txn) >= LIMIT_FREEZES / (c->stamp.privileged ? 1 : 2))
+	else if (tree_freezes(s->txn) >= LIMIT_FREEZES / (is_by_root(s) ? 1 : 2))
 		err = step_refuse(s, -ENOSPC,
 		    "too many paths are frozen; freeze a common parent directory instead");
 	if (err != 0)

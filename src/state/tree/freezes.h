@@ -9,6 +9,9 @@
 
 #include "tree/tree.h"
 
+/* From this feature level on, an operator account may freeze a path and break a lock. */
+#define LEVEL_OPERATOR LEVEL_PERSON
+
 struct tree_freeze {
 	uint64_t node;
 	uint64_t since_ns, until_ns; /* the tree's time; until 0: it is thawed by hand */

@@ -1,7 +1,8 @@
 /*
  * instance.c: the "instance" request, which disables or enables a service instance.
  *
- * It becomes a put or delete of the flag file, so permissions and rules apply as usual.
+ * It becomes a put or delete of the flag file, so permissions and rules apply as usual.  An
+ * operator account needs no write permission for that one file.
  */
 #include "config.h"
 
@@ -18,6 +19,7 @@ struct flag_request {
 	const char *name; /* after the end of dir */
 	char flag[LIMIT_NAME + 1];
 	int disables, forces;
+	bool has_flag;
 };
 
 static int
@@ -49,7 +51,7 @@ parse_flag_request(json_t *request, json_t *reply, struct flag_request *f)
 
 /* 1: the flag has to change; 0: it is already as requested; or -errno. */
 static int
-flag_must_change(struct ctl_call *call, const struct flag_request *f)
+flag_must_change(struct ctl_call *call, struct flag_request *f)
 {
 	struct store_txn *txn = store_begin(engine_store(call->ctl->engine), STORE_READ);
 	struct registry *r = registry_open(call->ctl->source.monitor, txn, &call->caller);
@@ -66,6 +68,7 @@ flag_must_change(struct ctl_call *call, const struct flag_request *f)
 		result = i.flag.ino == 0 || tree_life_get(txn, i.flag.ino, &life);
 	else if (result == 0)
 		result = i.flag.ino != 0 ? 1 : i.state == INSTANCE_DISABLED ? -EBUSY : 0;
+	f->has_flag = i.flag.ino != 0;
 	registry_close(r);
 	store_abort(txn);
 	return result;
@@ -87,6 +90,17 @@ make_flag_put(const struct ctl_call *call)
 	free(content);
 	json_decref(fields);
 	return put;
+}
+
+/*
+ * The operator has seen the instance with its own permissions.  Creating directories, writing to an
+ * existing file and breaking glass are never done with more than those.
+ */
+static bool
+uses_operator_role(const struct ctl_call *call, const struct flag_request *f)
+{
+	return call->caller.is_operator && !call->caller.privileged && !f->forces &&
+	    !(f->disables && f->has_flag) && !change_flag(call->request, "break_glass");
 }
 
 static int
@@ -115,6 +129,12 @@ change_instance_flag(struct ctl_call *call, json_t *request, json_t *reply)
 	(void)stpcpy(stpcpy(stpcpy(path, f.dir), "/"), f.flag);
 	json_set_path(change, "path", slice_str(path));
 	json_object_set_new(change, "propose", json_true());
+	if (uses_operator_role(call, &f)) {
+		call->caller.privileged = true;
+		if (f.disables)
+			json_object_update_new(change,
+			    json_pack("{s:i, s:b}", "if_rev", 0, "parents", false));
+	}
 	result = answer_change(call, change, reply);
 	json_decref(change);
 	return result;

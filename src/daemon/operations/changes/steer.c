@@ -13,6 +13,7 @@
 #include "operations/changes/change.h"
 #include "operations/handlers.h"
 #include "operations/history/history.h"
+#include "tree/freezes.h"
 #include "tree/tree.h"
 
 static struct slice
@@ -72,6 +73,9 @@ submit_steering(struct ctl_call *c, json_t *request, json_t *reply, enum command
 		command.stamp.author.message = slice_str(why);
 	else
 		command.data = slice_str(why);
+	/* The path was found with the operator's own permissions. */
+	if (c->caller.is_operator && ctl_level(c->ctl) >= LEVEL_OPERATOR)
+		c->caller.privileged = true;
 	return ctl_submit(c, &command);
 }
 
