@@ -9,17 +9,24 @@
 #
 # govfs finds its alarms itself, govfs-watching(7); several hosts know of each, which is one
 # alert here.  promtool test rules rules_test.yml  tries them.
+#
+# "unless ..." ignores a second job that scrapes /api/v1/metrics of the same host.  Only that route
+# has govfs_elections_total, and only /metrics has govfs_elections.
 groups:
   - name: govfs
     rules:
       - alert: GovfsCritical
-        expr: max by (job, code, host) (govfs_alarm{level="critical"})
+        expr: >
+          max by (job, code, host) (govfs_alarm{level="critical"}
+          unless on (job, instance) (govfs_elections_total and on (instance) govfs_elections))
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: 'govfs: {{ $labels.code }} {{ $labels.host }}; run "gov health" for details'
       - alert: GovfsWarning
-        expr: max by (job, code, host) (govfs_alarm{level="warning"})
+        expr: >
+          max by (job, code, host) (govfs_alarm{level="warning"}
+          unless on (job, instance) (govfs_elections_total and on (instance) govfs_elections))
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -40,6 +47,7 @@ groups:
         expr: >
           rate(govfs_request_time_seconds_sum[5m])
           / rate(govfs_request_time_seconds_count[5m]) > 0.25
+          unless on (job, instance) (govfs_elections_total and on (instance) govfs_elections)
         for: 10m
         labels: {severity: warning}
         annotations:

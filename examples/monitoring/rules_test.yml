@@ -16,6 +16,21 @@ tests:
         exp_alerts:
           - exp_labels: {job: govfs, code: host-down, host: c, severity: warning}
             exp_annotations: {summary: 'govfs: host-down c; run "gov health" for details'}
+  - name: a second job for /api/v1/metrics does not repeat an alert
+    interval: 1m
+    input_series:
+      - series: govfs_alarm{job="govfs",instance="a",code="host-down",host="c",level="warning"}
+        values: 1x10
+      - series: govfs_alarm{job="api",instance="a",code="host-down",host="c",level="warning"}
+        values: 1x10
+      - {series: 'govfs_elections{job="govfs",instance="a"}', values: 0x10}
+      - {series: 'govfs_elections_total{job="api",instance="a"}', values: 0x10}
+    alert_rule_test:
+      - alertname: GovfsWarning
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: govfs, code: host-down, host: c, severity: warning}
+            exp_annotations: {summary: 'govfs: host-down c; run "gov health" for details'}
   - name: no majority, and then no metrics
     interval: 1m
     input_series:
