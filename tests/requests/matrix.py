@@ -5,7 +5,9 @@ protocol can authenticate, the directory that it can reach, and how it reports a
 Apollo's protocol has no writes.
 """
 import collections
+import contextlib
 import errno
+import fcntl
 import json
 import os
 import re
@@ -53,6 +55,7 @@ def token_caller(name, refusal, *options, kind='token', uid=0, groups=()):
 def make_callers(tops):
     must(gov('account', 'add', 'member', '--uid=5010', f'--groups={TEAM}', '--no-password'))
     must(gov('account', 'add', 'stranger', '--uid=5011', '--no-password'))
+    must(gov('account', 'add', 'operator', '--uid=5012', '--no-password', '--operator'))
     paths = ','.join(f'{MOUNT}/{top}' for top in tops)
     return [
         Caller('root', 'local', 0, is_root=True),
@@ -74,6 +77,7 @@ def make_callers(tops):
         token_caller('account token for another path', 'out_of_scope', '--account=member',
                      '--path', MOUNT + '/config/mat', kind='account'),
         token_caller('stranger account', 'permission_denied', '--account=stranger', kind='account'),
+        token_caller('operator account', 'permission_denied', '--account=operator', kind='account'),
         Caller('access key', 'key', 65534, token='key-of-this-application'),
         Caller('wrong access key', 'key', 65534, (), 'unauthenticated', 'key-of-another'),
         Caller('no access key', 'key', 65534, (), 'unauthenticated'),
@@ -400,13 +404,62 @@ def test_operation_table():
         ('socket_only', Control(MOUNT + '/.gov/request', token=''), [r[0] for r in rows]),
         ('unauthenticated', Control(SOCKET, token=''), [r[0] for r in rows]),
         ('read_only_token', Control(SOCKET, scope={'read_only': True}),
-         [r[0] for r in rows if r[2] != 'READS']),
+         [r[0] for r in rows if r[2] != 'READS' and r[0] != 'password']),
+        ('out_of_scope', Control(SOCKET, token=must(gov('token', 'create', 'm', '--metrics'))),
+         [r[0] for r in rows if r[1] in ('ANYBODY', 'SOCKET') and
+          r[0] not in ('metrics', 'whoami')]),
         ('out_of_scope', Control(SOCKET, scope={'paths': ['config/mat']}, path=TOP),
          [r[0] for r in rows if r[3] != 'BY_HANDLER']),
     ]:
         assert names
         check(f'{len(names)} operations are refused with {code}',
               [name for name in names if control.call(name).get('refusal') != code], [])
+
+
+def test_operator():
+    """An operator steers what belongs to others.  Every other right is a stranger's."""
+    def control(name, *options):
+        return Control(SOCKET, token=must(gov('token', 'create', 'steer-' + name, *options)))
+
+    def steer(caller):
+        lock = os.open(MOUNT + '/status/steered/lock', os.O_RDONLY)
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        refusals = [caller.call(name, path='status/steered' + below, **more).get('refusal')
+                    for name, below, more in [
+                        ('instance', '/a', {'disabled': True}), ('freeze', '', {}),
+                        ('thaw', '', {}), ('break', '/lock', {})]]
+        with contextlib.suppress(OSError):  # close() reports a broken lock
+            os.close(lock)
+        return refusals
+
+    directory = MOUNT + '/status/steered'
+    os.mkdir(directory)
+    os.chown(directory, OWNER, TEAM)
+    must(gov('ttl', directory, '1h'))
+    for name in 'a', 'lock':
+        with open(f'{directory}/{name}', 'wb') as f:
+            f.write(b'1')
+    operator = control('operator', '--account=operator')
+    for name, options, refusals in [
+        ('stranger', ['--account=stranger'], ['permission_denied'] + 3 * ['not_permitted']),
+        ('read-only', ['--account=operator', '--read-only'], 4 * ['read_only_token']),
+        ('elsewhere', ['--account=operator', '--path', MOUNT + '/config'],
+         ['permission_denied'] + 3 * ['out_of_scope']),
+    ]:
+        check(f'disable, freeze, thaw and break: {name}', steer(control(name, *options)), refusals)
+    check('an operator may disable, freeze, thaw and break', steer(operator), 4 * [None])
+    must(gov('freeze', '-m', 'test', directory))
+    check("an operator cannot end or replace root's freeze",
+          [operator.call(name, path='status/steered').get('refusal')
+           for name in ('thaw', 'freeze')], 2 * ['not_permitted'])
+    check("nor change an instance in spite of it",
+          operator.call('instance', path='status/steered/a', disabled=False).get('refusal'),
+          'frozen')
+    must(gov('thaw', directory))
+    check('an operator may enable an instance, but not create files with "force"',
+          [operator.call('instance', path='status/steered/a', disabled=False).get('refusal'),
+           operator.call('instance', path='status/steered/b', disabled=True,
+                         force=True).get('refusal')], [None, 'permission_denied'])
 
 
 def main():
@@ -417,6 +470,7 @@ def main():
     for label, (test, way, rule) in enumerate(cells):
         test(way, rule, [c for c in callers if c.kind in way.kinds], label)
     test_operation_table()
+    test_operator()
     print('done\t')
 
 

@@ -12,7 +12,7 @@
 
 #define ROW_FORMAT "%-12s  %-16s %-20s %-19s  %s"
 
-enum { OPT_ACCOUNT, OPT_READ_ONLY, OPT_PATH, OPT_EXPIRES, OPT_PROXY, N_OPTIONS };
+enum { OPT_ACCOUNT, OPT_READ_ONLY, OPT_PATH, OPT_EXPIRES, OPT_PROXY, OPT_METRICS, N_OPTIONS };
 
 static int token_run(const struct gov_args *);
 
@@ -28,7 +28,7 @@ const struct cmd cmd_token = {
 	.name = "token",
 	.args = "ACTION [NAME]",
 	.help = "create, list or revoke API tokens",
-	.example = "gov token create ci --path /gov/config/shop --expires 90d",
+	.example = "gov token create ci --account ci --path /gov/config/shop --expires 90d",
 	.actions = actions,
 	.min_args = 1,
 	.max_args = 2,
@@ -41,6 +41,8 @@ const struct cmd cmd_token = {
 		    "end the token after this time, for example 90d (default: never)" },
 		[OPT_PROXY] = { 0, "proxy", NULL, "create a token with which a single sign-on "
 		    "proxy can act as any account; only root may" },
+		[OPT_METRICS] = { 0, "metrics", NULL,
+		    "create a token that can read /api/v1/metrics and nothing else" },
 	},
 	.run = token_run,
 };
@@ -61,6 +63,8 @@ create_token(const struct gov_args *args)
 	json_set_text(request, "sudo_user", gov_person());
 	if (args->value[OPT_ACCOUNT] != NULL)
 		json_set_text(request, "account", args->value[OPT_ACCOUNT]);
+	if (args->value[OPT_METRICS] != NULL)
+		json_object_set_new(request, "metrics", json_true());
 	if (expires != NULL)
 		json_set_number(request, "expires_in_s", seconds);
 	code = access_parse_paths(args, args->value[OPT_PATH], request);

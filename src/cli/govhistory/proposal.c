@@ -140,6 +140,8 @@ print_changes(const struct proposal *p)
 	if (rollout != NULL)
 		gov_print("The change is rolled out to the rings %s%s", gov_str(rollout, "rings"),
 		    json_is_true(json_object_get(rollout, "manual")) ? ", promoted manually" : "");
+	if (*gov_str(p->facts, "warning") != '\0')
+		gov_note("warning: %s", gov_str(p->facts, "warning"));
 	if (rollback_s != 0)
 		gov_print("The change is rolled back after %lld s%s", rollback_s,
 		    confirm_s == 0 ? "" : ", unless its author confirms it");

@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "base/when.h"
 #include "changes/rollout_option.h"
+#include "changes/rollout_warning.h"
 #include "govhistory/changeset.h"
 #include "govrules/rollout.h"
 
@@ -151,12 +152,15 @@ static int
 start_rollout(const struct gov_args *args, const struct rollout_client *client)
 {
 	json_t *options = rollout_options(args, client), *reply = NULL;
+	const char *warning = rollout_warning(slice_str(client->place.rel));
 	struct rollout_health health;
 	long long id;
 	int code;
 
 	if (options == NULL)
 		return EXIT_USAGE;
+	if (warning != NULL)
+		gov_note("warning: %s: %s", client->path, warning);
 	rollout_health_init(&health, client);
 	code = changeset_apply_source(args, client->path, args->argv[1], options,
 	    args->value[OPT_DETACH] == NULL ? rollout_defer_signals : NULL, &reply);

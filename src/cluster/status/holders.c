@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "status/monitor_internal.h"
 #include "status/rollouts.h"
+#include "status/trial_json.h"
 #include "tree/freezes.h"
 #include "tree/rules.h"
 #include "tree/trials.h"
@@ -176,29 +177,37 @@ tell_freeze_windows(const struct survey *s)
 static json_t *
 tell_trials(const struct survey *s)
 {
-	struct tree_meta meta = {0};
 	struct tree_trial t = {0};
 	json_t *list = json_array();
-	uint64_t lived_ns;
 
-	(void)tree_meta_get(s->txn, &meta);
-	lived_ns = meta.lived_ns + (s->time_ns > meta.clock_ns ? s->time_ns - meta.clock_ns : 0);
 	while (tree_trial_next(s->txn, t.rev, &t)) {
 		json_t *o;
 
 		if (t.state != TRIAL_OPEN)
 			continue;
-		o = json_object();
-		json_set_number(o, "rev", t.rev);
+		o = monitor_trial_json(s->txn, &t, s->time_ns);
 		(void)survey_path(s, 0, "", t.node, o);
-		json_set_text(o, "by", t.by);
-		json_set_number(o, "uid", t.uid);
-		json_set_number(o, "left_s", t.until_ns > lived_ns ?
-		    (t.until_ns - lived_ns) / NS_PER_S : 0);
-		json_object_set_new(o, "temporary", json_boolean(t.temporary));
 		json_array_append_new(list, o);
 	}
 	return list;
+}
+
+json_t *
+monitor_trial_json(struct store_txn *txn, const struct tree_trial *t, uint64_t now_ns)
+{
+	struct tree_meta meta = {0};
+	json_t *o = json_object();
+	uint64_t lived_ns;
+
+	(void)tree_meta_get(txn, &meta);
+	lived_ns = meta.lived_ns + (now_ns > meta.clock_ns ? now_ns - meta.clock_ns : 0);
+	json_set_number(o, "rev", t->rev);
+	json_set_text(o, "by", t->by);
+	json_set_number(o, "uid", t->uid);
+	json_set_number(o, "left_s", t->until_ns > lived_ns ?
+	    (t->until_ns - lived_ns) / NS_PER_S : 0);
+	json_object_set_new(o, "temporary", json_boolean(t->temporary));
+	return o;
 }
 
 json_t *

@@ -164,6 +164,9 @@ uint64_t ctl_new_inos(struct ctl *, uint32_t n); /* 0 makes ctl_submit() report 
 
 /* scope.c */
 bool scope_covers_command(const struct scope *, struct store_txn *, const struct command *);
+/* The only allowed path of a metrics token.  Older releases thus let that token read nothing. */
+#define METRICS_SCOPE ".gov/metrics"
+bool scope_is_metrics_only(const struct scope *);
 
 /* messages.c */
 /* Makes the reply that refusal and returns its errno.  ctl_refuse() can replace the text. */

@@ -41,7 +41,11 @@ authorize(const struct operation *op, const struct principal *caller, json_t *re
 		return REFUSAL_root_only;
 	if (op->users == USERS_OPERATOR && !caller->privileged && !caller->is_operator)
 		return REFUSAL_operator_only;
-	if (op->effect != EFFECT_READS && scope->read_only)
+	if (scope_is_metrics_only(scope))
+		return strcmp(op->name, "metrics") == 0 || strcmp(op->name, "whoami") == 0 ?
+		    REFUSAL_NONE : REFUSAL_out_of_scope;
+	/* The old password authorizes its change, not the token. */
+	if (op->effect != EFFECT_READS && scope->read_only && strcmp(op->name, "password") != 0)
 		return REFUSAL_read_only_token;
 	if (scope->paths_len != 0 && op->scope == SCOPE_WHOLE_TREE)
 		return REFUSAL_out_of_scope;

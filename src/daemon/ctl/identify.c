@@ -117,6 +117,9 @@ narrow_scope(json_t *wanted, struct scope *scope)
 		if (!scope_covers(scope, string_slice(path)))
 			return REFUSAL_out_of_scope;
 	}
+	/* The metrics name directories of the whole tree. */
+	if (scope_is_metrics_only(&narrow) && scope->paths_len != 0)
+		return REFUSAL_out_of_scope;
 	if (paths != NULL)
 		*scope = narrow;
 	return REFUSAL_NONE;

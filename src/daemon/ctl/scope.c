@@ -79,6 +79,13 @@ covers_rollout(const struct scope *scope, struct store_txn *txn, uint64_t id)
 }
 
 bool
+scope_is_metrics_only(const struct scope *scope)
+{
+	return slice_eq(slice_of(scope->paths, scope->paths_len),
+	    slice_of(METRICS_SCOPE, sizeof(METRICS_SCOPE)));
+}
+
+bool
 scope_covers_command(const struct scope *scope, struct store_txn *txn, const struct command *c)
 {
 	struct tree_trial trial;

@@ -46,4 +46,5 @@ libdaemon_a_SOURCES += \
 	src/daemon/operations/monitor/metrics.c \
 	src/daemon/operations/monitor/watching.c \
 	src/daemon/operations/streams/events.c \
-	src/daemon/operations/streams/feed.c
+	src/daemon/operations/streams/feed.c \
+	src/daemon/operations/streams/live.h

@@ -3,6 +3,7 @@
  */
 #include "config.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,9 +19,16 @@
 /* Everything except the console's own files can contain users' bytes, and must never run. */
 #define DATA_POLICY "default-src 'none'; frame-ancestors 'none'; sandbox"
 
+/* Since this process started. */
+static struct {
+	uint64_t requests, client_errors, server_errors, failed_logins;
+} counts;
+
+/* Every request gets these headers once. */
 void
 respond_headers(struct http_call *call, bool is_page)
 {
+	counts.requests++;
 	http_add_header(call, "content-security-policy", is_page ? PAGE_POLICY : DATA_POLICY);
 	http_add_header(call, "x-content-type-options", "nosniff");
 	http_add_header(call, "referrer-policy", "no-referrer");
@@ -75,11 +83,33 @@ is_console_behind_basic_auth(const struct http_call *call)
 	    *request_header(call, "x-govfs-csrf") != '\0';
 }
 
+/* govfsd calls a failure "internal" if its errno has no refusal code, even if the client erred. */
+static void
+recode_client_mistake(json_t *reply)
+{
+	static const struct {
+		const char *error;
+		enum refusal refusal;
+	} mistakes[] = {{"ENOLCK", REFUSAL_not_found}, {"ERANGE", REFUSAL_invalid},
+	    {"EMLINK", REFUSAL_invalid}, {"EALREADY", REFUSAL_busy}, {"EDEADLK", REFUSAL_busy}};
+
+	for (size_t i = 0; i < sizeof(mistakes) / sizeof(*mistakes); i++) {
+		if (gov_refusal(reply) == REFUSAL_internal &&
+		    strcmp(gov_str(reply, "error"), mistakes[i].error) == 0)
+			json_set_text(reply, "refusal", refusal_info(mistakes[i].refusal)->code);
+	}
+}
+
 void
 respond_error(struct exchange *x, unsigned status, json_t *reply)
 {
+	recode_client_mistake(reply);
 	if (status == 0)
 		status = (unsigned)gov_result_of(reply).http_status;
+	counts.client_errors += status / 100 == 4;
+	counts.server_errors += status / 100 == 5;
+	counts.failed_logins += gov_refusal(reply) == REFUSAL_login_failed ||
+	    gov_refusal(reply) == REFUSAL_too_many_logins;
 	if (status == 401 && is_console_behind_basic_auth(x->call))
 		status = 403;
 	if (status == 401)
@@ -148,10 +178,26 @@ respond_health(struct exchange *x, json_t *reply)
 		    "(health: %s); run 'gov health' on it", health);
 }
 
+#define COUNTER(name, help) \
+	"# HELP govfs_http_" name " " help "\n# TYPE govfs_http_" name " counter\n" \
+	"govfs_http_" name " %" PRIu64 "\n"
+
 void
 respond_metrics(struct exchange *x, json_t *reply)
 {
-	if (!respond_if_refused(x, reply))
-		http_respond(x->call, 200, "text/plain; version=0.0.4; charset=utf-8",
-		    slice_str(gov_str(reply, "text")));
+	char *text;
+
+	if (respond_if_refused(x, reply))
+		return;
+	if (asprintf(&text, "%s" COUNTER("requests_total", "HTTP requests")
+	    COUNTER("client_errors_total", "HTTP API responses with a 4xx status")
+	    COUNTER("server_errors_total", "HTTP API responses with a 5xx status")
+	    COUNTER("failed_logins_total", "Logins over HTTP that were wrong or throttled"),
+	    gov_str(reply, "text"), counts.requests, counts.client_errors, counts.server_errors,
+	    counts.failed_logins) < 0) {
+		http_abort(x->call);
+		return;
+	}
+	http_respond(x->call, 200, "text/plain; version=0.0.4; charset=utf-8", slice_str(text));
+	free(text);
 }

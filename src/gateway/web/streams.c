@@ -75,6 +75,20 @@ end_watch(struct exchange *x, json_t *error)
 	http_finish(x->call);
 }
 
+/* Changes without history are not kept while a watch is paused for a slow client. */
+static void
+report_live_lost(struct exchange *x, const json_t *first_line)
+{
+	json_t *line;
+
+	if (!json_is_true(json_object_get(x->request, "live")) ||
+	    json_is_true(json_object_get(x->request, "ends")))
+		return;
+	line = json_pack("{s:I, s:b}", "at", gov_int(first_line, "rev"), "live_lost", true);
+	write_json(x, wants_events(x) ? "data: " : "", line, wants_events(x) ? "\n\n" : "\n");
+	json_decref(line);
+}
+
 void
 respond_watch(struct exchange *x, json_t *line)
 {
@@ -91,6 +105,8 @@ respond_watch(struct exchange *x, json_t *line)
 	} else if (ok != NULL) { /* the end, or the start of a resumed watch */
 		if (json_is_false(ok))
 			end_watch(x, line);
+		else
+			report_live_lost(x, line);
 		return;
 	}
 	snprintf(head, sizeof(head), "id: %lld\ndata: ", position);

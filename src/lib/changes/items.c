@@ -14,6 +14,7 @@
 #include "base/hex.h"
 #include "base/json.h"
 #include "base/line.h"
+#include "changes/unified_json.h"
 #include "command/spaces.h"
 
 /* A walk through a change set that pairs each item with what the item replaces. */
@@ -162,22 +163,9 @@ print_item_diff(const struct item_walk *w, const struct diff_output *out)
 static json_t *
 item_diff_json(const struct item_walk *w)
 {
-	char *text = NULL;
-	size_t len = 0;
-	FILE *f = open_memstream(&text, &len);
-	json_t *diff;
-
-	if (f == NULL)
-		return NULL;
-	print_item_diff(w, &(const struct diff_output){f, false});
-	fclose(f);
-	for (size_t i = 0; i < len; i++) { /* a NUL would hide the rest from a reviewer */
-		if (text[i] == '\0')
-			text[i] = '?';
-	}
-	diff = json_of_text(slice_of(text, len));
-	free(text);
-	return diff;
+	return unified_json(item_creates(w) ? NULL : w->path,
+	    w->hidden ? SLICE_EMPTY : buf_slice(&w->old),
+	    w->item.what == APPLY_REMOVE ? NULL : w->path, w->item.content);
 }
 
 json_t *

@@ -5,6 +5,8 @@ libcommon_a_SOURCES += \
 	src/lib/changes/lines.c src/lib/changes/lines.h \
 	src/lib/changes/patchfile.c src/lib/changes/patchfile.h \
 	src/lib/changes/patchfile_apply.c \
+	src/lib/changes/rollout_warning.c src/lib/changes/rollout_warning.h \
 	src/lib/changes/unified.c src/lib/changes/unified.h \
+	src/lib/changes/unified_json.c src/lib/changes/unified_json.h \
 	src/lib/changes/xdiff.c src/lib/changes/xdiff.h
 libcommon_a_SOURCES += src/lib/changes/rollout_option.c src/lib/changes/rollout_option.h

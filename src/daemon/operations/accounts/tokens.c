@@ -82,6 +82,13 @@ draft_token(struct ctl_call *c, struct credential_draft *d, const json_t *reques
 	if (!draft_take_paths(d, request))
 		return ctl_refuse(reply, -EINVAL, "allowed paths must be inside the tree, and at "
 		    "most %d bytes in total", LIMIT_SCOPE_BYTES);
+	if (json_is_true(json_object_get(request, "metrics"))) {
+		if (t->paths.len != 0 || (t->flags & CREDENTIAL_PROXY))
+			return ctl_refuse(reply, -EINVAL, "a metrics token cannot have allowed "
+			    "paths or be a proxy token");
+		t->flags |= CREDENTIAL_READ_ONLY;
+		t->paths = slice_of(METRICS_SCOPE, sizeof(METRICS_SCOPE));
+	}
 	if (!c->caller.privileged &&
 	    (!slice_eq(t->account, own_account) || (t->flags & CREDENTIAL_PROXY)))
 		return ctl_refuse_as(reply, REFUSAL_root_only);

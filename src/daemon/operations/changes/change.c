@@ -14,6 +14,7 @@
 #include "base/json.h"
 #include "checks/checks.h"
 #include "changes/rollout_option.h"
+#include "changes/rollout_warning.h"
 #include "operations/handlers.h"
 #include "protocol/operations.h"
 #include "rules/rules.h"
@@ -259,6 +260,19 @@ warn_of_unknown_validator(const struct change_job *job, json_t *reply)
 	}
 }
 
+/* The console asks how to deliver a change only after the dry run. */
+static void
+warn_of_gateway_rollout(const struct change_job *job, json_t *reply)
+{
+	const char *warning = job->command.kind == COMMAND_restore ? NULL :
+	    rollout_warning_of_items(buf_slice(&job->c.data));
+
+	if (warning != NULL && job->plan.len != 0)
+		json_set_text(reply, "warning", warning);
+	if (warning != NULL && job->dry_run)
+		json_set_text(reply, "rollout_warning", warning);
+}
+
 /* A dry run succeeds even if the change would fail, so that the caller gets the diff. */
 static void
 finish_dry_run(const struct change_job *job, const struct outcome *outcome, json_t *reply)
@@ -290,6 +304,7 @@ finish_change(struct ctl_call *call, const struct outcome *outcome, json_t *repl
 		change_tell_errors(outcome, reply);
 	else
 		warn_of_unknown_validator(job, job->c.reply);
+	warn_of_gateway_rollout(job, job->c.reply);
 	if (job->dry_run) {
 		finish_dry_run(job, outcome, reply);
 	} else if (outcome->err == 0) {

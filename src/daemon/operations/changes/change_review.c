@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "changes/items.h"
 #include "changes/rollout_option.h"
+#include "changes/rollout_warning.h"
 #include "operations/changes/change.h"
 #include "operations/handlers.h"
 #include "past/evicted.h"
@@ -158,6 +159,8 @@ query_proposal(struct query *q, struct slice *ret_bytes)
 		json_set_number(q->reply, c.flags & TRIAL_TEMPORARY ? "for_s" : "confirm_s",
 		    c.size);
 	json_object_set_new(q->reply, "rollout", rollout_plan_to_json(c.plan));
+	if (c.plan.len != 0 && rollout_warning_of_items(c.data) != NULL)
+		json_set_text(q->reply, "warning", rollout_warning_of_items(c.data));
 	return tell_proposed_items(q, &p, c.data);
 }
 

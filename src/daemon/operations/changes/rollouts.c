@@ -10,7 +10,7 @@
 
 #include "base/json.h"
 #include "changes/rollout_option.h"
-#include "changes/unified.h"
+#include "changes/unified_json.h"
 #include "operations/changes/change.h"
 #include "operations/history/history.h"
 #include "status/rollouts.h"
@@ -44,23 +44,13 @@ static int
 set_staged_diff(json_t *file, struct store_txn *txn, uint64_t ino)
 {
 	const char *path = json_string_value(json_object_get(file, "path"));
-	struct diff_output out = {0};
 	struct tree_staged staged;
-	char *text = NULL;
-	size_t len = 0;
-	int err;
+	json_t *diff;
 
 	if (!tree_staged_get(txn, ino, &staged))
 		return 0;
-	out.f = open_memstream(&text, &len);
-	if (out.f == NULL)
-		return -ENOMEM;
-	unified_print(&out, path, tree_content(txn, ino), path, staged.content);
-	err = fclose(out.f) == 0 ? 0 : -ENOMEM;
-	if (err == 0)
-		json_object_set_new(file, "diff", json_of_text(slice_of(text, len)));
-	free(text);
-	return err;
+	diff = unified_json(path, tree_content(txn, ino), path, staged.content);
+	return json_object_set_new(file, "diff", diff) == 0 ? 0 : -ENOMEM;
 }
 
 static int

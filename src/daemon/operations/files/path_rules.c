@@ -9,8 +9,10 @@
 #include "base/json.h"
 #include "operations/history/history.h"
 #include "operations/files/read.h"
+#include "status/trial_json.h"
 #include "tree/freezes.h"
 #include "tree/rules.h"
+#include "tree/trials.h"
 
 
 /* Appends the object to a list of the reply.  A hard link can bring in the rules of a directory
@@ -102,6 +104,38 @@ describe_rules(const struct read_cursor *c, struct slice file)
 	    json_boolean(json_array_size(json_object_get(q->reply, "freezes")) > 0));
 }
 
+static bool
+trial_changes(const struct read_cursor *c, const struct tree_trial *t)
+{
+	bool found = t->node == c->node.ino;
+	struct trial_path changed;
+	struct buf room;
+
+	buf_init(&room, 2 * (size_t)LIMIT_FILE_MAX);
+	for (uint32_t i = 0; !found && i < t->n_paths; i++) {
+		found = tree_trial_path_get(c->query->txn, t->rev, i, &room, &changed) &&
+		    slice_eq(changed.path, read_path(c));
+	}
+	buf_fini(&room);
+	return found;
+}
+
+/* The status report names only the paths that every user can read. */
+static void
+add_trials(const struct read_cursor *c)
+{
+	const struct query *q = c->query;
+	struct tree_trial t = {0};
+
+	if (!sight_reads(&q->caller, q->txn, 0, c->node.ino))
+		return;
+	while (tree_trial_next(q->txn, t.rev, &t)) {
+		if (t.state == TRIAL_OPEN && trial_changes(c, &t))
+			add_with_path(c, "trials", t.node,
+			    monitor_trial_json(q->txn, &t, q->now_ns));
+	}
+}
+
 /* For a path that does not exist, the cursor stays on the nearest directory that does. */
 int
 query_rules(struct query *q, struct slice *ret_bytes)
@@ -116,11 +150,13 @@ query_rules(struct query *q, struct slice *ret_bytes)
 	rest = read_path(&c);
 	if (err != 0 && history_get_path(q->request, "path", asked, sizeof(asked), &rest.len))
 		rest.ptr = asked;
-	json_object_update_new(q->reply, json_pack("{s:[], s:[], s:[], s:b}", "rules", "validators",
-	    "freezes", "writable", !q->caller.scope.read_only &&
+	json_object_update_new(q->reply, json_pack("{s:[], s:[], s:[], s:[], s:b}", "rules",
+	    "validators", "freezes", "trials", "writable", !q->caller.scope.read_only &&
 	    scope_covers(&q->caller.scope, rest) && sight_may(&q->caller, q->txn, &c.node, W_OK)));
 	while ((err != 0 || !S_ISDIR(c.node.mode)) && (name = path_next(&rest)).len != 0)
 		file = name;
 	describe_rules(&c, file);
+	if (err == 0)
+		add_trials(&c);
 	return 0;
 }

@@ -13,7 +13,7 @@
 #include "base/hex.h"
 #include "base/json.h"
 #include "base/limits_api.h"
-#include "changes/unified.h"
+#include "changes/unified_json.h"
 #include "operations/history/history.h"
 #include "operations/files/list.h"
 #include "past/past.h"
@@ -77,21 +77,11 @@ path_on_side(const json_t *file, const char *key)
 static int
 add_unified(struct comparison *c, json_t *file, const struct slice contents[N_SIDES])
 {
-	char *text = NULL;
-	size_t len = 0;
-	const struct diff_output out = {.f = open_memstream(&text, &len)};
-	int err;
+	json_t *diff = unified_json(path_on_side(file, "was"), contents[OLD],
+	    path_on_side(file, "is"), contents[NEW]);
 
-	if (out.f == NULL)
-		return -ENOMEM;
-	unified_print(&out, path_on_side(file, "was"), contents[OLD], path_on_side(file, "is"),
-	    contents[NEW]);
-	err = fclose(out.f) == 0 ? 0 : -ENOMEM;
-	if (err == 0)
-		json_object_set_new(file, "diff", json_of_text(slice_of(text, len)));
-	c->diff_bytes += len;
-	free(text);
-	return err;
+	c->diff_bytes += json_string_length(diff);
+	return json_object_set_new(file, "diff", diff) == 0 ? 0 : -ENOMEM;
 }
 
 /* Unreadable content is always reported, so that the reply cannot confirm a guess at it. */

@@ -13,6 +13,7 @@
 #include "operations/history/history.h"
 #include "operations/files/read.h"
 #include "operations/history/tell.h"
+#include "operations/streams/live.h"
 #include "past/past.h"
 
 struct event_stream {
@@ -33,6 +34,7 @@ struct event {
 	const struct attr *node;
 	uint64_t rev, dir;
 	struct slice name;
+	bool is_live; /* history does not record it */
 };
 
 static void send_queued(struct event_stream *);
@@ -152,6 +154,9 @@ report(struct ctl *ctl, struct store_txn *txn, const struct event *e)
 		if (!found)
 			return;
 	}
+	if (e->is_live)
+		feeds_report_live(ctl, txn, &(const struct live_change){e->op,
+		    node_type_name(e->node->mode), path, e->name, e->dir, at});
 	DL_FOREACH (ctl->events.first, s) {
 		if (!s->ended && scope_leads_to(&s->below, path) &&
 		    sight_lists(&s->call->caller, txn, at, e->dir, e->name))
@@ -169,18 +174,37 @@ report_all_names(struct ctl *ctl, struct store_txn *txn, struct event e)
 		report(ctl, txn, &e);
 }
 
-static void
-report_change(struct ctl *ctl, struct store_txn *txn, const struct change *ch)
+/* A removed node has lost its lifetime too, but the previous revision then lacks the node. */
+static bool
+lacks_history(struct store_txn *txn, const struct change *ch)
 {
-	struct event e = {tell_op_name(ch->kind), &ch->attr, ch->rev, ch->dir, slice_str(ch->name)};
+	struct tree_life life;
+	struct attr before;
+	bool existed;
+
+	if (ch->attr.nlink > 0)
+		return tree_is_machines(ch->node) || tree_life_get(txn, ch->node, &life);
+	past_look(txn, ch->rev - 1);
+	existed = tree_node_get(txn, ch->node, &before);
+	past_look(txn, 0);
+	return !existed;
+}
+
+static void
+report_change(struct ctl *ctl, struct store_txn *txn, const struct change *ch, bool in_ring)
+{
+	struct event e = {tell_op_name(ch->kind), &ch->attr, ch->rev, ch->dir, slice_str(ch->name),
+	    in_ring};
 
 	if (e.op == NULL || e.dir == 0)
 		return;
+	e.is_live = in_ring || lacks_history(txn, ch);
 	if (ch->kind == CHANGE_RENAME || ch->kind == CHANGE_EXCHANGE) {
 		e.op = ch->kind == CHANGE_RENAME ? "moved_from" : "moved_to";
 		e.node = ch->kind == CHANGE_RENAME ? &ch->attr : &ch->attr2;
 		report(ctl, txn, &e);
-		e = (struct event){"moved_to", &ch->attr, ch->rev, ch->dir2, slice_str(ch->name2)};
+		e = (struct event){"moved_to", &ch->attr, ch->rev, ch->dir2, slice_str(ch->name2),
+		    e.is_live};
 	}
 	if ((ch->kind == CHANGE_CONTENT || ch->kind == CHANGE_ATTR) && ch->attr.nlink > 1)
 		report_all_names(ctl, txn, e);
@@ -196,12 +220,12 @@ on_applied(struct engine_subscriber *sub, const struct engine_applied *applied)
 	struct store_txn *txn;
 	bool in_ring;
 
-	if (ctl->events.first == NULL)
+	if (ctl->events.first == NULL && !feeds_want_live(ctl))
 		return;
 	txn = store_begin(engine_store(ctl->engine), STORE_READ);
 	in_ring = outcome_moves_host(o, engine_self(ctl->engine));
 	for (unsigned i = 0; i < (in_ring ? o->n_ring_changes : o->n_changes); i++)
-		report_change(ctl, txn, in_ring ? &o->ring_changes[i] : &o->changes[i]);
+		report_change(ctl, txn, in_ring ? &o->ring_changes[i] : &o->changes[i], in_ring);
 	store_abort(txn);
 }
 
@@ -212,6 +236,7 @@ on_jumped(struct engine_subscriber *sub, const struct change *change)
 
 	if (change != NULL)
 		return;
+	feeds_lose_live(container_of(sub, struct ctl, events.subscriber));
 	DL_FOREACH (container_of(sub, struct ctl, events.subscriber)->events.first, s)
 		end_with(&s->stream, REFUSAL_events_lost);
 }

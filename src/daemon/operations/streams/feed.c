@@ -20,10 +20,12 @@
 #include <utlist.h>
 
 #include "base/container.h"
+#include "base/json.h"
 #include "base/when.h"
 #include "operations/handlers.h"
 #include "operations/history/history.h"
 #include "operations/history/tell.h"
+#include "operations/streams/live.h"
 #include "past/evicted.h"
 #include "past/past.h"
 #include "past/record.h"
@@ -32,6 +34,8 @@
 /* One turn of the thread: so much to send, or so many records that were not asked for;
  * the store keeps what is replaced meanwhile. */
 enum { PART_BYTES = 64 << 10, PART_RECORDS = 4096, LINES_BYTES = 32 << 20 };
+/* Changes without history that may wait for a slow client. */
+enum { LIVE_CHANGES = 256 };
 
 struct feed {
 	struct stream stream;
@@ -44,6 +48,8 @@ struct feed {
 	json_t *id;	     /* the request ID for each line, or NULL */
 	char *since, *below; /* as they were asked for; owned */
 	struct buf lines;
+	json_t *live;	   /* unsent changes without history; NULL: they were not requested */
+	bool live_lost;	   /* some of those were dropped */
 	uint64_t told;	   /* all up to that revision */
 	uint64_t until;	   /* it ends there, or writers could keep ahead of it for ever */
 	unsigned n_silent; /* ticks since the last line */
@@ -101,6 +107,8 @@ answer_feed(struct ctl_call *c, json_t *request, json_t *reply)
 	f->id = c->has_id ? json_integer(c->id) : NULL;
 	f->since = since_text(json_object_get(request, "since"));
 	f->ends = json_is_true(json_object_get(request, "ends"));
+	if (!f->ends && json_is_true(json_object_get(request, "live")))
+		f->live = json_array();
 	(void)history_get_path(request, "path", path, sizeof(path), &len);
 	f->below = len < sizeof(path) ? strndup(path, len) : NULL;
 	err = f->since == NULL || f->below == NULL ? -EINVAL :
@@ -324,16 +332,29 @@ make_lines(struct chore *chore)
 	f->txn = NULL;
 }
 
+static bool
+has_live_news(const struct feed *f)
+{
+	return f->live_lost || json_array_size(f->live) > 0;
+}
+
 /* What others have changed may not be known here. */
 static void
 add_mark(struct feed *f)
 {
 	struct engine_status st;
+	json_t *line;
 
 	engine_status(f->client->ctl->engine, &st);
-	add_json(f, json_pack("{s:I, s:b}", "at", (json_int_t)f->told, "current",
-	    st.health == ENGINE_OK));
-	f->mark = false;
+	line = json_pack("{s:I, s:b}", "at", (json_int_t)f->told, "current",
+	    st.health == ENGINE_OK);
+	if (json_array_size(f->live) > 0)
+		json_object_set(line, "live", f->live);
+	if (f->live_lost)
+		json_object_set_new(line, "live_lost", json_true());
+	add_json(f, line);
+	json_array_clear(f->live);
+	f->mark = f->live_lost = false;
 }
 
 static void
@@ -369,7 +390,7 @@ send_lines(struct chore *chore)
 	if (!f->last) {
 		f->last = f->ends && !f->more;
 		/* With "ends", clients take the mark for the end. */
-		if (f->last || (f->mark && !f->ends))
+		if (f->last || (f->mark && !f->ends) || has_live_news(f))
 			add_mark(f);
 	}
 	if (f->lines.len > 0 || buf_error(&f->lines) != 0)
@@ -414,7 +435,7 @@ settle_feed(struct feed *f)
 	struct tree_meta meta;
 
 	f->idle = !f->more && f->stop == REFUSAL_NONE && tree_meta_get(txn, &meta) &&
-	    !has_news(f, txn, meta.rev);
+	    !has_news(f, txn, meta.rev) && !has_live_news(f);
 	store_abort(txn);
 	if (!f->idle)
 		make_next_lines(&f->stream);
@@ -434,7 +455,7 @@ on_feeds_turn(struct engine_subscriber *sub)
 	txn = store_begin(engine_store(feeds->first->client->ctl->engine), STORE_READ);
 	if (tree_meta_get(txn, &meta)) {
 		LL_FOREACH (feeds->first, f) {
-			if (f->idle && has_news(f, txn, meta.rev))
+			if (f->idle && (has_news(f, txn, meta.rev) || has_live_news(f)))
 				make_next_lines(&f->stream);
 		}
 	}
@@ -482,9 +503,60 @@ feed_free(struct feed *f)
 	buf_fini(&f->lines);
 	principal_fini(&f->tell.caller);
 	json_decref(f->id);
+	json_decref(f->live);
 	free(f->since);
 	free(f->below);
 	free(f);
+}
+
+static bool
+watches_path(const struct feed *f, struct slice path)
+{
+	const struct slice below = f->tell.below;
+
+	return below.len == 0 || slice_eq(path, below) || (path.len > below.len &&
+	    memcmp(path.ptr, below.ptr, below.len) == 0 &&
+	    ((const char *)path.ptr)[below.len] == '/');
+}
+
+void
+feeds_report_live(struct ctl *ctl, struct store_txn *txn, const struct live_change *change)
+{
+	struct feed *f;
+
+	LL_FOREACH (ctl->feeds.first, f) {
+		json_t *o;
+
+		if (f->live == NULL || !watches_path(f, change->path) ||
+		    !sight_lists(&f->client->caller, txn, change->at, change->dir, change->name))
+			continue;
+		if (json_array_size(f->live) >= LIVE_CHANGES) {
+			f->live_lost = true;
+			continue;
+		}
+		o = json_pack("{s:s, s:s}", "op", change->op, "type", change->type);
+		json_set_path(o, "path", change->path);
+		json_array_append_new(f->live, o);
+	}
+}
+
+bool
+feeds_want_live(const struct ctl *ctl)
+{
+	const struct feed *f = ctl->feeds.first;
+
+	while (f != NULL && f->live == NULL)
+		f = f->next;
+	return f != NULL;
+}
+
+void
+feeds_lose_live(struct ctl *ctl)
+{
+	struct feed *f;
+
+	LL_FOREACH (ctl->feeds.first, f)
+		f->live_lost = f->live != NULL;
 }
 
 void

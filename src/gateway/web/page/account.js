@@ -98,7 +98,7 @@ function credentials(kind) {
 export function accountView() {
   const {user} = session;
   return [
-    heading(name(user.person), null, user.account && mayWrite() && !usesSingleSignOn() &&
+    heading(name(user.person), null, user.account && !usesSingleSignOn() &&
       button('Change password…', askPassword)),
     section('Permissions', null, facts([
       ['Role', user.privileged ? 'Administrator' : user.operator ? 'Operator' : 'User'],

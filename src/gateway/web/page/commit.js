@@ -22,7 +22,7 @@ export function preview(route, body) {
 }
 
 /** @param {Preview} shown @param {Fields} fields */
-function deliveryFields({files}, {delivery, advance}) {
+function deliveryFields({files, rollout_warning: warning}, {delivery, advance}) {
   const choices = [['now', 'All hosts at once']];
   // Pending rollbacks are confirmed from the status report.
   if (seesCluster()) choices.push(['confirm', 'All hosts, and roll back unless confirmed']);
@@ -36,6 +36,7 @@ function deliveryFields({files}, {delivery, advance}) {
     delivery === 'rollout' && [field('Rings', 'rings', {value: '10%,50%,all', required: true}),
       select('Next ring', 'advance', [['manual', 'When promoted'], ['timed', 'After a soak time']]),
       advance === 'timed' && field('Soak time', 'soak', {value: '10m', required: true})]),
+  delivery === 'rollout' && warning && callout('warning', `${warning}.`),
   delivery === 'rollout' &&
     note('A ring is a host label or a percentage of the hosts, for example canary,25%,all.')];
 }

@@ -2,7 +2,7 @@
 
 import {button, h, note} from './dom.js';
 import {badge, empty} from './widgets.js';
-import {content, count, name} from './words.js';
+import {count, name, revealed} from './words.js';
 
 /** @typedef {import('./types.js').FileDiff} FileDiff */
 /** @typedef {{kind: string, text: string, old?: number, now?: number, other?: string}} Line */
@@ -53,7 +53,7 @@ function pair(lines) {
 
 /** @param {Line} line */
 function highlight({text, other = text}) {
-  const show = (/** @type {string} */ part) => content(part.replaceAll('\r', '␍'));
+  const show = (/** @type {string} */ part) => revealed(part.replaceAll('\r', '␍'));
   if (other === text) return show(text);
   const [own, theirs] = [text, other].map((one) => one.match(/\w+|./gsu) ?? ['']);
   const shortest = Math.min(own.length, theirs.length);
@@ -88,8 +88,8 @@ export function diffs(files) {
     const lines = pair(all.slice(0, budget));
     budget -= lines.length;
     return h('div', {class: 'diff'},
-      h('div', {class: 'bar'}, h('span', {class: 'path'}, `/${name(file.path)}`),
-        changeBadge(file.what ?? 'changed'), note(name(metadata(file)))),
+      h('div', {class: 'bar'}, h('span', {class: 'path'}, `/${revealed(name(file.path))}`),
+        changeBadge(file.what ?? 'changed'), note(revealed(name(metadata(file))))),
       lines.map((line) => h('div', {class: `diff-line ${line.kind}`, 'data-old': line.old,
         'data-new': line.now}, h('span', null, highlight(line)))),
       all.length > lines.length && h('div', {class: 'bar'},

@@ -1,7 +1,7 @@
 // files.js: one path of the tree: its content or entries, its tabs and its actions.
 
 import {askCreate, askDelete, askRename, askUpload, askVersion} from './actions.js';
-import {mayWrite, want} from './api.js';
+import {every, mayOperate, mayWrite, session, want} from './api.js';
 import {changeList, showChange} from './changes.js';
 import {clientsTab} from './clients.js';
 import {Code} from './code.js';
@@ -102,9 +102,10 @@ function actions(key, node, rules, query) {
   const rollBack = key && button('Roll back…', () => askVersion(key));
   const line = Number(query.get('line'));
   if (!node) return rules.writable && rollBack;
+  const mayFreeze = mayOperate() || (mayWrite() && node.uid === session.user.uid);
   // Renaming and deleting depend on the parent's permissions, which the dry run checks.
   return [
-    rules.writable && !rules.frozen && button('Freeze…', () => askFreeze(key)),
+    mayFreeze && !rules.frozen && button('Freeze…', () => askFreeze(key)),
     key && [button('Rename…', () => askRename(key)), button('Delete…', () => askDelete(key))],
     rules.writable && [rollBack,
       node.type === 'directory' && [button('Upload…', () => askUpload(key)),
@@ -117,8 +118,10 @@ function actions(key, node, rules, query) {
 function notices(snapshot, key, rules) {
   const here = (one) => one.path !== undefined && pathOf(keyOf(one)) === pathOf(key);
   const locks = snapshot.locks.filter(here);
-  const trials = snapshot.trials.filter((one) => one.path !== undefined &&
-    `${pathOf(key)}/`.startsWith(`${pathOf(keyOf(one))}/`));
+  const own = rules?.trials ?? []; // the status report omits private paths
+  const trials = [...own, ...snapshot.trials.filter((one) => one.path !== undefined &&
+    !own.some(({rev}) => rev === one.rev) &&
+    `${pathOf(key)}/`.startsWith(`${pathOf(keyOf(one))}/`))];
   return h('div', null,
     openRollouts().filter((rollout) => rollout.files.some(here)).map(({id}) => callout('info',
       h('a', {href: `#/rollouts/${id}`}, `Rollout ${id}`),
@@ -136,7 +139,7 @@ export function filesView(snapshot, {rest, tab, query}) {
   const key = rest.replace(/\/+$/, '');
   if (place.key !== key) place = {key, filter: '', lines: new Chooser('lines', 1000)};
   const found = want('entry', {path: key, follow: false, content: false, committed: true});
-  const rules = want('rules', {path: key});
+  const rules = want('rules', {path: key}, `${snapshot.rev} ${every(3)}`);
   const node = found.value;
   const overview = () => {
     if (found.error?.code === 'out_of_scope') return directory(key); // may lead to allowed paths

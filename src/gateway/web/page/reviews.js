@@ -67,6 +67,7 @@ function detail(proposal) {
       mayWrite() && isOpen(proposal) && files && actions(proposal)),
     proposal.state === 'stale' && callout('warning',
       `The files have changed since proposal ${id} was made. Its author must propose it again.`),
+    proposal.warning && callout('warning', `${proposal.warning}.`),
     section('Summary', null, facts([
       ['Directory', fileLink(proposal)],
       ['Approvals', `${proposal.approvals} of ${proposal.needs}`],

@@ -18,7 +18,7 @@
  * @typedef {{text: string, path?: string, validator?: string, line?: number,
  *   column?: number}} ValidatorError
  * @typedef {{base: number, files: FileDiff[], needs: number, validated: boolean,
- *   restored?: (Named & {to: number})[], failure?: string}} Preview
+ *   restored?: (Named & {to: number})[], failure?: string, rollout_warning?: string}} Preview
  * @typedef {{rev: number, proposal?: number, rollout?: number, warning?: string}} Commit
  * @typedef {{rules: (Named & {rule: string, value: string})[], validators: string[],
  *   approvals: number, frozen: boolean, writable: boolean, freezes: (Named & {window: boolean,
@@ -26,7 +26,7 @@
  * @typedef {{rings: string, wait_s?: number, manual?: boolean, check?: string}} Plan
  * @typedef {Named & {id: number, state: string, by: string, message: string, since_s: number,
  *   approvals: number, needs: number, rev?: number, replaced_by?: number, files?: FileDiff[],
- *   rollout?: Plan, confirm_s?: number, for_s?: number,
+ *   rollout?: Plan, confirm_s?: number, for_s?: number, warning?: string,
  *   notes: {says: string, by: string, at_s: number, text: string}[]}} Proposal
  * @typedef {{name: string, ring: string, ring_index: number, online: boolean,
  *   version?: string}} RolloutHost

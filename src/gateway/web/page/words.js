@@ -36,6 +36,9 @@ const mark = (c) => `‹${c.codePointAt(0).toString(16).padStart(2, '0')}›`;
 export const name = (text) => text.replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, mark);
 export const content = (text) =>
   text.replace(/\r\n/g, '\n').replace(/(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu, mark);
+// A reviewer must also see characters without a glyph, and spaces other than the ordinary one.
+export const revealed = (text) =>
+  content(text).replace(/(?! )[\p{Cf}\p{Default_Ignorable_Code_Point}\p{Z}\u2800]/gu, mark);
 
 export const byName = new Intl.Collator('en', {numeric: true}).compare;
 
