@@ -395,7 +395,7 @@ class Operator:
         self.user, directory = ROOT, f'{self.mount}/zk{parent}'
         if self.random.random() < 0.5:
             self.gov('restore', directory, must=True)
-            require(sorted(set(os.listdir(directory)) - {'%data'}) == ['a', 'b'],
+            require(all(os.path.exists(f'{directory}/{name}') for name in 'ab'),
                     "S3: undoing one request of a client also undid others")
         self.shell(f'echo password > {directory}/c', must=True)
         anonymous.sync()

@@ -43,4 +43,13 @@ c.set('/app/conf', b'bad')"
 quiet gov restore "$mount/zk/app"
 is "$(cat "$mount/zk/app/conf") $(cat "$mount/zk/app/order")" 'good 1' \
     "S3: a restore does not group the requests of a gateway's clients"
+
+client "c.create('/value', b'first')"
+before=$(rev 1)
+client "c.set('/value', b'second'); c.create('/value/child', b'kept')"
+value=$mount/zk/value/%data
+exits 1 "a moved value has no preview, not a wrong one" quiet gov restore -n --to "$before" "$value"
+quiet gov restore --to "$before" "$value"
+is "$(cat "$value") $(cat "$mount/zk/value/child")" 'first kept' \
+    "S3: a value is restored from before its key had children"
 done_testing

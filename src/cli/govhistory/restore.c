@@ -15,6 +15,7 @@
 
 #include "base/json.h"
 #include "command/command.h"
+#include "command/deal.h"
 #include "govhistory/changeset.h"
 #include "govhistory/difference.h"
 #include "govhistory/govhistory.h"
@@ -203,6 +204,19 @@ pin_json(const char *rel, uint64_t to, uint64_t now)
 	return json_pack("{s:o}", "restore", pin);
 }
 
+/* Is it KEY/%data, at a revision when the key had no children and its value was the file KEY? */
+static bool
+names_moved_value(const struct paths *p, unsigned i)
+{
+	const char *name = strrchr(p->rels[i], '/');
+	char key[LIMIT_PATH];
+
+	if (name == NULL || strcmp(name + 1, KEY_VALUE) != 0)
+		return false;
+	snprintf(key, sizeof(key), "%.*s", (int)(name - p->rels[i]), p->rels[i]);
+	return S_ISREG(restore_mode_at(&p->place, key, p->revs[i]));
+}
+
 /* From what is there to what was. */
 static int
 show_restore(const struct gov_args *args, const struct paths *p)
@@ -216,6 +230,10 @@ show_restore(const struct gov_args *args, const struct paths *p)
 		    p->rels[0]);
 	pager_begin();
 	for (int i = 0; i < args->argc && code == EXIT_OK; i++) {
+		if (names_moved_value(p, (unsigned)i))
+			return gov_fail("%s: no preview, because the key had no children at "
+			    "revision %" PRIu64 "; read the old value below .gov/rev, without /%s",
+			    args->argv[i], p->revs[i], KEY_VALUE);
 		if (!compare_revisions(&p->place, now, p->revs[i], p->rels[i], &d))
 			return EXIT_FAILED;
 		code = !args->json ? changes_print_diff(args, &p->place, &d) :

@@ -657,6 +657,18 @@ path_then(struct plan *p, uint64_t rev, struct slice path)
 	return found;
 }
 
+/* A key's file is renamed to KEY/%data when the key gets its first child. */
+static bool
+was_childless_key(struct plan *p, uint64_t rev, uint64_t key_then, const struct old_name *at)
+{
+	struct key_children children;
+	struct attr then;
+
+	return is_undoable_restore(p) && slice_eq(at->name, slice_str(KEY_VALUE)) &&
+	    tree_children_get(p->txn, at->dir, &children) && node_then(p, rev, key_then, &then) &&
+	    S_ISREG(then.mode);
+}
+
 static int
 restore_path(struct plan *p, uint64_t rev, struct slice path)
 {
@@ -675,7 +687,9 @@ restore_path(struct plan *p, uint64_t rev, struct slice path)
 		return remove_new(p, path);
 	for (;; at.dir = dir) {
 		at.name = path_next(&rest);
-		if (!name_then(p, rev, was_in, at.name, &at.was))
+		if (rest.len == 0 && was_childless_key(p, rev, was_in, &at))
+			at.was = was_in;
+		else if (!name_then(p, rev, was_in, at.name, &at.was))
 			return plan_refuse(p, -ENOENT, "the path did not exist at that revision; "
 			    "run 'gov log PATH' to list its revisions");
 		if (rest.len == 0)
