@@ -72,8 +72,13 @@ cluster kill 5
 
 # ---- hosts that fail ----
 
+quiet gov rollout "$app/f" --health-check "touch $tmp/following" &
+follower=$!
+wait_for 10 test -e "$tmp/following"
 cluster kill 4
 ok "the leader rolls back when a canary is lost" wait_for 10 state_is 1 app rolled_back
+wait "$follower"
+said "*h4 is unreachable, and may serve the new version*" "S2: the command names that canary"
 is "$(versions app/f) $(field 1 app .cause)" "old old old host_lost" "on all hosts"
 nok "R7: a first ring without a live host is refused" start newer --rings host=h4,all --wait 1s
 start newer --rings host=h2,host=h4,all --wait 1s
