@@ -107,6 +107,7 @@ class Operator:
         os.chmod(self.scratch, 0o755)
         self.granted = {}  # token -> the users who were meant to read it
         self.visited = collections.defaultdict(set)  # token -> the paths that have had it
+        self.removed = {}  # path -> the user and content of its last rm
         self.revisions, self.log = [], []
         self.user, self.umask = ROOT, 0o022
         self.shell(f'mkdir -m 755 {self.top} && cd {self.top} && mkdir -m 2775 app reviewed && '
@@ -209,7 +210,10 @@ class Operator:
         """A success has made exactly these changes (None: a deletion), and a failure none."""
         after = self.scan()
         if status != 0:
-            require(contents(after) == contents(self.tree), 'S2: a refusal changed files')
+            # F11: a refused save puts back the file that the same user has just removed.
+            wrong = {p for p in differences(contents(after), contents(self.tree))
+                     if p in self.tree or self.removed.get(p) != (self.user, after[p].content)}
+            require(not wrong, f'S2: a refusal changed {wrong}')
             return
         wrong = differences(contents(after), self.expected(changes))
         require(not wrong, f'S2: exit 0, but these files are not as requested: {sorted(wrong)}')
@@ -248,12 +252,14 @@ class Operator:
         path = self.some_path(existing=True)
         content = self.content_for(path)
         swap = '{}/.{}.swp'.format(*os.path.split(path))
-        self.shell(f'install -m 600 /dev/stdin {swap}; rm -f {swap}', stdin=content)
+        self.shell(f'umask 077; cat > {swap}; rm -f {swap}', stdin=content)
         self.check_outcome(self.gov('put', path, stdin=content), {path: content})
 
     def step_delete(self):
         path = self.some_path(existing=True)
         self.check_outcome(self.run(['rm', '-f', path]), {path: None})
+        if path in self.tree and not os.path.exists(f'{self.top}/{path}'):
+            self.removed[path] = self.user, self.tree[path].content
 
     def step_change_access(self):
         path = self.some_path(existing=True)

@@ -36,6 +36,13 @@ is "$(stat -c %u:%g:%a "$d/sub" "$d/sub/shared" | xargs)" '4002:4100:2775 4002:4
 is "$(stat -c %u:%g:%a "$d/foreign")" 4002:4100:744 "S1: another group gains nothing"
 exits 1 "S1: an unreadable file is not restored" teammate ./gov undelete "$d/private"
 
+fresh validated
+setfattr -n gov.check -v json "$d"
+quiet gov put --confirm 1h "$d/new" <<< 1
+quiet gov confirm --undo "$d"
+exits 1 "invalid content is rejected after a rollback" quiet gov put "$d/new" <<< '{'
+nok "S3: which does not bring back the file that was rolled back" test -e "$d/new"
+
 gateway_up
 client "c.create('/app', b''); c.create('/app/conf', b'good')
 other = Client(gateway); other.auth('anna:pw'); other.create('/app/order', b'1')

@@ -50,6 +50,17 @@ write_began_ns(const struct plan *p)
 	return p->whole->expect;
 }
 
+/* A restore, rollback or change set deletes a file on purpose, never as the start of a save. */
+static bool
+is_deliberate(struct plan *p, const struct record *removal)
+{
+	struct tree_meta meta;
+
+	return tree_meta_get(p->txn, &meta) && meta.level >= LEVEL_RESTORE_UNDO &&
+	    (removal->program.len == 0 || slice_eq(removal->program, slice_str("gov")) ||
+	    slice_begins(removal->program, "govfs"));
+}
+
 /* The file that the writer has just taken from the name, and the last revision that has it. */
 static bool
 find_displaced(struct plan *p, uint64_t *ret_rev, struct attr *ret)
@@ -66,7 +77,7 @@ find_displaced(struct plan *p, uint64_t *ret_rev, struct attr *ret)
 	    removal.time_ns + LIMIT_REINSTATE_S * UINT64_C(1000000000) < write_began_ns(p))
 		return false;
 	/* An earlier reinstate command removed the empty file of an earlier attempt. */
-	if (slice_eq(removal.program, c->stamp.author.program))
+	if (slice_eq(removal.program, c->stamp.author.program) || is_deliberate(p, &removal))
 		return false;
 	*ret_rev = last.until - 1;
 	past_look(p->txn, *ret_rev);
