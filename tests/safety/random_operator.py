@@ -16,6 +16,7 @@ import struct
 import subprocess
 import sys
 import tempfile
+import time
 
 import zk
 
@@ -391,8 +392,18 @@ class Operator:
             left = old & self.tokens_below(f'{self.mount}/.gov/rev/{revision}/{directory}')
             require(not left, f'S4: revision {revision} still has {left}')
 
+    def connect(self):
+        """The gateway closes connections until it has found a restarted govfsd."""
+        deadline = time.monotonic() + 60
+        while True:
+            try:
+                return zk.Client(self.gateway)
+            except ConnectionError:
+                require(time.monotonic() < deadline, 'the gateway accepts no client')
+                time.sleep(0.05)
+
     def step_znodes(self):
-        owner, anonymous = zk.Client(self.gateway), zk.Client(self.gateway)
+        owner, anonymous = self.connect(), self.connect()
         owner.auth('anna:pw')
         parent = f'/operator-{self.seed}-{len(self.log)}'
         for path in parent, parent + '/a', parent + '/b':
