@@ -231,8 +231,7 @@ class Save:
     def missed_on_disk(self):
         """The watchers that do not notice this kind of save on a local disk either."""
         if not self.outcome.succeeds:
-            recovers = self.writer.recovers_by_rename and self.outcome_name != 'killed'
-            return ['modify', 'close_write', 'chokidar'] if recovers else []
+            return []
         return [watcher.name for watcher in self.places[DISK].watchers
                 if self.held_by(watcher, DISK) != self.expected()
                 and watcher.name != self.outcome.also_wakes]

@@ -27,10 +27,6 @@ class Writer:
     ignores_close: bool = False
     # It prints a line after it has written, and closes the file when its standard input ends.
     closes_late: bool = False
-    # After an error, it deletes the file and renames its backup into place.  On any file system,
-    # that last step raises neither IN_MODIFY nor IN_CLOSE_WRITE, and comes so soon that chokidar
-    # can drop its event.
-    recovers_by_rename: bool = False
     top: str = 'config'
     # Outcomes that this writer cannot have, with the reasons.
     impossible: dict = dataclasses.field(default_factory=dict)
@@ -39,8 +35,7 @@ class Writer:
 def vim(backupcopy):
     # By default, vim makes no backup below /tmp, and no swap file in silent mode.
     return Writer(f'exec vim -u NONE -i NONE -N -es --cmd "set backupskip= updatecount=200 '
-                  f'backupcopy={backupcopy}" -c %d -c "0r $NEW" -c wq "$FILE"',
-                  recovers_by_rename=backupcopy == 'auto')
+                  f'backupcopy={backupcopy}" -c %d -c "0r $NEW" -c wq "$FILE"')
 
 
 ONE_REQUEST = 'it sends one short request, so there is no moment to kill it midway'

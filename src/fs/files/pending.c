@@ -87,20 +87,20 @@ pending_applied(struct files *fs, const struct engine_applied *a)
 
 /* ---- readers ---- */
 
-/* Without O_EXCL, only the writer's host shows the name before the content. */
+/* Without O_EXCL, only the writer's host shows the name before the content.  If the save fails,
+ * the name is about to disappear, and the reader then looks it up again. */
 static bool
-is_deferred_and_open(const struct files *fs, const struct knode *node)
+is_new_and_deferred(const struct files *fs, const struct knode *node)
 {
-	const struct draft *d;
+	struct store_txn *t;
+	bool has_name;
 
-	if (node->deferred == NULL || node->displaced ||
-	    engine_time_ns(fs->engine) - node->attr.ctime_ns > PENDING_NS)
+	if (!node->is_deferred || engine_time_ns(fs->engine) - node->attr.ctime_ns > PENDING_NS)
 		return false;
-	DL_FOREACH (node->file->drafts, d) {
-		if (d->made && d->failed == 0 && (d->n_open > 0 || d->commit != NULL))
-			return true;
-	}
-	return false;
+	t = requests_view(fs->rq);
+	has_name = kview_has_name(fs->kview, t, node->ino);
+	store_abort(t);
+	return has_name;
 }
 
 bool
@@ -109,7 +109,7 @@ pending_is_incomplete(const struct files *fs, const struct handle *h)
 	const struct pending *p = find_pending(fs, h->ino);
 
 	if (p == NULL)
-		return is_deferred_and_open(fs, h->node);
+		return is_new_and_deferred(fs, h->node);
 	if (clock_now_ns() >= p->deadline_ns)
 		return false;
 	return p->state == PENDING_WAITING || replay_cursor(fs->rq->replay) < p->rev;
