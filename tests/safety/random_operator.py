@@ -253,7 +253,8 @@ class Operator:
         path = self.some_path(existing=True)
         content = self.content_for(path)
         swap = '{}/.{}.swp'.format(*os.path.split(path))
-        self.shell(f'umask 077; cat > {swap}; rm -f {swap}', stdin=content)
+        # As vim does it: a default ACL overrides the umask, but not the mode given to open(2).
+        self.shell(f'install -m 600 /dev/stdin {swap}; rm -f {swap}', stdin=content)
         self.check_outcome(self.gov('put', path, stdin=content), {path: content})
 
     def step_delete(self):
