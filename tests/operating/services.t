@@ -148,6 +148,9 @@ ok "promtool: the rules do what they say" promtool test rules "$monitoring/rules
 cluster kill 3
 ok "a host that is down raises one" wait_for 10 finds 'ALERTS{code="host-down",host="h3"}'
 get "http://$page/metrics" > "$tmp/metrics"
+token=$(gov token create scraper --metrics --json --mount "$(host 2)" | jq -r .token)
+get -H "Authorization: Bearer $token" "http://$page/api/v1/metrics" |
+    grep '^govfs_elections_total' >> "$tmp/metrics" # the rules recognize that route by it
 is "$(grep -oh 'govfs_[a-z_]*' "$monitoring"/{rules.yml,dashboard.json} | sort -u |
     while read -r name; do grep -q "^${name}[ {]" "$tmp/metrics" || echo "$name"; done)" '' \
     "rules and dashboard name only metrics that there are"
