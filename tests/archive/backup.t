@@ -260,8 +260,11 @@ truncate -s 1 "$a/config/many"/*
 now=$(rev 1)
 fault 1 wal_sync_hold 1; fault 2 wal_sync_hold 1
 "$GOV" restore "$a/config/many" --from "$tmp/many.tar.zst" > "$tmp/said" &
-awaits_commit() { gov top --json --mount "$a" | grep -q 'waiting for the commit'; }
-wait_for 10 awaits_commit
+awaits_commit() { # PID; an earlier restore may still be listed
+	gov top --json --mount "$a" |
+	    jq -e ".jobs | any(.pid == $1 and .step == \"waiting for the commit\")" > /dev/null
+}
+wait_for 10 awaits_commit $!
 kill $!
 fault 1 wal_sync_hold 0; fault 2 wal_sync_hold 0
 exits 143 'one that is interrupted ends' wait $!

@@ -6,6 +6,7 @@
 #include "backup/import.h"
 
 #include <sys/stat.h>
+#include <sys/xattr.h>
 
 #include <dirent.h>
 #include <errno.h>
@@ -77,6 +78,20 @@ import_forget(const char *state_dir)
 	(void)unlink(path);
 }
 
+/* After a crash, the earlier import's last commits reach this mount as remote changes. */
+static int
+sync_mount(int root)
+{
+	enum { TRIES = 8 };
+	char rev[24];
+
+	for (int i = 0; i < TRIES; i++) {
+		if (fgetxattr(root, "gov.sync", rev, sizeof(rev)) >= 0 || errno == EOPNOTSUPP)
+			return 0;
+	}
+	return -errno;
+}
+
 int
 import_tree(const char *backup, const char *mount)
 {
@@ -85,6 +100,8 @@ import_tree(const char *backup, const char *mount)
 	int err = root == -1 ? -errno : 0;
 
 	/* What an earlier try has left. */
+	if (err == 0)
+		err = sync_mount(root);
 	if (err == 0)
 		err = extract_remove(root, STAGE);
 	if (err == 0 && (mkdirat(root, STAGE, 0700) == -1 || (stage =
