@@ -41,7 +41,8 @@ def changes_nothing(views, requests):
         go(view)
         check('a read-only user has no actions in ' + view,
               [one.text for one in find('main button, main .button')
-               if one.text.endswith('…') or one.text in ('Edit', 'Roll back')], [])
+               if one.text.endswith('…') or one.text in ('Edit', 'Roll back')],
+              ['Change password…'] if view == 'account' else [])
     for route, body in requests:
         check('and is refused ' + route, browser.execute_async_script('''
             const [route, body, done] = arguments;

@@ -75,7 +75,7 @@ majority_remedy(const struct engine_status *e)
 		return NULL;
 	if (is_isolated_observer(e))
 		return "check the network between this host and the voters, and run 'gov health' "
-		    "on a voter: the cluster itself may be healthy; if it was recovered or "
+		    "on a voter: the cluster itself may be healthy; if it was rebuilt or "
 		    "restored, join this host again with a new token";
 	if (e->n_alive > e->n_voters / 2 || strcmp(e->role, "observer") == 0)
 		return "run 'gov health' on each voter; start the voters that are down, free or "
