@@ -4,7 +4,7 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/safety/helpers.sh"
 # shellcheck source=tests/zookeeper/helpers.sh
 . "$GOV_SRC/tests/zookeeper/helpers.sh"
-need python3
+need python3 setfacl
 
 for keep in off 0; do
 	fresh "keep-$keep"
@@ -35,6 +35,16 @@ is "$(stat -c %u:%g:%a "$d/sub" "$d/sub/shared" | xargs)" '4002:4100:2775 4002:4
     "and becomes its owner"
 is "$(stat -c %u:%g:%a "$d/foreign")" 4002:4100:744 "S1: another group gains nothing"
 exits 1 "S1: an unreadable file is not restored" teammate ./gov undelete "$d/private"
+
+fresh team-acl 755
+setfacl -m g:4100:rwx "$d"
+install -o 4001 -g 4200 -m 664 /dev/stdin "$d/shared" <<< shared
+setfacl -m g:4100:rw "$d/shared"
+quiet as 4002 4100 rm "$d/shared"
+quiet as 4002 4100 ./gov undelete "$d/shared"
+is "$(getfacl -cnp "$d/shared" | xargs)" \
+    'user::rw- group::r-- group:4100:rw- mask::rw- other::r--' \
+    "S3: a restored file keeps the team's ACL entry, and its new group gains nothing"
 
 fresh validated
 setfattr -n gov.check -v json "$d"

@@ -103,6 +103,20 @@ posix_acl_chmod(struct slice acl, uint32_t mode, uint8_t copy[LIMIT_XATTR_VALUE]
 	return acl;
 }
 
+struct slice
+posix_acl_limit_group(struct slice acl, uint32_t bits, uint8_t copy[LIMIT_XATTR_VALUE])
+{
+	struct posix_acl_entry e;
+
+	assert(acl.len <= LIMIT_XATTR_VALUE);
+	acl = slice_copy(copy, acl);
+	for (size_t i = 0; posix_acl_entry(acl, i, &e); i++) {
+		if (e.tag == ACL_GROUP_OBJ)
+			copy[HEADER_BYTES + i * ENTRY_BYTES + BITS_OFFSET] &= bits;
+	}
+	return acl;
+}
+
 void
 posix_acl_readers_search(uint8_t *acl, size_t len)
 {

@@ -32,6 +32,9 @@ bool posix_acl_is_minimal(struct slice acl);
 uint32_t posix_acl_mode(struct slice acl);
 /* A copy of the ACL as chmod(2) to that mode leaves it. */
 struct slice posix_acl_chmod(struct slice acl, uint32_t mode, uint8_t copy[LIMIT_XATTR_VALUE]);
+/* A copy of the ACL in which the owning group has at most these bits. */
+struct slice posix_acl_limit_group(struct slice acl, uint32_t bits,
+    uint8_t copy[LIMIT_XATTR_VALUE]);
 /* Makes a file's ACL fit a directory: the entries that grant reading grant searching. */
 void posix_acl_readers_search(uint8_t *acl, size_t len);
 /* The most that a mode alone can grant without admitting a user whom the ACL refuses. */

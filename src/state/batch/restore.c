@@ -16,6 +16,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/posix_acl.h"
 #include "past/access.h"
 #include "past/evicted.h"
 #include "past/past.h"
@@ -149,12 +150,24 @@ next_xattr(struct plan *p, uint64_t rev, uint64_t ino, struct slice after, struc
 	return found;
 }
 
+/* Does the mode's group class stand for the mask of an ACL? */
+static bool
+had_acl_mask(struct plan *p, uint64_t rev, uint64_t ino)
+{
+	struct slice acl;
+
+	return has_xattr(p, rev, ino, slice_str(POSIX_ACL_ACCESS), &acl) &&
+	    posix_acl_valid(acl) && !posix_acl_is_minimal(acl);
+}
+
 /* rev 0 is the present, where a node that is to be made has none.  A directory that is there
  * keeps its rules: who brings yesterday's files back doesn't mean to lift today's. */
 static void
-put_xattrs_back(struct plan *p, uint64_t rev, uint64_t was, uint64_t is)
+put_xattrs_back(struct plan *p, uint64_t rev, const struct attr *then, uint64_t is, uint32_t gid)
 {
 	struct command c = {.kind = COMMAND_removexattr, .node = is};
+	const uint64_t was = then->ino;
+	uint8_t acl[LIMIT_XATTR_VALUE];
 	struct slice value, other;
 	struct attr there;
 
@@ -167,6 +180,8 @@ put_xattrs_back(struct plan *p, uint64_t rev, uint64_t was, uint64_t is)
 	while (next_xattr(p, rev, was, c.name, &c.name, &c.data)) {
 		if (rule_of(c.name) != N_RULES && tree_node_get(p->txn, is, &there))
 			continue;
+		if (gid != then->gid && slice_eq(c.name, slice_str(POSIX_ACL_ACCESS)))
+			c.data = posix_acl_limit_group(c.data, then->mode & 0007, acl);
 		if (!has_xattr(p, 0, is, c.name, &other) || !slice_eq(other, c.data))
 			plan_add(p, &c);
 	}
@@ -199,7 +214,8 @@ adopted_attr(struct plan *p, uint64_t rev, const struct attr *then, uint32_t gid
 		a.mode &= ~(uint32_t)(S_ISUID | S_ISGID);
 	if (a.gid != gid && !stamp_in_group(st, a.gid)) {
 		a.gid = st->gid; /* the new group gets no more than everybody had */
-		a.mode &= ~0070U | (a.mode & 0007) << 3;
+		if (!had_acl_mask(p, rev, then->ino)) /* else put_xattrs_back() sees to that */
+			a.mode &= ~0070U | (a.mode & 0007) << 3;
 	}
 	return a;
 }
@@ -284,8 +300,8 @@ change_node(struct plan *p, uint64_t rev, const struct old_name *at)
 			return err;
 		plan_add(p, &c);
 	}
-	put_xattrs_back(p, rev, at->was, now->ino);
 	wanted = st->uid == now->uid ? adopted_attr(p, rev, then, now->gid) : *then;
+	put_xattrs_back(p, rev, then, now->ino, wanted.gid);
 	if (!same_attr(then, now) || st->privileged || st->uid == now->uid)
 		put_attr_back(p, &wanted, now->ino, now->uid);
 	return 0;
@@ -319,7 +335,7 @@ make_node(struct plan *p, uint64_t rev, struct old_name *at)
 	plan_add(p, &c);
 	if (S_ISDIR(then->mode))
 		err = put_all_back(p, rev, at->was, is);
-	put_xattrs_back(p, rev, at->was, is);
+	put_xattrs_back(p, rev, then, is, wanted.gid);
 	put_attr_back(p, &wanted, is, p->whole->stamp.uid);
 	at->now = *then;
 	at->now.ino = is;
@@ -608,17 +624,17 @@ make_parent(struct plan *p, uint64_t rev, uint64_t dir, struct slice name, uint6
     uint64_t *ret)
 {
 	struct command c = {.kind = COMMAND_mkdir, .dir = dir, .name = name};
-	struct attr then;
+	struct attr then, wanted;
 
 	if (!node_then(p, rev, was, &then))
 		return plan_refuse(p, -ENOENT, "the path did not exist at that revision; run 'gov "
 		    "log PATH' to list its revisions");
-	then = adopted_attr(p, rev, &then, inherited_group(p, dir));
+	wanted = adopted_attr(p, rev, &then, inherited_group(p, dir));
 	c.ino = *ret = plan_number(p);
-	c.mode = then.mode;
+	c.mode = wanted.mode;
 	plan_add(p, &c);
-	put_xattrs_back(p, rev, was, c.ino);
-	put_attr_back(p, &then, c.ino, p->whole->stamp.uid);
+	put_xattrs_back(p, rev, &then, c.ino, wanted.gid);
+	put_attr_back(p, &wanted, c.ino, p->whole->stamp.uid);
 	return plan_count_node(p);
 }
 
