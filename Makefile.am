@@ -49,6 +49,8 @@ include src/lib/protocol/local.mk
 include src/lib/rules/local.mk
 include src/lib/roles/local.mk
 include src/lib/govcommon/local.mk
+include src/lib/copy/local.mk
+include src/lib/keyspace/local.mk
 include src/state/store/local.mk
 include src/state/tree/local.mk
 include src/state/machine/local.mk
@@ -93,7 +95,6 @@ include src/daemon/trace/local.mk
 include src/daemon/ctl/local.mk
 include src/daemon/operations/local.mk
 include src/daemon/doorway/local.mk
-include src/gateway/copy/local.mk
 include src/gateway/tls/local.mk
 include src/gateway/gate/local.mk
 include src/gateway/httpd/local.mk

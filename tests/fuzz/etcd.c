@@ -5,10 +5,10 @@
 
 #include <assert.h>
 
-#include "etcd/keypath.h"
 #include "base/limits.h"
 #include "etcd/proto_json.h"
 #include "etcd/validate.h"
+#include "keyspace/keypath.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 

@@ -37,7 +37,7 @@ libcli_a_SOURCES += \
 	src/cli/gov/watch.h \
 	src/cli/gov/watch_since.c
 gov_SOURCES = src/cli/gov/gov.c
-gov_LDADD = libcli.a libgateway.a $(COMMON_LIBS) \
+gov_LDADD = libcli.a $(COMMON_LIBS) \
 	$(SMARTCOLS_LIBS) $(NCURSES_LIBS) $(INOTIFYTOOLS_LIBS)
 libcli_a_SOURCES += src/cli/gov/cmd_change.c src/cli/gov/cmd_ls.c src/cli/gov/files.c \
 	src/cli/gov/files.h src/cli/gov/watch_socket.c

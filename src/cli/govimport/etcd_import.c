@@ -23,7 +23,7 @@
 #include "base/container.h"
 #include "base/line.h"
 #include "copy/copy.h"
-#include "etcd/keypath.h"
+#include "keyspace/keypath.h"
 
 enum {
 	PAGE_KEYS = 256,

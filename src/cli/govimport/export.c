@@ -9,7 +9,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "gate/escape.h"
+#include "keyspace/escape.h"
 
 int
 export_stage(struct export *e, const char *directory, const char *const *names,

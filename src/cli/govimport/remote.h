@@ -7,7 +7,7 @@
 #ifndef GOVIMPORT_REMOTE_H
 #define GOVIMPORT_REMOTE_H
 
-#include "zk/jute.h"
+#include "keyspace/jute.h"
 
 struct remote {
 	const char *url;

@@ -2,7 +2,7 @@
  * doorway.h: govfsd's end of the doors: programs that let other stores' clients at the tree.
  *
  * A door is told the keys of its space and what becomes of them, and may change them by
- * deals (wire.h).  It parses what strangers send, so nothing that it says is believed, and it
+ * deals (copy/wire.h).  It parses what strangers send, so nothing that it says is believed, and it
  * reaches nothing outside of its space.  Loop thread only.
  */
 #ifndef DOORWAY_DOORWAY_H

@@ -7,8 +7,8 @@
 #include "accounts/login.h"
 #include "base/stream.h"
 #include "command/spaces.h"
+#include "copy/wire.h"
 #include "doorway/doorway.h"
-#include "doorway/wire.h"
 
 /* Consecutive inode numbers from the host's session. */
 struct ino_span {

@@ -13,8 +13,8 @@
 #include <xxhash.h>
 
 #include "command/command.h"
-#include "gate/escape.h"
 #include "gate/gate.h"
+#include "keyspace/escape.h"
 
 static bool
 has_suffix(struct slice name, const char *suffix)

@@ -5,9 +5,9 @@
 #define APOLLO_REQUEST_H
 
 #include "apollo/index.h"
-#include "gate/escape.h"
 #include "gate/request.h"
 #include "httpd/http.h"
+#include "keyspace/escape.h"
 
 enum {
 	APOLLO_CLUSTERS = 3,	     /* the client's cluster, its data center, and "default" */

@@ -13,9 +13,9 @@
 #include "base/container.h"
 #include "command/refusal.h"
 #include "etcd/alloc.h"
-#include "etcd/keypath.h"
 #include "etcd/proto_json.h"
 #include "gate/identity.h"
+#include "keyspace/keypath.h"
 
 enum { DECODED_FIELD_BYTES = 128 }; /* estimate, for the connection's memory budget */
 

@@ -15,9 +15,9 @@
 
 #include "base/container.h"
 #include "etcd/alloc.h"
-#include "etcd/keypath.h"
 #include "etcd/keys.h"
 #include "etcd/rpc.pb-c.h"
+#include "keyspace/keypath.h"
 
 enum { DEFAULT_TTL_S = 60 }; /* for a candidate that names no lease */
 enum { LEADER_KV = 2 };

@@ -9,9 +9,9 @@
 
 #include "base/memory.h"
 #include "etcd/alloc.h"
-#include "etcd/keypath.h"
 #include "etcd/methods.h"
 #include "etcd/metrics.h"
+#include "keyspace/keypath.h"
 
 enum { PRUNED_PER_TICK = 20000 }; /* a few milliseconds of work */
 

@@ -5,9 +5,9 @@
 
 #include "etcd/keys.h"
 
-#include "etcd/keypath.h"
 #include "etcd/limits_etcd.h"
 #include "gate/identity.h"
+#include "keyspace/keypath.h"
 
 enum { N_CHECKED_SPANS = 16, CHECKED_KEYS_MIN = 64 };
 

@@ -19,10 +19,10 @@
 
 #include "base/container.h"
 #include "etcd/alloc.h"
-#include "etcd/keypath.h"
 #include "etcd/keys.h"
 #include "etcd/rpc.pb-c.h"
 #include "gate/renewal.h"
+#include "keyspace/keypath.h"
 
 enum { LEASE_ID = 2, LEASE_TTL, LEASE_GRANTED_TTL, LEASE_KEYS };
 enum { LEASES_LIST = 2, LEASE_STATUS_ID = 1 };

@@ -4,6 +4,8 @@
 #ifndef ETCD_LIMITS_ETCD_H
 #define ETCD_LIMITS_ETCD_H
 
+#include "keyspace/keypath.h" /* LIMIT_ETCD_KEY */
+
 /* The default of etcd_max_txn_ops. */
 #define LIMIT_ETCD_OPS 128
 /* Levels of nested transactions. */
@@ -17,8 +19,6 @@
 #define LIMIT_ETCD_JSON_RESPONSE (32u << 20)
 /* Keys in one response. */
 #define LIMIT_ETCD_RESPONSE_KEYS (2u << 20)
-/* Bytes of a key.  Its path, with escapes, must also fit LIMIT_PATH. */
-#define LIMIT_ETCD_KEY 4096
 /* Slashes in a key that is put.  Creating its directories takes govfsd quadratic time. */
 #define LIMIT_ETCD_KEY_SLASHES 64
 /* Unanswered requests on one LeaseKeepAlive stream; then flow control holds the client back. */

@@ -2,7 +2,7 @@ libgateway_a_SOURCES += src/gateway/etcd/limits_etcd.h \
 	src/gateway/etcd/alloc.h src/gateway/etcd/auth.c src/gateway/etcd/call.c \
 	src/gateway/etcd/call.h src/gateway/etcd/election.c src/gateway/etcd/errors.def \
 	src/gateway/etcd/etcd.c src/gateway/etcd/etcd.h src/gateway/etcd/interest.c \
-	src/gateway/etcd/interest.h src/gateway/etcd/keypath.c src/gateway/etcd/keypath.h \
+	src/gateway/etcd/interest.h \
 	src/gateway/etcd/keys.c src/gateway/etcd/keys.h src/gateway/etcd/kv.c \
 	src/gateway/etcd/lease.c src/gateway/etcd/methods.c src/gateway/etcd/methods.h \
 	src/gateway/etcd/members.c src/gateway/etcd/metrics.c src/gateway/etcd/metrics.h \

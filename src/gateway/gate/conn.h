@@ -38,7 +38,7 @@ struct gate_conn {
 
 	/* Private to this module. */
 	const struct gate_service *service;
-	struct buf assertion; /* of the client's identity (doorway/wire.h); may be empty */
+	struct buf assertion; /* of the client's identity (copy/wire.h); may be empty */
 	struct gate_origin *origin;
 	struct gate_conn *prev, *next, *flush_prev, *flush_next;
 	uint64_t opened_ms;

@@ -1,8 +1,6 @@
 libgateway_a_SOURCES += \
 	src/gateway/gate/conn.c \
 	src/gateway/gate/conn.h \
-	src/gateway/gate/escape.c \
-	src/gateway/gate/escape.h \
 	src/gateway/gate/fetches.c \
 	src/gateway/gate/fetches.h \
 	src/gateway/gate/gate.c \

@@ -4,7 +4,7 @@
 #ifndef NACOS_NAMES_H
 #define NACOS_NAMES_H
 
-#include "gate/escape.h"
+#include "keyspace/escape.h"
 
 #define NACOS_CONFIGS "config"
 #define NACOS_SERVICES "naming"

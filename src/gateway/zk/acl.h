@@ -9,7 +9,7 @@
 
 #include <netinet/in.h>
 
-#include "zk/jute.h"
+#include "keyspace/jute.h"
 
 enum acl_right { ACL_READ = 1, ACL_WRITE = 2, ACL_CREATE = 4, ACL_DELETE = 8, ACL_ADMIN = 16 };
 

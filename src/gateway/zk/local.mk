@@ -3,7 +3,6 @@ libgateway_a_SOURCES += \
 	src/gateway/zk/ahead.c \
 	src/gateway/zk/client.c \
 	src/gateway/zk/decide.c \
-	src/gateway/zk/jute.h \
 	src/gateway/zk/kerberos.c src/gateway/zk/kerberos.h \
 	src/gateway/zk/listing.c \
 	src/gateway/zk/names.c src/gateway/zk/names.h \

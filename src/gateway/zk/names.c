@@ -5,7 +5,7 @@
 
 #include "zk/names.h"
 
-#include "gate/escape.h"
+#include "keyspace/escape.h"
 
 enum { SPACE_BYTES = 16 }; /* of the tree's paths are before the space's */
 

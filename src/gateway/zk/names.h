@@ -1,7 +1,7 @@
 /*
  * names.h: which file a znode is.
  *
- * Each component of a path is escaped as described in gate/escape.h.
+ * Each component of a path is escaped as described in keyspace/escape.h.
  */
 #ifndef ZK_NAMES_H
 #define ZK_NAMES_H

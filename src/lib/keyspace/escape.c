@@ -3,7 +3,7 @@
  */
 #include "config.h"
 
-#include "gate/escape.h"
+#include "keyspace/escape.h"
 
 #include <ctype.h>
 #include <sodium.h>

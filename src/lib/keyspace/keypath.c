@@ -3,15 +3,14 @@
  */
 #include "config.h"
 
-#include "etcd/keypath.h"
+#include "keyspace/keypath.h"
 
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "command/deal.h"
-#include "etcd/limits_etcd.h"
-#include "gate/escape.h"
+#include "keyspace/escape.h"
 
 #define BARE "%bare"
 #define EMPTY "%empty"

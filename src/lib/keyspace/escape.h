@@ -7,8 +7,8 @@
  * label LABEL_NAME.  Ten trailing digits are kept, so that the state machine can number files.
  * Names such as "%data" are never produced, so protocols can use them for their own files.
  */
-#ifndef GATE_ESCAPE_H
-#define GATE_ESCAPE_H
+#ifndef KEYSPACE_ESCAPE_H
+#define KEYSPACE_ESCAPE_H
 
 #include "base/buf.h"
 #include "base/limits.h"

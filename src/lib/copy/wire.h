@@ -14,8 +14,8 @@
  * version 1 for ZooKeeper, because govfsd and govfs-doors are restarted separately.  Version 3
  * appends the fields marked "++" and accepts assertions; both ends still speak version 2.
  */
-#ifndef DOORWAY_WIRE_H
-#define DOORWAY_WIRE_H
+#ifndef COPY_WIRE_H
+#define COPY_WIRE_H
 
 #include "base/buf.h"
 #include "base/reader.h"

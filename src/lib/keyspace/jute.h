@@ -4,8 +4,8 @@
  * Big endian; a string or buffer is its length and bytes, and a list its count and items; a
  * length of -1 is null.  Errors are sticky, as in base/buf.h and base/reader.h.
  */
-#ifndef ZK_JUTE_H
-#define ZK_JUTE_H
+#ifndef KEYSPACE_JUTE_H
+#define KEYSPACE_JUTE_H
 
 #include <endian.h>
 

@@ -19,7 +19,7 @@
 #include "command/deal.h"
 #include "copy/users.h"
 #include "copy/versions.h"
-#include "doorway/wire.h"
+#include "copy/wire.h"
 
 struct copy;
 
@@ -72,7 +72,7 @@ struct copy_conf {
 	void *arg;
 	bool has_default_auth; /* for gov health: no _auth key restricts the clients */
 	bool only_reads;       /* do not create the space, or turn its files into keys */
-	bool needs_assertions; /* wait for a govfsd that accepts them (doorway/wire.h) */
+	bool needs_assertions; /* wait for a govfsd that accepts them (copy/wire.h) */
 
 	/* Flat spaces.  Each of these may be NULL, and so may `changed'. */
 	/* At most once per key and revision, after the copy has taken the whole revision. */

@@ -2,13 +2,16 @@
  * keypath.h: the mapping between etcd keys and paths below /gov/etcd.
  *
  * "/app/config" is app/config, and "app/config" is %bare/app/config.  An empty component is
- * %empty, and other components are escaped as in gate/escape.h.
+ * %empty, and other components are escaped as in keyspace/escape.h.
  */
-#ifndef ETCD_KEYPATH_H
-#define ETCD_KEYPATH_H
+#ifndef KEYSPACE_KEYPATH_H
+#define KEYSPACE_KEYPATH_H
 
 #include "base/buf.h"
 #include "base/limits.h"
+
+/* Bytes of a key.  Its path, with escapes, must also fit LIMIT_PATH. */
+#define LIMIT_ETCD_KEY 4096
 
 struct key_path {
 	struct slice path;  /* points into `bytes' */
