@@ -44,12 +44,15 @@ build_release_package() {
 	    mv "$2"/govfs_*.deb "$2/govfs.deb" && rm -rf "$2/src"
 }
 
-# need_release_package COMMIT: sets release_package
+# need_release_package COMMIT: sets release_package, and adds its dependencies to the image.
 need_release_package() {
+	local depends
 	release_package=$debians/packages/$suite-$1/govfs.deb
 	[ -e "$release_package" ] || git -C "$GOV_SRC" cat-file -e "$1" 2> /dev/null ||
 	    skip_all "release $1 is not in the git history"
 	cached "${release_package%/*}" "$1" build_release_package "$1" "${release_package%/*}"
+	depends=$(dpkg-deb -f "$release_package" Depends)
+	cached "$image/var/cache/release-$1" "$depends" build_image "$depends"
 }
 
 # build_image DEPENDENCIES
