@@ -49,6 +49,7 @@ include src/lib/protocol/local.mk
 include src/lib/rules/local.mk
 include src/lib/roles/local.mk
 include src/lib/govcommon/local.mk
+include src/lib/actions/local.mk
 include src/lib/copy/local.mk
 include src/lib/keyspace/local.mk
 include src/state/store/local.mk

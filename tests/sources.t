@@ -221,7 +221,7 @@ test_purity()
 	# And so the fault point wall_jump_s moves every wall clock there is.
 	grep -rnE 'CLOCK_REALTIME|gettimeofday|[^_a-z]time\(NULL|clock_wall_ns\(' \
 	    . --include='*.c' | grep -vE '^\./[a-z]*/base/(clock|log|reason)\.c:' |
-	    grep -vE '^\./[a-z]*/(clocks/clocks|engine/engine|bootstrap/bootstrap|observer/observer|govdir/|ctl/|operations/|govcommon/|govhistory/|web/)' |
+	    grep -vE '^\./[a-z]*/(clocks/clocks|engine/engine|bootstrap/bootstrap|observer/observer|govdir/|ctl/|operations/|govcommon/|actions/|govhistory/|web/)' |
 	    grep -vE '^\./[a-z]*/(apollo/access_keys|bucket/request|archiver/f|gov/cmd_(backup|promote))' |
 	    tap "O8: the wall clock is one of several that say what time it is"
 }

@@ -8,8 +8,9 @@ make_tmp
 DIR=$tmp/home/c
 install -d -o 5001 -g 5001 "$tmp/home"
 # The build directory may be closed to other users.
-install -D -t "$tmp/bin" "$GOV" "$GOVFSD" "$GOV_BUILD/govfs-web" "$GOV_SRC/examples/cluster"
-PATH=$tmp/bin:$PATH GOV=$tmp/bin/gov GOVFSD=$tmp/bin/govfsd
+install -D -t "$tmp/bin" "$GOV" "$GOVFSD" "$GOV_SRC/examples/cluster"
+install -D -t "$tmp/web/alone" "$GOV_BUILD/govfs-web" # it needs no gov beside it
+PATH=$tmp/bin:$tmp/web/alone:$PATH GOV=$tmp/bin/gov GOVFSD=$tmp/bin/govfsd
 cd "$tmp/home" || exit
 user=(setpriv --reuid 5001 --regid 5001 --clear-groups)
 user_cluster() {

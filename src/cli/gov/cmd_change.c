@@ -7,10 +7,10 @@
 #include <pwd.h>
 #include <stdlib.h>
 
+#include "actions/submit.h"
 #include "base/json.h"
 #include "gov/files.h"
 #include "govhistory/changeset.h"
-#include "govhistory/submit.h"
 
 /* Commits the changes, or proposes them if they need approval. */
 static int

@@ -1,25 +1,45 @@
 /*
- * cmd_freeze.c: over the heads of programs: gov freeze, gov thaw, and gov lock --break.
+ * cmd_freeze.c: gov freeze and gov thaw.
  */
 #include "config.h"
 
-#include <errno.h>
-#include <limits.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <unistd.h>
-
-#include "base/clock.h"
-#include "base/json.h"
-#include "base/limits.h"
 #include "base/when.h"
-#include "command/spaces.h"
 #include "gov/gov.h"
 
-static int	freeze_run(const struct gov_args *);
-static int	thaw_run(const struct gov_args *);
-
 enum { OPT_UNTIL, OPT_WHY };
+
+static int
+list_frozen(const struct gov_args *args)
+{
+	json_t *snapshot = gov_ask(args, NULL, json_pack("{s:s}", "request", "snapshot")), *f;
+	char since[WHEN_BYTES], until[WHEN_BYTES];
+	size_t i;
+
+	if (snapshot == NULL)
+		return EXIT_FAILED;
+	json_array_foreach(json_object_get(snapshot, "frozen"), i, f) {
+		if (args->json)
+			gov_print_json(json_incref(f));
+		else
+			gov_print("/%s: by %s, from %s until %s: %s", gov_str(f, "path"),
+			    gov_str(f, "by"), when_print(gov_int(f, "since_s"), since),
+			    gov_int(f, "until_s") != 0 ? when_print(gov_int(f, "until_s"), until) :
+				"gov thaw", gov_str(f, "why"));
+	}
+	json_decref(snapshot);
+	return EXIT_OK;
+}
+
+static int
+freeze_run(const struct gov_args *args)
+{
+	const char *why = args->value[OPT_WHY], *until = args->value[OPT_UNTIL];
+
+	if (args->argc > 0)
+		return action_freeze(args, why, until);
+	return why == NULL && until == NULL ? list_frozen(args) :
+	    gov_misuse("freeze: missing operand: the path to freeze");
+}
 
 const struct cmd cmd_freeze = {
 	.name = "freeze",
@@ -48,170 +68,5 @@ const struct cmd cmd_thaw = {
 	.max_args = 1,
 	.options = { GOV_OPTION_MESSAGE },
 	.socket_only = true,
-	.run = thaw_run,
+	.run = action_thaw,
 };
-
-/* As programs get there: through a link at its end, too.  What another host has just made
- * is found. */
-static bool
-find_steered(const struct gov_args *args, const char *path, struct gov_place *ret)
-{
-	char real[PATH_MAX];
-	uint64_t rev;
-
-	if (!gov_find(args, path, ret))
-		return false;
-	(void)gov_sync(ret, &rev);
-	if (ret->mount == NULL)
-		return gov_resolve(ret, path);
-	gov_place_fini(ret);
-	if (realpath(path, real) != NULL)
-		return gov_find(args, real, ret);
-	gov_fail_errno(path, -errno);
-	return false;
-}
-
-/* An exit code. */
-static int
-ask_freeze(const struct gov_place *place, json_t *request /* takes */, const char *why)
-{
-	json_t *reply;
-
-	gov_json_set_path(request, place->rel);
-	json_set_text(request, "by", gov_person());
-	json_set_text(request, "why", why != NULL ? why : "");
-	reply = gov_request(place, request);
-	json_decref(reply);
-	return gov_json_done(reply != NULL ? EXIT_OK : EXIT_FAILED);
-}
-
-static int
-list_frozen(const struct gov_args *args, const char *path)
-{
-	json_t *snapshot = gov_ask(args, path, json_pack("{s:s}", "request", "snapshot")), *f;
-	char since[WHEN_BYTES], until[WHEN_BYTES];
-	size_t i;
-
-	if (snapshot == NULL)
-		return EXIT_FAILED;
-	json_array_foreach(json_object_get(snapshot, "frozen"), i, f) {
-		if (args->json)
-			gov_print_json(json_incref(f));
-		else
-			gov_print("/%s: by %s, from %s until %s: %s", gov_str(f, "path"),
-			    gov_str(f, "by"), when_print(gov_int(f, "since_s"), since),
-			    gov_int(f, "until_s") != 0 ? when_print(gov_int(f, "until_s"), until) :
-				"gov thaw", gov_str(f, "why"));
-	}
-	json_decref(snapshot);
-	return EXIT_OK;
-}
-
-/* By the cluster's time. */
-static bool
-parse_until(const struct gov_place *place, const char *text, uint64_t *ret_ns)
-{
-	uint64_t now;
-
-	return gov_parse_time(place, "now", &now) && when_parse_ahead(text, now, ret_ns);
-}
-
-static bool
-is_reason(const char *why)
-{
-	if (why == NULL || strlen(why) <= LIMIT_FREEZE_WHY)
-		return true;
-	gov_usage("the reason must be at most %d bytes", LIMIT_FREEZE_WHY);
-	return false;
-}
-
-/* Services treat a write that is refused there as an outage, unlike a person who edits a file. */
-static void
-warn_of_gateways(const struct gov_place *place)
-{
-	char path[PATH_MAX];
-
-	for (const struct space *space = spaces; space < spaces + N_SPACES; space++) {
-		bool is_covered = space_of_path(slice_str(place->rel)) == space;
-
-		if (place->rel[0] == '\0' && place->mount != NULL) {
-			snprintf(path, sizeof(path), "%s/%s", place->mount, space->name);
-			is_covered = access(path, F_OK) == 0;
-		}
-		if (is_covered && !space->is_read_only)
-			gov_note("warning: the freeze also blocks %s clients from writing to /%s, "
-			    "including %s", space->title,
-			    place->rel[0] != '\0' ? place->rel : space->name,
-			    space->id == SPACE_NACOS ? "any registration of a new instance there" :
-			    "their locks and leader elections");
-	}
-}
-
-static int
-freeze_run(const struct gov_args *args)
-{
-	const char *why = args->value[OPT_WHY], *until = args->value[OPT_UNTIL];
-	struct gov_place place;
-	uint64_t until_ns = 0;
-	char text[WHEN_BYTES];
-	int code;
-
-	if (args->argc == 0)
-		return why == NULL && until == NULL ? list_frozen(args, NULL) :
-		    gov_misuse("freeze: missing operand: the path to freeze");
-	if (why == NULL || *why == '\0')
-		return gov_usage("a freeze requires a reason, which is shown to refused writers; "
-		    "add -m TEXT");
-	if (!is_reason(why))
-		return EXIT_USAGE;
-	if (!find_steered(args, args->argv[0], &place))
-		return EXIT_FAILED;
-	if (until != NULL && !parse_until(&place, until, &until_ns))
-		code = gov_usage("--until %s: expected a future time, for example 2h, 06:00 or "
-		    "2026-12-27",
-		    until);
-	else
-		code = ask_freeze(&place, json_pack("{s:s, s:I}", "request", "freeze", "until_ns",
-		    (json_int_t)until_ns), why);
-	if (code == EXIT_OK)
-		warn_of_gateways(&place);
-	gov_place_fini(&place);
-	if (code == EXIT_OK && !args->json)
-		gov_print("%s: frozen on all hosts, until %s", args->argv[0], until_ns == 0 ?
-		    "gov thaw" : when_print(until_ns / NS_PER_S, text));
-	return code;
-}
-
-static int
-thaw_run(const struct gov_args *args)
-{
-	struct gov_place place;
-	int code;
-
-	if (!find_steered(args, args->argv[0], &place))
-		return EXIT_FAILED;
-	code = ask_freeze(&place, json_pack("{s:s}", "request", "thaw"), NULL);
-	if (code != EXIT_OK)
-		(void)gov_fail("cannot thaw %s", args->argv[0]);
-	gov_place_fini(&place);
-	return code;
-}
-
-int
-break_lock(const struct gov_args *args, const char *token, const char *why)
-{
-	struct gov_place place;
-	uint64_t number = 0;
-	int code;
-
-	if (token != NULL && (!gov_parse_rev(token, &number) || number == 0))
-		return gov_usage("--token %s: expected a fencing token (a number above 0)", token);
-	if (!is_reason(why))
-		return EXIT_USAGE;
-	if (!find_steered(args, args->argv[0], &place))
-		return EXIT_FAILED;
-	code = ask_freeze(&place, json_pack("{s:s, s:I}", "request", "break", "token",
-	    (json_int_t)number), why);
-	gov_place_fini(&place);
-	return code;
-}

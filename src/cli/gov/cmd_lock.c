@@ -314,7 +314,7 @@ lock_run(const struct gov_args *args)
 
 	if (args->value[OPTION_BREAK] != NULL)
 		return args->argc != 1 ? gov_misuse("lock: --break takes exactly one path") :
-		    break_lock(args, args->value[OPTION_TOKEN], args->value[OPTION_WHY]);
+		    action_break_lock(args, args->value[OPTION_TOKEN], args->value[OPTION_WHY]);
 	if (args->argc < 2)
 		return gov_misuse("lock: missing operand: the command to run");
 	if (args->value[OPTION_TOKEN] != NULL || args->value[OPTION_WHY] != NULL)

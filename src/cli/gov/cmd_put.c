@@ -16,6 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "actions/submit.h"
 #include "base/buf.h"
 #include "base/fullio.h"
 #include "base/ioctl.h"
@@ -26,7 +27,6 @@
 #include "gov/gov.h"
 #include "govhistory/changeset.h"
 #include "govhistory/upcoming.h"
-#include "govhistory/submit.h"
 
 /* What the commit is conditional on. */
 struct condition {

@@ -8,12 +8,12 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "actions/restore.h"
 #include "fsck/fsck.h"
 #include "gov/restore_backup.h"
 #include "gov/tarfile.h"
 #include "govcommon/outside.h"
 #include "govhistory/changeset.h"
-#include "govhistory/restore.h"
 
 static int	restore_run(const struct gov_args *);
 static int	say_from(const struct gov_args *, const char *from);

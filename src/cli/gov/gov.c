@@ -154,8 +154,7 @@ dispatch(int argc, char **argv)
 int
 main(int argc, char **argv)
 {
-	const bool serves_web = argc == 2 && strcmp(argv[1], "--web-request") == 0;
-	int code = serves_web ? web_request_run() : dispatch(argc, argv);
+	int code = dispatch(argc, argv);
 
 	/* What was lost earlier is not in the buffer any more. */
 	errno = EIO;

@@ -19,17 +19,9 @@ extern const struct cmd cmd_backup, cmd_cat, cmd_checkpoint, cmd_debug, cmd_elec
     cmd_freeze, cmd_fsck, cmd_health, cmd_init, cmd_lock, cmd_promote, cmd_put, cmd_restore,
     cmd_status, cmd_sync, cmd_thaw, cmd_ttl, cmd_watch, cmd_web, cmd_why;
 
-/* cmd_freeze.c: of the first operand; token and why may be NULL.  An exit code. */
-int break_lock(const struct gov_args *, const char *token, const char *why);
-/* everywhere.c: waits until that time of clock_now_ns(), and says what came of it. */
-int sync_everywhere(const struct gov_args *, const struct gov_place *, uint64_t rev,
-    uint64_t until_ns);
-
 /* cmd_why.c: gov_fail_errno(), and what the daemon says of that failure. */
 int gov_fail_why(const struct gov_args *, const char *path, int err);
 /* Where to read on; to stderr, which scripts don't parse. */
 void gov_name_manual(void);
-
-int web_request_run(void); /* web_request.c */
 
 #endif

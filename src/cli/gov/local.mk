@@ -20,7 +20,6 @@ libcli_a_SOURCES += \
 	src/cli/gov/command_line.c \
 	src/cli/gov/command_line.h \
 	src/cli/gov/completion.c \
-	src/cli/gov/everywhere.c \
 	src/cli/gov/gov.h \
 	src/cli/gov/guard.c \
 	src/cli/gov/guard.h \
@@ -31,7 +30,6 @@ libcli_a_SOURCES += \
 	src/cli/gov/tarfile.c \
 	src/cli/gov/tarfile.h \
 	src/cli/gov/watch.c \
-	src/cli/gov/web_request.c \
 	src/cli/gov/whole.c \
 	src/cli/gov/whole.h \
 	src/cli/gov/watch.h \

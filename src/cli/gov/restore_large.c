@@ -15,9 +15,9 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#include "actions/submit.h"
 #include "base/json.h"
 #include "gov/restore_backup.h"
-#include "govhistory/submit.h"
 #include "rules/rules.h"
 
 /* Small parts keep other writers' latency low. */

@@ -9,14 +9,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "actions/submit.h"
 #include "base/json.h"
-#include "govhistory/submit.h"
-
-int
-changeset_fail(const char *object, const char *cause)
-{
-	return gov_fail("%s: nothing was changed: %s", object, cause);
-}
 
 int
 changeset_too_large(const char *object)

@@ -10,7 +10,8 @@
 
 #include <uthash.h>
 
-#include "govhistory/snapshot.h"
+#include "actions/snapshot.h"
+#include "actions/submit.h"
 
 struct staged_file {
 	struct file_meta old, now;
@@ -55,8 +56,6 @@ enum stage_policy {
 int changeset_begin(struct changeset *, const struct gov_args *, const char *target);
 int changeset_open(struct changeset *); /* the same, if args, target and place are set */
 void changeset_fini(struct changeset *);
-/* Prints "OBJECT: nothing was changed: CAUSE". */
-int changeset_fail(const char *object, const char *cause);
 int changeset_too_large(const char *object);
 /* Joins a directory and an untrusted relative name, which must not contain "..". */
 int changeset_join(const char *dir, const char *name, char ret[LIMIT_PATH]);
@@ -121,18 +120,6 @@ int patch_strip_level(const struct changeset *, const struct patchfile *, const 
 const char *patch_strip_name(const char *name, int level);
 
 /* changeset_commit.c */
-struct commit_options {
-	const char *check; /* a shell command that must accept a working copy; or NULL */
-	bool merge;	   /* with concurrent changes */
-	bool ask;	   /* on a terminal, whether to merge */
-	bool dry_run;
-	bool quiet;	   /* print nothing on success */
-	uint32_t rollback_s; /* 0: no timed rollback */
-	bool temporary;	     /* --for rather than --confirm */
-	json_t *extra;	     /* more keys for the request; borrowed, or NULL */
-	json_t **ret_reply;  /* gets the reply of a successful commit; or NULL */
-	void (*before_send)(void); /* called when the change is about to be sent; or NULL */
-};
 #define CHANGESET_OPTION_CONFIRM \
 	{ 0, "confirm", "DURATION", "roll the change back unless 'gov confirm' is run within " \
 	    "this time, for example 10m" }
@@ -141,11 +128,6 @@ struct commit_options {
 /* For commands whose -m is --merge. */
 #define CHANGESET_OPTION_MESSAGE { 0, "message", "TEXT", GOV_HELP_MESSAGE }
 int commit_parse_rollback(const char *confirm, const char *lasts, struct commit_options *);
-/* A request with these options, which proposes the change if it needs approval. */
-json_t *commit_request(const char *name, const struct commit_options *);
-/* Reports a failure, a new proposal (EXIT_PROPOSED) or a pending rollback. */
-int commit_report(const struct gov_args *, const char *target, const struct commit_options *,
-    const json_t *reply);
 int changeset_commit(struct changeset *, const struct commit_options *);
 
 /* changeset_merge.c: rebases items from one revision to a later one.  With `merge', the result

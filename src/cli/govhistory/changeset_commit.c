@@ -3,15 +3,13 @@
  */
 #include "config.h"
 
-#include <inttypes.h>
 #include <unistd.h>
 
+#include "actions/submit.h"
 #include "base/json.h"
 #include "base/when.h"
-#include "govcommon/result.h"
 #include "govhistory/changeset.h"
 #include "govhistory/govhistory.h"
-#include "govhistory/submit.h"
 
 /* Commits attempted while other writers keep changing the same files. */
 enum { ATTEMPTS_MAX = 10 };
@@ -32,48 +30,6 @@ commit_parse_rollback(const char *confirm, const char *lasts, struct commit_opti
 	options->rollback_s = (uint32_t)seconds;
 	options->temporary = confirm == NULL;
 	return EXIT_OK;
-}
-
-json_t *
-commit_request(const char *name, const struct commit_options *options)
-{
-	json_t *request = json_pack("{s:s, s:b}", "request", name, "propose", true);
-
-	if (options->dry_run)
-		json_object_set_new(request, "dry_run", json_true());
-	if (options->rollback_s != 0)
-		json_set_number(request, options->temporary ? "for_s" : "confirm_s",
-		    options->rollback_s);
-	json_object_update(request, options->extra);
-	return request;
-}
-
-int
-commit_report(const struct gov_args *args, const char *target,
-    const struct commit_options *options, const json_t *reply)
-{
-	const struct gov_result result = gov_result_of(reply);
-	long long proposal = gov_int(reply, "proposal");
-
-	if (reply == NULL || result.refusal == REFUSAL_outcome_unknown ||
-	    result.refusal == REFUSAL_incomplete)
-		return gov_fail_reply(target, reply);
-	if (result.refusal != REFUSAL_NONE) {
-		gov_json_note_refusal(result.refusal);
-		(void)changeset_fail(*gov_str(reply, "path") != '\0' ? gov_str(reply, "path") :
-		    target, result.text);
-		return result.exit_status;
-	}
-	if (proposal != 0) {
-		if (args->json)
-			gov_print_json(json_pack("{s:I}", "proposal", proposal));
-		gov_note("%s: not changed yet: proposal %lld needs approval; ask a reviewer to "
-		    "run: gov approve %lld", target, proposal, proposal);
-	}
-	if (options->rollback_s != 0 && !options->temporary && gov_int(reply, "rev") != 0)
-		gov_note("the change will be rolled back in %" PRIu32 " s unless you run: gov "
-		    "confirm --rev %lld", options->rollback_s, gov_int(reply, "rev"));
-	return result.exit_status;
 }
 
 static json_t *

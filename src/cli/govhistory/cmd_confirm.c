@@ -1,109 +1,16 @@
 /*
- * cmd_confirm.c: a change that would go back by itself stays, or goes back now.
+ * cmd_confirm.c: gov confirm.
  */
 #include "config.h"
 
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-
-#include "base/json.h"
-#include "govcommon/delegate.h"
 #include "govhistory/govhistory.h"
 
 enum { OPT_REV, OPT_UNDO, OPT_MESSAGE };
 
-static bool
-is_at_or_below(const char *path, const char *dir)
-{
-	size_t len = strlen(dir);
-
-	return len == 0 ||
-	    (strncmp(path, dir, len) == 0 && (path[len] == '\0' || path[len] == '/'));
-}
-
-/* Root is several people, where both are known by the names behind sudo(8). */
-static bool
-is_own(const json_t *trial)
-{
-	const char *by = gov_str(trial, "by"), *self = gov_person();
-	const uid_t uid = gov_delegation() != NULL ? gov_delegation()->uid : geteuid();
-
-	return gov_int(trial, "uid") == uid && (uid != 0 || strcmp(by, self) == 0 ||
-	    strcmp(by, "root") == 0 || strcmp(self, "root") == 0);
-}
-
-/* Who comes too late for his own must not confirm another's, nor what is meant to go back. */
-static bool
-is_meant(const struct gov_args *args, const struct gov_place *place, const json_t *trial)
-{
-	const char *rel = args->argc > 0 && place->rel != NULL ? place->rel : "";
-	char *path = gov_json_path(trial, "path");
-	bool there = is_at_or_below(path, rel) || is_at_or_below(rel, path);
-
-	free(path);
-	return there && is_own(trial) &&
-	    (args->value[OPT_UNDO] != NULL || !json_is_true(json_object_get(trial, "temporary")));
-}
-
-/* An exit code. */
-static int
-find_own_trial(const struct gov_args *args, const struct gov_place *place, uint64_t *ret_rev)
-{
-	json_t *status, *trial;
-	uint64_t shown;
-	size_t i, n = 0;
-
-	(void)gov_sync(place, &shown); /* it may have been made on another host */
-	status = gov_request(place, json_pack("{s:s}", "request", "status"));
-	if (status == NULL)
-		return EXIT_FAILED;
-	json_array_foreach(json_object_get(status, "trials"), i, trial) {
-		if (is_meant(args, place, trial) && n++ == 0)
-			*ret_rev = (uint64_t)gov_int(trial, "rev");
-	}
-	json_decref(status);
-	if (n == 0)
-		return gov_fail("none of your changes is waiting for confirmation; 'gov status' "
-		    "lists pending changes, and 'gov log members' lists past rollbacks");
-	return n == 1 ? EXIT_OK : gov_usage("%zu of your changes are waiting for confirmation; "
-	    "select one by path or with --rev ('gov status' lists them)", n);
-}
-
 static int
 confirm_run(const struct gov_args *args)
 {
-	const char *given = args->value[OPT_REV];
-	bool undo = args->value[OPT_UNDO] != NULL;
-	json_t *request, *reply = NULL;
-	struct gov_place place;
-	uint64_t rev = 0, shown;
-	int code;
-
-	if (given != NULL && !gov_parse_rev(given, &rev))
-		return gov_usage("--rev %s: not a revision", given);
-	if (!gov_find(args, args->argc > 0 ? args->argv[0] : NULL, &place))
-		return EXIT_FAILED;
-	code = given != NULL ? EXIT_OK : find_own_trial(args, &place, &rev);
-	if (code == EXIT_OK) {
-		request = json_pack("{s:s, s:I, s:b}", "request", "confirm", "rev", (json_int_t)rev,
-		    "undo", undo);
-		json_set_text(request, "by", gov_person());
-		if (undo) /* this host must know the change, to tell which paths are skipped */
-			json_object_set_new(request, "sync", json_true());
-		reply = gov_request(&place, request);
-		code = reply != NULL ? EXIT_OK : EXIT_FAILED;
-	}
-	if (undo && place.mount != NULL)
-		(void)gov_barrier(place.mount, &shown);
-	if (code == EXIT_OK && args->json)
-		gov_print_json(json_pack("{s:I}", "rev", (json_int_t)rev));
-	else if (code == EXIT_OK)
-		gov_print("revision %" PRIu64 " is %s", rev, undo ? "taken back" : "confirmed");
-	json_decref(reply);
-	gov_place_fini(&place);
-	return code;
+	return action_confirm(args, args->value[OPT_REV], args->value[OPT_UNDO] != NULL);
 }
 
 const struct cmd cmd_confirm = {

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "govhistory/difference.h"
+#include "actions/difference.h"
 #include "govhistory/govhistory.h"
 
 static int	diff_run(const struct gov_args *);

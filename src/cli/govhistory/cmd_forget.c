@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "govhistory/difference.h"
+#include "actions/difference.h"
 #include "govhistory/govhistory.h"
 #include "govhistory/upcoming.h"
 

@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "actions/submit.h"
 #include "base/line.h"
 #include "command/command.h"
 #include "govhistory/govhistory.h"
 #include "govhistory/proposal.h"
-#include "govhistory/submit.h"
 
 enum { OPT_ALL, OPT_MERGE, OPT_COMMENT };
 

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "govhistory/difference.h"
+#include "actions/difference.h"
 #include "govhistory/govhistory.h"
 
 static int	tag_run(const struct gov_args *);

@@ -3,8 +3,9 @@
  */
 #include "config.h"
 
+#include "actions/restore.h"
+#include "govhistory/changeset.h"
 #include "govhistory/govhistory.h"
-#include "govhistory/restore.h"
 
 enum { OPT_DRY_RUN, OPT_MESSAGE, OPT_GLASS, OPT_CONFIRM, OPT_FOR };
 

@@ -21,9 +21,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "actions/difference.h"
 #include "base/clock.h"
 #include "base/limits.h"
-#include "govhistory/difference.h"
 #include "govhistory/govhistory.h"
 
 #define REF "refs/heads/main"

@@ -8,7 +8,6 @@ libcli_a_SOURCES += \
 	src/cli/govhistory/changeset_rollout.c \
 	src/cli/govhistory/changeset_tar.c \
 	src/cli/govhistory/cmd_apply.c \
-	src/cli/govhistory/cmd_blame.c \
 	src/cli/govhistory/cmd_confirm.c \
 	src/cli/govhistory/cmd_diff.c \
 	src/cli/govhistory/cmd_edit.c \
@@ -20,17 +19,8 @@ libcli_a_SOURCES += \
 	src/cli/govhistory/cmd_show.c \
 	src/cli/govhistory/cmd_tag.c \
 	src/cli/govhistory/cmd_undelete.c \
-	src/cli/govhistory/compare.c \
-	src/cli/govhistory/difference.c src/cli/govhistory/difference.h \
 	src/cli/govhistory/fast_export.c \
 	src/cli/govhistory/govhistory.h \
-	src/cli/govhistory/pager.c \
-	src/cli/govhistory/patch.c \
 	src/cli/govhistory/patch_strip.c \
-	src/cli/govhistory/upcoming.c src/cli/govhistory/upcoming.h \
-	src/cli/govhistory/phrase.c \
 	src/cli/govhistory/proposal.c src/cli/govhistory/proposal.h \
-	src/cli/govhistory/restore.c src/cli/govhistory/restore.h \
-	src/cli/govhistory/restore_rollout.c \
-	src/cli/govhistory/snapshot.c src/cli/govhistory/snapshot.h \
-	src/cli/govhistory/submit.c src/cli/govhistory/submit.h
+	src/cli/govhistory/upcoming.c src/cli/govhistory/upcoming.h

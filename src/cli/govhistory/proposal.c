@@ -10,11 +10,11 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "actions/submit.h"
 #include "base/json.h"
 #include "base/when.h"
 #include "command/command.h"
 #include "govhistory/govhistory.h"
-#include "govhistory/submit.h"
 
 /* Splits the reply into the summary, the options and the items. */
 static int

@@ -3,6 +3,7 @@ govfs_web_SOURCES = \
 	src/gateway/web/arguments.c \
 	src/gateway/web/assets.c \
 	src/gateway/web/auth.c \
+	src/gateway/web/commands.c \
 	src/gateway/web/exchange.h \
 	src/gateway/web/file_routes.c \
 	src/gateway/web/links.c \

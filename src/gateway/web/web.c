@@ -21,7 +21,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/child.h"
 #include "base/conf.h"
 #include "base/limits_doors.h"
 #include "base/limits_requests.h"
@@ -135,11 +134,9 @@ serve(struct web *w, pid_t parent, int links)
 	/* Behind a proxy, all clients have one address. */
 	static const struct conf conf = {.connections_per_address = LIMIT_DOOR_CLIENTS / 4};
 	static struct gate gate;
-	char gov[PATH_MAX];
 	struct rlimit files;
 
-	child_find("gov", gov, sizeof(gov));
-	w->gov = *gov == '/' ? open(gov, O_PATH | O_CLOEXEC) : -1;
+	w->program = open("/proc/self/exe", O_PATH | O_CLOEXEC);
 	if (chdir(w->state) != 0)
 		return gov_fail("%s: %s", w->state, strerror(errno));
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0)
@@ -199,6 +196,8 @@ main(int argc, char **argv)
 	pid_t parent = getppid();
 	int code, server;
 
+	if (argc == 2 && strcmp(argv[1], WEB_WORKER_OPTION) == 0)
+		return web_worker_main();
 	if (!parse_web_options(argc, argv, &w, &o))
 		return gov_usage("govfs-web is started by 'gov web' or by govfsd; see 'gov web "
 		    "--help'");

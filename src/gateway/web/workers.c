@@ -1,5 +1,8 @@
 /*
- * workers.c: runs gov for the unversioned routes whose released format is its output.
+ * workers.c: starts the processes of commands.c, and collects their output.
+ *
+ * The actions block, so each needs a process.  That process executes this program again, to drop
+ * the TLS key and other clients' tokens from its memory.
  */
 #include "config.h"
 
@@ -39,10 +42,10 @@ write_input(const struct exchange *x)
 }
 
 static void __attribute__((noreturn))
-exec_gov(const struct web_worker *w)
+exec_worker(const struct web_worker *w)
 {
 	const struct rlimit output = {LIMIT_WEB_ANSWER, LIMIT_WEB_ANSWER};
-	char name[] = "gov", option[] = "--web-request";
+	char name[] = "govfs-web", option[] = WEB_WORKER_OPTION;
 
 	signal(SIGXFSZ, SIG_DFL);
 	if (dup2(write_input(w->exchange), STDIN_FILENO) < 0 || dup2(w->out, STDOUT_FILENO) < 0 ||
@@ -52,9 +55,8 @@ exec_gov(const struct web_worker *w)
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 	(void)setrlimit(RLIMIT_FSIZE, &output);
 	alarm(LIMIT_WEB_JOB_S);
-	fexecve(w->exchange->web->gov, (char *[]){name, option, NULL}, environ);
-	_exit(gov_fail("govfs-web cannot run gov: %s; install both programs together",
-	    strerror(errno)));
+	fexecve(w->exchange->web->program, (char *[]){name, option, NULL}, environ);
+	_exit(gov_fail("govfs-web cannot start a worker: %s", strerror(errno)));
 }
 
 static json_t *
@@ -132,7 +134,7 @@ start_worker(struct exchange *x)
 	uv_signal_start(&w->exited, on_child_signal, SIGCHLD);
 	w->pid = w->out >= 0 && w->err >= 0 ? fork() : -1;
 	if (w->pid == 0)
-		exec_gov(w);
+		exec_worker(w);
 	if (w->pid > 0) {
 		x->worker = w;
 		return;

@@ -12,9 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "actions/difference.h"
+#include "actions/restore.h"
 #include "base/rollout_link.h"
-#include "govhistory/difference.h"
-#include "govhistory/restore.h"
 
 #define WORK_SUFFIX ".rollout"
 

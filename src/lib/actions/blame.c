@@ -1,5 +1,5 @@
 /*
- * cmd_blame.c: who has written each line of a file.
+ * blame.c: who has written each line of a file.
  */
 #include "config.h"
 
@@ -10,22 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "actions/actions.h"
+#include "actions/difference.h"
 #include "base/limits.h"
-#include "govhistory/difference.h"
-#include "govhistory/govhistory.h"
 #include "changes/blame.h"
-
-static int	blame_run(const struct gov_args *);
-
-const struct cmd cmd_blame = {
-	.name = "blame",
-	.args = "FILE [REVISION]",
-	.help = "show who last changed each line of a file, and when",
-	.example = "gov blame /gov/config/app.conf",
-	.min_args = 1,
-	.max_args = 2,
-	.run = blame_run,
-};
 
 /* ---- one change ---- */
 
@@ -150,8 +138,8 @@ blame_revision(const struct gov_args *args, const struct gov_place *place, uint6
 	return EXIT_OK;
 }
 
-static int
-blame_run(const struct gov_args *args)
+int
+action_blame(const struct gov_args *args)
 {
 	struct gov_place place;
 	struct blame b = {0};

@@ -1,51 +1,27 @@
 /*
- * web_request.c: serves the unversioned routes of govfs-web, such as /api/log.
+ * commands.c: the worker process for the unversioned routes, such as /api/log.
  *
- * Their released format is the JSON output of a gov command, so govfs-web runs "gov --web-request"
- * for them, with the request on standard input.  gov_delegate() confines the command to the control
- * socket and the client's token.  Do not add routes here, but to protocol/operations.def.
+ * Their released format is the JSON output of a gov command, so they run the same actions as gov.
+ * The request comes on standard input, and gov_delegate() confines the action to the control socket
+ * and the client's token.  Do not add routes here, but to protocol/operations.def.
  */
 #include "config.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "gov/gov.h"
+#include "actions/actions.h"
+#include "actions/restore.h"
+#include "base/clock.h"
 #include "govcommon/delegate.h"
-#include "govhistory/govhistory.h"
-#include "govhistory/restore.h"
+#include "web/web.h"
 
-struct web_command {
-	const char *name;
-	const struct cmd *cmd;
-	const char *word_option; /* receives the parameter "word" */
-	const char *option, *value;
-};
-
-static const struct web_command commands[] = {
-    {"log", &cmd_log, "since", "max-count", "500"},
-    {"show", &cmd_show},
-    {"blame", &cmd_blame},
-    {"freeze", &cmd_freeze, "until"},
-    {"thaw", &cmd_thaw},
-    {"confirm", &cmd_confirm, "rev"},
-    {"undo", &cmd_confirm, "rev", "undo", ""},
-    {"sync", &cmd_sync, NULL, "all", ""},
-};
+enum { LOG_CHANGES = 500 };
 
 static const char *
 parameter(const json_t *request, const char *name)
 {
 	return *gov_str(request, name) != '\0' ? gov_str(request, name) : NULL;
-}
-
-static void
-set_option(const struct cmd *cmd, struct gov_args *args, const char *name, const char *value)
-{
-	for (int i = 0; name != NULL && i < GOV_OPTIONS_MAX && cmd->options[i].name != NULL; i++) {
-		if (strcmp(cmd->options[i].name, name) == 0)
-			args->value[i] = value;
-	}
 }
 
 static int
@@ -60,26 +36,31 @@ run_restore(const struct gov_args *args, const json_t *request, bool dry_run)
 }
 
 static int
-run_named(const char *name, struct gov_args *args, const json_t *request)
+run_named(const char *name, const struct gov_args *args, const json_t *request)
 {
 	const char *word = parameter(request, "word"), *why = parameter(request, "why");
 
-	for (size_t i = 0; i < sizeof(commands) / sizeof(*commands); i++) {
-		const struct web_command *c = &commands[i];
-
-		if (strcmp(c->name, name) != 0)
-			continue;
-		set_option(c->cmd, args, c->word_option, word);
-		set_option(c->cmd, args, c->option, c->value);
-		set_option(c->cmd, args, "why", why);
-		return c->cmd->run(args);
-	}
-	return strcmp(name, "break") == 0 ? break_lock(args, word, why) :
-	    run_restore(args, request, strcmp(name, "preview") == 0);
+	if (strcmp(name, "log") == 0)
+		return action_log(args, &(const struct log_filter){LOG_CHANGES, .since = word});
+	if (strcmp(name, "show") == 0)
+		return action_show(args);
+	if (strcmp(name, "blame") == 0)
+		return action_blame(args);
+	if (strcmp(name, "freeze") == 0)
+		return action_freeze(args, why, word);
+	if (strcmp(name, "thaw") == 0)
+		return action_thaw(args);
+	if (strcmp(name, "break") == 0)
+		return action_break_lock(args, word, why);
+	if (strcmp(name, "confirm") == 0 || strcmp(name, "undo") == 0)
+		return action_confirm(args, word, strcmp(name, "undo") == 0);
+	if (strcmp(name, "sync") == 0)
+		return action_sync(args, true, SYNC_WITHIN_S * NS_PER_S);
+	return run_restore(args, request, strcmp(name, "preview") == 0);
 }
 
 int
-web_request_run(void)
+web_worker_main(void)
 {
 	static struct gov_delegation client;
 	static json_t *input;
@@ -87,6 +68,7 @@ web_request_run(void)
 	const char *name, *why;
 	char operand[2 * LIMIT_PATH], *path;
 	struct gov_args args = {.json = true, .argv = (char *[]){operand, NULL}};
+	int code;
 
 	input = json_loadf(stdin, 0, NULL);
 	request = json_object_get(input, "request");
@@ -94,7 +76,7 @@ web_request_run(void)
 	    .root = gov_str(input, "root"), .person = gov_str(input, "person"),
 	    .uid = (uid_t)gov_int(input, "uid"), .keys = json_object_get(input, "credentials")};
 	if (!json_is_object(request) || !json_is_string(json_object_get(client.keys, "token")))
-		return gov_usage("--web-request is used only by govfs-web");
+		return gov_usage(WEB_WORKER_OPTION " is used only by govfs-web itself");
 	name = gov_str(request, "request");
 	why = parameter(request, "why");
 	path = gov_json_path(request, "path");
@@ -109,5 +91,6 @@ web_request_run(void)
 	gov_json_enable();
 	if (clearenv() != 0 || (why != NULL && setenv("GOV_MESSAGE", why, 1) != 0))
 		return gov_fail("out of memory");
-	return gov_json_finish(run_named(name, &args, request));
+	code = gov_json_finish(run_named(name, &args, request));
+	return fflush(stdout) == 0 && !ferror(stdout) ? code : gov_fail("cannot store the reply");
 }

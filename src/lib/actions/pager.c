@@ -14,7 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "govhistory/govhistory.h"
+#include "actions/actions.h"
 
 static pid_t pager;
 static bool on_terminal;

@@ -1,7 +1,7 @@
 /*
- * everywhere.c: gov sync --all: wait until each host that is up shows a revision.
+ * sync.c: waits until this host, or each host that is up, shows all earlier commits.
  *
- * By their reports, which this host has anyway: nobody else is asked.
+ * The other hosts' revisions come from their reports, which this host has anyway.
  */
 #include "config.h"
 
@@ -9,8 +9,8 @@
 #include <poll.h>
 #include <stdio.h>
 
+#include "actions/actions.h"
 #include "base/clock.h"
-#include "gov/gov.h"
 
 enum { AGAIN_MS = 50 };
 
@@ -76,7 +76,7 @@ print_everywhere(const struct gov_args *args, const json_t *snapshot, uint64_t r
 		json_decref(o);
 }
 
-int
+static int
 sync_everywhere(const struct gov_args *args, const struct gov_place *place, uint64_t rev,
     uint64_t until_ns)
 {
@@ -96,4 +96,52 @@ sync_everywhere(const struct gov_args *args, const struct gov_place *place, uint
 	print_everywhere(args, snapshot, rev);
 	json_decref(snapshot);
 	return all ? EXIT_OK : EXIT_FAILED;
+}
+
+static int
+ask_barrier(const struct gov_place *place, uint64_t *ret_rev)
+{
+	json_t *reply = gov_request(place,
+	    json_pack("{s:s}", "request", "barrier"));
+
+	if (reply == NULL)
+		return EXIT_FAILED;
+	*ret_rev = gov_int(reply, "rev");
+	json_decref(reply);
+	return EXIT_OK;
+}
+
+int
+action_sync(const struct gov_args *args, bool all, uint64_t within_ns)
+{
+	/* With --state alone there is no mount: the daemon's store is the view. */
+	bool by_mount = args->argc > 0 || args->mount != NULL || args->state == NULL;
+	const char *path = args->argc > 0 ? args->argv[0] : NULL;
+	uint64_t rev = 0, until_ns = clock_now_ns() + within_ns;
+	struct gov_place place;
+	int err, code = EXIT_OK;
+
+	if (gov_find_unmounted(args, path != NULL ? path : ".", &place))
+		by_mount = false;
+	else if (by_mount && path == NULL ? !gov_find_default_mount(args, &place) :
+	    !gov_find(args, path, &place))
+		return EXIT_FAILED;
+	if (path == NULL)
+		path = place.mount;
+	if (gov_attend(&place, &code))
+		return code;
+	if (!by_mount)
+		code = ask_barrier(&place, &rev);
+	else if ((err = gov_barrier(path, &rev)) != 0)
+		code = gov_fail_barrier(path, err);
+	if (code == EXIT_OK && all)
+		code = sync_everywhere(args, &place, rev, until_ns);
+	gov_place_fini(&place);
+	if (code != EXIT_OK || all)
+		return code;
+	if (args->json)
+		gov_print_json(json_pack("{s:I}", "rev", (json_int_t)rev));
+	else
+		printf("%" PRIu64 "\n", rev);
+	return EXIT_OK;
 }

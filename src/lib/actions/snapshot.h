@@ -4,8 +4,8 @@
  * Paths start at the root of the tree.  Symbolic links are never followed (-ELOOP).  Functions
  * return 0 or -errno; -ENOTCONN once govfsd has failed to answer.
  */
-#ifndef GOVHISTORY_SNAPSHOT_H
-#define GOVHISTORY_SNAPSHOT_H
+#ifndef ACTIONS_SNAPSHOT_H
+#define ACTIONS_SNAPSHOT_H
 
 #include "changes/items.h"
 #include "govcommon/govcommon.h"

@@ -3,7 +3,7 @@
  */
 #include "config.h"
 
-#include "govhistory/snapshot.h"
+#include "actions/snapshot.h"
 
 #include <assert.h>
 #include <errno.h>

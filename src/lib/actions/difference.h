@@ -1,8 +1,8 @@
 /*
  * difference.h: what has become of one file between two revisions, and how to say it.
  */
-#ifndef GOVHISTORY_DIFFERENCE_H
-#define GOVHISTORY_DIFFERENCE_H
+#ifndef ACTIONS_DIFFERENCE_H
+#define ACTIONS_DIFFERENCE_H
 
 #include <stdio.h>
 

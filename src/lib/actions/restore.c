@@ -3,7 +3,7 @@
  */
 #include "config.h"
 
-#include "govhistory/restore.h"
+#include "actions/restore.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -13,13 +13,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "actions/actions.h"
+#include "actions/difference.h"
+#include "actions/submit.h"
 #include "base/json.h"
 #include "command/command.h"
 #include "command/deal.h"
-#include "govhistory/changeset.h"
-#include "govhistory/difference.h"
-#include "govhistory/govhistory.h"
-#include "govhistory/submit.h"
 
 enum { TRIES = 3, PATHS_BYTES = 1 << 20 };
 

@@ -1,10 +1,11 @@
 /*
  * restore.h: back in one step.
  */
-#ifndef GOVHISTORY_RESTORE_H
-#define GOVHISTORY_RESTORE_H
+#ifndef ACTIONS_RESTORE_H
+#define ACTIONS_RESTORE_H
 
-#include "govhistory/changeset.h"
+#include "actions/snapshot.h"
+#include "actions/submit.h"
 
 /* Of one command: more are in some directory. */
 enum { RESTORE_PATHS = 1000 };

@@ -9,9 +9,9 @@
 #include <string.h>
 #include <time.h>
 
+#include "actions/difference.h"
 #include "base/clock.h"
 #include "base/line.h"
-#include "govhistory/difference.h"
 
 void
 change_user(const json_t *change, char *ret, size_t size)

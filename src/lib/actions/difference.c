@@ -3,7 +3,7 @@
  */
 #include "config.h"
 
-#include "govhistory/difference.h"
+#include "actions/difference.h"
 
 #include <sys/stat.h>
 

@@ -1,0 +1,45 @@
+/*
+ * submit.h: sends the requests of docs/change-sets.md to govfsd.
+ *
+ * Every function takes its request and returns a reply like gov_call().  After a commit, the mount
+ * shows the change.
+ */
+#ifndef ACTIONS_SUBMIT_H
+#define ACTIONS_SUBMIT_H
+
+#include "govcommon/govcommon.h"
+
+/* "review", "proposal", "proposals" and "previous". */
+json_t *submit_request(const struct gov_place *, json_t *);
+/* "apply" and "propose".  The request's "if_rev" and "parents" apply to the first item. */
+/* The key SUBMIT_PRIVATE, which is not sent, is a set of paths whose mode is no mere default. */
+#define SUBMIT_PRIVATE "private"
+json_t *submit_items(const struct gov_place *, json_t *, struct slice items);
+/* "restore" and "undelete", with paths from restore_add(). */
+json_t *submit_restore(const struct gov_place *, json_t *, struct slice paths);
+/* Was --break-glass given?  Such a change must not become a proposal. */
+bool submit_breaks_glass(void);
+/* The permissions that a new file of this type gets under our umask. */
+uint32_t submit_default_mode(uint32_t type);
+
+struct commit_options {
+	const char *check; /* a shell command that must accept a working copy; or NULL */
+	bool merge;	   /* with concurrent changes */
+	bool ask;	   /* on a terminal, whether to merge */
+	bool dry_run;
+	bool quiet;	   /* print nothing on success */
+	uint32_t rollback_s; /* 0: no timed rollback */
+	bool temporary;	     /* --for rather than --confirm */
+	json_t *extra;	     /* more keys for the request; borrowed, or NULL */
+	json_t **ret_reply;  /* gets the reply of a successful commit; or NULL */
+	void (*before_send)(void); /* called when the change is about to be sent; or NULL */
+};
+/* A request with these options, which proposes the change if it needs approval. */
+json_t *commit_request(const char *name, const struct commit_options *);
+/* Reports a failure, a new proposal (EXIT_PROPOSED) or a pending rollback. */
+int commit_report(const struct gov_args *, const char *target, const struct commit_options *,
+    const json_t *reply);
+/* Prints "OBJECT: nothing was changed: CAUSE". */
+int changeset_fail(const char *object, const char *cause);
+
+#endif
