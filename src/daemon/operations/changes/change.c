@@ -425,7 +425,9 @@ begin_compilation(struct ctl_call *call, json_t *request, json_t *reply)
 	job->c = (struct compilation){.who = &job->who, .reply = json_object(),
 	    .base = change_number(request, "base", CHANGE_ANY_REV),
 	    .now_s = engine_time_ns(call->ctl->engine) / NS_PER_S,
-	    .umask = (uint32_t)change_number(request, "umask", 022)};
+	    .umask = (uint32_t)change_number(request, "umask", 022),
+	    .has_no_umask = json_object_get(request, "umask") == NULL &&
+		json_object_get(request, "token") != NULL};
 	buf_init(&job->c.data, LIMIT_FILE_MAX + ITEM_BYTES);
 	job->compiling = true;
 	job->n_compilations++;

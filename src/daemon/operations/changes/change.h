@@ -25,6 +25,7 @@ struct compilation {
 	uint64_t base;	/* the option, or CHANGE_ANY_REV */
 	uint64_t now_s; /* cluster time */
 	uint32_t umask;
+	bool has_no_umask; /* a network client; see creation_umask() */
 	bool copies;	/* express a rename as a copy and a deletion */
 	/* Output. */
 	json_t *reply;	/* gets the details of a failure */

@@ -128,12 +128,36 @@ emit_node(struct compiler *k, struct pending_entry *e, struct slice path, uint32
 	return err;
 }
 
+/* Do new entries belong to the directory's group, whose members may replace them anyway? */
+static bool
+is_shared_directory(const struct compiler *k, const struct pending_entry *dir)
+{
+	struct tree_user member = {.uid = UINT32_MAX};
+
+	for (; !is_stored(dir); dir = dir->parent) {
+		if ((dir->attr.mode & (S_IWGRP | S_IXGRP | S_ISVTX)) != (S_IWGRP | S_IXGRP))
+			return false;
+	}
+	member.gid = dir->attr.gid;
+	return (dir->attr.mode & (S_ISGID | S_ISVTX)) == S_ISGID &&
+	    tree_permits(k->c->txn, &dir->attr, &member, W_OK | X_OK);
+}
+
+/* A local user who shares a directory sets umask 002.  A network client has no such setting. */
+static uint32_t
+creation_umask(const struct compiler *k, const struct pending_entry *e)
+{
+	if (k->c->has_no_umask && is_shared_directory(k, e->parent))
+		return k->c->umask & ~(uint32_t)S_IWGRP;
+	return k->c->umask;
+}
+
 static uint32_t
 creation_mode(const struct compiler *k, const struct pending_entry *e, const json_t *change,
     uint32_t type)
 {
 	uint32_t mode = tree_creation_mode(k->c->txn, e->acl_dir,
-	    type | (S_ISDIR(type) ? 0777 : 0666), k->c->umask);
+	    type | (S_ISDIR(type) ? 0777 : 0666), creation_umask(k, e));
 
 	return type | (uint32_t)change_number(change, "mode",
 	    change_number(change, "create_mode", mode));
