@@ -5,9 +5,11 @@
 
 #include "command/outcome.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "base/reader.h"
+#include "command/command.h"
 
 void
 outcome_init(struct outcome *o)
@@ -27,6 +29,29 @@ outcome_fini(struct outcome *o)
 	free(o->ring_changes);
 	o->ring_changes = NULL;
 	o->n_ring_changes = 0;
+	free(o->origin);
+	o->origin = NULL;
+}
+
+void
+outcome_set_origin(struct outcome *o, const struct stamp *author, uint64_t proposal,
+    uint64_t rollout)
+{
+	assert(o->origin == NULL && author->author.trace.len <= TRACEPARENT_LEN);
+	o->origin = malloc(sizeof(*o->origin));
+	if (o->origin == NULL)
+		abort(); /* history records the context, so all hosts must have it */
+	*o->origin = (struct outcome_origin){.proposal = proposal, .rollout = rollout,
+	    .host = author->host};
+	(void)slice_copy(o->origin->trace, author->author.trace);
+}
+
+struct slice
+outcome_trace(const struct outcome *o, const struct stamp *sender)
+{
+	if (o->origin != NULL && o->origin->trace[0] != '\0')
+		return slice_str(o->origin->trace);
+	return sender->author.trace;
 }
 
 static struct change *

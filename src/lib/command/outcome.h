@@ -14,6 +14,7 @@
 
 #include "base/buf.h"
 #include "base/limits.h"
+#include "base/traceparent.h"
 #include "command/refusal.h"
 
 /*
@@ -82,6 +83,13 @@ struct change {
 	bool atime_set, mtime_set; /* ATTR with times_only: which were given */
 };
 
+/* The change that several commands share: a proposal, a rollout, or a proposal and its rollout. */
+struct outcome_origin {
+	uint64_t proposal, rollout;	 /* their IDs, or 0; a review knows only the proposal */
+	uint64_t host;			 /* of the change's author */
+	char trace[TRACEPARENT_LEN + 1]; /* the author's trace context, or "" */
+};
+
 struct outcome {
 	int err;	 /* 0 or a negative errno */
 	uint64_t rev;	 /* revision this command made; 0: no change */
@@ -101,6 +109,7 @@ struct outcome {
 	struct change *ring_changes; /* owned */
 	struct buf keys;	/* what has become of keys: key_event_next(), deal.h */
 	struct buf demands;	/* OUTCOME_UNCHECKED: rules/demand.h; empty for a retry */
+	struct outcome_origin *origin; /* owned; NULL: the command stands alone */
 };
 
 static inline bool
@@ -118,6 +127,11 @@ void outcome_fini(struct outcome *);
 struct change *outcome_add(struct outcome *, enum change_kind);
 struct change *outcome_add_for_ring(struct outcome *, enum change_kind);
 bool outcome_moves_host(const struct outcome *, uint64_t host); /* is it in ring_hosts? */
+struct stamp;
+void outcome_set_origin(struct outcome *, const struct stamp *author, uint64_t proposal,
+    uint64_t rollout);
+/* The trace context of the change's author or, if that has none, of the command's sender. */
+struct slice outcome_trace(const struct outcome *, const struct stamp *sender);
 
 /* change.c: from one process to the next; of a change nothing of locks.  Into a
  * zeroed one. */
