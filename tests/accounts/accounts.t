@@ -88,6 +88,22 @@ is "$(who 1 "$own" .uid as=deploy)" unauthenticated 'or act as an account'
 proxy=$(gov token create sso --proxy "${on[@]}")
 is "$(who 2 "$proxy" .uid as=deploy) $(who 2 "$proxy")" \
     '2001 unauthenticated' 'a proxy token acts only as an account'
+
+shared=$(login 2 deploy 'secret two' shared=true)
+ok 'an account is suspended' gov account suspend deploy "${on[@]}"
+is "$(who 2 "$shared") $(who 3 "$token") $(who 2 "$proxy" .uid as=deploy)" \
+    'unauthenticated unauthenticated unauthenticated' 'no login, token or proxy acts as it'
+is "$(login 2 deploy 'secret two' shared=true)" login_failed 'it cannot log in'
+ok 'and the log says why' grep -q 'failed for deploy .*suspended' "$DIR/2/log"
+is "$(ask 1 .ok request=password account=deploy 'password=secret two' 'new_password=secret six')" \
+    login_failed 'or change its password'
+gov account set deploy --no-operator "${on[@]}"
+like "$(gov account list "${on[@]}")" '*deploy*suspended, read-write*' 'a change keeps the suspension'
+exits 2 'resume takes no settings' gov account resume deploy --read-only "${on[@]}"
+gov account resume deploy "${on[@]}"
+is "$(who 2 "$token") $(who 2 "$shared")" 'deploy unauthenticated' 'a resume restores only tokens'
+like "$(login 2 deploy 'secret two' shared=true)" 'gov_*' 'and the password that was just refused'
+
 brief=$(gov token create brief --expires 1s "${on[@]}")
 has_expired() { [ -n "$brief" ] && [ "$(who 1 "$brief")" = unauthenticated ]; }
 ok 'a token expires' wait_for 5 has_expired
@@ -102,6 +118,8 @@ is "$(digest 3)" "$(digest 1)" 'all hosts store the same'
 gov quota "$(host 1)" --max-file 2M
 gov quota "$(host 1)/config/shop" --files 10
 head -c 1500000 /dev/zero > "$(host 1)/config/shop/large"
+gov account add away --uid 2003 --no-password "${on[@]}"
+gov account suspend away "${on[@]}"
 gov backup "$tmp/backup.tar" "${on[@]}" > /dev/null
 is "$(tar -tf "$tmp/backup.tar" 2>&1 > /dev/null)" '' 'tar reads the backup without warnings'
 
@@ -123,6 +141,7 @@ chmod +x "$tmp/gov-from"
 GOV=$tmp/gov-from cluster up 1
 is "$(who 1 "$token") $(who 1 "$own")" 'deploy unauthenticated' 'a restored cluster has the tokens'
 like "$(login 1 deploy 'secret two')" 'gov_*' 'and the passwords'
+is "$(gov account list --json "${on[@]}" | jq -r 'select(.suspended).account')" away 'and suspensions'
 is "$(gov quota --json "$(host 1)/config/shop" | jq -sc '.[0] | [.files_limit, .bytes]')" \
     '[10,1500000]' 'and the quotas, with a file above the default size limit'
 gov account remove deploy "${on[@]}"

@@ -148,6 +148,84 @@ def test_mistakes():
           root.outcome('POST', 'locks/break', {'path': 'config/other'}), (404, 'not_found'))
 
 
+def test_shared_directory():
+    def modes(name, mode, *acl, **options):
+        path = f'{MOUNT}/config/{name}'
+        os.mkdir(path)
+        os.chown(path, 0, 50)
+        os.chmod(path, mode)
+        if acl:
+            subprocess.run(['setfacl', '-m', *acl, path], check=True)
+        root.post('changes', **options, changes=[
+            {'path': f'config/{name}/new/file', 'parents': True, 'content': '1'}])
+        return [oct(os.stat(path + below).st_mode & 0o777) for below in ('/new', '/new/file')]
+
+    check('new entries of a shared directory are group-writable', modes('team', 0o2775),
+          ['0o775', '0o664'])
+    check('but not without setgid or group write access, or in a sticky directory',
+          [modes('plain', 0o775), modes('closed', 0o2755), modes('sticky', 0o3775),
+           modes('mask', 0o2755, 'u:5000:rwx')], [['0o755', '0o644']] * 4)
+    for name, uid in ('anna', 5001), ('bob', 5002):
+        root.post('accounts', account=name, uid=uid, groups=[50])
+    anna, bob = (with_token(name, account=name) for name in ('anna', 'bob'))
+    file = 'config/team/mail/smtp.yaml'
+    anna.put(file, '1')
+    bob.put(file, '2')
+    bob.must('DELETE', 'files/' + file)
+    bob.post('restore', path=file)
+    anna.put(file, anna.call('GET', 'files/' + file).body + b'3')
+    check("teammates edit, delete and restore each other's files",
+          bob.call('GET', 'files/' + file).body, b'23')
+
+
+def test_accounts():
+    def login(password):
+        return Api(LINK).call('POST', 'login', {'account': 'cleo', 'password': password})
+
+    def listed(*keys):
+        return [[a[key] for key in keys] for a in root.get('accounts')['accounts']
+                if a['account'] == 'cleo']
+
+    root.post('accounts', account='cleo', uid=5004, password='first password')
+    root.post('accounts/cleo', operator=True, groups=[50])
+    check('root creates and changes an account', listed('gid', 'groups', 'operator', 'suspended'),
+          [[5004, [50], True, False]])
+    session, job = Api(LINK, login('first password').json['token']), with_token('j', account='cleo')
+    script = with_token('script')
+    check('mistakes are refused', [root.outcome('POST', *one)[0] for one in (
+        ('accounts', {'account': 'cleo', 'uid': 1}), ('accounts', {'account': 'no-uid'}),
+        ('accounts/cleo', {'password': 'short'}), ('accounts/cleo', {'paths': ['../x']}),
+        ('accounts/none', {'password': 'long enough'}), ('accounts/none/suspend', {}))],
+        [409, 400, 400, 400, 404, 404])
+    grants = [('POST', 'accounts', {'account': 'x', 'uid': 0}),
+              ('POST', 'accounts/cleo', {'uid': 0}), ('POST', 'accounts/cleo/resume')]
+    check('an operator cannot manage accounts',
+          {session.outcome(*one) for one in
+           grants + [('POST', 'accounts/auditor/suspend'), ('DELETE', 'accounts/auditor')]},
+          {(403, 'root_only')})
+    check("root's API token cannot grant access", {script.outcome(*one) for one in grants},
+          {(403, 'not_permitted')})
+    with job.stream('watch', path='config') as stream:
+        stream.readline()
+        script.post('accounts/cleo/suspend')
+        check('a suspension ends watches', json.loads(stream.readlines()[-1]).get('code'),
+              'unauthenticated')
+    check('and refuses logins, tokens and the password',
+          [session.outcome('GET', 'whoami')[0], job.outcome('GET', 'whoami')[0],
+           login('first password').status, listed('suspended')], [401, 401, 401, [[True]]])
+    root.post('accounts/cleo/resume')
+    check('a resume restores the tokens and the password, but not the logins',
+          [session.outcome('GET', 'whoami')[0], job.outcome('GET', 'whoami')[0],
+           login('first password').status], [401, 200, 200])
+    root.post('accounts/cleo', password='second password')
+    check('root sets a password', [login(p + ' password').status for p in ('first', 'second')],
+          [401, 200])
+    root.post('accounts/cleo', password='')
+    check('and removes it', listed('has_password'), [[False]])
+    root.must('DELETE', 'accounts/cleo')
+    check('root deletes an account', listed('uid'), [])
+
+
 def test_read_only_password():
     login = {'account': 'auditor', 'password': 'auditor-password'}
     auditor = Api(LINK, Api(LINK).post('login', **login)['token'])
@@ -157,6 +235,7 @@ def test_read_only_password():
 
 root = follow_link(LINK)
 for test in (test_large_write, test_metrics_token, test_diffs, test_rollout_warning,
-             test_private_timed_rollback, test_watch, test_mistakes, test_read_only_password):
+             test_private_timed_rollback, test_watch, test_mistakes, test_shared_directory,
+             test_accounts, test_read_only_password):
     test()
 print('done\t')

@@ -59,6 +59,7 @@ like "$(ETCDCTL_USER=app:wrong value /app/key 2>&1)" '*authentication failed*' \
 log_in() { curl -s -d "{\"name\":\"app\",\"password\":\"$1\"}" "$ENDPOINTS/v3/auth/authenticate"; }
 for _ in {1..7}; do log_in outdated; done > /dev/null
 like "$(log_in app-password)" '*"token"*' "one outdated password does not lock out the correct one"
+is "$(metric 1 govfs_failed_logins)" 8 "failed logins are counted"
 logins() { gov token --state "$(state 1)" logins --json | jq -s 'map(.expires_s) | max'; }
 is_extended() { [ "$(logins)" -gt $((expires + 3600)) ]; }
 expires=$(logins)
@@ -69,6 +70,18 @@ like "$(log_in guess-6)" '*too many requests*' \
     "different guesses are limited, and the error says so"
 account remove app
 ok "E6: removing the account ends its watch" wait_for 5 grep -q revoked "$tmp/watch"
+account add away --uid 4001 <<< away-password
+etcdctl_away() { ETCDCTL_USER=away:away-password etcdctl "$@"; }
+token=$(curl -s -d '{"name":"away","password":"away-password"}' "$ENDPOINTS/v3/auth/authenticate" |
+    jq -r .token)
+curl -sN -H "Authorization: $token" -d '{"create_request":{"key":"L2FwcC9rZXk="}}' \
+    "$ENDPOINTS/v3/watch" > "$tmp/away" &
+wait_for 5 grep -q created "$tmp/away"
+account suspend away
+ok "E6: so does suspending it" wait_for 5 grep -q revoked "$tmp/away"
+like "$(etcdctl_away get /app/key 2>&1)" '*authentication failed*' "E6: it cannot log in"
+account resume away
+is "$(etcdctl_away get --print-value-only /app/key)" v "until it is resumed"
 unset ETCDCTL_USER
 
 certify() { # NAME OPTION...

@@ -121,6 +121,12 @@ ok "and is logged" grep -q 'no account has the common name.*CN=stranger' "$DIR/1
 is "$(etcdctl --endpoints "https://${address[etcd]}" --cacert "$tmp/ca.crt" \
     --user app:app-password --cert "$tmp/stranger.crt" --key "$tmp/stranger.key" \
     get --print-value-only /app/shared.txt)" shared "a login takes precedence, as in etcd"
+present app
+gov account --state "$(state 1)" suspend app
+is_served() { [ "$(fetch_all shared)" = "$(all "$1")" ]; }
+ok "every gateway refuses a suspended account" wait_for 10 is_served refused
+gov account --state "$(state 1)" resume app
+ok "until it is resumed" wait_for 10 is_served shared
 present ''
 is "$(fetch_all shared)" "$(all closed)" "a certificate is required"
 

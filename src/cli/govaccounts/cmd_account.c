@@ -29,6 +29,8 @@ static const struct gov_action actions[] = {
 	{ "add", "NAME", "create an account; reads its password from the terminal or stdin" },
 	{ "set", "NAME", "change the settings given as options" },
 	{ "passwd", "NAME", "set a new password, which ends the account's logins" },
+	{ "suspend", "NAME", "end the account's logins, and refuse its password and API tokens" },
+	{ "resume", "NAME", "end a suspension; the password and API tokens work again" },
 	{ "remove", "NAME", "delete the account with its logins and API tokens" },
 	{ "list", "", "list all accounts" },
 	{ NULL, NULL, NULL },
@@ -51,7 +53,8 @@ const struct cmd cmd_account = {
 		[OPT_READ_ONLY] = { 0, "read-only", NULL, "refuse all changes" },
 		[OPT_READ_WRITE] = { 0, "read-write", NULL, "undo --read-only" },
 		[OPT_OPERATOR] = { 0, "operator", NULL,
-		    "allow the account to drain hosts and transfer leadership" },
+		    "allow the account to drain hosts, transfer leadership, disable instances, "
+		    "freeze paths and break locks" },
 		[OPT_NO_OPERATOR] = { 0, "no-operator", NULL, "undo --operator" },
 		[OPT_NO_PASSWORD] = { 0, "no-password", NULL,
 		    "disable password logins; API tokens and single sign-on still work" },
@@ -180,6 +183,28 @@ build_put(const struct gov_args *args, json_t *request)
 	return code;
 }
 
+static int
+build_request(const struct gov_args *args, json_t *request)
+{
+	const char *action = args->argv[0];
+	const bool suspends = strcmp(action, "suspend") == 0;
+	int code = EXIT_OK;
+
+	if (suspends || strcmp(action, "resume") == 0) {
+		for (int i = 0; i <= OPT_NO_PASSWORD; i++) {
+			if (args->value[i] != NULL)
+				return gov_usage("%s does not take --%s; use 'gov account set'",
+				    action, cmd_account.options[i].name);
+		}
+		json_object_set_new(request, "suspended", json_boolean(suspends));
+	} else if (strcmp(action, "remove") != 0) {
+		code = build_put(args, request);
+	}
+	json_set_text(request, "request",
+	    strcmp(action, "remove") == 0 ? "account-delete" : "account-put");
+	return code;
+}
+
 static void
 print_account_heading(void)
 {
@@ -226,20 +251,18 @@ static int
 account_run(const struct gov_args *args)
 {
 	const struct gov_action *action = actions;
-	bool removes = strcmp(args->argv[0], "remove") == 0;
 	json_t *request, *reply;
 	int code;
 
 	while (action->name != NULL && strcmp(action->name, args->argv[0]) != 0)
 		action++;
 	if (action->name == NULL || args->argc != (*action->args != '\0' ? 2 : 1))
-		return gov_usage("expected 'gov account list', or add, set, passwd or remove with "
-		    "a NAME");
+		return gov_usage("expected 'gov account list', or add, set, passwd, suspend, "
+		    "resume or remove with a NAME");
 	if (args->argc == 1)
 		return list_accounts(args);
 	request = json_object();
-	code = removes ? EXIT_OK : build_put(args, request);
-	json_set_text(request, "request", removes ? "account-delete" : "account-put");
+	code = build_request(args, request);
 	json_set_text(request, "account", args->argv[1]);
 	json_set_text(request, "sudo_user", gov_person());
 	reply = code == EXIT_OK ? gov_ask(args, NULL, json_incref(request)) : NULL;

@@ -18,7 +18,7 @@
 #include "base/container.h"
 #include "base/line.h"
 #include "base/log.h"
-#include "base/password.h"
+#include "base/metric.h"
 
 enum { PROOF_BYTES = 32, N_FAILURES = 4096, HOST_ONLY_S = 10 };
 
@@ -30,15 +30,22 @@ enum attempt_state {
 	ATTEMPT_COMMITTING, /* the engine */
 };
 
+enum attempt_kind {
+	ATTEMPT_ACCOUNT,    /* a login or a change of password, by the account's password */
+	ATTEMPT_LOCAL_USER, /* a login by an identity that the kernel has verified */
+	ATTEMPT_HASH,	    /* only hashes a new password */
+};
+
 struct login_attempt {
+	enum attempt_kind kind;
 	enum attempt_state state;
 	TAILQ_ENTRY(login_attempt) link;
 	struct login *login; /* NULL: cancelled, and the engine may be gone */
 	uv_loop_t *loop;
 	struct engine *engine;
-	bool shared, is_local_user, password_matches;
+	bool shared, is_accepted;
 	bool is_repeated_failure;
-	uint64_t failure; /* identifies this guess, while the account keeps its password */
+	uint64_t failure; /* identifies this guess, until the account changes */
 	char account[LIMIT_USER + 1], source[LIMIT_USER + 1];
 	char password_bytes[2][LIMIT_PASSWORD];
 	struct slice password, new_password;
@@ -161,8 +168,7 @@ look_up_failure(struct login_attempt *a)
 {
 	a->failure = XXH3_64bits(a->proof, PROOF_BYTES);
 	a->failure = XXH3_64bits_withSeed(a->source, strlen(a->source), a->failure);
-	a->failure = XXH3_64bits_withSeed(a->identity.password.ptr, a->identity.password.len,
-	    a->failure);
+	a->failure = XXH3_64bits_withSeed(a->identity_bytes.ptr, a->identity_bytes.len, a->failure);
 	a->is_repeated_failure = a->shared && failures[a->failure % N_FAILURES] == a->failure;
 }
 
@@ -210,8 +216,9 @@ conclude(struct login_attempt *a, int err)
 		return REFUSAL_internal;
 	if (a->shared)
 		remember_shared(a);
-	log_info("login: %s %s logged in from %s%s", a->is_local_user ? "local user" : "account",
-	    a->account, a->source, err != 0 ? " (valid on this host only)" : "");
+	log_info("login: %s %s logged in from %s%s",
+	    a->kind == ATTEMPT_LOCAL_USER ? "local user" : "account", a->account, a->source,
+	    err != 0 ? " (valid on this host only)" : "");
 	return REFUSAL_NONE;
 }
 
@@ -234,7 +241,7 @@ submit_record(struct login_attempt *a)
 		command->expect = credential_checksum(&c);
 		c.password = slice_str(a->new_hash);
 	} else {
-		if (!a->is_local_user)
+		if (a->kind == ATTEMPT_ACCOUNT)
 			c = (struct credential){.account = c.account, .password = c.password};
 		token_generate(credential_owner(c.account, c.uid), a->login->token, &id);
 		a->login->expires_in_s = LIMIT_LOGIN_S;
@@ -255,21 +262,36 @@ submit_record(struct login_attempt *a)
 	return engine_submit(a->engine, &a->req);
 }
 
+static bool
+is_suspended(const struct login_attempt *a)
+{
+	return (a->identity.flags & CREDENTIAL_SUSPENDED) != 0;
+}
+
 static void
 on_checked(uv_work_t *work, int status)
 {
 	struct login_attempt *a = container_of(work, struct login_attempt, work);
 	int err;
 
-	if (!a->password_matches && !a->is_repeated_failure) {
+	if (a->kind == ATTEMPT_HASH) {
+		if (a->login != NULL)
+			memcpy(a->login->hash, a->new_hash, sizeof(a->new_hash));
+		finish(a, a->is_accepted ? REFUSAL_NONE : REFUSAL_internal);
+		return;
+	}
+	if (!a->is_accepted && !a->is_repeated_failure) {
 		if (a->shared)
 			failures[a->failure % N_FAILURES] = a->failure;
 		throttle_count_failure(a->account, a->source, clock_now_ns());
 		/* An unknown name is often a password typed into the wrong field. */
-		log_warn("login: failed for %s from %s",
-		    a->identity.kind != 0 ? a->account : "an unknown account", a->source);
+		log_warn("login: failed for %s from %s%s",
+		    a->identity.kind != 0 ? a->account : "an unknown account", a->source,
+		    is_suspended(a) ? "; the account is suspended" : "");
 	}
-	if (a->login == NULL || !a->password_matches) {
+	if (!a->is_accepted)
+		metric_add(METRIC_failed_logins, 1);
+	if (a->login == NULL || !a->is_accepted) {
 		finish(a, REFUSAL_login_failed);
 		return;
 	}
@@ -286,9 +308,11 @@ check_password(uv_work_t *work)
 
 	if (a->is_repeated_failure)
 		return;
-	a->password_matches = a->is_local_user ||
-	    (password_verify(a->identity.password, a->password) &&
-	    (a->new_password.len == 0 || password_hash(a->new_password, a->new_hash)));
+	/* A suspended account takes as long, so that the reply tells nothing about its password. */
+	if (a->kind == ATTEMPT_ACCOUNT &&
+	    (!password_verify(a->identity.password, a->password) || is_suspended(a)))
+		return;
+	a->is_accepted = a->new_password.len == 0 || password_hash(a->new_password, a->new_hash);
 }
 
 static bool
@@ -307,7 +331,7 @@ on_barrier(struct engine_barrier *barrier, int err)
 	struct store_txn *txn;
 
 	advance(a, ATTEMPT_CHECKING);
-	if (!a->is_local_user) {
+	if (a->kind == ATTEMPT_ACCOUNT) {
 		txn = store_begin(engine_store(a->engine), STORE_READ);
 		if (credential_get_account(txn, slice_str(a->account), &account))
 			(void)keep_identity(a, &account);
@@ -321,10 +345,11 @@ on_barrier(struct engine_barrier *barrier, int err)
 static bool
 decide_early(struct login_attempt *a)
 {
-	if (a->is_local_user)
+	if (a->kind != ATTEMPT_ACCOUNT)
 		return false;
 	if (throttle_allows(a->account, a->source, clock_now_ns()))
 		return a->shared && reuse_shared(a);
+	metric_add(METRIC_failed_logins, 1);
 	a->login->refusal = REFUSAL_too_many_logins;
 	return true;
 }
@@ -369,8 +394,8 @@ copy_request(struct login_attempt *a, const struct login_request *r)
 	buf_init(&a->identity_bytes, CREDENTIAL_ENCODED);
 	buf_init(&a->record, CREDENTIAL_ENCODED);
 	(void)line_clean(r->source, a->source, LIMIT_USER);
-	a->is_local_user = r->local_user != NULL;
-	if (a->is_local_user) {
+	if (r->local_user != NULL) {
+		a->kind = ATTEMPT_LOCAL_USER;
 		user = *r->local_user;
 		user.kind = CREDENTIAL_LOGIN;
 		user.digest = slice_of(no_digest, sizeof(no_digest));
@@ -379,13 +404,17 @@ copy_request(struct login_attempt *a, const struct login_request *r)
 			snprintf(a->account, sizeof(a->account), "%u", user.uid);
 		return keep_identity(a, &user) ? REFUSAL_NONE : REFUSAL_invalid;
 	}
-	if (!credential_name_valid(r->account) || r->password.len > LIMIT_PASSWORD)
-		return REFUSAL_login_failed;
 	if (r->new_password.len > 0 && !password_acceptable(r->new_password))
 		return REFUSAL_invalid;
+	a->new_password = slice_copy(a->password_bytes[1], r->new_password);
+	if (r->only_hashes) {
+		a->kind = ATTEMPT_HASH;
+		return REFUSAL_NONE;
+	}
+	if (!credential_name_valid(r->account) || r->password.len > LIMIT_PASSWORD)
+		return REFUSAL_login_failed;
 	(void)slice_copy(a->account, r->account);
 	a->password = slice_copy(a->password_bytes[0], r->password);
-	a->new_password = slice_copy(a->password_bytes[1], r->new_password);
 	a->shared = r->shared && r->new_password.len == 0;
 	compute_proof(a);
 	return REFUSAL_NONE;

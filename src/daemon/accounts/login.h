@@ -11,6 +11,7 @@
 #include <uv.h>
 
 #include "accounts/tokens.h"
+#include "base/password.h"
 
 /* Borrowed for the call of login_begin(). */
 struct login_request {
@@ -22,6 +23,7 @@ struct login_request {
 	 * get the same token, so that a repeated login costs neither Argon2 nor a commit. */
 	bool shared;
 	struct slice new_password; /* not empty: replaces the password, and returns no token */
+	bool only_hashes; /* of the keys above, uses only new_password, and returns its hash */
 	const struct credential *local_user; /* not NULL: log in with this verified identity */
 };
 
@@ -31,6 +33,7 @@ struct login {
 	/* The result: REFUSAL_NONE, REFUSAL_login_failed, REFUSAL_too_many_logins, ... */
 	enum refusal refusal;
 	char token[TOKEN_TEXT];
+	char hash[PASSWORD_HASH_TEXT]; /* with only_hashes */
 	uint64_t expires_in_s;
 	bool this_host_only;
 	struct login_attempt *attempt; /* private; NULL: not in progress */

@@ -135,6 +135,8 @@ fill_principal(const struct credential *token, const struct credential *identity
 	struct reader r;
 	unsigned n = 0;
 
+	if (identity->flags & CREDENTIAL_SUSPENDED)
+		return REFUSAL_unauthenticated;
 	p->scope.read_only = ((token->flags | identity->flags) & CREDENTIAL_READ_ONLY) != 0;
 	add_covered_paths(&p->scope, token, identity);
 	add_covered_paths(&p->scope, identity, token);

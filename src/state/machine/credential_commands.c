@@ -16,7 +16,14 @@ delete_at(struct store_txn *txn, const struct credential_cursor *at)
 	credential_del(txn, at->owner, slice_of(at->digest, at->digest_len));
 }
 
-/* `newest` is the account or login being stored.  It supplies the time and the password. */
+/* `newest` is the account or login being stored. */
+static bool
+ends_login(const struct credential *newest, const struct credential *login)
+{
+	return login->expires_s <= newest->created_s ||
+	    !slice_eq(login->password, newest->password) || (newest->flags & CREDENTIAL_SUSPENDED);
+}
+
 static void
 prune_logins(struct store_txn *txn, uint64_t owner, const struct credential *newest)
 {
@@ -28,7 +35,7 @@ prune_logins(struct store_txn *txn, uint64_t owner, const struct credential *new
 	while (credential_next(txn, &at, &c)) {
 		if (c.kind != CREDENTIAL_LOGIN)
 			continue;
-		if (c.expires_s <= newest->created_s || !slice_eq(c.password, newest->password)) {
+		if (ends_login(newest, &c)) {
 			delete_at(txn, &at);
 			continue;
 		}
@@ -52,8 +59,8 @@ check_new_token(struct store_txn *txn, uint64_t owner, const struct credential *
 	if (token->account.len > 0 && !credential_get_account(txn, token->account, &c))
 		return -ENOENT;
 	if (token->kind == CREDENTIAL_LOGIN)
-		return token->account.len == 0 || slice_eq(c.password, token->password) ? 0 :
-		    -ESTALE;
+		return token->account.len == 0 || (slice_eq(c.password, token->password) &&
+		    !(c.flags & CREDENTIAL_SUSPENDED)) ? 0 : -ESTALE;
 	while (credential_next(txn, &at, &c)) {
 		if (c.kind != CREDENTIAL_TOKEN)
 			continue;
@@ -75,6 +82,8 @@ step_credential_put(struct machine_step *s)
 	if (!step_level(s, LEVEL_ACCOUNTS) || !credential_decode(s->c->data, &c))
 		return -EINVAL;
 	if ((c.flags & CREDENTIAL_SUDO) && !step_level(s, LEVEL_PERSON))
+		return -EINVAL;
+	if ((c.flags & CREDENTIAL_SUSPENDED) && !step_level(s, LEVEL_SUSPEND))
 		return -EINVAL;
 	owner = credential_owner(c.account, c.uid);
 	if (credential_get(s->txn, owner, c.digest, &old)) {

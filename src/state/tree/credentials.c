@@ -55,6 +55,8 @@ is_well_formed(const struct credential *c)
 		return false;
 	if ((c->flags & CREDENTIAL_SUDO) && !(c->flags & CREDENTIAL_PRIVILEGED))
 		return false;
+	if ((c->flags & CREDENTIAL_SUSPENDED) && c->kind != CREDENTIAL_ACCOUNT)
+		return false;
 	switch (c->kind) {
 	case CREDENTIAL_ACCOUNT:
 		return c->account.len > 0 && c->digest.len == 0;

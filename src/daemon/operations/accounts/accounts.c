@@ -108,13 +108,18 @@ static int
 submit_and_report(struct ctl_call *c, const struct command *command,
     const struct credential_result *result, json_t *reply)
 {
+	struct credential_result *copy;
+
 	if (!accounts_supported(c->ctl->engine))
 		return ctl_refuse_as(reply, REFUSAL_upgrade_needed);
-	c->state = malloc(sizeof(*result));
-	if (c->state == NULL)
+	copy = malloc(sizeof(*copy));
+	if (copy == NULL)
 		return -ENOMEM;
+	*copy = *result;
+	if (c->cleanup != NULL) /* of the step that hashed a password */
+		c->cleanup(c->state);
+	c->state = copy;
 	c->cleanup = free;
-	memcpy(c->state, result, sizeof(*result));
 	return ctl_submit_then(c, command, report_outcome);
 }
 
@@ -164,26 +169,73 @@ take_groups(struct credential_draft *d, const json_t *list)
 }
 
 static int
-take_account_fields(struct credential_draft *d, const json_t *request, json_t *reply)
+take_password(const struct ctl_call *c, struct credential *a, json_t *reply)
 {
-	struct credential *a = &d->record;
+	const struct login *hashed;
 
-	if (json_object_get(request, "password_hash") != NULL) {
-		a->password = request_string(request, "password_hash");
+	if (request_string(c->request, "password").len > 0) {
+		hashed = login_of_call(c);
+		a->password = slice_str(hashed->hash);
+		return hashed->refusal == REFUSAL_NONE ? 0 : ctl_refuse_as(reply, hashed->refusal);
+	}
+	if (json_object_get(c->request, "password") != NULL ||
+	    json_object_get(c->request, "password_hash") != NULL) {
+		a->password = request_string(c->request, "password_hash");
 		if (a->password.len > 0 && !password_is_hash(a->password.ptr))
 			return ctl_refuse(reply, -EINVAL, "password_hash must be an Argon2id hash "
 			    "with 2 passes and 64 MiB");
 	}
-	if (!take_id(json_object_get(request, "uid"), &a->uid) || a->uid == UINT32_MAX ||
-	    !take_id(json_object_get(request, "gid"), &a->gid) || a->gid == UINT32_MAX ||
-	    !take_groups(d, json_object_get(request, "groups")))
+	return 0;
+}
+
+static bool
+take_identity(struct credential_draft *d, const json_t *request)
+{
+	struct credential *a = &d->record;
+
+	if (!take_id(json_object_get(request, "uid"), &a->uid) || a->uid == UINT32_MAX)
+		return false;
+	if (a->gid == UINT32_MAX)
+		a->gid = a->uid;
+	return take_id(json_object_get(request, "gid"), &a->gid) &&
+	    take_groups(d, json_object_get(request, "groups"));
+}
+
+static int
+take_account_fields(const struct ctl_call *c, struct credential_draft *d, json_t *reply)
+{
+	const json_t *request = c->request;
+	struct credential *a = &d->record;
+	int err = take_password(c, a, reply);
+
+	if (err != 0)
+		return err;
+	if (!take_identity(d, request))
 		return ctl_refuse(reply, -EINVAL, "an account needs a numeric uid and gid, and can "
 		    "have at most %d groups", LIMIT_ALL_GROUPS);
 	a->flags &= ~(uint32_t)CREDENTIAL_PRIVILEGED;
 	a->flags |= a->uid == 0 ? CREDENTIAL_PRIVILEGED : 0;
 	draft_take_flag(d, request, "read_only", CREDENTIAL_READ_ONLY);
 	draft_take_flag(d, request, "operator", CREDENTIAL_OPERATOR);
-	return draft_take_paths(d, request) ? 0 : -EINVAL;
+	draft_take_flag(d, request, "suspended", CREDENTIAL_SUSPENDED);
+	if ((a->flags & CREDENTIAL_SUSPENDED) && ctl_level(c->ctl) < LEVEL_SUSPEND)
+		return ctl_refuse_as(reply, REFUSAL_upgrade_needed);
+	if (!draft_take_paths(d, request))
+		return ctl_refuse(reply, -EINVAL, "allowed paths must be inside the tree, and at "
+		    "most %d bytes in total", LIMIT_SCOPE_BYTES);
+	return 0;
+}
+
+static const char *
+describe_put(const json_t *request)
+{
+	const json_t *suspended = json_object_get(request, "suspended");
+
+	if (json_is_true(json_object_get(request, "create")))
+		return "created";
+	if (suspended == NULL)
+		return "changed";
+	return json_is_true(suspended) ? "suspended" : "resumed";
 }
 
 static int
@@ -202,7 +254,7 @@ put_account(struct ctl_call *c, json_t *request, json_t *reply)
 	int err;
 
 	if (exists != creates)
-		err = take_account_fields(&d, request, reply);
+		err = take_account_fields(c, &d, reply);
 	else if (exists)
 		err = ctl_refuse(reply, -EEXIST, "the account exists; see 'gov account set'");
 	else
@@ -212,20 +264,42 @@ put_account(struct ctl_call *c, json_t *request, json_t *reply)
 		credential_encode(&record, &d.record);
 	store_abort(txn);
 	snprintf(result.action, sizeof(result.action), "account %s was %s", (const char *)name.ptr,
-	    creates ? "created" : "changed");
+	    describe_put(request));
 	if (err == 0)
 		err = credential_submit_put(c, buf_slice(&record), replaces, &result, reply);
 	buf_fini(&record);
 	return err;
 }
 
+static int
+put_account_when_current(struct ctl_call *c, json_t *request, json_t *reply)
+{
+	return ctl_barrier(c, put_account);
+}
+
 int
 answer_account_put(struct ctl_call *c, json_t *request, json_t *reply)
 {
+	const struct slice password = request_string(request, "password");
+
 	if (!credential_name_valid(request_string(request, "account")))
 		return ctl_refuse(reply, -EINVAL, "an account name has 1 to %d letters, digits and "
 		    "characters from . _ - @ +", LIMIT_USER);
-	return ctl_barrier(c, put_account);
+	/* Otherwise a stolen token could outlive its revocation. */
+	if (json_is_true(json_object_get(request, "needs_login")) &&
+	    presented_kind(c) == CREDENTIAL_TOKEN)
+		return ctl_refuse(reply, -EPERM, "an API token cannot create, change or resume "
+		    "accounts; log in first");
+	if (json_object_get(request, "password") != NULL &&
+	    json_object_get(request, "password_hash") != NULL)
+		return ctl_refuse(reply, -EINVAL, "give either password or password_hash");
+	if (password.len == 0)
+		return put_account_when_current(c, request, reply);
+	if (!password_acceptable(password))
+		return ctl_refuse(reply, -EINVAL, PASSWORD_RULE);
+	return begin_login_call(c,
+	    (struct login_request){.new_password = password, .only_hashes = true},
+	    put_account_when_current, reply);
 }
 
 static int
@@ -263,6 +337,7 @@ account_json(const struct credential *a)
 	json_set_number(o, "gid", a->gid);
 	json_object_set_new(o, "groups", groups);
 	json_object_set_new(o, "operator", json_boolean(a->flags & CREDENTIAL_OPERATOR));
+	json_object_set_new(o, "suspended", json_boolean(a->flags & CREDENTIAL_SUSPENDED));
 	json_object_set_new(o, "has_password", json_boolean(a->password.len > 0));
 	return o;
 }

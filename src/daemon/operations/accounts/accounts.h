@@ -4,7 +4,7 @@
 #ifndef CTL_ACCOUNTS_H
 #define CTL_ACCOUNTS_H
 
-#include "accounts/tokens.h"
+#include "accounts/login.h"
 #include "operations/handlers.h"
 
 /* A record under construction, with the memory that its slices borrow. */
@@ -32,5 +32,12 @@ int credential_submit_put(struct ctl_call *, struct slice record, uint64_t repla
     const struct credential_result *, json_t *reply);
 int credential_submit_del(struct ctl_call *, uint64_t owner, struct slice digest,
     const struct credential_result *, json_t *reply);
+
+/* The kind of the request's token; 0: it has none. */
+enum credential_kind presented_kind(struct ctl_call *);
+/* Fills in the rest of the request from the call, and continues with `then', which finds the
+ * result with login_of_call().  Returns like a handler. */
+int begin_login_call(struct ctl_call *, struct login_request, answer_fn *then, json_t *reply);
+const struct login *login_of_call(const struct ctl_call *);
 
 #endif

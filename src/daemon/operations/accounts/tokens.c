@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "accounts/login.h"
 #include "base/clock.h"
 #include "base/container.h"
 #include "base/hex.h"
@@ -26,8 +25,7 @@ owner_of(const struct principal *p)
 	return credential_owner(slice_str(p->account), p->uid);
 }
 
-/* The kind of the request's token; 0: it has none. */
-static enum credential_kind
+enum credential_kind
 presented_kind(struct ctl_call *c)
 {
 	struct store_txn *txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
@@ -210,12 +208,19 @@ query_tokens(struct query *q, struct slice *ret_bytes)
 struct login_call {
 	struct login login;
 	struct ctl_call *call;
+	answer_fn *then;
 };
+
+const struct login *
+login_of_call(const struct ctl_call *c)
+{
+	return &((const struct login_call *)c->state)->login;
+}
 
 static int
 reply_login(struct ctl_call *c, json_t *request, json_t *reply)
 {
-	const struct login *login = &((struct login_call *)c->state)->login;
+	const struct login *login = login_of_call(c);
 
 	if (login->refusal != REFUSAL_NONE)
 		return ctl_refuse_as(reply, login->refusal);
@@ -230,7 +235,9 @@ reply_login(struct ctl_call *c, json_t *request, json_t *reply)
 static void
 on_login(struct login *login)
 {
-	ctl_continue(container_of(login, struct login_call, login)->call, reply_login);
+	struct login_call *l = container_of(login, struct login_call, login);
+
+	ctl_continue(l->call, l->then);
 }
 
 static void
@@ -247,8 +254,8 @@ may_name_source(const struct principal *peer)
 	return peer->privileged || peer->uid == privileges_nobody();
 }
 
-static int
-begin_login_call(struct ctl_call *c, struct login_request r, json_t *reply)
+int
+begin_login_call(struct ctl_call *c, struct login_request r, answer_fn *then, json_t *reply)
 {
 	struct login_call *l = calloc(1, sizeof(*l));
 	char peer[24];
@@ -256,6 +263,7 @@ begin_login_call(struct ctl_call *c, struct login_request r, json_t *reply)
 	if (l == NULL)
 		return -ENOMEM;
 	l->call = c;
+	l->then = then;
 	l->login.done = on_login;
 	c->state = l;
 	c->cleanup = end_login_call;
@@ -267,7 +275,7 @@ begin_login_call(struct ctl_call *c, struct login_request r, json_t *reply)
 	r.source = request_string(c->request, "source");
 	if (r.source.len == 0 || r.local_user != NULL || !may_name_source(&c->connection->peer))
 		r.source = slice_str(peer);
-	return login_begin(&l->login, &r) ? CTL_PENDING : reply_login(c, c->request, reply);
+	return login_begin(&l->login, &r) ? CTL_PENDING : then(c, c->request, reply);
 }
 
 int
@@ -275,7 +283,7 @@ answer_login(struct ctl_call *c, json_t *request, json_t *reply)
 {
 	bool shared = json_is_true(json_object_get(request, "shared"));
 
-	return begin_login_call(c, (struct login_request){.shared = shared}, reply);
+	return begin_login_call(c, (struct login_request){.shared = shared}, reply_login, reply);
 }
 
 int
@@ -285,7 +293,8 @@ answer_password(struct ctl_call *c, json_t *request, json_t *reply)
 
 	if (!password_acceptable(password))
 		return ctl_refuse(reply, -EINVAL, PASSWORD_RULE);
-	return begin_login_call(c, (struct login_request){.new_password = password}, reply);
+	return begin_login_call(c, (struct login_request){.new_password = password}, reply_login,
+	    reply);
 }
 
 /* Separate from "login", which a web server forwards on behalf of anonymous clients. */
@@ -297,7 +306,8 @@ answer_login_local(struct ctl_call *c, json_t *request, json_t *reply)
 	if (json_object_get(request, "token") != NULL)
 		return ctl_refuse(reply, -EPERM, "a token cannot be exchanged for a login");
 	draft_from_caller(&d, c);
-	return begin_login_call(c, (struct login_request){.local_user = &d.record}, reply);
+	return begin_login_call(c, (struct login_request){.local_user = &d.record}, reply_login,
+	    reply);
 }
 
 int
