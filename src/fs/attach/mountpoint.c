@@ -79,11 +79,34 @@ make_immutable(int fd)
 	return ioctl(fd, FS_IOC_SETFLAGS, &flags) == 0 || errno == EROFS;
 }
 
+/* True, with the outer mount point, if a directory above path is a govfs mount. */
+static bool
+find_outer_mount(const char *path, char ret[PATH_MAX])
+{
+	char *slash;
+
+	(void)snprintf(ret, PATH_MAX, "%s", path);
+	while ((slash = strrchr(ret, '/')) != NULL && slash != ret) {
+		*slash = '\0';
+		if (attach_id(ret) >= 0)
+			return true;
+	}
+	return false;
+}
+
 void
 mountpoint_protect(const char *path, bool permanent)
 {
-	DIR *dir = attach_id(path) >= 0 ? open_covered(path) : opendir(path);
+	char outer[PATH_MAX];
+	DIR *dir;
 
+	if (find_outer_mount(path, outer)) {
+		log_warn("mount: %s is inside the govfs mount %s: hosts without the inner mount "
+		    "write to the outer tree, and a crash of the outer govfsd unmounts both. Mount "
+		    "it elsewhere and link to it, as 'gov partition create' does", path, outer);
+		return;
+	}
+	dir = attach_id(path) >= 0 ? open_covered(path) : opendir(path);
 	/* govfs-container keeps a disconnected FUSE mount here, which refuses all access. */
 	if (dir == NULL && errno == ENOTCONN)
 		return;

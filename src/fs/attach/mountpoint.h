@@ -12,7 +12,8 @@
 /* Creates the directory if it is missing. */
 void mountpoint_create(const char *path);
 /*
- * Warns if the directory holds local files; otherwise makes a permanent mount point immutable.
+ * Warns if the directory is inside another govfs mount or holds local files; otherwise makes a
+ * permanent mount point immutable.
  * path is absolute, and govfs may already be mounted on it.  Failures are logged.
  */
 void mountpoint_protect(const char *path, bool permanent);
