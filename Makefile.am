@@ -107,6 +107,7 @@ include src/gateway/doors/local.mk
 include src/gateway/web/local.mk
 include src/cli/gov/local.mk
 include src/cli/govaccounts/local.mk
+include src/cli/govpartitions/local.mk
 include src/cli/govservices/local.mk
 include src/cli/govhosts/local.mk
 include src/cli/govhistory/local.mk

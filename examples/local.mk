@@ -3,7 +3,8 @@ EXTRA_DIST += examples/build examples/cluster examples/deps examples/gov.bash \
 	examples/govfs.service.in examples/govfs-backup.service.in \
 	examples/govfs-backup.timer examples/govfs-doors.service.in \
 	examples/govfs-archive.service.in examples/govfs-archive.timer \
-	examples/govfs-steps.service.in examples/quickstart
+	examples/govfs-steps.service.in examples/govfs-partitions.service.in \
+	examples/instance-unit.sed examples/quickstart
 # For users: each opens with what to type and what to see.
 EXTRA_DIST += examples/audit-git examples/audit-syslog examples/audit-syslog.service \
 	examples/barrier examples/queue examples/four-protocols \
@@ -42,9 +43,20 @@ monitoring_DATA = examples/monitoring/dashboard.json examples/monitoring/rules.y
 monitoring_SCRIPTS = examples/monitoring/check_govfs
 
 units = examples/govfs.service examples/govfs-backup.service examples/govfs-doors.service \
-	examples/govfs-archive.service examples/govfs-steps.service
-systemdsystemunit_DATA = $(units) examples/govfs-archive.timer examples/govfs-backup.timer
-CLEANFILES += $(units)
+	examples/govfs-archive.service examples/govfs-steps.service examples/govfs-partitions.service
+instance_units = examples/govfs@.service examples/govfs-backup@.service \
+	examples/govfs-doors@.service examples/govfs-archive@.service \
+	examples/govfs-archive@.timer examples/govfs-backup@.timer
+systemdsystemunit_DATA = $(units) $(instance_units) examples/govfs-archive.timer \
+	examples/govfs-backup.timer
+CLEANFILES += $(units) $(instance_units)
+
+# Derived from the plain units, so that each sandbox is defined once.
+make_instance_unit = $(MKDIR_P) examples && sed -f '$(srcdir)/examples/instance-unit.sed' $< > $@
+examples/%@.service: examples/%.service examples/instance-unit.sed
+	$(AM_V_GEN)$(make_instance_unit)
+examples/%@.timer: examples/%.timer examples/instance-unit.sed
+	$(AM_V_GEN)$(make_instance_unit)
 
 $(units): %: %.in Makefile
 	$(AM_V_GEN)$(MKDIR_P) examples && sed -e 's|@sbindir[@]|$(sbindir)|' \

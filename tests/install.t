@@ -14,7 +14,9 @@ for f in sbin/govfsd sbin/govfs-archive lib/systemd/system/govfs-archive.timer \
     sbin/govfs-doors sbin/govfs-web bin/gov lib/systemd/system/govfs.service \
     lib/systemd/system/govfs-doors.service share/man/man8/govfs-doors.8 \
     lib/systemd/system/govfs-backup.service \
-    lib/systemd/system/govfs-backup.timer \
+    lib/systemd/system/govfs-backup.timer lib/systemd/system/govfs-partitions.service \
+    lib/systemd/system/govfs{,-doors,-backup,-archive}@.service \
+    lib/systemd/system/govfs-{backup,archive}@.timer \
     share/bash-completion/completions/gov share/man/man8/govfsd.8 \
     share/man/man1/gov.1 share/man/man5/govfs.conf.5 share/man/man7/govfs.7 \
     share/doc/govfs/README.md share/doc/govfs/docs/systemd.md \

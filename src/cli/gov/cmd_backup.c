@@ -23,6 +23,7 @@
 #include "gov/tarfile.h"
 #include "gov/whole.h"
 #include "govcommon/outside.h"
+#include "govpartitions/govpartitions.h"
 
 /* From the daemon to the file, by way of who reads it. */
 struct transfer {
@@ -86,8 +87,14 @@ backup_run(const struct gov_args *args)
 	bool scheduled = args->value[OPT_KEEP] != NULL && args->value[OPT_VERIFY] == NULL;
 	int attempt = scheduled ? begin_attempt(args) : -1;
 	int code = backup_or_verify(args);
+	struct gov_place place;
 
 	attempts_end(attempt, code == EXIT_OK);
+	if (code == EXIT_OK && args->value[OPT_VERIFY] == NULL &&
+	    gov_find(args, args->value[OPT_MOUNT], &place)) {
+		partitions_note_not_backed_up(&place);
+		gov_place_fini(&place);
+	}
 	return code;
 }
 

@@ -11,6 +11,7 @@
 
 #include "base/when.h"
 #include "gov/gov.h"
+#include "govpartitions/govpartitions.h"
 #include "govrules/govrules.h"
 
 static int	health_run(const struct gov_args *);
@@ -95,6 +96,7 @@ health_run(const struct gov_args *args)
 	}
 	print_findings(reply);
 	print_notices(json_object_get(reply, "notices"));
+	partitions_print_health(json_object_get(reply, "partitions"));
 	rollouts_print(json_object_get(reply, "rollouts"));
 	json_decref(reply);
 	return code;

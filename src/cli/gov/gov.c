@@ -17,6 +17,7 @@
 #include "gov/files.h"
 #include "govaccounts/govaccounts.h"
 #include "govcommon/tunnel.h"
+#include "govpartitions/govpartitions.h"
 #include "govservices/govservices.h"
 
 #define COMMANDS(...) (const struct cmd *const[]){__VA_ARGS__, NULL}
@@ -34,7 +35,7 @@ static const struct cmd_group groups[] = {
 	    &cmd_confirm, &cmd_rollout, &cmd_freeze, &cmd_thaw)},
 	{"Accounts", COMMANDS(&cmd_account, &cmd_token)},
 	{"Cluster membership", COMMANDS(&cmd_init, &cmd_invite, &cmd_join, &cmd_leave, &cmd_members,
-	    &cmd_member, &cmd_transfer)},
+	    &cmd_member, &cmd_transfer, &cmd_partition)},
 	{"Backup, recovery and maintenance", COMMANDS(&cmd_backup, &cmd_recover, &cmd_promote,
 	    &cmd_import, &cmd_fsck, &cmd_checkpoint, &cmd_debug)},
 	{NULL, NULL},

@@ -19,6 +19,7 @@
 #include "net/net.h"
 #include "status/capacity.h"
 #include "status/monitor_internal.h"
+#include "status/partitions.h"
 #include "status/rollouts.h"
 #include "tree/archiving.h"
 #include "tree/rules.h"
@@ -518,10 +519,45 @@ look_user_ids(struct health *h)
 	}
 }
 
+/* The partition's name takes the place of the host's, so that each partition has its own alarm. */
+static void
+look_partitions(struct health *h)
+{
+	json_t *partition, *list = partitions_describe(h->survey, false);
+	bool has_backup = metric_get(METRIC_backup_time) != 0 ||
+	    h->survey->monitor->archive_url != NULL;
+	size_t i;
+
+	json_array_foreach(list, i, partition) {
+		const char *name, *state, *health, *problem;
+		int is_backed_up;
+
+		if (json_unpack(partition, "{s:s, s:s, s:s, s:s, s:b}", "name", &name, "state",
+		    &state, "health", &health, "problem", &problem, "backup", &is_backed_up) != 0 ||
+		    strcmp(health, "unknown") == 0)
+			continue;
+		if (strcmp(health, "down") == 0)
+			add_alarm(h, CRITICAL, "partition-down", name, "run 'gov partition list', "
+			    "then 'gov health /gov/NAME' on the partition's hosts",
+			    "the partition %s is down: %s", name, problem);
+		else if (strcmp(health, "degraded") == 0)
+			add_alarm(h, WARNING, "partition-degraded", name, "run 'gov partition "
+			    "list', then 'gov health /gov/NAME' on the partition's hosts",
+			    "the partition %s is degraded: %s", name, problem);
+		if (has_backup && !is_backed_up && strcmp(state, "ready") == 0)
+			add_alarm(h, WARNING, "partition-no-backup", name, "on a host of the "
+			    "partition, run 'systemctl enable --now govfs-backup@NAME.timer' and "
+			    "'systemctl start govfs-backup@NAME'",
+			    "the partition %s has no backup; the root's backups do not contain it",
+			    name);
+	}
+	json_decref(list);
+}
+
 /* What is most urgent first. */
 static void (*const looks[])(struct health *) = {
 	look_majority, look_stale_tree, look_disk, look_import, look_voters, look_others_disks,
-	look_copy, look_rollbacks,
+	look_copy, look_rollbacks, look_partitions,
 	look_quota, look_gateways, look_clocks, look_observers, look_lag, look_archive,
 	look_archive_settings, look_backup, look_rollouts, look_glass, look_user_ids,
 };

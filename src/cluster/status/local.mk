@@ -19,3 +19,4 @@ libcluster_a_SOURCES += \
 	src/cluster/status/alarm_history.c src/cluster/status/alarm_history.h \
 	src/cluster/status/instance_log.c src/cluster/status/instance_log.h \
 	src/cluster/status/registry.c src/cluster/status/registry.h
+libcluster_a_SOURCES += src/cluster/status/partitions.c src/cluster/status/partitions.h

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "status/monitor_internal.h"
+#include "status/partitions.h"
 
 /* As the host's configuration says it to all: a label zone=... */
 static void
@@ -138,6 +139,7 @@ snapshot_make(const struct survey *s)
 	json_object_set_new(o, "hosts", tell_hosts(s));
 	json_object_set_new(o, "archive", monitor_archive(s->monitor, false));
 	rates_tell(&s->monitor->rates, o);
+	partitions_add_to(o, partitions_describe(s, false));
 	holders_tell(s, o);
 	activity_tell(s, o);
 	return o;

@@ -20,6 +20,7 @@
 #include "govcommon/delegate.h"
 #include "govcommon/govcommon.h"
 #include "govcommon/tunnel.h"
+#include "rules/partitions.h"
 
 /*
  * Real path of everything but a last name, which may be absent, or be a
@@ -104,6 +105,42 @@ mount_containing(const char *path)
 	return mount;
 }
 
+/*
+ * absolute_path() keeps a link that is the last name or leads nowhere.  The link of a partition
+ * must never select the root cluster, so this replaces such a path with one below the partition's
+ * mount point.  False: the partition is not mounted here, which has been reported.
+ */
+static bool
+enter_partition(const char *given, char **io_path)
+{
+	char *mount = *io_path != NULL ? mount_of(*io_path) : NULL, *inside = NULL;
+	const char *name = mount != NULL ? *io_path + strlen(mount) : "";
+	char link[PATH_MAX], target[128] = "", expected[128], bare[LIMIT_PARTITION_NAME + 2];
+	bool is_mounted;
+
+	name += strspn(name, "/");
+	snprintf(bare, sizeof(bare), "%.*s", (int)strcspn(name, "/"), name);
+	snprintf(link, sizeof(link), "%s/%s", mount != NULL ? mount : "", bare);
+	snprintf(expected, sizeof(expected), PARTITION_LINK_FORMAT, bare);
+	if (!partition_name_is_valid(slice_str(bare)) ||
+	    readlink(link, target, sizeof(target) - 1) == -1 || strcmp(target, expected) != 0 ||
+	    asprintf(&inside, "%.*s/" PARTITION_MOUNTS "/%s", (int)(strrchr(mount, '/') - mount),
+		mount, name) == -1) {
+		free(mount);
+		return true;
+	}
+	free(mount);
+	free(*io_path);
+	*io_path = inside;
+	mount = mount_of(inside);
+	is_mounted = mount != NULL;
+	free(mount);
+	if (!is_mounted)
+		gov_fail("%s: the partition %s is not mounted on this host; 'gov partition list' "
+		    "shows its hosts", given, bare);
+	return is_mounted;
+}
+
 /* Any user can give a FUSE mount our type, so only root's and the caller's mounts count. */
 static char *
 only_mount(void)
@@ -155,8 +192,15 @@ implied_mount(bool in_tree)
 static bool
 select_mount(const char *given, const char *path, struct gov_place *place)
 {
-	char real[PATH_MAX], *mount = mount_containing(given);
+	char real[PATH_MAX], *abs = absolute_path(given), *mount;
 
+	if (!enter_partition(given, &abs)) {
+		free(abs);
+		gov_place_fini(place);
+		return false;
+	}
+	mount = abs != NULL ? mount_of(abs) : NULL;
+	free(abs);
 	if (mount == NULL && realpath(given, real) != NULL)
 		mount = mount_of(real);
 	if (mount != NULL && (place->mount == NULL || strcmp(place->mount, mount) == 0)) {
@@ -303,6 +347,10 @@ find_daemon(const struct gov_args *args, const char *path, bool in_tree, struct 
 		ret->mount = implied_mount(in_tree);
 	if (path != NULL) {
 		abs = absolute_path(path);
+		if (!enter_partition(path, &abs)) {
+			free(abs);
+			return false;
+		}
 		ret->mount = abs != NULL ? mount_of(abs) : NULL;
 		if (ret->mount != NULL) {
 			const char *rel = abs + strlen(ret->mount);

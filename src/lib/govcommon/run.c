@@ -12,6 +12,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "rules/partitions.h"
+
 int
 gov_run(const char *dir, const char *const argv[])
 {
@@ -41,15 +43,31 @@ gov_run_into(const char *dir, const char *const argv[], int output)
 	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
-/* Where govfs.service is as `verb` asks, it is to do that. */
+/* False: no unit of ours uses that state directory. */
+static bool
+find_unit(const char *state, char *ret, size_t size)
+{
+	const struct slice prefix = slice_str(PARTITION_UNIT_STATES "/");
+
+	if (strcmp(state, gov_configured_state(NULL)) == 0)
+		snprintf(ret, size, "govfs.service");
+	else if (strncmp(state, prefix.ptr, prefix.len) == 0 &&
+	    partition_name_is_valid(slice_str(state + prefix.len)))
+		snprintf(ret, size, "govfs@%s.service", state + prefix.len);
+	else
+		return false;
+	return true;
+}
+
+/* Where the host's unit is as `verb` asks, it is to do that. */
 static bool
 run_systemctl(const char *state, const char *verb, const char *then)
 {
-	const char *const asks[] = {"systemctl", "-q", verb, "govfs.service", NULL};
-	const char *const does[] = {"systemctl", "-q", then, "govfs.service", NULL};
+	char unit[64];
+	const char *const asks[] = {"systemctl", "-q", verb, unit, NULL};
+	const char *const does[] = {"systemctl", "-q", then, unit, NULL};
 
-	return strcmp(state, gov_configured_state(NULL)) == 0 &&
-	    access("/run/systemd/system", F_OK) == 0 &&
+	return find_unit(state, unit, sizeof(unit)) && access("/run/systemd/system", F_OK) == 0 &&
 	    gov_run(NULL, asks) == 0 && gov_run(NULL, does) == 0;
 }
 

@@ -8,3 +8,4 @@ libcommon_a_SOURCES += \
 	src/lib/rules/times.c \
 	src/lib/rules/zone.c src/lib/rules/zone.h
 libcommon_a_SOURCES += src/lib/rules/instances.c src/lib/rules/instances.h
+libcommon_a_SOURCES += src/lib/rules/partitions.c src/lib/rules/partitions.h

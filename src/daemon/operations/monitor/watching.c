@@ -12,6 +12,7 @@
 #include "base/line.h"
 #include "operations/handlers.h"
 #include "status/monitor.h"
+#include "status/partitions.h"
 #include "status/rollouts.h"
 #include "tree/tree.h"
 
@@ -42,9 +43,19 @@ answer_health(struct ctl_call *c, json_t *request, json_t *reply)
 	json_object_set_new(reply, "notices", monitor_gateway_notices(c->ctl->source.monitor));
 	json_object_set_new(reply, "rollouts",
 	    monitor_rollouts(c->ctl->engine, c->caller.privileged));
+	partitions_add_to(reply, monitor_partitions(c->ctl->source.monitor, false));
 	return 0;
 }
 
+int
+answer_partitions(struct ctl_call *c, json_t *request, json_t *reply)
+{
+	bool internal = c->caller.privileged && json_is_true(json_object_get(request, "internal"));
+
+	json_object_set_new(reply, "partitions",
+	    monitor_partitions(c->ctl->source.monitor, internal));
+	return 0;
+}
 
 int
 answer_alarm_history(struct ctl_call *c, json_t *request, json_t *reply)

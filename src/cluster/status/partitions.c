@@ -1,0 +1,330 @@
+/*
+ * partitions.c: see partitions.h.
+ */
+#include "config.h"
+
+#include "status/partitions.h"
+
+#include <sys/stat.h>
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/hex.h"
+#include "rules/labels.h"
+#include "rules/partitions.h"
+#include "status/monitor_internal.h"
+
+/* How long a creation or deletion may take before it counts as interrupted. */
+#define UNFINISHED_S 60
+/* How long the selected hosts have to notice a new partition. */
+#define NOTICE_S 10
+
+struct partition {
+	const struct survey *survey;
+	bool internal;
+	char name[LIMIT_PARTITION_NAME + 1];
+	uint64_t reports, tokens, agents; /* inodes of those directories; 0: missing */
+	json_t *record;
+	struct attr record_attr;
+
+	/* What the hosts add up to. */
+	json_t *hosts;
+	unsigned n_selected, n_current, n_writable, n_without_agent;
+	bool has_backup;
+	char leader[64];
+	char problem[400]; /* the first one */
+};
+
+static const char *
+text_at(const json_t *object, const char *key)
+{
+	const char *text = json_string_value(json_object_get(object, key));
+
+	return text != NULL ? text : "";
+}
+
+/* Agents run as root and obey the table, so files that another user can write are ignored. */
+static bool
+lookup_trusted(struct store_txn *txn, uint64_t dir, const char *name, struct attr *ret)
+{
+	return dir != 0 && tree_lookup(txn, dir, slice_str(name), ret) && ret->uid == 0 &&
+	    (ret->mode & (S_IWGRP | S_IWOTH)) == 0;
+}
+
+static uint64_t
+trusted_inode(struct store_txn *txn, uint64_t dir, const char *name)
+{
+	struct attr attr;
+
+	return lookup_trusted(txn, dir, name, &attr) ? attr.ino : 0;
+}
+
+/* NULL: the file is missing or is no JSON object. */
+static json_t *
+load_object(struct store_txn *txn, uint64_t ino)
+{
+	struct slice text = ino != 0 ? tree_content(txn, ino) : SLICE_EMPTY;
+	json_t *object = NULL;
+
+	if (text.len != 0 && text.len <= LIMIT_PARTITION_FILE)
+		object = json_loadb(text.ptr, text.len, 0, NULL);
+	if (json_is_object(object))
+		return object;
+	json_decref(object);
+	return NULL;
+}
+
+static bool
+is_older_than(const struct partition *p, uint64_t seconds)
+{
+	return p->survey->time_ns > p->record_attr.ctime_ns + seconds * NS_PER_S;
+}
+
+static bool
+is_host_selected(const struct partition *p, const struct host_row *h, bool has_report)
+{
+	struct labelled host = {.name = slice_str(h->name)};
+	char path[128];
+	uint64_t ino;
+
+	snprintf(path, sizeof(path), "nodes/%s/labels", h->name);
+	ino = tree_lookup_path(p->survey->txn, slice_str(path));
+	/* A host that has not published its labels yet must not lose its data for that. */
+	if (ino == 0 && has_report)
+		return true;
+	if (ino != 0)
+		host.labels = tree_content(p->survey->txn, ino);
+	return labels_select(&host, slice_str(text_at(p->record, "selector")));
+}
+
+static void
+note_problem(struct partition *p, const char *host, const char *problem)
+{
+	if (p->problem[0] == '\0' && *problem != '\0')
+		snprintf(p->problem, sizeof(p->problem), "%s: %.300s", host, problem);
+}
+
+static void
+count_current_report(struct partition *p, const char *host, const json_t *report)
+{
+	p->n_current++;
+	note_problem(p, host, text_at(report, "problem"));
+	if (strcmp(text_at(report, "state"), "up") != 0)
+		return;
+	p->n_writable++;
+	if (p->leader[0] == '\0' || strcmp(text_at(report, "role"), "leader") == 0)
+		snprintf(p->leader, sizeof(p->leader), "%s", text_at(report, "leader"));
+}
+
+static void
+add_internals(const struct partition *p, const struct host_row *h, json_t *entry)
+{
+	struct store_txn *txn = p->survey->txn;
+	uint64_t token = trusted_inode(txn, p->tokens, h->name);
+	struct tree_member member;
+	char key[2 * sizeof(member.key) + 1];
+
+	json_set_text(entry, "address", h->address);
+	if (tree_member_get(txn, h->id, &member)) {
+		hex_print(member.key, sizeof(member.key), key);
+		json_set_text(entry, "key", key);
+	}
+	if (token != 0 && tree_content(txn, token).len <= LIMIT_PARTITION_FILE)
+		json_object_set_new(entry, "token", json_of_text(tree_content(txn, token)));
+}
+
+/* h is NULL for a host that has a report but is not in the root cluster. */
+static void
+add_partition_host(struct partition *p, const char *name, const struct host_row *h)
+{
+	struct store_txn *txn = p->survey->txn;
+	json_t *entry, *report = load_object(txn, trusted_inode(txn, p->reports, name));
+	bool selected = h != NULL && is_host_selected(p, h, report != NULL);
+	bool has_agent = p->agents != 0 && tree_name_ino(txn, p->agents, slice_str(name)) != 0;
+	const char *state, *problem = "";
+
+	if (!selected && report == NULL)
+		return;
+	entry = json_pack("{s:o, s:b}", "host", json_of_text(slice_str(name)), "selected",
+	    selected);
+	if (h == NULL) {
+		state = "removed";
+	} else if (!h->up) {
+		state = "unreachable";
+		problem = "the host is unreachable";
+	} else if (report == NULL && !is_older_than(p, NOTICE_S)) {
+		state = "joining";
+	} else if (!has_agent || report == NULL) {
+		state = "no-agent";
+		problem = "govfs-partitions is not running there, or cannot write its report";
+		p->n_without_agent++;
+	} else {
+		state = text_at(report, "state");
+		problem = text_at(report, "problem");
+		json_set_text(entry, "role", text_at(report, "role"));
+		count_current_report(p, name, report);
+	}
+	json_set_text(entry, "state", state);
+	json_set_text(entry, "problem", problem);
+	if (selected)
+		note_problem(p, name, problem);
+	p->n_selected += selected;
+	p->has_backup |= h != NULL && json_is_true(json_object_get(report, "backup"));
+	if (p->internal && report != NULL)
+		json_object_set(entry, "report", report);
+	if (p->internal && h != NULL) {
+		json_object_set_new(entry, "agent", json_boolean(has_agent));
+		add_internals(p, h, entry);
+	}
+	json_array_append_new(p->hosts, entry);
+	json_decref(report);
+}
+
+/* The order is the same on every host, so all agents agree on which host comes first. */
+static void
+add_partition_hosts(struct partition *p)
+{
+	const struct survey *s = p->survey;
+	json_t *in_root = json_object();
+	char name[LIMIT_NAME + 1] = "";
+	struct tree_name entry;
+	struct slice next;
+
+	for (unsigned i = 0; s->hosts != NULL && i < s->n_hosts; i++) {
+		add_partition_host(p, s->hosts[i].name, &s->hosts[i]);
+		json_object_set_new_nocheck(in_root, s->hosts[i].name, json_null());
+	}
+	for (unsigned n = 0; p->reports != 0 && n < LIMIT_HOSTS &&
+	    tree_name_next(s->txn, p->reports, slice_str(name), &next, &entry); n++) {
+		name[slice_copy(name, next).len] = '\0';
+		if (json_object_get(in_root, name) == NULL)
+			add_partition_host(p, name, NULL);
+	}
+	json_decref(in_root);
+}
+
+static bool
+has_link(const struct partition *p)
+{
+	uint64_t ino = tree_lookup_path(p->survey->txn, slice_str(p->name));
+	char target[128];
+
+	snprintf(target, sizeof(target), PARTITION_LINK_FORMAT, p->name);
+	return ino != 0 && slice_eq(tree_content(p->survey->txn, ino), slice_str(target));
+}
+
+/* Returns the health, and sets *ret_why unless that is "ok". */
+static const char *
+judge_partition(const struct partition *p, const char **ret_why)
+{
+	const char *state = text_at(p->record, "state");
+	enum engine_health root = p->survey->st.engine.health;
+
+	*ret_why = p->problem;
+	if (p->survey->st.engine.apart || (root != ENGINE_OK && root != ENGINE_SUSPENDED)) {
+		*ret_why = "this host cannot reach a quorum of the root cluster";
+		return "unknown";
+	}
+	if (strcmp(state, "ready") != 0 && !is_older_than(p, UNFINISHED_S))
+		return "pending";
+	if (strcmp(state, "deleting") == 0) {
+		*ret_why = "its deletion is unfinished; run 'gov partition delete' again";
+		return "degraded";
+	}
+	if (p->n_current == 0 && p->n_without_agent > 0)
+		return "degraded";
+	if (p->n_writable == 0 || strcmp(state, "ready") != 0) {
+		if (p->problem[0] == '\0')
+			*ret_why = "no host reports that it accepts writes";
+		return "down";
+	}
+	if (p->n_selected == 0)
+		*ret_why = "no host has its labels any more, so it stays on its last hosts";
+	else if (!has_link(p))
+		*ret_why = "its link in the root tree was removed or replaced";
+	return **ret_why == '\0' ? "ok" : "degraded";
+}
+
+/* NULL: the directory holds no record. */
+static json_t *
+describe_partition(struct partition *p, uint64_t dir)
+{
+	struct store_txn *txn = p->survey->txn;
+	const char *health, *why;
+	json_t *result;
+
+	if (lookup_trusted(txn, dir, "record", &p->record_attr))
+		p->record = load_object(txn, p->record_attr.ino);
+	if (p->record == NULL)
+		return NULL;
+	p->reports = trusted_inode(txn, dir, "hosts");
+	p->tokens = trusted_inode(txn, dir, "tokens");
+	p->agents = trusted_inode(txn, dir, "agents");
+	p->hosts = json_array();
+	add_partition_hosts(p);
+	health = judge_partition(p, &why);
+	result = json_pack("{s:s, s:s, s:s, s:s, s:I, s:b, s:o}", "name", p->name,
+	    "state", text_at(p->record, "state"), "health", health,
+	    "selector", text_at(p->record, "selector"),
+	    "port", json_integer_value(json_object_get(p->record, "port")),
+	    "backup", p->has_backup, "hosts", p->hosts);
+	json_set_text(result, "leader", p->leader);
+	json_set_text(result, "problem", why);
+	if (p->internal) {
+		json_object_set(result, "record", p->record);
+		json_set_number(result, "rev", p->record_attr.rev);
+	}
+	json_decref(p->record);
+	return result;
+}
+
+json_t *
+partitions_describe(const struct survey *s, bool internal)
+{
+	uint64_t table = trusted_inode(s->txn, TREE_ROOT, PARTITION_TABLE);
+	char name[LIMIT_NAME + 1] = "";
+	json_t *list = json_array();
+	struct tree_name entry;
+	struct slice next;
+
+	/* Concurrent creations can exceed the limit slightly, and must not hide a partition. */
+	for (unsigned n = 0; table != 0 && n < 2 * LIMIT_PARTITIONS &&
+	    tree_name_next(s->txn, table, slice_str(name), &next, &entry); n++) {
+		struct partition p = {.survey = s, .internal = internal};
+
+		name[slice_copy(name, next).len] = '\0';
+		if (!partition_name_is_valid(slice_str(name)))
+			continue;
+		memcpy(p.name, name, sizeof(p.name));
+		(void)json_array_append_new(list,
+		    describe_partition(&p, trusted_inode(s->txn, table, name)));
+	}
+	return list;
+}
+
+json_t *
+monitor_partitions(struct monitor *m, bool internal)
+{
+	struct store_txn *txn = store_begin(engine_store(m->engine), STORE_READ);
+	bool has_table = trusted_inode(txn, TREE_ROOT, PARTITION_TABLE) != 0;
+	struct survey s;
+	json_t *list;
+
+	store_abort(txn);
+	if (!has_table)
+		return json_array();
+	survey_begin(&s, m);
+	list = partitions_describe(&s, internal);
+	survey_end(&s);
+	return list;
+}
+
+void
+partitions_add_to(json_t *object, json_t *list)
+{
+	if (json_array_size(list) > 0)
+		json_object_set(object, "partitions", list);
+	json_decref(list);
+}

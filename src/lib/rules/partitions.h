@@ -1,0 +1,39 @@
+/*
+ * partitions.h: where the root tree records its partitions; see docs/partitions.md.
+ *
+ * A partition is a separate cluster on some hosts of the root cluster.  These are ordinary
+ * files, about which the state machine knows nothing:
+ *
+ *     NAME                          link to PARTITION_LINK_FORMAT
+ *     .partitions/NAME/record       JSON: id, state, selector, port, founder, restore
+ *     .partitions/NAME/hosts/HOST   JSON: that host's report.  It exists before the host has
+ *                                   any of the partition's data, and until that is erased
+ *     .partitions/NAME/tokens/HOST  a join token, encrypted with that host's public key
+ *     .partitions/NAME/agents/HOST  ephemeral: the host's agent runs, so its report is current
+ *
+ * status/partitions.c is the only reader, and govpartitions the only writer.
+ */
+#ifndef RULES_PARTITIONS_H
+#define RULES_PARTITIONS_H
+
+#include <stdbool.h>
+
+#include "base/slice.h"
+
+#define PARTITION_TABLE ".partitions"
+/* Holds the partitions' mount points, in the same directory as the root's mount point. */
+#define PARTITION_MOUNTS "gov.d"
+/* Without the last slash, open(O_CREAT) on a host outside the partition creates a local file. */
+#define PARTITION_LINK_FORMAT "../" PARTITION_MOUNTS "/%s/"
+/* The directories of govfs@NAME.service. */
+#define PARTITION_UNIT_STATES "/var/lib/govfs.d"
+#define PARTITION_UNIT_CONFS "/etc/govfs/clusters"
+
+#define LIMIT_PARTITIONS 32
+#define LIMIT_PARTITION_NAME 32
+#define LIMIT_PARTITION_FILE 4096 /* bytes of a record, report or token */
+
+/* Such a name needs no quoting in a path, a unit name or govfs.conf. */
+bool partition_name_is_valid(struct slice);
+
+#endif

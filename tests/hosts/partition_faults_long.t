@@ -1,0 +1,175 @@
+#!/usr/bin/env bash
+# Partitions on a bad day: label changes, lost quorums, killed agents and daemons, lost disks and
+# damage to the table.
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+need jq
+cluster_up 4
+ok 'the agents start' cluster partitions
+
+partition() { gov partition --state "$(state 1)" "$@"; }
+field() { partition list --json | jq -r "select(.name == \"$1\") | $2"; }
+field_is() { [ "$(field "$1" "$2")" = "$3" ]; }
+# runs_on NAME HOST...: exactly these hosts have the partition, and it is healthy
+runs_on() {
+	field_is "$1" '[(.hosts | map(.host[1:] + .state) | sort[]), .health] | join(" ")' \
+	    "$(printf '%sup ' "${@:2}")ok"
+}
+host_state_is() { field_is "$1" ".hosts[] | select(.host == \"h$2\") | .state" "$3"; }
+has_alarm() { gov health --json "$(host 1)" | grep -q "\"code\":\"$1\""; }
+label() {
+	sed -i "/^labels/d; s/^\[host\]/&\nlabels = ${*:2}/" "$DIR/$1/govfs.conf"
+	cluster restart "$1"
+	wait_for 5 grep -qx "$2" "$(host 1)/nodes/h$1/labels"
+}
+mount_of() { echo "$DIR/$1/gov.d/$2"; }
+writes() { gov put "$1/config/probe" <<< "$RANDOM"; }
+has_data() { [ "$(gov cat --strict "$(mount_of "$1" "$2")/config/data")" = precious ]; }
+is_erased() { [ -z "$(find "$DIR/$1"/{state.d,gov.d} -name "$2*")" ]; }
+is_dead() { ! grep -qs . "/proc/$1/cmdline"; }
+crash() {
+	local pid
+	pid=$(cat "$DIR/$1.pid")
+	kill -KILL "$pid" && wait_for 5 is_dead "$pid"
+}
+is_unwritable() { ! gov status --json --state "$1" | jq -e .writable > /dev/null; }
+show_agents() { [ "$tap_failed" = 0 ] || diag "$(partition list; tail -n 20 "$DIR"/?/agent.log)"; }
+
+# ---- creation ----
+
+for i in 1 2 3; do label "$i" db; done
+for i in 1 2 3; do crash "$i/agent"; done
+exits 1 'create times out without agents' partition create team --hosts db --timeout 1s
+is "$(field team .state)" creating 'and leaves a stated state'
+exits 1 'the name is taken meanwhile' partition create team --hosts db
+for _ in 1 2 3 4 5 6; do
+	cluster partitions
+	sleep "0.$((RANDOM % 5))" # where the agents are interrupted; no result depends on it
+	for i in 1 2 3; do crash "$i/agent"; done
+done
+cluster partitions
+ok 'agents that were killed again and again finish the creation' wait_for 12 runs_on team 1 2 3
+gov put "$(host 1)/team/config/data" <<< precious
+ok 'they have made one cluster' has_data 3 team
+
+partition create twice --hosts host=h4 > /dev/null 2>&1 &
+partition create twice --hosts host=h4 > /dev/null 2>&1
+first=$?
+wait $!
+is "$(((first == 0) + ($? == 0)))" 1 'of two concurrent creations, one succeeds'
+partition delete -y twice > /dev/null 2>&1 &
+partition delete -y twice > /dev/null 2>&1
+wait $!
+ok 'two concurrent deletions erase the partition' is_erased 4 twice
+
+is "$(python3 -c 'import os, sys
+try: os.rename(sys.argv[1] + "/team/config/data", sys.argv[1] + "/config/data")
+except OSError as e: print(e.strerror)' "$(host 1)")" 'Invalid cross-device link' \
+    'a rename out of a partition gives EXDEV'
+exits 1 'gov rm -r refuses the link' gov rm -r "$(host 1)/team"
+ok 'and leaves the data' has_data 2 team
+
+# ---- independence ----
+
+cluster kill 2
+cluster kill 3
+wait_for 5 is_unwritable "$(state 1)"
+ok 'the partition accepts writes while the root has no quorum' writes "$(host 1)/team"
+ok "and where the root's daemon is dead" writes "$(mount_of 2 team)"
+ok 'its health is unknown' wait_for 5 field_is team .health unknown
+nok 'create fails' partition create other --hosts db
+nok 'delete fails' partition delete -y team
+crash 2/state.d/team
+ok 'a killed daemon is restarted without the root' wait_for 9 has_data 2 team
+cluster start 2
+cluster start 3
+ok 'the partition is healthy when the root is back' wait_for 9 runs_on team 1 2 3
+
+for i in 2 3; do crash "$i/agent"; crash "$i/state.d/team"; done
+ok 'a partition without a quorum raises an alarm' wait_for 9 has_alarm partition-down
+ok 'the root accepts writes' writes "$(host 2)"
+nok 'the dead mount refuses writes' touch "$(host 2)/team/file"
+umount -l "$(mount_of 2 team)"
+nok 'and so does the bare mount point' touch "$(host 2)/team/file"
+cluster partitions
+ok 'the partition recovers' wait_for 9 runs_on team 1 2 3
+
+# ---- hosts come and go ----
+
+label 4 db
+ok 'a host that gets the label joins' wait_for 9 runs_on team 1 2 3 4
+label 1 other
+ok 'a host that loses the label leaves' wait_for 9 runs_on team 2 3 4
+ok 'and erases its copy' is_erased 1 team
+
+crash 2/agent
+crash 2/state.d/team
+wait_for 9 host_state_is team 2 no-agent
+label 3 other
+is_held_back() { partition list --json | grep -q 'cannot remove h3 yet'; }
+ok 'a host stays while its vote is needed' wait_for 9 is_held_back
+ok 'so the partition still accepts writes' writes "$(host 3)/team"
+label 3 db
+cluster partitions
+wait_for 9 runs_on team 2 3 4
+
+for i in 2 3 4; do label "$i" other; done
+wait_for 9 field_is team '.hosts | any(.selected)' false
+ok 'a partition whose label is gone is reported' wait_for 9 has_alarm partition-degraded
+label 1 db
+ok 'it moves to an entirely new host' wait_for 15 runs_on team 1
+ok 'with its data' has_data 1 team
+for i in 2 3; do label "$i" db; done
+wait_for 9 runs_on team 1 2 3
+
+crash 3/agent
+crash 3/state.d/team
+rm -r "$DIR/3/state.d/team"
+cluster partitions
+ok 'a host that lost its state directory joins again' wait_for 15 has_data 3 team
+wait_for 9 runs_on team 1 2 3
+
+label 4 db
+wait_for 9 runs_on team 1 2 3 4
+gov leave --state "$(state 4)" > /dev/null
+ok 'a host that leaves the root leaves the partition' wait_for 9 runs_on team 1 2 3
+ok 'and erases its copy' wait_for 9 is_erased 4 team
+omits h4 0 'it is no member any more' gov members --mount "$(host 1)/team"
+cluster kill 4
+
+# ---- damage to the table ----
+
+rm "$(host 1)/team"
+has_problem() { field team .problem | grep -q "$1"; }
+ok 'a missing link is reported' wait_for 5 has_problem link
+gov undelete "$(host 1)/team" > /dev/null
+gov rm -r "$(host 1)/.partitions/team"
+ok 'an agent notices a missing record' wait_for 5 grep -q 'is kept' "$DIR/2/agent.log"
+ok 'and erases nothing' has_data 2 team
+gov undelete "$(host 1)/.partitions/team" > /dev/null
+ok 'gov undelete repairs the table' wait_for 9 runs_on team 1 2 3
+crash 3/agent
+ok 'and a dead agent is still noticed' wait_for 5 host_state_is team 3 no-agent
+
+# ---- deletion ----
+
+like "$(partition delete -y team --timeout 10s 2>&1; echo "exit $?")" \
+    '*still have data of the partition team: h3.*exit 1' 'delete names the host that did not answer'
+is "$(field team .state)" deleting 'and leaves a stated state'
+nok 'the link still refuses writes' mkdir -p "$(host 1)/team/config"
+exits 1 'the name stays taken' partition create team --hosts db
+for _ in 1 2 3; do
+	cluster partitions
+	crash 3/agent
+done
+cluster partitions
+ok 'a second run finishes the deletion' partition delete -y team
+for i in 1 2 3; do ok "host $i has erased its copy" is_erased "$i" team; done
+ok 'the name can be used again' partition create team --hosts db
+nok 'for an empty partition' test -e "$(host 1)/team/config/data"
+
+cluster kill 3
+gov member remove h3 --state "$(state 1)"
+ok 'a lost host that was removed does not block a deletion' partition delete -y team
+show_agents
+done_testing
