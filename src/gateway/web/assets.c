@@ -45,6 +45,7 @@
 	MODULE(locks) \
 	MODULE(main) \
 	MODULE(metrics) \
+	MODULE(partitions) \
 	MODULE(picture) \
 	MODULE(reviews) \
 	MODULE(rollouts) \

@@ -24,7 +24,8 @@ export const alarmList = (snapshot, alarms) => h('ul', {class: 'rows'}, alarms.m
 const historyTable = (alarms) => table('Alarm history', [
   ['Alarm', (alarm) => [badge(alarm.level, alarm.code), ' ', alarm.text]],
   ['Severity', (alarm) => alarm.level, 'number minor'],
-  ['Host', (alarm) => hostLink(alarm.host), 'number minor'],
+  ['Host', (alarm) => hostLink(alarm.code.startsWith('partition-') ? '' : alarm.host),
+    'number minor'],
   ['Started', (alarm) => clock(1000 * alarm.since_s), 'number'],
   ['Duration', ({since_s: start, ended_s: end}) =>
     (end ? duration(1000 * Math.max(1, end - start)) : 'active'), 'number'],

@@ -4,6 +4,7 @@ import {alarmList} from './alarms.js';
 import {change, every, get, mayOperate, want} from './api.js';
 import {ask, button, Chooser, h, note, redraw, section, table} from './dom.js';
 import {lockList, trialList} from './locks.js';
+import {partitionSection} from './partitions.js';
 import {describe, linkTo, picture, stateOf} from './picture.js';
 import {openProposals} from './reviews.js';
 import {openRollouts} from './rollouts.js';
@@ -125,6 +126,7 @@ export function clusterView(snapshot) {
     alarms.length > 1 && section('Alarms', h('a', {href: '#/alarms'}, `All ${alarms.length}`),
       alarmList(snapshot, alarms.slice(0, 5))),
     trials.length > 0 && section('Pending automatic rollbacks', null, trialList(trials)),
+    partitionSection(snapshot),
     topology(snapshot, hosts, services ?? []),
     jobs.length > 0 && section('Running jobs', null, jobList(jobs)),
   ];
