@@ -184,7 +184,7 @@ flags_allowed(enum command_kind kind)
 		return CREATE_EXCL | CREATE_PENDING;
 	case COMMAND_birth:
 		return BIRTH_APPEND | BIRTH_OWNER | WRITE_KEEP_MTIME |
-		    WRITE_EXPECT | WRITE_COMPLETE;
+		    WRITE_EXPECT | WRITE_COMPLETE | CREATE_NO_ACL;
 	case COMMAND_rename:
 		return RENAME_FLAG_NOREPLACE | RENAME_FLAG_EXCHANGE;
 	case COMMAND_write:

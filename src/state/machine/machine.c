@@ -67,7 +67,7 @@ machine_apply(struct store_txn *txn, const struct command *c,
 			rules_tell_glass(&s);
 		session_leave(&s);
 	}
-	keys_follow(&s);
+	keys_follow_part(&s, c);
 	validated_links_follow(&s);
 	if (records && s.changed)
 		recorder_end(&recorder, s.on_behalf != NULL ? s.on_behalf : c, s.message, ret,

@@ -99,15 +99,20 @@ make_plain_write(struct change_job *job, uint64_t token)
 
 	reader_init(&r, c->data);
 	if (c->kind != COMMAND_apply || job->plan.len != 0 || apply_next(&r, &item) <= 0 ||
-	    item.what != APPLY_FILE || item.flags != 0 || !reader_done(&r))
+	    item.what != APPLY_FILE || !reader_done(&r))
+		return -EFBIG;
+	if (item.flags != 0 &&
+	    (item.flags != CREATE_NO_ACL || job->c.meta.level < LEVEL_APPLY_TIMES))
 		return -EFBIG;
 	*c = (struct command){.kind = COMMAND_birth, .mode = item.mode, .data = item.content,
 	    .token = token, .flags = c->expect != CHANGE_ANY_REV ? WRITE_EXPECT : 0};
 	while (item.path.len != 0) {
 		c->dir = a.ino;
 		c->name = path_next(&item.path);
-		if (!tree_lookup(job->c.txn, c->dir, c->name, &a))
+		if (!tree_lookup(job->c.txn, c->dir, c->name, &a)) {
+			c->flags |= item.flags;
 			return 0;
+		}
 	}
 	*c = (struct command){.kind = COMMAND_write, .node = a.ino, .expect = a.rev,
 	    .flags = c->flags, .data = c->data, .token = token};
