@@ -90,7 +90,7 @@ print_blame(const struct gov_args *args, const struct blame *b)
 		change_user(b->by[i], user, sizeof(user));
 		change_time(b->by[i], "%F %T", when, sizeof(when));
 		if (args->json) {
-			o = json_pack("{s:I, s:I}", "line", (json_int_t)(i + 1), "rev",
+			o = json_pack("{s:I, s:I}", "line", (json_int_t)i + 1, "rev",
 			    (json_int_t)gov_int(b->by[i], "rev"));
 			json_object_set_new(o, "user", json_string(b->by[i] != NULL ? user : ""));
 			json_object_set_new(o, "text", json_stringn(text, line.len));
