@@ -76,7 +76,7 @@ function wrap(text,	words, n, i, line, out)
 	split($0, col, /(", |, |\(")/)
 	list["REQUEST"] = list["REQUEST"] ".It " col[2] " Ta " tolower(col[3]) " Ta " \
 	    (col[4] == "READS" ? "reads" : "writes") " Ta " \
-	    (col[5] == "WHOLE_TREE" ? "refused" : "restricted") "\n"
+	    (col[5] == "WHOLE_TREE" ? "refused" : col[5] == "OWN" ? "allowed" : "restricted") "\n"
 }
 
 FILENAME ~ /\.def$/ {

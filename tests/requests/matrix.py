@@ -409,7 +409,7 @@ def test_operation_table():
          [r[0] for r in rows if r[1] in ('ANYBODY', 'SOCKET') and
           r[0] not in ('metrics', 'whoami')]),
         ('out_of_scope', Control(SOCKET, scope={'paths': ['config/mat']}, path=TOP),
-         [r[0] for r in rows if r[3] != 'BY_HANDLER']),
+         [r[0] for r in rows if r[3] in ('WHOLE_TREE', 'BY_PATH')]),
     ]:
         assert names
         check(f'{len(names)} operations are refused with {code}',

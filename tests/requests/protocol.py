@@ -3,6 +3,7 @@ import base64
 import json
 import os
 import random
+import re
 import signal
 import subprocess
 import sys
@@ -93,6 +94,8 @@ def test_scope():
         ('events', dict(path='s/inn')), ('delete', dict(path='s', recursive=True)),
         ('put', {'path': 's/in/moved', 'from': 's/inn'}), ('restore', dict(path='s', to=rev)),
         ('propose', proposal), ('apply', dict(proposal, dry_run=True)),
+        ('put', dict(path='s/in/second', hardlink='s/inn')), ('undelete', dict(path='s/gone')),
+        ('restore', dict(paths=[{'path': 's/in/f'}, {'path_hex': b's/inn'.hex()}], dry_run=True)),
         ('previous', dict(path='s/inn')), ('why', dict(path='s/inn', path_hex=b's/in'.hex())),
     ]:
         got = c.call(name, scope=scope, **arguments)
@@ -105,6 +108,36 @@ def test_scope():
     for path, want in ('s/in/f', None), ('s/inn', 'out_of_scope'):
         rev = put(path, 'on trial', confirm_s=600)
         check(f'confirming {path}', c.call('confirm', rev=rev, scope=scope).get('refusal'), want)
+
+
+def test_scope_hides():
+    """Asks every read that a scope admits, including future ones, about the rest of the tree."""
+    mark = 'classified'
+    first = put('h/in/f')
+    rev = put(f'h/out/{mark}', mark, attributes={'user.a': mark}, message=mark)
+    put('h/out/f', mark, confirm_s=600, message=mark)
+    c.must('put', path='h/out/ruled', directory=True, attributes={'gov.approve': '1'})
+    proposal = c.must('propose', message=mark, changes=[{'path': 'h/out/ruled/f', 'content': mark}])
+    node = c.must('get', path='h/out')['node']
+    questions = [{}, {'all': True}, {'id': proposal['proposal']}, {'names': 9}, {'from': first},
+                 {'node': node, 'from': first, 'to': rev}]
+    for path in '', 'h', 'h/out', 'h/out/f':
+        questions += [{'path': path, **more} for more in (
+            {}, {'names': 9}, {'from': first}, {'recursive': True, 'content': True},
+            {'old_path': 'h/in/f'}, {'q': mark[:5]})]
+    with open(os.environ['GOV_SRC'] + '/src/lib/protocol/operations.def') as f:
+        names = re.findall(r'^OPERATION\("(\S+)", ANYBODY, READS, (?!WHOLE_TREE)', f.read(), re.M)
+
+    def revealing(**scope):
+        caller = Control(SOCKET, **scope)
+        return {name for name in names for question in questions
+                if mark in str(caller.call(name, **question))}
+
+    check('without a scope, these questions reveal the marker',
+          {'get', 'list', 'search', 'diff', 'log', 'blame', 'compare', 'proposal'} - revealing(),
+          set())
+    check(f'with a scope, none of {len(names)} reads does', revealing(scope={'paths': ['h/in']}),
+          set())
 
 
 def test_watches():
@@ -176,7 +209,7 @@ def test_reload():
           set(listed(path='r', sync=True)), answered)
 
 
-for test in (test_get, test_large, test_list, test_scope, test_watches, test_lost_events,
-             test_rollout, test_revocation, test_reload):
+for test in (test_get, test_large, test_list, test_scope, test_scope_hides, test_watches,
+             test_lost_events, test_rollout, test_revocation, test_reload):
     test()
 print('done\t')

@@ -163,6 +163,8 @@ uint32_t ctl_level(const struct ctl *); /* the cluster's feature level */
 uint64_t ctl_new_inos(struct ctl *, uint32_t n); /* 0 makes ctl_submit() report no_quorum */
 
 /* scope.c */
+enum refusal scope_admit(struct ctl_call *, json_t *reply); /* the reply gets the refused path */
+enum refusal scope_check_command(const struct ctl_call *, const struct command *);
 bool scope_covers_command(const struct scope *, struct store_txn *, const struct command *);
 /* The only allowed path of a metrics token.  Older releases thus let that token read nothing. */
 #define METRICS_SCOPE ".gov/metrics"

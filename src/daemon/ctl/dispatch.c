@@ -19,38 +19,13 @@ handler_of(const struct ctl_call *c)
 	return &c->ctl->service->handlers[c->operation - operations];
 }
 
-/* Some handlers ignore "path_hex", so "path" must pass on its own too. */
-static bool
-path_in_scope(const struct scope *scope, json_t *request)
-{
-	const char *text = json_string_value(json_object_get(request, "path"));
-	char path[LIMIT_PATH];
-	size_t len;
-
-	return history_get_path(request, "path", path, sizeof(path), &len) &&
-	    scope_covers(scope, slice_of(path, len)) &&
-	    (text == NULL || scope_covers(scope, slice_str(text)));
-}
-
 static enum refusal
-authorize(const struct operation *op, const struct principal *caller, json_t *request)
+authorize(const struct operation *op, const struct principal *caller)
 {
-	const struct scope *scope = &caller->scope;
-
 	if (op->users == USERS_ROOT && !caller->privileged)
 		return REFUSAL_root_only;
 	if (op->users == USERS_OPERATOR && !caller->privileged && !caller->is_operator)
 		return REFUSAL_operator_only;
-	if (scope_is_metrics_only(scope))
-		return strcmp(op->name, "metrics") == 0 || strcmp(op->name, "whoami") == 0 ?
-		    REFUSAL_NONE : REFUSAL_out_of_scope;
-	/* The old password authorizes its change, not the token. */
-	if (op->effect != EFFECT_READS && scope->read_only && strcmp(op->name, "password") != 0)
-		return REFUSAL_read_only_token;
-	if (scope->paths_len != 0 && op->scope == SCOPE_WHOLE_TREE)
-		return REFUSAL_out_of_scope;
-	if (scope->paths_len != 0 && op->scope == SCOPE_BY_PATH && !path_in_scope(scope, request))
-		return REFUSAL_out_of_scope;
 	return REFUSAL_NONE;
 }
 
@@ -125,7 +100,9 @@ admit_request(struct ctl_call *c, json_t *request, json_t *reply)
 	    ctl_barrier(c, admit_request) == CTL_PENDING)
 		return CTL_PENDING;
 	if (refusal == REFUSAL_NONE)
-		refusal = authorize(c->operation, &c->caller, request);
+		refusal = authorize(c->operation, &c->caller);
+	if (refusal == REFUSAL_NONE)
+		refusal = scope_admit(c, reply);
 	if (refusal != REFUSAL_NONE)
 		return ctl_refuse_as(reply, refusal);
 	if (!operation_check(c->operation, request, &error))

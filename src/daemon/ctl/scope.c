@@ -1,14 +1,93 @@
 /*
- * scope.c: decides whether a command stays within a token's allowed paths.
+ * scope.c: enforces the scope of a token, so that no handler has to.
  *
- * A kind of command that is not listed here is refused to every token that has allowed paths.
+ * A request passes scope_admit() before its handler runs, and each command that the handler submits
+ * passes scope_check_command().  What a handler finds in the tree is filtered by sight.h.
  */
 #include "config.h"
 
+#include <assert.h>
+#include <string.h>
+
+#include "base/json.h"
 #include "ctl/ctl_internal.h"
+#include "protocol/operations.h"
 #include "tree/proposals.h"
 #include "tree/rollouts.h"
 #include "tree/trials.h"
+
+/* Some handlers ignore the key's hexadecimal form, so its text must pass on its own too. */
+static bool
+covers_argument(const struct scope *scope, json_t *object, const char *key, json_t *reply)
+{
+	const char *text = json_string_value(json_object_get(object, key));
+	char bytes[LIMIT_PATH];
+	struct slice path = {bytes, 0};
+
+	if (!history_get_path(object, key, bytes, sizeof(bytes), &path.len))
+		return false;
+	if (scope_covers(scope, path) && (text == NULL || scope_covers(scope, slice_str(text))))
+		return true;
+	json_set_path(reply, "path", path);
+	return false;
+}
+
+/* The target of a symbolic link is only content, until a read follows the link. */
+static bool
+covers_given_paths(const struct scope *scope, json_t *object, json_t *reply)
+{
+	static const char *const keys[] = {"path", "from", "hardlink"};
+
+	for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++) {
+		if (schema_is_given(schema_find(&schema_Change, keys[i]), object) &&
+		    !covers_argument(scope, object, keys[i], reply))
+			return false;
+	}
+	return true;
+}
+
+/* A request with neither a path nor a list of paths refers to the whole tree. */
+static bool
+covers_request(const struct ctl_call *c, json_t *reply)
+{
+	const char *key = operation_argument(c->operation, "changes") != NULL ? "changes" : "paths";
+	const struct scope *scope = &c->caller.scope;
+	json_t *list = NULL, *element;
+	size_t i;
+
+	if (operation_argument(c->operation, key) != NULL)
+		list = json_object_get(c->request, key);
+	if (list == NULL && !covers_argument(scope, c->request, "path", reply))
+		return false;
+	json_array_foreach(list, i, element) {
+		if (!covers_given_paths(scope, element, reply))
+			return false;
+	}
+	return covers_given_paths(scope, c->request, reply);
+}
+
+enum refusal
+scope_admit(struct ctl_call *c, json_t *reply)
+{
+	const struct operation *op = c->operation;
+	struct scope *scope = &c->caller.scope;
+
+	if (scope_is_metrics_only(scope)) {
+		if (strcmp(op->name, "metrics") == 0)
+			scope->paths_len = 0; /* file permissions still select the series */
+		else if (strcmp(op->name, "whoami") != 0)
+			return REFUSAL_out_of_scope;
+	}
+	if (op->scope == SCOPE_OWN)
+		return REFUSAL_NONE;
+	if (op->effect != EFFECT_READS && scope->read_only)
+		return REFUSAL_read_only_token;
+	if (scope->paths_len == 0 || op->scope == SCOPE_BY_HANDLER)
+		return REFUSAL_NONE;
+	if (op->scope == SCOPE_BY_PATH && covers_request(c, reply))
+		return REFUSAL_NONE;
+	return REFUSAL_out_of_scope;
+}
 
 static bool
 covers_node(const struct scope *scope, struct store_txn *txn, uint64_t node)
@@ -85,6 +164,7 @@ scope_is_metrics_only(const struct scope *scope)
 	    slice_of(METRICS_SCOPE, sizeof(METRICS_SCOPE)));
 }
 
+/* A kind of command that is not listed here is refused to every token that has allowed paths. */
 bool
 scope_covers_command(const struct scope *scope, struct store_txn *txn, const struct command *c)
 {
@@ -121,4 +201,23 @@ scope_covers_command(const struct scope *scope, struct store_txn *txn, const str
 		return (command_object(c->kind) == ON_NODE || command_object(c->kind) == ON_USE) &&
 		    covers_node(scope, txn, c->node);
 	}
+}
+
+enum refusal
+scope_check_command(const struct ctl_call *c, const struct command *command)
+{
+	struct store_txn *txn;
+	bool covered;
+
+	if (c->operation->scope == SCOPE_OWN) {
+		assert(command->kind == COMMAND_credential_put ||
+		    command->kind == COMMAND_credential_del);
+		return REFUSAL_NONE;
+	}
+	if (c->caller.scope.read_only)
+		return REFUSAL_read_only_token;
+	txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
+	covered = scope_covers_command(&c->caller.scope, txn, command);
+	store_abort(txn);
+	return covered ? REFUSAL_NONE : REFUSAL_out_of_scope;
 }

@@ -168,11 +168,6 @@ submission_create(struct ctl_call *c, const struct command *command, outcome_fn 
 static enum refusal
 check_command(const struct ctl_call *c, const struct command *command)
 {
-	struct store_txn *txn;
-	bool covered;
-
-	if (c->caller.scope.read_only)
-		return REFUSAL_read_only_token;
 	if (command->data.len > LIMIT_FILE_MAX)
 		return REFUSAL_too_large;
 	if (!command_valid(command))
@@ -180,10 +175,7 @@ check_command(const struct ctl_call *c, const struct command *command)
 	if (needs_session(command) && (c->ctl->writer.checks == NULL ||
 	    ((command_fields(command->kind) & F_INO) && command->ino == 0)))
 		return REFUSAL_no_quorum;
-	txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
-	covered = scope_covers_command(&c->caller.scope, txn, command);
-	store_abort(txn);
-	return covered ? REFUSAL_NONE : REFUSAL_out_of_scope;
+	return scope_check_command(c, command);
 }
 
 int

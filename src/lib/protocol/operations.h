@@ -9,7 +9,7 @@
 /* operations.def explains these columns. */
 enum operation_users { USERS_ANYBODY, USERS_SOCKET, USERS_OPERATOR, USERS_ROOT };
 enum operation_effect { EFFECT_READS, EFFECT_WRITES, EFFECT_WRITES_ONCE };
-enum operation_scope { SCOPE_WHOLE_TREE, SCOPE_BY_PATH, SCOPE_BY_HANDLER };
+enum operation_scope { SCOPE_WHOLE_TREE, SCOPE_BY_PATH, SCOPE_BY_HANDLER, SCOPE_OWN };
 enum operation_check { CHECK_ALWAYS, CHECK_WITH_ID, CHECK_NEVER };
 
 struct operation {

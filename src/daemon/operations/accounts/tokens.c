@@ -326,7 +326,6 @@ answer_logout(struct ctl_call *c, json_t *request, json_t *reply)
 		    c->caller.uid);
 		return 0;
 	}
-	c->caller.scope = (struct scope){0}; /* a restricted user may log out too */
 	return credential_submit_del(c, id.owner, slice_of(id.digest, sizeof(id.digest)), &result,
 	    reply);
 }

@@ -85,7 +85,7 @@ visit(struct listing *l, struct slice name, const struct slice *resume)
 
 	if (err == -ENAMETOOLONG)
 		return err;
-	if (err == -ENOENT || !read_is_visible(c))
+	if (err == -ENOENT || err == -EACCES)
 		return 0;
 	if (descends)
 		err = list_check(c);

@@ -60,7 +60,7 @@ read_in_scope(const struct read_cursor *c)
 	return scope_covers(&c->query->caller.scope, read_path(c));
 }
 
-bool
+static bool
 read_is_visible(const struct read_cursor *c)
 {
 	return scope_leads_to(&c->query->caller.scope, read_path(c));
@@ -94,6 +94,10 @@ read_enter(struct read_cursor *c, struct slice name)
 	if (c->path_len != 0)
 		c->path[c->path_len++] = '/';
 	c->path_len += slice_copy(c->path + c->path_len, name).len;
+	if (!read_is_visible(c)) {
+		c->node = (struct attr){0};
+		return -EACCES;
+	}
 	if (tree_lookup(view(c), dir, name, &c->node))
 		return 0;
 	return c->at != 0 && past_entry_evicted(view(c), c->at, dir, name) ? -ENODATA : -ENOENT;
@@ -177,7 +181,7 @@ resolve_name(struct read_cursor *c, struct slice name)
 	if (slice_eq(name, slice_str("..")))
 		return go_up(c, tree_parent(view(c), dir));
 	err = read_enter(c, name);
-	if (!read_is_visible(c))
+	if (err == -EACCES)
 		return ctl_refuse_as(c->query->reply, REFUSAL_out_of_scope);
 	return may_know(c, dir, err == 0) ? err : -EACCES;
 }

@@ -23,11 +23,12 @@ struct read_cursor {
 /* Resolves the request's "path" at its revision "at".  0, or -errno and the reply says why. */
 int read_begin(struct read_cursor *, struct query *);
 struct slice read_path(const struct read_cursor *);
-/* Moves to an entry of the current directory, without following a link. */
+/* Moves to an entry of the current directory, without following a link.  -EACCES: the scope hides
+ * the entry, so the cursor has no node, and the name must not appear in the reply. */
 int read_enter(struct read_cursor *, struct slice name);
-/* Is the position at or below one of the caller's allowed paths?  Or at least on the way to one? */
+/* Is the position at or below one of the caller's allowed paths?  Otherwise it is on the way to
+ * one, and the functions below reveal nothing about its node. */
 bool read_in_scope(const struct read_cursor *);
-bool read_is_visible(const struct read_cursor *);
 /* May the caller read the current file, or list the current directory? */
 bool read_allowed(struct read_cursor *);
 /* The content of the current file or link, borrowed from the transaction.  0 or -errno. */

@@ -160,7 +160,7 @@ compare_entry(struct comparison *c, struct slice name, const struct slice *resum
 {
 	const struct attr parents[N_SIDES] = {c->sides[OLD].node, c->sides[NEW].node};
 	const size_t lens[N_SIDES] = {c->sides[OLD].path_len, c->sides[NEW].path_len};
-	bool evicted = false;
+	bool evicted = false, visible = true;
 	int status = 0;
 
 	for (int i = 0; i < N_SIDES; i++) {
@@ -171,8 +171,9 @@ compare_entry(struct comparison *c, struct slice name, const struct slice *resum
 		if (err != 0)
 			c->sides[i].node = (struct attr){0};
 		evicted = evicted || (err == -ENODATA && S_ISDIR(parents[i].mode));
+		visible = visible && err != -EACCES;
 	}
-	if (read_is_visible(&c->sides[NEW]))
+	if (visible)
 		status = compare_trees(c, evicted, resume);
 	for (int i = 0; i < N_SIDES; i++) {
 		c->sides[i].node = parents[i];

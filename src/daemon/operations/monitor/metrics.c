@@ -158,8 +158,6 @@ answer_metrics(struct ctl_call *call, json_t *request, json_t *reply)
 		free(sc);
 		return -ENOMEM;
 	}
-	if (scope_is_metrics_only(&sc->caller.scope))
-		sc->caller.scope.paths_len = 0; /* file permissions still select the series */
 	buf_init(&sc->text, LIMIT_GOV_TEXT);
 	sc->call = call;
 	sc->chore = (struct chore){.uid = sc->caller.uid, .begin = open_scrape, .work = read_scrape,
