@@ -131,11 +131,17 @@ wait_for 9 runs_on team 1 2 3
 
 label 4 db
 wait_for 9 runs_on team 1 2 3 4
+partition create solo --hosts host=h4 > /dev/null
+gov member drain h3 --mount "$(host 4)/team"
+wait_for 9 gov transfer --mount "$(host 4)/team" > /dev/null
+gov member promote h3 --mount "$(host 4)/team"
 gov leave --state "$(state 4)" > /dev/null
-ok 'a host that leaves the root leaves the partition' wait_for 9 runs_on team 1 2 3
+ok 'a leader that leaves the root leaves the partition' wait_for 9 runs_on team 1 2 3
 ok 'and erases its copy' wait_for 9 is_erased 4 team
 omits h4 0 'it is no member any more' gov members --mount "$(host 1)/team"
 cluster kill 4
+like "$(partition delete -y solo 2>&1; echo "exit $?")" '*may still have data*: h4*exit 0' \
+    'a host that is no longer in the root does not block a deletion'
 
 # ---- damage to the table ----
 
@@ -168,8 +174,19 @@ for i in 1 2 3; do ok "host $i has erased its copy" is_erased "$i" team; done
 ok 'the name can be used again' partition create team --hosts db
 nok 'for an empty partition' test -e "$(host 1)/team/config/data"
 
+# ---- the root is rebuilt ----
+
+gov put "$(host 1)/team/config/data" <<< precious
+cluster kill 2
 cluster kill 3
-gov member remove h3 --state "$(state 1)"
-ok 'a lost host that was removed does not block a deletion' partition delete -y team
+wait_for 5 is_unwritable "$(state 1)"
+gov recover --from-this-host -y --state "$(state 1)" > /dev/null 2>&1
+cluster start 1
+ok 'a rebuilt root knows the partition' wait_for 9 host_state_is team 1 up
+ok 'and which hosts it lacks' host_state_is team 2 removed
+ok 'it can create partitions' partition create later --hosts db
+is "$(gov members --json --mount "$(host 1)/team" | jq '.hosts | length')" 3 \
+    'the partition keeps the hosts that have not joined the new root yet'
+ok 'and they keep their data' has_data 3 team
 show_agents
 done_testing

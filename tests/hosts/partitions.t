@@ -34,6 +34,8 @@ exits 1 'deleting an unknown partition fails' partition delete -y team
 ok 'a partition is created' partition create team --hosts host=h1,host=h2 --timeout 5m
 ok 'it accepts a write at once' gov put "$(host 2)/team/config/key" <<< 'secret of the team'
 is "$(gov cat --strict "$(host 1)/team/config/key")" 'secret of the team' 'its other host reads it'
+like "$(gov partition create sub --hosts all --mount "$(host 1)/team" 2>&1)" '*cannot be nested*' \
+    'a partition inside a partition is refused'
 exits 1 'a duplicate name is refused' partition create team --hosts all
 is "$(listed '[.name, .state, (.hosts | map(.host + ":" + .state) | sort[])] | join(" ")')" \
     'team ready h1:up h2:up' 'the list has its hosts'

@@ -47,6 +47,9 @@ check_name(const struct partition_args *args, const json_t *list)
 	if (existing != NULL)
 		return gov_fail("the partition %s already exists (state: %s); see 'gov partition "
 		    "list'", args->name, gov_str(existing, "state"));
+	if (strstr(args->root->mount, "/" PARTITION_MOUNTS "/") != NULL)
+		return gov_fail("%s is not the root cluster; partitions cannot be nested",
+		    args->root->mount);
 	if (json_array_size(list) >= LIMIT_PARTITIONS)
 		return gov_fail("a cluster can have at most %d partitions", LIMIT_PARTITIONS);
 	if (is_reserved_name(args->name))

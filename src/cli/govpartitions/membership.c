@@ -204,7 +204,7 @@ serve_hosts(struct round *r)
 	return done;
 }
 
-/* The first voter whose agent runs.  An observer cannot tell whether a removal is safe. */
+/* The first Raft member whose agent runs.  An observer cannot tell whether a removal is safe. */
 static bool
 is_manager(const struct agent *a, const json_t *partition)
 {
@@ -212,8 +212,7 @@ is_manager(const struct agent *a, const json_t *partition)
 	size_t i;
 
 	json_array_foreach(json_object_get(partition, "hosts"), i, host) {
-		if (field_is(host, "state", "up") &&
-		    (field_is(host, "role", "leader") || field_is(host, "role", "voter")))
+		if (field_is(host, "state", "up") && !field_is(host, "role", "observer"))
 			return field_is(host, "host", gov_str(a->status, "name"));
 	}
 	return false;
