@@ -149,7 +149,4 @@ gateway_up
 curl -s "telnet://$gateway" <<< ruok > /dev/null
 ok "ZooKeeper can require TLS too" grep -q 'this gateway requires TLS' "$DIR/1/doors.log"
 is "$(openssl s_client -quiet -connect "$gateway" <<< ruok 2> /dev/null)" imok "and serves it"
-echo 'zookeeper_auth = local' >> "$conf"
-exits 2 "it refuses a mode that would not enforce file modes" \
-    "$GOV_BUILD/govfs-doors" -c "$conf" --only zookeeper 2> /dev/null
 done_testing

@@ -11,6 +11,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <unistd.h>
 
 #include "copy/copy_internal.h"
 #include "doorway/doorway_internal.h"
@@ -301,7 +302,7 @@ test_accounts(void)
 	set_owner("etcd/alice/b", ALICE, 0444);
 	is_int(SET("alice/b", "2"), -EACCES, "a gateway is not a privileged writer");
 	old = copy_version_hold(copy_find(&live.copy, slice_str("alice/b"))->current);
-	ok(deal(ITEM(DEAL_CLEAR, "")) == 0 && !access_permits(old->access, &bob),
+	ok(deal(ITEM(DEAL_CLEAR, "")) == 0 && !access_permits(old->access, &bob, X_OK),
 	    "an old value keeps the protection of its directory");
 	copy_version_release(old);
 }

@@ -111,8 +111,8 @@ monitor_gateway_notices(struct monitor *m)
 		json_array_append_new(notices, json_pack("{ss so so}", "code", "gateway-open",
 		    "text", json_sprintf("every local user can access private files below /%s "
 			"through the %s gateway", s->name, s->title),
-		    "remedy", json_sprintf("set %s_auth under [doors] to %s, or to none to accept "
-			"this", s->program, s->is_flat ? "local" : "password")));
+		    "remedy", json_sprintf("set %s_auth under [doors] to local, or to none to "
+			"accept this", s->program)));
 	}
 	store_abort(txn);
 	return notices;

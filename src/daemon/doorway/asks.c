@@ -220,7 +220,8 @@ begin_deal(struct door_ask *a, struct reader *r)
 	}
 	if (!command_valid(c))
 		return -EBADMSG;
-	if (d->way->level < deal_level(c->data))
+	if (d->way->level < deal_level(c->data) ||
+	    (c->stamp.is_account && !d->space->is_flat && d->way->level < LEVEL_ZNODE_ACL))
 		return -EOPNOTSUPP;
 	if (!follow_deal(a, after))
 		return -ESTALE;
@@ -375,7 +376,8 @@ door_asks(struct door *d, enum doorway_frame type, struct reader *r)
 	int err;
 
 	if (!reader_done(r) || id == 0 || !((type >= DOORWAY_DEAL && type <= DOORWAY_RENEW) ||
-	    (type >= DOORWAY_DEAL_AS && type <= DOORWAY_IDENTIFY && d->space->is_flat)))
+	    (type >= DOORWAY_DEAL_AS && type <= DOORWAY_IDENTIFY &&
+	    (d->space->is_flat || d->version > 2))))
 		return false;
 	/* Only an unknown token needs a barrier: another host may have just issued it. */
 	if (type == DOORWAY_IDENTIFY &&

@@ -310,6 +310,8 @@ add_changes(struct door *d, const struct engine_applied *a, struct buf *to)
 			e.path = slice_str(d->space->name);
 		if (space_of_path(e.path) != d->space)
 			continue;
+		if (d->version == 1)
+			e.file = e.dir = (struct key_access){0};
 		if (at == SIZE_MAX) {
 			at = doorway_begin(to, DOORWAY_CHANGES);
 			buf_u64(to, a->rev);

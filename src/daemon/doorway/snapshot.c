@@ -90,7 +90,7 @@ next_key(struct snapshot *l, struct key_event *ret)
 	if (!found)
 		return false;
 	tree_key_event(l->txn, l->dirs[l->depth], &k, ret);
-	if (l->space->is_flat) {
+	if (l->version > 1) {
 		tree_key_access(l->txn, k.facts.value, &ret->file);
 		tree_key_access(l->txn, k.dir, &ret->dir);
 	}

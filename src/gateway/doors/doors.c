@@ -101,9 +101,6 @@ check_access_settings(const struct protocol *p)
 	const enum conf_auth auth = effective_auth(p);
 	const bool has_ca = conf.tls_ca[0] != '\0';
 
-	if (p->open == zk_open && (auth == CONF_AUTH_LOCAL || auth == CONF_AUTH_COMMON_NAME))
-		refuse_settings("zookeeper_auth must be none, certificate or password: ZooKeeper "
-		    "clients are checked against znode ACLs, not file modes");
 	if (!has_ca && (auth == CONF_AUTH_CERTIFICATE || auth == CONF_AUTH_COMMON_NAME))
 		refuse_settings("'%s_auth = %s' needs tls_ca under [doors] in govfs.conf", p->key,
 		    auth == CONF_AUTH_CERTIFICATE ? "certificate" : "common_name");
@@ -130,9 +127,9 @@ warn_of_weak_settings(const struct protocol *p)
 
 	if (has_default_auth(p))
 		log_warn("doors: %s can access /%s through %s, regardless of file modes; set "
-		    "%s_auth under [doors] to %s, or to none to accept this",
+		    "%s_auth under [doors] to local, or to none to accept this",
 		    has_ca || gate_is_loopback(p->address) ? "every local user" : "every host",
-		    p->space, p->address, p->key, p->open == zk_open ? "password" : "local");
+		    p->space, p->address, p->key);
 	if (has_ca && *p->auth == CONF_AUTH_PASSWORD && *p->tls == CONF_TLS_OPTIONAL)
 		log_warn("doors: despite tls_ca, '%s_auth = password' admits clients without a "
 		    "certificate, and without TLS; to require both, set '%s_tls = certificate'",

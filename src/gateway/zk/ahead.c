@@ -91,8 +91,8 @@ send_one(struct client *c, size_t at)
 		return false;
 	*a = (struct ahead){.client = c, .len = sizeof(int32_t) + frame.len,
 	    .ask = {.done = on_too_early, .changed = on_key_too_early}};
-	client_send_deal(c, &a->ask, c->ahead != NULL ? &c->ahead->prev->ask : &c->first.ask,
-	    items);
+	client_send_deal(c, c->user, &a->ask,
+	    c->ahead != NULL ? &c->ahead->prev->ask : &c->first.ask, items);
 	DL_APPEND(c->ahead, a);
 	c->ahead_len += a->len;
 	c->n_ahead++;

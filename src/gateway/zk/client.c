@@ -25,6 +25,9 @@
 #define FRAME_LEAST (1u << 20)
 /* Length, xid, zxid, error. */
 enum { AT_ERROR = 16, HEADER_BYTES = 20 };
+/* Of an operation in a multi: type, done, error. */
+enum { PART_HEADER_BYTES = 9 };
+enum { DESCRIPTION_BYTES = LIMIT_USER + 300 };
 
 static void on_opened(struct gate_conn *, void *);
 static void on_input(struct gate_conn *);
@@ -33,6 +36,7 @@ static void on_flush(struct gate_conn *);
 static void on_closed(struct gate_conn *);
 static void on_resumed(struct gate_request *);
 static void on_dealt_key(struct copy_ask *, const struct copy_key *);
+static void log_refused_deal(struct client *, struct slice path);
 static enum zk_error answer_request(struct client *, struct reader *);
 
 const struct gate_service client_service = {
@@ -100,6 +104,7 @@ on_closed(struct gate_conn *conn)
 	zk_session_leave(c);
 	watches_leave(c);
 	zk_sasl_end(&c->login);
+	copy_user_release(c->user);
 	TAILQ_REMOVE(&zk->clients, c, link);
 	zk->n_clients--;
 	buf_fini(&c->who.names);
@@ -210,6 +215,27 @@ end_request(struct client *c)
 	c->zk->n_received++;
 }
 
+/* A session begins only after govfsd has resolved the identity of the connection. */
+static enum zk_error
+answer_greeting(struct client *c, struct reader *r)
+{
+	if (c->user == NULL && gate_asserts_identity(c->zk->gate)) {
+		const enum gate_identity identity = gate_identify(&c->first, &c->conn, SLICE_EMPTY,
+		    &c->user);
+
+		if (identity == GATE_IDENTIFYING)
+			return ZK_WAITS;
+		if (identity != GATE_IDENTIFIED) {
+			client_close(c, "the client has no account");
+			return ZK_OK;
+		}
+		gate_cancel(&c->first);
+	}
+	if (c->first.phase == GATE_DEALT && c->refusal != ZK_OK)
+		log_refused_deal(c, slice_str("/" ZK_SESSIONS));
+	return zk_session_connect(c, r);
+}
+
 void
 client_serve(struct client *c)
 {
@@ -226,7 +252,7 @@ client_serve(struct client *c)
 		if (c->state == CLIENT_NEW && c->zk->status->lost) {
 			client_close(c, "govfsd is unreachable");
 		} else if (!may_answer(c, now) || (c->state == CLIENT_NEW ?
-		    zk_session_connect(c, &r) : answer_request(c, &r)) == ZK_WAITS) {
+		    answer_greeting(c, &r) : answer_request(c, &r)) == ZK_WAITS) {
 			c->waits = !gate_is_waiting(&c->first);
 			break;
 		}
@@ -249,18 +275,32 @@ client_barrier(struct client *c)
 	return ZK_WAITS;
 }
 
-void
-client_send_deal(struct client *c, struct copy_ask *ask, const struct copy_ask *after,
-    struct slice items)
+/* For the history and the log; empty if the client is anonymous. */
+static struct slice
+user_name(const struct client *c)
 {
 	struct slice names = buf_slice(&c->who.names), scheme, user = SLICE_EMPTY;
+
+	if (c->user != NULL)
+		return copy_user_name(c->user);
+	(void)acl_who_next(&names, &scheme, &user);
+	return user;
+}
+
+void
+client_send_deal(struct client *c, const struct copy_user *user, struct copy_ask *ask,
+    const struct copy_ask *after, struct slice items)
+{
 	char name[LIMIT_USER], message[sizeof(c->conn.address) + 48];
 
-	(void)acl_who_next(&names, &scheme, &user);
 	snprintf(message, sizeof(message), "from %s, session 0x%" PRIx64, c->conn.address,
 	    c->session);
-	copy_deal(c->zk->copy, ask, after, slice_of(name, line_clean(user, name, sizeof(name))),
-	    slice_str(message), items);
+	if (user != NULL)
+		copy_deal_as(c->zk->copy, ask, after, user, slice_str(message), items);
+	else
+		copy_deal(c->zk->copy, ask, after,
+		    slice_of(name, line_clean(user_name(c), name, sizeof(name))),
+		    slice_str(message), items);
 }
 
 void
@@ -272,11 +312,11 @@ client_await_deal(struct client *c)
 }
 
 enum zk_error
-client_deal(struct client *c, struct slice items)
+client_deal(struct client *c, const struct copy_user *user, struct slice items)
 {
 	if (gate_deal(&c->first)) {
 		client_await_deal(c);
-		client_send_deal(c, &c->first.ask, NULL, items);
+		client_send_deal(c, user, &c->first.ask, NULL, items);
 	}
 	return ZK_WAITS;
 }
@@ -293,19 +333,13 @@ on_dealt_key(struct copy_ask *ask, const struct copy_key *k)
 
 /* What the tree refuses for reasons of its own. */
 static enum zk_error
-refusal_of(struct client *c, int err, struct slice why)
+refusal_of(int err)
 {
-	uint64_t now = clock_now_ns();
-
-	if (err == 0)
-		return ZK_OK;
-	if (now - c->zk->refused_ns > NS_PER_S) {
-		c->zk->refused_ns = now;
-		log_warn("zk: rejected a request from %s: %s: %.*s", c->conn.address,
-		    strerror(-err), (int)why.len, why.len > 0 ? (const char *)why.ptr : "");
-	}
 	switch (err) {
+	case 0:
+		return ZK_OK;
 	case -EACCES:
+	case -EKEYEXPIRED:
 	case -EPERM:
 		return ZK_NO_AUTH;
 	case -EOPNOTSUPP:
@@ -338,7 +372,7 @@ on_resumed(struct gate_request *rq)
 		return;
 	}
 	if (rq->phase == GATE_DEALT)
-		c->refusal = refusal_of(c, rq->err, rq->why);
+		c->refusal = refusal_of(rq->err);
 	client_serve(c);
 }
 
@@ -483,19 +517,52 @@ carry_out(struct request *rq)
 	}
 }
 
-/* Most requests begin with their path. */
-static void
-log_denial(const struct request *rq, struct reader body)
+/* Most requests begin with their path.  For a multi, this is the path of its first operation. */
+static struct slice
+first_path(enum zk_op op, struct reader body)
 {
-	struct slice names = buf_slice(&rq->client->who.names), scheme, user = SLICE_EMPTY;
+	if (op == OP_MULTI || op == OP_MULTI_READ)
+		(void)reader_raw(&body, PART_HEADER_BYTES);
+	return jute_bytes(&body);
+}
+
+static const char *
+describe_request(const struct client *c, struct slice path, char ret[DESCRIPTION_BYTES])
+{
+	const struct slice user = user_name(c);
 	char shown_user[LIMIT_USER], shown_path[256];
 
-	(void)acl_who_next(&names, &scheme, &user);
-	gate_limit(rq->client->zk->gate, "a request from %s was refused: user %.*s, znode %.*s; "
-	    "check the ACLs of the znode and its parent", rq->client->conn.address,
+	(void)snprintf(ret, DESCRIPTION_BYTES, "user %.*s, znode %.*s",
 	    (int)line_show(user.len > 0 ? user : slice_str("anonymous"), shown_user,
 		sizeof(shown_user)), shown_user,
-	    (int)line_show(jute_bytes(&body), shown_path, sizeof(shown_path)), shown_path);
+	    (int)line_show(path, shown_path, sizeof(shown_path)), shown_path);
+	return ret;
+}
+
+static void
+log_denial(const struct client *c, struct slice path)
+{
+	char request[DESCRIPTION_BYTES];
+
+	gate_limit(c->zk->gate, "a request from %s was refused: %s; check the ACLs%s of the znode "
+	    "and its parent", c->conn.address, describe_request(c, path, request),
+	    c->user != NULL ? " and file modes" : "");
+}
+
+/* Only during on_resumed(), because govfsd's explanation is borrowed. */
+static void
+log_refused_deal(struct client *c, struct slice path)
+{
+	const struct slice why = c->first.why;
+	char request[DESCRIPTION_BYTES];
+	uint64_t now = clock_now_ns();
+
+	if (now - c->zk->refused_ns <= NS_PER_S)
+		return;
+	c->zk->refused_ns = now;
+	log_warn("zk: rejected a request from %s: %s: %s: %.*s", c->conn.address,
+	    describe_request(c, path, request), strerror(-c->first.err), (int)why.len,
+	    why.len > 0 ? (const char *)why.ptr : "");
 }
 
 static enum zk_error
@@ -526,8 +593,10 @@ answer_request(struct client *c, struct reader *r)
 		rq.out->len = at + (err == ZK_WAITS ? 0 : HEADER_BYTES);
 	if (err == ZK_WAITS)
 		return err;
-	if (err == ZK_NO_AUTH && c->first.phase != GATE_DEALT)
-		log_denial(&rq, body);
+	if (c->first.phase == GATE_DEALT && c->refusal != ZK_OK)
+		log_refused_deal(c, first_path(rq.op, body));
+	else if (err == ZK_NO_AUTH)
+		log_denial(c, first_path(rq.op, body));
 	jute_set_int(rq.out, at + AT_ERROR, err);
 	client_end_frame(c, at);
 	if (rq.op == OP_CLOSE_SESSION || err == ZK_AUTH_FAILED || err == ZK_MARSHALLING ||

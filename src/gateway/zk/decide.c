@@ -111,14 +111,14 @@ check_version(struct draft *n, int32_t version)
 }
 
 /* Clients only get an error code, so the log names the limit. */
-static bool
+static enum zk_error
 find_file(struct decision *d, struct slice path)
 {
 	if (znode_to_file(path, &d->file))
-		return true;
+		return znode_may_look_up(d->client, znode_file_path(&d->file)) ? ZK_OK : ZK_NO_AUTH;
 	gate_limit(d->client->zk->gate, "rejected a path of %zu bytes from %s: it is invalid or "
 	    "too long; see LIMITS in govfs-doors(8)", path.len, d->client->conn.address);
-	return false;
+	return ZK_BAD_ARGUMENTS;
 }
 
 static enum zk_error
@@ -149,7 +149,7 @@ find_new_file(struct decision *d, const struct operation *op, struct buf *path)
 		return ZK_BAD_ARGUMENTS;
 	buf_raw(path, op->path.ptr, op->path.len);
 	buf_raw(path, "0000000000", is_sequential(op->mode) ? KEY_DIGITS : 0);
-	return buf_error(path) == 0 && find_file(d, buf_slice(path)) ? ZK_OK : ZK_BAD_ARGUMENTS;
+	return buf_error(path) == 0 ? find_file(d, buf_slice(path)) : ZK_BAD_ARGUMENTS;
 }
 
 static void
@@ -276,6 +276,9 @@ decide_set(struct decision *d, const struct operation *op)
 	struct draft *n = node_draft(d);
 	enum zk_error err = check_right(d, n, op->op == OP_CHECK ? ACL_READ : ACL_WRITE);
 
+	/* The state machine checks the modes for writes, but a check becomes only a guard. */
+	if (op->op == OP_CHECK && n->is_that && !copy_may_read_znode(d->client->user, n->key))
+		return ZK_NO_AUTH;
 	if (err == ZK_OK)
 		err = check_version(n, op->version);
 	if (err != ZK_OK || op->op == OP_CHECK)
@@ -310,11 +313,12 @@ decide_acl(struct decision *d, const struct operation *op)
 static enum zk_error
 decide_raise(struct decision *d, const struct operation *op)
 {
+	enum zk_error err = find_file(d, op->path);
 	struct jute_stat st;
 	struct reader r;
 
-	if (!find_file(d, op->path))
-		return ZK_BAD_ARGUMENTS;
+	if (err != ZK_OK)
+		return err;
 	reader_init(&r, op->data);
 	jute_stat(&r, &st);
 	deal_add(&d->items, &(const struct deal_item){.what = DEAL_RAISE,
@@ -328,6 +332,8 @@ decide_raise(struct decision *d, const struct operation *op)
 static enum zk_error
 decide_one(struct decision *d, const struct operation *op)
 {
+	enum zk_error err;
+
 	if (op->op == OP_RAISE_STAT)
 		return decide_raise(d, op);
 	if (op->data.len > d->client->zk->status->max_file) {
@@ -338,8 +344,9 @@ decide_one(struct decision *d, const struct operation *op)
 	if (op->op != OP_DELETE && op->op != OP_SET_DATA && op->op != OP_CHECK &&
 	    op->op != OP_SET_ACL)
 		return decide_create(d, op);
-	if (!find_file(d, op->path))
-		return ZK_BAD_ARGUMENTS;
+	err = find_file(d, op->path);
+	if (err != ZK_OK)
+		return err;
 	return op->op == OP_DELETE ? decide_delete(d, op) :
 	    op->op == OP_SET_ACL ? decide_acl(d, op) : decide_set(d, op);
 }

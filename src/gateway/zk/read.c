@@ -39,6 +39,8 @@ read_node(struct request *rq)
 
 	if (k != NULL && !znode_allows(k, c, ACL_READ | (rq->op == OP_GET_ACL ? ACL_ADMIN : 0)))
 		return ZK_NO_AUTH;
+	if (k == NULL && valid && !znode_may_look_up(c, znode_file_path(&file)))
+		return ZK_NO_AUTH;
 	if (watches && valid && (k != NULL || rq->op == OP_EXISTS))
 		watches_add(c, znode_file_path(&file), lists ? WATCH_CHILDREN : WATCH_DATA);
 	if (k == NULL)
@@ -98,12 +100,15 @@ next_shown(const struct copy_key *k, const struct copy_key *top)
 enum zk_error
 read_count(struct request *rq)
 {
-	const struct copy_key *top = NULL;
+	const struct copy_key *top;
 	struct znode_file file;
 	int32_t n = 0;
 
-	if (znode_to_file(jute_bytes(rq->r), &file))
-		top = znode_find(rq->client->zk, znode_file_path(&file));
+	if (!znode_to_file(jute_bytes(rq->r), &file))
+		return ZK_NO_NODE;
+	if (!znode_may_look_up(rq->client, znode_file_path(&file)))
+		return ZK_NO_AUTH;
+	top = znode_find(rq->client->zk, znode_file_path(&file));
 	if (top == NULL)
 		return ZK_NO_NODE;
 	if (!znode_allows(top, rq->client, ACL_READ))

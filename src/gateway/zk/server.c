@@ -47,6 +47,8 @@ on_tick(void *arg)
 
 	TAILQ_FOREACH(c, &zk->clients, link) {
 		zk_session_tick(c, now);
+		if (c->user != NULL && !copy_user_is_valid(c->user))
+			client_close(c, "the client's account was removed");
 		if (c->waits)
 			client_serve(c);
 	}
@@ -87,8 +89,9 @@ on_status(void *arg)
 	struct client *c;
 
 	if (health == DOORWAY_TOO_OLD && !zk->status->lost)
-		log_info("zk: not accepting clients: some hosts run a release without gateway "
-		    "support; upgrade them");
+		log_info("zk: not accepting clients: some hosts run a release without %s; "
+		    "upgrade them", gate_asserts_identity(zk->gate) ?
+		    "this value of zookeeper_auth" : "gateway support");
 	TAILQ_FOREACH(c, &zk->clients, link) {
 		if (c->state == CLIENT_SESSION && (zk->status->lost || health == DOORWAY_READ_ONLY))
 			client_close(c, "this host is read-only, or govfsd is unreachable");

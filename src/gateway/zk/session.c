@@ -198,10 +198,11 @@ zk_session_guard(const struct client *c, struct buf *items)
 	guard_file(c->file, items);
 }
 
+/* Sessions do not depend on the permissions or allowed paths of the client's user. */
 static enum zk_error
 send_deal(struct client *c, struct buf *items)
 {
-	enum zk_error err = client_deal(c, buf_slice(items));
+	enum zk_error err = client_deal(c, NULL, buf_slice(items));
 
 	buf_fini(items);
 	return err;

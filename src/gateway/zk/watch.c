@@ -287,7 +287,7 @@ missed_event(enum watch_list list, const struct copy_key *k, uint64_t zxid)
 	return znode_children_rev(k) > zxid ? EVENT_CHILDREN : 0;
 }
 
-/* No right is asked for: clients send their watches first, and then who they are. */
+/* ACLs are not checked, because clients send their watches before they log in. */
 enum zk_error
 watches_again(struct request *rq)
 {
@@ -301,13 +301,15 @@ watches_again(struct request *rq)
 	for (enum watch_list list = LIST_DATA; list <= last; list++) {
 		for (int32_t n = jute_int(rq->r); n > 0 && reader_ok(rq->r); n--) {
 			const uint8_t *at = rq->r->ptr;
+			const struct copy_key *k;
 			enum zk_event missed;
 
 			if (!znode_to_file(jute_bytes(rq->r), &file))
 				continue;
-			missed = missed_event(list, znode_find(c->zk, znode_file_path(&file)),
-			    zxid);
-			if (missed != 0)
+			k = znode_find(c->zk, znode_file_path(&file));
+			missed = missed_event(list, k, zxid);
+			if (missed != 0 && (k != NULL ? copy_may_read_znode(c->user, k) :
+			    znode_may_look_up(c, znode_file_path(&file))))
 				send_event(c, missed, UINT64_MAX,
 				    slice_of(at, (size_t)(rq->r->ptr - at)));
 			else

@@ -200,7 +200,7 @@ words_answer(struct client *c, struct slice word)
 			buf_printf(out, NOT_SERVING);
 		else if (words[i].say != NULL)
 			words[i].say(out, c->zk);
-		else if (words[i].list != NULL && c->zk->gate->auth != CONF_AUTH_PASSWORD)
+		else if (words[i].list != NULL && !gate_has_users(c->zk->gate))
 			words[i].list(out, c);
 		else
 			buf_printf(out, "%s is not executed because %s.\n", words[i].word,

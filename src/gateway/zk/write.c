@@ -148,7 +148,7 @@ write_nodes(struct request *rq)
 	buf_reset(&deal);
 	err = decide(c, operations, (unsigned)n, &deal, &failed);
 	if (err == ZK_OK)
-		return client_deal(c, buf_slice(&deal));
+		return client_deal(c, c->user, buf_slice(&deal));
 	return c->first.phase == GATE_FRESH ? client_barrier(c) :
 	    put_refusal(rq, (unsigned)n, failed, err);
 }

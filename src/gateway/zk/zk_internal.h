@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "gate/conn.h"
+#include "gate/identity.h"
 #include "gate/renewal.h"
 #include "gate/request.h"
 #include "keyspace/jute.h"
@@ -59,6 +60,7 @@ struct client {
 	enum client_state state;
 	struct acl_who who;
 	struct zk_login login;
+	struct copy_user *user; /* held; NULL: file modes do not apply, or it is CLIENT_NEW */
 	uint64_t n_received, n_sent;
 
 	/* Its first request, which stays in the stream until it is answered. */
@@ -108,10 +110,10 @@ size_t client_begin_frame(struct client *);
 void client_end_frame(struct client *, size_t at);
 /* The request goes on, in another phase, when that is over.  ZK_WAITS. */
 enum zk_error client_barrier(struct client *);
-enum zk_error client_deal(struct client *, struct slice items);
-/* The two halves of that. */
-void client_send_deal(struct client *, struct copy_ask *, const struct copy_ask *after,
-    struct slice items);
+enum zk_error client_deal(struct client *, const struct copy_user *, struct slice items);
+/* The two halves of that.  With a NULL user, the deal runs as the owner of each file. */
+void client_send_deal(struct client *, const struct copy_user *, struct copy_ask *,
+    const struct copy_ask *after, struct slice items);
 void client_await_deal(struct client *);
 
 /* ahead.c */
@@ -137,7 +139,10 @@ struct copy_key *znode_find(const struct zk *, struct slice file); /* NULL: they
 bool znode_put_path(struct buf *, const struct copy_key *); /* false: it has none */
 void znode_put_stat(struct buf *, const struct copy_key *);
 uint64_t znode_children_rev(const struct copy_key *); /* pzxid */
+/* The ACL grants one of those rights, and the client's user may read the znode's files. */
 bool znode_allows(const struct copy_key *, const struct client *, unsigned rights);
+/* May the client's user learn whether that znode exists? */
+bool znode_may_look_up(const struct client *, struct slice file);
 
 /* read.c */
 enum zk_error read_node(struct request *); /* exists, data, children, ACL */

@@ -117,5 +117,11 @@ znode_put_stat(struct buf *b, const struct copy_key *k)
 bool
 znode_allows(const struct copy_key *k, const struct client *c, unsigned rights)
 {
-	return acl_allows(k->labels[LABEL_ACL], &c->who, rights);
+	return acl_allows(k->labels[LABEL_ACL], &c->who, rights) && copy_may_read_znode(c->user, k);
+}
+
+bool
+znode_may_look_up(const struct client *c, struct slice file)
+{
+	return copy_may_read(c->zk->copy, c->user, file, NULL);
 }

@@ -176,7 +176,7 @@ struct key_event {
 	struct key_children children; /* its own */
 	struct key_children siblings; /* those of its parent, by then */
 	struct slice value, labels[KEY_LABELS];
-	struct key_access file, dir; /* only in flat spaces */
+	struct key_access file, dir; /* of znodes only from LEVEL_ZNODE_ACL on */
 	uint64_t floor;		     /* KEY_COMPACTED */
 };
 void key_event_add(struct buf *, const struct key_event *);

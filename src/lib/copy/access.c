@@ -107,7 +107,7 @@ copy_is_regular_file(const struct copy_key *k)
 }
 
 bool
-access_permits(const struct copy_access *a, const struct principal *p)
+access_permits(const struct copy_access *a, const struct principal *p, int dir_mask)
 {
 	const struct tree_user user = {.privileged = p->privileged, .uid = p->uid, .gid = p->gid,
 	    .groups = p->groups, .n_groups = p->n_groups};
@@ -121,8 +121,8 @@ access_permits(const struct copy_access *a, const struct principal *p)
 
 		key_access_get(&r, &node);
 		attr = (struct attr){.uid = node.uid, .gid = node.gid, .mode = node.mode};
-		if (!reader_ok(&r) ||
-		    !permission_granted(&attr, node.acl, &user, S_ISDIR(node.mode) ? X_OK : R_OK))
+		if (!reader_ok(&r) || !permission_granted(&attr, node.acl, &user,
+		    S_ISDIR(node.mode) ? dir_mask : R_OK))
 			return false;
 	}
 	return true;

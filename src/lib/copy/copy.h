@@ -40,7 +40,8 @@ struct copy_key {
 	} face;
 	/* The copy's. */
 	void *value_memory, *label_memory;
-	struct copy_access *dir_access; /* flat spaces; NULL: it is a file */
+	struct copy_access *dir_access;	 /* NULL: it is a file */
+	struct copy_access *file_access; /* of a znode's data; flat spaces have it in `current' */
 	bool is_stale;
 	UT_hash_handle hh;
 };

@@ -63,8 +63,8 @@ void access_release(struct copy_access *); /* NULL is fine */
 void access_assign(struct copy_access **, const struct key_access *);
 /* The key's current version is about to become an old one, which may outlive its directories. */
 void access_add_directories(struct copy_key *);
-/* May the user read each file, and search each directory, in the list? */
-bool access_permits(const struct copy_access *, const struct principal *);
+/* May the user read each file in the list, and access each directory as in access(2)? */
+bool access_permits(const struct copy_access *, const struct principal *, int dir_mask);
 
 /* users.c */
 struct copy_user *users_take(struct copy *, struct reader *);

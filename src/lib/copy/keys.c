@@ -103,6 +103,7 @@ remove_key(struct copy *c, struct copy_key *top)
 		if (c->conf.changed != NULL)
 			c->conf.changed(c->conf.arg, k, KEY_DELETED);
 		versions_drop_key(c, k);
+		access_release(k->file_access);
 		last = k == top;
 		parent = k->parent;
 		if (parent != NULL) {
@@ -145,6 +146,10 @@ update_key(struct copy *c, struct copy_key *k, const struct key_event *e)
 			k->value_memory = copy_alloc(e->value.len);
 		}
 		k->value = slice_copy(k->value_memory, e->value);
+	}
+	if (!c->space->is_flat && c->conf.needs_assertions) {
+		access_assign(&k->file_access, &e->file);
+		access_assign(&k->dir_access, &e->dir);
 	}
 	if (has_labels(k, e->labels))
 		return;

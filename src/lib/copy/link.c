@@ -193,6 +193,19 @@ take_cluster_facts(struct copy_status *status, struct reader *r)
 	}
 }
 
+/* Below LEVEL_ZNODE_ACL, govfsd does not report changes of a znode's mode.  So a gateway that
+ * enforces modes waits for that level, and then loads all znodes again. */
+static void
+wait_for_znode_modes(struct copy *c, uint32_t previous_level)
+{
+	const bool was_too_old = previous_level != 0 && previous_level < LEVEL_ZNODE_ACL;
+
+	if (c->status.level < LEVEL_ZNODE_ACL || was_too_old)
+		c->status.health = DOORWAY_TOO_OLD;
+	if (c->status.level >= LEVEL_ZNODE_ACL && was_too_old)
+		stream_close(&c->stream);
+}
+
 static bool
 take_status(struct copy *c, struct reader *r)
 {
@@ -221,6 +234,8 @@ take_status(struct copy *c, struct reader *r)
 	/* The previous govfsd may have closed a connection only because it was stopping. */
 	if (!c->status.whole && c->version == 2 && c->status.level > LEVEL_FLAT)
 		stream_close(&c->stream);
+	if (c->conf.needs_assertions && !c->space->is_flat)
+		wait_for_znode_modes(c, was.level);
 	users_recheck(c);
 	if (c->status.health != was.health)
 		c->conf.status(c->conf.arg);

@@ -7,6 +7,7 @@
 #include "copy/copy_internal.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 #include <xxhash.h>
 
 #include "base/container.h"
@@ -117,18 +118,31 @@ copy_may_read(const struct copy *c, const struct copy_user *u, struct slice path
 	if (u == NULL)
 		return true;
 	if (!copy_user_is_valid(u) || !space_scope_covers(c->space, &u->principal.scope, path) ||
-	    (v != NULL && !access_permits(v->access, &u->principal)))
+	    (v != NULL && !access_permits(v->access, &u->principal, X_OK)))
 		return false;
 	k = keys_find_nearest(c, path);
 	/* Making a key private also hides its earlier values. */
 	if (k != NULL && k->path.len == path.len && k->current != NULL && k->current != v &&
-	    !access_permits(k->current->access, &u->principal))
+	    !access_permits(k->current->access, &u->principal, X_OK))
 		return false;
 	for (const struct copy_key *dir = k; dir != NULL; dir = dir->parent) {
-		if (dir->dir_access != NULL && !access_permits(dir->dir_access, &u->principal))
+		if (dir->dir_access != NULL && !access_permits(dir->dir_access, &u->principal, X_OK))
 			return false;
 	}
 	return k != NULL;
+}
+
+bool
+copy_may_read_znode(const struct copy_user *u, const struct copy_key *k)
+{
+	if (u == NULL)
+		return true;
+	if (!copy_may_read(u->copy, u, k->path, NULL))
+		return false;
+	if (k->dir_access == NULL)
+		return access_permits(k->file_access, &u->principal, R_OK);
+	return access_permits(k->dir_access, &u->principal, R_OK) &&
+	    (k->file_access == NULL || access_permits(k->file_access, &u->principal, R_OK));
 }
 
 uint64_t

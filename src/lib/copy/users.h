@@ -12,6 +12,7 @@
 
 struct copy;
 struct copy_ask;
+struct copy_key;
 struct copy_user;
 struct copy_version;
 
@@ -36,6 +37,8 @@ uint64_t copy_user_expires_ns(const struct copy_user *); /* of a login; as copy_
  */
 bool copy_may_read(const struct copy *, const struct copy_user *, struct slice path,
     const struct copy_version *);
+/* May the user read the znode's file, and list its directory?  Needs copy_conf.needs_assertions. */
+bool copy_may_read_znode(const struct copy_user *, const struct copy_key *);
 /* While this number is the same, so are the user's identity and the permissions of the copy's
  * directories and existing versions.  It does not cover revocation. */
 uint64_t copy_access_stamp(const struct copy_user *);

@@ -18,11 +18,13 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/limits_history.h"
 #include "base/posix_acl.h"
 #include "machine/dealing.h"
 #include "tree/pending.h"
+#include "tree/permission.h"
 
 /* Files beside no key that go with its directory: what editors have left there. */
 enum { STRAYS_MAX = 256 };
@@ -73,7 +75,11 @@ carry_out_item(struct dealing *d, const struct deal_item *i)
 		return deal_refuse(d, -EOPNOTSUPP, "this gateway may not make that kind of change");
 	if (i->what == DEAL_OPEN)
 		return open_space(d);
-	return d->flat != NULL ? flat_deal_item(d, i) : handlers[i->what](d, i);
+	if (d->flat != NULL)
+		return flat_deal_item(d, i);
+	if (d->whole->stamp.is_account && !deal_is_guard(i) && deal_check_search(d, i->path) != 0)
+		return -EACCES;
+	return handlers[i->what](d, i);
 }
 
 int
@@ -98,7 +104,7 @@ deal_carry_out(struct machine_step *s)
 	d.s = s;
 	d.whole = s->c;
 	d.n_numbers = d.n_cleared = 0;
-	d.preserves = false;
+	d.preserves = d.converts = false;
 	for (reader_init(&r, d.whole->data); err == 0 && deal_next(&r, &item) > 0;) {
 		s->item = deal_is_guard(&item) ? 0 : ++n;
 		s->housekeeping = step_level(s, LEVEL_ZNODE) && is_housekeeping(&item);
@@ -166,6 +172,52 @@ check_guard(struct dealing *d, const struct deal_item *i)
 	    (!(i->flags & DEAL_VERSION) || f->version == i->version) ? 0 : deal_refuse_stale(d);
 }
 
+/* ---- permissions ---- */
+
+int
+deal_refuse_access(struct dealing *d)
+{
+	return deal_refuse(d, -EACCES, "the mode or ACL of the key's file, or of a directory above "
+	    "it, does not allow this change; check them with getfacl");
+}
+
+int
+deal_check_access(struct dealing *d, uint64_t ino, int mask)
+{
+	struct attr a = {0};
+	struct stamp who;
+
+	(void)tree_node_get(d->s->txn, ino, &a);
+	deal_stamp(d, ino, &who);
+	return tree_access(d->s->txn, &a, &who, mask) == 0 ? 0 : deal_refuse_access(d);
+}
+
+/* On the mount, the kernel checks this while it resolves the path. */
+int
+deal_check_search(struct dealing *d, struct slice path)
+{
+	struct slice name = d->whole->name;
+	struct attr a = {.ino = TREE_ROOT};
+
+	for (; name.len > 0 && tree_lookup(d->s->txn, a.ino, name, &a) && S_ISDIR(a.mode);
+	    name = path_next(&path)) {
+		if (tree_access(d->s->txn, &a, &d->whole->stamp, X_OK) != 0)
+			return deal_refuse_access(d);
+	}
+	return 0;
+}
+
+/* Without an account, the gateway has decided by the znode's ACL alone. */
+static int
+check_may_write(struct dealing *d)
+{
+	const struct tree_key *k = &d->key.is;
+
+	if (!d->whole->stamp.is_account)
+		return 0;
+	return deal_check_access(d, k->facts.value != 0 ? k->facts.value : k->dir, W_OK);
+}
+
 /* ---- files ---- */
 
 void
@@ -175,7 +227,8 @@ deal_stamp(const struct dealing *d, uint64_t node, struct stamp *ret)
 
 	*ret = d->whole->stamp;
 	ret->seen = UINT64_MAX;
-	if (ret->is_account && !d->s->housekeeping)
+	/* An account must not become the owner of another user's znode by converting it. */
+	if (ret->is_account && !d->s->housekeeping && !d->converts)
 		return;
 	(void)tree_node_get(d->s->txn, node, &owner);
 	ret->uid = owner.uid;
@@ -231,6 +284,8 @@ make_node(struct dealing *d, uint64_t dir, struct slice name, const struct slice
 		    "rename or remove that file through the mount");
 	if (d->flat != NULL)
 		c.mode = d->flat->mode;
+	else if (d->whole->stamp.is_account && !d->converts && !private) /* for default ACLs */
+		c.mode = tree_creation_mode(d->s->txn, dir, content == NULL ? 0777 : 0666, 022);
 	if (content != NULL)
 		c.data = *content;
 	err = deal_change(d, dir, &c);
@@ -415,6 +470,8 @@ make_room_below(struct dealing *d)
 	    tree_life_with_count(d->s->txn, k->facts.value) > 0)
 		return deal_refuse(d, -ENOTDIR,
 		    "an ephemeral, TTL or session znode cannot have children");
+	if (check_may_write(d) != 0)
+		return -EACCES;
 	buf_init(&copy, LIMIT_FILE_MAX);
 	buf_raw(&copy, content.ptr, content.len);
 	if (buf_error(&copy) != 0)
@@ -423,6 +480,7 @@ make_room_below(struct dealing *d)
 	save_file(d, k->facts.value, &saved);
 	if (tree_key_seed_get(d->s->txn, k->facts.value, &seed))
 		tree_key_seed_put(d->s->txn, k->facts.value, NULL);
+	d->converts = true;
 	err = replace_node(d, NULL, &dir);
 	if (err == 0 && (content.len > 0 || customized))
 		err = make_node(d, dir.ino, slice_str(KEY_VALUE), &content,
@@ -430,14 +488,16 @@ make_room_below(struct dealing *d)
 	d->preserves = true;
 	if (err == 0 && customized)
 		err = apply_saved_file(d, &saved, dir.ino, file.ino);
-	d->preserves = false;
+	d->preserves = d->converts = false;
 	buf_fini(&saved.xattrs);
 	buf_fini(&copy);
 	k->facts.value = file.ino;
 	key_raise(d->s, k, &seed);
-	if (err == 0)
-		tree_key_put(d->s->txn, d->place.dir, place_name(&d->place), k);
-	return err;
+	if (err != 0)
+		return err;
+	tree_key_put(d->s->txn, d->place.dir, place_name(&d->place), k);
+	key_report_access(d->s, &d->place, k);
+	return 0;
 }
 
 /* The key's file was changed from `first' on, and may have names that are other keys. */
@@ -582,6 +642,8 @@ put_key(struct dealing *d, const struct deal_item *i)
 
 	if (!deal_find(d, i->path))
 		return deal_refuse_stale(d);
+	if (check_may_write(d) != 0)
+		return -EACCES;
 	write.node = file.ino = k->facts.value;
 	if (write.node != 0)
 		err = deal_change(d, write.node, &write);
@@ -622,6 +684,8 @@ label_key(struct dealing *d, const struct deal_item *i)
 
 	if (!deal_find(d, i->path))
 		return deal_refuse_stale(d);
+	if (check_may_write(d) != 0)
+		return -EACCES;
 	err = set_label(d, k->dir != 0 ? k->dir : k->facts.value, LABEL_ACL, i->labels[LABEL_ACL]);
 	if (err == 0)
 		err = set_private(d, k->dir, true, i->flags & DEAL_PRIVATE);
@@ -701,6 +765,8 @@ delete_key(struct dealing *d, const struct deal_item *i)
 	if (!deal_find(d, i->path) || (d->key.is.dir != 0 &&
 	    tree_key_next(d->s->txn, d->key.is.dir, SLICE_EMPTY, &name, &child)))
 		return deal_refuse_stale(d);
+	if (d->whole->stamp.is_account && deal_check_access(d, d->place.dir, W_OK) != 0)
+		return -EACCES;
 	key_drop(d->s, &d->place);
 	if (d->key.is.dir != 0)
 		err = remove_strays(d, d->key.is.dir);

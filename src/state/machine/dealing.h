@@ -16,6 +16,7 @@ struct dealing {
 	uint64_t n_numbers;	  /* inode numbers taken, from whole->ino on */
 	unsigned n_cleared;	  /* keys that DEAL_CLEAR has removed */
 	bool preserves;		  /* a file's settings are being copied to its replacement */
+	bool converts;		  /* a znode's file becomes a directory, or the reverse */
 	struct key_place place;
 	struct key_held key; /* the record at that place */
 };
@@ -26,6 +27,11 @@ int deal_refuse_stale(struct dealing *);
 bool deal_find(struct dealing *, struct slice path);
 /* Who changes that node: the client's account or, without one, the node's owner. */
 void deal_stamp(const struct dealing *, uint64_t node, struct stamp *ret);
+/* Checks the mode and ACL for that user; `mask' is as for access(2).  0, or -EACCES. */
+int deal_check_access(struct dealing *, uint64_t node, int mask);
+/* The same for searching each directory in `path', which starts at the space. */
+int deal_check_search(struct dealing *, struct slice path);
+int deal_refuse_access(struct dealing *);
 /* Applies one command with deal_stamp() of `node'.  The caller updates the key records. */
 int deal_change(struct dealing *, uint64_t node, struct command *);
 /* Updates the other keys that are hard links to the file, for the changes from `first' on. */

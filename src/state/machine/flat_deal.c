@@ -48,38 +48,6 @@ value_name(const struct dealing *d)
 
 /* ---- permissions ---- */
 
-static int
-refuse_access(struct dealing *d)
-{
-	return deal_refuse(d, -EACCES, "the mode or ACL of the key's file, or of a directory above "
-	    "it, does not allow this change; check them with getfacl");
-}
-
-static int
-check_access(struct dealing *d, uint64_t ino, int mask)
-{
-	const struct attr a = node_attr(d, ino);
-	struct stamp who;
-
-	deal_stamp(d, ino, &who);
-	return tree_access(d->s->txn, &a, &who, mask) == 0 ? 0 : refuse_access(d);
-}
-
-/* On the mount, the kernel checks this while it resolves the path. */
-static int
-check_search(struct dealing *d, struct slice path)
-{
-	struct slice name = d->whole->name;
-	struct attr a = {.ino = TREE_ROOT};
-
-	for (; name.len > 0 && tree_lookup(d->s->txn, a.ino, name, &a) && S_ISDIR(a.mode);
-	    name = path_next(&path)) {
-		if (tree_access(d->s->txn, &a, &d->whole->stamp, X_OK) != 0)
-			return refuse_access(d);
-	}
-	return 0;
-}
-
 /* Ending a lease deletes its keys whatever their modes are, so only its owner may change it. */
 static int
 check_account(struct dealing *d, const struct deal_item *i)
@@ -87,9 +55,9 @@ check_account(struct dealing *d, const struct deal_item *i)
 	struct attr lease;
 
 	if (!key_is_lease(i->path))
-		return check_search(d, i->path);
+		return deal_check_search(d, i->path);
 	if (!find_value(d, i->path))
-		return check_search(d, SLICE_EMPTY);
+		return deal_check_search(d, SLICE_EMPTY);
 	lease = node_attr(d, d->key.is.facts.value);
 	if (!step_owner(&d->whole->stamp, &lease))
 		return deal_refuse(d, -EACCES, "the lease belongs to another user");
@@ -247,8 +215,8 @@ check_may_expire(struct dealing *d, const struct attr *file)
 
 	deal_stamp(d, dir.ino, &who);
 	if ((dir.mode & S_ISVTX) && !step_owner(&who, &dir) && !step_owner(&who, file))
-		return refuse_access(d);
-	return check_access(d, dir.ino, W_OK);
+		return deal_refuse_access(d);
+	return deal_check_access(d, dir.ino, W_OK);
 }
 
 static int
@@ -304,7 +272,7 @@ write_value(struct dealing *d, const struct deal_item *i, uint64_t *ret_file)
 	if (i->flags & DEAL_KEEP_VALUE)
 		c = (struct command){.kind = COMMAND_append, .node = c.node};
 	*ret_file = c.node;
-	err = check_access(d, c.node, W_OK);
+	err = deal_check_access(d, c.node, W_OK);
 	if (err != 0)
 		return err;
 	/* Skip the rules, or a gateway restart during a freeze would drop all of its instances. */
@@ -408,7 +376,7 @@ clear_directory(struct dealing *d, uint64_t dir) /* NOLINT(misc-no-recursion) */
 {
 	const size_t len = d->place.len;
 	struct slice name = SLICE_EMPTY;
-	int err = check_access(d, dir, R_OK | X_OK);
+	int err = deal_check_access(d, dir, R_OK | X_OK);
 
 	while (err == 0 && tree_key_next(d->s->txn, dir, name, &name, &d->key.is)) {
 		const uint64_t below = d->key.is.dir;
@@ -446,7 +414,7 @@ compact_journal(struct dealing *d, uint64_t rev)
 	err = hosts_may(d->s->txn, &as_if, &why);
 	if (err != 0)
 		return deal_refuse(d, err, why);
-	err = check_access(d, as_if.node, W_OK);
+	err = deal_check_access(d, as_if.node, W_OK);
 	if (err == 0 && (rev >= d->s->rev || !journal_compact(d->s, d->flat, rev)))
 		return deal_refuse(d, -ERANGE, "the revision is compacted, or in the future");
 	return err;

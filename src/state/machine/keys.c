@@ -504,6 +504,8 @@ look_at_key(struct machine_step *s, struct key_place *p, struct key_held *held,
 	}
 	if (modified || labelled)
 		key_store(s, p, k, modified ? KEY_MODIFIED : KEY_LABELLED);
+	else
+		key_report_access(s, p, k);
 }
 
 void
@@ -519,19 +521,41 @@ key_next_version(struct machine_step *s, const struct key_place *p, struct tree_
 	k->facts.is_null = false;
 }
 
+/* The size of the events decides how many files one command adopts, hence the feature level. */
+static void
+describe_key(struct machine_step *s, const struct key_place *p, const struct tree_key *k,
+    struct key_event *ret)
+{
+	tree_key_event(s->txn, p->dir, k, ret);
+	if (place_flat_space(p) != NULL || step_level(s, LEVEL_ZNODE_ACL)) {
+		tree_key_access(s->txn, k->facts.value, &ret->file);
+		tree_key_access(s->txn, k->dir, &ret->dir);
+	}
+}
+
 void
 key_store(struct machine_step *s, const struct key_place *p, const struct tree_key *k,
     enum key_event_kind kind)
 {
 	struct key_event e;
 
-	tree_key_event(s->txn, p->dir, k, &e);
-	if (place_flat_space(p) != NULL) {
-		tree_key_access(s->txn, k->facts.value, &e.file);
-		tree_key_access(s->txn, k->dir, &e.dir);
-	}
+	describe_key(s, p, k, &e);
 	tell_key(s, p, &e, kind);
 	tree_key_put(s->txn, p->dir, place_name(p), k);
+}
+
+void
+key_report_access(struct machine_step *s, const struct key_place *p, const struct tree_key *k)
+{
+	struct key_event e;
+
+	if (!step_level(s, LEVEL_ZNODE_ACL))
+		return;
+	describe_key(s, p, k, &e);
+	e.kind = KEY_LABELLED;
+	e.item = 0;
+	e.path = slice_of(p->path, p->len);
+	key_emit(s, &e);
 }
 
 static void

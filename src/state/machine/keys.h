@@ -52,6 +52,8 @@ void key_let_go(struct machine_step *, const struct key_place *, const struct tr
 /* Keeps it, and tells of it. */
 void key_store(struct machine_step *, const struct key_place *, const struct tree_key *,
     enum key_event_kind);
+/* Tells gateways the owners, modes and ACLs of a znode that has not changed otherwise. */
+void key_report_access(struct machine_step *, const struct key_place *, const struct tree_key *);
 /* It is none any more, nor is what is below it; their files aren't touched. */
 void key_drop(struct machine_step *, struct key_place *);
 /* The key of a node's first name.  False: that name is not a key. */
