@@ -341,6 +341,10 @@ def test_newer_apis():
         call('GET', 'v3/client/cs/config', **config, groupName='G')['content']), ('x', 'x', 'x'))
     check('a missing configuration', [call('GET', path, **config) for path in (
         'v2/cs/config', 'v3/client/cs/config')], [(404, 20004), (200, 20004)])
+    check('and its body', [json.loads(web.call('GET', '/nacos/' + path, **config)[1])
+                           for path in ('v2/cs/config', 'v3/client/cs/config')],
+          [{'code': 20004, 'message': 'resource not found', 'data': data}
+           for data in ('config data not exist', None)])
     check('version 3 registers and sends heartbeats', [
         call('POST', 'v3/client/ns/instance', **one, heartBeat=beat)
         for beat in ('true', 'false', 'true')], [(200, 21003), 'ok', 'ok'])
@@ -350,6 +354,11 @@ def test_newer_apis():
         call('GET', 'v3/client/ns/instance/list', **one, clusterName='other'),
         call('GET', 'v2/ns/service/list', namespaceId='prod')),
         ('a', 'a', [], {'count': 1, 'services': ['n']}))
+    for i in range(21):
+        call('POST', 'v2/ns/instance', **one | {'groupName': 'paged', 'serviceName': f's{i:02}'})
+    check('a page has 20 services', call('GET', 'v2/ns/service/list', namespaceId='prod',
+                                         groupName='paged', pageNo=2),
+          {'count': 21, 'services': ['s20']})
     namespaces = json.loads(web.call('GET', 'console/namespaces')[1])['data']
     check('the namespaces', ([n['namespace'] for n in namespaces], namespaces[1]['configCount']),
           (['', 'prod'], 1))

@@ -10,16 +10,19 @@
 #define TEXT_TYPE "text/plain;charset=UTF-8"
 #define JSON_TYPE "application/json;charset=UTF-8"
 
-/* The field `code' of versions 2 and 3. */
-enum {
-	CODE_OK = 0,
-	CODE_ACCESS_DENIED = 10001,
-	CODE_INVALID = 20002,
-	CODE_NOT_FOUND = 20004,
-	CODE_CONFLICT = 20005,
-	CODE_NO_INSTANCE = 21003,
-	CODE_SERVER_ERROR = 30000,
+/* Versions 2 and 3 send a code and its fixed message.  The details of a failure are the data. */
+struct result_code {
+	int code;
+	const char *message;
 };
+
+static const struct result_code success = {0, "success"},
+    access_denied = {10001, "access denied"},
+    invalid_parameter = {20002, "parameter validate error"},
+    not_found = {20004, "resource not found"},
+    conflict = {20005, "resource conflict"},
+    no_instance = {21003, "instance not found"},
+    server_error = {30000, "server error"};
 
 /* ---- version 1 ---- */
 
@@ -109,9 +112,10 @@ nacos_send_healthy(struct nacos_call *c, json_t *result)
 /* ---- versions 2 and 3 ---- */
 
 static void
-send_envelope(struct nacos_call *c, unsigned status, int code, const char *message, json_t *data)
+send_envelope(struct nacos_call *c, unsigned status, const struct result_code *code, json_t *data)
 {
-	json_t *body = json_pack("{si ss sO?}", "code", code, "message", message, "data", data);
+	json_t *body = json_pack("{si ss sO?}", "code", code->code, "message", code->message,
+	    "data", data);
 	char *text = json_dumps(body, JSON_COMPACT | JSON_REAL_PRECISION(15));
 
 	http_respond(c->http, status, JSON_TYPE, slice_str(text));
@@ -122,7 +126,7 @@ send_envelope(struct nacos_call *c, unsigned status, int code, const char *messa
 static void
 send_data(struct nacos_call *c, json_t *data /* takes */)
 {
-	send_envelope(c, NACOS_OK, CODE_OK, "success", data);
+	send_envelope(c, NACOS_OK, &success, data);
 	json_decref(data);
 }
 
@@ -136,7 +140,7 @@ void
 nacos_wrap_ok(struct nacos_call *c, json_t *result)
 {
 	if ((int)nacos_number(result, "code", 0) == NACOS_BEAT_UNKNOWN)
-		send_envelope(c, NACOS_OK, CODE_NO_INSTANCE, "instance not found", NULL);
+		send_envelope(c, NACOS_OK, &no_instance, NULL);
 	else
 		send_data(c, json_string("ok"));
 }
@@ -199,22 +203,23 @@ void
 nacos_send_failure(struct nacos_call *c, unsigned status, json_t *result)
 {
 	const bool is_v3 = slice_begins(c->http->path, "/nacos/v3/client/");
-	const struct slice message = nacos_text(result, "message");
-	int code = CODE_SERVER_ERROR;
+	const struct result_code *code = &server_error;
 
 	if (!is_v3 && !slice_begins(c->http->path, "/nacos/v2/")) {
-		http_respond(c->http, status, TEXT_TYPE, message);
+		http_respond(c->http, status, TEXT_TYPE, nacos_text(result, "message"));
 		return;
 	}
 	if (status == NACOS_INVALID)
-		code = CODE_INVALID;
+		code = &invalid_parameter;
 	else if (status == NACOS_DENIED)
-		code = CODE_ACCESS_DENIED;
+		code = &access_denied;
 	else if (status == NACOS_NOT_FOUND)
-		code = CODE_NOT_FOUND;
+		code = &not_found;
 	else if (status == NACOS_CONFLICT)
-		code = CODE_CONFLICT;
+		code = &conflict;
 	/* Version 3 reports a missing configuration only in the body. */
-	send_envelope(c, is_v3 && code == CODE_NOT_FOUND ? NACOS_OK : status, code, message.ptr,
-	    NULL);
+	if (is_v3 && code == &not_found)
+		send_envelope(c, NACOS_OK, code, NULL);
+	else
+		send_envelope(c, status, code, json_object_get(result, "message"));
 }

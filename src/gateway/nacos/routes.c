@@ -133,6 +133,9 @@ take_argument(struct nacos_call *c, const char *name, struct slice value)
 static bool
 take_newer_names(struct nacos_call *c, bool is_config)
 {
+	/* In version 2, a page of services has a default size. */
+	if (c->run == nacos_list_services && json_object_get(c->args, "pageSize") == NULL)
+		return take_argument(c, "pageSize", slice_str("20"));
 	if (!is_config)
 		return take_argument(c, "clusters", http_param(c->http, "clusterName"));
 	return take_argument(c, "tenant", http_param(c->http, "namespaceId")) &&
