@@ -50,6 +50,8 @@ is "$(cat "$space/app/conf/%data")" two "whose value is now in %data"
 put /registry/pod new
 causes "gov restore skips leased keys and /registry" 'PUT /app/conf one DELETE /app/conf/extra' \
     gov restore --to "$good" "$space"
+like "$(gov restore --to "$good" "$space" 2>&1)" '*left alone: /etcd/app/chief, /etcd/registry*' \
+    "S2: and names them"
 is "$(field version /app/conf)" 3 "K2: the restored key has a higher version"
 causes "rm of a lease file revokes it" 'DELETE /app/chief' sh -c "rm '$space'/%leases/*"
 quiet etcdctl del /app/conf

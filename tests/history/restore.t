@@ -183,6 +183,11 @@ test_large()
 	is "$(cd "$dir" && find . -not -type l -printf '%p %m %T@\n' | sort)" \
 	    "$(cd "$tmp/large" && find . -not -type l -printf '%p %m %T@\n' | sort)" \
 	    "with mode and times"
+	rm -r "$dir/big"
+	setfattr -n gov.lifetime -v session "$dir/file"
+	nok "S2: a restore in parts fails if it skips an ephemeral file" \
+	    gov restore --parts --to "$before" "$dir" > "$tmp/out" 2> "$tmp/err"
+	ok "and names that file" grep -q 'large/file: skipped' "$tmp/err"
 }
 
 test_refusals()

@@ -59,6 +59,24 @@ echo colleague > "$d/b"
 ok "a rollout of an older copy starts" roll
 said '*rollout/b: the file is newer than your copy*' "... with a warning"
 
+fresh ephemeral 777
+echo old | tee "$d/plain" > "$d/expiring"
+mkdir -m 711 "$d/private"
+chown 4001 "$d/plain"
+good=$(cat "$mount/.gov/version")
+echo new | tee "$d"/{plain,private/lock} > "$d/lock"
+setfattr -n gov.lifetime -v session "$d"/{lock,private/lock}
+ok "a restore succeeds beside newer ephemeral files" quiet gov restore --to "$good" "$d"
+said '*left alone: /config/ephemeral/lock, /config/ephemeral/private/lock*' "S2: and names them"
+echo new | tee "$d/plain" > "$d/expiring"
+setfattr -n gov.lifetime -v session "$d/expiring"
+exits 1 "S2: it fails if a file has since got a lifetime" quiet gov restore --to "$good" "$d"
+said '*/config/ephemeral/expiring: skipped*' "... which it names"
+is "$(cat "$d"/{plain,expiring} | xargs)" 'old new' "the other files are restored"
+quiet as 4001 4001 ./gov restore --to "$good" "$d"
+said '*/config/ephemeral/lock, /config/ephemeral/private
+*' "S1: it does not list a directory that the user may not"
+
 # The importer is killed as by a memory shortage.  A FIFO in place of the backup keeps it waiting.
 gov backup --mount "$mount" backup.tar &> /dev/null
 mkdir restored

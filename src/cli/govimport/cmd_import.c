@@ -23,7 +23,7 @@
 #include "govimport/mirror.h"
 
 enum { OPT_FOLLOW, OPT_DELETE, OPT_AUTH, OPT_CACERT, OPT_CERT, OPT_KEY, OPT_ENV, OPT_NAMESPACE,
-	OPT_DRY_RUN };
+	OPT_DRY_RUN, OPT_LOWER_ZXIDS };
 enum { AUTH_BYTES = 4096, LOOK_MS = 200 };
 
 static int import_run(const struct gov_args *);
@@ -50,6 +50,8 @@ const struct cmd cmd_import = {
 		"import a Nacos export into this namespace (default: public)" },
 	    [OPT_DRY_RUN] = { 'n', "dry-run", NULL, "show what an export file or etcd would "
 	    "change, without changing anything" },
+	    [OPT_LOWER_ZXIDS] = { 0, "allow-lower-zxids", NULL, "succeed even if the destination's "
+	    "zxids stay lower than the source's" },
 	},
 	.run = import_run,
 };
@@ -305,6 +307,9 @@ import_run(const struct gov_args *args)
 	if ((args->value[OPT_CACERT] != NULL || args->value[OPT_CERT] != NULL ||
 	    args->value[OPT_KEY] != NULL) && !slice_begins(slice_str(args->argv[0]), "etcds://"))
 		return gov_usage("--cacert, --cert and --key require an etcds:// source");
+	if (args->value[OPT_LOWER_ZXIDS] != NULL &&
+	    !slice_begins(slice_str(args->argv[0]), "zookeeper://"))
+		return gov_usage("--allow-lower-zxids requires a zookeeper:// source");
 	/* HOST:PORT without a scheme is a mistyped address, not a missing file. */
 	if (strchr(args->argv[0], ':') == NULL || access(args->argv[0], F_OK) == 0)
 		return import_from_file(args);
@@ -340,10 +345,9 @@ import_run(const struct gov_args *args)
 		gov_place_fini(&place);
 	warn_of_differences(&m);
 	print_counts(args, &m);
-	/* An import to a URL never raises zxids, so the warning is all that applies to it. */
-	if (m.n_failed == 0 && is_local && m.zxids_are_lower)
+	if (m.n_failed == 0 && m.zxids_are_lower && args->value[OPT_LOWER_ZXIDS] == NULL)
 		return gov_fail("the nodes were copied, but the zxids could not be raised; to "
-		    "accept lower zxids, give the destination as a zookeeper:// URL");
+		    "accept lower zxids, run the command again with --allow-lower-zxids");
 	return m.n_failed == 0 ? EXIT_OK :
 	    gov_fail("%" PRIu64 " nodes could not be copied from %s; fix the errors above and run "
 	    "the same command again", m.n_failed, args->argv[0]);

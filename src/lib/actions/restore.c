@@ -338,6 +338,26 @@ restore_parts(struct paths *p, unsigned i)
 	return true;
 }
 
+/* Only the refusal of the whole restore, in p->reply, names the paths that are left alone. */
+static bool
+restore_in_parts(struct paths *p, unsigned n_paths)
+{
+	json_t *leftovers = json_pack("{s:O*, s:O*}",
+	    "skipped", json_object_get(p->reply, "skipped"),
+	    "warning", json_object_get(p->reply, "warning"));
+	bool has_run = true;
+
+	p->refusal = REFUSAL_NONE;
+	for (unsigned i = 0; i < n_paths && has_run && p->refusal == REFUSAL_NONE; i++)
+		has_run = restore_parts(p, i);
+	if (has_run && p->refusal == REFUSAL_NONE) {
+		json_object_update(p->reply, leftovers);
+		p->refusal = gov_refusal(p->reply);
+	}
+	json_decref(leftovers);
+	return has_run;
+}
+
 static void
 submit_all(struct paths *p, uint64_t if_rev)
 {
@@ -359,13 +379,11 @@ restore_operands(const struct gov_args *args, struct paths *p)
 	submit_all(p, p->how->if_rev);
 	if (p->how->if_rev != 0 && refusal_info(p->refusal)->err == -EOPNOTSUPP)
 		submit_all(p, 0); /* check_unchanged() has to suffice */
-	if (p->refusal == REFUSAL_too_many_changes && p->how->parts) {
-		p->refusal = REFUSAL_NONE;
-		for (unsigned i = 0; i < (unsigned)args->argc && p->refusal == REFUSAL_NONE; i++) {
-			if (!restore_parts(p, i))
-				return EXIT_FAILED;
-		}
-	}
+	if (p->refusal == REFUSAL_too_many_changes && p->how->parts &&
+	    !restore_in_parts(p, (unsigned)args->argc))
+		return EXIT_FAILED;
+	if (*gov_str(p->reply, "warning") != '\0' && json_is_true(json_object_get(p->reply, "ok")))
+		gov_note("warning: %s", gov_str(p->reply, "warning"));
 	if (p->refusal != REFUSAL_NONE)
 		return explain_refusal(args, p);
 	code = commit_report(args, args->argv[0], &p->how->commit, p->reply);

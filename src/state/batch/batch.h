@@ -33,5 +33,7 @@ int batch_all_or_none(struct store_txn *, int (*change)(void *), void *arg);
  * reads the tree.  Fails like batch_carry_out(). */
 int restore_as_items(struct store_txn *, const struct command *restore, struct buf *ret,
     const char **ret_why);
+/* A gateway's directory with gov.keep=off holds live state, which a parent's restore skips. */
+bool restore_is_live_state(struct store_txn *, uint64_t ino);
 
 #endif

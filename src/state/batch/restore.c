@@ -562,15 +562,14 @@ restore_copy(struct plan *p, uint64_t rev, const struct attr *then, uint64_t dir
 
 /* ---- a directory ---- */
 
-/* A gateway's directory with gov.keep=off holds live state, which a parent's restore skips. */
-static bool
-is_live_state(struct plan *p, uint64_t ino)
+bool
+restore_is_live_state(struct store_txn *txn, uint64_t ino)
 {
 	struct key_children children;
 	struct slice keep;
 
-	return tree_children_get(p->txn, ino, &children) &&
-	    tree_xattr_get(p->txn, ino, slice_str("gov.keep"), &keep) &&
+	return tree_children_get(txn, ino, &children) &&
+	    tree_xattr_get(txn, ino, slice_str("gov.keep"), &keep) &&
 	    slice_eq(keep, slice_str("off"));
 }
 
@@ -582,7 +581,7 @@ is_name_wanted(struct plan *p, uint64_t rev, uint64_t was, struct slice name, ui
 	uint64_t ino;
 
 	return name_then(p, rev, was, name, &ino) || tree_life_get(p->txn, now, &life) ||
-	    find_twin(p, now, true) != NULL || is_live_state(p, now);
+	    find_twin(p, now, true) != NULL || restore_is_live_state(p->txn, now);
 }
 
 static int
@@ -603,7 +602,7 @@ put_all_back(struct plan *p, uint64_t rev, uint64_t was, uint64_t is)
 	err = check_visible(p, rev, was);
 	while (err == 0 && next_name_then(p, rev, was, at.name, &at.name, &at.was)) {
 		err = plan_count_name(p);
-		if (err == 0 && !is_live_state(p, tree_name_ino(p->txn, is, at.name)))
+		if (err == 0 && !restore_is_live_state(p->txn, tree_name_ino(p->txn, is, at.name)))
 			err = put_back(p, rev, &at);
 	}
 	while (err == 0 && tree_name_next(p->txn, is, name, &name, &n)) {

@@ -317,6 +317,11 @@ finish_change(struct ctl_call *call, const struct outcome *outcome, json_t *repl
 		change_tell_commit(call, outcome->rev, reply);
 		if (job->proposes)
 			json_set_number(reply, "proposal", outcome->value);
+	} else if (refusal == REFUSAL_too_many_changes && job->command.kind == COMMAND_restore) {
+		/* A restore in parts follows, and leaves the same paths alone. */
+		json_object_update_new(reply, json_pack("{s:O*, s:O*}",
+		    "skipped", json_object_get(job->c.reply, "skipped"),
+		    "warning", json_object_get(job->c.reply, "warning")));
 	}
 	return 0;
 }

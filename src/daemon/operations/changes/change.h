@@ -47,6 +47,8 @@ struct ctl_call;
 void change_tell_commit(const struct ctl_call *, uint64_t rev, json_t *reply);
 /* Lists a path that the request should have changed, but did not; see govcommon/result.h. */
 void change_skip(json_t *reply, struct slice path, enum refusal why);
+/* Lists what a restore of `path' to `rev' leaves alone, as skipped paths or in "warning". */
+void change_name_leftovers(const struct compilation *, const char *path, uint64_t rev);
 /* ctl_submit() for a rollback of a timed change; the reply lists the paths that it skips. */
 int change_submit_undo(struct ctl_call *, const struct command *confirm);
 /* Adds "errors" if a validator caused the failure. */

@@ -79,7 +79,6 @@ add_restored_path(struct compilation *c, const json_t *request, json_t *one, str
 {
 	uint64_t rev = change_number(one, "to", change_number(request, "to", 0));
 	char path[LIMIT_PATH];
-	struct tree_life life;
 	json_t *restored;
 	int err;
 
@@ -91,9 +90,6 @@ add_restored_path(struct compilation *c, const json_t *request, json_t *one, str
 		json_set_path(c->reply, "path", slice_str(path));
 		return ctl_refuse_as(c->reply, REFUSAL_rollout_in_progress);
 	}
-	if (tree_life_get(c->txn, tree_lookup_path(c->txn, slice_str(path)), &life) &&
-	    !change_flag(request, "shallow"))
-		change_skip(c->reply, slice_str(path), REFUSAL_ephemeral);
 	if (rev == 0)
 		rev = before_rollout_links(c->txn, path, previous_revision(c->txn, path));
 	if (rev == 0) {
@@ -101,6 +97,8 @@ add_restored_path(struct compilation *c, const json_t *request, json_t *one, str
 		return ctl_refuse(c->reply, -ENOENT,
 		    "no earlier version exists in the retained history");
 	}
+	if (!change_flag(request, "shallow"))
+		change_name_leftovers(c, path, rev);
 	if (c->base != CHANGE_ANY_REV)
 		restore_add(paths, c->base, slice_str(path));
 	restore_add(paths, rev, slice_str(path));
@@ -150,6 +148,7 @@ change_compile_restore(struct compilation *c, json_t *request, bool as_items, ui
 	if (err != 0) {
 		json_object_del(c->reply, "restored");
 		json_object_del(c->reply, "skipped");
+		json_object_del(c->reply, "warning");
 	}
 	return err;
 }
