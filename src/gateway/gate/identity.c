@@ -57,8 +57,8 @@ report_no_account(const struct gate_conn *c)
 	char subject[SHOWN_BYTES];
 
 	gate_limit(c->gate, "refused %s: no account has the common name of its certificate (%s), "
-	    "or that account is suspended; see 'gov account list' and 'gov account add'", c->address,
-	    show(slice_str(c->subject != NULL ? c->subject : ""), subject));
+	    "or that account is suspended; see 'gov account list' and 'gov account add'",
+	    c->address, show(slice_str(c->subject != NULL ? c->subject : ""), subject));
 	return GATE_NO_ACCOUNT;
 }
 

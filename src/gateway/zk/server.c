@@ -48,7 +48,7 @@ on_tick(void *arg)
 	TAILQ_FOREACH(c, &zk->clients, link) {
 		zk_session_tick(c, now);
 		if (c->user != NULL && !copy_user_is_valid(c->user))
-			client_close(c, "the client's account was removed");
+			client_close(c, "the client's account was removed or suspended");
 		if (c->waits)
 			client_serve(c);
 	}

@@ -126,7 +126,8 @@ copy_may_read(const struct copy *c, const struct copy_user *u, struct slice path
 	    !access_permits(k->current->access, &u->principal, X_OK))
 		return false;
 	for (const struct copy_key *dir = k; dir != NULL; dir = dir->parent) {
-		if (dir->dir_access != NULL && !access_permits(dir->dir_access, &u->principal, X_OK))
+		if (dir->dir_access != NULL &&
+		    !access_permits(dir->dir_access, &u->principal, X_OK))
 			return false;
 	}
 	return k != NULL;
