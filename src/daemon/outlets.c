@@ -195,6 +195,12 @@ outlets_open(uv_loop_t *loop, const struct this_host *h, struct status_source *s
 	return o;
 }
 
+struct trace *
+outlets_trace(const struct outlets *o)
+{
+	return o->trace;
+}
+
 void
 outlets_stop(struct outlets *o)
 {

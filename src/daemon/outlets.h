@@ -9,10 +9,12 @@
 #include "status/monitor.h"
 
 struct outlets;
+struct trace;
 
 /* All is borrowed; the source has no monitor yet. */
 struct outlets *outlets_open(uv_loop_t *, const struct this_host *, struct status_source *,
     struct reports *);
+struct trace *outlets_trace(const struct outlets *); /* NULL: tracing is off */
 /* Before the engine is stopped: the programs that it has started end. */
 void outlets_stop(struct outlets *);
 void outlets_free(struct outlets *); /* when the loop has ended */

@@ -20,6 +20,7 @@ ATTRIBUTES = 'attributes', 2, [{1: ('key', 2, bytes.decode), 2: ('value', 2, VAL
 SPAN = {1: ('traceId', 2, bytes.hex), 2: ('spanId', 2, bytes.hex),
         4: ('parentSpanId', 2, bytes.hex), 5: ('name', 2, bytes.decode), 6: ('kind', 0, int),
         7: ('startTimeUnixNano', 1, int), 8: ('endTimeUnixNano', 1, int), 9: ATTRIBUTES,
+        13: ('links', 2, [{1: ('traceId', 2, bytes.hex), 2: ('spanId', 2, bytes.hex)}]),
         15: ('status', 2, {2: ('message', 2, bytes.decode), 3: ('code', 0, int)})}
 SCOPE_SPANS = {1: ('scope', 2, {1: ('name', 2, bytes.decode)}), 2: ('spans', 2, [SPAN])}
 REQUEST = {1: ('resourceSpans', 2, [{1: ('resource', 2, {1: ATTRIBUTES}),
@@ -61,7 +62,7 @@ def spans(request):
                 if (span['endTimeUnixNano'] < span['startTimeUnixNano'] or span['kind'] > 5
                         or not re.fullmatch(IDS, ids)):
                     yield {'wrong': span}
-                yield {**span, **plain(span['attributes']), 'host': host}
+                yield {**span, **plain(span.get('attributes', [])), 'host': host}
 
 
 class Collector(http.server.BaseHTTPRequestHandler):

@@ -175,7 +175,7 @@ follow_deal(struct door_ask *a, uint64_t id)
 
 /* `who' is a token for DEAL_AS; otherwise it is only a name for the history. */
 static int
-stamp_deal(struct door_ask *a, struct slice who, struct slice message)
+stamp_deal(struct door_ask *a, struct slice who, struct slice message, struct slice trace)
 {
 	struct command *c = &a->deal.command;
 	struct door *d = a->door;
@@ -194,6 +194,8 @@ stamp_deal(struct door_ask *a, struct slice who, struct slice message)
 	}
 	(void)slice_copy(p->program, slice_str(d->space->program));
 	principal_set_message(p, message, false);
+	if (trace.len != 0)
+		p->trace[traceparent_take(trace, p->trace).len] = '\0';
 	principal_stamp(p, d->way->level, &c->stamp);
 	return 0;
 }
@@ -207,11 +209,12 @@ begin_deal(struct door_ask *a, struct reader *r)
 	struct slice who = reader_slice16(r,
 	    a->type == DOORWAY_DEAL_AS ? DOORWAY_CREDENTIAL : LIMIT_USER);
 	struct slice message = reader_slice16(r, LIMIT_MESSAGE);
+	struct slice trace = d->version > 2 ? reader_slice16(r, TRACEPARENT_LEN) : SLICE_EMPTY;
 	int err;
 
 	*c = (struct command){.kind = COMMAND_deal, .name = slice_str(d->space->name),
 	    .data = reader_rest(r)};
-	err = reader_done(r) ? stamp_deal(a, who, message) : -EBADMSG;
+	err = reader_done(r) ? stamp_deal(a, who, message, trace) : -EBADMSG;
 	if (err != 0)
 		return err;
 	if (c->data.len > LIMIT_FILE_MAX) {

@@ -24,6 +24,7 @@
 #include "base/metric.h"
 #include "status/capacity.h"
 #include "status/monitor.h"
+#include "trace/trace.h"
 #include "tree/keys.h"
 #include "tree/tree.h"
 
@@ -296,6 +297,18 @@ on_second(uv_timer_t *timer)
 		uv_timer_stop(timer);
 }
 
+static void
+announce_trace(const struct door *d, uint64_t rev, struct buf *to)
+{
+	size_t at;
+
+	if (!trace_follows(d->way->conf.trace, rev) || d->version < 3)
+		return;
+	at = doorway_begin(to, DOORWAY_TRACED);
+	buf_u64(to, rev);
+	doorway_end(to, at);
+}
+
 /* A gateway gets only the events of its own space. */
 static void
 add_changes(struct door *d, const struct engine_applied *a, struct buf *to)
@@ -313,6 +326,7 @@ add_changes(struct door *d, const struct engine_applied *a, struct buf *to)
 		if (d->version == 1)
 			e.file = e.dir = (struct key_access){0};
 		if (at == SIZE_MAX) {
+			announce_trace(d, a->outcome->rev, to);
 			at = doorway_begin(to, DOORWAY_CHANGES);
 			buf_u64(to, a->rev);
 			buf_u64(to, door_ask_id(d, a->req));
@@ -431,6 +445,31 @@ take_hello(struct door *d, struct reader *r)
 	return true;
 }
 
+static bool
+take_pushed(struct door *d, struct reader *r)
+{
+	const uint64_t rev = reader_u64(r);
+	const uint32_t n_notifications = reader_u32(r);
+	const uint64_t ended_ns = reader_u64(r);
+
+	if (!reader_done(r))
+		return false;
+	trace_pushed(d->way->conf.trace, rev, d->space->program, n_notifications, ended_ns);
+	return true;
+}
+
+static bool
+take_frame(struct door *d, struct reader *r)
+{
+	enum doorway_frame type = reader_u8(r);
+
+	if (d->space == NULL)
+		return type == DOORWAY_HELLO && take_hello(d, r);
+	if (d->snapshot != NULL)
+		return false;
+	return type == DOORWAY_PUSHED ? take_pushed(d, r) : door_asks(d, type, r);
+}
+
 static void
 on_input(struct stream *s)
 {
@@ -441,10 +480,7 @@ on_input(struct stream *s)
 
 	busy("serving a gateway");
 	while (sense && !d->way->stops && (len = doorway_frame(stream_input(s), &r)) > 0) {
-		enum doorway_frame type = reader_u8(&r);
-
-		sense = d->space == NULL ? type == DOORWAY_HELLO && take_hello(d, &r) :
-		    d->snapshot == NULL && door_asks(d, type, &r);
+		sense = take_frame(d, &r);
 		stream_take(s, len);
 	}
 	if (!sense || (!d->way->stops && stream_input(s).len >= LIMIT_DOOR_ASKED)) {

@@ -16,6 +16,7 @@
 
 struct doorway;
 struct monitor;
+struct trace;
 
 struct doorway_conf {
 	uv_loop_t *loop;
@@ -28,6 +29,7 @@ struct doorway_conf {
 	void *arg;
 	struct checks *checks; /* the way into the session */
 	struct monitor *monitor; /* is told which gateways are connected */
+	struct trace *trace;	 /* NULL: tracing is off */
 };
 
 /* Where that fails, as on a full disk, it is logged, and the host does without. */

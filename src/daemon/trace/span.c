@@ -16,7 +16,7 @@
 #include "trace/export.pb-c.h"
 
 enum { KIND_INTERNAL = 1, KIND_SERVER = 2, STATUS_ERROR = 2 };
-enum { ATTRIBUTES_MAX = 5 };
+enum { ATTRIBUTES_MAX = 11 };
 
 struct span_attributes {
 	size_t n;
@@ -66,6 +66,35 @@ add_span_text(struct span_attributes *a, const char *key, struct slice bytes)
 }
 
 static void
+add_span_number(struct span_attributes *a, const char *key, uint64_t number)
+{
+	Otel__Value *value;
+
+	if (number == 0)
+		return;
+	value = add_span_attribute(a, key);
+	value->kind_case = OTEL__VALUE__KIND_NUMBER;
+	value->number = (int64_t)number;
+}
+
+static void
+add_span_attributes(struct span_attributes *a, const struct span *s)
+{
+	add_span_number(a, "govfs.revision", s->rev);
+	add_span_number(a, "govfs.proposal", s->proposal);
+	add_span_number(a, "govfs.rollout", s->rollout);
+	add_span_number(a, "govfs.notifications", s->n_notifications);
+	add_span_text(a, "govfs.command", s->command);
+	add_span_text(a, "process.executable.name", s->program);
+	add_span_text(a, "govfs.path", s->path);
+	add_span_text(a, "govfs.verdict", s->verdict);
+	add_span_text(a, "govfs.ring", s->ring);
+	add_span_text(a, "govfs.gateway", s->gateway);
+	if (s->error != NULL)
+		add_span_text(a, "error.type", slice_str(s->error));
+}
+
+static void
 pack_into(const ProtobufCMessage *message, struct buf *out)
 {
 	uint8_t *bytes = buf_grow(out, protobuf_c_message_get_packed_size(message));
@@ -77,9 +106,10 @@ pack_into(const ProtobufCMessage *message, struct buf *out)
 bool
 span_encode(const struct span *s, struct buf *batch)
 {
-	uint64_t id = htobe64(s->id), parent = htobe64(s->parent);
+	uint64_t id = htobe64(s->id), parent = htobe64(s->parent), linked = htobe64(s->link);
 	struct span_attributes attributes = {.texts = json_array()};
 	Otel__Status status = OTEL__STATUS__INIT;
+	Otel__Link link = OTEL__LINK__INIT;
 	Otel__Span span = OTEL__SPAN__INIT;
 	size_t size;
 	bool fits;
@@ -92,17 +122,13 @@ span_encode(const struct span *s, struct buf *batch)
 	span.kind = s->is_server ? KIND_SERVER : KIND_INTERNAL;
 	span.start_ns = s->start_ns;
 	span.end_ns = s->end_ns;
-	if (s->rev != 0) {
-		Otel__Value *value = add_span_attribute(&attributes, "govfs.revision");
-
-		value->kind_case = OTEL__VALUE__KIND_NUMBER;
-		value->number = (int64_t)s->rev;
+	add_span_attributes(&attributes, s);
+	if (s->link != 0) {
+		link.trace = (ProtobufCBinaryData){SPAN_TRACE_BYTES, for_packing(s->link_trace)};
+		link.span = (ProtobufCBinaryData){sizeof(linked), (uint8_t *)&linked};
+		span.link = &link;
 	}
-	add_span_text(&attributes, "govfs.command", s->command);
-	add_span_text(&attributes, "process.executable.name", s->program);
-	add_span_text(&attributes, "govfs.path", s->path);
 	if (s->error != NULL) {
-		add_span_text(&attributes, "error.type", slice_str(s->error));
 		status.code = STATUS_ERROR;
 		status.message = for_packing(s->error);
 		span.status = &status;

@@ -6,15 +6,19 @@
 
 #include "base/buf.h"
 
+enum { SPAN_TRACE_BYTES = 16 };
+
 struct span {
-	uint8_t trace[16];
+	uint8_t trace[SPAN_TRACE_BYTES];
 	uint64_t id, parent; /* parent 0: none */
+	uint8_t link_trace[SPAN_TRACE_BYTES];
+	uint64_t link; /* a related span in link_trace; 0: none */
 	const char *name;
 	bool is_server;
 	uint64_t start_ns, end_ns; /* since the epoch */
 	/* Attributes, omitted if zero or empty.  Slices may hold any bytes. */
-	uint64_t rev;
-	struct slice command, program, path;
+	uint64_t rev, proposal, rollout, n_notifications;
+	struct slice command, program, path, verdict, ring, gateway;
 	const char *error; /* a refusal's code; NULL: success */
 };
 

@@ -73,11 +73,12 @@ static void
 remember_trace(struct mount *m, const struct engine_applied *a)
 {
 	struct recent_trace *t = &m->traces[a->outcome->rev % LIMIT_RECENT_TRACES];
+	const struct slice trace = outcome_trace(a->outcome, &a->command->stamp);
 
-	if (a->command->stamp.author.trace.len == 0 || a->outcome->rev == 0)
+	if (trace.len == 0 || a->outcome->rev == 0)
 		return;
 	t->rev = a->outcome->rev;
-	(void)slice_copy(t->text, a->command->stamp.author.trace);
+	(void)slice_copy(t->text, trace);
 }
 
 void

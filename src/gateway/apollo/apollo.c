@@ -110,7 +110,7 @@ on_updated(void *arg, const struct copy_update *u)
 	struct apollo_namespace *ns = apollo_index_update(&a->index, u);
 
 	if (ns != NULL)
-		apollo_wake_polls(a, ns);
+		apollo_wake_polls(a, ns, u->rev);
 	apollo_index_release(&a->index, ns);
 }
 

@@ -14,6 +14,7 @@
 
 #include "apollo/request.h"
 #include "base/container.h"
+#include "gate/pushes.h"
 
 enum { POLL_MS = 60000, CHECK_MS = 3000 };
 
@@ -32,6 +33,7 @@ struct subscription {
 struct apollo_poll {
 	struct apollo_request rq;
 	struct apollo_poll *prev, *next; /* in apollo.woken; prev is NULL otherwise */
+	uint64_t woken_rev;		 /* the first revision that put it there */
 	bool is_waiting;
 	unsigned waited_ms;
 	ssize_t charged_bytes;
@@ -246,13 +248,15 @@ apollo_poll(struct http_call *call)
 
 /* The answer waits for the rest of the revision, so that it names all changed namespaces. */
 void
-apollo_wake_polls(struct apollo *a, const struct apollo_namespace *ns)
+apollo_wake_polls(struct apollo *a, const struct apollo_namespace *ns, uint64_t rev)
 {
 	const struct apollo_watch *w;
 
 	DL_FOREACH (ns->watches, w) {
-		if (w->poll->prev == NULL)
-			DL_APPEND(a->woken, w->poll);
+		if (w->poll->prev != NULL)
+			continue;
+		w->poll->woken_rev = rev;
+		DL_APPEND(a->woken, w->poll);
 	}
 }
 
@@ -264,7 +268,10 @@ apollo_answer_polls(struct apollo *a)
 
 		DL_DELETE(a->woken, p);
 		p->prev = NULL;
-		if (p->is_waiting)
-			check_poll(p, false);
+		if (!p->is_waiting)
+			continue;
+		check_poll(p, false);
+		if (!p->is_waiting)
+			gate_count_push(a->gate, p->woken_rev);
 	}
 }

@@ -64,7 +64,7 @@ void apollo_fetch(struct http_call *, enum apollo_format, const struct slice app
 
 /* notifications.c */
 void apollo_poll(struct http_call *);
-void apollo_wake_polls(struct apollo *, const struct apollo_namespace *);
+void apollo_wake_polls(struct apollo *, const struct apollo_namespace *, uint64_t rev);
 void apollo_answer_polls(struct apollo *);
 
 #endif

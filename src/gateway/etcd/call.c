@@ -370,6 +370,7 @@ call_submit(struct call *c)
 	path = gate_first_change(items);
 	buf_reset(&c->first_change);
 	buf_raw(&c->first_change, path.ptr, path.len);
+	c->wait.ask.traceparent = http_header(c->http, "traceparent");
 	gate_submit(&c->wait, c->user, c->http->conn->base.subject, items);
 }
 

@@ -20,6 +20,7 @@
 #include "etcd/alloc.h"
 #include "etcd/keys.h"
 #include "etcd/range.h"
+#include "gate/pushes.h"
 
 /* Go clients compare this text. */
 #define DENIED_REASON "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
@@ -238,6 +239,7 @@ add_event(struct watch *w, struct kv *kv, struct reply *r)
 		reply_kv(r, EVENT_PREV_KV, old, true);
 	reply_end(r, mark);
 	w->call->etcd->n_events++;
+	gate_count_push(w->call->etcd->gate, (uint64_t)kv->since);
 	return true;
 }
 

@@ -33,6 +33,7 @@ on_tick(uv_timer_t *timer)
 	gate_requests_tick(g);
 	gate_renewals_tick(g);
 	gate_fetches_tick(g);
+	gate_pushes_tick(g);
 	if (g->tick != NULL)
 		g->tick(g->arg);
 }
@@ -98,6 +99,8 @@ gate_follow(struct gate *g, const struct copy_conf *conf)
 	g->is_flat = space_of_path(slice_str(conf->space))->is_flat;
 	full.loop = g->loop;
 	full.socket = DOORWAY_SOCKET;
+	full.traced = gate_pushes_expect;
+	full.traced_arg = g;
 	full.has_default_auth = g->has_default_auth;
 	full.needs_assertions = gate_asserts_identity(g);
 	full.whole = conf->whole != NULL ? conf->whole : ignore_whole;

@@ -46,6 +46,7 @@ struct gate {
 	struct gate_requests *requests;
 	struct gate_renewals *renewals;
 	struct gate_fetches *fetches;
+	struct gate_pushes *pushes; /* NULL: no revision is being traced */
 	uv_timer_t timer;
 	uv_prepare_t prepare;
 	uv_idle_t idle;

@@ -9,6 +9,9 @@
 void gate_fetches_init(struct gate *);
 void gate_fetches_tick(struct gate *);
 
+void gate_pushes_expect(void *gate, uint64_t rev);
+void gate_pushes_tick(struct gate *);
+
 void gate_conns_init(struct gate *);
 void gate_conns_tick(struct gate *);
 void gate_conns_flush(struct gate *);

@@ -10,6 +10,8 @@ libgateway_a_SOURCES += \
 	src/gateway/gate/identity.h \
 	src/gateway/gate/listener.c \
 	src/gateway/gate/local_user.c \
+	src/gateway/gate/pushes.c \
+	src/gateway/gate/pushes.h \
 	src/gateway/gate/renewal.c \
 	src/gateway/gate/renewal.h \
 	src/gateway/gate/request.c \

@@ -14,6 +14,7 @@
 #include "command/refusal.h"
 #include "gate/fetches.h"
 #include "gate/identity.h"
+#include "gate/pushes.h"
 
 enum { DECODED_VALUE_BYTES = 192 }; /* estimate, for the connection's memory budget */
 
@@ -228,9 +229,12 @@ static void
 on_poll_woken(struct nacos_watcher *poll)
 {
 	struct nacos_call *c = container_of(poll, struct nacos_call, poll);
+	const uint64_t rev = c->is_finished ? 0 : nacos_watcher_due_rev(poll);
 
 	nacos_watcher_fini(poll);
 	on_run(&c->wait);
+	if (c->is_finished)
+		gate_count_push(c->nacos->gate, rev);
 }
 
 struct nacos_call *
@@ -332,6 +336,8 @@ nacos_submit(struct nacos_call *c)
 	path = gate_first_change(items);
 	buf_reset(&c->first_change);
 	buf_raw(&c->first_change, path.ptr, path.len);
+	if (c->wait.ask.traceparent.len == 0)
+		c->wait.ask.traceparent = http_header(c->http, "traceparent");
 	gate_submit(&c->wait, c->user, c->http->conn->base.subject, items);
 }
 

@@ -38,7 +38,7 @@ nacos_payload_decode(struct slice bytes, struct nacos_payload *ret)
 	struct slice metadata, body, key;
 	struct proto_field field;
 
-	ret->token = ret->app = SLICE_EMPTY;
+	ret->token = ret->app = ret->traceparent = SLICE_EMPTY;
 	if (!find_field(bytes, PAYLOAD_METADATA, &metadata) ||
 	    !find_field(bytes, PAYLOAD_BODY, &body) ||
 	    !find_field(metadata, METADATA_CLIENT_IP, &ret->client_ip) ||
@@ -51,6 +51,8 @@ nacos_payload_decode(struct slice bytes, struct nacos_payload *ret)
 			(void)find_field(field.bytes, PAIR_VALUE, &ret->token);
 		else if (slice_eq(key, slice_str("Client-AppName")))
 			(void)find_field(field.bytes, PAIR_VALUE, &ret->app);
+		else if (slice_eq(key, slice_str("traceparent")))
+			(void)find_field(field.bytes, PAIR_VALUE, &ret->traceparent);
 	}
 	return find_field(body, PAIR_VALUE, &ret->json);
 }

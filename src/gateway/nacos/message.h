@@ -17,6 +17,7 @@ struct nacos_payload {
 	struct slice token; /* the header accessToken; not encoded */
 	struct slice app;   /* the header Client-AppName; not encoded */
 	struct slice client_ip; /* not encoded */
+	struct slice traceparent; /* the header of that name; not encoded */
 	struct slice json;
 };
 bool nacos_payload_decode(struct slice, struct nacos_payload *ret);

@@ -36,7 +36,7 @@ on_updated(void *arg, const struct copy_update *u)
 
 	if (key != NULL)
 		on_changed(n, key, KEY_MODIFIED);
-	nacos_watches_note(n, u->path);
+	nacos_watches_note(n, u->path, u->rev);
 	nacos_sessions_note(n, u);
 	nacos_updates_note(n, u);
 }

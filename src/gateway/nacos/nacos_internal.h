@@ -134,9 +134,10 @@ void nacos_calls_second(struct nacos *);
 bool nacos_watch_set(struct nacos_watcher *, const char *path, const json_t *subject,
     bool is_wanted); /* false: too many watches */
 json_t *nacos_watch_take_due(struct nacos_watcher *, enum nacos_kind *ret_kind); /* or NULL */
+uint64_t nacos_watcher_due_rev(const struct nacos_watcher *); /* of the next due watch, or 0 */
 void nacos_watcher_wake(struct nacos_watcher *);
 void nacos_watcher_fini(struct nacos_watcher *);
-void nacos_watches_note(struct nacos *, struct slice path);
+void nacos_watches_note(struct nacos *, struct slice path, uint64_t rev);
 void nacos_watches_deliver(struct nacos *, enum nacos_kind);
 
 /* configs.c */

@@ -135,6 +135,7 @@ on_request(struct http_call *http, struct slice bytes)
 	c->respond = respond_rpc;
 	c->token = payload.token;
 	c->app = payload.app;
+	c->wait.ask.traceparent = payload.traceparent;
 	c->client_ip = payload.client_ip;
 	c->is_public = type->run == check_connection;
 	c->args = nacos_parse_object(payload.json);

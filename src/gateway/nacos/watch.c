@@ -12,11 +12,14 @@
 #include <stdlib.h>
 #include <utlist.h>
 
+#include "gate/pushes.h"
+
 /* A configuration file or service directory that is watched.  It need not exist. */
 struct nacos_topic {
 	struct nacos_watch *watches;
 	enum nacos_kind kind;
 	struct nacos_topic *prev, *next; /* while in nacos->changed */
+	uint64_t rev;			 /* the first revision that put it there */
 	UT_hash_handle hh;
 	char path[];
 };
@@ -26,6 +29,7 @@ struct nacos_watch {
 	struct nacos_topic *topic;
 	struct nacos_watch *prev, *next;	 /* in the topic */
 	struct nacos_watch *due_prev, *due_next; /* while due */
+	uint64_t due_rev;			 /* what made it due; 0: the subscription */
 	UT_hash_handle hh;			 /* in the watcher */
 	char subject[];				 /* JSON */
 };
@@ -43,10 +47,12 @@ watch_bytes(const struct nacos_watch *w)
 }
 
 static void
-mark_watch_due(struct nacos_watch *w)
+mark_watch_due(struct nacos_watch *w, uint64_t rev)
 {
-	if (w->due_prev == NULL)
+	if (w->due_prev == NULL) {
+		w->due_rev = rev;
 		DL_APPEND2(w->watcher->due, w, due_prev, due_next);
+	}
 	nacos_watcher_wake(w->watcher);
 }
 
@@ -70,7 +76,7 @@ add_watch(struct nacos_watcher *watcher, const char *path, const char *subject)
 	gate_conn_charge(watcher->conn, watch_bytes(w));
 	/* When the Rust client subscribes again, it discards the list in the response. */
 	if (topic->kind == NACOS_SERVICE)
-		mark_watch_due(w);
+		mark_watch_due(w, 0);
 }
 
 static void
@@ -121,8 +127,15 @@ nacos_watch_take_due(struct nacos_watcher *watcher, enum nacos_kind *ret_kind)
 		return NULL;
 	DL_DELETE2(watcher->due, w, due_prev, due_next);
 	w->due_prev = NULL;
+	gate_count_push(watcher->nacos->gate, w->due_rev);
 	*ret_kind = w->topic->kind;
 	return nacos_parse_object(slice_str(w->subject));
+}
+
+uint64_t
+nacos_watcher_due_rev(const struct nacos_watcher *watcher)
+{
+	return watcher->due != NULL ? watcher->due->due_rev : 0;
 }
 
 void
@@ -151,7 +164,7 @@ nacos_watcher_fini(struct nacos_watcher *watcher)
 }
 
 void
-nacos_watches_note(struct nacos *n, struct slice path)
+nacos_watches_note(struct nacos *n, struct slice path, uint64_t rev)
 {
 	struct nacos_topic *topic;
 	struct nacos_path regular;
@@ -162,8 +175,10 @@ nacos_watches_note(struct nacos *n, struct slice path)
 	else if (nacos_regular_path(path, &regular))
 		path = slice_str(regular.text);
 	HASH_FIND(hh, n->topics, path.ptr, (unsigned)path.len, topic);
-	if (topic != NULL && topic->prev == NULL)
-		DL_APPEND(n->changed[topic->kind], topic);
+	if (topic == NULL || topic->prev != NULL)
+		return;
+	topic->rev = rev;
+	DL_APPEND(n->changed[topic->kind], topic);
 }
 
 void
@@ -174,7 +189,7 @@ nacos_watches_deliver(struct nacos *n, enum nacos_kind kind)
 	for (struct nacos_topic *topic = n->changed[kind]; topic != NULL; topic = topic->next) {
 		topic->prev = NULL;
 		for (struct nacos_watch *w = topic->watches; w != NULL; w = w->next)
-			mark_watch_due(w);
+			mark_watch_due(w, topic->rev);
 	}
 	n->changed[kind] = NULL;
 	while (n->woken != NULL && !n->gate->is_shedding) {

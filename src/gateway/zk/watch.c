@@ -14,6 +14,7 @@
 #include <utlist.h>
 
 #include "base/log.h"
+#include "gate/pushes.h"
 
 enum { XID_EVENT = -1, STATE_CONNECTED = 3 };
 enum { WATCH_LASTING = WATCH_PERSISTENT | WATCH_RECURSIVE };
@@ -213,8 +214,10 @@ tell_watchers(struct zk *zk, struct event *e, struct slice file, unsigned kinds)
 
 		if ((w->kinds & kinds) == 0)
 			continue;
-		if (c->told != e->number && !c->ends && znode_allows(e->key, c, ACL_READ))
+		if (c->told != e->number && !c->ends && znode_allows(e->key, c, ACL_READ)) {
 			send_event(c, e->type, zk->status->rev, buf_slice(&e->path));
+			gate_count_push(zk->gate, zk->status->rev);
+		}
 		c->told = e->number;
 		remove_kinds(w, kinds & ~WATCH_LASTING);
 	}

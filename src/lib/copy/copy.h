@@ -53,6 +53,7 @@ struct copy_ask {
 	void (*done)(struct copy_ask *, int err, struct slice why);
 	/* Before that: an item of the deal has made, modified or labelled that key. */
 	void (*changed)(struct copy_ask *, const struct copy_key *);
+	struct slice traceparent; /* of a deal, as the client sent it; borrowed; may be empty */
 	/* Results, valid during done(). */
 	uint64_t rev;		/* that the deal made; 0: it changed nothing */
 	unsigned refusal;	/* enum refusal of a failed deal; 0: only the errno is known */
@@ -71,6 +72,9 @@ struct copy_conf {
 	void (*whole)(void *arg, bool missed);
 	void (*status)(void *arg); /* another copy_status() */
 	void *arg;
+	/* Called with traced_arg before the changes of a traced revision.  It may be NULL. */
+	void (*traced)(void *traced_arg, uint64_t rev);
+	void *traced_arg;
 	bool has_default_auth; /* for gov health: no _auth key restricts the clients */
 	bool only_reads;       /* do not create the space, or turn its files into keys */
 	bool needs_assertions; /* wait for a govfsd that accepts them (copy/wire.h) */
@@ -143,6 +147,8 @@ void copy_barrier(struct copy *, struct copy_ask *);
 void copy_renew(struct copy *, struct copy_ask *, const uint64_t *files, unsigned n);
 void copy_cancel(struct copy *, struct copy_ask *); /* one that isn't under way is fine */
 void copy_pass(struct copy *, struct copy_ask *from, struct copy_ask *to); /* who is told of it */
+/* Answers copy_conf.traced.  The report is dropped unless the copy is complete. */
+void copy_report_push(struct copy *, uint64_t rev, uint32_t n_notifications, uint64_t ended_ns);
 void copy_flush(struct copy *);
 
 #endif

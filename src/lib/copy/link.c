@@ -19,6 +19,7 @@
 #include "base/container.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/traceparent.h"
 #include "command/command.h"
 
 /* Between two attempts: clients wait for the next govfsd; and nobody does. */
@@ -334,6 +335,18 @@ take_answer(struct copy *c, struct reader *r)
 }
 
 static bool
+take_traced(struct copy *c, struct reader *r)
+{
+	const uint64_t rev = reader_u64(r);
+
+	if (!reader_done(r))
+		return false;
+	if (c->conf.traced != NULL)
+		c->conf.traced(c->conf.traced_arg, rev);
+	return true;
+}
+
+static bool
 take_frame(struct copy *c, struct reader *r)
 {
 	enum doorway_frame type = reader_u8(r);
@@ -353,6 +366,8 @@ take_frame(struct copy *c, struct reader *r)
 		advance_to(c, reader_u64(r));
 		c->status.index = reader_u64(r);
 		return c->status.whole && reader_done(r);
+	case DOORWAY_TRACED:
+		return take_traced(c, r);
 	case DOORWAY_ANSWER:
 		return take_answer(c, r);
 	case DOORWAY_BYE:
@@ -408,12 +423,17 @@ link_begin_ask(struct copy *c, struct copy_ask *a, enum doorway_frame type)
 }
 
 static void
-end_deal(struct copy *c, size_t at, const struct copy_ask *after, struct slice user,
-    struct slice message, struct slice items)
+send_deal(struct copy *c, struct copy_ask *a, enum doorway_frame type, const struct copy_ask *after,
+    struct slice user, struct slice message, struct slice items)
 {
+	const size_t at = link_begin_ask(c, a, type);
+	char trace[TRACEPARENT_LEN];
+
 	buf_u64(&c->stream.out, after != NULL ? after->id : 0);
 	buf_slice16(&c->stream.out, user);
 	buf_slice16(&c->stream.out, message);
+	if (c->version > 2)
+		buf_slice16(&c->stream.out, traceparent_take(a->traceparent, trace));
 	buf_raw(&c->stream.out, items.ptr, items.len);
 	doorway_end(&c->stream.out, at);
 }
@@ -422,7 +442,7 @@ void
 copy_deal(struct copy *c, struct copy_ask *a, const struct copy_ask *after, struct slice user,
     struct slice message, struct slice items)
 {
-	end_deal(c, link_begin_ask(c, a, DOORWAY_DEAL), after, user, message, items);
+	send_deal(c, a, DOORWAY_DEAL, after, user, message, items);
 }
 
 void
@@ -432,8 +452,7 @@ copy_deal_as(struct copy *c, struct copy_ask *a, const struct copy_ask *after,
 	if (user == NULL)
 		copy_deal(c, a, after, SLICE_EMPTY, message, items);
 	else
-		end_deal(c, link_begin_ask(c, a, DOORWAY_DEAL_AS), after, copy_user_token(user),
-		    message, items);
+		send_deal(c, a, DOORWAY_DEAL_AS, after, copy_user_token(user), message, items);
 }
 
 void
@@ -458,6 +477,20 @@ copy_renew(struct copy *c, struct copy_ask *a, const uint64_t *files, unsigned n
 
 	for (unsigned i = 0; i < n; i++)
 		buf_u64(&c->stream.out, files[i]);
+	doorway_end(&c->stream.out, at);
+}
+
+void
+copy_report_push(struct copy *c, uint64_t rev, uint32_t n_notifications, uint64_t ended_ns)
+{
+	size_t at;
+
+	if (!c->status.whole || c->version < 3)
+		return;
+	at = doorway_begin(&c->stream.out, DOORWAY_PUSHED);
+	buf_u64(&c->stream.out, rev);
+	buf_u32(&c->stream.out, n_notifications);
+	buf_u64(&c->stream.out, ended_ns);
 	doorway_end(&c->stream.out, at);
 }
 

@@ -25,6 +25,8 @@
 #define DOORWAY_SOCKET "socket"
 #define DOORWAY_VERSION 3
 #define DOORWAY_CREDENTIAL 1024 /* bytes of a name, password or token */
+/* Both ends remember a traced revision at its number modulo this, until another takes the place. */
+#define DOORWAY_TRACED_REVS 1024
 
 /*
  * An assertion takes the place of a token for a client that the gateway has identified itself.
@@ -44,7 +46,7 @@ doorway_is_assertion(struct slice token)
 
 enum doorway_frame {
 	DOORWAY_HELLO = 1, /* version, space ++ whether its _auth key is unset */
-	DOORWAY_DEAL,	   /* id, that of a deal it follows or 0, user, message, items */
+	DOORWAY_DEAL,	   /* id, the deal before it or 0, user, message ++ traceparent; items */
 	DOORWAY_BARRIER,   /* id */
 	DOORWAY_RENEW,	   /* id, files of keys that have a ttl */
 
@@ -68,6 +70,10 @@ enum doorway_frame {
 
 	DOORWAY_JOURNAL,  /* rows from the floor on, between KEYS and WHOLE */
 	DOORWAY_REVISION, /* revision, Raft index: flat spaces, once per event loop iteration */
+
+	/* Version 3. */
+	DOORWAY_TRACED, /* revision, before its CHANGES: govfsd wants to know when it is pushed */
+	DOORWAY_PUSHED, /* that revision, notifications sent, clock_now_ns() at the last one */
 };
 
 enum doorway_health {

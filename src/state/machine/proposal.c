@@ -188,6 +188,7 @@ proposal_make(struct machine_step *s)
 	if (err != 0)
 		return err;
 	keep_proposal(s, &p);
+	outcome_set_origin(s->out, &c->stamp, p.id, 0);
 	s->out->value = p.id;
 	return 0;
 }
@@ -241,6 +242,19 @@ tell_approved(struct machine_step *s, const struct tree_proposal *p, const struc
 	s->message[line_clean(slice_str(text), s->message, LIMIT_MESSAGE)] = '\0';
 }
 
+/* The revision is the last approver's, but it belongs to the proposer's trace. */
+static void
+record_proposer_trace(struct machine_step *s)
+{
+	if (!step_level(s, LEVEL_PROPOSER_TRACE))
+		return;
+	s->on_behalf = malloc(sizeof(*s->on_behalf));
+	if (s->on_behalf == NULL)
+		abort();
+	*s->on_behalf = *s->c;
+	s->on_behalf->stamp.author.trace = outcome_trace(s->out, &s->c->stamp);
+}
+
 static int
 approve_proposal(struct machine_step *s, const struct proposal_note *note,
     const struct tally *tally)
@@ -268,6 +282,7 @@ approve_proposal(struct machine_step *s, const struct proposal_note *note,
 		return 0;
 	}
 	tell_approved(s, &p, tally);
+	record_proposer_trace(s);
 	p.became = s->changed ? s->rev : 0;
 	end_proposal(s, &p, PROPOSAL_APPLIED, note);
 	rollout_note_approval(s, p.id);
@@ -301,6 +316,7 @@ proposal_review(struct machine_step *s)
 	const struct proposal_note note = {.verdict = c->flags, .person = who.uid,
 	    .is_account = who.is_account, .at_ns = s->now_ns, .by = who.name, .text = c->data};
 	struct tree_proposal p;
+	struct command proposed;
 	struct tally tally;
 	int err;
 
@@ -313,6 +329,8 @@ proposal_review(struct machine_step *s)
 	err = may_review(s, &p);
 	if (err != 0)
 		return err;
+	if (command_decode(tree_proposed(s->txn, p.id), &proposed) == 0)
+		outcome_set_origin(s->out, &proposed.stamp, p.id, 0);
 	count_notes(&p, who, &tally);
 	if (c->flags == REVIEW_APPROVE)
 		return approve_proposal(s, &note, &tally);

@@ -141,10 +141,13 @@ rollout_handle(struct machine_step *s)
 {
 	enum rollout_state before;
 	struct tree_rollout r;
+	struct command author;
 	int err;
 
 	if (!tree_rollout_get(s->txn, s->c->expect, &r) || !rollout_is_open(&r))
 		return step_refuse_as(s, REFUSAL_no_rollout, NULL);
+	if (command_decode(tree_rollout_author(s->txn, r.id), &author) == 0)
+		outcome_set_origin(s->out, &author.stamp, r.proposal, r.id);
 	before = r.state;
 	err = command_sender(s->c->kind) == BY_SESSION ? may_steer(s, &r) : 0;
 	if (err == 0)

@@ -156,6 +156,8 @@ store_rollout(struct staging *g)
 	(void)slice_copy(r->message, c->stamp.author.message);
 	tree_rollout_put(s->txn, r);
 	rollout_reach(s, r);
+	if (s->proposing == NULL) /* otherwise the proposal is the origin */
+		outcome_set_origin(s->out, &c->stamp, 0, r->id);
 }
 
 int
