@@ -144,6 +144,7 @@ tell_frozen(const struct survey *s)
 
 		if (tree_freeze_holds(s->txn, &f, s->time_ns) && survey_path(s, 0, "", f.node, o)) {
 			json_set_text(o, "by", f.by);
+			json_set_number(o, "uid", f.uid);
 			json_set_text(o, "why", f.why);
 			json_set_number(o, "since_s", f.since_ns / NS_PER_S);
 			if (f.until_ns != 0)

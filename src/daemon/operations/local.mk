@@ -25,6 +25,7 @@ libdaemon_a_SOURCES += \
 	src/daemon/operations/files/fetches.c \
 	src/daemon/operations/files/list.c \
 	src/daemon/operations/files/list.h \
+	src/daemon/operations/files/names.c \
 	src/daemon/operations/files/path_rules.c \
 	src/daemon/operations/files/read.c \
 	src/daemon/operations/files/read.h \

@@ -10,6 +10,7 @@
 
 #include "base/json.h"
 #include "changes/items.h"
+#include "changes/rebase.h"
 #include "changes/rollout_option.h"
 #include "changes/rollout_warning.h"
 #include "operations/changes/change.h"
@@ -140,18 +141,72 @@ tell_proposed_items(struct query *q, const struct tree_proposal *p, struct slice
 	return err;
 }
 
+static void
+add_conflict(void *list, const char *path, const char *text, bool has_markers)
+{
+	json_t *conflict = json_pack("{s:s, s:b}", "text", text, "markers", has_markers);
+
+	json_set_path(conflict, "path", slice_str(path));
+	json_array_append_new(list, conflict);
+}
+
+static int
+tell_merged_items(struct query *q, const struct tree_proposal *p, struct slice items)
+{
+	const struct old_tree then = {q->txn, &q->caller, p->base}, now = {q->txn, &q->caller, 0};
+	json_t *conflicts = json_array();
+	const struct rebase rebase = {.then = {read_old_path, &then}, .now = {read_old_path, &now},
+	    .merges = true, .on_conflict = add_conflict, .arg = conflicts};
+	struct tree_meta meta = {0};
+	struct buf merged;
+	int err = 0;
+
+	buf_init(&merged, LIMIT_FILE_MAX);
+	if (rebase_items(&rebase, items, &merged) < 0) {
+		err = ctl_refuse(q->reply, -EINVAL, REBASE_PRECONDITION_TEXT);
+	} else if (buf_error(&merged) != 0) {
+		err = ctl_refuse(q->reply, -EFBIG, "the merged files are too large for one commit");
+	} else {
+		(void)tree_meta_get(q->txn, &meta);
+		json_set_number(q->reply, "merged_at", meta.rev);
+		json_object_set_new(q->reply, "changes", items_to_changes(buf_slice(&merged)));
+		json_object_set(q->reply, "conflicts", conflicts);
+	}
+	json_decref(conflicts);
+	buf_fini(&merged);
+	return err;
+}
+
+static bool
+is_own_proposal(const struct principal *who, const struct tree_proposal *p)
+{
+	const struct tree_person caller = {who->has_sudo_uid ? who->sudo_uid : who->uid,
+	    *who->account != '\0', slice_str(who->account)};
+
+	return tree_same_person(caller, (struct tree_person){p->person, p->is_account, p->by});
+}
+
 int
 query_proposal(struct query *q, struct slice *ret_bytes)
 {
+	const struct tree_user user = sight_user(&q->caller);
+	const bool merges = change_flag(q->request, "merge");
 	struct tree_proposal p;
 	struct command c;
+	bool is_own;
 
 	if (!tree_proposal_get(q->txn, change_number(q->request, "id", 0), &p))
 		return ctl_refuse(q->reply, -ENOENT,
 		    "no such proposal; run 'gov proposals' to list them");
 	if (!may_see_summary(q->txn, &q->caller, &p))
 		return -EACCES;
+	is_own = is_own_proposal(&q->caller, &p);
+	if (merges && (!is_own || p.state != PROPOSAL_OPEN))
+		return ctl_refuse(q->reply, -EPERM, "a proposal can be merged only by its author, "
+		    "and only while it is open");
 	json_object_update_new(q->reply, proposal_json(q->txn, &p));
+	json_object_update_new(q->reply, json_pack("{s:b, s:b}", "own", is_own, "may_approve",
+	    !is_own && tree_may_approve(q->txn, p.dir, &user)));
 	if (!may_see_changes(q->txn, &q->caller, &p) ||
 	    command_decode(tree_proposed(q->txn, p.id), &c) != 0)
 		return 0;
@@ -161,7 +216,7 @@ query_proposal(struct query *q, struct slice *ret_bytes)
 	json_object_set_new(q->reply, "rollout", rollout_plan_to_json(c.plan));
 	if (c.plan.len != 0 && rollout_warning_of_items(c.data) != NULL)
 		json_set_text(q->reply, "warning", rollout_warning_of_items(c.data));
-	return tell_proposed_items(q, &p, c.data);
+	return merges ? tell_merged_items(q, &p, c.data) : tell_proposed_items(q, &p, c.data);
 }
 
 void

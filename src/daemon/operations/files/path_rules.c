@@ -79,9 +79,55 @@ add_guards(const struct read_cursor *c)
 }
 
 static void
+allow_if(const struct query *q, const char *action, bool condition)
+{
+	if (condition && !q->caller.scope.read_only)
+		json_array_append_new(json_object_get(q->reply, "allowed"), json_string(action));
+}
+
+static bool
+is_owner(const struct principal *who, const struct attr *node)
+{
+	return who->privileged || who->uid == node->uid;
+}
+
+static bool
+may_remove(const struct read_cursor *c)
+{
+	const struct query *q = c->query;
+	const char *slash = memrchr(c->path, '/', c->path_len);
+	const uint64_t parent = slash == NULL ? TREE_ROOT :
+	    tree_lookup_path(q->txn, slice_of(c->path, (size_t)(slash - c->path)));
+	struct attr dir;
+
+	if (c->path_len == 0 || !tree_node_get(q->txn, parent, &dir))
+		return false;
+	return sight_may(&q->caller, q->txn, &dir, W_OK | X_OK) && (!(dir.mode & S_ISVTX) ||
+	    is_owner(&q->caller, &dir) || is_owner(&q->caller, &c->node));
+}
+
+/* Only a forecast for user interfaces: the state machine decides when the action is submitted. */
+static void
+add_allowed(const struct read_cursor *c)
+{
+	const struct query *q = c->query;
+	const bool owns = is_owner(&q->caller, &c->node);
+
+	allow_if(q, "remove", may_remove(c));
+	allow_if(q, "set_mode", owns && c->path_len > 0);
+	allow_if(q, "set_owner", q->caller.privileged && c->path_len > 0);
+	allow_if(q, "set_rules", owns && c->path_len > 0 && S_ISDIR(c->node.mode) &&
+	    tree_host_may_rule(q->txn, q->caller.host));
+	allow_if(q, "freeze", owns || q->caller.is_operator);
+	allow_if(q, "break_lock", owns || q->caller.is_operator);
+}
+
+static void
 describe_rules(const struct read_cursor *c, struct slice file)
 {
 	const struct query *q = c->query;
+	const struct stamp overriding = {.uid = q->caller.uid, .privileged = q->caller.privileged,
+	    .host = q->caller.host, .author.message = slice_str(RULES_GLASS "any reason")};
 	struct tree_freeze freeze;
 	struct ruled ruled = {0};
 	struct ruling ruling;
@@ -94,11 +140,12 @@ describe_rules(const struct read_cursor *c, struct slice file)
 		add_directory_rules(c, ruled.dirs[i], file);
 	add_guards(c);
 	if (tree_frozen(q->txn, c->node.ino, q->now_ns, &freeze))
-		add_with_path(c, "freezes", freeze.node, json_pack("{s:b, s:I, s:o, s:o}", "window",
-		    false, "until_s", (json_int_t)(freeze.until_ns / NS_PER_S), "by",
-		    json_of_text(slice_str(freeze.by)), "why",
-		    json_of_text(slice_str(freeze.why))));
-	tree_ruling(q->txn, &ruled, &(const struct stamp){0}, q->now_ns, &ruling);
+		add_with_path(c, "freezes", freeze.node, json_pack("{s:b, s:I, s:o, s:I, s:o}",
+		    "window", false, "until_s", (json_int_t)(freeze.until_ns / NS_PER_S),
+		    "by", json_of_text(slice_str(freeze.by)), "uid", (json_int_t)freeze.uid,
+		    "why", json_of_text(slice_str(freeze.why))));
+	tree_ruling(q->txn, &ruled, &overriding, q->now_ns, &ruling);
+	allow_if(q, "break_glass", ruling.may_break && (ruling.needs > 0 || ruling.frozen));
 	json_set_number(q->reply, "approvals", ruling.needs);
 	json_object_set_new(q->reply, "frozen",
 	    json_boolean(json_array_size(json_object_get(q->reply, "freezes")) > 0));
@@ -150,13 +197,15 @@ query_rules(struct query *q, struct slice *ret_bytes)
 	rest = read_path(&c);
 	if (err != 0 && history_get_path(q->request, "path", asked, sizeof(asked), &rest.len))
 		rest.ptr = asked;
-	json_object_update_new(q->reply, json_pack("{s:[], s:[], s:[], s:[], s:b}", "rules",
-	    "validators", "freezes", "trials", "writable", !q->caller.scope.read_only &&
+	json_object_update_new(q->reply, json_pack("{s:[], s:[], s:[], s:[], s:[], s:b}", "rules",
+	    "validators", "freezes", "trials", "allowed", "writable", !q->caller.scope.read_only &&
 	    scope_covers(&q->caller.scope, rest) && sight_may(&q->caller, q->txn, &c.node, W_OK)));
 	while ((err != 0 || !S_ISDIR(c.node.mode)) && (name = path_next(&rest)).len != 0)
 		file = name;
 	describe_rules(&c, file);
 	if (err == 0)
 		add_trials(&c);
+	if (err == 0 && read_in_scope(&c))
+		add_allowed(&c);
 	return 0;
 }

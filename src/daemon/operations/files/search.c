@@ -10,8 +10,11 @@
 
 #include "base/clock.h"
 #include "base/container.h"
+#include "base/hex.h"
 #include "base/json.h"
 #include "base/limits_api.h"
+#include "command/deal.h"
+#include "command/spaces.h"
 #include "operations/files/list.h"
 
 
@@ -99,12 +102,66 @@ matching_lines(struct search *s, struct slice content)
 	return lines;
 }
 
+static bool
+contains_text(struct search *s, struct slice text)
+{
+	size_t at = 0;
+
+	return find_text(s, fold_case(s, text), &at);
+}
+
+/* Replaces each %XX by its byte, and returns the new length. */
+static size_t
+decode_percent(char *text, size_t len)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < len; i++) {
+		uint8_t byte = (uint8_t)text[i];
+
+		if (byte == '%' && i + 2 < len &&
+		    hex_parse((const char[]){text[i + 1], text[i + 2], '\0'}, &byte, 1) == 0)
+			i += 2;
+		text[n++] = (char)byte;
+	}
+	return n;
+}
+
+/* Also matches after one decoding, because Dubbo and others use an encoded URL as the key. */
+static bool
+key_contains_text(struct search *s, char *key, size_t len)
+{
+	return contains_text(s, slice_of(key, len)) ||
+	    contains_text(s, slice_of(key, decode_percent(key, len)));
+}
+
+/* A gateway escapes its clients' keys, and keeps a long one in an attribute (keyspace/escape.h). */
+static bool
+path_contains_text(struct search *s)
+{
+	struct read_cursor *c = &s->listing.cursor;
+	const struct slice path = read_path(c);
+	char key[LIMIT_KEY_NAME];
+	struct slice label;
+
+	_Static_assert(LIMIT_PATH <= LIMIT_KEY_NAME, "a path fits into the buffer");
+	if (contains_text(s, path))
+		return true;
+	if (memchr(path.ptr, '%', path.len) == NULL || space_of_path(path) == NULL)
+		return false;
+	if (key_contains_text(s, key, decode_percent(key, slice_copy(key, path).len)))
+		return true;
+	return read_allowed(c) &&
+	    tree_xattr_get(c->query->txn, c->node.ino, slice_str(key_label_names[LABEL_NAME]),
+		&label) &&
+	    label.len <= sizeof(key) && key_contains_text(s, key, slice_copy(key, label).len);
+}
+
 static void
 search_node(struct search *s)
 {
 	struct read_cursor *c = &s->listing.cursor;
-	size_t at = 0;
-	bool path_matches = s->in_path && find_text(s, fold_case(s, read_path(c)), &at);
+	bool path_matches = s->in_path && path_contains_text(s);
 	json_t *lines = NULL, *entry;
 	struct slice content;
 
