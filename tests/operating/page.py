@@ -54,6 +54,55 @@ def who_lags():
     check('until it is over', says('Healthy', where='#health'))
 
 
+def misleading_edges():
+    """Returns the hosts whose edge does not start at their upstream, or touches a third card."""
+    return browser.execute_async_script('''
+        const done = arguments[0], headers = {'X-Govfs-CSRF': localStorage['govfs-csrf /']};
+        fetch('api/v1/snapshot', {headers}).then((r) => r.json()).then(({hosts, leader}) => {
+            const upstream = new Map(hosts.map((h) => [h.host, h.feeder ?? leader]));
+            const shapes = [...document.querySelectorAll('.card, .box')].map((shape) => ({
+                hosts: [shape, ...shape.querySelectorAll('a')].filter((a) => a.href)
+                    .map((a) => a.href.baseVal.split('/').at(-1)),
+                box: shape.querySelector('rect').getBoundingClientRect()}));
+            const wrong = new Set(hosts.map((h) => h.host).filter((host) => host !== leader));
+            for (const edge of document.querySelectorAll('.edge')) {
+                const touched = new Set(), length = edge.getTotalLength();
+                for (let i = 0; i <= 200; i++) {
+                    const {x, y} = edge.getPointAtLength(length * i / 200)
+                        .matrixTransform(edge.getScreenCTM());
+                    shapes.filter(({box}) => x > box.left - 1 && x < box.right + 1 &&
+                        y > box.top - 1 && y < box.bottom + 1).forEach((s) => touched.add(s));
+                }
+                const [from, to, third] = touched;
+                for (const host of to && !third ? to.hosts : [])
+                    if (from.hosts[0] === upstream.get(host)) wrong.delete(host);
+            }
+            done([...wrong]);
+        });''')
+
+
+@case
+def forty_hosts():
+    fault(4, 'simulated_hosts', 35)
+    go('cluster')
+    assert until(lambda: len(find('.picture circle')) == 40)
+    inspect('40-hosts')
+    for width in 1280, 700, 360:
+        look(width, 740)
+        until(lambda: not misleading_edges())
+        check('at %d px, each edge joins only a host and its upstream' % width,
+              misleading_edges(), [])
+    check('on a phone, menu and warning take less than a sixth of the screen',
+          says('Warning', where='#health') and find('main')[0].location['y'] < 740 / 6)
+    find('header [aria-label=Menu]')[0].click()
+    shoot('menu-phone')
+    press('Hosts', '//aside')
+    check('the menu leads to a view, and closes', until(
+        lambda: shown('h1') == 'Hosts' and not find('aside')[0].is_displayed()))
+    look(1280, 900)
+    fault(4, 'simulated_hosts', 0)
+
+
 @case
 def at_night():
     """200 hosts, and the leader is killed meanwhile."""

@@ -1,13 +1,11 @@
 """The browser side of page_actions.t."""
-import json
-import urllib.error
-import urllib.request
 from pathlib import Path
 
 from selenium.webdriver.common.keys import Keys
 
 from page_driver import (DIR, LINK, TMP, URL, browser, case, check, choose, find, go, inspect,
-                         log_in, press, replace, run, says, shell, shown, submit, type_in, until)
+                         log_in, press, replace, run, says, shell, shown, submit, type_in, until,
+                         whoami)
 
 CONFIG = Path(DIR, '1/gov/config')
 FILE = CONFIG / 'f'
@@ -16,14 +14,6 @@ FILE = CONFIG / 'f'
 def read(name):
     shell(':')  # waits for the mount
     return (CONFIG / name).read_bytes() if (CONFIG / name).exists() else None
-
-
-def whoami(headers):
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    try:
-        return json.load(opener.open(urllib.request.Request(URL + 'api/v1/whoami', None, headers)))
-    except urllib.error.HTTPError as error:
-        return error.code
 
 
 def start():

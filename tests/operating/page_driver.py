@@ -2,12 +2,15 @@
 
 $LINK is a login link.  Elements are found as people find them, by their words and roles.
 """
+import json
 import os
 import signal
 import subprocess
 import sys
 import time
 import traceback
+import urllib.error
+import urllib.request
 
 from selenium import webdriver
 from selenium.common.exceptions import WebDriverException
@@ -61,6 +64,14 @@ def fault(host, name, value):
     shell('gov debug fault --state %s/%d/state %s %d' % (DIR, host, name, value), 4)
 
 
+def whoami(headers):
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    try:
+        return json.load(opener.open(urllib.request.Request(URL + 'api/v1/whoami', None, headers)))
+    except urllib.error.HTTPError as error:
+        return error.code
+
+
 def start_browser():
     options = webdriver.ChromeOptions()
     for word in ['headless', 'disable-gpu', 'disable-quic', 'no-first-run',
@@ -93,8 +104,8 @@ def shown(where='body'):
         'return document.querySelector(arguments[0])?.innerText ?? ""', where)
 
 
-def says(*words, where='body'):
-    return bool(until(lambda: all(word in shown(where) for word in words)))
+def says(*words, where='body', **timeout):
+    return bool(until(lambda: all(word in shown(where) for word in words), **timeout))
 
 
 def press(words, within=''):
@@ -150,6 +161,23 @@ def replace(old, new):
     browser.switch_to.active_element.send_keys(new)
 
 
+def broken_words():
+    """Returns the ordinary words that span two lines.  Paths and contents may wrap anywhere."""
+    return browser.execute_script('''
+        const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT), broken = [];
+        for (let text; text = texts.nextNode();) {
+            if (text.parentElement.closest('h1, .path, .code, .diff-line, .CodeMirror')) continue;
+            for (const {0: word, index} of text.data.matchAll(/(?<!\\S)[A-Za-z]{2,16}(?!\\S)/g)) {
+                const range = new Range();
+                range.setStart(text, index);
+                range.setEnd(text, index + word.length);
+                if (new Set([...range.getClientRects()].map((box) => box.top)).size > 1)
+                    broken.push(word);
+            }
+        }
+        return broken;''')
+
+
 def inspect(name):
     """Checks the view on a phone and for a screen reader.  SCREENSHOTS=1 saves three pictures."""
     for suffix, *screen in [('', 1280, 800), ('-dark', 1280, 800, 'dark'), ('-phone', 360, 740)]:
@@ -163,7 +191,8 @@ def inspect(name):
         'Accessibility.getFullAXTree', {})['nodes'] if not node['ignored'] and
         node['role']['value'] in ('button', 'link', 'searchbox', 'textbox', 'combobox', 'table',
                                   'image') and not node.get('name', {}).get('value')]
-    check('%s fits into 360 px, and its controls have names' % name, (fits, nameless), (True, []))
+    check('%s fits into 360 px with whole words, and its controls have names' % name,
+          (fits, broken_words(), nameless), (True, [], []))
     look(1280, 900)
 
 

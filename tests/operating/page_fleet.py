@@ -80,7 +80,7 @@ def scale():
     measure('services', '10,000')
     measure('services/web', '1–50 of 10,000 instances')
     find('main [type=search]')[0].send_keys('web-09999')
-    check('a filter finds the last instance', says('id=009999'))
+    check('a filter finds the last instance', says('009999', where='td dl'))
 
 
 run(start)

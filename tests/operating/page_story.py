@@ -39,10 +39,10 @@ def changes_nothing(views, requests):
     log_in('rita')
     for view in views:
         go(view)
-        check('a read-only user has no actions in ' + view,
+        check('a read-only user is offered no change in ' + view,
               [one.text for one in find('main button, main .button')
                if one.text.endswith('…') or one.text in ('Edit', 'Roll back')],
-              ['Change password…'] if view == 'account' else [])
+              {'account': ['Change password…'], 'files/config/shop': ['Export…']}.get(view, []))
     for route, body in requests:
         check('and is refused ' + route, browser.execute_async_script('''
             const [route, body, done] = arguments;

@@ -27,7 +27,9 @@
 	ASSET(icon, PAGE("icon.svg"), "icon.svg", "image/svg+xml") \
 	ASSET(codemirror, EDITOR_SCRIPTS, "codemirror.js", SCRIPT) \
 	ASSET(codemirror_style, EDITOR_STYLES, "codemirror.css", STYLE) \
+	MODULE(access) \
 	MODULE(account) \
+	MODULE(accounts) \
 	MODULE(actions) \
 	MODULE(alarms) \
 	MODULE(api) \
@@ -37,21 +39,30 @@
 	MODULE(code) \
 	MODULE(commit) \
 	MODULE(compare) \
+	MODULE(copy) \
 	MODULE(diff) \
 	MODULE(dom) \
 	MODULE(editor) \
 	MODULE(encoding) \
+	MODULE(export) \
 	MODULE(files) \
+	MODULE(keys) \
 	MODULE(locks) \
+	MODULE(lookup) \
 	MODULE(main) \
+	MODULE(metadata) \
 	MODULE(metrics) \
 	MODULE(partitions) \
+	MODULE(people) \
+	MODULE(permissions) \
 	MODULE(picture) \
 	MODULE(reviews) \
 	MODULE(rollouts) \
 	MODULE(rules) \
 	MODULE(search) \
 	MODULE(services) \
+	MODULE(subtree) \
+	MODULE(update) \
 	MODULE(widgets) \
 	MODULE(words)
 

@@ -3,7 +3,9 @@
 import {API, change, endLogin, every, logIn, mayWrite, seesCluster, session, usesSingleSignOn, want}
   from './api.js';
 import {ask, button, Chooser, field, h, note, redraw, section, table} from './dom.js';
-import {badge, checkbox, empty, facts, form, heading, loaded, select} from './widgets.js';
+import {groupName, userName} from './people.js';
+import {badge, callout, checkbox, empty, facts, form, heading, loaded, select}
+  from './widgets.js';
 import {clock, name, parseSeconds} from './words.js';
 
 /** @typedef {import('./types.js').Token} Token */
@@ -51,16 +53,28 @@ function askPassword() {
   });
 }
 
-function askToken() {
-  ask('New API token', [field('Name', 'name', {required: true}),
-    field('Allowed paths, separated by commas (default: all)', 'paths', {placeholder: '/config'}),
+export const pathsField = (value = '') => field('Allowed paths, separated by commas (default: all)',
+  'paths', {placeholder: '/config', value});
+
+export const parsePaths = (text = '') => text.split(',').map((path) => path.trim()).filter(Boolean)
+  .map((path) => path.replace(/^\/+|\/+$/g, ''));
+
+/** @param {string} [account] default: the user's own token */
+export function askToken(account) {
+  const title = account ? `New API token for ${name(account)}` : 'New API token';
+  ask(title, (/** @type {import('./types.js').Fields} */ {metrics}) => [
+    !account && session.user.privileged && !metrics && callout('warning',
+      'This token acts as root. For a program, create an account and give it a token instead.'),
+    field('Name', 'name', {required: true}),
+    !metrics && pathsField(),
     select('Expires', 'expiry', [['1d', 'In a day'], ['30d', 'In 30 days'], ['365d', 'In a year'],
       ['', 'Never']], '30d'),
-    checkbox('Read-only', 'read_only'),
+    checkbox('Only for metrics', 'metrics'),
+    !metrics && checkbox('Read-only', 'read_only'),
   ], 'Create', async (fields) => {
-    const paths = fields.paths.split(',').map((path) => path.trim()).filter(Boolean)
-      .map((path) => path.replace(/^\/+|\/+$/g, ''));
-    const {token} = await change('tokens', {name: fields.name, read_only: Boolean(fields.read_only),
+    const paths = parsePaths(fields.paths);
+    const {token} = await change('tokens', {name: fields.name, account,
+      read_only: Boolean(fields.read_only), metrics: fields.metrics ? true : undefined,
       paths: paths.length > 0 ? paths : undefined,
       expires_in_s: fields.expiry ? parseSeconds(fields.expiry) : undefined});
     ask('Copy your token now', [field('It is not shown again.', 'token', {value: token,
@@ -70,29 +84,36 @@ function askToken() {
 }
 
 /** @param {{read_only: boolean, paths: string[]}} scope */
-const describeScope = ({read_only, paths}) => (read_only ? 'Read-only' : 'Read and write') +
-  (paths.length > 0 ? ` in ${paths.map((path) => `/${name(path)}`).join(', ')}` : '');
+export function describeScope({read_only, paths}) {
+  if (paths.join() === '.gov/metrics') return 'Only metrics';
+  return (read_only ? 'Read-only' : 'Read and write') +
+    (paths.length > 0 ? ` in ${paths.map((path) => `/${name(path)}`).join(', ')}` : '');
+}
 
-/** @param {'token' | 'login'} kind */
-function credentials(kind) {
+/** @param {'token' | 'login'} kind @param {string} [account] default: all that the user sees */
+export function credentials(kind, account) {
   const label = (/** @type {Token} */ one) => name(one.name || one.source || one.id);
   const revoke = (/** @type {Token} */ one) => ask(`Revoke the ${kind} ${label(one)}`,
     h('p', null, 'It stops working on all hosts. This cannot be undone.'), 'Revoke', async () => {
       await change(`tokens/${one.id}`, undefined, 'DELETE');
       return `The ${kind} was revoked.`;
     }, 'danger');
-  return loaded(want('tokens', {logins: kind === 'login'}, every(5)), ({tokens}) =>
-    (tokens.length === 0 ? empty(`No ${kind}s`)
+  return loaded(want('tokens', {logins: kind === 'login'}, every(5)), (reply) => {
+    /** @type {Token[]} */
+    const tokens = reply.tokens.filter((/** @type {Token} */ one) =>
+      account === undefined || one.account === account);
+    return tokens.length === 0 ? empty(`No ${kind}s`)
       : choosers[kind].list(tokens, label, (rows) => table(`${kind}s`, [
         [kind === 'login' ? 'From' : 'Name', label],
-        ['Owner', (one) => name(one.account || `uid ${one.uid}`), 'minor'],
+        ['Owner', (one) => name(one.account) || userName(one.uid ?? 0), 'minor'],
         ['Access', (one) => describeScope({...one, read_only: one.read_only || !mayWrite()}),
           'minor'],
         ['Created', (one) => clock(1000 * one.created_s), 'minor'],
         ['Expires', (one) => (one.expired ? badge('warning', 'expired')
           : one.expires_s ? clock(1000 * one.expires_s) : 'never')],
         ['Action', (one) => mayWrite() && button('Revoke…', () => revoke(one)), 'number'],
-      ], rows, (one) => one.id))));
+      ], rows, (one) => one.id));
+  });
 }
 
 export function accountView() {
@@ -104,11 +125,11 @@ export function accountView() {
       ['Role', user.privileged ? 'Administrator' : user.operator ? 'Operator' : 'User'],
       ['Access', describeScope(user)],
       ['User ID', String(user.uid)],
-      ['Groups', [...new Set([user.gid, ...user.groups])].join(', ')],
+      ['Groups', [...new Set([user.gid, ...user.groups])].map(groupName).join(', ')],
     ])),
     seesCluster() && [
-      section('API tokens', mayWrite() && button('New token…', askToken, {class: 'primary'}),
-        credentials('token')),
+      section('API tokens', mayWrite() &&
+        button('New token…', () => askToken(), {class: 'primary'}), credentials('token')),
       section('Logins', null, credentials('login'))],
   ];
 }

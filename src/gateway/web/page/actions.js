@@ -4,6 +4,7 @@ import {reviewAndCommit} from './commit.js';
 import {resolveRevision, VERSION_HINT} from './compare.js';
 import {ask, field, note} from './dom.js';
 import {toBase64} from './encoding.js';
+import {shownKey} from './keys.js';
 import {attempt, select} from './widgets.js';
 import {bytes, parentOf, pathField, pathOf, resolve, some} from './words.js';
 
@@ -14,7 +15,7 @@ const show = (key) => () => location.hash = `#/files/${key}`;
 
 /** @param {string} directory */
 export function askCreate(directory) {
-  ask(`New in /${pathOf(directory)}`, [field('Name', 'name', {required: true}),
+  ask(`New in ${shownKey(directory)}`, [field('Name', 'name', {required: true}),
     select('Type', 'type', [['file', 'File'], ['directory', 'Directory']]),
   ], 'Continue', async ({name, type}) => {
     const key = resolve(directory, name);
@@ -22,7 +23,7 @@ export function askCreate(directory) {
       location.hash = `#/edit/${key}`;
       return;
     }
-    await reviewAndCommit({title: `Create /${pathOf(key)}`, verb: 'Create', done: show(key),
+    await reviewAndCommit({title: `Create ${shownKey(key)}`, verb: 'Create', done: show(key),
       body: {changes: [{...pathField(key), directory: true, parents: true, if_rev: 0}]}});
   });
 }
@@ -33,7 +34,7 @@ export function askUpload(directory) {
   let files = [];
   const onchange = (/** @type {{target: HTMLInputElement}} */ {target}) =>
     files = [...target.files ?? []];
-  ask(`Upload to /${pathOf(directory)}`, [
+  ask(`Upload to ${shownKey(directory)}`, [
     field('Files', 'files', {type: 'file', multiple: true, required: true, onchange}),
     note('The files are committed together, and replace files of the same name.'),
   ], 'Continue', async () => {
@@ -51,7 +52,7 @@ export function askUpload(directory) {
 
 /** @param {string} key */
 export function askRename(key) {
-  const title = `Rename /${pathOf(key)}`;
+  const title = `Rename ${shownKey(key)}`;
   ask(title, field('New path', 'path', {value: `/${pathOf(key)}`, required: true}), 'Continue',
     ({path}) => {
       const target = resolve(parentOf(key), path);
@@ -62,7 +63,7 @@ export function askRename(key) {
 
 /** @param {string} key */
 export function askDelete(key) {
-  const title = `Delete /${pathOf(key)}`;
+  const title = `Delete ${shownKey(key)}`;
   attempt(title, () => reviewAndCommit({title, verb: 'Delete', tone: 'danger',
     done: show(parentOf(key)),
     body: {changes: [{...pathField(key), delete: true, recursive: true}]}}));
@@ -70,14 +71,14 @@ export function askDelete(key) {
 
 /** @param {string[]} keys @param {number} [to] default: before the last change */
 export function askRestore(keys, to) {
-  const title = `Roll back ${keys.length > 1 ? some(keys.length, 'file') : `/${pathOf(keys[0])}`}`;
+  const title = `Roll back ${keys.length > 1 ? some(keys.length, 'file') : shownKey(keys[0])}`;
   return attempt(title, () => reviewAndCommit({title, verb: 'Roll back', route: 'restore',
     body: {paths: keys.map((key) => ({...pathField(key), to}))}}));
 }
 
 /** @param {string} key */
 export function askVersion(key) {
-  ask(`Roll back /${pathOf(key)}`, [field('Version', 'version', {maxlength: 60}),
+  ask(`Roll back ${shownKey(key)}`, [field('Version', 'version', {maxlength: 60}),
     note(`${VERSION_HINT} Leave it empty to undo the last change.`),
   ], 'Preview changes', async ({version}) => {
     await askRestore([key], await resolveRevision(version, key));

@@ -31,6 +31,7 @@ export const session = {
 export const mayWrite = () => !session.user.read_only;
 export const seesCluster = () => session.user.paths.length === 0;
 export const mayOperate = () => mayWrite() && (session.user.operator || session.user.privileged);
+export const managesAccounts = () => session.user.privileged && seesCluster();
 export const usesSingleSignOn = () => !localStorage.getItem(CSRF_KEY);
 
 export class ApiError extends Error {
@@ -117,8 +118,13 @@ export async function change(route, body, method = 'POST') {
 // ---- the cache ----
 
 const cache = new Map();
+let epoch = 0;
+
+// Changes whenever the cache expires.
+export const cacheEpoch = () => epoch;
 
 export function expireCache() {
+  epoch += 1;
   cache.forEach((entry) => Object.assign(entry, {expired: true}));
   redraw();
 }
@@ -167,6 +173,7 @@ function resetSession(state, refusal = '') {
   generation += 1;
   Object.assign(session, {state, refusal, snapshot: null, trouble: ''});
   cache.clear();
+  epoch += 1;
   say('');
   document.getElementById('dialog').close();
   wake();

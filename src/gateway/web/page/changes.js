@@ -1,9 +1,12 @@
 // changes.js: the change history, of the whole tree or of one path.
 
 import {askRestore} from './actions.js';
-import {cached, get, mayWrite} from './api.js';
+import {cached, get, session} from './api.js';
 import {changeBadge, diffs} from './diff.js';
 import {ask, button, Chooser, field, h, note} from './dom.js';
+import {shownPath} from './keys.js';
+import {loadNames, userName} from './people.js';
+import {may} from './permissions.js';
 import {attempt, Cursor, empty, fileLink, form, heading, loaded, select} from './widgets.js';
 import {clock, count, keyOf, name, resolve, some} from './words.js';
 
@@ -39,6 +42,7 @@ async function loadRevision(rev) {
         .then((reply) => reply.files[0], (error) => ({diff: error.message}));
     files.push({...compared, ...summary});
   }
+  await loadNames(files.flatMap(({was, is}) => [was, is]));
   return [diffs(files),
     one.n > MOST_FILES && note(`And ${some(one.n - MOST_FILES, 'more file')}.`)];
 }
@@ -53,16 +57,18 @@ export function showChange(rev) {
 
 function changed(file) {
   return h('div', {class: 'changed'}, changeBadge(file.what),
-    h('span', null, fileLink(file, '?history'), file.from && ` from /${name(file.from)}`),
-    file.was && mayWrite() && button('Roll back', () => askRestore([keyOf(file)], file.was.at),
-      {class: 'plain', 'aria-label': `Roll back /${name(file.path)} to before this change`}));
+    h('span', null, fileLink(file, '?history'),
+      file.from && ` from ${shownPath({path: file.from})}`),
+    file.was && may('write', keyOf(file)) &&
+    button('Roll back', () => askRestore([keyOf(file)], file.was.at),
+      {class: 'plain', 'aria-label': `Roll back ${shownPath(file)} to before this change`}));
 }
 
 function entry(one, key) {
   return h('li', {key: one.rev},
     h('div', {class: 'when'}, clock(one.time_ns / 1e6), note(`revision ${one.rev}`)),
     h('div', {class: 'grow'},
-      h('strong', null, name(one.user) || (one.uid ? `uid ${one.uid}` : 'root')),
+      h('strong', null, name(one.user) || userName(one.uid)),
       one.user && one.user !== 'root' && one.uid === 0 && ' (root)',
       one.host && ` on ${one.host}`, one.program && `, using ${name(one.program)}`,
       one.message && h('q', null, name(one.message)),
@@ -76,8 +82,8 @@ function entry(one, key) {
       button('Diff', () => showChange(one.rev), {'aria-label': `Diff of revision ${one.rev}`})));
 }
 
-const textOf = (one) => [one.user || one.uid, one.host, one.program, one.message,
-  ...one.names.map((file) => file.path)].join(' ');
+const textOf = (one) => [one.user || userName(one.uid), one.host, one.program, one.message,
+  ...one.names.map(shownPath)].join(' ');
 
 // A program that writes one file all day would be all that there is to see.
 function folded(changes) {
@@ -112,7 +118,10 @@ export function changeList(filter, arrange = (changes, show) => show(changes)) {
 }
 
 export function changesView(snapshot, {query}) {
-  const {below = '', user = '', host = '', days = ''} = Object.fromEntries(query);
+  // An account with allowed paths may not read the history of the whole tree.
+  const [first] = session.user.paths;
+  const {below = first ? `/${first}` : '', user = '', host = '', days = ''} =
+    Object.fromEntries(query);
   const start = new Date(snapshot.time_ms).setHours(24 - 24 * days, 0, 0, 0);
   const filter = {path: resolve('', below), user: user || undefined, host: host || undefined,
     since_ns: days ? start * 1e6 : undefined};

@@ -8,9 +8,9 @@ import {partitionSection} from './partitions.js';
 import {describe, linkTo, picture, stateOf} from './picture.js';
 import {openProposals} from './reviews.js';
 import {openRollouts} from './rollouts.js';
-import {allServices, serviceLink, serviceTone} from './services.js';
+import {allServices, serviceLink, serviceName, serviceTone} from './services.js';
 import {badge, facts, heading, hostLink, reasonField} from './widgets.js';
-import {byName, count, duration, name, rate, some} from './words.js';
+import {byName, count, duration, rate, some} from './words.js';
 
 const SYNC_WAIT_MS = 10000;
 const MOST_SERVICES = 24;
@@ -104,7 +104,7 @@ function tiles(snapshot, hosts, services) {
 
 function topology(snapshot, hosts, services) {
   const selected = services.find((service) => service.name === selectedService);
-  const chip = (service) => button(`${name(service.name)} · ${count(service.up)}`, () => {
+  const chip = (service) => button(`${serviceName(service.name)} · ${count(service.up)}`, () => {
     selectedService = service === selected ? undefined : service.name;
     redraw();
   }, {key: service.name, class: `chip ${serviceTone(service)}`,

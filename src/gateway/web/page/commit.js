@@ -1,17 +1,21 @@
 // commit.js: the dialog that every change to files goes through.  It shows the result of a dry
 // run, asks how to deliver the change, and commits exactly what it showed.
 
-import {change, dryRun, seesCluster, session} from './api.js';
+import {change, dryRun, seesCluster} from './api.js';
 import {diffs} from './diff.js';
 import {ask, field, h, note} from './dom.js';
+import {loadNames} from './people.js';
+import {mayBreakGlass} from './permissions.js';
 import {callout, checkbox, reasonField, select} from './widgets.js';
 import {keyOf, parseSeconds, pathField, some} from './words.js';
 
 /** @typedef {import('./types.js').Fields} Fields */
 /** @typedef {import('./types.js').Preview} Preview */
 
+const FILES_ASKED_FOR_OVERRIDE = 20;
+
 /**
- * Throws the error that the change would get, unless the user may override it.
+ * Throws the error that the change would get, unless breaking glass can override it.
  * @param {string} route @param {object} body @returns {Promise<Preview>}
  */
 export function preview(route, body) {
@@ -23,11 +27,14 @@ export function preview(route, body) {
 
 /** @param {Preview} shown @param {Fields} fields */
 function deliveryFields({files, rollout_warning: warning}, {delivery, advance}) {
+  // No other delivery can change the attributes of an existing path.
+  const created = new Set(files.filter(({what}) => what === 'created').map(({path}) => path));
+  if (files.some((file) => file.attributes && !created.has(file.path))) return null;
   const choices = [['now', 'All hosts at once']];
   // Pending rollbacks are confirmed from the status report.
   if (seesCluster()) choices.push(['confirm', 'All hosts, and roll back unless confirmed']);
   choices.push(['temporary', 'All hosts, for a limited time']);
-  if (files.every((file) => file.what === 'changed' && file.type === 'file')) {
+  if (files.every((file) => file.what === 'changed' && file.type === 'file' && 'diff' in file)) {
     choices.push(['rollout', 'Rollout, ring by ring']);
   }
   return [h('div', {key: 'delivery', class: 'fields'}, select('Delivery', 'delivery', choices),
@@ -65,12 +72,23 @@ function announce({rev, proposal, rollout, warning = ''}) {
 
 /**
  * @param {{title: string, verb: string, route?: string, body: object, done?: () => void,
- *   tone?: string}} request `route` is changes (default) or restore
+ *   tone?: string, replaces?: {id: number, message: string, delivery: object}}} request
+ *   `route` is changes (default) or restore; `replaces` is a proposal, whose delivery is kept
  */
-export async function reviewAndCommit({title, verb, route = 'changes', body, done, tone}) {
+export async function reviewAndCommit(request) {
+  const {title, verb, route = 'changes', body, done, tone, replaces} = request;
   const shown = await preview(route, body);
   const {base, files, needs, restored, failure} = shown;
   if (files.length === 0) return ask(title, h('p', null, 'Nothing would change.'));
+  await loadNames(files);
+  if (replaces) {
+    return ask(title, [note('The new proposal keeps the delivery, and starts with no approvals.'),
+      diffs(files), reasonField(true, replaces.message)], verb, async ({message}) => announce(
+      await change('proposals', {...body, ...replaces.delivery, replaces: replaces.id, message})));
+  }
+  const mayOverride = (failure || needs > 0) &&
+    await mayBreakGlass(files.slice(0, FILES_ASKED_FOR_OVERRIDE).map((file) => keyOf(file)));
+  if (failure && !mayOverride) throw new Error(failure);
   // "Before the last change" can mean another revision by the time of the click.
   const pinned = restored
     ? {paths: restored.map((one) => ({...pathField(keyOf(one)), to: one.to})), if_rev: base}
@@ -81,7 +99,7 @@ export async function reviewAndCommit({title, verb, route = 'changes', body, don
     diffs(files),
     reasonField(needs > 0 || Boolean(fields.break_glass)),
     deliveryFields(shown, fields),
-    (failure || (needs > 0 && session.user.privileged)) &&
+    mayOverride &&
       checkbox('Break glass: bypass approval and freeze windows (logged)', 'break_glass'),
   ];
   const label = (/** @type {Fields} */ fields) => (needs > 0 && !fields.break_glass ? 'Propose'

@@ -1,8 +1,10 @@
 // diff.js: shows unified diffs with line numbers, and marks the changed part of each line.
 
 import {button, h, note} from './dom.js';
+import {shownPath, storedAs} from './keys.js';
+import {groupName, userName} from './people.js';
 import {badge, empty} from './widgets.js';
-import {count, name, revealed} from './words.js';
+import {count, name, revealed, symbolicMode} from './words.js';
 
 /** @typedef {import('./types.js').FileDiff} FileDiff */
 /** @typedef {{kind: string, text: string, old?: number, now?: number, other?: string}} Line */
@@ -14,6 +16,10 @@ const MOST_LINES = 3000;
 const KINDS = {'+': 'added', '-': 'removed', ' ': 'context'};
 /** @type {Record<string, string>} */
 const TONES = {created: 'ok', removed: 'critical'};
+
+/** @type {['mode' | 'uid' | 'gid' | 'symlink', string, (value: any) => string][]} */
+const PROPERTIES = [['mode', 'mode', symbolicMode], ['uid', 'owner', userName],
+  ['gid', 'group', groupName], ['symlink', 'link to', String]];
 
 /** @param {string} what */
 export const changeBadge = (what) => badge(TONES[what] ?? 'neutral', what);
@@ -68,12 +74,13 @@ function highlight({text, other = text}) {
 /** A reviewer must also see the changes that are not content. @param {FileDiff} file */
 function metadata(file) {
   const {was, is} = file;
-  const keys = /** @type {const} */ (['mode', 'uid', 'gid', 'symlink']);
   return [
     (file.type ?? (is ?? was)?.type) === 'directory' && 'directory',
-    file.from && `from /${file.from}`,
-    ...keys.map((key) => (was && is && was[key] !== is[key] ? `${key} ${was[key]} → ${is[key]}`
-      : file[key] !== undefined && `${key} ${file[key]}`)),
+    storedAs({path: file.path}),
+    file.from && `from ${shownPath({path: file.from})}`,
+    ...PROPERTIES.map(([key, title, show]) => (was && is && was[key] !== is[key]
+      ? `${title} ${show(was[key])} → ${show(is[key])}`
+      : file[key] !== undefined && `${title} ${show(file[key])}`)),
     ...Object.entries(file.attributes ?? {}).map(([key, value]) =>
       (value === null ? `${key} removed` : `${key} = ${value}`)),
     file.hidden && 'the content is unreadable or no longer retained',
@@ -88,7 +95,7 @@ export function diffs(files) {
     const lines = pair(all.slice(0, budget));
     budget -= lines.length;
     return h('div', {class: 'diff'},
-      h('div', {class: 'bar'}, h('span', {class: 'path'}, `/${revealed(name(file.path))}`),
+      h('div', {class: 'bar'}, h('span', {class: 'path'}, revealed(shownPath({path: file.path}))),
         changeBadge(file.what ?? 'changed'), note(revealed(name(metadata(file))))),
       lines.map((line) => h('div', {class: `diff-line ${line.kind}`, 'data-old': line.old,
         'data-new': line.now}, h('span', null, highlight(line)))),

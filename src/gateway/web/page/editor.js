@@ -6,6 +6,7 @@ import {preview, reviewAndCommit} from './commit.js';
 import {diffs} from './diff.js';
 import {ask, button, h, note, redraw} from './dom.js';
 import {bytesOf, decode, describeFormat, encode, toBase64} from './encoding.js';
+import {shownKey} from './keys.js';
 import {ruleBadges} from './rules.js';
 import {attempt, badge, breadcrumbs, callout, empty, heading, loaded} from './widgets.js';
 import {keyOf, parentOf, pathField, pathOf} from './words.js';
@@ -70,7 +71,7 @@ class Draft {
   }
 
   save() {
-    return this.submit((body) => reviewAndCommit({title: `Save /${pathOf(this.key)}`, verb: 'Save',
+    return this.submit((body) => reviewAndCommit({title: `Save ${shownKey(this.key)}`, verb: 'Save',
       body, done: () => this.close(this.key)}));
   }
 

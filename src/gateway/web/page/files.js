@@ -1,22 +1,27 @@
 // files.js: one path of the tree: its content or entries, its tabs and its actions.
 
+import {accessTab} from './access.js';
 import {askCreate, askDelete, askRename, askUpload, askVersion} from './actions.js';
-import {every, mayOperate, mayWrite, session, want} from './api.js';
+import {every, mayWrite, want} from './api.js';
 import {changeList, showChange} from './changes.js';
 import {clientsTab} from './clients.js';
 import {Code} from './code.js';
 import {compareTab} from './compare.js';
+import {askCopy} from './copy.js';
 import {download} from './diff.js';
 import {button, Chooser, h, note, redraw, table} from './dom.js';
 import {hasDraft} from './editor.js';
 import {bytesOf, decode, describeFormat} from './encoding.js';
+import {askExport} from './export.js';
+import {decodedUrl, isInGateway, shownName, storedAs} from './keys.js';
 import {askFreeze, frozenList, lockList, trialList} from './locks.js';
+import {groupName, userName} from './people.js';
 import {openRollouts} from './rollouts.js';
-import {ruleBadges, ruleTable} from './rules.js';
+import {ruleBadges, rulesTab} from './rules.js';
 import {searchResults} from './search.js';
 import {breadcrumbs, callout, Cursor, empty, fileLink, heading, icon, loaded, tabs}
   from './widgets.js';
-import {byName, bytes, clock, content, keyOf, name, pathOf} from './words.js';
+import {byName, bytes, clock, content, keyOf, name, pathOf, symbolicMode} from './words.js';
 
 const PAGE = 200;
 const TYPING_MS = 250;
@@ -27,11 +32,14 @@ let place = {}; // the state of the path that is shown
 const baseName = (entry) => entry.path.split('/').at(-1);
 
 function entryTable(entries) {
-  const label = (one) => [icon(one.type), name(baseName(one)), one.type === 'directory' && '/'];
+  const label = (one) => [icon(one.type), shownName(one), one.type === 'directory' && '/'];
   return table('Entries', [
     ['Name', (one) => [fileLink(one, '', label(one)),
-      one.symlink && h('span', {class: 'note'}, ` → ${name(one.symlink)}`)]],
-    ['Mode', (one) => one.mode, 'number minor'],
+      one.symlink && h('span', {class: 'note'}, ` → ${name(one.symlink)}`),
+      isInGateway(one.path) && decodedUrl(shownName(one)) && note(decodedUrl(shownName(one)))]],
+    ['Owner', (one) => one.mode && userName(one.uid), 'minor'],
+    ['Group', (one) => one.mode && groupName(one.gid), 'minor'],
+    ['Mode', (one) => one.mode && h('code', null, symbolicMode(one.mode)), 'number minor'],
     ['Size', (one) => (one.type === 'file' ? bytes(one.size) : '–'), 'number minor'],
     ['Revision', (one) => one.rev, 'number minor'],
     ['Modified', (one) => (one.mtime_ns ? clock(one.mtime_ns / 1e6) : '–'), 'number'],
@@ -44,10 +52,14 @@ function directory(key) {
   const order = (a, b) =>
     (b.type === 'directory') - (a.type === 'directory') || byName(a.path, b.path);
   // Several pages keep the server's order, so that each continues the one before.
-  return loaded(want('list', {path: key, limit: PAGE, after}), ({entries, next}) => [
+  const page = {path: key, limit: PAGE, after, attributes: isInGateway(key)};
+  return loaded(want('list', page), ({entries, next}) => [
     entries.length === 0 ? empty(after ? 'No more entries' : 'This directory is empty')
       : entryTable(after || next ? entries : entries.sort(order)),
-    cursor.pager(next)]);
+    cursor.pager(next),
+    entries.length > 0 && h('div', {class: 'buttons footer'},
+      key && mayWrite() && button('Copy to…', () => askCopy(key)),
+      button('Export…', () => askExport(key)))]);
 }
 
 function filterInput() {
@@ -102,11 +114,11 @@ function actions(key, node, rules, query) {
   const rollBack = key && button('Roll back…', () => askVersion(key));
   const line = Number(query.get('line'));
   if (!node) return rules.writable && rollBack;
-  const mayFreeze = mayOperate() || (mayWrite() && node.uid === session.user.uid);
-  // Renaming and deleting depend on the parent's permissions, which the dry run checks.
+  const allows = (action) => rules.allowed?.includes(action);
   return [
-    mayFreeze && !rules.frozen && button('Freeze…', () => askFreeze(key)),
-    key && [button('Rename…', () => askRename(key)), button('Delete…', () => askDelete(key))],
+    allows('freeze') && !rules.frozen && button('Freeze…', () => askFreeze(key)),
+    allows('remove') &&
+      [button('Rename…', () => askRename(key)), button('Delete…', () => askDelete(key))],
     rules.writable && [rollBack,
       node.type === 'directory' && [button('Upload…', () => askUpload(key)),
         button('New…', () => askCreate(key), {class: 'primary'})],
@@ -132,15 +144,16 @@ function notices(snapshot, key, rules) {
 }
 
 const summary = (node) => [node.type === 'file' && bytes(node.size), `revision ${node.rev}`,
-  `owner ${node.uid}:${node.gid}`, `mode ${node.mode}`,
-  node.lifetime && `lifetime ${node.lifetime}`].filter(Boolean).join(' · ');
+  `owner ${userName(node.uid)}`, `group ${groupName(node.gid)}`,
+  node.lifetime && `lifetime ${node.lifetime}`, storedAs(node)].filter(Boolean).join(' · ');
 
 export function filesView(snapshot, {rest, tab, query}) {
   const key = rest.replace(/\/+$/, '');
   if (place.key !== key) place = {key, filter: '', lines: new Chooser('lines', 1000)};
-  const found = want('entry', {path: key, follow: false, content: false, committed: true});
-  const rules = want('rules', {path: key}, `${snapshot.rev} ${every(3)}`);
+  const found = want('entry',
+    {path: key, follow: false, content: false, committed: true, attributes: true});
   const node = found.value;
+  const rules = want('rules', {path: key, follow: false}, `${snapshot.rev} ${every(3)}`);
   const overview = () => {
     if (found.error?.code === 'out_of_scope') return directory(key); // may lead to allowed paths
     return found.error?.code === 'not_found'
@@ -153,12 +166,15 @@ export function filesView(snapshot, {rest, tab, query}) {
     node?.type === 'file' &&
       ['blame', 'Blame', () => loaded(want('blame', {path: key}, node.rev), blame)],
     ['compare', 'Compare', () => compareTab(key, query)],
-    ['rules', 'Rules', () => loaded(rules, ruleTable)],
+    ['rules', 'Rules', () => loaded(rules, (value) => rulesTab(key, value))],
+    node && node.type !== 'link' &&
+      ['access', 'Access', () => accessTab(key, node, rules.value?.allowed ?? [])],
     node?.type === 'file' && ['clients', 'Clients', () => clientsTab(snapshot, node)],
   ].filter(Boolean);
   const [current, , body] = choices.find(([id]) => id === tab) ?? choices[0];
   return [
-    heading(breadcrumbs(key), [node && summary(node), ' ', ruleBadges(rules.value)],
+    heading(breadcrumbs(key, node?.attributes),
+      [node && summary(node), ' ', ruleBadges(rules.value)],
       mayWrite() && (node || found.error) && (rules.value || rules.error) &&
         actions(key, node, rules.value ?? {}, query)),
     notices(snapshot, key, rules.value),

@@ -2,17 +2,22 @@
 
 import {change, mayWrite, session} from './api.js';
 import {ask, button, Chooser, field, h, note, section} from './dom.js';
+import {shownKey, shownPath} from './keys.js';
+import {may} from './permissions.js';
 import {badge, empty, fileLink, heading} from './widgets.js';
-import {clock, count, duration, keyOf, name, parseTime, pathField, pathOf, since} from './words.js';
+import {clock, count, duration, keyOf, name, parseTime, pathField, since} from './words.js';
 
 const WHY = {maxlength: 120};
 
 const chooser = new Chooser('locks', 50);
 
+// Only root and the user who made a freeze or a timed change can end it.
+const mayEnd = ({uid}) => mayWrite() && (session.user.privileged || uid === session.user.uid);
+
 const who = (one) => `${name(one.program)} (process ${one.pid}) on ${one.host || 'a former host'}`;
 
 function askBreak(lock) {
-  const path = `/${name(lock.path)}`;
+  const path = shownPath(lock);
   ask(`Break the lock on ${path}`, [
     h('p', null, `The lock is taken from ${lock.holders.map(who).join(', ')}, and `,
       lock.waiters.length > 0 ? `${who(lock.waiters[0])} acquires it` : 'is free', ' immediately.'),
@@ -39,12 +44,13 @@ export function lockList(snapshot, locks) {
       lock.path === undefined ? 'A file that was removed' : fileLink(lock),
       lockers(snapshot, 'Held by', lock.holders, lock.n_holders),
       lockers(snapshot, 'Waiting', lock.waiters, lock.n_waiters)),
-    lock.path !== undefined && mayWrite() && button('Break…', () => askBreak(lock),
-      {'aria-label': `Break the lock on /${name(lock.path)}`}))));
+    lock.path !== undefined && may('break_lock', keyOf(lock)) &&
+      button('Break…', () => askBreak(lock),
+        {'aria-label': `Break the lock on ${shownPath(lock)}`}))));
 }
 
 export function askFreeze(key) {
-  ask(`Freeze /${pathOf(key)}`, [
+  ask(`Freeze ${shownKey(key)}`, [
     h('p', null, 'Blocks writes to this path and everything below it, on all hosts, even by root. ',
       'Reads and locks keep working.'),
     field('Reason (shown to refused writers)', 'why', {...WHY, required: true}),
@@ -53,12 +59,12 @@ export function askFreeze(key) {
     const until = word.trim() ? parseTime(word.trim(), session.snapshot.time_ms, 1) : undefined;
     if (Number.isNaN(until)) throw new Error(`"${word}" is not a duration, time or date.`);
     await change('freeze', {...pathField(key), why, until_ns: until && until * 1e6});
-    return `/${pathOf(key)} is frozen.`;
+    return `${shownKey(key)} is frozen.`;
   });
 }
 
 function askThaw(frozen) {
-  const path = `/${name(frozen.path)}`;
+  const path = shownPath(frozen);
   ask(`Thaw ${path}`, h('p', null, `Frozen by ${frozen.by}: `, h('q', null, frozen.why)),
     'Thaw', async () => {
       await change('thaw', pathField(keyOf(frozen)));
@@ -74,13 +80,13 @@ export function frozenList(all) {
       frozen.since_s && ` for ${since(session.snapshot, frozen.since_s)}`, ', until ',
       frozen.until_s ? clock(1000 * frozen.until_s) : 'it is thawed',
       frozen.why && h('q', null, name(frozen.why))),
-    !frozen.window && frozen.path !== undefined && mayWrite() &&
+    !frozen.window && frozen.path !== undefined && mayEnd(frozen) &&
       button('Thaw…', () => askThaw(frozen)))));
 }
 
 function askTrial(trial, verb, label, outcome) {
   const what = `revision ${trial.rev}`;
-  return mayWrite() && button(`${label}…`, () => ask(`${label} ${what}`,
+  return mayEnd(trial) && button(`${label}…`, () => ask(`${label} ${what}`,
     h('p', null, `${trial.by} made this change. ${outcome}`), label, async () => {
       await change('confirm', {rev: trial.rev, undo: verb === 'undo'});
       return `Revision ${trial.rev} is ${verb === 'undo' ? 'rolled back' : 'confirmed'}.`;
@@ -103,7 +109,8 @@ export function locksView(snapshot) {
     ...snapshot.freeze_windows.map((one) => ({...one, window: true}))];
   const unlisted = locks.reduce((n, lock) => n - lock.n_holders - lock.n_waiters,
     snapshot.n_lockers);
-  const textOf = (lock) => `${lock.path} ${[...lock.holders, ...lock.waiters].map(who)}`;
+  const textOf = (lock) => `${lock.path && shownPath(lock)} ` +
+    [...lock.holders, ...lock.waiters].map(who);
   return [
     heading('Locks and freezes'),
     section('Locks', locks.length > 5 && chooser.input(),

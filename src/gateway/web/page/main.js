@@ -1,11 +1,13 @@
 // main.js: routing, and the frame around all views.
 
 import {accountView, loginView, logInWithCode} from './account.js';
+import {accountsView} from './accounts.js';
 import {alarmsView} from './alarms.js';
-import {expireCache, follow, logOut, seesCluster, session, usesSingleSignOn} from './api.js';
+import {expireCache, follow, logOut, managesAccounts, seesCluster, session, usesSingleSignOn}
+  from './api.js';
 import {changesView} from './changes.js';
 import {clusterView, hostsView, hostView} from './cluster.js';
-import {button, h, render} from './dom.js';
+import {button, h, redraw, render} from './dom.js';
 import {editorView} from './editor.js';
 import {filesView} from './files.js';
 import {locksView} from './locks.js';
@@ -18,7 +20,8 @@ import {badge, empty, form, icon} from './widgets.js';
 import {clock} from './words.js';
 
 // #/NAME/REST?TAB&QUERY.  A view with `under` has no menu entry.  Views with `cluster` need the
-// status report.  `pending` returns the items that the menu entry counts.
+// status report, and those with `root` an administrator.  `pending` returns the items that the
+// menu entry counts.
 const views = new Map(Object.entries({
   cluster: {title: 'Overview', show: clusterView, cluster: true},
   services: {title: 'Services', show: servicesView},
@@ -31,6 +34,7 @@ const views = new Map(Object.entries({
   locks: {title: 'Locks', show: locksView, cluster: true,
     pending: ({locks}) => locks.filter((lock) => lock.n_waiters > 0)},
   metrics: {title: 'Metrics', show: metricsView, cluster: true},
+  accounts: {title: 'Accounts', show: accountsView, root: true},
   host: {title: 'Host', under: 'hosts', show: hostView, cluster: true},
   edit: {title: 'Edit', under: 'files', show: editorView},
   search: {title: 'Search', under: 'files', show: searchView},
@@ -39,7 +43,10 @@ const views = new Map(Object.entries({
 const LEVELS = {ok: 'Healthy', warning: 'Warning', critical: 'Critical'};
 
 const element = (id) => document.getElementById(id);
-const allowed = (view) => view && (!view.cluster || seesCluster());
+const allowed = (view) =>
+  view && (!view.cluster || seesCluster()) && (!view.root || managesAccounts());
+
+let isMenuOpen = false; // on a narrow screen
 
 function currentRoute() {
   const [, name, rest, tab = '', query] =
@@ -58,20 +65,31 @@ function sidebar(snapshot, current) {
   return [
     button('Skip to content', () => element('main').focus(), {class: 'skip'}),
     h('div', {class: 'brand'}, h('img', {src: 'icon.svg', alt: ''}), 'govfs'),
-    h('nav', {'aria-label': 'Views'},
+    h('nav', {'aria-label': 'Views', onclick: () => showMenu(false)},
       [...views].filter(([, view]) => !view.under && allowed(view)).map(item)),
     h('p', {class: 'origin'}, snapshot.name && `${snapshot.name} · `, `revision ${snapshot.rev}`),
   ];
 }
 
-function header() {
+function showMenu(open) {
+  isMenuOpen = open;
+  redraw();
+}
+
+function header(snapshot) {
+  const pending = [...views.values()].filter(allowed)
+    .reduce((n, view) => n + (view.pending?.(snapshot).length ?? 0), 0);
   return [
+    button([icon('menu'), pending > 0 && h('span', {class: 'count'}, pending)],
+      () => showMenu(!isMenuOpen),
+      {key: 'menu', class: 'menu', 'aria-label': 'Menu', 'aria-expanded': String(isMenuOpen)}),
     form({role: 'search'}, startSearch, h('input', {id: 'search', name: 'q', type: 'search',
       required: true, autocomplete: 'off', placeholder: 'Search paths and contents',
       'aria-label': 'Search paths and contents', 'aria-keyshortcuts': '/'}),
     h('kbd', {class: 'minor', 'aria-hidden': 'true'}, '/')),
     session.user.read_only && badge('neutral minor', 'read-only'),
-    h('a', {href: '#/account'}, icon('account'), session.user.person),
+    h('a', {href: '#/account', 'aria-label': `Account ${session.user.person}`}, icon('account'),
+      h('span', {class: 'minor'}, session.user.person)),
     !usesSingleSignOn() && button('Log out', logOut),
   ];
 }
@@ -84,8 +102,9 @@ function health(snapshot) {
   }
   return snapshot?.level && h('div', {class: `banner ${snapshot.level}`},
     h('strong', null, LEVELS[snapshot.level]),
-    h('p', null, snapshot.summary,
-      snapshot.what_to_do && h('span', {class: 'remedy'}, `To do: ${snapshot.what_to_do}`)));
+    h('p', {class: 'summary'}, snapshot.summary,
+      snapshot.what_to_do && h('span', {class: 'remedy minor'}, `To do: ${snapshot.what_to_do}`)),
+    snapshot.level !== 'ok' && h('a', {href: '#/alarms', class: 'narrow'}, 'Details'));
 }
 
 function draw() {
@@ -96,8 +115,9 @@ function draw() {
     snapshot?.name ? `govfs on ${snapshot.name}` : 'govfs'].filter(Boolean).join(' · ');
   document.body.classList.toggle('stale', Boolean(trouble));
   document.body.classList.toggle('framed', Boolean(view));
+  document.body.classList.toggle('menu-open', isMenuOpen);
   render(element('side'), view && sidebar(snapshot, view.under ?? route.name));
-  render(element('head'), view && header());
+  render(element('head'), view && header(snapshot));
   render(element('health'), health(snapshot));
   render(element('main'), state === 'anonymous' ? loginView() : !view ? empty('Connecting…')
     : h('div', {key: `${route.name}/${route.rest}`}, view.show(snapshot, route)));

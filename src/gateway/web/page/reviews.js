@@ -4,7 +4,9 @@ import {change, every, mayWrite, session, want} from './api.js';
 import {revisionDiff} from './changes.js';
 import {diffs} from './diff.js';
 import {ask, button, Chooser, field, h, note, section, table} from './dom.js';
+import {shownPath} from './keys.js';
 import {allRollouts, describePlan} from './rollouts.js';
+import {askUpdate} from './update.js';
 import {badge, callout, empty, facts, fileLink, heading, loaded, tabs} from './widgets.js';
 import {clock, duration, name, since} from './words.js';
 
@@ -39,7 +41,7 @@ function delivery({rollout, confirm_s: confirm, for_s: limit}) {
 
 /** @param {Proposal} proposal */
 function actions(proposal) {
-  const {id, by, notes, approvals, needs, state} = proposal;
+  const {id, own, notes, approvals, needs, state} = proposal;
   const {person} = session.user;
   /** @param {string} verb @param {string} verdict @param {string} effect */
   const action = (verb, verdict, effect) => button(`${verb}…`, () => ask(`${verb}: proposal ${id}`,
@@ -51,8 +53,9 @@ function actions(proposal) {
     }, verdict === 'reject' ? 'danger' : 'primary'), {class: verdict === 'approve' && 'primary'});
   const approved = notes.some((one) => one.by === person && one.says === 'yes');
   return [action('Comment', 'comment', 'The author and the reviewers see your comment.'),
-    action(by === person ? 'Withdraw' : 'Reject', 'reject', 'This closes the proposal.'),
-    state === 'open' && by !== person && !approved && action('Approve', 'approve',
+    action(own ? 'Withdraw' : 'Reject', 'reject', 'This closes the proposal.'),
+    state === 'stale' && own && button('Update…', () => askUpdate(id), {class: 'primary'}),
+    state === 'open' && proposal.may_approve && !approved && action('Approve', 'approve',
       approvals + 1 < needs ? 'The change needs further approvals after yours.'
         : `Your approval applies the change. ${delivery(proposal)}.`)];
 }
@@ -66,7 +69,8 @@ function detail(proposal) {
       `Proposed by ${name(proposal.by)} at ${clock(1000 * proposal.since_s)}`,
       mayWrite() && isOpen(proposal) && files && actions(proposal)),
     proposal.state === 'stale' && callout('warning',
-      `The files have changed since proposal ${id} was made. Its author must propose it again.`),
+      `The files have changed since proposal ${id} was made. `, proposal.own
+        ? 'Update it to merge your change with the present files.' : 'Its author must update it.'),
     proposal.warning && callout('warning', `${proposal.warning}.`),
     section('Summary', null, facts([
       ['Directory', fileLink(proposal)],
@@ -96,7 +100,7 @@ function inbox(snapshot, proposals, open) {
   return chooser.list(listed, (one) => `${titleOf(one)} ${one.by} ${one.path} ${one.state}`,
     (rows) => table('Proposals', [
       ['Proposal', (one) => [h('a', {href: `#/reviews/${one.id}`}, titleOf(one)),
-        note(`/${name(one.path)}`)]],
+        note(shownPath(one))]],
       ['Author', (one) => name(one.by), 'minor'],
       ['State', stateBadge],
       ['Approvals', (one) => `${one.approvals} of ${one.needs}`, 'number'],

@@ -5,6 +5,8 @@ import {change, every, mayWrite, want} from './api.js';
 import {revisionDiff} from './changes.js';
 import {diffs} from './diff.js';
 import {ask, button, Chooser, h, note, section, table} from './dom.js';
+import {shownPath} from './keys.js';
+import {may} from './permissions.js';
 import {badge, callout, empty, fileLink, heading, hostLink, loaded, reasonField}
   from './widgets.js';
 import {byName, clock, duration, keyOf, name, since, some} from './words.js';
@@ -15,6 +17,8 @@ import {byName, clock, duration, keyOf, name, since, some} from './words.js';
 /** @type {Record<string, string>} */
 const TONES = {finished: 'ok', rolled_back: 'critical', new: 'ok', pending: 'warning',
   old: 'neutral'};
+
+const FILES_ASKED_FOR_PERMISSION = 20;
 
 const chooser = new Chooser('rollouts', 50);
 const hostChooser = new Chooser('hosts', 25);
@@ -39,6 +43,10 @@ const explain = ({state, text}) => (state === 'paused'
   ? 'This ring has the new version. Check the service, then promote or abort.' : name(text));
 /** @param {Rollout} rollout */
 const titleOf = ({id, message}) => `#${id} ${name(message)}`;
+
+/** @param {Rollout} rollout */
+const maySteer = ({files}) => mayWrite() && files.slice(0, FILES_ASKED_FOR_PERMISSION)
+  .every((file) => may('write', keyOf(file)) || may('set_mode', keyOf(file)));
 
 /** @param {Rollout} rollout */
 function actions({id, open, rev, files, plan, ring_index}) {
@@ -92,7 +100,7 @@ function detail(rollout) {
       [`Started by ${name(rollout.by)} at ${clock(1000 * rollout.since_s)} · `,
         describePlan(rollout.plan),
         proposal > 0 && [' · ', h('a', {href: `#/reviews/${proposal}`}, `proposal ${proposal}`)]],
-      mayWrite() && actions(rollout)),
+      maySteer(rollout) && actions(rollout)),
     callout(toneOf(rollout), explain(rollout)),
     open && [rings(rollout), section('Hosts', hostChooser.input(), hostTable(rollout.hosts))],
     section('Changes', null, open ? diffs(files) : rev ? revisionDiff(rev)
@@ -105,7 +113,7 @@ export function rolloutsView(snapshot, {rest}) {
   if (rest) return loaded(want(`rollouts/${Number(rest)}`, {}, every(1)), detail);
   const list = (/** @type {Rollout[]} */ rows) => table('Rollouts', [
     ['Rollout', (one) => [h('a', {href: `#/rollouts/${one.id}`}, titleOf(one)),
-      note([one.path && `/${name(one.path)}`, one.n_files > 1 && ` and ${one.n_files - 1} more`])]],
+      note([one.path && shownPath(one), one.n_files > 1 && ` and ${one.n_files - 1} more`])]],
     ['Author', (one) => name(one.by), 'minor'],
     ['State', stateBadge],
     ['Ring', (one) => (one.open ? name(one.ring) : '–')],

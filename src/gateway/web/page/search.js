@@ -2,8 +2,9 @@
 
 import {cached, expireCache, scan} from './api.js';
 import {field, h, note} from './dom.js';
+import {decodedUrl, isInGateway, shownName, shownPath} from './keys.js';
 import {checkbox, Cursor, empty, fileLink, form, heading, icon, loaded, select} from './widgets.js';
-import {content, name, resolve, some} from './words.js';
+import {content, resolve, some} from './words.js';
 
 /** @typedef {import('./types.js').Entry} Entry */
 
@@ -20,8 +21,9 @@ export function startSearch(fields) {
 function result(entry, pattern) {
   const marked = (/** @type {string} */ text) =>
     text.split(pattern).map((part, i) => (i % 2 ? h('mark', null, part) : part));
+  const url = isInGateway(entry.path) && decodedUrl(shownName(entry));
   return h('li', null, icon(entry.type), h('div', {class: 'grow'},
-    fileLink(entry, '', marked(`/${name(entry.path)}`)),
+    fileLink(entry, '', marked(shownPath(entry))), url && note(marked(url)),
     entry.matches?.map(({line, text}) => h('div', {class: 'match'}, fileLink(entry,
       `?&line=${line}`, [h('span', null, line), marked(content(text.trimEnd()))])))));
 }
@@ -31,7 +33,7 @@ function result(entry, pattern) {
  * @param {{q: string, path: string, in: string, match_case?: boolean}} search
  */
 export function searchResults(search) {
-  const parameters = {...search, limit: PAGE, after: cursor.position(search)};
+  const parameters = {...search, limit: PAGE, attributes: true, after: cursor.position(search)};
   const pattern = new RegExp(`(${search.q.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')})`,
     search.match_case ? '' : 'i');
   /** @type {() => Promise<{entries: Entry[], next?: string}>} */

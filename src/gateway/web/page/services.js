@@ -1,11 +1,14 @@
 // services.js: services with their instances, which can be disabled and enabled.
 
-import {cached, change, every, mayWrite, scan} from './api.js';
+import {cached, change, every, mayOperate, scan} from './api.js';
 import {ask, button, Chooser, h, note, table} from './dom.js';
+import {decodedUrl, shownName, shownNames} from './keys.js';
+import {metadata} from './metadata.js';
+import {may, mayBreakGlass} from './permissions.js';
 import {
   badge, checkbox, empty, fileLink, heading, hostLink, loaded, reasonField, tabs,
 } from './widgets.js';
-import {count, duration, keyOf, name, pathField, pathOf, since} from './words.js';
+import {count, duration, keyOf, name, parentOf, pathField, pathOf, since} from './words.js';
 
 /**
  * @typedef {import('./types.js').Fields} Fields
@@ -19,7 +22,6 @@ import {count, duration, keyOf, name, pathField, pathOf, since} from './words.js
 
 const TONES = {up: 'ok', disabled: 'warning', lost: 'critical'};
 const STATES = /** @type {const} */ (['up', 'disabled', 'lost']);
-const METADATA_LENGTH = 120;
 
 const serviceChooser = new Chooser('services', 50);
 let shown = {service: '', chooser: new Chooser('instances', 50)};
@@ -31,8 +33,15 @@ export const allServices = () => cached('services',
 /** @param {Service} service */
 export const serviceTone = ({up, lost}) => (up === 0 ? 'critical' : lost > 0 ? 'warning' : 'ok');
 
+/** A gateway's service is named PROTOCOL:PATH. @param {string} text */
+export function serviceName(text) {
+  const [, protocol, path] = text.match(/^(nacos|zk|etcd):(.*)$/s) ?? [];
+  if (!protocol) return name(text);
+  return `${protocol}:${shownNames({path: `${protocol}/${path}`}).slice(1).join('/')}`;
+}
+
 /** @param {Service} service */
-export const serviceLink = (service, label = name(service.name)) =>
+export const serviceLink = (service, label = serviceName(service.name)) =>
   h('a', {href: `#/services/${encodeURIComponent(service.name)}`}, label);
 
 /** @param {Service[]} services */
@@ -48,24 +57,36 @@ const serviceTable = (services) => table('Services', [
   ['Hosts', (one) => count(Object.keys(one.hosts).length), 'number minor'],
 ], services, (one) => one.name);
 
+/** @param {Instance} instance */
+const instanceName = (instance) => decodedUrl(shownName(instance)) || shownName(instance);
+
+/** The consumers of znodes and etcd keys know no flag. @param {Instance} instance */
+const mayToggle = (instance) => !/^(zk|etcd)\//.test(instance.path) &&
+  (mayOperate() || may('write', parentOf(keyOf(instance))));
+
 /** @param {Instance} instance @param {number} up how many instances of the service are up */
 function toggle(instance, up) {
   const verb = instance.disabled ? 'Enable' : 'Disable';
-  const title = `${verb} ${name(instance.name)}`;
-  return button(`${verb}…`, () => ask(title, (/** @type {Fields} */ fields) => [
+  const title = `${verb} ${instanceName(instance)}`;
+  const directory = parentOf(keyOf(instance));
+  const explain = (/** @type {boolean} */ mayOverride) => (/** @type {Fields} */ fields) => [
     h('p', null, instance.disabled ? 'Consumers may use this instance again.'
       : 'Consumers are told not to use this instance. It keeps running, and stays disabled ' +
         'if it registers again.'),
     instance.state === 'up' && up === 1 &&
       h('p', {class: 'problem'}, 'This is the last instance of the service that is up.'),
     reasonField(Boolean(fields.break_glass)),
-    checkbox('Break glass: bypass approval and freeze windows (logged)', 'break_glass'),
-  ], verb, async ({message, break_glass: bypass}) => {
+    mayOverride &&
+      checkbox('Break glass: bypass approval and freeze windows (logged)', 'break_glass'),
+  ];
+  const submit = async (/** @type {Fields} */ {message, break_glass: bypass}) => {
     const {proposal} = await change(`instances/${verb.toLowerCase()}`,
       {...pathField(keyOf(instance)), message, break_glass: Boolean(bypass)});
     return proposal ? `Proposal ${proposal} is waiting for review.`
-      : `${name(instance.name)} is ${verb.toLowerCase()}d.`;
-  }, instance.disabled ? 'primary' : 'danger'), {key: 'toggle', 'aria-label': title});
+      : `${instanceName(instance)} is ${verb.toLowerCase()}d.`;
+  };
+  return button(`${verb}…`, async () => ask(title, explain(await mayBreakGlass([directory])), verb,
+    submit, instance.disabled ? 'primary' : 'danger'), {key: 'toggle', 'aria-label': title});
 }
 
 /** @param {Snapshot} snapshot @param {Instance} instance */
@@ -74,12 +95,6 @@ function status(snapshot, {state, disabled, registered, lost_s: lost, cause}) {
     disabled && note(name([disabled.by, disabled.why].filter(Boolean).join(': '))),
     lost ? note(`${cause?.replace('-', ' ') ?? 'lost'} ${since(snapshot, lost)} ago`)
       : (!registered || cause) && note(cause ?? 'not registered')];
-}
-
-/** @param {Instance} instance */
-function metadata({content = ''}) {
-  const text = name(content.trim().replace(/\s+/g, ' '));
-  return h('code', null, text.slice(0, METADATA_LENGTH), text.length > METADATA_LENGTH && '…');
 }
 
 /** @param {Snapshot} snapshot @param {Instance[]} all @param {import('./types.js').Route} route */
@@ -92,17 +107,16 @@ function instanceList(snapshot, all, {rest, tab}) {
   return [
     h('div', {class: 'bar tabbed'}, tabs(`#/services/${rest}`, tab, choices),
       shown.chooser.input()),
-    shown.chooser.list(having(tab), (one) => [one.name, one.host, one.content].join(' '),
+    shown.chooser.list(having(tab), (one) => [instanceName(one), one.host, one.content].join(' '),
       (rows) => table('Instances', [
-        ['Instance', (one) => (one.registered ? fileLink(one, '', name(one.name))
-          : h('code', null, name(one.name)))],
+        ['Instance', (one) => (one.registered ? fileLink(one, '', instanceName(one))
+          : h('code', null, instanceName(one)))],
         ['State', (one) => status(snapshot, one)],
         ['Host', (one) => hostLink(one.host), 'minor'],
-        ['Metadata', metadata, 'minor'],
+        ['Metadata', (one) => metadata(one.content ?? ''), 'minor'],
         ['Heartbeat', ({heartbeat_age_s: age}) => (age === undefined ? '–'
           : `${duration(1000 * age)} ago`), 'number minor'],
-        ['Action', (one) => mayWrite() && !/^(zk|etcd)\//.test(one.path) && toggle(one, up),
-          'number'],
+        ['Action', (one) => mayToggle(one) && toggle(one, up), 'number'],
       ], rows, (one) => keyOf(one)))];
 }
 
@@ -111,7 +125,7 @@ export function servicesView(snapshot, route) {
   if (!route.rest) {
     return [heading('Services', null, serviceChooser.input()), h('section', null,
       loaded(allServices(), (all) => (all.length > 0
-        ? serviceChooser.list(all, (one) => one.name, serviceTable)
+        ? serviceChooser.list(all, (one) => serviceName(one.name), serviceTable)
         : empty('No services', 'An instance registers by creating status/SERVICE/NAME.'))))];
   }
   const service = pathField(route.rest).path ?? pathOf(route.rest);
@@ -119,7 +133,7 @@ export function servicesView(snapshot, route) {
   const load = () => scan('services', {name: service}, 'instances', Infinity);
   return [
     heading([h('a', {href: '#/services'}, 'Services'), h('span', {class: 'separator'}, '/'),
-      name(service)]),
+      serviceName(service)]),
     h('section', null, loaded(cached(['instances', service], load, every(2)),
       ({instances}) => instanceList(snapshot, instances, route)))];
 }

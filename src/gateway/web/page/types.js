@@ -11,6 +11,8 @@
  *   expired: boolean}} Token
  * @typedef {Named & {type: string, at: number, rev: number, size: number, mode: string,
  *   uid: number, gid: number, content?: string, content_base64?: string, symlink?: string,
+ *   symlink_hex?: string, node: string, attr_rev: number, mtime_ns: number, refusal?: string,
+ *   attributes?: Record<string, string>,
  *   lifetime?: string, matches?: {line: number, text: string}[]}} Entry
  * @typedef {Named & {what?: string, type?: string, diff?: string, hidden?: boolean, from?: string,
  *   mode?: string, uid?: number, gid?: number, symlink?: string,
@@ -21,12 +23,14 @@
  *   restored?: (Named & {to: number})[], failure?: string, rollout_warning?: string}} Preview
  * @typedef {{rev: number, proposal?: number, rollout?: number, warning?: string}} Commit
  * @typedef {{rules: (Named & {rule: string, value: string})[], validators: string[],
- *   approvals: number, frozen: boolean, writable: boolean, freezes: (Named & {window: boolean,
- *   until_s: number, by?: string, why?: string})[]}} Rules
+ *   approvals: number, frozen: boolean, writable: boolean, allowed: string[],
+ *   freezes: (Named & {window: boolean, until_s: number, by?: string, uid?: number,
+ *   why?: string})[]}} Rules
  * @typedef {{rings: string, wait_s?: number, manual?: boolean, check?: string}} Plan
  * @typedef {Named & {id: number, state: string, by: string, message: string, since_s: number,
  *   approvals: number, needs: number, rev?: number, replaced_by?: number, files?: FileDiff[],
  *   rollout?: Plan, confirm_s?: number, for_s?: number, warning?: string,
+ *   own?: boolean, may_approve?: boolean,
  *   notes: {says: string, by: string, at_s: number, text: string}[]}} Proposal
  * @typedef {{name: string, ring: string, ring_index: number, online: boolean,
  *   version?: string}} RolloutHost

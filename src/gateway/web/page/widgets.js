@@ -1,7 +1,10 @@
 // widgets.js: the building blocks that views share.
 
 import {ask, field, fieldsOf, h, note, pager} from './dom.js';
-import {keyOf, name, pathOf} from './words.js';
+import {shownNames, shownPath} from './keys.js';
+import {count, keyOf, pathOf} from './words.js';
+
+const MOST_OMISSIONS = 10;
 
 /** @type {Record<string, string>} outlines on a 24 by 24 grid */
 const ICONS = {
@@ -17,6 +20,9 @@ const ICONS = {
   alarms: 'M4 17h16l-2-3V9A6 6 0 0 0 6 9v5zM10 21h4',
   locks: 'M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4',
   metrics: 'M3 13h4l3-8 4 14 3-6h4',
+  accounts: 'M5 8a3 3 0 1 0 6 0 3 3 0 1 0-6 0M2 19a6 5 0 0 1 12 0' +
+    'M15 5a3 3 0 0 1 0 6M17 14a5 5 0 0 1 5 5',
+  menu: 'M4 6h16M4 12h16M4 18h16',
   account: 'M8 8a4 4 0 1 0 8 0 4 4 0 1 0-8 0M4 21a8 6 0 0 1 16 0',
 };
 
@@ -42,18 +48,24 @@ export const heading = (title, detail, ...actions) => h('div', {key: 'heading', 
 /** @param {{path?: string}} object @param {string} suffix @param {unknown} [label] */
 export const fileLink = (object, suffix = '', label) => (object.path === undefined ? 'a hidden path'
   : h('a', {href: `#/files/${keyOf(object)}${suffix}`, class: 'path'},
-    label ?? `/${name(object.path)}`));
+    label ?? shownPath({...object, path: object.path})));
+
+/** Lists the paths that an action skips. @param {string} why @param {{path: string}[]} entries */
+export const omissions = (why, entries) => entries.length > 0 && callout('warning', why,
+  entries.slice(0, MOST_OMISSIONS).map((entry) => h('div', {class: 'path'}, shownPath(entry))),
+  entries.length > MOST_OMISSIONS && `And ${count(entries.length - MOST_OMISSIONS)} more.`);
 
 /** @param {string} [host] */
 export const hostLink = (host) =>
   (host ? h('a', {href: `#/host/${encodeURIComponent(host)}`}, host) : '–');
 
-/** @param {string} key */
-export function breadcrumbs(key) {
+/** @param {string} key @param {Record<string, string>} [attributes] of the last component */
+export function breadcrumbs(key, attributes) {
   const parts = key.split('/').filter(Boolean);
-  return ['Files', ...parts.map(pathOf)].map((label, i) => (i === parts.length ? label
+  const names = key ? shownNames({path: parts.map(pathOf).join('/'), attributes}) : [];
+  return ['Files', ...names].map((label, i) => (i === parts.length ? label
     : [h('a', {href: `#/files/${parts.slice(0, i).join('/')}`}, label),
-      h('span', {class: 'separator'}, '/')]));
+      h('span', {class: 'separator'}, '/'), h('wbr')]));
 }
 
 /** @param {string} base @param {string} current @param {string[][]} choices tab and title */
@@ -70,12 +82,12 @@ export const select = (label, id, options, chosen) => h('label', {key: id}, labe
   h('select', {name: id}, options.map(([value, text]) =>
     h('option', {value, selected: value === chosen}, text))));
 
-/** @param {string} label @param {string} id */
+/** @param {unknown} label @param {string} id */
 export const checkbox = (label, id, checked = false) =>
   h('label', {key: id, class: 'check'}, h('input', {type: 'checkbox', name: id, checked}), label);
 
-export const reasonField = (required = false) =>
-  field('Reason (logged)', 'message', {maxlength: 250, required});
+export const reasonField = (required = false, value = '') =>
+  field('Reason (logged)', 'message', {maxlength: 250, required, value});
 
 /**
  * @param {object} attributes

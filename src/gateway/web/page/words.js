@@ -40,6 +40,14 @@ export const content = (text) =>
 export const revealed = (text) =>
   content(text).replace(/(?! )[\p{Cf}\p{Default_Ignorable_Code_Point}\p{Z}\u2800]/gu, mark);
 
+// For example rw-r--r-- for "0644".
+export const symbolicMode = (mode) => [...'rwxrwxrwx'].map((letter, i) => {
+  const [bits, special] = [parseInt(mode, 8), i === 8 ? 'tT' : 'sS'];
+  const isSet = bits & (0o400 >> i);
+  if (letter === 'x' && bits & (0o4000 >> Math.floor(i / 3))) return special[isSet ? 0 : 1];
+  return isSet ? letter : '-';
+}).join('');
+
 export const byName = new Intl.Collator('en', {numeric: true}).compare;
 
 // Names are bytes.  A *key* is a path as it stands in an address, with %XX: exact also where
@@ -50,7 +58,7 @@ export function keyOf(object, field = 'path') {
   return key.replace(/%2f/gi, '/');
 }
 
-const octetsOf = (key) => [...key.matchAll(/%([0-9a-f]{2})|./gisu)].flatMap(([all, hex]) =>
+export const octetsOf = (key) => [...key.matchAll(/%([0-9a-f]{2})|./gisu)].flatMap(([all, hex]) =>
   (hex ? [parseInt(hex, 16)] : [...new TextEncoder().encode(all)]));
 
 export const pathOf = (key) => name(new TextDecoder().decode(Uint8Array.from(octetsOf(key))));

@@ -1,0 +1,136 @@
+// accounts.js: root's view of all accounts, with their tokens and logins.
+
+import {askToken, credentials, describeScope, parsePaths, pathsField} from './account.js';
+import {change, every, mayWrite, session, want} from './api.js';
+import {ask, button, Chooser, field, h, note, section, table} from './dom.js';
+import {groupName, loadNames, resolveId} from './people.js';
+import {badge, checkbox, empty, facts, heading, loaded} from './widgets.js';
+import {byName, clock, name} from './words.js';
+
+/**
+ * @typedef {{account: string, uid: number, gid: number, groups: number[], operator: boolean,
+ *   read_only: boolean, paths: string[], has_password: boolean, suspended: boolean,
+ *   created_s: number}} Account
+ */
+
+const chooser = new Chooser('accounts', 50);
+
+/** @param {string} account */
+const routeOf = (account) => `accounts/${encodeURIComponent(account)}`;
+/** @param {Account} one */
+const roleOf = ({uid, operator}) => (uid === 0 ? 'Administrator' : operator ? 'Operator' : 'User');
+/** @param {Account} one */
+const stateBadge = ({suspended}) =>
+  (suspended ? badge('critical', 'suspended') : badge('ok', 'active'));
+/** @param {Account} one */
+const groupsOf = ({groups}) => groups.map(groupName).join(', ');
+
+/** @param {Account} [old] undefined for a new account */
+async function askAccount(old) {
+  await loadNames(old?.groups.map((gid) => ({gid})) ?? []);
+  const shown = {groups: old ? groupsOf(old) : '',
+    paths: old?.paths.map((path) => `/${path}`).join(', ') ?? ''};
+  ask(old ? `Edit the account ${name(old.account)}` : 'New account', [
+    h('div', {class: 'fields'},
+      !old && field('Name', 'account', {required: true, autocapitalize: 'none'}),
+      field('User ID', 'uid',
+        {required: true, pattern: '\\d+', inputmode: 'numeric', value: old && String(old.uid)})),
+    note('The account has the file permissions of this user. ID 0 makes it an administrator.'),
+    field('Groups, separated by commas', 'groups', {value: shown.groups}),
+    pathsField(shown.paths),
+    field(old ? 'New password (default: unchanged)' : 'Password (default: only tokens work)',
+      'password', {type: 'password', autocomplete: 'new-password'}),
+    old?.has_password && checkbox('Remove the password', 'no_password'),
+    checkbox('Operator: may freeze paths, break locks, disable instances and drain hosts',
+      'operator', old?.operator),
+    checkbox('Read-only', 'read_only', old?.read_only),
+  ], old ? 'Save' : 'Create', async (fields) => {
+    const groups = fields.groups.split(',').filter((group) => group.trim());
+    const uid = Number(fields.uid);
+    if (fields.no_password && fields.password) {
+      throw new Error('Either enter a new password, or remove the password.');
+    }
+    await change(old ? routeOf(old.account) : 'accounts', {account: fields.account,
+      uid: uid === old?.uid ? undefined : uid,
+      groups: fields.groups === shown.groups ? undefined
+        : await Promise.all(groups.map((group) => resolveId('groups', group))),
+      paths: fields.paths === shown.paths ? undefined : parsePaths(fields.paths),
+      password: fields.no_password ? '' : fields.password || undefined,
+      operator: Boolean(fields.operator), read_only: Boolean(fields.read_only)});
+    return old ? 'The account was changed.' : `The account ${name(fields.account)} was created.`;
+  });
+}
+
+/** @param {Account} one */
+function actions(one) {
+  const {account, suspended} = one;
+  const own = account === session.user.account &&
+    h('p', {class: 'problem'}, 'This is your own account. You will be logged out.');
+  /** @param {string} verb @param {string} effect @param {() => Promise<string>} act */
+  const action = (verb, effect, act) => button(`${verb}…`, () => ask(`${verb} ${name(account)}`,
+    [h('p', null, effect), own], verb, act, verb === 'Resume' ? 'primary' : 'danger'));
+  return [
+    action('Remove', 'The account, its tokens and its logins are deleted. This cannot be undone. ' +
+      'Its files stay.', async () => {
+      await change(routeOf(account), undefined, 'DELETE');
+      location.hash = '#/accounts';
+      return `The account ${name(account)} was removed.`;
+    }),
+    action(suspended ? 'Resume' : 'Suspend', suspended ? 'Its password and tokens work again.'
+      : 'Its logins end. Its password and tokens are refused until you resume it.', async () => {
+      await change(`${routeOf(account)}/${suspended ? 'resume' : 'suspend'}`, {});
+      return `The account ${name(account)} was ${suspended ? 'resumed' : 'suspended'}.`;
+    }),
+    button('Edit…', () => askAccount(one), {class: 'primary'}),
+  ];
+}
+
+/** @param {Account} one */
+function detail(one) {
+  return [
+    heading([h('a', {href: '#/accounts'}, 'Accounts'), h('span', {class: 'separator'}, '/'),
+      name(one.account), ' ', stateBadge(one)], null, mayWrite() && actions(one)),
+    section('Permissions', null, facts([
+      ['Role', roleOf(one)],
+      ['Access', describeScope(one)],
+      ['User ID', String(one.uid)],
+      ['Groups', [...new Set([one.gid, ...one.groups])].map(groupName).join(', ')],
+      ['Password', one.has_password ? 'set' : 'none'],
+      ['Created', clock(1000 * one.created_s)],
+    ])),
+    section('API tokens', mayWrite() && button('New token…', () => askToken(one.account)),
+      credentials('token', one.account)),
+    section('Logins', null, credentials('login', one.account)),
+  ];
+}
+
+/** @param {Account[]} accounts */
+function overview(accounts) {
+  const sorted = [...accounts].sort((a, b) => byName(a.account, b.account));
+  return [
+    heading('Accounts', null, chooser.input(),
+      mayWrite() && button('New account…', () => askAccount(), {class: 'primary'})),
+    h('section', null, accounts.length === 0
+      ? empty('No accounts', 'Give each person and each program an account of its own.')
+      : chooser.list(sorted, (one) => `${one.account} ${roleOf(one)}`, (rows) => table('Accounts', [
+        ['Account', (one) => h('a', {href: `#/${routeOf(one.account)}`}, name(one.account))],
+        ['State', stateBadge],
+        ['Role', roleOf],
+        ['Access', describeScope, 'minor'],
+        ['Groups', (one) => groupsOf(one) || '–', 'minor'],
+        ['User ID', (one) => String(one.uid), 'number minor'],
+      ], rows, (one) => one.account))),
+    section('All API tokens', null, credentials('token')),
+  ];
+}
+
+/** @param {unknown} snapshot @param {import('./types.js').Route} route */
+export function accountsView(snapshot, {rest}) {
+  /** @type {{value?: {accounts: Account[]}, error?: Error}} */
+  const all = want('accounts', {}, every(5));
+  return loaded(all, ({accounts}) => {
+    if (!rest) return overview(accounts);
+    const one = accounts.find(({account}) => encodeURIComponent(account) === rest);
+    return one ? detail(one) : h('section', null, empty('There is no such account'));
+  });
+}

@@ -1,0 +1,348 @@
+"""The browser side of page_team_long.t."""
+import json
+import os
+import subprocess
+import urllib.parse
+from pathlib import Path
+
+import etcd_client
+import zk
+from selenium.webdriver.common.keys import Keys
+
+from page_driver import (DIR, LINK, TMP, browser, case, check, choose, cluster, find, go, inspect,
+                         log_in, press, replace, run, says, shell, shown, submit, type_in, until,
+                         whoami)
+
+DUBBO = 'dubbo://192.0.2.1:20880/org.shop.Cart?version=1'
+
+
+def start():
+    browser.get(LINK)
+    assert says('Overview')
+
+
+def log_in_as_root():
+    if not says('root', where='header', seconds=0):
+        browser.get(cluster('web', '1'))
+        assert says('root', where='header')
+
+
+def buttons(view, *expected):
+    """Returns the view's actions once it shows the expected words and has no request left."""
+    go(view)
+    assert says(*expected), expected
+    count = 'return performance.getEntriesByType("resource").filter((r) => r.name.includes("%s"))'
+    browser.execute_script('performance.clearResourceTimings()')
+    assert until(lambda: len(browser.execute_script(count % 'snapshot')) >= 2)
+    return [one.text.rstrip('…') for one in find('main button, main .button')]
+
+
+def toggle(label):
+    browser.find_element('xpath', '//dialog//label[contains(., "%s")]' % label).click()
+
+
+def propose(path, old, new):
+    go('edit/' + path)
+    replace(old, new)
+    press('Review and save')
+    type_in('message', 'tune')
+    assert submit('Propose') == '' and says('Proposed by')
+    return browser.current_url.split('#/')[1]
+
+
+@case
+def names():
+    log_in_as_root()
+    shell('''install -d -o www-data -g staff -m 2770 config/named; cd config/named
+        touch of-anna of-nobody; chown 2001 of-anna; chown 7777:7778 of-nobody
+        setfacl -m u:2002:rx,d:g:staff:rwx .''')
+    go('files/config/named')
+    check('owners and groups have the names of local users and accounts',
+          says('owner www-data', 'group staff', 'anna\tstaff\trw-r--r--'))
+    check('an ID without a name stays a number', says('7777\t7778'))
+    inspect('names')
+    press('Access')
+    check('the ACL is shown by name', says('User bert\tlist, enter', 'Everyone else\tnothing',
+                                           'For a new entry', 'Group staff\tread, write, enter'))
+    inspect('access')
+
+
+@case
+def keys():
+    log_in_as_root()
+    client = zk.Client(os.environ['ZOOKEEPER'])
+    short, long = (urllib.parse.quote(DUBBO + rest, safe='')
+                   for rest in ('', '&methods=' + 'add,' * 60 + 'checkout'))
+    for path in '/dubbo', '/dubbo/' + short, '/dubbo/' + long, '/dubbo/.env', '/dubbo/4913':
+        client.create(path, b'value')
+    etcd_client.Client(os.environ['ETCD']).put(b'app/50%/' + b'k' * 300 + b'end', b'1')
+    shell('touch zk/dubbo/%61 config/%2Eenv')
+    go('files/zk/dubbo')
+    check('znodes have their own names', until(lambda: {one.text for one in find('td a')}),
+          {'(value)', '.env', '4913', short, long, '%61'})
+    check('an encoded URL is also shown decoded', says(DUBBO))
+    inspect('keys')
+    press('.env')
+    check("a key's page names its file", says('stored as /zk/dubbo/%2Eenv', 'value'))
+    go('files/config')
+    check('other directories keep their names', says('%2Eenv'))
+    for text, n, result in [(short, 2, short), ('dubbo://192.0.2.1', 2, DUBBO),
+                            ('add,checkout', 1, long), ('dubbo/.env', 1, '/zk/dubbo/.env'),
+                            ('kend', 1, '/etcd/(no leading slash)/app/50%/' + 'k' * 300 + 'end')]:
+        go('search?&' + urllib.parse.urlencode({'q': text}))
+        check('a search finds the key by %.20s' % text, says('%d result' % n, result))
+    go('search?&q=dubbo://')
+    inspect('key-search')
+
+
+@case
+def metadata():
+    log_in_as_root()
+    shell('''mkdir status/web; gov ttl status/web 1h; cd status/web
+        echo "$JSON" > a; printf 'addr=192.0.2.2:80\\nzone = b\\n' > b; echo '{"cut": ' > c''',
+          JSON=json.dumps({'weight': 2.5, 'metadata': {'id': 2 ** 63 - 1, 'zone': '<b>a'},
+                           'tls': {'on': True}, 'tags': ['x'], 'last': None}))
+    go('services/web')
+    pairs = until(lambda: browser.execute_script('''return [...document.querySelectorAll('td dt')]
+        .map((key) => `${key.textContent}: ${key.nextSibling.textContent}`)'''))
+    check('JSON and KEY=VALUE metadata are tables', pairs,
+          ['weight: 2.5', 'id: %d' % (2 ** 63 - 1), 'zone: <b>a', 'tls.on: true', 'tags: ["x"]',
+           'last: null', 'addr: 192.0.2.2:80', 'zone: b'])
+    check('other content stays text', says('{"cut":'))
+    inspect('metadata')
+
+
+def start_copy(source, destination):
+    go('files/' + source)
+    press('Copy to')
+    type_in('destination', destination + Keys.ENTER)
+
+
+@case
+def copy():
+    shell('''mkdir -p config/env/{staging/{sub/deep,empty},prod/old}; cd config/env
+        echo pool=8 > staging/app; echo pool=4 > prod/app; echo same | tee {staging,prod}/same
+        echo test > staging/password; echo real > prod/password; touch prod/old/a prod/extra
+        printf '\\xff\\0' > staging/sub/deep/$'\\xfe'; ln -s app staging/link
+        echo key > staging/key; echo root > staging/closed; chmod 600 staging/{key,closed}
+        chown -Rh 2001 .; chown 0 staging/closed''')
+    log_in('anna')
+    start_copy('config/env/staging', 'staging/sub')
+    check('a directory is not copied into itself', says('outside the source', where='dialog'))
+    type_in('destination', 'prod' + Keys.ENTER)
+    check('unreadable files are named', says('may not read', 'staging/closed', where='dialog'))
+    check('equal files and the parents of new files are not listed',
+          [text for text in ('same', 'deep/\n') if text in shown('dialog')], [])
+    toggle('prod/password')
+    toggle('prod/old')
+    inspect('copy-selection')
+    press('Show the diff')
+    check('the copy shows its diff', says('-pool=4', '+pool=8', where='dialog'))
+    check('only the selected differences are copied', submit('Copy') or shell('''cd config/env
+        LC_ALL=C diff -rq --no-dereference staging prod || :''').splitlines(),
+          ['Only in staging: closed', 'Only in prod: extra',
+           'Files staging/password and prod/password differ'])
+    check('a private file stays private', shell('stat -c %a config/env/prod/key'), '600')
+    shell('setfattr -n gov.approve -v 1 config/env/prod; echo pool=9 > config/env/staging/app')
+    start_copy('config/env/staging', '/config/env/prod')
+    press('Show the diff')
+    type_in('message', 'release')
+    check("the destination's rules apply", submit('Propose') or says('Proposed by', '+pool=9'))
+    start_copy('config/env/staging/sub', '/config/env/new/sub')
+    press('Show the diff')
+    check('a missing destination is created',
+          submit('Copy') or shell('diff -r config/env/{staging,new}/sub'), '')
+
+
+@case
+def export():
+    shell('''mkdir -p config/out/{empty,$LONG}; cd config/out; ln -s $LONG/é link
+        echo text > $LONG/é; printf '\\xff\\0' > $'\\xfe'; : > nothing; install /dev/null program
+        for i in 1 2 3; do head -c 700000 /dev/urandom > large$i; done
+        install -m 600 /dev/null secret''', LONG='long' * 40)
+    log_in('auditor')
+    go('files/config/out')
+    press('Export')
+    check('an export names what it leaves out', says('8 files', 'out/secret', where='dialog'))
+    inspect('export')
+    submit('Download')
+    assert until(Path(TMP, 'out.tar').exists)
+    check('tar unpacks the same tree, over several pages', shell('''tar -C "$T" -xf "$T/out.tar"
+        LC_ALL=C diff -r --no-dereference config/out "$T/out" || :; stat -c %a "$T/out/program"''',
+                                                                 T=TMP),
+          'Only in config/out: secret\n755')
+
+
+@case
+def stale_proposal():
+    shell('''install -d -g staff -m 775 config/ruled; cd config/ruled
+        printf 'a=1\\n\\n\\n\\nb=1\\n' > f; echo old > g; chgrp staff f g; chmod 664 f g
+        setfattr -n gov.approve -v 1 .''')
+    override = 'printf "%s" | gov put --break-glass -m test config/ruled/f 2> /dev/null'
+    log_in('anna')
+    first = propose('config/ruled/f', 'a=1', 'a=2')
+    shell(override % r'a=1\n\n\n\nb=2\n')
+    assert says('Update it to merge')
+    press('Update')
+    check('an update shows only the change against the present file',
+          says('+a=2', where='dialog') and '-b=2' not in shown('dialog'))
+    check('and replaces the proposal', submit('Propose') or until(
+        lambda: not browser.current_url.endswith(first)))
+    second = browser.current_url.split('#/')[1]
+    go(first)
+    check('which is closed', says('replaced', 'Replaced by'))
+    shell(override % r'a=3\n\n\n\nb=2\n')
+    go(second)
+    press('Update')
+    assert says('resolve conflicts', where='dialog')
+    inspect('conflict')
+    check('conflict markers are refused', 'still has conflict' in submit('Show the diff'))
+    type_in('conflict0', 'a=5\n\n\n\nb=2\n')
+    press('Show the diff')
+    assert says('-a=3', '+a=5', where='dialog') and submit('Propose') == ''
+    assert until(lambda: not browser.current_url.endswith(second))
+    third = browser.current_url.split('#/')[1]
+    check('the author cannot approve', buttons(third, 'Discussion'), ['Comment', 'Withdraw'])
+    gone = propose('config/ruled/g', 'old', 'new')
+    shell('GOV_MESSAGE="break-glass: test" rm config/ruled/g')
+    press('Update')
+    check('a deleted file is not brought back unasked', 'No change is left' in submit('Show'))
+    choose('conflict0', 'keep')
+    press('Show the diff')
+    check('unless the author keeps the change', says('created', '+new', where='dialog'))
+    press('Cancel')
+    log_in('bert')
+    check('a reviewer cannot update', buttons(gone, 'must update'), ['Comment', 'Reject'])
+    check('nor read the merged files', browser.execute_async_script('''
+        fetch(arguments[0], {headers: {'X-Govfs-CSRF': localStorage['govfs-csrf /']}})
+            .then((response) => arguments[1](response.status))''',
+          'api/v1/proposals/%s?merge=true' % gone.split('/')[1]), 403)
+    go(third)
+    press('Approve')
+    check('the approved update has both changes', submit('Approve') or shell('cat config/ruled/f'),
+          'a=5\n\n\n\nb=2')
+
+
+@case
+def offers():
+    shell('''install -d -g staff -m 775 config/team; mkdir config/closed status/db
+        install -o 2001 -g staff -m 664 /dev/null config/team/f; touch config/closed/f locks/db
+        gov ttl status/db 1h; touch status/db/a; gov freeze -m test config/closed
+        echo 1 > config/timed; echo 2 | gov put --confirm 1h config/timed 2> /dev/null''')
+    with subprocess.Popen(['flock', '--no-fork', DIR + '/1/gov/locks/db', 'cat'],
+                          stdin=subprocess.PIPE):
+        team = ['Rename', 'Delete', 'Roll back', 'Edit']
+        for account, on_file, on_lock, on_instance in [
+            ('anna', ['Freeze', *team], [], []), ('bert', team, [], []),
+            ('oncall', ['Freeze'], ['Break'], ['Disable']), ('auditor', [], [], []),
+        ]:
+            log_in(account)
+            check(account + ' is offered only what is allowed', [
+                buttons('files/config/team/f', 'is empty'), buttons('locks', 'flock', 'closed'),
+                buttons('services/db', 'Up (1)'),
+                set(buttons('files/config/timed?history', 'will be rolled back', 'Diff')) &
+                {'Confirm', 'Roll back'}],
+                  [on_file + ['Download'], on_lock, on_instance, set()])
+    log_in('scoped')
+    go('changes')
+    check('an account with allowed paths sees their changes', says('/config/timed'))
+
+
+@case
+def access_and_rules():
+    shell('install -d -o 2001 -g 2001 -m 755 config/mine')
+    log_in('bert')
+    for tab, text in ('access', 'Everyone else'), ('rules', 'No rules'):
+        check('only the owner can change ' + tab, buttons('files/config/mine?' + tab, text), [])
+    log_in('anna')
+    go('files/config/mine?access')
+    press('Change access')
+    type_in('group', 'no-such-group')
+    check('an unknown group is refused', 'knows no group' in submit('Continue'))
+    type_in('group', 'staff')
+    for bit in '20', '2000':
+        find('[name=bit%s]' % bit)[0].click()
+    inspect('access-dialog')
+    press('Continue')
+    assert says('group staff', 'rwxrwsr-x', where='dialog')
+    check('the owner sets group and mode', submit('Change') or shell('stat -c %G:%a config/mine'),
+          'staff:2775')
+    go('files/config/mine?rules')
+    press('Set rules')
+    type_in('gov.freeze', 'whenever')
+    check('a bad rule is refused', 'gov.freeze' in submit('Continue'))
+    type_in('gov.freeze', '')
+    type_in('gov.check', '*.json: json')
+    type_in('gov.approve', '1 from staff')
+    inspect('rules-dialog')
+    press('Continue')
+    check('the owner sets rules', submit('Set rules') or says('*.json: json', '1 from staff'))
+    inspect('rules')
+    press('Set rules')
+    type_in('gov.approve', '')
+    press('Continue')
+    check('and removes one', submit('Set rules') or shell('getfattr -m "^gov.(c|a)" config/mine'),
+          '# file: config/mine\ngov.check')
+    log_in_as_root()
+    go('files/config/mine?access')
+    press('Change access')
+    type_in('owner', 'bert' + Keys.ENTER)
+    assert says('owner bert', where='dialog')
+    check('root sets the owner', submit('Change') or shell('stat -c %u config/mine'), '2002')
+
+
+@case
+def accounts():
+    log_in('anna')
+    check('only root has the Accounts view', 'Accounts' in shown('aside'), False)
+    log_in_as_root()
+    press('Accounts')
+    press('New account')
+    for name, text in [('account', 'carla'), ('uid', '2010'), ('groups', 'staff, 77'),
+                       ('password', 'carla-password')]:
+        type_in(name, text)
+    toggle('Operator')
+    inspect('account-dialog')
+    check('root creates an account', submit('Create') or says('carla\tactive\tOperator'))
+    inspect('accounts')
+    press('carla')
+    press('New token')
+    type_in('name', 'deploy' + Keys.ENTER)
+    token = until(lambda: find('[name=token]'))[0].get_attribute('value')
+    bearer = {'Authorization': 'Bearer ' + token}
+    press('Close')
+    check('and a token for it', (whoami(bearer)['account'], sorted(whoami(bearer)['groups'])),
+          ('carla', [50, 77]))
+    press('Edit')
+    type_in('paths', '/config/app')
+    check('and edits it', submit('Save') or whoami(bearer)['paths'], ['config/app'])
+    press('Suspend')
+    check("a suspended account's token is refused", submit('Suspend') or whoami(bearer), 401)
+    assert says('suspended', where='h1')
+    inspect('suspended')
+    press('Resume')
+    check('until it is resumed', submit('Resume') or whoami(bearer)['account'], 'carla')
+    press('Revoke', '//tr[td="deploy"]')
+    check('root revokes its token', submit('Revoke') or whoami(bearer), 401)
+    log_in('carla')
+    log_in_as_root()
+    go('accounts/carla')
+    press('Remove')
+    check('and removes the account',
+          submit('Remove') or 'carla' in shell('gov account list'), False)
+
+
+@case
+def read_only_password():
+    log_in('auditor')
+    press('auditor')
+    press('Change password')
+    type_in('password', 'auditor-password')
+    type_in('new_password', 'another secret')
+    type_in('repeated', 'another secret' + Keys.ENTER)
+    assert says('Log in to govfs')
+    log_in('auditor', 'another secret')
+    check('a read-only account changes its password', says('read-only', where='header'))
+
+
+run(start)
