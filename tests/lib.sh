@@ -166,7 +166,7 @@ done_testing() {
 	# Where hosts are killed anyway, nobody would miss one.
 	[ ! -d "$DIR" ] || ! grep -shE "Assertion .* failed|: runtime error: " "$DIR"/*/*log >&2 ||
 	    result 1 "no daemon ends by an assertion"
-	printf '1..%d\n' "$tap_n"
+	printf '1..%d\n' "$tap_n" >&"$tap_out"
 	tap_done=1
 	[ "$tap_failed" = 0 ]
 	exit

@@ -131,5 +131,4 @@ inside 'mkdir /gov/config/checked; setfattr -n gov.check -v good /gov/config/che
 ok 'a validator accepts a file with those capabilities' \
     inside 'echo good | gov put /gov/config/checked/file'
 nok 'and rejects an invalid file' inside 'echo bad | gov put /gov/config/checked/file 2>&1'
-exec >&"$tap_out"
 done_testing
