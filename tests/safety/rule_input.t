@@ -13,7 +13,10 @@ ok "an offset may lack its colon" quiet gov attr "$d" gov.freeze '2020-01-01 - 2
 is "$(value gov.freeze)" '2020-01-01 - 2020-01-02 +01:00' "and is stored with it"
 
 fresh patterns
-for rule in '*.yml|*.yaml: yaml' '.yml: yaml'; do
+quiet gov attr "$d" gov.check $'\xef\xbb\xbf*.json: json'
+exits 1 "a byte-order mark is no part of a pattern" quiet gov put "$d/a.json" <<< '{'
+for rule in '*.yml|*.yaml: yaml' '.yml: yaml' '*.yml;*.yaml: yaml' \
+    $'*.yml\xc2\xa0: yaml' $'\xe2\x80\x9c*.yml\xe2\x80\x9d: yaml'; do
 	quiet gov attr "$d" gov.check "$rule"
 	said '*probably matches no file*' "'$rule' gets a warning"
 done

@@ -129,11 +129,17 @@ pin_group(const char *name, struct buf *value)
 	return NULL;
 }
 
+static bool
+has_byte_order_mark(const struct buf *value)
+{
+	return slice_begins(buf_slice(value), "\xef\xbb\xbf");
+}
+
 /* Removes what editors add to a value that was saved in a file. */
 static void
 strip_file_marks(struct buf *value)
 {
-	size_t len = 0, i = slice_begins(buf_slice(value), "\xef\xbb\xbf") ? 3 : 0;
+	size_t len = 0, i = has_byte_order_mark(value) ? 3 : 0;
 
 	for (; i < value->len; i++) {
 		if (value->ptr[i] != '\r')
@@ -184,7 +190,8 @@ pin_last_word(enum rule_kind kind, struct buf *value, uint64_t now_s)
 const char *
 rule_pin(enum rule_kind kind, struct buf *value, uint64_t now_s)
 {
-	if (rule_mistake(kind, buf_slice(value)) == NULL)
+	/* A byte-order mark would pass as the start of a pattern. */
+	if (rule_mistake(kind, buf_slice(value)) == NULL && !has_byte_order_mark(value))
 		return NULL;
 	strip_file_marks(value);
 	if (kind == RULE_FREEZE)

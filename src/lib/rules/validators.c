@@ -15,13 +15,16 @@ is_odd_pattern(struct slice pattern)
 {
 	static const char *const extensions[] = {".conf", ".ini", ".json", ".properties", ".toml",
 	    ".xml", ".yaml", ".yml"};
+	/* The last three: a no-break space, general punctuation such as curly quotes, and a BOM. */
+	static const char *const marks[] = {"|", "{", "}", "/", ";", "\xc2\xa0", "\xe2\x80",
+	    "\xef\xbb\xbf"};
 
 	for (size_t i = 0; i < sizeof(extensions) / sizeof(*extensions); i++) {
 		if (slice_eq(pattern, slice_str(extensions[i])))
 			return true;
 	}
-	for (const char *c = "|{}/"; *c != '\0' && pattern.len != 0; c++) {
-		if (memchr(pattern.ptr, *c, pattern.len) != NULL)
+	for (size_t i = 0; i < sizeof(marks) / sizeof(*marks) && pattern.len != 0; i++) {
+		if (memmem(pattern.ptr, pattern.len, marks[i], strlen(marks[i])) != NULL)
 			return true;
 	}
 	return false;
