@@ -98,6 +98,14 @@ for dir in "$A/d" "$B/d"; do
 	is "$(stat -c '%i %h' "$dir/f") $(ls "$dir")" "$inode f" "W5: the file is the same inode"
 done
 like "$(events "$B/d" "run('echo x > $A/d/new')")" '*CREATE:new*MOVED_TO:new' "W5: a new file too"
+for dir in "$A/d" "$B/d"; do
+	for ln in 'ln' 'ln -s'; do
+		like "$(events "$dir" "run('$ln $A/d/new $A/d/link')")" '*CREATE:link*MOVED_TO:link' \
+		    "W5: on host ${dir: -14:1}, a name from $ln too"
+		is "$(cat "$dir/link")" x "... which leads to the file"
+		rm "$A/d/link"
+	done
+done
 
 rewrite() { for i in {1..200}; do echo "$i" > "$A/d/f" || return; done; }
 rewrite &

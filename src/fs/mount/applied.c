@@ -5,6 +5,7 @@
 
 #include "base/container.h"
 #include "mount/mount_internal.h"
+#include "replay/rename_event.h"
 
 /*
  * Both names were committed as the same node already, so nothing has happened; this
@@ -22,12 +23,25 @@ renamed_to_itself(struct mount *m, const struct command *c, uint64_t ino)
 	replay_reconcile(m->replay, c->dir2, c->name2, false);
 }
 
+/* With gov.deliver=rename, the kernel's IN_CREATE for a new link is not enough (W5). */
+static void
+announce_link(struct mount *m, const struct change *made)
+{
+	struct change c = {.kind = CHANGE_CONTENT, .rev = made->rev, .dir = made->dir,
+	    .node = made->node, .attr = made->attr, .old = made->attr, .truncated = true};
+
+	if (!replay_delivers_by_rename(m->replay, c.dir))
+		return;
+	memcpy(c.name, made->name, sizeof(c.name));
+	replay_announce(m->replay, &c);
+}
+
 /* A request of ours: the kernel learns of the change by its answer. */
 static void
 applied_here(struct mount *m, const struct engine_applied *a,
     const struct submission *p)
 {
-	const struct change *c;
+	const struct change *c, *link = NULL;
 	struct store_txn *t = NULL; /* most need none */
 	bool told;
 
@@ -64,9 +78,13 @@ applied_here(struct mount *m, const struct engine_applied *a,
 			    p->ino);
 			replay_reconcile(m->replay, c->dir,
 			    slice_str(c->name), true);
+		} else if (c->kind == CHANGE_LINK || c->kind == CHANGE_SYMLINK) {
+			link = c;
 		}
 	}
 	store_abort(t);
+	if (link != NULL)
+		announce_link(m, link);
 }
 
 static void
