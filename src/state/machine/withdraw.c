@@ -147,6 +147,20 @@ has_same_access(const struct trial_node *a, const struct trial_node *b)
 	return a->mode == b->mode && a->uid == b->uid && a->gid == b->gid;
 }
 
+/* Old content must not get new readers.  False if a later owner or group would be one. */
+static bool
+adopt_later_access(struct trial_node *was, const struct trial_node *now)
+{
+	const bool is_private = S_ISREG(was->mode) && !(was->mode & S_IROTH);
+	const uint32_t unreadable = is_private ? ~was->mode & (S_IRGRP | S_IROTH) : 0;
+
+	if (is_private && (now->uid != was->uid || now->gid != was->gid))
+		return false;
+	*was = *now;
+	was->mode &= ~unreadable;
+	return true;
+}
+
 /*
  * A chmod, or a rewrite with the same content, does not exempt a path from the rollback.  So the
  * path's record is updated to the file that is there now, which keeps its later mode and owner.
@@ -168,12 +182,14 @@ follow_harmless_changes(struct withdrawal *w, uint32_t n, struct trial_path *p,
 	if (a->ino != p->made.ino && (!matches || a->uid != p->made.uid || a->nlink != 1 ||
 	    (!is_new && !is_old_directory(w, p, at->dir))))
 		return;
-	if (in_place && has_same_access(&p->was, &p->made))
-		p->was = now;
-	else if (!is_new && !has_same_access(&now, &p->made))
+	if (in_place && has_same_access(&p->was, &p->made)) {
+		if (!adopt_later_access(&p->was, &now))
+			return;
+	} else if (!is_new && !has_same_access(&now, &p->made)) {
 		return; /* the rollback would have to override the later mode or owner */
-	else if (in_place)
+	} else if (in_place) {
 		p->was.ino = now.ino;
+	}
 	p->made = now;
 	w->same_content = matches;
 }
