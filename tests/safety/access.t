@@ -37,6 +37,32 @@ nok "S1: a default ACL does not open a private source, whatever the umask" \
     quiet as 4001 4001 cat "$d/key"
 ok "but applies to a public one" quiet as 4001 4001 cat "$d/public"
 
+fresh source-acl 2755
+chgrp 4100 "$d"
+mkdir listed
+install -m 600 -g 4100 /dev/stdin listed/key <<< SECRET
+setfacl -m u:4002:r listed/key
+quiet gov apply listed "$d"
+is "$(stat -c %a "$d/key")" 600 "S1: the mask of a source's ACL does not become a group permission"
+install -m 640 /dev/stdin "$d/denied" <<< SECRET
+setfacl -m u:4002:- "$d/denied" "$d/key"
+setfacl -m u:4001:r "$d/key"
+ok "a file is renamed in gov edit" quiet env VISUAL='mv denied moved; :' gov edit "$d"
+nok "S1: a user whom its ACL refused cannot read it" quiet as 4002 4100 cat "$d/moved"
+ok "and the other files keep their ACLs" quiet as 4001 4001 cat "$d/key"
+
+fresh rolled-back
+install -m 600 /dev/stdin "$d/mode" <<< SECRET
+install -m 640 /dev/stdin "$d/group" <<< SECRET
+mkdir placeholders
+echo placeholder | tee placeholders/{mode,group} > /dev/null
+quiet gov apply --confirm 1h placeholders "$d"
+chmod 744 "$d/mode"
+chgrp 4100 "$d/group"
+exits 1 "S1: a rollback skips a private file that has a new group" quiet gov confirm --undo "$d"
+is "$(cat "$d"/{group,mode} | xargs) $(stat -c %a "$d/mode")" 'placeholder SECRET 700' \
+    "S1: and old content does not return with a later read permission"
+
 gateway_up
 zk=$mount/zk
 client "c.create('/db', b'', acl=[(31, 'auth', '')]); c.create('/db/open', b'x')"

@@ -35,6 +35,19 @@ quiet gov apply --delete --for 1h one "$d"
 exits 4 "S2: --delete fails if a rollback will bring a file back" quiet gov apply --delete one "$d"
 ok "without --delete, that file is not the source's concern" quiet gov apply one "$d"
 
+fresh linked
+mkdir links
+echo 1 | tee "$d/a" > links/a
+ln "$d/a" "$d/b"
+echo 2 > links/b
+exits 1 "S2: two names of one file cannot get different contents" quiet gov apply links "$d"
+said '*linked/[ab]: *hard link to*linked/[ab]*' "... and the error names both"
+exits 1 "S2: nor in gov edit" quiet env VISUAL='echo 3 > a; echo 4 > b; :' gov edit "$d"
+ok "but editing one name changes both" quiet env VISUAL='echo 3 > a; :' gov edit "$d"
+echo 2 > links/a
+ok "and both can get the same content" quiet gov apply links "$d"
+is "$(cat "$d"/{a,b} | xargs) $(stat -c %h "$d/a")" '2 2 2' "... and stay linked"
+
 fresh proposed 777
 install -m 666 one/kept "$d"
 setfattr -n gov.approve -v 1 "$d"

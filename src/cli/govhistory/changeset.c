@@ -10,6 +10,8 @@
 #include <stdlib.h>
 
 #include "actions/submit.h"
+#include "base/hex.h"
+#include "base/idmap.h"
 #include "base/json.h"
 
 int
@@ -459,4 +461,31 @@ changeset_prune(struct changeset *set, enum stage_policy policy)
 			parent->wanted = true;
 	}
 	return EXIT_OK;
+}
+
+int
+changeset_check_links(const struct changeset *set, bool unchanged_too)
+{
+	struct idmap by_node = {0};
+	int code = EXIT_OK;
+
+	for (struct staged_file *f = set->files; code == EXIT_OK && f != NULL; f = f->hh.next) {
+		const struct staged_file *first;
+		uint64_t node;
+
+		if (!S_ISREG(f->now.mode) || !changeset_keeps_node(f) ||
+		    !(f->rewritten || (f->wanted && unchanged_too)) ||
+		    hex_parse_u64(gov_str(f->facts, "node"), &node) != 0)
+			continue;
+		first = idmap_find(&by_node, node);
+		if (first == NULL)
+			idmap_add(&by_node, node, f);
+		else if (first->rewritten != f->rewritten ||
+		    !slice_eq(buf_slice(&first->content), buf_slice(&f->content)))
+			code = gov_fail("%s: nothing was changed: it is a hard link to %s, so the "
+			    "two cannot get different contents; remove one of them first", f->path,
+			    first->path);
+	}
+	idmap_fini(&by_node);
+	return code;
 }

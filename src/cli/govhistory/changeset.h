@@ -80,6 +80,9 @@ bool changeset_is_full(const struct changeset *); /* too much content for one co
 int changeset_load(struct changeset *);
 /* Deletes what no source has staged.  STAGE_SYNC spares ephemeral files and .git. */
 int changeset_prune(struct changeset *, enum stage_policy);
+/* Fails if two hard links of one file are to get different contents.  With `unchanged_too', a
+ * path that a source has with its old content must keep that content. */
+int changeset_check_links(const struct changeset *, bool unchanged_too);
 /* Is the path in a .git below the target? */
 bool changeset_is_git(const struct changeset *, const char *path);
 /* The staged file of the parent directory; NULL for the target. */

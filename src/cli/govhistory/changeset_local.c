@@ -9,11 +9,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
+#include <linux/limits.h>
 #include <stdlib.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "base/beneath.h"
 #include "base/fullio.h"
+#include "base/posix_acl.h"
+#include "changes/items.h"
 #include "govhistory/changeset.h"
 
 enum { WALK_DESCRIPTORS = 16 };
@@ -50,6 +54,30 @@ import_entries(struct changeset *set, int fd, const char *dir, enum stage_policy
 	return code;
 }
 
+/* A change set copies no ACL, so the mode alone must refuse everybody whom the ACL refuses. */
+static uint32_t
+mode_without_acl(int dir, const char *name, uint32_t mode)
+{
+	static uint8_t bytes[XATTR_SIZE_MAX]; /* not on the stack: the caller is recursive */
+	char path[32 + NAME_MAX];
+	ssize_t len;
+
+	snprintf(path, sizeof(path), "/proc/self/fd/%d/%s", dir, name);
+	len = lgetxattr(path, POSIX_ACL_ACCESS, bytes, sizeof(bytes));
+	if (len < 0 && (errno == ENODATA || errno == EOPNOTSUPP))
+		return mode;
+	return len < 0 ? mode & ~077U : posix_acl_safe_mode(slice_of(bytes, (size_t)len), mode);
+}
+
+/* An exact copy of an existing file leaves its ACL in place, and the mode holds that ACL's mask. */
+static bool
+keeps_acl(struct changeset *set, const char *path, uint32_t mode, enum stage_policy policy)
+{
+	const struct staged_file *f = policy == STAGE_EXACT ? changeset_find(set, path) : NULL;
+
+	return f != NULL && (f->old.mode & S_IFMT) == (mode & S_IFMT);
+}
+
 static int
 import_entry(struct changeset *set, int dir, const char *name, const char *path,
     enum stage_policy policy)
@@ -60,6 +88,9 @@ import_entry(struct changeset *set, int dir, const char *name, const char *path,
 
 	buf_init(&content, LIMIT_FILE_MAX);
 	err = beneath_read(dir, name, &st, &content); /* -EINVAL: a type without content */
+	if ((S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)) &&
+	    !keeps_acl(set, path, st.st_mode, policy))
+		st.st_mode = mode_without_acl(dir, name, st.st_mode);
 	code = err != 0 && (err != -EINVAL || S_ISREG(st.st_mode)) ? fail_source(path, err) :
 	    changeset_stage(set, path, &(const struct file_meta){st.st_mode, st.st_uid, st.st_gid},
 		buf_slice(&content), policy);
@@ -114,11 +145,26 @@ create_local(const char *path, uint32_t mode, struct buf *content)
 	return close(fd) != 0 && err == 0 ? -errno : err;
 }
 
-static int
-set_local_meta(const struct changeset *set, const char *path, const struct file_meta *meta)
+/* The ACL follows a file that is renamed in the copy.  TMPDIR may not support ACLs. */
+static void
+copy_acl(const struct staged_file *f, const char *path)
 {
+	const char *value = gov_str(json_object_get(f->facts, "attributes"), POSIX_ACL_ACCESS);
+	uint8_t bytes[LIMIT_KEY_NAME];
+	struct slice acl = items_attribute_bytes(slice_str(value), bytes);
+
+	if (changeset_keeps_node(f) && acl.len != 0)
+		(void)lsetxattr(path, POSIX_ACL_ACCESS, acl.ptr, acl.len, 0);
+}
+
+static int
+set_local_meta(const struct changeset *set, const struct staged_file *f, const char *path)
+{
+	const struct file_meta *meta = &f->now;
+
 	if (set->uid == 0 && lchown(path, meta->uid, meta->gid) != 0)
 		return -errno;
+	copy_acl(f, path);
 	return S_ISLNK(meta->mode) || chmod(path, meta->mode & 07777) == 0 ? 0 : -errno;
 }
 
@@ -133,7 +179,7 @@ export_staged(struct changeset *set, const struct staged_file *f, const char *to
 		return code;
 	buf_init(&content, SIZE_MAX);
 	if (meta)
-		err = set_local_meta(set, path, &f->now);
+		err = set_local_meta(set, f, path);
 	else if ((code = changeset_read(set, f, &content)) == EXIT_OK)
 		err = create_local(path, f->now.mode, &content);
 	buf_fini(&content);

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/hex.h"
 #include "base/json.h"
+#include "changes/items.h"
 #include "changes/patchfile.h"
 #include "command/spaces.h"
 #include "govhistory/changeset.h"
@@ -109,12 +109,9 @@ patched_content(const struct patch_source *p, const struct patch_file *f,
 static void
 copy_attribute(struct staged_file *to, const char *name, const char *text)
 {
-	struct slice value = slice_str(text);
 	uint8_t bytes[LIMIT_KEY_NAME];
+	const struct slice value = items_attribute_bytes(slice_str(text), bytes);
 
-	if (slice_begins(value, "0x") && value.len / 2 - 1 <= sizeof(bytes) &&
-	    hex_parse(text + 2, bytes, value.len / 2 - 1) == 0)
-		value = slice_of(bytes, value.len / 2 - 1);
 	changeset_set_attribute(to, name, &value);
 }
 

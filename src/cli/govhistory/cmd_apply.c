@@ -91,6 +91,8 @@ stage_directory(struct changeset *set, const struct apply_source *s)
 	    SLICE_EMPTY, STAGE_CONTENT);
 	if (code == EXIT_OK)
 		code = stage_source(set, s);
+	if (code == EXIT_OK)
+		code = changeset_check_links(set, true);
 	if (code != EXIT_OK || s->policy != STAGE_SYNC)
 		return code;
 	if (!has_staged_file(set)) /* more likely a failed checkout than a wish */

@@ -58,6 +58,8 @@ edit_copy(struct changeset *set, struct working_copy *copy, const struct commit_
 		    set->target, status);
 	code = changeset_replace(set, copy->dir, copy->name);
 	if (code == EXIT_OK)
+		code = changeset_check_links(set, false);
+	if (code == EXIT_OK)
 		code = changeset_commit(set, end);
 	if (code != EXIT_OK && code != EXIT_PROPOSED)
 		keep_edits(set, copy);

@@ -47,6 +47,17 @@ items_attribute_value(struct slice value)
 	return json_string(hex);
 }
 
+struct slice
+items_attribute_bytes(struct slice text, uint8_t room[LIMIT_KEY_NAME])
+{
+	const size_t len = text.len / 2 - 1;
+
+	if (!slice_begins(text, "0x") || len > LIMIT_KEY_NAME ||
+	    hex_parse((const char *)text.ptr + 2, room, len) != 0)
+		return text;
+	return slice_of(room, len);
+}
+
 /* The keys that "changes" and "files" have in common. */
 static json_t *
 item_metadata(const struct apply_item *i)

@@ -10,6 +10,7 @@
 
 #include "changes/unified.h"
 #include "command/command.h"
+#include "command/spaces.h"
 
 /* Reads a path as it is before the change set.  Sets *ret_mode if the path exists, even if its
  * content is unreadable.  Returns 0 or -errno. */
@@ -20,6 +21,8 @@ struct items_origin {
 
 /* The value of an extended attribute: text, or 0x and hexadecimal digits. */
 json_t *items_attribute_value(struct slice);
+/* The reverse, for text that a NUL follows.  Anything but valid digits stands for itself. */
+struct slice items_attribute_bytes(struct slice text, uint8_t room[LIMIT_KEY_NAME]);
 /* The "changes" of a request. */
 json_t *items_to_changes(struct slice items);
 /* The "files" of a dry run. */
