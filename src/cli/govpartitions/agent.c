@@ -284,8 +284,10 @@ open_presence(struct task *t)
 	if (t->presence != -1 && field_flag(t->self, "agent"))
 		return;
 	close_presence(t);
-	snprintf(path, sizeof(path), "%s/" PARTITION_TABLE "/%s/agents/%s",
-	    gov_str(t->agent->status, "root"), t->name, gov_str(t->agent->status, "name"));
+	if (snprintf(path, sizeof(path), "%s/" PARTITION_TABLE "/%s/agents/%s",
+	    gov_str(t->agent->status, "root"), t->name, gov_str(t->agent->status, "name")) >=
+	    (int)sizeof(path))
+		return;
 	t->presence = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644);
 	/* A restore does not bring back a directory of ephemeral files. */
 	if (t->presence == -1 && errno == ENOENT)
