@@ -6,6 +6,7 @@ PYTHONPATH+=:$GOV_SRC/tests/api
 need curl
 need_h2
 patient_up 2
+touch "$tmp/spans"
 python3 "$GOV_SRC/tests/history/collector.py" "$tmp/spans" > "$tmp/port" &
 wait_for 60 test -s "$tmp/port"
 for i in 1 2; do
