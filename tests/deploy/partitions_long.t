@@ -125,7 +125,7 @@ for name in a b c; do
 done
 ok "the cluster that was made by hand is untouched" run_on d 'gov status /gov.d/lab'
 ok 'purging the package removes it' run_on d 'dpkg -P govfs 2>&1
-    test ! -e /gov.d; test ! -e /var/lib/govfs.d; ! grep govfs /proc/mounts'
+    test ! -e /gov.d; test ! -e /var/lib/govfs.d; ! grep fuse.govfs /proc/mounts'
 followed_all $page
 exec >&"$tap_out"
 done_testing
