@@ -260,6 +260,7 @@ partition_create(const struct partition_args *args)
 	uint8_t random[16];
 	char id[2 * sizeof(random) + 1];
 	json_t *list, *record;
+	uint64_t rev;
 	int code;
 
 	if (args->hosts == NULL)
@@ -269,6 +270,7 @@ partition_create(const struct partition_args *args)
 	list = table_fetch_current(args->root, "create");
 	if (list == NULL)
 		return EXIT_FAILED;
+	(void)gov_sync(args->root, &rev); /* names and labels are read through the mount */
 	hex_print(random, sizeof(random), id);
 	record = json_pack("{s:s, s:s}", "id", id, "state", "creating");
 	code = check_name(args, list);

@@ -126,7 +126,7 @@ partition_delete(const struct partition_args *args)
 {
 	json_t *list = table_fetch_current(args->root, "delete");
 	const json_t *partition = list_find(list, "name", args->name);
-	uint64_t deadline_ns;
+	uint64_t deadline_ns, rev;
 	int code = EXIT_OK;
 	char id[64];
 
@@ -148,6 +148,8 @@ partition_delete(const struct partition_args *args)
 		partition = list_find(list, "name", args->name);
 	}
 	json_decref(list);
+	if (code == EXIT_OK)
+		(void)gov_sync(args->root, &rev); /* the kernel may still cache the link */
 	if (code == EXIT_OK && !gov_json_enabled())
 		printf("partition %s is deleted\n", args->name);
 	return code;
