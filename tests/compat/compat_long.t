@@ -41,8 +41,5 @@ judge "the steps work in the last release" expect "$tmp/old.json"
 record new "$GOV_BUILD" "$GOV_BUILD"
 judge "this build" compare "$tmp/old.json" "$tmp/new.json"
 record mixed "$release" "$GOV_BUILD"
-# gov verifies such a backup, and refuses one of a feature level that it does not know.
-jq 'map(select(.section != "backups with history"))' "$tmp/old.json" > "$tmp/old.part"
-jq 'map(select(.section != "backups with history"))' "$tmp/mixed.json" > "$tmp/mixed.part"
-judge "the last release's gov with this govfsd" compare "$tmp/old.part" "$tmp/mixed.part"
+judge "the last release's gov with this govfsd" compare "$tmp/old.json" "$tmp/mixed.json"
 done_testing

@@ -50,15 +50,17 @@ give_piece(struct give *g, struct reader *asked, struct buf *out)
 	return 0;
 }
 
-/* One that this host has made as an observer lacks them.  Damage is found by who gets it. */
+/* One that this host has made as an observer lacks the members, and an older release would accept
+ * a wrapped one.  Damage is found by the receiver. */
 static bool
-lacks_members(int fd, const char *path)
+is_unsuitable(const struct give *g, int fd, const char *path)
 {
 	struct archive *a = NULL;
-	bool lacks = archive_open(fd, path, &a) == 0 && archive_header(a)->members.len == 0;
+	bool unsuitable = archive_open(fd, path, &a) == 0 && (archive_header(a)->is_wrapped ||
+	    (g->with_members && archive_header(a)->members.len == 0));
 
 	archive_close(a);
-	return lacks;
+	return unsuitable;
 }
 
 /* That one if it is still there, else the newest. */
@@ -81,7 +83,7 @@ choose_checkpoint(struct give *g, uint64_t index)
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return -errno;
-	if (g->with_members && lacks_members(fd, path)) {
+	if (is_unsuitable(g, fd, path)) {
 		(void)close(fd);
 		return -ENOENT;
 	}

@@ -185,11 +185,11 @@ checkpoint_ask(struct checkpointer *c, struct engine_checkpoint *req)
 
 	assert(!c->answers); /* or who asks again would be answered at once, for ever */
 	hurry_checkpoint(c, NICE_WANTED);
-	err = c->running ? 0 : begin_checkpoint(c, NICE_WANTED);
-
 	req->index = tree_applied_index(c->store); /* the least that will do */
-	if (err == 0)
-		TAILQ_INSERT_TAIL(&c->waiting, req, link);
+	TAILQ_INSERT_TAIL(&c->waiting, req, link);
+	err = c->running ? 0 : begin_checkpoint(c, NICE_WANTED);
+	if (err != 0)
+		TAILQ_REMOVE(&c->waiting, req, link);
 	return err;
 }
 
@@ -246,7 +246,9 @@ checkpoint_close(struct checkpointer *c)
 static void
 prepare_checkpoint(struct checkpointer *c)
 {
-	c->header = (struct archive_header){0};
+	const struct engine_checkpoint *first = TAILQ_FIRST(&c->waiting);
+
+	c->header = (struct archive_header){.is_wrapped = first != NULL && first->wants_wrapped};
 	memcpy(c->header.cluster, c->cluster, sizeof(c->cluster));
 	if (c->group != NULL)
 		group_configuration(c->group, &c->members);
@@ -391,7 +393,8 @@ answer_askers(struct checkpointer *c, int err)
 
 	c->answers = true;
 	while ((req = TAILQ_FIRST(&c->waiting)) != NULL &&
-	    (err != 0 || req->index <= c->header.index)) {
+	    (err != 0 ||
+	    (req->index <= c->header.index && req->wants_wrapped == c->header.is_wrapped))) {
 		TAILQ_REMOVE(&c->waiting, req, link);
 		req->index = c->header.index;
 		req->rev = c->header.rev;

@@ -101,6 +101,7 @@ struct engine_checkpoint {
 	/* 0: the rest is valid; -EUCLEAN: the store is damaged; or of the disk.  It asks for
 	 * no other one. */
 	void (*done)(struct engine_checkpoint *, int err);
+	bool wants_wrapped;  /* see archive/archive_format.h */
 	uint64_t index, rev; /* the newest that is in it */
 	uint64_t bytes, took_ns;
 	TAILQ_ENTRY(engine_checkpoint) link; /* the backend's */

@@ -66,6 +66,11 @@ ship_file(struct keeper *k, const struct checkpoint *c, const char *path, int fd
 		(void)vault_fail(&k->vault, err, "%s", a != NULL ? archive_why(a) : strerror(-err));
 		k->rotten_ns = c->made_ns;
 		k->wanted = true;
+	} else if (archive_header(a)->is_wrapped) { /* an older mirror would accept it */
+		k->rotten_ns = c->made_ns;
+		k->wanted = true;
+		archive_close(a);
+		return 0;
 	} else {
 		k->whole_ns = c->made_ns;
 		tree.index = archive_header(a)->index;
@@ -95,7 +100,7 @@ ask_for_checkpoint(struct keeper *k)
 	if (clock_now_ns() >= k->ask_ns) {
 		memcpy(control, k->seen.host->control, sizeof(control));
 		made = gov_try(&(const struct gov_place){.control = control},
-		    json_pack("{s:s}", "request", "checkpoint"));
+		    json_pack("{s:s, s:b}", "request", "checkpoint", "native", true));
 		if (made != NULL) {
 			json_decref(made);
 			k->wanted = false;

@@ -10,6 +10,12 @@
  *
  * Each checksum (XXH3) begins from the one before, so that no block can be left out,
  * repeated, or be another archive's.  All integers are little endian.
+ *
+ * The `gov backup --history' of feature level 9 fails unless it can verify the checkpoint that it
+ * has copied.  It gets a wrapped one: the header has level 9 and ARCHIVE_WRAPPED as its cluster,
+ * and the members start with the real cluster and level.  One more pair, an inode without a number,
+ * keeps that release from starting a cluster from the file.  Only the level would stop its joining
+ * hosts and mirrors, so a wrapped checkpoint is never sent to another host or uploaded.
  */
 #ifndef ARCHIVE_ARCHIVE_FORMAT_H
 #define ARCHIVE_ARCHIVE_FORMAT_H
@@ -19,12 +25,15 @@
 
 #define ARCHIVE_MAGIC "GOVTREE\n"
 #define ARCHIVE_FORMAT 1
+#define ARCHIVE_WRAPPED "of a later level" /* 16 bytes */
 
 enum {
 	ARCHIVE_MAGIC_LEN = 8,
 	/* Up to the members. */
 	ARCHIVE_HEADER_LEN = ARCHIVE_MAGIC_LEN + 4 * 4 + 16 + 4 * 8,
 	ARCHIVE_INDEX_AT = ARCHIVE_MAGIC_LEN + 4 * 4 + 16,
+	ARCHIVE_WRAPPED_LEVEL = 9,
+	ARCHIVE_WRAPPED_LEN = 16 + 4, /* before the members */
 	ARCHIVE_BLOCK_LEN = 4 * 4 + 8,
 	ARCHIVE_END_LEN = 8 + STORE_DIGEST_LEN,
 	/* A block is full with LIMIT_ARCHIVE_BLOCK, or with one pair more. */

@@ -18,6 +18,7 @@
 #include "base/reader.h"
 #include "command/command.h"
 #include "store/digest.h"
+#include "tree/schema.h"
 
 struct archive {
 	int fd;
@@ -44,6 +45,7 @@ struct archive {
 
 static int read_pairs(struct archive *);
 static int read_header(struct archive *);
+static int unwrap_header(struct archive *);
 static int header_parse(struct archive *, const uint8_t *head,
     uint32_t *ret_members_len);
 static int read_block(struct archive *);
@@ -124,13 +126,16 @@ archive_verify(struct archive *a, struct archive_progress *progress)
 int
 archive_next(struct archive *a, struct slice *ret_key, struct slice *ret_value)
 {
-	if (a->error == 0 && a->at == a->n_next)
-		a->error = read_pairs(a);
-	if (a->error != 0)
-		return a->error == 1 ? 0 : a->error;
-	*ret_key = a->next[a->at].key;
-	*ret_value = a->next[a->at].value;
-	a->at++;
+	do {
+		if (a->error == 0 && a->at == a->n_next)
+			a->error = read_pairs(a);
+		if (a->error != 0)
+			return a->error == 1 ? 0 : a->error;
+		*ret_key = a->next[a->at].key;
+		*ret_value = a->next[a->at].value;
+		a->at++;
+	} while (a->header.is_wrapped && ret_key->len == 1 &&
+	    *(const uint8_t *)ret_key->ptr == FAMILY_NODE);
 	return 1;
 }
 
@@ -193,6 +198,24 @@ read_header(struct archive *a)
 		return fail_at(a, -ENOMEM, 0, "out of memory");
 	memcpy(a->members, head + ARCHIVE_HEADER_LEN, members_len);
 	a->header.members = slice_of(a->members, members_len);
+	a->header.is_wrapped = members_len >= ARCHIVE_WRAPPED_LEN &&
+	    memcmp(a->header.cluster, ARCHIVE_WRAPPED, sizeof(a->header.cluster)) == 0;
+	return a->header.is_wrapped ? unwrap_header(a) : 0;
+}
+
+static int
+unwrap_header(struct archive *a)
+{
+	struct archive_header *h = &a->header;
+	struct reader r;
+
+	reader_init(&r, h->members);
+	(void)slice_copy(h->cluster, reader_raw(&r, sizeof(h->cluster)));
+	h->level = reader_u32(&r);
+	h->members = reader_raw(&r, reader_left(&r));
+	if (h->level > LEVEL_NEWEST)
+		return fail_at(a, -EMEDIUMTYPE, ARCHIVE_HEADER_LEN, "written at feature level %u; "
+		    "this version supports levels up to %u", h->level, LEVEL_NEWEST);
 	return 0;
 }
 

@@ -24,6 +24,7 @@
 #include "base/lull.h"
 #include "base/reader.h"
 #include "store/digest.h"
+#include "tree/schema.h"
 #include "tree/tree.h"
 
 /* Fast enough not to be what others wait for; 3 saves a tenth for half the speed. */
@@ -44,7 +45,11 @@ struct writer {
 	uint64_t rested_ns; /* when the last rest ended, or it began */
 	uint64_t n_all;
 	struct digest digest;
+	bool wraps;
 };
+
+/* The key of the additional pair in a wrapped checkpoint. */
+static const uint8_t guard = FAMILY_NODE;
 
 static int write_header(struct writer *, struct store_txn *,
     struct archive_header *);
@@ -91,7 +96,7 @@ write_header(struct writer *w, struct store_txn *txn, struct archive_header *h)
 	struct buf b;
 	int err;
 
-	if (h->members.len > LIMIT_ARCHIVE_MEMBERS)
+	if (h->members.len + (h->is_wrapped ? ARCHIVE_WRAPPED_LEN : 0) > LIMIT_ARCHIVE_MEMBERS)
 		return -EMSGSIZE;
 	tree_applied_get(txn, &applied);
 	(void)tree_meta_get(txn, &meta);
@@ -100,17 +105,22 @@ write_header(struct writer *w, struct store_txn *txn, struct archive_header *h)
 	h->rev = meta.rev;
 	h->time_ns = meta.time_ns;
 	h->level = meta.level;
+	w->wraps = h->is_wrapped && h->level > ARCHIVE_WRAPPED_LEVEL;
 	buf_init(&b, ARCHIVE_HEADER_LEN + LIMIT_ARCHIVE_MEMBERS + 8);
 	buf_raw(&b, ARCHIVE_MAGIC, ARCHIVE_MAGIC_LEN);
 	buf_u32(&b, ARCHIVE_FORMAT);
-	buf_u32(&b, (uint32_t)h->members.len);
+	buf_u32(&b, (uint32_t)h->members.len + (w->wraps ? ARCHIVE_WRAPPED_LEN : 0));
 	buf_u32(&b, STORE_LAYOUT);
-	buf_u32(&b, h->level);
-	buf_raw(&b, h->cluster, sizeof(h->cluster));
+	buf_u32(&b, w->wraps ? ARCHIVE_WRAPPED_LEVEL : h->level);
+	buf_raw(&b, w->wraps ? (const void *)ARCHIVE_WRAPPED : h->cluster, sizeof(h->cluster));
 	buf_u64(&b, h->index);
 	buf_u64(&b, h->term);
 	buf_u64(&b, h->rev);
 	buf_u64(&b, h->time_ns);
+	if (w->wraps) {
+		buf_raw(&b, h->cluster, sizeof(h->cluster));
+		buf_u32(&b, h->level);
+	}
 	buf_raw(&b, h->members.ptr, h->members.len);
 	w->sum = archive_sum(0, buf_slice(&b), SLICE_EMPTY);
 	buf_u64(&b, w->sum);
@@ -127,13 +137,17 @@ write_pairs(struct writer *w, struct store_txn *txn)
 	static const uint8_t first = STORE_REPLICATED;
 	struct slice key = slice_of(&first, 1), value;
 	uint8_t last[STORE_KEY_MAX];
-	bool after = false;
+	bool after = false, needs_guard = w->wraps;
 	int err = 0;
 
 	while (err == 0 && store_seek(txn, key, after, &key, &value)) {
 		/* No value is longer than what brought it. */
 		if (key.len > STORE_KEY_MAX || value.len > LIMIT_COMMAND)
 			return -EUCLEAN;
+		if (needs_guard && *(const uint8_t *)key.ptr >= guard) {
+			pair_add(w, slice_of(&guard, 1), SLICE_EMPTY);
+			needs_guard = false;
+		}
 		pair_add(w, key, value);
 		after = true;
 		if (w->pairs.len < LIMIT_ARCHIVE_BLOCK)
@@ -230,17 +244,22 @@ await_lull(struct writer *w)
 static int
 write_end(struct writer *w, struct store_txn *txn)
 {
-	uint8_t kept[STORE_DIGEST_LEN];
+	struct digest_pair extra = {.key = slice_of(&guard, 1), .value = SLICE_EMPTY};
+	struct digest kept;
 	int err;
 
-	store_digest(txn, kept);
+	store_digest(txn, kept.bytes);
+	if (w->wraps) {
+		digest_hash_many(&extra, 1);
+		digest_add(&kept, extra.hash);
+	}
 	err = store_error(txn);
-	if (err == 0 && memcmp(kept, w->digest.bytes, sizeof(kept)) != 0)
+	if (err == 0 && memcmp(kept.bytes, w->digest.bytes, STORE_DIGEST_LEN) != 0)
 		err = -EUCLEAN;
 	if (err != 0)
 		return err;
 	buf_u64(&w->pairs, w->n_all);
-	buf_raw(&w->pairs, kept, sizeof(kept));
+	buf_raw(&w->pairs, kept.bytes, STORE_DIGEST_LEN);
 	err = buf_error(&w->pairs);
 	return err != 0 ? err : write_block(w, ARCHIVE_END, w->pairs.len,
 	    buf_slice(&w->pairs));

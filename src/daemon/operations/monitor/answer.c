@@ -234,7 +234,8 @@ answer_checkpoint(struct ctl_call *c, json_t *request, json_t *reply)
 {
 	int err;
 
-	c->checkpoint = (struct engine_checkpoint){ .done = checkpoint_done };
+	c->checkpoint = (struct engine_checkpoint){ .done = checkpoint_done,
+	    .wants_wrapped = !json_is_true(json_object_get(request, "native")) };
 	err = engine_checkpoint(c->ctl->engine, &c->checkpoint);
 	c->checkpoint_pending = err == 0;
 	return err != 0 ? err : 1;
