@@ -17,18 +17,23 @@ enum {
 
 #define GOLDEN UINT64_C(0x9e3779b97f4a7c15)
 
+struct slot {
+	uint16_t value; /* 1 + its index; 0: free */
+	uint16_t tag;	/* other bits of the key's hash: a search skips most keys unread */
+};
+
 struct cache {
 	unsigned n_values;
 	unsigned n_dirty;
 	size_t n_bytes;
-	uint16_t slots[SLOTS];	    /* 1 + index of a value; 0: free */
+	struct slot slots[SLOTS];
 	uint16_t taken[VALUES_MAX]; /* the slot of each value */
 	uint16_t dirty[VALUES_MAX]; /* indices of values */
 	struct cached values[VALUES_MAX];
 	uint8_t bytes[BYTES_MAX];
 };
 
-static uint16_t *slot_of(struct cache *, struct slice key);
+static struct slot *slot_of(struct cache *, struct slice key);
 static uint64_t hash_of(struct slice key);
 static uint64_t mix_word(uint64_t hash, const uint8_t *, size_t len);
 static uint8_t *take_memory(struct cache *, size_t len);
@@ -56,7 +61,7 @@ void
 cache_reset(struct cache *t)
 {
 	while (t->n_values > 0)
-		t->slots[t->taken[--t->n_values]] = 0;
+		t->slots[t->taken[--t->n_values]].value = 0;
 	t->n_bytes = 0;
 	t->n_dirty = 0;
 }
@@ -64,20 +69,20 @@ cache_reset(struct cache *t)
 struct cached *
 cache_find(struct cache *t, struct slice key)
 {
-	uint16_t slot = *slot_of(t, key);
+	uint16_t value = slot_of(t, key)->value;
 
-	return slot == 0 ? NULL : &t->values[slot - 1];
+	return value == 0 ? NULL : &t->values[value - 1];
 }
 
 struct cached *
 cache_add(struct cache *t, const struct cached *like)
 {
-	uint16_t *slot = slot_of(t, like->key);
+	struct slot *slot = slot_of(t, like->key);
 	size_t key_len = like->key.len, len = like->value.len;
 	struct cached *v;
 	uint8_t *copy;
 
-	assert(*slot == 0);
+	assert(slot->value == 0);
 	if (t->n_values == VALUES_MAX || len > CACHE_VALUE_MAX)
 		return NULL;
 	copy = take_memory(t, key_len + len);
@@ -92,7 +97,7 @@ cache_add(struct cache *t, const struct cached *like)
 	v->key = slice_of(copy, key_len);
 	v->value = slice_of(copy + key_len, len);
 	v->room = len;
-	*slot = (uint16_t)t->n_values;
+	slot->value = (uint16_t)t->n_values;
 	return v;
 }
 
@@ -150,15 +155,20 @@ cache_next_dirty(struct cache *t)
 }
 
 /* Where the key is or belongs: there are twice as many slots as values. */
-static uint16_t *
+static struct slot *
 slot_of(struct cache *t, struct slice key)
 {
-	uint64_t hash = hash_of(key) >> 32;
-	uint16_t *slot;
+	const uint64_t hash = hash_of(key);
+	const uint16_t tag = (uint16_t)(hash >> 32);
 
-	for (;; hash++) {
-		slot = &t->slots[hash % SLOTS];
-		if (*slot == 0 || slice_eq(t->values[*slot - 1].key, key))
+	for (uint64_t i = hash >> 48;; i++) {
+		struct slot *slot = &t->slots[i % SLOTS];
+
+		if (slot->value == 0) {
+			slot->tag = tag; /* for cache_add() */
+			return slot;
+		}
+		if (slot->tag == tag && slice_eq(t->values[slot->value - 1].key, key))
 			return slot;
 	}
 }

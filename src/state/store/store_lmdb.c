@@ -26,6 +26,17 @@ enum { COMMIT_PAGES = 16 };
 enum { LONG_READER_COMMITS = 8 };
 /* Of so many bytes a copy takes longer than the put. */
 enum { COPIED_MAX = 4096 };
+enum { FINGERS_MAX = 32 };
+
+/*
+ * A writer's cursors, one for each first byte of a key.  Consecutive keys of one family are
+ * usually on the same page, which a cursor searches without descending from the root.
+ */
+struct fingers {
+	unsigned n;
+	uint8_t families[FINGERS_MAX];
+	MDB_cursor *cursors[FINGERS_MAX];
+};
 
 struct lmdb_txn {
 	struct store_txn base;
@@ -33,6 +44,7 @@ struct lmdb_txn {
 	MDB_txn *txn;	    /* NULL: begin failed */
 	MDB_cursor *cursor; /* for seeks, made by the first */
 	struct slice at;    /* a reader's key there */
+	struct fingers fingers; /* for a writer's gets and puts */
 	bool holds_pages;   /* a reader that counts in home->n_readers */
 	uint8_t *scratch;   /* copy of a value being put */
 	size_t scratch_len; /* its allocation */
@@ -61,6 +73,9 @@ static int lmdb_pages(struct store_txn *, struct pages **ret);
 static void lmdb_pause(struct store_txn *);
 static int lmdb_resume(struct store_txn *);
 static void count_reader(struct lmdb_txn *, bool holds_pages);
+static int finger_of(struct lmdb_txn *, const MDB_val *key, MDB_cursor **ret);
+static void fingers_close(struct fingers *);
+static int put_at_finger(struct lmdb_txn *, MDB_val *key, MDB_val *value, unsigned flags);
 static struct lmdb_txn *renew_spare(struct lmdb_home *);
 static void txn_free(struct lmdb_txn *);
 static struct slice lend_value(struct lmdb_txn *, MDB_val);
@@ -196,6 +211,7 @@ lmdb_commit(struct store_txn *base)
 	if (t->cursor != NULL)
 		mdb_cursor_close(t->cursor);
 	t->cursor = NULL;
+	fingers_close(&t->fingers);
 	s->n_beside_reader = atomic_load(&s->home->n_readers) > 0 ? s->n_beside_reader + 1 : 0;
 	if (s->n_beside_reader > LONG_READER_COMMITS)
 		s->lasting_bytes += COMMIT_PAGES * s->page_bytes;
@@ -228,12 +244,56 @@ lmdb_get(struct store_txn *base, struct slice key, struct slice *ret)
 {
 	struct lmdb_txn *t = container_of(base, struct lmdb_txn, base);
 	MDB_val k = val_of(key), v;
+	MDB_cursor *finger;
 	int rc;
 
-	rc = mdb_get(t->txn, t->home->dbi, &k, &v);
+	if (base->mode == STORE_READ)
+		rc = mdb_get(t->txn, t->home->dbi, &k, &v);
+	else if ((rc = finger_of(t, &k, &finger)) == 0)
+		rc = mdb_cursor_get(finger, &k, &v, MDB_SET);
 	if (rc == 0)
 		*ret = lend_value(t, v);
 	return lmdb_error(rc);
+}
+
+/* Returns an LMDB code. */
+static int
+finger_of(struct lmdb_txn *t, const MDB_val *key, MDB_cursor **ret)
+{
+	struct fingers *f = &t->fingers;
+	const uint8_t family = *(const uint8_t *)key->mv_data;
+	const uint8_t *found = memchr(f->families, family, f->n);
+	int rc;
+
+	assert(t->base.mode == STORE_WRITE);
+	if (found != NULL) {
+		*ret = f->cursors[found - f->families];
+		return 0;
+	}
+	if (f->n == FINGERS_MAX)
+		fingers_close(f);
+	rc = mdb_cursor_open(t->txn, t->home->dbi, &f->cursors[f->n]);
+	if (rc != 0)
+		return rc;
+	f->families[f->n] = family;
+	*ret = f->cursors[f->n++];
+	return 0;
+}
+
+static void
+fingers_close(struct fingers *f)
+{
+	while (f->n > 0)
+		mdb_cursor_close(f->cursors[--f->n]);
+}
+
+static int
+put_at_finger(struct lmdb_txn *t, MDB_val *key, MDB_val *value, unsigned flags)
+{
+	MDB_cursor *finger;
+	int rc = finger_of(t, key, &finger);
+
+	return rc != 0 ? rc : mdb_cursor_put(finger, key, value, flags);
 }
 
 static int
@@ -337,7 +397,7 @@ put_flagged(struct store_txn *base, struct slice key, struct slice value,
 	if (tail.len != 0)
 		memcpy(t->scratch + value.len, tail.ptr, tail.len);
 	v = (MDB_val){len, t->scratch};
-	return lmdb_error(mdb_put(t->txn, t->home->dbi, &k, &v, flags));
+	return lmdb_error(put_at_finger(t, &k, &v, flags));
 }
 
 static int
@@ -345,7 +405,7 @@ put_in_place(struct lmdb_txn *t, MDB_val *key, struct slice value, struct slice 
     unsigned flags)
 {
 	MDB_val v = {.mv_size = value.len + tail.len};
-	int rc = mdb_put(t->txn, t->home->dbi, key, &v, flags | MDB_RESERVE);
+	int rc = put_at_finger(t, key, &v, flags | MDB_RESERVE);
 
 	if (rc != 0)
 		return lmdb_error(rc);
@@ -382,6 +442,9 @@ lmdb_del(struct store_txn *base, struct slice key)
 
 	memcpy(key_copy, key.ptr, key.len);
 	k = (MDB_val){key.len, key_copy};
+	/* LMDB has had bugs in adjusting other cursors when it merges pages, and a put through a
+	 * wrong cursor would damage the database. */
+	fingers_close(&t->fingers);
 	return lmdb_error(mdb_del(t->txn, t->home->dbi, &k, NULL));
 }
 
@@ -400,6 +463,7 @@ txn_free(struct lmdb_txn *t)
 {
 	if (t->cursor != NULL)
 		mdb_cursor_close(t->cursor);
+	fingers_close(&t->fingers);
 	if (t->txn != NULL)
 		mdb_txn_abort(t->txn);
 	free(t->scratch);

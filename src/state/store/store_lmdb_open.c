@@ -7,6 +7,7 @@
 #include "config.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -173,6 +174,30 @@ lock_file_room(struct lmdb_home *h)
 	return err;
 }
 
+/*
+ * LMDB's own order, which is that of memcmp(3) with the shorter key first.  Keys are a few words
+ * long, and calling memcmp() for each step of a search costs more than comparing them.
+ */
+static int
+compare_keys(const MDB_val *a, const MDB_val *b)
+{
+	const uint8_t *p = a->mv_data, *q = b->mv_data;
+	const size_t len = a->mv_size < b->mv_size ? a->mv_size : b->mv_size;
+	size_t i = 0;
+
+	for (uint64_t x, y; i + sizeof(x) <= len; i += sizeof(x)) {
+		memcpy(&x, p + i, sizeof(x));
+		memcpy(&y, q + i, sizeof(y));
+		if (x != y)
+			return be64toh(x) < be64toh(y) ? -1 : 1;
+	}
+	for (; i < len; i++) {
+		if (p[i] != q[i])
+			return p[i] - q[i];
+	}
+	return (a->mv_size > len) - (b->mv_size > len);
+}
+
 static int
 open_dbi(struct store_lmdb *s)
 {
@@ -184,6 +209,8 @@ open_dbi(struct store_lmdb *s)
 	if (rc != 0)
 		return lmdb_error(rc);
 	rc = mdb_dbi_open(txn, NULL, 0, &s->home->dbi);
+	if (rc == 0)
+		rc = mdb_set_compare(txn, s->home->dbi, compare_keys);
 	if (rc != 0) {
 		mdb_txn_abort(txn);
 		return lmdb_error(rc);
