@@ -705,7 +705,10 @@ enact(const struct helper_request *q, struct inode *d, struct inode *d2)
 	case HELPER_CONTENT:
 		return RETRY(enact_node(d, q->name, true, reval));
 	case HELPER_SHOWN:
-		return RETRY(enact_shown(d, q->name, reval));
+		err = RETRY(enact_shown(d, q->name, reval));
+		for (const char *s = q->following; err == 0 && *s != '\0'; s += strlen(s) + 1)
+			err = RETRY(enact_shown(d, s, reval));
+		return err;
 	case HELPER_ATTRIB:
 	case HELPER_MTIME:
 	case HELPER_ATIME:

@@ -524,7 +524,7 @@ op_setattr(struct request *r)
 	int err;
 
 	if (is_helper(r)) {
-		err = replay_enact_node(sim.replay, r->node);
+		err = replay_enact_setattr(sim.replay, r->node);
 		if (err != 0)
 			answer(r, err);
 		else

@@ -124,7 +124,7 @@ op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int set,
 	int err;
 
 	if (helper) {
-		err = replay_enact_node(m->replay, ino);
+		err = replay_enact_setattr(m->replay, ino);
 		if (err != 0)
 			reply_errno(req, err);
 		else if (kview_is_outside(ino))

@@ -146,7 +146,8 @@ replay_send(struct replay *r, const struct change *change, enum helper_op what,
 	memcpy(q->name2, name2, strlen(name2) + 1);
 	r->current = *change;
 	rename_event_plan(r);
-	q->keeps_dir = !prune_is_next(r, dir);
+	series_plan(r);
+	q->keeps_dir = 1 + r->n_following < prune_calls_left(r, dir);
 	r->expected = expected;
 	r->moved = false;
 	r->in_flight = true;

@@ -153,6 +153,35 @@ tell_attributes(struct replay *r, struct store_txn *t)
 		kview_invalidate(r->conf.kview, ino);
 }
 
+/* The helper has raised the events of one file of a series, and begins the next. */
+static void
+continue_series(struct replay *r)
+{
+	struct store_txn *t = engine_view(r->conf.engine);
+	const uint64_t now_ns = clock_now_ns();
+
+	metric_time(METRIC_replay_time, now_ns - r->sent_ns);
+	metric_add(METRIC_replay_ops, 1);
+	tell_attributes(r, t);
+	replay_finish(r, t, r->due);
+	prune_after_call(r, t);
+	store_abort(t);
+	merge_event_begins(r, r->due);
+	r->n_following--;
+	r->current = r->due->change;
+	memcpy(r->request.name, r->current.name, sizeof(r->request.name));
+	r->moved = false;
+	r->sent_ns = now_ns;
+}
+
+int
+replay_enact_setattr(struct replay *r, uint64_t ino)
+{
+	if (series_is_next(r, ino))
+		continue_series(r);
+	return replay_enact_node(r, ino);
+}
+
 static bool
 helper_stumbled(int err)
 {

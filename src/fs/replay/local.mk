@@ -12,4 +12,5 @@ libfs_a_SOURCES += \
 	src/fs/replay/replay.c src/fs/replay/replay_carry.c src/fs/replay/replay.h \
 	src/fs/replay/replay_child.c \
 	src/fs/replay/replay_helper.c \
-	src/fs/replay/replay_internal.h
+	src/fs/replay/replay_internal.h \
+	src/fs/replay/series.c

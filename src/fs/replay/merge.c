@@ -67,6 +67,15 @@ merge_into(struct replay *r, struct op *op)
 	m->newest = op;
 }
 
+void
+merge_event_begins(struct replay *r, const struct op *op)
+{
+	struct merge *m = find_merge(r, op->change.node);
+
+	if (m != NULL)
+		m->silent_ns = 0;
+}
+
 /* Watchers of a file that is written all the time hear of it now and then. */
 bool
 merge_is_silent(struct replay *r, const struct op *op)
@@ -76,9 +85,7 @@ merge_is_silent(struct replay *r, const struct op *op)
 	struct merge *m;
 
 	if (!op->superseded || node->paged) { /* the pages go by an event */
-		m = find_merge(r, op->change.node);
-		if (m != NULL)
-			m->silent_ns = 0;
+		merge_event_begins(r, op);
 		return false;
 	}
 	m = get_merge(r, op->change.node);

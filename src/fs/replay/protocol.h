@@ -47,6 +47,8 @@ struct helper_request {
 		};
 		char path[HELPER_PATH]; /* HELPER_NOTIFY*: from the root */
 	};
+	/* HELPER_SHOWN: more names in `dir', each with its NUL, up to an empty one: series.c. */
+	char following[HELPER_PATH];
 };
 
 struct helper_answer {

@@ -76,13 +76,13 @@ burst_in(struct replay *r, uint64_t dir)
 	return b;
 }
 
-bool
-prune_is_next(const struct replay *r, uint64_t dir)
+unsigned
+prune_calls_left(const struct replay *r, uint64_t dir)
 {
 	for (const struct burst *b = r->bursts; b < r->bursts + LIMIT_BURSTS; b++)
 		if (b->dir == dir)
-			return b->n_calls + 1 >= b->prunes_at;
-	return false;
+			return b->prunes_at - b->n_calls;
+	return LIMIT_PRUNE_CALLS;
 }
 
 void

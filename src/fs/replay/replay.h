@@ -121,8 +121,9 @@ pid_t replay_pid(const struct replay *);	  /* of the helper; 0: none */
  * name, and in the place of dir2 the node. */
 int replay_enact_name(struct replay *, uint64_t dir, struct slice name,
     uint64_t dir2, struct slice name2, uint64_t *ret_ino);
-/* OPEN or SETATTR of a node, or of what watchers are notified of. */
+/* OPEN and SETATTR of a node, or of what watchers are notified of. */
 int replay_enact_node(struct replay *, uint64_t ino);
+int replay_enact_setattr(struct replay *, uint64_t ino);
 /* The helper is taking a name from the node: answered, not returned yet. */
 bool replay_unlinks(const struct replay *, uint64_t ino);
 

@@ -49,6 +49,7 @@ static struct {
 static int enact_request(const struct helper_request *, uint32_t *step);
 static int enact_content(int dir, const char *name, uint32_t *step);
 static int enact_shown(int dir, const char *name, uint32_t *step);
+static int enact_series(int dir, const struct helper_request *, uint32_t *step);
 static int open_node_dir(uint64_t ino);
 static bool receive_request(struct helper_request *);
 
@@ -141,7 +142,7 @@ enact_one(const struct helper_request *r, int d, int d2, uint32_t *step)
 	case HELPER_CONTENT:
 		return enact_content(d, r->name, step);
 	case HELPER_SHOWN:
-		return enact_shown(d, r->name, step);
+		return enact_series(d, r, step);
 	case HELPER_ATTRIB:
 		return utimensat(d, r->name, both, AT_SYMLINK_NOFOLLOW);
 	case HELPER_MTIME:
@@ -231,6 +232,16 @@ enact_shown(int d, const char *name, uint32_t *step)
 	if (fd >= 0)
 		close(fd);
 	return 0;
+}
+
+static int
+enact_series(int d, const struct helper_request *r, uint32_t *step)
+{
+	int err = enact_shown(d, r->name, step);
+
+	for (const char *name = r->following; err == 0 && *name != '\0'; name += strlen(name) + 1)
+		err = enact_shown(d, name, step);
+	return err;
 }
 
 static int

@@ -124,10 +124,12 @@ drain_answers(struct replay *r)
 
 	while (h->fd >= 0 && recv(h->fd, &answer, sizeof answer, 0) ==
 		(ssize_t)sizeof answer) {
-		if (answer.id == 0)
+		if (answer.id == 0) {
 			h->ready = true;
-		else if (r->in_flight && answer.id == r->request.id)
+		} else if (r->in_flight && answer.id == r->request.id) {
 			replay_answered(r, answer.err, answer.step);
+			break; /* no other request has been sent */
+		}
 	}
 }
 

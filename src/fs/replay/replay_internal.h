@@ -72,6 +72,7 @@ struct replay {
 		RENAME_EVENT_TARGET_FREE,
 	} rename_event;
 	struct change current;
+	unsigned n_following; /* operations after the current one in the same request: series.c */
 	struct helper_request request;
 	uint64_t sent_ns;
 	uint64_t next_id;
@@ -124,6 +125,7 @@ bool blind_may_pass(const struct change *);
 /* A newer content of its node is queued: an older one that waits may be silent. */
 void merge_into(struct replay *, struct op *newer);
 bool merge_is_silent(struct replay *, const struct op *); /* no event for it */
+void merge_event_begins(struct replay *, const struct op *); /* ends its node's silence */
 /* Until when the event of a content that is shown waits for a newer one. */
 uint64_t merge_until(struct replay *, const struct op *);
 /* What is queued next for the node isn't content alone: nothing merges over it. */
@@ -134,8 +136,13 @@ void merge_carry(struct replay *, struct carry *, struct op *);
 /* rename_event.c: decides whether IN_MOVED_TO follows the request that is about to be sent. */
 void rename_event_plan(struct replay *);
 
+/* series.c: adds the next files of replay->due to the request that is about to be sent. */
+void series_plan(struct replay *);
+bool series_is_next(const struct replay *, uint64_t ino); /* is the helper due to go on to it? */
+
 /* prune.c */
-bool prune_is_next(const struct replay *, uint64_t dir); /* after one more call there */
+/* The directory is pruned after so many more calls there; at least 1. */
+unsigned prune_calls_left(const struct replay *, uint64_t dir);
 void prune_after_call(struct replay *, struct store_txn *);
 
 /* notify.c */
