@@ -70,6 +70,8 @@ requests_precheck(struct requests *rq, fuse_req_t req, const struct command *wri
 {
 	const struct fuse_ctx *ctx = fuse_req_ctx(req);
 	struct who *who = who_get(rq->callers, ctx->pid);
+	/* Before the view: a second transaction beside it could not reuse the store's spare one. */
+	const uint64_t now_ns = engine_tree_time_ns(rq->engine);
 	struct store_txn *t = requests_view(rq);
 	struct command c = *write;
 	struct outcome outcome;
@@ -78,7 +80,7 @@ requests_precheck(struct requests *rq, fuse_req_t req, const struct command *wri
 	c.stamp = (struct stamp){.host = engine_self(rq->engine),
 	    .session = session_id(rq->session), .uid = ctx->uid, .privileged = ctx->uid == 0,
 	    .author.message = who != NULL ? who->message : SLICE_EMPTY};
-	(void)machine_precheck(t, &c, stage, engine_tree_time_ns(rq->engine), &outcome);
+	(void)machine_precheck(t, &c, stage, now_ns, &outcome);
 	store_abort(t);
 	who_unref(who);
 	if (outcome.err == 0)
