@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2154,SC2034
-# The "etcd" part of tests/bench/run: etcd's Go client against the etcd gateway and against etcd.
-# Both hold ETCD_KEYS keys (default: 100,000).  Run this part alone to compare memory.
+# The "etcd" and "keys" parts of tests/bench/run: etcd's Go client against the etcd gateway and
+# against etcd.  In "etcd", both hold ETCD_KEYS keys (default: 100,000); run that part alone to
+# compare memory.
 # Rounds that would end after ETCD_SECONDS (default: 1,200) are skipped.
 
 etcd_load() { load "$column" "etcd_$1" client etcd3 "${@:2}"; } # FIGURE LOAD...
@@ -37,6 +38,23 @@ etcd_failover() {
 	die "$column: server $leads did not come back"
 }
 
+# The two loads of the gateway that have a goal.  Each round adds 20,000 keys, numbered after
+# those of the "etcd" part, and overwrites the first 10,000 keys.
+etcd_write_round() { # ROUND
+	local column leads to server_pids n_keys=20000
+	local first=$((${ETCD_KEYS:-100000} + ($1 - 1) * n_keys))
+	[ -n "$peers" ] || die "this part needs etcd's client; run examples/deps bench"
+	for column in $(shuf -e govfs etcd); do
+		etcd_select
+		[ "$1" != 1 ] || client etcd3 populate 0 10000 "${to[@]}" ||
+		    die "$column: cannot create the keys"
+		sync -f "$tmp"
+		cpu_per_item "$column" keys_create $n_keys \
+		    client etcd3 populate $first $n_keys "${to[@]}"
+		load "$column" keys_put client etcd3 overwrite "$each" 64 3 "${to[@]}"
+	done
+}
+
 etcd_round() { # ROUND
 	local column leads to server_pids what began
 	[ -n "$peers" ] || die "this part needs etcd's client; run examples/deps bench"
@@ -49,7 +67,7 @@ etcd_round() { # ROUND
 	for column in $(shuf -e govfs etcd); do
 		etcd_select
 		if [ "$1" = 1 ]; then
-			client etcd3 populate "${ETCD_KEYS:-100000}" "${to[@]}" ||
+			client etcd3 populate 0 "${ETCD_KEYS:-100000}" "${to[@]}" ||
 			    die "$column: cannot create the keys"
 			# shellcheck disable=SC2086
 			rss $server_pids | note etcd_rss "$column"

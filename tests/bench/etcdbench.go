@@ -58,7 +58,7 @@ func main() {
 	case "keep":
 		keep(seconds(args[0]), number(args[1]), args[2:])
 	case "populate":
-		populate(number(args[0]), args[1:])
+		populate(atLeast(0, args[0]), number(args[1]), args[2:])
 	case "overwrite", "swap", "read", "list", "fanout":
 		storedLoad(os.Args[1], args)
 	default:
@@ -71,9 +71,11 @@ func die(what interface{}) {
 	os.Exit(1)
 }
 
-func number(s string) int {
+func number(s string) int { return atLeast(1, s) }
+
+func atLeast(least int, s string) int {
 	n, err := strconv.Atoi(s)
-	if err != nil || n < 1 {
+	if err != nil || n < least {
 		die(s + " is not a number")
 	}
 	return n

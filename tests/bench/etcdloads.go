@@ -1,6 +1,6 @@
 // The loads of etcd.sh, which are part of etcdbench:
 //
-//	etcdbench populate KEYS ENDPOINT...
+//	etcdbench populate FIRST KEYS ENDPOINT...
 //	etcdbench overwrite|swap|read|list|fanout SECONDS CLIENTS CONNS ENDPOINT...
 //
 // The keys are in groups of 10,000, and the loads use the first group.
@@ -18,6 +18,7 @@ import (
 )
 
 const groupSize = 10000
+const txnSize = 100
 const nWatchers = 1000
 
 type request func(c *clientv3.Client, client, n int) error
@@ -33,16 +34,21 @@ func connectAll(n int, endpoints []string) (conns []*clientv3.Client) {
 	return conns
 }
 
-func populate(n int, endpoints []string) {
-	const nWorkers = 64
+// populate creates the keys from number first on, txnSize of them in each transaction.
+func populate(first, n int, endpoints []string) {
+	const nWorkers = 16
 	var done sync.WaitGroup
 	conns := connectAll(len(endpoints), endpoints)
 	for w := 0; w < nWorkers; w++ {
 		done.Add(1)
 		go func(w int) {
 			defer done.Done()
-			for i := w; i < n; i += nWorkers {
-				_, err := conns[w%len(conns)].Put(background, storedKey(i), value(i, 0))
+			for at := w * txnSize; at < n; at += nWorkers * txnSize {
+				var puts []clientv3.Op
+				for i := at; i < at+txnSize && i < n; i++ {
+					puts = append(puts, clientv3.OpPut(storedKey(first+i), value(i, 0)))
+				}
+				_, err := conns[w%len(conns)].Txn(background).Then(puts...).Commit()
 				if err != nil {
 					die(err)
 				}
@@ -50,6 +56,12 @@ func populate(n int, endpoints []string) {
 		}(w)
 	}
 	done.Wait()
+	// A linearizable read waits until its server has applied all of them.
+	for _, c := range conns {
+		if _, err := c.Get(background, storedKey(first)); err != nil {
+			die(err)
+		}
+	}
 }
 
 func overwrite(c *clientv3.Client, client, n int) error {

@@ -47,7 +47,8 @@ function target(text, g,    t, of, ret) {
 	ret = (larger ? ">= " : "<= ") text
 	if (g < 0 || of <= 0)
 		return ret
-	return ret ((larger ? g >= t[1] * of : g <= t[1] * of) ? ": yes" : ": NO")
+	ret = ret ((larger ? g >= t[1] * of : g <= t[1] * of) ? ": yes" : ": NO")
+	return t[2] == "" ? ret : ret ", " ratio(g, of)
 }
 
 FNR == 1 { file++ }
