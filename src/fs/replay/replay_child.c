@@ -146,6 +146,10 @@ enact_one(const struct helper_request *r, int d, int d2, uint32_t *step)
 	case HELPER_ATTRIB:
 		return utimensat(d, r->name, both, AT_SYMLINK_NOFOLLOW);
 	case HELPER_MTIME:
+		/* A link(2) on this host may not have returned yet, and until then the kernel has
+		 * the name as absent.  This rename always fails, but waits for the directory. */
+		if (r->then_renames)
+			(void)renameat2(d, r->name, d, r->name, RENAME_NOREPLACE);
 		return utimensat(d, r->name, modified, AT_SYMLINK_NOFOLLOW);
 	case HELPER_ATIME:
 		return utimensat(d, r->name, accessed, AT_SYMLINK_NOFOLLOW);
