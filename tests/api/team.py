@@ -128,7 +128,15 @@ def test_watch():
     instance = 'status/web/b'
     reports('a new instance', instance, lambda: root.put(instance, '1'))
     reports('a changed instance', instance, lambda: root.put(instance, '2'))
+    for verb in 'disable', 'enable':
+        reports(f'that an instance is {verb}d', 'status/web/.b.disabled',
+                lambda route=verb: root.post('instances/' + route, path=instance))
     reports('a removed instance', instance, lambda: os.unlink(f'{MOUNT}/{instance}'))
+    os.mkdir(MOUNT + '/config/unkept')
+    os.setxattr(MOUNT + '/config/unkept', 'gov.keep', b'off')
+    unkept = 'config/unkept/f'
+    reports('a new file below gov.keep=off', unkept, lambda: root.put(unkept, '1'))
+    reports('a changed file below gov.keep=off', unkept, lambda: root.put(unkept, '2'))
     reports('a rollout that reaches the host', 'config/text', lambda: root.post(
         'changes', changes=[{'path': 'config/text', 'content': 'canary'}],
         rollout={'rings': 'all', 'manual': True}))

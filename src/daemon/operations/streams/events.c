@@ -15,6 +15,7 @@
 #include "operations/history/tell.h"
 #include "operations/streams/live.h"
 #include "past/past.h"
+#include "past/record.h"
 
 struct event_stream {
 	struct stream stream;
@@ -34,7 +35,7 @@ struct event {
 	const struct attr *node;
 	uint64_t rev, dir;
 	struct slice name;
-	bool is_live; /* history does not record it */
+	bool is_live; /* history does not record this node, or this kind of change */
 };
 
 static void send_queued(struct event_stream *);
@@ -135,6 +136,27 @@ queue_event(struct event_stream *s, const struct event *e, struct slice path)
 	queue_line(s, line);
 }
 
+/*
+ * A permanent file can lack history too.  Below gov.keep=off, its revision has no record.  Below a
+ * directory with a lifetime, for example a service's, history has no path for it.
+ */
+static bool
+is_in_history(struct store_txn *txn, const struct event *e)
+{
+	char bytes[LIMIT_PATH];
+	struct slice path;
+	bool has_path = false;
+
+	if (record_after(txn, e->rev - 1) != e->rev)
+		return false;
+	for (uint64_t at = e->rev - 1; at <= e->rev && !has_path; at++) {
+		past_look(txn, at);
+		has_path = tree_name_path(txn, e->dir, e->name, bytes, sizeof(bytes), &path);
+	}
+	past_look(txn, 0);
+	return has_path;
+}
+
 static void
 report(struct ctl *ctl, struct store_txn *txn, const struct event *e)
 {
@@ -154,7 +176,7 @@ report(struct ctl *ctl, struct store_txn *txn, const struct event *e)
 		if (!found)
 			return;
 	}
-	if (e->is_live)
+	if (feeds_want_live(ctl) && (e->is_live || !is_in_history(txn, e)))
 		feeds_report_live(ctl, txn, &(const struct live_change){e->op,
 		    node_type_name(e->node->mode), path, e->name, e->dir, at});
 	DL_FOREACH (ctl->events.first, s) {
