@@ -56,6 +56,11 @@ user_cluster kill 2
 user_cluster kill 3
 ok "and fails without one" wait_for 30 health_is 503
 is "$(api "$owner" "$file")" classified2 "reads still work"
+# The first request may wait for the quorum; the second is refused at once.
+for attempt in first second; do
+	like "$(api "$owner" api/v1/freeze -d '{"path":"config"}')" '*"cause":"*quorum*' \
+	    "the $attempt refused freeze names the cause"
+done
 user_cluster kill 1
 is "$(status "$owner" "$file") $(status "$owner" "$file" -X DELETE)" "503 503" \
     "without govfsd, requests fail with 503"

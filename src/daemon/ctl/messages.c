@@ -36,6 +36,8 @@ ctl_set_error(json_t *reply, int err, const char *text)
 		json_set_text(reply, "refusal", refusal_info(refusal_of_errno(err))->code);
 	if (text == NULL && json_object_get(reply, "text") != NULL)
 		return;
+	if (text == NULL && err == -EROFS)
+		text = refusal_errno_text(err);
 	json_set_text(reply, "text", text != NULL ? text : strerror(-err));
 }
 
