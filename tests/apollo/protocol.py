@@ -82,7 +82,10 @@ def test_notifications():
         waiting = poll('n', ids, 'east')
         was_held = is_held(waiting)
         change()
-        woken, late = notified(waiting), notified(poll('n', ids, 'east', host=1))
+        woken = notified(waiting)
+        # A change can take several commits, and unlike a fetch, a poll does not wait for the last.
+        values('sync/sync/sync', host=1)
+        late = notified(poll('n', ids, 'east', host=1))
         check(f'P2: {what} reaches a waiting client, and one between polls',
               was_held and late['Ns'] >= woken['Ns'] > ids['Ns'])
         ids = late
