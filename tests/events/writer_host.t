@@ -99,7 +99,7 @@ for dir in "$A/d" "$B/d"; do
 done
 like "$(events "$B/d" "run('echo x > $A/d/new')")" '*CREATE:new*MOVED_TO:new' "W5: a new file too"
 for dir in "$A/d" "$B/d"; do
-	for ln in 'ln' 'ln -s'; do
+	for ln in ln ln ln ln 'ln -s'; do # the event of link(2) races with the call's return
 		like "$(events "$dir" "run('$ln $A/d/new $A/d/link')")" '*CREATE:link*MOVED_TO:link' \
 		    "W5: on host ${dir: -14:1}, a name from $ln too"
 		is "$(cat "$dir/link")" x "... which leads to the file"

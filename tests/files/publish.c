@@ -753,12 +753,29 @@ pause_between(uint64_t run_ms)
 	usleep((useconds_t)(random_u64(&rng) % (3000 + run_ms / 2)));
 }
 
+static uint64_t
+count_reads(void)
+{
+	uint64_t n = 0;
+
+	for (const struct way *w = ways; w->name != NULL; w++)
+		n += shared->n_reads[w - ways];
+	return n;
+}
+
+/* A busy machine takes longer than SECONDS to get this far. */
+static bool
+has_enough_samples(void)
+{
+	return shared->published >= 3 && count_reads() >= 10;
+}
+
 static void
 writer(const struct how *how, uint64_t run_ms)
 {
 	uint64_t version = 1, begin_ms = now_ms();
 
-	while (now_ms() - begin_ms < run_ms && !shared->stop) {
+	while ((now_ms() - begin_ms < run_ms || !has_enough_samples()) && !shared->stop) {
 		how->publish(++version);
 		/* Whoever reads on this host from now on sees it. */
 		for (enum file f = 0; f < FILES; f++)
@@ -804,12 +821,10 @@ all_there(const struct how *how, char **dirs, int n)
 static int
 sum_up(const struct how *how)
 {
-	uint64_t n, n_reads = 0, n_faults = 0;
+	uint64_t n, n_faults = 0;
 
-	for (const struct way *w = ways; w->name != NULL; w++)
-		n_reads += shared->n_reads[w - ways];
 	printf("# %s: %llu versions, %llu reads\n", how->name,
-	    (unsigned long long)shared->published, (unsigned long long)n_reads);
+	    (unsigned long long)shared->published, (unsigned long long)count_reads());
 	for (const struct way *w = ways; w->name != NULL; w++)
 		for (enum fault f = 0; f < FAULTS; f++) {
 			n = shared->n_faults[w - ways][f];
@@ -820,7 +835,7 @@ sum_up(const struct how *how)
 				    shared->n_reads[w - ways], w->name,
 				    faults[f]);
 		}
-	return n_faults > 0 || shared->published < 3 || n_reads < 10;
+	return n_faults > 0 || !has_enough_samples();
 }
 
 int
