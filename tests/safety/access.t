@@ -50,6 +50,11 @@ setfacl -m u:4001:r "$d/key"
 ok "a file is renamed in gov edit" quiet env VISUAL='mv denied moved; :' gov edit "$d"
 nok "S1: a user whom its ACL refused cannot read it" quiet as 4002 4100 cat "$d/moved"
 ok "and the other files keep their ACLs" quiet as 4001 4001 cat "$d/key"
+mkdir "$tmp/ramfs"
+# shellcheck disable=SC2016
+like "$(unshare -m sh -c 'mount -t ramfs none "$1" && TMPDIR=$1 VISUAL="mv key open; :" gov edit "$2"' \
+    sh "$tmp/ramfs" "$d" 2>&1)" '*TMPDIR that supports ACLs*' "S1: a rename that would lose the ACL fails"
+nok "and commits nothing" test -e "$d/open"
 
 fresh rolled-back
 install -m 600 /dev/stdin "$d/mode" <<< SECRET

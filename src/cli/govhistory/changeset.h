@@ -22,6 +22,7 @@ struct staged_file {
 	uint64_t mtime_ns;		  /* if `has_mtime' */
 	bool has_mtime;
 	bool is_private; /* its source is not readable by all, which no default ACL may override */
+	bool lacks_acl;  /* in the working copy, whose file system has no ACLs */
 	bool rewritten;
 	bool replaced; /* it becomes a new node, although the old one has the same type */
 	bool wanted;   /* a source has it, so changeset_prune() keeps it */

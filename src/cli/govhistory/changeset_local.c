@@ -111,6 +111,18 @@ changeset_import(struct changeset *set, int dir, const char *name, enum stage_po
 	return import_entry(set, dir, name, set->top->path, policy);
 }
 
+/* Under a new name, such a file would be open to the users whom its ACL refuses (S1). */
+static int
+refuse_lost_acls(const struct changeset *set)
+{
+	for (const struct staged_file *f = set->files; f != NULL; f = f->hh.next) {
+		if (f->lacks_acl && !f->wanted)
+			return changeset_fail(f->path, "this file has an ACL, so renaming or "
+			    "removing it requires a TMPDIR that supports ACLs");
+	}
+	return EXIT_OK;
+}
+
 int
 changeset_replace(struct changeset *set, const char *dir, const char *name)
 {
@@ -122,6 +134,8 @@ changeset_replace(struct changeset *set, const char *dir, const char *name)
 	if (fstatat(fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT)
 		code = changeset_import(set, fd, name, STAGE_EXACT);
 	close(fd);
+	if (code == EXIT_OK)
+		code = refuse_lost_acls(set);
 	return code != EXIT_OK ? code : changeset_prune(set, STAGE_EXACT);
 }
 
@@ -147,18 +161,18 @@ create_local(const char *path, uint32_t mode, struct buf *content)
 
 /* The ACL follows a file that is renamed in the copy.  TMPDIR may not support ACLs. */
 static void
-copy_acl(const struct staged_file *f, const char *path)
+copy_acl(struct staged_file *f, const char *path)
 {
 	const char *value = gov_str(json_object_get(f->facts, "attributes"), POSIX_ACL_ACCESS);
 	uint8_t bytes[LIMIT_KEY_NAME];
 	struct slice acl = items_attribute_bytes(slice_str(value), bytes);
 
 	if (changeset_keeps_node(f) && acl.len != 0)
-		(void)lsetxattr(path, POSIX_ACL_ACCESS, acl.ptr, acl.len, 0);
+		f->lacks_acl = lsetxattr(path, POSIX_ACL_ACCESS, acl.ptr, acl.len, 0) != 0;
 }
 
 static int
-set_local_meta(const struct changeset *set, const struct staged_file *f, const char *path)
+set_local_meta(const struct changeset *set, struct staged_file *f, const char *path)
 {
 	const struct file_meta *meta = &f->now;
 
@@ -169,7 +183,7 @@ set_local_meta(const struct changeset *set, const struct staged_file *f, const c
 }
 
 static int
-export_staged(struct changeset *set, const struct staged_file *f, const char *top, bool meta)
+export_staged(struct changeset *set, struct staged_file *f, const char *top, bool meta)
 {
 	char path[LIMIT_PATH];
 	struct buf content;
@@ -191,7 +205,7 @@ int
 working_copy_create(struct changeset *set, struct working_copy *ret)
 {
 	const char *tmp = getenv("TMPDIR");
-	const struct staged_file *f, *last = NULL;
+	struct staged_file *f, *last = NULL;
 	int code = changeset_load(set);
 
 	*ret = (struct working_copy){.name = *set->top->path != '\0' ? basename(set->top->path) :
