@@ -10,8 +10,9 @@
 
 /* Items of one deal from LEVEL_FLAT on; before that, LIMIT_BATCHED. */
 #define LIMIT_DEAL_ITEMS 65535
-/* Keys that the DEAL_CLEAR items of one deal remove, from LEVEL_KEY_LIMITS on and before. */
-#define LIMIT_DEAL_CLEARED 65536
+/* Keys that the DEAL_CLEAR items of one deal remove, from LEVEL_KEY_LIMITS on and before.  Every
+ * host applies them without a break, so the time must stay far below session_ttl_ms. */
+#define LIMIT_DEAL_CLEARED 32768
 #define LIMIT_DEAL_CLEARED_FLAT 16384
 /* Bytes of LABEL_NAME from LEVEL_FLAT on; before that, LIMIT_XATTR_VALUE. */
 #define LIMIT_KEY_NAME 16384

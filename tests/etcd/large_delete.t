@@ -1,0 +1,33 @@
+#!/usr/bin/env bash
+# The largest deletion that one request may make pauses every host, but costs no lease and no lock.
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+. "$GOV_SRC/tests/etcd/keyspace.sh"
+need_mounts
+need etcdctl flock jq python3
+GOV_LOOP_LIMIT=0 # govfs-etcd(7) states the pause
+cluster_up 3
+etcd_up
+in_python() { python3 -c "from etcd_client import *; c = Client(ENDPOINTS[0]); $1"; }
+is_locked() { ! flock -n "$(host 1)/locks/held" true; }
+
+in_python "
+for n in range(256):
+    c.call('kv/txn', success=[
+        {'request_put': {'key': b'/db/%d/%d' % (n // 32, 128 * n + i)}} for i in range(128)])"
+lease=$(grant 5)
+put --lease "$lease" /leased x
+ETCDCTL_ENDPOINTS=${endpoint[2]} etcdctl lease keep-alive "$lease" > /dev/null &
+renewer=$!
+exec {held}> "$(host 3)/locks/held"
+flock "$held"
+
+is "$(in_python "print(c.call('kv/deleterange', **prefix(b'/db/'))['deleted'])")" 32768 \
+    'one request deletes 32,768 keys'
+for i in 1 2 3; do sync_host "$(host "$i")"; done
+sleep 6 # a lease that nobody renews any more would have expired by now
+is "$(etcdctl get --prefix --keys-only / | xargs)" /leased 'a lease that is being renewed survives'
+ok 'so does a lock' is_locked
+exits 1 'and no session expires' grep 'was not renewed' "$DIR"/[123]/log
+kill "$renewer"
+exec {held}>&-
+done_testing
