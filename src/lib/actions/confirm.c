@@ -1,5 +1,5 @@
 /*
- * confirm.c: a change that would go back by itself stays, or goes back now.
+ * confirm.c: confirms a change with a timed rollback, or rolls it back now.
  */
 #include "config.h"
 

@@ -134,7 +134,6 @@ enum {
 	LEVEL_KEY_LIMITS = 10, /* larger range deletions; the journal grows with the quota */
 	LEVEL_TRIAL_CONTENT = 10, /* a timed rollback compares content, and counts skipped paths */
 	LEVEL_RESTORE_UNDO = 10, /* a restore spares gov.keep=off, and adopts deleted files */
-	LEVEL_FORGET_COPIES = 10, /* forget covers copies outside the history */
 	LEVEL_ZNODE_ACL = 10, /* a new file inherits gov.acl */
 	LEVEL_SUSPEND = 10, /* CREDENTIAL_SUSPENDED */
 	LEVEL_PROPOSER_TRACE = 10, /* history records the proposer's trace context */
