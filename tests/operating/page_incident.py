@@ -129,6 +129,12 @@ def review():
     choose('delivery', 'rollout')
     check("a rollout of a gateway's file warns first", says('beta release', where='dialog'))
     inspect('rollout-warning')
+    press('Cancel', '//dialog')
+    shell('(umask 007; echo 1 > nacos/config/public/G/staged)')
+    rollout = api.post('changes', rollout={'rings': 'all', 'manual': True}, changes=[
+        {'path': 'nacos/config/public/G/staged', 'content': '2'}])['rollout']
+    go(f'rollouts/{rollout}')
+    check('and so does the running rollout', says('beta release'))
 
 
 run(set_scene)

@@ -102,6 +102,7 @@ function detail(rollout) {
         proposal > 0 && [' · ', h('a', {href: `#/reviews/${proposal}`}, `proposal ${proposal}`)]],
       maySteer(rollout) && actions(rollout)),
     callout(toneOf(rollout), explain(rollout)),
+    open && rollout.warning && callout('warning', rollout.warning),
     open && [rings(rollout), section('Hosts', hostChooser.input(), hostTable(rollout.hosts))],
     section('Changes', null, open ? diffs(files) : rev ? revisionDiff(rev)
       : files.map((file) => h('p', null, fileLink(file)))),

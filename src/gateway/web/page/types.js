@@ -37,7 +37,7 @@
  * @typedef {Named & {id: number, state: string, text: string, open: boolean, stalled: boolean,
  *   plan: Plan, ring: string, ring_index: number, left_s?: number, n_files: number,
  *   files: FileDiff[], hosts: RolloutHost[], by: string, actor: string, message: string,
- *   proposal: number, since_s: number, rev?: number}} Rollout
+ *   proposal: number, since_s: number, rev?: number, warning?: string}} Rollout
  * @typedef {{code: string, level: string, host?: string, text: string, remedy?: string,
  *   since_s: number, ended_s?: number}} Alarm
  * @typedef {{rev: number, time_ms: number, name: string, alarms: Alarm[]}} Snapshot
