@@ -77,8 +77,10 @@ wait_for 5 is_unwritable "$(state 1)"
 ok 'the partition accepts writes while the root has no quorum' writes "$(host 1)/team"
 ok "and where the root's daemon is dead" writes "$(mount_of 2 team)"
 ok 'its health is unknown' wait_for 5 field_is team .health unknown
-nok 'create fails' partition create other --hosts db
-nok 'delete fails' partition delete -y team
+for action in 'create other --hosts db' 'delete -y team'; do
+	# shellcheck disable=SC2086
+	like "$(partition $action 2>&1; echo "exit $?")" '*quorum*exit 1' "$action fails and says why"
+done
 crash 2/state.d/team
 ok 'a killed daemon is restarted without the root' wait_for 9 has_data 2 team
 cluster start 2
@@ -93,6 +95,19 @@ umount -l "$(mount_of 2 team)"
 nok 'and so does the bare mount point' touch "$(host 2)/team/file"
 cluster partitions
 ok 'the partition recovers' wait_for 9 runs_on team 1 2 3
+
+hung=$(cat "$DIR/3/agent.pid")
+kill -STOP "$hung"
+ok 'the report of an agent that hangs is not trusted' wait_for 15 host_state_is team 3 no-agent
+kill -CONT "$hung"
+ok 'until the agent continues' wait_for 9 runs_on team 1 2 3
+
+mkdir -p "$tmp/local/dir"
+mv "$tmp/local" "$(mount_of 4 team)"
+ok 'a local directory at the target of the link is reported' wait_for 9 host_state_is team 4 failed
+ok 'with an alarm' wait_for 9 has_alarm partition-degraded
+mv "$(mount_of 4 team)" "$tmp/local"
+ok 'which ends when the directory is moved away' wait_for 9 runs_on team 1 2 3
 
 # ---- hosts come and go ----
 
@@ -132,6 +147,7 @@ wait_for 9 runs_on team 1 2 3
 label 4 db
 wait_for 9 runs_on team 1 2 3 4
 partition create solo --hosts host=h4 > /dev/null
+partition create three --hosts host=h2,host=h3,host=h4 > /dev/null
 gov member drain h3 --mount "$(host 4)/team"
 wait_for 9 gov transfer --mount "$(host 4)/team" > /dev/null
 gov member promote h3 --mount "$(host 4)/team"
@@ -140,27 +156,39 @@ ok 'a leader that leaves the root leaves the partition' wait_for 9 runs_on team 
 ok 'and erases its copy' wait_for 9 is_erased 4 team
 omits h4 0 'it is no member any more' gov members --mount "$(host 1)/team"
 cluster kill 4
-like "$(partition delete -y solo 2>&1; echo "exit $?")" '*may still have data*: h4*exit 0' \
+like "$(partition delete -y solo 2>&1; echo "exit $?")" '*may still have data*: h4.*exit 0' \
     'a host that is no longer in the root does not block a deletion'
+wait_for 9 field_is three '.hosts | length' 2
+like "$(partition delete -y three 2>&1; echo "exit $?")" '*may still have data*: h4.*exit 0' \
+    'and is named also after the partition has removed it'
 
 # ---- damage to the table ----
 
-rm "$(host 1)/team"
+nok 'rm refuses the link' rm "$(host 1)/team"
+PYTHONPATH+=:$GOV_SRC/tests/requests python3 -c 'import sys, control
+control.Control(sys.argv[1]).must("apply", changes=[{"path": "team", "delete": True}])' \
+    "$(state 1)/control"
 has_problem() { field team .problem | grep -q "$1"; }
 ok 'a missing link is reported' wait_for 5 has_problem link
+exits 1 'its name does not select the root' gov backup --mount "$(host 1)/team" "$tmp/team.tar"
 gov undelete "$(host 1)/team" > /dev/null
 gov rm -r "$(host 1)/.partitions/team"
 ok 'an agent notices a missing record' wait_for 5 grep -q 'is kept' "$DIR/2/agent.log"
 ok 'and erases nothing' has_data 2 team
 gov undelete "$(host 1)/.partitions/team" > /dev/null
 ok 'gov undelete repairs the table' wait_for 9 runs_on team 1 2 3
+gov rm -r "$(host 1)"/.partitions/team/{hosts,tokens,agents,alive}
+ok 'the agents replace lost reports' wait_for 9 runs_on team 1 2 3
 crash 3/agent
 ok 'and a dead agent is still noticed' wait_for 5 host_state_is team 3 no-agent
+rm "$(host 1)/.partitions/team/hosts/h3"
 
 # ---- deletion ----
 
 like "$(partition delete -y team --timeout 10s 2>&1; echo "exit $?")" \
-    '*still have data of the partition team: h3.*exit 1' 'delete names the host that did not answer'
+    '*still have data of the partition team: h3.*exit 1' \
+    'delete names the host that did not answer, although its report was lost'
+ok 'the list shows which hosts have erased their copies' wait_for 9 host_state_is team 1 erased
 is "$(field team .state)" deleting 'and leaves a stated state'
 nok 'the link still refuses writes' mkdir -p "$(host 1)/team/config"
 exits 1 'the name stays taken' partition create team --hosts db
@@ -169,10 +197,23 @@ for _ in 1 2 3; do
 	crash 3/agent
 done
 cluster partitions
+cp "$(host 1)/.partitions/team/record" "$tmp/old-record"
 ok 'a second run finishes the deletion' partition delete -y team
 for i in 1 2 3; do ok "host $i has erased its copy" is_erased "$i" team; done
 ok 'the name can be used again' partition create team --hosts db
 nok 'for an empty partition' test -e "$(host 1)/team/config/data"
+
+cp "$(host 1)/.partitions/team/record" "$tmp/record"
+gov put "$(host 1)/.partitions/team/record" < "$tmp/old-record"
+exits 1 "deleting an earlier partition's record is no success while the hosts have data" \
+    partition delete -y team --timeout 5s
+gov put "$(host 1)/.partitions/team/record" < "$tmp/record"
+ok 'and erases nothing' wait_for 9 runs_on team 1 2 3
+
+mkdir -p "$(mount_of 1 hides)/dir"
+partition create hides --hosts host=h1 > /dev/null
+ok 'local files below the mount point do not block a deletion' partition delete -y hides
+ok 'and are kept' test -d "$(mount_of 1 hides)/dir"
 
 # ---- the root is rebuilt ----
 

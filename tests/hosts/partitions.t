@@ -50,6 +50,12 @@ nok 'on another host, a write fails' touch "$(host 3)/team/file"
 nok 'so does a write to the link itself' tee "$(host 3)/team" <<< text
 nok 'and mkdir -p' mkdir -p "$(host 3)/team/dir"
 like "$(gov put "$(host 3)/team/file" 2>&1 <<< text)" '*not mounted on this host*' 'gov says why'
+echo text | tee "$tmp/local" > "$(host 3)/config/file"
+nok 'mv does not replace the link' mv "$(host 3)/config/file" "$(host 3)/team"
+nok 'nor does mv from another file system' mv "$tmp/local" "$(host 3)/team"
+is "$(readlink "$(host 3)/team")" ../gov.d/team/ 'the link is intact'
+mkdir "$DIR/3/gov.d/team" # as by a container's bind mount
+ok 'an empty directory at its target is removed' wait_for 5 test ! -e "$DIR/3/gov.d/team"
 is "$(ls -A "$DIR/3/gov.d")" '' 'nothing went to its local disk'
 exits 1 'that host stores none of the data' grep -rq 'secret of the team' "$DIR"/3/state*
 like "$(gov log --all "$(host 3)/.partitions")" '*tokens/h[12]*' 'a token passed through the root'

@@ -35,6 +35,7 @@ enum {
 	RESPAWN_S = 1,
 	STARTUP_S = 20,	 /* until a new daemon that accepts no writes is a problem */
 	REMOVED_S = 10,	 /* a new member can briefly take itself for removed */
+	HEARTBEAT_S = 10, /* between refreshes of alive/HOST */
 	TASKS_MAX = 4 * LIMIT_PARTITIONS,
 };
 
@@ -43,6 +44,7 @@ struct task {
 	char name[LIMIT_PARTITION_NAME + 1]; /* "": unused */
 	int presence;			     /* the open file agents/HOST, or -1 */
 	uint64_t retry_ns, respawn_ns;	     /* not before then */
+	uint64_t heartbeat_ns;		     /* likewise */
 	uint64_t set_up_ns;		     /* of the init or join; 0: it has been up since */
 	uint64_t removed_ns;		     /* since when the daemon says so; 0: it does not */
 	char setup_error[WHY_BYTES], logged[WHY_BYTES];
@@ -275,25 +277,56 @@ close_presence(struct task *t)
 	t->presence = -1;
 }
 
-/* The file disappears when this process ends, or when the root loses this host's session. */
+static int
+open_own_file(const struct task *t, const char *dir)
+{
+	char path[PATH_MAX];
+
+	if (snprintf(path, sizeof(path), "%s/" PARTITION_TABLE "/%s/%s/%s",
+	    gov_str(t->agent->status, "root"), t->name, dir, gov_str(t->agent->status, "name")) >=
+	    (int)sizeof(path))
+		return -1;
+	return open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644);
+}
+
+/* A refresh is no Raft entry, so an idle partition still costs the root none. */
+static bool
+send_heartbeat(struct task *t)
+{
+	int fd = open_own_file(t, "alive");
+	bool is_sent = fd != -1 && futimens(fd, NULL) == 0;
+
+	if (fd != -1)
+		close(fd);
+	t->heartbeat_ns = clock_now_ns() + HEARTBEAT_S * NS_PER_S;
+	return is_sent;
+}
+
+/* A restore omits directories of ephemeral files, and an operator can remove any of them. */
+static void
+repair_directories(const struct task *t)
+{
+	char why[WHY_BYTES];
+
+	(void)agent_commit(t->agent, table_add_directories(json_pack("[o]",
+	    table_require_record(t->partition)), t->name), why);
+}
+
+/* agents/HOST disappears when this process ends, or when the root loses this host's session. */
 static void
 open_presence(struct task *t)
 {
-	char path[PATH_MAX], why[WHY_BYTES];
-
-	if (t->presence != -1 && field_flag(t->self, "agent"))
+	if (t->presence != -1 && field_flag(t->self, "agent")) {
+		if (clock_now_ns() >= t->heartbeat_ns)
+			(void)send_heartbeat(t);
 		return;
+	}
 	close_presence(t);
-	if (snprintf(path, sizeof(path), "%s/" PARTITION_TABLE "/%s/agents/%s",
-	    gov_str(t->agent->status, "root"), t->name, gov_str(t->agent->status, "name")) >=
-	    (int)sizeof(path))
-		return;
-	t->presence = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644);
-	/* A restore does not bring back a directory of ephemeral files. */
-	if (t->presence == -1 && errno == ENOENT)
-		(void)agent_commit(t->agent, json_pack("[o]", table_make_agents(t->name)), why);
-	if (t->presence != -1 && fsync(t->presence) != 0)
+	t->presence = open_own_file(t, "agents");
+	if (t->presence == -1 || fsync(t->presence) != 0 || !send_heartbeat(t)) {
 		close_presence(t);
+		repair_directories(t);
+	}
 }
 
 /* Writes only what has changed.  Without the presence file, nobody trusts an outdated report. */
@@ -308,7 +341,9 @@ publish_report(struct task *t)
 
 	if (t->report != NULL)
 		json_set_text(t->report, "problem", t->problem);
-	if (t->report != NULL && published == NULL)
+	/* gov partition delete relies on these reports, so they must belong to its record. */
+	if (t->report != NULL && (published == NULL || field_is(t->report, "state",
+	    PARTITION_ERASED) != field_is(published, "state", PARTITION_ERASED)))
 		json_array_append_new(changes, table_require_record(t->partition));
 	if (t->report != NULL && !json_equal(t->report, published))
 		json_array_append_new(changes, table_write(t->name, "hosts", host, t->report));
@@ -320,8 +355,10 @@ publish_report(struct task *t)
 	is_published = json_array_size(changes) == 0 ||
 	    agent_commit(t->agent, json_incref(changes), why);
 	json_decref(changes);
-	if (!is_published)
+	if (!is_published) {
 		snprintf(t->problem, sizeof(t->problem), "cannot write the report: %.250s", why);
+		repair_directories(t);
+	}
 	if (is_published && t->report != NULL)
 		open_presence(t);
 	else
@@ -347,17 +384,21 @@ reconcile_instance(struct task *t)
 		erase_instance(t, "it is empty and no longer wanted");
 	else if (is_wanted && !has_data)
 		set_up_instance(t);
-	if (!has_data || is_current || t->agent->partitions == NULL ||
+	else if (t->partition != NULL && !is_deleting && !has_data &&
+	    !instance_clear_link_target(in, gov_str(t->agent->status, "root"), t->problem))
+		set_state(t, "failed");
+	if (is_deleting && t->self != NULL && in->id[0] == '\0')
+		set_state(t, PARTITION_ERASED);
+	if (!has_data || is_current || !(is_marked || is_wanted) || t->agent->partitions == NULL ||
 	    strcmp(in->id, INSTANCE_ERASING) == 0 || !instance_has_identity(in))
 		return;
 	/* What is here is not the partition in the table, and must not be reported as that. */
 	json_decref(t->report);
 	t->report = NULL;
-	if (is_wanted)
+	if (is_wanted || (is_deleting && t->self != NULL))
 		set_state(t, "failed");
-	if (is_wanted || is_marked)
-		snprintf(t->problem, sizeof(t->problem), "%.150s holds a cluster that is not in "
-		    "the partition table, and is kept; see docs/partitions.md", in->state);
+	snprintf(t->problem, sizeof(t->problem), "%.150s holds a cluster that is not in the "
+	    "partition table, and is kept; see docs/partitions.md", in->state);
 }
 
 static void
@@ -417,10 +458,8 @@ find_tasks(const struct agent *a, struct task tasks[TASKS_MAX])
 	}
 	if (dir != NULL)
 		closedir(dir);
-	json_array_foreach(a->partitions, i, partition) {
-		if (partition_host(partition, gov_str(a->status, "name")) != NULL)
-			add_task(tasks, slice_str(gov_str(partition, "name")));
-	}
+	json_array_foreach(a->partitions, i, partition)
+		add_task(tasks, slice_str(gov_str(partition, "name")));
 }
 
 /* True if the table differs from that of the last round. */

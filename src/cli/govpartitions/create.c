@@ -157,14 +157,12 @@ commit_record(const struct partition_args *args, const json_t *record)
 	int code;
 
 	json_object_set_new(file, "if_rev", json_integer(0));
-	reply = gov_call(args->root, table_request(json_pack("[o, o, o, o, o, o, {s:s, s:o, s:i}]",
+	reply = gov_call(args->root, table_request(table_add_directories(json_pack(
+	    "[o, o, o, {s:s, s:o, s:i}]",
 	    table_as_directory(json_pack("{s:s}", "path", PARTITION_TABLE)),
-	    table_as_directory(table_change(args->name, NULL, NULL)),
-	    table_as_directory(table_change(args->name, "hosts", NULL)),
-	    table_as_directory(table_change(args->name, "tokens", NULL)),
-	    table_make_agents(args->name), file,
+	    table_as_directory(table_change(args->name, NULL, NULL)), file,
 	    "path", args->name, "symlink", json_sprintf(PARTITION_LINK_FORMAT, args->name),
-	    "if_rev", 0)));
+	    "if_rev", 0), args->name)));
 	code = gov_fail_reply(args->name, reply);
 	json_decref(reply);
 	return code;

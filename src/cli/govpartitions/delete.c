@@ -3,8 +3,8 @@
  * its copy, and removes the record.
  *
  * A host writes its report before it stores any data, on the condition that the record is
- * unchanged, and removes the report after erasing.  So once the record says "deleting", the
- * reports name every host that can still have data.
+ * unchanged.  So once the record says "deleting", the reports name every host that can have data.
+ * Reports are ordinary files and can be lost, so a selected host without one must confirm too.
  */
 #include "config.h"
 
@@ -19,6 +19,14 @@
 #include "govpartitions/table.h"
 #include "govrules/govrules.h"
 
+static bool
+may_have_data(const json_t *partition, const json_t *host)
+{
+	if (json_object_get(host, "report") != NULL)
+		return !field_is(host, "state", PARTITION_ERASED);
+	return !field_is(json_object_get(partition, "record"), "founder", "");
+}
+
 /* A host that was removed from the root cluster cannot answer, so nobody waits for it. */
 static json_t *
 hosts_with_data(const json_t *partition, bool removed)
@@ -26,9 +34,10 @@ hosts_with_data(const json_t *partition, bool removed)
 	json_t *host, *names = json_array();
 	size_t i;
 
+	if (removed)
+		json_array_extend(names, json_object_get(partition, "former_hosts"));
 	json_array_foreach(json_object_get(partition, "hosts"), i, host) {
-		if (json_object_get(host, "report") != NULL &&
-		    field_is(host, "state", "removed") == removed)
+		if (may_have_data(partition, host) && field_is(host, "state", "removed") == removed)
 			json_array_append(names, json_object_get(host, "host"));
 	}
 	return names;
@@ -66,10 +75,8 @@ final_changes(const struct partition_args *args, const json_t *partition)
 	    table_delete(args->name, NULL, NULL));
 	json_t *link = gov_try(args->root, json_pack("{s:s, s:s, s:b}", "request", "get", "path",
 	    args->name, "follow", 0));
-	char target[128];
 
-	snprintf(target, sizeof(target), PARTITION_LINK_FORMAT, args->name);
-	if (field_is(link, "symlink", target))
+	if (partition_is_link(args->name, slice_str(gov_str(link, "symlink"))))
 		json_array_append_new(changes, json_pack("{s:s, s:b, s:I}", "path", args->name,
 		    "delete", 1, "if_rev", (json_int_t)gov_int(link, "rev")));
 	json_decref(link);
@@ -95,12 +102,12 @@ report_timeout(const struct partition_args *args, const json_t *partition, const
 	size_t i;
 
 	json_array_foreach(json_object_get(partition, "hosts"), i, host) {
-		if (json_object_get(host, "report") != NULL && !field_is(host, "problem", ""))
+		if (may_have_data(partition, host) && !field_is(host, "problem", ""))
 			gov_note("%s: %s", gov_str(host, "host"), gov_str(host, "problem"));
 	}
-	return gov_fail("timed out: these hosts still have data of the partition %s: %s. Start "
-	    "them, or remove a lost host with 'gov member remove HOST', and run this command again",
-	    args->name, hosts);
+	return gov_fail("timed out: these hosts may still have data of the partition %s: %s. "
+	    "Start them, or remove a lost host with 'gov member remove HOST', and run this command "
+	    "again", args->name, hosts);
 }
 
 static int
@@ -116,8 +123,9 @@ advance_deletion(const struct partition_args *args, const json_t *partition, boo
 		return is_late ? report_timeout(args, partition, hosts) : EXIT_OK;
 	}
 	if (name_hosts_with_data(partition, true, hosts, sizeof(hosts)))
-		gov_note("these hosts are no longer in the root cluster, and may still have data "
-		    "of the partition %s: %s", args->name, hosts);
+		gov_note("these hosts were removed from the root cluster, and may still have data "
+		    "of the partition %s: %s. docs/partitions.md explains how to erase it",
+		    args->name, hosts);
 	return commit_step(args, final_changes(args, partition));
 }
 

@@ -237,16 +237,38 @@ write_instance_conf(const struct instance *in, const struct instance_settings *s
 	return explain(ret_why, in->conf, err);
 }
 
+static void
+locate_mounts(const char *root_mount, char ret[PATH_MAX])
+{
+	const char *slash = strrchr(root_mount, '/');
+
+	snprintf(ret, PATH_MAX, "%.*s/" PARTITION_MOUNTS,
+	    slash != NULL ? (int)(slash - root_mount) : 0, root_mount);
+}
+
+bool
+instance_clear_link_target(const struct instance *in, const char *root_mount,
+    char ret_why[WHY_BYTES])
+{
+	char mounts[PATH_MAX], path[PATH_MAX + sizeof(in->name)];
+
+	locate_mounts(root_mount, mounts);
+	snprintf(path, sizeof(path), "%s/%s", mounts, in->name);
+	if (access(path, F_OK) != 0 || rmdir(path) == 0)
+		return true;
+	snprintf(ret_why, WHY_BYTES, "%.150s is not the partition, but receives this host's writes "
+	    "to it; move that directory away", path);
+	return false;
+}
+
 /* A configuration that exists is kept, for example one that sets another address. */
 static bool
 configure_instance(const struct instance *in, const struct instance_settings *s,
     char ret_why[WHY_BYTES])
 {
-	const char *slash = strrchr(s->root_mount, '/');
 	char mounts[PATH_MAX];
 
-	snprintf(mounts, sizeof(mounts), "%.*s/" PARTITION_MOUNTS,
-	    slash != NULL ? (int)(slash - s->root_mount) : 0, s->root_mount);
+	locate_mounts(s->root_mount, mounts);
 	if (!make_directory(mounts, 0755, ret_why))
 		return false;
 	if (access(in->conf, F_OK) != 0 && !write_instance_conf(in, s, mounts, ret_why))
@@ -314,7 +336,8 @@ remove_mount_point(const char *path)
 		(void)ioctl(fd, FS_IOC_SETFLAGS, &flags);
 	}
 	close(fd);
-	return rmdir(path) == 0 ? 0 : -errno;
+	/* Local files that the mount has hidden are not the partition's. */
+	return rmdir(path) == 0 || errno == ENOTEMPTY ? 0 : -errno;
 }
 
 /* The state directory may be a link to another disk, or a mount point, which then stays. */

@@ -55,6 +55,10 @@ bool instance_found(const struct instance *, bool restore, char ret_why[WHY_BYTE
 bool instance_join(const struct instance *, const char *token, char ret_why[WHY_BYTES]);
 /* Stops the daemon and removes all of the instance's data.  It can be repeated after a crash. */
 bool instance_erase(struct instance *, char ret_why[WHY_BYTES]);
+/* On a host outside the partition, the link must dangle.  This removes an empty directory that is
+ * in the way, such as one that a container's bind mount has created. */
+bool instance_clear_link_target(const struct instance *, const char *root_mount,
+    char ret_why[WHY_BYTES]);
 
 /* Runs a program to its end.  ret_why is the last line of its output. */
 bool run_quietly(const char *const argv[], const char *input, char ret_why[WHY_BYTES]);

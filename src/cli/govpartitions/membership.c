@@ -181,6 +181,17 @@ remove_one_member(struct round *r, struct manager *m)
 	return !refused;
 }
 
+/* A host outside the root cluster cannot update its own report. */
+static bool
+record_former_host(struct round *r, const char *name)
+{
+	json_t *report = json_pack("{s:s}", "state", PARTITION_FORMER);
+	json_t *change = table_write(gov_str(r->partition, "name"), "hosts", name, report);
+
+	json_decref(report);
+	return agent_commit(r->agent, json_pack("[o]", change), r->why);
+}
+
 static bool
 serve_hosts(struct round *r)
 {
@@ -196,10 +207,8 @@ serve_hosts(struct round *r)
 		    !field_is(json_object_get(host, "report"), "member", "") &&
 		    !is_replaced(host, member))
 			done &= invite_member(r, host);
-		/* A host outside the root cluster cannot remove its own report. */
 		if (field_is(host, "state", "removed") && has_left(r, host) && member == NULL)
-			done &= agent_commit(r->agent, json_pack("[o]",
-			    table_delete(gov_str(r->partition, "name"), "hosts", name)), r->why);
+			done &= record_former_host(r, name);
 	}
 	return done;
 }

@@ -133,12 +133,21 @@ table_as_directory(json_t *change)
 }
 
 json_t *
-table_make_agents(const char *partition)
+table_add_directories(json_t *changes, const char *partition)
 {
-	json_t *change = table_as_directory(table_change(partition, "agents", NULL));
+	static const struct { const char *name, *lifetime; } dirs[] = {
+		{"hosts", NULL}, {"tokens", NULL}, {"agents", "open"}, {"alive", "ttl=60s"},
+	};
 
-	json_object_set_new(change, "attributes", json_pack("{s:s}", "gov.lifetime", "open"));
-	return change;
+	for (size_t i = 0; i < sizeof(dirs) / sizeof(dirs[0]); i++) {
+		json_t *change = table_as_directory(table_change(partition, dirs[i].name, NULL));
+
+		if (dirs[i].lifetime != NULL)
+			json_object_set_new(change, "attributes", json_pack("{s:s}", "gov.lifetime",
+			    dirs[i].lifetime));
+		json_array_append_new(changes, change);
+	}
+	return changes;
 }
 
 json_t *

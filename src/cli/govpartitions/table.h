@@ -31,7 +31,8 @@ json_t *table_change(const char *partition, const char *dir, const char *file);
 json_t *table_write(const char *partition, const char *dir, const char *file, const json_t *);
 json_t *table_delete(const char *partition, const char *dir, const char *file);
 json_t *table_as_directory(json_t *change); /* returns its argument */
-json_t *table_make_agents(const char *partition);
+/* Appends the creation of the directories beside the record, and returns `changes`. */
+json_t *table_add_directories(json_t *changes, const char *partition);
 /* These two fail if the record has changed since the partition was fetched. */
 json_t *table_require_record(const json_t *partition);
 json_t *table_update_record(const json_t *partition, const char *key, const char *value);

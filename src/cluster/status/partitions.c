@@ -25,12 +25,12 @@ struct partition {
 	const struct survey *survey;
 	bool internal;
 	char name[LIMIT_PARTITION_NAME + 1];
-	uint64_t reports, tokens, agents; /* inodes of those directories; 0: missing */
+	uint64_t reports, tokens, agents, alive; /* inodes of those directories; 0: missing */
 	json_t *record;
 	struct attr record_attr;
 
 	/* What the hosts add up to. */
-	json_t *hosts;
+	json_t *hosts, *former_hosts;
 	unsigned n_selected, n_current, n_writable, n_without_agent;
 	bool has_backup;
 	char leader[64];
@@ -135,21 +135,42 @@ add_internals(const struct partition *p, const struct host_row *h, json_t *entry
 		json_object_set_new(entry, "token", json_of_text(tree_content(txn, token)));
 }
 
+static bool
+has_entry(const struct partition *p, uint64_t dir, const char *name)
+{
+	return dir != 0 && tree_name_ino(p->survey->txn, dir, slice_str(name)) != 0;
+}
+
+/* A former host has no part in the partition, but a deletion names it. */
+static json_t *
+load_report(struct partition *p, const char *name)
+{
+	struct store_txn *txn = p->survey->txn;
+	json_t *report = load_object(txn, trusted_inode(txn, p->reports, name));
+
+	if (strcmp(text_at(report, "state"), PARTITION_FORMER) != 0)
+		return report;
+	json_array_append_new(p->former_hosts, json_of_text(slice_str(name)));
+	json_decref(report);
+	return NULL;
+}
+
 /* h is NULL for a host that has a report but is not in the root cluster. */
 static void
 add_partition_host(struct partition *p, const char *name, const struct host_row *h)
 {
-	struct store_txn *txn = p->survey->txn;
-	json_t *entry, *report = load_object(txn, trusted_inode(txn, p->reports, name));
+	json_t *entry, *report = load_report(p, name);
 	bool selected = h != NULL && is_host_selected(p, h, report != NULL);
-	bool has_agent = p->agents != 0 && tree_name_ino(txn, p->agents, slice_str(name)) != 0;
+	bool has_agent = has_entry(p, p->agents, name) && has_entry(p, p->alive, name);
 	const char *state, *problem = "";
 
 	if (!selected && report == NULL)
 		return;
 	entry = json_pack("{s:o, s:b}", "host", json_of_text(slice_str(name)), "selected",
 	    selected);
-	if (h == NULL) {
+	if (strcmp(text_at(report, "state"), PARTITION_ERASED) == 0) {
+		state = PARTITION_ERASED;
+	} else if (h == NULL) {
 		state = "removed";
 	} else if (!h->up) {
 		state = "unreachable";
@@ -158,7 +179,7 @@ add_partition_host(struct partition *p, const char *name, const struct host_row 
 		state = "joining";
 	} else if (!has_agent || report == NULL) {
 		state = "no-agent";
-		problem = "govfs-partitions is not running there, or cannot write its report";
+		problem = "govfs-partitions is stopped or hangs there, or cannot write its report";
 		p->n_without_agent++;
 	} else {
 		state = text_at(report, "state");
@@ -209,10 +230,8 @@ static bool
 has_link(const struct partition *p)
 {
 	uint64_t ino = tree_lookup_path(p->survey->txn, slice_str(p->name));
-	char target[128];
 
-	snprintf(target, sizeof(target), PARTITION_LINK_FORMAT, p->name);
-	return ino != 0 && slice_eq(tree_content(p->survey->txn, ino), slice_str(target));
+	return ino != 0 && partition_is_link(p->name, tree_content(p->survey->txn, ino));
 }
 
 /* Returns the health, and sets *ret_why unless that is "ok". */
@@ -262,7 +281,9 @@ describe_partition(struct partition *p, uint64_t dir)
 	p->reports = trusted_inode(txn, dir, "hosts");
 	p->tokens = trusted_inode(txn, dir, "tokens");
 	p->agents = trusted_inode(txn, dir, "agents");
+	p->alive = trusted_inode(txn, dir, "alive");
 	p->hosts = json_array();
+	p->former_hosts = json_array();
 	add_partition_hosts(p);
 	health = judge_partition(p, &why);
 	result = json_pack("{s:s, s:s, s:s, s:s, s:I, s:b, s:o}", "name", p->name,
@@ -274,8 +295,10 @@ describe_partition(struct partition *p, uint64_t dir)
 	json_set_text(result, "problem", why);
 	if (p->internal) {
 		json_object_set(result, "record", p->record);
+		json_object_set(result, "former_hosts", p->former_hosts);
 		json_set_number(result, "rev", p->record_attr.rev);
 	}
+	json_decref(p->former_hosts);
 	json_decref(p->record);
 	return result;
 }

@@ -9,6 +9,7 @@
 #include "config.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -16,6 +17,7 @@
 #include "mount/acl.h"
 #include "mount/mount_internal.h"
 #include "replay/rename_event.h"
+#include "rules/partitions.h"
 #include "tree/tree.h"
 
 static void finish_name(struct submission *, const struct outcome *);
@@ -87,7 +89,34 @@ known_name(struct mount *m, uint64_t dir, const char *name)
 	return ino;
 }
 
-/* The same, and nothing has that name. */
+/*
+ * A partition's link is busy, like a mount point.  It dangles on hosts outside the partition, where
+ * "mv FILE /gov/NAME" would otherwise replace it for all hosts.  False: already answered.
+ */
+static bool
+may_remove(struct mount *m, fuse_req_t req, uint64_t dir, const char *name)
+{
+	char record[sizeof(PARTITION_TABLE "//record") + LIMIT_NAME];
+	struct store_txn *t;
+	struct attr link;
+	bool is_busy;
+
+	if (!may_change(m, req, dir, name))
+		return false;
+	if (dir != TREE_ROOT)
+		return true;
+	snprintf(record, sizeof(record), PARTITION_TABLE "/%s/record", name);
+	t = requests_view(m->rq);
+	is_busy = tree_lookup(t, dir, slice_str(name), &link) && S_ISLNK(link.mode) &&
+	    partition_is_link(name, tree_content(t, link.ino)) &&
+	    tree_lookup_path(t, slice_str(record)) != 0;
+	store_abort(t);
+	if (is_busy)
+		reply_errno(req, -EBUSY);
+	return !is_busy;
+}
+
+/* Like may_change(), and nothing has that name. */
 static bool
 may_make(struct mount *m, fuse_req_t req, uint64_t dir, const char *name)
 {
@@ -229,7 +258,7 @@ op_unlink(fuse_req_t req, fuse_ino_t dir, const char *name)
 	struct submission *p;
 	uint64_t ino;
 
-	if (m == NULL || !may_change(m, req, dir, name))
+	if (m == NULL || !may_remove(m, req, dir, name))
 		return;
 	ino = known_name(m, dir, name);
 	/* Looked up before its creation was replayed (lookup_early): watchers
@@ -294,8 +323,7 @@ op_rename(fuse_req_t req, fuse_ino_t dir, const char *name, fuse_ino_t dir2,
 		reply_errno(req, -EINVAL);
 		return;
 	}
-	if (!may_change(m, req, dir, name) ||
-	    !may_change(m, req, dir2, name2))
+	if (!may_remove(m, req, dir, name) || !may_remove(m, req, dir2, name2))
 		return;
 	ino = known_name(m, dir, name);
 	ino2 = known_name(m, dir2, name2);

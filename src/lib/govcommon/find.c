@@ -115,15 +115,14 @@ enter_partition(const char *given, char **io_path)
 {
 	char *mount = *io_path != NULL ? mount_of(*io_path) : NULL, *inside = NULL;
 	const char *name = mount != NULL ? *io_path + strlen(mount) : "";
-	char link[PATH_MAX], target[128] = "", expected[128], bare[LIMIT_PARTITION_NAME + 2];
+	char link[PATH_MAX], target[128] = "", bare[LIMIT_PARTITION_NAME + 2];
 	bool is_mounted;
 
 	name += strspn(name, "/");
 	snprintf(bare, sizeof(bare), "%.*s", (int)strcspn(name, "/"), name);
 	snprintf(link, sizeof(link), "%s/%s", mount != NULL ? mount : "", bare);
-	snprintf(expected, sizeof(expected), PARTITION_LINK_FORMAT, bare);
-	if (!partition_name_is_valid(slice_str(bare)) ||
-	    readlink(link, target, sizeof(target) - 1) == -1 || strcmp(target, expected) != 0 ||
+	if (readlink(link, target, sizeof(target) - 1) == -1 ||
+	    !partition_is_link(bare, slice_str(target)) ||
 	    asprintf(&inside, "%.*s/" PARTITION_MOUNTS "/%s", (int)(strrchr(mount, '/') - mount),
 		mount, name) == -1) {
 		free(mount);
@@ -188,13 +187,31 @@ implied_mount(bool in_tree)
 	return access(identity, F_OK) != 0 && errno == ENOENT ? only_mount() : NULL;
 }
 
+/* enter_partition() leaves a name whose link is gone, so that gov undelete can repair it. */
+static bool
+is_lost_link(const char *given, const char *path)
+{
+	const char *name = path != NULL ? strrchr(path, '/') : NULL;
+	char record[PATH_MAX + sizeof(PARTITION_TABLE "//record")];
+
+	if (name == NULL)
+		return false;
+	snprintf(record, sizeof(record), "%.*s/" PARTITION_TABLE "%s/record", (int)(name - path),
+	    path, name);
+	if (access(record, F_OK) != 0)
+		return false;
+	gov_fail("--mount %s: the link to this partition was removed or replaced; use "
+	    "/" PARTITION_MOUNTS "%s, and see 'gov partition list'", given, name);
+	return true;
+}
+
 /* Applies --mount.  place->mount is the mount of the path operand, if there is one. */
 static bool
 select_mount(const char *given, const char *path, struct gov_place *place)
 {
 	char real[PATH_MAX], *abs = absolute_path(given), *mount;
 
-	if (!enter_partition(given, &abs)) {
+	if (!enter_partition(given, &abs) || is_lost_link(given, abs)) {
 		free(abs);
 		gov_place_fini(place);
 		return false;

@@ -5,6 +5,8 @@
 
 #include "rules/partitions.h"
 
+#include <stdio.h>
+
 bool
 partition_name_is_valid(struct slice name)
 {
@@ -18,4 +20,13 @@ partition_name_is_valid(struct slice name)
 			return false;
 	}
 	return name.len > 0 && name.len <= LIMIT_PARTITION_NAME;
+}
+
+bool
+partition_is_link(const char *name, struct slice target)
+{
+	char expected[sizeof(PARTITION_LINK_FORMAT) + LIMIT_PARTITION_NAME];
+
+	snprintf(expected, sizeof(expected), PARTITION_LINK_FORMAT, name);
+	return partition_name_is_valid(slice_str(name)) && slice_eq(target, slice_str(expected));
 }

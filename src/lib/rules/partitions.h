@@ -7,11 +7,13 @@
  *     NAME                          link to PARTITION_LINK_FORMAT
  *     .partitions/NAME/record       JSON: id, state, selector, port, founder, restore
  *     .partitions/NAME/hosts/HOST   JSON: that host's report.  It exists before the host has
- *                                   any of the partition's data, and until that is erased
+ *                                   any of the partition's data
  *     .partitions/NAME/tokens/HOST  a join token, encrypted with that host's public key
- *     .partitions/NAME/agents/HOST  ephemeral: the host's agent runs, so its report is current
+ *     .partitions/NAME/agents/HOST  ephemeral: the host's agent runs
+ *     .partitions/NAME/alive/HOST   with a TTL: the agent does not hang
  *
- * status/partitions.c is the only reader, and govpartitions the only writer.
+ * A report is current while the last two files exist.  status/partitions.c is the only reader, and
+ * govpartitions the only writer.
  */
 #ifndef RULES_PARTITIONS_H
 #define RULES_PARTITIONS_H
@@ -29,11 +31,18 @@
 #define PARTITION_UNIT_STATES "/var/lib/govfs.d"
 #define PARTITION_UNIT_CONFS "/etc/govfs/clusters"
 
+/* States of a report.  The host has confirmed a deletion; the host was removed from the root
+ * cluster, and so cannot say whether it has erased its copy. */
+#define PARTITION_ERASED "erased"
+#define PARTITION_FORMER "former"
+
 #define LIMIT_PARTITIONS 32
 #define LIMIT_PARTITION_NAME 32
 #define LIMIT_PARTITION_FILE 4096 /* bytes of a record, report or token */
 
 /* Such a name needs no quoting in a path, a unit name or govfs.conf. */
 bool partition_name_is_valid(struct slice);
+/* Is this the name and the target of a partition's link? */
+bool partition_is_link(const char *name, struct slice target);
 
 #endif
