@@ -65,6 +65,14 @@ def names():
     check('the ACL is shown by name', says('User bert\tlist, enter', 'Everyone else\tnothing',
                                            'For a new entry', 'Group staff\tread, write, enter'))
     inspect('access')
+    rev = shell('''cd config/named; setfacl -m u:2002:r of-anna; echo 1 > of-anna
+        getfattr --only-values -n gov.rev of-anna; setfacl -b of-anna; echo 2 > of-anna''')
+    go('files/config/named/of-anna')
+    press('Roll back…')
+    type_in('version', rev)
+    press('Preview', '//dialog')
+    check('a diff shows an ACL as getfacl does', says('user::rw-, user:bert:r--', where='dialog'))
+    press('Cancel', '//dialog')
 
 
 @case

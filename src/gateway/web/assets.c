@@ -30,6 +30,7 @@
 	MODULE(access) \
 	MODULE(account) \
 	MODULE(accounts) \
+	MODULE(acl) \
 	MODULE(actions) \
 	MODULE(alarms) \
 	MODULE(api) \

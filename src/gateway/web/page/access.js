@@ -1,5 +1,6 @@
 // access.js: shows and changes a path's owner, group and mode, and shows its ACL.
 
+import {decodeAcl, GROUP, MASK, OTHERS, OWNER, OWNING_GROUP, USER} from './acl.js';
 import {reviewAndCommit} from './commit.js';
 import {ask, button, field, h, note, table} from './dom.js';
 import {shownKey} from './keys.js';
@@ -8,10 +9,8 @@ import {checkbox} from './widgets.js';
 import {pathField} from './words.js';
 
 /** @typedef {import('./types.js').Entry} Entry */
-/** @typedef {{tag: number, bits: number, id: number}} Grant */
+/** @typedef {import('./acl.js').Grant} Grant */
 
-// The tags of acl(5), as Linux stores them.
-const [OWNER, USER, OWNING_GROUP, GROUP, MASK, OTHERS] = [1, 2, 4, 8, 16, 32];
 const SETGID = 0o2000;
 const BITS = [4, 2, 1];
 
@@ -19,16 +18,8 @@ const BITS = [4, 2, 1];
 const verbsOf = ({type}) =>
   (type === 'directory' ? ['List', 'Change', 'Enter'] : ['Read', 'Write', 'Execute']);
 
-/** @param {Entry} node @param {'access' | 'default'} kind @returns {Grant[]} */
-function aclOf({attributes}, kind) {
-  const hex = attributes?.[`system.posix_acl_${kind}`]?.slice('0x02000000'.length) ?? '';
-  return (hex.match(/.{16}/g) ?? []).map((entry) => {
-    const view = new DataView(Uint8Array.from(entry.match(/../g) ?? [],
-      (byte) => parseInt(byte, 16)).buffer);
-    return {tag: view.getUint16(0, true), bits: view.getUint16(2, true),
-      id: view.getUint32(4, true)};
-  });
-}
+/** @param {Entry} node @param {'access' | 'default'} kind */
+const aclOf = ({attributes}, kind) => decodeAcl(attributes?.[`system.posix_acl_${kind}`]);
 
 /** @param {Entry} node @returns {Grant[]} */
 function grantsOf(node) {

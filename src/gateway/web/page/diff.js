@@ -1,5 +1,6 @@
 // diff.js: shows unified diffs with line numbers, and marks the changed part of each line.
 
+import {formatAcl} from './acl.js';
 import {button, h, note} from './dom.js';
 import {shownPath, storedAs} from './keys.js';
 import {groupName, userName} from './people.js';
@@ -71,6 +72,14 @@ function highlight({text, other = text}) {
     show(own.slice(end).join(''))];
 }
 
+/** @param {[string, string | null]} attribute */
+function describeAttribute([key, value]) {
+  const acl = {'system.posix_acl_access': 'ACL', 'system.posix_acl_default': 'default ACL'};
+  const title = Object.entries(acl).find(([attribute]) => attribute === key)?.[1];
+  if (value === null) return `${title ?? key} removed`;
+  return title ? `${title} ${formatAcl(value)}` : `${key} = ${value}`;
+}
+
 /** A reviewer must also see the changes that are not content. @param {FileDiff} file */
 function metadata(file) {
   const {was, is} = file;
@@ -81,8 +90,7 @@ function metadata(file) {
     ...PROPERTIES.map(([key, title, show]) => (was && is && was[key] !== is[key]
       ? `${title} ${show(was[key])} → ${show(is[key])}`
       : file[key] !== undefined && `${title} ${show(file[key])}`)),
-    ...Object.entries(file.attributes ?? {}).map(([key, value]) =>
-      (value === null ? `${key} removed` : `${key} = ${value}`)),
+    ...Object.entries(file.attributes ?? {}).map(describeAttribute),
     file.hidden && 'the content is unreadable or no longer retained',
   ].filter(Boolean).join(' · ');
 }
