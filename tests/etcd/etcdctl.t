@@ -37,6 +37,7 @@ is "$(etcdctl del --prefix /app)" 3 "del counts the keys"
 etcd_kill 1
 etcd_up
 is "$(value --rev "$first" /app/config)" 'workers = 4' "E3: a restarted gateway reads the past"
+: > "$tmp/events"
 etcdctl watch --rev "$first" /app/config > "$tmp/events" &
 wait_for 5 grep -q DELETE "$tmp/events"
 is "$(grep -c PUT "$tmp/events")" 3 "E3: a restarted gateway replays old events"

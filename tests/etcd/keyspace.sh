@@ -13,6 +13,7 @@ refused() { like "$("${@:3}" 2>&1)" "*$2*" "$1"; } # DESCRIPTION TEXT COMMAND...
 events_after() {
 	local end=/end-$RANDOM watcher
 	put "$end" end
+	: > "$tmp/events"
 	etcdctl watch --prefix / --rev $(($1 + 1)) > "$tmp/events" 2>&1 &
 	watcher=$!
 	wait_for 5 grep -q -e "^$end$" -e compacted "$tmp/events"

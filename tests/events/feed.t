@@ -17,6 +17,7 @@ told() { jq -r 'select(.ops[0].op == "create").ops[0].path' "$1"; }
 feed() {
 	local name=$1 i=$2
 	shift 2
+	: > "$tmp/$name" 2> "$tmp/$name.err"
 	gov watch --since "$from" "$@" --state "$(state "$i")" > "$tmp/$name" 2> "$tmp/$name.err" \
 	    {tap_out}>&- {tap_err}>&- &
 	disown

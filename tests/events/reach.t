@@ -70,6 +70,7 @@ mkdir "$a/late"
 caught_up
 fault 2 replay_delay_ms 60000
 (set -C && echo 1 > "$a/late/f") # O_EXCL: made first, then written
+: > "$tmp/late" 2> "$tmp/err"
 inotifywait -q -m -e close_write,create --format '%e %f' "$b/late" \
     > "$tmp/late" 2> "$tmp/err" &
 watcher=$!

@@ -69,6 +69,7 @@ alive() { # what lives as long as host 3, in the file NAME; until when, in $leas
 	lease=$(($(now_ms) + $(lease_ms 3)))
 }
 for i in 1 2; do
+	: > "$tmp/seen.$i" 2> "$tmp/seen.$i.err"
 	inotifywait -m -e delete --format '%e %f' "$(host $i)/config/alive" \
 	    > "$tmp/seen.$i" 2> "$tmp/seen.$i.err" &
 	wait_for 10 grep -q established "$tmp/seen.$i.err"

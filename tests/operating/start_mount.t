@@ -27,6 +27,7 @@ nok "a second daemon doesn't mount there" \
 like "$(cat "$tmp/why")" '*another govfsd is mounted there*' "and says why"
 
 "$GOV" init --state "$tmp/state2" > /dev/null
+: > "$tmp/why"
 "$GOVFSD" --state "$tmp/state2" "$tmp/gov2" 2> "$tmp/why" {tap_out}>&- {tap_err}>&- &
 second=$!
 ok "another tree is mounted beside it" wait_for 10 takes "$tmp/gov2"
@@ -42,6 +43,7 @@ daemon "$tmp/gov"
 ok "after kill -9 the next one does" wait_for 10 takes "$tmp/gov"
 
 kill -STOP "$pid"
+: > "$tmp/why"
 "$GOVFSD" -c "$tmp/conf" --state "$tmp/state" "$tmp/gov" 2> "$tmp/why" &
 second=$!
 ok "a stopped one keeps no start from ending" wait_for 10 grep -q stopped \

@@ -97,6 +97,7 @@ refused() { [ "$(status --cacert "$tmp/cert" "$url")" = 000 ]; }
 ok "for as long as it runs" wait_for 5 refused
 
 # In a network of its own, where all addresses are loopback's.
+: > "$tmp/link"
 unshare --net sh -c 'ip link set lo up && exec gov web --listen 0.0.0.0:7441 "$0"' "$A" \
     > "$tmp/link" 2>&1 &
 server=$!

@@ -14,6 +14,7 @@ echo new > "$tmp/new"
 cancel() {
 	local pid
 	echo old > "$(on 1 "$2")"
+	: > "$tmp/out"
 	env --default-signal=INT gov rollout "$(on 1 "$2")" "$tmp/new" "${@:3}" > "$tmp/out" 2>&1 &
 	pid=$!
 	wait_for 5 grep -qx new "$(on 1 "$2")"

@@ -27,6 +27,7 @@ events() {
 }
 for i in 1 2; do
 	sync_host "$(host $i)"
+	: > "$tmp/events.$i" 2> "$tmp/watching.$i"
 	inotifywait -m --format '%e %f' -e close_write,create,delete,move "$(on $i app)" \
 	    > "$tmp/events.$i" 2> "$tmp/watching.$i" &
 	wait_for 5 grep -q established "$tmp/watching.$i"

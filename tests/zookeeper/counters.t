@@ -95,6 +95,7 @@ to_url=("zookeeper://$source/app/meta" "zookeeper://$gateway/by-url")
 exits 1 "S2: so does an import to a URL" gov import "${to_url[@]}" > /dev/null 2> "$tmp/log"
 like "$(cat "$tmp/log")" '*zxids are lower*--allow-lower-zxids*' "which names the option"
 ok "that accepts lower zxids" gov import --allow-lower-zxids "${to_url[@]}" > /dev/null 2>&1
+: > "$tmp/log"
 gov import --follow "zookeeper://$source/app" "$(host 1)/zk/app" 2> "$tmp/log" &
 wait_for 60 grep -q nodes "$tmp/log"
 { kill -KILL $! && wait $!; } 2> /dev/null

@@ -33,6 +33,7 @@ is "$(client "print(c.get('/a/new/null')[0], c.acl('/a/new/secret') == c.acl('/o
     c.create('/a/new/ids/id-', mode=SEQUENTIAL), c.exists('/a/new/lives'))")" \
     "None True /a/new/ids/id-0000000007 None" "null, ACLs and sequences are what they were"
 
+: > "$tmp/out" 2> "$tmp/why"
 gov import --follow --json --auth "$tmp/auth" "$at/old" "$(host 1)/zk/b" > "$tmp/out" 2> "$tmp/why" &
 following=$!
 ok "--follow says when all is there" wait_for 10 grep -q 'znodes copied' "$tmp/why"
