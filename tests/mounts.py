@@ -14,3 +14,9 @@ def sync(*mounts):
             except OSError as e:
                 if e.errno != errno.EIO or left == 0:
                     raise
+
+
+def synced_path(mount, path):
+    """After a change over HTTP, the kernel may have stale names until a barrier (O3)."""
+    sync(mount)
+    return f"{mount}/{path}"

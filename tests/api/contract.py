@@ -11,6 +11,7 @@ import jsonschema
 import yaml
 from client import Api, follow_link
 from control import check
+from mounts import synced_path
 
 MOUNT, LINK, DAEMON = sys.argv[1], sys.argv[5], int(sys.argv[6])
 SPEC = yaml.safe_load(Api(LINK).call('GET', 'openapi.yaml').body)
@@ -73,7 +74,8 @@ def test_busy_replies():
     root.post('changes', changes=[{'path': 'config/w/file', 'content': 'new'}],
               rollout={'rings': 'all', 'manual': True})
     root.post('freeze', path='config/d')
-    fcntl.flock(os.open(MOUNT + '/locks/listed', os.O_CREAT | os.O_WRONLY), fcntl.LOCK_EX)
+    fcntl.flock(os.open(synced_path(MOUNT, 'locks/listed'), os.O_CREAT | os.O_WRONLY),
+                fcntl.LOCK_EX)
     test_plain_reads()
     check('lists have entries to validate',
           [route for route, key, query in [
@@ -199,9 +201,9 @@ def test_blame():
     root.post('changes', changes=[{'path': 'config/b', 'directory': True, 'mode': '0777'}])
     first = root.put('config/b/file', 'a\nb\nc\n', mode='0666')
     second = ann.put('config/b/file', 'a\nB\nc\nd\n')
-    with open(MOUNT + '/config/b/.file.tmp', 'w') as f:
+    with open(synced_path(MOUNT, 'config/b/.file.tmp'), 'w') as f:
         f.write('z\na\nB\nc\nd\n')
-    os.rename(f.name, MOUNT + '/config/b/file')
+    os.rename(f.name, synced_path(MOUNT, 'config/b/file'))
     for n in range(300):  # more than one page of the log
         last = root.put('config/b/file', f'z\na\nB\nc\nd\n{n}')
     lines = bob.get('blame', path='config/b/file')['lines']
@@ -212,7 +214,7 @@ def test_blame():
           [{key: value for key, value in line.items() if key != 'uid'} for line in lines],
           bob.get('../blame', path='config/b/file')['lines'])
     moved = ann.put('config/b/old', 'x\n')  # one user's write and rename would be a save
-    os.rename(MOUNT + '/config/b/old', MOUNT + '/config/b/new')
+    os.rename(synced_path(MOUNT, 'config/b/old'), synced_path(MOUNT, 'config/b/new'))
     check('a rename changes no line', bob.get('blame', path='config/b/new')['lines'][0]['rev'],
           moved)
     root.put('config/b/private', 'x', mode='0600')
@@ -265,7 +267,7 @@ def test_sudo():
     def approve(api, proposal):
         return api.call('POST', f'proposals/{proposal}/review', {'verdict': 'approve'}).status
     root.put('config/sudo/file', '0')
-    os.setxattr(MOUNT + '/config/sudo', 'gov.approve', b'1')
+    os.setxattr(synced_path(MOUNT, 'config/sudo'), 'gov.approve', b'1')
     author, other = (follow_link(gov(user, 'web').stdout.strip(), Checked)
                      for user in ('daemon', 'bin'))
     tokens = [Checked(LINK, token) for token in (
@@ -294,7 +296,7 @@ def test_steering():
     check('a misspelled or mistyped undo does not confirm',
           [root.call('POST', 'confirm', {'rev': pending, **wrong}).status
            for wrong in ({'udno': True}, {'undo': 'true'})], [400, 400])
-    fcntl.flock(os.open(MOUNT + '/locks/job', os.O_CREAT | os.O_WRONLY), fcntl.LOCK_EX)
+    fcntl.flock(os.open(synced_path(MOUNT, 'locks/job'), os.O_CREAT | os.O_WRONLY), fcntl.LOCK_EX)
     check('a lock is not broken with a stale fencing token',
           root.call('POST', 'locks/break', {'path': 'locks/job', 'fencing_token': 999}).status,
           412)
@@ -306,8 +308,8 @@ def test_steering():
     check('the released sync route works', bob.must('POST', '../sync')['lines'][0]['behind'], [])
     root.post('changes', changes=[
         {'path': 'config/f', 'attributes': {'gov.freeze': '2020-01-01 - 2090-01-01'}}])
-    os.mkdir(MOUNT + '/config/guarded')
-    os.setxattr(MOUNT + '/config/guarded', 'gov.guard', b'/locks/job')
+    os.mkdir(synced_path(MOUNT, 'config/guarded'))
+    os.setxattr(synced_path(MOUNT, 'config/guarded'), 'gov.guard', b'/locks/job')
     check('a required lock is a rule', bob.get('rules', path='config/guarded/file')['rules'],
           [{'rule': 'gov.guard', 'value': '/locks/job', 'path': 'config/guarded'}])
     check('a freeze window counts as frozen', bob.get('rules', path='config/f/file')['frozen'])

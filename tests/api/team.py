@@ -10,6 +10,7 @@ import time
 
 from client import Api, follow_link
 from control import check
+from mounts import synced_path
 
 MOUNT = sys.argv[1]
 LINK, STATE = sys.argv[5:7]
@@ -41,8 +42,8 @@ def test_large_write():
     with open(validator, 'w', encoding='ascii') as f:
         f.write('#!/bin/sh\nexec sleep 9.37\n')
     os.chmod(validator, 0o755)
-    os.mkdir(MOUNT + '/config/slow')
-    os.setxattr(MOUNT + '/config/slow', 'gov.check', b'slow')
+    os.mkdir(synced_path(MOUNT, 'config/slow'))
+    os.setxattr(synced_path(MOUNT, 'config/slow'), 'gov.check', b'slow')
     first, second = with_token('first'), with_token('second')
     large = first.send('PUT', 'files/config/slow/f', 'x' * 100000)
     while not is_validator_running() and not select.select([large.sock], [], [], 0)[0]:
@@ -103,7 +104,7 @@ def test_rollout_warning():
 def test_private_timed_rollback():
     for name in 'a', 'b', 'c':
         root.put('config/private/' + name, 'old')
-    os.chmod(MOUNT + '/config/private', 0o700)
+    os.chmod(synced_path(MOUNT, 'config/private'), 0o700)
     rev = root.post('changes', confirm_s=3600, changes=[
         {'path': 'config/private/' + name, 'content': 'new'} for name in 'ab'])['rev']
     check('a pending rollback shows on its files, also private ones',
@@ -131,9 +132,9 @@ def test_watch():
     for verb in 'disable', 'enable':
         reports(f'that an instance is {verb}d', 'status/web/.b.disabled',
                 lambda route=verb: root.post('instances/' + route, path=instance))
-    reports('a removed instance', instance, lambda: os.unlink(f'{MOUNT}/{instance}'))
-    os.mkdir(MOUNT + '/config/unkept')
-    os.setxattr(MOUNT + '/config/unkept', 'gov.keep', b'off')
+    reports('a removed instance', instance, lambda: os.unlink(synced_path(MOUNT, instance)))
+    os.mkdir(synced_path(MOUNT, 'config/unkept'))
+    os.setxattr(synced_path(MOUNT, 'config/unkept'), 'gov.keep', b'off')
     unkept = 'config/unkept/f'
     reports('a new file below gov.keep=off', unkept, lambda: root.put(unkept, '1'))
     reports('a changed file below gov.keep=off', unkept, lambda: root.put(unkept, '2'))
@@ -166,6 +167,7 @@ def test_shared_directory():
             subprocess.run(['setfacl', '-m', *acl, path], check=True)
         root.post('changes', **options, changes=[
             {'path': f'config/{name}/new/file', 'parents': True, 'content': '1'}])
+        path = synced_path(MOUNT, f'config/{name}')
         return [oct(os.stat(path + below).st_mode & 0o777) for below in ('/new', '/new/file')]
 
     check('new entries of a shared directory are group-writable', modes('team', 0o2775),

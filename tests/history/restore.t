@@ -43,7 +43,6 @@ test_file()
 	chmod 640 "$A/config/app/limits"
 	sync_host "$C"
 	reader &
-	: > "$tmp/names" 2> "$tmp/listens"
 	inotifywait -m -e close_write,moved_to --format %f "$C/config/app" \
 	    > "$tmp/names" 2> "$tmp/listens" &
 	wait_for 5 grep -q established "$tmp/listens"
