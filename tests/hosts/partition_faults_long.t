@@ -96,6 +96,13 @@ nok 'and so does the bare mount point' touch "$(host 2)/team/file"
 cluster partitions
 ok 'the partition recovers' wait_for 9 runs_on team 1 2 3
 
+heartbeat() { stat -c %y "$(host 1)/.partitions/team/alive/h1"; }
+has_new_heartbeat() { local now; now=$(heartbeat) && [ "$now" != "$1" ]; }
+gov freeze -m test "$(host 1)" > /dev/null
+sleep 2 # a refresh from before the freeze shows within a second (T6)
+ok 'heartbeats continue while the root is frozen' wait_for 4 has_new_heartbeat "$(heartbeat)"
+gov thaw "$(host 1)" > /dev/null
+
 hung=$(cat "$DIR/3/agent.pid")
 kill -STOP "$hung"
 ok 'the report of an agent that hangs is not trusted' wait_for 15 host_state_is team 3 no-agent

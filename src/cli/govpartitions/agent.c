@@ -277,29 +277,36 @@ close_presence(struct task *t)
 	t->presence = -1;
 }
 
+static bool
+locate_own_file(const struct task *t, const char *dir, char ret[PATH_MAX])
+{
+	return snprintf(ret, PATH_MAX, "%s/" PARTITION_TABLE "/%s/%s/%s",
+	    gov_str(t->agent->status, "root"), t->name, dir, gov_str(t->agent->status, "name")) <
+	    PATH_MAX;
+}
+
 static int
 open_own_file(const struct task *t, const char *dir)
 {
 	char path[PATH_MAX];
 
-	if (snprintf(path, sizeof(path), "%s/" PARTITION_TABLE "/%s/%s/%s",
-	    gov_str(t->agent->status, "root"), t->name, dir, gov_str(t->agent->status, "name")) >=
-	    (int)sizeof(path))
-		return -1;
-	return open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644);
+	return locate_own_file(t, dir, path) ?
+	    open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644) : -1;
 }
 
-/* A refresh is no Raft entry, so an idle partition still costs the root none. */
+/* A refresh is no Raft entry.  Unlike an open for writing, it also works during a freeze. */
 static bool
 send_heartbeat(struct task *t)
 {
-	int fd = open_own_file(t, "alive");
-	bool is_sent = fd != -1 && futimens(fd, NULL) == 0;
+	char path[PATH_MAX];
+	int fd;
 
-	if (fd != -1)
-		close(fd);
 	t->heartbeat_ns = clock_now_ns() + HEARTBEAT_S * NS_PER_S;
-	return is_sent;
+	if (locate_own_file(t, "alive", path) &&
+	    utimensat(AT_FDCWD, path, NULL, AT_SYMLINK_NOFOLLOW) == 0)
+		return true;
+	fd = open_own_file(t, "alive");
+	return fd != -1 && close(fd) == 0;
 }
 
 /* A restore omits directories of ephemeral files, and an operator can remove any of them. */
