@@ -61,7 +61,7 @@ is_guarded(const struct draft *d)
 int
 commit_removed(const struct draft *d, bool expected)
 {
-	return expected && !d->made ? -ESTALE : 0;
+	return expected && !d->made ? -ESTALE : abandoned_error(d);
 }
 
 /* Would that patch leave the content as it is? */

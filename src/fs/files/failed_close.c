@@ -24,11 +24,12 @@
 struct failed_close {
 	struct files *files;
 	fuse_req_t req; /* NULL: the file was committed at its release, and nobody waits */
+	uint64_t ino;
 	int err;
 	bool notifying;	      /* the terminal notice is under way */
 	bool undoing;	      /* so is the undo of the save */
 	uint64_t want;	      /* revision that this mount should show before the close returns */
-	uint64_t deadline_ns; /* for that */
+	uint64_t deadline_ns; /* for that, and for the removal of a new file */
 	struct failed_close *prev, *next; /* files->failed_closes */
 };
 
@@ -83,17 +84,20 @@ static void
 await_replay(struct failed_close *c)
 {
 	c->want = engine_rev(c->files->engine);
-	c->deadline_ns = clock_now_ns() + LIMIT_PARK_MS * NS_PER_MS;
 }
 
 static void
 on_undone(void *arg, bool changed)
 {
 	struct failed_close *c = arg;
+	const struct file *f = file_find(c->files, c->ino);
 
 	c->undoing = false;
 	if (changed)
 		await_replay(c);
+	if (f != NULL && !f->node->creating)
+		abandoned_remove(c->files, f->node, NULL);
+	c->deadline_ns = clock_now_ns() + LIMIT_PARK_MS * NS_PER_MS;
 	failed_close_resume(c->files);
 }
 
@@ -129,7 +133,8 @@ close_reply(struct files *fs, fuse_req_t req, struct handle *h, int err)
 	}
 	c = calloc(1, sizeof(*c));
 	assert(c != NULL);
-	*c = (struct failed_close){.files = fs, .req = req, .err = err, .undoing = true};
+	*c = (struct failed_close){.files = fs, .req = req, .ino = h->ino, .err = err,
+	    .undoing = true};
 	if (err == -EINVAL || (h->creator && save_is_out_of_space(err)))
 		await_replay(c);
 	DL_APPEND(fs->failed_closes, c);
@@ -155,8 +160,9 @@ waits_for_replay(const struct failed_close *c)
 {
 	const struct replay *replay = c->files->rq->replay;
 
-	return replay_cursor(replay) < c->want && !replay_halted(replay) &&
-	    clock_now_ns() < c->deadline_ns;
+	if (replay_halted(replay) || clock_now_ns() >= c->deadline_ns)
+		return false;
+	return replay_cursor(replay) < c->want || abandoned_is_visible(c->files, c->ino);
 }
 
 void

@@ -100,6 +100,7 @@ file_forget(struct files *fs, struct file *f)
 	assert(f->handles == NULL && f->version == NULL);
 	announce_cancel(fs, f);
 	DL_DELETE(fs->known, f);
+	free(f->undone_name);
 	free(f);
 }
 

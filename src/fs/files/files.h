@@ -39,6 +39,8 @@ struct file {
 	uint64_t written_rev;	 /* none; and its version then */
 	bool has_ranges, has_flock; /* byte ranges, or the whole, were locked here,
 				     * maybe */
+	uint64_t undone_dir;	 /* where the undo of a failed save has removed it, */
+	char *undone_name;	 /* owned; NULL: none has */
 	bool looked_at;		 /* while it had uncommitted writes: announce.c */
 	uint64_t repeat_ns;	 /* when its event is due again; 0: it is not */
 	struct file *prev_repeat, *next_repeat; /* files->repeats */
@@ -92,6 +94,11 @@ void pending_tick(struct files *);
 /* Is that thread's open(2) to wait for the file's first content?  It does while the next holds. */
 bool pending_must_wait(const struct files *, const struct handle *, pid_t tid);
 bool pending_is_incomplete(const struct files *, const struct handle *);
+
+/* abandoned.c */
+void abandoned_applied(struct files *, const struct engine_applied *);
+/* Is this the file of a failed save, and can the kernel still find it by its name? */
+bool abandoned_is_visible(const struct files *, uint64_t ino);
 
 /* save.c */
 /* The handle has created its file, in the place of `previous' unless that is NULL. */

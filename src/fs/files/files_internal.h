@@ -136,6 +136,11 @@ void announce_cancel(struct files *, struct file *); /* its repeated event */
 /* pending.c: the draft's last handle is released. */
 void pending_released(struct files *, const struct draft *);
 
+/* abandoned.c */
+/* Removes a deferred create, unless a handle other than `ending' (or NULL) may still commit it. */
+void abandoned_remove(struct files *, const struct knode *, const struct handle *ending);
+int abandoned_error(const struct draft *); /* for writes to a file that has lost its name */
+
 /* save.c */
 struct reason;
 void save_complete(struct files *, struct handle *); /* by fsync or the last close */

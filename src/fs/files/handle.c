@@ -111,13 +111,9 @@ handle_idle(struct files *fs, struct handle *h)
 		end_handle(fs, h);
 }
 
-/* The handle's end.  Without handles nobody will commit a deferred create. */
 static void
 end_handle(struct files *fs, struct handle *h)
 {
-	const struct knode *node = h->node;
-	const struct deferred *d = node->deferred;
-
 	if (h->draft != NULL && h->draft->n_handles == 1) {
 		/* A commit has failed, and no close is left to return the error. */
 		if (h->draft->owed != 0)
@@ -125,12 +121,7 @@ end_handle(struct files *fs, struct handle *h)
 		if (!save_released(fs, h->draft))
 			pending_released(fs, h->draft);
 	}
-	if (node->n_users == 1 && node->is_deferred) {
-		if (d != NULL)
-			replay_reconcile(fs->rq->replay, d->dir,
-			    slice_str(d->name), true);
-		kview_discard(fs->kview, node->ino);
-	}
+	abandoned_remove(fs, h->node, h);
 	handle_free(fs, h);
 }
 

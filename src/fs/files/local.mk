@@ -1,4 +1,5 @@
 libfs_a_SOURCES += \
+	src/fs/files/abandoned.c \
 	src/fs/files/account.c \
 	src/fs/files/announce.c \
 	src/fs/files/close.c \

@@ -202,7 +202,7 @@ void kview_defer(struct kview *, struct store_txn *, const struct attr *,
 void kview_creating(struct kview *, uint64_t ino, bool);
 /* It is committed, as that. */
 void kview_created(struct kview *, uint64_t ino, const struct attr *);
-/* It will never be: a program has removed its name, or nobody has it open. */
+/* It will never be: a program has removed its name. */
 void kview_discard(struct kview *, uint64_t ino);
 /* The replay takes its name. */
 void kview_displace(struct kview *, uint64_t ino);

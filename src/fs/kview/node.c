@@ -49,6 +49,7 @@ node_release(struct kview *kv, struct knode *node)
 	assert(node->lags == 0 && node->n_drafts == 0);
 	idmap_remove(&kv->nodes, node->ino);
 	kv->conf.forgotten(kv->conf.arg, node);
+	free(node->deferred);
 	free(node);
 }
 

@@ -164,7 +164,7 @@ open_is_held(const struct parked *p)
 {
 	const struct handle *h = p->handle;
 
-	return reading_waits(h) ||
+	return reading_waits(h) || abandoned_is_visible(p->rq->mount->files, h->ino) ||
 	    (h->awaits_content && pending_is_incomplete(p->rq->mount->files, h));
 }
 

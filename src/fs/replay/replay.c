@@ -498,6 +498,7 @@ reconcile_op(struct replay *r, struct store_txn *t, struct op *op)
 	r->n_in_vain = 0;
 	switch (reconcile_step(r, t, op)) {
 	case RECONCILE_EQUAL:
+		r->wakes = true; /* a failed close may wait for this name, at no new revision */
 		pop_op(r, op);
 		break;
 	case RECONCILE_STEP:

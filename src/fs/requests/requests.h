@@ -166,7 +166,7 @@ struct requests {
 				   * that was last */
 	struct parked_calls calls[N_PARKED_KINDS];
 	struct removed_files removed;
-	struct undo *undos; /* that wait for a quorum: save_undo.c */
+	struct undo *undos; /* sent, or waiting for a quorum: save_undo.c */
 	struct tid *tids;
 	struct moves moves;
 	/* Times that the replay has made path walks old (struct replay_conf), and when last. */

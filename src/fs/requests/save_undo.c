@@ -32,7 +32,8 @@ struct undo {
 	char reason[sizeof(((struct reason *)NULL)->text)]; /* empty: none */
 	void (*done)(void *arg, bool changed); /* NULL once it was called */
 	void *arg;
-	struct undo *prev, *next; /* requests->undos, while it waits for a quorum */
+	bool awaits_quorum;
+	struct undo *prev, *next; /* requests->undos */
 };
 
 bool
@@ -44,6 +45,7 @@ save_is_out_of_space(int err)
 static void
 undo_free(struct undo *u)
 {
+	DL_DELETE(u->rq->undos, u);
 	removed_unref(u->previous);
 	who_unref(u->who);
 	free(u);
@@ -81,10 +83,11 @@ static bool
 may_retry(const struct undo *u, const struct outcome *outcome)
 {
 	const enum refusal refusal = outcome_refusal(outcome);
-	const struct undo *waiting;
-	unsigned n_waiting;
+	const struct undo *other;
+	unsigned n_waiting = 0;
 
-	DL_COUNT(u->rq->undos, waiting, n_waiting);
+	DL_FOREACH (u->rq->undos, other)
+		n_waiting += other->awaits_quorum;
 	return u->previous != NULL && n_waiting < LIMIT_PUT_BACK_WAITING &&
 	    (refusal == REFUSAL_no_quorum || refusal == REFUSAL_outcome_unknown ||
 	    refusal == REFUSAL_try_again);
@@ -108,7 +111,7 @@ finish_undo(struct submission *p, const struct outcome *outcome)
 	note_reason(u, outcome);
 	u->done = NULL;
 	if (outcome->err != 0 && may_retry(u, outcome)) {
-		DL_APPEND(u->rq->undos, u);
+		u->awaits_quorum = true;
 	} else {
 		if (outcome->err != 0)
 			log_failure(u, outcome->err);
@@ -126,6 +129,7 @@ send_undo(struct undo *u)
 	struct submission *p = submission_new(rq, u, NULL, COMMAND_reinstate, finish_undo);
 	struct command *c = &p->ereq.command;
 
+	u->awaits_quorum = false;
 	submission_name(p, u->name, NULL);
 	c->dir = u->dir;
 	c->node = u->placeholder;
@@ -165,23 +169,35 @@ save_undo(struct requests *rq, const struct failed_save *save, void (*done)(void
 		snprintf(u->reason, sizeof(u->reason), "%s", save->reason);
 	/* The writer's message may be what lets the change through a freeze window. */
 	u->who = who_of(slice_str(REINSTATE_PROGRAM), save->author.user, save->author.message);
+	DL_APPEND(rq->undos, u);
 	send_undo(u);
+}
+
+bool
+save_undo_is_pending(const struct requests *rq, uint64_t placeholder)
+{
+	const struct undo *u;
+
+	DL_FOREACH (rq->undos, u) {
+		if (u->placeholder == placeholder)
+			return !u->awaits_quorum || requests_writable(rq);
+	}
+	return false;
 }
 
 void
 save_undo_tick(struct requests *rq)
 {
-	struct undo *waiting = rq->undos, *u, *next;
+	struct undo *u, *next;
 
-	rq->undos = NULL;
-	DL_FOREACH_SAFE (waiting, u, next) {
+	DL_FOREACH_SAFE (rq->undos, u, next) {
+		if (!u->awaits_quorum)
+			continue;
 		if (clock_now_ns() > u->deadline_ns) {
 			log_failure(u, -ETIMEDOUT);
 			undo_free(u);
 		} else if (requests_writable(rq)) {
 			send_undo(u);
-		} else {
-			DL_APPEND(rq->undos, u);
 		}
 	}
 }

@@ -36,6 +36,8 @@ void save_undo(struct requests *, const struct failed_save *,
     void (*done)(void *arg, bool changed), void *arg);
 /* True: the refusal of this submission ends a save, and its finish() follows the undo. */
 bool save_undo_refused(struct submission *, const struct outcome *);
+/* Is that empty file about to be removed?  Not while the undo waits for a quorum. */
+bool save_undo_is_pending(const struct requests *, uint64_t placeholder);
 
 void save_undo_tick(struct requests *);
 
