@@ -157,13 +157,13 @@ nok "... without a word of the disk" stale "$full"
 # A host that knows already that it has no room for the entry doesn't try to write it.
 # So the write begins first, and its error is held back until the disk is full.
 write_began() { gov debug fault --json --state "$small" | grep -Eq '"wal_write_eio": *0'; }
-fault "$full" wal_sync_hold 1
+fault "$full" wal_error_hold 1
 fault "$full" wal_write_eio 1
 date +%N > "$(host "$other")/config/small"
 wait_for 5 write_began
 fill 2>/dev/null
 truncate -s -2M "$small/1M" # as when the daemon deletes a log segment that did not fit
-fault "$full" wal_sync_hold 0
+fault "$full" wal_error_hold 0
 ok "a write may end halfway for want of room" \
     wait_for 5 grep -q "cannot write entry .*Input/output" "$DIR/$full/log"
 writes_some

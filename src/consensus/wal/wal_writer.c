@@ -108,7 +108,7 @@ void
 wal_write_here(struct wal *w)
 {
 	if (!w->quick || fault_get(FAULT_wal_sync_delay_ms) != 0 ||
-	    fault_get(FAULT_wal_sync_hold) != 0) {
+	    fault_get(FAULT_wal_sync_hold) != 0 || fault_get(FAULT_wal_error_hold) != 0) {
 		wal_flush(w);
 		return;
 	}
@@ -323,13 +323,20 @@ write_work(struct worker *writer)
 	    full_pwrite(w->tail.fd, w->block, block_len(w), block_base(w));
 }
 
+static bool
+is_held_by_fault(const struct wal *w)
+{
+	return fault_get(FAULT_wal_sync_hold) != 0 ||
+	    (w->status != 0 && fault_get(FAULT_wal_error_hold) != 0);
+}
+
 static void
 write_done(struct worker *writer)
 {
 	struct wal *w = container_of(writer, struct wal, writer);
 	int64_t delay_ms = fault_get(FAULT_wal_sync_delay_ms);
 
-	if (delay_ms > 0 || fault_get(FAULT_wal_sync_hold) != 0) {
+	if (delay_ms > 0 || is_held_by_fault(w)) {
 		uv_timer_start(&w->delay, on_delay, (uint64_t)delay_ms, 0);
 		return;
 	}
@@ -343,7 +350,7 @@ on_delay(uv_timer_t *timer)
 {
 	struct wal *w = timer->data;
 
-	if (fault_get(FAULT_wal_sync_hold) != 0 && !w->stopping) {
+	if (is_held_by_fault(w) && !w->stopping) {
 		uv_timer_start(&w->delay, on_delay, 10, 0);
 		return;
 	}
