@@ -51,8 +51,11 @@ def until(condition, seconds=int(os.environ.get('PAGE_TIMEOUT', 60))):
 def shell(script, host=1, **env):
     at = '%s/%d/gov' % (DIR, host)
     sync(at)
-    return subprocess.run(['bash', '-euc', script], cwd=at, check=True, text=True,
-                          env={**os.environ, **env}, stdout=subprocess.PIPE).stdout.strip()
+    done = subprocess.run(['bash', '-euc', script], cwd=at, check=False, text=True,
+                          env={**os.environ, **env}, capture_output=True)
+    if done.returncode != 0:
+        raise RuntimeError(f'exit status {done.returncode} on h{host}:\n{done.stderr}')
+    return done.stdout.strip()
 
 
 def cluster(*args):
