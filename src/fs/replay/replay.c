@@ -452,6 +452,12 @@ replay_told(const struct replay *r)
 	return r->due != NULL ? MIN(shown, r->due->rev - 1) : shown;
 }
 
+uint64_t
+replay_progress(const struct replay *r)
+{
+	return replay_told(r) + r->n_steps;
+}
+
 const char *
 replay_blocked_name(const struct replay *r)
 {
@@ -679,6 +685,7 @@ take_out(struct replay *r, struct op *op)
 static void
 pop_op(struct replay *r, struct op *op)
 {
+	r->n_steps += op->rev <= replay_told(r) + 1;
 	take_out(r, op);
 	free(op);
 }

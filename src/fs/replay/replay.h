@@ -103,7 +103,9 @@ uint64_t replay_cursor(const struct replay *);
  */
 uint64_t replay_shown(const struct replay *);
 uint64_t replay_told(const struct replay *); /* and its events were raised */
-/* The oldest such name, if it has waited for LIMIT_LAG_MS; or NULL.  Valid until the next pump. */
+/* Changes whenever replay_told() advances or comes closer to it: one revision can take seconds. */
+uint64_t replay_progress(const struct replay *);
+/* The oldest name that has been put off for LIMIT_LAG_MS; or NULL.  Valid until the next pump. */
 const char *replay_blocked_name(const struct replay *);
 /* The cursor that an open of the node for writing alone waits for, in the place of `want`. */
 uint64_t replay_blind_want(const struct replay *, const struct knode *, uint64_t want);

@@ -50,6 +50,7 @@ struct replay {
 	unsigned n_owed;     /* of those, with an owed_rev */
 	unsigned n_in_vain; /* reconciled since something last came of it */
 	uint64_t cursor;
+	uint64_t n_steps; /* operations completed for the oldest outstanding revision, in total */
 	uint64_t reported; /* to the engine: replay_shown(), but it never decreases */
 	uint64_t paths_rev; /* behind it only regular files have changed; blind.c */
 	bool wakes; /* a content has moved: somebody may wait for that alone */

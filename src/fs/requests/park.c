@@ -147,7 +147,7 @@ is_overdue(const struct parked *p, uint64_t now_ns)
 {
 	if (p->asking || p->deadline_ns > now_ns)
 		return false;
-	return !must_be_fresh(p) || p->rq->told_ns + LIMIT_PARK_MS * NS_PER_MS <= now_ns ||
+	return !must_be_fresh(p) || p->rq->progress_ns + LIMIT_PARK_MS * NS_PER_MS <= now_ns ||
 	    p->began_ns + LIMIT_PARK_MOVING_MS * NS_PER_MS <= now_ns;
 }
 
@@ -156,9 +156,9 @@ park_expire(struct requests *rq, uint64_t now_ns)
 {
 	struct parked *p, *next;
 
-	if (rq->told != replay_told(rq->replay)) {
-		rq->told = replay_told(rq->replay);
-		rq->told_ns = now_ns;
+	if (rq->progress != replay_progress(rq->replay)) {
+		rq->progress = replay_progress(rq->replay);
+		rq->progress_ns = now_ns;
 	}
 	DL_FOREACH_SAFE (rq->parked, p, next) {
 		if (!is_overdue(p, now_ns))

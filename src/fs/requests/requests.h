@@ -161,7 +161,7 @@ struct requests {
 	struct submission *next_submission; /* of submission_interrupts() */
 	struct parked *parked;
 	unsigned n_parked;
-	uint64_t told, told_ns; /* replay_told(), and when it was seen to have moved */
+	uint64_t progress, progress_ns; /* replay_progress(), and when it was seen to change */
 	uint64_t n_late, late_ns; /* parked ones that went on too early, and when
 				   * that was last */
 	struct parked_calls calls[N_PARKED_KINDS];
