@@ -236,6 +236,7 @@ def offers():
     shell('''install -d -g staff -m 775 config/team; mkdir config/closed status/db
         install -o 2001 -g staff -m 664 /dev/null config/team/f; touch config/closed/f locks/db
         gov ttl status/db 1h; touch status/db/a; gov freeze -m test config/closed
+        cp -p config/team/f config/team/frozen; gov freeze -m test config/team/frozen
         echo 1 > config/timed; echo 2 | gov put --confirm 1h config/timed 2> /dev/null''')
     with subprocess.Popen(['flock', '--no-fork', DIR + '/1/gov/locks/db', 'cat'],
                           stdin=subprocess.PIPE):
@@ -251,6 +252,9 @@ def offers():
                 set(buttons('files/config/timed?history', 'will be rolled back', 'Diff')) &
                 {'Confirm', 'Roll back'}],
                   [on_file + ['Download'], on_lock, on_instance, set()])
+    log_in('anna')
+    check('a frozen file offers no change', buttons('files/config/team/frozen', 'is empty'),
+          ['Download'])
     log_in('scoped')
     go('changes')
     check('an account with allowed paths sees their changes', says('/config/timed'))

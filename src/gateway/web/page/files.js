@@ -113,8 +113,10 @@ function blame({lines}) {
 function actions(key, node, rules, query) {
   const rollBack = key && button('Roll back…', () => askVersion(key));
   const line = Number(query.get('line'));
-  if (!node) return rules.writable && rollBack;
   const allows = (action) => rules.allowed?.includes(action);
+  // An emergency override bypasses a freeze window, but not a freeze.
+  if (rules.freezes?.some(({window}) => !window || !allows('break_glass'))) return null;
+  if (!node) return rules.writable && rollBack;
   return [
     allows('freeze') && !rules.frozen && button('Freeze…', () => askFreeze(key)),
     allows('remove') &&
