@@ -139,7 +139,10 @@ for i in 2 3 4; do label "$i" other; done
 wait_for 9 field_is team '.hosts | any(.selected)' false
 ok 'a partition whose label is gone is reported' wait_for 9 has_alarm partition-degraded
 label 1 db
-ok 'it moves to an entirely new host' wait_for 15 runs_on team 1
+ok 'it moves to an entirely new host' wait_for 15 \
+    field_is team '.hosts | map(.host + .state) | join(" ")' h1up
+ok 'and is reported for its lost redundancy' wait_for 9 \
+    field_is team '.health + ": " + .problem[:22]' 'degraded: fewer than three hosts'
 ok 'with its data' has_data 1 team
 for i in 2 3; do label "$i" db; done
 wait_for 9 runs_on team 1 2 3
@@ -166,8 +169,8 @@ cluster kill 4
 like "$(partition delete -y solo 2>&1; echo "exit $?")" '*may still have data*: h4.*exit 0' \
     'a host that is no longer in the root does not block a deletion'
 wait_for 9 field_is three '.hosts | length' 2
-like "$(partition delete -y three 2>&1; echo "exit $?")" '*may still have data*: h4.*exit 0' \
-    'and is named also after the partition has removed it'
+is "$(partition delete -y --json three 2> /dev/null)" '{"ok":true,"unconfirmed_hosts":["h4"]}' \
+    'and is named also after the partition has removed it, and in JSON'
 
 # ---- damage to the table ----
 

@@ -189,7 +189,7 @@ change_partition(const struct gov_args *args, int (*change)(const struct partiti
 	parsed.root = &root;
 	code = change(&parsed);
 	gov_place_fini(&root);
-	return gov_json_done(code);
+	return code;
 }
 
 static int

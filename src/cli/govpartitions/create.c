@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "base/hex.h"
+#include "base/json.h"
 #include "command/spaces.h"
 #include "govhosts/govhosts.h"
 #include "govpartitions/govpartitions.h"
@@ -142,6 +143,7 @@ set_hosts(const struct partition_args *args, json_t *record)
 	if (code == EXIT_OK && json_array_size(hosts) == 0)
 		code = gov_fail("--hosts %s: no host matches; set labels in [host] of govfs.conf "
 		    "and reload govfsd", args->hosts);
+	json_set_number(record, "size", json_array_size(hosts));
 	if (code == EXIT_OK && args->from != NULL)
 		code = stage_backup(args, hosts, record);
 	json_decref(hosts);
@@ -219,7 +221,7 @@ report_creation(const struct partition_args *args, const json_t *partition)
 	if (!gov_json_enabled())
 		printf("partition %s is ready at %s/%s\n", args->name, args->root->mount,
 		    args->name);
-	return EXIT_OK;
+	return gov_json_done(EXIT_OK);
 }
 
 static int

@@ -45,9 +45,9 @@ hosts_with_data(const json_t *partition, bool removed)
 
 /* False, and "": there is no such host. */
 static bool
-name_hosts_with_data(const json_t *partition, bool removed, char *ret, size_t size)
+name_hosts_with_data(const json_t *partition, char *ret, size_t size)
 {
-	json_t *names = hosts_with_data(partition, removed);
+	json_t *names = hosts_with_data(partition, false);
 
 	list_print(names, ret, size);
 	json_decref(names);
@@ -62,8 +62,7 @@ is_deletion_confirmed(const struct partition_args *args, const json_t *partition
 	if (!args->yes)
 		fprintf(stderr, "This erases the partition %s, with its history and accounts, on "
 		    "%s.\nIts backups and its archive are kept.\n", args->name,
-		    name_hosts_with_data(partition, false, hosts, sizeof(hosts)) ? hosts :
-		    "its hosts");
+		    name_hosts_with_data(partition, hosts, sizeof(hosts)) ? hosts : "its hosts");
 	return host_is_confirmed(args->yes);
 }
 
@@ -118,15 +117,28 @@ advance_deletion(const struct partition_args *args, const json_t *partition, boo
 	if (!field_is(partition, "state", "deleting"))
 		return commit_step(args, json_pack("[o]",
 		    table_update_record(partition, "state", "deleting")));
-	if (name_hosts_with_data(partition, false, hosts, sizeof(hosts))) {
+	if (name_hosts_with_data(partition, hosts, sizeof(hosts))) {
 		(void)poll(NULL, 0, TABLE_POLL_MS);
 		return is_late ? report_timeout(args, partition, hosts) : EXIT_OK;
 	}
-	if (name_hosts_with_data(partition, true, hosts, sizeof(hosts)))
+	return commit_step(args, final_changes(args, partition));
+}
+
+static void
+report_deletion(const struct partition_args *args, json_t *unconfirmed)
+{
+	char hosts[1024];
+
+	list_print(unconfirmed, hosts, sizeof(hosts));
+	if (json_array_size(unconfirmed) > 0)
 		gov_note("these hosts were removed from the root cluster, and may still have data "
 		    "of the partition %s: %s. docs/partitions.md explains how to erase it",
 		    args->name, hosts);
-	return commit_step(args, final_changes(args, partition));
+	if (gov_json_enabled())
+		gov_print_json(json_pack("{s:b, s:O}", "ok", true, "unconfirmed_hosts",
+		    unconfirmed));
+	else
+		printf("partition %s is deleted\n", args->name);
 }
 
 int
@@ -134,6 +146,7 @@ partition_delete(const struct partition_args *args)
 {
 	json_t *list = table_fetch_current(args->root, "delete");
 	const json_t *partition = list_find(list, "name", args->name);
+	json_t *unconfirmed = NULL;
 	uint64_t deadline_ns, rev;
 	int code = EXIT_OK;
 	char id[64];
@@ -148,6 +161,8 @@ partition_delete(const struct partition_args *args)
 	deadline_ns = clock_now_ns() + args->timeout_s * NS_PER_S;
 	while (code == EXIT_OK && partition != NULL &&
 	    field_is(json_object_get(partition, "record"), "id", id)) {
+		json_decref(unconfirmed);
+		unconfirmed = hosts_with_data(partition, true);
 		code = advance_deletion(args, partition, clock_now_ns() >= deadline_ns);
 		json_decref(list);
 		list = code == EXIT_OK ? table_fetch_current(args->root, "delete") : NULL;
@@ -156,9 +171,10 @@ partition_delete(const struct partition_args *args)
 		partition = list_find(list, "name", args->name);
 	}
 	json_decref(list);
-	if (code == EXIT_OK)
+	if (code == EXIT_OK) {
 		(void)gov_sync(args->root, &rev); /* the kernel may still cache the link */
-	if (code == EXIT_OK && !gov_json_enabled())
-		printf("partition %s is deleted\n", args->name);
+		report_deletion(args, unconfirmed);
+	}
+	json_decref(unconfirmed);
 	return code;
 }

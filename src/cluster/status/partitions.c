@@ -20,6 +20,8 @@
 #define UNFINISHED_S 60
 /* How long the selected hosts have to notice a new partition. */
 #define NOTICE_S 10
+/* The fewest hosts that survive the loss of one. */
+#define REDUNDANT_HOSTS 3
 
 struct partition {
 	const struct survey *survey;
@@ -234,6 +236,14 @@ has_link(const struct partition *p)
 	return ino != 0 && partition_is_link(p->name, tree_content(p->survey->txn, ino));
 }
 
+/* A mistyped label makes a host leave just as a removed label does. */
+static bool
+has_lost_redundancy(const struct partition *p)
+{
+	return p->n_selected < REDUNDANT_HOSTS &&
+	    json_integer_value(json_object_get(p->record, "size")) >= REDUNDANT_HOSTS;
+}
+
 /* Returns the health, and sets *ret_why unless that is "ok". */
 static const char *
 judge_partition(const struct partition *p, const char **ret_why)
@@ -263,6 +273,9 @@ judge_partition(const struct partition *p, const char **ret_why)
 		*ret_why = "no host has its labels any more, so it stays on its last hosts";
 	else if (!has_link(p))
 		*ret_why = "its link in the root tree was removed or replaced";
+	else if (p->problem[0] == '\0' && has_lost_redundancy(p))
+		*ret_why = "fewer than three hosts have its labels now, so it may not survive the "
+		    "loss of one";
 	return **ret_why == '\0' ? "ok" : "degraded";
 }
 

@@ -5,7 +5,7 @@
  * files, about which the state machine knows nothing:
  *
  *     NAME                          link to PARTITION_LINK_FORMAT
- *     .partitions/NAME/record       JSON: id, state, selector, port, founder, restore
+ *     .partitions/NAME/record       JSON: id, state, selector, size, port, founder, restore
  *     .partitions/NAME/hosts/HOST   JSON: that host's report.  It exists before the host has
  *                                   any of the partition's data
  *     .partitions/NAME/tokens/HOST  a join token, encrypted with that host's public key
