@@ -29,6 +29,7 @@ is "$(gov log "$m/f")" "$(gov log "$c/f")" "A5: ... and their history"
 like "$( (echo no > "$m/f") 2>&1)" "*Read-only file system" "A5: nothing can be changed there"
 like "$(gov why "$m/f")" "*mirror of an archive*gov promote*" "... gov why says why"
 like "$(gov invite --state "$(state 4)" 2>&1)" "*mirror of an archive*" "... and so does gov invite"
+like "$(gov freeze -m test "$m" 2>&1)" "*mirror of an archive*" "... and any other request"
 like "$(gov status --state "$(state 4)")" "ok: h4 is mirror, revision *archive: *" "gov status"
 ok "gov health finds all well" gov health --state "$(state 4)" > /dev/null
 ok "gov top shows it" gov top --once --state "$(state 4)" > /dev/null

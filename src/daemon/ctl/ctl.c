@@ -11,10 +11,12 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 #include <utlist.h>
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "ctl/ctl_internal.h"
 
@@ -162,12 +164,28 @@ on_second(uv_timer_t *timer)
 		connection_tick(c);
 }
 
+/* A mirror, or a host with a full disk, has no quorum either, but the network is not to blame. */
+static void
+explain_missing_quorum(const struct ctl *ctl, json_t *reply)
+{
+	const char *text = json_string_value(json_object_get(reply, "text"));
+	struct engine_status st;
+
+	if (text == NULL || strcmp(text, refusal_info(REFUSAL_no_quorum)->text) != 0)
+		return;
+	engine_status(ctl->engine, &st);
+	if (st.disk != NULL)
+		json_set_text(reply, "text", st.disk);
+}
+
 void
 ctl_reply(struct ctl_call *c, json_t *reply)
 {
 	size_t len;
-	char *text = ctl_text(reply, SLICE_EMPTY, &len);
+	char *text;
 
+	explain_missing_quorum(c->ctl, reply);
+	text = ctl_text(reply, SLICE_EMPTY, &len);
 	ctl_count_failure(c, reply);
 	json_decref(reply);
 	ctl_send(c, text, len);
