@@ -81,7 +81,8 @@ touch "$(host 1)/locks/primary"
 echo old > guarded
 setfattr -n gov.guard -v /locks/primary guarded
 nok "F13: a redirection without the guard's lock fails" bash -c 'echo new > guarded' 2> /dev/null
-is "$(cat guarded)" old "and changes nothing"
+nok "so does emptying the file" truncate -s 0 guarded 2> /dev/null
+is "$(cat guarded)" old "and neither changes anything"
 ok "a program may open the file first, and take the lock then" \
     bash -c 'exec 7< "$0" 8> guarded; flock 7; echo new >&8; exec 8>&-' "$(host 1)/locks/primary"
 is "$(cat guarded)" new "and write it"

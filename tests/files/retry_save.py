@@ -1,10 +1,12 @@
 """Saves that fail, and saves that follow them at once, for retry_save.t."""
 import contextlib
+import multiprocessing
 import os
 import random
 import signal
 import subprocess
 import sys
+import time
 
 TOO_LARGE = (1 << 20) + 1
 
@@ -66,6 +68,59 @@ def content_of(name):
         return None
 
 
+def after_kill(flag):
+    """Prints what is wrong with calls that follow at once on the exit of a killed writer."""
+    for i in range(10):
+        name = f'killed{flag}{i}'
+        try_save(name, 'O_TRUNC', lambda fd: os.write(fd, b'old'))
+        if os.fork() == 0:
+            os.unlink(name)
+            killed(flag, name)
+        os.wait()
+        if i % 2 == 0:
+            os.chmod(name, 0o600)
+        else:
+            os.unlink(name)
+        subprocess.run(['gov', 'sync', '.'], check=True, stdout=subprocess.DEVNULL)
+        found = content_of(name), os.path.exists(name) and os.stat(name).st_mode & 0o777
+        if found != ((b'old', 0o600) if i % 2 == 0 else (None, False)):
+            sys.exit(f'{name}: {found}')
+
+
+def take_part(role, seed, barrier, count):
+    rng = random.Random(seed)
+    for i in range(count):
+        name = f'concurrent{i}.json'
+        barrier.wait()
+        began = time.monotonic()
+        time.sleep(rng.random() * 0.004)
+        if role == 'rejected':
+            try_save(name, 'O_TRUNC', lambda fd: os.write(fd, b'{'))
+        elif role == 'reader':
+            if b'' in [content_of(name) for _ in range(8)] and time.monotonic() - began < 0.5:
+                print(name, 'was read as empty', flush=True)
+        elif i % 2 == 0 and not try_save(name, 'O_TRUNC', lambda fd: os.write(fd, b'[2]')):
+            print(name, 'was not saved', flush=True)
+        barrier.wait()
+
+
+def concurrent(seed, count):
+    """Two rejected saves, a reader, and in every other round a valid save, of one new name."""
+    roles = ['rejected', 'rejected', 'valid', 'reader']
+    barrier = multiprocessing.Barrier(len(roles), timeout=60)
+    processes = [multiprocessing.Process(target=take_part,
+                                         args=(role, f'{seed}.{i}', barrier, int(count)))
+                 for i, role in enumerate(roles)]
+    for process in processes:
+        process.start()
+    for process in processes:
+        process.join()
+    subprocess.run(['gov', 'sync', '.'], check=True, stdout=subprocess.DEVNULL)
+    for i in range(int(count)):
+        if content_of(f'concurrent{i}.json') != (b'[2]' if i % 2 == 0 else None):
+            sys.exit(f'concurrent{i}.json has the wrong content')
+
+
 def random_saves(seed, count):
     """Prints the first step after which the file is not what the last success made it."""
     rng = random.Random(int(seed))
@@ -93,4 +148,5 @@ def random_saves(seed, count):
 
 if __name__ == '__main__':
     {'killed': killed, 'overlapping': overlapping, 'second': second,
+     'after_kill': after_kill, 'concurrent': concurrent,
      'random': random_saves}[sys.argv[1]](*sys.argv[2:])

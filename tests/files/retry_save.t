@@ -39,6 +39,12 @@ for other in "$A" "$B"; do
 	like "$(gov why "$other/shared.json")" "*failed save*" "and gov why has the cause"
 done
 
+for flag in O_EXCL O_TRUNC; do
+	is "$(save after_kill $flag 2>&1)" "" \
+	    "F11: $flag: the previous file is back when a killed writer has exited"
+done
+is "$(save concurrent "${SEED:-1}" 200 2>&1 | head -n 3)" "" \
+    "F11, F12: rejected saves disturb neither a valid one nor a reader"
 is "$(save random "${SEED:-1}" 400 2>&1)" "" "F11: random saves leave the last one that succeeded"
 
 cd /

@@ -139,6 +139,18 @@ outlive_name(struct files *fs, struct draft *d)
 		past_written(fs, d);
 }
 
+static bool
+is_create_under_way(const struct file *f)
+{
+	const struct draft *d;
+
+	DL_FOREACH (f->drafts, d) {
+		if (d->commit != NULL && d->commit->node != NULL)
+			return true;
+	}
+	return false;
+}
+
 void
 commit_start(struct files *fs, struct draft *d)
 {
@@ -176,6 +188,7 @@ commit_start(struct files *fs, struct draft *d)
 	p->ino = node->ino;
 	p->who = who_ref(d->who);
 	p->draft_generation = d->generation;
+	d->sent.follows_create = is_create_under_way(d->file);
 	d->commit = p;
 	d->sent.cut = d->sent.more = false;
 	if (creates)

@@ -101,16 +101,16 @@ commit_finish(struct submission *p, const struct outcome *outcome)
 		kview_creating(fs->kview, p->node->ino, err == -ETIMEDOUT);
 	d->commit = NULL;
 	d->sent.adds = false;
-	if (err == -ENOENT && node->alias != 0 &&
-	    p->ereq.command.node != node->alias) {
-		/* Sent while the create was on its way to another file. */
+	if (err == -ENOENT && (d->sent.follows_create ||
+	    (node->alias != 0 && p->ereq.command.node != node->alias))) {
+		/* Sent behind a create that was then refused, or that went to another file. */
 		draft_restore(fs, d, p->version);
 		version_drop(fs, d->account, p->version);
 		submission_free(p);
 		commit_start(fs, d);
 		return;
 	}
-	if (d->sent.cut && (err == -ESTALE || err == -ENOENT))
+	if (d->sent.cut && (outcome_refusal(outcome) == REFUSAL_conflict || err == -ENOENT))
 		err = 0; /* others have written since, or removed it */
 	else if (err == -ENOENT && !node->is_deferred)
 		err = commit_removed(d, p->ereq.command.flags & WRITE_EXPECT);

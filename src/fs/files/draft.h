@@ -106,6 +106,7 @@ struct draft {
 				 * hear if somebody else has written since */
 		bool adds;	/* it isn't base, but adds to that */
 		bool early;	/* it truncates, and more is to come */
+		bool follows_create; /* another draft's create was under way */
 		bool more;	/* what was appended, too: behind this */
 	} sent;
 	/* Of a file that is kept open: kept.c. */

@@ -144,6 +144,7 @@ int abandoned_error(const struct draft *); /* for writes to a file that has lost
 /* save.c */
 struct reason;
 void save_complete(struct files *, struct handle *); /* by fsync or the last close */
+void save_killed(struct files *, struct handle *); /* the close that follows undoes the save */
 bool save_is_incomplete(struct files *, struct draft *); /* then it has failed */
 void save_prepare_commit(struct draft *, struct submission *);
 void save_end(struct files *, struct draft *); /* the previous file is no longer needed */

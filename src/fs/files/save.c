@@ -168,6 +168,31 @@ save_is_incomplete(struct files *fs, struct draft *d)
 	return d->lacks_write;
 }
 
+/* A file that another process has removed stays removed after a kill or a lost quorum: nobody is
+ * told that it came back, and it may have been a finished job. */
+static bool
+has_removed_previous(const struct draft *d)
+{
+	return d->previous != NULL && d->previous->process == d->process;
+}
+
+/* The kernel does not wait for a release, so an undo from there would race with whatever the
+ * writer's parent does next.  It does wait for this close. */
+void
+save_killed(struct files *fs, struct handle *h)
+{
+	struct draft *d = h->draft;
+	struct failed_save save = {0};
+	char name[LIMIT_NAME];
+
+	if (d->failed != 0 || d->commit != NULL || !has_removed_previous(d) ||
+	    !find_unfinished(fs, d, name, &save))
+		return;
+	discard_writes(fs, d, -ECANCELED);
+	reason_note(save.dir, save.name, h->ino, -ECANCELED, "the writer was killed");
+	handle_reported(h, -ECANCELED);
+}
+
 /* False: there is nothing to undo, and done() is not called. */
 static bool
 undo(struct files *fs, struct draft *d, const struct reason *why, void (*done)(void *, bool),
@@ -198,21 +223,19 @@ save_undo_at_close(struct files *fs, struct draft *d, const struct reason *why,
 
 	if (d == NULL || d->save != SAVE_WRITE_FAILED)
 		return false;
-	is_begun = save_is_out_of_space(d->failed) && undo(fs, d, why, done, arg);
+	is_begun = (save_is_out_of_space(d->failed) || d->failed == -ECANCELED) &&
+	    undo(fs, d, why, done, arg);
 	if (is_begun)
 		save_end(fs, d);
 	return is_begun;
 }
 
-/*
- * The writer was killed or lost the quorum.  A file that another process has removed stays
- * removed then: nobody is told that it came back, and it may have been a finished job.
- */
+/* The writer has lost the quorum, or was killed during a commit. */
 bool
 save_released(struct files *fs, struct draft *d)
 {
-	bool is_undone = d->previous != NULL && d->refused && d->failed != -ESTALE &&
-	    d->previous->process == d->process && undo(fs, d, NULL, NULL, NULL);
+	bool is_undone = has_removed_previous(d) && d->refused && d->failed != -ESTALE &&
+	    undo(fs, d, NULL, NULL, NULL);
 
 	save_end(fs, d);
 	return is_undone;
