@@ -94,6 +94,7 @@ void pending_tick(struct files *);
 /* Is that thread's open(2) to wait for the file's first content?  It does while the next holds. */
 bool pending_must_wait(const struct files *, const struct handle *, pid_t tid);
 bool pending_is_incomplete(const struct files *, const struct handle *);
+bool pending_is_new(const struct files *, const struct handle *); /* created empty just now */
 
 /* abandoned.c */
 void abandoned_applied(struct files *, const struct engine_applied *);

@@ -116,6 +116,12 @@ pending_is_incomplete(const struct files *fs, const struct handle *h)
 }
 
 bool
+pending_is_new(const struct files *fs, const struct handle *h)
+{
+	return h->node->is_deferred || find_pending(fs, h->ino) != NULL;
+}
+
+bool
 pending_must_wait(const struct files *fs, const struct handle *h, pid_t tid)
 {
 	const struct draft *d;

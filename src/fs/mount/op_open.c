@@ -239,13 +239,13 @@ walked_wrong(struct mount *m, const struct parked *p)
 	    clock_now_ns() - m->rq->reroute_ns < REROUTE_NS;
 }
 
-/* The new file that this reader has waited for was removed without content (F12). */
+/* A new file that was removed without content must not be read as empty (F12). */
 static bool
-has_waited_in_vain(struct mount *m, const struct handle *h)
+was_never_filled(struct mount *m, const struct handle *h)
 {
 	struct attr attr;
 
-	return h->awaits_content && !h->writes && !has_name(m, h->node) &&
+	return !h->writes && pending_is_new(m->files, h) && !has_name(m, h->node) &&
 	    (!requests_attr(m->rq, h->ino, &attr) || attr.size == 0);
 }
 
@@ -263,7 +263,7 @@ open_go_on(void *mount, const struct parked *p)
 		tid->stale_ino = tid->missed = 0;
 	asked_again = tid->stale_ino != 0;
 	tid->open_reroutes = m->rq->n_reroutes;
-	if (walked_wrong(m, p) || has_waited_in_vain(m, h))
+	if (walked_wrong(m, p) || was_never_filled(m, h))
 		err = -ESTALE;
 	else if (!h->is_dir && !h->writes)
 		err = version_get(m->files, h, &h->pin);
