@@ -301,7 +301,8 @@ tell_status(struct relay *r)
 	give_tick(&r->give);
 	for (f = LIST_FIRST(&r->followers); f != NULL; f = next) {
 		next = LIST_NEXT(f, link);
-		if (f->sent_away && now - f->since_ns > AWAY_MS * NS_PER_MS)
+		/* One that has not asked for entries would take our status for being served. */
+		if ((f->sent_away || f->level == 0) && now - f->since_ns > AWAY_MS * NS_PER_MS)
 			net_drop(f->conn);
 	}
 }
