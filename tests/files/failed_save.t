@@ -107,6 +107,24 @@ for flag in O_EXCL O_TRUNC; do
 	ok "F11: $flag: a killed writer leaves the previous file" wait_for 5 is_back f
 done
 fresh f
+python3 -c '
+import fcntl, os
+os.unlink("f")
+fd = os.open("f", os.O_WRONLY | os.O_CREAT | os.O_EXCL)
+fcntl.flock(fd, fcntl.LOCK_EX)
+os.kill(os.getpid(), 9)' 2> /dev/null
+ok "F11: so does one that has locked the new file" wait_for 5 is_back f
+hold_log() { for i in 1 2 3; do fault "$i" wal_sync_hold "$1"; done; }
+export -f fault state hold_log && export DIR
+fresh f
+{ replace O_EXCL '
+import subprocess
+subprocess.run(["bash", "-c", "hold_log 1"], check=True)
+os.kill(os.getpid(), 9)'; touch "$tmp/exited"; } 2> /dev/null &
+ok "O7: a killed writer exits while nothing can be committed" wait_for 2 test -e "$tmp/exited"
+hold_log 0
+ok "F11: and the previous file returns afterwards" wait_for 10 is_back f
+fresh f
 rm f
 sh -c 'exec > f; echo half; kill -9 $$' 2> /dev/null
 is_absent() { sync_host "$(host 1)" && [ ! -e "$1" ]; }
@@ -115,7 +133,6 @@ ok "a file that another program has removed stays removed" wait_for 5 is_absent 
 impatient 1
 cluster restart 1
 fresh f
-export -f fault state && export DIR
 replace O_EXCL '
 import subprocess
 subprocess.run(["bash", "-c", "fault 1 net_drop_in -1; fault 1 net_drop_out -1"], check=True)
@@ -128,6 +145,38 @@ except OSError as e:
 is "$(cat "$tmp/said")" 'Read-only file system' "a writer loses the quorum before its close"
 fault 1 net_drop_in 0 && fault 1 net_drop_out 0
 ok "F11: the previous file returns with the quorum" wait_for 10 is_back f
+
+create_until_refused() { # PYTHON that cuts the host off; prints the errors of the creates
+	python3 -c '
+import errno, os, subprocess, sys
+os.unlink("e")
+os.unlink("f")
+exec(sys.argv[1])
+errors = set()
+for name in sys.argv[2:]:
+    try:
+        os.open(name, os.O_WRONLY | os.O_CREAT | os.O_EXCL)
+    except OSError as e:
+        errors.add(errno.errorcode[e.errno])
+print(*errors)' "$@"
+}
+fresh e && fresh f
+mapfile -t names < <(yes e | head -n 100)
+is "$(create_until_refused '
+subprocess.run(["bash", "-c", "fault 1 net_drop_in -1; fault 1 net_drop_out -1"], check=True)
+while open("../../.gov/health").read().startswith("ok"):
+    pass
+subprocess.run(["mkdir", "refused"], stderr=subprocess.DEVNULL)' "${names[@]}" f)" EROFS \
+    "a writer keeps trying to create one file without a quorum"
+fault 1 net_drop_in 0 && fault 1 net_drop_out 0
+ok "F11: which does not keep another file from returning" wait_for 10 is_back f
+
+fresh e && fresh f
+like "$(create_until_refused '
+subprocess.run(["bash", "-c", "fault 1 net_drop_in -1"], check=True)' f)" 'E[RT]*' \
+    "a create fails, although the other hosts may commit it"
+fault 1 net_drop_in 0
+ok "F11: and the previous file returns" wait_for 10 is_back f
 
 cd /
 ok "all hosts have the same digest" wait_for 10 same 1 2 3

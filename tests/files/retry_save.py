@@ -9,6 +9,7 @@ import sys
 import time
 
 TOO_LARGE = (1 << 20) + 1
+EXIT_WAIT_S = 0.2  # how long a killed writer's exit waits for the undo
 
 
 def create(name, flag):
@@ -73,10 +74,13 @@ def after_kill(flag):
     for i in range(10):
         name = f'killed{flag}{i}'
         try_save(name, 'O_TRUNC', lambda fd: os.write(fd, b'old'))
+        began = time.monotonic()
         if os.fork() == 0:
             os.unlink(name)
             killed(flag, name)
         os.wait()
+        if time.monotonic() - began >= EXIT_WAIT_S:
+            continue
         if i % 2 == 0:
             os.chmod(name, 0o600)
         else:

@@ -26,7 +26,7 @@ for seconds in 0.3 3; do
 done
 
 echo old > replaced
-for i in 1 2; do fault "$i" wal_sync_delay_ms 200; done
+for i in 1 2; do fault "$i" wal_sync_delay_ms 500; done
 save killed O_EXCL replaced 2> /dev/null
 echo good > replaced
 for i in 1 2; do fault "$i" wal_sync_delay_ms 0; done

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/limits_save.h"
 #include "base/line.h"
 #include "base/log.h"
 #include "base/metric.h"
@@ -29,6 +30,7 @@ struct failed_close {
 	bool notifying;	      /* the terminal notice is under way */
 	bool undoing;	      /* so is the undo of the save */
 	uint64_t want;	      /* revision that this mount should show before the close returns */
+	uint64_t began_ns;
 	uint64_t deadline_ns; /* for that, and for the removal of a new file */
 	struct failed_close *prev, *next; /* files->failed_closes */
 };
@@ -134,7 +136,7 @@ close_reply(struct files *fs, fuse_req_t req, struct handle *h, int err)
 	c = calloc(1, sizeof(*c));
 	assert(c != NULL);
 	*c = (struct failed_close){.files = fs, .req = req, .ino = h->ino, .err = err,
-	    .undoing = true};
+	    .undoing = true, .began_ns = clock_now_ns()};
 	if (err == -EINVAL || (h->creator && save_is_out_of_space(err)))
 		await_replay(c);
 	DL_APPEND(fs->failed_closes, c);
@@ -171,6 +173,12 @@ failed_close_resume(struct files *fs)
 	struct failed_close *c, *next;
 
 	DL_FOREACH_SAFE (fs->failed_closes, c, next) {
+		/* The exit of a killed writer must not depend on a quorum (O7). */
+		if (c->err == -ECANCELED && c->req != NULL &&
+		    clock_now_ns() - c->began_ns >= LIMIT_KILLED_EXIT_MS * NS_PER_MS) {
+			reply_errno(c->req, c->err);
+			c->req = NULL;
+		}
 		if (c->notifying || c->undoing || waits_for_replay(c))
 			continue;
 		DL_DELETE(fs->failed_closes, c);

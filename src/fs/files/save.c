@@ -177,7 +177,7 @@ has_removed_previous(const struct draft *d)
 }
 
 /* The kernel does not wait for a release, so an undo from there would race with whatever the
- * writer's parent does next.  It does wait for this close. */
+ * writer's parent does next.  It does wait for this close (failed_close.c). */
 void
 save_killed(struct files *fs, struct handle *h)
 {
@@ -188,6 +188,8 @@ save_killed(struct files *fs, struct handle *h)
 	if (d->failed != 0 || d->commit != NULL || !has_removed_previous(d) ||
 	    !find_unfinished(fs, d, name, &save))
 		return;
+	if (h->file->has_flock)
+		return; /* a locked file is not removed, and the lock lasts until the release */
 	discard_writes(fs, d, -ECANCELED);
 	reason_note(save.dir, save.name, h->ino, -ECANCELED, "the writer was killed");
 	handle_reported(h, -ECANCELED);
@@ -230,7 +232,7 @@ save_undo_at_close(struct files *fs, struct draft *d, const struct reason *why,
 	return is_begun;
 }
 
-/* The writer has lost the quorum, or was killed during a commit. */
+/* The writer has lost the quorum, or was killed during a commit or with a lock. */
 bool
 save_released(struct files *fs, struct draft *d)
 {

@@ -116,9 +116,10 @@ create_deferred(struct mount *m, fuse_req_t req, uint64_t dir, const char *name,
 	reply_created(m, req, h, fi);
 }
 
-/* The program has removed the old file, and cannot create the new one. */
+/* The program has removed the old file, and cannot create the new one.  A create that has timed
+ * out may still make the empty file `placeholder'. */
 static void
-put_back_later(struct mount *m, fuse_req_t req, struct removed *previous)
+put_back_later(struct mount *m, fuse_req_t req, struct removed *previous, uint64_t placeholder)
 {
 	struct credentials cred;
 
@@ -127,7 +128,7 @@ put_back_later(struct mount *m, fuse_req_t req, struct removed *previous)
 	credentials_of(req, &cred);
 	save_undo(m->rq, &(const struct failed_save){.dir = previous->at.dir,
 	    .name = slice_str(previous->at.name), .previous = previous, .cred = &cred,
-	    .began_ns = clock_now_ns()}, NULL, NULL);
+	    .placeholder = placeholder, .began_ns = clock_now_ns()}, NULL, NULL);
 }
 
 /* Said at once: shells take no notice of what close(2) says.  ino: what has that name, or 0. */
@@ -145,7 +146,7 @@ is_refused(struct mount *m, fuse_req_t req, uint64_t dir, const char *name, uint
 		err = 0;
 	if (err == 0 && ino == 0 && !requests_writable(m->rq)) {
 		err = requests_refuse(m->rq, req, REFUSAL_no_quorum, dir, slice_str(name), 0);
-		put_back_later(m, req, previous);
+		put_back_later(m, req, previous, 0);
 	}
 	if (err != 0)
 		reply_errno(req, err);
@@ -241,6 +242,8 @@ finish_create(struct submission *p, const struct outcome *outcome)
 	} else if (err == -EISDIR || err == -ELOOP) {
 		reply_stale(m->rq, p->req, COMMAND_create, p->parent, err);
 	} else {
+		if (err == -ETIMEDOUT || outcome_refusal(outcome) == REFUSAL_no_quorum)
+			put_back_later(m, p->req, p->removed, err == -ETIMEDOUT ? ino : 0);
 		reply_errno(p->req, err);
 	}
 	account_drop(m->files, p->account);

@@ -152,12 +152,29 @@ send_undo(struct undo *u)
 	submission_send(p, &u->cred);
 }
 
+/* A program that keeps trying without a quorum must not use up LIMIT_PUT_BACK_WAITING. */
+static bool
+is_already_waiting(const struct requests *rq, const struct failed_save *save)
+{
+	const struct undo *u;
+
+	DL_FOREACH (rq->undos, u) {
+		if (u->awaits_quorum && u->previous == save->previous &&
+		    u->placeholder == save->placeholder)
+			return true;
+	}
+	return false;
+}
+
 void
 save_undo(struct requests *rq, const struct failed_save *save, void (*done)(void *, bool),
     void *arg)
 {
-	struct undo *u = calloc(1, sizeof(*u));
+	struct undo *u;
 
+	if (done == NULL && is_already_waiting(rq, save))
+		return;
+	u = calloc(1, sizeof(*u));
 	assert(u != NULL && save->name.len <= LIMIT_NAME);
 	assert(requests_know(rq, LEVEL_REINSTATE));
 	*u = (struct undo){.rq = rq, .dir = save->dir, .placeholder = save->placeholder,
