@@ -25,12 +25,12 @@ def killed(flag, name):
     os.kill(os.getpid(), signal.SIGKILL)
 
 
-def overlapping(first_name, second_name):
+def overlapping(first_name, second_name, content):
     """A second process opens the empty file of a save that is then rejected."""
     first = create(first_name, 'O_EXCL')
     subprocess.run(['gov', 'sync', os.path.dirname(second_name)], check=True,
                    stdout=subprocess.DEVNULL)
-    with subprocess.Popen([sys.executable, __file__, 'second', second_name],
+    with subprocess.Popen([sys.executable, __file__, 'second', second_name, content],
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as second:
         second.stdout.readline()
         os.write(first, b'{')
@@ -39,9 +39,9 @@ def overlapping(first_name, second_name):
         print(second.communicate('\n')[0], end='')
 
 
-def second(name):
+def second(name, content):
     fd = os.open(name, os.O_WRONLY | os.O_TRUNC)
-    os.write(fd, b'[2]')
+    os.write(fd, content.encode())
     print('opened', flush=True)
     sys.stdin.readline()
     try:

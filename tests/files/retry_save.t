@@ -34,10 +34,14 @@ is "$(everywhere replaced | xargs)" "good good" \
     "F11: a save is kept that begins while the previous file is being put back"
 
 for other in "$A" "$B"; do
-	is "$(save overlapping "$A/shared.json" "$other/shared.json")" "Stale file handle" \
+	is "$(save overlapping "$A/shared.json" "$other/shared.json" '[2]')" "Stale file handle" \
 	    "F11: a writer whose file is removed by the undo of another save is told so"
 	like "$(gov why "$other/shared.json")" "*failed save*" "and gov why has the cause"
 done
+fault 2 replay_delay_ms 300 # so its kernel still has the file at the close
+is "$(save overlapping "$A/shared.json" "$B/shared.json" '')" "Stale file handle" \
+    "F11: so is a writer that has only truncated it"
+fault 2 replay_delay_ms 0
 
 for flag in O_EXCL O_TRUNC; do
 	is "$(save after_kill $flag 2>&1)" "" \

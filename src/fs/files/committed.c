@@ -111,7 +111,7 @@ commit_finish(struct submission *p, const struct outcome *outcome)
 		return;
 	}
 	if (d->sent.cut && (outcome_refusal(outcome) == REFUSAL_conflict || err == -ENOENT))
-		err = 0; /* others have written since, or removed it */
+		err = abandoned_error(d); /* 0 if others have written since, or unlinked it */
 	else if (err == -ENOENT && !node->is_deferred)
 		err = commit_removed(d, p->ereq.command.flags & WRITE_EXPECT);
 	if (err == 0)
