@@ -301,7 +301,7 @@ tell_status(struct relay *r)
 	give_tick(&r->give);
 	for (f = LIST_FIRST(&r->followers); f != NULL; f = next) {
 		next = LIST_NEXT(f, link);
-		/* One that has not asked for entries would take our status for being served. */
+		/* An observer whose RELAY_FOLLOW was lost gets no entries until it reconnects. */
 		if ((f->sent_away || f->level == 0) && now - f->since_ns > AWAY_MS * NS_PER_MS)
 			net_drop(f->conn);
 	}

@@ -1,8 +1,8 @@
 /*
  * abandoned.c: the new file of a failed save is removed, and must not take another save with it.
  *
- * The removal is asynchronous.  A deferred create loses its name by a call of the replay helper,
- * and an empty file that was committed by a command (requests/save_undo.h).  Until then the kernel
+ * The removal is asynchronous.  The replay helper unlinks a file that was never committed, and a
+ * command removes one that was committed empty (requests/save_undo.h).  Until then the kernel
  * resolves the name to the old inode, which is exactly what a program that retries would open.
  * Such an open waits for the removal, and the kernel then looks the name up again.
  */
