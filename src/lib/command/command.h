@@ -152,7 +152,7 @@ enum {
 	LEVEL_RESTORE_LOCKS = 11, /* a restored copy does not replace locked files */
 	LEVEL_RELOADERS = 11, /* reloader_report, reloader_dead; rollouts wait for reloaders */
 	LEVEL_LONG_SWEEP = 11, /* eviction rereads spared records less often */
-	LEVEL_NEWEST = 11,
+	LEVEL_NEWEST = 12,
 };
 
 /* Files of one forget_files command, which rewrites each of their records once. */

@@ -25,10 +25,9 @@
 
 #define ARCHIVE_MAGIC "GOVTREE\n"
 #define ARCHIVE_FORMAT 1
-/* 16 bytes each.  A release refuses a newer level behind a marker that it knows, so each level
- * needs its own. */
-#define ARCHIVE_WRAPPED_10 "of a later level"
-#define ARCHIVE_WRAPPED_11 "wrapped level 11"
+/* 16 bytes for each level after ARCHIVE_WRAPPED_LEVEL.  A release refuses a newer level behind a
+ * marker that it knows, so each level needs its own. */
+#define ARCHIVE_WRAPPED_MARKERS {"of a later level", "wrapped level 11", "wrapped level 12"}
 
 enum {
 	ARCHIVE_MAGIC_LEN = 8,

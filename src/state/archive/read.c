@@ -45,6 +45,7 @@ struct archive {
 
 static int read_pairs(struct archive *);
 static int read_header(struct archive *);
+static bool has_marker(const struct archive_header *);
 static int unwrap_header(struct archive *);
 static int header_parse(struct archive *, const uint8_t *head,
     uint32_t *ret_members_len);
@@ -198,10 +199,19 @@ read_header(struct archive *a)
 		return fail_at(a, -ENOMEM, 0, "out of memory");
 	memcpy(a->members, head + ARCHIVE_HEADER_LEN, members_len);
 	a->header.members = slice_of(a->members, members_len);
-	a->header.is_wrapped = members_len >= ARCHIVE_WRAPPED_LEN &&
-	    (memcmp(a->header.cluster, ARCHIVE_WRAPPED_10, sizeof(a->header.cluster)) == 0 ||
-	    memcmp(a->header.cluster, ARCHIVE_WRAPPED_11, sizeof(a->header.cluster)) == 0);
+	a->header.is_wrapped = members_len >= ARCHIVE_WRAPPED_LEN && has_marker(&a->header);
 	return a->header.is_wrapped ? unwrap_header(a) : 0;
+}
+
+static bool
+has_marker(const struct archive_header *h)
+{
+	static const char *const markers[] = ARCHIVE_WRAPPED_MARKERS;
+
+	for (size_t i = 0; i < sizeof markers / sizeof *markers; i++)
+		if (memcmp(h->cluster, markers[i], sizeof(h->cluster)) == 0)
+			return true;
+	return false;
 }
 
 static int

@@ -23,6 +23,7 @@
 #include "base/fullio.h"
 #include "base/lull.h"
 #include "base/reader.h"
+#include "command/command.h"
 #include "store/digest.h"
 #include "tree/schema.h"
 #include "tree/tree.h"
@@ -91,7 +92,10 @@ write_header(struct writer *w, struct store_txn *txn, struct archive_header *h)
 {
 	struct tree_applied applied;
 	struct tree_meta meta = {0};
-	const void *marker;
+	static const char *const markers[] = ARCHIVE_WRAPPED_MARKERS;
+	_Static_assert(sizeof markers / sizeof *markers == LEVEL_NEWEST - ARCHIVE_WRAPPED_LEVEL,
+	    "each feature level needs a marker");
+	const void *cluster = h->cluster;
 	struct buf b;
 	int err;
 
@@ -104,15 +108,18 @@ write_header(struct writer *w, struct store_txn *txn, struct archive_header *h)
 	h->rev = meta.rev;
 	h->time_ns = meta.time_ns;
 	h->level = meta.level;
-	marker = h->level == 10 ? ARCHIVE_WRAPPED_10 : ARCHIVE_WRAPPED_11;
 	w->wraps = h->is_wrapped && h->level > ARCHIVE_WRAPPED_LEVEL;
+	if (w->wraps && h->level > LEVEL_NEWEST)
+		return -EMEDIUMTYPE;
+	if (w->wraps)
+		cluster = markers[h->level - ARCHIVE_WRAPPED_LEVEL - 1];
 	buf_init(&b, ARCHIVE_HEADER_LEN + LIMIT_ARCHIVE_MEMBERS + 8);
 	buf_raw(&b, ARCHIVE_MAGIC, ARCHIVE_MAGIC_LEN);
 	buf_u32(&b, ARCHIVE_FORMAT);
 	buf_u32(&b, (uint32_t)h->members.len + (w->wraps ? ARCHIVE_WRAPPED_LEN : 0));
 	buf_u32(&b, STORE_LAYOUT);
 	buf_u32(&b, w->wraps ? ARCHIVE_WRAPPED_LEVEL : h->level);
-	buf_raw(&b, w->wraps ? marker : h->cluster, sizeof(h->cluster));
+	buf_raw(&b, cluster, sizeof(h->cluster));
 	buf_u64(&b, h->index);
 	buf_u64(&b, h->term);
 	buf_u64(&b, h->rev);
