@@ -16,6 +16,10 @@
 #include "command/saved_file.h"
 #define HAS_PUT_BACK
 #endif
+#if __has_include("tree/reloaders.h") /* from level 11 */
+#include "tree/reloaders.h"
+#define HAS_RELOADERS
+#endif
 
 enum { HOST = 1, SESSION = 100, CONFIG = TREE_ROOT + 1, BLOCK = 2 * LIMIT_BATCHED };
 
@@ -161,6 +165,30 @@ administer(void)
 	RUN(archive_fence, .size = 1, .data = slice_str("mirror"));
 }
 
+static void
+report_and_forget(void)
+{
+#ifdef HAS_RELOADERS
+	const struct slice name = slice_str("nginx");
+	struct buf data, paths;
+
+	buf_init(&data, LIMIT_COMMAND);
+	buf_init(&paths, LIMIT_COMMAND);
+	buf_slice16(&paths, slice_str("config"));
+	reload_version_encode(&data,
+	    &(struct reload_version){.rev = last_rev, .paths = buf_slice(&paths)});
+	RUN(reloader_report, .name = name, .size = RELOAD_LOADED, .data = buf_slice(&data));
+	RUN(reloader_dead, .name = name, .size = 1);
+	RUN(reloader_report, .name = name, .size = RELOAD_FAILED, .data = buf_slice(&data));
+	RUN(reloader_report, .name = name, .size = RELOAD_FORGET);
+	buf_reset(&data);
+	buf_u64(&data, replace_with_empty_file(slice_str("secret"), 0));
+	RUN(forget_files, .data = buf_slice(&data));
+	buf_fini(&paths);
+	buf_fini(&data);
+#endif
+}
+
 int
 main(void)
 {
@@ -177,6 +205,7 @@ main(void)
 	undo_saves();
 	break_lock();
 	control_changes();
+	report_and_forget();
 	administer();
 	store_abort(txn);
 	store_close(store);
