@@ -4,6 +4,7 @@
 #include "config.h"
 
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 
 #include <errno.h>
@@ -286,6 +287,34 @@ test_failing_disk(void)
 	expect_agreement("and they are written when the disk works again");
 }
 
+static void
+test_unusable_redo_file(void)
+{
+	const int saved = dup(STDERR_FILENO);
+	FILE *log = tmpfile();
+	char line[512];
+	int n_warnings = 0;
+
+	close_disk();
+	if (store_open_lmdb(dir, 256 << 20, &disk) != 0 || mkdirat(dir_fd, REDO_FILE, 0700) != 0)
+		bail_out("cannot block the redo file in %s", dir);
+	(void)dup2(fileno(log), STDERR_FILENO);
+	for (unsigned n = 0; n < 3; n++) {
+		buffer_tick(disk, UINT64_MAX);
+		put_both(n, "unbuffered");
+	}
+	(void)dup2(saved, STDERR_FILENO);
+	(void)close(saved);
+	rewind(log);
+	while (fgets(line, sizeof(line), log) != NULL)
+		n_warnings += strstr(line, "cannot open the redo file") != NULL;
+	(void)fclose(log);
+	is_int(n_warnings, 1, "a redo file that cannot be opened is reported once");
+	expect_agreement("and commits go to LMDB directly");
+	(void)unlinkat(dir_fd, REDO_FILE, AT_REMOVEDIR);
+	buffer_tick(disk, 0);
+}
+
 int
 main(void)
 {
@@ -303,6 +332,7 @@ main(void)
 	test_readers();
 	test_flush();
 	test_kills();
+	test_unusable_redo_file();
 	test_failing_disk();
 	close_disk();
 	store_close(model);

@@ -6,8 +6,10 @@
 #include "store/buffer.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -267,8 +269,13 @@ static void
 start_buffering(struct store_lmdb *s)
 {
 	struct commit_buffer *b = calloc(1, sizeof(*b));
+	int err = b == NULL ? -ENOMEM : redo_open(&b->redo, s->home->dir_fd);
 
-	if (b == NULL || redo_open(&b->redo, s->home->dir_fd) != 0) {
+	if (err != 0 && !s->has_redo_warning)
+		log_warn("store: cannot open the redo file store/%s: %s; "
+		    "small writes are slower until it opens", REDO_FILE, strerror(-err));
+	s->has_redo_warning = err != 0;
+	if (err != 0) {
 		free(b);
 		return;
 	}
