@@ -79,6 +79,20 @@ AS_CASE([$raft_version],
   [AC_MSG_ERROR([libraft $raft_version was never tested with govfs])])
 AC_DEFINE_UNQUOTED([GOVFS_RAFT_VERSION], ["$raft_version"], [The libraft we were built with])
 
+# compat.h depends on libraft's private layout, so a later shared library must not replace it.
+# Where there is no static library, govfsd checks the version at start.
+AC_MSG_CHECKING([whether libraft can be linked statically])
+raft_static=`echo " $RAFT_LIBS " | sed 's/ -lraft / -l:libraft.a /'`
+saved_LIBS=$LIBS
+LIBS="$raft_static $UV_LIBS $LIBS"
+AC_LINK_IFELSE([AC_LANG_CALL([], [raft_init])],
+  [AC_MSG_RESULT([yes])
+   RAFT_LIBS="$raft_static $UV_LIBS"],
+  [AC_MSG_RESULT([no])
+   AS_CASE([$raft_version], [0.15.*],
+     [AC_MSG_WARN([libraft.a is missing: rebuild govfs whenever libraft is upgraded])])])
+LIBS=$saved_LIBS
+
 AC_CHECK_HEADER([lmdb.h], [], [AC_MSG_ERROR([lmdb.h is missing (liblmdb-dev)])])
 AC_CHECK_HEADER([uthash.h], [], [AC_MSG_ERROR([uthash.h is missing (uthash-dev)])])
 AC_CHECK_HEADER([inotifytools/inotifytools.h], [],

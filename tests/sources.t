@@ -14,6 +14,7 @@ main()
 	test_circles
 	test_sizes
 	test_libraries
+	test_libraft_fields
 	test_purity
 	test_text
 	test_makefile
@@ -179,6 +180,15 @@ test_libraries()
 	only libsmartcols '^gov/|^govservices/|^govtop/sheet\.c'
 	only curses.h '^govtop/screen\.c'
 	only gnutls/ '^bucket/request|^nacos/configs|^apollo/access_keys|^(tls|gate|zk|web)/'
+}
+
+# Other modules may pass a struct raft to a function, and use the accessors of raft/step.h.
+test_libraft_fields()
+{
+	grep -rlE '\<raft\>' . --include='*.[ch]' | grep -v '^\./consensus/raft/' | while read -r file; do
+		pointers=$(sed -n 's/.*\<struct raft \*\([a-z_][a-z_]*\).*/|\1->/p' "$file" | sort -u | tr -d '\n')
+		grep -HnE "\<(raft\.[a-z_]{2}|raft->|struct raft_progress|compat_progress\($pointers)" "$file"
+	done | tap "only consensus/raft touches libraft's fields"
 }
 
 # only HEADER PATTERN: no file included HEADER but those matching PATTERN.

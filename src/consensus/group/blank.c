@@ -61,7 +61,7 @@ blank_joined(struct group *g)
 
 	/* Without a log it may have followed the others: until that has all of it, a
 	 * start must not take it for one that has lost entries. */
-	if (kept > 0 && kept >= g->had && g->step.raft.commit_index >= g->had &&
+	if (kept > 0 && kept >= g->had && step_commit_index(&g->step) >= g->had &&
 	    identity_joined(g->conf.dir) == 0)
 		g->conf.joins = false;
 }
@@ -191,7 +191,7 @@ tell_log_end(struct group *g, struct member *m, bool wants_answer)
 	buf_u8(b, wants_answer);
 	buf_u8(b, (g->step.guard.blank ? SAYS_BLANK : 0) |
 	    (g->step.guard.founder ? SAYS_FOUNDER : 0));
-	buf_u64(b, g->step.raft.current_term);
+	buf_u64(b, step_term(&g->step));
 	buf_u64(b, last);
 	buf_u64(b, guard_term_of(&g->step.guard, last));
 	buf_u16(b, (uint16_t)g->n_members);

@@ -33,18 +33,18 @@ look_at(struct group *g, struct member *m)
 {
 	const struct raft *r = &g->step.raft;
 	/* Only a leader knows that, the others what each has said. */
-	uint64_t has = r->state == RAFT_LEADER ? compat_progress_match(r, m->conf.id) :
+	uint64_t has = step_is_leader(&g->step) ? compat_progress_match(r, m->conf.id) :
 	    m->applied;
 	uint64_t silent = clock_now_ns() - (m->heard_ns != 0 ? m->heard_ns : g->led_ns);
 
 	return (struct role_host){.id = m->conf.id,
 	    .part = m->conf.part,
-	    .role = role_of(&r->configuration, compat_server(r, m->conf.id)),
+	    .role = role_of(step_configuration(&g->step), compat_server(r, m->conf.id)),
 	    .self = m->self,
 	    .alive = m->self || (m->up && member_is_alive(g, m)),
 	    .linked = m->up,
 	    .whole = !member_is_standby(g, m) && (m->self ||
-		has + ALMOST > r->commit_index),
+		has + ALMOST > step_commit_index(&g->step)),
 	    .gone = !m->self && silent > LIMIT_REPLACE_S * NS_PER_S,
 	    .zone = m->conf.zone};
 }
@@ -52,7 +52,7 @@ look_at(struct group *g, struct member *m)
 static unsigned
 look_at_hosts(struct group *g, struct role_host ret[2 * LIMIT_MEMBERS])
 {
-	const struct raft_configuration *c = &g->step.raft.configuration;
+	const struct raft_configuration *c = step_configuration(&g->step);
 	unsigned n = 0;
 
 	for (unsigned i = 0; i < g->n_members; i++)
@@ -70,15 +70,16 @@ bool
 group_has(struct group *g, uint64_t id)
 {
 	const struct raft *r = &g->step.raft;
+	const unsigned n = step_configuration(&g->step)->n;
 
-	return compat_server(r, id) < r->configuration.n || (member_find(g, id) != NULL &&
-	    (r->configuration.n == 0 || r->configuration_uncommitted_index != 0));
+	return compat_server(r, id) < n || (member_find(g, id) != NULL &&
+	    (n == 0 || step_pending_configuration(&g->step) != 0));
 }
 
 bool
 group_counts_on(struct group *g, uint64_t id)
 {
-	const struct raft_configuration *c = &g->step.raft.configuration;
+	const struct raft_configuration *c = step_configuration(&g->step);
 
 	return !g->started || role_of(c, compat_server(&g->step.raft, id)) == ROLE_VOTER;
 }
@@ -92,7 +93,7 @@ group_is_behind(struct group *g)
 unsigned
 group_refused_by(struct group *g, unsigned *ret_voters)
 {
-	bool knows = g->started && g->step.raft.configuration.n > 0;
+	bool knows = g->started && step_configuration(&g->step)->n > 0;
 	unsigned refuse = 0;
 
 	*ret_voters = knows && group_counts_on(g, g->conf.self);
@@ -143,7 +144,7 @@ static bool
 knows_members(struct group *g)
 {
 	return g->published >= g->members_index &&
-	    guard_term_of(&g->step.guard, g->published) == g->step.raft.current_term;
+	    guard_term_of(&g->step.guard, g->published) == step_term(&g->step);
 }
 
 void
@@ -155,12 +156,12 @@ change_tick(struct group *g)
 	char name[17];
 	int rv = 0;
 
-	if (r->state != RAFT_LEADER) {
+	if (!step_is_leader(&g->step)) {
 		g->led_ns = clock_now_ns();
 		g->members_index = 0;
 	}
 	if (!g->grows || !guard_leader_ready(&g->step.guard) || g->transferring ||
-	    g->changing || r->configuration_uncommitted_index != 0 || io_full(g) ||
+	    g->changing || step_pending_configuration(&g->step) != 0 || io_full(g) ||
 	    clock_now_ns() < g->change_ns)
 		return;
 	next = roles_next(hosts, look_at_hosts(g, hosts), g->n_wanted);
@@ -210,7 +211,7 @@ change_done(struct raft_change *req, int status)
 bool
 group_hand_over(struct group *g)
 {
-	if (g->started && g->step.raft.state == RAFT_LEADER && !g->handed_over &&
+	if (g->started && step_is_leader(&g->step) && !g->handed_over &&
 	    !g->transferring && change_leader(g, 0))
 		g->handed_over = true;
 	return g->transferring;
@@ -219,7 +220,7 @@ group_hand_over(struct group *g)
 void
 group_let_lead(struct group *g, uint64_t id)
 {
-	if (g->started && !g->closing && g->step.raft.state == RAFT_LEADER &&
+	if (g->started && !g->closing && step_is_leader(&g->step) &&
 	    id != g->conf.self)
 		(void)change_leader(g, id);
 }

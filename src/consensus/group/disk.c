@@ -147,9 +147,9 @@ come_back(struct group *g)
 	if (err != 0)
 		return;
 	g->disk.error = 0;
-	g->disk.kept = g->ops->kept == NULL ? g->step.raft.last_applied :
+	g->disk.kept = g->ops->kept == NULL ? step_last_applied(&g->step) :
 	    g->ops->kept(g->ops_ctx);
-	if (g->disk.kept < g->step.raft.last_applied)
+	if (g->disk.kept < step_last_applied(&g->step))
 		err = wal_read_all(g->wal, 0, hand_over_again, g);
 	if (err != 0)
 		log_fatal("group: cannot read the Raft log: %s", strerror(-err));
@@ -164,7 +164,7 @@ hand_over_again(void *ctx, uint64_t index, const struct wal_entry *e)
 {
 	struct group *g = ctx;
 
-	if (index > g->disk.kept && index <= g->step.raft.last_applied)
+	if (index > g->disk.kept && index <= step_last_applied(&g->step))
 		disk_hand_over(g, index, e);
 	return 0;
 }

@@ -248,6 +248,8 @@ core_start(struct group *g)
 	    .off = g->conf.guards_off};
 	int rv;
 
+	if (!step_library_matches())
+		return -ELIBBAD;
 	g->fsm = (struct raft_fsm){.version = 1,
 	    .data = g,
 	    .apply = fsm_apply,
@@ -263,7 +265,6 @@ core_start(struct group *g)
 	    &gc);
 	if (rv != 0)
 		return -ENOMEM;
-	r->data = g;
 	raft_set_election_timeout(r, g->conf.election_ms);
 	/* A tick that comes a bit early shall not cost a whole heartbeat. */
 	raft_set_heartbeat_timeout(r, g->conf.heartbeat_ms -
@@ -287,7 +288,7 @@ static int
 fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **result)
 {
 	struct group *g = fsm->data;
-	uint64_t index = g->step.raft.last_applied + 1; /* true in 0.15 to 0.22 */
+	uint64_t index = step_last_applied(&g->step) + 1; /* true in 0.15 to 0.22 */
 
 	*result = NULL;
 	if (io_notice(g)) /* they needn't wait till we have applied it */
@@ -340,12 +341,12 @@ void
 group_turn_end(struct group *g)
 {
 	const uint64_t published = group_has_backlog(g) ? g->ops->backlog(g->ops_ctx) - 1 :
-	    g->step.raft.last_applied;
+	    step_last_applied(&g->step);
 
 	if (g->started && g->disk.error == 0 && g->published != published) {
 		g->published = published;
 		g->report_changed = true;
-		wal_note_commit(g->wal, g->step.raft.commit_index);
+		wal_note_commit(g->wal, step_commit_index(&g->step));
 	}
 	lull_set(g->closing || g->published >= g->io.large_index);
 	disk_published(g);
@@ -378,7 +379,7 @@ group_tick(struct group *g)
 		return;
 	change_tick(g);
 	stall_tick(g);
-	if (g->step.raft.state == RAFT_LEADER && (g->held || io_full(g)))
+	if (step_is_leader(&g->step) && (g->held || io_full(g)))
 		(void)change_leader(g, 0);
 }
 
@@ -388,18 +389,18 @@ watch_leader(struct group *g)
 {
 	struct member *leader = group_leader(g);
 	uint64_t id = leader == NULL ? 0 : leader->conf.id;
-	int state = g->step.raft.state;
+	int state = step_role(&g->step);
 	bool was_leader = g->epoch_role == RAFT_LEADER;
 
 	if (!g->started || g->closing || (id == g->epoch_leader &&
-	    state == g->epoch_role && g->step.raft.current_term == g->epoch_term))
+	    state == g->epoch_role && step_term(&g->step) == g->epoch_term))
 		return;
 	if (id != 0 && id != g->epoch_leader)
 		log_info("group: %s is the leader, term %llu", leader->conf.name,
-		    (unsigned long long)g->step.raft.current_term);
+		    (unsigned long long)step_term(&g->step));
 	g->epoch_leader = id;
 	g->epoch_role = state;
-	g->epoch_term = g->step.raft.current_term;
+	g->epoch_term = step_term(&g->step);
 	for (unsigned i = 0; i < g->n_members; i++)
 		g->members[i].noticed = g->members[i].stored = 0;
 	g->io.slow_score = 0;
@@ -460,7 +461,7 @@ group_close(struct group *g, void (*cb)(void *), void *arg)
 	g->close_cb = cb;
 	g->close_arg = arg;
 	if (g->started) {
-		wal_note_commit(g->wal, g->step.raft.commit_index);
+		wal_note_commit(g->wal, step_commit_index(&g->step));
 		resume_leave(g);
 		raft_close(&g->step.raft, core_closed);
 	} else if (!g->begins) {
@@ -471,7 +472,7 @@ group_close(struct group *g, void (*cb)(void *), void *arg)
 static void
 core_closed(struct raft *r)
 {
-	struct group *g = r->data;
+	struct group *g = (struct group *)((char *)r - offsetof(struct group, step.raft));
 
 	g->started = false;
 	wal_stop(g->wal, log_closed, g);

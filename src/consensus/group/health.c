@@ -74,7 +74,7 @@ health_update(struct group *g)
 static void
 track_progress(struct group *g, const struct member *leader, uint64_t now)
 {
-	raft_index applied = g->step.raft.last_applied;
+	raft_index applied = step_last_applied(&g->step);
 	bool lagging = leader != NULL && !leader->self && leader->applied > applied &&
 	    STAILQ_EMPTY(&g->io.writes);
 
@@ -133,10 +133,10 @@ group_status(struct group *g, struct group_status *ret)
 	}
 	if (!g->started)
 		return;
-	ret->term = g->step.raft.current_term;
-	ret->commit = g->step.raft.commit_index;
-	if (g->step.raft.state >= RAFT_FOLLOWER && g->step.raft.state <= RAFT_LEADER)
-		ret->role = roles[g->step.raft.state];
+	ret->term = step_term(&g->step);
+	ret->commit = step_commit_index(&g->step);
+	if (step_role(&g->step) >= RAFT_FOLLOWER && step_role(&g->step) <= RAFT_LEADER)
+		ret->role = roles[step_role(&g->step)];
 }
 
 unsigned

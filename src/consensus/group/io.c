@@ -243,7 +243,6 @@ static void
 extend_election_timeout(struct group *g, uint64_t passed_ms)
 {
 	const uint64_t delay = passed_ms * GRACE_EXTRA_MS / (GRACE_EXTRA_MS + g->conf.election_ms);
-	struct raft *r = &g->step.raft;
 
 	if (group_has_backlog(g))
 		g->io.grace_left_ms = MIN(g->io.grace_left_ms + passed_ms, GRACE_MAX_MS);
@@ -251,8 +250,7 @@ extend_election_timeout(struct group *g, uint64_t passed_ms)
 		g->io.grace_left_ms -= MIN(g->io.grace_left_ms, passed_ms);
 	if (g->io.grace_left_ms == 0 || group_leader(g) == NULL)
 		return;
-	r->election_timer_start += MIN(delay, g->step.now - r->election_timer_start);
-	g->step.guard.heard_ms += MIN(delay, g->step.now - g->step.guard.heard_ms);
+	step_delay_election(&g->step, delay);
 }
 
 void
@@ -412,7 +410,7 @@ write_submit(struct group *g, struct io_write *w)
 	w->began_ns = clock_now_ns();
 	w->late_ns = w->n_ticks = w->n_late_ticks = 0;
 	g->io.n_writes++;
-	wal_note_commit(g->wal, g->step.raft.commit_index);
+	wal_note_commit(g->wal, step_commit_index(&g->step));
 	if (w->kind == WRITE_TRUNCATE) {
 		wal_truncate(g->wal, &w->req, w->index);
 		return;

@@ -106,7 +106,7 @@ send_message(struct group *g, struct member *m, const struct raft_message *msg)
 static unsigned
 entries_for(struct group *g, const struct member *m, const struct raft_append_entries *args)
 {
-	raft_index open = g->step.raft.configuration_uncommitted_index;
+	raft_index open = step_pending_configuration(&g->step);
 
 	if (open <= args->prev_log_index || open > args->prev_log_index + args->n_entries ||
 	    member_votes(g, m))
@@ -185,10 +185,10 @@ bool
 io_notice(struct group *g)
 {
 	struct buf *b = &g->io.frame;
-	raft_index commit = g->step.raft.commit_index;
+	raft_index commit = step_commit_index(&g->step);
 	bool told = false;
 
-	if (!g->started || g->step.raft.state != RAFT_LEADER)
+	if (!g->started || !step_is_leader(&g->step))
 		return false;
 	for (unsigned i = 0; i < g->n_members; i++) {
 		struct member *m = &g->members[i];
@@ -196,7 +196,7 @@ io_notice(struct group *g)
 		if (m->self || !m->up || m->noticed >= commit)
 			continue;
 		frame_begin(g, b);
-		buf_u64(b, g->step.raft.current_term);
+		buf_u64(b, step_term(&g->step));
 		buf_u64(b, commit);
 		buf_u64(b, guard_term_of(&g->step.guard, commit));
 		if (frame_send(g, m, FRAME_COMMIT, b) == 0) {
@@ -213,7 +213,7 @@ io_notice(struct group *g)
 bool
 io_term_valid(struct group *g, struct member *m, uint64_t term)
 {
-	if (term < g->step.raft.current_term + TERM_JUMP)
+	if (term < step_term(&g->step) + TERM_JUMP)
 		return true;
 	member_hang_up(g, m, "a Raft term");
 	return false;
@@ -343,8 +343,8 @@ io_notice_deliver(struct group *g)
 	struct member *m;
 
 	if (!g->started || g->closing ||
-	    r->state != RAFT_FOLLOWER || io->notice_term != r->current_term ||
-	    io->notice_index <= r->commit_index ||
+	    step_role(&g->step) != RAFT_FOLLOWER || io->notice_term != step_term(&g->step) ||
+	    io->notice_index <= step_commit_index(&g->step) ||
 	    io->notice_index > compat_last_stored(r) ||
 	    guard_term_of(&g->step.guard, io->notice_index) !=
 		io->notice_index_term)
@@ -403,7 +403,7 @@ void
 io_peer_up(struct group *g, const struct member *came)
 {
 	bool starts = !g->ever_ok && !g->io.stood_early &&
-	    g->step.raft.state == RAFT_FOLLOWER;
+	    step_role(&g->step) == RAFT_FOLLOWER;
 	unsigned n = 1, majority = member_voters(g) / 2 + 1;
 
 	for (unsigned i = 0; i < g->n_members; i++)

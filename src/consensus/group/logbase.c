@@ -52,7 +52,7 @@ may_go(struct group *g)
 	const struct raft *r = &g->step.raft;
 	uint64_t index = g->forget;
 
-	for (unsigned i = 0; r->state == RAFT_LEADER && i < g->n_members; i++) {
+	for (unsigned i = 0; step_is_leader(&g->step) && i < g->n_members; i++) {
 		struct member *m = &g->members[i];
 		uint64_t has = compat_progress_match(r, m->conf.id);
 
@@ -77,7 +77,7 @@ logbase_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *n)
 	uint64_t last = may_go(g);
 
 	raft_set_snapshot_threshold(r, NEVER); /* until we ask again */
-	if (last > r->last_applied || (g->release == 0 &&
+	if (last > step_last_applied(&g->step) || (g->release == 0 &&
 	    last <= g->step.guard.first_index))
 		return RAFT_BUSY;
 	*bufs = raft_malloc(sizeof(**bufs));
@@ -91,7 +91,7 @@ logbase_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *n)
 	}
 	*n = 1;
 	/* The last one that goes stays, so that its term is known. */
-	raft_set_snapshot_trailing(r, (unsigned)(r->last_applied - last) + 1);
+	raft_set_snapshot_trailing(r, (unsigned)(step_last_applied(&g->step) - last) + 1);
 	return 0;
 }
 
@@ -194,7 +194,7 @@ logbase_tick(struct group *g)
 	struct buf *b = &g->io.frame;
 	uint64_t now = clock_now_ns();
 
-	if (!g->started || g->step.raft.state != RAFT_LEADER)
+	if (!g->started || !step_is_leader(&g->step))
 		return;
 	for (unsigned i = 0; i < g->n_members; i++) {
 		struct member *m = &g->members[i];
@@ -226,7 +226,7 @@ logbase_frame(struct group *g, struct member *m, struct reader *r)
 	/* That may have been on its way when our log was begun. */
 	if (reader_done(r) && m->leads != 0 && !g->begins &&
 	    clock_now_ns() - g->begun_ns > TELL_MS * NS_PER_MS &&
-	    (!g->started || m->leads >= g->step.raft.current_term))
+	    (!g->started || m->leads >= step_term(&g->step)))
 		g->ops->behind(g->ops_ctx, m->conf.id, first);
 }
 
@@ -234,8 +234,8 @@ void
 group_configuration(struct group *g, struct buf *out)
 {
 	struct raft *r = &g->step.raft;
-	bool settled = r->configuration_uncommitted_index == 0;
-	const struct raft_configuration *c = settled ? &r->configuration :
+	bool settled = step_pending_configuration(&g->step) == 0;
+	const struct raft_configuration *c = settled ? step_configuration(&g->step) :
 	    &g->step.guard.committed_conf;
 	struct raft_buffer conf;
 

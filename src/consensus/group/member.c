@@ -257,7 +257,7 @@ member_tick(struct group *g)
 		uint64_t heard;
 
 		if (m->self || m->leads == 0 ||
-		    m->leads != g->step.raft.current_term)
+		    m->leads != step_term(&g->step))
 			continue;
 		/* A long frame of our leader on its way in: it lives. */
 		heard = net_peer_heard_ns(g->net, m->conf.id);
@@ -274,8 +274,8 @@ frame_begin(struct group *g, struct buf *b)
 {
 	buf_reuse(b, SCRATCH_KEEP_BYTES);
 	buf_u16(b, GROUP_NUMBER);
-	buf_u64(b, g->started && g->step.raft.state == RAFT_LEADER
-		? g->step.raft.current_term : 0);
+	buf_u64(b, g->started && step_is_leader(&g->step)
+		? step_term(&g->step) : 0);
 }
 
 int
@@ -319,7 +319,7 @@ net_frame(void *ctx, uint64_t peer, uint8_t type, struct slice payload)
 	if (!reader_ok(&r))
 		return;
 	m->heard_ns = clock_now_ns();
-	if (g->started && m->leads != 0 && m->leads == g->step.raft.current_term)
+	if (g->started && m->leads != 0 && m->leads == step_term(&g->step))
 		guard_heard(&g->step.guard, peer);
 	route_frame(g, m, type, &r);
 }

@@ -155,7 +155,7 @@ readindex_ask(struct group *g)
 		return;
 	if (group_leads(g) && !g->transferring)
 		lead_ask(g);
-	else if (g->step.raft.state == RAFT_FOLLOWER)
+	else if (step_role(&g->step) == RAFT_FOLLOWER)
 		follow_ask(g);
 }
 
@@ -178,7 +178,7 @@ lead_ask(struct group *g)
 	ri->query++;
 	while ((read = TAILQ_FIRST(&ri->asking)) != NULL) {
 		read->query = ri->query;
-		read->index = g->step.raft.commit_index;
+		read->index = step_commit_index(&g->step);
 		read->asked_ns = clock_now_ns();
 		move_read(read, &ri->asked);
 	}
@@ -212,7 +212,7 @@ lead_answers(struct group *g)
 static bool
 majority_answered(struct group *g, uint64_t query)
 {
-	const struct raft_configuration *c = &g->step.raft.configuration;
+	const struct raft_configuration *c = step_configuration(&g->step);
 	unsigned n_voters = 0, n = 0;
 
 	for (unsigned i = 0; i < c->n; i++) {
@@ -270,7 +270,7 @@ recv_read(struct group *g, struct member *m, uint64_t id)
 {
 	struct group_read *read;
 
-	if (!g->started || g->step.raft.state != RAFT_LEADER || g->transferring ||
+	if (!g->started || !step_is_leader(&g->step) || g->transferring ||
 	    g->readindex.n_theirs >= READS_THEIRS ||
 	    (read = read_new(g)) == NULL) {
 		answer_read(g, m, id, -EAGAIN, 0);
@@ -289,7 +289,7 @@ recv_read_reply(struct group *g, struct member *m, uint64_t id, uint32_t err,
 	struct readindex *ri = &g->readindex;
 	struct group_read *read, *next;
 
-	if (m != group_leader(g) || g->step.raft.state != RAFT_FOLLOWER ||
+	if (m != group_leader(g) || step_role(&g->step) != RAFT_FOLLOWER ||
 	    id > ri->query)
 		return;
 	for (read = TAILQ_FIRST(&ri->asked); read != NULL; read = next) {
@@ -330,7 +330,7 @@ readindex_frame(struct group *g, struct member *m, enum group_frame type,
 			return;
 		frame_begin(g, b);
 		buf_u64(b, id);
-		buf_u64(b, g->step.raft.current_term);
+		buf_u64(b, step_term(&g->step));
 		(void)frame_send(g, m, FRAME_TERM_REPLY, b);
 		group_wake(g);
 		return;
@@ -340,7 +340,7 @@ readindex_frame(struct group *g, struct member *m, enum group_frame type,
 			return;
 		guard_told(&g->step.guard, &(struct guard_told){.id = m->conf.id,
 		    .term = term});
-		if (term == g->step.raft.current_term &&
+		if (term == step_term(&g->step) &&
 		    id > m->term_query && id <= g->readindex.query)
 			m->term_query = id;
 		group_wake(g);
@@ -361,7 +361,7 @@ readindex_epoch(struct group *g)
 		move_read(read, &ri->asking);
 	for (read = TAILQ_FIRST(&ri->asking); read != NULL; read = next) {
 		next = TAILQ_NEXT(read, link);
-		if (read->from == NULL || g->step.raft.state == RAFT_LEADER)
+		if (read->from == NULL || step_is_leader(&g->step))
 			continue;
 		answer_read(g, read->from, read->from_id, -EAGAIN, 0);
 		read_free(g, read);

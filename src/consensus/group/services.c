@@ -46,7 +46,7 @@ bool
 group_leads(struct group *g)
 {
 	return g->started && !g->closing && guard_leader_ready(&g->step.guard) &&
-	    g->step.raft.last_applied == g->step.raft.commit_index;
+	    step_last_applied(&g->step) == step_commit_index(&g->step);
 }
 
 bool
@@ -68,12 +68,11 @@ group_leader(struct group *g)
 {
 	if (!g->started || g->closing)
 		return NULL;
-	if (g->step.raft.state == RAFT_LEADER)
+	if (step_is_leader(&g->step))
 		return g->self;
-	if (g->step.raft.state != RAFT_FOLLOWER ||
-	    g->step.raft.follower_state.current_leader.id == 0 || leader_is_silent(g))
+	if (step_followed_leader(&g->step) == 0 || leader_is_silent(g))
 		return NULL;
-	return member_find(g, g->step.raft.follower_state.current_leader.id);
+	return member_find(g, step_followed_leader(&g->step));
 }
 
 uint64_t
@@ -87,8 +86,8 @@ group_leader_id(struct group *g)
 uint64_t
 group_term_led(struct group *g)
 {
-	return g->started && g->step.raft.state == RAFT_LEADER
-		? g->step.raft.current_term : 0;
+	return g->started && step_is_leader(&g->step)
+		? step_term(&g->step) : 0;
 }
 
 bool
@@ -97,7 +96,7 @@ group_led_by(struct group *g, uint64_t id)
 	const struct member *m = member_find(g, id);
 
 	return g->started && m != NULL && m->leads != 0 &&
-	    m->leads == g->step.raft.current_term;
+	    m->leads == step_term(&g->step);
 }
 
 /* ---- entries ---- */

@@ -1,5 +1,6 @@
 libconsensus_a_SOURCES += src/consensus/raft/compat.h src/consensus/raft/guard.h \
 	src/consensus/raft/guard_internal.h src/consensus/raft/guard_op.h
+libconsensus_a_SOURCES += src/consensus/raft/accessors.c
 libconsensus_a_SOURCES += src/consensus/raft/guard.c
 libconsensus_a_SOURCES += src/consensus/raft/guard_blank.c
 libconsensus_a_SOURCES += src/consensus/raft/guard_disk.c

@@ -100,4 +100,19 @@ struct step_update *step_next(struct step *);
 void step_done(struct step *, struct step_update *, int status,
     struct raft_snapshot *);
 
+/* Logs an error if the shared libraft has another layout than the one compiled against. */
+bool step_library_matches(void);
+
+/* libraft's fields differ between versions, so other modules use only these accessors. */
+int step_role(const struct step *); /* RAFT_FOLLOWER, RAFT_LEADER, ... */
+bool step_is_leader(const struct step *);
+raft_id step_followed_leader(const struct step *); /* 0: unknown, or not a follower */
+raft_term step_term(const struct step *);
+raft_index step_commit_index(const struct step *);
+raft_index step_last_applied(const struct step *);
+const struct raft_configuration *step_configuration(const struct step *);
+raft_index step_pending_configuration(const struct step *); /* its index; 0: none is uncommitted */
+/* Turns the election timer back, at most to its start.  A leader's quorum check uses it too. */
+void step_delay_election(struct step *, uint64_t delay_ms);
+
 #endif
