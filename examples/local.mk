@@ -31,6 +31,8 @@ CLEANFILES += *.deb
 clean-local:
 	rm -rf deb
 
+dist_pkgdata_SCRIPTS = examples/restart-units
+
 deploydir = $(docdir)
 nobase_dist_deploy_SCRIPTS = examples/deploy/govfs-container
 nobase_dist_deploy_DATA = $(addprefix examples/deploy/,Containerfile Containerfile.dockerignore \

@@ -10,6 +10,7 @@ ok 'make install' make -s -C "$GOV_BUILD" install DESTDIR="$tmp/root" \
     prefix=/usr > "$tmp/out" 2>&1
 for f in sbin/govfsd sbin/govfs-archive lib/systemd/system/govfs-archive.timer \
     share/govfs/validators/{nginx,haproxy,sshd,sudoers,toml,json-schema,govfs_view.py} \
+    share/govfs/restart-units \
     sbin/govfs-check lib/systemd/system/govfs-{steps,reload@}.service \
     sbin/govfs-doors sbin/govfs-web bin/gov lib/systemd/system/govfs.service \
     lib/systemd/system/govfs-doors.service share/man/man8/govfs-doors.8 \

@@ -126,6 +126,7 @@ ok 'the downgraded host runs the old version' wait_for 6 runs_installed a
 ok 'its gateway, step runner and timers run' wait_for 3 units_run
 works 'a b c' 'the cluster works after a downgrade'
 # The package's files stand in for a build from source.
+placeholders+=([examples/restart-units]=/usr/share/govfs/restart-units)
 placeholders+=([examples/deps]=: ['examples/build build']=: ['make -C build install']='
     dpkg-deb --fsys-tarfile govfs_new.deb | tar -x --keep-directory-symlink -C /')
 for name in a b c; do

@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# examples/restart-units reaches every unit that runs a program.  deploy/guides.t and
+# deploy/partitions_long.t run it under systemd; here, a script records the calls.
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+make_tmp
+export CALLS=$tmp/calls PATH=$tmp:$PATH
+install /dev/stdin "$tmp/systemctl" <<'END'
+#!/bin/bash
+case $1 in
+list-units) printf '%s loaded active\n' "${@:5}" | sed 's/\*/x/' ;;
+show) echo 0 ;;
+*) echo "${0##*/} $*" >> "$CALLS"; [ "$*" != "${FAILING:-}" ] ;;
+esac
+END
+cp "$tmp/systemctl" "$tmp/deb-systemd-invoke"
+restart_units() { : > "$CALLS"; "$GOV_SRC/examples/restart-units" "$@"; }
+
+ok 'the script succeeds' restart_units
+for file in $(grep -L '^Type=oneshot' "$GOV_SRC"/examples/govfs*.service.in) govfs-doors@.service; do
+	unit=$(basename "${file/@/@x}" .in)
+	[ "$unit" = govfs.service ] ||
+	    ok "it restarts $unit if that runs" grep -qx "systemctl try-restart $unit" "$CALLS"
+done
+is "$(head -n 3 "$CALLS" | cut -d ' ' -f 2- | xargs)" \
+    'daemon-reload reload govfs.service reload govfs@x.service' 'the daemons are reloaded first'
+
+FAILING='reload govfs.service' exits 1 'a failed reload is a failure' \
+    restart_units deb-systemd-invoke 2> /dev/null
+ok "the other units are restarted all the same, by Debian's wrapper" \
+    grep -qx 'deb-systemd-invoke restart govfs-partitions.service' "$CALLS"
+done_testing
