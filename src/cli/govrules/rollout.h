@@ -42,8 +42,7 @@ uint64_t rollout_check_interval_ns(uint64_t wait_s);
 void rollout_defer_signals(void);
 bool rollout_is_cancelled(void); /* has a deferred signal arrived? */
 void rollout_pause(const struct rollout_client *, long long id); /* prints what happens next */
-void rollout_deliver_signal(void);  /* if one has arrived, it ends the process */
-void rollout_unblock_signals(void); /* for a child process */
+void rollout_deliver_signal(void); /* if one has arrived, it ends the process */
 
 /* rollout_follow.c */
 /* Repeats the request while govfsd restarts or has no quorum.  NULL: govfsd has not answered. */

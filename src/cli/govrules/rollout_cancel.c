@@ -25,7 +25,7 @@ static atomic_int received; /* the first signal; 0: none */
 static void
 die_of(int sig)
 {
-	rollout_unblock_signals();
+	(void)pthread_sigmask(SIG_UNBLOCK, &deferred, NULL);
 	(void)raise(sig);
 }
 
@@ -69,15 +69,8 @@ rollout_defer_signals(void)
 		(void)pthread_detach(thread);
 	} else {
 		gov_note("cannot start a thread, so a signal will not pause the rollout");
-		rollout_unblock_signals();
-	}
-}
-
-void
-rollout_unblock_signals(void)
-{
-	if (is_deferring)
 		(void)pthread_sigmask(SIG_UNBLOCK, &deferred, NULL);
+	}
 }
 
 bool

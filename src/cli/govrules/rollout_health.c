@@ -4,8 +4,6 @@
 #include "config.h"
 
 #include <sys/param.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 
 #include <errno.h>
 #include <poll.h>
@@ -15,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "govcommon/subprocess.h"
 #include "govrules/rollout.h"
 
 enum {
@@ -29,7 +28,7 @@ static void
 on_fatal_signal(int sig)
 {
 	if (check_group != 0)
-		(void)kill(-check_group, SIGKILL);
+		subprocess_kill(check_group);
 	(void)signal(sig, SIG_DFL);
 	(void)raise(sig);
 }
@@ -68,7 +67,6 @@ rollout_health_init(struct rollout_health *h, const struct rollout_client *clien
 	json_object_foreach(h->known, name, text)
 		gov_note("this alarm is already active and will not stop the rollout: %s",
 		    json_string_value(text));
-	(void)signal(SIGCHLD, SIG_DFL); /* if it were ignored, the exit status would be lost */
 	for (size_t i = 0; i < sizeof(signals) / sizeof(*signals); i++) {
 		if (signal(signals[i], on_fatal_signal) == SIG_IGN)
 			(void)signal(signals[i], SIG_IGN);
@@ -80,7 +78,7 @@ rollout_health_fini(struct rollout_health *h)
 {
 	/* No waitpid(): a check that is stuck in the kernel must not hold us up. */
 	if (h->pid != 0)
-		(void)kill(-h->pid, SIGKILL);
+		subprocess_kill(h->pid);
 	check_group = h->pid = 0;
 	json_decref(h->known);
 }
@@ -88,24 +86,17 @@ rollout_health_fini(struct rollout_health *h)
 void
 rollout_health_check(struct rollout_health *h)
 {
-	pid_t pid = fork();
+	const pid_t pid = subprocess_fork(gov_json_enabled() ? STDERR_FILENO : STDOUT_FILENO,
+	    STDERR_FILENO);
 
-	if (pid == 0) {
-		(void)setpgid(0, 0);
-		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-		rollout_unblock_signals();
-		if (gov_json_enabled())
-			(void)dup2(STDERR_FILENO, STDOUT_FILENO);
-		execl("/bin/sh", "sh", "-c", h->client->check, (char *)NULL);
-		_exit(127);
-	}
+	if (pid == 0)
+		subprocess_exec((const char *const[]){"/bin/sh", "-c", h->client->check, NULL});
 	if (pid == -1) {
 		h->cause = "check_failed";
 		snprintf(h->why, sizeof(h->why), "cannot run the health check: %s",
 		    strerror(errno));
 		return;
 	}
-	(void)setpgid(pid, pid);
 	check_group = h->pid = pid;
 	h->deadline_ns = clock_now_ns() + h->timeout_s * NS_PER_S;
 }
@@ -137,13 +128,14 @@ reap_check(struct rollout_health *h, uint64_t now)
 {
 	int status;
 
-	if (waitpid(h->pid, &status, WNOHANG) == h->pid) {
-		check_group = h->pid = 0;
+	if (subprocess_has_ended(h->pid, &status)) {
+		check_group = 0;
+		subprocess_reap(h->pid);
+		h->pid = 0;
 		if (status == 0)
 			return h->alarm_ns == 0 ? HEALTH_PASSED : HEALTH_NO_NEWS;
 		snprintf(h->why, sizeof(h->why), "health check '%.300s' exited with status %d",
-		    h->client->check,
-		    WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
+		    h->client->check, status);
 	} else if (now >= h->deadline_ns) {
 		snprintf(h->why, sizeof(h->why), "health check '%.300s' timed out after %llu s",
 		    h->client->check, (unsigned long long)h->timeout_s);

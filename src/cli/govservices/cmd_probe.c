@@ -6,9 +6,7 @@
  */
 #include "config.h"
 
-#include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <sys/xattr.h>
 
 #include <errno.h>
@@ -24,12 +22,13 @@
 #include "base/clock.h"
 #include "base/duration.h"
 #include "base/when.h"
+#include "govcommon/subprocess.h"
 #include "govservices/govservices.h"
 
 enum { OPT_TCP, OPT_HTTP, OPT_CONTENT, OPT_INTERVAL, OPT_TIMEOUT, OPT_ONCE };
 /* Results of a check besides its exit status. */
 enum { CHECK_TIMED_OUT = -1, CHECK_INTERRUPTED = -2, CHECK_NOT_RUN = -3 };
-enum { PERIOD_MAX_S = 86400, STATUS_NO_PROGRAM = 127 };
+enum { PERIOD_MAX_S = 86400 };
 
 struct probe {
 	const struct gov_args *args;
@@ -81,25 +80,15 @@ connect_to_target(const struct probe *p)
 
 /* Every kind of check runs in a child, so that one timeout also covers name resolution. */
 static int
-check_in_child(const struct probe *p, bool quiet)
+check_in_child(const struct probe *p)
 {
 	const char *url = p->args->value[OPT_HTTP];
-	int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+	const char *const curl[] = {"curl", "-q", "--silent", "--show-error", "--fail", "--globoff",
+	    "--noproxy", "*", "--url", url, NULL};
 
-	(void)setpgid(0, 0);
-	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-	(void)sigprocmask(SIG_UNBLOCK, &p->signals, NULL);
-	for (int fd = STDIN_FILENO; fd <= (quiet ? STDERR_FILENO : STDOUT_FILENO); fd++)
-		(void)dup2(null, fd);
 	if (p->args->value[OPT_TCP] != NULL)
 		return connect_to_target(p);
-	if (url != NULL)
-		execlp("curl", "curl", "-q", "--silent", "--show-error", "--fail", "--globoff",
-		    "--noproxy", "*", "--url", url, (char *)NULL);
-	else
-		execvp(p->args->argv[1], p->args->argv + 1);
-	return gov_complain(STATUS_NO_PROGRAM, "cannot run %s: %s",
-	    url != NULL ? "curl" : p->args->argv[1], strerror(errno));
+	subprocess_exec(url != NULL ? curl : (const char *const *)p->args->argv + 1);
 }
 
 /* Returns the child's exit status, CHECK_TIMED_OUT or CHECK_INTERRUPTED.  Child 0: just sleep. */
@@ -110,14 +99,12 @@ await_check(const struct probe *p, pid_t child, uint64_t until_ns)
 		uint64_t now = clock_now_ns(), left = until_ns > now ? until_ns - now : 0;
 		const struct timespec wait = {(time_t)(left / NS_PER_S), (long)(left % NS_PER_S)};
 		int sig = sigtimedwait(&p->signals, NULL, &wait);
-		siginfo_t info = {0};
+		int status;
 
 		if (sig > 0 && sig != SIGCHLD)
 			return CHECK_INTERRUPTED;
-		if (child != 0)
-			(void)waitid(P_PID, (id_t)child, &info, WEXITED | WNOHANG | WNOWAIT);
-		if (info.si_pid != 0)
-			return info.si_status + (info.si_code == CLD_EXITED ? 0 : 128);
+		if (child != 0 && subprocess_has_ended(child, &status))
+			return status;
 		if (left == 0)
 			return CHECK_TIMED_OUT;
 	}
@@ -126,17 +113,17 @@ await_check(const struct probe *p, pid_t child, uint64_t until_ns)
 static int
 run_probe_check(const struct probe *p, bool quiet)
 {
-	pid_t child = fork();
+	pid_t child = subprocess_fork(SUBPROCESS_DISCARD,
+	    quiet ? SUBPROCESS_DISCARD : STDERR_FILENO);
 	int result;
 
 	if (child < 0)
 		return gov_fail("cannot start the check: %s", strerror(errno));
 	if (child == 0)
-		_exit(check_in_child(p, quiet));
-	(void)setpgid(child, child);
+		_exit(check_in_child(p));
 	result = await_check(p, child, clock_now_ns() + p->timeout_ns);
-	(void)kill(-child, SIGKILL);
-	(void)waitpid(child, NULL, 0);
+	subprocess_kill(child);
+	subprocess_reap(child);
 	return result;
 }
 
@@ -191,7 +178,7 @@ keep_probing(const struct probe *p)
 		if (result != last || err != last_err)
 			report_probe(p, result, err);
 		if (once || (last == CHECK_NOT_RUN &&
-		    (result == STATUS_NO_PROGRAM || err == EACCES || err == EISDIR)))
+		    (result == SUBPROCESS_NOT_RUN || err == EACCES || err == EISDIR)))
 			return result == 0 && err == 0 ? EXIT_OK : EXIT_FAILED;
 		last = result;
 		last_err = err;
@@ -277,7 +264,6 @@ probe_run(const struct gov_args *args)
 	    (code = read_probe_ttl(&p, &ttl_ns)) != EXIT_OK ||
 	    (code = parse_probe_periods(&p, ttl_ns)) != EXIT_OK)
 		return code;
-	(void)signal(SIGCHLD, SIG_DFL);
 	sigemptyset(&p.signals);
 	sigaddset(&p.signals, SIGCHLD);
 	sigaddset(&p.signals, SIGINT);

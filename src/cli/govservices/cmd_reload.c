@@ -153,7 +153,7 @@ reload_run(const struct gov_args *args)
 	    (!when_parse_duration(timeout, TIMEOUT_MAX_S, &r.timeout_ns) || r.timeout_ns == 0))
 		return gov_usage("--timeout %s: expected a duration such as 30s, up to 1d",
 		    timeout);
-	r.command = args->argv + n_paths;
+	r.command = (const char *const *)args->argv + n_paths;
 	r.paths = json_array();
 	code = r.output != NULL ? name_candidate(&r) : EXIT_OK;
 	for (int i = 0; i < n_paths && code == EXIT_OK; i++)

@@ -31,7 +31,7 @@ struct reload_link {
 
 struct reloader {
 	const char *name, *render, *output, *check; /* the last three may be NULL */
-	char *const *command;
+	const char *const *command;
 	uint64_t timeout_ns;
 	struct gov_place place;
 	json_t *paths;	 /* the operands, as "reloader-scan" takes them */

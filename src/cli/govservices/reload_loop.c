@@ -269,7 +269,7 @@ open_descriptors(struct reloader *r)
 	static const int signals[] = {SIGCHLD, SIGPIPE, SIGHUP, SIGINT, SIGTERM};
 	struct sigaction action;
 
-	(void)signal(SIGCHLD, SIG_DFL); /* if it were ignored, exit statuses would be lost */
+	(void)signal(SIGCHLD, SIG_DFL); /* ignored signals are left out below */
 	sigemptyset(&r->signals);
 	for (size_t i = 0; i < sizeof(signals) / sizeof(*signals); i++) {
 		if (sigaction(signals[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)

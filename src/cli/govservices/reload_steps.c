@@ -4,7 +4,6 @@
 #include "config.h"
 
 #include <sys/param.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <sys/xattr.h>
 
@@ -17,9 +16,10 @@
 #include "base/clock.h"
 #include "base/fullio.h"
 #include "base/posix_acl.h"
+#include "govcommon/subprocess.h"
 #include "govservices/reload.h"
 
-enum { SIZE_CHECK_MS = 100, PIPE_BYTES = 65536, STATUS_NOT_RUN = 127 };
+enum { SIZE_CHECK_MS = 100, PIPE_BYTES = 65536 };
 
 static bool __attribute__((format(printf, 2, 3)))
 fail_step(struct reloader *r, const char *fmt, ...)
@@ -59,20 +59,6 @@ reload_read_output(struct reloader *r)
 	}
 }
 
-static void __attribute__((noreturn))
-exec_step(const struct reloader *r, char *const argv[], int output)
-{
-	(void)setpgid(0, 0);
-	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-	(void)sigprocmask(SIG_UNBLOCK, &r->signals, NULL);
-	(void)dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
-	(void)dup2(output, STDOUT_FILENO);
-	(void)dup2(r->pipes[1][1], STDERR_FILENO);
-	execvp(argv[0], argv);
-	dprintf(STDERR_FILENO, "cannot run %s: %s\n", argv[0], strerror(errno));
-	_exit(STATUS_NOT_RUN);
-}
-
 static bool
 is_oversized(int fd)
 {
@@ -82,7 +68,7 @@ is_oversized(int fd)
 }
 
 static bool
-run_step(struct reloader *r, const char *step, char *const argv[], int output)
+run_step(struct reloader *r, const char *step, const char *const argv[], int output)
 {
 	const uint64_t until_ns = clock_now_ns() + r->timeout_ns;
 	int status = 0;
@@ -93,17 +79,18 @@ run_step(struct reloader *r, const char *step, char *const argv[], int output)
 	while (waitpid(-1, NULL, WNOHANG) > 0)
 		continue;
 	r->tail_len = 0;
-	pid = fork();
+	pid = subprocess_fork(output, r->pipes[1][1]);
 	if (pid < 0)
 		return fail_step(r, "cannot start the %s: %s", step, strerror(errno));
 	if (pid == 0)
-		exec_step(r, argv, output);
-	(void)setpgid(pid, pid);
-	while (!(ended = waitpid(pid, &status, WNOHANG) == pid) && !r->stops &&
+		subprocess_exec(argv);
+	while (!(ended = subprocess_has_ended(pid, &status)) && !r->stops &&
 	    clock_now_ns() < until_ns && !is_oversized(output))
 		reload_wait(r, clock_now_ns() + SIZE_CHECK_MS * NS_PER_MS);
-	if (!ended)
-		(void)kill(-pid, SIGKILL);
+	if (ended)
+		subprocess_reap(pid);
+	else
+		subprocess_kill(pid);
 	reload_read_output(r);
 	if (is_oversized(output))
 		return fail_step(r, "the %s printed more than %d MiB", step,
@@ -111,8 +98,7 @@ run_step(struct reloader *r, const char *step, char *const argv[], int output)
 	if (!ended)
 		return fail_step(r, "the %s timed out after %g s", step,
 		    (double)r->timeout_ns / NS_PER_S);
-	return status == 0 || fail_step(r, "the %s failed with status %d", step,
-	    WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
+	return status == 0 || fail_step(r, "the %s failed with status %d", step, status);
 }
 
 static bool
@@ -120,7 +106,7 @@ run_shell_step(struct reloader *r, const char *step, const char *script, int out
 {
 	const char *const argv[] = {"/bin/sh", "-c", script, NULL};
 
-	return run_step(r, step, (char *const *)(uintptr_t)argv, output);
+	return run_step(r, step, argv, output);
 }
 
 static bool
