@@ -3,17 +3,20 @@
  */
 #include "config.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "actions/loaded.h"
+#include "base/clock.h"
 #include "base/json.h"
 #include "changes/unified.h"
 #include "command/rollout_plan.h"
 #include "govrules/rollout.h"
 
 enum { HOSTS_IN_ENVIRONMENT = 65536, HOSTS_SHOWN = 200 }; /* bytes */
+enum { ROLLBACK_LOAD_S = 15 }; /* that services get to load the old version again */
 
 /* What has been announced must be visible on this host's mount. */
 static void
@@ -80,36 +83,113 @@ rollout_print_ring_of(const struct rollout_client *client, const json_t *rollout
 	rollout_print_ring(client, ring, names);
 }
 
-/* Names the unreachable hosts that may have received the new version, and counts them. */
-static unsigned
-note_unreachable_hosts(const struct rollout_client *client, const json_t *rollout)
+/* NULL if there is no such rollout, or no answer. */
+static json_t *
+fetch_ended(const struct rollout_client *client, const json_t *rollout)
 {
-	json_t *reply, *host;
-	unsigned n = 0;
+	return rollout == NULL ? NULL : gov_try(&client->place, json_pack("{s:s, s:I, s:b}",
+	    "request", "rollout", "id", gov_int(rollout, "id"), "diff", false));
+}
+
+/* The keys of the result name the hosts that may have missed the outcome.  A host that has just
+ * died counts as online until its session expires, but the status report shows it as down. */
+static json_t *
+find_unreachable_hosts(const struct rollout_client *client, bool finished, const json_t *ended)
+{
+	json_t *report = gov_try(&client->place, json_pack("{s:s}", "request", "snapshot"));
+	json_t *down = json_object(), *found, *host;
 	size_t i;
 
-	if (rollout == NULL)
-		return 0;
-	reply = gov_try(&client->place, json_pack("{s:s, s:I, s:b}", "request", "rollout", "id",
-	    gov_int(rollout, "id"), "diff", false));
-	json_array_foreach(json_object_get(reply, "hosts"), i, host) {
-		if (json_is_true(json_object_get(host, "online")) ||
-		    gov_int(host, "ring_index") > gov_int(reply, "ring_index"))
-			continue;
-		gov_note("%s: %s is unreachable, and may serve the new version until it reconnects",
-		    client->path, gov_str(host, "name"));
-		n++;
+	json_array_foreach(json_object_get(report, "hosts"), i, host) {
+		if (json_is_false(json_object_get(host, "up")) &&
+		    strcmp(gov_str(host, "state"), "left") != 0)
+			json_object_set_new(down, gov_str(host, "host"), json_null());
 	}
-	json_decref(reply);
-	return n;
+	json_decref(report);
+	if (json_object_get(ended, "hosts") == NULL)
+		return down;
+	found = json_object();
+	json_array_foreach(json_object_get(ended, "hosts"), i, host) {
+		const char *name = gov_str(host, "name");
+
+		if (!finished && gov_int(host, "ring_index") > gov_int(ended, "ring_index"))
+			continue; /* it never had the new version */
+		if (!json_is_true(json_object_get(host, "online")) || json_object_get(down, name))
+			json_object_set_new(found, name, json_null());
+	}
+	json_decref(down);
+	return found;
+}
+
+/* Was the reloader on a host that the rollout had reached, and is that host reachable now? */
+static bool
+must_load_rollback(const json_t *reloader, const json_t *ended, const json_t *unreachable)
+{
+	const char *name = gov_str(reloader, "host");
+	json_t *host;
+	size_t i;
+
+	json_array_foreach(json_object_get(ended, "hosts"), i, host) {
+		if (strcmp(gov_str(host, "name"), name) == 0)
+			return gov_int(host, "ring_index") <= gov_int(ended, "ring_index") &&
+			    json_object_get(unreachable, name) == NULL;
+	}
+	return false;
+}
+
+static bool
+is_loading_rollback(const json_t *ended, const json_t *unreachable)
+{
+	json_t *one;
+	size_t i;
+
+	json_array_foreach(json_object_get(ended, "reloaders"), i, one) {
+		if (strcmp(gov_str(one, "state"), "pending") == 0 &&
+		    must_load_rollback(one, ended, unreachable))
+			return true;
+	}
+	return false;
+}
+
+/* The old files are back, but a service that does not load them still runs the new version. */
+static void
+note_rollback_not_loaded(const struct rollout_client *client, const json_t *rollout,
+    const json_t *unreachable)
+{
+	const uint64_t until_ns = clock_now_ns() + ROLLBACK_LOAD_S * NS_PER_S;
+	json_t *ended, *one;
+	size_t i;
+
+	while (is_loading_rollback(ended = fetch_ended(client, rollout), unreachable) &&
+	    clock_now_ns() < until_ns && !rollout_is_cancelled()) {
+		json_decref(ended);
+		(void)poll(NULL, 0, LIMIT_ROLLOUT_LOOK_MS);
+	}
+	json_array_foreach(json_object_get(ended, "reloaders"), i, one) {
+		if (strcmp(gov_str(one, "state"), "loaded") != 0 &&
+		    must_load_rollback(one, ended, unreachable))
+			gov_note("%s: a service has not loaded the old version: %s", client->path,
+			    reloader_phrase(one));
+	}
+	json_decref(ended);
 }
 
 void
 rollout_print_outcome(const struct rollout_client *client, bool finished, const json_t *rollout)
 {
-	const bool is_partial = !finished && note_unreachable_hosts(client, rollout) != 0;
+	json_t *ended = fetch_ended(client, rollout), *value;
+	json_t *unreachable = find_unreachable_hosts(client, finished, ended);
+	const bool is_partial = json_object_size(unreachable) != 0;
+	const char *name;
 
+	json_object_foreach(unreachable, name, value)
+		gov_note("%s: %s is unreachable, and may serve the %s version until it reconnects",
+		    client->path, name, finished ? "old" : "new");
 	sync_own_mount(client);
+	if (!finished)
+		note_rollback_not_loaded(client, rollout, unreachable);
+	json_decref(unreachable);
+	json_decref(ended);
 	if (gov_json_enabled())
 		gov_print_json(json_pack("{s:s, s:O*}", "outcome",
 		    finished ? "finished" : "taken back", "rev", json_object_get(rollout, "rev")));
