@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The AppArmor rule of docs/install.md serves both chronyd and its validator, with Debian's profile.
+# The AppArmor rule of docs/platforms.md serves chronyd and its validator, with Debian's profile.
 # The test loads that profile into the kernel, so it runs only in a virtual machine.
 # shellcheck source=tests/lib.sh
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
@@ -29,7 +29,7 @@ like "$(parse)" '*Permission denied' "the default profile denies the service"
 like "$(put 'makestep 2 3')" "*$config/chrony.conf : Permission denied*" \
     "and the validator, whose error names the denied path"
 
-load_rule "$(grep -om1 '/gov/config/chrony/.* r,' "$GOV_SRC/docs/install.md" |
+load_rule "$(grep -om1 '/gov/config/chrony/.* r,' "$GOV_SRC/docs/platforms.md" |
     sed "s|^/gov|$(host 1)|")"
 ok "with the rule, the validator accepts a valid file" put 'makestep 2 3' > /dev/null
 is "$(parse)" 'makestep 2 3' "and the service reads it"

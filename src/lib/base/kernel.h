@@ -3,7 +3,7 @@
  *
  * Each feature is probed, because distributions backport them.  For tests and benchmarks,
  * GOV_KERNEL_MASK=6.1 in the environment hides the features that are newer than Linux 6.1.
- * docs/install.md describes what changes without each feature.
+ * docs/platforms.md describes what changes without each feature.
  */
 #ifndef BASE_KERNEL_H
 #define BASE_KERNEL_H
