@@ -41,6 +41,13 @@ nobase_dist_deploy_DATA = $(addprefix examples/deploy/,Containerfile Containerfi
 	$(addprefix ansible/roles/govfs/,defaults/main.yaml handlers/main.yaml tasks/main.yaml \
 	templates/govfs.conf.j2))
 
+# The link puts the command next to gov in the build directory too.
+dist_bin_SCRIPTS = examples/reload/govfs-reload-service
+noinst_DATA += govfs-reload-service
+CLEANFILES += govfs-reload-service
+govfs-reload-service:
+	$(AM_V_GEN)ln -sfn '$(abs_top_srcdir)/examples/reload/$@' $@
+
 monitoringdir = $(docdir)/examples/monitoring
 monitoring_DATA = examples/monitoring/dashboard.json examples/monitoring/rules.yml
 monitoring_SCRIPTS = examples/monitoring/check_govfs
