@@ -34,18 +34,44 @@ commit_changes(const struct gov_place *place, const char *what, json_t *changes,
 	return code;
 }
 
+typedef bool find_fn(const struct gov_args *, const char *path, struct gov_place *ret);
+
+static bool
+find_followed(const struct gov_args *args, const char *path, struct gov_place *ret)
+{
+	return gov_find(args, path, ret) && gov_follow(args, path, ret);
+}
+
+/* As for rm(1) and mkdir(1), "LINK/" names neither the link nor its target. */
+static bool
+find_entry(const struct gov_args *args, const char *path, struct gov_place *ret)
+{
+	const char *slash = strrchr(path, '/');
+	struct gov_place target;
+
+	if (!gov_find(args, path, ret) || !gov_follow_parents(args, ret->rel, ret))
+		return false;
+	if (slash == NULL || slash[1] != '\0' || gov_link_target(args, ret, &target) <= 0)
+		return true;
+	gov_fail("%s: is a symbolic link; omit the slash for the link, or name its target, %s",
+	    path, gov_place_path(&target));
+	gov_place_fini(&target);
+	gov_place_fini(ret);
+	return false;
+}
+
 /* Makes the same change to every operand, in one revision. */
 static int
-change_operands(const struct gov_args *args, json_t *change /* takes */)
+change_operands(const struct gov_args *args, find_fn *find, json_t *change /* takes */)
 {
 	struct gov_place first = {0}, place;
 	json_t *changes = json_array();
-	int code = gov_find(args, args->argv[0], &first) ? EXIT_OK : EXIT_FAILED;
+	int code = find(args, args->argv[0], &first) ? EXIT_OK : EXIT_FAILED;
 
 	for (int i = 0; i < args->argc && code == EXIT_OK; i++) {
 		json_t *one = json_copy(change);
 
-		if (!gov_find(args, args->argv[i], &place))
+		if (!find(args, args->argv[i], &place))
 			code = EXIT_FAILED;
 		else if (strcmp(place.control, first.control) != 0)
 			code = gov_fail("%s: not on the same host as %s", args->argv[i],
@@ -75,8 +101,8 @@ rm_run(const struct gov_args *args)
 
 	if (if_rev != NULL && (args->argc != 1 || !gov_parse_rev(if_rev, &rev) || rev == 0))
 		return gov_misuse("rm: --if-rev takes a revision number and exactly one path");
-	return change_operands(args, json_pack("{s:b, s:b, s:o*}", "delete", true, "recursive",
-	    args->value[RM_RECURSIVE] != NULL, "if_rev",
+	return change_operands(args, find_entry, json_pack("{s:b, s:b, s:o*}", "delete", true,
+	    "recursive", args->value[RM_RECURSIVE] != NULL, "if_rev",
 	    rev != 0 ? json_integer((json_int_t)rev) : NULL));
 }
 
@@ -113,7 +139,8 @@ mkdir_run(const struct gov_args *args)
 		json_object_set_new(change, "parents", json_true());
 	else
 		json_set_number(change, "if_rev", 0);
-	return change_operands(args, change);
+	return change_operands(args,
+	    args->value[MKDIR_PARENTS] != NULL ? find_followed : find_entry, change);
 }
 
 const struct cmd cmd_mkdir = {
@@ -235,15 +262,15 @@ attr_run(const struct gov_args *args)
 
 	if (code == EXIT_OK && !gov_find(args, path, &place))
 		code = EXIT_FAILED;
+	if (code == EXIT_OK && json_object_size(change) != 0)
+		(void)gov_sync(&place, &rev); /* another host may just have changed a link */
+	if (code == EXIT_OK && !gov_follow(args, path, &place))
+		code = EXIT_FAILED;
 	if (code == EXIT_OK && json_object_size(change) == 0) {
 		code = print_attributes(args, &place);
 	} else if (code == EXIT_OK) {
-		(void)gov_sync(&place, &rev); /* another host may just have created the path */
-		code = EXIT_FAILED;
-		if (gov_resolve(&place, path)) {
-			gov_json_set_path(change, place.rel);
-			code = commit_changes(&place, path, json_pack("[O]", change), true);
-		}
+		gov_json_set_path(change, place.rel);
+		code = commit_changes(&place, path, json_pack("[O]", change), true);
 	}
 	gov_place_fini(&place);
 	json_decref(change);

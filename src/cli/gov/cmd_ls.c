@@ -100,7 +100,10 @@ ls_run(const struct gov_args *args)
 	if (!gov_find_in_tree(args, path, &place))
 		return EXIT_FAILED;
 	err = args->value[OPT_STRICT] != NULL ? gov_sync(&place, &rev) : 0;
-	code = err != 0 ? gov_fail_barrier(path, err) : print_path(args, &place, path);
+	if (err != 0)
+		code = gov_fail_barrier(path, err);
+	else
+		code = gov_follow(args, path, &place) ? print_path(args, &place, path) : EXIT_FAILED;
 	gov_place_fini(&place);
 	return code;
 }

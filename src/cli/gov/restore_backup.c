@@ -7,6 +7,7 @@
 
 #include <errno.h>
 
+#include "actions/restore.h"
 #include "base/json.h"
 #include "gov/tarfile.h"
 
@@ -166,6 +167,40 @@ open_target(struct backup_restore *r)
 	return changeset_open(&r->live);
 }
 
+static bool
+has_changes(struct changeset *set)
+{
+	struct buf items;
+	bool found;
+
+	buf_init(&items, SIZE_MAX);
+	found = changeset_is_full(set) || changeset_prune(set, STAGE_RESTORE) != EXIT_OK ||
+	    changeset_encode(set, &items) != EXIT_OK || items.len != 0;
+	buf_fini(&items);
+	return found;
+}
+
+/* A user who names a link that is as in the backup means its target, if that differs. */
+static int
+refuse_misleading_link(const struct backup_restore *r)
+{
+	const struct staged_file *link = r->live.top;
+	struct backup_restore other = {.file = r->file, .level = r->level, .live = {
+	    .args = r->live.args, .target = r->live.target, .base.is_live = true, .unbounded = true}};
+	int code = EXIT_OK;
+
+	if (!S_ISLNK(link->old.mode) || !changeset_keeps_node(link) || link->rewritten ||
+	    gov_link_target(r->live.args, &r->live.place, &other.live.place) <= 0)
+		return EXIT_OK;
+	if (strcmp(other.live.place.control, r->live.place.control) != 0 ||
+	    open_target(&other) != EXIT_OK || restore_stage(&other, &other.live) != EXIT_OK ||
+	    has_changes(&other.live))
+		code = gov_fail("%s: the symbolic link is as in the backup; to restore its target, "
+		    "name %s", r->live.target, gov_place_path(&other.live.place));
+	changeset_fini(&other.live);
+	return code;
+}
+
 int
 restore_backup(const struct gov_args *args, const char *file, const struct commit_options *options)
 {
@@ -173,14 +208,18 @@ restore_backup(const struct gov_args *args, const char *file, const struct commi
 	struct backup_restore r = {.file = file,
 	    .is_direct = !options->dry_run && options->rollback_s == 0,
 	    .live = {.args = args, .target = path, .base.is_live = true, .unbounded = true}};
-	int code = gov_find(args, path, &r.live.place) ? open_target(&r) : EXIT_FAILED;
+	int code = restore_find(args, path, &r.live.place);
 
+	if (code == EXIT_OK)
+		code = open_target(&r);
 	if (code == EXIT_OK) {
 		gov_job_begin(&r.live.place, "restore");
 		code = find_level(&r);
 	}
 	if (code == EXIT_OK)
 		code = restore_stage(&r, &r.live);
+	if (code == EXIT_OK)
+		code = refuse_misleading_link(&r);
 	if (code == EXIT_OK)
 		code = commit_restore(&r, options);
 	changeset_fini(&r.live);

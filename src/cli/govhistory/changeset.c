@@ -177,7 +177,9 @@ int
 changeset_begin(struct changeset *set, const struct gov_args *args, const char *target)
 {
 	*set = (struct changeset){.args = args, .target = target};
-	return gov_find(args, target, &set->place) ? changeset_open(set) : EXIT_FAILED;
+	if (!gov_find(args, target, &set->place) || !gov_follow_parents(args, target, &set->place))
+		return EXIT_FAILED;
+	return changeset_open(set);
 }
 
 void

@@ -88,8 +88,9 @@ diff_run(const struct gov_args *args)
 	if (n > 2)
 		return gov_usage("%s: no such path (at most two revisions can be given)",
 		    args->argv[2]);
-	if (!gov_find_in_tree(args, path, &place))
+	if (!gov_find_in_tree(args, path, &place) || !gov_follow_parents(args, path, &place))
 		return EXIT_FAILED;
+	gov_note_link(args, path, &place);
 	code = n == 0 ? diff_last(args, &place) : diff_since(args, &place, args->argv[0],
 	    n == 2 ? args->argv[1] : "now");
 	gov_place_fini(&place);

@@ -3,6 +3,7 @@
  */
 #include "config.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -75,10 +76,12 @@ forget_path(const struct gov_place *place, bool missing_ok)
 	else
 		code = gov_fail_reply("", reply);
 	json_decref(reply);
-	if (code != EXIT_OK)
-		return EXIT_FAILED;
-	if (report_pending_copies(place) != EXIT_OK)
-		return EXIT_CONFLICT;
+	return code != EXIT_OK ? EXIT_FAILED : report_pending_copies(place);
+}
+
+static void
+explain_scrub(void)
+{
 	fputs("The old contents are removed from history, but are still on disk. To erase them,\n"
 	    "run this on every host, one host at a time:\n"
 	    "    gov sync && gov checkpoint && systemctl stop govfs && systemctl start govfs\n"
@@ -87,19 +90,44 @@ forget_path(const struct gov_place *place, bool missing_ok)
 	    "older release, upgrade it and repeat 'gov forget' first. Earlier backups keep the\n"
 	    "contents, and so does the archive until it is purged: see govfs-archive(8).\n",
 	    stderr);
-	return EXIT_OK;
+}
+
+/* The link's own path may have been a file with the secret, so it is erased too. */
+static int
+forget_link(const struct gov_place *link, const struct gov_place *target)
+{
+	int code = forget_path(target, true), link_code = forget_path(link, true);
+
+	return code != EXIT_OK ? code : link_code;
 }
 
 static int
 forget_run(const struct gov_args *args)
 {
-	struct gov_place place;
-	int code = EXIT_FAILED;
+	const char *path = args->argv[0];
+	const bool asks = args->value[OPT_FORCE] == NULL && isatty(STDIN_FILENO);
+	struct gov_place place, target = {0};
+	int found, code;
 
-	if (!gov_find_in_tree(args, args->argv[0], &place))
-		return code;
-	if (args->value[OPT_FORCE] != NULL || !isatty(STDIN_FILENO) || is_meant(&place))
+	if (!gov_find_in_tree(args, path, &place) || !gov_follow_parents(args, path, &place))
+		return EXIT_FAILED;
+	found = gov_link_target(args, &place, &target);
+	if (found > 0)
+		gov_note("%s is a symbolic link; this also erases the history of %s", path,
+		    gov_place_path(&target));
+	else if (found == -EXDEV)
+		gov_note("%s is a symbolic link whose target is outside govfs", path);
+	if (found < 0 && found != -EXDEV && found != -ELOOP)
+		code = gov_fail_link(path, found);
+	else if (asks && !is_meant(found > 0 ? &target : &place))
+		code = EXIT_FAILED;
+	else if (found > 0)
+		code = forget_link(&place, &target);
+	else
 		code = forget_path(&place, args->value[OPT_MISSING] != NULL);
+	if (code == EXIT_OK)
+		explain_scrub();
+	gov_place_fini(&target);
 	gov_place_fini(&place);
 	return gov_json_done(code);
 }

@@ -24,8 +24,9 @@ log_run(const struct gov_args *args)
 		return gov_usage("--max-count %s: not a number", count);
 	if (args->value[OPT_EXPORT] == NULL)
 		return action_log(args, &filter);
-	if (!gov_find_in_tree(args, path, &place))
+	if (!gov_find_in_tree(args, path, &place) || !gov_follow_parents(args, path, &place))
 		return EXIT_FAILED;
+	gov_note_link(args, path, &place);
 	code = fast_export(&place, filter.since);
 	gov_place_fini(&place);
 	return code;

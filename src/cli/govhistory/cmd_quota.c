@@ -108,12 +108,14 @@ print_usage_report(const json_t *reply, bool json)
 static int
 quota_run(const struct gov_args *args)
 {
+	const char *path = args->argc > 0 ? args->argv[0] : "";
 	json_t *request = json_object(), *reply;
 	int code = parse_limits(args, request);
 	bool sets = json_object_size(request) != 0;
 	struct gov_place place;
 
-	if (code == EXIT_OK && !gov_find_in_tree(args, args->argc > 0 ? args->argv[0] : "", &place))
+	if (code == EXIT_OK &&
+	    (!gov_find_in_tree(args, path, &place) || !gov_follow(args, path, &place)))
 		code = EXIT_FAILED;
 	if (code != EXIT_OK) {
 		json_decref(request);

@@ -20,6 +20,7 @@
 struct asking {
 	const struct gov_args *args;
 	struct slice file; /* its name; empty: it is a directory */
+	struct slice link; /* the name of a link to it; or empty */
 	uint64_t now_s;	   /* the tree's */
 	unsigned n_rules;
 };
@@ -30,7 +31,7 @@ tell_effect(const struct asking *a, enum rule_kind kind, struct slice value, cha
 {
 	int64_t left = kind == RULE_FREEZE ? rule_frozen_for(value, a->now_s) : 0;
 	time_t until = (time_t)a->now_s + left;
-	struct slice check;
+	struct slice check, name = a->file, rest = value;
 	struct tm tm;
 	size_t len = 0;
 
@@ -42,7 +43,9 @@ tell_effect(const struct asking *a, enum rule_kind kind, struct slice value, cha
 	if (kind != RULE_CHECK || a->file.len == 0)
 		return;
 	snprintf(ret, size, "no validator matches this file");
-	while (len + LIMIT_PROGRAM_NAME + 32 < size && rule_next_check(&value, a->file, &check))
+	if (a->link.len != 0 && !rule_next_check(&rest, name, &check))
+		name = a->link;
+	while (len + LIMIT_PROGRAM_NAME + 32 < size && rule_next_check(&value, name, &check))
 		len += (size_t)snprintf(ret + len, size - len, "%s%.*s",
 		    len == 0 ? "this file has to pass " : ", ", (int)check.len,
 		    (const char *)check.ptr);
@@ -95,8 +98,9 @@ print_rules_of(struct asking *a, const char *dir)
 	}
 }
 
+/* Leaves out the directories above `next', if that is not NULL. */
 static void
-print_rules_in_mount(struct asking *a, const struct gov_place *place)
+print_rules_in_mount(struct asking *a, const struct gov_place *place, const struct gov_place *next)
 {
 	char path[2 * PATH_MAX];
 	struct stat st;
@@ -104,8 +108,10 @@ print_rules_in_mount(struct asking *a, const struct gov_place *place)
 	snprintf(path, sizeof(path), "%s/%s", place->mount, place->rel);
 	if (stat(path, &st) == 0 && S_ISDIR(st.st_mode))
 		a->file = SLICE_EMPTY;
-	for (; strlen(path) > strlen(place->mount); *strrchr(path, '/') = '\0')
-		print_rules_of(a, path);
+	for (; strlen(path) > strlen(place->mount); *strrchr(path, '/') = '\0') {
+		if (next == NULL || !gov_is_path_below(gov_place_path(next), path))
+			print_rules_of(a, path);
+	}
 }
 
 static void
@@ -157,7 +163,8 @@ static int
 rules_run(const struct gov_args *args)
 {
 	struct asking a = {.args = args};
-	struct gov_place place;
+	struct gov_place place, target;
+	char link[LIMIT_NAME + 1];
 	uint64_t now_ns = 0, shown;
 	int code = EXIT_OK;
 
@@ -167,8 +174,16 @@ rules_run(const struct gov_args *args)
 	(void)gov_parse_time(&place, "now", &now_ns);
 	a.now_s = now_ns / NS_PER_S;
 	a.file = slice_str(basename(place.rel));
+	if (place.mount != NULL && gov_link_target(args, &place, &target) > 0) {
+		/* A validator for the link's name also applies to the target. */
+		print_rules_in_mount(&a, &place, &target);
+		a.link = slice_copy(link, a.file.len < sizeof(link) ? a.file : SLICE_EMPTY);
+		gov_place_fini(&place);
+		place = target;
+		a.file = slice_str(basename(place.rel));
+	}
 	if (place.mount != NULL)
-		print_rules_in_mount(&a, &place);
+		print_rules_in_mount(&a, &place, NULL);
 	else
 		code = print_rules_by_socket(&a, &place);
 	if (code == EXIT_OK && a.n_rules == 0 && !args->json)

@@ -12,6 +12,7 @@
 
 #include "actions/actions.h"
 #include "actions/difference.h"
+#include "actions/restore.h"
 #include "base/limits.h"
 #include "changes/lines.h"
 
@@ -100,15 +101,20 @@ blame_revision(const struct gov_args *args, struct gov_place *place, uint64_t re
 int
 action_blame(const struct gov_args *args)
 {
+	const char *path = args->argv[0], *when = args->argc > 1 ? args->argv[1] : "now";
 	struct gov_place place;
 	struct buf text;
 	uint64_t rev;
 	int code;
 
-	if (!gov_find_in_tree(args, args->argv[0], &place))
+	if (!gov_find_in_tree(args, path, &place) || !gov_follow_parents(args, path, &place))
 		return EXIT_FAILED;
 	buf_init(&text, LIMIT_FILE_MAX);
-	code = gov_revision(&place, args->argc > 1 ? args->argv[1] : "now", &rev);
+	code = gov_revision(&place, when, &rev);
+	/* A partition has its own revisions. */
+	if (code == EXIT_OK && !S_ISREG(restore_mode_at(&place, place.rel, rev)))
+		code = gov_follow(args, path, &place) ? gov_revision(&place, when, &rev) :
+		    EXIT_FAILED;
 	if (code == EXIT_OK)
 		code = blame_revision(args, &place, rev, &text);
 	buf_fini(&text);

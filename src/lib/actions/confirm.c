@@ -44,30 +44,47 @@ is_meant(const char *rel, bool undo, const json_t *trial)
 	    (undo || !json_is_true(json_object_get(trial, "temporary")));
 }
 
-/* An exit code. */
+/* Also returns the first one.  -1: the request failed, which has been reported. */
 static int
-find_own_trial(const struct gov_args *args, const struct gov_place *place, bool undo,
-    uint64_t *ret_rev)
+count_own_trials(const struct gov_place *place, bool undo, uint64_t *ret_rev)
 {
-	const char *rel = args->argc > 0 && place->rel != NULL ? place->rel : "";
+	const char *rel = place->rel != NULL ? place->rel : "";
 	json_t *status, *trial;
 	uint64_t shown;
-	size_t i, n = 0;
+	size_t i;
+	int n = 0;
 
 	(void)gov_sync(place, &shown); /* it may have been made on another host */
 	status = gov_request(place, json_pack("{s:s}", "request", "status"));
 	if (status == NULL)
-		return EXIT_FAILED;
+		return -1;
 	json_array_foreach(json_object_get(status, "trials"), i, trial) {
 		if (is_meant(rel, undo, trial) && n++ == 0)
 			*ret_rev = (uint64_t)gov_int(trial, "rev");
 	}
 	json_decref(status);
+	return n;
+}
+
+/* The change may be of a link or of its target, to which the place then moves.  An exit code. */
+static int
+find_own_trial(const struct gov_args *args, struct gov_place *place, bool undo, uint64_t *ret_rev)
+{
+	struct gov_place target;
+	int n = count_own_trials(place, undo, ret_rev);
+
+	if (n == 0 && place->rel != NULL && gov_link_target(args, place, &target) > 0) {
+		gov_place_fini(place);
+		*place = target;
+		n = count_own_trials(place, undo, ret_rev);
+	}
+	if (n < 0)
+		return EXIT_FAILED;
 	if (n == 0)
 		return gov_fail("none of your changes is waiting for confirmation; for a "
 		    "teammate's change, run 'gov confirm --rev N'. 'gov status' lists pending "
 		    "changes, and 'gov log members' lists past rollbacks");
-	return n == 1 ? EXIT_OK : gov_usage("%zu of your changes are waiting for confirmation; "
+	return n == 1 ? EXIT_OK : gov_usage("%d of your changes are waiting for confirmation; "
 	    "select one by path or with --rev ('gov status' lists them)", n);
 }
 

@@ -3,7 +3,6 @@
  */
 #include "config.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,19 +20,12 @@
 static bool
 find_steered(const struct gov_args *args, const char *path, struct gov_place *ret)
 {
-	char real[PATH_MAX];
 	uint64_t rev;
 
 	if (!gov_find(args, path, ret))
 		return false;
 	(void)gov_sync(ret, &rev);
-	if (ret->mount == NULL)
-		return gov_resolve(ret, path);
-	gov_place_fini(ret);
-	if (realpath(path, real) != NULL)
-		return gov_find(args, real, ret);
-	gov_fail_errno(path, -errno);
-	return false;
+	return gov_follow(args, path, ret);
 }
 
 /* An exit code. */

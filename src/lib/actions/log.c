@@ -236,10 +236,11 @@ action_log(const struct gov_args *args, const struct log_filter *filter)
 		json_object_set_new(l.request, "all", json_true());
 	if (filter->host != NULL)
 		json_object_set_new(l.request, "host", json_string(filter->host));
-	if (!gov_find_in_tree(args, path, &l.place)) {
+	if (!gov_find_in_tree(args, path, &l.place) || !gov_follow_parents(args, path, &l.place)) {
 		json_decref(l.request);
 		return EXIT_FAILED;
 	}
+	gov_note_link(args, path, &l.place);
 	set_time(&l, "since_ns", filter->since);
 	set_time(&l, "until_ns", filter->until);
 	gov_json_set_path(l.request, l.place.rel);

@@ -38,13 +38,105 @@ struct paths {
 int
 restore_find(const struct gov_args *args, const char *path, struct gov_place *ret)
 {
-	if (!gov_find(args, path, ret) || ret->rel == NULL)
+	if (!gov_find(args, path, ret) || ret->rel == NULL || !gov_follow_parents(args, path, ret))
 		return EXIT_FAILED;
 	if (*ret->rel != '\0')
 		return EXIT_OK;
 	gov_place_fini(ret);
 	return gov_usage("%s: cannot restore the root directory; restore its entries individually",
 	    path);
+}
+
+/* The revision before the path's last change; 0: none is retained.  Prints nothing. */
+static uint64_t
+previous_revision(const struct gov_place *place)
+{
+	json_t *request = json_pack("{s:s}", "request", "previous"), *reply;
+	uint64_t rev;
+
+	gov_json_set_path(request, place->rel);
+	reply = gov_try(place, request);
+	rev = (uint64_t)gov_int(reply, "to");
+	json_decref(reply);
+	return rev;
+}
+
+static bool
+differs_since(const struct gov_place *place, uint64_t rev)
+{
+	struct differences d = {0};
+	uint64_t now;
+	bool differs = gov_sync(place, &now) != 0 ||
+	    !compare_revisions(place, rev, now, place->rel, &d) || d.n != 0;
+
+	differences_fini(&d);
+	return differs;
+}
+
+static bool
+is_in_operands(const struct paths *p, unsigned n, const char *rel)
+{
+	for (unsigned i = 0; i < n; i++) {
+		if (gov_is_path_below(rel, p->rels[i]))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * With --to, a user who names an unchanged link means its changed target.  Without it, the last
+ * change may have been a write through the link.  A directory can change at any time after a link
+ * was switched to it, so the link's own change stands.
+ */
+static bool
+means_target(const struct paths *p, unsigned n, const struct gov_place *link, uint64_t rev,
+    const struct gov_place *target)
+{
+	const bool is_same_tree = strcmp(link->control, target->control) == 0;
+	uint64_t now;
+
+	if (is_same_tree && is_in_operands(p, n, target->rel))
+		return false;
+	if (p->how->to != NULL)
+		return !differs_since(link, rev) && (!is_same_tree || differs_since(target, rev));
+	return is_same_tree && previous_revision(target) > rev && gov_sync(target, &now) == 0 &&
+	    S_ISREG(restore_mode_at(target, target->rel, now));
+}
+
+/* A restore acts on a link itself, and following one on a guess could undo a wanted change. */
+static int
+refuse_misleading_link(const struct gov_args *args, const struct paths *p, unsigned i)
+{
+	struct gov_place link = p->place, target;
+	int code = EXIT_OK;
+
+	link.rel = p->rels[i];
+	if (p->how->absent || gov_link_target(args, &link, &target) <= 0)
+		return EXIT_OK;
+	if (!means_target(p, (unsigned)args->argc, &link, p->revs[i], &target))
+		code = EXIT_OK;
+	else if (p->how->to != NULL)
+		code = gov_fail("%s: the symbolic link has not changed since revision %" PRIu64
+		    "; to roll back its target, restore %s", args->argv[i], p->revs[i],
+		    gov_place_path(&target));
+	else
+		code = gov_fail("%s: the target of this symbolic link changed after the link; "
+		    "restore %s, or add '--to %" PRIu64 "' to roll back the link", args->argv[i],
+		    gov_place_path(&target), p->revs[i]);
+	gov_place_fini(&target);
+	return code;
+}
+
+static int
+check_links(const struct gov_args *args, const struct paths *p)
+{
+	int code = EXIT_OK;
+
+	for (int i = 0; i < args->argc; i++) {
+		if (refuse_misleading_link(args, p, (unsigned)i) != EXIT_OK)
+			code = EXIT_FAILED;
+	}
+	return code;
 }
 
 /* When it was what it is to be.  An exit code; it says what is wrong. */
@@ -145,6 +237,8 @@ add_path(struct paths *p, const struct gov_args *args, unsigned i)
 		    "mount", path, args->argv[0]);
 	else
 		code = choose_target(p, path, &place.rel, &p->revs[i]);
+	if (code != EXIT_OK)
+		gov_note_link(args, path, &place);
 	if (code == EXIT_OK && p->how->if_rev != 0)
 		code = check_unchanged(p, path, place.rel);
 	if (code == EXIT_OK)
@@ -432,7 +526,7 @@ int
 restore_past(const struct gov_args *args, const struct restore_how *how)
 {
 	struct paths p = {.how = how};
-	int code = EXIT_OK;
+	int code = EXIT_OK, link_code = EXIT_OK;
 
 	if (args->argc > RESTORE_PATHS)
 		return gov_usage("too many paths; give their parent directory instead");
@@ -440,11 +534,14 @@ restore_past(const struct gov_args *args, const struct restore_how *how)
 	for (int i = 0; i < args->argc && code == EXIT_OK; i++)
 		code = add_path(&p, args, (unsigned)i);
 	if (code == EXIT_OK)
+		link_code = check_links(args, &p);
+	/* With --to, such a link needs no change, and must not hold up the other operands. */
+	if (code == EXIT_OK && (link_code == EXIT_OK || (how->to != NULL && args->argc > 1)))
 		code = restore_operands(args, &p);
 	for (int i = 0; i < args->argc; i++)
 		free(p.rels[i]);
 	buf_fini(&p.all);
 	gov_place_fini(&p.place);
 	json_decref(p.reply);
-	return code;
+	return code != EXIT_OK ? code : link_code;
 }

@@ -105,6 +105,16 @@ mount_containing(const char *path)
 	return mount;
 }
 
+bool
+gov_is_mounted(const char *path)
+{
+	char *mount = mount_containing(path);
+	const bool found = mount != NULL;
+
+	free(mount);
+	return found;
+}
+
 /*
  * absolute_path() keeps a link that is the last name or leads nowhere.  The link of a partition
  * must never select the root cluster, so this replaces such a path with one below the partition's

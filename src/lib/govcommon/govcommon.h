@@ -144,6 +144,21 @@ bool gov_find_mount(const struct gov_args *, struct gov_place *);
 /* The same, but the working directory only decides between otherwise equal mounts. */
 bool gov_find_default_mount(const struct gov_args *, struct gov_place *);
 void gov_place_fini(struct gov_place *);
+bool gov_is_mounted(const char *path); /* in a govfs mount; prints nothing */
+
+/* follow.c: moves the place of the operand `given' along all symbolic links, possibly to another
+ * mount.  The target need not exist.  On failure, says why and frees the place. */
+bool gov_follow(const struct gov_args *, const char *given, struct gov_place *);
+/* For commands that act on a link itself: the last name is followed only before a slash. */
+bool gov_follow_parents(const struct gov_args *, const char *given, struct gov_place *);
+/* 1: gov_follow() would move to *ret.  0: the path has no link.  Otherwise an error for
+ * gov_fail_link(); -EXDEV means that the target is in no govfs tree. */
+int gov_link_target(const struct gov_args *, const struct gov_place *, struct gov_place *ret);
+/* If the place is a link, notes that the command shows the link itself, and names its target. */
+void gov_note_link(const struct gov_args *, const char *given, const struct gov_place *);
+int gov_fail_link(const char *given, int err);
+/* An operand that names the place.  Valid until the next call. */
+const char *gov_place_path(const struct gov_place *);
 
 /* run.c: runs a program in that directory, or in ours; its exit code, or -errno.  Under
  * --json, the program's standard output goes to standard error. */

@@ -5,6 +5,7 @@ libcommon_a_SOURCES += \
 	src/lib/govcommon/fail.c \
 	src/lib/govcommon/file.c \
 	src/lib/govcommon/find.c \
+	src/lib/govcommon/follow.c \
 	src/lib/govcommon/job.c \
 	src/lib/govcommon/json_output.c \
 	src/lib/govcommon/message.c \

@@ -145,6 +145,10 @@ follow_link(struct read_cursor *c, uint64_t dir, struct pending_path *p)
 		return err;
 	if (c->on_link != NULL)
 		c->on_link(c);
+	if (explain_partition(view(c), read_path(c), c->query->reply)) {
+		json_set_path(c->query->reply, "target", read_path(c));
+		return -EXDEV;
+	}
 	if (labels_in_target(target))
 		target = slice_of(here, labels_resolve(&self, target, here));
 	if (!slice_begins(target, "/")) {
@@ -188,6 +192,15 @@ resolve_name(struct read_cursor *c, struct slice name)
 	return may_know(c, dir, err == 0) ? err : -EACCES;
 }
 
+/* A client that creates or restores a link's target needs the path that is missing. */
+static void
+name_missing_target(struct read_cursor *c, struct pending_path *p)
+{
+	if ((p->rest.len == 0 || slice_begins(p->rest, "/") || prepend(p, slice_str("/")) == 0) &&
+	    prepend(p, read_path(c)) == 0)
+		json_set_path(c->query->reply, "target", p->rest);
+}
+
 static int
 resolve(struct read_cursor *c, struct pending_path *p, bool follow)
 {
@@ -202,8 +215,9 @@ resolve(struct read_cursor *c, struct pending_path *p, bool follow)
 		if (err == 0 && S_ISLNK(c->node.mode) && (follow || p->rest.len != 0))
 			err = ++n_links > LIMIT_LINK_HOPS ? -ELOOP : follow_link(c, dir, p);
 	}
-	if (err == -EXDEV &&
-	    !explain_partition(view(c), request_string(c->query->request, "path"), c->query->reply))
+	if (err == -ENOENT && n_links != 0)
+		name_missing_target(c, p);
+	if (err == -EXDEV && json_object_get(c->query->reply, "target") == NULL)
 		return ctl_refuse_as(c->query->reply, REFUSAL_outside_tree);
 	return err == -ENODATA ? ctl_refuse(c->query->reply, err, PAST_EVICTED_TEXT) : err;
 }
