@@ -287,9 +287,9 @@ reveal_revision(void *arg, uint64_t rev)
 }
 
 static void
-connect_by_mount(void *arg, int fd, struct principal *caller)
+connect_by_mount(void *arg, int fd, struct principal *caller, pid_t pid)
 {
-	ctl_adopt(((struct daemon *)arg)->ctl, fd, caller);
+	ctl_adopt(((struct daemon *)arg)->ctl, fd, caller, pid);
 }
 
 static int

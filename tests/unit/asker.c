@@ -41,7 +41,7 @@ json_t *
 hear(int fd)
 {
 	static char line[1 << 20];
-	uint64_t end = clock_now_ns() + 60 * NS_PER_S;
+	const uint64_t began = clock_now_ns(), end = began + 60 * NS_PER_S;
 	size_t len = 0;
 	ssize_t n;
 
@@ -53,7 +53,9 @@ hear(int fd)
 			continue;
 		if (n == 0 || (n == -1 && errno != EAGAIN))
 			return NULL;
-		(void)uv_run(&loop, UV_RUN_NOWAIT);
+		/* A client in the queue waits for a tick. */
+		(void)uv_run(&loop, clock_now_ns() - began > NS_PER_S / 10 ? UV_RUN_ONCE :
+		    UV_RUN_NOWAIT);
 	}
 	abort(); /* nothing for a minute */
 }

@@ -376,7 +376,7 @@ test_places(void)
 		    N, ways[i].what);
 		ok(is_answered(0), "nor root");
 		crowd(OTHER, two, 2, "{\"request\":", 1);
-		ok(is_answered(NOBODY) || i == 2, "nor himself");
+		ok(i == 2 || is_answered(NOBODY), "nor himself");
 		say(two[0], "\"status\"}\n");
 		json_t *o = hear(two[0]);
 		ok(is_ok(o), "who has few connections keeps them");
@@ -387,7 +387,10 @@ test_places(void)
 		close(two[1]);
 	}
 	crowd(0, fds, N + 1, "", 0);
-	ok(hear(fds[0]) == NULL, "more than %d there cannot be: the first one goes", N);
+	json_t *last = hear(fds[0]);
+	ok(json_is_true(json_object_get(last, "again")),
+	    "more than %d there cannot be: the first one is told to ask again", N);
+	json_decref(last);
 	ok(is_answered(0), "and root is answered");
 	for (int i = 0; i <= N; i++)
 		close(fds[i]);

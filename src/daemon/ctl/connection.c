@@ -306,7 +306,7 @@ advance(struct ctl_connection *conn)
 /* ---- connections ---- */
 
 void
-connection_open(struct ctl *ctl, int fd, struct principal *peer, bool by_mount)
+connection_open(struct ctl *ctl, int fd, struct principal *peer, uint32_t login_uid, bool by_mount)
 {
 	struct ctl_connection *conn = calloc(1, sizeof(*conn));
 
@@ -319,6 +319,7 @@ connection_open(struct ctl *ctl, int fd, struct principal *peer, bool by_mount)
 	conn->ctl = ctl;
 	conn->peer = *peer;
 	conn->by_mount = by_mount;
+	conn->login_uid = login_uid;
 	buf_init(&conn->input, LIMIT_CTL_REQUEST + READ_BYTES);
 	uv_pipe_init(ctl->door.loop, &conn->pipe, 0);
 	conn->pipe.data = conn;
@@ -417,6 +418,7 @@ on_closed(uv_handle_t *handle)
 	principal_fini(&conn->peer);
 	buf_fini(&conn->input);
 	free(conn);
+	admit_waiters(ctl, false);
 	ctl_closed(ctl);
 }
 

@@ -82,6 +82,7 @@ ctl_rest(struct ctl *ctl, void (*cb)(void *), void *arg)
 	ctl->stopped = cb;
 	ctl->stopped_arg = arg;
 	uv_poll_stop(&ctl->door);
+	dismiss_waiters(ctl);
 	LL_FOREACH_SAFE (ctl->clients, c, next)
 		connection_rest(c);
 	chores_close(&ctl->chores, on_chores_closed, ctl);
@@ -135,6 +136,7 @@ ctl_stop(struct ctl *ctl, void (*cb)(void *), void *arg)
 	ctl->rests = false;
 	ctl->stopped = cb;
 	ctl->stopped_arg = arg;
+	dismiss_waiters(ctl);
 	while (ctl->clients != NULL)
 		connection_close(ctl->clients);
 	ctl->service->close(ctl);
@@ -162,6 +164,7 @@ on_second(uv_timer_t *timer)
 	door_watch(ctl);
 	LL_FOREACH_SAFE (ctl->clients, c, next)
 		connection_tick(c);
+	admit_waiters(ctl, true);
 	ctl->service->tick(ctl);
 }
 

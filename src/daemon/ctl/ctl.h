@@ -44,7 +44,7 @@ int ctl_open(uv_loop_t *, const char *path, int taken, const struct status_sourc
 void ctl_set_host(struct ctl *, const struct ctl_host *);
 void ctl_set_writer(struct ctl *, const struct ctl_writer *);
 /* Serves a client that has come through the mount, and may therefore only work with files. */
-void ctl_adopt(struct ctl *, int fd /* takes */, struct principal * /* takes */);
+void ctl_adopt(struct ctl *, int fd /* takes */, struct principal * /* takes */, pid_t);
 /* For the next govfsd, which answers from now on: at cb nobody reads the engine's store
  * any more, and no command is under way.  Who comes meanwhile waits at the socket. */
 void ctl_rest(struct ctl *, void (*cb)(void *), void *arg);

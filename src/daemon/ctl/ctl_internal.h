@@ -38,6 +38,7 @@ struct ctl_connection {
 	struct ctl *ctl;	     /* owner */
 	struct ctl_connection *next; /* in ctl->clients */
 	struct principal peer;	     /* for resource limits; permissions use call->caller */
+	uint32_t login_uid;	     /* still to be named in peer.user; or NO_LOGIN */
 	struct ctl_call *calls;	     /* in progress */
 	struct buf input;	     /* not yet dispatched */
 	size_t scanned;		     /* bytes of input known to hold no newline */
@@ -102,6 +103,7 @@ struct ctl {
 	struct engine *engine; /* the same */
 	struct ctl_writer writer;
 	struct ctl_connection *clients;
+	struct ctl_waiter *waiters; /* accepted, but without a place; oldest first */
 	unsigned n_backups;	/* of them take one */
 	uint64_t opened_ns;	/* by which they tell this daemon from the next */
 	struct chores chores;	/* what they ask for and takes a while */
@@ -126,10 +128,13 @@ void door_watch(struct ctl *); /* once more, after it had to wait */
 /* Is there one more for that user, among those who stay or those who don't?  Somebody
  * else may have lost his for it. */
 bool place_for(struct ctl *, uid_t, bool privileged, bool stays);
+/* Gives the free places to waiting clients.  With `evicts', also those that place_for() frees. */
+void admit_waiters(struct ctl *, bool evicts);
+void dismiss_waiters(struct ctl *); /* they are told to ask the next govfsd */
 
 /* connection.c */
 void connection_open(struct ctl *, int fd /* takes */, struct principal *peer /* takes */,
-    bool by_mount);
+    uint32_t login_uid, bool by_mount);
 void connection_tick(struct ctl_connection *); /* each second */
 /* Before a restart: closes the connection once its submitted commands are answered. */
 void connection_rest(struct ctl_connection *);
@@ -143,6 +148,14 @@ void ctl_end_stream(struct ctl_call *); /* after its last line is written; frees
 enum refusal ctl_identify(const struct ctl_call *, struct principal *ret);
 /* The process at the other end of a unix socket.  Root and our own user are privileged. */
 int principal_of_peer(int fd, struct principal *ret);
+
+bool ctl_has_api_token(const json_t *request);
+
+/* login.c */
+#define NO_LOGIN UINT32_MAX
+uint32_t login_of_process(pid_t, uid_t); /* NO_LOGIN also if that is the same user */
+/* Sets the user of the call and its connection, and continues.  CTL_PENDING, or -errno. */
+int ctl_name_login(struct ctl_call *, answer_fn *then);
 
 /* dispatch.c */
 void ctl_count_failure(const struct ctl_call *, const json_t *reply); /* if a write has failed */

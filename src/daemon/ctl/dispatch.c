@@ -79,6 +79,24 @@ run_when_loaded(struct ctl_call *c, json_t *reply)
 }
 
 static int
+start_operation(struct ctl_call *c, json_t *request, json_t *reply)
+{
+	if (engine_rev(c->ctl->engine) < engine_read_floor(c->ctl->engine) && reads_tree(c))
+		return run_when_loaded(c, reply);
+	if (json_is_true(json_object_get(request, "sync")))
+		return ctl_barrier(c, run_operation);
+	return run_operation(c, request, reply);
+}
+
+static bool
+lacks_login_name(const struct ctl_call *c)
+{
+	if (c->operation->effect == EFFECT_READS || ctl_has_api_token(c->request))
+		return false;
+	return c->caller.user[0] == '\0' && c->connection->login_uid != NO_LOGIN;
+}
+
+static int
 admit_request(struct ctl_call *c, json_t *request, json_t *reply)
 {
 	const json_t *id = json_object_get(request, "request_id");
@@ -112,11 +130,8 @@ admit_request(struct ctl_call *c, json_t *request, json_t *reply)
 	if (sync != NULL && !json_is_boolean(sync))
 		return ctl_refuse(reply, -EINVAL, "sync must be true or false");
 	c->is_query = handler_of(c)->query != NULL;
-	if (engine_rev(c->ctl->engine) < engine_read_floor(c->ctl->engine) && reads_tree(c))
-		return run_when_loaded(c, reply);
-	if (json_is_true(sync))
-		return ctl_barrier(c, run_operation);
-	return run_operation(c, request, reply);
+	return lacks_login_name(c) ? ctl_name_login(c, start_operation) :
+	    start_operation(c, request, reply);
 }
 
 void
@@ -151,7 +166,7 @@ note_refused_change(const struct ctl_call *c, enum refusal refusal, const char *
 	if (refusal == REFUSAL_validation_failed)
 		reason_note_rejection(dir, name, node, c->caller.uid, text);
 	else
-		reason_note(dir, name, node, refusal_info(refusal)->err, "%s", text);
+		reason_note_refusal(dir, name, node, refusal_info(refusal)->err, refusal, text);
 }
 
 void

@@ -50,8 +50,8 @@ principal_of_peer(int fd, struct principal *ret)
 }
 
 /* In the released "break" request, an integer "token" is a fencing token. */
-static bool
-has_api_token(const json_t *request)
+bool
+ctl_has_api_token(const json_t *request)
 {
 	const json_t *token = json_object_get(request, "token");
 
@@ -66,7 +66,8 @@ read_sudo_user(const json_t *request, struct principal *p)
 	const json_t *uid = json_object_get(request, "sudo_uid");
 
 	assert(p->privileged);
-	get_line(request, "sudo_user", p->user, sizeof(p->user));
+	if (request_string(request, "sudo_user").len != 0) /* else the login user stays */
+		get_line(request, "sudo_user", p->user, sizeof(p->user));
 	p->has_sudo_uid = json_is_integer(uid) && json_integer_value(uid) >= 0 &&
 	    json_integer_value(uid) < UINT32_MAX;
 	p->sudo_uid = p->has_sudo_uid ? (uint32_t)json_integer_value(uid) : 0;
@@ -76,7 +77,7 @@ read_sudo_user(const json_t *request, struct principal *p)
 static void
 read_name(const json_t *request, struct principal *p)
 {
-	if (!has_api_token(request) || p->user[0] == '\0')
+	if (!ctl_has_api_token(request) || p->user[0] == '\0')
 		get_line(request, "by", p->name, sizeof(p->name));
 	if (p->name[0] == '\0')
 		memcpy(p->name, p->user, sizeof(p->name));
@@ -86,7 +87,7 @@ read_name(const json_t *request, struct principal *p)
 static enum refusal
 authenticate(const struct ctl_call *c, struct principal *ret)
 {
-	if (has_api_token(c->request))
+	if (ctl_has_api_token(c->request))
 		return token_resolve(c->ctl->engine, request_string(c->request, "token"),
 		    request_string(c->request, "as"), ret);
 	if (json_object_get(c->request, "as") != NULL)

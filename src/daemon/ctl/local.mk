@@ -5,6 +5,7 @@ libdaemon_a_SOURCES += \
 	src/daemon/ctl/ctl_internal.h \
 	src/daemon/ctl/dispatch.c \
 	src/daemon/ctl/identify.c \
+	src/daemon/ctl/login.c \
 	src/daemon/ctl/messages.c \
 	src/daemon/ctl/places.c \
 	src/daemon/ctl/query.c \

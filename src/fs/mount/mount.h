@@ -35,7 +35,7 @@ struct mount_conf {
 	 * the daemon should end. */
 	void (*gone)(void *arg);
 	/* A program has opened .gov/request: serve control requests on that socket. */
-	void (*connect)(void *arg, int fd /* takes */, struct principal * /* takes */);
+	void (*connect)(void *arg, int fd /* takes */, struct principal * /* takes */, pid_t);
 	void *arg;
 	/* Not NULL: the mount is there, and its last daemon has handed it over. */
 	const struct mount_taken *taken;

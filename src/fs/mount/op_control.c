@@ -111,7 +111,7 @@ open_tunnel(struct mount *m, fuse_req_t req, struct handle *h, int flags)
 	err = uv_poll_init(m->conf.loop, &t->poll, t->fd);
 	assert(err == 0);
 	DL_APPEND(m->tunnels, t);
-	m->conf.connect(m->conf.arg, fds[1], &caller);
+	m->conf.connect(m->conf.arg, fds[1], &caller, fuse_req_ctx(req)->pid);
 	return 0;
 }
 

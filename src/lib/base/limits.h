@@ -491,6 +491,8 @@
  * all others together have half as many. */
 #define LIMIT_CTL_LINE 65536
 #define LIMIT_CTL_CLIENTS 64
+/* Clients of root, and of all others, that wait for one of those places; of one user, half. */
+#define LIMIT_CTL_WAITERS 1024
 /* So many wait for the next govfsd without being held up by connect(2). */
 #define LIMIT_CTL_BACKLOG 128
 /* A client that neither asks nor takes its answer for so many ticks of a second

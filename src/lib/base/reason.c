@@ -48,6 +48,16 @@ reason_note(uint64_t dir, struct slice name, uint64_t node, int err,
 }
 
 void
+reason_note_refusal(uint64_t dir, struct slice name, uint64_t node, int err, unsigned refusal,
+    const char *text)
+{
+	struct reason r = {.dir = dir, .node = node, .err = err, .refusal = refusal};
+
+	snprintf(r.text, sizeof(r.text), "%s", text);
+	store_reason(&r, name);
+}
+
+void
 reason_note_rejection(uint64_t dir, struct slice name, uint64_t node, uint32_t writer,
     const char *text)
 {

@@ -20,10 +20,13 @@ struct reason {
 	char text[512];	   /* what happened and what to do */
 	bool is_private;   /* the text is a validator's output, for `writer' and root only */
 	uint32_t writer;
+	unsigned refusal;  /* the number in command/refusal.def; 0: only the errno is known */
 };
 
 void reason_note(uint64_t dir, struct slice name, uint64_t node, int err,
     const char *fmt, ...) __attribute__((format(printf, 5, 6)));
+void reason_note_refusal(uint64_t dir, struct slice name, uint64_t node, int err, unsigned refusal,
+    const char *text);
 /* A validator's output can quote any file that the writer may read. */
 void reason_note_rejection(uint64_t dir, struct slice name, uint64_t node, uint32_t writer,
     const char *text);
