@@ -1,15 +1,20 @@
 /*
  * cmd_put.c: write a file from standard input, as one commit.
+ *
+ * With a mount, put is an ordinary writer, so the kernel decides about paths and permissions.  A
+ * request does only what the mount cannot: a timed rollback, a proposal, or new directories in the
+ * same commit.
  */
 #include "config.h"
 
-#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/xattr.h>
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,10 +30,9 @@
 #include "base/traceparent.h"
 #include "gov/files.h"
 #include "gov/gov.h"
-#include "govcommon/tunnel.h"
 #include "govhistory/changeset.h"
 #include "govhistory/upcoming.h"
-#include "rules/labels.h"
+#include "rules/rules.h"
 
 /* What the commit is conditional on. */
 struct condition {
@@ -37,11 +41,13 @@ struct condition {
 	uint64_t token; /* 0: none */
 };
 
-struct target {
-	struct gov_place place; /* its path has no symbolic links */
-	char lifetime[16];	/* of the file, or else of its nearest ancestor; "": forever */
-	bool lacks_parent;
-	bool lacks_requests; /* govfsd is of a release before change sets */
+struct put {
+	const struct gov_args *args;
+	const char *path;	/* as it was given */
+	struct gov_place place; /* after all links */
+	struct condition only;
+	struct commit_options options;
+	struct slice data;
 };
 
 static int	put_run(const struct gov_args *);
@@ -125,166 +131,6 @@ print_put(const struct gov_args *args, uint64_t rev)
 	}
 }
 
-static void
-set_path(struct gov_place *place, struct slice dir, const char *rest)
-{
-	char *path;
-
-	if (asprintf(&path, "%.*s%s%s", (int)dir.len, (const char *)dir.ptr,
-	    dir.len != 0 && *rest != '\0' ? "/" : "", rest) == -1)
-		exit(gov_fail("out of memory"));
-	free(place->rel);
-	place->rel = path;
-}
-
-static struct slice
-parent_of(struct slice path)
-{
-	while (path.len > 0 && ((const char *)path.ptr)[--path.len] != '/')
-		continue;
-	return path;
-}
-
-/* Resolves the longest part of the path that exists.  Returns the reply about that part. */
-static json_t *
-resolve_existing(struct target *t, bool follow)
-{
-	struct slice part = slice_str(t->place.rel);
-	const char *rest;
-	json_t *reply;
-	char *found;
-
-	for (;; part = parent_of(part), follow = true) {
-		json_t *request = json_pack("{s:s, s:b, s:b}", "request", "get", "content", false,
-		    "follow", follow);
-
-		json_set_path(request, "path", part);
-		reply = gov_call(&t->place, request);
-		if (gov_refusal(reply) != REFUSAL_not_found || part.len == 0)
-			break;
-		json_decref(reply);
-	}
-	t->lacks_requests = strcmp(gov_str(reply, "error"), "EINVAL") == 0;
-	if (gov_refusal(reply) != REFUSAL_NONE)
-		return reply;
-	rest = t->place.rel + part.len + strspn(t->place.rel + part.len, "/");
-	t->lacks_parent = strchr(rest, '/') != NULL;
-	snprintf(t->lifetime, sizeof(t->lifetime), "%s", gov_str(reply, "lifetime"));
-	found = gov_json_path(reply, "path");
-	set_path(&t->place, slice_str(found), rest);
-	free(found);
-	return reply;
-}
-
-static int
-fail_denied(const struct gov_args *args)
-{
-	gov_json_note_refusal(REFUSAL_permission_denied);
-	return gov_fail_why(args, args->argv[0], -EACCES);
-}
-
-/* The kernel resolves "missing/.." only once that directory exists.  The write reports failures. */
-static bool
-make_dotted_parents(const char *path)
-{
-	char dir[PATH_MAX];
-	bool made = false;
-
-	for (const char *p = path; strstr(p, "/../") != NULL || strstr(p, "/./") != NULL; p++) {
-		p = strchr(p, '/');
-		if (snprintf(dir, sizeof(dir), "%.*s", (int)(p - path), path) < (int)sizeof(dir))
-			made = mkdir(dir, 0777) == 0 || made;
-	}
-	return made;
-}
-
-/* As open(2) with O_CREAT, this also follows a link whose target is missing, unless the
- * create is exclusive.  The write itself reports a path that cannot be resolved. */
-static bool
-find_target(const struct gov_args *args, bool is_exclusive, struct target *t)
-{
-	char real[PATH_MAX];
-	bool found = gov_find(args, args->argv[0], &t->place), is_link = true, by_labels = false;
-
-	if (found && t->place.mount != NULL && args->value[OPT_PARENTS] != NULL &&
-	    make_dotted_parents(args->argv[0])) {
-		gov_place_fini(&t->place);
-		found = gov_find(args, args->argv[0], &t->place);
-	}
-	/* Only the kernel applies fs.protected_symlinks. */
-	if (found && t->place.mount != NULL && eaccess(args->argv[0], F_OK) != 0 &&
-	    errno == EACCES) {
-		(void)fail_denied(args);
-		return false;
-	}
-	/* A link can lead to another mount. */
-	if (found && t->place.mount != NULL && realpath(args->argv[0], real) != NULL) {
-		gov_place_fini(&t->place);
-		found = gov_find(args, real, &t->place);
-	}
-	for (int n = 0; found && is_link && n < MAXSYMLINKS; n++) {
-		json_t *reply = resolve_existing(t, by_labels || is_exclusive);
-		char *link = gov_json_path(reply, "symlink");
-
-		found = reply != NULL;
-		is_link = *link != '\0';
-		by_labels = labels_in_target(slice_str(link));
-		if (*link == '/' && !by_labels) {
-			gov_place_fini(&t->place);
-			found = gov_find(args, link, &t->place);
-		} else if (is_link && !by_labels) {
-			set_path(&t->place, parent_of(slice_str(t->place.rel)), link);
-			if (t->place.mount != NULL && snprintf(real, sizeof(real), "%s/%s",
-			    t->place.mount, t->place.rel) < (int)sizeof(real)) {
-				gov_place_fini(&t->place);
-				found = gov_find(args, real, &t->place);
-			}
-		}
-		free(link);
-		json_decref(reply);
-	}
-	return found;
-}
-
-/* Takes the request. */
-static json_t *
-submit_put(const struct gov_args *args, const struct gov_place *place,
-    const struct condition *only, json_t *request, struct slice data)
-{
-	struct buf items;
-	json_t *reply;
-
-	if (only->if_rev)
-		json_set_number(request, "if_rev", only->rev);
-	if (only->token != 0)
-		json_set_number(request, "fencing_token", only->token);
-	json_object_set_new(request, "parents", json_boolean(args->value[OPT_PARENTS] != NULL));
-	buf_init(&items, SIZE_MAX);
-	apply_add(&items, &(const struct apply_item){.what = APPLY_FILE, .content = data,
-	    .path = slice_str(place->rel), .mode = submit_default_mode(S_IFREG)});
-	if (buf_error(&items) != 0)
-		exit(gov_fail("out of memory"));
-	reply = submit_items(place, request, buf_slice(&items));
-	buf_fini(&items);
-	return reply;
-}
-
-/* The revision of a file that already had this content; 0 if it has changed since. */
-static uint64_t
-unchanged_revision(const struct gov_place *place, struct slice data)
-{
-	json_t *reply = gov_try(place, path_request("get", place->rel));
-	struct buf content;
-	uint64_t rev = 0;
-
-	buf_init(&content, LIMIT_FILE_MAX);
-	if (json_get_bytes(reply, "content", &content) == 0 && slice_eq(buf_slice(&content), data))
-		rev = (uint64_t)gov_int(reply, "rev");
-	buf_fini(&content);
-	json_decref(reply);
-	return rev;
-}
-
 /* A conflict is an answer, not only a failure: it says what is there now. */
 static int
 print_conflict(const struct gov_args *args, uint64_t now)
@@ -305,6 +151,162 @@ print_conflict(const struct gov_args *args, uint64_t now)
 		gov_print("conflict: %s is at revision %" PRIu64, path, now);
 	}
 	return EXIT_CONFLICT;
+}
+
+/* If the file had this content already, a pending rollback may still take it away. */
+static int
+report_success(const struct put *p, uint64_t rev)
+{
+	if (p->options.rollback_s == 0 && upcoming_refuse_rollback(&p->place) != EXIT_OK)
+		return EXIT_CONFLICT;
+	print_put(p->args, rev);
+	return EXIT_OK;
+}
+
+/* ---- by request ---- */
+
+static json_t *
+submit_put(const struct put *p, const char *name, bool is_step)
+{
+	json_t *request = commit_request(name, &p->options), *reply;
+	struct buf items;
+
+	if (p->only.if_rev)
+		json_set_number(request, "if_rev", p->only.rev);
+	if (p->only.token != 0)
+		json_set_number(request, "fencing_token", p->only.token);
+	if (is_step)
+		json_object_set_new(request, "step", json_true());
+	json_object_set_new(request, "parents", json_boolean(p->args->value[OPT_PARENTS] != NULL));
+	buf_init(&items, SIZE_MAX);
+	apply_add(&items, &(const struct apply_item){.what = APPLY_FILE, .content = p->data,
+	    .path = slice_str(p->place.rel), .mode = submit_default_mode(S_IFREG)});
+	if (buf_error(&items) != 0)
+		exit(gov_fail("out of memory"));
+	reply = submit_items(&p->place, request, buf_slice(&items));
+	buf_fini(&items);
+	return reply;
+}
+
+static json_t *
+apply_put(const struct put *p)
+{
+	json_t *reply = submit_put(p, "apply", true);
+
+	if (gov_refusal(reply) != REFUSAL_invalid)
+		return reply;
+	json_decref(reply); /* govfsd 0.3 does not know "step" */
+	return submit_put(p, "apply", false);
+}
+
+/* The revision of a file that already had this content; 0 if it has changed since. */
+static uint64_t
+unchanged_revision(const struct gov_place *place, struct slice data)
+{
+	json_t *reply = gov_try(place, path_request("get", place->rel));
+	struct buf content;
+	uint64_t rev = 0;
+
+	buf_init(&content, LIMIT_FILE_MAX);
+	if (json_get_bytes(reply, "content", &content) == 0 && slice_eq(buf_slice(&content), data))
+		rev = (uint64_t)gov_int(reply, "rev");
+	buf_fini(&content);
+	json_decref(reply);
+	return rev;
+}
+
+/* Takes the reply. */
+static int
+report_reply(const struct put *p, json_t *reply)
+{
+	uint64_t rev = (uint64_t)gov_int(reply, "rev");
+	int code = gov_refusal(reply) == REFUSAL_conflict && p->only.if_rev ?
+	    print_conflict(p->args, (uint64_t)gov_int(reply, "current_rev")) :
+	    commit_report(p->args, p->path, &p->options, reply);
+
+	json_decref(reply);
+	return code != EXIT_OK ? code :
+	    report_success(p, rev != 0 ? rev : unchanged_revision(&p->place, p->data));
+}
+
+static bool
+is_valid_name(const struct put *p)
+{
+	return path_valid(slice_str(p->place.rel)) && strlen(p->place.rel) < LIMIT_PATH;
+}
+
+/* A request must not get around a read-only mount or fs.protected_symlinks. */
+static int
+kernel_refusal(const struct put *p)
+{
+	struct statvfs fs;
+
+	if (p->place.mount == NULL)
+		return 0;
+	if (statvfs(p->place.mount, &fs) == 0 && (fs.f_flag & ST_RDONLY) != 0)
+		return -EROFS;
+	return eaccess(p->path, F_OK) != 0 && errno == EACCES ? -EACCES : 0;
+}
+
+static int
+put_by_request(const struct put *p)
+{
+	int err = kernel_refusal(p);
+
+	if (err != 0)
+		return gov_fail_write(&p->place, p->path, err);
+	if (!is_valid_name(p))
+		return gov_fail("%s: not a valid name for a file", p->path);
+	return report_reply(p, apply_put(p));
+}
+
+/* The mount refuses with EACCES both a lack of permission and a change that needs approval. */
+static int
+propose_or_fail(const struct put *p)
+{
+	const char *message = getenv("GOV_MESSAGE");
+	const bool breaks_glass = message != NULL && rules_glass(slice_str(message));
+	enum refusal refusal;
+	json_t *reply;
+
+	if (p->only.token != 0 || breaks_glass || kernel_refusal(p) != 0)
+		return gov_fail_write(&p->place, p->path, -EACCES);
+	reply = submit_put(p, "propose", false);
+	refusal = gov_refusal(reply);
+	if (refusal != REFUSAL_invalid && refusal != REFUSAL_permission_denied)
+		return report_reply(p, reply);
+	json_decref(reply); /* "invalid": the path needs no approval */
+	return gov_fail_write(&p->place, p->path, -EACCES);
+}
+
+/* ---- through the mount ---- */
+
+/* Does a new file there get no lifetime?  Also tells whether its directory is missing. */
+static bool
+is_permanent(const char *path, bool *ret_lacks_parent)
+{
+	char copy[PATH_MAX], lifetime[16] = "";
+	char *dir = copy;
+
+	*ret_lacks_parent = false;
+	snprintf(copy, sizeof(copy), "%s", path);
+	while (getxattr(dir = dirname(dir), "gov.lifetime", lifetime, sizeof(lifetime) - 1) < 0 &&
+	    errno == ENOENT && strlen(dir) > 1)
+		*ret_lacks_parent = true;
+	return strcmp(lifetime, "forever") == 0;
+}
+
+static int
+make_parents(const char *path)
+{
+	char dir[PATH_MAX];
+
+	for (const char *p = path; (p = strchr(p + 1, '/')) != NULL;) {
+		snprintf(dir, sizeof(dir), "%.*s", (int)(p - path), path);
+		if (mkdir(dir, 0777) == -1 && errno != EEXIST)
+			return -errno;
+	}
+	return 0;
 }
 
 /*
@@ -330,14 +332,28 @@ open_target(const char *path, bool if_rev, uint64_t expect)
 	return if_rev && errno == ENOENT && expect != 0 ? -ESTALE : -errno;
 }
 
+/* -ENOTTY: govfsd 0.3 would not validate the empty file.  Only the mount can write an ephemeral
+ * file, so that one goes ahead. */
 static int
-put_content(const char *path, const struct condition *only, struct slice data,
-    uint64_t *ret_rev)
+declare_complete(int fd, const char *path)
 {
+	bool lacks_parent;
+
+	if (ioctl(fd, GOVFS_IOC_COMPLETE) == 0)
+		return 0;
+	if (errno != ENOTTY)
+		return -errno;
+	return is_permanent(path, &lacks_parent) ? -ENOTTY : 0;
+}
+
+static int
+put_content(const struct put *p, uint64_t *ret_rev)
+{
+	const struct condition *only = &p->only;
 	uint64_t never = GOVFS_EXPECT_NEVER, shown = 0;
 	int fd, err = 0;
 
-	fd = open_target(path, only->if_rev, only->rev);
+	fd = open_target(p->path, only->if_rev, only->rev);
 	if (fd < 0)
 		return fd;
 	if (only->if_rev && ioctl(fd, GOVFS_IOC_EXPECT, &only->rev) == -1)
@@ -352,7 +368,8 @@ put_content(const char *path, const struct condition *only, struct slice data,
 	if (err == 0 && ftruncate(fd, 0) == -1)
 		err = -errno;
 	if (err == 0)
-		err = full_write(fd, data.ptr, data.len);
+		err = p->data.len == 0 ? declare_complete(fd, p->path) :
+		    full_write(fd, p->data.ptr, p->data.len);
 	if (err == 0 && fsync(fd) == -1)
 		err = -errno;
 	/* Neither half a file nor an empty one must be committed by close. */
@@ -365,123 +382,72 @@ put_content(const char *path, const struct condition *only, struct slice data,
 	return err;
 }
 
+/* A stale token and a missing lock are ESTALE too, although the file is at the right revision. */
 static int
-put_by_mount(const struct gov_args *args, const struct condition *only, struct slice data)
+report_failure(const struct put *p, int err)
 {
-	const char *path = args->argv[0];
 	uint64_t rev = 0;
-	int err = put_content(path, only, data, &rev);
 
-	if (only->if_rev && (err == -ESTALE || err == -EEXIST)) {
-		(void)gov_file_rev(path, &rev);
-		return print_conflict(args, rev);
+	if (p->only.if_rev && (err == -ESTALE || err == -EEXIST)) {
+		(void)gov_file_rev(p->path, &rev);
+		if (err == -EEXIST || rev != p->only.rev || !gov_lacks_lock(&p->place))
+			return print_conflict(p->args, rev);
 	}
-	if (err != 0)
-		return gov_fail_why(args, path, err);
-	print_put(args, rev);
-	return EXIT_OK;
+	if (err == -ENOTTY)
+		return put_by_request(p);
+	return err == -EACCES ? propose_or_fail(p) : gov_fail_write(&p->place, p->path, err);
 }
 
-/* Only the mount can tie a new file to its writer, or claim a name in /locks. */
 static bool
-needs_mount(const struct target *t, const struct condition *only)
+needs_parents_in_commit(const struct put *p)
 {
-	return strcmp(t->lifetime, "open") == 0 || strcmp(t->lifetime, "process") == 0 ||
-	    (strcmp(t->lifetime, "session") == 0 && only->if_rev && only->rev == 0);
-}
+	bool lacks_parent;
 
-/* .gov/request grants all of root's privileges or none, but a container may have some of them. */
-static bool
-is_container_root(const struct gov_place *place)
-{
-	return geteuid() == 0 && gov_is_tunnel(place->control);
+	return p->only.token == 0 && is_permanent(p->path, &lacks_parent) && lacks_parent &&
+	    is_valid_name(p) && kernel_refusal(p) == 0;
 }
 
 static int
-put_by_request(const struct gov_args *args, const struct gov_place *place,
-    const struct condition *only, const struct commit_options *options, struct slice data)
+put_by_mount(const struct put *p)
 {
-	/* Unlike open(2), a change set lets an owner write a read-only file. */
-	const bool is_denied = place->mount != NULL && options->rollback_s == 0 &&
-	    faccessat(AT_FDCWD, args->argv[0], W_OK, AT_EACCESS) != 0 && errno == EACCES;
-	json_t *reply = submit_put(args, place, only,
-	    commit_request(is_denied ? "propose" : "apply", options), data);
-	const enum refusal refusal = gov_refusal(reply);
-	uint64_t rev = (uint64_t)gov_int(reply, "rev");
-	int code;
+	const bool parents = p->args->value[OPT_PARENTS] != NULL;
+	uint64_t rev = 0;
+	int err;
 
-	if (is_denied && (refusal == REFUSAL_invalid || refusal == REFUSAL_permission_denied))
-		code = fail_denied(args); /* "invalid": the path needs no approval */
-	else if (place->mount != NULL && options->rollback_s == 0 &&
-	    (refusal == REFUSAL_upgrade_needed ||
-	    (refusal == REFUSAL_permission_denied && is_container_root(place))))
-		code = put_by_mount(args, only, data);
-	else if (refusal == REFUSAL_conflict && only->if_rev)
-		code = print_conflict(args, (uint64_t)gov_int(reply, "current_rev"));
-	else
-		code = commit_report(args, args->argv[0], options, reply);
-	json_decref(reply);
-	if (code != EXIT_OK || refusal != REFUSAL_NONE)
-		return code;
-	if (options->rollback_s == 0 && upcoming_refuse_rollback(place) != EXIT_OK)
-		return EXIT_CONFLICT; /* the file had this content already, but will lose it */
-	print_put(args, rev != 0 ? rev : unchanged_revision(place, data));
-	return EXIT_OK;
+	if (parents && needs_parents_in_commit(p)) {
+		json_t *reply = apply_put(p);
+
+		/* Root in a container can have capabilities that only the kernel knows. */
+		if (gov_refusal(reply) != REFUSAL_permission_denied &&
+		    gov_refusal(reply) != REFUSAL_upgrade_needed)
+			return report_reply(p, reply);
+		json_decref(reply);
+	}
+	err = parents ? make_parents(p->path) : 0;
+	if (err == 0 && parents && is_valid_name(p) && eaccess(p->path, F_OK) != 0)
+		(void)make_parents(gov_place_path(&p->place)); /* those of a link's target */
+	if (err == 0)
+		err = put_content(p, &rev);
+	return err == 0 ? report_success(p, rev) : report_failure(p, err);
 }
 
 static int
-make_parents(const struct gov_args *args, const struct gov_place *place)
+put_input(struct put *p)
 {
-	json_t *reply, *request = json_pack("{s:s, s:b, s:b, s:i}", "request", "put", "directory",
-	    true, "parents", true, "umask", (int)(0777 & ~submit_default_mode(S_IFDIR)));
-	int code;
-
-	json_set_path(request, "path", parent_of(slice_str(place->rel)));
-	reply = submit_request(place, request);
-	code = gov_fail_reply(args->argv[0], reply);
-	json_decref(reply);
-	return code;
-}
-
-int
-refuse_readonly_mount(const struct gov_place *place, const char *what)
-{
-	struct statvfs fs;
-
-	if (place->mount == NULL || statvfs(place->mount, &fs) != 0 || !(fs.f_flag & ST_RDONLY))
-		return EXIT_OK;
-	gov_json_note_refusal(REFUSAL_read_only_mount);
-	return gov_fail("%s: %s; use a writable mount", what, strerror(EROFS));
-}
-
-static int
-put_input(const struct gov_args *args, const struct target *t, const struct condition *only,
-    const struct commit_options *options)
-{
-	const bool by_mount = (needs_mount(t, only) || t->lacks_requests) &&
-	    t->place.mount != NULL && options->rollback_s == 0;
-	const char *slash = strrchr(args->argv[0], '/');
+	const bool by_mount = p->place.mount != NULL && p->options.rollback_s == 0;
 	struct buf data;
-	int err, code = EXIT_OK;
+	int err, code;
 
-	if (!path_valid(slice_str(t->place.rel)) || strlen(t->place.rel) >= LIMIT_PATH ||
-	    (slash != NULL && slash[1] == '\0'))
-		return gov_fail("%s: not a valid name for a file", args->argv[0]);
-	if (refuse_readonly_mount(&t->place, args->argv[0]) != EXIT_OK)
-		return EXIT_FAILED;
-	if (by_mount || is_container_root(&t->place))
+	if (by_mount)
 		gov_prepare_mount_write();
 	/* All of it before the file is touched: a broken pipe writes nothing. */
 	buf_init(&data, LIMIT_FILE_MAX);
 	err = gov_read(STDIN_FILENO, &data);
+	p->data = buf_slice(&data);
 	if (err != 0)
 		code = gov_fail_errno("standard input", err == -EMSGSIZE ? -EFBIG : err);
-	else if (t->lacks_parent && args->value[OPT_PARENTS] != NULL &&
-	    (by_mount || only->token != 0))
-		code = make_parents(args, &t->place); /* these writes cannot include directories */
-	if (code == EXIT_OK)
-		code = by_mount ? put_by_mount(args, only, buf_slice(&data)) :
-		    put_by_request(args, &t->place, only, options, buf_slice(&data));
+	else
+		code = by_mount ? put_by_mount(p) : put_by_request(p);
 	buf_fini(&data);
 	return code;
 }
@@ -489,14 +455,19 @@ put_input(const struct gov_args *args, const struct target *t, const struct cond
 static int
 put_run(const struct gov_args *args)
 {
-	struct condition only = {0};
-	struct commit_options options = {0};
-	struct target target = {0};
-	int code = parse_put(args, &only, &options);
+	struct put p = {.args = args, .path = args->argv[0]};
+	const char *slash = strrchr(p.path, '/');
+	int code = parse_put(args, &p.only, &p.options);
+	const bool is_exclusive = p.only.if_rev && p.only.rev == 0; /* like O_EXCL */
 
-	if (code == EXIT_OK)
-		code = find_target(args, only.if_rev && only.rev == 0, &target) ?
-		    put_input(args, &target, &only, &options) : EXIT_FAILED;
-	gov_place_fini(&target.place);
+	if (code != EXIT_OK)
+		return code;
+	if (slash != NULL && slash[1] == '\0')
+		return gov_fail("%s: not a valid name for a file", p.path);
+	if (!gov_find(args, p.path, &p.place) ||
+	    !(is_exclusive ? gov_follow_parents : gov_follow)(args, p.path, &p.place))
+		return EXIT_FAILED;
+	code = put_input(&p);
+	gov_place_fini(&p.place);
 	return code;
 }

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/xattr.h>
+#include <unistd.h>
 
 #include "base/duration.h"
 #include "base/limits.h"
@@ -52,41 +53,68 @@ is_valid_ttl(const char *ttl)
 	    ns / DURATION_MS >= LIMIT_TTL_MIN_MS && ns / DURATION_MS <= LIMIT_TTL_MAX_MS;
 }
 
-static int
-ttl_run(const struct gov_args *args)
+/* The duration may also come first.  A file can have a name like a duration, for example 8080. */
+static bool
+is_duration_first(const struct gov_args *args)
 {
-	/* The duration may also come first. */
-	const bool is_swapped = args->argc == 2 && is_valid_ttl(args->argv[0]) &&
-	    !is_valid_ttl(args->argv[1]);
-	const char *path = args->argv[is_swapped];
-	const char *ttl = args->argc == 2 ? args->argv[!is_swapped] : NULL;
-	struct gov_place place;
-	json_t *facts = NULL;
-	int code = EXIT_OK;
-	char value[280];
-	uint64_t rev;
+	if (args->argc != 2 || !is_valid_ttl(args->argv[0]))
+		return false;
+	return !is_valid_ttl(args->argv[1]) ||
+	    (access(args->argv[0], F_OK) != 0 && access(args->argv[1], F_OK) == 0);
+}
 
-	if (ttl != NULL && !is_valid_ttl(ttl))
-		return gov_usage("%s: expected a duration from 100ms to 365d, for example 500ms, "
-		    "10s, 5m, 24h or 30d", ttl);
-	if (ttl != NULL)
-		snprintf(value, sizeof value, "ttl=%s", ttl);
-	/* Only the mount knows a new file that is still open.  Setting an attribute commits it. */
-	if (ttl != NULL && gov_file_rev(path, &rev) == -ENODATA &&
-	    setxattr(path, "gov.lifetime", value, strlen(value), 0) != 0)
-		return gov_fail_why(args, path, -errno);
-	if (!gov_find(args, path, &place) || !gov_resolve(&place, path))
-		return EXIT_FAILED;
-	if (ttl != NULL)
-		code = refuse_readonly_mount(&place, path);
-	if (ttl != NULL && code == EXIT_OK)
-		code = set_attribute(&place, path, "gov.lifetime", value);
-	if (code == EXIT_OK)
-		code = gov_fail_reply(path, facts = file_facts(&place, place.rel, true));
+/* Only the mount knows a new file that is still open, and only a request can become a proposal. */
+static int
+set_ttl(const struct gov_place *place, const char *path, const char *ttl)
+{
+	char value[280];
+
+	snprintf(value, sizeof(value), "ttl=%s", ttl);
+	if (place->mount != NULL) {
+		gov_prepare_mount_write();
+		if (setxattr(path, "gov.lifetime", value, strlen(value), 0) == 0)
+			return EXIT_OK;
+		if (errno != EACCES)
+			return gov_fail_write(place, path, -errno);
+	}
+	return set_attribute(place, path, "gov.lifetime", value);
+}
+
+static int
+show_ttl(const struct gov_args *args, const struct gov_place *place, const char *path)
+{
+	char value[280] = "";
+	json_t *facts;
+	int code;
+
+	if (place->mount != NULL && getxattr(path, "gov.lifetime", value, sizeof(value) - 1) > 0)
+		return print_lifetime(args, path, value);
+	facts = file_facts(place, place->rel, true);
+	code = gov_fail_reply(path, facts);
 	if (code == EXIT_OK)
 		code = print_lifetime(args, path, json_object_get(facts, "lifetime") != NULL ?
 		    gov_str(facts, "lifetime") : "forever");
 	json_decref(facts);
+	return code;
+}
+
+static int
+ttl_run(const struct gov_args *args)
+{
+	const bool is_swapped = is_duration_first(args);
+	const char *path = args->argv[is_swapped];
+	const char *ttl = args->argc == 2 ? args->argv[!is_swapped] : NULL;
+	struct gov_place place;
+	int code;
+
+	if (ttl != NULL && !is_valid_ttl(ttl))
+		return gov_usage("%s: expected a duration from 100ms to 365d, for example 500ms, "
+		    "10s, 5m, 24h or 30d", ttl);
+	if (!gov_find(args, path, &place) || !gov_follow(args, path, &place))
+		return EXIT_FAILED;
+	code = ttl != NULL ? set_ttl(&place, path, ttl) : EXIT_OK;
+	if (code == EXIT_OK)
+		code = show_ttl(args, &place, path);
 	gov_place_fini(&place);
 	return code;
 }

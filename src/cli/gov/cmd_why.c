@@ -7,6 +7,7 @@
 #include "config.h"
 
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include <errno.h>
 #include <fcntl.h>
@@ -21,7 +22,8 @@
 #include "gov/gov.h"
 
 static int	why_run(const struct gov_args *);
-static json_t  *ask_why(const struct gov_args *, const char *path);
+static json_t  *explain_operand(const struct gov_args *, const char *path);
+static json_t  *ask_why(const struct gov_place *);
 static bool	is_known(const json_t *);
 static json_t  *find_refusal(const struct gov_place *, bool *ret_closed);
 static json_t  *refusal_there(char *path);
@@ -41,7 +43,7 @@ static int
 why_run(const struct gov_args *args)
 {
 	const char *path = args->argv[0], *modes;
-	json_t *reply = ask_why(args, path);
+	json_t *reply = explain_operand(args, path);
 	char when[32] = "";
 	struct tm tm;
 	time_t at;
@@ -81,47 +83,93 @@ gov_name_manual(void)
 	gov_note("see TROUBLESHOOTING in govfs(7): man govfs");
 }
 
-int
-gov_fail_why(const struct gov_args *args, const char *path, int err)
+/* The likely cause, if govfsd names none. */
+static enum refusal
+refusal_of_write(const struct gov_place *place, int err)
 {
-	int code = gov_fail_errno(path, err);
-	json_t *reply = ask_why(args, path);
+	struct statvfs fs;
 
+	if (err == -EROFS && statvfs(place->mount, &fs) == 0 && (fs.f_flag & ST_RDONLY) != 0)
+		return REFUSAL_read_only_mount;
+	if (err == -EINVAL)
+		return REFUSAL_validation_failed;
+	return err == -EBUSY ? REFUSAL_rollout_in_progress : refusal_of_errno(err);
+}
+
+int
+gov_fail_write(const struct gov_place *place, const char *path, int err)
+{
+	enum refusal refusal = refusal_of_write(place, err);
+	json_t *reply = refusal != REFUSAL_read_only_mount ? ask_why(place) : NULL;
 	/* What failed there before, in another way, is no reason for this. */
-	if (is_known(reply) &&
-	    strcmp(gov_str(reply, "error"), strerrorname_np(-err)) == 0)
-		gov_fail("%s", gov_str(reply, "text"));
-	else if (err == -EACCES && json_object_get(reply, "modes") != NULL)
-		gov_fail("%s", gov_str(reply, "modes"));
+	const bool is_reason = is_known(reply) &&
+	    strcmp(gov_str(reply, "error"), strerrorname_np(-err)) == 0;
+	const char *text = is_reason ? gov_str(reply, "text") :
+	    err == -EACCES ? gov_str(reply, "modes") : "";
+
+	if (is_reason && json_object_get(reply, "cause") != NULL)
+		refusal = refusal_parse(gov_str(reply, "cause"));
+	if (refusal == REFUSAL_read_only_mount)
+		text = "use a writable mount";
+	gov_json_note_refusal(refusal);
+	gov_fail("%s: %s%s%s%s", path, is_reason && err != -ETIMEDOUT ? "nothing was changed: " : "",
+	    strerror(-err), *text != '\0' ? ": " : "", text);
 	json_decref(reply);
-	return code;
+	return refusal_info(refusal)->exit_status;
+}
+
+bool
+gov_lacks_lock(const struct gov_place *place)
+{
+	json_t *reply = ask_why(place);
+	const enum refusal cause = refusal_parse(gov_str(reply, "cause"));
+
+	json_decref(reply);
+	return cause == REFUSAL_lock_required || cause == REFUSAL_stale_fencing_token;
+}
+
+/* A write fails at a link's target, and a rename or removal at the link, so the later one counts. */
+static json_t *
+explain_operand(const struct gov_args *args, const char *path)
+{
+	struct gov_place place, target;
+	json_t *reply, *other;
+
+	if (!gov_find(args, path, &place))
+		return NULL;
+	reply = ask_why(&place);
+	if (reply != NULL && gov_link_target(args, &place, &target) > 0) {
+		other = ask_why(&target);
+		if (other != NULL && gov_int(other, "at_ns") >= gov_int(reply, "at_ns")) {
+			json_decref(reply);
+			reply = json_incref(other);
+		}
+		json_decref(other);
+		gov_place_fini(&target);
+	}
+	gov_place_fini(&place);
+	return reply;
 }
 
 /* NULL: that failed, which has been said. */
 static json_t *
-ask_why(const struct gov_args *args, const char *path)
+ask_why(const struct gov_place *place)
 {
-	struct gov_place place;
-	json_t *request, *reply = NULL, *modes;
 	bool closed = false;
+	json_t *modes = find_refusal(place, &closed), *reply = NULL;
+	json_t *request = json_pack("{s:s, s:s}", "request", "why", "path", place->rel);
 
-	if (!gov_find(args, path, &place))
-		return NULL;
-	modes = find_refusal(&place, &closed);
-	request = json_pack("{s:s, s:s}", "request", "why", "path", place.rel);
 	if (closed) { /* nor would the daemon tell him of what lies there */
 		json_decref(request);
 		reply = json_pack("{s:b, s:b}", "ok", 1, "known", 0);
 	} else if (request != NULL) {
-		reply = gov_request(&place, request);
+		reply = gov_request(place, request);
 	} else {
-		gov_fail("%s: the path must be valid UTF-8",
-		    path);
+		gov_fail("%s: the path must be valid UTF-8", gov_place_path(place));
 	}
 	if (modes != NULL && reply != NULL)
 		json_object_set(reply, "modes", modes);
 	json_decref(modes);
-	gov_place_fini(&place);
 	return reply;
 }
 

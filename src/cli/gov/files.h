@@ -25,7 +25,4 @@ int set_attribute(const struct gov_place *, const char *what, const char *name, 
 typedef bool watch_print_fn(uint32_t inotify_mask, const char *path, uint64_t rev);
 int watch_socket(const struct gov_args *, watch_print_fn *print);
 
-/* cmd_put.c: fails as a write to a read-only mount does; the control socket would not. */
-int refuse_readonly_mount(const struct gov_place *, const char *what);
-
 #endif

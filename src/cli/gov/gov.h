@@ -19,8 +19,11 @@ extern const struct cmd cmd_backup, cmd_cat, cmd_checkpoint, cmd_debug, cmd_elec
     cmd_freeze, cmd_fsck, cmd_health, cmd_init, cmd_lock, cmd_promote, cmd_put, cmd_restore,
     cmd_status, cmd_sync, cmd_thaw, cmd_ttl, cmd_watch, cmd_web, cmd_why;
 
-/* cmd_why.c: gov_fail_errno(), and what the daemon says of that failure. */
-int gov_fail_why(const struct gov_args *, const char *path, int err);
+/* cmd_why.c: reports a system call that failed to change the place, with the reason and refusal
+ * code that govfsd has recorded.  Returns the exit status that a request would have had. */
+int gov_fail_write(const struct gov_place *, const char *path, int err);
+/* Was the last write there refused for a missing lock or a stale fencing token? */
+bool gov_lacks_lock(const struct gov_place *);
 /* Where to read on; to stderr, which scripts don't parse. */
 void gov_name_manual(void);
 

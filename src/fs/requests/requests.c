@@ -43,7 +43,7 @@ requests_frozen(struct requests *rq, uint64_t node, uint64_t dir, struct slice n
 
 	if (frozen) {
 		tree_freeze_tell(t, &f, now, text, sizeof text);
-		reason_note(dir, name, ino, -EROFS, "%s", text);
+		reason_note_refusal(dir, name, ino, -EROFS, REFUSAL_frozen, text);
 	}
 	store_abort(t);
 	return frozen;
@@ -88,7 +88,8 @@ requests_precheck(struct requests *rq, fuse_req_t req, const struct command *wri
 	refusal = outcome_refusal(&outcome);
 	if (refusal != REFUSAL_frozen ||
 	    !requests_frozen(rq, c.node != 0 ? c.node : c.dir, c.dir, c.name, ino))
-		reason_note(c.dir, c.name, ino, outcome.err, "%s", outcome_text(&outcome));
+		reason_note_refusal(c.dir, c.name, ino, outcome.err, refusal,
+		    outcome_text(&outcome));
 	return requests_refuse(rq, req, refusal, c.dir, c.name, c.node);
 }
 

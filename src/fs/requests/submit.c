@@ -215,7 +215,7 @@ note_failure(const struct submission *p, uint64_t dir, struct slice name, uint64
 	if (outcome_refusal(outcome) == REFUSAL_validation_failed)
 		reason_note_rejection(dir, name, node, p->ereq.command.stamp.uid, text);
 	else
-		reason_note(dir, name, node, outcome->err, "%s", text);
+		reason_note_refusal(dir, name, node, outcome->err, outcome_refusal(outcome), text);
 }
 
 static void

@@ -18,6 +18,8 @@
 /* Commit this handle's drafts only while that is the newest token of the lock
  * that guards the file (gov.guard; without one: of the file's own lock). */
 #define GOVFS_IOC_TOKEN _IOW('g', 4, uint64_t)
+/* This handle's draft is the whole file, so validators check it even if it is empty. */
+#define GOVFS_IOC_COMPLETE _IO('g', 15)
 /* ns for which the locks taken through this handle surely last; EIO: lost. */
 #define GOVFS_IOC_LEASE _IOR('g', 3, uint64_t)
 

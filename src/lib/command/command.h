@@ -152,6 +152,7 @@ enum {
 	LEVEL_RESTORE_LOCKS = 11, /* a restored copy does not replace locked files */
 	LEVEL_RELOADERS = 11, /* reloader_report, reloader_dead; rollouts wait for reloaders */
 	LEVEL_LONG_SWEEP = 11, /* eviction rereads spared records less often */
+	LEVEL_APPLY_STEP = 12, /* the flag APPLY_STEP */
 	LEVEL_NEWEST = 12,
 };
 
@@ -389,6 +390,8 @@ struct apply_item {
 	uint32_t flags, mode, uid, gid;
 	struct slice path, content, name;
 };
+/* A flag of the command apply: history joins it with its writer's neighbouring writes. */
+#define APPLY_STEP (1u << 2)
 void apply_add(struct buf *, const struct apply_item *);
 int apply_next(struct reader *, struct apply_item *ret); /* as restore_next() */
 void apply_add_mtime(struct buf *, struct slice path, uint64_t mtime_ns);

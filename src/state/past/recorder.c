@@ -475,10 +475,14 @@ is_unrecorded(struct recorder *r, const struct outcome *out)
 
 /* A restore is none, because a large one takes several commits. */
 static bool
-is_change_set(enum command_kind kind)
+is_change_set(const struct command *c, uint32_t level)
 {
-	return kind == COMMAND_apply || kind == COMMAND_trial || kind == COMMAND_review ||
-	    kind == COMMAND_confirm || kind == COMMAND_withdraw;
+	if (level < LEVEL_CHANGE_RECORD)
+		return false;
+	if (c->kind == COMMAND_apply)
+		return level < LEVEL_APPLY_STEP || (c->flags & APPLY_STEP) == 0;
+	return c->kind == COMMAND_trial || c->kind == COMMAND_review ||
+	    c->kind == COMMAND_confirm || c->kind == COMMAND_withdraw;
 }
 
 void
@@ -498,7 +502,7 @@ recorder_end(struct recorder *r, const struct command *c, const char *message,
 		record.program = slice_str("govfs"); /* a session's end, or a lifetime's */
 	if (message != NULL)
 		record.message = slice_str(message);
-	record.is_change_set = meta->level >= LEVEL_CHANGE_RECORD && is_change_set(c->kind);
+	record.is_change_set = is_change_set(c, meta->level);
 	if (record.is_change_set && c->kind == COMMAND_review) {
 		record.approvers = c->name;
 		/* The proposer's session may have ended since. */

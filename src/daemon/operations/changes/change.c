@@ -153,6 +153,9 @@ make_apply(struct change_job *job)
 		(job->dry_run ? PROPOSE_DRY_RUN : 0),
 	    .node = job->proposes ? change_number(job->request, "replaces", 0) : 0,
 	    .size = job->rollback_s, .plan = buf_slice(&job->plan), .data = buf_slice(&c->data)};
+	if (command->kind == COMMAND_apply && job->plan.len == 0 &&
+	    change_flag(job->request, "step") && c->meta.level >= LEVEL_APPLY_STEP)
+		command->flags |= APPLY_STEP;
 	if (c->meta.level < apply_level(command->data))
 		return ctl_refuse_as(c->reply, REFUSAL_upgrade_needed);
 	if (job->dry_run)

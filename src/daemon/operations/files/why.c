@@ -93,7 +93,8 @@ frozen_reason(struct store_txn *txn, uint64_t node, uint64_t now_ns, struct reas
 
 	if (tree_freezes(txn) == 0 || !tree_frozen(txn, node, now_ns, &f))
 		return false;
-	*ret = (struct reason){ .err = -EROFS, .at_ns = clock_wall_ns() };
+	*ret = (struct reason){ .err = -EROFS, .at_ns = clock_wall_ns(),
+	    .refusal = REFUSAL_frozen };
 	tree_freeze_tell(txn, &f, now_ns, ret->text, sizeof(ret->text));
 	return true;
 }
@@ -248,6 +249,9 @@ tell_reason(json_t *reply, bool known, const struct reason *r)
 	json_object_set_new(reply, "error",
 	    json_string(strerrorname_np(-r->err)));
 	json_object_set_new(reply, "meaning", json_string(strerror(-r->err)));
+	if (r->is_private || r->refusal != REFUSAL_NONE)
+		json_object_set_new(reply, "cause", json_string(refusal_info(r->is_private ?
+		    REFUSAL_validation_failed : r->refusal)->code));
 	set_int(reply, "at_ns", r->at_ns);
 	set_text(reply, "text", r->text, strlen(r->text));
 }
