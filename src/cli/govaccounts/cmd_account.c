@@ -30,6 +30,8 @@ static const struct gov_action actions[] = {
 	{ "set", "NAME", "change the settings given as options" },
 	{ "passwd", "NAME", "set a new password, which ends the account's logins" },
 	{ "grant", "NAME PREFIX", "let the account read and write the etcd keys with this prefix" },
+	{ "revoke", "NAME PREFIX", "withdraw the account's grants at and below this prefix" },
+	{ "grants", "[NAME]", "list the grants of one account, or of all" },
 	{ "suspend", "NAME", "end the account's logins, and refuse its password and API tokens" },
 	{ "resume", "NAME", "end a suspension; the password and API tokens work again" },
 	{ "remove", "NAME", "delete the account with its logins and API tokens" },
@@ -51,7 +53,8 @@ const struct cmd cmd_account = {
 		[OPT_GROUPS] = { 0, "groups", "GROUP,...",
 		    "replace the supplementary groups with these names or numbers" },
 		[OPT_PATH] = ACCESS_OPTION_PATH,
-		[OPT_READ_ONLY] = { 0, "read-only", NULL, "refuse all changes" },
+		[OPT_READ_ONLY] = { 0, "read-only", NULL,
+		    "refuse all changes; with grant, allow only reading the prefix" },
 		[OPT_READ_WRITE] = { 0, "read-write", NULL, "undo --read-only" },
 		[OPT_OPERATOR] = { 0, "operator", NULL,
 		    "allow the account to drain hosts, transfer leadership, disable instances, "
@@ -187,8 +190,10 @@ build_put(const struct gov_args *args, json_t *request)
 static int
 refuse_options(const struct gov_args *args)
 {
+	const bool grants = strcmp(args->argv[0], "grant") == 0;
+
 	for (int i = 0; i <= OPT_NO_PASSWORD; i++) {
-		if (args->value[i] != NULL)
+		if (args->value[i] != NULL && !(grants && i == OPT_READ_ONLY))
 			return gov_usage("%s does not take --%s; use 'gov account set'",
 			    args->argv[0], cmd_account.options[i].name);
 	}
@@ -196,14 +201,26 @@ refuse_options(const struct gov_args *args)
 }
 
 static int
-run_grant(const struct gov_args *args)
+change_grant(const struct gov_args *args)
 {
 	int code = args->argc == 3 ? refuse_options(args) :
-	    gov_usage("expected 'gov account grant NAME PREFIX'");
+	    gov_usage("expected 'gov account %s NAME PREFIX'", args->argv[0]);
 
-	if (code == EXIT_OK)
-		code = grant_prefix(args, args->argv[1], args->argv[2]);
+	if (code == EXIT_OK && strcmp(args->argv[0], "revoke") == 0)
+		code = revoke_prefix(args, args->argv[1], args->argv[2]);
+	else if (code == EXIT_OK)
+		code = grant_prefix(args, args->argv[1], args->argv[2],
+		    args->value[OPT_READ_ONLY] != NULL);
 	return code == EXIT_OK ? gov_json_done(EXIT_OK) : code;
+}
+
+static int
+run_grants(const struct gov_args *args)
+{
+	const int code = args->argc <= 2 ? refuse_options(args) :
+	    gov_usage("expected 'gov account grants [NAME]'");
+
+	return code != EXIT_OK ? code : list_grants(args, args->argc == 2 ? args->argv[1] : NULL);
 }
 
 static int
@@ -273,8 +290,10 @@ account_run(const struct gov_args *args)
 	json_t *request, *reply;
 	int code;
 
-	if (strcmp(args->argv[0], "grant") == 0)
-		return run_grant(args);
+	if (strcmp(args->argv[0], "grant") == 0 || strcmp(args->argv[0], "revoke") == 0)
+		return change_grant(args);
+	if (strcmp(args->argv[0], "grants") == 0)
+		return run_grants(args);
 	while (action->name != NULL && strcmp(action->name, args->argv[0]) != 0)
 		action++;
 	if (action->name == NULL || args->argc != (*action->args != '\0' ? 2 : 1))
@@ -287,6 +306,8 @@ account_run(const struct gov_args *args)
 	json_set_text(request, "account", args->argv[1]);
 	json_set_text(request, "sudo_user", gov_person());
 	reply = code == EXIT_OK ? gov_ask(args, NULL, json_incref(request)) : NULL;
+	if (reply != NULL && args->value[OPT_UID] != NULL)
+		warn_of_inherited_grants(args, args->argv[1], (uint32_t)gov_int(request, "uid"));
 	json_decref(request);
 	if (reply == NULL)
 		return code != EXIT_OK ? code : EXIT_FAILED;

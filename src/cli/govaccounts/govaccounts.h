@@ -20,7 +20,11 @@ const char *access_describe(const json_t *row);
 void access_print_rows(const json_t *rows, const char *sort_key, void (*print_heading)(void),
     void (*print_row)(const json_t *));
 
-/* grant.c.  Returns EXIT_*. */
-int grant_prefix(const struct gov_args *, const char *account, const char *prefix);
+/* grant.c, revoke.c and grant_list.c.  These return EXIT_*. */
+int grant_prefix(const struct gov_args *, const char *account, const char *prefix, bool read_only);
+int revoke_prefix(const struct gov_args *, const char *account, const char *prefix);
+int list_grants(const struct gov_args *, const char *account /* NULL: all */);
+/* Grants belong to a uid, and so outlive an account. */
+void warn_of_inherited_grants(const struct gov_args *, const char *account, uint32_t uid);
 
 #endif

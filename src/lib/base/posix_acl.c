@@ -159,6 +159,37 @@ posix_acl_add_user(struct slice acl, uint32_t mode, uint32_t uid, uint32_t bits,
 	put_entry(ret, ACL_OTHER, old, UINT32_MAX);
 }
 
+void
+posix_acl_remove_user(struct slice acl, uint32_t uid, struct buf *ret)
+{
+	const uint32_t mask = posix_acl_mode(acl) >> 3;
+	struct posix_acl_entry e;
+	bool has_named = false;
+
+	buf_u32(ret, FORMAT);
+	for (size_t i = 0; posix_acl_entry(acl, i, &e); i++) {
+		if (e.tag == ACL_USER && e.id == uid)
+			continue;
+		has_named |= (e.tag & NAMED) != 0;
+		if (e.tag == ACL_GROUP_OBJ)
+			e.bits &= mask;
+		if (e.tag != ACL_MASK || has_named)
+			put_entry(ret, e.tag, e.bits, e.id);
+	}
+}
+
+uint32_t
+posix_acl_user_bits(struct slice acl, uint32_t uid)
+{
+	struct posix_acl_entry e;
+
+	for (size_t i = 0; posix_acl_entry(acl, i, &e); i++) {
+		if (e.tag == ACL_USER && e.id == uid)
+			return e.bits;
+	}
+	return 0;
+}
+
 uint32_t
 posix_acl_safe_mode(struct slice acl, uint32_t mode)
 {

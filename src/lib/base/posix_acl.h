@@ -41,6 +41,10 @@ void posix_acl_readers_search(uint8_t *acl, size_t len);
 struct buf;
 void posix_acl_add_user(struct slice acl, uint32_t mode, uint32_t uid, uint32_t bits,
     struct buf *ret);
+/* Appends the ACL without that user's entry.  If no named entry remains, it becomes minimal. */
+void posix_acl_remove_user(struct slice acl, uint32_t uid, struct buf *ret);
+/* The bits of the user's entry, without the mask.  0: no entry. */
+uint32_t posix_acl_user_bits(struct slice acl, uint32_t uid);
 /* The most that a mode alone can grant without admitting a user whom the ACL refuses. */
 uint32_t posix_acl_safe_mode(struct slice acl, uint32_t mode);
 

@@ -1,0 +1,132 @@
+/*
+ * revoke.c: gov account revoke, which withdraws an account's grants at and below a prefix.
+ *
+ * The prefix's directory changes first, which usually ends all access with one commit.  An
+ * interrupted revocation can be repeated.
+ */
+#include "config.h"
+
+#include <sys/stat.h>
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "command/deal.h"
+#include "govaccounts/govaccounts.h"
+#include "govaccounts/key_access.h"
+
+struct revocation {
+	struct prefix_walk walk;
+	bool had_grant; /* of exactly this prefix */
+};
+
+/* Has the account more access to the entry than everybody has? */
+static bool
+is_used(const struct key_access_edit *e, const json_t *entry)
+{
+	const struct file_meta m = snapshot_meta(entry);
+	const int want = S_ISDIR(m.mode) ? X_OK : R_OK;
+
+	if (m.uid == e->user.uid || key_access_entry(entry, POSIX_ACL_ACCESS, e->user.uid) != 0)
+		return true;
+	return !(m.mode & (uint32_t)want) && key_access_permits(e, entry, want);
+}
+
+/* Removes the permission to search the directory, unless it leads to something else. */
+static int
+close_directory(struct key_access_edit *e, const char *dir)
+{
+	json_t *entries = json_array(), *facts = NULL;
+	const int err = snapshot_facts(&e->tree, dir, &facts);
+	int code = err == 0 ? key_access_list(e, dir, entries) :
+	    gov_fail("%s: %s", dir, strerror(-err));
+	bool is_needed = code != EXIT_OK || snapshot_meta(facts).uid == e->user.uid ||
+	    key_access_entry(facts, POSIX_ACL_ACCESS, e->user.uid) != X_OK;
+
+	for (size_t i = 0; !is_needed && i < json_array_size(entries); i++)
+		is_needed = is_used(e, json_array_get(entries, i));
+	if (!is_needed) {
+		key_access_change(e, dir, facts, &(const struct access_change){GRANT_NONE, true});
+		code = key_access_commit(e);
+	}
+	json_decref(facts);
+	json_decref(entries);
+	return code;
+}
+
+static int
+attempt_revocation(struct key_access_edit *e, void *arg)
+{
+	struct revocation *r = arg;
+	struct prefix_walk *w = &r->walk;
+	struct access_change change = {.replaces = true};
+	int err, code;
+
+	prefix_walk_rewind(w);
+	while ((err = prefix_walk_load(w, e)) == 0 && w->rest.len > 0)
+		prefix_walk_descend(w, e);
+	if (w->wider == GRANT_WRITE)
+		return gov_fail("%s: a wider grant covers these keys, so revoke that one; see "
+		    "'gov account grants'", e->prefix);
+	if (err == -ENOENT || err == -ENOTDIR)
+		return gov_fail("%s: there is no such grant; see 'gov account grants'", e->prefix);
+	if (err != 0)
+		return gov_fail("%s: %s", w->path, strerror(-err));
+	r->had_grant |= key_access_grant(w->facts, e->user.uid) > w->wider;
+	change.bits = w->wider;
+	change.new_owner = w->owner;
+	key_access_change(e, w->path, w->facts, &change);
+	code = key_access_change_below(e, w->path, true, &change);
+	for (char *slash; code == EXIT_OK && (slash = strrchr(w->path, '/')) != NULL;) {
+		*slash = '\0';
+		code = close_directory(e, w->path);
+	}
+	return code;
+}
+
+static int
+report_remaining_access(struct key_access_edit *e, struct revocation *r, const char *account)
+{
+	const uint32_t wider = r->walk.wider;
+	json_t *row;
+	size_t i;
+
+	json_array_foreach(json_object_get(e->accounts, "accounts"), i, row) {
+		if (gov_int(row, "uid") == e->user.uid &&
+		    strcmp(gov_str(row, "account"), account) != 0)
+			gov_note("warning: %s has the same uid, and has lost this grant too",
+			    gov_str(row, "account"));
+	}
+	if (wider != GRANT_NONE) {
+		gov_note("%s: a wider grant still lets the account read these keys; see "
+		    "'gov account grants'", e->prefix);
+		if (!r->had_grant)
+			return EXIT_FAILED;
+	} else if (!r->had_grant) {
+		gov_note("%s: the account had no grant of exactly this prefix; any access below it "
+		    "is withdrawn", e->prefix);
+	}
+	return key_access_check_denied(e, &r->walk, GRANT_WRITE & ~wider);
+}
+
+int
+revoke_prefix(const struct gov_args *args, const char *account, const char *prefix)
+{
+	struct key_access_edit e = {.prefix = prefix, .accepts_uid = true};
+	struct revocation r = {.had_grant = false};
+	int code;
+
+	if (!prefix_walk_begin(&r.walk, prefix))
+		return EXIT_USAGE;
+	code = key_access_open(&e, args, account);
+	if (code == EXIT_OK && e.user.uid == 0)
+		code = gov_fail("%s: has uid 0, which ACLs do not restrict; change it with "
+		    "'gov account set --uid'", account);
+	if (code == EXIT_OK)
+		code = key_access_retry(&e, attempt_revocation, &r);
+	if (code == EXIT_OK)
+		code = report_remaining_access(&e, &r, account);
+	json_decref(r.walk.facts);
+	key_access_close(&e);
+	return code;
+}

@@ -1,0 +1,97 @@
+#!/usr/bin/env bash
+# gov account revoke, read-only grants and the list of grants, judged by etcdctl and the mount.
+# shellcheck source=tests/lib.sh
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+# shellcheck source=tests/etcd/helpers.sh
+. "$GOV_SRC/tests/etcd/helpers.sh"
+need_mounts
+need etcdctl jq setfacl setpriv
+patient_up 1
+export GOV_STATE=$DIR/1/state
+space=$(host 1)/etcd
+for account in root:0 app:4001 team:4002; do
+	gov account add "${account%:*}" --uid "${account#*:}" <<< password > /dev/null
+done
+printf '[doors]\netcd_auth = password\n' >> "$DIR/1/govfs.conf"
+as() { ETCDCTL_USER=$1:password "${@:2}"; }
+denied() { like "$(as "${@:2}" 2>&1)" '*etcdserver: permission denied*' "E6: $1"; }
+can() { setpriv --reuid "$1" --regid "$1" --clear-groups test "-$2" "$space/$3"; }
+grants() {
+	gov account grants --json "$@" | jq -r '"\(.account):\(.prefix):\(.read_only)"' | sort | xargs
+}
+
+is "$(grants)" '' 'a new cluster has no grants'
+gov account grant app /app/ && gov account grant team /app/ --read-only
+etcd_up
+lease=$(as app etcdctl lease grant 600 | cut -d ' ' -f 2)
+for key in /app /app/db/password /app/top; do as app put "$key" first; done
+as app put --lease "$lease" /app/leader first
+is "$(grants)" 'app:/app/:false team:/app/:true' 'the list has each grant once'
+is "$(grants team)" team:/app/:true 'or those of one account'
+is "$(as team value /app/db/password)" first 'a read-only grant covers later keys'
+denied 'it allows no overwrite' team put /app/top x
+denied 'no new key' team put /app/new x
+denied 'and no deletion' team etcdctl del /app/db/password
+
+nok 'a part of a grant cannot be revoked' gov account revoke app /app/db/ 2> /dev/null
+nok 'nor become read-only' gov account grant --read-only app /app/db/ 2> /dev/null
+nok 'a mistyped prefix is an error' gov account revoke app /ap/ 2> /dev/null
+nok 'so is an account that ACLs do not restrict' gov account revoke root /app/ 2> /dev/null
+exits 2 'revoke takes no option' gov account revoke --read-only app /app/ 2> /dev/null
+
+ok 'a grant is revoked' gov account revoke app /app/
+omits ': ?4001' 0 'the account has no file and no ACL entry' getfacl -Rnp "$space/app"
+omits 4001 0 'nor may it search the keyspace' getfacl -np "$space"
+denied 'it cannot read' app value /app/top
+is "$(as team value /app/leader)" first 'other grants stay, and so does a leased key'
+before=$(rev 1)
+ok 'a revocation can be repeated' gov account revoke app /app/ 2> /dev/null
+is "$(rev 1)" "$before" 'and changes nothing then'
+gov account grant app /app/public/
+ok 'a narrower grant works' as app put /app/public/page x
+denied 'it does not return the keys that the account created' app value /app/db/password
+denied 'nor lets it overwrite them' app put /app/top mine
+nok 'the mount agrees' can 4001 r app/top
+
+gov account grant team /app/jobs/ && as team put /app/jobs/1 x
+gov account grant --read-only team /app/
+is "$(grants team)" 'team:/app/:true team:/app/jobs/:false' 'a repeated grant keeps one below it'
+ok 'that one is revoked' gov account revoke team /app/jobs/ 2> /dev/null
+is "$(as team value /app/jobs/1)" x 'the wider grant still allows reading'
+denied 'but not writing' team put /app/jobs/1 y
+
+ok 'a read-only grant replaces a read-write one' gov account grant --read-only app /app/public/
+is "$(as app value /app/public/page)" x 'the account reads its former key'
+denied 'and cannot write it' app put /app/public/page y
+
+gov account grant app /old/ && as app put /old/db/password first
+setfacl -R -n -x u:4001,d:u:4001 "$space/old"
+ok 'a grant follows a withdrawal with setfacl' gov account grant app /old/public/ 2> /dev/null
+denied 'and returns no old key either' app value /old/db/password
+
+install -d -m 750 -g 4100 "$space/shared"
+gov account grant app /shared/ && as app put /shared/key x
+gov account revoke app /shared/ && gov account grant app /shared/other/
+denied "the account's own group gives no access" app value /shared/key
+nok "the directory's group gains none" \
+    setpriv --reuid 4100 --regid 4100 --clear-groups test -r "$space/shared/key"
+gov account set app --groups 4100 && chmod g+r "$space/shared/key"
+like "$(gov account revoke app /shared/ 2>&1; echo "exit $?")" '*read etcd/shared/key*exit 1' \
+    'remaining access is a failure that names the file'
+
+etcd_kill 1 # refusals are logged once in ten seconds
+etcd_up
+echo x > "$space/app/replacement" && setfacl -b "$space/app/replacement"
+chmod 600 "$space/app/replacement" && mv "$space/app/replacement" "$space/app/top"
+denied 'one unreadable key fails a range' team etcdctl get --prefix /app/
+ok 'the log names that key' grep -rqs 'user team, key /app/top' "$DIR/1" --include='*log' \
+    --exclude-dir=gov
+
+gov account remove team
+is "$(grants 4002)" null:/app/:true "a removed account's grant is listed by its uid"
+like "$(gov account add next --uid 4002 --no-password 2>&1)" '*uid 4002 already has access*' \
+    'a new account with that uid is warned'
+gov account remove next
+ok 'the grant is revoked by its uid' gov account revoke 4002 /app/
+is "$(grants 4002)" '' 'and is gone'
+done_testing
