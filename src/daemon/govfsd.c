@@ -341,7 +341,7 @@ open_faces(struct daemon *d, const struct options *opt, const struct group_conf 
 	else
 		doorway_open(&(const struct doorway_conf){&d->loop, d->engine, d->session,
 		    d->host.state, group->cluster, reveal_revision, d, d->checks,
-		    source.monitor, outlets_trace(d->outlets)}, &d->doorway);
+		    source.monitor, outlets_trace(d->outlets), group->key}, &d->doorway);
 	return err;
 }
 

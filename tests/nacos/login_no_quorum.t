@@ -25,6 +25,8 @@ fault 1 net_drop_out -1
 wait_for 10 has_status 503 1 console/health/readiness
 token=$(v1 1 auth/users/login -d 'username=app&password=app-password' | jq -r .accessToken)
 is "$(v1 1 "$fetch=$token")" content "N3: a client logs in and reads without a quorum"
+like "$token" "govs_$(printf '[0-9a-f]%.0s' {1..160})_app" \
+    "the ticket is only an issuer, an expiry and a signature"
 is "$(status 1 auth/users/login -d 'username=app&password=wrong-password')" 403 \
     "a wrong password is still refused"
 wait_for 10 has_status 200 2 console/health/readiness
@@ -40,9 +42,14 @@ ok "a Java client that registers there is told to change servers" wait_for 10 is
 is "$(register 2)" 0 "the quorum accepts the same login"
 
 for wrong in "${token%app}other" "${token%_app}" "${token%app}" "${token/_??/_}" "${token/_/_0}" \
+    "${token:0:21}7${token:22}" govs_ govs__app "govs_$(printf %0160d 0)_app" \
     govt_ govt__app "govt_$(printf %01000d 0)_app"; do
 	is "$(status 2 "$fetch=$wrong")" 403 "an altered ticket is refused"
 done
+account suspend app
+ok "a suspension ends the ticket" wait_for 5 has_status 403 2 "$fetch=$token"
+account resume app
+wait_for 5 has_status 200 2 "$fetch=$token"
 account passwd app <<< new-password
 ok "a new password ends the ticket" wait_for 5 has_status 403 2 "$fetch=$token"
 done_testing

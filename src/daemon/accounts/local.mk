@@ -1,6 +1,7 @@
 libdaemon_a_SOURCES += \
 	src/daemon/accounts/login.c \
 	src/daemon/accounts/login.h \
+	src/daemon/accounts/password_ticket.c \
 	src/daemon/accounts/throttle.c \
 	src/daemon/accounts/throttle.h \
 	src/daemon/accounts/ticket.c \

@@ -1,5 +1,8 @@
 /*
- * ticket.c: "govt_", the nonce and the secret box in hexadecimal, "_", and the account's name.
+ * password_ticket.c: the ticket of release 0.3.0, for hosts that cannot verify a signature.
+ *
+ * It holds the password, encrypted with a key that derives from the account's salted hash:
+ * "govt_", the nonce and the secret box in hexadecimal, "_", and the account's name.
  */
 #include "config.h"
 
@@ -18,7 +21,7 @@
 enum {
 	NONCE = crypto_secretbox_NONCEBYTES,
 	OVERHEAD = NONCE + crypto_secretbox_MACBYTES,
-	PLAIN = sizeof(((struct ticket *)NULL)->plain),
+	PLAIN = sizeof(((struct password_ticket *)NULL)->plain),
 	PADDING = 64, /* hides the password's length */
 };
 
@@ -38,7 +41,7 @@ derive_key(struct engine *engine, struct slice name, uint8_t ret[crypto_secretbo
 }
 
 bool
-ticket_issue(struct engine *engine, struct slice account, struct slice password,
+password_ticket_issue(struct engine *engine, struct slice account, struct slice password,
     char ret[TICKET_TEXT])
 {
 	uint8_t key[crypto_secretbox_KEYBYTES], bytes[OVERHEAD + PLAIN] = {0};
@@ -59,7 +62,7 @@ ticket_issue(struct engine *engine, struct slice account, struct slice password,
 }
 
 bool
-ticket_open(struct engine *engine, struct slice text, struct ticket *ret)
+password_ticket_open(struct engine *engine, struct slice text, struct password_ticket *ret)
 {
 	uint8_t key[crypto_secretbox_KEYBYTES], bytes[OVERHEAD + PLAIN];
 	const char *start = text.ptr, *rest;

@@ -3,26 +3,40 @@
  *
  * A Nacos client logs in at the first gateway that answers, and uses the result at all others.  A
  * host without a quorum cannot replicate a token, and cannot tell whether other hosts have a
- * quorum.  So it issues a ticket: the password, encrypted with a key that derives from the
- * account's salted password hash.  Redeeming the ticket is an ordinary login with that password.
- * A signature would be shorter, but any copy of the tree would suffice to forge one.
+ * quorum.  So it issues a ticket, which it signs with its host key.  That key is outside the tree,
+ * so a backup does not suffice to forge a ticket.
  */
 #ifndef ACCOUNTS_TICKET_H
 #define ACCOUNTS_TICKET_H
 
+#include "command/principal.h"
 #include "engine/engine.h"
 
 enum { TICKET_TEXT = 1024, TICKET_PASSWORD = 384, TICKET_VALID_S = 3600 };
 
+struct host_key;
+
+/* Does not check the password.  False: the account has none, or no ticket can hold it. */
+bool ticket_issue(struct engine *, const struct host_key *, struct slice account,
+    struct slice password, char ret[TICKET_TEXT]);
+
 struct ticket {
+	struct slice account; /* borrows from the text */
+	/* A restricted host could sign for any account, so its ticket may write only where that
+	 * host may.  It can read the whole tree anyway. */
+	struct scope writable;
+};
+/* False: not a signed ticket, expired, the password has changed, or the issuer was removed. */
+bool ticket_verify(struct engine *, struct slice text, struct ticket *ret);
+
+/* password_ticket.c.  Redeeming such a ticket is an ordinary login with its password. */
+struct password_ticket {
 	struct slice account, password; /* borrow from the text, and from `plain' */
 	uint8_t plain[TICKET_PASSWORD + 64];
 };
-
-/* Does not check the password.  False: the account has none, or it exceeds TICKET_PASSWORD. */
-bool ticket_issue(struct engine *, struct slice account, struct slice password,
+bool password_ticket_issue(struct engine *, struct slice account, struct slice password,
     char ret[TICKET_TEXT]);
-/* False: not a ticket, expired, or the password has changed.  The caller erases the result. */
-bool ticket_open(struct engine *, struct slice text, struct ticket *ret);
+/* False: not such a ticket, expired, or the password has changed.  The caller erases the result. */
+bool password_ticket_open(struct engine *, struct slice text, struct password_ticket *ret);
 
 #endif

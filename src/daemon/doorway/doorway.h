@@ -18,6 +18,8 @@ struct doorway;
 struct monitor;
 struct trace;
 
+struct host_key;
+
 struct doorway_conf {
 	uv_loop_t *loop;
 	struct engine *engine;
@@ -30,6 +32,7 @@ struct doorway_conf {
 	struct checks *checks; /* the way into the session */
 	struct monitor *monitor; /* is told which gateways are connected */
 	struct trace *trace;	 /* NULL: tracing is off */
+	const struct host_key *key; /* signs login tickets; borrowed */
 };
 
 /* Where that fails, as on a full disk, it is logged, and the host does without. */

@@ -56,16 +56,21 @@ resolve_assertion(struct door *d, struct slice assertion, struct principal *ret)
 
 /* A deal without an account runs as the owner of each file, so a local user's token cannot do. */
 static bool
-resolve_account(struct door *d, struct slice token, struct principal *ret)
+resolve_account(struct door *d, struct slice token, struct principal *ret,
+    struct ticket *ret_ticket)
 {
+	struct engine *engine = d->way->conf.engine;
 	bool is_valid;
 
 	*ret = (struct principal){0};
+	ret_ticket->writable.read_only = false;
+	ret_ticket->writable.paths_len = 0;
 	if (doorway_is_assertion(token))
 		is_valid = d->version > 2 && resolve_assertion(d, token, ret);
+	else if (ticket_verify(engine, token, ret_ticket))
+		is_valid = token_resolve_account(engine, ret_ticket->account, ret) == REFUSAL_NONE;
 	else
-		is_valid = token_resolve(d->way->conf.engine, token, SLICE_EMPTY, ret) ==
-		    REFUSAL_NONE;
+		is_valid = token_resolve(engine, token, SLICE_EMPTY, ret) == REFUSAL_NONE;
 	if (is_valid && ret->account[0] != '\0')
 		return true;
 	principal_fini(ret);
@@ -77,10 +82,11 @@ door_answer_user(struct door *d, uint64_t id, struct slice token, uint64_t expir
     const char *ticket)
 {
 	struct buf *out = &d->stream.out;
+	struct ticket presented;
 	struct principal p;
 	size_t at;
 
-	if (!resolve_account(d, token, &p))
+	if (!resolve_account(d, token, &p, &presented))
 		return false;
 	at = door_begin_answer(d, id, &(const struct door_answer){.why = ticket});
 	buf_slice16(out, token);
@@ -149,11 +155,12 @@ door_begin_login(struct door_ask *a, struct reader *r)
 	const struct slice account = reader_slice16(r, DOORWAY_CREDENTIAL);
 	const struct slice password = reader_slice16(r, DOORWAY_CREDENTIAL);
 	const struct slice source = reader_slice16(r, DOORWAY_CREDENTIAL);
+	const struct doorway_conf *conf = &a->door->way->conf;
 	char ticket[TICKET_TEXT];
 
 	if (!reader_done(r))
 		return -EBADMSG;
-	if (ticket_issue(a->door->way->conf.engine, account, password, ticket))
+	if (ticket_issue(conf->engine, conf->key, account, password, ticket))
 		a->ticket = strdup(ticket);
 	log_in(a, account, password, source);
 	return 0;
@@ -162,8 +169,8 @@ door_begin_login(struct door_ask *a, struct reader *r)
 bool
 door_redeem_ticket(struct door_ask *a, struct slice token)
 {
-	struct ticket ticket;
-	const bool is_valid = ticket_open(a->door->way->conf.engine, token, &ticket);
+	struct password_ticket ticket;
+	const bool is_valid = password_ticket_open(a->door->way->conf.engine, token, &ticket);
 
 	if (is_valid)
 		log_in(a, ticket.account, ticket.password, slice_str("a login ticket"));
@@ -192,7 +199,10 @@ check_scope(const struct space *space, const struct scope *scope, struct slice i
 enum refusal
 door_identify_writer(struct door *d, struct slice token, struct slice items, struct principal *ret)
 {
-	if (!resolve_account(d, token, ret))
+	struct ticket ticket;
+	enum refusal refusal;
+
+	if (!resolve_account(d, token, ret, &ticket))
 		return REFUSAL_unauthenticated;
 	/* A gateway's word must not gain it root's privileges.  Such a client writes as the owner
 	 * of each file, as the gateway itself can. */
@@ -201,5 +211,6 @@ door_identify_writer(struct door *d, struct slice token, struct slice items, str
 		ret->account[0] = '\0';
 		ret->uid = d->uid;
 	}
-	return check_scope(d->space, &ret->scope, items);
+	refusal = check_scope(d->space, &ret->scope, items);
+	return refusal != REFUSAL_NONE ? refusal : check_scope(d->space, &ticket.writable, items);
 }

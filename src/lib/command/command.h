@@ -153,6 +153,7 @@ enum {
 	LEVEL_RELOADERS = 11, /* reloader_report, reloader_dead; rollouts wait for reloaders */
 	LEVEL_LONG_SWEEP = 11, /* eviction rereads spared records less often */
 	LEVEL_APPLY_STEP = 12, /* the flag APPLY_STEP */
+	LEVEL_SIGNED_TICKET = 12, /* every host verifies login tickets with the issuer's key */
 	LEVEL_NEWEST = 12,
 };
 
