@@ -67,6 +67,11 @@ static const char *
 curl_says(int code)
 {
 	switch (code) {
+	case 1:
+	case 52:
+	case 56:
+		return "the reply is not HTTP/1.1; use the collector's OTLP/HTTP port, usually "
+		    "4318, and not its gRPC port";
 	case 6:
 		return "cannot resolve the OpenTelemetry collector's host name";
 	case 7:
