@@ -194,7 +194,7 @@ outlets_open(uv_loop_t *loop, const struct this_host *h, struct status_source *s
 #define DOOR(key, space) \
 	if (conf->key[0] != '\0') \
 		monitor_expect_gateway(o->monitor, space_of_path(slice_str(#space)), \
-		    conf->key##_auth > CONF_AUTH_NONE);
+		    conf->key##_auth);
 #include "base/doors.def"
 #undef DOOR
 	o->archive_sync = (struct archive_sync){.host = h, .engine = o->engine,

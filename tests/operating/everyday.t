@@ -93,12 +93,6 @@ is "$(cat "$A/config/shop/current/limits")" max=10 'a host without a label reads
 follow changes.md 'Configure each environment' 2
 is "$(cat "$A/config/shop/prod/limits")" max=10 'staging is promoted'
 
-rule=$A/zk/governance_ds/rules/transaction
-mkdir -p "$rule/versions"
-echo 'defaultType: LOCAL' > "$rule/versions/0"
-follow migrate.md 'Connect ShardingSphere'
-is "$(cat "$rule"/{active_version,versions/1})" '1defaultType: XA' 'a new rule version is active'
-
 gov account add anna --uid 2001 --no-password
 install -o 2001 -m 600 /dev/null "$A/config/shop/hers"
 setfacl -R -m u:2001:rwX,d:u:2001:rwX "$A/config/shop"

@@ -32,9 +32,11 @@ monitor_list_services(struct monitor *m, const char *paths)
 }
 
 void
-monitor_expect_gateway(struct monitor *m, const struct space *space, bool needs_identity)
+monitor_expect_gateway(struct monitor *m, const struct space *space, enum conf_auth auth)
 {
-	m->gateway_needs_identity[space->id] = needs_identity;
+	/* ZooKeeper is usually protected by a firewall alone, which the mount bypasses. */
+	m->gateway_expects_privacy[space->id] = auth > CONF_AUTH_NONE ||
+	    (auth == CONF_AUTH_UNSET && space->id == SPACE_ZK);
 	m->gateway_seen_ns[space->id] = clock_now_ns();
 }
 
@@ -142,8 +144,8 @@ note_public_keys(struct store_txn *txn, const struct space *s, json_t *notices)
 	if (!has_public_key(txn, tree_name_ino(txn, TREE_ROOT, slice_str(s->name)), 0, &n_searched))
 		return;
 	json_array_append_new(notices, json_pack("{ss so so}", "code", "keys-public",
-	    "text", json_sprintf("the %s gateway requires an identity, but some keys below /%s "
-		"are world-readable", s->title, s->name),
+	    "text", json_sprintf("every user of every host can read some %s keys through the "
+		"mount, below /%s, whatever protects the gateway", s->title, s->name),
 	    "remedy", json_sprintf("list them with 'find /gov/%s -type f -perm -o=r'; unless they "
 		"are meant to be public, run 'chmod -R o-r' on their directories", s->name)));
 }
@@ -159,7 +161,7 @@ monitor_gateway_notices(struct monitor *m)
 		unsigned n_searched = 0;
 		struct tree_key top;
 
-		if (m->gateway_needs_identity[s->id])
+		if (m->gateway_expects_privacy[s->id])
 			note_public_keys(txn, s, notices);
 		if (seen_ns == 0 || clock_now_ns() - seen_ns > GATEWAY_GRACE_NS ||
 		    !tree_key_get(txn, TREE_ROOT, slice_str(s->name), &top) ||

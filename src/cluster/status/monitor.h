@@ -13,6 +13,7 @@
 #include <uv.h>
 
 #include "base/certificate.h"
+#include "base/conf.h"
 #include "base/metric.h"
 #include "status/alarms.h"
 #include "status/status.h"
@@ -64,7 +65,7 @@ json_t *monitor_archive(struct monitor *, bool privileged); /* NULL: there is no
 /* A gateway that is expected raises an alarm unless it is seen every few seconds. */
 struct space;
 void monitor_list_services(struct monitor *, const char *paths); /* borrowed; from [doors] */
-void monitor_expect_gateway(struct monitor *, const struct space *, bool needs_identity);
+void monitor_expect_gateway(struct monitor *, const struct space *, enum conf_auth);
 void monitor_gateway_seen(struct monitor *, const struct space *, bool has_default_auth);
 /* For gov health: private keys that a gateway opens to all, and public ones behind a login. */
 json_t *monitor_gateway_notices(struct monitor *);

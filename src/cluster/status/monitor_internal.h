@@ -89,7 +89,7 @@ struct monitor {
 	struct buf labelled;		   /* metrics, kept likewise */
 	uint64_t labelled_until_ns;
 	uint64_t gateway_seen_ns[N_SPACES]; /* 0: not configured on this host */
-	bool gateway_needs_identity[N_SPACES];
+	bool gateway_expects_privacy[N_SPACES];
 	uint64_t gateway_open_ns[N_SPACES]; /* when it was last seen without an _auth key; or 0 */
 	struct seen_certificate {
 		struct certificate_dates dates;

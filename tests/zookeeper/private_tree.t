@@ -1,0 +1,56 @@
+#!/usr/bin/env bash
+# The ZooKeeper and ShardingSphere steps of docs/migrate.md keep znodes from other local users.
+# shellcheck source=tests/lib.sh
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+# shellcheck source=tests/guide.sh
+. "$GOV_SRC/tests/guide.sh"
+need_mounts
+need python3 setpriv
+patient_up 1
+A=$(host 1)
+export GOV_STATE=$DIR/1/state XDG_STATE_HOME=$tmp/state
+run_on() { bash -ec "$2"; }
+placeholders=([/gov/]=$A/)
+client() { python3 -c "from zk import *; c = Client('$gateway'); $1"; }
+is_public() { setpriv --reuid 65534 --regid 65534 --clear-groups test -r "$A/zk/$1"; }
+has_notice() { gov health --json | grep -q keys-public; }
+has_no_notice() { ! has_notice; }
+
+follow migrate.md '1. Start the ZooKeeper gateways' 1
+gateway=$(cluster zookeeper) || bail_out 'the gateway does not start'
+cluster restart 1
+wait_for 10 client "c.create('/source'); c.create('/source/password', b'secret')" 2> /dev/null
+is "$(client "print(c.get('/source/password')[0])")" "b'secret'" 'clients use a private tree'
+nok 'other users cannot read it' is_public source/password
+nok 'health has no notice' has_notice
+chmod 755 "$A/zk"
+ok 'it has one for a public znode, also without an _auth key' wait_for 5 has_notice
+ok 'which does not fail health' gov health > /dev/null
+
+follow migrate.md 'Connect ShardingSphere' 1
+gov import "zookeeper://$gateway/source" "$A/zk/governance_ds" > /dev/null
+is "$(cat "$A/zk/governance_ds/password")" secret 'an import fills the private namespace'
+nok 'and keeps it private' is_public governance_ds/password
+
+rule=$A/zk/governance_ds/rules/transaction
+mkdir -p "$rule/versions"
+echo 'defaultType: LOCAL' > "$rule/versions/0"
+printf 0 > "$rule/active_version"
+placeholders[REV]=$(rev 1)
+follow migrate.md 'Connect ShardingSphere' 2
+is "$(cat "$rule"/{active_version,versions/1})" '1defaultType: XA' 'a new rule version is active'
+rm "$rule/versions/0" # as DistSQL does
+follow migrate.md 'Connect ShardingSphere' 3
+is "$(cat "$rule"/{active_version,versions/0})" '0defaultType: LOCAL' \
+    'the rollback selects a version that exists'
+
+status=/governance_ds/nodes/compute_nodes/status
+mkdir -p "$A/zk$status"
+client "c.create('$status/ID', b'OK', mode=EPHEMERAL); import os; os._exit(0)"
+follow migrate.md 'Connect ShardingSphere' 4
+is "$(client "print(c.get('$status/ID')[0])")" "b'CIRCUIT_BREAK'" 'a proxy is taken out of service'
+
+printf '[doors]\nzookeeper_auth = none\n' >> "$DIR/1/govfs.conf"
+cluster restart 1
+ok 'zookeeper_auth = none accepts public znodes' wait_for 5 has_no_notice
+done_testing
