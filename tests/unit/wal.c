@@ -806,16 +806,6 @@ test_flush(void)
 	stop();
 }
 
-static void
-append_here(struct answer *a, struct wal_entry *e, uint8_t *space)
-{
-	*e = (struct wal_entry){.term = 1, .type = 1,
-	    .payload = payload_of(model.last + 1, 1, space)};
-	wal_append(wal, request(a), e, 1);
-	model.terms[++model.last] = 1;
-	wal_write_here(wal);
-}
-
 static uv_sem_t released;
 
 static void
@@ -859,48 +849,32 @@ test_busy_pool(void)
 	stop();
 }
 
-/* The loop writes itself, but waits for no slow disk. */
+/* The fault point blocks whichever thread writes, so a write on the loop would hang this test. */
 static void
-test_write_here(void)
+test_hung_disk(void)
 {
-	struct wal_entry e, e2;
-	uint8_t space[300], space2[300];
-	struct answer a, a2;
-	int n = 0;
+	struct wal_entry e = {.term = 1, .type = 1};
+	uint8_t space[300];
+	struct answer a;
 
-	fresh_dir("here");
+	fresh_dir("hung");
 	must_open();
-	append(1, 1);
-	do { /* until the disk is quick for once */
-		append_here(&a, &e, space);
-		if (!a.done)
-			until(a.done);
-		else
-			n++;
-	} while (n == 0 && model.last < 1000);
-	ok(n == 1 && a.status == 0, "a quick disk is written at once");
-	fault_set(FAULT_wal_sync_delay_ms, 20);
-	append_here(&a, &e, space);
-	ok(!a.done, "a slow one is not waited for");
-	append_here(&a2, &e2, space2);
-	ok(!a2.done && until(a2.done) && a.done && a.order < a2.order,
-	    "nor overtaken");
-	fault_set(FAULT_wal_sync_delay_ms, 0);
-	append_here(&a, &e, space);
-	ok(!a.done && until(a.done), "nor one that was slow just now");
-	while (append(1, 1) == 0 && model.last < 2000)
-		; /* over several segments */
-	do {
-		append_here(&a, &e, space);
-		until(a.done);
-	} while (a.status == 0 && model.last < 3000);
-	fault_set(FAULT_wal_write_eio, 1);
-	append_here(&a, &e, space);
-	ok(until(a.done) && a.status == -EIO, "an error is told");
-	model.last--;
+	while (model.last < 50 && append(1, 1) == 0)
+		continue;
+	fault_set(FAULT_wal_sync_hold, 1);
+	e.payload = payload_of(model.last + 1, 1, space);
+	wal_append(wal, request(&a), &e, 1);
+	model.terms[++model.last] = 1;
+	wal_flush(wal);
+	while (!wal_is_writing(wal))
+		uv_run(&loop, UV_RUN_NOWAIT);
+	uv_run(&loop, UV_RUN_NOWAIT);
+	ok(!a.done, "the loop runs while a disk that was quick hangs");
+	fault_set(FAULT_wal_sync_hold, 0);
+	ok(until(a.done) && a.status == 0, "the write completes when the disk does");
 	stop();
 	must_open();
-	ok(holds(1, model.last), "O1: all is there");
+	ok(holds(1, model.last), "O1: all entries are there");
 	stop();
 }
 
@@ -1416,7 +1390,7 @@ main(void)
 	test_flush();
 	test_openings();
 	test_busy_pool();
-	test_write_here();
+	test_hung_disk();
 	test_no_space();
 	test_large_writes();
 	test_io_error();

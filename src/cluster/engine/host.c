@@ -26,7 +26,6 @@ static void rooms_join(struct host *);
 static void host_turn(void *);
 static void host_tick(void *);
 static void commands_turn(struct host *);
-static void look_who_shares(struct host *);
 static void stop_turn(struct host *);
 static void group_closed(void *);
 
@@ -41,7 +40,6 @@ static void on_passed(void *, uint64_t index, size_t len);
 static bool on_valid(struct slice);
 static uint64_t on_backlog(void *);
 static bool on_full(void *);
-static bool on_alone(void *, struct slice);
 static void on_proposed(void *, uint32_t n, uint64_t took_ns);
 static void on_frame(void *, uint64_t member, enum group_frame,
     struct reader *);
@@ -75,7 +73,6 @@ static const struct group_ops group_ops = {
     .kept = host_on_kept,
     .backlog = on_backlog,
     .full = on_full,
-    .alone = on_alone,
     .proposed = on_proposed,
     .frame = on_frame,
     .connected = on_connected,
@@ -146,7 +143,6 @@ host_tick(void *ctx)
 	struct group_status s;
 
 	busy("running periodic tasks");
-	look_who_shares(h);
 	/* First, or a leader would take a vote from who has just been told to keep it. */
 	if (!h->closing)
 		members_tick(&h->members, h->level.level);
@@ -166,33 +162,6 @@ host_tick(void *ctx)
 	trials_tick(&h->trials);
 	rollouts_tick(&h->rollouts);
 	host_recover_tick(h);
-}
-
-/* Then the loop writes to the disk itself, rather than wake a thread and be woken by it.
- * With others about, they would wait for the disk as well; and during a large write some come. */
-static bool
-on_alone(void *ctx, struct slice entry)
-{
-	struct host *h = ctx;
-	struct entry_reader r;
-
-	return !h->is_shared && h->inbox.n == 0 && entry.len < LIMIT_LARGE &&
-	    h->base.pending.n_waiting + h->base.pending.n_sent <= 1 &&
-	    (entry.len == 0 ||
-		(entry_open(entry, &r) == 0 && r.header.n == 1));
-}
-
-/* Rounds of the loop that were not for us, since the last tick, say whether
- * others use it.  One client's put makes 2 or 3 for its entry. */
-static void
-look_who_shares(struct host *h)
-{
-	uint64_t index = replica_index(h->base.replica);
-	unsigned others = turn_others(&h->base.turn);
-
-	h->is_shared = others > 3 * group_conf(h->group)->heartbeat_ms &&
-	    others > 4 * (index - h->ticked_index);
-	h->ticked_index = index;
 }
 
 /* ---- begin and end ---- */

@@ -45,8 +45,6 @@ struct host {
 	bool begins;		      /* ... while that is made */
 	uint64_t replayed;    /* revision, as reported */
 	uint64_t expired_rev; /* the leader waits to hear that this is replayed; 0: not */
-	bool is_shared;	      /* others use the loop, too: see on_alone() */
-	uint64_t ticked_index; /* applied at the last tick */
 	bool closing;	      /* the group was told to close */
 };
 

@@ -103,20 +103,7 @@ on_prepare(uv_prepare_t *h)
 static void
 on_check(uv_check_t *h)
 {
-	struct turn *t = h->data;
-
-	if (!t->wanted)
-		t->n_others++;
-	run_turn(t);
-}
-
-unsigned
-turn_others(struct turn *t)
-{
-	unsigned n = t->n_others;
-
-	t->n_others = 0;
-	return n;
+	run_turn(h->data);
 }
 
 static void

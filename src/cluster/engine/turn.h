@@ -23,7 +23,6 @@ struct turn {
 	uv_idle_t idle;	    /* active: there is work for another turn */
 	unsigned n_handles; /* open, of the five above */
 	bool running, wanted, yielded;
-	unsigned n_others;  /* rounds of the loop in which nobody wanted one */
 	void (*stopped)(void *ctx);
 };
 
@@ -34,8 +33,6 @@ void turn_stop(struct turn *, void (*cb)(void *ctx));
 void turn_wake(struct turn *);
 /* From run(): work remains, but the loop handles its other events first. */
 void turn_yield(struct turn *);
-/* Rounds of the loop that were not for us, since this was asked last. */
-unsigned turn_others(struct turn *);
 /* There will be, by then: another turn without anybody's waking. */
 void turn_wake_within(struct turn *, uint64_t ns);
 

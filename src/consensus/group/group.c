@@ -333,7 +333,7 @@ group_turn_write(struct group *g)
 	readindex_ask(g);
 	if (g->net != NULL)
 		net_flush(g->net);
-	if (g->started && !io_alone(g))
+	if (g->started)
 		wal_flush(g->wal);
 }
 
@@ -353,8 +353,6 @@ group_turn_end(struct group *g)
 	readindex_turn(g);
 	if (g->net != NULL)
 		net_flush(g->net);
-	if (g->started && io_alone(g))
-		wal_write_here(g->wal);
 	io_close_turn(g);
 }
 

@@ -77,9 +77,6 @@ struct group_ops {
 	/* Is there no room for what entries become?  Then as without room for
 	 * the log: it takes none, and leads no more. */
 	bool (*full)(void *ctx);
-	/* Would nobody else be held up if this thread wrote that entry, the
-	 * only one, to the disk?  (Empty: one of the group's own.) */
-	bool (*alone)(void *ctx, struct slice entry);
 	/* The end of a group_propose(), n as it was given: applied here, or
 	 * leadership lost; and how long that took. */
 	void (*proposed)(void *ctx, uint32_t n, uint64_t took_ns);

@@ -265,7 +265,6 @@ void io_carry_out(struct group *);    /* the core's updates */
  * them may leave. */
 bool io_settle(struct group *);
 void io_close_turn(struct group *);
-bool io_alone(struct group *); /* one entry is to be written, by us */
 void io_forget(struct group *); /* the log was made anew, and is once more */
 bool io_full(struct group *); /* no room on disk, or it fails: as if cut off */
 /* Entries up to there were on the disk when it failed; UINT64_MAX: the log is to be

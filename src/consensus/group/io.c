@@ -419,16 +419,6 @@ write_submit(struct group *g, struct io_write *w)
 	wal_append(g->wal, &w->req, w->entries, w->n);
 }
 
-bool
-io_alone(struct group *g)
-{
-	const struct io_write *w = STAILQ_FIRST(&g->io.writes);
-
-	return g->io.n_writes == 1 && w->kind == WRITE_APPEND && w->n == 1 &&
-	    g->ops->alone(g->ops_ctx, w->entries[0].type == RAFT_COMMAND ?
-		w->entries[0].payload : slice_of(NULL, 0));
-}
-
 static void
 write_done(struct wal_req *req, int status)
 {

@@ -61,7 +61,7 @@ wal_open(uv_loop_t *loop, const struct wal_conf *conf, struct wal **ret,
 	wal_writer_open(w);
 	uv_timer_init(loop, &w->retry);
 	w->retry.data = w->work.data = w->removal.data = w->writer.back.data = w;
-	w->n_handles = 5;
+	w->n_handles = 4;
 	wal_refill(w);
 	*ret = w;
 	return 0;
@@ -238,7 +238,6 @@ wal_finish(struct wal *w)
 	}
 	uv_close((uv_handle_t *)&w->prepare, handle_closed);
 	uv_close((uv_handle_t *)&w->note, handle_closed);
-	uv_close((uv_handle_t *)&w->delay, handle_closed);
 	uv_close((uv_handle_t *)&w->retry, handle_closed);
 	worker_close(&w->writer, handle_closed);
 }

@@ -4,7 +4,7 @@
  * One directory holds what a member must never forget: its entries, and its
  * term and vote.  Loop thread only.  One write is in flight, which holds nobody
  * up, and everything queued meanwhile goes into the next one (group commit).
- * `done` runs on the loop, inside none of the calls below but wal_write_here(),
+ * `done` runs on the loop, inside none of the calls below,
  * in the order of the requests, once they are durable.
  *
  * An error other than -ENOSPC is final: the request and all later ones fail
@@ -129,9 +129,6 @@ void wal_append(struct wal *, struct wal_req *, const struct wal_entry *,
 void wal_truncate(struct wal *, struct wal_req *, uint64_t from);
 /* Begins what is queued now rather than at the end of the loop turn. */
 void wal_flush(struct wal *);
-/* For a loop with nothing better to do: writes, and says done() for, what is
- * queued, before it returns.  As wal_flush() where the disk is not quick. */
-void wal_write_here(struct wal *);
 /*
  * What the caller has to know at the next start of entries that are gone: at most
  * WAL_LOGBASE_BYTES, kept beside term and vote.  Durable on return.

@@ -105,17 +105,15 @@ struct wal {
 	atomic_bool in_write; /* the thread has begun its work and not finished it */
 	int status;	    /* and what came of it */
 	uint64_t begin_ns;  /* of the write: clock_now_ns() */
-	bool quick;	    /* the last one was */
 	uv_prepare_t prepare; /* begins what a loop turn has queued */
 	uv_timer_t note;    /* nothing was written for a while */
-	uv_timer_t delay;   /* fault point wal_sync_delay_ms */
 	int roll_spare;	    /* which is the next segment; -1: a new file */
 	size_t roll_bytes;  /* its size */
 	bool roll_spares;   /* it is a new file, though there is a spare */
 	size_t n_writes;    /* to the open segment, by this process */
 	size_t n_written;   /* bytes that it has gone on by them */
 
-	bool stopping;
+	atomic_bool stopping;
 	unsigned n_handles; /* not yet closed */
 	void (*stopped)(void *ctx);
 	void *stopped_ctx;

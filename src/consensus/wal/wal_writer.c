@@ -8,8 +8,8 @@
  *
  * A thread of its own writes, and begins the next segment: nobody waits for the disk,
  * nor the log for what else takes long.  It does one thing at a time, and nothing else
- * touches the tail meanwhile.  That wakes the thread, and then the loop: one with
- * nothing better to do writes itself while the disk is quick (wal_write_here).
+ * touches the tail meanwhile.  The loop never writes itself, although that would save two
+ * wake-ups: a disk that was quick a moment ago can hang in the next write.
  *
  * No io_submit(2): the kernel would sync in a worker that is bound to the disk's
  * processor, which is slower with many clients.
@@ -39,11 +39,8 @@
 /* Kept from entries in each segment: notes take half of it and never need a
  * new segment, drops and openings the rest before they need one. */
 #define NOTE_ROOM ((size_t)WAL_BLOCK)
-/* A disk whose last write took longer is not waited for by the loop. */
-#define QUICK_NS NS_PER_MS
 
 static void on_prepare(uv_prepare_t *);
-static void on_delay(uv_timer_t *);
 static void on_note(uv_timer_t *);
 static bool batch_fill(struct wal *);
 static bool place_request(struct wal *, const struct wal_req *);
@@ -51,7 +48,6 @@ static size_t request_size(const struct wal_req *);
 static size_t place_at(const struct wal *);
 static void place_record(struct wal *, struct wal_record *);
 static bool place_note(struct wal *);
-static void write_prepare(struct wal *);
 static void write_begin(struct wal *);
 static void write_work(struct worker *);
 static void write_done(struct worker *);
@@ -72,8 +68,7 @@ wal_writer_open(struct wal *w)
 	w->unvouched = false;
 	uv_prepare_init(w->loop, &w->prepare);
 	uv_timer_init(w->loop, &w->note);
-	uv_timer_init(w->loop, &w->delay);
-	w->prepare.data = w->note.data = w->delay.data = w;
+	w->prepare.data = w->note.data = w;
 	uv_prepare_start(&w->prepare, on_prepare);
 }
 
@@ -102,22 +97,6 @@ wal_flush(struct wal *w)
 {
 	if (batch_fill(w))
 		write_begin(w);
-}
-
-void
-wal_write_here(struct wal *w)
-{
-	if (!w->quick || fault_get(FAULT_wal_sync_delay_ms) != 0 ||
-	    fault_get(FAULT_wal_sync_hold) != 0 || fault_get(FAULT_wal_error_hold) != 0) {
-		wal_flush(w);
-		return;
-	}
-	if (!batch_fill(w))
-		return;
-	write_prepare(w);
-	write_work(&w->writer);
-	write_ended(w);
-	go_on_writing(w);
 }
 
 /* ---- laying out ---- */
@@ -300,18 +279,25 @@ on_note(uv_timer_t *timer)
 /* ---- writing ---- */
 
 static void
-write_prepare(struct wal *w)
+write_begin(struct wal *w)
 {
 	uv_timer_stop(&w->note);
 	w->doing = WAL_WRITING;
 	w->begin_ns = clock_now_ns();
+	worker_begin(&w->writer, write_work, write_done);
 }
 
+/* Like a slow or hung disk, these fault points block the thread that writes. */
 static void
-write_begin(struct wal *w)
+wait_for_faults(struct wal *w)
 {
-	write_prepare(w);
-	worker_begin(&w->writer, write_work, write_done);
+	const int64_t delay_ms = fault_get(FAULT_wal_sync_delay_ms);
+
+	if (delay_ms > 0)
+		uv_sleep((unsigned)delay_ms);
+	while (!w->stopping && (fault_get(FAULT_wal_sync_hold) != 0 ||
+	    (w->status != 0 && fault_get(FAULT_wal_error_hold) != 0)))
+		uv_sleep(10);
 }
 
 static void
@@ -322,58 +308,30 @@ write_work(struct worker *writer)
 	atomic_store(&w->in_write, true);
 	w->status = fault_take(FAULT_wal_write_eio) ? -EIO :
 	    full_pwrite(w->tail.fd, w->block, block_len(w), block_base(w));
+	wait_for_faults(w);
 	atomic_store(&w->in_write, false);
 }
 
 bool
 wal_is_writing(const struct wal *w)
 {
-	return atomic_load(&w->in_write) || uv_is_active((const uv_handle_t *)&w->delay);
-}
-
-static bool
-is_held_by_fault(const struct wal *w)
-{
-	return fault_get(FAULT_wal_sync_hold) != 0 ||
-	    (w->status != 0 && fault_get(FAULT_wal_error_hold) != 0);
+	return atomic_load(&w->in_write);
 }
 
 static void
 write_done(struct worker *writer)
 {
 	struct wal *w = container_of(writer, struct wal, writer);
-	int64_t delay_ms = fault_get(FAULT_wal_sync_delay_ms);
 
-	if (delay_ms > 0 || is_held_by_fault(w)) {
-		uv_timer_start(&w->delay, on_delay, (uint64_t)delay_ms, 0);
-		return;
-	}
 	write_ended(w);
 	wal_flush(w); /* the disk first */
 	go_on_writing(w);
 }
 
 static void
-on_delay(uv_timer_t *timer)
-{
-	struct wal *w = timer->data;
-
-	if (is_held_by_fault(w) && !w->stopping) {
-		uv_timer_start(&w->delay, on_delay, 10, 0);
-		return;
-	}
-	write_ended(w);
-	wal_flush(w);
-	go_on_writing(w);
-}
-
-static void
 write_ended(struct wal *w)
 {
-	uint64_t took_ns = clock_now_ns() - w->begin_ns;
-
-	metric_time(METRIC_wal_write_time, took_ns);
-	w->quick = took_ns < QUICK_NS;
+	metric_time(METRIC_wal_write_time, clock_now_ns() - w->begin_ns);
 	w->doing = WAL_IDLE;
 	if (w->status == 0) {
 		block_written(w);
