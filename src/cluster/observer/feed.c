@@ -265,8 +265,9 @@ on_up(void *ctx, uint64_t host)
 	struct relay_position last;
 
 	o->up = true;
-	replica_publish(o->base.replica);
-	last = relay_position_of(o->base.engine.store);
+	/* The store lacks the last entry while a large command is being applied. */
+	last = o->received.index == replica_index(o->base.replica) ? o->received :
+	    relay_position_of(o->base.engine.store);
 	buf_u64(feed_begin(o), last.index);
 	buf_u64(&o->frame, last.time_ns);
 	(void)feed_send(o, RELAY_VERIFY);
@@ -282,7 +283,6 @@ feed_follow(struct observer *o)
 	struct buf *b = feed_begin(o);
 
 	o->behind = 0; /* or it is told again */
-	replica_publish(o->base.replica);
 	o->said_level = engine_level_known(&o->base.engine);
 	buf_u32(b, o->said_level);
 	buf_u64(b, replica_index(o->base.replica));
@@ -405,6 +405,7 @@ take_entries(struct observer *o, struct slice payload)
 		}
 		if (index <= replica_index(o->base.replica))
 			continue;
+		o->received = (struct relay_position){index, relay_entry_time_ns(entry)};
 		backend_entry(&o->base, index, entry.len);
 		engine_pass_entry(&o->base.engine, index, term, entry);
 		replica_apply(o->base.replica, index, term, entry);

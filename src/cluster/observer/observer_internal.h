@@ -43,6 +43,7 @@ struct observer {
 	uint32_t said_level;	    /* what it was told that this host knows */
 	bool fed;		    /* it has said how the cluster is, too */
 	struct relay_status told;
+	struct relay_position received; /* the last entry that this process got; or zeros */
 	uint64_t time_ns;	    /* in the cluster, as that has told... */
 	uint64_t time_heard_ns;	    /* ... at clock_now_ns(); 0: it hasn't */
 	struct buf frame;

@@ -8,7 +8,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "command/command.h"
+#include "relay/wire.h"
 
 enum { FIRST_CAP = 256 };
 
@@ -78,14 +78,10 @@ backlog_forget(struct backlog *b, uint64_t index)
 	b->before_time_ns = 0;
 }
 
-/* The replica applies the commands of an entry one nanosecond apart. */
 static uint64_t
 last_command_ns(const struct backlog_entry *e)
 {
-	struct entry_reader r;
-
-	return entry_open(slice_of(e->bytes, e->len), &r) == 0 ?
-	    r.header.time_ns + r.header.n - 1 : 0;
+	return relay_entry_time_ns(slice_of(e->bytes, e->len));
 }
 
 void

@@ -27,6 +27,15 @@ relay_position_of(struct store *store)
 	return (struct relay_position){applied.index, meta.clock_ns};
 }
 
+/* The replica applies the commands of an entry one nanosecond apart. */
+uint64_t
+relay_entry_time_ns(struct slice entry)
+{
+	struct entry_reader r;
+
+	return entry_open(entry, &r) == 0 ? r.header.time_ns + r.header.n - 1 : 0;
+}
+
 void
 relay_status_take(struct engine *e, struct relay_status *ret)
 {

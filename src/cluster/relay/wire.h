@@ -62,6 +62,7 @@ struct relay_place {
 };
 
 struct relay_position relay_position_of(struct store *); /* of the last entry applied */
+uint64_t relay_entry_time_ns(struct slice entry); /* for its position */
 void relay_status_take(struct engine *, struct relay_status *ret);
 void relay_status_put(struct buf *, const struct relay_status *);
 bool relay_status_get(struct reader *, struct relay_status *ret);
