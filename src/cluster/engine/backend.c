@@ -148,9 +148,9 @@ backend_jump(struct backend *b, struct replica_next *next)
 /* ---- what is applied, and shown ---- */
 
 void
-backend_continue(struct backend *b)
+backend_continue(struct backend *b, bool closing)
 {
-	if (b->stopping) /* the mount is handed over with everything published */
+	if (closing) /* the mount is handed over with everything published */
 		replica_publish(b->replica);
 	else if (!replica_continue(b->replica))
 		turn_yield(&b->turn);

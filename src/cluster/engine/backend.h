@@ -45,8 +45,9 @@ void backend_join(struct backend *, uv_loop_t *, const char *dir, const struct c
     void (*ready)(void *, const struct archive_header *, struct replica_next *));
 void backend_entry(struct backend *, uint64_t index, size_t len); /* it is about to be applied */
 void backend_tick(struct backend *);
-/* Once per turn: publishes the applied entries, or continues with a large one. */
-void backend_continue(struct backend *);
+/* Once per turn: publishes the applied entries, or continues with a large one.  An engine
+ * begins to close only without a backlog; entries that still arrive are applied at once. */
+void backend_continue(struct backend *, bool closing);
 /* It lacks entries before `first`, and that host has a checkpoint. */
 void backend_behind(void *, uint64_t host, uint64_t first);
 void backend_arrived(void *, struct archive *); /* catchup_ops.arrived */

@@ -110,7 +110,7 @@ host_turn(void *ctx)
 	engine_pass_turn(&h->base.engine);
 	/* What is committed becomes visible, and whose command it was is told:
 	 * after the writes, for what they submit now is another turn's. */
-	backend_continue(&h->base);
+	backend_continue(&h->base, h->closing);
 	busy("leases");
 	/* The store says who has a session: as it is published. */
 	lease_turn(h->lease);
@@ -201,7 +201,7 @@ host_go_on(struct engine *e)
 	struct host *h = (struct host *)e;
 
 	unheard_tell(&h->unheard, on_entry, h);
-	replica_publish(h->base.replica);
+	backend_continue(&h->base, false);
 }
 
 /* What takes part above the group, each with what it may know of the others. */
@@ -252,6 +252,10 @@ stop_turn(struct host *h)
 	if (!late && group_leader_id(h->group) != 0 &&
 	    h->base.pending.n_waiting + h->base.pending.n_sent > 0)
 		return;
+	if (group_has_backlog(h->group)) {
+		(void)group_hand_over(h->group);
+		return;
+	}
 	if (!late && group_hand_over(h->group))
 		return;
 	on_lost(h);

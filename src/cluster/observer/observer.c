@@ -113,7 +113,7 @@ observer_turn(void *ctx)
 	engine_pass_turn(&o->base.engine);
 	if (o->net != NULL)
 		net_flush(o->net);
-	backend_continue(&o->base);
+	backend_continue(&o->base, o->closing);
 	watch_follow(&o->watch);
 	asks_answer(o);
 	if (o->net != NULL)
@@ -441,7 +441,7 @@ stop_turn(struct observer *o)
 {
 	bool busy = !TAILQ_EMPTY(&o->base.pending.sent) || !TAILQ_EMPTY(&o->base.pending.waiting);
 
-	if (!o->base.stopping || o->closing ||
+	if (!o->base.stopping || o->closing || replica_backlog(o->base.replica) != 0 ||
 	    (o->fed && busy && clock_now_ns() - o->base.stop_ns < NS_PER_S / 2))
 		return;
 	o->closing = true;
