@@ -104,7 +104,7 @@ blank_whole(struct group *g)
 	/* A crash in between must not leave us with a vote that we may have
 	 * given already. */
 	snprintf(path, sizeof(path), "%s/no-vote", g->conf.dir);
-	if (io_settle(g) && unlink(path) != 0 && errno != ENOENT)
+	if (io_settle_now(g) && unlink(path) != 0 && errno != ENOENT)
 		log_warn("group: cannot remove %s: %s; remove it, or this host cannot vote after "
 		    "its next start until it has caught up again", path, strerror(errno));
 	if (compat_last_stored(&g->step.raft) > 1)
@@ -178,6 +178,13 @@ blank_up(struct group *g, struct member *m)
 		tell_log_end(g, m, g->step.guard.blank);
 }
 
+void
+blank_settled(struct group *g, struct member *m)
+{
+	if (m->withheld_log_end)
+		tell_log_end(g, m, false);
+}
+
 /* Terms are on disk before they are told. */
 static void
 tell_log_end(struct group *g, struct member *m, bool wants_answer)
@@ -185,7 +192,12 @@ tell_log_end(struct group *g, struct member *m, bool wants_answer)
 	struct buf *b = &g->io.frame;
 	uint64_t last = g->step.guard.last_index;
 
-	if (m->self || !m->up || !io_settle(g))
+	if (m->self || !m->up)
+		return;
+	wants_answer |= m->withheld_log_question;
+	m->withheld_log_end = !io_settle(g);
+	m->withheld_log_question = m->withheld_log_end && wants_answer;
+	if (m->withheld_log_end)
 		return;
 	frame_begin(g, b);
 	buf_u8(b, wants_answer);

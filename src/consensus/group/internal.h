@@ -43,6 +43,9 @@ struct member {
 	bool stranger;	      /* its list of members is another one */
 	uint64_t behind_ns;   /* when it was told that it lacks entries */
 	bool asked_log;	      /* ... or asked where its log ends */
+	/* These wait until term and vote are on the disk. */
+	struct raft_message withheld; /* server_id 0: none */
+	bool withheld_log_end, withheld_log_question; /* FRAME_LOG, and that it wants an answer */
 };
 
 /* ---- io.c ---- */
@@ -73,6 +76,10 @@ struct io {
 	uint64_t large_index;	  /* of them the newest that is large; 0: none */
 	uint64_t term, vote;	  /* as the core wants them kept */
 	bool unsettled;		  /* not on disk yet */
+	struct wal_req vote_req;
+	uint64_t saving_term, saving_vote; /* in that request */
+	uint64_t vote_began_ns;	  /* 0: it is not under way */
+	unsigned n_vote_ticks;	  /* stall.c: since then */
 	bool swallow;		  /* the core's next answer goes nowhere */
 	uint64_t stood_term;	  /* newest term that we wanted to lead */
 	bool stood_early;	  /* at the start, before the timeout */
@@ -206,7 +213,7 @@ void disk_fini(struct group *);
 void stall_acknowledged(struct group *, struct member *, uint64_t index); /* on the leader */
 void stall_written(struct group *, const struct io_write *);
 void stall_tick(struct group *);
-bool stall_would_block(const struct group *); /* the event loop must not write to the disk */
+bool stall_is_long(const struct group *);     /* a write is overdue, so no other may begin */
 bool stall_is_hung(const struct group *);     /* for so long that health reports it */
 
 /* health.c */
@@ -261,9 +268,10 @@ int io_bootstrap(struct group *);
 int io_start(struct group *);	      /* the core, with that log */
 void io_clock(struct group *);	      /* before each event for the core */
 void io_carry_out(struct group *);    /* the core's updates */
-/* Term and vote are on the disk; false: they can't be, and nothing that tells of
- * them may leave. */
+/* Are term and vote on the disk?  If not, their write begins, and nothing that depends on them
+ * may leave. */
 bool io_settle(struct group *);
+bool io_settle_now(struct group *); /* blocks for the write; not for elections */
 void io_close_turn(struct group *);
 void io_forget(struct group *); /* the log was made anew, and is once more */
 bool io_full(struct group *); /* no room on disk, or it fails: as if cut off */
@@ -320,6 +328,7 @@ bool blank_begins(const struct group_conf *);
 void blank_whole(struct group *); /* it has its vote */
 void blank_tick(struct group *);
 void blank_up(struct group *, struct member *);
+void blank_settled(struct group *, struct member *); /* term and vote are on the disk */
 void blank_ask(struct group *, struct member *); /* where its log ends */
 void blank_tell(struct group *); /* the others, where our log ends */
 void blank_frame(struct group *, struct member *, struct reader *);

@@ -4,6 +4,7 @@
  *
  * The core asks for term and vote in two updates; they reach the disk in one
  * write, before anything that depends on them leaves this host (io_settle).
+ * Meanwhile the newest message for each member is withheld.
  * Appends that find no room on the disk are kept and tried again, in order:
  * the core sees a slow disk, and this host acts as if it were cut off.
  */
@@ -27,6 +28,8 @@ enum { WRITE_APPEND, WRITE_TRUNCATE };
 /* Around a large entry: the extra election timeout, and how long it can outlast the entry. */
 enum { GRACE_EXTRA_MS = 1500, GRACE_MAX_MS = 30000 };
 
+static int send_when_settled(struct group *, const struct raft_message *);
+static void vote_saved(struct wal_req *, int);
 static void append_queue(struct group *, struct step_update *);
 static void truncate_queue(struct group *, uint64_t from);
 static int load_entry(void *, uint64_t, const struct wal_entry *);
@@ -44,6 +47,8 @@ io_init(struct group *g)
 	STAILQ_INIT(&io->writes);
 	buf_init(&g->resume, WAL_LOGBASE_BYTES);
 	io_peer_init(g);
+	for (unsigned i = 0; i < g->n_members; i++)
+		g->members[i].withheld.server_id = 0; /* they describe an earlier log */
 	io->clock_real_ns = clock_now_ns();
 	io->clock_ms = io->clock_real_ns / NS_PER_MS;
 }
@@ -181,7 +186,7 @@ io_bootstrap(struct group *g)
 	if (g->io.term == 0) {
 		g->io.term = 1;
 		g->io.unsettled = true;
-		io_settle(g);
+		io_settle_now(g);
 	}
 	write_queue(g, w);
 	return 0;
@@ -214,7 +219,7 @@ io_close_turn(struct group *g)
 			step_done(&g->step, w->update, RAFT_CANCELED, NULL);
 		free(w);
 	}
-	io_settle(g);
+	io_settle_now(g);
 	step_closed(&g->step);
 }
 
@@ -258,6 +263,9 @@ io_tick(struct group *g)
 {
 	io_clock(g);
 	extend_election_timeout(g, g->step.now - g->io.clock_ms);
+	/* On slow disks, an election would otherwise time out before its votes are written. */
+	if (g->io.vote_began_ns != 0 && !stall_is_hung(g))
+		step_delay_election(&g->step, g->step.now - g->io.clock_ms);
 	g->io.clock_ms = g->step.now;
 	g->io.clock_real_ns = clock_now_ns();
 	if (g->io.refused && g->io.n_writes == 0 && g->disk.error == 0)
@@ -299,8 +307,7 @@ io_carry_out(struct group *g)
 			append_queue(g, u);
 			continue;
 		case STEP_SEND:
-			status = io_settle(g) ? io_send(g, &u->message) :
-			    RAFT_NOCONNECTION;
+			status = send_when_settled(g, &u->message);
 			break;
 		case STEP_PUT:
 			status = logbase_cut(g, u->snapshot);
@@ -314,13 +321,50 @@ io_carry_out(struct group *g)
 	io_cut(g);
 }
 
-/* This write is synchronous.  On a hung disk it would stop the loop, and with it local reads. */
+/* Raft tolerates lost messages, but an election that loses one takes another timeout. */
+static int
+send_when_settled(struct group *g, const struct raft_message *msg)
+{
+	struct member *m;
+
+	if (io_settle(g))
+		return io_send(g, msg);
+	m = member_find(g, msg->server_id);
+	/* Entries are only borrowed. */
+	if (m == NULL || g->io.swallow || msg->type == COMPAT_APPEND_ENTRIES)
+		return RAFT_NOCONNECTION;
+	m->withheld = *msg;
+	return 0;
+}
+
+static bool
+must_save_vote(const struct group *g)
+{
+	return g->io.unsettled && g->disk.error == 0 && !stall_is_long(g);
+}
+
 bool
 io_settle(struct group *g)
 {
+	struct io *io = &g->io;
+
+	if (g->started && io->vote_began_ns == 0 && must_save_vote(g)) {
+		io->saving_term = io->term;
+		io->saving_vote = io->vote;
+		io->vote_began_ns = clock_now_ns();
+		io->n_vote_ticks = 0;
+		io->vote_req = (struct wal_req){.done = vote_saved, .ctx = g};
+		wal_save_vote(g->wal, &io->vote_req, io->term, io->vote);
+	}
+	return !io->unsettled;
+}
+
+bool
+io_settle_now(struct group *g)
+{
 	int err;
 
-	if (g->io.unsettled && g->disk.error == 0 && !stall_would_block(g)) {
+	if (must_save_vote(g)) {
 		err = wal_set_term_vote(g->wal, g->io.term, g->io.vote);
 		if (err == 0)
 			g->io.unsettled = false;
@@ -328,6 +372,29 @@ io_settle(struct group *g)
 			group_disk_failed(g, err);
 	}
 	return !g->io.unsettled;
+}
+
+static void
+vote_saved(struct wal_req *req, int status)
+{
+	struct group *g = req->ctx;
+	struct io *io = &g->io;
+
+	io->vote_began_ns = 0;
+	if (status != 0)
+		group_disk_failed(g, status);
+	else if (io->saving_term == io->term && io->saving_vote == io->vote)
+		io->unsettled = false;
+	group_wake(g);
+	if (!g->started || g->closing || !io_settle(g))
+		return;
+	for (struct member *m = g->members; m < g->members + g->n_members; m++) {
+		if (m->withheld.server_id != 0)
+			(void)io_send(g, &m->withheld);
+		m->withheld.server_id = 0;
+		blank_settled(g, m);
+	}
+	writes_submit(g);
 }
 
 static void

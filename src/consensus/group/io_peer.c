@@ -250,7 +250,7 @@ io_frame(struct group *g, struct member *m, enum group_frame type,
 		break;
 	case FRAME_TIMEOUT_NOW:
 		msg.type = COMPAT_TIMEOUT_NOW;
-		if (io_full(g) || g->held || stall_would_block(g))
+		if (io_full(g) || g->held || stall_is_long(g))
 			return;
 		break;
 	default:

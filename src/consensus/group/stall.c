@@ -80,6 +80,7 @@ stall_tick(struct group *g)
 	struct io_write *w;
 	bool is_slow;
 
+	g->io.n_vote_ticks += g->io.vote_began_ns != 0;
 	if (!wal_is_writing(g->wal))
 		return;
 	STAILQ_FOREACH(w, &g->io.writes, link) {
@@ -97,17 +98,29 @@ stall_tick(struct group *g)
 		    "is not completing writes", g->conf.dir);
 }
 
-bool
-stall_would_block(const struct group *g)
+/* When the oldest write began that has stalled for long; UINT64_MAX if there is none. */
+static uint64_t
+stalled_since_ns(const struct group *g)
 {
 	const struct io_write *w = STAILQ_FIRST(&g->io.writes);
+	uint64_t since_ns = UINT64_MAX;
 
-	return w != NULL && w->queued && is_long_stall(g, w->n_ticks);
+	if (w != NULL && w->queued && is_long_stall(g, w->n_ticks))
+		since_ns = w->began_ns;
+	if (g->io.vote_began_ns != 0 && is_long_stall(g, g->io.n_vote_ticks))
+		since_ns = MIN(since_ns, g->io.vote_began_ns);
+	return since_ns;
+}
+
+bool
+stall_is_long(const struct group *g)
+{
+	return stalled_since_ns(g) != UINT64_MAX;
 }
 
 bool
 stall_is_hung(const struct group *g)
 {
-	return stall_would_block(g) && clock_now_ns() - STAILQ_FIRST(&g->io.writes)->began_ns >=
-	    g->conf.write_timeout_ms * NS_PER_MS / 2;
+	return stall_is_long(g) &&
+	    clock_now_ns() - stalled_since_ns(g) >= g->conf.write_timeout_ms * NS_PER_MS / 2;
 }

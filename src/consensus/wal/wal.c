@@ -13,6 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/log.h"
+
 #define IDLE_NOTE_MS 50
 
 static int open_dir(struct wal *, const char *);
@@ -46,7 +48,8 @@ wal_open(uv_loop_t *loop, const struct wal_conf *conf, struct wal **ret,
 	STAILQ_INIT(&w->queue);
 	STAILQ_INIT(&w->batch);
 	STAILQ_INIT(&w->done);
-	err = open_dir(w, conf->dir);
+	w->vote_blocks = aligned_alloc(WAL_BLOCK, WAL_SLOT_WRITE_BYTES);
+	err = w->vote_blocks == NULL ? -ENOMEM : open_dir(w, conf->dir);
 	if (err == 0)
 		err = wal_block_reserve(w, WAL_BLOCK);
 	if (err == 0)
@@ -58,10 +61,14 @@ wal_open(uv_loop_t *loop, const struct wal_conf *conf, struct wal **ret,
 		wal_free(w);
 		return err;
 	}
+	/* The first thread's handle cannot be closed without running the loop. */
+	if (worker_open(&w->vote_writer, loop, 0) != 0)
+		log_fatal("wal: cannot start a thread; check the limit on processes");
 	wal_writer_open(w);
 	uv_timer_init(loop, &w->retry);
 	w->retry.data = w->work.data = w->removal.data = w->writer.back.data = w;
-	w->n_handles = 4;
+	w->vote_writer.back.data = w;
+	w->n_handles = 5;
 	wal_refill(w);
 	*ret = w;
 	return 0;
@@ -74,7 +81,7 @@ wal_reopen(struct wal *w, uint64_t keep, struct wal_recovery *ret)
 	int err;
 
 	*ret = (struct wal_recovery){0};
-	if (w->doing != WAL_IDLE || w->working || !STAILQ_EMPTY(&w->queue))
+	if (w->doing != WAL_IDLE || w->working || w->vote_req != NULL || !STAILQ_EMPTY(&w->queue))
 		return -EBUSY;
 	assert(!w->stopping);
 	uv_timer_stop(&w->note);
@@ -227,7 +234,7 @@ void
 wal_finish(struct wal *w)
 {
 	if (w->doing != WAL_IDLE || !STAILQ_EMPTY(&w->queue) ||
-	    !STAILQ_EMPTY(&w->done) || w->working || w->removing ||
+	    !STAILQ_EMPTY(&w->done) || w->working || w->removing || w->vote_req != NULL ||
 	    uv_is_closing((uv_handle_t *)&w->prepare))
 		return;
 	wal_writer_close(w);
@@ -240,6 +247,7 @@ wal_finish(struct wal *w)
 	uv_close((uv_handle_t *)&w->note, handle_closed);
 	uv_close((uv_handle_t *)&w->retry, handle_closed);
 	worker_close(&w->writer, handle_closed);
+	worker_close(&w->vote_writer, handle_closed);
 }
 
 static void
@@ -263,6 +271,7 @@ wal_free(struct wal *w)
 	if (w->dir_fd >= 0)
 		close(w->dir_fd);
 	free(w->block);
+	free(w->vote_blocks);
 	free(w);
 }
 
@@ -273,17 +282,6 @@ wal_note_commit(struct wal *w, uint64_t index)
 		return;
 	w->commit = index;
 	wal_writer_note_later(w);
-}
-
-int
-wal_set_term_vote(struct wal *w, uint64_t term, uint64_t vote)
-{
-	assert(term >= w->slot.term);
-	w->slot.term = term;
-	w->slot.vote = vote;
-	w->slot.durable = w->durable;
-	w->slot.commit = w->commit;
-	return wal_slot_save(w);
 }
 
 int

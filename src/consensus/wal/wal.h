@@ -141,8 +141,10 @@ struct slice wal_logbase(const struct wal *); /* empty: none was ever kept */
 /* Goes into the next record, whoever writes it. */
 void wal_note_commit(struct wal *, uint64_t index);
 
-/* Durable on return; blocks for one write (elections only). */
+/* Durable on return; blocks for one write. */
 int wal_set_term_vote(struct wal *, uint64_t term, uint64_t vote);
+/* The same without blocking.  One at a time, and not ordered with appends. */
+void wal_save_vote(struct wal *, struct wal_req *, uint64_t term, uint64_t vote);
 
 /* These count requests as soon as they are queued. */
 uint64_t wal_first_index(const struct wal *);

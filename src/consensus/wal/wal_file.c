@@ -174,29 +174,6 @@ wal_segment_begin(struct wal *w, const char *from, size_t size)
 	return err;
 }
 
-/*
- * Two copies of a slot go out in one write, to the older of two pairs.  One
- * damaged copy is healed from its twin, and a write that never finished leaves
- * the other pair.
- */
-int
-wal_slot_save(struct wal *w)
-{
-	uint8_t *blocks = aligned_alloc(WAL_BLOCK, 2 * WAL_BLOCK);
-	size_t offset;
-	int err;
-
-	if (blocks == NULL)
-		return -ENOMEM;
-	w->slot.counter++;
-	offset = (w->slot.counter & 1) * 2 * WAL_BLOCK;
-	wal_slot_write(&w->slot, blocks);
-	wal_slot_write(&w->slot, blocks + WAL_BLOCK);
-	err = full_pwrite(w->vote_fd, blocks, 2 * WAL_BLOCK, offset);
-	free(blocks);
-	return err;
-}
-
 int
 wal_slot_load(struct wal *w, struct wal_recovery *info, bool *ret_found)
 {

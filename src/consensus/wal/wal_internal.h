@@ -3,7 +3,7 @@
  *
  * wal.c is what others call, wal_room.c the room for what comes, wal_writer.c how
  * requests become durable, wal_recover.c what happens before there are any,
- * wal_file.c the files and the vote, wal_salvage.c what a damaged log still has.
+ * wal_file.c the files, wal_vote.c the vote, wal_salvage.c what a damaged log still has.
  */
 #ifndef WAL_WAL_INTERNAL_H
 #define WAL_WAL_INTERNAL_H
@@ -25,6 +25,7 @@
 /* Zeros save each write 0.1 ms, and 2 ms are what a MiB of them takes a disk: they don't pay where
  * the log goes on by so many bytes a write. */
 #define WAL_LARGE_WRITES (16u << 10)
+#define WAL_SLOT_WRITE_BYTES ((size_t)2 * WAL_BLOCK) /* two copies */
 
 struct wal_segment {
 	uint64_t seq;
@@ -113,6 +114,13 @@ struct wal {
 	size_t n_writes;    /* to the open segment, by this process */
 	size_t n_written;   /* bytes that it has gone on by them */
 
+	/* wal_vote.c */
+	struct worker vote_writer;
+	struct wal_req *vote_req;  /* under way, or NULL */
+	uint8_t *vote_blocks;	   /* aligned; WAL_SLOT_WRITE_BYTES */
+	off_t vote_offset;
+	atomic_bool in_vote_write; /* the thread owns vote_blocks */
+
 	atomic_bool stopping;
 	unsigned n_handles; /* not yet closed */
 	void (*stopped)(void *ctx);
@@ -146,9 +154,11 @@ int wal_spare_make(struct wal *, unsigned i, size_t size);
 /* Turns the file of that name into the next segment and opens it as the tail;
  * wal->tail says which and what it continues. */
 int wal_segment_begin(struct wal *, const char *from, size_t size);
-int wal_slot_save(struct wal *);
 int wal_slot_create(struct wal *);
 int wal_slot_load(struct wal *, struct wal_recovery *, bool *ret_found);
+
+/* wal_vote.c */
+int wal_slot_save(struct wal *); /* blocks */
 
 /* wal_writer.c */
 void wal_writer_open(struct wal *);
