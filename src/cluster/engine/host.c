@@ -35,6 +35,7 @@ static uint64_t on_time(void *);
 static int on_lease_propose(void *, struct command *, unsigned n);
 static void on_renewed(void *, void *cookie, int err);
 static void on_refreshed(void *, struct slice);
+static bool on_backlog_has(void *, enum command_kind);
 static void on_entry(void *, uint64_t index, uint64_t term, struct slice);
 static void on_passed(void *, uint64_t index, size_t len);
 static bool on_valid(struct slice);
@@ -64,6 +65,7 @@ static const struct lease_ops lease_ops = {
     .propose = on_lease_propose,
     .renewed = on_renewed,
     .refreshed = on_refreshed,
+    .backlog_has = on_backlog_has,
 };
 
 static const struct group_ops group_ops = {
@@ -345,6 +347,12 @@ static void
 on_refreshed(void *ctx, struct slice said)
 {
 	engine_pass_refreshed(&((struct host *)ctx)->base.engine, said);
+}
+
+static bool
+on_backlog_has(void *ctx, enum command_kind kind)
+{
+	return replica_backlog_has(((struct host *)ctx)->base.replica, kind);
 }
 
 /* ---- what the group says ---- */

@@ -22,6 +22,7 @@ struct lease {
 	struct notify notify;
 };
 
+static bool backlog_hides_expiry(struct lease *);
 static void check_term(struct lease *);
 
 struct lease *
@@ -83,11 +84,30 @@ lease_turn(struct lease *l)
 	(void)watch_clock(&l->watch);
 	watch_hold_clock(&l->watch, group_has_backlog(l->group));
 	check_term(l);
-	if (l->watch.term == 0 && group_leads(l->group) && !group_has_backlog(l->group))
+	if (l->watch.term == 0 && group_leads(l->group) && !backlog_hides_expiry(l))
 		watch_begin(&l->watch, group_term_led(l->group));
 	watch_follow(&l->watch);
 	renew_turn(&l->renewals);
 	notify_turn(&l->notify);
+}
+
+/*
+ * A new leader must confirm renewals while it applies a large command, or all sessions would end.
+ * It proposes nothing meanwhile.  But it must not confirm what an earlier leader has ended.
+ */
+static bool
+backlog_hides_expiry(struct lease *l)
+{
+	static const enum command_kind kinds[] = {
+	    COMMAND_session_expire, COMMAND_expire, COMMAND_suspend, COMMAND_resume};
+
+	if (!group_has_backlog(l->group))
+		return false;
+	for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++) {
+		if (l->ops->backlog_has(l->ctx, kinds[i]))
+			return true;
+	}
+	return false;
 }
 
 /* What was watched in another term is worth nothing: those who renewed find the

@@ -28,6 +28,8 @@ struct lease_ops {
 	void (*renewed)(void *ctx, void *cookie, int err);
 	/* When files were refreshed, as it came or leaves (notify.h).  NULL is fine. */
 	void (*refreshed)(void *ctx, struct slice);
+	/* Is such a command committed, but not yet published?  Called only during a backlog. */
+	bool (*backlog_has)(void *ctx, enum command_kind);
 };
 
 /* All pointers are borrowed.  NULL: no memory. */

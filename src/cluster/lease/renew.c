@@ -328,7 +328,7 @@ leadership_confirmed(void *ctx, int err)
 
 /*
  * Everything committed when it arrived is published here by now, except for a backlog.  That may
- * open the session, but it can expire the session only if this leader has proposed so.
+ * open the session, but it can expire the session only if this leader has proposed so (lease.c).
  */
 static int
 verdict_on(struct renewals *rs, struct lease_renewal *r)

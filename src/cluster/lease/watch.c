@@ -5,7 +5,7 @@
  * asks a majority whether it still leads (renew.c), and only then proposes the
  * end, as an entry of its own that is never forwarded.  A deposed leader's
  * proposal thus never commits, and a new leader's watch begins when its own
- * term's entry is applied, after every end that could still come from before.
+ * term's entry is committed, after every end that could still come from before.
  */
 #include "config.h"
 

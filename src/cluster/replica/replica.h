@@ -62,6 +62,7 @@ bool replica_continue(struct replica *);
 void replica_publish(struct replica *); /* all entries, however long that takes */
 /* If work remains for replica_continue(): the oldest entry that is not published.  Otherwise 0. */
 uint64_t replica_backlog(const struct replica *);
+bool replica_backlog_has(const struct replica *, enum command_kind);
 /* After a failure: entries are taken again, from the one behind that which is told. */
 uint64_t replica_again(struct replica *);
 
