@@ -1,6 +1,5 @@
 /*
- * change.c: the leader makes the group what the list of members says (roles/roles.h), or
- * gives leadership away.
+ * change.c: the leader makes the group what the list of members says (roles/roles.h).
  */
 #include "config.h"
 
@@ -17,7 +16,6 @@
 #define AGAIN_MS 500 /* after one that failed: a host that is slow needs its time */
 
 static void change_done(struct raft_change *, int);
-static void transfer_done(struct raft_transfer *);
 
 static enum role
 role_of(const struct raft_configuration *c, unsigned i)
@@ -184,7 +182,7 @@ change_tick(struct group *g)
 		    RAFT_VOTER : RAFT_STANDBY, change_done);
 		break;
 	case ROLES_LEAVE:
-		(void)change_leader(g, 0);
+		fitness_leave(g);
 		return;
 	case ROLES_FINE:
 		return;
@@ -204,65 +202,4 @@ change_done(struct raft_change *req, int status)
 	if (status == 0)
 		g->change_ns = 0; /* else it is tried again, later */
 	g->ops->status(g->ops_ctx);
-}
-
-/* ---- who leads ---- */
-
-bool
-group_hand_over(struct group *g)
-{
-	if (g->started && step_is_leader(&g->step) && !g->handed_over &&
-	    !g->transferring && change_leader(g, 0))
-		g->handed_over = true;
-	return g->transferring;
-}
-
-void
-group_let_lead(struct group *g, uint64_t id)
-{
-	if (g->started && !g->closing && step_is_leader(&g->step) &&
-	    id != g->conf.self)
-		(void)change_leader(g, id);
-}
-
-bool
-change_leader(struct group *g, uint64_t id)
-{
-	return guard_leader_ready(&g->step.guard) && change_leader_now(g, id);
-}
-
-/* To that one; 0: to the one that has most of our log; false: there is nobody. */
-bool
-change_leader_now(struct group *g, uint64_t id)
-{
-	struct member *best = NULL;
-
-	if (g->transferring)
-		return false;
-	for (unsigned i = 0; i < g->n_members; i++) {
-		struct member *m = &g->members[i];
-
-		if (m->self || !m->up || !member_is_alive(g, m) ||
-		    !member_votes(g, m) || (id != 0 && id != m->conf.id))
-			continue;
-		/* One that is drained, or goes, only where there is no other. */
-		if (best == NULL || m->conf.part < best->conf.part ||
-		    (m->conf.part == best->conf.part && m->stored > best->stored))
-			best = m;
-	}
-	if (best == NULL || guard_transfer(&g->step.guard, &g->transfer,
-	    best->conf.id, transfer_done) != 0)
-		return false;
-	log_info("group: transferring leadership to %s", best->conf.name);
-	g->transferring = true;
-	return true;
-}
-
-static void
-transfer_done(struct raft_transfer *req)
-{
-	struct group *g = container_of(req, struct group, transfer);
-
-	g->transferring = false;
-	group_wake(g);
 }

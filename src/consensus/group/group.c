@@ -377,8 +377,7 @@ group_tick(struct group *g)
 		return;
 	change_tick(g);
 	stall_tick(g);
-	if (step_is_leader(&g->step) && (g->held || io_full(g)))
-		(void)change_leader(g, 0);
+	fitness_tick(g);
 }
 
 /* State, term and leader as seen last: there is no other signal of a change. */

@@ -190,7 +190,7 @@ void group_disk_failed(struct group *, int err);
 /* Gives leadership away, once.  True: that is under way, a moment's patience
  * saves the others an election. */
 bool group_hand_over(struct group *);
-/* To that one, if this host leads and it can. */
+/* To that one, if this host leads and that one is fit to lead within a few seconds. */
 void group_let_lead(struct group *, uint64_t id);
 /* What this host makes of entries is wrong: it takes no more of them, and gives
  * leadership away, until group_begin_at(); or for good, since it was removed. */

@@ -33,6 +33,8 @@ struct member {
 	uint64_t leads;	      /* term it said it leads; 0: none */
 	uint64_t heard_ns;    /* last whole frame */
 	uint64_t applied, rev, replayed; /* as it said */
+	raft_index due_index; /* fitness.c: the commit index when it last reached this one, */
+	uint64_t due_ns;      /* and the time */
 	raft_index noticed;   /* commit index it was last told */
 	raft_index stored;    /* newest entry that it acknowledged to us in this term */
 	raft_index cut;	      /* AppendEntries were cut before that; 0: no */
@@ -129,6 +131,15 @@ struct disk {
 	struct disk_again *again; /* handed over again in this turn */
 };
 
+/* ---- fitness.c ---- */
+
+struct fitness_state {
+	uint64_t requested;    /* by group_let_lead(); 0: nobody */
+	uint64_t requested_ns;
+	raft_index requested_index; /* it must have applied this entry first */
+	uint64_t outrun_ns;    /* since when a quorum is ahead of this leader's backlog; or 0 */
+};
+
 /* ---- group.c ---- */
 
 struct group {
@@ -144,6 +155,7 @@ struct group {
 	struct readindex readindex;
 	struct blank blank;
 	struct disk disk;
+	struct fitness_state fitness;
 	struct member members[LIMIT_MEMBERS];
 	unsigned n_members;
 	struct member *self;
@@ -213,6 +225,8 @@ void disk_fini(struct group *);
 void stall_acknowledged(struct group *, struct member *, uint64_t index); /* on the leader */
 void stall_written(struct group *, const struct io_write *);
 void stall_tick(struct group *);
+/* What is wrong with this leader's disk, if another voter would do better; or NULL. */
+const char *stall_verdict(const struct group *);
 bool stall_is_long(const struct group *);     /* a write is overdue, so no other may begin */
 bool stall_is_hung(const struct group *);     /* for so long that health reports it */
 
@@ -228,9 +242,10 @@ void heal_done(struct group *); /* the log is whole */
 
 /* change.c */
 void change_tick(struct group *);
-bool change_leader(struct group *, uint64_t id); /* false: there is nobody to lead */
-/* The same, even if this leader has not committed an entry yet. */
-bool change_leader_now(struct group *, uint64_t id);
+
+/* fitness.c */
+void fitness_tick(struct group *);
+void fitness_leave(struct group *); /* this leader is drained or removed, but can wait */
 
 /* services.c */
 void propose_init(struct group *);

@@ -3,6 +3,7 @@ libconsensus_a_SOURCES += src/consensus/group/group.h src/consensus/group/intern
 libconsensus_a_SOURCES += src/consensus/group/blank.c
 libconsensus_a_SOURCES += src/consensus/group/change.c
 libconsensus_a_SOURCES += src/consensus/group/disk.c
+libconsensus_a_SOURCES += src/consensus/group/fitness.c
 libconsensus_a_SOURCES += src/consensus/group/group.c
 libconsensus_a_SOURCES += src/consensus/group/heal.c
 libconsensus_a_SOURCES += src/consensus/group/health.c

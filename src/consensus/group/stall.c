@@ -14,7 +14,6 @@
 #include <sys/param.h>
 
 #include "base/clock.h"
-#include "base/log.h"
 #include "group/internal.h"
 
 enum {
@@ -78,7 +77,6 @@ stall_tick(struct group *g)
 {
 	uint64_t now = clock_now_ns();
 	struct io_write *w;
-	bool is_slow;
 
 	g->io.n_vote_ticks += g->io.vote_began_ns != 0;
 	if (!wal_is_writing(g->wal))
@@ -87,15 +85,19 @@ stall_tick(struct group *g)
 		w->n_ticks += w->queued;
 		w->n_late_ticks += w->queued && w->late_ns != 0 && now > w->late_ns;
 	}
-	w = STAILQ_FIRST(&g->io.writes);
-	if (w == NULL || w->n_late_ticks == 0 || group_term_led(g) == 0)
-		return;
-	is_slow = g->io.slow_score == SLOW_SCORE &&
-	    now - g->io.slow_since_ns >= NS_PER_MS * SLOW_ELECTIONS * g->conf.election_ms;
-	if ((is_slow || is_long_stall(g, w->n_late_ticks)) && change_leader_now(g, 0))
-		log_warn("group: giving up leadership, because this host's disk %s; check the "
-		    "device that holds %s", is_slow ? "is much slower than the other voters'" :
-		    "is not completing writes", g->conf.dir);
+}
+
+const char *
+stall_verdict(const struct group *g)
+{
+	const struct io_write *w = STAILQ_FIRST(&g->io.writes);
+
+	if (w == NULL || w->n_late_ticks == 0 || !wal_is_writing(g->wal))
+		return NULL;
+	if (g->io.slow_score == SLOW_SCORE && clock_now_ns() - g->io.slow_since_ns >=
+	    NS_PER_MS * SLOW_ELECTIONS * g->conf.election_ms)
+		return "is much slower than the other voters'";
+	return is_long_stall(g, w->n_late_ticks) ? "is not completing writes" : NULL;
 }
 
 /* When the oldest write began that has stalled for long; UINT64_MAX if there is none. */
