@@ -43,6 +43,26 @@ others_have_stored(struct group *g, uint64_t index)
 	return n > member_voters(g) / 2;
 }
 
+/*
+ * A voter that waits for a checkpoint stores no entries, but it can elect a voter that does.  That
+ * one can then send the checkpoint, which a leader with a hung disk cannot.
+ */
+static bool
+others_can_replace(struct group *g, uint64_t index)
+{
+	unsigned n_stored = 0, n_waiting = 0;
+
+	for (const struct member *m = g->members; m < g->members + g->n_members; m++) {
+		if (m->self || !member_votes(g, m) || member_is_standby(g, m))
+			continue;
+		if (m->stored >= index)
+			n_stored++;
+		else if (member_is_alive(g, m) && !m->full)
+			n_waiting += compat_progress_lacks(&g->step.raft, m->conf.id);
+	}
+	return n_stored > 0 && n_stored + n_waiting > member_voters(g) / 2;
+}
+
 void
 stall_acknowledged(struct group *g, struct member *m, uint64_t index)
 {
@@ -85,6 +105,9 @@ stall_tick(struct group *g)
 		w->n_ticks += w->queued;
 		w->n_late_ticks += w->queued && w->late_ns != 0 && now > w->late_ns;
 	}
+	w = STAILQ_FIRST(&g->io.writes);
+	if (w != NULL && w->late_ns == 0 && group_term_led(g) != 0 && stall_is_hung(g))
+		w->n_late_ticks += others_can_replace(g, w->index + w->n - 1);
 }
 
 const char *
