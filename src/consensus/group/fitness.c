@@ -76,6 +76,9 @@ fitness_tick(struct group *g)
 
 	track_applied(g);
 	if (!step_is_leader(&g->step)) {
+		if (g->fitness.resigns_for_disk)
+			g->fitness.disk_resigned_ns = clock_now_ns();
+		g->fitness.resigns_for_disk = false;
 		g->fitness.requested = g->fitness.outrun_ns = 0;
 		return;
 	}
@@ -87,6 +90,7 @@ fitness_tick(struct group *g)
 			return;
 		log_warn("group: giving up leadership, because this host's disk %s; check the "
 		    "device that holds %s", disk, g->conf.dir);
+		g->fitness.resigns_for_disk = true;
 	} else if (!guard_leader_ready(&g->step.guard)) {
 		return;
 	} else if (g->held || io_full(g)) {

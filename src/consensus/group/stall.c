@@ -25,6 +25,10 @@ enum {
 	 * timeouts.  A late write adds 1, and any other write subtracts 2. */
 	SLOW_SCORE = 8,
 	SLOW_ELECTIONS = 10,
+	/* After it has resigned because of its disk, a host is this many times as patient for so
+	 * long.  Bursts of other programs' I/O would otherwise move the leadership in circles. */
+	BACKOFF_FACTOR = 4,
+	BACKOFF_S = 600,
 };
 
 static bool
@@ -114,13 +118,21 @@ const char *
 stall_verdict(const struct group *g)
 {
 	const struct io_write *w = STAILQ_FIRST(&g->io.writes);
+	const uint64_t now = clock_now_ns(), resigned_ns = g->fitness.disk_resigned_ns;
+	const uint64_t factor = resigned_ns != 0 && now - resigned_ns < BACKOFF_S * NS_PER_S ?
+	    BACKOFF_FACTOR : 1;
 
 	if (w == NULL || w->n_late_ticks == 0 || !wal_is_writing(g->wal))
 		return NULL;
-	if (g->io.slow_score == SLOW_SCORE && clock_now_ns() - g->io.slow_since_ns >=
-	    NS_PER_MS * SLOW_ELECTIONS * g->conf.election_ms)
+	if (g->io.slow_score == SLOW_SCORE && now - g->io.slow_since_ns >=
+	    NS_PER_MS * SLOW_ELECTIONS * factor * g->conf.election_ms)
 		return "is much slower than the other voters'";
-	return is_long_stall(g, w->n_late_ticks) ? "is not completing writes" : NULL;
+	if (!is_long_stall(g, w->n_late_ticks))
+		return NULL;
+	/* Writes fail after twice their timeout, so the back-off never exceeds that timeout. */
+	return (uint64_t)w->n_late_ticks * g->conf.heartbeat_ms >=
+	    MIN(factor * STALL_ELECTIONS * g->conf.election_ms, g->conf.write_timeout_ms) ?
+	    "is not completing writes" : NULL;
 }
 
 /* When the oldest write began that has stalled for long; UINT64_MAX if there is none. */
