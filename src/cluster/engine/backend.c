@@ -17,6 +17,9 @@
 #include "base/metric.h"
 #include "store/buffer.h"
 
+/* A stuck host hears of no outcome, so it keeps a release only for as long as it takes to send. */
+enum { RELEASE_MS = 200 };
+
 int
 backend_open(struct backend *b, const struct group_conf *conf, const struct replica_ops *ops)
 {
@@ -106,6 +109,20 @@ backend_tick(struct backend *b)
 	checkpoint_tick(&b->checkpointer, streams);
 }
 
+bool
+backend_only_releases(struct backend *b)
+{
+	return !engine_writable(&b->engine) && engine_is_stuck(&b->engine);
+}
+
+void
+backend_fail_overdue(struct backend *b, unsigned write_timeout_ms, const char *disk)
+{
+	const uint64_t ms = backend_only_releases(b) ? RELEASE_MS : UINT64_C(2) * write_timeout_ms;
+
+	pending_fail(&b->pending, ms * NS_PER_MS, disk);
+}
+
 void
 backend_behind(void *ctx, uint64_t host, uint64_t first)
 {
@@ -188,7 +205,8 @@ int
 backend_submit(struct engine *e, struct engine_req *req)
 {
 	struct backend *b = (struct backend *)e;
-	int err = engine_writable(e) ? pending_add(&b->pending, req) : -EROFS;
+	const bool accepts = req->relayed ? engine_writable(e) : engine_accepts(e, &req->command);
+	int err = accepts ? pending_add(&b->pending, req) : -EROFS;
 
 	if (err != 0)
 		return err;

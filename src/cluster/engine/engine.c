@@ -240,6 +240,26 @@ engine_writable(struct engine *e)
 	return e->ops->writable(e);
 }
 
+bool
+engine_is_stuck(struct engine *e)
+{
+	return e->ops->is_stuck != NULL && e->ops->is_stuck(e);
+}
+
+bool
+engine_accepts(struct engine *e, const struct command *c)
+{
+	switch (c->kind) {
+	case COMMAND_unlock:
+	case COMMAND_lock_cancel:
+	case COMMAND_reap:
+	case COMMAND_session_close:
+		return engine_writable(e) || engine_is_stuck(e);
+	default:
+		return engine_writable(e);
+	}
+}
+
 void
 engine_report_replayed(struct engine *e, uint64_t rev)
 {

@@ -237,6 +237,15 @@ uint64_t engine_unshown(struct engine *);
 uint64_t engine_self(struct engine *);	  /* member id of this host */
 const char *engine_name(struct engine *); /* of this host */
 bool engine_writable(struct engine *);	  /* submit would not say EROFS */
+/* The cluster works, but this host cannot apply entries, because its disk is full, failing or
+ * hung.  It learns of no grant and of no outcome. */
+bool engine_is_stuck(struct engine *);
+/*
+ * engine_writable(), except that a stuck host still sends commands that only give something up.
+ * Otherwise its dead programs would keep their locks and files for as long as it renews its
+ * session.  Such a request soon ends with -ETIMEDOUT, although it has probably been committed.
+ */
+bool engine_accepts(struct engine *, const struct command *);
 /* Would there be a majority without that member, as far as this host knows? */
 bool engine_can_do_without(struct engine *, uint64_t member);
 /* Somebody says that it is there: this host looks for it there, too.  -EINVAL. */

@@ -161,6 +161,14 @@ host_writable(struct engine *engine)
 	return !h->base.stopping && group_writable(h->group);
 }
 
+static bool
+host_is_stuck(struct engine *engine)
+{
+	struct host *h = (struct host *)engine;
+
+	return !h->base.stopping && group_is_stuck(h->group);
+}
+
 static void
 report_replayed(struct engine *engine, uint64_t rev)
 {
@@ -217,6 +225,7 @@ static const struct engine_ops engine_ops = {
     .status = host_status,
     .members = host_members,
     .writable = host_writable,
+    .is_stuck = host_is_stuck,
     .report_replayed = report_replayed,
     .send_reports = send_reports,
     .links = host_links,

@@ -26,6 +26,7 @@ struct engine_ops {
 	void (*status)(struct engine *, struct engine_status *);
 	unsigned (*members)(struct engine *, struct engine_member *, unsigned);
 	bool (*writable)(struct engine *);
+	bool (*is_stuck)(struct engine *);			 /* or NULL */
 	void (*report_replayed)(struct engine *, uint64_t);
 	bool (*admit)(struct engine *, struct engine_admission *); /* or NULL */
 	void (*send_reports)(struct engine *, struct slice);	 /* or NULL */

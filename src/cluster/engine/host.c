@@ -129,7 +129,7 @@ commands_turn(struct host *h)
 
 	if (!accepts || group_term_led(h->group) == 0)
 		forward_refuse(&h->forward);
-	if (!accepts)
+	if (!accepts && !backend_only_releases(&h->base))
 		return;
 	if (group_term_led(h->group) == 0)
 		forward_send(&h->forward);
@@ -141,7 +141,6 @@ static void
 host_tick(void *ctx)
 {
 	struct host *h = ctx;
-	uint64_t bound = 2 * NS_PER_MS * group_conf(h->group)->write_timeout_ms;
 	struct group_status s;
 
 	busy("running periodic tasks");
@@ -158,7 +157,7 @@ host_tick(void *ctx)
 		return;
 	/* Even a leader in good health may not get it done: nothing hangs. */
 	group_status(h->group, &s);
-	pending_fail(&h->base.pending, bound, s.disk);
+	backend_fail_overdue(&h->base, group_conf(h->group)->write_timeout_ms, s.disk);
 	forward_tick(&h->forward);
 	level_tick(&h->level);
 	trials_tick(&h->trials);

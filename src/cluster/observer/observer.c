@@ -125,8 +125,7 @@ static void
 observer_tick(void *ctx)
 {
 	struct observer *o = ctx;
-	uint64_t bound = 2 * NS_PER_MS * o->conf.write_timeout_ms;
-	struct pending *p = TAILQ_FIRST(&o->base.pending.sent);
+	struct pending *p;
 
 	if (o->closing)
 		return;
@@ -139,7 +138,8 @@ observer_tick(void *ctx)
 	/* Commands that seem overdue may be in the backlog, and the store is out of date. */
 	if (replica_backlog(o->base.replica) != 0)
 		return;
-	pending_fail(&o->base.pending, bound, NULL);
+	backend_fail_overdue(&o->base, o->conf.write_timeout_ms, NULL);
+	p = TAILQ_FIRST(&o->base.pending.sent);
 	if (p != NULL && clock_now_ns() - p->sent_ns > RETRY_MS * NS_PER_MS)
 		pending_all_again(&o->base.pending);
 	whole_tick(o);
@@ -237,6 +237,16 @@ observer_writable(struct engine *e)
 	struct observer *o = (struct observer *)e;
 
 	return !o->closing && (o->health == ENGINE_OK || o->health == ENGINE_SUSPENDED);
+}
+
+static bool
+observer_is_stuck(struct engine *e)
+{
+	struct observer *o = (struct observer *)e;
+
+	if (o->closing || o->has_diverged || part_is_none(o))
+		return false;
+	return o->disk_error != 0 && o->fed && o->told.health == ENGINE_OK;
 }
 
 static int
@@ -494,6 +504,7 @@ static const struct engine_ops engine_ops = {
     .status = observer_status,
     .members = observer_members,
     .writable = observer_writable,
+    .is_stuck = observer_is_stuck,
     .report_replayed = report_replayed,
     .send_reports = send_reports,
     .links = observer_links,

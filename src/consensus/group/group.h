@@ -236,6 +236,8 @@ unsigned group_members(struct group *, struct group_member_status *ret,
     unsigned max);
 /* Health is OK or SUSPENDED: what is submitted has a chance. */
 bool group_writable(struct group *);
+/* The others commit, but this host's disk keeps it from applying their entries. */
+bool group_is_stuck(struct group *);
 /* It is the only voter: nothing is decided without this host. */
 bool group_alone(struct group *);
 const struct group_member_conf *group_member_find(struct group *, uint64_t id);

@@ -167,6 +167,19 @@ group_writable(struct group *g)
 	    (g->health == GROUP_OK || g->health == GROUP_SUSPENDED);
 }
 
+/* Nobody reports a hung disk, so only the leader's progress shows that not all disks hang. */
+bool
+group_is_stuck(struct group *g)
+{
+	const struct member *leader = group_leader(g);
+
+	if (leader == NULL || leader->self || leader->full)
+		return false;
+	if (io_full(g))
+		return member_full(g) == NULL;
+	return stall_is_hung(g) && leader->applied > g->published;
+}
+
 bool
 group_alone(struct group *g)
 {

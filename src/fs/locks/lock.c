@@ -71,6 +71,8 @@ lock_ask(struct locks *ls, fuse_req_t req, struct handle *h, enum command_kind k
 		reply_errno(req, -EROFS);
 		return;
 	}
+	if (!frees)
+		unlock_hurry(ls, kview_real(ls->rq->kview, h->ino));
 	p = submission_new(ls->rq, ls, req, kind,
 	    frees ? unlock_reply : finish_lock);
 	p->handle = h;
@@ -297,7 +299,7 @@ locks_session_lost(void *locks, uint64_t session)
 	struct lock_wait *w, *next;
 
 	DL_FOREACH_SAFE (ls->waits, w, next) {
-		if (w->session != session)
+		if (w->session != session && w->session != 0)
 			continue;
 		if (w->handle->lock_session != 0 || w->interrupted) {
 			wait_end(ls, w, w->interrupted ? -EINTR : -EIO);
@@ -312,14 +314,35 @@ ask_anew(struct locks *ls)
 {
 	struct lock_wait *w, *next;
 
+	if (!requests_writable(ls->rq) || engine_is_stuck(ls->rq->engine))
+		return;
 	DL_FOREACH_SAFE (ls->waits, w, next) {
-		if (w->session != 0)
+		if (w->session != 0 || lock_is_cancelling(ls, w->node))
 			continue;
 		fuse_req_interrupt_func(w->req, NULL, NULL);
 		DL_DELETE(ls->waits, w);
 		w->handle->n_locking--;
 		lock_ask(ls, w->req, w->handle, COMMAND_lock, w->flags, &w->spec);
 		free(w);
+	}
+}
+
+/*
+ * A stuck host would not learn of a grant, and waiters on other hosts would queue behind it.  Its
+ * programs keep waiting, and ask again once the host has recovered.  A lock that was granted
+ * meanwhile is given back; no program has been told of it.
+ */
+static void
+withdraw_waiters(struct locks *ls)
+{
+	struct lock_wait *w;
+
+	DL_FOREACH (ls->waits, w) {
+		const uint64_t session = w->session;
+
+		w->session = 0;
+		if (session != 0)
+			lock_give_back(ls, w->node, session, w->seq);
 	}
 }
 
@@ -353,6 +376,10 @@ unlock_reply(struct submission *p, const struct outcome *outcome)
 void
 locks_tick(struct locks *ls, uint64_t now_ns)
 {
+	if (engine_is_stuck(ls->rq->engine))
+		withdraw_waiters(ls);
+	else if (!ls->rq->stopping)
+		ask_anew(ls);
 	lock_turns(ls, now_ns);
 	unlock_tick(ls, now_ns);
 }

@@ -29,8 +29,8 @@ struct lock_wait {
 	fuse_req_t req;
 	struct handle *handle;
 	uint64_t node;
-	uint64_t session, seq; /* of the lock command; 0: the session is over,
-				* it is asked for anew in the next */
+	uint64_t session, seq; /* of the lock command; session 0: it is not in the queue,
+				* and is asked for again as soon as possible */
 	uint32_t flags;	       /* to ask again */
 	struct lock_spec spec;
 	uint64_t since_ns, turn_ns; /* see lock_turn.c; 0: not looked yet */
@@ -47,6 +47,8 @@ struct unlock {
 	struct lock_spec spec;
 	uint64_t since_ns;
 	uint64_t again_ns;	/* when to try again */
+	uint64_t resend_ns;	/* the same, while this host is stuck */
+	unsigned n_resends;
 	struct unlock *prev, *next;
 };
 
@@ -59,6 +61,9 @@ void lock_give_back(struct locks *, uint64_t node, uint64_t session,
     uint64_t seq);
 /* Is something still to be freed there that was given up before that time? */
 bool lock_is_freeing(struct locks *, uint64_t node, uint64_t before_ns);
+bool lock_is_cancelling(struct locks *, uint64_t node); /* after lock_give_back() */
+/* Retries the releases of that file now.  Later, they could free a lock that is taken next. */
+void unlock_hurry(struct locks *, uint64_t node);
 /* Removes a node whose holder is gone; tried until answered. */
 void lock_reap(struct locks *, uint64_t node);
 void spec_carry(struct carry *, struct lock_spec *);

@@ -19,6 +19,9 @@
 
 /* Between tries of an unlock that was not answered. */
 #define RETRY_NS (100 * NS_PER_MS)
+/* A stuck host never learns that a release was committed.  It repeats each one after 1, 2, 4...
+ * seconds, doubled up to this many times. */
+#define RESEND_DOUBLINGS 6
 
 static void reap_next(struct locks *);
 static bool may_reap(const struct locks *);
@@ -45,13 +48,12 @@ unlock_new(struct locks *ls, enum command_kind kind, uint64_t node,
 }
 
 static bool
-is_among(const struct unlock *list, uint64_t node, uint64_t before_ns)
+is_among(const struct unlock *list, enum command_kind kind, uint64_t node, uint64_t before_ns)
 {
 	const struct unlock *u;
 
 	DL_FOREACH (list, u)
-		if (u->kind == COMMAND_unlock && u->node == node &&
-		    u->since_ns <= before_ns)
+		if (u->kind == kind && u->node == node && u->since_ns <= before_ns)
 			return true;
 	return false;
 }
@@ -59,8 +61,15 @@ is_among(const struct unlock *list, uint64_t node, uint64_t before_ns)
 bool
 lock_is_freeing(struct locks *ls, uint64_t node, uint64_t before_ns)
 {
-	return is_among(ls->unlocks, node, before_ns) ||
-	    is_among(ls->freeing, node, before_ns);
+	return is_among(ls->unlocks, COMMAND_unlock, node, before_ns) ||
+	    is_among(ls->freeing, COMMAND_unlock, node, before_ns);
+}
+
+bool
+lock_is_cancelling(struct locks *ls, uint64_t node)
+{
+	return is_among(ls->unlocks, COMMAND_lock_cancel, node, UINT64_MAX) ||
+	    is_among(ls->freeing, COMMAND_lock_cancel, node, UINT64_MAX);
 }
 
 /* Has it byte ranges there?  Those whose command is still under way are not
@@ -205,6 +214,10 @@ unlock_done(struct submission *p, const struct outcome *outcome)
 	DL_DELETE(ls->freeing, u);
 	DL_APPEND(ls->unlocks, u);
 	u->again_ns = clock_now_ns() + RETRY_NS;
+	if (outcome->err == -ETIMEDOUT && engine_is_stuck(ls->rq->engine)) {
+		u->resend_ns = clock_now_ns() + (NS_PER_S << u->n_resends);
+		u->n_resends += u->n_resends < RESEND_DOUBLINGS;
+	}
 	if (u->kind == COMMAND_reap)
 		ls->reap_ns = clock_now_ns() - u->since_ns;
 	if (!again)
@@ -235,12 +248,35 @@ lock_give_back(struct locks *ls, uint64_t node, uint64_t session, uint64_t seq)
 void
 unlock_tick(struct locks *ls, uint64_t now_ns)
 {
+	const bool is_stuck = engine_is_stuck(ls->rq->engine);
 	struct unlock *u, *next;
 
+	/* The reaps in progress will not finish, so the others cannot wait for them. */
+	while (is_stuck && (u = ls->reaps) != NULL) {
+		DL_DELETE(ls->reaps, u);
+		DL_APPEND(ls->unlocks, u);
+		ls->n_reaping++;
+	}
 	DL_FOREACH_SAFE (ls->unlocks, u, next)
-		if (u->again_ns <= now_ns)
+		if (u->again_ns <= now_ns && (!is_stuck || u->resend_ns <= now_ns))
 			unlock_try(ls, u);
 	reap_next(ls);
+}
+
+void
+unlock_hurry(struct locks *ls, uint64_t node)
+{
+	struct unlock *u;
+	bool found = false;
+
+	DL_FOREACH (ls->unlocks, u) {
+		if (u->node != node)
+			continue;
+		u->again_ns = u->resend_ns = 0;
+		found = true;
+	}
+	if (found)
+		unlock_tick(ls, clock_now_ns());
 }
 
 /* ---- for the next process ---- */

@@ -98,8 +98,8 @@ submission_send(struct submission *p, const struct credentials *cred)
 		credentials_stamp_all(cred, &p->more_groups, &p->ereq.command);
 	stamp_author(p);
 	p->ereq.command.stamp.seen = seen_rev(rq, &p->ereq.command);
-	err = requests_writable(rq) ? checks_submit(rq->checks, &p->ereq)
-				: -EROFS;
+	err = engine_accepts(rq->engine, &p->ereq.command) && session_ready(rq->session) ?
+	    checks_submit(rq->checks, &p->ereq) : -EROFS;
 	if (err != 0) {
 		refused.err = err;
 		on_submission_done(&p->ereq, &refused);
