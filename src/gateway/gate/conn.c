@@ -56,9 +56,9 @@ gate_conn_close(struct gate_conn *c, const char *why)
 }
 
 void
-gate_conns_close_all(struct gate *g, const char *why)
+gate_conns_close_all(struct gate *g, bool except_established, const char *why)
 {
-	for (int i = 0; i < 2; i++)
+	for (int i = 0; i < (except_established ? 1 : 2); i++)
 		for (struct gate_conn *c = g->conns->lists[i]; c != NULL; c = c->next)
 			gate_conn_close(c, why);
 }

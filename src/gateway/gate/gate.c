@@ -55,12 +55,18 @@ flush_to_daemon(struct gate *g)
 static void
 follow_state(struct gate *g)
 {
-	if (g->copy == NULL || g->is_gone == (gate_state(g) == GATE_GONE))
+	if (g->copy == NULL)
 		return;
-	g->is_gone = !g->is_gone;
-	gate_listeners_tick(g);
-	if (g->is_gone)
-		gate_conns_close_all(g, "govfsd is unreachable");
+	if (g->is_gone != (gate_state(g) == GATE_GONE)) {
+		g->is_gone = !g->is_gone;
+		g->keeps_clients = true;
+		gate_listeners_tick(g);
+	}
+	if (!g->is_gone || !g->keeps_clients)
+		return;
+	/* The copy stays whole until its connection to govfsd closes. */
+	g->keeps_clients = g->waits_out_silence && g->status->whole;
+	gate_conns_close_all(g, g->keeps_clients, "govfsd is unreachable");
 }
 
 /* govfsd goes first, so that it works while the clients are served.  Serving them can produce

@@ -43,6 +43,9 @@ struct gate {
 	bool is_shedding;
 
 	bool listens_when_gone; /* set by a protocol that can refer clients to other gateways */
+	/* Set by a protocol whose clients have their own timeouts, and treat a disconnection as
+	 * a failure.  Their established connections stay open while govfsd is only silent. */
+	bool waits_out_silence;
 
 	/* Optional hooks, which the protocol sets. */
 	void (*tick)(void *arg);  /* every GATE_TICK_MS */
@@ -51,6 +54,7 @@ struct gate {
 
 	/* Private to this module. */
 	bool is_flat, is_gone;
+	bool keeps_clients; /* although govfsd is gone */
 	struct listener *listeners;
 	struct gate_conns *conns;
 	struct gate_requests *requests;

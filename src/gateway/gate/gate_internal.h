@@ -14,7 +14,7 @@ void gate_pushes_tick(struct gate *);
 
 void gate_listeners_tick(struct gate *);
 
-void gate_conns_close_all(struct gate *, const char *why);
+void gate_conns_close_all(struct gate *, bool except_established, const char *why);
 void gate_conns_init(struct gate *);
 void gate_conns_tick(struct gate *);
 void gate_conns_flush(struct gate *);

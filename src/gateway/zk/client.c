@@ -196,7 +196,7 @@ may_answer(const struct client *c, uint64_t now_ns)
 
 	/* What a deal has done is told in any case. */
 	return c->first.phase == GATE_DEALT ||
-	    (s->whole && (!s->adopts || s->health != DOORWAY_OK) &&
+	    (s->whole && !s->lost && (!s->adopts || s->health != DOORWAY_OK) &&
 	    (c->state != CLIENT_SESSION || zk_session_is_sure(c, now_ns)));
 }
 

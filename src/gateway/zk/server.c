@@ -27,6 +27,7 @@ zk_open(struct gate *gate)
 		log_fatal("zk: out of memory");
 	gate->tick = on_tick;
 	gate->arg = zk;
+	gate->waits_out_silence = true;
 	gate_follow(gate, &(const struct copy_conf){.space = ZK_SPACE, .changed = on_changed,
 	    .whole = on_whole, .status = on_status, .arg = zk});
 	zk->gate = gate;

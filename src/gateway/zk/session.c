@@ -365,6 +365,11 @@ zk_session_tick(struct client *c, uint64_t now_ns)
 		client_close(c, "the client's ZooKeeper session timed out");
 	else if (c->state == CLIENT_SESSION && now_ns > c->confirmed_ns + timeout_ns)
 		client_close(c, "the leader did not confirm the session within its timeout");
+	/* A client gives up two thirds of its timeout after its last answer.  That answer may have
+	 * come after govfsd fell silent, which would leave no time to reach another host. */
+	else if (c->state == CLIENT_SESSION && c->zk->status->lost &&
+	    now_ns > c->confirmed_ns + timeout_ns * 2 / 3)
+		client_close(c, "govfsd is unreachable");
 	else
 		renew_if_due(c, now_ns);
 }
