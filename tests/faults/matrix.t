@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # O6: one sick host stops neither the programs on other hosts nor clients that know all gateways.
+# What its own dead programs held is freed.
 #
 #   matrix.t [--auth] [VICTIM | VICTIM:FAULT]...
 #
@@ -9,7 +10,8 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/nacos/isolate.sh"
 . "$GOV_SRC/tests/etcd/helpers.sh"
 . "$GOV_SRC/tests/faults/inject.sh"
-need etcdctl
+. "$GOV_SRC/tests/faults/victim.sh"
+need etcdctl flock setfattr
 /usr/bin/python3 -c 'import kazoo, puresasl' 2> /dev/null ||
     skip_all "needs python3-kazoo and python3-pure-sasl"
 
@@ -174,8 +176,10 @@ run_row() { # VICTIM:FAULT
 	row=$((row + 1)) clients=()
 	choose_victim "${1%:*}"
 	start_users
+	start_victim_programs "$victim" "${healthy[0]}" $TTL
 	begin_fault "$fault" "$victim" "$(cluster pid "$victim")"
 	[ "$fault" != disk_full ] || wait_for 10 uses_reserve
+	kill_victim_programs
 	# Whatever has not been renewed during the fault expires before this file.
 	ttl_file "$top/status/timer"
 	publish "during$row"
@@ -188,10 +192,14 @@ run_row() { # VICTIM:FAULT
 	[ "$fault" != disk_full ] || ok "$1: the observer has another upstream host" \
 	    wait_for 5 avoids_victim "${healthy[-1]}"
 	check_users "$1" "$fault"
+	check_victim_programs "$1"
+	[[ $1 != @(voter|relay):disk_full ]] || check_service "$1"
 
 	end_fault
 	kill "${clients[@]}" 2> /dev/null
 	ok "$1: host $victim recovers" wait_for 10 recovers "$fault"
+	[ "$fault" != disk_full ] || check_sick_waiter "$1"
+	stop_victim_programs
 	wait_for 10 is_healthy "${healthy[0]}"
 	cluster ready
 }
