@@ -458,28 +458,82 @@ gov_find(const struct gov_args *args, const char *path, struct gov_place *ret)
 	return find_daemon_in_time(args, path, false, ret);
 }
 
-void
+enum { LINKS_MAX = 40 }; /* in one path, as in Linux */
+
+/* A path that is being resolved. */
+struct path_walk {
+	char done[PATH_MAX]; /* absolute and without links; "" is the root */
+	char bytes[PATH_MAX];
+	struct slice rest; /* in `bytes' */
+	unsigned n_links;
+};
+
+/* Enters the name, or replaces it with its target if it is a link.  False: a limit is exceeded. */
+static bool
+walk_name(struct path_walk *w, struct slice name)
+{
+	const size_t len = strlen(w->done);
+	char target[PATH_MAX];
+	ssize_t n;
+
+	if (slice_eq(name, slice_str("..")) && len != 0)
+		*strrchr(w->done, '/') = '\0';
+	if (slice_eq(name, slice_str("..")) || slice_eq(name, slice_str(".")))
+		return true;
+	if (len + 1 + name.len >= sizeof(w->done))
+		return false;
+	snprintf(w->done + len, sizeof(w->done) - len, "/%.*s", (int)name.len,
+	    (const char *)name.ptr);
+	n = readlink(w->done, target, sizeof(target));
+	if (n <= 0)
+		return true;
+	if (++w->n_links > LINKS_MAX || (size_t)n + 1 + w->rest.len >= sizeof(w->bytes))
+		return false;
+	w->done[*target == '/' ? 0 : len] = '\0';
+	memmove(w->bytes + n + 1, w->rest.ptr, w->rest.len);
+	memcpy(w->bytes, target, (size_t)n);
+	w->bytes[n] = '/';
+	w->rest = slice_of(w->bytes, (size_t)n + 1 + w->rest.len);
+	return true;
+}
+
+static bool
+has_parent_name(struct slice path)
+{
+	for (struct slice name; (name = path_next(&path)).len != 0;) {
+		if (slice_eq(name, slice_str("..")))
+			return true;
+	}
+	return false;
+}
+
+bool
 gov_keep_links(const char *path, struct gov_place *place)
 {
-	char head[PATH_MAX], real[PATH_MAX], joined[2 * PATH_MAX], *rel;
-	size_t len = 0;
+	struct path_walk w = {0};
+	char joined[2 * PATH_MAX], *rel;
 
-	/* After a link, ".." cannot be removed as text. */
-	if (place->mount == NULL || strstr(path, "/../") != NULL)
-		return;
-	for (;; len += 1 + strcspn(path + len + 1, "/")) {
-		snprintf(head, sizeof(head), "%s%.*s", *path == '/' ? "/" : "./", (int)len, path);
-		if (realpath(head, real) != NULL && gov_is_path_below(real, place->mount))
-			break;
-		if (path[len] == '\0')
-			return;
+	if (place->mount == NULL || strlen(path) >= sizeof(w.bytes) ||
+	    (*path != '/' && getcwd(w.done, sizeof(w.done)) == NULL))
+		return false;
+	if (strcmp(w.done, "/") == 0)
+		w.done[0] = '\0';
+	w.rest = slice_copy(w.bytes, slice_str(path));
+	/* After a link, ".." cannot be removed as text, so the links before it are resolved too. */
+	while (!gov_is_path_below(w.done, place->mount) || has_parent_name(w.rest)) {
+		const struct slice name = path_next(&w.rest);
+
+		if (name.len == 0 || !walk_name(&w, name))
+			return false;
 	}
-	snprintf(joined, sizeof(joined), "%s/%s", real + strlen(place->mount), path + len);
+	snprintf(joined, sizeof(joined), "%s/%.*s", w.done + strlen(place->mount), (int)w.rest.len,
+	    (const char *)w.rest.ptr);
 	rel = normalize_in_tree(joined);
-	if (rel != NULL) {
-		free(place->rel);
-		place->rel = rel;
-	}
+	if (rel == NULL)
+		return false;
+	free(place->rel);
+	place->rel = rel;
+	return true;
 }
 
 bool

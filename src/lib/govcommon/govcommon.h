@@ -126,8 +126,9 @@ struct gov_place {
  * where the daemon of a mount does not answer.  If the daemon has no mount that we can see,
  * place->mount is NULL, and path is relative to the root or below the configured mount point. */
 bool gov_find(const struct gov_args *, const char *path, struct gov_place *);
-/* gov_find() resolves the links on the way to the path.  This puts those in the tree back. */
-void gov_keep_links(const char *path, struct gov_place *);
+/* gov_find() resolves the links on the way to the path.  This puts those in the tree back.
+ * False: the path does not lead into place->mount. */
+bool gov_keep_links(const char *path, struct gov_place *);
 bool gov_is_path_below(const char *path, const char *dir); /* or equal; both are absolute */
 bool gov_is_in_tree(const struct gov_args *, const char *path); /* and mounted */
 /* Is the path in the tree of a daemon without a mount?  Exits if the selected daemon is down. */
