@@ -7,14 +7,19 @@
 #include "config.h"
 
 #include <arpa/inet.h>
+#include <netdb.h>
+#include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "base/clock.h"
 #include "base/json.h"
 #include "govservices/govservices.h"
 
 #define WHITE_SPACE " \t\r\n"
 
 enum { HOST_MAX = 253, LABEL_MAX = 63 };
+enum { RESOLVE_S = 10, RESOLVE_POLL_MS = 10 }; /* the first is for all names together */
 
 struct address {
 	char text[HOST_MAX + sizeof("[]:65535")];
@@ -25,7 +30,8 @@ struct address {
 enum address_format
 address_format_parse(const char *name)
 {
-	static const char *const names[FORMAT_NONE] = {"addresses", "hosts", "prometheus"};
+	static const char *const names[FORMAT_NONE] = {"addresses", "resolved", "hosts",
+	    "prometheus"};
 	enum address_format format = FORMAT_ADDRESSES;
 
 	while (format < FORMAT_NONE && strcmp(names[format], name) != 0)
@@ -110,6 +116,71 @@ collect_addresses(const json_t *rows, enum address_format format)
 	return set;
 }
 
+struct address_lookup {
+	struct address address;
+	struct gaicb request; /* for a name */
+};
+
+static void
+add_resolved(json_t *set, struct address_lookup *l, uint64_t until_ns)
+{
+	const char *port = strrchr(l->address.text, ':');
+	char ip[NI_MAXHOST], text[NI_MAXHOST + sizeof("[]:65535")];
+	int err;
+
+	while ((err = gai_error(&l->request)) == EAI_INPROGRESS && clock_now_ns() < until_ns)
+		(void)poll(NULL, 0, RESOLVE_POLL_MS);
+	if (err != 0 || l->request.ar_result == NULL) {
+		gov_note("%s: skipped, because its name does not resolve: %s", l->address.text,
+		    gai_strerror(err == 0 || err == EAI_INPROGRESS ? EAI_AGAIN : err));
+		return;
+	}
+	for (const struct addrinfo *a = l->request.ar_result; a != NULL; a = a->ai_next) {
+		if (getnameinfo(a->ai_addr, a->ai_addrlen, ip, sizeof(ip), NULL, 0,
+		    NI_NUMERICHOST) != 0 || strchr(ip, '%') != NULL)
+			continue; /* nginx does not accept the zone of a link-local address */
+		snprintf(text, sizeof(text), a->ai_family == AF_INET6 ? "[%s]%s" : "%s%s", ip,
+		    port);
+		json_object_set_new(set, text, json_null());
+	}
+	freeaddrinfo(l->request.ar_result);
+}
+
+/* The lookups run together, so that a name server that does not answer delays the list once. */
+static json_t *
+resolve_addresses(json_t *named /* takes */)
+{
+	static const struct addrinfo hints = {.ai_flags = AI_ADDRCONFIG,
+	    .ai_socktype = SOCK_STREAM};
+	/* Never freed: glibc cannot cancel a running lookup, which still writes to its request. */
+	static struct address_lookup *lookups;
+	const uint64_t until_ns = clock_now_ns() + RESOLVE_S * NS_PER_S;
+	json_t *set = json_object(), *value;
+	const char *key;
+	size_t n = 0;
+
+	lookups = calloc(json_object_size(named) + 1, sizeof(*lookups));
+	if (lookups == NULL)
+		exit(gov_fail("out of memory"));
+	json_object_foreach(named, key, value) {
+		struct address_lookup *l = &lookups[n++];
+
+		(void)parse_address(slice_str(key), &l->address);
+		l->request = (struct gaicb){.ar_name = l->address.host, .ar_request = &hints};
+		if (!l->address.is_ip &&
+		    getaddrinfo_a(GAI_NOWAIT, (struct gaicb *[]){&l->request}, 1, NULL) != 0)
+			exit(gov_fail("%s: cannot start to resolve the name", key));
+	}
+	for (size_t i = 0; i < n; i++) {
+		if (lookups[i].address.is_ip)
+			json_object_set_new(set, lookups[i].address.text, json_null());
+		else
+			add_resolved(set, &lookups[i], until_ns);
+	}
+	json_decref(named);
+	return set;
+}
+
 int
 addresses_print(const char *service, const json_t *rows, enum address_format format)
 {
@@ -120,6 +191,8 @@ addresses_print(const char *service, const json_t *rows, enum address_format for
 	if (format == FORMAT_HOSTS && !is_host_name(name))
 		return gov_usage("--format hosts: '%s' is not a valid host name", name);
 	set = collect_addresses(rows, format);
+	if (format == FORMAT_RESOLVED)
+		set = resolve_addresses(set);
 	targets = json_array();
 	json_object_foreach(set, key, value) {
 		if (format == FORMAT_PROMETHEUS)

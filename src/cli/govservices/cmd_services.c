@@ -32,7 +32,7 @@ const struct cmd cmd_services = {
 		[OPT_UP] = { 0, "up", NULL,
 		    "print only the names of the registered, enabled instances of SERVICE" },
 		[OPT_FORMAT] = { 0, "format", "FORMAT", "print the enabled instances of SERVICE as "
-		    "addresses, hosts or prometheus" },
+		    "addresses, resolved, hosts or prometheus" },
 		[OPT_DISABLE] = { 0, "disable", "INSTANCE",
 		    "take INSTANCE out of SERVICE, even if it registers again" },
 		[OPT_ENABLE] = { 0, "enable", "INSTANCE", "put INSTANCE back into SERVICE" },
@@ -228,7 +228,8 @@ services_run(const struct gov_args *args)
 		    "takes none");
 	if (given[OPT_FORMAT] != NULL &&
 	    (args->json || address_format_parse(given[OPT_FORMAT]) == FORMAT_NONE))
-		return gov_usage("--format takes addresses, hosts or prometheus, and no --json");
+		return gov_usage("--format takes addresses, resolved, hosts or prometheus, and no "
+		    "--json");
 	if (instance == NULL && (given[OPT_FORCE] != NULL || given[OPT_MESSAGE] != NULL))
 		return gov_usage("--force and --message need --disable or --enable");
 	if (!gov_find(args, NULL, &place))

@@ -11,7 +11,9 @@ extern const struct cmd cmd_probe, cmd_reload, cmd_services;
 #define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
 /* addresses.c: prints the instances of a "services" reply.  Returns EXIT_*. */
-enum address_format { FORMAT_ADDRESSES, FORMAT_HOSTS, FORMAT_PROMETHEUS, FORMAT_NONE };
+enum address_format {
+	FORMAT_ADDRESSES, FORMAT_RESOLVED, FORMAT_HOSTS, FORMAT_PROMETHEUS, FORMAT_NONE
+};
 enum address_format address_format_parse(const char *name);
 int addresses_print(const char *service, const json_t *instances, enum address_format);
 
