@@ -4,7 +4,8 @@ EXTRA_DIST += examples/build examples/cluster examples/deps examples/gov.bash \
 	examples/govfs-backup.timer examples/govfs-doors.service.in \
 	examples/govfs-archive.service.in examples/govfs-archive.timer \
 	examples/govfs-steps.service.in examples/govfs-partitions.service.in \
-	examples/govfs-reload@.service.in examples/instance-unit.sed examples/quickstart
+	examples/govfs-reload@.service.in examples/govfs-render@.service.in \
+	examples/instance-unit.sed examples/quickstart
 # For users: each opens with what to type and what to see.
 EXTRA_DIST += examples/audit-git examples/audit-syslog examples/audit-syslog.service \
 	examples/barrier examples/queue examples/four-protocols \
@@ -54,7 +55,8 @@ monitoring_SCRIPTS = examples/monitoring/check_govfs
 
 units = examples/govfs.service examples/govfs-backup.service examples/govfs-doors.service \
 	examples/govfs-archive.service examples/govfs-steps.service \
-	examples/govfs-partitions.service examples/govfs-reload@.service
+	examples/govfs-partitions.service examples/govfs-reload@.service \
+	examples/govfs-render@.service
 instance_units = examples/govfs@.service examples/govfs-backup@.service \
 	examples/govfs-doors@.service examples/govfs-archive@.service \
 	examples/govfs-archive@.timer examples/govfs-backup@.timer

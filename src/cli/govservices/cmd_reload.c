@@ -4,8 +4,10 @@
 #include "config.h"
 
 #include <errno.h>
+#include <grp.h>
 #include <libgen.h>
 #include <limits.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -15,7 +17,10 @@
 #include "govservices/govservices.h"
 #include "govservices/reload.h"
 
-enum { OPT_NAME, OPT_RENDER, OPT_OUTPUT, OPT_CHECK, OPT_TIMEOUT, OPT_FORGET };
+enum {
+	OPT_NAME, OPT_RENDER, OPT_OUTPUT, OPT_MODE, OPT_OWNER, OPT_CHECK, OPT_TIMEOUT,
+	OPT_MIN_INTERVAL, OPT_ONCE, OPT_FORGET,
+};
 enum { TIMEOUT_S = 60, TIMEOUT_MAX_S = 86400 };
 
 static int reload_run(const struct gov_args *);
@@ -24,7 +29,7 @@ const struct cmd cmd_reload = {
 	.name = "reload",
 	.args = "--name NAME PATH... -- COMMAND...",
 	.help = "reload a service when its files change, and report the result",
-	.example = "gov reload --name nginx --check 'nginx -t' /gov/config/web -- nginx -s reload",
+	.example = "gov reload --name nginx /gov/config/web -- govfs-reload-service nginx",
 	.max_args = -1,
 	.options = {
 		[OPT_NAME] = { 0, "name", "NAME", "name of this reloader in reports (required)" },
@@ -32,10 +37,17 @@ const struct cmd cmd_reload = {
 		    "shell command that prints the new content of the --output file" },
 		[OPT_OUTPUT] = { 0, "output", "FILE",
 		    "replace FILE atomically with the output of --render" },
+		[OPT_MODE] = { 0, "mode", "OCTAL", "permissions of the --output file (default: "
+		    "unchanged; 600 for a new file if a watched file is private)" },
+		[OPT_OWNER] = { 0, "owner", "USER[:GROUP]",
+		    "owner of the --output file (default: unchanged)" },
 		[OPT_CHECK] = { 0, "check", "CMD", "shell command that must succeed before "
 		    "anything is loaded; the rendered file is in $GOV_CANDIDATE" },
 		[OPT_TIMEOUT] = { 0, "timeout", "DURATION",
 		    "kill a renderer, check or COMMAND that takes longer (default: 1m)" },
+		[OPT_MIN_INTERVAL] = { 0, "min-interval", "DURATION",
+		    "wait at least this long between two runs of COMMAND (default: 0s)" },
+		[OPT_ONCE] = { 0, "once", NULL, "load the files once and exit, without reporting" },
 		[OPT_FORGET] = { 0, "forget", NULL,
 		    "remove the report of a reloader that has died on this host" },
 	},
@@ -60,6 +72,18 @@ count_path_operands(const struct gov_args *args)
 	return n_after < 0 ? -1 : args->argc - n_after;
 }
 
+/* A relative operand keeps its meaning if the working directory is renamed or replaced. */
+static void
+remember_operand(struct reloader *r, const char *given)
+{
+	char cwd[PATH_MAX], path[2 * PATH_MAX];
+	const bool is_relative = *given != '/' && getcwd(cwd, sizeof(cwd)) != NULL;
+
+	snprintf(path, sizeof(path), "%s%s%s", is_relative ? cwd : "", is_relative ? "/" : "",
+	    given);
+	json_array_append_new(r->operands, json_string_nocheck(path));
+}
+
 static int
 add_watched_path(struct reloader *r, const struct gov_args *args, const char *given)
 {
@@ -75,7 +99,8 @@ add_watched_path(struct reloader *r, const struct gov_args *args, const char *gi
 	if (!gov_find_unmounted(args, given, &place) &&
 	    !gov_find(args, is_local ? real : given, &place))
 		return EXIT_FAILED;
-	gov_keep_links(given, &place);
+	remember_operand(r, given);
+	(void)gov_keep_links(given, &place);
 	named = json_object();
 	gov_json_set_path(named, place.rel);
 	json_array_append_new(r->paths, named);
@@ -89,7 +114,7 @@ add_watched_path(struct reloader *r, const struct gov_args *args, const char *gi
 }
 
 /* The candidate is hidden and has another suffix, so that services which read the whole
- * directory skip it. */
+ * directory skip it.  --once may run beside the reloader of the same output. */
 static int
 name_candidate(struct reloader *r)
 {
@@ -103,9 +128,62 @@ name_candidate(struct reloader *r)
 	if (realpath(dirname(copy), dir) == NULL || access(dir, W_OK) != 0)
 		return gov_fail("--output %s: cannot write to the directory: %s", r->output,
 		    strerror(errno));
-	if (asprintf(&r->candidate, "%s/.%s.gov-reload", dir, name) < 0 ||
+	if (asprintf(&r->candidate, "%s/.%s.gov-%s", dir, name, r->once ? "once" : "reload") < 0 ||
 	    setenv("GOV_CANDIDATE", r->candidate, 1) != 0)
 		exit(gov_fail("out of memory"));
+	return EXIT_OK;
+}
+
+/* As chown(1) does: a name, or else a number.  An empty text is -1. */
+static bool
+parse_owner_id(const char *text, bool is_group, uint32_t *ret)
+{
+	const struct passwd *user = is_group ? NULL : getpwnam(text);
+	const struct group *group = is_group ? getgrnam(text) : NULL;
+	uint64_t id = UINT32_MAX;
+
+	if (user != NULL || group != NULL)
+		id = user != NULL ? user->pw_uid : group->gr_gid;
+	else if (*text != '\0' && (!gov_parse_rev(text, &id) || id >= UINT32_MAX))
+		return false;
+	*ret = (uint32_t)id;
+	return true;
+}
+
+static int
+parse_output_permissions(struct reloader *r, const char *mode, const char *owner)
+{
+	const size_t user_len = owner != NULL ? strcspn(owner, ":") : 0;
+	char user[LOGIN_NAME_MAX];
+
+	if (r->output == NULL && (mode != NULL || owner != NULL))
+		return gov_misuse("reload: --mode and --owner require --output");
+	if (mode != NULL) {
+		if (mode[strspn(mode, "01234567")] != '\0' || strtoul(mode, NULL, 8) > 0777)
+			return gov_usage("--mode %s: expected octal permissions such as 640", mode);
+		r->mode = (int)strtoul(mode, NULL, 8);
+	}
+	if (owner == NULL)
+		return EXIT_OK;
+	snprintf(user, sizeof(user), "%.*s", (int)user_len, owner);
+	if (!parse_owner_id(user, false, &r->uid) ||
+	    !parse_owner_id(owner + user_len + (owner[user_len] == ':'), true, &r->gid))
+		return gov_fail("--owner %s: no such user or group", owner);
+	return EXIT_OK;
+}
+
+static int
+parse_reload_periods(struct reloader *r, const char *timeout, const char *interval)
+{
+	if (timeout != NULL &&
+	    (!when_parse_duration(timeout, TIMEOUT_MAX_S, &r->timeout_ns) || r->timeout_ns == 0))
+		return gov_usage("--timeout %s: expected a duration such as 30s, up to 1d",
+		    timeout);
+	if (interval != NULL && r->once)
+		return gov_misuse("reload: --min-interval and --once cannot be combined");
+	if (interval != NULL && !when_parse_duration(interval, TIMEOUT_MAX_S, &r->min_interval_ns))
+		return gov_usage("--min-interval %s: expected a duration such as 5s, up to 1d",
+		    interval);
 	return EXIT_OK;
 }
 
@@ -134,8 +212,9 @@ reload_run(const struct gov_args *args)
 {
 	struct reloader r = {.name = nonempty(args->value[OPT_NAME]),
 	    .render = nonempty(args->value[OPT_RENDER]), .check = nonempty(args->value[OPT_CHECK]),
-	    .output = nonempty(args->value[OPT_OUTPUT]), .timeout_ns = TIMEOUT_S * NS_PER_S};
-	const char *timeout = nonempty(args->value[OPT_TIMEOUT]);
+	    .output = nonempty(args->value[OPT_OUTPUT]), .timeout_ns = TIMEOUT_S * NS_PER_S,
+	    .once = args->value[OPT_ONCE] != NULL, .mode = -1, .uid = (uid_t)-1, .gid = (gid_t)-1,
+	    .mount.inotify_fd = -1};
 	const int n_paths = count_path_operands(args);
 	int code;
 
@@ -149,11 +228,13 @@ reload_run(const struct gov_args *args)
 		return gov_misuse("reload: give at least one PATH, then --, then the COMMAND");
 	if ((r.render == NULL) != (r.output == NULL))
 		return gov_misuse("reload: --render and --output require each other");
-	if (timeout != NULL &&
-	    (!when_parse_duration(timeout, TIMEOUT_MAX_S, &r.timeout_ns) || r.timeout_ns == 0))
-		return gov_usage("--timeout %s: expected a duration such as 30s, up to 1d",
-		    timeout);
+	if ((code = parse_reload_periods(&r, nonempty(args->value[OPT_TIMEOUT]),
+	    nonempty(args->value[OPT_MIN_INTERVAL]))) != EXIT_OK ||
+	    (code = parse_output_permissions(&r, nonempty(args->value[OPT_MODE]),
+	    nonempty(args->value[OPT_OWNER]))) != EXIT_OK)
+		return code;
 	r.command = (const char *const *)args->argv + n_paths;
+	r.operands = json_array();
 	r.paths = json_array();
 	code = r.output != NULL ? name_candidate(&r) : EXIT_OK;
 	for (int i = 0; i < n_paths && code == EXIT_OK; i++)
@@ -161,6 +242,7 @@ reload_run(const struct gov_args *args)
 	if (code == EXIT_OK)
 		code = reload_serve(&r);
 	gov_place_fini(&r.place);
+	json_decref(r.operands);
 	json_decref(r.paths);
 	free(r.candidate);
 	return code;

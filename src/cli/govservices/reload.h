@@ -2,8 +2,9 @@
  * reload.h: the parts of `gov reload`.
  *
  * cmd_reload.c reads the command line, reload_loop.c decides when to load, reload_steps.c runs the
- * user's commands, and reload_link.c talks to govfsd.  Every wait goes through reload_wait(), so
- * the reloader stays connected and obeys signals while a slow command runs.
+ * user's commands, reload_link.c talks to govfsd, and reload_mount.c notices a new mount.  Every
+ * wait goes through reload_wait(), so the reloader stays connected and obeys signals while a slow
+ * command runs.
  */
 #ifndef GOVSERVICES_RELOAD_H
 #define GOVSERVICES_RELOAD_H
@@ -29,17 +30,35 @@ struct reload_link {
 	enum refusal refusal;	  /* of the last report that was answered */
 };
 
+struct reload_mount {
+	dev_t device;
+	int inotify_fd;	   /* readable once that file system has ended; -1: none */
+	unsigned n_breaks; /* of the link, when the watch began */
+};
+
+/* The exit status by which a command says that the files are valid, and its service is stopped. */
+enum { STATUS_SERVICE_STOPPED = 113 };
+enum install_result { INSTALL_FAILED, INSTALL_STOPPED, INSTALL_LOADED };
+
 struct reloader {
 	const char *name, *render, *output, *check; /* the last three may be NULL */
 	const char *const *command;
-	uint64_t timeout_ns;
+	uint64_t timeout_ns, min_interval_ns;
+	bool once; /* load once, and do not report */
+	int mode;  /* of the output; -1: not given */
+	uid_t uid; /* likewise */
+	gid_t gid; /* likewise */
 	struct gov_place place;
-	json_t *paths;	 /* the operands, as "reloader-scan" takes them */
+	json_t *operands; /* absolute, and not necessarily UTF-8 */
+	json_t *paths;	 /* where each leads, as "reloader-scan" takes them */
+	bool is_astray;	 /* an operand has ceased to lead into the tree, which has been logged */
 	char *candidate; /* the temporary file next to the output */
 	struct reload_link link;
+	struct reload_mount mount;
 	sigset_t signals; /* blocked, and read from signal_fd */
 	int signal_fd;
 	bool stops;	 /* a signal has asked for that */
+	bool restarts;	 /* a signal has asked to end after this attempt, and to keep the report */
 	/* For the commands' stdout and stderr.  They stay open, because a command may leave a
 	 * daemon behind that still writes to them. */
 	int pipes[2][2];
@@ -55,9 +74,9 @@ int reload_serve(struct reloader *);
 void reload_wait(struct reloader *, uint64_t until_ns);
 void reload_complain(struct reloader *, const char *what, const char *why); /* unless repeated */
 
-/* reload_steps.c.  If these return false, `failure' and `tail' say why. */
-bool reload_prepare(struct reloader *); /* renders and checks */
-bool reload_install(struct reloader *); /* replaces the output and runs the command */
+/* reload_steps.c.  Unless these succeed, `failure' and `tail' say why. */
+bool reload_prepare(struct reloader *, const json_t *scan); /* renders and checks */
+enum install_result reload_install(struct reloader *); /* replaces the output, runs the command */
 void reload_read_output(struct reloader *);
 
 /* reload_link.c */
@@ -65,8 +84,14 @@ void reload_link_service(struct reloader *); /* sends and receives without block
 json_t *reload_call(struct reloader *, json_t * /* takes */); /* NULL: no reply */
 /* The reply to "reloader-scan", or NULL.  Every later change raises an event. */
 json_t *reload_scan(struct reloader *, const json_t *previous);
+bool reload_scan_is_private(const json_t *scan); /* is there a file that not all users may read? */
 /* Sends the report in the background, until govfsd accepts it or a newer one replaces it. */
 void reload_report(struct reloader *, const char *result, const json_t *scan, const char *message);
 void reload_flush_report(struct reloader *); /* waits a short time for the answer */
+
+/* reload_mount.c */
+void reload_mount_watch(struct reloader *); /* the mount that is there now */
+bool reload_mount_is_replaced(const struct reloader *); /* or gone; does not block */
+void reload_mount_close(struct reloader *);
 
 #endif

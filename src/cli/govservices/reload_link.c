@@ -3,14 +3,17 @@
  */
 #include "config.h"
 
-#include <errno.h>
+#include <stdlib.h>
 
 #include "base/clock.h"
+#include "base/editor_file.h"
 #include "base/json.h"
 #include "base/limits.h"
 #include "govservices/reload.h"
 
-enum { RECONNECT_MS = 500, REPORT_AGAIN_S = 5, FLUSH_S = 10 };
+enum { RECONNECT_MS = 100, REPORT_AGAIN_S = 5, FLUSH_S = 10 };
+/* Hexadecimal digits of a field of struct reload_version, and the index of its privacy_hash. */
+enum { FIELD_DIGITS = 16, PRIVACY_FIELD = 2 };
 
 static void
 break_link(struct reload_link *l)
@@ -48,10 +51,19 @@ take_report_reply(struct reloader *r, const json_t *reply)
 		    "does not follow symbolic links for reloaders" : gov_str(reply, "text"));
 	/* Lasting refusals wait for the next report: each retry would be another failed write. */
 	if (refusal != REFUSAL_NONE && refusal != REFUSAL_read_only_mount &&
-	    refusal_info(refusal)->err != -EDQUOT && l->report_ns == UINT64_MAX)
+	    refusal != REFUSAL_quota_exceeded && l->report_ns == UINT64_MAX)
 		l->report_ns = clock_now_ns() + REPORT_AGAIN_S * NS_PER_S;
 	l->refusal = refusal;
 	l->report_id = 0;
+}
+
+static bool
+event_changes_source(const json_t *event)
+{
+	const char *path = gov_str(event, "path"), *slash = strrchr(path, '/');
+
+	return strcmp(gov_str(event, "op"), "attr") != 0 &&
+	    !is_editor_file(slice_str(slash != NULL ? slash + 1 : path));
 }
 
 static void
@@ -67,7 +79,7 @@ take_daemon_line(struct reloader *r, json_t *line)
 		take_report_reply(r, line);
 	} else if (*gov_str(line, "op") != '\0') {
 		l->n_events++;
-		if (strcmp(gov_str(line, "op"), "attr") != 0)
+		if (event_changes_source(line))
 			l->changed_rev = gov_int(line, "rev");
 	} else if (gov_refusal(line) == REFUSAL_events_lost) {
 		break_link(l);
@@ -90,6 +102,9 @@ reload_link_service(struct reloader *r)
 	/* One at a time, so that an older report cannot overtake a newer one. */
 	if (l->report != NULL && l->report_id == 0 && clock_now_ns() >= l->report_ns) {
 		l->report_ns = UINT64_MAX;
+		if (strcmp(gov_str(l->report, "result"), "loaded") == 0 &&
+		    reload_mount_is_replaced(r))
+			json_set_text(l->report, "result", "loading");
 		l->report_id = send_request(l, json_incref(l->report));
 	}
 }
@@ -133,7 +148,7 @@ scan_by_events(struct reloader *r)
 {
 	json_t *id = json_sprintf("%u %lld", r->link.n_breaks, r->link.changed_rev);
 
-	return json_pack("{s:O, s:I, s:O, s:o}", "paths", r->paths, "at",
+	return json_pack("{s:o, s:I, s:O, s:o}", "paths", json_copy(r->paths), "at",
 	    (json_int_t)r->link.changed_rev, "change", id, "content", id);
 }
 
@@ -158,11 +173,38 @@ scan_once(struct reloader *r, const json_t *previous)
 	return refusal == REFUSAL_unknown_request ? scan_by_events(r) : NULL;
 }
 
+/* govfsd follows the links in its tree.  Those on the way there can change too, without events. */
+static void
+follow_outer_links(struct reloader *r)
+{
+	const bool was_astray = r->is_astray;
+
+	r->is_astray = false;
+	for (size_t i = 0; r->place.mount != NULL && i < json_array_size(r->operands); i++) {
+		const char *operand = json_string_value(json_array_get(r->operands, i));
+		struct gov_place place = {.mount = r->place.mount};
+		json_t *named;
+
+		if (!gov_keep_links(operand, &place)) {
+			if (!was_astray)
+				gov_note("%s: warning: %s no longer leads into %s; still watching "
+				    "its former target", r->name, operand, place.mount);
+			r->is_astray = true;
+			continue;
+		}
+		named = json_object();
+		gov_json_set_path(named, place.rel);
+		json_array_set_new(r->paths, i, named);
+		free(place.rel);
+	}
+}
+
 json_t *
 reload_scan(struct reloader *r, const json_t *previous)
 {
 	json_t *scan;
 
+	follow_outer_links(r);
 	/* Scan again after subscribing, so that no change falls between the two. */
 	while ((scan = scan_once(r, previous)) != NULL &&
 	    !json_equal(json_object_get(scan, "paths"), r->link.watched)) {
@@ -172,9 +214,24 @@ reload_scan(struct reloader *r, const json_t *previous)
 	return scan;
 }
 
+bool
+reload_scan_is_private(const json_t *scan)
+{
+	const json_t *answer = json_object_get(scan, "private");
+	const char *version = gov_str(scan, "version");
+	const size_t at = (size_t)PRIVACY_FIELD * FIELD_DIGITS;
+
+	if (answer != NULL)
+		return json_is_true(answer);
+	/* govfsd 0.3.0 has only a hash, which is zero if all files are public and have no ACL. */
+	return strlen(version) > at && strspn(version + at, "0") < FIELD_DIGITS;
+}
+
 void
 reload_report(struct reloader *r, const char *result, const json_t *scan, const char *message)
 {
+	if (r->once)
+		return;
 	json_decref(r->link.report);
 	r->link.report = json_pack("{s:s, s:s, s:s, s:s, s:s}", "request", "reloader-report",
 	    "name", r->name, "result", result, "version", gov_str(scan, "version"), "output",

@@ -25,6 +25,7 @@ enum {
 	BURST_MS = 1000,
 	RESCAN_S = 5, /* finds changes that raise no event, such as those of the host's labels */
 	BACKOFF_MAX_S = 60,
+	RECHECKS_MAX = 5, /* files that never stop changing must still be loaded */
 };
 
 /* The scans are owned, and NULL at first. */
@@ -34,7 +35,10 @@ struct reload_progress {
 	json_t *failed;	   /* of the last attempt, if it failed */
 	json_t *reported;  /* of the last report */
 	uint64_t retry_ns; /* when `failed' is tried again */
+	uint64_t next_ns;  /* the end of --min-interval */
 	unsigned backoff_s;
+	unsigned n_disturbed; /* consecutive attempts during which the files changed */
+	int once_code;	      /* for --once, by the last attempt; -1: it had no result */
 	bool was_interrupted; /* the connection broke during the last attempt */
 };
 
@@ -51,8 +55,12 @@ reload_wait(struct reloader *r, uint64_t until_ns)
 		until_ns = MIN(until_ns, r->link.report_ns);
 	(void)poll(fds, sizeof(fds) / sizeof(*fds),
 	    until_ns > now ? (int)((until_ns - now) / NS_PER_MS) + 1 : 0);
-	while (read(r->signal_fd, &info, sizeof(info)) > 0)
-		r->stops = r->stops || (info.ssi_signo != SIGCHLD && info.ssi_signo != SIGPIPE);
+	while (read(r->signal_fd, &info, sizeof(info)) > 0) {
+		if (info.ssi_signo == SIGUSR2)
+			r->restarts = true;
+		else if (info.ssi_signo != SIGCHLD && info.ssi_signo != SIGPIPE)
+			r->stops = true;
+	}
 	reload_read_output(r);
 	reload_link_service(r);
 }
@@ -86,9 +94,13 @@ static bool
 rescan(struct reloader *r, struct reload_progress *p)
 {
 	json_t *scan = reload_scan(r, p->scan);
+	const json_t *outside = json_object_get(scan, "outside");
 
 	if (scan == NULL)
 		return false;
+	if (outside != NULL && !json_equal(outside, json_object_get(p->scan, "outside")))
+		gov_note("%s: warning: the link /%s leads out of this cluster or partition, so a "
+		    "change of its target causes no reload", r->name, gov_str(outside, "path"));
 	json_decref(p->scan);
 	p->scan = scan;
 	return true;
@@ -153,7 +165,11 @@ note_failure(struct reloader *r, struct reload_progress *p, json_t *scan, bool i
 	    MIN(2 * p->backoff_s, BACKOFF_MAX_S) : 1;
 	p->retry_ns = clock_now_ns() + p->backoff_s * NS_PER_S;
 	set_scan(&p->failed, scan);
-	gov_note("%s is not loaded: %s; retrying in %u s", r->name, r->failure, p->backoff_s);
+	if (r->once)
+		gov_note("%s is not loaded: %s", r->name, r->failure);
+	else
+		gov_note("%s is not loaded: %s; retrying in %u s", r->name, r->failure,
+		    p->backoff_s);
 	print_attempt(r, scan, message);
 }
 
@@ -169,25 +185,54 @@ note_success(struct reloader *r, struct reload_progress *p, json_t *scan, bool i
 	print_attempt(r, scan, NULL);
 }
 
+static bool
+has_changed_since(const struct reloader *r, const struct reload_progress *p, const json_t *scan)
+{
+	return r->link.changed_rev > gov_int(scan, "at") || !scans_agree(scan, p->scan, "content");
+}
+
 static void
 attempt_load(struct reloader *r, struct reload_progress *p, json_t *scan)
 {
 	const unsigned n_breaks = r->link.n_breaks;
-	bool ok = reload_prepare(r), is_interrupted, is_disturbed;
+	const bool is_prepared = reload_prepare(r, scan);
+	enum install_result result = INSTALL_FAILED;
+	bool is_interrupted, is_disturbed;
 
 	set_scan(&p->loaded, NULL);
+	p->once_code = -1;
 	/* If govfsd died, the renderer may have seen an empty directory and still succeeded. */
 	if (!rescan(r, p) || r->link.n_breaks != n_breaks)
 		return;
-	ok = ok && reload_install(r);
+	if (is_prepared) {
+		/* The command would read files that the check has not seen. */
+		if (r->check != NULL && has_changed_since(r, p, scan) &&
+		    p->n_disturbed < RECHECKS_MAX) {
+			p->n_disturbed++;
+			return;
+		}
+		result = reload_install(r);
+		p->next_ns = clock_now_ns() + r->min_interval_ns;
+	}
 	is_interrupted = !rescan(r, p) || r->link.n_breaks != n_breaks;
 	if (r->stops)
 		return;
 	/* Repeat only once for an interruption: the command itself may be restarting govfsd. */
-	is_disturbed = r->link.changed_rev > gov_int(scan, "at") ||
-	    !scans_agree(scan, p->scan, "content") || (is_interrupted && !p->was_interrupted);
+	is_disturbed = has_changed_since(r, p, scan) || (is_interrupted && !p->was_interrupted);
 	p->was_interrupted = is_interrupted && is_disturbed;
-	(ok ? note_success : note_failure)(r, p, scan, is_disturbed);
+	if (!is_disturbed || p->n_disturbed == RECHECKS_MAX)
+		p->once_code = result == INSTALL_FAILED ? EXIT_FAILED : EXIT_OK;
+	p->n_disturbed = is_disturbed ? MIN(p->n_disturbed + 1, RECHECKS_MAX) : 0;
+	(result == INSTALL_LOADED ? note_success : note_failure)(r, p, scan, is_disturbed);
+}
+
+static bool
+is_attempt_due(const struct reload_progress *p)
+{
+	const uint64_t now = clock_now_ns();
+
+	return now >= p->next_ns &&
+	    (!scans_agree(p->scan, p->failed, "change") || now >= p->retry_ns);
 }
 
 static void
@@ -195,10 +240,16 @@ load_if_needed(struct reloader *r, struct reload_progress *p)
 {
 	json_t *scan = json_incref(p->scan);
 
+	if (reload_mount_is_replaced(r)) {
+		reload_mount_watch(r);
+		if (p->loaded != NULL)
+			report_result(r, p, scan, "loading", "");
+		set_scan(&p->loaded, NULL);
+	}
 	if (scans_agree(scan, p->loaded, "content")) {
 		report_result(r, p, scan, "loaded", "");
 		r->problem[0] = '\0';
-	} else if (!scans_agree(scan, p->failed, "change") || clock_now_ns() >= p->retry_ns) {
+	} else if (is_attempt_due(p)) {
 		/* After a rollback, the report from before the rollout would look current. */
 		if (!scans_agree(scan, p->reported, "rollouts"))
 			report_result(r, p, scan, "loading", "");
@@ -210,13 +261,19 @@ load_if_needed(struct reloader *r, struct reload_progress *p)
 	json_decref(scan);
 }
 
+static bool
+is_ending(const struct reloader *r)
+{
+	return r->stops || r->restarts || r->link.refusal == REFUSAL_quota_exceeded;
+}
+
 /* Waits until the deadline, or until a burst of events after the first `n_seen' has ended. */
 static void
 await_change(struct reloader *r, uint64_t n_seen, uint64_t until_ns)
 {
 	uint64_t latest_ns = UINT64_MAX, now;
 
-	while (!r->stops && (now = clock_now_ns()) < until_ns) {
+	while (!is_ending(r) && (now = clock_now_ns()) < until_ns) {
 		if (r->link.n_events != n_seen) {
 			n_seen = r->link.n_events;
 			latest_ns = MIN(latest_ns, now + BURST_MS * NS_PER_MS);
@@ -242,6 +299,15 @@ withdraw_report(struct reloader *r, const struct reload_progress *p)
 		    "'gov reload --name %s --forget'", r->name, r->name);
 }
 
+static uint64_t
+next_look_ns(const struct reload_progress *p)
+{
+	const uint64_t now = clock_now_ns();
+	const uint64_t rescan_ns = now + (p->loaded != NULL ? RESCAN_S : 1) * NS_PER_S;
+
+	return p->next_ns > now ? MIN(p->next_ns, rescan_ns) : rescan_ns;
+}
+
 static int
 follow_changes(struct reloader *r, struct reload_progress *p)
 {
@@ -251,22 +317,46 @@ follow_changes(struct reloader *r, struct reload_progress *p)
 	reload_flush_report(r);
 	if (r->link.refusal == REFUSAL_busy)
 		return gov_fail("%s: stop the other reloader, or choose another --name", r->name);
-	while (!r->stops) {
+	while (!is_ending(r)) {
 		const uint64_t n_seen = r->link.n_events;
 
 		if (rescan(r, p))
 			load_if_needed(r, p);
-		await_change(r, n_seen,
-		    clock_now_ns() + (p->loaded != NULL ? RESCAN_S : 1) * NS_PER_S);
+		await_change(r, n_seen, next_look_ns(p));
 	}
-	withdraw_report(r, p);
+	/* Without a quorum at the start, this refusal comes later. */
+	if (r->link.refusal == REFUSAL_quota_exceeded)
+		return gov_fail("%s: exiting, because rollouts would ignore this reloader",
+		    r->name);
+	if (r->stops)
+		withdraw_report(r, p);
+	else
+		reload_flush_report(r);
 	return EXIT_OK;
+}
+
+static int
+load_once(struct reloader *r, struct reload_progress *p)
+{
+	const uint64_t until_ns = clock_now_ns() + r->timeout_ns;
+
+	while (!is_ending(r) && clock_now_ns() < until_ns) {
+		const uint64_t n_seen = r->link.n_events;
+
+		if (rescan(r, p))
+			load_if_needed(r, p);
+		if (p->once_code >= 0)
+			return p->once_code;
+		await_change(r, n_seen, next_look_ns(p));
+	}
+	return gov_fail("%s is not loaded: %s", r->name,
+	    is_ending(r) ? "interrupted" : "timed out");
 }
 
 static bool
 open_descriptors(struct reloader *r)
 {
-	static const int signals[] = {SIGCHLD, SIGPIPE, SIGHUP, SIGINT, SIGTERM};
+	static const int signals[] = {SIGCHLD, SIGPIPE, SIGHUP, SIGINT, SIGTERM, SIGUSR2};
 	struct sigaction action;
 
 	(void)signal(SIGCHLD, SIG_DFL); /* ignored signals are left out below */
@@ -288,13 +378,15 @@ open_descriptors(struct reloader *r)
 int
 reload_serve(struct reloader *r)
 {
-	struct reload_progress p = {0};
+	struct reload_progress p = {.once_code = -1};
 	int code;
 
 	if (!open_descriptors(r))
 		return gov_fail("%s: cannot start: %s", r->name, strerror(errno));
 	gov_connection_init(&r->link.conn, r->place.control);
-	code = follow_changes(r, &p);
+	reload_mount_watch(r);
+	code = r->once ? load_once(r, &p) : follow_changes(r, &p);
+	reload_mount_close(r);
 	gov_connection_close(&r->link.conn);
 	json_decref(r->link.watched);
 	json_decref(r->link.report);

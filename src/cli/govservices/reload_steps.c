@@ -19,7 +19,7 @@
 #include "govcommon/subprocess.h"
 #include "govservices/reload.h"
 
-enum { SIZE_CHECK_MS = 100, PIPE_BYTES = 65536 };
+enum { SIZE_CHECK_MS = 100, PIPE_BYTES = 65536, PRIVATE_MODE = 0600 };
 
 static bool __attribute__((format(printf, 2, 3)))
 fail_step(struct reloader *r, const char *fmt, ...)
@@ -67,11 +67,12 @@ is_oversized(int fd)
 	return fstat(fd, &st) == 0 && st.st_size > LIMIT_RELOADER_OUTPUT;
 }
 
+/* `ret_status' is set only if the step has ended by itself. */
 static bool
-run_step(struct reloader *r, const char *step, const char *const argv[], int output)
+run_step(struct reloader *r, const char *step, const char *const argv[], int output,
+    int *ret_status)
 {
 	const uint64_t until_ns = clock_now_ns() + r->timeout_ns;
-	int status = 0;
 	bool ended;
 	pid_t pid;
 
@@ -84,7 +85,7 @@ run_step(struct reloader *r, const char *step, const char *const argv[], int out
 		return fail_step(r, "cannot start the %s: %s", step, strerror(errno));
 	if (pid == 0)
 		subprocess_exec(argv);
-	while (!(ended = subprocess_has_ended(pid, &status)) && !r->stops &&
+	while (!(ended = subprocess_has_ended(pid, ret_status)) && !r->stops &&
 	    clock_now_ns() < until_ns && !is_oversized(output))
 		reload_wait(r, clock_now_ns() + SIZE_CHECK_MS * NS_PER_MS);
 	if (ended)
@@ -98,67 +99,138 @@ run_step(struct reloader *r, const char *step, const char *const argv[], int out
 	if (!ended)
 		return fail_step(r, "the %s timed out after %g s", step,
 		    (double)r->timeout_ns / NS_PER_S);
-	return status == 0 || fail_step(r, "the %s failed with status %d", step, status);
+	return *ret_status == 0 || fail_step(r, "the %s failed with status %d", step, *ret_status);
 }
 
 static bool
 run_shell_step(struct reloader *r, const char *step, const char *script, int output)
 {
 	const char *const argv[] = {"/bin/sh", "-c", script, NULL};
+	int status;
 
-	return run_step(r, step, argv, output);
+	return run_step(r, step, argv, output, &status);
 }
 
+/* The candidate gets the owner, mode and ACL of the output, except for what the options set. */
 static bool
-copy_permissions(const char *from, const struct stat *st, int fd)
+copy_permissions(const struct reloader *r, const struct stat *old, int fd)
 {
 	char acl[XATTR_SIZE_MAX];
-	const ssize_t len = getxattr(from, POSIX_ACL_ACCESS, acl, sizeof(acl));
+	ssize_t len;
 
+	if (fchown(fd, r->uid != (uid_t)-1 ? r->uid : old->st_uid,
+	    r->gid != (gid_t)-1 ? r->gid : old->st_gid) != 0)
+		return false;
 	(void)fremovexattr(fd, POSIX_ACL_ACCESS); /* inherited from the directory */
-	return fchown(fd, st->st_uid, st->st_gid) == 0 &&
-	    (len <= 0 || fsetxattr(fd, POSIX_ACL_ACCESS, acl, (size_t)len, 0) == 0) &&
-	    fchmod(fd, st->st_mode & 0777) == 0;
+	if (r->mode >= 0)
+		return fchmod(fd, (mode_t)r->mode) == 0;
+	len = getxattr(r->output, POSIX_ACL_ACCESS, acl, sizeof(acl));
+	return (len <= 0 || fsetxattr(fd, POSIX_ACL_ACCESS, acl, (size_t)len, 0) == 0) &&
+	    fchmod(fd, old->st_mode & 0777) == 0;
+}
+
+static int
+create_candidate(const struct reloader *r, mode_t mode)
+{
+	(void)unlink(r->candidate);
+	return open(r->candidate, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+}
+
+/* What the umask or the directory's default ACL gives a new file.  The candidate cannot start with
+ * that mode, because a user who opened it then could read whatever is rendered later. */
+static mode_t
+usual_mode(const struct reloader *r)
+{
+	const int fd = create_candidate(r, 0666);
+	struct stat st = {.st_mode = PRIVATE_MODE};
+
+	if (fd >= 0) {
+		(void)fstat(fd, &st);
+		close(fd);
+	}
+	return st.st_mode & 0777;
+}
+
+/* A private file may have appeared while the renderer ran, so this looks again. */
+static bool
+set_first_permissions(struct reloader *r, const json_t *before, mode_t mode, int fd)
+{
+	json_t *after = reload_scan(r, before);
+	const bool is_private = reload_scan_is_private(before) || reload_scan_is_private(after);
+
+	if (after == NULL)
+		return fail_step(r, "cannot tell who may read the watched files");
+	json_decref(after);
+	if (is_private)
+		gov_note("%s: only its owner may read this new file, because a watched file is "
+		    "private; see --mode and --owner", r->output);
+	return (fchown(fd, r->uid, r->gid) == 0 && (is_private || fchmod(fd, mode) == 0)) ||
+	    fail_output(r);
 }
 
 static bool
-render_candidate(struct reloader *r)
+render_candidate(struct reloader *r, const json_t *scan)
 {
-	struct stat old;
-	const bool has_old = stat(r->output, &old) == 0;
+	struct stat old = {.st_uid = (uid_t)-1, .st_gid = (gid_t)-1};
+	const bool has_mode = stat(r->output, &old) == 0 || r->mode >= 0;
+	const mode_t public_mode = has_mode ? 0 : usual_mode(r);
+	const int fd = create_candidate(r, PRIVATE_MODE);
 	bool ok;
-	int fd;
 
-	(void)unlink(r->candidate);
-	fd = open(r->candidate, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, has_old ? 0600 : 0666);
 	if (fd < 0)
 		return fail_output(r);
 	ok = run_shell_step(r, "renderer", r->render, fd);
-	if (ok && ((has_old && !copy_permissions(r->output, &old, fd)) || fsync(fd) != 0))
-		ok = fail_output(r);
+	if (ok && has_mode)
+		ok = copy_permissions(r, &old, fd) || fail_output(r);
+	else if (ok)
+		ok = set_first_permissions(r, scan, public_mode, fd);
+	ok = ok && (fsync(fd) == 0 || fail_output(r));
 	close(fd);
 	return ok;
 }
 
 bool
-reload_prepare(struct reloader *r)
+reload_prepare(struct reloader *r, const json_t *scan)
 {
-	return (r->render == NULL || render_candidate(r)) &&
+	return (r->render == NULL || render_candidate(r, scan)) &&
 	    (r->check == NULL || run_shell_step(r, "check", r->check, r->pipes[0][1]));
 }
 
-/* A file that the service rejects would also keep the service from restarting, so it is undone. */
-bool
+static enum install_result
+run_command(struct reloader *r)
+{
+	int status = 0;
+
+	if (run_step(r, "reload command", r->command, r->pipes[0][1], &status))
+		return INSTALL_LOADED;
+	if (status != STATUS_SERVICE_STOPPED)
+		return INSTALL_FAILED;
+	(void)fail_step(r, "the service is stopped");
+	return INSTALL_STOPPED;
+}
+
+/*
+ * A file that the service rejects would also keep the service from restarting, so it is undone.  A
+ * valid file stays for a stopped service, which the previous file may be keeping from starting.
+ */
+enum install_result
 reload_install(struct reloader *r)
 {
-	const bool has_old = r->output != NULL &&
-	    renameat2(AT_FDCWD, r->candidate, AT_FDCWD, r->output, RENAME_EXCHANGE) == 0;
+	enum install_result result;
+	bool is_first, is_saved;
 
-	if (r->output != NULL && !has_old && rename(r->candidate, r->output) != 0)
-		return fail_output(r);
-	if (run_step(r, "reload command", r->command, r->pipes[0][1]))
-		return true;
-	if (has_old && rename(r->candidate, r->output) != 0)
-		gov_note("%s: cannot put the previous file back: %s", r->output, strerror(errno));
-	return false;
+	if (r->output == NULL)
+		return run_command(r);
+	is_first = access(r->output, F_OK) != 0 && errno == ENOENT;
+	is_saved = renameat2(AT_FDCWD, r->candidate, AT_FDCWD, r->output, RENAME_EXCHANGE) == 0;
+	if (!is_saved && rename(r->candidate, r->output) != 0) {
+		(void)fail_output(r);
+		return INSTALL_FAILED;
+	}
+	result = run_command(r);
+	if (result != INSTALL_FAILED || !(is_saved || is_first))
+		return result;
+	if ((is_saved ? rename(r->candidate, r->output) : unlink(r->output)) != 0)
+		gov_note("%s: cannot undo the change: %s", r->output, strerror(errno));
+	return result;
 }

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "base/clock.h"
+#include "base/editor_file.h"
 #include "operations/history/history.h"
 #include "past/follow.h"
 #include "past/past.h"
@@ -41,18 +42,6 @@ find_name_at(struct store_txn *txn, const struct history_name *n, uint64_t rev,
 	found = tree_name_get(txn, n->dir, n->name, ret);
 	past_look(txn, 0);
 	return found;
-}
-
-/* Swap files and locks of editors: .f.swp, .#f, #f#. */
-static bool
-is_beside(struct slice name)
-{
-	const char *p = name.ptr;
-
-	if (name.len > 5 && *p == '.' && memmem(p + name.len - 5, 5, ".sw", 3) != NULL)
-		return true;
-	return name.len > 2 && ((p[0] == '.' && p[1] == '#') ||
-	    (p[0] == '#' && p[name.len - 1] == '#'));
 }
 
 /* The name was taken at that revision: is there another node at once, or soon? */
@@ -111,9 +100,9 @@ history_is_passing(struct store_txn *txn, const struct history_name *n, bool is_
 	} else if (past_name_after(txn, n->dir, n->name, n->rev, &later)) {
 		until = later.until;
 	} else {
-		return !is_asked && is_beside(n->name);
+		return !is_asked && is_editor_file(n->name);
 	}
-	return !is_asked && (is_beside(n->name) || (is_moment(txn, it.rev, until) &&
+	return !is_asked && (is_editor_file(n->name) || (is_moment(txn, it.rev, until) &&
 	    !was_taken(txn, n, it.rev) && !is_given_again(txn, n, until)));
 }
 

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "base/container.h"
+#include "base/editor_file.h"
 #include "base/hex.h"
 #include "base/json.h"
 #include "base/posix_acl.h"
@@ -24,6 +25,7 @@ struct scan {
 	struct scan_hashes hashes;
 	struct buf rollouts;	/* as in struct reload_version; zeroed if they are not wanted */
 	struct digest *content; /* of names and contents; NULL: not wanted */
+	bool is_private;	/* some user may not read one of the files */
 };
 
 static bool
@@ -73,7 +75,8 @@ watch_link_target(struct scan *s, uint64_t dir, struct slice name)
 
 	if (tree_name_path(s->query->txn, dir, name, s->cursor.path, LIMIT_PATH, &path)) {
 		json_set_path(named, "path", path);
-		(void)watch_path(s, named);
+		if (watch_path(s, named) == -EXDEV)
+			json_object_set(s->query->reply, "outside", named);
 	}
 	json_decref(named);
 }
@@ -95,7 +98,7 @@ hash_fields(uint64_t a, uint64_t b, uint64_t c, struct slice more)
 
 /* Adds the node's permissions to the hashes, and returns whether the caller has `want'. */
 static bool
-note_access(struct scan *s, const struct attr *a, int want)
+note_access(struct scan *s, const struct attr *a, int want, bool is_source)
 {
 	const uint32_t everybody = (uint32_t)want * 0111;
 	const bool may = sight_may(&s->query->caller, s->query->txn, a, want);
@@ -105,6 +108,8 @@ note_access(struct scan *s, const struct attr *a, int want)
 	    (a->mode & everybody) != everybody)
 		s->hashes.privacy += hash_fields(a->ino, (uint64_t)a->uid << 32 | a->gid, a->mode,
 		    acl);
+	if (is_source && (posix_acl_safe_mode(acl, a->mode) & everybody) != everybody)
+		s->is_private = true;
 	s->hashes.is_readable = s->hashes.is_readable && may;
 	return may;
 }
@@ -133,12 +138,16 @@ note_content(struct scan *s, const struct attr *a, uint64_t place, bool is_reada
 }
 
 /* NOLINTBEGIN(misc-no-recursion): LIMIT_DEPTH bounds the depth, and the frames are small. */
-/* `place' is a hash of the node's path. */
+/*
+ * `place' is a hash of the node's path.  An editor's file is no source, so it causes no reload.  It
+ * still counts in the change hash, which hosts of all releases must compute alike.
+ */
 static void
-scan_node(struct scan *s, const struct attr *a, uint64_t place, bool is_reachable)
+scan_node(struct scan *s, const struct attr *a, uint64_t place, bool is_reachable, bool is_source)
 {
 	const bool is_dir = S_ISDIR(a->mode);
-	const bool is_readable = note_access(s, a, is_dir ? R_OK | X_OK : R_OK) && is_reachable;
+	const bool is_readable = note_access(s, a, is_dir ? R_OK | X_OK : R_OK, is_source) &&
+	    is_reachable;
 	struct slice name = SLICE_EMPTY;
 	struct tree_name entry;
 	struct attr child;
@@ -146,15 +155,17 @@ scan_node(struct scan *s, const struct attr *a, uint64_t place, bool is_reachabl
 	s->n_nodes++;
 	s->hashes.change += hash_fields(a->ino, a->rev, a->attr_rev, SLICE_EMPTY);
 	note_rollout(s, a);
-	if (s->content != NULL)
+	if (s->content != NULL && is_source)
 		note_content(s, a, place, is_readable);
 	while (is_dir && !is_too_large(s) &&
 	    tree_name_next(s->query->txn, a->ino, name, &name, &entry) &&
 	    tree_node_get(s->query->txn, entry.ino, &child)) {
-		if (S_ISLNK(child.mode) && s->paths != NULL && is_readable)
+		const bool is_child_source = S_ISDIR(child.mode) || !is_editor_file(name);
+
+		if (S_ISLNK(child.mode) && s->paths != NULL && is_readable && is_child_source)
 			watch_link_target(s, a->ino, name);
 		scan_node(s, &child, hash_fields(place, 0, 0, is_readable ? name : SLICE_EMPTY),
-		    is_readable);
+		    is_readable, is_child_source);
 	}
 }
 /* NOLINTEND(misc-no-recursion) */
@@ -169,11 +180,11 @@ scan_path(struct scan *s, struct slice path)
 
 	s->hashes.is_readable = s->hashes.is_readable && is_reachable;
 	for (struct slice name; found && (name = path_next(&path)).len != 0;) {
-		is_reachable = note_access(s, &node, X_OK) && is_reachable;
+		is_reachable = note_access(s, &node, X_OK, true) && is_reachable;
 		found = tree_lookup(s->query->txn, node.ino, name, &node);
 	}
 	if (found)
-		scan_node(s, &node, place, is_reachable);
+		scan_node(s, &node, place, is_reachable, true);
 }
 
 static void
@@ -271,6 +282,7 @@ query_reloader_scan(struct query *q, struct slice *ret_bytes)
 	(void)tree_meta_get(q->txn, &meta);
 	reply_version(q, &(const struct reload_version){meta.rev, s.hashes.change,
 	    s.hashes.privacy, buf_slice(&s.rollouts), buf_slice(&paths)});
+	json_object_set_new(q->reply, "private", json_boolean(s.is_private));
 	if (!slice_eq(request_string(q->request, "known"), request_string(q->reply, "change")))
 		reply_content(q, buf_slice(&paths));
 	return 0;
