@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Follows "Reloaders" in docs/services.md on three hosts, with real nginx, dnsmasq and Prometheus.
+# Follows "Reloaders" in docs/services.md on three hosts, with real nginx, HAProxy, dnsmasq and
+# Prometheus.
 # Host N has the address 127.0.0.N, and $DIR/N/etc as its /etc.  systemd_long.t runs the real unit.
 # shellcheck source=tests/lib.sh disable=SC2016,SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
@@ -12,7 +13,7 @@ PATH=$PATH:/usr/sbin:$unpacked/usr/sbin:$unpacked/usr/bin
 LD_LIBRARY_PATH=$(printf '%s:' "$unpacked"/usr/lib/*-linux-*)$unpacked/usr/lib
 export LD_LIBRARY_PATH
 need_mounts
-need curl dnsmasq jq nginx prometheus python3 setpriv
+need curl dnsmasq haproxy jq nginx prometheus python3 setpriv
 reloaders_up 3
 http=$(free_port) dns=$(free_port) backend=$(free_port) prometheus=127.0.0.1:$(free_port)
 
@@ -23,10 +24,11 @@ start_unit() { # HOST NAME
 	dnsmasq) in_host "$1" dnsmasq -k -C "$etc/dnsmasq.d/web.conf" --port "$dns" --no-resolv \
 	    --listen-address "127.0.0.$1" --bind-interfaces --no-hosts --log-facility=- \
 	    --pid-file="$DIR/$1/dnsmasq.pid" ;;
+	daemon-reload) ;;
 	prometheus) in_host "$1" prometheus --config.file "$etc/prometheus/prometheus.yml" \
 	    --storage.tsdb.path "$tmp/series" --web.listen-address "$prometheus" ;;
 	*) in_host "$1" sh -c ". $etc/govfs/reload/${2#*@}.conf; $(sed -n '/^ExecStart/,/[^\\]$/p' \
-	    "$unit" | sed "s|ExecStart=@bindir@/|exec |; s/%i/${2#*@}/; s/\${[A-Z]*}/\"&\"/g")" ;;
+	    "$unit" | sed "s|ExecStart=@bindir@/|exec |; s/%i/${2#*@}/; s/\${[A-Z_]*}/\"&\"/g")" ;;
 	esac
 }
 run_on() {
@@ -37,7 +39,7 @@ run_on() {
 	while read -r unit; do spawn start_unit "$1" "$unit" < /dev/null; done < "$tmp/units"
 }
 for i in 1 2 3; do
-	mkdir -p "$DIR/$i"/{bin,etc/{nginx/conf.d,dnsmasq.d,prometheus}}
+	mkdir -p "$DIR/$i"/{bin,etc/{nginx/conf.d,haproxy,dnsmasq.d,prometheus}}
 	echo scrape_configs: > "$DIR/$i/etc/prometheus/prometheus.yml"
 	cat > "$DIR/$i/nginx.conf" <<-END
 	pid nginx.pid;
@@ -56,10 +58,16 @@ for i in 1 2 3; do
 	install /dev/stdin "$DIR/$i/bin/systemctl" <<-END
 	#!/bin/bash
 	case \$* in
-	'reload nginx') nginx -s reload ;;
 	'reload dnsmasq') kill -HUP "\$(cat $DIR/$i/dnsmasq.pid)" ;;
 	*) echo "\${@: -1}" >> $tmp/units ;;
 	esac
+	END
+	install /dev/stdin "$DIR/$i/bin/govfs-reload-service" <<-END
+	#!/bin/sh
+	[ "\$1" = nginx ] ||
+	    set -- "\$1" --socket $DIR/$i/master -- -f $DIR/$i/etc/haproxy/haproxy.cfg
+	service=\$1; shift
+	exec $(command -v govfs-reload-service) \$service --pid-file $DIR/$i/\$service.pid "\$@"
 	END
 	spawn in_host $i nginx -g 'daemon off;'
 	wait_for 5 test -s "$DIR/$i/nginx.pid"
@@ -77,10 +85,21 @@ await_states web 'h1:loaded h2:loaded h3:loaded'
 follow services.md 'Reload nginx' 2 1
 ok 'every nginx serves the change' wait_for 5 serve hello
 
+printf '%s\n' 'frontend web' 'mode http' 'timeout client 5s' "bind unix@$tmp/lb" \
+    'http-request return status 200 content-type text/plain string one' \
+    > "$DIR/1/etc/haproxy/haproxy.cfg"
+spawn haproxy -W -db -f "$DIR/1/etc/haproxy/haproxy.cfg" -p "$DIR/1/haproxy.pid" -S "$DIR/1/master"
+follow services.md 'Reload HAProxy' 1 1
+loaded lb
+sed -i s/one/two/ "$(on 1 lb/haproxy.cfg)"
+loaded lb
+is "$(get --unix-socket "$tmp/lb" http://localhost/)" two 'HAProxy serves a change'
+
 feed='Feed nginx, DNS and Prometheus'
 for i in 1 2 3; do follow services.md "$feed" 1 $i; done
-follow services.md "$feed" 2 2
-follow services.md "$feed" 3 3
+follow services.md "$feed" 2 1
+follow services.md "$feed" 3 2
+follow services.md "$feed" 4 3
 followed_all services.md Reloaders
 await_states ../status/web 'h1:loaded h2:loaded h2:loaded h3:loaded h3:loaded'
 for i in 1 2 3; do
