@@ -66,7 +66,8 @@ mkdir "$A/status/web"
 gov ttl "$A/status/web" 1h
 i=0
 for address in 10.0.0.1:80 gone.invalid:80 known.invalid:81 '[2001:db8::1]:80' known.invalid:81; do
-	echo "$address" > "$A/status/web/$((i += 1))"
+	i=$((i + 1))
+	echo "$address" > "$A/status/web/$i"
 done
 printf '%s known.invalid\n' 10.0.0.2 10.0.0.3 > "$tmp/hosts"
 echo 'hosts: files' > "$tmp/nsswitch.conf"

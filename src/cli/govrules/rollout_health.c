@@ -28,7 +28,7 @@ static void
 on_fatal_signal(int sig)
 {
 	if (check_group != 0)
-		subprocess_kill(check_group);
+		(void)kill(-check_group, SIGKILL);
 	(void)signal(sig, SIG_DFL);
 	(void)raise(sig);
 }

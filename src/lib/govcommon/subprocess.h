@@ -26,7 +26,7 @@ void subprocess_exec(const char *const argv[]) __attribute__((noreturn));
 /* Does not block.  The status is as in a shell's $?.  The child is not reaped, so its process
  * group can still be killed safely. */
 bool subprocess_has_ended(pid_t, int *ret_status);
-void subprocess_kill(pid_t); /* with its process group; safe in a signal handler */
+void subprocess_kill(pid_t); /* with its process group */
 void subprocess_reap(pid_t); /* blocks until the child has ended */
 
 #endif
