@@ -11,7 +11,8 @@ ok 'make install' make -s -C "$GOV_BUILD" install DESTDIR="$tmp/root" \
 for f in sbin/govfsd sbin/govfs-archive lib/systemd/system/govfs-archive.timer \
     share/govfs/validators/{nginx,haproxy,sshd,sudoers,toml,json-schema,govfs_view.py} \
     share/govfs/restart-units \
-    sbin/govfs-check lib/systemd/system/govfs-{steps,reload@}.service \
+    sbin/govfs-check lib/systemd/system/govfs-{steps,reload@,render@}.service \
+    bin/govfs-reload-service \
     sbin/govfs-doors sbin/govfs-web bin/gov lib/systemd/system/govfs.service \
     lib/systemd/system/govfs-doors.service share/man/man8/govfs-doors.8 \
     lib/systemd/system/govfs-backup.service \
@@ -27,7 +28,7 @@ done
 units=$tmp/root/usr/lib/systemd/system
 if command -v systemd-analyze > /dev/null; then
 	for unit in govfs.service govfs-backup.service govfs-backup.timer govfs-doors.service \
-	    govfs-archive.service govfs-archive.timer govfs-reload@.service; do
+	    govfs-archive.service govfs-archive.timer govfs-{reload,render}@.service; do
 		sed "s|^ExecStart=.*/gov |ExecStart=$GOV |
 		    s|^ExecStart=.*/govfs-doors|ExecStart=$GOV_BUILD/govfs-doors|
 		    s|^ExecStart=.*/govfs-archive|ExecStart=$GOV_BUILD/govfs-archive|
