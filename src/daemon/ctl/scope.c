@@ -59,6 +59,10 @@ covers_request(const struct ctl_call *c, json_t *reply)
 		list = json_object_get(c->request, key);
 	if (list == NULL && !covers_argument(scope, c->request, "path", reply))
 		return false;
+	if (operation_argument(c->operation, "restores") != NULL &&
+	    schema_is_given(operation_argument(c->operation, "restores"), c->request) &&
+	    !covers_argument(scope, c->request, "restores", reply))
+		return false;
 	json_array_foreach(list, i, element) {
 		if (!covers_given_paths(scope, element, reply))
 			return false;

@@ -148,6 +148,20 @@ add_name(const struct compared *c, struct slice name, uint64_t was, uint64_t is,
 		json_array_append_new(list, o);
 }
 
+/* With an empty name: may the caller list the directory at all? */
+static bool
+lists_at(const struct compared *c, uint64_t rev, struct slice name)
+{
+	return rev != 0 && sight_lists(c->sight, c->txn, rev, c->dir, name);
+}
+
+/* The reply repeats the last name of a page, so the caller must be allowed to know that name. */
+static bool
+may_end_page(const struct compared *c, struct slice name, uint64_t was, uint64_t is)
+{
+	return (was != 0 && lists_at(c, c->from, name)) || (is != 0 && lists_at(c, c->to, name));
+}
+
 /* Names of both revisions, in one order.  1: there are more, behind ret_last; 0; -ENODATA. */
 static int
 list_names(const struct compared *c, char ret_last[LIMIT_NAME], size_t *len, json_t *list)
@@ -158,6 +172,8 @@ list_names(const struct compared *c, char ret_last[LIMIT_NAME], size_t *len, jso
 
 	if (is_listing_evicted(c))
 		return -ENODATA;
+	if (!lists_at(c, c->from, SLICE_EMPTY) && !lists_at(c, c->to, SLICE_EMPTY))
+		return 0;
 	for (;;) {
 		last = slice_of(ret_last, *len);
 		in_a = next_at(c->txn, c->is_new ? 0 : c->from, c->dir, last, &a, &was);
@@ -175,7 +191,8 @@ list_names(const struct compared *c, char ret_last[LIMIT_NAME], size_t *len, jso
 		if (is_entry_evicted(c, slice_of(ret_last, *len), was, is))
 			return -ENODATA;
 		add_name(c, slice_of(ret_last, *len), was, is, list);
-		if (json_array_size(list) >= LIMIT_LOG_PAGE || clock_now_ns() > until)
+		if ((json_array_size(list) >= LIMIT_LOG_PAGE || clock_now_ns() > until) &&
+		    may_end_page(c, slice_of(ret_last, *len), was, is))
 			return 1;
 	}
 }
@@ -257,8 +274,13 @@ query_compare(struct query *q, struct slice *ret_bytes)
 	if (err == 0 && json_integer_value(json_object_get(request, "to")) != 0)
 		err = history_rev(c.txn, request, "to", reply, &c.to);
 	if (err == 0 && history_get_path(request, "path", path, sizeof(path), &len)) {
+		if (!scope_covers(&q->caller.scope, slice_of(path, len)))
+			return ctl_refuse_as(reply, REFUSAL_out_of_scope);
 		err = compare_path(&c, slice_of(path, len), list);
 	} else if (err == 0 && node != NULL && hex_parse_u64(node, &c.dir) == 0) {
+		/* An empty list would claim that nothing differs. */
+		if (c.dir == TREE_ROOT && q->caller.scope.paths_len != 0)
+			return ctl_refuse_as(reply, REFUSAL_out_of_scope);
 		(void)history_get_path(request, "last", path, LIMIT_NAME, &len);
 		if (len > LIMIT_NAME)
 			err = -ENAMETOOLONG;
