@@ -66,12 +66,29 @@ route_requires(const struct route *route, const struct schema_field *field)
 	return op != NULL && op->args != NULL && schema_requires(op->args, field);
 }
 
+/* Of the keys of every request, those that neither state an identity nor choose the operation. */
+static const struct schema_field *
+find_control_argument(const struct operation *op, const char *key)
+{
+	static const char *const common[] = {"sync", "message", "break_glass", "program",
+	    "traceparent"};
+
+	for (size_t i = 0; i < sizeof(common) / sizeof(*common); i++) {
+		if (strcmp(key, common[i]) == 0)
+			return operation_argument(op, key);
+	}
+	return op->args != NULL && schema_find(&schema_Request, key) == NULL ?
+	    schema_find(op->args, key) : NULL;
+}
+
 static const struct schema_field *
 find_argument(const struct exchange *x, const char *key)
 {
 	struct slice names = route_names(x->route->args);
 	const struct schema_field *field;
 
+	if (x->route->is_control)
+		return find_control_argument(operation_find(x->route->operation), key);
 	if (strcmp(key, "sync") == 0 && exchange_is(x, "GET") && !x->route->is_public)
 		return schema_find(&schema_Request, key);
 	while ((field = route_next_argument(x->route, &names)) != NULL) {
@@ -87,6 +104,9 @@ set_value(struct exchange *x, const char *name, json_t *value)
 	const struct schema_field *field = find_argument(x, name);
 	struct schema_error error;
 
+	/* Like govfsd, a read ignores the arguments that a newer gov may add. */
+	if (field == NULL && x->route->is_control && exchange_only_reads(x))
+		return true;
 	if (field == NULL)
 		return x->route->is_unversioned || respond_refusal(x, REFUSAL_invalid,
 		    "unknown argument \"%.40s\"; see /api/v1/openapi.yaml", name);

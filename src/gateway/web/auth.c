@@ -142,6 +142,13 @@ respond_whoami(struct exchange *x, json_t *reply)
 	respond_reply(x, reply);
 }
 
+void
+respond_control_whoami(struct exchange *x, json_t *reply)
+{
+	json_object_set(reply, "person", json_object_get(x->caller, "person"));
+	respond_control(x, reply);
+}
+
 /* govfsd limits failed logins by source.  A proxy on this host may name the client, since it could
  * do the same on the control socket. */
 void

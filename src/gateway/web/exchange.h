@@ -27,7 +27,7 @@ struct route {
 	const char *method;
 	const char *pattern;   /* {NAME} captures one segment, and {path} the rest of the URL */
 	const char *operation; /* in protocol/operations.def, or for start_worker() a command */
-	const char *id, *summary, *help; /* for the OpenAPI document; id is NULL if unversioned */
+	const char *id, *summary, *help; /* for the OpenAPI document; id NULL: it is not listed */
 	/* The names of the operation's arguments that a client may give, separated by spaces.  A
 	 * POST takes them from a JSON body, other methods from the query. */
 	const char *args;
@@ -40,6 +40,7 @@ struct route {
 	enum slots slots;
 	bool is_public;	     /* needs no login, and ignores any */
 	bool is_unversioned; /* takes all arguments from the query, and ignores unknown ones */
+	bool is_control;     /* for gov: takes every argument, and returns govfsd's own reply */
 };
 
 extern const struct route routes[]; /* the last one has no method */
@@ -72,6 +73,7 @@ void router_handle(struct http_call *);
 start_fn exchange_forward; /* sends the request, and passes the reply to the route */
 void exchange_set_timeout(struct exchange *, uint64_t ms);
 bool exchange_is(const struct exchange *, const char *method);
+bool exchange_only_reads(const struct exchange *);
 const char *request_header(const struct http_call *, const char *name); /* "" if absent */
 
 /* arguments.c: sets the request.  False: an error was sent. */
@@ -101,7 +103,7 @@ bool respond_refusal(struct exchange *, enum refusal, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 bool respond_if_refused(struct exchange *, json_t *reply);
 start_fn start_health;
-reply_fn respond_reply, respond_health, respond_metrics;
+reply_fn respond_reply, respond_control, respond_health, respond_metrics;
 
 /* openapi.c */
 start_fn start_openapi;
@@ -110,7 +112,7 @@ start_fn start_openapi;
 bool auth_identify(struct exchange *);
 void auth_name_person(json_t *whoami); /* adds "person" */
 start_fn start_login, start_ticket, start_with_source;
-reply_fn respond_login, respond_logout, respond_whoami;
+reply_fn respond_login, respond_logout, respond_whoami, respond_control_whoami;
 
 /* file_routes.c */
 start_fn start_file_write;
@@ -118,7 +120,7 @@ reply_fn respond_file, respond_file_write, respond_commit, respond_search, respo
 
 /* streams.c */
 start_fn start_watch;
-reply_fn respond_watch, respond_events;
+reply_fn respond_watch, respond_file_events, respond_events;
 
 /* look.c */
 reply_fn respond_look;

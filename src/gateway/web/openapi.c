@@ -262,7 +262,7 @@ generate_document(void)
 	char *text;
 
 	for (const struct route *route = routes; route->method != NULL; route++) {
-		if (!route->is_unversioned)
+		if (route->id != NULL)
 			add_route(paths, route);
 	}
 	document = json_pack("{s:s, s:{s:s, s:s, s:s}, s:[{s:s}], "

@@ -154,6 +154,16 @@ respond_reply(struct exchange *x, json_t *reply)
 		respond_json(x->call, 200, reply);
 }
 
+/* Only govfsd's refusals have "error".  This server's own are errors of the HTTP API. */
+void
+respond_control(struct exchange *x, json_t *reply)
+{
+	if (json_is_false(json_object_get(reply, "ok")) && json_object_get(reply, "error") == NULL)
+		respond_error(x, 0, reply);
+	else
+		respond_json(x->call, 200, reply);
+}
+
 void
 start_health(struct exchange *x)
 {

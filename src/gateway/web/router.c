@@ -18,6 +18,8 @@ const struct route routes[] = {
 #define OPERATION(...)
 #define ROUTE(operation, method, pattern, ...) \
 	{#method, "/api/v1/" pattern, operation, __VA_ARGS__},
+#define REMOTE(operation, ...) \
+	{"POST", "/api/control/" operation, operation, .is_control = true, __VA_ARGS__},
 #include "protocol/operations.def"
     ROUTE("", GET, "openapi.yaml", "getOpenApi", "Get this document", .is_public = true,
 	.media = "application/yaml", .start = start_openapi)
@@ -58,6 +60,13 @@ bool
 exchange_is(const struct exchange *x, const char *method)
 {
 	return strcmp(x->route->method, method) == 0;
+}
+
+bool
+exchange_only_reads(const struct exchange *x)
+{
+	return x->route->is_control ? operation_find(x->route->operation)->effect == EFFECT_READS :
+	    exchange_is(x, "GET");
 }
 
 static bool
@@ -145,7 +154,9 @@ take_slot(struct exchange *x)
 void
 exchange_forward(struct exchange *x)
 {
-	upstream_send(x, x->request, x->route->respond != NULL ? x->route->respond : respond_reply);
+	reply_fn *usual = x->route->is_control ? respond_control : respond_reply;
+
+	upstream_send(x, x->request, x->route->respond != NULL ? x->route->respond : usual);
 }
 
 static void

@@ -123,6 +123,30 @@ respond_watch(struct exchange *x, json_t *line)
 	}
 }
 
+/* "events" cannot be resumed, so a slow client or a restart of govfsd ends the stream. */
+void
+respond_file_events(struct exchange *x, json_t *line)
+{
+	const json_t *ok = json_object_get(line, "ok");
+	json_t *error;
+
+	if (!x->is_streaming) {
+		if (respond_if_refused(x, line))
+			return;
+		http_begin(x->call, 200, "application/x-ndjson");
+		x->is_streaming = true;
+	} else if (ok != NULL || !http_is_writable(x->call)) {
+		error = json_is_false(ok) ? json_incref(line) :
+		    refusal_reply(REFUSAL_events_lost, NULL);
+		upstream_cancel(x);
+		end_watch(x, error);
+		json_decref(error);
+		return;
+	}
+	write_json(x, "", line, "\n");
+	exchange_set_timeout(x, LIMIT_API_REPLY_MS);
+}
+
 /* ---- the status report ---- */
 
 /* NOLINTBEGIN(misc-no-recursion): govfsd's report is a few levels deep. */

@@ -46,7 +46,7 @@ is_operation(const json_t *request, const char *name)
 static struct lane *
 borrow_lane(const struct exchange *x)
 {
-	const bool reads = exchange_is(x, "GET");
+	const bool reads = exchange_only_reads(x);
 	struct lane *idle = NULL, *liveliest = lanes;
 
 	for (struct lane *lane = lanes; lane < lanes + N_CLIENT_LANES; lane++) {
@@ -71,7 +71,7 @@ choose_lane(const struct exchange *x)
 {
 	if (is_operation(x->sent, "login"))
 		return &lanes[LANE_LOGINS];
-	if (is_operation(x->sent, "watch"))
+	if (x->route->slots == SLOTS_WATCH && !is_operation(x->sent, "whoami"))
 		return &lanes[LANE_WATCHES];
 	if (x->route->is_public)
 		return &lanes[LANE_HEALTH];
@@ -121,7 +121,7 @@ unavailable(void)
 json_t *
 upstream_no_reply(const struct exchange *x)
 {
-	if (exchange_is(x, "GET") || x->route->is_public || is_operation(x->sent, "whoami"))
+	if (exchange_only_reads(x) || x->route->is_public || is_operation(x->sent, "whoami"))
 		return unavailable();
 	return refusal_reply(REFUSAL_outcome_unknown, "govfsd did not reply, so the change may or "
 	    "may not have been made; check before retrying");
@@ -232,7 +232,7 @@ reset_lane(struct lane *lane, int err)
 	for (; x != NULL; x = next) {
 		next = x->hh.next;
 		x->lane = NULL;
-		if (x->n_tries < MAX_TRIES && (err == -ERESTART || exchange_is(x, "GET")))
+		if (x->n_tries < MAX_TRIES && (err == -ERESTART || exchange_only_reads(x)))
 			transmit(x);
 		else
 			deliver(x, err == -ERESTART ? unavailable() : upstream_no_reply(x));

@@ -338,6 +338,7 @@ answer_whoami(struct ctl_call *c, json_t *request, json_t *reply)
 
 	for (unsigned i = 0; i < p->n_groups; i++)
 		json_array_append_new(groups, json_integer(p->groups[i]));
+	json_set_text(reply, "root", c->ctl->host.root);
 	return json_object_update_new(reply,
 	    json_pack("{s:s, s:s, s:I, s:I, s:o, s:b, s:b, s:b, s:o}", "account", p->account,
 	    "user", p->user, "uid", (json_int_t)p->uid, "gid", (json_int_t)p->gid, "groups", groups,

@@ -6,6 +6,7 @@
  */
 #include "config.h"
 
+#include <limits.h>
 #include <stdlib.h>
 
 #include "base/json.h"
@@ -16,6 +17,13 @@
 #include "operations/history/history.h"
 #include "operations/reloaders/reloaders.h"
 #include "status/rollouts.h"
+
+/* A checker on another machine has no PID here.  It picks an ID that no process can have. */
+static bool
+is_remote_checker(uint64_t id)
+{
+	return id > INT_MAX;
+}
 
 static bool
 sees_rollout(const struct principal *caller, struct store_txn *txn, const struct tree_rollout *r)
@@ -122,7 +130,7 @@ set_rollout(json_t *o, struct store_txn *txn, const struct tree_rollout *r, uint
 		json_set_text(o, "cause", rollout_cause_name(r->cause));
 	else if (r->state != ROLLOUT_NO_CHECKER && tree_member_get(txn, r->checker.host, &host))
 		json_object_set_new(o, "checker", json_pack("{s:s, s:I}", "host", host.name, "pid",
-		    (json_int_t)r->checker.pid));
+		    (json_int_t)(is_remote_checker(r->checker.pid) ? 0 : r->checker.pid)));
 }
 
 int
@@ -187,11 +195,20 @@ static int
 reply_steered(struct ctl_call *c, const struct outcome *outcome, json_t *reply)
 {
 	uint64_t id = (uint64_t)json_integer_value(json_object_get(c->request, "id"));
+	const uint64_t checker = change_number(c->request, "checker", 0);
 	struct store_txn *txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
 	struct tree_rollout r;
+	const bool found = tree_rollout_get(txn, id, &r);
 
-	if (outcome->err == 0 && tree_rollout_get(txn, id, &r))
+	if (found && outcome->err == 0)
 		set_rollout(reply, txn, &r, engine_time_ns(c->ctl->engine));
+	/* The lease is tied to a host, so after a failover the checker waits for its own lease. */
+	if (found && outcome_refusal(outcome) == REFUSAL_checker_running &&
+	    is_remote_checker(checker) && r.checker.pid == checker) {
+		(void)ctl_refuse_as(reply, REFUSAL_try_again);
+		(void)ctl_refuse(reply, -EAGAIN, "this health check last reported through another "
+		    "host; it can continue here within %d s", LIMIT_ROLLOUT_LEASE_S);
+	}
 	store_abort(txn);
 	return 0;
 }
@@ -264,6 +281,11 @@ answer_rollout_check(struct ctl_call *c, json_t *request, json_t *reply)
 	struct command command = {.kind = COMMAND_rollout_check, .node = client_pid(c)};
 	char check[LIMIT_ROLLOUT_CHECK + 1];
 
+	if (json_object_get(request, "checker") != NULL) {
+		command.node = change_number(request, "checker", 0);
+		if (!is_remote_checker(command.node))
+			return ctl_refuse(reply, -EINVAL, "\"checker\" must be at least 2^31");
+	}
 	command.size = get_ring_number(request, "passed");
 	get_line(request, "check", check, sizeof(check));
 	command.data = slice_str(check);

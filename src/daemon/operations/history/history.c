@@ -13,6 +13,8 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/hex.h"
+#include "base/json.h"
+#include "operations/handlers.h"
 #include "operations/history/history.h"
 #include "operations/history/tell.h"
 #include "past/evicted.h"
@@ -208,6 +210,9 @@ history_follow(struct query *q, struct follow *ret)
 	if (past_oldest(q->txn) == 0)
 		return history_rev(q->txn, q->request, "rev", reply, &rev);
 	found = follow_path(q->txn, slice_of(path, len), ret);
+	/* Like a watch of the root, its log lists only the names that the caller may see. */
+	if (len == 0 && q->caller.scope.paths_len != 0)
+		return 0;
 	if (!may_ask(q, ret, found))
 		return ctl_refuse(reply, -EACCES,
 		    "permission denied: viewing history requires read permission on the directory");
@@ -343,4 +348,14 @@ query_content(struct query *q, struct slice *ret_bytes)
 	if (err == 0)
 		set_int(q->reply, "bytes", ret_bytes->len);
 	return err;
+}
+
+/* The same inside the reply, for a connection that govfs-web shares among its clients. */
+int
+query_content_inline(struct query *q, struct slice *ret_bytes)
+{
+	struct slice content = SLICE_EMPTY;
+	int err = query_content(q, &content);
+
+	return err != 0 ? err : json_set_bytes(q->reply, "content", content);
 }
