@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Every file command gives the same output, exit status and tree with the mount and the control
-# socket, with only the socket, and with only the mount.
+# socket, with only the socket, with only the mount, and with a URL.
 # shellcheck source=tests/lib.sh disable=SC2016
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 # shellcheck source=tests/requests/transports.sh
@@ -11,6 +11,8 @@ patient_up 1
 install -D "$GOV" "$tmp/bin/gov" # the build directory may be closed to other users
 PATH=$tmp/bin:$PATH
 M=$(host 1)
+URL=$(cluster web 1 | cut -d/ -f1-3)
+gov token --mount "$M" create transports > "$tmp/token"
 cd "$tmp" || exit
 
 mkdir -p source/sub
@@ -110,8 +112,27 @@ gov why --json $D/app/a.json | jq -e '.text | test("validator")'
 gov cat --json $D/app/none | jq -e '.refusal == "not_found"'
 gov rm $D/app/a.json; echo '[1]' | gov put $D/app/link && gov cat $D/app/a.json
 gov ttl 5m $D/app/new
+gov sync --all $D
+gov sync --loaded --timeout 1s $D/app/n
+echo 10 | gov rollout --rings all --wait 1s --health-check true $D/app/n - > /dev/null
+echo 11 | gov rollout --rings all --wait 1s --health-check false $D/app/n - > /dev/null
+gov rollout --status --json $D/app/n | jq -c '[.state, .cause]'
+gov services $WHERE --json web | jq -c '[.name, .disabled]'
+gov services $WHERE web --disable one && gov services $WHERE web --enable one
+gov status $WHERE --json | jq -c '[.name, .health, (.hosts | length)]'
+rm -f log; gov watch -n 1 $D/app 2> log > seen & await log; gov rm $D/app/n; wait $! && cat seen
 END
 cat > play <<'END'
+# These need a host.
+gov() {
+	case ${GOV_URL:+url}:$1 in
+	url:ttl | url:note | url:quota) socket_gov "$@" ;;
+	url:why) echo '{' | socket_gov put "$3"; socket_gov "$@" ;; # it explains only local writes
+	*) command gov "$@" ;;
+	esac
+}
+socket_gov() { GOV_URL='' GOV_STATE=$STATE command gov "$@"; }
+await() { for _ in {1..1000}; do [ -s "$1" ] || sleep 0.05; done; }
 while IFS= read -r line <&3; do
 	R=$(gov status --json "$D")
 	R=${R#*\"rev\":} R=${R%%,*}
@@ -128,14 +149,21 @@ describe() {
 	    find . ! -type l | sort | xargs getfattr -n gov.lifetime)
 }
 times() { (cd "$1" && find . ! -path './beats/*' -printf '%p %T@\n' | sort); }
-# Revisions are counted from the start of the session.
+# Revisions are counted from the start of the session.  History also names a token's owner.
 normalize() {
-	perl -pe 's/'"$1"'/WAY/g; s/("(?:rev|was)":|revision |^\[|^(?=\d+$))(\d+)/
+	perl -pe 's/root \(root\)/root/; s/'"$1"'/WAY/g;
+	    s/("(?:rev|was)":|revision |^\[|^(?=\d+$))(\d+)/
 	    $1 . ($2 > '"$2"' ? "+" . ($2 - '"$2"') : $2)/ge;
 	    s/(proposal |"proposal":)\d+/$1N/g; s/\d{4}-\d\d-\d\d[T ][\d:.]+( ?[-+]\d{4}|Z)?/TIME/g'
 }
 
-ways=(both socket_only mount_only)
+by_url() {
+	STATE=$(state 1) socket_only env -u GOV_STATE GOV_URL="$URL" GOV_API_TOKEN_FILE=token "$@"
+}
+mkdir "$M/status/web"
+gov ttl "$M/status/web" 1h
+echo 192.0.2.1:80 > "$M/status/web/one"
+ways=(both socket_only mount_only by_url)
 for way in "${ways[@]}"; do fill "$way"; done
 gov backup -m "$M" backup.tar > /dev/null
 for way in "${ways[@]}"; do
@@ -143,7 +171,7 @@ for way in "${ways[@]}"; do
 	saved=$(describe "$d/saved"; times "$d/saved"; describe "$d/saved.large")
 	start=$(rev 1)
 	where="--mount $M"
-	[ "$way" != socket_only ] || where=
+	[[ $way != socket_only && $way != by_url ]] || where=
 	D=$d WAY=$way WHERE=$where "$way" bash play < /dev/null |
 	    normalize "$way" "$start" > "output.$way"
 	sync_host "$M"
@@ -153,11 +181,12 @@ for way in "${ways[@]}"; do
 done
 
 is "$(sed -n 's/^exit //p' output.both | xargs)" "0 4 0 0 4 0 0 1 0 0 0 0 1 0 0 0 0 0 0 0 4 1 0 0 \
-0 0 0 0 1 0 0 1 0 2 0 0 0 0 9 9 0 1 0 0 0 0 0 0 0 0 0 1 0 0 0 0 0 0 0 0 0 0 1 0 0 0 0 0" \
+0 0 0 0 1 0 0 1 0 2 0 0 0 0 9 9 0 1 0 0 0 0 0 0 0 0 0 1 0 0 0 0 0 0 0 0 0 0 1 0 0 0 0 0 \
+0 1 0 1 0 0 0 0 0" \
     "the exit statuses are the expected ones"
 like "$(cat output.both)" '*Europe/Berlin\[CET*' "gov attr resolves the name of a time zone"
 like "$(cat tree.both)" '*./app/sub/key f 600 *' "gov apply keeps a private file private"
-for way in socket_only mount_only; do
+for way in "${ways[@]:1}"; do
 	is "$(diff output.both "output.$way")" '' "$way: the same output and exit statuses"
 	is "$(diff tree.both "tree.$way")" '' "$way: the same tree"
 done

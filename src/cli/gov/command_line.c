@@ -8,14 +8,15 @@
 #include <getopt.h>
 #include <string.h>
 
-enum { SLOT_MOUNT = GOV_OPTIONS_MAX, SLOT_STATE, SLOT_JSON, SLOT_HELP };
+enum { SLOT_MOUNT = GOV_OPTIONS_MAX, SLOT_STATE, SLOT_JSON, SLOT_HELP, SLOT_URL, SLOT_TOKEN_FILE,
+	SLOT_CA_FILE, SLOT_ALLOW_HTTP };
 /* Results of getopt_long(): an operand, and the long option in slot 0. */
 enum { GETOPT_OPERAND = 1, GETOPT_SLOT = 256 };
 
 struct parser {
 	const struct cmd *cmd;
 	struct cmd_option options[CMD_OPTIONS_MAX];
-	size_t n_options;
+	size_t n_options, n_local; /* the options for a URL come last */
 	struct option longs[CMD_OPTIONS_MAX + 1];
 	char shorts[2 * CMD_OPTIONS_MAX + 3];
 };
@@ -28,6 +29,18 @@ static const struct cmd_option common_options[] = {
     {{0, "json", NULL, "print results and errors as JSON, one object per line"}, SLOT_JSON, NULL},
     {{'h', "help", NULL, "show this help"}, SLOT_HELP, NULL},
 };
+
+static const struct cmd_option url_options[] = {
+    {{0, "url", "URL[,URL...]", "use the cluster at this URL, with the API token in "
+	"$GOV_API_TOKEN; further URLs are for failover (default: $GOV_URL)"}, SLOT_URL, NULL},
+    {{0, "api-token-file", "FILE", "with a URL: read the API token from FILE (default: "
+	"$GOV_API_TOKEN_FILE)"}, SLOT_TOKEN_FILE, NULL},
+    {{0, "ca-file", "FILE", "with a URL: trust only the CA certificates in FILE (default: "
+	"$GOV_CA_FILE, else those of the system)"}, SLOT_CA_FILE, NULL},
+    {{0, "allow-http", NULL, "with a URL: send the token unencrypted to an http:// URL that is "
+	"not on this machine"}, SLOT_ALLOW_HTTP, NULL},
+};
+enum { N_URL_OPTIONS = sizeof(url_options) / sizeof(*url_options) };
 
 static bool
 has_own_option(const struct cmd *cmd, const char *name)
@@ -57,8 +70,9 @@ list_names(const struct cmd *cmd, int slot, struct cmd_option *ret)
 	return 1;
 }
 
-size_t
-cmd_list_options(const struct cmd *cmd, struct cmd_option ret[CMD_OPTIONS_MAX])
+/* Every command accepts the options for a URL, if only to say that it needs a host. */
+static size_t
+list_accepted(const struct cmd *cmd, struct cmd_option ret[CMD_OPTIONS_MAX])
 {
 	size_t n = 0;
 
@@ -68,7 +82,14 @@ cmd_list_options(const struct cmd *cmd, struct cmd_option ret[CMD_OPTIONS_MAX])
 		if (!has_own_option(cmd, common_options[i].option.name))
 			ret[n++] = common_options[i];
 	}
-	return n;
+	memcpy(ret + n, url_options, sizeof(url_options));
+	return n + N_URL_OPTIONS;
+}
+
+size_t
+cmd_list_options(const struct cmd *cmd, struct cmd_option ret[CMD_OPTIONS_MAX])
+{
+	return list_accepted(cmd, ret) - (cmd_works_by_url(cmd) ? 0 : N_URL_OPTIONS);
 }
 
 static void
@@ -78,7 +99,8 @@ parser_init(struct parser *p, const struct cmd *cmd)
 
 	/* "-": return operands in order.  ":": leave the error messages to us. */
 	*p = (struct parser){.cmd = cmd, .shorts = "-:"};
-	p->n_options = cmd_list_options(cmd, p->options);
+	p->n_options = list_accepted(cmd, p->options);
+	p->n_local = p->n_options - N_URL_OPTIONS;
 	for (size_t i = 0; i < p->n_options; i++) {
 		const struct gov_option *o = &p->options[i].option;
 
@@ -90,6 +112,21 @@ parser_init(struct parser *p, const struct cmd *cmd)
 		if (o->letter != 0 && o->arg != NULL)
 			p->shorts[len++] = ':';
 	}
+}
+
+/* The options for a URL must be written in full, so that --u still abbreviates --until. */
+static int
+next_option(struct parser *p, int argc, char **argv)
+{
+	const char *word = optind < argc ? argv[optind] : "";
+	const struct slice name = slice_begins(slice_str(word), "--") ?
+	    slice_of(word + 2, strcspn(word + 2, "=")) : SLICE_EMPTY;
+	bool is_for_url = false;
+
+	for (size_t i = 0; i < N_URL_OPTIONS; i++)
+		is_for_url |= slice_eq(name, slice_str(url_options[i].option.name));
+	p->longs[p->n_local].name = is_for_url ? url_options[0].option.name : NULL;
+	return getopt_long(argc, argv, p->shorts, p->longs, NULL);
 }
 
 static const struct cmd_option *
@@ -113,6 +150,19 @@ set_option(const struct cmd_option *o, const char *value, struct gov_args *args)
 		args->state = value;
 	args->json |= o->slot == SLOT_JSON;
 	args->help |= o->slot == SLOT_HELP;
+}
+
+static void
+set_url_option(int slot, const char *value, struct gov_remote_options *remote)
+{
+	if (slot == SLOT_URL)
+		remote->urls = value;
+	else if (slot == SLOT_TOKEN_FILE)
+		remote->token_file = value;
+	else if (slot == SLOT_CA_FILE)
+		remote->ca_file = value;
+	else
+		remote->allows_http = true;
 }
 
 static int
@@ -141,7 +191,8 @@ check_operands(const struct cmd *cmd, const struct gov_args *args)
 }
 
 int
-cmd_parse(const struct cmd *cmd, int argc, char **argv, struct gov_args *ret)
+cmd_parse(const struct cmd *cmd, int argc, char **argv, struct gov_args *ret,
+    struct gov_remote_options *ret_remote)
 {
 	const struct cmd_option *m_flag = NULL;
 	struct parser p;
@@ -149,13 +200,15 @@ cmd_parse(const struct cmd *cmd, int argc, char **argv, struct gov_args *ret)
 
 	parser_init(&p, cmd);
 	ret->argv = argv; /* operands overwrite words that getopt has already read */
-	while (!ret->help && (c = getopt_long(argc, argv, p.shorts, p.longs, NULL)) != -1) {
+	while (!ret->help && (c = next_option(&p, argc, argv)) != -1) {
 		const struct cmd_option *o = find_option(&p, c);
 
 		if (c == 'm' && o != NULL && o->option.arg == NULL)
 			m_flag = o;
 		if (c == GETOPT_OPERAND)
 			argv[ret->argc++] = optarg;
+		else if (o != NULL && o->slot >= SLOT_URL)
+			set_url_option(o->slot, optarg, ret_remote);
 		else if (o != NULL)
 			set_option(o, optarg, ret);
 		else if (code == EXIT_OK) /* keep going: a later --json applies to this error */

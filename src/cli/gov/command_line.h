@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "govcommon/govcommon.h"
+#include "govcommon/remote.h"
 
 /* A section of gov --help.  A NULL title ends a list of groups. */
 struct cmd_group {
@@ -22,13 +23,19 @@ struct cmd_option {
 	const char *alias_of; /* for an older name, the standard one; otherwise NULL */
 };
 
-enum { CMD_OPTIONS_MAX = GOV_OPTIONS_MAX + GOV_ALIASES_MAX + 4 };
+enum { CMD_OPTIONS_MAX = GOV_OPTIONS_MAX + GOV_ALIASES_MAX + 8 };
 
 /* command_line.c */
 size_t cmd_list_options(const struct cmd *, struct cmd_option ret[CMD_OPTIONS_MAX]);
 /* argv[0] is the command's name; argv is reordered.  Returns EXIT_OK, or EXIT_HELP after
- * printing the reason.  Either way, *ret has every option that was recognized. */
-int cmd_parse(const struct cmd *, int argc, char **argv, struct gov_args *ret);
+ * printing the reason.  Either way, the results have every option that was recognized. */
+int cmd_parse(const struct cmd *, int argc, char **argv, struct gov_args *ret,
+    struct gov_remote_options *ret_remote);
+
+/* url.c */
+bool cmd_works_by_url(const struct cmd *);
+/* Selects the URL transport if the options or the environment ask for it.  An exit status. */
+int cmd_select_url(const struct cmd *, const struct gov_args *, struct gov_remote_options *);
 
 /* help.c */
 void help_print_groups(FILE *, const struct cmd_group *);

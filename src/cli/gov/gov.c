@@ -108,16 +108,19 @@ run_command(const struct cmd *cmd, int argc, char **argv)
 {
 	char *words[argc];
 	struct gov_args args = {.called = argv};
+	struct gov_remote_options remote = {0};
 	int code;
 
 	memcpy(words, argv + 1, sizeof(words));
-	code = cmd_parse(cmd, argc - 1, words, &args);
+	code = cmd_parse(cmd, argc - 1, words, &args, &remote);
 	if (args.json)
 		gov_json_enable();
 	if (code == EXIT_OK && args.help)
 		return show_help(cmd->name);
 	if (code == EXIT_OK)
 		code = gov_say(cmd, &args);
+	if (code == EXIT_OK) /* gov_say() may restart gov, and a token in a pipe is read once */
+		code = cmd_select_url(cmd, &args, &remote);
 	if (code == EXIT_OK && cmd->needs_state && args.state == NULL)
 		code = resolve_state(&args);
 	if (code == EXIT_OK)

@@ -30,6 +30,7 @@ libcli_a_SOURCES += \
 	src/cli/gov/restore_large.c src/cli/gov/restore_stage.c \
 	src/cli/gov/tarfile.c \
 	src/cli/gov/tarfile.h \
+	src/cli/gov/url.c \
 	src/cli/gov/watch.c \
 	src/cli/gov/whole.c \
 	src/cli/gov/whole.h \

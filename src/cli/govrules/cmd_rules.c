@@ -129,6 +129,31 @@ print_rules_in_reply(struct asking *a, const json_t *reply)
 	}
 }
 
+/* A token cannot read the directories above its allowed paths, but their rules still apply. */
+static int
+print_rules_above_scope(struct asking *a, const struct gov_place *place, const char *dir)
+{
+	json_t *request = json_pack("{s:s}", "request", "rules"), *reply, *rule;
+	char effect[512];
+	size_t i;
+	int code;
+
+	gov_json_set_path(request, dir);
+	reply = gov_call(place, request);
+	code = gov_fail_reply(dir, reply);
+	json_array_foreach(json_object_get(reply, "rules"), i, rule) {
+		const enum rule_kind kind = rule_of(slice_str(gov_str(rule, "rule")));
+		const char *value = gov_str(rule, "value");
+
+		if (kind == N_RULES)
+			continue;
+		tell_effect(a, kind, slice_str(value), effect, sizeof(effect));
+		print_rule(a, rule_names[kind], value, gov_str(rule, "path"), effect);
+	}
+	json_decref(reply);
+	return code;
+}
+
 static int
 print_rules_by_socket(struct asking *a, const struct gov_place *place)
 {
@@ -142,6 +167,10 @@ print_rules_by_socket(struct asking *a, const struct gov_place *place)
 
 		gov_json_set_path(request, path);
 		reply = gov_call(place, request);
+		if (!first && gov_refusal(reply) == REFUSAL_out_of_scope) {
+			json_decref(reply);
+			return print_rules_above_scope(a, place, path + 1);
+		}
 		if (gov_refusal(reply) != REFUSAL_not_found)
 			code = gov_fail_reply(path + 1, reply);
 		if (first && strcmp(gov_str(reply, "type"), "directory") == 0)

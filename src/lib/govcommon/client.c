@@ -23,6 +23,7 @@
 #include "command/command.h"
 #include "govcommon/delegate.h"
 #include "govcommon/govcommon.h"
+#include "govcommon/remote.h"
 #include "govcommon/tunnel.h"
 #include "protocol/operations.h"
 
@@ -134,6 +135,11 @@ gov_call(const struct gov_place *place, json_t *request)
 		exit(gov_complain(EXIT_UNKNOWN, "the change may still be made; check before "
 		    "repeating the command"));
 	}
+	if (fd == -EPIPE && changes && gov_is_remote()) {
+		(void)gov_fail_remote();
+		exit(gov_complain(EXIT_UNKNOWN, "the reply was lost, so the change may or may not "
+		    "have been made; check before repeating the command"));
+	}
 	if (fd == -EPIPE && changes) {
 		gov_fail("%s: govfsd exited before replying, so the change may or may not have "
 		    "been made; check before repeating the command", place->control);
@@ -217,6 +223,8 @@ gov_stream(const struct gov_place *place, json_t *request, json_t **ret_reply)
 int
 gov_fail_daemon(const char *control, int err)
 {
+	if (gov_is_remote() && (err == -EHOSTUNREACH || err == -EPIPE))
+		return gov_fail_remote();
 	if (err == -ENOENT && gov_is_tunnel(control))
 		return gov_fail("%s: the control socket is out of reach, and the running govfsd is "
 		    "too old to take requests through the mount; reload it with the current "
@@ -249,6 +257,8 @@ gov_dial(const char *path, bool patient)
 	bool is_tunnel = gov_is_tunnel(path);
 	int fd, err;
 
+	if (gov_is_remote())
+		return gov_remote_open(patient);
 	if (!is_tunnel && strlen(path) >= sizeof(sun.sun_path))
 		return -ENAMETOOLONG;
 	snprintf(sun.sun_path, sizeof(sun.sun_path), "%s", path);
@@ -287,8 +297,13 @@ read_reply(int fd, bool more, json_t **ret)
 {
 	struct source source = { .fd = fd, .most = more ? 1 : SIZE_MAX };
 	json_t *reply = json_load_callback(read_some, &source, JSON_DISABLE_EOF_CHECK, NULL);
+	const int unreachable = gov_remote_error(reply);
 	char newline;
 
+	if (unreachable != 0) {
+		json_decref(reply);
+		return unreachable;
+	}
 	if (reply != NULL && more)
 		(void)read_some(&newline, 1, &source);
 	if (reply != NULL)
@@ -361,10 +376,13 @@ daemon_answers(const char *control)
 bool
 gov_attend(struct gov_place *place, int *ret_code)
 {
-	pid_t pid = fork();
 	struct pollfd p = { .events = POLLIN };
 	int status;
+	pid_t pid;
 
+	if (gov_is_remote()) /* that transport has its own timeouts, and cannot be forked */
+		return false;
+	pid = fork();
 	place->attended = pid == 0;
 	if (pid == 0)
 		prctl(PR_SET_PDEATHSIG, SIGKILL);

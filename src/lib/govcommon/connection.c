@@ -14,6 +14,7 @@
 
 #include "base/limits_requests.h"
 #include "govcommon/govcommon.h"
+#include "govcommon/remote.h"
 
 enum { READ_BYTES = 65536, REPLY_MAX = 64 << 20, QUEUE_MAX = 4 * LIMIT_CTL_REQUEST };
 enum { CALL_TRIES = 20, RETRY_MS = 50 };
@@ -107,13 +108,14 @@ static int
 parse_reply(const uint8_t *text, size_t len, json_t **ret)
 {
 	json_t *line = json_loadb((const char *)text, len, 0, NULL);
-	int err;
+	int err = gov_remote_error(line);
 
-	if (json_object_get(line, "request_id") != NULL) {
+	if (err == 0 && json_object_get(line, "request_id") != NULL) {
 		*ret = line;
 		return 1;
 	}
-	err = refusal_info(gov_refusal(line))->err == -EAGAIN ? -ERESTART : -EPROTO;
+	if (err == 0)
+		err = refusal_info(gov_refusal(line))->err == -EAGAIN ? -ERESTART : -EPROTO;
 	json_decref(line);
 	return err;
 }

@@ -1,5 +1,5 @@
 /*
- * delegate.h: runs gov's commands on behalf of a network client.
+ * delegate.h: runs gov's commands as the owner of a token, in govfs-web or with a URL.
  *
  * After gov_delegate(), every request of client.c carries the client's token, and find.c never
  * returns a mount, where the process's own identity would apply.
@@ -12,8 +12,8 @@
 #include <jansson.h>
 
 struct gov_delegation {
-	const char *control; /* the socket */
-	const char *root;    /* the prefix of all path operands */
+	const char *control; /* the socket, or the first URL */
+	const char *root;    /* the prefix of absolute path operands */
 	const char *person;
 	uid_t uid;
 	json_t *keys; /* added to every request; includes "token" */

@@ -19,6 +19,7 @@
 #include "command/command.h"
 #include "govcommon/delegate.h"
 #include "govcommon/govcommon.h"
+#include "govcommon/remote.h"
 #include "govcommon/tunnel.h"
 #include "rules/partitions.h"
 
@@ -305,13 +306,17 @@ normalize_in_tree(const char *path)
 static bool
 find_delegated(const struct gov_delegation *client, const char *path, struct gov_place *ret)
 {
-	*ret = (struct gov_place){ .control = strdup(client->control) };
-	if (path != NULL && gov_is_path_below(path, client->root))
-		ret->rel = normalize_in_tree(path + strlen(client->root));
+	*ret = (struct gov_place){ 0 };
+	if (gov_is_remote() && !gov_remote_identify())
+		exit(gov_failed);
+	ret->control = strdup(client->control);
+	if (path != NULL && *path != '\0' &&
+	    (*path != '/' || gov_is_path_below(path, client->root)))
+		ret->rel = normalize_in_tree(*path == '/' ? path + strlen(client->root) : path);
 	if (path == NULL || ret->rel != NULL)
 		return ret->control != NULL;
 	gov_place_fini(ret);
-	gov_fail("%s: the path leads out of the govfs tree", path);
+	gov_fail("%s: the path leads out of the govfs tree, which is at %s", path, client->root);
 	return false;
 }
 
@@ -347,14 +352,13 @@ find_unmounted(const struct gov_args *args, const char *path, struct gov_place *
 bool
 gov_find_unmounted(const struct gov_args *args, const char *path, struct gov_place *ret)
 {
-	char *mount;
+	char *mount = NULL;
 	int found = 0;
 
-	if (gov_delegation() != NULL)
-		return find_delegated(gov_delegation(), path, ret);
-	mount = mount_containing(path);
 	*ret = (struct gov_place){ 0 };
-	if (mount == NULL)
+	if (gov_delegation() != NULL)
+		found = find_delegated(gov_delegation(), path, ret) ? 1 : -EXDEV;
+	else if ((mount = mount_containing(path)) == NULL)
 		found = find_unmounted(args, path, ret);
 	free(mount);
 	/* The caller would go on to a local file of the same name. */

@@ -19,6 +19,7 @@
 
 #include "base/clock.h"
 #include "govcommon/govcommon.h"
+#include "govcommon/remote.h"
 
 /* What is done within the first needs no telling. */
 enum { FIRST_MS = 700, AGAIN_MS = 400 };
@@ -90,7 +91,7 @@ gov_job_begin(const struct gov_place *place, const char *what)
 
 	if (job.what != NULL)
 		return;
-	job.place.control = place != NULL ? strdup(place->control) : NULL;
+	job.place.control = place != NULL && !gov_is_remote() ? strdup(place->control) : NULL;
 	line.enabled = (term == NULL || strcmp(term, "dumb") != 0) &&
 	    atexit(gov_job_hide_forever) == 0;
 	job.what = what;

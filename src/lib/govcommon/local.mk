@@ -17,3 +17,8 @@ libcommon_a_SOURCES += \
 	src/lib/govcommon/subprocess.c src/lib/govcommon/subprocess.h \
 	src/lib/govcommon/tunnel.c src/lib/govcommon/tunnel.h
 libcommon_a_SOURCES += src/lib/govcommon/connection.c src/lib/govcommon/connection.h
+libcommon_a_SOURCES += src/lib/base/limits_remote.h \
+	src/lib/govcommon/remote.c src/lib/govcommon/remote.h \
+	src/lib/govcommon/remote_call.c src/lib/govcommon/remote_call.h \
+	src/lib/govcommon/remote_http.c src/lib/govcommon/remote_http.h \
+	src/lib/govcommon/remote_relay.c

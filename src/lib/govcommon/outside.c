@@ -17,6 +17,7 @@
 
 #include "base/child.h"
 #include "base/marks.h"
+#include "govcommon/remote.h"
 
 bool
 outside_is_url(const char *text)
@@ -103,8 +104,11 @@ void
 outside_of_host(const struct gov_place *place, char ret_state[PATH_MAX], struct outside *o)
 {
 	static char path[PATH_MAX];
-	json_t *st = gov_try(place, json_pack("{s:s}", "request", "status"));
+	json_t *st;
 
+	if (gov_is_remote()) /* the host's files are not on this machine */
+		return;
+	st = gov_try(place, json_pack("{s:s}", "request", "status"));
 	snprintf(path, sizeof(path), "%s", gov_str(st, "config"));
 	json_decref(st);
 	o->conf = path[0] != '\0' ? path : NULL;

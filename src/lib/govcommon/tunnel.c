@@ -127,9 +127,8 @@ run_tunnel(void *arg)
 	return NULL;
 }
 
-/* Signals belong to the program's own threads. */
-static int
-start_thread(struct tunnel *t)
+int
+gov_start_thread(void *(*run)(void *), void *arg)
 {
 	sigset_t all, before;
 	pthread_t thread;
@@ -137,7 +136,7 @@ start_thread(struct tunnel *t)
 
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	err = -pthread_create(&thread, NULL, run_tunnel, t);
+	err = -pthread_create(&thread, NULL, run, arg);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (err == 0)
 		pthread_detach(thread);
@@ -164,7 +163,7 @@ gov_tunnel_open(const char *control)
 	}
 	t->file = file;
 	t->socket = fds[0];
-	err = start_thread(t);
+	err = gov_start_thread(run_tunnel, t);
 	if (err == 0)
 		return fds[1];
 	tunnel_free(t);
