@@ -15,7 +15,8 @@ EXTRA_DIST += examples/audit-git examples/audit-syslog examples/audit-syslog.ser
 	examples/reload-on-change examples/scrape-me examples/secret-for examples/worker-id \
 	$(addprefix examples/monitoring/,check_govfs dashboard.json rules.yml rules_test.yml)
 
-# govfs_VERSION_ARCH.deb, of this Debian; `examples/deps deb` has what that takes.
+# govfs_VERSION_ARCH.deb and govfs-client_VERSION_ARCH.deb, of this Debian; `examples/deps deb` has
+# what that takes.
 EXTRA_DIST += examples/debian/build examples/debian/control examples/debian/copyright \
 	examples/debian/initialised.conf examples/debian/postrm examples/debian/rules \
 	examples/debian/source/format examples/debian/postinst examples/debian/prerm examples/deb
@@ -25,7 +26,7 @@ deb: dist
 	tar -C deb -xf $(distdir).tar.xz
 	'$(abs_top_srcdir)/examples/debian/build' deb/$(distdir) \
 	    "$$(cat deb/$(distdir)/.tarball-version)"
-	rm -f govfs_*.deb govfs-dbgsym_*.deb
+	rm -f govfs_*.deb govfs-*_*.deb
 	cp deb/*.deb .
 .PHONY: deb
 CLEANFILES += *.deb
