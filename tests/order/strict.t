@@ -41,6 +41,20 @@ for way in written renamed linked listed below moved made-again; do
 	ok "O4: what was closed on one host is opened on another: $way" found $way
 done
 
+# The append stays uncommitted for up to a second, so most rounds read while it is.
+ok "O4: a process with an uncommitted append reads other hosts' appends" \
+    python3 - "$config/log" "$(host 2)/config/log" <<'PY'
+import sys
+here, there = sys.argv[1:]
+with open(here, 'w') as f: f.write('first\n')
+with open(here, 'ab', buffering=0) as own:
+    for i in range(20):
+        own.write(b'own%d\n' % i)
+        with open(there, 'a') as f: f.write('other%d\n' % i)
+        with open(here) as f: lines = f.read().split()
+        assert len(lines) == len(set(lines)) == 2 * i + 3, lines
+PY
+
 asleep() {
 	local pid
 	for pid; do

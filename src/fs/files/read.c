@@ -154,6 +154,8 @@ read_parts(struct files *fs, struct handle *h, const struct read *r,
 		err = read_committed(fs, h, r, who.process, &v.content);
 	if (err != 0)
 		return err;
+	if (fs->rq->strict && h->pin != NULL)
+		v.strict_rev = h->pin->rev;
 	shown(&v, h->file->drafts, &who, &s);
 	if (h->draft == NULL || s.own != h->draft)
 		announce_look(fs, h->node, fuse_req_ctx(r->req)->pid);
@@ -183,6 +185,7 @@ file_shown(struct files *fs, fuse_req_t req, uint64_t ino, const struct handle *
 	if (!requests_attr(fs->rq, ino, &v.attr))
 		return false;
 	v.content = slice_of(NULL, v.attr.size);
+	v.strict_rev = fs->rq->strict ? v.attr.rev : 0;
 	if (node != NULL && node->n_drafts > 0) {
 		all = node->file->drafts;
 		who.through = h != NULL ? h->draft : NULL;

@@ -12,6 +12,7 @@
 
 static const struct draft *find_draft(const struct shown_base *, const struct draft *all,
     const struct asker *);
+static bool base_is_outdated(const struct shown_base *, const struct draft *, const struct asker *);
 static void shown_attr(const struct draft *, const struct asker *, struct attr *);
 
 void
@@ -25,7 +26,7 @@ shown(const struct shown_base *v, const struct draft *all, const struct asker *w
 		return;
 	if (d->whole)
 		ret->parts[0] = SLICE_EMPTY;
-	else if (d->base != NULL)
+	else if (d->base != NULL && !base_is_outdated(v, d, who))
 		ret->parts[0] = slice_of(d->base->bytes, d->base->size);
 	if (!d->whole)
 		ret->parts[1] = draft_sent(d);
@@ -50,6 +51,16 @@ find_draft(const struct shown_base *v, const struct draft *all, const struct ask
 		    who->was_run_by(who->process, d->process))
 			return d;
 	return NULL;
+}
+
+/* O4: a process with an uncommitted append finds other hosts' appends when it opens the file. */
+static bool
+base_is_outdated(const struct shown_base *v, const struct draft *d, const struct asker *who)
+{
+	/* A replacement that is being committed will overwrite the newer content. */
+	if (d == who->through || (d->commit != NULL && !d->sent.adds))
+		return false;
+	return d->base->rev != 0 && v->strict_rev > d->base->rev;
 }
 
 /* Who is not privileged writes no program that others run as somebody else. */

@@ -17,6 +17,7 @@ struct shown_base {
 	struct attr attr;     /* as this kernel is shown them */
 	struct slice content; /* what who asks has pinned; for attributes its length
 			       * is enough */
+	uint64_t strict_rev;  /* of that content on a strict mount; otherwise 0 */
 };
 
 struct asker {
