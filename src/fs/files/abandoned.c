@@ -22,7 +22,7 @@ has_other_writer(const struct file *f, const struct handle *except)
 	const struct handle *h;
 
 	DL_FOREACH (f->handles, h) {
-		if (h != except && h->draft != NULL && h->draft->failed == 0)
+		if (h != except && h->draft != NULL && draft_error(h->draft) == 0)
 			return true;
 	}
 	return false;

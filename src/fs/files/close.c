@@ -91,7 +91,7 @@ commit_closed(struct flusher *f, struct handle *h, uint64_t owner,
 		DL_FOREACH_SAFE (h->file->drafts, d, next)
 			if (flush_has_written(d, owner))
 				flusher_wait(f, d);
-	if (!has_new(h) || h->draft->failed != 0)
+	if (!has_new(h) || draft_error(h->draft) != 0)
 		return;
 	wrote = flush_has_written(h->draft, owner);
 	if (plainly_last(h, process, fingerprint))
@@ -146,7 +146,7 @@ close_killed(struct files *fs, struct handle *h, pid_t process)
 	if (process == h->opener || !caller_alive(h->opener))
 		draft_drop(fs, h->draft);
 	/* Else others may still commit it, but not its mere end. */
-	h->draft->refused = true;
+	draft_fail(h->draft, DRAFT_REFUSED, 0);
 }
 
 static void
@@ -233,8 +233,7 @@ flush_last(struct files *fs, struct handle *h)
 {
 	struct draft *d = h->draft;
 
-	if (!has_new(h) || d->commit != NULL || d->refused || d->failed != 0 ||
-	    handle_lost(fs, h))
+	if (!has_new(h) || d->commit != NULL || d->state != DRAFT_OK || handle_lost(fs, h))
 		return;
 	save_complete(fs, h);
 	if (!commit_needed(d))

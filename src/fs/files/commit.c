@@ -157,29 +157,32 @@ commit_start(struct files *fs, struct draft *d)
 	const struct knode *node = d->file->node;
 	bool creates = node->is_deferred && !node->creating;
 	struct submission *p;
+	int err;
 
 	assert(d->commit == NULL);
 	if (file_dead(node) || (node->is_deferred && node->displaced &&
 	    node->deferred == NULL)) {
-		d->failed = commit_removed(d, is_guarded(d));
-		if (d->failed == 0) {
+		err = commit_removed(d, is_guarded(d));
+		if (err == 0) {
 			outlive_name(fs, d);
 			d->n_committed = d->generation;
+		} else {
+			draft_fail(d, DRAFT_FAILED, err);
 		}
-		flush_answer(fs, d, d->failed);
+		flush_answer(fs, d, err);
 		return;
 	}
 	if (save_is_incomplete(fs, d)) {
-		flush_answer(fs, d, d->failed);
+		flush_answer(fs, d, draft_error(d));
 		return;
 	}
 	/* A file that is still to be created is at no revision. */
 	if (d->expects && (d->expect_rev == GOVFS_EXPECT_NEVER ||
 	    (creates && d->expect_rev != 0))) {
-		d->failed = -ESTALE;
+		draft_fail(d, DRAFT_FAILED, -ESTALE);
 		draft_drop(fs, d);
 		kview_invalidate(fs->kview, node->ino);
-		flush_answer(fs, d, d->failed);
+		flush_answer(fs, d, draft_error(d));
 		return;
 	}
 	p = submission_new(fs->rq, fs, NULL, COMMAND_write, commit_finish);
@@ -218,7 +221,7 @@ cut_before(struct files *fs, const struct draft *d)
 
 	DL_FOREACH_SAFE (d->file->drafts, other, next) {
 		if (other == d || other->commit != NULL || !other->dirty ||
-		    other->failed != 0 || other->refused ||
+		    other->state != DRAFT_OK ||
 		    !draft_only_cut(other) || is_guarded(other))
 			continue;
 		other->sent.early = true;
@@ -386,7 +389,7 @@ commit_given(struct files *fs, uint64_t ino)
 		return;
 	DL_FOREACH_SAFE (node->file->drafts, d, next)
 		if (draft_only_given(d) && d->keep_times && d->commit == NULL &&
-		    d->failed == 0 && !d->refused)
+		    d->state == DRAFT_OK)
 			commit_start(fs, d);
 }
 
@@ -405,7 +408,7 @@ commit_deferred(struct files *fs, uint64_t ino)
 	    node->creating || node->file == NULL)
 		return;
 	DL_FOREACH (node->file->drafts, d) {
-		if (d->made && d->commit == NULL && d->failed == 0) {
+		if (d->made && d->commit == NULL && draft_error(d) == 0) {
 			commit_start(fs, d);
 			return;
 		}

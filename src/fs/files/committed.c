@@ -69,15 +69,17 @@ commit_late(struct files *fs, const struct engine_applied *a)
 	if (node == NULL || node->file == NULL)
 		return false;
 	DL_FOREACH (node->file->drafts, d)
-		if (d->failed == -ETIMEDOUT &&
+		if (draft_error(d) == -ETIMEDOUT &&
 		    d->lost_session == c->stamp.session &&
 		    d->lost_seq == c->stamp.seq)
 			break;
 	if (d == NULL)
 		return false;
 	/* Two that no caller gets to see: it was not done, and never will be. */
-	d->failed = a->outcome->err == -OUTCOME_EWINDOW ||
+	d->err = a->outcome->err == -OUTCOME_EWINDOW ||
 	    a->outcome->err == -OUTCOME_ESESSION ? -EIO : a->outcome->err;
+	if (d->err == 0)
+		d->state = DRAFT_REFUSED;
 	if (creates)
 		kview_creating(fs->kview, node->ino, false);
 	if (a->outcome->err != 0)
@@ -132,7 +134,7 @@ commit_finish(struct submission *p, const struct outcome *outcome)
 	/* The handle has no file.  A later close would create an empty one. */
 	if (p->ereq.command.kind == COMMAND_birth &&
 	    (checks_rejected(outcome) || save_is_out_of_space(err)))
-		d->failed = err;
+		draft_fail(d, DRAFT_FAILED, err);
 	if (err != 0)
 		save_refused(fs, d, outcome);
 	if (!kernel_knows(p, outcome))
@@ -245,7 +247,8 @@ note_committed(struct files *fs, struct submission *p, const struct outcome *out
 	d->sent.early = false;
 	d->n_committed = p->draft_generation;
 	parts_free(fs, d->account, &d->sent.parts);
-	d->refused = false;
+	if (d->state == DRAFT_REFUSED)
+		d->state = DRAFT_OK;
 	d->given.set = 0;
 	d->keep_times = d->keep_times && d->sent.more;
 	if (d->rev == 0) /* begun from this */
@@ -267,9 +270,9 @@ note_failed(struct files *fs, struct submission *p, int err, bool fenced)
 	bool written_since = d->generation > p->draft_generation + d->sent.more;
 
 	d->sent.more = false;
-	d->refused = true;
+	draft_fail(d, DRAFT_REFUSED, 0);
 	if (err == -ESTALE || err == -ETIMEDOUT) {
-		d->failed = err;
+		draft_fail(d, DRAFT_FAILED, err);
 		d->lost_session = p->ereq.command.stamp.session;
 		d->lost_seq = p->ereq.command.stamp.seq;
 	}

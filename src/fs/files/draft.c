@@ -32,12 +32,13 @@ draft_join(struct files *fs, struct handle *h, pid_t tid)
 {
 	struct draft *d = NULL;
 
-	if (!h->writes || (h->draft != NULL && (h->draft->failed == 0 || draft_failed(h) != 0)))
+	if (!h->writes ||
+	    (h->draft != NULL && (draft_error(h->draft) == 0 || draft_failed(h) != 0)))
 		return;
 	draft_leave(fs, h);
 	if (h->opener > 0) /* else nothing is known of it */
 		DL_FOREACH (h->file->drafts, d)
-			if (d->process == h->opener && d->n_open > 0 && d->failed == 0 &&
+			if (d->process == h->opener && d->n_open > 0 && draft_error(d) == 0 &&
 			    same_credentials(&d->cred, &h->cred))
 				break;
 	if (d == NULL)
@@ -52,7 +53,17 @@ draft_failed(const struct handle *h)
 {
 	const struct draft *d = h->draft;
 
-	return d != NULL && h->wrote > d->n_committed ? d->failed : 0;
+	return d != NULL && h->wrote > d->n_committed ? draft_error(d) : 0;
+}
+
+void
+draft_fail(struct draft *d, enum draft_state state, int err)
+{
+	assert(state != DRAFT_OK && (state == DRAFT_REFUSED || err < 0));
+	if (state < d->state)
+		return;
+	d->state = state;
+	d->err = err;
 }
 
 void
@@ -416,8 +427,8 @@ note_written(struct files *fs, struct handle *h)
 	h->wrote = ++d->generation;
 	d->keep_times = false;
 	d->shown_ns = 0;
-	d->refused = d->lacks_write = false;
-	d->sync_error = 0;
+	if (d->state != DRAFT_FAILED)
+		d->state = DRAFT_OK;
 	if (h->lock_session != 0)
 		d->lock_session = h->lock_session;
 	if (h->node->deferred != NULL)
@@ -435,7 +446,7 @@ draft_of(struct files *fs, fuse_req_t req, uint64_t ino)
 	pid_t process = d == NULL ? 0 : caller_process(fuse_req_ctx(req)->pid);
 
 	for (; d != NULL; d = d->next)
-		if (d->process == process && d->n_open > 0 && d->failed == 0)
+		if (d->process == process && d->n_open > 0 && draft_error(d) == 0)
 			break;
 	return d;
 }

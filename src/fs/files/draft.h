@@ -34,6 +34,15 @@ struct parts {
 /* Who has written since the last commit, by their tables of descriptors. */
 enum { WRITERS = 4 };
 
+/* What has gone wrong with a draft, by severity.  A write leaves every state except the last. */
+enum draft_state {
+	DRAFT_OK,
+	DRAFT_REFUSED,	  /* its last commit failed, or a writer was killed: RELEASE drops it */
+	DRAFT_LOST,	  /* fsync has reported that the last writes are lost, and so does close */
+	DRAFT_INCOMPLETE, /* its last write(2) was refused, and must be repeated before a commit */
+	DRAFT_FAILED,	  /* until the file is reopened, or the result of a timeout is known */
+};
+
 struct draft {
 	struct file *file;
 	struct draft *prev, *next; /* file->drafts */
@@ -86,16 +95,12 @@ struct draft {
 		SAVE_CLOSED_EMPTY, /* the same at fsync or the last close: validate it */
 		SAVE_REFUSED,	   /* to be undone by the call that reports the refusal */
 	} save;
-	bool lacks_write; /* its last write(2) found no quorum, and was not repeated */
 	struct removed *previous; /* owned: the file that it replaces; or NULL */
 	/* What came of that. */
-	bool refused;	      /* its last commit failed: RELEASE drops it */
-	int failed;	      /* until the file is reopened: -ESTALE, a commit was
-			       * refused; -ETIMEDOUT, nobody knows; or what
-			       * was heard of that later; 0: no */
+	enum draft_state state;
+	int err;	      /* from DRAFT_LOST on: the negative errno */
 	int owed;	      /* what a commit came to that nobody waited for:
 			       * the next who asks is told; 0: nothing */
-	int sync_error;	      /* fsync has reported that the last writes are lost; 0: no */
 	uint64_t lost_session, lost_seq; /* of the commit not known */
 	uint64_t n_committed;	/* generation that was committed */
 	struct flush *flushes;	/* who waits for it */
@@ -118,6 +123,13 @@ struct draft {
 	uint64_t tentative;   /* generation that was committed only for the file's lifetime */
 	struct draft *prev_kept, *next_kept;
 };
+
+/* The error that lasts until the file is reopened, or 0. */
+static inline int
+draft_error(const struct draft *d)
+{
+	return d->state == DRAFT_FAILED ? d->err : 0;
+}
 
 /* What is written through the handle goes to its process's draft: from its open(2) on, by
  * that thread, and when it had no part in what has failed there; tid 0: nobody's. */

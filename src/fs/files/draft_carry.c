@@ -29,7 +29,7 @@ convert_draft(struct files *fs, struct handle *h, struct draft *d, bool dirty)
 		d->whole = false;
 		parts_free(fs, d->account, &d->parts);
 	}
-	if (dirty || d->failed != 0)
+	if (dirty || draft_error(d) != 0)
 		h->wrote = d->generation;
 	if (!dirty)
 		return;
@@ -46,6 +46,7 @@ void
 draft_carry(struct files *fs, struct carry *c, struct handle *h, struct draft *d)
 {
 	bool dirty = d->dirty, early = false, cuts = d->cutter == h;
+	bool refused = d->state != DRAFT_OK;
 	uint64_t tail = d->tail;
 
 	assert(d->commit == NULL && d->flushes == NULL);
@@ -63,7 +64,9 @@ draft_carry(struct files *fs, struct carry *c, struct handle *h, struct draft *d
 	for (int i = 0; i < WRITERS; i++)
 		carry_u64(c, &d->writers[i]);
 	carry_bool(c, &d->many_writers);
-	carry_bool(c, &d->refused);
+	carry_bool(c, &refused);
+	if (refused)
+		draft_fail(d, DRAFT_REFUSED, 0);
 	carry_bool(c, &d->keep_times);
 	carry_u64(c, &d->atime_ns);
 	carry_u64(c, &d->mtime_ns);

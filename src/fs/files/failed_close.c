@@ -118,12 +118,13 @@ report_failure(struct failed_close *c, const struct handle *h)
 void
 close_reply(struct files *fs, fuse_req_t req, struct handle *h, int err)
 {
+	const struct draft *d = h->draft;
 	struct failed_close *c;
 	struct reason why;
 
 	/* sftp ignores the result of fsync(2). */
-	if (err == 0 && h->draft != NULL && h->wrote > h->draft->n_committed)
-		err = h->draft->sync_error;
+	if (err == 0 && d != NULL && d->state == DRAFT_LOST && h->wrote > d->n_committed)
+		err = d->err;
 	if (err == 0) {
 		reply_errno(req, 0);
 		return;

@@ -171,6 +171,8 @@ bool flush_has_written(const struct draft *, uint64_t owner);
 /* draft.c */
 struct draft *draft_new(const struct handle *);
 void draft_take(struct draft *, struct handle *); /* it is that handle's, too */
+/* Enters that state, unless the draft is in a more severe one. */
+void draft_fail(struct draft *, enum draft_state, int err);
 void draft_set_dirty(struct files *, struct draft *, bool);
 void draft_drop(struct files *, struct draft *);
 int draft_fill(struct files *, struct draft *); /* it is to be the whole content */

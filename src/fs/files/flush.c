@@ -28,7 +28,7 @@ flush_sync(struct files *fs, fuse_req_t req, struct handle *h, size_t written)
 	f = flusher_new(fs, req, h);
 	f->written = written;
 	f->err = flush_owed(h);
-	if (d != NULL && d->failed == 0)
+	if (d != NULL && draft_error(d) == 0)
 		save_complete(fs, h);
 	/* Who has written nothing means what others have, as sync(1) does. */
 	if (d != NULL && commit_needed(d))
@@ -49,8 +49,8 @@ wait_for_file(struct flusher *f, uint64_t ino)
 		return;
 	DL_FOREACH_SAFE (node->file->drafts, d, next) {
 		/* The kernel asks again when it is told ESTALE. */
-		if (d->failed != 0 && d->process == caller_process(f->tid))
-			f->err = d->failed;
+		if (draft_error(d) != 0 && d->process == caller_process(f->tid))
+			f->err = draft_error(d);
 		flusher_wait(f, d);
 	}
 }
@@ -105,7 +105,7 @@ flusher_wait(struct flusher *f, struct draft *d)
 {
 	struct flush *w;
 
-	if (d->failed != 0 || (d->commit == NULL && !commit_needed(d)))
+	if (draft_error(d) != 0 || (d->commit == NULL && !commit_needed(d)))
 		return;
 	w = calloc(1, sizeof *w);
 	assert(w != NULL);
@@ -120,7 +120,7 @@ flusher_wait(struct flusher *f, struct draft *d)
 void
 flusher_follow(struct flusher *f, struct draft *d)
 {
-	if (d->commit == NULL && d->failed == 0 && commit_needed(d))
+	if (d->commit == NULL && draft_error(d) == 0 && commit_needed(d))
 		commit_start(f->files, d);
 	if (d->commit != NULL &&
 	    (d->asks || d->commit->draft_generation != d->generation))
@@ -173,7 +173,7 @@ flush_owed(struct handle *h)
 	struct draft *d = h->draft;
 	int err = draft_failed(h);
 
-	if (err == 0 && d != NULL && d->failed == 0)
+	if (err == 0 && d != NULL && draft_error(d) == 0)
 		err = d->owed;
 	if (d != NULL)
 		d->owed = 0;
@@ -208,8 +208,8 @@ static void
 sync_reply(struct files *fs, fuse_req_t req, struct handle *h, int err)
 {
 	handle_reported(h, err); /* the close need not log it */
-	if (err != 0 && h->draft != NULL && !h->draft->dirty && h->draft->failed == 0)
-		h->draft->sync_error = err;
+	if (err != 0 && h->draft != NULL && !h->draft->dirty)
+		draft_fail(h->draft, DRAFT_LOST, err);
 	refusal_reply(fs, req, h, err);
 }
 

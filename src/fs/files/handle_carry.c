@@ -23,9 +23,13 @@ credentials_carry(struct carry *c, struct credentials *cred)
 static void
 answers_carry(struct carry *c, struct handle *h, struct draft *d)
 {
+	int failed = draft_error(d);
+
 	carry_bool(c, &h->has_read);
 	carry_bool(c, &d->expects);
-	carry_int(c, &d->failed);
+	carry_int(c, &failed);
+	if (failed < 0)
+		draft_fail(d, DRAFT_FAILED, failed);
 	carry_int(c, &d->owed);
 	carry_u64(c, &d->lost_session);
 	carry_u64(c, &d->lost_seq);

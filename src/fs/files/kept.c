@@ -103,7 +103,7 @@ signs_file(struct files *fs, const struct draft *d)
 static bool
 may_be_shown(struct files *fs, const struct draft *d)
 {
-	return d->failed == 0 && commit_needed(d) && (d->parts.added ||
+	return draft_error(d) == 0 && commit_needed(d) && (d->parts.added ||
 	    draft_only_given(d) || (is_new(d) && (held_is_shown(fs, d, 0) || signs_file(fs, d))));
 }
 
@@ -118,7 +118,7 @@ is_first_replacement(struct files *fs, const struct draft *d)
 static void
 commit_heartbeat(struct files *fs, struct draft *d)
 {
-	if (d->failed != 0 || !commit_needed(d) || d->lacks_write || draft_only_cut(d))
+	if (d->state >= DRAFT_INCOMPLETE || !commit_needed(d) || draft_only_cut(d))
 		return;
 	if (d->whole)
 		d->tentative = d->generation;
@@ -148,7 +148,7 @@ kept_can_repeat(const struct submission *p, const struct outcome *outcome)
 	const enum command_kind kind = p->ereq.command.kind;
 	const struct draft *d = p->draft;
 
-	if (p->draft_generation != d->tentative || !d->dirty || d->failed != 0 || d->n_open == 0)
+	if (p->draft_generation != d->tentative || !d->dirty || draft_error(d) != 0 || d->n_open == 0)
 		return false;
 	if (outcome->err == -ETIMEDOUT)
 		return d->flushes == NULL && (kind == COMMAND_write || kind == COMMAND_patch);

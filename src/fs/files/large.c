@@ -97,7 +97,7 @@ large_bytes(const struct draft *d)
 {
 	size_t bytes = d->bytes.len;
 
-	if (d->commit != NULL || d->failed != 0 || d->lock_session != 0)
+	if (d->commit != NULL || draft_error(d) != 0 || d->lock_session != 0)
 		return 0;
 	if (d->parts.copy && !d->parts.all) {
 		bytes = d->tail;

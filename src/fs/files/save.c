@@ -125,7 +125,8 @@ save_refused(struct files *fs, struct draft *d, const struct outcome *why)
 	    !save_is_undoable(fs->rq, save.dir, save.name, why))
 		return;
 	d->save = SAVE_REFUSED;
-	d->failed = why->err; /* the file is about to be removed, so further writes would be lost */
+	/* The file is about to be removed, so further writes would be lost. */
+	draft_fail(d, DRAFT_FAILED, why->err);
 }
 
 static void
@@ -139,8 +140,7 @@ discard_writes(struct files *fs, struct draft *d, int err)
 		if (h->draft == d)
 			h->wrote = d->generation; /* so that draft_failed() holds */
 	}
-	d->refused = true;
-	d->failed = err;
+	draft_fail(d, DRAFT_FAILED, err);
 	d->save = SAVE_NONE;
 	save_refused(fs, d, &(const struct outcome){.err = err});
 }
@@ -152,22 +152,23 @@ save_write_failed(struct files *fs, struct handle *h, int err)
 	bool is_unfilled = h->creator && d->n_committed == 0;
 
 	/* Each append is complete by itself (F3), and a log must outlive a full directory. */
-	if (d->failed != 0 || ((h->flags & O_APPEND) != 0 && !d->whole))
+	if (draft_error(d) != 0 || ((h->flags & O_APPEND) != 0 && !d->whole))
 		return;
 	if (!d->dirty && !is_unfilled)
 		return; /* nothing is lost, so the program may try again */
 	if (requests_writable(fs->rq))
 		discard_writes(fs, d, err);
 	else if (d->parts.all || is_unfilled)
-		d->refused = d->lacks_write = true; /* it may wait for the quorum, and go on */
+		draft_fail(d, DRAFT_INCOMPLETE, -EROFS); /* it may wait for the quorum, and go on */
 }
 
 bool
 save_is_incomplete(struct files *fs, struct draft *d)
 {
-	if (d->lacks_write)
-		discard_writes(fs, d, -EROFS);
-	return d->lacks_write;
+	if (d->state != DRAFT_INCOMPLETE)
+		return false;
+	discard_writes(fs, d, d->err);
+	return true;
 }
 
 bool
