@@ -1,6 +1,7 @@
 """Services that keep their status file open, for open_heartbeat.t."""
 import errno
 import os
+import pathlib
 import sys
 import time
 from collections.abc import Callable
@@ -88,18 +89,19 @@ def check_styles(here: str, there: str) -> None:
 
 
 def check_validated(here: str, there: str) -> None:
-    """A rejected heartbeat is never committed, so only the write itself can refresh the file."""
+    """The timer commits the first half of a slow heartbeat, and the validator rejects it."""
     os.setxattr(here, 'gov.check', b'*.json: json')
     fd = create(f'{here}/a.json')
     os.write(fd, b'[]')
     os.fsync(fd)
     mounts.sync(there)
-    began = os.stat(f'{there}/a.json').st_mtime
-
-    def beat() -> bool:
-        os.pwrite(fd, b'[1,', 0)
-        return os.stat(f'{there}/a.json').st_mtime > began + 1.5
-    ok(wait_until(beat), 'T6: every write restarts the TTL')
+    began = os.stat(f'{there}/a.json').st_mtime_ns
+    os.pwrite(fd, b'[1,', 0)
+    log = pathlib.Path(here.removesuffix('gov/status/web'), 'log')
+    ok(wait_until(lambda: 'a.json: heartbeat rejected' in log.read_text()),
+       'T6: a rejected heartbeat is logged')
+    mounts.sync(there)
+    ok(os.stat(f'{there}/a.json').st_mtime_ns == began, 'T6: and does not restart the TTL')
     ok(read(f'{there}/a.json') == b'[]', 'R1: the first half of a slow write is not published')
     os.pwrite(fd, b'2]', 3)
     os.close(fd)
@@ -131,7 +133,25 @@ def check_expired(here: str) -> None:
     os.write(fd, b'up')
     os.setxattr(fd, 'gov.lifetime', b'ttl=100ms')
     wait_until(lambda: not os.path.exists(f'{here}/late'))
-    ok(error_of(lambda: rewind(fd, b'up')) == errno.ESTALE, 'T6: a heartbeat after expiry fails')
+    ok(error_of(lambda: rewind(fd, b'up')) == error_of(lambda: os.utime(fd)) == errno.ESTALE,
+       'T6: a heartbeat fails after the expiry of a file with a lifetime of its own')
+
+
+def check_taken(here: str, there: str) -> None:
+    os.mkdir(f'{here}/short')
+    os.setxattr(f'{here}/short', 'gov.lifetime', b'ttl=100ms')
+    fd = create(f'{here}/short/f')
+    os.write(fd, b'old')
+    os.fsync(fd)
+    wait_until(lambda: not os.path.exists(f'{here}/short/f'))
+    os.setxattr(f'{here}/short', 'gov.lifetime', b'ttl=1h')
+    pathlib.Path(here, 'short/f').write_bytes(b'new')
+    ok(wait_until(lambda: error_of(lambda: os.utime(fd)) == errno.ESTALE) and
+       read(f'{here}/short/f') == b'new', "T6: a touch does not replace a successor's file")
+    fd = create(f'{here}/unwritten')
+    os.utime(fd)
+    ok(wait_until(lambda: read(f'{there}/unwritten') == b''),
+       'T6: a touch commits a new file that is never written')
 
 
 def check_other_lifetimes(writer: str, reader: str) -> None:
@@ -153,6 +173,7 @@ def main(writer: str, reader: str) -> None:
     check_validated(here, there)
     check_replaced(here, there)
     check_expired(here)
+    check_taken(here, there)
     check_other_lifetimes(writer, reader)
     print('done\t')
 

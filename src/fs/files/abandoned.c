@@ -71,16 +71,12 @@ abandoned_applied(struct files *fs, const struct engine_applied *a)
 	const struct command *c = a->command;
 	struct file *f;
 
-	if ((c->kind != COMMAND_reinstate && c->kind != COMMAND_put_back &&
-	    c->kind != COMMAND_expire) || a->outcome->err != 0 || a->outcome->n_changes == 0)
+	if ((c->kind != COMMAND_reinstate && c->kind != COMMAND_put_back) ||
+	    a->outcome->err != 0 || a->outcome->n_changes == 0)
 		return;
 	f = file_find(fs, c->node);
 	if (f == NULL || f->undone_name != NULL)
 		return;
-	if (c->kind == COMMAND_expire) {
-		f->has_expired = true;
-		return;
-	}
 	f->undone_dir = c->dir;
 	f->undone_name = strndup(c->name.ptr, c->name.len);
 	assert(f->undone_name != NULL);
@@ -97,19 +93,5 @@ abandoned_error(const struct draft *d)
 	reason_note(f->undone_dir, slice_str(f->undone_name), f->node->ino, -ESTALE,
 	    "this file was created by another program's failed save, and was removed again; "
 	    "repeat the write");
-	return -ESTALE;
-}
-
-/*
- * Nor did anybody ask for an expiry, and a service that keeps its TTL file open would stay missing
- * for ever.  A program that opens the file for each heartbeat creates it again with the next one.
- */
-int
-abandoned_expiry_error(const struct handle *h)
-{
-	if (!h->file->has_expired || !h->written)
-		return 0;
-	reason_note(0, SLICE_EMPTY, h->ino, -ESTALE,
-	    "the file's TTL ran out while it was open; create the file again");
 	return -ESTALE;
 }

@@ -51,6 +51,9 @@ flush_close(struct files *fs, fuse_req_t req, struct handle *h, uint64_t owner)
 	process = caller_fingerprint(fs->conf.callers, f->tid, CALLER_CLOSES, &fingerprint);
 	if (process != h->opener)
 		h->guest = process;
+	/* It has a copy of the descriptor, so a script that writes has run touch(1). */
+	if (h->draft != NULL && process > 0 && process == h->draft->beat.toucher)
+		kept_complete(fs, h->draft);
 	if (fingerprint == 0 && caller_dying(f->tid)) {
 		close_killed(fs, h, process);
 		fs->conf.free_ranges(fs->locks, h, owner);

@@ -18,6 +18,7 @@
 #include "files/files_internal.h"
 
 static void fill_create(struct files *, struct submission *, struct draft *);
+static void fill_recreate(struct files *, struct submission *, struct draft *, bool replaces);
 static void fill_write(struct files *, struct submission *, struct draft *);
 static void take_draft(struct files *, struct submission *, struct draft *);
 static void fill_parts(struct files *, struct submission *, struct draft *);
@@ -93,9 +94,11 @@ may_refresh(struct files *fs, const struct submission *p)
 	bool equal;
 
 	if ((c->kind != COMMAND_write && c->kind != COMMAND_patch) ||
-	    ((c->flags & WRITE_EXPECT) != 0 && !p->draft->sent.cut) ||
 	    (c->flags & WRITE_KEEP_MTIME) != 0 ||
 	    requests_life(fs->rq, c->node) != LIFE_TTL)
+		return false;
+	if ((c->flags & WRITE_EXPECT) != 0 && !p->draft->sent.cut &&
+	    c->expect != file_attr(fs, p->draft->file).rev)
 		return false;
 	t = requests_view(fs->rq);
 	equal = c->kind == COMMAND_write
@@ -151,34 +154,58 @@ is_create_under_way(const struct file *f)
 	return false;
 }
 
+static bool
+is_removed(const struct knode *node)
+{
+	return file_dead(node) || (node->is_deferred && node->displaced && node->deferred == NULL);
+}
+
+/* True: the file is gone for good, and the draft is answered.  It may be freed by then. */
+static bool
+ends_without_file(struct files *fs, struct draft *d)
+{
+	int err;
+
+	if (d->file->expired != NULL) {
+		err = expired_error(fs, d);
+		if (err == 0)
+			err = draft_fill_expired(fs, d);
+		if (err == 0)
+			return false;
+	} else if (is_removed(d->file->node)) {
+		err = commit_removed(d, is_guarded(d));
+	} else {
+		return false;
+	}
+	if (err == 0) {
+		outlive_name(fs, d);
+		d->n_committed = d->generation;
+	} else {
+		draft_fail(d, DRAFT_FAILED, err);
+	}
+	flush_answer(fs, d, err);
+	return true;
+}
+
 void
 commit_start(struct files *fs, struct draft *d)
 {
 	const struct knode *node = d->file->node;
 	bool creates = node->is_deferred && !node->creating;
+	const bool recreates = d->file->expired != NULL;
+	const bool replaces = recreates && draft_replaces_all(d) && !is_guarded(d);
 	struct submission *p;
-	int err;
 
 	assert(d->commit == NULL);
-	if (file_dead(node) || (node->is_deferred && node->displaced &&
-	    node->deferred == NULL)) {
-		err = commit_removed(d, is_guarded(d));
-		if (err == 0) {
-			outlive_name(fs, d);
-			d->n_committed = d->generation;
-		} else {
-			draft_fail(d, DRAFT_FAILED, err);
-		}
-		flush_answer(fs, d, err);
+	if (ends_without_file(fs, d))
 		return;
-	}
 	if (save_is_incomplete(fs, d)) {
 		flush_answer(fs, d, draft_error(d));
 		return;
 	}
 	/* A file that is still to be created is at no revision. */
 	if (d->expects && (d->expect_rev == GOVFS_EXPECT_NEVER ||
-	    (creates && d->expect_rev != 0))) {
+	    ((creates || recreates) && d->expect_rev != 0))) {
 		draft_fail(d, DRAFT_FAILED, -ESTALE);
 		draft_drop(fs, d);
 		kview_invalidate(fs->kview, node->ino);
@@ -196,6 +223,8 @@ commit_start(struct files *fs, struct draft *d)
 	d->sent.cut = d->sent.more = false;
 	if (creates)
 		fill_create(fs, p, d);
+	else if (recreates)
+		fill_recreate(fs, p, d, replaces);
 	else
 		fill_write(fs, p, d);
 	save_prepare_commit(d, p);
@@ -259,6 +288,29 @@ fill_create(struct files *fs, struct submission *p, struct draft *draft)
 	times_fill(fs, draft, c);
 	kview_creating(fs->kview, node->ino, true);
 	p->node = node;
+}
+
+/* See expired.c.  Only a complete rewrite `replaces' a file that has taken the name meanwhile. */
+static void
+fill_recreate(struct files *fs, struct submission *p, struct draft *d, bool replaces)
+{
+	struct command *c = &p->ereq.command;
+	struct attr attr = d->file->node->attr;
+
+	given_to(&attr, &d->given);
+	kview_set_attr(fs->kview, &attr);
+	d->given.set = 0;
+	c->kind = COMMAND_birth;
+	c->flags = replaces ? BIRTH_OWNER : BIRTH_OWNER | WRITE_EXPECT;
+	c->token = d->token;
+	c->dir = p->parent = d->file->expired->dir;
+	submission_name(p, d->file->expired->name, NULL);
+	c->ino = session_new_ino(fs->session);
+	c->mode = attr.mode;
+	c->uid = attr.uid;
+	c->gid = attr.gid;
+	times_fill(fs, d, c);
+	p->is_told = false; /* the kernel learns of the name from the replay */
 }
 
 static void

@@ -43,6 +43,8 @@ note_created(struct files *fs, const struct knode *node,
 
 	attr.ino = a->outcome->ino;
 	kview_created(fs->kview, node->ino, &attr);
+	if (node->file != NULL)
+		expired_watch(fs, node->file);
 	if (attr.ino == node->ino)
 		return !displaced;
 	if (!displaced)
@@ -89,13 +91,25 @@ commit_late(struct files *fs, const struct engine_applied *a)
 	return creates && note_created(fs, node, a);
 }
 
+/* It was sent after a create that was refused or went to another file, or after the expiry. */
+static bool
+has_missed_file(const struct submission *p)
+{
+	const struct draft *d = p->draft;
+	const uint64_t alias = d->file->node->alias;
+
+	return d->sent.follows_create || (alias != 0 && p->ereq.command.node != alias) ||
+	    (d->file->expired != NULL && d->dirty);
+}
+
 void
 commit_finish(struct submission *p, const struct outcome *outcome)
 {
 	struct files *fs = p->arg;
 	struct draft *d = p->draft;
 	const struct knode *node = d->file->node;
-	int err = outcome->err;
+	const bool recreates = p->ereq.command.kind == COMMAND_birth && p->node == NULL;
+	int err = recreates ? expired_finish(fs, d, outcome) : outcome->err;
 
 	metric_time(METRIC_write_time, clock_now_ns() - p->started_ns);
 	account_let_go(fs, d->account, p->data.len); /* fill_parts() */
@@ -103,24 +117,20 @@ commit_finish(struct submission *p, const struct outcome *outcome)
 		kview_creating(fs->kview, p->node->ino, err == -ETIMEDOUT);
 	d->commit = NULL;
 	d->sent.adds = false;
-	if (err == -ENOENT && (d->sent.follows_create ||
-	    (node->alias != 0 && p->ereq.command.node != node->alias))) {
-		/* Sent behind a create that was then refused, or that went to another file. */
+	if (err != 0 && kept_can_repeat(p, outcome)) {
+		d->cut_behind = false;
+		draft_restore(fs, d, p->version);
+		kept_repeat(fs, p, outcome);
+		version_drop(fs, d->account, p->version);
+		submission_free(p);
+		flush_answer(fs, d, 0); /* commits again if a close or fsync is waiting */
+		return;
+	}
+	if (err == -ENOENT && has_missed_file(p)) {
 		draft_restore(fs, d, p->version);
 		version_drop(fs, d->account, p->version);
 		submission_free(p);
 		commit_start(fs, d);
-		return;
-	}
-	if (kept_can_repeat(p, outcome)) {
-		d->tentative = 0;
-		d->cut_behind = false;
-		draft_restore(fs, d, p->version);
-		if (!checks_rejected(outcome))
-			flush_keep(fs, d);
-		version_drop(fs, d->account, p->version);
-		submission_free(p);
-		flush_answer(fs, d, 0); /* commits again if a close or fsync is waiting */
 		return;
 	}
 	if (d->sent.cut && (outcome_refusal(outcome) == REFUSAL_conflict || err == -ENOENT))
@@ -132,8 +142,7 @@ commit_finish(struct submission *p, const struct outcome *outcome)
 	else
 		note_failed(fs, p, err, outcome->refusal != REFUSAL_NONE);
 	/* The handle has no file.  A later close would create an empty one. */
-	if (p->ereq.command.kind == COMMAND_birth &&
-	    (checks_rejected(outcome) || save_is_out_of_space(err)))
+	if (p->node != NULL && (checks_rejected(outcome) || save_is_out_of_space(err)))
 		draft_fail(d, DRAFT_FAILED, err);
 	if (err != 0)
 		save_refused(fs, d, outcome);
@@ -228,7 +237,12 @@ note_committed(struct files *fs, struct submission *p, const struct outcome *out
 	struct draft *d = p->draft;
 	uint64_t rev = outcome->attr.ino != 0 ? outcome->attr.rev : 0;
 	bool others = has_others(p, outcome);
+	int ignored;
 
+	/* The leader renews a TTL for each change, but equal content is none (F5). */
+	if (outcome->n_changes == 0 && rev != 0)
+		(void)file_refresh(fs, outcome->attr.ino, &ignored);
+	d->beat.rejected = d->beat.n_rewinds = 0;
 	if (rev != 0) {
 		p->version->rev = d->expect_rev = rev;
 		if (d->cut_rev == 0 || d->cut_behind)

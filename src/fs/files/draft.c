@@ -44,6 +44,7 @@ draft_join(struct files *fs, struct handle *h, pid_t tid)
 	if (d == NULL)
 		d = draft_new(h);
 	draft_take(d, h);
+	expired_watch(fs, h->file);
 	if (!d->dirty && tid != 0)
 		draft_by(fs, d, tid);
 }
@@ -108,6 +109,7 @@ draft_leave(struct files *fs, struct handle *h)
 		return;
 	assert(d->commit == NULL && d->flushes == NULL);
 	draft_drop(fs, d);
+	version_drop(fs, d->account, d->expired);
 	save_end(fs, d);
 	parts_free(fs, d->account, &d->sent.parts);
 	buf_fini(&d->bytes);
@@ -261,6 +263,15 @@ draft_only_cut(const struct draft *d)
 	return d->whole && d->parts.all && d->bytes.len == 0;
 }
 
+bool
+draft_replaces_all(const struct draft *d)
+{
+	const struct parts *p = &d->parts;
+
+	return d->whole && d->bytes.len != 0 && (p->all || (p->n == 1 &&
+	    p->at[0].from == 0 && p->at[0].to == d->bytes.len));
+}
+
 void
 draft_unpin(struct files *fs, const struct draft *d)
 {
@@ -333,6 +344,25 @@ draft_restore(struct files *fs, struct draft *d, struct version *sent)
 	buf_fini(&newer);
 }
 
+static void
+lay_on_expired(struct draft *d)
+{
+	if (d->base != NULL || d->whole || d->expired == NULL)
+		return;
+	d->base = d->expired;
+	version_share(d->base, d->account);
+}
+
+int
+draft_fill_expired(struct files *fs, struct draft *d)
+{
+	int err;
+
+	lay_on_expired(d);
+	err = draft_fill(fs, d);
+	return err != 0 ? err : absorb_tail(fs, d);
+}
+
 /*
  * It lies on what the handle shows: on what is committed, unless it goes over what was
  * read (F4), and its process has written nothing since.  Where too much is held, on
@@ -343,6 +373,7 @@ lay_draft(struct files *fs, struct handle *h)
 {
 	struct draft *d = h->draft;
 
+	lay_on_expired(d);
 	if (d->base != NULL || d->whole)
 		return;
 	if (!h->has_read || (h->pin != NULL && h->pin->rev < h->base_rev))

@@ -119,8 +119,17 @@ struct draft {
 	} sent;
 	/* Of a file that is kept open: kept.c. */
 	uint64_t kept_ns;     /* since when; 0: it isn't in that list */
-	uint64_t rewound_ns;  /* when the writer last started again at offset 0 */
-	uint64_t tentative;   /* generation that was committed only for the file's lifetime */
+	uint64_t delay_ns;    /* after that, it is due */
+	struct heartbeat {
+		bool is_live;	     /* its writer has shown that the file is in use while open */
+		uint64_t first_ns, last_ns; /* of its writes since the last pause of a whole TTL */
+		uint64_t rewound_ns; /* when the writer last started again at offset 0 */
+		pid_t toucher;	     /* another process that has touched the file; 0: none */
+		uint64_t tentative;  /* generation that was committed only for the lifetime */
+		uint64_t rejected;   /* the last such one, if a validator rejected it; else 0 */
+		unsigned n_rewinds;  /* since the first of those rejections */
+	} beat;
+	struct version *expired; /* the content with which the file expired; or NULL */
 	struct draft *prev_kept, *next_kept;
 };
 

@@ -86,6 +86,70 @@ draft_carry(struct files *fs, struct carry *c, struct handle *h, struct draft *d
 		carry_u64(c, &d->lock_session);
 		version_carry(fs, c, d->file, d->account, &d->base);
 	}
-	if (carry_reads(c) && h->draft == d)
-		draft_set_dirty(fs, d, dirty);
+	if (!carry_reads(c) || h->draft != d)
+		return;
+	draft_set_dirty(fs, d, dirty);
+	d->beat.is_live = d->n_committed != 0; /* 0.3.0 has begun to commit it, and says no more */
+}
+
+static void
+draft_carry_more(struct files *fs, struct carry *c, struct draft *d)
+{
+	uint32_t state = d->state;
+
+	carry_u32(c, &state);
+	carry_int(c, &d->err);
+	if (state > DRAFT_FAILED)
+		carry_damaged();
+	d->state = state;
+	carry_bool(c, &d->beat.is_live);
+	carry_u64(c, &d->beat.first_ns);
+	carry_u64(c, &d->beat.last_ns);
+	carry_u64(c, &d->beat.rewound_ns);
+	carry_u64(c, &d->beat.rejected);
+	version_carry(fs, c, d->file, d->account, &d->expired);
+}
+
+static bool
+is_first_of_draft(const struct handle *h)
+{
+	const struct handle *first;
+
+	DL_SEARCH_SCALAR(h->file->handles, first, draft, h->draft);
+	return first == h;
+}
+
+/* The first handle of a draft stands for it.  A file's readers share one that is NULL. */
+static struct handle *
+next_to_carry(const struct files *fs, uint32_t *idx)
+{
+	while (*idx < LIMIT_HANDLES) {
+		struct handle *h = fs->handles[(*idx)++];
+
+		if (h != NULL && h->file != NULL && is_first_of_draft(h))
+			return h;
+	}
+	return NULL;
+}
+
+void
+files_carry_more(struct files *fs, struct carry *c)
+{
+	uint32_t idx = 0;
+
+	for (;;) {
+		struct handle *h = carry_reads(c) ? NULL : next_to_carry(fs, &idx);
+
+		if (!carry_more(c, h != NULL))
+			break;
+		handle_ref_carry(fs, c, &h);
+		if (h == NULL || h->file == NULL)
+			carry_damaged();
+		expired_carry(c, h->file);
+		if (!carry_more(c, h->draft != NULL))
+			continue;
+		if (h->draft == NULL)
+			carry_damaged();
+		draft_carry_more(fs, c, h->draft);
+	}
 }

@@ -116,6 +116,38 @@ report_failure(struct failed_close *c, const struct handle *h)
 }
 
 void
+rejection_log(struct files *fs, const struct draft *d)
+{
+	char path[LIMIT_NOTICE_BYTES / 2];
+	const struct handle *h;
+	struct reason why;
+
+	DL_SEARCH_SCALAR(d->file->handles, h, draft, d);
+	assert(h != NULL);
+	find_cause(fs, h, -EINVAL, &why);
+	format_path(fs, h, &why, path, sizeof(path));
+	log_warn("mount: %s: heartbeat rejected (uid %u, pid %d); see 'gov why'", path, d->cred.uid,
+	    (int)d->process);
+}
+
+/* If the file was created again, the next command of a script should find it by its name. */
+static void
+reply_closed(struct files *fs, fuse_req_t req, const struct handle *h)
+{
+	struct failed_close *c;
+
+	if (h->node->alias == 0 || h->node->wait_rev <= replay_cursor(fs->rq->replay)) {
+		reply_errno(req, 0);
+		return;
+	}
+	c = calloc(1, sizeof(*c));
+	assert(c != NULL);
+	*c = (struct failed_close){.files = fs, .req = req, .ino = h->ino,
+	    .want = h->node->wait_rev, .deadline_ns = clock_now_ns() + LIMIT_PARK_MS * NS_PER_MS};
+	DL_APPEND(fs->failed_closes, c);
+}
+
+void
 close_reply(struct files *fs, fuse_req_t req, struct handle *h, int err)
 {
 	const struct draft *d = h->draft;
@@ -126,7 +158,7 @@ close_reply(struct files *fs, fuse_req_t req, struct handle *h, int err)
 	if (err == 0 && d != NULL && d->state == DRAFT_LOST && h->wrote > d->n_committed)
 		err = d->err;
 	if (err == 0) {
-		reply_errno(req, 0);
+		reply_closed(fs, req, h);
 		return;
 	}
 	c = calloc(1, sizeof(*c));

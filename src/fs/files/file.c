@@ -99,6 +99,7 @@ file_forget(struct files *fs, struct file *f)
 		return;
 	assert(f->handles == NULL && f->version == NULL);
 	announce_cancel(fs, f);
+	expired_forget(fs, f);
 	DL_DELETE(fs->known, f);
 	free(f->undone_name);
 	free(f);
@@ -156,11 +157,13 @@ files_carried(struct files *fs)
 	struct draft *d;
 
 	DL_FOREACH (fs->known, f)
-		DL_FOREACH (f->drafts, d)
+		DL_FOREACH (f->drafts, d) {
+			expired_watch(fs, d->file);
 			if (d->dirty) {
 				d->file->looked_at = true; /* the last process does not say */
 				flush_keep(fs, d);
 			}
+		}
 	free(fs->versions.at);
 	memset(&fs->versions, 0, sizeof fs->versions); /* the next process counts anew */
 }

@@ -42,7 +42,13 @@ struct file {
 	uint64_t undone_dir;	 /* where the undo of a failed save has removed it, */
 	char *undone_name;	 /* owned; NULL: none has */
 	uint64_t deferred_ns;	 /* clock_now_ns() at its deferred create; 0: none here */
-	bool has_expired;	 /* its TTL has run out, and it was removed */
+	bool can_recreate;	 /* after an expiry: expired.c */
+	struct expired {
+		uint64_t dir;	 /* where to create it again; 0: that is not possible */
+		char name[LIMIT_NAME + 1];
+	} *expired;		 /* owned; NULL unless its TTL ran out while it was open */
+	bool is_alias;		 /* it is in files->aliases */
+	struct file *prev_alias, *next_alias;
 	bool looked_at;		 /* while it had uncommitted writes: announce.c */
 	uint64_t repeat_ns;	 /* when its event is due again; 0: it is not */
 	struct file *prev_repeat, *next_repeat; /* files->repeats */
@@ -99,11 +105,19 @@ bool pending_must_wait(const struct files *, const struct handle *, pid_t tid);
 bool pending_is_incomplete(const struct files *, const struct handle *);
 bool pending_is_new(const struct files *, const struct handle *); /* created empty just now */
 
-/* kept.c: call before a write at offset 0, or a truncation to nothing. */
-void kept_rewind(struct files *, struct draft *);
+/* kept.c */
+void kept_rewind(struct files *, struct draft *); /* before a truncation to nothing */
+/* Before a write.  -EINVAL: it is to report that earlier heartbeats were rejected. */
+int kept_write(struct files *, struct handle *, uint64_t off, bool appends);
+/* Before the times are set.  0, or -errno; 1: the TTL is left to a commit that is due. */
+int kept_touch(struct files *, fuse_req_t, uint64_t ino);
+
+/* expired.c */
+void expired_applied(struct files *, const struct engine_applied *);
+/* -ESTALE if the file has expired, and the draft cannot create it again; else 0. */
+int expired_error(struct files *, const struct draft *);
 
 /* abandoned.c */
-int abandoned_expiry_error(const struct handle *); /* for a write: 0, or -ESTALE */
 void abandoned_applied(struct files *, const struct engine_applied *);
 /* Is this the file of a failed save, and can the kernel still find it by its name? */
 bool abandoned_is_visible(const struct files *, uint64_t ino);
@@ -141,6 +155,8 @@ void listing_free(struct files *, struct handle *);
 /* For the process that serves this mount next. */
 struct carry;
 void files_carry(struct files *, struct carry *);
+/* What 0.3.0 does not know.  It goes after all that 0.3.0 reads, which ignores the rest. */
+void files_carry_more(struct files *, struct carry *);
 void files_carried(struct files *); /* and all else that refers to them */
 /* One that is known already; NULL is fine. */
 void handle_ref_carry(struct files *, struct carry *, struct handle **);

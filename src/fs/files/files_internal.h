@@ -42,6 +42,7 @@ struct files {
 	uint64_t held_bytes;  /* of all; a version counts once */
 	uint64_t max_file;    /* bytes, as set at max_file_rev; 0: not looked */
 	uint64_t max_file_rev;
+	struct file *aliases; /* those with writers that are committed under another number */
 	struct flusher *flushers;
 	struct failed_close *failed_closes; /* that are not answered yet */
 	struct pending *pending; /* hash by ino, oldest first: pending.c */
@@ -141,6 +142,18 @@ void pending_released(struct files *, const struct draft *);
 void abandoned_remove(struct files *, const struct knode *, const struct handle *ending);
 int abandoned_error(const struct draft *); /* for writes to a file that has lost its name */
 
+/* expired.c */
+/* Notes what an expiry would need to know.  Call it when a writer or an alias comes. */
+void expired_watch(struct files *, struct file *);
+void expired_forget(struct files *, struct file *);
+int expired_refuse(const struct file *); /* -ESTALE, explained for `gov why' */
+/* The commit that creates the file again is over.  Returns the error for its writer. */
+int expired_finish(struct files *, struct draft *, const struct outcome *);
+void expired_carry(struct carry *, struct file *);
+
+/* failed_close.c: a validator has rejected a commit that nobody waits for. */
+void rejection_log(struct files *, const struct draft *);
+
 /* save.c */
 struct reason;
 void save_complete(struct files *, struct handle *); /* by fsync or the last close */
@@ -161,8 +174,10 @@ void times_fill(struct files *, const struct draft *, struct command *);
 /* It has something new, maybe of a file that is to be committed while it stays open. */
 void flush_keep(struct files *, struct draft *);
 void flush_forget(struct files *, struct draft *); /* there is nothing new */
+void kept_complete(struct files *, struct draft *); /* its writer says so of the content */
 /* Is this failed commit to be forgotten, so that the draft waits for the next commit point? */
 bool kept_can_repeat(const struct submission *, const struct outcome *);
+void kept_repeat(struct files *, const struct submission *, const struct outcome *);
 /* commit.c: a commit is over. */
 void flush_answer(struct files *, struct draft *, int err);
 /* Has that owner of locks written something that is not committed? */
@@ -182,6 +197,9 @@ void draft_unpin(struct files *, const struct draft *);
 void draft_restore(struct files *, struct draft *, struct version *);
 /* Truncated to nothing, and nothing written since. */
 bool draft_only_cut(const struct draft *);
+bool draft_replaces_all(const struct draft *); /* with something */
+/* As draft_fill(), after an expiry: there is no committed content to add to. */
+int draft_fill_expired(struct files *, struct draft *);
 
 /* parts.c */
 int parts_add(struct files *, struct account *, struct parts *, uint64_t from,
@@ -202,6 +220,8 @@ struct version *version_of_draft(struct draft *); /* takes its bytes */
 /* For past.c: a content that the tree is about to give up. */
 struct version *version_keep(struct files *, const struct attr *,
     struct slice content);
+/* Shares it, if the account may hold it: 0 or -ENOMEM. */
+int version_hold(struct files *, struct file *, struct account *, struct version *);
 void version_let_go(struct version *);
 
 /* past.c */

@@ -30,6 +30,8 @@ flush_sync(struct files *fs, fuse_req_t req, struct handle *h, size_t written)
 	f->err = flush_owed(h);
 	if (d != NULL && draft_error(d) == 0)
 		save_complete(fs, h);
+	if (d != NULL)
+		kept_complete(fs, d);
 	/* Who has written nothing means what others have, as sync(1) does. */
 	if (d != NULL && commit_needed(d))
 		large_wait(f);

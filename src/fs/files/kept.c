@@ -4,12 +4,18 @@
  *
  * Nobody closes it, so it is committed as it is written, a moment later.  A file with a lifetime
  * describes something that is running now, so that also applies to its rewrites (T6).
+ *
+ * A service that keeps its TTL file open and `slow-program > file' begin alike, and a part of the
+ * latter must not be published.  So these commits begin only when the draft is live: its writer
+ * has rewound, touched or synced the file, or has gone on writing it for a whole TTL.  Only a
+ * commit renews the TTL of a file that has new content, so that the old content cannot outlive it.
  */
 #include "config.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "files/files_internal.h"
@@ -28,32 +34,43 @@ struct kept {
 
 static void on_kept(uv_timer_t *);
 
-/* For a deferred create: will the file inherit one? */
+/* Of a file that is yet to be created, the one that it will inherit. */
+static struct tree_life
+lifetime(struct files *fs, const struct draft *d)
+{
+	const struct file *f = d->file;
+	const uint64_t dir = f->node->deferred != NULL ? f->node->deferred->dir :
+	    f->expired != NULL ? f->expired->dir : 0;
+	struct store_txn *t = requests_view(fs->rq);
+	struct tree_life life;
+
+	if (!tree_life_get(t, dir != 0 ? dir : kview_real(fs->kview, f->node->ino), &life) ||
+	    (dir != 0 && life.kind == LIFE_SESSION && life_is_below_locks(t, dir)))
+		life = (struct tree_life){.kind = LIFE_FOREVER};
+	store_abort(t);
+	return life;
+}
+
 static bool
 has_lifetime(struct files *fs, const struct draft *d)
 {
-	const struct knode *node = d->file->node;
-	struct tree_life life;
-	struct store_txn *t;
-	bool inherits;
-
-	if (node->deferred == NULL)
-		return requests_life(fs->rq, kview_real(fs->kview, node->ino)) != LIFE_FOREVER;
-	t = requests_view(fs->rq);
-	inherits = tree_life_get(t, node->deferred->dir, &life) &&
-	    (life.kind != LIFE_SESSION || !life_is_below_locks(t, node->deferred->dir));
-	store_abort(t);
-	return inherits;
+	return lifetime(fs, d).kind != LIFE_FOREVER;
 }
 
 void
 flush_keep(struct files *fs, struct draft *d)
 {
+	const bool may_be_locked = d->file->has_flock || d->file->has_ranges;
 	struct kept *k = fs->kept;
+	struct tree_life life;
 
-	if (d->kept_ns != 0 || (!d->parts.added && !draft_only_given(d) && !d->signs &&
-	    !d->file->has_flock && !d->file->has_ranges && !has_lifetime(fs, d)))
+	if (d->kept_ns != 0)
 		return;
+	life = lifetime(fs, d);
+	if (life.kind == LIFE_FOREVER && !d->parts.added && !draft_only_given(d) && !d->signs &&
+	    !may_be_locked)
+		return;
+	d->delay_ns = life.kind == LIFE_TTL ? MIN(KEPT_NS, life.ttl_ms * NS_PER_MS / 2) : KEPT_NS;
 	if (k == NULL) {
 		k = fs->kept = calloc(1, sizeof *k);
 		assert(k != NULL);
@@ -77,16 +94,6 @@ flush_forget(struct files *fs, struct draft *d)
 	d->kept_ns = 0;
 }
 
-/* Does it replace all that there was? */
-static bool
-is_new(const struct draft *d)
-{
-	const struct parts *p = &d->parts;
-
-	return d->whole && d->bytes.len != 0 && (p->all || (p->n == 1 &&
-	    p->at[0].from == 0 && p->at[0].to == d->bytes.len));
-}
-
 /* Its beginning, while others see it empty. */
 static bool
 signs_file(struct files *fs, const struct draft *d)
@@ -103,15 +110,21 @@ signs_file(struct files *fs, const struct draft *d)
 static bool
 may_be_shown(struct files *fs, const struct draft *d)
 {
-	return draft_error(d) == 0 && commit_needed(d) && (d->parts.added ||
-	    draft_only_given(d) || (is_new(d) && (held_is_shown(fs, d, 0) || signs_file(fs, d))));
+	return draft_error(d) == 0 && commit_needed(d) && (d->parts.added || draft_only_given(d) ||
+	    (draft_replaces_all(d) && (held_is_shown(fs, d, 0) || signs_file(fs, d))));
 }
 
-/* Until the writer rewinds, this may be the first part of `slow-program > file' (F11). */
 static bool
-is_first_replacement(struct files *fs, const struct draft *d)
+is_heartbeat(struct files *fs, const struct draft *d)
 {
-	return d->cutter != NULL && d->rewound_ns == 0 && file_attr(fs, d->file).size != 0;
+	const enum life_kind kind = lifetime(fs, d).kind;
+
+	if (kind == LIFE_FOREVER)
+		return false;
+	if (d->beat.is_live || may_be_shown(fs, d))
+		return true;
+	/* An ephemeral file is written once, with no further sign.  It waits only to keep F11. */
+	return kind != LIFE_TTL && (d->cutter == NULL || file_attr(fs, d->file).size == 0);
 }
 
 /* A truncation waits for its write, so that readers never find the file empty. */
@@ -121,20 +134,164 @@ commit_heartbeat(struct files *fs, struct draft *d)
 	if (d->state >= DRAFT_INCOMPLETE || !commit_needed(d) || draft_only_cut(d))
 		return;
 	if (d->whole)
-		d->tentative = d->generation;
+		d->beat.tentative = d->generation;
 	commit_start(fs, d);
+}
+
+static bool
+has_new_content(const struct draft *d)
+{
+	return d->dirty && !draft_only_cut(d) && !draft_only_given(d);
+}
+
+void
+kept_complete(struct files *fs, struct draft *d)
+{
+	if (!has_new_content(d))
+		return;
+	d->beat.is_live = true;
+	flush_keep(fs, d);
 }
 
 /* The previous heartbeat is complete now.  The timer could fire in the middle of the next. */
 void
 kept_rewind(struct files *fs, struct draft *d)
 {
-	d->rewound_ns = clock_now_ns();
-	if (d->kept_ns == 0 || d->rewound_ns - d->kept_ns < KEPT_NS || d->commit != NULL ||
+	const uint64_t now_ns = clock_now_ns();
+
+	d->beat.is_live = true;
+	d->beat.rewound_ns = now_ns;
+	if (d->kept_ns == 0 || now_ns - d->kept_ns < d->delay_ns || d->commit != NULL ||
 	    draft_only_cut(d) || !requests_writable(fs->rq) || !has_lifetime(fs, d))
 		return;
 	flush_forget(fs, d);
 	commit_heartbeat(fs, d);
+}
+
+/* A loop's output never ends.  A writer that pauses for a whole TTL is sending no heartbeats. */
+static void
+note_activity(struct files *fs, struct draft *d)
+{
+	const uint64_t now_ns = clock_now_ns();
+	struct tree_life life;
+
+	if (d->beat.is_live || (life = lifetime(fs, d)).kind != LIFE_TTL)
+		return;
+	if (d->beat.first_ns == 0 || now_ns - d->beat.last_ns > life.ttl_ms * NS_PER_MS)
+		d->beat.first_ns = now_ns;
+	d->beat.last_ns = now_ns;
+	d->beat.is_live = now_ns - d->beat.first_ns >= life.ttl_ms * NS_PER_MS;
+}
+
+/*
+ * The write that reports a rejection is lost, so only every second one does: the others may be
+ * valid again.  That also spares a writer that rewinds once, to fill in a header.
+ */
+int
+kept_write(struct files *fs, struct handle *h, uint64_t off, bool appends)
+{
+	struct draft *d = h->draft;
+
+	if (appends && d->owed == -EINVAL && has_lifetime(fs, d))
+		return flush_owed(h);
+	if (!h->written || off != 0) {
+		note_activity(fs, d);
+		return 0;
+	}
+	kept_rewind(fs, d);
+	if (d->beat.rejected == 0 || ++d->beat.n_rewinds % 2 != 0)
+		return 0;
+	if (draft_only_cut(d))
+		draft_fail(d, DRAFT_INCOMPLETE, -EINVAL);
+	return -EINVAL;
+}
+
+/* As kept_touch(), for a draft with new content.  Another process cannot know if that is all. */
+static int
+touch_written(struct files *fs, struct draft *d, pid_t process)
+{
+	const enum life_kind kind = lifetime(fs, d).kind;
+
+	if (kind == LIFE_FOREVER)
+		return 0;
+	if (process == d->process) {
+		d->beat.is_live = true;
+	} else {
+		d->beat.toucher = process;
+		note_activity(fs, d);
+	}
+	if (!d->beat.is_live)
+		return d->file->expired != NULL;
+	flush_keep(fs, d);
+	if (d->state == DRAFT_INCOMPLETE)
+		return d->err;
+	return d->beat.rejected == d->generation ? -EINVAL : kind == LIFE_TTL;
+}
+
+/* Gives a draft without writes something to commit: the file itself. */
+static void
+mark_touched(struct files *fs, struct draft *d)
+{
+	if (!d->dirty)
+		d->generation++;
+	draft_set_dirty(fs, d, true);
+	flush_keep(fs, d);
+}
+
+/* As kept_touch(), if no draft has new content. */
+static int
+touch_expired(struct files *fs, struct draft *d)
+{
+	struct handle *h;
+	int err = expired_error(fs, d);
+
+	if (err != 0)
+		return err;
+	if (d->commit != NULL)
+		return 1;
+	if (d->state == DRAFT_INCOMPLETE)
+		return d->err;
+	err = draft_fill_expired(fs, d);
+	if (err != 0)
+		return err;
+	mark_touched(fs, d);
+	DL_FOREACH (d->file->handles, h) {
+		if (h->draft == d)
+			h->wrote = d->generation; /* so that its close waits for the result */
+	}
+	d->beat.tentative = d->generation;
+	commit_start(fs, d);
+	return 1;
+}
+
+int
+kept_touch(struct files *fs, fuse_req_t req, uint64_t ino)
+{
+	const struct file *f = file_find(fs, ino);
+	struct draft *d, *open = NULL;
+	pid_t process;
+	int result = 0;
+
+	if (f == NULL || f->handles == NULL)
+		return 0;
+	process = caller_process(fuse_req_ctx(req)->pid);
+	DL_FOREACH (f->drafts, d) {
+		if (draft_error(d) != 0 || d->n_open == 0)
+			continue;
+		if (open == NULL || d->process == process)
+			open = d;
+		if (result == 0 && has_new_content(d))
+			result = touch_written(fs, d, process);
+	}
+	if (result != 0)
+		return result;
+	if (f->expired != NULL)
+		return open != NULL ? touch_expired(fs, open) : expired_refuse(f);
+	/* A service may never write its new file. */
+	if (open != NULL && open->process == process && !open->dirty && commit_needed(open) &&
+	    lifetime(fs, open).kind == LIFE_TTL)
+		mark_touched(fs, open);
+	return 0;
 }
 
 /*
@@ -146,13 +303,32 @@ bool
 kept_can_repeat(const struct submission *p, const struct outcome *outcome)
 {
 	const enum command_kind kind = p->ereq.command.kind;
+	const bool overwrites = kind == COMMAND_write || kind == COMMAND_patch;
 	const struct draft *d = p->draft;
 
-	if (p->draft_generation != d->tentative || !d->dirty || draft_error(d) != 0 || d->n_open == 0)
+	if (p->draft_generation != d->beat.tentative || !d->dirty || draft_error(d) != 0 ||
+	    d->n_open == 0)
 		return false;
 	if (outcome->err == -ETIMEDOUT)
-		return d->flushes == NULL && (kind == COMMAND_write || kind == COMMAND_patch);
+		return d->flushes == NULL && overwrites;
+	if (outcome->err == -ENOENT)
+		return d->file->expired != NULL && overwrites;
 	return checks_rejected(outcome) || outcome_refusal(outcome) == REFUSAL_no_quorum;
+}
+
+void
+kept_repeat(struct files *fs, const struct submission *p, const struct outcome *outcome)
+{
+	struct draft *d = p->draft;
+
+	d->beat.tentative = 0;
+	if (!checks_rejected(outcome)) {
+		flush_keep(fs, d);
+		return;
+	}
+	if (d->beat.rejected == 0)
+		rejection_log(fs, d);
+	d->beat.rejected = p->draft_generation;
 }
 
 static void
@@ -160,20 +336,20 @@ on_kept(uv_timer_t *timer)
 {
 	struct kept *k = timer->data;
 	struct files *fs = k->files;
-	uint64_t due = clock_now_ns() - KEPT_NS;
+	const uint64_t now_ns = clock_now_ns();
 	struct draft *d, *next;
-	bool is_heartbeat;
+	bool beats;
 
 	if (!requests_writable(fs->rq) && !fs->rq->stopping)
 		return;
 	DL_FOREACH_SAFE2 (k->drafts, d, next, next_kept) {
-		if (d->kept_ns > due)
-			break;
-		is_heartbeat = has_lifetime(fs, d) && !is_first_replacement(fs, d);
-		if (d->commit != NULL || (is_heartbeat && d->rewound_ns > due))
+		if (d->commit != NULL || d->kept_ns + d->delay_ns > now_ns)
+			continue;
+		beats = is_heartbeat(fs, d);
+		if (beats && d->beat.rewound_ns + d->delay_ns > now_ns)
 			continue;
 		flush_forget(fs, d);
-		if (is_heartbeat)
+		if (beats)
 			commit_heartbeat(fs, d);
 		else if (may_be_shown(fs, d))
 			commit_start(fs, d);

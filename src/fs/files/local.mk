@@ -6,6 +6,7 @@ libfs_a_SOURCES += \
 	src/fs/files/commit.c src/fs/files/committed.c \
 	src/fs/files/draft.c src/fs/files/draft.h \
 	src/fs/files/draft_carry.c \
+	src/fs/files/expired.c \
 	src/fs/files/failed_close.c \
 	src/fs/files/file.c \
 	src/fs/files/files.h src/fs/files/files_internal.h \

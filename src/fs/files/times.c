@@ -82,8 +82,8 @@ times_fill(struct files *fs, const struct draft *d, struct command *c)
 	if (!requests_know(fs->rq, LEVEL_WRITER_TIMES))
 		return;
 	/* The kernel answers for an empty new file by itself, with the time of the create. */
-	c->ctime_ns = c->kind == COMMAND_birth && d->bytes.len == 0 ? node->attr.ctime_ns :
-	    d->shown_ns;
+	c->ctime_ns = c->kind == COMMAND_birth && node->is_deferred && d->bytes.len == 0 ?
+	    node->attr.ctime_ns : d->shown_ns;
 	if (c->ctime_ns != 0)
 		c->flags |= WRITE_CTIME;
 }

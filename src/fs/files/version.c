@@ -170,28 +170,35 @@ find_content(struct files *fs, struct store_txn *t, const struct handle *h)
 }
 
 int
-version_get(struct files *fs, struct handle *h, struct version **ret)
+version_hold(struct files *fs, struct file *file, struct account *account, struct version *v)
 {
-	struct store_txn *t = requests_view(fs->rq);
-	struct version *v = find_content(fs, t, h);
-
-	store_abort(t);
-	if (v == NULL)
-		return -ESTALE;
-	if (share_of(v, h->account) == NULL && v->size > 0 &&
-	    !(v->shares == NULL ? account_may_hold(fs, h->account, v->size)
-				: account_may_share(h->account, v->size))) {
+	if (share_of(v, account) == NULL && v->size > 0 &&
+	    !(v->shares == NULL ? account_may_hold(fs, account, v->size)
+				: account_may_share(account, v->size))) {
 		free_unused(v);
 		return -ENOMEM;
 	}
 	if (v->shares == NULL) {
 		fs->held_bytes += v->size;
-		v->file = h->file;
-		h->file->version = v;
+		v->file = file;
+		file->version = v;
 	}
-	version_share(v, h->account);
-	*ret = v;
+	version_share(v, account);
 	return 0;
+}
+
+int
+version_get(struct files *fs, struct handle *h, struct version **ret)
+{
+	struct store_txn *t = requests_view(fs->rq);
+	struct version *v = find_content(fs, t, h);
+	int err;
+
+	store_abort(t);
+	err = v == NULL ? -ESTALE : version_hold(fs, h->file, h->account, v);
+	if (err == 0)
+		*ret = v;
+	return err;
 }
 
 struct version *

@@ -231,6 +231,8 @@ mount_carry(struct mount *m, struct carry *c)
 		govdir_carry_old(m->gov, c);
 	if (!carry_over(c))
 		reason_carry(c);
+	if (!carry_over(c))
+		files_carry_more(m->files, c);
 	if (!carry_ok(c))
 		carry_damaged();
 }

@@ -116,6 +116,19 @@ setattr_size(struct mount *m, fuse_req_t req, struct handle *h, uint64_t ino,
 	submission_send(p, NULL);
 }
 
+static void
+setattr_by_helper(struct mount *m, fuse_req_t req, uint64_t ino)
+{
+	int err = replay_enact_setattr(m->replay, ino);
+
+	if (err != 0)
+		reply_errno(req, err);
+	else if (kview_is_outside(ino))
+		govdir_reply_attr(m->gov, req, ino);
+	else
+		reply_attr(m->rq, req, ino);
+}
+
 void
 op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int set,
     struct fuse_file_info *fi)
@@ -124,18 +137,13 @@ op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int set,
 	struct mount *m = op_begin(req, &helper);
 	struct handle *h = handle_get(m->files, fi);
 	const struct knode *node = kview_find(m->kview, ino);
+	const bool is_touch = (set & ~FUSE_SET_ATTR_TIMES) == 0;
 	struct command c = {.kind = COMMAND_setattr};
 	struct submission *p;
-	int err;
+	int err, touched;
 
 	if (helper) {
-		err = replay_enact_setattr(m->replay, ino);
-		if (err != 0)
-			reply_errno(req, err);
-		else if (kview_is_outside(ino))
-			govdir_reply_attr(m->gov, req, ino);
-		else
-			reply_attr(m->rq, req, ino);
+		setattr_by_helper(m, req, ino);
 		return;
 	}
 	if (kview_is_outside(ino)) {
@@ -155,18 +163,22 @@ op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int set,
 		setattr_size(m, req, h, ino, (uint64_t)st->st_size);
 		return;
 	}
+	touched = is_touch ? kept_touch(m->files, req, ino) : 0;
+	if (touched < 0) {
+		reply_errno(req, touched);
+		return;
+	}
 	fill_setattr(&c, st, set);
 	if (node != NULL && is_local(node)) {
 		setattr_local(m, node, &c);
 		file_reply(m->files, req, ino, NULL, false);
 		return;
 	}
-	if (draft_set(m->files, req, ino, &c)) {
+	if (draft_set(m->files, req, ino, &c) || touched > 0) {
 		file_reply(m->files, req, ino, h, true);
 		return;
 	}
-	if ((set & ~FUSE_SET_ATTR_TIMES) == 0 &&
-	    file_refresh(m->files, kview_real(m->kview, ino), &err)) {
+	if (is_touch && file_refresh(m->files, kview_real(m->kview, ino), &err)) {
 		if (err != 0)
 			reply_errno(req, err);
 		else

@@ -39,6 +39,7 @@ precheck_write(struct mount *m, fuse_req_t req, const struct handle *h, struct s
     uint64_t off, bool appends)
 {
 	const struct deferred *deferred = h->node->deferred;
+	const struct expired *expired = h->file->expired;
 	const struct draft *d = h->draft;
 	struct command c = {.kind = COMMAND_write, .node = kview_real(m->kview, h->ino),
 	    .token = d->token, .size = appends ? d->bytes.len + data.len : off + data.len};
@@ -47,10 +48,10 @@ precheck_write(struct mount *m, fuse_req_t req, const struct handle *h, struct s
 		return 0;
 	if (appends && !d->whole)
 		c.kind = COMMAND_append;
-	if (deferred != NULL) {
+	if (deferred != NULL || expired != NULL) {
 		c.kind = COMMAND_birth;
-		c.dir = deferred->dir;
-		c.name = slice_str(deferred->name);
+		c.dir = deferred != NULL ? deferred->dir : expired->dir;
+		c.name = slice_str(deferred != NULL ? deferred->name : expired->name);
 		c.node = 0;
 	}
 	return requests_precheck(m->rq, req, &c, PRECHECK_WRITE, h->ino);
@@ -60,11 +61,11 @@ static int
 write_draft(struct mount *m, fuse_req_t req, struct handle *h, struct slice data, uint64_t off,
     bool appends)
 {
-	int err = requests_writable(m->rq) ? precheck_write(m, req, h, data, off, appends) :
+	int err = requests_writable(m->rq) ? expired_error(m->files, h->draft) :
 	    requests_refuse(m->rq, req, REFUSAL_no_quorum, 0, SLICE_EMPTY, h->ino);
 
 	if (err == 0)
-		err = abandoned_expiry_error(h);
+		err = precheck_write(m, req, h, data, off, appends);
 	if (err == 0) {
 		err = appends ? draft_append(m->files, h, data.ptr, data.len) :
 		    draft_write(m->files, h, data.ptr, data.len, off);
@@ -84,12 +85,11 @@ op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size,
 {
 	struct mount *m = mount_of(req);
 	struct handle *h = handle_get(m->files, fi);
+	const bool appends = (fi->flags & O_APPEND) != 0;
 	int err;
 
 	if (h != NULL)
 		draft_join(m->files, h, fuse_req_ctx(req)->pid);
-	if (h != NULL && h->draft != NULL && h->written && off == 0)
-		kept_rewind(m->files, h->draft);
 	if (h == NULL || !h->writes)
 		err = -EIO;
 	else if (handle_lost(m->files, h))
@@ -97,15 +97,16 @@ op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size,
 	else if (draft_failed(h) != 0)
 		err = draft_failed(h);
 	else
-		err = write_draft(m, req, h, slice_of(bytes, size), (uint64_t)off,
-		    (fi->flags & O_APPEND) != 0);
+		err = kept_write(m->files, h, (uint64_t)off, appends);
+	if (err == 0) /* that may have committed the last heartbeat, and failed */
+		err = draft_failed(h);
+	if (err == 0)
+		err = write_draft(m, req, h, slice_of(bytes, size), (uint64_t)off, appends);
 	if (err != 0) {
 		refusal_reply(m->files, req, h, err);
 		return;
 	}
 	h->written = true;
-	/* If this fails, the commit that follows within a second is the refresh. */
-	(void)file_refresh(m->files, kview_real(m->kview, h->ino), &err);
 	draft_by(m->files, h->draft, fuse_req_ctx(req)->pid);
 	h->draft->direct |= (fi->flags & O_DIRECT) != 0; /* fcntl(2) may have set it */
 	flush_written(m->files, h->draft, fi->lock_owner);
