@@ -242,6 +242,7 @@ note_committed(struct files *fs, struct submission *p, const struct outcome *out
 	/* The leader renews a TTL for each change, but equal content is none (F5). */
 	if (outcome->n_changes == 0 && rev != 0)
 		(void)file_refresh(fs, outcome->attr.ino, &ignored);
+	(void)unsynced_take(fs, d->file, d->cred.uid); /* equal content keeps the revision */
 	d->beat.rejected = d->beat.n_rewinds = 0;
 	if (rev != 0) {
 		p->version->rev = d->expect_rev = rev;

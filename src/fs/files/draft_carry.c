@@ -152,4 +152,5 @@ files_carry_more(struct files *fs, struct carry *c)
 			carry_damaged();
 		draft_carry_more(fs, c, h->draft);
 	}
+	unsynced_carry(fs, c);
 }

@@ -107,6 +107,7 @@ report_failure(struct failed_close *c, const struct handle *h)
 	find_cause(fs, h, c->err, &why);
 	format_path(fs, h, &why, path, sizeof(path));
 	metric_add(METRIC_closes_failed, 1);
+	unsynced_note(fs, h, c->err);
 	/* A validator's output may quote the file, and content never goes to the log. */
 	log_warn("mount: %s: %s at close (uid %u, pid %d): %s", path, verdict, h->cred.uid,
 	    (int)process, c->err == -EINVAL ? "the content was rejected; see 'gov why'" : why.text);

@@ -42,6 +42,7 @@ files_free(struct files *fs)
 	if (fs == NULL)
 		return;
 	store_attach(engine_store(fs->engine), NULL);
+	unsynced_free(fs);
 	free(fs);
 }
 

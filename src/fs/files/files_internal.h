@@ -45,6 +45,7 @@ struct files {
 	struct file *aliases; /* those with writers that are committed under another number */
 	struct flusher *flushers;
 	struct failed_close *failed_closes; /* that are not answered yet */
+	struct unsynced *unsynced; /* hash by file and user, oldest first: unsynced.c */
 	struct pending *pending; /* hash by ino, oldest first: pending.c */
 	struct file *repeats;	 /* by repeat_ns: announce.c */
 	unsigned n_create_ends;	 /* its commands under way */
@@ -84,6 +85,7 @@ struct flusher {
 struct flush {
 	struct flusher *flusher;
 	uint64_t generation;
+	bool only_waits;    /* the result is another user's */
 	struct flush *next; /* draft->flushes */
 };
 
@@ -153,6 +155,13 @@ void expired_carry(struct carry *, struct file *);
 
 /* failed_close.c: a validator has rejected a commit that nobody waits for. */
 void rejection_log(struct files *, const struct draft *);
+
+/* unsynced.c */
+void unsynced_note(struct files *, const struct handle *, int err); /* its close has failed */
+/* That user's failure, which is forgotten now; 0: none since the file's last commit. */
+int unsynced_take(struct files *, const struct file *, uint32_t uid);
+void unsynced_free(struct files *);
+void unsynced_carry(struct files *, struct carry *);
 
 /* save.c */
 struct reason;

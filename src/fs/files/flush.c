@@ -102,6 +102,17 @@ flusher_new(struct files *fs, fuse_req_t req, struct handle *h)
 	return f;
 }
 
+/* An fsync that finds the commit of another user's close under way has not caused it. */
+static bool
+is_bystander(const struct flusher *f, const struct draft *d)
+{
+	const bool syncs_others = f->req != NULL && f->handle != NULL && !f->closes &&
+	    f->handle->draft != d;
+
+	return syncs_others && fuse_req_ctx(f->req)->uid != d->cred.uid && d->commit != NULL &&
+	    d->commit->draft_generation == d->generation;
+}
+
 void
 flusher_wait(struct flusher *f, struct draft *d)
 {
@@ -113,6 +124,7 @@ flusher_wait(struct flusher *f, struct draft *d)
 	assert(w != NULL);
 	w->flusher = f;
 	w->generation = d->generation;
+	w->only_waits = is_bystander(f, d);
 	f->n_flushes++;
 	LL_APPEND(d->flushes, w);
 	if (d->commit == NULL)
@@ -158,7 +170,7 @@ flush_answer(struct files *fs, struct draft *d, int err)
 		}
 		told |= w->flusher->req != NULL && w->flusher->handle != NULL &&
 		    w->flusher->handle->draft == d;
-		flusher_end(w->flusher, err);
+		flusher_end(w->flusher, w->only_waits ? 0 : err);
 		free(w);
 	}
 	if (err != 0 && !told)
@@ -209,8 +221,14 @@ refuse_command(struct submission *p, int err)
 static void
 sync_reply(struct files *fs, fuse_req_t req, struct handle *h, int err)
 {
+	const int earlier = unsynced_take(fs, h->file, fuse_req_ctx(req)->uid);
+
+	if (err == 0) {
+		reply_errno(req, earlier);
+		return;
+	}
 	handle_reported(h, err); /* the close need not log it */
-	if (err != 0 && h->draft != NULL && !h->draft->dirty)
+	if (h->draft != NULL && !h->draft->dirty)
 		draft_fail(h->draft, DRAFT_LOST, err);
 	refusal_reply(fs, req, h, err);
 }

@@ -25,4 +25,5 @@ libfs_a_SOURCES += \
 	src/fs/files/save.c \
 	src/fs/files/shown.c src/fs/files/shown.h \
 	src/fs/files/times.c \
+	src/fs/files/unsynced.c \
 	src/fs/files/version.c src/fs/files/version.h

@@ -16,5 +16,7 @@
 #define LIMIT_ANNOUNCED_NAMES 16
 /* The last such event comes no sooner than this.  chokidar ignores events for 50 ms. */
 #define LIMIT_ANNOUNCE_REPEAT_MS 100
+/* Failed closes that a host keeps for an fsync(2), by file and user; the oldest go first. */
+#define LIMIT_UNSYNCED 65536
 
 #endif
