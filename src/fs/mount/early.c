@@ -13,6 +13,9 @@
  * directory it asks for that one's attributes, which expire at once meanwhile.
  * That question waits in the place of the change.
  *
+ * While the host knows that there is no leader, the calls of a shell redirection wait here in the
+ * same way.  They would succeed locally, and leave the wait to a close(2) that no shell checks.
+ *
  * A program's first change waits for what its environment says (caller/who.c), a few
  * tens of microseconds: the program may be gone when the change is committed.
  *
@@ -48,6 +51,7 @@ struct early {
 	struct early *prev, *next;
 	bool interrupted;
 	bool unknown; /* it waits for who makes it; else for a session */
+	bool redirects; /* it waits only because is_redirection() */
 	bool inherited; /* it has waited at the last daemon, too */
 	uint64_t yields_ns; /* to the replay, until then at most; 0 */
 	size_t len;
@@ -223,6 +227,35 @@ awaits_leader(const struct mount *m, const struct fuse_in_header *in)
 	    !kview_is_outside(in->nodeid);
 }
 
+/* Would only the close report the result?  Programs that open with O_RDWR check that. */
+static bool
+is_redirection(const struct fuse_in_header *in)
+{
+	const void *arg = in + 1;
+	uint32_t flags;
+
+	switch (in->opcode) {
+	case FUSE_OPEN: /* without O_TRUNC, touch(1) can still refresh a TTL file */
+		flags = ((const struct fuse_open_in *)arg)->flags;
+		return (flags & (O_ACCMODE | O_TRUNC)) == (O_WRONLY | O_TRUNC);
+	case FUSE_CREATE:
+		flags = ((const struct fuse_create_in *)arg)->flags;
+		return (flags & (O_ACCMODE | O_EXCL)) == O_WRONLY;
+	case FUSE_WRITE:
+		return (((const struct fuse_write_in *)arg)->flags & O_ACCMODE) == O_WRONLY;
+	case FUSE_COPY_FILE_RANGE:
+		return true;
+	default:
+		return false;
+	}
+}
+
+static bool
+holds_redirections(const struct mount *m)
+{
+	return m->rq->lacks_leader && !m->rq->stopping;
+}
+
 /* Of each thread that is one request, so there is a bound. */
 static bool
 yields_to_replay(const struct mount *m, const struct fuse_in_header *in)
@@ -236,6 +269,8 @@ yields_to_replay(const struct mount *m, const struct fuse_in_header *in)
 static bool
 still_waits(const struct mount *m, const struct early *e)
 {
+	if (e->redirects)
+		return holds_redirections(m);
 	return e->yields_ns == 0 ? awaits_leader(m, &e->in) :
 	    clock_now_ns() < e->yields_ns && yields_to_replay(m, &e->in);
 }
@@ -296,6 +331,14 @@ early_keep(struct mount *m)
 	if (unknown && awaits_leader(m, in) &&
 	    m->early_bytes + m->fbuf.size <= LIMIT_EARLY_BYTES) {
 		early_add(m, in, false);
+		return true;
+	}
+	if (unknown && holds_redirections(m) && (is_turned_change(m, in) || is_redirection(in)) &&
+	    m->early_bytes + m->fbuf.size <= LIMIT_EARLY_BYTES) {
+		if (!sent_again(m, in)) {
+			early_add(m, in, false);
+			m->early->prev->redirects = true;
+		}
 		return true;
 	}
 	if (unknown ? !is_unknown(m, in) : (!is_turned_change(m, in) && !needs_session(m, in)) ||

@@ -77,7 +77,7 @@ reply_stat(struct requests *rq, const struct attr *attr, struct stat *ret)
  * has reached what a CREATE is to wait for: any answer with a lifetime would
  * suppress the GETATTR that is parked for it.  0 also for a directory where
  * only the helper has been (kview_reach), and as long as changes wait for a
- * session by a GETATTR (mount/early.c).
+ * session or a leader by a GETATTR (mount/early.c).
  */
 static double
 attr_timeout(struct requests *rq, const struct attr *attr)
@@ -90,7 +90,7 @@ attr_timeout(struct requests *rq, const struct attr *attr)
 	if (node != NULL && (node->n_drafts > 0 || node->is_deferred ||
 	    node->wait_rev > replay_cursor(rq->replay)))
 		return 0;
-	if (replay_unlinks(rq->replay, ino) || requests_expect_session(rq))
+	if (replay_unlinks(rq->replay, ino) || requests_expect_session(rq) || rq->lacks_leader)
 		return 0;
 	kview_told(rq->kview, ino);
 	/* Refreshes of a ttl file reach us beside the log, within 1 s.  A directory has none: it

@@ -154,6 +154,7 @@ struct requests {
 	struct mount *mount;	/* mount_of() */
 	bool strict;		/* -o strict: linearizable opens */
 	bool stopping;
+	bool lacks_leader;	/* ENGINE_SUSPENDED: changes wait for one */
 	uint64_t revealed;	/* highest revision told to a local program */
 	uint32_t level;		/* of the tree, as last looked at */
 	struct submission *pending;
