@@ -2,7 +2,9 @@
 import itertools
 import os
 import pathlib
+import subprocess
 import sys
+import time
 from collections.abc import Callable
 
 import mounts
@@ -63,6 +65,26 @@ def check_overtaken(here: str, there: str) -> None:
     ok(min(times(f'{there}/shared')) > max(second), 'F7: also if another commit has overtaken it')
 
 
+def check_late(here: str, there: str) -> None:
+    """make builds a target from the old content, between the writer's fstat and its close."""
+    for where, directory in ('this', here), ('another', there):
+        pathlib.Path(here, 'source').write_bytes(OLD)
+        mounts.sync(there)
+        fd = os.open(f'{here}/source', os.O_WRONLY | os.O_TRUNC)
+        os.write(fd, b'new')
+        shown = times(fd)[0]
+        while True:
+            subprocess.run(['cp', f'{directory}/source', f'{directory}/target'], check=True)
+            os.utime(f'{directory}/target')
+            built = times(f'{directory}/target')[0]
+            if directory == here or built > shown + 1.1e9:
+                break
+            time.sleep(0.2)
+        os.close(fd)
+        ok(times(f'{here}/source')[0] > built,
+           f'F7: new content is newer than what {where} host has built from the old')
+
+
 def check_unlinked(here: str) -> None:
     """gunicorn's workers prove in this way that they are alive."""
     fd = os.open(f'{here}/worker', os.O_RDWR | os.O_CREAT | os.O_EXCL)
@@ -77,6 +99,7 @@ def main(writer: str, reader: str, name: str) -> None:
     os.mkdir(here)
     check_saves(here, there)
     check_overtaken(here, there)
+    check_late(here, there)
     check_unlinked(here)
     print('done\t')
 

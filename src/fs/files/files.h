@@ -97,6 +97,9 @@ bool reading_changed(const struct handle *);
 void announce_look(struct files *, const struct knode *, pid_t tid);
 void announce_tick(struct files *);
 
+/* times.c: that thread opens the file for reading. */
+void times_opened(const struct handle *, pid_t tid);
+
 /* pending.c */
 void pending_applied(struct files *, const struct engine_applied *);
 void pending_tick(struct files *);

@@ -177,7 +177,7 @@ bool save_undo_draft(struct files *, fuse_req_t, struct draft *, const struct re
 /* times.c */
 /* Adds the times that the draft's commit will set to the attributes that its writer is shown. */
 void times_show(struct files *, struct draft *, const struct attr *committed, struct attr *);
-void times_fill(struct files *, const struct draft *, struct command *);
+void times_fill(struct files *, struct draft *, struct command *);
 
 /* kept.c */
 /* It has something new, maybe of a file that is to be committed while it stays open. */

@@ -4,12 +4,19 @@
  * git and GIO call fstat(2) before close(2), and take any later difference for another program's
  * change.  So the first stat after a write fixes the time of that write, and the commit carries
  * it.  Content that its writer never looks at gets the time of the commit.
+ *
+ * But make(1) must not find new content older than a target that it has built from the old.  So
+ * that time is given up if the commit comes late, or if another process opens the file first.
  */
 #include "config.h"
 
 #include <sys/param.h>
 
+#include "base/clock.h"
+#include "base/limits_save.h"
 #include "files/files_internal.h"
+
+#define SHOWN_NS (LIMIT_SHOWN_TIMES_MS * NS_PER_MS)
 
 uint64_t
 files_time_ns(struct files *fs)
@@ -41,6 +48,26 @@ changes_content(struct files *fs, const struct draft *d, const struct attr *comm
 	return differs;
 }
 
+static void
+expire_shown(struct files *fs, struct draft *d, uint64_t age_ns)
+{
+	if (d->shown_ns != 0 && d->shown_ns + age_ns < files_time_ns(fs))
+		d->shown_ns = 0;
+}
+
+void
+times_opened(const struct handle *h, pid_t tid)
+{
+	struct draft *d;
+
+	/* Nobody reads old content of a new file, and the writer's children read the draft. */
+	DL_FOREACH (h->file->drafts, d) {
+		if (d->shown_ns != 0 && d->commit == NULL && !(d->made && d->n_committed == 0) &&
+		    d->process != caller_process(tid))
+			d->shown_ns = 0;
+	}
+}
+
 void
 times_show(struct files *fs, struct draft *d, const struct attr *committed, struct attr *a)
 {
@@ -49,6 +76,8 @@ times_show(struct files *fs, struct draft *d, const struct attr *committed, stru
 
 	if (!requests_know(fs->rq, LEVEL_WRITER_TIMES))
 		return;
+	if (!is_sent)
+		expire_shown(fs, d, SHOWN_NS / 2); /* the rest is for the close that follows */
 	if (!is_sent && d->shown_ns <= committed->ctime_ns) {
 		const uint64_t now_ns = files_time_ns(fs);
 
@@ -66,7 +95,7 @@ times_show(struct files *fs, struct draft *d, const struct attr *committed, stru
 }
 
 void
-times_fill(struct files *fs, const struct draft *d, struct command *c)
+times_fill(struct files *fs, struct draft *d, struct command *c)
 {
 	const struct knode *node = d->file->node;
 
@@ -81,6 +110,7 @@ times_fill(struct files *fs, const struct draft *d, struct command *c)
 	}
 	if (!requests_know(fs->rq, LEVEL_WRITER_TIMES))
 		return;
+	expire_shown(fs, d, SHOWN_NS);
 	/* The kernel answers for an empty new file by itself, with the time of the create. */
 	c->ctime_ns = c->kind == COMMAND_birth && node->is_deferred && d->bytes.len == 0 ?
 	    node->attr.ctime_ns : d->shown_ns;

@@ -285,8 +285,10 @@ open_go_on(void *mount, const struct parked *p)
 		return;
 	}
 	reading_begins(m->files, h);
-	if (h->reads)
+	if (h->reads) {
 		announce_look(m->files, h->node, p->tid);
+		times_opened(h, p->tid);
+	}
 	fi.fh = handle_fh(h);
 	if (h->is_dir) {
 		fi.cache_readdir = fi.keep_cache = !m->conf.strict;
