@@ -1,6 +1,9 @@
 #!/usr/bin/env bash
-# T1-T8, L4: files that live as long as what they stand for, over three hosts.
+# T2-T7, T9, L4: files that live as long as what they stand for, over three hosts.  These checks
+# take time; ephemeral.t has the quick ones.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+# shellcheck source=tests/lifetimes/lib.sh
+. "$GOV_SRC/tests/lifetimes/lib.sh"
 need_mounts
 need setfattr getfattr inotifywait python3
 SESSION_TTL=8000 # half of it outlasts an election on a machine that stalls
@@ -9,26 +12,10 @@ write_timeout_ms = 30000"
 cluster_up 3
 A=$(host 1) B=$(host 2) C=$(host 3)
 
-life() { getfattr --only-values -n gov.lifetime "$1" 2>/dev/null; }
-xattr() { getfattr --only-values -n "gov.$2" "$1" 2>/dev/null; }
-gone() { [ ! -e "$1" ] && [ ! -L "$1" ]; }
-there() { [ -e "$1" ] || [ -L "$1" ]; }
-gone_everywhere() { gone "$A/$1" && gone "$B/$1" && gone "$C/$1"; }
-shows() { [ "$(cat "$1")" = "$2" ]; }
 # applied I: how many commands host I has applied
 applied() { metric "$1" govfs_commands_applied; }
 at_rest() { # all hosts have applied what there is
 	sync_host "$A" && sync_host "$B" && sync_host "$C" && same 1 2 3
-}
-ended() { ! kill -0 "$1"; }
-# afterwards: what a close or a process's end before it does to files on host 1 is
-# done, and host 2 shows it: a later close, and a later end, have had their effect.
-afterwards() {
-	bash -c 'exec 8> "$1.process" 9> "$1.open"
-		setfattr -n gov.lifetime -v process /proc/self/fd/8
-		setfattr -n gov.lifetime -v open /proc/self/fd/9' - "$A/config/later"
-	wait_for 5 gone "$A/config/later.process" &&
-	    wait_for 5 gone "$A/config/later.open" && sync_host "$B"
 }
 watch() { # I DIRECTORY: its events go to $tmp/events.I
 	: > "$tmp/watching.$1" # what the last one said is no sign of this one
@@ -57,11 +44,9 @@ watchers=
 # counted I EVENT [NAME]: how often
 counted() { grep -c "^$2 ${3:-}" "$tmp/events.$1"; }
 told() { [ "$(counted "$@")" -gt 0 ]; }
-has_life() { [ "$(life "$1")" = "$2" ]; }
 
-# ---- T1, and what a new tree says ----
+# ---- what a new tree says ----
 echo x > "$A/config/f"
-is "$(life "$A/config/f")" forever "T1: files live for ever by default"
 is "$(life "$A/status")" ttl=10s "T2: status/ gives ttl=10s"
 mkdir "$A/status/t2" "$A/status/t6" "$A/status/app"
 is "$(life "$A/status/t2")" ttl=10s "T2: ... which directories inherit"
@@ -128,65 +113,10 @@ ok "T2: ... which the others see" wait_for 2 shows "$C/status/t6/g" other
 unwatch
 run_actors lifetimes/lifetimes.py fresh 5
 
-# ---- T4: as long as it is open ----
+# ---- T4: a creator that is killed ----
 mkdir "$A/status/t4"
 setfattr -n gov.lifetime -v open "$A/status/t4"
 wait_for 2 has_life "$B/status/t4" open
-exec 7> "$A/status/t4/empty"
-ok "T4: in an \`open' directory a file is there as soon as it is opened" \
-    soon 500 test -e "$B/status/t4/empty"
-exec 7>&-
-ok "T4: ... and goes when it is closed" wait_for 1 gone "$B/status/t4/empty"
-
-holder() { # FILE: a shell that has it open, and a child that has it too
-	bash -c 'exec 8> "$1"
-		setfattr -n gov.lifetime -v open /proc/self/fd/8
-		echo content >&8
-		sleep 100 & echo $! > "$2"; wait' - "$1" "$tmp/child" \
-		{tap_out}>&- {tap_err}>&- &
-	holder=$!
-	disown
-}
-rm -f "$tmp/child"
-holder "$A/config/held"
-wait_for 5 test -s "$tmp/child"
-ok "T4: the others see it with its content" \
-    wait_for 2 shows "$B/config/held" content
-is "$(life "$B/config/held")" open "T4: ... and its lifetime"
-is "$(xattr "$B/config/held" owner)" h1 "T4: gov.owner tells the host"
-nok "T4: another host may not write it" \
-    cp "$B/config/f" "$B/config/held" 2> "$tmp/err"
-like "$(cat "$tmp/err")" "*not permitted*" "T4: ... EPERM"
-nok "T4: ... nor rename over it" \
-    python3 -c 'import os, sys; os.rename(*sys.argv[1:])' \
-    "$B/config/f" "$B/config/held" 2>/dev/null
-nok "T4: ... nor take it over" \
-    setfattr -n gov.lifetime -v open "$B/config/held" 2> "$tmp/err"
-is "$(xattr "$B/config/held" owner)" h1 "T4: ... it is its host's"
-kill -9 $holder
-wait_for 5 ended $holder
-afterwards
-ok "T4: it lives while a child has the descriptor" there "$B/config/held"
-kill -9 "$(cat "$tmp/child")"
-ok "T4: gone 0.5 s after kill -9 of the last holder" \
-    soon 500 gone "$B/config/held"
-python3 - "$A/config/dup" "$tmp/go" <<'PY' &
-import os, sys, time
-fd = os.open(sys.argv[1], os.O_CREAT | os.O_WRONLY)
-os.setxattr(fd, 'gov.lifetime', b'open')
-os.dup(fd)
-os.close(fd)
-open(sys.argv[2] + '.closed', 'w')
-while not os.path.exists(sys.argv[2]):
-    time.sleep(0.02)
-PY
-wait_for 5 test -e "$tmp/go.closed"
-afterwards
-ok "T4: ... while a dup of the descriptor is open" there "$B/config/dup"
-: > "$tmp/go"
-ok "T4: ... and not longer" wait_for 1 gone "$B/config/dup"
-wait
-
 # Its maker is killed while the answer can't come through.
 orphan() {
 	local leader victim pid made=1
@@ -244,16 +174,6 @@ is "$(counted 3 MODIFY half)" 0 "F2: ... and half of it was never seen"
 unwatch
 
 # ---- T5: as long as the process ----
-process() { # FILE: a process that has closed it again
-	python3 -c 'import os, sys, time
-fd = os.open(sys.argv[1], os.O_CREAT | os.O_WRONLY)
-os.setxattr(fd, "gov.lifetime", b"process")
-os.write(fd, b"here\n")
-os.close(fd)
-time.sleep(100)' "$1" {tap_out}>&- {tap_err}>&- &
-	process=$!
-	disown
-}
 # More than there may be requests under way.
 run_actors lifetimes/lifetimes.py crowd 5000
 for signal in KILL TERM SEGV; do
@@ -337,70 +257,10 @@ cluster ready
 ok "T6: a host that starts learns when files were refreshed" \
     wait_for 2 same_time "$V"
 
-# ---- T8: cut off, and back ----
-cut() { # I: nothing comes through any more
-	fault "$1" net_drop_in -1 && fault "$1" net_drop_out -1
-}
-heal() { fault "$1" net_drop_in 0 && fault "$1" net_drop_out 0; }
-leader=$(cluster leader)
-victim=$((leader % 3 + 1)) other=$(((leader + 1) % 3 + 1))
-V=$(host $victim) O=$(host $other)
-rm -f "$tmp/child"
-mkdir -p "$V/status/proxy"
-holder "$V/status/proxy/one"
-wait_for 5 test -s "$tmp/child"
-process "$V/config/proc"
-exec 7> "$V/status/t4/seven" 6> "$V/status/t4/six" 5> "$V/status/t4/five"
-echo seven >&7
-echo six >&6
-rm "$V/status/t4/six"
-echo five >&5
-mv "$V/status/t4/five" "$V/status/t4/moved"
-exec 4> "$V/status/t4/four"
-touch "$V/status/t6/mine"
-wait_for 2 shows "$O/status/proxy/one" content
-wait_for 2 shows "$O/config/proc" here
-wait_for 2 shows "$O/status/t4/seven" seven
-wait_for 2 shows "$O/status/t4/moved" five
-cut $victim
-ok "T8: cut off, its files vanish elsewhere" \
-    wait_for 8 gone "$O/status/proxy/one"
-ok "T8: ... all of them" wait_for 1 gone "$O/config/proc"
-refused() { ! touch "$V/status/t6/mine" 2> "$tmp/err"; }
-ok "T6: once the session is lost, a refresh is refused" wait_for 4 refused
-like "$(cat "$tmp/err")" "*Read-only file system*" "T6: ... EROFS"
-ln "$O/config/target" "$O/status/t4/four"
-heal $victim
-ok "T8: an open file comes back by itself, with its content" \
-    wait_for 10 shows "$O/status/proxy/one" content
-wait_for 2 has_life "$O/status/proxy/one" open
-is "$(life "$O/status/proxy/one") $(xattr "$O/status/proxy/one" owner)" \
-    "open h$victim" "T8: ... its lifetime and its owner"
-ok "T8: so does one of a process" wait_for 2 shows "$O/config/proc" here
-ok "T8: ... and one of an \`open' directory" \
-    wait_for 2 shows "$O/status/t4/seven" seven
-ok "T8: the host itself sees it" wait_for 2 shows "$V/status/t4/seven" seven
-ok "T8: ... one that was renamed meanwhile, by its new name" \
-    wait_for 2 shows "$O/status/t4/moved" five
-nok "T8: ... and not by the old one" there "$O/status/t4/five"
-nok "T8: ... but none that had been removed" there "$O/status/t4/six"
-ok "T8: ... and none whose name is another's now" \
-    shows "$O/status/t4/four" data
-echo eight >&7
-ok "T8: what is written through the descriptor goes there" \
-    wait_for 2 grep -q eight "$O/status/t4/seven"
-exec 7>&- 6>&- 5>&- 4>&-
-ok "T4: a file that came back goes when it is closed" \
-    wait_for 1 gone "$O/status/t4/seven"
-kill -9 $process
-ok "T5: ... or its process dies" wait_for 1 gone "$O/config/proc"
-kill -9 $holder "$(cat "$tmp/child")"
-ok "T4: ... or its last holder" wait_for 1 gone "$O/status/proxy/one"
-
 # ---- T7: a change of leader, a stalled leader ----
 cluster ready
-mkdir "$O/status/t7"
-gov ttl "$O/status/t7" 3500ms > /dev/null
+mkdir "$A/status/t7"
+gov ttl "$A/status/t7" 3500ms > /dev/null
 run_actors lifetimes/lifetimes.py present stopped
 run_actors lifetimes/lifetimes.py present killed
 ok "T7: unrefreshed, it goes" wait_for 5 gone_everywhere status/t7/f
@@ -441,6 +301,8 @@ done
 unwatch
 
 # ---- presence by an open descriptor ----
+mkdir "$A/status/proxy"
+wait_for 2 there "$B/status/proxy"
 listed() { [ "$(find "$B/status/proxy" -type f | wc -l)" = "$1" ]; }
 bash -c 'exec 8> "$1/status/proxy/$(cat /proc/sys/kernel/random/uuid)"
 	setfattr -n gov.lifetime -v open /proc/self/fd/8
