@@ -158,6 +158,19 @@ show_readonly(struct daemon *d)
 	}
 }
 
+/* The last daemon names its read-only mount, which this configuration may have moved or dropped. */
+static void
+end_old_readonly(struct daemon *d)
+{
+	char path[sizeof(d->host.readonly)];
+
+	if (!d->succeeds || d->mount == NULL || carry_over(d->taken.state))
+		return;
+	carry_text(d->taken.state, path, sizeof(path));
+	if (strcmp(path, d->host.readonly) != 0 && attach_id(path) >= 0)
+		(void)attach_end(path);
+}
+
 /* Whoever finds it mounted finds all that is to be in it. */
 static void
 show_mount(struct daemon *d)
@@ -425,6 +438,8 @@ hand_over(void *arg)
 		mount_hand_over(d->mount, &d->taken);
 	else
 		d->taken.fuse_fd = d->taken.private_fd = -1;
+	if (d->shows_readonly)
+		carry_text(&state, d->host.readonly, sizeof(d->host.readonly));
 	if (!d->gone)
 		store_pass_on(engine_store(d->engine));
 	engine_free(d->engine);
@@ -547,6 +562,7 @@ serve_mount(struct daemon *d)
 	signals_open(&d->loop, on_told, d);
 	begin_pulse(d);
 	engine_go_on(d->engine);
+	end_old_readonly(d);
 	show_readonly(d);
 	watchdog_arm(true);
 	uv_run(&d->loop, UV_RUN_DEFAULT);

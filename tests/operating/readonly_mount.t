@@ -48,6 +48,11 @@ done
 exits 1 'on the host, gov put fails there too' gov put $file <<< x 2> /dev/null
 exits 1 'and so does gov ttl' gov ttl $file 1h 2> /dev/null
 ok 'gov reads the history' inside gov log $file > /dev/null
+is_unmounted() { ! grep -q " $1 " /proc/self/mountinfo; }
+sed -i 's|/mnt/ro/gov|/mnt/ro/moved|' "$conf"
+cluster restart 1
+ok 'a reload moves it' wait_for 5 grep -q two /mnt/ro/moved/config/f
+ok 'and unmounts the old path' is_unmounted /mnt/ro/gov
 cluster down
-nok 'a stop unmounts it' grep ' /mnt/ro/gov ' /proc/self/mountinfo
+ok 'a stop unmounts it' is_unmounted /mnt/ro/moved
 done_testing
