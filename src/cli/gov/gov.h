@@ -27,4 +27,7 @@ bool gov_lacks_lock(const struct gov_place *);
 /* Where to read on; to stderr, which scripts don't parse. */
 void gov_name_manual(void);
 
+/* replaced.c: a notice for gov health, or NULL.  Only root sees other users' processes. */
+json_t *replaced_programs_notice(void);
+
 #endif

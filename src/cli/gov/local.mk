@@ -41,3 +41,4 @@ gov_LDADD = libcli.a $(COMMON_LIBS) \
 	$(SMARTCOLS_LIBS) $(NCURSES_LIBS) $(INOTIFYTOOLS_LIBS)
 libcli_a_SOURCES += src/cli/gov/cmd_change.c src/cli/gov/cmd_ls.c src/cli/gov/files.c \
 	src/cli/gov/files.h src/cli/gov/watch_socket.c
+libcli_a_SOURCES += src/cli/gov/replaced.c
