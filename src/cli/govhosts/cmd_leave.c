@@ -70,9 +70,8 @@ note_weakened(const json_t *partition, const char *name)
 	return has_copy && n_others == 0;
 }
 
-/* A script gets only the warnings. */
-static bool
-may_leave_partitions(const struct gov_place *place, const char *name)
+bool
+host_note_partitions(const struct gov_place *place, const char *name)
 {
 	json_t *partition, *reply = gov_try(place, json_pack("{s:s}", "request", "partitions"));
 	bool has_last_copy = false;
@@ -81,7 +80,7 @@ may_leave_partitions(const struct gov_place *place, const char *name)
 	json_array_foreach(json_object_get(reply, "partitions"), i, partition)
 		has_last_copy |= note_weakened(partition, name);
 	json_decref(reply);
-	return !has_last_copy || host_is_confirmed(!isatty(STDIN_FILENO));
+	return has_last_copy;
 }
 
 static int
@@ -98,7 +97,8 @@ leave_run(const struct gov_args *args)
 	st = gov_request(&place, json_pack("{s:s}", "request", "status"));
 	if (st != NULL) {
 		snprintf(host, sizeof(host), "%s", gov_str(st, "name"));
-		if (may_leave_partitions(&place, host))
+		/* A script gets only the warnings. */
+		if (!host_note_partitions(&place, host) || host_is_confirmed(!isatty(STDIN_FILENO)))
 			code = ask_to_leave(&place, host, says_removed(st, host));
 		json_decref(st);
 	}

@@ -68,6 +68,8 @@ member_run(const struct gov_args *args)
 		json_decref(request);
 		return EXIT_FAILED;
 	}
+	if (strcmp(args->argv[0], "remove") == 0)
+		(void)host_note_partitions(&place, args->argv[1]);
 	reply = gov_request(&place, request);
 	if (reply != NULL && strcmp(args->argv[0], "remove") == 0)
 		code = host_wait(&place, 30, is_gone, args->argv[1], "is marked for removal but is "

@@ -65,8 +65,10 @@ recover_run(const struct gov_args *args)
 	json_decref(st);
 	snprintf(tar, sizeof(tar), "%s.recover", state);
 	code = host_gov((const char *[]){"backup", "--history", tar, NULL}, state);
-	if (code == EXIT_OK)
-		code = host_end(state, pid);
+	if (code != EXIT_OK)
+		return gov_fail("cannot save this host's data as %s, so nothing was changed; check "
+		    "the free space there", tar);
+	code = host_end(state, pid);
 	if (code == EXIT_OK)
 		code = host_put_aside(state, old);
 	if (code == EXIT_OK)

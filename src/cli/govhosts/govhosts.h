@@ -39,6 +39,9 @@ int host_gov(const char *const words[], const char *state);
 int host_wait(const struct gov_place *, int seconds,
     bool (*is_so)(const json_t *status, const char *host), const char *host, const char *late);
 
+/* cmd_leave.c: warns of each partition with a copy on the host.  True: one may be the last. */
+bool host_note_partitions(const struct gov_place *, const char *host);
+
 /* log.c: gov log members. */
 int members_log(const struct gov_args *);
 
