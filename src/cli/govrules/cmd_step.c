@@ -36,10 +36,11 @@ print_step(const struct gov_args *args, const struct step *s, bool with_hosts,
     enum involvement how)
 {
 	const char *outcome = *s->outcome != '\0' ? s->outcome : "open";
-	json_t *all = json_object(), *host, *o;
+	json_t *all = json_object(), *skipped = json_array(), *host, *o;
 	char said[2 * STEP_LINE], *second;
 	size_t i;
 
+	json_array_extend(skipped, json_object_get(s->what, "skipped"));
 	if (!args->json && how == ENDED_EARLIER && !step_is_withdrawn(s)) {
 		gov_print("%s: not run again", s->name);
 		with_hosts = false;
@@ -50,6 +51,11 @@ print_step(const struct gov_args *args, const struct step *s, bool with_hosts,
 		const char *name = json_is_string(host) ? json_string_value(host) : "?";
 
 		step_on(s, name, said);
+		if (step_finished_without(s, name)) {
+			json_array_append(skipped, host);
+			if (*said == '\0' || strcmp(said, "running") == 0)
+				snprintf(said, sizeof(said), "skipped");
+		}
 		if ((second = strchr(said, '\n')) != NULL)
 			*second++ = '\0';
 		o = json_object();
@@ -62,10 +68,14 @@ print_step(const struct gov_args *args, const struct step *s, bool with_hosts,
 		json_object_set_new(all, name, o);
 	}
 	if (args->json)
-		gov_print_json(json_pack("{s:o, s:o, s:O, s:O, s:o*}", "name",
+		gov_print_json(json_pack("{s:o, s:o, s:O, s:O, s:o*, s:O*}", "name",
 		    json_of_text(slice_str(s->name)), "outcome", json_of_text(slice_str(outcome)),
 		    "command", json_object_get(s->what, "command"), "hosts", all,
-		    "ran", how == OBSERVED ? NULL : json_boolean(how == AWAITED)));
+		    "ran", how == OBSERVED ? NULL : json_boolean(how == AWAITED),
+		    "skipped_hosts", json_array_size(skipped) > 0 ? skipped : NULL));
+	if (how != OBSERVED)
+		hosts_note_skipped(s->name, skipped);
+	json_decref(skipped);
 	json_decref(all);
 }
 
@@ -107,6 +117,26 @@ hosts_concerned(const struct gov_place *place, const char *list)
 	return hosts;
 }
 
+static void
+describe_disposable(const struct gov_place *place, json_t *what)
+{
+	json_t *hosts = json_object_get(what, "hosts"), *all = hosts_disposable(place);
+	json_t *skipped = hosts_take_departed(hosts, all), *disposable = json_object(), *host;
+	size_t i;
+
+	json_array_foreach(hosts, i, host) {
+		if (json_object_get(all, json_string_value(host)) != NULL)
+			json_object_set_new(disposable, json_string_value(host), json_true());
+	}
+	if (json_object_size(disposable) > 0)
+		json_object_set(what, "disposable", disposable);
+	if (json_array_size(skipped) > 0)
+		json_object_set(what, "skipped", skipped);
+	json_decref(disposable);
+	json_decref(skipped);
+	json_decref(all);
+}
+
 /* An exit code. */
 static int
 describe_step(const struct gov_args *args, const struct gov_place *place, json_t *ret)
@@ -140,6 +170,10 @@ describe_step(const struct gov_args *args, const struct gov_place *place, json_t
 	if (json_array_size(json_object_get(ret, "hosts")) == 0)
 		return gov_fail("--hosts %s: no host has that label; labels are set in each host's "
 		    "govfs.conf", args->value[OPT_HOSTS]);
+	describe_disposable(place, ret);
+	if (json_array_size(json_object_get(ret, "hosts")) == 0)
+		return gov_fail("--hosts %s: only disposable hosts that are offline have that "
+		    "label; see 'gov members'", args->value[OPT_HOSTS]);
 	/* Runners compare descriptions to tell two runs of one command apart. */
 	json_set_number(ret, "id", clock_now_ns());
 	json_set_text(ret, "by", gov_person());
@@ -212,7 +246,8 @@ require_ended(struct step *s)
 		return gov_complain(EXIT_CONFLICT, "%s: the previous run has not ended; wait for "
 		    "it with --wait, or cancel it with --withdraw", s->name);
 	json_array_foreach(json_object_get(s->what, "hosts"), i, host) {
-		if (json_is_string(host) && step_awaits_undo(s, json_string_value(host)))
+		if (json_is_string(host) && step_awaits_undo(s, json_string_value(host)) &&
+		    !step_has_lost(s, json_string_value(host)))
 			return gov_complain(EXIT_CONFLICT, "%s: host %s has not yet undone the "
 			    "previous run; try again later, or choose another name", s->name,
 			    json_string_value(host));
@@ -258,7 +293,8 @@ join_step(struct step *s, const json_t *what, enum involvement *ret)
 		return gov_complain(EXIT_CONFLICT, "%s: a step with this name already exists and "
 		    "runs a different command; choose another name, or use --again", s->name);
 	json_array_foreach(json_object_get(what, "hosts"), i, host) {
-		if (!list_has(json_object_get(s->what, "hosts"), json_string_value(host)))
+		if (!list_has(json_object_get(s->what, "hosts"), json_string_value(host)) ||
+		    step_finished_without(s, json_string_value(host)))
 			return gov_complain(EXIT_CONFLICT, "%s: a step with this name already "
 			    "exists and does not include host %s; choose another name, or use "
 			    "--again", s->name, json_string_value(host));

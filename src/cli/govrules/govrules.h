@@ -17,6 +17,11 @@ void rollouts_print(const json_t *list);
  * order of bytes.  A bare word is a ring's name, too. */
 json_t *hosts_selected(const char *mount, const char *selector);
 void hosts_selector(const char *word, size_t len, struct buf *ret); /* appends that */
+/* The members that are disposable observers, by name, as in the reply to "hosts". */
+json_t *hosts_disposable(const struct gov_place *);
+/* Removes the departed hosts from a list of names, and returns their names. */
+json_t *hosts_take_departed(json_t *names, const json_t *disposable);
+void hosts_note_skipped(const char *subject, const json_t *names); /* unless there are none */
 /* Of a list of texts. */
 bool list_has(const json_t *, const char *text);
 void list_print(const json_t *, char *ret, size_t size);

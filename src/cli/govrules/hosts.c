@@ -67,6 +67,48 @@ hosts_selector(const char *word, size_t len, struct buf *ret)
 	buf_raw(ret, word, len);
 }
 
+json_t *
+hosts_disposable(const struct gov_place *place)
+{
+	json_t *reply = gov_try(place, json_pack("{s:s}", "request", "hosts"));
+	json_t *host, *found = json_object();
+	size_t i;
+
+	json_array_foreach(json_object_get(reply, "hosts"), i, host) {
+		if (json_is_true(json_object_get(host, "disposable")))
+			json_object_set(found, gov_str(host, "host"), host);
+	}
+	json_decref(reply);
+	return found;
+}
+
+json_t *
+hosts_take_departed(json_t *names, const json_t *disposable)
+{
+	json_t *name, *all = json_copy(names), *departed = json_array();
+	size_t i;
+
+	json_array_clear(names);
+	json_array_foreach(all, i, name) {
+		const json_t *host = json_object_get(disposable, json_string_value(name));
+
+		json_array_append(json_is_true(json_object_get(host, "departed")) ? departed :
+		    names, name);
+	}
+	json_decref(all);
+	return departed;
+}
+
+void
+hosts_note_skipped(const char *subject, const json_t *names)
+{
+	char text[200];
+
+	list_print(names, text, sizeof(text));
+	if (json_array_size(names) > 0)
+		gov_note("%s: skipped disposable hosts that are offline: %s", subject, text);
+}
+
 bool
 list_has(const json_t *list, const char *text)
 {

@@ -174,12 +174,32 @@ note_rollback_not_loaded(const struct rollout_client *client, const json_t *roll
 	json_decref(ended);
 }
 
+/* The rings leave them out.  True: there are some. */
+static bool
+note_lost_disposable_hosts(const struct rollout_client *client)
+{
+	json_t *host, *disposable = hosts_disposable(&client->place), *names = json_array();
+	const char *name;
+	bool found;
+
+	json_object_foreach(disposable, name, host) {
+		if (strcmp(gov_str(host, "state"), "lost") == 0)
+			json_array_append_new(names, json_string(name));
+	}
+	hosts_note_skipped(client->path, names);
+	found = json_array_size(names) > 0;
+	json_decref(names);
+	json_decref(disposable);
+	return found;
+}
+
 void
 rollout_print_outcome(const struct rollout_client *client, bool finished, const json_t *rollout)
 {
 	json_t *ended = fetch_ended(client, rollout), *value;
 	json_t *unreachable = find_unreachable_hosts(client, finished, ended);
-	const bool is_partial = json_object_size(unreachable) != 0;
+	const bool is_partial = note_lost_disposable_hosts(client) ||
+	    json_object_size(unreachable) != 0;
 	const char *name;
 
 	json_object_foreach(unreachable, name, value)

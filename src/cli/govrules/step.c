@@ -85,11 +85,83 @@ step_now_s(const struct gov_place *place)
 	return now_s;
 }
 
+static bool
+is_disposable(const struct step *s, const char *host)
+{
+	return json_object_get(json_object_get(s->what, "disposable"), host) != NULL;
+}
+
+/* A disposable host that was removed counts as lost. */
+static bool
+is_disposable_in(const struct step *s, const char *host, const char *state)
+{
+	char path[PATH_MAX], found[32];
+	int err;
+
+	if (!is_disposable(s, host))
+		return false;
+	snprintf(path, sizeof(path), "%s/nodes/%s/state", s->place->mount, host);
+	err = note_read(AT_FDCWD, path, found, sizeof(found));
+	return strcmp(err == -ENOENT ? "lost" : found, state) == 0;
+}
+
+bool
+step_has_lost(const struct step *s, const char *host)
+{
+	return is_disposable_in(s, host, "lost");
+}
+
+bool
+step_finished_without(const struct step *s, const char *host)
+{
+	char said[2 * STEP_LINE];
+
+	if (strcmp(s->outcome, "finished") != 0 || !is_disposable(s, host))
+		return false;
+	step_on(s, host, said);
+	return strcmp(said, "done") != 0;
+}
+
+static bool
+is_done_anywhere(const struct step *s)
+{
+	char said[2 * STEP_LINE];
+	const json_t *host;
+	size_t i;
+
+	json_array_foreach(json_object_get(s->what, "hosts"), i, host) {
+		step_on(s, json_string_value(host), said);
+		if (strcmp(said, "done") == 0)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * The program itself may have ended the session of a host that has started it.  After a clean stop,
+ * as in a rolling reboot, the host is therefore awaited.  So is a lost host, until another host has
+ * survived the program.
+ */
+static bool
+may_skip(const struct step *s, const char *host)
+{
+	char said[2 * STEP_LINE];
+
+	if (!is_disposable(s, host))
+		return false;
+	step_on(s, host, said);
+	if (*said == '\0')
+		return step_has_lost(s, host) || is_disposable_in(s, host, "left");
+	if (strcmp(said, "running") == 0)
+		return step_has_lost(s, host) && is_done_anywhere(s);
+	return slice_begins(slice_str(said), "skipped");
+}
+
 /* "": it goes on. */
 static void
 find_outcome(const struct step *s, bool late, char ret[STEP_LINE])
 {
-	json_t *missing = json_array(), *host;
+	json_t *missing = json_array(), *skipped = json_array(), *host;
 	char said[2 * STEP_LINE], names[200];
 	size_t i;
 
@@ -100,14 +172,18 @@ find_outcome(const struct step *s, bool late, char ret[STEP_LINE])
 			snprintf(ret, STEP_LINE, "withdrawn: %.64s has %.400s",
 			    json_string_value(host), said);
 		else if (strcmp(said, "done") != 0)
-			json_array_append(missing, host);
+			json_array_append(may_skip(s, json_string_value(host)) ? skipped :
+			    missing, host);
 	}
+	if (json_array_size(skipped) == i) /* a step that ran nowhere is not finished */
+		json_array_extend(missing, skipped);
 	list_print(missing, names, sizeof(names));
 	if (*ret == '\0' && json_array_size(missing) == 0)
 		snprintf(ret, STEP_LINE, "finished");
 	else if (*ret == '\0' && late)
 		snprintf(ret, STEP_LINE, "withdrawn: not done in time by %s", names);
 	json_decref(missing);
+	json_decref(skipped);
 }
 
 static int
@@ -153,6 +229,23 @@ step_is_withdrawn(const struct step *s)
 	return slice_begins(slice_str(s->outcome), "withdrawn");
 }
 
+/* The note keeps a host that returns from exceeding the batch.  A second line prevents an undo. */
+static bool
+take_slot(const struct step *s, const char *host)
+{
+	char name[NAME_MAX + 1], said[2 * STEP_LINE];
+
+	if (!may_skip(s, host) || strchr(host, '/') != NULL)
+		return false;
+	snprintf(name, sizeof(name), "on.%s", host);
+	step_on(s, host, said);
+	if (*said == '\0')
+		return note_create(s->dir, name, "skipped\nnot started") == 0;
+	if (strcmp(said, "running") == 0)
+		return note_write(s->dir, name, "skipped") == 0;
+	return slice_begins(slice_str(said), "skipped");
+}
+
 bool
 step_has_turn(const struct step *s, const char *host)
 {
@@ -167,7 +260,8 @@ step_has_turn(const struct step *s, const char *host)
 		if (json_is_string(other) && strcmp(json_string_value(other), host) == 0)
 			return true;
 		step_on(s, json_string_value(other), said);
-		if (strcmp(said, "done") != 0 && --free_slots == 0)
+		if (strcmp(said, "done") != 0 && !take_slot(s, json_string_value(other)) &&
+		    --free_slots == 0)
 			break;
 	}
 	return false;
@@ -247,8 +341,12 @@ void
 step_events_watch(struct step_events *e, const struct step *s)
 {
 	uint64_t now_s = step_now_s(e->place), until_s = (uint64_t)gov_int(s->what, "until_s");
+	const char *host;
+	json_t *unused;
 
 	step_events_watch_files(e, s->name);
+	json_object_foreach(json_object_get(s->what, "disposable"), host, unused)
+		watch_directory(e, "nodes/", host, IN_CLOSE_WRITE | IN_DELETE);
 	wake_within(e, now_s != 0 && now_s < until_s ? until_s - now_s : RETRY_S);
 }
 

@@ -1,8 +1,11 @@
 /*
  * step.h: something that is to be done on many hosts, as files in steps/NAME:
  *
- *     step      JSON: the command, the hosts, and until when; there from the beginning
- *     on.HOST   running, done or failed: WHY; of a step that was withdrawn a second line
+ *     step      JSON: the command, the hosts, and until when; there from the beginning.
+ *               "disposable" has those of the hosts that may be skipped, and "skipped" the
+ *               selected hosts that had already departed
+ *     on.HOST   running, done or failed: WHY; of a step that was withdrawn a second line.
+ *               skipped: another host has taken its place in a batch
  *     outcome   finished or withdrawn: WHY; made once, by whoever sees first that it is so
  */
 #ifndef GOVRULES_STEP_H
@@ -36,6 +39,8 @@ int step_withdraw(struct step *, const char *why); /* unless it has one; 0 or -e
 bool step_is_withdrawn(const struct step *);
 uint64_t step_now_s(const struct gov_place *); /* the tree's time; 0: not known */
 
+bool step_finished_without(const struct step *, const char *host);
+bool step_has_lost(const struct step *, const char *host); /* disposable, and not cleanly */
 /* Does the batch size let this host start?  Hosts start in the order of the list. */
 bool step_has_turn(const struct step *, const char *host);
 /* Has this host started a withdrawn step, and not yet tried to undo it? */

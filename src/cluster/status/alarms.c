@@ -185,15 +185,24 @@ look_voters(struct health *h)
 		    n_usable, e->n_voters);
 }
 
-/* Who has stopped in order may have done so for good reason. */
+static bool
+is_disposable(const struct health *h, const struct host_row *o)
+{
+	struct tree_member m;
+
+	return tree_member_get(h->survey->txn, o->id, &m) && m.disposable;
+}
+
+/* A clean stop is deliberate, and disposable hosts are expected to disappear. */
 static void
 look_observers(struct health *h)
 {
 	for (unsigned i = 0; i < h->survey->n_hosts; i++) {
 		const struct host_row *o = &h->survey->hosts[i];
 
-		if (o->member == NULL && o->id != h->st->id &&
-		    (strcmp(o->state, "lost") == 0 || strcmp(o->state, "suspended") == 0))
+		if (strcmp(o->state, "lost") != 0 && strcmp(o->state, "suspended") != 0)
+			continue;
+		if (o->member == NULL && o->id != h->st->id && !is_disposable(h, o))
 			add_alarm(h, WARNING, "host-down", o->name,
 			    "start govfsd on that host and check its network; if the host is "
 			    "permanently lost, run 'gov member remove HOST' (this needs a quorum; "
@@ -450,7 +459,9 @@ look_reloaders(struct health *h)
 	for (struct tree_reloader r = {0}; tree_reloader_next(s->txn, 0, &r);) {
 		const struct host_row *o = r.troubled_ns != 0 ? survey_host(s, r.by.host) : NULL;
 
-		if (o != NULL && s->time_ns >= r.troubled_ns + LIMIT_RELOADER_ALARM_S * NS_PER_S &&
+		if (o == NULL || tree_host_has_departed(s->txn, o->id))
+			continue;
+		if (s->time_ns >= r.troubled_ns + LIMIT_RELOADER_ALARM_S * NS_PER_S &&
 		    reloader_may_any(s->txn, &r, r.version.paths, W_OK))
 			add_alarm(h, WARNING, "reload-failed", o->name, "run 'gov sync --loaded "
 			    "PATH' for the cause, or 'journalctl -u govfs-reload@NAME' "
@@ -497,7 +508,8 @@ look_archive(struct health *h)
 	if (a->damage[0] != '\0')
 		add_alarm(h, WARNING, "archive-damaged", "",
 		    "run 'gov checkpoint' on the uploading host so that later revisions can be "
-		    "restored, then run 'gov backup --verify URL'",
+		    "restored; put the damaged objects back or archive to a new prefix, then run "
+		    "'govfs-archive verify' on this host",
 		    "archive verification failed: %s", a->damage);
 }
 

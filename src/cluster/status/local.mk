@@ -21,3 +21,4 @@ libcluster_a_SOURCES += \
 	src/cluster/status/instance_log.c src/cluster/status/instance_log.h \
 	src/cluster/status/registry.c src/cluster/status/registry.h
 libcluster_a_SOURCES += src/cluster/status/partitions.c src/cluster/status/partitions.h
+libcluster_a_SOURCES += src/cluster/status/departed.c

@@ -38,6 +38,7 @@ void monitor_metrics(struct monitor *, enum metric_format, struct buf *);
 /* Adds what is known of how far that host has come, if it has reported. */
 void monitor_progress(struct monitor *, uint64_t host, json_t *);
 json_t *monitor_hour(struct monitor *);
+void monitor_note_departed(struct monitor *, json_t *notices); /* appends one, for gov health */
 /* The snapshot's list of changes that are to go back, as it is now. */
 json_t *monitor_trials(struct engine *, bool all);
 

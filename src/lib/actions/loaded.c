@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/limits_reload.h"
 
-enum { LOOK_MS = 200 };
+enum { LOOK_MS = 200, SKIPPED_SHOWN = 10 };
 
 static bool
 is_reloader_in(const json_t *reloader, const char *state)
@@ -52,18 +52,33 @@ have_all_loaded(const json_t *reloaders)
 	return json_array_size(reloaders) != 0;
 }
 
-static int
-print_loaded(const char *path, json_t *reloaders, uint64_t rev)
+static void
+note_skipped(const char *path, const json_t *hosts)
 {
+	const size_t n = json_array_size(hosts);
+
+	for (size_t i = 0; i < n && i < SKIPPED_SHOWN; i++)
+		gov_note("%s: skipped the disposable host %s, which is offline", path,
+		    json_string_value(json_array_get(hosts, i)));
+	if (n > SKIPPED_SHOWN)
+		gov_note("%s: skipped %zu more; --json lists them", path, n - SKIPPED_SHOWN);
+}
+
+static int
+print_loaded(const char *path, const json_t *reply, uint64_t rev)
+{
+	json_t *reloaders = json_object_get(reply, "reloaders");
+	json_t *skipped = json_object_get(reply, "skipped_hosts");
 	const bool all = have_all_loaded(reloaders);
 	json_t *one;
 	size_t i;
 
 	if (gov_json_enabled())
-		gov_print_json(json_pack("{s:I, s:b, s:O}", "rev", (json_int_t)rev, "loaded", all,
-		    "reloaders", reloaders));
+		gov_print_json(json_pack("{s:I, s:b, s:O, s:O*}", "rev", (json_int_t)rev, "loaded",
+		    all, "reloaders", reloaders, "skipped_hosts", skipped));
 	else if (all)
 		printf("%" PRIu64 "\n", rev);
+	note_skipped(path, skipped);
 	if (json_array_size(reloaders) == 0)
 		gov_note("%s: no reloader watches this path; start one with 'gov reload'", path);
 	json_array_foreach(reloaders, i, one) {
@@ -93,7 +108,7 @@ await_reloaders(const struct gov_place *place, const char *path, uint64_t rev, u
 		json_decref(reply);
 	}
 	if (code == EXIT_OK)
-		code = print_loaded(path, reloaders, rev);
+		code = print_loaded(path, reply, rev);
 	json_decref(reply);
 	return code;
 }

@@ -154,11 +154,14 @@ enum {
 	LEVEL_LONG_SWEEP = 11, /* eviction rereads spared records less often */
 	LEVEL_APPLY_STEP = 12, /* the flag APPLY_STEP */
 	LEVEL_SIGNED_TICKET = 12, /* every host verifies login tickets with the issuer's key */
+	LEVEL_DEPARTED = 12, /* rollouts skip departed hosts; MEMBER_DISPOSABLE */
 	LEVEL_NEWEST = 12,
 };
 
 /* Files of one forget_files command, which rewrites each of their records once. */
 enum { LIMIT_FORGET_FILES = 256 };
+/* A flag of member, from LEVEL_DEPARTED on: the observer becomes disposable. */
+enum { MEMBER_DISPOSABLE = 1 << 20 };
 enum { MEMBER_KEY = 32 }; /* bytes of a key, in the data of member and join */
 
 /* What flags may say; each command uses its own. */

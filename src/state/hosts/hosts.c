@@ -71,8 +71,7 @@ hosts_set_online(struct store_txn *txn, uint64_t host, bool is_online, uint64_t 
 static bool
 is_disposable_after(const struct tree_member *m, uint64_t lived_ns, uint64_t offline_s)
 {
-	return m->disposable && m->offline_ns != 0 &&
-	    lived_ns >= m->offline_ns + offline_s * NS_PER_S;
+	return tree_member_has_departed(m) && lived_ns >= m->offline_ns + offline_s * NS_PER_S;
 }
 
 bool
@@ -284,6 +283,24 @@ set_member(struct work *w)
 	return 0;
 }
 
+static bool
+has_session(struct work *w, uint64_t host)
+{
+	struct tree_session s = {0};
+
+	while (s.host != host && tree_session_next(w->txn, s.id, &s))
+		continue;
+	return s.host == host;
+}
+
+/* A disposable host can be deleted at once, so it must have left the Raft group. */
+static bool
+may_become_disposable(struct work *w, const struct tree_member *m)
+{
+	return has_level(w, LEVEL_DEPARTED) && tree_member_part(m) == PART_OBSERVES &&
+	    !m->disposable;
+}
+
 static void
 change_part(struct work *w, struct tree_member *m)
 {
@@ -301,6 +318,10 @@ change_part(struct work *w, struct tree_member *m)
 		note_history(w, m->name, "is drained");
 	} else if (flags & MEMBER_LEADS) {
 		note_history(w, m->name, "is to lead");
+	} else if ((flags & MEMBER_DISPOSABLE) && may_become_disposable(w, m)) {
+		m->disposable = true;
+		m->offline_ns = has_session(w, w->c->node) ? 0 : w->lived_ns;
+		note_history(w, m->name, "is disposable");
 	}
 }
 

@@ -91,6 +91,20 @@ tree_member_part(const struct tree_member *m)
 	    m->observes ? PART_OBSERVES : m->drains ? PART_DRAINS : PART_VOTES;
 }
 
+bool
+tree_member_has_departed(const struct tree_member *m)
+{
+	return m->disposable && m->offline_ns != 0;
+}
+
+bool
+tree_host_has_departed(struct store_txn *txn, uint64_t id)
+{
+	struct tree_member m;
+
+	return tree_member_get(txn, id, &m) && tree_member_has_departed(&m);
+}
+
 /* What concerns all is under the id that is no host's. */
 static uint64_t
 all_get(struct store_txn *txn, unsigned *ret_voters)

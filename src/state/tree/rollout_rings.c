@@ -18,6 +18,22 @@ host_fact(struct store_txn *txn, uint64_t dir, const char *name)
 	return tree_content(txn, tree_name_ino(txn, dir, slice_str(name)));
 }
 
+static struct slice
+host_state_of(struct store_txn *txn, const char *name)
+{
+	uint64_t nodes = tree_name_ino(txn, TREE_ROOT, slice_str("nodes"));
+
+	return host_fact(txn, tree_name_ino(txn, nodes, slice_str(name)), "state");
+}
+
+static bool
+skips_departed_hosts(struct store_txn *txn)
+{
+	struct tree_meta meta;
+
+	return tree_meta_get(txn, &meta) && meta.level >= LEVEL_DEPARTED;
+}
+
 static bool
 read_next_host(struct store_txn *txn, struct rollout_host *h)
 {
@@ -36,8 +52,9 @@ read_next_host(struct store_txn *txn, struct rollout_host *h)
 		state = host_fact(txn, h->dir, "state");
 		h->online = slice_begins(state, "online");
 		h->lost = slice_begins(state, "lost");
-		if (hex_parse_u64(digits, &h->id) == 0 && h->id != 0 &&
-		    !slice_begins(state, "left"))
+		if (hex_parse_u64(digits, &h->id) != 0 || h->id == 0 || slice_begins(state, "left"))
+			continue;
+		if (!h->lost || !tree_host_has_departed(txn, h->id) || !skips_departed_hosts(txn))
 			return true;
 	}
 	return false;
@@ -56,10 +73,13 @@ rollout_host_next(struct store_txn *txn, struct rollout_host *h)
 bool
 tree_host_is_online(struct store_txn *txn, const char *name)
 {
-	uint64_t nodes = tree_name_ino(txn, TREE_ROOT, slice_str("nodes"));
+	return slice_begins(host_state_of(txn, name), "online");
+}
 
-	return slice_begins(host_fact(txn, tree_name_ino(txn, nodes, slice_str(name)), "state"),
-	    "online");
+bool
+tree_host_is_lost(struct store_txn *txn, const char *name)
+{
+	return slice_begins(host_state_of(txn, name), "lost");
 }
 
 bool
@@ -111,11 +131,33 @@ count_reloaders(struct store_txn *txn, const struct tree_rollout *r, const struc
 	}
 }
 
+/*
+ * A cloud reclaims disposable hosts at any time, so the loss of one says nothing about the new
+ * version.  But a version that kills its hosts must not go on to the next ones in a percentage.
+ */
+static void
+count_departed(struct store_txn *txn, const struct tree_rollout *r, unsigned n_survivors,
+    struct rollout_census *census)
+{
+	const unsigned tolerated = census->n_hosts == 0 ? 0 : MAX(n_survivors, 1);
+	struct tree_member host;
+	unsigned n_lost = 0;
+
+	for (uint64_t id = 0; (id = tree_reached_next(txn, r->id, id)) != 0;) {
+		if (!tree_member_get(txn, id, &host) || !tree_member_has_departed(&host))
+			continue;
+		if (tree_reach(txn, r->id, id) == REACH_CONFIRMED &&
+		    tree_host_is_lost(txn, host.name) && ++n_lost > tolerated)
+			snprintf(census->lost, sizeof(census->lost), "%s", host.name);
+	}
+}
+
 void
 rollout_census(struct store_txn *txn, const struct tree_rollout *r, struct rollout_census *ret)
 {
 	struct slice ring = rollout_ring(&r->plan, r->ring);
 	struct buf paths = {0};
+	unsigned n_survivors = 0;
 
 	*ret = (struct rollout_census){0};
 	for (struct rollout_host h = {0}; rollout_host_next(txn, &h);) {
@@ -125,6 +167,7 @@ rollout_census(struct store_txn *txn, const struct tree_rollout *r, struct rollo
 			ret->n_due++;
 		if (reach == REACH_CONFIRMED && h.lost)
 			memcpy(ret->lost, h.name, sizeof(ret->lost));
+		n_survivors += reach == REACH_CONFIRMED && h.online;
 		if (reach == REACH_CONFIRMED || (reach == REACH_SENT && h.online))
 			count_reloaders(txn, r, &h, &paths, ret);
 		if (!rollout_host_in_ring(txn, &h, ring))
@@ -134,6 +177,8 @@ rollout_census(struct store_txn *txn, const struct tree_rollout *r, struct rollo
 		ret->n_serving += h.online && reach == REACH_CONFIRMED;
 	}
 	buf_fini(&paths);
+	if (skips_departed_hosts(txn))
+		count_departed(txn, r, n_survivors, ret);
 }
 
 enum rollout_state

@@ -119,6 +119,7 @@ struct rollout_host {
 };
 bool rollout_host_next(struct store_txn *, struct rollout_host *);
 bool tree_host_is_online(struct store_txn *, const char *name);
+bool tree_host_is_lost(struct store_txn *, const char *name);
 bool rollout_host_in_ring(struct store_txn *, const struct rollout_host *, struct slice ring);
 /* The index of the first ring that selects the host, or the number of rings. */
 unsigned rollout_host_ring(struct store_txn *, const struct rollout_host *,

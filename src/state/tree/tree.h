@@ -252,6 +252,9 @@ bool tree_member_get(struct store_txn *, uint64_t id, struct tree_member *ret);
 /* NULL: there is none of that id any more. */
 void tree_member_put(struct store_txn *, uint64_t id, const struct tree_member *);
 enum host_part tree_member_part(const struct tree_member *);
+/* Is it a disposable observer without a session?  Nothing waits for such a host. */
+bool tree_member_has_departed(const struct tree_member *);
+bool tree_host_has_departed(struct store_txn *, uint64_t id);
 /* Next member after `id`; false: no more. */
 bool tree_member_next(struct store_txn *, uint64_t id, uint64_t *ret_id,
     struct tree_member *ret);

@@ -158,6 +158,9 @@ answer_hosts(struct ctl_call *c, json_t *request, json_t *reply)
 		    NS_PER_S)));
 		set_host_state(o, txn, &st, id, m.name);
 		add_places(o, txn, id);
+		if (m.disposable)
+			json_object_update_new(o, json_pack("{s:b, s:b}", "disposable", true,
+			    "departed", tree_member_has_departed(&m)));
 		json_array_append_new(list, o);
 	}
 	json_object_set_new(reply, "voters", json_integer(tree_voters(txn)));

@@ -131,22 +131,26 @@ answer_part(struct ctl_call *c, json_t *request, json_t *reply)
 		{"observes", MEMBER_OBSERVES, true},
 		{"drains", MEMBER_DRAINS, false},
 		{"leads", MEMBER_LEADS, false},
+		{"disposable", MEMBER_DISPOSABLE, true},
 	};
+	/* Older members cannot decode the last one. */
+	const size_t n_parts = sizeof(parts) / sizeof(*parts) -
+	    (ctl_level(c->ctl) < LEVEL_DEPARTED);
 	const char *part = json_string_value(json_object_get(request, "part"));
 	struct asking *a = about_host(c, request, reply);
 	size_t i = 0;
 
 	if (a == NULL)
 		return -ENOENT;
-	while (i < 4 && (part == NULL || strcmp(parts[i].part, part) != 0))
+	while (i < n_parts && (part == NULL || strcmp(parts[i].part, part) != 0))
 		i++;
-	if (i == 4 || (parts[i].loses_vote && !engine_can_do_without(c->ctl->engine,
+	if (i == n_parts || (parts[i].loses_vote && !engine_can_do_without(c->ctl->engine,
 	    a->command.node))) {
-		json_object_set_new(reply, "text", json_string(i == 4 ? "unknown role" :
+		json_object_set_new(reply, "text", json_string(i == n_parts ? "unknown role" :
 		    "the cluster would lose quorum without that host's vote; start or add other "
 		    "voters first"));
 		free(a);
-		return i == 4 ? -EINVAL : -EBUSY;
+		return i == n_parts ? -EINVAL : -EBUSY;
 	}
 	/* Changing which hosts are members stays with root. */
 	if (!c->caller.privileged &&

@@ -44,6 +44,7 @@ answer_health(struct ctl_call *c, json_t *request, json_t *reply)
 	set_int(reply, "voters", e.n_voters);
 	json_object_set_new(reply, "findings", alarms_json(alarms));
 	json_object_set_new(reply, "notices", monitor_gateway_notices(c->ctl->source.monitor));
+	monitor_note_departed(c->ctl->source.monitor, json_object_get(reply, "notices"));
 	json_object_set_new(reply, "rollouts",
 	    monitor_rollouts(c->ctl->engine, c->caller.privileged));
 	partitions_add_to(reply, monitor_partitions(c->ctl->source.monitor, false));

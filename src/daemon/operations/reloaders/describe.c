@@ -25,6 +25,7 @@ struct reloader_list {
 	uint64_t rollout;   /* 0: none */
 	uint64_t since;	    /* a report of this or a later revision counts as current */
 	struct known_scan *scans;
+	json_t *skipped; /* gets the names of departed hosts; may be NULL */
 };
 
 static const struct scan_hashes *
@@ -137,6 +138,7 @@ list_reloaders(struct reloader_list *l)
 {
 	json_t *rows = json_array();
 	struct tree_member host;
+	uint64_t last_skipped = 0;
 
 	for (struct tree_reloader r = {0}; tree_reloader_next(l->query->txn, 0, &r);) {
 		const struct slice watched = r.version.paths;
@@ -145,6 +147,13 @@ list_reloaders(struct reloader_list *l)
 		if (!(covers_any(watched, l->paths) || covers_any(l->paths, watched)) ||
 		    !tree_member_get(l->query->txn, r.by.host, &host))
 			continue;
+		if (tree_member_has_departed(&host)) {
+			if (l->skipped != NULL && r.by.host != last_skipped)
+				json_array_append_new(l->skipped,
+				    json_of_text(slice_str(host.name)));
+			last_skipped = r.by.host;
+			continue;
+		}
 		state = reloader_state(l, &r, host.name);
 		if (strcmp(state, "loaded") != 0 || may_read_paths(l, &r))
 			json_array_append_new(rows, describe_reloader(l, &r, host.name, state));
@@ -156,7 +165,7 @@ int
 query_reloaders(struct query *q, struct slice *ret_bytes)
 {
 	const json_t *since = json_object_get(q->request, "since");
-	struct reloader_list l = {.query = q,
+	struct reloader_list l = {.query = q, .skipped = json_array(),
 	    .since = since != NULL ? (uint64_t)json_integer_value(since) : UINT64_MAX};
 	struct buf paths;
 	int err;
@@ -166,6 +175,9 @@ query_reloaders(struct query *q, struct slice *ret_bytes)
 	l.paths = buf_slice(&paths);
 	if (err == 0)
 		list_reloaders(&l);
+	if (json_array_size(l.skipped) > 0)
+		json_object_set(q->reply, "skipped_hosts", l.skipped);
+	json_decref(l.skipped);
 	forget_scans(&l);
 	buf_fini(&paths);
 	return err;
