@@ -71,12 +71,36 @@ agent_commit(const struct agent *a, json_t *changes, char ret_why[WHY_BYTES])
 	return committed;
 }
 
+static bool
+is_held_back(const struct task *t)
+{
+	return gov_int(t->self, "standing") > votes_preferred_standing(t->partition);
+}
+
+/*
+ * "root" is the last root cluster in which this host was selected, or in which an operator set the
+ * selector.  Only there is a missing label an order to leave: a restored root has no labels.
+ */
+static json_t *
+begin_report(const struct task *t)
+{
+	const json_t *previous = json_object_get(t->self, "report");
+	const char *root_id = t->agent->root_id;
+	const bool is_decided = field_flag(t->self, "selected") ||
+	    field_is(json_object_get(t->partition, "record"), "set_in", root_id);
+
+	return json_pack("{s:s, s:s, s:s, s:b, s:b}",
+	    "root", is_decided ? root_id : gov_str(previous, "root"), "seen_in", root_id,
+	    "host_id", gov_str(t->agent->status, "id"),
+	    "held_back", is_held_back(t) || field_flag(previous, "held_back"),
+	    "disposable", gov_int(t->self, "standing") == STANDING_DISPOSABLE);
+}
+
 static void
 set_state(struct task *t, const char *state)
 {
 	if (t->report == NULL)
-		t->report = json_pack("{s:s, s:s}", "root", t->agent->root_id, "host_id",
-		    gov_str(t->agent->status, "id"));
+		t->report = begin_report(t);
 	json_set_text(t->report, "state", state);
 }
 
@@ -148,6 +172,21 @@ join_partition(struct task *t)
 	    instance_join(&t->instance, token, t->setup_error);
 }
 
+/* The founder is the first voter. */
+static bool
+has_better_founder(const struct task *t)
+{
+	json_t *host;
+	size_t i;
+
+	json_array_foreach(json_object_get(t->partition, "hosts"), i, host) {
+		if (gov_int(host, "standing") < gov_int(t->self, "standing") &&
+		    host_is_arriving(host))
+			return true;
+	}
+	return false;
+}
+
 static void
 set_up_instance(struct task *t)
 {
@@ -162,7 +201,7 @@ set_up_instance(struct task *t)
 	/* gov partition delete relies on the report being there before any data is. */
 	if (json_object_get(t->self, "report") == NULL || clock_now_ns() < t->retry_ns)
 		return;
-	if (is_new && *founder == '\0')
+	if (is_new && *founder == '\0' && !has_better_founder(t))
 		update_record(t, "founder", gov_str(t->self, "host"));
 	if (!founds && json_object_get(t->self, "token") == NULL)
 		return;
@@ -210,6 +249,23 @@ report_not_writable(struct task *t, const char *state, const char *problem)
 		snprintf(t->problem, sizeof(t->problem), "%s", problem);
 }
 
+/* Only the manager changes roles.  The flag tells it that it has one to restore (votes.c). */
+static void
+report_restored_role(struct task *t, const struct gov_place *daemon, const json_t *status)
+{
+	const json_t *member;
+	json_t *reply;
+
+	if (!field_flag(t->report, "held_back") || is_held_back(t))
+		return;
+	reply = gov_try(daemon, json_pack("{s:s}", "request", "hosts"));
+	member = list_find(json_object_get(reply, "hosts"), "id", gov_str(status, "id"));
+	if (member != NULL && !field_is(member, "part", "observer") &&
+	    !field_is(member, "why", "drained"))
+		json_object_set_new(t->report, "held_back", json_false());
+	json_decref(reply);
+}
+
 static void
 report_daemon(struct task *t, const struct gov_place *daemon, const json_t *status)
 {
@@ -224,6 +280,7 @@ report_daemon(struct task *t, const struct gov_place *daemon, const json_t *stat
 		t->set_up_ns = 0;
 		set_state(t, "up");
 		report_alarm(t, daemon);
+		report_restored_role(t, daemon, status);
 	}
 	json_set_text(t->report, "role", gov_str(status, "role"));
 	json_set_text(t->report, "leader", gov_str(status, "leader"));
@@ -263,6 +320,32 @@ maintain_partition(struct task *t, const json_t *status)
 		snprintf(t->problem, sizeof(t->problem), "%s", why);
 }
 
+/* "": the daemon has no mount, or not yet at its final place. */
+static const char *
+mount_in(const json_t *status)
+{
+	const char *mount = gov_str(status, "root");
+
+	return field_is(status, "mountpoint", mount) ? mount : "";
+}
+
+/* The link is relative to the root's mount point, which an operator can move. */
+static void
+follow_root_mount(struct task *t, const json_t *status)
+{
+	const char *root_mount = mount_in(t->agent->status), *mount = mount_in(status);
+
+	if (*root_mount == '\0' || *mount == '\0' ||
+	    instance_is_linked(&t->instance, root_mount, mount))
+		return;
+	if (instance_move_mount(&t->instance, root_mount, mount, t->problem)) {
+		gov_note("partition %s: moved its mount from %s, next to %s", t->name, mount,
+		    root_mount);
+		t->set_up_ns = clock_now_ns();
+		set_state(t, "starting");
+	}
+}
+
 static void
 run_instance(struct task *t, bool is_current)
 {
@@ -281,6 +364,8 @@ run_instance(struct task *t, bool is_current)
 		erase_instance(t, true, "the partition has removed this host");
 	} else {
 		report_daemon(t, &daemon, status);
+		if (is_current)
+			follow_root_mount(t, status);
 	}
 	if (is_current && field_is(t->report, "state", "up"))
 		maintain_partition(t, status);
@@ -564,6 +649,19 @@ is_importing(const struct agent *a)
 	return access(path, F_OK) == 0;
 }
 
+/* The cluster time differs in every reply. */
+static bool
+is_same_table(json_t *previous, const json_t *current)
+{
+	json_t *partition;
+	size_t i;
+
+	json_array_foreach(previous, i, partition)
+		json_object_set(partition, "time_ms",
+		    json_object_get(json_array_get(current, i), "time_ms"));
+	return json_equal(previous, current);
+}
+
 /* True if the table differs from that of the last round. */
 static bool
 fetch_table(struct agent *a)
@@ -580,7 +678,7 @@ fetch_table(struct agent *a)
 		hex_print(identity.cluster, sizeof(identity.cluster), a->root_id);
 		a->partitions = table_fetch(&a->root);
 	}
-	changed = a->partitions != NULL && !json_equal(previous, a->partitions);
+	changed = a->partitions != NULL && !is_same_table(previous, a->partitions);
 	json_decref(previous);
 	return changed;
 }

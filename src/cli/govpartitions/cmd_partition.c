@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/when.h"
+#include "govcommon/outside.h"
 #include "govpartitions/govpartitions.h"
 #include "govpartitions/table.h"
 #include "govrules/govrules.h"
@@ -14,7 +15,10 @@
 #define ROW_FORMAT "%-16s %-9s %-9s %-12s %s"
 
 enum { TIMEOUT_DEFAULT_S = 60, TIMEOUT_MAX_S = 24 * 3600 };
-enum { OPT_HOSTS, OPT_PORT, OPT_FROM, OPT_YES, OPT_TIMEOUT, OPT_SERVE, OPT_CONF, OPT_MESSAGE };
+enum {
+	OPT_HOSTS, OPT_PORT, OPT_FROM, OPT_TO, OPT_YES, OPT_TIMEOUT, OPT_SERVE, OPT_CONF,
+	OPT_MESSAGE,
+};
 
 static int partition_run(const struct gov_args *);
 
@@ -39,8 +43,10 @@ const struct cmd cmd_partition = {
 		[OPT_PORT] = { 0, "port", "PORT", "with create: port on which the partition's "
 		    "hosts connect to each other (default: the first from 7450 that no other "
 		    "partition has)" },
-		[OPT_FROM] = { 0, "from", "FILE", "with create: restore the partition from this "
-		    "backup; this host must be one of the selected hosts" },
+		[OPT_FROM] = { 0, "from", "FILE|URL", "with create: restore the partition from "
+		    "this backup or archive; this host must be one of the selected hosts" },
+		[OPT_TO] = { 0, "to", "REV", "with --from URL: restore to this revision, tag or "
+		    "time (default: the latest)" },
 		[OPT_YES] = { 'y', "yes", NULL,
 		    "with set and delete: do not ask for confirmation" },
 		[OPT_TIMEOUT] = { 0, "timeout", "DURATION",
@@ -159,7 +165,9 @@ parse_args(const struct gov_args *args, struct partition_args *ret)
 
 	*ret = (struct partition_args){.name = args->argv[1], .hosts = args->value[OPT_HOSTS],
 	    .from = args->value[OPT_FROM], .yes = args->value[OPT_YES] != NULL,
-	    .timeout_s = TIMEOUT_DEFAULT_S};
+	    .to = args->value[OPT_TO], .timeout_s = TIMEOUT_DEFAULT_S};
+	if (ret->to != NULL && (ret->from == NULL || !outside_is_url(ret->from)))
+		return gov_usage("--to requires --from with an archive URL");
 	if (!partition_name_is_valid(slice_str(ret->name)))
 		return gov_usage("%s: a partition's name has up to %d lowercase letters, digits, "
 		    "'-' and '_', and starts with a letter or digit", ret->name,
@@ -212,7 +220,7 @@ partition_run(const struct gov_args *args)
 	}
 	if (strcmp(action, "create") == 0)
 		return change_partition(args, partition_create,
-		    1U << OPT_HOSTS | 1U << OPT_PORT | 1U << OPT_FROM);
+		    1U << OPT_HOSTS | 1U << OPT_PORT | 1U << OPT_FROM | 1U << OPT_TO);
 	if (strcmp(action, "set") == 0)
 		return change_partition(args, partition_set, 1U << OPT_HOSTS | 1U << OPT_YES);
 	if (strcmp(action, "delete") == 0)

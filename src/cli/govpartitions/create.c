@@ -7,6 +7,7 @@
 #include <sys/random.h>
 
 #include <errno.h>
+#include <fcntl.h>
 #include <libgen.h>
 #include <poll.h>
 #include <stdio.h>
@@ -18,6 +19,7 @@
 #include "base/hex.h"
 #include "base/json.h"
 #include "command/spaces.h"
+#include "govcommon/outside.h"
 #include "govhosts/govhosts.h"
 #include "govpartitions/govpartitions.h"
 #include "govpartitions/instance.h"
@@ -94,6 +96,42 @@ set_port(const struct partition_args *args, const json_t *list, json_t *record)
 	return EXIT_OK;
 }
 
+/* Not left to the agent, because this process's environment may name the key and credentials. */
+static int
+fetch_archive(const struct partition_args *args, const struct layout *layout,
+    char ret_path[PATH_MAX])
+{
+	struct outside archive = {.verb = "fetch", .url = args->from, .option = "--to",
+	    .value = args->to};
+	char state[PATH_MAX];
+	int fd, code;
+
+	outside_of_host(args->root, state, &archive);
+	(void)mkdir(layout->states, 0755);
+	snprintf(ret_path, PATH_MAX, "%s/%s" INSTANCE_FETCHED, layout->states, args->name);
+	fd = open(ret_path, O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (fd == -1)
+		return gov_fail_errno(ret_path, -errno);
+	code = outside_run_into(&archive, fd);
+	if (code == EXIT_OK && fsync(fd) != 0)
+		code = gov_fail_errno(ret_path, -errno);
+	close(fd);
+	if (code != EXIT_OK)
+		(void)unlink(ret_path);
+	return code;
+}
+
+static int
+verify_backup(const char *from, char ret_path[PATH_MAX])
+{
+	if (realpath(from, ret_path) == NULL)
+		return gov_fail("%s: %s", from, strerror(errno));
+	if (gov_run_into(NULL, (const char *const[]){"/proc/self/exe", "backup", "--verify",
+	    ret_path, NULL}, STDERR_FILENO) != 0)
+		return gov_fail("%s: not an intact backup; nothing was created", from);
+	return EXIT_OK;
+}
+
 /* The path stays on this host: a record must not be able to make an agent read a local file. */
 static int
 stage_backup(const struct partition_args *args, const json_t *hosts, json_t *record)
@@ -110,17 +148,27 @@ stage_backup(const struct partition_args *args, const json_t *hosts, json_t *rec
 	if (!list_has(hosts, gov_str(status, "name")))
 		code = gov_fail("--from: this host, %s, is not selected; run the command on a host "
 		    "of the new partition", gov_str(status, "name"));
-	else if (realpath(args->from, path) == NULL)
-		code = gov_fail("%s: %s", args->from, strerror(errno));
-	else if (gov_run_into(NULL, (const char *const[]){"/proc/self/exe", "backup", "--verify",
-	    path, NULL}, STDERR_FILENO) != 0)
-		code = gov_fail("%s: not an intact backup; nothing was created", args->from);
-	else if ((err = layout_stage_backup(&layout, args->name, path)) != 0)
+	else if (outside_is_url(args->from))
+		code = fetch_archive(args, &layout, path);
+	else
+		code = verify_backup(args->from, path);
+	if (code == EXIT_OK && (err = layout_stage_backup(&layout, args->name, path)) != 0)
 		code = gov_fail("%s: %s", layout.states, strerror(-err));
 	json_object_set(record, "founder", json_object_get(status, "name"));
 	json_object_set_new(record, "restore", json_true());
 	json_decref(status);
 	return code;
+}
+
+static json_t *
+select_hosts(const struct partition_args *args, const char *selector)
+{
+	json_t *hosts = hosts_selected(args->root->mount, selector);
+	json_t *disposable = hosts_disposable(args->root);
+
+	json_decref(hosts_take_departed(hosts, disposable));
+	json_decref(disposable);
+	return hosts;
 }
 
 static int
@@ -140,7 +188,7 @@ set_hosts(const struct partition_args *args, size_t most_copies, json_t *record)
 	    json_object_set_new(record, "selector", json_string((char *)selector.ptr)) != 0)
 		code = gov_usage("--hosts: the list is too long, or is not UTF-8");
 	else
-		hosts = hosts_selected(args->root->mount, (char *)selector.ptr);
+		hosts = select_hosts(args, (char *)selector.ptr);
 	if (code == EXIT_OK && json_array_size(hosts) == 0)
 		code = gov_fail("--hosts %s: no host matches; set labels in [host] of govfs.conf "
 		    "and reload govfsd", args->hosts);
@@ -199,7 +247,7 @@ is_started(const json_t *partition)
 static void
 note_missing_hosts(const json_t *partition)
 {
-	json_t *host;
+	json_t *host, *skipped = json_array();
 	size_t i;
 
 	json_array_foreach(json_object_get(partition, "hosts"), i, host) {
@@ -207,10 +255,14 @@ note_missing_hosts(const json_t *partition)
 
 		if (!field_flag(host, "selected"))
 			gov_note("%s may still have a copy", gov_str(host, "host"));
+		else if (field_flag(host, "departed"))
+			json_array_append(skipped, json_object_get(host, "host"));
 		else if (!field_is(host, "state", "up"))
 			gov_note("%s has not joined yet: %s", gov_str(host, "host"),
 			    *problem != '\0' ? problem : "check that govfs-partitions runs there");
 	}
+	hosts_note_skipped(gov_str(partition, "name"), skipped);
+	json_decref(skipped);
 }
 
 static int
@@ -298,6 +350,8 @@ commit_selector(const struct partition_args *args, const json_t *partition, json
 
 	if (code != EXIT_OK)
 		return code;
+	/* This lets hosts leave that have not been selected since a restore; see begin_report(). */
+	json_set_text(fields, "set_in", gov_str(partition, "root_id"));
 	if (gov_int(fields, "copies") < copies) {
 		gov_note("this shrinks the partition %s from %lld copies to %lld", args->name,
 		    copies, gov_int(fields, "copies"));

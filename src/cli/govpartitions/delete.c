@@ -27,7 +27,13 @@ may_have_data(const json_t *partition, const json_t *host)
 	return !field_is(json_object_get(partition, "record"), "founder", "");
 }
 
-/* A host that was removed from the root cluster cannot answer, so nobody waits for it. */
+/* Nobody waits for such a host.  If it returns, the tombstone makes it erase its copy. */
+static bool
+is_out_of_root(const json_t *host)
+{
+	return field_is(host, "state", "removed") || field_flag(host, "departed");
+}
+
 static json_t *
 hosts_with_data(const json_t *partition, bool removed)
 {
@@ -37,7 +43,7 @@ hosts_with_data(const json_t *partition, bool removed)
 	if (removed)
 		json_array_extend(names, json_object_get(partition, "former_hosts"));
 	json_array_foreach(json_object_get(partition, "hosts"), i, host) {
-		if (may_have_data(partition, host) && field_is(host, "state", "removed") == removed)
+		if (may_have_data(partition, host) && is_out_of_root(host) == removed)
 			json_array_append(names, json_object_get(host, "host"));
 	}
 	return names;
@@ -132,9 +138,9 @@ report_deletion(const struct partition_args *args, json_t *unconfirmed)
 
 	list_print(unconfirmed, hosts, sizeof(hosts));
 	if (json_array_size(unconfirmed) > 0)
-		gov_note("these hosts were removed from the root cluster, and may still have data "
-		    "of the partition %s: %s. docs/partitions.md explains how to erase it",
-		    args->name, hosts);
+		gov_note("these hosts were removed from the root cluster or are disposable and "
+		    "offline, and may still have data of the partition %s: %s. docs/partitions.md "
+		    "explains how to erase it", args->name, hosts);
 	if (gov_json_enabled())
 		gov_print_json(json_pack("{s:b, s:O}", "ok", true, "unconfirmed_hosts",
 		    unconfirmed));

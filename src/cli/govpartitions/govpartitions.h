@@ -20,8 +20,8 @@ void partitions_note_not_backed_up(const struct gov_place *);
 struct partition_args {
 	const struct gov_place *root;
 	const char *name;
-	const char *hosts, *from; /* NULL: not given */
-	uint64_t port;		  /* 0: not given */
+	const char *hosts, *from, *to; /* NULL: not given */
+	uint64_t port;		       /* 0: not given */
 	uint64_t timeout_s;
 	bool yes;
 };

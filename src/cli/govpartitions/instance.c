@@ -283,14 +283,31 @@ locate_mounts(const char *root_mount, char ret[PATH_MAX])
 	    slash != NULL ? (int)(slash - root_mount) : 0, root_mount);
 }
 
+static void
+locate_link_target(const struct instance *in, const char *root_mount, char ret[PATH_MAX])
+{
+	locate_mounts(root_mount, ret);
+	snprintf(ret + strlen(ret), PATH_MAX - strlen(ret), "/%s", in->name);
+}
+
+bool
+instance_is_linked(const struct instance *in, const char *root_mount, const char *mount)
+{
+	char target[PATH_MAX];
+
+	locate_link_target(in, root_mount, target);
+	/* A mount that refuses reads cannot be compared, and is no reason to move anything. */
+	return strcmp(target, mount) == 0 || is_same_file(target, mount) ||
+	    stat(mount, &(struct stat){0}) != 0;
+}
+
 bool
 instance_clear_link_target(const struct instance *in, const char *root_mount,
     char ret_why[WHY_BYTES])
 {
-	char mounts[PATH_MAX], path[PATH_MAX + sizeof(in->name)];
+	char path[PATH_MAX];
 
-	locate_mounts(root_mount, mounts);
-	snprintf(path, sizeof(path), "%s/%s", mounts, in->name);
+	locate_link_target(in, root_mount, path);
 	if (access(path, F_OK) != 0 || rmdir(path) == 0)
 		return true;
 	snprintf(ret_why, WHY_BYTES, "%.150s is not the partition, but receives this host's writes "
@@ -303,11 +320,14 @@ static bool
 configure_instance(const struct instance *in, const struct instance_settings *s,
     char ret_why[WHY_BYTES])
 {
-	char mounts[PATH_MAX];
+	char mounts[PATH_MAX], target[PATH_MAX];
 
 	locate_mounts(s->root_mount, mounts);
 	if (!make_directory(mounts, 0755, ret_why))
 		return false;
+	locate_link_target(in, s->root_mount, target);
+	if (access(target, F_OK) != 0 && errno == ENOENT)
+		(void)unlink(target); /* a dangling link from instance_move_mount() */
 	if (access(in->conf, F_OK) != 0 && !write_instance_conf(in, s, mounts, ret_why))
 		return false;
 	if (configured_mount(in) != NULL)
@@ -346,8 +366,11 @@ instance_found(const struct instance *in, bool restore, char ret_why[WHY_BYTES])
 
 	if (restore && !get_mark(in, BACKUP_MARK, backup, sizeof(backup)))
 		return explain(ret_why, "the backup to restore", -ENOENT);
-	return run_quietly((const char *const[]){GOV, "init", "--state", in->state,
-	    restore ? "--from" : NULL, backup, NULL}, "", ret_why);
+	if (!run_quietly((const char *const[]){GOV, "init", "--state", in->state,
+	    restore ? "--from" : NULL, backup, NULL}, "", ret_why))
+		return false;
+	(void)put_mark(in->layout, in->name, INSTANCE_FETCHED, NULL);
+	return true;
 }
 
 bool
@@ -379,11 +402,48 @@ remove_mount_point(const char *path)
 	return rmdir(path) == 0 || errno == ENOTEMPTY ? 0 : -errno;
 }
 
+/* The file is the operator's, so only that line changes, and the owner and mode stay. */
+static bool
+set_configured_mount(const struct instance *in, const char *mount, char ret_why[WHY_BYTES])
+{
+	char script[PATH_MAX + 64];
+
+	if (strpbrk(mount, "\\\n") != NULL) /* sed would interpret these */
+		return false;
+	snprintf(script, sizeof(script), "/^\\s*mountpoint\\s*=/cmountpoint = %s", mount);
+	return run_quietly((const char *const[]){"sed", "-i", "--follow-symlinks", script, in->conf,
+	    NULL}, "", ret_why) && strcmp(load_instance_conf(in)->mountpoint, mount) == 0;
+}
+
+/* Programs that use the partition's own mount point, to outlive the root, follow the new link. */
+bool
+instance_move_mount(const struct instance *in, const char *root_mount, const char *mount,
+    char ret_why[WHY_BYTES])
+{
+	char mounts[PATH_MAX], target[PATH_MAX], unused[WHY_BYTES];
+
+	locate_mounts(root_mount, mounts);
+	locate_link_target(in, root_mount, target);
+	if (configured_mount(in) == NULL || !make_directory(mounts, 0755, unused) ||
+	    !set_configured_mount(in, target, unused)) {
+		snprintf(ret_why, WHY_BYTES, "its link does not lead to its mount; set mountpoint "
+		    "= %.90s in %.120s", target, in->conf);
+		return false;
+	}
+	if (!explain(ret_why, in->state, put_mark(in->layout, in->name, INSTANCE_RESTART, "")) ||
+	    !instance_stop(in, false, ret_why))
+		return false;
+	if (remove_mount_point(mount) == 0)
+		(void)!symlink(target, mount);
+	return true;
+}
+
 /* The state directory may be a link to another disk, or a mount point, which then stays. */
 static bool
 remove_state(const struct instance *in, char ret_why[WHY_BYTES])
 {
-	static const char *const suffixes[] = {".log", ".pid", BACKUP_MARK, INSTANCE_RESTART};
+	static const char *const suffixes[] = {".log", ".pid", BACKUP_MARK, INSTANCE_RESTART,
+	    INSTANCE_FETCHED};
 	char path[INSTANCE_PATH_BYTES + 16];
 	int dir;
 

@@ -17,6 +17,7 @@
 #include "govpartitions/table.h"
 
 #define INSTANCE_MARK ".partition"
+#define INSTANCE_FETCHED ".fetched" /* an archive, until instance_found() has restored it */
 #define INSTANCE_RESTART ".restart"
 #define INSTANCE_ERASING "erasing"
 
@@ -53,6 +54,11 @@ struct instance_settings {
 void instance_init(struct instance *, const struct layout *, const char *name);
 bool instance_has_identity(const struct instance *);
 bool instance_is_mounted(const struct instance *);
+/* Does the link in the root's mount lead to `mount', where the instance is mounted? */
+bool instance_is_linked(const struct instance *, const char *root_mount, const char *mount);
+/* Stops the daemon, to be started where the link leads.  `mount' becomes a link to that place. */
+bool instance_move_mount(const struct instance *, const char *root_mount, const char *mount,
+    char ret_why[WHY_BYTES]);
 const char *instance_host_name(const struct instance *); /* in its configuration, or "" */
 json_t *instance_load_record(const struct instance *);	 /* NULL: there is none */
 bool instance_save_record(const struct instance *, const json_t *, char ret_why[WHY_BYTES]);

@@ -7,4 +7,5 @@ libcli_a_SOURCES += \
 	src/cli/govpartitions/instance.c src/cli/govpartitions/instance.h \
 	src/cli/govpartitions/membership.c \
 	src/cli/govpartitions/supervise.c \
-	src/cli/govpartitions/table.c src/cli/govpartitions/table.h
+	src/cli/govpartitions/table.c src/cli/govpartitions/table.h \
+	src/cli/govpartitions/votes.c

@@ -21,16 +21,6 @@
 enum { TOKEN_LIFETIME_S = 60, REMOVAL_RETRY_S = 30 };
 enum { SEALED_BYTES = crypto_box_SEALBYTES + INVITE_TEXT_BYTES };
 
-struct round {
-	const struct agent *agent;
-	const json_t *partition;
-	struct gov_place daemon; /* of the partition, on this host */
-	const json_t *members;	 /* of the partition's cluster */
-	const json_t *status;	 /* of that daemon */
-	long long commit;	 /* a member that has applied this index is caught up */
-	char *why;
-};
-
 bool
 membership_open_token(const struct agent *a, const char *sealed, char ret[INVITE_TEXT_BYTES],
     char ret_why[WHY_BYTES])
@@ -65,13 +55,27 @@ seal_token(const char *token, const char *key_hex, char ret[2 * SEALED_BYTES + 1
 	return true;
 }
 
-static bool
-invite_member(struct round *r, const json_t *host)
+static json_t *
+invite_request(const struct round *r, const json_t *host, bool is_substitute)
 {
-	json_t *change, *reply = ask_quietly(&r->daemon, json_pack("{s:s, s:i, s:i}", "request",
-	    "invite", "uses", 1, "expires_s", TOKEN_LIFETIME_S), r->why);
+	json_t *request = json_pack("{s:s, s:i, s:i}", "request", "invite", "uses", 1, "expires_s",
+	    TOKEN_LIFETIME_S);
+	const long long standing = gov_int(host, "standing");
+
+	if (is_substitute || standing <= r->preferred || standing == STANDING_DRAINED)
+		return request;
+	if (field_flag(json_object_get(host, "report"), "held_back"))
+		json_object_set_new(request, standing == STANDING_DISPOSABLE ? "disposable" :
+		    "observes", json_true());
+	return request;
+}
+
+static bool
+invite_member(struct round *r, const json_t *host, bool is_substitute)
+{
+	json_t *reply = ask_quietly(&r->daemon, invite_request(r, host, is_substitute), r->why);
 	char sealed[2 * SEALED_BYTES + 1];
-	json_t *changes;
+	json_t *change, *changes;
 	bool is_sealed;
 
 	if (reply == NULL)
@@ -98,19 +102,43 @@ has_state(const json_t *host, const char *state)
 }
 
 /* A host that is renamed in the root cluster keeps its name in the partition. */
-static const json_t *
-member_of(const struct round *r, const json_t *host)
+const json_t *
+round_member(const struct round *r, const json_t *host)
 {
 	const char *name = gov_str(json_object_get(host, "report"), "name");
 
 	return list_find(r->members, "host", *name != '\0' ? name : gov_str(host, "host"));
 }
 
-/* NULL for an observer. */
-static const json_t *
-raft_status(const struct round *r, const json_t *member)
+const json_t *
+round_raft_status(const struct round *r, const json_t *member)
 {
 	return list_find(json_object_get(r->status, "members"), "id", gov_str(member, "id"));
+}
+
+bool
+round_is_caught_up(const struct round *r, const json_t *raft_status)
+{
+	return field_flag(raft_status, "alive") && gov_int(raft_status, "applied") >= r->commit;
+}
+
+bool
+round_set_part(const struct round *r, const char *member, const char *part)
+{
+	char why[WHY_BYTES];
+	json_t *reply = ask_quietly(&r->daemon, json_pack("{s:s, s:s, s:s}", "request", "part",
+	    "host", member, "part", part), why);
+	const bool is_accepted = reply != NULL;
+
+	json_decref(reply);
+	return is_accepted;
+}
+
+bool
+host_is_arriving(const json_t *host)
+{
+	return (has_state(host, "joining") || has_state(host, "starting")) &&
+	    field_is(host, "problem", "");
 }
 
 /* The host has lost its copy, and comes back as a new member with the same name. */
@@ -121,7 +149,7 @@ is_replaced(const struct round *r, const json_t *host, const json_t *member)
 
 	return has_state(host, "joining") && member != NULL && !field_is(report, "member", "") &&
 	    !field_is(report, "member", gov_str(member, "id")) &&
-	    !field_flag(raft_status(r, member), "alive");
+	    !field_flag(round_raft_status(r, member), "alive");
 }
 
 /* A host that has not reported since the root was restored was not removed from it, and may have
@@ -129,11 +157,26 @@ is_replaced(const struct round *r, const json_t *host, const json_t *member)
 static bool
 is_unwanted(const struct round *r, const json_t *host)
 {
-	return !field_flag(host, "selected") &&
-	    field_is(json_object_get(host, "report"), "root", r->agent->root_id);
+	const json_t *report = json_object_get(host, "report");
+
+	return !field_flag(host, "selected") && (field_is(report, "root", r->agent->root_id) ||
+	    field_is(report, "seen_in", r->agent->root_id));
 }
 
-/* Selected hosts that are healthy and caught up, and vote or can take over a vote. */
+/* Is the member caught up, and does it vote or can it take over a vote? */
+static bool
+is_usable(const struct round *r, const json_t *host, const json_t *member)
+{
+	const json_t *raft = round_raft_status(r, member);
+	const json_t *observer = list_find(json_object_get(r->status, "observers"), "id",
+	    gov_str(member, "id"));
+
+	if (gov_int(host, "standing") > r->preferred) /* votes.c promotes it when it is needed */
+		return round_is_caught_up(r, raft) || gov_int(observer, "applied") >= r->commit;
+	return round_is_caught_up(r, raft) && !field_is(member, "part", "observer") &&
+	    !field_is(member, "why", "drained");
+}
+
 static long long
 count_copies(const struct round *r)
 {
@@ -142,13 +185,11 @@ count_copies(const struct round *r)
 	size_t i;
 
 	json_array_foreach(json_object_get(r->partition, "hosts"), i, host) {
-		const json_t *member = member_of(r, host), *raft = raft_status(r, member);
+		const json_t *member = has_state(host, "up") ? round_member(r, host) : NULL;
 
-		n += has_state(host, "up") && field_flag(raft, "alive") &&
-		    gov_int(raft, "applied") >= r->commit &&
-		    !field_flag(json_object_get(host, "report"), "disk_trouble") &&
-		    !field_is(member, "part", "observer") && !field_is(member, "why", "drained") &&
-		    !field_is(member, "why", "being removed");
+		if (member == NULL || field_flag(json_object_get(host, "report"), "disk_trouble"))
+			continue;
+		n += is_usable(r, host, member) && !field_is(member, "why", "being removed");
 	}
 	return n;
 }
@@ -160,8 +201,7 @@ is_any_joining(const json_t *hosts)
 	size_t i;
 
 	json_array_foreach(hosts, i, host) {
-		if ((has_state(host, "joining") || has_state(host, "starting")) &&
-		    field_is(host, "problem", ""))
+		if (host_is_arriving(host))
 			return true;
 	}
 	return false;
@@ -171,14 +211,22 @@ is_any_joining(const json_t *hosts)
 static bool
 may_leave(struct round *r, const json_t *host, long long n_copies)
 {
-	long long needed = field_is(host, "state", "removed") ? 1 : gov_int(r->partition, "copies");
+	const bool is_removed = field_is(host, "state", "removed");
+	const long long needed = is_removed ? 1 : gov_int(r->partition, "copies");
 
 	/* A govfsd of release 0.2 does not state the copies. */
-	if (needed > 0 && n_copies >= needed)
+	if (needed == 0 || n_copies < needed) {
+		snprintf(r->why, WHY_BYTES, "%.64s is no longer selected, but stays until %lld "
+		    "selected hosts are healthy and caught up; correct the labels, or run 'gov "
+		    "partition set %.32s --hosts LABEL'", gov_str(host, "host"), needed,
+		    gov_str(r->partition, "name"));
+		return false;
+	}
+	if (is_removed || field_is(json_object_get(host, "report"), "root", r->agent->root_id))
 		return true;
-	snprintf(r->why, WHY_BYTES, "%.64s is no longer selected, but stays until %lld selected "
-	    "hosts are healthy and caught up; correct the labels, or run 'gov partition set %.32s "
-	    "--hosts LABEL'", gov_str(host, "host"), needed, gov_str(r->partition, "name"));
+	snprintf(r->why, WHY_BYTES, "%.64s has not been selected since the root was restored, and "
+	    "keeps its copy; put its label back, or run 'gov partition set %.32s --hosts LABEL' to "
+	    "let it leave", gov_str(host, "host"), gov_str(r->partition, "name"));
 	return false;
 }
 
@@ -186,18 +234,9 @@ may_leave(struct round *r, const json_t *host, long long n_copies)
 static bool
 hand_over_vote(struct round *r, const char *name)
 {
-	char why[WHY_BYTES];
-	json_t *reply;
-	bool requested;
-
-	if (json_array_size(r->members) != 2 ||
-	    field_is(list_find(r->members, "host", name), "why", "drained"))
-		return false;
-	reply = ask_quietly(&r->daemon, json_pack("{s:s, s:s, s:s}", "request", "part", "host",
-	    name, "part", "drains"), why);
-	requested = reply != NULL;
-	json_decref(reply);
-	return requested;
+	return json_array_size(r->members) == 2 &&
+	    !field_is(list_find(r->members, "host", name), "why", "drained") &&
+	    round_set_part(r, name, "drains");
 }
 
 /* One at a time, because the quorum check of each removal assumes that the others stay. */
@@ -215,7 +254,7 @@ remove_one_member(struct round *r, struct manager *m, long long n_copies)
 	    clock_now_ns() < m->removing_ns + REMOVAL_RETRY_S * NS_PER_S)
 		return true;
 	json_array_foreach(hosts, i, host) {
-		const json_t *member = member_of(r, host);
+		const json_t *member = round_member(r, host);
 		const char *name = gov_str(member, "host");
 		const bool leaves = shrinks && is_unwanted(r, host);
 		json_t *reply;
@@ -243,19 +282,22 @@ remove_one_member(struct round *r, struct manager *m, long long n_copies)
 	return !refused;
 }
 
-/* A host outside the root cluster cannot update its own report. */
+/* A host outside the root cluster cannot update its own report.  Disposable hosts are forgotten,
+ * because there is no end to them. */
 static bool
-record_former_host(struct round *r, const char *name)
+record_former_host(struct round *r, const json_t *host)
 {
+	const char *partition = gov_str(r->partition, "name"), *name = gov_str(host, "host");
 	json_t *report = json_pack("{s:s}", "state", PARTITION_FORMER);
-	json_t *change = table_write(gov_str(r->partition, "name"), "hosts", name, report);
+	json_t *change = field_flag(json_object_get(host, "report"), "disposable") ?
+	    table_delete(partition, "hosts", name) : table_write(partition, "hosts", name, report);
 
 	json_decref(report);
 	return agent_commit(r->agent, json_pack("[o]", change), r->why);
 }
 
 static bool
-serve_hosts(struct round *r)
+serve_hosts(struct round *r, const json_t *substitutes)
 {
 	bool done = true;
 	json_t *host;
@@ -263,14 +305,14 @@ serve_hosts(struct round *r)
 
 	json_array_foreach(json_object_get(r->partition, "hosts"), i, host) {
 		const char *name = gov_str(host, "host");
-		const json_t *member = member_of(r, host);
+		const json_t *member = round_member(r, host);
 
 		if (has_state(host, "joining") && json_object_get(host, "token") == NULL &&
 		    !field_is(json_object_get(host, "report"), "member", "") &&
 		    !is_replaced(r, host, member))
-			done &= invite_member(r, host);
+			done &= invite_member(r, host, json_object_get(substitutes, name) != NULL);
 		if (field_is(host, "state", "removed") && member == NULL)
-			done &= record_former_host(r, name);
+			done &= record_former_host(r, host);
 	}
 	return done;
 }
@@ -310,10 +352,10 @@ membership_manage(const struct agent *a, const struct instance *in, const json_t
 {
 	char control[sizeof(in->control)];
 	struct round r = {.agent = a, .partition = partition, .daemon = {.control = control},
-	    .status = status, .why = ret_why,
+	    .status = status, .why = ret_why, .preferred = votes_preferred_standing(partition),
 	    .commit = m->commit != 0 ? m->commit : gov_int(status, "commit")};
-	json_t *reply;
-	bool done;
+	json_t *reply, *substitutes;
+	bool done, has_voters;
 
 	m->commit = gov_int(status, "commit");
 	if (!is_manager(a, partition))
@@ -323,8 +365,12 @@ membership_manage(const struct agent *a, const struct instance *in, const json_t
 	if (reply == NULL)
 		return false;
 	r.members = json_object_get(reply, "hosts");
-	done = serve_hosts(&r);
-	done &= resize_partition(&r, m);
+	substitutes = json_object();
+	has_voters = votes_adjust(&r, (unsigned)gov_int(reply, "voters"), substitutes);
+	done = serve_hosts(&r, substitutes);
+	if (has_voters)
+		done &= resize_partition(&r, m);
+	json_decref(substitutes);
 	json_decref(reply);
 	return done;
 }

@@ -21,6 +21,8 @@
 #define UNFINISHED_S 60
 /* How long the selected hosts have to notice a new partition. */
 #define NOTICE_S 10
+/* How long a disposable host has to start its agent. */
+#define BOOT_S 60
 
 struct partition {
 	const struct survey *survey;
@@ -119,6 +121,16 @@ count_current_report(struct partition *p, const char *host, const json_t *report
 		snprintf(p->leader, sizeof(p->leader), "%s", text_at(report, "leader"));
 }
 
+static enum standing
+standing_of(const struct tree_member *m)
+{
+	if (m->disposable)
+		return STANDING_DISPOSABLE;
+	if (m->drains)
+		return STANDING_DRAINED;
+	return m->observes ? STANDING_OBSERVER : STANDING_VOTER;
+}
+
 static void
 add_internals(const struct partition *p, const struct host_row *h, json_t *entry)
 {
@@ -131,6 +143,9 @@ add_internals(const struct partition *p, const struct host_row *h, json_t *entry
 	if (tree_member_get(txn, h->id, &member)) {
 		hex_print(member.key, sizeof(member.key), key);
 		json_set_text(entry, "key", key);
+		json_set_number(entry, "standing", standing_of(&member));
+		json_object_set_new(entry, "departed",
+		    json_boolean(tree_member_has_departed(&member)));
 	}
 	if (token != 0 && tree_content(txn, token).len <= LIMIT_PARTITION_FILE)
 		json_object_set_new(entry, "token", json_of_text(tree_content(txn, token)));
@@ -167,6 +182,20 @@ is_renamed(const struct partition *p, const json_t *report)
 	    tree_member_get(p->survey->txn, id, &member);
 }
 
+/* The heartbeat of an agent outlasts the agent by up to a minute. */
+static bool
+is_booting_or_stopping(const struct partition *p, const char *name)
+{
+	struct store_txn *txn = p->survey->txn;
+	struct attr since;
+	char path[128];
+
+	snprintf(path, sizeof(path), "nodes/%s/since", name);
+	return has_entry(p, p->alive, name) ||
+	    (tree_node_get(txn, tree_lookup_path(txn, slice_str(path)), &since) &&
+	    p->survey->time_ns < since.ctime_ns + BOOT_S * NS_PER_S);
+}
+
 /* h is NULL for a host that has a report but is not in the root cluster. */
 static void
 add_partition_host(struct partition *p, const char *name, const struct host_row *h)
@@ -175,25 +204,30 @@ add_partition_host(struct partition *p, const char *name, const struct host_row 
 	bool selected = h != NULL && is_host_selected(p, h, report != NULL);
 	bool has_agent = has_entry(p, p->agents, name) && has_entry(p, p->alive, name);
 	const char *state, *problem = "";
+	struct tree_member member = {0};
 
 	if ((!selected && report == NULL) || (h == NULL && is_renamed(p, report))) {
 		json_decref(report);
 		return;
 	}
+	if (h != NULL)
+		(void)tree_member_get(p->survey->txn, h->id, &member);
 	entry = json_pack("{s:o, s:b}", "host", json_of_text(slice_str(name)), "selected",
 	    selected);
 	if (strcmp(text_at(report, "state"), PARTITION_ERASED) == 0) {
 		state = PARTITION_ERASED;
 	} else if (h == NULL) {
 		state = "removed";
-	} else if (!h->up) {
+	} else if (!h->up || tree_member_has_departed(&member)) {
 		state = "unreachable";
-		problem = "the host is unreachable";
+		problem = member.disposable ? "" : "the host is unreachable";
 	} else if (report == NULL && !is_older_than(p, NOTICE_S)) {
 		state = "joining";
 	} else if (!has_agent || report == NULL) {
 		state = "no-agent";
-		problem = "govfs-partitions is stopped or hangs there, or cannot write its report";
+		if (!member.disposable || !is_booting_or_stopping(p, name))
+			problem = "govfs-partitions is stopped or hangs there, or cannot write its "
+			    "report";
 		p->n_without_agent++;
 	} else {
 		state = text_at(report, "state");
@@ -205,7 +239,7 @@ add_partition_host(struct partition *p, const char *name, const struct host_row 
 	json_set_text(entry, "problem", problem);
 	if (selected || (h != NULL && h->up))
 		note_problem(p, name, problem);
-	p->n_selected += selected;
+	p->n_selected += selected && !tree_member_has_departed(&member);
 	p->has_backup |= h != NULL && json_is_true(json_object_get(report, "backup"));
 	if (p->internal && report != NULL)
 		json_object_set(entry, "report", report);
@@ -278,8 +312,11 @@ judge_partition(const struct partition *p, const char **ret_why)
 		*ret_why = "its deletion is unfinished; run 'gov partition delete' again";
 		return "degraded";
 	}
-	if (p->n_current == 0 && p->n_without_agent > 0)
+	if (p->n_current == 0 && p->n_without_agent > 0) {
+		if (p->problem[0] == '\0')
+			*ret_why = "govfs-partitions runs on none of its hosts";
 		return "degraded";
+	}
 	if (p->n_writable == 0 || strcmp(state, "ready") != 0) {
 		if (p->problem[0] == '\0')
 			*ret_why = "no host reports that it accepts writes";
@@ -325,6 +362,11 @@ describe_partition(struct partition *p, uint64_t dir)
 	json_set_text(result, "leader", p->leader);
 	json_set_text(result, "problem", why);
 	if (p->internal) {
+		const struct identity *root = &p->survey->monitor->identity;
+		char root_id[2 * sizeof(root->cluster) + 1];
+
+		hex_print(root->cluster, sizeof(root->cluster), root_id);
+		json_set_text(result, "root_id", root_id);
 		json_object_set(result, "record", p->record);
 		json_object_set(result, "former_hosts", p->former_hosts);
 		json_set_number(result, "rev", p->record_attr.rev);

@@ -27,8 +27,8 @@ outside_is_url(const char *text)
 	return len > 0 && strncmp(text + len, "://", 3) == 0;
 }
 
-static int
-run_into(const struct outside *o, int fd)
+int
+outside_run_into(const struct outside *o, int fd)
 {
 	const char *const options[][2] = {{"-c", o->conf}, {"--state", o->state},
 	    {o->option, o->value}};
@@ -57,11 +57,11 @@ outside_run(const struct outside *o)
 	int fd, code;
 
 	if (!gov_json_enabled())
-		return run_into(o, STDOUT_FILENO);
+		return outside_run_into(o, STDOUT_FILENO);
 	fd = memfd_create("result", MFD_CLOEXEC);
 	if (fd < 0)
 		return gov_fail_errno("memfd_create", -errno);
-	code = run_into(o, fd);
+	code = outside_run_into(o, fd);
 	if (lseek(fd, 0, SEEK_SET) == 0 && (result = gov_read_json(fd)) != NULL)
 		gov_print_json(result);
 	close(fd);
@@ -72,7 +72,7 @@ int
 outside_ask(const struct outside *o, json_t **ret)
 {
 	int fd = memfd_create("answer", MFD_CLOEXEC);
-	int code = fd < 0 ? gov_fail("out of memory") : run_into(o, fd);
+	int code = fd < 0 ? gov_fail("out of memory") : outside_run_into(o, fd);
 
 	if (code == EXIT_OK && (lseek(fd, 0, SEEK_SET) != 0 || (*ret = gov_read_json(fd)) == NULL))
 		code = gov_fail("cannot parse the output of govfs-archive; check that it is the "
@@ -97,7 +97,7 @@ outside_file(const struct outside *o, char ret_path[32])
 		    name, strerror(errno));
 	(void)unlink(name);
 	snprintf(ret_path, 32, "/proc/self/fd/%d", fd);
-	return run_into(o, fd);
+	return outside_run_into(o, fd);
 }
 
 void

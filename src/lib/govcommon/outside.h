@@ -21,6 +21,7 @@ struct outside {
 bool outside_is_url(const char *); /* rather than a file's name */
 /* Its output is ours. */
 int outside_run(const struct outside *);
+int outside_run_into(const struct outside *, int fd);
 int outside_ask(const struct outside *, json_t **ret);
 /* Its output is a file that has no name but this one, until gov ends. */
 int outside_file(const struct outside *, char ret_path[32]);

@@ -6,7 +6,8 @@
  *
  *     NAME                          link to PARTITION_LINK_FORMAT
  *     .partitions/NAME/record       JSON: id, version, state, selector, copies, port, founder,
- *                                   restore; size (hosts at the creation) is for release 0.2
+ *                                   restore; size (hosts at the creation) is for release 0.2;
+ *                                   set_in (ID of the root cluster at the last gov partition set)
  *     .partitions/NAME/hosts/HOST   JSON: that host's report.  It exists before the host has
  *                                   any of the partition's data
  *     .partitions/NAME/tokens/HOST  a join token, encrypted with that host's public key
@@ -41,6 +42,10 @@
 #define PARTITION_UNLISTED "unlisted"
 /* The fewest copies that keep a quorum after the loss of one. */
 #define PARTITION_REDUNDANT 3
+
+/* A host's role in the root cluster, from the best voter of a partition to the worst.  Agents and
+ * daemons of different releases exchange these numbers. */
+enum standing { STANDING_VOTER, STANDING_OBSERVER, STANDING_DRAINED, STANDING_DISPOSABLE };
 
 #define LIMIT_PARTITIONS 32
 #define LIMIT_PARTITION_NAME 32
