@@ -160,7 +160,13 @@ ok "no write has failed" written
 # ---- what a host may change ----
 
 on 1 member allow h6 /gov/config /gov/locks
-ok "there it may" sh -c 'echo x > "$0"' "$(host 6)/config/allowed"
+sync_host "$(host 6)"
+ok "there it may" cp "$tmp/why" "$(host 6)/config/allowed"
+on 1 member allow h6 "$(host 1)/config" /locks gov/x /government /gov/status/
+is "$(on 1 members --json | grep -o '"allow":[^]]*]')" \
+    '"allow":["config","locks","gov/x","government","status"]' \
+    "only an absolute path loses the mount point, or /gov"
+on 1 member allow h6 /gov/config /gov/locks
 nok "and nowhere else" cp "$tmp/why" "$(host 6)/status/not" 2> "$tmp/refused"
 like "$(cat "$tmp/refused")" "*Permission denied*" "that is EACCES"
 like "$(gov why "$(host 6)/status/not" 2>&1)" "*gov member allow*" \

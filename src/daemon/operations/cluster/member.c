@@ -13,6 +13,7 @@
 #include "operations/handlers.h"
 #include "invite/invite.h"
 #include "net/net.h"
+#include "rules/partitions.h"
 #include "tree/tree.h"
 
 /* A command that an operator waits for. */
@@ -47,9 +48,34 @@ ask_cluster(struct ctl_call *c, struct asking *a)
 static const char no_places[] = "allowed paths must be relative to the mount (for example "
     "config/app) and at most 1,000 bytes in total";
 
+/* NULL: the path is not below that directory. */
+static const char *
+path_below(const char *path, const char *dir)
+{
+	const size_t len = dir != NULL ? strlen(dir) : 0;
+
+	return len > 0 && strncmp(path, dir, len) == 0 && path[len] == '/' ? path + len : NULL;
+}
+
+/* The guides write /gov and /gov/PARTITION, also for a host that mounts the tree elsewhere. */
+static const char *
+strip_mount_point(const struct ctl *ctl, const char *path)
+{
+	const char *root = ctl->host.root, *rest = path_below(path, root);
+	const char *partition = root != NULL ? partition_of_mount(root) : NULL, *inside;
+
+	if (rest != NULL)
+		return rest;
+	rest = path_below(path, "/gov");
+	if (rest == NULL)
+		return path;
+	inside = path_below(rest + 1, partition);
+	return inside != NULL ? inside : rest;
+}
+
 /* As the tree keeps them: each with its NUL, no slash at either end.  0: they are none. */
 static size_t
-places_of(json_t *list, uint8_t ret[LIMIT_ALLOWED])
+places_of(const struct ctl *ctl, json_t *list, uint8_t ret[LIMIT_ALLOWED])
 {
 	size_t i, len = 0;
 	json_t *one;
@@ -58,8 +84,9 @@ places_of(json_t *list, uint8_t ret[LIMIT_ALLOWED])
 		const char *path = json_string_value(one);
 		size_t n;
 
-		path += path == NULL ? 0 : strspn(path, "/");
-		n = path == NULL ? 0 : strlen(path);
+		path = strip_mount_point(ctl, path != NULL ? path : "");
+		path += strspn(path, "/");
+		n = strlen(path);
 		while (n > 0 && path[n - 1] == '/')
 			n--;
 		if (n == 0 || len + n + 1 > LIMIT_ALLOWED)
@@ -173,7 +200,7 @@ answer_allow(struct ctl_call *c, json_t *request, json_t *reply)
 
 	if (a == NULL)
 		return -ENOENT;
-	len = places_of(places, a->data);
+	len = places_of(c->ctl, places, a->data);
 	if (len == 0 && json_array_size(places) > 0) {
 		json_object_set_new(reply, "text", json_string(no_places));
 		free(a);
@@ -321,7 +348,7 @@ answer_invite(struct ctl_call *c, json_t *request, json_t *reply)
 	if (json_is_true(json_object_get(request, "disposable")))
 		a->data[32] = INVITE_OBSERVES | INVITE_DISPOSABLE;
 	if (places != NULL)
-		len = places_of(places, a->data + 33);
+		len = places_of(c->ctl, places, a->data + 33);
 	if (places != NULL && len == 0) {
 		json_object_set_new(reply, "text", json_string(no_places));
 		free(a);
