@@ -28,10 +28,10 @@ destroy() {
 	unset "pods[$1]"
 	rm -rf "${tmp:?}/$1/volume"/*
 }
-destroy_all() {
+destroy_all() { # STATUS, which it returns
 	local name
 	for name in "${!pods[@]}"; do destroy "$name"; done
-	return "${1:-0}"
+	return "$1"
 }
 trap 'destroy_all $?; tap_cleanup' EXIT
 is_ready() { wait_for 9 pod "$1" "$container" ready; }
@@ -50,7 +50,7 @@ start c
 ok 'one voter that lost its volume gets a key for gov member accept' \
     wait_for 6 test -e "$tmp/c/volume/state/key"
 
-destroy_all
+destroy_all 0
 rm "$tmp/c/backups"/*
 start c
 wait_for 6 test -S "$tmp/c/volume/state/control"
@@ -69,7 +69,7 @@ wait_for 6 pod a gov invite > "$tmp/token"
 mv "$tmp/token" "$tmp/b/join"
 ok 'a waiting voter joins with a token' is_ready b
 
-destroy_all
+destroy_all 0
 voters=a=${addresses[a]}
 start a
 ok 'a single voter waits too' waits a
