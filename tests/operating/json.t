@@ -49,7 +49,7 @@ gov tag good "${S[@]}" > /dev/null
 has_keys tag '' tag "${S[@]}"
 mkdir "$tmp/new" && echo 3 > "$tmp/new/f"
 has_keys apply '' apply "$tmp/new" .
-has_keys sync 'behind down loaded reloaders' sync .
+has_keys sync 'behind down loaded reloaders skipped_hosts' sync .
 has_keys ttl '' ttl f
 gov freeze -m why f > /dev/null
 has_keys freeze 'until_s' freeze "${S[@]}"
@@ -62,7 +62,7 @@ has_keys 'backup' 'seconds history first_rev first_seconds checkpoints gaps whol
 has_keys health any health .
 has_keys status any status .
 has_keys top any top .
-has_keys members 'allow' members "${S[@]}"
+has_keys members 'allow disposable departed' members "${S[@]}"
 has_keys invite 'disposable' invite "${S[@]}"
 mkdir ruled && wait_for 5 setfattr -n gov.approve -v 1 ruled
 has_keys rules '' rules ruled
