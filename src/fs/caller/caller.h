@@ -7,6 +7,7 @@
 #ifndef CALLER_CALLER_H
 #define CALLER_CALLER_H
 
+#include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -47,6 +48,9 @@ bool caller_runnable(pid_t tid); /* runs, or waits for a processor */
  */
 enum caller_call { CALLER_OPENS, CALLER_CLOSES };
 pid_t caller_fingerprint(struct callers *, pid_t tid, enum caller_call, unsigned *ret);
+
+/* groups.c: returns the number of the thread's current supplementary groups; 0 if unknown. */
+unsigned caller_groups(struct callers *, pid_t tid, gid_t ret[NGROUPS_MAX]);
 
 /* errand_child.c: the main() of who asks what may wait; the daemon runs itself with
  * that option. */

@@ -15,10 +15,17 @@ struct caller {
 	int fd; /* /proc/TID/fd */
 };
 
+/* A thread whose groups were read lately: groups.c. */
+struct status_file {
+	pid_t tid; /* 0: unused */
+	int fd;	   /* /proc/TID/status */
+};
+
 enum { N_CALLERS = 128 };
 struct callers {
 	uv_loop_t *loop;
 	struct caller at[N_CALLERS]; /* each at its number */
+	struct status_file statuses[N_CALLERS]; /* the same */
 	struct errands *errands; /* of errand.c */
 	struct look *looks;   /* they wait for the next visit (look.c) */
 	struct visit *visits; /* under way */
@@ -39,6 +46,9 @@ int proc_open(pid_t, const char *file);
 bool proc_read(pid_t, const char *file, char *buf, size_t size);
 /* The number behind the key in such a text. */
 uint64_t proc_number(const char *text, const char *key, int base, uint64_t otherwise);
+
+/* groups.c */
+void groups_stop(struct callers *);
 
 /* descriptors.c, for the runners of errand.c */
 struct descriptor {

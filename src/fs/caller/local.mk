@@ -3,6 +3,7 @@ libfs_a_SOURCES += \
 	src/fs/caller/descriptors.c \
 	src/fs/caller/environ.c \
 	src/fs/caller/errand.c src/fs/caller/errand_child.c \
+	src/fs/caller/groups.c \
 	src/fs/caller/look.c \
 	src/fs/caller/process.c \
 	src/fs/caller/terminal.c \

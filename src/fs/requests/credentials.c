@@ -15,6 +15,8 @@
 #include <string.h>
 
 #include "base/limits_requests.h"
+#include "caller/caller.h"
+#include "requests/requests.h"
 #include "tree/tree.h"
 
 /* Users, the last ones seen. */
@@ -27,7 +29,7 @@ static unsigned next_user;
 
 static void find_groups(fuse_req_t, struct credentials *);
 static void choose_groups(struct engine *, struct command *);
-static void remember_groups(fuse_req_t, uint32_t uid, int n);
+static void remember_groups(uint32_t uid, const gid_t *all, int n);
 
 void
 credentials_of(fuse_req_t req, struct credentials *ret)
@@ -46,34 +48,32 @@ credentials_user(fuse_req_t req)
 {
 	static gid_t groups[NGROUPS_MAX];
 	const struct fuse_ctx *ctx = fuse_req_ctx(req);
-	int n = ctx->uid == 0 ? 0 : fuse_req_getgroups(req, NGROUPS_MAX, groups);
+	unsigned n = ctx->uid == 0 ? 0 : caller_groups(requests_of(req)->callers, ctx->pid, groups);
 
 	return (struct tree_user){.privileged = ctx->uid == 0, .uid = ctx->uid, .gid = ctx->gid,
-	    .groups = groups, .n_groups = n > 0 && n <= NGROUPS_MAX ? (unsigned)n : 0};
+	    .groups = groups, .n_groups = n};
 }
 
 static void
 find_groups(fuse_req_t req, struct credentials *ret)
 {
-	int n = fuse_req_getgroups(req, LIMIT_GROUPS, ret->groups);
+	static gid_t groups[NGROUPS_MAX];
+	unsigned n = caller_groups(requests_of(req)->callers, fuse_req_ctx(req)->pid, groups);
 
-	ret->n_groups = n < 0 ? 0 : n < LIMIT_GROUPS ? (uint32_t)n
-						     : LIMIT_GROUPS;
+	ret->n_groups = n < LIMIT_GROUPS ? n : LIMIT_GROUPS;
+	memcpy(ret->groups, groups, ret->n_groups * sizeof *groups);
 	if (n > LIMIT_GROUPS)
-		remember_groups(req, ret->uid, n);
+		remember_groups(ret->uid, groups, (int)n);
 }
 
 static void
-remember_groups(fuse_req_t req, uint32_t uid, int n)
+remember_groups(uint32_t uid, const gid_t *all, int n)
 {
 	gid_t *groups = calloc((size_t)n, sizeof *groups);
 	unsigned i = 0;
 
 	assert(groups != NULL);
-	if (fuse_req_getgroups(req, n, groups) != n) {
-		free(groups); /* they have just changed */
-		return;
-	}
+	memcpy(groups, all, (size_t)n * sizeof *groups);
 	while (
 	    i < LIMIT_GROUP_USERS && (users[i].n == 0 || users[i].uid != uid))
 		i++;

@@ -1,0 +1,9 @@
+#!/usr/bin/env bash
+# Each open(2) counts the groups that its thread has at that moment.
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+
+need_mounts
+need python3
+patient_up 1
+run_actors files/own_groups.py
+done_testing
