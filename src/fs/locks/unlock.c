@@ -161,13 +161,15 @@ reap_next(struct locks *ls)
 }
 
 /* Nor are those done that the replay has yet to show, here or on another host: opens
- * wait for that.  One goes in any case, whatever others have left there. */
+ * wait for that.  One at a time goes whatever others have left there, but only when the
+ * previous one is shown: commits can be faster than replay. */
 static bool
 may_reap(const struct locks *ls)
 {
 	uint64_t room = MIN(MAX(ls->reap_ns / NS_PER_MS, LIMIT_REAPS_MIN), LIMIT_REAPS_MAX);
 
-	if (ls->n_reaping == 0)
+	if (ls->n_reaping == 0 && (replay_cursor(ls->rq->replay) >= ls->reaped_rev ||
+	    clock_now_ns() - ls->reaped_ns > LIMIT_REAP_PAUSE_MS * NS_PER_MS))
 		return true;
 	return ls->n_reaping + replay_length(ls->rq->replay) < room &&
 	    engine_unshown(ls->rq->engine) < LIMIT_REAPS_UNSHOWN;
@@ -218,8 +220,11 @@ unlock_done(struct submission *p, const struct outcome *outcome)
 		u->resend_ns = clock_now_ns() + (NS_PER_S << u->n_resends);
 		u->n_resends += u->n_resends < RESEND_DOUBLINGS;
 	}
-	if (u->kind == COMMAND_reap)
-		ls->reap_ns = clock_now_ns() - u->since_ns;
+	if (u->kind == COMMAND_reap) {
+		ls->reaped_ns = clock_now_ns();
+		ls->reaped_rev = engine_rev(ls->rq->engine);
+		ls->reap_ns = ls->reaped_ns - u->since_ns;
+	}
 	if (!again)
 		unlock_free(ls, u);
 	submission_free(p);
