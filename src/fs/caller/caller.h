@@ -27,6 +27,12 @@ void callers_free(struct callers *); /* NULL is fine; the loop runs no more */
 /* caller.c */
 pid_t caller_process(pid_t tid); /* thread group id; tid itself if unknown */
 bool caller_was_run_by(pid_t process, pid_t by); /* or by one that was */
+/* A thread's process, followed by its nearest ancestors. */
+struct lineage {
+	unsigned n; /* 0: the thread is in another pid namespace */
+	pid_t processes[1 + LIMIT_GENERATIONS];
+};
+void caller_lineage(pid_t tid, struct lineage *ret);
 /*
  * Its parent, if that does nothing but wait for its end, or is about to.  `mkdir d
  * || : ; echo > d/f` asks a child to make the directory, and then looks itself.

@@ -85,10 +85,13 @@ void file_forget(struct files *, struct file *); /* NULL is fine */
 struct handle *file_handles(const struct knode *);
 
 /* reading.c */
-void reading_begins(struct files *, const struct handle *);
+void reading_begins(struct files *, const struct handle *, pid_t tid);
 /* For struct replay_conf. */
 enum replay_wait reading_content(struct files *, uint64_t ino);
 void reading_moved(struct files *, uint64_t ino);
+bool reading_is_by(struct files *, uint64_t ino, const struct lineage *);
+/* Would a read at this offset return a newer version, if this host showed one? */
+bool reading_wants_current(const struct files *, const struct handle *, uint64_t off);
 bool reading_waits(const struct handle *); /* the open(2) of a reader */
 /* Its content was replaced a moment ago. */
 bool reading_changed(const struct handle *);

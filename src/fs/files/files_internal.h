@@ -14,6 +14,8 @@
 struct reading {
 	uint64_t since_ns;
 	bool done; /* it has read on to the end, and not by the page cache */
+	pid_t thread;  /* that opened it; 0 once the process has been looked up */
+	pid_t process; /* of that thread; 0: unknown */
 };
 
 /* Large commits, which take turns. */

@@ -20,15 +20,16 @@
 #include "config.h"
 
 #include "base/clock.h"
+#include "caller/caller.h"
 #include "files/files_internal.h"
 
 /* Linux marks what execve(2) opens: __FMODE_EXEC in linux/fs.h. */
 #define RUNS 0x20
 
 void
-reading_begins(struct files *fs, const struct handle *h)
+reading_begins(struct files *fs, const struct handle *h, pid_t tid)
 {
-	fs->readings[h->idx] = (struct reading){clock_now_ns(), false};
+	fs->readings[h->idx] = (struct reading){.since_ns = clock_now_ns(), .thread = tid};
 }
 
 /* Not who waits for a lock: he waits for this very content, too. */
@@ -58,6 +59,7 @@ enum replay_wait
 reading_content(struct files *fs, uint64_t ino)
 {
 	const struct knode *node = kview_find(fs->kview, ino);
+	enum replay_wait wait = REPLAY_NOW;
 	const struct handle *h;
 	uint64_t now;
 
@@ -68,10 +70,59 @@ reading_content(struct files *fs, uint64_t ino)
 	if (is_running(node))
 		return REPLAY_LATER;
 	now = clock_now_ns();
-	DL_FOREACH (file_handles(node), h)
-		if (is_awaited(fs, h, now))
-			return REPLAY_SOON;
-	return REPLAY_NOW;
+	DL_FOREACH (file_handles(node), h) {
+		if (!is_awaited(fs, h, now))
+			continue;
+		if (now - fs->readings[h->idx].since_ns > LIMIT_READ_ALL_WAIT_MS * NS_PER_MS)
+			return REPLAY_READER;
+		wait = REPLAY_SOON;
+	}
+	return wait;
+}
+
+/* Looked up once, so that the answer does not change when the thread ends. */
+static pid_t
+reader_process(struct reading *r)
+{
+	if (caller_alive(r->thread))
+		r->process = caller_process(r->thread);
+	r->thread = 0;
+	return r->process;
+}
+
+/*
+ * fstat(2) does not tell FUSE its descriptor.  So a reader is the process that opened the file,
+ * or a descendant, which may have inherited the descriptor.  True if either process is unknown.
+ */
+bool
+reading_is_by(struct files *fs, uint64_t ino, const struct lineage *caller)
+{
+	const struct knode *node = kview_find(fs->kview, ino);
+	const uint64_t now = clock_now_ns();
+	const struct handle *h;
+	pid_t reader;
+
+	if (node == NULL)
+		return false;
+	DL_FOREACH (file_handles(node), h) {
+		if (!is_awaited(fs, h, now))
+			continue;
+		reader = reader_process(&fs->readings[h->idx]);
+		if (reader == 0 || caller->n == 0)
+			return true;
+		for (unsigned i = 0; i < caller->n; i++)
+			if (caller->processes[i] == reader)
+				return true;
+	}
+	return false;
+}
+
+bool
+reading_wants_current(const struct files *fs, const struct handle *h, uint64_t off)
+{
+	if (h->writes || h->pin == NULL || is_awaited(fs, h, clock_now_ns()))
+		return false;
+	return off == 0 || off >= h->pin->size;
 }
 
 void

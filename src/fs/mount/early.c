@@ -30,6 +30,9 @@
  *
  * Readers of history wait here for a moment while others wait for a late replay: the kernel
  * has one queue, where each request of the helper would stand behind one of each of them.
+ *
+ * While a file's new content is withheld for its readers (replay/readers.c), other programs wait
+ * here for its attributes and content.  They may already have seen later revisions.
  */
 #include "config.h"
 
@@ -53,7 +56,7 @@ struct early {
 	bool unknown; /* it waits for who makes it; else for a session */
 	bool redirects; /* it waits only because is_redirection() */
 	bool inherited; /* it has waited at the last daemon, too */
-	uint64_t yields_ns; /* to the replay, until then at most; 0 */
+	uint64_t yields_ns; /* to the replay or readers, until then at most; 0 */
 	size_t len;
 	struct fuse_in_header in; /* and what follows it: the request */
 };
@@ -266,13 +269,40 @@ yields_to_replay(const struct mount *m, const struct fuse_in_header *in)
 	    replay_is_catching_up(m->replay);
 }
 
+/* Not a read for the page cache: it locks a page that the readers may need. */
+static bool
+wants_current_content(const struct mount *m, const struct fuse_read_in *read)
+{
+	const struct handle *h = handle_get(m->files, &(struct fuse_file_info){.fh = read->fh});
+
+	return (read->read_flags & FUSE_READ_LOCKOWNER) != 0 && h != NULL &&
+	    reading_wants_current(m->files, h, read->offset);
+}
+
+static bool
+yields_to_readers(const struct mount *m, const struct fuse_in_header *in)
+{
+	struct lineage caller;
+
+	if (m->rq->stopping || !replay_withholds(m->replay, in->nodeid))
+		return false;
+	if (in->opcode != FUSE_GETATTR &&
+	    (in->opcode != FUSE_READ || !wants_current_content(m, (const void *)(in + 1))))
+		return false;
+	caller_lineage((pid_t)in->pid, &caller);
+	return !reading_is_by(m->files, in->nodeid, &caller);
+}
+
 static bool
 still_waits(const struct mount *m, const struct early *e)
 {
 	if (e->redirects)
 		return holds_redirections(m);
-	return e->yields_ns == 0 ? awaits_leader(m, &e->in) :
-	    clock_now_ns() < e->yields_ns && yields_to_replay(m, &e->in);
+	if (e->yields_ns == 0)
+		return awaits_leader(m, &e->in);
+	if (clock_now_ns() >= e->yields_ns || m->rq->stopping)
+		return false;
+	return yields_to_replay(m, &e->in) || replay_withholds(m->replay, e->in.nodeid);
 }
 
 /* Does it look at the tree?  Not the calls that lead to .gov, where the host says what is wrong. */
@@ -328,6 +358,11 @@ early_keep(struct mount *m)
 	}
 	if (kview_is_outside(in->nodeid))
 		return false;
+	if (yields_to_readers(m, in)) {
+		early_add(m, in, false);
+		m->early->prev->yields_ns = clock_now_ns() + LIMIT_PARK_MS * NS_PER_MS;
+		return true;
+	}
 	if (unknown && awaits_leader(m, in) &&
 	    m->early_bytes + m->fbuf.size <= LIMIT_EARLY_BYTES) {
 		early_add(m, in, false);

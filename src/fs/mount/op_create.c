@@ -253,7 +253,7 @@ reply_created(struct mount *m, fuse_req_t req, struct handle *h,
 		want = attr.rev;
 	if (h->node->is_deferred && h->creator && !h->reads)
 		want = replay_blind_want(m->replay, h->node, want);
-	if (replay_cursor(m->replay) < want) {
+	if (replay_complete(m->replay) < want) {
 		kview_wait(m->kview, h->ino, want);
 		tid = tid_of(m->rq, fuse_req_ctx(req)->pid);
 		tid->oneshot_ino = h->ino;
@@ -265,7 +265,7 @@ reply_created(struct mount *m, fuse_req_t req, struct handle *h,
 	/* Out of others' reach until the kernel has taken this in, a file not
 	 * committed yet stays empty until it sees a WRITE or is told of that. */
 	if (h->node->is_deferred && h->creator &&
-	    h->node->wait_rev <= replay_cursor(m->replay)) {
+	    h->node->wait_rev <= replay_complete(m->replay)) {
 		e.attr_timeout = FOR_EVER;
 		kview_told(m->kview, h->ino);
 	} else {

@@ -284,7 +284,7 @@ open_go_on(void *mount, const struct parked *p)
 		handle_free(m->files, h);
 		return;
 	}
-	reading_begins(m->files, h);
+	reading_begins(m->files, h, p->tid);
 	if (h->reads) {
 		announce_look(m->files, h->node, p->tid);
 		times_opened(h, p->tid);

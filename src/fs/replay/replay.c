@@ -27,6 +27,8 @@
 /* After so many rounds it probably waits for an operator, and the pause is longer. */
 #define RECONCILE_QUICK_ROUNDS 200
 #define RECONCILE_LONG_PAUSE_MS 200
+/* No request marks the end of a reader's time. */
+#define READER_POLL_MS 5
 
 static bool has_room(const struct replay *);
 static void lag_behind(struct replay *, const struct change *);
@@ -268,11 +270,10 @@ replay_pump(struct replay *r)
 	enum replay_wait wait;
 	bool idle;
 
-	if (r->pumping || r->stopping || (r->halting && r->behind_rev == 0))
+	if (r->pumping || r->stopping || replay_may_halt(r))
 		return;
 	r->pumping = true;
-	if (r->aside != NULL && !r->in_flight)
-		readers_gone(r);
+	readers_gone(r);
 	for (unsigned n = 0;; n++) {
 		if (n == LIMIT_TURN_REPLAYS) {
 			uv_timer_start(&r->delay, on_delay, 0, 0);
@@ -308,6 +309,8 @@ replay_pump(struct replay *r)
 			replay_finish(r, t, op);
 		store_abort(t);
 	}
+	if (r->n_withheld > 0 && !uv_is_active((uv_handle_t *)&r->delay))
+		uv_timer_start(&r->delay, on_delay, READER_POLL_MS, 0);
 	r->pumping = false;
 	cursor_update(r);
 }
@@ -341,6 +344,7 @@ show_content(struct replay *r)
 	if (node != NULL && node->told)
 		kview_invalidate(kv, op->change.node);
 	content_moved(r, &op->change);
+	readers_done(r, op);
 	DL_DELETE(r->queue, op);
 	DL_APPEND(r->due, op);
 	op->shown = true;
@@ -439,7 +443,7 @@ uint64_t
 replay_shown(const struct replay *r)
 {
 	const struct op *owed = oldest_owed(r);
-	uint64_t cursor = replay_cursor(r);
+	uint64_t cursor = replay_complete(r);
 
 	return owed != NULL ? MIN(cursor, owed->owed_rev - 1) : cursor;
 }
@@ -671,6 +675,7 @@ cursor_update(struct replay *r)
 static void
 take_out(struct replay *r, struct op *op)
 {
+	readers_done(r, op);
 	if (op->shown)
 		DL_DELETE(r->due, op);
 	else

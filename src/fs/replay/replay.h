@@ -22,12 +22,14 @@
 #include "kview/kview.h"
 #include "replay/protocol.h"
 
+struct lineage;
 struct replay;
 
 /* When a file may get new content. */
 enum replay_wait {
 	REPLAY_NOW,
 	REPLAY_SOON,  /* in a moment; what comes behind waits, too */
+	REPLAY_READER, /* within LIMIT_READ_MS; other files go on (replay_cursor_for) */
 	REPLAY_LATER, /* some time; the others go on, and the cursor */
 };
 
@@ -44,6 +46,8 @@ struct replay_conf {
 	/* A file is to get new content: may it?  And then: it has. */
 	enum replay_wait (*content)(void *arg, uint64_t ino);
 	void (*content_moved)(void *arg, uint64_t ino);
+	/* Could this process be a reader for which the file keeps its content? */
+	bool (*is_reader)(void *arg, uint64_t ino, const struct lineage *);
 	/* The kernel is to forget those of the nodes that nobody needs.  True: it may have, and
 	 * replay_kernel_heard() follows when what it says has been read.  NULL: it can't. */
 	bool (*prune)(void *arg, const uint64_t *nodes, unsigned n);
@@ -55,7 +59,7 @@ int replay_open(const struct replay_conf *, struct replay **ret);
 void replay_stop(struct replay *, void (*cb)(void *), void *arg);
 void replay_free(struct replay *); /* NULL is fine */
 /*
- * Handing the mount over.  As soon as nothing lags no call is begun any more, and
+ * Handing the mount over.  As soon as nothing lags or is withheld no call is begun any more, and
  * all changes that come are queued; when the last call has returned it is halted.
  * Then replay_stop(), and replay_carry() writes what waits.  That is read behind
  * kview_carry(), before the first replay_pump().
@@ -98,8 +102,17 @@ void replay_kernel_heard(struct replay *);
 
 uint64_t replay_cursor(const struct replay *);
 /*
+ * The cursor passes changes that are withheld for a file's readers (readers.c).
+ * replay_complete() passes none of them.  replay_cursor_for() stops at those of one file, and at
+ * those that the caller, which may be NULL, could be keeping back itself.
+ */
+uint64_t replay_complete(const struct replay *);
+uint64_t replay_cursor_for(const struct replay *, uint64_t ino, const struct lineage *caller);
+/* Is the file's old version shown only for the sake of its readers? */
+bool replay_withholds(const struct replay *, uint64_t ino);
+/*
  * A name that cannot be reconciled yet, for example because it is a mount point, lets the cursor
- * pass, so that other files stay usable.  This is the cursor without that exception.
+ * pass, so that other files stay usable.  This is replay_complete() without that exception.
  */
 uint64_t replay_shown(const struct replay *);
 uint64_t replay_told(const struct replay *); /* and its events were raised */

@@ -17,10 +17,17 @@ replay_halt(struct replay *r, bool halts)
 	r->halting = halts;
 }
 
+/* The next daemon would know neither which changes are withheld, nor who their readers are. */
+bool
+replay_may_halt(const struct replay *r)
+{
+	return r->halting && r->behind_rev == 0 && r->n_withheld == 0;
+}
+
 bool
 replay_halted(const struct replay *r)
 {
-	return r->halting && r->behind_rev == 0 && !r->in_flight;
+	return replay_may_halt(r) && !r->in_flight;
 }
 
 static void

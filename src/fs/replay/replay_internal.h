@@ -9,8 +9,16 @@
 
 enum op_kind { OP_CHANGE, OP_RECONCILE };
 
+/* Why a change that the cursor may have passed is still owed to callers. */
+enum hold {
+	HOLD_NONE,   /* it is not: it is in its turn, or aside for a running program */
+	HOLD_READER, /* it is aside for the file's readers */
+	HOLD_ENDED,  /* the view has it; the kernel may still have old pages */
+};
+
 struct op {
 	enum op_kind kind;
+	enum hold hold;
 	uint64_t rev;	     /* the cursor stays below it while we wait */
 	uint64_t queued_ns;  /* clock_now_ns(); of lagging ones: since when */
 	struct change change; /* OP_RECONCILE: dir and name alone */
@@ -43,7 +51,8 @@ struct replay {
 	struct op *queue;    /* utlist DL, oldest first */
 	struct op *due;	     /* contents that are shown: their events come before
 			      * anything of the queue */
-	struct op *aside;    /* for nodes that run: they wait for nobody else */
+	struct op *aside;    /* for files that run or are being read: readers.c */
+	unsigned n_withheld; /* operations with a hold, aside or in the queue */
 	struct merge *merges; /* hash: nodes whose content is queued; merge.c */
 	bool merges_more;    /* events come late; merge.c */
 	unsigned n_queued;   /* in both */
@@ -119,6 +128,9 @@ bool replay_reconcile_first(struct replay *, uint64_t rev, uint64_t dir,
 /* Of the names and nodes that lag, the one whose turn it is comes to the queue's head. */
 void replay_catch_up_one(struct replay *, struct store_txn *);
 
+/* replay_carry.c: no further call is to be begun. */
+bool replay_may_halt(const struct replay *);
+
 /* blind.c: is it about regular files alone? */
 bool blind_may_pass(const struct change *);
 
@@ -153,7 +165,8 @@ void notification_done(struct replay *, int err);
 
 /* readers.c: LATER: the operation waits aside, look for the next. */
 enum replay_wait readers_wait(struct replay *, struct op *);
-void readers_gone(struct replay *);
+void readers_gone(struct replay *); /* puts back what need not wait any longer */
+void readers_done(struct replay *, struct op *); /* it leaves the queue */
 
 /* reconcile.c: one step towards what is committed. */
 enum reconciled {

@@ -38,17 +38,37 @@ calls_of(const struct parked *p)
 	return &p->rq->calls[p->kind];
 }
 
+/*
+ * A lock, or a call that serves as one, need not wait for a change that is withheld: the caller's
+ * later requests for that file do.  But requests of the file's readers never wait (F1), so their
+ * locks must (O3).
+ */
+static bool
+is_replayed(const struct parked *p)
+{
+	const struct replay *r = p->rq->replay;
+	struct lineage caller;
+
+	if (p->kind == PARKED_SYNC)
+		return replay_told(r) >= p->want;
+	if (replay_complete(r) >= p->want)
+		return true;
+	if (replay_cursor_for(r, p->ino, NULL) < p->want)
+		return false;
+	if (p->kind != PARKED_LOCK && p->kind != PARKED_GETATTR)
+		return true;
+	caller_lineage(fuse_req_ctx(p->req)->pid, &caller);
+	return replay_cursor_for(r, p->ino, &caller) >= p->want;
+}
+
 bool
 park_is_due(const struct parked *p)
 {
 	const struct parked_calls *calls = calls_of(p);
-	const struct replay *r = p->rq->replay;
 
 	if (p->asking || (calls->is_held != NULL && calls->is_held(p)))
 		return false;
-	return (p->kind == PARKED_SYNC ? replay_told(r) : replay_cursor(r)) >=
-		p->want ||
-	    fault_get(FAULT_parking_off) != 0;
+	return is_replayed(p) || fault_get(FAULT_parking_off) != 0;
 }
 
 static void

@@ -88,8 +88,10 @@ attr_timeout(struct requests *rq, const struct attr *attr)
 	if (node != NULL && node->n_lookup > 0 && !node->reached)
 		return 0;
 	if (node != NULL && (node->n_drafts > 0 || node->is_deferred ||
-	    node->wait_rev > replay_cursor(rq->replay)))
+	    node->wait_rev > replay_complete(rq->replay)))
 		return 0;
+	if (replay_withholds(rq->replay, ino))
+		return 0; /* only its readers may be given these */
 	if (replay_unlinks(rq->replay, ino) || requests_expect_session(rq) || rq->lacks_leader)
 		return 0;
 	kview_told(rq->kview, ino);
@@ -253,7 +255,7 @@ reply_show_next(struct requests *rq, fuse_req_t req, uint64_t dir)
 	uint64_t rev = engine_rev(rq->engine);
 	const struct knode *node;
 
-	if (replay_cursor(rq->replay) >= rev)
+	if (replay_complete(rq->replay) >= rev)
 		return;
 	if (dir == TREE_ROOT && kview_find(rq->kview, dir) == NULL) {
 		kview_remember(rq->kview, dir); /* no LOOKUP ever does */

@@ -323,6 +323,8 @@
  * maps.  Who has read on to the end of the file has what he wanted. */
 #define LIMIT_READ_MS 1000
 #define LIMIT_READ_DONE_MS 10
+/* Changes of other files also wait for this long after the open, which keeps events in order. */
+#define LIMIT_READ_ALL_WAIT_MS 20
 /* Who begins again at the start, so long after a change, wants what is there now. */
 #define LIMIT_READ_AGAIN_MS 200
 /* Contents replaced or removed that this host goes on showing until its replay has
