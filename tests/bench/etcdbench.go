@@ -5,6 +5,7 @@
 //	etcdbench shared|watched ...             the same, at random on 1,000 keys
 //	etcdbench get SECONDS linear|serial      ENDPOINT
 //	etcdbench wake SECONDS                   FROM TO
+//	etcdbench fleet SECONDS RATE WATCHERS    ENDPOINT...
 //	etcdbench gap SECONDS                    ENDPOINT
 //	etcdbench fill KEYS                      ENDPOINT...
 //	etcdbench keep SECONDS LEASES            ENDPOINT...
@@ -14,6 +15,7 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"math/rand"
@@ -51,6 +53,8 @@ func main() {
 		get(seconds(args[0]), args[1] == "serial", args[2])
 	case "wake":
 		wake(seconds(args[0]), args[1], args[2])
+	case "fleet":
+		fleet(seconds(args[0]), number(args[1]), number(args[2]), args[3:])
 	case "gap":
 		gap(seconds(args[0]), args[1])
 	case "fill":
@@ -258,6 +262,47 @@ func wake(d time.Duration, from, to string) {
 		took = append(took, t1.Sub(t0))
 	}
 	report(took)
+}
+
+// fleet: paced puts at the first endpoint, until each watcher has the value.  Each line of input
+// starts a round.
+func fleet(d time.Duration, rate, nWatchers int, endpoints []string) {
+	const name = "bench/fleet"
+	received := make(chan time.Time, nWatchers)
+	for _, c := range connectAll(nWatchers, endpoints) {
+		events := c.Watch(background, name, clientv3.WithCreatedNotify())
+		<-events
+		go func() {
+			for range events {
+				received <- time.Now()
+			}
+		}()
+	}
+	writer := connect(endpoints[0])
+	put := func(n int) (took time.Duration) {
+		start := time.Now()
+		if _, err := writer.Put(background, name, value(0, n)); err != nil {
+			die(err)
+		}
+		for i := 0; i < nWatchers; i++ {
+			if t := (<-received).Sub(start); t > took {
+				took = t
+			}
+		}
+		return took
+	}
+	put(0)
+	fmt.Println("ready")
+	for input := bufio.NewScanner(os.Stdin); input.Scan(); fmt.Println("ready") {
+		var took []time.Duration
+		for begin := time.Now(); time.Since(begin) < d; {
+			took = append(took, put(len(took)))
+			time.Sleep(time.Until(begin.Add(time.Duration(len(took)) * time.Second /
+				time.Duration(rate))))
+		}
+		report(took)
+		fmt.Printf("writes %d\n", len(took))
+	}
 }
 
 // gap: the longest time without a successful put.  A put that has no leader

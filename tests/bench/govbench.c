@@ -10,6 +10,8 @@
  *   govbench read SECONDS DIR             open+read+close, then stat
  *   govbench sync-read SECONDS DIR        a barrier before each reading
  *   govbench wake SECONDS FROM TO         a put in FROM wakes inotify on TO
+ *   govbench fleet SECONDS RATE DIR...    paced puts in the first DIR, until a watcher on each
+ *                                         has read them; a round for each line of input
  *   govbench gap SECONDS DIR              the longest time without a put
  *   govbench fill FILES DIR...            make files of 256 B
  *   govbench keep SECONDS FILES DIR...    files that are refreshed in time
@@ -86,6 +88,7 @@ struct shared {
 	uint64_t begin_ns, end_ns; /* for all clients */
 	unsigned n_made;	/* clients that have made their files */
 	uint64_t woken_ns;	/* when the watcher read its event */
+	uint64_t n_reads;	/* by all watchers of the fleet */
 };
 
 static struct shared *shared;
@@ -560,10 +563,11 @@ bench_sync_read(double seconds, const char *dir)
 {
 	static char paths[N_READ][256];
 	struct client *c = share(sizeof(*c));
-	uint64_t start, end = now_ns() + (uint64_t)(seconds * 1e9);
+	uint64_t start, end;
 	char text[256];
 
 	read_paths(paths, dir);
+	end = now_ns() + (uint64_t)(seconds * 1e9);
 	while ((start = now_ns()) < end) {
 		if (getxattr(dir, "gov.sync", text, sizeof(text)) < 0)
 			die("%s: gov.sync: %s", dir, strerror(errno));
@@ -639,6 +643,81 @@ bench_wake(double seconds, const char *from, const char *to)
 	kill(pid, SIGKILL);
 	waitpid(pid, NULL, 0);
 	report("", c, 1, 1);
+}
+
+/* ---- fleet ---- */
+
+/* The last of all watchers to be ready, or to read a change, notes the time and writes a byte. */
+static void
+fleet_watcher(const char *dir, unsigned n_watchers, int out)
+{
+	int fd, in = inotify_init1(IN_CLOEXEC);
+	char buf[BLOCK_LEN] __attribute__((aligned(8))), byte = 0;
+	char text[FILE_LEN], previous[FILE_LEN] = "";
+
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	path_set(dir, "put", 0);
+	if (getxattr(dir, "gov.sync", buf, sizeof(buf)) < 0 || in < 0 ||
+	    inotify_add_watch(in, path, IN_CLOSE_WRITE) < 0)
+		die("cannot watch %s: %s", path, strerror(errno));
+	do {
+		fd = open(path, O_RDONLY | O_CLOEXEC);
+		if (fd < 0 || read(fd, text, sizeof(text)) != sizeof(text) || close(fd) < 0)
+			die("%s: %s", path, strerror(errno));
+		if (memcmp(text, previous, sizeof(text)) == 0)
+			continue;
+		memcpy(previous, text, sizeof(text));
+		if (__atomic_add_fetch(&shared->n_reads, 1, __ATOMIC_ACQ_REL) % n_watchers != 0)
+			continue;
+		__atomic_store_n(&shared->woken_ns, now_ns(), __ATOMIC_RELEASE);
+		if (write(out, &byte, 1) != 1)
+			die("lost the parent");
+	} while (read(in, buf, sizeof(buf)) > 0);
+	die("inotify: %s", strerror(errno));
+}
+
+/* A write waits for its time, and until all have read the previous one. */
+static void
+fleet_round(double seconds, double rate, int all_have_read)
+{
+	static struct client c;
+	const uint64_t begin = now_ns(), end = begin + (uint64_t)(seconds * 1e9);
+	uint64_t start, now, due;
+	int err;
+
+	for (c.n = 0; (start = now_ns()) < end;) {
+		err = put(0, 0, c.n);
+		if (err != 0)
+			die("%s: %s", path, strerror(-err));
+		wake_wait(all_have_read);
+		sample(&c, start, __atomic_load_n(&shared->woken_ns, __ATOMIC_ACQUIRE));
+		due = begin + (uint64_t)((double)c.n * 1e9 / rate);
+		if (due > (now = now_ns()))
+			usleep((useconds_t)((due - now) / 1000 + 1));
+	}
+	report("", &c, 1, 1);
+	printf("writes %llu\n", (unsigned long long)c.n);
+}
+
+static void
+bench_fleet(const struct load *load, double rate)
+{
+	int pipes[2], err = put_prepare(0, load->dirs[0]);
+	pid_t pid;
+
+	if (err != 0)
+		die("%s: %s", path, strerror(-err));
+	if (pipe2(pipes, O_CLOEXEC) < 0)
+		die("pipe: %s", strerror(errno));
+	for (unsigned i = 0; i < load->n_dirs; i++) {
+		if ((pid = fork()) < 0)
+			die("fork: %s", strerror(errno));
+		if (pid == 0)
+			fleet_watcher(load->dirs[i], load->n_dirs, pipes[1]);
+	}
+	wake_wait(pipes[0]);
+	while (puts("ready") >= 0 && fflush(stdout) == 0 && getchar() == '\n')
+		fleet_round(load->seconds, rate, pipes[0]);
 }
 
 /* ---- gap ---- */
@@ -759,7 +838,8 @@ main(int argc, char **argv)
 	load.seconds = number(argv[2]);
 	load.dirs = argv + 3;
 	if (on_shared || strcmp(what, "put") == 0 || strcmp(what, "disk") == 0 ||
-	    strcmp(what, "keep") == 0 || strcmp(what, "keep-spread") == 0) {
+	    strcmp(what, "keep") == 0 || strcmp(what, "keep-spread") == 0 ||
+	    strcmp(what, "fleet") == 0) {
 		load.n_clients = (unsigned)number(argv[3]);
 		load.dirs++;
 	}
@@ -813,6 +893,9 @@ main(int argc, char **argv)
 		return 0;
 	} else if (strcmp(what, "sync-read") == 0) {
 		bench_sync_read(load.seconds, load.dirs[0]);
+		return 0;
+	} else if (strcmp(what, "fleet") == 0) {
+		bench_fleet(&load, number(argv[3]));
 		return 0;
 	} else if (strcmp(what, "gap") == 0) {
 		bench_gap(load.seconds, load.dirs[0]);

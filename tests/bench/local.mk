@@ -9,7 +9,7 @@ tests_bench_follower_SOURCES = tests/bench/follower.c src/daemon/options.c
 tests_bench_follower_LDADD = $(govfsd_LDADD)
 EXTRA_DIST += tests/bench/run tests/bench/growth tests/bench/observers tests/bench/partitions \
 	tests/bench/caughtup.py tests/bench/crowd.py tests/bench/jobs.py tests/bench/http_api.py \
-	tests/bench/faults tests/bench/rows tests/bench/table.awk tests/bench/stages.awk \
+	tests/bench/faults tests/bench/fleet.py tests/bench/rows tests/bench/table.awk tests/bench/stages.awk \
 	tests/bench/peers tests/bench/servers.sh tests/bench/etcdbench.go tests/bench/etcdloads.go \
 	tests/bench/zkbench.c tests/bench/alike tests/bench/archive tests/bench/Recipes.java
 CLEANFILES += tests/bench/govbench tests/bench/follower tests/bench/hollow

@@ -1,0 +1,264 @@
+#!/usr/bin/python3
+"""fleet.py DIR ETCD_SERVERS...: the "fleet" part of tests/bench/run, which starts etcd for it.
+
+Three voters and more and more observers each have a watcher that reads every change.  One
+ordinary user writes at a modest rate.  etcd has three servers and as many watchers, each with a
+connection of its own.  ETCD_SERVERS are PID=ENDPOINT, the leader last.
+Without any, only govfs runs.
+
+etcd is measured first, so that it does not share the processors with an idle fleet.  CPU time is
+that of the servers and their helpers, not of the clients.  Per write, it excludes idle use.
+
+FLEET_HOSTS (default: 3 30 100), FLEET_RATE (10 writes per second), FLEET_SECONDS (3 for each
+round), ROUNDS (3).
+"""
+import contextlib
+import glob
+import os
+import signal
+import statistics
+import subprocess
+import sys
+import time
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+GOV = os.environ['GOV']
+GOVBENCH = os.environ['GOV_BUILD'] + '/tests/bench/govbench'
+SIZES = [int(n) for n in os.environ.get('FLEET_HOSTS', '3 30 100').split()]
+RATE = os.environ.get('FLEET_RATE', '10')
+SECONDS = os.environ.get('FLEET_SECONDS', '3')
+ROUNDS = int(os.environ.get('ROUNDS') or 3)
+VOTERS = 3
+PAUSE_SECONDS = 0.25
+CALCULATED_SIZES = 1000, 4096  # the second is LIMIT_HOSTS
+
+
+def output(*command):
+    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def cpu_ms(servers):
+    """For each list of processes.  The clock ID is that of clock_getcpuclockid(3)."""
+    return [sum(time.clock_gettime(~pid << 3 | 2) for pid in pids) * 1e3 for pids in servers]
+
+
+def memory_mib(pids):
+    """Resident memory that is no file's: hosts on one machine share their programs' pages."""
+    kib = 0
+    for pid in pids:
+        with open(f'/proc/{pid}/status') as status:
+            kib += sum(int(line.split()[1]) for line in status if line.startswith('RssAnon:'))
+    return kib / 1024
+
+
+class Meter:
+    """The CPU time of each server since the meter was made."""
+
+    def __init__(self, servers):
+        self.servers, self.began, self.before = servers, time.monotonic(), cpu_ms(servers)
+
+    def per_second(self):
+        return [ms / (time.monotonic() - self.began) for ms in self.per_event(1, None)]
+
+    def per_event(self, count, idle):
+        used = [now - then for now, then in zip(cpu_ms(self.servers), self.before)]
+        seconds = time.monotonic() - self.began
+        return [(ms - rate * seconds) / count for ms, rate in zip(used, idle or [0] * len(used))]
+
+
+def idle_use(servers):
+    meter = Meter(servers)
+    time.sleep(float(SECONDS))
+    return meter.per_second()
+
+
+def summary(name, values):
+    figures = {name + '_busiest': max(values), name + '_all': sum(values)}
+    if values[VOTERS:]:
+        figures[name + '_observer'] = statistics.median(values[VOTERS:])
+    return figures
+
+
+def medians(rounds):
+    return {name: statistics.median(one[name] for one in rounds) for name in rounds[0]}
+
+
+def read_figures(load):
+    """The load prints "name value" lines, and then "ready"."""
+    figures = {}
+    while (line := load.stdout.readline()) != 'ready\n':
+        if not line:
+            sys.exit(f'fleet: {load.args[0]} failed')
+        name, value = line.split()
+        figures[name] = float(value)
+    return figures
+
+
+def measure(command, find_servers):
+    """The load keeps its watchers, and runs one round for each line of input."""
+    rounds = []
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+                          env={**os.environ, 'GOVBENCH_UID': '65534'}) as load:
+        read_figures(load)
+        servers = find_servers()
+        idle = idle_use(servers)
+        for _ in range(ROUNDS):
+            meter = Meter(servers)
+            print(file=load.stdin, flush=True)
+            got = read_figures(load)
+            rounds.append({'last_ms': got['p50'] / 1e3, 'rate': got['writes'] / float(SECONDS),
+                           **summary('write', meter.per_event(got['writes'], idle))})
+        return {**medians(rounds), **summary('idle', idle),
+                **summary('mib', [memory_mib(pids) for pids in servers])}
+
+
+class Fleet:
+    def __init__(self, directory):
+        self.dir, self.size = directory, VOTERS
+
+    def cluster(self, *args):
+        return output(HERE + '/../../examples/cluster', self.dir, *args)
+
+    def grow(self, size):
+        for self.size in range(self.size + 1, size + 1):
+            self.cluster('add', 'observer')
+
+    def directories(self):
+        """As each host shows it; a follower's is first."""
+        hosts = list(range(1, self.size + 1))
+        hosts.insert(0, hosts.pop(self.leader % VOTERS))
+        return [f'{self.dir}/{i}/gov/config/fleet' for i in hosts]
+
+    def start(self):
+        self.cluster('up', str(VOTERS))
+        self.leader = int(self.cluster('leader'))
+        os.mkdir(self.directories()[0])
+
+    def sync(self):
+        output(GOV, 'sync', '--all', '--timeout', '60s', self.directories()[0])
+
+    def servers(self):
+        """A govfsd and its helpers have the same log."""
+        logs = {f'{self.dir}/{i}/log': [] for i in range(1, self.size + 1)}
+        for link in glob.glob('/proc/[0-9]*/fd/2'):
+            with contextlib.suppress(OSError):
+                logs.get(os.readlink(link), []).append(int(link.split('/')[2]))
+        return list(logs.values())
+
+    def commands_applied(self):
+        with open(self.dir + '/1/gov/.gov/metrics') as metrics:
+            return next(int(line.split()[1]) for line in metrics
+                        if line.startswith('govfs_commands_applied'))
+
+    def wait_for_commands(self, goal):
+        """Asks rarely, because asking costs host 1 CPU time.  The last pause is for the others."""
+        for _ in range(200):
+            time.sleep(PAUSE_SECONDS)
+            if self.commands_applied() >= goal:
+                time.sleep(PAUSE_SECONDS)
+                return
+        sys.exit('fleet: not all reloaders have reported')
+
+    def reloaded_change(self, path, text):
+        """Counts the hosts' reports: `gov sync --loaded` would add its own cost."""
+        goal = self.commands_applied() + 1 + self.size
+        with open(path, 'w') as f:
+            f.write(text)
+        self.wait_for_commands(goal)
+
+    def measure_reloaders(self):
+        """What the servers spend on one change that a reloader on each host reports."""
+        name = f'/service.{self.size}'
+        path, reloaders, rounds = self.directories()[0] + name, [], []
+        with open(path, 'w') as f:
+            f.write('first')
+        self.sync()
+        try:
+            goal = self.commands_applied() + self.size
+            for directory in self.directories():
+                reloaders.append(subprocess.Popen(
+                    [GOV, 'reload', '--name', 'bench', directory + name, '--', 'true'],
+                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+            self.wait_for_commands(goal)
+            output(GOV, 'sync', '--loaded', '--timeout', '60s', path)
+            servers = self.servers()
+            idle = idle_use(servers)
+            for i in range(ROUNDS):
+                commands, meter = self.commands_applied(), Meter(servers)
+                self.reloaded_change(path, str(i))
+                rounds.append({'reload_all': sum(meter.per_event(1, idle)),
+                               'commands': self.commands_applied() - commands})
+        finally:
+            for reloader in reloaders:
+                reloader.terminate()
+            for reloader in reloaders:
+                reloader.wait()
+        figures = medians(rounds)
+        return {**figures, 'reload_host': figures['reload_all'] / self.size}
+
+    def measure(self, size):
+        self.grow(size)
+        self.sync()
+        return {**measure([GOVBENCH, 'fleet', SECONDS, RATE, *self.directories()], self.servers),
+                **self.measure_reloaders()}
+
+
+def measure_etcd(directory, servers, size):
+    pids, endpoints = zip(*(server.split('=') for server in servers))
+    return measure([HERE + '/peers', directory, 'etcdbench', 'fleet', SECONDS, RATE, str(size),
+                    *endpoints], lambda: [[int(pid)] for pid in pids])
+
+
+def calculate(measured, size, hosts):
+    """Each host applies every command, and passes it on to a bounded number of others."""
+    per_host = measured['reload_host'] * (hosts + 1) / (size + 1)
+    times = {'write_all': measured['write_all'] * hosts / size,
+             'reload_host': per_host, 'reload_all': per_host * hosts}
+    return {'commands': hosts + 1, **{name: float(f'{ms:.2g}') for name, ms in times.items()}}
+
+
+def show(value):
+    if value is None:
+        return ''
+    return f'{value:,.0f}' if value >= 100 or isinstance(value, int) else f'{value:#.3g}'
+
+
+def table(columns, rows):
+    print('\n| Hosts |', ' | '.join(columns.values()), '|')
+    for label, figures in rows:
+        print(f'| {label} |', ' | '.join(show(figures.get(name)) for name in columns), '|')
+
+
+def report(govfs, etcd):
+    largest = max(govfs)
+    both = [(f'{n}, {name}', results[n]) for n in SIZES
+            for name, results in (('govfs', govfs), ('etcd', etcd)) if n in results]
+    print(f'\nfleet: medians of {ROUNDS} rounds of {SECONDS} s; times in ms')
+    table({'last_ms': 'Last host has read', 'write_busiest': 'CPU per write: busiest server',
+           'write_observer': 'Each observer', 'write_all': 'All servers',
+           'rate': 'Writes per second'}, both)
+    table({'idle_busiest': 'Idle CPU per second: busiest server', 'idle_observer': 'Each observer',
+           'idle_all': 'All servers', 'mib_observer': 'MiB: each observer',
+           'mib_all': 'All servers'}, both)
+    table({'write_all': 'CPU per write: all hosts', 'commands': 'With reloaders: commands',
+           'reload_host': 'CPU of each host', 'reload_all': 'All hosts'},
+          [*govfs.items(), *((f'{n:,} (calculated)', calculate(govfs[largest], largest, n))
+                             for n in CALCULATED_SIZES)])
+
+
+def main(directory, *etcd_servers):
+    etcd = {n: measure_etcd(directory, etcd_servers, n) for n in SIZES if etcd_servers}
+    fleet, govfs = Fleet(os.path.realpath(directory) + '/fleet'), {}
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit('fleet: terminated'))
+    try:
+        fleet.start()
+        for n in SIZES:
+            govfs[n] = fleet.measure(n)
+    finally:
+        if govfs:  # also if a larger size failed
+            report(govfs, etcd)
+            sys.stdout.flush()
+        fleet.cluster('down')
+
+
+main(*sys.argv[1:])
