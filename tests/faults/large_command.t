@@ -40,11 +40,13 @@ for slow in 2 3; do
 done
 
 find_roles
-lease=$(grant 300)
+lease=$(grant 300) unrelated=$(grant 300)
 wait_for 10 same 1 2 3
 hold "$leader"
 via "$other" etcdctl lease revoke "$lease" > /dev/null
 via "$leader" etcdctl lease keep-alive --once "$lease" > "$tmp/keep-alive" 2>&1 &
+ok "E4: a keep-alive of another lease does not wait for the slow leader" \
+    via "$leader" etcdctl lease keep-alive --once "$unrelated" > /dev/null
 ok "O6: writes continue while only the leader is slow" write "$other"
 ok "O6: because it hands over" follows "$leader"
 release "$leader"

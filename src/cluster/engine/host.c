@@ -369,6 +369,8 @@ on_entry(void *ctx, uint64_t index, uint64_t term, struct slice entry)
 	window_entry(&h->window, h->group, replica_store(h->base.replica), index,
 	    entry.len);
 	engine_pass_entry(&h->base.engine, index, term, entry);
+	if (h->lease != NULL && index > replica_index(h->base.replica))
+		lease_committed(h->lease, entry);
 	replica_apply(h->base.replica, index, term, entry);
 	propose_heard(&h->propose);
 }

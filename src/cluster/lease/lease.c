@@ -63,6 +63,12 @@ lease_close(struct lease *l)
 }
 
 void
+lease_committed(struct lease *l, struct slice entry)
+{
+	watch_committed(&l->watch, entry);
+}
+
+void
 lease_applied(struct lease *l, const struct command *c,
     const struct outcome *outcome)
 {

@@ -37,6 +37,7 @@ struct lease *lease_open(struct group *, struct store *,
     const struct lease_ops *, void *ctx);
 void lease_close(struct lease *); /* NULL is fine */
 
+void lease_committed(struct lease *, struct slice entry); /* before it is applied */
 /* One applied command, as it is published. */
 void lease_applied(struct lease *, const struct command *,
     const struct outcome *);

@@ -30,7 +30,6 @@ struct lease_renewal {
 	const uint64_t *nodes;	   /* own ones; borrowed */
 	unsigned n_nodes;
 	uint64_t since_ns;	   /* clock_now_ns() when it was sent */
-	bool met_backlog;	   /* it arrived while the leader had one */
 	int err;		   /* what is to be answered, if we led */
 };
 
@@ -270,7 +269,6 @@ take_renewal(struct renewals *rs, struct lease_renewal *r, struct reader *theirs
 	uint64_t time_ns;
 	int result = (r->id & RENEW_ID_REPORT_ALL) != 0 ? RENEWED_ALL : 0;
 
-	r->met_backlog = group_has_backlog(rs->group);
 	rs->is_due |= (r->id & ID_LATER) == 0;
 	/* A host without a part in the group speaks through one that has. */
 	if (s == NULL || s->proposed)
@@ -329,34 +327,6 @@ leadership_confirmed(void *ctx, int err)
 }
 
 /*
- * A backlog may delete a file that this leader still has.  That matters once a host has applied
- * the deletion and may have reported it.  Until then RENEWED_ALL is correct, and it spares the
- * sender a barrier, which can wait for a backlog for longer than a short lease lasts.
- */
-static int
-verdict_after_backlog(struct renewals *rs, const struct lease_renewal *r)
-{
-	struct group_member_status members[LIMIT_MEMBERS];
-	unsigned n = group_members(rs->group, members, LIMIT_MEMBERS), n_voters = 0, n_ahead = 0;
-	uint64_t own = 0;
-	bool any_ahead = false;
-
-	if (!group_has_backlog(rs->group))
-		return -EAGAIN; /* it has just ended, so the next answer is exact */
-	for (unsigned i = 0; i < n; i++)
-		own = members[i].leader ? members[i].applied : own;
-	for (unsigned i = 0; i < n; i++) {
-		any_ahead |= members[i].applied > own;
-		n_voters += !members[i].standby;
-		n_ahead += !members[i].standby && members[i].alive && members[i].applied > own;
-	}
-	/* This host is about to hand over.  Its successor answers sooner than a local barrier. */
-	if (r->from == 0 && n_ahead > n_voters / 2)
-		return -EAGAIN;
-	return any_ahead ? 0 : RENEWED_ALL;
-}
-
-/*
  * Everything committed when it arrived is published here by now, except for a backlog.  That may
  * open the session, but it can expire the session only if this leader has proposed so (lease.c).
  */
@@ -367,9 +337,7 @@ verdict_on(struct renewals *rs, struct lease_renewal *r)
 
 	if (s == NULL)
 		return group_has_backlog(rs->group) ? -EAGAIN : -ESTALE;
-	if (s->proposed)
-		return -EAGAIN;
-	return r->err == RENEWED_ALL && r->met_backlog ? verdict_after_backlog(rs, r) : r->err;
+	return s->proposed ? -EAGAIN : r->err;
 }
 
 /* ---- frames ---- */

@@ -58,7 +58,7 @@ ttl_unwatch(struct ttl_table *t)
 		n->heap_idx = TTL_NO_HEAP;
 		n->ttl_ns = 0;
 		n->is_refreshed = n->proposed = false;
-		if (n->wall_ns == 0)
+		if (n->wall_ns == 0 && n->n_revoking == 0)
 			ttl_remove(t, n);
 	}
 	free((void *)all);

@@ -23,6 +23,7 @@ struct ttl_file {
 	uint64_t expiry_ns; /* by the lease clock */
 	uint64_t due_ns;    /* its order in the heap; never after expiry */
 	size_t heap_idx;    /* TTL_NO_HEAP: not in it */
+	unsigned n_revoking; /* committed commands that delete it, and are not published */
 	bool is_refreshed;  /* and the others not notified yet */
 	bool proposed;	    /* its removal is in our log */
 };

@@ -12,12 +12,14 @@
 #include "lease/watch.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/metric.h"
+#include "command/deal.h"
 #include "tree/tree.h"
 
 /* Of a session that says nothing of it. */
@@ -31,6 +33,7 @@
 
 struct batch;
 
+static void count_revocations(struct watch *, const struct command *, bool committed);
 static void lists_read(struct watch *, struct store_txn *);
 static void node_read(struct watch *, struct store_txn *, uint64_t node);
 static void node_arm(struct watch *, uint64_t node, uint64_t ttl_ms);
@@ -121,6 +124,64 @@ watch_end(struct watch *w)
 }
 
 void
+watch_committed(struct watch *w, struct slice entry)
+{
+	struct entry_reader r;
+	struct slice bytes;
+	struct command c;
+
+	if (!entry_has(entry, COMMAND_deal) || entry_open(entry, &r) != 0)
+		return;
+	while (entry_next(&r, &bytes) == 1) {
+		if (command_decode(bytes, &c) == 0 && c.kind == COMMAND_deal)
+			count_revocations(w, &c, true);
+	}
+}
+
+/* The lease or session file at that path of a gateway's space; 0 if there is none. */
+static uint64_t
+find_lease(struct watch *w, struct slice space, struct slice path)
+{
+	struct store_txn *txn;
+	char full[LIMIT_PATH];
+	uint64_t node;
+	int len;
+
+	if (!key_is_lease(path) || !key_name_valid(space))
+		return 0;
+	len = snprintf(full, sizeof(full), "%.*s/%.*s", (int)space.len, (const char *)space.ptr,
+	    (int)path.len, (const char *)path.ptr);
+	if (len < 0 || (size_t)len >= sizeof(full))
+		return 0;
+	txn = store_begin(w->store, STORE_READ);
+	node = tree_lookup_path(txn, slice_of(full, (size_t)len));
+	store_abort(txn);
+	return node;
+}
+
+/* committed: the transaction is about to be applied.  Otherwise it has been refused. */
+static void
+count_revocations(struct watch *w, const struct command *c, bool committed)
+{
+	struct deal_item item;
+	struct reader r;
+
+	reader_init(&r, c->data);
+	while (deal_next(&r, &item) == 1) {
+		struct ttl_file *n;
+		uint64_t node;
+
+		if (item.what != DEAL_REMOVE || (node = find_lease(w, c->name, item.path)) == 0)
+			continue;
+		n = ttl_add(&w->files, node);
+		if (committed)
+			n->n_revoking++;
+		else if (n->n_revoking > 0)
+			n->n_revoking--;
+	}
+}
+
+void
 watch_applied(struct watch *w, const struct command *c,
     const struct outcome *out)
 {
@@ -139,6 +200,8 @@ watch_applied(struct watch *w, const struct command *c,
 		node_changed(w, ch->node);
 		node_changed(w, ch->node2);
 	}
+	if (c->kind == COMMAND_deal && out->err != 0)
+		count_revocations(w, c, false);
 	if (c->kind == COMMAND_expire && w->term != 0)
 		ending_applied(&w->ending, out);
 	if (c->kind != COMMAND_expire ||
@@ -286,7 +349,7 @@ watch_refresh(struct watch *w, uint64_t node, uint64_t wall_ns)
 	if (wall_ns > n->wall_ns)
 		n->wall_ns = wall_ns;
 	ttl_refreshed(&w->files, n);
-	return 0;
+	return n->n_revoking > 0 ? -ENOENT : 0;
 }
 
 /* ---- what has expired ---- */

@@ -53,6 +53,9 @@ void watch_fini(struct watch *);
 
 void watch_begin(struct watch *, uint64_t term); /* all get the full time */
 void watch_end(struct watch *);
+/* An entry that is not published yet.  Faster hosts may already have reported the revocations of
+ * leases in it, so a refresh no longer proves that those files exist. */
+void watch_committed(struct watch *, struct slice entry);
 /* One applied command: what it concerns is looked at by watch_follow(), when
  * the turn's transaction can be read. */
 void watch_applied(struct watch *, const struct command *,
@@ -64,7 +67,8 @@ uint64_t watch_clock(struct watch *); /* moves it */
  * counts as one step, like a pause of the process. */
 void watch_hold_clock(struct watch *, bool hold);
 struct expiring *watch_session_find(struct watch *, uint64_t id);
-/* At that time since the epoch.  -EAGAIN: its removal is under way; -ENOENT: it is no TTL file. */
+/* At that time since the epoch.  -EAGAIN: its removal is under way; -ENOENT: it is no TTL file, or
+ * it is being revoked. */
 int watch_refresh(struct watch *, uint64_t node, uint64_t wall_ns);
 
 /* Has somebody expired since we last surely led?  Then that is to be asked. */

@@ -346,9 +346,6 @@ group_turn_end(struct group *g)
 	if (g->started && g->disk.error == 0 && g->published != published) {
 		g->published = published;
 		g->report_changed = true;
-		/* The leader may still be applying the large entry that this host has finished. */
-		if (g->io.grace_left_ms != 0)
-			group_report_now(g);
 		wal_note_commit(g->wal, step_commit_index(&g->step));
 	}
 	lull_set(g->closing || g->published >= g->io.large_index);
