@@ -33,6 +33,8 @@ gov rm -r "$top/many"
 restore "$top/many/7"
 is "$(ls "$top/many")" 7 "a file is restored with its missing directory"
 gov rm -r "$top/many"
+like "$(gov restore -n --from "$tmp/backup.tar" "$top/many" 2>&1; echo "exit $?")" \
+    '*many/*exit 0' "the dry run of a large restore succeeds, and lists the changes"
 ok "a deleted directory with many files is restored" restore "$top/many"
 is "$(find "$top/many" -type f | wc -l)" 2100 "... with all of them"
 
@@ -42,6 +44,9 @@ setfacl -d -m u:4003:rwx "$top"
 like "$(restore "$d" 2>&1)" '*quota*' "a quota limits the restore"
 is "$(cat "$d/sub/largest"; leftovers)" x "... which changes nothing"
 gov quota "$d/sub" --bytes 5M
+forget
+like "$(gov restore -n --from "$tmp/backup.tar" "$d" 2>&1; echo "exit $?")" \
+    '*sub/largest: changed*a copy would replace it*exit 0' "a dry run announces an exchange"
 ok "within the quota, the restore succeeds" restore "$d"
 ok "... with the old content" cmp "$tmp/largest" "$d/sub/largest"
 is "$(gov quota --json "$d/sub" | jq -s '.[0].bytes_limit')" $((5 << 20)) "... and the quota"
@@ -68,6 +73,17 @@ setfattr -n gov.check -v '*.json: json, largest: nonempty' "$d"
 like "$(restore --break-glass -m outage "$d" 2>&1)" '*other validators*' \
     "R1: nor validators that are newer than the backup"
 is "$(cat "$d/sub/largest"; leftovers)" x "... and neither attempt changes anything"
+
+mkdir -p "$top/guarded/sub"
+cp "$tmp/largest" "$top/guarded/sub/a"
+cp "$tmp/largest" "$top/guarded/sub/b"
+setfattr -n gov.guard -v /locks/db "$top/guarded/sub" "$top/guarded"
+gov backup -m "$(host 1)" "$tmp/guarded.tar" > /dev/null
+setfattr -x gov.guard "$top/guarded/sub" "$top/guarded"
+rm -r "$top/guarded"
+forget
+ok "a copy brings its guards" gov restore --from "$tmp/guarded.tar" "$top/guarded" > /dev/null
+nok "L5: which then apply" rm "$top/guarded/sub/a" 2> /dev/null
 
 chmod 644 "$tmp/backup.tar"
 chmod 1777 "$top"

@@ -52,7 +52,9 @@ check() {
 	exits 1 "$name: rm refuses LINK/" quiet rm -r "$L/dir/"
 	exits 2 "$name: apply refuses a link" quiet apply "$tmp/source" "$L/dir"
 	VISUAL=true exits 2 "$name: edit refuses a link" quiet edit "$L/file"
-	nok "$name: rollout refuses a link" quiet rollout --rings all "$L/file" "$tmp/source/f"
+	nok "$name: rollout refuses a link" quiet rollout --rings all --wait 1s "$L/file" \
+	    "$tmp/source/f"
+	like "$(cat "$tmp/err")" '*symbolic link*' "$name: and says so"
 
 	for link in file dir; do
 		exits 1 "$name: S2: restore of the unchanged link $link fails" quiet restore \

@@ -109,7 +109,7 @@ class Deployment:
             options = ['--from', f'{self.scratch}/backup.tar']
         elif route == 'content':
             options.append('--content-only')
-        else:
+        if route != 'content':
             self.gov('restore', '--dry-run', *options, self.top)
             require(not self.having('old'), 'S2: a dry run changed files')
         node = os.stat(self.last).st_ino

@@ -31,7 +31,7 @@ for route in history backup; do
 	said '*private then*' "S1: which does not publish private content"
 	rm "$d/f"
 	quiet gov restore --content-only "${from[@]}" "$d"
-	said '*regain access: user 4003[^,]*' "S1: and names the old readers of a deleted file"
+	nok "S1: nor give a deleted file back to a removed reader" quiet as 4003 4003 cat "$d/f"
 	quiet gov restore "${from[@]}" "$d"
 	said '*regain access: user 4003[^,]*' "S1: the default names the user who regains access"
 	is "$(as 4003 4003 cat "$d/f")" good "... and restores that access"

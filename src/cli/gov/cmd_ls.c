@@ -102,8 +102,10 @@ ls_run(const struct gov_args *args)
 	err = args->value[OPT_STRICT] != NULL ? gov_sync(&place, &rev) : 0;
 	if (err != 0)
 		code = gov_fail_barrier(path, err);
+	else if (gov_follow(args, path, &place))
+		code = print_path(args, &place, path);
 	else
-		code = gov_follow(args, path, &place) ? print_path(args, &place, path) : EXIT_FAILED;
+		code = EXIT_FAILED;
 	gov_place_fini(&place);
 	return code;
 }

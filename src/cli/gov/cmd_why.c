@@ -112,8 +112,9 @@ gov_fail_write(const struct gov_place *place, const char *path, int err)
 	if (refusal == REFUSAL_read_only_mount)
 		text = "use a writable mount";
 	gov_json_note_refusal(refusal);
-	gov_fail("%s: %s%s%s%s", path, is_reason && err != -ETIMEDOUT ? "nothing was changed: " : "",
-	    strerror(-err), *text != '\0' ? ": " : "", text);
+	gov_fail("%s: %s%s%s%s", path,
+	    is_reason && err != -ETIMEDOUT ? "nothing was changed: " : "", strerror(-err),
+	    *text != '\0' ? ": " : "", text);
 	json_decref(reply);
 	return refusal_info(refusal)->exit_status;
 }
@@ -128,7 +129,7 @@ gov_lacks_lock(const struct gov_place *place)
 	return cause == REFUSAL_lock_required || cause == REFUSAL_stale_fencing_token;
 }
 
-/* A write fails at a link's target, and a rename or removal at the link, so the later one counts. */
+/* A write fails at a link's target, and a removal at the link.  The later one counts. */
 static json_t *
 explain_operand(const struct gov_args *args, const char *path)
 {

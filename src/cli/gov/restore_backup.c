@@ -7,6 +7,8 @@
 
 #include <errno.h>
 
+#include "actions/actions.h"
+#include "actions/difference.h"
 #include "actions/restore.h"
 #include "base/json.h"
 #include "gov/tarfile.h"
@@ -68,23 +70,51 @@ is_in_history(const struct backup_restore *r)
 	return same;
 }
 
+static int
+preview_from_history(const struct backup_restore *r, const json_t *reply)
+{
+	const struct gov_place *place = &r->live.place;
+	struct differences d;
+	uint64_t now;
+	int code, err = gov_sync(place, &now);
+
+	if (err != 0)
+		return gov_fail_barrier(r->live.target, err);
+	if (!compare_revisions(place, now, r->facts.rev, r->path, &d))
+		return EXIT_FAILED;
+	restore_show_kept_access(reply, &d);
+	pager_begin();
+	code = changes_print_diff(r->live.args, place, &d);
+	differences_fini(&d);
+	gov_note("%s: history still has the backup's version, which would be restored in place",
+	    r->live.target);
+	return code != EXIT_OK ? code : restore_report_dry_run(r->live.target, reply);
+}
+
 /* A restore from history sends no contents, so it can be larger.  False: it is not possible. */
 static bool
 restore_from_history(struct backup_restore *r, const struct commit_options *options, int *ret)
 {
-	json_t *request, *reply;
+	json_t *request, *reply, *failure;
+	enum refusal refusal;
 	bool fits;
 
-	if (!r->is_direct || !is_in_history(r))
+	if (options->rollback_s != 0 || !is_in_history(r))
 		return false;
 	request = commit_request("restore", options);
 	gov_json_set_path(request, r->path);
 	json_set_number(request, "to", r->facts.rev);
+	if (options->dry_run)
+		json_object_set_new(request, "no_diff", json_true());
 	reply = submit_request(&r->live.place, request);
-	fits = gov_refusal(reply) != REFUSAL_too_many_changes &&
-	    gov_refusal(reply) != REFUSAL_too_large;
-	restore_warn(reply);
-	if (fits)
+	failure = json_object_get(reply, "failure");
+	refusal = gov_refusal(failure != NULL ? failure : reply);
+	fits = refusal != REFUSAL_too_many_changes && refusal != REFUSAL_too_large;
+	if (!options->dry_run)
+		restore_warn(reply);
+	if (fits && options->dry_run)
+		*ret = preview_from_history(r, reply);
+	else if (fits)
 		*ret = commit_report(r->live.args, r->live.target, options, reply);
 	json_decref(reply);
 	return fits;
@@ -124,13 +154,13 @@ commit_restore(struct backup_restore *r, const struct commit_options *given)
 	if (code != EXIT_OK)
 		return code;
 	is_large = is_large || !fits_one_commit(set);
-	if ((is_large || is_old) && restore_from_history(r, given, &code))
+	if ((is_large || (is_old && !options.dry_run)) && restore_from_history(r, given, &code))
 		return code;
 	if (is_old && !options.dry_run && (is_large || !only_writes_plain_files(set)))
 		return changeset_fail(set->target, "govfsd is an older release, which cannot check "
 		    "this restore; upgrade it and run 'systemctl reload govfs'");
-	if (is_large && r->is_direct && !options.content_only)
-		return restore_by_exchange(r);
+	if (is_large && options.rollback_s == 0 && !options.content_only)
+		return options.dry_run ? restore_preview_exchange(r) : restore_by_exchange(r);
 	if (is_large)
 		return changeset_too_large(set->target);
 	options.quiet = r->is_direct;

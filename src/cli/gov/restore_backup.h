@@ -29,5 +29,6 @@ int restore_stage(struct backup_restore *, struct changeset *set);
 
 /* restore_large.c: needs all of the target loaded in `live'. */
 int restore_by_exchange(struct backup_restore *);
+int restore_preview_exchange(struct backup_restore *);
 
 #endif

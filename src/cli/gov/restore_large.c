@@ -15,6 +15,7 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#include "actions/actions.h"
 #include "actions/submit.h"
 #include "base/json.h"
 #include "gov/restore_backup.h"
@@ -277,5 +278,48 @@ restore_by_exchange(struct backup_restore *r)
 		(void)signal(interrupted, SIG_DFL);
 		(void)raise(interrupted);
 	}
+	return code;
+}
+
+static void
+print_changed_path(const struct changeset *set, const struct staged_file *f)
+{
+	const char *what = f->old.mode == 0 ? "created" : f->now.mode == 0 ? "removed" : "changed";
+	json_t *o;
+
+	if (!set->args->json) {
+		gov_print("# /%s: %s", f->path, what);
+		return;
+	}
+	o = json_pack("{s:s}", "what", what);
+	gov_json_set_path(o, f->path);
+	gov_print_json(o);
+}
+
+/* govfsd checks an exchange against the finished copy, so only the first step can be tried. */
+int
+restore_preview_exchange(struct backup_restore *r)
+{
+	struct large_restore x = {.restore = r};
+	struct changeset *set = &r->live;
+	json_t *change = json_pack("{s:b}", "directory", true), *reply;
+	int code = choose_temp(&x);
+
+	changeset_sort(set);
+	pager_begin();
+	for (const struct staged_file *f = set->files; f != NULL; f = f->hh.next) {
+		if (f->rewritten || f->attributes.len != 0 ||
+		    memcmp(&f->old, &f->now, sizeof(f->old)) != 0)
+			print_changed_path(set, f);
+	}
+	gov_note("%s: the restore exceeds one commit, so a copy would replace it.%s  Locks, rules "
+	    "and quotas below it are checked only then", set->target,
+	    changeset_is_full(set) ? "  Only the first changes are listed." : "");
+	gov_json_set_path(change, x.temp);
+	reply = submit_request(&set->place, json_pack("{s:s, s:b, s:[o]}", "request", "apply",
+	    "dry_run", true, "changes", change));
+	if (code == EXIT_OK)
+		code = restore_report_dry_run(set->target, reply);
+	json_decref(reply);
 	return code;
 }

@@ -301,12 +301,7 @@ new_file_mode(uint32_t source)
 void
 changeset_set_executable(struct staged_file *f, bool executable)
 {
-	if (!S_ISREG(f->now.mode) || executable == ((f->now.mode & S_IXUSR) != 0))
-		return;
-	if (executable)
-		f->now.mode |= (f->now.mode & 0444) >> 2;
-	else
-		f->now.mode &= ~0111U;
+	f->now.mode = apply_executable(f->now.mode, executable);
 }
 
 static void

@@ -107,9 +107,10 @@ print_restore_preview(const struct changeset *set, struct slice items, const jso
 	buf_init(&kept, SIZE_MAX);
 	for (reader_init(&r, items); apply_next(&r, &item) > 0;) {
 		HASH_FIND(hh, set->files, item.path.ptr, item.path.len, f);
-		if (f != NULL && json_object_get(paths, f->path) != NULL &&
-		    !(json_object_get(reply, "content_only") != NULL &&
-		    apply_changes_access(&item) && changeset_keeps_node(f)))
+		if (f == NULL || json_object_get(paths, f->path) == NULL)
+			continue;
+		if (json_object_get(reply, "content_only") == NULL || !changeset_keeps_node(f) ||
+		    apply_keep_content(&item, f->old.mode))
 			apply_add(&kept, &item);
 	}
 	print_preview(set, buf_slice(&kept));

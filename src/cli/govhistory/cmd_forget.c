@@ -27,8 +27,11 @@ const struct cmd cmd_forget = {
 		[OPT_FORCE] = { 'f', "force", NULL, "do not ask for confirmation" },
 		[OPT_MISSING] = { 0, "missing-ok", NULL, "prepare the scrub even if PATH does not "
 		    "exist and has no history, for example an expired TTL file" },
+		GOV_OPTION_MESSAGE,
+		GOV_OPTION_GLASS,
 	},
 	.aliases = { { "yes", OPT_FORCE } },
+	.socket_only = true,
 	.run = forget_run,
 };
 

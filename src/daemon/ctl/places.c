@@ -259,8 +259,8 @@ dismiss_waiters(struct ctl *ctl)
 	struct ctl_waiter *w, *next;
 
 	DL_FOREACH_SAFE (ctl->waiters, w, next) {
-		turn_away(w->fd, &w->peer, "{\"ok\":false,\"error\":\"EAGAIN\",\"text\":\"govfsd is "
-		    "restarting; try again\",\"refusal\":\"restarting\",\"again\":true}\n");
+		turn_away(w->fd, &w->peer, "{\"ok\":false,\"error\":\"EAGAIN\",\"text\":\"govfsd "
+		    "is restarting; try again\",\"refusal\":\"restarting\",\"again\":true}\n");
 		free(w);
 	}
 	ctl->waiters = NULL;

@@ -132,8 +132,11 @@ stamp_command(struct ctl_submission *s)
 			principal_set_message(caller, given.message, false);
 		command->stamp = (struct stamp){.seen = engine_rev(s->ctl->engine)};
 	} else {
-		principal_set_message(caller, level >= LEVEL_HOST_MESSAGE ? given.message :
-		    SLICE_EMPTY, false);
+		/* Only the caller's own message can break the glass. */
+		if (level < LEVEL_HOST_MESSAGE)
+			caller->message[0] = '\0';
+		else if (!slice_eq(given.message, slice_str(caller->message)))
+			principal_set_message(caller, given.message, false);
 		engine_stamp(s->ctl->engine, command);
 	}
 	principal_stamp(caller, level, &command->stamp);

@@ -19,6 +19,7 @@
 #include "base/posix_acl.h"
 #include "base/log.h"
 #include "base/reason.h"
+#include "command/attributes.h"
 #include "command/deal.h"
 #include "mount/acl.h"
 #include "mount/mount_internal.h"
@@ -71,12 +72,7 @@ reply_value(fuse_req_t req, const void *value, size_t len, size_t size)
 static bool
 is_settable(const char *name)
 {
-	return has_prefix(name, "user.") || strcmp(name, "gov.lifetime") == 0 ||
-	    strcmp(name, "gov.guard") == 0 || strcmp(name, "gov.keep") == 0 ||
-	    strcmp(name, "gov.lock_delay") == 0 || strcmp(name, "gov.acl") == 0 ||
-	    strcmp(name, "gov.znode") == 0 || posix_acl_is_name(slice_str(name)) ||
-	    strcmp(name, "gov.deliver") == 0 ||
-	    strcmp(name, "gov.key") == 0 || rule_of(slice_str(name)) != N_RULES;
+	return has_prefix(name, "user.") || attribute_find(slice_str(name)) != NULL;
 }
 
 static void
@@ -424,18 +420,6 @@ pin_rule(struct submission *p)
 	return false;
 }
 
-/* The value may come from a file with CRLF line ends.  The parsers of rules skip those. */
-static size_t
-without_line_end(const char *name, const char *value, size_t size)
-{
-	if (strcmp(name, "gov.keep") != 0 && strcmp(name, "gov.lifetime") != 0 &&
-	    strcmp(name, "gov.deliver") != 0 && strcmp(name, "gov.lock_delay") != 0)
-		return size;
-	while (size > 0 && (value[size - 1] == '\r' || value[size - 1] == '\n'))
-		size--;
-	return size;
-}
-
 void
 op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name,
     const char *value, size_t size, int flags)
@@ -452,7 +436,7 @@ op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name,
 	p = change_xattr(req, ino, name, COMMAND_setxattr);
 	if (p == NULL)
 		return;
-	buf_raw(&p->data, value, without_line_end(name, value, size));
+	buf_raw(&p->data, value, attribute_trim(slice_str(name), slice_of(value, size)).len);
 	if (!pin_rule(p))
 		return;
 	p->ereq.command.data = buf_slice(&p->data);

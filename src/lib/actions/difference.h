@@ -51,6 +51,8 @@ void patch_print(const struct gov_place *, const struct differences *, bool colo
 /* Of a change, as the daemon tells it: who, "anna (root)" if he has become another; and
  * when, in the time zone of the caller. */
 void change_user(const json_t *change, char *ret, size_t size);
+/* "rollback to revision 7", "rollout" or ""; returns `ret'. */
+const char *change_kind(const json_t *change, char *ret, size_t size);
 void change_time(const json_t *change, const char *format, char *ret, size_t size);
 
 #endif

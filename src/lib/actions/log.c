@@ -59,7 +59,7 @@ static void
 print_change(struct log *l, const json_t *change, const struct differences *d)
 {
 	const char *message = gov_str(change, "message");
-	char when[40], user[128];
+	char when[40], user[128], kind[64];
 
 	change_time(change, "%F %T", when, sizeof(when));
 	change_user(change, user, sizeof(user));
@@ -71,6 +71,8 @@ print_change(struct log *l, const json_t *change, const struct differences *d)
 	    gov_str(change, "host"), l->user_width, user, l->program_width,
 	    gov_str(change, "program"));
 	print_names(l, d, gov_int(change, "n"));
+	if (*change_kind(change, kind, sizeof(kind)) != '\0')
+		printf("  (%s)", kind);
 	if (*message != '\0')
 		printf("  # %s", message);
 	if (*gov_str(change, "traceparent") != '\0')
@@ -84,7 +86,7 @@ print_change_json(struct log *l, const json_t *change, const struct differences 
 {
 	time_t at = (time_t)(gov_int(change, "time_ns") / (long long)NS_PER_S);
 	static const char *const same[] = {"host", "uid", "user", "program", "message", "n",
-	    "traceparent", "approved_by"};
+	    "traceparent", "approved_by", "kind", "restored_rev"};
 	json_t *o = json_object(), *list = json_array();
 	char when[32] = "", who[128];
 	struct tm tm;

@@ -25,6 +25,16 @@ change_user(const json_t *change, char *ret, size_t size)
 	    pw != NULL ? pw->pw_name : number, *behind != '\0' ? ")" : "");
 }
 
+const char *
+change_kind(const json_t *change, char *ret, size_t size)
+{
+	if (gov_int(change, "restored_rev") != 0)
+		snprintf(ret, size, "rollback to revision %lld", gov_int(change, "restored_rev"));
+	else
+		snprintf(ret, size, "%s", gov_str(change, "kind"));
+	return ret;
+}
+
 void
 change_time(const json_t *change, const char *format, char *ret, size_t size)
 {

@@ -31,6 +31,7 @@ struct paths {
 	uint64_t revs[RESTORE_PATHS];
 	char *rels[RESTORE_PATHS]; /* owned */
 	struct buf all;
+	json_t *skipped; /* during a split restore: by path */
 	uint64_t rev;	/* the last that was made; 0: all was so already */
 	unsigned n_revs; /* that were made */
 };
@@ -47,16 +48,33 @@ restore_find(const struct gov_args *args, const char *path, struct gov_place *re
 	    path);
 }
 
-/* The revision before the path's last change; 0: none is retained.  Prints nothing. */
+/* The reply's "to" is the revision before the path's last change; 0: none is retained. */
+static json_t *
+ask_previous(const struct gov_place *place, const char *rel, bool content_only)
+{
+	json_t *request = json_pack("{s:s}", "request", "previous"), *reply = NULL;
+
+	gov_json_set_path(request, rel);
+	if (content_only) {
+		json_t *of_content = json_copy(request);
+
+		json_object_set_new(of_content, "content_only", json_true());
+		reply = submit_request(place, of_content);
+	}
+	if (reply == NULL || gov_refusal(reply) == REFUSAL_invalid) { /* as govfsd 0.3 says */
+		json_decref(reply);
+		reply = submit_request(place, json_incref(request));
+	}
+	json_decref(request);
+	return reply;
+}
+
 static uint64_t
 previous_revision(const struct gov_place *place)
 {
-	json_t *request = json_pack("{s:s}", "request", "previous"), *reply;
-	uint64_t rev;
+	json_t *reply = ask_previous(place, place->rel, false);
+	const uint64_t rev = (uint64_t)gov_int(reply, "to");
 
-	gov_json_set_path(request, place->rel);
-	reply = gov_try(place, request);
-	rev = (uint64_t)gov_int(reply, "to");
 	json_decref(reply);
 	return rev;
 }
@@ -143,7 +161,7 @@ check_links(const struct gov_args *args, const struct paths *p)
 static int
 choose_revision(const struct paths *p, const char *path, const char *rel, uint64_t *ret)
 {
-	json_t *request, *reply;
+	json_t *reply;
 	int err = -EIO, code;
 
 	/* A host that is behind would take back the change before the last. */
@@ -153,9 +171,7 @@ choose_revision(const struct paths *p, const char *path, const char *rel, uint64
 		return gov_revision_of(&p->place, rel, p->how->to, ret);
 	if (err != 0)
 		return gov_fail_barrier(path, err);
-	request = json_pack("{s:s}", "request", "previous");
-	gov_json_set_path(request, rel);
-	reply = submit_request(&p->place, request);
+	reply = ask_previous(&p->place, rel, p->how->commit.content_only);
 	code = gov_fail_reply(path, reply);
 	*ret = (uint64_t)gov_int(reply, "to");
 	json_decref(reply);
@@ -314,13 +330,15 @@ names_moved_value(const struct paths *p, unsigned i)
 static void
 show_present_access(struct difference *d)
 {
-	static const char *const keys[] = {"mode", "uid", "gid"};
+	static const char *const keys[] = {"uid", "gid"};
 	json_t *old = json_object_get(d->is, "attributes"), *value;
 	const char *name;
 	void *next;
 
 	if (((gov_int(d->was, "mode") ^ gov_int(d->is, "mode")) & S_IFMT) != 0)
 		return;
+	json_set_number(d->is, "mode", apply_executable((uint32_t)gov_int(d->was, "mode"),
+	    (gov_int(d->is, "mode") & S_IXUSR) != 0));
 	for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++)
 		json_object_set(d->is, keys[i], json_object_get(d->was, keys[i]));
 	json_object_foreach_safe(old, next, name, value) {
@@ -331,6 +349,13 @@ show_present_access(struct difference *d)
 		if (!slice_begins(slice_str(name), CONTENT_XATTRS))
 			json_object_set(old, name, value);
 	}
+}
+
+void
+restore_show_kept_access(const json_t *reply, struct differences *d)
+{
+	for (size_t i = 0; i < d->n && json_object_get(reply, "content_only") != NULL; i++)
+		show_present_access(&d->at[i]);
 }
 
 /* From what is there to what was.  p->reply is that of the dry run. */
@@ -352,8 +377,7 @@ show_restore(const struct gov_args *args, const struct paths *p)
 			    args->argv[i], p->revs[i], KEY_VALUE);
 		if (!compare_revisions(&p->place, now, p->revs[i], p->rels[i], &d))
 			return EXIT_FAILED;
-		for (size_t k = 0; k < d.n && json_object_get(p->reply, "content_only"); k++)
-			show_present_access(&d.at[k]);
+		restore_show_kept_access(p->reply, &d);
 		code = !args->json ? changes_print_diff(args, &p->place, &d) :
 		    changes_print_json(&p->place, &d, pin_json(p->rels[i], p->revs[i], now));
 		differences_fini(&d);
@@ -378,6 +402,16 @@ submit_paths(struct paths *p, const struct buf *all, json_t *request)
 	}
 }
 
+static void
+note_skipped(struct paths *p, const json_t *reply)
+{
+	json_t *skip;
+	size_t i;
+
+	json_array_foreach(json_object_get(reply, "skipped"), i, skip)
+		json_object_set_nocheck(p->skipped, gov_str(skip, "path"), skip);
+}
+
 /* These, in their order, as many in one revision as it takes. */
 static void
 restore_each(struct paths *p, uint64_t rev, const char *const *names, size_t n)
@@ -397,6 +431,10 @@ restore_each(struct paths *p, uint64_t rev, const char *const *names, size_t n)
 		    p->how->commit.content_only ? json_true() : NULL));
 		restore_warn(p->reply);
 		json_object_del(p->reply, "warning");
+		if (p->refusal == REFUSAL_incomplete) {
+			note_skipped(p, p->reply);
+			p->refusal = REFUSAL_NONE;
+		}
 		if (p->refusal == REFUSAL_too_many_changes && i > 1) {
 			p->refusal = REFUSAL_NONE;
 			most = i / 2;
@@ -468,19 +506,25 @@ restore_parts(struct paths *p, unsigned i)
 static bool
 restore_in_parts(struct paths *p, unsigned n_paths)
 {
-	json_t *leftovers = json_pack("{s:O*, s:O*}",
-	    "skipped", json_object_get(p->reply, "skipped"),
-	    "warning", json_object_get(p->reply, "warning"));
+	json_t *leftovers = json_pack("{s:O*}", "warning", json_object_get(p->reply, "warning"));
+	json_t *skipped = json_array(), *skip;
 	bool has_run = true;
+	const char *path;
 
+	p->skipped = json_object();
+	note_skipped(p, p->reply);
 	p->refusal = REFUSAL_NONE;
 	for (unsigned i = 0; i < n_paths && has_run && p->refusal == REFUSAL_NONE; i++)
 		has_run = restore_parts(p, i);
+	json_object_foreach(p->skipped, path, skip)
+		json_array_append(skipped, skip);
+	json_object_set_new(leftovers, "skipped", skipped);
 	if (has_run && p->refusal == REFUSAL_NONE) {
 		json_object_update(p->reply, leftovers);
 		p->refusal = gov_refusal(p->reply);
 	}
 	json_decref(leftovers);
+	json_decref(p->skipped);
 	return has_run;
 }
 

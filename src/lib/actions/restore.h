@@ -23,6 +23,9 @@ struct restore_how {
 int restore_find(const struct gov_args *, const char *path, struct gov_place *ret);
 /* The operands become what they were.  An exit code. */
 int restore_past(const struct gov_args *, const struct restore_how *);
+/* If the reply to a dry run says that only content is restored, the differences say so too. */
+struct differences;
+void restore_show_kept_access(const json_t *reply, struct differences *);
 
 /* restore_rollout.c; both return an exit code.  If the file `rel' was being rolled out at *rev,
  * moves *rev back to before the first ring. */

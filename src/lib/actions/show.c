@@ -50,7 +50,7 @@ changes_print_json(const struct gov_place *place, const struct differences *d, j
 static void
 print_head(const json_t *change)
 {
-	char when[64], user[128];
+	char when[64], user[128], kind[64];
 	const char *colour = pager_colours() ? "\033[33m" : "";
 
 	change_user(change, user, sizeof(user));
@@ -60,6 +60,8 @@ print_head(const json_t *change)
 	printf("Date:    %s\nHost:    %s\nUser:    %s\n", when, gov_str(change, "host"), user);
 	if (*gov_str(change, "program") != '\0')
 		printf("Program: %s\n", gov_str(change, "program"));
+	if (*change_kind(change, kind, sizeof(kind)) != '\0')
+		printf("Kind:    %s\n", kind);
 	if (*gov_str(change, "approved_by") != '\0')
 		printf("Approved by: %s\n", gov_str(change, "approved_by"));
 	if (*gov_str(change, "traceparent") != '\0')

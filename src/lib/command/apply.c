@@ -5,6 +5,9 @@
 
 #include "command/command.h"
 
+#include <sys/param.h>
+#include <sys/stat.h>
+
 #include <assert.h>
 #include <errno.h>
 
@@ -60,6 +63,8 @@ is_valid(const struct apply_item *i)
 		flags = SETATTR_MODE | SETATTR_UID | SETATTR_GID;
 	else if (i->what == APPLY_RENAME)
 		flags |= RENAME_FLAG_EXCHANGE;
+	else if (i->what == APPLY_FILE)
+		flags |= APPLY_STEP;
 	if (!path_valid(i->path) || (i->mode & ~(uint32_t)07777) != 0 || (i->flags & ~flags) != 0)
 		return false;
 	switch (i->what) {
@@ -116,6 +121,28 @@ apply_changes_access(const struct apply_item *i)
 }
 
 uint32_t
+apply_executable(uint32_t mode, bool executable)
+{
+	if (!S_ISREG(mode) || executable == ((mode & S_IXUSR) != 0))
+		return mode;
+	return executable ? mode | (mode & 0444) >> 2 : mode & ~0111U;
+}
+
+bool
+apply_keep_content(struct apply_item *i, uint32_t mode)
+{
+	const uint32_t wanted = apply_executable(mode, (i->mode & S_IXUSR) != 0);
+
+	if (i->what != APPLY_ATTR)
+		return !apply_changes_access(i);
+	if (!(i->flags & SETATTR_MODE) || wanted == mode)
+		return false;
+	i->flags = SETATTR_MODE;
+	i->mode = wanted & 07777;
+	return true;
+}
+
+uint32_t
 apply_level(struct slice items)
 {
 	uint32_t level = LEVEL_HISTORY;
@@ -123,10 +150,12 @@ apply_level(struct slice items)
 	struct reader r;
 
 	for (reader_init(&r, items); apply_next(&r, &item) > 0;) {
+		if (item.flags & APPLY_STEP)
+			return LEVEL_APPLY_STEP;
 		if (item.what > APPLY_UNCHANGED || (item.flags & RENAME_FLAG_EXCHANGE))
-			return LEVEL_APPLY_TIMES;
-		if (item.what > APPLY_ATTR || (item.flags & CREATE_NO_ACL))
-			level = LEVEL_CHANGE_SET;
+			level = LEVEL_APPLY_TIMES;
+		else if (item.what > APPLY_ATTR || (item.flags & CREATE_NO_ACL))
+			level = MAX(level, LEVEL_CHANGE_SET);
 	}
 	return level;
 }

@@ -226,8 +226,6 @@ flags_allowed(enum command_kind kind)
 	case COMMAND_restore:
 		return RESTORE_ABSENT | RESTORE_ALONE | RESTORE_EXPECT | RESTORE_CONTENT |
 		    RESTORE_DRY_RUN;
-	case COMMAND_apply:
-		return APPLY_STEP;
 	case COMMAND_trial:
 		return TRIAL_TEMPORARY;
 	case COMMAND_propose:

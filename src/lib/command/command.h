@@ -155,6 +155,10 @@ enum {
 	LEVEL_APPLY_STEP = 12, /* the flag APPLY_STEP */
 	LEVEL_SIGNED_TICKET = 12, /* every host verifies login tickets with the issuer's key */
 	LEVEL_DEPARTED = 12, /* rollouts skip departed hosts; MEMBER_DISPOSABLE */
+	LEVEL_RESTORE_GUARDS = 12, /* a guard or rule does not block the restore that brings it */
+	LEVEL_RESTORE_DEPLOYED = 12, /* RESTORE_CONTENT: executable bits; batch/access.h */
+	LEVEL_RULED_HISTORY = 12, /* rules apply to confirm and forget; forget is logged */
+	LEVEL_RECORD_KIND = 12, /* history marks rollbacks and rollouts */
 	LEVEL_NEWEST = 12,
 };
 
@@ -394,7 +398,7 @@ struct apply_item {
 	uint32_t flags, mode, uid, gid;
 	struct slice path, content, name;
 };
-/* A flag of the command apply: history joins it with its writer's neighbouring writes. */
+/* A flag of APPLY_FILE: history joins the command with its writer's neighbouring writes. */
 #define APPLY_STEP (1u << 2)
 void apply_add(struct buf *, const struct apply_item *);
 int apply_next(struct reader *, struct apply_item *ret); /* as restore_next() */
@@ -403,6 +407,11 @@ uint64_t apply_mtime(const struct apply_item *); /* nanoseconds since the epoch 
 /* The prefix of the extended attributes that count as content.  Only an owner may set others. */
 #define CONTENT_XATTRS "user."
 bool apply_changes_access(const struct apply_item *); /* the owner, mode or those others */
+/* The mode as gov apply --delete leaves it: a file is executable for its readers, or for nobody. */
+uint32_t apply_executable(uint32_t mode, bool executable);
+/* Takes the changes of access out of an item for a node that has that mode.  False: nothing is
+ * left of the item. */
+bool apply_keep_content(struct apply_item *, uint32_t mode);
 uint32_t apply_level(struct slice items); /* the feature level that the items need */
 
 /* Is it a path from the root, without a slash before it, "." or ".."? */

@@ -1,5 +1,6 @@
 libcommon_a_SOURCES += \
 	src/lib/command/apply.c \
+	src/lib/command/attributes.c src/lib/command/attributes.def src/lib/command/attributes.h \
 	src/lib/command/change.c \
 	src/lib/command/command.c src/lib/command/command.def src/lib/command/command.h \
 	src/lib/command/deal.c src/lib/command/deal.h \

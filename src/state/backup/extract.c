@@ -36,6 +36,7 @@ struct extract {
 	unsigned depth; /* of open_dirs in use, the first is the caller's */
 	mode_t umask;	/* as it was */
 	struct buf path; /* of the innermost */
+	struct buf guard; /* of the caller's directory, which nothing exempts: it is set last */
 	struct crew *crew;
 	struct open_dir dirs[LIMIT_DEPTH + 2];
 	char why[LIMIT_PATH + 80];
@@ -50,7 +51,7 @@ static int make_link(struct extract *, struct slice to, const char *name);
 static int make_file(int dir, const char *name, const struct load_entry *);
 static int make_symlink(int dir, const char *name, const struct load_entry *);
 static int set_xattrs(int fd, const struct load_entry *, mode_t, char *late,
-    size_t late_size);
+    size_t late_size, struct buf *late_guard);
 static bool has_default_acl(int dir);
 static int remove_acls(int fd);
 static int undo_inheritance(int fd, const struct pax *);
@@ -73,6 +74,7 @@ extract_open(int dir)
 		(void)setrlimit(RLIMIT_NOFILE, &limit);
 	}
 	buf_init(&x->path, (LIMIT_DEPTH + 2) * (LIMIT_NAME + 1));
+	buf_init(&x->guard, LIMIT_XATTR_VALUE);
 	x->dirs[0] = (struct open_dir){.fd = dir};
 	x->depth = 1;
 	x->umask = umask(0);
@@ -88,6 +90,7 @@ extract_close(struct extract *x)
 	while (x->depth > 1)
 		close(x->dirs[--x->depth].fd);
 	(void)umask(x->umask);
+	buf_fini(&x->guard);
 	buf_fini(&x->path);
 	free(x);
 }
@@ -120,7 +123,7 @@ extract_put(struct extract *x, const struct load_entry *e, struct slice path,
 		x->dirs[0].pax = e->pax;
 		err = remove_acls(x->dirs[0].fd);
 		return fail_at(x, path, err != 0 ? err : set_xattrs(x->dirs[0].fd, e, 0700,
-		    x->dirs[0].lifetime, sizeof(x->dirs[0].lifetime)));
+		    x->dirs[0].lifetime, sizeof(x->dirs[0].lifetime), &x->guard));
 	}
 	err = go_to_dir(x, path, &last);
 	if (err != 0)
@@ -155,6 +158,9 @@ extract_finish(struct extract *x)
 
 	while (x->depth > 0 && err == 0)
 		err = leave_dir(x);
+	if (err == 0 && x->guard.len != 0 &&
+	    fsetxattr(x->dirs[0].fd, "gov.guard", x->guard.ptr, x->guard.len, 0) == -1)
+		err = fail_at(x, SLICE_EMPTY, -errno);
 	return err;
 }
 
@@ -198,7 +204,8 @@ open_new_dir(struct extract *x, struct slice path, const char *name,
 	buf_reset(&x->path);
 	buf_raw(&x->path, path.ptr, path.len);
 	err = has_default_acl(above) ? undo_inheritance(d->fd, &e->pax) : 0;
-	return err != 0 ? err : set_xattrs(d->fd, e, e->pax.mode, d->lifetime, sizeof(d->lifetime));
+	return err != 0 ? err :
+	    set_xattrs(d->fd, e, e->pax.mode, d->lifetime, sizeof(d->lifetime), NULL);
 }
 
 /* The innermost directory is full. */
@@ -300,7 +307,7 @@ make_file(int dir, const char *name, const struct load_entry *e)
 		return -errno;
 	err = inherits ? undo_inheritance(fd, &e->pax) : 0;
 	if (err == 0)
-		err = set_xattrs(fd, e, e->pax.mode, NULL, 0);
+		err = set_xattrs(fd, e, e->pax.mode, NULL, 0, NULL);
 	if (err == 0)
 		err = extract_content(fd, e);
 	if (err == 0)
@@ -385,7 +392,8 @@ skips_counters(const char *refused)
  * to late.  Setting an ACL sets the mode: `mode' keeps a staging directory closed until it is full.
  */
 static int
-set_xattrs(int fd, const struct load_entry *e, mode_t mode, char *late, size_t late_size)
+set_xattrs(int fd, const struct load_entry *e, mode_t mode, char *late, size_t late_size,
+    struct buf *late_guard)
 {
 	struct slice xattrs = e->xattrs, value;
 	char name[LIMIT_XATTR_NAME + 1];
@@ -398,6 +406,8 @@ set_xattrs(int fd, const struct load_entry *e, mode_t mode, char *late, size_t l
 		    (value.len < 4 || memcmp(value.ptr, "ttl=", 4) != 0))
 			snprintf(late, late_size, "%.*s", (int)value.len,
 			    (const char *)value.ptr);
+		else if (late_guard != NULL && strcmp(name, "gov.guard") == 0)
+			buf_raw(late_guard, value.ptr, value.len);
 		else if (fsetxattr(fd, name, value.ptr, value.len, 0) == -1 &&
 		    !skips_counters(name))
 			return -errno;

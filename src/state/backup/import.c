@@ -199,22 +199,35 @@ move_all(int from, int to)
 	return err;
 }
 
+static bool
+same_mtime(const struct stat *a, const struct stat *b)
+{
+	return a->st_mtim.tv_sec == b->st_mtim.tv_sec && a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
+}
+
 /* One that an earlier try has brought keeps its time: an empty directory in it is put
  * there once more. */
 static int
 merge_dirs(int from, int to)
 {
-	struct stat a, b;
+	struct stat a, b, after;
 	int err;
 
 	if (fstat(from, &a) != 0 || fstat(to, &b) != 0)
 		return -errno;
 	err = move_all(from, to);
-	if (err == 0 && a.st_mtim.tv_sec == b.st_mtim.tv_sec &&
-	    a.st_mtim.tv_nsec == b.st_mtim.tv_nsec && futimens(to,
-	    (struct timespec[]){{.tv_nsec = UTIME_OMIT}, b.st_mtim}) != 0)
-		err = -errno;
-	return err;
+	if (err != 0 || !same_mtime(&a, &b) || (fstat(to, &after) == 0 && same_mtime(&b, &after)))
+		return err;
+	return futimens(to, (struct timespec[]){{.tv_nsec = UTIME_OMIT}, b.st_mtim}) ? -errno : 0;
+}
+
+/* It has entries, or an earlier try has brought it with its guard or rules. */
+static bool
+cannot_be_replaced(int error)
+{
+	if (error == ENOTEMPTY || error == EEXIST)
+		return true;
+	return error == ESTALE || error == EACCES || error == EROFS;
 }
 
 /* rename(2) puts a directory in the place of an empty one, as a new tree has them.
@@ -234,7 +247,7 @@ move_name(int from, const char *name, int to)
 	if (a != -1 && b != -1 && renameat(from, name, to, name) == 0)
 		err = 0;
 	else if (a != -1 && b != -1)
-		err = errno == ENOTEMPTY || errno == EEXIST ? merge_dirs(a, b) : -errno;
+		err = cannot_be_replaced(errno) ? merge_dirs(a, b) : -errno;
 	else {
 		log_warn("import: %s already exists; keeping it instead of the copy in the backup",
 		    name);

@@ -34,11 +34,12 @@ int batch_all_or_none(struct store_txn *, int (*change)(void *), void *arg);
 int restore_as_items(struct store_txn *, const struct command *restore, struct buf *ret,
     const char **ret_why);
 /* Plans a restore without carrying it out.  The observer gets each node that would change: its old
- * attributes, and the node that has its path now or else its directory. */
+ * access, the access that a full restore or a recreation gives it, and the node that has its path
+ * now or else its directory. */
 enum restore_effect { RESTORE_KEEPS, RESTORE_REWRITES, RESTORE_CREATES };
-struct attr;
-typedef void restore_observer(void *arg, uint64_t rev, const struct attr *old, uint64_t node,
-    enum restore_effect);
+struct access;
+typedef void restore_observer(void *arg, const struct access *old, const struct access *wanted,
+    uint64_t node, enum restore_effect);
 int restore_survey(struct store_txn *, const struct command *restore, restore_observer *,
     void *arg);
 #define RESTORE_LOSS_TEXT \

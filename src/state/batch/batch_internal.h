@@ -32,6 +32,9 @@ struct plan {
 	struct name_map made_dirs; /* the first mkdir */
 	struct idmap nodes;	   /* the first one with that c.node */
 	struct idmap twins, moved;  /* restore.c: struct twin, by the node's old number */
+	struct plan_anchor {
+		uint64_t was, is;
+	} anchor; /* restore: the nearest directory above the current name that exists */
 	bool copies; /* restore: plan no renames and no hard links */
 	bool checks_parents; /* apply: from LEVEL_CHANGE_SET on */
 	restore_observer *observer; /* of restore_survey(); or NULL */

@@ -17,6 +17,7 @@
 #include <stdlib.h>
 
 #include "base/posix_acl.h"
+#include "batch/access.h"
 #include "past/access.h"
 #include "past/evicted.h"
 #include "past/past.h"
@@ -161,6 +162,15 @@ had_acl_mask(struct plan *p, uint64_t rev, uint64_t ino)
 }
 
 static bool
+has_level(const struct plan *p, uint32_t level)
+{
+	struct tree_meta meta;
+
+	return p->whole->kind == COMMAND_restore && tree_meta_get(p->txn, &meta) &&
+	    meta.level >= level;
+}
+
+static bool
 keeps_access(const struct plan *p, uint64_t ino)
 {
 	struct attr a;
@@ -169,27 +179,107 @@ keeps_access(const struct plan *p, uint64_t ino)
 	    tree_node_get(p->txn, ino, &a);
 }
 
-static void
-observe(const struct plan *p, uint64_t rev, const struct attr *old, uint64_t node,
+static bool
+updates_access(const struct plan *p)
+{
+	return (p->whole->flags & RESTORE_CONTENT) && has_level(p, LEVEL_RESTORE_DEPLOYED);
+}
+
+/* The functions with large locals are not inlined into the recursion over directories. */
+#define LEAF __attribute__((noinline))
+
+static struct access_history
+anchor_history(const struct plan *p, uint64_t rev)
+{
+	return (struct access_history){access_at(p->txn, rev, p->anchor.was),
+	    access_at(p->txn, 0, p->anchor.is)};
+}
+
+/* The old attributes, with the owner and group of a node that is recreated. */
+static LEAF struct attr
+recreated_attr(const struct plan *p, uint64_t rev, const struct attr *then)
+{
+	const struct stamp *st = &p->whole->stamp;
+	struct access_history dir;
+	struct attr a = *then;
+
+	if (updates_access(p)) {
+		dir = anchor_history(p, rev);
+		access_update_owner(&dir, st->privileged, st->uid, &a);
+	}
+	return a;
+}
+
+static struct access
+recreated_acls(const struct plan *p, uint64_t rev, uint64_t was, struct acl_copies *copies)
+{
+	const struct access_history dir = anchor_history(p, rev);
+	struct access a = access_at(p->txn, rev, was);
+
+	access_update_acls(&dir, &a, copies);
+	return a;
+}
+
+static LEAF void
+observe(const struct plan *p, uint64_t rev, const struct attr *attr, uint64_t node,
     enum restore_effect effect)
 {
-	if (p->observer != NULL)
-		p->observer(p->observer_arg, rev, old, node, effect);
+	struct access old, wanted;
+	struct acl_copies copies;
+
+	if (p->observer == NULL)
+		return;
+	wanted = old = access_at(p->txn, rev, attr->ino);
+	if (effect == RESTORE_CREATES && updates_access(p))
+		wanted = recreated_acls(p, rev, attr->ino, &copies);
+	wanted.attr = *attr;
+	p->observer(p->observer_arg, &old, &wanted, node, effect);
+}
+
+static LEAF void
+put_recreated_acls(struct plan *p, uint64_t rev, const struct attr *then, uint64_t is, uint32_t gid)
+{
+	struct acl_copies copies;
+	const struct access a = recreated_acls(p, rev, then->ino, &copies);
+	uint8_t limited[LIMIT_XATTR_VALUE];
+
+	for (unsigned i = ACLS_ACCESS; i <= ACLS_DEFAULT; i++) {
+		struct command c = {.kind = COMMAND_setxattr, .node = is,
+		    .name = slice_str(access_acl_names[i]), .data = a.acls[i]};
+
+		if (c.data.len != 0 && i == ACLS_ACCESS && gid != then->gid)
+			c.data = posix_acl_limit_group(c.data, then->mode & 0007, limited);
+		if (c.data.len != 0)
+			plan_add(p, &c);
+	}
+}
+
+/* A guard or a rule would refuse the node's other changes, so it comes back after them. */
+enum xattr_pass { XATTRS_ALL, XATTRS_EARLY, XATTRS_LATE };
+
+static bool
+is_in_pass(struct slice name, enum xattr_pass pass)
+{
+	const bool is_late = rule_of(name) != N_RULES || slice_eq(name, slice_str("gov.guard"));
+
+	return pass == XATTRS_ALL || is_late == (pass == XATTRS_LATE);
 }
 
 /* rev 0 is the present, where a node that is to be made has none.  A directory that is there
  * keeps its rules: who brings yesterday's files back doesn't mean to lift today's. */
-static void
-put_xattrs_back(struct plan *p, uint64_t rev, const struct attr *then, uint64_t is, uint32_t gid)
+static LEAF void
+put_xattrs_back(struct plan *p, uint64_t rev, const struct attr *then, uint64_t is, uint32_t gid,
+    enum xattr_pass pass)
 {
 	struct command c = {.kind = COMMAND_removexattr, .node = is};
 	const uint64_t was = then->ino;
 	const char *prefix = keeps_access(p, is) ? CONTENT_XATTRS : "";
+	const bool updates_acls = updates_access(p) && !keeps_access(p, is);
 	uint8_t acl[LIMIT_XATTR_VALUE];
 	struct slice value, other;
 	struct attr there;
 
-	while (next_xattr(p, 0, is, c.name, &c.name, &value)) {
+	while (pass != XATTRS_LATE && next_xattr(p, 0, is, c.name, &c.name, &value)) {
 		if (!has_xattr(p, rev, was, c.name, &other) && rule_of(c.name) == N_RULES &&
 		    slice_begins(c.name, prefix))
 			plan_add(p, &c);
@@ -200,20 +290,21 @@ put_xattrs_back(struct plan *p, uint64_t rev, const struct attr *then, uint64_t 
 		if (!slice_begins(c.name, prefix) ||
 		    (rule_of(c.name) != N_RULES && tree_node_get(p->txn, is, &there)))
 			continue;
+		if (!is_in_pass(c.name, pass) || (updates_acls && posix_acl_is_name(c.name)))
+			continue;
 		if (gid != then->gid && slice_eq(c.name, slice_str(POSIX_ACL_ACCESS)))
 			c.data = posix_acl_limit_group(c.data, then->mode & 0007, acl);
 		if (!has_xattr(p, 0, is, c.name, &other) || !slice_eq(other, c.data))
 			plan_add(p, &c);
 	}
+	if (updates_acls && pass != XATTRS_LATE)
+		put_recreated_acls(p, rev, then, is, gid);
 }
 
 static bool
 is_undoable_restore(struct plan *p)
 {
-	struct tree_meta meta;
-
-	return p->whole->kind == COMMAND_restore && tree_meta_get(p->txn, &meta) &&
-	    meta.level >= LEVEL_RESTORE_UNDO;
+	return has_level(p, LEVEL_RESTORE_UNDO);
 }
 
 /*
@@ -249,6 +340,20 @@ inherited_group(struct plan *p, uint64_t dir)
 	return tree_node_get(p->txn, dir, &a) && (a.mode & S_ISGID) ? a.gid : p->whole->stamp.gid;
 }
 
+/* Being executable is part of a file's content, but only its owner can change that. */
+static bool
+restores_executable(const struct plan *p, const struct attr *then, uint64_t is, uint32_t *ret_mode)
+{
+	const struct stamp *st = &p->whole->stamp;
+	struct attr now;
+
+	if (!updates_access(p) || !tree_node_get(p->txn, is, &now) ||
+	    (!st->privileged && st->uid != now.uid))
+		return false;
+	*ret_mode = apply_executable(now.mode, (then->mode & S_IXUSR) != 0);
+	return *ret_mode != now.mode;
+}
+
 /* Times are an owner's to set; who may only write leaves them as they come. */
 static void
 put_attr_back(struct plan *p, const struct attr *then, uint64_t is, uint32_t owner)
@@ -261,11 +366,26 @@ put_attr_back(struct plan *p, const struct attr *then, uint64_t is, uint32_t own
 	if (!S_ISLNK(then->mode))
 		c.flags |= SETATTR_MODE;
 	if (keeps_access(p, is))
-		c.flags = 0;
+		c.flags = restores_executable(p, then, is, &c.mode) ? SETATTR_MODE : 0;
 	if (st->privileged || st->uid == owner)
 		c.flags |= SETATTR_ATIME | SETATTR_MTIME;
 	if (c.flags != 0)
 		plan_add(p, &c);
+}
+
+/* `wanted' is NULL if the owner, mode and times stay. */
+static void
+put_metadata_back(struct plan *p, uint64_t rev, const struct attr *then, const struct attr *wanted,
+    const struct attr *node)
+{
+	const bool has_passes = has_level(p, LEVEL_RESTORE_GUARDS);
+	const uint32_t gid = wanted != NULL ? wanted->gid : then->gid;
+
+	put_xattrs_back(p, rev, then, node->ino, gid, has_passes ? XATTRS_EARLY : XATTRS_ALL);
+	if (wanted != NULL)
+		put_attr_back(p, wanted, node->ino, node->uid);
+	if (has_passes)
+		put_xattrs_back(p, rev, then, node->ino, gid, XATTRS_LATE);
 }
 
 static bool
@@ -326,9 +446,8 @@ change_node(struct plan *p, uint64_t rev, const struct old_name *at)
 	wanted = st->uid == now->uid ? adopted_attr(p, rev, then, now->gid) : *then;
 	observe(p, rev, &wanted, now->ino, c.data.len != 0 &&
 	    !slice_eq(c.data, tree_content(p->txn, now->ino)) ? RESTORE_REWRITES : RESTORE_KEEPS);
-	put_xattrs_back(p, rev, then, now->ino, wanted.gid);
-	if (!same_attr(then, now) || st->privileged || st->uid == now->uid)
-		put_attr_back(p, &wanted, now->ino, now->uid);
+	put_metadata_back(p, rev, then,
+	    !same_attr(then, now) || st->privileged || st->uid == now->uid ? &wanted : NULL, now);
 	return 0;
 }
 
@@ -337,7 +456,8 @@ static int
 make_node(struct plan *p, uint64_t rev, struct old_name *at)
 {
 	const struct attr *then = &at->then;
-	const struct attr wanted = adopted_attr(p, rev, then, inherited_group(p, at->dir));
+	const struct attr old = recreated_attr(p, rev, then);
+	const struct attr wanted = adopted_attr(p, rev, &old, inherited_group(p, at->dir));
 	struct command c = {.kind = COMMAND_birth, .dir = at->dir, .name = at->name,
 	    .ino = plan_number(p), .mode = wanted.mode, .uid = wanted.uid, .gid = wanted.gid,
 	    .flags = BIRTH_OWNER | WRITE_KEEP_MTIME | WRITE_EXPECT | CREATE_NO_ACL,
@@ -361,10 +481,10 @@ make_node(struct plan *p, uint64_t rev, struct old_name *at)
 	plan_add(p, &c);
 	if (S_ISDIR(then->mode))
 		err = put_all_back(p, rev, at->was, is);
-	put_xattrs_back(p, rev, then, is, wanted.gid);
-	put_attr_back(p, &wanted, is, p->whole->stamp.uid);
 	at->now = *then;
 	at->now.ino = is;
+	at->now.uid = p->whole->stamp.uid; /* until its owner is set */
+	put_metadata_back(p, rev, &old, &wanted, &at->now);
 	return err;
 }
 
@@ -613,6 +733,7 @@ is_name_wanted(struct plan *p, uint64_t rev, uint64_t was, struct slice name, ui
 static int
 put_all_back(struct plan *p, uint64_t rev, uint64_t was, uint64_t is)
 {
+	const struct plan_anchor outer = p->anchor;
 	struct old_name at = {.dir = is, .was_in = was};
 	struct slice name = SLICE_EMPTY;
 	struct tree_name n;
@@ -626,6 +747,8 @@ put_all_back(struct plan *p, uint64_t rev, uint64_t was, uint64_t is)
 	if (past_listing_evicted(p->txn, rev, was))
 		return refuse_evicted(p);
 	err = check_visible(p, rev, was);
+	if (tree_node_get(p->txn, is, &now))
+		p->anchor = (struct plan_anchor){was, is};
 	while (err == 0 && next_name_then(p, rev, was, at.name, &at.name, &at.was)) {
 		err = plan_count_name(p);
 		if (err == 0 && !restore_is_live_state(p->txn, tree_name_ino(p->txn, is, at.name)))
@@ -638,6 +761,7 @@ put_all_back(struct plan *p, uint64_t rev, uint64_t was, uint64_t is)
 			err = holds_ephemeral(p, n.ino) ? prune_dir(p, n.ino) :
 			    plan_remove(p, is, name, &now);
 	}
+	p->anchor = outer;
 	return err;
 }
 
@@ -654,12 +778,13 @@ make_parent(struct plan *p, uint64_t rev, uint64_t dir, struct slice name, uint6
 	if (!node_then(p, rev, was, &then))
 		return plan_refuse(p, -ENOENT, "the path did not exist at that revision; run 'gov "
 		    "log PATH' to list its revisions");
+	then = recreated_attr(p, rev, &then);
 	wanted = adopted_attr(p, rev, &then, inherited_group(p, dir));
 	observe(p, rev, &wanted, dir, RESTORE_CREATES);
 	c.ino = *ret = plan_number(p);
 	c.mode = wanted.mode;
 	plan_add(p, &c);
-	put_xattrs_back(p, rev, &then, c.ino, wanted.gid);
+	put_xattrs_back(p, rev, &then, c.ino, wanted.gid, XATTRS_ALL);
 	put_attr_back(p, &wanted, c.ino, p->whole->stamp.uid);
 	return plan_count_node(p);
 }
@@ -728,6 +853,8 @@ restore_path(struct plan *p, uint64_t rev, struct slice path)
 	if ((p->whole->flags & RESTORE_ALONE) && !path_then(p, rev, path))
 		return remove_new(p, path);
 	for (;; at.dir = dir) {
+		if (tree_node_get(p->txn, at.dir, &a))
+			p->anchor = (struct plan_anchor){was_in, at.dir};
 		at.name = path_next(&rest);
 		if (rest.len == 0 && was_childless_key(p, rev, was_in, &at))
 			at.was = was_in;

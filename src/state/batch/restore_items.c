@@ -76,8 +76,8 @@ exported_attr_flags(const struct restore_export *x, const struct command *c)
 	bool adopts = !c->stamp.privileged && is_under_approval(x);
 	uint32_t flags = 0;
 
-	if (!(c->flags & SETATTR_UID)) /* only times */
-		return 0;
+	if (!(c->flags & SETATTR_UID)) /* only times and executable bits */
+		return c->flags & SETATTR_MODE;
 	if (born == NULL)
 		(void)tree_node_get(x->plan.txn, c->node, &now);
 	if (c->uid != now.uid && !adopts)

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "command/attributes.h"
 #include "command/deal.h"
 #include "machine/acl.h"
 #include "machine/keys.h"
@@ -300,15 +301,9 @@ xattr_node(struct machine_step *s, struct attr *ret)
 static bool
 is_gov_xattr(const struct machine_step *s, struct slice name)
 {
-	for (int i = 0; i < KEY_LABELS && step_level(s, LEVEL_DEAL); i++)
-		if (slice_eq(name, slice_str(key_label_names[i])))
-			return true;
-	return slice_eq(name, slice_str("gov.lifetime")) ||
-	    slice_eq(name, slice_str("gov.guard")) ||
-	    (slice_eq(name, slice_str(KEY_COUNTERS_XATTR)) && step_level(s, LEVEL_ZNODE)) ||
-	    slice_eq(name, slice_str("gov.lock_delay")) ||
-	    (slice_eq(name, slice_str("gov.deliver")) && step_level(s, LEVEL_SAVE)) ||
-	    (slice_eq(name, slice_str("gov.keep")) && step_level(s, LEVEL_HISTORY));
+	const struct attribute *a = attribute_find(name);
+
+	return a != NULL && a->kind == ATTRIBUTE_SETTING && step_level(s, a->level);
 }
 
 static int

@@ -201,6 +201,17 @@ any_guards(struct machine_step *s)
 	return all.n_guards != 0;
 }
 
+/* Like its rules, a backup's guards begin once it is moved into place.  Only a caller who could
+ * remove the guard is exempt. */
+static bool
+is_being_restored(struct machine_step *s, uint64_t ino)
+{
+	struct attr a;
+
+	return step_level(s, LEVEL_RESTORE_GUARDS) && tree_is_staged(s->txn, ino, SLICE_EMPTY) &&
+	    tree_node_get(s->txn, ino, &a) && step_owner(&s->c->stamp, &a);
+}
+
 /* The node's own guard. */
 static void
 note_guard(struct machine_step *s, uint64_t ino, struct fence *f)
@@ -208,7 +219,8 @@ note_guard(struct machine_step *s, uint64_t ino, struct fence *f)
 	struct slice path;
 	uint64_t node;
 
-	if (!tree_xattr_get(s->txn, ino, slice_str("gov.guard"), &path))
+	if (!tree_xattr_get(s->txn, ino, slice_str("gov.guard"), &path) ||
+	    is_being_restored(s, ino))
 		return;
 	node = tree_lookup_path(s->txn, path);
 	if (!f->guarded)

@@ -70,6 +70,7 @@ machine_apply(struct store_txn *txn, const struct command *c,
 	}
 	keys_follow_part(&s, c);
 	validated_links_follow(&s);
+	recorder.is_rollout = s.on_behalf != NULL && c->kind != COMMAND_review;
 	if (records && s.changed)
 		recorder_end(&recorder, s.on_behalf != NULL ? s.on_behalf : c, s.message, ret,
 		    s.now_ns, s.lived_ns, &s.meta);

@@ -8,10 +8,14 @@
 #include "config.h"
 
 #include <errno.h>
+#include <stdio.h>
 
+#include "hosts/history.h"
 #include "hosts/hosts.h"
 #include "machine/journal.h"
+#include "machine/rules.h"
 #include "machine/step.h"
+#include "past/access.h"
 #include "past/recorder.h"
 #include "tree/reloaders.h"
 #include "tree/schema.h"
@@ -72,6 +76,48 @@ live_through(struct machine_step *s)
 	return 0;
 }
 
+/* A deleted file's directory may have been renamed since, or replaced by one with rules. */
+static bool
+is_history_protected(struct machine_step *s, uint64_t file)
+{
+	char bytes[LIMIT_PATH];
+	struct slice path;
+	struct attr a;
+	uint64_t dir;
+
+	if (tree_node_get(s->txn, file, &a))
+		return rules_protect(s, file);
+	return past_last_place(s->txn, file, bytes, &path, &dir) &&
+	    (rules_protect(s, dir) || rules_protect_path(s, path));
+}
+
+/* Erasing history takes away a rollback.  Root must be able to erase a secret at any time. */
+static bool
+rules_refuse_forget(struct machine_step *s)
+{
+	if (!step_level(s, LEVEL_RULED_HISTORY) || s->c->stamp.privileged)
+		return false;
+	for (size_t i = 0; past_forgotten_file(s->c, i) != 0; i++) {
+		if (is_history_protected(s, past_forgotten_file(s->c, i)))
+			return true;
+	}
+	return false;
+}
+
+/* The stamp's message names the path.  The later commands of one request have no message. */
+static void
+log_forget(struct machine_step *s)
+{
+	char by[LIMIT_USER + 1], what[HISTORY_WHAT];
+
+	if (!step_level(s, LEVEL_RULED_HISTORY) || past_forgotten_file(s->c, 0) == 0 ||
+	    s->c->stamp.author.message.len == 0)
+		return;
+	step_person(s, by);
+	snprintf(what, sizeof(what), "%s has erased history with gov forget", by);
+	history_add(s->txn, s->now_ns, &s->c->stamp, "", what);
+}
+
 int
 member_change(struct machine_step *s)
 {
@@ -89,7 +135,12 @@ member_change(struct machine_step *s)
 	case COMMAND_tag:
 	case COMMAND_forget:
 	case COMMAND_forget_files:
+		if (rules_refuse_forget(s))
+			return step_refuse(s, -EPERM, "the file is frozen or needs approval; ask "
+			    "root to erase its history");
 		err = past_change(s->txn, s->c, &s->meta, &why);
+		if (err == 0)
+			log_forget(s);
 		if (err == 0 && command_object(s->c->kind) == ON_PAST && step_level(s, LEVEL_SCRUB))
 			schema_put_number(s->txn, FAMILY_FORGETS, 0, 0,
 			    schema_get_number(s->txn, FAMILY_FORGETS, 0, 0) + 1);

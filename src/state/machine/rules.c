@@ -14,6 +14,7 @@
 #include "machine/machine.h"
 #include "machine/rules.h"
 #include "tree/approvers.h"
+#include "tree/freezes.h"
 
 /* An editor makes a dozen changes of one: they are told once. */
 #define GLASS_AGAIN_NS (UINT64_C(60) * 1000000000)
@@ -99,6 +100,32 @@ rules_meet(struct machine_step *s)
 	if (r.needs != 0 || r.frozen)
 		s->glass = r.needs != 0 ? r.dir : ruled.dirs[0];
 	return 0;
+}
+
+bool
+rules_protect(struct machine_step *s, uint64_t node)
+{
+	struct ruled ruled = {0};
+	struct tree_freeze f;
+	struct ruling r;
+
+	if (tree_freezes(s->txn) != 0 && tree_frozen(s->txn, node, s->now_ns, &f))
+		return true;
+	if (tree_is_ruled(s->txn, node))
+		tree_ruled_in(s->txn, node, &ruled);
+	tree_ruled_above(s->txn, node, &ruled);
+	tree_ruling(s->txn, &ruled, &s->c->stamp, s->now_ns, &r);
+	return ruling_refusal(&r, &s->c->stamp) != REFUSAL_NONE;
+}
+
+bool
+rules_protect_path(struct machine_step *s, struct slice path)
+{
+	uint64_t node = TREE_ROOT, next;
+
+	while (path.len != 0 && (next = tree_name_ino(s->txn, node, path_next(&path))) != 0)
+		node = next;
+	return rules_protect(s, node);
 }
 
 void

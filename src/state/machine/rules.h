@@ -24,6 +24,10 @@ struct proposing {
 bool rules_is_one(const struct machine_step *, struct slice xattr);
 int rules_may_change(struct machine_step *, const struct attr *dir); /* beside being its owner */
 int rules_meet(struct machine_step *);	      /* of a command of one change, before it is made */
+/* Would a freeze, or a rule that the caller does not bypass, refuse a change of that node, or of
+ * the deepest node that exists on that path? */
+bool rules_protect(struct machine_step *, uint64_t node);
+bool rules_protect_path(struct machine_step *, struct slice path);
 void rules_tell_glass(struct machine_step *); /* of one that was made, with `glass' */
 
 /* unchecked.c: has all that the command has changed so far been checked (rules/demand.h)?  Else

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 
 #include "hosts/history.h"
+#include "machine/rules.h"
 #include "past/reinstated.h"
 #include "tree/name_map.h"
 #include "tree/permission.h"
@@ -296,7 +297,8 @@ is_teammate(struct machine_step *s, const struct tree_trial *t)
 	buf_init(&stored, SIZE_MAX);
 	buf_init(&scratch, SIZE_MAX);
 	for (uint32_t n = 0; may && tree_trial_path_get(s->txn, t->rev, n, &stored, &p); n++)
-		may = may_change_path(s, &p, &scratch);
+		may = may_change_path(s, &p, &scratch) &&
+		    !(step_level(s, LEVEL_RULED_HISTORY) && rules_protect_path(s, p.path));
 	buf_fini(&scratch);
 	buf_fini(&stored);
 	return may;
@@ -358,8 +360,8 @@ trial_end(struct machine_step *s)
 		return 0;
 	if (c->kind == COMMAND_confirm && !may_end_trial(s, &t))
 		return step_refuse(s, -EPERM, "only root, the author or (except with --for) a user "
-		    "who may change all its files can confirm or undo a change; a restricted host "
-		    "can do so only for its own changes");
+		    "who may change all its files now, without approval, can confirm or undo a "
+		    "change; a restricted host can do so only for its own changes");
 	if (t.state == TRIAL_OPEN)
 		finish_trial(s, &t, state);
 	return t.state == state ? 0 : step_refuse(s, -ESTALE, t.state == TRIAL_CONFIRMED ?

@@ -71,6 +71,29 @@ past_last_attr(struct store_txn *txn, uint64_t node, struct attr *ret)
 	return found;
 }
 
+bool
+past_last_place(struct store_txn *txn, uint64_t node, char bytes[LIMIT_PATH],
+    struct slice *ret_path, uint64_t *ret_dir)
+{
+	struct slice name;
+	struct attr a;
+
+	if (!look_at_latest(txn, node, &a) ||
+	    !tree_node_path(txn, node, bytes, LIMIT_PATH, ret_path))
+		*ret_path = SLICE_EMPTY;
+	/* Each directory has existed at least as long as its entries. */
+	for (unsigned n = 0; n <= LIMIT_DEPTH && look_at_latest(txn, node, &a) &&
+	    tree_backlink_next(txn, node, 0, SLICE_EMPTY, &node, &name); n++) {
+		past_look(txn, 0);
+		if (tree_node_get(txn, node, &a)) {
+			*ret_dir = node;
+			return true;
+		}
+	}
+	past_look(txn, 0);
+	return false;
+}
+
 /* The node and its ancestors at that revision, each with its old and with its latest mode. */
 static bool
 old_location_grants(const struct tree_user *r, struct store_txn *txn, uint64_t rev,

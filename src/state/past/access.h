@@ -25,5 +25,8 @@
 bool past_may_read(const struct tree_user *, struct store_txn *, uint64_t rev, uint64_t node);
 /* The attributes of a node now, or when it was removed.  False: they are not retained. */
 bool past_last_attr(struct store_txn *, uint64_t node, struct attr *ret);
+/* Where the node is, or was last: its path, and the nearest directory on it that still exists. */
+bool past_last_place(struct store_txn *, uint64_t node, char bytes[LIMIT_PATH],
+    struct slice *ret_path, uint64_t *ret_dir);
 
 #endif

@@ -99,9 +99,12 @@ is_from_gateway(const struct record *r)
 static bool
 same_program(const struct record *earlier, const struct record *later)
 {
-	return record_reinstates(later) || (earlier->program.len != 0 &&
-	    slice_eq(earlier->program, later->program) &&
-	    slice_eq(earlier->message, later->message) && !is_from_gateway(later));
+	if (record_reinstates(later))
+		return true;
+	if (earlier->kind != later->kind || earlier->restored_rev != later->restored_rev)
+		return false;
+	return earlier->program.len != 0 && slice_eq(earlier->program, later->program) &&
+	    slice_eq(earlier->message, later->message) && !is_from_gateway(later);
 }
 
 static bool
@@ -112,12 +115,62 @@ record_removes(struct record *r)
 	return record_op(r, &op) && (op.kind == CHANGE_UNLINK || op.kind == CHANGE_RMDIR);
 }
 
+static bool
+has_xattrs_of(struct store_txn *txn, uint64_t ino, uint64_t rev, uint64_t other_rev)
+{
+	struct slice name = SLICE_EMPTY, value, other;
+	bool has = true;
+
+	for (past_look(txn, rev); has && tree_xattr_next(txn, ino, name, &name, &value);
+	    past_look(txn, rev)) {
+		past_look(txn, other_rev);
+		has = !slice_begins(name, CONTENT_XATTRS) ||
+		    (tree_xattr_get(txn, ino, name, &other) && slice_eq(value, other));
+	}
+	past_look(txn, 0);
+	return has;
+}
+
+static bool
+changes_only_access(struct store_txn *txn, uint64_t rev)
+{
+	struct record_op op;
+	struct attr then;
+	struct record r;
+
+	if (!past_has(txn, rev - 1) || !record_get(txn, rev, &r) || r.n_ops > LIMIT_RECORD_OPS)
+		return false;
+	while (record_op(&r, &op)) {
+		if (op.kind != CHANGE_ATTR || !past_node_get(txn, rev - 1, op.node, &then) ||
+		    apply_executable(then.mode, (op.mode & S_IXUSR) != 0) != then.mode)
+			return false;
+		if (!has_xattrs_of(txn, op.node, rev, rev - 1) ||
+		    !has_xattrs_of(txn, op.node, rev - 1, rev))
+			return false;
+	}
+	return true;
+}
+
+/* The last revision that changed anything below the directory, or any content; 0: none. */
+static uint64_t
+last_change_below(struct store_txn *txn, uint64_t dir, bool of_content)
+{
+	uint64_t rev = record_before(txn, dir, UINT64_MAX);
+
+	while (of_content && rev != 0 && changes_only_access(txn, rev)) {
+		record_release(txn);
+		rev = record_before(txn, dir, rev);
+	}
+	return rev;
+}
+
 /* The revision before all that was done there last; of what is gone, by who removed it,
  * whatever others did there meanwhile. */
 static uint64_t
-before_dir(struct store_txn *txn, uint64_t dir, bool gone, uint64_t found)
+before_dir(struct store_txn *txn, uint64_t dir, bool gone, bool of_content, uint64_t found)
 {
-	uint64_t rev = record_before(txn, dir, found == 0 ? UINT64_MAX : found + 2), before = rev;
+	uint64_t rev = found == 0 ? last_change_below(txn, dir, of_content) :
+	    record_before(txn, dir, found + 2), before = rev;
 	uint64_t pause_ns = gone ? PAUSE_REMOVING_NS : PAUSE_NS;
 	struct lost_change lost;
 	struct dir_loss loss;
@@ -166,13 +219,13 @@ before_end(struct store_txn *txn, struct slice path, uint64_t newest, uint64_t f
 	ino = tree_lookup_path(txn, path);
 	is_dir = tree_node_get(txn, ino, &a) && S_ISDIR(a.mode);
 	past_look(txn, 0);
-	whole = is_dir ? there_until(txn, path, before_dir(txn, ino, true, found)) : 0;
+	whole = is_dir ? there_until(txn, path, before_dir(txn, ino, true, false, found)) : 0;
 	return whole != 0 ? whole : at;
 }
 
 /* A new content, or another file in its place; or only its mode and owner, long after. */
 static uint64_t
-before_file(struct store_txn *txn, const struct attr *now, uint64_t named)
+before_file(struct store_txn *txn, const struct attr *now, uint64_t named, bool of_content)
 {
 	uint64_t rev = now->rev > named ? now->rev : named;
 	struct record content, attr;
@@ -184,8 +237,10 @@ before_file(struct store_txn *txn, const struct attr *now, uint64_t named)
 	    content.time_ns + PAUSE_NS > attr.time_ns))
 		return rev - 1;
 	past_look(txn, now->attr_rev - 1);
-	differs = tree_node_get(txn, now->ino, &then) && (then.mode != now->mode ||
-	    then.uid != now->uid || then.gid != now->gid);
+	if (!tree_node_get(txn, now->ino, &then))
+		then = *now;
+	differs = of_content ? ((then.mode ^ now->mode) & S_IXUSR) != 0 :
+	    then.mode != now->mode || then.uid != now->uid || then.gid != now->gid;
 	past_look(txn, 0);
 	return (differs ? now->attr_rev : rev) - 1;
 }
@@ -212,8 +267,8 @@ missing_last_change(struct store_txn *txn, uint64_t dir, struct slice name)
 	return !record_get(txn, rev, &r) && past_entry_evicted(txn, rev - 1, dir, name) ? rev : 0;
 }
 
-uint64_t
-past_before(struct store_txn *txn, struct slice path, uint64_t found)
+static uint64_t
+before_path(struct store_txn *txn, struct slice path, bool of_content, uint64_t found)
 {
 	struct tree_meta meta;
 	struct tree_name n;
@@ -235,6 +290,19 @@ past_before(struct store_txn *txn, struct slice path, uint64_t found)
 	    !tree_node_get(txn, n.ino, &a))
 		return before_end(txn, path, meta.rev, found);
 	n.rev = past_original(txn, dir, slice_of(name + at, path.len - at), &a);
-	return there_until(txn, path, S_ISDIR(a.mode) ? before_dir(txn, a.ino, false, found) :
-	    before_file(txn, &a, n.rev));
+	return there_until(txn, path, S_ISDIR(a.mode) ?
+	    before_dir(txn, a.ino, false, of_content, found) :
+	    before_file(txn, &a, n.rev, of_content));
+}
+
+uint64_t
+past_before(struct store_txn *txn, struct slice path, uint64_t found)
+{
+	return before_path(txn, path, false, found);
+}
+
+uint64_t
+past_before_content(struct store_txn *txn, struct slice path, uint64_t found)
+{
+	return before_path(txn, path, true, found);
 }

@@ -81,6 +81,10 @@ record_value_next(struct reader *r, uint64_t *ret_ino, struct slice *ret)
 static void
 encode_record(struct buf *b, const struct record *r, struct slice ops)
 {
+	/* Each optional field is present if a later one is. */
+	const bool has_approvers = r->is_change_set || r->kind != RECORD_EDIT;
+	const bool has_trace = r->trace.len > 0 || has_approvers;
+
 	buf_init(b, SIZE_MAX);
 	(void)buf_reserve(b, r->values.len + USUAL_LEN);
 	buf_slice32(b, r->values); /* first: most readers look for one of them */
@@ -95,13 +99,18 @@ encode_record(struct buf *b, const struct record *r, struct slice ops)
 	buf_slice32(b, ops);
 	buf_slice32(b, r->keys);
 	buf_slice32(b, r->nodes);
-	/* Never before LEVEL_CLOCK, LEVEL_TRACE and LEVEL_CHANGE_RECORD. */
-	if ((r->lived_ns != 0 && r->lived_ns != r->time_ns) || r->trace.len > 0 || r->is_change_set)
+	/* Never before LEVEL_CLOCK, LEVEL_TRACE, LEVEL_CHANGE_RECORD and LEVEL_RECORD_KIND. */
+	if ((r->lived_ns != 0 && r->lived_ns != r->time_ns) || has_trace)
 		buf_u64(b, r->lived_ns);
-	if (r->trace.len > 0 || r->is_change_set)
+	if (has_trace)
 		buf_slice16(b, r->trace);
-	if (r->is_change_set)
+	if (has_approvers)
 		buf_slice16(b, r->approvers);
+	if (r->kind != RECORD_EDIT) {
+		buf_u8(b, r->is_change_set);
+		buf_u8(b, (uint8_t)r->kind);
+		buf_u64(b, r->restored_rev);
+	}
 	if (buf_error(b) != 0)
 		abort(); /* as in recorder.c */
 }
@@ -148,6 +157,11 @@ parse_record(struct slice value, uint64_t rev, struct record *ret)
 	ret->is_change_set = reader_left(&r) > 0;
 	if (ret->is_change_set)
 		ret->approvers = reader_slice16(&r, UINT16_MAX);
+	if (reader_left(&r) > 0) {
+		ret->is_change_set = reader_u8(&r) != 0;
+		ret->kind = reader_u8(&r);
+		ret->restored_rev = reader_u64(&r);
+	}
 	return reader_done(&r);
 }
 

@@ -10,6 +10,9 @@
 #include "command/outcome.h"
 #include "store/store.h"
 
+/* The numbers are stored. */
+enum record_kind { RECORD_EDIT = 0, RECORD_ROLLBACK = 1, RECORD_ROLLOUT = 2 };
+
 struct record {
 	uint64_t rev, time_ns;
 	uint64_t lived_ns; /* as tree_meta has it; 0, and before LEVEL_CLOCK: the time */
@@ -21,6 +24,9 @@ struct record {
 	/* From LEVEL_CHANGE_RECORD on. */
 	bool is_change_set;	/* a whole change by itself, never one step of a program's */
 	struct slice approvers; /* of a change set: names, separated by ", " */
+	/* From LEVEL_RECORD_KIND on. */
+	enum record_kind kind;
+	uint64_t restored_rev; /* that a rollback returned to; 0: its paths had different ones */
 	unsigned n_ops;	/* of them not more than LIMIT_RECORD_OPS are told */
 	struct reader ops; /* for record_op() */
 	struct slice keys, nodes, values; /* of this room alone */

@@ -33,6 +33,7 @@ recorder_begin(struct recorder *r, struct store_txn *txn, uint64_t rev)
 	r->txn = txn;
 	r->rev = rev;
 	r->n_saved = 0;
+	r->is_rollout = false;
 	r->mortal = r->made = r->left = r->above_of = 0;
 	buf_init(&r->saved, SIZE_MAX);
 	store_watch(txn, &r->watcher);
@@ -473,6 +474,19 @@ is_unrecorded(struct recorder *r, const struct outcome *out)
 	return true;
 }
 
+static bool
+is_step(struct slice items)
+{
+	struct apply_item item;
+	struct reader r;
+
+	for (reader_init(&r, items); apply_next(&r, &item) > 0;) {
+		if (item.flags & APPLY_STEP)
+			return true;
+	}
+	return false;
+}
+
 /* A restore is none, because a large one takes several commits. */
 static bool
 is_change_set(const struct command *c, uint32_t level)
@@ -480,9 +494,42 @@ is_change_set(const struct command *c, uint32_t level)
 	if (level < LEVEL_CHANGE_RECORD)
 		return false;
 	if (c->kind == COMMAND_apply)
-		return level < LEVEL_APPLY_STEP || (c->flags & APPLY_STEP) == 0;
+		return !is_step(c->data);
 	return c->kind == COMMAND_trial || c->kind == COMMAND_review ||
 	    c->kind == COMMAND_confirm || c->kind == COMMAND_withdraw;
+}
+
+/* 0 if the paths return to different revisions. */
+static uint64_t
+restored_revision(const struct command *c)
+{
+	uint64_t rev, common = 0;
+	struct slice path;
+	struct reader r;
+
+	reader_init(&r, c->data);
+	while ((!(c->flags & RESTORE_EXPECT) || restore_next(&r, &rev, &path) > 0) &&
+	    restore_next(&r, &rev, &path) > 0) {
+		if (common != 0 && rev != common)
+			return 0;
+		common = rev;
+	}
+	return common;
+}
+
+/* A confirmation makes a revision only if it undoes the change. */
+static void
+set_kind(const struct recorder *r, const struct command *c, struct record *record)
+{
+	if (r->is_rollout) {
+		record->kind = RECORD_ROLLOUT;
+	} else if (c->kind == COMMAND_restore) {
+		record->kind = RECORD_ROLLBACK;
+		record->restored_rev = restored_revision(c);
+	} else if (c->kind == COMMAND_confirm || c->kind == COMMAND_withdraw) {
+		record->kind = RECORD_ROLLBACK;
+		record->restored_rev = c->expect - 1;
+	}
 }
 
 void
@@ -502,6 +549,8 @@ recorder_end(struct recorder *r, const struct command *c, const char *message,
 		record.program = slice_str("govfs"); /* a session's end, or a lifetime's */
 	if (message != NULL)
 		record.message = slice_str(message);
+	if (meta->level >= LEVEL_RECORD_KIND)
+		set_kind(r, c, &record);
 	record.is_change_set = is_change_set(c, meta->level);
 	if (record.is_change_set && c->kind == COMMAND_review) {
 		record.approvers = c->name;

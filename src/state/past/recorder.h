@@ -21,6 +21,7 @@ struct recorder {
 	uint64_t rev;	     /* that the command makes */
 	struct buf saved;    /* keys and values, in the order of their first change */
 	unsigned n_saved;
+	bool is_rollout; /* the caller sets this if the command finishes one */
 	struct buf keys, values; /* of what was kept, for its record */
 	uint64_t mortal;     /* had a lifetime until a moment ago */
 	uint64_t made;	     /* the newest node that the command has made */

@@ -59,6 +59,7 @@ compilation_fini(struct compilation *c)
 	json_decref(c->left_alone);
 	json_decref(c->regaining);
 	json_decref(c->new_readers);
+	json_decref(c->disowned);
 	buf_fini(&c->data);
 }
 
@@ -153,9 +154,6 @@ make_apply(struct change_job *job)
 		(job->dry_run ? PROPOSE_DRY_RUN : 0),
 	    .node = job->proposes ? change_number(job->request, "replaces", 0) : 0,
 	    .size = job->rollback_s, .plan = buf_slice(&job->plan), .data = buf_slice(&c->data)};
-	if (command->kind == COMMAND_apply && job->plan.len == 0 &&
-	    change_flag(job->request, "step") && c->meta.level >= LEVEL_APPLY_STEP)
-		command->flags |= APPLY_STEP;
 	if (c->meta.level < apply_level(command->data))
 		return ctl_refuse_as(c->reply, REFUSAL_upgrade_needed);
 	if (job->dry_run)
@@ -238,6 +236,26 @@ compile_request(struct change_job *job)
 	return err != 0 ? err : make_apply(job);
 }
 
+static int
+mark_as_step(struct change_job *job)
+{
+	struct buf items = job->c.data;
+	struct apply_item item;
+	struct reader r;
+
+	if (job->command.kind != COMMAND_apply || job->plan.len != 0 ||
+	    job->c.meta.level < LEVEL_APPLY_STEP)
+		return 0;
+	buf_init(&job->c.data, items.max);
+	for (reader_init(&r, buf_slice(&items)); apply_next(&r, &item) > 0;) {
+		item.flags |= item.what == APPLY_FILE ? APPLY_STEP : 0;
+		apply_add(&job->c.data, &item);
+	}
+	buf_fini(&items);
+	job->command.data = buf_slice(&job->c.data);
+	return buf_error(&job->c.data);
+}
+
 static void
 run_compilation(struct chore *chore)
 {
@@ -249,6 +267,8 @@ run_compilation(struct chore *chore)
 		job->err = make_fenced_write(job, change_number(job->request, "fencing_token", 0));
 	else if (job->err == 0 && job->command.kind != 0 && job->command.data.len > LIMIT_FILE_MAX)
 		job->err = make_plain_write(job, 0);
+	if (job->err == 0 && change_flag(job->request, "step"))
+		job->err = mark_as_step(job);
 	if (job->err == 0)
 		change_warn_of_restore(&job->c, job->access_refused);
 	if (job->err == 0 && job->c.content_only)
@@ -414,7 +434,8 @@ repeats_proposal(struct store_txn *txn, const struct tree_proposal *p, const str
 	struct command old;
 
 	return p->state == PROPOSAL_OPEN && p->is_account == (*who->account != '\0') &&
-	    slice_eq(p->message, slice_str(who->message)) &&
+	    slice_eq(p->message, *who->message != '\0' ? slice_str(who->message) :
+		c->stamp.author.message) &&
 	    command_decode(tree_proposed(txn, p->id), &old) == 0 && old.stamp.uid == who->uid &&
 	    old.uid == c->uid && slice_eq(old.name, c->name) && old.flags == c->flags &&
 	    old.size == c->size && slice_eq(old.plan, c->plan) && slice_eq(old.data, c->data) &&
@@ -435,12 +456,28 @@ find_repeated_proposal(const struct ctl_call *call, const struct command *c)
 	return found ? p.id : 0;
 }
 
+enum { ROLLBACK_MESSAGE_BYTES = 48 };
+
+/* History cannot tell that a change set is a rollback, so its default message says so. */
+static struct slice
+rollback_message(const struct change_job *job, char ret[ROLLBACK_MESSAGE_BYTES])
+{
+	const json_t *restored = json_object_get(job->c.reply, "restored");
+
+	if (job->command.kind == COMMAND_restore || json_array_size(restored) == 0)
+		return SLICE_EMPTY;
+	snprintf(ret, ROLLBACK_MESSAGE_BYTES, json_array_size(restored) > 1 ? "rollback" :
+	    "rollback to revision %llu",
+	    (unsigned long long)change_number(json_array_get(restored, 0), "to", 0));
+	return slice_str(ret);
+}
+
 static int
 submit_compiled(struct ctl_call *call, json_t *request, json_t *reply)
 {
 	struct change_job *job = call->state;
 	struct command command = job->command;
-	char name[LIMIT_USER + 1];
+	char name[LIMIT_USER + 1], message[ROLLBACK_MESSAGE_BYTES];
 	uint64_t existing;
 
 	if (job->err != 0 || command.kind == 0) {
@@ -451,6 +488,7 @@ submit_compiled(struct ctl_call *call, json_t *request, json_t *reply)
 			return refuse_if_only_access(job, reply);
 		return job->err;
 	}
+	command.stamp.author.message = rollback_message(job, message);
 	if (command.kind == COMMAND_propose)
 		principal_set_person(&call->caller, &command, name);
 	if (job->proposes && !job->dry_run && command.node == 0 &&
@@ -491,6 +529,7 @@ begin_compilation(struct ctl_call *call, json_t *request, json_t *reply)
 	compilation_fini(&job->c);
 	job->c = (struct compilation){.who = &job->who, .reply = json_object(),
 	    .left_alone = json_object(), .regaining = json_object(), .new_readers = json_object(),
+	    .disowned = json_object(),
 	    .content_only = job->access_refused || change_flag(request, "content_only"),
 	    .base = change_number(request, "base", CHANGE_ANY_REV),
 	    .now_s = engine_time_ns(call->ctl->engine) / NS_PER_S,

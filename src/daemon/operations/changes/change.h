@@ -11,6 +11,7 @@
 
 #include <jansson.h>
 
+#include "batch/access.h"
 #include "batch/batch.h"
 #include "command/principal.h"
 #include "command/refusal.h"
@@ -35,6 +36,7 @@ struct compilation {
 	bool depends;	/* the data is valid only for meta.rev */
 	/* Sets for the warning of a restore: paths, and twice users and groups. */
 	json_t *left_alone, *regaining, *new_readers;
+	json_t *disowned; /* the set of owners who do not get a deleted path back */
 };
 
 /* Both return 0 or -errno. */
@@ -52,16 +54,14 @@ int change_check_restore(struct compilation *, const char *path);
 int change_check_exchange(struct compilation *);
 
 /* restore_access.c */
-enum { ACLS_ACCESS, ACLS_DEFAULT, ACLS_ZNODE, N_ACLS };
-extern const char *const access_acl_names[N_ACLS];
-struct access {
-	struct attr attr;
-	struct slice acls[N_ACLS]; /* borrowed; empty: none */
-};
-struct access access_at(struct store_txn *, uint64_t rev, uint64_t node); /* rev 0: now */
 /* Adds to the compilation's sets; see restore_observer.  -EPERM: a secret would become public. */
 int access_compare(struct compilation *, const struct access *old, uint64_t node,
     enum restore_effect);
+/* The same for what a content-only restore changes when it recreates a node. */
+void access_compare_recreated(struct compilation *, const struct access *old,
+    const struct access *wanted);
+/* Can the caller give the file its old executable bits? */
+bool access_may_chmod(const struct compilation *, const struct attr *);
 
 struct ctl_call;
 /* Adds "rev" to a reply, and "rollout" if that revision started one. */

@@ -15,6 +15,7 @@
 #include "base/hex.h"
 #include "base/json.h"
 #include "batch/batch.h"
+#include "command/attributes.h"
 #include "command/deal.h"
 #include "operations/changes/change.h"
 #include "operations/history/history.h"
@@ -387,6 +388,7 @@ compile_xattr(struct compiler *k, struct pending_entry *e, const char *name, con
 	    (is_hex && hex_parse(json_string_value(value) + 2, bytes, i.content.len) != 0))
 		return ctl_refuse(k->c->reply, -EINVAL, "each attribute needs a name, and null or "
 		    "a string of up to %zu bytes", limit);
+	i.content = attribute_trim(i.name, i.content);
 	if (i.what == APPLY_XATTR)
 		return emit_xattr(k, e, i);
 	if (!slice_eq(i.name, slice_str("gov.lifetime")) &&

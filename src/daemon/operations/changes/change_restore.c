@@ -35,11 +35,13 @@ get_reachable_path(const struct compilation *c, json_t *o, char ret[LIMIT_PATH])
 }
 
 static uint64_t
-previous_revision(struct store_txn *txn, const char *path)
+previous_revision(struct store_txn *txn, const char *path, const json_t *request)
 {
+	const bool of_content = change_flag(request, "content_only");
 	uint64_t rev = 0, older;
 
-	while ((older = past_before(txn, slice_str(path), rev)) != rev)
+	while ((older = (of_content ? past_before_content : past_before)(txn, slice_str(path),
+	    rev)) != rev)
 		rev = older;
 	return rev;
 }
@@ -52,7 +54,7 @@ query_previous(struct query *q, struct slice *ret_bytes)
 	int err = get_reachable_path(&c, q->request, path);
 
 	if (err == 0)
-		json_set_number(q->reply, "to", previous_revision(q->txn, path));
+		json_set_number(q->reply, "to", previous_revision(q->txn, path, q->request));
 	return err;
 }
 
@@ -91,7 +93,7 @@ add_restored_path(struct compilation *c, const json_t *request, json_t *one, str
 		return ctl_refuse_as(c->reply, REFUSAL_rollout_in_progress);
 	}
 	if (rev == 0)
-		rev = before_rollout_links(c->txn, path, previous_revision(c->txn, path));
+		rev = before_rollout_links(c->txn, path, previous_revision(c->txn, path, request));
 	if (rev == 0) {
 		json_set_path(c->reply, "path", slice_str(path));
 		return ctl_refuse(c->reply, -ENOENT,
@@ -115,17 +117,17 @@ struct survey {
 };
 
 static void
-observe_access(void *arg, uint64_t rev, const struct attr *old, uint64_t node,
+observe_access(void *arg, const struct access *old, const struct access *wanted, uint64_t node,
     enum restore_effect effect)
 {
 	struct survey *s = arg;
-	struct access then = access_at(s->c->txn, rev, old->ino);
 
-	then.attr = *old;
 	if (node < BATCH_UNUSED_INO)
 		s->existing = node;
 	if (s->err == 0)
-		s->err = access_compare(s->c, &then, s->existing, effect);
+		s->err = access_compare(s->c, wanted, s->existing, effect);
+	if (effect == RESTORE_CREATES)
+		access_compare_recreated(s->c, old, wanted);
 }
 
 /* The state machine reports a plan that fails. */
@@ -143,6 +145,7 @@ plan_restore(struct compilation *c, uint32_t flags, bool as_items)
 	if (restore_survey(c->txn, &restore, observe_access, &survey) != 0) {
 		json_object_clear(c->regaining);
 		json_object_clear(c->new_readers);
+		json_object_clear(c->disowned);
 	}
 	if (survey.err != 0 || !as_items)
 		return survey.err;

@@ -11,27 +11,12 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "base/posix_acl.h"
 #include "ctl/ctl_internal.h"
 #include "operations/changes/change.h"
-#include "past/past.h"
 
 #define NO_ID UINT32_MAX
-
-const char *const access_acl_names[N_ACLS] = {POSIX_ACL_ACCESS, POSIX_ACL_DEFAULT, "gov.acl"};
-
-struct access
-access_at(struct store_txn *txn, uint64_t rev, uint64_t node)
-{
-	struct access a = {0};
-
-	past_look(txn, rev);
-	(void)tree_node_get(txn, node, &a.attr);
-	for (unsigned i = 0; i < N_ACLS; i++)
-		(void)tree_xattr_get(txn, node, slice_str(access_acl_names[i]), &a.acls[i]);
-	past_look(txn, 0);
-	return a;
-}
 
 /* The permissions on the node, and three bits higher those that its default ACL passes on. */
 static unsigned
@@ -88,6 +73,73 @@ name_acl_entries(const struct comparison *k, const struct access *a)
 	}
 }
 
+/* Empty if the caller may not list the node's directory. */
+static struct slice
+visible_path(const struct compilation *c, uint64_t node, char bytes[LIMIT_PATH])
+{
+	struct slice path, name;
+	uint64_t dir;
+
+	return tree_backlink_next(c->txn, node, 0, SLICE_EMPTY, &dir, &name) &&
+	    sight_lists(c->who, c->txn, 0, dir, name) &&
+	    tree_node_path(c->txn, node, bytes, LIMIT_PATH, &path) ? path : slice_str("");
+}
+
+bool
+access_may_chmod(const struct compilation *c, const struct attr *a)
+{
+	return c->meta.level >= LEVEL_RESTORE_DEPLOYED &&
+	    (c->who->privileged || c->who->uid == a->uid);
+}
+
+static void
+skip_executable_bits(struct compilation *c, const struct attr *old, const struct attr *now)
+{
+	json_t *skipped;
+	char bytes[LIMIT_PATH];
+
+	if (apply_executable(now->mode, (old->mode & S_IXUSR) != 0) == now->mode ||
+	    access_may_chmod(c, now))
+		return;
+	change_skip(c->reply, visible_path(c, now->ino, bytes), REFUSAL_not_permitted);
+	skipped = json_object_get(c->reply, "skipped");
+	json_set_text(json_array_get(skipped, json_array_size(skipped) - 1), "text",
+	    c->meta.level >= LEVEL_RESTORE_DEPLOYED ?
+	    "the executable bits were not restored; ask the file's owner or root to run chmod" :
+	    "the executable bits are not restored until all hosts are upgraded; run chmod");
+}
+
+static int
+refuse_publication(struct compilation *c, uint64_t node)
+{
+	char bytes[LIMIT_PATH];
+	const struct slice path = visible_path(c, node, bytes);
+
+	return ctl_refuse(c->reply, -EPERM, "%s%.*s was private then, but everybody may read it "
+	    "now; have its owner run 'gov restore' without --content-only, or restrict the file "
+	    "first", path.len != 0 ? "/" : "a file", (int)path.len, (const char *)path.ptr);
+}
+
+void
+access_compare_recreated(struct compilation *c, const struct access *old,
+    const struct access *wanted)
+{
+	const struct comparison k = {old, wanted, R_OK, c->new_readers};
+	char name[32];
+
+	if (!c->content_only || S_ISLNK(old->attr.mode))
+		return;
+	name_acl_entries(&k, wanted);
+	if (old->attr.uid == wanted->attr.uid && old->attr.gid == wanted->attr.gid)
+		return;
+	name_if_gaining(&k, ACL_GROUP, wanted->attr.gid);
+	if (wanted->attr.uid != c->who->uid)
+		name_if_gaining(&k, ACL_USER, wanted->attr.uid);
+	(void)snprintf(name, sizeof(name), "user %u", old->attr.uid);
+	if (old->attr.uid != wanted->attr.uid && c->who->privileged)
+		json_object_set_new(c->disowned, name, json_true());
+}
+
 int
 access_compare(struct compilation *c, const struct access *old, uint64_t node,
     enum restore_effect effect)
@@ -98,18 +150,20 @@ access_compare(struct compilation *c, const struct access *old, uint64_t node,
 	if (S_ISLNK(old->attr.mode))
 		return 0;
 	if (c->content_only && effect != RESTORE_CREATES) {
+		skip_executable_bits(c, &old->attr, &now.attr);
 		if (effect != RESTORE_REWRITES)
 			return 0;
 		k = (struct comparison){old, &now, R_OK, c->new_readers};
 		if (gains(&k, NO_ID, NO_ID))
-			return ctl_refuse(c->reply, -EPERM, "a file was private then, but "
-			    "everybody may read it now; have its owner run 'gov restore' without "
-			    "--content-only, or restrict the file first");
+			return refuse_publication(c, node);
 	}
 	name_acl_entries(&k, k.to);
 	/* For a deleted path, the directory's ACL shows whose access was revoked since. */
-	if (effect == RESTORE_CREATES && S_ISDIR(now.attr.mode))
+	if (effect == RESTORE_CREATES && S_ISDIR(now.attr.mode)) {
+		if (c->content_only && old->attr.uid != c->who->uid)
+			name_if_gaining(&k, ACL_USER, old->attr.uid);
 		return 0;
+	}
 	name_acl_entries(&k, k.from);
 	name_if_gaining(&k, ACL_USER, k.to->attr.uid);
 	name_if_gaining(&k, ACL_GROUP, k.to->attr.gid);

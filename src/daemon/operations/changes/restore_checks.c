@@ -8,8 +8,11 @@
 #include <sys/stat.h>
 
 #include <errno.h>
+#include <stdlib.h>
+#include <uthash.h>
 
 #include "base/json.h"
+#include "base/posix_acl.h"
 #include "ctl/ctl_internal.h"
 #include "ctl/sight.h"
 #include "operations/changes/change.h"
@@ -101,10 +104,35 @@ change_check_exchange(struct compilation *c)
 /* What the change set does to one path. */
 enum { REMOVES = 1, WRITES = 2, CREATES = 4 };
 
-static unsigned
-actions_on(const json_t *actions, struct slice path)
+struct restored_path {
+	struct slice path;
+	unsigned does;
+	uint64_t node;	      /* that has the path now; or 0 */
+	struct access backup; /* today's, with the changes of all items */
+	UT_hash_handle hh;
+};
+
+static struct restored_path *
+find_path(struct restored_path *paths, struct slice path)
 {
-	return (unsigned)json_integer_value(json_object_getn(actions, path.ptr, path.len));
+	struct restored_path *p;
+
+	HASH_FIND(hh, paths, path.ptr, path.len, p);
+	return p;
+}
+
+static unsigned
+actions_on(struct restored_path *paths, struct slice path)
+{
+	const struct restored_path *p = find_path(paths, path);
+
+	return p != NULL ? p->does : 0;
+}
+
+static bool
+is_new(const struct restored_path *p)
+{
+	return p->node == 0 || (p->does & REMOVES) != 0;
 }
 
 static struct slice
@@ -115,62 +143,183 @@ parent_of(struct slice path)
 	return slice_of(path.ptr, slash != NULL ? (size_t)(slash - (const char *)path.ptr) : 0);
 }
 
-/* Compares the access that this item and the next ones give their path with today's. */
-static int
-compare_item_access(struct compilation *c, struct apply_item i, struct reader rest, unsigned does)
+/* The type of the node that the item can create; 0: none. */
+static uint32_t
+created_type(const struct apply_item *i)
 {
-	struct slice path = i.path;
-	uint64_t node = tree_lookup_path(c->txn, path);
-	const bool is_new = node == 0 || (does & REMOVES);
-	struct access old = access_at(c->txn, 0, is_new ? 0 : node);
+	return i->what == APPLY_FILE ? S_IFREG : i->what == APPLY_DIR ? S_IFDIR :
+	    i->what == APPLY_LINK ? S_IFLNK : 0;
+}
+
+static int
+note_item(struct compilation *c, struct restored_path **paths, const struct apply_item *i)
+{
+	struct restored_path *p = find_path(*paths, i->path);
+	struct attr *a;
+
+	if (p == NULL) {
+		p = calloc(1, sizeof(*p));
+		if (p == NULL)
+			return -ENOMEM;
+		p->path = i->path;
+		p->node = tree_lookup_path(c->txn, i->path);
+		p->backup = access_at(c->txn, 0, p->node);
+		HASH_ADD_KEYPTR(hh, *paths, p->path.ptr, p->path.len, p);
+	}
+	a = &p->backup.attr;
+	p->does |= i->what == APPLY_REMOVE ? REMOVES : i->what == APPLY_FILE ? WRITES :
+	    created_type(i) != 0 || i->what == APPLY_HARDLINK ? CREATES : 0;
+	if (i->what == APPLY_REMOVE)
+		p->backup = (struct access){0};
+	if (created_type(i) != 0 && a->mode == 0)
+		*a = (struct attr){.mode = created_type(i) | i->mode, .uid = c->who->uid,
+		    .gid = c->who->gid};
+	if (i->what == APPLY_ATTR && (i->flags & SETATTR_MODE))
+		a->mode = (a->mode & S_IFMT) | i->mode;
+	if (i->what == APPLY_ATTR && (i->flags & SETATTR_UID))
+		a->uid = i->uid;
+	if (i->what == APPLY_ATTR && (i->flags & SETATTR_GID))
+		a->gid = i->gid;
+	for (unsigned k = 0; k < N_ACLS; k++) {
+		if (slice_eq(i->name, slice_str(access_acl_names[k])))
+			p->backup.acls[k] = i->content;
+	}
+	return 0;
+}
+
+/* The backup's version of a directory is known only if that directory is restored too. */
+static struct access_history
+nearest_directory(struct compilation *c, struct restored_path *paths, struct slice path)
+{
+	const struct restored_path *p;
+	struct access now;
 
 	do {
-		if (i.what == APPLY_ATTR && (i.flags & SETATTR_MODE))
-			old.attr.mode = (old.attr.mode & S_IFMT) | i.mode;
-		if (i.what == APPLY_ATTR && (i.flags & SETATTR_UID))
-			old.attr.uid = i.uid;
-		if (i.what == APPLY_ATTR && (i.flags & SETATTR_GID))
-			old.attr.gid = i.gid;
-		for (unsigned k = 0; k < N_ACLS; k++) {
-			if (slice_eq(i.name, slice_str(access_acl_names[k])))
-				old.acls[k] = i.content;
-		}
-	} while (apply_next(&rest, &i) > 0 && slice_eq(i.path, path));
+		path = parent_of(path);
+		p = find_path(paths, path);
+		now = access_at(c->txn, 0, tree_lookup_path(c->txn, path));
+	} while (path.len != 0 && (!S_ISDIR(now.attr.mode) || (p != NULL && is_new(p))));
+	return (struct access_history){p != NULL ? p->backup : now, now};
+}
+
+static bool
+is_recreated_content(const struct compilation *c, const struct restored_path *p)
+{
+	return c->content_only && is_new(p) && p->backup.attr.mode != 0;
+}
+
+static struct access
+wanted_access(struct compilation *c, struct restored_path *paths, const struct restored_path *p,
+    struct acl_copies *copies)
+{
+	struct access wanted = p->backup;
+	struct access_history dir;
+
+	if (is_recreated_content(c, p)) {
+		dir = nearest_directory(c, paths, p->path);
+		access_update_owner(&dir, c->who->privileged, c->who->uid, &wanted.attr);
+		access_update_acls(&dir, &wanted, copies);
+	}
+	return wanted;
+}
+
+/* Compares the access that the items give a path with today's. */
+static int
+compare_path_access(struct compilation *c, struct restored_path *paths,
+    const struct restored_path *p)
+{
+	struct acl_copies copies;
+	const struct access wanted = wanted_access(c, paths, p, &copies);
+	struct slice path = p->path;
+	uint64_t node = p->node;
+
+	if (!is_new(p))
+		return access_compare(c, &wanted, node,
+		    p->does & WRITES ? RESTORE_REWRITES : RESTORE_KEEPS);
+	if (wanted.attr.mode == 0)
+		return 0;
 	while (node == 0 && path.len != 0)
 		node = tree_lookup_path(c->txn, path = parent_of(path));
-	if (is_new)
-		return access_compare(c, &old, node, RESTORE_CREATES);
-	return access_compare(c, &old, node, does & WRITES ? RESTORE_REWRITES : RESTORE_KEEPS);
+	access_compare_recreated(c, &p->backup, &wanted);
+	return access_compare(c, &wanted, node, RESTORE_CREATES);
+}
+
+/* The node gets its owner and ACLs at once.  The ACL's mask opens with the final mode. */
+static void
+add_recreating_item(struct compilation *c, struct restored_path *paths,
+    const struct restored_path *p, struct apply_item i)
+{
+	struct acl_copies copies;
+	const struct access wanted = wanted_access(c, paths, p, &copies);
+	uint8_t closed[LIMIT_XATTR_VALUE];
+
+	if (posix_acl_is_name(i.name))
+		return;
+	if (i.what == APPLY_ATTR) {
+		i.uid = wanted.attr.uid;
+		i.gid = wanted.attr.gid;
+	}
+	if (i.what == APPLY_ATTR || created_type(&i) != 0)
+		i.mode &= wanted.attr.mode | 0777;
+	if (i.what == APPLY_FILE || i.what == APPLY_DIR)
+		i.flags |= CREATE_NO_ACL;
+	apply_add(&c->data, &i);
+	if (created_type(&i) == 0)
+		return;
+	if (wanted.attr.uid != p->backup.attr.uid || wanted.attr.gid != p->backup.attr.gid)
+		apply_add(&c->data, &(const struct apply_item){APPLY_ATTR, .path = i.path,
+		    .flags = SETATTR_UID | SETATTR_GID, .uid = wanted.attr.uid,
+		    .gid = wanted.attr.gid});
+	for (unsigned k = ACLS_ACCESS; k <= ACLS_DEFAULT; k++) {
+		struct slice acl = wanted.acls[k];
+
+		if (k == ACLS_ACCESS && posix_acl_valid(acl))
+			acl = posix_acl_chmod(acl, i.mode, closed);
+		if (acl.len != 0)
+			apply_add(&c->data, &(const struct apply_item){APPLY_XATTR, .path = i.path,
+			    .name = slice_str(access_acl_names[k]), .content = acl});
+	}
 }
 
 /* As in a restore from history, a newer path with a lifetime stays if its directory does. */
 static bool
-is_spared(struct compilation *c, const json_t *actions, struct slice path)
+is_spared(struct compilation *c, struct restored_path *paths, struct slice path)
 {
 	struct tree_life life;
 
-	for (; actions_on(actions, path) == REMOVES; path = parent_of(path)) {
-		if (!(actions_on(actions, parent_of(path)) & REMOVES))
+	for (; actions_on(paths, path) == REMOVES; path = parent_of(path)) {
+		if (!(actions_on(paths, parent_of(path)) & REMOVES))
 			return tree_life_get(c->txn, tree_lookup_path(c->txn, path), &life);
 	}
 	return false;
 }
 
-static int
-admit_item(struct compilation *c, const json_t *actions, uint64_t top, const struct apply_item *i)
+/* Reduces an item for an existing node to its content.  False: nothing is left. */
+static bool
+keep_content(const struct compilation *c, const struct attr *a, struct apply_item *i)
 {
-	struct attr a;
-	bool exists = tree_node_get(c->txn, tree_lookup_path(c->txn, i->path), &a);
+	if (i->what == APPLY_MTIME)
+		return c->who->privileged || a->uid == c->who->uid;
+	return apply_keep_content(i, a->mode) && (i->what != APPLY_ATTR || access_may_chmod(c, a));
+}
 
-	if (is_spared(c, actions, i->path)) {
+static int
+admit_item(struct compilation *c, struct restored_path *paths, uint64_t top, struct apply_item *i)
+{
+	const struct restored_path *p = find_path(paths, i->path);
+	struct attr a;
+	bool exists = tree_node_get(c->txn, p->node, &a);
+
+	if (is_spared(c, paths, i->path)) {
 		json_object_setn_new_nocheck(c->left_alone, i->path.ptr, i->path.len, json_true());
 		return 0;
 	}
-	if (c->content_only && exists && !(actions_on(actions, i->path) & REMOVES) &&
-	    (apply_changes_access(i) ||
-	    (i->what == APPLY_MTIME && !c->who->privileged && a.uid != c->who->uid)))
+	if (c->content_only && !is_new(p) && !keep_content(c, &a, i))
 		return 0;
-	apply_add(&c->data, i);
+	if (is_recreated_content(c, p))
+		add_recreating_item(c, paths, p, *i);
+	else
+		apply_add(&c->data, i);
 	if (!exists || i->what == APPLY_ATTR || i->what == APPLY_MTIME)
 		return 0;
 	return check_node(c, &a, a.ino == top, i->what == APPLY_REMOVE);
@@ -179,27 +328,26 @@ admit_item(struct compilation *c, const json_t *actions, uint64_t top, const str
 int
 change_check_restore(struct compilation *c, const char *path)
 {
-	static const unsigned action_of[] = {[APPLY_REMOVE] = REMOVES, [APPLY_FILE] = WRITES,
-	    [APPLY_DIR] = CREATES, [APPLY_LINK] = CREATES, [APPLY_HARDLINK] = CREATES};
 	const uint64_t top = tree_lookup_path(c->txn, slice_str(path));
-	struct slice previous = SLICE_EMPTY;
-	json_t *actions = json_object();
+	struct restored_path *paths = NULL, *p, *next;
 	struct buf items = c->data;
 	struct apply_item i;
 	struct reader r;
 	int err = 0;
 
-	for (reader_init(&r, buf_slice(&items)); apply_next(&r, &i) > 0;)
-		json_object_setn_new_nocheck(actions, i.path.ptr, i.path.len,
-		    json_integer(actions_on(actions, i.path) | action_of[i.what]));
+	for (reader_init(&r, buf_slice(&items)); err == 0 && apply_next(&r, &i) > 0;)
+		err = note_item(c, &paths, &i);
 	buf_init(&c->data, items.max);
-	for (reader_init(&r, buf_slice(&items)); err == 0 && apply_next(&r, &i) > 0;) {
-		err = admit_item(c, actions, top, &i);
-		if (err == 0 && !slice_eq(i.path, previous))
-			err = compare_item_access(c, i, r, actions_on(actions, i.path));
-		previous = i.path;
+	for (reader_init(&r, buf_slice(&items)); err == 0 && apply_next(&r, &i) > 0;)
+		err = admit_item(c, paths, top, &i);
+	for (p = paths; err == 0 && p != NULL; p = p->hh.next)
+		err = compare_path_access(c, paths, p);
+	p = paths;
+	HASH_CLEAR(hh, paths);
+	for (; p != NULL; p = next) {
+		next = p->hh.next;
+		free(p);
 	}
-	json_decref(actions);
 	buf_fini(&items);
 	return err != 0 ? err : buf_error(&c->data);
 }

@@ -125,6 +125,8 @@ change_warn_of_restore(const struct compilation *c, bool access_refused)
 		    "mode, ACL or gov.* attributes of some path");
 	add_list(&text, "these regain access", c->regaining, "", SIZE_MAX);
 	add_list(&text, "these are new readers of the old content", c->new_readers, "", SIZE_MAX);
+	add_list(&text, "these are no longer the owners of recreated paths", c->disowned, "",
+	    SIZE_MAX);
 	add_list(&text, "ephemeral files, TTL files and directories with gov.keep=off have no "
 	    "history, and were left alone", c->left_alone, "/", UNRECORDED_MAX);
 	if (text.len > 0)

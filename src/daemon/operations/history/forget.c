@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/clock.h"
@@ -15,6 +16,7 @@
 #include "past/follow.h"
 #include "past/past.h"
 #include "past/record.h"
+#include "rules/rules.h"
 
 struct erasure {
 	struct follow log, entry; /* the records that are still to be searched */
@@ -22,6 +24,7 @@ struct erasure {
 	json_t *copies;		  /* for the reply */
 	void *first, *next;	  /* iterators of `files': the current command, and the rest */
 	bool singly;		  /* one command for each file */
+	bool is_logged;		  /* a command has succeeded */
 	unsigned n_refused;
 };
 
@@ -43,6 +46,7 @@ finish_erasing(struct ctl_call *c, const struct outcome *outcome, json_t *reply)
 	struct erasure *e = c->state;
 
 	json_object_set(reply, "copies", e->copies);
+	e->is_logged = e->is_logged || outcome->err == 0;
 	if (e->singly && outcome->err == -EPERM) {
 		e->n_refused++;
 	} else if (!e->singly && (outcome->err == -EPERM || outcome->err == -EACCES)) {
@@ -53,9 +57,10 @@ finish_erasing(struct ctl_call *c, const struct outcome *outcome, json_t *reply)
 	}
 	if (e->next != NULL)
 		return erase_next(c, c->request, reply);
-	return e->n_refused == 0 ? 0 : ctl_refuse(reply, -EPERM, "only root or a file's owner can "
-	    "erase its history, so %u of the %zu files that have had this path are not erased; "
-	    "repeat the command as root", e->n_refused, json_object_size(e->files));
+	return e->n_refused == 0 ? 0 : ctl_refuse(reply, -EPERM, "only root or, without a freeze "
+	    "or approval rule, a file's owner can erase its history, so %u of the %zu files that "
+	    "have had this path are not erased; repeat the command as root", e->n_refused,
+	    json_object_size(e->files));
 }
 
 static int
@@ -75,6 +80,8 @@ erase_next(struct ctl_call *c, json_t *request, json_t *reply)
 	} while (e->next != NULL && !e->singly && nodes.len < sizeof(bytes));
 	if (!e->singly)
 		command = (struct command){.kind = COMMAND_forget_files, .data = buf_slice(&nodes)};
+	if (!e->is_logged || rules_glass(slice_str(c->caller.message)))
+		command.stamp.author.message = slice_str(c->caller.message);
 	return ctl_submit_then(c, &command, finish_erasing);
 }
 
@@ -179,6 +186,19 @@ forget_path(struct ctl_call *c, json_t *request, json_t *reply)
 	return query_begin(c, search_files, request, reply);
 }
 
+/* The commands name only nodes, so the log takes the path from their message. */
+static void
+name_in_message(struct ctl_call *c, const char *prefix, struct slice what)
+{
+	const bool breaks_glass = rules_glass(slice_str(c->caller.message));
+	const char *reason = c->caller.message + (breaks_glass ? strlen(RULES_GLASS) : 0);
+	char text[LIMIT_MESSAGE + 1];
+
+	snprintf(text, sizeof(text), "%s%.*s%s%.900s", prefix, (int)what.len,
+	    (const char *)what.ptr, *reason != '\0' ? ": " : "", reason);
+	principal_set_message(&c->caller, slice_str(text), breaks_glass);
+}
+
 int
 answer_forget(struct ctl_call *c, json_t *request, json_t *reply)
 {
@@ -187,9 +207,13 @@ answer_forget(struct ctl_call *c, json_t *request, json_t *reply)
 	char path[LIMIT_PATH];
 	size_t len;
 
-	if (node == NULL && history_get_path(request, "path", path, sizeof(path), &len))
+	if (node == NULL && history_get_path(request, "path", path, sizeof(path), &len)) {
+		name_in_message(c, "/", slice_of(path, len));
 		return ctl_barrier(c, forget_path);
+	}
 	if (node == NULL || hex_parse_u64(node, &command.node) != 0)
 		return -EINVAL;
+	name_in_message(c, "node ", slice_str(node));
+	command.stamp.author.message = slice_str(c->caller.message);
 	return ctl_level(c->ctl) >= LEVEL_HISTORY ? ctl_submit(c, &command) : -ENOENT;
 }

@@ -138,8 +138,7 @@ tell_change(const struct log_query *a, struct record *r)
 	json_set_path(o, "message", r->message);
 	if (r->trace.len > 0)
 		json_set_path(o, "traceparent", r->trace);
-	if (r->approvers.len > 0)
-		json_set_path(o, "approved_by", r->approvers);
+	history_describe_origin(r, o);
 	return o;
 }
 

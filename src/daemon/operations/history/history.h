@@ -15,6 +15,10 @@
 #include "operations/handlers.h"
 #include "ctl/sight.h"
 
+/* Adds "approved_by", "kind" and "restored_rev", where they apply. */
+struct record;
+void history_describe_origin(const struct record *, json_t *);
+
 /* What has, or had, a name after a revision; 0: that isn't asked. */
 struct history_name {
 	uint64_t rev;

@@ -16,12 +16,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/clock.h"
 #include "base/json.h"
 #include "operations/history/history.h"
 #include "past/follow.h"
 #include "past/past.h"
+#include "past/record.h"
+#include "rules/rules.h"
 #include "tree/key_journal.h"
 #include "tree/tree.h"
+
+/* Long enough for a slow validator. */
+#define DISCARD_NS (60 * NS_PER_S)
 
 struct displaced_search {
 	const struct principal *sight;
@@ -109,6 +115,60 @@ search_editor_copies(const struct displaced_search *s, const struct tenure *dir,
 	return err;
 }
 
+/* sed -i and perl -i use fixed patterns.  Other programs derive a name, or hide the file. */
+static bool
+looks_temporary(struct slice temp, struct slice name)
+{
+	if ((temp.len == strlen("sedXXXXXX") && slice_begins(temp, "sed")) ||
+	    (temp.len == strlen("XXxxxxxx") && slice_begins(temp, "XX")))
+		return true;
+	return slice_begins(temp, "tmp") || rule_is_scratch(temp) ||
+	    memmem(temp.ptr, temp.len, name.ptr, name.len) != NULL;
+}
+
+/* Was the file deleted moments after its creation?  One that was renamed lives on. */
+static bool
+was_discarded(const struct displaced_search *s, const struct past_name *entry)
+{
+	struct record created, deleted;
+	struct attr a;
+
+	if (past_node_get(s->txn, entry->until, entry->ino, &a) ||
+	    !past_node_get(s->txn, entry->until - 1, entry->ino, &a) || !S_ISREG(a.mode))
+		return false;
+	if ((!s->sight->privileged && a.uid != s->sight->uid) || entry->since <= s->oldest ||
+	    past_node_get(s->txn, entry->since - 1, entry->ino, &a))
+		return false;
+	if (!record_get(s->txn, entry->since, &created) ||
+	    !record_get(s->txn, entry->until, &deleted) || created.is_change_set)
+		return false;
+	return created.host == deleted.host && created.uid == deleted.uid &&
+	    slice_eq(created.program, deleted.program) &&
+	    deleted.time_ns - created.time_ns <= DISCARD_NS;
+}
+
+/* A program that saves by renaming deletes its temporary file if a validator rejects the rename.
+ * Nothing records for which file that was meant. */
+static void
+search_discarded_saves(const struct displaced_search *s, const struct tenure *dir,
+    struct slice name)
+{
+	struct slice temp = SLICE_EMPTY;
+	char copy[LIMIT_NAME];
+	uint64_t ino;
+
+	while (past_name_step(s->txn, s->oldest, dir->node, temp, &temp, &ino)) {
+		struct past_name entry = {.until = dir->since};
+
+		temp = slice_copy(copy, temp);
+		while (looks_temporary(temp, name) && entry.until < dir->until &&
+		    past_name_after(s->txn, dir->node, temp, entry.until, &entry)) {
+			if (was_discarded(s, &entry))
+				history_add_file(s->files, entry.ino);
+		}
+	}
+}
+
 static int
 search_directory(const struct displaced_search *s, const struct tenure *dir, struct slice rest)
 {
@@ -121,8 +181,10 @@ search_directory(const struct displaced_search *s, const struct tenure *dir, str
 		return 0;
 	if (name.len > LIMIT_NAME)
 		return -ENAMETOOLONG;
-	if (name.len > 0 && rest.len == 0)
+	if (name.len > 0 && rest.len == 0) {
+		search_discarded_saves(s, dir, name);
 		err = search_editor_copies(s, dir, name);
+	}
 	if (name.len > 0)
 		return err != 0 ? err : search_entry(s, dir, name, rest);
 	while (err == 0 && past_name_step(s->txn, s->oldest, dir->node, name, &name, &ino))

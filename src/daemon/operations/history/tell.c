@@ -13,6 +13,8 @@
 #include <time.h>
 
 #include "base/clock.h"
+#include "base/json.h"
+#include "operations/history/history.h"
 #include "past/past.h"
 #include "past/record.h"
 #include "tree/tree.h"
@@ -219,6 +221,17 @@ text_or_mark(struct slice s)
 	return text != NULL ? text : json_string("?");
 }
 
+void
+history_describe_origin(const struct record *r, json_t *o)
+{
+	if (r->approvers.len > 0)
+		json_set_path(o, "approved_by", r->approvers);
+	if (r->kind != RECORD_EDIT)
+		json_set_text(o, "kind", r->kind == RECORD_ROLLOUT ? "rollout" : "rollback");
+	if (r->restored_rev != 0)
+		json_set_number(o, "restored_rev", r->restored_rev);
+}
+
 static json_t *
 head_of(const struct record *r)
 {
@@ -234,6 +247,7 @@ head_of(const struct record *r)
 	    "program", text_or_mark(r->program), "message", text_or_mark(r->message));
 	if (r->trace.len > 0)
 		json_object_set_new(o, "traceparent", text_or_mark(r->trace));
+	history_describe_origin(r, o);
 	return o;
 }
 

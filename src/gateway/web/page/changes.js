@@ -71,6 +71,7 @@ function entry(one, key) {
       h('strong', null, name(one.user) || userName(one.uid)),
       one.user && one.user !== 'root' && one.uid === 0 && ' (root)',
       one.host && ` on ${one.host}`, one.program && `, using ${name(one.program)}`,
+      one.kind && ` (${one.kind}${one.restored_rev ? ` to revision ${one.restored_rev}` : ''})`,
       one.message && h('q', null, name(one.message)),
       filesOf(one).map(changed),
       one.n > MOST_NAMES && note(`And ${count(one.n - MOST_NAMES)} more.`),
@@ -83,7 +84,7 @@ function entry(one, key) {
 }
 
 const textOf = (one) => [one.user || userName(one.uid), one.host, one.program, one.message,
-  ...one.names.map(shownPath)].join(' ');
+  one.kind, ...one.names.map(shownPath)].join(' ');
 
 // A program that writes one file all day would be all that there is to see.
 function folded(changes) {

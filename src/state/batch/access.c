@@ -1,0 +1,196 @@
+/*
+ * access.c: see access.h.
+ */
+#include "config.h"
+
+#include "batch/access.h"
+
+#include <sys/stat.h>
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/posix_acl.h"
+#include "past/past.h"
+
+/* Lower user IDs are those of services, by the convention of login.defs(5). */
+enum { FIRST_PERSON_UID = 1000 };
+enum { ACL_FORMAT = 2, ENTRIES_MAX = (LIMIT_XATTR_VALUE - 4) / 8 };
+
+struct entries {
+	struct posix_acl_entry at[ENTRIES_MAX];
+	size_t n;
+};
+
+const char *const access_acl_names[N_ACLS] = {POSIX_ACL_ACCESS, POSIX_ACL_DEFAULT, "gov.acl"};
+
+struct access
+access_at(struct store_txn *txn, uint64_t rev, uint64_t node)
+{
+	struct access a = {0};
+
+	past_look(txn, rev);
+	(void)tree_node_get(txn, node, &a.attr);
+	for (unsigned i = 0; i < N_ACLS; i++)
+		(void)tree_xattr_get(txn, node, slice_str(access_acl_names[i]), &a.acls[i]);
+	past_look(txn, 0);
+	return a;
+}
+
+/* The bits of a named entry; 0 if the ACL has none. */
+static uint32_t
+entry_bits(struct slice acl, uint32_t tag, uint32_t id)
+{
+	struct posix_acl_entry e;
+
+	for (size_t i = 0; posix_acl_entry(acl, i, &e); i++) {
+		if (e.tag == tag && e.id == id)
+			return e.bits;
+	}
+	return 0;
+}
+
+static uint32_t
+directory_bits(const struct access *dir, uint32_t tag, uint32_t id)
+{
+	return entry_bits(dir->acls[ACLS_ACCESS], tag, id) |
+	    entry_bits(dir->acls[ACLS_DEFAULT], tag, id);
+}
+
+/* The tree does not know who has left a group.  But in a team's directory, a file that the team can
+ * read does not need the member who wrote it as its owner. */
+static bool
+owner_may_have_left(const struct access_history *dir, const struct attr *a)
+{
+	if (a->uid == dir->now.attr.uid || directory_bits(&dir->now, ACL_USER, a->uid) != 0)
+		return false;
+	if (directory_bits(&dir->then, ACL_USER, a->uid) != 0)
+		return true;
+	return a->uid >= FIRST_PERSON_UID && (dir->then.attr.mode & S_IWGRP) != 0 &&
+	    (a->mode & S_IRGRP) != 0;
+}
+
+void
+access_update_owner(const struct access_history *dir, bool privileged, uint32_t caller,
+    struct attr *a)
+{
+	const struct attr old = *a;
+
+	/* Any other caller becomes the owner anyway, and can set only some groups. */
+	if (!privileged)
+		return;
+	if (a->uid != 0 && a->uid == dir->then.attr.uid)
+		a->uid = dir->now.attr.uid;
+	else if (a->uid != 0 && owner_may_have_left(dir, a))
+		a->uid = caller;
+	/* A personal group, which has its user's ID, would let the former owner in. */
+	if (a->gid == dir->then.attr.gid || (a->uid != old.uid && a->gid == old.uid))
+		a->gid = dir->now.attr.gid;
+	if (!S_ISDIR(a->mode) && (a->uid != old.uid || a->gid != old.gid))
+		a->mode &= ~(uint32_t)(S_ISUID | S_ISGID);
+}
+
+static bool
+is_named(const struct posix_acl_entry *e)
+{
+	return e->tag == ACL_USER || e->tag == ACL_GROUP;
+}
+
+static bool
+has_entry(const struct entries *list, uint32_t tag, uint32_t id)
+{
+	for (size_t i = 0; i < list->n; i++) {
+		if (list->at[i].tag == tag && (tag == ACL_MASK || list->at[i].id == id))
+			return true;
+	}
+	return false;
+}
+
+static int
+compare_entries(const void *a, const void *b)
+{
+	const struct posix_acl_entry *x = a, *y = b;
+
+	if (x->tag != y->tag)
+		return x->tag < y->tag ? -1 : 1;
+	if (x->id != y->id)
+		return x->id < y->id ? -1 : 1;
+	return (x->bits > y->bits) - (x->bits < y->bits);
+}
+
+/* Copies the ACL without what the directory has revoked.  Returns true if that was anything. */
+static bool
+copy_unrevoked(const struct access_history *dir, struct slice acl, struct entries *ret)
+{
+	struct posix_acl_entry e;
+	bool changed = false;
+
+	for (size_t i = 0; posix_acl_entry(acl, i, &e); i++) {
+		const uint32_t then = is_named(&e) ? directory_bits(&dir->then, e.tag, e.id) : 0;
+		const uint32_t now = then != 0 ? directory_bits(&dir->now, e.tag, e.id) : 0;
+
+		if (e.bits != 0 && then != 0 && now == 0) {
+			changed = true;
+			continue;
+		}
+		changed = changed || (e.bits & then & ~now) != 0;
+		e.bits &= ~(then & ~now);
+		ret->at[ret->n++] = e;
+	}
+	return changed;
+}
+
+/* Adds the entries that the directory's default ACL has gained.  The mask limits them. */
+static bool
+add_granted(const struct access_history *dir, uint32_t mode, struct entries *list)
+{
+	const size_t n = list->n;
+	struct posix_acl_entry e;
+
+	for (size_t i = 0; posix_acl_entry(dir->now.acls[ACLS_DEFAULT], i, &e); i++) {
+		if (!is_named(&e) || list->n + 2 > ENTRIES_MAX || has_entry(list, e.tag, e.id))
+			continue;
+		if (entry_bits(dir->then.acls[ACLS_DEFAULT], e.tag, e.id) == 0)
+			list->at[list->n++] = e;
+	}
+	if (list->n > n && !has_entry(list, ACL_MASK, 0))
+		list->at[list->n++] = (struct posix_acl_entry){ACL_MASK, mode >> 3 & 7, UINT32_MAX};
+	return list->n > n;
+}
+
+static struct slice
+updated_acl(const struct access_history *dir, struct slice acl, uint32_t mode,
+    uint8_t copy[LIMIT_XATTR_VALUE])
+{
+	struct buf b = {.ptr = copy, .cap = LIMIT_XATTR_VALUE, .max = LIMIT_XATTR_VALUE};
+	struct entries list = {.n = 0};
+	bool changed;
+
+	if (acl.len != 0 && !posix_acl_valid(acl))
+		return acl;
+	changed = copy_unrevoked(dir, acl, &list);
+	if (acl.len == 0)
+		list = (struct entries){{{ACL_USER_OBJ, mode >> 6 & 7, UINT32_MAX},
+		    {ACL_GROUP_OBJ, mode >> 3 & 7, UINT32_MAX},
+		    {ACL_OTHER, mode & 7, UINT32_MAX}}, 3};
+	if (!add_granted(dir, acl.len != 0 ? posix_acl_mode(acl) : mode, &list) && !changed)
+		return acl;
+	qsort(list.at, list.n, sizeof(*list.at), compare_entries);
+	buf_u32(&b, ACL_FORMAT);
+	for (size_t i = 0; i < list.n; i++) {
+		buf_u16(&b, (uint16_t)list.at[i].tag);
+		buf_u16(&b, (uint16_t)list.at[i].bits);
+		buf_u32(&b, list.at[i].id);
+	}
+	assert(buf_error(&b) == 0 && posix_acl_valid(buf_slice(&b)));
+	return buf_slice(&b);
+}
+
+void
+access_update_acls(const struct access_history *dir, struct access *a, struct acl_copies *copies)
+{
+	const unsigned last = S_ISDIR(a->attr.mode) ? ACLS_DEFAULT : ACLS_ACCESS;
+
+	for (unsigned i = ACLS_ACCESS; i <= last && !S_ISLNK(a->attr.mode); i++)
+		a->acls[i] = updated_acl(dir, a->acls[i], a->attr.mode, copies->bytes[i]);
+}

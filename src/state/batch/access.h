@@ -1,0 +1,37 @@
+/*
+ * access.h: who may use a node, and who may use one that a content-only restore recreates.
+ *
+ * A deleted file has missed the changes of access that were made to its directory since, for
+ * example by setfacl -R or chown -R.  It returns with its old access and those changes, so a grant
+ * or an exclusion that concerned only this file stays.
+ */
+#ifndef BATCH_ACCESS_H
+#define BATCH_ACCESS_H
+
+#include "command/command.h"
+#include "tree/tree.h"
+
+enum { ACLS_ACCESS, ACLS_DEFAULT, ACLS_ZNODE, N_ACLS };
+extern const char *const access_acl_names[N_ACLS];
+
+struct access {
+	struct attr attr;
+	struct slice acls[N_ACLS]; /* borrowed; empty: none */
+};
+struct access access_at(struct store_txn *, uint64_t rev, uint64_t node); /* rev 0: now */
+
+/* The nearest directory above a deleted node that still exists. */
+struct access_history {
+	struct access then, now;
+};
+struct acl_copies {
+	uint8_t bytes[ACLS_DEFAULT + 1][LIMIT_XATTR_VALUE];
+};
+
+/* Updates the owner and group.  A file whose owner may have lost access goes to a root caller. */
+void access_update_owner(const struct access_history *dir, bool privileged, uint32_t caller,
+    struct attr *);
+/* Updates the named entries of the POSIX ACLs, which may then point into the copies. */
+void access_update_acls(const struct access_history *dir, struct access *, struct acl_copies *);
+
+#endif

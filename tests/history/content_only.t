@@ -1,0 +1,107 @@
+#!/usr/bin/env bash
+# gov restore --content-only restores what gov apply --delete deploys, and the log marks rollbacks.
+# shellcheck source=tests/safety/helpers.sh
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/safety/helpers.sh"
+# shellcheck source=tests/requests/transports.sh
+. "$GOV_SRC/tests/requests/transports.sh"
+need setfacl unshare
+reads() { as "$1" "${3:-$1}" cat "$d/$2" &> /dev/null; }
+readers() { for u in 4701 4702 4703; do reads $u "$1" && printf '%s ' $u; done; echo "$1"; }
+restore() { quiet gov restore --content-only "${from[@]}" "$@"; }
+save() {
+	gov backup -m "$mount" backup.tar > /dev/null && chmod 644 backup.tar
+	case $route in
+	history) from=(--to "$(rev 1)") ;;
+	timed) from=(--to "$(rev 1)" --confirm 1h) ;;
+	backup) from=(--from backup.tar) ;;
+	esac
+}
+
+for route in history timed backup; do
+	fresh "exec.$route"
+	echo good | tee "$d/hook" > "$d/data"
+	chmod 755 "$d/hook"
+	save
+	chmod 640 "$d/hook"
+	chmod 750 "$d/data"
+	restore -n "$d"
+	said '*hook*750*' "$route: the dry run shows an executable bit"
+	ok "$route: the restore succeeds" restore "$d"
+	is "$(stat -c %a "$d/hook" "$d/data" | xargs)" '750 640' "S1: only executable bits return"
+
+	fresh "acl.$route"
+	setfacl -m u:4701:rwX,d:u:4701:rwX,d:o::- "$d"
+	mkdir "$d/sub"
+	for name in db sub/db private service; do echo old > "$d/$name"; done
+	as 4701 4701 ./gov put "$d/hers" <<< old
+	chmod 600 "$d/private"
+	setfacl -m u:4703:r "$d/db"
+	chown 33:33 "$d/service" && setfacl -b "$d/service" && chmod 600 "$d/service"
+	save
+	rm -r "${d:?}"/*
+	setfacl -R -n -x u:4701,d:u:4701 "$d"
+	setfacl -R -m u:4702:rX,d:u:4702:rX "$d"
+	ok "$route: deleted files return" restore "$d"
+	said '*new readers*user 4702*no longer the owners*user 4701*' "S1: with a warning"
+	is "$(for f in db sub/db hers private; do readers $f; done | paste -sd,)" \
+	    '4702 4703 db,4702 sub/db,4702 hers,private' \
+	    "S1: they follow their directory's ACL, and keep their own grants and privacy"
+	is "$(stat -c '%u:%g %a' "$d/service")" '33:33 600' "a service keeps its private file"
+done
+
+route=history
+fresh team 777
+echo good > "$d/hook" && chmod 777 "$d/hook"
+save
+echo bad > "$d/hook" && chmod 666 "$d/hook"
+exits 1 "S2: a teammate cannot restore the executable bit" \
+    quiet as 4701 4701 ./gov restore --content-only "${from[@]}" "$d"
+said '*hook: skipped: the executable bits*' "... is told so"
+is "$(cat "$d/hook")" good "... and still restores the content"
+
+from=()
+for target in f .; do
+	fresh "chmod$target"
+	echo good > "$d/f"
+	gov apply - "$d" <<< $'--- a/f\n+++ b/f\n@@ -1 +1 @@\n-good\n+bad' > /dev/null
+	gov attr --mode 640 "$d/f"
+	gov attr --group 4100 "$d/f"
+	restore "$d/$target"
+	is "$(cat "$d/f") $(stat -c '%a %g' "$d/f")" 'good 640 4100' \
+	    "the default revision of '$target' is before the last change of content"
+done
+
+# last FIELDS: of the directory's newest change
+last() { gov log -n 1 --json "$d" | jq -r "$1"; }
+fresh marks
+good=$(gov put --print-rev "$d/f" <<< good)
+gov put "$d/f" <<< bad
+is "$(last .kind)" null "an edit has no mark"
+quiet gov restore --to "$good" -m INC-7 "$d/f"
+is "$(last '"\(.kind) \(.restored_rev) \(.message)"')" "rollback $good INC-7" "a rollback has one"
+like "$(gov log -n 1 "$d")" "*rollback to revision $good*# INC-7" "also as text"
+quiet gov restore "$d"
+is "$(cat "$d/f")" bad "S3: a quick second restore undoes only the first"
+quiet gov restore --to "$good" --confirm 1h "$d/f"
+is "$(last .message)" "rollback to revision $good" "a timed rollback says so in its message"
+quiet gov confirm --undo "$d"
+is "$(last .kind)" rollback "undoing a timed change is a rollback"
+echo next | quiet gov rollout --rings all --wait 1s "$d/f" -
+is "$(last .kind)" rollout "a rollout is marked"
+
+# Puts count as one change unless they are half a second apart, which a busy machine can cause.
+for way in both socket_only; do
+	fresh "puts.$way"
+	gov put -m earlier "$d/kept" <<< 1
+	first=$(rev 1)
+	"$way" sh -c 'for f in a b sub/c; do echo 1 | gov put -p "$0/$f"; done' "$d"
+	gaps=$(gov watch --json --since "$first" --count 3 "$d" 2> /dev/null |
+	    jq -s '[.[1].time_ns - .[0].time_ns, .[2].time_ns - .[1].time_ns] | max < 4e8')
+	quiet gov restore "$d"
+	if [ "$gaps" = true ]; then
+		is "$(ls "$d")" kept "S3: $way: a script's puts are one change, unless messages differ"
+	else
+		skip 'the puts were too slow'
+	fi
+done
+done_testing
