@@ -4,7 +4,7 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need getfattr jq openssl python3 setfacl setfattr
-STORE=file
+STORE='file'
 # shellcheck source=tests/archive.sh
 . "$GOV_SRC/tests/archive.sh"
 store_up

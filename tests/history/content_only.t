@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # gov restore --content-only restores what gov apply --delete deploys, and the log marks rollbacks.
-# shellcheck source=tests/safety/helpers.sh
+# shellcheck source=tests/safety/helpers.sh disable=SC2016
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/safety/helpers.sh"
 # shellcheck source=tests/requests/transports.sh
 . "$GOV_SRC/tests/requests/transports.sh"

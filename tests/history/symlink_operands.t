@@ -58,7 +58,7 @@ check() {
 
 	for link in file dir; do
 		exits 1 "$name: S2: restore of the unchanged link $link fails" quiet restore \
-		    --to "$([ "$root" = "$M" ] && echo "$first" || rev 1)" "$L/$link"
+		    --to "$(if [ "$root" = "$M" ]; then echo "$first"; else rev 1; fi)" "$L/$link"
 		like "$(cat "$tmp/err")" "*$name.dir*" "$name: and names the target"
 	done
 	exits 1 "$name: so does a restore without --to" quiet restore "$L/file"
