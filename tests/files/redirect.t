@@ -3,7 +3,7 @@
 # shellcheck disable=SC2016,SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
-need setfattr setpriv
+need perl setfattr setpriv
 patient_up 3
 A=$(host 1)/config/app
 mkdir -m 777 "$A" && cd "$A" || exit
@@ -37,6 +37,10 @@ as 5001 'echo bad > f.json'
 echo '[1]' > "$(host 2)/config/app/f.json"
 sync_host .
 ok "F13: a later commit on another host ends the failure" as 5001 'sync f.json'
+# One process removes the file, writes a new one and ignores the close, as unzip does.
+as 5001 "perl -e 'unlink q(f.json); open F, q(>f.json); print F q(bad); close F'"
+is "$(cat f.json)" "[1]" "F11: the removed file is put back"
+nok "F13: and its fsync reports the rejection" as 5001 'sync f.json'
 
 # ---- no leader ----
 writes=('echo new > old' 'echo new >> log' 'echo new > created' ': > emptied' ': > flag')

@@ -28,6 +28,8 @@ struct failed_close {
 	int err;
 	bool notifying;	      /* the terminal notice is under way */
 	bool undoing;	      /* so is the undo of the save */
+	struct removed_name replaced; /* the file that the undo may put back; dir 0: none */
+	uint32_t uid;	      /* of the writer */
 	uint64_t want;	      /* revision that this mount should show before the close returns */
 	uint64_t deadline_ns; /* for that, and for the removal of a new file */
 	struct failed_close *prev, *next; /* files->failed_closes */
@@ -86,6 +88,8 @@ on_undone(void *arg)
 	const struct file *f = file_find(c->files, c->ino);
 
 	c->undoing = false;
+	if (c->replaced.dir != 0)
+		unsynced_note_name(c->files, &c->replaced, c->uid, c->err);
 	/* The next command of a script should find the file that was put back (save_undo.h). */
 	if (c->err == -EINVAL || save_is_out_of_space(c->err))
 		c->want = engine_rev(c->files->engine);
@@ -165,7 +169,9 @@ close_reply(struct files *fs, fuse_req_t req, struct handle *h, int err)
 	c = calloc(1, sizeof(*c));
 	assert(c != NULL);
 	*c = (struct failed_close){.files = fs, .req = req, .ino = h->ino, .err = err,
-	    .undoing = true};
+	    .undoing = true, .uid = h->cred.uid};
+	if (d != NULL && d->previous != NULL)
+		c->replaced = d->previous->at;
 	DL_APPEND(fs->failed_closes, c);
 	/* Some errors stick to the handle, and every copy of the descriptor would repeat them. */
 	if (h->reported != err || h->reported_wrote != h->wrote)

@@ -160,6 +160,8 @@ void rejection_log(struct files *, const struct draft *);
 
 /* unsynced.c */
 void unsynced_note(struct files *, const struct handle *, int err); /* its close has failed */
+/* The same for the file that has that name now, which the undo of the save has put back. */
+void unsynced_note_name(struct files *, const struct removed_name *, uint32_t uid, int err);
 /* That user's failure, which is forgotten now; 0: none since the file's last commit. */
 int unsynced_take(struct files *, const struct file *, uint32_t uid);
 void unsynced_free(struct files *);

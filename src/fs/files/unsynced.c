@@ -54,15 +54,32 @@ add_record(struct files *fs, const struct unsynced *record)
 		drop_record(fs, fs->unsynced);
 }
 
+static void
+note_failure(struct files *fs, const struct attr *attr, uint32_t uid, int err)
+{
+	assert(err < 0);
+	add_record(fs, &(const struct unsynced){.key = {attr->ino, uid}, .rev = attr->rev,
+	    .err = err});
+}
+
 void
 unsynced_note(struct files *fs, const struct handle *h, int err)
 {
 	const struct attr attr = file_attr(fs, h->file);
 
-	assert(err < 0);
 	if (attr.ino != 0) /* else there is no file to open for the fsync */
-		add_record(fs, &(const struct unsynced){.key = {attr.ino, h->cred.uid},
-		    .rev = attr.rev, .err = err});
+		note_failure(fs, &attr, h->cred.uid, err);
+}
+
+void
+unsynced_note_name(struct files *fs, const struct removed_name *at, uint32_t uid, int err)
+{
+	struct store_txn *t = requests_view(fs->rq);
+	struct attr attr;
+
+	if (tree_lookup(t, at->dir, slice_str(at->name), &attr))
+		note_failure(fs, &attr, uid, err);
+	store_abort(t);
 }
 
 int
