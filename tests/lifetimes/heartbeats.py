@@ -228,6 +228,16 @@ def deletion(style: Style) -> Scenario:
     service.kill()
 
 
+def own_lifetime(style: Style) -> Scenario:
+    """Such a file cannot be created again, so it must not expire before its first commit."""
+    path = f'{HERE}/status/long/own.{style.name}.yaml'
+    save(path, NEW, content(0))
+    os.setxattr(path, 'gov.lifetime', b'ttl=5s')
+    service = Service(style, 'long/own')
+    yield 'appears', service.is_shown
+    service.kill()
+
+
 def slow_report(name: str, old: bytes | None, flags: int) -> Scenario:
     """`slow-program > FILE', with a pause of more than a TTL."""
     path, remote, clock = (f'{m}/status/short/{name}' for m in (HERE, THERE, HERE))
@@ -374,7 +384,8 @@ def main(mode: str, *args: str) -> None:
     run({f'{style.name}, {event.__name__}': event(style) for style in STYLES
          for event in (rejection, expiry, restart, kill, deletion)})
     run({'a new report': slow_report('new', None, NEW),
-         'a report over an old one': slow_report('over', b'old\n', NEW)})
+         'a report over an old one': slow_report('over', b'old\n', NEW),
+         'a loop over a file with its own lifetime': own_lifetime(STYLES[-1])})
     check_outages()
 
 

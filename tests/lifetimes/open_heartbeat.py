@@ -137,6 +137,31 @@ def check_expired(here: str) -> None:
        'T6: a heartbeat fails after the expiry of a file with a lifetime of its own')
 
 
+def check_prepared(here: str, there: str) -> None:
+    """`loop > FILE' must reach its first commit, if an expiry would end its descriptor."""
+    def renews(name: str) -> bool:
+        def mtime() -> int:
+            mounts.sync(here)
+            return os.stat(f'{here}/{name}').st_mtime_ns
+        began, fd = mtime(), create(f'{here}/{name}')
+        os.write(fd, b'[[[')
+        os.write(witness, b'.')  # committed after half a second, and so after the refresh
+        size = os.fstat(witness).st_size
+        wait_until(lambda: read(f'{there}/witness') == b'.' * size)
+        ok(error_of(lambda: os.close(fd)) == errno.EINVAL, f'R1: {name} is rejected')
+        return mtime() != began
+    witness = create(f'{here}/witness', os.O_APPEND)
+    for name, data in ('empty.json', b''), ('own.json', b'1'), ('plain.json', b'1'):
+        pathlib.Path(here, name).write_bytes(data)
+    os.setxattr(f'{here}/own.json', 'gov.lifetime', b'ttl=2h')
+    for name in 'empty.json', 'own.json':
+        ok(renews(name), f'T6: uncommitted writes restart the TTL of {name}')
+        ok(not renews(name), 'T6: but not those of a second attempt')
+    pathlib.Path(here, 'own.json').write_bytes(b'1')
+    ok(renews('own.json'), 'T6: until the next commit')
+    ok(not renews('plain.json'), 'T6: an ordinary file is left to expire')
+
+
 def check_taken(here: str, there: str) -> None:
     os.mkdir(f'{here}/short')
     os.setxattr(f'{here}/short', 'gov.lifetime', b'ttl=100ms')
@@ -173,6 +198,7 @@ def main(writer: str, reader: str) -> None:
     check_validated(here, there)
     check_replaced(here, there)
     check_expired(here)
+    check_prepared(here, there)
     check_taken(here, there)
     check_other_lifetimes(writer, reader)
     print('done\t')

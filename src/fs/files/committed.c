@@ -244,6 +244,7 @@ note_committed(struct files *fs, struct submission *p, const struct outcome *out
 		(void)file_refresh(fs, outcome->attr.ino, &ignored);
 	(void)unsynced_take(fs, d->file, d->cred.uid); /* equal content keeps the revision */
 	d->beat.rejected = d->beat.n_rewinds = 0;
+	d->file->renewer_ns = 0;
 	if (rev != 0) {
 		p->version->rev = d->expect_rev = rev;
 		if (d->cut_rev == 0 || d->cut_behind)

@@ -43,6 +43,7 @@ struct file {
 	char *undone_name;	 /* owned; NULL: none has */
 	uint64_t deferred_ns;	 /* clock_now_ns() at its deferred create; 0: none here */
 	bool can_recreate;	 /* after an expiry: expired.c */
+	uint64_t renewer_ns;	 /* first_ns of the uncommitted writes that renew it: kept.c */
 	struct expired {
 		uint64_t dir;	 /* where to create it again; 0: that is not possible */
 		char name[LIMIT_NAME + 1];

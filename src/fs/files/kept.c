@@ -9,6 +9,7 @@
  * latter must not be published.  So these commits begin only when the draft is live: its writer
  * has rewound, touched or synced the file, or has gone on writing it for a whole TTL.  Only a
  * commit renews the TTL of a file that has new content, so that the old content cannot outlive it.
+ * renew_prepared() is the exception.
  */
 #include "config.h"
 
@@ -168,6 +169,25 @@ kept_rewind(struct files *fs, struct draft *d)
 	commit_heartbeat(fs, d);
 }
 
+/*
+ * A file that others have prepared for its writer may be impossible to create again, and would
+ * expire just before a loop's first commit.  So these writes renew it, but only for one attempt
+ * after each commit: a series of rejected or hung writers must let the old content expire.
+ */
+static void
+renew_prepared(struct files *fs, const struct draft *d)
+{
+	struct file *f = d->file;
+	int ignored;
+
+	if (f->can_recreate && file_attr(fs, f).size != 0)
+		return;
+	if (f->renewer_ns == 0)
+		f->renewer_ns = d->beat.first_ns;
+	if (f->renewer_ns == d->beat.first_ns)
+		(void)file_refresh(fs, kview_real(fs->kview, f->node->ino), &ignored);
+}
+
 /* A loop's output never ends.  A writer that pauses for a whole TTL is sending no heartbeats. */
 static void
 note_activity(struct files *fs, struct draft *d)
@@ -180,6 +200,7 @@ note_activity(struct files *fs, struct draft *d)
 	if (d->beat.first_ns == 0 || now_ns - d->beat.last_ns > life.ttl_ms * NS_PER_MS)
 		d->beat.first_ns = now_ns;
 	d->beat.last_ns = now_ns;
+	renew_prepared(fs, d);
 	d->beat.is_live = now_ns - d->beat.first_ns >= life.ttl_ms * NS_PER_MS;
 }
 
