@@ -121,6 +121,20 @@ start "$dir"
 is "$(states app)" h1:loaded 'which the next process takes over'
 stop $pid
 
+cat > "$tmp/remount" <<-END
+echo run >> $tmp/runs
+for action in kill start; do setsid $GOV_SRC/examples/cluster $DIR \$action 1; done
+END
+spawn gov reload --name app --timeout 5m "$dir" -- sh "$tmp/remount"
+pid=$!
+has_run() { [ "$(wc -l < "$tmp/runs")" -ge "$1" ]; }
+has_settled() { has_run 3 || states_are app h1:loaded; }
+wait_for 30 has_run 2
+wait_for 30 has_settled
+nok 'a command that remounts the tree is repeated only once' has_run 3
+cluster ready 60
+stop $pid
+
 count() { gov sync --loaded "$app" --within 1ms --json 2> /dev/null | jq '.reloaders | length'; }
 has_16() { [ "$(count)" = 16 ]; }
 for i in {1..16}; do spawn become 5001 5000 gov reload --name "r$i" "$dir" -- true; done

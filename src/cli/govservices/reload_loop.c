@@ -219,6 +219,8 @@ attempt_load(struct reloader *r, struct reload_progress *p, json_t *scan)
 		return;
 	/* Repeat only once for an interruption: the command itself may be restarting govfsd. */
 	is_disturbed = has_changed_since(r, p, scan) || (is_interrupted && !p->was_interrupted);
+	if (is_interrupted && p->was_interrupted)
+		reload_mount_watch(r);
 	p->was_interrupted = is_interrupted && is_disturbed;
 	if (!is_disturbed || p->n_disturbed == RECHECKS_MAX)
 		p->once_code = result == INSTALL_FAILED ? EXIT_FAILED : EXIT_OK;
