@@ -93,5 +93,25 @@ done
 haproxy_conf four $'global\nchroot none' > "$tmp/haproxy3/cfg"
 exits 1 'a worker that cannot start is a failure' quiet env -C "$tmp/haproxy3" "${haproxy_command[@]}"
 said '*Cannot chroot*' 'with its message'
+
+# Before 2.5, HAProxy's table has a column before the number of reloads.
+cat > "$tmp/old_master.py" <<'END'
+import os, socket, sys
+server = socket.create_server(sys.argv[1], family=socket.AF_UNIX)
+reloads = 0
+while True:
+    with server.accept()[0] as client:
+        command = client.recv(100)
+        reloads += command == b'reload\n'
+        table = ('#<PID> <type> <relative PID> <reloads> <uptime> <version>\n'
+                 f'{os.getpid()} master 0 {reloads} 0d00h01m28s 2.4.24\n'
+                 f'# workers\n{100 + reloads} worker 1 0 0d00h00m00s 2.4.24\n')
+        client.send((table if b'proc' in command else f'Pid: {100 + reloads}\n').encode())
+END
+spawn python3 "$tmp/old_master.py" "$tmp/old_master"
+wait_for 5 test -S "$tmp/old_master"
+ok 'the table of HAProxy 2.4 is understood' \
+    govfs-reload-service haproxy --socket "$tmp/old_master" --pid-file "$tmp/none" \
+    -- -f "$(on 1 haproxy)"
 [ "$tap_failed" = 0 ] || diag "$(tail -n 15 "$tmp"/{nginx,haproxy}2/log)"
 reloaders_done
