@@ -98,10 +98,15 @@ is "$(get --unix-socket "$tmp/lb" http://localhost/)" two 'HAProxy serves a chan
 feed='Feed nginx, DNS and Prometheus'
 for i in 1 2 3; do follow services.md "$feed" 1 $i; done
 follow services.md "$feed" 2 1
+install -m 600 /dev/null "$(host 1)/status/web/.private"
+gov sync --all "$(host 1)" > /dev/null
 follow services.md "$feed" 3 2
 follow services.md "$feed" 4 3
 followed_all services.md Reloaders
 await_states ../status/web 'h1:loaded h2:loaded h2:loaded h3:loaded h3:loaded'
+is "$(stat -c %a "$DIR"/{2/etc/hosts.web,3/etc/prometheus/web.json} | xargs)" '644 644' \
+    'dnsmasq and Prometheus can read their files as other users, although a source is private'
+rm -f "$(host 1)/status/web/.private"
 for i in 1 2 3; do
 	echo "server { listen 127.0.0.$i:$http; location / { proxy_pass http://web; } }" \
 	    > "$DIR/$i/etc/nginx/conf.d/proxy.conf"

@@ -79,4 +79,22 @@ resolved() {
 is "$(resolved | LC_ALL=C sort | xargs)" '10.0.0.1:80 10.0.0.2:81 10.0.0.3:81 [2001:db8::1]:80' \
     '--format resolved replaces names with their addresses'
 said '*gone.invalid:80: skipped*' 'and skips a name that does not resolve'
+echo 'hosts: files dns' > "$tmp/nsswitch.conf"
+is "$(resolved | wc -l)" 4 'also if no name server answers for that one'
+for i in 6 7 8; do echo "app$i.invalid:80" > "$A/status/web/$i"; done
+exits 1 'it fails if an outage of DNS would drop most instances' resolved
+said '*4 of 7*name server*' 'and says so'
+
+# render_unit NAME: runs govfs-render@NAME for a stopped service that needs the outputs a and b
+render_unit() {
+	PATHS=$app RENDER="cat $app/f" OUTPUT=$tmp/$1 COMMAND="ls $tmp/a $tmp/b" quiet sh -c "$(
+	    sed -n '/^ExecStart/,/[^\\]$/p' "$GOV_SRC/examples/govfs-render@.service.in" |
+	    sed "s|^ExecStart=||; s|@bindir@/||; s/%i/$1/; s/\${[A-Z_]*}/\"&\"/g; s/[$][$]/$/g")"
+}
+ok 'the unit for a new host creates an output while another is missing' render_unit a
+nok 'it replaces an output only if the command succeeds' render_unit a
+render_unit b
+echo three > "$app/f"
+render_unit a
+is "$(cat "$tmp"/{a,b} | xargs)" 'three two' 'and the service gets both'
 reloaders_done

@@ -121,7 +121,8 @@ struct address_lookup {
 	struct gaicb request; /* for a name */
 };
 
-static void
+/* Returns false if there was no answer, so that the name may well exist. */
+static bool
 add_resolved(json_t *set, struct address_lookup *l, uint64_t until_ns)
 {
 	const char *port = strrchr(l->address.text, ':');
@@ -133,7 +134,7 @@ add_resolved(json_t *set, struct address_lookup *l, uint64_t until_ns)
 	if (err != 0 || l->request.ar_result == NULL) {
 		gov_note("%s: skipped, because its name does not resolve: %s", l->address.text,
 		    gai_strerror(err == 0 || err == EAI_INPROGRESS ? EAI_AGAIN : err));
-		return;
+		return err == EAI_NONAME || err == EAI_NODATA || err == EAI_ADDRFAMILY;
 	}
 	for (const struct addrinfo *a = l->request.ar_result; a != NULL; a = a->ai_next) {
 		if (getnameinfo(a->ai_addr, a->ai_addrlen, ip, sizeof(ip), NULL, 0,
@@ -144,9 +145,13 @@ add_resolved(json_t *set, struct address_lookup *l, uint64_t until_ns)
 		json_object_set_new(set, text, json_null());
 	}
 	freeaddrinfo(l->request.ar_result);
+	return true;
 }
 
-/* The lookups run together, so that a name server that does not answer delays the list once. */
+/*
+ * The lookups run together, so that a name server that does not answer delays the list once.
+ * NULL: most got no answer.  A reloader retries a failure, but would keep a short list for good.
+ */
 static json_t *
 resolve_addresses(json_t *named /* takes */)
 {
@@ -157,7 +162,7 @@ resolve_addresses(json_t *named /* takes */)
 	const uint64_t until_ns = clock_now_ns() + RESOLVE_S * NS_PER_S;
 	json_t *set = json_object(), *value;
 	const char *key;
-	size_t n = 0;
+	size_t n = 0, n_unanswered = 0;
 
 	lookups = calloc(json_object_size(named) + 1, sizeof(*lookups));
 	if (lookups == NULL)
@@ -174,11 +179,16 @@ resolve_addresses(json_t *named /* takes */)
 	for (size_t i = 0; i < n; i++) {
 		if (lookups[i].address.is_ip)
 			json_object_set_new(set, lookups[i].address.text, json_null());
-		else
-			add_resolved(set, &lookups[i], until_ns);
+		else if (!add_resolved(set, &lookups[i], until_ns))
+			n_unanswered++;
 	}
 	json_decref(named);
-	return set;
+	if (2 * n_unanswered <= n)
+		return set;
+	json_decref(set);
+	(void)gov_fail("%zu of %zu instances got no answer from a name server; check this host's "
+	    "DNS", n_unanswered, n);
+	return NULL;
 }
 
 int
@@ -191,8 +201,8 @@ addresses_print(const char *service, const json_t *rows, enum address_format for
 	if (format == FORMAT_HOSTS && !is_host_name(name))
 		return gov_usage("--format hosts: '%s' is not a valid host name", name);
 	set = collect_addresses(rows, format);
-	if (format == FORMAT_RESOLVED)
-		set = resolve_addresses(set);
+	if (format == FORMAT_RESOLVED && (set = resolve_addresses(set)) == NULL)
+		return EXIT_FAILED;
 	targets = json_array();
 	json_object_foreach(set, key, value) {
 		if (format == FORMAT_PROMETHEUS)
