@@ -433,6 +433,9 @@ on_frame(void *ctx, uint64_t member, enum group_frame type, struct reader *r)
 	case FRAME_KEYS:
 		members_told_keys(&h->members, member, r);
 		break;
+	case FRAME_ROSTER:
+		members_told_roster(&h->members, member, reader_rest(r));
+		break;
 	case FRAME_REPORTS:
 		engine_pass_reports(&h->base.engine, reader_rest(r));
 		break;

@@ -130,6 +130,8 @@ tell_keys(struct members *m)
 	    now - m->keys_ns < LIMIT_KEYS_TOLD_S * NS_PER_S)
 		return;
 	m->keys_ns = now;
+	roster_print(&m->saved, group_frame(m->group));
+	group_send_all(m->group, FRAME_ROSTER);
 	b = group_frame(m->group);
 	buf_u64(b, m->saved.at_ns);
 	buf_u32(b, m->saved.n);
@@ -143,15 +145,20 @@ tell_keys(struct members *m)
 /* Of who may change other hosts' places at all.  A time that is still to come would keep
  * this host from what the tree says later. */
 static bool
-is_newer(const struct members *m, uint64_t by, uint64_t at_ns)
+may_tell(const struct members *m, uint64_t by, uint64_t at_ns)
 {
 	struct store_txn *txn = store_begin(m->engine->store, STORE_READ);
 	struct slice places;
 	bool held = tree_allowed_get(txn, by, &places);
 
 	store_abort(txn);
-	return !held && m->all && m->sealed && at_ns > m->saved.at_ns &&
-	    at_ns <= engine_tree_time_ns(m->engine) + LIMIT_CLOCK_APART_MS * NS_PER_MS;
+	return !held && at_ns <= engine_tree_time_ns(m->engine) + LIMIT_CLOCK_APART_MS * NS_PER_MS;
+}
+
+static bool
+is_newer(const struct members *m, uint64_t by, uint64_t at_ns)
+{
+	return m->all && m->sealed && at_ns > m->saved.at_ns && may_tell(m, by, at_ns);
 }
 
 void
@@ -179,6 +186,27 @@ members_told_keys(struct members *m, uint64_t by, struct reader *r)
 	}
 	if (save_list(m, &newer) == 0)
 		m->saved = newer; /* or when it is told again */
+}
+
+/* Only adds hosts.  The tree corrects the list once this host has caught up. */
+void
+members_told_roster(struct members *m, uint64_t by, struct slice text)
+{
+	struct roster told, merged = m->saved;
+
+	if (group_leader_id(m->group) != 0 || !m->sealed || roster_parse(text, &told) != 0)
+		return;
+	/* FRAME_KEYS may already have given this host's list the sender's time. */
+	if (told.at_ns < m->saved.at_ns || !may_tell(m, by, told.at_ns))
+		return;
+	for (const struct roster_host *h = told.hosts; h < told.hosts + told.n; h++) {
+		if (merged.n < LIMIT_MEMBERS && roster_find(&merged, h->id) == NULL)
+			merged.hosts[merged.n++] = *h;
+	}
+	if (merged.n == m->saved.n || save_list(m, &merged) != 0)
+		return;
+	m->saved = merged;
+	use_roster(m, &merged);
 }
 
 void

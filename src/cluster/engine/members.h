@@ -43,6 +43,8 @@ bool members_observes(const struct members *, uint64_t id, const uint8_t key[32]
 /* FRAME_KEYS: a host may have got another key while this one was away, and lead by now:
  * then nobody but the others can say so. */
 void members_told_keys(struct members *, uint64_t by, struct reader *);
+/* FRAME_ROSTER: likewise, the leader may have become a member while this host was away. */
+void members_told_roster(struct members *, uint64_t by, struct slice);
 void members_guest(struct members *, const struct net_guest *);
 
 #endif

@@ -48,6 +48,7 @@ enum group_frame {
 	FRAME_REPORTS,	   /* engine: of the sender, and of those who follow it */
 	FRAME_ADMIT,	   /* engine: its large commands are done; do more wait? */
 	FRAME_ADMITTED,	   /* engine, from a leader: send them */
+	FRAME_ROSTER,	     /* engine: the sender's list of members, as net/roster.h prints it */
 };
 
 #endif

@@ -353,6 +353,7 @@ route_frame(struct group *g, struct member *m, enum group_frame type, struct rea
 	case FRAME_PIECE:
 	case FRAME_CLOCK:
 	case FRAME_KEYS:
+	case FRAME_ROSTER:
 	case FRAME_BEGIN:
 	case FRAME_REPORTS:
 	case FRAME_ADMIT:
