@@ -288,6 +288,22 @@ host_close(struct host *h)
 
 /* ---- what the replica says ---- */
 
+/*
+ * A host sends its commands again to each new leader until it has applied them, and these have no
+ * session that would expose a repeat.  Two of them would pass the leadership back and forth.
+ */
+static void
+transfer_once(struct host *h, const struct command *c)
+{
+	for (unsigned i = 0; i < RECENT_TRANSFERS; i++) {
+		if (h->transfers[i].host == c->stamp.host && h->transfers[i].seq == c->stamp.seq)
+			return;
+	}
+	h->transfers[h->n_transfers++ % RECENT_TRANSFERS] = pending_key_of(c);
+	if (h->group != NULL)
+		group_let_lead(h->group, c->node);
+}
+
 static void
 on_applied(void *ctx, const struct replica_applied *r)
 {
@@ -299,8 +315,8 @@ on_applied(void *ctx, const struct replica_applied *r)
 	h->members.changed = h->members.changed || object == ON_HOST || object == ON_CLUSTER ||
 	    r->command->kind == COMMAND_session_open; /* it has told its labels */
 	if (r->command->kind == COMMAND_member && (r->command->flags & MEMBER_LEADS) &&
-	    r->outcome->err == 0 && h->group != NULL)
-		group_let_lead(h->group, r->command->node);
+	    r->outcome->err == 0)
+		transfer_once(h, r->command);
 	if (r->command->kind == COMMAND_expire && r->outcome->rev != 0)
 		h->expired_rev = r->outcome->rev;
 	backend_publish(&h->base, r);

@@ -24,6 +24,8 @@
 #include "engine/window.h"
 #include "lease/lease.h"
 
+enum { RECENT_TRANSFERS = 16 };
+
 struct host {
 	struct backend base;
 	struct group *group;
@@ -43,6 +45,8 @@ struct host {
 	struct unheard unheard;
 	struct engine_checkpoint own; /* behind which its log is to begin, ... */
 	bool begins;		      /* ... while that is made */
+	struct pending_key transfers[RECENT_TRANSFERS]; /* a ring of MEMBER_LEADS commands */
+	unsigned n_transfers;
 	uint64_t replayed;    /* revision, as reported */
 	uint64_t expired_rev; /* the leader waits to hear that this is replayed; 0: not */
 	bool closing;	      /* the group was told to close */
