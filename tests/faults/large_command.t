@@ -54,6 +54,24 @@ wait $!
 like "$(< "$tmp/keep-alive")" '*not found*' "a keep-alive there does not outlive the revocation"
 
 find_roles
+hold "$leader" "$third"
+write "$other"
+ok "O6: a slow leader hands over even if only one voter is fast" wait_for 10 leads "$other"
+release "$leader"
+wait_for 10 same "$leader" "$other"
+
+# The slow host sends both commands again to each new leader.
+term=$(status "$other" term)
+for target in "$leader" "$other"; do
+	gov transfer "h$target" --state "$(state "$third")" > /dev/null 2>&1 &
+	wait_for 10 leads "$target"
+done
+await_renewals "$other"
+is "$(status "$other" term)" $((term + 2)) "each transfer moves the leadership once"
+release "$third"
+wait_for 10 same 1 2 3
+
+find_roles
 hold 1 2 3 4
 write "$other" &
 wait_for 10 has_committed "$other"

@@ -157,14 +157,15 @@ best_successor(struct group *g)
 	return best;
 }
 
+/* This host counts too, because it stores entries during its backlog. */
 static bool
-quorum_is_ahead(struct group *g)
+others_could_commit(struct group *g)
 {
 	unsigned n = 0;
 
 	for (const struct member *m = g->members; m < g->members + g->n_members; m++)
 		n += !m->self && m->applied > g->published && fitness_of(g, m) == FITNESS_GOOD;
-	return n > member_voters(g) / 2;
+	return n > 0 && n + 1 > member_voters(g) / 2;
 }
 
 static bool
@@ -173,7 +174,7 @@ backlog_delays_quorum(struct group *g)
 	const uint64_t now = clock_now_ns();
 	uint64_t took_ns;
 
-	if (!group_has_backlog(g) || !quorum_is_ahead(g)) {
+	if (!group_has_backlog(g) || !others_could_commit(g)) {
 		g->fitness.outrun_ns = 0;
 		return false;
 	}

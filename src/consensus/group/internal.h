@@ -137,7 +137,7 @@ struct fitness_state {
 	uint64_t requested;    /* by group_let_lead(); 0: nobody */
 	uint64_t requested_ns;
 	raft_index requested_index; /* it must have applied this entry first */
-	uint64_t outrun_ns;    /* since when a quorum is ahead of this leader's backlog; or 0 */
+	uint64_t outrun_ns;    /* since when others are ahead of this leader's backlog; or 0 */
 	uint64_t disk_resigned_ns; /* when it last lost the leadership for its disk; 0: never */
 	bool resigns_for_disk;	   /* in this term */
 };
