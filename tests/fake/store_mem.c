@@ -44,6 +44,7 @@ struct store_mem {
 uint64_t store_mem_looks;
 
 static void mem_close(struct store *);
+static void mem_replace(struct store *, struct store *by);
 static struct store_txn *mem_begin(struct store *, enum store_mode);
 static int mem_commit(struct store_txn *);
 static void mem_abort(struct store_txn *);
@@ -74,6 +75,7 @@ static void *allocate(size_t);
 
 static const struct store_ops mem_ops = {
     .close = mem_close,
+    .replace = mem_replace,
     .begin = mem_begin,
     .commit = mem_commit,
     .abort = mem_abort,
@@ -110,6 +112,22 @@ store_empty(struct store *s)
 	while (store_seek(t, SLICE_EMPTY, false, &key, &value))
 		store_del(t, key);
 	return store_commit(t);
+}
+
+void
+store_mem_copy(struct store *to, const struct store *from)
+{
+	struct store_mem *s = (struct store_mem *)to;
+
+	node_unref(s->root);
+	s->root = node_ref(((const struct store_mem *)from)->root);
+}
+
+static void
+mem_replace(struct store *s, struct store *by)
+{
+	store_mem_copy(s, by);
+	mem_close(by);
 }
 
 static void

@@ -1,0 +1,52 @@
+/*
+ * check.h: the promises that a simulated cluster must keep.  A broken one ends the seed.
+ *
+ * Safety (check.c) holds under any faults:
+ *
+ *	history		all hosts apply the same command at each revision, and end with one digest
+ *	write		an acknowledged write is applied once, and a refused write never
+ *	read		a linearizable read sees everything that any host had published before
+ *	lock		the lock has at most one holder, and fencing tokens increase
+ *
+ * Progress (progress.c) holds while the hosts without a fault are a quorum:
+ *
+ *	commit		their writes succeed
+ *	release		a lock that no program holds passes to their waiters
+ *	session		they keep their sessions, and so does a host that is merely slow
+ *	recovery	after the last fault, every host works again
+ */
+#ifndef TESTS_SIM_GROUP_CHECK_H
+#define TESTS_SIM_GROUP_CHECK_H
+
+#include "engine/engine.h"
+#include "world.h"
+
+struct read_start {
+	uint64_t published_rev; /* on any host */
+	uint64_t written_rev;	/* of the newest acknowledged write */
+};
+
+/* ---- check.c ---- */
+
+void check_applied(const struct host *, const struct engine_applied *);
+uint64_t check_write_begins(void); /* the write's ID */
+void check_write_ended(const struct host *, uint64_t id, int err, uint64_t rev);
+struct read_start check_read_begins(void);
+void check_read_ended(const struct host *, struct read_start, uint64_t rev, uint64_t id);
+void check_lock_granted(const struct host *, uint64_t token);
+/* False: some host has not yet applied what the others have. */
+bool check_replicas(void);
+
+/* ---- progress.c ---- */
+
+void progress_watch(void *unused); /* a fiber */
+void progress_written(const struct host *);
+bool progress_has_recovered(const struct host *); /* it has written since its last fault */
+struct host *progress_leader(void);		  /* as last reported; NULL: none */
+
+void check_status(const struct host *, struct engine *); /* regularly, on the host's loop */
+void check_disturbed(const struct host *); /* its fault changed, or it lost its state */
+void check_reloads(const struct host *);
+void check_session_lost(const struct host *);
+
+#endif

@@ -1,0 +1,447 @@
+/*
+ * client.c: see client.h.
+ *
+ * The lock user does what fs/locks does for a program: it repeats a release until the state machine
+ * has answered, cancels a request whose outcome is unknown, and leaves the queue while its host is
+ * stuck.  The soak test covers the real fs/locks.
+ */
+#include "config.h"
+
+#include "client.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/container.h"
+#include "check.h"
+#include "engine/engine.h"
+#include "session/session.h"
+#include "tree/tree.h"
+
+#define FILE_NAME "file"
+#define IDLE_PAUSE_NS (100 * MS)
+
+enum { N_WRITERS = 2 };
+
+enum lock_state {
+	LOCK_IS_FREE,
+	LOCK_IS_ASKED, /* the request is in flight */
+	LOCK_IS_QUEUED,
+	LOCK_IS_HELD,
+	LOCK_IS_RELEASED, /* by the program; the cluster may not know yet */
+};
+
+struct request {
+	struct engine_req req;
+	struct client *client;
+	bool is_busy;
+	struct value value;
+};
+
+/* Survives a reload. */
+struct lock_user {
+	enum lock_state state;
+	uint64_t session, seq; /* of the request */
+	bool was_granted;
+	uint64_t release_ns;  /* when the program gives the lock or the wait up */
+	uint64_t deadline_ns; /* of the session, during a reload */
+};
+
+struct client {
+	struct host *host;
+	struct engine *engine;
+	struct session *session; /* NULL between two processes */
+	struct engine_subscriber subscriber;
+	uv_timer_t timer;
+	uint64_t file; /* its inode number; 0: not created yet */
+
+	struct request writers[N_WRITERS], locker, operator;
+	struct engine_barrier barrier;
+	bool is_reading;
+	struct read_start read_start;
+	struct engine_checkpoint checkpoint;
+	bool is_checkpointing;
+
+	struct lock_user lock;
+	struct order order;
+};
+
+static struct client clients[HOSTS_MAX];
+static uint64_t pace_ns;
+
+void
+clients_set_pace(uint64_t pause_ns)
+{
+	pace_ns = pause_ns;
+}
+
+void
+client_order(struct host *h, struct order order)
+{
+	clients[h->idx].order = order;
+}
+
+static struct request *
+request_end(struct engine_req *req)
+{
+	struct request *r = container_of(req, struct request, req);
+
+	assert(r->is_busy);
+	r->is_busy = false;
+	return r;
+}
+
+static void
+on_done(struct engine_req *req, const struct outcome *outcome)
+{
+	request_end(req);
+}
+
+static struct engine_req *
+request_begin(struct client *c, struct request *r, struct command command,
+    void (*done)(struct engine_req *, const struct outcome *))
+{
+	assert(!r->is_busy);
+	r->client = c;
+	r->req = (struct engine_req){.command = command, .done = done, .owner = c};
+	r->req.command.stamp = (struct stamp){.seen = UINT64_MAX, .privileged = true};
+	return &r->req;
+}
+
+static bool
+submit(struct request *r)
+{
+	return r->is_busy = session_submit(r->client->session, &r->req) == 0;
+}
+
+/* ---- writes and reads ---- */
+
+static void
+create_file(struct client *c, struct request *r)
+{
+	request_begin(c, r, (struct command){.kind = COMMAND_create, .dir = TREE_ROOT,
+	    .name = slice_str(FILE_NAME), .ino = session_new_ino(c->session),
+	    .mode = S_IFREG | 0644}, on_done);
+	submit(r);
+}
+
+static void
+on_written(struct engine_req *req, const struct outcome *outcome)
+{
+	struct request *r = request_end(req);
+
+	check_write_ended(r->client->host, r->value.id, outcome->err, outcome->rev);
+}
+
+static void
+write_file(struct client *c, struct request *r, uint64_t cost_ns)
+{
+	r->value = (struct value){.id = check_write_begins(), .cost_ns = cost_ns};
+	request_begin(c, r, (struct command){.kind = COMMAND_write, .node = c->file,
+	    .data = slice_of(&r->value, sizeof(r->value))}, on_written);
+	if (!submit(r))
+		check_write_ended(c->host, r->value.id, -EROFS, 0);
+}
+
+static void
+on_barrier(struct engine_barrier *b, int err)
+{
+	struct client *c = container_of(b, struct client, barrier);
+	struct value value = {0};
+	struct store_txn *txn;
+	struct slice content;
+
+	c->is_reading = false;
+	if (err != 0)
+		return;
+	txn = store_begin(engine_store(c->engine), STORE_READ);
+	content = tree_content(txn, c->file);
+	if (content.len == sizeof(value))
+		memcpy(&value, content.ptr, sizeof(value));
+	store_abort(txn);
+	check_read_ended(c->host, c->read_start, engine_rev(c->engine), value.id);
+}
+
+static void
+read_file(struct client *c)
+{
+	c->read_start = check_read_begins();
+	c->barrier = (struct engine_barrier){.done = on_barrier};
+	c->is_reading = engine_barrier(c->engine, &c->barrier) == 0;
+}
+
+/* ---- the lock ---- */
+
+static bool
+has_lock_session(const struct client *c)
+{
+	if (c->session == NULL)
+		return now_ns < c->lock.deadline_ns;
+	return session_id(c->session) == c->lock.session && !session_lost(c->session);
+}
+
+bool
+client_holds_lock(const struct host *h)
+{
+	const struct client *c = &clients[h->idx];
+
+	return c->lock.state == LOCK_IS_HELD && has_lock_session(c);
+}
+
+bool
+client_waits_for_lock(const struct host *h)
+{
+	const struct client *c = &clients[h->idx];
+
+	return c->lock.state == LOCK_IS_QUEUED && has_lock_session(c);
+}
+
+static void
+take_grant(struct client *c, uint64_t token)
+{
+	c->lock.state = LOCK_IS_HELD;
+	c->lock.was_granted = true;
+	c->lock.release_ns = now_ns + pick(0, one_in(8) ? 12 * SECOND : 2 * SECOND);
+	if (client_holds_lock(c->host))
+		check_lock_granted(c->host, token);
+}
+
+static void
+on_asked(struct engine_req *req, const struct outcome *outcome)
+{
+	struct client *c = request_end(req)->client;
+
+	c->lock.seq = req->command.stamp.seq;
+	if (outcome->err != 0) {
+		c->lock.state = outcome->err == -ETIMEDOUT ? LOCK_IS_RELEASED : LOCK_IS_FREE;
+	} else if (outcome->value != 0) {
+		take_grant(c, outcome->value);
+	} else {
+		c->lock.state = LOCK_IS_QUEUED;
+		c->lock.release_ns = one_in(8) ? now_ns + pick(0, 5 * SECOND) : NEVER;
+	}
+}
+
+static void
+on_released(struct engine_req *req, const struct outcome *outcome)
+{
+	struct client *c = request_end(req)->client;
+
+	if (outcome->err == 0)
+		c->lock.state = LOCK_IS_FREE;
+}
+
+static bool
+submit_for_lock(struct client *c, struct command command,
+    void (*done)(struct engine_req *, const struct outcome *))
+{
+	command.node = c->file;
+	command.lock = (struct lock_spec){.owner = 1, .end = UINT64_MAX};
+	request_begin(c, &c->locker, command, done)->only_session = c->lock.session;
+	return submit(&c->locker);
+}
+
+static void
+ask_for_lock(struct client *c)
+{
+	c->lock = (struct lock_user){.session = session_id(c->session)};
+	if (submit_for_lock(c, (struct command){.kind = COMMAND_lock, .name = slice_str("client"),
+	    .flags = LOCK_FLOCK | LOCK_EXCLUSIVE | LOCK_WAIT}, on_asked))
+		c->lock.state = LOCK_IS_ASKED;
+}
+
+static void
+release_lock(struct client *c)
+{
+	const struct command unlock = {.kind = COMMAND_unlock, .flags = LOCK_FLOCK};
+	const struct command cancel = {.kind = COMMAND_lock_cancel, .expect = c->lock.seq};
+
+	if (c->lock.state != LOCK_IS_RELEASED)
+		note(c->host, "%s", c->lock.was_granted ? "releases the lock" : "stops waiting");
+	c->lock.state = LOCK_IS_RELEASED;
+	submit_for_lock(c, c->lock.was_granted ? unlock : cancel, on_released);
+}
+
+static void
+use_lock(struct client *c)
+{
+	if (c->locker.is_busy)
+		return;
+	if (c->lock.session != session_id(c->session))
+		c->lock.state = LOCK_IS_FREE;
+	if (c->lock.state == LOCK_IS_QUEUED && engine_is_stuck(c->engine)) {
+		release_lock(c);
+	} else if (c->lock.state != LOCK_IS_FREE) {
+		if (c->lock.state == LOCK_IS_RELEASED || now_ns >= c->lock.release_ns)
+			release_lock(c);
+	} else if (pace_ns != NEVER && session_ready(c->session) && one_in(4)) {
+		ask_for_lock(c);
+	}
+}
+
+/* ---- the operator ---- */
+
+static void
+on_checkpoint(struct engine_checkpoint *req, int err)
+{
+	container_of(req, struct client, checkpoint)->is_checkpointing = false;
+}
+
+/* Keeps three hosts that may vote, as far as this host knows. */
+static bool
+is_sensible(struct client *c, const struct order *o)
+{
+	struct store_txn *txn = store_begin(engine_store(c->engine), STORE_READ);
+	struct tree_member m;
+	unsigned n_others = 0;
+
+	FOR_EACH_HOST(h) {
+		if (h != o->target && tree_member_get(txn, h->id, &m))
+			n_others += tree_member_part(&m) == PART_VOTES;
+	}
+	store_abort(txn);
+	return n_others >= 3 || o->arg == MEMBER_VOTES || o->arg == MEMBER_LEADS;
+}
+
+static void
+submit_as_host(struct client *c, struct command command)
+{
+	struct engine_req *req = request_begin(c, &c->operator, command, on_done);
+
+	engine_stamp(c->engine, &req->command);
+	c->operator.is_busy = engine_submit(c->engine, req) == 0;
+}
+
+static void
+run_order(struct client *c)
+{
+	const struct order o = c->order;
+
+	c->order.kind = ORDER_NONE;
+	if (o.kind == ORDER_LARGE_WRITE) {
+		write_file(c, &c->operator, o.arg);
+	} else if (o.kind == ORDER_CHECKPOINT && !c->is_checkpointing) {
+		c->checkpoint = (struct engine_checkpoint){.done = on_checkpoint};
+		c->is_checkpointing = engine_checkpoint(c->engine, &c->checkpoint) == 0;
+	} else if (o.kind == ORDER_MEMBER && is_sensible(c, &o)) {
+		submit_as_host(c, (struct command){.kind = COMMAND_member, .node = o.target->id,
+		    .name = slice_str(o.target->name), .flags = (uint32_t)o.arg});
+	} else if (o.kind == ORDER_VOTERS) {
+		submit_as_host(c, (struct command){.kind = COMMAND_voters, .size = o.arg});
+	}
+}
+
+/* ---- events ---- */
+
+static void
+find_file(struct client *c)
+{
+	struct store_txn *txn = store_begin(engine_store(c->engine), STORE_READ);
+
+	c->file = tree_lookup_path(txn, slice_str(FILE_NAME));
+	store_abort(txn);
+	if (c->file == 0 && session_ready(c->session) && !c->operator.is_busy)
+		create_file(c, &c->operator);
+}
+
+static void
+on_timer(uv_timer_t *timer)
+{
+	struct client *c = container_of(timer, struct client, timer);
+	struct request *writer = &c->writers[pick(0, N_WRITERS - 1)];
+	const uint64_t pause_ns = pick(0, pace_ns == NEVER ? IDLE_PAUSE_NS : pace_ns);
+
+	uv_timer_start(timer, on_timer, pause_ns / MS, 0);
+	check_status(c->host, c->engine);
+	if (c->host->process->wants_reload)
+		return;
+	if (c->file == 0) {
+		find_file(c);
+		return;
+	}
+	use_lock(c);
+	if (pace_ns == NEVER)
+		return;
+	if (!c->operator.is_busy)
+		run_order(c);
+	if (!writer->is_busy && one_in(3))
+		write_file(c, writer, 0);
+	if (!c->is_reading && one_in(3))
+		read_file(c);
+}
+
+static void
+on_applied(struct engine_subscriber *s, const struct engine_applied *a)
+{
+	struct client *c = container_of(s, struct client, subscriber);
+
+	check_applied(c->host, a);
+	for (unsigned i = 0; i < a->outcome->n_changes; i++) {
+		const struct change *change = &a->outcome->changes[i];
+
+		if (change->kind != CHANGE_GRANT || c->lock.state != LOCK_IS_QUEUED)
+			continue;
+		if (change->session == c->lock.session && change->seq == c->lock.seq) {
+			reached(PATH_GRANT);
+			take_grant(c, change->token);
+		}
+	}
+}
+
+static void
+on_jumped(struct engine_subscriber *s, const struct change *change)
+{
+	if (change != NULL)
+		return;
+	reached(PATH_INSTALLATION);
+	check_disturbed(container_of(s, struct client, subscriber)->host);
+}
+
+static void
+on_session_lost(void *arg, uint64_t session)
+{
+	check_session_lost(((struct client *)arg)->host);
+}
+
+void
+client_attach(struct host *h)
+{
+	struct client *c = &clients[h->idx];
+
+	*c = (struct client){.host = h, .engine = h->process->engine,
+	    .session = h->process->session, .lock = c->lock, .order = c->order,
+	    .subscriber = {.applied = on_applied, .jumped = on_jumped}};
+	engine_subscribe(c->engine, &c->subscriber);
+	session_on_lost(c->session, on_session_lost, c);
+	uv_timer_init(&h->process->loop, &c->timer);
+	uv_timer_start(&c->timer, on_timer, 0, 0);
+}
+
+bool
+client_is_idle(const struct host *h)
+{
+	const struct client *c = &clients[h->idx];
+
+	for (unsigned i = 0; i < N_WRITERS; i++) {
+		if (c->writers[i].is_busy)
+			return false;
+	}
+	return !c->locker.is_busy && !c->operator.is_busy;
+}
+
+void
+client_detach(struct host *h)
+{
+	struct client *c = &clients[h->idx];
+
+	c->lock.deadline_ns = has_lock_session(c) ? session_deadline_ns(c->session) : 0;
+	c->session = NULL;
+}
+
+void
+client_killed(struct host *h)
+{
+	clients[h->idx] = (struct client){0};
+}

@@ -1,0 +1,96 @@
+/*
+ * hooks.c: wrappers around functions of the product.  They count the paths that a run reaches, and
+ * make a large write take time.
+ */
+#include "config.h"
+
+#include "world.h"
+
+#include <string.h>
+
+#include "client.h"
+#include "machine/machine.h"
+#include "raft/guard.h"
+#include "replica/coroutine.h"
+#include "store/store_internal.h"
+#include "wal/wal.h"
+
+/* The replica lets a command make 32 reports of progress before it first suspends it. */
+enum { N_SHORT_STEPS = 32 };
+#define SHORT_STEP_NS (100 * US)
+#define STEP_NS (5 * MS)
+/* The database commit is not sliced, and takes this fraction of a large command's time. */
+enum { COMMIT_DIVISOR = 9 };
+
+WRAP(machine_apply);
+WRAP(coroutine_suspend);
+WRAP(guard_transfer);
+WRAP(wal_release);
+WRAP(wal_truncate);
+WRAP(wal_reopen);
+
+/* Reports progress as a command with thousands of keys does, but uses no real CPU time. */
+void
+wrap_machine_apply(struct store_txn *txn, const struct command *c, uint64_t time_ns,
+    struct outcome *ret)
+{
+	struct process *p = process_self();
+	struct value value;
+
+	real_machine_apply(txn, c, time_ns, ret);
+	if (c->kind != COMMAND_write || ret->n_changes == 0)
+		return;
+	memcpy(&value, c->data.ptr, sizeof(value));
+	if (value.cost_ns == 0)
+		return;
+	p->is_applying = true;
+	for (uint64_t i = 0; i <= N_SHORT_STEPS + value.cost_ns / STEP_NS; i++) {
+		fiber_compute(i < N_SHORT_STEPS ? SHORT_STEP_NS : STEP_NS);
+		txn->progress(txn->progress_arg);
+	}
+	p->commit_ns += value.cost_ns / COMMIT_DIVISOR;
+	note(p->host, "has applied a large write");
+}
+
+void
+wrap_coroutine_suspend(struct coroutine *c)
+{
+	reached(PATH_SUSPENSION);
+	real_coroutine_suspend(c);
+}
+
+int
+wrap_guard_transfer(struct guard *g, struct raft_transfer *req, raft_id id, raft_transfer_cb cb)
+{
+	const int rv = real_guard_transfer(g, req, id, cb);
+
+	if (rv == 0)
+		reached(process_self()->host->fault == HOST_DISK_HUNG ? PATH_DISK_HANDOVER :
+		    PATH_HANDOVER);
+	return rv;
+}
+
+int
+wrap_wal_release(struct wal *w, uint64_t upto, struct slice logbase)
+{
+	reached(PATH_COMPACTION);
+	return real_wal_release(w, upto, logbase);
+}
+
+void
+wrap_wal_truncate(struct wal *w, struct wal_req *req, uint64_t from)
+{
+	if (from > 1)
+		reached(PATH_TRUNCATION);
+	real_wal_truncate(w, req, from);
+}
+
+int
+wrap_wal_reopen(struct wal *w, uint64_t keep, struct wal_recovery *ret)
+{
+	const int err = real_wal_reopen(w, keep, ret);
+
+	if (err == 0)
+		reached(PATH_DISK_RECOVERY);
+	return err;
+}

@@ -1,0 +1,208 @@
+/*
+ * main.c: the real replicated core under seeded faults.
+ *
+ * group.t [-v] [-x] [-t CPU_SECONDS] [FIRST_SEED [COUNT]]
+ *
+ *	-v	print the hosts' logs and the faults
+ *	-x	stop at the first seed that fails
+ *	-t	run consecutive seeds until that much CPU time is used
+ *
+ * Three to five hosts run the real Raft group, write-ahead log, engine, replica, state machine,
+ * checkpoints, leases, sessions, relay and observer.  world.h says what is simulated, faults.h what
+ * a seed does, and check.h what must hold.
+ *
+ * A run of many seeds fails if it never reached one of the paths below.
+ */
+#include "config.h"
+
+#include <ftw.h>
+#include <inttypes.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/time.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "check.h"
+#include "client.h"
+#include "faults.h"
+#include "tests/tap.h"
+
+#define FAULTS_NS (90 * SECOND)
+/* A host waits for a minute after it could not write or install a checkpoint. */
+#define RECOVERY_NS (90 * SECOND)
+
+enum { DEFAULT_SEEDS = 16, SEED_CPU_LIMIT_S = 120 };
+
+static const char *const path_names[N_PATHS] = {
+	[PATH_SUSPENSION] = "suspension of a large command",
+	[PATH_HANDOVER] = "leadership handover",
+	[PATH_DISK_HANDOVER] = "handover by a leader with a hung disk",
+	[PATH_INSTALLATION] = "checkpoint installation",
+	[PATH_COMPACTION] = "log compaction",
+	[PATH_TRUNCATION] = "log truncation",
+	[PATH_DISK_RECOVERY] = "recovery from a disk error",
+	[PATH_REPLAY] = "rebuilding a lost database",
+	[PATH_RELOAD] = "reload",
+	[PATH_OBSERVER] = "demotion to observer",
+	[PATH_PROMOTION] = "promotion of an observer",
+	[PATH_EXPIRY] = "session expiry",
+	[PATH_GRANT] = "grant to a lock's waiter",
+	[PATH_READ] = "linearizable read",
+};
+
+static bool is_verbose;
+
+/* ---- one seed, in a child process ---- */
+
+static void
+await_writes(const char *when)
+{
+	const uint64_t deadline_ns = now_ns + RECOVERY_NS;
+
+	FOR_EACH_HOST(h) {
+		while (!progress_has_recovered(h)) {
+			if (now_ns > deadline_ns)
+				violation("recovery: %s cannot write %s", h->name, when);
+			fiber_sleep(100 * MS);
+		}
+	}
+}
+
+static void
+await_replicas(void)
+{
+	const uint64_t deadline_ns = now_ns + RECOVERY_NS;
+
+	while (!check_replicas()) {
+		if (now_ns > deadline_ns)
+			violation("recovery: the hosts never reach the same entry");
+		fiber_sleep(100 * MS);
+	}
+}
+
+static void
+simulate(uint64_t seed)
+{
+	world_init(seed, is_verbose);
+	network_init();
+	hosts_init((unsigned)pick(3, HOSTS_MAX));
+	clients_set_pace(one_in(8) ? 100 * MS : 400 * MS);
+	faults_choose();
+	FOR_EACH_HOST(h)
+		host_start(h);
+	await_writes("in a new cluster");
+	faults_begin();
+	fiber_start(NULL, progress_watch, NULL);
+	fiber_sleep(FAULTS_NS);
+	faults_end();
+	await_writes("after the last fault");
+	clients_set_pace(NEVER);
+	await_replicas();
+}
+
+/* ---- the parent ---- */
+
+static int
+remove_one(const char *path, const struct stat *st, int type, struct FTW *ftw)
+{
+	return remove(path);
+}
+
+static struct result
+run_seed(uint64_t seed)
+{
+	const struct rlimit cpu = {SEED_CPU_LIMIT_S, SEED_CPU_LIMIT_S};
+	const char *tmp = getenv("TMPDIR");
+	char dir[PATH_MAX];
+	int status;
+	pid_t pid;
+
+	snprintf(dir, sizeof(dir), "%s/govfs-sim-XXXXXX", tmp != NULL ? tmp : "/tmp");
+	*result = (struct result){0};
+	fflush(stdout);
+	if (mkdtemp(dir) == NULL || (pid = fork()) < 0)
+		bail_out("no directory or process for seed %" PRIu64, seed);
+	if (pid == 0) {
+		if (chdir(dir) != 0 || setrlimit(RLIMIT_CPU, &cpu) != 0)
+			abort();
+		simulate(seed);
+		_exit(0);
+	}
+	if (waitpid(pid, &status, 0) != pid || nftw(dir, remove_one, 8, FTW_DEPTH | FTW_PHYS) != 0)
+		bail_out("cannot clean up after seed %" PRIu64, seed);
+	if (status != 0 && result->failure[0] == '\0')
+		snprintf(result->failure, sizeof(result->failure), "crash: wait status %#x",
+		    status);
+	return *result;
+}
+
+static double
+cpu_used_s(void)
+{
+	struct rusage children, self;
+
+	getrusage(RUSAGE_CHILDREN, &children);
+	getrusage(RUSAGE_SELF, &self);
+	timeradd(&children.ru_utime, &children.ru_stime, &children.ru_utime);
+	timeradd(&self.ru_utime, &self.ru_stime, &self.ru_utime);
+	timeradd(&self.ru_utime, &children.ru_utime, &self.ru_utime);
+	return (double)self.ru_utime.tv_sec + (double)self.ru_utime.tv_usec / 1e6;
+}
+
+static bool
+test_seed(uint64_t seed, struct result *total)
+{
+	const struct result r = run_seed(seed);
+
+	for (unsigned i = 0; i < N_PATHS; i++)
+		total->n_reached[i] += r.n_reached[i];
+	total->n_writes += r.n_writes;
+	total->simulated_ns += r.simulated_ns;
+	total->trace = r.trace;
+	if (r.failure[0] != '\0')
+		return fail("seed %" PRIu64 ": %s", seed, r.failure);
+	return pass("seed %" PRIu64 " keeps every promise", seed);
+}
+
+int
+main(int argc, char **argv)
+{
+	uint64_t seed = 1, count = DEFAULT_SEEDS, n_run = 0;
+	struct result total = {0};
+	bool stops_at_failure = false;
+	double cpu_s = 0;
+	int option;
+
+	while ((option = getopt(argc, argv, "vxt:")) != -1) {
+		if (option == '?')
+			return 2;
+		is_verbose |= option == 'v';
+		stops_at_failure |= option == 'x';
+		if (option == 't')
+			cpu_s = strtod(optarg, NULL);
+	}
+	if (optind < argc)
+		seed = strtoull(argv[optind++], NULL, 10);
+	if (optind < argc)
+		count = strtoull(argv[optind], NULL, 10);
+	result = mmap(NULL, sizeof(*result), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS,
+	    -1, 0);
+	if (result == MAP_FAILED)
+		bail_out("no shared memory");
+
+	while (cpu_s > 0 ? cpu_used_s() < cpu_s : n_run < count) {
+		if (!test_seed(seed + n_run++, &total) && stops_at_failure)
+			return done_testing();
+	}
+	diag("%" PRIu64 " writes in %" PRIu64 " simulated seconds; %.1f hours per CPU minute",
+	    total.n_writes, total.simulated_ns / SECOND,
+	    (double)total.simulated_ns / SECOND / 60 / cpu_used_s());
+	if (n_run < DEFAULT_SEEDS)
+		return done_testing();
+	ok(run_seed(seed + n_run - 1).trace == total.trace, "a seed repeats its run exactly");
+	for (unsigned i = 0; i < N_PATHS; i++)
+		ok(total.n_reached[i] > 0, "reached %" PRIu64 " times: %s", total.n_reached[i],
+		    path_names[i]);
+	return done_testing();
+}

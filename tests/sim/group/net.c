@@ -1,0 +1,549 @@
+/*
+ * net.c: net/net.h on a simulated network.
+ *
+ * Connections behave as the real ones do over TCP: frames arrive in order, wait during a
+ * partition, and are lost when the connection breaks.  Keys, addresses and bandwidth are not
+ * simulated.
+ */
+#include "config.h"
+
+#include "world.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/queue.h>
+
+#include "net/net.h"
+
+/* As in the real module. */
+#define DIAL_TIMEOUT_NS (2 * SECOND)
+#define SILENCE_TIMEOUT_NS (5 * SECOND)
+#define REDIAL_MIN_NS (20 * MS)
+#define REDIAL_MAX_NS (500 * MS)
+
+enum packet_kind { PACKET_HELLO, PACKET_ANSWER, PACKET_FRAME, PACKET_BULK, PACKET_RESET };
+
+struct packet {
+	STAILQ_ENTRY(packet) link;
+	uint64_t arrival_ns;
+	enum packet_kind kind;
+	int code; /* a frame's type, a refusal or an errno */
+	size_t len;
+	uint8_t bytes[];
+};
+
+/* One end of a connection. */
+struct net_conn {
+	LIST_ENTRY(net_conn) link;
+	struct net *net;
+	struct host *remote;
+	struct net_conn *other_end; /* NULL: nobody has accepted it */
+	enum { CONN_OPENING, CONN_OPEN, CONN_CLOSED } state;
+	bool is_feed;	/* an observer dialed it, and both ends send */
+	void *follower; /* at the upstream end of a feed */
+	uint64_t began_ns, last_arrival_ns;
+	STAILQ_HEAD(, packet) inbox;
+};
+
+struct peer {
+	bool is_known, is_upstream;
+	struct net_conn *out, *in; /* NULL: none */
+	uint64_t dial_ns, backoff_ns, heard_ns;
+	enum net_refusal refusal;
+};
+
+struct net {
+	struct process *process;
+	struct net_conf conf;
+	const struct net_followers *followers;
+	void *followers_ctx;
+	struct peer peers[HOSTS_MAX];
+	LIST_HEAD(, net_conn) conns; /* closed ones stay until the next poll */
+	uv_idle_t closer;
+	void (*stopped)(void *);
+	void *stopped_ctx;
+};
+
+static uint64_t latency_ns;
+
+void
+network_init(void)
+{
+	latency_ns = one_in(4) ? pick(2 * MS, 20 * MS) : pick(50 * US, 500 * US);
+}
+
+static struct host *
+host_of(uint64_t id)
+{
+	assert(id >= 1 && id <= n_hosts);
+	return &hosts[id - 1];
+}
+
+static bool
+cannot_reach(const struct host *from, const struct host *to)
+{
+	return from->fault == HOST_POWERED_OFF ||
+	    (from->fault == HOST_PARTITIONED &&
+		(from->unreachable == NULL || from->unreachable == to));
+}
+
+/* NEVER: packets get through. */
+static uint64_t
+cut_since_ns(const struct net_conn *c)
+{
+	const struct host *a = c->net->process->host, *b = c->remote;
+
+	return MIN(cannot_reach(a, b) ? a->fault_ns : NEVER,
+	    cannot_reach(b, a) ? b->fault_ns : NEVER);
+}
+
+static bool
+is_up(const struct peer *p)
+{
+	return p->out != NULL && p->out->state == CONN_OPEN;
+}
+
+static struct net_conn *
+conn_new(struct net *net, struct host *remote, bool is_feed)
+{
+	struct net_conn *c = malloc(sizeof(*c));
+
+	assert(c != NULL);
+	*c = (struct net_conn){.net = net, .remote = remote, .is_feed = is_feed};
+	c->began_ns = now_ns;
+	STAILQ_INIT(&c->inbox);
+	LIST_INSERT_HEAD(&net->conns, c, link);
+	return c;
+}
+
+static void
+post(struct net_conn *to, enum packet_kind kind, int code, const struct slice *parts, size_t n)
+{
+	const uint64_t delay_ns =
+	    jitter(latency_ns, (jitter(1, 200) == 1 ? 10 : 2) * latency_ns);
+	struct packet *p;
+	size_t len = 0;
+
+	if (to == NULL || to->state == CONN_CLOSED)
+		return;
+	for (size_t i = 0; i < n; i++)
+		len += parts[i].len;
+	p = malloc(sizeof(*p) + len);
+	assert(p != NULL);
+	*p = (struct packet){.kind = kind, .code = code};
+	for (size_t i = 0; i < n; i++)
+		p->len += slice_copy(p->bytes + p->len, parts[i]).len;
+	/* Frames of one loop iteration share a write, and so arrive together. */
+	if (to->last_arrival_ns < now_ns + latency_ns)
+		to->last_arrival_ns = now_ns + delay_ns;
+	p->arrival_ns = to->last_arrival_ns;
+	STAILQ_INSERT_TAIL(&to->inbox, p, link);
+	loop_wake(to->net->process, p->arrival_ns);
+}
+
+/* Without a callback. */
+static void
+conn_close(struct net_conn *c)
+{
+	struct peer *peer;
+
+	if (c == NULL || c->state == CONN_CLOSED)
+		return;
+	c->state = CONN_CLOSED;
+	post(c->other_end, PACKET_RESET, -ECONNRESET, NULL, 0);
+	peer = &c->net->peers[c->remote->idx];
+	if (peer->in == c)
+		peer->in = NULL;
+	if (peer->out != c)
+		return;
+	peer->out = NULL;
+	peer->backoff_ns = MIN(MAX(2 * peer->backoff_ns, REDIAL_MIN_NS), REDIAL_MAX_NS);
+	peer->dial_ns = now_ns + peer->backoff_ns;
+}
+
+static void
+conn_fail(struct net_conn *c, int err)
+{
+	struct net *net = c->net;
+	const bool was_open = c->state == CONN_OPEN, was_out = net->peers[c->remote->idx].out == c;
+
+	conn_close(c);
+	if (was_open && was_out)
+		net->conf.callbacks->peer_down(net->conf.ctx, c->remote->id, err);
+	else if (was_open && c->follower != NULL)
+		net->followers->down(c->follower);
+}
+
+static void
+dial(struct net *net, struct host *to)
+{
+	struct peer *peer = &net->peers[to->idx];
+	struct net_conn *c = peer->out = conn_new(net, to, peer->is_upstream);
+
+	if (cut_since_ns(c) != NEVER)
+		return;
+	if (to->process == NULL || to->process->net == NULL) {
+		post(c, PACKET_RESET, -ECONNREFUSED, NULL, 0);
+		return;
+	}
+	c->other_end = conn_new(to->process->net, net->process->host, c->is_feed);
+	c->other_end->other_end = c;
+	post(c->other_end, PACKET_HELLO, 0, NULL, 0);
+}
+
+/* As net/greet.c decides. */
+static enum net_refusal
+judge(const struct net_conn *c)
+{
+	const struct net *net = c->net;
+	const struct host *h = c->remote;
+	const struct peer *peer = &net->peers[h->idx];
+
+	if (c->is_feed)
+		return net->followers->judge(net->followers_ctx, h->id, h->key.shown);
+	if (peer->is_known && !peer->is_upstream)
+		return NET_WELCOME;
+	if (!peer->is_known && net->conf.callbacks->observes != NULL &&
+	    net->conf.callbacks->observes(net->conf.ctx, h->id, h->key.shown))
+		return NET_REFUSED_OBSERVES;
+	return net->conf.follows ? NET_REFUSED_PART : NET_REFUSED_MEMBER;
+}
+
+static void
+receive_hello(struct net_conn *c)
+{
+	struct net *net = c->net;
+	struct peer *peer = &net->peers[c->remote->idx];
+	enum net_refusal refusal;
+
+	if (c->is_feed && net->followers == NULL) {
+		conn_close(c);
+		return;
+	}
+	refusal = judge(c);
+	post(c->other_end, PACKET_ANSWER, (int)refusal, NULL, 0);
+	if (refusal != NET_WELCOME) {
+		conn_close(c);
+		return;
+	}
+	c->state = CONN_OPEN;
+	if (c->is_feed) {
+		c->follower = net->followers->up(net->followers_ctx, c->remote->id, c);
+		return;
+	}
+	conn_close(peer->in);
+	peer->in = c;
+	peer->dial_ns = now_ns;
+}
+
+static void
+receive_answer(struct net_conn *c, enum net_refusal refusal)
+{
+	struct peer *peer = &c->net->peers[c->remote->idx];
+
+	peer->refusal = refusal;
+	if (refusal != NET_WELCOME) {
+		conn_close(c);
+		return;
+	}
+	c->state = CONN_OPEN;
+	peer->backoff_ns = 0;
+	c->net->conf.callbacks->peer_up(c->net->conf.ctx, c->remote->id);
+}
+
+static void
+receive(struct net_conn *c, const struct packet *p)
+{
+	const struct net_conf *conf = &c->net->conf;
+	const struct slice payload = slice_of(p->bytes, p->len);
+
+	if (p->kind == PACKET_HELLO) {
+		receive_hello(c);
+	} else if (p->kind == PACKET_ANSWER) {
+		receive_answer(c, (enum net_refusal)p->code);
+	} else if (p->kind == PACKET_RESET) {
+		conn_fail(c, p->code);
+	} else if (p->kind == PACKET_BULK) {
+		conf->callbacks->bulk(conf->ctx, c->remote->id, (uint8_t)p->code, payload);
+	} else if (c->follower != NULL) {
+		c->net->followers->frame(c->follower, (uint8_t)p->code, payload);
+	} else {
+		c->net->peers[c->remote->idx].heard_ns = now_ns;
+		conf->callbacks->frame(conf->ctx, c->remote->id, (uint8_t)p->code, payload);
+	}
+}
+
+static uint64_t
+arrival_ns(const struct net_conn *c)
+{
+	if (c->state == CONN_CLOSED || STAILQ_EMPTY(&c->inbox) || cut_since_ns(c) != NEVER)
+		return NEVER;
+	return STAILQ_FIRST(&c->inbox)->arrival_ns;
+}
+
+static uint64_t
+timeout_ns(const struct net_conn *c)
+{
+	if (c->state == CONN_OPENING)
+		return c->began_ns + DIAL_TIMEOUT_NS;
+	if (c->state == CONN_CLOSED || cut_since_ns(c) == NEVER)
+		return NEVER;
+	return cut_since_ns(c) + SILENCE_TIMEOUT_NS;
+}
+
+static uint64_t
+dial_ns(const struct peer *p)
+{
+	return p->is_known && p->out == NULL ? p->dial_ns : NEVER;
+}
+
+uint64_t
+network_next_ns(const struct net *net)
+{
+	const struct net_conn *c;
+	uint64_t next = NEVER;
+
+	if (net == NULL)
+		return NEVER;
+	LIST_FOREACH(c, &net->conns, link) {
+		const uint64_t arrival = arrival_ns(c), timeout = timeout_ns(c);
+
+		next = MIN(next, MIN(arrival, timeout));
+	}
+	FOR_EACH_HOST(h)
+		next = MIN(next, dial_ns(&net->peers[h->idx]));
+	return next;
+}
+
+void
+network_poll(struct net *net)
+{
+	struct net_conn *next;
+
+	if (net == NULL)
+		return;
+	for (struct net_conn *c = LIST_FIRST(&net->conns); c != NULL; c = next) {
+		while (arrival_ns(c) <= now_ns) {
+			struct packet *p = STAILQ_FIRST(&c->inbox);
+
+			STAILQ_REMOVE_HEAD(&c->inbox, link);
+			receive(c, p);
+			free(p);
+		}
+		if (timeout_ns(c) <= now_ns)
+			conn_fail(c, -ETIMEDOUT);
+		next = LIST_NEXT(c, link);
+		if (c->state == CONN_CLOSED)
+			LIST_REMOVE(c, link);
+	}
+	FOR_EACH_HOST(h) {
+		if (dial_ns(&net->peers[h->idx]) <= now_ns)
+			dial(net, h);
+	}
+}
+
+void
+network_close(struct net *net)
+{
+	struct net_conn *c;
+
+	if (net == NULL)
+		return;
+	LIST_FOREACH(c, &net->conns, link)
+		conn_close(c);
+	memset(net->peers, 0, sizeof(net->peers));
+	net->process->net = NULL;
+}
+
+void
+network_reset(struct host *h)
+{
+	struct net_conn *c;
+
+	if (h->process == NULL || h->process->net == NULL)
+		return;
+	LIST_FOREACH(c, &h->process->net->conns, link) {
+		if (c->state == CONN_OPEN && jitter(0, 1) == 0) {
+			post(c, PACKET_RESET, -ECONNRESET, NULL, 0);
+			return;
+		}
+	}
+}
+
+/* ---- net/net.h ---- */
+
+int
+net_open(uv_loop_t *loop, const struct net_conf *conf, struct net **ret)
+{
+	struct net *net = calloc(1, sizeof(*net));
+
+	assert(net != NULL);
+	net->process = process_self();
+	net->conf = *conf;
+	for (size_t i = 0; i < conf->n_peers; i++)
+		net_peer_add(net, &conf->peers[i]);
+	*ret = net->process->net = net;
+	return 0;
+}
+
+static void
+on_stopped(uv_handle_t *h)
+{
+	struct net *net = h->data;
+
+	if (net->stopped != NULL)
+		net->stopped(net->stopped_ctx);
+}
+
+void
+net_stop(struct net *net, void (*cb)(void *), void *ctx)
+{
+	network_close(net);
+	net->stopped = cb;
+	net->stopped_ctx = ctx;
+	net->closer.data = net;
+	uv_idle_init(&net->process->loop, &net->closer);
+	uv_close((uv_handle_t *)&net->closer, on_stopped);
+}
+
+int
+net_peer_add(struct net *net, const struct net_peer *p)
+{
+	struct peer *peer = &net->peers[host_of(p->id)->idx];
+
+	if (peer->is_known)
+		return -EEXIST;
+	*peer = (struct peer){.is_known = true, .is_upstream = p->feeds};
+	return 0;
+}
+
+void
+net_peer_remove(struct net *net, uint64_t id)
+{
+	struct peer *peer = &net->peers[host_of(id)->idx];
+
+	conn_close(peer->out);
+	conn_close(peer->in);
+	*peer = (struct peer){0};
+}
+
+void
+net_hang_up(struct net *net, uint64_t id)
+{
+	conn_close(net->peers[host_of(id)->idx].in);
+}
+
+static int
+send_packet(struct net *net, uint64_t id, enum packet_kind kind, uint8_t type,
+    const struct slice *parts, size_t n)
+{
+	const struct peer *peer = &net->peers[host_of(id)->idx];
+
+	if (!is_up(peer))
+		return -ENOTCONN;
+	post(peer->out->other_end, kind, type, parts, n);
+	return 0;
+}
+
+int
+net_send(struct net *net, uint64_t id, uint8_t type, const struct slice *parts, size_t n)
+{
+	return send_packet(net, id, PACKET_FRAME, type, parts, n);
+}
+
+int
+net_send_later(struct net *net, uint64_t id, uint8_t type, struct slice payload, unsigned ms)
+{
+	return send_packet(net, id, PACKET_FRAME, type, &payload, 1);
+}
+
+int
+net_send_bulk(struct net *net, uint64_t id, uint8_t type, const struct slice *parts, size_t n)
+{
+	return send_packet(net, id, PACKET_BULK, type, parts, n);
+}
+
+void
+net_take_followers(struct net *net, const struct net_followers *followers, void *ctx)
+{
+	struct net_conn *c;
+
+	net->followers = followers;
+	net->followers_ctx = ctx;
+	LIST_FOREACH(c, &net->conns, link) {
+		if (c->follower != NULL)
+			conn_close(c);
+	}
+}
+
+int
+net_tell(struct net_conn *c, uint8_t type, const struct slice *parts, size_t n)
+{
+	if (c->state != CONN_OPEN)
+		return -ENOTCONN;
+	post(c->other_end, PACKET_FRAME, type, parts, n);
+	return 0;
+}
+
+void
+net_drop(struct net_conn *c)
+{
+	conn_fail(c, -ECONNABORTED);
+}
+
+uint64_t
+net_peer_heard_ns(const struct net *net, uint64_t id)
+{
+	return net->peers[host_of(id)->idx].heard_ns;
+}
+
+bool
+net_peer_proven(const struct net *net, uint64_t id, uint8_t ret[NET_KEY])
+{
+	memcpy(ret, host_of(id)->key.shown, NET_KEY);
+	return is_up(&net->peers[host_of(id)->idx]);
+}
+
+enum net_refusal
+net_peer_refuses(const struct net *net, uint64_t id)
+{
+	return net->peers[host_of(id)->idx].refusal;
+}
+
+const char *
+net_refuses_us(const struct net *net, enum net_refusal *ret_why)
+{
+	FOR_EACH_HOST(h) {
+		*ret_why = net->peers[h->idx].refusal;
+		if (*ret_why != NET_WELCOME)
+			return h->name;
+	}
+	return NULL;
+}
+
+/* Frames leave at once, all keys are right, and no host moves, joins or is cloned. */
+/* clang-format off */
+void net_flush(struct net *net) {}
+size_t net_queued(const struct net *net, uint64_t id) { return 0; }
+size_t net_untold(const struct net_conn *c) { return 0; }
+int net_listen(struct net *net, const char *address) { return 0; }
+void net_only_sealed(struct net *net) {}
+void net_peer_seals(struct net *net, uint64_t id) {}
+int net_peer_key(struct net *net, uint64_t id, const uint8_t key[NET_KEY]) { return 0; }
+int net_peer_move(struct net *net, uint64_t id, const char *address) { return 0; }
+void net_peer_met(struct net *net, uint64_t id, const char *address) {}
+const char *net_peer_place(const struct net *net, uint64_t id) { return NULL; }
+bool net_own_place(const struct net *net, char ret[64]) { return false; }
+void net_answer(struct net *net, uint64_t guest, struct slice answer) {}
+const char *net_twin(const struct net *net, bool *ret_first) { return NULL; }
+bool net_twin_text(const struct net *net, char *ret, size_t len) { return false; }
+/* clang-format on */
+
+void
+net_has_twin(struct net *net, const char *where, bool first)
+{
+	violation("clone: %s believes that it was cloned", net->process->host->name);
+}

@@ -1,0 +1,172 @@
+/*
+ * world.h: the simulated machines on which the real replicated core runs.
+ *
+ * Every thread of every host is a fiber of one process.  A fiber runs until it waits, and time
+ * then jumps to the next event, so a seed determines the whole run.  The product is not changed:
+ * loop.c replaces libuv, net.c the network module, and disk.c the disk and LMDB, at link time.
+ *
+ * Each seed runs in a child process.  A killed host's memory is therefore simply abandoned.
+ */
+#ifndef TESTS_SIM_GROUP_WORLD_H
+#define TESTS_SIM_GROUP_WORLD_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <uv.h>
+
+#include "base/clock.h"
+#include "net/key.h"
+
+#define US UINT64_C(1000)
+#define MS NS_PER_MS
+#define SECOND NS_PER_S
+#define NEVER UINT64_MAX
+
+/* The linker sends the product's calls to wrap_NAME(), if local.mk lists the name. */
+#define WRAP(name)                                             \
+	__typeof__(name) real_##name __asm__("__real_" #name), \
+	    wrap_##name __asm__("__wrap_" #name)
+
+enum { HOSTS_MAX = 5, HANDLES_MAX = 64 };
+
+/* A host has at most one fault at a time. */
+enum host_fault {
+	HOST_HEALTHY,
+	HOST_KILLED,
+	HOST_POWERED_OFF, /* silent, and its database is lost */
+	HOST_PAUSED,
+	HOST_PARTITIONED, /* from all hosts, or only from `unreachable' */
+	HOST_DISK_HUNG,
+	HOST_DISK_SLOW,
+	HOST_DISK_FULL,
+	HOST_DISK_FAILING,
+	HOST_CPU_SLOW,
+	N_HOST_FAULTS
+};
+
+/* Code paths that a set of seeds must reach; main.c has their names. */
+enum path {
+	PATH_SUSPENSION,
+	PATH_HANDOVER,
+	PATH_DISK_HANDOVER,
+	PATH_INSTALLATION,
+	PATH_COMPACTION,
+	PATH_TRUNCATION,
+	PATH_DISK_RECOVERY,
+	PATH_REPLAY,
+	PATH_RELOAD,
+	PATH_OBSERVER,
+	PATH_PROMOTION,
+	PATH_EXPIRY,
+	PATH_GRANT,
+	PATH_READ,
+	N_PATHS
+};
+
+/* What a seed leaves for the parent process. */
+struct result {
+	uint64_t n_reached[N_PATHS];
+	uint64_t n_writes;
+	uint64_t simulated_ns;
+	uint64_t trace; /* hash of the times of all events */
+	char failure[512];
+};
+
+/* One govfsd, from its start until it exits or is killed. */
+struct process {
+	struct host *host;
+	bool is_successor; /* started by a reload */
+
+	/* loop.c */
+	uv_loop_t loop;
+	struct fiber *poller; /* the event loop's fiber while it waits for events; or NULL */
+	uv_handle_t *handles[HANDLES_MAX];
+	unsigned n_handles;
+	struct job *finished_jobs;
+	bool has_work; /* the loop must not sleep */
+
+	struct net *net;	/* NULL: it does not listen */
+	struct engine *engine;	/* NULL while it starts, and at the end of a reload */
+	struct session *session; /* likewise */
+	bool is_observer;
+	bool wants_reload;
+	bool is_applying;   /* a large command */
+	uint64_t commit_ns; /* CPU time that the next database commit takes */
+};
+
+struct host {
+	unsigned idx;
+	uint64_t id;
+	char name[2]; /* also its state directory */
+	struct host_key key;
+	struct process *process; /* NULL: none runs */
+
+	enum host_fault fault;
+	uint64_t fault_ns;    /* when `fault' was last set */
+	struct host *unreachable; /* NULL, except in a partition from one host */
+	uint64_t write_ns;    /* the usual duration of a synchronous write */
+	uint64_t slow_write_ns;
+	unsigned n_reserved; /* HOST_DISK_FULL: database commits that still fit */
+
+	struct store *database; /* NULL: the next process finds none */
+	bool is_database_trusted;
+};
+
+extern struct host hosts[HOSTS_MAX];
+extern unsigned n_hosts;
+extern uint64_t now_ns;
+extern struct result *result;
+
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): the argument is a declarator */
+#define FOR_EACH_HOST(h) for (struct host *h = hosts; h < hosts + n_hosts; h++)
+
+/* ---- world.c ---- */
+
+/* The caller becomes a fiber that belongs to no host. */
+void world_init(uint64_t seed, bool is_verbose);
+/*
+ * Both bounds are inclusive.  Each of the simulator's own fibers picks from a stream of its own, so
+ * a seed keeps its faults when the product changes.  jitter() uses the stream that all hosts share.
+ */
+uint64_t pick(uint64_t low, uint64_t high);
+uint64_t jitter(uint64_t low, uint64_t high);
+bool one_in(unsigned n);
+void reached(enum path);
+void note(const struct host *, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/* Ends the seed.  The text begins with the name of the check and a colon. */
+void violation(const char *fmt, ...) __attribute__((format(printf, 1, 2), noreturn));
+
+struct fiber *fiber_start(struct process *, void (*function)(void *), void *arg);
+struct fiber *fiber_self(void);
+struct process *process_self(void); /* NULL in the simulator's own fibers */
+void fiber_wait_until(uint64_t at_ns);
+void fiber_sleep(uint64_t ns);
+void fiber_compute(uint64_t ns);		 /* takes longer on a slow host */
+void fiber_wake(struct fiber *, uint64_t at_ns); /* unless it wakes earlier anyway */
+void fibers_end(struct process *);		 /* does not return to a fiber of that process */
+
+/* ---- loop.c ---- */
+
+void loop_run(struct process *) __attribute__((noreturn));
+void loop_wake(struct process *, uint64_t at_ns);
+
+/* ---- net.c ---- */
+
+void network_init(void);
+uint64_t network_next_ns(const struct net *); /* when network_poll() has work */
+void network_poll(struct net *);
+void network_close(struct net *); /* as the kernel does for a process that ends */
+void network_reset(struct host *); /* breaks one of its connections */
+
+/* ---- disk.c ---- */
+
+void disk_close_files(const struct process *);
+
+/* ---- host.c ---- */
+
+void hosts_init(unsigned n);
+void host_start(struct host *);
+void host_kill(struct host *);
+void host_exit(struct process *, const char *why) __attribute__((noreturn));
+
+#endif
