@@ -155,6 +155,8 @@ backend_jump(struct backend *b, struct replica_next *next)
 
 	if (err != 0)
 		log_fatal("engine: cannot install the received checkpoint: %s", strerror(-err));
+	log_info("engine: installed a checkpoint at revision %llu",
+	    (unsigned long long)b->engine.rev);
 	b->differs = false;
 	scan_again(&b->scan); /* is it really what has come? */
 	engine_publish_turn(&b->engine);

@@ -12,6 +12,7 @@
 
 #include <sodium.h>
 
+#include "base/log.h"
 #include "base/reader.h"
 #include "store/store_lmdb.h"
 
@@ -130,6 +131,7 @@ redo_records(struct store *store, struct slice file)
 	struct store_txn *txn = lmdb_begin(store, STORE_READ);
 	uint64_t checksum = state_checksum(txn);
 	struct reader r;
+	unsigned n = 0;
 	int err;
 
 	txn->ops->abort(txn);
@@ -140,11 +142,18 @@ redo_records(struct store *store, struct slice file)
 		const uint64_t stored = reader_u64(&r);
 
 		if (!reader_ok(&r) || stored != chain_checksum(checksum, changes))
-			return txn->ops->commit(txn);
+			break;
 		checksum = stored;
 		err = redo_changes(txn, changes);
+		n++;
 	}
-	txn->ops->abort(txn);
+	if (err != 0) {
+		txn->ops->abort(txn);
+		return err;
+	}
+	err = txn->ops->commit(txn);
+	if (err == 0 && n > 0)
+		log_info("store: recovered %u commits from the redo file", n);
 	return err;
 }
 
