@@ -7,18 +7,23 @@ import json
 import os
 import random
 import re
+import select
 import signal
 import socket
 import subprocess
 import tempfile
 import threading
 import time
-from typing import Any, Callable, Dict, List, NamedTuple, Tuple
+from contextlib import contextmanager, suppress
+from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Tuple
 
 import habits
 from client import Cells
 
 GOV = os.environ.get('GOV', 'gov')
+LARGE_FILES = 1200
+VICTIM_LOCK = '/config/victim.lock'
+LOCK_BOUND = 25  # seconds: several session TTLs, but less than the watchdog's limit
 
 
 class Cluster:
@@ -32,11 +37,15 @@ class Cluster:
         self.tables = 0
         self.guest, self.disk, self.moves = (threading.Lock() for _ in range(3))
         self.complaints: List[Tuple[int, str]] = []  # programs', by host
+        self.blocked: List[str] = []  # locks that a sick host has kept
 
     def run(self, *args: object) -> str:
         return subprocess.run([self.script, self.directory] + [str(a)
             for a in args], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
             universal_newlines=True).stdout.strip()
+
+    def mount(self, host: int) -> str:
+        return '%s/%d/gov' % (self.directory, host)
 
     def state(self, host: int) -> str:
         return '%s/%d/state' % (self.directory, host)
@@ -370,7 +379,7 @@ def diskless(c: Cluster, host: int, f: Fault) -> bool:
             return False
         c.life[host] += 1
         c.run('kill', host)
-        subprocess.run(['rm', '-rf', c.state(host)], check=True)
+        subprocess.run(['find', c.state(host), '-mindepth', '1', '-delete'], check=True)
         time.sleep(f.seconds)
         subprocess.run([GOV, 'init', '-c', '%s/%d/govfs.conf' % (c.directory, host),
             '--state', c.state(host)], check=True, stdout=subprocess.DEVNULL)
@@ -473,9 +482,111 @@ def point(name: str, values: Tuple[int, ...]) -> Callable[[Cluster, int, Fault],
     return run
 
 
+# ---- the real disk ----
+
+def limit_writes(cgroup: str, state: str, bytes_per_s: int) -> None:
+    """0 removes the limit."""
+    number = os.stat(state).st_dev
+    device = '%d:%d' % (os.major(number), os.minor(number))
+    if os.path.exists(cgroup + '/io.max'):
+        name, limit = 'io.max', 'wbps=%s' % (bytes_per_s or 'max')
+    else:
+        name, limit = 'blkio.throttle.write_bps_device', str(bytes_per_s)
+    with open('%s/%s' % (cgroup, name), 'w') as file:
+        file.write('%s %s' % (device, limit))
+
+
+@contextmanager
+def hung_disk(c: Cluster, host: int) -> Iterator[None]:
+    """The kernel holds the daemon's writes back.  Without SOAK_CGROUP, a fault point does."""
+    cgroup = os.environ.get('SOAK_CGROUP')
+    if cgroup:
+        with open(cgroup + '/cgroup.procs', 'w') as file:
+            file.write(str(c.pid(host)))
+        limit_writes(cgroup, c.state(host), 2)
+    else:
+        c.point(host, 'wal_sync_hold', 1)
+    try:
+        yield
+    finally:
+        if cgroup:
+            limit_writes(cgroup, c.state(host), 0)
+        else:
+            c.point(host, 'wal_sync_hold', 0)
+
+
+def hung(c: Cluster, host: int, f: Fault) -> bool:
+    if c.pid(host) == 0:
+        return False
+    with hung_disk(c, host):
+        time.sleep(f.seconds)
+    return True
+
+
+def lock_user(path: str) -> 'subprocess.Popen[bytes]':
+    """Prints a line once it has the lock, and holds the lock until it is killed."""
+    return subprocess.Popen(['flock', '--no-fork', path, 'sh', '-c', 'echo; exec sleep inf'],
+        stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+
+
+def gets_lock(user: 'subprocess.Popen[bytes]') -> bool:
+    assert user.stdout is not None
+    return bool(select.select([user.stdout], [], [], LOCK_BOUND)[0] and user.stdout.readline())
+
+
+def is_queued(c: Cluster, host: int, user: 'subprocess.Popen[bytes]') -> bool:
+    until = time.monotonic() + LOCK_BOUND
+    while user.poll() is None and time.monotonic() < until:
+        with suppress(OSError), open(c.mount(host) + '/.gov/locks' + VICTIM_LOCK) as file:
+            if re.search(r'\bpid=%d\b' % user.pid, file.read()):
+                return True
+        time.sleep(0.05)
+    return False
+
+
+def hung_with_locks(c: Cluster, host: int, f: Fault) -> bool:
+    """The victim has a lock's holder, which dies, and its first waiter.  A healthy host must get
+    the lock while the disk still hangs, so no other fault may run meanwhile."""
+    other = c.hosts[host % len(c.hosts)]
+    users = [lock_user(c.mount(host) + VICTIM_LOCK)]
+    try:
+        if not gets_lock(users[0]):
+            return False
+        for waiter in (host, other):
+            users.append(lock_user(c.mount(waiter) + VICTIM_LOCK))
+            if not is_queued(c, waiter, users[-1]):
+                return False
+        with hung_disk(c, host):
+            users[0].kill()
+            if gets_lock(users[2]):
+                return True
+            if users[2].poll() is None:  # or its own session has ended
+                c.blocked.append('L3: host %d did not get a lock whose holder died on host %d, '
+                    'whose disk hung' % (other, host))
+            return False
+    finally:
+        for user in users:
+            user.kill()
+        for user in users:
+            user.communicate()
+
+
+# ---- large commands ----
+
+def large(c: Cluster, host: int, f: Fault) -> bool:
+    """One commit that every host has to apply in slices."""
+    with tempfile.TemporaryDirectory(dir=os.path.dirname(c.directory)) as tmp:
+        for i in range(LARGE_FILES):
+            with open('%s/%d' % (tmp, i), 'w') as file:
+                file.write('%s %d' % (f.chance, host))
+        return subprocess.run([GOV, 'apply', '--state', c.state(host), tmp,
+            c.mount(host) + '/config/large'], stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL).returncode == 0
+
+
 PROCESSES = {'kill': killed, 'crash': crashed, 'lose store': forgetful,
     'behind': behind, 'stop': stopped, 'replace': replaced, 'off': started,
-    'move': moved,
+    'move': moved, 'disk hung': hung,
     'observe': parted, 'lose disk': diskless}
 FAULTS: Dict[str, Callable[[Cluster, int, Fault], bool]] = {
     **PROCESSES, 'join': joined, 'lead': leads, 'checkpoint': checkpointed,
@@ -485,8 +596,10 @@ FAULTS: Dict[str, Callable[[Cluster, int, Fault], bool]] = {
     'disk full': point('wal_write_enospc', (1,)),
     'disk slow': point('wal_sync_delay_ms', (20, 100, 400)),
     'history': habit('history'),
+    'large': large, 'slices': point('apply_slices', (1, 10, 100)),
 }
-THINGS = {**{name: habit(name) for name in habits.HABITS}, **FAULTS}
+THINGS = {**{name: habit(name) for name in habits.HABITS}, **FAULTS,
+    'hung locks': hung_with_locks}
 
 
 def schedule(r: random.Random, n_hosts: int, seconds: float, names: List[str]
