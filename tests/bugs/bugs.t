@@ -1,0 +1,78 @@
+#!/usr/bin/env bash
+# The simulators find each known bug of the replicated core from random seeds.
+#
+#   bugs.t [NAME...]     default: every NAME.patch in this directory, and the guards below
+#
+# A patch puts one bug back.  It changes only .c files, which are compiled and linked in front of
+# the libraries.  Its "Seed:" line names a seed that has found the bug.  That is only a shortcut:
+# if the seed no longer finds it, the first BUG_SEEDS seeds are tried.  The seed must pass without
+# the patch, so an unrelated failure does not count.
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need make patch
+make_tmp
+cd "$GOV_BUILD" || exit
+{ read -r compile && read -r link && read -r libraries; } < \
+    <(MAKEFLAGS='' make -s --no-print-directory print-sim-commands) ||
+    bail_out "make does not print the simulator's build commands"
+
+build_with() { # PATCH
+	local file objects=''
+	rm -rf "$tmp/src"
+	while read -r file; do
+		[[ $file == src/*.c ]] && install -D -m 644 "$GOV_SRC/$file" "$tmp/$file" || return
+	done < <(sed -n 's|^+++ b/||p' "$1")
+	patch --silent --force --fuzz=0 -p1 -d "$tmp" < "$1" || return
+	# A patch may leave a function unused.
+	while read -r file; do
+		eval "$compile -w -O0 -c '$file' -o '$file.o'" || return
+		objects+=" '$file.o'"
+	done < <(find "$tmp/src" -name '*.c')
+	eval "$link -o '$tmp/simulator' $objects $libraries"
+}
+
+first_failure() { # FIRST_SEED COUNT
+	"$tmp/simulator" -x "$1" "$2" 2> /dev/null | sed -n 's/^not ok [0-9]* - \(seed \)/\1/p'
+}
+
+test_bug() { # NAME
+	local patch=$GOV_SRC/tests/bugs/$1.patch failure seed
+	if ! build_with "$patch" > "$tmp/output" 2>&1; then
+		result 1 "$1: the patch applies and builds"
+		diag "$(cat "$tmp/output")"
+		return
+	fi
+	failure=$(first_failure "$(sed -n 's/^Seed: //p' "$patch")" 1)
+	[ -n "$failure" ] || failure=$(first_failure 1 "${BUG_SEEDS:-2000}")
+	seed=${failure#seed }
+	if [ -z "$failure" ]; then
+		result 1 "$1: no seed finds the bug"
+	elif ! tests/sim/group.t "${seed%%:*}" 1 > /dev/null 2>&1; then
+		result 1 "$1: seed ${seed%%:*} also fails without the bug"
+	else
+		result 0 "$1: $failure"
+	fi
+}
+
+# A bug of libraft 0.15 comes back when its guard is off.  tests/sim/seeds describes these seeds.
+test_guard() { # NAME SEED
+	local bit failure
+	if ! grep -q 'GOVFS_RAFT_VERSION "0\.15\.' config.h; then
+		skip "GUARD_$1: the seed is for libraft 0.15"
+		return
+	fi
+	bit=$(sed -n "s/^\tGUARD_$1 = 1 << \([0-9]*\),.*/\1/p" "$GOV_SRC/src/consensus/raft/guard.h")
+	failure=$(SIM_OFF=$((1 << bit)) tests/sim/sim.t "$2" 2>&1 | sed -n 's/^# \(seed \)/\1/p')
+	[ -n "$bit" ] && [ -n "$failure" ] && tests/sim/sim.t "$2" > /dev/null 2>&1
+	result $? "without GUARD_$1: ${failure:-seed $2 finds nothing}"
+}
+
+if [ $# = 0 ]; then
+	test_guard PREVOTE 422
+	test_guard BATCH 1544
+	test_guard BLANK 16786801
+	set -- "$GOV_SRC"/tests/bugs/*.patch
+fi
+for name; do
+	test_bug "$(basename "$name" .patch)"
+done
+done_testing
