@@ -11,6 +11,7 @@
 
 #include "base/when.h"
 #include "gov/gov.h"
+#include "govcommon/remote.h"
 #include "govpartitions/govpartitions.h"
 #include "govrules/govrules.h"
 
@@ -87,7 +88,9 @@ health_run(const struct gov_args *args)
 	    json_pack("{s:s}", "request", "health"));
 	if (reply == NULL)
 		return UNKNOWN;
-	(void)json_array_append_new(json_object_get(reply, "notices"), replaced_programs_notice());
+	if (!gov_is_remote())
+		(void)json_array_append_new(json_object_get(reply, "notices"),
+		    replaced_programs_notice());
 	level = gov_str(reply, "level");
 	code = strcmp(level, "ok") == 0 ? EXIT_OK : strcmp(level, "warning") == 0 ? WARNING :
 	    CRITICAL;
