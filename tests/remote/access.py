@@ -71,7 +71,7 @@ LISTINGS = [('proposals', {'all': True}), ('rollouts', {'all': True})]
 # Root may make these, and a token with other paths may not.
 SCOPED_READS = [
     ('usage', {'path': OUT}), ('previous', {'path': FILE}), ('events', {'path': OUT}),
-    ('feed', {'path': OUT}), ('status', {}), ('snapshot', {}), ('health', {}),
+    ('feed', {'path': OUT}), ('status', {}), ('snapshot', {}), ('health', {}), ('hosts', {}),
     ('alarm-history', {}), ('history', {}), ('compare', {'path': FILE, 'from': NOW, 'to': NOW}),
 ]
 PUBLIC_READS = [('whoami', {}), ('barrier', {}), ('revision', {'rev': OLD})]
