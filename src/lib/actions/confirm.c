@@ -107,8 +107,10 @@ action_confirm(const struct gov_args *args, const char *given, bool undo)
 		json_set_text(request, "by", gov_person());
 		if (undo) /* this host must know the change, to tell which paths are skipped */
 			json_object_set_new(request, "sync", json_true());
-		reply = gov_request(&place, request);
-		code = reply != NULL ? EXIT_OK : EXIT_FAILED;
+		reply = gov_call(&place, request);
+		code = gov_fail_reply(gov_str(reply, "error"), reply);
+		if (code != EXIT_OK && code != EXIT_UNKNOWN)
+			code = EXIT_FAILED;
 	}
 	if (undo && place.mount != NULL)
 		(void)gov_barrier(place.mount, &shown);

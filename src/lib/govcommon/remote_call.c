@@ -33,7 +33,8 @@ struct remote_call {
 	struct transfer transfer;
 	enum call_state state;
 	unsigned n_tries, timeout_s;
-	bool writes_once;
+	enum operation_effect effect; /* a dry run only reads */
+	bool may_have_written;	      /* an earlier attempt's outcome is unknown */
 	bool adds_sync; /* the command did not ask for it */
 };
 
@@ -95,7 +96,8 @@ try_url(struct remote_call *c, unsigned url)
 		json_object_set_new(body, "sync", json_true());
 	transfer_stop(c->client, &c->transfer);
 	c->transfer = (struct transfer){.url = url % remote_url_count(), .operation = c->operation,
-	    .body = json_dumps(body, JSON_COMPACT), .must_not_repeat = c->writes_once};
+	    .body = json_dumps(body, JSON_COMPACT),
+	    .must_not_repeat = c->effect == EFFECT_WRITES_ONCE};
 	c->n_tries++;
 	transfer_start(c->client, &c->transfer);
 	json_decref(body);
@@ -117,8 +119,8 @@ remote_call_begin(struct remote_client *client, json_t *request, bool patient)
 	*c = (struct remote_call){.client = client, .operation = op->name, .arguments = request,
 	    .id = json_incref(json_object_get(request, "request_id")),
 	    .timeout_s = patient ? LIMIT_REMOTE_PATIENT_S : LIMIT_CTL_ANSWER_S,
-	    .writes_once = op->effect == EFFECT_WRITES_ONCE &&
-		!json_is_true(json_object_get(request, "dry_run"))};
+	    .effect = json_is_true(json_object_get(request, "dry_run")) ? EFFECT_READS :
+		op->effect};
 	for (size_t i = 0; i < sizeof(dropped) / sizeof(*dropped); i++)
 		json_object_del(request, dropped[i]);
 	if (is_call(c, "content"))
@@ -260,6 +262,18 @@ note_failure(const struct remote_call *c, const char *cause)
 	pthread_mutex_unlock(&failure.lock);
 }
 
+static enum call_state
+answer_unknown(const struct remote_call *c, struct buf *lines)
+{
+	json_t *reply = json_pack("{s:b, s:s, s:s}", "ok", false, "refusal",
+	    refusal_info(REFUSAL_outcome_unknown)->code, "text", "the reply was lost, so the "
+	    "change may or may not have been made; check before repeating the command");
+
+	(void)answer(c, reply, lines);
+	json_decref(reply);
+	return CALL_ANSWERED;
+}
+
 /* The first URL gets a second try, because its server may be restarting, or be a balancer. */
 static enum call_state
 try_next(struct remote_call *c, struct buf *lines)
@@ -267,6 +281,8 @@ try_next(struct remote_call *c, struct buf *lines)
 	if (c->n_tries == remote_url_count())
 		(void)poll(NULL, 0, RETRY_MS);
 	if (c->n_tries > remote_url_count()) {
+		if (c->may_have_written)
+			return answer_unknown(c, lines);
 		if (c->refusal == NULL)
 			return fail_call(c, -EHOSTUNREACH, lines);
 		if (!c->adds_sync || has_synced)
@@ -288,7 +304,9 @@ take_no_reply(struct remote_call *c, struct buf *lines)
 	const bool was_rejected = t->status >= 300 && t->status < 500;
 
 	note_failure(c, t->error);
-	if (c->writes_once && t->sent == t->body_len && !was_rejected)
+	if (c->effect != EFFECT_READS && t->sent == t->body_len && !was_rejected)
+		c->may_have_written = true;
+	if (c->may_have_written && c->effect == EFFECT_WRITES_ONCE)
 		return fail_call(c, -EPIPE, lines);
 	return try_next(c, lines);
 }
@@ -299,8 +317,10 @@ take_no_reply(struct remote_call *c, struct buf *lines)
 static bool
 is_temporary(const struct remote_call *c, enum refusal refusal)
 {
+	if (refusal == REFUSAL_outcome_unknown)
+		return c->effect != EFFECT_WRITES_ONCE;
 	return refusal == REFUSAL_try_again || refusal == REFUSAL_restarting ||
-	    refusal == REFUSAL_no_quorum || (refusal == REFUSAL_outcome_unknown && !c->writes_once);
+	    refusal == REFUSAL_no_quorum;
 }
 
 static enum call_state
@@ -314,6 +334,8 @@ take_reply(struct remote_call *c, json_t *reply, struct buf *lines)
 		return try_next(c, lines);
 	}
 	if (is_temporary(c, refusal)) {
+		if (refusal == REFUSAL_outcome_unknown && c->effect != EFFECT_READS)
+			c->may_have_written = true;
 		json_decref(c->refusal);
 		c->refusal = json_incref(reply);
 		return try_next(c, lines);
