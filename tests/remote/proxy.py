@@ -14,6 +14,12 @@ import sys
 PORT, UPSTREAM, LOG = int(sys.argv[1]), sys.argv[2], sys.argv[3]
 
 
+def has_seen(operation):
+    """Before the current request, which is the last line of the log."""
+    with open(LOG) as log:
+        return any(f'/{operation} ' in line for line in log.readlines()[:-1])
+
+
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = 'HTTP/1.1'
 
@@ -45,11 +51,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.record()
         _, fault, path = self.path.split('/', 2)
         body = self.rfile.read(int(self.headers['Content-Length']))
-        writes = path.endswith(('/apply', '/put'))
+        operation = path.split('/')[-1]
+        writes = operation in ('apply', 'put', 'confirm')
         if fault == 'redirect':
             return self.reply(307, b'', Location='/followed/' + path)
         if fault == 'portal':
             return self.reply(200, b'<html>\n')
+        if fault == 'without-' + operation or fault == 'preview' and has_seen('apply'):
+            return self.reply(502, b'Bad Gateway\n')
         if fault == 'old':
             path = 'api/none'
         upstream = http.client.HTTPConnection(UPSTREAM)

@@ -155,9 +155,10 @@ print_conflict(const struct gov_args *args, uint64_t now)
 
 /* If the file had this content already, a pending rollback may still take it away. */
 static int
-report_success(const struct put *p, uint64_t rev)
+report_success(const struct put *p, uint64_t rev, bool has_written)
 {
-	if (p->options.rollback_s == 0 && upcoming_refuse_rollback(&p->place) != EXIT_OK)
+	if (p->options.rollback_s == 0 &&
+	    upcoming_refuse_rollback(&p->place, has_written) != EXIT_OK)
 		return EXIT_CONFLICT;
 	print_put(p->args, rev);
 	return EXIT_OK;
@@ -226,7 +227,7 @@ report_reply(const struct put *p, json_t *reply)
 
 	json_decref(reply);
 	return code != EXIT_OK ? code :
-	    report_success(p, rev != 0 ? rev : unchanged_revision(&p->place, p->data));
+	    report_success(p, rev != 0 ? rev : unchanged_revision(&p->place, p->data), rev != 0);
 }
 
 static bool
@@ -428,7 +429,7 @@ put_by_mount(const struct put *p)
 		(void)make_parents(gov_place_path(&p->place)); /* those of a link's target */
 	if (err == 0)
 		err = put_content(p, &rev);
-	return err == 0 ? report_success(p, rev) : report_failure(p, err);
+	return err == 0 ? report_success(p, rev, true) : report_failure(p, err);
 }
 
 static int

@@ -128,6 +128,8 @@ preview_changes(const struct changeset *set, const struct commit_options *option
 
 	reply = items.len == 0 ? NULL :
 	    submit_items(&set->place, apply_request(set, options), items);
+	if (items.len != 0 && reply == NULL) /* no validator has run */
+		return EXIT_FAILED;
 	if (set->base.is_live && json_object_get(reply, "files") != NULL)
 		print_restore_preview(set, items, reply);
 	else
@@ -262,6 +264,8 @@ changeset_commit(struct changeset *set, const struct commit_options *options)
 		if ((code = run_check_command(set, options->check)) != EXIT_OK ||
 		    (code = changeset_encode(set, &items)) != EXIT_OK || options->dry_run)
 			break;
+		if (snapshot_has_failed())
+			break;
 		reply = send_changes(set, options, buf_slice(&items), base);
 		again = gov_refusal(reply) == REFUSAL_conflict && attempt < ATTEMPTS_MAX;
 		code = again ? resolve_conflict(set, options, buf_slice(&items), &base) :
@@ -270,6 +274,8 @@ changeset_commit(struct changeset *set, const struct commit_options *options)
 	}
 	if (code == EXIT_OK && options->dry_run)
 		code = preview_changes(set, options, buf_slice(&items));
+	if (code == EXIT_OK && snapshot_has_failed()) /* a check or the diff lacks that file */
+		code = EXIT_FAILED;
 	if (code == EXIT_OK && options->exit_code && buf_slice(&items).len != 0)
 		code = EXIT_DIFFERS;
 	buf_fini(&items);

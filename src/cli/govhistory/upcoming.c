@@ -20,12 +20,12 @@ path_is_within(const char *path, const char *dir)
 
 /* An older govfsd does not know the request, and then nothing is found. */
 static json_t *
-find_proposals_and_rollbacks(const struct gov_place *place)
+find_proposals_and_rollbacks(const struct gov_place *place, bool is_optional)
 {
 	json_t *request = json_pack("{s:s}", "request", "pending"), *reply, *list = json_array();
 
 	gov_json_set_path(request, place->rel);
-	reply = gov_try(place, request);
+	reply = is_optional ? gov_try_optional(place, request) : gov_try(place, request);
 	json_array_extend(list, json_object_get(reply, "pending"));
 	json_decref(reply);
 	return list;
@@ -35,7 +35,7 @@ json_t *
 upcoming_find(const struct gov_place *place)
 {
 	json_t *reply = gov_try(place, json_pack("{s:s}", "request", "rollouts"));
-	json_t *list = find_proposals_and_rollbacks(place), *rollout, *file;
+	json_t *list = find_proposals_and_rollbacks(place, false), *rollout, *file;
 	size_t i, j;
 
 	json_array_foreach(json_object_get(reply, "rollouts"), i, rollout) {
@@ -79,9 +79,9 @@ will_change(const json_t *entry)
 }
 
 int
-upcoming_refuse_rollback(const struct gov_place *place)
+upcoming_refuse_rollback(const struct gov_place *place, bool has_written)
 {
-	json_t *list = find_proposals_and_rollbacks(place), *entry;
+	json_t *list = find_proposals_and_rollbacks(place, has_written), *entry;
 	int code = EXIT_OK;
 	size_t i;
 

@@ -11,7 +11,8 @@
 json_t *upcoming_find(const struct gov_place *);
 /* Prints what is pending and how to end it.  Returns EXIT_CONFLICT. */
 int upcoming_refuse(const json_t *entry);
-/* Fails if a timed rollback is about to replace the current content of the file place->rel. */
-int upcoming_refuse_rollback(const struct gov_place *);
+/* Fails if a timed rollback is about to replace the current content of the file place->rel.
+ * After a write, an unreachable URL is no failure, because the user would repeat the write. */
+int upcoming_refuse_rollback(const struct gov_place *, bool has_written);
 
 #endif

@@ -70,7 +70,7 @@ hosts_selector(const char *word, size_t len, struct buf *ret)
 json_t *
 hosts_disposable(const struct gov_place *place)
 {
-	json_t *reply = gov_try(place, json_pack("{s:s}", "request", "hosts"));
+	json_t *reply = gov_try_optional(place, json_pack("{s:s}", "request", "hosts"));
 	json_t *host, *found = json_object();
 	size_t i;
 

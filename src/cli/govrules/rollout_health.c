@@ -38,7 +38,7 @@ on_fatal_signal(int sig)
 static json_t *
 active_alarms(const struct gov_place *place)
 {
-	json_t *reply = gov_try(place, json_pack("{s:s}", "request", "health"));
+	json_t *reply = gov_try_optional(place, json_pack("{s:s}", "request", "health"));
 	json_t *all = json_object(), *alarm;
 	char name[160];
 	size_t i;

@@ -87,8 +87,9 @@ rollout_print_ring_of(const struct rollout_client *client, const json_t *rollout
 static json_t *
 fetch_ended(const struct rollout_client *client, const json_t *rollout)
 {
-	return rollout == NULL ? NULL : gov_try(&client->place, json_pack("{s:s, s:I, s:b}",
-	    "request", "rollout", "id", gov_int(rollout, "id"), "diff", false));
+	return rollout == NULL ? NULL : gov_try_optional(&client->place,
+	    json_pack("{s:s, s:I, s:b}", "request", "rollout", "id", gov_int(rollout, "id"), "diff",
+	    false));
 }
 
 /* The keys of the result name the hosts that may have missed the outcome.  A host that has just
@@ -96,7 +97,8 @@ fetch_ended(const struct rollout_client *client, const json_t *rollout)
 static json_t *
 find_unreachable_hosts(const struct rollout_client *client, bool finished, const json_t *ended)
 {
-	json_t *report = gov_try(&client->place, json_pack("{s:s}", "request", "snapshot"));
+	json_t *report = gov_try_optional(&client->place,
+	    json_pack("{s:s}", "request", "snapshot"));
 	json_t *down = json_object(), *found, *host;
 	size_t i;
 

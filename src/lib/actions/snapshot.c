@@ -14,6 +14,14 @@
 #include "govcommon/connection.h"
 #include "govcommon/delegate.h"
 
+static bool failed;
+
+bool
+snapshot_has_failed(void)
+{
+	return failed;
+}
+
 /* A change set makes a request or two for each file, so they share one connection.
  * NULL: govfsd did not answer, which is printed once. */
 static json_t *
@@ -21,7 +29,6 @@ call_daemon(const char *control, json_t *request)
 {
 	static struct gov_connection connection;
 	static char path[PATH_MAX];
-	static bool failed;
 	json_t *reply = NULL;
 	int err;
 

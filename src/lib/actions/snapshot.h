@@ -29,6 +29,8 @@ int snapshot_stat(const struct tree_snapshot *, const char *path, struct file_me
 int snapshot_read(const struct tree_snapshot *, const char *path, struct buf *ret);
 /* Appends the facts of each entry of a directory to a JSON array. */
 int snapshot_list(const struct tree_snapshot *, const char *path, json_t *ret);
+/* Has any read got no answer?  That error is printed already. */
+bool snapshot_has_failed(void);
 struct items_origin snapshot_origin(const struct tree_snapshot *); /* borrows the snapshot */
 
 #endif

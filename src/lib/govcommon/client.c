@@ -153,8 +153,16 @@ gov_call(const struct gov_place *place, json_t *request)
 	return reply;
 }
 
-json_t *
-gov_try(const struct gov_place *place, json_t *request)
+/* Does the refusal say nothing about the object of the request? */
+static bool
+is_unanswered(enum refusal refusal)
+{
+	return refusal == REFUSAL_no_quorum || refusal == REFUSAL_unauthenticated ||
+	    refusal_info(refusal)->err == -EAGAIN;
+}
+
+static json_t *
+try_once(const struct gov_place *place, json_t *request, bool needs_answer)
 {
 	json_t *reply = NULL;
 	int fd = ask_once(place, request, false, &reply);
@@ -162,12 +170,28 @@ gov_try(const struct gov_place *place, json_t *request)
 	json_decref(request);
 	if (fd >= 0)
 		close(fd);
+	if (needs_answer && fd < 0)
+		exit(gov_fail_daemon(place->control, fd));
+	if (needs_answer && is_unanswered(gov_refusal(reply)))
+		exit(gov_fail_reply(place->control, reply));
 	if (json_is_true(json_object_get(reply, "ok"))) {
 		json_object_del(reply, "ok");
 		return reply;
 	}
 	json_decref(reply);
 	return NULL;
+}
+
+json_t *
+gov_try_optional(const struct gov_place *place, json_t *request)
+{
+	return try_once(place, request, false);
+}
+
+json_t *
+gov_try(const struct gov_place *place, json_t *request)
+{
+	return try_once(place, request, gov_is_remote());
 }
 
 json_t *

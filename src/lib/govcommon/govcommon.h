@@ -212,6 +212,8 @@ int gov_fail_reply(const char *what, const json_t *reply);
 bool gov_writes_once(const json_t *request); /* so it must not be repeated blindly */
 int gov_dial(const char *control, bool patient); /* a socket, or -errno */
 /* Once, and says nothing: NULL, whatever is wrong.  On any thread. */
+json_t *gov_try_optional(const struct gov_place *, json_t * /* takes */);
+/* The same, but exits if no URL can answer now: the caller would take NULL for "there is none". */
 json_t *gov_try(const struct gov_place *, json_t * /* takes */);
 /* Of the daemon that gov_find() finds. */
 json_t *gov_ask(const struct gov_args *, const char *path, json_t * /* takes */);
