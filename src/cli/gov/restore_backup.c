@@ -216,7 +216,8 @@ refuse_misleading_link(const struct backup_restore *r)
 {
 	const struct staged_file *link = r->live.top;
 	struct backup_restore other = {.file = r->file, .level = r->level, .live = {
-	    .args = r->live.args, .target = r->live.target, .base.is_live = true, .unbounded = true}};
+	    .args = r->live.args, .target = r->live.target, .base.is_live = true,
+	    .unbounded = true}};
 	int code = EXIT_OK;
 
 	if (!S_ISLNK(link->old.mode) || !changeset_keeps_node(link) || link->rewritten ||
