@@ -110,6 +110,7 @@ group_need() { # GROUP: made, led and warm, if it isn't yet
 	"${1%[0-9]}_conf" "$1" "${ports[@]}"
 	for ((i = 1; i <= ${1: -1}; i++)); do server_start "$1" "$i"; done
 	leader "$1" > /dev/null || { echo "$1 has no leader" >&2; return 1; }
+	[ "${WARM:-}" != 0 ] || return 0
 	# shellcheck disable=SC2086
 	client "$1" put "${WARM:-5}" 64 3 ${at[$1]} > /dev/null
 }
