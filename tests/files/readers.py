@@ -28,11 +28,14 @@ def wait_for_name(path):
 class Scene:
     """The file is overwritten, and host 2 shows a later revision."""
 
-    def __init__(self, contents=(NEW,), other_prepares=None):
+    def __init__(self, contents=(NEW,), other_prepares=None, locked=False):
         self.file = f'config/table{next(numbers)}'
         self.service, self.other = Actor(HOST[2]), Actor(HOST[2])
         write(self.file, OLD)
         write('locks/unrelated', '')
+        if locked:
+            write(self.file + '.lock', '')
+            write(self.file + '.mine', '')
         os.getxattr(HOST[2], 'gov.sync')
         for actor in self.service, self.other:
             actor(f'import mmap; path = {self.file!r}; os.stat(path)')
@@ -44,6 +47,8 @@ class Scene:
                      'table = mmap.mmap(fd, 0, mmap.MAP_PRIVATE, mmap.PROT_READ); table[0]')
         for text in contents:
             write(self.file, text)
+        if locked:
+            os.unlink(f'{HOST[1]}/{self.file}.lock')
         write(self.file + '.later', 'x')
         wait_for_name(self.file + '.later')
 
@@ -85,10 +90,14 @@ def test_lock_holder():
 
 def test_older_descriptor():
     aged = 'fd = opened(path, os.O_RDONLY); os.read(fd, 99); time.sleep(1.01)'
+
+    def without_lock(call):
+        s = Scene(other_prepares=aged)
+        return s.is_protected(), s.other(call)
     check('F1: an older descriptor reads the new content from the start',
-          after_lock('os.pread(fd, 9999, 0).decode()', other_prepares=aged), NEW)
+          lambda: without_lock('os.pread(fd, 9999, 0).decode()'), NEW)
     check('O3: lseek finds the new end, although it holds the inode lock',
-          after_lock('os.lseek(fd, 0, os.SEEK_END)', other_prepares=aged), len(NEW))
+          lambda: without_lock('os.lseek(fd, 0, os.SEEK_END)'), len(NEW))
 
 
 def test_lock_on_the_file():
@@ -109,6 +118,34 @@ def test_service_locks():
             s.service(lock)
             return protected, s.service('os.stat(path).st_size')
         check(f'O3: after {name}, the service itself sees the new size', attempt, len(NEW))
+
+
+def test_service_locks_by_name():
+    """Host 1 releases the lock after its write, and host 2 already shows that."""
+    for name, lock in (('mkdir', 'os.mkdir(path + ".lock")'),
+                       ('symlink', 'os.symlink("me", path + ".lock")'),
+                       ('link', 'os.link("locks/unrelated", path + ".lock")'),
+                       ('rename', 'os.rename(path + ".mine", path + ".lock")')):
+        def attempt(lock=lock):
+            s = Scene(locked=True)
+            protected = s.is_protected()
+            return protected, [s.service(lock), s.service('os.stat(path).st_size')]
+        check(f'O3: after {name}, the service itself sees the new size', attempt, [None, len(NEW)])
+
+    def unrelated():
+        s = Scene(locked=True)
+        result = s.other('os.mkdir(path + ".lock")')
+        return s.is_protected(), result
+    check("L3: another program's mkdir neither waits nor fails", unrelated, None)
+
+
+def test_older_mapping():
+    def attempt():
+        s = Scene(other_prepares=(
+            'table = mmap.mmap(opened(path, os.O_RDONLY), 0, mmap.MAP_PRIVATE, mmap.PROT_READ)\n'
+            'table[0]; time.sleep(1.01)'))
+        return s.is_protected(), s.other('flock(lock, LOCK_EX) or table[:3].decode()')
+    check('O3: after a lock, an older mapping has the new content', attempt, 'new')
 
 
 def test_inherited_descriptor():

@@ -91,6 +91,8 @@ void reading_begins(struct files *, const struct handle *, pid_t tid);
 enum replay_wait reading_content(struct files *, uint64_t ino);
 void reading_moved(struct files *, uint64_t ino);
 bool reading_is_by(struct files *, uint64_t ino, const struct lineage *);
+/* Unlike reading_is_by(), this also counts older descriptors and their mappings. */
+bool reading_is_open_in(struct files *, uint64_t ino, const struct lineage *);
 /* Would a read at this offset return a newer version, if this host showed one? */
 bool reading_wants_current(const struct files *, const struct handle *, uint64_t off);
 bool reading_waits(const struct handle *); /* the open(2) of a reader */

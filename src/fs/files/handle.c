@@ -41,6 +41,7 @@ handle_new(struct files *fs, struct account *account, uint64_t ino, int flags)
 		DL_APPEND(h->file->handles, h);
 	}
 	fs->handles[idx] = h;
+	fs->readings[idx] = (struct reading){0};
 	return h;
 }
 

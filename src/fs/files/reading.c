@@ -90,30 +90,52 @@ reader_process(struct reading *r)
 	return r->process;
 }
 
-/*
- * fstat(2) does not tell FUSE its descriptor.  So a reader is the process that opened the file,
- * or a descendant, which may have inherited the descriptor.  True if either process is unknown.
- */
+/* Did the caller open it, or an ancestor, from which it may be inherited?  True if unknown. */
+static bool
+may_belong_to(struct files *fs, const struct handle *h, const struct lineage *caller)
+{
+	const pid_t opener = h->writes ? h->opener : reader_process(&fs->readings[h->idx]);
+
+	for (unsigned i = 0; i < caller->n; i++)
+		if (caller->processes[i] == opener)
+			return true;
+	return opener <= 0 || caller->n == 0;
+}
+
+/* fstat(2) does not tell FUSE its descriptor, so only the process identifies a reader. */
 bool
 reading_is_by(struct files *fs, uint64_t ino, const struct lineage *caller)
 {
 	const struct knode *node = kview_find(fs->kview, ino);
 	const uint64_t now = clock_now_ns();
 	const struct handle *h;
-	pid_t reader;
 
 	if (node == NULL)
 		return false;
-	DL_FOREACH (file_handles(node), h) {
-		if (!is_awaited(fs, h, now))
-			continue;
-		reader = reader_process(&fs->readings[h->idx]);
-		if (reader == 0 || caller->n == 0)
+	DL_FOREACH (file_handles(node), h)
+		if (is_awaited(fs, h, now) && may_belong_to(fs, h, caller))
 			return true;
-		for (unsigned i = 0; i < caller->n; i++)
-			if (caller->processes[i] == reader)
-				return true;
-	}
+	return false;
+}
+
+/* A read-only open that still waits has no version yet. */
+static bool
+can_be_read(const struct handle *h)
+{
+	return h->reads && !h->released && (h->writes || h->pin != NULL);
+}
+
+bool
+reading_is_open_in(struct files *fs, uint64_t ino, const struct lineage *caller)
+{
+	const struct knode *node = kview_find(fs->kview, ino);
+	const struct handle *h;
+
+	if (node == NULL)
+		return false;
+	DL_FOREACH (file_handles(node), h)
+		if (can_be_read(h) && may_belong_to(fs, h, caller))
+			return true;
 	return false;
 }
 

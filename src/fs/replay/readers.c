@@ -127,7 +127,7 @@ replay_cursor_for(const struct replay *r, uint64_t ino, const struct lineage *ca
 
 	for (const struct op *op = NULL; (op = next_withheld(r, op, &n_seen)) != NULL;) {
 		if (op->change.node == ino ||
-		    (caller != NULL && r->conf.is_reader(r->conf.arg, op->change.node, caller)))
+		    (caller != NULL && r->conf.has_open(r->conf.arg, op->change.node, caller)))
 			cursor = MIN(cursor, op->rev - 1);
 	}
 	return cursor;

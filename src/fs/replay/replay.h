@@ -46,8 +46,8 @@ struct replay_conf {
 	/* A file is to get new content: may it?  And then: it has. */
 	enum replay_wait (*content)(void *arg, uint64_t ino);
 	void (*content_moved)(void *arg, uint64_t ino);
-	/* Could this process be a reader for which the file keeps its content? */
-	bool (*is_reader)(void *arg, uint64_t ino, const struct lineage *);
+	/* Could this process have the file open for reading, or mapped? */
+	bool (*has_open)(void *arg, uint64_t ino, const struct lineage *);
 	/* The kernel is to forget those of the nodes that nobody needs.  True: it may have, and
 	 * replay_kernel_heard() follows when what it says has been read.  NULL: it can't. */
 	bool (*prune)(void *arg, const uint64_t *nodes, unsigned n);
@@ -104,7 +104,7 @@ uint64_t replay_cursor(const struct replay *);
 /*
  * The cursor passes changes that are withheld for a file's readers (readers.c).
  * replay_complete() passes none of them.  replay_cursor_for() stops at those of one file, and at
- * those that the caller, which may be NULL, could be keeping back itself.
+ * those of files that the caller, which may be NULL, could have open.
  */
 uint64_t replay_complete(const struct replay *);
 uint64_t replay_cursor_for(const struct replay *, uint64_t ino, const struct lineage *caller);

@@ -40,14 +40,25 @@ calls_of(const struct parked *p)
 
 /*
  * A lock, or a call that serves as one, need not wait for a change that is withheld: the caller's
- * later requests for that file do.  But requests of the file's readers never wait (F1), so their
- * locks must (O3).
+ * later requests for that file do.  But requests of the file's readers never wait (F1), and cached
+ * pages cause no request.  So the locks of a process that has the file open must wait (O3).
  */
+uint64_t
+park_lock_cursor(const struct requests *rq, pid_t tid)
+{
+	const uint64_t cursor = replay_cursor(rq->replay);
+	struct lineage caller;
+
+	if (replay_complete(rq->replay) == cursor)
+		return cursor;
+	caller_lineage(tid, &caller);
+	return replay_cursor_for(rq->replay, 0, &caller);
+}
+
 static bool
 is_replayed(const struct parked *p)
 {
 	const struct replay *r = p->rq->replay;
-	struct lineage caller;
 
 	if (p->kind == PARKED_SYNC)
 		return replay_told(r) >= p->want;
@@ -57,8 +68,7 @@ is_replayed(const struct parked *p)
 		return false;
 	if (p->kind != PARKED_LOCK && p->kind != PARKED_GETATTR)
 		return true;
-	caller_lineage(fuse_req_ctx(p->req)->pid, &caller);
-	return replay_cursor_for(r, p->ino, &caller) >= p->want;
+	return park_lock_cursor(p->rq, fuse_req_ctx(p->req)->pid) >= p->want;
 }
 
 bool
