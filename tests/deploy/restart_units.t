@@ -8,11 +8,12 @@ install /dev/stdin "$tmp/systemctl" <<'END'
 #!/bin/bash
 case $1 in
 list-units) printf '%s loaded active\n' "${@:5}" | sed 's/\*/x/' ;;
-show) echo 0 ;;
+show) [ "$5" = "${BUSY:-}" ] && echo "$BUSY_PID" || echo 0 ;;
 *) echo "${0##*/} $*" >> "$CALLS"; [ "$*" != "${FAILING:-}" ] ;;
 esac
 END
 cp "$tmp/systemctl" "$tmp/deb-systemd-invoke"
+cp "$tmp/systemctl" "$tmp/systemd-run"
 restart_units() { : > "$CALLS"; "$GOV_SRC/examples/restart-units" "$@"; }
 
 ok 'the script succeeds' restart_units
@@ -28,4 +29,11 @@ FAILING='reload govfs.service' exits 1 'a failed reload is a failure' \
     restart_units deb-systemd-invoke 2> /dev/null
 ok "the other units are restarted all the same, by Debian's wrapper" \
     grep -qx 'deb-systemd-invoke restart govfs-partitions.service' "$CALLS"
+
+# This shell has a child, like a unit whose command is running the upgrade.
+for unit in govfs-steps.service govfs-reload@x.service; do
+	BUSY=$unit BUSY_PID=$$ restart_units systemctl
+	omits "^systemctl try-restart $unit" 0 "$unit is not killed during a command" cat "$CALLS"
+	ok 'but restarted afterwards' grep -q "kill -0 $$ || systemctl try-restart .$unit" "$CALLS"
+done
 done_testing
