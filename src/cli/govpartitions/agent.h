@@ -22,6 +22,7 @@ struct manager {
 	char removing[17];	/* the member whose removal it has requested; "": none */
 	uint64_t removing_ns;	/* when */
 	long long commit;	/* the partition's commit index in the previous round */
+	long long rev;		/* and its revision */
 };
 
 /* One round of the manager.  A host is an entry of the table, a member one of the partition. */
@@ -32,6 +33,7 @@ struct round {
 	const json_t *members;	 /* of the partition's cluster */
 	const json_t *status;	 /* of that daemon */
 	long long commit;	 /* a member that has applied this index is caught up */
+	long long rev;		 /* likewise for an observer, which gets only some log entries */
 	long long preferred;	 /* hosts with a worse enum standing are held back */
 	char *why;
 };

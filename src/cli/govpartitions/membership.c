@@ -172,7 +172,7 @@ is_usable(const struct round *r, const json_t *host, const json_t *member)
 	    gov_str(member, "id"));
 
 	if (gov_int(host, "standing") > r->preferred) /* votes.c promotes it when it is needed */
-		return round_is_caught_up(r, raft) || gov_int(observer, "applied") >= r->commit;
+		return round_is_caught_up(r, raft) || gov_int(observer, "rev") >= r->rev;
 	return round_is_caught_up(r, raft) && !field_is(member, "part", "observer") &&
 	    !field_is(member, "why", "drained");
 }
@@ -353,11 +353,13 @@ membership_manage(const struct agent *a, const struct instance *in, const json_t
 	char control[sizeof(in->control)];
 	struct round r = {.agent = a, .partition = partition, .daemon = {.control = control},
 	    .status = status, .why = ret_why, .preferred = votes_preferred_standing(partition),
-	    .commit = m->commit != 0 ? m->commit : gov_int(status, "commit")};
+	    .commit = m->commit != 0 ? m->commit : gov_int(status, "commit"),
+	    .rev = m->rev != 0 ? m->rev : gov_int(status, "rev")};
 	json_t *reply, *substitutes;
 	bool done, has_voters;
 
 	m->commit = gov_int(status, "commit");
+	m->rev = gov_int(status, "rev");
 	if (!is_manager(a, partition))
 		return true;
 	memcpy(control, in->control, sizeof(control));
