@@ -56,6 +56,29 @@ revive 5
 ok 'and the step goes on when it returns' wait $job
 ok 'with its result' is_on reboot 5 'done'
 
+# ---- scaling in during a step ----
+
+touch "$tmp/hold"
+background step --hosts host=a4,host=a5 --timeout 1m scaled -- run "$(holding 5)"
+wait_for 6 is_on scaled 5 running
+stop_node 5
+rm "$tmp/hold"
+ok 'R5: without a batch, a step skips a host that stops cleanly during the program' wait $job
+said '*skipped disposable hosts that are offline: a5*' 'and names it'
+revive 5
+
+touch "$tmp/hold"
+background step --hosts host=a5,host=a6 --batch 1 undone -- run "$(holding 5)"
+wait_for 6 is_on undone 5 running
+stop_node 5
+rm "$tmp/hold"
+run step --withdraw undone
+wait $job
+wait_for 6 is_in_state 5 left
+works 'the undo of a stopped host does not block --again' \
+    step --hosts host=a5,host=a6 --again undone -- run true
+revive 5
+
 # ---- a version that kills its hosts ----
 
 rollout_is() { [ "$(gov rollout --status --json "$web/site" | jq -r "$1")" = "$2" ]; }

@@ -247,7 +247,7 @@ require_ended(struct step *s)
 		    "it with --wait, or cancel it with --withdraw", s->name);
 	json_array_foreach(json_object_get(s->what, "hosts"), i, host) {
 		if (json_is_string(host) && step_awaits_undo(s, json_string_value(host)) &&
-		    !step_has_lost(s, json_string_value(host)))
+		    !step_has_departed(s, json_string_value(host)))
 			return gov_complain(EXIT_CONFLICT, "%s: host %s has not yet undone the "
 			    "previous run; try again later, or choose another name", s->name,
 			    json_string_value(host));

@@ -106,9 +106,9 @@ is_disposable_in(const struct step *s, const char *host, const char *state)
 }
 
 bool
-step_has_lost(const struct step *s, const char *host)
+step_has_departed(const struct step *s, const char *host)
 {
-	return is_disposable_in(s, host, "lost");
+	return is_disposable_in(s, host, "lost") || is_disposable_in(s, host, "left");
 }
 
 bool
@@ -138,9 +138,9 @@ is_done_anywhere(const struct step *s)
 }
 
 /*
- * The program itself may have ended the session of a host that has started it.  After a clean stop,
- * as in a rolling reboot, the host is therefore awaited.  So is a lost host, until another host has
- * survived the program.
+ * The program itself may have ended the session of a host that has started it.  That host is
+ * therefore awaited until another host has survived the program.  After a clean stop, it also keeps
+ * its place in a batch, or a rolling reboot would take all hosts down at once.
  */
 static bool
 may_skip(const struct step *s, const char *host)
@@ -151,10 +151,12 @@ may_skip(const struct step *s, const char *host)
 		return false;
 	step_on(s, host, said);
 	if (*said == '\0')
-		return step_has_lost(s, host) || is_disposable_in(s, host, "left");
-	if (strcmp(said, "running") == 0)
-		return step_has_lost(s, host) && is_done_anywhere(s);
-	return slice_begins(slice_str(said), "skipped");
+		return step_has_departed(s, host);
+	if (strcmp(said, "running") != 0)
+		return slice_begins(slice_str(said), "skipped");
+	if (gov_int(s->what, "batch") > 0 && is_disposable_in(s, host, "left"))
+		return false;
+	return step_has_departed(s, host) && is_done_anywhere(s);
 }
 
 /* "": it goes on. */

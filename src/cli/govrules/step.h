@@ -40,7 +40,7 @@ bool step_is_withdrawn(const struct step *);
 uint64_t step_now_s(const struct gov_place *); /* the tree's time; 0: not known */
 
 bool step_finished_without(const struct step *, const char *host);
-bool step_has_lost(const struct step *, const char *host); /* disposable, and not cleanly */
+bool step_has_departed(const struct step *, const char *host); /* disposable, without a session */
 /* Does the batch size let this host start?  Hosts start in the order of the list. */
 bool step_has_turn(const struct step *, const char *host);
 /* Has this host started a withdrawn step, and not yet tried to undo it? */
