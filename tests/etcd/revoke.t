@@ -68,6 +68,17 @@ gov account grant app /old/ && as app put /old/db/password first
 setfacl -R -n -x u:4001,d:u:4001 "$space/old"
 ok 'a grant follows a withdrawal with setfacl' gov account grant app /old/public/ 2> /dev/null
 denied 'and returns no old key either' app value /old/db/password
+for prefix in /report/ /audit/db/; do
+	top=${prefix%db/}
+	gov account grant app "$top" && as app put "${top}db/password" first
+	setfacl -R -n -x u:4001,d:u:4001 "$space$top"
+	gov account grant --read-only app $prefix
+	denied "nor does a read-only grant of $prefix allow writing" app put "${top}db/password" x
+done
+install -d -m 700 "$space/own" && install -d -m 700 -o 4001 "$space"/own/{a,b}
+like "$(gov account grant app /own/a/ 2>&1)" '*own/b belongs to the account*' \
+    'a grant names a directory that an operator gave to the account'
+ok 'and leaves it with the account' as app put /own/b/key x
 
 install -d -m 750 -g 4100 "$space/shared"
 gov account grant app /shared/ && as app put /shared/key x

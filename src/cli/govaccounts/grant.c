@@ -63,13 +63,20 @@ keep_private(struct key_access_edit *e, const char *path, const json_t *facts)
 		    .content = slice_of(owner_only, sizeof(owner_only))});
 }
 
-/* An earlier grant that was withdrawn with setfacl has left the account as their owner. */
+/* An earlier grant that was withdrawn with setfacl -x has left the account as their owner, and an
+ * ACL without its entry.  A file without any ACL may have got its owner from an operator. */
 static int
 take_back_files(struct key_access_edit *e, const char *path, const json_t *facts,
     struct file_meta new_owner)
 {
 	const struct access_change none = {GRANT_NONE, true, new_owner};
+	uint8_t bytes[LIMIT_KEY_NAME];
 
+	if (key_access_acl(facts, POSIX_ACL_ACCESS, bytes).len == 0) {
+		gov_note("warning: %s belongs to the account, so the account can access it too; "
+		    "run 'chown -R' on it unless that is intended", path);
+		return EXIT_OK;
+	}
 	gov_note("%s: belonged to the account, but is outside its grants; the owner is now uid %u",
 	    path, new_owner.uid);
 	/* The top comes last, so that a repeated command still finds it. */
@@ -101,11 +108,11 @@ protect_entries(struct key_access_edit *e, const struct prefix_walk *w)
 		char *path = gov_json_path(entry, "path");
 		const char *name = path + strlen(w->path) + 1;
 		const bool is_next = slice_eq(slice_str(name), next);
-		const bool is_left_over = was_closed && m.uid == e->user.uid &&
+		const bool is_outside_grants = was_closed && m.uid == e->user.uid &&
 		    key_access_entry(entry, POSIX_ACL_ACCESS, m.uid) == 0;
 		const bool is_public = (m.mode & S_IRWXO) && strcmp(name, KEY_LEASES) != 0;
 
-		if (!S_ISLNK(m.mode) && is_left_over && !(is_next && rest.len == 0))
+		if (!S_ISLNK(m.mode) && is_outside_grants && !(is_next && rest.len == 0))
 			code = take_back_files(e, path, entry, w->owner);
 		if (!S_ISLNK(m.mode) && is_public && !is_next)
 			gov_note("warning: %s has mode %04o, so the account can access it too; "
@@ -153,7 +160,7 @@ attempt_grant(struct key_access_edit *e, void *arg)
 	    key_access_grant(w->facts, e->user.uid) == GRANT_WRITE) {
 		/* The top comes last, so that a repeated command still finds the old grant.  The
 		 * second pass covers the keys that were created meanwhile. */
-		g->change.replaces = true;
+		g->change.skips_write_grants = false;
 		code = key_access_change_below(e, w->path, true, &g->change);
 		if (code != EXIT_OK)
 			return code;
@@ -165,7 +172,9 @@ attempt_grant(struct key_access_edit *e, void *arg)
 int
 grant_prefix(const struct gov_args *args, const char *account, const char *prefix, bool read_only)
 {
-	struct grant g = {.change = {read_only ? GRANT_READ : GRANT_WRITE}};
+	/* The account may own keys from an earlier grant, so a read-only grant always replaces. */
+	struct grant g = {.change = {read_only ? GRANT_READ : GRANT_WRITE, .replaces = read_only,
+	    .skips_write_grants = read_only}};
 	struct key_access_edit e = {.prefix = prefix};
 	int code;
 

@@ -42,7 +42,8 @@ find_user(struct key_access_edit *e, const char *account)
 		return EXIT_OK;
 	}
 	if (!e->accepts_uid || !gov_parse_rev(account, &uid) || uid >= UINT32_MAX)
-		return gov_fail("%s: there is no such account; see 'gov account list'", account);
+		return gov_fail("%s: there is no such account; see 'gov account list', or create "
+		    "it with 'gov account add'", account);
 	e->user.uid = e->user.gid = (uint32_t)uid;
 	return EXIT_OK;
 }
@@ -258,6 +259,12 @@ is_outside_prefix(const struct key_access_edit *e, const char *name, const json_
 	return strcmp(name, KEY_VALUE) == 0 && !(c->replaces && has_access);
 }
 
+static bool
+is_skipped(const struct key_access_edit *e, const json_t *facts, const struct access_change *c)
+{
+	return c->skips_write_grants && key_access_grant(facts, e->user.uid) == GRANT_WRITE;
+}
+
 /* The directory has its default ACL already, so keys that the listing misses inherit the change. */
 static int
 change_entries(struct key_access_edit *e, const char *dir, bool is_prefix,
@@ -269,7 +276,8 @@ change_entries(struct key_access_edit *e, const char *dir, bool is_prefix,
 		const json_t *entry = json_array_get(ret_entries, i);
 		char *path = gov_json_path(entry, "path");
 
-		if (!is_prefix || !is_outside_prefix(e, path + strlen(dir) + 1, entry, c))
+		if (!is_skipped(e, entry, c) &&
+		    !(is_prefix && is_outside_prefix(e, path + strlen(dir) + 1, entry, c)))
 			key_access_change(e, path, entry, c);
 		free(path);
 		if ((i + 1) % FILES_PER_COMMIT == 0)
@@ -292,7 +300,7 @@ key_access_change_below(struct key_access_edit *e, const char *dir, bool is_pref
 		const json_t *entry = json_array_get(entries, i);
 		char *path = gov_json_path(entry, "path");
 
-		if (S_ISDIR(snapshot_meta(entry).mode))
+		if (S_ISDIR(snapshot_meta(entry).mode) && !is_skipped(e, entry, c))
 			code = key_access_change_below(e, path, false, c);
 		free(path);
 	}
@@ -309,6 +317,8 @@ check_denied(struct key_access_edit *e, const char *path, const json_t *facts, u
 	json_t *entries;
 	int code;
 
+	if (key_access_grant(facts, e->user.uid) == GRANT_WRITE)
+		return EXIT_OK; /* a grant of its own, which the change has skipped */
 	if (!S_ISLNK(mode) && (reads || writes))
 		return gov_fail("%s: the grant was changed, but the account can still %s %s "
 		    "through a group or the mode for others; change that with chmod or setfacl",

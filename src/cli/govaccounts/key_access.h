@@ -31,6 +31,7 @@ struct access_change {
 	 * account's files get this owner. */
 	bool replaces;
 	struct file_meta new_owner;
+	bool skips_write_grants; /* of directories below the prefix */
 };
 
 /* These return EXIT_*.  The account may be NULL.  Call key_access_close() also after a failure. */
