@@ -50,6 +50,10 @@ account suspend app
 ok "a suspension ends the ticket" wait_for 5 has_status 403 2 "$fetch=$token"
 account resume app
 wait_for 5 has_status 200 2 "$fetch=$token"
+quiet gov member allow --state "$(state 2)" h1 nacos
+ok "a restricted host's signature does not count" wait_for 5 has_status 403 2 "$fetch=$token"
+quiet gov member allow --state "$(state 2)" h1 /
+wait_for 5 has_status 200 2 "$fetch=$token"
 account passwd app <<< new-password
 ok "a new password ends the ticket" wait_for 5 has_status 403 2 "$fetch=$token"
 done_testing

@@ -42,6 +42,15 @@ encode_message(struct store_txn *txn, const struct fields *f, struct slice name,
 	return buf_error(ret) == 0;
 }
 
+/* A restricted host could sign for any account, and so write anywhere through another host. */
+static bool
+find_signer(struct store_txn *txn, uint64_t host, struct tree_member *ret)
+{
+	struct slice paths;
+
+	return !tree_allowed_get(txn, host, &paths) && tree_member_get(txn, host, ret);
+}
+
 /* Older releases verify no signature, and the tree has no key of a mirror. */
 static bool
 others_can_verify(struct store_txn *txn, uint64_t self, const struct host_key *key)
@@ -50,7 +59,7 @@ others_can_verify(struct store_txn *txn, uint64_t self, const struct host_key *k
 	struct tree_meta meta;
 
 	return tree_meta_get(txn, &meta) && meta.level >= LEVEL_SIGNED_TICKET &&
-	    tree_member_get(txn, self, &member) &&
+	    find_signer(txn, self, &member) &&
 	    memcmp(member.key, key->shown, sizeof(member.key)) == 0;
 }
 
@@ -100,26 +109,8 @@ parse_ticket(struct slice text, struct fields *ret, struct slice *ret_account)
 	    NULL) == 0;
 }
 
-static void
-find_writable(struct store_txn *txn, uint64_t host, struct scope *ret)
-{
-	struct slice paths;
-
-	ret->read_only = false;
-	ret->paths_len = 0;
-	if (!tree_allowed_get(txn, host, &paths))
-		return;
-	for (size_t at = 0, len; at < paths.len; at += len + 1) {
-		len = strnlen((const char *)paths.ptr + at, paths.len - at);
-		/* A path that does not fit only narrows the scope. */
-		if (len > 0)
-			(void)scope_add(ret, slice_of((const char *)paths.ptr + at, len));
-	}
-	ret->read_only = ret->paths_len == 0;
-}
-
 bool
-ticket_verify(struct engine *engine, struct slice text, struct ticket *ret)
+ticket_verify(struct engine *engine, struct slice text, struct slice *ret_account)
 {
 	struct tree_member issuer;
 	struct store_txn *txn;
@@ -127,15 +118,13 @@ ticket_verify(struct engine *engine, struct slice text, struct ticket *ret)
 	struct fields f;
 	bool is_valid;
 
-	if (!parse_ticket(text, &f, &ret->account) ||
+	if (!parse_ticket(text, &f, ret_account) ||
 	    engine_time_ns(engine) >= be64toh(f.expires_ns))
 		return false;
 	txn = store_begin(engine_store(engine), STORE_READ);
-	is_valid = encode_message(txn, &f, ret->account, &message) &&
-	    tree_member_get(txn, be64toh(f.issuer), &issuer) &&
+	is_valid = encode_message(txn, &f, *ret_account, &message) &&
+	    find_signer(txn, be64toh(f.issuer), &issuer) &&
 	    crypto_sign_verify_detached(f.signature, message.ptr, message.len, issuer.key) == 0;
-	if (is_valid)
-		find_writable(txn, be64toh(f.issuer), &ret->writable);
 	buf_fini(&message);
 	store_abort(txn);
 	return is_valid;

@@ -9,7 +9,6 @@
 #ifndef ACCOUNTS_TICKET_H
 #define ACCOUNTS_TICKET_H
 
-#include "command/principal.h"
 #include "engine/engine.h"
 
 enum { TICKET_TEXT = 1024, TICKET_PASSWORD = 384, TICKET_VALID_S = 3600 };
@@ -20,14 +19,9 @@ struct host_key;
 bool ticket_issue(struct engine *, const struct host_key *, struct slice account,
     struct slice password, char ret[TICKET_TEXT]);
 
-struct ticket {
-	struct slice account; /* borrows from the text */
-	/* A restricted host could sign for any account, so its ticket may write only where that
-	 * host may.  It can read the whole tree anyway. */
-	struct scope writable;
-};
-/* False: not a signed ticket, expired, the password has changed, or the issuer was removed. */
-bool ticket_verify(struct engine *, struct slice text, struct ticket *ret);
+/* False: not a signed ticket, expired, the password has changed, or the issuer was removed or
+ * restricted.  The account's name borrows from the text. */
+bool ticket_verify(struct engine *, struct slice text, struct slice *ret_account);
 
 /* password_ticket.c.  Redeeming such a ticket is an ordinary login with its password. */
 struct password_ticket {

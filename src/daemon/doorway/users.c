@@ -56,19 +56,17 @@ resolve_assertion(struct door *d, struct slice assertion, struct principal *ret)
 
 /* A deal without an account runs as the owner of each file, so a local user's token cannot do. */
 static bool
-resolve_account(struct door *d, struct slice token, struct principal *ret,
-    struct ticket *ret_ticket)
+resolve_account(struct door *d, struct slice token, struct principal *ret)
 {
 	struct engine *engine = d->way->conf.engine;
+	struct slice account;
 	bool is_valid;
 
 	*ret = (struct principal){0};
-	ret_ticket->writable.read_only = false;
-	ret_ticket->writable.paths_len = 0;
 	if (doorway_is_assertion(token))
 		is_valid = d->version > 2 && resolve_assertion(d, token, ret);
-	else if (ticket_verify(engine, token, ret_ticket))
-		is_valid = token_resolve_account(engine, ret_ticket->account, ret) == REFUSAL_NONE;
+	else if (ticket_verify(engine, token, &account))
+		is_valid = token_resolve_account(engine, account, ret) == REFUSAL_NONE;
 	else
 		is_valid = token_resolve(engine, token, SLICE_EMPTY, ret) == REFUSAL_NONE;
 	if (is_valid && ret->account[0] != '\0')
@@ -82,11 +80,10 @@ door_answer_user(struct door *d, uint64_t id, struct slice token, uint64_t expir
     const char *ticket)
 {
 	struct buf *out = &d->stream.out;
-	struct ticket presented;
 	struct principal p;
 	size_t at;
 
-	if (!resolve_account(d, token, &p, &presented))
+	if (!resolve_account(d, token, &p))
 		return false;
 	at = door_begin_answer(d, id, &(const struct door_answer){.why = ticket});
 	buf_slice16(out, token);
@@ -199,10 +196,7 @@ check_scope(const struct space *space, const struct scope *scope, struct slice i
 enum refusal
 door_identify_writer(struct door *d, struct slice token, struct slice items, struct principal *ret)
 {
-	struct ticket ticket;
-	enum refusal refusal;
-
-	if (!resolve_account(d, token, ret, &ticket))
+	if (!resolve_account(d, token, ret))
 		return REFUSAL_unauthenticated;
 	/* A gateway's word must not gain it root's privileges.  Such a client writes as the owner
 	 * of each file, as the gateway itself can. */
@@ -211,6 +205,5 @@ door_identify_writer(struct door *d, struct slice token, struct slice items, str
 		ret->account[0] = '\0';
 		ret->uid = d->uid;
 	}
-	refusal = check_scope(d->space, &ret->scope, items);
-	return refusal != REFUSAL_NONE ? refusal : check_scope(d->space, &ticket.writable, items);
+	return check_scope(d->space, &ret->scope, items);
 }
