@@ -26,6 +26,11 @@ nok 'health has no notice' has_notice
 chmod 755 "$A/zk"
 ok 'it has one for a public znode, also without an _auth key' wait_for 5 has_notice
 ok 'which does not fail health' gov health > /dev/null
+remedy=$(gov health | grep -o "chmod [^']*")
+$remedy "$A/zk/source"
+client "c.create('/source/later', b'secret')"
+nok "the notice's remedy also protects later znodes" is_public source/later
+chmod -R o+rX "$A/zk/source"
 
 follow migrate.md 'Connect ShardingSphere' 1
 gov import "zookeeper://$gateway/source" "$A/zk/governance_ds" > /dev/null

@@ -147,7 +147,7 @@ note_public_keys(struct store_txn *txn, const struct space *s, json_t *notices)
 	    "text", json_sprintf("every user of every host can read some %s keys through the "
 		"mount, below /%s, whatever protects the gateway", s->title, s->name),
 	    "remedy", json_sprintf("list them with 'find /gov/%s -type f -perm -o=r'; unless they "
-		"are meant to be public, run 'chmod -R o-r' on their directories", s->name)));
+		"are meant to be public, run 'chmod -R o=' on their directories", s->name)));
 }
 
 json_t *

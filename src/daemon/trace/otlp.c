@@ -70,8 +70,8 @@ curl_says(int code)
 	case 1:
 	case 52:
 	case 56:
-		return "the reply is not HTTP/1.1; use the collector's OTLP/HTTP port, usually "
-		    "4318, and not its gRPC port";
+		return "the collector sent no HTTP/1.1 reply; check that it runs, and that this is "
+		    "its OTLP/HTTP port, usually 4318, and not its gRPC port";
 	case 6:
 		return "cannot resolve the OpenTelemetry collector's host name";
 	case 7:
