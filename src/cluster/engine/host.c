@@ -254,6 +254,10 @@ stop_turn(struct host *h)
 	    h->base.pending.n_waiting + h->base.pending.n_sent > 0)
 		return;
 	if (group_has_backlog(h->group)) {
+		/* Programs wait for the end of the backlog, so new entries must not prolong it. */
+		if (late && group_term_led(h->group) == 0 &&
+		    group_can_do_without(h->group, group_conf(h->group)->self))
+			group_hold(h->group, false);
 		(void)group_hand_over(h->group);
 		return;
 	}

@@ -387,6 +387,8 @@ take_entries(struct observer *o, struct slice payload)
 
 	if (o->base.differs || o->skips_entries)
 		return; /* a whole tree comes, or the disk has to come back */
+	if (o->base.stopping && replica_backlog(o->base.replica) != 0)
+		return; /* programs wait for the end of the backlog */
 	reader_init(&r, payload);
 	before = reader_u64(&r);
 	if (before > replica_index(o->base.replica)) {

@@ -192,8 +192,8 @@ void group_disk_failed(struct group *, int err);
 bool group_hand_over(struct group *);
 /* To that one, if this host leads and that one is fit to lead within a few seconds. */
 void group_let_lead(struct group *, uint64_t id);
-/* What this host makes of entries is wrong: it takes no more of them, and gives
- * leadership away, until group_begin_at(); or for good, since it was removed. */
+/* This host takes no more entries, and gives leadership away: until group_begin_at(), since
+ * what it makes of them is wrong; or for good, since it is stopping or was removed. */
 void group_hold(struct group *, bool removed);
 /* Ends all reads, then everything; cb some turns later. */
 void group_close(struct group *, void (*cb)(void *), void *arg);

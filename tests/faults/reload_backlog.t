@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# A reload ends although the other hosts commit faster than this host applies.
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+need python3
+patient_up 3
+cluster add observer > /dev/null
+
+has_backlog() { (($(rev 1) > $(rev "$1") + 2)); }
+write_steadily() {
+	exec python3 -c 'import sys, time
+while True:
+    with open(sys.argv[1], "w") as f: f.write(str(time.time()))
+    time.sleep(0.03)' "$(host 1)/config/f"
+}
+
+for slow in 3 4; do
+	wait_for 10 gov transfer h1 --state "$(state 1)"
+	fault $slow apply_slices 8000
+	write_steadily &
+	wait_for 10 has_backlog $slow
+	ok "O9: host $slow reloads under a steady stream of slow commands" cluster restart $slow
+	kill $!
+	ok "and catches up" wait_for 10 same 1 $slow
+done
+omits 'was not renewed' 0 "L4: no session has ended" cat "$DIR"/?/log
+done_testing
