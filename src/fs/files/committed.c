@@ -299,6 +299,8 @@ note_failed(struct files *fs, struct submission *p, int err, bool fenced)
 		flush_keep(fs, d);
 		return;
 	}
-	if (!written_since)
-		draft_drop(fs, d);
+	if (written_since)
+		return;
+	draft_drop(fs, d);
+	d->lock_session = 0;
 }

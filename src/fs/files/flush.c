@@ -233,12 +233,36 @@ sync_reply(struct files *fs, fuse_req_t req, struct handle *h, int err)
 	refusal_reply(fs, req, h, err);
 }
 
+/*
+ * A stuck host releases a lock although it could not commit the writes made under it.  They must
+ * not be tried again, because they would overwrite those of the next holder.  A commit that is
+ * under way precedes the release, and is not affected.
+ */
+static void
+forbid_retries(const struct flusher *f)
+{
+	const struct handle *h = f->frees != 0 ? f->handle : f->then->handle;
+	struct draft *d;
+
+	DL_FOREACH (h->file->drafts, d) {
+		const bool is_holders = f->frees != 0 ? flush_has_written(d, f->frees) :
+		    d == h->draft || d->process == h->opener;
+
+		if (is_holders && d->dirty)
+			d->lock_session = HANDLE_BROKEN;
+	}
+}
+
 static void
 conclude_flush(struct flusher *f)
 {
 	struct files *fs = f->files;
 	struct submission *then = f->then;
+	const bool releases = f->frees != 0 ||
+	    (then != NULL && then->ereq.command.kind == COMMAND_unlock);
 
+	if (releases && engine_is_stuck(fs->engine))
+		forbid_retries(f);
 	DL_DELETE(fs->flushers, f);
 	large_end(f);
 	if (f->req != NULL)
