@@ -3,6 +3,7 @@
 The service is protected for one second (F1), which a busy machine may use up.  Each test is
 therefore repeated until its premise held; what it asserts must be true in every attempt.
 """
+import fcntl
 import itertools
 import os
 import subprocess
@@ -26,7 +27,7 @@ def wait_for_name(path):
 
 
 class Scene:
-    """The file is overwritten, and host 2 shows a later revision."""
+    """The file is overwritten, and host 2 has granted a later lock."""
 
     def __init__(self, contents=(NEW,), other_prepares=None, locked=False):
         self.file = f'config/table{next(numbers)}'
@@ -47,10 +48,8 @@ class Scene:
                      'table = mmap.mmap(fd, 0, mmap.MAP_PRIVATE, mmap.PROT_READ); table[0]')
         for text in contents:
             write(self.file, text)
-        if locked:
-            os.unlink(f'{HOST[1]}/{self.file}.lock')
-        write(self.file + '.later', 'x')
-        wait_for_name(self.file + '.later')
+        with open(HOST[2] + '/locks/unrelated') as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
 
     def is_protected(self):
         seen = self.service('[os.fstat(fd).st_size, table[:].decode()]')
@@ -121,22 +120,31 @@ def test_service_locks():
 
 
 def test_service_locks_by_name():
-    """Host 1 releases the lock after its write, and host 2 already shows that."""
+    """Host 1 releases the lock after its write."""
     for name, lock in (('mkdir', 'os.mkdir(path + ".lock")'),
                        ('symlink', 'os.symlink("me", path + ".lock")'),
                        ('link', 'os.link("locks/unrelated", path + ".lock")'),
                        ('rename', 'os.rename(path + ".mine", path + ".lock")')):
         def attempt(lock=lock):
             s = Scene(locked=True)
+            os.unlink(f'{HOST[1]}/{s.file}.lock')
             protected = s.is_protected()
+            assert until(lambda: not os.path.exists(f'{HOST[2]}/{s.file}.lock'))
             return protected, [s.service(lock), s.service('os.stat(path).st_size')]
         check(f'O3: after {name}, the service itself sees the new size', attempt, [None, len(NEW)])
 
-    def unrelated():
-        s = Scene(locked=True)
-        result = s.other('os.mkdir(path + ".lock")')
-        return s.is_protected(), result
-    check("L3: another program's mkdir neither waits nor fails", unrelated, None)
+
+def test_order_without_locks():
+    def attempt():
+        s = Scene(other_prepares=(
+            'table = mmap.mmap(opened(path, os.O_RDONLY), 0, mmap.MAP_PRIVATE, mmap.PROT_READ)\n'
+            'table[0]; time.sleep(1.01)'))
+        write(s.file + '.later', 'x')
+        protected = s.is_protected()
+        wait_for_name(s.file + '.later')
+        return protected, [s.service('os.stat(path).st_size'), s.other('table[:3].decode()')]
+    check('O3: after a later revision, stat and an older mapping show the new content',
+          attempt, [len(NEW), 'new'])
 
 
 def test_older_mapping():

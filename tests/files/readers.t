@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A program that maps a changing file delays only that file.
+# A program that maps a changing file delays no unrelated lock, and revisions stay in order.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 
 need_mounts

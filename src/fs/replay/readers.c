@@ -2,11 +2,12 @@
  * readers.c: changes that wait for the programs that use a file.
  *
  * The mount decides which files must keep their content (struct replay_conf).  Their changes wait
- * in replay->aside, in order, while the cursor and all other changes pass them.
+ * in replay->aside, in order, while the cursor passes them.
  *
  * A running program keeps its file for as long as it runs, and nothing waits for that.  A reader
  * keeps its file for a second at most, and the change is *withheld*: requests that could see the
- * old version wait for it, so no program but the reader sees revisions out of order.
+ * old version wait for it, so other locks need not.  Changes to other files do wait, because the
+ * reader and older mappings would see revisions out of order (O3).
  */
 #include "config.h"
 
@@ -20,7 +21,7 @@
 #include "replay/replay_internal.h"
 
 static struct op *last_aside(const struct replay *, uint64_t ino);
-static bool is_withheld_aside(const struct replay *, uint64_t ino);
+static bool would_pass_withheld(const struct replay *, const struct change *);
 static void put_aside(struct replay *, struct op *, struct op *previous, enum hold);
 static void set_hold(struct replay *, struct op *, enum hold);
 static void expire_attributes(struct replay *, uint64_t ino);
@@ -32,10 +33,7 @@ hold_for(enum replay_wait wait)
 	return wait == REPLAY_NOW ? HOLD_ENDED : wait == REPLAY_LATER ? HOLD_NONE : HOLD_READER;
 }
 
-/*
- * The kernel looks at names and permissions without asking us, so later changes must not pass
- * these.  Nor can they pass the content: they would bring its size with them.
- */
+/* The kernel uses names and permissions without asking us, so the cursor must not pass them. */
 static bool
 may_be_withheld(const struct change *c)
 {
@@ -51,8 +49,7 @@ readers_wait(struct replay *r, struct op *op)
 
 	if (op->kind != OP_CHANGE || op->shown || op->announces)
 		return REPLAY_NOW;
-	if (!may_be_withheld(c) &&
-	    (is_withheld_aside(r, c->node) || is_withheld_aside(r, c->node2)))
+	if (would_pass_withheld(r, c))
 		return REPLAY_SOON;
 	if (c->kind != CHANGE_CONTENT && c->kind != CHANGE_ATTR)
 		return REPLAY_NOW;
@@ -153,11 +150,16 @@ last_aside(const struct replay *r, uint64_t ino)
 }
 
 static bool
-is_withheld_aside(const struct replay *r, uint64_t ino)
+would_pass_withheld(const struct replay *r, const struct change *c)
 {
-	const struct op *op = r->n_withheld > 0 ? last_aside(r, ino) : NULL;
+	const struct op *op;
 
-	return op != NULL && op->hold != HOLD_NONE;
+	if (r->n_withheld == 0)
+		return false;
+	DL_FOREACH (r->aside, op)
+		if (op->hold != HOLD_NONE && (op->change.node != c->node || !may_be_withheld(c)))
+			return true;
+	return false;
 }
 
 /* One event stands for both contents (W3), so a busy file leaves no backlog. */

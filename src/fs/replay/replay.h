@@ -29,7 +29,7 @@ struct replay;
 enum replay_wait {
 	REPLAY_NOW,
 	REPLAY_SOON,  /* in a moment; what comes behind waits, too */
-	REPLAY_READER, /* within LIMIT_READ_MS; other files go on (replay_cursor_for) */
+	REPLAY_READER, /* within LIMIT_READ_MS; other locks go on (replay_cursor_for) */
 	REPLAY_LATER, /* some time; the others go on, and the cursor */
 };
 

@@ -43,8 +43,8 @@ calls_of(const struct parked *p)
  * later requests for that file do.  But requests of the file's readers never wait (F1), and cached
  * pages cause no request.  So the locks of a process that has the file open must wait (O3).
  */
-uint64_t
-park_lock_cursor(const struct requests *rq, pid_t tid)
+static uint64_t
+lock_cursor(const struct requests *rq, pid_t tid)
 {
 	const uint64_t cursor = replay_cursor(rq->replay);
 	struct lineage caller;
@@ -68,7 +68,7 @@ is_replayed(const struct parked *p)
 		return false;
 	if (p->kind != PARKED_LOCK && p->kind != PARKED_GETATTR)
 		return true;
-	return park_lock_cursor(p->rq, fuse_req_ctx(p->req)->pid) >= p->want;
+	return lock_cursor(p->rq, fuse_req_ctx(p->req)->pid) >= p->want;
 }
 
 bool

@@ -311,8 +311,6 @@ void park_calls(struct requests *, enum parked_kind,
     const struct parked_calls *);
 /* Would it wait at all? */
 bool park_is_due(const struct parked *);
-/* The revision up to which this thread would see every change after it took a lock. */
-uint64_t park_lock_cursor(const struct requests *, pid_t tid);
 /* What is described there waits from now on.  It has rq, kind and req. */
 struct parked *park_add(const struct parked *);
 void park_look(struct parked *); /* it goes on, if it can */

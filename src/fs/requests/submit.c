@@ -20,7 +20,7 @@
 #include "requests/save_undo.h"
 #include "caller/caller.h"
 
-static uint64_t seen_rev(struct requests *, const struct command *, pid_t tid);
+static uint64_t seen_rev(struct requests *, const struct command *);
 static void stamp_author(struct submission *);
 static void on_submission_done(struct engine_req *, const struct outcome *);
 
@@ -97,7 +97,7 @@ submission_send(struct submission *p, const struct credentials *cred)
 	if (cred->n_groups == LIMIT_GROUPS && requests_know(rq, LEVEL_ALL_GROUPS))
 		credentials_stamp_all(cred, &p->more_groups, &p->ereq.command);
 	stamp_author(p);
-	p->ereq.command.stamp.seen = seen_rev(rq, &p->ereq.command, p->tid);
+	p->ereq.command.stamp.seen = seen_rev(rq, &p->ereq.command);
 	err = engine_accepts(rq->engine, &p->ereq.command) && session_ready(rq->session) ?
 	    checks_submit(rq->checks, &p->ereq) : -EROFS;
 	if (err != 0) {
@@ -109,12 +109,10 @@ submission_send(struct submission *p, const struct credentials *cred)
 		request_note_interrupt(p->req, &p->interrupted);
 }
 
-/* A new name can serve as a lock (L1). */
 static uint64_t
-seen_rev(struct requests *rq, const struct command *c, pid_t tid)
+seen_rev(struct requests *rq, const struct command *c)
 {
-	uint64_t cursor = c->name.len > 0 ? park_lock_cursor(rq, tid) : replay_cursor(rq->replay);
-	uint64_t rev = engine_rev(rq->engine);
+	uint64_t cursor = replay_cursor(rq->replay), rev = engine_rev(rq->engine);
 	struct store_txn *t;
 
 	if (cursor >= rev)
