@@ -12,20 +12,20 @@ setfattr -n gov.lifetime -v open "$dir"
 
 python3 - "$dir" <<'PY' &
 import os, signal, sys
-for i in range(50):
+for i in range(300):
     os.open(f'{sys.argv[1]}/{i}', os.O_WRONLY | os.O_CREAT)
 signal.pause()
 PY
 holder=$!
-wait_for 10 test -e "$dir/49" || bail_out 'the files were not created'
+wait_for 10 test -e "$dir/299" || bail_out 'the files were not created'
 
-queue_has_all() { [ "$(metric 1 govfs_replay_queue)" -ge 50 ]; }
+queue_has_all() { [ "$(metric 1 govfs_replay_queue)" -ge 300 ]; }
 fault 1 replay_delay_ms 600000
 began=$(now_ms)
 kill "$holder"
 ok "T4: all removals are committed although this host's replay is stuck" wait_for 10 queue_has_all
-# LIMIT_REAPS_MAX go at once; each of the others waits LIMIT_REAP_PAUSE_MS.
-ok "but only the first few without a pause" test $(($(now_ms) - began)) -ge $(((50 - 32) * 10))
+# Beyond LIMIT_REAPS_QUEUED, each waits LIMIT_REAP_PAUSE_MS.
+ok "but the last ones with pauses" test $(($(now_ms) - began)) -ge $(((300 - 257) * 10))
 fault 1 replay_delay_ms 0
 is_empty() { [ -z "$(ls "$dir")" ]; }
 ok "then the host shows them" wait_for 5 is_empty

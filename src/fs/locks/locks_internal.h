@@ -19,8 +19,7 @@ struct locks {
 	struct unlock *reaps;	/* wait for their turn in these two */
 	unsigned n_reaping;	/* which have so many */
 	uint64_t reap_ns;	/* the last one has taken so long */
-	uint64_t reaped_rev;	/* this host's revision when that one ended */
-	uint64_t reaped_ns;	/* and the time: clock_now_ns() */
+	uint64_t reaped_ns;	/* when that one ended: clock_now_ns() */
 	struct lock_pid *pids;
 	struct life *lives;	/* hash by node */
 };

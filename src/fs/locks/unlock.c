@@ -161,14 +161,14 @@ reap_next(struct locks *ls)
 }
 
 /* Nor are those done that the replay has yet to show, here or on another host: opens
- * wait for that.  One at a time goes whatever others have left there, but only when the
- * previous one is shown: commits can be faster than replay. */
+ * wait for that.  One at a time goes in any case, with pauses once the queue is long: commits
+ * can be faster than replay. */
 static bool
 may_reap(const struct locks *ls)
 {
 	uint64_t room = MIN(MAX(ls->reap_ns / NS_PER_MS, LIMIT_REAPS_MIN), LIMIT_REAPS_MAX);
 
-	if (ls->n_reaping == 0 && (replay_cursor(ls->rq->replay) >= ls->reaped_rev ||
+	if (ls->n_reaping == 0 && (replay_length(ls->rq->replay) < LIMIT_REAPS_QUEUED ||
 	    clock_now_ns() - ls->reaped_ns > LIMIT_REAP_PAUSE_MS * NS_PER_MS))
 		return true;
 	return ls->n_reaping + replay_length(ls->rq->replay) < room &&
@@ -222,7 +222,6 @@ unlock_done(struct submission *p, const struct outcome *outcome)
 	}
 	if (u->kind == COMMAND_reap) {
 		ls->reaped_ns = clock_now_ns();
-		ls->reaped_rev = engine_rev(ls->rq->engine);
 		ls->reap_ns = ls->reaped_ns - u->since_ns;
 	}
 	if (!again)

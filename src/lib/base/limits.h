@@ -101,8 +101,10 @@
 /* ... and revisions that another host doesn't show, as far as is known here: what it says
  * of that is up to a heartbeat old. */
 #define LIMIT_REAPS_UNSHOWN 128
-/* Beyond those limits, a removal waits this long for the previous one to be shown.  Other hosts
- * must see the files go even if this host's replay is stuck. */
+/* Beyond those limits, removals go one at a time.  Once so many changes wait for replay, which
+ * takes about 70 ms, each removal also pauses.  Other hosts must see the files go even if this
+ * host's replay is stuck. */
+#define LIMIT_REAPS_QUEUED 256
 #define LIMIT_REAP_PAUSE_MS 10
 /* Expired files that end at once, before all hosts show it: a few milliseconds of replay.
  * More where far or slow hosts would leave fewer in a second than the last; the largest
