@@ -47,6 +47,33 @@ for route in history timed backup; do
 	    '4702 4703 db,4702 sub/db,4702 hers,private' \
 	    "S1: they follow their directory's ACL, and keep their own grants and privacy"
 	is "$(stat -c '%u:%g %a' "$d/service")" '33:33 600' "a service keeps its private file"
+
+	fresh "owners.$route" 775
+	chgrp 4100 "$d"
+	install -d -o 33 -g 33 "$d/remade"
+	install -m 640 -o 4701 -g 4701 /dev/null "$d/personal"
+	install -m 644 -o 4701 -g 4100 /dev/null "$d/status"
+	install -m 640 -g 4100 /dev/null "$d/team"
+	install -m 600 -o 33 -g 33 /dev/null "$d/remade/key"
+	owners() { (cd "$d" && stat -c '%n %u:%g %a' personal status team remade/key); }
+	before=$(owners)
+	save
+	rm -r "${d:?}"/*
+	chgrp 4200 "$d"
+	install -d -o 4702 -g 4702 "$d/remade"
+	restore "$d"
+	is "$(owners)" "$before" "S1: $route: no file goes to its directory's owner or group"
+
+	fresh "left.$route" 775
+	chgrp 4100 "$d"
+	setfacl -m u:4701:rwx "$d"
+	install -m 640 -o 4701 -g 4701 /dev/null "$d/f"
+	save
+	rm "$d/f"
+	setfacl -x u:4701 "$d"
+	restore "$d"
+	is "$(stat -c %u "$d/f") $(readers f)" '0 f' "S1: $route: a removed owner loses the file"
+	nok "and the team does not gain it" reads 4702 f 4100
 done
 
 route=history

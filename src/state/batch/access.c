@@ -13,8 +13,6 @@
 #include "base/posix_acl.h"
 #include "past/past.h"
 
-/* Lower user IDs are those of services, by the convention of login.defs(5). */
-enum { FIRST_PERSON_UID = 1000 };
 enum { ACL_FORMAT = 2, ENTRIES_MAX = (LIMIT_XATTR_VALUE - 4) / 8 };
 
 struct entries {
@@ -57,36 +55,26 @@ directory_bits(const struct access *dir, uint32_t tag, uint32_t id)
 	    entry_bits(dir->acls[ACLS_DEFAULT], tag, id);
 }
 
-/* The tree does not know who has left a group.  But in a team's directory, a file that the team can
- * read does not need the member who wrote it as its owner. */
+/* Only the removal of a user's own entry is evidence.  The tree does not know who has left a group,
+ * and a directory's owner or group can change without its files'. */
 static bool
-owner_may_have_left(const struct access_history *dir, const struct attr *a)
+is_owner_revoked(const struct access_history *dir, const struct attr *a)
 {
-	if (a->uid == dir->now.attr.uid || directory_bits(&dir->now, ACL_USER, a->uid) != 0)
+	if (a->uid == 0 || a->uid == dir->now.attr.uid)
 		return false;
-	if (directory_bits(&dir->then, ACL_USER, a->uid) != 0)
-		return true;
-	return a->uid >= FIRST_PERSON_UID && (dir->then.attr.mode & S_IWGRP) != 0 &&
-	    (a->mode & S_IRGRP) != 0;
+	return directory_bits(&dir->then, ACL_USER, a->uid) != 0 &&
+	    directory_bits(&dir->now, ACL_USER, a->uid) == 0;
 }
 
 void
 access_update_owner(const struct access_history *dir, bool privileged, uint32_t caller,
     struct attr *a)
 {
-	const struct attr old = *a;
-
-	/* Any other caller becomes the owner anyway, and can set only some groups. */
-	if (!privileged)
+	/* Any other caller becomes the owner anyway. */
+	if (!privileged || !is_owner_revoked(dir, a))
 		return;
-	if (a->uid != 0 && a->uid == dir->then.attr.uid)
-		a->uid = dir->now.attr.uid;
-	else if (a->uid != 0 && owner_may_have_left(dir, a))
-		a->uid = caller;
-	/* A personal group, which has its user's ID, would let the former owner in. */
-	if (a->gid == dir->then.attr.gid || (a->uid != old.uid && a->gid == old.uid))
-		a->gid = dir->now.attr.gid;
-	if (!S_ISDIR(a->mode) && (a->uid != old.uid || a->gid != old.gid))
+	a->uid = caller;
+	if (!S_ISDIR(a->mode))
 		a->mode &= ~(uint32_t)(S_ISUID | S_ISGID);
 }
 
@@ -140,9 +128,22 @@ copy_unrevoked(const struct access_history *dir, struct slice acl, struct entrie
 	return changed;
 }
 
+/* Gives the owning group no more than everybody has. */
+static bool
+close_group(uint32_t mode, struct entries *list)
+{
+	for (struct posix_acl_entry *e = list->at; e < list->at + list->n; e++) {
+		if (e->tag == ACL_GROUP_OBJ && (e->bits & ~mode & 7) != 0) {
+			e->bits &= mode & 7;
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Adds the entries that the directory's default ACL has gained.  The mask limits them. */
 static bool
-add_granted(const struct access_history *dir, uint32_t mode, struct entries *list)
+add_granted(const struct access_history *dir, struct entries *list)
 {
 	const size_t n = list->n;
 	struct posix_acl_entry e;
@@ -153,13 +154,11 @@ add_granted(const struct access_history *dir, uint32_t mode, struct entries *lis
 		if (entry_bits(dir->then.acls[ACLS_DEFAULT], e.tag, e.id) == 0)
 			list->at[list->n++] = e;
 	}
-	if (list->n > n && !has_entry(list, ACL_MASK, 0))
-		list->at[list->n++] = (struct posix_acl_entry){ACL_MASK, mode >> 3 & 7, UINT32_MAX};
 	return list->n > n;
 }
 
 static struct slice
-updated_acl(const struct access_history *dir, struct slice acl, uint32_t mode,
+updated_acl(const struct access_history *dir, struct slice acl, uint32_t mode, bool closes_group,
     uint8_t copy[LIMIT_XATTR_VALUE])
 {
 	struct buf b = {.ptr = copy, .cap = LIMIT_XATTR_VALUE, .max = LIMIT_XATTR_VALUE};
@@ -173,8 +172,13 @@ updated_acl(const struct access_history *dir, struct slice acl, uint32_t mode,
 		list = (struct entries){{{ACL_USER_OBJ, mode >> 6 & 7, UINT32_MAX},
 		    {ACL_GROUP_OBJ, mode >> 3 & 7, UINT32_MAX},
 		    {ACL_OTHER, mode & 7, UINT32_MAX}}, 3};
-	if (!add_granted(dir, acl.len != 0 ? posix_acl_mode(acl) : mode, &list) && !changed)
+	else
+		mode = posix_acl_mode(acl);
+	changed = (closes_group && close_group(mode, &list)) || changed;
+	if (!add_granted(dir, &list) && !changed)
 		return acl;
+	if (!has_entry(&list, ACL_MASK, 0))
+		list.at[list.n++] = (struct posix_acl_entry){ACL_MASK, mode >> 3 & 7, UINT32_MAX};
 	qsort(list.at, list.n, sizeof(*list.at), compare_entries);
 	buf_u32(&b, ACL_FORMAT);
 	for (size_t i = 0; i < list.n; i++) {
@@ -190,7 +194,10 @@ void
 access_update_acls(const struct access_history *dir, struct access *a, struct acl_copies *copies)
 {
 	const unsigned last = S_ISDIR(a->attr.mode) ? ACLS_DEFAULT : ACLS_ACCESS;
+	/* A personal group, which has its user's ID, would let the former owner in. */
+	const bool closes_group = a->attr.gid == a->attr.uid && is_owner_revoked(dir, &a->attr);
 
 	for (unsigned i = ACLS_ACCESS; i <= last && !S_ISLNK(a->attr.mode); i++)
-		a->acls[i] = updated_acl(dir, a->acls[i], a->attr.mode, copies->bytes[i]);
+		a->acls[i] = updated_acl(dir, a->acls[i], a->attr.mode,
+		    closes_group && i == ACLS_ACCESS, copies->bytes[i]);
 }

@@ -1,9 +1,9 @@
 /*
  * access.h: who may use a node, and who may use one that a content-only restore recreates.
  *
- * A deleted file has missed the changes of access that were made to its directory since, for
- * example by setfacl -R or chown -R.  It returns with its old access and those changes, so a grant
- * or an exclusion that concerned only this file stays.
+ * A deleted file has missed the changes that setfacl -R has made to its directory since.  It
+ * returns with its old access and those changes, so a grant or an exclusion that concerned only
+ * this file stays.
  */
 #ifndef BATCH_ACCESS_H
 #define BATCH_ACCESS_H
@@ -28,10 +28,10 @@ struct acl_copies {
 	uint8_t bytes[ACLS_DEFAULT + 1][LIMIT_XATTR_VALUE];
 };
 
-/* Updates the owner and group.  A file whose owner may have lost access goes to a root caller. */
+/* A file whose owner has been removed from the directory's ACL goes to a root caller. */
 void access_update_owner(const struct access_history *dir, bool privileged, uint32_t caller,
     struct attr *);
-/* Updates the named entries of the POSIX ACLs, which may then point into the copies. */
+/* Updates the POSIX ACLs, which may then point into the copies.  `attr' must be the old one. */
 void access_update_acls(const struct access_history *dir, struct access *, struct acl_copies *);
 
 #endif

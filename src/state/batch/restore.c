@@ -195,7 +195,7 @@ anchor_history(const struct plan *p, uint64_t rev)
 	    access_at(p->txn, 0, p->anchor.is)};
 }
 
-/* The old attributes, with the owner and group of a node that is recreated. */
+/* The old attributes, with the owner of a node that is recreated. */
 static LEAF struct attr
 recreated_attr(const struct plan *p, uint64_t rev, const struct attr *then)
 {

@@ -133,8 +133,6 @@ access_compare_recreated(struct compilation *c, const struct access *old,
 	if (old->attr.uid == wanted->attr.uid && old->attr.gid == wanted->attr.gid)
 		return;
 	name_if_gaining(&k, ACL_GROUP, wanted->attr.gid);
-	if (wanted->attr.uid != c->who->uid)
-		name_if_gaining(&k, ACL_USER, wanted->attr.uid);
 	(void)snprintf(name, sizeof(name), "user %u", old->attr.uid);
 	if (old->attr.uid != wanted->attr.uid && c->who->privileged)
 		json_object_set_new(c->disowned, name, json_true());

@@ -217,8 +217,8 @@ wanted_access(struct compilation *c, struct restored_path *paths, const struct r
 
 	if (is_recreated_content(c, p)) {
 		dir = nearest_directory(c, paths, p->path);
-		access_update_owner(&dir, c->who->privileged, c->who->uid, &wanted.attr);
 		access_update_acls(&dir, &wanted, copies);
+		access_update_owner(&dir, c->who->privileged, c->who->uid, &wanted.attr);
 	}
 	return wanted;
 }
@@ -255,10 +255,8 @@ add_recreating_item(struct compilation *c, struct restored_path *paths,
 
 	if (posix_acl_is_name(i.name))
 		return;
-	if (i.what == APPLY_ATTR) {
+	if (i.what == APPLY_ATTR)
 		i.uid = wanted.attr.uid;
-		i.gid = wanted.attr.gid;
-	}
 	if (i.what == APPLY_ATTR || created_type(&i) != 0)
 		i.mode &= wanted.attr.mode | 0777;
 	if (i.what == APPLY_FILE || i.what == APPLY_DIR)
@@ -266,10 +264,9 @@ add_recreating_item(struct compilation *c, struct restored_path *paths,
 	apply_add(&c->data, &i);
 	if (created_type(&i) == 0)
 		return;
-	if (wanted.attr.uid != p->backup.attr.uid || wanted.attr.gid != p->backup.attr.gid)
+	if (wanted.attr.uid != p->backup.attr.uid)
 		apply_add(&c->data, &(const struct apply_item){APPLY_ATTR, .path = i.path,
-		    .flags = SETATTR_UID | SETATTR_GID, .uid = wanted.attr.uid,
-		    .gid = wanted.attr.gid});
+		    .flags = SETATTR_UID, .uid = wanted.attr.uid});
 	for (unsigned k = ACLS_ACCESS; k <= ACLS_DEFAULT; k++) {
 		struct slice acl = wanted.acls[k];
 
