@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Confirming a teammate's change and erasing history need the authority to make a change.
-# shellcheck source=tests/safety/helpers.sh
+# shellcheck source=tests/safety/helpers.sh disable=SC2016
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/safety/helpers.sh"
 user() { quiet as 4701 4701 ./gov "$@"; }
 has() { cat "$mount/.gov/rev/$1/config/${d##*/}/$2" &> /dev/null; }
@@ -63,4 +63,23 @@ ok "history has its temporary file" test "$(copies)" -gt 0
 quiet gov forget "$d/db.json"
 is "$(copies)" 0 "S4: gov forget erases that file"
 ok "other files keep their history" eval "has $other other && has $edited other && has $brief brief"
+
+fresh script
+first=$(gov put --print-rev "$d/db" <<< hunter2)
+for temp in "$d/db.tmp" "$(mktemp -p "$d")"; do
+	echo hunter2 > "$temp" && rm "$temp"
+	temps+=("$(($(rev 1) - 1)) ${temp##*/}")
+done
+undone=$(gov put --print-rev -m undone "$d/.undone" <<< 1) && quiet gov restore --to "$first" "$d"
+removed=$(gov put --print-rev "$d/mongodb" <<< 1) && gov rm "$d/mongodb"
+perl -e 'for (@ARGV) { open F, ">", $_; print F 1; close F } rename $ARGV[1], $ARGV[0]' \
+    "$d/db-pool" "$d/next"
+replaced=$(($(rev 1) - 1))
+quiet gov forget "$d/db"
+for temp in "${temps[@]}"; do
+	nok "S4: gov forget erases a script's ${temp#* }" has "${temp% *}" "${temp#* }"
+done
+ok "a neighbor that was rolled back keeps its history" has "$undone" .undone
+ok "so does one that gov rm deleted" has "$removed" mongodb
+ok "and one that was replaced" has "$replaced" db-pool
 done_testing

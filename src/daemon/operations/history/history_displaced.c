@@ -115,6 +115,16 @@ search_editor_copies(const struct displaced_search *s, const struct tenure *dir,
 	return err;
 }
 
+/* A shell script writes these with one program, and deletes them with another. */
+static bool
+is_script_temporary(struct slice temp)
+{
+	const size_t n = strlen(".tmp");
+
+	return (temp.len == strlen("tmp.XXXXXXXXXX") && slice_begins(temp, "tmp.")) ||
+	    (temp.len > n && memcmp((const char *)temp.ptr + temp.len - n, ".tmp", n) == 0);
+}
+
 /* sed -i and perl -i use fixed patterns.  Other programs derive a name, or hide the file. */
 static bool
 looks_temporary(struct slice temp, struct slice name)
@@ -122,13 +132,24 @@ looks_temporary(struct slice temp, struct slice name)
 	if ((temp.len == strlen("sedXXXXXX") && slice_begins(temp, "sed")) ||
 	    (temp.len == strlen("XXxxxxxx") && slice_begins(temp, "XX")))
 		return true;
-	return slice_begins(temp, "tmp") || rule_is_scratch(temp) ||
+	return slice_begins(temp, "tmp") || is_script_temporary(temp) || rule_is_scratch(temp) ||
 	    memmem(temp.ptr, temp.len, name.ptr, name.len) != NULL;
+}
+
+/* A file that was replaced, rolled back or deleted by a change set is a version that may be
+ * wanted again. */
+static bool
+is_plain_unlink(struct record *r)
+{
+	struct record_op op;
+
+	return !r->is_change_set && r->kind == RECORD_EDIT && r->n_ops == 1 && record_op(r, &op) &&
+	    op.kind == CHANGE_UNLINK;
 }
 
 /* Was the file deleted moments after its creation?  One that was renamed lives on. */
 static bool
-was_discarded(const struct displaced_search *s, const struct past_name *entry)
+was_discarded(const struct displaced_search *s, struct slice temp, const struct past_name *entry)
 {
 	struct record created, deleted;
 	struct attr a;
@@ -142,8 +163,10 @@ was_discarded(const struct displaced_search *s, const struct past_name *entry)
 	if (!record_get(s->txn, entry->since, &created) ||
 	    !record_get(s->txn, entry->until, &deleted) || created.is_change_set)
 		return false;
+	if (!is_plain_unlink(&deleted) ||
+	    !(is_script_temporary(temp) || slice_eq(created.program, deleted.program)))
+		return false;
 	return created.host == deleted.host && created.uid == deleted.uid &&
-	    slice_eq(created.program, deleted.program) &&
 	    deleted.time_ns - created.time_ns <= DISCARD_NS;
 }
 
@@ -163,7 +186,7 @@ search_discarded_saves(const struct displaced_search *s, const struct tenure *di
 		temp = slice_copy(copy, temp);
 		while (looks_temporary(temp, name) && entry.until < dir->until &&
 		    past_name_after(s->txn, dir->node, temp, entry.until, &entry)) {
-			if (was_discarded(s, &entry))
+			if (was_discarded(s, temp, &entry))
 				history_add_file(s->files, entry.ino);
 		}
 	}
