@@ -58,7 +58,10 @@ mkdir "$D/ruled" "$D/guarded"
 gov attr "$D/ruled" gov.check '*.json: json'
 is "$(refusal "$D/ruled/new.json" < /dev/null)" '1 validation_failed' "empty input is validated"
 is "$(refusal -p "$D/ruled/a/b.json" <<< '{')" '1 validation_failed' "so is a file with parents"
-is "$(ls -A "$D/ruled")" '' "and neither leaves anything"
+is "$(cd "$D/ruled" && refusal -p c/d.json <<< '{')" '1 validation_failed' "also with a relative path"
+like "$(gov put "$D/ruled/"$'\xff.json' <<< '{' 2>&1)" '*rejected by validator json*' \
+    "the reason is also given for a name that is not UTF-8"
+is "$(ls -A "$D/ruled")" '' "and none leaves anything"
 ok "an empty file without a validator is accepted" gov put "$D/ruled/empty" < /dev/null
 gov freeze -m test "$D/ruled" > /dev/null
 is "$(refusal "$D/ruled/x" <<< 1)" '1 frozen' "--json names a freeze"

@@ -292,7 +292,7 @@ is_permanent(const char *path, bool *ret_lacks_parent)
 	*ret_lacks_parent = false;
 	snprintf(copy, sizeof(copy), "%s", path);
 	while (getxattr(dir = dirname(dir), "gov.lifetime", lifetime, sizeof(lifetime) - 1) < 0 &&
-	    errno == ENOENT && strlen(dir) > 1)
+	    errno == ENOENT && strcmp(dir, ".") != 0 && strcmp(dir, "/") != 0)
 		*ret_lacks_parent = true;
 	return strcmp(lifetime, "forever") == 0;
 }

@@ -19,6 +19,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "gov/files.h"
 #include "gov/gov.h"
 
 static int	why_run(const struct gov_args *);
@@ -96,6 +97,27 @@ refusal_of_write(const struct gov_place *place, int err)
 	return err == -EBUSY ? REFUSAL_rollout_in_progress : refusal_of_errno(err);
 }
 
+/* REFUSAL_NONE: the reply to "why" names no cause.  govfsd 0.3 gives only the sentence. */
+static enum refusal
+cause_of(const json_t *reply)
+{
+	static const struct {
+		const char *words;
+		enum refusal cause;
+	} of_release_0_3[] = {{" has frozen /", REFUSAL_frozen},
+	    {"is in a freeze window", REFUSAL_freeze_window},
+	    {"does not hold the lock", REFUSAL_lock_required},
+	    {"fencing token is stale", REFUSAL_stale_fencing_token}};
+
+	if (json_object_get(reply, "cause") != NULL)
+		return refusal_parse(gov_str(reply, "cause"));
+	for (size_t i = 0; i < sizeof(of_release_0_3) / sizeof(*of_release_0_3); i++) {
+		if (strstr(gov_str(reply, "text"), of_release_0_3[i].words) != NULL)
+			return of_release_0_3[i].cause;
+	}
+	return REFUSAL_NONE;
+}
+
 int
 gov_fail_write(const struct gov_place *place, const char *path, int err)
 {
@@ -107,8 +129,8 @@ gov_fail_write(const struct gov_place *place, const char *path, int err)
 	const char *text = is_reason ? gov_str(reply, "text") :
 	    err == -EACCES ? gov_str(reply, "modes") : "";
 
-	if (is_reason && json_object_get(reply, "cause") != NULL)
-		refusal = refusal_parse(gov_str(reply, "cause"));
+	if (is_reason && cause_of(reply) != REFUSAL_NONE)
+		refusal = cause_of(reply);
 	if (refusal == REFUSAL_read_only_mount)
 		text = "use a writable mount";
 	gov_json_note_refusal(refusal);
@@ -123,7 +145,7 @@ bool
 gov_lacks_lock(const struct gov_place *place)
 {
 	json_t *reply = ask_why(place);
-	const enum refusal cause = refusal_parse(gov_str(reply, "cause"));
+	const enum refusal cause = cause_of(reply);
 
 	json_decref(reply);
 	return cause == REFUSAL_lock_required || cause == REFUSAL_stale_fencing_token;
@@ -157,17 +179,12 @@ static json_t *
 ask_why(const struct gov_place *place)
 {
 	bool closed = false;
-	json_t *modes = find_refusal(place, &closed), *reply = NULL;
-	json_t *request = json_pack("{s:s, s:s}", "request", "why", "path", place->rel);
+	json_t *modes = find_refusal(place, &closed), *reply;
 
-	if (closed) { /* nor would the daemon tell him of what lies there */
-		json_decref(request);
+	if (closed) /* nor would the daemon tell him of what lies there */
 		reply = json_pack("{s:b, s:b}", "ok", 1, "known", 0);
-	} else if (request != NULL) {
-		reply = gov_request(place, request);
-	} else {
-		gov_fail("%s: the path must be valid UTF-8", gov_place_path(place));
-	}
+	else
+		reply = gov_request(place, path_request("why", place->rel));
 	if (modes != NULL && reply != NULL)
 		json_object_set(reply, "modes", modes);
 	json_decref(modes);

@@ -256,22 +256,35 @@ tell_reason(json_t *reply, bool known, const struct reason *r)
 	set_text(reply, "text", r->text, strlen(r->text));
 }
 
+static bool
+get_why_path(json_t *request, char ret[LIMIT_PATH])
+{
+	size_t len;
+
+	if (!history_get_path(request, "path", ret, LIMIT_PATH - 1, &len))
+		return false;
+	ret[len] = '\0';
+	return true;
+}
+
 /* A file may have a thousand versions. */
 static int
 query_why(struct query *q, struct slice *ret_bytes)
 {
-	const char *path = json_string_value(json_object_get(q->request, "path"));
+	char path[LIMIT_PATH];
 	struct reason r;
 
-	path += strspn(path, "/");
-	tell_reason(q->reply, past_reason(&q->caller, q->now_ns, q->txn, path, &r), &r);
+	if (!get_why_path(q->request, path))
+		return -EINVAL;
+	tell_reason(q->reply,
+	    past_reason(&q->caller, q->now_ns, q->txn, path + strspn(path, "/"), &r), &r);
 	return 0;
 }
 
 int
 answer_why(struct ctl_call *c, json_t *request, json_t *reply)
 {
-	const char *path = json_string_value(json_object_get(request, "path"));
+	char path[LIMIT_PATH];
 	struct slice name;
 	struct store_txn *txn;
 	struct engine_status st;
@@ -280,7 +293,7 @@ answer_why(struct ctl_call *c, json_t *request, json_t *reply)
 	bool known;
 	int err;
 
-	if (path == NULL || strlen(path) >= LIMIT_PATH)
+	if (!get_why_path(request, path))
 		return -EINVAL;
 	if (is_past(path + strspn(path, "/")))
 		return query_begin(c, query_why, request, reply);
