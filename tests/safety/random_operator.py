@@ -481,8 +481,11 @@ class Operator:
             return
         self.gov('checkpoint', '--mount', self.mount, must=True)
         self.restart_host()
-        status = self.run(['grep', '-rlF', '-D', 'skip', '-f', '-',
-                           f'{self.cluster}/{self.host}/state'], stdin='\n'.join(erased))
+        for _ in range(5):  # govfsd may rename a file while grep lists its directory
+            status = self.run(['grep', '-rlF', '-D', 'skip', '-f', '-',
+                               f'{self.cluster}/{self.host}/state'], stdin='\n'.join(erased))
+            if status != 2 or self.output:
+                break
         require(status == 1, f'S4: after the scrub, {self.output.split()} have one of {erased}')
 
     def connect(self):
