@@ -119,6 +119,17 @@ look_for_twin(struct members *m)
 		group_hold(m->group, true);
 }
 
+/* Not the saved list: FRAME_KEYS advances its time, but leaves removed hosts in it. */
+static void
+send_roster(struct members *m)
+{
+	struct roster r;
+
+	take_roster(m, &r);
+	roster_print(&r, group_frame(m->group));
+	group_send_all(m->group, FRAME_ROSTER);
+}
+
 /* Who is behind, and refuses the only one who could bring it up to date, needs that. */
 static void
 tell_keys(struct members *m)
@@ -130,8 +141,7 @@ tell_keys(struct members *m)
 	    now - m->keys_ns < LIMIT_KEYS_TOLD_S * NS_PER_S)
 		return;
 	m->keys_ns = now;
-	roster_print(&m->saved, group_frame(m->group));
-	group_send_all(m->group, FRAME_ROSTER);
+	send_roster(m);
 	b = group_frame(m->group);
 	buf_u64(b, m->saved.at_ns);
 	buf_u32(b, m->saved.n);
@@ -188,7 +198,17 @@ members_told_keys(struct members *m, uint64_t by, struct reader *r)
 		m->saved = newer; /* or when it is told again */
 }
 
-/* Only adds hosts.  The tree corrects the list once this host has caught up. */
+static bool
+has_missed_change(const struct members *m, uint64_t at_ns)
+{
+	struct store_txn *txn = store_begin(m->engine->store, STORE_READ);
+	const bool has_missed = at_ns > tree_members_ns(txn);
+
+	store_abort(txn);
+	return has_missed;
+}
+
+/* Only adds hosts.  The tree corrects the list when this host applies the change that it missed. */
 void
 members_told_roster(struct members *m, uint64_t by, struct slice text)
 {
@@ -197,7 +217,8 @@ members_told_roster(struct members *m, uint64_t by, struct slice text)
 	if (group_leader_id(m->group) != 0 || !m->sealed || roster_parse(text, &told) != 0)
 		return;
 	/* FRAME_KEYS may already have given this host's list the sender's time. */
-	if (told.at_ns < m->saved.at_ns || !may_tell(m, by, told.at_ns))
+	if (told.at_ns < m->saved.at_ns || !has_missed_change(m, told.at_ns) ||
+	    !may_tell(m, by, told.at_ns))
 		return;
 	for (const struct roster_host *h = told.hosts; h < told.hosts + told.n; h++) {
 		if (merged.n < LIMIT_MEMBERS && roster_find(&merged, h->id) == NULL)
