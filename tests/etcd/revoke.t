@@ -80,6 +80,14 @@ like "$(gov account grant app /own/a/ 2>&1)" '*own/b belongs to the account*' \
     'a grant names a directory that an operator gave to the account'
 ok 'and leaves it with the account' as app put /own/b/key x
 
+gov account grant app /window/ && as app put /window/key x
+gov attr "$space/window" gov.freeze '2001-01-01 - 2099-01-01'
+like "$(gov account revoke app /window/ 2>&1)" '*--break-glass*' 'a freeze window refuses revoke'
+ok 'and its advice works' gov account revoke --break-glass -m leak app /window/
+denied 'the account has lost the keys in the window' app value /window/key
+like "$(gov log "$space/window")" '*leak*' 'the log has the reason'
+exits 2 'other actions record no message' gov account suspend -m leak app 2> /dev/null
+
 install -d -m 750 -g 4100 "$space/shared"
 gov account grant app /shared/ && as app put /shared/key x
 gov account revoke app /shared/ && gov account grant app /shared/other/

@@ -20,7 +20,7 @@
 
 enum {
 	OPT_UID, OPT_GROUPS, OPT_PATH, OPT_READ_ONLY, OPT_READ_WRITE, OPT_OPERATOR, OPT_NO_OPERATOR,
-	OPT_NO_PASSWORD,
+	OPT_NO_PASSWORD, OPT_MESSAGE, OPT_GLASS,
 };
 
 static int account_run(const struct gov_args *);
@@ -62,7 +62,10 @@ const struct cmd cmd_account = {
 		[OPT_NO_OPERATOR] = { 0, "no-operator", NULL, "undo --operator" },
 		[OPT_NO_PASSWORD] = { 0, "no-password", NULL,
 		    "disable password logins; API tokens and single sign-on still work" },
+		[OPT_MESSAGE] = GOV_OPTION_MESSAGE,
+		[OPT_GLASS] = GOV_OPTION_GLASS,
 	},
+	.socket_only = true,
 	.run = account_run,
 };
 
@@ -292,6 +295,8 @@ account_run(const struct gov_args *args)
 
 	if (strcmp(args->argv[0], "grant") == 0 || strcmp(args->argv[0], "revoke") == 0)
 		return change_grant(args);
+	if (args->value[OPT_MESSAGE] != NULL)
+		return gov_usage("only grant and revoke take --message and --break-glass");
 	if (strcmp(args->argv[0], "grants") == 0)
 		return run_grants(args);
 	while (action->name != NULL && strcmp(action->name, args->argv[0]) != 0)
