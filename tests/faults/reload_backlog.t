@@ -23,5 +23,20 @@ for slow in 3 4; do
 	kill $!
 	ok "and catches up" wait_for 10 same 1 $slow
 done
+
+# These backlogs never end, so neither do the reloads.
+is_reloading() { (($(grep -c 'handing the mount over' "$DIR/$1/log") > $2)); }
+write_once() { dd of="$(host 1)/config/f" status=none <<< "$EPOCHREALTIME"; }
+wait_for 10 gov transfer h1 --state "$(state 1)"
+for slow in 2 3; do fault $slow apply_slices -1; done
+write_once
+for slow in 2 3; do
+	reloads=$(grep -c 'handing the mount over' "$DIR/$slow/log")
+	kill -HUP "$(cluster pid $slow)"
+	wait_for 10 is_reloading $slow "$reloads"
+done
+HABIT_SECONDS=2 ok "O9: writes commit while two of three voters await their backlogs" \
+    habit write_once
+for slow in 2 3; do cluster kill $slow; done
 omits 'was not renewed' 0 "L4: no session has ended" cat "$DIR"/?/log
 done_testing

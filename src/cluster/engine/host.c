@@ -255,9 +255,8 @@ stop_turn(struct host *h)
 		return;
 	if (group_has_backlog(h->group)) {
 		/* Programs wait for the end of the backlog, so new entries must not prolong it. */
-		if (late && group_term_led(h->group) == 0 &&
-		    group_can_do_without(h->group, group_conf(h->group)->self))
-			group_hold(h->group, false);
+		if (late)
+			group_ignore_commits(h->group);
 		(void)group_hand_over(h->group);
 		return;
 	}

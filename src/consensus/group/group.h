@@ -193,8 +193,11 @@ bool group_hand_over(struct group *);
 /* To that one, if this host leads and that one is fit to lead within a few seconds. */
 void group_let_lead(struct group *, uint64_t id);
 /* This host takes no more entries, and gives leadership away: until group_begin_at(), since
- * what it makes of them is wrong; or for good, since it is stopping or was removed. */
+ * what it makes of them is wrong; or for good, since it was removed. */
 void group_hold(struct group *, bool removed);
+/* From now on, this host applies no further entries as a follower.  It still stores and
+ * acknowledges them, because the quorum may need it. */
+void group_ignore_commits(struct group *);
 /* Ends all reads, then everything; cb some turns later. */
 void group_close(struct group *, void (*cb)(void *), void *arg);
 void group_free(struct group *); /* after cb; NULL is fine */

@@ -91,6 +91,7 @@ struct io {
 	/* The newest notice of a commit, for followers. */
 	uint64_t notice_term, notice_index, notice_index_term;
 	raft_id notice_from;
+	bool ignores_commits; /* group_ignore_commits() */
 	struct step_log log;	  /* until the core takes it */
 	size_t cap_loaded;
 	struct buf frame;	  /* scratch */

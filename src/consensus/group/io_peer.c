@@ -6,6 +6,8 @@
  */
 #include "config.h"
 
+#include <sys/param.h>
+
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -305,12 +307,21 @@ recv_append(struct group *g, struct member *m, struct reader *r)
 		member_hang_up(g, m, "a Raft log entry");
 	if (err != 0)
 		return;
-	notice_keep(g, m, args->term, args->leader_commit, commit_term);
+	if (g->io.ignores_commits)
+		args->leader_commit = MIN(args->leader_commit, step_commit_index(&g->step));
+	else
+		notice_keep(g, m, args->term, args->leader_commit, commit_term);
 	recv_message(g, m, &msg);
 	io_notice_deliver(g);
 }
 
 /* ---- notices of commits ---- */
+
+void
+group_ignore_commits(struct group *g)
+{
+	g->io.ignores_commits = true;
+}
 
 static void
 notice_keep(struct group *g, struct member *m, uint64_t term, uint64_t index,
@@ -342,7 +353,7 @@ io_notice_deliver(struct group *g)
 	struct raft_message msg = {.type = COMPAT_APPEND_ENTRIES};
 	struct member *m;
 
-	if (!g->started || g->closing ||
+	if (!g->started || g->closing || io->ignores_commits ||
 	    step_role(&g->step) != RAFT_FOLLOWER || io->notice_term != step_term(&g->step) ||
 	    io->notice_index <= step_commit_index(&g->step) ||
 	    io->notice_index > compat_last_stored(r) ||
