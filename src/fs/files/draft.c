@@ -239,6 +239,8 @@ draft_truncate(struct files *fs, struct handle *h, uint64_t size)
 		d->cut_rev = file_attr(fs, d->file).rev;
 		d->cut_behind = d->commit != NULL;
 		d->cutter = h;
+		if (h->lock_session != 0) /* no earlier write remains */
+			d->lock_session = h->lock_session;
 	}
 	if (size < d->bytes.len || size == 0) {
 		d->parts.all = true;
@@ -453,6 +455,8 @@ static void
 note_written(struct files *fs, struct handle *h)
 {
 	struct draft *d = h->draft;
+	/* A later write must not make those of a lost lock valid again. */
+	const bool has_void_writes = d->dirty && d->lock_session == HANDLE_BROKEN;
 
 	draft_set_dirty(fs, d, true);
 	h->wrote = ++d->generation;
@@ -460,7 +464,7 @@ note_written(struct files *fs, struct handle *h)
 	d->shown_ns = 0;
 	if (d->state != DRAFT_FAILED)
 		d->state = DRAFT_OK;
-	if (h->lock_session != 0)
+	if (h->lock_session != 0 && !has_void_writes)
 		d->lock_session = h->lock_session;
 	if (h->node->deferred != NULL)
 		kview_set_times(fs->kview, h->ino, false);
