@@ -98,6 +98,11 @@ guarantees() {
 	ok "$1 prints their titles in full" has "$1" "${titles[@]}"
 }
 guarantees govfs-consistency.7 F{1..13} O{1..12} T{1..10} L{1..7} W{1..5} H{1..6} S{1..4}
+quick=$(sed -n 's|^\([a-z].*\)\.t$|\1|p' tests/quick | while read -r name; do
+	cat "tests/$name".{t,c,py} 2> /dev/null
+done | grep -owE '[FOTLWHS][0-9]+' | sort -u)
+is "$(sed -n 's/^\.It \([A-Z][0-9][0-9]*\) .*/\1/p' man/govfs-consistency.7.in |
+    matching -vxFf <(echo "$quick"))" '' 'the quick tier names each of them'
 guarantees govfs-rules.7 R{1..10}
 guarantees govfs-archive.8 A{1..9}
 guarantees govfs-web.8 U{1..3}
