@@ -14,9 +14,9 @@ for protocol in zookeeper etcd nacos apollo; do
 	is "$(sed -n "s/^  $protocol *client has color=//p" "$tmp/out" | xargs)" 'blue green blue' \
 	    "the $protocol client gets the change and the rollback"
 done
-for message in go-green undo; do
-	is "$(grep -cE "^[0-9]+ ([^;]+;){3} 1 more  # $message\$" "$tmp/out")" 1 \
-	    "$message is one revision with four files"
+for ending in '# go-green' '\(rollback to revision [0-9]+\)  # undo'; do
+	is "$(grep -cE "^[0-9]+ ([^;]+;){3} 1 more  $ending\$" "$tmp/out")" 1 \
+	    "${ending##* } is one revision with four files"
 done
 is "$(ls "$tmp")" out 'the cluster is removed'
 done_testing
