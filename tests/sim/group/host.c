@@ -238,6 +238,7 @@ run_daemon(void *arg)
 	if (err != 0)
 		host_exit(p, strerror(-err));
 	p->engine = engine;
+	p->has_started = true;
 	if (relay_open(engine, reports_new(h->id), h->name, &d->relay) != 0)
 		abort();
 	open_session(d);

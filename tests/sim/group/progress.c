@@ -39,6 +39,16 @@ static uint64_t quorum_ns;	/* since when the healthy hosts are a quorum; 0: they
 static uint64_t commit_wait_ns; /* since the last write of any host */
 static uint64_t newest_term;
 
+/*
+ * After a crash, a host is down until it has replayed its log, which takes long if it has lost its
+ * database.  A reload is no fault, so its time counts against the product.
+ */
+static bool
+is_up(const struct host *h)
+{
+	return h->process != NULL && (h->process->has_started || h->process->is_successor);
+}
+
 /* Either end of a broken link may be the one that Raft leaves out. */
 static bool
 is_healthy(const struct host *h)
@@ -47,7 +57,7 @@ is_healthy(const struct host *h)
 		if (other->unreachable == h)
 			return false;
 	}
-	return h->fault == HOST_HEALTHY && h->process != NULL;
+	return h->fault == HOST_HEALTHY && is_up(h);
 }
 
 /* For example "a: leader, hung disk; c: observer". */

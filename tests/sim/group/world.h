@@ -76,6 +76,7 @@ struct result {
 struct process {
 	struct host *host;
 	bool is_successor; /* started by a reload */
+	bool has_started;  /* it has replayed its log, and takes part in the cluster */
 
 	/* loop.c */
 	uv_loop_t loop;
