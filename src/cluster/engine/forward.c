@@ -24,21 +24,21 @@ static void recv_notleader(struct forward *, uint64_t, struct reader *);
 /* ---- this host's, to the leader ---- */
 
 void
-forward_send(struct forward *f)
+forward_send(struct forward *f, unsigned count)
 {
 	uint64_t leader = group_leader_id(f->group), now = clock_now_ns();
 
-	if (TAILQ_EMPTY(&f->own->waiting) || now < f->retry_ns ||
-	    !group_connected(f->group, leader))
+	if (count == 0 || now < f->retry_ns || !group_connected(f->group, leader))
 		return;
-	while (!TAILQ_EMPTY(&f->own->waiting)) {
-		uint32_t n = pending_fill(f->own, group_frame(f->group));
+	while (count > 0 && !TAILQ_EMPTY(&f->own->waiting)) {
+		uint32_t n = pending_fill(f->own, group_frame(f->group), count);
 
 		if (group_send(f->group, leader, FRAME_FORWARD) != 0) {
 			f->retry_ns = now + FORWARD_REFUSED_MS * NS_PER_MS;
 			return;
 		}
 		pending_sent(f->own, n);
+		count -= n;
 	}
 }
 

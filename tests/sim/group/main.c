@@ -51,6 +51,12 @@ static const char *const path_names[N_PATHS] = {
 	[PATH_READ] = "linearizable read",
 };
 
+/* Seeds that have failed.  A run without arguments includes them. */
+static const uint64_t regression_seeds[] = {
+	776,  /* two of three voters rebuild their databases, which is no healthy quorum */
+	1031, /* each reload of a host with a full disk delayed its release again */
+};
+
 static bool is_verbose;
 
 /* ---- one seed, in a child process ---- */
@@ -191,6 +197,8 @@ main(int argc, char **argv)
 	if (result == MAP_FAILED)
 		bail_out("no shared memory");
 
+	for (size_t i = 0; argc == 1 && i < sizeof(regression_seeds) / sizeof(uint64_t); i++)
+		test_seed(regression_seeds[i], &total);
 	while (cpu_s > 0 ? cpu_used_s() < cpu_s : n_run < count) {
 		if (!test_seed(seed + n_run++, &total) && stops_at_failure)
 			return done_testing();
