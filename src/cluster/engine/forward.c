@@ -23,6 +23,24 @@ static void recv_notleader(struct forward *, uint64_t, struct reader *);
 
 /* ---- this host's, to the leader ---- */
 
+/*
+ * The leader closes the connection on a command that this host may not relay (may_forward()), for
+ * example one of a host that was promoted long ago but still runs as an observer.  That would take
+ * this host out of the quorum.
+ */
+static void
+drop_unvouched(struct forward *f)
+{
+	const uint64_t self = group_conf(f->group)->self;
+	struct pending *p, *next;
+
+	for (p = TAILQ_FIRST(&f->own->waiting); p != NULL; p = next) {
+		next = TAILQ_NEXT(p, link);
+		if (p->req->relayed && !members_vouches(f->hosts, self, p->key.host))
+			pending_abandon(f->own, p->req);
+	}
+}
+
 void
 forward_send(struct forward *f, unsigned count)
 {
@@ -30,6 +48,7 @@ forward_send(struct forward *f, unsigned count)
 
 	if (count == 0 || now < f->retry_ns || !group_connected(f->group, leader))
 		return;
+	drop_unvouched(f);
 	while (count > 0 && !TAILQ_EMPTY(&f->own->waiting)) {
 		uint32_t n = pending_fill(f->own, group_frame(f->group), count);
 
