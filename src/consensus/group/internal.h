@@ -165,6 +165,7 @@ struct group {
 	uint64_t rev, replayed; /* of this host, as reported */
 	bool report_changed;
 	bool told_full;		/* the others, that our disk is full */
+	bool was_full;		/* at any time since this process started */
 	unsigned ticks;		/* since the others were told last */
 	bool started;		/* the core runs */
 

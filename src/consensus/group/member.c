@@ -407,6 +407,8 @@ net_up(void *ctx, uint64_t peer)
 	m->complained = false;
 	m->noticed = 0;
 	g->report_changed = true;
+	/* The old connection may have lost the one message that says that there is space again. */
+	g->told_full = g->was_full;
 	g->ops->connected(g->ops_ctx);
 	blank_up(g, m);
 	if (m == group_leader(g))
@@ -499,6 +501,7 @@ full_send(struct group *g)
 	if (!full && !g->told_full)
 		return;
 	g->told_full = full;
+	g->was_full = true;
 	frame_begin(g, b);
 	buf_u8(b, full);
 	for (unsigned i = 0; i < g->n_members; i++) {

@@ -56,6 +56,7 @@ static const uint64_t regression_seeds[] = {
 	776,	 /* two of three voters rebuild their databases, which is no healthy quorum */
 	1031,	 /* each reload of a host with a full disk delayed its release again */
 	1000917, /* the leader disconnected a voter that relayed a promoted observer's commands */
+	1002001, /* a broken connection lost the message that a disk was no longer full */
 };
 
 static bool is_verbose;
