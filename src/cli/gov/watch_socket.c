@@ -153,7 +153,13 @@ emit_event(struct socket_operand *op, const json_t *event, const char *rel)
 	    {"write", IN_CLOSE_WRITE}, {"attr", IN_ATTRIB}, {"unlink", IN_DELETE},
 	    {"rmdir", IN_DELETE}, {"moved_from", IN_MOVED_FROM}, {"moved_to", IN_MOVED_TO}};
 	json_int_t version = version_of(event, "content_rev");
+	const bool has_content = strcmp(gov_str(event, "op"), "create") == 0 ||
+	    strcmp(gov_str(event, "op"), "write") == 0;
 
+	/* A listing that overtook this event has reported it already. */
+	if (has_content && version > 0 &&
+	    json_integer_value(json_object_get(op->known, rel)) == version)
+		return;
 	for (size_t i = 0; i < sizeof(masks) / sizeof(*masks); i++) {
 		if (strcmp(masks[i].op, gov_str(event, "op")) != 0)
 			continue;
