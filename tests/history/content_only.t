@@ -131,4 +131,8 @@ for way in both socket_only; do
 		skip 'the puts were too slow'
 	fi
 done
+
+gov put "$d/mode" <<< one && gov put "$d/mode" <<< two && chmod 600 "$d/mode"
+quiet gov restore "$d/mode"
+is "$(stat -c %a "$d/mode") $(cat "$d/mode")" '644 two' "a chmod right after a put is its own change"
 done_testing

@@ -223,6 +223,19 @@ before_end(struct store_txn *txn, struct slice path, uint64_t newest, uint64_t f
 	return whole != 0 ? whole : at;
 }
 
+/* Editors and install(1) set the mode right after the content.  gov put needs no such step. */
+static bool
+is_one_save(const struct record *content, const struct record *attr)
+{
+	const bool is_put = slice_eq(content->program, slice_str("gov"));
+
+	if (content->is_change_set || attr->is_change_set)
+		return false;
+	if (is_put && !slice_eq(attr->program, content->program))
+		return false;
+	return content->time_ns + PAUSE_NS > attr->time_ns;
+}
+
 /* A new content, or another file in its place; or only its mode and owner, long after. */
 static uint64_t
 before_file(struct store_txn *txn, const struct attr *now, uint64_t named, bool of_content)
@@ -233,8 +246,7 @@ before_file(struct store_txn *txn, const struct attr *now, uint64_t named, bool 
 	bool differs;
 
 	if (now->attr_rev <= rev || !record_get(txn, now->attr_rev, &attr) ||
-	    (record_get(txn, rev, &content) && !content.is_change_set && !attr.is_change_set &&
-	    content.time_ns + PAUSE_NS > attr.time_ns))
+	    (record_get(txn, rev, &content) && is_one_save(&content, &attr)))
 		return rev - 1;
 	past_look(txn, now->attr_rev - 1);
 	if (!tree_node_get(txn, now->ino, &then))
