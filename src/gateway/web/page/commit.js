@@ -78,9 +78,13 @@ function announce({rev, proposal, rollout, warning = ''}) {
  */
 export async function reviewAndCommit(request) {
   const {title, verb, route = 'changes', body, done, tone, replaces} = request;
-  const shown = await preview(route, body);
-  const {base, files, needs, restored, failure} = shown;
-  if (files.length === 0 && 'content_only' in body && body.content_only) {
+  const isContentOnly = 'content_only' in body && body.content_only;
+  // A file whose content never changed has no earlier content, but may have had other access.
+  const shown = await preview(route, body).catch((error) => {
+    if (!isContentOnly || error.code !== 'not_found') throw error;
+    return null;
+  });
+  if (!shown || (isContentOnly && shown.files.length === 0)) {
     const withAccess = {...body, content_only: false};
     if ((await preview(route, withAccess)).files.length > 0) {
       return ask(title, h('p', null, 'Only access differs: the owner, mode or attributes. ' +
@@ -88,6 +92,8 @@ export async function reviewAndCommit(request) {
       'Review access rollback', () => reviewAndCommit({...request, body: withAccess}));
     }
   }
+  if (!shown) return ask(title, h('p', null, 'Nothing would change.'));
+  const {base, files, needs, restored, failure} = shown;
   if (files.length === 0) return ask(title, h('p', null, 'Nothing would change.'));
   await loadNames(files);
   if (replaces) {
