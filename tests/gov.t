@@ -304,9 +304,8 @@ is "$(gov cat --json "$odd" "$other" | jq -r .path_hex)" "$(hex_of "$odd")
 $(hex_of "$other")" 'and path_hex tells one from the other'
 is "$(gov cat --json "$a/config/bin" | jq .path_hex)" null \
     'which a path in UTF-8 has not'
-exits 1 'why: and is none that the daemon can be asked about' \
-    gov why "$odd" 2> "$tmp/err"
-like "$(cat "$tmp/err")" '*must be valid UTF-8' 'as it says'
+exits 1 'why: such a path has no failure' gov why "$odd" > "$tmp/out" 2> /dev/null
+ok 'as it says' grep -aq 'no record of a failed operation' "$tmp/out"
 exits 2 'an unknown option is a wrong command line' \
     gov cat --none "$a/config/f" 2> "$tmp/err"
 like "$(cat "$tmp/err")" "gov: *--none*" 'of gov, not of cat(1)'
