@@ -109,11 +109,16 @@ backend_tick(struct backend *b)
 	checkpoint_tick(&b->checkpointer, streams);
 }
 
+bool
+backend_only_releases(struct backend *b)
+{
+	return !engine_writable(&b->engine) && engine_is_stuck(&b->engine);
+}
+
 void
 backend_fail_overdue(struct backend *b, unsigned write_timeout_ms, const char *disk)
 {
-	const bool only_releases = !engine_writable(&b->engine) && engine_is_stuck(&b->engine);
-	const uint64_t ms = only_releases ? RELEASE_MS : UINT64_C(2) * write_timeout_ms;
+	const uint64_t ms = backend_only_releases(b) ? RELEASE_MS : UINT64_C(2) * write_timeout_ms;
 
 	pending_fail(&b->pending, ms * NS_PER_MS, disk);
 }

@@ -45,6 +45,9 @@ void backend_join(struct backend *, uv_loop_t *, const char *dir, const struct c
     void (*ready)(void *, const struct archive_header *, struct replica_next *));
 void backend_entry(struct backend *, uint64_t index, size_t len); /* it is about to be applied */
 void backend_tick(struct backend *);
+/* All pending commands are those that engine_accepts() allows a stuck host.  So none of them can
+ * overtake a write that was made under a lock. */
+bool backend_only_releases(struct backend *);
 void backend_fail_overdue(struct backend *, unsigned write_timeout_ms, const char *disk);
 /* Once per turn: publishes the applied entries, or continues with a large one.  An engine
  * begins to close only without a backlog; entries that still arrive are applied at once. */

@@ -247,23 +247,17 @@ engine_is_stuck(struct engine *e)
 }
 
 bool
-engine_is_release(const struct command *c)
+engine_accepts(struct engine *e, const struct command *c)
 {
 	switch (c->kind) {
 	case COMMAND_unlock:
 	case COMMAND_lock_cancel:
 	case COMMAND_reap:
 	case COMMAND_session_close:
-		return true;
+		return engine_writable(e) || engine_is_stuck(e);
 	default:
-		return false;
+		return engine_writable(e);
 	}
-}
-
-bool
-engine_accepts(struct engine *e, const struct command *c)
-{
-	return engine_writable(e) || (engine_is_release(c) && engine_is_stuck(e));
 }
 
 void

@@ -246,7 +246,6 @@ bool engine_is_stuck(struct engine *);
  * session.  Such a request soon ends with -ETIMEDOUT, although it has probably been committed.
  */
 bool engine_accepts(struct engine *, const struct command *);
-bool engine_is_release(const struct command *); /* it only gives something up */
 /* Would there be a majority without that member, as far as this host knows? */
 bool engine_can_do_without(struct engine *, uint64_t member);
 /* Somebody says that it is there: this host looks for it there, too.  -EINVAL. */

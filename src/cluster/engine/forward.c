@@ -42,22 +42,22 @@ drop_unvouched(struct forward *f)
 }
 
 void
-forward_send(struct forward *f, unsigned count)
+forward_send(struct forward *f)
 {
 	uint64_t leader = group_leader_id(f->group), now = clock_now_ns();
 
-	if (count == 0 || now < f->retry_ns || !group_connected(f->group, leader))
+	if (TAILQ_EMPTY(&f->own->waiting) || now < f->retry_ns ||
+	    !group_connected(f->group, leader))
 		return;
 	drop_unvouched(f);
-	while (count > 0 && !TAILQ_EMPTY(&f->own->waiting)) {
-		uint32_t n = pending_fill(f->own, group_frame(f->group), count);
+	while (!TAILQ_EMPTY(&f->own->waiting)) {
+		uint32_t n = pending_fill(f->own, group_frame(f->group));
 
 		if (group_send(f->group, leader, FRAME_FORWARD) != 0) {
 			f->retry_ns = now + FORWARD_REFUSED_MS * NS_PER_MS;
 			return;
 		}
 		pending_sent(f->own, n);
-		count -= n;
 	}
 }
 

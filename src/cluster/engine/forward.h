@@ -26,8 +26,8 @@ struct forward {
 	uint64_t retry_ns; /* nothing is sent before that; 0: at once */
 };
 
-/* Sends the first `count' waiting commands to the leader, if that is known and connected. */
-void forward_send(struct forward *, unsigned count);
+/* What waits goes to the leader, if that is known and connected. */
+void forward_send(struct forward *);
 /* Another leader, or connection to it: all that was sent may be lost. */
 void forward_again(struct forward *);
 /* Each tick: what was not answered for long is sent again. */

@@ -129,13 +129,10 @@ commands_turn(struct host *h)
 
 	if (!accepts || group_term_led(h->group) == 0)
 		forward_refuse(&h->forward);
-	if (!accepts) {
-		if (engine_is_stuck(&h->base.engine))
-			forward_send(&h->forward, pending_n_first_releases(&h->base.pending));
+	if (!accepts && !backend_only_releases(&h->base))
 		return;
-	}
 	if (group_term_led(h->group) == 0)
-		forward_send(&h->forward, h->base.pending.n_waiting);
+		forward_send(&h->forward);
 	else if (group_leads(h->group) && propose_waiting(&h->propose))
 		admission_small(&h->admission);
 }

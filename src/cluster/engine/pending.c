@@ -256,30 +256,8 @@ insert_pending(struct pending_list *list, struct pending *p)
 		TAILQ_INSERT_HEAD(list, p, link);
 }
 
-static bool
-is_own_release(const struct pending *p)
-{
-	return !p->req->relayed && engine_is_release(&p->req->command);
-}
-
-unsigned
-pending_n_first_releases(const struct pending_table *t)
-{
-	const struct pending *p, *other = TAILQ_FIRST(&t->sent);
-	unsigned n = 0;
-
-	while (other != NULL && is_own_release(other))
-		other = TAILQ_NEXT(other, link);
-	TAILQ_FOREACH(p, &t->waiting, link) {
-		if (!is_own_release(p) || (other != NULL && other->place < p->place))
-			break;
-		n++;
-	}
-	return n;
-}
-
 uint32_t
-pending_fill(const struct pending_table *t, struct buf *b, unsigned max)
+pending_fill(const struct pending_table *t, struct buf *b)
 {
 	const struct pending *p;
 	size_t at = b->len;
@@ -287,7 +265,7 @@ pending_fill(const struct pending_table *t, struct buf *b, unsigned max)
 
 	buf_u32(b, 0);
 	TAILQ_FOREACH(p, &t->waiting, link) {
-		if (n > 0 && (n == max || n == LIMIT_ENTRY_COMMANDS ||
+		if (n > 0 && (n == LIMIT_ENTRY_COMMANDS ||
 		    b->len + p->bytes.len + 16 > LIMIT_ENTRY))
 			break;
 		buf_slice32(b, buf_slice(&p->bytes));

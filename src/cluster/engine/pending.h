@@ -69,12 +69,8 @@ void pending_fail(struct pending_table *, uint64_t age_ns, const char *disk);
  * heard of: ends them as unknown.  Others wait on, and who opens a session. */
 void pending_doubt(struct pending_table *);
 
-/* How many of the first waiting commands are this host's own releases, with no other kind of
- * command pending before them.  These cannot overtake a write that was made under a lock. */
-unsigned pending_n_first_releases(const struct pending_table *);
-/* Adds a count and the first waiting commands: at most `max', and no more than fit into an entry.
- * Returns the count. */
-uint32_t pending_fill(const struct pending_table *, struct buf *, unsigned max);
+/* Adds their number and those that wait, as many as an entry may have; returns that. */
+uint32_t pending_fill(const struct pending_table *, struct buf *);
 /* The first `n` of those that wait are on their way. */
 void pending_sent(struct pending_table *, uint32_t n);
 /* One of them was refused: it waits again. */

@@ -182,7 +182,7 @@ static void
 send_commands(struct observer *o)
 {
 	while (o->up && !TAILQ_EMPTY(&o->base.pending.waiting)) {
-		uint32_t n = pending_fill(&o->base.pending, feed_begin(o), LIMIT_ENTRY_COMMANDS);
+		uint32_t n = pending_fill(&o->base.pending, feed_begin(o));
 
 		if (feed_send(o, RELAY_SUBMIT) != 0)
 			return; /* at the next tick */

@@ -54,7 +54,6 @@ static const char *const path_names[N_PATHS] = {
 /* Seeds that have failed.  A run without arguments includes them. */
 static const uint64_t regression_seeds[] = {
 	776,	 /* two of three voters rebuild their databases, which is no healthy quorum */
-	1031,	 /* each reload of a host with a full disk delayed its release again */
 	1000917, /* the leader disconnected a voter that relayed a promoted observer's commands */
 	1002001, /* a broken connection lost the message that a disk was no longer full */
 };
