@@ -150,7 +150,7 @@ add_resolved(json_t *set, struct address_lookup *l, uint64_t until_ns)
 
 /*
  * The lookups run together, so that a name server that does not answer delays the list once.
- * NULL: most got no answer.  A reloader retries a failure, but would keep a short list for good.
+ * NULL: most got no answer.  A reloader retries a failure, but would keep a short list.
  */
 static json_t *
 resolve_addresses(json_t *named /* takes */)

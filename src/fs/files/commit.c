@@ -160,7 +160,7 @@ is_removed(const struct knode *node)
 	return file_dead(node) || (node->is_deferred && node->displaced && node->deferred == NULL);
 }
 
-/* True: the file is gone for good, and the draft is answered.  It may be freed by then. */
+/* True: the file cannot return, and the draft is answered.  It may be freed by then. */
 static bool
 ends_without_file(struct files *fs, struct draft *d)
 {
