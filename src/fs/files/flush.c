@@ -234,9 +234,9 @@ sync_reply(struct files *fs, fuse_req_t req, struct handle *h, int err)
 }
 
 /*
- * A stuck host releases a lock although it could not commit the writes made under it.  They must
- * not be tried again, because they would overwrite those of the next holder.  A commit that is
- * under way precedes the release, and is not affected.
+ * A host that is stuck or has no quorum releases a lock although it could not commit the writes
+ * made under it.  They must not be tried again, because they would overwrite those of the next
+ * holder.  A commit that is under way precedes the release, and is not affected.
  */
 static void
 forbid_retries(const struct flusher *f)
@@ -261,7 +261,7 @@ conclude_flush(struct flusher *f)
 	const bool releases = f->frees != 0 ||
 	    (then != NULL && then->ereq.command.kind == COMMAND_unlock);
 
-	if (releases && engine_is_stuck(fs->engine))
+	if (releases && (!engine_writable(fs->engine) || engine_is_stuck(fs->engine)))
 		forbid_retries(f);
 	DL_DELETE(fs->flushers, f);
 	large_end(f);
