@@ -92,6 +92,7 @@ unsigned
 group_refused_by(struct group *g, unsigned *ret_voters)
 {
 	bool knows = g->started && step_configuration(&g->step)->n > 0;
+	const bool is_demoted = group_told_to_observe(g);
 	unsigned refuse = 0;
 
 	*ret_voters = knows && group_counts_on(g, g->conf.self);
@@ -102,7 +103,10 @@ group_refused_by(struct group *g, unsigned *ret_voters)
 		if (g->members[i].self || (knows && !group_counts_on(g, id)))
 			continue;
 		++*ret_voters;
-		refuse += why == NET_REFUSED_MEMBER || why == NET_REFUSED_OBSERVES;
+		/* A voter that has become an observer refuses every member.  It may also just
+		 * not know of its promotion yet, so it counts only together with the leader. */
+		refuse += why == NET_REFUSED_MEMBER || why == NET_REFUSED_OBSERVES ||
+		    (why == NET_REFUSED_PART && is_demoted);
 	}
 	return refuse;
 }
