@@ -82,6 +82,7 @@ struct daemon {
 	bool leaves;		  /* ... and the service manager starts it */
 	bool ends;		  /* if not: this one was told to */
 	bool gone;		  /* the mount, meanwhile */
+	bool reload_is_postponed; /* until the hung disk works again */
 	uv_timer_t pulse; /* each second: the loop lives */
 	unsigned n_pulses;
 	struct engine_subscriber subscriber;
@@ -97,6 +98,7 @@ struct daemon {
 static struct daemon the_daemon;
 
 static void stop_daemon(struct daemon *);
+static void on_told(void *, unsigned told);
 
 static void
 notify_manager(const char *state)
@@ -226,6 +228,8 @@ on_pulse(uv_timer_t *timer)
 	/* What the next one waits for may take long. */
 	if (d->mount != NULL && d->has_heir && !d->leaves && signals_say_end())
 		mount_rest_no_more(d->mount);
+	if (d->reload_is_postponed)
+		on_told(d, TOLD_REPLACE);
 	tell_ready(d);
 	if (session_ready(d->session) && !d->stopping && !d->has_heir)
 		leap_tick(d->engine, d->host.state);
@@ -526,6 +530,18 @@ on_tried(void *arg, enum successor next)
 		on_mount_rests(d, true);
 }
 
+/* The mount answers nothing during a reload, and the next process would wait for the disk too. */
+static bool
+postpone_reload(struct daemon *d)
+{
+	const bool postpones = !d->leaves && engine_group_disk_is_hung(d->engine);
+
+	if (postpones && !d->reload_is_postponed)
+		log_warn("govfsd: postponing the reload until the disk completes writes again");
+	d->reload_is_postponed = postpones;
+	return postpones;
+}
+
 /* What comes while the next one is on its way is for that one, which begins with the
  * configuration as it is by then; or for this one, if it goes on after all. */
 static void
@@ -543,7 +559,7 @@ on_told(void *arg, unsigned told)
 		stop_daemon(d);
 		return;
 	}
-	if (!d->leaves && (told & TOLD_REPLACE) == 0)
+	if ((!d->leaves && (told & TOLD_REPLACE) == 0) || postpone_reload(d))
 		return;
 	err = successor_try(&d->loop, &d->host, successor_format(d->mount), on_tried, d);
 	if (err != 0) {

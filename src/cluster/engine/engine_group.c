@@ -251,3 +251,10 @@ engine_group_open(const struct group_conf *conf, struct engine **ret)
 	*ret = &h->base.engine;
 	return 0;
 }
+
+bool
+engine_group_disk_is_hung(const struct engine *engine)
+{
+	return engine->ops == &engine_ops &&
+	    group_disk_is_hung(((const struct host *)engine)->group);
+}

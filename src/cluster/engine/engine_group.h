@@ -16,5 +16,7 @@
 /* -errno; logged.  A damaged log is not an error: the engine then serves what
  * the store has, and its status says role "quarantined" and why. */
 int engine_group_open(const struct group_conf *, struct engine **ret);
+/* engine_stop() would wait for the Raft log's disk.  False for other kinds of engine. */
+bool engine_group_disk_is_hung(const struct engine *);
 
 #endif

@@ -241,6 +241,8 @@ unsigned group_members(struct group *, struct group_member_status *ret,
 bool group_writable(struct group *);
 /* The others commit, but this host's disk keeps it from applying their entries. */
 bool group_is_stuck(struct group *);
+/* A write of the log or the vote has waited for half of the write timeout. */
+bool group_disk_is_hung(const struct group *);
 /* It is the only voter: nothing is decided without this host. */
 bool group_alone(struct group *);
 const struct group_member_conf *group_member_find(struct group *, uint64_t id);

@@ -181,6 +181,12 @@ group_is_stuck(struct group *g)
 }
 
 bool
+group_disk_is_hung(const struct group *g)
+{
+	return stall_is_hung(g);
+}
+
+bool
 group_alone(struct group *g)
 {
 	return member_voters(g) == 1 && member_votes(g, g->self) &&

@@ -355,7 +355,7 @@ on_timer(uv_timer_t *timer)
 
 	uv_timer_start(timer, on_timer, pause_ns / MS, 0);
 	check_status(c->host, c->engine);
-	if (c->host->process->wants_reload)
+	if (host_is_reloading(c->host))
 		return;
 	if (c->file == 0) {
 		find_file(c);

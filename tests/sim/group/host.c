@@ -167,6 +167,12 @@ open_session(struct daemon *d)
 
 /* ---- reload ---- */
 
+bool
+host_is_reloading(const struct host *h)
+{
+	return h->process->wants_reload && !engine_group_disk_is_hung(h->process->engine);
+}
+
 static void
 hand_over(void *arg)
 {
@@ -198,7 +204,7 @@ reload_when_idle(uv_check_t *check)
 	struct daemon *d = check->data;
 	struct process *p = &d->process;
 
-	if (!p->wants_reload || !client_is_idle(p->host))
+	if (!host_is_reloading(p->host) || !client_is_idle(p->host))
 		return;
 	note(p->host, "reloads");
 	check_reloads(p->host);

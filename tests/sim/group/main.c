@@ -55,7 +55,9 @@ static const char *const path_names[N_PATHS] = {
 static const uint64_t regression_seeds[] = {
 	776,	 /* two of three voters rebuild their databases, which is no healthy quorum */
 	1000917, /* the leader disconnected a voter that relayed a promoted observer's commands */
+	1001928, /* a host was demoted while it was down, and so was one of its two voters */
 	1002001, /* a broken connection lost the message that a disk was no longer full */
+	1002615, /* a reload on a hung disk kept the host from giving a lock back */
 };
 
 static bool is_verbose;

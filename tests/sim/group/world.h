@@ -168,6 +168,7 @@ void disk_close_files(const struct process *);
 void hosts_init(unsigned n);
 void host_start(struct host *);
 void host_kill(struct host *);
+bool host_is_reloading(const struct host *); /* as govfsd decides: not while the disk hangs */
 void host_exit(struct process *, const char *why) __attribute__((noreturn));
 
 #endif
