@@ -135,4 +135,11 @@ done
 gov put "$d/mode" <<< one && gov put "$d/mode" <<< two && chmod 600 "$d/mode"
 quiet gov restore "$d/mode"
 is "$(stat -c %a "$d/mode") $(cat "$d/mode")" '644 two' "a chmod right after a put is its own change"
+
+for program in install mv 'cp --remove-destination'; do
+	echo old > "$d/replaced" && echo new > "$tmp/replacement"
+	$program "$tmp/replacement" "$d/replaced"
+	quiet gov restore "$d/replaced"
+	is "$(stat -c %a "$d/replaced") $(< "$d/replaced")" '644 old' "restore undoes all of $program"
+done
 done_testing

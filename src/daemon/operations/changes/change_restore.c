@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include <errno.h>
+#include <string.h>
 
 #include "base/json.h"
 #include "base/rollout_link.h"
@@ -34,6 +35,27 @@ get_reachable_path(const struct compilation *c, json_t *o, char ret[LIMIT_PATH])
 	return err;
 }
 
+/* install(1) and mv(1) remove a file, create an empty one and fill it.  That is one change. */
+static uint64_t
+before_replacement(struct store_txn *txn, const char *path, uint64_t rev)
+{
+	const char *slash = strrchr(path, '/'), *name = slash != NULL ? slash + 1 : path;
+	struct history_name was = {.rev = rev, .name = slice_str(name)};
+	struct attr old;
+	bool was_file;
+
+	if (rev == 0 || !past_has(txn, rev) || tree_lookup_path(txn, slice_str(path)) == 0)
+		return rev;
+	past_look(txn, rev);
+	was.dir = tree_lookup_path(txn, slice_of(path, (size_t)(name - path)));
+	past_look(txn, 0);
+	history_settle(txn, &was);
+	past_look(txn, was.rev);
+	was_file = tree_lookup(txn, was.dir, was.name, &old) && S_ISREG(old.mode);
+	past_look(txn, 0);
+	return was_file ? was.rev : rev;
+}
+
 static uint64_t
 previous_revision(struct store_txn *txn, const char *path, const json_t *request)
 {
@@ -43,7 +65,7 @@ previous_revision(struct store_txn *txn, const char *path, const json_t *request
 	while ((older = (of_content ? past_before_content : past_before)(txn, slice_str(path),
 	    rev)) != rev)
 		rev = older;
-	return rev;
+	return before_replacement(txn, path, rev);
 }
 
 int
