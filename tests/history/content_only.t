@@ -135,6 +135,8 @@ done
 gov put "$d/mode" <<< one && gov put "$d/mode" <<< two && chmod 600 "$d/mode"
 quiet gov restore "$d/mode"
 is "$(stat -c %a "$d/mode") $(cat "$d/mode")" '644 two' "a chmod right after a put is its own change"
+quiet gov restore "$d/mode"
+is "$(stat -c %a "$d/mode") $(cat "$d/mode")" '600 two' "and so is the restore that undid it"
 
 for program in install mv 'cp --remove-destination'; do
 	echo old > "$d/replaced" && echo new > "$tmp/replacement"
