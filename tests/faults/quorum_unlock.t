@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Writes that were refused for lack of a quorum cannot be committed after their lock's release.
+# Writes that were refused for lack of a quorum are committed before their lock's release.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need flock python3
@@ -9,9 +9,19 @@ write_timeout_ms = 2000' cluster_up 3
 leader=$(cluster leader) other=$((leader % 3 + 1))
 healthy=$(host "$leader")/config partitioned=$(host "$other")/config
 is_read_only() { ! (: >> "$partitioned/f") 2> /dev/null; }
+has_no_leader() { ! gov status --state "$(state "$other")" | grep -q "leader h$leader"; }
 is_writable() { echo 1 | gov put "$partitioned/f"; }
+# next_holder NAME flock|lockf: prints what it finds under the lock, and overwrites that
+next_holder() {
+	python3 -c 'import fcntl, os, sys
+fd = os.open(sys.argv[1], os.O_RDWR)
+getattr(fcntl, sys.argv[2])(fd, fcntl.LOCK_EX)
+print(*os.read(fd, 99).decode().split())
+os.pwrite(fd, b"next-one", 0)
+os.close(fd)' "$healthy/$1" "$2"
+}
 
-for name in f released kept; do echo original > "$healthy/$name"; done
+for name in f early late range closed kept; do echo original > "$healthy/$name"; done
 sync_host "$(host "$other")"
 # Each line of input starts the next step.
 coproc python3 -c 'import os, sys
@@ -19,26 +29,38 @@ from fcntl import *
 def attempt(call, *args):
     try: call(*args)
     except OSError as e: return e.strerror
-released, kept = (os.open(sys.argv[1] + "/" + name, os.O_RDWR) for name in ("released", "kept"))
-for fd in released, kept:
-    flock(fd, LOCK_EX)
-    os.pwrite(fd, b"OLD", 0)
+os.chdir(sys.argv[1])
+early, late, ranged, closed, copy, kept = (
+    os.open(name, os.O_RDWR) for name in ("early", "late", "range", "closed", "closed", "kept"))
+for fd in early, late, kept: flock(fd, LOCK_EX)
+for fd in ranged, closed: lockf(fd, LOCK_EX)
+for fd in early, late, ranged, closed, kept: os.pwrite(fd, b"OLD", 0)
 input("written\n")
-input("%s, %s\n" % (attempt(flock, released, LOCK_UN), attempt(os.fsync, kept)))
-input("%s\n" % [attempt(os.close, fd) is None for fd in (released, kept)])' "$partitioned"
+input("%s\n" % attempt(flock, early, LOCK_UN))
+attempt(lockf, ranged, LOCK_UN)
+attempt(os.close, copy)
+input("%s, %s\n" % (attempt(flock, late, LOCK_UN), attempt(os.fsync, kept)))
+for fd in early, late, ranged, closed: attempt(os.close, fd)
+input("%s\n" % attempt(os.close, kept))' "$partitioned"
 next_step() { echo >&"${COPROC[1]}" && read -r answer <&"${COPROC[0]}"; }
 
 read -r answer <&"${COPROC[0]}"
 fault "$other" net_drop_in -1
+wait_for 20 has_no_leader
+next_step
+is "$answer" 'Read-only file system' "an unlock fails after it has waited for a leader"
 wait_for 20 is_read_only
 next_step
-is "$answer" 'Read-only file system, Read-only file system' "the unlock and the fsync fail"
+is "$answer" 'Read-only file system, Read-only file system' "a later unlock and an fsync fail"
 fault "$other" net_drop_in 0
 wait_for 20 is_writable
-echo next-one | flock "$healthy/released" dd of="$healthy/released" status=none
+is "$(next_holder early flock)" OLDginal "L3: the next holder sees writes whose unlock had waited"
+is "$(next_holder late flock)" OLDginal "L3: and those whose unlock was refused at once"
+is "$(next_holder range lockf)" OLDginal "L3: also with a POSIX lock"
+is "$(next_holder closed lockf)" OLDginal "L3: also if a close has released that lock"
 next_step
 sync_host "$(host "$leader")"
-is "$(< "$healthy/released")" next-one "L3: a later close does not overwrite the next holder's data"
-is "$(< "$healthy/kept")" OLDginal "a writer that has kept its lock can still commit"
-is "$answer" '[False, True]' "each close reports its result"
+is "$(cat "$healthy"/{early,late,range,closed} | xargs)" 'next-one next-one next-one next-one' \
+    "L3: a later close does not overwrite the next holder's data"
+is "$answer $(< "$healthy/kept")" 'None OLDginal' "a writer that has kept its lock can still commit"
 done_testing

@@ -232,7 +232,7 @@ commit_start(struct files *fs, struct draft *d)
 	/* Written under a lock, it is void when the lock is lost. */
 	p->ereq.only_session = d->lock_session;
 	p->barrier.done = on_current;
-	d->asks = may_refresh(fs, p) &&
+	d->asks = !d->precedes_release && may_refresh(fs, p) &&
 	    engine_barrier(fs->engine, &p->barrier) == 0;
 	if (!d->asks)
 		submission_send(p, &d->cred);

@@ -260,7 +260,7 @@ note_committed(struct files *fs, struct submission *p, const struct outcome *out
 		d->cutter = draft_only_cut(d) ? d->cutter : NULL;
 	else if (d->whole)
 		d->parts.all = true;
-	d->sent.early = false;
+	d->sent.early = d->precedes_release = false;
 	d->n_committed = p->draft_generation;
 	parts_free(fs, d->account, &d->sent.parts);
 	if (d->state == DRAFT_REFUSED)
@@ -286,6 +286,7 @@ note_failed(struct files *fs, struct submission *p, int err, bool fenced)
 	bool written_since = d->generation > p->draft_generation + d->sent.more;
 
 	d->sent.more = false;
+	d->precedes_release = d->precedes_release && err == -EROFS && !fenced;
 	draft_fail(d, DRAFT_REFUSED, 0);
 	if (err == -ESTALE || err == -ETIMEDOUT) {
 		draft_fail(d, DRAFT_FAILED, err);

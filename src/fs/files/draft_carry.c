@@ -107,6 +107,7 @@ draft_carry_more(struct files *fs, struct carry *c, struct draft *d)
 	carry_u64(c, &d->beat.last_ns);
 	carry_u64(c, &d->beat.rewound_ns);
 	carry_u64(c, &d->beat.rejected);
+	carry_bool(c, &d->precedes_release);
 	version_carry(fs, c, d->file, d->account, &d->expired);
 }
 

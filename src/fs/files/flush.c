@@ -234,22 +234,47 @@ sync_reply(struct files *fs, fuse_req_t req, struct handle *h, int err)
 }
 
 /*
- * A host that is stuck or has no quorum releases a lock although it could not commit the writes
- * made under it.  They must not be tried again, because they would overwrite those of the next
- * holder.  A commit that is under way precedes the release, and is not affected.
+ * Writes made under a lock must not be committed after its release, over those of the next holder.
+ * A commit that is under way precedes the release; if both are refused, flush_before_unlock()
+ * repeats it.  A stuck host can send only the release, so the writes become void.
  */
 static void
-forbid_retries(const struct flusher *f)
+note_release(const struct flusher *f)
 {
 	const struct handle *h = f->frees != 0 ? f->handle : f->then->handle;
+	struct files *fs = f->files;
 	struct draft *d;
 
 	DL_FOREACH (h->file->drafts, d) {
 		const bool is_holders = f->frees != 0 ? flush_has_written(d, f->frees) :
 		    d == h->draft || d->process == h->opener;
 
-		if (is_holders && d->dirty)
+		if (!is_holders || !d->dirty)
+			continue;
+		if (engine_is_stuck(fs->engine))
 			d->lock_session = HANDLE_BROKEN;
+		else if (d->commit != NULL || !requests_writable(fs->rq))
+			d->precedes_release = true;
+	}
+}
+
+void
+flush_before_unlock(struct files *fs, uint64_t ino)
+{
+	const struct file *file = file_find(fs, ino);
+	struct draft *d, *next;
+
+	if (file == NULL)
+		return;
+	DL_FOREACH_SAFE (file->drafts, d, next) {
+		const bool was_refused = d->state == DRAFT_REFUSED && d->dirty && d->commit == NULL;
+
+		if (!d->precedes_release || !was_refused)
+			continue;
+		if (engine_is_stuck(fs->engine))
+			d->lock_session = HANDLE_BROKEN;
+		else if (requests_writable(fs->rq))
+			commit_start(fs, d);
 	}
 }
 
@@ -261,8 +286,8 @@ conclude_flush(struct flusher *f)
 	const bool releases = f->frees != 0 ||
 	    (then != NULL && then->ereq.command.kind == COMMAND_unlock);
 
-	if (releases && (!engine_writable(fs->engine) || engine_is_stuck(fs->engine)))
-		forbid_retries(f);
+	if (releases)
+		note_release(f);
 	DL_DELETE(fs->flushers, f);
 	large_end(f);
 	if (f->req != NULL)

@@ -202,6 +202,8 @@ unlock_try(struct locks *ls, struct unlock *u)
 	c->expect = u->expect;
 	c->flags = u->flags;
 	c->lock = u->spec;
+	if (u->kind == COMMAND_unlock)
+		flush_before_unlock(ls->files, u->node);
 	submission_send(p, &root);
 }
 
