@@ -137,6 +137,10 @@ quiet gov restore "$d/mode"
 is "$(stat -c %a "$d/mode") $(cat "$d/mode")" '644 two' "a chmod right after a put is its own change"
 quiet gov restore "$d/mode"
 is "$(stat -c %a "$d/mode") $(cat "$d/mode")" '600 two' "and so is the restore that undid it"
+echo one > "$d/twice" && echo two > "$d/twice"
+quiet gov restore "$d/twice" && chmod 600 "$d/twice"
+quiet gov restore "$d/twice" && quiet gov restore "$d/twice"
+is "$(stat -c %a "$d/twice") $(< "$d/twice")" '600 one' "also right after another restore"
 
 for program in install mv 'cp --remove-destination'; do
 	echo old > "$d/replaced" && echo new > "$tmp/replacement"

@@ -229,7 +229,9 @@ is_one_save(const struct record *content, const struct record *attr)
 {
 	const bool is_put = slice_eq(content->program, slice_str("gov"));
 
-	if (content->is_change_set || attr->is_change_set || content->kind != attr->kind)
+	if (content->is_change_set || attr->is_change_set)
+		return false;
+	if (content->kind != RECORD_EDIT || attr->kind != RECORD_EDIT)
 		return false;
 	if (is_put && !slice_eq(attr->program, content->program))
 		return false;
