@@ -148,4 +148,10 @@ for program in install mv 'cp --remove-destination'; do
 	quiet gov restore "$d/replaced"
 	is "$(stat -c %a "$d/replaced") $(< "$d/replaced")" '644 old' "restore undoes all of $program"
 done
+echo deleted > "$d/emptied" && rm "$d/emptied" && touch "$d/emptied"
+gov put "$d/emptied" <<< filled
+quiet gov restore "$d/emptied"
+is "$(< "$d/emptied")" '' "an empty file that another program created is a version of its own"
+quiet gov restore "$d/emptied"
+is "$(< "$d/emptied")" filled "and a second restore undoes the first"
 done_testing

@@ -107,6 +107,14 @@ same_program(const struct record *earlier, const struct record *later)
 	    slice_eq(earlier->message, later->message) && !is_from_gateway(later);
 }
 
+bool
+past_same_program(struct store_txn *txn, uint64_t earlier, uint64_t later)
+{
+	struct record a, b;
+
+	return record_get(txn, earlier, &a) && record_get(txn, later, &b) && same_program(&a, &b);
+}
+
 static bool
 record_removes(struct record *r)
 {

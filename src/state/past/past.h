@@ -61,6 +61,8 @@ uint64_t past_rev_at(struct store_txn *, uint64_t time_ns);
 uint64_t past_before(struct store_txn *, struct slice path, uint64_t found);
 /* The same, but changes of access do not count; those of executable bits and user.* do. */
 uint64_t past_before_content(struct store_txn *, struct slice path, uint64_t found);
+/* Can both revisions be steps of one program?  A gateway's requests never are. */
+bool past_same_program(struct store_txn *, uint64_t earlier, uint64_t later);
 
 /*
  * The content of a file, or a link's target, of where the transaction looks; borrowed.

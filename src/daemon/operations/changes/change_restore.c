@@ -41,6 +41,7 @@ before_replacement(struct store_txn *txn, const char *path, uint64_t rev)
 {
 	const char *slash = strrchr(path, '/'), *name = slash != NULL ? slash + 1 : path;
 	struct history_name was = {.rev = rev, .name = slice_str(name)};
+	struct tree_name created;
 	struct attr old;
 	bool was_file;
 
@@ -49,6 +50,9 @@ before_replacement(struct store_txn *txn, const char *path, uint64_t rev)
 	past_look(txn, rev);
 	was.dir = tree_lookup_path(txn, slice_of(path, (size_t)(name - path)));
 	past_look(txn, 0);
+	if (!past_name_get(txn, rev, was.dir, was.name, &created) ||
+	    !past_same_program(txn, created.rev, rev + 1))
+		return rev;
 	history_settle(txn, &was);
 	past_look(txn, was.rev);
 	was_file = tree_lookup(txn, was.dir, was.name, &old) && S_ISREG(old.mode);
