@@ -116,6 +116,8 @@ on_current(struct engine_barrier *barrier, int err)
 	struct outcome outcome = {0};
 
 	p->draft->asks = false;
+	if (p->draft->precedes_release)
+		p->ereq.only_session = p->draft->lock_session;
 	if (err != 0 || !may_refresh(fs, p)) {
 		submission_send(p, &p->draft->cred);
 		return;
@@ -232,7 +234,8 @@ commit_start(struct files *fs, struct draft *d)
 	/* Written under a lock, it is void when the lock is lost. */
 	p->ereq.only_session = d->lock_session;
 	p->barrier.done = on_current;
-	d->asks = !d->precedes_release && may_refresh(fs, p) &&
+	/* After an outage, the host must first learn whether the lock was broken meanwhile. */
+	d->asks = (d->precedes_release || may_refresh(fs, p)) &&
 	    engine_barrier(fs->engine, &p->barrier) == 0;
 	if (!d->asks)
 		submission_send(p, &d->cred);

@@ -68,6 +68,18 @@ flush_then(struct files *fs, struct submission *p, uint64_t ino, uint64_t ino2)
 	flusher_end(f, 0);
 }
 
+static bool
+delays_unlock(const struct draft *d)
+{
+	const struct flush *w;
+
+	LL_FOREACH (d->flushes, w) {
+		if (w->flusher->unlock != NULL)
+			return true;
+	}
+	return false;
+}
+
 void
 flush_then_lock(struct files *fs, struct submission *p, struct handle *h,
     bool frees)
@@ -79,10 +91,34 @@ flush_then_lock(struct files *fs, struct submission *p, struct handle *h,
 	f->in_any_case = true;
 	commit_deferred(fs, h->ino);
 	/* Who takes a lock after he has truncated the file will write it yet. */
-	DL_FOREACH_SAFE (h->file->drafts, d, next)
-		if ((d == h->draft || d->process == h->opener) &&
-		    (frees || !draft_only_cut(d)))
+	DL_FOREACH_SAFE (h->file->drafts, d, next) {
+		const bool is_own = d == h->draft || d->process == h->opener;
+
+		/* An unlock that came after the new lock would release it. */
+		if (delays_unlock(d))
+			flusher_wait(f, d);
+		else if (is_own && (frees || !draft_only_cut(d)))
 			flusher_follow(f, d);
+	}
+	flusher_end(f, 0);
+}
+
+void
+flush_then_unlock(struct files *fs, struct submission *p)
+{
+	const struct file *file = file_find(fs, p->ereq.command.node);
+	struct draft *drafts = file != NULL ? file->drafts : NULL, *d, *next;
+	struct flusher *f = flusher_new(fs, NULL, NULL);
+
+	f->unlock = p;
+	DL_FOREACH_SAFE (drafts, d, next) {
+		if (!d->precedes_release || d->state != DRAFT_REFUSED || !d->dirty)
+			continue;
+		if (engine_is_stuck(fs->engine))
+			d->lock_session = HANDLE_BROKEN;
+		else if (requests_writable(fs->rq))
+			flusher_follow(f, d);
+	}
 	flusher_end(f, 0);
 }
 
@@ -235,7 +271,7 @@ sync_reply(struct files *fs, fuse_req_t req, struct handle *h, int err)
 
 /*
  * Writes made under a lock must not be committed after its release, over those of the next holder.
- * A commit that is under way precedes the release; if both are refused, flush_before_unlock()
+ * A commit that is under way precedes the release; if both are refused, flush_then_unlock()
  * repeats it.  A stuck host can send only the release, so the writes become void.
  */
 static void
@@ -258,26 +294,6 @@ note_release(const struct flusher *f)
 	}
 }
 
-void
-flush_before_unlock(struct files *fs, uint64_t ino)
-{
-	const struct file *file = file_find(fs, ino);
-	struct draft *d, *next;
-
-	if (file == NULL)
-		return;
-	DL_FOREACH_SAFE (file->drafts, d, next) {
-		const bool was_refused = d->state == DRAFT_REFUSED && d->dirty && d->commit == NULL;
-
-		if (!d->precedes_release || !was_refused)
-			continue;
-		if (engine_is_stuck(fs->engine))
-			d->lock_session = HANDLE_BROKEN;
-		else if (requests_writable(fs->rq))
-			commit_start(fs, d);
-	}
-}
-
 static void
 conclude_flush(struct flusher *f)
 {
@@ -296,6 +312,8 @@ conclude_flush(struct flusher *f)
 		fs->conf.free_ranges(fs->locks, f->handle, f->frees);
 		f->handle->n_locking--;
 		handle_idle(fs, f->handle);
+	} else if (f->unlock != NULL) {
+		submission_send(f->unlock, &(const struct credentials){0});
 	} else if (then != NULL && f->err != 0 && !f->in_any_case) {
 		refuse_command(then, f->err);
 	} else if (then != NULL) {

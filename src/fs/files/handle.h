@@ -98,8 +98,9 @@ void flush_then(struct files *, struct submission *, uint64_t ino,
  * process has written there.  To be told of a failure: flush_owed(). */
 void flush_then_lock(struct files *, struct submission *, struct handle *,
     bool frees);
-/* Before an unlock is sent again: repeats the refused commits of the writes made under the lock. */
-void flush_before_unlock(struct files *, uint64_t ino);
+/* Submits an unlock that no request waits for, after repeating the refused commits of the writes
+ * made under the lock. */
+void flush_then_unlock(struct files *, struct submission *);
 int flush_owed(struct handle *); /* 0, or an errno that is told once */
 /* Its draft has grown. */
 void flush_written(struct files *, struct draft *, uint64_t owner);

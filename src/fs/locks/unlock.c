@@ -202,9 +202,12 @@ unlock_try(struct locks *ls, struct unlock *u)
 	c->expect = u->expect;
 	c->flags = u->flags;
 	c->lock = u->spec;
-	if (u->kind == COMMAND_unlock)
-		flush_before_unlock(ls->files, u->node);
-	submission_send(p, &root);
+	if (u->kind != COMMAND_unlock) {
+		submission_send(p, &root);
+		return;
+	}
+	p->ereq.only_session = u->session; /* which may end while the unlock waits */
+	flush_then_unlock(ls->files, p);
 }
 
 static void
