@@ -103,6 +103,7 @@ for name in a b c d e; do boot "$name"; done
 each 'a b c' 'dpkg -i govfs-old.deb 2>&1'
 each 'd e' 'dpkg -i govfs_new.deb 2>&1'
 placeholders=([s3://backups]=file:///srv [govfs_VERSION_ARCH]=govfs_new
+    [--allow-downgrades]='--allow-downgrades -y --no-install-recommends'
     ['gov recover --from-this-host']='echo yes | gov recover --from-this-host')
 for name in a b c; do
 	run_on $name "gov init --name $name --listen ${addresses[$name]}:7440 \
