@@ -99,11 +99,20 @@ application() {
 
 # The voters start from nothing, with the same cluster ID.
 new_voters() {
+	local name
+	for name in govfs-{0,1,2}; do pod "$name" govfs-container backup > /dev/null; done
 	follow $page 'Restore the cluster' 1
 	kubectl -n govfs set env statefulset/govfs GOVFS_DOORS_ETCD=2379 GOVFS_TRACE_ONE_IN=1 \
 	    GOVFS_TRACE_ENDPOINT=http://127.0.0.1:4318 > /dev/null
-	follow $page 'Restore the cluster' 4
-	ready govfs-{1,2} && put govfs-0 kept
+	kubectl -n govfs scale statefulset/govfs --replicas=3 > /dev/null
+	for name in govfs-{0,1,2}; do
+		ok "$name creates no empty cluster while it has backups" \
+		    eventually has_logged "$name" 'not creating an empty cluster'
+	done
+	for name in govfs-{0,1,2}; do
+		pod "$name" sh -c 'cd "$GOVFS_BACKUPS" && mkdir old && mv govfs-*.history old'
+	done
+	ready govfs-{0,1,2} && put govfs-0 kept
 	follow $page 'Join the other hosts' 2
 	has_recovered 'new voters'
 }
