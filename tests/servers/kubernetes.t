@@ -180,9 +180,14 @@ one_voter_lost() {
 }
 
 quorum_lost() {
-	follow $page 'Recover from quorum loss' 1
+	kubectl -n govfs scale statefulset/govfs --replicas=1 > /dev/null
 	eventually has_alarm govfs-0 'gov recover --from-this-host'
 	ok 'the console answers without a quorum' eventually has_console node console
+	kubectl -n govfs scale statefulset/govfs --replicas=3 > /dev/null
+	ready govfs-{0,1,2}
+	follow $page 'Recover from quorum loss' 1
+	eventually has_alarm govfs-0 'gov recover --from-this-host'
+	ok "the survivor's console answers at its own name" eventually has_console node govfs-0.peers
 	follow $page 'Recover from quorum loss' 2
 	join_the_others
 	has_recovered 'quorum loss'
