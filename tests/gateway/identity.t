@@ -41,7 +41,11 @@ fetch() {
 fetch_all() { for each in "${protocols[@]}"; do fetch "$each" "$1"; done | xargs; }
 all() { echo "$1 $1 $1"; }
 health() { gov health --state "$(state 1)" --json; }
-notices() { health | jq -r '.notices[].remedy' | cut -d' ' -f2 | xargs; }
+# A rebuild has replaced the programs of the quickstart's cluster, if that is running.
+notices() {
+	health | jq -r '.notices[] | select(.code != "program-replaced").remedy' |
+	    cut -d' ' -f2 | xargs
+}
 has_notices() { [ "$(notices)" = "$1" ]; }
 as_app=(setpriv --reuid 4001 --regid 4001 --clear-groups)
 
