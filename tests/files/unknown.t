@@ -48,6 +48,9 @@ cut_off() {
 	wait_for 10 proposed_since "$before" "$1" ||
 		bail_out "not all is proposed"
 	fault $cut net_drop_in -1
+	# After a longer stall, the leader could hand over and drop the commands in its queue.
+	fault "$leader" wal_sync_hold 0
+	fault $other wal_sync_hold 0
 	wait
 }
 # A machine that stands still may have begun one only when this host knew of no
@@ -58,8 +61,6 @@ refused() {
 	diag "one was begun too late, and refused: once more"
 }
 heal() {
-	fault "$leader" wal_sync_delay_ms 0
-	fault $other wal_sync_delay_ms 0
 	fault $cut net_drop_out 0
 	fault $cut net_drop_in 0
 	ok "O6: the host is back" wait_for 20 says ok
@@ -75,8 +76,8 @@ while :; do
 	echo new >&3
 	echo born >&4
 	before=$(proposed)
-	fault "$leader" wal_sync_delay_ms 5000
-	fault $other wal_sync_delay_ms 5000
+	fault "$leader" wal_sync_hold 1
+	fault $other wal_sync_hold 1
 	said 'fsync(3)' > "$tmp/said.old" &
 	said 'fsync(4)' > "$tmp/said.new" &
 	(echo closed > "$F/config/u/closed") 2> "$tmp/said.closed" &
