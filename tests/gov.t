@@ -117,7 +117,7 @@ like "$(gov status "$b")" 'ok: h2 is *HOST*ROLE*h1*h2*h3*' \
     'status: a line of health, then a table of hosts, sorted'
 # A rebuild has replaced the programs of the quickstart's cluster, if that is running.
 is "$(gov health "$b" | sed '/^notice: .* was replaced/,+1d')" 'OK: 3 of 3 voters are up' \
-    'health: a line where all is well'
+    'health: a healthy cluster prints one line'
 exits 3 'health: a wrong command line is unknown, not critical' gov health --no-such 2> "$tmp/err"
 fault 3 wall_jump_s 100
 # shellcheck disable=SC2317

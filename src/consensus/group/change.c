@@ -103,8 +103,8 @@ group_refused_by(struct group *g, unsigned *ret_voters)
 		if (g->members[i].self || (knows && !group_counts_on(g, id)))
 			continue;
 		++*ret_voters;
-		/* A voter that has become an observer refuses every member.  It may also just
-		 * not know of its promotion yet, so it counts only together with the leader. */
+		/* An observer refuses every member, even if it has been promoted and does not
+		 * know that yet.  Count its refusal only if the leader confirms the demotion. */
 		refuse += why == NET_REFUSED_MEMBER || why == NET_REFUSED_OBSERVES ||
 		    (why == NET_REFUSED_PART && is_demoted);
 	}

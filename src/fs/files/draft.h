@@ -107,7 +107,7 @@ struct draft {
 	struct flush *flushes;	/* who waits for it */
 	/* The commit under way. */
 	struct submission *commit; /* NULL: there is none */
-	bool asks;		/* it isn't sent yet: see may_refresh() */
+	bool asks;		/* it waits for a read barrier: see commit_start() */
 	struct sent {
 		struct parts parts; /* what the draft was: parts, */
 		uint64_t rev;	/* rev, */

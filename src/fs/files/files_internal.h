@@ -73,7 +73,7 @@ struct flusher {
 	size_t written;	      /* WRITE: its bytes; 0: no WRITE */
 	uint64_t frees;	      /* the byte ranges of that owner then; 0: none */
 	struct submission *then; /* submitted behind them; NULL: none */
-	struct submission *unlock; /* the same, for one that has no request */
+	struct submission *unlock; /* sent after them, for no FUSE request; or NULL */
 	bool closes;	      /* req is a FLUSH */
 	bool in_any_case;     /* also when they fail */
 	unsigned n_flushes;   /* that it waits for */

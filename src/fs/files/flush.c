@@ -94,7 +94,7 @@ flush_then_lock(struct files *fs, struct submission *p, struct handle *h,
 	DL_FOREACH_SAFE (h->file->drafts, d, next) {
 		const bool is_own = d == h->draft || d->process == h->opener;
 
-		/* An unlock that came after the new lock would release it. */
+		/* If the new lock overtook a waiting unlock, that unlock would release it. */
 		if (delays_unlock(d))
 			flusher_wait(f, d);
 		else if (is_own && (frees || !draft_only_cut(d)))
