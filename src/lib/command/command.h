@@ -159,7 +159,7 @@ enum {
 	LEVEL_RESTORE_DEPLOYED = 12, /* RESTORE_CONTENT: executable bits; batch/access.h */
 	LEVEL_RULED_HISTORY = 12, /* rules apply to confirm and forget; forget is logged */
 	LEVEL_RECORD_KIND = 12, /* history marks rollbacks and rollouts */
-	LEVEL_NEWEST = 12,
+	LEVEL_NEWEST = 13,
 };
 
 /* Files of one forget_files command, which rewrites each of their records once. */

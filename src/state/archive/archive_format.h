@@ -27,7 +27,8 @@
 #define ARCHIVE_FORMAT 1
 /* 16 bytes for each level after ARCHIVE_WRAPPED_LEVEL.  A release refuses a newer level behind a
  * marker that it knows, so each level needs its own. */
-#define ARCHIVE_WRAPPED_MARKERS {"of a later level", "wrapped level 11", "wrapped level 12"}
+#define ARCHIVE_WRAPPED_MARKERS \
+	{"of a later level", "wrapped level 11", "wrapped level 12", "wrapped level 13"}
 
 enum {
 	ARCHIVE_MAGIC_LEN = 8,
