@@ -159,6 +159,7 @@ enum {
 	LEVEL_RESTORE_DEPLOYED = 12, /* RESTORE_CONTENT: executable bits; batch/access.h */
 	LEVEL_RULED_HISTORY = 12, /* rules apply to confirm and forget; forget is logged */
 	LEVEL_RECORD_KIND = 12, /* history marks rollbacks and rollouts */
+	LEVEL_FLEET_SURVIVORS = 13, /* only disposable hosts outweigh lost ones in a rollout */
 	LEVEL_NEWEST = 13,
 };
 
