@@ -1,7 +1,11 @@
 #!/bin/bash
 # Random calls on a mount and on another file system answer the same.
 #
-# GOV_SEED is the first seed, GOV_SEEDS how many, GOV_STEPS how long each.
+# GOV_SEED is the first seed, GOV_SEEDS how many, GOV_STEPS how long each.  GOV_PARTS selects:
+#
+#   calls   many kinds of call on one host, as described below
+#   paths   changes by path from three hosts, one of which lags (random_hosts.py)
+#   locks   the same hosts write under a lock, to files that stay open
 #
 # Two processes take turns, each with several descriptors, copies of them, and children
 # that write through them.  Where govfs-consistency(7) promises something else, the calls
@@ -13,7 +17,7 @@
 
 need python3 getfattr setfattr
 need_mounts
-patient_up 2
+patient_up 3
 cat > "$tmp/calls.py" <<'EOP'
 import ctypes, errno, fcntl, multiprocessing, os, random, stat, sys
 
@@ -269,8 +273,7 @@ EOP
 attributes() { (cd "$1/in" && find . -printf '%p %M %n %U %G %l\n' | sort); }
 
 lives=(forever session ttl=1h)
-first=$GOV_SEED
-for seed in $(seq "$first" $((first + ${GOV_SEEDS:-4} - 1))); do
+compare_calls() {
 	for i in 1 2; do
 		# One deeper: links to ../a stay in a directory of their own.
 		life=${lives[$(((seed + i) % 3))]}
@@ -296,6 +299,42 @@ for seed in $(seq "$first" $((first + ${GOV_SEEDS:-4} - 1))); do
 		    diff -r --no-dereference "$(host $((3 - i)))/r$i.$seed" \
 		    "$tmp/r$i.$seed"
 	done
+}
+
+# across_hosts PART FAULT: one follower lags because of that fault
+across_hosts() {
+	local dir=$1.$2.$seed leader lagging status
+	leader=$(cluster leader) || return
+	lagging=$((leader % 3 + 1))
+	mkdir "$(host "$leader")/$dir" "$tmp/$dir"
+	for i in 1 2 3; do sync_host "$(host $i)"; done
+	fault "$lagging" "$2" 20
+	python3 "$GOV_SRC/tests/files/random_hosts.py" "$1" "$seed" $((${GOV_STEPS:-1000} / 50)) \
+	    "$tmp/$dir" "$(host "$leader")/$dir" "$(host $((lagging % 3 + 1)))/$dir" \
+	    "$(host "$lagging")/$dir"
+	status=$?
+	fault "$lagging" "$2" 0
+	return $status
+}
+
+compare_paths() {
+	for lag in wal_sync_delay_ms replay_delay_ms; do
+		ok "seed $seed, $lag: each change reaches the file that its path names" \
+		    across_hosts paths $lag
+	done
+}
+
+compare_locks() {
+	for lag in wal_sync_delay_ms replay_delay_ms; do
+		ok "L3: seed $seed, $lag: each holder reads what earlier holders wrote" \
+		    across_hosts locks $lag
+	done
+}
+
+for seed in $(seq "$GOV_SEED" $((GOV_SEED + ${GOV_SEEDS:-4} - 1))); do
+	for part in ${GOV_PARTS:-calls}; do
+		"compare_$part"
+	done
 done
-ok "both hosts end in the same state" wait_for 10 same 1 2
+ok "all hosts end in the same state" wait_for 10 same 1 2 3
 done_testing
