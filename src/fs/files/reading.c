@@ -81,9 +81,13 @@ reading_content(struct files *fs, uint64_t ino)
 }
 
 /* Looked up once, so that the answer does not change when the thread ends. */
-static pid_t
-reader_process(struct reading *r)
+pid_t
+handle_opener(struct files *fs, const struct handle *h)
 {
+	struct reading *r = &fs->readings[h->idx];
+
+	if (h->writes)
+		return h->opener;
 	if (caller_alive(r->thread))
 		r->process = caller_process(r->thread);
 	r->thread = 0;
@@ -94,7 +98,7 @@ reader_process(struct reading *r)
 static bool
 may_belong_to(struct files *fs, const struct handle *h, const struct lineage *caller)
 {
-	const pid_t opener = h->writes ? h->opener : reader_process(&fs->readings[h->idx]);
+	const pid_t opener = handle_opener(fs, h);
 
 	for (unsigned i = 0; i < caller->n; i++)
 		if (caller->processes[i] == opener)

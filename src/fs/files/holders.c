@@ -1,0 +1,174 @@
+/*
+ * holders.c: see holders.h.
+ */
+#include "config.h"
+
+#include "files/holders.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/carry.h"
+#include "files/files_internal.h"
+#include "tree/tree.h"
+
+static struct holder *
+holder_get(struct files *fs, struct handle *h, uint64_t owner)
+{
+	struct holder *holder;
+
+	LL_SEARCH_SCALAR(h->holders, holder, owner, owner);
+	if (holder != NULL)
+		return holder;
+	if (h->holders == NULL)
+		DL_APPEND2(fs->lockers, h, prev_locker, next_locker);
+	holder = calloc(1, sizeof(*holder));
+	assert(holder != NULL);
+	holder->owner = owner;
+	LL_PREPEND(h->holders, holder);
+	return holder;
+}
+
+static void
+holder_free(struct files *fs, struct handle *h, struct holder *holder)
+{
+	LL_DELETE(h->holders, holder);
+	free(holder);
+	if (h->holders == NULL)
+		DL_DELETE2(fs->lockers, h, prev_locker, next_locker);
+}
+
+void
+holders_granted(struct files *fs, struct handle *h, pid_t tid, uint64_t owner, bool is_exclusive)
+{
+	struct holder *holder = holder_get(fs, h, owner);
+	const uint64_t now = ++fs->n_grants;
+
+	holder->thread = tid;
+	holder->process = caller_process(tid);
+	holder->opener = handle_opener(fs, h);
+	if (holder->since == 0)
+		holder->since = now;
+	if (holder->exclusive_since == 0 && is_exclusive)
+		holder->exclusive_since = now;
+}
+
+void
+holders_acquired(struct files *fs, struct handle *h)
+{
+	if (h->holders == NULL)
+		return;
+	h->acquired_at = ++fs->n_grants;
+	DL_DELETE2(fs->lockers, h, prev_locker, next_locker);
+	DL_PREPEND2(fs->lockers, h, prev_locker, next_locker);
+}
+
+void
+holders_prune(struct files *fs, struct handle *h)
+{
+	const uint64_t node = kview_real(fs->kview, h->ino);
+	struct store_txn *t = requests_view(fs->rq);
+	struct holder *holder, *next;
+
+	LL_FOREACH_SAFE (h->holders, holder, next) {
+		bool has_any = false, has_exclusive = false;
+		struct tree_lock l = {0};
+
+		while (!has_exclusive && tree_lock_next(t, node, l.ordinal, &l)) {
+			if (l.waits || l.session != h->lock_session || l.owner != holder->owner)
+				continue;
+			has_any = true;
+			has_exclusive = l.exclusive;
+		}
+		if (!has_any)
+			holder_free(fs, h, holder);
+		else if (!has_exclusive)
+			holder->exclusive_since = 0;
+	}
+	store_abort(t);
+}
+
+const struct holder *
+holder_find(const struct handle *h, uint64_t owner)
+{
+	const struct holder *holder;
+
+	LL_SEARCH_SCALAR(h->holders, holder, owner, owner);
+	return holder;
+}
+
+bool
+holder_is(const struct holder *holder, pid_t process)
+{
+	return process > 0 && (process == holder->process || process == holder->opener);
+}
+
+bool
+holders_acquired_since_read(struct files *fs, struct handle *h, pid_t tid)
+{
+	const struct handle *lock = fs->lockers;
+	const uint64_t since = h->read_at;
+	const struct holder *holder;
+	pid_t process;
+
+	if (lock == NULL || lock->acquired_at <= since)
+		return false;
+	h->read_at = fs->n_grants;
+	process = caller_process(tid);
+	for (; lock != NULL && lock->acquired_at > since; lock = lock->next_locker) {
+		LL_FOREACH (lock->holders, holder) {
+			if (holder_is(holder, process))
+				return true;
+		}
+	}
+	return false;
+}
+
+void
+holders_free(struct files *fs, struct handle *h)
+{
+	while (h->holders != NULL)
+		holder_free(fs, h, h->holders);
+}
+
+static void
+holder_carry(struct files *fs, struct carry *c, struct handle *h, uint64_t owner)
+{
+	struct holder *holder;
+
+	handle_ref_carry(fs, c, &h);
+	if (h == NULL)
+		carry_damaged();
+	carry_u64(c, &h->acquired_at);
+	carry_u64(c, &owner);
+	holder = holder_get(fs, h, owner);
+	carry_int(c, &holder->thread);
+	carry_int(c, &holder->process);
+	carry_int(c, &holder->opener);
+	carry_u64(c, &holder->since);
+	carry_u64(c, &holder->exclusive_since);
+	if (!h->writes)
+		fs->readings[h->idx].process = holder->opener;
+}
+
+void
+holders_carry(struct files *fs, struct carry *c)
+{
+	const struct holder *holder;
+	struct handle *h;
+
+	assert(!carry_reads(c) || fs->lockers == NULL);
+	carry_u64(c, &fs->n_grants);
+	for (uint32_t i = 0; i < LIMIT_HANDLES; i++) {
+		if (fs->handles[i] != NULL)
+			carry_u64(c, &fs->handles[i]->read_at);
+	}
+	DL_FOREACH2 (fs->lockers, h, next_locker) {
+		LL_FOREACH (h->holders, holder) {
+			if (carry_more(c, true))
+				holder_carry(fs, c, h, holder->owner);
+		}
+	}
+	while (carry_more(c, false))
+		holder_carry(fs, c, NULL, 0);
+}

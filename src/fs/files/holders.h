@@ -1,0 +1,31 @@
+/*
+ * holders.h: which processes of this host hold locks, and since when.
+ *
+ * The tree knows a lock only by its handle and its owner.  Time is counted in grants
+ * (files->n_grants), which is enough to order a read or a write against an acquisition.
+ */
+#ifndef FILES_HOLDERS_H
+#define FILES_HOLDERS_H
+
+#include "files/handle.h"
+
+/* One owner's locks through one handle. */
+struct holder {
+	struct holder *next; /* handle->holders */
+	uint64_t owner;
+	pid_t thread, process; /* of the last request; 0 outside govfsd's pid namespace */
+	pid_t opener;	       /* of the handle: `flock 9' locks on behalf of the shell */
+	uint64_t since;	       /* the grant from which it has held some lock without a gap */
+	uint64_t exclusive_since; /* the same for exclusive locks; 0: it has none */
+};
+
+/* Forgets the handle's locks that have ended.  Call it before each lock request. */
+void holders_prune(struct files *, struct handle *);
+const struct holder *holder_find(const struct handle *, uint64_t owner);
+bool holder_is(const struct holder *, pid_t process);
+/* Has the thread's process acquired a lock since the last such call for this handle? */
+bool holders_acquired_since_read(struct files *, struct handle *, pid_t tid);
+void holders_free(struct files *, struct handle *);
+void holders_carry(struct files *, struct carry *);
+
+#endif

@@ -1,0 +1,29 @@
+/*
+ * locked_writes.h: a release first commits the writes made under its lock, in any file (L8).
+ *
+ * While this host has locks, each draft records its writers.  A release or downgrade compares those
+ * records with its holder, so the cost of a write does not depend on the number of locks.
+ */
+#ifndef FILES_LOCKED_WRITES_H
+#define FILES_LOCKED_WRITES_H
+
+#include "files/handle.h"
+
+struct flusher;
+
+/* Starts those commits, and delays the flusher as needed.  False: the command releases nothing. */
+bool locked_writes_commit(struct flusher *, const struct command *);
+/* Just before a release is sent.  False: a commit was refused for now, so repeat the release. */
+bool locked_writes_settle(struct files *, uint64_t lock_node);
+/* Has a release asked for writes that are not committed yet? */
+bool locked_writes_are_due(const struct draft *);
+/* The lock passes on without the writes that are due, so they must not overwrite later ones. */
+void locked_writes_abandon(struct files *, struct draft *);
+/* The draft's commit is about to be sent.  A release must not overtake its validation. */
+void locked_writes_sending(struct files *, struct draft *);
+/* True: a validator has rejected a release's commit, and the writer may still complete the file. */
+bool locked_writes_keep_rejected(struct files *, struct submission *, const struct outcome *);
+/* The writes up to that generation are committed or discarded. */
+void locked_writes_forget(struct files *, struct draft *, uint64_t generation);
+
+#endif
