@@ -12,6 +12,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
@@ -262,6 +263,42 @@ def slow_report(name: str, old: bytes | None, flags: int) -> Scenario:
         b'host=a\nport=80\n', {old})
 
 
+def expired_lease(name: str, has_successor: bool) -> Scenario:
+    path, remote = (f'{m}/status/short/{name}' for m in (HERE, THERE))
+    fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL)
+    sync(Beat(path, fd, b'first', True))
+    yield 'expires', lambda: not os.path.exists(path)
+    mounts.sync(THERE)
+    if has_successor:
+        save(remote, NEW | os.O_EXCL, b'second')
+        os.setxattr(remote, 'gov.lifetime', b'ttl=1h')
+    error = 0
+    try:
+        sync(Beat(path, fd, b'again', True))
+    except OSError as e:
+        error = e.errno
+    mounts.sync(THERE)
+    got = error, pathlib.Path(remote).read_bytes()
+    with contextlib.suppress(OSError):
+        os.close(fd)
+    want = (errno.ESTALE, b'second') if has_successor else (0, b'again')
+    yield 'returns only if the name is free (L1)', lambda: got == want
+
+
+def slow_temporary() -> Scenario:
+    """The first write to a mkstemp file is committed early (F2).  Later ones restart the TTL."""
+    fd, path = tempfile.mkstemp(dir=f'{HERE}/status/long')
+    remote = path.replace(HERE, THERE)
+    os.write(fd, b'a')
+    mounts.sync(THERE)
+    yield 'appears', lambda: os.path.getsize(remote) == 1
+    before = os.stat(remote).st_mtime_ns
+    os.write(fd, b'b')
+    yield 'a write refreshes it', lambda: os.stat(remote).st_mtime_ns > before
+    yield 'and is not published', lambda: os.path.getsize(remote) == 1
+    os.close(fd)
+
+
 def run(scenarios: dict[str, Scenario]) -> None:
     deadline = time.monotonic() + 90
     waiting = {name: ('', lambda: True) for name in scenarios}
@@ -385,6 +422,9 @@ def main(mode: str, *args: str) -> None:
          for event in (rejection, expiry, restart, kill, deletion)})
     run({'a new report': slow_report('new', None, NEW),
          'a report over an old one': slow_report('over', b'old\n', NEW),
+         'a lease with a successor': expired_lease('taken', True),
+         'a lease without one': expired_lease('free', False),
+         'a temporary file': slow_temporary(),
          'a loop over a file with its own lifetime': own_lifetime(STYLES[-1])})
     check_outages()
 
