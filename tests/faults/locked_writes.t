@@ -4,6 +4,6 @@
 need_mounts
 need python3
 CLUSTER_CONF='session_ttl_ms = 30000
-write_timeout_ms = 4000' cluster_up 3
-run_actors locks/locked_writes.py hung_disk partition
+write_timeout_ms = 8000' cluster_up 3
+run_actors locks/locked_writes.py disk_stall hung_disk partition
 done_testing

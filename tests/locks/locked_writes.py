@@ -303,20 +303,51 @@ def is_writable(f):
     return shell(f'true 2> /dev/null >> {f.lock_path} && echo yes') == 'yes'
 
 
+def disk_stall():
+    """The host notices the stall, but recovers before it refuses writes."""
+    host = follower()
+    f = Files(b'0000', host=host)
+    fd = os.open(f.path, os.O_RDWR)
+    for start in 0, 3:
+        fcntl.lockf(fd, fcntl.LOCK_EX, 1, start)
+    fault(host, 'wal_sync_hold', 1)
+    Path(f.other, 'config/tick').write_text('stall')
+    wait_for(lambda: 'disk' in Path(host, '.gov/health').read_text())
+    os.pwrite(fd, b'a', 0)
+    unlock = in_thread(fcntl.lockf, fd, fcntl.LOCK_UN, 1, 0)
+    wait_for(lambda: Path(f.other, f.name).read_bytes() == b'a000')
+    os.pwrite(fd, b'b', 3)
+    fault(host, 'wal_sync_hold', 0)
+    unlock.join()
+    check((error_of(os.fsync, fd), f.next_holder()), (None, b'a00b'),
+          'L3: a disk stall does not discard a write whose lock is still held')
+
+
 def hung_disk():
     host = follower()
-    f = Files(host=host)
+    f, retried, synced = (Files(host=host) for _ in range(3))
+    for own in retried, synced:
+        own.fd = os.open(own.path, os.O_RDWR)
+        own.flock()
+        os.write(own.fd, b'X')
     f.flock()
     fd = f.write(os.O_WRONLY)
     fault(host, 'wal_sync_hold', 1)
-    Path(f.other, 'config/tick').write_text('1')
+    Path(f.other, 'config/tick').write_text('hang')
     wait_for(lambda: not is_writable(f))
-    f.unlock()
+    check([error_of(each.unlock) for each in (f, retried, synced)], [None, 'EROFS', 'EROFS'],
+          'L3: an unlock reports the writes to the locked file')
     check(f.next_holder(b'2nd'), b'old', 'L3: a host with a hung disk releases its lock')
     fault(host, 'wal_sync_hold', 0)
     wait_for(lambda: is_writable(f))
     check((error_of(os.close, fd), f.next_holder()), ('EIO', b'2nd'),
           "L8: the write fails, and does not overwrite the next holder's")
+    retried.flock()
+    os.write(retried.fd, b'Y')
+    check((error_of(os.fsync, retried.fd), retried.next_holder()), (None, b'oYd'),
+          'O5: fsync succeeds for a write under the next lock')
+    synced.flock()
+    check(error_of(os.fsync, synced.fd), 'EIO', 'O5: but not for the lost write')
 
 
 def unlock_while_partitioned(host):
