@@ -160,6 +160,7 @@ enum {
 	LEVEL_RULED_HISTORY = 12, /* rules apply to confirm and forget; forget is logged */
 	LEVEL_RECORD_KIND = 12, /* history marks rollbacks and rollouts */
 	LEVEL_FLEET_SURVIVORS = 13, /* only disposable hosts outweigh lost ones in a rollout */
+	LEVEL_FIRST_CONTENT = 13, /* history marks the first content by a file's creator */
 	LEVEL_NEWEST = 13,
 };
 

@@ -22,7 +22,7 @@ past_leap(struct store_txn *txn, struct tree_meta *meta, uint64_t rev, uint64_t 
 	struct buf ops;
 
 	buf_init(&ops, SIZE_MAX);
-	record_ops(&out, &ops, &r.n_ops);
+	record_ops(&out, false, &ops, &r.n_ops);
 	if (buf_error(&ops) != 0)
 		abort(); /* as in recorder.c */
 	if (meta->past.oldest != 0)

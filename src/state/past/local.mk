@@ -18,4 +18,5 @@ libstate_a_SOURCES += \
 	src/state/past/reinstated.c src/state/past/reinstated.h \
 	src/state/past/recorder.c src/state/past/recorder.h \
 	src/state/past/retention.c src/state/past/retention.h \
+	src/state/past/steps.c src/state/past/steps.h \
 	src/state/past/versions.c src/state/past/versions.h

@@ -5,14 +5,18 @@
 
 #include "past/past_internal.h"
 
+#include <sys/param.h>
 #include <sys/stat.h>
 
+#include <assert.h>
+
 #include "command/command.h"
-#include "command/spaces.h"
 #include "past/evicted.h"
+#include "past/follow.h"
 #include "past/record.h"
 #include "past/reinstated.h"
 #include "past/retention.h"
+#include "past/steps.h"
 #include "tree/tree.h"
 
 /* What one program does without such a pause is one change to people: an editor's ways to
@@ -24,6 +28,25 @@ enum { TOGETHER_MAX = 4096 };
 
 /* Paths whose directories were removed and made again are followed so often. */
 enum { TURNS_MAX = 64 };
+
+struct undo_search {
+	struct store_txn *txn;
+	bool of_content;
+	uint64_t found;	    /* see past_before() */
+	uint64_t steps_left; /* records that may still be read */
+	struct last_change change;
+};
+
+/* Each loop over history calls this once per record.  It invalidates the records read so far. */
+static bool
+take_step(struct undo_search *s)
+{
+	record_release(s->txn);
+	if (s->steps_left == 0)
+		return false;
+	s->steps_left--;
+	return true;
+}
 
 /* The newest revision up to `at` that took the name from a node; 0: none.  Each look
  * halves what is left. */
@@ -84,17 +107,6 @@ same_user(const struct record *a, const struct record *b)
 	return a->host == b->host && a->uid == b->uid;
 }
 
-/* History does not tell a gateway's clients apart, so each of their requests stands alone. */
-static bool
-is_from_gateway(const struct record *r)
-{
-	for (int i = 0; i < N_SPACES; i++) {
-		if (slice_eq(r->program, slice_str(spaces[i].program)))
-			return true;
-	}
-	return false;
-}
-
 /* Undoing a rejected write is part of the writer's change. */
 static bool
 same_program(const struct record *earlier, const struct record *later)
@@ -104,15 +116,24 @@ same_program(const struct record *earlier, const struct record *later)
 	if (earlier->kind != later->kind || earlier->restored_rev != later->restored_rev)
 		return false;
 	return earlier->program.len != 0 && slice_eq(earlier->program, later->program) &&
-	    slice_eq(earlier->message, later->message) && !is_from_gateway(later);
+	    slice_eq(earlier->message, later->message) && !step_is_from_gateway(later);
 }
 
-bool
-past_same_program(struct store_txn *txn, uint64_t earlier, uint64_t later)
+static bool
+same_writer(const struct record *earlier, const struct record *later)
+{
+	return !earlier->is_change_set && same_user(earlier, later) && same_program(earlier, later);
+}
+
+/* Did one program make both revisions, so close together that the log shows one change? */
+static bool
+is_next_step(struct store_txn *txn, uint64_t earlier, uint64_t later)
 {
 	struct record a, b;
 
-	return record_get(txn, earlier, &a) && record_get(txn, later, &b) && same_program(&a, &b);
+	if (!record_get(txn, earlier, &a) || !record_get(txn, later, &b))
+		return false;
+	return same_writer(&a, &b) && steps_are_close(txn, earlier, later);
 }
 
 static bool
@@ -123,100 +144,171 @@ record_removes(struct record *r)
 	return record_op(r, &op) && (op.kind == CHANGE_UNLINK || op.kind == CHANGE_RMDIR);
 }
 
-static bool
-has_xattrs_of(struct store_txn *txn, uint64_t ino, uint64_t rev, uint64_t other_rev)
+/* install(1) and tar(1) remove a file before they create its replacement.  Returns the revision
+ * of that removal, or else `created'. */
+static uint64_t
+replacement_start(struct store_txn *txn, uint64_t dir, struct slice name, uint64_t created)
 {
-	struct slice name = SLICE_EMPTY, value, other;
-	bool has = true;
+	struct past_name old;
 
-	for (past_look(txn, rev); has && tree_xattr_next(txn, ino, name, &name, &value);
-	    past_look(txn, rev)) {
-		past_look(txn, other_rev);
-		has = !slice_begins(name, CONTENT_XATTRS) ||
-		    (tree_xattr_get(txn, ino, name, &other) && slice_eq(value, other));
-	}
-	past_look(txn, 0);
-	return has;
+	return past_name_before(txn, dir, name, created, &old) &&
+	    is_next_step(txn, old.until, created) ? old.until : created;
 }
 
-static bool
-changes_only_access(struct store_txn *txn, uint64_t rev)
+/* If the commit gives a new file its first content, where that save began; else its revision. */
+static uint64_t
+save_start(struct store_txn *txn, struct record r)
 {
 	struct record_op op;
-	struct attr then;
-	struct record r;
 
-	if (!past_has(txn, rev - 1) || !record_get(txn, rev, &r) || r.n_ops > LIMIT_RECORD_OPS)
-		return false;
 	while (record_op(&r, &op)) {
-		if (op.kind != CHANGE_ATTR || !past_node_get(txn, rev - 1, op.node, &then) ||
-		    apply_executable(then.mode, (op.mode & S_IXUSR) != 0) != then.mode)
-			return false;
-		if (!has_xattrs_of(txn, op.node, rev, rev - 1) ||
-		    !has_xattrs_of(txn, op.node, rev - 1, rev))
-			return false;
+		uint64_t created = op.creator_fills ? step_unfilled_since(txn, r.rev - 1, op.node) :
+		    0;
+
+		if (created != 0)
+			return replacement_start(txn, op.dir, op.name, created);
 	}
-	return true;
+	return r.rev;
 }
 
-/* The last revision that changed anything below the directory, or any content; 0: none. */
+/* The newest commit below the directory that is not incidental; 0: none. */
 static uint64_t
-last_change_below(struct store_txn *txn, uint64_t dir, bool of_content)
+last_change_below(struct undo_search *s, uint64_t dir)
 {
-	uint64_t rev = record_before(txn, dir, UINT64_MAX);
+	uint64_t rev = UINT64_MAX;
+	struct record r;
 
-	while (of_content && rev != 0 && changes_only_access(txn, rev)) {
-		record_release(txn);
-		rev = record_before(txn, dir, rev);
+	while (take_step(s) && record_get(s->txn, rev = record_before(s->txn, dir, rev), &r)) {
+		if (!step_is_incidental(s->txn, &r, s->of_content))
+			return rev;
 	}
-	return rev;
+	return 0;
+}
+
+/* Would a restore to `to' bring back a file that this commit created? */
+static bool
+creates_leftover(struct store_txn *txn, struct record r, uint64_t to)
+{
+	struct record_op op;
+	struct attr a;
+
+	if (!record_op(&r, &op) || (op.kind != CHANGE_CREATE && op.kind != CHANGE_SYMLINK))
+		return false;
+	return past_node_get(txn, to, op.node, &a) && !tree_node_get(txn, op.node, &a);
+}
+
+/* An editor creates its swap file long before it saves.  Moves `to' back before that creation,
+ * unless a change lies between. */
+static uint64_t
+before_editor_files(struct undo_search *s, uint64_t dir, uint64_t to)
+{
+	uint64_t rev = to + 1;
+	struct record r;
+
+	while (take_step(s) && record_get(s->txn, rev = record_before(s->txn, dir, rev), &r) &&
+	    step_is_incidental(s->txn, &r, s->of_content)) {
+		if (!past_has(s->txn, rev - 1) || past_evicted_below(s->txn, dir, rev - 1, to))
+			break;
+		if (creates_leftover(s->txn, r, to))
+			to = rev - 1;
+	}
+	return to;
+}
+
+/* The commits of a directory's last change that have been found so far, newest first. */
+struct burst {
+	bool gone;	   /* the change removed the directory */
+	uint64_t pause_ns; /* a longer one separates two changes */
+	uint64_t first;	   /* the oldest commit */
+	uint64_t start;	   /* the oldest save_start(): the change cannot begin later */
+};
+
+/* A shell can create the file that its child fills, so the programs may differ. */
+static bool
+is_on_unfilled_file(struct store_txn *txn, struct record r)
+{
+	struct record_op op;
+
+	return r.n_ops == 1 && record_op(&r, &op) && step_unfilled_since(txn, r.rev, op.node) != 0;
+}
+
+/* Adds the next older commit to the burst, or passes over it.  False: the burst is complete. */
+static bool
+extend_burst(struct undo_search *s, struct burst *b, struct record *r, const struct record *first)
+{
+	const bool is_within_save = r->rev >= b->start;
+
+	if (!is_within_save && r->time_ns + b->pause_ns < first->time_ns &&
+	    !record_reinstates(first))
+		return false;
+	if (b->gone) {
+		if (!same_user(r, first))
+			return true;
+		if (r->is_change_set || !record_removes(r))
+			return false;
+		b->first = r->rev;
+		return true;
+	}
+	if (step_is_incidental(s->txn, r, false)) {
+		if (same_writer(r, first))
+			b->first = r->rev;
+		return true;
+	}
+	if (same_writer(r, first) || (is_within_save && is_on_unfilled_file(s->txn, *r))) {
+		const uint64_t start = save_start(s->txn, *r);
+
+		b->first = r->rev;
+		b->start = MIN(b->start, start);
+		return true;
+	}
+	if (is_within_save)
+		s->change.overlap = r->rev;
+	return false;
 }
 
 /* The revision before all that was done there last; of what is gone, by who removed it,
  * whatever others did there meanwhile. */
 static uint64_t
-before_dir(struct store_txn *txn, uint64_t dir, bool gone, bool of_content, uint64_t found)
+before_dir(struct undo_search *s, uint64_t dir, bool gone)
 {
-	uint64_t rev = found == 0 ? last_change_below(txn, dir, of_content) :
-	    record_before(txn, dir, found + 2), before = rev;
-	uint64_t pause_ns = gone ? PAUSE_REMOVING_NS : PAUSE_NS;
+	struct store_txn *txn = s->txn;
+	uint64_t rev = s->found == 0 ? last_change_below(s, dir) :
+	    record_before(txn, dir, s->found + 2);
+	struct burst b = {gone, gone ? PAUSE_REMOVING_NS : PAUSE_NS, .first = rev};
 	struct lost_change lost;
 	struct dir_loss loss;
-	struct record last, r;
+	struct record first, r;
 
-	if (found != 0 && rev != found + 1)
-		return found; /* that was no change of this directory */
-	if (rev == 0 || !record_get(txn, rev, &last))
+	if (s->found != 0 && rev != s->found + 1)
+		return s->found; /* that was no change of this directory */
+	if (rev == 0 || !record_get(txn, rev, &first))
 		return 0;
-	if (last.is_change_set)
-		return rev - 1;
-	for (unsigned i = 0; i < TOGETHER_MAX; i++) {
-		before = record_before(txn, dir, before);
-		if (before == 0 || !record_get(txn, before, &r) ||
-		    (r.time_ns + pause_ns < last.time_ns && !record_reinstates(&last)))
+	s->change.rev = rev;
+	if (first.is_change_set)
+		return gone ? rev - 1 : before_editor_files(s, dir, rev - 1);
+	b.start = save_start(txn, first);
+	while (take_step(s) && record_get(txn, b.first, &first)) {
+		rev = record_before(txn, dir, rev);
+		if (!record_get(txn, rev, &r) || !extend_burst(s, &b, &r, &first))
 			break;
-		if (gone && !same_user(&r, &last))
-			continue;
-		if (r.is_change_set)
-			break;
-		if (gone ? !record_removes(&r) : !same_user(&r, &last) || !same_program(&r, &last))
-			break;
-		rev = before;
-		last = r;
 	}
+	if (s->change.overlap != 0)
+		return b.start - 1;
 	/* If the first steps were evicted, undoing the rest would look like a complete undo.
 	 * Choose a revision that needs a missing record, so that the restore is refused. */
 	(void)dir_loss_get(txn, dir, &loss);
 	lost = gone ? loss.removed : loss.modified;
-	if (lost.rev > before && lost.rev < rev && lost.time_ns + pause_ns >= last.time_ns)
+	if (lost.rev > rev && lost.rev < b.first && lost.time_ns + b.pause_ns >= first.time_ns)
 		return lost.rev - 1;
-	return rev - 1;
+	return gone || first.kind != RECORD_EDIT ? b.first - 1 :
+	    before_editor_files(s, dir, b.first - 1);
 }
 
 /* What is gone comes back as it was before anybody began to remove it. */
 static uint64_t
-before_end(struct store_txn *txn, struct slice path, uint64_t newest, uint64_t found)
+before_end(struct undo_search *s, struct slice path, uint64_t newest)
 {
+	struct store_txn *txn = s->txn;
 	uint64_t at = there_until(txn, path, newest), ino, whole;
 	struct attr a;
 	bool is_dir;
@@ -227,7 +319,8 @@ before_end(struct store_txn *txn, struct slice path, uint64_t newest, uint64_t f
 	ino = tree_lookup_path(txn, path);
 	is_dir = tree_node_get(txn, ino, &a) && S_ISDIR(a.mode);
 	past_look(txn, 0);
-	whole = is_dir ? there_until(txn, path, before_dir(txn, ino, true, false, found)) : 0;
+	whole = is_dir ? there_until(txn, path, before_dir(s, ino, true)) : 0;
+	s->change.rev = at + 1;
 	return whole != 0 ? whole : at;
 }
 
@@ -237,7 +330,7 @@ is_one_save(const struct record *content, const struct record *attr)
 {
 	const bool is_put = slice_eq(content->program, slice_str("gov"));
 
-	if (content->is_change_set || attr->is_change_set)
+	if (content->is_change_set || attr->is_change_set || step_is_from_gateway(attr))
 		return false;
 	if (content->kind != RECORD_EDIT || attr->kind != RECORD_EDIT)
 		return false;
@@ -246,25 +339,103 @@ is_one_save(const struct record *content, const struct record *attr)
 	return content->time_ns + PAUSE_NS > attr->time_ns;
 }
 
-/* A new content, or another file in its place; or only its mode and owner, long after. */
+/* The file's commit before `rev'; 0: history lacks it. */
 static uint64_t
-before_file(struct store_txn *txn, const struct attr *now, uint64_t named, bool of_content)
+previous_step(struct store_txn *txn, uint64_t ino, uint64_t rev)
 {
-	uint64_t rev = now->rev > named ? now->rev : named;
-	struct record content, attr;
-	struct attr then;
-	bool differs;
+	struct attr a;
 
-	if (now->attr_rev <= rev || !record_get(txn, now->attr_rev, &attr) ||
-	    (record_get(txn, rev, &content) && is_one_save(&content, &attr)))
-		return rev - 1;
-	past_look(txn, now->attr_rev - 1);
-	if (!tree_node_get(txn, now->ino, &then))
-		then = *now;
-	differs = of_content ? ((then.mode ^ now->mode) & S_IXUSR) != 0 :
-	    then.mode != now->mode || then.uid != now->uid || then.gid != now->gid;
-	past_look(txn, 0);
-	return (differs ? now->attr_rev : rev) - 1;
+	if (!past_has(txn, rev - 1) || !past_node_get(txn, rev - 1, ino, &a))
+		return 0;
+	return a.attr_rev < rev ? a.attr_rev : 0;
+}
+
+/* The newest commit after `since' that changed attributes of the file; 0: none. */
+static uint64_t
+last_attr_change(struct undo_search *s, const struct attr *file, uint64_t since)
+{
+	struct record r;
+
+	for (uint64_t rev = file->attr_rev; rev > since && take_step(s);
+	    rev = previous_step(s->txn, file->ino, rev)) {
+		if (!record_get(s->txn, rev, &r))
+			break;
+		if (step_attributes(s->txn, rev, file->ino, s->of_content) != 0)
+			return rev;
+	}
+	return 0;
+}
+
+/* Is the change of attributes in `rev' a part of the save that wrote the content in `saved'? */
+static bool
+completes_save(struct undo_search *s, uint64_t ino, uint64_t saved, uint64_t rev)
+{
+	struct store_txn *txn = s->txn;
+	struct record content, attr;
+
+	assert(saved < rev);
+	if (!record_get(txn, saved, &content) || !record_get(txn, rev, &attr))
+		return false;
+	if (is_one_save(&content, &attr))
+		return true;
+	/* On a slow disk, the writer's own times and extended attributes come later than that.
+	 * A late chmod or chown with nothing after it is a change of its own. */
+	if ((step_attributes(txn, rev, ino, s->of_content) & STEP_MODE) != 0 &&
+	    !is_next_step(txn, rev, past_node_next(txn, ino, rev)))
+		return false;
+	while (rev > saved && take_step(s)) {
+		const uint64_t earlier = previous_step(txn, ino, rev);
+
+		if (!is_next_step(txn, earlier, rev))
+			return false;
+		rev = earlier;
+	}
+	return attr.kind == RECORD_EDIT;
+}
+
+/* Older records do not mark a creator's first content, and some programs reopen their new file.
+ * Both are recognized only if the file has just replaced another one. */
+static bool
+fills_replacement(struct store_txn *txn, uint64_t dir, struct slice name,
+    const struct tree_name *entry, uint64_t rev)
+{
+	struct past_name old;
+	struct attr a;
+
+	if (!is_next_step(txn, entry->rev, rev) ||
+	    !past_name_before(txn, dir, name, entry->rev, &old) ||
+	    !steps_are_close(txn, old.until, rev))
+		return false;
+	if (!past_has(txn, old.until - 1) || !past_node_get(txn, old.until - 1, old.ino, &a) ||
+	    !S_ISREG(a.mode))
+		return false;
+	return !past_node_get(txn, entry->rev - 1, entry->ino, &a) &&
+	    past_node_get(txn, rev - 1, entry->ino, &a) && a.size == 0;
+}
+
+/* A new content, or another file in its place; or only its attributes, long after. */
+static uint64_t
+before_file(struct undo_search *s, uint64_t dir, struct slice name, const struct attr *now)
+{
+	struct attr file = *now;
+	const uint64_t named = past_original(s->txn, dir, name, &file);
+	const uint64_t saved = MAX(file.rev, named);
+	/* The copy that a rejected write left can have changes of its own. */
+	uint64_t rev = file.ino != now->ino ? last_attr_change(s, now, now->rev) : 0;
+
+	if (rev == 0) {
+		rev = last_attr_change(s, &file, saved);
+		if (rev == 0 || completes_save(s, file.ino, saved, rev))
+			rev = saved;
+	}
+	if (s->steps_left == 0)
+		return 0;
+	s->change.rev = rev;
+	if (step_unfilled_since(s->txn, rev - 1, file.ino) != 0 ||
+	    fills_replacement(s->txn, dir, name, &(struct tree_name){.ino = file.ino, .rev = named},
+	    rev))
+		return named - 1;
+	return rev - 1;
 }
 
 /* The last change to the entry, if its record is missing; else 0. */
@@ -290,10 +461,10 @@ missing_last_change(struct store_txn *txn, uint64_t dir, struct slice name)
 }
 
 static uint64_t
-before_path(struct store_txn *txn, struct slice path, bool of_content, uint64_t found)
+before_path(struct undo_search *s, struct slice path)
 {
+	struct store_txn *txn = s->txn;
 	struct tree_meta meta;
-	struct tree_name n;
 	struct attr a;
 	const char *name = path.ptr;
 	size_t at = path.len;
@@ -308,23 +479,26 @@ before_path(struct store_txn *txn, struct slice path, bool of_content, uint64_t 
 	missing = dir == 0 ? 0 : missing_last_change(txn, dir, slice_of(name + at, path.len - at));
 	if (missing > meta.past.oldest)
 		return missing - 1;
-	if (dir == 0 || !tree_name_get(txn, dir, slice_of(name + at, path.len - at), &n) ||
-	    !tree_node_get(txn, n.ino, &a))
-		return before_end(txn, path, meta.rev, found);
-	n.rev = past_original(txn, dir, slice_of(name + at, path.len - at), &a);
-	return there_until(txn, path, S_ISDIR(a.mode) ?
-	    before_dir(txn, a.ino, false, of_content, found) :
-	    before_file(txn, &a, n.rev, of_content));
+	if (dir == 0 || !tree_lookup(txn, dir, slice_of(name + at, path.len - at), &a))
+		return before_end(s, path, meta.rev);
+	return there_until(txn, path, S_ISDIR(a.mode) ? before_dir(s, a.ino, false) :
+	    before_file(s, dir, slice_of(name + at, path.len - at), &a));
+}
+
+struct last_change
+past_last_change(struct store_txn *txn, struct slice path, bool of_content)
+{
+	struct undo_search s = {txn, of_content, .steps_left = UINT64_MAX};
+
+	s.change.before = before_path(&s, path);
+	return s.change;
 }
 
 uint64_t
 past_before(struct store_txn *txn, struct slice path, uint64_t found)
 {
-	return before_path(txn, path, false, found);
-}
+	struct undo_search s = {txn, .found = found, .steps_left = TOGETHER_MAX};
+	const uint64_t before = before_path(&s, path);
 
-uint64_t
-past_before_content(struct store_txn *txn, struct slice path, uint64_t found)
-{
-	return before_path(txn, path, true, found);
+	return s.change.overlap == 0 ? before : 0;
 }

@@ -52,17 +52,18 @@ bool past_size(struct store_txn *, struct past_size *ret);
 /* The newest revision that was there at that time, since the epoch; 0: older than all. */
 uint64_t past_rev_at(struct store_txn *, uint64_t time_ns);
 
-/*
- * The newest revision after which something else had that path than now: before what was
- * done to it last, or, where nothing has it any more, before it went.  0: none is kept.
- * One look goes back a few thousand changes: `found` is what the last one answered, 0 at
- * first, and when it stays that is the answer.
- */
+/* The change that a restore without a revision undoes. */
+struct last_change {
+	uint64_t rev;	 /* its last commit; 0: unknown */
+	uint64_t before; /* the newest earlier revision that has the path; 0: none is kept */
+	uint64_t overlap; /* a commit of another change that lies between the two; 0: none */
+};
+/* With `of_content', changes of access do not count; those of executable bits and user.* do.
+ * This can read all of a path's history, and calls record_release(). */
+struct last_change past_last_change(struct store_txn *, struct slice path, bool of_content);
+/* Its `before', for the event loop.  One call reads a few thousand records: `found' is the
+ * previous call's result, 0 at first, and the result is final once it stays the same. */
 uint64_t past_before(struct store_txn *, struct slice path, uint64_t found);
-/* The same, but changes of access do not count; those of executable bits and user.* do. */
-uint64_t past_before_content(struct store_txn *, struct slice path, uint64_t found);
-/* Can both revisions be steps of one program?  A gateway's requests never are. */
-bool past_same_program(struct store_txn *, uint64_t earlier, uint64_t later);
 
 /*
  * The content of a file, or a link's target, of where the transaction looks; borrowed.

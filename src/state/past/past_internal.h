@@ -51,7 +51,7 @@ bool index_node_after(struct store_txn *, uint64_t ino, uint64_t rev, bool with_
 /* record.c: the other half of record_get(), and of record_op(). */
 void record_put(struct store_txn *, struct tree_meta *, const struct record *,
     struct slice ops);
-void record_ops(const struct outcome *, struct buf *ret, unsigned *ret_n);
+void record_ops(const struct outcome *, bool by_creator, struct buf *ret, unsigned *ret_n);
 /* One old value of a node, in a record's `values`. */
 void record_value_put(struct buf *, uint64_t ino, struct slice attr, struct slice content);
 bool record_value_next(struct reader *, uint64_t *ret_ino, struct slice *ret);

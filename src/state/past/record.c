@@ -15,21 +15,22 @@
 #include "past/retention.h"
 #include "tree/tree.h"
 
-enum { BIT_ASIDE = 1 };
+enum { BIT_ASIDE = 1, BIT_CREATOR_FILLS = 2 };
 enum { USUAL_LEN = 256 }; /* of a record, without its values */
 
 void
-record_ops(const struct outcome *out, struct buf *ret, unsigned *ret_n)
+record_ops(const struct outcome *out, bool by_creator, struct buf *ret, unsigned *ret_n)
 {
 	*ret_n = 0;
 	for (unsigned i = 0; i < out->n_changes; i++) {
 		const struct change *ch = &out->changes[i];
+		const bool fills = by_creator && ch->kind == CHANGE_CONTENT && ch->old.size == 0;
 
 		if (ch->kind == CHANGE_GRANT || ch->kind == CHANGE_LOCKS ||
 		    ++*ret_n > LIMIT_RECORD_OPS)
 			continue;
 		buf_u8(ret, (uint8_t)ch->kind);
-		buf_u8(ret, ch->aside ? BIT_ASIDE : 0);
+		buf_u8(ret, (ch->aside ? BIT_ASIDE : 0) | (fills ? BIT_CREATOR_FILLS : 0));
 		buf_u32(ret, ch->attr.mode);
 		buf_u64(ret, ch->node);
 		buf_u64(ret, ch->node2);
@@ -44,11 +45,14 @@ bool
 record_op(struct record *rec, struct record_op *ret)
 {
 	struct reader *r = &rec->ops;
+	uint8_t bits;
 
 	if (reader_left(r) == 0)
 		return false;
 	ret->kind = (enum change_kind)reader_u8(r);
-	ret->aside = (reader_u8(r) & BIT_ASIDE) != 0;
+	bits = reader_u8(r);
+	ret->aside = (bits & BIT_ASIDE) != 0;
+	ret->creator_fills = (bits & BIT_CREATOR_FILLS) != 0;
 	ret->mode = reader_u32(r);
 	ret->node = reader_u64(r);
 	ret->node2 = reader_u64(r);

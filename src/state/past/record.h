@@ -40,6 +40,7 @@ struct record_op {
 	uint64_t dir, dir2; /* CONTENT and ATTR: with a name that it had; 0: none */
 	struct slice name, name2;
 	bool aside;	/* it went along with what was asked for */
+	bool creator_fills; /* CONTENT of an empty file, through the handle that created it */
 };
 
 /* Instead of a kind: nothing has changed, but revisions go on from here; node is the last one

@@ -499,6 +499,20 @@ is_change_set(const struct command *c, uint32_t level)
 	    c->kind == COMMAND_confirm || c->kind == COMMAND_withdraw;
 }
 
+static bool
+is_by_creator(const struct command *c, uint32_t level)
+{
+	switch (c->kind) {
+	case COMMAND_write:
+	case COMMAND_append:
+	case COMMAND_patch:
+	case COMMAND_fill:
+		return level >= LEVEL_FIRST_CONTENT && (c->flags & WRITE_CREATOR) != 0;
+	default:
+		return false;
+	}
+}
+
 /* 0 if the paths return to different revisions. */
 static uint64_t
 restored_revision(const struct command *c)
@@ -567,7 +581,7 @@ recorder_end(struct recorder *r, const struct command *c, const char *message,
 	if (r->n_saved > 0) {
 		keep_values(r, &meta->past);
 		find_nodes(r, out, &nodes);
-		record_ops(out, &ops, &record.n_ops);
+		record_ops(out, is_by_creator(c, meta->level), &ops, &record.n_ops);
 		if (c->stamp.session != 0 &&
 		    tree_session_get(r->txn, c->stamp.session, &session))
 			record.host_name = slice_str(session.name);

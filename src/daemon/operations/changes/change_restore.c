@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 
 #include <errno.h>
-#include <string.h>
+#include <inttypes.h>
 
 #include "base/json.h"
 #include "base/rollout_link.h"
@@ -35,41 +35,17 @@ get_reachable_path(const struct compilation *c, json_t *o, char ret[LIMIT_PATH])
 	return err;
 }
 
-/* install(1) and mv(1) remove a file, create an empty one and fill it.  That is one change. */
-static uint64_t
-before_replacement(struct store_txn *txn, const char *path, uint64_t rev)
+static int
+find_last_change(const struct compilation *c, const char *path, const json_t *request,
+    struct last_change *ret)
 {
-	const char *slash = strrchr(path, '/'), *name = slash != NULL ? slash + 1 : path;
-	struct history_name was = {.rev = rev, .name = slice_str(name)};
-	struct tree_name created;
-	struct attr old;
-	bool was_file;
-
-	if (rev == 0 || !past_has(txn, rev) || tree_lookup_path(txn, slice_str(path)) == 0)
-		return rev;
-	past_look(txn, rev);
-	was.dir = tree_lookup_path(txn, slice_of(path, (size_t)(name - path)));
-	past_look(txn, 0);
-	if (!past_name_get(txn, rev, was.dir, was.name, &created) ||
-	    !past_same_program(txn, created.rev, rev + 1))
-		return rev;
-	history_settle(txn, &was);
-	past_look(txn, was.rev);
-	was_file = tree_lookup(txn, was.dir, was.name, &old) && S_ISREG(old.mode);
-	past_look(txn, 0);
-	return was_file ? was.rev : rev;
-}
-
-static uint64_t
-previous_revision(struct store_txn *txn, const char *path, const json_t *request)
-{
-	const bool of_content = change_flag(request, "content_only");
-	uint64_t rev = 0, older;
-
-	while ((older = (of_content ? past_before_content : past_before)(txn, slice_str(path),
-	    rev)) != rev)
-		rev = older;
-	return before_replacement(txn, path, rev);
+	*ret = past_last_change(c->txn, slice_str(path), change_flag(request, "content_only"));
+	if (ret->overlap == 0)
+		return 0;
+	json_set_path(c->reply, "path", slice_str(path));
+	return ctl_refuse(c->reply, -EBUSY, "the last change (revision %" PRIu64 ") overlaps with "
+	    "another one (revision %" PRIu64 "); restore its files by name, or undo both with "
+	    "'--to %" PRIu64 "'", ret->rev, ret->overlap, ret->before);
 }
 
 int
@@ -77,10 +53,14 @@ query_previous(struct query *q, struct slice *ret_bytes)
 {
 	const struct compilation c = {.txn = q->txn, .who = &q->caller, .reply = q->reply};
 	char path[LIMIT_PATH];
+	struct last_change last;
 	int err = get_reachable_path(&c, q->request, path);
 
-	if (err == 0)
-		json_set_number(q->reply, "to", previous_revision(q->txn, path, q->request));
+	if (err != 0)
+		return err;
+	err = find_last_change(&c, path, q->request, &last);
+	json_set_number(q->reply, "to", last.before);
+	json_set_number(q->reply, "last", last.rev);
 	return err;
 }
 
@@ -118,8 +98,14 @@ add_restored_path(struct compilation *c, const json_t *request, json_t *one, str
 		json_set_path(c->reply, "path", slice_str(path));
 		return ctl_refuse_as(c->reply, REFUSAL_rollout_in_progress);
 	}
-	if (rev == 0)
-		rev = before_rollout_links(c->txn, path, previous_revision(c->txn, path, request));
+	if (rev == 0) {
+		struct last_change last;
+
+		err = find_last_change(c, path, request, &last);
+		if (err != 0)
+			return err;
+		rev = before_rollout_links(c->txn, path, last.before);
+	}
 	if (rev == 0) {
 		json_set_path(c->reply, "path", slice_str(path));
 		return ctl_refuse(c->reply, -ENOENT,

@@ -9,26 +9,12 @@
 
 #include <sys/stat.h>
 
-#include "base/clock.h"
 #include "base/editor_file.h"
 #include "operations/history/history.h"
 #include "past/follow.h"
 #include "past/past.h"
-#include "past/record.h"
+#include "past/steps.h"
 #include "tree/tree.h"
-
-/* Can both revisions be steps of one thing that somebody has done?  His programs may be
- * several, as in a script. */
-static bool
-is_moment(struct store_txn *txn, uint64_t from, uint64_t to)
-{
-	struct record a, b;
-
-	return record_get(txn, from, &a) && record_get(txn, to, &b) &&
-	    (from == to || (!a.is_change_set && !b.is_change_set)) &&
-	    b.time_ns - a.time_ns <= LIMIT_SAVING_MS * NS_PER_MS && a.host == b.host &&
-	    a.uid == b.uid && slice_eq(a.user, b.user);
-}
 
 static bool
 find_name_at(struct store_txn *txn, const struct history_name *n, uint64_t rev,
@@ -52,8 +38,8 @@ is_given_again(struct store_txn *txn, const struct history_name *n, uint64_t rev
 	struct tree_name now;
 
 	if (past_name_after(txn, n->dir, n->name, rev, &later))
-		return is_moment(txn, rev, later.since);
-	return tree_name_get(txn, n->dir, n->name, &now) && is_moment(txn, rev, now.rev);
+		return steps_are_close(txn, rev, later.since);
+	return tree_name_get(txn, n->dir, n->name, &now) && steps_are_close(txn, rev, now.rev);
 }
 
 /* It was given at that revision: had another node it a moment before? */
@@ -63,7 +49,7 @@ was_taken(struct store_txn *txn, const struct history_name *n, uint64_t rev)
 	struct past_name last;
 
 	return past_name_before(txn, n->dir, n->name, rev, &last) &&
-	    is_moment(txn, last.until, rev);
+	    steps_are_close(txn, last.until, rev);
 }
 
 /* A file is made, and then gets its mode and content: until then it is nothing.  Is it so
@@ -74,7 +60,9 @@ is_unfinished(struct store_txn *txn, const struct tree_name *it, uint64_t rev, u
 	struct attr a;
 	bool is_new;
 
-	if (next == 0 || !past_has(txn, it->rev - 1) || !is_moment(txn, it->rev, next))
+	if (step_unfilled_since(txn, rev, it->ino) == it->rev)
+		return true;
+	if (next == 0 || !past_has(txn, it->rev - 1) || !steps_are_close(txn, it->rev, next))
 		return false;
 	past_look(txn, it->rev - 1);
 	is_new = !tree_node_get(txn, it->ino, &a);
@@ -102,7 +90,7 @@ history_is_passing(struct store_txn *txn, const struct history_name *n, bool is_
 	} else {
 		return !is_asked && is_editor_file(n->name);
 	}
-	return !is_asked && (is_editor_file(n->name) || (is_moment(txn, it.rev, until) &&
+	return !is_asked && (is_editor_file(n->name) || (steps_are_close(txn, it.rev, until) &&
 	    !was_taken(txn, n, it.rev) && !is_given_again(txn, n, until)));
 }
 
@@ -116,10 +104,11 @@ history_settle(struct store_txn *txn, struct history_name *was)
 	if (find_name_at(txn, was, was->rev, &it)) {
 		if (!is_unfinished(txn, &it, was->rev, rev))
 			return;
+		rev = it.rev;
 		was->rev = it.rev - 1;
 	}
 	if (!find_name_at(txn, was, was->rev, &it) &&
 	    past_name_before(txn, was->dir, was->name, was->rev, &last) &&
-	    is_moment(txn, last.until, rev) && past_has(txn, last.until - 1))
+	    steps_are_close(txn, last.until, rev) && past_has(txn, last.until - 1))
 		was->rev = last.until - 1;
 }
