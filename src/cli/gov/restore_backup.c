@@ -210,17 +210,22 @@ has_changes(struct changeset *set)
 	return found;
 }
 
+static bool
+is_unchanged_link(const struct staged_file *f)
+{
+	return S_ISLNK(f->old.mode) && changeset_keeps_node(f) && !f->rewritten;
+}
+
 /* A user who names a link that is as in the backup means its target, if that differs. */
 static int
 refuse_misleading_link(const struct backup_restore *r)
 {
-	const struct staged_file *link = r->live.top;
 	struct backup_restore other = {.file = r->file, .level = r->level, .live = {
 	    .args = r->live.args, .target = r->live.target, .base.is_live = true,
 	    .unbounded = true}};
 	int code = EXIT_OK;
 
-	if (!S_ISLNK(link->old.mode) || !changeset_keeps_node(link) || link->rewritten ||
+	if (!is_unchanged_link(r->live.top) ||
 	    gov_link_target(r->live.args, &r->live.place, &other.live.place) <= 0)
 		return EXIT_OK;
 	if (strcmp(other.live.place.control, r->live.place.control) != 0 ||
@@ -229,6 +234,35 @@ refuse_misleading_link(const struct backup_restore *r)
 		code = gov_fail("%s: the symbolic link is as in the backup; to restore its target, "
 		    "name %s", r->live.target, gov_place_path(&other.live.place));
 	changeset_fini(&other.live);
+	return code;
+}
+
+/* Like restore_find_changed(): "LINK/" means the link if the backup has a different one. */
+static int
+prefer_switched_link(struct backup_restore *r)
+{
+	const struct gov_args *args = r->live.args;
+	const char *path = r->live.target;
+	struct backup_restore link = {.file = r->file, .live = {.args = args, .target = path,
+	    .base.is_live = true, .unbounded = true}};
+	struct gov_place *place = &link.live.place;
+	int code = EXIT_OK;
+
+	if (!gov_find(args, path, place) || !gov_follow_directory(args, path, place))
+		return EXIT_FAILED;
+	if (strcmp(place->control, r->live.place.control) == 0 &&
+	    strcmp(place->rel, r->live.place.rel) != 0) {
+		if (open_target(&link) != EXIT_OK || find_level(&link) != EXIT_OK ||
+		    restore_stage(&link, &link.live) != EXIT_OK) {
+			code = EXIT_FAILED;
+		} else if (!is_unchanged_link(link.live.top)) {
+			char *target = r->live.place.rel;
+
+			r->live.place.rel = place->rel;
+			place->rel = target;
+		}
+	}
+	changeset_fini(&link.live);
 	return code;
 }
 
@@ -241,6 +275,8 @@ restore_backup(const struct gov_args *args, const char *file, const struct commi
 	    .live = {.args = args, .target = path, .base.is_live = true, .unbounded = true}};
 	int code = restore_find(args, path, &r.live.place);
 
+	if (code == EXIT_OK && gov_has_slash(path))
+		code = prefer_switched_link(&r);
 	if (code == EXIT_OK)
 		code = open_target(&r);
 	if (code == EXIT_OK) {

@@ -30,6 +30,8 @@ int action_sync(const struct gov_args *, bool all_hosts, uint64_t within_ns);
  * daemon tells it; all: also what was only on the way.  NULL: there is none, which has
  * been said. */
 json_t *changes_last(const struct gov_place *, const char *path, uint64_t rev, bool all);
+/* Its revision, time, author and message, for --json. */
+json_t *changes_head_json(const json_t *change);
 /* What it has changed, at and below that path.  False: that failed, which has been said. */
 struct differences;
 bool changes_differences(const json_t *change, struct differences *ret);

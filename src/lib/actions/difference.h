@@ -36,6 +36,8 @@ int difference_content(const struct gov_place *, const struct difference *, bool
 /* Lines that came and went; false: nobody can say, as of what isn't text. */
 bool difference_count(const struct gov_place *, const struct difference *, size_t *ret_added,
     size_t *ret_removed);
+/* "created", "removed", "renamed" or "changed" */
+const char *difference_verb(const struct difference *);
 /* "+3 -1, mode 0644 -> 0600" */
 void difference_print(const struct gov_place *, const struct difference *, FILE *);
 json_t *difference_json(const struct gov_place *, const struct difference *);

@@ -11,6 +11,8 @@ libcommon_a_SOURCES += \
 	src/lib/actions/patch.c \
 	src/lib/actions/phrase.c \
 	src/lib/actions/restore.c src/lib/actions/restore.h \
+	src/lib/actions/restore_link.c \
+	src/lib/actions/restore_report.c \
 	src/lib/actions/restore_rollout.c \
 	src/lib/actions/show.c \
 	src/lib/actions/snapshot.c src/lib/actions/snapshot.h \

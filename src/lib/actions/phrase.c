@@ -46,8 +46,8 @@ change_time(const json_t *change, const char *format, char *ret, size_t size)
 		*ret = '\0';
 }
 
-static const char *
-verb_of(const struct difference *d)
+const char *
+difference_verb(const struct difference *d)
 {
 	if (d->was == NULL)
 		return "created";
@@ -122,7 +122,7 @@ print_attributes(const struct difference *d, const char **comma, FILE *f)
 void
 difference_print(const struct gov_place *place, const struct difference *d, FILE *f)
 {
-	const char *comma = " ", *kind = verb_of(d);
+	const char *comma = " ", *kind = difference_verb(d);
 	long was = gov_int(d->was, "mode"), is = gov_int(d->is, "mode");
 
 	path_print(d->path, f);
@@ -167,8 +167,8 @@ difference_json(const struct gov_place *place, const struct difference *d)
 	char mode[8];
 
 	gov_json_set_path(o, d->path);
-	json_object_set_new(o, "what", json_string(verb_of(d)));
-	if (strcmp(verb_of(d), "renamed") == 0) {
+	json_object_set_new(o, "what", json_string(difference_verb(d)));
+	if (strcmp(difference_verb(d), "renamed") == 0) {
 		from = json_object();
 		gov_json_set_path(from, d->from);
 		json_object_set(o, "from", json_object_get(from, "path"));

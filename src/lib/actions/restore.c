@@ -29,10 +29,12 @@ struct paths {
 	enum refusal refusal; /* in that reply */
 	const struct restore_how *how;
 	uint64_t revs[RESTORE_PATHS];
+	uint64_t undone[RESTORE_PATHS]; /* the last change of each; 0 with --to */
 	char *rels[RESTORE_PATHS]; /* owned */
 	struct buf all;
 	json_t *skipped; /* during a split restore: by path */
 	uint64_t rev;	/* the last that was made; 0: all was so already */
+	uint64_t first_rev;
 	unsigned n_revs; /* that were made */
 };
 
@@ -48,9 +50,8 @@ restore_find(const struct gov_args *args, const char *path, struct gov_place *re
 	    path);
 }
 
-/* The reply's "to" is the revision before the path's last change; 0: none is retained. */
-static json_t *
-ask_previous(const struct gov_place *place, const char *rel, bool content_only)
+json_t *
+restore_ask_previous(const struct gov_place *place, const char *rel, bool content_only)
 {
 	json_t *request = json_pack("{s:s}", "request", "previous"), *reply = NULL;
 
@@ -72,7 +73,7 @@ ask_previous(const struct gov_place *place, const char *rel, bool content_only)
 static uint64_t
 previous_revision(const struct gov_place *place)
 {
-	json_t *reply = ask_previous(place, place->rel, false);
+	json_t *reply = restore_ask_previous(place, place->rel, false);
 	const uint64_t rev = (uint64_t)gov_int(reply, "to");
 
 	json_decref(reply);
@@ -159,7 +160,8 @@ check_links(const struct gov_args *args, const struct paths *p)
 
 /* When it was what it is to be.  An exit code; it says what is wrong. */
 static int
-choose_revision(const struct paths *p, const char *path, const char *rel, uint64_t *ret)
+choose_revision(const struct paths *p, const char *path, const char *rel, uint64_t *ret,
+    uint64_t *ret_undone)
 {
 	json_t *reply;
 	int err = -EIO, code;
@@ -171,9 +173,10 @@ choose_revision(const struct paths *p, const char *path, const char *rel, uint64
 		return gov_revision_of(&p->place, rel, p->how->to, ret);
 	if (err != 0)
 		return gov_fail_barrier(path, err);
-	reply = ask_previous(&p->place, rel, p->how->commit.content_only);
+	reply = restore_ask_previous(&p->place, rel, p->how->commit.content_only);
 	code = gov_fail_reply(path, reply);
 	*ret = (uint64_t)gov_int(reply, "to");
+	*ret_undone = (uint64_t)gov_int(reply, "last");
 	json_decref(reply);
 	if (code != EXIT_OK || *ret != 0)
 		return code;
@@ -185,9 +188,10 @@ choose_revision(const struct paths *p, const char *path, const char *rel, uint64
 /* If a directory's last change was a rollout, *rel becomes the rolled-out file: other files may
  * have changed while the rollout ran, and those changes must stay. */
 static int
-choose_target(const struct paths *p, const char *path, char **rel, uint64_t *ret)
+choose_target(const struct paths *p, const char *path, char **rel, uint64_t *ret,
+    uint64_t *ret_undone)
 {
-	int code = choose_revision(p, path, *rel, ret);
+	int code = choose_revision(p, path, *rel, ret, ret_undone);
 	char *file = NULL;
 	uint64_t asked;
 
@@ -198,7 +202,7 @@ choose_target(const struct paths *p, const char *path, char **rel, uint64_t *ret
 		    p->place.mount != NULL ? p->place.mount : "", file);
 		free(*rel);
 		*rel = file;
-		code = choose_revision(p, path, file, ret);
+		code = choose_revision(p, path, file, ret, ret_undone);
 	}
 	asked = *ret;
 	if (code == EXIT_OK)
@@ -239,7 +243,7 @@ add_path(struct paths *p, const struct gov_args *args, unsigned i)
 	struct gov_place place;
 	int code = EXIT_FAILED;
 
-	if (restore_find(args, path, &place) != EXIT_OK)
+	if (restore_find_changed(args, p->how, path, &place) != EXIT_OK)
 		return EXIT_FAILED;
 	if (i == 0) {
 		p->place = place;
@@ -252,7 +256,7 @@ add_path(struct paths *p, const struct gov_args *args, unsigned i)
 		gov_fail("%s: not in the same mount as %s; run the command once for each "
 		    "mount", path, args->argv[0]);
 	else
-		code = choose_target(p, path, &place.rel, &p->revs[i]);
+		code = choose_target(p, path, &place.rel, &p->revs[i], &p->undone[i]);
 	if (code != EXIT_OK)
 		gov_note_link(args, path, &place);
 	if (code == EXIT_OK && p->how->if_rev != 0)
@@ -282,13 +286,25 @@ explain_refusal(const struct gov_args *args, const struct paths *p)
 	return gov_fail_reply(what, p->reply);
 }
 
+static json_t *
+report_operand(const struct gov_args *args, const struct paths *p, int i)
+{
+	struct gov_place place = p->place;
+
+	place.rel = p->rels[i];
+	return restore_report(&(struct restored){args->argv[i], &place, p->revs[i], p->undone[i],
+	    p->first_rev, p->rev});
+}
+
 static void
 print_restored(const struct gov_args *args, const struct paths *p)
 {
 	for (int i = 0; i < args->argc; i++) {
 		json_t *obj = args->json ? json_object() : NULL;
+		json_t *report = report_operand(args, p, i);
 
 		if (obj == NULL) {
+			json_decref(report);
 			printf("%s: %s as it was at revision %" PRIu64, args->argv[i],
 			    p->rev == 0 ? "is" : "now", p->revs[i]);
 			if (p->n_revs > 1)
@@ -299,6 +315,7 @@ print_restored(const struct gov_args *args, const struct paths *p)
 		gov_json_set_path(obj, args->argv[i]);
 		json_object_set_new(obj, "was", json_integer((json_int_t)p->revs[i]));
 		json_object_set_new(obj, "rev", json_integer((json_int_t)p->rev));
+		json_object_update_new(obj, report);
 		gov_print_json(obj);
 	}
 }
@@ -398,7 +415,8 @@ submit_paths(struct paths *p, const struct buf *all, json_t *request)
 	p->refusal = gov_refusal(p->reply);
 	if (gov_int(p->reply, "rev") != 0) {
 		p->rev = (uint64_t)gov_int(p->reply, "rev");
-		p->n_revs++;
+		if (p->n_revs++ == 0)
+			p->first_rev = p->rev;
 	}
 }
 
@@ -558,8 +576,12 @@ restore_operands(const struct gov_args *args, struct paths *p)
 	    !restore_in_parts(p, (unsigned)args->argc))
 		return EXIT_FAILED;
 	restore_warn(p->reply);
-	if (p->refusal != REFUSAL_NONE)
-		return explain_refusal(args, p);
+	if (p->refusal != REFUSAL_NONE) {
+		code = explain_refusal(args, p);
+		for (int i = 0; i < args->argc && p->refusal == REFUSAL_incomplete; i++)
+			json_decref(report_operand(args, p, i));
+		return code;
+	}
 	code = commit_report(args, args->argv[0], &p->how->commit, p->reply);
 	if (code == EXIT_OK)
 		print_restored(args, p);

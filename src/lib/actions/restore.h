@@ -27,6 +27,27 @@ int restore_past(const struct gov_args *, const struct restore_how *);
 struct differences;
 void restore_show_kept_access(const json_t *reply, struct differences *);
 
+/* The reply's "to" is the revision before the path's last change, and "last" is that change;
+ * 0: none is retained. */
+json_t *restore_ask_previous(const struct gov_place *, const char *rel, bool content_only);
+
+/* restore_link.c.  Like restore_find(), but for "LINK/" finds either the link or its target. */
+int restore_find_changed(const struct gov_args *, const struct restore_how *, const char *path,
+    struct gov_place *ret);
+
+/* restore_report.c */
+struct restored {
+	const char *operand;
+	const struct gov_place *place;
+	uint64_t to;	      /* the revision that was restored */
+	uint64_t undone;      /* the last change; 0: the user chose `to' */
+	uint64_t first, last; /* the restore's own commits; 0: none */
+};
+/* Describes the restore on standard error, and returns the same as keys for --json. */
+json_t *restore_report(const struct restored *);
+/* The path's newest commit up to `rev' (0: now), as the log has it.  NULL: none is visible. */
+json_t *restore_ask_change(const struct gov_place *, uint64_t rev);
+
 /* restore_rollout.c; both return an exit code.  If the file `rel' was being rolled out at *rev,
  * moves *rev back to before the first ring. */
 int restore_skip_rollout(const struct gov_place *, const char *rel, uint64_t *rev);

@@ -71,8 +71,8 @@ print_head(const json_t *change)
 	putchar('\n');
 }
 
-static json_t *
-head_json(const json_t *change)
+json_t *
+changes_head_json(const json_t *change)
 {
 	time_t at = (time_t)(gov_int(change, "time_ns") / (long long)NS_PER_S);
 	char when[32] = "", user[128];
@@ -196,7 +196,7 @@ show_change(const struct gov_args *args, const struct gov_place *place)
 		pager_begin();
 		print_head(change);
 	}
-	code = args->json ? changes_print_json(place, &d, head_json(change)) :
+	code = args->json ? changes_print_json(place, &d, changes_head_json(change)) :
 	    changes_print_diff(args, place, &d);
 	differences_fini(&d);
 	json_decref(change);

@@ -225,12 +225,21 @@ gov_follow(const struct gov_args *args, const char *given, struct gov_place *pla
 bool
 gov_follow_parents(const struct gov_args *args, const char *given, struct gov_place *place)
 {
-	const char *slash = strrchr(given, '/');
+	return (gov_has_slash(given) ? gov_follow : gov_follow_directory)(args, given, place);
+}
+
+bool
+gov_has_slash(const char *given)
+{
+	return *given != '\0' && given[strlen(given) - 1] == '/';
+}
+
+bool
+gov_follow_directory(const struct gov_args *args, const char *given, struct gov_place *place)
+{
 	struct gov_place target = {0};
 	int found;
 
-	if (slash != NULL && slash[1] == '\0')
-		return gov_follow(args, given, place);
 	found = find_target(args, place, parent_len(place->rel, strlen(place->rel)), &target);
 	return move_place(given, found, place, &target);
 }

@@ -152,6 +152,9 @@ bool gov_is_mounted(const char *path); /* in a govfs mount; prints nothing */
 bool gov_follow(const struct gov_args *, const char *given, struct gov_place *);
 /* For commands that act on a link itself: the last name is followed only before a slash. */
 bool gov_follow_parents(const struct gov_args *, const char *given, struct gov_place *);
+/* The same, but the last name is never followed. */
+bool gov_follow_directory(const struct gov_args *, const char *given, struct gov_place *);
+bool gov_has_slash(const char *given); /* at its end */
 /* 1: gov_follow() would move to *ret.  0: the path has no link.  Otherwise an error for
  * gov_fail_link(); -EXDEV means that the target is in no govfs tree. */
 int gov_link_target(const struct gov_args *, const struct gov_place *, struct gov_place *ret);

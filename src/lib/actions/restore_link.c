@@ -1,0 +1,143 @@
+/*
+ * restore_link.c: decides whether "gov restore LINK/" means the link or its target.
+ *
+ * Shell completion adds the slash, so the slash says nothing about the user's intent.  History
+ * does: the operand means whichever of the two has changed.
+ */
+#include "config.h"
+
+#include <sys/stat.h>
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "actions/restore.h"
+
+struct link_operand {
+	const struct restore_how *how;
+	const char *given;
+	struct gov_place link, target;
+	bool is_same_tree; /* otherwise their revisions cannot be compared */
+	bool means_link;   /* the result */
+};
+
+/* The reply to "get" at a revision; 0: now. */
+static json_t *
+ask_entry(const struct gov_place *place, uint64_t rev, bool follow)
+{
+	json_t *request = json_pack("{s:s, s:b, s:b, s:o*}", "request", "get", "content", false,
+	    "follow", follow, "at", rev != 0 ? json_integer((json_int_t)rev) : NULL);
+
+	gov_json_set_path(request, place->rel);
+	return gov_call(place, request);
+}
+
+/* Deployments often create the link again with the same target, which is no difference. */
+static bool
+link_differs(const struct gov_place *link, uint64_t rev)
+{
+	json_t *then = ask_entry(link, rev, false), *now = ask_entry(link, 0, false);
+	const bool differs = !json_equal(json_object_get(then, "symlink"),
+	    json_object_get(now, "symlink"));
+
+	json_decref(then);
+	json_decref(now);
+	return differs;
+}
+
+/* In a chain of links, a later one may be the one that was switched. */
+static int
+refuse_switched_chain(const struct link_operand *o, uint64_t rev)
+{
+	json_t *then = ask_entry(&o->link, rev, true);
+	char *path = gov_json_path(then, "path");
+	int code = EXIT_OK;
+
+	if (gov_refusal(then) == REFUSAL_NONE && strcmp(path, o->target.rel) != 0)
+		code = gov_fail("%s: this link leads through another link, which was switched from "
+		    "%s; restore that link, or %s", o->given, path, gov_place_path(&o->target));
+	free(path);
+	json_decref(then);
+	return code;
+}
+
+static int
+choose_at_revision(struct link_operand *o)
+{
+	uint64_t rev;
+	int code;
+
+	if (!o->is_same_tree) {
+		json_t *reply = restore_ask_previous(&o->link, o->link.rel, true);
+		const bool was_switched = gov_int(reply, "to") != 0;
+
+		json_decref(reply);
+		return !was_switched ? EXIT_OK : gov_fail("%s: the link and its target are in "
+		    "different clusters, so --to is ambiguous; omit the slash to restore the link, "
+		    "or name %s", o->given, gov_place_path(&o->target));
+	}
+	code = gov_revision_of(&o->link, o->link.rel, o->how->to, &rev);
+	if (code != EXIT_OK)
+		return code;
+	o->means_link = link_differs(&o->link, rev);
+	return o->means_link ? EXIT_OK : refuse_switched_chain(o, rev);
+}
+
+/* When the place last changed: a revision or, across trees, a time.  0: unknown. */
+static uint64_t
+changed_at(const struct link_operand *o, const struct gov_place *place)
+{
+	json_t *reply = restore_ask_previous(place, place->rel, o->how->commit.content_only);
+	uint64_t at = (uint64_t)gov_int(reply, "last"); /* govfsd 0.4 does not say */
+
+	json_decref(reply);
+	if (at != 0 && o->is_same_tree)
+		return at;
+	reply = restore_ask_change(place, at);
+	at = (uint64_t)gov_int(reply, o->is_same_tree ? "rev" : "time_ns");
+	json_decref(reply);
+	return at;
+}
+
+static int
+choose_changed(struct link_operand *o)
+{
+	uint64_t rev, target_at;
+	int err = gov_sync(&o->target, &rev);
+
+	if (err != 0)
+		return gov_fail_barrier(o->given, err);
+	o->is_same_tree = strcmp(o->link.control, o->target.control) == 0;
+	if (o->how->to != NULL)
+		return choose_at_revision(o);
+	target_at = changed_at(o, &o->target);
+	o->means_link = changed_at(o, &o->link) >= target_at;
+	return o->means_link || !o->is_same_tree ? EXIT_OK : refuse_switched_chain(o, target_at);
+}
+
+int
+restore_find_changed(const struct gov_args *args, const struct restore_how *how, const char *path,
+    struct gov_place *ret)
+{
+	struct link_operand o = {how, .given = path};
+	int found, code = EXIT_OK;
+	uint64_t now;
+
+	if (how->absent || !gov_has_slash(path))
+		return restore_find(args, path, ret);
+	if (!gov_find(args, path, &o.link) || !gov_follow_directory(args, path, &o.link))
+		return EXIT_FAILED;
+	(void)gov_sync(&o.link, &now); /* the later barriers report a failure */
+	found = gov_link_target(args, &o.link, &o.target);
+	o.means_link = found == -EXDEV || found == -ELOOP;
+	if (found > 0)
+		code = choose_changed(&o);
+	gov_place_fini(&o.target);
+	if (code == EXIT_OK && o.means_link) {
+		*ret = o.link;
+		return EXIT_OK;
+	}
+	gov_place_fini(&o.link);
+	return code != EXIT_OK ? code : restore_find(args, path, ret);
+}

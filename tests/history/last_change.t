@@ -1,0 +1,126 @@
+#!/usr/bin/env bash
+# Which change gov restore undoes without --to, and how it reports that.
+# shellcheck source=tests/safety/helpers.sh disable=SC2016
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/safety/helpers.sh"
+need jq vim getfattr
+wait_for 10 grep -q 'level.* 13\b' "$DIR/1/log"
+
+undo() { quiet gov restore "$@"; }
+state_of() { (cd "$d" && ls -A && cat f && stat -c '%a %u %g' f && getfattr -d -m '^[us]' f); }
+# prepare NAME: a directory whose file f has two versions; $before is its state.
+prepare() {
+	fresh "$1"
+	gov put "$d/f" <<< ancient
+	gov put -m setup "$d/f" <<< good
+	before=$(state_of)
+}
+
+n=0
+while read -r change; do
+	for target in f .; do
+		prepare "attr$((n += 1))"
+		(cd "$d" && eval "$change")
+		after=$(state_of)
+		undo "$d/$target"
+		is "$(state_of)" "$before" "S3: restoring '$target' undoes only: $change"
+		undo "$d/$target"
+		is "$(state_of)" "$after" "and a second restore undoes the first"
+	done
+done <<-'EOF'
+	setfacl -m u:4701:r f
+	setfattr -n user.a -v 1 f
+	chmod 600 f; touch f
+	echo bad > f; touch -d yesterday f .
+	echo bad > f; gov freeze -m test f > /dev/null; gov thaw f > /dev/null
+EOF
+
+for target in f .; do
+	prepare "content$target"
+	setfattr -n user.type -v yaml "$d/f"
+	setfacl -m u:4701:r "$d/f"
+	undo --content-only "$d/$target"
+	like "$(state_of)" '*good*posix_acl*' "--content-only of '$target' skips a change of access"
+	nok "and undoes the user attribute" quiet getfattr -n user.type "$d/f"
+done
+
+prepare rejected
+gov attr "$d" gov.check 'f: nonempty'
+quiet install /dev/null "$d/f"
+before=$(state_of)
+setfacl -m u:4701:r "$d/f"
+undo "$d/f"
+is "$(state_of)" "$before" "a setfacl after a rejected write is a change"
+
+# ---- editors ----
+
+for option in --json --content-only; do
+	prepare "editor$option"
+	ln -s me@host "$d/.#f"
+	vim -u NONE -i NONE -N -es -c 'set nowritebackup' -c s/good/bad/ -c wq "$d/f"
+	rm "$d/.#f"
+	vim -u NONE -i NONE -N -es -c q "$d/f"
+	undo $option "$d"
+	is "$(state_of)" "$before" "S3: $option: the undo of a directory skips swap and lock files"
+done
+echo unsaved > "$d/.f.swp"
+gov put "$d/f" <<< bad
+undo "$d"
+is "$(cat "$d/f" "$d/.f.swp" | xargs)" 'good unsaved' "an open editor keeps its swap file"
+rm "$d/.f.swp"
+undo "$d/.f.swp"
+is "$(cat "$d/.f.swp")" unsaved "a swap file that is named is restored"
+undo "$d"
+is "$(state_of)" "$before" "and that restore is a change of the directory"
+
+# ---- a new file and its first content ----
+
+is_empty() { [ "$(gov ls --json "$1" 2> /dev/null | jq .size)" = 0 ]; }
+# slow_copy FILE: cp creates the file, and fills it once $tmp/go exists.
+# shellcheck disable=SC2216
+slow_copy() {
+	{ wait_for 60 test -e "$tmp/go" && echo bad; } | cp --remove-destination /dev/stdin "$1" &
+	copies+=($!)
+	wait_for 10 is_empty "$1"
+}
+prepare slow.file && slow_copy "$d/f"
+prepare slow.first && slow_copy "$d/new"
+prepare slow.overlap && slow_copy "$d/new"
+gov put "$d/f" <<< wanted
+wait_for 10 test -e "$mount/.gov/at/@$(($(date +%s) + 3))" # beyond the log's two seconds
+touch "$tmp/go"
+wait "${copies[@]}"
+
+exits 1 "S3: an undo is refused if it would include another program's change" undo "$d"
+said '*overlaps*--to*' "and says what to do"
+d=$mount/config/slow.file
+undo "$d/f"
+is "$(state_of)" "$before" "S3: an undo does not stop at the empty file of a slow writer"
+d=$mount/config/slow.first
+is "$(gov log "$d/new" | wc -l)" 1 "nor does the log show that file"
+exits 1 "a first version has no earlier one" undo "$d/new"
+undo "$d"
+is "$(state_of)" "$before" "and the undo of its directory removes it"
+
+# ---- the report ----
+
+prepare report
+mkdir "$d/sub"
+bad=$(gov put --print-rev -m 'raise it' "$d/sub/new" <<< bad)
+touch "$d/f"
+out=$(gov restore --json "$d" 2> "$tmp/stderr")
+is "$(jq -c '[.undone | .rev, .who, .host, .program, .message]' <<< "$out")" \
+    "[$bad,\"root\",\"h1\",\"gov\",\"raise it\"]" "--json names the change that was undone"
+is "$(jq -r '.n, (.changes[] | .what, .path)' <<< "$out" | xargs)" \
+    '2 changed config/report/f removed config/report/sub/new' "and the paths"
+like "$(< "$tmp/stderr")" "*revision $bad *root on h1*raise it*removed config/report/sub/new" \
+    "so does standard error"
+good=$(rev 1)
+is "$(gov restore --json --to "$good" "$d" 2>&1 | jq -c '[.n, .changes, .undone]')" '[0,[],null]' \
+    "a restore that changes nothing names nothing"
+mkdir "$tmp/many" && touch "$tmp/many/"{1..25} && quiet gov apply "$tmp/many" "$d"
+is "$(gov restore --to "$good" "$d" 2> "$tmp/stderr")" "$d: now as it was at revision $good" \
+    "standard output has only the result"
+like "$(wc -l < "$tmp/stderr") $(< "$tmp/stderr")" '22 *and 5 more*' "the list is bounded"
+is "$(gov restore --json "$d" 2> /dev/null | jq -c '[.n, (.changes | length)]')" '[25,20]' \
+    "also in JSON"
+done_testing

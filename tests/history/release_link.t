@@ -1,0 +1,51 @@
+#!/usr/bin/env bash
+# gov restore LINK/ acts on the link or on its target, whichever has changed.
+# shellcheck source=tests/safety/helpers.sh
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/safety/helpers.sh"
+# shellcheck source=tests/requests/transports.sh
+. "$GOV_SRC/tests/requests/transports.sh"
+
+undo() { quiet "$way" gov restore "$@" "$d/current/"; }
+shows() { sync_host "$mount" && is "$(readlink "$d/current") $(cat "$d"/v[12]/f | xargs)" "$@"; }
+
+for way in both socket_only; do
+	fresh "$way"
+	gov put -p "$d/v1/f" <<< one
+	gov put -p "$d/v2/f" <<< two
+	ln -s v1 "$d/current"
+	exits 1 "$way: the first deployment cannot be undone" undo
+	shows 'v1 one two' "and its release stays"
+	good=$(rev 1)
+	rm -f backup.tar && quiet gov backup --mount "$mount" backup.tar
+	ln -sfn v2 "$d/current"
+	touch "$d/v2/f"
+	undo
+	shows 'v1 one two' "S3: $way: a link that changed last is switched back"
+	undo
+	shows 'v2 one two' "a second restore undoes the first"
+	gov put -m fix "$d/current/f" <<< hotfix
+	undo
+	shows 'v2 one two' "a target that changed last is restored"
+	for from in "--to=$good" --from=backup.tar; do
+		ln -sfn v2 "$d/current"
+		gov put "$d/current/f" <<< hotfix
+		undo --content-only "$from"
+		shows 'v1 one hotfix' "${from%=*} restores a link that differed"
+		gov put "$d/current/f" <<< bad
+		ln -sfn v1 "$d/current"
+		undo "$from"
+		shows 'v1 one hotfix' "and otherwise the target"
+	done
+	ln -sfn missing "$d/current"
+	undo
+	shows 'v1 one hotfix' "a dangling link is switched back"
+	ln -sfn "$tmp" "$d/current"
+	undo
+	shows 'v1 one hotfix' "so is one that leads out of govfs"
+	ln -s v1 "$d/stable" && ln -sfn stable "$d/current"
+	gov put -m next "$d/v2/f" <<< next
+	ln -sfn v2 "$d/stable"
+	exits 1 "a switch further along a chain of links is refused" undo
+	shows 'stable one next' "and changes nothing"
+done
+done_testing
