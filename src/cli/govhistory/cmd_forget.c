@@ -3,8 +3,13 @@
  */
 #include "config.h"
 
+#include <sys/stat.h>
+
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "actions/difference.h"
@@ -60,26 +65,97 @@ is_meant(const struct gov_place *place)
 	return fgets(line, sizeof(line), stdin) != NULL && (*line == 'y' || *line == 'Y');
 }
 
+/* The result of the requests for one operand. */
+struct forgetting {
+	int code;	 /* the first failure */
+	bool has_erased; /* a request has succeeded */
+	json_t *missing; /* the first reply for a path that history does not have */
+};
+
+/* As an operand for the shell, in a static buffer.  Any user may have chosen the name. */
+static const char *
+quoted_path(const struct gov_place *tree, const json_t *entry)
+{
+	static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+	    "0123456789_./-";
+	static char quoted[8 * PATH_MAX + 3];
+	struct gov_place place = *tree;
+	const char *path;
+	char *end = quoted;
+
+	place.rel = gov_json_path(entry, "path");
+	path = gov_place_path(&place);
+	free(place.rel);
+	if (path[strspn(path, plain)] == '\0')
+		return path;
+	for (*end++ = '\''; *path != '\0'; path++) {
+		if (*path == '\'')
+			end = stpcpy(end, "'\\'");
+		*end++ = *path;
+	}
+	(void)stpcpy(end, "'");
+	return quoted;
+}
+
+/* Names the files that were not erased.  Fails if they are known to hold versions of the path. */
 static int
-forget_path(const struct gov_place *place, bool missing_ok)
+report_unerased(const struct gov_place *place, const json_t *reply)
+{
+	int code = EXIT_OK;
+	json_t *one;
+	size_t i;
+
+	json_array_foreach(json_object_get(reply, "copies"), i, one)
+		gov_note("%s, in the same directory, looks like an editor's copy of the file; "
+		    "delete it and repeat this command", json_string_value(one));
+	json_array_foreach(json_object_get(reply, "candidates"), i, one)
+		gov_note("a deleted file was not erased; if it was a copy, run: gov forget %s",
+		    quoted_path(place, one));
+	json_array_foreach(json_object_get(reply, "targets"), i, one) {
+		const char *state = gov_str(one, "state");
+
+		if (strcmp(state, "outside") == 0)
+			gov_note("a link's earlier target, %s, is in a partition or outside govfs, "
+			    "and was not searched", gov_str(one, "path"));
+		else
+			code = gov_fail("a link's earlier target still has versions of this path; "
+			    "%srun: gov forget %s", strcmp(state, "current") == 0 ?
+			    "replace or delete its current content, then " : "",
+			    quoted_path(place, one));
+	}
+	if (json_is_true(json_object_get(reply, "more")))
+		gov_note("there are more such files; 'gov log --all' lists the changes of all");
+	return code;
+}
+
+static void
+forget_path(struct forgetting *f, const struct gov_place *place, const char *suffix,
+    bool missing_ok)
 {
 	json_t *request = json_pack("{s:s, s:b}", "request", "forget", "missing_ok", missing_ok);
-	json_t *reply, *copy;
-	size_t i;
-	int code;
+	int code = EXIT_FAILED, unerased;
+	json_t *reply;
+	char *path;
 
-	gov_json_set_path(request, place->rel);
+	if (asprintf(&path, "%s%s", place->rel, suffix) == -1)
+		exit(gov_fail("out of memory"));
+	gov_json_set_path(request, path);
+	free(path);
 	reply = submit_request(place, request);
-	json_array_foreach(json_object_get(reply, "copies"), i, copy)
-		gov_note("%s, in the same directory, looks like an editor's copy of the file; "
-		    "delete it and repeat this command", json_string_value(copy));
-	if (gov_refusal(reply) == REFUSAL_invalid)
-		code = gov_fail("nothing was erased: govfsd is an older release, which can miss "
+	unerased = report_unerased(place, reply);
+	if (gov_refusal(reply) == REFUSAL_not_found) {
+		f->missing = f->missing != NULL ? f->missing : json_incref(reply);
+		code = EXIT_OK;
+	} else if (gov_refusal(reply) == REFUSAL_invalid) {
+		(void)gov_fail("nothing was erased: govfsd is an older release, which can miss "
 		    "files; upgrade it and run 'systemctl reload govfs'");
-	else
-		code = gov_fail_reply("", reply);
+	} else if (gov_fail_reply("", reply) == EXIT_OK) {
+		f->has_erased = true;
+		code = report_pending_copies(place);
+	}
 	json_decref(reply);
-	return code != EXIT_OK ? EXIT_FAILED : report_pending_copies(place);
+	if (f->code == EXIT_OK)
+		f->code = code != EXIT_OK ? code : unerased;
 }
 
 static void
@@ -95,13 +171,52 @@ explain_scrub(void)
 	    stderr);
 }
 
-/* The link's own path may have been a file with the secret, so it is erased too. */
-static int
-forget_link(const struct gov_place *link, const struct gov_place *target)
+/* The place of the path with its links unresolved.  The first link decides in which tree that is,
+ * because it may lead into a partition. */
+static bool
+find_as_given(const struct gov_args *args, const char *path, struct gov_place *ret)
 {
-	int code = forget_path(target, true), link_code = forget_path(link, true);
+	const char *found = path;
+	char head[PATH_MAX];
+	struct stat st;
 
-	return code != EXIT_OK ? code : link_code;
+	for (const char *slash = strchr(path, '/'); slash != NULL && found == path &&
+	    args->mount == NULL; slash = strchr(slash + 1, '/')) {
+		snprintf(head, sizeof(head), "%.*s", (int)(slash - path), path);
+		if (lstat(head, &st) == 0 && S_ISLNK(st.st_mode) && gov_is_mounted(head))
+			found = head;
+	}
+	if (!gov_find_in_tree(args, found, ret))
+		return false;
+	if (gov_keep_links(path, ret) || found == path)
+		return true;
+	gov_place_fini(ret);
+	return gov_find_in_tree(args, path, ret);
+}
+
+/* A link's own path may have been a file or directory with the secret, so it is erased too.
+ * `target' is NULL unless `place' is a link. */
+static int
+forget_places(const struct gov_args *args, const struct gov_place *place,
+    const struct gov_place *target)
+{
+	struct forgetting f = {0};
+	struct gov_place given;
+
+	if (!find_as_given(args, args->argv[0], &given))
+		return EXIT_FAILED;
+	if (target != NULL)
+		forget_path(&f, target, "", true);
+	forget_path(&f, place, "", target != NULL || args->value[OPT_MISSING] != NULL);
+	if (strcmp(given.rel, place->rel) != 0 || strcmp(given.control, place->control) != 0)
+		forget_path(&f, &given, gov_has_slash(args->argv[0]) ? "/" : "", false);
+	if (f.code == EXIT_OK && !f.has_erased) {
+		(void)gov_fail_reply("", f.missing);
+		f.code = EXIT_FAILED;
+	}
+	json_decref(f.missing);
+	gov_place_fini(&given);
+	return f.code;
 }
 
 static int
@@ -124,10 +239,8 @@ forget_run(const struct gov_args *args)
 		code = gov_fail_link(path, found);
 	else if (asks && !is_meant(found > 0 ? &target : &place))
 		code = EXIT_FAILED;
-	else if (found > 0)
-		code = forget_link(&place, &target);
 	else
-		code = forget_path(&place, args->value[OPT_MISSING] != NULL);
+		code = forget_places(args, &place, found > 0 ? &target : NULL);
 	if (code == EXIT_OK)
 		explain_scrub();
 	gov_place_fini(&target);

@@ -41,7 +41,10 @@ libdaemon_a_SOURCES += \
 	src/daemon/operations/history/history.h \
 	src/daemon/operations/history/history_change.c \
 	src/daemon/operations/history/history_compare.c \
+	src/daemon/operations/history/displaced.h \
+	src/daemon/operations/history/history_discarded.c \
 	src/daemon/operations/history/history_displaced.c \
+	src/daemon/operations/history/history_targets.c \
 	src/daemon/operations/history/history_evicted.c \
 	src/daemon/operations/history/history_names.c \
 	src/daemon/operations/history/history_passing.c \

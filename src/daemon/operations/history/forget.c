@@ -21,7 +21,8 @@
 struct erasure {
 	struct follow log, entry; /* the records that are still to be searched */
 	json_t *files;		  /* a set of node IDs */
-	json_t *copies;		  /* for the reply */
+	json_t *links;		  /* a set of node IDs that must not be erased */
+	json_t *findings;	  /* for the reply */
 	void *first, *next;	  /* iterators of `files': the current command, and the rest */
 	bool singly;		  /* one command for each file */
 	bool is_logged;		  /* a command has succeeded */
@@ -36,7 +37,8 @@ free_erasure(void *state)
 	struct erasure *e = state;
 
 	json_decref(e->files);
-	json_decref(e->copies);
+	json_decref(e->links);
+	json_decref(e->findings);
 	free(e);
 }
 
@@ -45,7 +47,7 @@ finish_erasing(struct ctl_call *c, const struct outcome *outcome, json_t *reply)
 {
 	struct erasure *e = c->state;
 
-	json_object_set(reply, "copies", e->copies);
+	json_object_update(reply, e->findings);
 	e->is_logged = e->is_logged || outcome->err == 0;
 	if (e->singly && outcome->err == -EPERM) {
 		e->n_refused++;
@@ -113,6 +115,35 @@ follow_lost_name(struct query *q, struct slice path, struct follow *ret)
 	history_follow_entry(q->txn, ret);
 }
 
+static bool
+has_unerased_target(const json_t *reply)
+{
+	const json_t *target;
+	size_t i;
+
+	json_array_foreach(json_object_get(reply, "targets"), i, target) {
+		if (strcmp(json_string_value(json_object_get(target, "state")), "outside") != 0)
+			return true;
+	}
+	return false;
+}
+
+/* "LINK/" does not name the link.  Nor is a link erased while an earlier target has versions,
+ * because a repeated request would not find that target again. */
+static int
+search_links(struct query *q, struct slice path, struct erasure *e)
+{
+	const bool has_slash = path.len != 0 && ((const char *)path.ptr)[path.len - 1] == '/';
+	int err;
+
+	e->links = json_object();
+	err = history_earlier_targets(q, path, e->links);
+	if (!has_slash && !has_unerased_target(q->reply))
+		json_object_clear(e->links);
+	e->findings = json_copy(q->reply);
+	return err;
+}
+
 static int
 begin_search(struct query *q, struct erasure *e)
 {
@@ -121,12 +152,14 @@ begin_search(struct query *q, struct erasure *e)
 	int err = history_displaced(q);
 
 	e->files = json_incref(json_object_get(q->reply, "displaced"));
-	e->copies = json_incref(json_object_get(q->reply, "copies"));
 	json_object_del(q->reply, "displaced");
 	json_object_del(q->reply, "no_log");
 	if (err != 0)
 		return err;
 	(void)history_get_path(q->request, "path", path, sizeof(path), &len);
+	err = search_links(q, slice_of(path, len), e);
+	if (err != 0)
+		return err;
 	if (!follow_path(q->txn, slice_of(path, len), &(struct follow){0})) {
 		follow_lost_name(q, slice_of(path, len), &e->log);
 		return 0;
@@ -166,6 +199,11 @@ search_files(struct query *q, struct slice *ret_bytes)
 		if (clock_now_ns() >= until_ns)
 			return CTL_PENDING;
 	}
+	for (void *at = json_object_iter(e->links); at; at = json_object_iter_next(e->links, at))
+		json_object_del(e->files, json_object_iter_key(at));
+	if (json_object_size(e->files) == 0 && json_object_size(e->links) != 0)
+		return ctl_refuse(q->reply, -ENOENT, "the path has versions only through a "
+		    "symbolic link; name the link's target");
 	/* A file without history is still in the Raft log, and only a command makes a scrub due. */
 	if (json_object_size(e->files) == 0) {
 		int err = history_follow(q, &(struct follow){0});

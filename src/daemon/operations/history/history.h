@@ -64,6 +64,9 @@ void history_set_evicted(const struct principal *, struct store_txn *, const str
  * that have or had that path or one below it.  "no_log": the log does not know the path. */
 int history_displaced(struct query *);
 void history_add_file(json_t *files, uint64_t node); /* to such an object */
+/* history_targets.c.  Adds "targets" to the reply: other paths that hold versions of `path',
+ * because a link led there.  Every link that is or was on the path is added to the set `links'. */
+int history_earlier_targets(struct query *, struct slice path, json_t *links);
 
 /* history_passing.c.  Is that name in this revision only something on the way to another
  * one?  is_asked: it is what the question was about. */

@@ -11,39 +11,19 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/clock.h"
 #include "base/json.h"
-#include "operations/history/history.h"
-#include "past/follow.h"
+#include "operations/history/displaced.h"
+#include "operations/history/tell.h"
 #include "past/past.h"
-#include "past/record.h"
-#include "rules/rules.h"
 #include "tree/key_journal.h"
-#include "tree/tree.h"
 
-/* Long enough for a slow validator. */
-#define DISCARD_NS (60 * NS_PER_S)
-
-struct displaced_search {
-	const struct principal *sight;
-	struct store_txn *txn;
-	uint64_t oldest; /* retained revision */
-	json_t *files;
-	json_t *copies; /* names of editors' copies that still exist */
-};
-
-/* A node, and the revisions during which it had the path that the search has taken. */
-struct tenure {
-	uint64_t node, since, until; /* until is exclusive; UINT64_MAX: it still has the path */
-	unsigned depth;
-};
-
-static int search_directory(const struct displaced_search *, const struct tenure *, struct slice);
+enum { LISTED_MAX = 50 }; /* paths in each list of the reply */
 
 void
 history_add_file(json_t *files, uint64_t node)
@@ -53,6 +33,61 @@ history_add_file(json_t *files, uint64_t node)
 	(void)snprintf(id, sizeof(id), "%016" PRIx64, node);
 	if (json_object_set_new(files, id, json_true()) != 0)
 		abort(); /* an incomplete set would leave secrets behind */
+}
+
+bool
+displaced_has_file(const json_t *files, uint64_t node)
+{
+	char id[17];
+
+	(void)snprintf(id, sizeof(id), "%016" PRIx64, node);
+	return json_object_get(files, id) != NULL;
+}
+
+uint64_t
+displaced_last_version(const struct displaced_search *s, const struct tenure *t)
+{
+	struct slice content;
+	struct attr a;
+
+	assert(t->until != UINT64_MAX);
+	for (uint64_t rev = t->until - 1; rev >= MAX(t->since, s->oldest); rev = a.rev - 1) {
+		bool is_kept;
+
+		if (!past_node_get(s->txn, rev, t->node, &a) || a.rev == 0 || a.rev > rev)
+			break;
+		past_look(s->txn, rev);
+		is_kept = past_content(s->txn, t->node, &content) == 0 && content.len != 0;
+		past_look(s->txn, 0);
+		if (is_kept)
+			return a.rev;
+	}
+	return 0;
+}
+
+json_t *
+displaced_list(const struct displaced_search *s, const char *key, struct slice path)
+{
+	json_t *list = json_object_get(s->reply, key), *one;
+	char other[LIMIT_PATH];
+	size_t i, len;
+
+	if (list == NULL)
+		json_object_set_new(s->reply, key, list = json_array());
+	json_array_foreach(list, i, one) {
+		if (history_get_path(one, "path", other, sizeof(other), &len) &&
+		    slice_eq(slice_of(other, len), path))
+			return one;
+	}
+	if (json_array_size(list) == LISTED_MAX) {
+		json_object_set_new(s->reply, "more", json_true());
+		return NULL;
+	}
+	one = json_object();
+	json_set_path(one, "path", path);
+	if (json_array_append_new(list, one) != 0)
+		abort(); /* as in history_add_file() */
+	return one;
 }
 
 /* NOLINTBEGIN(misc-no-recursion): bounded by LIMIT_DEPTH */
@@ -70,9 +105,15 @@ search_node(const struct displaced_search *s, const struct tenure *dir,
 		return 0;
 	/* If its attributes were evicted, the node may be either a file or a directory. */
 	known = past_node_get(s->txn, t.until == UINT64_MAX ? 0 : t.until - 1, t.node, &a);
-	if (path_next(&ahead).len == 0 && !(known && S_ISDIR(a.mode)))
-		history_add_file(s->files, t.node);
-	return known && !S_ISDIR(a.mode) ? 0 : search_directory(s, &t, rest);
+	if (known && S_ISLNK(a.mode) && s->links != NULL)
+		return s->is_below ? 0 : targets_follow_link(s, dir->node, &t, rest);
+	if (path_next(&ahead).len == 0 && !(known && S_ISDIR(a.mode))) {
+		if (s->links != NULL)
+			targets_check_file(s, &t);
+		else
+			history_add_file(s->files, t.node);
+	}
+	return known && !S_ISDIR(a.mode) ? 0 : displaced_search_directory(s, &t, rest);
 }
 
 static int
@@ -110,91 +151,17 @@ search_editor_copies(const struct displaced_search *s, const struct tenure *dir,
 			continue;
 		err = search_entry(s, dir, slice_str(copy), SLICE_EMPTY);
 		if (dir->until == UINT64_MAX && tree_name_ino(s->txn, dir->node, slice_str(copy)))
-			json_array_append_new(s->copies, json_of_text(slice_str(copy)));
+			json_array_append_new(json_object_get(s->reply, "copies"),
+			    json_of_text(slice_str(copy)));
 	}
 	return err;
 }
 
-/* A shell script writes these with one program, and deletes them with another. */
-static bool
-is_script_temporary(struct slice temp)
+int
+displaced_search_directory(const struct displaced_search *s, const struct tenure *dir,
+    struct slice rest)
 {
-	const size_t n = strlen(".tmp");
-
-	return (temp.len == strlen("tmp.XXXXXXXXXX") && slice_begins(temp, "tmp.")) ||
-	    (temp.len > n && memcmp((const char *)temp.ptr + temp.len - n, ".tmp", n) == 0);
-}
-
-/* sed -i and perl -i use fixed patterns.  Other programs derive a name, or hide the file. */
-static bool
-looks_temporary(struct slice temp, struct slice name)
-{
-	if ((temp.len == strlen("sedXXXXXX") && slice_begins(temp, "sed")) ||
-	    (temp.len == strlen("XXxxxxxx") && slice_begins(temp, "XX")))
-		return true;
-	return slice_begins(temp, "tmp") || is_script_temporary(temp) || rule_is_scratch(temp) ||
-	    memmem(temp.ptr, temp.len, name.ptr, name.len) != NULL;
-}
-
-/* A file that was replaced, rolled back or deleted by a change set is a version that may be
- * wanted again. */
-static bool
-is_plain_unlink(struct record *r)
-{
-	struct record_op op;
-
-	return !r->is_change_set && r->kind == RECORD_EDIT && r->n_ops == 1 && record_op(r, &op) &&
-	    op.kind == CHANGE_UNLINK;
-}
-
-/* Was the file deleted moments after its creation?  One that was renamed lives on. */
-static bool
-was_discarded(const struct displaced_search *s, struct slice temp, const struct past_name *entry)
-{
-	struct record created, deleted;
-	struct attr a;
-
-	if (past_node_get(s->txn, entry->until, entry->ino, &a) ||
-	    !past_node_get(s->txn, entry->until - 1, entry->ino, &a) || !S_ISREG(a.mode))
-		return false;
-	if ((!s->sight->privileged && a.uid != s->sight->uid) || entry->since <= s->oldest ||
-	    past_node_get(s->txn, entry->since - 1, entry->ino, &a))
-		return false;
-	if (!record_get(s->txn, entry->since, &created) ||
-	    !record_get(s->txn, entry->until, &deleted) || created.is_change_set)
-		return false;
-	if (!is_plain_unlink(&deleted) ||
-	    !(is_script_temporary(temp) || slice_eq(created.program, deleted.program)))
-		return false;
-	return created.host == deleted.host && created.uid == deleted.uid &&
-	    deleted.time_ns - created.time_ns <= DISCARD_NS;
-}
-
-/* A program that saves by renaming deletes its temporary file if a validator rejects the rename.
- * Nothing records for which file that was meant. */
-static void
-search_discarded_saves(const struct displaced_search *s, const struct tenure *dir,
-    struct slice name)
-{
-	struct slice temp = SLICE_EMPTY;
-	char copy[LIMIT_NAME];
-	uint64_t ino;
-
-	while (past_name_step(s->txn, s->oldest, dir->node, temp, &temp, &ino)) {
-		struct past_name entry = {.until = dir->since};
-
-		temp = slice_copy(copy, temp);
-		while (looks_temporary(temp, name) && entry.until < dir->until &&
-		    past_name_after(s->txn, dir->node, temp, entry.until, &entry)) {
-			if (was_discarded(s, temp, &entry))
-				history_add_file(s->files, entry.ino);
-		}
-	}
-}
-
-static int
-search_directory(const struct displaced_search *s, const struct tenure *dir, struct slice rest)
-{
+	struct displaced_search below = *s;
 	struct slice name = path_next(&rest), ahead = rest;
 	uint64_t rev = dir->until == UINT64_MAX ? 0 : dir->until - 1, ino;
 	int err = 0;
@@ -204,14 +171,15 @@ search_directory(const struct displaced_search *s, const struct tenure *dir, str
 		return 0;
 	if (name.len > LIMIT_NAME)
 		return -ENAMETOOLONG;
-	if (name.len > 0 && rest.len == 0) {
-		search_discarded_saves(s, dir, name);
+	if (name.len > 0 && rest.len == 0 && s->links == NULL) {
 		err = search_editor_copies(s, dir, name);
+		displaced_search_discarded(s, dir, name);
 	}
 	if (name.len > 0)
 		return err != 0 ? err : search_entry(s, dir, name, rest);
+	below.is_below = true;
 	while (err == 0 && past_name_step(s->txn, s->oldest, dir->node, name, &name, &ino))
-		err = search_entry(s, dir, name, rest);
+		err = search_entry(&below, dir, name, rest);
 	return err;
 }
 /* NOLINTEND(misc-no-recursion) */
@@ -259,19 +227,19 @@ int
 history_displaced(struct query *q)
 {
 	struct displaced_search s = {&q->caller, q->txn, past_oldest(q->txn), json_object(),
-	    json_array()};
+	    .reply = q->reply};
 	const struct tenure root = {TREE_ROOT, s.oldest, UINT64_MAX, 0};
 	char path[LIMIT_PATH];
 	struct follow at;
 	size_t len = 0;
 	int err;
 
-	err = json_object_set_new(q->reply, "copies", s.copies);
+	err = json_object_set_new(q->reply, "copies", json_array());
 	if (json_object_set_new(q->reply, "displaced", s.files) != 0 || err != 0)
 		return -ENOMEM;
 	if (!history_get_path(q->request, "path", path, sizeof(path), &len) && len != 0)
 		return -ENAMETOOLONG;
-	err = s.oldest == 0 ? 0 : search_directory(&s, &root, slice_of(path, len));
+	err = s.oldest == 0 ? 0 : displaced_search_directory(&s, &root, slice_of(path, len));
 	for (int i = 0; err == 0 && i < N_SPACES; i++)
 		search_journal(&s, &spaces[i], slice_of(path, len));
 	if ((json_object_size(s.files) > 0 || json_is_true(json_object_get(q->request, "all"))) &&
