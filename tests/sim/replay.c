@@ -5,7 +5,8 @@
  * replay.t [FIRST_SEED [COUNT]]; TRACE in the environment shows each step.  From seed
  * 1000000 on the other host also takes back what was, all in one revision; from
  * 2000000 on it mostly writes, more than the helper can tell of one by one; from 3000000
- * on it mostly exchanges a directory, and keeps the last ones.
+ * on it mostly exchanges a directory, and keeps the last ones; from 4000000 on it also runs
+ * structural rollouts.
  *
  * Users of this host and another host change a few names, three levels deep;
  * the helper re-enacts, and everybody may be overtaken by everybody wherever a
@@ -40,7 +41,7 @@
 #include "tree/tree.h"
 
 enum { SEEDS_IN_CHECK = 200, CPU_S = 20 };
-enum { RESTORING = 1000000, WRITING = 2000000, KEEPING = 3000000 };
+enum { RESTORING = 1000000, WRITING = 2000000, KEEPING = 3000000, ROLLING_OUT = 4000000 };
 
 /* What other seeds than check's have found. */
 static const uint64_t once_red[] = {90455, 4486, 1000207, 2000370, 3000921, 3000464};
@@ -469,7 +470,7 @@ choose(uint64_t seed)
 	weights[ACT_CALL] = chance(10) ? 1 : 10 + below(100);
 	weights[ACT_REMOTE] = chance(10) ? 1 : 5 + below(100);
 	publishing = chance(30) ? 0 : below(100);
-	if (sim.writes)
+	if (sim.writes || sim.rolls_out)
 		publishing = 0;
 	if (sim.keeps)
 		publishing = 50 + publishing / 2;
@@ -537,7 +538,8 @@ play(uint64_t seed)
 	log_set_level(sim.trace ? LOG_LEVEL_DEBUG : LOG_LEVEL_ERROR);
 	sim.restores = seed >= RESTORING && seed < WRITING;
 	sim.writes = seed >= WRITING && seed < KEEPING;
-	sim.keeps = seed >= KEEPING;
+	sim.keeps = seed >= KEEPING && seed < ROLLING_OUT;
+	sim.rolls_out = seed >= ROLLING_OUT;
 	choose(seed);
 	kernel_init();
 	mount_init();
@@ -592,7 +594,7 @@ main(int argc, char **argv)
 		bad += !seed_is_good(first + i);
 	for (unsigned i = 0; argc == 1 && i < SEEDS_IN_CHECK / 4; i++)
 		bad += !seed_is_good(RESTORING + i) + !seed_is_good(WRITING + i) +
-		    !seed_is_good(KEEPING + i);
+		    !seed_is_good(KEEPING + i) + !seed_is_good(ROLLING_OUT + i);
 	is_int(bad, 0, "W1, O3: seeds %llu to %llu: the kernel has what is "
 	    "committed, and was told so by events",
 	    (unsigned long long)first, (unsigned long long)first + count - 1);

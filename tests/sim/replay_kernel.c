@@ -693,6 +693,9 @@ check_inode(struct store_txn *t, const struct inode *i)
 			    (unsigned long long)i->ino);
 		return;
 	}
+	if (i->dead)
+		broken("directory %llu exists, but is dead in the kernel",
+		    (unsigned long long)i->ino);
 	if (!i->fresh || i->distrusted || i->touched)
 		return;
 	if (a.mode != c.mode || a.nlink != c.nlink || a.uid != c.uid ||

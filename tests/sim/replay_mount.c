@@ -24,7 +24,8 @@
 #include "replay/replay_internal.h"
 #include "tests/sim/replay_sim.h"
 #include "tests/fake/store_mem.h"
-#include "tree/tree.h"
+#include "tests/random_change.h"
+#include "tree/rollouts.h"
 
 enum { HERE = 1, REMOTE = 9, SESSION = 7, REMOTE_SESSION = 77 };
 
@@ -34,6 +35,7 @@ struct commit {
 	char name[SIM_NAME], name2[SIM_NAME], data[SIM_NAME];
 	struct request *request; /* NULL: another host's, or abandoned */
 	uint64_t ino;		 /* struct submission's */
+	struct buf items, plan;	 /* of a rollout */
 	struct outcome outcome;
 	uint64_t rev;
 	struct commit *prev, *next;
@@ -50,7 +52,7 @@ static struct {
 struct store_txn *
 mount_view(void)
 {
-	return store_begin(m.engine.store, STORE_READ);
+	return engine_view(&m.engine);
 }
 
 /* ---- answers: reply.c ---- */
@@ -784,6 +786,13 @@ publish(struct commit *n)
 	    (unsigned long long)n->c.dir2, n->name2,
 	    n->request == NULL ? "another" : "ours",
 	    strerror(-n->outcome.err));
+	if (outcome_moves_host(&n->outcome, HERE)) {
+		for (unsigned i = 0; i < n->outcome.n_ring_changes; i++) {
+			c = &n->outcome.ring_changes[i];
+			replay_push(sim.replay, c, c->kind == CHANGE_CREATE);
+		}
+		return;
+	}
 	if (n->request != NULL) {
 		applied_here(n);
 		finish(n);
@@ -807,6 +816,8 @@ static void
 commit_free(struct commit *n)
 {
 	outcome_fini(&n->outcome);
+	buf_fini(&n->items);
+	buf_fini(&n->plan);
 	free(n);
 }
 
@@ -989,6 +1000,43 @@ remote_restore(struct commit *n)
 	submit(n, true);
 }
 
+static void
+begin_rollout(struct commit *n, struct store_txn *t)
+{
+	static const char *const names[] = {"n0", "n1", "n2", "n3", NULL};
+	static const struct rollout_plan plan = {.rings = "all", .structural = true};
+	const struct random_change change = {&sim.random, t, names, 1 + below(30), &n->items};
+
+	buf_init(&n->items, SIZE_MAX);
+	buf_init(&n->plan, SIZE_MAX);
+	while (n->items.len == 0)
+		random_change_below(&change, "", TREE_ROOT, 3);
+	rollout_plan_encode(&n->plan, &plan);
+	n->c = (struct command){.kind = COMMAND_apply, .expect = UINT64_MAX, .ino = new_ino(true),
+	    .data = buf_slice(&n->items), .plan = buf_slice(&n->plan)};
+	m.n_inos[true] += LIMIT_BATCHED;
+}
+
+static void
+remote_rollout(struct commit *n)
+{
+	struct store_txn *t = mount_view();
+	struct tree_rollout r;
+
+	if (!tree_rollout_next_open(t, 0, &r)) {
+		begin_rollout(n, t);
+	} else if (chance(60)) {
+		n->c = (struct command){.kind = COMMAND_rollout_abort, .expect = r.id,
+		    .size = ROLLOUT_ABORTED};
+	} else {
+		(void)mount_submit(&(struct command){.kind = COMMAND_rollout_served,
+		    .expect = r.id}, NULL);
+		n->c = (struct command){.kind = COMMAND_rollout_promote, .expect = r.id};
+	}
+	store_abort(t);
+	submit(n, true);
+}
+
 void
 mount_remote(void)
 {
@@ -997,6 +1045,10 @@ mount_remote(void)
 	char name[SIM_NAME], name2[SIM_NAME];
 	struct attr attr = {0}, attr2 = {0};
 
+	if (sim.rolls_out && chance(30)) {
+		remote_rollout(n);
+		return;
+	}
 	if (sim.restores && chance(10)) {
 		remote_restore(n);
 		return;
@@ -1067,11 +1119,14 @@ on_moved(void *arg)
 static void
 open_session(uint64_t id, uint64_t host)
 {
+	static const char no_labels[] = "\6\0labels\0";
 	struct commit n = {.c = {.kind = COMMAND_session_open, .node = id,
 	    .name = slice_str(host == HERE ? "here" : "remote"),
 	    .stamp = {.host = host}}};
 	struct store_txn *t = store_begin(m.engine.store, STORE_WRITE);
 
+	if (sim.rolls_out) /* rings select hosts from nodes/ */
+		n.c.data = slice_of(no_labels, sizeof(no_labels));
 	machine_apply(t, &n.c, ++m.time_ns, &n.outcome);
 	assert(n.outcome.err == 0);
 	m.range[host == REMOTE] = n.outcome.value;
@@ -1082,9 +1137,9 @@ open_session(uint64_t id, uint64_t host)
 }
 
 static void
-begin_history(void)
+raise_level(uint32_t level)
 {
-	struct command c = {.kind = COMMAND_level, .size = LEVEL_HISTORY};
+	struct command c = {.kind = COMMAND_level, .size = level};
 	struct store_txn *t = store_begin(m.engine.store, STORE_WRITE);
 	struct outcome out;
 
@@ -1154,7 +1209,10 @@ mount_init(void)
 	open_session(SESSION, HERE);
 	open_session(REMOTE_SESSION, REMOTE);
 	if (sim.restores)
-		begin_history();
+		raise_level(LEVEL_HISTORY);
+	if (sim.rolls_out)
+		raise_level(LEVEL_SHADOW);
+	m.engine.self = HERE;
 	sim.engine = &m.engine;
 	open_views();
 }

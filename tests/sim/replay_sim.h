@@ -128,6 +128,7 @@ struct sim {
 	bool restores; /* the other host, now and then: many changes at once */
 	bool writes;   /* mostly, and much at a time */
 	bool keeps;    /* the directories that it has exchanged, each under a name of its own */
+	bool rolls_out; /* it also starts, aborts and finishes rollouts that reach this host */
 	struct random random;
 	uint64_t now_ns;
 	bool trace;

@@ -17,6 +17,7 @@
 #include "replica/replica_internal.h"
 #include "tree/rollouts.h"
 #include "tree/schema.h"
+#include "tree/shadow.h"
 #include "tree/tree.h"
 
 struct told {
@@ -32,6 +33,7 @@ static void tell_key(const struct told *, struct slice key);
 static void tell_name(const struct told *, uint64_t dir, struct slice name);
 static void tell_node(const struct told *, uint64_t ino);
 static void tell_staged(const struct told *, struct store_txn *of);
+static void tell_shadowed(const struct told *, struct store_txn *of);
 static bool by_others(const struct attr *old, const struct attr *new);
 
 int
@@ -53,6 +55,8 @@ replica_jump(struct replica *r, struct replica_next *n, uint64_t self,
 	tell_differences(&t, buf_slice(&n->differ));
 	tell_staged(&t, t.old);
 	tell_staged(&t, t.new);
+	tell_shadowed(&t, t.old);
+	tell_shadowed(&t, t.new);
 	store_abort(t.new);
 	return 0;
 }
@@ -157,6 +161,11 @@ tell_node(const struct told *t, uint64_t ino)
 	stays = tree_node_get(t->new, ino, &c.attr);
 	if (!stays || c.attr.rev != c.old.rev)
 		leave_content(t, &c.old);
+	/* A file that a rollout had hidden has no name left by which to report its end. */
+	if (!stays && tree_parent(t->old, ino) == 0) {
+		c.kind = CHANGE_ATTR;
+		t->changed(t->ctx, &c);
+	}
 	if (!stays)
 		return;
 	if (tree_backlink_next(t->new, ino, 0, SLICE_EMPTY, &c.dir, &name))
@@ -182,6 +191,16 @@ tell_staged(const struct told *t, struct store_txn *of)
 		if (tree_node_get(t->old, ino, &was) && tree_node_get(t->new, ino, &is) &&
 		    was.rev != is.rev)
 			tell_node(t, ino);
+	}
+}
+
+static void
+tell_shadowed(const struct told *t, struct store_txn *of)
+{
+	for (struct slice key = SLICE_EMPTY, was, is; shadow_key_next(of, key, &key);) {
+		if (!store_get(t->old, key, &was) || !store_get(t->new, key, &is) ||
+		    !slice_eq(was, is))
+			tell_key(t, key);
 	}
 }
 

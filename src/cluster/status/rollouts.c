@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/line.h"
 #include "status/monitor_internal.h"
+#include "tree/shadow.h"
 
 enum { PHRASE_SIZE = LIMIT_ROLLOUT_DETAIL + 200, PATH_SHOWN = 160, RING_SHOWN = 64 };
 
@@ -133,7 +134,8 @@ rollout_summary(struct store_txn *txn, const struct tree_rollout *r, uint64_t ti
 	json_set_text(o, "text", phrase);
 	json_set_number(o, "id", r->id);
 	json_set_number(o, "ring_index", r->ring);
-	json_set_number(o, "n_files", r->n_files);
+	json_set_number(o, "n_files",
+	    r->plan.structural ? shadow_n_paths(txn, r->id) : r->n_files);
 	json_set_text(o, "by", r->by);
 	json_set_number(o, "uid", r->uid);
 	json_set_number(o, "since_s", r->since_ns / NS_PER_S);

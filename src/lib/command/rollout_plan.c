@@ -9,6 +9,8 @@
 #include "base/line.h"
 #include "base/reader.h"
 
+enum { PLAN_MANUAL = 1, PLAN_STRUCTURAL = 2, PLAN_FLAGS = 3 };
+
 struct slice
 rollout_ring(const struct rollout_plan *p, unsigned idx)
 {
@@ -57,7 +59,7 @@ rollout_plan_encode(struct buf *b, const struct rollout_plan *p)
 	buf_slice16(b, slice_str(p->check));
 	buf_u32(b, p->wait_s);
 	buf_u32(b, p->check_timeout_s);
-	buf_u8(b, p->manual);
+	buf_u8(b, (p->manual ? PLAN_MANUAL : 0) | (p->structural ? PLAN_STRUCTURAL : 0));
 }
 
 bool
@@ -66,17 +68,18 @@ rollout_plan_decode(struct slice bytes, struct rollout_plan *ret)
 	struct rollout_plan p = {0};
 	struct slice rings, check;
 	struct reader r;
-	uint8_t manual;
+	uint8_t flags;
 
 	reader_init(&r, bytes);
 	rings = slice_copy(p.rings, reader_slice16(&r, LIMIT_ROLLOUT_RINGS));
 	check = slice_copy(p.check, reader_slice16(&r, LIMIT_ROLLOUT_CHECK));
 	p.wait_s = reader_u32(&r);
 	p.check_timeout_s = reader_u32(&r);
-	manual = reader_u8(&r);
-	p.manual = manual != 0;
+	flags = reader_u8(&r);
+	p.manual = (flags & PLAN_MANUAL) != 0;
+	p.structural = (flags & PLAN_STRUCTURAL) != 0;
 	if (!reader_done(&r) || !rollout_rings_valid(rings) || !line_valid(check) ||
-	    manual > 1 || p.wait_s > LIMIT_TRIAL_S || p.check_timeout_s > LIMIT_TRIAL_S)
+	    flags > PLAN_FLAGS || p.wait_s > LIMIT_TRIAL_S || p.check_timeout_s > LIMIT_TRIAL_S)
 		return false;
 	*ret = p;
 	return true;

@@ -9,12 +9,15 @@
 #include "base/buf.h"
 #include "base/limits_rollout.h"
 
+enum { LEVEL_SHADOW = 13 }; /* structural rollouts: tree/shadow.h */
+
 struct rollout_plan {
 	char rings[LIMIT_ROLLOUT_RINGS + 1]; /* separated by commas */
 	char check[LIMIT_ROLLOUT_CHECK + 1]; /* only displayed, never run from here; "": none */
 	uint32_t wait_s;		     /* soak time of each ring */
 	uint32_t check_timeout_s;
 	bool manual; /* pause after each ring until somebody promotes the rollout */
+	bool structural; /* it may also change names and modes; from LEVEL_SHADOW on */
 };
 
 /*

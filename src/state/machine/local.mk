@@ -37,4 +37,5 @@ libstate_a_SOURCES += \
 	src/state/machine/dealing.h src/state/machine/flat_deal.c src/state/machine/flat_keys.c \
 	src/state/machine/journal.c src/state/machine/journal.h
 libstate_a_SOURCES += src/state/machine/rollout.c src/state/machine/rollout.h \
+	src/state/machine/shadow_begin.c src/state/machine/shadow_move.c \
 	src/state/machine/rollout_begin.c src/state/machine/rollout_move.c

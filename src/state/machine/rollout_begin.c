@@ -13,19 +13,18 @@
 #include "machine/rollout.h"
 #include "machine/rules.h"
 #include "machine/trial.h"
-
-/* Makes step_all_or_none() undo a change that has succeeded. */
-#define REHEARSED (-ECANCELED)
+#include "tree/shadow.h"
 
 struct staging {
 	struct machine_step *step;
 	const struct command *sent;
 	struct tree_rollout rollout;
 	struct buf files; /* for each of rollout.files, its new struct attr and its content */
+	struct buf shadow; /* the rows of a structural rollout, which leaves `files' empty */
 };
 
-static bool
-has_file(const struct tree_rollout *r, uint64_t ino)
+bool
+rollout_has_file(const struct tree_rollout *r, uint64_t ino)
 {
 	for (uint32_t i = 0; i < r->n_files; i++) {
 		if (r->files[i] == ino)
@@ -46,9 +45,9 @@ collect_file(struct staging *g, const struct change *ch)
 
 	if (ch->kind != CHANGE_CONTENT || !tree_node_get(s->txn, ch->node, &now))
 		return step_refuse(s, -EINVAL, "a rollout can change only the content of existing "
-		    "regular files; first create new files with 'gov put' where nothing reads "
-		    "them yet, and delete files or set modes in a separate change");
-	if (has_file(r, ch->node))
+		    "regular files; to create or delete files or set modes as well, use "
+		    "'gov rollout --delete' with a complete copy of the directory");
+	if (rollout_has_file(r, ch->node))
 		return 0;
 	if (tree_life_get(s->txn, ch->node, &life) || tree_is_machines(ch->node))
 		return step_refuse(s, -EINVAL,
@@ -70,18 +69,24 @@ rehearse_change(void *arg)
 {
 	struct staging *g = arg;
 	struct machine_step *s = g->step;
-	const struct command *change = s->c;
-	int err = change->kind == COMMAND_trial ? trial_begin(s) : step_batch(s);
+	int err = s->c->kind == COMMAND_trial ? trial_begin(s) : step_batch(s);
 
 	s->changed = false;
 	for (unsigned i = 0; err == 0 && i < s->out->n_changes; i++)
 		err = collect_file(g, &s->out->changes[i]);
-	if (err != 0)
-		return err;
-	s->c = g->sent;
+	return err != 0 ? err : rollout_validate(s, g->sent);
+}
+
+int
+rollout_validate(struct machine_step *s, const struct command *sent)
+{
+	const struct command *change = s->c;
+	int err;
+
+	s->c = sent;
 	err = refuse_unchecked(s);
 	s->c = change;
-	return err != 0 ? err : REHEARSED;
+	return err != 0 ? err : ROLLOUT_REHEARSED;
 }
 
 static int
@@ -135,7 +140,7 @@ store_rollout(struct staging *g)
 
 	buf_init(&b, SIZE_MAX);
 	command_encode(&b, &author);
-	if (buf_error(&b) != 0 || buf_error(&g->files) != 0)
+	if (buf_error(&b) != 0 || buf_error(&g->files) != 0 || buf_error(&g->shadow) != 0)
 		abort(); /* an outcome that depended on free memory would differ between hosts */
 	tree_rollout_author_put(s->txn, r->id, buf_slice(&b));
 	buf_fini(&b);
@@ -144,6 +149,8 @@ store_rollout(struct staging *g)
 		file.content = reader_slice32(&in, LIMIT_FILE_MAX);
 		tree_staged_add(s->txn, &file);
 	}
+	if (r->plan.structural)
+		shadow_store(s->txn, buf_slice(&g->shadow));
 	if (c->kind == COMMAND_trial) {
 		r->trial.seconds = c->size;
 		r->trial.ino = c->ino;
@@ -169,15 +176,20 @@ rollout_begin(struct machine_step *s, const struct command *sent)
 
 	if (!step_level(s, LEVEL_ROLLOUT) || !rollout_plan_decode(s->c->plan, &g.rollout.plan))
 		return -EINVAL;
+	if (g.rollout.plan.structural && !step_level(s, LEVEL_SHADOW))
+		return -EINVAL;
 	err = check_rings(s, &g.rollout);
 	if (err != 0)
 		return err;
 	buf_init(&g.files, SIZE_MAX);
-	err = step_all_or_none(s, rehearse_change, &g);
-	if (err == REHEARSED)
+	buf_init(&g.shadow, SIZE_MAX);
+	err = g.rollout.plan.structural ? shadow_prepare(s, sent, &g.rollout, &g.shadow) :
+	    step_all_or_none(s, rehearse_change, &g);
+	if (err == ROLLOUT_REHEARSED)
 		err = g.rollout.n_files == 0 ? 0 : make_room_for_rollout(s);
 	if (err == 0 && g.rollout.n_files != 0)
 		store_rollout(&g);
+	buf_fini(&g.shadow);
 	buf_fini(&g.files);
 	return err;
 }
@@ -200,6 +212,8 @@ rollout_note_approval(struct machine_step *s, uint64_t proposal)
 static bool
 touches_staged(struct store_txn *txn, const struct command *c)
 {
+	if (shadow_blocks(txn, c))
+		return true;
 	if (command_object(c->kind) == ON_NODE || c->kind == COMMAND_link)
 		return rollout_stages(txn, c->node);
 	/* Renaming a directory could bring staged files under rules that have not judged them. */

@@ -15,9 +15,6 @@
 #include "machine/trial.h"
 #include "tree/proposals.h"
 
-/* Makes step_all_or_none() undo a commit that has succeeded. */
-#define REHEARSED (-ECANCELED)
-
 struct rollout_commit {
 	struct machine_step *step;
 	const struct tree_rollout *rollout;
@@ -62,6 +59,8 @@ rollout_reach(struct machine_step *s, const struct tree_rollout *r)
 		tree_reach_put(s->txn, r->id, h.id, REACH_SENT);
 		add_moved_host(s->out, h.id);
 	}
+	if (r->plan.structural)
+		shadow_reach(s, r->id);
 	for (uint32_t i = 0; i < r->n_files; i++) {
 		if (!tree_staged_get(s->txn, r->files[i], &file) ||
 		    !tree_node_get(s->txn, r->files[i], &old))
@@ -115,7 +114,10 @@ rollout_roll_back(struct machine_step *s, struct tree_rollout *r, enum rollout_c
 		p.became = 0;
 		tree_proposal_put(s->txn, &p, NULL);
 	}
-	unstage_files(s, r, false);
+	if (r->plan.structural)
+		shadow_roll_back(s, r->id);
+	else
+		unstage_files(s, r, false);
 	close_rollout(s, r, ROLLOUT_ROLLED_BACK);
 	r->cause = cause;
 	r->detail[line_clean(detail, r->detail, LIMIT_ROLLOUT_DETAIL)] = '\0';
@@ -174,6 +176,8 @@ check_freeze_windows(struct machine_step *s, const struct tree_rollout *r,
 		struct ruled ruled = {0};
 		struct ruling ruling;
 
+		if (tree_is_ruled(s->txn, r->files[i]))
+			tree_ruled_add(&ruled, r->files[i]);
 		tree_ruled_above(s->txn, r->files[i], &ruled);
 		tree_ruling(s->txn, &ruled, author, s->now_ns, &ruling);
 		if (!ruling.frozen || ruling.may_break)
@@ -184,6 +188,21 @@ check_freeze_windows(struct machine_step *s, const struct tree_rollout *r,
 		s->glass = ruled.dirs[0];
 	}
 	return 0;
+}
+
+static int
+take_staged_items(const struct rollout_commit *k, struct buf *ret)
+{
+	int err;
+
+	if (k->rollout->plan.structural) {
+		shadow_release(k->step, k->rollout->id, k->is_rehearsal, ret);
+		return 0;
+	}
+	err = list_staged(k->step, k->rollout, ret);
+	if (err == 0)
+		unstage_files(k->step, k->rollout, k->is_rehearsal);
+	return err;
 }
 
 /* Approval and validation were settled when the rollout began. */
@@ -199,9 +218,8 @@ commit_staged(void *arg)
 	int err;
 
 	buf_init(&items, SIZE_MAX);
-	err = list_staged(s, k->rollout, &items);
+	err = take_staged_items(k, &items);
 	if (err == 0) {
-		unstage_files(s, k->rollout, k->is_rehearsal);
 		k->change->data = buf_slice(&items);
 		s->c = k->change;
 		s->proposing = &settled;
@@ -213,7 +231,7 @@ commit_staged(void *arg)
 		k->change->data = SLICE_EMPTY;
 	}
 	buf_fini(&items);
-	return err == 0 && k->is_rehearsal ? REHEARSED : err;
+	return err == 0 && k->is_rehearsal ? ROLLOUT_REHEARSED : err;
 }
 
 static void
@@ -225,7 +243,8 @@ finish_rollout(struct machine_step *s, struct tree_rollout *r)
 	for (unsigned i = 0; i < s->out->n_ring_changes; i++) {
 		struct change *ch = &s->out->ring_changes[i];
 
-		ch->kind = CHANGE_ATTR;
+		if (ch->kind == CHANGE_CONTENT)
+			ch->kind = CHANGE_ATTR;
 		(void)tree_node_get(s->txn, ch->node, &ch->attr);
 	}
 	close_rollout(s, r, ROLLOUT_FINISHED);
@@ -248,7 +267,9 @@ rollout_advance(struct machine_step *s, struct tree_rollout *r, bool full)
 
 	if (err == 0)
 		err = check_freeze_windows(s, r, &k.change->stamp);
-	if (err == 0)
+	if (err == 0 && k.is_rehearsal && r->plan.structural)
+		err = shadow_rehearse(s, commit_staged, &k);
+	else if (err == 0)
 		err = step_all_or_none(s, commit_staged, &k);
 	if (err == 0) {
 		s->on_behalf = k.change;
@@ -257,7 +278,7 @@ rollout_advance(struct machine_step *s, struct tree_rollout *r, bool full)
 		return 0;
 	}
 	free(k.change);
-	if (err != REHEARSED)
+	if (err != ROLLOUT_REHEARSED)
 		return err;
 	r->ring++;
 	r->passed = false;

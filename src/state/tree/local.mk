@@ -19,6 +19,7 @@ libstate_a_SOURCES += \
 	src/state/tree/names.c \
 	src/state/tree/nodes.c \
 	src/state/tree/notices.c src/state/tree/notices.h \
+	src/state/tree/shadow.c src/state/tree/shadow.h \
 	src/state/tree/partitions.c src/state/tree/partitions.h \
 	src/state/tree/pending.c src/state/tree/pending.h \
 	src/state/tree/permission.c src/state/tree/permission.h \

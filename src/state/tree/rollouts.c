@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "tree/schema.h"
+#include "tree/shadow.h"
 
 static void
 read_text(struct reader *in, char *ret, size_t size)
@@ -118,6 +119,7 @@ tree_rollout_del(struct store_txn *txn, uint64_t id)
 {
 	schema_del(txn, FAMILY_ROLLOUT, id, 0);
 	schema_del(txn, FAMILY_ROLLOUT_FAILURE, id, 0);
+	shadow_paths_del(txn, id);
 }
 
 struct slice
@@ -233,23 +235,15 @@ view_get(struct store_txn *txn, uint64_t host, struct slice key, struct slice *r
 	if ((!is_content && !schema_parse(key, FAMILY_NODE, &ino, NULL, NULL)) ||
 	    !tree_staged_get(txn, ino, &f) || tree_reach(txn, f.attr.rev, host) == REACH_NONE ||
 	    !schema_get(txn, FAMILY_STAGED, ino, 0, &in))
-		return store_get(txn, key, ret);
+		return shadow_get(txn, host, key, ret);
 	*ret = is_content ? f.content : reader_raw(&in, SCHEMA_ATTR_LEN);
 	return true;
-}
-
-/* A rollout changes no names, so listings need no substitution. */
-static bool
-view_seek(struct store_txn *txn, uint64_t host, struct slice from, bool after,
-    struct slice *ret_key, struct slice *ret_value)
-{
-	return store_seek(txn, from, after, ret_key, ret_value);
 }
 
 void
 tree_view_as(struct store_txn *txn, uint64_t host)
 {
-	static const struct store_lens lens = {view_get, view_seek};
+	static const struct store_lens lens = {view_get, shadow_seek};
 
 	store_see(txn, &lens, host);
 }
@@ -257,7 +251,19 @@ tree_view_as(struct store_txn *txn, uint64_t host)
 bool
 rollout_stages(struct store_txn *txn, uint64_t ino)
 {
-	return ino != 0 && tree_staged_next(txn, ino - 1) == ino;
+	return ino != 0 && (tree_staged_next(txn, ino - 1) == ino || shadow_holder(txn, ino) != 0);
+}
+
+static bool
+has_name_below(struct store_txn *txn, uint64_t ino, uint64_t top)
+{
+	struct slice name = SLICE_EMPTY;
+
+	for (uint64_t dir = 0; tree_backlink_next(txn, ino, dir, name, &dir, &name);) {
+		if (tree_is_ancestor(txn, top, dir))
+			return true;
+	}
+	return false;
 }
 
 bool
@@ -268,12 +274,12 @@ rollout_holds(struct store_txn *txn, uint64_t top)
 	if (!tree_node_get(txn, top, &a) || !S_ISDIR(a.mode))
 		return rollout_stages(txn, top);
 	for (uint64_t ino = 0; (ino = tree_staged_next(txn, ino)) != 0;) {
-		struct slice name = SLICE_EMPTY;
-
-		for (uint64_t dir = 0; tree_backlink_next(txn, ino, dir, name, &dir, &name);) {
-			if (tree_is_ancestor(txn, top, dir))
-				return true;
-		}
+		if (has_name_below(txn, ino, top))
+			return true;
+	}
+	for (uint64_t ino = 0; (ino = shadow_held_next(txn, ino)) != 0;) {
+		if (ino == top || has_name_below(txn, ino, top))
+			return true;
 	}
 	return false;
 }
@@ -281,9 +287,12 @@ rollout_holds(struct store_txn *txn, uint64_t top)
 struct slice
 rollout_list_paths(struct store_txn *txn, const struct tree_rollout *r, struct buf *ret)
 {
+	struct shadow_path changed;
 	char bytes[LIMIT_PATH];
 
 	buf_init(ret, SIZE_MAX);
+	for (unsigned i = 0; shadow_path_get(txn, r->id, i, &changed); i++)
+		buf_slice16(ret, changed.path);
 	for (uint32_t i = 0; i < r->n_files; i++) {
 		struct slice name = SLICE_EMPTY, path;
 		uint64_t dir = 0;

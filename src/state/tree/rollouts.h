@@ -5,6 +5,7 @@
  * staged beside them.  A host that the rollout has reached reads the tree through
  * tree_view_as(), which substitutes the staged files.  History, backups and gateways read the
  * tree itself, so they see one ordinary commit when the rollout finishes, or nothing.
+ * A structural rollout has a shadow (shadow.h) instead of staged files.
  */
 #ifndef TREE_ROLLOUTS_H
 #define TREE_ROLLOUTS_H
@@ -55,7 +56,7 @@ struct tree_rollout {
 		uint64_t until_ns;  /* end of its lease */
 	} checker;		    /* the process that runs the health check */
 	struct {
-		uint64_t seconds, ino; /* seconds 0: none */
+		uint64_t seconds, ino; /* seconds 0: none; ino: also a shadow's first new node */
 		uint32_t flags;
 	} trial;		    /* of the trial command that finishes the rollout */
 	uint32_t uid;		    /* the author */
@@ -64,7 +65,7 @@ struct tree_rollout {
 	char message[LIMIT_MESSAGE + 1];
 	char detail[LIMIT_ROLLOUT_DETAIL + 1]; /* about the cause */
 	uint32_t n_files;
-	uint64_t files[LIMIT_ROLLOUT_FILES]; /* inode numbers */
+	uint64_t files[LIMIT_ROLLOUT_FILES]; /* inodes; for a new or deleted path, its parent */
 };
 
 static inline bool
@@ -93,7 +94,7 @@ bool tree_staged_get(struct store_txn *, uint64_t ino, struct tree_staged *ret);
 uint64_t tree_staged_next(struct store_txn *, uint64_t ino); /* 0: no more */
 void tree_staged_add(struct store_txn *, const struct tree_staged *);
 void tree_staged_del(struct store_txn *, uint64_t ino);
-bool rollout_stages(struct store_txn *, uint64_t ino); /* is the file in an open rollout? */
+bool rollout_stages(struct store_txn *, uint64_t ino); /* is the node in an open rollout? */
 bool rollout_holds(struct store_txn *, uint64_t top);  /* is such a file at or below the node? */
 /* Initializes the buffer with all names of the rollout's files, as a list of reloaders.h. */
 struct slice rollout_list_paths(struct store_txn *, const struct tree_rollout *, struct buf *ret);

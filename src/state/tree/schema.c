@@ -85,6 +85,8 @@ static const struct layout layouts[] = {
 	[FAMILY_ROLLOUT] = {true, 1, false},
 	[FAMILY_ROLLOUT_AUTHOR] = {true, 1, false},
 	[FAMILY_STAGED] = {true, 1, false},
+	[FAMILY_SHADOW_PATH] = {true, 2, false},
+	[FAMILY_SHADOW_ITEMS] = {true, 1, false},
 	[FAMILY_REACHED] = {true, 2, false},
 };
 

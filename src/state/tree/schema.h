@@ -97,6 +97,10 @@ enum family {
 	/* From level 11 on: reloaders.h. */
 	FAMILY_RELOADER = 0x84,	/* (member id, uid, name) -> struct tree_reloader */
 	FAMILY_ROLLOUT_FAILURE = 0x85, /* (rollout id) -> struct tree_reloader */
+	/* From level 13 on: shadow.h. */
+	FAMILY_SHADOW = 0x89,	/* a key of the tree -> rollout id, whether it exists, its value */
+	FAMILY_SHADOW_PATH = 0x8a, /* (rollout id, index) -> struct shadow_path */
+	FAMILY_SHADOW_ITEMS = 0x8b, /* (rollout id) -> apply items */
 	/* From level 10 on: past/pack.h. */
 	FAMILY_PACKING = 0xfb,	/* () -> struct packing */
 	FAMILY_RECORD_GROUP = 0xfc, /* (ino, first block of a group) -> offsets of blocks */
