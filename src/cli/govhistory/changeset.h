@@ -141,11 +141,14 @@ int items_rebase(struct slice items, const struct tree_snapshot *from, uint64_t 
     struct buf *ret);
 
 /* cmd_apply.c: commits a file, a directory or standard input ("-") as the new target.  Prints
- * nothing on success; *ret_reply then has "rev", which is 0 if nothing differs. */
+ * nothing on success; *ret_reply then has "rev", which is 0 if nothing differs.  STAGE_SYNC
+ * takes the source as gov apply --delete does. */
 int changeset_apply_source(const struct gov_args *, const char *target, const char *source,
-    json_t *extra /* takes */, void (*before_send)(void), json_t **ret_reply);
+    enum stage_policy, json_t *extra /* takes */, void (*before_send)(void), json_t **ret_reply);
 /* changeset_rollout.c: names the files that `source' lacks, and fails if it changes a mode. */
 int changeset_check_rollout(struct changeset *, const char *source);
+/* Marks the rollout's plan as structural, unless the change only edits contents. */
+int changeset_plan_rollout(const struct changeset *, json_t *plan);
 /* upcoming.c: fails if a path stays as it is while a pending operation is about to change it. */
 int changeset_refuse_reverts(struct changeset *);
 

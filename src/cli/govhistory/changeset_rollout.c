@@ -14,7 +14,7 @@ check_copied_file(const struct changeset *set, const struct staged_file *f, cons
 
 	if (!f->wanted) {
 		gov_note("/%s: stays as it is, because the copy lacks it; a rollout cannot delete "
-		    "files", f->path);
+		    "files without --delete", f->path);
 		return EXIT_OK;
 	}
 	snprintf(copy, sizeof(copy), "%s/%s", source, f->path + strlen(set->top->path));
@@ -23,7 +23,7 @@ check_copied_file(const struct changeset *set, const struct staged_file *f, cons
 	/* The other bits of a copy depend on the umask. */
 	if (((st.st_mode ^ f->old.mode) & S_IXUSR) != 0)
 		return changeset_fail(f->path, "the executable bit differs in the copy, but a "
-		    "rollout cannot change modes; change the mode separately");
+		    "rollout cannot change modes without --delete");
 	if (f->rewritten && gov_int(f->facts, "mtime_ns") >
 	    st.st_mtim.tv_sec * (long long)NS_PER_S + st.st_mtim.tv_nsec)
 		gov_note("/%s: the file is newer than your copy, so the rollout reverts a later "
@@ -43,4 +43,17 @@ changeset_check_rollout(struct changeset *set, const char *source)
 			code = check_copied_file(set, f, source);
 	}
 	return code;
+}
+
+int
+changeset_plan_rollout(const struct changeset *set, json_t *plan)
+{
+	if (!S_ISDIR(set->top->old.mode))
+		return changeset_fail(set->top->path, "a rollout needs an existing directory; "
+		    "create it with 'gov apply'");
+	for (const struct staged_file *f = set->files; f != NULL; f = f->hh.next) {
+		if (f->old.mode != f->now.mode || (f->old.mode != 0 && !changeset_keeps_node(f)))
+			json_object_set_new(plan, "structural", json_true());
+	}
+	return EXIT_OK;
 }

@@ -105,6 +105,7 @@ static int
 apply_source(const struct gov_args *args, const char *target, const struct apply_source *s,
     const struct commit_options *options)
 {
+	json_t *plan = json_object_get(options->extra, "rollout");
 	struct changeset set;
 	int code = changeset_begin(&set, args, target);
 
@@ -114,6 +115,8 @@ apply_source(const struct gov_args *args, const char *target, const struct apply
 		code = changeset_refuse_reverts(&set);
 	if (code == EXIT_OK && s->is_content)
 		code = changeset_check_rollout(&set, s->name);
+	else if (code == EXIT_OK && plan != NULL)
+		code = changeset_plan_rollout(&set, plan);
 	if (code == EXIT_OK)
 		code = changeset_commit(&set, options);
 	changeset_fini(&set);
@@ -122,10 +125,11 @@ apply_source(const struct gov_args *args, const char *target, const struct apply
 
 int
 changeset_apply_source(const struct gov_args *args, const char *target, const char *source,
-    json_t *extra, void (*before_send)(void), json_t **ret_reply)
+    enum stage_policy policy, json_t *extra, void (*before_send)(void), json_t **ret_reply)
 {
 	int code = apply_source(args, target,
-	    &(const struct apply_source){.name = source, .strip = -1, .is_content = true},
+	    &(const struct apply_source){.name = source, .strip = -1, .policy = policy,
+		.is_content = policy == STAGE_CONTENT},
 	    &(const struct commit_options){.quiet = true, .extra = extra, .ret_reply = ret_reply,
 		.before_send = before_send});
 

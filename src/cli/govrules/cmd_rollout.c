@@ -15,7 +15,8 @@
 #include "govrules/rollout.h"
 
 enum {
-	OPT_RINGS, OPT_WAIT, OPT_MANUAL, OPT_DETACH, OPT_CONFIRM, OPT_FOR, /* only with NEW */
+	/* The options of the first line require NEW. */
+	OPT_RINGS, OPT_DELETE, OPT_WAIT, OPT_MANUAL, OPT_DETACH, OPT_CONFIRM, OPT_FOR,
 	OPT_UNTIL, OPT_TIMEOUT,
 	OPT_STATUS, OPT_PROMOTE, OPT_FINISH, OPT_ABORT, /* actions */
 	OPT_MESSAGE, OPT_GLASS,
@@ -41,8 +42,8 @@ check_usage(const struct gov_args *args)
 		return gov_misuse("rollout: give only one of NEW, --status, --promote, --finish "
 		    "and --abort");
 	if (args->argc < 2 && count_given(args, OPT_RINGS, OPT_FOR) != 0)
-		return gov_misuse("rollout: --rings, --wait, --manual, --detach, --confirm and "
-		    "--for require NEW (the new content)");
+		return gov_misuse("rollout: --rings, --delete, --wait, --manual, --detach, "
+		    "--confirm and --for require NEW (the new content)");
 	if (args->argc == 0 && (count_given(args, OPT_PROMOTE, OPT_ABORT) || value[OPT_UNTIL]))
 		return gov_misuse("rollout: name a file or directory of the rollout");
 	if (args->argc == 2 && (!value[OPT_RINGS] || (!value[OPT_WAIT] && !value[OPT_MANUAL])))
@@ -162,7 +163,8 @@ start_rollout(const struct gov_args *args, const struct rollout_client *client)
 	if (warning != NULL)
 		gov_note("warning: %s: %s", client->path, warning);
 	rollout_health_init(&health, client);
-	code = changeset_apply_source(args, client->path, args->argv[1], options,
+	code = changeset_apply_source(args, client->path, args->argv[1],
+	    args->value[OPT_DELETE] != NULL ? STAGE_SYNC : STAGE_CONTENT, options,
 	    args->value[OPT_DETACH] == NULL ? rollout_defer_signals : NULL, &reply);
 	id = gov_int(reply, "rollout");
 	json_decref(reply);
@@ -362,6 +364,9 @@ const struct cmd cmd_rollout = {
 		[OPT_RINGS] = { 'r', "rings", "LIST",
 		    "groups of hosts to update in order, by label or percentage, for example "
 		    "canary,10%,all" },
+		[OPT_DELETE] = { 0, "delete", NULL,
+		    "make the directory PATH equal to NEW: also create and delete files, and "
+		    "change links and executable bits" },
 		[OPT_WAIT] = { 'w', "wait", "DURATION",
 		    "time to observe each group of hosts (ring) before updating the next, for "
 		    "example 10m" },

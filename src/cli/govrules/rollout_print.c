@@ -247,6 +247,12 @@ rollouts_print(const json_t *list)
 static void
 print_rollout_diff(const json_t *file)
 {
+	const char *mode = gov_str(file, "mode"), *target = gov_str(file, "symlink");
+
+	if (json_object_get(file, "what") != NULL)
+		gov_print("%s %s /%s%s%s%s%s", gov_str(file, "what"), gov_str(file, "type"),
+		    gov_str(file, "path"), *mode != '\0' ? ", mode " : "", mode,
+		    *target != '\0' ? " -> " : "", target);
 	for (const char *line = gov_str(file, "diff"); *line != '\0';) {
 		size_t len = strcspn(line, "\n");
 

@@ -17,5 +17,8 @@ bool sight_reads(const struct principal *, struct store_txn *, uint64_t rev, uin
 /* May the caller see that one entry of a directory?  Both also enforce the caller's scope. */
 bool sight_lists(const struct principal *, struct store_txn *, uint64_t rev, uint64_t dir,
     struct slice name);
+/* The same in the tree that structural rollouts have staged.  `name' is empty, or in the node. */
+bool sight_reads_staged(const struct principal *, struct store_txn *, uint64_t node,
+    struct slice name);
 
 #endif

@@ -16,6 +16,8 @@ libdaemon_a_SOURCES += \
 	src/daemon/operations/changes/restore_access.c \
 	src/daemon/operations/changes/restore_checks.c \
 	src/daemon/operations/changes/restore_leftovers.c \
+	src/daemon/operations/changes/rollout_paths.c \
+	src/daemon/operations/changes/rollout_paths.h \
 	src/daemon/operations/changes/rollouts.c \
 	src/daemon/operations/changes/steer.c \
 	src/daemon/operations/changes/pending.c \

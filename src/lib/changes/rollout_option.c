@@ -15,14 +15,14 @@ rollout_plan_from_json(const json_t *option, struct buf *ret)
 	json_int_t wait_s = -1, timeout_s = LIMIT_ROLLOUT_CHECK_S;
 	const char *rings = "", *check = "";
 	struct rollout_plan p = {0};
-	int manual = 0;
+	int manual = 0, structural = 0;
 
 	/* Strict, because a misspelled "manual" would send the change to all hosts. */
-	if (json_unpack((json_t *)(uintptr_t)option, "{s:s, s?I, s?b, s?s, s?I !}", "rings",
+	if (json_unpack((json_t *)(uintptr_t)option, "{s:s, s?I, s?b, s?s, s?I, s?b !}", "rings",
 	    &rings, "wait_s", &wait_s, "manual", &manual, "check", &check, "check_timeout_s",
-	    &timeout_s) != 0)
+	    &timeout_s, "structural", &structural) != 0)
 		return "rollout: expected an object with \"rings\" and any of \"wait_s\", "
-		    "\"manual\", \"check\" and \"check_timeout_s\"";
+		    "\"manual\", \"structural\", \"check\" and \"check_timeout_s\"";
 	if (!rollout_rings_valid(slice_str(rings)))
 		return "rollout: the rings must be a list of at most 512 bytes, for example "
 		    "canary,10%,all";
@@ -37,6 +37,7 @@ rollout_plan_from_json(const json_t *option, struct buf *ret)
 	p.wait_s = (uint32_t)wait_s;
 	p.check_timeout_s = (uint32_t)timeout_s;
 	p.manual = manual != 0;
+	p.structural = structural != 0;
 	rollout_plan_encode(ret, &p);
 	return NULL;
 }
@@ -50,6 +51,8 @@ rollout_plan_json(const struct rollout_plan *p)
 	json_set_number(o, "wait_s", p->wait_s);
 	json_set_text(o, "check", p->check);
 	json_set_number(o, "check_timeout_s", p->check_timeout_s);
+	if (p->structural)
+		json_object_set_new(o, "structural", json_true());
 	return o;
 }
 

@@ -223,6 +223,9 @@ compile_request(struct change_job *job)
 	if (c->meta.level < (job->plan.len != 0 ? LEVEL_ROLLOUT : job->proposes ? LEVEL_RULES :
 	    job->rollback_s != 0 ? LEVEL_TRIAL : LEVEL_HISTORY))
 		return ctl_refuse_as(c->reply, REFUSAL_upgrade_needed);
+	if (c->meta.level < LEVEL_SHADOW &&
+	    change_flag(json_object_get(job->request, "rollout"), "structural"))
+		return ctl_refuse_as(c->reply, REFUSAL_upgrade_needed);
 	c->copies = job->rollback_s != 0 || c->meta.level < LEVEL_CHANGE_SET;
 	if (is_request(job, "restore") || is_request(job, "undelete"))
 		return compile_restore(job);

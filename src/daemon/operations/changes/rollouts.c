@@ -14,6 +14,7 @@
 #include "changes/rollout_warning.h"
 #include "changes/unified_json.h"
 #include "operations/changes/change.h"
+#include "operations/changes/rollout_paths.h"
 #include "operations/history/history.h"
 #include "operations/reloaders/reloaders.h"
 #include "status/rollouts.h"
@@ -64,13 +65,17 @@ set_staged_diff(json_t *file, struct store_txn *txn, uint64_t ino)
 }
 
 static int
-set_rollout_files(json_t *o, struct store_txn *txn, const struct tree_rollout *r, bool with_diff)
+set_rollout_files(json_t *o, const struct query *q, const struct tree_rollout *r, bool with_diff)
 {
-	json_t *list = json_array();
+	struct store_txn *txn = q->txn;
+	json_t *list;
 	char bytes[LIMIT_PATH];
 	struct slice path;
 	int err = 0;
 
+	if (r->plan.structural)
+		return rollout_paths_describe(o, &q->caller, txn, r->id, with_diff);
+	list = json_array();
 	for (uint32_t i = 0; err == 0 && i < r->n_files; i++) {
 		json_t *file;
 
@@ -146,18 +151,20 @@ query_rollout(struct query *q, struct slice *ret_bytes)
 	reloaders_describe_rollout(q, &r, with_hosts);
 	if (with_hosts)
 		json_object_set_new(q->reply, "hosts", rollout_hosts_json(q->txn, &r));
-	return set_rollout_files(q->reply, q->txn, &r,
+	return set_rollout_files(q->reply, q, &r,
 	    rollout_is_open(&r) && !json_is_false(json_object_get(q->request, "diff")));
 }
 
 static bool
-has_file_at(struct store_txn *txn, const struct tree_rollout *r, uint64_t top)
+has_file_at(const struct query *q, const struct tree_rollout *r, struct slice path)
 {
-	for (uint32_t i = 0; i < r->n_files; i++) {
-		if (top == TREE_ROOT || tree_is_ancestor(txn, top, r->files[i]))
+	const uint64_t top = tree_lookup_path(q->txn, path);
+
+	for (uint32_t i = 0; top != 0 && i < r->n_files; i++) {
+		if (top == TREE_ROOT || tree_is_ancestor(q->txn, top, r->files[i]))
 			return true;
 	}
-	return false;
+	return rollout_paths_include(&q->caller, q->txn, r->id, path);
 }
 
 int
@@ -167,22 +174,20 @@ query_rollouts(struct query *q, struct slice *ret_bytes)
 	char path[LIMIT_PATH];
 	size_t len = 0;
 	json_t *list;
-	uint64_t top;
 
 	if (json_object_get(q->request, "path") != NULL &&
 	    !history_get_path(q->request, "path", path, sizeof(path), &len))
 		return -EINVAL;
-	top = tree_lookup_path(q->txn, slice_of(path, len));
 	list = json_array();
-	for (struct tree_rollout r = {0}; top != 0 && tree_rollout_next(q->txn, r.id, &r);) {
+	for (struct tree_rollout r = {0}; tree_rollout_next(q->txn, r.id, &r);) {
 		json_t *o;
 
-		if ((!all && !rollout_is_open(&r)) || !has_file_at(q->txn, &r, top) ||
+		if ((!all && !rollout_is_open(&r)) || !has_file_at(q, &r, slice_of(path, len)) ||
 		    !sees_rollout(&q->caller, q->txn, &r))
 			continue;
 		o = json_object();
 		set_rollout(o, q->txn, &r, q->now_ns);
-		(void)set_rollout_files(o, q->txn, &r, false); /* only a diff can fail */
+		(void)set_rollout_files(o, q, &r, false); /* only a diff can fail */
 		json_array_append_new(list, o);
 	}
 	json_object_set_new(q->reply, "rollouts", list);

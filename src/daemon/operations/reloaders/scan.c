@@ -115,14 +115,31 @@ note_access(struct scan *s, const struct attr *a, int want, bool is_source)
 }
 
 static void
-note_rollout(struct scan *s, const struct attr *a)
+note_rollout(struct scan *s, uint64_t id)
 {
 	const struct reload_version seen = {.rollouts = buf_slice(&s->rollouts)};
 
-	/* The revision of a staged file is the ID of its rollout. */
-	if (s->rollouts.max != 0 && !reload_version_has_rollout(&seen, a->rev) &&
-	    tree_reach(s->query->txn, a->rev, s->query->caller.host) != REACH_NONE)
-		buf_u64(&s->rollouts, a->rev);
+	if (s->rollouts.max != 0 && !reload_version_has_rollout(&seen, id) &&
+	    tree_reach(s->query->txn, id, s->query->caller.host) != REACH_NONE)
+		buf_u64(&s->rollouts, id);
+}
+
+/* A deletion or a new mode leaves no revision to recognize, so compare paths as the census does. */
+static void
+note_structural_rollouts(struct scan *s)
+{
+	struct buf changed;
+
+	for (struct tree_rollout r = {0}; tree_rollout_next_open(s->query->txn, r.id, &r);) {
+		if (!r.plan.structural)
+			continue;
+		for (struct slice rest = rollout_list_paths(s->query->txn, &r, &changed), path;
+		    reload_paths_next(&rest, &path);) {
+			if (reload_paths_cover(buf_slice(s->paths), path))
+				note_rollout(s, r.id);
+		}
+		buf_fini(&changed);
+	}
 }
 
 /* A hash of hidden names or contents would let the caller test guesses, so revisions stand in. */
@@ -154,7 +171,7 @@ scan_node(struct scan *s, const struct attr *a, uint64_t place, bool is_reachabl
 
 	s->n_nodes++;
 	s->hashes.change += hash_fields(a->ino, a->rev, a->attr_rev, SLICE_EMPTY);
-	note_rollout(s, a);
+	note_rollout(s, a->rev); /* the revision of a staged file is the ID of its rollout */
 	if (s->content != NULL && is_source)
 		note_content(s, a, place, is_readable);
 	while (is_dir && !is_too_large(s) &&
@@ -279,6 +296,7 @@ query_reloader_scan(struct query *q, struct slice *ret_bytes)
 		return ctl_refuse(q->reply, -EFBIG, "a reloader can watch at most %d files below "
 		    "%d paths, including the targets of links", LIMIT_RELOADER_NODES,
 		    LIMIT_RELOADER_PATHS);
+	note_structural_rollouts(&s);
 	(void)tree_meta_get(q->txn, &meta);
 	reply_version(q, &(const struct reload_version){meta.rev, s.hashes.change,
 	    s.hashes.privacy, buf_slice(&s.rollouts), buf_slice(&paths)});

@@ -16,6 +16,8 @@
 #include "operations/streams/live.h"
 #include "past/past.h"
 #include "past/record.h"
+#include "tree/rollouts.h"
+#include "tree/shadow.h"
 
 struct event_stream {
 	struct stream stream;
@@ -157,6 +159,19 @@ is_in_history(struct store_txn *txn, const struct event *e)
 	return has_path;
 }
 
+/* The directory may be new in a rollout. */
+static bool
+find_staged_path(struct store_txn *txn, const struct event *e, char bytes[LIMIT_PATH],
+    struct slice *ret)
+{
+	bool found;
+
+	tree_view_as(txn, SHADOW_ANY_HOST);
+	found = tree_name_path(txn, e->dir, e->name, bytes, LIMIT_PATH, ret);
+	past_look(txn, 0);
+	return found;
+}
+
 static void
 report(struct ctl *ctl, struct store_txn *txn, const struct event *e)
 {
@@ -166,7 +181,8 @@ report(struct ctl *ctl, struct store_txn *txn, const struct event *e)
 	uint64_t at = 0;
 
 	/* A directory that is already gone had a path before the change. */
-	if (!tree_name_path(txn, e->dir, e->name, bytes, sizeof(bytes), &path)) {
+	if (!tree_name_path(txn, e->dir, e->name, bytes, sizeof(bytes), &path) &&
+	    !find_staged_path(txn, e, bytes, &path)) {
 		bool found;
 
 		at = e->rev - 1;

@@ -10,7 +10,7 @@ import {may} from './permissions.js';
 import {failureMessage, reloaderTable} from './reloaders.js';
 import {badge, callout, empty, fileLink, heading, hostLink, loaded, reasonField}
   from './widgets.js';
-import {byName, clock, duration, keyOf, name, since, some} from './words.js';
+import {byName, clock, duration, keyOf, name, parentOf, since, some} from './words.js';
 
 /** @typedef {import('./types.js').Rollout} Rollout */
 /** @typedef {import('./types.js').RolloutHost} RolloutHost */
@@ -45,14 +45,23 @@ const explain = ({state, text}) => (state === 'paused'
 /** @param {Rollout} rollout */
 const titleOf = ({id, message}) => `#${id} ${name(message)}`;
 
+/** A changed directory stands for the paths below it. @param {Rollout['files']} files */
+function topFiles(files) {
+  const keys = new Set(files.map((file) => keyOf(file)));
+  return files.filter((file) => !keys.has(parentOf(keyOf(file))));
+}
+
 /** @param {Rollout} rollout */
-const maySteer = ({files}) => mayWrite() && files.slice(0, FILES_ASKED_FOR_PERMISSION)
-  .every((file) => may('write', keyOf(file)) || may('set_mode', keyOf(file)));
+const maySteer = ({files}) => mayWrite() && topFiles(files).slice(0, FILES_ASKED_FOR_PERMISSION)
+  .map(({what = 'changed', ...file}) =>
+    (what === 'changed' && file.type !== 'link' ? keyOf(file) : parentOf(keyOf(file))))
+  .every((key) => may('write', key) || may('set_mode', key));
 
 /** @param {Rollout} rollout */
 function actions({id, open, rev, files, plan, ring_index}) {
   if (!open) {
-    return rev && button('Roll back…', () => askRestore(files.map((one) => keyOf(one)), rev - 1));
+    return rev && button('Roll back…',
+      () => askRestore(topFiles(files).map((one) => keyOf(one)), rev - 1));
   }
   /** @param {string} verb @param {string} route @param {object} body @param {string} effect */
   const action = (verb, route, body, effect, kind = '') => button(`${verb}…`, () =>
@@ -115,7 +124,8 @@ function detail(snapshot, rollout) {
     open && [rings(rollout), section('Hosts', hostChooser.input(), hostTable(rollout.hosts))],
     reloaderSection(snapshot, rollout),
     section('Changes', null, open ? diffs(files) : rev ? revisionDiff(rev)
-      : files.map((file) => h('p', null, fileLink(file)))),
+      : files.map((file) => h('p', null,
+        file.what === 'created' ? shownPath(file) : fileLink(file)))),
   ];
 }
 
