@@ -11,6 +11,7 @@
 
 #include "base/limits_requests.h"
 #include "base/line.h"
+#include "base/posix_acl.h"
 #include "base/traceparent.h"
 #include "command/deal.h"
 #include "command/rollout_plan.h"
@@ -167,6 +168,8 @@ command_encode(struct buf *b, const struct command *c)
 	encode_fields(b, c);
 	if (has_ctime(c))
 		buf_u64(b, c->ctime_ns);
+	if (command_fields(c->kind) & F_ACL)
+		buf_raw(b, c->acl.ptr, c->acl.len);
 }
 
 int
@@ -183,6 +186,8 @@ command_decode(struct slice bytes, struct command *ret)
 	decode_fields(&r, &c);
 	if (has_ctime(&c))
 		c.ctime_ns = reader_u64(&r);
+	if ((command_fields(c.kind) & F_ACL) && reader_left(&r) != 0)
+		c.acl = reader_rest(&r);
 	if (!reader_done(&r) || !command_valid(&c))
 		return -EBADMSG;
 	*ret = c;
@@ -377,6 +382,8 @@ patch_valid(struct slice data)
 static bool
 fill_valid(const struct command *c)
 {
+	if (c->acl.len != 0 && !posix_acl_valid(c->acl))
+		return false;
 	return c->flags & FILL_WHOLE ? c->data.len <= LIMIT_FILE_MAX :
 	    c->data.len == 0 || patch_valid(c->data);
 }

@@ -61,6 +61,7 @@ enum command_field {
 	F_LOCKING = 1 << 14, /* lock */
 	F_TOKEN = 1 << 15, /* token */
 	F_PLAN = 1 << 16,  /* plan; last, and left out if it is empty */
+	F_ACL = 1 << 17,   /* acl; likewise, so no command has both */
 };
 
 /*
@@ -161,6 +162,9 @@ enum {
 	LEVEL_RECORD_KIND = 12, /* history marks rollbacks and rollouts */
 	LEVEL_FLEET_SURVIVORS = 13, /* only disposable hosts outweigh lost ones in a rollout */
 	LEVEL_FIRST_CONTENT = 13, /* history marks the first content by a file's creator */
+	LEVEL_RESTORE_PRIVATE = 13, /* batch/access.h: private files get no newer grants */
+	LEVEL_LINK_LIFETIME = 13, /* a symbolic link can be made permanent, or get a TTL */
+	LEVEL_FILL_ACL = 13, /* fill can have an access ACL */
 	LEVEL_NEWEST = 13,
 };
 
@@ -344,6 +348,7 @@ struct command {
 			    * and places as allow has them, each with its NUL;
 			    * freeze, lock_break, review: why, a line; propose: as apply */
 	struct slice plan; /* apply, trial, propose: rollout_plan.h; empty: no rollout */
+	struct slice acl; /* of fill: the new access ACL; empty: it only follows the mode */
 	struct lock_spec lock; /* lock, unlock; name: the holder's comm */
 	uint64_t token; /* not 0: refuse with ESTALE unless it is the newest of
 			 * the guard's lock; without gov.guard, the file's */

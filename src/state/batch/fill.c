@@ -1,9 +1,13 @@
 /*
- * fill.c: a new file gets its owner and mode with its content.
+ * fill.c: a file gets its owner, mode and ACL with its content.
  */
 #include "config.h"
 
 #include "batch/batch_internal.h"
+
+#include <errno.h>
+
+#include "base/posix_acl.h"
 
 enum {
 	ATTRIBUTES = SETATTR_MODE | SETATTR_UID | SETATTR_GID,
@@ -15,7 +19,14 @@ fill_plan(struct plan *p)
 {
 	struct command c = *p->whole;
 	bool has_parts = c.data.len != 0;
+	struct tree_meta meta;
 
+	if (c.acl.len != 0) {
+		if (!tree_meta_get(p->txn, &meta) || meta.level < LEVEL_FILL_ACL)
+			return -EINVAL;
+		plan_add(p, &(const struct command){.kind = COMMAND_setxattr, .node = c.node,
+		    .name = slice_str(POSIX_ACL_ACCESS), .data = c.acl, .token = c.token});
+	}
 	c.kind = COMMAND_setattr;
 	c.flags &= ATTRIBUTES;
 	c.data = SLICE_EMPTY;
