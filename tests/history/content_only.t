@@ -74,6 +74,21 @@ for route in history timed backup; do
 	restore "$d"
 	is "$(stat -c %u "$d/f") $(readers f)" '0 f' "S1: $route: a removed owner loses the file"
 	nok "and the team does not gain it" reads 4702 f 4100
+
+	fresh "private.$route"
+	setfacl -m u:4703:rx "$d"
+	install -m 640 /dev/null "$d/db"
+	install -m 600 -o 4703 -g 4703 /dev/null "$d/own"
+	install -d -m 750 "$d/closed" && install -m 640 /dev/null "$d/closed/usual"
+	install -d "$d/team" && setfacl -m d:u:4701:rx,d:o::- "$d/team"
+	touch "$d/team/excluded" && setfacl -m u:4701:- "$d/team/excluded"
+	save
+	rm "$d"/{db,own,closed/usual,team/excluded}
+	setfacl -R -m u:4702:rx,d:u:4702:rx "$d" && setfacl -x u:4703 "$d"
+	ok "$route: private files return" restore "$d"
+	is "$(for f in db own closed/usual team/excluded; do readers $f; done | paste -sd,)" \
+	    'db,4703 own,4702 closed/usual,team/excluded' \
+	    "S1: a file that was more private than its directory keeps its readers and owner"
 done
 
 route=history

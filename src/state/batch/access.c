@@ -9,9 +9,13 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/posix_acl.h"
+#include "command/permission.h"
 #include "past/past.h"
+
+#define NO_ID UINT32_MAX
 
 enum { ACL_FORMAT = 2, ENTRIES_MAX = (LIMIT_XATTR_VALUE - 4) / 8 };
 
@@ -55,15 +59,17 @@ directory_bits(const struct access *dir, uint32_t tag, uint32_t id)
 	    entry_bits(dir->acls[ACLS_DEFAULT], tag, id);
 }
 
-/* Only the removal of a user's own entry is evidence.  The tree does not know who has left a group,
+/* Only a change of a user's own entry is evidence.  The tree does not know who has left a group,
  * and a directory's owner or group can change without its files'. */
 static bool
 is_owner_revoked(const struct access_history *dir, const struct attr *a)
 {
+	const uint32_t bits = dir->level >= LEVEL_RESTORE_PRIVATE ? W_OK : R_OK | W_OK | X_OK;
+
 	if (a->uid == 0 || a->uid == dir->now.attr.uid)
 		return false;
-	return directory_bits(&dir->then, ACL_USER, a->uid) != 0 &&
-	    directory_bits(&dir->now, ACL_USER, a->uid) == 0;
+	return (directory_bits(&dir->then, ACL_USER, a->uid) & bits) != 0 &&
+	    (directory_bits(&dir->now, ACL_USER, a->uid) & bits) == 0;
 }
 
 void
@@ -141,9 +147,65 @@ close_group(uint32_t mode, struct entries *list)
 	return false;
 }
 
+/* The access of a file that everyone may read whom the directory admits. */
+static struct access
+ordinary_access(const struct access *dir, const struct attr *file)
+{
+	const struct slice acl = dir->acls[ACLS_DEFAULT];
+	struct access a = {.attr = dir->attr};
+
+	if (!posix_acl_valid(acl)) {
+		a.attr.mode = (dir->attr.mode & 0111) << 2;
+		return a;
+	}
+	a.acls[ACLS_ACCESS] = acl;
+	a.attr.mode = posix_acl_mode(acl);
+	a.attr.uid = file->uid;
+	if (!(dir->attr.mode & S_ISGID))
+		a.attr.gid = file->gid;
+	return a;
+}
+
+static bool
+is_excluded(const struct access *ordinary, const struct access *a, uint32_t uid, uint32_t gid)
+{
+	const struct tree_user user = {.privileged = uid == 0, .uid = uid, .gid = gid};
+
+	return permission_granted(&ordinary->attr, ordinary->acls[ACLS_ACCESS], &user, R_OK) &&
+	    !permission_granted(&a->attr, a->acls[ACLS_ACCESS], &user, R_OK);
+}
+
+/* Tries the users and groups that `names' mentions.  A named user may be in the group or not. */
+static bool
+excludes_any(const struct access *ordinary, const struct access *a, const struct access *names)
+{
+	const uint32_t gid = names->attr.gid;
+	struct posix_acl_entry e;
+
+	for (size_t i = 0; posix_acl_entry(names->acls[ACLS_ACCESS], i, &e); i++) {
+		if (e.tag == ACL_GROUP && is_excluded(ordinary, a, NO_ID, e.id))
+			return true;
+		if (e.tag == ACL_USER &&
+		    (is_excluded(ordinary, a, e.id, NO_ID) || is_excluded(ordinary, a, e.id, gid)))
+			return true;
+	}
+	return is_excluded(ordinary, a, names->attr.uid, gid) ||
+	    is_excluded(ordinary, a, NO_ID, gid);
+}
+
+/* Was the node closed to someone whom its directory admitted? */
+static bool
+was_private(const struct access *dir, const struct access *a)
+{
+	const struct access ordinary = ordinary_access(dir, &a->attr);
+
+	return is_excluded(&ordinary, a, NO_ID, NO_ID) || excludes_any(&ordinary, a, &ordinary) ||
+	    excludes_any(&ordinary, a, a);
+}
+
 /* Adds the entries that the directory's default ACL has gained.  The mask limits them. */
 static bool
-add_granted(const struct access_history *dir, struct entries *list)
+add_granted(const struct access_history *dir, const struct access *old, struct entries *list)
 {
 	const size_t n = list->n;
 	struct posix_acl_entry e;
@@ -154,15 +216,18 @@ add_granted(const struct access_history *dir, struct entries *list)
 		if (entry_bits(dir->then.acls[ACLS_DEFAULT], e.tag, e.id) == 0)
 			list->at[list->n++] = e;
 	}
+	if (list->n > n && dir->level >= LEVEL_RESTORE_PRIVATE && was_private(&dir->then, old))
+		list->n = n;
 	return list->n > n;
 }
 
 static struct slice
-updated_acl(const struct access_history *dir, struct slice acl, uint32_t mode, bool closes_group,
-    uint8_t copy[LIMIT_XATTR_VALUE])
+updated_acl(const struct access_history *dir, const struct access *old, struct slice acl,
+    bool closes_group, uint8_t copy[LIMIT_XATTR_VALUE])
 {
 	struct buf b = {.ptr = copy, .cap = LIMIT_XATTR_VALUE, .max = LIMIT_XATTR_VALUE};
 	struct entries list = {.n = 0};
+	uint32_t mode = old->attr.mode;
 	bool changed;
 
 	if (acl.len != 0 && !posix_acl_valid(acl))
@@ -175,7 +240,7 @@ updated_acl(const struct access_history *dir, struct slice acl, uint32_t mode, b
 	else
 		mode = posix_acl_mode(acl);
 	changed = (closes_group && close_group(mode, &list)) || changed;
-	if (!add_granted(dir, &list) && !changed)
+	if (!add_granted(dir, old, &list) && !changed)
 		return acl;
 	if (!has_entry(&list, ACL_MASK, 0))
 		list.at[list.n++] = (struct posix_acl_entry){ACL_MASK, mode >> 3 & 7, UINT32_MAX};
@@ -196,8 +261,9 @@ access_update_acls(const struct access_history *dir, struct access *a, struct ac
 	const unsigned last = S_ISDIR(a->attr.mode) ? ACLS_DEFAULT : ACLS_ACCESS;
 	/* A personal group, which has its user's ID, would let the former owner in. */
 	const bool closes_group = a->attr.gid == a->attr.uid && is_owner_revoked(dir, &a->attr);
+	const struct access old = *a;
 
 	for (unsigned i = ACLS_ACCESS; i <= last && !S_ISLNK(a->attr.mode); i++)
-		a->acls[i] = updated_acl(dir, a->acls[i], a->attr.mode,
-		    closes_group && i == ACLS_ACCESS, copies->bytes[i]);
+		a->acls[i] = updated_acl(dir, &old, old.acls[i], closes_group && i == ACLS_ACCESS,
+		    copies->bytes[i]);
 }

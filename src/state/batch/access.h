@@ -3,7 +3,7 @@
  *
  * A deleted file has missed the changes that setfacl -R has made to its directory since.  It
  * returns with its old access and those changes, so a grant or an exclusion that concerned only
- * this file stays.
+ * this file stays.  A file that was more private than its directory gets no new grants.
  */
 #ifndef BATCH_ACCESS_H
 #define BATCH_ACCESS_H
@@ -23,12 +23,13 @@ struct access access_at(struct store_txn *, uint64_t rev, uint64_t node); /* rev
 /* The nearest directory above a deleted node that still exists. */
 struct access_history {
 	struct access then, now;
+	uint32_t level; /* the cluster's feature level */
 };
 struct acl_copies {
 	uint8_t bytes[ACLS_DEFAULT + 1][LIMIT_XATTR_VALUE];
 };
 
-/* A file whose owner has been removed from the directory's ACL goes to a root caller. */
+/* A file whose owner has lost the write bit in the directory's ACL goes to a root caller. */
 void access_update_owner(const struct access_history *dir, bool privileged, uint32_t caller,
     struct attr *);
 /* Updates the POSIX ACLs, which may then point into the copies.  `attr' must be the old one. */

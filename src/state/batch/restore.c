@@ -191,8 +191,11 @@ updates_access(const struct plan *p)
 static struct access_history
 anchor_history(const struct plan *p, uint64_t rev)
 {
+	struct tree_meta meta = {0};
+
+	(void)tree_meta_get(p->txn, &meta);
 	return (struct access_history){access_at(p->txn, rev, p->anchor.was),
-	    access_at(p->txn, 0, p->anchor.is)};
+	    access_at(p->txn, 0, p->anchor.is), meta.level};
 }
 
 /* The old attributes, with the owner of a node that is recreated. */

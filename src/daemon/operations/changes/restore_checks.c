@@ -199,7 +199,7 @@ nearest_directory(struct compilation *c, struct restored_path *paths, struct sli
 		p = find_path(paths, path);
 		now = access_at(c->txn, 0, tree_lookup_path(c->txn, path));
 	} while (path.len != 0 && (!S_ISDIR(now.attr.mode) || (p != NULL && is_new(p))));
-	return (struct access_history){p != NULL ? p->backup : now, now};
+	return (struct access_history){p != NULL ? p->backup : now, now, c->meta.level};
 }
 
 static bool
