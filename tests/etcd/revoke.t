@@ -39,7 +39,7 @@ nok 'a mistyped prefix is an error' gov account revoke app /ap/ 2> /dev/null
 nok 'so is an account that ACLs do not restrict' gov account revoke root /app/ 2> /dev/null
 exits 2 'revoke takes no option' gov account revoke --read-only app /app/ 2> /dev/null
 
-ok 'a grant is revoked' gov account revoke app /app/
+ok 'a grant is revoked' gov account revoke app /app/ 2> /dev/null
 omits ': ?4001' 0 'the account has no file and no ACL entry' getfacl -Rnp "$space/app"
 omits 4001 0 'nor may it search the keyspace' getfacl -np "$space"
 denied 'it cannot read' app value /app/top
@@ -56,13 +56,40 @@ nok 'the mount agrees' can 4001 r app/top
 gov account grant team /app/jobs/ && as team put /app/jobs/1 x
 gov account grant --read-only team /app/
 is "$(grants team)" 'team:/app/:true team:/app/jobs/:false' 'a repeated grant keeps one below it'
-ok 'that one is revoked' gov account revoke team /app/jobs/ 2> /dev/null
+ok 'that one is revoked' gov account revoke team /app/jobs/ 2> "$tmp/said"
+is "$(grep withdrew "$tmp/said")" 'gov: withdrew the read-write grant of /app/jobs/' 'and named'
 is "$(as team value /app/jobs/1)" x 'the wider grant still allows reading'
 denied 'but not writing' team put /app/jobs/1 y
 
 ok 'a read-only grant replaces a read-write one' gov account grant --read-only app /app/public/
 is "$(as app value /app/public/page)" x 'the account reads its former key'
 denied 'and cannot write it' app put /app/public/page y
+
+gov account grant app /undo/ && as app put /undo/gone x && as app put /undo/value good
+before=$(rev 1)
+as app etcdctl del /undo/gone > /dev/null && as app put /undo/value bad
+gov account grant --read-only app /undo/ && gov account grant team /undo/
+gov restore --content-only "$space/undo/value" &> /dev/null
+is "$(as team value /undo/value)" good "the guide's rollback undoes the value, and not a grant"
+gov restore --content-only --to "$before" "$space/undo" &> /dev/null
+is "$(as team value /undo/gone)" x 'a grant covers a key that was deleted before, and is restored'
+is "$(as app value /undo/gone)" x 'its former owner, now read-only, reads that key'
+denied 'and cannot write it' app put /undo/gone y
+gov account grant app /undo/jobs/
+like "$(gov account revoke app /undo/ 2>&1)" '*read-only grant of /undo/*write grant of /undo/jobs/*' \
+    'revoke names each grant that it withdrew'
+gov account revoke team /undo/ 2> /dev/null
+
+mkdir -m 700 "$space/queue" "$tmp/queue"
+(umask 077 && cd "$tmp/queue" && touch {100..399} stays) && gov apply "$tmp/queue" "$space/queue" > /dev/null
+rm "$space"/queue/{100..249} &
+ok 'a grant succeeds while keys are deleted' gov account grant app /queue/
+wait $!
+ok 'and covers all that remain' as app etcdctl get --prefix /queue/ > /dev/null
+rm "$space"/queue/{399..250} &
+ok 'so does a revocation' gov account revoke app /queue/ 2> /dev/null
+wait $!
+omits 4001 0 'which leaves no entry' getfacl -Rnp "$space/queue"
 
 gov account grant app /old/ && as app put /old/db/password first
 setfacl -R -n -x u:4001,d:u:4001 "$space/old"
@@ -83,14 +110,14 @@ ok 'and leaves it with the account' as app put /own/b/key x
 gov account grant app /window/ && as app put /window/key x
 gov attr "$space/window" gov.freeze '2001-01-01 - 2099-01-01'
 like "$(gov account revoke app /window/ 2>&1)" '*--break-glass*' 'a freeze window refuses revoke'
-ok 'and its advice works' gov account revoke --break-glass -m leak app /window/
+ok 'and its advice works' gov account revoke --break-glass -m leak app /window/ 2> /dev/null
 denied 'the account has lost the keys in the window' app value /window/key
 like "$(gov log "$space/window")" '*leak*' 'the log has the reason'
 exits 2 'other actions record no message' gov account suspend -m leak app 2> /dev/null
 
 install -d -m 750 -g 4100 "$space/shared"
 gov account grant app /shared/ && as app put /shared/key x
-gov account revoke app /shared/ && gov account grant app /shared/other/
+gov account revoke app /shared/ 2> /dev/null && gov account grant app /shared/other/
 denied "the account's own group gives no access" app value /shared/key
 nok "the directory's group gains none" \
     setpriv --reuid 4100 --regid 4100 --clear-groups test -r "$space/shared/key"
@@ -111,6 +138,6 @@ is "$(grants 4002)" null:/app/:true "a removed account's grant is listed by its 
 like "$(gov account add next --uid 4002 --no-password 2>&1)" '*uid 4002 already has access*' \
     'a new account with that uid is warned'
 gov account remove next
-ok 'the grant is revoked by its uid' gov account revoke 4002 /app/
+ok 'the grant is revoked by its uid' gov account revoke 4002 /app/ 2> /dev/null
 is "$(grants 4002)" '' 'and is gone'
 done_testing

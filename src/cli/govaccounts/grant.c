@@ -39,6 +39,8 @@ enter_directory(struct key_access_edit *e, struct prefix_walk *w)
 			return code;
 		err = prefix_walk_load(w, e);
 	}
+	if (err == -ENOENT) /* the gateway removes a directory with its last key */
+		return KEY_VANISHED;
 	if (err == -ENOTDIR)
 		return gov_fail("%s: is not a directory; put a key with the prefix %s, then repeat "
 		    "this command", w->path, e->prefix);

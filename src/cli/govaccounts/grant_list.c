@@ -16,8 +16,8 @@
 #define ROW_FORMAT "%-20s %-10s %-10s  %s"
 
 struct listing {
-	struct key_access_edit edit;
-	bool is_filtered; /* by edit.user */
+	const struct key_access_edit *edit;
+	bool is_filtered; /* by edit->user */
 	json_t *rows;
 };
 
@@ -56,9 +56,9 @@ add_grant(struct listing *l, const char *dir, uint32_t uid, uint32_t bits)
 	json_t *account;
 	size_t i;
 
-	if (l->is_filtered && uid != l->edit.user.uid)
+	if (l->is_filtered && uid != l->edit->user.uid)
 		return;
-	json_array_foreach(json_object_get(l->edit.accounts, "accounts"), i, account) {
+	json_array_foreach(json_object_get(l->edit->accounts, "accounts"), i, account) {
 		if (gov_int(account, "uid") == uid)
 			add_row(l, dir, account, uid, bits);
 	}
@@ -87,7 +87,7 @@ static int /* NOLINTNEXTLINE(misc-no-recursion) */
 find_grants(struct listing *l, const char *dir, const json_t *facts, const json_t *parent)
 {
 	json_t *entries = json_array();
-	int code = key_access_list(&l->edit, dir, entries);
+	int code = key_access_list(l->edit, dir, entries);
 
 	add_grants(l, dir, facts, parent);
 	for (size_t i = 0; code == EXIT_OK && i < json_array_size(entries); i++) {
@@ -100,6 +100,12 @@ find_grants(struct listing *l, const char *dir, const json_t *facts, const json_
 	}
 	json_decref(entries);
 	return code;
+}
+
+int
+grants_below(const struct key_access_edit *e, const struct prefix_walk *w, json_t *ret)
+{
+	return find_grants(&(struct listing){e, true, ret}, w->path, w->facts, NULL);
 }
 
 static void
@@ -124,11 +130,11 @@ int
 list_grants(const struct gov_args *args, const char *account)
 {
 	const char *top = spaces[SPACE_ETCD].name;
-	struct listing l = {.edit = {.prefix = top, .accepts_uid = true},
-	    .is_filtered = account != NULL, .rows = json_array()};
-	int code = key_access_open(&l.edit, args, account);
+	struct key_access_edit e = {.prefix = top, .accepts_uid = true};
+	struct listing l = {.edit = &e, .is_filtered = account != NULL, .rows = json_array()};
+	int code = key_access_open(&e, args, account);
 	json_t *facts = NULL;
-	const int err = code == EXIT_OK ? snapshot_facts(&l.edit.tree, top, &facts) : -ENOENT;
+	const int err = code == EXIT_OK ? snapshot_facts(&e.tree, top, &facts) : -ENOENT;
 
 	if (err == 0)
 		code = find_grants(&l, top, facts, NULL);
@@ -138,7 +144,7 @@ list_grants(const struct gov_args *args, const char *account)
 		access_print_rows(l.rows, "prefix", print_heading, print_grant);
 	json_decref(facts);
 	json_decref(l.rows);
-	key_access_close(&l.edit);
+	key_access_close(&e);
 	return code;
 }
 

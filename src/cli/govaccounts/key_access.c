@@ -5,6 +5,7 @@
 
 #include "govaccounts/key_access.h"
 
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include <assert.h>
@@ -75,9 +76,16 @@ key_access_close(struct key_access_edit *e)
 	gov_place_fini(&e->place);
 }
 
+static bool
+is_gone(int err)
+{
+	return err == -ENOENT || err == -ENOTDIR;
+}
+
 int
 key_access_commit(struct key_access_edit *e)
 {
+	enum refusal refusal;
 	json_t *reply;
 	int code;
 
@@ -87,7 +95,8 @@ key_access_commit(struct key_access_edit *e)
 		return EXIT_OK;
 	reply = submit_items(&e->place, json_pack("{s:s}", "request", "apply"),
 	    buf_slice(&e->items));
-	code = gov_refusal(reply) == REFUSAL_conflict ? EXIT_CONFLICT :
+	refusal = gov_refusal(reply);
+	code = refusal == REFUSAL_conflict || is_gone(refusal_info(refusal)->err) ? KEY_VANISHED :
 	    gov_fail_reply(e->prefix, reply);
 	json_decref(reply);
 	buf_reset(&e->items);
@@ -100,12 +109,13 @@ key_access_retry(struct key_access_edit *e, int (*attempt)(struct key_access_edi
 {
 	int code = attempt(e, arg);
 
-	for (int n = 1; code == EXIT_CONFLICT && n < ATTEMPTS; n++)
+	for (int n = 1; code == KEY_VANISHED && n < ATTEMPTS; n++)
 		code = attempt(e, arg);
-	if (code == EXIT_CONFLICT)
-		gov_note("%s: the change is incomplete, because clients keep changing these keys; "
-		    "repeat this command", e->prefix);
-	return code;
+	if (code != KEY_VANISHED)
+		return code;
+	gov_note("%s: the change is incomplete, because clients keep changing these keys; "
+	    "repeat this command", e->prefix);
+	return EXIT_CONFLICT;
 }
 
 int
@@ -113,7 +123,7 @@ key_access_list(const struct key_access_edit *e, const char *dir, json_t *ret)
 {
 	const int err = snapshot_list(&e->tree, dir, ret);
 
-	return err == 0 || err == -ENOENT ? EXIT_OK : gov_fail("%s: %s", dir, strerror(-err));
+	return err == 0 || is_gone(err) ? EXIT_OK : gov_fail("%s: %s", dir, strerror(-err));
 }
 
 /* ---- one file ---- */
@@ -159,6 +169,13 @@ struct acl_edit {
 	bool replaces, closes_group;
 };
 
+static bool
+entry_allows(struct slice acl, uint32_t uid, uint32_t bits)
+{
+	return acl.len > 0 &&
+	    (posix_acl_user_bits(acl, uid) & posix_acl_mode(acl) >> 3 & bits) == bits;
+}
+
 static void
 edit_acl(struct key_access_edit *e, const char *path, const json_t *facts, struct acl_edit edit)
 {
@@ -176,7 +193,7 @@ edit_acl(struct key_access_edit *e, const char *path, const json_t *facts, struc
 		posix_acl_remove_user(acl, e->user.uid, &reduced);
 		acl = buf_slice(&reduced);
 	}
-	if (edit.bits != 0) {
+	if (edit.bits != 0 && !entry_allows(acl, e->user.uid, edit.bits)) {
 		posix_acl_add_user(acl, edit.mode, e->user.uid, edit.bits, &extended);
 		acl = buf_slice(&extended);
 	}
@@ -265,25 +282,55 @@ is_skipped(const struct key_access_edit *e, const json_t *facts, const struct ac
 	return c->skips_write_grants && key_access_grant(facts, e->user.uid) == GRANT_WRITE;
 }
 
+static bool
+has_vanished(const struct key_access_edit *e, const json_t *entry)
+{
+	char *path = gov_json_path(entry, "path");
+	struct file_meta meta;
+	const int err = snapshot_stat(&e->tree, path, &meta);
+
+	free(path);
+	return is_gone(err);
+}
+
+/* One deleted key fails a whole commit.  Halving makes progress however fast clients delete. */
+static int /* NOLINTNEXTLINE(misc-no-recursion) */
+change_range(struct key_access_edit *e, const json_t *entries, size_t first, size_t n,
+    bool is_prefix, const struct access_change *c)
+{
+	int code;
+
+	assert(n > 0 && e->items.len == 0);
+	for (size_t i = first; i < first + n; i++) {
+		const json_t *entry = json_array_get(entries, i);
+		char *path = gov_json_path(entry, "path");
+
+		if (!is_skipped(e, entry, c) &&
+		    !(is_prefix && is_outside_prefix(e, strrchr(path, '/') + 1, entry, c)))
+			key_access_change(e, path, entry, c);
+		free(path);
+	}
+	code = key_access_commit(e);
+	if (code != KEY_VANISHED)
+		return code;
+	if (n == 1)
+		return has_vanished(e, json_array_get(entries, first)) ? EXIT_OK : code;
+	code = change_range(e, entries, first, n / 2, is_prefix, c);
+	return code != EXIT_OK ? code :
+	    change_range(e, entries, first + n / 2, n - n / 2, is_prefix, c);
+}
+
 /* The directory has its default ACL already, so keys that the listing misses inherit the change. */
 static int
 change_entries(struct key_access_edit *e, const char *dir, bool is_prefix,
     const struct access_change *c, json_t *ret_entries)
 {
 	int code = key_access_list(e, dir, ret_entries);
+	const size_t n = json_array_size(ret_entries);
 
-	for (size_t i = 0; code == EXIT_OK && i < json_array_size(ret_entries); i++) {
-		const json_t *entry = json_array_get(ret_entries, i);
-		char *path = gov_json_path(entry, "path");
-
-		if (!is_skipped(e, entry, c) &&
-		    !(is_prefix && is_outside_prefix(e, path + strlen(dir) + 1, entry, c)))
-			key_access_change(e, path, entry, c);
-		free(path);
-		if ((i + 1) % FILES_PER_COMMIT == 0)
-			code = key_access_commit(e);
-	}
-	return code != EXIT_OK ? code : key_access_commit(e);
+	for (size_t i = 0; code == EXIT_OK && i < n; i += FILES_PER_COMMIT)
+		code = change_range(e, ret_entries, i, MIN(n - i, FILES_PER_COMMIT), is_prefix, c);
+	return code;
 }
 
 /* NOLINTBEGIN(misc-no-recursion): up to LIMIT_DEPTH */

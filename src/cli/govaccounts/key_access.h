@@ -37,9 +37,10 @@ struct access_change {
 /* These return EXIT_*.  The account may be NULL.  Call key_access_close() also after a failure. */
 int key_access_open(struct key_access_edit *, const struct gov_args *, const char *account);
 void key_access_close(struct key_access_edit *);
-/* EXIT_CONFLICT, without a message: a client has deleted one of the keys meanwhile. */
+/* Or KEY_VANISHED, without a message: a client has deleted one of the keys meanwhile. */
+enum { KEY_VANISHED = -1 };
 int key_access_commit(struct key_access_edit *);
-/* Repeats the function after such a conflict. */
+/* Repeats the function while it returns KEY_VANISHED. */
 int key_access_retry(struct key_access_edit *, int (*)(struct key_access_edit *, void *), void *);
 /* Appends a directory's entries, or none if it is gone. */
 int key_access_list(const struct key_access_edit *, const char *dir, json_t *ret);
@@ -72,6 +73,9 @@ void prefix_walk_rewind(struct prefix_walk *);
 void prefix_walk_descend(struct prefix_walk *, const struct key_access_edit *);
 /* 0 or -errno.  After -ENOENT, the facts are still those of the directory above. */
 int prefix_walk_load(struct prefix_walk *, const struct key_access_edit *);
+
+/* Appends the account's grants at and below the prefix, as rows of 'gov account grants'. */
+int grants_below(const struct key_access_edit *, const struct prefix_walk *, json_t *ret);
 
 /* Fails, and names the file, if the account has one of these permissions below the prefix. */
 int key_access_check_denied(struct key_access_edit *, struct prefix_walk *, uint32_t denied);

@@ -18,6 +18,7 @@
 struct revocation {
 	struct prefix_walk walk;
 	bool had_grant; /* of exactly this prefix */
+	json_t *grants; /* as the first attempt found them; owned */
 };
 
 /* Has the account more access to the entry than everybody has? */
@@ -73,6 +74,12 @@ attempt_revocation(struct key_access_edit *e, void *arg)
 	if (err != 0)
 		return gov_fail("%s: %s", w->path, strerror(-err));
 	r->had_grant |= key_access_grant(w->facts, e->user.uid) > w->wider;
+	if (r->grants == NULL) {
+		r->grants = json_array();
+		code = grants_below(e, w, r->grants);
+		if (code != EXIT_OK)
+			return code;
+	}
 	change.bits = w->wider;
 	change.new_owner = w->owner;
 	key_access_change(e, w->path, w->facts, &change);
@@ -82,6 +89,27 @@ attempt_revocation(struct key_access_edit *e, void *arg)
 		code = close_directory(e, w->path);
 	}
 	return code;
+}
+
+/* Accounts with the same uid have a row each. */
+static void
+report_withdrawn(const struct revocation *r)
+{
+	const char *previous = "";
+	json_t *row;
+	size_t i;
+
+	json_array_foreach(r->grants, i, row) {
+		const bool read_only = json_is_true(json_object_get(row, "read_only"));
+		const bool remains = read_only && r->walk.wider == GRANT_READ;
+
+		if (!remains && strcmp(gov_str(row, "prefix"), previous) != 0)
+			gov_note("withdrew the %s grant of %s",
+			    read_only ? "read-only" : "read-write", gov_str(row, "prefix"));
+		previous = gov_str(row, "prefix");
+	}
+	if (r->had_grant)
+		gov_note("any narrower grant has ended too; grant it again if it is still needed");
 }
 
 static int
@@ -124,8 +152,11 @@ revoke_prefix(const struct gov_args *args, const char *account, const char *pref
 		    "'gov account set --uid'", account);
 	if (code == EXIT_OK)
 		code = key_access_retry(&e, attempt_revocation, &r);
-	if (code == EXIT_OK)
+	if (code == EXIT_OK) {
+		report_withdrawn(&r);
 		code = report_remaining_access(&e, &r, account);
+	}
+	json_decref(r.grants);
 	json_decref(r.walk.facts);
 	key_access_close(&e);
 	return code;
