@@ -65,6 +65,14 @@ restore() { gov restore --break-glass -m test "$@" "$D" > /dev/null; }
 before=$(rev 1)
 gov backup -m "$M" "$tmp/backup.tar" > /dev/null
 ok 'the backup is intact' gov backup --verify "$tmp/backup.tar" > /dev/null
+ln -s /proc/self/fd/1 "$tmp/stdout" # as /dev/stdout is, which a faulty backup could replace
+for history in '' --history; do
+	gov backup $history -m "$M" "$tmp/stdout" | cat > "$tmp/piped"
+	gov backup $history -m "$M" "$tmp/stdout" > "$tmp/redirected"
+	for file in piped redirected; do
+		ok "so is a $file backup $history" gov backup --verify "$tmp/$file" > /dev/null
+	done
+done
 ships one 1
 archived 1
 

@@ -150,7 +150,7 @@ bad_name(const char *path)
 	static const char *const others[] = { "*.gz", "*.tgz", "*.xz", "*.txz",
 		"*.bz2", "*.lz4", "*.zip" };
 
-	if (strcmp(path, "-") == 0 && isatty(STDOUT_FILENO))
+	if (outfile_is_stdout(path) && isatty(STDOUT_FILENO))
 		return "standard output is a terminal; give a file name, or redirect the output";
 	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
 		if (fnmatch(others[i], path, 0) == 0)
@@ -213,7 +213,7 @@ make_backup(const struct gov_args *args, const char *path, bool is_dir, uint64_t
 	if (code == EXIT_OK && newest)
 		tell_daemon(&place, &facts);
 	gov_place_fini(&place);
-	if (code != EXIT_OK || strcmp(path, "-") == 0)
+	if (code != EXIT_OK || outfile_is_stdout(path))
 		return code;
 	tarfile_tell(args, t.path, &facts);
 	return remove_old_backups(t.path, n_keep);

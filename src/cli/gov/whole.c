@@ -77,7 +77,7 @@ whole_make(const struct gov_args *args, const char *mount, const char *path)
 	json_decref(reply);
 	gov_place_fini(&place);
 	/* What has gone to a pipe or a tape can't be read again. */
-	if (code != EXIT_OK || strcmp(path, "-") == 0 ||
+	if (code != EXIT_OK || outfile_is_stdout(path) ||
 	    (stat(path, &st) == 0 && !S_ISREG(st.st_mode)))
 		return code;
 	return whole_verify(args, path);

@@ -149,6 +149,21 @@ infile_close(struct infile *f)
 
 /* ---- writing ---- */
 
+bool
+outfile_is_stdout(const char *path)
+{
+	struct stat named, out;
+
+	if (strcmp(path, "-") == 0)
+		return true;
+	/* A regular file that is named directly is still replaced atomically, by a private one. */
+	if (lstat(path, &named) != 0 || S_ISREG(named.st_mode))
+		return false;
+	if (stat(path, &named) != 0 || fstat(STDOUT_FILENO, &out) != 0)
+		return false;
+	return named.st_dev == out.st_dev && named.st_ino == out.st_ino;
+}
+
 int
 outfile_open(const char *path, bool compress, struct outfile **ret)
 {
@@ -158,7 +173,7 @@ outfile_open(const char *path, bool compress, struct outfile **ret)
 	if (f == NULL)
 		return -ENOMEM;
 	f->fd = -1;
-	if (strcmp(path, "-") == 0) {
+	if (outfile_is_stdout(path)) {
 		f->fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3);
 		err = f->fd == -1 ? -errno : 0;
 	} else {

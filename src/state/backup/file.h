@@ -20,6 +20,8 @@ off_t infile_at(const struct infile *, off_t *ret_size);
 void infile_close(struct infile *); /* NULL is fine */
 
 struct outfile;
+/* "-", or another name of standard output, for example /dev/stdout. */
+bool outfile_is_stdout(const char *path);
 /* "-": standard output.  What is there and no regular file, as a tape, is written
  * as it is; only root may read what is made. */
 int outfile_open(const char *path, bool compress, struct outfile **ret);
