@@ -159,6 +159,27 @@ is_wanted_attribute(const struct stager *s, const struct staged_file *f, const c
 	return true;
 }
 
+/* Older backups do not say which links expire, so a link that they bring back is permanent. */
+static void
+stage_link_lifetime(const struct stager *s, struct staged_file *f, const struct load_entry *e)
+{
+	const bool inherits = inherits_ttl(s, e->pax.path);
+	struct slice value;
+
+	if (!find_xattr(e, FORMAT_LIFETIME, &value)) {
+		if (changeset_keeps_node(f) ? inherits : !inherits)
+			return;
+		value = slice_str("forever");
+	}
+	if (!is_wanted_attribute(s, f, FORMAT_LIFETIME, value))
+		return;
+	if (s->restore->level >= LEVEL_LINK_LIFETIME)
+		changeset_set_attribute(f, FORMAT_LIFETIME, &value);
+	else if (!changeset_keeps_node(f))
+		gov_note("warning: %s: a link gets its directory's lifetime until all hosts run "
+		    "this release", f->path);
+}
+
 static void
 stage_attributes(const struct stager *s, struct staged_file *f, const struct staged_file *live,
     const struct load_entry *e)
@@ -209,7 +230,10 @@ stage_node(struct stager *s, struct staged_file *f, const struct staged_file *li
 	json_object_set_new(s->kept_nodes, node, json_true());
 	if (changeset_stage(s->set, f->path, &meta, content, STAGE_RESTORE) != EXIT_OK)
 		return EXIT_FAILED;
-	stage_attributes(s, f, live, e);
+	if (S_ISLNK(meta.mode))
+		stage_link_lifetime(s, f, e);
+	else
+		stage_attributes(s, f, live, e);
 	f->mtime_ns = pax->mtime_ns;
 	f->has_mtime = s->restore->has_times && (s->set->uid == 0 || s->set->uid == pax->uid);
 	return EXIT_OK;

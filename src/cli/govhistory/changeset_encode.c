@@ -65,13 +65,14 @@ creation_mode(const struct staged_file *f)
 	return f->now.mode & 07777;
 }
 
-/* A directory's TTL comes early, because the files in it inherit the TTL. */
+/* A directory's TTL or "forever" comes early, because the files in it inherit it. */
 static bool
 is_late_attribute(const struct staged_file *f, const struct apply_item *i)
 {
 	if (slice_eq(i->name, slice_str("gov.lifetime")))
 		return S_ISDIR(f->now.mode) && i->what == APPLY_XATTR &&
-		    !slice_begins(i->content, "ttl=");
+		    !slice_begins(i->content, "ttl=") &&
+		    !slice_eq(i->content, slice_str("forever"));
 	return posix_acl_is_name(i->name) || rule_of(i->name) != N_RULES ||
 	    slice_eq(i->name, slice_str("gov.guard"));
 }

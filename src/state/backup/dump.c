@@ -23,6 +23,7 @@
 #include "base/limits_accounts.h"
 #include "tree/keys.h"
 #include "tree/schema.h"
+#include "tree/life_text.h"
 #include "tree/tree.h"
 
 /* A directory on the way, and the newest name in it that was looked at. */
@@ -369,6 +370,15 @@ put_first_path(struct dump *d, const struct linked_file *s)
 	}
 }
 
+static void
+record_link_lifetime(struct dump *d, const struct tree_life *life)
+{
+	char text[sizeof(FORMAT_LINK_LIFETIME) + TREE_LIFE_TEXT] = FORMAT_LINK_LIFETIME;
+
+	tree_life_print(life, text + strlen(text));
+	pax_record(&d->records, "comment", slice_str(text));
+}
+
 /* An entry for d->path; d->link: where the same file came first. */
 static void
 put_entry(struct dump *d, struct buf *out, const struct attr *a,
@@ -386,6 +396,8 @@ put_entry(struct dump *d, struct buf *out, const struct attr *a,
 	} else if (S_ISLNK(a->mode)) {
 		p.type = PAX_SYMLINK;
 		p.link = tree_content(d->txn, a->ino);
+		if (above->kind != LIFE_FOREVER || life->kind != LIFE_FOREVER)
+			record_link_lifetime(d, life);
 	} else {
 		put_life(d, above, life);
 		record_xattrs(d, a->ino);

@@ -318,16 +318,44 @@ make_file(int dir, const char *name, const struct load_entry *e)
 }
 
 static int
+set_link_lifetime(int dir, const char *name, const struct load_entry *e)
+{
+	char path[32 + LIMIT_NAME], key[LIMIT_XATTR_NAME + 1], inherited[40];
+	struct slice xattrs = e->xattrs, wanted = slice_str("forever"), value;
+	ssize_t len;
+
+	while (load_xattr(&xattrs, key, &value)) {
+		if (strcmp(key, FORMAT_LIFETIME) == 0)
+			wanted = value;
+	}
+	snprintf(path, sizeof(path), "/proc/self/fd/%d/%s", dir, name);
+	len = lgetxattr(path, FORMAT_LIFETIME, inherited, sizeof(inherited));
+	if (len < 0)
+		return errno == EOPNOTSUPP ? 0 : -errno;
+	if (slice_eq(wanted, slice_of(inherited, (size_t)len)) ||
+	    lsetxattr(path, FORMAT_LIFETIME, wanted.ptr, wanted.len, 0) == 0)
+		return 0;
+	if (errno != EPERM)
+		return -errno;
+	log_warn("restore: the link %s has its directory's lifetime, because some hosts are down "
+	    "or run an older release; restore it again when all hosts run this release", name);
+	return 0;
+}
+
+static int
 make_symlink(int dir, const char *name, const struct load_entry *e)
 {
 	char target[LIMIT_SYMLINK + 1];
 	struct timespec times[2];
+	int err;
 
 	snprintf(target, sizeof(target), "%.*s", (int)e->pax.link.len,
 	    (const char *)e->pax.link.ptr);
 	times_of(&e->pax, times);
-	if (symlinkat(target, dir, name) == -1 ||
-	    ((e->pax.uid != geteuid() || e->pax.gid != getegid()) &&
+	err = symlinkat(target, dir, name) == -1 ? -errno : set_link_lifetime(dir, name, e);
+	if (err != 0)
+		return err;
+	if (((e->pax.uid != geteuid() || e->pax.gid != getegid()) &&
 	    fchownat(dir, name, e->pax.uid, e->pax.gid,
 	    AT_SYMLINK_NOFOLLOW) == -1) ||
 	    utimensat(dir, name, times, AT_SYMLINK_NOFOLLOW) == -1)
@@ -387,7 +415,7 @@ skips_counters(const char *refused)
 }
 
 /*
- * A directory gives its ttl to all that is made in it, as it did: that has to come
+ * A directory gives its ttl, or "forever", to all that is made in it, as it did: that has to come
  * first.  What else it gives stands for who makes a file, and would for us: that goes
  * to late.  Setting an ACL sets the mode: `mode' keeps a staging directory closed until it is full.
  */
@@ -403,7 +431,7 @@ set_xattrs(int fd, const struct load_entry *e, mode_t mode, char *late, size_t l
 		if (strcmp(name, POSIX_ACL_ACCESS) == 0 && posix_acl_valid(value))
 			value = posix_acl_chmod(value, mode, acl);
 		if (late != NULL && strcmp(name, FORMAT_LIFETIME) == 0 &&
-		    (value.len < 4 || memcmp(value.ptr, "ttl=", 4) != 0))
+		    !slice_begins(value, "ttl=") && !slice_eq(value, slice_str("forever")))
 			snprintf(late, late_size, "%.*s", (int)value.len,
 			    (const char *)value.ptr);
 		else if (late_guard != NULL && strcmp(name, "gov.guard") == 0)

@@ -31,6 +31,9 @@ enum { FORMAT_SUM = 32 }; /* digits */
 
 #define FORMAT_XATTR "SCHILY.xattr."
 #define FORMAT_LIFETIME "gov.lifetime"
+/* A comment with a symbolic link's lifetime, which load_xattr() presents as that attribute.  A link
+ * without one is permanent.  Older releases skip it, because they could not set it. */
+#define FORMAT_LINK_LIFETIME "govfs lifetime "
 /* A comment with a znode's counters (command/key_counters.h).  load_xattr() presents it as the
  * attribute that restores them; tar and older releases skip it. */
 #define FORMAT_ZNODE "govfs znode "

@@ -303,6 +303,25 @@ clean_path(struct pax *p)
 	return true;
 }
 
+static bool
+comment_as_xattr(struct slice *value, char ret_name[LIMIT_XATTR_NAME + 1])
+{
+	static const struct {
+		const char *prefix, *name;
+	} known[] = {{FORMAT_ZNODE, FORMAT_ZNODE_XATTR}, {FORMAT_LINK_LIFETIME, FORMAT_LIFETIME}};
+
+	for (size_t i = 0; i < sizeof(known) / sizeof(*known); i++) {
+		const size_t len = strlen(known[i].prefix);
+
+		if (slice_begins(*value, known[i].prefix)) {
+			(void)stpcpy(ret_name, known[i].name);
+			*value = slice_of((const char *)value->ptr + len, value->len - len);
+			return true;
+		}
+	}
+	return false;
+}
+
 bool
 load_xattr(struct slice *xattrs, char ret_name[LIMIT_XATTR_NAME + 1],
     struct slice *ret_value)
@@ -314,12 +333,8 @@ load_xattr(struct slice *xattrs, char ret_name[LIMIT_XATTR_NAME + 1],
 		const char *from = key.ptr, *end = from + key.len;
 		size_t len = 0;
 
-		if (slice_eq(key, slice_str("comment")) && slice_begins(*ret_value, FORMAT_ZNODE)) {
-			memcpy(ret_name, FORMAT_ZNODE_XATTR, sizeof(FORMAT_ZNODE_XATTR));
-			*ret_value = slice_of((const char *)ret_value->ptr + strlen(FORMAT_ZNODE),
-			    ret_value->len - strlen(FORMAT_ZNODE));
+		if (slice_eq(key, slice_str("comment")) && comment_as_xattr(ret_value, ret_name))
 			return true;
-		}
 		if (key.len <= skip || memcmp(from, FORMAT_XATTR, skip) != 0)
 			continue;
 		for (from += skip; from < end && len < LIMIT_XATTR_NAME; len++) {

@@ -306,10 +306,21 @@ is_gov_xattr(const struct machine_step *s, struct slice name)
 	return a != NULL && a->kind == ATTRIBUTE_SETTING && step_level(s, a->level);
 }
 
+/* A restore needs these.  The other lifetimes need a holder, which a link cannot have. */
+static bool
+sets_link_lifetime(const struct machine_step *s)
+{
+	const struct command *c = s->c;
+
+	if (!step_level(s, LEVEL_LINK_LIFETIME) || !slice_eq(c->name, slice_str("gov.lifetime")))
+		return false;
+	return slice_eq(c->data, slice_str("forever")) || slice_begins(c->data, "ttl=");
+}
+
 static int
 gov_node(struct machine_step *s, const struct attr *a)
 {
-	if (!S_ISREG(a->mode) && !S_ISDIR(a->mode))
+	if (!S_ISREG(a->mode) && !S_ISDIR(a->mode) && !sets_link_lifetime(s))
 		return step_refuse(s, -EPERM,
 		    "only regular files and directories can have extended attributes");
 	if (!step_owner(&s->c->stamp, a))
