@@ -93,6 +93,9 @@ add_restored_path(struct compilation *c, const json_t *request, json_t *one, str
 	err = get_reachable_path(c, one, path);
 	if (err != 0)
 		return err;
+	if (!change_flag(request, "shallow") &&
+	    explain_partition(c->txn, slice_str(path), c->reply))
+		return -EXDEV;
 	/* Even if the tree needs no change, the rollout's hosts would keep the new version. */
 	if (rollout_holds(c->txn, tree_lookup_path(c->txn, slice_str(path)))) {
 		json_set_path(c->reply, "path", slice_str(path));

@@ -6,6 +6,8 @@
  */
 #include "config.h"
 
+#include <sys/stat.h>
+
 #include <errno.h>
 #include <stdio.h>
 
@@ -29,6 +31,24 @@ steered_by(const struct ctl_call *c, char ret[LIMIT_USER + 1])
 	return slice_str(ret);
 }
 
+/* A freeze of a link would not block writes through it.  Older releases made such freezes, so a
+ * link that has one can be thawed. */
+static int
+refuse_link(struct store_txn *txn, const char *path, const struct command *c, json_t *reply)
+{
+	struct tree_freeze freeze;
+	struct attr a;
+
+	if (c->kind == COMMAND_thaw && tree_freeze_get(txn, c->node, &freeze))
+		return 0;
+	if (explain_partition(txn, slice_str(path), reply))
+		return -EXDEV;
+	if (c->kind == COMMAND_freeze && tree_node_get(txn, c->node, &a) && S_ISLNK(a.mode))
+		return ctl_refuse(reply, -ELOOP, "the path is a symbolic link; freeze its target, "
+		    "or the directory that contains both");
+	return 0;
+}
+
 /* 0, or -errno. */
 static int
 find_steered(struct ctl_call *c, json_t *request, json_t *reply, struct command *ret)
@@ -39,7 +59,7 @@ find_steered(struct ctl_call *c, json_t *request, json_t *reply, struct command 
 	struct slice name;
 	size_t len = 0;
 	uint64_t dir;
-	int err;
+	int err, link_err;
 
 	(void)history_get_path(request, "path", path, sizeof(path) - 1, &len);
 	if (len >= sizeof(path))
@@ -48,6 +68,8 @@ find_steered(struct ctl_call *c, json_t *request, json_t *reply, struct command 
 	txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
 	(void)tree_meta_get(txn, &meta);
 	err = walk_to_name(&c->caller, txn, path, &dir, &name, &ret->node);
+	link_err = refuse_link(txn, path, ret, reply);
+	err = link_err != 0 ? link_err : err;
 	if (err == 0 && ret->kind == COMMAND_lock_break && ret->expect == 0)
 		ret->expect = tree_lock_token(txn, ret->node);
 	store_abort(txn);

@@ -118,7 +118,7 @@ add_allowed(const struct read_cursor *c)
 	allow_if(q, "set_owner", q->caller.privileged && c->path_len > 0);
 	allow_if(q, "set_rules", owns && c->path_len > 0 && S_ISDIR(c->node.mode) &&
 	    tree_host_may_rule(q->txn, q->caller.host));
-	allow_if(q, "freeze", owns || q->caller.is_operator);
+	allow_if(q, "freeze", !S_ISLNK(c->node.mode) && (owns || q->caller.is_operator));
 	allow_if(q, "break_lock", owns || q->caller.is_operator);
 }
 
