@@ -155,3 +155,22 @@ files_carry_more(struct files *fs, struct carry *c)
 	}
 	unsynced_carry(fs, c);
 }
+
+void
+files_carry_acls(struct files *fs, struct carry *c)
+{
+	uint32_t idx = 0;
+
+	for (;;) {
+		struct handle *h = carry_reads(c) ? NULL : next_to_carry(fs, &idx);
+
+		if (h != NULL && (h->draft == NULL || h->draft->acl.len == 0))
+			continue;
+		if (!carry_more(c, h != NULL))
+			break;
+		handle_ref_carry(fs, c, &h);
+		if (h == NULL || h->draft == NULL)
+			carry_damaged();
+		carry_buf(c, &h->draft->acl);
+	}
+}

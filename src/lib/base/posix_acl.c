@@ -133,6 +133,63 @@ put_entry(struct buf *b, uint32_t tag, uint32_t bits, uint32_t id)
 	buf_u32(b, id);
 }
 
+struct slice
+posix_acl_of_mode(uint32_t mode, uint8_t copy[LIMIT_XATTR_VALUE])
+{
+	struct buf b = {.ptr = copy, .cap = LIMIT_XATTR_VALUE, .max = LIMIT_XATTR_VALUE};
+
+	buf_u32(&b, FORMAT);
+	put_entry(&b, ACL_USER_OBJ, mode >> 6, UINT32_MAX);
+	put_entry(&b, ACL_GROUP_OBJ, mode >> 3, UINT32_MAX);
+	put_entry(&b, ACL_OTHER, mode, UINT32_MAX);
+	return buf_slice(&b);
+}
+
+static bool
+find_same_entry(struct slice acl, const struct posix_acl_entry *e, struct posix_acl_entry *ret)
+{
+	for (size_t i = 0; posix_acl_entry(acl, i, ret); i++) {
+		if (ret->tag == e->tag && (!(e->tag & NAMED) || ret->id == e->id))
+			return true;
+	}
+	return false;
+}
+
+static uint32_t
+effective_bits(const struct posix_acl_entry *e, uint32_t mode)
+{
+	return e->tag & (NAMED | ACL_GROUP_OBJ) ? e->bits & mode >> 3 : e->bits;
+}
+
+/* Memberships are unknown, so a user whom only one of the ACLs names may be in any group. */
+struct slice
+posix_acl_narrow(struct slice acl, struct slice limit, uint8_t copy[LIMIT_XATTR_VALUE])
+{
+	const uint32_t mode = posix_acl_mode(acl), limit_mode = posix_acl_mode(limit);
+	uint32_t of_unnamed = 7, of_only_named = 7; /* the least that `limit' gives such users */
+	struct posix_acl_entry e, same;
+
+	assert(posix_acl_valid(acl) && posix_acl_valid(limit));
+	for (size_t i = 0; posix_acl_entry(limit, i, &e); i++) {
+		if (e.tag & (ACL_GROUP_OBJ | ACL_GROUP | ACL_OTHER))
+			of_unnamed &= effective_bits(&e, limit_mode);
+		if ((e.tag & NAMED) && !find_same_entry(acl, &e, &same))
+			of_only_named &= effective_bits(&e, limit_mode);
+	}
+	acl = slice_copy(copy, acl);
+	for (size_t i = 0; posix_acl_entry(acl, i, &e); i++) {
+		uint32_t allowed = find_same_entry(limit, &e, &same) ?
+		    effective_bits(&same, limit_mode) : of_unnamed;
+
+		if (e.tag & (ACL_GROUP_OBJ | ACL_GROUP | ACL_OTHER))
+			allowed &= of_only_named;
+		if (e.tag != ACL_MASK)
+			copy[HEADER_BYTES + i * ENTRY_BYTES + BITS_OFFSET] &=
+			    allowed | ~effective_bits(&e, mode);
+	}
+	return acl;
+}
+
 /* The mask may grow, so the other entries are reduced to what the old mask allowed them. */
 void
 posix_acl_add_user(struct slice acl, uint32_t mode, uint32_t uid, uint32_t bits, struct buf *ret)

@@ -35,6 +35,11 @@ struct slice posix_acl_chmod(struct slice acl, uint32_t mode, uint8_t copy[LIMIT
 /* A copy of the ACL in which the owning group has at most these bits. */
 struct slice posix_acl_limit_group(struct slice acl, uint32_t bits,
     uint8_t copy[LIMIT_XATTR_VALUE]);
+/* The minimal ACL of a mode. */
+struct slice posix_acl_of_mode(uint32_t mode, uint8_t copy[LIMIT_XATTR_VALUE]);
+/* A copy of the ACL without the permissions that `limit' may refuse.  It has the same entries. */
+struct slice posix_acl_narrow(struct slice acl, struct slice limit,
+    uint8_t copy[LIMIT_XATTR_VALUE]);
 /* Makes a file's ACL fit a directory: the entries that grant reading grant searching. */
 void posix_acl_readers_search(uint8_t *acl, size_t len);
 /* Appends the ACL, or that of `mode' if it is empty, with these bits added for one user alone. */

@@ -1,0 +1,20 @@
+"""widen.py FILE STEP...: truncates the file, runs the steps, and closes it."""
+import os
+import subprocess
+import sys
+
+ACL = 'system.posix_acl_access'
+
+fd = os.open(sys.argv[1], os.O_WRONLY | os.O_TRUNC)
+steps = {
+    'write': lambda text: os.write(fd, text.encode()),
+    'chmod': lambda mode: os.fchmod(fd, int(mode, 8)),
+    'copy-acl': lambda path: os.setxattr(fd, ACL, os.getxattr(path, ACL)),
+    'remove-acl': lambda _: os.removexattr(fd, ACL),
+    'stat': lambda _: print(f'{os.fstat(fd).st_mode & 0o7777:o}', flush=True),
+    'run': lambda command: subprocess.run(['bash', '-c', command], check=True),
+}
+for step in sys.argv[2:]:
+    name, _, argument = step.partition('=')
+    steps[name](argument)
+os.close(fd)
