@@ -170,7 +170,7 @@ test_libraries()
 	only sodium.h '^nacos/session|^apollo/access_keys|^accounts/|^operations/accounts/accounts|^base/(json|password)|^backup/settings|^base/json|^keyspace/escape|^net/|^invite/invite\.c|^store/(digest|redo)\.c|^rules/demand\.c|^govimport/|^govpartitions/membership|^machine/key_tombs\.c|^vault/|^bucket/|^etcd/'
 	only gcrypt.h '^net/noise\.c|^govimport/remote\.c'
 	only curl/ \
-	    '^bucket/request|^bucket/courier_main|^govimport/grpc_client|^govcommon/remote_http'
+	    '^bucket/courier_main|^govimport/grpc_client|^govcommon/remote_http'
 	only nghttp2/ '^httpd/http2\.c'
 	only http_parser.h '^httpd/http1\.c'
 	only llhttp.h '^httpd/http1\.c'

@@ -10,7 +10,7 @@
 #include <locale.h>
 #include <stdio.h>
 
-#include "changes/library.h"
+#include "base/library.h"
 #include "govhistory/changeset.h"
 
 #define FUNCTIONS(F) \

@@ -12,8 +12,8 @@
 #include <stdlib.h>
 
 #include "base/hex.h"
+#include "base/library.h"
 #include "base/line.h"
-#include "changes/library.h"
 #include "govcommon/govcommon.h"
 
 #define RESPONSE_BYTES ((size_t)1 << 31)

@@ -11,6 +11,7 @@
 #include <sasl/sasl.h>
 #include <sasl/saslplug.h>
 
+#include "base/library.h"
 #include "base/limits_gateway.h"
 #include "base/line.h"
 #include "tls/reload.h"
@@ -21,7 +22,14 @@
 #define PLUGIN "govfs"
 /* The library keeps callbacks of all types in one table. */
 #define CALLBACK(function) ((int (*)(void))(void (*)(void))(function))
+#define FUNCTIONS(F) \
+	F(prop_set) F(sasl_auxprop_add_plugin) F(sasl_dispose) F(sasl_errdetail) \
+	F(sasl_errstring) F(sasl_getprop) F(sasl_global_listmech) F(sasl_server_init) \
+	F(sasl_server_new) F(sasl_server_start) F(sasl_server_step) F(sasl_setprop)
 
+static struct {
+	FUNCTIONS(LIBRARY_FIELD)
+} lib;
 static const struct conf *settings;
 static struct reload *password_file;
 static struct buf passwords = {.max = LIMIT_SECRET_FILE};
@@ -82,7 +90,7 @@ find_password(void *arg, sasl_server_params_t *params, unsigned flags, const cha
 		if (split_line(take_line(&rest), &user, &password) &&
 		    slice_eq(user, slice_of(name, name_len))) {
 			/* This fails harmlessly for Kerberos, which asks for no password. */
-			(void)prop_set(params->propctx, SASL_AUX_PASSWORD, password.ptr,
+			(void)lib.prop_set(params->propctx, SASL_AUX_PASSWORD, password.ptr,
 			    (int)password.len);
 			return SASL_OK;
 		}
@@ -133,10 +141,23 @@ ignore_authzid(sasl_conn_t *conn, void *arg, const char *wanted, unsigned wanted
 static bool
 require_mechanism(const char *name, const char *package)
 {
-	for (const char **m = sasl_global_listmech(); m != NULL && *m != NULL; m++)
+	for (const char **m = lib.sasl_global_listmech(); m != NULL && *m != NULL; m++)
 		if (strcmp(*m, name) == 0)
 			return true;
 	log_error("zk: Cyrus SASL has no %s plugin; install the package %s", name, package);
+	return false;
+}
+
+/* Debian and Ubuntu kept the old file name for the same interface. */
+static bool
+load_libsasl(void)
+{
+	const struct library_symbol symbols[] = {FUNCTIONS(LIBRARY_SYMBOL) {NULL, NULL}};
+
+	if (library_load("libsasl2.so.2", symbols) || library_load("libsasl2.so.3", symbols))
+		return true;
+	log_error("zk: cannot load Cyrus SASL, which sasl_passwords and sasl_keytab require; "
+	    "install the package libsasl2-2 (RHEL: cyrus-sasl-lib)");
 	return false;
 }
 
@@ -159,11 +180,14 @@ zk_sasl_open(const struct conf *conf)
 		    "under [doors] in govfs.conf");
 		return false;
 	}
-	err = sasl_server_init(callbacks, "govfs-doors");
+	if (!load_libsasl())
+		return false;
+	err = lib.sasl_server_init(callbacks, "govfs-doors");
 	if (err == SASL_OK)
-		err = sasl_auxprop_add_plugin(PLUGIN, init_plugin);
+		err = lib.sasl_auxprop_add_plugin(PLUGIN, init_plugin);
 	if (err != SASL_OK) {
-		log_error("zk: cannot initialize Cyrus SASL: %s", sasl_errstring(err, NULL, NULL));
+		log_error("zk: cannot initialize Cyrus SASL: %s",
+		    lib.sasl_errstring(err, NULL, NULL));
 		return false;
 	}
 	if (conf->sasl_passwords[0] != '\0') {
@@ -184,13 +208,14 @@ begin_exchange(struct zk_login *l, struct slice token)
 		return "the client uses Kerberos; set sasl_keytab under [doors]";
 	if (!l->is_kerberos && password_file == NULL)
 		return "the client uses DIGEST-MD5; set sasl_passwords under [doors]";
-	if (sasl_server_new("zookeeper", DIGEST_SERVER, NULL, NULL, NULL, NULL, SASL_SUCCESS_DATA,
-	    &l->exchange) != SASL_OK ||
-	    sasl_setprop(l->exchange, SASL_SEC_PROPS, &(sasl_security_properties_t){0}) != SASL_OK)
+	if (lib.sasl_server_new("zookeeper", DIGEST_SERVER, NULL, NULL, NULL, NULL,
+	    SASL_SUCCESS_DATA, &l->exchange) != SASL_OK ||
+	    lib.sasl_setprop(l->exchange, SASL_SEC_PROPS,
+	    &(sasl_security_properties_t){0}) != SASL_OK)
 		return "out of memory";
 	if (l->is_kerberos &&
-	    sasl_setprop(l->exchange, SASL_GSS_CREDS, kerberos_credentials()) != SASL_OK)
-		return sasl_errdetail(l->exchange);
+	    lib.sasl_setprop(l->exchange, SASL_GSS_CREDS, kerberos_credentials()) != SASL_OK)
+		return lib.sasl_errdetail(l->exchange);
 	return NULL;
 }
 
@@ -201,7 +226,7 @@ add_identity(const struct zk_login *l, struct acl_who *who)
 	struct buf name;
 	bool added;
 
-	if (sasl_getprop(l->exchange, SASL_AUTHUSER, &user) != SASL_OK)
+	if (lib.sasl_getprop(l->exchange, SASL_AUTHUSER, &user) != SASL_OK)
 		return false;
 	if (!l->is_kerberos)
 		return acl_who_add(who, "sasl", slice_str(user));
@@ -225,13 +250,13 @@ zk_sasl_step(struct zk_login *l, struct slice token, struct acl_who *who, struct
 	if (token.len > LIMIT_SASL_TOKEN)
 		return "the token exceeds 64 KiB";
 	if (is_first)
-		err = sasl_server_start(l->exchange, l->is_kerberos ? "GSSAPI" : "DIGEST-MD5",
+		err = lib.sasl_server_start(l->exchange, l->is_kerberos ? "GSSAPI" : "DIGEST-MD5",
 		    l->is_kerberos ? token.ptr : NULL, (unsigned)token.len, &out, &out_len);
 	else
-		err = sasl_server_step(l->exchange, token.len > 0 ? token.ptr : "",
+		err = lib.sasl_server_step(l->exchange, token.len > 0 ? token.ptr : "",
 		    (unsigned)token.len, &out, &out_len);
 	if (err != SASL_OK && err != SASL_CONTINUE)
-		return sasl_errdetail(l->exchange);
+		return lib.sasl_errdetail(l->exchange);
 	/* Java's client recognizes the end of a Kerberos login by a null token. */
 	jute_put_int(reply, err == SASL_OK && out_len == 0 ? -1 : (int32_t)out_len);
 	buf_raw(reply, out, out_len);
@@ -248,5 +273,5 @@ void
 zk_sasl_end(struct zk_login *l)
 {
 	if (l->exchange != NULL)
-		sasl_dispose(&l->exchange);
+		lib.sasl_dispose(&l->exchange);
 }

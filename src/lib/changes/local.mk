@@ -1,7 +1,6 @@
 libcommon_a_SOURCES += \
 	src/lib/changes/blame.c src/lib/changes/blame.h \
 	src/lib/changes/items.c src/lib/changes/items.h \
-	src/lib/changes/library.c src/lib/changes/library.h \
 	src/lib/changes/lines.c src/lib/changes/lines.h \
 	src/lib/changes/patchfile.c src/lib/changes/patchfile.h \
 	src/lib/changes/patchfile_apply.c \

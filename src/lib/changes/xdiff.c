@@ -9,7 +9,7 @@
 #include <git2.h>
 #include <pthread.h>
 
-#include "changes/library.h"
+#include "base/library.h"
 
 #define FUNCTIONS(F) \
 	F(git_libgit2_init) F(git_diff_buffers) F(git_merge_file) F(git_merge_file_result_free)

@@ -18,8 +18,8 @@
 #include <curl/curl.h>
 
 #include "base/clock.h"
+#include "base/library.h"
 #include "base/limits_remote.h"
-#include "changes/library.h"
 #include "govcommon/govcommon.h"
 
 #define LIBCURL "libcurl.so.4"

@@ -10,4 +10,4 @@ liboffsite_a_SOURCES += \
 	src/offsite/archiver/upkeep.c \
 	src/offsite/archiver/verify.c
 govfs_archive_SOURCES = src/offsite/archiver/archiver.c
-govfs_archive_LDADD = liboffsite.a $(COMMON_LIBS) $(CURL_LIBS) $(GNUTLS_LIBS) $(EXPAT_LIBS)
+govfs_archive_LDADD = liboffsite.a $(COMMON_LIBS) $(GNUTLS_LIBS) $(EXPAT_LIBS)

@@ -25,7 +25,7 @@ bucket_open(const struct bucket_conf *conf, struct bucket **ret)
 {
 	struct bucket *b = calloc(1, sizeof(*b));
 	size_t len = strcspn(conf->url, "?");
-	const char *query = conf->url + len;
+	const char *query = conf->url + len, *why;
 	int err;
 
 	assert(b != NULL);
@@ -44,6 +44,9 @@ bucket_open(const struct bucket_conf *conf, struct bucket **ret)
 		return bucket_fail(b, -EINVAL, "invalid archive URL; use s3://BUCKET/PREFIX or "
 		    "file:///DIRECTORY");
 	b->ops = &s3_ops;
+	why = courier_load_libcurl();
+	if (why != NULL)
+		return bucket_fail(b, -ELIBACC, "%s", why);
 	err = take_place(b, b->name + strlen("s3://"));
 	return err != 0 ? err : take_options(b, query);
 }

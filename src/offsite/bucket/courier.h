@@ -51,6 +51,9 @@ int courier_exchange(struct courier *, struct courier_request *,
     const struct slice parts[COURIER_PARTS], struct courier_reply *ret, struct buf *ret_body);
 void courier_stop(struct courier *);
 
+/* NULL, or the reason why the process could not make any request. */
+const char *courier_load_libcurl(void);
+
 /* For both ends.  0 or -errno. */
 int courier_read(int fd, void *, size_t len);
 int courier_append(int fd, struct buf *, size_t len);

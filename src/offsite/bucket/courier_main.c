@@ -10,16 +10,28 @@
 
 #include <assert.h>
 #include <ctype.h>
-#include <curl/curl.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
+#define CURL_DISABLE_TYPECHECK /* its macros cannot wrap a call through a pointer */
+#include <curl/curl.h>
+
 #include "base/fullio.h"
+#include "base/library.h"
 #include "base/log.h"
 #include "base/privileges.h"
 #include "bucket/bucket_internal.h"
+
+#define FUNCTIONS(F) \
+	F(curl_easy_cleanup) F(curl_easy_getinfo) F(curl_easy_init) F(curl_easy_perform) \
+	F(curl_easy_reset) F(curl_easy_setopt) F(curl_easy_strerror) F(curl_getdate) \
+	F(curl_slist_append) F(curl_slist_free_all)
+
+static struct {
+	FUNCTIONS(LIBRARY_FIELD)
+} lib;
 
 struct transfer {
 	CURL *curl; /* keeps the connection between transfers */
@@ -38,7 +50,7 @@ on_response_data(char *bytes, size_t size, size_t n, void *ctx)
 	struct buf *to;
 	long status = 0;
 
-	curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &status);
+	lib.curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &status);
 	to = status / 100 == 2 ? &t->body : &t->error_body;
 	buf_raw(to, bytes, size * n);
 	return buf_error(to) == 0 ? n : 0;
@@ -74,22 +86,22 @@ on_response_header(char *bytes, size_t size, size_t n, void *ctx)
 static CURLcode
 trust_ca(CURL *curl, const struct buf *pem)
 {
+	static int fd = -1;
+	char path[32];
 #if CURL_AT_LEAST_VERSION(7, 77, 0)
 	struct curl_blob blob = {pem->ptr, pem->len, CURL_BLOB_COPY};
 
-	return curl_easy_setopt(curl, CURLOPT_CAINFO_BLOB, &blob);
-#else
-	static int fd = -1;
-	char path[32];
-
+	/* The loaded library can be older than its header: RHEL 9 has 7.76. */
+	if (lib.curl_easy_setopt(curl, CURLOPT_CAINFO_BLOB, &blob) == CURLE_OK)
+		return CURLE_OK;
+#endif
 	if (fd >= 0)
 		close(fd);
 	fd = memfd_create("ca", MFD_CLOEXEC);
 	if (fd < 0 || full_write(fd, pem->ptr, pem->len) != 0)
 		return CURLE_SSL_CACERT_BADFILE;
 	snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	return curl_easy_setopt(curl, CURLOPT_CAINFO, path);
-#endif
+	return lib.curl_easy_setopt(curl, CURLOPT_CAINFO, path);
 }
 
 /* The completion of a multipart upload can report an error with status 200. */
@@ -99,9 +111,9 @@ parse_response(struct transfer *t)
 	struct courier_reply *r = &t->reply;
 	long status = 0;
 
-	curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &status);
+	lib.curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &status);
 	r->status = (int)status;
-	r->date_s = curl_getdate(t->date, NULL);
+	r->date_s = lib.curl_getdate(t->date, NULL);
 	if (status / 100 != 2)
 		(void)xml_flatten(buf_slice(&t->error_body), &t->elements);
 	else if (strcmp(t->request.method, "POST") == 0)
@@ -127,7 +139,7 @@ describe_failure(struct courier_reply *r, CURLcode code, const char *detail)
 	else
 		r->failure = COURIER_TRANSIENT;
 	snprintf(r->message, sizeof(r->message), "%s%s",
-	    *detail != '\0' ? detail : curl_easy_strerror(code),
+	    *detail != '\0' ? detail : lib.curl_easy_strerror(code),
 	    untrusted ? "; for a private CA, add ca=FILE to the URL" : "");
 }
 
@@ -142,36 +154,36 @@ perform_transfer(struct transfer *t)
 	CURLcode code;
 
 	for (size_t at = 0; at < lines->len; at += strlen((const char *)lines->ptr + at) + 1) {
-		headers = curl_slist_append(headers, (const char *)lines->ptr + at);
+		headers = lib.curl_slist_append(headers, (const char *)lines->ptr + at);
 		assert(headers != NULL);
 	}
-	curl_easy_setopt(c, CURLOPT_URL, t->request.url);
-	curl_easy_setopt(c, CURLOPT_CUSTOMREQUEST, t->request.method);
+	lib.curl_easy_setopt(c, CURLOPT_URL, t->request.url);
+	lib.curl_easy_setopt(c, CURLOPT_CUSTOMREQUEST, t->request.method);
 	if (t->request.method[0] == 'P') {
-		curl_easy_setopt(c, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)body->len);
-		curl_easy_setopt(c, CURLOPT_POSTFIELDS, body->len > 0 ? (char *)body->ptr : "");
+		lib.curl_easy_setopt(c, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)body->len);
+		lib.curl_easy_setopt(c, CURLOPT_POSTFIELDS, body->len > 0 ? (char *)body->ptr : "");
 	}
-	curl_easy_setopt(c, CURLOPT_HTTPHEADER, headers);
-	curl_easy_setopt(c, CURLOPT_USERAGENT, PACKAGE_NAME "/" PACKAGE_VERSION);
-	curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_response_data);
-	curl_easy_setopt(c, CURLOPT_WRITEDATA, t);
-	curl_easy_setopt(c, CURLOPT_HEADERFUNCTION, on_response_header);
-	curl_easy_setopt(c, CURLOPT_HEADERDATA, t);
-	curl_easy_setopt(c, CURLOPT_ERRORBUFFER, detail);
-	curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
-	curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, (long)LIMIT_BUCKET_SILENT_S);
-	curl_easy_setopt(c, CURLOPT_LOW_SPEED_TIME, (long)LIMIT_BUCKET_SILENT_S);
-	curl_easy_setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L);
-	curl_easy_setopt(c, CURLOPT_TIMEOUT, (long)LIMIT_BUCKET_REQUEST_S);
+	lib.curl_easy_setopt(c, CURLOPT_HTTPHEADER, headers);
+	lib.curl_easy_setopt(c, CURLOPT_USERAGENT, PACKAGE_NAME "/" PACKAGE_VERSION);
+	lib.curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_response_data);
+	lib.curl_easy_setopt(c, CURLOPT_WRITEDATA, t);
+	lib.curl_easy_setopt(c, CURLOPT_HEADERFUNCTION, on_response_header);
+	lib.curl_easy_setopt(c, CURLOPT_HEADERDATA, t);
+	lib.curl_easy_setopt(c, CURLOPT_ERRORBUFFER, detail);
+	lib.curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
+	lib.curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, (long)LIMIT_BUCKET_SILENT_S);
+	lib.curl_easy_setopt(c, CURLOPT_LOW_SPEED_TIME, (long)LIMIT_BUCKET_SILENT_S);
+	lib.curl_easy_setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L);
+	lib.curl_easy_setopt(c, CURLOPT_TIMEOUT, (long)LIMIT_BUCKET_REQUEST_S);
 	code = ca->len > 0 ? trust_ca(c, ca) : CURLE_OK;
 	if (code == CURLE_OK)
-		code = curl_easy_perform(c);
+		code = lib.curl_easy_perform(c);
 	if (code == CURLE_OK)
 		parse_response(t);
 	else
 		describe_failure(&t->reply, code, detail);
-	curl_easy_reset(c);
-	curl_slist_free_all(headers);
+	lib.curl_easy_reset(c);
+	lib.curl_slist_free_all(headers);
 }
 
 static int
@@ -210,11 +222,27 @@ serve_transfer(CURL *curl)
 	return err;
 }
 
+const char *
+courier_load_libcurl(void)
+{
+	const struct library_symbol symbols[] = {FUNCTIONS(LIBRARY_SYMBOL) {NULL, NULL}};
+
+	if (library_load("libcurl.so.4", symbols) || library_load("libcurl-gnutls.so.4", symbols))
+		return NULL;
+	return "cannot load libcurl, which S3 requires; install the package libcurl4 "
+	    "(RHEL: libcurl)";
+}
+
 int
 courier_main(void)
 {
+	const char *why = courier_load_libcurl();
 	CURL *curl;
 
+	if (why != NULL) {
+		log_error("archive: %s", why);
+		return 1;
+	}
 	/* A new session has no terminal into which it could type commands. */
 	if (setsid() < 0 || chdir("/") != 0 || privileges_drop(NULL) != 0 ||
 	    prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) {
@@ -223,10 +251,10 @@ courier_main(void)
 		return 1;
 	}
 	(void)prctl(PR_SET_NAME, COURIER_NAME);
-	curl = curl_easy_init();
+	curl = lib.curl_easy_init();
 	assert(curl != NULL);
 	while (serve_transfer(curl) == 0)
 		continue;
-	curl_easy_cleanup(curl);
+	lib.curl_easy_cleanup(curl);
 	return 0;
 }

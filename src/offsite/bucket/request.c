@@ -10,7 +10,7 @@
 #include "bucket/bucket_internal.h"
 
 #include <assert.h>
-#include <curl/curl.h>
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <gnutls/crypto.h>
@@ -91,11 +91,12 @@ request_end(struct bucket *b)
 void
 request_escape(struct buf *b, const char *text)
 {
-	char *escaped = curl_easy_escape(NULL, text, 0);
-
-	assert(escaped != NULL);
-	buf_raw(b, escaped, strlen(escaped));
-	curl_free(escaped);
+	for (const unsigned char *c = (const unsigned char *)text; *c != '\0'; c++) {
+		if ((isascii(*c) && isalnum(*c)) || strchr("-._~", *c) != NULL)
+			buf_u8(b, *c);
+		else
+			buf_printf(b, "%%%02X", *c);
+	}
 }
 
 static void __attribute__((format(printf, 2, 3)))

@@ -3,7 +3,7 @@
  */
 #include "config.h"
 
-#include "changes/library.h"
+#include "base/library.h"
 
 #include <dlfcn.h>
 #include <string.h>

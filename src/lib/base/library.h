@@ -2,10 +2,11 @@
  * library.h: shared libraries that are loaded on first use.
  *
  * libgit2 and libarchive depend on two dozen other libraries.  Linking them would slow down
- * every start of gov, although few commands need them.
+ * every start of gov, although few commands need them.  libcurl and Cyrus SASL have other symbol
+ * versions or file names on other distributions, so the binary archive could not link them.
  */
-#ifndef CHANGES_LIBRARY_H
-#define CHANGES_LIBRARY_H
+#ifndef BASE_LIBRARY_H
+#define BASE_LIBRARY_H
 
 #include <stdbool.h>
 
