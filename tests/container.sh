@@ -59,8 +59,8 @@ need_release_package() {
 build_image() {
 	if [ ! -e "$image/bootstrapped" ]; then
 		rm -rf --one-file-system "$image"
-		unshare --mount debootstrap --variant=minbase "$suite" "$image" &&
-		    touch "$image/bootstrapped" || return
+		unshare --mount debootstrap --variant=minbase "$suite" "$image" \
+		    "$("$GOV_SRC/tests/debian-mirror")" && touch "$image/bootstrapped" || return
 	fi
 	install_packages "$image" "$1" '
 		systemctl disable nginx

@@ -5,7 +5,8 @@ minimal=$debians/minimal-$suite node_root=$debians/node-$suite images=$GOV_BUILD
 
 bootstrap_minimal() {
 	rm -rf --one-file-system "$minimal" &&
-	    unshare --mount debootstrap --variant=minbase "$suite" "$minimal"
+	    unshare --mount debootstrap --variant=minbase "$suite" "$minimal" \
+	    "$("$GOV_SRC/tests/debian-mirror")"
 }
 
 build_node_root() {
