@@ -6,6 +6,7 @@
 #include "options.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <getopt.h>
 #include <inttypes.h>
 #include <libgen.h>
@@ -174,6 +175,23 @@ resolve_above(const char *path, char ret[PATH_MAX])
 	return err;
 }
 
+/* O_PATH sends no request to a mount, which may be dead or our own.  A dangling link stays. */
+static void
+follow_links(char place[PATH_MAX])
+{
+	int fd = open(place, O_PATH | O_CLOEXEC);
+	char link[32];
+	ssize_t len;
+
+	if (fd < 0)
+		return;
+	snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+	len = readlink(link, place, PATH_MAX - 1);
+	if (len > 0)
+		place[len] = '\0';
+	(void)close(fd);
+}
+
 /* Containers get the parent of the read-only mount, so the writable one must not be in there. */
 static int
 find_readonly(struct this_host *h, const char *writable)
@@ -210,6 +228,8 @@ host_mountpoint(struct this_host *h, const struct options *opt, bool taken)
 	h->no_mount = opt->no_mount;
 	if (err == 0)
 		err = find_readonly(h, place);
+	if (err == 0 && !h->no_mount)
+		follow_links(place);
 	if (err != 0)
 		return err;
 	if (taken || h->no_mount) {
