@@ -561,7 +561,7 @@ on_told(void *arg, unsigned told)
 	}
 	if ((!d->leaves && (told & TOLD_REPLACE) == 0) || postpone_reload(d))
 		return;
-	err = successor_try(&d->loop, &d->host, successor_format(d->mount), on_tried, d);
+	err = successor_try(&d->loop, &d->host, d->engine, successor_format(d->mount), on_tried, d);
 	if (err != 0) {
 		log_error("govfsd: cannot run the startup check of the new govfsd: %s",
 		    strerror(-err));

@@ -22,10 +22,13 @@
 #endif
 
 #include "attach/attach.h"
+#include "base/child.h"
 #include "base/fullio.h"
 #include "base/inherit.h"
 #include "base/log.h"
+#include "engine/engine.h"
 #include "restart_guard.h"
+#include "tree/tree.h"
 
 /* The service manager has taken them by then. */
 #define STORED_US 5000000
@@ -39,6 +42,10 @@ static struct {
 	uv_process_t trial;
 	void (*tried)(void *, enum successor);
 	void *arg;
+	struct engine *engine;
+	struct child version;	 /* govfsd --version, after the trial */
+	int version_fd;		 /* its output */
+	enum successor verdict;	 /* of the trial */
 	int conf_fd;		 /* what we go by; -1: no file */
 	char conf[32];		 /* path of what the last one went by; "" */
 } self = {.conf_fd = -1};
@@ -53,12 +60,63 @@ successor_init(char **argv)
 	self.program[n < 0 ? 0 : n] = '\0';
 }
 
+/* The newest feature level of the release that printed this line. */
+static uint32_t
+release_level(const char *version)
+{
+	static const struct {
+		const char *prefix;
+		uint32_t level;
+	} older[] = {{"govfsd 0.1.", 9}, {"govfsd 0.2.", 10}, {"govfsd 0.3.", 11},
+	    {"govfsd 0.4.", 12}};
+	_Static_assert(LEVEL_NEWEST == 13, "add the previous release to the table");
+
+	for (size_t i = 0; i < sizeof older / sizeof *older; i++)
+		if (slice_begins(slice_str(version), older[i].prefix))
+			return older[i].level;
+	return LEVEL_NEWEST;
+}
+
+/* A release that lacks the cluster's level would apply the log differently from its peers. */
+static void
+on_version(struct child *child)
+{
+	struct store_txn *txn = store_begin(engine_store(self.engine), STORE_READ);
+	struct tree_meta meta = {0};
+	char version[128] = "";
+	bool has_version = child->code == 0 &&
+	    pread(self.version_fd, version, sizeof version - 1, 0) > 0;
+	enum successor verdict = WOULD_NOT;
+
+	store_careful(txn); /* a reload also repairs a damaged database */
+	(void)tree_meta_get(txn, &meta);
+	store_abort(txn);
+	(void)close(self.version_fd);
+	version[strcspn(version, "\n")] = '\0';
+	if (!has_version)
+		log_error("govfsd: '%s --version' failed", self.program);
+	else if (release_level(version) < meta.level)
+		log_error("govfsd: the installed %s is too old for cluster feature level %u; "
+		    "install " PACKAGE_VERSION " again before this host restarts", version,
+		    meta.level);
+	else
+		verdict = self.verdict;
+	self.tried(self.arg, verdict);
+}
+
 static void
 on_tried(uv_process_t *trial, int64_t status, int sig)
 {
 	uv_close((uv_handle_t *)trial, NULL);
-	self.tried(self.arg, sig != 0 ? WOULD_NOT : status == WOULD ||
-	    status == MISCONFIGURED ? (enum successor)status : WOULD_NOT);
+	if (sig != 0 || (status != WOULD && status != MISCONFIGURED)) {
+		self.tried(self.arg, WOULD_NOT);
+		return;
+	}
+	self.verdict = (enum successor)status;
+	self.version_fd = memfd_create("version", MFD_CLOEXEC);
+	child_start(&self.version, trial->loop, &(const struct child_how){
+	    .argv = (const char *const[]){self.program, "--version", NULL},
+	    .output = self.version_fd, .ended = on_version});
 }
 
 /* What is handed over, of which state, and where it is mounted. */
@@ -133,7 +191,7 @@ successor_format(const struct mount *m)
 }
 
 int
-successor_try(uv_loop_t *loop, const struct this_host *h, int format,
+successor_try(uv_loop_t *loop, const struct this_host *h, struct engine *engine, int format,
     void (*cb)(void *, enum successor), void *arg)
 {
 	uv_stdio_container_t stdio[3];
@@ -158,6 +216,7 @@ successor_try(uv_loop_t *loop, const struct this_host *h, int format,
 	opt.args = args;
 	self.tried = cb;
 	self.arg = arg;
+	self.engine = engine;
 	err = uv_spawn(loop, &self.trial, &opt);
 	free(args);
 	if (err != 0)

@@ -284,6 +284,23 @@ test_broken_disk(struct host *whole)
 	replica_close(h.replica);
 }
 
+static void
+test_newer_level(void)
+{
+	struct store_txn *txn;
+	struct host h;
+
+	start(&h, "newer");
+	txn = store_begin(replica_store(h.replica), STORE_WRITE);
+	tree_meta_put(txn, &(const struct tree_meta){.level = LEVEL_NEWEST + 1});
+	is_int(store_commit(txn), 0, "a later release has raised the feature level");
+	replica_close(h.replica);
+	is_int(replica_open(h.dir, cluster, &ops, &h, &h.replica), -EPROTONOSUPPORT,
+	    "this release refuses its database");
+	is_int(replica_open(h.dir, cluster, &ops, &h, &h.replica), -EPROTONOSUPPORT,
+	    "and has not erased it");
+}
+
 int
 main(void)
 {
@@ -324,6 +341,7 @@ main(void)
 	is_int((int)a.n_applied, 0, "a log that is read again changes nothing");
 	ok(same(&a, &b), "the tree is what it was");
 
+	test_newer_level();
 	test_checkpoints(&b);
 	test_broken_disk(&b);
 	replica_close(a.replica);

@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# The previous release may take over until the feature level has risen, and not afterwards.
+# shellcheck disable=SC2317
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+. "$GOV_SRC/tests/upgrades.sh"
+need_mounts
+need_release
+make_tmp
+new=$GOVFSD old=$release/govfsd GOVFSD=$tmp/govfsd
+use() { cp --remove-destination "$1" "$GOVFSD"; }
+runs() { cmp -s "/proc/$(cluster pid "$1")/exe" "$2"; }
+reload_into() { use "$2" && cluster restart "$1" && runs "$@"; }
+
+use "$old"
+patient_up 2
+ok 'one host upgrades' reload_into 1 "$new"
+ok 'it can downgrade before the level has risen' reload_into 1 "$old"
+reload_into 1 "$new" && reload_into 2 "$new"
+wait_for 5 uses_newest_level 1
+
+use "$old"
+kill -HUP "$(cluster pid 1)"
+ok 'afterwards the daemon refuses the old release' \
+    wait_for 3 grep -q "too old for cluster feature level $(newest_level)" "$DIR/1/log"
+ok 'the host still accepts writes' touch "$(host 1)/config/file"
+ok 'it still runs the new release' runs 1 "$new"
+ok 'it reloads once the new release is installed again' reload_into 1 "$new"
+ok 'the hosts have the same state' wait_for 3 same 1 2
+done_testing
