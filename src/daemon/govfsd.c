@@ -32,6 +32,7 @@
 #include "base/container.h"
 #include "base/fault.h"
 #include "base/inherit.h"
+#include "base/initialized.h"
 #include "base/kernel.h"
 #include "base/log.h"
 #include "base/memory.h"
@@ -83,6 +84,8 @@ struct daemon {
 	bool ends;		  /* if not: this one was told to */
 	bool gone;		  /* the mount, meanwhile */
 	bool reload_is_postponed; /* until the hung disk works again */
+	const char *conf_option;  /* -c, or NULL */
+	bool has_left;		  /* its cluster, as last recorded */
 	uv_timer_t pulse; /* each second: the loop lives */
 	unsigned n_pulses;
 	struct engine_subscriber subscriber;
@@ -216,6 +219,21 @@ tell_ready(struct daemon *d)
 	notify_manager("READY=1");
 }
 
+/* The operator may delete the state of a host that has left, so the unit must not wait for it. */
+static void
+record_membership(struct daemon *d)
+{
+	struct engine_status status;
+
+	if (d->stopping || d->has_heir)
+		return;
+	engine_status(d->engine, &status);
+	if (d->has_left == (status.removed && !status.apart))
+		return;
+	d->has_left = !d->has_left;
+	initialized_set(d->conf_option, d->host.state, !d->has_left);
+}
+
 static void
 on_pulse(uv_timer_t *timer)
 {
@@ -231,6 +249,7 @@ on_pulse(uv_timer_t *timer)
 	if (d->reload_is_postponed)
 		on_told(d, TOLD_REPLACE);
 	tell_ready(d);
+	record_membership(d);
 	if (session_ready(d->session) && !d->stopping && !d->has_heir)
 		leap_tick(d->engine, d->host.state);
 	if (++d->n_pulses % LIMIT_HOLES_S == 0)
@@ -410,6 +429,7 @@ stop_daemon(struct daemon *d)
 {
 	if (d->stopping)
 		return;
+	record_membership(d);
 	d->stopping = true;
 	notify_manager("STOPPING=1");
 	importer_stop();
@@ -691,11 +711,13 @@ run_daemon(struct daemon *d, struct options *opt)
 	if (!d->succeeds && !opt->no_mount && probe_host() != 0)
 		return 1;
 	signals_spare_pool(&d->loop);
+	d->conf_option = opt->conf_path;
 	if ((!d->succeeds && opt->join_file != NULL && host_join(opt) != 0) ||
 	    configure_daemon(d, opt, &group) != 0 ||
 	    host_prove(&d->host, &group) != 0 ||
 	    find_place(d, opt, &group) != 0)
 		return 1;
+	initialized_set(d->conf_option, d->host.state, true);
 	kernel_log(false);
 	group.loop = &d->loop;
 	signals_hold();

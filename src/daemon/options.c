@@ -251,9 +251,10 @@ host_mountpoint(struct this_host *h, const struct options *opt, bool taken)
 
 /* What is asked again comes later each time: the others may be booting, too. */
 static int
-ask_to_join(const struct join *j)
+ask_to_join(const struct join *j, const char *state)
 {
 	char why[512] = "", before[512] = "";
+	struct identity id;
 	struct joined joined;
 	int err;
 
@@ -271,6 +272,8 @@ ask_to_join(const struct join *j)
 			return err;
 		memcpy(before, why, sizeof before);
 		sleep(s);
+		if (identity_load(state, &id) == 0)
+			return 0; /* the state disk was mounted late */
 	}
 }
 
@@ -304,6 +307,7 @@ host_join(const struct options *opt)
 	char why[512], code[512];
 	struct identity id;
 	struct conf conf = {0};
+	const char *state = opt->state != NULL ? opt->state : conf.state;
 	struct join j = {.code = code, .state = opt->state,
 	    .conf = opt->conf_path != NULL ? opt->conf_path : CONF_DEFAULT_PATH};
 	int err = conf_load(j.conf, &conf, why, sizeof why);
@@ -312,10 +316,10 @@ host_join(const struct options *opt)
 		log_error("govfsd: %s", why);
 		return err;
 	}
-	if (identity_load(opt->state != NULL ? opt->state : conf.state, &id) != -ENOENT)
+	if (identity_load(state, &id) != -ENOENT)
 		return 0; /* it has been one since */
 	err = read_code(opt->join_file, code, sizeof code);
-	return err == -ENOENT ? 0 : err != 0 ? -EINVAL : ask_to_join(&j);
+	return err == -ENOENT ? 0 : err != 0 ? -EINVAL : ask_to_join(&j, state);
 }
 
 /* With its cluster's id, and without the mark, it would be a cluster of its own. */

@@ -19,12 +19,14 @@
 #include "base/clock.h"
 #include "base/fullio.h"
 #include "base/identity.h"
+#include "base/initialized.h"
 #include "base/log.h"
 #include "base/syscalls.h"
 
 #define RELOAD_LIMIT_S 60 /* less than systemd's default timeout of 90 s */
 #define RELOAD_POLL_MS 20
 #define ARGUMENTS_MAX 32
+#define CONDITION_FAILED 255 /* systemd retries the unit; 1 to 254 would skip it */
 
 int
 service_initialized(const struct options *opt)
@@ -39,6 +41,12 @@ service_initialized(const struct options *opt)
 	    identity_load(state, &id) != -ENOENT ||
 	    (opt->join_file != NULL && access(opt->join_file, F_OK) == 0))
 		return 0;
+	if (initialized_get(opt->conf_path, state)) {
+		log_error("govfsd: this host was initialized, but %s/identity is missing; mount "
+		    "its disk. If the state is gone for good, run 'gov join', or delete the file '"
+		    INITIALIZED_NAME "' beside govfs.conf", state);
+		return CONDITION_FAILED;
+	}
 	log_info("govfsd: %s is not initialized; run 'gov init' or 'gov join'", state);
 	return 1;
 }

@@ -8,7 +8,8 @@
 
 #include "options.h"
 
-/* --initialized (ExecCondition): 1 if there is neither an identity nor a join file. */
+/* --initialized (ExecCondition): 1 if there is neither an identity nor a join file, or 255 if
+ * this host has had an identity. */
 int service_initialized(const struct options *);
 /* --reload PID (ExecReload): 0 once that daemon's replacement serves the mount. */
 int service_reload(struct this_host *, const char *pid);

@@ -16,6 +16,7 @@
 #include "base/conf.h"
 #include "base/hex.h"
 #include "base/identity.h"
+#include "base/initialized.h"
 #include "base/marks.h"
 #include "fsck/fsck.h"
 #include "gov/gov.h"
@@ -134,6 +135,7 @@ init_run(const struct gov_args *args)
 	if (code == EXIT_OK)
 		code = print_new_host(args, &id, state, true);
 	if (code == EXIT_OK) {
+		initialized_set(path, state, true);
 		(void)gov_start_host(state);
 		return code;
 	}

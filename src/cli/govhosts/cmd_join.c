@@ -11,6 +11,7 @@
 #include "base/conf.h"
 #include "base/hex.h"
 #include "base/identity.h"
+#include "base/initialized.h"
 #include "base/text.h"
 #include "govcommon/outside.h"
 #include "govhosts/existing.h"
@@ -115,6 +116,8 @@ prepare_host(const char *from, const struct join *j, const char *state)
 		return EXIT_OK;
 	hex_print(invite.cluster, sizeof(invite.cluster), cluster);
 	(void)mkdir(state, 0711);
+	/* A unit that waits for a lost disk would start govfsd before the download is in place. */
+	initialized_set(j->conf, state, false);
 	return seed_from(from, j, state, "--cluster", cluster);
 }
 
@@ -219,6 +222,7 @@ join_run(const struct gov_args *args)
 		(void)seed_from(from, &join, state, "--member", member);
 		(void)outside_take_seed(state);
 	}
+	initialized_set(join.conf, joined.state, true);
 	runs = host_start(joined.state);
 	if (args->json)
 		print_joined_json(joined.name, joined.address, joined.id, joined.state, true);
