@@ -121,4 +121,5 @@ include src/check/checker/local.mk
 include docs/local.mk
 include man/local.mk
 include examples/local.mk
+include examples/portable/local.mk
 include tests/local.mk

@@ -51,6 +51,31 @@ store_up() {
 	wait_for 10 takes_objects || bail_out "$STORE has no bucket: $(tail -n 3 "$tmp/store.log")"
 }
 
+# store_uses_tls: from now on, url names a TLS relay with the certificate $tmp/ca and $tmp/key
+store_uses_tls() {
+	local port
+	(umask 077 && openssl req -x509 -newkey ed25519 -nodes -keyout "$tmp/key" -out "$tmp/ca" \
+	    -subj /CN=test -addext subjectAltName=IP:127.0.0.1 2> /dev/null)
+	port=$(free_port)
+	serve python3 -c '
+import asyncio, ssl, sys
+async def copy(reader, writer):
+    while data := await reader.read(65536):
+        writer.write(data)
+    writer.close()
+async def relay(reader, writer):
+    replies, requests = await asyncio.open_connection("127.0.0.1", sys.argv[2])
+    await asyncio.gather(copy(reader, requests), copy(replies, writer))
+async def main():
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(*sys.argv[3:])
+    await (await asyncio.start_server(relay, "127.0.0.1", sys.argv[1], ssl=tls)).serve_forever()
+asyncio.run(main())' "$port" "${endpoint##*:}" "$tmp/ca" "$tmp/key"
+	listens() { [ -n "$(ss -Hltn "sport = :$port")" ]; }
+	wait_for 5 listens
+	endpoint=https://127.0.0.1:$port
+}
+
 # url PREFIX; objects PREFIX: where they are as files, with s3.py and file
 objects() { printf '%s\n' "$tmp/s3/buckets/gov/$1"; }
 url() {

@@ -25,26 +25,7 @@ echo later > "$(host 1)/config/file"
 ok 'A1: archiving continues after those processes are killed' archived 1
 ok 'A2: the archive can be restored' restores "$(url one)" 1
 
-(umask 077 && openssl req -x509 -newkey ed25519 -nodes -keyout "$tmp/key" -out "$tmp/ca" \
-    -subj /CN=test -addext subjectAltName=IP:127.0.0.1 2> /dev/null)
-port=$(free_port)
-serve python3 -c '
-import asyncio, ssl, sys
-async def copy(reader, writer):
-    while data := await reader.read(65536):
-        writer.write(data)
-    writer.close()
-async def relay(reader, writer):
-    replies, requests = await asyncio.open_connection("127.0.0.1", sys.argv[2])
-    await asyncio.gather(copy(reader, requests), copy(replies, writer))
-async def main():
-    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    tls.load_cert_chain(*sys.argv[3:])
-    await (await asyncio.start_server(relay, "127.0.0.1", sys.argv[1], ssl=tls)).serve_forever()
-asyncio.run(main())' "$port" "${endpoint##*:}" "$tmp/ca" "$tmp/key"
-listens() { [ -n "$(ss -Hltn "sport = :$port")" ]; }
-wait_for 5 listens
-endpoint=https://127.0.0.1:$port
+store_uses_tls
 ok 'TLS works with a CA file that only root can read' restores "$(url one)&ca=$tmp/ca" 1
 fetched "$(url one)"
 like "$(cat "$tmp/fetched.err")" '*add ca=FILE*' 'an unknown certificate is refused'

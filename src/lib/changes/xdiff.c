@@ -27,10 +27,16 @@ struct hunk_sink {
 static void
 load_libgit2(void)
 {
+#ifdef LINK_LIBGIT2 /* the binary archive: each distribution has another soname */
+#define BIND(name) lib.name = name;
+	FUNCTIONS(BIND)
+	lib.ready = lib.git_libgit2_init() > 0;
+#else
 	const struct library_symbol symbols[] = {FUNCTIONS(LIBRARY_SYMBOL) {NULL, NULL}};
 
 	lib.ready = library_load("libgit2.so." LIBGIT2_SOVERSION, symbols) &&
 	    lib.git_libgit2_init() > 0;
+#endif
 }
 
 static bool

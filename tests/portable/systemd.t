@@ -1,0 +1,57 @@
+#!/usr/bin/env bash
+# The binary archive under systemd: installation, upgrade, a late state disk and removal.
+# shellcheck disable=SC2016
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+. "$GOV_SRC/tests/container.sh"
+. "$GOV_SRC/tests/portable/archive.sh"
+need_archive
+need_container
+unpack "$archive" "$tmp/upper/opt/govfs"
+container_boot
+exec > "$tmp/output"
+run() { inside "PATH=/usr/local/bin:/usr/local/sbin:\$PATH; $1"; }
+reboot_host() { container_stop RTMIN+4 && container_boot; }
+unit_state() { run 'systemctl is-enabled govfs; systemctl is-active govfs' | xargs; }
+
+run 'dpkg -i /govfs.deb' 2>&1
+like "$(run /opt/govfs/install 2>&1)" '*would shadow*' 'the installer refuses beside the package'
+run 'dpkg -r govfs'
+ok 'it installs once the package is removed' run /opt/govfs/install
+reboot_host
+is "$(unit_state)" 'enabled inactive' 'a host that was never initialized boots without a failure'
+ok 'gov init starts the daemon' run '
+	mkdir /data
+	gov init -c /etc/govfs/govfs.conf --state /data/govfs --listen 127.0.0.1:7440
+	echo hello | gov put /gov/config/a'
+ok 'O9: an upgrade replaces the daemon, and keeps an open file' run '
+	exec 3< /gov/config/a
+	before=$(stat -c %i /usr/local/sbin/govfsd)
+	/opt/govfs/install 3<&-
+	test "$(stat -L -c %i "/proc/$(systemctl show -P MainPID govfs)/exe")" != "$before"
+	grep -x hello <&3'
+
+run 'systemctl stop govfs; mv /data /disk; mkdir /data'
+reboot_host
+ok 'the unit retries while its state disk is missing' \
+    wait_for 3 run 'test "$(systemctl show -P NRestarts govfs)" -gt 1'
+run 'mount --bind /disk /data'
+ok 'the tree is mounted once the disk appears' wait_for 6 run 'grep -x hello /gov/config/a'
+
+run 'printf "[doors]\nzookeeper = 127.0.0.1:2181\n" >> /etc/govfs/govfs.conf
+	systemctl -q enable --now govfs-{doors,steps,partitions} govfs-backup.timer
+	systemctl -q enable govfs-backup@other.timer'
+ok 'the archive uninstalls' run '/usr/local/share/govfs/install --uninstall'
+is "$(run 'systemctl list-units --no-legend "govfs*"; ! grep -sh ^gov /proc/[0-9]*/comm')" '' \
+    'no unit or process is left'
+is "$(run 'find /usr/local /etc/systemd -name "*gov*"')" '' 'no file is left'
+ok 'a new installation finds the state' run '/opt/govfs/install; grep -x hello /gov/config/a'
+
+ok 'the host leaves its cluster' run '
+	token=$(until gov invite 2> /dev/null; do sleep 0.1; done)
+	gov join "$token" -c /other.conf --state /other --name other --listen 127.0.0.1:7450
+	systemd-run -q govfsd -c /other.conf --no-mount
+	until gov leave 2>&1 < /dev/null; do sleep 0.1; done
+	rm -r /data/govfs'
+reboot_host
+is "$(unit_state)" 'enabled inactive' 'it then boots without a failure'
+done_testing
