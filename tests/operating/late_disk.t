@@ -6,13 +6,13 @@ make_tmp
 cd "$tmp" || exit
 mkdir etc data
 conf=etc/govfs.conf
-condition() { "$GOVFSD" -c $conf --initialized --join-file join 2> log; }
+condition() { "$GOVFSD" -c "$conf" --initialized --join-file join 2> log; }
 without_disk() {
 	local status=0
 	mv data disk
 	condition || status=$?
 	mv disk data
-	return $status
+	return "$status"
 }
 start() {
 	"$GOVFSD" -c $conf --no-mount --join-file join 2> log {tap_out}>&- {tap_err}>&- &

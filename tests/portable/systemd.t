@@ -47,9 +47,11 @@ is "$(run 'find /usr/local /etc/systemd -name "*gov*"')" '' 'no file is left'
 ok 'a new installation finds the state' run '/opt/govfs/install; grep -x hello /gov/config/a'
 
 ok 'the host leaves its cluster' run '
-	token=$(until gov invite 2> /dev/null; do sleep 0.1; done)
-	gov join "$token" -c /other.conf --state /other --name other --listen 127.0.0.1:7450
-	systemd-run -q govfsd -c /other.conf --no-mount
+	token=$(until gov invite --uses 2 2> /dev/null; do sleep 0.1; done)
+	for i in 1 2; do
+		gov join "$token" -c /h$i.conf --state /h$i --name h$i --listen 127.0.0.1:745$i
+		systemd-run -q govfsd -c /h$i.conf --no-mount
+	done
 	until gov leave 2>&1 < /dev/null; do sleep 0.1; done
 	rm -r /data/govfs'
 reboot_host
