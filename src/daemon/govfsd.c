@@ -339,6 +339,7 @@ open_faces(struct daemon *d, const struct options *opt, const struct group_conf 
 	    .state_dir = d->host.state,
 	    .labels = d->host.conf.labels,
 	    .strict = opt->strict,
+	    .local_paths = opt->local_paths,
 	    .gone = on_gone,
 	    .connect = connect_by_mount,
 	    .arg = d,

@@ -50,6 +50,8 @@ usage(FILE *to)
 	    "                        in FILE\n"
 	    "      --no-mount        do not mount; needs neither root nor /dev/fuse\n"
 	    "  -o strict             linearizable reads: contact the leader on every open\n"
+	    "  -o local_paths        save a round trip per change, at the risk of writing\n"
+	    "                        to a file that another host has just replaced\n"
 	    "  -t, --test            check whether the daemon would start; exit 0 or 1\n"
 	    "      --reload PID      reload that daemon and wait for it; exit 0 or 1\n"
 	    "  -h, --help            print this help\n"
@@ -106,9 +108,12 @@ options_parse(int argc, char **argv, struct options *ret)
 			ret->state = optarg;
 			break;
 		case 'o':
-			if (strcmp(optarg, "strict") != 0)
+			if (strcmp(optarg, "strict") == 0)
+				ret->strict = true;
+			else if (strcmp(optarg, "local_paths") == 0)
+				ret->local_paths = true;
+			else
 				return refuse_mount_option(optarg, "there is no such option");
-			ret->strict = true;
 			break;
 		case 'T': /* the govfsd that runs asks the next one */
 			ret->takes = optarg;
@@ -133,6 +138,8 @@ options_parse(int argc, char **argv, struct options *ret)
 		return usage(stderr);
 	if (ret->strict && ret->no_mount)
 		return refuse_mount_option("strict", "has no effect with --no-mount");
+	if (ret->local_paths && ret->no_mount)
+		return refuse_mount_option("local_paths", "has no effect with --no-mount");
 	ret->mountpoint = argv[optind]; /* NULL at the end */
 	return 0;
 }

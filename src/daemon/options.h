@@ -20,6 +20,7 @@ struct options {
 	const char *join_file; /* has a code: STATE/identity is made by it, if there is none */
 	const char *mountpoint; /* NULL: the configuration's */
 	bool strict;
+	bool local_paths;
 	bool no_mount;
 	bool test; /* the configuration, and no more */
 	bool unmount; /* what a daemon has left that nobody takes over */

@@ -319,7 +319,7 @@ across_hosts() {
 
 compare_paths() {
 	for lag in wal_sync_delay_ms replay_delay_ms; do
-		ok "seed $seed, $lag: each change reaches the file that its path names" \
+		ok "F14: seed $seed, $lag: each change reaches the file that its path names" \
 		    across_hosts paths $lag
 	done
 }
@@ -332,7 +332,7 @@ compare_locks() {
 }
 
 for seed in $(seq "$GOV_SEED" $((GOV_SEED + ${GOV_SEEDS:-4} - 1))); do
-	for part in ${GOV_PARTS:-calls}; do
+	for part in ${GOV_PARTS:-calls paths}; do
 		"compare_$part"
 	done
 done

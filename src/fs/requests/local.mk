@@ -8,6 +8,7 @@ libfs_a_SOURCES += \
 	src/fs/requests/reply.c \
 	src/fs/requests/request_carry.c \
 	src/fs/requests/requests.c src/fs/requests/requests.h \
+	src/fs/requests/retry.c src/fs/requests/retry.h \
 	src/fs/requests/ring.c src/fs/requests/ring.h \
 	src/fs/requests/submit.c \
 	src/fs/requests/tid.c

@@ -157,7 +157,7 @@ static void
 refuse_parked(struct parked *p, int err)
 {
 	fuse_req_interrupt_func(p->req, NULL, NULL);
-	tid_of(p->rq, p->tid)->stale_ino = 0; /* the next open is no retry */
+	retry_end(&tid_of(p->rq, p->tid)->retry);
 	reply_errno(p->req, err);
 	if (calls_of(p)->give_up != NULL)
 		calls_of(p)->give_up(calls_of(p)->arg, p);

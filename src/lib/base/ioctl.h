@@ -4,8 +4,13 @@
 #ifndef BASE_IOCTL_H
 #define BASE_IOCTL_H
 
+#include <fcntl.h>
 #include <stdint.h>
 #include <sys/ioctl.h>
+
+/* For open(2): F14 applies even to a TTL file, and with -o local_paths.  The flag means nothing
+ * else for a regular file, and older daemons ignore it. */
+#define GOVFS_O_BARRIER O_ASYNC
 
 /* Commit this handle's draft only while the file's version is that revision, or,
  * with 0, while there is no such file; else close(2) and fsync(2) say ESTALE. */
