@@ -34,6 +34,11 @@
 #include "govhistory/upcoming.h"
 #include "rules/rules.h"
 
+enum {
+	PUT_AGAIN = -1, /* instead of an exit code: no revision is known to have the content */
+	PUT_ATTEMPTS = 32,
+};
+
 /* What the commit is conditional on. */
 struct condition {
 	bool if_rev;
@@ -157,6 +162,8 @@ print_conflict(const struct gov_args *args, uint64_t now)
 static int
 report_success(const struct put *p, uint64_t rev, bool has_written)
 {
+	if (rev == 0)
+		return PUT_AGAIN;
 	if (p->options.rollback_s == 0 &&
 	    upcoming_refuse_rollback(&p->place, has_written) != EXIT_OK)
 		return EXIT_CONFLICT;
@@ -200,6 +207,19 @@ apply_put(const struct put *p)
 	return submit_put(p, "apply", false);
 }
 
+static uint64_t
+unreadable_revision(const struct gov_place *place)
+{
+	json_t *request = path_request("get", place->rel), *reply;
+	uint64_t rev;
+
+	json_object_set_new(request, "content", json_false());
+	reply = gov_try(place, request);
+	rev = (uint64_t)gov_int(reply, "rev");
+	json_decref(reply);
+	return rev;
+}
+
 /* The revision of a file that already had this content; 0 if it has changed since. */
 static uint64_t
 unchanged_revision(const struct gov_place *place, struct slice data)
@@ -211,6 +231,8 @@ unchanged_revision(const struct gov_place *place, struct slice data)
 	buf_init(&content, LIMIT_FILE_MAX);
 	if (json_get_bytes(reply, "content", &content) == 0 && slice_eq(buf_slice(&content), data))
 		rev = (uint64_t)gov_int(reply, "rev");
+	else if (gov_refusal(reply) == REFUSAL_permission_denied)
+		rev = unreadable_revision(place);
 	buf_fini(&content);
 	json_decref(reply);
 	return rev;
@@ -318,7 +340,7 @@ make_parents(const char *path)
 static int
 open_target(const char *path, bool if_rev, uint64_t expect)
 {
-	int flags = O_WRONLY | O_CLOEXEC;
+	int flags = O_WRONLY | O_CLOEXEC | GOVFS_O_BARRIER;
 	struct stat st;
 	int fd;
 
@@ -432,6 +454,20 @@ put_by_mount(const struct put *p)
 	return err == 0 ? report_success(p, rev, true) : report_failure(p, err);
 }
 
+/* A write to a file that was deleted after the open succeeds, but stores nothing. */
+static int
+put_until_stored(const struct put *p, bool by_mount)
+{
+	for (unsigned i = 0; i < PUT_ATTEMPTS; i++) {
+		int code = by_mount ? put_by_mount(p) : put_by_request(p);
+
+		if (code != PUT_AGAIN)
+			return code;
+	}
+	return gov_fail("%s: other writers replaced or deleted the file during each of %d "
+	    "attempts; run 'gov log %s' to find them", p->path, PUT_ATTEMPTS, p->path);
+}
+
 static int
 put_input(struct put *p)
 {
@@ -448,7 +484,7 @@ put_input(struct put *p)
 	if (err != 0)
 		code = gov_fail_errno("standard input", err == -EMSGSIZE ? -EFBIG : err);
 	else
-		code = by_mount ? put_by_mount(p) : put_by_request(p);
+		code = put_until_stored(p, by_mount);
 	buf_fini(&data);
 	return code;
 }

@@ -1,0 +1,110 @@
+#!/usr/bin/env bash
+# F14: changes by path on a host that lags, and what must not wait for the leader.  random.t has
+# the combinations of ordinary calls.
+# shellcheck source=tests/lib.sh disable=SC2317
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+need python3 getfattr
+patient_up 3
+leader=$(cluster leader)
+me=$((leader % 3 + 1))
+there=$(host "$leader") here=$(host $me)
+
+# Ends the lag, and has this host's kernel cache the paths.
+settle() { # PATH...
+	fault $me replay_delay_ms 0
+	fault $me wal_sync_delay_ms 0
+	sync_host "$here" && sync_host "$there"
+	(cd "$here" && stat -L . "$@" > /dev/null)
+}
+contents() { settle && (cd "$there" && cat "$@" | xargs); }
+switch() { ln -s "$1" "$there/next" && mv -T "$there/next" "$there/current"; }
+is_parked() { [ "$(metric $me govfs_parked)" -gt 0 ] || ! kill -0 "$1"; }
+
+mkdir "$there"/{a,b,ttl}
+gov ttl "$there/ttl" 1h > /dev/null
+switch a
+
+# after_switch DELAY_MS: current/f has become b/f, and this host's kernel still has a/f
+after_switch() {
+	switch a
+	echo old | tee "$there/a/f" > "$there/b/f"
+	settle current/f b/f
+	fault $me replay_delay_ms "$1"
+	switch b
+}
+save() { echo new > "$here/current/f"; }
+
+after_switch 100
+save
+is "$(contents a/f b/f)" "old new" "F14: a save follows a link in the root directory"
+
+fault $me replay_queue 1
+after_switch 100
+save
+is "$(contents a/f b/f)" "old new" "F14: also after the replay queue has overflowed"
+fault $me replay_queue 0
+
+after_switch 60000
+like "$(save 2>&1)" "*Input/output error*" "F14: with replay stuck, the save fails"
+is "$(contents a/f b/f)" "old old" "and changes nothing"
+
+after_switch 500
+save &
+wait_for 5 is_parked $!
+cluster restart $me
+ok "O9: a save that waits for replay survives a reload" wait $!
+is "$(contents a/f b/f)" "old new" "and follows the link"
+
+for change in 'sed -i s/old/other/ f' 'rm f' 'mv f backup'; do
+	echo old | tee "$there/ttl/f" > "$there/ttl/backup"
+	settle ttl/f
+	fault $me wal_sync_delay_ms 100
+	(cd "$there/ttl" && $change)
+	like "$(gov put --print-rev "$here/ttl/f" <<< new) $(contents ttl/f ttl/backup)" \
+	    "[1-9]* new old" "F14: gov put of a TTL file after '$change'"
+done
+
+(until [ -e "$tmp/enough" ]; do rm -f "$there/a/f"; done) &
+for i in {1..25}; do gov put --print-rev "$here/a/f" <<< "$i"; done > "$tmp/revisions"
+touch "$tmp/enough"
+wait $!
+is "$(grep -c '^[1-9]' "$tmp/revisions")" 25 "gov put reports a revision while others delete"
+
+echo one | tee "$there/a/log" > "$there/a/deleted"
+settle
+exec {log}>> "$here/a/log" {deleted}>> "$here/a/deleted"
+fault $me replay_delay_ms 100
+mv "$there/a/log" "$there/a/log.1"
+rm "$there/a/deleted"
+ok "F14: descriptors still work after a rename or delete" python3 -c "
+import os
+for fd in $log, $deleted:
+    os.fchmod(fd, 0o640), os.write(fd, b'two\n'), os.fsync(fd)"
+exec {log}>&- {deleted}>&-
+is "$(contents a/log.1)" "one two" "a logger's line goes to the renamed file"
+ok "and neither old name returns" test ! -e "$there/a/log" -a ! -e "$there/a/deleted"
+
+# This host hears nothing, so a call that asked the leader could not succeed.
+opens_alone() { # PATH
+	local status=0
+	settle "$1"
+	fault $me net_drop_in -1
+	cat "$here/$1" > /dev/null && : >> "$here/$1" || status=1
+	[[ $1 != ttl/* ]] || touch "$here/$1" || status=1
+	fault $me net_drop_in 0
+	return $status
+}
+ok "T6: opening and touching a TTL file need no round trip" opens_alone ttl/f
+
+cluster kill $me
+printf '%s\n' -o local_paths > "$DIR/options"
+cluster start $me && cluster ready 60
+ok "with -o local_paths, neither does opening a permanent file" opens_alone b/f
+cluster ready 60
+settle b/f
+fault $me wal_sync_delay_ms 100
+mv "$there/b/f" "$there/b/backup"
+gov put "$here/b/f" <<< newer
+is "$(contents b/f b/backup)" "newer new" "F14: gov put keeps the guarantee there"
+done_testing
