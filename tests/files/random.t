@@ -332,7 +332,7 @@ compare_locks() {
 }
 
 for seed in $(seq "$GOV_SEED" $((GOV_SEED + ${GOV_SEEDS:-4} - 1))); do
-	for part in ${GOV_PARTS:-calls paths}; do
+	for part in ${GOV_PARTS:-calls paths locks}; do
 		"compare_$part"
 	done
 done
