@@ -205,12 +205,12 @@ gov_fail_link(const char *given, int err)
 static bool
 move_place(const char *given, int found, struct gov_place *place, const struct gov_place *target)
 {
+	if (found < 0) /* first, because `given' may belong to the place */
+		(void)gov_fail_link(given, found);
 	if (found != 0)
 		gov_place_fini(place);
 	if (found > 0)
 		*place = *target;
-	if (found < 0)
-		(void)gov_fail_link(given, found);
 	return found >= 0;
 }
 
