@@ -323,6 +323,13 @@ stage_meta(const struct changeset *set, struct staged_file *f, const struct file
 		f->now.mode = source->mode;
 }
 
+/* For a restore, govfsd decides who gets the file. */
+static bool
+may_set_owner(const struct changeset *set, enum stage_policy policy)
+{
+	return set->uid == 0 || policy == STAGE_RESTORE;
+}
+
 static int
 stage_one(struct changeset *set, const char *path, const struct file_meta *source,
     struct slice content, enum stage_policy policy)
@@ -347,6 +354,9 @@ stage_one(struct changeset *set, const char *path, const struct file_meta *sourc
 	stage_meta(set, f, source, policy);
 	if (!is_as_in_base(set, f, content))
 		changeset_rewrite(set, f, content);
+	/* As with ln -sfn, a switched link is a new one, and only root can give it away. */
+	if (S_ISLNK(f->now.mode) && f->rewritten && !may_set_owner(set, policy))
+		f->now = (struct file_meta){f->now.mode, set->uid, set->gid};
 	if (changeset_is_full(set) && !set->unbounded)
 		return changeset_too_large(set->target);
 	return EXIT_OK;
