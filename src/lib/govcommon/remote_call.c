@@ -33,6 +33,7 @@ struct remote_call {
 	struct transfer transfer;
 	enum call_state state;
 	unsigned n_tries, timeout_s;
+	enum { LOOKUP_QUICK, LOOKUP_TIMED_OUT, LOOKUP_PATIENT } lookup;
 	enum operation_effect effect; /* a dry run only reads */
 	bool may_have_written;	      /* an earlier attempt's outcome is unknown */
 	bool adds_sync; /* the command did not ask for it */
@@ -97,7 +98,9 @@ try_url(struct remote_call *c, unsigned url)
 	transfer_stop(c->client, &c->transfer);
 	c->transfer = (struct transfer){.url = url % remote_url_count(), .operation = c->operation,
 	    .body = json_dumps(body, JSON_COMPACT),
-	    .must_not_repeat = c->effect == EFFECT_WRITES_ONCE};
+	    .must_not_repeat = c->effect == EFFECT_WRITES_ONCE,
+	    .connect_s = c->lookup == LOOKUP_PATIENT ? LIMIT_REMOTE_SLOW_CONNECT_S :
+		LIMIT_REMOTE_CONNECT_S};
 	c->n_tries++;
 	transfer_start(c->client, &c->transfer);
 	json_decref(body);
@@ -278,6 +281,11 @@ answer_unknown(const struct remote_call *c, struct buf *lines)
 static enum call_state
 try_next(struct remote_call *c, struct buf *lines)
 {
+	/* Wait for a slow name server only after every URL has had its chance. */
+	if (c->n_tries >= remote_url_count() && c->lookup == LOOKUP_TIMED_OUT) {
+		c->lookup = LOOKUP_PATIENT;
+		c->n_tries = 0;
+	}
 	if (c->n_tries == remote_url_count())
 		(void)poll(NULL, 0, RETRY_MS);
 	if (c->n_tries > remote_url_count()) {
@@ -304,6 +312,8 @@ take_no_reply(struct remote_call *c, struct buf *lines)
 	const bool was_rejected = t->status >= 300 && t->status < 500;
 
 	note_failure(c, t->error);
+	if (t->lookup_timed_out && c->lookup == LOOKUP_QUICK)
+		c->lookup = LOOKUP_TIMED_OUT;
 	if (c->effect != EFFECT_READS && t->sent == t->body_len && !was_rejected)
 		c->may_have_written = true;
 	if (c->may_have_written && c->effect == EFFECT_WRITES_ONCE)

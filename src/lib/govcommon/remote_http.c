@@ -206,10 +206,13 @@ finish_transfer(const CURLMsg *message)
 {
 	const CURLcode result = message->data.result;
 	struct transfer *t = NULL;
+	curl_off_t lookup_us = 0; /* stays 0 until the lookup has ended */
 
 	(void)lib.curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, (char **)&t);
 	assert(t != NULL && message->msg == CURLMSG_DONE);
 	(void)lib.curl_easy_getinfo(t->handle, CURLINFO_RESPONSE_CODE, &t->status);
+	(void)lib.curl_easy_getinfo(t->handle, CURLINFO_NAMELOOKUP_TIME_T, &lookup_us);
+	t->lookup_timed_out = result == CURLE_OPERATION_TIMEDOUT && lookup_us == 0;
 	t->state = result == CURLE_OK ? TRANSFER_COMPLETE : TRANSFER_FAILED;
 	if (result != CURLE_OK && *t->error == '\0')
 		snprintf(t->error, sizeof(t->error), "%s", lib.curl_easy_strerror(result));
@@ -289,7 +292,7 @@ configure_transfer(struct transfer *t, const char *url)
 	SET(ERRORBUFFER, t->error);
 	SET(NOSIGNAL, 1L);
 	SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-	SET(CONNECTTIMEOUT, (long)LIMIT_REMOTE_CONNECT_S);
+	SET(CONNECTTIMEOUT, (long)t->connect_s);
 	SET(FRESH_CONNECT, (long)t->must_not_repeat);
 	SET(USERAGENT, "gov/" PACKAGE_VERSION);
 	SET(HTTPHEADER, headers);

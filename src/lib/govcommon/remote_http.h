@@ -13,12 +13,13 @@ enum { TRANSFER_ERROR_BYTES = 256 };
 
 struct remote_client;
 
-/* One POST.  The caller sets the first four fields and zeroes the rest. */
+/* One POST.  The caller sets the first five fields and zeroes the rest. */
 struct transfer {
 	unsigned url; /* index */
 	const char *operation;
 	char *body;	      /* owned */
 	bool must_not_repeat; /* not even inside libcurl */
+	unsigned connect_s;   /* time limit, including the name lookup */
 
 	void *handle;
 	size_t body_len, sent; /* the server cannot have acted while sent < body_len */
@@ -26,6 +27,7 @@ struct transfer {
 	struct buf received;
 	uint64_t active_ns; /* when bytes last moved */
 	enum { TRANSFER_RUNNING, TRANSFER_COMPLETE, TRANSFER_FAILED } state;
+	bool lookup_timed_out;
 	char error[TRANSFER_ERROR_BYTES];
 };
 
