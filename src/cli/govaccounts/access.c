@@ -61,6 +61,8 @@ access_describe(const json_t *row)
 	if (json_is_true(json_object_get(row, "suspended")))
 		fputs("suspended, ", out);
 	fputs(json_is_true(json_object_get(row, "read_only")) ? "read-only" : "read-write", out);
+	if (json_is_true(json_object_get(row, "validate")))
+		fputs(", validate", out);
 	if (json_is_true(json_object_get(row, "operator")))
 		fputs(", operator", out);
 	if (json_is_true(json_object_get(row, "proxy")))

@@ -12,7 +12,10 @@
 
 #define ROW_FORMAT "%-12s  %-16s %-20s %-19s  %s"
 
-enum { OPT_ACCOUNT, OPT_READ_ONLY, OPT_PATH, OPT_EXPIRES, OPT_PROXY, OPT_METRICS, N_OPTIONS };
+enum {
+	OPT_ACCOUNT, OPT_READ_ONLY, OPT_PATH, OPT_EXPIRES, OPT_PROXY, OPT_METRICS, OPT_VALIDATE,
+	N_OPTIONS,
+};
 
 static int token_run(const struct gov_args *);
 
@@ -43,6 +46,8 @@ const struct cmd cmd_token = {
 		    "proxy can act as any account; only root may" },
 		[OPT_METRICS] = { 0, "metrics", NULL,
 		    "create a token that can read /api/v1/metrics and nothing else" },
+		[OPT_VALIDATE] = { 0, "validate", NULL,
+		    "refuse all changes, but allow dry runs, which execute validators" },
 	},
 	.run = token_run,
 };
@@ -65,6 +70,8 @@ create_token(const struct gov_args *args)
 		json_set_text(request, "account", args->value[OPT_ACCOUNT]);
 	if (args->value[OPT_METRICS] != NULL)
 		json_object_set_new(request, "metrics", json_true());
+	if (args->value[OPT_VALIDATE] != NULL)
+		json_object_set_new(request, "validate", json_true());
 	if (expires != NULL)
 		json_set_number(request, "expires_in_s", seconds);
 	code = access_parse_paths(args, args->value[OPT_PATH], request);

@@ -138,6 +138,9 @@ fill_principal(const struct credential *token, const struct credential *identity
 	if (identity->flags & CREDENTIAL_SUSPENDED)
 		return REFUSAL_unauthenticated;
 	p->scope.read_only = ((token->flags | identity->flags) & CREDENTIAL_READ_ONLY) != 0;
+	/* A token never has more permissions than its account. */
+	p->scope.validates = (token->flags & CREDENTIAL_VALIDATES) &&
+	    (identity->kind != CREDENTIAL_ACCOUNT || !(identity->flags & CREDENTIAL_READ_ONLY));
 	add_covered_paths(&p->scope, token, identity);
 	add_covered_paths(&p->scope, identity, token);
 	if (p->scope.paths_len == 0 && token->paths.len + identity->paths.len > 0)

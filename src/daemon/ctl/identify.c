@@ -112,6 +112,7 @@ narrow_scope(json_t *wanted, struct scope *scope)
 	    (paths != NULL && json_array_size(paths) == 0))
 		return REFUSAL_invalid;
 	narrow.read_only = scope->read_only = scope->read_only || read_only;
+	narrow.validates = scope->validates = scope->validates && !read_only;
 	json_array_foreach(paths, i, path) {
 		if (scope_add(&narrow, string_slice(path)) != 0)
 			return REFUSAL_invalid;

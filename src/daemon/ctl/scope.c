@@ -70,6 +70,13 @@ covers_request(const struct ctl_call *c, json_t *reply)
 	return covers_given_paths(scope, c->request, reply);
 }
 
+static bool
+is_allowed_dry_run(const struct ctl_call *c)
+{
+	return c->caller.scope.validates && strcmp(c->operation->name, "apply") == 0 &&
+	    json_is_true(json_object_get(c->request, "dry_run"));
+}
+
 enum refusal
 scope_admit(struct ctl_call *c, json_t *reply)
 {
@@ -84,7 +91,7 @@ scope_admit(struct ctl_call *c, json_t *reply)
 	}
 	if (op->scope == SCOPE_OWN)
 		return REFUSAL_NONE;
-	if (op->effect != EFFECT_READS && scope->read_only)
+	if (op->effect != EFFECT_READS && scope->read_only && !is_allowed_dry_run(c))
 		return REFUSAL_read_only_token;
 	if (scope->paths_len == 0 || op->scope == SCOPE_BY_HANDLER)
 		return REFUSAL_NONE;
@@ -210,6 +217,8 @@ scope_covers_command(const struct scope *scope, struct store_txn *txn, const str
 enum refusal
 scope_check_command(const struct ctl_call *c, const struct command *command)
 {
+	const bool changes_nothing =
+	    command->kind == COMMAND_propose && (command->flags & PROPOSE_DRY_RUN);
 	struct store_txn *txn;
 	bool covered;
 
@@ -218,7 +227,7 @@ scope_check_command(const struct ctl_call *c, const struct command *command)
 		    command->kind == COMMAND_credential_del);
 		return REFUSAL_NONE;
 	}
-	if (c->caller.scope.read_only)
+	if (c->caller.scope.read_only && !(changes_nothing && is_allowed_dry_run(c)))
 		return REFUSAL_read_only_token;
 	txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
 	covered = scope_covers_command(&c->caller.scope, txn, command);

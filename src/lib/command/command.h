@@ -165,6 +165,8 @@ enum {
 	LEVEL_RESTORE_PRIVATE = 13, /* batch/access.h: private files get no newer grants */
 	LEVEL_LINK_LIFETIME = 13, /* a symbolic link can be made permanent, or get a TTL */
 	LEVEL_FILL_ACL = 13, /* fill can have an access ACL */
+	LEVEL_VALIDATE_TOKEN = 13, /* CREDENTIAL_VALIDATES */
+	LEVEL_WITHOUT_ROLLOUT = 13, /* PROPOSE_WITHOUT_ROLLOUT */
 	LEVEL_NEWEST = 13,
 };
 
@@ -260,6 +262,8 @@ enum command_flag {
 	TRIAL_TEMPORARY = 1 << 0,
 	/* propose: check and validate only; the outcome's value is the approvals needed */
 	PROPOSE_DRY_RUN = 1 << 1,
+	/* propose: a dry run as if the author's rollout with the ID in `node' had been aborted */
+	PROPOSE_WITHOUT_ROLLOUT = 1 << 2,
 	/* confirm: no, it goes back now */
 	CONFIRM_NOT = 1 << 0,
 	/* review: one of them, or it is a comment */

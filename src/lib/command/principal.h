@@ -15,6 +15,7 @@
 /* How an API token narrows its owner's permissions.  Zeroed: no restriction. */
 struct scope {
 	bool read_only;
+	bool validates;		       /* read-only, except for dry runs of "apply" */
 	size_t paths_len;	       /* 0: the whole tree */
 	char paths[LIMIT_SCOPE_BYTES]; /* allowed paths, each followed by a NUL */
 };

@@ -87,6 +87,11 @@ draft_token(struct ctl_call *c, struct credential_draft *d, const json_t *reques
 		t->flags |= CREDENTIAL_READ_ONLY;
 		t->paths = slice_of(METRICS_SCOPE, sizeof(METRICS_SCOPE));
 	}
+	if (json_is_true(json_object_get(request, "validate"))) {
+		if (ctl_level(c->ctl) < LEVEL_VALIDATE_TOKEN)
+			return ctl_refuse_as(reply, REFUSAL_upgrade_needed);
+		t->flags |= CREDENTIAL_READ_ONLY | CREDENTIAL_VALIDATES;
+	}
 	if (!c->caller.privileged &&
 	    (!slice_eq(t->account, own_account) || (t->flags & CREDENTIAL_PROXY)))
 		return ctl_refuse_as(reply, REFUSAL_root_only);
@@ -183,6 +188,8 @@ token_json(const struct credential *t, bool expired)
 	json_set_number(o, "expires_s", t->expires_s);
 	json_object_set_new(o, "expired", json_boolean(expired));
 	json_object_set_new(o, "proxy", json_boolean(t->flags & CREDENTIAL_PROXY));
+	if (t->flags & CREDENTIAL_VALIDATES)
+		json_object_set_new(o, "validate", json_true());
 	return o;
 }
 
