@@ -7,12 +7,16 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 
 #include "actions/submit.h"
 #include "base/hex.h"
 #include "base/idmap.h"
 #include "base/json.h"
+#include "base/limits_requests.h"
+#include "base/sha256.h"
+#include "govcommon/remote.h"
 
 int
 changeset_too_large(const char *object)
@@ -84,6 +88,34 @@ fail_to_read(const struct changeset *set, const char *path, const char *cause)
 	return set->may_lack_base ? EXIT_FAILED : changeset_fail(path, cause);
 }
 
+/* A source may be a tiny part of its target, and local requests are cheaper than listing it all. */
+void
+changeset_prefetch(struct changeset *set, bool will_load)
+{
+	const unsigned max_pages = will_load ? UINT_MAX : LIMIT_BATCHED / LIMIT_LIST_PAGE + 1;
+	json_t *entries, *entry;
+	size_t i;
+
+	assert(set->listed == NULL);
+	if (!S_ISDIR(set->top->old.mode) || *set->top->path == '\0')
+		return;
+	if (!will_load && !gov_is_remote())
+		return;
+	entries = json_array();
+	set->listed = json_object();
+	set->is_all_listed =
+	    snapshot_list_tree(&set->base, set->top->path, max_pages, entries) == 0;
+	json_array_foreach(entries, i, entry) {
+		char *path = gov_json_path(entry, "path");
+
+		if (json_object_get(entry, "refusal") != NULL ||
+		    json_object_set_nocheck(set->listed, path, entry) != 0)
+			set->is_all_listed = false;
+		free(path);
+	}
+	json_decref(entries);
+}
+
 struct staged_file *
 changeset_find(struct changeset *set, const char *path)
 {
@@ -95,6 +127,9 @@ changeset_find(struct changeset *set, const char *path)
 	HASH_FIND_STR(set->files, path, f);
 	if (f != NULL)
 		return f;
+	facts = json_incref(json_object_get(set->listed, path));
+	if (facts != NULL || set->is_all_listed)
+		return add_file(set, path, facts);
 	parent_path(path, dir);
 	HASH_FIND_STR(set->files, dir, parent);
 	if (parent == NULL || S_ISDIR(parent->old.mode))
@@ -195,6 +230,7 @@ changeset_fini(struct changeset *set)
 		buf_fini(&f->attributes);
 		free(f);
 	}
+	json_decref(set->listed);
 	gov_place_fini(&set->place);
 }
 
@@ -258,16 +294,34 @@ changeset_is_full(const struct changeset *set)
 }
 
 static bool
+link_had_target(const struct staged_file *f, struct slice target)
+{
+	char *old = gov_json_path(f->facts, "symlink");
+	const bool same = slice_eq(slice_str(old), target);
+
+	free(old);
+	return same;
+}
+
+static bool
 is_as_in_base(const struct changeset *set, const struct staged_file *f, struct slice content)
 {
+	char checksum[SHA256_TEXT_BYTES];
 	struct buf old;
-	bool same = !f->rewritten && changeset_keeps_node(f);
+	bool same;
 
-	if (S_ISREG(f->old.mode) && (size_t)gov_int(f->facts, "size") != content.len)
+	if (f->rewritten || !changeset_keeps_node(f))
 		return false;
+	if (S_ISDIR(f->old.mode))
+		return true;
+	if (S_ISLNK(f->old.mode))
+		return link_had_target(f, content);
+	if ((size_t)gov_int(f->facts, "size") != content.len)
+		return false;
+	if (json_object_get(f->facts, "sha256") != NULL)
+		return strcmp(gov_str(f->facts, "sha256"), sha256_text(content, checksum)) == 0;
 	buf_init(&old, content.len);
-	same = same && (S_ISDIR(f->old.mode) ||
-	    (snapshot_read(&set->base, f->path, &old) == 0 && slice_eq(buf_slice(&old), content)));
+	same = snapshot_read(&set->base, f->path, &old) == 0 && slice_eq(buf_slice(&old), content);
 	buf_fini(&old);
 	return same;
 }
@@ -421,8 +475,14 @@ changeset_sort(struct changeset *set)
 int
 changeset_load(struct changeset *set)
 {
+	const char *path;
+	json_t *facts;
+
+	json_object_foreach(set->listed, path, facts)
+		(void)changeset_find(set, path);
 	/* New files are appended, so the loop reaches them too. */
-	for (const struct staged_file *f = set->files; f != NULL; f = f->hh.next) {
+	for (const struct staged_file *f = set->files; f != NULL && !set->is_all_listed;
+	    f = f->hh.next) {
 		if (S_ISDIR(f->old.mode) && *f->path != '\0' &&
 		    load_entries(set, f->path) != EXIT_OK)
 			return EXIT_FAILED;

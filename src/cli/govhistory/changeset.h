@@ -37,6 +37,8 @@ struct changeset {
 	struct gov_place place;
 	struct tree_snapshot base;
 	struct staged_file *files, *top; /* every path looked at so far; the target */
+	json_t *listed;			 /* facts by path, from changeset_prefetch(); or NULL */
+	bool is_all_listed;		 /* the base has nothing else below the target */
 	unsigned n_staged;		 /* new or rewritten files */
 	uint64_t bytes;			 /* of their content */
 	uint32_t uid, gid;		 /* the caller, as govfsd sees it */
@@ -61,6 +63,9 @@ void changeset_fini(struct changeset *);
 int changeset_too_large(const char *object);
 /* Joins a directory and an untrusted relative name, which must not contain "..". */
 int changeset_join(const char *dir, const char *name, char ret[LIMIT_PATH]);
+/* Lists the target, so that staging an unchanged file costs no request.  `will_load': the caller
+ * needs the whole target anyway.  Whatever is not listed is looked up later, path by path. */
+void changeset_prefetch(struct changeset *, bool will_load);
 struct staged_file *changeset_find(struct changeset *, const char *path);
 int changeset_read(const struct changeset *, const struct staged_file *, struct buf *ret);
 /* Creates missing parents too, except for STAGE_RESTORE. */

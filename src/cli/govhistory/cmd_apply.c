@@ -54,6 +54,7 @@ stage_source(struct changeset *set, const struct apply_source *s)
 		return gov_fail_errno(s->name, -errno);
 	buf_init(&bytes, LIMIT_TREE_BYTES);
 	err = gov_read(fd, &bytes);
+	changeset_prefetch(set, s->is_content || s->policy == STAGE_SYNC);
 	if (err == 0)
 		code = stage_bytes(set, s, buf_slice(&bytes));
 	else if (err != -EISDIR)

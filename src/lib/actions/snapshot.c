@@ -128,8 +128,9 @@ snapshot_read(const struct tree_snapshot *s, const char *path, struct buf *ret)
 	return err != 0 ? err : buf_error(ret);
 }
 
-int
-snapshot_list(const struct tree_snapshot *s, const char *path, json_t *ret)
+static int
+list_pages(const struct tree_snapshot *s, const char *path, json_t *options /* takes */,
+    unsigned max_pages, json_t *ret)
 {
 	json_t *reply = NULL, *request;
 	int err;
@@ -137,14 +138,31 @@ snapshot_list(const struct tree_snapshot *s, const char *path, json_t *ret)
 	do {
 		request = json_pack("{s:s, s:b, s:O*}", "request", "list", "attributes", true,
 		    "after", json_object_get(reply, "next"));
+		json_object_update(request, options);
 		json_decref(reply);
 		reply = NULL;
 		err = ask_in_revision(s, path, request, &reply);
 		if (err == 0 && json_array_extend(ret, json_object_get(reply, "entries")) != 0)
 			err = -ENOMEM;
+		if (json_object_get(reply, "next") != NULL && --max_pages == 0)
+			err = -E2BIG;
 	} while (err == 0 && json_object_get(reply, "next") != NULL);
 	json_decref(reply);
+	json_decref(options);
 	return err;
+}
+
+int
+snapshot_list(const struct tree_snapshot *s, const char *path, json_t *ret)
+{
+	return list_pages(s, path, json_object(), UINT_MAX, ret);
+}
+
+int
+snapshot_list_tree(const struct tree_snapshot *s, const char *path, unsigned max_pages, json_t *ret)
+{
+	return list_pages(s, path, json_pack("{s:b, s:b}", "recursive", true, "sha256", true),
+	    max_pages, ret);
 }
 
 static int

@@ -13,6 +13,7 @@
 
 #include "base/hex.h"
 #include "base/json.h"
+#include "base/sha256.h"
 #include "past/evicted.h"
 #include "past/past.h"
 
@@ -48,6 +49,20 @@ list_is_full(const struct listing *l)
 	return json_array_size(l->entries) >= l->limit || l->cursor.reply_bytes >= LIMIT_LIST_BYTES;
 }
 
+/* A checksum reveals content, so it needs read permission. */
+static void
+add_checksum(struct read_cursor *c, json_t *entry)
+{
+	enum { HASHED_PER_REPLY_BYTE = 64 }; /* ends a page after 64 MiB of work */
+	char text[SHA256_TEXT_BYTES];
+	struct slice content;
+
+	if (!S_ISREG(c->node.mode) || read_content(c, &content) != 0)
+		return;
+	json_set_text(entry, "sha256", sha256_text(content, text));
+	c->reply_bytes += content.len / HASHED_PER_REPLY_BYTE;
+}
+
 static int
 add_entry(struct listing *l, bool has_node, int err)
 {
@@ -61,6 +76,8 @@ add_entry(struct listing *l, bool has_node, int err)
 		int missing = read_describe(c, entry);
 
 		err = missing != 0 ? missing : err;
+		if (get_flag(c->query->request, "sha256", false))
+			add_checksum(c, entry);
 	} else {
 		json_set_path(entry, "path", read_path(c));
 		if (has_node)
