@@ -59,6 +59,8 @@ for i in 1 2 3; do
 	#!/bin/bash
 	case \$* in
 	'reload dnsmasq') kill -HUP "\$(cat $DIR/$i/dnsmasq.pid)" ;;
+	'start govfs-render@'*) ;; # reload_output.t and deploy/boot_long.t run this unit
+	is-system-running) echo running ;;
 	*) echo "\${@: -1}" >> $tmp/units ;;
 	esac
 	END

@@ -77,6 +77,21 @@ refused haproxy 'a port in use' "bind $busy" 'cannot bind socket*already in use'
 refused haproxy 'a socket that passes haproxy -c' 'bind unix@none/socket' 'cannot bind UNIX socket'
 omits 'is not loaded' 0 'no mistake has reached h3' cat "$tmp"/{nginx,haproxy}3/log
 
+# Without a rollout, a refused file stays.
+count() { matching -c "$1" "$tmp/$2"; }
+exceeds() { [ "$(count "${@:2}")" -gt "$1" ]; }
+haproxy_conf later 'bind unix@later/socket' | gov put "$(on 1 haproxy)"
+wait_for 10 exceeds 2 'is not loaded' haproxy3/log
+is "$(count 'Loading failure' haproxy3/log)" 1 'HAProxy is not given a refused file again'
+quiet gov sync --loaded "$(on 1 haproxy)" --within 1ms
+said '*cannot bind UNIX socket*To try again*' 'the report stays failed, and says how to retry'
+mkdir "$tmp"/haproxy{2,3}/later
+stop "${masters[haproxy3]}"
+start_haproxy 3
+ok 'a restart of HAProxy allows another attempt' await_states haproxy 'h2:failed h3:loaded'
+haproxy_conf changed 'bind unix@later/socket' | gov put "$(on 1 haproxy)"
+ok 'and so does a change' loaded haproxy
+
 command_of() { local -n words=$1_command; (run_in "${1}2" "${words[@]}"); }
 for service in nginx haproxy; do
 	ok "$service: a good file is rolled out" roll $service two

@@ -7,6 +7,7 @@
 #include <grp.h>
 #include <libgen.h>
 #include <limits.h>
+#include <poll.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,9 +20,9 @@
 
 enum {
 	OPT_NAME, OPT_RENDER, OPT_OUTPUT, OPT_MODE, OPT_OWNER, OPT_CHECK, OPT_TIMEOUT,
-	OPT_MIN_INTERVAL, OPT_ONCE, OPT_FORGET,
+	OPT_MIN_INTERVAL, OPT_EVERY, OPT_ONCE, OPT_FORGET,
 };
-enum { TIMEOUT_S = 60, TIMEOUT_MAX_S = 86400 };
+enum { TIMEOUT_S = 60, TIMEOUT_MAX_S = 86400, PARTITION_POLL_MS = 200 };
 
 static int reload_run(const struct gov_args *);
 
@@ -47,6 +48,8 @@ const struct cmd cmd_reload = {
 		    "kill a renderer, check or COMMAND that takes longer (default: 1m)" },
 		[OPT_MIN_INTERVAL] = { 0, "min-interval", "DURATION",
 		    "wait at least this long between two runs of COMMAND (default: 0s)" },
+		[OPT_EVERY] = { 0, "every", "DURATION", "also run --render at this interval, and "
+		    "load its output if that has changed (default: never)" },
 		[OPT_ONCE] = { 0, "once", NULL, "load the files once and exit, without reporting" },
 		[OPT_FORGET] = { 0, "forget", NULL,
 		    "remove the report of a reloader that has died on this host" },
@@ -188,6 +191,30 @@ parse_reload_periods(struct reloader *r, const char *timeout, const char *interv
 }
 
 static int
+parse_every(struct reloader *r, const char *every)
+{
+	if (every == NULL)
+		return EXIT_OK;
+	if (r->render == NULL || r->once)
+		return gov_misuse("reload: --every requires --render, and excludes --once");
+	if (!when_parse_duration(every, TIMEOUT_MAX_S, &r->every_ns) || r->every_ns < NS_PER_S)
+		return gov_usage("--every %s: expected a duration from 1s to 1d", every);
+	return EXIT_OK;
+}
+
+/* At a host's first boot, no unit can be ordered after a partition that it has yet to join. */
+static void
+await_partition(const struct reloader *r, const char *path)
+{
+	const uint64_t until_ns = clock_now_ns() + r->timeout_ns;
+
+	if (gov_lacks_partition(path))
+		gov_note("%s: waiting for this host to mount the partition", path);
+	while (gov_lacks_partition(path) && clock_now_ns() < until_ns)
+		(void)poll(NULL, 0, PARTITION_POLL_MS);
+}
+
+static int
 forget_report(const struct gov_args *args, const char *name)
 {
 	struct gov_place place;
@@ -230,6 +257,7 @@ reload_run(const struct gov_args *args)
 		return gov_misuse("reload: --render and --output require each other");
 	if ((code = parse_reload_periods(&r, nonempty(args->value[OPT_TIMEOUT]),
 	    nonempty(args->value[OPT_MIN_INTERVAL]))) != EXIT_OK ||
+	    (code = parse_every(&r, nonempty(args->value[OPT_EVERY]))) != EXIT_OK ||
 	    (code = parse_output_permissions(&r, nonempty(args->value[OPT_MODE]),
 	    nonempty(args->value[OPT_OWNER]))) != EXIT_OK)
 		return code;
@@ -237,8 +265,11 @@ reload_run(const struct gov_args *args)
 	r.operands = json_array();
 	r.paths = json_array();
 	code = r.output != NULL ? name_candidate(&r) : EXIT_OK;
-	for (int i = 0; i < n_paths && code == EXIT_OK; i++)
+	for (int i = 0; i < n_paths && code == EXIT_OK; i++) {
+		if (r.once)
+			await_partition(&r, args->argv[i]);
 		code = add_watched_path(&r, args, args->argv[i]);
+	}
 	if (code == EXIT_OK)
 		code = reload_serve(&r);
 	gov_place_fini(&r.place);

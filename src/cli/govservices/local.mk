@@ -8,4 +8,5 @@ libcli_a_SOURCES += \
 	src/cli/govservices/reload_link.c \
 	src/cli/govservices/reload_loop.c \
 	src/cli/govservices/reload_mount.c \
+	src/cli/govservices/reload_notes.c \
 	src/cli/govservices/reload_steps.c

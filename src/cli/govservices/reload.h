@@ -44,6 +44,7 @@ struct reloader {
 	const char *name, *render, *output, *check; /* the last three may be NULL */
 	const char *const *command;
 	uint64_t timeout_ns, min_interval_ns;
+	uint64_t every_ns; /* between timed renderings; 0: none */
 	bool once; /* load once, and do not report */
 	int mode;  /* of the output; -1: not given */
 	uid_t uid; /* likewise */
@@ -53,6 +54,8 @@ struct reloader {
 	json_t *paths;	 /* where each leads, as "reloader-scan" takes them */
 	bool is_astray;	 /* an operand has ceased to lead into the tree, which has been logged */
 	char *candidate; /* the temporary file next to the output */
+	uint8_t rendered[32]; /* hash of the last candidate, with --every */
+	int notes_fd;	      /* -1: none */
 	struct reload_link link;
 	struct reload_mount mount;
 	sigset_t signals; /* blocked, and read from signal_fd */
@@ -75,7 +78,10 @@ void reload_wait(struct reloader *, uint64_t until_ns);
 void reload_complain(struct reloader *, const char *what, const char *why); /* unless repeated */
 
 /* reload_steps.c.  Unless these succeed, `failure' and `tail' say why. */
-bool reload_prepare(struct reloader *, const json_t *scan); /* renders and checks */
+/* RENDER_NEW: with --every, the candidate differs from the previous one. */
+enum render_result { RENDER_FAILED, RENDER_DONE, RENDER_NEW };
+enum render_result reload_render(struct reloader *, const json_t *scan);
+bool reload_check(struct reloader *);
 enum install_result reload_install(struct reloader *); /* replaces the output, runs the command */
 void reload_read_output(struct reloader *);
 
@@ -88,6 +94,11 @@ bool reload_scan_is_private(const json_t *scan); /* is there a file that not all
 /* Sends the report in the background, until govfsd accepts it or a newer one replaces it. */
 void reload_report(struct reloader *, const char *result, const json_t *scan, const char *message);
 void reload_flush_report(struct reloader *); /* waits a short time for the answer */
+
+/* reload_notes.c */
+void reload_notes_open(struct reloader *); /* commands must work without the file too */
+void reload_notes_clear(const struct reloader *);
+bool reload_notes_say_starting(const struct reloader *);
 
 /* reload_mount.c */
 void reload_mount_watch(struct reloader *); /* the mount that is there now */

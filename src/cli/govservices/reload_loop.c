@@ -25,6 +25,7 @@ enum {
 	BURST_MS = 1000,
 	RESCAN_S = 5, /* finds changes that raise no event, such as those of the host's labels */
 	BACKOFF_MAX_S = 60,
+	STARTING_S = 2, /* between attempts while the service has yet to start */
 	RECHECKS_MAX = 5, /* files that never stop changing must still be loaded */
 };
 
@@ -36,6 +37,7 @@ struct reload_progress {
 	json_t *reported;  /* of the last report */
 	uint64_t retry_ns; /* when `failed' is tried again */
 	uint64_t next_ns;  /* the end of --min-interval */
+	uint64_t timed_ns; /* when --every renders again; 0: never */
 	unsigned backoff_s;
 	unsigned n_disturbed; /* consecutive attempts during which the files changed */
 	int once_code;	      /* for --once, by the last attempt; -1: it had no result */
@@ -173,6 +175,16 @@ note_failure(struct reloader *r, struct reload_progress *p, json_t *scan, bool i
 	print_attempt(r, scan, message);
 }
 
+/* The service has given no verdict, so a rollout waits instead of rolling back. */
+static void
+note_starting(struct reloader *r, struct reload_progress *p, json_t *scan)
+{
+	set_scan(&p->failed, NULL);
+	p->next_ns = MAX(p->next_ns, clock_now_ns() + STARTING_S * NS_PER_S);
+	report_result(r, p, scan, "loading", "");
+	reload_complain(r, "the service has not started yet", "waiting for it");
+}
+
 static void
 note_success(struct reloader *r, struct reload_progress *p, json_t *scan, bool is_disturbed)
 {
@@ -192,13 +204,19 @@ has_changed_since(const struct reloader *r, const struct reload_progress *p, con
 }
 
 static void
-attempt_load(struct reloader *r, struct reload_progress *p, json_t *scan)
+attempt_load(struct reloader *r, struct reload_progress *p, json_t *scan, bool is_timed)
 {
 	const unsigned n_breaks = r->link.n_breaks;
-	const bool is_prepared = reload_prepare(r, scan);
+	const enum render_result rendering = reload_render(r, scan);
 	enum install_result result = INSTALL_FAILED;
-	bool is_interrupted, is_disturbed;
+	bool is_prepared, is_interrupted, is_disturbed;
 
+	p->timed_ns = r->every_ns != 0 ? clock_now_ns() + r->every_ns : 0;
+	if (is_timed && rendering == RENDER_DONE)
+		return;
+	if (rendering == RENDER_NEW || !scans_agree(scan, p->failed, "change"))
+		reload_notes_clear(r);
+	is_prepared = rendering != RENDER_FAILED && reload_check(r);
 	set_scan(&p->loaded, NULL);
 	p->once_code = -1;
 	/* If govfsd died, the renderer may have seen an empty directory and still succeeded. */
@@ -225,7 +243,12 @@ attempt_load(struct reloader *r, struct reload_progress *p, json_t *scan)
 	if (!is_disturbed || p->n_disturbed == RECHECKS_MAX)
 		p->once_code = result == INSTALL_FAILED ? EXIT_FAILED : EXIT_OK;
 	p->n_disturbed = is_disturbed ? MIN(p->n_disturbed + 1, RECHECKS_MAX) : 0;
-	(result == INSTALL_LOADED ? note_success : note_failure)(r, p, scan, is_disturbed);
+	if (result == INSTALL_LOADED)
+		note_success(r, p, scan, is_disturbed);
+	else if (reload_notes_say_starting(r))
+		note_starting(r, p, scan);
+	else
+		note_failure(r, p, scan, is_disturbed);
 }
 
 static bool
@@ -237,10 +260,17 @@ is_attempt_due(const struct reload_progress *p)
 	    (!scans_agree(p->scan, p->failed, "change") || now >= p->retry_ns);
 }
 
+static bool
+is_timed_rendering_due(const struct reload_progress *p)
+{
+	return p->timed_ns != 0 && clock_now_ns() >= MAX(p->timed_ns, p->next_ns);
+}
+
 static void
 load_if_needed(struct reloader *r, struct reload_progress *p)
 {
 	json_t *scan = json_incref(p->scan);
+	bool is_due = false;
 
 	if (reload_mount_is_replaced(r)) {
 		reload_mount_watch(r);
@@ -252,11 +282,14 @@ load_if_needed(struct reloader *r, struct reload_progress *p)
 		report_result(r, p, scan, "loaded", "");
 		r->problem[0] = '\0';
 	} else if (is_attempt_due(p)) {
+		is_due = true;
 		/* After a rollback, the report from before the rollout would look current. */
 		if (!scans_agree(scan, p->reported, "rollouts"))
 			report_result(r, p, scan, "loading", "");
+	}
+	if (is_due || is_timed_rendering_due(p)) {
 		if (mount_shows(r, scan))
-			attempt_load(r, p, scan);
+			attempt_load(r, p, scan, !is_due);
 		if (r->candidate != NULL)
 			(void)unlink(r->candidate);
 	}
@@ -306,8 +339,9 @@ next_look_ns(const struct reload_progress *p)
 {
 	const uint64_t now = clock_now_ns();
 	const uint64_t rescan_ns = now + (p->loaded != NULL ? RESCAN_S : 1) * NS_PER_S;
+	const uint64_t due_ns = p->next_ns > now ? p->next_ns : p->timed_ns;
 
-	return p->next_ns > now ? MIN(p->next_ns, rescan_ns) : rescan_ns;
+	return due_ns > now ? MIN(due_ns, rescan_ns) : rescan_ns;
 }
 
 static int
@@ -385,6 +419,7 @@ reload_serve(struct reloader *r)
 
 	if (!open_descriptors(r))
 		return gov_fail("%s: cannot start: %s", r->name, strerror(errno));
+	reload_notes_open(r);
 	gov_connection_init(&r->link.conn, r->place.control);
 	reload_mount_watch(r);
 	code = r->once ? load_once(r, &p) : follow_changes(r, &p);

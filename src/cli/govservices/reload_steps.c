@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sodium/crypto_generichash.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -133,7 +134,7 @@ static int
 create_candidate(const struct reloader *r, mode_t mode)
 {
 	(void)unlink(r->candidate);
-	return open(r->candidate, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+	return open(r->candidate, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode);
 }
 
 /* What the umask or the directory's default ACL gives a new file.  The candidate cannot start with
@@ -168,32 +169,60 @@ set_first_permissions(struct reloader *r, const json_t *before, mode_t mode, int
 	    fail_output(r);
 }
 
-static bool
+static enum render_result
+compare_candidate(struct reloader *r, int fd)
+{
+	uint8_t bytes[PIPE_BYTES], previous[sizeof(r->rendered)];
+	crypto_generichash_state state;
+	ssize_t n;
+
+	(void)crypto_generichash_init(&state, NULL, 0, sizeof(r->rendered));
+	for (off_t at = 0; (n = pread(fd, bytes, sizeof(bytes), at)) > 0; at += n)
+		(void)crypto_generichash_update(&state, bytes, (size_t)n);
+	if (n < 0) {
+		(void)fail_output(r);
+		return RENDER_FAILED;
+	}
+	memcpy(previous, r->rendered, sizeof(previous));
+	(void)crypto_generichash_final(&state, r->rendered, sizeof(r->rendered));
+	return memcmp(previous, r->rendered, sizeof(previous)) != 0 ? RENDER_NEW : RENDER_DONE;
+}
+
+static enum render_result
 render_candidate(struct reloader *r, const json_t *scan)
 {
 	struct stat old = {.st_uid = (uid_t)-1, .st_gid = (gid_t)-1};
 	const bool has_mode = stat(r->output, &old) == 0 || r->mode >= 0;
 	const mode_t public_mode = has_mode ? 0 : usual_mode(r);
 	const int fd = create_candidate(r, PRIVATE_MODE);
+	enum render_result result = RENDER_FAILED;
 	bool ok;
 
-	if (fd < 0)
-		return fail_output(r);
+	if (fd < 0) {
+		(void)fail_output(r);
+		return RENDER_FAILED;
+	}
 	ok = run_shell_step(r, "renderer", r->render, fd);
 	if (ok && has_mode)
 		ok = copy_permissions(r, &old, fd) || fail_output(r);
 	else if (ok)
 		ok = set_first_permissions(r, scan, public_mode, fd);
-	ok = ok && (fsync(fd) == 0 || fail_output(r));
+	if (ok && (fsync(fd) == 0 || fail_output(r)))
+		result = r->every_ns != 0 ? compare_candidate(r, fd) : RENDER_DONE;
 	close(fd);
-	return ok;
+	return result;
+}
+
+enum render_result
+reload_render(struct reloader *r, const json_t *scan)
+{
+	return r->render != NULL ? render_candidate(r, scan) : RENDER_DONE;
 }
 
 bool
-reload_prepare(struct reloader *r, const json_t *scan)
+reload_check(struct reloader *r)
 {
-	return (r->render == NULL || render_candidate(r, scan)) &&
-	    (r->check == NULL || run_shell_step(r, "check", r->check, r->pipes[0][1]));
+	return r->check == NULL || run_shell_step(r, "check", r->check, r->pipes[0][1]);
 }
 
 static enum install_result

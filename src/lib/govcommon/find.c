@@ -119,7 +119,7 @@ gov_is_mounted(const char *path)
 /*
  * absolute_path() keeps a link that is the last name or leads nowhere.  The link of a partition
  * must never select the root cluster, so this replaces such a path with one below the partition's
- * mount point.  False: the partition is not mounted here, which has been reported.
+ * mount point.  False: the partition is not mounted here, which is reported unless `given' is NULL.
  */
 static bool
 enter_partition(const char *given, char **io_path)
@@ -145,10 +145,21 @@ enter_partition(const char *given, char **io_path)
 	mount = mount_of(inside);
 	is_mounted = mount != NULL;
 	free(mount);
-	if (!is_mounted)
+	if (!is_mounted && given != NULL)
 		gov_fail("%s: the partition %s is not mounted on this host; 'gov partition list' "
 		    "shows its hosts", given, bare);
 	return is_mounted;
+}
+
+bool
+gov_lacks_partition(const char *path)
+{
+	char *abs = absolute_path(path);
+	const bool is_direct = abs != NULL && strstr(abs, "/" PARTITION_MOUNTS "/") != NULL;
+	const bool lacks = !enter_partition(NULL, &abs) || (is_direct && !gov_is_mounted(abs));
+
+	free(abs);
+	return lacks;
 }
 
 /* Any user can give a FUSE mount our type, so only root's and the caller's mounts count. */

@@ -146,6 +146,7 @@ bool gov_find_mount(const struct gov_args *, struct gov_place *);
 bool gov_find_default_mount(const struct gov_args *, struct gov_place *);
 void gov_place_fini(struct gov_place *);
 bool gov_is_mounted(const char *path); /* in a govfs mount; prints nothing */
+bool gov_lacks_partition(const char *path); /* is it in a partition that is not mounted here? */
 
 /* follow.c: moves the place of the operand `given' along all symbolic links, possibly to another
  * mount.  The target need not exist.  On failure, says why and frees the place. */
