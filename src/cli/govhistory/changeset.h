@@ -42,6 +42,7 @@ struct changeset {
 	unsigned n_staged;		 /* new or rewritten files */
 	uint64_t bytes;			 /* of their content */
 	uint32_t uid, gid;		 /* the caller, as govfsd sees it */
+	long long ignored_rollout;	 /* one that is about to be replaced; or 0 */
 	bool unbounded;			 /* it may exceed one commit; see changeset_is_full() */
 	bool may_lack_base;		 /* failures to read the base are not printed */
 	bool pruned;			 /* paths that no source has are to be absent */
@@ -145,11 +146,11 @@ int changeset_commit(struct changeset *, const struct commit_options *);
 int items_rebase(struct slice items, const struct tree_snapshot *from, uint64_t to, bool merge,
     struct buf *ret);
 
-/* cmd_apply.c: commits a file, a directory or standard input ("-") as the new target.  Prints
- * nothing on success; *ret_reply then has "rev", which is 0 if nothing differs.  STAGE_SYNC
+/* cmd_apply.c: commits a file, a directory or standard input ("-") as the new target.
+ * The reply has "rev", which is 0 if nothing differs.  STAGE_SYNC
  * takes the source as gov apply --delete does. */
 int changeset_apply_source(const struct gov_args *, const char *target, const char *source,
-    enum stage_policy, json_t *extra /* takes */, void (*before_send)(void), json_t **ret_reply);
+    enum stage_policy, const struct commit_options *);
 /* changeset_rollout.c: names the files that `source' lacks, and fails if it changes a mode. */
 int changeset_check_rollout(struct changeset *, const char *source);
 /* Marks the rollout's plan as structural, unless the change only edits contents. */

@@ -118,7 +118,16 @@ print_restore_preview(const struct changeset *set, struct slice items, const jso
 	json_decref(paths);
 }
 
-/* A user who may not write, or not now, can still preview.  Only invalid content is a failure. */
+/* A freeze window is checked after the validators.  Any other refusal may have kept them idle. */
+static bool
+fails_dry_run(const struct commit_options *options, enum refusal refusal)
+{
+	if (options->dry_run_kind == DRY_RUN_PREVIEW)
+		return refusal == REFUSAL_validation_failed;
+	return options->dry_run_kind == DRY_RUN_EXACT || refusal != REFUSAL_freeze_window;
+}
+
+/* A user who may not write, or not now, can still preview. */
 static int
 preview_changes(const struct changeset *set, const struct commit_options *options,
     struct slice items)
@@ -132,10 +141,10 @@ preview_changes(const struct changeset *set, const struct commit_options *option
 		return EXIT_FAILED;
 	if (set->base.is_live && json_object_get(reply, "files") != NULL)
 		print_restore_preview(set, items, reply);
-	else
+	else if (options->dry_run_kind != DRY_RUN_EXACT)
 		print_preview(set, items);
 	failure = gov_refusal(reply) != REFUSAL_NONE ? reply : json_object_get(reply, "failure");
-	if (gov_refusal(failure) == REFUSAL_validation_failed)
+	if (failure != NULL && fails_dry_run(options, gov_refusal(failure)))
 		code = gov_fail_reply(set->target, failure);
 	else if (set->base.is_live && reply != NULL && gov_int(reply, "needs") == 0)
 		code = restore_report_dry_run(set->target, reply);

@@ -110,6 +110,7 @@ apply_source(const struct gov_args *args, const char *target, const struct apply
 	struct changeset set;
 	int code = changeset_begin(&set, args, target);
 
+	set.ignored_rollout = gov_int(options->extra, "without_rollout");
 	if (code == EXIT_OK)
 		code = s->is_content ? stage_source(&set, s) : stage_directory(&set, s);
 	if (code == EXIT_OK)
@@ -126,16 +127,11 @@ apply_source(const struct gov_args *args, const char *target, const struct apply
 
 int
 changeset_apply_source(const struct gov_args *args, const char *target, const char *source,
-    enum stage_policy policy, json_t *extra, void (*before_send)(void), json_t **ret_reply)
+    enum stage_policy policy, const struct commit_options *options)
 {
-	int code = apply_source(args, target,
+	return apply_source(args, target,
 	    &(const struct apply_source){.name = source, .strip = -1, .policy = policy,
-		.is_content = policy == STAGE_CONTENT},
-	    &(const struct commit_options){.quiet = true, .extra = extra, .ret_reply = ret_reply,
-		.before_send = before_send});
-
-	json_decref(extra);
-	return code;
+		.is_content = policy == STAGE_CONTENT}, options);
 }
 
 static int

@@ -131,7 +131,9 @@ changeset_refuse_reverts(struct changeset *set)
 	json_array_foreach(list, i, entry) {
 		long long proposal = gov_int(entry, "proposal");
 		char *path = gov_json_path(entry, "path");
-		bool reverts = code == EXIT_OK && will_change(entry) &&
+		bool is_ignored =
+		    set->ignored_rollout != 0 && gov_int(entry, "rollout") == set->ignored_rollout;
+		bool reverts = code == EXIT_OK && !is_ignored && will_change(entry) &&
 		    is_wanted_unchanged(set, path);
 
 		if (reverts && (proposal == 0 ||

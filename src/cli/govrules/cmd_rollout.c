@@ -19,7 +19,7 @@ enum {
 	OPT_RINGS, OPT_DELETE, OPT_WAIT, OPT_MANUAL, OPT_DETACH, OPT_CONFIRM, OPT_FOR,
 	OPT_UNTIL, OPT_TIMEOUT,
 	OPT_STATUS, OPT_PROMOTE, OPT_FINISH, OPT_ABORT, /* actions */
-	OPT_MESSAGE, OPT_GLASS,
+	OPT_MESSAGE, OPT_GLASS, OPT_REPLACE, OPT_DRY_RUN,
 };
 
 static unsigned
@@ -30,6 +30,15 @@ count_given(const struct gov_args *args, int first, int last)
 	for (int i = first; i <= last; i++)
 		n += args->value[i] != NULL;
 	return n;
+}
+
+static bool
+is_stream(const char *path)
+{
+	struct stat st;
+
+	return strcmp(path, "-") == 0 ||
+	    (stat(path, &st) == 0 && !S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode));
 }
 
 static int
@@ -52,6 +61,10 @@ check_usage(const struct gov_args *args)
 	if (value[OPT_UNTIL] && (value[OPT_DETACH] || count_given(args, OPT_STATUS, OPT_FINISH)))
 		return gov_usage("the health check runs in this process, so it cannot be combined "
 		    "with --detach, --status, --promote or --finish");
+	if (args->argc < 2 && count_given(args, OPT_REPLACE, OPT_DRY_RUN) != 0)
+		return gov_misuse("rollout: --replace and --dry-run require NEW (the new content)");
+	if (value[OPT_REPLACE] && is_stream(args->argv[1]))
+		return gov_usage("--replace reads NEW twice, so NEW must be a file or directory");
 	if (value[OPT_CONFIRM] && value[OPT_FOR])
 		return gov_usage("--confirm and --for cannot be combined");
 	return EXIT_OK;
@@ -150,6 +163,13 @@ report_progress(const struct rollout_client *client, long long id)
 }
 
 static int
+submit_rollout(const struct gov_args *args, const struct commit_options *options)
+{
+	return changeset_apply_source(args, args->argv[0], args->argv[1],
+	    args->value[OPT_DELETE] != NULL ? STAGE_SYNC : STAGE_CONTENT, options);
+}
+
+static int
 start_rollout(const struct gov_args *args, const struct rollout_client *client)
 {
 	json_t *options = rollout_options(args, client), *reply = NULL;
@@ -163,9 +183,10 @@ start_rollout(const struct gov_args *args, const struct rollout_client *client)
 	if (warning != NULL)
 		gov_note("warning: %s: %s", client->path, warning);
 	rollout_health_init(&health, client);
-	code = changeset_apply_source(args, client->path, args->argv[1],
-	    args->value[OPT_DELETE] != NULL ? STAGE_SYNC : STAGE_CONTENT, options,
-	    args->value[OPT_DETACH] == NULL ? rollout_defer_signals : NULL, &reply);
+	code = submit_rollout(args, &(const struct commit_options){
+	    .quiet = true, .extra = options, .ret_reply = &reply,
+	    .before_send = args->value[OPT_DETACH] == NULL ? rollout_defer_signals : NULL});
+	json_decref(options);
 	id = gov_int(reply, "rollout");
 	json_decref(reply);
 	if (code == EXIT_PROPOSED && client->check != NULL)
@@ -243,6 +264,46 @@ list_rollouts(const struct rollout_client *client, bool all)
 	if (client->place.rel != NULL)
 		gov_json_set_path(request, client->place.rel);
 	return gov_request(&client->place, request);
+}
+
+static int
+rehearse_rollout(const struct gov_args *args, const struct rollout_client *client,
+    long long replaced)
+{
+	json_t *options = rollout_options(args, client);
+	int code;
+
+	if (options == NULL)
+		return EXIT_USAGE;
+	if (replaced != 0)
+		json_set_number(options, "without_rollout", (uint64_t)replaced);
+	code = submit_rollout(args, &(const struct commit_options){.dry_run = true,
+	    .dry_run_kind = args->value[OPT_DRY_RUN] != NULL ? DRY_RUN_REVIEW : DRY_RUN_EXACT,
+	    .extra = options});
+	json_decref(options);
+	return code;
+}
+
+/* A change that would be refused leaves the open rollout alone. */
+static int
+act_on_new_content(const struct gov_args *args, const struct rollout_client *client)
+{
+	json_t *reply = NULL;
+	long long replaced;
+	int code;
+
+	if (args->value[OPT_REPLACE] != NULL && (reply = list_rollouts(client, false)) == NULL)
+		return EXIT_FAILED;
+	replaced = rollout_find_replaced(client, json_object_get(reply, "rollouts"));
+	json_decref(reply);
+	if (replaced < 0)
+		return EXIT_FAILED;
+	if (args->value[OPT_DRY_RUN] != NULL)
+		return rehearse_rollout(args, client, replaced);
+	if (replaced != 0 && ((code = rehearse_rollout(args, client, replaced)) != EXIT_OK ||
+	    (code = rollout_abort_replaced(client, replaced)) != EXIT_OK))
+		return code;
+	return start_rollout(args, client);
 }
 
 static int
@@ -343,7 +404,7 @@ rollout_run(const struct gov_args *args)
 	if (client.path != NULL && legacy_rollout_exists(&client))
 		code = act_on_legacy(args, &client);
 	else if (args->argc == 2)
-		code = start_rollout(args, &client);
+		code = act_on_new_content(args, &client);
 	else if (args->argc == 0 || args->value[OPT_STATUS] != NULL)
 		code = show_rollouts(&client, args->value[OPT_STATUS] != NULL);
 	else
@@ -390,6 +451,10 @@ const struct cmd cmd_rollout = {
 		[OPT_ABORT] = { 0, "abort", NULL, "roll back an unfinished rollout" },
 		[OPT_MESSAGE] = GOV_OPTION_MESSAGE,
 		[OPT_GLASS] = GOV_OPTION_GLASS,
+		[OPT_REPLACE] = { 0, "replace", NULL, "roll back your own open rollout in PATH "
+		    "first, once NEW has passed validation" },
+		[OPT_DRY_RUN] = { 'n', "dry-run", NULL, "only show the diff and run validators; "
+		    "fail if the rollout would be refused, except by a freeze window" },
 	},
 	.aliases = { { "soak-time", OPT_WAIT }, { "health-check", OPT_UNTIL } },
 	.run = rollout_run,

@@ -188,6 +188,8 @@ scope_covers_command(const struct scope *scope, struct store_txn *txn, const str
 	case COMMAND_trial:
 		return covers_apply(scope, c->data);
 	case COMMAND_propose:
+		if (c->flags & PROPOSE_WITHOUT_ROLLOUT)
+			return covers_apply(scope, c->data) && covers_rollout(scope, txn, c->node);
 		return covers_apply(scope, c->data) &&
 		    (c->node == 0 || covers_proposal(scope, txn, c->node));
 	case COMMAND_review:

@@ -25,6 +25,11 @@ struct commit_options {
 	bool merge;	   /* with concurrent changes */
 	bool ask;	   /* on a terminal, whether to merge */
 	bool dry_run;
+	enum {
+		DRY_RUN_PREVIEW, /* fails only for invalid content */
+		DRY_RUN_REVIEW,	 /* fails for any refusal except a freeze window */
+		DRY_RUN_EXACT,	 /* fails for any refusal, and prints no diff */
+	} dry_run_kind;
 	bool content_only; /* a restore keeps the access of the paths that exist */
 	bool exit_code;	   /* a dry run returns EXIT_DIFFERS if it would change something */
 	bool quiet;	   /* print nothing on success */

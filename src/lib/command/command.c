@@ -234,7 +234,7 @@ flags_allowed(enum command_kind kind)
 	case COMMAND_trial:
 		return TRIAL_TEMPORARY;
 	case COMMAND_propose:
-		return TRIAL_TEMPORARY | PROPOSE_DRY_RUN;
+		return TRIAL_TEMPORARY | PROPOSE_DRY_RUN | PROPOSE_WITHOUT_ROLLOUT;
 	case COMMAND_review:
 		return REVIEW_APPROVE | REVIEW_REJECT;
 	case COMMAND_confirm:

@@ -30,7 +30,7 @@ enum {
 	EXIT_DIFFERS = 10, /* a dry run with --exit-code has found a difference */
 };
 
-enum { GOV_OPTIONS_MAX = 16, GOV_ALIASES_MAX = 2 };
+enum { GOV_OPTIONS_MAX = 18, GOV_ALIASES_MAX = 2 };
 
 struct gov_args {
 	const char *value[GOV_OPTIONS_MAX]; /* by index; "" for a given flag,

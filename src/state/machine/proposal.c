@@ -29,6 +29,7 @@ struct trying_out {
 	struct command change; /* an apply, or a trial */
 	struct proposing rules;
 	unsigned n_approvals;  /* with this one */
+	uint64_t without_rollout; /* for a dry run; 0: none */
 };
 
 static bool
@@ -44,8 +45,10 @@ carry_out_proposed(void *arg)
 	struct trying_out *t = arg;
 	struct machine_step *s = t->step;
 	const struct command *whole = s->c;
-	int err;
+	int err = t->without_rollout != 0 ? rollout_set_aside(s, t->without_rollout) : 0;
 
+	if (err != 0)
+		return err;
 	s->c = &t->change;
 	s->proposing = &t->rules;
 	if (t->change.plan.len != 0)
@@ -168,10 +171,15 @@ proposal_make(struct machine_step *s)
 
 	if (!step_level(s, LEVEL_RULES))
 		return -EINVAL;
-	if (c->node != 0 && (!tree_proposal_get(s->txn, c->node, &p) || p.state != PROPOSAL_OPEN ||
-	    !is_proposer(&p, c)))
+	if (c->flags & PROPOSE_WITHOUT_ROLLOUT) {
+		if (!step_level(s, LEVEL_WITHOUT_ROLLOUT) || !(c->flags & PROPOSE_DRY_RUN))
+			return -EINVAL;
+		t.without_rollout = c->node;
+	} else if (c->node != 0 && (!tree_proposal_get(s->txn, c->node, &p) ||
+	    p.state != PROPOSAL_OPEN || !is_proposer(&p, c))) {
 		return step_refuse(s, -EPERM,
 		    "a proposal can be replaced only by its author, and only while it is open");
+	}
 	err = try_out(&t, c);
 	if (err != TRIED_OUT)
 		return err;

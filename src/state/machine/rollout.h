@@ -25,6 +25,9 @@ int rollout_fence(struct machine_step *);
 /* rollout.c: the handler of all commands about an existing rollout. */
 int rollout_handle(struct machine_step *);
 
+/* rollout_move.c: frees the paths of the author's own rollout, in a step that will be undone. */
+int rollout_set_aside(struct machine_step *, uint64_t id);
+
 /* rollout_move.c.  These update the record, and the caller stores it. */
 /* Gives the new version to the hosts of the current and earlier rings that lack it. */
 void rollout_reach(struct machine_step *, const struct tree_rollout *);

@@ -14,6 +14,7 @@
 #include "machine/rules.h"
 #include "machine/trial.h"
 #include "tree/proposals.h"
+#include "tree/shadow.h"
 
 struct rollout_commit {
 	struct machine_step *step;
@@ -284,5 +285,25 @@ rollout_advance(struct machine_step *s, struct tree_rollout *r, bool full)
 	r->passed = false;
 	r->state = ROLLOUT_DEPLOYING;
 	rollout_reach(s, r);
+	return 0;
+}
+
+int
+rollout_set_aside(struct machine_step *s, uint64_t id)
+{
+	struct tree_rollout r;
+
+	if (!tree_rollout_get(s->txn, id, &r) || !rollout_is_open(&r))
+		return 0;
+	if (r.uid != s->c->stamp.uid)
+		return step_refuse_as(s, REFUSAL_rollout_in_progress, NULL);
+	if (r.plan.structural)
+		shadow_del(s->txn, id);
+	else
+		unstage_files(s, &r, true);
+	r.state = ROLLOUT_ROLLED_BACK;
+	r.cause = ROLLOUT_ABORTED;
+	r.end_rev = s->rev;
+	tree_rollout_put(s->txn, &r);
 	return 0;
 }

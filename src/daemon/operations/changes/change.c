@@ -240,6 +240,19 @@ compile_request(struct change_job *job)
 }
 
 static int
+ignore_rollout(struct change_job *job, uint64_t id)
+{
+	if (!job->dry_run || job->proposes)
+		return ctl_refuse(job->c.reply, -EINVAL,
+		    "\"without_rollout\" applies only to a dry run of \"apply\"");
+	if (job->c.meta.level < LEVEL_WITHOUT_ROLLOUT)
+		return ctl_refuse_as(job->c.reply, REFUSAL_upgrade_needed);
+	job->command.flags |= PROPOSE_WITHOUT_ROLLOUT;
+	job->command.node = id;
+	return 0;
+}
+
+static int
 mark_as_step(struct change_job *job)
 {
 	struct buf items = job->c.data;
@@ -270,6 +283,8 @@ run_compilation(struct chore *chore)
 		job->err = make_fenced_write(job, change_number(job->request, "fencing_token", 0));
 	else if (job->err == 0 && job->command.kind != 0 && job->command.data.len > LIMIT_FILE_MAX)
 		job->err = make_plain_write(job, 0);
+	if (job->err == 0 && json_object_get(job->request, "without_rollout") != NULL)
+		job->err = ignore_rollout(job, change_number(job->request, "without_rollout", 0));
 	if (job->err == 0 && change_flag(job->request, "step"))
 		job->err = mark_as_step(job);
 	if (job->err == 0)
