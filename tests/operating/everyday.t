@@ -49,14 +49,14 @@ cd repo || exit
 git init -q && git add . && git -c user.name=ci -c user.email=ci@example.org commit -qm first
 drift() { quiet gov apply --delete --dry-run --exit-code "$@" app "$app"; }
 exits 10 'a missing directory is drift' drift
-for block in 1 2 3; do follow changes.md 'Deploy without a rollout' $block; done
+follow changes.md 'Deploy without a rollout'
 echo 2 > "$app/limit"
 exits 10 'an edit is drift' drift
 exits 10 'also with --json' drift --json
 exits 0 'but only with --exit-code' quiet gov apply --dry-run app "$app"
 exits 2 'which needs --dry-run' quiet gov apply --exit-code app "$app"
 is "$(cat "$app/limit")" 2 'none of these changed the file'
-follow changes.md 'Deploy without a rollout' 2
+follow changes.md 'Deploy without a rollout'
 exits 0 'a deployment repairs the drift' drift
 gov attr "$app" gov.check json
 echo '{' > app/limit

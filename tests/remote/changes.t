@@ -79,7 +79,8 @@ for n in 100 1000; do
 	gov apply app "$app" > /dev/null
 	i=1
 	for command in 'apply app config/app' 'apply --delete app config/app' \
-	    'rollout --rings all --wait 1s config/app app'; do
+	    'rollout --rings all --wait 1s config/app app' \
+	    'rollout --delete --replace --rings all --wait 1s -u true config/app app'; do
 		echo $((++i)) > app/d9/9
 		# shellcheck disable=SC2086
 		with write $command

@@ -1,112 +1,12 @@
 #!/usr/bin/env bash
-# Runs the workflow of "Deploy from git" as an ordinary user on a runner that has only gov and a
-# network.  It deploys through nginx with TLS to three hosts, each of which runs an nginx too.
-# GOV_CLIENT_PACKAGE names the package to take gov from; see package.t.
-# shellcheck disable=SC2016,SC2317
-if [ -z "${GOV_OWN_NETWORK:-}" ] && unshare --net true 2> /dev/null; then
-	GOV_OWN_NETWORK=1 exec unshare --net sh -c 'ip link set lo up && exec "$0"' "$0"
-fi
-. "${GOV_SRC:-$(dirname "$0")/../..}/tests/remote/remote.sh"
-. "$GOV_SRC/tests/operating/reloaders.sh"
-. "$GOV_SRC/tests/guide.sh"
-[ -n "${GOV_OWN_NETWORK:-}" ] || skip_all 'network namespaces are not permitted'
-need curl ip jq nginx openssl setfacl setpriv
-python3 -c 'import yaml' 2> /dev/null || skip_all 'needs python3-yaml'
-reloaders_up 3
-for i in 1 2 3; do web[i]=$(cluster web "$i" | cut -d/ -f3); done
-cluster ready
-cd "$tmp" || exit
-app=$(host 1)/config/app
-temp_paths=$(printf '%s_temp_path temp; ' client_body fastcgi proxy scgi uwsgi)
-
-# ---- The hosts; h1 is the canary ----
-site() { echo "server { listen unix:socket; return 200 $1; ${2-} }"; }
-answer() { curl -q -sf --noproxy '*' --unix-socket "$tmp/site$1/socket" http://localhost/; }
-answers() { echo "$(answer 1) $(answer 2) $(answer 3)"; }
-run_in() { cd "$tmp/$1" && exec "${@:2}" 2>> log; }
-mkdir "$app"
-site one > "$app/site.conf"
-echo old > "$app/obsolete"
-gov sync --all "$app" > /dev/null
-for i in 1 2 3; do
-	mkdir "site$i"
-	echo "pid pid; error_log error.log; events {} http { access_log off; $temp_paths
-	    include $(host "$i")/config/app/site.conf; }" > "site$i/nginx.conf"
-	spawn run_in "site$i" nginx -e stderr -p . -c nginx.conf -g 'daemon off;'
-	wait_for 5 answer "$i" > /dev/null
-	spawn run_in "site$i" gov reload --name nginx "$(host "$i")/config/app" -- \
-	    govfs-reload-service nginx --pid-file pid -- -e stderr -p . -c nginx.conf
-done
-await_states app 'h1:loaded h2:loaded h3:loaded'
-run_on() { GOV_STATE=$(state 1) bash -ec "$2"; }
-placeholders=([/gov/config]=$(host 1)/config)
-follow changes.md 'Deploy from git'
-{ read -r read_token && read -r deploy_token; } < guide.out
-
-# ---- The runner's network, and the proxy, which prefers h3 ----
-unshare --net sleep infinity &
-runner=$!
-has_own_network() { [ "$(readlink "/proc/$runner/ns/net")" != "$(readlink /proc/$$/ns/net)" ]; }
-wait_for 5 has_own_network
-ip link add proxy type veth peer name eth0 netns "$runner"
-ip address add 10.7.8.1/24 dev proxy
-ip link set proxy up
-nsenter -t "$runner" -n sh -c 'ip address add 10.7.8.2/24 dev eth0 && ip link set eth0 up'
-make_certificate proxy 10.7.8.1
-mkdir proxy
-cat > proxy/nginx.conf << END
-daemon off; master_process off; pid pid; events {}
-http {
-    access_log off; $temp_paths
-    upstream govfs { server ${web[3]}; server ${web[2]} backup; server ${web[1]} backup; }
-    server {
-        listen 10.7.8.1:443 ssl;
-        ssl_certificate $tmp/proxy.pem;
-        ssl_certificate_key $tmp/proxy.key;
-        location /govfs/ { client_max_body_size 8m; proxy_pass http://govfs/; }
-    }
-}
-END
-spawn run_in proxy nginx -e stderr -p . -c nginx.conf
-wait_for 10 is_listening 443
-
-# ---- The runner ----
-if [ -n "${GOV_CLIENT_PACKAGE:-}" ]; then
-	dpkg-deb -x "$GOV_CLIENT_PACKAGE" client
-else
-	install -D "$GOV" client/usr/bin/gov
-fi
-install -d -o 4242 repo repo/app
+# Runs the jobs of "Deploy from git".
+# shellcheck disable=SC2016,SC2154,SC2317
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/remote/workflow.sh"
 install /dev/stdin repo/check-site << 'END'
 #!/bin/sh
 touch checking
 while [ -e hold ]; do sleep 0.1; done
 END
-guide_section changes.md 'Deploy from git' | sed -n '/^```yaml/,/^```/ { /^```/!p }' > workflow.yaml
-if command -v actionlint > /dev/null; then
-	ok 'actionlint accepts the workflow' actionlint workflow.yaml
-else
-	skip 'actionlint is not installed'
-fi
-# steps JOB EVENT: the job's named steps as one script
-steps() {
-	python3 - "$@" <<- 'END'
-	import sys, yaml
-	for step in yaml.safe_load(open('workflow.yaml'))['jobs'][sys.argv[1]]['steps']:
-	    if 'name' in step and sys.argv[2] in step.get('if', sys.argv[2]):
-	        script = step['run'].replace('canary,', 'host=h1,')
-	        print(f'(cd {step.get("working-directory", ".")}\n{script}\n)')
-	END
-}
-# job JOB EVENT TOKEN: without the hosts' directories; the output is in $tmp/job
-job() {
-	nsenter -t "$runner" -n unshare -m sh -c 'mount -t tmpfs none "$0" && exec "$@"' "$DIR" \
-	    setpriv --reuid 4242 --regid 4242 --clear-groups env -i -C "$tmp/repo" \
-	    PATH="$tmp/client/usr/bin:/usr/bin:/bin" GOV_URL=https://10.7.8.1/govfs/ \
-	    GOV_CA_FILE="$tmp/proxy.pem" GOV_API_TOKEN="$3" GOV_MESSAGE=sha TARGET=config/app \
-	    SOAK_TIME=1s bash -eo pipefail -c "$(steps "$1" "$2")" > job 2>&1
-}
-deploy() { job deploy push "$deploy_token" || { diag "$(cat job)"; return 1; }; }
 
 site two > repo/app/site.conf
 echo new > repo/app/added
@@ -146,4 +46,69 @@ is "$(gov log --json "$app" | jq -r "select(.rev > $before) | [.user, .message] 
     '"ci","sha"' 'which was committed once'
 is "$(gov rollout --status --json --mount "$app" | jq -r '.rollouts[].state' | sort | xargs)" \
     'finished finished rolled_back' 'by one rollout'
+
+# ---- Rules ----
+echo '{' > repo/app/new.json
+exits 1 'a pull request with an invalid file fails' job compare pull_request "$read_token"
+like "$(cat job)" '*gov: *new.json*' 'and names it'
+rm repo/app/new.json
+chmod +x repo/app/site.conf
+install -D /dev/null repo/app/own/script
+deploy
+ok 'the account sets the executable bit of a file that root created' test -x "$app/site.conf"
+refused() { on_runner "$deploy_token" "$2"; like "$?: $(cat job)" "1: *$3*" "its token cannot $1"; }
+refused 'change a rule' 'gov attr config/app gov.check nonempty' 'only the owner'
+refused 'remove the directory with the rule' 'gov rm -r config/app' 'does not allow'
+refused 'override it in a directory of its own' \
+    'gov attr config/app/own gov.check nonempty; echo { | gov put config/app/own/f.json' 'json'
+setfattr -n gov.freeze -v Mon-Sun "$app"
+for file in site.conf own/script; do
+	refused "break glass for $file" "echo | gov put --break-glass -m now config/app/$file" 'owner'
+done
+setfattr -x gov.freeze "$app"
+
+# ---- A cancelled job ----
+cancel_job() {
+	site unwanted > repo/app/site.conf
+	touch repo/hold repo/app/unwanted
+	rm repo/checking
+	steps deploy push > repo/steps
+	on_runner "$deploy_token" 'setsid bash -e steps & echo $! > group; wait' &
+	wait_for 10 test -e repo/checking
+	kill -KILL -- "-$(cat repo/group)"
+	wait $!
+	rm repo/hold repo/app/unwanted
+}
+for next in three four; do
+	cancel_job
+	site $next > repo/app/site.conf
+	echo '{' > repo/app/new.json
+	exits 1 'after a cancelled job, an invalid commit fails' job deploy push "$deploy_token"
+	rm repo/app/new.json
+	ok 'a valid pull request passes' job compare pull_request "$read_token"
+	is "$(answers)" 'unwanted three three' 'and neither touches the open rollout'
+	ok "the next job replaces it with $next" deploy
+	is "$(answers)" "$next $next $next" 'on every service'
+done
+
+# ---- A change that is too large for a rollout ----
+site five > repo/app/site.conf
+touch repo/app/own/{1..300}
+exits 1 'a change that cannot be staged fails' job deploy push "$deploy_token"
+like "$(answers) $(cat job)" 'four four four *gov apply*' 'without falling back'
+ok 'the manual job applies it' job deploy workflow_dispatch "$deploy_token"
+is "$(answers)" 'five five five' 'and waits for the services'
+
+# ---- The job that 0.4.0 printed ----
+site six > repo/app/site.conf
+rm -r repo/app/own
+echo new > repo/app/later
+ok "0.4.0's job still works" on_runner "$deploy_token" '
+    (cd app; find . -type f -printf "%P\n" | while IFS= read -r file; do
+        gov put --parents --if-rev 0 "$TARGET/$file" < "$file" > /dev/null || [ $? = 4 ]
+    done)
+    gov rollout "$TARGET" app --rings host=h1,all --wait "$SOAK_TIME" --health-check ./check-site
+    gov apply --delete app "$TARGET"
+    gov sync --loaded --timeout 2m "$TARGET"'
+is "$(answers) $(gov ls "$app" | xargs)" 'six six six added later site.conf' 'with the same result'
 reloaders_done
