@@ -71,7 +71,10 @@ http {
         server_name h1.example.org;
         location / { proxy_pass http://unix:$tmp/site1/socket:/; }
     }
-    server { listen 10.7.8.1:80 default_server; location / { proxy_pass http://unix:$tmp/site2/socket:/; } }
+    server {
+        listen 10.7.8.1:80 default_server;
+        location / { proxy_pass http://unix:$tmp/site2/socket:/; }
+    }
 }
 END
 spawn run_in proxy nginx -e stderr -p . -c nginx.conf
