@@ -21,10 +21,15 @@ exits 0 'there is no drift' job compare schedule "$read_token"
 ok 'the job can be repeated' deploy
 
 site bad 'lisen 80;' > repo/app/site.conf
+touch repo/app/staged
 exits 1 'a bad change fails the job' job deploy push "$deploy_token"
 like "$(cat job)" '*ring host=h1*on h1*unknown directive "lisen"*' \
     "at the canary, with the service's message"
 is "$(answers)$(matching -l lisen site[23]/log)" 'two two two' 'and reaches no other host'
+install -m 600 -o 4242 /dev/null repo/app/staged
+omits lisen 1 'S1: the message is withheld if a staged file was private' \
+    eval 'job deploy push "$deploy_token" || { cat job; false; }'
+rm repo/app/staged
 
 site three > repo/app/site.conf
 rm repo/checking

@@ -166,6 +166,7 @@ enum {
 	LEVEL_LINK_LIFETIME = 13, /* a symbolic link can be made permanent, or get a TTL */
 	LEVEL_FILL_ACL = 13, /* fill can have an access ACL */
 	LEVEL_VALIDATE_TOKEN = 13, /* CREDENTIAL_VALIDATES */
+	LEVEL_PUBLIC_ACLS = 13, /* a reloader's privacy hash omits ACLs that deny no reader */
 	LEVEL_WITHOUT_ROLLOUT = 13, /* PROPOSE_WITHOUT_ROLLOUT */
 	LEVEL_NEWEST = 13,
 };
