@@ -50,7 +50,7 @@ is "$(answers)" 'three three three' 'every service runs the change'
 is "$(gov log --json "$app" | jq -r "select(.rev > $before) | [.user, .message] | @csv")" \
     '"ci","sha"' 'which was committed once'
 is "$(gov rollout --status --json --mount "$app" | jq -r '.rollouts[].state' | sort | xargs)" \
-    'finished finished rolled_back' 'by one rollout'
+    'finished finished rolled_back rolled_back' 'by one rollout'
 
 # ---- Rules ----
 echo '{' > repo/app/new.json
@@ -98,7 +98,7 @@ done
 
 # ---- A change that is too large for a rollout ----
 site five > repo/app/site.conf
-touch repo/app/own/{1..300}
+echo x | tee repo/app/own/{1..300} > /dev/null
 exits 1 'a change that cannot be staged fails' job deploy push "$deploy_token"
 like "$(answers) $(cat job)" 'four four four *gov apply*' 'without falling back'
 ok 'the manual job applies it' job deploy workflow_dispatch "$deploy_token"
