@@ -23,6 +23,8 @@
 #define SCRATCH_KEEP_BYTES (2 * APPEND_FRAME_BYTES)
 /* Not acknowledged bytes of AppendEntries queued for one peer. */
 #define APPEND_WINDOW_BYTES (8u << 20)
+/* One message of each type that is sent without entries. */
+#define WITHHELD_MAX 4
 
 /* ---- member.c: the others, as far as we hear of them ---- */
 
@@ -46,7 +48,8 @@ struct member {
 	uint64_t behind_ns;   /* when it was told that it lacks entries */
 	bool asked_log;	      /* ... or asked where its log ends */
 	/* These wait until term and vote are on the disk. */
-	struct raft_message withheld; /* server_id 0: none */
+	struct raft_message withheld[WITHHELD_MAX]; /* oldest first */
+	unsigned n_withheld;
 	bool withheld_log_end, withheld_log_question; /* FRAME_LOG, and that it wants an answer */
 };
 

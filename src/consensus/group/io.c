@@ -4,7 +4,7 @@
  *
  * The core asks for term and vote in two updates; they reach the disk in one
  * write, before anything that depends on them leaves this host (io_settle).
- * Meanwhile the newest message for each member is withheld.
+ * Meanwhile the newest message of each type for each member is withheld.
  * Appends that find no room on the disk are kept and tried again, in order:
  * the core sees a slow disk, and this host acts as if it were cut off.
  */
@@ -48,7 +48,7 @@ io_init(struct group *g)
 	buf_init(&g->resume, WAL_LOGBASE_BYTES);
 	io_peer_init(g);
 	for (unsigned i = 0; i < g->n_members; i++)
-		g->members[i].withheld.server_id = 0; /* they describe an earlier log */
+		g->members[i].n_withheld = 0; /* they describe an earlier log */
 	io->clock_real_ns = clock_now_ns();
 	io->clock_ms = io->clock_real_ns / NS_PER_MS;
 }
@@ -321,6 +321,21 @@ io_carry_out(struct group *g)
 	io_cut(g);
 }
 
+/* A message replaces only one of its own type: an answer to a rival must not cancel a request. */
+static void
+withhold(struct member *m, const struct raft_message *msg)
+{
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < m->n_withheld; i++) {
+		if (m->withheld[i].type != msg->type)
+			m->withheld[n++] = m->withheld[i];
+	}
+	assert(n < WITHHELD_MAX);
+	m->withheld[n] = *msg;
+	m->n_withheld = n + 1;
+}
+
 /* Raft tolerates lost messages, but an election that loses one takes another timeout. */
 static int
 send_when_settled(struct group *g, const struct raft_message *msg)
@@ -333,7 +348,7 @@ send_when_settled(struct group *g, const struct raft_message *msg)
 	/* Entries are only borrowed. */
 	if (m == NULL || g->io.swallow || msg->type == COMPAT_APPEND_ENTRIES)
 		return RAFT_NOCONNECTION;
-	m->withheld = *msg;
+	withhold(m, msg);
 	return 0;
 }
 
@@ -389,9 +404,9 @@ vote_saved(struct wal_req *req, int status)
 	if (!g->started || g->closing || !io_settle(g))
 		return;
 	for (struct member *m = g->members; m < g->members + g->n_members; m++) {
-		if (m->withheld.server_id != 0)
-			(void)io_send(g, &m->withheld);
-		m->withheld.server_id = 0;
+		for (unsigned i = 0; i < m->n_withheld; i++)
+			(void)io_send(g, &m->withheld[i]);
+		m->n_withheld = 0;
 		blank_settled(g, m);
 	}
 	writes_submit(g);

@@ -48,6 +48,7 @@ io_send(struct group *g, const struct raft_message *msg)
 {
 	struct member *m = member_find(g, msg->server_id);
 
+	assert(!g->io.unsettled); /* term and vote are durable before they are sent */
 	if (g->io.swallow && msg->type == COMPAT_APPEND_ENTRIES_RESULT)
 		return 0;
 	return m != NULL && !m->self && send_message(g, m, msg) == 0
@@ -402,6 +403,8 @@ io_peer_down(struct group *g, struct member *m, int err)
 	if (!g->started || g->closing || m != group_leader(g) ||
 	    (err != -ECONNRESET && err != -EPIPE && err != -ECONNREFUSED))
 		return;
+	/* A commit notice that still waits for our disk would bring the dead leader back. */
+	g->io.notice_index = 0;
 	stand_soon(g, 0);
 }
 
