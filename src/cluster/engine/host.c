@@ -174,7 +174,9 @@ host_open(struct host *h, const struct group_conf *conf)
 
 	h->base.turn = (struct turn){.run = host_turn, .tick = host_tick, .ctx = h};
 	inbox_init(&h->inbox);
-	err = backend_open(&h->base, conf, &replica_ops);
+	err = host_finish_installation(conf->dir);
+	if (err == 0)
+		err = backend_open(&h->base, conf, &replica_ops);
 	h->unheard.waits = err == 0 && inherit_has() && replica_was_kept(h->base.replica);
 	if (err == 0)
 		err = group_open(conf, &group_ops, h,

@@ -58,6 +58,7 @@ void host_go_on(struct engine *); /* engine_go_on() */
 void host_close(struct host *); /* after engine_stop() */
 
 /* recover.c, for host.c */
+int host_finish_installation(const char *state_dir); /* before the database is opened */
 void host_recover_join(struct host *);
 void host_recover_tick(struct host *);
 void host_on_digest(void *, uint64_t index, const uint8_t *);

@@ -243,8 +243,8 @@ on_index(void *ctx)
 }
 
 /*
- * The log is begun anew on the disk first: a start that finds it so, and an older
- * tree, loads this checkpoint.
+ * The write of the log's new base commits the installation.  After a crash before it, the old log
+ * and tree still match.  After a later one, host_finish_installation() adopts the checkpoint.
  */
 static void
 on_ready(void *ctx, const struct archive_header *header,
@@ -255,18 +255,35 @@ on_ready(void *ctx, const struct archive_header *header,
 
 	if (h->base.stopping)
 		return;
-	err = checkpoint_adopt(&h->base.checkpointer, header->index);
-	if (err == 0)
-		err = group_begin_at(h->group, header->index, header->term,
-		    header->members);
+	err = group_begin_at(h->group, header->index, header->term, header->members);
 	if (err != 0) {
 		log_warn("engine: cannot start a new Raft log: %s", strerror(-err));
 		return;
 	}
+	err = checkpoint_adopt(&h->base.checkpointer, header->index);
+	if (err != 0)
+		log_fatal("engine: cannot install the received checkpoint: %s", strerror(-err));
 	h->members.changed = true;
 	backend_jump(&h->base, next);
 	group_report(h->group, h->base.engine.rev, h->replayed);
 	forward_again(&h->forward);
+}
+
+int
+host_finish_installation(const char *state_dir)
+{
+	const uint64_t index = group_pending_base(state_dir);
+	struct checkpoint kept[CHECKPOINTS_KEPT];
+	int n, err;
+
+	if (index == 0)
+		return 0;
+	if ((n = checkpoints_list(state_dir, kept)) < 0)
+		return n;
+	if (n > 0 && kept[0].index >= index)
+		return 0;
+	err = checkpoints_adopt(state_dir, index);
+	return err == -ENOENT ? 0 : err; /* the host is quarantined, and fetches another one */
 }
 
 void

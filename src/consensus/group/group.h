@@ -135,6 +135,9 @@ uint64_t group_first(const struct group *); /* oldest entry on the disk */
  */
 int group_begin_at(struct group *, uint64_t index, uint64_t term,
     struct slice members);
+/* The index of a group_begin_at() that a crash interrupted, and that group_open() will finish;
+ * or 0. */
+uint64_t group_pending_base(const char *state_dir);
 /* The committed members, for checkpoints: what group_begin_at() is given.  Of older ones
  * it is empty: their members were always the same.  What *out has stays where they aren't
  * known, as after group_close(). */

@@ -11,6 +11,7 @@
 #include "config.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/clock.h"
@@ -122,6 +123,21 @@ logbase_cut(struct group *g, const struct raft_snapshot *s)
 }
 
 /* ---- a start ---- */
+
+uint64_t
+group_pending_base(const char *state_dir)
+{
+	uint8_t bytes[WAL_LOGBASE_BYTES];
+	char dir[LIMIT_PATH];
+	struct logbase base;
+	size_t len;
+
+	snprintf(dir, sizeof(dir), "%s/wal", state_dir);
+	if (wal_peek_logbase(dir, bytes, &len) != 0 ||
+	    logbase_decode(slice_of(bytes, len), &base) != 0)
+		return 0;
+	return base.begins ? base.index : 0;
+}
 
 int
 logbase_open(struct group *g, struct wal_recovery *found)
