@@ -3,16 +3,22 @@
  */
 #include "config.h"
 
+#include "raft/compat.h" /* first, because its parameters would shadow a global of world.h */
+
 #include "check.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "client.h"
+#include "raft/message.h"
+#include "session/session.h"
 #include "store/store.h"
 #include "tree/tree.h"
+#include "wal/wal_format.h"
 
 enum { REVISIONS_MAX = 1 << 16, WRITES_MAX = 1 << 16 };
 
@@ -24,6 +30,8 @@ struct revision {
 struct write {
 	uint64_t rev; /* 0: not known to be applied */
 	bool was_refused;
+	uint64_t token;	     /* of the lock that covers it; 0: none */
+	uint64_t fenced_rev; /* the next holder had the lock by this revision; 0: not yet */
 };
 
 static struct revision revisions[REVISIONS_MAX];
@@ -41,7 +49,24 @@ note_write_applied(const struct host *h, uint64_t id, uint64_t rev)
 	if (w->rev != 0 && w->rev != rev)
 		violation("write: %s has a write at revision %" PRIu64 " that was already applied "
 		    "at %" PRIu64, h->name, rev, w->rev);
+	if (w->fenced_rev != 0 && rev > w->fenced_rev)
+		violation("fencing: %s applied a write under token %" PRIu64 " after the next "
+		    "grant", h->name, w->token);
+	if (w->token != 0)
+		reached(PATH_LOCKED_WRITE);
 	w->rev = rev;
+}
+
+static void
+check_expiry(uint64_t session)
+{
+	reached(PATH_EXPIRY);
+	FOR_EACH_HOST(h) {
+		const struct session *s = h->process != NULL ? h->process->session : NULL;
+
+		if (s != NULL && session_id(s) == session && !session_lost(s))
+			violation("lease: %s relies on a session that has expired", h->name);
+	}
 }
 
 void
@@ -56,7 +81,7 @@ check_applied(const struct host *h, const struct engine_applied *a)
 	if (a->rev > published_rev)
 		published_rev = a->rev;
 	if (c->kind == COMMAND_session_expire && a->outcome->err == 0)
-		reached(PATH_EXPIRY);
+		check_expiry(c->node);
 	/* A retry has the first attempt's revision, but no changes. */
 	if (a->outcome->rev == 0 || a->outcome->n_changes == 0)
 		return;
@@ -71,10 +96,12 @@ check_applied(const struct host *h, const struct engine_applied *a)
 }
 
 uint64_t
-check_write_begins(void)
+check_write_begins(uint64_t token)
 {
 	assert(n_writes + 1 < WRITES_MAX);
-	return ++n_writes;
+	writes[++n_writes] = (struct write){.token = token,
+	    .fenced_rev = token != 0 && token < newest_token ? published_rev : 0};
+	return n_writes;
 }
 
 void
@@ -129,6 +156,67 @@ check_lock_granted(const struct host *h, uint64_t token)
 		violation("lock: %s got token %" PRIu64 " after token %" PRIu64, h->name, token,
 		    newest_token);
 	newest_token = token;
+	for (struct write *w = writes + 1; w <= writes + n_writes; w++) {
+		if (w->token != 0 && w->fenced_rev == 0)
+			w->fenced_rev = published_rev;
+	}
+}
+
+/* Ordering writes before a release is the mount's job, which is not simulated. */
+void
+check_lock_released(uint64_t token)
+{
+	for (struct write *w = writes + 1; w <= writes + n_writes; w++) {
+		if (w->token == token)
+			w->token = 0;
+	}
+}
+
+/* Vote 0: only the term is checked.  A later term also prevents a second vote in this one. */
+static void
+check_durable(const struct host *h, uint64_t term, uint64_t vote)
+{
+	static uint64_t checked_terms[HOSTS_MAX];
+	uint8_t blocks[WAL_SLOTS][WAL_BLOCK];
+	struct wal_slot slot;
+	char path[32];
+
+	if (vote == 0 && term == checked_terms[h->idx])
+		return;
+	checked_terms[h->idx] = term;
+	snprintf(path, sizeof(path), "%s/wal/vote", h->name);
+	page_cache_read_durable(path, blocks, sizeof(blocks));
+	for (unsigned i = 0; i < WAL_SLOTS; i++) {
+		if (!wal_slot_read(slice_of(blocks[i], WAL_BLOCK), &slot) || slot.term < term)
+			continue;
+		if (slot.term > term || vote == 0 || slot.vote == vote)
+			return;
+	}
+	violation("vote: %s sent %sterm %" PRIu64 " before it was durable", h->name,
+	    vote != 0 ? "its vote in " : "", term);
+}
+
+void
+check_frame(const struct host *h, uint64_t to, enum group_frame type, struct slice frame)
+{
+	struct raft_message m = {.server_id = h->id,
+	    .type = type == FRAME_VOTE ? COMPAT_REQUEST_VOTE : COMPAT_REQUEST_VOTE_RESULT};
+	struct reader r;
+	uint64_t term;
+
+	reader_init(&r, frame);
+	(void)reader_raw(&r, FRAME_HEADER_LEN);
+	if (type == FRAME_APPEND || type == FRAME_APPEND_RESULT)
+		check_durable(h, reader_u64(&r), 0);
+	if (type != FRAME_VOTE && type != FRAME_VOTE_RESULT)
+		return;
+	if (!message_decode(&r, &m, &term))
+		violation("vote: %s sent an invalid message", h->name);
+	if (type == FRAME_VOTE && !m.request_vote.pre_vote)
+		check_durable(h, term, h->id);
+	if (type == FRAME_VOTE_RESULT && m.request_vote_result.vote_granted &&
+	    !compat_is_prevote(&m.request_vote_result))
+		check_durable(h, term, to);
 }
 
 bool

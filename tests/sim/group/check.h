@@ -7,18 +7,24 @@
  *	write		an acknowledged write is applied once, and a refused write never
  *	read		a linearizable read sees everything that any host had published before
  *	lock		the lock has at most one holder, and fencing tokens increase
+ *	fencing		a write under a lock that was lost is not applied after the next grant
+ *	lease		a host has given its session up before the cluster ends it
+ *	vote		a term or vote is durable before it is sent
+ *	log		no crash or power failure leaves a host quarantined
  *
  * Progress (progress.c) holds while the hosts without a fault are a quorum:
  *
  *	commit		their writes succeed
  *	release		a lock that no program holds passes to their waiters
  *	session		they keep their sessions, and so does a host that is merely slow
+ *	election	the first election replaces a killed leader, even on slow disks
  *	recovery	after the last fault, every host works again
  */
 #ifndef TESTS_SIM_GROUP_CHECK_H
 #define TESTS_SIM_GROUP_CHECK_H
 
 #include "engine/engine.h"
+#include "group/frame.h"
 #include "world.h"
 
 struct read_start {
@@ -29,17 +35,22 @@ struct read_start {
 /* ---- check.c ---- */
 
 void check_applied(const struct host *, const struct engine_applied *);
-uint64_t check_write_begins(void); /* the write's ID */
+/* Returns the write's ID.  The token is that of the lock that covers the write, or 0. */
+uint64_t check_write_begins(uint64_t token);
 void check_write_ended(const struct host *, uint64_t id, int err, uint64_t rev);
 struct read_start check_read_begins(void);
 void check_read_ended(const struct host *, struct read_start, uint64_t rev, uint64_t id);
 void check_lock_granted(const struct host *, uint64_t token);
+void check_lock_released(uint64_t token); /* by a program that still held it */
+void check_frame(const struct host *, uint64_t to, enum group_frame, struct slice);
 /* False: some host has not yet applied what the others have. */
 bool check_replicas(void);
 
 /* ---- progress.c ---- */
 
 void progress_watch(void *unused); /* a fiber */
+void progress_end(void);
+uint64_t progress_term(void); /* of the newest leader */
 void progress_written(const struct host *);
 bool progress_has_recovered(const struct host *); /* it has written since its last fault */
 struct host *progress_leader(void);		  /* as last reported; NULL: none */

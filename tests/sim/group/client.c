@@ -49,6 +49,11 @@ struct lock_user {
 	uint64_t deadline_ns; /* of the session, during a reload */
 };
 
+/* The lock that the writers rely on.  They learn of its loss only by a write in the next session. */
+struct grant {
+	uint64_t session, token; /* 0: none */
+};
+
 struct client {
 	struct host *host;
 	struct engine *engine;
@@ -65,6 +70,7 @@ struct client {
 	bool is_checkpointing;
 
 	struct lock_user lock;
+	struct grant grant;
 	struct order order;
 };
 
@@ -138,9 +144,12 @@ on_written(struct engine_req *req, const struct outcome *outcome)
 static void
 write_file(struct client *c, struct request *r, uint64_t cost_ns)
 {
-	r->value = (struct value){.id = check_write_begins(), .cost_ns = cost_ns};
+	r->value = (struct value){.id = check_write_begins(c->grant.token), .cost_ns = cost_ns};
 	request_begin(c, r, (struct command){.kind = COMMAND_write, .node = c->file,
 	    .data = slice_of(&r->value, sizeof(r->value))}, on_written);
+	r->req.only_session = c->grant.session;
+	if (session_ready(c->session) && session_id(c->session) != c->grant.session)
+		c->grant = (struct grant){0};
 	if (!submit(r))
 		check_write_ended(c->host, r->value.id, -EROFS, 0);
 }
@@ -204,8 +213,10 @@ take_grant(struct client *c, uint64_t token)
 	c->lock.state = LOCK_IS_HELD;
 	c->lock.was_granted = true;
 	c->lock.release_ns = now_ns + pick(0, one_in(8) ? 12 * SECOND : 2 * SECOND);
-	if (client_holds_lock(c->host))
+	if (client_holds_lock(c->host)) {
 		check_lock_granted(c->host, token);
+		c->grant = (struct grant){.session = c->lock.session, .token = token};
+	}
 }
 
 static void
@@ -258,6 +269,10 @@ release_lock(struct client *c)
 	const struct command unlock = {.kind = COMMAND_unlock, .flags = LOCK_FLOCK};
 	const struct command cancel = {.kind = COMMAND_lock_cancel, .expect = c->lock.seq};
 
+	if (client_holds_lock(c->host)) {
+		check_lock_released(c->grant.token);
+		c->grant = (struct grant){0};
+	}
 	if (c->lock.state != LOCK_IS_RELEASED)
 		note(c->host, "%s", c->lock.was_granted ? "releases the lock" : "stops waiting");
 	c->lock.state = LOCK_IS_RELEASED;
@@ -411,7 +426,7 @@ client_attach(struct host *h)
 	struct client *c = &clients[h->idx];
 
 	*c = (struct client){.host = h, .engine = h->process->engine,
-	    .session = h->process->session, .lock = c->lock, .order = c->order,
+	    .session = h->process->session, .lock = c->lock, .grant = c->grant, .order = c->order,
 	    .subscriber = {.applied = on_applied, .jumped = on_jumped}};
 	engine_subscribe(c->engine, &c->subscriber);
 	session_on_lost(c->session, on_session_lost, c);

@@ -2,8 +2,8 @@
  * disk.c: each host's disk and local database.
  *
  * The log and the checkpoints are real files.  Their system calls take simulated time and suffer
- * the host's fault, but never wait for the real disk.  A crash loses the write in progress, and no
- * write that has returned.
+ * the host's fault, but never wait for the real disk.  A crash loses the write in progress, and a
+ * power failure also those that were not synced (page_cache.c).
  *
  * The database is in memory.  It survives a killed process, as the redo file promises, but not a
  * power failure.
@@ -17,6 +17,7 @@
 #include <fcntl.h>
 #include <stdarg.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -49,6 +50,7 @@ enum { FDS_MAX = 1024 };
 
 /* The process that opened each descriptor last. */
 static const struct process *fd_owners[FDS_MAX];
+static bool is_synchronous[FDS_MAX];
 
 static const struct store_ops *memory_ops;
 static struct store_ops database_ops;
@@ -62,6 +64,13 @@ disk_close_files(const struct process *p)
 	}
 }
 
+void
+disk_disown(int fd)
+{
+	assert(fd >= 0 && fd < FDS_MAX);
+	fd_owners[fd] = NULL;
+}
+
 static enum host_fault
 own_fault(void)
 {
@@ -73,8 +82,9 @@ wait_for_disk(void)
 {
 	const struct host *h = process_self()->host;
 	const uint64_t ns = h->fault == HOST_DISK_SLOW ? h->slow_write_ns : h->write_ns;
+	const uint64_t max_ns = h->fault == HOST_DISK_SLOW ? NEVER : HEALTHY_WRITE_MAX_NS;
 
-	fiber_sleep(pick(ns / 2, one_in(200) ? 5 * ns : ns));
+	fiber_sleep(pick(ns / 2, one_in(200) ? MIN(5 * ns, max_ns) : ns));
 	while (h->fault == HOST_DISK_HUNG)
 		fiber_sleep(20 * MS);
 }
@@ -101,8 +111,10 @@ open_file(int dir_fd, const char *path, int flags, va_list ap)
 	const int fd = real_openat(dir_fd, path, flags & ~(O_DIRECT | O_SYNC), mode);
 
 	assert(fd < FDS_MAX);
-	if (fd >= 0)
+	if (fd >= 0) {
 		fd_owners[fd] = process_self();
+		is_synchronous[fd] = (flags & O_DSYNC) != 0;
+	}
 	return fd;
 }
 
@@ -149,6 +161,10 @@ wrap_pwrite(int fd, const void *buf, size_t len, off_t offset)
 		wait_for_disk();
 	if (is_refused(fd, offset + (off_t)len))
 		return -1;
+	if (is_synchronous[fd])
+		page_cache_write_through(fd, buf, len, offset);
+	else
+		page_cache_dirty(fd);
 	n = real_pwrite(fd, buf, len, offset);
 	if (!waits_first)
 		wait_for_disk();
@@ -159,7 +175,10 @@ wrap_pwrite(int fd, const void *buf, size_t len, off_t offset)
 ssize_t
 wrap_write(int fd, const void *buf, size_t len)
 {
-	return is_refused(fd, INT32_MAX) ? -1 : real_write(fd, buf, len);
+	if (is_refused(fd, INT32_MAX))
+		return -1;
+	page_cache_dirty(fd);
+	return real_write(fd, buf, len);
 }
 
 int
@@ -172,7 +191,10 @@ int
 wrap_fsync(int fd)
 {
 	wait_for_disk();
-	return is_refused(fd, 0) ? -1 : 0;
+	if (is_refused(fd, 0))
+		return -1;
+	page_cache_sync(fd);
+	return 0;
 }
 
 int

@@ -106,7 +106,7 @@ pause_for(uint64_t low_ns, uint64_t high_ns)
 	return !has_ended;
 }
 
-static void
+void
 set_fault(struct host *h, enum host_fault fault)
 {
 	note(h, "*** %s", fault == HOST_HEALTHY ? "healed" : fault_names[fault]);
@@ -125,6 +125,7 @@ set_fault(struct host *h, enum host_fault fault)
 	if (fault == HOST_POWERED_OFF) {
 		reached(PATH_REPLAY);
 		h->database = NULL;
+		page_cache_lose(h);
 	}
 }
 
@@ -269,10 +270,4 @@ faults_end(void)
 	has_ended = true;
 	FOR_EACH_HOST(h)
 		set_fault(h, HOST_HEALTHY);
-}
-
-bool
-faults_have_ended(void)
-{
-	return has_ended;
 }

@@ -15,6 +15,14 @@ extern const char *const fault_names[N_HOST_FAULTS];
 void faults_choose(void);
 void faults_begin(void);
 void faults_end(void); /* and heals every host */
-bool faults_have_ended(void);
+void set_fault(struct host *, enum host_fault);
+
+/* ---- scenarios.c ---- */
+
+enum moment { MOMENT_VOTE, MOMENT_INSTALLATION, MOMENT_RENEWAL };
+
+/* Runs one scenario on a cluster that has recovered from the random faults, and heals it. */
+void scenario_run(uint64_t seed);
+void moment_reached(enum moment); /* by the calling host */
 
 #endif

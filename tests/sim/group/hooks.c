@@ -1,6 +1,6 @@
 /*
- * hooks.c: wrappers around functions of the product.  They count the paths that a run reaches, and
- * make a large write take time.
+ * hooks.c: wrappers around functions of the product.  They count the paths that a run reaches,
+ * report the moments that scenarios wait for, and make a large write take time.
  */
 #include "config.h"
 
@@ -9,6 +9,9 @@
 #include <string.h>
 
 #include "client.h"
+#include "engine/checkpoint.h"
+#include "faults.h"
+#include "group/group.h"
 #include "machine/machine.h"
 #include "raft/guard.h"
 #include "replica/coroutine.h"
@@ -28,6 +31,9 @@ WRAP(guard_transfer);
 WRAP(wal_release);
 WRAP(wal_truncate);
 WRAP(wal_reopen);
+WRAP(wal_save_vote);
+WRAP(checkpoint_adopt);
+WRAP(group_begin_at);
 
 /* Reports progress as a command with thousands of keys does, but uses no real CPU time. */
 void
@@ -93,4 +99,25 @@ wrap_wal_reopen(struct wal *w, uint64_t keep, struct wal_recovery *ret)
 	if (err == 0)
 		reached(PATH_DISK_RECOVERY);
 	return err;
+}
+
+void
+wrap_wal_save_vote(struct wal *w, struct wal_req *req, uint64_t term, uint64_t vote)
+{
+	moment_reached(MOMENT_VOTE);
+	real_wal_save_vote(w, req, term, vote);
+}
+
+int
+wrap_checkpoint_adopt(struct checkpointer *c, uint64_t index)
+{
+	moment_reached(MOMENT_INSTALLATION);
+	return real_checkpoint_adopt(c, index);
+}
+
+int
+wrap_group_begin_at(struct group *g, uint64_t index, uint64_t term, struct slice members)
+{
+	moment_reached(MOMENT_INSTALLATION);
+	return real_group_begin_at(g, index, term, members);
 }

@@ -1,10 +1,11 @@
 /*
  * main.c: the real replicated core under seeded faults.
  *
- * group.t [-v] [-x] [-t CPU_SECONDS] [FIRST_SEED [COUNT]]
+ * group.t [-v] [-x] [-s] [-t CPU_SECONDS] [FIRST_SEED [COUNT]]
  *
  *	-v	print the hosts' logs and the faults
  *	-x	stop at the first seed that fails
+ *	-s	skip the random faults, and run only the scenario that follows them
  *	-t	run consecutive seeds until that much CPU time is used
  *
  * Three to five hosts run the real Raft group, write-ahead log, engine, replica, state machine,
@@ -49,6 +50,10 @@ static const char *const path_names[N_PATHS] = {
 	[PATH_EXPIRY] = "session expiry",
 	[PATH_GRANT] = "grant to a lock's waiter",
 	[PATH_READ] = "linearizable read",
+	[PATH_LOCKED_WRITE] = "write under the lock",
+	[PATH_ELECTION_CRASH] = "crash during an election",
+	[PATH_INSTALLATION_CRASH] = "crash during a checkpoint installation",
+	[PATH_SLOW_ELECTION] = "election on slow disks",
 };
 
 /* Seeds that have failed.  A run without arguments includes them. */
@@ -60,7 +65,7 @@ static const uint64_t regression_seeds[] = {
 	1002615, /* a reload on a hung disk kept the host from giving a lock back */
 };
 
-static bool is_verbose;
+static bool is_verbose, skips_faults;
 
 /* ---- one seed, in a child process ---- */
 
@@ -103,9 +108,12 @@ simulate(uint64_t seed)
 	await_writes("in a new cluster");
 	faults_begin();
 	fiber_start(NULL, progress_watch, NULL);
-	fiber_sleep(FAULTS_NS);
+	fiber_sleep(skips_faults ? 0 : FAULTS_NS);
 	faults_end();
 	await_writes("after the last fault");
+	scenario_run(seed);
+	await_writes("after the scenario");
+	progress_end();
 	clients_set_pace(NEVER);
 	await_replicas();
 }
@@ -183,10 +191,11 @@ main(int argc, char **argv)
 	double cpu_s = 0;
 	int option;
 
-	while ((option = getopt(argc, argv, "vxt:")) != -1) {
+	while ((option = getopt(argc, argv, "vxst:")) != -1) {
 		if (option == '?')
 			return 2;
 		is_verbose |= option == 'v';
+		skips_faults |= option == 's';
 		stops_at_failure |= option == 'x';
 		if (option == 't')
 			cpu_s = strtod(optarg, NULL);
@@ -209,7 +218,7 @@ main(int argc, char **argv)
 	diag("%" PRIu64 " writes in %" PRIu64 " simulated seconds; %.1f hours per CPU minute",
 	    total.n_writes, total.simulated_ns / SECOND,
 	    (double)total.simulated_ns / SECOND / 60 / cpu_used_s());
-	if (n_run < DEFAULT_SEEDS)
+	if (n_run < DEFAULT_SEEDS || skips_faults)
 		return done_testing();
 	ok(run_seed(seed + n_run - 1).trace == total.trace, "a seed repeats its run exactly");
 	for (unsigned i = 0; i < N_PATHS; i++)

@@ -16,6 +16,8 @@
 #include <sys/param.h>
 #include <sys/queue.h>
 
+#include "check.h"
+#include "faults.h"
 #include "net/net.h"
 
 /* As in the real module. */
@@ -73,6 +75,12 @@ void
 network_init(void)
 {
 	latency_ns = one_in(4) ? pick(2 * MS, 20 * MS) : pick(50 * US, 500 * US);
+}
+
+bool
+network_is_local(void)
+{
+	return latency_ns < MS;
 }
 
 static struct host *
@@ -451,13 +459,18 @@ send_packet(struct net *net, uint64_t id, enum packet_kind kind, uint8_t type,
 int
 net_send(struct net *net, uint64_t id, uint8_t type, const struct slice *parts, size_t n)
 {
+	if (!net->process->is_observer) {
+		check_frame(net->process->host, id, type, parts[0]);
+		if (type == FRAME_RENEW)
+			moment_reached(MOMENT_RENEWAL);
+	}
 	return send_packet(net, id, PACKET_FRAME, type, parts, n);
 }
 
 int
 net_send_later(struct net *net, uint64_t id, uint8_t type, struct slice payload, unsigned ms)
 {
-	return send_packet(net, id, PACKET_FRAME, type, &payload, 1);
+	return net_send(net, id, type, &payload, 1);
 }
 
 int

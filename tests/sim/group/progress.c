@@ -38,6 +38,7 @@ static struct watched watched[HOSTS_MAX];
 static uint64_t quorum_ns;	/* since when the healthy hosts are a quorum; 0: they are not */
 static uint64_t commit_wait_ns; /* since the last write of any host */
 static uint64_t newest_term;
+static bool has_ended;
 
 /*
  * After a crash, a host is down until it has replayed its log, which takes long if it has lost its
@@ -103,6 +104,8 @@ check_status(const struct host *h, struct engine *engine)
 	struct engine_status status;
 
 	engine_status(engine, &status);
+	if (strcmp(status.role, "quarantined") == 0)
+		violation("log: %s is quarantined: %s", h->name, status.disk);
 	w->term = status.term;
 	w->is_leader = status.leader == h->id;
 	w->n_voters = h->process->is_observer ? 0 : status.n_voters;
@@ -116,6 +119,12 @@ check_status(const struct host *h, struct engine *engine)
 		newest_term = w->term;
 		restart_lock_waits();
 	}
+}
+
+uint64_t
+progress_term(void)
+{
+	return newest_term;
 }
 
 struct host *
@@ -247,8 +256,14 @@ watch_cluster(void)
 void
 progress_watch(void *unused)
 {
-	while (!faults_have_ended()) {
+	while (!has_ended) {
 		watch_cluster();
 		fiber_sleep(TICK_NS);
 	}
+}
+
+void
+progress_end(void)
+{
+	has_ended = true;
 }

@@ -21,6 +21,8 @@
 #define MS NS_PER_MS
 #define SECOND NS_PER_S
 #define NEVER UINT64_MAX
+/* The slowest write of a disk without a fault. */
+#define HEALTHY_WRITE_MAX_NS (300 * MS)
 
 /* The linker sends the product's calls to wrap_NAME(), if local.mk lists the name. */
 #define WRAP(name)                                             \
@@ -33,7 +35,7 @@ enum { HOSTS_MAX = 5, HANDLES_MAX = 64 };
 enum host_fault {
 	HOST_HEALTHY,
 	HOST_KILLED,
-	HOST_POWERED_OFF, /* silent, and its database is lost */
+	HOST_POWERED_OFF, /* silent, and its database and unsynced writes are lost */
 	HOST_PAUSED,
 	HOST_PARTITIONED, /* from all hosts, or only from `unreachable' */
 	HOST_DISK_HUNG,
@@ -60,6 +62,10 @@ enum path {
 	PATH_EXPIRY,
 	PATH_GRANT,
 	PATH_READ,
+	PATH_LOCKED_WRITE,
+	PATH_ELECTION_CRASH,
+	PATH_INSTALLATION_CRASH,
+	PATH_SLOW_ELECTION,
 	N_PATHS
 };
 
@@ -154,6 +160,7 @@ void loop_wake(struct process *, uint64_t at_ns);
 /* ---- net.c ---- */
 
 void network_init(void);
+bool network_is_local(void);
 uint64_t network_next_ns(const struct net *); /* when network_poll() has work */
 void network_poll(struct net *);
 void network_close(struct net *); /* as the kernel does for a process that ends */
@@ -162,6 +169,15 @@ void network_reset(struct host *); /* breaks one of its connections */
 /* ---- disk.c ---- */
 
 void disk_close_files(const struct process *);
+void disk_disown(int fd); /* the descriptor is the simulator's own */
+
+/* ---- page_cache.c ---- */
+
+void page_cache_dirty(int fd); /* before a write that is not synchronous */
+void page_cache_write_through(int fd, const void *buf, size_t len, off_t offset);
+void page_cache_sync(int fd);
+void page_cache_lose(const struct host *);
+void page_cache_read_durable(const char *path, void *buf, size_t len);
 
 /* ---- host.c ---- */
 
