@@ -51,6 +51,7 @@ struct outlets {
 	struct hook hook;    /* without a command: off */
 	struct events *events;
 	uv_timer_t timer;
+	struct engine_subscriber subscriber;
 	struct helper page, archiver;
 	struct archive_sync archive_sync;
 	struct rollout_agent rollout_agent;
@@ -169,6 +170,17 @@ on_outlets_tick(uv_timer_t *timer)
 	rollout_agent_tick(&o->rollout_agent, o->engine);
 }
 
+/* Confirms a rollout's version before a reloader runs, which may cut this host off.  The loss of a
+ * host that has not confirmed would not count against the rollout. */
+static void
+on_outlets_applied(struct engine_subscriber *s, const struct engine_applied *a)
+{
+	struct outlets *o = container_of(s, struct outlets, subscriber);
+
+	if (a->outcome->ring_hosts.len != 0)
+		uv_timer_start(&o->timer, on_outlets_tick, 0, TICK_MS);
+}
+
 struct outlets *
 outlets_open(uv_loop_t *loop, const struct this_host *h, struct status_source *source,
     struct reports *reports)
@@ -202,6 +214,8 @@ outlets_open(uv_loop_t *loop, const struct this_host *h, struct status_source *s
 	uv_timer_init(loop, &o->timer);
 	uv_unref((uv_handle_t *)&o->timer);
 	uv_timer_start(&o->timer, on_outlets_tick, 0, TICK_MS);
+	o->subscriber.applied = on_outlets_applied;
+	engine_subscribe(o->engine, &o->subscriber);
 	return o;
 }
 
@@ -214,6 +228,7 @@ outlets_trace(const struct outlets *o)
 void
 outlets_stop(struct outlets *o)
 {
+	engine_unsubscribe(o->engine, &o->subscriber);
 	uv_close((uv_handle_t *)&o->timer, NULL);
 	child_kill(&o->page.child);
 	child_kill(&o->archiver.child);

@@ -35,6 +35,10 @@ tick_rollout(struct machine_step *s, struct tree_rollout *r)
 	int err;
 
 	rollout_census(s->txn, r, &hosts);
+	if (hosts.substitute != 0) { /* the soak time and the health check start again */
+		r->state = ROLLOUT_DEPLOYING;
+		r->passed = false;
+	}
 	next = rollout_next_state(r, &hosts, s->lived_ns);
 	if (hosts.failed.host != 0) {
 		roll_back_for_reloader(s, r, &hosts.failed);
@@ -88,6 +92,10 @@ promote_rollout(struct machine_step *s, struct tree_rollout *r)
 	rollout_census(s->txn, r, &hosts);
 	if (hosts.n_serving == 0)
 		return step_refuse_as(s, REFUSAL_ring_untested, NULL);
+	if (hosts.substitute != 0)
+		return step_refuse_as(s, REFUSAL_ring_untested, "a disposable host was lost with "
+		    "the new version, and no other has confirmed it; run 'gov rollout --status "
+		    "PATH'");
 	if (hosts.awaited.host != 0 || hosts.failed.host != 0)
 		return step_refuse_as(s, REFUSAL_ring_untested, "a reloader has not loaded the new "
 		    "version; run 'gov rollout --status PATH'");

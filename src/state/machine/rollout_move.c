@@ -51,11 +51,13 @@ void
 rollout_reach(struct machine_step *s, const struct tree_rollout *r)
 {
 	struct tree_staged file;
+	struct rollout_census hosts;
 	struct attr old;
 
+	rollout_census(s->txn, r, &hosts);
 	for (struct rollout_host h = {0}; rollout_host_next(s->txn, &h);) {
 		if (tree_reach(s->txn, r->id, h.id) != REACH_NONE ||
-		    rollout_host_ring(s->txn, &h, &r->plan) > r->ring)
+		    (h.id != hosts.substitute && rollout_host_ring(s->txn, &h, &r->plan) > r->ring))
 			continue;
 		tree_reach_put(s->txn, r->id, h.id, REACH_SENT);
 		add_moved_host(s->out, h.id);

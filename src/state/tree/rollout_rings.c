@@ -5,6 +5,7 @@
 
 #include <sys/param.h>
 
+#include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -27,11 +28,11 @@ host_state_of(struct store_txn *txn, const char *name)
 }
 
 static bool
-skips_departed_hosts(struct store_txn *txn)
+has_level(struct store_txn *txn, unsigned level)
 {
 	struct tree_meta meta;
 
-	return tree_meta_get(txn, &meta) && meta.level >= LEVEL_DEPARTED;
+	return tree_meta_get(txn, &meta) && meta.level >= level;
 }
 
 static bool
@@ -54,7 +55,8 @@ read_next_host(struct store_txn *txn, struct rollout_host *h)
 		h->lost = slice_begins(state, "lost");
 		if (hex_parse_u64(digits, &h->id) != 0 || h->id == 0 || slice_begins(state, "left"))
 			continue;
-		if (!h->lost || !tree_host_has_departed(txn, h->id) || !skips_departed_hosts(txn))
+		if (!h->lost || !tree_host_has_departed(txn, h->id) ||
+		    !has_level(txn, LEVEL_DEPARTED))
 			return true;
 	}
 	return false;
@@ -131,6 +133,38 @@ count_reloaders(struct store_txn *txn, const struct tree_rollout *r, const struc
 	}
 }
 
+static bool
+is_disposable_host(struct store_txn *txn, uint64_t id)
+{
+	struct tree_member host;
+
+	return tree_member_get(txn, id, &host) && host.disposable;
+}
+
+/* The online disposable host that is next to get the new version, even if its ring is not due. */
+static void
+choose_substitute(struct store_txn *txn, const struct tree_rollout *r,
+    struct rollout_census *census)
+{
+	unsigned best_ring = UINT_MAX;
+
+	for (struct rollout_host h = {0}; rollout_host_next(txn, &h);) {
+		unsigned ring;
+
+		if (!h.online || !is_disposable_host(txn, h.id))
+			continue;
+		if (tree_reach(txn, r->id, h.id) != REACH_NONE) {
+			census->substitute = h.id;
+			return;
+		}
+		if ((ring = rollout_host_ring(txn, &h, &r->plan)) < best_ring) {
+			best_ring = ring;
+			census->substitute = h.id;
+		}
+	}
+	census->n_due += census->substitute != 0 && best_ring > r->ring;
+}
+
 /*
  * A cloud reclaims disposable hosts at any time, so the loss of one says nothing about the new
  * version.  But a version that kills its hosts must not go on to the next ones in a percentage.
@@ -150,12 +184,16 @@ count_departed(struct store_txn *txn, const struct tree_rollout *r, unsigned n_s
 		    tree_host_is_lost(txn, host.name) && ++n_lost > tolerated)
 			snprintf(census->lost, sizeof(census->lost), "%s", host.name);
 	}
+	if (n_lost == 1 && n_survivors == 0 && has_level(txn, LEVEL_FLEET_SURVIVORS))
+		choose_substitute(txn, r, census);
 }
 
 void
 rollout_census(struct store_txn *txn, const struct tree_rollout *r, struct rollout_census *ret)
 {
 	struct slice ring = rollout_ring(&r->plan, r->ring);
+	/* A permanent host may only store a file that takes down the hosts that load it. */
+	const bool counts_permanent = !has_level(txn, LEVEL_FLEET_SURVIVORS);
 	struct buf paths = {0};
 	unsigned n_survivors = 0;
 
@@ -167,7 +205,8 @@ rollout_census(struct store_txn *txn, const struct tree_rollout *r, struct rollo
 			ret->n_due++;
 		if (reach == REACH_CONFIRMED && h.lost)
 			memcpy(ret->lost, h.name, sizeof(ret->lost));
-		n_survivors += reach == REACH_CONFIRMED && h.online;
+		if (reach == REACH_CONFIRMED && h.online)
+			n_survivors += counts_permanent || is_disposable_host(txn, h.id);
 		if (reach == REACH_CONFIRMED || (reach == REACH_SENT && h.online))
 			count_reloaders(txn, r, &h, &paths, ret);
 		if (!rollout_host_in_ring(txn, &h, ring))
@@ -177,7 +216,7 @@ rollout_census(struct store_txn *txn, const struct tree_rollout *r, struct rollo
 		ret->n_serving += h.online && reach == REACH_CONFIRMED;
 	}
 	buf_fini(&paths);
-	if (skips_departed_hosts(txn))
+	if (has_level(txn, LEVEL_DEPARTED))
 		count_departed(txn, r, n_survivors, ret);
 }
 
@@ -194,7 +233,7 @@ rollout_next_state(const struct tree_rollout *r, const struct rollout_census *ho
 		return ROLLOUT_ROLLED_BACK;
 	if (hosts->n_online == 0)
 		return ROLLOUT_NO_HOST;
-	if (hosts->n_serving == 0 || hosts->awaited.host != 0)
+	if (hosts->n_serving == 0 || hosts->awaited.host != 0 || hosts->substitute != 0)
 		return ROLLOUT_DEPLOYING;
 	if (has_check && lived_ns >= r->checker.until_ns)
 		return ROLLOUT_NO_CHECKER;

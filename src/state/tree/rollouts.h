@@ -130,6 +130,7 @@ struct rollout_census {
 	unsigned n_hosts, n_online, n_serving; /* of the current ring */
 	unsigned n_due;		   /* hosts of this or an earlier ring that are not reached yet */
 	char lost[LIMIT_NAME + 1]; /* a host that was lost with the new version; "" */
+	uint64_t substitute;	   /* must confirm it in place of a lost disposable host; or 0 */
 	struct census_reloader {
 		uint64_t host; /* 0: there is none */
 		uint32_t uid;
