@@ -33,8 +33,22 @@ on_fatal_signal(int sig)
 	(void)raise(sig);
 }
 
-/* Their texts, by code and host.  Two alarms are left out that a rollout itself can raise.  So is
- * reload-failed, because the cluster knows which reloaders concern this rollout. */
+/* A rollout itself can raise the first two.  The cluster knows which reloaders and which lost hosts
+ * concern this rollout. */
+static bool
+is_ignored_alarm(const char *code)
+{
+	static const char *const codes[] = {"break-glass", "rollout-stalled", "reload-failed",
+	    "fleet-lost"};
+
+	for (size_t i = 0; i < sizeof(codes) / sizeof(*codes); i++) {
+		if (strcmp(code, codes[i]) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Their texts, by code and host. */
 static json_t *
 active_alarms(const struct gov_place *place)
 {
@@ -47,8 +61,7 @@ active_alarms(const struct gov_place *place)
 		const char *code = gov_str(alarm, "code");
 
 		snprintf(name, sizeof(name), "%s %s", code, gov_str(alarm, "host"));
-		if (strcmp(code, "break-glass") != 0 && strcmp(code, "rollout-stalled") != 0 &&
-		    strcmp(code, "reload-failed") != 0)
+		if (!is_ignored_alarm(code))
 			json_set_text(all, name, gov_str(alarm, "text"));
 	}
 	json_decref(reply);

@@ -23,6 +23,7 @@
 #include "status/partitions.h"
 #include "status/rollouts.h"
 #include "tree/archiving.h"
+#include "tree/fleet.h"
 #include "tree/reloaders.h"
 #include "tree/rules.h"
 #include "tree/trials.h"
@@ -209,6 +210,18 @@ look_observers(struct health *h)
 			    "without one, see 'gov help recover')",
 			    "%s (%s) is unreachable", o->name, o->role);
 	}
+}
+
+static void
+look_fleet(struct health *h)
+{
+	const struct fleet_count count = fleet_count(h->survey->txn, h->survey->time_ns);
+
+	if (fleet_is_lost(count))
+		add_alarm(h, WARNING, "fleet-lost", "", "'gov members' names them; check their "
+		    "network and the latest changes in 'gov log'",
+		    "%u disposable hosts were lost in the last %d minutes and may serve old files; "
+		    "%u online", count.n_lost, FLEET_LOSS_S / 60, count.n_online);
 }
 
 static void
@@ -644,7 +657,7 @@ look_partitions(struct health *h)
 static void (*const looks[])(struct health *) = {
 	look_majority, look_stale_tree, look_disk, look_import, look_voters, look_others_disks,
 	look_slow_disks, look_copy, look_rollbacks, look_partitions,
-	look_certificates,
+	look_certificates, look_fleet,
 	look_quota, look_gateways, look_clocks, look_observers, look_lag, look_archive,
 	look_archive_settings, look_backup, look_rollouts, look_glass, look_user_ids,
 	look_reloaders,

@@ -1,5 +1,5 @@
 /*
- * departed.c: names the disposable hosts that were lost, for which no alarm is raised.
+ * departed.c: names the disposable hosts that were lost.
  */
 #include "config.h"
 
@@ -17,7 +17,7 @@ monitor_note_departed(struct monitor *m, json_t *notices)
 	unsigned n = 0;
 
 	buf_init(&text, SIZE_MAX);
-	buf_printf(&text, "disposable hosts were lost, and nothing waits for them:");
+	buf_printf(&text, "disposable hosts were lost:");
 	for (uint64_t id = 0; tree_member_next(txn, id, &id, &host);) {
 		if (tree_member_has_departed(&host) && tree_host_is_lost(txn, host.name) &&
 		    n++ < NAMES_SHOWN)

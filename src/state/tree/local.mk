@@ -13,6 +13,7 @@ libstate_a_SOURCES += \
 	src/state/tree/keys.c src/state/tree/keys.h \
 	src/state/tree/lives.c \
 	src/state/tree/locks.c \
+	src/state/tree/fleet.c src/state/tree/fleet.h \
 	src/state/tree/members.c \
 	src/state/tree/meta.c \
 	src/state/tree/name_map.c src/state/tree/name_map.h \

@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "operations/reloaders/reloaders.h"
 #include "operations/reloaders/scan.h"
+#include "tree/fleet.h"
 
 /* Most hosts watch the same paths and serve the same version, so they share one scan. */
 struct known_scan {
@@ -26,6 +27,7 @@ struct reloader_list {
 	uint64_t since;	    /* a report of this or a later revision counts as current */
 	struct known_scan *scans;
 	json_t *skipped; /* gets the names of departed hosts; may be NULL */
+	bool awaits_lost; /* the alarm fleet-lost is active, so its hosts are not skipped */
 };
 
 static const struct scan_hashes *
@@ -132,6 +134,13 @@ covers_any(struct slice tops, struct slice paths)
 	return false;
 }
 
+static bool
+is_skipped_host(const struct reloader_list *l, const struct tree_member *host)
+{
+	return tree_member_has_departed(host) &&
+	    !(l->awaits_lost && fleet_recently_lost(l->query->txn, host, l->query->now_ns));
+}
+
 /* The success of a reloader that cannot read the paths proves nothing, but its failure counts. */
 static void
 list_reloaders(struct reloader_list *l)
@@ -147,7 +156,7 @@ list_reloaders(struct reloader_list *l)
 		if (!(covers_any(watched, l->paths) || covers_any(l->paths, watched)) ||
 		    !tree_member_get(l->query->txn, r.by.host, &host))
 			continue;
-		if (tree_member_has_departed(&host)) {
+		if (is_skipped_host(l, &host)) {
 			if (l->skipped != NULL && r.by.host != last_skipped)
 				json_array_append_new(l->skipped,
 				    json_of_text(slice_str(host.name)));
@@ -166,6 +175,7 @@ query_reloaders(struct query *q, struct slice *ret_bytes)
 {
 	const json_t *since = json_object_get(q->request, "since");
 	struct reloader_list l = {.query = q, .skipped = json_array(),
+	    .awaits_lost = fleet_is_lost(fleet_count(q->txn, q->now_ns)),
 	    .since = since != NULL ? (uint64_t)json_integer_value(since) : UINT64_MAX};
 	struct buf paths;
 	int err;
