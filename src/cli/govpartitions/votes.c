@@ -8,6 +8,7 @@
 #include "config.h"
 
 #include <assert.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -103,6 +104,31 @@ rank_substitute(const struct seat *s)
 	    ((s->member == NULL) + (s->raft == NULL) + !is_voting(s));
 }
 
+/*
+ * Without a successor, two of three voters would remain and tolerate no failure, so a host that
+ * may be rebooting is the last choice for its own seat.  The permanent voters must be a quorum
+ * without it.  Three or more of them tolerate a failure alone, and an absent voter would weaken
+ * them.  Returns the number of such substitutes.
+ */
+static unsigned
+rank_rebooting_voter(struct seating *g)
+{
+	struct seat *rebooting = NULL;
+	unsigned n_permanent = 0;
+
+	for (struct seat *s = g->seats; s < g->seats + g->n; s++) {
+		if (!is_voting(s))
+			continue;
+		n_permanent += gov_int(s->host, "standing") != STANDING_DISPOSABLE;
+		if (field_flag(s->host, "may_be_rebooting"))
+			rebooting = s;
+	}
+	if (rebooting == NULL || n_permanent != 2 || gov_int(g->round->status, "voters") != 3)
+		return 0;
+	rebooting->rank = INT_MAX;
+	return 1;
+}
+
 static void
 fill_best_seat(struct seating *g)
 {
@@ -139,6 +165,7 @@ plan_seating(struct seating *g, unsigned wanted)
 		n_substitutes += s->rank >= 0;
 		n_held_back += s->is_held_back;
 	}
+	n_substitutes += rank_rebooting_voter(g);
 	g->n_voters = roles_voters(n_filled + n_substitutes, wanted);
 	/* A preferred host that observes was demoted by an operator, or found the Raft group full.
 	 * It is promoted only in place of a host that is held back. */

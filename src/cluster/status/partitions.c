@@ -16,6 +16,7 @@
 #include "rules/labels.h"
 #include "rules/partitions.h"
 #include "status/monitor_internal.h"
+#include "tree/fleet.h"
 
 /* How long a creation or deletion may take before it counts as interrupted. */
 #define UNFINISHED_S 60
@@ -23,6 +24,8 @@
 #define NOTICE_S 10
 /* How long a disposable host has to start its agent. */
 #define BOOT_S 60
+/* How long a departed voter may keep its vote. */
+#define REBOOT_S 600
 
 struct partition {
 	const struct survey *survey;
@@ -146,6 +149,8 @@ add_internals(const struct partition *p, const struct host_row *h, json_t *entry
 		json_set_number(entry, "standing", standing_of(&member));
 		json_object_set_new(entry, "departed",
 		    json_boolean(tree_member_has_departed(&member)));
+		if (fleet_departed_within(txn, &member, p->survey->time_ns, REBOOT_S))
+			json_object_set_new(entry, "may_be_rebooting", json_true());
 	}
 	if (token != 0 && tree_content(txn, token).len <= LIMIT_PARTITION_FILE)
 		json_object_set_new(entry, "token", json_of_text(tree_content(txn, token)));
