@@ -56,4 +56,12 @@ quiet gov member allow --state "$(state 2)" h1 /
 wait_for 5 has_status 200 2 "$fetch=$token"
 account passwd app <<< new-password
 ok "a new password ends the ticket" wait_for 5 has_status 403 2 "$fetch=$token"
+
+fault 1 net_drop_in 0
+fault 1 net_drop_out 0
+wait_for 10 has_status 200 1 console/health/readiness
+quiet gov member remove --state "$(state 2)" h1
+log_in=(auth/users/login -d 'username=app&password=new-password')
+ok "a removed host issues no login" wait_for 10 has_status 503 1 "${log_in[@]}"
+is "$(status 2 "${log_in[@]}")" 200 "so the client gets one from the next host"
 done_testing

@@ -146,6 +146,16 @@ log_in(struct door_ask *a, struct slice account, struct slice password, struct s
 		on_login(&a->login);
 }
 
+/* Nacos clients use one host's login at all others, which refuse those of a removed host. */
+static bool
+would_be_refused_elsewhere(const struct door *d)
+{
+	struct engine_status status;
+
+	engine_status(d->way->conf.engine, &status);
+	return d->space == &spaces[SPACE_NACOS] && status.removed && !status.apart;
+}
+
 int
 door_begin_login(struct door_ask *a, struct reader *r)
 {
@@ -157,6 +167,12 @@ door_begin_login(struct door_ask *a, struct reader *r)
 
 	if (!reader_done(r))
 		return -EBADMSG;
+	if (would_be_refused_elsewhere(a->door)) {
+		explicit_bzero(a->bytes, a->size - sizeof(*a));
+		door_end_ask(a, &(const struct door_answer){.err = -EROFS,
+		    .refusal = REFUSAL_no_quorum, .why = "this host was removed from its cluster"});
+		return 0;
+	}
 	if (ticket_issue(conf->engine, conf->key, account, password, ticket))
 		a->ticket = strdup(ticket);
 	log_in(a, account, password, source);
