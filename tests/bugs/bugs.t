@@ -6,7 +6,7 @@
 # A patch puts one bug back.  It changes only .c files, which are compiled and linked in front of
 # the libraries.  Its "Seed:" line names a seed that has found the bug.  That is only a shortcut:
 # if the seed no longer finds it, the first BUG_SEEDS seeds are tried.  The seed must pass without
-# the patch, so an unrelated failure does not count.
+# the patch, so an unrelated failure does not count.  An "Options:" line is for the simulator.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need make patch
 make_tmp
@@ -30,23 +30,24 @@ build_with() { # PATCH
 	eval "$link -o '$tmp/simulator' $objects $libraries"
 }
 
-first_failure() { # FIRST_SEED COUNT
-	"$tmp/simulator" -x "$1" "$2" 2> /dev/null | sed -n 's/^not ok [0-9]* - \(seed \)/\1/p'
+first_failure() { # FIRST_SEED COUNT [OPTION...]
+	"$tmp/simulator" -x "${@:3}" "$1" "$2" 2> /dev/null | sed -n 's/^not ok [0-9]* - \(seed \)/\1/p'
 }
 
 test_bug() { # NAME
-	local patch=$GOV_SRC/tests/bugs/$1.patch failure seed
+	local patch=$GOV_SRC/tests/bugs/$1.patch failure seed options
+	read -ra options < <(sed -n 's/^Options: //p' "$patch")
 	if ! build_with "$patch" > "$tmp/output" 2>&1; then
 		result 1 "$1: the patch applies and builds"
 		diag "$(cat "$tmp/output")"
 		return
 	fi
-	failure=$(first_failure "$(sed -n 's/^Seed: //p' "$patch")" 1)
-	[ -n "$failure" ] || failure=$(first_failure 1 "${BUG_SEEDS:-2000}")
+	failure=$(first_failure "$(sed -n 's/^Seed: //p' "$patch")" 1 "${options[@]}")
+	[ -n "$failure" ] || failure=$(first_failure 1 "${BUG_SEEDS:-2000}" "${options[@]}")
 	seed=${failure#seed }
 	if [ -z "$failure" ]; then
 		result 1 "$1: no seed finds the bug"
-	elif ! tests/sim/group.t "${seed%%:*}" 1 > /dev/null 2>&1; then
+	elif ! tests/sim/group.t "${options[@]}" "${seed%%:*}" 1 > /dev/null 2>&1; then
 		result 1 "$1: seed ${seed%%:*} also fails without the bug"
 	else
 		result 0 "$1: $failure"
