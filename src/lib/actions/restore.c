@@ -301,21 +301,20 @@ print_restored(const struct gov_args *args, const struct paths *p)
 {
 	for (int i = 0; i < args->argc; i++) {
 		json_t *obj = args->json ? json_object() : NULL;
-		json_t *report = report_operand(args, p, i);
 
 		if (obj == NULL) {
-			json_decref(report);
 			printf("%s: %s as it was at revision %" PRIu64, args->argv[i],
 			    p->rev == 0 ? "is" : "now", p->revs[i]);
 			if (p->n_revs > 1)
 				printf(", by %u revisions", p->n_revs);
 			putchar('\n');
+			json_decref(report_operand(args, p, i));
 			continue;
 		}
 		gov_json_set_path(obj, args->argv[i]);
 		json_object_set_new(obj, "was", json_integer((json_int_t)p->revs[i]));
 		json_object_set_new(obj, "rev", json_integer((json_int_t)p->rev));
-		json_object_update_new(obj, report);
+		json_object_update_new(obj, report_operand(args, p, i));
 		gov_print_json(obj);
 	}
 }
