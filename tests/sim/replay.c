@@ -44,7 +44,7 @@ enum { SEEDS_IN_CHECK = 200, CPU_S = 20 };
 enum { RESTORING = 1000000, WRITING = 2000000, KEEPING = 3000000, ROLLING_OUT = 4000000 };
 
 /* What other seeds than check's have found. */
-static const uint64_t once_red[] = {90455, 4486, 1000207, 2000370, 3000921, 3000464};
+static const uint64_t once_red[] = {90455, 4486, 1000207, 2000370, 3000921, 3000464, 4000127};
 
 struct sim sim;
 

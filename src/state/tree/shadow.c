@@ -21,10 +21,11 @@ struct shadow_row {
 	bool exists;		 /* false: the row is deleted */
 };
 
+/* Replay needs the bare number as a free name for its own moves of that directory. */
 struct slice
 shadow_hidden_name(uint64_t ino, char ret[LIMIT_NAME + 1])
 {
-	snprintf(ret, LIMIT_NAME + 1, "%" PRIx64, ino);
+	snprintf(ret, LIMIT_NAME + 1, "hidden-%" PRIx64, ino);
 	return slice_str(ret);
 }
 

@@ -16,7 +16,7 @@
 
 #include "tree/tree.h"
 
-/* A directory to which no path leads.  It is the mount's KVIEW_STAGE, and uses the same names. */
+/* A directory to which no path leads.  It is the mount's KVIEW_STAGE. */
 #define SHADOW_HIDDEN UINT64_C(0xffffffff)
 struct slice shadow_hidden_name(uint64_t ino, char ret[LIMIT_NAME + 1]);
 
