@@ -50,6 +50,7 @@ watch 2
 watch 3
 exec {dir}< "$canary/gone.d" {file}< "$canary/gone"
 ok 'a change of names, types, links and modes starts' start
+omits deleted 0 'without claiming that files are deleted already' cat out
 is "$(trees)" 'old new old' 'R11: only the canary shows it'
 heard 2 MOVED_FROM,ISDIR:gone.d
 is "$(order)" 'added main gone' 'R11: new files come first, and deletions last'

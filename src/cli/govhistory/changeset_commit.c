@@ -227,7 +227,7 @@ report_commit(const struct changeset *set, const struct commit_options *options,
 
 	if (set->base.is_live)
 		restore_warn(reply);
-	if (code == EXIT_OK)
+	if (code == EXIT_OK && gov_int(reply, "rollout") == 0)
 		note_deletions(set);
 	if (code == EXIT_OK && options->ret_reply != NULL)
 		*options->ret_reply = json_incref(reply);
