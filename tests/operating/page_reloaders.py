@@ -31,14 +31,14 @@ def rollouts():
 @case
 def new_and_deleted_files():
     go('rollouts/' + shell(f'''mkdir -p config/app/old.d {DIR}/app/new.d
-        echo obsolete > config/app/old.d/f && chown -R 2001 config/app
+        echo obsolete > config/app/old.d/f && chown -R 2001:2001 config/app
         echo fresh > {DIR}/app/new.d/f && ln -s new.d/f {DIR}/app/link
         gov rollout --delete config/app {DIR}/app --rings host=h2,all --manual --detach > /dev/null
         gov rollout --status --json config/app | jq .id'''))
     check('a rollout shows new and deleted files', says('fresh', 'obsolete', 'app/link'))
     check("the directory's owner may steer it", says('Abort', 'Promote'))
     inspect('rollout-delete')
-    shell('gov rollout --finish config/app && chown -hR 2001 config/app')
+    shell('gov rollout --finish config/app && chown -hR 2001:2001 config/app')
     press('Roll back')
     check('and undo it', says('fresh', 'obsolete', where='dialog'))
     press('Cancel')

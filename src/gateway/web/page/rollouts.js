@@ -51,6 +51,14 @@ function topFiles(files) {
   return files.filter((file) => !keys.has(parentOf(keyOf(file))));
 }
 
+/** A new path is removed by restoring its directory. @param {Rollout['files']} files */
+function keysToRestore(files) {
+  const keys = [...new Set(files.map((file) =>
+    (file.what === 'created' ? parentOf(keyOf(file)) : keyOf(file))))];
+  return keys.includes('') ? ['']
+    : keys.filter((key) => !keys.some((dir) => key.startsWith(`${dir}/`)));
+}
+
 /** @param {Rollout} rollout */
 const maySteer = ({files}) => mayWrite() && topFiles(files).slice(0, FILES_ASKED_FOR_PERMISSION)
   .map(({what = 'changed', ...file}) =>
@@ -60,8 +68,7 @@ const maySteer = ({files}) => mayWrite() && topFiles(files).slice(0, FILES_ASKED
 /** @param {Rollout} rollout */
 function actions({id, open, rev, files, plan, ring_index}) {
   if (!open) {
-    return rev && button('Roll back…',
-      () => askRestore(topFiles(files).map((one) => keyOf(one)), rev - 1));
+    return rev && button('Roll back…', () => askRestore(keysToRestore(files), rev - 1));
   }
   /** @param {string} verb @param {string} route @param {object} body @param {string} effect */
   const action = (verb, route, body, effect, kind = '') => button(`${verb}…`, () =>
