@@ -49,7 +49,7 @@ struct lock_user {
 	uint64_t deadline_ns; /* of the session, during a reload */
 };
 
-/* The lock that the writers rely on.  They learn of its loss only by a write in the next session. */
+/* The lock that the writers rely on.  They learn of its loss by a write in the next session. */
 struct grant {
 	uint64_t session, token; /* 0: none */
 };
