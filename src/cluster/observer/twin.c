@@ -35,7 +35,7 @@ twin_submitted(struct observer *o, const struct command *c)
 {
 	struct rival *r = &o->rival;
 
-	if (c->kind == COMMAND_session_open)
+	if (c->kind == COMMAND_session_open && c->stamp.host == o->conf.self)
 		r->own[r->n_own++ % RIVAL_OWN] = c->node;
 }
 
