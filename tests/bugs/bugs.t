@@ -7,6 +7,7 @@
 # the libraries.  Its "Seed:" line names a seed that has found the bug.  That is only a shortcut:
 # if the seed no longer finds it, the first BUG_SEEDS seeds are tried.  The seed must pass without
 # the patch, so an unrelated failure does not count.  An "Options:" line is for the simulator.
+# A patch named upstream-* is for tests/sim/upstream.c; the others are for tests/sim/group.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need make patch
 make_tmp
@@ -27,15 +28,21 @@ build_with() { # PATCH
 		eval "$compile -w -O0 -c '$file' -o '$file.o'" || return
 		objects+=" '$file.o'"
 	done < <(find "$tmp/src" -name '*.c')
+	if [ "$simulator" = upstream ]; then
+		eval "$compile -o '$tmp/simulator' tests/sim/upstream.o $objects"
+		return
+	fi
 	eval "$link -o '$tmp/simulator' $objects $libraries"
 }
 
 first_failure() { # FIRST_SEED COUNT [OPTION...]
-	"$tmp/simulator" -x "${@:3}" "$1" "$2" 2> /dev/null | sed -n 's/^not ok [0-9]* - \(seed \)/\1/p'
+	[ "$simulator" = upstream ] || set -- -x "${@:3}" "$1" "$2"
+	"$tmp/simulator" "$@" 2> /dev/null | sed -n '/^not ok [0-9]* - seed /{s//seed /p;q}'
 }
 
 test_bug() { # NAME
-	local patch=$GOV_SRC/tests/bugs/$1.patch failure seed options
+	local patch=$GOV_SRC/tests/bugs/$1.patch failure seed options simulator=group
+	[[ $1 != upstream-* ]] || simulator=upstream
 	read -ra options < <(sed -n 's/^Options: //p' "$patch")
 	if ! build_with "$patch" > "$tmp/output" 2>&1; then
 		result 1 "$1: the patch applies and builds"
@@ -47,7 +54,7 @@ test_bug() { # NAME
 	seed=${failure#seed }
 	if [ -z "$failure" ]; then
 		result 1 "$1: no seed finds the bug"
-	elif ! tests/sim/group.t "${options[@]}" "${seed%%:*}" 1 > /dev/null 2>&1; then
+	elif ! "tests/sim/$simulator.t" "${options[@]}" "${seed%%:*}" 1 > /dev/null 2>&1; then
 		result 1 "$1: seed ${seed%%:*} also fails without the bug"
 	else
 		result 0 "$1: $failure"

@@ -3,10 +3,9 @@
  *
  * upstream.t [FIRST_SEED [COUNT]]
  *
- * Each decides by relay/upstream.h alone, at its own ticks.  All begin at once; then
- * some die, the leader among them, and come back; then whoever feeds most.  Within
- * bounded time everybody who lives has to be fed, nobody by himself, and nobody feeds
- * more than he can.  Left out: what is fed, and how long that takes.
+ * Each host decides by relay/upstream.h alone, at its own ticks.  Each seed runs several fleets
+ * through failures.  After each failure, every running observer must have an upstream host again
+ * before its session could expire.  Left out: what is replicated, and how long that takes.
  */
 #include "config.h"
 
@@ -18,9 +17,25 @@
 #include "base/limits.h"
 #include "tests/random.h"
 #include "relay/upstream.h"
+#include "session/session.h"
 #include "tests/seeds.h"
 
-enum { HOSTS = 2000, VOTERS = 3, WALLED = 10, TICK_MS = 50, SEEDS_IN_CHECK = 3 };
+enum { HOSTS = 2000, WALLED = 10, TICK_MS = 50, STALL_MS = 3000, SEEDS_IN_CHECK = 3 };
+/* A session is renewed after a third of its TTL, and given up a tenth early. */
+enum { DEADLINE_MS = SESSION_TTL_MS * 9 / 10 - SESSION_TTL_MS / 3 };
+
+static const struct fleet {
+	const char *name;
+	unsigned n_hosts, n_voters, restricted_percent, absent_percent;
+} fleets[] = {
+	{"restricted hosts", 200, 3, 100, 0},
+	{"mostly absent hosts", 400, 3, 0, 95},
+	{"one voter", 100, 1, 0, 0},
+	{"one voter, absent hosts", 100, 1, 50, 80},
+	{"five voters", 300, 5, 50, 30},
+	{"few relays", 1000, 3, 99, 0},
+	{"a large fleet", HOSTS, 3, 0, 0},
+}, *fleet;
 
 struct host {
 	struct upstream up;
@@ -28,16 +43,21 @@ struct host {
 	bool alive;
 	bool walled; /* it reaches the gate, and nobody else */
 	bool insists;
+	bool restricted, absent;
+	unsigned connect_ms; /* the duration of its handshakes */
+	uint64_t dialled_ns, taken_ns; /* when it began its last attempt, and was accepted */
 	unsigned feeds_it; /* index of the host that has taken it; HOSTS: none */
-	unsigned followers[LIMIT_FOLLOWERS]; /* the newest is the last */
+	uint16_t *followers; /* the newest is the last */
 	unsigned n_followers, n_named;
 };
 
 static struct host hosts[HOSTS];
+static uint16_t followers[HOSTS][HOSTS];
 static struct upstream_host known[HOSTS];
 static struct random rng;
-static uint64_t now_ns;
-static unsigned leader, gate, n_dials, n_walled;
+static uint64_t now_ns, current_seed;
+static unsigned leader, gate, n_dials;
+static bool has_quorum = true;
 
 static uint64_t
 id_of(unsigned host)
@@ -72,76 +92,91 @@ static bool
 path_of(unsigned i, uint64_t ret[LIMIT_FEED_DEPTH + 1], unsigned *ret_n)
 {
 	for (*ret_n = 0; i != HOSTS && hosts[i].alive; i = hosts[i].feeds_it) {
-		if (*ret_n == LIMIT_FEED_DEPTH + 1)
-			return false;
-		ret[(*ret_n)++] = id_of(i);
-		if (i < VOTERS)
-			return true;
+		/* A subtree can move below the depth limit; observer_path() then truncates. */
+		if (*ret_n <= LIMIT_FEED_DEPTH)
+			ret[(*ret_n)++] = id_of(i);
+		if (i < fleet->n_voters)
+			return has_quorum || *ret_n == 1;
 	}
 	return false;
 }
 
-/* As relay.c names them. */
 static unsigned
-others_than(unsigned asked, unsigned by, uint64_t ret[UPSTREAM_OFFERS])
+list_relays(const struct host *h, uint64_t *ret)
 {
-	struct host *h = &hosts[asked];
-	unsigned n = 0, first = h->n_named++;
+	unsigned n = 0;
 
-	for (unsigned v = 0; v < VOTERS && asked == leader; v++) {
-		if (hosts[v].alive && v != leader)
-			ret[n++] = id_of(v);
-	}
-	for (unsigned k = 0; k < h->n_followers && n < UPSTREAM_OFFERS; k++) {
-		unsigned other = h->followers[(first + k) % h->n_followers];
-
-		if (other != by)
-			ret[n++] = id_of(other);
+	for (unsigned k = 0; k < h->n_followers; k++) {
+		if (!hosts[h->followers[k]].restricted)
+			ret[n++] = id_of(h->followers[k]);
 	}
 	return n;
+}
+
+/* As elsewhere_send().  False: the observer stays. */
+static bool
+redirect(unsigned i, unsigned by)
+{
+	uint64_t relays[HOSTS], offers[UPSTREAM_OFFERS];
+	struct host *h = &hosts[by];
+	unsigned n = 0, first = h->n_named++, n_relays;
+
+	hang_up(i);
+	n_relays = list_relays(h, relays);
+	for (unsigned v = 0; v < fleet->n_voters && by == leader; v++) {
+		if (hosts[v].alive && v != leader)
+			offers[n++] = id_of(v);
+	}
+	for (unsigned k = 0; k < n_relays && n < UPSTREAM_OFFERS; k++)
+		offers[n++] = relays[(first + k) % n_relays];
+	upstream_sent_away(&h->away, id_of(i), now_ns);
+	if (!upstream_redirected(&hosts[i].up, has_quorum ? n : 0, now_ns))
+		return false;
+	leave(i, offers, has_quorum ? n : 0);
+	return true;
 }
 
 static void
 dial(unsigned i, unsigned to)
 {
-	uint64_t path[LIMIT_FEED_DEPTH + 1], offers[UPSTREAM_OFFERS];
+	uint64_t path[LIMIT_FEED_DEPTH + 1], relays[HOSTS];
 	struct host *h = &hosts[to];
 	struct upstream_place p = {.n_followers = h->n_followers,
-	    .leads = to == leader,
-	    .others = true,
-	    .insists = upstream_insists(&h->away, id_of(i), now_ns),
+	    .for_relay = !hosts[i].restricted,
+	    .held = h->restricted,
+	    .leads = to == leader && has_quorum,
+	    .others = fleet->n_voters > 1,
 	    .path = path};
 
-	n_dials++;
 	if (!h->alive || (hosts[i].walled && to != gate))
 		return; /* until it is given up as silent */
-	p.lost = !path_of(to, path, &p.n_path);
-	if (upstream_takes(&p, id_of(i))) {
-		h->followers[h->n_followers++] = i;
-		hosts[i].feeds_it = to;
-		hosts[i].insists = p.leads && p.insists;
-	} else {
-		upstream_sent_away(&h->away, id_of(i), now_ns);
-		leave(i, offers, others_than(to, i, offers));
+	p.insists = upstream_insists(&h->away, id_of(i), now_ns);
+	p.n_relays = list_relays(h, relays);
+	p.lost = !path_of(to, path, &p.n_path) || h->taken_ns == now_ns;
+	if (!upstream_takes(&p, id_of(i))) {
+		p.is_urgent = true;
+		if (redirect(i, to) || !upstream_takes(&p, id_of(i)))
+			return;
 	}
+	assert(!h->restricted);
+	h->followers[h->n_followers++] = (uint16_t)i;
+	hosts[i].feeds_it = to;
+	hosts[i].taken_ns = now_ns;
+	hosts[i].insists = p.leads && (p.insists || p.is_urgent);
 }
 
-/* Who leads now has no time for as many. */
-static void
-have_fewer(void)
+/* The follower that the leader redirects next; HOSTS: none. */
+static unsigned
+next_to_shed(void)
 {
-	const struct upstream_place p = {.leads = true, .others = true};
-	struct host *h = &hosts[leader];
-	uint64_t offers[UPSTREAM_OFFERS];
-	unsigned k = 0, i;
+	const struct upstream_place p = {.leads = true, .others = fleet->n_voters > 1};
+	const struct host *h = &hosts[leader];
 
-	while (k < h->n_followers && hosts[h->followers[k]].insists)
-		k++;
-	if (k == h->n_followers || h->n_followers <= upstream_most(&p))
-		return;
-	i = h->followers[k];
-	upstream_sent_away(&h->away, id_of(i), now_ns);
-	leave(i, offers, others_than(leader, i, offers));
+	for (unsigned k = 0; k < h->n_followers && h->alive && upstream_sheds(&p); k++) {
+		if (!hosts[h->followers[k]].insists)
+			return h->followers[k];
+	}
+	return HOSTS;
 }
 
 static void
@@ -153,10 +188,15 @@ tick(unsigned i)
 
 	if (upstream_is_silent(&h->up, h->feeds_it != HOSTS, now_ns))
 		leave(i, NULL, 0);
-	if (h->up.host == 0 && upstream_next(&h->up, known, HOSTS, now_ns,
-	    (uint32_t)random_u64(&rng)) != 0)
+	if (h->up.host == 0 && upstream_next(&h->up, known, fleet->n_hosts, now_ns,
+	    (uint32_t)random_u64(&rng)) != 0) {
+		h->dialled_ns = now_ns;
+		n_dials++;
+	}
+	if (h->up.host != 0 && h->feeds_it == HOSTS &&
+	    now_ns >= h->dialled_ns + h->connect_ms * NS_PER_MS)
 		dial(i, (unsigned)h->up.host - 1);
-	if (h->feeds_it == HOSTS || !path_of(h->feeds_it, path, &n))
+	if (h->feeds_it == HOSTS || !has_quorum || !path_of(h->feeds_it, path, &n))
 		return;
 	for (unsigned k = 0; k < n; k++) {
 		if (path[k] == id_of(i)) {
@@ -173,42 +213,28 @@ all_fed(void)
 	uint64_t path[LIMIT_FEED_DEPTH + 1];
 	unsigned n;
 
-	for (unsigned i = VOTERS; i < HOSTS; i++)
+	for (unsigned i = fleet->n_voters; i < fleet->n_hosts; i++)
 		if (hosts[i].alive && !path_of(i, path, &n))
 			return false;
 	return true;
 }
 
-/* Does the leader feed nobody who hasn't asked for it? */
-static bool
-all_insist(void)
+static void
+run_for(unsigned duration_ms)
 {
-	for (unsigned k = 0; k < hosts[leader].n_followers; k++)
-		if (!hosts[hosts[leader].followers[k]].insists)
-			return false;
-	return true;
-}
-
-/* Until all are fed, by the leader who reaches nobody else: the milliseconds that it took. */
-static unsigned
-settle(void)
-{
-	unsigned ms = 0;
-
-	for (; ms < 60000 && !(all_fed() && all_insist()); ms += TICK_MS) {
-		unsigned first = random_below(&rng, HOSTS);
+	for (unsigned ms = 0; ms < duration_ms; ms += TICK_MS) {
+		unsigned first = random_below(&rng, fleet->n_hosts);
 
 		now_ns += TICK_MS * NS_PER_MS;
-		if (ms % LIMIT_FEED_STATUS_MS == 0)
-			have_fewer();
-		for (unsigned k = 0; k < HOSTS; k++) {
-			unsigned i = (first + k) % HOSTS;
+		if (now_ns / NS_PER_MS % LIMIT_FEED_STATUS_MS == 0 && next_to_shed() != HOSTS)
+			(void)redirect(next_to_shed(), leader);
+		for (unsigned k = 0; k < fleet->n_hosts; k++) {
+			unsigned i = (first + k) % fleet->n_hosts;
 
-			if (i >= VOTERS && hosts[i].alive)
+			if (i >= fleet->n_voters && hosts[i].alive)
 				tick(i);
 		}
 	}
-	return ms;
 }
 
 static void
@@ -223,40 +249,71 @@ end(unsigned i)
 static void
 begin(unsigned i)
 {
-	hosts[i] = (struct host){.alive = true, .feeds_it = HOSTS};
+	struct host *h = &hosts[i];
+
+	end(i);
+	*h = (struct host){.alive = !h->absent, .feeds_it = HOSTS, .followers = followers[i],
+	    .restricted = h->restricted, .absent = h->absent};
 }
 
 static void
 lead(unsigned i)
 {
 	leader = i;
-	for (unsigned v = 0; v < VOTERS; v++)
+	for (unsigned v = 0; v < fleet->n_voters; v++)
 		known[v].kind = v == i ? UPSTREAM_LEADER : UPSTREAM_VOTER;
 }
 
 static unsigned
-deepest(void)
+most_followers(void)
 {
-	uint64_t path[LIMIT_FEED_DEPTH + 1];
-	unsigned n, most = 0;
+	unsigned most = 0;
 
-	for (unsigned i = VOTERS; i < HOSTS; i++)
-		if (hosts[i].alive && path_of(i, path, &n) && n > most)
-			most = n;
+	for (unsigned i = 0; i < fleet->n_hosts; i++)
+		most = hosts[i].n_followers > most ? hosts[i].n_followers : most;
 	return most;
 }
 
 static void
-check(uint64_t seed, const char *what)
+expect(bool holds, const char *what)
 {
-	unsigned ms = settle();
+	ok(holds, "seed %llu: %s: %s", (unsigned long long)current_seed, fleet->name, what);
+}
 
-	ok(all_fed(), "seed %llu: %s: all are fed", (unsigned long long)seed, what);
-	ok(hosts[leader].n_followers <= n_walled,
-	    "seed %llu: the leader feeds who has no other", (unsigned long long)seed);
-	diag("%s: %u ms, %u dialled, %u deep, the leader feeds %u", what, ms, n_dials,
-	    deepest(), hosts[leader].n_followers);
+static void
+check(unsigned deadline_ms, const char *what)
+{
+	unsigned ms = 0;
+
+	for (; ms + TICK_MS <= deadline_ms && !all_fed(); ms += TICK_MS)
+		run_for(TICK_MS);
+	expect(all_fed(), what);
+	printf("# %u ms, %u dialled; followers: at most %u, of the leader %u\n", ms, n_dials,
+	    most_followers(), hosts[leader].n_followers);
+	for (ms = 0; ms < 60000 && !(all_fed() && next_to_shed() == HOSTS); ms += TICK_MS)
+		run_for(TICK_MS);
+	run_for(TICK_MS);
 	n_dials = 0;
+}
+
+static void
+restart_dead_hosts(void)
+{
+	for (unsigned i = 0; i < fleet->n_hosts; i++)
+		if (!hosts[i].alive)
+			begin(i);
+	check(DEADLINE_MS, "the dead hosts come back");
+}
+
+/* Their connections stay open. */
+static void
+stall_voters(unsigned ms)
+{
+	for (unsigned v = 0; v < fleet->n_voters; v++)
+		hosts[v].alive = false;
+	run_for(ms);
+	for (unsigned v = 0; v < fleet->n_voters; v++)
+		hosts[v].alive = true;
 }
 
 /* Some begin behind it. */
@@ -264,46 +321,119 @@ static void
 wall(void)
 {
 	for (unsigned i = 0; i < WALLED; i++) {
-		end(VOTERS + i);
-		begin(VOTERS + i);
-		hosts[VOTERS + i].walled = true;
+		begin(fleet->n_voters + i);
+		hosts[fleet->n_voters + i].walled = true;
 	}
-	n_walled = WALLED;
+}
+
+static void
+start_fleet(const struct fleet *f)
+{
+	fleet = f;
+	for (unsigned i = 0; i < fleet->n_hosts; i++) {
+		known[i] = (struct upstream_host){id_of(i), UPSTREAM_OBSERVER};
+		hosts[i] = (struct host){.feeds_it = HOSTS};
+		if (i >= f->n_voters) {
+			hosts[i].restricted = random_below(&rng, 100) < f->restricted_percent;
+			hosts[i].absent = random_below(&rng, 100) < f->absent_percent;
+		}
+		begin(i);
+	}
+	lead(0);
+	check(DEADLINE_MS, "all begin at once");
+	if (f->n_voters > 1)
+		expect(hosts[leader].n_followers == 0, "the leader has no followers");
+	has_quorum = false;
+	run_for(STALL_MS);
+	has_quorum = true;
+	check(DEADLINE_MS - STALL_MS, "an election is slow");
+	if (f->restricted_percent == 0)
+		expect(most_followers() <= LIMIT_FOLLOWERS, "no host has too many followers");
+}
+
+static void
+change_leaders(void)
+{
+	end(0);
+	lead(1);
+	for (unsigned i = fleet->n_voters; i < fleet->n_hosts; i++)
+		if (random_below(&rng, 5) == 0)
+			end(i);
+	check(DEADLINE_MS, "the leader and one in five are killed");
+	restart_dead_hosts();
+	end(2);
+	check(DEADLINE_MS, "a voter is killed");
+	restart_dead_hosts();
+	gate = leader;
+	wall();
+	check(2 * SESSION_TTL_MS, "some reach nobody but the leader");
+	lead((gate + 1) % fleet->n_voters);
+	wall();
+	check(2 * SESSION_TTL_MS, "another one leads, and they come back");
+	lead(gate);
+	check(DEADLINE_MS, "it leads again");
+	expect(all_fed(), "the leader keeps the hosts that reach no other");
+	expect(hosts[leader].n_followers <= WALLED, "and only those");
+	for (unsigned i = 0; i < WALLED; i++)
+		hosts[fleet->n_voters + i].walled = false;
+}
+
+static void
+run_fleet(const struct fleet *f)
+{
+	unsigned ms = random_below(&rng, STALL_MS);
+
+	start_fleet(f);
+	if (f->n_voters > 1)
+		change_leaders();
+	stall_voters(STALL_MS);
+	check(DEADLINE_MS - STALL_MS, "the voters stall");
+	for (unsigned v = 0; v < fleet->n_voters; v++)
+		begin(v);
+	stall_voters(ms);
+	check(DEADLINE_MS - ms, "the voters restart");
+	for (unsigned i = fleet->n_voters; i < fleet->n_hosts; i++)
+		if (hosts[i].n_followers > 0)
+			end(i);
+	check(DEADLINE_MS, "all that feed others are killed");
+	restart_dead_hosts();
+	/* Their upstream hosts do not notice, and keep offering them. */
+	for (unsigned i = fleet->n_voters; i < fleet->n_hosts; i++)
+		hosts[i].alive = hosts[i].alive && hosts[i].n_followers == 0;
+	check(DEADLINE_MS, "all that feed others lose power");
+}
+
+static void
+run_remote_host(void)
+{
+	static const struct fleet f = {"one remote host", 40, 3, 0, 0};
+	const unsigned remote = f.n_voters;
+
+	start_fleet(&f);
+	stall_voters(60000 + random_below(&rng, 10000));
+	check(DEADLINE_MS, "the voters return after a minute");
+	begin(remote);
+	hosts[remote].connect_ms = 700;
+	check(DEADLINE_MS, "its handshakes are slow");
+	begin(remote);
+	hosts[remote].walled = true;
+	gate = remote + 1 + random_below(&rng, f.n_hosts - remote - 1);
+	check(60000, "it reaches only one observer");
+	end(gate);
+	run_for(STALL_MS);
+	begin(gate);
+	check(DEADLINE_MS - STALL_MS, "that observer restarts");
 }
 
 static void
 run(uint64_t seed)
 {
+	current_seed = seed;
+	now_ns = 0;
 	random_init(&rng, seed);
-	n_walled = 0;
-	for (unsigned i = 0; i < HOSTS; i++) {
-		known[i] = (struct upstream_host){id_of(i), UPSTREAM_OBSERVER};
-		begin(i);
-	}
-	lead(0);
-	check(seed, "all begin at once");
-	end(0);
-	lead(1);
-	for (unsigned i = VOTERS; i < HOSTS; i++)
-		if (random_below(&rng, 5) == 0)
-			end(i);
-	check(seed, "the leader and one in five are killed");
-	for (unsigned i = 0; i < HOSTS; i++)
-		if (!hosts[i].alive)
-			begin(i);
-	check(seed, "they come back");
-	gate = leader;
-	wall();
-	check(seed, "some reach nobody but the leader");
-	lead((gate + 1) % VOTERS);
-	wall();
-	check(seed, "another one leads, and they come back");
-	lead(gate);
-	check(seed, "it leads again");
-	for (unsigned i = VOTERS; i < HOSTS; i++)
-		if (hosts[i].n_followers > 0)
-			end(i);
-	check(seed, "all that feed others are killed");
+	for (size_t i = 0; i < sizeof(fleets) / sizeof(fleets[0]); i++)
+		run_fleet(&fleets[i]);
+	run_remote_host();
 }
 
 int

@@ -265,6 +265,10 @@ on_up(void *ctx, uint64_t host)
 	struct relay_position last;
 
 	o->up = true;
+	if (o->upstream.is_urgent) {
+		(void)feed_begin(o);
+		(void)feed_send(o, RELAY_URGENT);
+	}
 	/* The store lacks the last entry while a large command is being applied. */
 	last = o->received.index == replica_index(o->base.replica) ? o->received :
 	    relay_position_of(o->base.engine.store);
@@ -305,6 +309,8 @@ go_elsewhere(struct observer *o, struct reader *r)
 	uint64_t ids[UPSTREAM_OFFERS];
 	uint32_t n = reader_u32(r);
 
+	if (!upstream_redirected(&o->upstream, n, clock_now_ns()))
+		return;
 	o->n_places = 0;
 	while (n-- > 0 && o->n_places < UPSTREAM_OFFERS &&
 	    relay_place_get(r, &o->places[o->n_places])) {

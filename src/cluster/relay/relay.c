@@ -41,6 +41,7 @@ static void on_turn(void *);
 static uint32_t on_level(void *);
 static enum net_refusal on_judge(void *, uint64_t id, const uint8_t key[NET_KEY]);
 static void *on_up(void *, uint64_t id, struct net_conn *);
+static void admit_follower(struct follower *, bool is_urgent);
 static void on_frame(void *, uint8_t type, struct slice);
 static void on_drained(void *);
 static void on_down(void *);
@@ -150,6 +151,15 @@ level_in_use(struct relay *r)
 	return meta.level;
 }
 
+static void
+update_restrictions(struct relay *r)
+{
+	struct follower *f;
+
+	LIST_FOREACH(f, &r->followers, link)
+		f->may_relay = elsewhere_may_relay(r, f->id);
+}
+
 /* Who was removed is left at once. */
 static void
 on_applied(struct engine_subscriber *s, const struct engine_applied *a)
@@ -157,6 +167,8 @@ on_applied(struct engine_subscriber *s, const struct engine_applied *a)
 	struct relay *r = container_of(s, struct relay, subscriber);
 	struct follower *f, *next;
 
+	if (a->command->kind == COMMAND_allow)
+		update_restrictions(r);
 	if (command_object(a->command->kind) != ON_HOST)
 		return;
 	look_who_observes(r);
@@ -179,6 +191,7 @@ on_jumped(struct engine_subscriber *s, const struct change *c)
 	backlog_forget(&r->backlog, tree_applied_index(engine_store(r->engine)));
 	r->backlog.before_time_ns = relay_position_of(engine_store(r->engine)).time_ns;
 	look_who_observes(r);
+	update_restrictions(r);
 	LIST_FOREACH(f, &r->followers, link)
 		f->next = 0; /* relay_feed() tells them */
 }
@@ -402,28 +415,39 @@ on_up(void *ctx, uint64_t id, struct net_conn *conn)
 {
 	struct relay *r = ctx;
 	struct follower *f = calloc(1, sizeof(*f));
-	struct upstream_place place;
-	struct relay_status s;
 
 	if (f == NULL)
 		return NULL;
-	elsewhere_look(r, &s, &place);
-	*f = (struct follower){.relay = r, .conn = conn, .id = id,
-	    .since_ns = clock_now_ns()};
-	place.insists = upstream_insists(&r->away, id, f->since_ns);
-	f->insists = place.leads && place.insists;
-	f->sent_away = !upstream_takes(&place, id);
+	*f = (struct follower){.relay = r, .conn = conn, .id = id, .sent_away = true,
+	    .may_relay = elsewhere_may_relay(r, id), .since_ns = clock_now_ns()};
 	LIST_INSERT_HEAD(&r->followers, f, link);
-	if (f->sent_away) {
+	admit_follower(f, false);
+	if (f->sent_away)
 		elsewhere_send(f);
-		return f;
-	}
+	return f;
+}
+
+/* Clears sent_away if this host can serve it. */
+static void
+admit_follower(struct follower *f, bool is_urgent)
+{
+	struct relay *r = f->relay;
+	struct upstream_place place;
+	struct relay_status s;
+
+	elsewhere_look(r, &s, &place);
+	place.insists = upstream_insists(&r->away, f->id, clock_now_ns());
+	place.for_relay = f->may_relay;
+	place.is_urgent = is_urgent;
+	if (!upstream_takes(&place, f->id))
+		return;
+	f->insists = place.leads && (place.insists || is_urgent);
+	f->sent_away = false;
 	r->n_followers++;
 	r->wanted = true; /* it may vote from now on, and hasn't heard of that */
 	r->changed = true;
 	log_debug("relay: member %016llx is now replicating from this host",
-	    (unsigned long long)id);
-	return f;
+	    (unsigned long long)f->id);
 }
 
 static void
@@ -476,6 +500,8 @@ on_frame(void *follower, uint8_t type, struct slice payload)
 	struct reader r;
 	bool sense = true;
 
+	if (f->sent_away && type == RELAY_URGENT)
+		admit_follower(f, true);
 	if (f->sent_away)
 		return;
 	reader_init(&r, payload);

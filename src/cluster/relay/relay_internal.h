@@ -20,6 +20,7 @@ struct follower {
 	bool fed;	   /* it has said what it has */
 	bool sent_away;	   /* it is to find another host */
 	bool insists;	   /* it found none */
+	bool may_relay;	   /* it is not restricted */
 	uint32_t level;	   /* that it and its own followers know; 0: not said yet */
 	uint64_t next;	   /* place in the backlog */
 	uint64_t since_ns;
@@ -76,6 +77,7 @@ void relay_feed(struct follower *);
 void elsewhere_look(struct relay *, struct relay_status *, struct upstream_place *ret);
 void elsewhere_fewer(struct relay *, struct relay_status *ret);
 void elsewhere_send(struct follower *);
+bool elsewhere_may_relay(struct relay *, uint64_t host);
 
 /* verify.c */
 bool verify_begin(struct follower *, struct reader *); /* false: the frame is malformed */

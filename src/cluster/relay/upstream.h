@@ -6,6 +6,10 @@
  * instead, so that a tree grows by itself.
  * One that falls silent, or can't feed, is left for another, and asked again last.
  *
+ * A search goes in rounds: the Raft members and the hosts that they offer, then a few other
+ * observers, then a pause.  The last two steps are limited in time, so that the search returns
+ * to the members before the session expires, however many listed hosts are absent.
+ *
  * No clock, no chance and no link of its own: tests/sim/upstream.c has thousands of them.
  */
 #ifndef RELAY_UPSTREAM_H
@@ -22,6 +26,9 @@ enum upstream_kind { UPSTREAM_VOTER, UPSTREAM_LEADER, UPSTREAM_OBSERVER };
 /* A host that is asked to feed another one. */
 struct upstream_place {
 	unsigned n_followers;
+	unsigned n_relays; /* followers that are not restricted, and can be offered to others */
+	bool for_relay; /* the new observer is not restricted */
+	bool is_urgent; /* the new observer has sent RELAY_URGENT */
 	bool leads, others; /* ... and others could feed whoever comes */
 	bool insists; /* he was sent away a moment ago, and found nobody */
 	bool held; /* it isn't believed whose commands it passes on */
@@ -47,6 +54,15 @@ struct upstream {
 	enum upstream_kind asked; /* the last of them */
 	unsigned n_leader; /* times that who leads was asked, since somebody fed this host */
 	bool answered;	   /* another one that votes has, since then */
+	uint64_t patience_ms;	/* for connecting to `host' */
+	uint64_t began_ns;	/* of this search; 0: there is none */
+	uint64_t redirected_ns; /* when a member first redirected it; 0: none has */
+	uint64_t round_ends_ns; /* 0: members remain to be asked in this round */
+	unsigned cursor;	/* in the list of hosts: the next observer to try */
+	unsigned n_passed;	/* steps of the cursor in this search */
+	uint64_t previous;	/* the last upstream host */
+	bool reaches_members;	/* one has answered since this process started */
+	bool is_urgent;		/* `host' is to be sent RELAY_URGENT */
 };
 
 /* Whom a host has sent away lately, the newest; all 0: nobody. */
@@ -61,13 +77,14 @@ uint64_t upstream_next(struct upstream *, const struct upstream_host *, unsigned
 void upstream_heard(struct upstream *, uint64_t now_ns); /* it feeds this host */
 /* It isn't reached, or says nothing, for too long. */
 bool upstream_is_silent(const struct upstream *, bool reached, uint64_t now_ns);
-/* So many it feeds at most; has it more, as when it leads now, one after the other is to
- * find another host. */
-unsigned upstream_most(const struct upstream_place *);
+/* Should it redirect its followers, one after the other?  A leader does. */
+bool upstream_sheds(const struct upstream_place *);
 /* Does it feed that one, too? */
 bool upstream_takes(const struct upstream_place *, uint64_t id);
 void upstream_sent_away(struct upstream_away *, uint64_t id, uint64_t now_ns);
 bool upstream_insists(const struct upstream_away *, uint64_t id, uint64_t now_ns);
+/* The host has sent RELAY_ELSEWHERE.  False: stay, because it had not read RELAY_URGENT yet. */
+bool upstream_redirected(struct upstream *, unsigned n_offers, uint64_t now_ns);
 /* Another one is to be found.  These would take us, as it says; n may be 0. */
 void upstream_leave(struct upstream *, const uint64_t *offers, unsigned n);
 

@@ -20,6 +20,7 @@ enum relay_frame {
 	RELAY_FETCH,	  /* struct catchup_ask */
 	RELAY_REPORTS_UP, /* reports/reports.h: its own, and of who follows it */
 	RELAY_VERIFY,	  /* struct relay_position; the first frame, except from older releases */
+	RELAY_URGENT,	  /* nothing: redirects led nowhere; precedes RELAY_VERIFY */
 	/* To it. */
 	RELAY_ENTRIES = 32, /* the entry before them, n, {index, term, bytes} */
 	RELAY_BEHIND,	    /* those that it needs are gone: a checkpoint that has ... */
