@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/when.h"
+#include "govcommon/brief_status.h"
 #include "govhosts/govhosts.h"
 
 static int	invite_run(const struct gov_args *);
@@ -62,7 +63,7 @@ wait_for_keys(const struct gov_place *place)
 
 	for (int ms = 0; ms < KEYS_MS && !sealed; ms += NAP_MS) {
 		json_t *st = NULL;
-		int fd = gov_open(place, json_pack("{s:s}", "request", "status"), &st);
+		int fd = gov_open(place, gov_brief_status(), &st);
 
 		sealed = fd < 0 || json_is_true(json_object_get(st, "sealed"));
 		json_decref(st);

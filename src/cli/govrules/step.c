@@ -14,6 +14,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "govcommon/brief_status.h"
+
 #define DIRECTORY (O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
 #define RETRY_S 1
 /* Cluster time can jump, so a distant deadline is computed again after this time. */
@@ -78,7 +80,7 @@ step_on(const struct step *s, const char *host, char ret[2 * STEP_LINE])
 uint64_t
 step_now_s(const struct gov_place *place)
 {
-	json_t *status = gov_try(place, json_pack("{s:s}", "request", "status"));
+	json_t *status = gov_try(place, gov_brief_status());
 	uint64_t now_s = (uint64_t)gov_int(status, "time_ms") / 1000;
 
 	json_decref(status);

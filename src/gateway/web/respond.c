@@ -167,6 +167,7 @@ respond_control(struct exchange *x, json_t *reply)
 void
 start_health(struct exchange *x)
 {
+	json_object_set_new(x->request, "brief", json_true());
 	exchange_set_timeout(x, LIMIT_API_HEALTH_MS);
 	exchange_forward(x);
 }

@@ -21,6 +21,7 @@
 #include "base/hex.h"
 #include "base/limits.h"
 #include "command/command.h"
+#include "govcommon/brief_status.h"
 #include "govcommon/delegate.h"
 #include "govcommon/govcommon.h"
 #include "govcommon/remote.h"
@@ -382,7 +383,7 @@ send_line(int fd, json_t *request)
 static bool
 daemon_answers(const char *control)
 {
-	json_t *request = json_pack("{s:s}", "request", "status"), *reply = NULL;
+	json_t *request = gov_brief_status(), *reply = NULL;
 	int fd = ask_once(&(struct gov_place){ .control = (char *)(uintptr_t)control }, request,
 	    false, &reply);
 

@@ -17,6 +17,7 @@
 #include "base/conf.h"
 #include "base/limits.h"
 #include "command/command.h"
+#include "govcommon/brief_status.h"
 #include "govcommon/delegate.h"
 #include "govcommon/govcommon.h"
 #include "govcommon/remote.h"
@@ -343,7 +344,7 @@ find_unmounted(const struct gov_args *args, const char *path, struct gov_place *
 	if (args->mount != NULL || *path == '\0' || asprintf(&ret->control, "%s/control",
 	    state != NULL ? state : gov_configured_state(NULL)) == -1)
 		return 0;
-	fd = gov_open(ret, json_pack("{s:s}", "request", "status"), &status);
+	fd = gov_open(ret, gov_brief_status(), &status);
 	if (fd >= 0)
 		close(fd);
 	else if (state != NULL)
@@ -607,7 +608,7 @@ ask_mountpoint(struct gov_place *ret)
 	json_t *status;
 
 	status = ret->mount != NULL ? NULL :
-	    gov_request(ret, json_pack("{s:s}", "request", "status"));
+	    gov_request(ret, gov_brief_status());
 	if (status != NULL && *gov_str(status, "mountpoint") == '\0')
 		(void)gov_need_mount(ret, ret->control);
 	else if (status != NULL)

@@ -1,5 +1,6 @@
 libcommon_a_SOURCES += \
 	src/lib/govcommon/govcommon.h \
+	src/lib/govcommon/brief_status.h \
 	src/lib/govcommon/client.c \
 	src/lib/govcommon/delegate.c src/lib/govcommon/delegate.h \
 	src/lib/govcommon/fail.c \

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/when.h"
+#include "govcommon/brief_status.h"
 
 /* An older daemon doesn't say what time it is there, nor does any to a token with allowed paths. */
 bool
@@ -19,7 +20,7 @@ gov_parse_time(const struct gov_place *place, const char *text, uint64_t *ret_ns
 
 	if (!when_parse(text, now, ret_ns))
 		return false;
-	st = gov_call(place, json_pack("{s:s}", "request", "status"));
+	st = gov_call(place, gov_brief_status());
 	if (gov_int(st, "time_ms") > 0)
 		now = (uint64_t)gov_int(st, "time_ms") * NS_PER_MS;
 	json_decref(st);

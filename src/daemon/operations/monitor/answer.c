@@ -149,7 +149,8 @@ answer_status(struct ctl_call *c, json_t *request, json_t *reply)
 		json_object_set_new(reply, "archive",
 		    monitor_archive(c->ctl->source.monitor, c->caller.privileged));
 	json_object_set_new(reply, "members", tell_members(c->ctl, &st));
-	json_object_set_new(reply, "observers", observers(c->ctl, &st));
+	if (!json_is_true(json_object_get(request, "brief")))
+		json_object_set_new(reply, "observers", observers(c->ctl, &st));
 	status_keys(c->ctl, &st, reply);
 	return 0;
 }
