@@ -20,7 +20,7 @@ enum { REPORT_LEN = 4 * 8 + 8 * 4 + 3 + REPORT_USER_LEN + REPORT_CERTIFICATE_LEN
 enum { SILENT_PERIODS = 5, FORGOTTEN_PERIODS = 60 };
 
 struct heard {
-	struct report report;
+	struct report report; /* first, for reports_next() */
 	uint64_t heard_ns;
 	bool goes[2]; /* by enum report_way */
 	UT_hash_handle hh;
@@ -226,7 +226,8 @@ reports_find(const struct reports *r, uint64_t id, uint64_t now_ns, uint64_t *re
 const struct report *
 reports_next(const struct reports *r, const struct report *previous)
 {
-	const struct heard *h = previous == NULL ? r->all : find_heard(r, previous->id)->hh.next;
+	const struct heard *h = previous == NULL ? r->all :
+	    ((const struct heard *)previous)->hh.next;
 
 	return h != NULL ? &h->report : NULL;
 }

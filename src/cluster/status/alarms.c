@@ -35,6 +35,7 @@ struct health {
 	const struct status *st; /* of that */
 	const struct alarms *before;
 	struct alarms *found;
+	bool needs_all_hosts; /* to find one of those alarms again */
 };
 
 /* host: whom it is about, or "" */
@@ -465,11 +466,11 @@ look_rollouts(struct health *h)
 
 /* Every user sees alarms, so this one has neither a path nor the command's message. */
 static void
-look_reloaders(struct health *h)
+look_reloaders_of(struct health *h, uint64_t host)
 {
 	const struct survey *s = h->survey;
 
-	for (struct tree_reloader r = {0}; tree_reloader_next(s->txn, 0, &r);) {
+	for (struct tree_reloader r = {0}; tree_reloader_next(s->txn, host, &r);) {
 		const struct host_row *o = r.troubled_ns != 0 ? survey_host(s, r.by.host) : NULL;
 
 		if (o == NULL || tree_host_has_departed(s->txn, o->id))
@@ -482,6 +483,17 @@ look_reloaders(struct health *h)
 			    "reloader %s on %s %s", r.name, o->name,
 			    r.is_dead ? "has died" : "cannot load the current configuration");
 	}
+}
+
+static void
+look_reloaders(struct health *h)
+{
+	const struct survey *s = h->survey;
+
+	if (!s->is_partial)
+		look_reloaders_of(h, 0); /* all hosts */
+	for (unsigned i = 0; s->is_partial && i < s->n_hosts; i++)
+		look_reloaders_of(h, s->hosts[i].id);
 }
 
 static void
@@ -663,7 +675,19 @@ static void (*const looks[])(struct health *) = {
 	look_reloaders,
 };
 
-void
+static void
+run_look(struct health *h, void (*look)(struct health *))
+{
+	const bool needs_all_hosts = look == look_partitions;
+	const unsigned n_before = h->found->n;
+
+	if (needs_all_hosts && h->survey->is_partial)
+		return;
+	look(h);
+	h->needs_all_hosts |= needs_all_hosts && h->found->n > n_before;
+}
+
+bool
 alarms_find(const struct survey *s, const struct alarms *before, struct alarms *ret)
 {
 	struct health h = {.survey = s, .st = &s->st, .before = before, .found = ret};
@@ -671,8 +695,9 @@ alarms_find(const struct survey *s, const struct alarms *before, struct alarms *
 	ret->n = 0;
 	ret->generation = before->generation;
 	for (size_t i = 0; i < sizeof(looks) / sizeof(looks[0]); i++)
-		looks[i](&h);
+		run_look(&h, looks[i]);
 	ret->generation += ret->n != before->n;
+	return h.needs_all_hosts;
 }
 
 const char *

@@ -26,6 +26,8 @@ enum { LEFT_PERCENT = 10, LEFT_MIB = 1024 };
 enum { SLOW_WRITES = 5, SLOW_MS = 100 };
 /* Of the loop's time, what looks at all hosts gets a part. */
 enum { SHARE = 20 };
+/* On average, an observer surveys at most this many hosts per second. */
+enum { SURVEY_RATE = 100 };
 
 static void on_monitor_tick(uv_timer_t *);
 static void on_monitor_applied(struct engine_subscriber *, const struct engine_applied *);
@@ -197,8 +199,10 @@ set_gauges(struct monitor *m, const struct survey *s)
 	metric_set(METRIC_revision, (int64_t)e->rev);
 	metric_set(METRIC_leads, e->leader == s->st.id);
 	metric_set(METRIC_has_leader, e->health == ENGINE_OK);
-	metric_set(METRIC_hosts, s->n_hosts);
-	metric_set(METRIC_hosts_up, n_up);
+	if (!s->is_partial) {
+		metric_set(METRIC_hosts, s->n_hosts);
+		metric_set(METRIC_hosts_up, n_up);
+	}
 	metric_set(METRIC_voters, e->n_voters);
 	metric_set(METRIC_voters_up, e->n_alive);
 	metric_set(METRIC_behind_ms, self == NULL ? 0 : (int64_t)(self->behind_ns / NS_PER_MS));
@@ -214,15 +218,55 @@ pause_after(const struct survey *s)
 	return SHARE * (busy_worked_ns() - s->worked_ns);
 }
 
+static bool
+has_alarm(const struct alarms *all, const char *host)
+{
+	for (unsigned i = 0; i < all->n; i++) {
+		if (strcmp(all->list[i].host, host) == 0)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Partial surveys include the hosts that have alarms.  So only the start of an alarm about another
+ * observer is noticed late, and no host delivers an event for an alarm that has ended.
+ */
+static void
+plan_partial_surveys(struct monitor *m, const struct survey *s)
+{
+	m->n_alarmed = 0;
+	m->full_survey_ns = 0;
+	if (s->n_hosts <= SURVEY_RATE || strcmp(s->st.engine.role, "observer") != 0)
+		return;
+	m->full_survey_ns = s->now_ns + s->n_hosts * NS_PER_S / SURVEY_RATE;
+	for (unsigned i = 0; i < s->n_hosts && m->n_alarmed < LIMIT_ALARMS; i++) {
+		if (s->hosts[i].id != s->st.id && has_alarm(m->standing, s->hosts[i].name))
+			m->alarmed[m->n_alarmed++] = s->hosts[i].id;
+	}
+}
+
+/* After a start or an outage, the other hosts' reports have yet to arrive. */
+static bool
+has_all_reports(const struct monitor *m, const struct survey *s)
+{
+	return s->st.engine.health == ENGINE_OK &&
+	    s->now_ns > s->st.engine.since_ns + 2 * reports_period_ns(m->reports);
+}
+
 /* Whoever has surveyed the cluster leaves its alarms. */
 static void
 renew_alarms(struct monitor *m, const struct survey *s)
 {
 	struct alarms *next = &m->alarms[m->standing == m->alarms];
+	const bool needs_all_hosts = alarms_find(s, m->standing, next);
 	uint64_t pause_ns;
 
-	alarms_find(s, m->standing, next);
 	m->standing = next;
+	if (needs_all_hosts || !has_all_reports(m, s))
+		m->full_survey_ns = 0;
+	else if (!s->is_partial)
+		plan_partial_surveys(m, s);
 	set_gauges(m, s);
 	pause_ns = pause_after(s);
 	m->looks_ns = s->now_ns + (pause_ns > NS_PER_S ? pause_ns : NS_PER_S - TICK_MS * NS_PER_MS);
@@ -251,6 +295,19 @@ monitor_alarm_history(struct monitor *m)
 	return alarm_history_list(m->alarm_history);
 }
 
+static void
+survey_periodically(struct monitor *m, uint64_t now_ns)
+{
+	struct survey s;
+
+	if (now_ns < m->full_survey_ns)
+		survey_begin_partial(&s, m);
+	else
+		survey_begin(&s, m);
+	renew_alarms(m, &s);
+	survey_end(&s);
+}
+
 /* Who is behind knows that by what the group has. */
 static void
 on_monitor_tick(uv_timer_t *timer)
@@ -271,7 +328,7 @@ on_monitor_tick(uv_timer_t *timer)
 	}
 	user_ids_step(&m->user_ids, m->reports, engine_store(m->engine), st.engine.rev);
 	if (now >= m->looks_ns)
-		(void)monitor_look(m);
+		survey_periodically(m, now);
 	alarm_history_update(m->alarm_history, m->standing, engine_tree_time_ns(m->engine));
 }
 

@@ -26,7 +26,7 @@ struct monitor *monitor_open(uv_loop_t *, const struct status_source *, struct r
 void monitor_stop(struct monitor *); /* before the engine is; it can still be asked */
 void monitor_free(struct monitor *); /* when the loop has run on since */
 
-/* As they were up to a second ago; and now.  Good until the loop goes on. */
+/* As of the last periodic survey; and now.  Good until the loop goes on. */
 const struct alarms *monitor_alarms(struct monitor *);
 const struct alarms *monitor_look(struct monitor *);
 json_t *monitor_alarm_history(struct monitor *); /* borrowed for as long */

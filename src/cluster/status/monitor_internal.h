@@ -76,6 +76,9 @@ struct monitor {
 	uint32_t life;
 	uint64_t reported_ns;
 	uint64_t looks_ns; /* for alarms, next */
+	uint64_t full_survey_ns; /* until then, periodic surveys may be partial */
+	uint64_t alarmed[LIMIT_ALARMS]; /* other hosts with an alarm in the last full survey */
+	unsigned n_alarmed;
 	struct pace pace;
 	struct rates rates;
 	struct user_ids user_ids;
@@ -125,11 +128,13 @@ struct survey {
 	uint64_t worked_ns;	  /* busy_worked_ns() */
 	struct host_row *hosts;	  /* owned; by id */
 	unsigned n_hosts;
+	bool is_partial; /* it has only this host, the Raft members and monitor.alarmed */
 	bool all; /* who looks may see all paths */
 };
 
 /* survey.c */
 void survey_begin(struct survey *, struct monitor *);
+void survey_begin_partial(struct survey *, struct monitor *);
 void survey_end(struct survey *);
 const struct host_row *survey_host(const struct survey *, uint64_t id); /* or NULL */
 /* A line of nodes/HOST/FILE behind the other, with blanks. */
@@ -159,8 +164,8 @@ bool archive_mismatch(struct store_txn *, uint64_t host, char *ret, size_t size)
 uint64_t archive_behind_ns(const struct monitor *, uint64_t *ret_revs);
 const char *archive_trouble(const struct monitor *); /* that lasts; NULL: none */
 
-/* alarms.c */
-void alarms_find(const struct survey *, const struct alarms *before, struct alarms *ret);
+/* alarms.c.  True: it found an alarm that a partial survey would miss. */
+bool alarms_find(const struct survey *, const struct alarms *before, struct alarms *ret);
 
 /* snapshot.c */
 json_t *snapshot_make(const struct survey *);

@@ -48,6 +48,14 @@ is_in_group(const struct status *st, uint64_t id)
 	return false;
 }
 
+static void
+add_unless_in_group(struct survey *s, uint64_t id, const struct tree_member *m)
+{
+	if (!is_in_group(&s->st, id))
+		add_host(s, id, m->name, m->address)->role =
+		    m->observes || s->st.n_members > 0 ? "observer" : "voter";
+}
+
 /* One that observes and has heard nobody yet doesn't know who is in the group.  Of the hosts
  * that its tree names a mirror knows nothing. */
 static void
@@ -66,10 +74,16 @@ list_hosts(struct survey *s)
 		h->member = in;
 		h->role = in->role;
 	}
-	for (uint64_t id = 0; tree_member_next(s->txn, id, &id, &m);) {
-		if (!is_in_group(&s->st, id))
-			add_host(s, id, m.name, m.address)->role =
-			    m.observes || s->st.n_members > 0 ? "observer" : "voter";
+	if (!s->is_partial) {
+		for (uint64_t id = 0; tree_member_next(s->txn, id, &id, &m);)
+			add_unless_in_group(s, id, &m);
+		return;
+	}
+	if (tree_member_get(s->txn, s->st.id, &m))
+		add_unless_in_group(s, s->st.id, &m);
+	for (unsigned i = 0; i < s->monitor->n_alarmed; i++) {
+		if (tree_member_get(s->txn, s->monitor->alarmed[i], &m))
+			add_unless_in_group(s, s->monitor->alarmed[i], &m);
 	}
 }
 
@@ -139,12 +153,12 @@ simulate_hosts(struct survey *s, unsigned n)
 	}
 }
 
-void
-survey_begin(struct survey *s, struct monitor *m)
+static void
+take_survey(struct survey *s, struct monitor *m, bool is_partial)
 {
 	int64_t simulated = fault_get(FAULT_simulated_hosts);
 
-	*s = (struct survey){.monitor = m, .now_ns = clock_now_ns(),
+	*s = (struct survey){.monitor = m, .now_ns = clock_now_ns(), .is_partial = is_partial,
 	    .time_ns = engine_tree_time_ns(m->engine), .worked_ns = busy_worked_ns()};
 	status_take(&m->source, &s->st);
 	s->txn = store_begin(engine_store(m->engine), STORE_READ);
@@ -157,6 +171,18 @@ survey_begin(struct survey *s, struct monitor *m)
 		qsort(s->hosts, s->n_hosts, sizeof(*s->hosts), host_cmp);
 	for (unsigned i = 0; i < s->n_hosts; i++)
 		s->hosts[i].feeder = survey_host(s, s->hosts[i].report.feeder);
+}
+
+void
+survey_begin(struct survey *s, struct monitor *m)
+{
+	take_survey(s, m, false);
+}
+
+void
+survey_begin_partial(struct survey *s, struct monitor *m)
+{
+	take_survey(s, m, true);
 }
 
 void
