@@ -108,6 +108,7 @@ keep_run(struct session *s)
 		    "ephemeral files are lost", (unsigned long long)s->id,
 		    (unsigned long long)((k->ttl_ns - k->margin_ns) /
 		    NS_PER_MS));
+		(void)session_back_off(s);
 		session_lose(s);
 	}
 	if (!s->ready)

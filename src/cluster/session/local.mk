@@ -1,4 +1,5 @@
 libcluster_a_SOURCES += \
+	src/cluster/session/backoff.c \
 	src/cluster/session/keep.c \
 	src/cluster/session/order.c \
 	src/cluster/session/session.c src/cluster/session/session.h \

@@ -246,6 +246,10 @@ on_timer(uv_timer_t *timer)
 	next = keep_run(s);
 	tell_lost(s);
 	now = clock_now_ns();
+	if (!s->ready && now < s->retry_ns)
+		next = s->retry_ns;
+	else if (!s->ready && s->n_timeouts > 1)
+		session_want(s);
 	if (s->awaits_level && s->level_ns != 0) {
 		s->awaits_level = now < s->level_ns;
 		next = s->awaits_level ? s->level_ns : next;
@@ -287,6 +291,8 @@ session_want(struct session *s)
 
 	if ((s->ready && !s->retells) || s->opening || s->stop_cb != NULL ||
 	    (s->awaits_level && s->level_ns != 0) || !engine_writable(s->engine))
+		return;
+	if (s->n_pending == 0 && clock_now_ns() < s->retry_ns)
 		return;
 	memset(&s->open_req, 0, sizeof(s->open_req));
 	c->kind = COMMAND_session_open;
@@ -333,7 +339,9 @@ open_done(struct engine_req *req, const struct outcome *outcome)
 		log_warn("session: cannot open a session: %s; retrying",
 		    outcome->reason != NULL ? outcome->reason
 					    : strerror(-outcome->err));
-		if (outcome->err == -OUTCOME_ESESSION)
+		/* After a delay, this ID would open too late. */
+		if (outcome->err == -OUTCOME_ESESSION ||
+		    (outcome->err == -ETIMEDOUT && session_back_off(s)))
 			forget_session(s);
 		/* on_turn() and on_status() try again; who waits goes with them,
 		 * unless there is nobody to wait for. */
@@ -380,6 +388,7 @@ begin_session(struct session *s, uint64_t range)
 	s->ready = true;
 	keep_begin(s);
 	if (keep_late(s)) { /* nobody has heard of it: no loss to tell */
+		(void)session_back_off(s);
 		forget_session(s);
 		session_want(s);
 		return;

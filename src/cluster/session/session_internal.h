@@ -60,6 +60,8 @@ struct session {
 	bool awaits_level;	    /* see session_conf; */
 	uint64_t level_ns;	    /* until then, since it was first opened; 0 */
 	uint64_t opened_ns;	    /* clock_now_ns() before id was first sent */
+	uint64_t retry_ns;	    /* none is opened before that, unless a request waits */
+	unsigned n_timeouts;	    /* recent ones, of opening or renewing */
 	bool ready;		    /* id is a session */
 	uint64_t id;		    /* random, never 0 */
 	uint64_t range, n_inos;	    /* base of our numbers, how many we used */
@@ -89,6 +91,9 @@ struct session {
 void session_want(struct session *); /* opens one if that is due */
 void session_lose(struct session *); /* the cluster or the clock ended it */
 void session_wake(struct session *); /* look at the clock soon */
+
+/* backoff.c: notes that opening or renewing has timed out.  True: the next opening is delayed. */
+bool session_back_off(struct session *);
 
 /* order.c */
 void order_restart(struct session *); /* the next session counts from 1 */
