@@ -30,7 +30,6 @@ SECONDS = os.environ.get('FLEET_SECONDS', '3')
 ROUNDS = int(os.environ.get('ROUNDS') or 3)
 VOTERS = 3
 PAUSE_SECONDS = 0.25
-CALCULATED_SIZES = 1000, 4096  # the second is LIMIT_HOSTS
 
 
 def output(*command):
@@ -209,14 +208,6 @@ def measure_etcd(directory, servers, size):
                     *endpoints], lambda: [[int(pid)] for pid in pids])
 
 
-def calculate(measured, size, hosts):
-    """Each host applies every command, and passes it on to a bounded number of others."""
-    per_host = measured['reload_host'] * (hosts + 1) / (size + 1)
-    times = {'write_all': measured['write_all'] * hosts / size,
-             'reload_host': per_host, 'reload_all': per_host * hosts}
-    return {'commands': hosts + 1, **{name: float(f'{ms:.2g}') for name, ms in times.items()}}
-
-
 def show(value):
     if value is None:
         return ''
@@ -230,7 +221,6 @@ def table(columns, rows):
 
 
 def report(govfs, etcd):
-    largest = max(govfs)
     both = [(f'{n}, {name}', results[n]) for n in SIZES
             for name, results in (('govfs', govfs), ('etcd', etcd)) if n in results]
     print(f'\nfleet: medians of {ROUNDS} rounds of {SECONDS} s; times in ms')
@@ -241,9 +231,7 @@ def report(govfs, etcd):
            'idle_all': 'All servers', 'mib_observer': 'MiB: each observer',
            'mib_all': 'All servers'}, both)
     table({'write_all': 'CPU per write: all hosts', 'commands': 'With reloaders: commands',
-           'reload_host': 'CPU of each host', 'reload_all': 'All hosts'},
-          [*govfs.items(), *((f'{n:,} (calculated)', calculate(govfs[largest], largest, n))
-                             for n in CALCULATED_SIZES)])
+           'reload_host': 'CPU of each host', 'reload_all': 'All hosts'}, govfs.items())
 
 
 def main(directory, *etcd_servers):
