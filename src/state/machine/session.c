@@ -347,6 +347,18 @@ outcome_put(struct machine_step *s, uint64_t session, uint64_t seq,
 	schema_put(s->txn, FAMILY_OUTCOME, session, seq / OUTCOMES_EACH, &b);
 }
 
+/* Advances *group to the first one that has a key. */
+static bool
+outcomes_seek(struct machine_step *s, uint64_t session, uint64_t *group)
+{
+	struct key k;
+	struct slice value, key = schema_key(&k, FAMILY_OUTCOME, session, *group, SLICE_EMPTY);
+	uint64_t found;
+
+	return store_seek(s->txn, key, false, &key, &value) &&
+	    schema_parse(key, FAMILY_OUTCOME, &found, group, NULL) && found == session;
+}
+
 /* Keys whose every seq is below: none was ever kept beyond the window. */
 static void
 outcomes_del(struct machine_step *s, const struct tree_session *session,
@@ -357,8 +369,13 @@ outcomes_del(struct machine_step *s, const struct tree_session *session,
 
 	if (end_group - group > LIMIT_WINDOW / OUTCOMES_EACH + 1)
 		end_group = group + LIMIT_WINDOW / OUTCOMES_EACH + 1;
-	for (; group < end_group; group++)
+	for (; group < end_group; group++) {
+		/* At the end of a session, nearly all of the window is empty. */
+		if (below == UINT64_MAX &&
+		    (!outcomes_seek(s, session->id, &group) || group >= end_group))
+			break;
 		schema_del(s->txn, FAMILY_OUTCOME, session->id, group);
+	}
 }
 
 /* Those kept under the key of one; borrowed. */
