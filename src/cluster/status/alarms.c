@@ -678,7 +678,7 @@ static void (*const looks[])(struct health *) = {
 static void
 run_look(struct health *h, void (*look)(struct health *))
 {
-	const bool needs_all_hosts = look == look_partitions;
+	const bool needs_all_hosts = look == look_partitions || look == look_fleet;
 	const unsigned n_before = h->found->n;
 
 	if (needs_all_hosts && h->survey->is_partial)
