@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # gov with a URL while the first of two name servers is silent.
+# shellcheck disable=SC2016
 if [ -z "${GOV_OWN_NETWORK:-}" ] && unshare --net true 2> /dev/null; then
 	GOV_OWN_NETWORK=1 exec unshare --net sh -c 'ip link set lo up && exec "$0"' "$0"
 fi
@@ -10,7 +11,7 @@ cluster_up 1
 web=$(cluster web 1 | cut -d/ -f3)
 cluster ready
 cd "$tmp" || exit
-gov token --state "$(state 1)" create test > token
+gov token --state "$(state 1)" create test > "$tmp/token"
 echo content > "$(host 1)/config/f"
 
 python3 -c 'import signal, socket
