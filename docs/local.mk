@@ -5,7 +5,7 @@ contributingdir = $(guidesdir)/contributing
 dist_contributing_DATA = $(patsubst $(srcdir)/%,%,$(wildcard $(srcdir)/docs/contributing/*.md))
 
 # Install the files that the guides link to, at the same relative paths.
-nobase_dist_doc_DATA = README.md CONTRIBUTING LICENSE man/page.png \
+nobase_dist_doc_DATA = README.md NEWS CONTRIBUTING LICENSE man/page.png \
 	examples/README.md examples/audit-syslog.service examples/dnsmasq.conf
 recipesdir = $(docdir)/examples
 recipes_SCRIPTS = $(addprefix examples/,audit-git audit-syslog barrier cluster cron-once \
