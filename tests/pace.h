@@ -15,6 +15,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -136,6 +137,15 @@ __attribute__((unused)) static uint64_t
 pace_ns(void)
 {
 	return pace->us * 1000;
+}
+
+/* As in lib.sh. */
+static inline bool
+has_deadlines(void)
+{
+	const char *value = getenv("GOV_DEADLINES");
+
+	return value == NULL || *value != '0';
 }
 
 #endif

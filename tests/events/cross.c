@@ -479,15 +479,6 @@ reap(pid_t pid, unsigned ms)
 	return false;
 }
 
-/* As in lib.sh. */
-static bool
-has_deadlines(void)
-{
-	const char *value = getenv("GOV_DEADLINES");
-
-	return value == NULL || strcmp(value, "0") != 0;
-}
-
 static void
 play(unsigned seconds, unsigned per_s, unsigned commit_ms, unsigned seed,
     bool kill_helper)

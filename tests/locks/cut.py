@@ -166,8 +166,9 @@ def cut_holder(which, pull, plug, how):
     lost = watch.lost_ns()
     ok(gone < entered + lost, 'L4: %s: ... %.2f s after the last sign of '
         'the holder\'s command' % (what, (entered - gone) / 1e9))
-    ok(gone - begin < TTL * 1e9 + lost, 'L4: ... which ended within the ttl '
-        '(%.2f s)' % ((gone - begin) / 1e9))
+    if DEADLINES:
+        ok(gone - begin < TTL * 1e9 + lost, 'L4: ... which ended within the ttl '
+            '(%.2f s)' % ((gone - begin) / 1e9))
     ok(entered > lease * 1e9, 'L4: ... and the lock was not free '
         'before it (%.2f s)' % ((entered - begin) / 1e9))
     ok(until(lambda: seen_health(host, seen) or 'lost' in seen, 5),

@@ -7,6 +7,7 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need bridge ip nsenter python3 setfattr
+has_deadlines || : "${TTL_MS:=8000}" # a busy machine must not end sessions by itself
 export TTL_MS=${TTL_MS:-3000}
 export CLUSTER_CONF="session_ttl_ms = $TTL_MS"
 . "$GOV_SRC/tests/net.sh"

@@ -496,8 +496,10 @@ play(enum kind how, unsigned delay_ms, bool parking_off, unsigned ms,
 		    "delayed %u ms", kinds[how], delay_ms);
 		is_int(stage->user[BROKEN] + stage->user[WRONG], 0,
 		    "every call under the lock succeeds");
-		ok(!hang && stage->user[SLOWEST_US] < 2000000 &&
-		    stage->n_late == 0, "O7: no call took 2 s");
+		ok(!hang, "O7: every call returns");
+		if (has_deadlines())
+			ok(stage->user[SLOWEST_US] < 2000000 && stage->n_late == 0,
+			    "O7: no call took 2 s");
 	}
 	stage->delay_ms = 0;
 	player_stop(stage);
