@@ -65,6 +65,11 @@ like "$(play -l b -e log=wrong -e govfs_package=)" '*failed to validate*exit 2' 
 like "$(play -l b -e log=warn -e govfs_package=)" '*Reload govfsd*exit 0' \
     'a new configuration is loaded'
 
+on_b inside 'systemctl stop govfs; rm -r /var/lib/govfs'
+inside 'gov member remove b' > /dev/null
+like "$(play -l b -e govfs_package=)" '*exit 0' 'a host that has lost its state joins again'
+is "$(on_b inside 'gov cat --strict /gov/config/file')" hello 'it serves the files'
+
 # ---- an upgrade from the last release that called itself 0.1.0 ----
 
 inside 'dpkg --purge govfs' > /dev/null

@@ -55,8 +55,13 @@
   register: govfs_init
   changed_when: govfs_init.rc == 0 and (govfs_init.stdout | from_json).changed
 
+# On a host that has lost its state, the unit fails until `gov join`, which also starts it.
 - name: Enable and start govfsd
-  ansible.builtin.systemd: {name: govfs, enabled: true, state: started}
+  ansible.builtin.systemd:
+    name: govfs
+    enabled: true
+    state: >-
+      {{ 'started' if inventory_hostname in govfs_members or govfs_init is changed else omit }}
 
 # The package only warns if the new govfsd cannot take over.
 - name: Look for a govfsd that is older than the installed one
