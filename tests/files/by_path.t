@@ -65,6 +65,22 @@ for change in 'sed -i s/old/other/ f' 'rm f' 'mv f backup'; do
 	    "[1-9]* new old" "F14: gov put of a TTL file after '$change'"
 done
 
+echo new > "$here/ttl/staged"
+after_switch 300
+mv -T "$here/ttl/staged" "$here/current/f"
+is "$(contents a/f b/f)" "old new" "F14: a move out of a TTL directory follows the link"
+
+mkdir "$there"/ttl/{a,b}{,/empty}
+for change in 'mkdir new' 'rmdir empty'; do
+	switch ttl/a
+	settle current/empty
+	fault $me replay_delay_ms 300
+	switch ttl/b
+	${change% *} "$here/current/${change#* }"
+done
+settle
+is "$(cd "$there/ttl" && echo ?/*)" "a/empty b/new" "F14: so do mkdir and rmdir in a TTL directory"
+
 (until [ -e "$tmp/enough" ]; do rm -f "$there/a/f"; done) &
 for i in {1..25}; do gov put --print-rev "$here/a/f" <<< "$i"; done > "$tmp/revisions"
 touch "$tmp/enough"
