@@ -113,6 +113,18 @@ opens_alone() { # PATH
 }
 ok "T6: opening and touching a TTL file need no round trip" opens_alone ttl/f
 
+# The create waits for a leader.  If it kept the directory locked, the listing would outlast it.
+lacks_leader() { ! grep -q '^ok' "$here/.gov/health"; }
+is_in_open() { [ -e "$tmp/opening" ] && grep -q '^State:.[SD]' "/proc/$1/status"; }
+cluster ready 60
+fault $me net_drop_in -1
+wait_for 10 lacks_leader
+python3 -c "open('$tmp/opening', 'w'); open('$here/b/created', 'w+').close()" &
+wait_for 10 is_in_open $!
+is "$(ls "$here/b")" f "O6: a directory is readable while an O_RDWR create in it waits"
+fault $me net_drop_in 0
+ok "and that create succeeds when the leader returns" wait $!
+
 cluster kill $me
 printf '%s\n' -o local_paths > "$DIR/options"
 cluster start $me && cluster ready 60
