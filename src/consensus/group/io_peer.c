@@ -18,6 +18,8 @@
 
 /* Elections that a host may have missed: a term is one more than the last. */
 #define TERM_JUMP (UINT64_C(1) << 32)
+/* In election timeouts: the rival retries within two, and has one more to write its term. */
+#define YIELD_ELECTIONS 3
 
 static int send_message(struct group *, struct member *,
     const struct raft_message *);
@@ -25,6 +27,7 @@ static int send_append(struct group *, struct member *,
     const struct raft_append_entries *);
 static void recv_message(struct group *, struct member *,
     struct raft_message *);
+static void yield_to_rival(struct group *, const struct raft_request_vote *);
 static void recv_append(struct group *, struct member *, struct reader *);
 static void notice_keep(struct group *, struct member *, uint64_t term,
     uint64_t index, uint64_t index_term);
@@ -273,8 +276,39 @@ recv_message(struct group *g, struct member *m, struct raft_message *msg)
 	if (!g->started || g->closing)
 		return;
 	io_clock(g);
+	if (msg->type == COMPAT_REQUEST_VOTE)
+		yield_to_rival(g, &msg->request_vote);
 	step_receive(&g->step, msg);
 	group_wake(g);
+}
+
+/* The log decides first, because this host cannot vote for a candidate with an older one. */
+static bool
+rival_goes_first(const struct group *g, const struct raft_request_vote *rival)
+{
+	const uint64_t last_index = compat_last_stored(&g->step.raft);
+	const uint64_t last_term = guard_term_of(&g->step.guard, last_index);
+
+	if (rival->last_log_term != last_term)
+		return rival->last_log_term > last_term;
+	if (rival->last_log_index != last_index)
+		return rival->last_log_index > last_index;
+	return rival->candidate_id < g->conf.self;
+}
+
+/*
+ * After a split vote, candidates retry without a pre-vote, and are silent while they write their
+ * terms.  On slow disks, their random timeouts usually differ by less than that write, so the vote
+ * would split again and again.  Only the timer changes: this host can still win the current term.
+ */
+static void
+yield_to_rival(struct group *g, const struct raft_request_vote *rival)
+{
+	const bool is_contested = step_role(&g->step) == RAFT_CANDIDATE && !rival->pre_vote &&
+	    rival->term == step_term(&g->step);
+
+	if (is_contested && rival_goes_first(g, rival))
+		step_retry_election_in(&g->step, YIELD_ELECTIONS * g->conf.election_ms);
 }
 
 static void

@@ -7,6 +7,8 @@
 
 #include <sys/param.h>
 
+#include <assert.h>
+
 #include "base/log.h"
 
 /*
@@ -83,4 +85,12 @@ step_delay_election(struct step *s, uint64_t delay_ms)
 {
 	s->raft.election_timer_start += MIN(delay_ms, s->now - s->raft.election_timer_start);
 	s->guard.heard_ms += MIN(delay_ms, s->now - s->guard.heard_ms);
+}
+
+void
+step_retry_election_in(struct step *s, unsigned timeout_ms)
+{
+	assert(s->raft.state == RAFT_CANDIDATE);
+	s->raft.election_timer_start = s->now;
+	s->raft.candidate_state.randomized_election_timeout = timeout_ms;
 }

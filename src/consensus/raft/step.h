@@ -114,5 +114,7 @@ const struct raft_configuration *step_configuration(const struct step *);
 raft_index step_pending_configuration(const struct step *); /* its index; 0: none is uncommitted */
 /* Turns the election timer back, at most to its start.  A leader's quorum check uses it too. */
 void step_delay_election(struct step *, uint64_t delay_ms);
+/* Restarts a candidate's election timer.  Later elections have random timeouts again. */
+void step_retry_election_in(struct step *, unsigned timeout_ms);
 
 #endif
