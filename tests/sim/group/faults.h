@@ -23,6 +23,7 @@ enum moment { MOMENT_VOTE, MOMENT_INSTALLATION, MOMENT_RENEWAL };
 
 /* Runs one scenario on a cluster that has recovered from the random faults, and heals it. */
 void scenario_run(uint64_t seed);
+void scenario_promote(void); /* likewise, in half of the clusters that can spare an observer */
 void moment_reached(enum moment); /* by the calling host */
 
 #endif

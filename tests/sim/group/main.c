@@ -5,7 +5,7 @@
  *
  *	-v	print the hosts' logs and the faults
  *	-x	stop at the first seed that fails
- *	-s	skip the random faults, and run only the scenario that follows them
+ *	-s	skip the random faults, and run only the scenarios that follow them
  *	-t	run consecutive seeds until that much CPU time is used
  *
  * Three to five hosts run the real Raft group, write-ahead log, engine, replica, state machine,
@@ -113,6 +113,8 @@ simulate(uint64_t seed)
 	await_writes("after the last fault");
 	scenario_run(seed);
 	await_writes("after the scenario");
+	scenario_promote();
+	await_writes("after a promotion");
 	progress_end();
 	clients_set_pace(NEVER);
 	await_replicas();

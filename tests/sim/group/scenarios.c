@@ -7,6 +7,7 @@
 
 #include <inttypes.h>
 
+#include "base/limits.h"
 #include "check.h"
 #include "client.h"
 
@@ -118,6 +119,21 @@ let_all_vote(struct host *leader)
 	fiber_sleep(4 * SECOND);
 }
 
+/* Delays all messages until every voter has asked for pre-votes, so that the requests cross. */
+static void
+split_vote(void)
+{
+	FOR_EACH_HOST(h) {
+		if (h->fault == HOST_HEALTHY)
+			set_fault(h, HOST_PARTITIONED);
+	}
+	fiber_sleep(1200 * MS);
+	FOR_EACH_HOST(h) {
+		if (h->fault == HOST_PARTITIONED)
+			set_fault(h, HOST_HEALTHY);
+	}
+}
+
 /* No host counts as faulty for its disk, so all progress checks apply. */
 static void
 slow_all_disks(struct host *leader)
@@ -136,14 +152,68 @@ slow_all_disks(struct host *leader)
 		return;
 	term = progress_term();
 	set_fault(leader, HOST_KILLED);
+	if (!network_is_local() && one_in(2))
+		split_vote();
 	fiber_sleep(12 * SECOND);
-	/* Over a WAN, the requests of two candidates can cross on any disk. */
-	if (!network_is_local())
-		return;
-	reached(PATH_SLOW_ELECTION);
-	if (progress_term() > term + 1)
+	if (network_is_local())
+		reached(PATH_SLOW_ELECTION);
+	/* Over a WAN, the first requests of two candidates can cross on any disk. */
+	if (progress_term() > term + (network_is_local() ? 1 : 2))
 		violation("election: replacing %s took %" PRIu64 " elections", leader->name,
 		    progress_term() - term);
+}
+
+static struct host *
+await_leader(void)
+{
+	while (progress_leader() == NULL)
+		fiber_sleep(100 * MS);
+	return progress_leader();
+}
+
+static void
+change_role(const struct host *h, uint32_t flag)
+{
+	client_order(await_leader(), (struct order){ORDER_MEMBER, h, flag});
+	fiber_sleep(4 * SECOND);
+}
+
+/* The absent member returns to a leader that it knows only as an observer. */
+static void
+promote_during_absence(struct host *observer)
+{
+	struct host *absent = &hosts[(observer->idx + pick(1, n_hosts - 1)) % n_hosts];
+
+	set_fault(absent, HOST_KILLED);
+	fiber_sleep(2 * SECOND);
+	change_role(observer, MEMBER_VOTES);
+	change_role(absent, MEMBER_DRAINS); /* frees a vote */
+	change_role(observer, MEMBER_LEADS);
+}
+
+/* The host cannot save its new role, and still sends commands when members may not relay them. */
+static void
+promote_on_bad_disk(struct host *observer)
+{
+	set_fault(observer, one_in(2) ? HOST_DISK_FULL : HOST_DISK_FAILING);
+	change_role(observer, MEMBER_VOTES);
+	fiber_sleep((LIMIT_TURNS_S + 15) * SECOND);
+}
+
+void
+scenario_promote(void)
+{
+	struct host *h = &hosts[pick(0, n_hosts - 1)];
+
+	if (n_hosts == 3 || one_in(2))
+		return;
+	note(h, "*** demote, then promote");
+	change_role(h, MEMBER_OBSERVES);
+	if (one_in(3))
+		promote_on_bad_disk(h);
+	else
+		promote_during_absence(h);
+	faults_end();
 }
 
 void
@@ -152,8 +222,6 @@ scenario_run(uint64_t seed)
 	static void (*const scenarios[])(struct host *) = {slow_all_disks, crash_during_elections,
 	    crash_during_installation, cut_all_power, delay_last_renewal};
 
-	while (progress_leader() == NULL)
-		fiber_sleep(100 * MS);
-	scenarios[seed % (sizeof(scenarios) / sizeof(*scenarios))](progress_leader());
+	scenarios[seed % (sizeof(scenarios) / sizeof(*scenarios))](await_leader());
 	faults_end();
 }
