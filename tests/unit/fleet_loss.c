@@ -187,6 +187,40 @@ test_substitute(void)
 	ok(after(0) == ROLLOUT_SOAKING && !is_reached(5), "an older feature level adds no host");
 }
 
+static void
+test_substitute_is_held(void)
+{
+	uint64_t config;
+
+	begin(LEVEL_NEWEST, 7, "50%,all");
+	config = tree_name_ino(txn, TREE_ROOT, slice_str("config"));
+	must_run(1, (struct command){.kind = COMMAND_freeze, .node = config,
+	    .expect = clock_ns + 3600 * NS_PER_S});
+	lose(4);
+	ok(after(WAIT_S) == ROLLOUT_BLOCKED && !is_reached(5), "a frozen rollout adds no host");
+
+	begin(LEVEL_NEWEST, 7, "50%,all");
+	must_run(1, (struct command){.kind = COMMAND_rollout_check, .expect = id,
+	    .data = slice_str(ROLLOUT_PAUSE_CHECK)});
+	lose(4);
+	ok(after(LIMIT_ROLLOUT_LEASE_S) == ROLLOUT_NO_CHECKER && !is_reached(5),
+	    "R7: nor does a cancelled one");
+	must_run(1, (struct command){.kind = COMMAND_rollout_promote, .expect = id});
+	ok(is_reached(5) && !is_reached(6), "a promotion adds only the substitute");
+
+	begin(LEVEL_NEWEST, 7, "50%");
+	lose(4);
+	ok(after(WAIT_S) == ROLLOUT_DEPLOYING && is_reached(5), "the last ring gets one too");
+	confirm(5);
+	(void)after(0);
+	must_run(1, (struct command){.kind = COMMAND_suspend, .node = 5});
+	ok(after(WAIT_S) == ROLLOUT_DEPLOYING && !is_reached(6),
+	    "a suspended substitute is not replaced");
+	must_run(1, (struct command){.kind = COMMAND_resume, .node = 5});
+	(void)after(0);
+	is_int(after(WAIT_S), ROLLOUT_FINISHED, "and the rollout finishes if it returns");
+}
+
 static bool
 is_outage_in(uint64_t seconds)
 {
@@ -219,6 +253,7 @@ main(void)
 		bail_out("no store");
 	test_survivors();
 	test_substitute();
+	test_substitute_is_held();
 	test_outage();
 	store_abort(txn);
 	store_close(store);

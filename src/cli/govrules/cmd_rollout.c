@@ -132,9 +132,9 @@ fetch_deployed(const struct rollout_client *client, long long id)
 	}
 }
 
-/* Says where a rollout stands that was just started or promoted. */
+/* Says where a rollout stands that was just started or promoted to that ring. */
 static int
-report_progress(const struct rollout_client *client, long long id)
+report_progress(const struct rollout_client *client, long long id, long long ring)
 {
 	json_t *r = fetch_deployed(client, id);
 	const char *state = gov_str(r, "state");
@@ -148,6 +148,10 @@ report_progress(const struct rollout_client *client, long long id)
 	    strcmp(state, "rolled_back") == 0)
 		code = gov_fail("%s: ring %s: %s; see 'gov rollout --status PATH'", client->path,
 		    gov_str(r, "ring"), gov_str(r, "text"));
+	else if (gov_int(r, "ring_index") < ring)
+		code = gov_fail("%s: still at ring %s: a disposable host was lost with the new "
+		    "version, so only one more got it; see 'gov rollout --status PATH', then "
+		    "promote again", client->path, gov_str(r, "ring"));
 	else
 		rollout_print_ring_of(client, r, (unsigned)gov_int(r, "ring_index"));
 	if (strcmp(state, "no_checker") == 0)
@@ -195,7 +199,7 @@ start_rollout(const struct gov_args *args, const struct rollout_client *client)
 	else if (code == EXIT_OK && id == 0) /* the files already have that content */
 		rollout_print_outcome(client, true, NULL);
 	else if (code == EXIT_OK && args->value[OPT_DETACH] != NULL)
-		code = report_progress(client, id);
+		code = report_progress(client, id, 0);
 	else if (code == EXIT_OK)
 		code = rollout_follow(&health, id, 0);
 	rollout_health_fini(&health);
@@ -252,7 +256,8 @@ promote_rollout(const struct rollout_client *client, const json_t *r, bool full)
 	code = send_steering(client, json_pack("{s:s, s:O, s:O, s:b}", "request", "rollout-promote",
 	    "id", json_object_get(r, "id"), "ring_index", json_object_get(r, "ring_index"), "full",
 	    full));
-	return code != EXIT_OK ? code : report_progress(client, gov_int(r, "id"));
+	return code != EXIT_OK ? code :
+	    report_progress(client, gov_int(r, "id"), gov_int(r, "ring_index") + 1);
 }
 
 /* NULL: the error is printed. */

@@ -35,7 +35,7 @@ tick_rollout(struct machine_step *s, struct tree_rollout *r)
 	int err;
 
 	rollout_census(s->txn, r, &hosts);
-	if (hosts.substitute != 0) { /* the soak time and the health check start again */
+	if (hosts.awaits_substitute) { /* the soak time and the health check start again */
 		r->state = ROLLOUT_DEPLOYING;
 		r->passed = false;
 	}
@@ -92,7 +92,7 @@ promote_rollout(struct machine_step *s, struct tree_rollout *r)
 	rollout_census(s->txn, r, &hosts);
 	if (hosts.n_serving == 0)
 		return step_refuse_as(s, REFUSAL_ring_untested, NULL);
-	if (hosts.substitute != 0)
+	if (hosts.awaits_substitute)
 		return step_refuse_as(s, REFUSAL_ring_untested, "a disposable host was lost with "
 		    "the new version, and no other has confirmed it; run 'gov rollout --status "
 		    "PATH'");

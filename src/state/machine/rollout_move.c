@@ -47,17 +47,16 @@ add_moved_file(struct machine_step *s, const struct attr *from, const struct att
 	step_name_of(s, to->ino, ch);
 }
 
-void
-rollout_reach(struct machine_step *s, const struct tree_rollout *r)
+/* substitute: a host of a later ring, or 0 */
+static void
+reach_hosts(struct machine_step *s, const struct tree_rollout *r, uint64_t substitute)
 {
 	struct tree_staged file;
-	struct rollout_census hosts;
 	struct attr old;
 
-	rollout_census(s->txn, r, &hosts);
 	for (struct rollout_host h = {0}; rollout_host_next(s->txn, &h);) {
 		if (tree_reach(s->txn, r->id, h.id) != REACH_NONE ||
-		    (h.id != hosts.substitute && rollout_host_ring(s->txn, &h, &r->plan) > r->ring))
+		    (h.id != substitute && rollout_host_ring(s->txn, &h, &r->plan) > r->ring))
 			continue;
 		tree_reach_put(s->txn, r->id, h.id, REACH_SENT);
 		add_moved_host(s->out, h.id);
@@ -72,6 +71,12 @@ rollout_reach(struct machine_step *s, const struct tree_rollout *r)
 		add_moved_file(s, &old, &file.attr);
 	}
 	s->changed = true;
+}
+
+void
+rollout_reach(struct machine_step *s, const struct tree_rollout *r)
+{
+	reach_hosts(s, r, 0);
 }
 
 static void
@@ -260,12 +265,26 @@ finish_rollout(struct machine_step *s, struct tree_rollout *r)
 		abort();
 }
 
-/* A change that could not be committed now does not reach more hosts either. */
+static uint64_t
+find_substitute(struct machine_step *s, const struct tree_rollout *r)
+{
+	struct rollout_census hosts;
+
+	rollout_census(s->txn, r, &hosts);
+	return hosts.substitute;
+}
+
+/*
+ * A change that could not be committed now does not reach more hosts either.  A substitute is
+ * reached instead of the next ring, so that whatever holds the rollout protects it too.
+ */
 int
 rollout_advance(struct machine_step *s, struct tree_rollout *r, bool full)
 {
+	const uint64_t substitute = full ? 0 : find_substitute(s, r);
+	const bool has_next_ring = rollout_ring(&r->plan, r->ring + 1).len != 0;
 	struct rollout_commit k = {.step = s, .rollout = r,
-	    .is_rehearsal = !full && rollout_ring(&r->plan, r->ring + 1).len != 0};
+	    .is_rehearsal = substitute != 0 || (!full && has_next_ring)};
 	int err = load_change(s, r, &k.change);
 
 	if (err == 0)
@@ -283,10 +302,11 @@ rollout_advance(struct machine_step *s, struct tree_rollout *r, bool full)
 	free(k.change);
 	if (err != ROLLOUT_REHEARSED)
 		return err;
-	r->ring++;
+	if (substitute == 0)
+		r->ring++;
 	r->passed = false;
 	r->state = ROLLOUT_DEPLOYING;
-	rollout_reach(s, r);
+	reach_hosts(s, r, substitute);
 	return 0;
 }
 

@@ -141,7 +141,7 @@ is_disposable_host(struct store_txn *txn, uint64_t id)
 	return tree_member_get(txn, id, &host) && host.disposable;
 }
 
-/* The online disposable host that is next to get the new version, even if its ring is not due. */
+/* Waits for a suspended host with the new version, which may be the second loss. */
 static void
 choose_substitute(struct store_txn *txn, const struct tree_rollout *r,
     struct rollout_census *census)
@@ -149,20 +149,22 @@ choose_substitute(struct store_txn *txn, const struct tree_rollout *r,
 	unsigned best_ring = UINT_MAX;
 
 	for (struct rollout_host h = {0}; rollout_host_next(txn, &h);) {
+		const bool is_reached = tree_reach(txn, r->id, h.id) != REACH_NONE;
 		unsigned ring;
 
-		if (!h.online || !is_disposable_host(txn, h.id))
+		if (!(h.online || is_reached) || !is_disposable_host(txn, h.id))
 			continue;
-		if (tree_reach(txn, r->id, h.id) != REACH_NONE) {
-			census->substitute = h.id;
+		ring = rollout_host_ring(txn, &h, &r->plan);
+		if (is_reached || ring <= r->ring) {
+			census->awaits_substitute = true;
+			census->substitute = 0;
 			return;
 		}
-		if ((ring = rollout_host_ring(txn, &h, &r->plan)) < best_ring) {
+		if (ring < best_ring) {
 			best_ring = ring;
 			census->substitute = h.id;
 		}
 	}
-	census->n_due += census->substitute != 0 && best_ring > r->ring;
 }
 
 /*
@@ -233,7 +235,7 @@ rollout_next_state(const struct tree_rollout *r, const struct rollout_census *ho
 		return ROLLOUT_ROLLED_BACK;
 	if (hosts->n_online == 0)
 		return ROLLOUT_NO_HOST;
-	if (hosts->n_serving == 0 || hosts->awaited.host != 0 || hosts->substitute != 0)
+	if (hosts->n_serving == 0 || hosts->awaited.host != 0 || hosts->awaits_substitute)
 		return ROLLOUT_DEPLOYING;
 	if (has_check && lived_ns >= r->checker.until_ns)
 		return ROLLOUT_NO_CHECKER;

@@ -130,7 +130,9 @@ struct rollout_census {
 	unsigned n_hosts, n_online, n_serving; /* of the current ring */
 	unsigned n_due;		   /* hosts of this or an earlier ring that are not reached yet */
 	char lost[LIMIT_NAME + 1]; /* a host that was lost with the new version; "" */
-	uint64_t substitute;	   /* must confirm it in place of a lost disposable host; or 0 */
+	/* After the loss of a disposable host, another must survive the new version. */
+	bool awaits_substitute; /* one has it or is due, but is unconfirmed or suspended */
+	uint64_t substitute;	/* otherwise, the host of a later ring that is to get it; or 0 */
 	struct census_reloader {
 		uint64_t host; /* 0: there is none */
 		uint32_t uid;
