@@ -2,7 +2,7 @@
 # Which change gov restore undoes without --to, and how it reports that.
 # shellcheck source=tests/safety/helpers.sh disable=SC2016
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/safety/helpers.sh"
-need jq vim getfattr
+need jq vim getfattr git
 wait_for 10 grep -q 'level.* 13\b' "$DIR/1/log"
 
 undo() { quiet gov restore "$@"; }
@@ -50,6 +50,21 @@ before=$(state_of)
 setfacl -m u:4701:r "$d/f"
 undo "$d/f"
 is "$(state_of)" "$before" "a setfacl after a rejected write is a change"
+
+prepare lifetime
+gov put "$d/g" <<< status
+gov put -m wanted "$d/f" <<< wanted
+setfattr -n gov.lifetime -v ttl=1h "$d/g"
+undo "$d"
+is "$(< "$d/f")" wanted "a new TTL is not skipped in favor of another file's change"
+
+prepare temporary
+git config -f "$d/c" a.b wanted
+echo other > "$d/g"
+git config -f "$d/c" a.b bad
+undo "$d"
+is "$(git config -f "$d/c" a.b) $(< "$d/g")" 'wanted other' \
+    "two saves through the same temporary name are two changes"
 
 # ---- editors ----
 

@@ -145,12 +145,15 @@ record_removes(struct record *r)
 }
 
 /* install(1) and tar(1) remove a file before they create its replacement.  Returns the revision
- * of that removal, or else `created'. */
+ * of that removal, or else `created'.  A name that is gone again was a temporary one, which the
+ * previous save may have used too. */
 static uint64_t
 replacement_start(struct store_txn *txn, uint64_t dir, struct slice name, uint64_t created)
 {
 	struct past_name old;
 
+	if (tree_name_ino(txn, dir, name) == 0)
+		return created;
 	return past_name_before(txn, dir, name, created, &old) &&
 	    is_next_step(txn, old.until, created) ? old.until : created;
 }

@@ -48,10 +48,14 @@ step_attributes(struct store_txn *txn, uint64_t rev, uint64_t ino, bool of_conte
 {
 	const char *prefix = of_content ? CONTENT_XATTRS : "";
 	struct attr before, after;
+	struct tree_life life;
 	unsigned changed;
 
 	if (!past_has(txn, rev - 1) || !past_node_get(txn, rev - 1, ino, &before) ||
 	    !past_node_get(txn, rev, ino, &after))
+		return STEP_UNKNOWN;
+	/* History has no lifetimes: a node's records end with the commit that gave it one. */
+	if (!of_content && tree_life_get(txn, ino, &life))
 		return STEP_UNKNOWN;
 	changed = has_same_mode(&before, &after, of_content) ? 0 : STEP_MODE;
 	if (!has_xattrs_of(txn, ino, prefix, rev, rev - 1) ||
