@@ -26,6 +26,13 @@ for way in both socket_only; do
 	gov put -m fix "$d/current/f" <<< hotfix
 	undo
 	shows 'v2 one two' "a target that changed last is restored"
+	gov put -m deploy "$d/current/f" <<< bad
+	ln -sfn v2 "$d/current" && ln -sfn v2 "$d/current"
+	undo
+	shows 'v2 one two' "also if the link was created again with the same target"
+	ln -sfn v1 "$d/current" && ln -sfn v2 "$d/current" && ln -sfn v2 "$d/current"
+	undo
+	shows 'v2 one two' "but not if the link was switched in between"
 	for from in "--to=$good" --from=backup.tar; do
 		ln -sfn v2 "$d/current"
 		gov put "$d/current/f" <<< hotfix

@@ -14,6 +14,8 @@
 
 #include "actions/restore.h"
 
+enum { RELINKS_MAX = 1000 }; /* versions of a link that are compared */
+
 struct link_operand {
 	const struct restore_how *how;
 	const char *given;
@@ -44,6 +46,25 @@ link_differs(const struct gov_place *link, uint64_t rev)
 	json_decref(then);
 	json_decref(now);
 	return differs;
+}
+
+/* Has the link only been created again, with its present target, after that revision? */
+static bool
+was_only_recreated(const struct gov_place *link, uint64_t since)
+{
+	json_t *reply = restore_ask_previous(link, link->rel, false);
+	uint64_t rev = (uint64_t)gov_int(reply, "to");
+
+	json_decref(reply);
+	for (unsigned i = 0; i < RELINKS_MAX && rev != 0 && !link_differs(link, rev); i++) {
+		reply = ask_entry(link, rev, false);
+		rev = (uint64_t)gov_int(reply, "rev");
+		json_decref(reply);
+		if (rev < since)
+			return !link_differs(link, since);
+		rev--;
+	}
+	return false;
 }
 
 /* In a chain of links, a later one may be the one that was switched. */
@@ -113,6 +134,8 @@ choose_changed(struct link_operand *o)
 		return choose_at_revision(o);
 	target_at = changed_at(o, &o->target);
 	o->means_link = changed_at(o, &o->link) >= target_at;
+	if (o->means_link && o->is_same_tree && target_at != 0)
+		o->means_link = !was_only_recreated(&o->link, target_at);
 	return o->means_link || !o->is_same_tree ? EXIT_OK : refuse_switched_chain(o, target_at);
 }
 
