@@ -87,6 +87,20 @@ is "$(cat "$d/.f.swp")" unsaved "a swap file that is named is restored"
 undo "$d"
 is "$(state_of)" "$before" "and that restore is a change of the directory"
 
+prepare saves
+vim -u NONE -i NONE -N -es -c 'set backupskip=' -c preserve -c s/good/wanted/ -c w \
+    -c "!ls -A $d > $d/listing" -c s/wanted/bad/ -c wq "$d/f"
+ok "vim has a swap file between two saves" grep -qx .f.swp "$d/listing"
+undo "$d"
+is "$(cd "$d" && ls -Am && cat f)" $'f, listing\nwanted' "the undo of the second leaves it out"
+undo "$d"
+is "$(< "$d/f")" bad "and can be undone"
+good=$(rev 1)
+echo unsaved | tee "$d/.f.swp" > "$d/f"
+undo --to "$good" "$d"
+undo "$d"
+is "$(< "$d/.f.swp")" unsaved "a restore that removed a swap file is undone completely"
+
 # ---- a new file and its first content ----
 
 is_empty() { [ "$(gov ls --json "$1" 2> /dev/null | jq .size)" = 0 ]; }

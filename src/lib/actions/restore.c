@@ -16,6 +16,7 @@
 #include "actions/actions.h"
 #include "actions/difference.h"
 #include "actions/submit.h"
+#include "base/editor_file.h"
 #include "base/json.h"
 #include "command/command.h"
 #include "command/deal.h"
@@ -185,6 +186,74 @@ choose_revision(const struct paths *p, const char *path, const char *rel, uint64
 	return gov_fail("%s: no earlier version exists in the retained history", path);
 }
 
+/* What restoring `rel' to `rev' would change, if it is a directory both then and now. */
+static int
+compare_directory(const struct gov_place *place, const char *rel, uint64_t rev,
+    struct differences *ret)
+{
+	uint64_t now;
+	int code;
+
+	if (!S_ISDIR(restore_mode_at(place, rel, rev)))
+		return EXIT_OK;
+	code = gov_revision(place, "now", &now);
+	if (code != EXIT_OK || !S_ISDIR(restore_mode_at(place, rel, now)))
+		return code;
+	return compare_revisions(place, now, rev, rel, ret) ? EXIT_OK : EXIT_FAILED;
+}
+
+static bool
+brings_editor_file_back(const struct difference *d)
+{
+	const char *slash = strrchr(d->path, '/');
+
+	if (d->is == NULL || d->from != NULL || S_ISDIR(gov_int(d->is, "mode")))
+		return false;
+	return slash != NULL && is_editor_file(slice_str(slash + 1));
+}
+
+/* If the restore would change one file and bring editors' files back, that file; else NULL. */
+static const char *
+only_saved_file(const struct differences *d)
+{
+	const struct difference *file = NULL;
+	bool has_editor_file = false;
+
+	for (size_t i = 0; i < d->n; i++) {
+		if (brings_editor_file_back(&d->at[i])) {
+			has_editor_file = true;
+		} else if (!restore_is_only_parent(&d->at[i])) {
+			if (file != NULL)
+				return NULL;
+			file = &d->at[i];
+		}
+	}
+	if (!has_editor_file || file == NULL || file->from != NULL)
+		return NULL;
+	return S_ISREG(gov_int(file->is, "mode")) ? file->path : NULL;
+}
+
+/* Every revision between two saves has the editor's swap file, so *rel becomes the saved file.
+ * A commit that changed several names, such as a restore, is undone as a whole. */
+static void
+skip_editor_files(struct gov_place place, const struct differences *d, uint64_t undone, char **rel)
+{
+	const char *file = only_saved_file(d);
+	json_t *change;
+
+	if (file == NULL || undone == 0)
+		return;
+	place.rel = *rel;
+	change = restore_ask_change(&place, undone);
+	if (gov_int(change, "n") == 1) {
+		free(*rel);
+		*rel = strdup(file);
+		if (*rel == NULL)
+			exit(gov_fail("out of memory"));
+	}
+	json_decref(change);
+}
+
 /* If a directory's last change was a rollout, *rel becomes the rolled-out file: other files may
  * have changed while the rollout ran, and those changes must stay. */
 static int
@@ -192,11 +261,17 @@ choose_target(const struct paths *p, const char *path, char **rel, uint64_t *ret
     uint64_t *ret_undone)
 {
 	int code = choose_revision(p, path, *rel, ret, ret_undone);
+	struct differences d = {0};
 	char *file = NULL;
 	uint64_t asked;
 
 	if (code == EXIT_OK && p->how->to == NULL && !p->how->absent)
-		code = restore_find_rollout(&p->place, *rel, *ret, &file);
+		code = compare_directory(&p->place, *rel, *ret, &d);
+	if (code == EXIT_OK)
+		code = restore_find_rollout(&d, *rel, &file);
+	if (code == EXIT_OK && file == NULL && p->how->if_rev == 0)
+		skip_editor_files(p->place, &d, *ret_undone, rel);
+	differences_fini(&d);
 	if (file != NULL) {
 		gov_note("%s: the last change was a rollout; restoring only %s/%s", path,
 		    p->place.mount != NULL ? p->place.mount : "", file);

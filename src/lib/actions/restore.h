@@ -45,15 +45,18 @@ struct restored {
 };
 /* Describes the restore on standard error, and returns the same as keys for --json. */
 json_t *restore_report(const struct restored *);
+/* The directories above a changed file differ too, but only in their times. */
+struct difference;
+bool restore_is_only_parent(const struct difference *);
 /* The path's newest commit up to `rev' (0: now), as the log has it.  NULL: none is visible. */
 json_t *restore_ask_change(const struct gov_place *, uint64_t rev);
 
 /* restore_rollout.c; both return an exit code.  If the file `rel' was being rolled out at *rev,
  * moves *rev back to before the first ring. */
 int restore_skip_rollout(const struct gov_place *, const char *rel, uint64_t *rev);
-/* If restoring the directory `rel' to `rev' would only undo the end of a rollout, returns the
+/* If restoring the directory `rel' would only undo the end of a rollout, returns the
  * path of the rolled-out file, which the caller frees.  Otherwise *ret_file is NULL. */
-int restore_find_rollout(const struct gov_place *, const char *rel, uint64_t rev, char **ret_file);
+int restore_find_rollout(const struct differences *, const char *rel, char **ret_file);
 /* Returns 0 if the path did not exist at that revision. */
 mode_t restore_mode_at(const struct gov_place *, const char *rel, uint64_t rev);
 

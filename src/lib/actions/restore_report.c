@@ -54,9 +54,8 @@ report_undone(const struct restored *r, json_t *report)
 	json_decref(change);
 }
 
-/* The directories above a changed file differ too, but only in their times. */
-static bool
-is_only_parent(const struct difference *d)
+bool
+restore_is_only_parent(const struct difference *d)
 {
 	static const char *const keys[] = {"node", "mode", "uid", "gid", "attributes"};
 
@@ -80,7 +79,7 @@ list_paths(const struct differences *d, json_t *list)
 	for (size_t i = 0; i < d->n; i++) {
 		json_t *one;
 
-		if (is_only_parent(&d->at[i]) || ++n > LISTED_MAX)
+		if (restore_is_only_parent(&d->at[i]) || ++n > LISTED_MAX)
 			continue;
 		one = json_pack("{s:s}", "what", difference_verb(&d->at[i]));
 		gov_json_set_path(one, d->at[i].path);

@@ -103,30 +103,19 @@ has_other_changes(const struct differences *d, const char *file, const char *wor
 }
 
 int
-restore_find_rollout(const struct gov_place *place, const char *rel, uint64_t rev,
-    char **ret_file)
+restore_find_rollout(const struct differences *d, const char *rel, char **ret_file)
 {
-	struct differences d;
 	char *file = NULL;
-	uint64_t now;
 	int code = EXIT_OK;
 
 	*ret_file = NULL;
-	if (!S_ISDIR(restore_mode_at(place, rel, rev)))
-		return EXIT_OK;
-	code = gov_revision(place, "now", &now);
-	if (code != EXIT_OK || !S_ISDIR(restore_mode_at(place, rel, now)))
-		return code;
-	if (!compare_revisions(place, now, rev, rel, &d))
-		return EXIT_FAILED;
-	for (size_t i = 0; i < d.n && file == NULL; i++) {
-		file = rolled_out_file(&d.at[i]);
-		if (file != NULL && has_other_changes(&d, file, d.at[i].path))
+	for (size_t i = 0; i < d->n && file == NULL; i++) {
+		file = rolled_out_file(&d->at[i]);
+		if (file != NULL && has_other_changes(d, file, d->at[i].path))
 			code = gov_fail("%s: nothing was changed: the last change overlaps with "
 			    "the rollout of %s; restore that file, or pass --to REVISION",
 			    rel, last_component(file));
 	}
-	differences_fini(&d);
 	if (code == EXIT_OK)
 		*ret_file = file;
 	else
