@@ -152,4 +152,10 @@ is "$(gov restore --to "$good" "$d" 2> "$tmp/stderr")" "$d: now as it was at rev
 like "$(wc -l < "$tmp/stderr") $(< "$tmp/stderr")" '22 *and 5 more*' "the list is bounded"
 is "$(gov restore --json "$d" 2> /dev/null | jq -c '[.n, (.changes | length)]')" '[25,20]' \
     "also in JSON"
+quiet gov backup --mount "$mount" "$tmp/backup.tar"
+bad=$(gov put --print-rev "$d/f" <<< bad)
+out=$(gov restore --json --from "$tmp/backup.tar" "$d" 2> "$tmp/stderr")
+is "$(jq -r '.undone.rev, .n, .changes[].path' <<< "$out" | xargs)" "$bad 1 config/report/f" \
+    "a restore from a backup reports the same"
+like "$(< "$tmp/stderr")" "*revision $bad *changed config/report/f" "also on standard error"
 done_testing

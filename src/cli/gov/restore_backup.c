@@ -107,6 +107,7 @@ restore_from_history(struct backup_restore *r, const struct commit_options *opti
 	if (options->dry_run)
 		json_object_set_new(request, "no_diff", json_true());
 	reply = submit_request(&r->live.place, request);
+	r->rev = (uint64_t)gov_int(reply, "rev");
 	failure = json_object_get(reply, "failure");
 	refusal = gov_refusal(failure != NULL ? failure : reply);
 	fits = refusal != REFUSAL_too_many_changes && refusal != REFUSAL_too_large;
@@ -150,6 +151,7 @@ commit_restore(struct backup_restore *r, const struct commit_options *given)
 	struct changeset *set = &r->live;
 	bool is_large = changeset_is_full(set), is_old = has_old_daemon(set);
 	int code = is_large ? changeset_load(set) : changeset_prune(set, STAGE_RESTORE);
+	json_t *reply = NULL;
 
 	if (code != EXIT_OK)
 		return code;
@@ -164,12 +166,15 @@ commit_restore(struct backup_restore *r, const struct commit_options *given)
 	if (is_large)
 		return changeset_too_large(set->target);
 	options.quiet = r->is_direct;
+	options.ret_reply = &reply;
 	options.extra = json_object();
 	if (!is_old)
 		json_set_path(options.extra, "restores", slice_str(set->top->path));
 	code = changeset_refuse_reverts(set);
 	if (code == EXIT_OK)
 		code = changeset_commit(set, &options);
+	r->rev = (uint64_t)gov_int(reply, "rev");
+	json_decref(reply);
 	json_decref(options.extra);
 	return code;
 }
@@ -266,6 +271,22 @@ prefer_switched_link(struct backup_restore *r)
 	return code;
 }
 
+/* With a timed rollback, the commit has already printed the result. */
+static void
+print_result(const struct backup_restore *r)
+{
+	const char *path = r->live.target;
+	json_t *result = tarfile_json(path, &r->facts);
+
+	if (r->is_direct && !r->live.args->json)
+		gov_print("%s: as it was at revision %llu", path, (unsigned long long)r->facts.rev);
+	json_object_update_new(result, restore_report(&(struct restored){path, &r->live.place,
+	    .first = r->rev, .last = r->rev, .is_copy = r->is_copy}));
+	if (r->is_direct && r->live.args->json)
+		gov_print_json(json_incref(result));
+	json_decref(result);
+}
+
 int
 restore_backup(const struct gov_args *args, const char *file, const struct commit_options *options)
 {
@@ -289,12 +310,8 @@ restore_backup(const struct gov_args *args, const char *file, const struct commi
 		code = refuse_misleading_link(&r);
 	if (code == EXIT_OK)
 		code = commit_restore(&r, options);
+	if (code == EXIT_OK && !options->dry_run)
+		print_result(&r);
 	changeset_fini(&r.live);
-	if (code != EXIT_OK || !r.is_direct)
-		return code;
-	if (args->json)
-		tarfile_tell(args, path, &r.facts);
-	else
-		gov_print("%s: as it was at revision %llu", path, (unsigned long long)r.facts.rev);
-	return EXIT_OK;
+	return code;
 }

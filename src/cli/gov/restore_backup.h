@@ -19,6 +19,8 @@ struct backup_restore {
 	bool is_direct;		  /* not a dry run, and without a timed rollback */
 	bool has_times;		  /* times and hard links are restored */
 	uint32_t level;		  /* the cluster's feature level */
+	uint64_t rev;		  /* the commit that changed the target; 0: none */
+	bool is_copy;		  /* that commit was the exchange */
 };
 
 /* restore_backup.c: restores the first operand, prints the result and returns an exit code. */

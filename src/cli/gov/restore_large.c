@@ -211,6 +211,8 @@ publish_copy(const struct large_restore *x)
 	reply = submit_items(&live->place, json_pack("{s:s}", "request", "apply"),
 	    buf_slice(&part));
 	restore_warn(reply);
+	x->restore->is_copy = true;
+	x->restore->rev = (uint64_t)gov_int(reply, "rev");
 	/* govfsd checks the exchange before it checks the feature level. */
 	if (gov_refusal(reply) == REFUSAL_upgrade_needed && live->place.mount != NULL)
 		code = exchange_on_mount(x);

@@ -61,20 +61,27 @@ void
 tarfile_tell(const struct gov_args *args, const char *path, const struct load_facts *f)
 {
 	char when[32];
-	json_t *o;
 
 	time_text(f->time_s, when);
-	if (!args->json) {
+	if (args->json)
+		gov_print_json(tarfile_json(path, f));
+	else
 		gov_print("%s: revision %" PRIu64 " of cluster %s, %s, %" PRIu64 " entries, "
 		    "%" PRIu64 " bytes", path, f->rev, f->cluster, when, f->n_entries, f->bytes);
-		return;
-	}
-	o = json_object();
+}
+
+json_t *
+tarfile_json(const char *path, const struct load_facts *f)
+{
+	json_t *o = json_object();
+	char when[32];
+
+	time_text(f->time_s, when);
 	gov_json_set_path(o, path);
 	json_object_set_new(o, "cluster", json_string(f->cluster));
 	json_object_set_new(o, "rev", json_integer(f->rev));
 	json_object_set_new(o, "time", json_string(when));
 	json_object_set_new(o, "entries", json_integer(f->n_entries));
 	json_object_set_new(o, "bytes", json_integer(f->bytes));
-	gov_print_json(o);
+	return o;
 }

@@ -17,5 +17,6 @@ int tarfile_read(const char *path, tarfile_each_fn *each, void *arg,
 
 /* Prints what there is of a backup, as a line or as JSON. */
 void tarfile_tell(const struct gov_args *, const char *path, const struct load_facts *);
+json_t *tarfile_json(const char *path, const struct load_facts *);
 
 #endif

@@ -652,7 +652,7 @@ restore_operands(const struct gov_args *args, struct paths *p)
 	restore_warn(p->reply);
 	if (p->refusal != REFUSAL_NONE) {
 		code = explain_refusal(args, p);
-		for (int i = 0; i < args->argc && p->refusal == REFUSAL_incomplete; i++)
+		for (int i = 0; i < args->argc && p->n_revs > 0; i++)
 			json_decref(report_operand(args, p, i));
 		return code;
 	}

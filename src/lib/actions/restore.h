@@ -39,9 +39,10 @@ int restore_find_changed(const struct gov_args *, const struct restore_how *, co
 struct restored {
 	const char *operand;
 	const struct gov_place *place;
-	uint64_t to;	      /* the revision that was restored */
+	uint64_t to;	      /* the revision that was restored; 0: a backup */
 	uint64_t undone;      /* the last change; 0: the user chose `to' */
 	uint64_t first, last; /* the restore's own commits; 0: none */
+	bool is_copy;	      /* a copy replaced the whole path, so only that path is listed */
 };
 /* Describes the restore on standard error, and returns the same as keys for --json. */
 json_t *restore_report(const struct restored *);

@@ -38,7 +38,9 @@ report_undone(const struct restored *r, json_t *report)
 
 	/* The caller may be allowed to restore a file, but not to read its directory's log. */
 	if ((uint64_t)gov_int(change, "rev") <= r->to) {
-		gov_note("%s: undid the changes after revision %" PRIu64, r->operand, r->to);
+		if (r->to != 0)
+			gov_note("%s: undid the changes after revision %" PRIu64, r->operand,
+			    r->to);
 		json_decref(change);
 		return;
 	}
@@ -71,19 +73,23 @@ restore_is_only_parent(const struct difference *d)
 	return true;
 }
 
+static void
+list_path(json_t *list, const char *what, const char *path)
+{
+	json_t *one = json_pack("{s:s}", "what", what);
+
+	gov_json_set_path(one, path);
+	json_array_append_new(list, one);
+}
+
 static size_t
 list_paths(const struct differences *d, json_t *list)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i < d->n; i++) {
-		json_t *one;
-
-		if (restore_is_only_parent(&d->at[i]) || ++n > LISTED_MAX)
-			continue;
-		one = json_pack("{s:s}", "what", difference_verb(&d->at[i]));
-		gov_json_set_path(one, d->at[i].path);
-		json_array_append_new(list, one);
+		if (!restore_is_only_parent(&d->at[i]) && ++n <= LISTED_MAX)
+			list_path(list, difference_verb(&d->at[i]), d->at[i].path);
 	}
 	return n;
 }
@@ -95,15 +101,17 @@ restore_report(const struct restored *r)
 	struct differences d = {0};
 	size_t i, n;
 
-	if (r->last != 0 &&
+	if (r->last != 0 && !r->is_copy &&
 	    !compare_revisions(r->place, r->first - 1, r->last, r->place->rel, &d)) {
 		gov_note("%s: restored, but the changed paths cannot be listed", r->operand);
 		return report;
 	}
 	list = json_array();
-	n = list_paths(&d, list);
+	if (r->is_copy)
+		list_path(list, "changed", r->place->rel);
+	n = r->is_copy ? 1 : list_paths(&d, list);
 	differences_fini(&d);
-	if (n != 0)
+	if (n != 0 && r->first != 0)
 		report_undone(r, report);
 	json_array_foreach(list, i, one)
 		gov_note("  %s %s", gov_str(one, "what"), gov_str(one, "path"));
