@@ -227,6 +227,16 @@ def unfinished():
         program(f)
         f.unlock()
         check(f.next_holder(), b'old', f'L8: not published: {program.__name__.replace("_", " ")}')
+    for when, want in ('before', b''), ('under', b'new'):
+        f = Files()
+        os.unlink(f.path)
+        if when == 'under':
+            f.flock()
+        fd = os.open(f.path, os.O_WRONLY | os.O_CREAT | os.O_EXCL)
+        f.flock()
+        os.write(fd, b'new')
+        f.unlock()
+        check(f.next_holder(), want, f'L8: a file created with O_EXCL {when} the lock')
 
 
 def is_validating():
