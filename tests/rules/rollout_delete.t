@@ -105,6 +105,8 @@ setfattr -n gov.check -v '*.json: json' "$app/gone.d" && refuses 'has rules'
 setfattr -x gov.check "$app/gone.d"
 touch "$app/beat" && setfattr -n gov.lifetime -v ttl=1h "$app/beat" && refuses 'TTL files'
 rm "$app/beat"
+chmod +t "$app" && refuses 'sticky directory'
+chmod -t "$app"
 touch new/many{1..256} && refuses '256 paths'
 rm new/many*
 mkdir -p "$(host 1)/nacos/x" && app=$(host 1)/nacos/x refuses "gateway's directory"

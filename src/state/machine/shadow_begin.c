@@ -189,12 +189,17 @@ hold_parent(struct rehearsal *h, uint64_t dir)
 	struct store_txn *txn = h->step->txn;
 	struct slice name;
 	struct tree_name entry;
+	struct attr a;
 	uint64_t of, session;
 	bool expires;
 
 	if (idmap_find(&h->parents, dir) != NULL)
 		return 0;
 	idmap_add(&h->parents, dir, h);
+	/* Each of its users could block the others' names, and steer their rollouts. */
+	if (tree_node_get(txn, dir, &a) && (a.mode & S_ISVTX))
+		return step_refuse(h->step, -EINVAL,
+		    "a rollout cannot create or delete files in a sticky directory" USE_APPLY);
 	expires = tree_name_life_next(txn, dir, SLICE_EMPTY, &of, &name, &session) && of == dir;
 	for (name = SLICE_EMPTY; !expires && tree_name_next(txn, dir, name, &name, &entry);) {
 		if (++h->n_names > LIMIT_BATCH_NAMES)
