@@ -93,6 +93,22 @@ haproxy_conf changed 'bind unix@later/socket' | gov put "$(on 1 haproxy)"
 ok 'and so does a change' loaded haproxy
 
 command_of() { local -n words=$1_command; (run_in "${1}2" "${words[@]}"); }
+haproxy_conf other 'bind unix@other/socket' | gov put "$(on 1 haproxy)"
+await_states haproxy 'h2:failed h3:failed'
+mkdir "$tmp/haproxy2/other"
+command_of haproxy
+ok "and another reloader's success" await_states haproxy 'h2:loaded h3:failed'
+
+# One reloader's retries, with its notes, alternate with the successes of another.
+before=$(count 'Loading failure' haproxy2/log)
+for _ in 1 2 3; do
+	haproxy_conf bad 'bind unix@none/socket' > "$tmp/haproxy2/cfg"
+	GOV_RELOAD_NOTES=$tmp/notes command_of haproxy
+	haproxy_conf good > "$tmp/haproxy2/cfg"
+	command_of haproxy
+done
+is "$(count 'Loading failure' haproxy2/log)" $((before + 2)) 'but only once'
+
 for service in nginx haproxy; do
 	ok "$service: a good file is rolled out" roll $service two
 	is "$(answer ${service}2) $(answer ${service}3)" 'two two' 'and served at once'
