@@ -8,6 +8,7 @@ touch checking
 while [ -e hold ]; do sleep 0.1; done
 END
 
+is "$(stat -c %u "$app/obsolete")" 5001 "the setup leaves a service's files with their owner"
 site two > repo/app/site.conf
 echo new > repo/app/added
 exits 0 'a pull request succeeds' job compare pull_request "$read_token"

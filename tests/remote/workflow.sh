@@ -26,6 +26,7 @@ run_in() { cd "$tmp/$1" && exec "${@:2}" 2>> log; }
 mkdir "$app"
 site one > "$app/site.conf"
 echo old > "$app/obsolete"
+chown 5001 "$app/obsolete"
 setfattr -n gov.check -v '*.json: json' "$app"
 gov sync --all "$app" > /dev/null
 for i in 1 2 3; do
