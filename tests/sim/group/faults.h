@@ -19,7 +19,7 @@ void set_fault(struct host *, enum host_fault);
 
 /* ---- scenarios.c ---- */
 
-enum moment { MOMENT_VOTE, MOMENT_INSTALLATION, MOMENT_RENEWAL };
+enum moment { MOMENT_VOTE, MOMENT_INSTALLATION, MOMENT_RENEWAL, MOMENT_RELOAD };
 
 /* Runs one scenario on a cluster that has recovered from the random faults, and heals it. */
 void scenario_run(uint64_t seed);

@@ -18,6 +18,7 @@
 #include "base/inherit.h"
 #include "check.h"
 #include "client.h"
+#include "faults.h"
 #include "engine/engine_group.h"
 #include "net/roster.h"
 #include "observer/observer.h"
@@ -208,6 +209,7 @@ reload_when_idle(uv_check_t *check)
 		return;
 	note(p->host, "reloads");
 	check_reloads(p->host);
+	moment_reached(MOMENT_RELOAD);
 	uv_check_stop(check);
 	relay_close(d->relay);
 	engine_stop(p->engine, hand_over, d);

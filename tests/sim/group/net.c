@@ -381,6 +381,19 @@ network_reset(struct host *h)
 	}
 }
 
+void
+network_reset_outgoing(struct host *h)
+{
+	if (h->process == NULL || h->process->net == NULL)
+		return;
+	FOR_EACH_HOST(other) {
+		const struct peer *p = &h->process->net->peers[other->idx];
+
+		if (is_up(p))
+			post(p->out, PACKET_RESET, -ECONNRESET, NULL, 0);
+	}
+}
+
 /* ---- net/net.h ---- */
 
 int

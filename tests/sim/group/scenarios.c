@@ -12,6 +12,7 @@
 #include "client.h"
 
 #define MOMENT_WAIT_NS (5 * SECOND)
+#define RARE_ONE_IN 32
 
 static struct {
 	struct fiber *fiber; /* NULL: none waits */
@@ -216,12 +217,66 @@ scenario_promote(void)
 	faults_end();
 }
 
+/* The reload would wait for the log, and meanwhile the host could release no lock. */
+static void
+reload_on_hung_disk(struct host *leader)
+{
+	fiber_sleep(4 * SECOND);
+	if (leader != progress_leader())
+		return;
+	set_fault(leader, HOST_DISK_HUNG);
+	fiber_sleep(8 * SECOND);
+	leader->process->wants_reload = true;
+	for (unsigned i = 0; i < 3; i++) {
+		if (await_moment(MOMENT_RELOAD) == leader)
+			violation("reload: %s began one on a hung disk", leader->name);
+	}
+}
+
+/* The message that the first disk has space again is lost with its connections. */
+static void
+fill_disks_in_turn(struct host *leader)
+{
+	set_fault(leader, HOST_DISK_FULL);
+	fiber_sleep(8 * SECOND);
+	set_fault(leader, HOST_HEALTHY);
+	for (unsigned ms = 0; ms < 3000; ms++) {
+		network_reset_outgoing(leader);
+		fiber_sleep(MS);
+	}
+	check_disturbed(leader);
+	fiber_sleep(5 * SECOND);
+	set_fault(await_leader(), HOST_DISK_FULL);
+	fiber_sleep(25 * SECOND);
+}
+
+static void
+demote_during_absence(struct host *leader)
+{
+	FOR_EACH_HOST(h)
+		client_order(h, (struct order){ORDER_MEMBER, h, MEMBER_VOTES});
+	fiber_sleep(4 * SECOND);
+	set_fault(leader, HOST_KILLED);
+	fiber_sleep(2 * SECOND);
+	change_role(leader, MEMBER_OBSERVES);
+	change_role(await_leader(), MEMBER_OBSERVES);
+	fiber_sleep(10 * SECOND);
+}
+
 void
 scenario_run(uint64_t seed)
 {
 	static void (*const scenarios[])(struct host *) = {slow_all_disks, crash_during_elections,
 	    crash_during_installation, cut_all_power, delay_last_renewal};
 
-	scenarios[seed % (sizeof(scenarios) / sizeof(*scenarios))](await_leader());
+	/* These three are each about one bug, and get a smaller share of the seeds. */
+	if (seed % RARE_ONE_IN == RARE_ONE_IN - 1)
+		reload_on_hung_disk(await_leader());
+	else if (seed % RARE_ONE_IN == RARE_ONE_IN - 2)
+		demote_during_absence(await_leader());
+	else if (seed % RARE_ONE_IN == RARE_ONE_IN - 3)
+		fill_disks_in_turn(await_leader());
+	else
+		scenarios[seed % (sizeof(scenarios) / sizeof(*scenarios))](await_leader());
 	faults_end();
 }

@@ -165,6 +165,7 @@ uint64_t network_next_ns(const struct net *); /* when network_poll() has work */
 void network_poll(struct net *);
 void network_close(struct net *); /* as the kernel does for a process that ends */
 void network_reset(struct host *); /* breaks one of its connections */
+void network_reset_outgoing(struct host *); /* all on which it sends to members */
 
 /* ---- disk.c ---- */
 
