@@ -133,12 +133,14 @@ os.open(sys.argv[1], os.O_CREAT | os.O_WRONLY)' \
 	pid=$!
 	disown
 	wait_for 5 test -e "$tmp/go.ready"
-	fault $victim net_drop_in -1
+	# The create passes its read barrier (F14), but its host cannot apply the result.
+	sync_host "$(host $victim)"
+	fault $victim wal_sync_hold 1
 	: > "$tmp/go"
-	wait_for 1 there "$(host "$leader")/status/t4/orphan" && made=0
-	kill -9 $pid
+	poll_for 1 there "$(host "$leader")/status/t4/orphan" && made=0
+	kill -9 $pid || made=1
 	wait_for 5 ended $pid
-	fault $victim net_drop_in 0
+	fault $victim wal_sync_hold 0
 	return $made
 }
 made=0
