@@ -45,8 +45,8 @@ collect_file(struct staging *g, const struct change *ch)
 
 	if (ch->kind != CHANGE_CONTENT || !tree_node_get(s->txn, ch->node, &now))
 		return step_refuse(s, -EINVAL, "a rollout can change only the content of existing "
-		    "regular files; to create or delete files or set modes as well, use "
-		    "'gov rollout --delete' with a complete copy of the directory");
+		    "regular files; use 'gov rollout --delete' with a complete copy of the "
+		    "directory, or first create new files with 'gov put'");
 	if (rollout_has_file(r, ch->node))
 		return 0;
 	if (tree_life_get(s->txn, ch->node, &life) || tree_is_machines(ch->node))
