@@ -281,29 +281,17 @@ one_call(unsigned *rng, unsigned op)
 	}
 }
 
-/* F14: a change fails after it has waited that long for replay.  On an idle machine, none may. */
-static bool
-has_missed_deadline(unsigned op, int err, uint64_t began_us)
-{
-	const bool reads = op >= 13 && op <= 15;
-
-	if (reads || has_deadlines())
-		return false;
-	return err == EIO && now_us() - began_us >= LIMIT_PARK_MS * 1000ULL;
-}
-
 static void
 user(unsigned seed, bool reads_only)
 {
 	unsigned rng = seed * 7919 + 13, op;
-	uint64_t at, took, began_us;
+	uint64_t at, took;
 
 	while (stage->user[QUIT] == 0) {
-		began_us = now_us();
 		op = reads_only ? 13 + rnd(&rng, 3) : rnd(&rng, 18);
 		at = pace_us();
 		if (one_call(&rng, op) != 0) {
-			if (!expected(errno) && !has_missed_deadline(op, errno, began_us)) {
+			if (!expected(errno)) {
 				stage->user[UNEXPECTED]++;
 				stage->user[LAST_ERRNO] = (uint64_t)errno;
 				stage->user[LAST_OP] = op;

@@ -49,6 +49,15 @@ after_switch 60000
 like "$(save 2>&1)" "*Input/output error*" "F14: with replay stuck, the save fails"
 is "$(contents a/f b/f)" "old old" "and changes nothing"
 
+# Replay delivers a steady stream of changes, each later than a read would wait for it (O3).
+switch a
+settle current/f b/f
+fault $me replay_delay_ms 3000
+for i in {1..12}; do mkdir "$there/stream$i" && sleep 0.25; done
+switch b
+ok "F14: with replay slow but progressing, the save waits" save
+is "$(contents a/f b/f)" "old new" "and follows the link"
+
 after_switch 500
 save &
 wait_for 5 is_parked $!

@@ -172,12 +172,23 @@ must_be_fresh(const struct parked *p)
 	    (p->rq->strict && p->kind != PARKED_GETATTR);
 }
 
+/* The second walk of a change by path fails if it goes on to an outdated name (F14). */
+static bool
+may_fail_if_late(const struct parked *p)
+{
+	const struct tid *t = tid_find(p->rq, p->tid);
+
+	if (must_be_fresh(p))
+		return true;
+	return t != NULL && t->retry.state == RETRY_WALKING && t->retry.names == NAMES_AWAITED;
+}
+
 static bool
 is_overdue(const struct parked *p, uint64_t now_ns)
 {
 	if (p->asking || p->deadline_ns > now_ns)
 		return false;
-	return !must_be_fresh(p) || p->rq->progress_ns + LIMIT_PARK_MS * NS_PER_MS <= now_ns ||
+	return !may_fail_if_late(p) || p->rq->progress_ns + LIMIT_PARK_MS * NS_PER_MS <= now_ns ||
 	    p->began_ns + LIMIT_PARK_MOVING_MS * NS_PER_MS <= now_ns;
 }
 
