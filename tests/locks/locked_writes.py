@@ -237,6 +237,13 @@ def unfinished():
         os.write(fd, b'new')
         f.unlock()
         check(f.next_holder(), want, f'L8: a file created with O_EXCL {when} the lock')
+    f = Files()
+    os.unlink(f.path)
+    fd = os.open(f.path, os.O_RDWR | os.O_CREAT | os.O_EXCL)
+    f.flock()
+    size = os.write(fd, bytes(100000))  # a short first write is soon committed anyway
+    f.unlock()
+    check(len(f.next_holder()), size, 'L8: with O_RDWR, such a file begins at its first write')
 
 
 def is_validating():
