@@ -43,7 +43,7 @@ service_initialized(const struct options *opt)
 		return 0;
 	if (initialized_get(opt->conf_path, state)) {
 		log_error("govfsd: this host was initialized, but %s/identity is missing; mount "
-		    "its disk. If the state is gone for good, run 'gov join', or delete the file '"
+		    "its disk. If the state is lost, run 'gov join', or delete the file '"
 		    INITIALIZED_NAME "' beside govfs.conf", state);
 		return CONDITION_FAILED;
 	}

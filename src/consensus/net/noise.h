@@ -9,7 +9,7 @@
  *   2  e, ee, s, es	    the same; who answers proves his own key
  *   3  s, se, psk	    who dials proves his, and that he knows the shared secret
  *
- * tests/unit/noise.c has the published test vectors.
+ * tests/unit/secure.c has the published test vectors.
  */
 #ifndef NET_NOISE_H
 #define NET_NOISE_H

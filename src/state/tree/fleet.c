@@ -17,7 +17,7 @@ fleet_departed_within(struct store_txn *txn, const struct tree_member *m, uint64
 
 	if (!tree_member_has_departed(m) || !tree_meta_get(txn, &meta))
 		return false;
-	/* The stored time stands still in an idle cluster. */
+	/* The stored time does not advance in an idle cluster. */
 	lived_ns = meta.lived_ns + (time_ns > meta.clock_ns ? time_ns - meta.clock_ns : 0);
 	/* A host that has joined but not started yet has an offline_ns in the future. */
 	return m->offline_ns <= lived_ns && lived_ns - m->offline_ns < seconds * NS_PER_S;
