@@ -113,6 +113,8 @@ slow_copy() {
 }
 prepare slow.file && slow_copy "$d/f"
 prepare slow.first && slow_copy "$d/new"
+prepare slow.namesake && slow_copy "$d/new"
+cp <(echo wanted) "$d/f"
 prepare slow.overlap && slow_copy "$d/new"
 gov put "$d/f" <<< wanted
 wait_for 10 test -e "$mount/.gov/at/@$(($(date +%s) + 3))" # beyond the log's two seconds
@@ -121,6 +123,7 @@ wait "${copies[@]}"
 
 exits 1 "S3: an undo is refused if it would include another program's change" undo "$d"
 said '*overlaps*--to*' "and says what to do"
+exits 1 "also if that program has the same name" undo "$mount/config/slow.namesake"
 d=$mount/config/slow.file
 undo "$d/f"
 is "$(state_of)" "$before" "S3: an undo does not stop at the empty file of a slow writer"

@@ -240,9 +240,12 @@ static bool
 extend_burst(struct undo_search *s, struct burst *b, struct record *r, const struct record *first)
 {
 	const bool is_within_save = r->rev >= b->start;
+	const bool has_pause = r->time_ns + b->pause_ns < first->time_ns &&
+	    !record_reinstates(first);
+	/* Only a save's own steps bridge a pause: two processes can have the same name. */
+	const bool may_join = !has_pause || r->rev == b->start;
 
-	if (!is_within_save && r->time_ns + b->pause_ns < first->time_ns &&
-	    !record_reinstates(first))
+	if (!is_within_save && has_pause)
 		return false;
 	if (b->gone) {
 		if (!same_user(r, first))
@@ -257,7 +260,8 @@ extend_burst(struct undo_search *s, struct burst *b, struct record *r, const str
 			b->first = r->rev;
 		return true;
 	}
-	if (same_writer(r, first) || (is_within_save && is_on_unfilled_file(s->txn, *r))) {
+	if ((may_join && same_writer(r, first)) ||
+	    (is_within_save && is_on_unfilled_file(s->txn, *r))) {
 		const uint64_t start = save_start(s->txn, *r);
 
 		b->first = r->rev;
