@@ -30,6 +30,10 @@ for way in both socket_only; do
 	ln -sfn v2 "$d/current" && ln -sfn v2 "$d/current"
 	undo
 	shows 'v2 one two' "also if the link was created again with the same target"
+	gov put -m deploy "$d/current/f" <<< bad
+	for _ in 1 2 3; do rm "$d/current" && ln -s v2 "$d/current"; done
+	undo
+	shows 'v2 one two' "or removed first each time"
 	ln -sfn v1 "$d/current" && ln -sfn v2 "$d/current" && ln -sfn v2 "$d/current"
 	undo
 	shows 'v2 one two' "but not if the link was switched in between"

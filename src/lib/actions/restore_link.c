@@ -48,6 +48,21 @@ link_differs(const struct gov_place *link, uint64_t rev)
 	return differs;
 }
 
+/* The revision before the link was created in `created', and before any removal that made room. */
+static uint64_t
+before_creation(const struct gov_place *link, uint64_t created)
+{
+	json_t *removal;
+	uint64_t rev;
+
+	if (restore_mode_at(link, link->rel, created - 1) != 0)
+		return created - 1;
+	removal = restore_ask_change(link, created - 1);
+	rev = (uint64_t)gov_int(removal, "rev");
+	json_decref(removal);
+	return rev != 0 ? rev - 1 : 0;
+}
+
 /* Has the link only been created again, with its present target, after that revision? */
 static bool
 was_only_recreated(const struct gov_place *link, uint64_t since)
@@ -62,7 +77,7 @@ was_only_recreated(const struct gov_place *link, uint64_t since)
 		json_decref(reply);
 		if (rev < since)
 			return !link_differs(link, since);
-		rev--;
+		rev = before_creation(link, rev);
 	}
 	return false;
 }
