@@ -57,4 +57,8 @@ shows '0 0' 'which only rolls back'
 SUDO_USER=ann SUDO_UID=5001 roll 0 3
 SUDO_USER=bob SUDO_UID=5002 exits 4 'people behind sudo are told apart' roll 0 0 --replace
 SUDO_USER=ann SUDO_UID=5001 ok 'and recognized' roll 0 0 --replace
+
+rollout=(gov rollout --r 'host=h1,all' --manual --d --de)
+ok '--r, --d and --de still abbreviate --rings and --detach' roll 0 4
+shows '4 0' 'and start the rollout'
 done_testing

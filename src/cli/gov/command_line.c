@@ -42,6 +42,15 @@ static const struct cmd_option url_options[] = {
 };
 enum { N_URL_OPTIONS = sizeof(url_options) / sizeof(*url_options) };
 
+/* Abbreviations that worked in a release, before a newer option made them ambiguous. */
+static const struct {
+	const char *cmd, *word, *option;
+} kept_abbreviations[] = {
+    {"rollout", "d", "detach"},
+    {"rollout", "de", "detach"},
+    {"rollout", "r", "rings"},
+};
+
 static bool
 has_own_option(const struct cmd *cmd, const char *name)
 {
@@ -114,6 +123,19 @@ parser_init(struct parser *p, const struct cmd *cmd)
 	}
 }
 
+/* The option's name for getopt_long(), which prefers an exact match of the word. */
+static const char *
+name_to_match(const struct cmd *cmd, const char *option, struct slice word)
+{
+	for (size_t i = 0; i < sizeof(kept_abbreviations) / sizeof(*kept_abbreviations); i++) {
+		if (strcmp(kept_abbreviations[i].cmd, cmd->name) == 0 &&
+		    strcmp(kept_abbreviations[i].option, option) == 0 &&
+		    slice_eq(slice_str(kept_abbreviations[i].word), word))
+			return kept_abbreviations[i].word;
+	}
+	return option;
+}
+
 /* The options for a URL must be written in full, so that --u still abbreviates --until. */
 static int
 next_option(struct parser *p, int argc, char **argv)
@@ -123,6 +145,8 @@ next_option(struct parser *p, int argc, char **argv)
 	    slice_of(word + 2, strcspn(word + 2, "=")) : SLICE_EMPTY;
 	bool is_for_url = false;
 
+	for (size_t i = 0; i < p->n_local; i++)
+		p->longs[i].name = name_to_match(p->cmd, p->options[i].option.name, name);
 	for (size_t i = 0; i < N_URL_OPTIONS; i++)
 		is_for_url |= slice_eq(name, slice_str(url_options[i].option.name));
 	p->longs[p->n_local].name = is_for_url ? url_options[0].option.name : NULL;
