@@ -439,7 +439,7 @@ another_member(struct catchup *c)
 static void
 file_arrived(struct catchup *c)
 {
-	struct archive *a;
+	struct archive *a = NULL;
 
 	archive_close(c->archive);
 	c->archive = NULL;
