@@ -47,6 +47,10 @@ for ms in 0 1 20; do
 		    fresh "$kind"
 	done
 done
+# F14 would refuse the lock on a host that still shows the old link.
+printf '%s\n' -o local_paths > "$DIR/options"
+for h in 1 2 3; do cluster kill "$h" && cluster start "$h"; done
+cluster ready 60
 for h in 1 2 3; do fault "$h" parking_off 1; done
 delay 300 # more than a commit takes on a slow machine: all of it is old then
 blind() { # more than once: what is old is so by chance
