@@ -156,8 +156,8 @@ may_skip(const struct step *s, const char *host)
 		return step_has_departed(s, host);
 	if (strcmp(said, "running") != 0)
 		return slice_begins(slice_str(said), "skipped");
-	if (gov_int(s->what, "batch") > 0 && is_disposable_in(s, host, "left"))
-		return false;
+	if (gov_int(s->what, "batch") > 0)
+		return is_disposable_in(s, host, "lost") && is_done_anywhere(s);
 	return step_has_departed(s, host) && is_done_anywhere(s);
 }
 
