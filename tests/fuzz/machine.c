@@ -2,12 +2,15 @@
  * machine.c: libFuzzer's way into the machine: whatever the decoder lets
  * through must leave a whole tree.
  *
- * Input: u16 length and bytes of each command.  Each is given its place in the
- * one session there is, so that all are tried.
+ * Input: how far the feature level is below the newest (u8), then u16 length and
+ * bytes of each command.  Each is given its place in the one session there is, so
+ * that all are tried.
  */
 #include "config.h"
 
 #include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 #include "machine/machine.h"
 #include "tests/fake/store_mem.h"
@@ -46,22 +49,26 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	txn = store_begin(store, STORE_WRITE);
 	apply(txn, &c, 1);
 	reader_init(&r, slice_of(data, size));
+	c = (struct command){.kind = COMMAND_level,
+	    .size = LEVEL_NEWEST - reader_u8(&r) % LEVEL_NEWEST};
+	apply(txn, &c, 1);
 	while (reader_left(&r) > 0) {
 		one = reader_slice16(&r, UINT16_MAX);
 		if (!reader_ok(&r))
 			break;
 		if (command_decode(one, &c) != 0)
 			continue;
-		if (c.stamp.session == 2) {
-			c.stamp.session = 0; /* as a leader proposes */
-		} else if (c.stamp.session != 1) {
+		if (c.stamp.session > 1) { /* 0 is the leader's, and 1 is unknown */
 			c.stamp.session = SESSION;
 			c.stamp.seq = ++seq;
 			c.stamp.done_below = seq;
 		}
-		apply(txn, &c, c.stamp.seen);
+		apply(txn, &c, c.stamp.seen >> 2); /* no real clock is about to overflow */
 	}
-	assert(tree_check(txn, why, sizeof(why)) == 0);
+	if (tree_check(txn, why, sizeof(why)) != 0) {
+		fprintf(stderr, "== ERROR: %s\n", why);
+		abort();
+	}
 	store_abort(txn);
 	store_close(store);
 	return 0;

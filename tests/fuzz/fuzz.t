@@ -1,0 +1,75 @@
+#!/usr/bin/env bash
+# Runs each fuzzer for FUZZ_SECONDS (default: 60), and reports its coverage of its own subject.
+# `tests/run full fuzzers` builds them.  The corpus and failed inputs stay in their build directory.
+#
+#   fuzz.t [NAME...]
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+need python3 zstd
+fuzzers=$GOV_BUILD/fuzzers
+export UBSAN_OPTIONS=print_stacktrace=1
+[ -x "$fuzzers/tests/fuzz/wal" ] || skip_all "needs the build of 'tests/run full fuzzers'"
+
+declare -A subjects=(
+	[command]='lib/command/command'
+	[control]='lib/protocol/|/changes/change_(args|compile|review)'
+	[etcd]='/etcd/(proto|validate)|/keypath'
+	[handshake]='/net/(channel|noise|secure)'
+	[http]='gateway/httpd/'
+	[machine]='state/(machine|batch|hosts)/'
+	[nacos]='/nacos/(instance|message)'
+	[net]='/net/channel'
+	[properties]='base/properties'
+	[wal]='/wal/wal_format'
+	[zookeeper]='gateway/zk/'
+)
+
+# record TEST [ARGUMENT...]: saves what the test's Python clients send
+record() {
+	install -m 666 /dev/null "$tmp/${1%/*}"
+	FUZZ_TRAFFIC=$tmp/${1%/*} PYTHONUSERBASE=$tmp/python GOV_DEADLINES=0 \
+	    "$GOV_SRC/tests/$1" "${@:2}" > /dev/null
+}
+
+# UBSan does not stop a run, because clang also reports NULL + 0, which any empty slice may compute.
+fuzz() {
+	local status=0
+	GOV_STATE=$(state 1) "$fuzzers/tests/fuzz/$1" -max_total_time="${FUZZ_SECONDS:-60}" \
+	    -seed="$GOV_SEED" -timeout=60 -print_coverage=1 -artifact_prefix="$fuzzers/$1-" \
+	    "$fuzzers/corpus/$1" > "$fuzzers/$1.log" 2>&1 || status=$?
+	grep -av 'applying zero offset to null pointer' "$fuzzers/$1.log" |
+	    grep -a -m 1 -A 12 -E '== ?ERROR|Assertion|runtime error' > "$tmp/report"
+	[ -s "$tmp/report" ] || return $status
+	diag "$(cat "$tmp/report")"
+	return 1
+}
+
+# Lines are "COVERED_FUNC: hits: N edges: N/N FUNCTION FILE:LINE".  Fails without any coverage.
+report_coverage() {
+	awk -v name="$1" -v subject="${subjects[$1]}" '
+		/^Done [0-9]+ runs/ { runs = $2 }
+		/COVERED_FUNC/ && $NF ~ subject {
+			split($5, edges, "/")
+			reached += edges[1]; total += edges[2]; called += edges[1] > 0; functions++
+		}
+		END {
+			printf "# %s: %d runs reached %d of %d functions and %d of %d edges\n",
+			    name, runs, called, functions, reached, total
+			exit !reached
+		}' "$fuzzers/$1.log" >&2
+}
+
+patient_up 1
+site=$(PYTHONUSERBASE=$tmp/python python3 -m site --user-site)
+install -D -t "$site" "$GOV_SRC/tests/fuzz/usercustomize.py"
+for test in etcd/api.t nacos/api.t requests/mistakes.t; do
+	ok "$test provides traffic" record $test
+done
+ok "and so does zookeeper.t" record zookeeper/zookeeper.t nodes many watches rights
+ok "each fuzzer has seeds" python3 "$GOV_SRC/tests/fuzz/seeds.py" "$tmp" "$(state 1)" \
+    "$fuzzers/corpus"
+for name in "${@:-${!subjects[@]}}"; do
+	ok "$name: no input fails" fuzz "$name"
+	ok "$name: the inputs reach its subject" report_coverage "$name"
+done
+done_testing

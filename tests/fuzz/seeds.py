@@ -1,0 +1,113 @@
+"""seeds.py TRAFFIC STATE CORPUS: writes each fuzzer's seeds to CORPUS/NAME.
+
+They come from the recorded log of the last release, the traffic of the tests' clients (one file in
+TRAFFIC for each test directory), the control requests of compat/steps, and the Raft log in STATE.
+"""
+import ast
+import io
+import random
+import re
+import struct
+import subprocess
+import sys
+import urllib.parse
+from pathlib import Path
+
+TESTS = Path(__file__).parent.parent
+TRAFFIC, STATE, CORPUS = map(Path, sys.argv[1:])
+MAX_SEEDS, MAX_LEN, WAL_BLOCK = 400, 16384, 4096
+RECORDED_RESET, RECORDED_ROW = 1, 2  # compat/recorded/format.h
+
+
+def sized(data):
+    return struct.pack('<H', len(data)) + data
+
+
+def workloads():
+    """Lists of commands, each starting from a new tree."""
+    release = (TESTS / 'releases').read_text().split()[-1]
+    log = io.BytesIO(subprocess.check_output(
+        ['zstd', '-dc', '--long', TESTS / f'compat/recorded/{release}.zst']))
+    found = []
+
+    def field(width):
+        return log.read(int.from_bytes(log.read(width), 'little'))
+    while kind := log.read(1):
+        if kind[0] == RECORDED_RESET:
+            field(2)
+            found.append([])
+        elif kind[0] == RECORDED_ROW:
+            field(2)
+            field(4)
+        else:
+            log.read(8)
+            if len(command := field(4)) < 1024:
+                found[-1].append(command)
+            log.read(6)
+    return found
+
+
+def sent(name):
+    return [bytes.fromhex(line) for line in (TRAFFIC / name).read_text().split()]
+
+
+def zookeeper():
+    connect, *frames = (sized(frame[4:]) for frame in sent('zookeeper'))
+    by_operation = {}
+    for frame in frames:
+        by_operation.setdefault(frame[6:10], []).append(connect + frame)
+    return [seed for seeds in by_operation.values() for seed in seeds[:15]]
+
+
+def etcd():
+    for body in sent('etcd'):
+        if body.startswith(b'{'):
+            kind = b'txn' if b'"success"' in body else b'put' if b'"value"' in body else b'range'
+            yield b'{"request_%s": %s}' % (kind, body)
+
+
+def nacos():
+    for data in sent('nacos'):
+        yield data[14:]  # after the headers of an HTTP/2 frame and a gRPC message
+        yield from re.findall(rb'\{"ip".*?\}', data)
+        yield from map(urllib.parse.unquote_to_bytes, re.findall(rb'=([^& ]{20,})', data))
+
+
+def properties():
+    for node in ast.walk(ast.parse((TESTS / 'apollo/properties.py').read_text())):
+        if isinstance(node, ast.Constant) and isinstance(node.value, str):
+            yield f'a{node.value}b={node.value}\n'.encode()
+
+
+def wal():
+    for path in (STATE / 'wal').iterdir():
+        with open(path, 'rb') as file:
+            yield from (b'\0' + file.read(WAL_BLOCK) for _ in range(16))
+
+
+def main():
+    runs = workloads()
+    commands = [command for run in runs for command in run]
+    seeds = {
+        'command': commands,
+        'control': sent('requests') + re.findall(rb"control '(\{.*?\})'",
+                                                 (TESTS / 'compat/steps').read_bytes(), re.S),
+        'etcd': etcd(),
+        'handshake': [bytes([bits, n, 40]) + bytes(160) for bits in range(16) for n in range(3)],
+        'http': [b'\7\0' + data for data in sent('etcd') + sent('nacos') if b' HTTP/' in data],
+        'machine': [b'\0' + b''.join(map(sized, run[:n])) for run in runs for n in (20, 200)],
+        'nacos': nacos(),
+        'net': [struct.pack('<BIB', 1, len(command), 1) + command for command in commands],
+        'properties': properties(),
+        'wal': wal(),
+        'zookeeper': zookeeper(),
+    }
+    for name, inputs in seeds.items():
+        inputs = sorted(set(inputs))
+        assert inputs, f'no seeds for {name}'
+        (CORPUS / name).mkdir(parents=True, exist_ok=True)
+        for i, seed in enumerate(random.Random(1).sample(inputs, min(len(inputs), MAX_SEEDS))):
+            (CORPUS / name / f'seed{i}').write_bytes(seed[:MAX_LEN])
+
+
+main()
