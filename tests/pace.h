@@ -39,7 +39,7 @@ enum {
 
 static struct pace {
 	volatile uint64_t us;	   /* the clock */
-	volatile uint64_t disk_us; /* a block is being written since; 0: none */
+	_Atomic uint64_t disk_us;  /* a block is being written since; 0: none */
 } *pace;
 
 static uint64_t

@@ -41,7 +41,7 @@ struct store_mem {
 	struct node *root; /* one reference */
 };
 
-uint64_t store_mem_looks;
+_Atomic uint64_t store_mem_looks;
 
 static void mem_close(struct store *);
 static void mem_replace(struct store *, struct store *by);

@@ -10,7 +10,7 @@ int store_open_mem(struct store **ret);
 /* Gives a new store what another has committed. */
 void store_mem_copy(struct store *to, const struct store *from);
 /* Times that a key was looked for, in all of them: what something takes, on any machine. */
-extern uint64_t store_mem_looks;
+extern _Atomic uint64_t store_mem_looks;
 /* Removes all keys; of a store on disk, too. */
 int store_empty(struct store *);
 

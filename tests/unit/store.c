@@ -681,8 +681,8 @@ test_addresses(void)
 	int status = -1;
 	pid_t pid;
 
-#ifdef __SANITIZE_ADDRESS__
-	skip(1, "ASan cannot run with a limited address space");
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+	skip(1, "a sanitizer cannot run with a limited address space");
 	return;
 #endif
 	pid = fork();

@@ -11,6 +11,14 @@
 
 #include "base/container.h"
 
+/* libuv is not instrumented, so ThreadSanitizer cannot see that uv_async_send() orders memory. */
+#ifdef __SANITIZE_THREAD__
+#include <sanitizer/tsan_interface.h>
+#else
+#define __tsan_release(object) ((void)0)
+#define __tsan_acquire(object) ((void)0)
+#endif
+
 static void end_thread(struct worker *);
 static void run_worker(void *);
 static void worker_back(uv_async_t *);
@@ -76,6 +84,7 @@ run_worker(void *arg)
 		if (w->work == NULL)
 			return;
 		w->work(w);
+		__tsan_release(w);
 		uv_async_send(&w->back);
 	}
 }
@@ -85,6 +94,7 @@ worker_back(uv_async_t *back)
 {
 	struct worker *w = container_of(back, struct worker, back);
 
+	__tsan_acquire(w);
 	assert(w->work != NULL);
 	w->work = NULL;
 	uv_unref((uv_handle_t *)back);
