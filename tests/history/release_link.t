@@ -34,6 +34,9 @@ for way in both socket_only; do
 	for _ in 1 2 3; do rm "$d/current" && ln -s v2 "$d/current"; done
 	undo
 	shows 'v2 one two' "or removed first each time"
+	rm "$d/current" && gov put -m offline "$d/v2/f" <<< bad && ln -s v2 "$d/current"
+	undo
+	shows 'v2 one two' "or absent while its target changed"
 	ln -sfn v1 "$d/current" && ln -sfn v2 "$d/current" && ln -sfn v2 "$d/current"
 	undo
 	shows 'v2 one two' "but not if the link was switched in between"

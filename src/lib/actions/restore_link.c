@@ -76,7 +76,8 @@ was_only_recreated(const struct gov_place *link, uint64_t since)
 		rev = (uint64_t)gov_int(reply, "rev");
 		json_decref(reply);
 		if (rev < since)
-			return !link_differs(link, since);
+			return restore_mode_at(link, link->rel, since) == 0 ||
+			    !link_differs(link, since);
 		rev = before_creation(link, rev);
 	}
 	return false;
