@@ -23,6 +23,8 @@ declare -A subjects=(
 	[wal]='/wal/wal_format'
 	[zookeeper]='gateway/zk/'
 )
+# These fuzzers reach their subject with any input, but only a valid one reaches this function.
+declare -A required=([control]=change_compile [machine]=tree_name_del [zookeeper]=parse_operation)
 
 # record TEST [ARGUMENT...]: saves what the test's Python clients send
 record() {
@@ -46,7 +48,8 @@ fuzz() {
 
 # Lines are "COVERED_FUNC: hits: N edges: N/N FUNCTION FILE:LINE".  Fails without any coverage.
 report_coverage() {
-	awk -v name="$1" -v subject="${subjects[$1]}" '
+	awk -v name="$1" -v subject="${subjects[$1]}" -v required="${required[$1]:-}" '
+		/^COVERED_FUNC/ && $6 == required { required = "" }
 		/^Done [0-9]+ runs/ { runs = $2 }
 		/COVERED_FUNC/ && $NF ~ subject {
 			split($5, edges, "/")
@@ -55,7 +58,7 @@ report_coverage() {
 		END {
 			printf "# %s: %d runs reached %d of %d functions and %d of %d edges\n",
 			    name, runs, called, functions, reached, total
-			exit !reached
+			exit !reached || required != ""
 		}' "$fuzzers/$1.log" >&2
 }
 
