@@ -77,6 +77,7 @@ def recorded(path):
 def create(path, needs_approval=False):
     root.put(path, 'old', mode='0666')
     if needs_approval:
+        os.getxattr(MOUNT, 'gov.sync')
         os.setxattr(os.path.dirname(f'{MOUNT}/{path}'), 'gov.approve', b'1')
     os.getxattr(OTHER, 'gov.sync')
 
