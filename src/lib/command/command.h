@@ -168,6 +168,7 @@ enum {
 	LEVEL_VALIDATE_TOKEN = 13, /* CREDENTIAL_VALIDATES */
 	LEVEL_PUBLIC_ACLS = 13, /* a reloader's privacy hash omits ACLs that deny no reader */
 	LEVEL_WITHOUT_ROLLOUT = 13, /* PROPOSE_WITHOUT_ROLLOUT */
+	LEVEL_SHADOW = 13, /* structural rollouts: tree/shadow.h */
 	LEVEL_NEWEST = 13,
 };
 

@@ -9,8 +9,6 @@
 #include "base/buf.h"
 #include "base/limits_rollout.h"
 
-enum { LEVEL_SHADOW = 13 }; /* structural rollouts: tree/shadow.h */
-
 struct rollout_plan {
 	char rings[LIMIT_ROLLOUT_RINGS + 1]; /* separated by commas */
 	char check[LIMIT_ROLLOUT_CHECK + 1]; /* only displayed, never run from here; "": none */
