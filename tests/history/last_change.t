@@ -66,6 +66,27 @@ undo "$d"
 is "$(git config -f "$d/c" a.b) $(< "$d/g")" 'wanted other' \
     "two saves through the same temporary name are two changes"
 
+# ---- a directory that was deleted and built again ----
+
+mkdir "$tmp/release" && echo bad > "$tmp/release/f"
+while read -r change; do
+	prepare "rebuilt$((n += 1))"
+	eval "$change"
+	undo "$d"
+	is "$(state_of)" "$before" "S3: the undo does not stop at the emptied directory: $change"
+	undo "$d"
+	is "$(< "$d/f")" bad "and a second restore undoes the first"
+done <<-'EOF'
+	rm -r "$d"; quiet gov apply "$tmp/release" "$d"
+	cp -r "$tmp/release" "$d.new"; rm -r "$d"; mv "$d.new" "$d"
+	cp -r "$tmp/release" "$d.new"; mv "$d" "$d.old"; mv "$d.new" "$d"; rm -r "$d.old"
+EOF
+rm -r "$d"
+undo "$d"
+is "$(< "$d/f")" bad "a deleted directory returns"
+undo "$d"
+nok "and a second restore removes its files again" test -e "$d/f"
+
 # ---- editors ----
 
 for option in --json --content-only; do
