@@ -37,9 +37,13 @@ for way in both socket_only; do
 	rm "$d/current" && gov put -m offline "$d/v2/f" <<< bad && ln -s v2 "$d/current"
 	undo
 	shows 'v2 one two' "or absent while its target changed"
-	ln -sfn v1 "$d/current" && ln -sfn v2 "$d/current" && ln -sfn v2 "$d/current"
+	gov put -m completed "$d/v2/f" <<< bad && ln -sfn v2/ "$d/current"
 	undo
-	shows 'v2 one two' "but not if the link was switched in between"
+	shows 'v2/ one two' "or if it only gained a slash"
+	ln -sfn v1 "$d/current" && ln -sfn v2 "$d/current" && ln -sfn v2 "$d/current"
+	exits 1 "the undo of a repeated switch is refused" undo
+	said '*gov log*current*--to*' "and says what to do"
+	shows 'v2 one two' "and the release stays"
 	for from in "--to=$good" --from=backup.tar; do
 		ln -sfn v2 "$d/current"
 		gov put "$d/current/f" <<< hotfix

@@ -71,8 +71,8 @@ restore_ask_previous(const struct gov_place *place, const char *rel, bool conten
 	return reply;
 }
 
-static uint64_t
-previous_revision(const struct gov_place *place)
+uint64_t
+restore_previous_rev(const struct gov_place *place)
 {
 	json_t *reply = restore_ask_previous(place, place->rel, false);
 	const uint64_t rev = (uint64_t)gov_int(reply, "to");
@@ -119,8 +119,8 @@ means_target(const struct paths *p, unsigned n, const struct gov_place *link, ui
 		return false;
 	if (p->how->to != NULL)
 		return !differs_since(link, rev) && (!is_same_tree || differs_since(target, rev));
-	return is_same_tree && previous_revision(target) > rev && gov_sync(target, &now) == 0 &&
-	    S_ISREG(restore_mode_at(target, target->rel, now));
+	return is_same_tree && restore_previous_rev(target) > rev &&
+	    gov_sync(target, &now) == 0 && S_ISREG(restore_mode_at(target, target->rel, now));
 }
 
 /* A restore acts on a link itself, and following one on a guess could undo a wanted change. */

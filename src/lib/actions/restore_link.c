@@ -35,16 +35,28 @@ ask_entry(const struct gov_place *place, uint64_t rev, bool follow)
 	return gov_call(place, request);
 }
 
+/* The link's target at a revision, without the slash that completion adds.  The caller frees it. */
+static char *
+link_text(const struct gov_place *link, uint64_t rev)
+{
+	json_t *reply = ask_entry(link, rev, false);
+	char *text = gov_json_path(reply, "symlink");
+
+	for (size_t len = strlen(text); len > 1 && text[len - 1] == '/'; len--)
+		text[len - 1] = '\0';
+	json_decref(reply);
+	return text;
+}
+
 /* Deployments often create the link again with the same target, which is no difference. */
 static bool
 link_differs(const struct gov_place *link, uint64_t rev)
 {
-	json_t *then = ask_entry(link, rev, false), *now = ask_entry(link, 0, false);
-	const bool differs = !json_equal(json_object_get(then, "symlink"),
-	    json_object_get(now, "symlink"));
+	char *then = link_text(link, rev), *now = link_text(link, 0);
+	const bool differs = strcmp(then, now) != 0;
 
-	json_decref(then);
-	json_decref(now);
+	free(then);
+	free(now);
 	return differs;
 }
 
@@ -67,12 +79,11 @@ before_creation(const struct gov_place *link, uint64_t created)
 static bool
 was_only_recreated(const struct gov_place *link, uint64_t since)
 {
-	json_t *reply = restore_ask_previous(link, link->rel, false);
-	uint64_t rev = (uint64_t)gov_int(reply, "to");
+	uint64_t rev = restore_previous_rev(link);
 
-	json_decref(reply);
 	for (unsigned i = 0; i < RELINKS_MAX && rev != 0 && !link_differs(link, rev); i++) {
-		reply = ask_entry(link, rev, false);
+		json_t *reply = ask_entry(link, rev, false);
+
 		rev = (uint64_t)gov_int(reply, "rev");
 		json_decref(reply);
 		if (rev < since)
@@ -81,6 +92,19 @@ was_only_recreated(const struct gov_place *link, uint64_t since)
 		rev = before_creation(link, rev);
 	}
 	return false;
+}
+
+/* After a deployment that ran twice, an undo would succeed and leave the bad release live. */
+static int
+refuse_repeated_switch(const struct link_operand *o)
+{
+	const uint64_t rev = restore_previous_rev(&o->link);
+
+	if (rev == 0 || link_differs(&o->link, rev))
+		return EXIT_OK;
+	return gov_fail("%s: the link's last change kept its target, so an undo would not switch "
+	    "it; choose a revision from 'gov log %s', and add --to", o->given,
+	    gov_place_path(&o->link));
 }
 
 /* In a chain of links, a later one may be the one that was switched. */
@@ -173,6 +197,8 @@ restore_find_changed(const struct gov_args *args, const struct restore_how *how,
 	if (found > 0)
 		code = choose_changed(&o);
 	gov_place_fini(&o.target);
+	if (code == EXIT_OK && o.means_link && how->to == NULL)
+		code = refuse_repeated_switch(&o);
 	if (code == EXIT_OK && o.means_link) {
 		*ret = o.link;
 		return EXIT_OK;
