@@ -109,7 +109,7 @@ succeeded() {
 restarted() { succeeded && serves; }
 # For a moment there is the empty directory below.
 mounted_anew() { succeeded && wait_for 10 serves 2> /dev/null; }
-if ldd "$GOVFSD" | grep -q libsystemd; then
+if [[ $(ldd "$GOVFSD") = *libsystemd* ]]; then
 	cluster kill 2
 	umount -l "$(host 2)"
 	sed -i "/^\[host\]/a mountpoint = $(host 2)" "$(cluster conf 2)"
