@@ -86,6 +86,10 @@ undo "$d"
 is "$(< "$d/f")" bad "a deleted directory returns"
 undo "$d"
 nok "and a second restore removes its files again" test -e "$d/f"
+prepare private
+chmod 700 "$d" && rm -r "$d" && quiet gov apply "$tmp/release" "$d"
+undo --content-only "$d"
+nok "--content-only puts no private file into the new public directory" grep -qr good "$d"
 
 # ---- editors ----
 

@@ -344,19 +344,20 @@ is_deleted_next(struct store_txn *txn, struct slice path, uint64_t at)
 	return !past_node_get(txn, at + 1, ino, &a);
 }
 
-/* A directory that was rebuilt returns like a deleted one: just before its rmdir, it was empty.
- * If a restore rebuilt it, that empty state is the nearest to undoing the restore. */
+/* A directory that was rebuilt returns like a deleted one: just before its rmdir, it was empty. */
 static uint64_t
 before_existing_dir(struct undo_search *s, struct slice path, uint64_t dir)
 {
 	const uint64_t before = before_dir(s, dir, false), at = there_until(s->txn, path, before);
-	struct undo_search removal = {s->txn, s->of_content, .steps_left = s->steps_left};
+	struct undo_search removal = {s->txn, .steps_left = s->steps_left};
 	struct record last;
 
 	if (at == 0 || at == before || !is_deleted_next(s->txn, path, at))
 		return at;
+	if (s->of_content)
+		return at; /* the new directory would keep its mode, and expose private files */
 	if (record_get(s->txn, s->change.rev, &last) && last.kind == RECORD_ROLLBACK)
-		return at;
+		return at; /* the empty state is the nearest to undoing that restore */
 	return before_end(&removal, path, at);
 }
 
