@@ -23,6 +23,14 @@ for way in both socket_only; do
 	shows 'v1 one two' "S3: $way: a link that changed last is switched back"
 	undo
 	shows 'v2 one two' "a second restore undoes the first"
+	chown -h 4701 "$d/current"
+	undo
+	shows 'v2 one two' "the undo of chown -h keeps the release"
+	is "$(stat -c %u "$d/current")" 0 "and restores the owner"
+	chown -h 4701 "$d/current"
+	undo --content-only
+	shows 'v1 one two' "--content-only skips it"
+	ln -sfn v2 "$d/current"
 	gov put -m fix "$d/current/f" <<< hotfix
 	undo
 	shows 'v2 one two' "a target that changed last is restored"

@@ -72,9 +72,9 @@ restore_ask_previous(const struct gov_place *place, const char *rel, bool conten
 }
 
 uint64_t
-restore_previous_rev(const struct gov_place *place)
+restore_previous_rev(const struct gov_place *place, bool content_only)
 {
-	json_t *reply = restore_ask_previous(place, place->rel, false);
+	json_t *reply = restore_ask_previous(place, place->rel, content_only);
 	const uint64_t rev = (uint64_t)gov_int(reply, "to");
 
 	json_decref(reply);
@@ -119,7 +119,7 @@ means_target(const struct paths *p, unsigned n, const struct gov_place *link, ui
 		return false;
 	if (p->how->to != NULL)
 		return !differs_since(link, rev) && (!is_same_tree || differs_since(target, rev));
-	return is_same_tree && restore_previous_rev(target) > rev &&
+	return is_same_tree && restore_previous_rev(target, false) > rev &&
 	    gov_sync(target, &now) == 0 && S_ISREG(restore_mode_at(target, target->rel, now));
 }
 

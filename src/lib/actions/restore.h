@@ -31,7 +31,7 @@ void restore_show_kept_access(const json_t *reply, struct differences *);
  * 0: none is retained. */
 json_t *restore_ask_previous(const struct gov_place *, const char *rel, bool content_only);
 /* The revision that a restore without --to would choose; 0: none. */
-uint64_t restore_previous_rev(const struct gov_place *);
+uint64_t restore_previous_rev(const struct gov_place *, bool content_only);
 
 /* restore_link.c.  Like restore_find(), but for "LINK/" finds either the link or its target. */
 int restore_find_changed(const struct gov_args *, const struct restore_how *, const char *path,

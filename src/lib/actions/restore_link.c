@@ -60,6 +60,17 @@ link_differs(const struct gov_place *link, uint64_t rev)
 	return differs;
 }
 
+/* When the link that existed at a revision was created. */
+static uint64_t
+link_created(const struct gov_place *link, uint64_t rev)
+{
+	json_t *reply = ask_entry(link, rev, false);
+	const uint64_t created = (uint64_t)gov_int(reply, "rev");
+
+	json_decref(reply);
+	return created;
+}
+
 /* The revision before the link was created in `created', and before any removal that made room. */
 static uint64_t
 before_creation(const struct gov_place *link, uint64_t created)
@@ -79,13 +90,10 @@ before_creation(const struct gov_place *link, uint64_t created)
 static bool
 was_only_recreated(const struct gov_place *link, uint64_t since)
 {
-	uint64_t rev = restore_previous_rev(link);
+	uint64_t rev = restore_previous_rev(link, false);
 
 	for (unsigned i = 0; i < RELINKS_MAX && rev != 0 && !link_differs(link, rev); i++) {
-		json_t *reply = ask_entry(link, rev, false);
-
-		rev = (uint64_t)gov_int(reply, "rev");
-		json_decref(reply);
+		rev = link_created(link, rev);
 		if (rev < since)
 			return restore_mode_at(link, link->rel, since) == 0 ||
 			    !link_differs(link, since);
@@ -98,10 +106,12 @@ was_only_recreated(const struct gov_place *link, uint64_t since)
 static int
 refuse_repeated_switch(const struct link_operand *o)
 {
-	const uint64_t rev = restore_previous_rev(&o->link);
+	const uint64_t rev = restore_previous_rev(&o->link, o->how->commit.content_only);
 
 	if (rev == 0 || link_differs(&o->link, rev))
 		return EXIT_OK;
+	if (link_created(&o->link, rev) == link_created(&o->link, 0))
+		return EXIT_OK; /* the undo of chown -h */
 	return gov_fail("%s: the link's last change kept its target, so an undo would not switch "
 	    "it; choose a revision from 'gov log %s', and add --to", o->given,
 	    gov_place_path(&o->link));
@@ -130,10 +140,8 @@ choose_at_revision(struct link_operand *o)
 	int code;
 
 	if (!o->is_same_tree) {
-		json_t *reply = restore_ask_previous(&o->link, o->link.rel, true);
-		const bool was_switched = gov_int(reply, "to") != 0;
+		const bool was_switched = restore_previous_rev(&o->link, true) != 0;
 
-		json_decref(reply);
 		return !was_switched ? EXIT_OK : gov_fail("%s: the link and its target are in "
 		    "different clusters, so --to is ambiguous; omit the slash to restore the link, "
 		    "or name %s", o->given, gov_place_path(&o->target));
