@@ -104,6 +104,19 @@ def test_contention():
         check(sum(pool.map(work, range(4))), 120, "E1: racing range deletes count each key once")
 
 
+def test_binary_keys_in_range():
+    def claim(start, n):
+        put = {"request_put": {"key": start + bytes([0x80 + n]) * 300}}
+        return c.send("kv/txn", {"compare": [{**prefix(start), "target": "CREATE"}],
+                                 "success": [put]})
+    starts = [b"/claim/" + bytes([letter]) for letter in b"abcdefghij"]
+    for start in starts:
+        for racer in [claim(start, n) for n in range(6)]:
+            racer.receive()
+    check([count(start) for start in starts], [1] * len(starts),
+          "E1: of racing writers of long binary keys, only one finds their range empty")
+
+
 def test_hot_key():
     lease = grant()
     start = c.put(b"/hot", b"a", lease=lease)
@@ -147,7 +160,7 @@ quiet = c.watch(key=b"/quiet", progress_notify=True)
 expiring = c.watch(key=b"/expiring", prev_kv=True, filters=["NOPUT"])
 c.put(b"/expiring", b"last", lease=grant(5))
 for test in (test_watch_control, test_fragments, test_lock, test_election, test_contention,
-             test_hot_key, test_resumed_watches):
+             test_binary_keys_in_range, test_hot_key, test_resumed_watches):
     test()
 check(next(expiring)["events"][0]["prev_kv"]["value"], b"last", "E4: expiry deletes the key")
 check(list(next(quiet)), ["header"], "a quiet watch gets progress notifications")

@@ -6,6 +6,7 @@
 #include <assert.h>
 
 #include "base/limits.h"
+#include "command/deal.h"
 #include "etcd/proto_json.h"
 #include "etcd/validate.h"
 #include "keyspace/keypath.h"
@@ -36,6 +37,8 @@ map_key(struct slice key, struct buf *back)
 	assert(etcd_path_to_key(file.path, file.label, back) && slice_eq(buf_slice(back), key));
 	for (size_t len = 0; len <= key.len; len += 1 + len / 4) {
 		etcd_prefix_to_path_prefix(slice_of(key.ptr, len), &guarded);
+		if (key_is_cut_in_prefix(file.path, guarded.path))
+			continue; /* the guard matches these too */
 		assert(guarded.path.len <= file.path.len &&
 		    memcmp(guarded.bytes, file.bytes, guarded.path.len) == 0);
 	}

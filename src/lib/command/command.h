@@ -169,6 +169,7 @@ enum {
 	LEVEL_PUBLIC_ACLS = 13, /* a reloader's privacy hash omits ACLs that deny no reader */
 	LEVEL_WITHOUT_ROLLOUT = 13, /* PROPOSE_WITHOUT_ROLLOUT */
 	LEVEL_SHADOW = 13, /* structural rollouts: tree/shadow.h */
+	LEVEL_CUT_PREFIX = 13, /* DEAL_PREFIX also matches key_is_cut_in_prefix() */
 	LEVEL_NEWEST = 13,
 };
 

@@ -43,6 +43,16 @@ key_is_within(struct slice path, struct slice dir)
 }
 
 bool
+key_is_cut_in_prefix(struct slice path, struct slice prefix)
+{
+	const size_t kept = prefix.len - 1;
+
+	if (prefix.len == 0 || path.len <= kept || memcmp(path.ptr, prefix.ptr, kept) != 0)
+		return false;
+	return slice_begins(slice_of((const char *)path.ptr + kept, path.len - kept), LONG_MARK);
+}
+
+bool
 key_is_lease(struct slice path)
 {
 	if (!slice_begins(path, KEY_LEASES "/") && !slice_begins(path, KEY_SESSIONS "/"))

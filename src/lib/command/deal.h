@@ -44,6 +44,10 @@ size_t key_xattr_limit(struct slice name, uint32_t level);
 bool key_name_valid(struct slice);
 /* Is the path `dir' itself, or below it?  An empty `dir' is the whole space. */
 bool key_is_within(struct slice path, struct slice dir);
+#define LONG_MARK "%+" /* in a file name that abbreviates a key; see keyspace/escape.h */
+/* Is the path abbreviated just before the last byte of `prefix'?  That happens to a binary key in
+ * which only UTF-8 continuation bytes follow, because an abbreviation never splits a character. */
+bool key_is_cut_in_prefix(struct slice path, struct slice prefix);
 /* Is that path, from the space, directly in KEY_LEASES or KEY_SESSIONS? */
 bool key_is_lease(struct slice path);
 

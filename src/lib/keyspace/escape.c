@@ -17,7 +17,6 @@ enum {
 	HASH_BYTES = 16,
 	HASH_DIGITS = 2 * HASH_BYTES,
 };
-#define LONG_MARK "%+"
 
 static size_t
 count_digits(struct slice name)

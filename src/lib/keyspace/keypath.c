@@ -15,7 +15,7 @@
 #define BARE "%bare"
 #define EMPTY "%empty"
 
-enum { KEPT_NAME_BYTES = 64 }; /* an abbreviated name keeps at least this much */
+enum { KEPT_NAME_BYTES = 64 }; /* an abbreviated UTF-8 name keeps at least this much */
 
 static bool
 append_name(struct key_path *p, struct slice name)

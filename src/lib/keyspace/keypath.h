@@ -26,7 +26,8 @@ bool etcd_path_to_key(struct slice path, struct slice label, struct buf *ret);
 /* Finds the deepest directory that contains all keys with this prefix.  Returns false if the
  * directory may also contain other keys. */
 bool etcd_prefix_to_directory(struct slice prefix, struct key_path *ret);
-/* Finds a string with which the paths of all keys with this prefix start. */
+/* Finds a string with which the paths of all keys with this prefix start, except those of
+ * key_is_cut_in_prefix(). */
 void etcd_prefix_to_path_prefix(struct slice prefix, struct key_path *ret);
 void etcd_lease_to_path(int64_t id, struct key_path *ret);
 

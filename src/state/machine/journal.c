@@ -203,14 +203,18 @@ journal_backdate(struct machine_step *s, const struct space *space)
 }
 
 static bool
-is_guarded(const struct key_undo *row, const struct deal_item *guard)
+is_guarded(struct machine_step *s, const struct key_undo *row, const struct deal_item *guard)
 {
 	struct slice path = row->path;
 
-	if (guard->flags & DEAL_PREFIX)
+	if ((guard->flags & DEAL_CREATED) && row->created != 0)
+		return false;
+	if (guard->flags & DEAL_PREFIX) {
+		if (key_is_cut_in_prefix(path, guard->path) && step_level(s, LEVEL_CUT_PREFIX))
+			return true;
 		path.len = MIN(path.len, guard->path.len);
-	return key_is_within(path, guard->path) &&
-	    (!(guard->flags & DEAL_CREATED) || row->created == 0);
+	}
+	return key_is_within(path, guard->path);
 }
 
 bool
@@ -225,7 +229,7 @@ journal_has_changes(struct machine_step *s, const struct space *space,
 	if (rev < j.floor)
 		return true;
 	for (uint64_t n = j.end - 1; tree_journal_row(s->txn, &j, n, &row) && row.rev > rev; n--) {
-		if (++s->n_guard_rows > GUARD_ROWS || is_guarded(&row, guard))
+		if (++s->n_guard_rows > GUARD_ROWS || is_guarded(s, &row, guard))
 			return true;
 	}
 	return false;
