@@ -12,13 +12,18 @@ PATH=$tmp/bin:$PATH
 D=$(host 1)/config/app
 install -d -m 777 "$D"
 
-# All clients connect and send before any commit can finish.
+# All clients connect and send before any commit can finish.  A connection keeps its slot only once
+# it waits for a commit, so the second user connects after the first one's 32 writes are proposed.
 fault 1 wal_sync_hold 1
-python3 - "$(state 1)/control" "$tmp/sent" > "$tmp/replies" <<'END' &
-import json, os, socket, sys
+proposed=$(metric 1 govfs_commands_proposed)
+all_slots_commit() { [ "$(metric 1 govfs_commands_proposed)" -ge $((proposed + 32)) ]; }
+python3 - "$(state 1)/control" "$tmp/sent" "$tmp/proposed" > "$tmp/replies" <<'END' &
+import json, os, socket, sys, time
 
 clients = []
 for n in range(100):
+    while n == 90 and not os.path.exists(sys.argv[3]):
+        time.sleep(0.02)
     os.seteuid(4001 + (n >= 90))
     client = socket.socket(socket.AF_UNIX)
     client.connect(sys.argv[1])
@@ -30,7 +35,10 @@ for n in range(100):
 open(sys.argv[2], "w").close()
 print(sum(json.loads(client.makefile().readline())["ok"] for client in clients))
 END
+wait_for 20 all_slots_commit
+touch "$tmp/proposed"
 wait_for 20 test -e "$tmp/sent"
+sleep 1.2 # govfsd looks for connections to evict once a second
 ok 'root is answered while users wait' fault 1 wal_sync_hold 0
 wait $!
 is "$(cat "$tmp/replies")" 100 '100 concurrent writes of two users all succeed'

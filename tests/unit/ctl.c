@@ -396,6 +396,28 @@ test_places(void)
 		close(fds[i]);
 }
 
+static void
+test_tick_after_admission(void)
+{
+	enum { N = LIMIT_CTL_CLIENTS };
+	int idle[N], queued[N + 1], n_answered = 0;
+
+	crowd(geteuid(), idle, N, "", 0);
+	crowd(geteuid(), queued, N + 1, "{\"request\":\"status\"}\n", 1);
+	for (int i = 0; i < N; i++)
+		close(idle[i]);
+	(void)uv_run(&loop, UV_RUN_NOWAIT); /* admits all except the last client */
+	(void)poll(NULL, 0, 1100);	    /* the tick is now due before any request is read */
+	for (int i = 0; i <= N; i++) {
+		json_t *reply = hear(queued[i]);
+
+		n_answered += is_ok(reply);
+		json_decref(reply);
+		close(queued[i]);
+	}
+	is_int(n_answered, N + 1, "a client that was just admitted is not evicted as idle");
+}
+
 /* Is it cut off before long? */
 static bool
 cut_off(int fd)
@@ -573,6 +595,7 @@ main(void)
 	test_idle();
 	test_rights();
 	test_places();
+	test_tick_after_admission();
 	test_rest(&source);
 	test_stop();
 

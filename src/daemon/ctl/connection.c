@@ -207,6 +207,7 @@ call_begin(struct ctl_connection *conn, struct slice line)
 	c->ctl = conn->ctl;
 	c->connection = conn;
 	DL_APPEND(conn->calls, c);
+	conn->is_new = false;
 	conn->n_idle = 0;
 	if (line.len >= LIMIT_CTL_LINE)
 		parse_in_thread(c, line);
@@ -320,6 +321,7 @@ connection_open(struct ctl *ctl, int fd, struct principal *peer, uint32_t login_
 	conn->peer = *peer;
 	conn->by_mount = by_mount;
 	conn->login_uid = login_uid;
+	conn->is_new = true;
 	buf_init(&conn->input, LIMIT_CTL_REQUEST + READ_BYTES);
 	uv_pipe_init(ctl->door.loop, &conn->pipe, 0);
 	conn->pipe.data = conn;
@@ -339,6 +341,7 @@ connection_tick(struct ctl_connection *conn)
 {
 	bool working = false, unread = false;
 
+	conn->is_new = false;
 	for (struct ctl_call *c = conn->calls; c != NULL; c = c->next) {
 		if (c->stream != NULL && c->is_watch)
 			reauthenticate_watch(c);

@@ -162,9 +162,10 @@ on_second(uv_timer_t *timer)
 	struct ctl_connection *c, *next;
 
 	door_watch(ctl);
+	/* Evict first, so that a new connection has until the next tick to be read. */
+	admit_waiters(ctl, true);
 	LL_FOREACH_SAFE (ctl->clients, c, next)
 		connection_tick(c);
-	admit_waiters(ctl, true);
 	ctl->service->tick(ctl);
 }
 

@@ -42,6 +42,7 @@ struct ctl_connection {
 	struct ctl_call *calls;	     /* in progress */
 	struct buf input;	     /* not yet dispatched */
 	size_t scanned;		     /* bytes of input known to hold no newline */
+	bool is_new;		     /* no request and no tick since it was admitted */
 	unsigned n_idle;	     /* ticks spent waiting for the client */
 	unsigned n_watches;	     /* among the calls */
 	bool persistent;	     /* it has used a request ID, and may stay idle */

@@ -152,7 +152,7 @@ must_stay(const struct ctl_connection *c)
 		if (call->submission != NULL)
 			return true;
 	}
-	return c->calls == NULL && !c->persistent && c->n_idle == 0;
+	return c->is_new;
 }
 
 /* Whose place can be had, by somebody whose user has `mine` of them; NULL: nobody's.
