@@ -90,6 +90,23 @@ prepare private
 chmod 700 "$d" && rm -r "$d" && quiet gov apply "$tmp/release" "$d"
 undo --content-only "$d"
 nok "--content-only puts no private file into the new public directory" grep -qr good "$d"
+said '*/private was private then*' "and refuses the undo"
+chmod 700 "$d" && setfacl -m u:4701:rx "$d"
+undo --content-only "$d"
+is "$(< "$d/f")" good "the files return once the directory is private again"
+said '*new readers*4701*' "S1: and the directory's new readers are named"
+
+# A teammate may not change the directory's mode, so the restore falls back to the content.
+fresh team 2775 && chgrp 4700 "$d"
+for private in top sub/keys; do
+	app=$d/${private%/*}
+	as 4701 4700 sh -ec 'umask 002; cd "$0"; mkdir -p -m 770 "$1"; echo secret > "$1/s"
+	    mkdir -p "new/$1"; rm -r "${1%/*}"; mv "new/${1%/*}" .' "$d" "$private"
+	nok "a teammate's undo is refused" quiet as 4702 4700 ./gov restore "$app"
+	nok "S1: and publishes no file of the private directory $private" grep -qr secret "$app"
+	quiet as 4701 4700 ./gov restore "$app"
+	is "$(stat -c %a "$d/$private") $(< "$d/$private/s")" '2770 secret' "its owner can undo it"
+done
 
 # ---- editors ----
 

@@ -354,8 +354,6 @@ before_existing_dir(struct undo_search *s, struct slice path, uint64_t dir)
 
 	if (at == 0 || at == before || !is_deleted_next(s->txn, path, at))
 		return at;
-	if (s->of_content)
-		return at; /* the new directory would keep its mode, and expose private files */
 	if (record_get(s->txn, s->change.rev, &last) && last.kind == RECORD_ROLLBACK)
 		return at; /* the empty state is the nearest to undoing that restore */
 	return before_end(&removal, path, at);
