@@ -66,46 +66,26 @@ undo "$d"
 is "$(git config -f "$d/c" a.b) $(< "$d/g")" 'wanted other' \
     "two saves through the same temporary name are two changes"
 
-# ---- a directory that was deleted and built again ----
+# ---- a directory that was replaced or deleted ----
 
-mkdir "$tmp/release" && echo bad > "$tmp/release/f"
-while read -r change; do
-	prepare "rebuilt$((n += 1))"
-	eval "$change"
-	undo "$d"
-	is "$(state_of)" "$before" "S3: the undo does not stop at the emptied directory: $change"
-	undo "$d"
-	is "$(< "$d/f")" bad "and a second restore undoes the first"
-done <<-'EOF'
-	rm -r "$d"; quiet gov apply "$tmp/release" "$d"
-	cp -r "$tmp/release" "$d.new"; rm -r "$d"; mv "$d.new" "$d"
-	cp -r "$tmp/release" "$d.new"; mv "$d" "$d.old"; mv "$d.new" "$d"; rm -r "$d.old"
-EOF
+mkdir -p "$tmp/release/conf" && echo bad > "$tmp/release/conf/f"
+prepare replaced
+cp -r "$tmp/release" "$d.new" && mv "$d" "$d.old" && mv "$d.new" "$d" && rm -r "$d.old"
+undo "$d"
+is "$(state_of)" "$before" "S3: a directory that was exchanged by renames returns"
 rm -r "$d"
 undo "$d"
-is "$(< "$d/f")" bad "a deleted directory returns"
+is "$(state_of)" "$before" "a deleted directory returns"
 undo "$d"
 nok "and a second restore removes its files again" test -e "$d/f"
-prepare private
-chmod 700 "$d" && rm -r "$d" && quiet gov apply "$tmp/release" "$d"
-undo --content-only "$d"
-nok "--content-only puts no private file into the new public directory" grep -qr good "$d"
-said '*/private was private then*' "and refuses the undo"
-chmod 700 "$d" && setfacl -m u:4701:rx "$d"
-undo --content-only "$d"
-is "$(< "$d/f")" good "the files return once the directory is private again"
-said '*new readers*4701*' "S1: and the directory's new readers are named"
 
-# A teammate may not change the directory's mode, so the restore falls back to the content.
-fresh team 2775 && chgrp 4700 "$d"
-for private in top sub/keys; do
-	app=$d/${private%/*}
-	as 4701 4700 sh -ec 'umask 002; cd "$0"; mkdir -p -m 770 "$1"; echo secret > "$1/s"
-	    mkdir -p "new/$1"; rm -r "${1%/*}"; mv "new/${1%/*}" .' "$d" "$private"
-	nok "a teammate's undo is refused" quiet as 4702 4700 ./gov restore "$app"
-	nok "S1: and publishes no file of the private directory $private" grep -qr secret "$app"
-	quiet as 4701 4700 ./gov restore "$app"
-	is "$(stat -c %a "$d/$private") $(< "$d/$private/s")" '2770 secret' "its owner can undo it"
+# These restores keep the mode of the new directory.
+for operands in '--content-only .' conf; do
+	fresh "private$((n += 1))" 700
+	mkdir "$d/conf" && echo secret > "$d/conf/s"
+	rm -r "$d" && quiet gov apply "$tmp/release" "$d"
+	(cd "$d" && eval undo "$operands")
+	nok "no private file returns into a public replacement: $operands" grep -qr secret "$d"
 done
 
 # ---- editors ----

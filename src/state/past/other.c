@@ -331,34 +331,6 @@ before_end(struct undo_search *s, struct slice path, uint64_t newest)
 	return whole != 0 ? whole : at;
 }
 
-/* Did the commit after `at' delete what the path named, as opposed to renaming it? */
-static bool
-is_deleted_next(struct store_txn *txn, struct slice path, uint64_t at)
-{
-	struct attr a;
-	uint64_t ino;
-
-	past_look(txn, at);
-	ino = tree_lookup_path(txn, path);
-	past_look(txn, 0);
-	return !past_node_get(txn, at + 1, ino, &a);
-}
-
-/* A directory that was rebuilt returns like a deleted one: just before its rmdir, it was empty. */
-static uint64_t
-before_existing_dir(struct undo_search *s, struct slice path, uint64_t dir)
-{
-	const uint64_t before = before_dir(s, dir, false), at = there_until(s->txn, path, before);
-	struct undo_search removal = {s->txn, .steps_left = s->steps_left};
-	struct record last;
-
-	if (at == 0 || at == before || !is_deleted_next(s->txn, path, at))
-		return at;
-	if (record_get(s->txn, s->change.rev, &last) && last.kind == RECORD_ROLLBACK)
-		return at; /* the empty state is the nearest to undoing that restore */
-	return before_end(&removal, path, at);
-}
-
 /* Editors and install(1) set the mode right after the content.  gov put needs no such step. */
 static bool
 is_one_save(const struct record *content, const struct record *attr)
@@ -516,9 +488,8 @@ before_path(struct undo_search *s, struct slice path)
 		return missing - 1;
 	if (dir == 0 || !tree_lookup(txn, dir, slice_of(name + at, path.len - at), &a))
 		return before_end(s, path, meta.rev);
-	if (S_ISDIR(a.mode))
-		return before_existing_dir(s, path, a.ino);
-	return there_until(txn, path, before_file(s, dir, slice_of(name + at, path.len - at), &a));
+	return there_until(txn, path, S_ISDIR(a.mode) ? before_dir(s, a.ino, false) :
+	    before_file(s, dir, slice_of(name + at, path.len - at), &a));
 }
 
 struct last_change

@@ -137,9 +137,6 @@ observe_access(void *arg, const struct access *old, const struct access *wanted,
 {
 	struct survey *s = arg;
 
-	/* A directory that has replaced the old one receives its content, as a file does. */
-	if (effect == RESTORE_KEEPS && S_ISDIR(old->attr.mode) && old->attr.ino != node)
-		effect = RESTORE_REWRITES;
 	if (node < BATCH_UNUSED_INO)
 		s->existing = node;
 	if (s->err == 0)

@@ -116,7 +116,7 @@ refuse_publication(struct compilation *c, uint64_t node)
 	const struct slice path = visible_path(c, node, bytes);
 
 	return ctl_refuse(c->reply, -EPERM, "%s%.*s was private then, but everybody may read it "
-	    "now; have its owner run 'gov restore' without --content-only, or restrict it "
+	    "now; have its owner run 'gov restore' without --content-only, or restrict the file "
 	    "first", path.len != 0 ? "/" : "a file", (int)path.len, (const char *)path.ptr);
 }
 
@@ -151,8 +151,7 @@ access_compare(struct compilation *c, const struct access *old, uint64_t node,
 		skip_executable_bits(c, &old->attr, &now.attr);
 		if (effect != RESTORE_REWRITES)
 			return 0;
-		k = (struct comparison){old, &now, S_ISDIR(now.attr.mode) ? X_OK : R_OK,
-		    c->new_readers};
+		k = (struct comparison){old, &now, R_OK, c->new_readers};
 		if (gains(&k, NO_ID, NO_ID))
 			return refuse_publication(c, node);
 	}
