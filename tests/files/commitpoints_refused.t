@@ -89,8 +89,11 @@ os.unlink(mine)
 sync()
 assert said == want, said
 EOP
+# Partitions in quick succession can drop every renewal, and the session would expire.
 # shellcheck disable=SC2317
-refused() { python3 "$tmp/refused.py" "$@"; }
+is_renewed() { [ "$(lease_ms 1)" -gt 15000 ]; }
+# shellcheck disable=SC2317
+refused() { wait_for 5 is_renewed && python3 "$tmp/refused.py" "$@"; }
 ok "F2: it is read, written on and committed" refused "" rw rsr rw "11..2233.."
 ok "F2: so it is by the close alone" refused "" "" "" "" "11........"
 ok "F2: what was truncated meanwhile is" refused "" t r "" ""
