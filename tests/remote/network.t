@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # gov with a URL on a bad network: certificates, proxies, redirects, lost replies and lost hosts.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/remote/remote.sh"
-need nginx openssl jq
+need nginx openssl jq cc
 cluster_up 3
 for i in 1 2 3; do web[i]=$(cluster web "$i" | cut -d/ -f3); done
 cluster ready
@@ -74,6 +74,19 @@ like "$(try "${TLS/127.0.0.1/localhost}" cat --ca-file server.pem config/f)" '1:
     'and for another name'
 export GOV_CA_FILE=$tmp/server.pem
 is "$(try "$TLS" cat config/f)" '0: 0' 'TLS works with basic authentication and a sub-path'
+
+# OpenSSL's cleanup at exit crashes if one of gov's threads ends at the same time.
+cc -shared -fPIC -o probe.so -x c - -lcrypto <<'END'
+#include <openssl/crypto.h>
+#include <stdio.h>
+__attribute__((destructor)) static void probe(void)
+{
+	fputs(OPENSSL_init_crypto(0, NULL) ? "intact" : "freed", stderr);
+}
+END
+is "$(LD_PRELOAD=$tmp/probe.so gov cat --url "$TLS" config/f 2>&1 > /dev/null)" intact \
+    "OpenSSL's state outlives gov's threads"
+
 omits hunter2 1 'an error omits the password' gov cat --url "${TLS/ann/bob}" config/f
 is "$(https_proxy=$P try "$TLS" cat config/f) $(sort -u requests)" \
     "0: 0 CONNECT 127.0.0.1:$secure -" 'https_proxy is used, and does not see the token'

@@ -138,7 +138,20 @@ remote_url_name(unsigned url)
 
 /* ---- clients ---- */
 
-/* OpenSSL frees its state at exit, after this handler, while a thread may still serve a watch. */
+/* OpenSSL's exit handler races with a thread that ends, which no lock of ours can cover.  This must
+ * precede any other use of OpenSSL.  A libcurl with another TLS library lacks the symbol. */
+static void
+disable_openssl_cleanup(void)
+{
+	enum { OPENSSL_INIT_NO_ATEXIT = 0x80000 };
+	int (*init_crypto)(uint64_t options, const void *settings) = NULL;
+	const struct library_symbol symbols[] = {{"OPENSSL_init_crypto", &init_crypto}, {0}};
+
+	if (library_load(LIBCURL, symbols))
+		(void)init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
+}
+
+/* Libraries free their state at exit, after this handler, while a thread may serve a watch. */
 static void
 halt_transfers(void)
 {
@@ -160,6 +173,7 @@ remote_http_init(const struct gov_remote_options *options, const char *token)
 
 	/* Authorization stays free for a proxy's basic authentication. */
 	snprintf(line, sizeof(line), "X-Govfs-Token: %s", token);
+	disable_openssl_cleanup();
 	if (!library_load(LIBCURL, symbols) ||
 	    lib.curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK || !add_header(line) ||
 	    !add_header("Content-Type: application/json") || !add_header("Expect:") ||
