@@ -20,5 +20,7 @@
 #define LIMIT_UNSYNCED 65536
 /* A commit keeps the times that its writer saw, unless they are older than this. */
 #define LIMIT_SHOWN_TIMES_MS 1000
+/* A rename is submitted again this often while other hosts delete its destination. */
+#define LIMIT_RENAME_REPEATS 16
 
 #endif
