@@ -82,6 +82,7 @@ static const struct {
 	{"reinstate", ".sr.f"},
 	{"put_back", ".sr.f"},
 	{"create_end", ".s..."},
+	{"lock_file_keep", ".sr.."},
 	{"archive_declare", "....."},
 	{"archive_disable", "..rr."},
 	{"archive_fence", "..rr."},

@@ -15,6 +15,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "tree/permission.h"
+
 /* A rename between two directories. */
 struct life_move {
 	uint64_t to;
@@ -224,6 +226,45 @@ life_reap(struct machine_step *s)
 		return step_refuse(s, -EPERM, "the ephemeral file belongs to another session; "
 		    "change it on the host that created it");
 	doom_node(s, c->node, &life);
+	return 0;
+}
+
+bool
+life_is_foreign_lock_file(struct store_txn *txn, uint64_t ino, uint64_t host)
+{
+	struct tree_life life;
+	struct slice name;
+	uint64_t dir;
+
+	if (!tree_life_get(txn, ino, &life) || life.kind != LIFE_SESSION)
+		return false;
+	if (life.set || life.host == host)
+		return false;
+	return tree_backlink_next(txn, ino, 0, SLICE_EMPTY, &dir, &name) &&
+	    life_is_below_locks(txn, dir);
+}
+
+/*
+ * An exclusive lock request from another host shows that the lock is not the file's existence.
+ * If the file ended with its creator, a standby would lock the deleted file, and the next program
+ * a new one.  A user who may only read the file must not make a pid file permanent.
+ */
+int
+life_keep_lock_file(struct machine_step *s)
+{
+	const struct command *c = s->c;
+	struct attr old, now;
+
+	if (!step_level(s, LEVEL_LOCK_FILE))
+		return -EOPNOTSUPP;
+	if (!tree_node_get(s->txn, c->node, &old) || !S_ISREG(old.mode))
+		return 0;
+	if (!life_is_foreign_lock_file(s->txn, old.ino, c->stamp.host) ||
+	    tree_access(s->txn, &old, &c->stamp, W_OK) != 0)
+		return 0;
+	tree_life_del(s->txn, old.ino);
+	now = old;
+	attr_commit(s, &old, &now);
 	return 0;
 }
 

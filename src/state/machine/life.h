@@ -27,6 +27,9 @@ void life_moved(struct machine_step *, const struct attr *node, uint64_t from,
 void life_linked(struct machine_step *, uint64_t dir, struct slice name);
 int life_expire(struct machine_step *);
 int life_reap(struct machine_step *);
+/* Is it a file below /locks that ends with another host, only because that host created it? */
+bool life_is_foreign_lock_file(struct store_txn *, uint64_t ino, uint64_t host);
+int life_keep_lock_file(struct machine_step *);
 void life_session_end(struct machine_step *, uint64_t session);
 /* That file has gone, and so do those that live with it, whatever locks they have. */
 void life_end_with(struct machine_step *, uint64_t node);
