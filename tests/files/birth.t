@@ -11,7 +11,7 @@ holds() {
 	[ "$(cat "$a/$1")" = "$2" ] && [ "$(cat "$b/$1")" = "$2" ] && same 1 2
 }
 
-exec 3<>"$a/touched"
+exec 3>>"$a/touched"
 nok "F2: a file without its first commit is nowhere else" test -e "$b/touched"
 echo precious > "$b/touched"
 exec 3>&-

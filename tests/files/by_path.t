@@ -47,7 +47,9 @@ fault $me replay_queue 0
 
 after_switch 60000
 like "$(save 2>&1)" "*Input/output error*" "F14: with replay stuck, the save fails"
+like "$(gov why "$here/current/f")" "*Input/output error*replay was stuck*" "gov why explains that"
 is "$(contents a/f b/f)" "old old" "and changes nothing"
+like "$(gov why "$here/current/f")" "*replay was stuck*" "also after the host has caught up"
 
 # Replay delivers a steady stream of changes, each later than a read would wait for it (O3).
 switch a
@@ -125,14 +127,35 @@ ok "T6: opening and touching a TTL file need no round trip" opens_alone ttl/f
 # The create waits for a leader.  If it kept the directory locked, the listing would outlast it.
 lacks_leader() { ! grep -q '^ok' "$here/.gov/health"; }
 is_in_open() { [ -e "$tmp/opening" ] && grep -q '^State:.[SD]' "/proc/$1/status"; }
-cluster ready 60
-fault $me net_drop_in -1
-wait_for 10 lacks_leader
-python3 -c "open('$tmp/opening', 'w'); open('$here/b/created', 'w+').close()" &
-wait_for 10 is_in_open $!
-is "$(ls "$here/b")" f "O6: a directory is readable while an O_RDWR create in it waits"
+# create_without_leader PATH FLAGS: in the background
+create_without_leader() {
+	cluster ready 60
+	rm -f "$tmp/opening"
+	fault $me net_drop_in -1
+	wait_for 10 lacks_leader
+	python3 -c "from os import *
+close(open('$tmp/opening', O_CREAT)); close(open('$here/$1', O_CREAT | $2))" 2> "$tmp/error" &
+	wait_for 10 is_in_open $!
+}
+for flags in 'O_RDWR | O_TRUNC' O_RDWR; do
+	create_without_leader b/created "$flags"
+	is "$(ls "$here/b")" f "O6: a directory is readable while a create with $flags waits in it"
+	fault $me net_drop_in 0
+	ok "and that create succeeds when the leader returns" wait $!
+	rm "$here/b/created"
+done
+
+# That wait has used the kernel's only retry, so the create cannot follow a switch meanwhile.
+switch a
+settle current
+fault $me replay_delay_ms 60000
+create_without_leader current/switched O_WRONLY
+switch b
 fault $me net_drop_in 0
-ok "and that create succeeds when the leader returns" wait $!
+nok "F14: a create fails if its path is switched while it waits for a leader" wait $!
+like "$(gov why "$here/current/switched")" "*another host had changed a link*" "gov why explains that"
+settle
+ok "and the previous directory gets no file" test ! -e "$there/a/switched"
 
 cluster kill $me
 printf '%s\n' -o local_paths > "$DIR/options"

@@ -9,7 +9,7 @@ is "$(python3 - "$(host 1)/locks" "$(host 2)/locks" <<'PY'
 import fcntl, os, sys
 from mounts import sync
 mine, theirs = (path + '/raced' for path in sys.argv[1:])
-fd = os.open(mine, os.O_RDWR | os.O_CREAT)  # both hosts create the file
+fd = os.open(mine, os.O_WRONLY | os.O_CREAT)  # both hosts create the file
 os.close(os.open(theirs, os.O_RDWR | os.O_CREAT))
 fcntl.flock(fd, fcntl.LOCK_EX)
 os.unlink(theirs)

@@ -11,6 +11,8 @@
 
 #include "base/slice.h"
 
+#define REASON_ANY_DIR UINT64_MAX /* as `dir': the name matches in every directory */
+
 struct reason {
 	uint64_t dir;	   /* parent directory, 0: unknown */
 	char name[256];	   /* "" : unknown */
