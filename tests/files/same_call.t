@@ -1,0 +1,77 @@
+#!/usr/bin/env bash
+# F2, F6, F14, L8: races between hosts, each staged at the moment at which it can go wrong.
+# shellcheck disable=SC2016
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+. "$GOV_SRC/tests/guide.sh"
+need_mounts
+need python3 getfattr rsync tar
+patient_up 3
+leader=$(cluster leader)
+me=$((leader % 3 + 1))
+there=$(host "$leader") here=$(host $me) third=$(host $((me % 3 + 1)))
+settle() { fault $me replay_delay_ms 0 && sync_host "$here" && sync_host "$there"; }
+observe() { python3 "$GOV_SRC/tests/files/same_call.py" "$1" "$there/$2" "$here/$2" "${@:3}"; }
+rename() { python3 -c 'import os, sys; os.rename(*sys.argv[1:])' "$@"; }
+
+mkdir "$there"/{plain,validated,quota,ttl,guarded,new,cur}
+touch "$there/locks/guard"
+gov attr "$there/validated" gov.check '*: json'
+gov quota --bytes 1M "$there/quota" > /dev/null
+gov ttl "$there/ttl" 1h > /dev/null
+gov attr "$there/guarded" gov.guard /locks/guard
+settle && sync_host "$third"
+
+# ---- New files ----
+
+for dir in plain validated quota; do
+	is "$(observe records $dir)" 123456 "L8: $dir: hosts that create one file lose no record"
+done
+is "$(observe databases plain "$third/plain")" '[3, 3, 3]' 'SQLite starts on three hosts at once'
+is "$(observe counters plain)" '1234 1234 1234' 'L8: an unlock commits a file that was new under it'
+is "$(observe killed plain)" "{'killed.rdwr': ''}" \
+    'F2: only O_RDWR without O_TRUNC creates the name at once'
+for dir in validated quota ttl; do
+	is "$(observe killed $dir)" '{}' "F2: $dir: a killed writer leaves no file"
+done
+is "$(python3 "$GOV_SRC/tests/files/same_call.py" guarded "$here/guarded" "$here/locks/guard")" \
+    written 'L5: a new file below a guard can be opened before the lock is taken'
+
+# ---- Renames ----
+
+echo job > "$there/new/1"
+settle && stat "$here/new/1" > /dev/null
+fault $me replay_delay_ms 500
+rename "$there/new/1" "$there/cur/1"
+like "$(rename "$here/new/1" "$here/cur/1" 2>&1)" '*FileNotFoundError*' \
+    'F6: of two workers, only one claims a job'
+
+# The switch of an unrelated link uses up the kernel's retry.  Then the destination disappears.
+has_parked() { [ "$(metric $me govfs_parked)" -gt 0 ] || ! kill -0 "$1"; }
+ln -s plain "$there/unrelated"
+echo new > "$there/new/2" && echo old > "$there/cur/2"
+settle && stat -L "$here"/{unrelated,new/2,cur/2} > /dev/null
+fault $me replay_delay_ms 1500
+ln -sfn quota "$there/unrelated"
+rename "$here/new/2" "$here/cur/2" &
+wait_for 5 has_parked $!
+rm "$there/cur/2"
+ok 'F6: a rename succeeds while another host deletes its destination' wait $!
+settle
+
+# ---- The guide's switch of a link ----
+
+run_on() { bash -ec "${2//\/gov\//$there/}"; }
+mkdir -p "$there"/config/app/v{1,2} "$tmp/source"
+echo new > "$tmp/source/f"
+for copy in 'cp "$1/f" "$2/"' 'tar -C "$1" -c f | tar -C "$2" -x' 'rsync -a "$1/" "$2/"'; do
+	ln -sfn v1 "$there/config/app/current"
+	echo previous | tee "$there/config/app/v1/f" > "$there/config/app/v2/f"
+	settle && stat -L "$here/config/app/current/f" > /dev/null
+	fault $me replay_delay_ms 500
+	follow recipes.md 'Switch a link or directory'
+	sh -c "$copy" sh "$tmp/source" "$here/config/app/current"
+	settle
+	is "$(cat "$there"/config/app/v{1,2}/f | xargs)" 'previous new' \
+	    "O11: after the guide's switch, a lagging host's ${copy%% *} reaches the new release"
+done
+done_testing
