@@ -61,4 +61,13 @@ SUDO_USER=ann SUDO_UID=5001 ok 'and recognized' roll 0 0 --replace
 rollout=(gov rollout --r 'host=h1,all' --manual --d --de)
 ok '--r, --d and --de still abbreviate --rings and --detach' roll 0 4
 shows '4 0' 'and start the rollout'
+
+mkdir growing "$(on 1 outside)"
+echo 0 | tee growing/f > "$(on 1 outside/moved)"
+gov apply growing "$(on 1 growing)" > /dev/null
+echo 1 > growing/added
+quiet gov rollout --rings 'host=h1,all' --manual --detach --delete "$(on 1 growing)" growing
+sync_host "$(host 2)"
+like "$(mv "$(on 2 outside/moved)" "$(on 2 growing)" 2>&1)" '*busy*' \
+    'R11: no file moves into a directory whose names a rollout changes'
 done_testing
