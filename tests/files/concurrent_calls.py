@@ -323,8 +323,8 @@ def sampled_cases():
 
 # ---- govfs
 
-def set_fault(name, value):
-    CONTROL.write(json.dumps({'request': 'fault', 'request_id': 1, 'name': name, 'value': value}) + '\n')
+def request(operation, **arguments):
+    CONTROL.write(json.dumps({'request': operation, 'request_id': 1, **arguments}) + '\n')
     CONTROL.flush()
     reply = json.loads(CONTROL.readline())
     assert reply['ok'], reply
@@ -345,11 +345,15 @@ def run_on_hosts(roots, changes):
             thread.start()
     else:
         fault, value = HOLD[OPTIONS.mode]
-        set_fault(fault, value)
-        for thread in threads:
+        request('fault', name=fault, value=value)
+        for thread in threads[:-1]:
             thread.start()
-            thread.join(HOLD_S if thread is threads[-1] else None)
-        set_fault(fault, 0)
+            thread.join()
+        if OPTIONS.mode == 'replay':
+            request('barrier')  # only the replay lags, not the database
+        threads[-1].start()
+        threads[-1].join(HOLD_S)
+        request('fault', name=fault, value=0)
     for thread in threads:
         thread.join()
     return tuple(results)

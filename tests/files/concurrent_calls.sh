@@ -25,7 +25,8 @@ follower_and_leader() {
 	leader=$(cluster leader) && echo "$((leader % 3 + 1)) $leader"
 }
 
-# all_pairs MODE ERRORS_PER_1000: the limit is what release 0.5.0 gives
+# all_pairs MODE ERRORS_PER_1000: the limit comes from the errors and wrong results of 0.5.0.  In
+# sequence, it had 130 (replay) and 165 (disk).  At once, the count varies, and it had 9 to 16.
 all_pairs() {
 	need_mounts
 	need python3 getfattr

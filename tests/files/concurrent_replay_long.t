@@ -2,4 +2,4 @@
 # F6, F14: every pair of changes in concurrent_calls.py, in its mode replay.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/files/concurrent_calls.sh"
-all_pairs replay 121
+all_pairs replay 130

@@ -8,6 +8,7 @@ import signal
 import sqlite3
 import subprocess
 import sys
+import time
 
 from mounts import sync
 
@@ -86,6 +87,21 @@ def killed():
     sync(*DIRS)
     names = [name for name in os.listdir(DIRS[1]) if name.startswith('killed.')]
     return {name: read(f'{DIRS[1]}/{name}') for name in names}
+
+
+def renamed_into_place():
+    """The second host replays the temporary file well before its rename."""
+    with open(f'{DIRS[0]}/temporary', 'w'):
+        pass
+    time.sleep(0.5)
+    os.rename(f'{DIRS[0]}/temporary', f'{DIRS[0]}/final')
+    while b'final' not in subprocess.check_output(['gov', 'ls', '--state', DIRS[2], 'plain']):
+        pass
+    seen = ''
+    while 'final' not in os.listdir(DIRS[1]):
+        seen += '+' if os.path.exists(f'{DIRS[1]}/final') else '-'
+        time.sleep(0.02)
+    return seen
 
 
 def guarded():

@@ -45,6 +45,12 @@ rename "$there/new/1" "$there/cur/1"
 like "$(rename "$here/new/1" "$here/cur/1" 2>&1)" '*FileNotFoundError*' \
     'F6: of two workers, only one claims a job'
 
+settle
+fault $me replay_delay_ms 1500
+omits '\+-' 0 'O2: a lagging host that has shown a renamed file does not hide it again' \
+    observe renamed_into_place plain "$(state $me)"
+settle
+
 # The switch of an unrelated link uses up the kernel's retry.  Then the destination disappears.
 has_parked() { [ "$(metric $me govfs_parked)" -gt 0 ] || ! kill -0 "$1"; }
 ln -s plain "$there/unrelated"
