@@ -45,11 +45,14 @@ save
 is "$(contents a/f b/f)" "old new" "F14: also after the replay queue has overflowed"
 fault $me replay_queue 0
 
+mkdir "$there/validated" && gov attr "$there/validated" gov.check '*: json' && settle
+gov put "$here/validated/f" <<< '{' 2> /dev/null
 after_switch 60000
 like "$(save 2>&1)" "*Input/output error*" "F14: with replay stuck, the save fails"
-like "$(gov why "$here/current/f")" "*Input/output error*replay was stuck*" "gov why explains that"
+like "$(gov why "$here/current/f")" "*Input/output error*was lagging*" "gov why explains that"
 is "$(contents a/f b/f)" "old old" "and changes nothing"
-like "$(gov why "$here/current/f")" "*replay was stuck*" "also after the host has caught up"
+like "$(gov why "$here/current/f")" "*was lagging*" "also after the host has caught up"
+like "$(gov why "$here/validated/f")" "*Invalid argument*" "another file of that name keeps its reason"
 
 # Replay delivers a steady stream of changes, each later than a read would wait for it (O3).
 switch a

@@ -51,6 +51,27 @@ omits '\+-' 0 'O2: a lagging host that has shown a renamed file does not hide it
     observe renamed_into_place plain "$(state $me)"
 settle
 
+# after_move NAME: the other host has moved a file to cur/NAME, and only the replay here lags
+after_move() {
+	echo job > "$there/new/$1"
+	settle && stat "$here/new/$1" > /dev/null
+	[ "$1" != cached ] || test -e "$here/cur/$1"
+	fault $me replay_delay_ms 700
+	mv "$there/new/$1" "$there/cur/$1"
+	wait_for 5 gov ls --state "$(state $me)" "cur/$1" > /dev/null
+}
+after_move removed
+rm -f "$here/cur/removed"
+settle
+ok 'rm -f finds a file that another host has just moved' test ! -e "$there/cur/removed"
+for name in uncached cached; do
+	after_move $name
+	echo opened >> "$here/cur/$name"
+	like "$(rename "$here/new/$name" "$here/cur/$name" 2>&1)" '*FileNotFoundError*' \
+	    "F6: a job is not claimed again after its new, $name name was opened"
+done
+settle
+
 # The switch of an unrelated link uses up the kernel's retry.  Then the destination disappears.
 has_parked() { [ "$(metric $me govfs_parked)" -gt 0 ] || ! kill -0 "$1"; }
 ln -s plain "$there/unrelated"

@@ -121,7 +121,6 @@ reason_matches(const struct reason *r, uint64_t dir, struct slice name, uint64_t
 {
 	if (node != 0 && r->node == node)
 		return true;
-	if (dir == 0 || (r->dir != dir && r->dir != REASON_ANY_DIR))
-		return false;
-	return name.len != 0 && slice_eq(slice_str(r->name), name);
+	return dir != 0 && r->dir == dir && name.len != 0 &&
+	    slice_eq(slice_str(r->name), name);
 }

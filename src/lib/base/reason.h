@@ -11,7 +11,7 @@
 
 #include "base/slice.h"
 
-#define REASON_ANY_DIR UINT64_MAX /* as `dir': the name matches in every directory */
+#define REASON_ANY_DIR UINT64_MAX /* as `dir': only the name is known */
 
 struct reason {
 	uint64_t dir;	   /* parent directory, 0: unknown */

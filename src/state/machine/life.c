@@ -15,6 +15,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "tree/freezes.h"
 #include "tree/permission.h"
 
 /* A rename between two directories. */
@@ -253,6 +254,7 @@ int
 life_keep_lock_file(struct machine_step *s)
 {
 	const struct command *c = s->c;
+	struct tree_freeze freeze;
 	struct attr old, now;
 
 	if (!step_level(s, LEVEL_LOCK_FILE))
@@ -262,6 +264,8 @@ life_keep_lock_file(struct machine_step *s)
 	if (!life_is_foreign_lock_file(s->txn, old.ino, c->stamp.host) ||
 	    tree_access(s->txn, &old, &c->stamp, W_OK) != 0)
 		return 0;
+	if (tree_frozen(s->txn, old.ino, s->now_ns, &freeze))
+		return 0; /* F9 */
 	tree_life_del(s->txn, old.ino);
 	now = old;
 	attr_commit(s, &old, &now);
