@@ -36,6 +36,19 @@ done
 is "$(python3 "$GOV_SRC/tests/files/same_call.py" guarded "$here/guarded" "$here/locks/guard")" \
     written 'L5: a new file below a guard can be opened before the lock is taken'
 
+# The helper's event would correct the size a moment after the lock is granted, so it is stopped.
+helper=$(pgrep -P "$(cluster pid $me)" -x govfs-replay)
+for first in 'stat f' 'ls -l'; do
+	dir=${first% *}
+	mkdir "$there/$dir" && echo longer > "$there/$dir/f" && settle
+	(cd "$here/$dir" && $first > /dev/null)
+	kill -STOP "$helper"
+	echo new > "$there/$dir/f"
+	is "$(flock "$here/$dir/f" stat -c %s "$here/$dir/f")" 4 \
+	    "O3: a lock's holder sees the new size of a file that $dir has looked up once"
+	kill -CONT "$helper"
+done
+
 # ---- Renames ----
 
 echo job > "$there/new/1"

@@ -144,6 +144,8 @@ add_plus(struct mount *m, struct store_txn *t, fuse_req_t req, uint64_t dir, cha
 	} else if (!outside && n <= room && p.ino != 0) {
 		kview_remember(m->kview, p.ino);
 		kview_reach(m->kview, p.ino);
+		if (p.attr_timeout > 0)
+			kview_told(m->kview, p.ino); /* as in reply_remember() */
 	}
 	return n;
 }
