@@ -27,7 +27,7 @@ static const struct verb {
     {"fence", fence_main}, {"fetch", fetch_main}, {"follow", follow_main}, {"look", look_main},
     {"seed", seed_main}, {"ship", ship_main}, {"tell", tell_main}, {"verify", verify_main},
     {"disable", disable_main}, {"purge", purge_main}, {"refollow", refollow_main},
-    {"retire", retire_main},
+    {"retire", retire_main}, {"exists", exists_main},
 };
 
 static char scratch_dir[LIMIT_PATH], scratch_path[LIMIT_PATH + 8];
@@ -37,6 +37,7 @@ usage(FILE *to)
 {
 	fputs("usage: govfs-archive [OPTION...] COMMAND [URL]\n\n"
 	      "  verify [URL]   replay the whole archive to check that it can be restored\n"
+	      "  exists [URL]   exit 0 if the URL holds an archive, and 4 if it holds none\n"
 	      "  retire URL     mark an old archive as replaced by the configured one\n"
 	      "  purge URL      retire an old archive and delete its contents\n"
 	      "  refollow URL   point this mirror at its cluster's new archive\n"

@@ -2,6 +2,7 @@ sbin_PROGRAMS += govfs-archive
 liboffsite_a_SOURCES += \
 	src/offsite/archiver/archiver.h \
 	src/offsite/archiver/daemon.c \
+	src/offsite/archiver/exists.c \
 	src/offsite/archiver/fence.c \
 	src/offsite/archiver/fetch.c \
 	src/offsite/archiver/follow.c \
