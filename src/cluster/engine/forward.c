@@ -8,12 +8,12 @@
 #include <assert.h>
 
 #include "base/clock.h"
+#include "net/net.h"
 
-/* A command forwarded and not answered is sent again after that, doubled each
- * time: a leader whose disk is slow shall not get everything many times. */
-#define FORWARD_RETRY_MS 1000
+/* The wait before a command is sent again doubles so many times, because a leader whose disk is
+ * slow must not get everything many times. */
 #define FORWARD_RETRY_DOUBLED 3
-/* ... and so long after the leader said that it leads no more. */
+/* The wait after the leader has said that it no longer leads. */
 #define FORWARD_REFUSED_MS 20
 
 static void recv_forward(struct forward *, uint64_t, struct reader *, bool);
@@ -77,11 +77,14 @@ void
 forward_tick(struct forward *f)
 {
 	struct pending *p = TAILQ_FIRST(&f->own->sent);
+	struct net *net = group_links(f->group);
+	uint64_t silence_ns;
 
 	/* A leader knows that its own proposals are still in the log. */
-	if (p == NULL || group_term_led(f->group) != 0 ||
-	    clock_now_ns() - p->sent_ns <=
-	    (FORWARD_RETRY_MS << p->tries) * NS_PER_MS)
+	if (p == NULL || net == NULL || group_term_led(f->group) != 0)
+		return;
+	silence_ns = pending_silence_ns(f->own, net_peer_is_busy(net, group_leader_id(f->group)));
+	if (silence_ns <= pending_repeat_ns(group_conf(f->group)->heartbeat_ms) << p->tries)
 		return;
 	TAILQ_FOREACH(p, &f->own->sent, link)
 		p->tries += p->tries < FORWARD_RETRY_DOUBLED;

@@ -151,6 +151,12 @@ net_channel_filled(struct net_channel *ch, size_t len)
 	b->end += len;
 }
 
+bool
+net_channel_is_receiving(const struct net_channel *ch)
+{
+	return ch->raw.start < ch->raw.end || ch->in.start < ch->in.end;
+}
+
 /* ---- what came ---- */
 
 int

@@ -102,7 +102,7 @@ often_a_victim(void)
 static bool
 pause_for(uint64_t low_ns, uint64_t high_ns)
 {
-	fiber_sleep(pick(low_ns, high_ns));
+	fiber_sleep(stretched(pick(low_ns, high_ns)));
 	return !has_ended;
 }
 
@@ -112,6 +112,7 @@ set_fault(struct host *h, enum host_fault fault)
 	note(h, "*** %s", fault == HOST_HEALTHY ? "healed" : fault_names[fault]);
 	h->fault = fault;
 	h->fault_ns = now_ns;
+	h->is_on_island = false;
 	if (h->unreachable != NULL)
 		check_disturbed(h->unreachable);
 	h->unreachable = fault == HOST_PARTITIONED && one_in(3) ? any_host() : NULL;
@@ -129,6 +130,28 @@ set_fault(struct host *h, enum host_fault fault)
 	}
 }
 
+void
+strand(struct host *h)
+{
+	set_fault(h, HOST_PARTITIONED);
+	h->unreachable = NULL;
+	h->is_on_island = true;
+}
+
+/* A partition of a host from itself would be no fault, so two hosts are cut off together. */
+static struct host *
+strand_with_neighbor(struct host *h)
+{
+	struct host *neighbor = &hosts[(h->idx + 1) % n_hosts];
+
+	if (h->unreachable != h || neighbor->fault != HOST_HEALTHY)
+		return NULL;
+	reached(PATH_ISLAND);
+	strand(h);
+	strand(neighbor);
+	return neighbor;
+}
+
 /* One victim after another.  Long faults outlast the bounds of the progress checks. */
 static void
 inject_faults(void *unused)
@@ -138,12 +161,17 @@ inject_faults(void *unused)
 	while (pause_for(0, one_in(2) ? SECOND : 6 * SECOND)) {
 		struct host *h = one_in(4) ? often_an_observer() : often_the_leader();
 		const bool is_long = one_in(long_one_in);
+		struct host *neighbor;
 
 		if (h->fault != HOST_HEALTHY)
 			continue;
 		set_fault(h, pick_bit(enabled_faults));
-		if (pause_for(is_long ? 22 * SECOND : 0, is_long ? 35 * SECOND : 4 * SECOND))
-			set_fault(h, HOST_HEALTHY);
+		neighbor = strand_with_neighbor(h);
+		if (!pause_for(is_long ? 22 * SECOND : 0, is_long ? 35 * SECOND : 4 * SECOND))
+			return;
+		set_fault(h, HOST_HEALTHY);
+		if (neighbor != NULL)
+			set_fault(neighbor, HOST_HEALTHY);
 	}
 }
 
@@ -217,6 +245,18 @@ write_large(void *unused)
 	}
 }
 
+static void
+write_padded(void *unused)
+{
+	while (pause_for(8 * SECOND, 30 * SECOND)) {
+		const uint64_t size = one_in(2) ? PADDED_BYTES_MAX : pick(1, PADDED_BYTES_MAX);
+		struct host *h = often_an_observer();
+
+		note(h, "*** write of %" PRIu64 " bytes", size);
+		client_order(h, (struct order){.kind = ORDER_PADDED_WRITE, .arg = size});
+	}
+}
+
 /* The service manager. */
 static void
 supervise(void *unused)
@@ -249,9 +289,13 @@ faults_choose(void)
 }
 
 void
-faults_begin(void)
+faults_begin(unsigned n_voters)
 {
-	for (unsigned i = 3; i < n_hosts; i++) {
+	if (n_voters != 0) {
+		assign_votes(n_voters);
+		enabled_actions = (enabled_actions & ~(1u << ACTION_MEMBERSHIP)) | 1u << ACTION_RESET;
+	}
+	for (unsigned i = 3; n_voters == 0 && i < n_hosts; i++) {
 		if (one_in(2))
 			client_order(&hosts[i],
 			    (struct order){ORDER_MEMBER, &hosts[i], MEMBER_OBSERVES});
@@ -262,6 +306,8 @@ faults_begin(void)
 		fiber_start(NULL, inject_faults, NULL);
 	if (has_large_writes)
 		fiber_start(NULL, write_large, NULL);
+	if (network_is_distant())
+		fiber_start(NULL, write_padded, NULL);
 }
 
 void

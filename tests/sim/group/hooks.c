@@ -6,8 +6,10 @@
 
 #include "world.h"
 
+#include <assert.h>
 #include <string.h>
 
+#include "check.h"
 #include "client.h"
 #include "engine/checkpoint.h"
 #include "faults.h"
@@ -15,6 +17,7 @@
 #include "machine/machine.h"
 #include "raft/guard.h"
 #include "replica/coroutine.h"
+#include "session/session.h"
 #include "store/store_internal.h"
 #include "wal/wal.h"
 
@@ -34,6 +37,16 @@ WRAP(wal_reopen);
 WRAP(wal_save_vote);
 WRAP(checkpoint_adopt);
 WRAP(group_begin_at);
+WRAP(engine_renew);
+
+/* The session's own renewals, by their address. */
+enum { N_RENEWALS = 3 };
+static struct own_renewal {
+	const struct process *process;
+	struct engine_renewal *renewal;
+	void (*done)(struct engine_renewal *, int err);
+	uint64_t began_ns;
+} own_renewals[HOSTS_MAX][N_RENEWALS];
 
 /* Reports progress as a command with thousands of keys does, but uses no real CPU time. */
 void
@@ -120,4 +133,41 @@ wrap_group_begin_at(struct group *g, uint64_t index, uint64_t term, struct slice
 {
 	moment_reached(MOMENT_INSTALLATION);
 	return real_group_begin_at(g, index, term, members);
+}
+
+static struct own_renewal *
+own_renewal_of(const struct engine_renewal *renewal)
+{
+	const struct process *p = process_self();
+	struct own_renewal *own = own_renewals[p->host->idx];
+
+	/* Each process fills the slots from the first one on. */
+	while (own->process == p && own->renewal != renewal) {
+		own++;
+		assert(own < own_renewals[p->host->idx] + N_RENEWALS);
+	}
+	return own;
+}
+
+static void
+on_renewed(struct engine_renewal *renewal, int err)
+{
+	const struct own_renewal own = *own_renewal_of(renewal);
+	const uint64_t before_ns = session_renewed_ns(own.process->session);
+
+	own.done(renewal, err);
+	if (err == 0)
+		check_renewed(own.process->host, own.began_ns, before_ns);
+}
+
+int
+wrap_engine_renew(struct engine *e, struct engine_renewal *renewal)
+{
+	const struct process *p = process_self();
+
+	if (p->session != NULL && renewal->session == session_id(p->session)) {
+		*own_renewal_of(renewal) = (struct own_renewal){p, renewal, renewal->done, now_ns};
+		renewal->done = on_renewed;
+	}
+	return real_engine_renew(e, renewal);
 }

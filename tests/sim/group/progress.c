@@ -16,14 +16,14 @@
 #include "faults.h"
 #include "session/session.h"
 
-#define TICK_NS (100 * MS)
+#define TICK_NS stretched(100 * MS)
 #define TTL_NS (SESSION_TTL_MS * MS)
 /* Twice the write timeout.  After that, a program gets an error (O7). */
-#define COMMIT_BOUND_NS (10 * SECOND)
+#define COMMIT_BOUND_NS stretched(10 * SECOND)
 /* The session's TTL, and time to notice a fault. */
-#define RELEASE_BOUND_NS (TTL_NS + 8 * SECOND)
+#define RELEASE_BOUND_NS stretched(TTL_NS + 8 * SECOND)
 /* A session is safe once its host and the quorum have worked for this long. */
-#define SESSION_SAFE_NS (TTL_NS + 5 * SECOND)
+#define SESSION_SAFE_NS stretched(TTL_NS + 5 * SECOND)
 
 struct watched {
 	unsigned voters, n_voters; /* a bit for each host's idx, as this host last saw them */
@@ -37,6 +37,7 @@ struct watched {
 static struct watched watched[HOSTS_MAX];
 static uint64_t quorum_ns;	/* since when the healthy hosts are a quorum; 0: they are not */
 static uint64_t commit_wait_ns; /* since the last write of any host */
+static uint64_t disturbed_ns;	/* the last fault, healing or large command on any host */
 static uint64_t newest_term;
 static bool has_ended;
 
@@ -143,6 +144,7 @@ check_disturbed(const struct host *h)
 	struct watched *w = &watched[h->idx];
 
 	w->recovered_ns = 0;
+	disturbed_ns = now_ns;
 	if (h->fault != HOST_CPU_SLOW || h->fault_ns != now_ns)
 		w->entitled_ns = 0;
 	restart_waits();
@@ -187,6 +189,17 @@ check_session_lost(const struct host *h)
 	if (has_lasted(watched[h->idx].entitled_ns, SESSION_SAFE_NS) &&
 	    has_lasted(quorum_ns, SESSION_SAFE_NS))
 		violation("session: %s lost its session; %s", h->name, describe_hosts());
+}
+
+void
+check_read_failed(const struct host *h, struct read_start start)
+{
+	const uint64_t bound_ns = now_ns - start.began_ns + COMMIT_BOUND_NS;
+
+	if (h->process->wants_reload || !progress_has_recovered(h))
+		return;
+	if (has_lasted(disturbed_ns, bound_ns) && has_lasted(quorum_ns, bound_ns) && is_healthy(h))
+		violation("barrier: a read of %s failed; %s", h->name, describe_hosts());
 }
 
 /* By the configuration of every healthy member, since they differ during a change. */
@@ -239,8 +252,10 @@ watch_cluster(void)
 	if (quorum_ns == 0)
 		quorum_ns = now_ns;
 	FOR_EACH_HOST(h) {
-		if (is_healthy(h) && h->process->is_applying)
+		if (is_healthy(h) && h->process->is_applying) {
+			disturbed_ns = now_ns;
 			return;
+		}
 		/* A slow host keeps its session, so a grant may be waiting in its backlog. */
 		is_lock_held |= client_holds_lock(h) ||
 		    (h->fault == HOST_CPU_SLOW && h->process != NULL && h->process->is_applying);
