@@ -93,6 +93,24 @@ print_phrase(struct store_txn *txn, const struct tree_rollout *r, char ret[PHRAS
 		snprintf(ret, PHRASE_SIZE, "%s", r->detail);
 }
 
+/* Only the leader sees renewals.  Other hosts learn of a silent host by its suspension. */
+static void
+print_awaited_renewal(struct store_txn *txn, const struct tree_rollout *r, char ret[PHRASE_SIZE])
+{
+	const char *name = "each updated host";
+	struct tree_member host;
+
+	for (struct tree_session s = {0}; tree_session_next(txn, s.id, &s);) {
+		if (s.suspended && tree_reach(txn, r->id, s.host) == REACH_CONFIRMED &&
+		    tree_member_get(txn, s.host, &host)) {
+			name = host.name;
+			break;
+		}
+	}
+	snprintf(ret, PHRASE_SIZE, "the soak time has ended; waiting until %s renews its session "
+	    "or is lost", name);
+}
+
 void
 rollout_describe(struct store_txn *txn, const struct tree_rollout *r, char *ret, size_t size)
 {
@@ -146,6 +164,10 @@ rollout_summary(struct store_txn *txn, const struct tree_rollout *r, uint64_t ti
 		now += time_ns > meta.clock_ns ? time_ns - meta.clock_ns : 0;
 		json_set_number(o, "left_s",
 		    r->until_ns > now ? (r->until_ns - now) / NS_PER_S : 0);
+		if (now >= r->until_ns) {
+			print_awaited_renewal(txn, r, phrase);
+			json_set_text(o, "text", phrase);
+		}
 	}
 	return o;
 }
