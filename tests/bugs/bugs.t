@@ -7,6 +7,7 @@
 # the libraries.  Its "Seed:" line names a seed that has found the bug.  That is only a shortcut:
 # if the seed no longer finds it, the first BUG_SEEDS seeds are tried.  The seed must pass without
 # the patch, so an unrelated failure does not count.  An "Options:" line is for the simulator.
+# A patch may have several "Seed:" lines, each with more options, such as the number of voters.
 # A patch named upstream-* is for tests/sim/upstream.c; the others are for tests/sim/group.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need make patch
@@ -40,16 +41,9 @@ first_failure() { # FIRST_SEED COUNT [OPTION...]
 	"$tmp/simulator" "$@" 2> /dev/null | sed -n '/^not ok [0-9]* - seed /{s//seed /p;q}'
 }
 
-test_bug() { # NAME
-	local patch=$GOV_SRC/tests/bugs/$1.patch failure seed options simulator=group
-	[[ $1 != upstream-* ]] || simulator=upstream
-	read -ra options < <(sed -n 's/^Options: //p' "$patch")
-	if ! build_with "$patch" > "$tmp/output" 2>&1; then
-		result 1 "$1: the patch applies and builds"
-		diag "$(cat "$tmp/output")"
-		return
-	fi
-	failure=$(first_failure "$(sed -n 's/^Seed: //p' "$patch")" 1 "${options[@]}")
+find_bug() { # NAME SEED [OPTION...]
+	local failure seed options=("${@:3}")
+	failure=$(first_failure "$2" 1 "${options[@]}")
 	[ -n "$failure" ] || failure=$(first_failure 1 "${BUG_SEEDS:-2000}" "${options[@]}")
 	seed=${failure#seed }
 	if [ -z "$failure" ]; then
@@ -59,6 +53,21 @@ test_bug() { # NAME
 	else
 		result 0 "$1: $failure"
 	fi
+}
+
+test_bug() { # NAME
+	local patch=$GOV_SRC/tests/bugs/$1.patch seed more options simulator=group
+	[[ $1 != upstream-* ]] || simulator=upstream
+	read -ra options < <(sed -n 's/^Options: //p' "$patch")
+	if ! build_with "$patch" > "$tmp/output" 2>&1; then
+		result 1 "$1: the patch applies and builds"
+		diag "$(cat "$tmp/output")"
+		return
+	fi
+	while read -r seed more; do
+		# shellcheck disable=SC2086
+		find_bug "$1${more:+ ($more)}" "$seed" "${options[@]}" $more
+	done < <(sed -n 's/^Seed: //p' "$patch")
 }
 
 # A bug of libraft 0.15 comes back when its guard is off.  tests/sim/seeds describes these seeds.

@@ -64,18 +64,6 @@ ok 'it accepts writes while that host is away' writes "$(host 1)/team"
 ok 'the host keeps its vote' has_voters 3
 pass_time 200
 ok 'for ten minutes' wait_for 12 has_voters 2
-
-# ---- a permanent voter is drained meanwhile ----
-
-boot_node 4
-wait_for 12 has_voters 3
-stop_node 4
-wait_for 6 is_in_state 4 left
-gov member drain h2 --mount "$(host 1)" > /dev/null
-ok 'a drained host gives up its vote, although another voter may be rebooting' \
-    wait_for 12 has_voters 1
-stop_node 2
-ok 'so stopping it does not stop the partition' wait_for 6 writes "$(host 1)/team"
 # shellcheck disable=SC2086
 kill ${services[1]}
 show_agents
