@@ -12,7 +12,7 @@ for f in sbin/govfsd sbin/govfs-archive lib/systemd/system/govfs-archive.timer \
     share/govfs/validators/{nginx,haproxy,sshd,sudoers,toml,json-schema,govfs_view.py} \
     share/govfs/restart-units \
     sbin/govfs-check lib/systemd/system/govfs-{steps,reload@,render@}.service \
-    bin/govfs-reload-service \
+    bin/govfs-{decrypt,reload-service} share/man/man8/govfs-decrypt.8 \
     sbin/govfs-doors sbin/govfs-web bin/gov lib/systemd/system/govfs.service \
     lib/systemd/system/govfs-doors.service share/man/man8/govfs-doors.8 \
     lib/systemd/system/govfs-backup.service \
