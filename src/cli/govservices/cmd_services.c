@@ -15,7 +15,10 @@
 #include "govservices/govservices.h"
 #include "rules/instances.h"
 
-enum { OPT_ALL, OPT_UP, OPT_FORMAT, OPT_DISABLE, OPT_ENABLE, OPT_FORCE, OPT_MESSAGE, OPT_GLASS };
+enum {
+	OPT_ALL, OPT_UP, OPT_FORMAT, OPT_DISABLE, OPT_ENABLE, OPT_FORCE, OPT_MESSAGE, OPT_GLASS,
+	OPT_CACHE,
+};
 enum { METADATA_COLUMNS = 60 };
 
 static int services_run(const struct gov_args *);
@@ -39,6 +42,8 @@ const struct cmd cmd_services = {
 		[OPT_FORCE] = { 0, "force", NULL, "accept an INSTANCE that is not registered" },
 		[OPT_MESSAGE] = GOV_OPTION_MESSAGE,
 		[OPT_GLASS] = GOV_OPTION_GLASS,
+		[OPT_CACHE] = { 0, "cache", "FILE", "with --format resolved: keep each instance's "
+		    "last addresses in FILE, and print those during a DNS failure" },
 	},
 	.run = services_run,
 };
@@ -168,7 +173,7 @@ list_services(const struct gov_args *args, const struct gov_place *place)
 		gov_note("this host has no leader, so the list may be stale; run 'gov status'");
 	if (code == EXIT_OK && args->value[OPT_FORMAT] != NULL)
 		code = addresses_print(args->argv[0], rows,
-		    address_format_parse(args->value[OPT_FORMAT]));
+		    address_format_parse(args->value[OPT_FORMAT]), args->value[OPT_CACHE]);
 	else if (code == EXIT_OK && (args->json || args->value[OPT_UP] != NULL))
 		print_service_lines(args, rows);
 	else if (code == EXIT_OK && json_array_size(rows) == 0)
@@ -230,6 +235,9 @@ services_run(const struct gov_args *args)
 	    (args->json || address_format_parse(given[OPT_FORMAT]) == FORMAT_NONE))
 		return gov_usage("--format takes addresses, resolved, hosts or prometheus, and no "
 		    "--json");
+	if (given[OPT_CACHE] != NULL && (given[OPT_FORMAT] == NULL ||
+	    address_format_parse(given[OPT_FORMAT]) != FORMAT_RESOLVED))
+		return gov_usage("--cache needs --format resolved");
 	if (instance == NULL && (given[OPT_FORCE] != NULL || given[OPT_MESSAGE] != NULL))
 		return gov_usage("--force and --message need --disable or --enable");
 	if (!gov_find(args, NULL, &place))
