@@ -92,7 +92,7 @@ describe_reloader(struct reloader_list *l, const struct tree_reloader *r, const 
 		json_object_set_new(row, "message", json_of_text(r->message));
 	if (l->rollout != 0)
 		json_object_set_new(row, "required",
-		    json_boolean(reloader_may_any(l->query->txn, r, l->paths, W_OK)));
+		    json_boolean(reloader_counts(l->query->txn, r, l->rollout, l->paths)));
 	return row;
 }
 
