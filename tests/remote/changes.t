@@ -89,4 +89,12 @@ for n in 100 1000; do
 		ok "with $count requests, apart from waiting" test "$count" -le 30
 	done
 done
+mkdir one && echo 1 > one/small
+with write apply one config/app
+is "$? $(matching -c '/list ' requests)" '0 0' 'one small file does not make govfsd hash the target'
+
+# ---- A client has no mount that could have expanded a label link ----
+ln -s '@{env:d1}' "$app/current" && ln -s d1 one/current && cp -a one/. app
+omits label 0 'its plain link is rolled out' \
+    eval 'with write rollout --delete --rings all --wait 1s config/app app && cat out'
 done_testing
