@@ -39,7 +39,7 @@ refusal_in(const json_t *reply)
 }
 
 static uint64_t
-patience_s(enum refusal refusal)
+patience_s(const struct rollout_client *client, enum refusal refusal)
 {
 	switch (refusal) {
 	case REFUSAL_restarting:
@@ -48,7 +48,9 @@ patience_s(enum refusal refusal)
 	case REFUSAL_outcome_unknown:
 		return rollout_is_cancelled() ? CANCELLED_PATIENCE_S : PATIENCE_S;
 	case REFUSAL_checker_running:
-		return ORPHAN_S;
+		/* Only its lease shows that a job on another machine was killed. */
+		return ORPHAN_S +
+		    (client->is_repeated && !rollout_is_cancelled() ? LIMIT_ROLLOUT_LEASE_S : 0);
 	default:
 		return 0;
 	}
@@ -66,7 +68,7 @@ rollout_ask(const struct rollout_client *client, json_t *request /* takes */)
 
 		if (fd >= 0)
 			close(fd);
-		if (clock_now_ns() - began_ns >= patience_s(refusal_in(reply)) * NS_PER_S) {
+		if (clock_now_ns() - began_ns >= patience_s(client, refusal_in(reply)) * NS_PER_S) {
 			json_decref(request);
 			return reply;
 		}

@@ -1,5 +1,5 @@
 /*
- * rollout_replace.c: finds and aborts the rollout that `gov rollout --replace' supersedes.
+ * rollout_replace.c: finds and aborts the caller's own rollouts, for --replace and --abort --own.
  */
 #include "config.h"
 
@@ -38,34 +38,39 @@ is_rollout_within(const json_t *rollout, const char *target)
 	return is_within;
 }
 
-long long
-rollout_find_replaced(const struct rollout_client *client, const json_t *open)
+/* The caller's rollouts among `open' that lie within the operand.  NULL: the error is printed. */
+static json_t *
+select_own_rollouts(const struct rollout_client *client, const json_t *open)
 {
-	json_t *caller, *rollout;
-	long long id = 0;
-	unsigned n = 0;
+	json_t *caller, *rollout, *own;
 	size_t i;
 
 	if (json_array_size(open) == 0)
-		return 0;
+		return json_array();
 	caller = submit_request(&client->place, json_pack("{s:s}", "request", "whoami"));
-	if (gov_fail_reply(client->path, caller) != EXIT_OK) {
-		json_decref(caller);
-		return -1;
-	}
+	own = gov_fail_reply(client->path, caller) == EXIT_OK ? json_array() : NULL;
 	json_array_foreach(open, i, rollout) {
-		if (is_own_rollout(rollout, caller) &&
-		    is_rollout_within(rollout, client->place.rel)) {
-			id = gov_int(rollout, "id");
-			n++;
-		}
+		if (own != NULL && is_own_rollout(rollout, caller) &&
+		    is_rollout_within(rollout, client->place.rel))
+			json_array_append(own, rollout);
 	}
 	json_decref(caller);
-	if (n <= 1)
-		return id;
-	(void)gov_fail("%s: you have %u open rollouts here, but --replace replaces one; list them "
-	    "with 'gov rollout', and end the others with --abort", client->path, n);
-	return -1;
+	return own;
+}
+
+long long
+rollout_find_replaced(const struct rollout_client *client, const json_t *open)
+{
+	json_t *own = select_own_rollouts(client, open);
+	const size_t n = json_array_size(own);
+	const long long id = own != NULL && n <= 1 ? gov_int(json_array_get(own, 0), "id") : -1;
+
+	if (n > 1)
+		(void)gov_fail("%s: you have %zu open rollouts here, but --replace replaces one; "
+		    "list them with 'gov rollout', and end the others with --abort", client->path,
+		    n);
+	json_decref(own);
+	return id;
 }
 
 /* It may have ended meanwhile.  The caller compares with the tree again in either case. */
@@ -80,5 +85,17 @@ rollout_abort_replaced(const struct rollout_client *client, long long id)
 	    (code = gov_fail_reply(client->path, reply)) == EXIT_OK)
 		gov_note("%s: rolled back your open rollout %lld", client->path, id);
 	json_decref(reply);
+	return code;
+}
+
+int
+rollout_abort_own(const struct rollout_client *client, const json_t *open)
+{
+	json_t *own = select_own_rollouts(client, open);
+	int code = own != NULL ? EXIT_OK : EXIT_FAILED;
+
+	for (size_t i = 0; code == EXIT_OK && i < json_array_size(own); i++)
+		code = rollout_abort_replaced(client, gov_int(json_array_get(own, i), "id"));
+	json_decref(own);
 	return code;
 }
