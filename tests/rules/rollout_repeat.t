@@ -1,0 +1,119 @@
+#!/usr/bin/env bash
+# A deployment that is run again, cancelled, or made from a copy.  h1 is the canary.
+# shellcheck disable=SC2016,SC2317
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+. "$GOV_SRC/tests/operating/reloaders.sh"
+. "$GOV_SRC/tests/upgrades.sh"
+need_mounts
+need jq setfattr setpriv
+reloaders_up 3
+wait_for 10 uses_newest_level 1
+umask 022
+cd "$tmp" || exit
+app=$(on 1 app)
+install -d -o 5001 "$app"
+mkdir base && echo 0 | tee base/{f,g} > base/old
+deployer() { quiet as_user 5001 5000 gov "$@"; }
+deployer apply base "$app"
+copy() { rm -rf work && cp -r base work && (cd work && eval "$1"); }
+plan=(--rings 'host=h1,all' --wait 1h --manual)
+roll() { deployer rollout --delete --replace "$app" work "${plan[@]}" "$@"; }
+outcome() { # OPTION...
+	local before
+	before=$(field 1 app .id)
+	roll "$@" || { cat out; return; }
+	if [ "$(field 1 app .id)" = "$before" ]; then echo continued; else echo replaced; fi
+}
+
+# ---- Which rollout continues ----
+for change in 'echo 1 | tee f > g' 'echo 1 | tee f > new; rm old; chmod +x g; ln -s f l; mkdir d'; do
+	copy "$change" && roll --detach
+	is "$(outcome --detach -m another)" continued "the same change continues its rollout: $change"
+	for other in 'echo 2 > f' 'echo 0 > f' 'echo 1 > old' 'chmod +x f' 'touch more'; do
+		copy "$change; $other"
+		is "$(outcome --detach)" replaced "but not with: $other"
+		copy "$change" && roll --detach
+	done
+done
+for option in --rings=host=h2,all --wait=2h --confirm=1h --for=1h; do
+	is "$(outcome --detach "$option") $(outcome --detach "$option") $(outcome --detach)" \
+	    'replaced continued replaced' "$option makes another rollout"
+done
+plan=(--rings 'host=h1,all' --wait 1h)
+is "$(outcome --detach)" replaced 'and so does the lack of --manual'
+roll --dry-run
+omits continuing 0 'a dry run continues nothing' cat out
+
+# ---- --abort --own ----
+exits 2 '--own needs --abort' deployer rollout --own "$app"
+ok '--abort --own succeeds for another user' quiet gov rollout --abort --own "$app"
+ok 'and for one file of the rollout' deployer rollout --abort --own "$app/f"
+is "$(field 1 app .open)" true 'but neither ends it'
+deployer rollout --abort --own "$app"
+is "$? $(field 1 app .state)" '0 rolled_back' 'it ends your own'
+ok 'and succeeds if there is none' deployer rollout --abort --own "$app"
+
+# ---- Approval ----
+plan=(--rings 'host=h1,all' --wait 1s)
+mkdir "$(on 1 ruled)" && mv "$app" "$(on 1 ruled)" && app=$(on 1 ruled/app)
+setfattr -n gov.approve -v 1 "$app/.."
+exits 9 'R2: the first run proposes' roll --health-check true
+exits 9 'and so does the second' roll --health-check true
+quiet gov approve --mount "$(host 2)" 1
+ok 'after one approval, the next run finishes the rollout' roll --health-check 'true again'
+is "$(versions ruled/app/new)" '1 1 1' 'on all hosts'
+setfattr -x gov.approve "$app/.."
+mv "$app" "$(on 1 '')" && app=$(on 1 app)
+
+# ---- A rollout that cannot go on is still replaced ----
+copy 'echo 3 > f'
+roll --health-check 'kill -KILL $PPID' 2> /dev/null
+is "$(field 1 app .open) $(outcome)" 'true replaced' 'if it awaits a health check that the run lacks'
+plan=(--rings 'host=h1,all' --manual --detach)
+copy 'echo 4 > f'
+app=$(on 3 app) roll
+cluster remove 3
+is "$(outcome)" replaced 'or if the host that started it was removed'
+deployer rollout --abort "$app"
+
+# ---- Label links ----
+label 2 env=prod
+shop=$(on 1 shop)
+mkdir -p "$shop"/{staging,prod,other} && touch "$shop"/{staging,prod}/db
+ln -s '@{env:staging}' "$shop/current"
+gov sync --all "$shop" > /dev/null
+shop() { quiet gov rollout "$(on "$1" shop)" work --replace "${plan[@]}" "${@:2}"; }
+for i in 1 2; do
+	rm -r work && cp -r "$(on $i shop)" work
+	for option in --delete --dry-run --message=content; do
+		shop $i $option
+		like "$?: $(cat out)" "1: *current*ln -sfn '@{env:staging}'*" \
+		    "a link that h$i has expanded is refused with $option"
+	done
+done
+ok 'another plain link passes' shop 1 --delete
+ok 'also while the canary shows it' shop 1 --delete
+quiet gov rollout --abort "$shop"
+rm -r work
+eval "$(sed -n "s|^ *\(cp -r \)/gov\(.*\)/web work.*|\1$(host 1)\2/shop work|p" \
+    "$GOV_SRC/docs/changes.md")"
+touch work/new
+shop 1 --delete && quiet gov rollout --finish "$shop" && sync_host "$(host 2)"
+is "$(readlink "$(on 2 shop/current)") $(ls "$(on 2 shop/new)")" "prod $(on 2 shop/new)" \
+    "the guide's copy keeps the link"
+tar -C "$shop" -cf copy.tar .
+quiet gov apply copy.tar "$shop"
+like "$?: $(cat out)" '0: *warning*current*@{env:staging}*' 'gov apply warns'
+is "$(getfattr -h --only-values -n gov.target "$shop/current" 2> /dev/null ||
+    readlink "$shop/current")" staging 'and makes the link plain'
+
+# ---- Large sources ----
+truncate -s 4G large
+limited() { (ulimit -v 600000 && quiet gov "$@"); }
+limited apply large "$shop"
+said '*large: File too large*' 'gov apply refuses a 4 GB file without reading it'
+limited rollout "$shop/new" large "${plan[@]}"
+said '*exceeds*4 MiB*' 'and so does gov rollout'
+limited rollout "$shop/new" - "${plan[@]}" < <(cat large)
+said '*exceeds*4 MiB*' 'also from a pipe'
+reloaders_done
