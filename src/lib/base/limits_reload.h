@@ -18,7 +18,9 @@
 #define LIMIT_RELOADER_NODES 200000
 /* Hard links of one file by which a rollout finds its reloaders. */
 #define LIMIT_RELOADER_LINKS 16
-/* Bytes of a rendered file. */
+/* Directory entries that are examined, at each tick, to see whether a reloader counts. */
+#define LIMIT_RELOADER_SIBLINGS 4096
+/* Bytes of a rendered file or directory. */
 #define LIMIT_RELOADER_OUTPUT (64 << 20)
 /* A reloader that has been failing or dead for this long raises an alarm. */
 #define LIMIT_RELOADER_ALARM_S 30
