@@ -9,6 +9,7 @@ fd = os.open(sys.argv[1], os.O_WRONLY | os.O_TRUNC)
 steps = {
     'write': lambda text: os.write(fd, text.encode()),
     'chmod': lambda mode: os.fchmod(fd, int(mode, 8)),
+    'chown': lambda ids: os.fchown(fd, *map(int, ids.split(':'))),
     'copy-acl': lambda path: os.setxattr(fd, ACL, os.getxattr(path, ACL)),
     'remove-acl': lambda _: os.removexattr(fd, ACL),
     'stat': lambda _: print(f'{os.fstat(fd).st_mode & 0o7777:o}', flush=True),
