@@ -24,8 +24,9 @@ test_all()
 
 has_history() { gov restore -n --to now "$A/config" > /dev/null; }
 
-# Without a number, it is what it was before the last change.
-save() { vim -u NONE -N -es -c "%s/.*/$1/" -c wq "$A/config/app/limits" < /dev/null; }
+# Without a number, it is what it was before the last change.  The editor is a job of its own,
+# because another host cannot know that this script both writes and restores.
+save() { setsid -w vim -u NONE -N -es -c "%s/.*/$1/" -c wq "$A/config/app/limits" < /dev/null; }
 shows() { [ "$(cat "$1")" = "$2" ]; }
 
 # What programs do on another host: they read a file when they hear of it.

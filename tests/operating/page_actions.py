@@ -49,7 +49,8 @@ def rollback():
 
 @case
 def rollback_of_access():
-    shell('echo key | gov put config/key; chmod 600 config/key')
+    shell('echo key | gov put config/key')
+    shell('setsid -w chmod 600 config/key')  # a job of its own
     go('files/config/key')
     press('Roll back')
     press('Preview')
@@ -57,6 +58,41 @@ def rollback_of_access():
     press('Review access rollback', '//dialog')
     check('and then restores the mode', submit('Roll back') or shell('stat -c %a config/key'),
           '644')
+
+
+@case
+def rollback_alternatives():
+    shell('mkdir config/job; echo good | tee config/job/a > config/job/b')
+    shell("setsid -w sh -c 'echo bad > config/job/a; sleep 4; echo bad > config/job/b'")
+    go('files/config/job')
+    press('Roll back')
+    press('Preview')
+    check('a rollback that may be partial says so', says('may be partial', where='dialog'))
+    press('Undo the earlier steps too', '//dialog')
+    assert says('job/a', where='dialog')
+    check('and offers the larger one', (submit('Roll back'), read('job/a'), read('job/b')),
+          ('', b'good\n', b'good\n'))
+    for _ in range(2):
+        shell('echo bad > config/new; setsid -w mv config/new config/job/a')
+    go('files/config/job/a')
+    press('Roll back')
+    press('Preview')
+    check('a rollback that would change nothing asks', says('as it was', where='dialog'))
+    press('Undo the change before it too', '//dialog')
+    check('and offers the change before', (submit('Roll back'), read('job/a')), ('', b'good\n'))
+
+
+@case
+def rollback_of_private_directory():
+    rev = shell('mkdir -m 700 config/keys; echo key > config/keys/k; gov sync .')
+    shell('rm -r config/keys; mkdir config/keys')
+    go('files/config/keys')
+    press('Roll back')
+    type_in('version', rev)
+    press('Preview')
+    check('a rollback asks before it publishes files', says('was private', where='dialog'))
+    press('Review anyway', '//dialog')
+    check('and then restores them', (submit('Roll back'), read('keys/k')), ('', b'key\n'))
 
 
 @case

@@ -27,7 +27,8 @@ libcli_a_SOURCES += \
 	src/cli/gov/help.c \
 	src/cli/gov/operand.c \
 	src/cli/gov/restore_backup.c src/cli/gov/restore_backup.h \
-	src/cli/gov/restore_large.c src/cli/gov/restore_stage.c \
+	src/cli/gov/restore_large.c src/cli/gov/restore_opened.c \
+	src/cli/gov/restore_stage.c \
 	src/cli/gov/tarfile.c \
 	src/cli/gov/tarfile.h \
 	src/cli/gov/url.c \

@@ -11,6 +11,7 @@ libcommon_a_SOURCES += \
 	src/lib/actions/patch.c \
 	src/lib/actions/phrase.c \
 	src/lib/actions/restore.c src/lib/actions/restore.h \
+	src/lib/actions/restore_choice.c \
 	src/lib/actions/restore_link.c \
 	src/lib/actions/restore_report.c \
 	src/lib/actions/restore_rollout.c \

@@ -1,8 +1,8 @@
 /*
- * restore_link.c: decides whether "gov restore LINK/" means the link or its target.
+ * restore_link.c: finds out whether "gov restore LINK/" means the link or its target.
  *
- * Shell completion adds the slash, so the slash says nothing about the user's intent.  History
- * does: the operand means whichever of the two has changed.
+ * govfsd decides that (past/undo_link.c).  This file repeats its rules for the cases that govfsd
+ * cannot judge: the link leaves its tree, or it is release 0.5 or older.
  */
 #include "config.h"
 
@@ -169,15 +169,40 @@ changed_at(const struct link_operand *o, const struct gov_place *place)
 	return at;
 }
 
+/* False: govfsd has not decided, or resolves the link differently than this process does. */
+static bool
+ask_daemon(struct link_operand *o, int *ret_code)
+{
+	json_t *request, *reply;
+	enum refusal refusal;
+	uint64_t to = 0;
+	bool is_decided;
+	char *path;
+
+	if (o->how->to != NULL &&
+	    (*ret_code = gov_revision_of(&o->link, o->link.rel, o->how->to, &to)) != EXIT_OK)
+		return true;
+	request = json_pack("{s:s, s:b, s:b, s:o*}", "request", "previous", "follow", true,
+	    "content_only", o->how->commit.content_only,
+	    "to", to != 0 ? json_integer((json_int_t)to) : NULL);
+	gov_json_set_path(request, o->link.rel);
+	reply = submit_request(&o->link, request);
+	refusal = gov_refusal(reply);
+	path = gov_json_path(reply, "path");
+	o->means_link = strcmp(path, o->link.rel) == 0;
+	is_decided = reply == NULL || o->means_link || strcmp(path, o->target.rel) == 0;
+	if (is_decided && refusal != REFUSAL_NONE)
+		*ret_code = restore_fail_choice(o->how, &o->link, o->given, reply);
+	free(path);
+	json_decref(reply);
+	return is_decided;
+}
+
 static int
 choose_changed(struct link_operand *o)
 {
-	uint64_t rev, target_at;
-	int err = gov_sync(&o->target, &rev);
+	uint64_t target_at;
 
-	if (err != 0)
-		return gov_fail_barrier(o->given, err);
-	o->is_same_tree = strcmp(o->link.control, o->target.control) == 0;
 	if (o->how->to != NULL)
 		return choose_at_revision(o);
 	target_at = changed_at(o, &o->target);
@@ -187,12 +212,31 @@ choose_changed(struct link_operand *o)
 	return o->means_link || !o->is_same_tree ? EXIT_OK : refuse_switched_chain(o, target_at);
 }
 
+static int
+choose_operand(struct link_operand *o, bool has_target)
+{
+	int err, code = EXIT_OK;
+	uint64_t now;
+
+	if (has_target) {
+		err = gov_sync(&o->target, &now);
+		if (err != 0)
+			return gov_fail_barrier(o->given, err);
+		o->is_same_tree = strcmp(o->link.control, o->target.control) == 0;
+		if (o->is_same_tree && ask_daemon(o, &code))
+			return code;
+		code = choose_changed(o);
+	}
+	return code == EXIT_OK && o->means_link && o->how->to == NULL ?
+	    refuse_repeated_switch(o) : code;
+}
+
 int
 restore_find_changed(const struct gov_args *args, const struct restore_how *how, const char *path,
     struct gov_place *ret)
 {
 	struct link_operand o = {how, .given = path};
-	int found, code = EXIT_OK;
+	int found, code;
 	uint64_t now;
 
 	if (how->absent || !gov_has_slash(path))
@@ -202,11 +246,8 @@ restore_find_changed(const struct gov_args *args, const struct restore_how *how,
 	(void)gov_sync(&o.link, &now); /* the later barriers report a failure */
 	found = gov_link_target(args, &o.link, &o.target);
 	o.means_link = found == -EXDEV || found == -ELOOP;
-	if (found > 0)
-		code = choose_changed(&o);
+	code = choose_operand(&o, found > 0);
 	gov_place_fini(&o.target);
-	if (code == EXIT_OK && o.means_link && how->to == NULL)
-		code = refuse_repeated_switch(&o);
 	if (code == EXIT_OK && o.means_link) {
 		*ret = o.link;
 		return EXIT_OK;

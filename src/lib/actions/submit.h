@@ -15,8 +15,8 @@ json_t *submit_request(const struct gov_place *, json_t *);
 /* The key SUBMIT_PRIVATE, which is not sent, is a set of paths whose mode is no mere default. */
 #define SUBMIT_PRIVATE "private"
 json_t *submit_items(const struct gov_place *, json_t *, struct slice items);
-/* "restore" and "undelete", with paths from restore_add(). */
-json_t *submit_restore(const struct gov_place *, json_t *, struct slice paths);
+/* "restore" and "undelete", with paths from restore_add().  `publishes' is --publish. */
+json_t *submit_restore(const struct gov_place *, json_t *, struct slice paths, bool publishes);
 /* The permissions that a new file of this type gets under our umask. */
 uint32_t submit_default_mode(uint32_t type);
 

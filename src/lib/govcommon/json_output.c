@@ -17,7 +17,7 @@ static struct {
 	bool printed;	   /* standard output already has a result */
 	bool misused;	   /* the command line was invalid, whatever the exit code */
 	enum refusal refusal; /* the last one from govfsd */
-	json_t *incomplete;   /* keys that say what a failed command has done; or NULL */
+	json_t *details;      /* of a failure: what was done, or could be done; or NULL */
 	char errors[4096]; /* the error messages so far, one per line; truncated if longer */
 } output;
 
@@ -51,7 +51,7 @@ gov_json_finish(int code)
 	    "the command failed; see standard error");
 	if (output.refusal != REFUSAL_NONE)
 		json_set_text(error, "refusal", refusal_info(output.refusal)->code);
-	json_object_update(error, output.incomplete);
+	json_object_update(error, output.details);
 	gov_print_json(error);
 	fflush(stdout);
 	return code;
@@ -94,11 +94,12 @@ gov_json_note_refusal(enum refusal refusal)
 }
 
 void
-gov_json_note_incomplete(const json_t *reply)
+gov_json_note_details(const json_t *reply)
 {
-	json_decref(output.incomplete);
-	output.incomplete = json_pack("{s:O*, s:O}", "rev", json_object_get(reply, "rev"),
-	    "skipped", json_object_get(reply, "skipped"));
+	json_decref(output.details);
+	output.details = json_pack("{s:O*, s:O*, s:O*}", "rev", json_object_get(reply, "rev"),
+	    "skipped", json_object_get(reply, "skipped"),
+	    "alternatives", json_object_get(reply, "alternatives"));
 }
 
 void

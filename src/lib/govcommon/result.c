@@ -55,7 +55,7 @@ gov_fail_reply(const char *what, const json_t *reply)
 		return result.exit_status;
 	gov_json_note_refusal(result.refusal);
 	if (result.refusal == REFUSAL_incomplete)
-		gov_json_note_incomplete(reply);
+		gov_json_note_details(reply);
 	json_array_foreach(result.skipped, i, skip)
 		gov_fail("/%s: skipped: %s", gov_str(skip, "path"), gov_str(skip, "text"));
 	gov_fail("%s%s%s", what, *what != '\0' ? ": " : "", result.text);

@@ -10,7 +10,6 @@ libstate_a_SOURCES += \
 	src/state/past/ledger.c \
 	src/state/past/loss.c \
 	src/state/past/lz.c src/state/past/lz.h \
-	src/state/past/other.c \
 	src/state/past/pack.c src/state/past/pack.h \
 	src/state/past/past.c src/state/past/past.h src/state/past/past_internal.h \
 	src/state/past/record.c src/state/past/record.h \
@@ -19,4 +18,7 @@ libstate_a_SOURCES += \
 	src/state/past/recorder.c src/state/past/recorder.h \
 	src/state/past/retention.c src/state/past/retention.h \
 	src/state/past/steps.c src/state/past/steps.h \
+	src/state/past/undo.c src/state/past/undo.h src/state/past/undo_internal.h \
+	src/state/past/undo_burst.c src/state/past/undo_effect.c \
+	src/state/past/undo_link.c src/state/past/undo_path.c \
 	src/state/past/versions.c src/state/past/versions.h
