@@ -152,6 +152,19 @@ test_renewals(void)
 	ok(state_after(1000) == ROLLOUT_FINISHED, "the last renewal ends the soak");
 }
 
+/* Hosts of an older release renew only at their usual times, which can be minutes apart. */
+static void
+test_distant_renewals(void)
+{
+	deploy("patient", N_HOSTS);
+	assert(state_after(1000) == ROLLOUT_SOAKING);
+	(void)state_after(WAIT_S * 1000 + 1);
+	renew_up_to(N_HOSTS - 1);
+	assert(state_after(100000) == ROLLOUT_SOAKING);
+	heard_ns[N_HOSTS] = now_ns;
+	ok(state_after(1000) == ROLLOUT_FINISHED, "a renewal counts however long the log is idle");
+}
+
 static void
 test_hosts_that_hold_nothing(void)
 {
@@ -184,6 +197,7 @@ main(void)
 	leader.store = store;
 	start_hosts();
 	test_renewals();
+	test_distant_renewals();
 	test_hosts_that_hold_nothing();
 	test_loss();
 	store_close(store);
