@@ -52,6 +52,14 @@ is "$(field 1 app .open)" true 'but neither ends it'
 deployer rollout --abort --own "$app"
 is "$? $(field 1 app .state)" '0 rolled_back' 'it ends your own'
 ok 'and succeeds if there is none' deployer rollout --abort --own "$app"
+ln -s app "$(on 1 alias)" && ln -s . "$(on 1 here)"
+for path in alias/ here/app; do
+	roll --detach
+	deployer rollout --delete --replace "$(on 1 $path)" work "${plan[@]}" --detach
+	said '*continuing*' "--replace finds the rollout through the link in $path"
+	deployer rollout --abort --own "$(on 1 $path)"
+	is "$? $(field 1 app .state)" '0 rolled_back' 'and so does --abort --own'
+done
 
 # ---- Approval ----
 plan=(--rings 'host=h1,all' --wait 1s)
