@@ -79,9 +79,23 @@ roll --health-check 'kill -KILL $PPID' 2> /dev/null
 is "$(field 1 app .open) $(outcome)" 'true replaced' 'if it awaits a health check that the run lacks'
 plan=(--rings 'host=h1,all' --manual --detach)
 copy 'echo 4 > f'
+roll
+setfattr -n gov.freeze -v Mon-Sun "$app"
+is "$(outcome --break-glass -m outage) $(outcome --break-glass -m again)" 'replaced continued' \
+    'or if only this run may bypass the freeze window'
+setfattr -x gov.freeze "$app"
+is "$(outcome)" replaced 'or only the earlier run'
+deployer rollout --abort "$app"
+app=$(on 3 app) roll
+quiet gov member allow h3 config/app --mount "$(host 1)"
+is "$(outcome)" continued 'a restricted host can have started a rollout that continues'
+quiet gov member allow h3 config/other --mount "$(host 1)"
+is "$(outcome)" replaced 'but not if that host may no longer write the files'
+deployer rollout --abort "$app"
+quiet gov member allow h3 config --mount "$(host 1)"
 app=$(on 3 app) roll
 cluster remove 3
-is "$(outcome)" replaced 'or if the host that started it was removed'
+is "$(outcome)" replaced 'or was removed'
 deployer rollout --abort "$app"
 
 # ---- Label links ----
