@@ -45,5 +45,17 @@ await_states top h1:loaded
 exits 1 'R10: so a bad new file stops at the canary' \
     quiet gov rollout --delete "$app" work --rings host=h1,all --wait 1s
 is "$(field 1 top '.cause + " " + .ring')" 'reload_failed host=h1' 'because of its reloader'
+
+# Reloaders share an answer only if they have the same user, groups and paths.
+echo good > work/new && touch work/sub/new
+chgrp 5001 "$app/other" && chmod g+w "$app/other"
+spawn become 5002 5000 gov reload --name sub "$app/sub" -- true
+spawn become 5002 5000 gov reload --name twin "$top" -- true
+spawn become 5003 5000 gov reload --name user "$top" -- true
+spawn become 5003 5001 gov reload --name with-group "$top" -- true
+await_states top "$(echo h1:loaded{,,,,})"
+quiet gov rollout --delete "$app" work --rings host=h2,all --manual --detach
+is "$(field 1 top '[.reloaders[] | select(.required).name] | sort | join(" ")')" \
+    'app twin with-group' 'each of several reloaders is judged by its own user and paths'
 ok 'all hosts have one digest' wait_for 5 same 1 2
 reloaders_done

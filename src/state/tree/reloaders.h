@@ -62,8 +62,12 @@ bool reloader_may(struct store_txn *, const struct tree_reloader *, struct slice
 /* The same for any path of a list that the reloader watches. */
 bool reloader_may_any(struct store_txn *, const struct tree_reloader *, struct slice paths,
     int want);
-/* Must the rollout wait for the reloader?  `paths' is from rollout_list_paths(). */
+/*
+ * Must the rollout wait for the reloader?  `paths' is from rollout_list_paths().  `answers' starts
+ * empty, and saves reading a directory again for each host, for one rollout in an unchanged tree.
+ */
+struct idmap;
 bool reloader_counts(struct store_txn *, const struct tree_reloader *, uint64_t rollout,
-    struct slice paths);
+    struct slice paths, struct idmap *answers);
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
+#include "base/idmap.h"
 #include "base/json.h"
 #include "operations/reloaders/reloaders.h"
 #include "operations/reloaders/scan.h"
@@ -26,6 +27,7 @@ struct reloader_list {
 	uint64_t rollout;   /* 0: none */
 	uint64_t since;	    /* a report of this or a later revision counts as current */
 	struct known_scan *scans;
+	struct idmap answers; /* of reloader_counts() */
 	json_t *skipped; /* gets the names of departed hosts; may be NULL */
 	bool awaits_lost; /* the alarm fleet-lost is active, so its hosts are not skipped */
 };
@@ -91,8 +93,8 @@ describe_reloader(struct reloader_list *l, const struct tree_reloader *r, const 
 	if (r->message.len != 0 && may_see_message(l, r))
 		json_object_set_new(row, "message", json_of_text(r->message));
 	if (l->rollout != 0)
-		json_object_set_new(row, "required",
-		    json_boolean(reloader_counts(l->query->txn, r, l->rollout, l->paths)));
+		json_object_set_new(row, "required", json_boolean(reloader_counts(l->query->txn, r,
+		    l->rollout, l->paths, &l->answers)));
 	return row;
 }
 
@@ -211,4 +213,5 @@ reloaders_describe_rollout(struct query *q, const struct tree_rollout *rollout, 
 		buf_fini(&paths);
 	}
 	forget_scans(&l);
+	idmap_fini(&l.answers);
 }
