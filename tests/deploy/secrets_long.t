@@ -181,6 +181,7 @@ finish_rotation
 ok 'the recovery key replaces a lost key' all_serve v3
 step 'Respond to a compromise' 1 a
 is "$(xargs < "$tmp/guide.out")" 'web/htpasswd.age web/tls/site.key.age' 'the secrets are listed'
+step 'Respond to a compromise' 2 a
 
 # ---- No plaintext has left the web servers ----
 job 'gov rollout --status --json; gov sync --loaded --json /gov/config/web; gov backup ~/last.tar'
@@ -193,7 +194,7 @@ for name in a b c; do
 done
 is "$(finds a 'gov.tar last.tar config')" '' 'S1: or in a backup or the checkout'
 is "$(matching -aF -f "$tmp/plaintexts" "$tmp/jobs")" '' "S1: or in a report or a job's log"
-step 'Respond to a compromise' 2 c
+step 'Respond to a compromise' 3 c
 is "$(finds c '/var/lib /etc /root')" '' 'a host can give up its secrets'
 followed_all $page
 
