@@ -44,7 +44,7 @@ has_keys blame '' blame f
 has_keys log 'approved_by kind restored_rev traceparent from history time_s by mode gid' log f
 has_keys log any log members "${S[@]}"
 has_keys diff any diff f
-has_keys restore '' restore f
+has_keys restore 'alternatives to text' restore f
 gov tag good "${S[@]}" > /dev/null
 has_keys tag '' tag "${S[@]}"
 mkdir "$tmp/new" && echo 3 > "$tmp/new/f"
