@@ -97,8 +97,8 @@ def renamed_into_place():
     os.rename(f'{DIRS[0]}/temporary', f'{DIRS[0]}/final')
     while b'final' not in subprocess.check_output(['gov', 'ls', '--state', DIRS[2], 'plain']):
         pass
-    seen = ''
-    while 'final' not in os.listdir(DIRS[1]):
+    seen, end = '', time.monotonic() + 2
+    while time.monotonic() < end:
         seen += '+' if os.path.exists(f'{DIRS[1]}/final') else '-'
         time.sleep(0.02)
     return seen
