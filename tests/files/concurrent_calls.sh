@@ -26,7 +26,7 @@ follower_and_leader() {
 }
 
 # all_pairs MODE ERRORS_PER_1000: the limit comes from the errors and wrong results of 0.5.0.  In
-# sequence, it had 130 (replay) and 165 (disk).  At once, the count varies, and it had 9 to 16.
+# sequence, it had 130 (replay) and 165 (disk).  At once, the count varies, and it had 9 to 20.
 all_pairs() {
 	need_mounts
 	need python3 getfattr
