@@ -77,6 +77,12 @@ after_move removed
 rm -f "$here/cur/removed"
 settle
 ok 'rm -f finds a file that another host has just moved' test ! -e "$there/cur/removed"
+found=
+for name in first second third; do
+	after_move $name
+	[ ! -e "$here/cur/$name" ] || found+=+
+done
+is "$found" +++ 'so does one thread for several files in turn'
 for name in uncached cached; do
 	after_move $name
 	echo opened >> "$here/cur/$name"
