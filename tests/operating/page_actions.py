@@ -77,7 +77,7 @@ def rollback_alternatives():
     go('files/config/job/a')
     press('Roll back')
     press('Preview')
-    check('a rollback that would change nothing asks', says('as it was', where='dialog'))
+    check('a rollback that would change nothing asks', says('changed nothing', where='dialog'))
     press('Undo the change before it too', '//dialog')
     check('and offers the change before', (submit('Roll back'), read('job/a')), ('', b'good\n'))
 
