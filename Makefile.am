@@ -114,6 +114,7 @@ include src/cli/govhistory/local.mk
 include src/cli/govrules/local.mk
 include src/cli/govimport/local.mk
 include src/cli/govtop/local.mk
+include src/cli/reload/local.mk
 include src/offsite/bucket/local.mk
 include src/offsite/vault/local.mk
 include src/offsite/archiver/local.mk
@@ -122,4 +123,5 @@ include docs/local.mk
 include man/local.mk
 include examples/local.mk
 include examples/portable/local.mk
+include examples/systemd/local.mk
 include tests/local.mk

@@ -17,7 +17,7 @@ cp "$tmp/systemctl" "$tmp/systemd-run"
 restart_units() { : > "$CALLS"; "$GOV_SRC/examples/restart-units" "$@"; }
 
 ok 'the script succeeds' restart_units
-for file in $(grep -L '^Type=oneshot' "$GOV_SRC"/examples/govfs*.service.in) govfs-doors@.service; do
+for file in $(grep -L '^Type=oneshot' "$GOV_SRC"/examples/systemd/govfs*.service.in) govfs-doors@.service; do
 	unit=$(basename "${file/@/@x}" .in)
 	[ "$unit" = govfs.service ] ||
 	    ok "it restarts $unit if that runs" grep -qx "systemctl try-restart $unit" "$CALLS"

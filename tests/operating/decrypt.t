@@ -104,7 +104,7 @@ rm -r o .o.gov "${app:?}"/*
 mkdir site "$(host 1)/status/web"
 echo "pid pid; events {} http { access_log off; include $tmp/site/gov/*.conf;
     $(printf '%s_temp_path temp; ' client_body fastcgi proxy scgi uwsgi) }" > site/nginx.conf
-install -t bin "$GOV_SRC/examples/reload/govfs-reload-service"
+install -t bin "$GOV_SRC/src/cli/reload/govfs-reload-service"
 command=(govfs-reload-service nginx --pid-file site/pid -- -e stderr -p site -c nginx.conf)
 echo 'hunter2;' | encrypt > "$app/auth.conf.age"
 secrets=(gov reload --name secrets --once --output site/gov/

@@ -19,7 +19,7 @@ http=$(free_port) dns=$(free_port) backend=$(free_port) prometheus=127.0.0.1:$(f
 
 in_host() { PATH=$DIR/$1/bin:$PATH GOV_STATE=$(state "$1") exec "${@:2}"; }
 start_unit() { # HOST NAME
-	local etc=$DIR/$1/etc unit=$GOV_SRC/examples/govfs-reload@.service.in
+	local etc=$DIR/$1/etc unit=$GOV_SRC/examples/systemd/govfs-reload@.service.in
 	case $2 in
 	dnsmasq) in_host "$1" dnsmasq -k -C "$etc/dnsmasq.d/web.conf" --port "$dns" --no-resolv \
 	    --listen-address "127.0.0.$1" --bind-interfaces --no-hosts --log-facility=- \

@@ -88,7 +88,7 @@ said '*4 of 7*name server*' 'and says so'
 # render_unit NAME: runs govfs-render@NAME for a stopped service that needs the outputs a and b
 render_unit() {
 	PATHS=$app RENDER="cat $app/f" OUTPUT=$tmp/$1 COMMAND="ls $tmp/a $tmp/b" quiet sh -c "$(
-	    sed -n '/^ExecStart/,/[^\\]$/p' "$GOV_SRC/examples/govfs-render@.service.in" |
+	    sed -n '/^ExecStart/,/[^\\]$/p' "$GOV_SRC/examples/systemd/govfs-render@.service.in" |
 	    sed "s|^ExecStart=||; s|@bindir@/||; s/%i/$1/; s/\${[A-Z_]*}/\"&\"/g; s/[$][$]/$/g")"
 }
 ok 'the unit for a new host creates an output while another is missing' render_unit a

@@ -4,7 +4,7 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need python3
-unit=$GOV_BUILD/examples/govfs.service
+unit=$GOV_BUILD/examples/systemd/govfs.service
 [ -s "$unit" ] || skip_all "there is no $unit"
 
 # unit_runs KEY NAME=VALUE...: that line of the unit, in that environment and no other

@@ -12,7 +12,7 @@ for tool in nginx haproxy sshd; do
 done
 # The installed layout, where an ordinary user can reach it.
 install -D -t "$tmp/sbin" "$GOV_BUILD/govfs-check"
-install -D -t "$tmp/share/govfs/validators" "$GOV_SRC"/examples/validators/[a-z]*
+install -D -t "$tmp/share/govfs/validators" "$GOV_SRC"/src/check/validators/[a-z]*
 mkdir "$tmp/files"
 cd "$tmp/files" || exit
 

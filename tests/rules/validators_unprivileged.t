@@ -7,7 +7,7 @@ make_tmp
 chmod 755 "$tmp"
 link_tool "$tmp/checks" nginx || skip_all "nginx is not installed"
 install -D -t "$tmp/bin" "$GOV_BUILD"/{gov,govfsd,govfs-check} "$GOV_SRC/examples/cluster"
-install -D -t "$tmp/share/govfs/validators" "$GOV_SRC"/examples/validators/{nginx,govfs_view.py}
+install -D -t "$tmp/share/govfs/validators" "$GOV_SRC"/src/check/validators/{nginx,govfs_view.py}
 mkdir -m 777 "$tmp/user"
 user=(env -u CLUSTER_PORTS "GOV=$tmp/bin/gov" "GOVFSD=$tmp/bin/govfsd")
 [ "$(id -u)" != 0 ] || user+=(setpriv --reuid 4321 --regid 4321 --clear-groups)
