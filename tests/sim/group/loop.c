@@ -249,6 +249,18 @@ uv_timer_stop(uv_timer_t *t)
 }
 
 uint64_t
+uv_now(const uv_loop_t *loop)
+{
+	return clock_now_ns() / MS;
+}
+
+uint64_t
+uv_timer_get_repeat(const uv_timer_t *t)
+{
+	return t->repeat;
+}
+
+uint64_t
 uv_timer_get_due_in(const uv_timer_t *t)
 {
 	return t->timeout > now_ns ? (t->timeout - now_ns) / MS : 0;
@@ -405,6 +417,14 @@ uv_sleep(unsigned ms)
 
 WRAP(usleep);
 WRAP(setpriority);
+WRAP(getpid);
+
+/* It shifts the timers' grid, and a seed must repeat its run. */
+pid_t
+wrap_getpid(void)
+{
+	return process_self() != NULL ? 2 : real_getpid();
+}
 
 int
 wrap_usleep(useconds_t us)
