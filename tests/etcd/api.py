@@ -34,6 +34,10 @@ def test_watch_control():
     check([(r["watch_id"], "canceled" in r) for _, r in zip(range(4), stream)],
           [(7, False), (-1, True), (7, True), (-1, True)],
           "watch IDs are chosen and cancelled; duplicates and empty ranges are refused")
+    refusal = next(c.stream("watch", {"create_request": {"key": b"/w", "start_revision": -1}}))
+    check((refusal.get("watch_id"), refusal.get("canceled"), refusal.get("cancel_reason")),
+          (-1, True, "etcdserver: mvcc: required revision has been compacted"),
+          "a watch from a negative revision is refused")
     idle = c.watch(key=b"/w")
     c.put(b"/other")
     c.call("kv/compaction", revision=c.put(b"/other"))

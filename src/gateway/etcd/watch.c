@@ -165,10 +165,13 @@ add_watch(struct call *c, const Etcd__WatchCreateRequest *rq, struct key_span sp
 }
 
 static const char *
-why_not_watch(struct call *c, int64_t id, struct key_span span)
+why_not_watch(struct call *c, const Etcd__WatchCreateRequest *rq, struct key_span span)
 {
 	struct watch_stream *s = c->state;
+	const int64_t id = rq->watch_id;
 
+	if (rq->start_revision < 0)
+		return "etcdserver: mvcc: required revision has been compacted";
 	if (span_locate(span, span.key) != 0)
 		return "mvcc: watcher range is empty";
 	if (id == NO_WATCH || (id != 0 && find_watch(s, id) != NULL))
@@ -187,7 +190,7 @@ create_watch(struct call *c, const Etcd__WatchCreateRequest *rq)
 
 	if (span.key.len == 0)
 		span.key = slice_of("", 1);
-	reason = why_not_watch(c, rq->watch_id, span);
+	reason = why_not_watch(c, rq, span);
 	reply_init(&r);
 	proto_number(&r.bytes, WATCH_CREATED, true);
 	if (reason != NULL) {
