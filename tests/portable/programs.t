@@ -19,6 +19,9 @@ omits 'libssh2|mbedtls_|upload-pack' 0 'libgit2 has no transports' strings host/
 is "$(find client -type f -executable)" client/bin/gov 'the client archive has only gov'
 like "$(cat client/licenses/VERSIONS)" '*inotify-tools=3*libgit2=1.5*' 'it lists its libraries'
 like "$(ls host/licenses/)" '*libfuse3*libjs-codemirror*libraft*' 'the licences are included'
+mapfile -t links < <(grep -oP '\]\(\K[^)#:]+(?=[)#])' host/README.md)
+ok "the README's links and the guides' scripts are at the top of the archive" \
+    env -C host ls -dL "${links[@]}" examples/{instances,register-by-descriptor}
 
 export DESTDIR=$tmp/root
 local=root/usr/local
