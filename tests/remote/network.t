@@ -58,6 +58,11 @@ like "$(try '' log --u 1s "$(host 1)/config/f")" '2: *ambiguous*' 'an ambiguous 
 like "$(try '' confirm --u --state "$(state 1)")" '1: *none of your*' '--u still means --undo'
 is "$(GOV_API_TOKEN_FILE='' GOV_API_TOKEN=$(cat token) try "$DIRECT" cat config/f)" '0: 0' \
     'the token can be in a variable'
+for encoding in UTF-8 UTF-16LE; do
+	printf '\xef\xbb\xbf%s\r\n' "$(cat token)" | iconv -f UTF-8 -t $encoding > marked
+	is "$(GOV_API_TOKEN_FILE=marked try "$DIRECT" cat config/f)" '0: 0' \
+	    "its file can have a byte order mark, in $encoding"
+done
 like "$(GOV_API_TOKEN_FILE='' try "$DIRECT" cat config/f)" '2: *GOV_API_TOKEN*' 'it is required'
 like "$(GOV_API_TOKEN_FILE='' GOV_API_TOKEN=$'a\r\nb: c' try "$P/ok" ls)$(cat requests)" \
     '2: *--api-token-file' 'it must be one word'

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/limits_remote.h"
+#include "base/text.h"
 #include "govcommon/delegate.h"
 #include "govcommon/govcommon.h"
 #include "govcommon/remote_http.h"
@@ -43,15 +44,18 @@ static bool
 read_token_file(const char *path, char ret[LIMIT_REMOTE_TOKEN + 1])
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC), err = fd < 0 ? -errno : 0;
+	char decoded[2 * LIMIT_REMOTE_TOKEN + 1];
 	struct buf text;
+	size_t len;
 	bool ok;
 
-	buf_init(&text, 2 * (size_t)LIMIT_REMOTE_TOKEN);
+	buf_init(&text, 2 * sizeof(decoded)); /* UTF-16 */
 	if (fd >= 0) {
 		err = gov_read(fd, &text);
 		close(fd);
 	}
-	ok = err == 0 && copy_token(buf_slice(&text), ret);
+	ok = err == 0 && text_decode(buf_slice(&text), decoded, sizeof(decoded), &len) == 0 &&
+	    copy_token(slice_of(decoded, len), ret);
 	/* Someone may have given the token itself in place of the file's name. */
 	if (!ok)
 		gov_usage("the file of --api-token-file or GOV_API_TOKEN_FILE: %s",
