@@ -12,11 +12,11 @@
 #include "base/when.h"
 #include "gov/gov.h"
 #include "govcommon/remote.h"
+#include "govhosts/health.h"
 #include "govpartitions/govpartitions.h"
 #include "govrules/govrules.h"
 
 static int	health_run(const struct gov_args *);
-static void	print_findings(const json_t *);
 
 enum { WARNING = 1, CRITICAL = 2, UNKNOWN = 3 };
 enum { OPT_HISTORY };
@@ -98,33 +98,10 @@ health_run(const struct gov_args *args)
 		gov_print_json(reply);
 		return code;
 	}
-	print_findings(reply);
+	health_print_findings(stdout, reply);
 	print_notices(json_object_get(reply, "notices"));
 	partitions_print_health(json_object_get(reply, "partitions"));
 	rollouts_print(json_object_get(reply, "rollouts"));
 	json_decref(reply);
 	return code;
-}
-
-static void
-print_findings(const json_t *reply)
-{
-	const json_t *findings = json_object_get(reply, "findings");
-	const json_t *first = json_array_get(findings, 0);
-	size_t i;
-	json_t *f;
-
-	if (first == NULL) {
-		printf("OK: %lld of %lld voters are up\n", gov_int(reply, "alive"),
-		    gov_int(reply, "voters"));
-		return;
-	}
-	printf("%s: %s", strcmp(gov_str(reply, "level"), "critical") == 0 ? "CRITICAL" :
-	    "WARNING", gov_str(first, "text"));
-	if (json_array_size(findings) > 1)
-		printf("; and %zu more", json_array_size(findings) - 1);
-	putchar('\n');
-	json_array_foreach(findings, i, f)
-		printf("%s: %s\n    %s\n", gov_str(f, "code"), gov_str(f, "text"),
-		    gov_str(f, "remedy"));
 }

@@ -12,6 +12,7 @@
 #include "base/when.h"
 #include "govcommon/brief_status.h"
 #include "govhosts/govhosts.h"
+#include "govhosts/health.h"
 
 static int	invite_run(const struct gov_args *);
 
@@ -110,6 +111,8 @@ invite_run(const struct gov_args *args)
 	}
 	wait_for_keys(&place);
 	reply = gov_request(&place, request);
+	if (reply != NULL) /* a single host tries to listen only now */
+		health_warn_of_alarm(&place, "not-listening");
 	gov_place_fini(&place);
 	if (reply == NULL)
 		return EXIT_FAILED;

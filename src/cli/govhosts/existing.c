@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/marks.h"
-#include "govcommon/govcommon.h"
+#include "govhosts/govhosts.h"
 
 /* 'gov join' replaces a wildcard with the address that reached the cluster. */
 static bool
@@ -59,4 +59,13 @@ existing_host_check(const struct wanted_host *w, const struct identity *id)
 		return gov_fail("%s: this host is already initialized, and %s; to set it up again, "
 		    "stop govfsd and move that directory away", w->state, difference);
 	return w->conf != NULL ? check_host_settings(w) : EXIT_OK;
+}
+
+int
+host_set_up(const char *const words[], const char *state)
+{
+	const int code = host_gov(words, state);
+	struct identity id;
+
+	return identity_load(state, &id) == 0 ? EXIT_OK : code;
 }

@@ -9,3 +9,4 @@ libcli_a_SOURCES += \
 	src/cli/govhosts/cmd_transfer.c \
 	src/cli/govhosts/log.c
 libcli_a_SOURCES += src/cli/govhosts/existing.c src/cli/govhosts/existing.h
+libcli_a_SOURCES += src/cli/govhosts/health.c src/cli/govhosts/health.h

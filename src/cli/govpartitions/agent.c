@@ -229,8 +229,9 @@ report_alarm(struct task *t, const struct gov_place *daemon)
 	json_array_foreach(json_object_get(health, "findings"), i, alarm) {
 		if (field_is(alarm, "code", "lagging") || field_is(alarm, "code", "no-leader"))
 			continue;
-		/* As partition-degraded, it would roll back the root's rollouts. */
-		if (field_is(alarm, "code", "fleet-lost"))
+		/* As partition-degraded, these would roll back the root's rollouts. */
+		if (field_is(alarm, "code", "fleet-lost") ||
+		    field_is(alarm, "code", "not-listening"))
 			continue;
 		snprintf(t->problem, sizeof(t->problem), "the partition has the alarm %s%s%s",
 		    gov_str(alarm, "code"), field_is(alarm, "host", "") ? "" : " for ",

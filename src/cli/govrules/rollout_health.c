@@ -34,12 +34,12 @@ on_fatal_signal(int sig)
 }
 
 /* A rollout itself can raise the first two.  The cluster knows which reloaders and which lost hosts
- * concern this rollout. */
+ * concern this rollout.  If not-listening cuts off a host, another alarm says so. */
 static bool
 is_ignored_alarm(const char *code)
 {
 	static const char *const codes[] = {"break-glass", "rollout-stalled", "reload-failed",
-	    "fleet-lost"};
+	    "fleet-lost", "not-listening"};
 
 	for (size_t i = 0; i < sizeof(codes) / sizeof(*codes); i++) {
 		if (strcmp(code, codes[i]) == 0)

@@ -14,7 +14,7 @@ libcommon_a_SOURCES += \
 	src/lib/govcommon/person.c \
 	src/lib/govcommon/result.c src/lib/govcommon/result.h \
 	src/lib/govcommon/revision.c \
-	src/lib/govcommon/run.c \
+	src/lib/govcommon/run.c src/lib/govcommon/run.h \
 	src/lib/govcommon/subprocess.c src/lib/govcommon/subprocess.h \
 	src/lib/govcommon/tunnel.c src/lib/govcommon/tunnel.h
 libcommon_a_SOURCES += src/lib/govcommon/connection.c src/lib/govcommon/connection.h
