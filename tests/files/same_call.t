@@ -104,6 +104,30 @@ rm "$there/cur/2"
 ok 'F6: a rename succeeds while another host deletes its destination' wait $!
 settle
 
+# So does the wait for a moved file, for example when rsync runs on three hosts.
+replace() { echo replaced > "$there/new/next" && mv "$there/new/next" "$there/cur/$1"; }
+echo last > "$here/new/own"
+after_move contended
+rename "$here/new/own" "$here/cur/contended" &
+wait_for 5 has_parked $!
+replace contended && ln -sfn plain "$there/unrelated"
+ok 'F6: a rename that has waited for its destination succeeds if that is replaced' wait $!
+settle
+
+# stat(2) has waited, but the thread's next call is a new one, with a retry of its own.
+after_move checked
+[ -e "$here/cur/checked" ] && fault $me replay_delay_ms 200 && replace checked
+echo appended >> "$here/cur/checked"
+settle
+is "$(xargs < "$there/cur/checked")" 'replaced appended' 'F14: after such a wait, a change finds the new file'
+ln -s cur "$there/current"
+settle && stat -L "$here/current" > /dev/null
+after_move passed
+[ -e "$here/cur/passed" ] && fault $me replay_delay_ms 200 && ln -sfn new "$there/current"
+echo saved > "$here/current/saved"
+settle
+ok 'F14: and follows a switched link' test -e "$there/new/saved"
+
 # ---- The guide's switch of a link ----
 
 run_on() { bash -ec "${2//\/gov\//$there/}"; }
