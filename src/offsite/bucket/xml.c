@@ -5,6 +5,7 @@
 
 #include "bucket/bucket_internal.h"
 
+#include <errno.h>
 #include <expat.h>
 #include <stdio.h>
 
@@ -41,25 +42,40 @@ on_xml_end(void *ctx, const char *name)
 	r->len = 0;
 }
 
+static bool
+is_early_end(enum XML_Error error)
+{
+	switch (error) {
+	case XML_ERROR_NO_ELEMENTS:
+	case XML_ERROR_UNCLOSED_TOKEN:
+	case XML_ERROR_PARTIAL_CHAR:
+	case XML_ERROR_UNCLOSED_CDATA_SECTION:
+		return true;
+	default:
+		return false;
+	}
+}
+
 /* Who takes long over an answer sends blanks meanwhile, where XML allows none. */
-bool
+int
 xml_flatten(struct slice bytes, struct buf *ret)
 {
 	struct reading r = {.elements = ret};
 	XML_Parser parser = XML_ParserCreate(NULL);
 	const char *text = (const char *)bytes.ptr;
-	bool whole;
+	int err = 0;
 
 	if (parser == NULL)
-		return false;
+		return -ENOMEM;
 	for (; bytes.len > 0 && (*text == ' ' || *text == '\n'); bytes.len--)
 		text++;
 	XML_SetUserData(parser, &r);
 	XML_SetElementHandler(parser, on_xml_begin, on_xml_end);
 	XML_SetCharacterDataHandler(parser, on_xml_text);
-	whole = XML_Parse(parser, text, (int)bytes.len, 1) == XML_STATUS_OK;
+	if (XML_Parse(parser, text, (int)bytes.len, 1) != XML_STATUS_OK)
+		err = is_early_end(XML_GetErrorCode(parser)) ? -ENODATA : -EPROTO;
 	XML_ParserFree(parser);
-	return whole && buf_error(ret) == 0;
+	return buf_error(ret) != 0 ? -EPROTO : err;
 }
 
 bool
