@@ -15,7 +15,13 @@ echo 'Authorization: Bearer secret' > "$tmp/headers"
 printf '[trace]\nendpoint = http://127.0.0.1:%s\none_in = 1000000\nheaders = %s\n' \
     "$(cat "$tmp/port")" "$tmp/headers" >> "$(cluster conf 1)"
 echo 'attributes = service.name=prod service.layer=GENERAL typo' >> "$(cluster conf 1)"
-cluster restart 1
+# Before version 7.84, curl prints %header{NAME} literally.
+mkdir "$tmp/bin"
+printf '#!/usr/bin/env bash\nexec %q "${@//%%header/%%%%header}"\n' "$(command -v curl)" \
+    > "$tmp/bin/curl"
+chmod +x "$tmp/bin/curl"
+cluster kill 1
+PATH=$tmp/bin:$PATH cluster start 1
 cluster ready
 
 counted() { [ "$(metric 1 govfs_spans_sent) $(metric 1 govfs_spans_dropped)" = "$1" ]; }

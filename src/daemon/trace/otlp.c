@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -19,7 +20,7 @@
 #include "base/log.h"
 #include "base/metric.h"
 
-enum { QUEUE_BYTES = 2 << 20, RESPONSE_BYTES = 1 << 16 };
+enum { QUEUE_BYTES = 2 << 20, RESPONSE_BYTES = 1 << 16, RETRY_AFTER_BYTES = 64 };
 /* Pauses double from a second up to 1 << BACKOFF_STEPS seconds. */
 enum { BACKOFF_STEPS = 4, RETRY_FOR_S = 300 };
 
@@ -142,12 +143,41 @@ retry_export(struct otlp *o, const char *retry_after)
 		finish_export(o, o->n_sending);
 }
 
+/*
+ * Returns what follows the headers.  Those of a proxy or of a 1xx response can come first.
+ * curl's own %header{} needs version 7.84, which RHEL 9 and Ubuntu 22.04 lack.
+ */
+static struct slice
+skip_response_headers(struct slice output, char ret_retry_after[RETRY_AFTER_BYTES])
+{
+	static const char name[] = "retry-after:";
+	const size_t name_len = strlen(name);
+
+	for (bool in_headers = false; in_headers || slice_begins(output, "HTTP/");) {
+		const char *line = output.ptr, *end = memchr(line, '\n', output.len);
+		size_t len;
+
+		if (end == NULL)
+			return SLICE_EMPTY;
+		len = (size_t)(end - line);
+		if (len > name_len && strncasecmp(line, name, name_len) == 0)
+			snprintf(ret_retry_after, RETRY_AFTER_BYTES, "%.*s", (int)(len - name_len),
+			    line + name_len);
+		in_headers = *line != '\r' && *line != '\n';
+		output = slice_of(end + 1, output.len - len - 1);
+	}
+	return output;
+}
+
 /* The OTLP specification lists the statuses that may be retried. */
 static void
-handle_export_response(struct otlp *o, struct slice body, const char *trailer)
+handle_export_response(struct otlp *o, struct slice output, const char *summary)
 {
-	char *retry_after, detail[200];
-	long status = strtol(trailer, &retry_after, 10);
+	char retry_after[RETRY_AFTER_BYTES] = "", *size, detail[200];
+	const struct slice rest = skip_response_headers(output, retry_after);
+	const long status = strtol(summary, &size, 10);
+	const size_t body_len = strtoul(size, NULL, 10); /* HTTP trailers can follow the body */
+	const struct slice body = slice_of(rest.ptr, body_len < rest.len ? body_len : rest.len);
 	int64_t n = status / 100 == 2 ? span_decode_response(body, detail, sizeof(detail)) : -1;
 
 	if (n >= 0) {
@@ -163,7 +193,7 @@ handle_export_response(struct otlp *o, struct slice body, const char *trailer)
 		finish_export(o, o->n_sending);
 }
 
-/* curl's output is the body, a newline, the status and Retry-After. */
+/* curl's output is the response, a newline, the status and the size of the body. */
 static void
 on_posted(struct child *curl)
 {
@@ -206,7 +236,7 @@ otlp_tick(struct otlp *o, uint64_t time_ns)
 	char patience[16];
 	const char *const argv[] = {"curl", "-q", "--silent", "--globoff", "--max-time", patience,
 	    "--header", "Content-Type: application/x-protobuf", "--header", "Expect:",
-	    "--header", o->headers, "--write-out", "\\n%{http_code} %header{retry-after}",
+	    "--header", o->headers, "--include", "--write-out", "\\n%{http_code} %{size_download}",
 	    "--data-binary", "@-", "--url", o->url, NULL};
 	uint64_t now = clock_now_ns();
 
