@@ -1,6 +1,7 @@
 libdaemon_a_SOURCES += src/daemon/trace/otlp.c src/daemon/trace/otlp.h src/daemon/trace/trace.c src/daemon/trace/trace.h
 libdaemon_a_SOURCES += src/daemon/trace/span.c src/daemon/trace/span.h
 libdaemon_a_SOURCES += src/daemon/trace/milestone.c src/daemon/trace/milestone.h
+libdaemon_a_SOURCES += src/daemon/trace/reloads.c src/daemon/trace/reloads.h
 
 TRACE_GENERATED = src/daemon/trace/export.pb-c.c src/daemon/trace/export.pb-c.h
 nodist_libdaemon_a_SOURCES = $(TRACE_GENERATED)

@@ -62,6 +62,8 @@ bool reloader_may(struct store_txn *, const struct tree_reloader *, struct slice
 /* The same for any path of a list that the reloader watches. */
 bool reloader_may_any(struct store_txn *, const struct tree_reloader *, struct slice paths,
     int want);
+/* Does it watch one of the paths, or something below them, that its user may read? */
+bool reloader_reads_within(struct store_txn *, const struct tree_reloader *, struct slice paths);
 /*
  * Must the rollout wait for the reloader?  `paths' is from rollout_list_paths().  `answers' starts
  * empty, and saves reading a directory again for each host, for one rollout in an unchanged tree.

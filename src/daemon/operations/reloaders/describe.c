@@ -114,18 +114,6 @@ reloader_state(struct reloader_list *l, const struct tree_reloader *r, const cha
 	return r->result == RELOAD_LOADED ? "loaded" : "failed";
 }
 
-/* May its user read one of the paths, or something that it watches below them? */
-static bool
-may_read_paths(const struct reloader_list *l, const struct tree_reloader *r)
-{
-	for (struct slice rest = r->version.paths, path; reload_paths_next(&rest, &path);) {
-		if (reload_paths_cover(l->paths, path) &&
-		    reloader_may(l->query->txn, r, path, R_OK))
-			return true;
-	}
-	return reloader_may_any(l->query->txn, r, l->paths, R_OK);
-}
-
 static bool
 covers_any(struct slice tops, struct slice paths)
 {
@@ -166,7 +154,8 @@ list_reloaders(struct reloader_list *l)
 			continue;
 		}
 		state = reloader_state(l, &r, host.name);
-		if (strcmp(state, "loaded") != 0 || may_read_paths(l, &r))
+		if (strcmp(state, "loaded") != 0 ||
+		    reloader_reads_within(l->query->txn, &r, l->paths))
 			json_array_append_new(rows, describe_reloader(l, &r, host.name, state));
 	}
 	json_object_set_new(l->query->reply, "reloaders", rows);
