@@ -147,6 +147,60 @@ def test_files():
           [404, 409, 400, 413])
 
 
+def shell(script: str) -> str:
+    return subprocess.check_output(['sh', '-ec', script], cwd=synced_path(MOUNT, '.'), text=True)
+
+
+def test_grants() -> None:
+    def listed(api: Api, **query: int) -> list:
+        return sorted((row['uid'], row['prefix'], row['read_only'])
+                      for row in api.pages('grants', 'grants', **query))
+    check('without /etcd, there are no grants', listed(root), [])
+    account = f'gov account --state {MOUNT}/../state'
+    shell(f"""{account} grant --read-only ann /a/; {account} grant ann /a/b/.c/
+        {account} grant bob /a/; {account} grant bob bare/; setfacl -dm u:7:r etcd""")
+    rows = [json.loads(line) for line in shell(f'{account} grants --json').splitlines()]
+    wanted = sorted((row['uid'], row['prefix'], row['read_only']) for row in rows)
+    check('govfsd and gov list the same grants', (listed(root), len(wanted)), (wanted, 5))
+    check('pages add up to them', (listed(root, limit=1), 'next' in root.get('grants', limit=1)),
+          (wanted, True))
+    check('uid selects grants', listed(root, uid=5001),
+          [(5001, '/a/', True), (5001, '/a/b/.c/', False)])
+    check('a user learns no names in a private directory', listed(bob, uid=5001), [])
+    shell('setfacl -m u:5001:rx etcd')
+    check('nor below one', listed(ann, uid=5002), [(5002, '/a/', False)])
+    check('the reply says so', [api.get('grants')['incomplete'] for api in (root, ann, bob)],
+          [False, True, True])
+    check('bad paging is refused',
+          {root.outcome('GET', 'grants', **bad) for bad in ({'limit': 0}, {'after': 'xx'})},
+          {INVALID})
+
+
+def test_if_access() -> None:
+    def chmod(mode: str) -> dict:
+        tag = root.get('entry', path='config/tagged/d', attributes=True)['access_tag']
+        return {'changes': [{'path': 'config/tagged/d', 'mode': mode, 'if_access': tag}]}
+    shell('mkdir -p config/tagged/d')
+    for command in ('rmdir d; mkdir d', 'chmod 750 d', 'chown 5002 d', 'chgrp 1 d',
+                    'setfacl -m u:7:r d', 'setfacl -dm u:7:r d'):
+        body = chmod('0777')
+        shell('cd config/tagged; ' + command)
+        check(f'if_access sees {command}', root.outcome('POST', 'changes', body), (412, 'conflict'))
+    body = chmod('0755')
+    root.put('config/tagged/d/new', 'x')
+    check('but no new entry', root.outcome('POST', 'changes', body), (200, None))
+    body['changes'][0]['if_access'] = 'x'
+    check('a malformed tag is refused', root.outcome('POST', 'changes', body), INVALID)
+    # Only the state machine can refuse a change that was compiled earlier.
+    shell('setfattr -n gov.approve -v 1 config/tagged')
+    proposal = f"proposals/{bob.post('proposals', message='open', **chmod('0777'))['proposal']}"
+    root.post('changes', break_glass=True, message='close', **chmod('0700'))
+    check('a change of access makes a proposal stale', root.get(proposal)['state'], 'stale')
+    check('and the commit checks the tag again',
+          (root.outcome('POST', proposal + '/review', {'verdict': 'approve'}),
+           root.get('entry', path='config/tagged/d')['mode']), ((412, 'conflict'), '0700'))
+
+
 def test_search():
     root.put('config/s/a/redis.conf', 'port 1\r\nHost REDIS redis\r\n')
     root.put('config/s/b', ('é' * 999 + 'xredis' + 'é' * 999).encode())
@@ -357,6 +411,6 @@ anonymous, root = Checked(LINK), follow_link(LINK, Checked)
 ann, bob = log_in('ann'), log_in('bob')
 for test in (test_description, test_files, test_search, test_diff, test_blame,
              test_review_and_rollout, test_sudo, test_steering, test_streams,
-             test_busy_replies, test_stalled_daemon):
+             test_grants, test_if_access, test_busy_replies, test_stalled_daemon):
     test()
 print('done\t')

@@ -1,5 +1,7 @@
 /*
  * grant_list.c: gov account grants, which finds the grants in the ACLs of /etcd.
+ *
+ * This does not use the "grants" request, which daemons before 0.6.0 lack.
  */
 #include "config.h"
 
@@ -21,21 +23,13 @@ struct listing {
 	json_t *rows;
 };
 
-/* A path that abbreviates a long name is shown as it is. */
 static json_t *
 prefix_of_directory(const char *dir)
 {
-	const struct slice path = space_key_path(&spaces[SPACE_ETCD], slice_str(dir));
 	json_t *prefix;
 	struct buf key;
 
-	buf_init(&key, LIMIT_PATH + LIMIT_ETCD_KEY);
-	if (!etcd_path_to_key(path, SLICE_EMPTY, &key)) {
-		buf_reset(&key);
-		buf_printf(&key, "%s%.*s", path.len > 0 ? "/" : "", (int)path.len,
-		    (const char *)path.ptr);
-	}
-	buf_u8(&key, '/');
+	etcd_grant_prefix(slice_str(dir), &key);
 	prefix = json_of_text(buf_slice(&key));
 	buf_fini(&key);
 	return prefix;
@@ -70,16 +64,13 @@ add_grant(struct listing *l, const char *dir, uint32_t uid, uint32_t bits)
 static void
 add_grants(struct listing *l, const char *dir, const json_t *facts, const json_t *parent)
 {
-	uint8_t bytes[LIMIT_KEY_NAME];
+	uint8_t bytes[LIMIT_KEY_NAME], parent_bytes[LIMIT_KEY_NAME];
 	const struct slice acl = key_access_acl(facts, POSIX_ACL_DEFAULT, bytes);
-	struct posix_acl_entry e;
+	const struct slice parent_acl = key_access_acl(parent, POSIX_ACL_DEFAULT, parent_bytes);
+	struct etcd_grant grant;
 
-	for (size_t i = 0; posix_acl_entry(acl, i, &e); i++) {
-		const uint32_t bits = key_access_grant(facts, e.id);
-
-		if (e.tag == ACL_USER && bits > key_access_grant(parent, e.id))
-			add_grant(l, dir, e.id, bits);
-	}
+	for (size_t i = 0; etcd_grant_next(acl, parent_acl, &i, &grant);)
+		add_grant(l, dir, grant.uid, grant.bits);
 }
 
 /* Recurses up to LIMIT_DEPTH. */

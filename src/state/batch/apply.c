@@ -10,6 +10,7 @@
 
 #include <errno.h>
 
+#include "tree/access_tag.h"
 #include "tree/permission.h"
 #include "tree/rules.h"
 
@@ -229,6 +230,8 @@ translate_item(struct plan *p, const struct apply_item *i, const struct spot *s,
 		    .flags = SETATTR_MTIME, .mtime_ns = apply_mtime(i)};
 		break;
 	case APPLY_UNCHANGED:
+		if (access_tag_differs(p->txn, i, s->now.ino != 0 ? &s->now : NULL))
+			return plan_refuse(p, -ESTALE, stale);
 		break;
 	}
 	if (c.kind == COMMAND_birth || c.kind == COMMAND_mkdir || c.kind == COMMAND_symlink)

@@ -1,4 +1,5 @@
 libstate_a_SOURCES += \
+	src/state/tree/access_tag.c src/state/tree/access_tag.h \
 	src/state/tree/credentials.c \
 	src/state/tree/credentials.h \
 	src/state/tree/approvers.c src/state/tree/approvers.h \

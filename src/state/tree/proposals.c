@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 
+#include "tree/access_tag.h"
 #include "tree/schema.h"
 
 /* Stored in the state of a proposal and in the verdict of a note. */
@@ -137,6 +138,8 @@ has_changed(struct store_txn *txn, const struct apply_item *item, uint64_t since
 		there = tree_lookup(txn, dir, name, &a);
 	} while (there && S_ISDIR(a.mode) && path.len != 0 &&
 	    tree_name_rev(txn, dir, name) <= since);
+	if (access_tag_differs(txn, item, there && path.len == 0 ? &a : NULL))
+		return true;
 	if (there && path.len == 0 && item->what == APPLY_ATTR)
 		return false;
 	return tree_name_rev(txn, dir, name) > since ||

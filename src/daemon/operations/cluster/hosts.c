@@ -157,6 +157,7 @@ answer_hosts(struct ctl_call *c, json_t *request, json_t *reply)
 		json_object_set_new(o, "since_s", json_integer((json_int_t)(m.since_ns /
 		    NS_PER_S)));
 		set_host_state(o, txn, &st, id, m.name);
+		set_told(o, txn, m.name, "version");
 		add_places(o, txn, id);
 		if (m.disposable)
 			json_object_update_new(o, json_pack("{s:b, s:b}", "disposable", true,

@@ -13,6 +13,7 @@
 #include "past/evicted.h"
 #include "past/past.h"
 #include "rules/labels.h"
+#include "tree/access_tag.h"
 #include "tree/life_text.h"
 #include "tree/rollouts.h"
 
@@ -329,6 +330,8 @@ query_get(struct query *q, struct slice *ret_bytes)
 	if (err != 0)
 		return err;
 	err = read_describe(&c, q->reply);
+	if (err == 0 && c.wants_attributes && c.at == 0)
+		json_set_id(q->reply, "access_tag", access_tag_of(view(&c), &c.node));
 	return err != -ENODATA ? err : ctl_refuse(q->reply, err, "the content at that revision is "
 	    "no longer retained; 'gov log PATH' lists the retained changes");
 }

@@ -1,0 +1,62 @@
+/*
+ * access_tag.c: see access_tag.h.
+ */
+#include "config.h"
+
+#include "tree/access_tag.h"
+
+#include <assert.h>
+
+#include "base/posix_acl.h"
+#include "store/digest.h"
+#include "tree/schema.h"
+
+/* Continues the hash `before' with the node's attributes and one of its ACLs. */
+static uint64_t
+hash_with_acl(uint64_t before, struct store_txn *txn, const struct attr *a, const char *name)
+{
+	uint8_t bytes[2 * sizeof(uint64_t) + 3 * sizeof(uint32_t)], hash[DIGEST_LEN];
+	struct buf fields = schema_value(bytes, sizeof(bytes));
+	struct slice acl = SLICE_EMPTY;
+	struct reader in;
+
+	buf_u64(&fields, before);
+	buf_u64(&fields, a->ino);
+	buf_u32(&fields, a->uid);
+	buf_u32(&fields, a->gid);
+	buf_u32(&fields, a->mode);
+	assert(buf_error(&fields) == 0);
+	(void)tree_xattr_get(txn, a->ino, slice_str(name), &acl);
+	digest_hash(buf_slice(&fields), acl, hash);
+	reader_init(&in, slice_of(hash, sizeof(hash)));
+	return reader_u64(&in);
+}
+
+uint64_t
+access_tag_of(struct store_txn *txn, const struct attr *a)
+{
+	const uint64_t access = hash_with_acl(0, txn, a, POSIX_ACL_ACCESS);
+
+	return hash_with_acl(access, txn, a, POSIX_ACL_DEFAULT) | 1;
+}
+
+struct apply_item
+access_tag_item(struct slice path, uint64_t tag)
+{
+	assert(tag != 0);
+	return (struct apply_item){APPLY_UNCHANGED, .uid = (uint32_t)(tag >> 32),
+	    .gid = (uint32_t)tag, .path = path};
+}
+
+bool
+access_tag_differs(struct store_txn *txn, const struct apply_item *item, const struct attr *a)
+{
+	const uint64_t tag = (uint64_t)item->uid << 32 | item->gid;
+	struct tree_meta meta;
+
+	if (item->what != APPLY_UNCHANGED || tag == 0)
+		return false;
+	if (!tree_meta_get(txn, &meta) || meta.level < LEVEL_ACCESS_TAG)
+		return false;
+	return a == NULL || access_tag_of(txn, a) != tag;
+}

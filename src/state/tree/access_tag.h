@@ -1,0 +1,22 @@
+/*
+ * access_tag.h: a checksum of a node's identity, owner, group, mode and ACLs.
+ *
+ * A change set can require that the tag is unchanged.  No revision can serve for that: `rev' misses
+ * a change of access, and a directory's `attr_rev' changes with every new entry.  Tags are stored
+ * in the log and in proposals, so their computation must never change.
+ */
+#ifndef TREE_ACCESS_TAG_H
+#define TREE_ACCESS_TAG_H
+
+#include "command/command.h"
+#include "tree/tree.h"
+
+enum { LEVEL_ACCESS_TAG = 14 }; /* the state machine checks access_tag_item() */
+
+uint64_t access_tag_of(struct store_txn *, const struct attr *); /* never 0 */
+/* An APPLY_UNCHANGED with the tag in `uid' and `gid', which older releases accept and ignore. */
+struct apply_item access_tag_item(struct slice path, uint64_t tag);
+/* Does the item require a tag that the node (NULL: absent) does not have? */
+bool access_tag_differs(struct store_txn *, const struct apply_item *, const struct attr *);
+
+#endif
