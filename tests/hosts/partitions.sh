@@ -29,3 +29,13 @@ crash() {
 is_unwritable() { ! gov status --json --state "$1" | jq -e .writable > /dev/null; }
 show_agents() { [ "$tap_failed" = 0 ] || diag "$(partition list; tail -n 20 "$DIR"/?/agent.log)"; }
 has_problem() { field team .problem | grep -q "$1"; }
+# partition_web NAME: starts the partition's web server on host 1, and prints a login link
+partition_web() {
+	local port
+	port=$(free_port)
+	printf '\n[host]\nweb = %s\n' "$port" >> "$DIR/1/clusters/$1.conf"
+	kill -HUP "$(cat "$DIR/1/state.d/$1.pid")"
+	wait_for 30 grep -q ":$(printf %04X "$port") 00000000:0000 0A" /proc/net/tcp &&
+	    wait_for 30 writes "$(mount_of 1 "$1")" > /dev/null &&
+	    gov web --state "$DIR/1/state.d/$1"
+}

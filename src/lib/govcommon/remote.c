@@ -119,3 +119,18 @@ gov_remote_identify(void)
 	owner.uid = (uid_t)gov_int(reply, "uid");
 	return true;
 }
+
+const char *
+gov_remote_find_partition(const char *rel)
+{
+	const struct slice top = slice_of(rel, strcspn(rel, "/"));
+	json_t *name;
+	size_t i;
+
+	assert(whoami != NULL);
+	json_array_foreach(json_object_get(whoami, "partitions"), i, name) {
+		if (json_is_string(name) && slice_eq(top, slice_str(json_string_value(name))))
+			return json_string_value(name);
+	}
+	return NULL;
+}

@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# A partition's paths, by its own URL and by the root's URL.
+# shellcheck disable=SC2317
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/remote/remote.sh"
+. "$GOV_SRC/tests/hosts/partitions.sh"
+need curl jq
+need_release cd94baa1
+GOVFSD=$release/govfsd GOV=$release/gov patient_up 1
+root_url=$(cluster web 1 | cut -d/ -f1-3)
+cluster partitions
+partition create team --hosts all --timeout 5m > /dev/null || bail_out 'there is no partition'
+team_url=$(partition_web team | cut -d/ -f1-3)
+A=$(host 1)
+root_token=$(gov token create ci --mount "$A")
+team_token=$(gov token create ci --mount "$A/team")
+by_root() { GOV_URL=$root_url GOV_API_TOKEN=$root_token "${client:-$GOV}" "$@"; }
+by_team() { GOV_URL=$team_url GOV_API_TOKEN=$team_token gov "$@"; }
+visible_to() { # TOKEN-NAME PATH
+	curl -q -s -H "Authorization: Bearer $(gov token create "$1" --path "$2" --mount "$A")" \
+	    "$root_url/api/v1/whoami" | jq -c '[.paths, .partitions]'
+}
+
+ok "the partition's URL takes the path of its link" by_team put /gov/team/config/x <<< text
+for path in /gov/team/config/x "$(mount_of 1 team)/config/x" config/x; do
+	is "$(by_team cat "$path")" text "${path#"$DIR"} names that file"
+done
+ok 'gov sync takes the link itself' by_team sync --all /gov/team > /dev/null
+for path in /gov/config/x /gov/teams/config/x /gov/team/../config/x; do
+	like "$(by_team cat $path 2>&1)" '*leads out of*' "$path is outside"
+done
+
+ok 'govfsd 0.5.0 names no partitions, so gov sync succeeds' by_root sync team > /dev/null
+cluster kill 1
+cluster start 1
+cluster ready
+cluster web 1 > /dev/null
+client=$release/gov ok 'gov 0.5.0 works with the new govfsd' by_root sync config > /dev/null
+
+for option in '' --all --loaded; do
+	for path in "$A/team/config/x" team config/../team/config; do
+		like "$(by_root sync ${option:+"$option"} "$path" 2>&1; echo "exit $?")" \
+		    '*in the partition team*exit 1' "the root's URL refuses sync $option ${path#"$DIR"}"
+	done
+done
+for path in "$A" teams config/team; do
+	ok "but not ${path#"$DIR"}" by_root sync --all "$path" > /dev/null
+done
+for command in status health; do
+	ok "$command still succeeds" wait_for 30 by_root $command "$A/team" > /dev/null
+	like "$(by_root $command "$A/team" 2>&1 > /dev/null)" \
+	    '*warning: *partition team*root cluster*' '... with a warning'
+	is "$(by_root $command config 2>&1 > /dev/null)" '' '... only for such a path'
+done
+ok 'gov log still shows the history of the link' by_root log team > /dev/null
+is "$(visible_to narrow config)" '[["config"],null]' 'a token sees no partition outside its paths'
+is "$(visible_to inner team/config)" '[["team/config"],["team"]]' 'it sees one that they lead into'
+show_agents
+done_testing
