@@ -22,6 +22,9 @@ like "$(ls host/licenses/)" '*libfuse3*libjs-codemirror*libraft*' 'the licences 
 mapfile -t links < <(grep -oP '\]\(\K[^)#:]+(?=[)#])' host/README.md)
 ok "the README's links and the guides' scripts are at the top of the archive" \
     env -C host ls -dL "${links[@]}" examples/{instances,register-by-descriptor}
+[ -n "${GOV_PORTABLE:-}" ] ||
+    like "$(make -n -C "$GOV_BUILD" -o gov portable/gov)" '*> portable/gov.inputs*' \
+	'another build links again, because make cannot see that a library was updated'
 
 export DESTDIR=$tmp/root
 local=root/usr/local
