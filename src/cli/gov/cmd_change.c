@@ -12,9 +12,45 @@
 #include "gov/files.h"
 #include "govhistory/changeset.h"
 
+enum { COMMIT_PRINTS = 1, COMMIT_SKIPS_MISSING = 2 };
+
+/* Removes the change whose path the reply reports as missing.  False: there is none. */
+static bool
+drop_missing(json_t *changes, const json_t *reply)
+{
+	char *missing = gov_json_path(reply, "path");
+	bool found = false;
+
+	/* From the end: if a path is given twice, the second deletion fails. */
+	for (size_t i = json_array_size(changes); i > 0 && !found; i--) {
+		char *path = gov_json_path(json_array_get(changes, i - 1), "path");
+
+		found = strcmp(path, missing) == 0 && json_array_remove(changes, i - 1) == 0;
+		free(path);
+	}
+	free(missing);
+	return found;
+}
+
+/* The cluster decides what is missing, because this host's view may be stale. */
+static json_t *
+submit_existing(const struct gov_place *place, json_t *request /* takes */)
+{
+	json_t *changes = json_object_get(request, "changes"), *reply;
+
+	reply = submit_request(place, json_deep_copy(request));
+	while (gov_refusal(reply) == REFUSAL_not_found && drop_missing(changes, reply)) {
+		json_decref(reply);
+		reply = json_array_size(changes) == 0 ? json_pack("{s:b}", "ok", true) :
+		    submit_request(place, json_deep_copy(request));
+	}
+	json_decref(request);
+	return reply;
+}
+
 /* Commits the changes, or proposes them if they need approval. */
 static int
-commit_changes(const struct gov_place *place, const char *what, json_t *changes, bool prints)
+commit_changes(const struct gov_place *place, const char *what, json_t *changes, unsigned flags)
 {
 	const struct gov_args args = {.json = gov_json_enabled()};
 	const struct commit_options options = {0};
@@ -24,11 +60,12 @@ commit_changes(const struct gov_place *place, const char *what, json_t *changes,
 	request = commit_request("apply", &options);
 	json_object_set_new(request, "changes", changes);
 	json_set_number(request, "umask", 0777 & ~submit_default_mode(S_IFDIR));
-	reply = submit_request(place, request);
+	reply = flags & COMMIT_SKIPS_MISSING ? submit_existing(place, request) :
+	    submit_request(place, request);
 	code = commit_report(&args, what, &options, reply);
 	if (*gov_str(reply, "warning") != '\0')
 		gov_note("warning: %s: %s", what, gov_str(reply, "warning"));
-	if (code == EXIT_OK && args.json && prints)
+	if (code == EXIT_OK && args.json && (flags & COMMIT_PRINTS))
 		gov_print_json(json_pack("{s:I}", "rev", gov_int(reply, "rev")));
 	json_decref(reply);
 	return code;
@@ -62,7 +99,8 @@ find_entry(const struct gov_args *args, const char *path, struct gov_place *ret)
 
 /* Makes the same change to every operand, in one revision. */
 static int
-change_operands(const struct gov_args *args, find_fn *find, json_t *change /* takes */)
+change_operands(const struct gov_args *args, find_fn *find, unsigned flags,
+    json_t *change /* takes */)
 {
 	struct gov_place first = {0}, place;
 	json_t *changes = json_array();
@@ -82,7 +120,8 @@ change_operands(const struct gov_args *args, find_fn *find, json_t *change /* ta
 		gov_place_fini(&place);
 	}
 	if (code == EXIT_OK)
-		code = commit_changes(&first, args->argv[0], json_incref(changes), true);
+		code = commit_changes(&first, args->argv[0], json_incref(changes),
+		    flags | COMMIT_PRINTS);
 	gov_place_fini(&first);
 	json_decref(changes);
 	json_decref(change);
@@ -91,18 +130,19 @@ change_operands(const struct gov_args *args, find_fn *find, json_t *change /* ta
 
 /* ---- gov rm ---- */
 
-enum { RM_RECURSIVE, RM_IF_REV };
+enum { RM_RECURSIVE, RM_IF_REV, RM_FORCE };
 
 static int
 rm_run(const struct gov_args *args)
 {
 	const char *if_rev = args->value[RM_IF_REV];
+	const unsigned flags = args->value[RM_FORCE] != NULL ? COMMIT_SKIPS_MISSING : 0;
 	uint64_t rev = 0;
 
 	if (if_rev != NULL && (args->argc != 1 || !gov_parse_rev(if_rev, &rev) || rev == 0))
 		return gov_misuse("rm: --if-rev takes a revision number and exactly one path");
-	return change_operands(args, find_entry, json_pack("{s:b, s:b, s:o*}", "delete", true,
-	    "recursive", args->value[RM_RECURSIVE] != NULL, "if_rev",
+	return change_operands(args, find_entry, flags, json_pack("{s:b, s:b, s:o*}",
+	    "delete", true, "recursive", args->value[RM_RECURSIVE] != NULL, "if_rev",
 	    rev != 0 ? json_integer((json_int_t)rev) : NULL));
 }
 
@@ -116,6 +156,7 @@ const struct cmd cmd_rm = {
 	.options = {
 		[RM_RECURSIVE] = {'r', "recursive", NULL, "also delete a directory's contents"},
 		[RM_IF_REV] = {0, "if-rev", "REV", "exit 4 unless the file is at this revision"},
+		[RM_FORCE] = {'f', "force", NULL, "ignore paths that do not exist"},
 		GOV_OPTION_MESSAGE,
 		GOV_OPTION_GLASS,
 	},
@@ -140,7 +181,7 @@ mkdir_run(const struct gov_args *args)
 	else
 		json_set_number(change, "if_rev", 0);
 	return change_operands(args,
-	    args->value[MKDIR_PARENTS] != NULL ? find_followed : find_entry, change);
+	    args->value[MKDIR_PARENTS] != NULL ? find_followed : find_entry, 0, change);
 }
 
 const struct cmd cmd_mkdir = {
@@ -183,7 +224,7 @@ set_attribute(const struct gov_place *place, const char *what, const char *name,
 
 	gov_json_set_path(change, place->rel);
 	if (code == EXIT_OK)
-		code = commit_changes(place, what, json_pack("[O]", change), false);
+		code = commit_changes(place, what, json_pack("[O]", change), 0);
 	json_decref(change);
 	return code;
 }
@@ -270,7 +311,7 @@ attr_run(const struct gov_args *args)
 		code = print_attributes(args, &place);
 	} else if (code == EXIT_OK) {
 		gov_json_set_path(change, place.rel);
-		code = commit_changes(&place, path, json_pack("[O]", change), true);
+		code = commit_changes(&place, path, json_pack("[O]", change), COMMIT_PRINTS);
 	}
 	gov_place_fini(&place);
 	json_decref(change);

@@ -101,6 +101,13 @@ cmd_list_options(const struct cmd *cmd, struct cmd_option ret[CMD_OPTIONS_MAX])
 	return list_accepted(cmd, ret) - (cmd_works_by_url(cmd) ? 0 : N_URL_OPTIONS);
 }
 
+/* As for ls(1) and rm(1). */
+static bool
+accepts_capital_r(const struct gov_option *o)
+{
+	return strcmp(o->name, "recursive") == 0;
+}
+
 static void
 parser_init(struct parser *p, const struct cmd *cmd)
 {
@@ -120,6 +127,8 @@ parser_init(struct parser *p, const struct cmd *cmd)
 			p->shorts[len++] = o->letter;
 		if (o->letter != 0 && o->arg != NULL)
 			p->shorts[len++] = ':';
+		else if (accepts_capital_r(o))
+			p->shorts[len++] = 'R';
 	}
 }
 
@@ -159,6 +168,8 @@ find_option(const struct parser *p, int c)
 	for (size_t i = 0; c != 0 && i < p->n_options; i++) {
 		if (c == p->options[i].option.letter || c == GETOPT_SLOT + p->options[i].slot)
 			return &p->options[i];
+		if (c == 'R' && accepts_capital_r(&p->options[i].option))
+			return &p->options[i];
 	}
 	return NULL;
 }
@@ -193,12 +204,17 @@ static int
 reject_option(const struct parser *p, const char *word)
 {
 	const struct cmd_option *o = find_option(p, optopt);
+	const char *meant;
 
 	if (o != NULL)
 		return gov_misuse("%s: option --%s %s", p->cmd->name, o->option.name,
 		    o->option.arg != NULL ? "requires a value" : "does not take a value");
 	if (optopt != 0)
 		return gov_misuse("%s: unrecognized option '-%c'", p->cmd->name, optopt);
+	meant = suggest_option(p->cmd, word);
+	if (meant != NULL)
+		return gov_misuse("%s: unrecognized option '%s'; did you mean '--%s'?",
+		    p->cmd->name, word, meant);
 	return gov_misuse("%s: unrecognized or ambiguous option '%s'", p->cmd->name, word);
 }
 
@@ -212,6 +228,13 @@ check_operands(const struct cmd *cmd, const struct gov_args *args)
 		return gov_misuse("%s: extra operand '%s' (at most %d allowed)", cmd->name,
 		    args->argv[cmd->max_args], cmd->max_args);
 	return EXIT_OK;
+}
+
+static bool
+is_message_as_mount(const struct cmd_option *o, const char *value)
+{
+	return strcmp(o->option.name, "mount") == 0 && strchr(value, ' ') != NULL &&
+	    strchr(value, '/') == NULL;
 }
 
 int
@@ -229,6 +252,8 @@ cmd_parse(const struct cmd *cmd, int argc, char **argv, struct gov_args *ret,
 
 		if (c == 'm' && o != NULL && o->option.arg == NULL)
 			m_flag = o;
+		if (c == 'm' && o != NULL && is_message_as_mount(o, optarg))
+			gov_note("%s: -m means --mount here, not --message", cmd->name);
 		if (c == GETOPT_OPERAND)
 			argv[ret->argc++] = optarg;
 		else if (o != NULL && o->slot >= SLOT_URL)

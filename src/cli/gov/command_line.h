@@ -40,10 +40,15 @@ int cmd_select_url(const struct cmd *, const struct gov_args *, struct gov_remot
 /* help.c */
 void help_print_groups(FILE *, const struct cmd_group *);
 void help_print_usage(FILE *, const struct cmd *);
+void help_print_actions(FILE *, const struct cmd *);
 void help_print_command(FILE *, const struct cmd *);
 
 /* suggest.c: what to type after "gov" instead of an unknown word; NULL if nothing is similar. */
 const char *suggest_command(const struct cmd_group *, const char *word);
+/* The name of the long option that resembles "--WORD[=VALUE]", or NULL. */
+const char *suggest_option(const struct cmd *, const char *word);
+/* After a failure: prints a hint if the first operand is a subcommand of another tool. */
+void suggest_after_failure(const struct cmd *, const struct gov_args *);
 
 /* completion.c: prints the script for "bash" or "zsh".  Returns an exit code. */
 int completion_print(const struct cmd_group *, const char *shell);

@@ -7,6 +7,35 @@
 
 #include "gov/command_line.h"
 
+/*
+ * For both shells: takes the words before the cursor, and prints the hosts or services that fit
+ * there.  Other users choose those names, and compgen expands its words, so only plain names pass.
+ */
+static const char names_function[] =
+    "_gov_names()\n"
+    "{\n"
+    "\tlocal word previous='' list key n=0\n"
+    "\tlocal -a cluster=()\n"
+    "\tfor word in \"${@:3}\"; do\n"
+    "\t\t[[ $word != '=' ]] || continue\n"
+    "\t\tcase $previous:$word in\n"
+    "\t\t--mount:* | --state:*) cluster+=(\"$previous=$word\") word='' ;;\n"
+    "\t\t:--mount=* | :--state=*) cluster+=(\"$word\") word='' ;;\n"
+    "\t\t-*:* | :-*=* | :--json | :--up) word='' ;;\n"
+    "\t\t:-*) ;;\n"
+    "\t\t*) n=$((n + 1)) word='' ;;\n"
+    "\t\tesac\n"
+    "\t\tprevious=$word\n"
+    "\tdone\n"
+    "\tcase $2:$n:$previous:${@: -1} in\n"
+    "\tmember:1::* | transfer:0::* | log:*:--host) list=members key=host ;;\n"
+    "\tservices:0::*) list=services key=name ;;\n"
+    "\t*) return 0 ;;\n"
+    "\tesac\n"
+    "\ttimeout 5 gov $list --json \"${cluster[@]}\" 2>/dev/null |\n"
+    "\t    grep -oE \"\\\"$key\\\":\"'\"[A-Za-z0-9._@/+-]+\"' | cut -d '\"' -f 4\n"
+    "}\n";
+
 static void
 each_command(const struct cmd_group *groups, void (*print)(const struct cmd *))
 {
@@ -46,6 +75,7 @@ print_bash_case(const struct cmd *cmd)
 static void
 print_bash(const struct cmd_group *groups)
 {
+	fputs(names_function, stdout);
 	printf("_gov()\n{\n"
 	    "\tlocal cur=${COMP_WORDS[COMP_CWORD]} words='' options='' actions=''\n"
 	    "\tlocal commands='");
@@ -58,10 +88,12 @@ print_bash(const struct cmd_group *groups)
 	    "\t\twords=\"$commands help\"\n"
 	    "\telif [[ $cur == -* && \"${COMP_WORDS[*]:0:COMP_CWORD} \" != *' -- '* ]]; then\n"
 	    "\t\twords=$options\n"
-	    "\telif [ \"$COMP_CWORD\" = 2 ]; then\n"
+	    "\telif [ \"$COMP_CWORD\" = 2 ] && [ -n \"$actions\" ]; then\n"
 	    "\t\twords=$actions\n"
 	    "\telif [ \"${COMP_WORDS[*]:1:COMP_CWORD-1}\" = 'debug fault' ]; then\n"
 	    "\t\twords=$(gov debug fault 2>/dev/null | cut -d ' ' -f 1)\n"
+	    "\telse\n"
+	    "\t\twords=$(_gov_names \"${COMP_WORDS[@]:0:COMP_CWORD}\")\n"
 	    "\tfi\n"
 	    "\tmapfile -t COMPREPLY < <(compgen -W \"$words\" -- \"$cur\")\n"
 	    "}\n"
@@ -128,6 +160,7 @@ print_zsh_case(const struct cmd *cmd)
 static void
 print_zsh(const struct cmd_group *groups)
 {
+	fputs(names_function, stdout);
 	puts("_gov()\n{\n"
 	    "\tlocal -a gov_commands=(\n"
 	    "\t\t'help:show the options of a command'");
@@ -136,6 +169,9 @@ print_zsh(const struct cmd_group *groups)
 	    "\tif (( CURRENT == 2 )) || [[ $words[2] == help ]]; then\n"
 	    "\t\t_describe command gov_commands\n"
 	    "\t\treturn\n"
+	    "\tfi\n"
+	    "\tif [[ $PREFIX != -* ]]; then\n"
+	    "\t\tcompadd -- $(_gov_names \"${(@Q)words[1,CURRENT-1]}\") && return\n"
 	    "\tfi\n"
 	    "\tshift words\n"
 	    "\t(( CURRENT-- ))\n"

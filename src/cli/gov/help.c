@@ -67,20 +67,27 @@ help_print_usage(FILE *f, const struct cmd *cmd)
 }
 
 void
-help_print_command(FILE *f, const struct cmd *cmd)
+help_print_actions(FILE *f, const struct cmd *cmd)
 {
-	struct cmd_option options[CMD_OPTIONS_MAX];
-	size_t n = cmd_list_options(cmd, options);
 	char term[LINE_WIDTH];
 
-	help_print_usage(f, cmd);
-	fprintf(f, "%s\n", cmd->help);
 	if (cmd->actions != NULL)
 		fputs("\nActions:\n", f);
 	for (const struct gov_action *a = cmd->actions; a != NULL && a->name != NULL; a++) {
 		snprintf(term, sizeof(term), "%s %s", a->name, a->args);
 		print_entry(f, term, OPTION_WIDTH, a->help);
 	}
+}
+
+void
+help_print_command(FILE *f, const struct cmd *cmd)
+{
+	struct cmd_option options[CMD_OPTIONS_MAX];
+	size_t n = cmd_list_options(cmd, options);
+
+	help_print_usage(f, cmd);
+	fprintf(f, "%s\n", cmd->help);
+	help_print_actions(f, cmd);
 	fputs("\nOptions:\n", f);
 	for (size_t i = 0; i < n; i++)
 		print_option(f, &options[i]);

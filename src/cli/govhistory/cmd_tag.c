@@ -74,6 +74,20 @@ change_tag(const struct gov_place *place, const char *name, const char *rev_text
 	return gov_json_done(reply != NULL ? EXIT_OK : EXIT_FAILED);
 }
 
+/* Subcommands of other tools are valid tag names. */
+static void
+warn_of_verb(const char *name)
+{
+	static const char *const verbs[] = {"list", "ls", "show", "add", "create", "delete",
+	    "remove", "rm"};
+
+	for (size_t i = 0; i < sizeof(verbs) / sizeof(*verbs); i++) {
+		if (strcmp(name, verbs[i]) == 0)
+			gov_note("warning: '%s' was taken as the name of a tag; 'gov tag' lists "
+			    "the tags, and 'gov tag -d %s' deletes this one", name, name);
+	}
+}
+
 static int
 tag_run(const struct gov_args *args)
 {
@@ -96,6 +110,8 @@ tag_run(const struct gov_args *args)
 	else if (n > 0 && name != NULL)
 		gov_note("the tag already exists and was not moved; to move it to the latest "
 		    "revision, run: gov tag '%s' now", name);
+	if (code == EXIT_OK && name != NULL && !goes)
+		warn_of_verb(name);
 	gov_place_fini(&place);
 	return code;
 }

@@ -49,6 +49,8 @@ bool compare_revisions(const struct gov_place *, uint64_t from, uint64_t to,
 /* patch.c: as git prints them, which patch(1) and git apply take.  What a patch can't have, as
  * owners and directories, is a line that begins with #. */
 void patch_print(const struct gov_place *, const struct differences *, bool colours, FILE *);
+/* difference_json(), with the patch in "diff" unless the difference was evicted. */
+json_t *patch_json(const struct gov_place *, struct difference *);
 
 /* Of a change, as the daemon tells it: who, "anna (root)" if he has become another; and
  * when, in the time zone of the caller. */

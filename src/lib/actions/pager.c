@@ -87,6 +87,12 @@ pager_begin(void)
 }
 
 bool
+pager_is_terminal(void)
+{
+	return on_terminal;
+}
+
+bool
 pager_colours(void)
 {
 	const char *term = getenv("TERM"), *no = getenv("NO_COLOR");

@@ -167,9 +167,33 @@ patch_print(const struct gov_place *place, const struct differences *all, bool c
 	for (size_t i = 0; i < all->n && !ferror(f); i++) {
 		const struct difference *d = &all->at[i];
 
+		if (difference_is_evicted(d)) {
+			put_comment(place, d, f);
+			continue;
+		}
 		if (has_more(all, i))
 			put_comment(place, d, f);
 		if (is_for_patch(d))
 			put_kinds(place, &o, d);
 	}
+}
+
+json_t *
+patch_json(const struct gov_place *place, struct difference *d)
+{
+	json_t *o = difference_json(place, d);
+	char *text = NULL;
+	size_t len = 0;
+	FILE *f;
+
+	if (difference_is_evicted(d))
+		return o;
+	f = open_memstream(&text, &len);
+	if (f == NULL)
+		exit(gov_fail("out of memory"));
+	patch_print(place, &(const struct differences){d, 1}, false, f);
+	fclose(f);
+	json_object_set_new(o, "diff", json_stringn(text, len));
+	free(text);
+	return o;
 }

@@ -24,24 +24,11 @@ changes_print_diff(const struct gov_args *args, const struct gov_place *place,
 int
 changes_print_json(const struct gov_place *place, const struct differences *d, json_t *common)
 {
-	char *text = NULL;
-	size_t len = 0;
-	FILE *f;
-	json_t *o;
-
 	for (size_t i = 0; i < d->n; i++) {
-		struct differences one = {&d->at[i], 1};
+		json_t *o = patch_json(place, &d->at[i]);
 
-		f = open_memstream(&text, &len);
-		if (f == NULL)
-			exit(gov_fail("out of memory"));
-		patch_print(place, &one, false, f);
-		fclose(f);
-		o = difference_json(place, &d->at[i]);
-		json_object_set_new(o, "diff", json_stringn(text, len));
 		json_object_update(o, common);
 		gov_print_json(o);
-		free(text);
 	}
 	json_decref(common);
 	return EXIT_OK;
