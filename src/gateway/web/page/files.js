@@ -13,6 +13,7 @@ import {button, Chooser, h, note, redraw, table} from './dom.js';
 import {hasDraft} from './editor.js';
 import {bytesOf, decode, describeFormat} from './encoding.js';
 import {askExport} from './export.js';
+import {keptEditNotices} from './kept_edits.js';
 import {decodedUrl, isInGateway, shownName, storedAs} from './keys.js';
 import {askFreeze, frozenList, lockList, trialList} from './locks.js';
 import {groupName, userName} from './people.js';
@@ -141,6 +142,7 @@ function notices(snapshot, key, node, rules) {
     openRollouts().filter((rollout) => rollout.files.some(here)).map(({id}) => callout('info',
       h('a', {href: `#/rollouts/${id}`}, `Rollout ${id}`),
       ' is delivering a new version of this file. The committed version is shown here.')),
+    keptEditNotices(key),
     node?.type === 'file' && reloadNotice(key),
     rules?.frozen && callout('info', frozenList(rules.freezes)),
     trials.length > 0 && callout('warning',

@@ -1,21 +1,21 @@
 // metrics.js: the last hour as small graphs; writes by stage, who is busiest, what was slow.
 
 import {every, want} from './api.js';
+import {chart} from './chart.js';
 import {h, note, section, table} from './dom.js';
 import {fileLink, heading, hostLink, loaded} from './widgets.js';
 import {clock, count, duration, name, rate} from './words.js';
 
-const STEP_S = 10;
-const WIDTH = 360;
-const HEIGHT = 60;
+// govfsd reports a latency of 0 for an interval without writes.
+const LATENCY = {print: duration, least: 1, zeroIsGap: true};
 
 const GRAPHS = [
-  ['changes_per_s', 'Changes per second', rate],
-  ['p50_ms', 'Write latency, median', duration],
-  ['p99_ms', 'Write latency, p99', duration],
-  ['behind_s', 'Maximum replication lag', (s) => duration(1000 * s)],
-  ['locks', 'Lock holders and waiters', count],
-  ['alarms', 'Alarms', count],
+  {key: 'changes_per_s', title: 'Changes per second', print: rate, least: 1},
+  {key: 'p50_ms', title: 'Write latency, median', ...LATENCY},
+  {key: 'p99_ms', title: 'Write latency, p99', ...LATENCY},
+  {key: 'behind_s', title: 'Maximum replication lag', print: (s) => duration(1000 * s), least: 1},
+  {key: 'locks', title: 'Lock holders and waiters', print: count, least: 2},
+  {key: 'alarms', title: 'Alarms', print: count, least: 2},
 ];
 
 const STAGES = {
@@ -27,23 +27,8 @@ const STAGES = {
   replay: 'delivery of remote changes to the kernel',
 };
 
-// The hour is filled from the right; in its first ten minutes, those are.
-function graph(points, [key, title, print]) {
-  const values = points.map((point) => point[key]);
-  const most = Math.max(...values);
-  const n = values.length > 60 ? 360 : 60;
-  const x = (i) => WIDTH - (values.length - 1 - i) * WIDTH / (n - 1);
-  const line = values.map((value, i) =>
-    `${x(i).toFixed(1)} ${(HEIGHT - 2 - (HEIGHT - 4) * (value / most || 0)).toFixed(1)}`).join('L');
-  return h('figure', null,
-    h('figcaption', null, title, h('strong', null, print(values.at(-1)))),
-    h('svg', {viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none', role: 'img',
-      'aria-label': `${title}: peak ${print(most)}`},
-    h('path', {class: 'area', d: `M${x(0)} ${HEIGHT}L${line}V${HEIGHT}Z`}),
-    h('path', {class: 'line', d: `M${line}`})),
-    h('div', {class: 'axis'}, h('span', null, `${n * STEP_S / 60} min ago`),
-      h('span', null, `peak ${print(most)}`), h('span', null, 'now')));
-}
+const graph = (points, metric) => chart(metric, points.map(({time_s, [metric.key]: value}) =>
+  ({time_s, value: metric.zeroIsGap && value === 0 ? undefined : value})));
 
 function hour({points}) {
   if (points.length === 0) return note('Data appears ten seconds after govfsd starts.');

@@ -5,6 +5,7 @@ import {change, every, mayWrite, want} from './api.js';
 import {revisionDiff} from './changes.js';
 import {diffs} from './diff.js';
 import {ask, button, Chooser, h, note, section, table} from './dom.js';
+import {keptEditSection} from './kept_edits.js';
 import {shownPath} from './keys.js';
 import {may} from './permissions.js';
 import {failureMessage, reloaderTable} from './reloaders.js';
@@ -128,6 +129,7 @@ function detail(snapshot, rollout) {
       maySteer(rollout) && actions(rollout)),
     callout(toneOf(rollout), explain(rollout), failure && failureMessage(failure)),
     open && rollout.warning && callout('warning', rollout.warning),
+    keptEditSection(rollout),
     open && [rings(rollout), section('Hosts', hostChooser.input(), hostTable(rollout.hosts))],
     reloaderSection(snapshot, rollout),
     section('Changes', null, open ? diffs(files) : rev ? revisionDiff(rev)

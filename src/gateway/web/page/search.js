@@ -1,14 +1,17 @@
-// search.js: finds text in the paths and contents of files.
+// search.js: finds text in the paths and contents of files, and among hosts and services.
 
 import {cached, expireCache, scan} from './api.js';
 import {field, h, note} from './dom.js';
 import {decodedUrl, isInGateway, shownName, shownPath} from './keys.js';
-import {checkbox, Cursor, empty, fileLink, form, heading, icon, loaded, select} from './widgets.js';
-import {content, resolve, some} from './words.js';
+import {allServices, serviceLink, serviceName} from './services.js';
+import {checkbox, Cursor, empty, fileLink, form, heading, hostLink, icon, loaded, select}
+  from './widgets.js';
+import {byName, content, count, name, resolve, some} from './words.js';
 
 /** @typedef {import('./types.js').Entry} Entry */
 
 const PAGE = 50;
+const MOST_NAMED = 10; // hosts, and services
 const cursor = new Cursor();
 
 /** @param {import('./types.js').Fields} fields */
@@ -45,7 +48,36 @@ export function searchResults(search) {
     cursor.pager(next)]);
 }
 
-/** @param {unknown} snapshot @param {import('./types.js').Route} route */
+/**
+ * @param {string} title @param {string} view that lists all of them
+ * @param {{label: string, link: unknown, detail: string}[]} found
+ */
+function namedResults(title, view, found) {
+  // The shortest name is the closest match: h4 comes before h40.
+  found.sort((a, b) => a.label.length - b.label.length || byName(a.label, b.label));
+  return found.length > 0 && h('div', {key: view, class: 'found'}, h('h2', null, title),
+    h('ul', {class: 'rows results'}, found.slice(0, MOST_NAMED).map(({link, detail}) =>
+      h('li', null, icon(view), link, note(name(detail))))),
+    found.length > MOST_NAMED && note([`And ${count(found.length - MOST_NAMED)} more in `,
+      h('a', {href: `#/${view}`}, title), '.']));
+}
+
+/** @param {import('./types.js').Snapshot} snapshot @param {string} q @param {boolean} matchCase */
+function hostsAndServices({hosts = []}, q, matchCase) {
+  const matches = (text = '') =>
+    (matchCase ? text.includes(q) : text.toLowerCase().includes(q.toLowerCase()));
+  const services = (allServices().value ?? []).filter((one) => matches(serviceName(one.name)));
+  const lists = [
+    namedResults('Hosts', 'hosts', hosts
+      .filter(({host, address, labels}) => [host, address, labels].some(matches))
+      .map(({host, role, address, labels}) => ({label: host, link: hostLink(host),
+        detail: [role, address, labels].filter(Boolean).join(' · ')}))),
+    namedResults('Services', 'services', services.map((one) =>
+      ({label: one.name, link: serviceLink(one), detail: `${some(one.up, 'instance')} up`})))];
+  return lists.some(Boolean) && [lists, h('h2', null, 'Files')];
+}
+
+/** @param {import('./types.js').Snapshot} snapshot @param {import('./types.js').Route} route */
 export function searchView(snapshot, {query}) {
   const {q = '', below = '/', where = 'both', exact} = Object.fromEntries(query);
   return [heading('Search'), h('section', null,
@@ -54,5 +86,7 @@ export function searchView(snapshot, {query}) {
       select('In', 'where', [['both', 'Paths and contents'], ['path', 'Paths'],
         ['content', 'Contents']], where),
       checkbox('Match case', 'exact', Boolean(exact)), h('button', {class: 'primary'}, 'Search')),
+    h('div', null, q && where !== 'content' && !resolve('', below) &&
+      hostsAndServices(snapshot, q, Boolean(exact))),
     q && searchResults({q, path: resolve('', below), in: where, match_case: Boolean(exact)}))];
 }
