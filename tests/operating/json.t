@@ -41,7 +41,7 @@ echo 1 > f
 has_keys put 'error' put -m why f <<< 2
 has_keys cat 'content_hex' cat f
 has_keys blame '' blame f
-has_keys log 'approved_by kind restored_rev traceparent from history time_s by mode gid' log f
+has_keys log 'approved_by kind restored_rev traceparent from history time_s by mode gid' log -p f
 has_keys log any log members "${S[@]}"
 has_keys diff any diff f
 has_keys restore 'alternatives to text' restore f

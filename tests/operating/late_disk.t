@@ -64,7 +64,7 @@ invite && mv token join
 identity=$(cat data/state/identity)
 umount -l data
 rm -r data/state
-like "$(gov join --if-needed -c $conf - < join 2>&1; echo $?)" '*not mounted*1' \
+like "$(gov join --if-needed -c $conf - < ./join 2>&1; echo $?)" '*not mounted*1' \
     'gov join --if-needed refuses while the disk is missing'
 start
 wait_for 3 grep -q 'not mounted' log
