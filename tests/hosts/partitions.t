@@ -60,6 +60,11 @@ nok 'on another host, a write fails' touch "$(host 3)/team/file"
 nok 'so does a write to the link itself' tee "$(host 3)/team" <<< text
 nok 'and mkdir -p' mkdir -p "$(host 3)/team/dir"
 like "$(gov put "$(host 3)/team/file" 2>&1 <<< text)" '*not mounted on this host*' 'gov says why'
+like "$(gov cat "$(host 3)/team/file" 2>&1; echo "exit $?")" '*not mounted on this host*exit 1' \
+    'and so does gov cat'
+is "$(gov cat --json "$(host 3)/team/file" 2> /dev/null | jq -r .refusal)" not_found \
+    'with the code of a missing file'
+like "$(gov cat "$(host 1)/team/file" 2>&1)" '*No such file*' 'a host of the partition does not'
 echo text | tee "$tmp/local" > "$(host 3)/config/file"
 nok 'mv does not replace the link' mv "$(host 3)/config/file" "$(host 3)/team"
 nok 'nor does mv from another file system' mv "$tmp/local" "$(host 3)/team"
