@@ -14,7 +14,7 @@
 #include "store/key.h"
 #include "store/store_internal.h"
 
-/* Finding a gap takes two seeks.  Where gaps are of little use, they are sought ever more rarely. */
+/* Finding a gap takes two seeks.  Where gaps are of little use, they are sought less often. */
 enum { MISSES_MIN = 2, MISSES_MAX = 128, USEFUL_HITS = 16 };
 
 struct gap {
