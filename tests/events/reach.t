@@ -44,6 +44,20 @@ is "$(stat -c '%i %h %Y %Z' "$b/far" "$b/far/deep")" \
     "$(stat -c '%i %h %Y %Z' "$a/far" "$a/far/deep")" "and the attributes"
 is "$(cat "$b/far/deep/x")" x "further down too"
 
+# In a directory that the kernel does not know, new names bypass the queue only if it is empty.
+mkdir -p "$a/unknown/deep"
+echo 1 > "$a/unknown/deep/first"
+caught_up
+helper=$(pgrep -P "$(cluster pid 2)" -x govfs-replay)
+kill -STOP "$helper"
+mkdir "$a/earlier" "$a/unknown/deep/second"
+# shellcheck disable=SC2317
+both_are_queued() { [ "$(metric 2 govfs_replay_queue)" -ge 2 ]; }
+ok "O3: a new name in an unknown directory waits for an earlier change" wait_for 5 both_are_queued
+kill -CONT "$helper"
+caught_up
+is "$(echo "$b"/unknown/deep/*)" "$b/unknown/deep/first $b/unknown/deep/second" "both names appear"
+
 # A walk through the directory, and no listing, before the watch.
 mkdir "$a/near"
 echo 1 > "$a/near/f"
