@@ -140,10 +140,16 @@ node_balance(struct mvcc_node *n)
 static struct mvcc_node *
 node_insert(struct mvcc_node *n, struct kv *kv)
 {
-	int order = n != NULL ? slice_cmp(kv_key(kv), kv_key(n->newest)) : 0;
+	int order = 0;
 
-	if (n == NULL)
+	if (n == NULL) {
 		n = etcd_alloc(sizeof(*n));
+	} else {
+		/* The key is elsewhere in memory.  The next node can load during that wait. */
+		__builtin_prefetch(n->child[0]);
+		__builtin_prefetch(n->child[1]);
+		order = slice_cmp(kv_key(kv), kv_key(n->newest));
+	}
 	if (order != 0) {
 		n->child[order > 0] = node_insert(n->child[order > 0], kv);
 		/* An overwrite changes no height or count, so the other child need not be read. */

@@ -15,6 +15,10 @@
 
 #include "base/log.h"
 
+/* uthash grows a table once a chain has this many keys (default: 10).  Each costs a cache miss. */
+#undef HASH_BKT_CAPACITY_THRESH
+#define HASH_BKT_CAPACITY_THRESH 7U
+
 void *
 copy_alloc(size_t size)
 {

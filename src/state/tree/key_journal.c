@@ -74,6 +74,7 @@ row_put(struct store_txn *txn, struct key_journal *j, uint64_t n, const struct j
 	struct buf b;
 
 	buf_init(&b, SIZE_MAX);
+	(void)buf_reserve(&b, ROW_OVERHEAD + row->undo.path.len + row->undo.value.len);
 	buf_u64(&b, row->file);
 	buf_u64(&b, row->previous);
 	key_undo_add(&b, &row->undo);
