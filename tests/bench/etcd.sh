@@ -23,14 +23,7 @@ etcd_select() {
 }
 
 etcd_failover() {
-	local writer
-	client etcd3 gap 4 "${to[1]}" > "$tmp/out" 2>> "$tmp/err" &
-	writer=$!
-	sleep 0.5
-	if [ "$column" = govfs ]; then cluster kill "$leads"; else server_stop KILL etcd3 "$leads"; fi
-	wait "$writer"
-	note etcd_kill "$column" < "$tmp/out"
-	if [ "$column" = govfs ]; then cluster start "$leads"; else server_start etcd3 "$leads"; fi
+	failover etcd_kill "$column" KILL "$leads" client etcd3 gap 4 "${to[1]}"
 	for _ in {1..100}; do
 		client etcd3 get 0.1 linear "${to[0]}" > /dev/null 2>&1 && return
 		sleep 0.2
