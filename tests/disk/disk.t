@@ -69,6 +69,7 @@ for file in first last; do
 	rm -r "$(state 2)/wal.damaged-1"
 done
 # ---- bit rot in the store: noticed, and made anew under the mount ----
+wait_for 10 grep -qa 'content 33' "$(state 2)/store/data.mdb"
 cluster kill 2
 python3 - "$(state 2)/store/data.mdb" <<'PY'
 import sys

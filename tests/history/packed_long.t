@@ -75,8 +75,8 @@ for round in 0 1 2; do
 	cluster start 3
 done
 ok "O10: a host that crashed during the conversion has the same digest" wait_for 20 same 1 2 3
-ok "the old records are packed: $(count_keys) keys are left of $unpacked" \
-    test "$(count_keys)" -lt $((unpacked - 500))
+is_packed() { [ "$(count_keys)" -lt $((unpacked - 500)) ]; }
+ok "the old records are packed: over 500 of $unpacked keys are gone" wait_for 10 is_packed
 is "$(unreadable 3)" "" "every version of the previous release is readable"
 is "$(gov log -a --json "$(host 3)/config/f3" | grep -o '"rev": *[0-9]*' | sort -u |
     wc -l)" 108 "and gov log lists each"
