@@ -10,10 +10,11 @@ etcd is measured first, so that it does not share the processors with an idle fl
 that of the servers and their helpers, not of the clients.  Per write, it excludes idle use.
 
 FLEET_HOSTS (default: 3 30 100), FLEET_RATE (10 writes per second), FLEET_SECONDS (3 for each
-round), ROUNDS (3).
+round), ROUNDS (3), FLEET_HISTORY_MIB (8; govfs has that much history before it is measured).
 """
 import contextlib
 import glob
+import json
 import os
 import signal
 import statistics
@@ -22,12 +23,14 @@ import sys
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-GOV = os.environ['GOV']
-GOVBENCH = os.environ['GOV_BUILD'] + '/tests/bench/govbench'
+BUILD = os.path.abspath(os.environ.get('GOV_BUILD', HERE + '/../../build'))
+GOV = BUILD + '/gov'
+GOVBENCH = BUILD + '/tests/bench/govbench'
 SIZES = [int(n) for n in os.environ.get('FLEET_HOSTS', '3 30 100').split()]
 RATE = os.environ.get('FLEET_RATE', '10')
 SECONDS = os.environ.get('FLEET_SECONDS', '3')
 ROUNDS = int(os.environ.get('ROUNDS') or 3)
+HISTORY_MIB = int(os.environ.get('FLEET_HISTORY_MIB', '8'))
 VOTERS = 3
 PAUSE_SECONDS = 0.25
 
@@ -50,11 +53,25 @@ def memory_mib(pids):
     return kib / 1024
 
 
+def written_kib(pids: list[int]) -> float:
+    """The kernel counts a page when it becomes dirty.  The file system's journal is left out."""
+    total = 0
+    for pid in pids:
+        with open(f'/proc/{pid}/io') as io:
+            total += sum(int(line.split()[1]) for line in io if line.startswith('write_bytes:'))
+    return total / 1024
+
+
 class Meter:
-    """The CPU time of each server since the meter was made."""
+    """The CPU time and the disk writes of each server since the meter was made."""
 
     def __init__(self, servers):
         self.servers, self.began, self.before = servers, time.monotonic(), cpu_ms(servers)
+        self.written = [written_kib(pids) for pids in servers]
+
+    def disk_kib_per_second(self) -> list[float]:
+        return [(written_kib(pids) - then) / (time.monotonic() - self.began)
+                for pids, then in zip(self.servers, self.written)]
 
     def per_second(self):
         return [ms / (time.monotonic() - self.began) for ms in self.per_event(1, None)]
@@ -93,14 +110,20 @@ def read_figures(load):
     return figures
 
 
-def measure(command, find_servers):
+def start_load(command: list[str]) -> subprocess.Popen:
     """The load keeps its watchers, and runs one round for each line of input."""
+    return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+                            env={**os.environ, 'GOVBENCH_UID': '65534'})
+
+
+def measure(command, find_servers):
     rounds = []
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-                          env={**os.environ, 'GOVBENCH_UID': '65534'}) as load:
+    with start_load(command) as load:
         read_figures(load)
         servers = find_servers()
+        os.sync()  # or writes to pages that the set-up has left dirty would not count
         idle = idle_use(servers)
+        all_rounds = Meter(servers)
         for _ in range(ROUNDS):
             meter = Meter(servers)
             print(file=load.stdin, flush=True)
@@ -108,15 +131,17 @@ def measure(command, find_servers):
             rounds.append({'last_ms': got['p50'] / 1e3, 'rate': got['writes'] / float(SECONDS),
                            **summary('write', meter.per_event(got['writes'], idle))})
         return {**medians(rounds), **summary('idle', idle),
+                **summary('disk', all_rounds.disk_kib_per_second()),
                 **summary('mib', [memory_mib(pids) for pids in servers])}
 
 
 class Fleet:
-    def __init__(self, directory):
-        self.dir, self.size = directory, VOTERS
+    def __init__(self, directory: str, build: str = BUILD) -> None:
+        self.dir, self.size, self.build = directory, VOTERS, build
 
     def cluster(self, *args):
-        return output(HERE + '/../../examples/cluster', self.dir, *args)
+        return output('env', f'GOV={self.build}/gov', f'GOVFSD={self.build}/govfsd',
+                      HERE + '/../../examples/cluster', self.dir, *args)
 
     def grow(self, size):
         for self.size in range(self.size + 1, size + 1):
@@ -132,6 +157,23 @@ class Fleet:
         self.cluster('up', str(VOTERS))
         self.leader = int(self.cluster('leader'))
         os.mkdir(self.directories()[0])
+        self.sync()
+        while self.status(1)['history']['bytes'] < HISTORY_MIB << 20:
+            self.write_rate(0.2)
+        for i in range(1, VOTERS + 1):  # for the observers to start from
+            output(GOV, 'checkpoint', '--state', f'{self.dir}/{i}/state')
+
+    def status(self, host: int) -> dict:
+        return json.loads(output(GOV, 'status', '--json', '--state', f'{self.dir}/{host}/state'))
+
+    def write_rate(self, seconds: float) -> float:
+        """64 clients on the voters overwrite a file each, as fast as they can."""
+        lines = output('env', 'GOVBENCH_UID=65534', GOVBENCH, 'put', str(seconds), '64',
+                       *self.directories()[:VOTERS]).splitlines()
+        figures = dict(line.split() for line in lines)
+        if 'errors' in figures:
+            sys.exit(f'fleet: {figures["errors"]} writes failed')
+        return float(figures['rate'])
 
     def sync(self):
         output(GOV, 'sync', '--all', '--timeout', '60s', self.directories()[0])
@@ -223,13 +265,16 @@ def table(columns, rows):
 def report(govfs, etcd):
     both = [(f'{n}, {name}', results[n]) for n in SIZES
             for name, results in (('govfs', govfs), ('etcd', etcd)) if n in results]
-    print(f'\nfleet: medians of {ROUNDS} rounds of {SECONDS} s; times in ms')
+    print(f'\nfleet: medians of {ROUNDS} rounds of {SECONDS} s; times in ms; '
+          f'{HISTORY_MIB} MiB of history')
     table({'last_ms': 'Last host has read', 'write_busiest': 'CPU per write: busiest server',
            'write_observer': 'Each observer', 'write_all': 'All servers',
            'rate': 'Writes per second'}, both)
     table({'idle_busiest': 'Idle CPU per second: busiest server', 'idle_observer': 'Each observer',
            'idle_all': 'All servers', 'mib_observer': 'MiB: each observer',
            'mib_all': 'All servers'}, both)
+    table({'disk_busiest': 'Disk writes, KiB per second: busiest server',
+           'disk_observer': 'Each observer', 'disk_all': 'All servers'}, both)
     table({'write_all': 'CPU per write: all hosts', 'commands': 'With reloaders: commands',
            'reload_host': 'CPU of each host', 'reload_all': 'All hosts'}, govfs.items())
 
@@ -249,4 +294,5 @@ def main(directory, *etcd_servers):
         fleet.cluster('down')
 
 
-main(*sys.argv[1:])
+if __name__ == '__main__':
+    main(*sys.argv[1:])
