@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "archive/checkpoints.h"
+#include "archive/tail.h"
 #include "base/inherit.h"
 #include "base/log.h"
 #include "base/marks.h"
@@ -45,8 +46,19 @@ state_path(const struct scrub *s, const char *name, char ret[LIMIT_PATH])
 	return ret;
 }
 
+/* `keep' is NULL, or a list that ends with NULL. */
+static bool
+is_kept(const char *name, const char *const *keep)
+{
+	for (; keep != NULL && *keep != NULL; keep++) {
+		if (strcmp(name, *keep) == 0)
+			return true;
+	}
+	return strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
+}
+
 static int
-remove_files_except(const char *path, const char *keep)
+remove_files_except(const char *path, const char *const *keep)
 {
 	DIR *dir = opendir(path);
 	const struct dirent *d;
@@ -55,8 +67,7 @@ remove_files_except(const char *path, const char *keep)
 	if (dir == NULL)
 		return errno == ENOENT ? 0 : -errno;
 	while (err == 0 && (d = readdir(dir)) != NULL) {
-		if (strcmp(d->d_name, ".") != 0 && strcmp(d->d_name, "..") != 0 &&
-		    strcmp(d->d_name, keep) != 0 && unlinkat(dirfd(dir), d->d_name, 0) != 0)
+		if (!is_kept(d->d_name, keep) && unlinkat(dirfd(dir), d->d_name, 0) != 0)
 			err = -errno;
 	}
 	if (err == 0 && fsync(dirfd(dir)) != 0)
@@ -79,7 +90,7 @@ remove_rejected_files(const struct scrub *s)
 	while (err == 0 && (d = readdir(dir)) != NULL) {
 		(void)snprintf(path, sizeof(path), "%s/%s", top, d->d_name);
 		if (d->d_name[0] != '.')
-			err = remove_files_except(path, "");
+			err = remove_files_except(path, NULL);
 	}
 	(void)closedir(dir);
 	return err;
@@ -204,7 +215,7 @@ static int
 rewrite_log(struct scrub *s, int state_fd)
 {
 	char live[LIMIT_PATH], other[LIMIT_PATH];
-	int err = remove_files_except(state_path(s, "wal.scrub", other), ""), cleanup;
+	int err = remove_files_except(state_path(s, "wal.scrub", other), NULL), cleanup;
 
 	s->step = "rewrite the Raft log";
 	if (err != 0 || (faccessat(state_fd, "wal/vote", F_OK, 0) != 0 && errno == ENOENT))
@@ -220,7 +231,7 @@ rewrite_log(struct scrub *s, int state_fd)
 	if (err == 0 && fsync(state_fd) != 0)
 		log_fatal("scrub: cannot sync %s: %s; check the disk", s->state_dir,
 		    strerror(errno));
-	cleanup = remove_files_except(other, "");
+	cleanup = remove_files_except(other, NULL);
 	(void)rmdir(other);
 	return err != 0 ? err : cleanup;
 }
@@ -242,7 +253,11 @@ scrub_parts(struct scrub *s, int state_fd)
 	if (err == 0) {
 		s->step = "remove older checkpoints";
 		err = remove_files_except(state_path(s, "checkpoints", path),
-		    strrchr(s->checkpoint, '/') + 1);
+		    (const char *[]){strrchr(s->checkpoint, '/') + 1, TAIL_FILE, NULL});
+	}
+	if (err == 0) {
+		s->step = "rewrite checkpoints/" TAIL_FILE;
+		err = tail_trim(s->state_dir, s->wal_conf.cluster, s->index);
 	}
 	if (err == 0) {
 		s->step = "remove the files that validators rejected";

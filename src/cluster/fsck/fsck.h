@@ -22,7 +22,7 @@ struct fsck {
 	const char *state_dir;
 	bool repair;
 	bool accept_loss; /* of entries that nothing here has */
-	/* A sentence about "log", "tree", or a checkpoint's file. */
+	/* A sentence about "log", "tail", "tree", or a checkpoint's file. */
 	void (*say)(void *ctx, const char *what, enum fsck_verdict,
 	    const char *text);
 	void *ctx;

@@ -256,6 +256,8 @@ mirror_open(const struct mirror_conf *conf, struct engine **ret)
 	}
 	backend_join(&m->base, conf->loop, conf->dir, &catchup_ops, on_tree_ready);
 	checkpoint_join(&m->base.checkpointer, NULL, m->base.engine.store);
+	if (conf->fenced != NULL) /* it may have been an observer */
+		(void)backend_apply_tail(&m->base);
 	turn_start(&m->base.turn, conf->loop, TICK_MS);
 	if (conf->fenced != NULL)
 		log_error("govfsd: %s", conf->fenced);
