@@ -23,7 +23,10 @@ wait_for 10 grep -qsx held "$O/g"
 exec {held}< "$O/g"
 daemon=$(cluster pid 2)
 wait_for 10 grep -qa 'as it was' "$(state 2)/store/data.mdb"
+# With a current checkpoint, the mount would survive.
+gov checkpoint --state "$(state 2)" > /dev/null
 rot
+rm -r "$(state 2)/checkpoints"
 kill -HUP "$daemon" # the next one reads all of it
 ok "it notices" wait_for 10 grep -q "local database is corrupt" "$DIR/2/log"
 ok "O9: and says what its programs have to do" wait_for 10 grep -q remounting "$DIR/2/log"
