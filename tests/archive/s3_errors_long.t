@@ -37,8 +37,11 @@ replies 'POST.*uploads= 200 <Result><Upl' 'POST.*uploadId 200   ' \
 URL=$(url one)
 ships one 1
 wait_for 60 compgen -G "$(objects one)/tree/*" > /dev/null
-is "$(grep '^POST.* /gov/one/.*uploadId' "$tmp/s3/requests" | uniq -c | awk '{ print $1; exit }')" \
-    3 'a truncated reply does not complete a multipart upload'
+# The store logs a request after it has created the object.
+is_completion_retried() {
+	grep '^POST.* /gov/one/.*uploadId' "$tmp/s3/requests" | uniq -c | grep '^ *3 ' > /dev/null
+}
+ok 'a truncated reply does not complete a multipart upload' wait_for 60 is_completion_retried
 rm "$c"/large.*
 checkpoints 1
 archived 1
@@ -54,6 +57,7 @@ done
 ok 'and throttling with status 403' survives "GET 403 $(error RequestThrottled)"
 ok 'and a truncated listing' survives 'list-type 200 <ListBucketResult><Contents>'
 ok 'and a truncated error' survives 'GET 400 <Error><Code>Expi'
+ok 'also one without any element' survives 'GET 400 <?xml version="1.0"?>'
 for reply in "403 $(error AccessDenied)" "400 $(error InvalidToken)" '403 <html>' '307 '; do
 	replies "GET.*/owner $reply"
 	nok "this reply is final: $reply" fetched "$URL"
