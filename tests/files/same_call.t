@@ -127,6 +127,28 @@ after_move passed
 echo saved > "$here/current/saved"
 settle
 ok 'F14: and follows a switched link' test -e "$there/new/saved"
+for dir in cur current; do
+	ln -sfn cur "$there/current"
+	settle && stat -L "$here/current" > /dev/null
+	after_move "by-$dir"
+	[ -e "$here/$dir/by-$dir" ] && fault $me replay_delay_ms 200
+	ln -sfn new "$there/current"
+	echo saved >> "$here/current/by-$dir"
+	settle
+	ok "F14: also to the name that it has awaited in $dir" test -e "$there/new/by-$dir"
+done
+
+# The first append overlaps the switch, so it may fail or use either directory.
+ln -sfn cur "$there/current"
+settle && stat -L "$here/current" > /dev/null
+after_move repeated
+{ echo first >> "$here/current/repeated" || echo again >> "$here/current/repeated"; } 2> /dev/null &
+wait_for 5 has_parked $!
+ln -sfn new "$there/current"
+wait $!
+settle
+omits again 0 'F14: a call that is repeated after ESTALE does not use the old link' \
+    cat "$there/cur/repeated"
 
 # ---- The guide's switch of a link ----
 

@@ -45,7 +45,7 @@ told_stale(void)
 static void
 look_up(const char *name, mode_t mode)
 {
-	const struct fuse_entry_param e = {.ino = mode != 0 ? 10 : 0, .attr.st_mode = mode};
+	struct fuse_entry_param e = {.ino = mode != 0 ? 10 : 0, .attr.st_mode = mode};
 
 	tid_asks(&requests, 1, FUSE_LOOKUP, TREE_ROOT);
 	tid_looked_up(&requests, 1, TREE_ROOT, name, &e);
