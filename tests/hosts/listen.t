@@ -49,6 +49,12 @@ start d
 wait_for 6 invite d
 wait_for 5 has_alarm d not-listening
 like "$(on d health)" '*not-listening: *already in use*' 'a port in use also raises the alarm'
+
+on e init -c e.conf --name e --listen 192.0.2.1:7001 > /dev/null
+start e
+wait_for 6 writes e
+wait_for 6 invite e --expires 3s
+ok 'an idle host has no alarm after its token has expired' wait_for 5 lacks_alarm e not-listening
 jobs -pr | xargs kill
 wait
 
