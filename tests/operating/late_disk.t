@@ -32,6 +32,10 @@ gov init -c $conf --state "$tmp/data/first" > /dev/null
 exits 255 'after gov init, the unit waits for the disk' without_disk
 like "$(cat log)" "*$tmp/data, *mount its disk*" 'the log says what to do'
 exits 0 'the unit starts once the disk is there' condition
+umount data
+like "$(gov init --if-needed -c $conf 2>&1; echo $?)" '*not mounted*1' \
+    'gov init --if-needed creates no cluster while the disk is missing'
+mount --bind disk data
 is "$(cat etc/initialized)" "$tmp/data/first" 'the record of release 0.5.0 keeps its format'
 rm etc/state-mount
 exits 255 'that record alone also makes the unit wait' without_disk
