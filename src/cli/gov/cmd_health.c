@@ -86,8 +86,7 @@ health_run(const struct gov_args *args)
 		gov_warn_url_partition(args->argv[0]);
 	if (args->value[OPT_HISTORY] != NULL)
 		return print_alarm_history(args);
-	reply = gov_ask(args, args->argc > 0 ? args->argv[0] : NULL,
-	    json_pack("{s:s}", "request", "health"));
+	reply = gov_ask(args, args->argc > 0 ? args->argv[0] : NULL, health_request());
 	if (reply == NULL)
 		return UNKNOWN;
 	if (!gov_is_remote())
