@@ -64,12 +64,14 @@ omits '\+-' 0 'O2: a lagging host that has shown a renamed file does not hide it
     observe renamed_into_place plain "$(state $me)"
 settle
 
-# after_move NAME: the other host has moved a file to cur/NAME, and only the replay here lags
+# after_move NAME [COMMAND...]: the other host has run COMMAND and moved a file to cur/NAME, and only
+# the replay here lags
 after_move() {
 	echo job > "$there/new/$1"
 	settle && stat "$here/new/$1" > /dev/null
 	[ "$1" != cached ] || test -e "$here/cur/$1"
 	fault $me replay_delay_ms 700
+	"${@:2}"
 	mv "$there/new/$1" "$there/cur/$1"
 	wait_for 5 gov ls --state "$(state $me)" "cur/$1" > /dev/null
 }
@@ -107,10 +109,10 @@ settle
 # So does the wait for a moved file, for example when rsync runs on three hosts.
 replace() { echo replaced > "$there/new/next" && mv "$there/new/next" "$there/cur/$1"; }
 echo last > "$here/new/own"
-after_move contended
+after_move contended mv "$there/unrelated" "$there/renamed"
 rename "$here/new/own" "$here/cur/contended" &
 wait_for 5 has_parked $!
-replace contended && ln -sfn plain "$there/unrelated"
+replace contended
 ok 'F6: a rename that has waited for its destination succeeds if that is replaced' wait $!
 settle
 
@@ -137,6 +139,17 @@ for dir in cur current; do
 	settle
 	ok "F14: also to the name that it has awaited in $dir" test -e "$there/new/by-$dir"
 done
+
+# Here, nothing tells the later call from the one that has waited.  It may fail.
+ln -sfn cur "$there/current"
+settle && stat -L "$here/current" > /dev/null
+after_move shared
+[ -e "$here/cur/shared" ] && stat "$here/cur/shared" > /dev/null
+ln -sfn new "$there/current"
+{ echo saved >> "$here/current/shared"; } 2> /dev/null
+settle
+omits saved 0 'F14: the old link is not used if another process has looked the name up' \
+    cat "$there/cur/shared"
 
 # The first append overlaps the switch, so it may fail or use either directory.
 ln -sfn cur "$there/current"
