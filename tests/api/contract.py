@@ -201,6 +201,26 @@ def test_if_access() -> None:
            root.get('entry', path='config/tagged/d')['mode']), ((412, 'conflict'), '0700'))
 
 
+def test_if_access_ignores_content() -> None:
+    path = 'config/written/f'
+
+    def chmod(mode: str) -> dict:
+        old = root.get('entry', path=path, attributes=True)
+        return {'changes': [{'path': path, 'mode': mode, 'if_access': old['access_tag']}],
+                'base': old['at']}
+    root.put(path, '1')
+    body = chmod('0666')
+    root.put(path, '2')
+    check('if_access allows a write after base', root.outcome('POST', 'changes', body), (200, None))
+    shell(f'chown 5002 {path}; setfattr -n gov.approve -v 1 config/written')
+    proposal = f"proposals/{bob.post('proposals', message='close', **chmod('0600'))['proposal']}"
+    root.post('changes', break_glass=True, message='m', changes=[{'path': path, 'content': '3'}])
+    check('and one while a proposal is open',
+          (root.get(proposal)['state'],
+           root.outcome('POST', proposal + '/review', {'verdict': 'approve'}),
+           root.get('entry', path=path)['mode']), ('open', (200, None), '0600'))
+
+
 def test_search():
     root.put('config/s/a/redis.conf', 'port 1\r\nHost REDIS redis\r\n')
     root.put('config/s/b', ('é' * 999 + 'xredis' + 'é' * 999).encode())
@@ -411,6 +431,7 @@ anonymous, root = Checked(LINK), follow_link(LINK, Checked)
 ann, bob = log_in('ann'), log_in('bob')
 for test in (test_description, test_files, test_search, test_diff, test_blame,
              test_review_and_rollout, test_sudo, test_steering, test_streams,
-             test_grants, test_if_access, test_busy_replies, test_stalled_daemon):
+             test_grants, test_if_access, test_if_access_ignores_content, test_busy_replies,
+             test_stalled_daemon):
     test()
 print('done\t')

@@ -260,7 +260,8 @@ apply_plan(struct plan *p)
 		err = plan_count_node(p);
 		if (err == 0)
 			err = find_spot(p, item.path, &spot);
-		if (err == 0 && item.what != APPLY_ATTR && spot_has_changed(p, &spot))
+		if (err == 0 && !access_item_ignores_base(p->txn, &item) &&
+		    spot_has_changed(p, &spot))
 			err = plan_refuse(p, -ESTALE, stale);
 		if (err == 0)
 			err = translate_item(p, &item, &spot, &c);

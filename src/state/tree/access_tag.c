@@ -48,15 +48,29 @@ access_tag_item(struct slice path, uint64_t tag)
 	    .gid = (uint32_t)tag, .path = path};
 }
 
+/* Returns 0 if the item requires no tag. */
+static uint64_t
+required_tag(struct store_txn *txn, const struct apply_item *item)
+{
+	struct tree_meta meta;
+
+	if (item->what != APPLY_UNCHANGED)
+		return 0;
+	if (!tree_meta_get(txn, &meta) || meta.level < LEVEL_ACCESS_TAG)
+		return 0;
+	return (uint64_t)item->uid << 32 | item->gid;
+}
+
 bool
 access_tag_differs(struct store_txn *txn, const struct apply_item *item, const struct attr *a)
 {
-	const uint64_t tag = (uint64_t)item->uid << 32 | item->gid;
-	struct tree_meta meta;
+	const uint64_t tag = required_tag(txn, item);
 
-	if (item->what != APPLY_UNCHANGED || tag == 0)
-		return false;
-	if (!tree_meta_get(txn, &meta) || meta.level < LEVEL_ACCESS_TAG)
-		return false;
-	return a == NULL || access_tag_of(txn, a) != tag;
+	return tag != 0 && (a == NULL || access_tag_of(txn, a) != tag);
+}
+
+bool
+access_item_ignores_base(struct store_txn *txn, const struct apply_item *item)
+{
+	return item->what == APPLY_ATTR || required_tag(txn, item) != 0;
 }

@@ -14,9 +14,11 @@
 enum { LEVEL_ACCESS_TAG = 14 }; /* the state machine checks access_tag_item() */
 
 uint64_t access_tag_of(struct store_txn *, const struct attr *); /* never 0 */
-/* An APPLY_UNCHANGED with the tag in `uid' and `gid', which older releases accept and ignore. */
+/* An APPLY_UNCHANGED with the tag in `uid' and `gid'.  Only from LEVEL_ACCESS_TAG. */
 struct apply_item access_tag_item(struct slice path, uint64_t tag);
 /* Does the item require a tag that the node (NULL: absent) does not have? */
 bool access_tag_differs(struct store_txn *, const struct apply_item *, const struct attr *);
+/* Does the item stay valid if its file is written after the change set's base revision? */
+bool access_item_ignores_base(struct store_txn *, const struct apply_item *);
 
 #endif

@@ -140,7 +140,7 @@ has_changed(struct store_txn *txn, const struct apply_item *item, uint64_t since
 	    tree_name_rev(txn, dir, name) <= since);
 	if (access_tag_differs(txn, item, there && path.len == 0 ? &a : NULL))
 		return true;
-	if (there && path.len == 0 && item->what == APPLY_ATTR)
+	if (there && path.len == 0 && access_item_ignores_base(txn, item))
 		return false;
 	return tree_name_rev(txn, dir, name) > since ||
 	    (there && !S_ISDIR(a.mode) && a.rev > since);

@@ -148,6 +148,7 @@ class AclEdit {
     const change = {...pathField(keyOf(this.node)), if_access: this.node.access_tag,
       attributes: {[`system.posix_acl_${this.kind}`]: acl.length > 0 ? encodeAcl(acl) : null}};
     return reviewAndCommit({title: this.title, verb: 'Change', body: {changes: [change]},
+      ignoresContent: true,
       summary: [this.warnings(acl), this.differences(this.old, acl, ['Before', 'After'])]});
   }
 }
