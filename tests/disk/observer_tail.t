@@ -47,4 +47,18 @@ change last-rule
 cluster kill 2
 cluster kill 1
 is "$(start_and_show)" last-rule "a killed observer restarts alone with the tree that it last served"
+
+checkpoint
+cluster kill 2
+save_state
+checkpoints=("$(state 2)"/checkpoints/0*)
+dd if=/dev/zero of="$(state 2)/store/data.mdb" bs=16k count=1 conv=notrunc status=none
+exits 4 "a repair keeps a damaged database, which may have later changes" fsck --repair 2> /dev/null
+restore_state
+truncate -s -1 "${checkpoints[-1]}"
+fsck --repair
+ok "and a damaged checkpoint with the only copy of a change" test -e "${checkpoints[-1]}"
+restore_state
+truncate -s -1 "${checkpoints[-2]}"
+exits 1 "but removes a damaged older checkpoint" fsck --repair
 done_testing
