@@ -9,7 +9,8 @@ pair_up() {
 	tail_file=$(state 2)/checkpoints/tail
 }
 
-shown() { cat "$(host 2)/config/policy" 2>&1 | sed 's/.*: //'; }
+# The content, or the error.
+shown() { head -n 1 "$(host 2)/config/policy" 2>&1 | sed 's/.*: //'; }
 shows() { [ "$(shown)" = "$1" ]; }
 change() { echo "$1" | gov put "$(host 1)/config/policy" > /dev/null && wait_for 10 shows "$1"; }
 append() { change "$1" && wait_for 10 grep -qa "$1" "$tail_file"; }
