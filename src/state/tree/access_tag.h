@@ -11,8 +11,6 @@
 #include "command/command.h"
 #include "tree/tree.h"
 
-enum { LEVEL_ACCESS_TAG = 14 }; /* the state machine checks access_tag_item() */
-
 uint64_t access_tag_of(struct store_txn *, const struct attr *); /* never 0 */
 /* An APPLY_UNCHANGED with the tag in `uid' and `gid'.  Only from LEVEL_ACCESS_TAG. */
 struct apply_item access_tag_item(struct slice path, uint64_t tag);
