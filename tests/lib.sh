@@ -111,6 +111,10 @@ want: $2"
 # matching GREP-ARGUMENTS...: grep, but finding nothing is a success
 matching() { grep "$@" || [ $? = 1 ]; }
 
+# files_with TEXT PATH...: the files that contain the text.  A running daemon can rename a file
+# during the search, so an incomplete search is repeated.
+files_with() { wait_for 2 matching -rlaD skip "$@"; }
+
 # omits REGEX CODE DESCRIPTION COMMAND...: the command exits with that code, and no line of
 # its output or error output matches the extended regular expression
 omits() {

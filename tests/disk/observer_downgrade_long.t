@@ -37,6 +37,6 @@ cluster up 2
 ok "the file still holds a secret" grep -qa secret-password "$tail_file"
 gov forget --yes "$(host 1)/config/policy" > /dev/null 2>&1
 sync_host "$(host 2)" && checkpoint && cluster restart 2
-is "$(matching -rlaD skip secret-password "$(state 2)")" '' "the old release's scrub erases it"
+is "$(files_with secret-password "$(state 2)")" '' "the old release's scrub erases it"
 ok "both hosts have the same state" wait_for 10 same 1 2
 done_testing

@@ -26,7 +26,7 @@ ok "which reads the tail file" grep -q 'tail.*entries [0-9]* to [0-9]*$' "$tmp/f
 
 distrust
 is "$(start_and_show)" second-rule "O12: a power failure and a due scrub lose no change"
-is "$(matching -rlaD skip secret-password "$(state 2)")" '' "the scrub has erased the secret"
+is "$(files_with secret-password "$(state 2)")" '' "the scrub has erased the secret"
 
 rm "$tmp/saved/scrub-due"
 restore_state

@@ -129,7 +129,7 @@ append secret-password
 change clean
 gov forget --yes "$(host 1)/config/policy" > /dev/null 2>&1
 sync_host "$(host 2)" && checkpoint && cluster restart 2
-is "$(matching -rlaD skip secret-password "$(state 2)")" '' "a scrub erases a secret from the file"
+is "$(files_with secret-password "$(state 2)")" '' "a scrub erases a secret from the file"
 cluster add > /dev/null
 gov member promote h2 --state "$(state 1)" > /dev/null
 wait_for 20 test -e "$(state 2)/wal/vote"

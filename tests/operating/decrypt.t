@@ -116,7 +116,7 @@ spawn gov reload --name upstream "$(host 1)/status/web" -- "${command[@]}"
 await_states ../status/web h1:failed
 quiet gov sync --loaded "$(host 2)/status/web" --timeout 1ms
 said '*configuration is invalid*journalctl*' "another reloader's report says where the message is"
-is "$(matching -rlaD skip hunter2 "$DIR"/*/{state,log} out)" '' 'S1: and no host has the secret'
+is "$(files_with hunter2 "$DIR"/*/{state,log} out)" '' 'S1: and no host has the secret'
 stop $!
 quotes() { quiet "$@" "${command[@]}"; grep -q hunter2 out; }
 nok 'nor does a caller that clears the environment' quotes env -i PATH="$PATH"

@@ -9,7 +9,7 @@ in_history() {
 		grep -rls "$secret" "$mount/.gov/rev/$r/config/editor"
 	done | wc -l
 }
-on_disk() { matching -srlaD skip "$secret" "$(state 1)"; }
+on_disk() { files_with "$secret" "$(state 1)"; }
 scrub() {
 	gov checkpoint "$mount" > /dev/null
 	cluster kill 1
