@@ -131,7 +131,11 @@ is "$(getfattr -h --only-values -n gov.target "$shop/current" 2> /dev/null ||
 
 # ---- Large sources ----
 truncate -s 4G large
-limited() { (ulimit -v 600000 && quiet gov "$@"); }
+# ASan cannot run in a limited address space, so it enforces the limit itself.
+limited() (
+	grep -qa __asan_init "$GOV" || ulimit -v 600000 || exit
+	ASAN_OPTIONS=${ASAN_OPTIONS:-}:hard_rss_limit_mb=600 quiet gov "$@"
+)
 limited apply large "$shop"
 said '*large: File too large*' 'gov apply refuses a 4 GB file without reading it'
 limited rollout "$shop/new" large "${plan[@]}"
