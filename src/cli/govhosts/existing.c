@@ -5,10 +5,13 @@
 
 #include "govhosts/existing.h"
 
+#include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/marks.h"
 #include "govhosts/govhosts.h"
+#include "govhosts/health.h"
 
 /* 'gov join' replaces a wildcard with the address that reached the cluster. */
 static bool
@@ -64,8 +67,12 @@ existing_host_check(const struct wanted_host *w, const struct identity *id)
 int
 host_set_up(const char *const words[], const char *state)
 {
-	const int code = host_gov(words, state);
-	struct identity id;
+	int code;
 
-	return identity_load(state, &id) == 0 ? EXIT_OK : code;
+	/* The files cannot show success: a failed init may leave an identity without the data. */
+	if (setenv(HEALTH_NESTED_SETUP, "1", 1) != 0)
+		return gov_fail("gov %s: %s", words[0], strerror(errno));
+	code = host_gov(words, state);
+	(void)unsetenv(HEALTH_NESTED_SETUP);
+	return code;
 }
