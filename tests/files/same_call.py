@@ -2,6 +2,7 @@
 
 Each DIR is the same directory on another host.  Prints what the case observed.
 """
+import contextlib
 import fcntl
 import os
 import signal
@@ -102,6 +103,18 @@ def renamed_into_place():
         seen += '+' if os.path.exists(f'{DIRS[1]}/final') else '-'
         time.sleep(0.02)
     return seen
+
+
+def save_after_mkdir() -> None:
+    """One thread fails to create a moved file's name, and then saves through a switched link."""
+    os.rename(f'{DIRS[0]}/next', f'{DIRS[0]}/current')
+    os.rename(f'{DIRS[0]}/new/taken', f'{DIRS[0]}/cur/taken')
+    while b'taken' not in subprocess.check_output(['gov', 'ls', '--state', DIRS[2], 'cur']):
+        pass
+    with contextlib.suppress(OSError):
+        os.mkdir(f'{DIRS[1]}/cur/taken')
+    with contextlib.suppress(OSError), open(f'{DIRS[1]}/current/misplaced', 'w'):
+        pass
 
 
 def guarded():

@@ -163,6 +163,24 @@ settle
 omits again 0 'F14: a call that is repeated after ESTALE does not use the old link' \
     cat "$there/cur/repeated"
 
+# The link was switched before the file was moved.  The kernel does not repeat mkdir's lookup, so
+# the thread's next call inherits the wait.  That call may fail if the wait times out.
+ln -sfn cur "$there/current" && ln -s new "$there/next" && echo job > "$there/new/taken"
+settle && stat -L "$here"/{current,new/taken} > /dev/null
+fault $me replay_delay_ms 700
+observe save_after_mkdir . "$(state $me)" > /dev/null || bail_out 'save_after_mkdir has failed'
+settle
+ok 'F14: nor does a call after a failed mkdir of the moved name' test ! -e "$there/cur/misplaced"
+
+switch_without_replay() { kill -STOP "$helper" && ln -sfn new "$there/current"; }
+ln -sfn cur "$there/current"
+settle && stat -L "$here/current" > /dev/null
+after_move stuck switch_without_replay
+([ -e "$here/cur/stuck" ] || echo saved > "$here/current/late") 2> /dev/null
+kill -CONT "$helper"
+settle
+ok 'F14: nor does a call after a wait that has timed out' test ! -e "$there/cur/late"
+
 # ---- The guide's switch of a link ----
 
 run_on() { bash -ec "${2//\/gov\//$there/}"; }
