@@ -58,17 +58,18 @@ leads() { [ "$(cluster leader)" = "$1" ]; }
 try_transfer() { leads "$1" || gov transfer "h$1" --state "$(state "$1")" > /dev/null; }
 make_leader() { wait_for 6 try_transfer "$1" && wait_for 6 leads "$1"; }
 
-# hold_lock I: a program on that host holds a lock until the host's session ends
+# hold_lock I: a program on that host holds a lock until the host's session ends.  Its pid is in
+# $tmp/heldI.
 declare -a lock_holders
 hold_lock() {
 	rm -f "$tmp/held$1"
 	# shellcheck disable=SC2016
-	gov lock "$(host "$1")/locks/host$1" -- sh -c 'touch "$0"; exec sleep 900' "$tmp/held$1" \
-	    &> /dev/null {tap_out}>&- {tap_err}>&- &
+	gov lock "$(host "$1")/locks/host$1" -- sh -c 'echo $$ > "$0"; exec sleep 900' \
+	    "$tmp/held$1" &> /dev/null {tap_out}>&- {tap_err}>&- &
 	lock_holders[$1]=$!
-	wait_for 6 test -e "$tmp/held$1"
+	wait_for 6 test -s "$tmp/held$1"
 }
 locks_are_held() { # I...
 	local i
-	for i; do kill -0 "${lock_holders[$i]}" || return; done
+	for i; do kill -0 "$(< "$tmp/held$i")" || return; done
 }

@@ -1,13 +1,15 @@
 /*
  * frame.h: what members say to each other, one numbering for all rooms.
  *
- * They share a connection; what is said to be bulk has its own (net.h), by which
- * nothing else is taken.  A frame is {u16 GROUP_NUMBER, u64 term that the sender
+ * They share a connection; what is said to be bulk has its own (net.h), which also carries
+ * copies of urgent frames.  A frame is {u16 GROUP_NUMBER, u64 term that the sender
  * leads or 0}, then what is said here.  Numbers are never given again: hosts of two
  * releases talk to each other during an upgrade, and ignore what they don't know.
  */
 #ifndef GROUP_FRAME_H
 #define GROUP_FRAME_H
+
+#include <stdbool.h>
 
 #define FRAME_HEADER_LEN 10
 #define GROUP_NUMBER 0 /* until there are several */
@@ -50,5 +52,13 @@ enum group_frame {
 	FRAME_ADMITTED,	   /* engine, from a leader: send them */
 	FRAME_ROSTER,	     /* engine: the sender's list of members, as net/roster.h prints it */
 };
+
+/* The frames that keep a session alive.  Each has a number, so it may arrive twice, and in any
+ * order. */
+static inline bool
+frame_may_overtake(enum group_frame type)
+{
+	return type == FRAME_RENEW || type == FRAME_RENEW_REPLY || type == FRAME_TERM;
+}
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "group/services.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -186,6 +187,17 @@ group_send_bulk(struct group *g, uint64_t member, enum group_frame type)
 	/* Who isn't reached by the first one needn't be dialled again. */
 	return group_connected(g, member) ?
 	    net_send_bulk(g->net, member, type, &payload, 1) : -ENOTCONN;
+}
+
+int
+group_send_urgent(struct group *g, uint64_t member, enum group_frame type)
+{
+	int err = group_send(g, member, type);
+
+	assert(frame_may_overtake(type));
+	if (err == 0 && net_peer_is_busy(g->net, member))
+		(void)group_send_bulk(g, member, type);
+	return err;
 }
 
 void

@@ -66,6 +66,9 @@ int group_send_later(struct group *, uint64_t member, enum group_frame);
 /* The same, by the connection for what is long and can wait: FRAME_PIECE.  -ENOBUFS:
  * so much is under way already that this one is dropped. */
 int group_send_bulk(struct group *, uint64_t member, enum group_frame);
+/* As group_send().  If the frame has to wait behind long ones, a copy takes the bulk connection,
+ * where releases before 0.6.0 ignore it.  Only for frames for which frame_may_overtake() holds. */
+int group_send_urgent(struct group *, uint64_t member, enum group_frame);
 void group_send_all(struct group *, enum group_frame); /* who is connected */
 /* Its links, for who knows the members' keys; NULL: it is closing. */
 struct net *group_links(struct group *);
