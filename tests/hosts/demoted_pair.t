@@ -17,5 +17,6 @@ wait_for 10 member demote h2
 wait_for 10 is_observer 2
 cluster start 3
 ok "the returning host becomes an observer" wait_for 20 is_observer 3
+cluster ready # its session opens after its status is "ok"
 ok "and accepts writes" gov put --state "$(state 3)" config/f <<< new
 done_testing
