@@ -71,5 +71,5 @@ hold_lock() {
 }
 locks_are_held() { # I...
 	local i
-	for i; do kill -0 "$(< "$tmp/held$i")" || return; done
+	for i; do kill -0 "${lock_holders[$i]}" && kill -0 "$(< "$tmp/held$i")" || return; done
 }

@@ -39,6 +39,6 @@ keeps_locks 'a a b' 3 apply_files 3 slow-writer
 copy_files 1 partitioned
 wan_link 3 down
 ok 'L4: a partitioned host loses its lock' timeout 60 flock "$(host 1)/locks/host3" true
-nok 'and its command has ended by then' locks_are_held 3
+nok 'and its command has ended by then' kill -0 "$(< "$tmp/held3")"
 wan_link 3 up
 done_testing
