@@ -93,6 +93,17 @@ for name in uncached cached; do
 done
 settle
 
+# A new hard link is no move, even if the file's first name is deleted.
+touch "$there/new/winner" "$here/new/loser"
+settle && stat "$here/new/winner" > /dev/null
+fault $me replay_delay_ms 700
+link "$there/new/winner" "$there/cur/dotlock" && rm "$there/new/winner"
+is_deleted() { ! gov ls --state "$(state $me)" "$1" &> /dev/null; }
+wait_for 5 is_deleted new/winner
+like "$(link "$here/new/loser" "$here/cur/dotlock" 2>&1)" '*File exists' \
+    'the loser of a lock that is taken with link(2) gets EEXIST'
+settle
+
 # The switch of an unrelated link uses up the kernel's retry.  Then the destination disappears.
 has_parked() { [ "$(metric $me govfs_parked)" -gt 0 ] || ! kill -0 "$1"; }
 ln -s plain "$there/unrelated"
