@@ -28,6 +28,17 @@ keeps_locks() {
 }
 for i in 1 2 3; do hold_lock $i; done
 
+# L7: replies do not overtake a forced release.  The entries before it would take two minutes.
+has_lost_lock() { ! locks_are_held "$1"; }
+wan_regions='a a b' wan 10 2
+for n in $(seq 8); do copy_files 1 "backlog$n"; done
+gov lock --break "$(host 1)/locks/host3"
+ok 'L7: a broken lock ends its command on a lagging host' wait_for 6 has_lost_lock 3
+nok 'before that host has caught up' has_files 3 backlog8
+wan 0
+wait_for 6 has_files 3 backlog8
+cluster ready 60
+
 # The leader's replies would wait.
 keeps_locks 'a a b' 2 copy_files 1 lagging-follower
 # The leader's questions to its quorum would wait.
