@@ -30,14 +30,22 @@ for i in 1 2 3; do hold_lock $i; done
 
 # L7: replies do not overtake a forced release.  The entries before it would take two minutes.
 has_lost_lock() { ! locks_are_held "$1"; }
-wan_regions='a a b' wan 10 2
-for n in $(seq 8); do copy_files 1 "backlog$n"; done
-gov lock --break "$(host 1)/locks/host3"
-ok 'L7: a broken lock ends its command on a lagging host' wait_for 6 has_lost_lock 3
-nok 'before that host has caught up' has_files 3 backlog8
-wan 0
-wait_for 6 has_files 3 backlog8
-cluster ready 60
+breaks_lock() { # NAME [HOST TO RELOAD...]
+	local i n
+	locks_are_held 3 2> /dev/null || hold_lock 3
+	wan_regions='a a b' wan 10 2
+	for n in $(seq 8); do copy_files 1 "$1$n"; done
+	gov lock --break "$(host 1)/locks/host3"
+	for i in "${@:2}"; do cluster restart "$i"; done
+	ok "L7: $1: a broken lock ends its command on a lagging host" wait_for 6 has_lost_lock 3
+	nok 'before that host has caught up' has_files 3 "${1}8"
+	wan 0
+	wait_for 6 has_files 3 "${1}8"
+	cluster ready 60
+	make_leader 1
+}
+breaks_lock backlog
+breaks_lock reloaded 2 1
 
 # The leader's replies would wait.
 keeps_locks 'a a b' 2 copy_files 1 lagging-follower
