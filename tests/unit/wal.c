@@ -931,10 +931,13 @@ test_no_space(void)
 	fresh_dir("space");
 	must_open();
 	append(1, 10);
-	until(!wal_space_low(wal));
+	/* Another thread allocates the spare segments.  Appends must not outrun it. */
+	until(loop.active_reqs.count == 0);
 	fault_set(FAULT_wal_write_enospc, 1);
-	while (!wal_space_low(wal) && n++ < 1000)
+	while (!wal_space_low(wal) && n++ < 1000) {
 		err = append(2, 1);
+		until(loop.active_reqs.count == 0);
+	}
 	ok(err == 0 && wal_space_low(wal),
 	    "a full disk is told of while entries still find room");
 	while ((err = append(2, 5)) == 0 && n++ < 1000)
