@@ -462,6 +462,9 @@ play(enum kind how, unsigned delay_ms, bool parking_off, unsigned ms,
 	}
 	stage->remote_on = true;
 	wait_ms(ms, parking_off ? is_stale : both_have);
+	/* On a fast, idle machine, a delay of 1 ms shows old data about once in ten seconds. */
+	for (unsigned round = 1; parking_off && !is_stale() && round < 15; round++)
+		wait_ms(ms, is_stale);
 	stage->user[QUIT] = 1;
 	for (unsigned i = 0; i < N_USERS; i++) {
 		for (unsigned n = 0; waitpid(users[i], NULL, WNOHANG) == 0; n++) {
