@@ -28,19 +28,20 @@ keeps_locks() {
 }
 for i in 1 2 3; do hold_lock $i; done
 
-# L7: replies do not overtake a forced release.  The entries before it would take two minutes.
+# L7: replies do not overtake a forced release.  The entries before it would take 32 s.  With many
+# more, the host could fetch a checkpoint instead, and replies have never waited for that.
 has_lost_lock() { ! locks_are_held "$1"; }
 breaks_lock() { # NAME [HOST TO RELOAD...]
 	local i n
 	locks_are_held 3 2> /dev/null || hold_lock 3
 	wan_regions='a a b' wan 10 2
-	for n in $(seq 8); do copy_files 1 "$1$n"; done
+	for n in 1 2; do copy_files 1 "$1$n"; done
 	gov lock --break "$(host 1)/locks/host3"
 	for i in "${@:2}"; do cluster restart "$i"; done
 	ok "L7: $1: a broken lock ends its command on a lagging host" wait_for 6 has_lost_lock 3
-	nok 'before that host has caught up' has_files 3 "${1}8"
+	nok 'before that host has caught up' has_files 3 "${1}2"
 	wan 0
-	wait_for 6 has_files 3 "${1}8"
+	wait_for 6 has_files 3 "${1}2"
 	cluster ready 60
 	make_leader 1
 }
