@@ -22,7 +22,7 @@ for f in sbin/govfsd sbin/govfs-archive lib/systemd/system/govfs-archive.timer \
     share/bash-completion/completions/gov share/man/man8/govfsd.8 \
     share/man/man1/gov.1 share/man/man5/govfs.conf.5 share/man/man7/govfs.7 \
     share/doc/govfs/README.md share/doc/govfs/docs/services.md \
-    share/man/man7/govfs-consistency.7; do
+    share/man/man7/govfs-consistency.7 share/man/man7/govfs-caveats.7; do
 	ok "it brings $f" test -s "$tmp/root/usr/$f"
 done
 units=$tmp/root/usr/lib/systemd/system

@@ -262,7 +262,7 @@ def is_possible(state, changes, outcome):
 
 
 def is_known(state, changes):
-    """The exceptions of F14, "Outdated paths" in govfs-consistency(7)."""
+    """The exceptions of F14, "Outdated paths" in govfs-caveats(7)."""
     if OPTIONS.mode == 'at-once':
         return False
     if changes[-1] == 'copy-into a':
