@@ -20,12 +20,18 @@
 #include "tree/reloaders.h"
 #define HAS_RELOADERS
 #endif
+#if __has_include("tree/access_tag.h") /* from level 14 */
+#define HAS_LOCK_FILE_KEEP
+#endif
 
 enum { HOST = 1, SESSION = 100, CONFIG = TREE_ROOT + 1, BLOCK = 2 * LIMIT_BATCHED };
+enum { LOCKS = TREE_ROOT + 2 };
 
 static struct store_txn *txn;
+static uint64_t sender = HOST, session = SESSION;
 static uint64_t clock_ns, seq, last_ino, last_rev;
 static const char *program = "install";
+static const char no_labels[] = "\6\0labels\0";
 
 #define RUN(name_, ...) run((struct command){.kind = COMMAND_##name_, __VA_ARGS__})
 
@@ -36,9 +42,9 @@ run(struct command c)
 	struct outcome out;
 	uint64_t value;
 
-	c.stamp = (struct stamp){.host = HOST, .seen = UINT64_MAX, .privileged = true};
+	c.stamp = (struct stamp){.host = sender, .seen = UINT64_MAX, .privileged = true};
 	if (command_sender(c.kind) == BY_SESSION && c.kind != COMMAND_session_open) {
-		c.stamp.session = SESSION;
+		c.stamp.session = session;
 		c.stamp.seq = c.stamp.done_below = ++seq;
 		c.stamp.author.program = slice_str(program);
 	}
@@ -189,10 +195,33 @@ report_and_forget(void)
 #endif
 }
 
+/* Another host is about to lock a file that would end with the first one. */
+static void
+keep_lock_file(void)
+{
+#ifdef HAS_LOCK_FILE_KEEP
+	const uint64_t file = new_ino();
+	struct tree_life life;
+
+	RUN(create, .dir = LOCKS, .name = slice_str("pid"), .ino = file, .mode = S_IFREG | 0644,
+	    .flags = CREATE_EXCL);
+	assert(tree_life_get(txn, file, &life));
+	RUN(member, .node = HOST + 2, .name = slice_str("c"),
+	    .data = slice_str("and the public key of host three127.0.0.3:7440"));
+	sender = HOST + 2;
+	session = SESSION + 1;
+	RUN(session_open, .node = session, .name = slice_str("c"),
+	    .data = slice_of(no_labels, sizeof(no_labels)));
+	RUN(lock_file_keep, .node = file);
+	assert(!tree_life_get(txn, file, &life));
+	sender = HOST;
+	session = SESSION;
+#endif
+}
+
 int
 main(void)
 {
-	static const char no_labels[] = "\6\0labels\0";
 	struct store *store;
 
 	assert(store_open_mem(&store) == 0);
@@ -206,6 +235,7 @@ main(void)
 	break_lock();
 	control_changes();
 	report_and_forget();
+	keep_lock_file();
 	administer();
 	store_abort(txn);
 	store_close(store);
