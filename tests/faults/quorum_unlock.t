@@ -58,7 +58,7 @@ next_step
 is "$answer" 'Read-only file system, Read-only file system' "a later unlock and an fsync fail"
 # The host has these to apply before it learns that a lock was broken.
 for i in {1..20}; do head -c 900000 /dev/urandom | gov put "$healthy/backlog$i"; done
-gov lock --break "$healthy/broken" > /dev/null
+gov lock --break --force "$healthy/broken" > /dev/null
 echo next-one | flock "$healthy/broken" gov put "$healthy/broken"
 # This unlock will wait for the other program's writes.  The new lock must not overtake it.
 flock -u "$reader"

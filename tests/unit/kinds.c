@@ -86,6 +86,8 @@ static const struct {
 	{"archive_declare", "....."},
 	{"archive_disable", "..rr."},
 	{"archive_fence", "..rr."},
+	{"lock_revoke", "..r.."},
+	{"session_ttl", ".s..."},
 	{"quota", "..rr."},
 	{"rollout_tick", "L...."},
 	{"rollout_promote", ".s..."},

@@ -692,6 +692,49 @@ test_aborted(void)
 	end();
 }
 
+static int
+break_lock(enum command_kind kind, uint64_t node, uint64_t token)
+{
+	return apply(&(struct command){.kind = kind, .node = node, .expect = token,
+	    .stamp = {.host = 2, .privileged = true}});
+}
+
+static void
+test_revoke(void)
+{
+	uint64_t token, waiter;
+
+	begin_at(LEVEL_LOCK_REVOKE - 1);
+	assert(lock(A, f, 1, FLOCK | EX, 0, END) == 0);
+	is_int(break_lock(COMMAND_lock_revoke, f, out.value), -EINVAL, "a revoke needs its level");
+	end();
+
+	begin_at(LEVEL_LOCK_REVOKE);
+	assert(lock(A, f, 1, FLOCK | EX, 0, END) == 0);
+	token = out.value;
+	assert(lock(B, f, 2, FLOCK | EX | WAIT, 0, END) == 0);
+	waiter = seq_of(B);
+	assert(unlock(A, f, 1, UNLOCK_HANDLE, 0, END) == 0);
+	IS_ROWS(f, "X1 ?X2", "UNLOCK_HANDLE leaves a flock that is not revoked");
+	is_int(break_lock(COMMAND_lock_revoke, f, token), 0, "L7: a lock is revoked");
+	is_int(break_lock(COMMAND_lock_revoke, f, token), 0, "L7: the request can be repeated");
+	IS_ROWS(f, "X1 ?X2", "L1: a revoked lock does not pass on");
+	is_int(lock(A, f, 1, FLOCK, 0, END), -EIO, "L7: nor can its holder convert it");
+	assert(unlock(A, f, 1, UNLOCK_HANDLE, 0, END) == 0);
+	ok(granted(0, B, waiter), "L1: it passes on when its host releases it");
+	is_int(break_lock(COMMAND_lock_revoke, f, token), -ESTALE,
+	    "L7: a repeated request does not break the next holder");
+
+	assert(set_delay(g, "10s") == 0 && lock(A, g, 3, EX, 0, 9) == 0);
+	assert(break_lock(COMMAND_lock_revoke, g, out.value) == 0);
+	assert(session_expire(A) == 0);
+	IS_ROWS(g, "", "L1: or when its session ends, without gov.lock_delay");
+	assert(break_lock(COMMAND_lock_revoke, f, tree_lock_token(txn, f)) == 0);
+	assert(break_lock(COMMAND_lock_break, f, tree_lock_token(txn, f)) == 0);
+	IS_ROWS(f, "", "L7: force frees a revoked lock");
+	end();
+}
+
 int
 main(void)
 {
@@ -707,6 +750,7 @@ main(void)
 	test_cancel();
 	test_retry();
 	test_session_end();
+	test_revoke();
 	test_bounds();
 	test_aborted();
 	return done_testing();

@@ -1,3 +1,4 @@
+libcluster_a_SOURCES += src/cluster/lease/breaks.c src/cluster/lease/breaks.h
 libcluster_a_SOURCES += src/cluster/lease/ending.c src/cluster/lease/ending.h
 libcluster_a_SOURCES += src/cluster/lease/lease.c src/cluster/lease/lease.h
 libcluster_a_SOURCES += src/cluster/lease/notify.c src/cluster/lease/notify.h

@@ -62,6 +62,8 @@ tell_locker(const struct survey *s, const struct tree_lock *l)
 	json_set_text(o, "kind", l->is_flock ? "flock" : "range");
 	json_object_set_new(o, "exclusive", json_boolean(l->exclusive));
 	json_set_number(o, "since_s", l->since_ns / NS_PER_S);
+	if (l->revoked)
+		json_object_set_new(o, "broken", json_true());
 	if (l->session == 0)
 		json_set_number(o, "delay_ms", l->delay_ms);
 	return o;

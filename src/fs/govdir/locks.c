@@ -150,6 +150,8 @@ print_lock(struct store_txn *t, struct buf *b, const struct tree_lock *l)
 	else if (!l->is_flock)
 		gov_emit(b, " from=%" PRIu64 " to=%" PRIu64, l->start,
 		    l->end);
+	if (l->revoked) /* scripts take the rest of the line for the token */
+		gov_emit(b, " state=broken");
 	if (!l->waits)
 		gov_emit(b, " token=%" PRIu64, l->token);
 	gov_emit(b, "\n");

@@ -51,7 +51,9 @@ run_named(const char *name, const struct gov_args *args, const json_t *request)
 	if (strcmp(name, "thaw") == 0)
 		return action_thaw(args);
 	if (strcmp(name, "break") == 0)
-		return action_break_lock(args, word, why);
+		return action_break_lock(args, word, why,
+		    json_is_true(json_object_get(request, "force")) ? BREAK_BY_FORCE :
+		    BREAK_AND_REPORT);
 	if (strcmp(name, "confirm") == 0 || strcmp(name, "undo") == 0)
 		return action_confirm(args, word, strcmp(name, "undo") == 0);
 	if (strcmp(name, "sync") == 0)

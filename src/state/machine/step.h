@@ -63,7 +63,7 @@ int attr_set(struct machine_step *);
 int attr_xattr_set(struct machine_step *);
 int attr_xattr_remove(struct machine_step *);
 int member_change(struct machine_step *);
-int steer(struct machine_step *); /* freeze, thaw, lock_break */
+int steer(struct machine_step *); /* freeze, thaw, lock_break, lock_revoke */
 int deal_carry_out(struct machine_step *); /* its caller undoes what fails */
 
 /* machine.c: one command of many, judged as if it had come alone. */
@@ -75,6 +75,7 @@ int step_all_or_none(struct machine_step *, int (*change)(void *), void *arg);
 /* session.c: exactly once. */
 enum session_entry { SESSION_NEW, SESSION_ANSWERED, SESSION_REFUSED };
 int session_begin(struct machine_step *); /* session_open */
+int session_set_ttl(struct machine_step *);
 int session_finish(struct machine_step *); /* session_close, session_expire */
 int session_suspend(struct machine_step *); /* and resume */
 bool session_of_host(struct machine_step *, uint64_t host); /* has it one? */

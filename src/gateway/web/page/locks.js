@@ -1,13 +1,14 @@
 // locks.js: who holds what, what is frozen or is to go back; and doing something about it.
 
-import {change, mayWrite, session} from './api.js';
-import {ask, button, Chooser, field, h, note, section} from './dom.js';
+import {change, get, mayWrite, session} from './api.js';
+import {ask, button, cancelSignal, Chooser, field, h, note, say, section} from './dom.js';
 import {shownKey, shownPath} from './keys.js';
 import {may} from './permissions.js';
-import {badge, empty, fileLink, heading} from './widgets.js';
+import {badge, checkbox, empty, fileLink, heading} from './widgets.js';
 import {clock, count, duration, keyOf, name, parseTime, pathField, since} from './words.js';
 
 const WHY = {maxlength: 120};
+const BREAK_POLL_MS = 300;
 
 const chooser = new Chooser('locks', 50);
 
@@ -16,16 +17,37 @@ const mayEnd = ({uid}) => mayWrite() && (session.user.privileged || uid === sess
 
 const who = (one) => `${name(one.program)} (process ${one.pid}) on ${one.host || 'a former host'}`;
 
+/**
+ * Polls until the broken lock is released.  Closing the dialog ends the wait, but not the break.
+ * @param {string} key
+ * @param {{released: boolean, remaining_ms: number, fencing_token: number}} reply of the break
+ */
+async function awaitRelease(key, reply) {
+  const signal = cancelSignal();
+  for (let state = reply; !state.released;) {
+    await new Promise((resolve) => { setTimeout(resolve, BREAK_POLL_MS); });
+    state = await get('locks/break', {path: key, fencing_token: reply.fencing_token});
+    signal?.throwIfAborted();
+    if (!state.released) {
+      say(`The lock is broken. Waiting up to ${duration(state.remaining_ms)} for its holder to ` +
+        'stop or its lease to end…');
+    }
+  }
+}
+
 function askBreak(lock) {
   const path = shownPath(lock);
   ask(`Break the lock on ${path}`, [
     h('p', null, `The lock is taken from ${lock.holders.map(who).join(', ')}, and `,
-      lock.waiters.length > 0 ? `${who(lock.waiters[0])} acquires it` : 'is free', ' immediately.'),
-    h('p', null, "A command run by 'gov lock' is terminated. Any other holder finds out only ",
-      'when it next uses the file; until then, the old and new holders may both be running.'),
+      lock.waiters.length > 0 ? `${who(lock.waiters[0])} acquires it` : 'is free',
+      " once the holder's host has released it, or its lease has ended."),
+    h('p', null, "A command run by 'gov lock' is terminated first. Any other holder finds out ",
+      'only when it next uses the file; until then, the old and new holders may both be running.'),
     field('Reason (logged)', 'why', WHY),
-  ], 'Break the lock', async ({why}) => {
-    await change('locks/break', {...pathField(keyOf(lock)), fencing_token: lock.token, why});
+    checkbox('Force: free the lock at once, even if its holder still runs', 'force'),
+  ], 'Break the lock', async ({why, force}) => {
+    await awaitRelease(keyOf(lock), await change('locks/break',
+      {...pathField(keyOf(lock)), fencing_token: lock.token, why, force: Boolean(force)}));
     return `The lock on ${path} is broken.`;
   }, 'danger');
 }
@@ -34,6 +56,7 @@ function lockers(snapshot, verb, listed, n) {
   return [listed.map((one) => h('div', {class: verb === 'Waiting' && 'note'},
     `${verb}: `, h('strong', null, who(one)), `, for ${since(snapshot, one.since_s)}`,
     !one.exclusive && ', shared', one.kind === 'range' && ', byte range',
+    one.broken && '; broken, waiting for its release',
     one.delay_ms && `; holder lost, gov.lock_delay keeps the lock for ${duration(one.delay_ms)}`)),
   n > listed.length && note(`And ${count(n - listed.length)} more.`)];
 }
