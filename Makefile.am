@@ -82,6 +82,7 @@ include src/cluster/reports/local.mk
 include src/cluster/status/local.mk
 include src/fs/attach/local.mk
 include src/fs/caller/local.mk
+include src/fs/fence/local.mk
 include src/fs/kview/local.mk
 include src/fs/replay/local.mk
 include src/fs/requests/local.mk

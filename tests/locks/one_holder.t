@@ -50,7 +50,7 @@ ok 'L7: gov returns once the holder has stopped' wait $breaker
 ok 'L7: the lock is then free' is_free paused
 rm "$tmp/paused" && hold paused
 nok 'L7: a repeated request fails' gov lock --break --token "$token" "$A/locks/paused" 2> /dev/null
-omits broken 'L7: and does not break the next holder' cat "$A/.gov/locks/locks/paused"
+omits broken 0 'L7: and does not break the next holder' cat "$A/.gov/locks/locks/paused"
 
 kill -STOP "$guard"
 ok 'L7: --force does not wait' gov lock --break --force "$A/locks/paused"

@@ -14,8 +14,10 @@
 
 #include "status/status.h"
 
+struct command;
 struct ctl;
 struct ctl_service;
+struct outcome;
 struct principal;
 
 /* What resolving a symbolic link needs.  The strings must outlive the ctl. */
@@ -31,6 +33,8 @@ struct ctl_writer {
 	struct checks *checks;
 	/* A client learns of that revision, so the mount must show it too.  NULL: no mount. */
 	void (*reveal)(void *arg, uint64_t rev);
+	/* Has that process lost a lock, so that its command is refused with *ret? */
+	bool (*fences)(void *arg, pid_t, const struct command *, struct outcome *ret);
 	void *arg;
 };
 

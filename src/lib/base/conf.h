@@ -37,6 +37,7 @@ enum conf_auth {
 	CONF_AUTH_LOCAL,       /* the client acts as the Unix user that owns its socket */
 	CONF_AUTH_COMMON_NAME, /* the client acts as the account that its certificate names */
 };
+enum conf_switch { CONF_OFF, CONF_ON };
 enum conf_tls { CONF_TLS_OPTIONAL, CONF_TLS_REQUIRED, CONF_TLS_CERTIFICATE };
 /* The parts of a Kerberos principal that are left out of a client's identity; a bit mask. */
 enum conf_strip { CONF_STRIP_NOTHING, CONF_STRIP_HOST, CONF_STRIP_REALM, CONF_STRIP_BOTH };
@@ -55,6 +56,7 @@ struct conf {
 	char selinux_context[LIMIT_PATH]; /* "": the policy's default */
 	char labels[CONF_LABELS_BYTES]; /* one a line, each with its newline */
 	enum log_level log;
+	enum conf_switch fence_lost_locks;
 	bool has_cluster; /* the file says which; so of the next two */
 	bool has_listen, has_max_file;
 	uint8_t cluster[16];

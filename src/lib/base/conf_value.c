@@ -84,6 +84,7 @@ parse_choice(enum conf_type type, const char *value, unsigned *ret)
 	    [CONF_AUTH] = {NULL, "none", "certificate", "password", "local", "common_name"},
 	    [CONF_TLS] = {"optional", "required", "certificate"},
 	    [CONF_STRIP] = {"nothing", "host", "realm", "both"},
+	    [CONF_SWITCH] = {"off", "on"},
 	};
 
 	for (unsigned i = 0; i < sizeof(*words) / sizeof(**words); i++) {
@@ -135,6 +136,7 @@ conf_value_set(struct conf *conf, const struct conf_key *key, const char *value)
 	case CONF_AUTH:
 	case CONF_TLS:
 	case CONF_STRIP:
+	case CONF_SWITCH:
 		return parse_choice(key->type, value, field);
 	case CONF_LABELS:
 		return parse_labels(value, field);
@@ -168,6 +170,7 @@ conf_value_kind(const struct conf_key *key)
 	    [CONF_AUTH] = "none, local, certificate, common_name or password",
 	    [CONF_TLS] = "optional, required or certificate",
 	    [CONF_STRIP] = "nothing, host, realm or both",
+	    [CONF_SWITCH] = "on or off",
 	    [CONF_PATH] = "an absolute path",
 	    [CONF_COMMAND] = "a shorter command",
 	    [CONF_URL] = "http://HOST:PORT or https://HOST:PORT",

@@ -13,6 +13,7 @@ enum conf_type { /* as conf.def calls them */
 	CONF_AUTH,
 	CONF_TLS,
 	CONF_STRIP,
+	CONF_SWITCH,
 	CONF_PATH,
 	CONF_COMMAND,
 	CONF_URL,

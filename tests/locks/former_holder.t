@@ -1,0 +1,119 @@
+#!/usr/bin/env bash
+# L9: a shell that has lost its lock cannot overwrite its successor's files, and can do all else.
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+need flock python3 rsync
+patient_up 2
+OLD=$(host 1) NEW=$(host 2)
+D=$OLD/config/app
+mkdir -p "$D/dir" "$tmp/source" "$OLD/config/live"
+gov attr "$OLD/config/live" gov.lifetime ttl=1h
+for name in f appended early late before dir/f; do echo first > "$D/$name"; done
+ln -s first "$D/link"
+echo former > "$tmp/source/f"
+before=$(rev 1)
+
+# The former holder runs each line that it is sent, and answers with the exit status.
+coproc HOLDER {
+	cd "$D" && exec 9> "$OLD/locks/job" && flock 9 || exit
+	while read -r line; do
+		eval "$line" < /dev/null &>> "$tmp/errors"
+		echo $?
+	done
+}
+exec {to}>&"${HOLDER[1]}" {from}<&"${HOLDER[0]}"
+former() { local status; echo "$1" >&$to && read -r status <&$from && return "$status"; }
+successor() {
+	(cd "$NEW/config/app" && sync_host "$NEW" && flock "$NEW/locks/job" sh -ec "$1")
+	sync_host "$OLD"
+}
+shows() { sync_host "$NEW" && cat "$NEW/config/app/$1"; }
+# A child writes before the loss, and closes when it is told to.
+mkfifo "$tmp/close"
+cat > "$tmp/late.py" <<'PY'
+import os, sys
+data = os.open('late', os.O_WRONLY | os.O_TRUNC)
+os.write(data, b'former\n')
+open(sys.argv[1] + '/written', 'w').close()
+open(sys.argv[1] + '/close').read()
+os.close(data)
+PY
+former 'python3 $tmp/late.py $tmp & late=$!; exec 8<> early; echo 1 > ../live/beat; echo 1 > own'
+wait_for 10 test -e "$tmp/written"
+sync_host "$NEW" && echo other > "$NEW/config/app/before"
+echo moved > "$NEW/config/app/staged" && sync_host "$OLD"
+
+gov lock --break "$NEW/locks/job"
+successor 'for name in f appended early late dir/f new; do echo successor > $name; done
+    ln -sfn successor link; mv staged moved; echo pid > ../../locks/job'
+
+ways=('echo former > f' ': > f' 'echo former 1<> f' 'cp $tmp/source/f f' 'install $tmp/source/f f'
+    'sed -i s/s/S/ f' 'echo former > t && mv t f' 'mv f g' 'rm f' 'truncate -s 2 f'
+    'ln -sf other f' 'dd if=$tmp/source/f of=f conv=notrunc' 'rsync -I $tmp/source/f f'
+    'tar -C $tmp/source -c f | tar -x' 'python3 -c "import os; os.truncate(\"f\", 1)"'
+    'gov put f < $tmp/source/f' 'gov put --state $(state 1) /config/app/f < $tmp/source/f'
+    'gov apply $tmp/source $D' 'gov restore --to $before f' 'gov restore --to $before $D')
+for way in "${ways[@]}"; do
+	former "$way"
+	is "$(($? != 0)) $(shows f)" '1 successor' "L9: refused: $way"
+done
+like "$(gov why "$D/f")" '*lock on /locks/job*take the lock again*' 'gov why names the lock'
+is "$(grep -c 'lost its lock on /locks/job.*takes the lock again' "$DIR/1/log")" 1 'so does the log'
+nok 'L9: a descriptor from before the loss is fenced' former 'echo former >&8'
+nok 'L9: so is a write from before the loss' former ': > $tmp/close; wait $late'
+is "$(shows early) $(shows late)" 'successor successor' 'L9: and both files are intact'
+nok "L9: a directory with the successor's files stays" former 'mv dir old'
+nok "L9: so does the successor's link" former 'ln -sfn former link'
+nok 'L9: a file that it has created' former 'rm new'
+nok 'L9: and one that it has only renamed' former 'rm moved'
+ok 'a log can be appended to' former 'echo former | dd of=appended oflag=append conv=notrunc,fsync'
+nok "L9: which does not make it this host's file" former 'echo former > appended'
+
+ok 'heartbeats go on' former 'echo 2 > ../live/beat && sync ../live/beat'
+ok 'own files can be rewritten' former 'echo 2 > own && sync own && echo 3 > own && sync own'
+ok 'so can a file that was changed before the loss' former 'echo former > before && sync before'
+ok 'the clean-up works' former 'echo x > t && mv t failed && rm own failed'
+ok 'another program on that host can write' gov put "$D/new" <<< bystander
+ok 'so can a job under a new lock' former 'flock $OLD/locks/other gov put dir/f < $tmp/source/f'
+
+ok 'a file is written before a reload' former 'echo 1 > kept && sync kept'
+reload() { cluster restart 1 {to}>&- {from}<&- && cluster ready 60; }
+reload
+nok 'L9: the fence survives a reload' former 'rm f'
+ok "and still knows this host's files" former 'rm kept'
+printf '[host]\nfence_lost_locks = off\n' >> "$(cluster conf 1)" && reload
+ok 'fence_lost_locks = off lifts it' former 'rm moved'
+sed -i 's/^fence_lost_locks = off/fence_lost_locks = on/' "$(cluster conf 1)" && reload
+nok 'and on brings it back' former 'rm f'
+
+ok 'the lock can be taken again, although a child has the old descriptor' \
+    former 'sleep 3000 & child=$!; exec 9> $OLD/locks/job && flock 9'
+ok 'L9: which ends the fence' former 'echo again > f && sync f'
+former 'kill $child; exec 9>&- 8>&-'
+
+# An unlock ends the fence, but not for what was written under the lost lock.
+is "$(python3 - "$OLD" "$NEW" <<'PY'
+import fcntl, os, subprocess, sys
+old, new = sys.argv[1:]
+def run(*args, **more): subprocess.run(args, check=True, stdout=subprocess.DEVNULL, **more)
+def attempt(call, *args):
+    try: call(*args)
+    except OSError: return 'refused'
+    return 'done'
+lock = os.open(old + '/locks/range', os.O_RDWR | os.O_CREAT)
+fcntl.lockf(lock, fcntl.LOCK_EX, 1, 0)
+fcntl.lockf(lock, fcntl.LOCK_EX, 1, 5)
+fcntl.lockf(lock, fcntl.LOCK_UN, 1, 5)
+data = os.open(old + '/config/app/f', os.O_WRONLY | os.O_TRUNC)
+os.write(data, b'former\n')
+run('gov', 'lock', '--break', new + '/locks/range')
+for name in 'f', 'new': run('gov', 'put', f'{new}/config/app/{name}', input=b'successor\n')
+run('gov', 'sync', old)
+print(attempt(os.unlink, old + '/config/app/new'), end=' ')
+attempt(fcntl.lockf, lock, fcntl.LOCK_UN)
+print(attempt(os.close, data), attempt(os.unlink, old + '/config/app/new'))
+PY
+) $(shows f)" 'refused refused done successor' 'L9: a byte range is fenced until its unlock'
+exec {to}>&- {from}<&-
+kill "$HOLDER_PID"
+done_testing
