@@ -42,6 +42,16 @@ for option in '' --all --loaded; do
 		    '*in the partition team*exit 1' "the root's URL refuses sync $option ${path#"$DIR"}"
 	done
 done
+ln -s ../team/config "$A/config/link"
+like "$(by_root sync config/link 2>&1; echo "exit $?")" '*in the partition team*exit 1' \
+    'also through a symbolic link'
+hidden_token=$(gov token create hidden --path config --mount "$A")
+for option in '' --all --loaded; do
+	like "$(root_token=$hidden_token by_root sync ${option:+"$option"} team/config 2>&1
+	    echo "exit $?")" '*in the partition team*exit 1' \
+	    "sync $option is refused even if the token's paths exclude the partition"
+done
+root_token=$hidden_token ok 'that token may sync other paths' by_root sync status/x > /dev/null
 for path in "$A" teams config/team; do
 	ok "but not ${path#"$DIR"}" by_root sync --all "$path" > /dev/null
 done

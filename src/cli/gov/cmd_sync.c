@@ -48,6 +48,7 @@ sync_run(const struct gov_args *args)
 	if (within != NULL &&
 	    (!when_parse_duration(within, UINT32_MAX, &within_ns) || within_ns == 0))
 		return gov_usage("--within %s: expected a duration, for example 10s or 2m", within);
+	/* govfsd refuses such a path itself, except in release 0.6.0. */
 	if (args->argc > 0 && (partition = gov_url_partition(args->argv[0])) != NULL) {
 		gov_json_note_refusal(refusal_of_errno(-EXDEV));
 		return gov_fail("%s: the path is in the partition %s, which is a separate cluster; "

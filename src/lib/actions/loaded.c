@@ -9,6 +9,7 @@
 #include <poll.h>
 #include <stdio.h>
 
+#include "actions/actions.h"
 #include "base/clock.h"
 #include "base/limits_reload.h"
 
@@ -124,7 +125,7 @@ action_sync_loaded(const struct gov_args *args, const char *path, uint64_t withi
 	if (!gov_find(args, path, &place))
 		return EXIT_FAILED;
 	gov_keep_links(path, &place);
-	reply = gov_call(&place, json_pack("{s:s}", "request", "barrier"));
+	reply = gov_call(&place, sync_barrier_request(&place, false));
 	code = gov_fail_reply(path, reply);
 	if (code == EXIT_OK)
 		code = await_reloaders(&place, path, (uint64_t)gov_int(reply, "rev"), until_ns);
