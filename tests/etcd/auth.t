@@ -70,6 +70,8 @@ like "$(log_in guess-6)" '*too many requests*' \
     "different guesses are limited, and the error says so"
 account remove app
 ok "E6: removing the account ends its watch" wait_for 5 grep -q revoked "$tmp/watch"
+like "$(cat "$tmp/watch")" '*"grpc_code":14*etcdserver: permission denied*' \
+    "with the status and the words after which jetcd logs in again"
 account add away --uid 4001 <<< away-password
 etcdctl_away() { ETCDCTL_USER=away:away-password etcdctl "$@"; }
 token=$(curl -s -d '{"name":"away","password":"away-password"}' "$ENDPOINTS/v3/auth/authenticate" |
