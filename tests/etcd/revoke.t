@@ -80,6 +80,23 @@ like "$(gov account revoke app /undo/ 2>&1)" '*read-only grant of /undo/*write g
     'revoke names each grant that it withdrew'
 gov account revoke team /undo/ 2> /dev/null
 
+gov account grant app /wide/
+for key in /wide/{secret,a/secret,a/kept,a/kept/key,b/key,c/key}; do as app put "$key" x; done
+gov account grant app /wide/a/kept/ 2> "$tmp/said"
+like "$(cat "$tmp/said")" '*--keep /wide/a/kept/*' 'a grant within a wider one names --keep'
+for keep in /else/ /wide/ /wide/a ''; do
+	exits 2 "--keep refuses '$keep'" gov account revoke app /wide/ --keep "$keep" 2> /dev/null
+done
+nok 'and a prefix without keys' gov account revoke app /wide/ --keep /wide/typo/ 2> /dev/null
+ok 'which changes nothing' as app put /wide/secret y
+ok 'revoke keeps prefixes' gov account revoke app /wide/ --keep /wide/a/kept/,/wide/b/ 2> /dev/null
+for key in /wide/{a/kept/key,a/kept/new,b/key}; do ok "$key stays" as app put "$key" y; done
+for key in /wide/{secret,a/secret,a/kept,c/key}; do denied "$key is revoked" app value "$key"; done
+denied 'and so are new keys' app put /wide/a/new x
+like "$(grants app)" '*app:/wide/a/kept/:false app:/wide/b/:false' 'the kept prefixes are grants'
+gov account revoke app /wide/ 2> /dev/null
+denied 'a plain revocation ends them' app value /wide/b/key
+
 mkdir -m 700 "$space/queue" "$tmp/queue"
 (umask 077 && cd "$tmp/queue" && touch {100..399} stays) && gov apply "$tmp/queue" "$space/queue" > /dev/null
 rm "$space"/queue/{100..249} &
