@@ -12,7 +12,7 @@ nacos_up
 has_warned() { grep -q 'regardless of file modes' "$DIR/1/nacos.log"; }
 ok "without nacos_auth, the gateway warns that file modes do not apply" has_warned
 run_actors nacos/api.py "${server[1]}" configs invalid listeners http_instances grpc_instances \
-    rules freezes updates shared_address betas newer_apis
+    rules freezes updates shared_address betas newer_apis search
 
 quiet gov backup -m "$(host 1)" "$tmp/backup.tar"
 cluster down
