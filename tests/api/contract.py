@@ -171,6 +171,12 @@ def test_grants() -> None:
     check('nor below one', listed(ann, uid=5002), [(5002, '/a/', False)])
     check('the reply says so', [api.get('grants')['incomplete'] for api in (root, ann, bob)],
           [False, True, True])
+    shell('''mkdir -p acls/d && touch acls/f acls/g && setfacl -m u:77:rw acls/f
+        setfacl -dm u:77:r acls/d && setfacl -m u:77:-,g:77:r,u:78:r acls/g''')
+    for uid, paths in (77, [('acls/d', True), ('acls/f', False)]), (7, []):
+        check(f'acls lists the entries of user {uid} outside /etcd', [
+            (row['path'], row['read_only'])
+            for row in root.pages('grants', 'grants', uid=uid, acls=True, limit=1)], paths)
     check('bad paging is refused',
           {root.outcome('GET', 'grants', **bad) for bad in ({'limit': 0}, {'after': 'xx'})},
           {INVALID})

@@ -12,6 +12,7 @@ def set_scene():
 @case
 def overview():
     check('the overview lists the partition', says('Partitions') and says('team'))
+    check('with its selector as it was typed', says('\tdb,ring=web,all'))
     shell('kill "$(cat "$DIR/1/agent.pid")"')
     check('it shows a host without an agent', says('(no-agent)') and says('degraded'))
 

@@ -12,7 +12,7 @@ add_account() { gov account add anna --uid 2001 --state "$(state 1)" <<< anna-pa
 wait_for 30 add_account > /dev/null # needs the feature level
 LINK=$(cluster web 1) || bail_out "the console did not start"
 cluster partitions
-gov partition create team --hosts all --state "$(state 1)" > /dev/null
+gov partition create team --hosts db,ring=web,all --state "$(state 1)" > /dev/null
 TEAM_LINK=$(partition_web team) || bail_out "the partition's console did not start"
 export DIR LINK TEAM_LINK
 run_actors operating/page_partitions.py

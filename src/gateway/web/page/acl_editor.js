@@ -1,7 +1,7 @@
 // acl_editor.js: edits the ACL or the default ACL of one path.
 //
 // setfacl recalculates the mask, which gives other entries back what a chmod has taken from them.
-// Here the mask rises only if the user chooses that, and the review lists everybody who gains.
+// Here that needs the user's consent, and the review lists everybody who gains.
 
 import {
   aclOf, BITS, describeBits, describeSubject, effectiveBits, encodeAcl, grantsOf, GROUP, isNamed,
@@ -96,14 +96,21 @@ class AclEdit {
   async submit(fields) {
     if (fields.remove_all) return this.review([]);
     const acl = await this.parse(fields);
-    const blocked = acl.reduce((bits, one) =>
-      bits | (one.bits & ~(findIn(this.rows, one)?.bits ?? 0) & ~effectiveBits(one, acl)), 0);
-    return blocked ? this.askMask(acl, blocked) : this.review(acl);
+    const added = (/** @type {Grant} */ one) => one.bits & ~(findIn(this.rows, one)?.bits ?? 0);
+    const blocked = acl.reduce((bits, one) => bits | (added(one) & ~effectiveBits(one, acl)), 0);
+    if (!blocked) return this.review(acl);
+    const raised = withMask(acl, (maskOf(acl) ?? 0) | blocked);
+    const gainsMore = acl.some((one) =>
+      effectiveBits(one, raised) & ~effectiveBits(one, acl) & ~added(one));
+    const hasLoweredMask = (maskOf(this.rows) ?? 0) & blocked;
+    return gainsMore || hasLoweredMask ? this.askMask(acl, raised, blocked) : this.review(raised);
   }
 
-  /** @param {Grant[]} acl @param {number} blocked the added permissions that the mask lacks */
-  askMask(acl, blocked) {
-    const raised = withMask(acl, (maskOf(acl) ?? 0) | blocked);
+  /**
+   * @param {Grant[]} acl @param {Grant[]} raised
+   * @param {number} blocked the added permissions that the mask lacks
+   */
+  askMask(acl, raised, blocked) {
     ask(this.title, [
       callout('warning', 'The mask blocks permissions that you added: ' +
         `${describeBits(blocked, this.node, this.kind)}. Raising it affects these entries.`),

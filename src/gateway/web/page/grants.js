@@ -1,7 +1,8 @@
-// grants.js: the etcd grants of a user ID.  They are ACL entries, so they outlive an account.
+// grants.js: the etcd grants and other ACL entries of a user ID, which outlive an account.
 
 import {cached, get} from './api.js';
 import {Chooser, h, note, section, table} from './dom.js';
+import {shownPath} from './keys.js';
 import {callout, empty, fileLink, loaded} from './widgets.js';
 import {count, keyOf, name} from './words.js';
 
@@ -16,12 +17,12 @@ const chooser = new Chooser('grants', 25);
 /** @param {EtcdGrant} grant */
 const accessOf = ({read_only}) => (read_only ? 'read-only' : 'read-write');
 
-/** @param {number} uid @param {boolean} [sync] @returns {Promise<Listing>} */
-async function loadGrants(uid, sync) {
+/** @param {{uid: number, sync?: boolean, acls?: boolean}} query @returns {Promise<Listing>} */
+async function loadGrants(query, most = MOST_GRANTS) {
   /** @type {Listing} */
-  const all = await get('grants', {uid, sync});
-  while (all.next && all.grants.length < MOST_GRANTS) {
-    const page = await get('grants', {uid, sync, after: all.next});
+  const all = await get('grants', query);
+  while (all.next && all.grants.length < most) {
+    const page = await get('grants', {...query, after: all.next});
     Object.assign(all, {grants: all.grants.concat(page.grants), next: page.next,
       incomplete: all.incomplete || page.incomplete});
   }
@@ -29,8 +30,8 @@ async function loadGrants(uid, sync) {
 }
 
 /** Null if the ID has no grants. @param {number} uid @param {string} consequence */
-export async function grantWarning(uid, consequence) {
-  const listing = await loadGrants(uid, true).catch((error) => String(error.message));
+async function grantWarning(uid, consequence) {
+  const listing = await loadGrants({uid, sync: true}).catch((error) => String(error.message));
   // A failed listing must not keep an administrator from removing an account.
   if (typeof listing === 'string') {
     return callout('warning', `The etcd grants of user ID ${uid} could not be listed: ${listing}`);
@@ -43,6 +44,29 @@ export async function grantWarning(uid, consequence) {
       grants.length > MOST_IN_WARNING && `And ${count(grants.length - MOST_IN_WARNING)} more.`),
     note(['To withdraw one, run ', h('code', null, `gov account revoke ${uid} PREFIX`),
       ' as root on a host.'])];
+}
+
+/** Null if no ACL outside /etcd names the ID. @param {number} uid @param {string} consequence */
+async function aclWarning(uid, consequence) {
+  const listing = await loadGrants({uid, sync: true, acls: true}, MOST_IN_WARNING + 1)
+    .catch((error) => String(error.message));
+  if (typeof listing === 'string') {
+    return callout('warning', `The ACL entries of user ID ${uid} could not be listed: ${listing}`);
+  }
+  const {grants} = listing;
+  return grants.length === 0 ? null : [
+    callout('warning', `User ID ${uid} has ACL entries. ${consequence}`,
+      grants.slice(0, MOST_IN_WARNING).map((grant) =>
+        h('div', null, h('code', null, shownPath(grant)), ` (${accessOf(grant)})`)),
+      grants.length > MOST_IN_WARNING && 'And more.'),
+    note(['To remove them, run ', h('code', null, `setfacl -R -n -x u:${uid},d:u:${uid} PATH`),
+      ' as root on a host.'])];
+}
+
+/** Null if the ID has neither. @param {number} uid @param {string} consequence */
+export async function accessWarning(uid, consequence) {
+  const found = await Promise.all([grantWarning(uid, consequence), aclWarning(uid, consequence)]);
+  return found.some(Boolean) ? found : null;
 }
 
 /** @param {EtcdGrant[]} rows */
@@ -68,5 +92,5 @@ export function grantSection({account, uid, read_only, paths}) {
       h('code', null, `gov account grant ${name(account)} PREFIX`), ' as root on a host. ',
       "Owners, groups and other ACL entries also give access; see a path's Access tab."]))];
   return section('etcd grants', null,
-    loaded(cached(['grants', uid], () => loadGrants(uid), 0), show));
+    loaded(cached(['grants', uid], () => loadGrants({uid}), 0), show));
 }

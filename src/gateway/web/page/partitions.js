@@ -24,6 +24,10 @@ function healthOf({health, state, problem}) {
     problem && note(problem)];
 }
 
+/** gov partition stores the label db as "db,ring=db". @param {string} selector */
+const asTyped = (selector) =>
+  selector.split(',').filter((word, i, words) => word !== `ring=${words[i - 1]}`).join(',');
+
 /** @param {{partitions?: Partition[]}} snapshot */
 export function partitionSection({partitions}) {
   return partitions && section('Partitions', null, table('Partitions', [
@@ -31,6 +35,6 @@ export function partitionSection({partitions}) {
     ['Health', healthOf],
     ['Leader', (one) => hostLink(one.leader)],
     ['Hosts', (one) => one.hosts.map(hostWithState)],
-    ['Labels', (one) => one.selector, 'minor'],
+    ['Labels', (one) => asTyped(one.selector), 'minor'],
   ], partitions, (one) => one.name));
 }
