@@ -52,6 +52,7 @@ struct conf {
 	char name[CONF_NAME_BYTES];
 	char listen[CONF_ADDRESS_BYTES];
 	char state[LIMIT_PATH];
+	enum conf_switch mount;
 	char mountpoint[LIMIT_PATH], readonly_mountpoint[LIMIT_PATH];
 	char selinux_context[LIMIT_PATH]; /* "": the policy's default */
 	char labels[CONF_LABELS_BYTES]; /* one a line, each with its newline */

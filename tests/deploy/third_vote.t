@@ -1,0 +1,46 @@
+#!/usr/bin/env bash
+# install.md's two servers and a third machine without a mount, under systemd.
+# Also: an installation after a removal starts the enabled reloaders.
+# shellcheck disable=SC2016,SC2317
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+. "$GOV_SRC/tests/container.sh"
+. "$GOV_SRC/tests/guide.sh"
+need_container
+. "$GOV_SRC/tests/deploy/machines.sh"
+exec > "$tmp/output"
+section='Two servers and a small third machine'
+
+for name in a b c; do
+	boot $name
+	run_on $name 'dpkg -i govfs.deb 2>&1'
+done
+run_on c 'rm /dev/fuse'
+run_on a "gov init --listen ${addresses[a]}:7440 2>&1"
+wait_for 9 guide_run a 'gov invite'
+guide_run b 'gov join TOKEN'
+follow install.md "$section"
+ok 'all three hosts vote' wait_for 9 run_on a 'gov health | grep "OK: 3 of 3"'
+for verb in reload restart; do
+	ok "systemctl $verb works on c" run_on c "systemctl $verb govfs && gov sync"
+done
+machine c container_stop RTMIN+4
+boot c
+ok 'c starts at boot, and mounts nothing' \
+    run_on c 'systemctl is-active govfs && ! grep govfs /proc/mounts && test ! -e /gov'
+
+run_on b 'systemctl stop govfs'
+ok 'a and c commit without b' wait_for 9 run_on a 'echo kept | gov put /gov/config/f'
+run_on a 'systemctl stop govfs'
+run_on b 'systemctl start govfs'
+ok 'b and c have that write' wait_for 9 run_on b 'gov cat --strict /gov/config/f | grep -x kept'
+ok 'and commit without a' wait_for 9 run_on b 'echo next | gov put /gov/config/f'
+followed_all install.md "$section"
+
+run_on b 'mkdir -p /etc/govfs/reload
+	printf "PATHS=/gov/config\nCOMMAND=true\n" | tee /etc/govfs/reload/{enabled,other}.conf
+	systemctl -q enable --now govfs-reload@enabled; systemctl start govfs-reload@other
+	dpkg -r govfs 2>&1; dpkg -i govfs.deb 2>&1'
+is "$(run_on b 'systemctl is-active govfs-reload@{enabled,other}' | xargs)" 'active inactive' \
+    'after a removal, the package starts only the enabled reloader'
+exec >&"$tap_out"
+done_testing
