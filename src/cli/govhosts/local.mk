@@ -10,3 +10,4 @@ libcli_a_SOURCES += \
 	src/cli/govhosts/log.c
 libcli_a_SOURCES += src/cli/govhosts/existing.c src/cli/govhosts/existing.h
 libcli_a_SOURCES += src/cli/govhosts/health.c src/cli/govhosts/health.h
+libcli_a_SOURCES += src/cli/govhosts/mount_advice.c src/cli/govhosts/mount_advice.h
