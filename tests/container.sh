@@ -135,8 +135,8 @@ container_exec_init() {
 
 # inside SCRIPT: run shell commands in the container.  A deadlock becomes a failure.
 inside() {
-	timeout -k 5 120 nsenter -t "$container_init" -m -n -p -u -i -C env -i HOME=/root \
-	    PATH=/usr/sbin:/usr/bin:/sbin:/bin bash -ec "$1"
+	timeout -k 5 "${INSIDE_TIMEOUT:-120}" nsenter -t "$container_init" -m -n -p -u -i -C \
+	    env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin bash -ec "$1"
 }
 
 container_has_booted() {

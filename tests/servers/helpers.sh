@@ -4,11 +4,23 @@
 . "$GOV_SRC/tests/container.sh"
 . "$GOV_SRC/tests/guide.sh"
 
-servers=$debians/servers
+servers=$debians/servers minimal=$debians/minimal-$suite
 deploy=$GOV_SRC/examples/deploy
 # shellcheck disable=SC2034
 minio_env=(MINIO_ROOT_USER=admin MINIO_ROOT_PASSWORD=admin-secret MINIO_UPDATE=off
     MINIO_BROWSER=off MC_HOST_store=http://admin:admin-secret@127.0.0.1:9000)
+
+bootstrap_minimal() {
+	rm -rf --one-file-system "$minimal" &&
+	    unshare --mount debootstrap --variant=minbase "$suite" "$minimal" \
+	    "$("$GOV_SRC/tests/debian-mirror")"
+}
+
+# derive_root FROM TO DEPENDENCIES [SCRIPT]
+derive_root() {
+	rm -rf --one-file-system "$2" && cp -a "$1" "$2" && rm "$2/complete" &&
+	    install_packages "${@:2}"
+}
 
 install_servers() {
 	rm -rf "$servers" &&

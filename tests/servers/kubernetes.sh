@@ -1,18 +1,7 @@
 # kubernetes.sh: builds the images, and controls the node of node.sh.  Source it after helpers.sh.
 # shellcheck shell=bash disable=SC2154
 
-minimal=$debians/minimal-$suite node_root=$debians/node-$suite images=$GOV_BUILD/images
-
-bootstrap_minimal() {
-	rm -rf --one-file-system "$minimal" &&
-	    unshare --mount debootstrap --variant=minbase "$suite" "$minimal" \
-	    "$("$GOV_SRC/tests/debian-mirror")"
-}
-
-build_node_root() {
-	rm -rf --one-file-system "$node_root" && cp -a "$minimal" "$node_root" &&
-	    rm "$node_root/complete" && install_packages "$node_root" "$1"
-}
+node_root=$debians/node-$suite images=$GOV_BUILD/images
 
 builder() { buildah --root "$tmp/buildah" --runroot "$tmp/runroot" --storage-driver overlay "$@"; }
 
@@ -52,7 +41,7 @@ need_node() {
 	need_package
 	"$GOV_SRC/examples/deps" deploy || bail_out 'cannot install buildah'
 	cached "$minimal" "$suite" bootstrap_minimal
-	cached "$node_root" "$tools" build_node_root "$tools"
+	cached "$node_root" "$tools" derive_root "$minimal" "$node_root" "$tools"
 	mount --mkdir -t tmpfs layers "$tmp/buildah"
 	cached "$images" "$(cat "$package" "$deploy"/{Containerfile,govfs-container} | sha256sum)" \
 	    build_images
