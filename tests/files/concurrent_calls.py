@@ -43,7 +43,7 @@ NOBODY = 65534
 MTIME = 1000
 RENAME_NOREPLACE, RENAME_EXCHANGE = 1, 2
 CREATE = os.O_WRONLY | os.O_CREAT
-HOLD = {'replay': ('replay_delay_ms', 60000), 'disk': ('wal_sync_hold', 1)}
+HOLD = {'replay': ('replay_hold', 1), 'disk': ('wal_sync_hold', 1)}
 # The last change gets this long to act on outdated names, before its host may catch up.
 HOLD_S = 0.015
 libc = ctypes.CDLL(None, use_errno=True)
