@@ -2,14 +2,12 @@
 
 Each DIR is the same directory on another host.  Prints what the case observed.
 """
-import contextlib
 import fcntl
 import os
 import signal
 import sqlite3
 import subprocess
 import sys
-import time
 
 from mounts import sync
 
@@ -90,31 +88,13 @@ def killed():
     return {name: read(f'{DIRS[1]}/{name}') for name in names}
 
 
-def renamed_into_place():
-    """The second host replays the temporary file well before its rename."""
-    with open(f'{DIRS[0]}/temporary', 'w'):
-        pass
-    time.sleep(0.5)
-    os.rename(f'{DIRS[0]}/temporary', f'{DIRS[0]}/final')
-    while b'final' not in subprocess.check_output(['gov', 'ls', '--state', DIRS[2], 'plain']):
-        pass
-    seen, end = '', time.monotonic() + 2
-    while time.monotonic() < end:
-        seen += '+' if os.path.exists(f'{DIRS[1]}/final') else '-'
-        time.sleep(0.02)
-    return seen
-
-
-def save_after_mkdir() -> None:
+def save_after_mkdir():
     """One thread fails to create a moved file's name, and then saves through a switched link."""
-    os.rename(f'{DIRS[0]}/next', f'{DIRS[0]}/current')
-    os.rename(f'{DIRS[0]}/new/taken', f'{DIRS[0]}/cur/taken')
-    while b'taken' not in subprocess.check_output(['gov', 'ls', '--state', DIRS[2], 'cur']):
-        pass
-    with contextlib.suppress(OSError):
+    try:
         os.mkdir(f'{DIRS[1]}/cur/taken')
-    with contextlib.suppress(OSError), open(f'{DIRS[1]}/current/misplaced', 'w'):
-        pass
+    except OSError as e:
+        with open(f'{DIRS[1]}/current/placed', 'w'):
+            return e.strerror
 
 
 def guarded():

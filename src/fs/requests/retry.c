@@ -5,6 +5,7 @@
 
 #include "requests/retry.h"
 
+#include <assert.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
@@ -27,6 +28,33 @@ retry_name(uint64_t dir, const char *name)
 	return dir << 32 ^ (hash | 1);
 }
 
+/* Only a second walk has a route, and only one after a barrier has something to wait for. */
+static bool
+is_consistent(const struct retry *r)
+{
+	if (r->state > RETRY_SECOND || r->names > NAMES_OUTDATED)
+		return false;
+	if (r->state == RETRY_FIRST && (r->want != 0 || r->n_nodes != 0))
+		return false;
+	if (r->names == NAMES_UNCHECKED)
+		return r->want == 0;
+	return r->names == NAMES_CHECKED || r->want != 0;
+}
+
+static void
+advance_names(struct retry *r, enum retry_names to)
+{
+	assert(to == r->names + 1);
+	r->names = to;
+	assert(is_consistent(r));
+}
+
+static bool
+is_walking(const struct retry *r, uint64_t now_ns)
+{
+	return r->state == RETRY_WALKING && now_ns - r->stale_ns <= LIMIT_STARVED_MS * NS_PER_MS;
+}
+
 static bool
 has_looked_up(const struct retry *r, uint64_t ino)
 {
@@ -39,13 +67,13 @@ has_looked_up(const struct retry *r, uint64_t ino)
 static bool
 is_second_attempt(const struct retry *r, const struct retry_call *call, uint64_t now_ns)
 {
-	if (r->state != RETRY_WALKING || now_ns - r->stale_ns > LIMIT_STARVED_MS * NS_PER_MS)
+	if (!is_walking(r, now_ns))
 		return false;
-	if (r->call.kind != 0 && r->call.kind != call->kind)
+	if (r->call.kind != RETRY_UNSEEN && r->call.kind != call->kind)
 		return false;
 	if (r->n_misses > 0 && !call->creates)
 		return false;
-	if (call->name != 0 && r->call.kind != 0)
+	if (call->name != 0 && r->call.kind != RETRY_UNSEEN)
 		return r->end == 0 || r->end == call->name;
 	/* A path such as "." or /proc/self/fd/3 needs no lookup. */
 	return call->ino == r->call.ino || has_looked_up(r, call->ino);
@@ -56,6 +84,7 @@ retry_called(struct retry *r, const struct retry_call *call, uint64_t now_ns)
 {
 	const uint64_t earliest_ns = now_ns - MIN(now_ns, LIMIT_WALK_MS * NS_PER_MS);
 
+	assert(call->kind != RETRY_UNSEEN && is_consistent(r));
 	if (is_second_attempt(r, call, now_ns))
 		r->state = RETRY_SECOND;
 	else
@@ -81,6 +110,12 @@ retry_looked_up(struct retry *r, uint64_t name, uint64_t ino, mode_t mode, uint6
 	r->n_misses = ino == 0 ? r->n_misses + 1 : 0;
 }
 
+bool
+retry_walks_to(const struct retry *r, uint64_t name, uint64_t now_ns)
+{
+	return is_walking(r, now_ns) && (r->end == 0 || r->end == name);
+}
+
 void
 retry_end(struct retry *r)
 {
@@ -100,9 +135,42 @@ retry_begin(struct retry *r, uint64_t now_ns)
 void
 retry_begin_unknown(struct retry *r, uint64_t ino, uint64_t min_cursor, uint64_t now_ns)
 {
-	*r = (struct retry){.state = RETRY_WALKING, .call = {.ino = ino, .has_two_paths = true},
+	*r = (struct retry){.state = RETRY_WALKING,
+	    .call = {.kind = RETRY_UNSEEN, .ino = ino, .has_two_paths = true},
 	    .min_cursor = min_cursor, .began_ns = now_ns, .came_ns = r->came_ns,
 	    .stale_ns = now_ns};
+}
+
+enum retry_verdict
+retry_pass_barrier(struct retry *r, bool is_outdated, uint64_t rev, uint64_t now_ns)
+{
+	advance_names(r, NAMES_CHECKED);
+	if (!is_outdated)
+		return VERDICT_PROCEED;
+	if (!retry_begin(r, now_ns))
+		return VERDICT_FAIL;
+	r->want = rev;
+	return VERDICT_WALK_AGAIN;
+}
+
+bool
+retry_is_ahead(const struct retry *r, enum retry_names names, uint64_t replayed)
+{
+	return r->state == RETRY_WALKING && r->names == names && r->want > replayed;
+}
+
+void
+retry_await_replay(struct retry *r)
+{
+	assert(r->state == RETRY_WALKING);
+	advance_names(r, NAMES_AWAITED);
+}
+
+void
+retry_use_outdated(struct retry *r)
+{
+	assert(r->state == RETRY_WALKING);
+	advance_names(r, NAMES_OUTDATED);
 }
 
 void
@@ -112,8 +180,6 @@ retry_carry(struct retry *r, struct carry *c)
 
 	carry_u32(c, &state);
 	carry_u32(c, &names);
-	if (state > RETRY_SECOND || names > NAMES_OUTDATED)
-		carry_damaged();
 	r->state = state;
 	r->names = names;
 	carry_u64(c, &r->call.kind);
@@ -133,4 +199,6 @@ retry_carry(struct retry *r, struct carry *c)
 		carry_u64(c, &r->nodes[i].ino);
 		carry_u64(c, &r->nodes[i].found_ns);
 	}
+	if (carry_reads(c) && !is_consistent(r))
+		carry_damaged();
 }

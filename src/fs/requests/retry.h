@@ -23,19 +23,29 @@ enum retry_state {
 	RETRY_SECOND,  /* to RETRY_FIRST by the next call */
 };
 
-/* How far the call is known to use current names (mount/rewalk.c).  It only advances. */
+/* How far the call is known to use current names (mount/rewalk.c).  It advances one at a time. */
 enum retry_names {
 	NAMES_UNCHECKED,
-	NAMES_CHECKED,	/* it has passed a read barrier */
-	NAMES_AWAITED,	/* its second walk has waited for the replay */
-	NAMES_OUTDATED, /* that wait timed out, and the walk then used a name that has changed */
+	NAMES_CHECKED,	/* retry_pass_barrier() */
+	NAMES_AWAITED,	/* retry_await_replay(): its second walk has waited for the replay */
+	NAMES_OUTDATED, /* retry_use_outdated(): the wait timed out, and a name has changed */
 };
+
+/* What becomes of a call that has passed the read barrier. */
+enum retry_verdict {
+	VERDICT_PROCEED,
+	VERDICT_WALK_AGAIN, /* ESTALE, which the kernel handles */
+	VERDICT_FAIL,	    /* ESTALE, which reaches the program */
+};
+
+/* The kind of a call whose first attempt we have not seen: retry_begin_unknown(). */
+#define RETRY_UNSEEN UINT64_C(0)
 
 enum { RETRY_NODES = 16 };
 
 /* The request that ends a path walk. */
 struct retry_call {
-	uint64_t kind;	    /* equal for both attempts; 0: unknown */
+	uint64_t kind;	    /* equal for both attempts; or RETRY_UNSEEN */
 	uint64_t ino;	    /* its node, or the directory of its name */
 	uint64_t name;	    /* retry_name(); 0: it is about the node itself */
 	bool has_two_paths; /* rename or link */
@@ -66,12 +76,21 @@ uint64_t retry_name(uint64_t dir, const char *name); /* a hash, never 0 */
 void retry_called(struct retry *, const struct retry_call *, uint64_t now_ns);
 /* The thread's LOOKUP is answered; ino is 0 for a missing name. */
 void retry_looked_up(struct retry *, uint64_t name, uint64_t ino, mode_t mode, uint64_t now_ns);
+/* Would a LOOKUP of that name be part of a second walk? */
+bool retry_walks_to(const struct retry *, uint64_t name, uint64_t now_ns);
 /* The call is over. */
 void retry_end(struct retry *);
 /* True: answer ESTALE, and the kernel will walk again.  False: it has done so already. */
 bool retry_begin(struct retry *, uint64_t now_ns);
 /* A second walk begins for a call whose first attempt we have not seen. */
 void retry_begin_unknown(struct retry *, uint64_t ino, uint64_t min_cursor, uint64_t now_ns);
+/* is_outdated: the walk may have used a name that has changed up to revision `rev'. */
+enum retry_verdict retry_pass_barrier(struct retry *, bool is_outdated, uint64_t rev,
+    uint64_t now_ns);
+/* Is a second walk in that state, and ahead of the revision that has been replayed? */
+bool retry_is_ahead(const struct retry *, enum retry_names, uint64_t replayed);
+void retry_await_replay(struct retry *);
+void retry_use_outdated(struct retry *);
 void retry_carry(struct retry *, struct carry *);
 
 #endif
