@@ -18,6 +18,11 @@ struct overlay_view {
 	size_t n_skipped; /* keys that seeks have passed over so far */
 };
 
+struct overlay_size {
+	size_t n_keys;	/* also deletions, and those that were rolled back */
+	size_t n_bytes; /* of the keys that are present, with their newest values */
+};
+
 struct overlay *overlay_new(size_t max_bytes); /* with one reference; NULL: no memory */
 struct overlay *overlay_ref(struct overlay *);
 void overlay_unref(struct overlay *); /* on any thread; NULL is fine */
@@ -25,6 +30,7 @@ void overlay_unref(struct overlay *); /* on any thread; NULL is fine */
 /* A NULL value is a deletion.  Versions must not decrease.  False: the overlay is full. */
 bool overlay_set(struct overlay *, uint32_t version, struct slice key, const struct slice *value);
 bool overlay_has(struct overlay *, struct slice key);
+struct overlay_size overlay_size(const struct overlay *); /* for the writer */
 void overlay_roll_back(struct overlay *, uint32_t version); /* discards the later versions */
 /* Writes the newest values in key order, through the transaction's store_ops. */
 int overlay_write(struct overlay *, struct store_txn *to);
