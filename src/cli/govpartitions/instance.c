@@ -24,6 +24,7 @@
 #include "base/fullio.h"
 #include "base/identity.h"
 #include "base/marks.h"
+#include "govcommon/govcommon.h"
 #include "net/key.h"
 
 #define BACKUP_MARK ".restore"
@@ -180,11 +181,9 @@ bool
 instance_is_mounted(const struct instance *in)
 {
 	const char *mount = configured_mount(in);
-	char path[PATH_MAX + 16];
+	char control[PATH_MAX];
 
-	return mount != NULL &&
-	    snprintf(path, sizeof(path), "%s/.gov/version", mount) < (int)sizeof(path) &&
-	    access(path, F_OK) == 0;
+	return mount != NULL && gov_control_socket(mount, control);
 }
 
 static int

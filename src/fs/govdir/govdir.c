@@ -144,7 +144,7 @@ govdir_lookup(struct govdir *g, fuse_req_t req, uint64_t dir, const char *name,
 		return true;
 	}
 	/* The helper, on its way to where it stages.  Who looks comes here, too. */
-	passing = helper && e.ino == GOV_INO;
+	passing = helper && e.ino == GOV_INO && !gov_version_is_known(g);
 	/* The tree's names come and go, and so do alarms and proposals. */
 	if (!passing && !gov_is_alarm(e.ino) && !gov_is_proposal(e.ino) &&
 	    (!gov_is_twin(e.ino) || e.ino == gov_ino(GOV_LOCKS)))
@@ -264,6 +264,12 @@ govdir_poll(struct govdir *g, fuse_req_t req, struct handle *h,
 }
 
 void
+govdir_control_path(const struct govdir *g, char ret[LIMIT_PATH])
+{
+	snprintf(ret, LIMIT_PATH, "%s/control", g->state_dir);
+}
+
+void
 govdir_readlink(struct govdir *g, fuse_req_t req, uint64_t ino)
 {
 	char path[LIMIT_PATH];
@@ -272,7 +278,7 @@ govdir_readlink(struct govdir *g, fuse_req_t req, uint64_t ino)
 		gov_old_readlink(g, req, ino);
 		return;
 	}
-	snprintf(path, sizeof path, "%s/control", g->state_dir);
+	govdir_control_path(g, path);
 	fuse_reply_readlink(req, path);
 }
 

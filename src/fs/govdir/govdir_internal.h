@@ -138,6 +138,7 @@ struct govdir {
 	uint64_t seq;		  /* counts what changed */
 	uint64_t told_ns;	  /* clock_now_ns() */
 	uint64_t rev;		  /* the last one that they were notified of */
+	uint64_t n_version_events; /* since a revision last needed none */
 	uint64_t changed_ns[N_GOV_FIXED]; /* wall clock */
 	struct gov_state state;
 	uint64_t since_ns;	  /* clock_now_ns(): state.health */
@@ -177,6 +178,7 @@ bool gov_locks_path(struct store_txn *, uint64_t ino, char *ret, size_t size);
 /* notify.c */
 /* LOOKUP's + 1.  News are for those who look, not for who is passing. */
 void gov_remember(struct govdir *, uint64_t ino, bool passing);
+bool gov_version_is_known(struct govdir *); /* to the kernel, so somebody may be watching it */
 /* When it last changed, by this host's wall clock. */
 uint64_t gov_changed_ns(struct govdir *, uint64_t ino);
 /* Has it changed since this handle's text was made? */

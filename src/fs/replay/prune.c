@@ -122,6 +122,24 @@ prune_after_call(struct replay *r, struct store_txn *t)
 	b->prunes_at = MIN(2 * b->prunes_at, LIMIT_PRUNE_NAMES);
 }
 
+bool
+prune_may_take_stage(const struct replay *r)
+{
+	return r->conf.prune != NULL && !r->halting && r->n_queued == 0 && r->behind_rev == 0;
+}
+
+/* The kernel keeps a directory while it caches a name there, and the stage is in .gov. */
+void
+replay_prune_outside(struct replay *r, const uint64_t *nodes, unsigned n)
+{
+	const uint64_t stage = KVIEW_STAGE;
+
+	if (!prune_may_take_stage(r))
+		return;
+	(void)r->conf.prune(r->conf.arg, &stage, 1);
+	r->awaits_forgets = r->conf.prune(r->conf.arg, nodes, n);
+}
+
 void
 replay_kernel_heard(struct replay *r)
 {
