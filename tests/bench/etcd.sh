@@ -31,7 +31,7 @@ etcd_failover() {
 	die "$column: server $leads did not come back"
 }
 
-# The two loads of the gateway that have a goal.  Each round adds 20,000 keys, numbered after
+# The loads of the gateway that have a goal.  Each round adds 20,000 keys, numbered after
 # those of the "etcd" part, and overwrites the first 10,000 keys.
 etcd_write_round() { # ROUND
 	local column leads to server_pids n_keys=20000
@@ -44,8 +44,28 @@ etcd_write_round() { # ROUND
 		sync -f "$tmp"
 		cpu_per_item "$column" keys_create $n_keys \
 		    client etcd3 populate $first $n_keys "${to[@]}"
+		load "$column" keys_put64 client etcd3 overwrite "$each" 64 64 "${to[@]}"
 		load "$column" keys_put client etcd3 overwrite "$each" 64 3 "${to[@]}"
 	done
+}
+
+# For the "steady" part: a cluster whose history etcd's clients fill, to the aged cluster's budget.
+# Nothing looks at the keys through a mount, because each put would then raise events.
+steady_gateway_up() {
+	local end=$((SECONDS + ${FILL_SECONDS:-600})) budget
+	budget=$(aged_history room)
+	steady_cluster gateway up 3 || die 'the gateway cluster did not start'
+	"$GOV" quota --history "$budget" "$tmp/gateway/1/gov" > /dev/null || die 'gov quota failed'
+	mapfile -t gateways < <(steady_cluster gateway etcd)
+	while (($(aged_history bytes gateway) < budget * 97 / 100)); do
+		((SECONDS < end)) || die "the gateway's history is not full; raise FILL_SECONDS"
+		client etcd3 shared "$each" 64 3 "${gateways[@]}" > /dev/null ||
+		    die "cannot fill the gateway's history"
+	done
+}
+
+steady_gateway() { # FIGURE LOAD CONNECTIONS
+	load govfs "gateway_$1" client etcd3 "$2" "$each" 64 "$3" "${gateways[@]}"
 }
 
 etcd_round() { # ROUND

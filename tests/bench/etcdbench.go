@@ -6,6 +6,8 @@
 //	etcdbench get SECONDS linear|serial      ENDPOINT
 //	etcdbench wake SECONDS                   FROM TO
 //	etcdbench fleet SECONDS RATE WATCHERS    ENDPOINT...
+//	etcdbench agent FILE                     ENDPOINT
+//	etcdbench feed SECONDS RATE FD           ENDPOINT
 //	etcdbench gap SECONDS                    ENDPOINT
 //	etcdbench fill KEYS                      ENDPOINT...
 //	etcdbench keep SECONDS LEASES            ENDPOINT...
@@ -31,6 +33,7 @@ import (
 
 const valueLen = 256
 const nShared = 1000
+const fleetKey = "bench/fleet"
 
 func main() {
 	if len(os.Args) < 3 {
@@ -55,6 +58,10 @@ func main() {
 		wake(seconds(args[0]), args[1], args[2])
 	case "fleet":
 		fleet(seconds(args[0]), number(args[1]), number(args[2]), args[3:])
+	case "agent":
+		agent(args[0], args[1])
+	case "feed":
+		feed(seconds(args[0]), number(args[1]), number(args[2]), args[3])
 	case "gap":
 		gap(seconds(args[0]), args[1])
 	case "fill":
@@ -264,13 +271,11 @@ func wake(d time.Duration, from, to string) {
 	report(took)
 }
 
-// fleet: paced puts at the first endpoint, until each watcher has the value.  Each line of input
-// starts a round.
+// fleet: paced puts at the first endpoint, until each watcher has the value.
 func fleet(d time.Duration, rate, nWatchers int, endpoints []string) {
-	const name = "bench/fleet"
 	received := make(chan time.Time, nWatchers)
 	for _, c := range connectAll(nWatchers, endpoints) {
-		events := c.Watch(background, name, clientv3.WithCreatedNotify())
+		events := c.Watch(background, fleetKey, clientv3.WithCreatedNotify())
 		<-events
 		go func() {
 			for range events {
@@ -278,18 +283,58 @@ func fleet(d time.Duration, rate, nWatchers int, endpoints []string) {
 			}
 		}()
 	}
-	writer := connect(endpoints[0])
-	put := func(n int) (took time.Duration) {
-		start := time.Now()
-		if _, err := writer.Put(background, name, value(0, n)); err != nil {
-			die(err)
-		}
+	pacedPuts(d, rate, endpoints[0], func() (last time.Time) {
 		for i := 0; i < nWatchers; i++ {
-			if t := (<-received).Sub(start); t > took {
-				took = t
+			if t := <-received; t.After(last) {
+				last = t
 			}
 		}
-		return took
+		return last
+	})
+}
+
+// agent follows the fleet's key, and replaces a file with each value, as confd does.  The file
+// appears when the watch is established.
+func agent(file, endpoint string) {
+	replace := func(content []byte) {
+		if err := os.WriteFile(file+".new", content, 0644); err != nil {
+			die(err)
+		}
+		if err := os.Rename(file+".new", file); err != nil {
+			die(err)
+		}
+	}
+	responses := connect(endpoint).Watch(background, fleetKey, clientv3.WithCreatedNotify())
+	<-responses
+	replace([]byte(value(0, 0)))
+	for r := range responses {
+		for _, event := range r.Events {
+			replace(event.Kv.Value)
+		}
+	}
+	die("the watch has ended")
+}
+
+// feed: paced puts for the agents.  A byte on the descriptor says that every file has been read.
+func feed(d time.Duration, rate, fd int, endpoint string) {
+	allHaveRead := os.NewFile(uintptr(fd), "the readers' pipe")
+	pacedPuts(d, rate, endpoint, func() time.Time {
+		if _, err := allHaveRead.Read(make([]byte, 1)); err != nil {
+			die(err)
+		}
+		return time.Now()
+	})
+}
+
+// pacedPuts runs a round for each line of input.  delivered waits for a put to arrive everywhere.
+func pacedPuts(d time.Duration, rate int, endpoint string, delivered func() time.Time) {
+	writer := connect(endpoint)
+	put := func(n int) time.Duration {
+		start := time.Now()
+		if _, err := writer.Put(background, fleetKey, value(0, n)); err != nil {
+			die(err)
+		}
+		return delivered().Sub(start)
 	}
 	put(0)
 	fmt.Println("ready")

@@ -3,7 +3,9 @@
 
 Three voters and more and more observers each have a watcher that reads every change.  One
 ordinary user writes at a modest rate.  etcd has three servers and as many watchers, each with a
-connection of its own.  ETCD_SERVERS are PID=ENDPOINT, the leader last.
+connection of its own.  In "etcd with agents", each host has a process that follows the key and
+replaces a local file, as confd does, and the same watcher as on govfs reads that file.  The agents
+count as servers, in the columns of the observers.  ETCD_SERVERS are PID=ENDPOINT, the leader last.
 Without any, only govfs runs.
 
 etcd is measured first, so that it does not share the processors with an idle fleet.  CPU time is
@@ -33,6 +35,7 @@ ROUNDS = int(os.environ.get('ROUNDS') or 3)
 HISTORY_MIB = int(os.environ.get('FLEET_HISTORY_MIB', '8'))
 VOTERS = 3
 PAUSE_SECONDS = 0.25
+AGENT_START_SECONDS = 120
 
 
 def output(*command):
@@ -110,15 +113,15 @@ def read_figures(load):
     return figures
 
 
-def start_load(command: list[str]) -> subprocess.Popen:
+def start_load(command: list[str], pass_fds: tuple[int, ...] = ()) -> subprocess.Popen:
     """The load keeps its watchers, and runs one round for each line of input."""
     return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-                            env={**os.environ, 'GOVBENCH_UID': '65534'})
+                            env={**os.environ, 'GOVBENCH_UID': '65534'}, pass_fds=pass_fds)
 
 
-def measure(command, find_servers):
+def measure(command, find_servers, pass_fds=()):
     rounds = []
-    with start_load(command) as load:
+    with start_load(command, pass_fds) as load:
         read_figures(load)
         servers = find_servers()
         os.sync()  # or writes to pages that the set-up has left dirty would not count
@@ -141,6 +144,7 @@ class Fleet:
 
     def cluster(self, *args):
         return output('env', f'GOV={self.build}/gov', f'GOVFSD={self.build}/govfsd',
+                      f'GOVFS_DOORS={self.build}/govfs-doors',
                       HERE + '/../../examples/cluster', self.dir, *args)
 
     def grow(self, size):
@@ -250,6 +254,41 @@ def measure_etcd(directory, servers, size):
                     *endpoints], lambda: [[int(pid)] for pid in pids])
 
 
+def start_agent(stack: contextlib.ExitStack, directory: str, host: str, endpoint: str) -> int:
+    """In a session of its own, like a govfsd: the kernel shares processors by sessions."""
+    os.makedirs(f'{directory}/{host}')
+    agent = stack.enter_context(subprocess.Popen(
+        [HERE + '/peers', directory, 'etcdbench', 'agent', host + '/put.0', endpoint],
+        start_new_session=True))
+    stack.callback(agent.terminate)
+    deadline = time.monotonic() + AGENT_START_SECONDS
+    while not os.path.exists(f'{directory}/{host}/put.0'):
+        if agent.poll() is not None or time.monotonic() > deadline:
+            sys.exit(f'fleet: the agent of {host} did not start')
+        time.sleep(0.01)
+    return agent.pid
+
+
+def measure_etcd_agents(directory: str, servers: tuple[str, ...], size: int) -> dict[str, float]:
+    pids, endpoints = zip(*(server.split('=') for server in servers))
+    hosts = [f'agents.{size}/{i}' for i in range(size)]
+    with contextlib.ExitStack() as stack:
+        agents = [start_agent(stack, directory, host, endpoints[i % len(endpoints)])
+                  for i, host in enumerate(hosts)]
+        # If an agent dies, the readers' time limit ends the load.
+        limit = str(int((ROUNDS + 1) * float(SECONDS)) + AGENT_START_SECONDS)
+        readers = stack.enter_context(subprocess.Popen(
+            [GOVBENCH, 'follow', limit, *(f'{directory}/{host}' for host in hosts)],
+            stdout=subprocess.PIPE))
+        stack.callback(readers.terminate)
+        all_have_read = readers.stdout.fileno()
+        if not os.read(all_have_read, 1):
+            sys.exit("fleet: the readers of the agents' files did not start")
+        return measure([HERE + '/peers', directory, 'etcdbench', 'feed', SECONDS, RATE,
+                        str(all_have_read), endpoints[0]],
+                       lambda: [[int(pid)] for pid in (*pids, *agents)], (all_have_read,))
+
+
 def show(value):
     if value is None:
         return ''
@@ -262,9 +301,10 @@ def table(columns, rows):
         print(f'| {label} |', ' | '.join(show(figures.get(name)) for name in columns), '|')
 
 
-def report(govfs, etcd):
+def report(govfs, etcd, agents):
+    systems = {'govfs': govfs, 'etcd with agents': agents, 'etcd': etcd}
     both = [(f'{n}, {name}', results[n]) for n in SIZES
-            for name, results in (('govfs', govfs), ('etcd', etcd)) if n in results]
+            for name, results in systems.items() if n in results]
     print(f'\nfleet: medians of {ROUNDS} rounds of {SECONDS} s; times in ms; '
           f'{HISTORY_MIB} MiB of history')
     table({'last_ms': 'Last host has read', 'write_busiest': 'CPU per write: busiest server',
@@ -280,16 +320,17 @@ def report(govfs, etcd):
 
 
 def main(directory, *etcd_servers):
-    etcd = {n: measure_etcd(directory, etcd_servers, n) for n in SIZES if etcd_servers}
-    fleet, govfs = Fleet(os.path.realpath(directory) + '/fleet'), {}
     signal.signal(signal.SIGTERM, lambda *_: sys.exit('fleet: terminated'))
+    etcd = {n: measure_etcd(directory, etcd_servers, n) for n in SIZES if etcd_servers}
+    agents = {n: measure_etcd_agents(directory, etcd_servers, n) for n in SIZES if etcd_servers}
+    fleet, govfs = Fleet(os.path.realpath(directory) + '/fleet'), {}
     try:
         fleet.start()
         for n in SIZES:
             govfs[n] = fleet.measure(n)
     finally:
         if govfs:  # also if a larger size failed
-            report(govfs, etcd)
+            report(govfs, etcd, agents)
             sys.stdout.flush()
         fleet.cluster('down')
 

@@ -12,6 +12,8 @@
  *   govbench wake SECONDS FROM TO         a put in FROM wakes inotify on TO
  *   govbench fleet SECONDS RATE DIR...    paced puts in the first DIR, until a watcher on each
  *                                         has read them; a round for each line of input
+ *   govbench follow SECONDS DIR...        only those watchers, on files that others replace by
+ *                                         rename; prints a byte whenever all have read a change
  *   govbench gap SECONDS DIR              the longest time without a put
  *   govbench fill FILES DIR...            make files of 256 B
  *   govbench keep SECONDS FILES DIR...    files that are refreshed in time
@@ -649,7 +651,7 @@ bench_wake(double seconds, const char *from, const char *to)
 
 /* The last of all watchers to be ready, or to read a change, notes the time and writes a byte. */
 static void
-fleet_watcher(const char *dir, unsigned n_watchers, int out)
+fleet_watcher(const char *dir, bool is_local, unsigned n_watchers, int out)
 {
 	int fd, in = inotify_init1(IN_CLOEXEC);
 	char buf[BLOCK_LEN] __attribute__((aligned(8))), byte = 0;
@@ -657,8 +659,10 @@ fleet_watcher(const char *dir, unsigned n_watchers, int out)
 
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	path_set(dir, "put", 0);
-	if (getxattr(dir, "gov.sync", buf, sizeof(buf)) < 0 || in < 0 ||
-	    inotify_add_watch(in, path, IN_CLOSE_WRITE) < 0)
+	if (!is_local && getxattr(dir, "gov.sync", buf, sizeof(buf)) < 0)
+		die("%s: gov.sync: %s", dir, strerror(errno));
+	if (inotify_add_watch(in, is_local ? dir : path,
+	    is_local ? IN_MOVED_TO : IN_CLOSE_WRITE) < 0)
 		die("cannot watch %s: %s", path, strerror(errno));
 	do {
 		fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -700,21 +704,37 @@ fleet_round(double seconds, double rate, int all_have_read)
 }
 
 static void
+start_fleet_watchers(const struct load *load, bool is_local, int out)
+{
+	pid_t pid;
+
+	for (unsigned i = 0; i < load->n_dirs; i++) {
+		if ((pid = fork()) < 0)
+			die("fork: %s", strerror(errno));
+		if (pid == 0)
+			fleet_watcher(load->dirs[i], is_local, load->n_dirs, out);
+	}
+}
+
+static void
+bench_follow(const struct load *load)
+{
+	alarm((unsigned)load->seconds);
+	start_fleet_watchers(load, true, STDOUT_FILENO);
+	(void)wait(NULL);
+	die("a watcher has ended");
+}
+
+static void
 bench_fleet(const struct load *load, double rate)
 {
 	int pipes[2], err = put_prepare(0, load->dirs[0]);
-	pid_t pid;
 
 	if (err != 0)
 		die("%s: %s", path, strerror(-err));
 	if (pipe2(pipes, O_CLOEXEC) < 0)
 		die("pipe: %s", strerror(errno));
-	for (unsigned i = 0; i < load->n_dirs; i++) {
-		if ((pid = fork()) < 0)
-			die("fork: %s", strerror(errno));
-		if (pid == 0)
-			fleet_watcher(load->dirs[i], load->n_dirs, pipes[1]);
-	}
+	start_fleet_watchers(load, false, pipes[1]);
 	wake_wait(pipes[0]);
 	while (puts("ready") >= 0 && fflush(stdout) == 0 && getchar() == '\n')
 		fleet_round(load->seconds, rate, pipes[0]);
@@ -897,6 +917,8 @@ main(int argc, char **argv)
 	} else if (strcmp(what, "fleet") == 0) {
 		bench_fleet(&load, number(argv[3]));
 		return 0;
+	} else if (strcmp(what, "follow") == 0) {
+		bench_follow(&load);
 	} else if (strcmp(what, "gap") == 0) {
 		bench_gap(load.seconds, load.dirs[0]);
 		return 0;

@@ -1,5 +1,6 @@
 # table.awk: rows, then figures ("figure column value"); prints the rows that have any.
-# Medians over the rounds; of the hosts' memory, the largest.
+# Medians over the rounds; of the hosts' memory and of *_longest, the largest.
+# A *_count is the number of rounds.
 
 function median(key,    n, v, i, j, t) {
 	n = count[key]
@@ -9,7 +10,9 @@ function median(key,    n, v, i, j, t) {
 		for (j = i; j > 1 && v[j - 1] > v[j]; j--) {
 			t = v[j]; v[j] = v[j - 1]; v[j - 1] = t
 		}
-	if (key ~ /^rss/)
+	if (key ~ /_count /)
+		return n
+	if (key ~ /^rss|_longest /)
 		return v[n]
 	return n % 2 ? v[(n + 1) / 2] : (v[n / 2] + v[n / 2 + 1]) / 2
 }
