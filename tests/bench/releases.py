@@ -1,136 +1,256 @@
 #!/usr/bin/python3 -B
-"""releases.py OTHER_BUILD: an observer's cost and the write rate, beside another release.
+"""releases.py [COMMIT | BUILD_DIR]: the main rows of this build, beside those of another release.
 
-Run it as root, after `make -C build tests/bench/govbench`.  Each release has a cluster as in
-fleet.py, whose variables apply.  BENCH_DIR (default: /var/tmp) holds the clusters.
+Run it as root: `make -C build bench-releases [PREVIOUS=...]`.  A commit (default: the last one in
+tests/releases) is first built with CFLAGS.  Do not pass a directory of tests/build-release, whose
+programs are not optimized.
 
-Checkpoints and the kernel's writeback come by the clock, so pauses between rounds would inflate
-their share.  The observers of both releases are therefore measured during the same
-PACED_SECONDS (default: 60), with alternating writes.  The write rate has alternating rounds.
+The two builds take turns, and the one that goes first alternates.  A ratio is the geometric mean
+of the rounds' ratios, this build to the other, with two standard errors.
+
+PARTS (default: files etcd observer), ROUNDS (8), SECONDS_EACH (2), HISTORY_MIB (32, the budget),
+OBSERVERS (4), PACED_SECONDS (8 for each round of the observers), BENCH_DIR (/var/tmp).
+The part "etcd" needs etcd's client: run `examples/deps bench`.
 """
+import collections
 import contextlib
+import math
 import os
+import shutil
 import signal
 import statistics
+import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable, Iterator
 
 import fleet
 from fleet import Fleet, Meter
 
-OBSERVERS = 4
-PACED_SECONDS = os.environ.get('PACED_SECONDS', '60')
-IDLE_SECONDS = 5
-WRITEBACK_SECONDS = 30  # the kernel's default
+SOURCE = os.path.realpath(fleet.HERE + '/../..')
+PARTS = (os.environ.get('PARTS') or 'files etcd observer').split()
+ROUNDS = int(os.environ.get('ROUNDS') or 8)
+SECONDS = os.environ.get('SECONDS_EACH') or '2'
+HISTORY_BYTES = int(os.environ.get('HISTORY_MIB') or 32) << 20
+OBSERVERS = int(os.environ.get('OBSERVERS') or 4)
+PACED_SECONDS = os.environ.get('PACED_SECONDS') or '8'
+FILL_SECONDS = 600
+
+Figures = dict[str, float]
 
 
-class ObserverDisk:
-    """An ext4 of its own for the first observer, whose device counts the sectors written."""
+def run_load(*command: str) -> Figures:
+    lines = fleet.output('env', 'GOVBENCH_UID=65534', *command).splitlines()
+    figures = {name: float(value) for name, value in map(str.split, lines)}
+    if 'errors' in figures:
+        sys.exit(f'releases: {figures["errors"]:.0f} writes failed')
+    return figures
 
-    def __init__(self, cluster: Fleet, stack: contextlib.ExitStack) -> None:
-        host, image = str(fleet.VOTERS + 1), cluster.dir + '.disk'
-        self.dir = f'{cluster.dir}/{host}/state'
-        fleet.output(fleet.GOV, 'checkpoint', '--state', self.dir)
-        cluster.cluster('kill', host)
-        fleet.output('mkfs.ext4', '-q', '-b', '4096', '-E', 'lazy_itable_init=0', '-d', self.dir,
-                     image, '2G')
-        fleet.output('mount', '-o', 'loop', image, self.dir)
-        stack.callback(fleet.output, 'umount', '-l', self.dir)
-        cluster.cluster('start', host)
-        fleet.output(fleet.GOV, 'sync', '--state', self.dir)
-        fleet.output(fleet.GOV, 'checkpoint', '--state', self.dir)
 
-    def synced_kib(self) -> float:
+class Cluster(Fleet):
+    """Three voters with the 1,000 files of the shared load."""
+
+    def start(self) -> None:
+        self.cluster('up', str(fleet.VOTERS))
+        self.leader = int(self.cluster('leader'))
+        os.mkdir(self.directories()[0])
+        self.sync()
+        self.files('fill', '1000')
+        self.gov('quota', '--history', str(HISTORY_BYTES), self.dir + '/1/gov')
+        self.sync()
+
+    def gov(self, *args: str) -> str:
+        """The release's own program, because what it looks at affects the daemon's later work."""
+        return fleet.output(self.build + '/gov', *args)
+
+    def sync(self) -> None:
+        for directory in self.directories():
+            self.gov('sync', directory.removesuffix('/config/fleet'))
+
+    def files(self, *load: str) -> Figures:
+        return run_load(fleet.GOVBENCH, *load, *self.directories()[:fleet.VOTERS])
+
+    def keys(self, *load: str) -> Figures:
+        return run_load(fleet.HERE + '/peers', self.dir, 'etcdbench', *load,
+                        *self.cluster('etcd').split())
+
+    def fill_history(self, load: Callable[[], Figures]) -> None:
+        deadline = time.monotonic() + FILL_SECONDS
+        while self.status(1)['history']['bytes'] < 0.97 * HISTORY_BYTES:
+            if time.monotonic() > deadline:
+                sys.exit(f'releases: history is not full after {FILL_SECONDS} s; lower HISTORY_MIB')
+            load()
+
+    def gateways(self) -> list[list[int]]:
+        pids = []
+        for host in range(1, fleet.VOTERS + 1):
+            with contextlib.suppress(FileNotFoundError), open(f'{self.dir}/{host}/etcd.pid') as f:
+                pids.append([int(f.read())])
+        return pids
+
+    def throughput(self, label: str, load: Callable[[], Figures]) -> Figures:
         fleet.output('sync', '-f', self.dir)
-        device = os.stat(self.dir).st_dev
-        with open(f'/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat') as counters:
-            return int(counters.read().split()[6]) / 2
+        meter = Meter(self.servers() + self.gateways())
+        got = load()
+        if got['rate'] == 0:
+            sys.exit(f'releases: {label}: no write finished; raise SECONDS_EACH')
+        return {f'{label}: writes per second': got['rate'],
+                f'{label}: CPU of the servers (ms per write)':
+                    sum(meter.per_event(got['rate'] * float(SECONDS), None))}
+
+    def watched_writes(self, label: str) -> Figures:
+        return self.throughput(label, lambda: self.files('watched', SECONDS, '64'))
 
 
-def row(name: str, values: list[float]) -> None:
-    other, this = values
-    print(f'| {name} | {fleet.show(other)} | {fleet.show(this)} | {this / other:.2f} |', flush=True)
+@contextlib.contextmanager
+def running_cluster(top: str, build: str) -> Iterator[Cluster]:
+    cluster = Cluster(tempfile.mkdtemp(dir=top), build)
+    os.chmod(cluster.dir, 0o755)
+    try:
+        cluster.start()
+        yield cluster
+    finally:
+        cluster.cluster('down')
+        shutil.rmtree(cluster.dir)
 
 
-def observer_meters(clusters: list[Fleet]) -> list[Meter]:
-    return [Meter(cluster.servers()[fleet.VOTERS:]) for cluster in clusters]
+def format_ratio(other: list[float], this: list[float]) -> str:
+    if min(other + this) <= 0:
+        return ''
+    logs = [math.log(new / old) for old, new in zip(other, this)]
+    ratio = math.exp(statistics.mean(logs))
+    if len(logs) < 2:
+        return f'{ratio:.2f}'
+    return f'{ratio:.2f} ±{2 * ratio * statistics.stdev(logs) / math.sqrt(len(logs)):.2f}'
 
 
-def compare_idle(clusters: list[Fleet]) -> None:
-    """The median ignores the seconds in which an observer writes its first checkpoint."""
-    samples: list[list[float]] = [[], []]
-    observers = [meter.servers for meter in observer_meters(clusters)]
-    for _ in range(IDLE_SECONDS):
-        meters = [Meter(servers) for servers in observers]
-        time.sleep(1)
-        for values, meter in zip(samples, meters):
-            values += meter.per_second()
-    row('Idle observer: CPU (ms per second)', [statistics.median(one) for one in samples])
+def compare(measure: Callable[[int], Figures]) -> None:
+    """measure(0) runs one round on the other release, and measure(1) on this build."""
+    rows: dict[str, tuple[list[float], list[float]]] = collections.defaultdict(lambda: ([], []))
+    for turn in range(ROUNDS):
+        for side in (turn % 2, 1 - turn % 2):
+            for label, value in measure(side).items():
+                rows[label][side].append(value)
+    for label, sides in rows.items():
+        other, this = (fleet.show(statistics.median(values)) for values in sides)
+        print(f'| {label} | {other} | {this} | {format_ratio(*sides)} |', flush=True)
 
 
-def compare_paced(clusters: list[Fleet], disks: list[ObserverDisk]) -> None:
+def compare_files(top: str, builds: list[str], stack: contextlib.ExitStack) -> None:
+    def fresh(side: int) -> Figures:
+        with running_cluster(top, builds[side]) as cluster:
+            return cluster.watched_writes('Watched files, new cluster')
+
+    def one_client(side: int) -> Figures:
+        got = run_load(fleet.GOVBENCH, 'put', SECONDS, '1', clusters[side].directories()[0])
+        return {'One client at a follower: median latency (ms)': got['p50'] / 1e3}
+
+    compare(fresh)
+    clusters = [stack.enter_context(running_cluster(top, build)) for build in builds]
+    for cluster in clusters:
+        cluster.fill_history(lambda cluster=cluster: cluster.files('shared', SECONDS, '64'))
+    compare(lambda side: clusters[side].watched_writes('Watched files, full history'))
+    compare(one_client)
+
+
+def compare_etcd(top: str, builds: list[str], stack: contextlib.ExitStack) -> None:
+    def puts(side: int, connections: str) -> Figures:
+        return clusters[side].throughput(
+            f"etcd's clients, {connections} connections, full history",
+            lambda: clusters[side].keys('shared', SECONDS, '64', connections))
+
+    clusters = [stack.enter_context(running_cluster(top, build)) for build in builds]
+    for cluster in clusters:
+        cluster.cluster('etcd')
+        cluster.fill_history(lambda cluster=cluster: cluster.keys('shared', SECONDS, '64', '3'))
+    compare(lambda side: puts(side, '64'))
+    compare(lambda side: puts(side, '3'))
+
+
+def observer_meter(cluster: Cluster) -> Meter:
+    return Meter(cluster.servers()[fleet.VOTERS:])
+
+
+def compare_paced(clusters: list[Cluster], label: str, n_watchers: int) -> None:
+    """Ten writes per second, with a watcher on the first hosts.  CPU time excludes idle use."""
+    def paced(side: int) -> Figures:
+        meter = observer_meter(clusters[side])
+        print(file=loads[side].stdin, flush=True)
+        writes = fleet.read_figures(loads[side])['writes']
+        used = meter.per_event(writes, idle[side])
+        return {f'{label}: CPU (ms per write)': statistics.mean(used),
+                f'{label}: memory (MiB)': statistics.mean(map(fleet.memory_mib, meter.servers))}
+
     with contextlib.ExitStack() as stack:
         loads = [stack.enter_context(fleet.start_load(
-            [fleet.GOVBENCH, 'fleet', PACED_SECONDS, fleet.RATE, *cluster.directories()]))
-            for cluster in clusters]
+            [fleet.GOVBENCH, 'fleet', PACED_SECONDS, fleet.RATE,
+             *cluster.directories()[:n_watchers]])) for cluster in clusters]
         for load in loads:
             fleet.read_figures(load)
-        before = [disk.synced_kib() for disk in disks]
-        meters = observer_meters(clusters)
-        for load in loads:
-            print(file=load.stdin, flush=True)
-            time.sleep(0.5 / float(fleet.RATE))
-        for _ in range(WRITEBACK_SECONDS, int(PACED_SECONDS), WRITEBACK_SECONDS):
-            time.sleep(WRITEBACK_SECONDS)
-            for disk in disks:
-                disk.synced_kib()
-        for load in loads:
-            fleet.read_figures(load)
-        label = f'Observer at {fleet.RATE} writes per second'
-        row(f'{label}: CPU (ms per second)', [statistics.mean(m.per_second()) for m in meters])
-        row(f'{label}: disk writes (KiB per second)',
-            [(disk.synced_kib() - kib) / int(PACED_SECONDS) for disk, kib in zip(disks, before)])
-        row(f'{label}: memory (MiB)',
-            [statistics.mean(map(fleet.memory_mib, m.servers)) for m in meters])
+        meters = [observer_meter(cluster) for cluster in clusters]
+        time.sleep(float(PACED_SECONDS))
+        idle = [meter.per_second() for meter in meters]
+        compare(paced)
 
 
-def compare_rates(clusters: list[Fleet]) -> None:
-    rates: list[list[float]] = [[], []]
-    costs: list[list[float]] = [[], []]
-    for turn in range(fleet.ROUNDS):
-        for i in (turn % 2, 1 - turn % 2):
-            meter = Meter(clusters[i].servers()[:fleet.VOTERS])
-            rates[i].append(clusters[i].write_rate(float(fleet.SECONDS)))
-            costs[i].append(sum(meter.per_event(rates[i][-1] * float(fleet.SECONDS), None)))
-    row('64 clients: writes per second', [statistics.median(one) for one in rates])
-    row('64 clients: CPU of the voters (ms per write)', [statistics.median(one) for one in costs])
+def compare_observers(top: str, builds: list[str], stack: contextlib.ExitStack) -> None:
+    def idle(side: int) -> Figures:
+        meter = observer_meter(clusters[side])
+        time.sleep(float(SECONDS))
+        return {'Idle observer: CPU (ms per second)': statistics.mean(meter.per_second())}
+
+    clusters = [stack.enter_context(running_cluster(top, build)) for build in builds]
+    for cluster in clusters:
+        cluster.grow(fleet.VOTERS + OBSERVERS)
+        cluster.sync()  # gov has now run on every host, as in any real fleet
+    compare_paced(clusters, 'Observer that does not use the file', 1)
+    compare_paced(clusters, 'Observer that reads each change', fleet.VOTERS + OBSERVERS)
+    compare(idle)
 
 
-def main(other_build: str) -> None:
+def build_commit(commit: str, top: str) -> str:
+    source = top + '/previous'
+    os.mkdir(source)
+    fleet.output('git', '-C', SOURCE, 'archive', '-o', source + '.tar', commit)
+    fleet.output('tar', '-C', source, '-xf', source + '.tar')
+    subprocess.run([source + '/examples/build', source + '/build'], check=True, stdout=sys.stderr)
+    return source + '/build'
+
+
+def last_release() -> str:
+    with open(SOURCE + '/tests/releases') as releases:
+        return releases.readlines()[-1].split()[1]
+
+
+def print_heading(builds: list[str]) -> None:
+    with open('/proc/cpuinfo') as info:
+        model = next((line.split(':', 1)[1].strip() for line in info
+                      if line.startswith('model name')), os.uname().machine)
+    other, this = (fleet.output(build + '/govfsd', '--version').split()[1] for build in builds)
+    print(f'{os.cpu_count()} cores ({model}), Linux {os.uname().release}, '
+          f'load before {os.getloadavg()[0]:.2f}')
+    print(f'Medians of {ROUNDS} rounds of {SECONDS} s; history budget {HISTORY_BYTES >> 20} MiB\n')
+    print(f'| | {other} | This build ({this}) | Ratio |\n|---|---:|---:|---:|', flush=True)
+
+
+def main(args: list[str]) -> None:
+    parts = {'files': compare_files, 'etcd': compare_etcd, 'observer': compare_observers}
+    if len(args) > 1 or any(arg.startswith('-') for arg in args) or not set(PARTS) <= set(parts):
+        sys.exit(__doc__)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit('releases: terminated'))
-    with contextlib.ExitStack() as stack:
-        top = os.path.realpath(stack.enter_context(
-            tempfile.TemporaryDirectory(dir=os.environ.get('BENCH_DIR', '/var/tmp'))))
+    if 'etcd' in PARTS:
+        subprocess.run([fleet.HERE + '/peers'], check=True)
+    with tempfile.TemporaryDirectory(dir=os.environ.get('BENCH_DIR', '/var/tmp')) as top:
+        top = os.path.realpath(top)
         os.chmod(top, 0o755)
-        clusters = [Fleet(top + '/other', os.path.abspath(other_build)), Fleet(top + '/this')]
-        for cluster in clusters:
-            stack.callback(cluster.cluster, 'down')
-            cluster.start()
-        for cluster in clusters:
-            cluster.grow(fleet.VOTERS + OBSERVERS)
-            cluster.sync()
-        disks = [ObserverDisk(cluster, stack) for cluster in clusters]
-        print('| | Other release | This build | Ratio |')
-        row('History (MiB)', [c.status(1)['history']['bytes'] / 2**20 for c in clusters])
-        compare_idle(clusters)
-        compare_paced(clusters, disks)
-        for cluster in clusters:
-            for host in range(fleet.VOTERS + 1, cluster.size + 1):
-                cluster.cluster('kill', str(host))
-        compare_rates(clusters)
+        other = args[0] if args else last_release()
+        builds = [os.path.abspath(other) if os.path.isdir(other) else build_commit(other, top),
+                  fleet.BUILD]
+        print_heading(builds)
+        for part in PARTS:
+            with contextlib.ExitStack() as stack:
+                parts[part](top, builds, stack)
 
 
-if len(sys.argv) != 2:
-    sys.exit(__doc__)
-main(sys.argv[1])
+main(sys.argv[1:])
