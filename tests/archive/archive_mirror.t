@@ -43,7 +43,8 @@ ok "a restart goes on following" wait_for 1 grep -q third "$m/f"
 is "$(cat <&$open)" ond "... under programs"
 exec {open}<&-
 
-cluster kill 5
+kill "$(cluster pid 5)"
+ok "gov fsck finds no damage on a mirror" wait_for 3 gov fsck "$(state 5)" &> /dev/null
 rm -r "$(state 5)/store"
 cluster start 5 2> /dev/null
 ok "one that has lost its store gets the tree anew" wait_for 3 same 1 5
