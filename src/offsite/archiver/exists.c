@@ -1,5 +1,5 @@
 /*
- * exists.c: tells a script whether a URL holds an archive, without a key and in two requests.
+ * exists.c: tells a script whether a URL holds an archive, without a key.
  */
 #include "config.h"
 
@@ -27,5 +27,7 @@ exists_main(const struct call *call)
 	/* An archive with another key, or of a newer release, is still an archive. */
 	if (err == 0 || err == -EKEYREJECTED || err == -EMEDIUMTYPE)
 		return EXIT_OK;
-	return gov_complain(err == -ENOENT ? EXIT_NO_ARCHIVE : EXIT_FAILED, "%s", v.why);
+	/* ENXIO: the store has no such bucket.  A missing directory may be a late disk. */
+	return gov_complain(err == -ENOENT || err == -ENXIO ? EXIT_NO_ARCHIVE : EXIT_FAILED, "%s",
+	    v.why);
 }

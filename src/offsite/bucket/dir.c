@@ -44,7 +44,7 @@ open_folder(struct bucket *b, const char *name, size_t len, bool make)
 	char folder[BUCKET_NAME_BYTES];
 
 	if (top < 0)
-		return bucket_fail(b, -ENXIO, "%s%s", strerror(errno), errno == ENOENT ?
+		return bucket_fail(b, -ENODEV, "%s%s", strerror(errno), errno == ENOENT ?
 		    "; create the directory, or mount its file system" : "");
 	if (len == 0)
 		return top;

@@ -152,10 +152,14 @@ read_owner(struct vault *v)
 int
 vault_enter(struct vault *v)
 {
-	int err = read_owner(v);
+	const int err = read_owner(v);
+	int head_err;
 
-	return (err == -ENOENT || err == -EUCLEAN) && vault_whose(v, VAULT_HEAD, v->cluster) ?
-	    0 : err;
+	if (err != -ENOENT && err != -EUCLEAN)
+		return err;
+	head_err = vault_whose(v, VAULT_HEAD, v->cluster);
+	/* A request that has failed does not show that the archive is absent. */
+	return head_err == -ENOENT ? err : vault_passed(v, head_err);
 }
 
 static int
