@@ -123,12 +123,3 @@ whole_leave(const char *path, const char *state)
 	snprintf(to, sizeof(to), "%s/" BOOTSTRAP_NAME, state);
 	return copy_archive(path, to);
 }
-
-void
-whole_forget(const char *state)
-{
-	char path[PATH_MAX];
-
-	snprintf(path, sizeof(path), "%s/" BOOTSTRAP_NAME, state);
-	(void)unlink(path);
-}

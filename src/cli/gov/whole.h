@@ -16,6 +16,5 @@ int whole_make(const struct gov_args *, const char *mount, const char *path);
 int whole_verify(const struct gov_args *, const char *path);
 /* The first start of a host with that state directory begins with it. */
 int whole_leave(const char *path, const char *state);
-void whole_forget(const char *state);
 
 #endif

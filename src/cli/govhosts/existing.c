@@ -5,13 +5,10 @@
 
 #include "govhosts/existing.h"
 
-#include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/marks.h"
 #include "govhosts/govhosts.h"
-#include "govhosts/health.h"
 
 /* 'gov join' replaces a wildcard with the address that reached the cluster. */
 static bool
@@ -62,17 +59,4 @@ existing_host_check(const struct wanted_host *w, const struct identity *id)
 		return gov_fail("%s: this host is already initialized, and %s; to set it up again, "
 		    "stop govfsd and move that directory away", w->state, difference);
 	return w->conf != NULL ? check_host_settings(w) : EXIT_OK;
-}
-
-int
-host_set_up(const char *const words[], const char *state)
-{
-	int code;
-
-	/* The files cannot show success: a failed init may leave an identity without the data. */
-	if (setenv(HEALTH_NESTED_SETUP, "1", 1) != 0)
-		return gov_fail("gov %s: %s", words[0], strerror(errno));
-	code = host_gov(words, state);
-	(void)unsetenv(HEALTH_NESTED_SETUP);
-	return code;
 }

@@ -17,7 +17,5 @@ struct wanted_host {
 
 /* EXIT_OK if the host with that identity is the wanted one; otherwise reports the difference. */
 int existing_host_check(const struct wanted_host *, const struct identity *);
-/* host_gov() for init or join, except that a unit that fails to start is not an error. */
-int host_set_up(const char *const words[], const char *state);
 
 #endif

@@ -11,3 +11,4 @@ libcli_a_SOURCES += \
 libcli_a_SOURCES += src/cli/govhosts/existing.c src/cli/govhosts/existing.h
 libcli_a_SOURCES += src/cli/govhosts/health.c src/cli/govhosts/health.h
 libcli_a_SOURCES += src/cli/govhosts/mount_advice.c src/cli/govhosts/mount_advice.h
+libcli_a_SOURCES += src/cli/govhosts/replace.c src/cli/govhosts/replace.h

@@ -26,6 +26,7 @@
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/identity.h"
+#include "base/setup.h"
 #include "base/json.h"
 #include "govpartitions/govpartitions.h"
 
@@ -584,6 +585,8 @@ reconcile_instance(struct task *t)
 static void
 run_task(struct task *t, const struct agent *a)
 {
+	int err;
+
 	t->agent = a;
 	t->partition = list_find(a->partitions, "name", t->name);
 	t->self = partition_host(t->partition, gov_str(a->status, "name"));
@@ -591,9 +594,14 @@ run_task(struct task *t, const struct agent *a)
 	t->used_token = false;
 	t->problem[0] = '\0';
 	instance_init(&t->instance, &a->layout, t->name);
+	/* An interrupted gov recover must not look like a host without data. */
+	err = t->instance.id[0] != '\0' ? setup_settle(t->instance.state) : 0;
 	if (t->instance.id[0] != '\0' && !instance_resume(&t->instance))
 		return;
-	if (reconcile_instance(t))
+	if (err != 0)
+		snprintf(t->problem, sizeof(t->problem), "cannot finish replacing its state: %s",
+		    setup_strerror(err));
+	if (err == 0 && reconcile_instance(t))
 		publish_report(t);
 	else
 		close_presence(t);

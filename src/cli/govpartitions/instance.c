@@ -21,7 +21,7 @@
 
 #include <linux/fs.h>
 
-#include "base/fullio.h"
+#include "base/durable.h"
 #include "base/identity.h"
 #include "base/marks.h"
 #include "govcommon/govcommon.h"
@@ -254,22 +254,17 @@ static bool
 write_instance_conf(const struct instance *in, const struct instance_settings *s,
     const char *mounts, char ret_why[WHY_BYTES])
 {
-	char address[CONF_ADDRESS_BYTES], file[NAME_MAX], *text;
-	int dir, err;
+	char address[CONF_ADDRESS_BYTES], *text;
+	int err;
 
 	if (!choose_address(s, address, ret_why) ||
 	    !make_directory(in->layout->confs, 0755, ret_why))
 		return false;
-	dir = open(in->layout->confs, O_DIRECTORY | O_CLOEXEC);
-	if (dir == -1)
-		return explain(ret_why, in->layout->confs, -errno);
-	snprintf(file, sizeof(file), "%s.conf", in->name);
 	text = format_instance_conf(in, s, address, mounts);
-	err = text == NULL ? -ENOMEM : full_create(dir, file, text, strlen(text));
-	if (err == 0 && fchmodat(dir, file, 0644, 0) != 0)
+	err = text == NULL ? -ENOMEM : durable_create(in->conf, text);
+	if (err == 0 && chmod(in->conf, 0644) != 0)
 		err = -errno;
 	free(text);
-	close(dir);
 	return explain(ret_why, in->conf, err);
 }
 

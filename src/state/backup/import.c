@@ -67,17 +67,6 @@ import_is_pending(const char *state_dir)
 	return access(backup, F_OK) == 0 || access(leap, F_OK) == 0;
 }
 
-void
-import_forget(const char *state_dir)
-{
-	char path[LIMIT_PATH];
-
-	(void)snprintf(path, sizeof(path), "%s/" IMPORT_NAME, state_dir);
-	(void)unlink(path);
-	(void)snprintf(path, sizeof(path), "%s/" IMPORT_LEAP, state_dir);
-	(void)unlink(path);
-}
-
 /* After a crash, the earlier import's last commits reach this mount as remote changes. */
 static int
 sync_mount(int root)

@@ -18,7 +18,6 @@
 #define IMPORT_STAGE ".gov-import"
 struct load_facts;
 int import_leave(const char *backup, const struct load_facts *, const char *state_dir); /* -errno */
-void import_forget(const char *state_dir);
 
 /* 0, or -1: that is in the log, and it may be tried again. */
 int import_tree(const char *backup, const char *mount);

@@ -1,0 +1,166 @@
+/*
+ * replace.c: see replace.h.
+ */
+#include "config.h"
+
+#include "govhosts/replace.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/conf.h"
+#include "base/durable.h"
+
+static bool
+conf_can_stay(const struct replacement *r)
+{
+	static struct conf conf;
+	char why[512];
+	const int err = conf_load(r->conf, &conf, why, sizeof(why));
+
+	if (err != 0)
+		return err == -ENOENT;
+	if (conf.n_members > 0)
+		return false;
+	return !conf.has_cluster || (r->next_cluster != NULL &&
+	    memcmp(conf.cluster, r->next_cluster, sizeof(conf.cluster)) == 0);
+}
+
+static bool
+names_old_cluster(const char *section, const char *word)
+{
+	if (strcmp(section, "[members") == 0)
+		return true;
+	return strcmp(section, "[cluster") == 0 && strncmp(word, "id", 2) == 0 &&
+	    strchr(" \t=", word[2]) != NULL;
+}
+
+static int
+comment_out_cluster(const char *conf, FILE *to)
+{
+	FILE *from = fopen(conf, "re");
+	char *line = NULL, section[32] = "";
+	size_t size = 0;
+	int err;
+
+	if (from == NULL)
+		return -errno;
+	while (getline(&line, &size, from) > 0) {
+		const char *word = line + strspn(line, " \t");
+
+		if (*word == '[')
+			snprintf(section, sizeof(section), "%.*s", (int)strcspn(word, "]"), word);
+		fprintf(to, "%s%s", names_old_cluster(section, word) ? "# " : "", line);
+	}
+	err = ferror(from) ? -EIO : 0;
+	free(line);
+	fclose(from);
+	return err;
+}
+
+static int
+draft_conf(struct replacement *r)
+{
+	char *text = NULL;
+	size_t len;
+	FILE *f;
+	int err;
+
+	if (r->conf == NULL || conf_can_stay(r))
+		return EXIT_OK;
+	f = open_memstream(&text, &len);
+	err = f == NULL ? -ENOMEM : comment_out_cluster(r->conf, f);
+	if (f != NULL && fclose(f) != 0 && err == 0)
+		err = -ENOMEM;
+	if (err == 0)
+		err = durable_draft(r->conf, text, r->conf_draft);
+	free(text);
+	if (err == 0)
+		return EXIT_OK;
+	r->conf_draft[0] = '\0';
+	return gov_fail("cannot rewrite %s: %s; nothing was changed.  Remove [members] and the "
+	    "cluster's id from that file, then run the command again", r->conf, strerror(-err));
+}
+
+/* Another command may have finished while this one waited for its confirmation or the lock. */
+static int
+check_same_host(const struct replacement *r, const json_t *status)
+{
+	json_t *now = gov_request(r->place, json_pack("{s:s}", "request", "status"));
+	int code = now != NULL ? EXIT_OK : EXIT_FAILED;
+
+	if (now != NULL && strcmp(gov_str(now, "id"), gov_str(status, "id")) != 0)
+		code = gov_fail("another command has replaced this host's state, so nothing was "
+		    "changed; run 'gov status'");
+	json_decref(now);
+	return code;
+}
+
+static int
+stage_replacement(struct replacement *r)
+{
+	char name[NAME_MAX + 1];
+	int err;
+
+	if (!setup_can_replace(&r->setup, name))
+		return gov_fail("%s/%s cannot be moved, because it is a mount point, immutable or "
+		    "not writable; nothing was changed.  Correct that, then run the command again",
+		    r->setup.state, name);
+	err = setup_stage(&r->setup, r->stage);
+	return err == 0 ? draft_conf(r) :
+	    gov_fail("%s: %s; nothing was changed", r->setup.state, strerror(-err));
+}
+
+int
+replace_begin(struct replacement *r, const char *state, const json_t *status)
+{
+	const int err = setup_lock(&r->setup, state);
+
+	r->conf_draft[0] = '\0';
+	if (err != 0)
+		return gov_fail("%s: %s", state, setup_strerror(err));
+	if (check_same_host(r, status) == EXIT_OK && stage_replacement(r) == EXIT_OK)
+		return EXIT_OK;
+	replace_abort(r);
+	return EXIT_FAILED;
+}
+
+/* The old state has its own list of members, so it also runs with the rewritten configuration. */
+static int
+switch_state(struct replacement *r)
+{
+	const char *state = r->setup.state;
+	int err = setup_prepare(&r->setup);
+
+	if (err != 0)
+		return gov_fail("%s: %s; nothing was changed", state, strerror(-err));
+	if (host_end(state, host_pid(r->place->control)) != EXIT_OK)
+		return EXIT_FAILED;
+	if (r->conf_draft[0] != '\0' && (err = durable_replace(r->conf_draft, r->conf)) != 0)
+		return gov_fail("cannot rewrite %s: %s; correct that, start govfsd, and run the "
+		    "command again", r->conf, strerror(-err));
+	err = setup_commit(&r->setup, r->old);
+	return err == 0 ? EXIT_OK : gov_fail("cannot replace %s: %s; correct that, and start "
+	    "govfsd.  If it still has the old state, run the command again", state, strerror(-err));
+}
+
+int
+replace_commit(struct replacement *r)
+{
+	const int code = switch_state(r);
+
+	replace_abort(r);
+	return code;
+}
+
+void
+replace_abort(struct replacement *r)
+{
+	if (r->conf_draft[0] != '\0')
+		(void)unlink(r->conf_draft);
+	r->conf_draft[0] = '\0';
+	setup_unlock(&r->setup);
+}
