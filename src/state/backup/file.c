@@ -6,6 +6,7 @@
 #include "backup/file.h"
 
 #include <linux/magic.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 
@@ -20,7 +21,12 @@
 
 #include <zstd.h>
 
+#include "base/durable.h"
 #include "base/fullio.h"
+
+/* A temporary file.  Its writer holds a lock on it, so one without a lock is abandoned. */
+#define TEMP_PREFIX ".govfs-partial-"
+enum { TEMP_TRIES = 3 };
 
 /* What a pipe holds; zstd likes twice that. */
 enum { PIECE = 1 << 16 };
@@ -46,7 +52,6 @@ static int compress_some(struct outfile *, const void *, size_t len,
     ZSTD_EndDirective);
 static int open_special(const char *path, int *ret_fd);
 static int make_temp_file(struct outfile *, const char *path);
-static int sync_dir(const char *path);
 
 int
 infile_open(const char *path, struct infile **ret)
@@ -242,25 +247,88 @@ open_special(const char *path, int *ret_fd)
 	return err;
 }
 
+static int
+is_temp_name(const struct dirent *d)
+{
+	return fnmatch(TEMP_PREFIX "??????", d->d_name, 0) == 0;
+}
+
+static void
+remove_if_abandoned(int dir, const char *name)
+{
+	struct stat st;
+	int fd;
+
+	if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(st.st_mode) ||
+	    st.st_uid != geteuid())
+		return;
+	fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	if (fd == -1)
+		return;
+	if (flock(fd, LOCK_SH | LOCK_NB) == 0)
+		(void)unlinkat(dir, name, 0);
+	close(fd);
+}
+
+static void
+remove_abandoned_files(const char *path, size_t dir_len)
+{
+	char *name = dir_len > 0 ? strndup(path, dir_len) : strdup(".");
+	const int dir = name != NULL ? open(name, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+	struct dirent **list = NULL;
+	const int n = dir != -1 ? scandirat(dir, ".", &list, is_temp_name, NULL) : 0;
+
+	for (int i = 0; i < n; i++) {
+		remove_if_abandoned(dir, list[i]->d_name);
+		free(list[i]);
+	}
+	free(list);
+	free(name);
+	if (dir != -1)
+		close(dir);
+}
+
+/* -EAGAIN: another backup has removed the file before it was locked. */
+static int
+open_locked_temp(char *temp)
+{
+	struct stat st;
+	int fd;
+
+	memset(temp + strlen(temp) - 6, 'X', 6);
+	fd = mkostemp(temp, O_CLOEXEC);
+	if (fd == -1)
+		return -errno;
+	/* Where locks do not work, no backup removes another one's file. */
+	if (flock(fd, LOCK_EX) != 0 || fstat(fd, &st) != 0 || st.st_nlink > 0)
+		return fd;
+	close(fd);
+	return -EAGAIN;
+}
+
 /* Beside it, since only there can it be renamed. */
 static int
 make_temp_file(struct outfile *f, const char *path)
 {
-	const char *name = strrchr(path, '/');
+	const size_t dir_len = (size_t)(basename(path) - path);
+	int fd = -EAGAIN;
 
-	name = name != NULL ? name + 1 : path;
 	f->path = strdup(path);
-	if (f->path == NULL || asprintf(&f->temp, "%.*s.%s.XXXXXX",
-	    (int)(name - path), path, name) == -1) {
+	if (f->path == NULL ||
+	    asprintf(&f->temp, "%.*s" TEMP_PREFIX "XXXXXX", (int)dir_len, path) == -1) {
 		f->temp = NULL;
 		return -ENOMEM;
 	}
-	f->fd = mkostemp(f->temp, O_CLOEXEC);
-	if (f->fd != -1)
+	remove_abandoned_files(path, dir_len);
+	for (int i = 0; i < TEMP_TRIES && fd == -EAGAIN; i++)
+		fd = open_locked_temp(f->temp);
+	if (fd >= 0) {
+		f->fd = fd;
 		return 0;
+	}
 	free(f->temp);
 	f->temp = NULL;
-	return -errno;
+	return fd;
 }
 
 int
@@ -298,39 +366,19 @@ outfile_commit(struct outfile *f)
 		err = compress_some(f, NULL, 0, ZSTD_e_end);
 	if (err == 0 && f->temp != NULL && fsync(f->fd) == -1)
 		err = -errno;
-	if (close(f->fd) == -1 && err == 0)
+	/* Closing a duplicate reports late write errors, and keeps the lock until the rename. */
+	if (err == 0 && close(dup(f->fd)) == -1)
 		err = -errno;
-	f->fd = -1;
 	if (err == 0 && f->temp != NULL) {
 		if (rename(f->temp, f->path) == -1) {
 			err = -errno;
 		} else {
 			free(f->temp);
 			f->temp = NULL;
-			err = sync_dir(f->path);
+			err = durable_sync_parent(f->path);
 		}
 	}
 	outfile_abort(f);
-	return err;
-}
-
-static int
-sync_dir(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-	char *dir = slash == NULL ? strdup(".") :
-	    strndup(path, slash - path + 1);
-	int fd, err = 0;
-
-	if (dir == NULL)
-		return -ENOMEM;
-	fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	/* Some file systems of the network have nothing to say to that. */
-	if (fd == -1 || (fsync(fd) == -1 && errno != EINVAL && errno != ENOTSUP))
-		err = -errno;
-	if (fd != -1)
-		close(fd);
-	free(dir);
 	return err;
 }
 
