@@ -1,0 +1,16 @@
+#!/usr/bin/env bash
+# Every file-changing call of each command that writes state is disturbed; see enumerate.py.
+#
+#   SETUP_SCENARIOS='init join'   only these scenarios
+#   SETUP_MODES=kill,race         only these faults
+#   SETUP_SAMPLE=6                so many runs of each scenario, chosen by GOV_SEED
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+need python3 cc mkfs.ext4
+old=$("$GOV_SRC/tests/build-release") || old=''
+trap - EXIT
+rm -f "$tap_errors"
+read -ra scenarios <<< "${SETUP_SCENARIOS:-}"
+exec python3 "$GOV_SRC/tests/setup/enumerate.py" ${old:+--old "$old"} \
+    ${SETUP_MODES:+--modes "$SETUP_MODES"} ${SETUP_SAMPLE:+--sample "$SETUP_SAMPLE"} \
+    "$GOV_BUILD" "${scenarios[@]}"
