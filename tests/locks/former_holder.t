@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # L9: a shell that has lost its lock cannot overwrite its successor's files, and can do all else.
+# shellcheck disable=SC2016 # other shells expand the quoted commands
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need flock python3 rsync
@@ -11,6 +12,7 @@ gov attr "$OLD/config/live" gov.lifetime ttl=1h
 for name in f appended early late before dir/f; do echo first > "$D/$name"; done
 ln -s first "$D/link"
 echo former > "$tmp/source/f"
+# shellcheck disable=SC2034 # the former holder reads it
 before=$(rev 1)
 
 # The former holder runs each line that it is sent, and answers with the exit status.

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Locks that were taken under 0.6.0, through reloads to this release and back.
+# shellcheck disable=SC2016 # other shells expand the quoted commands
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need flock python3

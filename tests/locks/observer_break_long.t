@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # L7: the notice of a break reaches an observer that applies no entries, also from a new leader.
+# shellcheck disable=SC2016 # other shells expand the quoted commands
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need flock

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # L1, L7: a break or a stop passes a lock on only after its holder has stopped.  No session expires
 # here, so every release comes from the holder's host.
+# shellcheck disable=SC2016 # other shells expand the quoted commands
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need flock python3

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # L9: what the holders of locks can write after their host's session has expired.
+# shellcheck disable=SC2016 # other shells expand the quoted commands
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need flock

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # L4: a reload applies a changed session_ttl_ms to the open session, and keeps its locks.
+# shellcheck disable=SC2016 # other shells expand the quoted commands
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need python3 flock
@@ -18,7 +19,7 @@ print(*(s["ttl_ms"] for s in json.load(sys.stdin)["sessions"] if s["host"] == sy
 	    "h$me" < "$(host "$leader")/.gov/snapshot"
 }
 is_granted() { [ "$(granted_ms)" = "$1" ]; }
-lease_exceeds() { [ "$(lease_ms $me)" -gt "$1" ]; }
+lease_exceeds() { [ "$(lease_ms "$me")" -gt "$1" ]; }
 
 exec {fd}> "$(host $me)/$lock"
 flock $fd

@@ -38,6 +38,7 @@ own_remove(struct fence *f, struct own_change *o)
 	if (o == NULL)
 		return;
 	HASH_DEL(f->own, o);
+	assert(f->own != o);
 	free(o);
 }
 
