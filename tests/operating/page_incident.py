@@ -106,6 +106,19 @@ def break_lock():
     press('Break')
     check("the operator breaks root's lock",
           submit('Break the lock') or shell('flock -n locks/web/leader echo free'), 'free')
+    paused = os.open(MOUNT + '/locks/web/leader', os.O_RDONLY)
+    fcntl.flock(paused, fcntl.LOCK_EX)
+    fcntl.ioctl(paused, 2 << 30 | 8 << 16 | ord('g') << 8 | 3, bytes(8))  # GOVFS_IOC_LEASE
+    browser.refresh()
+    press('Break')
+    press('Break the lock', '//dialog')
+    check('L7: the console waits for a holder that counts on its lock', says('Waiting up to'))
+    press('Cancel', '//dialog')
+    check('and lists the lock as broken', says('broken, waiting for its release'))
+    press('Break')
+    browser.find_element('name', 'force').click()
+    check('L7: force frees the lock',
+          submit('Break the lock') or shell('flock -n locks/web/leader echo free'), 'free')
 
 
 @case
