@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # install.md's two servers and a third machine without a mount, under systemd.
-# Also: an installation after a removal starts the enabled reloaders.
+# Also: an installation after a removal starts the enabled reloaders, and a late state disk.
 # shellcheck disable=SC2016,SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/container.sh"
@@ -42,5 +42,14 @@ run_on b 'mkdir -p /etc/govfs/reload
 	dpkg -r govfs 2>&1; dpkg -i govfs.deb 2>&1'
 is "$(run_on b 'systemctl is-active govfs-reload@{enabled,other}' | xargs)" 'active inactive' \
     'after a removal, the package starts only the enabled reloader'
+
+run_on c 'systemctl stop govfs; mv /var/lib/govfs/identity /root; systemctl start --no-block govfs'
+wait_for 9 run_on c 'journalctl -u govfs | grep "identity is missing"'
+like "$(run_on c 'gov status 2>&1')" '*identity is missing*' 'gov names the missing state'
+first_attempt=$(run_on c 'journalctl -u govfs -o short-unix | grep -B 9 -m 1 "identity is missing"' |
+    awk '/Starting/ { start = $1 } END { print int($1 - start) }')
+ok "the unit's attempts are seconds apart ($first_attempt)" test "$first_attempt" -ge 9
+run_on c 'mv /root/identity /var/lib/govfs'
+ok 'and starts when it appears' wait_for 9 run_on c 'systemctl is-active govfs'
 exec >&"$tap_out"
 done_testing
