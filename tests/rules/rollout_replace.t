@@ -68,6 +68,7 @@ gov apply growing "$(on 1 growing)" > /dev/null
 echo 1 > growing/added
 quiet gov rollout --rings 'host=h1,all' --manual --detach --delete "$(on 1 growing)" growing
 sync_host "$(host 2)"
-like "$(mv "$(on 2 outside/moved)" "$(on 2 growing)" 2>&1)" '*busy*' \
-    'R11: no file moves into a directory whose names a rollout changes'
+like "$(mv "$(on 2 outside/moved)" "$(on 2 growing/added)" 2>&1)" '*busy*' \
+    'R11: no file moves to a name that a rollout adds'
+ok 'R11: but to another name of that directory' mv "$(on 2 outside/moved)" "$(on 2 growing)"
 done_testing

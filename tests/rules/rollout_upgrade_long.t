@@ -50,4 +50,8 @@ said '*continuing*' 'the new govfsd continues the rollout'
 ok 'both hosts have one digest' wait_for 5 same 1 2
 cluster restart 2
 ok 'R10: they count after the upgrade' wait_for 10 is_required true
+ok 'R11: and the open rollout frees the other names of its directory' touch "$(on 2 app/other)"
+wait_for 10 state_is 1 app paused
+quiet gov rollout --finish "$app"
+is "$(cd "$app" && echo *)" 'f new other' 'it finishes beside them'
 reloaders_done
