@@ -6,6 +6,7 @@ libcli_a_SOURCES += \
 	src/cli/govhistory/changeset_merge.c \
 	src/cli/govhistory/changeset_patch.c \
 	src/cli/govhistory/changeset_rollout.c \
+	src/cli/govhistory/changeset_submodule.c \
 	src/cli/govhistory/changeset_tar.c \
 	src/cli/govhistory/cmd_apply.c \
 	src/cli/govhistory/cmd_confirm.c \
