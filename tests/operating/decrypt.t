@@ -121,6 +121,8 @@ stop $!
 quotes() { quiet "$@" "${command[@]}"; grep -q hunter2 out; }
 nok 'nor does a caller that clears the environment' quotes env -i PATH="$PATH"
 ok 'a terminal shows the message' eval 'script -qc "${command[*]}" /dev/null | grep -q hunter2'
+hide_markers=(unshare --mount sh -ec 'mount -t tmpfs none /var/lib; exec "$@"' sh)
+nok "S1: nor does one in a container that lacks the output's marker" quotes "${hide_markers[@]}"
 quiet "${secrets[@]}" --mode 644 "$app" -- true
 ok 'so does a host whose output has become public' quotes
 install -d -o 5001 home
