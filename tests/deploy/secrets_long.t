@@ -58,6 +58,8 @@ issue v1
 step 'Create a key and a recovery key' 1 a
 step 'Commit a secret' 1 a
 commit
+# Host c comes from the recipe without secrets.  Its nginx lacks the key that site.conf names.
+follow services.md 'Reload nginx' 1 c
 for name in b c; do
 	send_key $name web.key
 	step 'Create a key and a recovery key' 2 $name
@@ -102,6 +104,20 @@ ok 'a new secret arrives' run_on c "grep deleted-secret $output/extra"
 job 'rm web/extra.age' && deploy && loaded
 nok 'and its deletion removes the plaintext' run_on c 'grep -r deleted-secret /var/lib/nginx'
 
+# nginx's workers open the password file for each request, so only the check may see a bad commit.
+wrap_nginx() { # SCRIPT
+	printf '#!/bin/sh\n%s\nexec /usr/sbin/nginx "$@"\n' "$1" |
+	    run_on c 'cat > /usr/local/sbin/nginx; chmod +x /usr/local/sbin/nginx'
+}
+wrap_nginx "ls /proc/1/root$output/ >> /run/seen"
+job 'cp -r web ~/bad; cd; mv bad/htpasswd.age bad/users.age; sed -i "s/htpasswd/users/" bad/*.conf
+    echo "broken;" > bad/broken.conf; gov apply --delete bad /gov/config/web'
+wait_for 9 reports 'check failed'
+wait_for 9 run_on c 'test "$(grep -c htpasswd /run/seen)" -ge 2'
+nok 'a refused commit never goes live, even at its retries' run_on c 'grep users /run/seen'
+run_on c 'rm /usr/local/sbin/nginx'
+job 'gov apply --delete web /gov/config/web' && loaded
+
 # ---- The upstream recipe is a second reloader of the same nginx ----
 run_on a 'mkdir /gov/status/web; gov ttl /gov/status/web 1h; gov sync --all'
 follow services.md 'Feed nginx, DNS and Prometheus' 1 b
@@ -132,8 +148,8 @@ ok 'a host reboots while a secret cannot be decrypted' wait_for 9 serves c v3
 job 'gov restore --content-only /gov/config/web/tls/site.key.age'
 ok 'a restore repairs that' loaded
 
-run_on c 'printf "#!/bin/sh\nuntil test -e /run/go; do sleep 0.1; done; exec /usr/sbin/nginx \"\$@\"\n" |
-    install /dev/stdin /usr/local/sbin/nginx'
+# This passes the check, which has its own mount namespace, and hangs in the command.
+wrap_nginx '[ /proc/1/ns/mnt -ef /proc/self/ns/mnt ] && exec sleep 600 || exit 0'
 job 'echo "broken;" > /gov/config/web/broken.conf'
 wait_for 9 run_on c "test -e $output/broken.conf"
 machine c container_stop KILL
@@ -152,7 +168,7 @@ wait_for 18 loaded
 
 # ---- Rotation and recovery ----
 rotate='Rotate a key'
-run_on a 'cp keys/web.key old.key'
+run_on a 'cp keys/web.key old.key; age-keygen 2> /dev/null | age-keygen -y >> config/web.recipients'
 step "$rotate" 1 a
 send_key b new.key && step "$rotate" 2 b
 job "$(guide_blocks $page "$rotate" | awk -F '\t' '$2 == 3 { print $4 }' |
@@ -170,6 +186,9 @@ commit
 ok 'the hosts decrypt with the new key alone' run_on c \
     'test "$(grep -c AGE-SECRET /etc/govfs/web.key)" = 1 && systemctl is-active govfs-render@nginx'
 nok 'the old key opens no current secret' job 'age -d -i ~/old.key /gov/config/web/htpasswd.age'
+
+ok "the recovery key opens them, although a teammate's key came after it in the recipients" \
+    job 'age -d -i ~/keys/recovery.key /gov/config/web/htpasswd.age > /dev/null'
 
 run_on a 'gov backup gov.tar 2>&1'
 step 'Rehearse recovery' 1 a
@@ -199,14 +218,39 @@ is "$(finds c '/var/lib /etc /root')" '' 'a host can give up its secrets'
 followed_all $page
 
 # ---- Several files without a key ----
-job 'mkdir lb; echo one > lb/one.txt
+run_on b 'printf "%s\n" "frontend web" "mode http" "timeout client 5s" "bind 127.0.0.1:81" \
+    "http-request return content-type text/plain string zero" > /etc/haproxy/haproxy.cfg
+    systemctl -q enable --now haproxy'
+follow services.md 'Reload HAProxy' 1 b
+balancer_serves() { [ "$(run_on b 'curl -s 127.0.0.1:81')" = "$1" ]; }
+wait_for 9 loaded /gov/config/lb
+
+# survives_reboot PAGE: HAProxy refuses nginx's port, and would take it if it started first.
+survives_reboot() {
+	job 'cp /gov/config/lb/haproxy.cfg ~/good.cfg
+	    { cat ~/good.cfg; echo "bind :80"; } | gov put /gov/config/lb/haproxy.cfg'
+	wait_for 9 reports 'reload failed' /gov/config/lb
+	reboot_host b RTMIN+4
+	ok 'after a reboot, HAProxy starts with the accepted version' wait_for 9 balancer_serves "$1"
+	ok 'and nginx has its port' wait_for 9 run_on b 'curl -s 127.0.0.1 | grep hello'
+	ok 'the refused version is tried again' wait_for 9 run_on b "journalctl -q \
+	    _SYSTEMD_INVOCATION_ID=\$(systemctl show -P InvocationID govfs-reload@haproxy) |
+	    grep 'cannot bind'"
+	job 'gov put /gov/config/lb/haproxy.cfg < ~/good.cfg'
+	wait_for 9 loaded /gov/config/lb
+}
+survives_reboot zero
+
+job 'mkdir lb; echo one > lb/one.txt; (umask 077; echo key > lb/site.pem)
     printf "%s\n" global "default-path config" "frontend web" "mode http" "timeout client 5s" \
         "bind 127.0.0.1:81" "http-request return content-type text/plain file one.txt" \
         > lb/haproxy.cfg
     gov apply lb /gov/config/lb; gov sync --all'
 follow services.md 'Change several files together' 1 b
-balancer_serves() { [ "$(run_on b 'curl -s 127.0.0.1:81')" = "$1" ]; }
-ok 'HAProxy starts with its page' wait_for 9 balancer_serves one
+ok 'after the move to a directory, HAProxy starts with its page' wait_for 9 balancer_serves one
+ok 'a private file is copied' run_on b 'test -s /var/lib/lb/gov/site.pem'
+nok 'but not published' as_nobody 'cat /var/lib/lb/gov/site.pem'
+survives_reboot one
 job 'rm lb/one.txt; echo two > lb/two.txt; sed -i s/one.txt/two.txt/ lb/haproxy.cfg
     gov apply --delete lb /gov/config/lb'
 ok 'and follows a commit that renames it' wait_for 9 balancer_serves two
