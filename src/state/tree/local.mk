@@ -5,6 +5,7 @@ libstate_a_SOURCES += \
 	src/state/tree/approvers.c src/state/tree/approvers.h \
 	src/state/tree/archiving.c src/state/tree/archiving.h \
 	src/state/tree/attrs.c \
+	src/state/tree/readers.c src/state/tree/readers.h \
 	src/state/tree/check.c \
 	src/state/tree/check_locks.c \
 	src/state/tree/content.c \
