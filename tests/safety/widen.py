@@ -13,6 +13,8 @@ steps = {
     'copy-acl': lambda path: os.setxattr(fd, ACL, os.getxattr(path, ACL)),
     'remove-acl': lambda _: os.removexattr(fd, ACL),
     'stat': lambda _: print(f'{os.fstat(fd).st_mode & 0o7777:o}', flush=True),
+    'become': lambda uid: (os.setgroups([]), os.setgid(int(uid)), os.setuid(int(uid))),
+    'open': lambda mode: open(sys.argv[1], mode).close(),
     'run': lambda command: subprocess.run(['bash', '-c', command], check=True),
 }
 for step in sys.argv[2:]:
