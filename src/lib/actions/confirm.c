@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "actions/actions.h"
+#include "actions/submit.h"
 #include "base/json.h"
 #include "govcommon/delegate.h"
 
@@ -108,6 +109,7 @@ action_confirm(const struct gov_args *args, const char *given, bool undo)
 		if (undo) /* this host must know the change, to tell which paths are skipped */
 			json_object_set_new(request, "sync", json_true());
 		reply = gov_call(&place, request);
+		restore_warn(reply);
 		code = gov_fail_reply(gov_str(reply, "error"), reply);
 		if (code != EXIT_OK && code != EXIT_UNKNOWN)
 			code = EXIT_FAILED;

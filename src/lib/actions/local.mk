@@ -4,6 +4,7 @@ libcommon_a_SOURCES += \
 	src/lib/actions/compare.c \
 	src/lib/actions/confirm.c \
 	src/lib/actions/difference.c src/lib/actions/difference.h \
+	src/lib/actions/facts_access.c src/lib/actions/facts_access.h \
 	src/lib/actions/freeze.c \
 	src/lib/actions/loaded.c src/lib/actions/loaded.h \
 	src/lib/actions/log.c \

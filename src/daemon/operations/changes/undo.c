@@ -14,17 +14,23 @@
 
 #include "ctl/ctl_internal.h"
 #include "operations/changes/change.h"
+#include "operations/changes/rollback_readers.h"
 #include "tree/tree.h"
 #include "tree/trials.h"
 
 /* In place of a mode: the change left the mode and owner alone, so later ones may stay. */
 enum { ANY_ACCESS = 07777 };
 
+struct undo {
+	uint64_t rev;	     /* of the timed change */
+	struct buf versions; /* apply items: what its paths were before */
+};
+
 static void
-free_versions(void *versions)
+free_undo(void *undo)
 {
-	buf_fini(versions);
-	free(versions);
+	buf_fini(&((struct undo *)undo)->versions);
+	free(undo);
 }
 
 static bool
@@ -45,6 +51,7 @@ is_rolled_back(struct store_txn *txn, const struct apply_item *old)
 static int
 finish_undo(struct ctl_call *call, const struct outcome *outcome, json_t *reply)
 {
+	const struct undo *undo = call->state;
 	struct apply_item old;
 	struct store_txn *txn;
 	struct reader r;
@@ -52,10 +59,11 @@ finish_undo(struct ctl_call *call, const struct outcome *outcome, json_t *reply)
 	if (outcome->err != 0)
 		return 0;
 	txn = store_begin(engine_store(call->ctl->engine), STORE_READ);
-	for (reader_init(&r, buf_slice(call->state)); apply_next(&r, &old) > 0;) {
+	for (reader_init(&r, buf_slice(&undo->versions)); apply_next(&r, &old) > 0;) {
 		if (!is_rolled_back(txn, &old))
 			change_skip(reply, old.path, REFUSAL_changed_since);
 	}
+	rollback_warn(txn, outcome, undo->rev, reply);
 	store_abort(txn);
 	return 0;
 }
@@ -86,19 +94,20 @@ note_versions(struct store_txn *txn, uint64_t rev, struct buf *ret)
 int
 change_submit_undo(struct ctl_call *call, const struct command *confirm)
 {
-	struct buf *versions = malloc(sizeof(*versions));
+	struct undo *undo = malloc(sizeof(*undo));
 	struct store_txn *txn;
 
 	assert(confirm->kind == COMMAND_confirm && call->state == NULL);
-	if (versions == NULL)
+	if (undo == NULL)
 		return -ENOMEM;
-	buf_init(versions, SIZE_MAX);
-	call->state = versions;
-	call->cleanup = free_versions;
+	undo->rev = confirm->expect;
+	buf_init(&undo->versions, SIZE_MAX);
+	call->state = undo;
+	call->cleanup = free_undo;
 	txn = store_begin(engine_store(call->ctl->engine), STORE_READ);
-	note_versions(txn, confirm->expect, versions);
+	note_versions(txn, undo->rev, &undo->versions);
 	store_abort(txn);
-	if (buf_error(versions) != 0)
+	if (buf_error(&undo->versions) != 0)
 		return -ENOMEM;
 	return ctl_submit_then(call, confirm, finish_undo);
 }

@@ -112,8 +112,9 @@ function askTrial(trial, verb, label, outcome) {
   const allowed = mayEnd(trial) || (mayWrite() && trial.writable && !trial.temporary);
   return allowed && button(`${label}…`, () => ask(`${label} ${what}`,
     h('p', null, `${trial.by} made this change. ${outcome}`), label, async () => {
-      await change('confirm', {rev: trial.rev, undo: verb === 'undo'});
-      return `Revision ${trial.rev} is ${verb === 'undo' ? 'rolled back' : 'confirmed'}.`;
+      const {warning} = await change('confirm', {rev: trial.rev, undo: verb === 'undo'});
+      return `Revision ${trial.rev} is ${verb === 'undo' ? 'rolled back' : 'confirmed'}.` +
+        (warning ? ` Warning: ${warning}.` : '');
     }), {'aria-label': `${label} ${what}`});
 }
 
