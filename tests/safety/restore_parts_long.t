@@ -22,7 +22,7 @@ said '*by * revisions*' "in several revisions"
 is "$(getfacl -pnR "$d" | sort)" "$before" "and brings the old access back"
 for name in mode owner group acl; do
 	is "$(for r in $(seq "$first" "$(rev 1)"); do
-		as 4801 4801 cat "$mount/.gov/rev/$r/config/app/$name/key" 2> /dev/null
+		as 4801 4801 cat "$mount/.gov/rev/$r/config/app/$name/key" 2> /dev/null || :
 	done)" '' "S1: no revision shows a newer secret because of the directory's $name"
 done
 done_testing
