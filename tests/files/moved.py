@@ -57,21 +57,30 @@ def claim_after_opens():
         yield attempt(os.rename, OLD, NEW)
 
 
-def chmod_by_path_descriptor(signal):
-    fd = os.open(NEW, os.O_PATH)
-    touch(f'{signal}.opened')
-    await_file(signal)
-    os.chmod(f'/proc/self/fd/{fd}', 0o600)
-    return ()
+def chmod_by_path_descriptor():
+    path = f'/proc/self/fd/{os.open(NEW, os.O_PATH)}'
+    os.chmod(path, 0o600)
+    yield os.readlink(path)
 
 
-def hold_path_descriptor(signal):
-    os.stat(NEW)
-    fd = os.open(NEW, os.O_PATH)
-    print('opened', flush=True)
-    await_file(signal)
-    with open(f'/proc/self/fd/{fd}') as f:
-        yield f.read().strip()
+def read_both_names():
+    path_fd = os.open(NEW, os.O_PATH)
+    for path in NEW, OLD:
+        with open(path) as f:
+            yield repr(f.read().strip())
+    yield attempt(touch, f'/proc/self/fd/{path_fd}', os.O_RDONLY)
+
+
+def churn(*paths):
+    """One process for each path.  A create can find a file that the same batch then deletes."""
+    end = time.monotonic() + int(os.environ['HABIT_SECONDS'])
+    for path in paths:
+        if os.fork() == 0:
+            results = set()
+            while time.monotonic() < end:
+                results |= {attempt(touch, path, os.O_CREAT), attempt(os.unlink, path)}
+            os._exit(0 if results <= {'ok', 'ENOENT'} else print(results, file=sys.stderr) or 1)
+    return [os.wait()[1] for _ in paths]
 
 
 def try_access(name):

@@ -32,10 +32,19 @@ stick() { fault $me parking_hold 0; }
 
 prepare
 move sh -c 'echo longer >> "$1" && chmod 640 "$1"' sh "$far/old/f"
+is "$(call create_names)" 'EEXIST EEXIST EEXIST EEXIST' 'F14: the new name cannot be created again'
+stick
+is "$(getfattr --only-values -n gov.rev "$d/new/f" 2> /dev/null)" \
+    "$(getfattr --only-values -n gov.rev "$far/new/f" 2> /dev/null)" 'it has the committed revision'
 is "$(stat -c '%i %s %a %h' "$d/new/f")" "$(stat -c '%i %s %a %h' "$far/new/f")" \
-    'the new name has the committed attributes'
-is "$(call create_names)" 'EEXIST EEXIST EEXIST EEXIST' 'F14: and cannot be created again'
+    'and the committed attributes'
 is_pending && settle
+
+prepare
+test ! -e "$d/data"
+move sh -c 'echo earlier > "$1"' sh "$far/data"
+start_waiting sh -c 'test -e "$1/new/f" && cat "$1/data"' sh "$d"
+is "$(finish)" earlier 'O3: a process that has seen the new name sees the commits before the move'
 
 prepare ln -s old "$there/config/$((n + 1))/link"
 stat -L "$d/link" > /dev/null
@@ -50,11 +59,9 @@ for name in rename unlink; do
 	hold_replay
 	mv "$far/old/$name" "$far/new/$name" && is_pending
 	touch "$tmp/moved.$name"
-	[ $name = unlink ] && break
-	wait_for 5 is_parked_or_done
+	wait_for 5 is_parked && is_pending
 	fault $me replay_hold 0
 done
-wait_for 5 test -e "$tmp/waiter.done" && is_pending
 is "$(finish)" 'ENOENT found ENOENT found' 'a thread whose last change has failed finds a moved file'
 
 # Only the last of several new links is known to be a link.
@@ -91,28 +98,54 @@ is_pending
 
 # ---- Descriptors, watches and mounts get the file itself ----
 
-prepare
-move
+watch() {
+	inotifywait -m -e close_write -e move_self "$d/new/f" > "$tmp/events" 2> "$tmp/errors" &
+	watcher=$!
+}
+reports_write() {
+	wait_for 5 grep -q established "$tmp/errors"
+	"$@"
+	settle
+	echo changed > "$far/new/f"
+	wait_for 5 grep -q CLOSE_WRITE "$tmp/events"
+	kill "$watcher"
+}
+bind() { mount --no-canonicalize --bind "$@"; }
 : > "$tmp/bound"
-mount --no-canonicalize --bind "$d/new/f" "$tmp/bound"
-inotifywait -m -e close_write "$d/new/f" > "$tmp/events" 2> "$tmp/errors" &
-watcher=$!
-wait_for 5 grep -q established "$tmp/errors"
-is_pending && settle
-echo changed > "$far/new/f"
-ok 'W1: a watch on the new name reports a later write' wait_for 5 grep -q CLOSE_WRITE "$tmp/events"
-echo more >> "$tmp/bound"
-umount "$tmp/bound"
-kill $watcher
-settle
-is "$(xargs < "$far/new/f")" 'changed more' 'a bind mount of the new name can be written'
 
 prepare
 move
-start call chmod_by_path_descriptor "$tmp/go"
-wait_for 5 test -e "$tmp/go.opened" && is_pending && settle
-touch "$tmp/go"
-is "$(finish; stat -c %a "$far/new/f")" 600 'an O_PATH descriptor can change the file, as lchmod does'
+stick
+bind "$d/new/f" "$tmp/bound"
+: > "$tmp/errors" && watch
+ok 'W1: a watch that a stuck host sets on the new name reports a later write' reports_write is_pending
+echo more >> "$tmp/bound"
+umount "$tmp/bound"
+settle
+is "$(xargs < "$far/new/f")" 'changed more' 'and its bind mount can be written'
+
+prepare
+move
+: > "$tmp/errors" && watch
+wait_for 5 is_parked && is_pending && settle
+reports_write true
+is "$(cut -d' ' -f2 "$tmp/events")" CLOSE_WRITE,CLOSE 'W1: a new watch does not report the earlier move'
+
+# The second round finds the name in the kernel's cache.
+for look in : readlink; do
+	prepare
+	move
+	$look "$d/new/f"
+	start_waiting bind "$tmp/bound" "$d/new/f"
+	is "$(finish; stat -c %s "$d/new/f")" 0 "a mount onto the new name stays, after '$look'"
+	umount "$d/new/f"
+done
+
+prepare
+move
+start_waiting call chmod_by_path_descriptor
+is "$(finish; stat -c %a "$far/new/f")" "$d/new/f600" \
+    'an O_PATH descriptor has the new name, and can change the file as lchmod does'
 
 # A reader must not find the temporary file as it was before its content.
 prepare
@@ -126,18 +159,15 @@ prepare
 echo secret > "$far/old/f" && settle && cat "$d/old/f" > /dev/null
 move truncate -s 0 "$far/old/f"
 stick
-is "$(cat "$d/new/f")" '' 'S1: and none that the file had lost before the move'
+is "$(call read_both_names)" "'' 'secret' EIO" \
+    'S1: each name has its own content, and a descriptor that may be of either name gets none'
 is_pending
 
 prepare
 move
-exec {kept}< <(call hold_path_descriptor "$tmp/reloaded")
-read -r _ <&$kept
+start_waiting stat -c %s "$d/new/f"
 cluster restart $me
-ok 'O9: after a reload, the new name is still found' test -e "$d/new/f"
-settle
-touch "$tmp/reloaded"
-is "$(cat <&$kept)" job 'O9: and a descriptor of the new name can still be read'
+is "$(finish)" 4 'O9: a call that waits on a placeholder is answered after a reload'
 
 # ---- The new name has the committed permissions ----
 
@@ -163,11 +193,14 @@ like "$(as_nobody cat "$d/old/f" 2>&1)" '*Permission denied' \
     'S1: the old name does not get the permissions of the new one'
 is_pending
 
-prepare
-chmod 600 "$far/old/f" && settle && stat "$d/old/f" > /dev/null
-move chmod 644 "$far/old/f"
-start_waiting as_nobody cat "$d/new/f"
-is "$(finish)" job 'a reader whom the new mode admits is not refused'
+for change in 'chmod 644' 'setfacl -m u:65534:r'; do
+	prepare
+	chmod 600 "$far/old/f" && settle && stat "$d/old/f" > /dev/null
+	# shellcheck disable=SC2086
+	move $change "$far/old/f"
+	start_waiting as_nobody cat "$d/new/f"
+	is "$(finish)" job "a reader whom $change has admitted is not refused"
+done
 
 # ---- Lock files ----
 
@@ -177,6 +210,9 @@ hold_replay
 rm "$there/locks/job" && is_pending
 start_waiting flock "$here/locks/job" flock -n -E 75 "$there/locks/job" true
 is "$(finish)" 'exit code 75' 'L1: flock(1) does not lock a file that another host has deleted'
+
+is "$(call churn "$DIR"/{1,2,3,1,2,3}/gov/locks/churn)" '0 0 0 0 0 0' \
+    'hosts can create and delete one lock file at the same time'
 
 # A barrier would wait for the held log write.
 fault $me wal_sync_hold 1

@@ -23,7 +23,7 @@ mkdir "$there"/config/{new,moved} && echo job > "$there/config/moved/queued"
 settle && stat "$here"/config/{new,moved/queued} > /dev/null
 hold_replay
 mv "$there/config/moved/queued" "$there/config/moved/claimed"
-ok 'O4: a moved file is found at once' test -f "$here/config/moved/claimed"
+like "$(LC_ALL=C mkdir "$here/config/moved/claimed" 2>&1)" '*File exists' 'O4: a moved file is found at once'
 claim_during_move moved
 
 hold_replay

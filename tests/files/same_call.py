@@ -2,6 +2,7 @@
 
 Each DIR is the same directory on another host.  Prints what the case observed.
 """
+import errno
 import fcntl
 import os
 import signal
@@ -86,6 +87,19 @@ def killed():
     sync(*DIRS)
     names = [name for name in os.listdir(DIRS[1]) if name.startswith('killed.')]
     return {name: read(f'{DIRS[1]}/{name}') for name in names}
+
+
+def look_then_append():
+    """Unlike stat(2), readlink(2) does not wait for the replay.  It fails on a regular file."""
+    there, here, looked_at, appended_to, script = DIRS
+    try:
+        os.readlink(f'{here}/{looked_at}')
+    except OSError as e:
+        assert e.errno == errno.EINVAL
+    subprocess.run(script, shell=True, check=True, cwd=there)
+    with open(f'{here}/{appended_to}', 'a') as f:
+        print('appended', file=f)
+    return 'done'
 
 
 def save_after_mkdir():

@@ -66,23 +66,32 @@ like "$(rename "$here/new/1" "$here/cur/1" 2>&1)" '*FileNotFoundError*' \
     'F6: of two workers, only one claims a job'
 is_pending
 
-# Each look is a new process.  The last one follows the replay.
-look() { stat "$here/cur/final" > /dev/null && seen+=+; }
+# The replay is stuck, so each stat(2) goes on after its wait.
+look() { [ -e "$here/cur/$1" ] && seen+=+; }
 seen=
 hold_move final
-look && look && is_pending && settle && look
-is "$seen" +++ 'O2: a lagging host that has shown a renamed file does not hide it again'
+fault $me parking_hold 0
+look final && is_pending && settle && look final
+is "$seen" ++ 'O2: a lagging host that has shown a renamed file does not hide it again'
 
 hold_move removed
 start_waiting rm -f "$here/cur/removed"
 is "$(finish; ls "$there/cur")" $'1\nfinal' 'rm -f finds a file that another host has just moved'
-found=
+look_at_each() {
+	for name; do
+		wait_for 5 test -e "$tmp/moved.$name" && [ -e "$here/cur/$name" ] && echo "$name"
+		touch "$tmp/seen.$name"
+	done
+}
+start look_at_each first second third
 for name in first second third; do
 	hold_move $name
-	[ ! -e "$here/cur/$name" ] || found+=+
-	is_pending
+	touch "$tmp/moved.$name"
+	wait_for 5 is_parked
+	fault $me replay_hold 0
+	wait_for 5 test -e "$tmp/seen.$name"
 done
-is "$found" +++ 'so does one thread for several files in turn'
+is "$(finish | xargs)" 'first second third' 'so does one thread for several files in turn'
 
 # A new hard link is no move, even if the file's first name is deleted.
 touch "$there/new/winner" "$here/new/loser"
@@ -112,12 +121,12 @@ replace contended
 is "$(finish; cat "$there/cur/contended")" last \
     'F6: a rename that has waited for its destination succeeds if that is replaced'
 
-# One thread makes the calls of a shell, so each call follows the lookups of the earlier ones.
-# look_then_append PATH PATH COMMAND...: looks at the first path, and appends to the second.
-look_then_append() { [ -e "$here/$1" ] && "${@:3}" && echo appended >> "$here/$2"; }
+# look_then_append PATH PATH SCRIPT: one thread looks up the first path, runs the script on the
+# other host, and appends to the second path.
+look_then_append() { observe look_then_append . "$@"; }
 hold_move checked
-start_waiting look_then_append cur/checked cur/checked replace checked
-is "$(finish; xargs < "$there/cur/checked")" 'replaced appended' \
+start_waiting look_then_append cur/checked cur/checked 'echo replaced > next && mv next cur/checked'
+is "$(finish; xargs < "$there/cur/checked")" $'done\nreplaced appended' \
     'F14: after a look at a moved file, a change finds the file that has replaced it'
 
 switch() { ln -sfn "$1" "$there/current"; }
@@ -125,16 +134,16 @@ reset_link() { switch cur && settle && stat -L "$here/current" > /dev/null; }
 for dir in cur current; do
 	reset_link
 	hold_move "by-$dir"
-	start_waiting look_then_append "$dir/by-$dir" "current/by-$dir" switch new
-	is "$(finish; cat "$there"/{cur,new}/"by-$dir")" $'job\nappended' \
+	start_waiting look_then_append "$dir/by-$dir" "current/by-$dir" 'ln -sfn new current'
+	is "$(finish; cat "$there"/{cur,new}/"by-$dir")" $'done\njob\nappended' \
 	    "F14: and follows a link that was switched after the look in $dir"
 done
 
-other_process_looks() { stat "$here/cur/shared" > /dev/null && switch new; }
 reset_link
 hold_move shared
-start_waiting look_then_append cur/shared current/shared other_process_looks
-is "$(finish; cat "$there"/{cur,new}/shared)" $'job\nappended' \
+start_waiting look_then_append cur/shared current/shared \
+    "readlink '$here/cur/shared'; ln -sfn new current"
+is "$(finish; cat "$there"/{cur,new}/shared)" $'done\njob\nappended' \
     'F14: the old link is not used if another process has looked the name up'
 
 # The first append overlaps the switch, so it may use either directory.

@@ -126,8 +126,8 @@ main(void)
 	snprintf(fifo, sizeof fifo, "%s/govtest.syscall.%d", tmp != NULL ? tmp : "/tmp", getpid());
 	if (mkfifo(fifo, 0600) != 0)
 		return 1;
-	ok(reaches(open_fifo, SYSCALL_KEEPS_INODE), "a thread in open(2) keeps the inode");
-	ok(reaches(sleep_in_pause, SYSCALL_OTHER), "a thread in another call does not");
+	ok(reaches(open_fifo, SYSCALL_OPEN), "a thread in open(2) is recognized");
+	ok(reaches(sleep_in_pause, SYSCALL_OTHER), "so is a thread in another call");
 	ok(reaches(spin, SYSCALL_UNKNOWN), "the wait for a thread that never sleeps ends");
 	child = start(sleep_in_pause);
 	stop(child);

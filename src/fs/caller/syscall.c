@@ -7,6 +7,7 @@
  */
 #include "config.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -17,29 +18,48 @@
 
 /* The file says "running" until the thread sleeps on its request, for which it needs a CPU. */
 enum { RUNNING_LIMIT_MS = 100, RUNNING_PAUSE_NS = 20000 };
+enum { N_FIELDS = 8 };
 
-/* A 32-bit program has other numbers, but on x86 and Arm none of these is a rename there. */
-static const long keeping_calls[] = {
+/* A 32-bit program has other numbers, but on x86 and Arm none of these is a rename or link. */
+static const struct {
+	long number;
+	enum caller_syscall kind;
+	int flags_idx; /* the argument that has the open flags; 0: none */
+} calls[] = {
 #ifdef SYS_open
-    SYS_open, SYS_creat,
+    {SYS_open, SYSCALL_OPEN, 1}, {SYS_creat, SYSCALL_OPEN},
+    {SYS_stat, SYSCALL_STAT}, {SYS_lstat, SYSCALL_STAT}, {SYS_access, SYSCALL_STAT},
 #endif
-    SYS_openat, SYS_openat2, SYS_execve, SYS_execveat, SYS_inotify_add_watch, SYS_fanotify_mark,
-    SYS_mount, SYS_open_tree, SYS_move_mount,
+#ifdef SYS_newfstatat
+    {SYS_newfstatat, SYSCALL_STAT},
+#endif
+    {SYS_openat, SYSCALL_OPEN, 2}, {SYS_openat2, SYSCALL_OPEN},
+    {SYS_execve, SYSCALL_OPEN}, {SYS_execveat, SYSCALL_OPEN},
+    {SYS_inotify_add_watch, SYSCALL_WATCH}, {SYS_fanotify_mark, SYSCALL_WATCH},
+    {SYS_mount, SYSCALL_MOUNT}, {SYS_open_tree, SYSCALL_MOUNT}, {SYS_move_mount, SYSCALL_MOUNT},
+    {SYS_statx, SYSCALL_STAT}, {SYS_faccessat, SYSCALL_STAT}, {SYS_faccessat2, SYSCALL_STAT},
 };
 
-/* The text is the call's number, its arguments, the stack pointer and the program counter. */
+/* The text is the call's number, six arguments, the stack pointer and the program counter. */
 static enum caller_syscall
 parse_syscall(const char *text)
 {
-	const char *counter = strrchr(text, ' ');
-	const long number = strtol(text, NULL, 10);
+	unsigned long long fields[N_FIELDS];
+	char *next;
+	const long number = strtol(text, &next, 10);
 
+	for (unsigned i = 0; i < N_FIELDS; i++)
+		fields[i] = strtoull(next, &next, 16);
 	/* An io_uring worker shows the call in which it was created, and no program counter. */
-	if (counter == NULL || strtoull(counter, NULL, 16) == 0)
+	if (fields[N_FIELDS - 1] == 0)
 		return SYSCALL_UNKNOWN;
-	for (size_t i = 0; i < sizeof keeping_calls / sizeof *keeping_calls; i++)
-		if (number == keeping_calls[i])
-			return SYSCALL_KEEPS_INODE;
+	for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
+		const int idx = calls[i].flags_idx;
+
+		if (number == calls[i].number)
+			return idx != 0 && (fields[idx] & O_PATH) != 0 ?
+			    SYSCALL_MOUNT : calls[i].kind;
+	}
 	return SYSCALL_OTHER;
 }
 
