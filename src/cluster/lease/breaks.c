@@ -115,16 +115,15 @@ send_notices(struct breaks *b, unsigned from)
 	/* This host may react with a frame of its own, in the same buffer. */
 	notices = slice_copy(copy,
 	    slice_of(frame->ptr + FRAME_HEADER_LEN, frame->len - FRAME_HEADER_LEN));
-	group_send_all(b->group, FRAME_REVOKED);
+	if (group_term_led(b->group) != 0)
+		group_send_all(b->group, FRAME_REVOKED);
 	breaks_frame(b, notices);
 }
 
 void
 breaks_turn(struct breaks *b, uint64_t term)
 {
-	if (term == 0)
-		return;
-	if (term != b->term)
+	if (term != 0 && term != b->term)
 		add_revoked(b);
 	b->term = term;
 	if (b->n == 0 || clock_now_ns() < b->send_ns)
