@@ -22,6 +22,8 @@
 
 /* Twice in the time that a person takes for at once; only while it is so. */
 #define ASK_MS 100
+/* Above the number of any query.  The reply echoes it, so it must not be QUERY_RECEIVING. */
+#define QUERY_NONE UINT64_MAX
 /* Flags of FRAME_LOG. */
 #define SAYS_BLANK 1
 #define SAYS_FOUNDER 2
@@ -164,7 +166,7 @@ ask_log_ends(struct group *g)
 			continue;
 		tell_log_end(g, m, true);
 		frame_begin(g, b);
-		buf_u64(b, 0); /* the number of no query */
+		buf_u64(b, QUERY_NONE);
 		(void)frame_send(g, m, FRAME_TERM, b);
 	}
 }
