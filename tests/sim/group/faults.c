@@ -98,9 +98,8 @@ often_a_victim(void)
 	return chosen;
 }
 
-/* False: the faults have ended meanwhile. */
-static bool
-pause_for(uint64_t low_ns, uint64_t high_ns)
+bool
+faults_pause(uint64_t low_ns, uint64_t high_ns)
 {
 	fiber_sleep(stretched(pick(low_ns, high_ns)));
 	return !has_ended;
@@ -158,7 +157,7 @@ inject_faults(void *unused)
 {
 	const unsigned long_one_in = (unsigned)pick(1, 4);
 
-	while (pause_for(0, one_in(2) ? SECOND : 6 * SECOND)) {
+	while (faults_pause(0, one_in(2) ? SECOND : 6 * SECOND)) {
 		struct host *h = one_in(4) ? often_an_observer() : often_the_leader();
 		const bool is_long = one_in(long_one_in);
 		struct host *neighbor;
@@ -167,7 +166,7 @@ inject_faults(void *unused)
 			continue;
 		set_fault(h, pick_bit(enabled_faults));
 		neighbor = strand_with_neighbor(h);
-		if (!pause_for(is_long ? 22 * SECOND : 0, is_long ? 35 * SECOND : 4 * SECOND))
+		if (!faults_pause(is_long ? 22 * SECOND : 0, (is_long ? 35 : 4) * SECOND))
 			return;
 		set_fault(h, HOST_HEALTHY);
 		if (neighbor != NULL)
@@ -226,7 +225,7 @@ operate(void *unused)
 {
 	const uint64_t pause_ns = pick(2 * SECOND, one_in(2) ? 6 * SECOND : 20 * SECOND);
 
-	while (pause_for(0, pause_ns))
+	while (faults_pause(0, pause_ns))
 		act(pick_bit(enabled_actions));
 }
 
@@ -235,7 +234,7 @@ write_large(void *unused)
 {
 	const uint64_t pause_ns = pick(10 * SECOND, 40 * SECOND);
 
-	while (pause_for(2 * SECOND, pause_ns)) {
+	while (faults_pause(2 * SECOND, pause_ns)) {
 		const uint64_t cost_ns =
 		    one_in(2) ? LARGE_COST_MAX_NS : pick(MS, LARGE_COST_MAX_NS);
 		struct host *h = any_host();
@@ -248,7 +247,7 @@ write_large(void *unused)
 static void
 write_padded(void *unused)
 {
-	while (pause_for(8 * SECOND, 30 * SECOND)) {
+	while (faults_pause(8 * SECOND, 30 * SECOND)) {
 		const uint64_t size = one_in(2) ? PADDED_BYTES_MAX : pick(1, PADDED_BYTES_MAX);
 		struct host *h = often_an_observer();
 
@@ -266,7 +265,7 @@ supervise(void *unused)
 			const bool is_down =
 			    h->fault == HOST_KILLED || h->fault == HOST_POWERED_OFF;
 
-			if (h->process == NULL && !is_down)
+			if (h->process == NULL && !is_down && now_ns >= h->restart_ns)
 				host_start(h);
 		}
 		fiber_sleep(pick(0, 500 * MS));
@@ -308,12 +307,15 @@ faults_begin(unsigned n_voters)
 		fiber_start(NULL, write_large, NULL);
 	if (network_is_distant())
 		fiber_start(NULL, write_padded, NULL);
+	fiber_start_apart(holders_disturb);
 }
 
 void
 faults_end(void)
 {
 	has_ended = true;
-	FOR_EACH_HOST(h)
+	FOR_EACH_HOST(h) {
 		set_fault(h, HOST_HEALTHY);
+		h->down_ns = h->restart_ns = 0;
+	}
 }

@@ -17,7 +17,7 @@
 #include "session/session.h"
 
 #define TICK_NS stretched(100 * MS)
-#define TTL_NS (SESSION_TTL_MS * MS)
+#define TTL_NS (longest_ttl_ms * MS)
 /* Twice the write timeout.  After that, a program gets an error (O7). */
 #define COMMIT_BOUND_NS stretched(10 * SECOND)
 /* The session's TTL, and time to notice a fault. */
@@ -39,6 +39,8 @@ static uint64_t quorum_ns;	/* since when the healthy hosts are a quorum; 0: they
 static uint64_t commit_wait_ns; /* since the last write of any host */
 static uint64_t disturbed_ns;	/* the last fault, healing or large command on any host */
 static uint64_t newest_term;
+static unsigned longest_ttl_ms = SESSION_TTL_MS;
+static const struct host *sure_reader; /* see progress_expect_reads() */
 static bool has_ended;
 
 /*
@@ -48,7 +50,9 @@ static bool has_ended;
 static bool
 is_up(const struct host *h)
 {
-	return h->process != NULL && (h->process->has_started || h->process->is_successor);
+	if (h->process == NULL || h->process->is_stopping)
+		return false;
+	return h->process->has_started || h->process->is_successor;
 }
 
 /* Either end of a broken link may be the one that Raft leaves out. */
@@ -138,6 +142,25 @@ progress_leader(void)
 	return NULL;
 }
 
+bool
+progress_votes(const struct host *seen_by, const struct host *h)
+{
+	return (watched[seen_by->idx].voters >> h->idx & 1) != 0;
+}
+
+void
+progress_allow_ttl(unsigned ttl_ms)
+{
+	if (ttl_ms > longest_ttl_ms)
+		longest_ttl_ms = ttl_ms;
+}
+
+void
+progress_expect_reads(const struct host *h)
+{
+	sure_reader = h;
+}
+
 void
 check_disturbed(const struct host *h)
 {
@@ -196,6 +219,9 @@ check_read_failed(const struct host *h, struct read_start start)
 {
 	const uint64_t bound_ns = now_ns - start.began_ns + COMMIT_BOUND_NS;
 
+	if (h == sure_reader)
+		violation("barrier: a read of %s failed behind its upstream host; %s", h->name,
+		    describe_hosts());
 	if (h->process->wants_reload || !progress_has_recovered(h))
 		return;
 	if (has_lasted(disturbed_ns, bound_ns) && has_lasted(quorum_ns, bound_ns) && is_healthy(h))

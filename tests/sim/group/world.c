@@ -44,12 +44,12 @@ static struct random rng;
 static bool verbose;
 
 void
-world_init(uint64_t seed, bool is_verbose)
+world_init(uint64_t seed, uint64_t schedule, bool is_verbose)
 {
 	static struct fiber first;
 
 	random_init(&first.own_rng, seed);
-	random_init(&rng, random_u64(&first.own_rng));
+	random_init(&rng, random_u64(&first.own_rng) + schedule);
 	verbose = is_verbose;
 	current = fibers[n_fibers++] = &first;
 }
@@ -205,6 +205,17 @@ fiber_start(struct process *p, void (*function)(void *), void *arg)
 		random_init(&f->own_rng, random_u64(&current->own_rng));
 	prepare_context(f);
 	return fibers[n_fibers++] = f;
+}
+
+struct fiber *
+fiber_start_apart(void (*function)(void *))
+{
+	const struct random before = current->own_rng;
+	struct fiber *f = fiber_start(NULL, function, NULL);
+
+	random_init(&f->own_rng, ~random_u64(&f->own_rng));
+	current->own_rng = before;
+	return f;
 }
 
 struct fiber *
