@@ -79,6 +79,39 @@ kernel_lacks fuse-prune ||
 flock "$A/locks/job" true
 ok "and it hears of that file's change" wait_for 30 test -s "$tmp/events"
 kill "$watcher"
+
+# A mkdir in the root holds the root's lock until a quorum answers, or for 30 s.
+begin_outage() {
+	kill -STOP "$(< "$DIR/1/pid")"
+	mkdir "$B/new$((++n_commits))" 2> /dev/null &
+	writer=$!
+	wait_for 30 grep -qs request_wait_answer "/proc/$writer/wchan"
+}
+end_outage() {
+	kill -CONT "$(< "$DIR/1/pid")"
+	wait "$writer"
+	wait_for 60 commit_elsewhere
+}
+still_waits() { grep -qs request_wait_answer "/proc/$writer/wchan"; }
+
+cat "$B/.gov/health" > /dev/null
+kernel_lacks fuse-prune || wait_for 30 raises_no_events
+begin_outage
+cat "$B/.gov/health" > /dev/null
+ok ".gov/health can be read while a mkdir in the root waits for a quorum" still_waits
+end_outage
+
+: > "$tmp/log"
+inotifywait -m -e close_write "$B/.gov/health" > "$tmp/events" 2> "$tmp/log" &
+watcher=$!
+wait_for 30 grep -q established "$tmp/log"
+kernel_lacks fuse-prune || wait_for 30 raises_no_events
+heard=$(wc -l < "$tmp/events")
+begin_outage
+wait_for 60 awk -v heard="$heard" 'END { exit NR <= heard }' "$tmp/events"
+ok "and its watcher hears of the outage meanwhile" still_waits
+end_outage
+kill "$watcher"
 exec 7<&-
 ok "the link .gov/control still leads to the socket" test -S "$B/.gov/control"
 done_testing
