@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/limits.h"
@@ -72,28 +73,38 @@ lmdb_room_addresses(uint64_t map_bytes)
  * before more are asked for; a file system that can't set blocks aside is
  * believed to have some.
  */
+bool
+lmdb_room_reserve(struct store_lmdb *s, uint64_t buffered_bytes)
+{
+	const uint64_t used = lmdb_used_bytes(s) + buffered_bytes;
+	const uint64_t ahead = MIN(LIMIT_STORE_ROOM + used, LIMIT_STORE_ROOM_MAX);
+	int fd;
+
+	if (used + ahead / 2 <= s->room_bytes)
+		return true;
+	if (mdb_env_get_fd(s->home->env, &fd) != 0)
+		return false;
+	if (fallocate(fd, FALLOC_FL_KEEP_SIZE, (off_t)s->room_bytes,
+		(off_t)(used + ahead - s->room_bytes)) != 0 && (errno == ENOSPC || errno == EDQUOT))
+		return false;
+	s->room_bytes = used + ahead;
+	return true;
+}
+
+/* Only the pages in use decide that the disk is full.  The buffer's size is an estimate. */
 void
 lmdb_room_disk(struct store_lmdb *s)
 {
-	uint64_t used = lmdb_used_bytes(s), ahead = LIMIT_STORE_ROOM + used;
-	int fd;
+	const bool was_low = s->room_low;
 
-	if (ahead > LIMIT_STORE_ROOM_MAX)
-		ahead = LIMIT_STORE_ROOM_MAX;
-	if (used + ahead / 2 <= s->room_bytes ||
-	    (s->room_low && clock_now_ns() < s->retry_ns))
+	if (was_low && clock_now_ns() < s->retry_ns)
+		return;
+	s->room_low = !lmdb_room_reserve(s, 0);
+	if (!s->room_low)
 		return;
 	s->retry_ns = clock_now_ns() + ROOM_RETRY_MS * NS_PER_MS;
-	if (mdb_env_get_fd(s->home->env, &fd) == 0 &&
-	    (fallocate(fd, FALLOC_FL_KEEP_SIZE, (off_t)s->room_bytes,
-		(off_t)(used + ahead - s->room_bytes)) == 0 ||
-		(errno != ENOSPC && errno != EDQUOT))) {
-		s->room_bytes = used + ahead;
-		s->room_low = false;
-	} else if (!s->room_low) {
-		s->room_low = true;
+	if (!was_low)
 		log_error("store: the disk is full; refusing writes until space is freed");
-	}
 }
 
 bool
