@@ -8,6 +8,7 @@
 #include <linux/magic.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 
 #include <dirent.h>
@@ -23,10 +24,14 @@
 
 #include "base/durable.h"
 #include "base/fullio.h"
+#include "base/sha256.h"
 
-/* A temporary file.  Its writer holds a lock on it, so one without a lock is abandoned. */
+/*
+ * A temporary file is named TEMP_PREFIX, a scope and six random characters.  Its writer holds a
+ * lock on it, so a file of our own scope without a lock is abandoned.
+ */
 #define TEMP_PREFIX ".govfs-partial-"
-enum { TEMP_TRIES = 3 };
+enum { TEMP_TRIES = 3, SCOPE_CHARS = 12 };
 
 /* What a pipe holds; zstd likes twice that. */
 enum { PIECE = 1 << 16 };
@@ -247,10 +252,33 @@ open_special(const char *path, int *ret_fd)
 	return err;
 }
 
+/*
+ * Names the programs that are sure to see our locks in `dir'.  Without a block device, locks may
+ * be local to one mount on one running kernel, for example with sshfs, or NFS with nolock.
+ */
+static bool
+find_lock_scope(int dir, char ret[SCOPE_CHARS + 1])
+{
+	char boot[64] = "", mount[96], hash[SHA256_TEXT_BYTES];
+	struct stat st;
+
+	if (fstat(dir, &st) != 0)
+		return false;
+	if (major(st.st_dev) != 0) {
+		snprintf(ret, SCOPE_CHARS + 1, "disk");
+		return true;
+	}
+	if (full_load(AT_FDCWD, "/proc/sys/kernel/random/boot_id", boot, sizeof(boot) - 1) <= 0)
+		return false;
+	snprintf(mount, sizeof(mount), "%s %u", boot, minor(st.st_dev));
+	snprintf(ret, SCOPE_CHARS + 1, "%.*s", SCOPE_CHARS, sha256_text(slice_str(mount), hash));
+	return true;
+}
+
 static int
 is_temp_name(const struct dirent *d)
 {
-	return fnmatch(TEMP_PREFIX "??????", d->d_name, 0) == 0;
+	return fnmatch(TEMP_PREFIX "*", d->d_name, 0) == 0;
 }
 
 static void
@@ -271,21 +299,35 @@ remove_if_abandoned(int dir, const char *name)
 }
 
 static void
-remove_abandoned_files(const char *path, size_t dir_len)
+remove_abandoned_files(int dir, const char *scope)
 {
-	char *name = dir_len > 0 ? strndup(path, dir_len) : strdup(".");
-	const int dir = name != NULL ? open(name, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+	char pattern[sizeof(TEMP_PREFIX "-??????") + SCOPE_CHARS];
 	struct dirent **list = NULL;
-	const int n = dir != -1 ? scandirat(dir, ".", &list, is_temp_name, NULL) : 0;
+	const int n = scandirat(dir, ".", &list, is_temp_name, NULL);
 
+	snprintf(pattern, sizeof(pattern), TEMP_PREFIX "%s-??????", scope);
 	for (int i = 0; i < n; i++) {
-		remove_if_abandoned(dir, list[i]->d_name);
+		if (fnmatch(pattern, list[i]->d_name, 0) == 0)
+			remove_if_abandoned(dir, list[i]->d_name);
 		free(list[i]);
 	}
 	free(list);
+}
+
+/* If the scope is unknown, ret_scope is empty, and no backup removes the file. */
+static void
+prepare_directory(const char *path, size_t dir_len, char ret_scope[SCOPE_CHARS + 1])
+{
+	char *name = dir_len > 0 ? strndup(path, dir_len) : strdup(".");
+	const int dir = name != NULL ? open(name, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+
 	free(name);
-	if (dir != -1)
-		close(dir);
+	ret_scope[0] = '\0';
+	if (dir == -1)
+		return;
+	if (find_lock_scope(dir, ret_scope))
+		remove_abandoned_files(dir, ret_scope);
+	close(dir);
 }
 
 /* -EAGAIN: another backup has removed the file before it was locked. */
@@ -299,7 +341,7 @@ open_locked_temp(char *temp)
 	fd = mkostemp(temp, O_CLOEXEC);
 	if (fd == -1)
 		return -errno;
-	/* Where locks do not work, no backup removes another one's file. */
+	/* Where flock() fails, no backup removes another one's file. */
 	if (flock(fd, LOCK_EX) != 0 || fstat(fd, &st) != 0 || st.st_nlink > 0)
 		return fd;
 	close(fd);
@@ -311,15 +353,16 @@ static int
 make_temp_file(struct outfile *f, const char *path)
 {
 	const size_t dir_len = (size_t)(basename(path) - path);
+	char scope[SCOPE_CHARS + 1];
 	int fd = -EAGAIN;
 
+	prepare_directory(path, dir_len, scope);
 	f->path = strdup(path);
 	if (f->path == NULL ||
-	    asprintf(&f->temp, "%.*s" TEMP_PREFIX "XXXXXX", (int)dir_len, path) == -1) {
+	    asprintf(&f->temp, "%.*s" TEMP_PREFIX "%s-XXXXXX", (int)dir_len, path, scope) == -1) {
 		f->temp = NULL;
 		return -ENOMEM;
 	}
-	remove_abandoned_files(path, dir_len);
 	for (int i = 0; i < TEMP_TRIES && fd == -EAGAIN; i++)
 		fd = open_locked_temp(f->temp);
 	if (fd >= 0) {
