@@ -5,5 +5,5 @@ need_mounts
 need python3 cc
 trap - EXIT
 rm -f "$tap_errors"
-exec python3 "$GOV_SRC/tests/setup/enumerate.py" --modes kill,eio,enospc,race --sample 4 \
-    "$GOV_BUILD" init-history promote backup
+exec python3 "$GOV_SRC/tests/setup/enumerate.py" --modes kill,eio,enospc,race --sample 3 \
+    "$GOV_BUILD" init-history join recover-conf promote backup
