@@ -13,6 +13,10 @@
 
 #include "base/conf.h"
 #include "base/durable.h"
+#include "net/key.h"
+
+#define RESERVED_KEY "key.next"
+enum { KEY_PATH_BYTES = PATH_MAX + sizeof("/" RESERVED_KEY) };
 
 static bool
 conf_can_stay(const struct replacement *r)
@@ -128,6 +132,62 @@ replace_begin(struct replacement *r, const char *state, const json_t *status)
 	return EXIT_FAILED;
 }
 
+static const char *
+key_path(const char *dir, const char *name, char ret[KEY_PATH_BYTES])
+{
+	snprintf(ret, KEY_PATH_BYTES, "%s/%s", dir, name);
+	return ret;
+}
+
+static int
+link_reserved_key(const struct replacement *r)
+{
+	char reserved[KEY_PATH_BYTES], staged[KEY_PATH_BYTES];
+
+	return link(key_path(r->setup.state, RESERVED_KEY, reserved),
+	    key_path(r->stage, "key", staged)) == 0 ? 0 : -errno;
+}
+
+static int
+make_reserved_key(const struct replacement *r)
+{
+	char reserved[KEY_PATH_BYTES], staged[KEY_PATH_BYTES];
+	struct host_key key;
+	const int err = host_key_make(r->stage, &key);
+
+	if (err != 0)
+		return err;
+	return link(key_path(r->stage, "key", staged),
+	    key_path(r->setup.state, RESERVED_KEY, reserved)) == 0 ? 0 : -errno;
+}
+
+static int
+fail_unchanged(const struct replacement *r, int err)
+{
+	return gov_fail("%s: %s; this host keeps its state.  Correct that, then run the command "
+	    "again", r->setup.state, strerror(-err));
+}
+
+int
+replace_reserve_key(const struct replacement *r)
+{
+	int err = link_reserved_key(r);
+
+	if (err == -ENOENT)
+		err = make_reserved_key(r);
+	if (err == 0 && fsync(r->setup.dir_fd) != 0)
+		err = -errno;
+	return err == 0 ? EXIT_OK : fail_unchanged(r, err);
+}
+
+int
+replace_reuse_key(const struct replacement *r)
+{
+	const int err = link_reserved_key(r);
+
+	return err == 0 || err == -ENOENT ? EXIT_OK : fail_unchanged(r, err);
+}
+
 /* The old state has its own list of members, so it also runs with the rewritten configuration. */
 static int
 switch_state(struct replacement *r)
@@ -136,7 +196,7 @@ switch_state(struct replacement *r)
 	int err = setup_prepare(&r->setup);
 
 	if (err != 0)
-		return gov_fail("%s: %s; nothing was changed", state, strerror(-err));
+		return fail_unchanged(r, err);
 	if (host_end(state, host_pid(r->place->control)) != EXIT_OK)
 		return EXIT_FAILED;
 	if (r->conf_draft[0] != '\0' && (err = durable_replace(r->conf_draft, r->conf)) != 0)
@@ -151,7 +211,10 @@ int
 replace_commit(struct replacement *r)
 {
 	const int code = switch_state(r);
+	char reserved[KEY_PATH_BYTES];
 
+	if (code == EXIT_OK) /* the old state needs no copy of the new one's key */
+		(void)unlink(key_path(r->old, RESERVED_KEY, reserved));
 	replace_abort(r);
 	return code;
 }

@@ -25,6 +25,13 @@ struct replacement {
 
 /* `status' is the reply on which the command has based its decision. */
 int replace_begin(struct replacement *, const char *state, const json_t *status);
+/*
+ * Gives the stage a key that outlives it, as STATE/key.next.  A cluster that has admitted this
+ * host accepts no other key for its name, so every later attempt must have the same one.
+ */
+int replace_reserve_key(const struct replacement *);
+/* Gives the stage the key that an earlier attempt has reserved, if there is one. */
+int replace_reuse_key(const struct replacement *);
 /* Stops govfsd and switches to the stage.  Ends the replacement, whatever the result. */
 int replace_commit(struct replacement *);
 /* Harmless after a failed replace_begin(), and after replace_commit(). */
