@@ -88,8 +88,12 @@ for keep in /else/ /wide/ /wide/a ''; do
 	exits 2 "--keep refuses '$keep'" gov account revoke app /wide/ --keep "$keep" 2> /dev/null
 done
 nok 'and a prefix without keys' gov account revoke app /wide/ --keep /wide/typo/ 2> /dev/null
+exits 2 'and a second --keep' \
+    gov account revoke app /wide/ --keep /wide/a/kept/ --keep /wide/b/ 2> /dev/null
 ok 'which changes nothing' as app put /wide/secret y
-ok 'revoke keeps prefixes' gov account revoke app /wide/ --keep /wide/a/kept/,/wide/b/ 2> /dev/null
+ok 'revoke keeps prefixes' \
+    gov account revoke app /wide/ --keep /wide/a/kept/,/wide/b/ 2> "$tmp/said"
+like "$(cat "$tmp/said")" '*kept*/wide/a/kept/*kept*/wide/b/*' 'and names them'
 for key in /wide/{a/kept/key,a/kept/new,b/key}; do ok "$key stays" as app put "$key" y; done
 for key in /wide/{secret,a/secret,a/kept,c/key}; do denied "$key is revoked" app value "$key"; done
 denied 'and so are new keys' app put /wide/a/new x

@@ -237,6 +237,14 @@ is_message_as_mount(const struct cmd_option *o, const char *value)
 	    strchr(value, '/') == NULL;
 }
 
+/* The last value of an option wins, which here would revoke the prefixes of the earlier ones. */
+static bool
+is_repeated_keep(const struct cmd *cmd, const struct cmd_option *o, const struct gov_args *args)
+{
+	return strcmp(cmd->name, "account") == 0 && strcmp(o->option.name, "keep") == 0 &&
+	    args->value[o->slot] != NULL;
+}
+
 int
 cmd_parse(const struct cmd *cmd, int argc, char **argv, struct gov_args *ret,
     struct gov_remote_options *ret_remote)
@@ -254,6 +262,9 @@ cmd_parse(const struct cmd *cmd, int argc, char **argv, struct gov_args *ret,
 			m_flag = o;
 		if (c == 'm' && o != NULL && is_message_as_mount(o, optarg))
 			gov_note("%s: -m means --mount here, not --message", cmd->name);
+		if (code == EXIT_OK && o != NULL && is_repeated_keep(cmd, o, ret))
+			code = gov_usage("account: give --keep once, with commas between the "
+			    "prefixes");
 		if (c == GETOPT_OPERAND)
 			argv[ret->argc++] = optarg;
 		else if (o != NULL && o->slot >= SLOT_URL)
