@@ -92,6 +92,19 @@ ok "the refused write is logged" \
     grep -q 'write from .*user 4001, key /app/secret.txt' "$DIR/1/etcd.log"
 chown 4001 "$top/etcd/app" "$top/nacos/config/public/G"
 is "$(app_etcdctl put /app/own x) $(publish own)" 'OK true' "it writes where its user may"
+unlisted=$top/nacos/config/public/U
+mkdir "$unlisted" && echo x > "$unlisted/name"
+finds() { # QUERY COUNT
+	[ "$("${client[@]}" "$configs?search=blur&$1" | jq .totalCount)" = "$2" ]
+}
+ok "a search lists a group" wait_for 5 finds group=U 1
+chmod 711 "$unlisted"
+ok "but not one that the user may not list" wait_for 5 finds 'group=U&dataId=n*' 0
+ok "where an exact name still matches" finds 'group=U*&dataId=name' 1
+chmod 711 "${unlisted%/U}"
+ok "the same holds for a namespace" wait_for 5 finds 'group=U*&dataId=name' 0
+ok "and its exact group" finds 'group=U&dataId=name' 1
+chmod 755 "${unlisted%/U}"
 # What the gateway itself would tell govfsd about root.
 root_assertion='%00%02%04%00root%00%00%00%00%00%00%00%00'
 like "$("${client[@]}" "$configs?group=G&dataId=secret.txt&accessToken=$root_assertion")" \
