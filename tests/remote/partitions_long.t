@@ -45,6 +45,16 @@ done
 ln -s ../team/config "$A/config/link"
 like "$(by_root sync config/link 2>&1; echo "exit $?")" '*in the partition team*exit 1' \
     'also through a symbolic link'
+ln -sr "$A/team/config" "$A/config/relative"
+ln -s "$(mount_of 1 team)/config" "$A/config/absolute"
+for option in '' --all --loaded; do
+	for path in config/{relative,absolute}/x; do
+		like "$(by_root sync ${option:+"$option"} "$path" 2>&1; echo "exit $?")" \
+		    "gov: $path: *leads out of*exit 1" "sync $option refuses $path, which leaves the tree"
+	done
+done
+ln -s "$A/team/config" "$A/team/current"
+ok "the partition's own URL syncs an absolute link" by_team sync current/x > /dev/null
 hidden_token=$(gov token create hidden --path config --mount "$A")
 for option in '' --all --loaded; do
 	like "$(root_token=$hidden_token by_root sync ${option:+"$option"} team/config 2>&1
