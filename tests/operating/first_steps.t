@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What gov says on a host that is not set up yet, and a host with "mount = off".
-# shellcheck disable=SC2317
+# shellcheck disable=SC2016,SC2317
 [ -n "${IN_NAMESPACE:-}" ] || ! unshare -m true 2> /dev/null ||
     IN_NAMESPACE=1 exec unshare -m bash "$0"
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
@@ -27,10 +27,14 @@ gov init &> /dev/null
 omits 'gov init' 1 'nor does a host that is only stopped' gov status
 umount data
 like "$(try status)" "*$tmp/data, which is not mounted*" 'status names a late disk'
-"$GOVFSD" --initialized --await-disk 2> log {tap_out}>&- {tap_err}>&- &
-wait_for 5 grep -q '(govfsd) S' "/proc/$!/stat"
-mount --bind disk data
-ok "the unit's condition waits for that disk" wait $!
+# The disk appears just after the condition has first looked for it.
+mkdir bin
+printf '#!/bin/sh\nmount --bind disk data; echo "$BOOT"\n' > bin/systemctl
+chmod +x bin/systemctl
+condition() { BOOT=$1 PATH=$tmp/bin:$PATH "$GOVFSD" --initialized --await-disk 2> log; }
+exits 255 "during the boot, the unit's condition does not wait for that disk" condition starting
+umount data
+ok 'afterwards it waits' condition degraded
 is "$(cat log)" '' 'and logs nothing meanwhile'
 umount -l /etc etc data
 
