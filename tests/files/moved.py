@@ -65,10 +65,9 @@ def chmod_by_path_descriptor():
 
 def read_both_names():
     path_fd = os.open(NEW, os.O_PATH)
-    for path in NEW, OLD:
+    for path in NEW, OLD, f'/proc/self/fd/{path_fd}':
         with open(path) as f:
             yield repr(f.read().strip())
-    yield attempt(touch, f'/proc/self/fd/{path_fd}', os.O_RDONLY)
 
 
 def churn(*paths):

@@ -143,6 +143,15 @@ done
 
 prepare
 move
+stick
+start_waiting bind "$d/new/f" "$tmp/bound"
+readlink "$d/new/f"
+wait_for 5 test -e "$tmp/waiter.done" && is_pending
+is "$(finish; cat "$tmp/bound")" job "a stuck host's mount succeeds while others look the name up"
+umount "$tmp/bound"
+
+prepare
+move sh -c 'echo more >> "$1"' sh "$far/old/f"
 start_waiting call chmod_by_path_descriptor
 is "$(finish; stat -c %a "$far/new/f")" "$d/new/f600" \
     'an O_PATH descriptor has the new name, and can change the file as lchmod does'
@@ -159,8 +168,8 @@ prepare
 echo secret > "$far/old/f" && settle && cat "$d/old/f" > /dev/null
 move truncate -s 0 "$far/old/f"
 stick
-is "$(call read_both_names)" "'' 'secret' EIO" \
-    'S1: each name has its own content, and a descriptor that may be of either name gets none'
+is "$(call read_both_names)" "'' 'secret' ''" \
+    'S1: each name has its own content, also through /proc/self/fd'
 is_pending
 
 prepare
@@ -188,9 +197,10 @@ chmod 600 "$far/old/f" && chmod 700 "$far/new" && settle && stat "$d/old/f" > /d
 move
 chmod 644 "$far/new/f" && is_pending
 stick
-cat "$d/new/f" > /dev/null
+exec {kept}< "$d/new/f"
 like "$(as_nobody cat "$d/old/f" 2>&1)" '*Permission denied' \
     'S1: the old name does not get the permissions of the new one'
+exec {kept}<&-
 is_pending
 
 for change in 'chmod 644' 'setfacl -m u:65534:r'; do

@@ -33,7 +33,7 @@ static const struct {
 #ifdef SYS_newfstatat
     {SYS_newfstatat, SYSCALL_STAT},
 #endif
-    {SYS_openat, SYSCALL_OPEN, 2}, {SYS_openat2, SYSCALL_OPEN},
+    {SYS_openat, SYSCALL_OPEN, 2}, {SYS_openat2, SYSCALL_OPENAT2},
     {SYS_execve, SYSCALL_OPEN}, {SYS_execveat, SYSCALL_OPEN},
     {SYS_inotify_add_watch, SYSCALL_WATCH}, {SYS_fanotify_mark, SYSCALL_WATCH},
     {SYS_mount, SYSCALL_MOUNT}, {SYS_open_tree, SYSCALL_MOUNT}, {SYS_move_mount, SYSCALL_MOUNT},
