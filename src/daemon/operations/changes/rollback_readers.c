@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/posix_acl.h"
 #include "engine/engine.h"
+#include "past/access.h"
 #include "past/past.h"
 #include "tree/readers.h"
 
@@ -35,6 +36,7 @@ struct survey {
 	/* The directory of the last file, which the next one mostly shares. */
 	uint64_t dir, old_dir; /* old_dir had its path; 0: none had */
 	struct audience was, is;
+	bool is_assumed; /* `was' is: see past_assume_private() */
 	struct audience_memo compared;
 };
 
@@ -67,6 +69,7 @@ enter_directory(struct survey *s, uint64_t dir)
 	s->old_dir = has_path ? tree_lookup_path(s->txn, path) : 0;
 	tree_audience_of_dir(s->txn, s->old_dir, &s->was);
 	past_look(s->txn, 0);
+	s->is_assumed = past_assume_private(s->txn, s->rev, &s->was);
 }
 
 static bool
@@ -75,6 +78,8 @@ had_wider_link(const struct survey *s, uint64_t old, const struct audience *is)
 	struct attr a;
 	bool had;
 
+	if (s->is_assumed)
+		return false;
 	past_look(s->txn, s->rev);
 	had = tree_node_get(s->txn, old, &a) && a.nlink > 1 &&
 	    tree_audience_covers(s->txn, old, is);
