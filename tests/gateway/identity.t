@@ -83,6 +83,16 @@ for protocol in "${protocols[@]}"; do
 	ok "$protocol logs the user and the key" \
 	    grep -q 'read from .* refused: user 4001, key .*secret.txt' "$DIR/1/$protocol.log"
 done
+etcd_app=$top/etcd/app
+printf old-secret > "$etcd_app/copied" && chmod 600 "$etcd_app/copied"
+private_rev=$(gov sync "$top")
+python3 "$GOV_SRC/tests/safety/widen.py" "$etcd_app/copied" write=new chmod=644
+get_copied() { "${as_app[@]}" etcdctl --endpoints "${address[etcd]}" get /app/copied "$@" 2>&1; }
+for source in "its memory" "the journal"; do
+	like "$(get_copied) $(get_copied --rev "$private_rev")" '*new *permission denied*' \
+	    "S1: a mode that came with a new value does not open the old one in $source"
+	[ "$source" = "the journal" ] || restart_with 'PROTOCOL_auth = local'
+done
 configs=http://${address[nacos]}/nacos/v1/cs/configs
 publish() { "${client[@]}" -d "group=G&dataId=$1&content=x" "$configs"; }
 app_etcdctl() { "${as_app[@]}" etcdctl --endpoints "${address[etcd]}" "$@" 2>&1; }

@@ -39,6 +39,7 @@ copy_version_release(struct copy_version *v)
 	if (v == NULL || --v->n_refs > 0)
 		return;
 	access_release(v->access);
+	access_release(v->earlier_access);
 	free(v);
 }
 
@@ -86,13 +87,39 @@ queue_update(struct copy *c, uint64_t rev, struct slice path, struct copy_versio
 	DL_APPEND(c->updates, u);
 }
 
+/* Call this before the access of a current version changes. */
+static void
+save_access(struct copy *c, struct copy_version *v)
+{
+	if (!c->status.whole || v->access_rev == c->status.rev)
+		return;
+	access_release(v->earlier_access);
+	v->earlier_access = v->access;
+	v->access = NULL;
+	v->access_rev = c->status.rev;
+}
+
+/* Access that comes in one commit with a new value never applied to the old one (S1). */
+static void
+retire_version(struct copy *c, struct copy_key *k)
+{
+	struct copy_version *v = k->current;
+
+	if (c->status.whole && v->access_rev == c->status.rev && v->earlier_access != NULL) {
+		access_release(v->access);
+		v->access = v->earlier_access;
+		v->earlier_access = NULL;
+	}
+	access_add_directories(k);
+}
+
 static void
 replace_version(struct copy *c, struct copy_key *k, struct copy_version *now)
 {
 	if (k->current == NULL && now == NULL)
 		return;
 	if (k->current != NULL)
-		access_add_directories(k);
+		retire_version(c, k);
 	if (c->status.whole || !c->space->has_journal)
 		queue_update(c, 0, k->path, k->current);
 	else
@@ -126,6 +153,8 @@ versions_take_event(struct copy *c, struct copy_key *k, const struct key_event *
 		c->reload_ns = clock_now_ns() + NS_PER_S;
 	}
 	k->current->version = now.version + 1;
+	if (is_known)
+		save_access(c, k->current);
 	access_assign(&k->current->access, &e->file);
 }
 

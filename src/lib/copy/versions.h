@@ -18,6 +18,8 @@ struct copy_version {
 	struct slice value;
 	struct slice name;	    /* LABEL_NAME: the whole key, if its path abbreviates it */
 	struct copy_access *access; /* private: for copy_may_read() */
+	struct copy_access *earlier_access; /* private: before revision access_rev */
+	uint64_t access_rev;	    /* private; 0: the access has not changed */
 	unsigned n_refs;	    /* private */
 };
 

@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 
+#include "command/audience.h"
 #include "tree/key_journal.h"
 
 enum {
@@ -18,6 +19,8 @@ enum {
 	FULL_SHARE = 16,    /* a full journal loses one in so many of its rows */
 	GUARD_ROWS = 16384, /* that the guards of one deal read */
 };
+
+enum { LEVEL_JOURNAL_ACCESS = 15 }; /* journal_save_access() */
 
 /* A file as it was when the step began. */
 struct journal_file {
@@ -56,6 +59,17 @@ journal_save_file(struct machine_step *s, const struct attr *a)
 	saved->access = access;
 	saved->access.acl = slice_copy(saved->bytes + content.len, access.acl);
 	idmap_add(&s->saved_files, a->ino, saved);
+}
+
+void
+journal_save_access(struct machine_step *s, const struct command *part)
+{
+	struct attr a;
+
+	if (!command_changes_access(part) || !step_level(s, LEVEL_JOURNAL_ACCESS))
+		return;
+	if (tree_node_get(s->txn, part->node, &a) && a.rev != s->rev)
+		journal_save_file(s, &a);
 }
 
 void

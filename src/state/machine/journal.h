@@ -8,6 +8,8 @@
 
 /* Call before a file is rewritten or removed: its keys are updated only afterwards. */
 void journal_save_file(struct machine_step *, const struct attr *);
+/* Call before each part of a batch, which may change a file's access and then its content. */
+void journal_save_access(struct machine_step *, const struct command *part);
 void journal_free_saved(struct machine_step *); /* at the end of the step */
 /* Records what a key was before this revision.  old->facts.value 0: it did not exist. */
 void journal_add(struct machine_step *, const struct key_place *, const struct tree_key *old);
