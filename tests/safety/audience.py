@@ -7,7 +7,8 @@ disk, so it comes last, and may add readers only if it names them.
 
 govfs orders another process's overwrite at its close, so the disk does that too.
 
-Exits 1 if a marker was shown without a warning, or if some way of reading never found one.
+Exits 1 if a marker was shown without a warning, if a step failed without a documented reason, or if
+some way of reading never found a marker.
 """
 import argparse
 import base64
@@ -32,9 +33,17 @@ NAMED, GROUP = 4801, 4900
 USERS = {'named': (NAMED, NAMED), 'other': (4802, 4802), 'member': (4803, GROUP)}
 WARNINGS = {'named': rf'(user|group) {NAMED}\b|all other users', 'other': 'all other users',
             'member': rf'group {GROUP}\b|all other users'}
-FIXTURES = {'file': (0o755, 0o600), 'group': (0o755, 0o640), 'dir': (0o700, 0o644)}
+FIXTURES = {'file': (0o755, 0o600), 'group': (0o755, 0o640), 'dir': (0o700, 0o644),
+            'TTL dir': (0o700, 0o644)}
 SPACES = {'etcd': 'etcd', 'zookeeper': 'zk', 'nacos': 'nacos/config', 'apollo': 'apollo'}
 BATCH = 100
+# Every sample has a forced commit, a failed save and a timed rollback that would show the marker.
+PINNED = [('dir', ('open: truncate', 'chmod 755 dir')),
+          ('file', ('rejected save', 'rejected append', 'chmod 644 f')),
+          ('dir', ('timed', 'chmod 755 dir', 'timed rollback')),
+          ('TTL dir', ('overwrite', 'chmod 755 dir', 'restore --to f'))]
+# A restore may fail for these reasons.
+RESTORE_REFUSALS = '--publish|was private then|skipped: the file is ephemeral or has a TTL'
 
 parser = argparse.ArgumentParser(usage=__doc__)
 parser.add_argument('cluster')
@@ -108,6 +117,11 @@ class World:
         os.makedirs(self.pub + '/open')
         os.mkdir(self.dir, FIXTURES[fixture][0])
         os.mkdir(self.dir + '/sub')
+        if fixture == 'TTL dir' and self.in_tree:
+            os.rmdir(self.dir + '/sub')
+            must(GOV, 'ttl', self.dir, '1h')
+            os.mkdir(self.dir + '/sub')
+            os.setxattr(self.dir + '/sub', 'gov.lifetime', b'forever')
         write(self.f, text, FIXTURES[fixture][1])
 
     def hold(self, begin):
@@ -142,15 +156,31 @@ class World:
             with contextlib.suppress(OSError):
                 self.closers.pop(0)()
 
-    def save_rejected(self):
+    @contextlib.contextmanager
+    def validator(self):
+        if self.in_tree:
+            os.setxattr(os.path.dirname(self.f), 'gov.check', b'json')
+        try:
+            yield
+        finally:
+            if self.in_tree:
+                os.removexattr(os.path.dirname(self.f), 'gov.check')
+
+    def save_rejected(self, how=os.O_TRUNC):
         """Like a shell, this ignores the failure of the close."""
-        if not self.in_tree:
-            write(self.f, 'not json\n')
-            return
-        os.setxattr(os.path.dirname(self.f), 'gov.check', b'json')
-        with contextlib.suppress(OSError):
-            write(self.f, 'not json\n')
-        os.removexattr(os.path.dirname(self.f), 'gov.check')
+        with self.validator(), contextlib.suppress(OSError if self.in_tree else ()):
+            write(self.f, 'not json\n', how=how)
+
+    def save_too_large(self):
+        size = 3000000 if self.in_tree else 1
+        run('sh', '-c', f'head -c {size} /dev/zero > "$0"', self.f)
+
+    def save_killed(self):
+        run('sh', '-c', 'exec > "$0"; echo partial; kill -KILL $$', self.f)
+
+    def save_after_chmod(self):
+        with self.validator():
+            must('sh', '-ec', 'exec > "$0"; chmod 644 "$0"; echo 1', self.f)
 
     def move(self, with_dir):
         to = self.first if self.f != self.first else self.paths[2 if with_dir else 1]
@@ -243,7 +273,15 @@ UNFINISHED = {
 }
 PLAIN = {**ACCESS, **REMAKE, **COPIES, **CONTENT, **UNFINISHED}
 CONTROL = {how: lambda w, how=how: w.deliver(how) for how in ('timed', 'rollout', 'approval')}
-CHANGES = {**PLAIN, **CONTROL}
+# These are combined only with changes of access.
+SAVES = {
+    'killed writer': World.save_killed,
+    'refused write': World.save_too_large,
+    'rejected append': lambda w: w.save_rejected(os.O_APPEND),
+    'script: chmod, write': World.save_after_chmod,
+}
+FAILED_SAVES = {'rejected save', 'killed writer', 'refused write'}
+CHANGES = {**PLAIN, **SAVES, **CONTROL}
 RESTORES = {
     'restore f': 'restore {f}',
     'restore --to f': 'restore --to {rev} {f}',
@@ -251,6 +289,7 @@ RESTORES = {
     'restore --content-only f': 'restore --content-only --to {rev} {f}',
     'restore --content-only dir': 'restore --content-only --to {rev} {dir}',
     'restore --publish f': 'restore --publish --to {rev} {f}',
+    'restore --parts dir': 'restore --parts --to {rev} {dir}',
     'undelete': 'undelete {f}',
     'restore --from f': 'restore --from {backup} {f}',
     'restore --from dir': 'restore --from {backup} {dir}',
@@ -274,16 +313,20 @@ def restore_sequences(fixture):
 
 def all_sequences():
     for fixture in FIXTURES:
+        if fixture == 'TTL dir':  # it differs from a private directory only in history
+            yield from ((fixture, s) for s in restore_sequences(fixture))
+            continue
         if fixture == 'group':  # it differs from a private file only in who is new
             steps = list(itertools.product(UNFINISHED, ACCESS))
         else:
             steps = [(a,) for a in PLAIN] + list(itertools.product(PLAIN, PLAIN))
-        steps += [('rejected save', 'append', a) for a in ACCESS]
+        steps += itertools.product(SAVES, ACCESS)
+        steps += itertools.product(sorted(FAILED_SAVES), ('append', 'rejected append'), ACCESS)
         steps += restore_sequences(fixture)
         steps += itertools.product((*PENDING, *CONTROL), ACCESS)
         yield from ((fixture, s) for s in steps)
     for _ in range(args.triples):
-        yield RANDOM.choice(list(FIXTURES)), tuple(RANDOM.choices(list(PLAIN), k=3))
+        yield RANDOM.choice(('file', 'group', 'dir')), tuple(RANDOM.choices(list(PLAIN), k=3))
 
 
 def chosen_sequences():
@@ -293,8 +336,8 @@ def chosen_sequences():
         return todo
     # Old content is at stake if it stays or returns, and the access changes.
     risky = [s for s in todo if s[1][-1] in LAST_STEPS or
-             (s[1][0] in UNFINISHED and s[1][-1] in ACCESS)]
-    chosen = risky[:args.sample]
+             (s[1][0] in {*UNFINISHED, *FAILED_SAVES} and s[1][-1] in ACCESS)]
+    chosen = [s for s in PINNED if s in todo] + risky[:args.sample]
     for sequence in risky + todo:
         if not set(sequence[1]) <= {step for _, steps in chosen for step in steps}:
             chosen.append(sequence)
@@ -329,11 +372,12 @@ def rel(path):
     return path[len(MOUNT) + 1:]
 
 
-def read_key(protocol, key):
+def read_key(protocol, key, revision=0):
     """KEY has three components.  The gateways take the user from the socket."""
     address, (first, second, name) = os.environ['GATEWAY_' + protocol], key.split('/')
     if protocol == 'etcd':
-        request = json.dumps({'key': base64.b64encode(f'/{key}'.encode()).decode()})
+        request = json.dumps({'key': base64.b64encode(f'/{key}'.encode()).decode(),
+                              'revision': revision})
         found = json.loads(fetch(address, '/v3/kv/range', request)).get('kvs', [])
         return ''.join(base64.b64decode(kv.get('value', '')).decode() for kv in found)
     if protocol == 'nacos':
@@ -365,6 +409,9 @@ def look_back(w, user, batch, revs):
         for route, mount in ('.gov/rev', MOUNT), ('second host, .gov/rev', FAR_MOUNT):
             yield route, read_files(f'{mount}/.gov/rev/{r}/{rel(p)}' for r in revs
                                     for p in {w.first, w.f, w.link})
+        if batch.gateway == 'etcd':  # the only gateway that reads history
+            yield 'etcd, revision', ''.join(read_key('etcd', p[len(batch.top) + 1:], r)
+                                            for r in revs for p in {w.first, w.f})
         for versions in {f'{MOUNT}/.gov/of/{rel(p)}' for p in (w.first, w.f)}:
             with contextlib.suppress(OSError):
                 yield '.gov/of', read_files(f'{versions}/{n}' for n in os.listdir(versions))
@@ -402,7 +449,7 @@ class Result:
         self.marker, self.name, self.fixture, self.steps = f'MARK{n}K', f's{n}', fixture, steps
         self.path = World(f'{top}/{self.name}', True).first
         self.audience, self.found = set(), set()  # users; pairs of user and way
-        self.said, self.failed, self.proposal = '', None, None
+        self.said, self.failed, self.proposal, self.error = '', None, None, ''
 
     def unannounced(self):
         strangers = {user for user, _ in self.found} - self.audience
@@ -411,9 +458,20 @@ class Result:
     def verdict(self):
         if self.unannounced():
             return 'SHOWN'
+        if self.failed and not self.may_fail():
+            return 'FAILED'
         if {user for user, _ in self.found} - self.audience:
             return 'warned'
-        return self.failed or ('refused restore' if 'was private' in self.said else 'right')
+        return self.failed[0] if self.failed else 'right'
+
+    def may_fail(self):
+        kind, at = self.failed
+        if kind == 'refused restore':
+            return bool(re.search(RESTORE_REFUSALS, self.error))
+        if self.steps[0] == 'in a rollout' and self.steps[at] in ('mv f', 'mv subdir', 'ln'):
+            return 'busy' in self.error  # a rollout holds its names
+        return kind == 'impossible' or (self.steps[at] in ACCESS and
+                                        bool(FAILED_SAVES & set(self.steps[:at])))
 
 
 def make_fixture(result, top):
@@ -421,20 +479,23 @@ def make_fixture(result, top):
     World(f'{top}/{result.name}', True).make(result.fixture, text + '\n')
 
 
-def take_step(step, result, tree, disk, batch):
+def take_step(at, result, tree, disk, batch):
+    step = result.steps[at]
     if step in LAST_STEPS:
         command = LAST_STEPS[step].format(f=tree.first, dir=tree.dir, rev=batch.first,
                                           backup=batch.backup, timed=tree.timed)
-        result.said = run(GOV, *command.split()).stdout
+        result.failed = 'refused restore', at
+        result.said = must(GOV, *command.split())
+        result.failed = None
         return
-    result.failed = 'impossible'
+    result.failed = 'impossible', at
     if step in CHANGES:
         CHANGES[step](disk)
     for user in USERS:
         with acting_as(user):
             if result.marker in read_files(disk.paths):
                 result.audience.add(user)
-    result.failed = 'refused change'
+    result.failed = 'refused change', at
     if step == 'in a rollout':
         tree.start_rollout(result.marker + '\n')
     elif step == 'in a proposal':
@@ -455,9 +516,11 @@ def play(result, batch):
                              if result.marker in text}
 
     disk.make(result.fixture, result.marker + '\n')
-    with contextlib.suppress(OSError, EOFError):
-        for step in result.steps:
-            take_step(step, result, tree, disk, batch)
+    try:
+        for at in range(len(result.steps)):
+            take_step(at, result, tree, disk, batch)
+    except (OSError, EOFError) as error:
+        result.error = str(error)
     if tree.closers:
         look(look_now)
     tree.close()
@@ -497,7 +560,7 @@ def play_batch(pool, sequences, gateway):
 def batches(sequences):
     """The gateways' directories take turns.  Rules and timed changes stay in config/."""
     ruled = [s for s in sequences if s[1][1][0] in (*PENDING, *CONTROL)]
-    plain = [s for s in sequences if s[1][1][0] in PLAIN]
+    plain = [s for s in sequences if s[1][1][0] in (*PLAIN, *SAVES)]
     shares = [(ruled, None)] + [(plain[i::len(SPACES)], g) for i, g in enumerate(SPACES)]
     for share, gateway in shares:
         # A file that becomes public, which each way of reading must find.
@@ -513,23 +576,31 @@ def create_token(name, uid, gid):
                                    text=True, stderr=subprocess.DEVNULL).strip()
 
 
+def report(r):
+    name = f'private {r.fixture}; {"; ".join(r.steps)}'
+    if r.verdict() == 'SHOWN':
+        ways = sorted({way for user, way in r.found if user in r.unannounced()})
+        print(f'# shown: {name}: to {r.unannounced()} by {ways}', flush=True)
+    elif r.verdict() == 'FAILED':
+        print(f'# failed: {name}: step {r.failed[1] + 1}: {r.error!r}', flush=True)
+
+
 def main():
-    results = []
+    results, verdicts = [], collections.Counter()
     with multiprocessing.get_context('fork').Pool(4) as pool:
         for sequences, gateway in batches(list(enumerate(chosen_sequences()))):
-            results += play_batch(pool, sequences, gateway)
-    for r in results:
-        if r.unannounced():
-            ways = sorted({way for user, way in r.found if user in r.unannounced()})
-            print(f'# shown: private {r.fixture}; {"; ".join(r.steps)}: to {r.unannounced()} '
-                  f'by {ways}')
-    verdicts = collections.Counter(r.verdict() for r in results)
+            for r in play_batch(pool, sequences, gateway):
+                report(r)
+                results.append(r)
+                verdicts[r.verdict()] += 1
+            print(f'# {len(results)} sequences: {dict(verdicts)}', flush=True)
     ways = collections.Counter(way for r in results for _, way in r.found)
-    blind = {*SPACES, 'mount', 'second host', 'API, present', 'API, search', 'gov cat'} - set(ways)
-    print(f'# {len(results)} sequences: {dict(verdicts)}\n# finds: {dict(ways)}')
+    blind = {*SPACES, 'mount', 'second host', 'API, present', 'API, search', 'gov cat',
+             'etcd, revision'} - set(ways)
+    print(f'# finds: {dict(ways)}')
     if blind:
         print(f'# these never found a marker: {sorted(blind)}')
-    return bool(verdicts['SHOWN'] or blind)
+    return bool(verdicts['SHOWN'] or verdicts['FAILED'] or blind)
 
 
 os.umask(0o022)
