@@ -50,6 +50,10 @@ exits 1 'so does a rollout' quiet gov rollout --delete "$app" job/app --rings al
 exits 1 'and a git archive' \
     quiet env -C job sh -c "git archive HEAD:app | gov apply --delete - $app"
 ok 'its files stay' test -e "$app/shared/rule"
+whole=$(on 1 whole)
+mkdir "$whole" && quiet gov apply --delete repo "$whole"
+git -C repo archive HEAD | quiet gov apply --delete - "$whole"
+said '*git submodule update*' "an archive's own .gitmodules counts outside the checkout"
 rm repo/app/conf.d/*
 ok 'another directory can be emptied, although a submodule has its name' deploy repo/app
 is "$(ls "$app/conf.d")" '' 'and is empty'
@@ -73,6 +77,7 @@ refuses() {
 mkdir large && for i in $(seq 100); do truncate -s 1M "large/$i"; done
 ok 'gov apply - stops reading a tar file at the limit of a change' refuses 'tar -cC large .'
 ok 'and a patch' refuses "printf -- '--- a/f\n+++ b/f\n@@ -0,0 +1,99999999 @@\n'; yes +line"
+exits 1 'endless padding is an error' quiet gov apply - "$app" < <(cat /dev/zero)
 for i in 1 2 3 4 5 6; do seq "$i" 140000 | tee "work/big$i" > "$app/big$i"; done
 echo changed > work/plain
 set -o pipefail

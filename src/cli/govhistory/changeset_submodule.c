@@ -12,17 +12,15 @@
 
 #include "govhistory/changeset.h"
 
-/* Does the checkout have a submodule whose absolute path ends with `suffix'? */
+/* Does the checkout have a submodule whose path ends with `suffix'?  Closes its .gitmodules. */
 static bool
-has_submodule(const char *checkout, const char *suffix, bool is_whole)
+lists_submodule(FILE *f, const char *checkout, const char *suffix, bool is_whole)
 {
 	char line[PATH_MAX], name[PATH_MAX], path[3 * PATH_MAX];
 	const size_t suffix_len = strlen(suffix);
 	bool found = false;
-	FILE *f;
 
-	snprintf(path, sizeof(path), "%s/.gitmodules", checkout);
-	if ((f = fopen(path, "re")) == NULL)
+	if (f == NULL)
 		return false;
 	while (!found && fgets(line, sizeof(line), f) != NULL) {
 		size_t len;
@@ -35,6 +33,36 @@ has_submodule(const char *checkout, const char *suffix, bool is_whole)
 		    strcmp(is_whole ? path : path + len - suffix_len, suffix) == 0;
 	}
 	fclose(f);
+	return found;
+}
+
+static bool
+has_submodule(const char *checkout, const char *suffix, bool is_whole)
+{
+	char path[PATH_MAX + sizeof("/.gitmodules")];
+
+	snprintf(path, sizeof(path), "%s/.gitmodules", checkout);
+	return lists_submodule(fopen(path, "re"), checkout, suffix, is_whole);
+}
+
+/* The archive of a whole repository brings its own .gitmodules. */
+static bool
+is_staged_submodule(const struct changeset *set, const char *below)
+{
+	const struct staged_file *f;
+	char path[LIMIT_PATH + sizeof("/.gitmodules")];
+	struct buf text;
+	bool found;
+
+	snprintf(path, sizeof(path), "%s%s.gitmodules", set->top->path,
+	    *set->top->path == '\0' ? "" : "/");
+	HASH_FIND_STR(set->files, path, f);
+	if (f == NULL || !S_ISREG(f->now.mode))
+		return false;
+	buf_init(&text, LIMIT_FILE_MAX);
+	found = changeset_read(set, f, &text) == EXIT_OK && text.len != 0 &&
+	    lists_submodule(fmemopen(text.ptr, text.len, "r"), "", below, true);
+	buf_fini(&text);
 	return found;
 }
 
@@ -98,7 +126,7 @@ changeset_check_submodules(const struct changeset *set, const char *source)
 		json_object_set_new_nocheck(skipped, dir->path, json_true());
 		snprintf(below, sizeof(below), "%s%s", *set->top->path == '\0' ? "/" : "",
 		    dir->path + strlen(set->top->path));
-		if (is_submodule(source, below))
+		if (is_submodule(source, below) || is_staged_submodule(set, below))
 			code = changeset_fail(dir->path, "the source lacks the files of this git "
 			    "submodule; run 'git submodule update --init --recursive', and deploy "
 			    "the directory instead of a git archive");
