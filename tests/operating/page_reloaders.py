@@ -1,6 +1,8 @@
 """The browser side of page_reloaders_long.t."""
-from page_driver import (DIR, URL, browser, case, check, go, inspect, log_in, press, run, says,
-                         shell)
+import subprocess
+
+from page_driver import (DIR, URL, browser, case, check, choose, go, inspect, log_in, press,
+                         replace, run, says, shell, submit, type_in)
 
 BAD = 'lisen <b>81</b>;'
 
@@ -42,6 +44,29 @@ def new_and_deleted_files():
     press('Roll back')
     check('and undo it', says('fresh', 'obsolete', where='dialog'))
     press('Cancel')
+
+
+@case
+def canary_without_reloader():
+    site = shell('mkdir config/lone && echo one > config/lone/f && chown -R 2001 config/lone\n'
+                 'realpath config/lone/f')
+    with subprocess.Popen(['gov', 'reload', '--name', 'lone', site, '--', 'true']) as reloader:
+        try:
+            go('files/config/lone/f?reloaders')
+            assert says('Loaded by 1 of 1')
+            go('edit/config/lone/f')
+            replace('one', 'two')
+            press('Review and save')
+            choose('delivery', 'rollout')
+            type_in('rings', 'host=h2,all')
+            check('the dialog warns of a first ring without a reloader',
+                  'does not test this change' in submit('Start rollout'))
+            check('before the start', 'config/lone' not in shell('gov rollout --status'))
+            press('Start rollout', '//dialog')
+            check('which is still possible', says('Abort', 'does not test this change'))
+            shell('gov rollout --abort config/lone')
+        finally:
+            reloader.terminate()
 
 
 @case

@@ -26,6 +26,8 @@ ok 'the rollout still starts' quiet roll --rings 10%,all --detach --replace
 said "$warning" 'with that warning'
 is "$(grep -c 'does not test' out)" 1 'once'
 like "warning: $(field 1 app .warning)" "$warning" 'which its status has too, for the console'
+quiet gov rollout --status "$app"
+said "$warning" 'and for a colleague who promotes it'
 is "$(versions app/f 1 2)" 'new old' 'the rings stay as they are'
 abort
 touch work/added
