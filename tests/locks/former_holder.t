@@ -3,13 +3,14 @@
 # shellcheck disable=SC2016 # other shells expand the quoted commands
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
-need flock python3 rsync
+need flock pgrep python3 rsync
 patient_up 2
 OLD=$(host 1) NEW=$(host 2)
 D=$OLD/config/app
 mkdir -p "$D/dir" "$tmp/source" "$OLD/config/live"
 gov attr "$OLD/config/live" gov.lifetime ttl=1h
-for name in f appended early late before dir/f; do echo first > "$D/$name"; done
+for name in f appended early late before shared dir/f; do echo first > "$D/$name"; done
+flock -s "$D/shared" true
 ln -s first "$D/link"
 echo former > "$tmp/source/f"
 # shellcheck disable=SC2034 # the former holder reads it
@@ -46,7 +47,7 @@ sync_host "$NEW" && echo other > "$NEW/config/app/before"
 echo moved > "$NEW/config/app/staged" && sync_host "$OLD"
 
 gov lock --break "$NEW/locks/job"
-successor 'for name in f appended early late dir/f new; do echo successor > $name; done
+successor 'for name in f appended early late shared dir/f new; do echo successor > $name; done
     ln -sfn successor link; mv staged moved; echo pid > ../../locks/job'
 
 ways=('echo former > f' ': > f' 'echo former 1<> f' 'cp $tmp/source/f f' 'install $tmp/source/f f'
@@ -64,6 +65,10 @@ is "$(grep -c 'lost its lock on /locks/job.*takes the lock again' "$DIR/1/log")"
 nok 'L9: a descriptor from before the loss is fenced' former 'echo former >&8'
 nok 'L9: so is a write from before the loss' former ': > $tmp/close; wait $late'
 is "$(shows early) $(shows late)" 'successor successor' 'L9: and both files are intact'
+former ': > shared'
+is "$(shows shared)" successor 'L9: a data file that was once locked cannot be emptied'
+successor 'flock ../../locks/second sh -c "echo pid > ../../locks/second"'
+ok 'the lock file of another job can' former '(exec 7> $OLD/locks/second && flock 7)'
 nok "L9: a directory with the successor's files stays" former 'mv dir old'
 nok "L9: so does the successor's link" former 'ln -sfn former link'
 nok 'L9: a file that it has created' former 'rm new'
@@ -92,6 +97,44 @@ ok 'the lock can be taken again, although a child has the old descriptor' \
     former 'sleep 3000 & child=$!; exec 9> $OLD/locks/job && flock 9'
 ok 'L9: which ends the fence' former 'echo again > f && sync f'
 former 'kill $child; exec 9>&- 8>&-'
+
+former 'exec 9> $OLD/locks/deleted && flock 9'
+sync_host "$NEW" && rm "$NEW/locks/deleted" && successor 'echo second > f'
+nok 'L9: a holder whose lock file another host has deleted is fenced' former 'rm f'
+former 'exec 9> $OLD/locks/deleted && flock 9 && rm $OLD/locks/deleted'
+successor 'echo second > new'
+ok 'but not one that has deleted it itself' former 'echo own > new && sync new'
+former 'exec 9>&-'
+
+# The validator holds the former holder's save until the successor has written.
+mkdir -p "$DIR"/{1,2}/checks "$OLD/config/checked"
+printf '#!/bin/sh\n' > "$DIR/2/checks/slow"
+cat > "$DIR/1/checks/slow" <<'SH'
+#!/bin/sh
+while [ -e "${0%/*}/hold" ]; do sleep 0.05; done
+SH
+chmod 755 "$DIR"/{1,2}/checks/slow
+gov attr "$OLD/config/checked" gov.check slow
+gov put "$OLD/config/checked/f" <<< first
+is_validating() { pgrep -P "$(cluster pid 1)" govfs-check > /dev/null; }
+has_applied() { [ "$(digest 1)" = "$(digest 2)" ]; }
+overtake() {
+	local job
+	touch "$DIR/1/checks/hold"
+	"$@" < "$tmp/source/f" 2> /dev/null {to}>&- {from}<&- &
+	job=$!
+	wait_for 10 is_validating
+	sync_host "$NEW" && gov lock --break "$NEW/locks/job" 2> /dev/null
+	flock "$NEW/locks/job" gov put "$NEW/config/checked/f" <<< "successor $job"
+	wait_for 10 has_applied # the waiting save can delay the replay
+	rm "$DIR/1/checks/hold"
+	wait $job
+	flock "$OLD/config/checked/f" true # follows the save
+	is "$(shows ../checked/f)" "successor $job" "L9: a save in validation is fenced: ${*//$OLD}"
+}
+overtake flock "$OLD/locks/job" cp /dev/stdin "$OLD/config/checked/f"
+overtake flock "$OLD/locks/job" gov put "$OLD/config/checked/f"
+overtake gov lock "$OLD/locks/job" -- cp /dev/stdin "$OLD/config/checked/f"
 
 # An unlock ends the fence, but not for what was written under the lost lock.
 is "$(python3 - "$OLD" "$NEW" <<'PY'

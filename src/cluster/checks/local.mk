@@ -1,1 +1,2 @@
-libcluster_a_SOURCES += src/cluster/checks/checks.c src/cluster/checks/checks.h
+libcluster_a_SOURCES += src/cluster/checks/checks.c src/cluster/checks/checks.h \
+	src/cluster/checks/veto.h
