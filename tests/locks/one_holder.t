@@ -110,14 +110,33 @@ is "$(next_saw stopped)" alone 'L1: a stop passes the lock on after its holder h
 wait_for 10 has_ended "$daemon"
 
 cluster start $me && cluster ready 60
+ok 'the next start does not wait' wait_for 10 gov put "$B/config/tick" <<< 1 2> /dev/null
+omits 'still counts on a lock' 0 'for any promise' cat "$DIR/$me/log"
+
+# The paused holder of `frozen' keeps the mount serving while `queued' is released.
+hold queued
+flock "$B/locks/queued" touch "$tmp/started" 2> /dev/null &
+queued=$!
+wait_for 10 grep -q ^waits "$A/.gov/locks/locks/queued"
 hold frozen
 kill -STOP "$guard"
 daemon=$(cluster pid $me)
 kill "$daemon"
+wait $queued
+flock -n "$B/locks/new" touch "$tmp/started" 2> /dev/null
+nok 'L1: a stopping host grants no lock, to a waiter or a new request' test -e "$tmp/started"
 ok 'a stop does not wait for the lease of a paused holder' wait_for 10 has_ended "$daemon"
 is_writable() { gov put "$A/config/tick" <<< 2; }
 wait_for 10 is_writable
 nok 'L1: but leaves its lock to expire' is_free frozen
+cluster start $me
+wait_for 10 gov sync "$B" &> /dev/null
+ok 'the next govfsd logs that it waits' grep -q 'from before the stop' "$DIR/$me/log"
+nok 'and refuses changes' mkdir "$B/config/early" 2> /dev/null
+nok 'L1: a start keeps the promises that the stop has left' is_free frozen
+follow frozen
 kill -CONT "$guard"
-wait_for 10 has_ended "$command"
+is "$(next_saw frozen)" alone 'L1: until their holder has ended'
+ok 'then the host accepts changes' wait_for 10 gov put "$B/config/tick" <<< 4 2> /dev/null
+nok 'and has removed its record' test -e "$(state $me)/promises"
 done_testing
