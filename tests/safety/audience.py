@@ -466,10 +466,15 @@ class Result:
 
     def may_fail(self):
         kind, at = self.failed
+        if self.steps[at] == 'timed rollback':  # it skips a file that has moved or changed hands
+            return self.steps[1] in ('mv f', 'mv subdir', 'chown f', 'chgrp f') and \
+                'keeps its current version' in self.error
+        if self.fixture == 'TTL dir' and self.steps[0] in REMAKE and kind == 'refused restore':
+            return True  # history has no path through a deleted TTL directory
         if kind == 'refused restore':
             return bool(re.search(RESTORE_REFUSALS, self.error))
-        if self.steps[0] == 'in a rollout' and self.steps[at] in ('mv f', 'mv subdir', 'ln'):
-            return 'busy' in self.error  # a rollout holds its names
+        if self.steps[0] == 'in a rollout' and self.steps[at] in ACCESS and 'busy' in self.error:
+            return True  # a rollout holds its file and its names
         return kind == 'impossible' or (self.steps[at] in ACCESS and
                                         bool(FAILED_SAVES & set(self.steps[:at])))
 
