@@ -17,9 +17,9 @@
 
 static int open_store(const char *dir, struct store **ret);
 static int load_checkpoint(const char *dir, const uint8_t cluster[16],
-    const struct checkpoint *, struct store **io);
+    const struct checkpoint *, struct store **io, bool *ret_unusable);
 static int use_archive(const char *dir, int fd, const char *path,
-    const uint8_t cluster[16], struct store **io);
+    const uint8_t cluster[16], struct store **io, bool *ret_unusable);
 
 /*
  * Checkpoints are older than the store that they are made from; but for one that came
@@ -42,9 +42,10 @@ replica_begin(const char *dir, const uint8_t cluster[16], struct store **ret, bo
 		return n < 0 ? n : 0;
 	}
 	for (int i = 0; i < n && kept[i].index > applied; i++) {
-		err = load_checkpoint(dir, cluster, &kept[i], ret);
-		if (*ret == NULL || (err != -EUCLEAN && err != -EMEDIUMTYPE && err != -EIO &&
-		    err != -ENOENT))
+		bool unusable = false;
+
+		err = load_checkpoint(dir, cluster, &kept[i], ret, &unusable);
+		if (*ret == NULL || !unusable)
 			return err;
 	}
 	log_error("replica: no usable checkpoint; rebuilding the local database from the Raft log "
@@ -74,10 +75,19 @@ open_empty(const char *dir, struct store **io)
 	return open_store(dir, io);
 }
 
-/* Logged; -EUCLEAN, -EMEDIUMTYPE or of the disk: another one may do. */
+static bool
+is_damage(int err)
+{
+	return err == -EUCLEAN || err == -EMEDIUMTYPE || err == -EIO || err == -ENOENT;
+}
+
+/*
+ * ret_unusable: the error, which is logged, lies in this checkpoint, so another one may do.  After
+ * an error of the local database, the next start tries the same checkpoint again.
+ */
 static int
 load_checkpoint(const char *dir, const uint8_t cluster[16], const struct checkpoint *c,
-    struct store **io)
+    struct store **io, bool *ret_unusable)
 {
 	char path[LIMIT_PATH];
 	int fd, err;
@@ -87,9 +97,10 @@ load_checkpoint(const char *dir, const uint8_t cluster[16], const struct checkpo
 	if (fd < 0) {
 		err = -errno;
 		log_error("replica: %s: %s", path, strerror(-err));
+		*ret_unusable = is_damage(err);
 		return err;
 	}
-	err = use_archive(dir, fd, path, cluster, io);
+	err = use_archive(dir, fd, path, cluster, io, ret_unusable);
 	(void)close(fd);
 	return err;
 }
@@ -98,7 +109,7 @@ load_checkpoint(const char *dir, const uint8_t cluster[16], const struct checkpo
  * Where there is none the first look at it is enough. */
 static int
 use_archive(const char *dir, int fd, const char *path, const uint8_t cluster[16],
-    struct store **io)
+    struct store **io, bool *ret_unusable)
 {
 	uint64_t began_ns = clock_now_ns();
 	struct archive_progress progress = {0};
@@ -108,6 +119,7 @@ use_archive(const char *dir, int fd, const char *path, const uint8_t cluster[16]
 	if (err == 0 && memcmp(archive_header(a)->cluster, cluster, 16) != 0) {
 		log_error("replica: %s: the checkpoint belongs to another cluster", path);
 		archive_close(a);
+		*ret_unusable = true;
 		return -EMEDIUMTYPE;
 	}
 	if (err == 0 && tree_applied_index(*io) != 0) {
@@ -137,6 +149,7 @@ use_archive(const char *dir, int fd, const char *path, const uint8_t cluster[16]
 	else if (*archive_why(a) != '\0')
 		log_error("replica: skipping an unusable checkpoint: %s",
 		    archive_why(a));
+	*ret_unusable = is_damage(err) && *archive_why(a) != '\0';
 	archive_close(a);
 	return err;
 }
