@@ -53,6 +53,8 @@ for option in '' --all --loaded; do
 		    "gov: $path: *leads out of*exit 1" "sync $option refuses $path, which leaves the tree"
 	done
 done
+ln -s /etc/hostname "$A/config/local"
+ok 'a link that leaves the tree for no partition is synced' by_root sync config/local > /dev/null
 ln -s "$A/team/config" "$A/team/current"
 ok "the partition's own URL syncs an absolute link" by_team sync current/x > /dev/null
 hidden_token=$(gov token create hidden --path config --mount "$A")

@@ -5,33 +5,53 @@
 
 #include <errno.h>
 
+#include "base/container.h"
 #include "base/json.h"
+#include "command/command.h"
 #include "operations/files/read.h"
 #include "operations/handlers.h"
+#include "past/past.h"
 #include "protocol/operations.h"
-#include "rules/partitions.h"
+#include "tree/partitions.h"
+
+struct sync_lookup {
+	struct read_cursor cursor;
+	bool names_partition; /* the target of a link on the path has a partition's name in it */
+};
+
+static void
+note_link(struct read_cursor *c)
+{
+	struct sync_lookup *l = container_of(c, struct sync_lookup, cursor);
+	struct slice target, name;
+
+	if (past_content(c->query->txn, c->node.ino, &target) != 0)
+		return;
+	while ((name = path_next(&target)).len != 0)
+		l->names_partition |= tree_is_partition_link(c->query->txn, name);
+}
 
 /*
  * This cluster's barrier says nothing about a partition.  Other failures to resolve the path do not
  * matter, so the lookup gets a reply of its own.  It stops at a partition's link, even at one that
- * the caller's allowed paths hide.  A link that leaves the tree may lead to a partition's mount.
+ * the caller's allowed paths hide.  A link that leaves the tree and names a partition may lead to
+ * its mount, whose path differs between hosts.
  */
 static int
 refuse_partition(struct query *q, struct slice *ret_bytes)
 {
-	struct read_cursor cursor = {0};
+	struct sync_lookup l = {.cursor.on_link = note_link};
 	struct query lookup = *q;
-	struct attr table;
 	int err;
 
 	lookup.reply = json_object();
 	if (lookup.reply == NULL)
 		return -ENOMEM;
-	err = read_begin(&cursor, &lookup);
+	err = read_begin(&l.cursor, &lookup);
 	json_decref(lookup.reply);
-	if (explain_partition(q->txn, read_path(&cursor), q->reply))
+	if (explain_partition(q->txn, read_path(&l.cursor), q->reply))
 		return -EXDEV;
-	if (err != -EXDEV || !tree_lookup(q->txn, TREE_ROOT, slice_str(PARTITION_TABLE), &table))
+	if (err != -EXDEV || !l.names_partition)
 		return 0;
 	return ctl_refuse(q->reply, -EXDEV, "the path leads out of this cluster's tree; if it "
 	    "leads to a partition, use that partition's own API or mount");
