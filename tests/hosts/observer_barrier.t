@@ -9,9 +9,14 @@ session_ttl_ms = 60000' cluster_up 1
 cluster add observer > /dev/null || bail_out 'no observer joins'
 sync_host "$(host 2)"
 
-# The observer still hears its upstream host, but no question arrives there.
+# The observer still hears its upstream host, and gets entries, but no question arrives there.
 fault 2 net_drop_out -1
-nok 'O6: an unanswered barrier fails' timeout 30 mkdir "$(host 2)/config/d"
+timeout -s KILL 30 mkdir "$(host 2)/config/d" 2> /dev/null &
+barrier=$!
+write_until_it_ends() { echo $RANDOM > "$(host 1)/config/busy"; ! kill -0 $barrier 2> /dev/null; }
+wait_for 12 write_until_it_ends
+wait $barrier
+is $? 1 'O6, O7: an unanswered barrier fails, although entries arrive'
 fault 2 net_drop_out 0
 ok 'the next one succeeds' wait_for 6 mkdir "$(host 2)/config/d"
 
