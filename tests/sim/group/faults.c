@@ -112,6 +112,7 @@ set_fault(struct host *h, enum host_fault fault)
 	h->fault = fault;
 	h->fault_ns = now_ns;
 	h->is_on_island = false;
+	h->sole_peer = NULL;
 	if (h->unreachable != NULL)
 		check_disturbed(h->unreachable);
 	h->unreachable = fault == HOST_PARTITIONED && one_in(3) ? any_host() : NULL;

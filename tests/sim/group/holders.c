@@ -221,3 +221,26 @@ holders_race(void)
 	faults_end();
 	(void)client_keep_lock(h, 0);
 }
+
+/* A frozen program counts on a promise that is longer than the TTL that a reload then brings. */
+void
+holders_shorten_ttl(void)
+{
+	struct host *h;
+
+	if (network_is_distant() || !one_in(3) || (h = await_holder()) == NULL)
+		return;
+	if (h->ttl_ms != LONG_TTL_MS)
+		change_ttl(h);
+	fiber_sleep(pick(SECOND, 4 * SECOND));
+	client_freeze_holder(h, LONG_TTL_MS * MS);
+	change_ttl(h);
+	fiber_sleep(pick(SECOND / 2, 2 * SECOND));
+	strand(h);
+	fiber_sleep((SESSION_TTL_MS + 1000) * MS);
+	if (client_holds_lock(h))
+		reached(PATH_SHORTER_TTL);
+	fiber_sleep(4 * SECOND);
+	faults_end();
+	(void)client_keep_lock(h, 0);
+}
