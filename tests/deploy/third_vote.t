@@ -25,8 +25,10 @@ for verb in reload restart; do
 done
 machine c container_stop RTMIN+4
 boot c
-ok 'c starts at boot, and mounts nothing' \
-    run_on c 'systemctl is-active govfs && ! grep govfs /proc/mounts && test ! -e /gov'
+ok 'c starts at boot' run_on c 'systemctl is-active govfs'
+# The options of the container's root contain "govfs", so look only at the types.
+is "$(run_on c 'cat /proc/mounts' | matching ' fuse\.govfs ')" '' 'and mounts nothing'
+ok 'nor creates the mount point' run_on c 'test ! -e /gov'
 
 run_on b 'systemctl stop govfs'
 ok 'a and c commit without b' wait_for 9 run_on a 'echo kept | gov put /gov/config/f'
