@@ -2,9 +2,11 @@
 
 Prints what the case observed.  All calls of a case come from one thread.
 """
+import ctypes
 import errno
 import os
 import socket
+import struct
 import sys
 import time
 
@@ -61,6 +63,16 @@ def chmod_by_path_descriptor():
     path = f'/proc/self/fd/{os.open(NEW, os.O_PATH)}'
     os.chmod(path, 0o600)
     yield os.readlink(path)
+
+
+def append_after_openat2(signal):
+    """As a container runtime does.  The next call has a retry of its own."""
+    how = struct.pack('QQQ', os.O_PATH, 0, 0)
+    fd = ctypes.CDLL(None).syscall(437, -100, NEW.encode(), how, len(how))
+    yield os.readlink(f'/proc/self/fd/{fd}') == NEW
+    touch(f'{signal}.opened')
+    await_file(signal)
+    yield attempt(touch, NEW, os.O_WRONLY | os.O_APPEND)
 
 
 def read_both_names():

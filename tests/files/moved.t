@@ -156,6 +156,18 @@ start_waiting call chmod_by_path_descriptor
 is "$(finish; stat -c %a "$far/new/f")" "$d/new/f600" \
     'an O_PATH descriptor has the new name, and can change the file as lchmod does'
 
+prepare ln -s old "$there/config/$((n + 1))/link"
+stat -L "$d/link" > /dev/null
+move
+start_waiting call append_after_openat2 "$tmp/switched"
+fault $me replay_hold 0
+wait_for 5 test -e "$tmp/switched.opened"
+hold_replay
+ln -sfn new "$far/link" && is_pending
+touch "$tmp/switched"
+wait_for 5 is_parked_or_done
+is "$(finish)" 'True ok' 'F14: openat2(2) with O_PATH gets the file, and the next change succeeds'
+
 # A reader must not find the temporary file as it was before its content.
 prepare
 : > "$far/old/f" && settle && cat "$d/old/f"

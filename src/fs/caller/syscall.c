@@ -2,8 +2,8 @@
  * syscall.c: which system call a thread is in, from /proc/TID/syscall.
  *
  * Reading that file takes the exec_update_lock that caller.c warns of.  It is safe while the thread
- * waits for a LOOKUP: execve(2) takes the lock after its own lookups, and after all other threads
- * have ended.
+ * waits for a LOOKUP or OPEN: execve(2) takes the lock after its own opens, and after all other
+ * threads have ended.
  */
 #include "config.h"
 
