@@ -112,26 +112,27 @@ def test_private_timed_rollback():
            for name in 'abc'], [[rev], [rev], []])
 
 
-def next_live(stream):
+def next_live(stream, key):
     for _, line in zip(range(6), stream):
-        if live := json.loads(line).get('live'):
+        if live := json.loads(line).get(key):
             return {change['path'] for change in live}
     return None
 
 
 def test_watch():
-    def reports(text, path, change):
+    def reports(text, path, change, key='live'):
         with root.stream('watch', path=os.path.dirname(path)) as stream:
             stream.readline()
             change()
-            check('a watch reports ' + text, next_live(stream), {path})
+            check('a watch reports ' + text, next_live(stream, key), {path})
 
     instance = 'status/web/b'
     reports('a new instance', instance, lambda: root.put(instance, '1'))
     reports('a changed instance', instance, lambda: root.put(instance, '2'))
-    for verb in 'disable', 'enable':
+    # The marker is a permanent file, so its removal is in history.
+    for verb, key in ('disable', 'live'), ('enable', 'ops'):
         reports(f'that an instance is {verb}d', 'status/web/.b.disabled',
-                lambda route=verb: root.post('instances/' + route, path=instance))
+                lambda route=verb: root.post('instances/' + route, path=instance), key)
     reports('a removed instance', instance, lambda: os.unlink(synced_path(MOUNT, instance)))
     os.mkdir(synced_path(MOUNT, 'config/unkept'))
     os.setxattr(synced_path(MOUNT, 'config/unkept'), 'gov.keep', b'off')

@@ -25,7 +25,7 @@ for program in bin/gov sbin/govfsd sbin/govfs-doors; do
 	cc -xc - -o archive/$program -Wl,--no-as-needed -L. -lof-${program#*/} <<< 'int main() {}'
 done
 like "$(LC_ALL=C DESTDIR=root archive/install 2>&1; echo $?)" \
-    '*missing libraries: libof-gov.so libof-govfs-doors.so libof-govfsd.so;*platforms.md*1' \
+    '*missing libraries: libof-gov.so libof-govfs-doors.so libof-govfsd.so;*install.md*1' \
     'the installer names the missing libraries of all programs'
 ok 'it installs nothing' test ! -e root
 done_testing

@@ -81,7 +81,7 @@ WRITES = [
     ('apply', {'changes': WRITE, 'dry_run': True}),
     ('apply', {'changes': [{'path': INSIDE + '/twin', 'hardlink': FILE}]}),
     ('apply', {'changes': [{'path': INSIDE + '/moved', 'from': OUT + '/many'}]}),
-    ('restore', {'paths': [{'path': FILE, 'to': OLD}]}),
+    ('restore', {'paths': [{'path': FILE, 'to': OLD}], 'publish': True}),  # through the link
     ('undelete', {'path': OUT + '/SECRETgone'}),
     ('confirm', {'rev': TRIAL}),
     ('propose', {'changes': GATED}),
