@@ -153,7 +153,7 @@ static void
 on_renewed(struct engine_renewal *renewal, int err)
 {
 	const struct own_renewal own = *own_renewal_of(renewal);
-	const uint64_t before_ns = session_renewed_ns(own.process->session);
+	const uint64_t before_ns = lease_start_ns(own.process->host);
 
 	own.done(renewal, err);
 	if (err == 0)
