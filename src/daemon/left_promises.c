@@ -191,8 +191,9 @@ left_promises_load(const char *state_dir)
 		return NULL;
 	}
 	log_warn("govfsd: a program still counts on a lock from before the stop; this host is "
-	    "read-only for up to %" PRIu64 " ms, or until you end its 'gov lock' commands",
-	    left_ms(left));
+	    "read-only for up to %" PRIu64 " ms%s", left_ms(left),
+	    left->unknown_until_ns > clock_now_ns() ? ", because govfsd cannot identify it" :
+	    ", or until you end its 'gov lock' commands");
 	return left;
 }
 

@@ -120,6 +120,7 @@ queued=$!
 wait_for 10 grep -q ^waits "$A/.gov/locks/locks/queued"
 hold frozen
 kill -STOP "$guard"
+cluster restart $me # the promise's processes must stay known
 daemon=$(cluster pid $me)
 kill "$daemon"
 wait $queued
@@ -131,8 +132,12 @@ wait_for 10 is_writable
 nok 'L1: but leaves its lock to expire' is_free frozen
 cluster start $me
 wait_for 10 gov sync "$B" &> /dev/null
-ok 'the next govfsd logs that it waits' grep -q 'from before the stop' "$DIR/$me/log"
+ok 'the next govfsd logs that it waits' grep -q 'before the stop.*until you end' "$DIR/$me/log"
 nok 'and refuses changes' mkdir "$B/config/early" 2> /dev/null
+is "$(head -n 1 "$B/.gov/health")" lost 'its health is not ok'
+like "$(gov why "$B/config/early")" '*from before govfsd was stopped*' 'gov why names the cause'
+like "$(gov recover --from-this-host --state "$(state $me)" 2>&1 < /dev/null)" '*has quorum*' \
+    'gov recover still refuses'
 nok 'L1: a start keeps the promises that the stop has left' is_free frozen
 follow frozen
 kill -CONT "$guard"
