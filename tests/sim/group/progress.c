@@ -20,6 +20,8 @@
 #define TTL_NS (longest_ttl_ms * MS)
 /* Twice the write timeout.  After that, a program gets an error (O7). */
 #define COMMIT_BOUND_NS stretched(10 * SECOND)
+/* The write timeout, and time for the host to apply a large command itself. */
+#define SURE_READ_BOUND_NS stretched(7 * SECOND)
 /* The session's TTL, and time to notice a fault. */
 #define RELEASE_BOUND_NS stretched(TTL_NS + 8 * SECOND)
 /* A session is safe once its host and the quorum have worked for this long. */
@@ -212,6 +214,15 @@ check_session_lost(const struct host *h)
 	if (has_lasted(watched[h->idx].entitled_ns, SESSION_SAFE_NS) &&
 	    has_lasted(quorum_ns, SESSION_SAFE_NS))
 		violation("session: %s lost its session; %s", h->name, describe_hosts());
+}
+
+/* A barrier outlasts its time limit while entries arrive, so a needless wait need not fail. */
+void
+check_read_time(const struct host *h, struct read_start start)
+{
+	if (h == sure_reader && now_ns - start.began_ns > SURE_READ_BOUND_NS)
+		violation("barrier: a read of %s waited for its upstream host; %s", h->name,
+		    describe_hosts());
 }
 
 void
