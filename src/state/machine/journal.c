@@ -20,8 +20,6 @@ enum {
 	GUARD_ROWS = 16384, /* that the guards of one deal read */
 };
 
-enum { LEVEL_JOURNAL_ACCESS = 15 }; /* journal_save_access() */
-
 /* A file as it was when the step began. */
 struct journal_file {
 	struct key_access access;
