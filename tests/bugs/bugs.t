@@ -5,8 +5,8 @@
 #
 # A patch puts one bug back.  It changes only .c files, which are compiled and linked in front of
 # the libraries.  Its "Seed:" line names a seed that has found the bug.  That is only a shortcut:
-# if the seed no longer finds it, the first BUG_SEEDS seeds are tried.  The seed must pass without
-# the patch, so an unrelated failure does not count.  An "Options:" line is for the simulator.
+# if the seed no longer finds it, the first BUG_SEEDS seeds are tried (0: none).  The seed must pass
+# without the patch, so an unrelated failure does not count.  "Options:" are for the simulator.
 # A patch may have several "Seed:" lines, each with more options, such as the number of voters.
 # A patch named upstream-* is for tests/sim/upstream.c; the others are for tests/sim/group.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
@@ -44,7 +44,10 @@ first_failure() { # FIRST_SEED COUNT [OPTION...]
 find_bug() { # NAME SEED [OPTION...]
 	local failure seed options=("${@:3}")
 	failure=$(first_failure "$2" 1 "${options[@]}")
-	[ -n "$failure" ] || failure=$(first_failure 1 "${BUG_SEEDS:-2000}" "${options[@]}")
+	if [ -z "$failure" ]; then
+		diag "$1: seed $2 no longer finds the bug; update the patch's Seed: line"
+		failure=$(first_failure 1 "${BUG_SEEDS:-2000}" "${options[@]}")
+	fi
 	seed=${failure#seed }
 	if [ -z "$failure" ]; then
 		result 1 "$1: no seed finds the bug"
