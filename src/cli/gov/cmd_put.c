@@ -338,9 +338,9 @@ make_parents(const char *path)
  * conditional on.
  */
 static int
-open_target(const char *path, bool if_rev, uint64_t expect)
+open_target(const char *path, bool if_rev, uint64_t expect, bool is_heartbeat)
 {
-	int flags = O_WRONLY | O_CLOEXEC | GOVFS_O_BARRIER;
+	int flags = O_WRONLY | O_CLOEXEC | GOVFS_O_BARRIER | (is_heartbeat ? GOVFS_O_HEARTBEAT : 0);
 	struct stat st;
 	int fd;
 
@@ -376,7 +376,8 @@ put_content(const struct put *p, uint64_t *ret_rev)
 	uint64_t never = GOVFS_EXPECT_NEVER, shown = 0;
 	int fd, err = 0;
 
-	fd = open_target(p->path, only->if_rev, only->rev);
+	fd = open_target(p->path, only->if_rev, only->rev,
+	    !only->if_rev && only->token == 0 && p->data.len <= GOVFS_HEARTBEAT_BYTES);
 	if (fd < 0)
 		return fd;
 	if (only->if_rev && ioctl(fd, GOVFS_IOC_EXPECT, &only->rev) == -1)

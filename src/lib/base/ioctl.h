@@ -11,6 +11,10 @@
 /* For open(2): F14 applies even to a TTL file, and with -o local_paths.  The flag means nothing
  * else for a regular file, and older daemons ignore it. */
 #define GOVFS_O_BARRIER O_ASYNC
+/* With GOVFS_O_BARRIER: the caller will write at most that many bytes, without a condition or a
+ * token.  So a TTL file can stay alive while the open waits (T6). */
+#define GOVFS_O_HEARTBEAT O_NONBLOCK
+#define GOVFS_HEARTBEAT_BYTES 4096
 
 /* Commit this handle's draft only while the file's version is that revision, or,
  * with 0, while there is no such file; else close(2) and fsync(2) say ESTALE. */
