@@ -34,7 +34,10 @@ lmdb_room_map(struct store_lmdb *s)
 	uint64_t bytes = s->map_bytes;
 	int rc;
 
-	if (need <= bytes || atomic_load(&s->home->n_users) > 1)
+	if (atomic_load(&s->home->n_users) > 1)
+		return 0;
+	lmdb_close_failed(s->home);
+	if (need <= bytes)
 		return 0;
 	while (bytes < need)
 		bytes *= 2;
