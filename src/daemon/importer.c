@@ -33,6 +33,7 @@ static struct {
 	char state_dir[PATH_MAX];
 	bool begun, over;
 	bool stopped; /* by us: not over, and to begin anew */
+	const char *owed_mark; /* the disk has refused it so far; NULL: none */
 } importer;
 
 static bool
@@ -50,19 +51,28 @@ importer_is_due(const char *state_dir)
 	return find_backup(state_dir, path);
 }
 
-void
+int
 importer_place(const char *state_dir, bool succeeds, char *ret, size_t len)
 {
 	char path[PATH_MAX];
 	bool there;
+	int err;
 
 	snprintf(ret, len, "%s/importing", state_dir);
 	there = access(ret, F_OK) == 0;
 	if (there && !succeeds && attach_clear_dead(ret) == 0)
 		(void)rmdir(ret);
-	if (succeeds ? !there : !find_backup(state_dir, path) ||
-	    (mkdir(ret, 0700) != 0 && errno != EEXIST))
+	if (succeeds ? !there : !find_backup(state_dir, path)) {
 		ret[0] = '\0';
+		return 0;
+	}
+	if (succeeds || mkdir(ret, 0700) == 0 || errno == EEXIST)
+		return 0;
+	/* At the real mount point, programs would see an incomplete tree. */
+	err = -errno;
+	log_error("govfsd: cannot create %s to import the backup: %s; check the disk and start "
+	    "govfsd again", ret, strerror(-err));
+	return err;
 }
 
 int
@@ -95,6 +105,18 @@ set_mark(const char *name, bool present)
 	if (err != 0)
 		log_error("govfsd: cannot update %s/%s: %s", importer.state_dir, name,
 		    strerror(-err));
+	if (err != 0 && present)
+		importer.owed_mark = name;
+}
+
+/* Without its alarm, an incomplete tree would look healthy. */
+static bool
+is_outcome_recorded(void)
+{
+	if (importer.owed_mark != NULL &&
+	    mark_put(importer.state_dir, importer.owed_mark, "yes") == 0)
+		importer.owed_mark = NULL;
+	return importer.owed_mark == NULL;
 }
 
 static void
@@ -151,7 +173,7 @@ importer_busy(uv_loop_t *loop, struct engine *engine, const char *state_dir,
 	int err;
 
 	if (importer.begun)
-		return !importer.over;
+		return !importer.over || !is_outcome_recorded();
 	importer.over = !find_backup(state_dir, path);
 	if (!importer.over && waits_for_level(engine))
 		return true;
@@ -172,7 +194,7 @@ importer_busy(uv_loop_t *loop, struct engine *engine, const char *state_dir,
 	set_mark(MARK_IMPORT_FAILED, true);
 	uv_close((uv_handle_t *)&importer.process, NULL);
 	importer.over = true;
-	return false;
+	return !is_outcome_recorded();
 }
 
 void

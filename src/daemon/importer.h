@@ -16,8 +16,9 @@ struct engine;
 int importer_main(const char *state_dir, const char *mountpoint);
 
 /* Where to mount until that is done: nobody is to see a tree that isn't there yet.  "":
- * where it belongs.  Who succeeds another daemon finds it where that had it. */
-void importer_place(const char *state_dir, bool succeeds, char *ret, size_t len);
+ * where it belongs.  Who succeeds another daemon finds it where that had it.
+ * Errors are logged. */
+int importer_place(const char *state_dir, bool succeeds, char *ret, size_t len);
 /* Once changes are taken: begins, if gov init has left a backup there.  True until
  * that is over; ask again. */
 bool importer_busy(uv_loop_t *, struct engine *, const char *state_dir, const char *mountpoint);
