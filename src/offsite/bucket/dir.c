@@ -113,6 +113,13 @@ draft_begin(struct bucket *b, const char *name, struct draft *d)
 	return dir_failed(b, name, err);
 }
 
+/* Some file systems cannot sync a directory. */
+static int
+sync_folder(int dir_fd)
+{
+	return fsync(dir_fd) == 0 || errno == EINVAL ? 0 : -errno;
+}
+
 /* link(2) is what NFS has to make a name only if it is free. */
 static int
 draft_end(struct draft *d, int err, bool exclusive)
@@ -129,8 +136,8 @@ draft_end(struct draft *d, int err, bool exclusive)
 		err = -errno;
 	if (err != 0 || exclusive)
 		(void)unlinkat(d->dir_fd, d->temporary, 0);
-	if (err == 0 && fsync(d->dir_fd) != 0 && errno != EINVAL)
-		err = -errno;
+	if (err == 0)
+		err = sync_folder(d->dir_fd);
 	close(d->dir_fd);
 	return err;
 }
@@ -176,6 +183,8 @@ dir_remove(struct bucket *b, const char *name)
 	if (dir_fd < 0)
 		return dir_fd == -ENOENT ? 0 : dir_fd;
 	err = unlinkat(dir_fd, last, 0) == 0 || errno == ENOENT ? 0 : -errno;
+	if (err == 0)
+		err = sync_folder(dir_fd); /* a purged secret must not return after a crash */
 	close(dir_fd);
 	return dir_failed(b, name, err);
 }
