@@ -1,8 +1,10 @@
 /*
  * left_promises.c: see left_promises.h.
  *
- * The file has the boot ID, the inode of the pid namespace, and a line "UNTIL_NS PID START_TICKS"
- * for each process.  Pid 0 stands for those that cannot be identified.
+ * The file has a line "BOOT_ID PID_NAMESPACE TTL_NS", and a line "UNTIL_NS PID START_TICKS" for
+ * each process.  Time 0 stands for a promise that was still being renewed, and pid 0 for the
+ * processes that cannot be identified.  A process keeps its line, and no line crosses a page, so a
+ * write that a crash cuts short loses no earlier promise.
  */
 #include "config.h"
 
@@ -23,6 +25,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "async_file.h"
 #include "base/clock.h"
 #include "base/fullio.h"
 #include "base/log.h"
@@ -30,23 +33,31 @@
 #include "session/promises.h"
 
 #define FILE_NAME "promises"
+#define MAX_TTL_NS (3600000 * NS_PER_MS) /* as in conf.def */
 
 enum {
-	MAX_USERS = 256, /* further processes count as unknown */
+	MAX_USERS = 1022, /* further processes count as unknown */
 	BOOT_ID_LEN = 36,
-	FILE_BYTES = 64 * (MAX_USERS + 2), /* no line is longer than 64 */
+	LINE_BYTES = 64,
+	HEADER_BYTES = 2 * LINE_BYTES,
+	FILE_BYTES = HEADER_BYTES + LINE_BYTES * (1 + MAX_USERS),
 };
 
 struct promise_user {
 	struct process_identity process;
-	uint64_t until_ns;
+	uint64_t until_ns; /* 0: a free slot */
 };
 
 struct left_promises {
 	char path[PATH_MAX + sizeof(FILE_NAME) + 1];
-	uint64_t unknown_until_ns; /* holds whichever processes exit */
-	struct promise_user users[MAX_USERS];
-	unsigned n_users;
+	char boot[BOOT_ID_LEN + 1];
+	uint64_t pid_namespace;
+	struct async_file *file;
+	struct session *session; /* NULL: the users are the loaded ones */
+	bool has_warned;	 /* of the current failure to write */
+	struct promise_user users[1 + MAX_USERS]; /* the first stands for all unknown ones */
+	unsigned n_users;			  /* later slots have never been used */
+	char text[FILE_BYTES + 1];
 };
 
 /* Without /proc the ID is a placeholder, and a reboot does not end the wait. */
@@ -80,75 +91,141 @@ is_gone(pid_t process)
 	return has_exited;
 }
 
-static void
-add_user(struct left_promises *left, const struct promise_user *user)
+/* The slot of that process, or else a free one, or else that of the unknown processes. */
+static struct promise_user *
+find_user(struct left_promises *left, pid_t process)
 {
-	if (user->process.pid > 0 && left->n_users < MAX_USERS)
-		left->users[left->n_users++] = *user;
-	else
-		left->unknown_until_ns = MAX(left->unknown_until_ns, user->until_ns);
+	struct promise_user *spare = NULL;
+
+	if (process <= 0)
+		return left->users;
+	for (struct promise_user *u = left->users + 1; u < left->users + left->n_users; u++) {
+		if (u->process.pid == process)
+			return u;
+		if (spare == NULL && u->process.pid == 0)
+			spare = u;
+	}
+	if (spare != NULL)
+		return spare;
+	return left->n_users <= MAX_USERS ? &left->users[left->n_users++] : left->users;
 }
 
 static void
 on_promise(void *arg, pid_t process, uint64_t until_ns)
 {
-	struct promise_user user = {.until_ns = until_ns};
+	struct left_promises *left = arg;
+	struct promise_user *u = find_user(left, process);
 
-	if (process > 0 && is_gone(process))
-		return;
-	if (process > 0)
-		(void)process_identify(process, &user.process);
-	add_user(arg, &user);
+	if (u != left->users && u->process.pid == 0) {
+		(void)process_identify(process, &u->process);
+		if (u->process.pid == 0 && is_gone(process))
+			return;
+		u = u->process.pid != 0 ? u : left->users;
+	}
+	u->until_ns = MAX(u->until_ns, until_ns);
+}
+
+static void
+collect_users(struct left_promises *left)
+{
+	for (unsigned i = 0; i < left->n_users; i++)
+		left->users[i].until_ns = 0;
+	promises_each(left->session, on_promise, left);
+	for (unsigned i = 0; i < left->n_users; i++) {
+		if (left->users[i].until_ns == 0)
+			left->users[i] = (struct promise_user){0};
+	}
+}
+
+/* With a TTL, the promises are still being renewed. */
+static void
+write_users(struct left_promises *left, uint64_t ttl_ns)
+{
+	char *line = left->text;
+	int len;
+
+	memset(left->text, ' ', FILE_BYTES);
+	len = snprintf(line, HEADER_BYTES, "%s %" PRIu64 " %" PRIu64, left->boot,
+	    left->pid_namespace, ttl_ns);
+	line[len] = '\n';
+	for (unsigned i = 0; i < left->n_users; i++) {
+		const struct promise_user *u = &left->users[i];
+
+		if (u->until_ns == 0)
+			continue;
+		line = left->text + HEADER_BYTES + (size_t)i * LINE_BYTES;
+		len = snprintf(line, LINE_BYTES, "%" PRIu64 " %d %" PRIu64,
+		    ttl_ns != 0 ? 0 : u->until_ns, (int)u->process.pid, u->process.start_ticks);
+		assert(len < LINE_BYTES);
+		line[len] = '\n';
+	}
+	async_file_set(left->file, left->text);
+}
+
+/* Locks must work on a full or hung disk, so the promise is made in any case. */
+static void
+await_write(struct left_promises *left)
+{
+	const int err = async_file_wait(left->file);
+
+	if (err != 0 && !left->has_warned)
+		log_warn("govfsd: cannot write %s: %s; if govfsd ends, end this host's 'gov lock' "
+		    "commands before you start it again", left->path, strerror(-err));
+	left->has_warned = err != 0;
+}
+
+static void
+on_users_changed(void *arg, pid_t added)
+{
+	struct left_promises *left = arg;
+
+	if (added > 0)
+		find_user(left, added)->process.pid = 0; /* the pid may have been used again */
+	collect_users(left);
+	write_users(left, promises_longest_ns(left->session));
+	if (added != PROMISES_NOBODY)
+		await_write(left);
 }
 
 void
-left_promises_save(const char *state_dir, const struct session *session)
+left_promises_save(struct left_promises *left)
 {
-	struct left_promises left = {0};
-	char boot[BOOT_ID_LEN + 1], text[FILE_BYTES];
-	int len, dir_fd, err;
-
-	promises_each(session, on_promise, &left);
-	if (left.n_users == 0 && left.unknown_until_ns == 0)
+	if (left->session == NULL)
 		return;
-	read_boot_id(boot);
-	len = snprintf(text, sizeof(text), "%s %" PRIu64 "\n%" PRIu64 " 0 0\n", boot,
-	    pid_namespace(), left.unknown_until_ns);
-	for (const struct promise_user *u = left.users; u < left.users + left.n_users; u++)
-		len += snprintf(text + len, sizeof(text) - (size_t)len,
-		    "%" PRIu64 " %d %" PRIu64 "\n", u->until_ns, (int)u->process.pid,
-		    u->process.start_ticks);
-	assert((size_t)len < sizeof(text));
-	dir_fd = open(state_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	err = dir_fd < 0 ? -errno : full_replace(dir_fd, FILE_NAME, text, (size_t)len);
-	if (dir_fd >= 0)
-		(void)close(dir_fd);
-	if (err != 0)
-		log_error("govfsd: cannot write %s/" FILE_NAME ": %s; end this host's 'gov lock' "
-		    "commands before you start govfsd again", state_dir, strerror(-err));
+	promises_on_users(left->session, NULL, NULL);
+	collect_users(left);
+	write_users(left, 0);
+	await_write(left);
 }
 
 /* The times and processes of another boot are over.  The pids of another namespace mean nothing. */
 static void
-parse_promises(struct left_promises *left, char *text)
+parse_promises(struct left_promises *left, bool is_reload)
 {
-	char boot[BOOT_ID_LEN + 1], *at, *end;
+	const uint64_t now = clock_now_ns();
+	uint64_t ttl_ns;
+	char *at, *end;
 	bool knows_pids;
 
-	read_boot_id(boot);
-	if (strncmp(text, boot, BOOT_ID_LEN) != 0)
+	if (strncmp(left->text, left->boot, BOOT_ID_LEN) != 0)
 		return;
-	knows_pids = strtoull(text + BOOT_ID_LEN, &at, 10) == pid_namespace();
+	knows_pids = strtoull(left->text + BOOT_ID_LEN, &at, 10) == left->pid_namespace;
+	ttl_ns = strtoull(at, &at, 10);
 	for (;;) {
-		struct promise_user user = {.until_ns = strtoull(at, &end, 10)};
+		uint64_t until_ns = strtoull(at, &end, 10);
+		struct process_identity process;
+		struct promise_user *u;
 
 		if (end == at)
 			return;
-		user.process.pid = (pid_t)strtol(end, &at, 10);
-		user.process.start_ticks = strtoull(at, &at, 10);
-		if (!knows_pids)
-			user.process.pid = 0;
-		add_user(left, &user);
+		process.pid = (pid_t)strtol(end, &at, 10);
+		process.start_ticks = strtoull(at, &at, 10);
+		if (until_ns == 0 && !is_reload)
+			until_ns = now + MIN(ttl_ns, MAX_TTL_NS);
+		u = find_user(left, knows_pids ? process.pid : 0);
+		if (u != left->users)
+			u->process = process;
+		u->until_ns = MAX(u->until_ns, MIN(until_ns, now + MAX_TTL_NS));
 	}
 }
 
@@ -167,9 +244,9 @@ static uint64_t
 left_ms(const struct left_promises *left)
 {
 	const uint64_t now = clock_now_ns();
-	uint64_t until_ns = MAX(now, left->unknown_until_ns);
+	uint64_t until_ns = MAX(now, left->users[0].until_ns);
 
-	for (const struct promise_user *u = left->users; u < left->users + left->n_users; u++) {
+	for (const struct promise_user *u = left->users + 1; u < left->users + left->n_users; u++) {
 		if (u->until_ns > until_ns && is_running(&u->process))
 			until_ns = u->until_ns;
 	}
@@ -177,33 +254,45 @@ left_ms(const struct left_promises *left)
 }
 
 struct left_promises *
-left_promises_load(const char *state_dir)
+left_promises_load(const char *state_dir, bool is_reload)
 {
 	struct left_promises *left = calloc(1, sizeof(*left));
-	char text[FILE_BYTES + 1] = "";
 
 	assert(left != NULL);
 	snprintf(left->path, sizeof(left->path), "%s/" FILE_NAME, state_dir);
-	if (full_load(AT_FDCWD, left->path, text, FILE_BYTES) > 0)
-		parse_promises(left, text);
-	if (!left_promises_hold(left)) {
-		free(left);
-		return NULL;
-	}
-	log_warn("govfsd: a program still counts on a lock from before the stop; this host is "
-	    "read-only for up to %" PRIu64 " ms%s", left_ms(left),
-	    left->unknown_until_ns > clock_now_ns() ? ", because govfsd cannot identify it" :
-	    ", or until you end its 'gov lock' commands");
+	read_boot_id(left->boot);
+	left->pid_namespace = pid_namespace();
+	left->n_users = 1;
+	if (full_load(AT_FDCWD, left->path, left->text, FILE_BYTES) > 0)
+		parse_promises(left, is_reload);
+	left->file = async_file_open(left->path, FILE_BYTES);
 	return left;
 }
 
 bool
-left_promises_hold(struct left_promises *left)
+left_promises_hold(const struct left_promises *left)
 {
-	if (left_ms(left) > 0)
-		return true;
-	(void)unlink(left->path);
-	return false;
+	assert(left->session == NULL);
+	return left_ms(left) > 0;
+}
+
+void
+left_promises_follow(struct left_promises *left, struct session *session)
+{
+	assert(left->session == NULL);
+	if (session_is_held(session)) {
+		log_warn("govfsd: a program still counts on a lock from before the start; this "
+		    "host is read-only for up to %" PRIu64 " ms%s", left_ms(left),
+		    left->users[0].until_ns > clock_now_ns() ?
+		    ", because govfsd cannot identify it" :
+		    ", or until you end its 'gov lock' commands");
+		write_users(left, 0); /* so that another crash does not prolong the wait */
+		return;
+	}
+	memset(left->users, 0, sizeof(left->users));
+	left->session = session;
+	promises_on_users(session, on_users_changed, left);
+	on_users_changed(left, PROMISES_NOBODY); /* also takes the file's disk space */
 }
 
 void

@@ -1,0 +1,81 @@
+#!/usr/bin/env bash
+# L1: a start after a crash releases the host's locks only after its promises have ended.
+# shellcheck disable=SC2016 # other shells expand the quoted commands
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+need flock python3
+CLUSTER_CONF='session_ttl_ms = 600000
+write_timeout_ms = 30000' cluster_up 3
+leader=$(cluster leader)
+me=$((leader % 3 + 1))
+A=$(host "$leader") B=$(host $me) record=$(state $me)/promises
+
+# hold NAME [OPTION...]: on B.  Sets `front', `guard' and `command', its three processes.
+hold() {
+	gov lock "${@:2}" "$B/locks/$1" -- sh -c 'trap "" USR1; echo $PPID $$ > "$0"; exec sleep 3000' \
+	    "$tmp/$1" &> /dev/null &
+	front=$!
+	wait_for 10 test -s "$tmp/$1"
+	read -r guard command < "$tmp/$1"
+}
+start() { cluster start $me && wait_for 10 gov sync "$B" &> /dev/null; }
+crash() { cluster kill $me && start; }
+is_free() { flock -n "$A/locks/$1" true; }
+is_writable() { gov put "$B/config/tick" <<< 1 2> /dev/null; }
+is_held() { ! is_writable && ! is_free "$1"; }
+n_waits() { grep -c 'still counts on a lock' "$DIR/$me/log"; }
+
+flock -F "$B/locks/plain" sleep 3000 &
+others=($!)
+python3 - "$B/locks/former" "$tmp/former" <<'PY' &
+import fcntl, os, signal, sys
+fd = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT)
+fcntl.flock(fd, fcntl.LOCK_EX)
+fcntl.ioctl(fd, 2 << 30 | 8 << 16 | ord('g') << 8 | 3, bytes(8))  # GOVFS_IOC_LEASE
+fcntl.flock(fd, fcntl.LOCK_UN)
+open(sys.argv[2], 'w').close()
+signal.pause()
+PY
+others+=($!)
+wait_for 10 test -e "$tmp/former"
+wait_for 10 grep -q ^held "$A/.gov/locks/locks/plain"
+hold running
+cluster kill $me
+nok 'a crash ends a running gov lock' wait "$front"
+start
+ok 'the next start accepts changes' wait_for 10 is_writable
+is "$(n_waits)" 0 'and waits for no process that has exited, has let go or had no promise'
+kill "${others[@]}"
+
+hold slow --kill USR1
+slow=$command
+hold paused
+kill -STOP "$guard"
+cluster restart $me
+is "$(n_waits)" 0 'a reload does not wait'
+crash
+ok 'L1: a start after a crash keeps the lock of a paused holder' is_held paused
+crash
+ok 'L1: so does a start after another crash' is_held paused
+kill -CONT "$guard"
+wait "$front"
+ok 'L1: and that of a command that outlives its signals' is_held slow
+kill "$slow"
+ok 'the host accepts changes once they have exited' wait_for 10 is_writable
+ok 'and has released their locks' wait_for 10 is_free paused
+
+mv "$record" "$tmp/record" && ln -s /dev/full "$record"
+ok 'gov lock works if its promise cannot be recorded' gov lock "$B/locks/full" -- true
+ok 'govfsd warns of that' grep -q 'cannot write .*/promises' "$DIR/$me/log"
+mkfifo "$tmp/hung" && mv "$tmp/hung" "$record"
+ok 'gov lock works while that write hangs' gov lock "$B/locks/hung" -- true
+
+sed -i 's/^session_ttl_ms = .*/session_ttl_ms = 4000/' "$(cluster conf $me)"
+cluster kill $me && echo damaged > "$tmp/record" && mv "$tmp/record" "$record" && start
+ok 'a damaged record does not prevent changes' wait_for 10 is_writable
+hold frozen
+kill -STOP "$guard"
+crash
+ok 'the wait for a holder that stays paused ends with the TTL' wait_for 10 is_writable
+kill -CONT "$guard" 2> /dev/null
+done_testing
