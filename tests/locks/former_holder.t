@@ -9,8 +9,7 @@ OLD=$(host 1) NEW=$(host 2)
 D=$OLD/config/app
 mkdir -p "$D/dir" "$tmp/source" "$OLD/config/live"
 gov attr "$OLD/config/live" gov.lifetime ttl=1h
-for name in f appended early late before shared dir/f; do echo first > "$D/$name"; done
-flock -s "$D/shared" true
+for name in f appended early late before dir/f; do echo first > "$D/$name"; done
 ln -s first "$D/link"
 echo former > "$tmp/source/f"
 # shellcheck disable=SC2034 # the former holder reads it
@@ -47,7 +46,7 @@ sync_host "$NEW" && echo other > "$NEW/config/app/before"
 echo moved > "$NEW/config/app/staged" && sync_host "$OLD"
 
 gov lock --break "$NEW/locks/job"
-successor 'for name in f appended early late shared dir/f new; do echo successor > $name; done
+successor 'for name in f appended early late dir/f new; do echo successor > $name; done
     ln -sfn successor link; mv staged moved; echo pid > ../../locks/job'
 
 ways=('echo former > f' ': > f' 'echo former 1<> f' 'cp $tmp/source/f f' 'install $tmp/source/f f'
@@ -65,12 +64,11 @@ is "$(grep -c 'lost its lock on /locks/job.*takes the lock again' "$DIR/1/log")"
 nok 'L9: a descriptor from before the loss is fenced' former 'echo former >&8'
 nok 'L9: so is a write from before the loss' former ': > $tmp/close; wait $late'
 is "$(shows early) $(shows late)" 'successor successor' 'L9: and both files are intact'
-former ': > shared'
-is "$(shows shared)" successor 'L9: a data file that was once locked cannot be emptied'
 successor 'flock ../../locks/second sh -c "echo pid > ../../locks/second"'
-ok 'the lock file of another job can' former '(exec 7> $OLD/locks/second && flock 7)'
-successor 'flock job.lock sh -c "echo 4242 > job.lock"'
-ok 'also outside /locks, if it holds a pid' former '(exec 7> job.lock && flock 7)'
+ok 'the lock file of another job can be emptied' former '(exec 7> $OLD/locks/second && flock 7)'
+successor 'flock job.lock sh -c "echo h2, pid 4242 > job.lock"; touch unused.lock'
+ok 'also outside /locks, whatever it holds' former '(exec 7> job.lock && flock 7)'
+ok 'and before its first lock' former '(exec 7> unused.lock && flock 7)'
 nok "L9: a directory with the successor's files stays" former 'mv dir old'
 nok "L9: so does the successor's link" former 'ln -sfn former link'
 nok 'L9: a file that it has created' former 'rm new'
