@@ -37,7 +37,27 @@ ok 'L7: below level 15, a break succeeds' gov lock --break "$NEW/locks/early"
 ok 'L7: and frees the lock at once' flock -n "$NEW/locks/early" true
 nok 'L7: its command ends' wait "${holders[0]}"
 
+# The lockers of host 3: one without a child, one that has exited, and a paused gov lock.
+flock -F "$(host 3)/locks/plain" sleep 3000 &
+plain=($!)
+(exec 9> "$(host 3)/locks/shell" && flock 9 && exec sleep 3000) &
+plain+=($!)
+"$release/gov" lock "$(host 3)/locks/paused" -- sh -c 'echo $PPID > "$0"; exec sleep 3000' \
+    "$tmp/guard" 2> /dev/null &
+for name in plain shell; do wait_for 10 grep -q ^held "$NEW/.gov/locks/locks/$name"; done
+wait_for 10 test -s "$tmp/guard"
+kill -STOP "$(< "$tmp/guard")"
 ok 'the last host is upgraded' reload_to "$new" 3
+daemon=$(cluster pid 3)
+kill "$daemon"
+wait_for 10 eval '! grep -qs "^State:.[^Z]" "/proc/$daemon/status"'
+cluster start 3
+ok 'L1: a start waits for a paused gov lock from before the upgrade, and only for that' \
+    wait_for 1 grep -q 'still counts on a lock.*until you end' "$DIR/3/log"
+kill -CONT "$(< "$tmp/guard")"
+ok 'then the host accepts changes' wait_for 10 gov put "$(host 3)/config/g" <<< 1
+kill "${plain[@]}"
+cluster ready 60
 has_long_lease() { [ "$(lease_ms 1)" -gt 300000 ]; }
 ok 'L4: the new TTL applies with level 15' wait_for 20 has_long_lease
 ok 'the previous gov can break a lock' "$release/gov" lock --break "$NEW/locks/late"
