@@ -44,6 +44,8 @@
 struct lock_lease {
 	int fd;
 	_Atomic uint64_t until_ns; /* clock_now_ns(); 0: lost */
+	uint64_t answered_ns;	   /* the same, by the last answer alone */
+	_Atomic uint64_t short_ms; /* what was left when a reload lowered the TTL; 0: none has */
 };
 
 struct lock_guard {
@@ -332,9 +334,12 @@ static void
 take_steps(struct lock_guard *g)
 {
 	uint64_t now = clock_now_ns(), left = left_ms(&g->lease);
+	const uint64_t short_ms = g->lease.short_ms;
 	pid_t refuses;
 	int signal;
 
+	if (short_ms != 0 && g->need_ms > short_ms / 2)
+		g->need_ms = short_ms / 2;
 	if (g->begun_ns == 0 && left <= g->need_ms && g->command != 0) {
 		fprintf(stderr,
 		    "gov: the lock is being lost (%" PRIu64 " ms left); terminating the command\n",
@@ -366,10 +371,16 @@ ask_lease(struct lock_lease *l)
 {
 	uint64_t begun_ns = clock_now_ns(), ns;
 
-	if (ioctl(l->fd, GOVFS_IOC_LEASE, &ns) != 0)
+	if (ioctl(l->fd, GOVFS_IOC_LEASE, &ns) != 0) {
 		l->until_ns = 0;
-	else if (begun_ns + ns > l->until_ns)
-		l->until_ns = begun_ns + ns;
+		return;
+	}
+	/* The end of a lease moves back only with a lower session_ttl_ms. */
+	if (clock_now_ns() + ns < l->answered_ns)
+		l->short_ms = ns / NS_PER_MS;
+	l->answered_ns = begun_ns + ns;
+	if (l->answered_ns > l->until_ns)
+		l->until_ns = l->answered_ns;
 }
 
 static void *
