@@ -385,12 +385,13 @@ def test_steering():
     fcntl.ioctl(paused, 2 << 30 | 8 << 16 | ord('g') << 8 | 3, bytes(8))  # GOVFS_IOC_LEASE
     broken = root.post('locks/break', path='locks/paused')
     which = {'path': 'locks/paused', 'fencing_token': broken['fencing_token']}
+    status = {**which, 'node': broken['node']}
     check('L7: a break is answered at its commit, with the time that remains',
           (broken['released'], broken['remaining_ms'] > 0,
-           root.get('locks/break', **which)['released']), (False, True, False))
+           root.get('locks/break', **status)['released']), (False, True, False))
     check('L7: force frees the lock at once',
           (root.post('locks/break', force=True, **which)['released'],
-           root.get('locks/break', **which)['released']), (True, True))
+           root.get('locks/break', **status)['released']), (True, True))
     for verb, path, word in [('undo', 'config/f', pending), ('freeze', 'config/f', '1h'),
                              ('thaw', 'config/f', ''), ('break', 'locks/job', '')]:
         check(f'the released {verb} route runs with the permissions of the token',

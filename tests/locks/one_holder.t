@@ -43,9 +43,11 @@ ok 'L7: .gov/locks shows a broken lock' \
 sync_host "$B"
 nok 'L5: which passes no guard' gov put "$B/config/guarded/f" <<< x 2> /dev/null
 ok 'gov says how to end its wait' wait_for 10 grep -q -- "--force --token $token" "$tmp/note"
+mv "$A/locks/paused" "$A/locks/renamed"
 cluster restart $me && cluster restart "$leader" && cluster ready 60
+mv "$A/locks/renamed" "$A/locks/paused"
 nok 'L1: the lock stays while its holder counts on a promise, also across reloads' is_free paused
-nok 'and gov still waits' has_ended $breaker
+nok 'and gov still waits, also while the file has another name' has_ended $breaker
 kill -CONT "$guard"
 ok 'L7: gov returns once the holder has stopped' wait $breaker
 ok 'L7: the lock is then free' is_free paused

@@ -20,13 +20,15 @@ const who = (one) => `${name(one.program)} (process ${one.pid}) on ${one.host ||
 /**
  * Polls until the broken lock is released.  Closing the dialog ends the wait, but not the break.
  * @param {string} key
- * @param {{released: boolean, remaining_ms: number, fencing_token: number}} reply of the break
+ * @param {{released: boolean, remaining_ms: number, node: string, fencing_token: number}} reply
+ *   of the break
  */
 async function awaitRelease(key, reply) {
   const signal = cancelSignal();
   for (let state = reply; !state.released;) {
     await new Promise((resolve) => { setTimeout(resolve, BREAK_POLL_MS); });
-    state = await get('locks/break', {path: key, fencing_token: reply.fencing_token});
+    state = await get('locks/break',
+      {path: key, node: reply.node, fencing_token: reply.fencing_token});
     signal?.throwIfAborted();
     if (!state.released) {
       say(`The lock is broken. Waiting up to ${duration(state.remaining_ms)} for its holder to ` +
