@@ -732,6 +732,13 @@ test_revoke(void)
 	assert(break_lock(COMMAND_lock_revoke, f, tree_lock_token(txn, f)) == 0);
 	assert(break_lock(COMMAND_lock_break, f, tree_lock_token(txn, f)) == 0);
 	IS_ROWS(f, "", "L7: force frees a revoked lock");
+
+	assert(lock(B, f, 4, FLOCK, 0, END) == 0);
+	token = out.value;
+	assert(break_lock(COMMAND_lock_revoke, f, token) == 0 && lock(B, f, 5, FLOCK, 0, END) == 0);
+	is_int(break_lock(COMMAND_lock_break, f, token), 0, "L7: also after another reader came");
+	IS_ROWS(f, "S5", "L7: which keeps its lock");
+	is_int(break_lock(COMMAND_lock_break, f, token), -ESTALE, "L7: even if that is repeated");
 	end();
 }
 
