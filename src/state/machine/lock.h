@@ -39,6 +39,8 @@ uint64_t lockset_hold(struct machine_step *, struct lockset *,
 void lockset_let(struct machine_step *, struct lockset *, unsigned i);
 /* Grants whoever waits and may. */
 void lockset_grant(struct machine_step *, struct lockset *);
+/* Removes the i-th, so that its lock can pass on.  Asserts that the command may do so (L1). */
+void lockset_release(struct machine_step *, struct lockset *, unsigned i);
 void lockset_remove(struct machine_step *, struct lockset *, unsigned i);
 /* Puts anew what was changed in place; neither `waits` nor `ordinal`. */
 void lockset_put(struct machine_step *, struct lockset *, unsigned i);

@@ -151,6 +151,8 @@ lockset_hold(struct machine_step *s, struct lockset *set, const struct tree_lock
 	struct tree_lock l = *want, *own;
 	struct tree_locks all;
 
+	for (unsigned i = 0; i < set->n_held; i++)
+		assert(!tree_locks_conflict(&set->locks[i], want)); /* L1 */
 	tree_locks_get(s->txn, &all);
 	l.token = ++all.token;
 	tree_locks_put(s->txn, &all);
@@ -198,6 +200,26 @@ lockset_grant(struct machine_step *s, struct lockset *set)
 		/* A grant may convert, and so free, what its owner held. */
 		i = set->n_held;
 	}
+}
+
+/* govfs-consistency(7) L1.  Each caller selects its rows by one of these reasons, so no command
+ * can fail the assert. */
+static bool
+may_pass_on(struct machine_step *s, const struct tree_lock *l)
+{
+	const bool is_by_its_host = l->session == s->c->stamp.session;
+	const bool is_forced = s->c->kind == COMMAND_lock_break;
+
+	if (is_by_its_host || is_forced || l->delay_ms != 0)
+		return true;
+	return !tree_session_get(s->txn, l->session, &(struct tree_session){0});
+}
+
+void
+lockset_release(struct machine_step *s, struct lockset *set, unsigned i)
+{
+	assert(i < set->n && may_pass_on(s, &set->locks[i]));
+	lockset_remove(s, set, i);
 }
 
 void
