@@ -484,6 +484,33 @@ test_groups(void)
 	end();
 }
 
+/* A walk remembers where it found no rows, and a changed record then becomes a row there. */
+static void
+test_rows_among_packs(void)
+{
+	unsigned n_wrong = 0;
+
+	begin(false);
+	raise_level();
+	for (unsigned i = 0; i < 600; i++)
+		put(dirs[0], some(N_NAMES), "port", 100);
+	for (uint64_t rev = 5 * PAST_BLOCK; rev > 2 * PAST_BLOCK; rev -= 1 + some(3)) {
+		const uint64_t ino = command_on(0, dirs[0], some(N_NAMES)).node;
+
+		store_release(txns[PACKED]);
+		(void)record_before(txns[PACKED], dirs[0], rev);
+		(void)record_after(txns[PACKED], PAST_BLOCK);
+		n_wrong += apply((struct command){.kind = COMMAND_note, .expect = rev,
+		    .data = slice_str("why")}).err != 0;
+		n_wrong += record_after(txns[PACKED], rev - 1) != rev ||
+		    record_before(txns[PACKED], dirs[0], rev + 1) != rev ||
+		    !lookup_agrees(txns[PACKED], ino, rev - 1);
+	}
+	ok(n_wrong == 0 && histories_agree(txns[PACKED]),
+	    "a record that leaves its pack is found by the transaction that has read the pack");
+	end();
+}
+
 static void
 test_erasure(void)
 {
@@ -568,6 +595,7 @@ main(int argc, char **argv)
 	test_compression();
 	test_upgrade(argc > 1 ? (unsigned)strtoul(argv[1], NULL, 0) : 3000);
 	test_groups();
+	test_rows_among_packs();
 	test_erasure();
 	return done_testing();
 }

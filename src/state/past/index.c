@@ -10,6 +10,8 @@
 #include "command/command.h"
 #include "past/pack.h"
 
+enum { RECENT_ROWS = 12 }; /* that add_row() searches for a duplicate */
+
 static uint64_t
 ino_at(struct slice nodes, size_t i)
 {
@@ -258,6 +260,20 @@ index_add(struct store_txn *txn, struct tree_meta *meta, const struct record *ad
 	unindexed_put(txn, &u);
 }
 
+/* Most records repeat their file, and the directories of the record before: sort fewer rows. */
+static void
+add_row(struct buf *b, struct row row)
+{
+	const struct row *rows = (const void *)b->ptr;
+	const size_t n = b->len / sizeof(row);
+
+	for (size_t i = n; i > 0 && n - i < RECENT_ROWS; i--) {
+		if (rows[i - 1].ino == row.ino && rows[i - 1].block == row.block)
+			return;
+	}
+	buf_raw(b, &row, sizeof(row));
+}
+
 void
 index_note_gone(struct buf *gone, const struct record *r)
 {
@@ -266,10 +282,10 @@ index_note_gone(struct buf *gone, const struct record *r)
 	struct slice value;
 
 	for (reader_init(&values, r->values); record_value_next(&values, &row.ino, &value);)
-		buf_raw(gone, &row, sizeof(row));
+		add_row(gone, row);
 	for (size_t i = 0; i < r->nodes.len / sizeof(row.ino); i++) {
 		row.ino = ino_at(r->nodes, i);
-		buf_raw(gone, &row, sizeof(row));
+		add_row(gone, row);
 	}
 }
 

@@ -13,6 +13,7 @@
 
 #include <sys/param.h>
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "past/lz.h"
@@ -178,20 +179,38 @@ pack_peek(struct store_txn *txn, uint64_t rev, struct slice *ret)
 }
 
 uint64_t
+pack_after_in_block(struct store_txn *txn, uint64_t rev)
+{
+	const uint64_t block = (rev + 1) / PAST_BLOCK;
+	const struct pack *cached = find_cached(txn, block);
+	struct pack_header h;
+
+	assert(rev != UINT64_MAX);
+	if (cached != NULL)
+		h.present = cached->present;
+	else if (!header_get(txn, block, &h))
+		return 0;
+	h.present &= ~(bit_of(rev + 1) - 1);
+	return h.present == 0 ? 0 : block * PAST_BLOCK + (unsigned)__builtin_ctz(h.present);
+}
+
+uint64_t
 pack_after(struct store_txn *txn, uint64_t rev)
 {
 	struct slice key, value;
 	struct pack_header h;
+	uint64_t found;
 	struct key k;
 
-	if (rev++ == UINT64_MAX)
+	if (rev == UINT64_MAX)
 		return 0;
-	for (uint64_t block = rev / PAST_BLOCK;
+	found = pack_after_in_block(txn, rev);
+	if (found != 0)
+		return found;
+	for (uint64_t block = (rev + 1) / PAST_BLOCK + 1;
 	    store_seek(txn, schema_prefix(&k, FAMILY_PACK, 2, block, 0), false, &key, &value) &&
 	    schema_parse(key, FAMILY_PACK, &block, NULL, NULL) && header_get(txn, block, &h);
 	    block++) {
-		if (block == rev / PAST_BLOCK)
-			h.present &= ~(bit_of(rev) - 1);
 		if (h.present != 0)
 			return block * PAST_BLOCK + (unsigned)__builtin_ctz(h.present);
 	}

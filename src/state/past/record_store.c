@@ -19,6 +19,11 @@ record_row_next(struct store_txn *txn, uint64_t rev, uint64_t *ret_rev, struct s
 	struct slice key;
 	struct key k;
 
+	/* A lookup is cheaper than a seek, but only a seek notices an interrupt. */
+	if ((rev + 1) % PAST_BLOCK != 0 && store_get(txn, record_key(&k, rev + 1), ret)) {
+		*ret_rev = rev + 1;
+		return true;
+	}
 	return store_seek(txn, record_key(&k, rev), true, &key, ret) &&
 	    schema_parse(key, FAMILY_RECORD, ret_rev, NULL, NULL);
 }
@@ -38,23 +43,43 @@ record_load(struct store_txn *txn, uint64_t rev, struct slice *ret)
 	return true;
 }
 
+/* The revisions after `rev' and before the returned one are known to have no rows. */
+static uint64_t
+rowless_until(struct store_txn *txn, uint64_t rev)
+{
+	const struct record_cache *cache = store_memo(txn);
+
+	return cache != NULL && rev >= cache->rowless_after ? cache->rowless_before : 0;
+}
+
 /* Returns the next revision, or 0.  `ret_row' is empty if that record is packed. */
 static uint64_t
 find_next(struct store_txn *txn, uint64_t rev, struct slice *ret_row)
 {
+	struct record_cache *cache = store_memo(txn);
+	const uint64_t rowless = rowless_until(txn, rev);
 	uint64_t row = 0, packed;
 	struct slice record;
 
 	*ret_row = SLICE_EMPTY;
-	if (rev != UINT64_MAX && pack_peek_cached(txn, rev + 1, &record))
+	if (rev == UINT64_MAX)
+		return 0;
+	if (pack_peek_cached(txn, rev + 1, &record))
 		return rev + 1;
+	if (rev + 1 < rowless && (packed = pack_after(txn, rev)) != 0 && packed < rowless)
+		return packed;
 	if (!record_row_next(txn, rev, &row, &record))
 		return pack_after(txn, rev);
 	packed = row == rev + 1 ? 0 : pack_after(txn, rev);
-	if (packed != 0 && packed < row)
-		return packed;
-	*ret_row = record;
-	return row;
+	if (packed == 0 || packed > row) {
+		*ret_row = record;
+		return row;
+	}
+	if (cache != NULL) {
+		cache->rowless_after = rev;
+		cache->rowless_before = row;
+	}
+	return packed;
 }
 
 bool
@@ -70,7 +95,12 @@ record_load_in_block(struct store_txn *txn, uint64_t block, uint64_t rev, uint64
 {
 	if (rev >= (block + 1) * PAST_BLOCK - 1)
 		return false;
-	*ret_rev = find_next(txn, MAX(rev, MAX(block * PAST_BLOCK, 1) - 1), ret);
+	rev = MAX(rev, MAX(block * PAST_BLOCK, 1) - 1);
+	if (rowless_until(txn, rev) >= (block + 1) * PAST_BLOCK) {
+		*ret_rev = pack_after_in_block(txn, rev);
+		return *ret_rev != 0 && pack_peek(txn, *ret_rev, ret);
+	}
+	*ret_rev = find_next(txn, rev, ret);
 	return *ret_rev != 0 && *ret_rev / PAST_BLOCK == block &&
 	    (ret->len != 0 || pack_peek(txn, *ret_rev, ret));
 }
@@ -105,8 +135,11 @@ record_last(struct store_txn *txn, uint64_t before)
 void
 record_overwrite(struct store_txn *txn, uint64_t rev, struct slice record)
 {
+	struct record_cache *cache = store_memo(txn);
 	struct key k;
 
+	if (cache != NULL)
+		cache->rowless_before = MIN(cache->rowless_before, rev);
 	store_put(txn, record_key(&k, rev), record);
 	(void)pack_remove(txn, rev);
 	record_cache_forget(txn, rev);
