@@ -6,13 +6,15 @@ tests/releases) is first built with CFLAGS.  Do not pass a directory of tests/bu
 programs are not optimized.
 
 The two builds take turns, and the one that goes first alternates.  A ratio is the geometric mean
-of the rounds' ratios, this build to the other, with two standard errors.
+of the rounds' ratios, this build to the other, with two standard errors.  A row about
+the longest or largest value shows the maximum of the rounds; the others show the median.
 
-PARTS (default: files etcd observer), ROUNDS (8), SECONDS_EACH (2), HISTORY_MIB (32, the budget),
-OBSERVERS (4), PACED_SECONDS (8 for each round of the observers), BENCH_DIR (/var/tmp).
+PARTS (default: fresh full latency etcd observer), ROUNDS (8), SECONDS_EACH (2), HISTORY_MIB (32,
+the budget), OBSERVERS (4), PACED_SECONDS (8 for each round of the observers), BENCH_DIR (/var/tmp).
 The part "etcd" needs etcd's client: run `examples/deps bench`.
 """
 import collections
+import concurrent.futures
 import contextlib
 import math
 import os
@@ -29,7 +31,7 @@ import fleet
 from fleet import Fleet, Meter
 
 SOURCE = os.path.realpath(fleet.HERE + '/../..')
-PARTS = (os.environ.get('PARTS') or 'files etcd observer').split()
+PARTS = (os.environ.get('PARTS') or 'fresh full latency etcd observer').split()
 ROUNDS = int(os.environ.get('ROUNDS') or 8)
 SECONDS = os.environ.get('SECONDS_EACH') or '2'
 HISTORY_BYTES = int(os.environ.get('HISTORY_MIB') or 32) << 20
@@ -95,9 +97,17 @@ class Cluster(Fleet):
         got = load()
         if got['rate'] == 0:
             sys.exit(f'releases: {label}: no write finished; raise SECONDS_EACH')
-        return {f'{label}: writes per second': got['rate'],
-                f'{label}: CPU of the servers (ms per write)':
-                    sum(meter.per_event(got['rate'] * float(SECONDS), None))}
+        figures = {'writes per second': got['rate'],
+                   'CPU of the servers (ms per write)':
+                       sum(meter.per_event(got['rate'] * float(SECONDS), None)),
+                   'largest heap of a govfsd (MiB)': self.largest_heap_mib()}
+        if 'max' in got:
+            figures['longest write (ms)'] = got['max'] / 1e3
+        return {f'{label}: {name}': value for name, value in figures.items()}
+
+    def largest_heap_mib(self) -> float:
+        return max(fleet.memory_mib([int(self.cluster('pid', str(host)))])
+                   for host in range(1, fleet.VOTERS + 1))
 
     def watched_writes(self, label: str) -> Figures:
         return self.throughput(label, lambda: self.files('watched', SECONDS, '64'))
@@ -133,24 +143,32 @@ def compare(measure: Callable[[int], Figures]) -> None:
             for label, value in measure(side).items():
                 rows[label][side].append(value)
     for label, sides in rows.items():
-        other, this = (fleet.show(statistics.median(values)) for values in sides)
+        summarize = max if 'longest' in label or 'largest' in label else statistics.median
+        other, this = (fleet.show(summarize(values)) for values in sides)
         print(f'| {label} | {other} | {this} | {format_ratio(*sides)} |', flush=True)
 
 
-def compare_files(top: str, builds: list[str], stack: contextlib.ExitStack) -> None:
+def compare_fresh(top: str, builds: list[str], stack: contextlib.ExitStack) -> None:
     def fresh(side: int) -> Figures:
         with running_cluster(top, builds[side]) as cluster:
             return cluster.watched_writes('Watched files, new cluster')
 
-    def one_client(side: int) -> Figures:
-        got = run_load(fleet.GOVBENCH, 'put', SECONDS, '1', clusters[side].directories()[0])
-        return {'One client at a follower: median latency (ms)': got['p50'] / 1e3}
-
     compare(fresh)
+
+
+def compare_full(top: str, builds: list[str], stack: contextlib.ExitStack) -> None:
     clusters = [stack.enter_context(running_cluster(top, build)) for build in builds]
     for cluster in clusters:
         cluster.fill_history(lambda cluster=cluster: cluster.files('shared', SECONDS, '64'))
     compare(lambda side: clusters[side].watched_writes('Watched files, full history'))
+
+
+def compare_latency(top: str, builds: list[str], stack: contextlib.ExitStack) -> None:
+    def one_client(side: int) -> Figures:
+        got = run_load(fleet.GOVBENCH, 'put', SECONDS, '1', clusters[side].directories()[0])
+        return {'One client at a follower: median latency (ms)': got['p50'] / 1e3}
+
+    clusters = [stack.enter_context(running_cluster(top, build)) for build in builds]
     compare(one_client)
 
 
@@ -160,12 +178,20 @@ def compare_etcd(top: str, builds: list[str], stack: contextlib.ExitStack) -> No
             f"etcd's clients, {connections} connections, full history",
             lambda: clusters[side].keys('shared', SECONDS, '64', connections))
 
+    def pause(side: int) -> Figures:
+        cluster = clusters[side]
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            writer = pool.submit(run_load, fleet.GOVBENCH, 'gap', SECONDS, cluster.directories()[0])
+            cluster.keys('shared', SECONDS, '64', '3')
+        return {"One writer beside etcd's clients: longest pause (ms)": writer.result()['gap']}
+
     clusters = [stack.enter_context(running_cluster(top, build)) for build in builds]
     for cluster in clusters:
         cluster.cluster('etcd')
         cluster.fill_history(lambda cluster=cluster: cluster.keys('shared', SECONDS, '64', '3'))
     compare(lambda side: puts(side, '64'))
     compare(lambda side: puts(side, '3'))
+    compare(pause)
 
 
 def observer_meter(cluster: Cluster) -> Meter:
@@ -235,7 +261,8 @@ def print_heading(builds: list[str]) -> None:
 
 
 def main(args: list[str]) -> None:
-    parts = {'files': compare_files, 'etcd': compare_etcd, 'observer': compare_observers}
+    parts = {'fresh': compare_fresh, 'full': compare_full, 'latency': compare_latency,
+             'etcd': compare_etcd, 'observer': compare_observers}
     if len(args) > 1 or any(arg.startswith('-') for arg in args) or not set(PARTS) <= set(parts):
         sys.exit(__doc__)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit('releases: terminated'))
