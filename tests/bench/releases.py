@@ -38,6 +38,7 @@ HISTORY_BYTES = int(os.environ.get('HISTORY_MIB') or 32) << 20
 OBSERVERS = int(os.environ.get('OBSERVERS') or 4)
 PACED_SECONDS = os.environ.get('PACED_SECONDS') or '8'
 FILL_SECONDS = 600
+FLUSH_SECONDS = 5.5  # until a host has flushed its commit buffer
 
 Figures = dict[str, float]
 
@@ -214,6 +215,7 @@ def compare_paced(clusters: list[Cluster], label: str, n_watchers: int) -> None:
              *cluster.directories()[:n_watchers]])) for cluster in clusters]
         for load in loads:
             fleet.read_figures(load)
+        time.sleep(FLUSH_SECONDS)  # or the last writes would count as idle use
         meters = [observer_meter(cluster) for cluster in clusters]
         time.sleep(float(PACED_SECONDS))
         idle = [meter.per_second() for meter in meters]
