@@ -89,7 +89,7 @@ struct kname *name_find(struct kview *, uint64_t dir, struct slice name);
 /* A name that the overlay doesn't have yet. */
 struct kname *name_make(struct kview *, uint64_t dir, struct slice name,
     uint64_t ino);
-void name_taken(struct kview *, struct store_txn *, uint64_t ino); /* from that node */
+void name_taken(struct kview *, struct store_txn *, uint64_t dir, uint64_t ino); /* from ino */
 /* Drops what is kept of the name when that is shown as committed. */
 void name_tidy(struct kview *, struct store_txn *, struct kname *);
 
