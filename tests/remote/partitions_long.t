@@ -47,8 +47,9 @@ like "$(by_root sync config/link 2>&1; echo "exit $?")" '*in the partition team*
     'also through a symbolic link'
 ln -sr "$A/team/config" "$A/config/relative"
 ln -s "$(mount_of 1 team)/config" "$A/config/absolute"
+ln -s "$(dirname "$(mount_of 1 team)")" "$A/config/mounts"
 for option in '' --all --loaded; do
-	for path in config/{relative,absolute}/x; do
+	for path in config/{relative,absolute,mounts/team/config}/x; do
 		like "$(by_root sync ${option:+"$option"} "$path" 2>&1; echo "exit $?")" \
 		    "gov: $path: *leads out of*exit 1" "sync $option refuses $path, which leaves the tree"
 	done

@@ -16,19 +16,29 @@
 
 struct sync_lookup {
 	struct read_cursor cursor;
-	bool names_partition; /* the target of a link on the path has a partition's name in it */
+	bool names_partition; /* the path, or the target of a link on it */
 };
+
+static bool
+has_partition_name(struct store_txn *txn, struct slice path)
+{
+	struct slice name;
+
+	while ((name = path_next(&path)).len != 0) {
+		if (tree_is_partition_link(txn, name))
+			return true;
+	}
+	return false;
+}
 
 static void
 note_link(struct read_cursor *c)
 {
 	struct sync_lookup *l = container_of(c, struct sync_lookup, cursor);
-	struct slice target, name;
+	struct slice target;
 
-	if (past_content(c->query->txn, c->node.ino, &target) != 0)
-		return;
-	while ((name = path_next(&target)).len != 0)
-		l->names_partition |= tree_is_partition_link(c->query->txn, name);
+	if (past_content(c->query->txn, c->node.ino, &target) == 0)
+		l->names_partition |= has_partition_name(c->query->txn, target);
 }
 
 /*
@@ -42,8 +52,12 @@ refuse_partition(struct query *q, struct slice *ret_bytes)
 {
 	struct sync_lookup l = {.cursor.on_link = note_link};
 	struct query lookup = *q;
+	char path[LIMIT_PATH];
+	size_t len;
 	int err;
 
+	if (history_get_path(q->request, "path", path, sizeof(path), &len))
+		l.names_partition = has_partition_name(q->txn, slice_of(path, len));
 	lookup.reply = json_object();
 	if (lookup.reply == NULL)
 		return -ENOMEM;
