@@ -143,6 +143,19 @@ exits() {
 	is "$status" "$want" "$tap_text"
 }
 
+# known_fault NUMBER GOT SYMPTOM WANT DESCRIPTION: an expected failure, for a row of
+# docs/known-faults.md.  Any result other than the symptom fails the script, also the right one.
+known_fault() {
+	if [ "$2" = "$3" ]; then
+		tap_n=$((tap_n + 1))
+		printf 'not ok %d - %s # TODO known fault %d\n' "$tap_n" "$5" "$1" >&"$tap_out"
+	elif [ "$2" = "$4" ]; then
+		result 1 "known fault $1 has not appeared; if it is repaired, remove its row"
+	else
+		is "$2" "$3" "known fault $1 has its documented symptom"
+	fi
+}
+
 skip() {
 	tap_n=$((tap_n + 1))
 	printf 'ok %d - # SKIP %s\n' "$tap_n" "$*" >&"$tap_out"
