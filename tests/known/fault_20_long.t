@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# T7: a large file leaves the leader through an uplink that has just slowed to 128 kbit/s.
+# shellcheck disable=SC2317
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+. "$GOV_SRC/tests/wan.sh"
+wan_up a b b
+cluster_up 3
+make_leader 1
+for i in 2 3; do hold_lock $i; done
+
+has_lost_session() { grep -q 'was not renewed' "$DIR"/[123]/log; }
+has_arrived() { cmp -s "$tmp/large" "$(host "$1")/config/large"; }
+is_decided() { has_lost_session || { has_arrived 2 && has_arrived 3; }; }
+
+head -c 900000 /dev/urandom > "$tmp/large"
+wan 10 0.128
+gov put "$(host 1)/config/large" < "$tmp/large" &> /dev/null {tap_out}>&- {tap_err}>&- &
+wait_for 30 is_decided
+wan 0
+sessions=kept
+! has_lost_session || sessions=lost
+known_fault 20 $sessions lost kept 'T7: every voter keeps its session'
+done_testing
