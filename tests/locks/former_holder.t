@@ -9,7 +9,8 @@ OLD=$(host 1) NEW=$(host 2)
 D=$OLD/config/app
 mkdir -p "$D/dir" "$tmp/source" "$OLD/config/live"
 gov attr "$OLD/config/live" gov.lifetime ttl=1h
-for name in f appended early late before dir/f; do echo first > "$D/$name"; done
+for name in f appended early late before shared dir/f; do echo first > "$D/$name"; done
+flock -s "$D/shared" true
 ln -s first "$D/link"
 echo former > "$tmp/source/f"
 # shellcheck disable=SC2034 # the former holder reads it
@@ -46,7 +47,7 @@ sync_host "$NEW" && echo other > "$NEW/config/app/before"
 echo moved > "$NEW/config/app/staged" && sync_host "$OLD"
 
 gov lock --break "$NEW/locks/job"
-successor 'for name in f appended early late dir/f new; do echo successor > $name; done
+successor 'for name in f appended early late shared dir/f new; do echo successor > $name; done
     ln -sfn successor link; mv staged moved; echo pid > ../../locks/job'
 
 ways=('echo former > f' ': > f' 'echo former 1<> f' 'cp $tmp/source/f f' 'install $tmp/source/f f'
@@ -64,10 +65,15 @@ is "$(grep -c 'lost its lock on /locks/job.*takes the lock again' "$DIR/1/log")"
 nok 'L9: a descriptor from before the loss is fenced' former 'echo former >&8'
 nok 'L9: so is a write from before the loss' former ': > $tmp/close; wait $late'
 is "$(shows early) $(shows late)" 'successor successor' 'L9: and both files are intact'
+for way in ': > shared' 'false > shared' 'truncate -s 0 shared'; do
+	former "$way"
+	is "$(shows shared)" successor "L9: a data file that was once locked survives '$way'"
+done
 successor 'flock ../../locks/second sh -c "echo pid > ../../locks/second"'
 ok 'the lock file of another job can be emptied' former '(exec 7> $OLD/locks/second && flock 7)'
 successor 'flock job.lock sh -c "echo h2, pid 4242 > job.lock"; touch unused.lock'
-ok 'also outside /locks, whatever it holds' former '(exec 7> job.lock && flock 7)'
+ok 'also outside /locks, whatever it holds' former '(exec 7> job.lock && flock 7 && echo h1 >&7)'
+is "$(shows job.lock)" h1 'and the job writes to it'
 ok 'and before its first lock' former '(exec 7> unused.lock && flock 7)'
 nok "L9: a directory with the successor's files stays" former 'mv dir old'
 nok "L9: so does the successor's link" former 'ln -sfn former link'
@@ -110,6 +116,15 @@ former 'kill $child; rm $OLD/locks/deleted'
 successor 'echo second > new'
 ok 'a holder that deletes its own lock file is not fenced' former 'echo own > new && sync new'
 former 'exec 9>&-'
+
+former 'echo first > data && exec 9< data && flock 9 && exec 8> app.lock && flock 8'
+successor 'rm data app.lock; flock data sh -c "echo successor > data"; flock app.lock true'
+nok "L9: the successor's data file stays, although the deleted lock file had its name" \
+    former 'rm data'
+former 'exec 9<&-'
+reload
+ok 'an empty lock file can be deleted again, also after a reload' former 'rm app.lock'
+former 'exec 8>&-'
 
 # The validator holds the former holder's save until the successor has written.
 mkdir -p "$DIR"/{1,2}/checks "$OLD/config/checked"
