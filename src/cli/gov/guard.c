@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
@@ -44,8 +45,8 @@
 struct lock_lease {
 	int fd;
 	_Atomic uint64_t until_ns; /* clock_now_ns(); 0: lost */
-	uint64_t answered_ns;	   /* the same, by the last answer alone */
-	_Atomic uint64_t short_ms; /* what was left when a reload lowered the TTL; 0: none has */
+	uint64_t earliest_ns, latest_ns; /* the bounds of that end, by the last answer alone */
+	_Atomic uint64_t length_ms;	 /* what was left when the end last moved */
 };
 
 struct lock_guard {
@@ -334,13 +335,11 @@ static void
 take_steps(struct lock_guard *g)
 {
 	uint64_t now = clock_now_ns(), left = left_ms(&g->lease);
-	const uint64_t short_ms = g->lease.short_ms;
+	const uint64_t length_ms = g->lease.length_ms, need_ms = MIN(g->need_ms, length_ms / 2);
 	pid_t refuses;
 	int signal;
 
-	if (short_ms != 0 && g->need_ms > short_ms / 2)
-		g->need_ms = short_ms / 2;
-	if (g->begun_ns == 0 && left <= g->need_ms && g->command != 0) {
+	if (g->begun_ns == 0 && left <= need_ms && g->command != 0) {
 		fprintf(stderr,
 		    "gov: the lock is being lost (%" PRIu64 " ms left); terminating the command\n",
 		    left);
@@ -369,18 +368,20 @@ take_steps(struct lock_guard *g)
 static void
 ask_lease(struct lock_lease *l)
 {
-	uint64_t begun_ns = clock_now_ns(), ns;
+	uint64_t begun_ns = clock_now_ns(), ns, latest_ns;
 
 	if (ioctl(l->fd, GOVFS_IOC_LEASE, &ns) != 0) {
 		l->until_ns = 0;
 		return;
 	}
-	/* The end of a lease moves back only with a lower session_ttl_ms. */
-	if (clock_now_ns() + ns < l->answered_ns)
-		l->short_ms = ns / NS_PER_MS;
-	l->answered_ns = begun_ns + ns;
-	if (l->answered_ns > l->until_ns)
-		l->until_ns = l->answered_ns;
+	/* A renewal or a reload moves the end, and shows a lower session_ttl_ms. */
+	latest_ns = clock_now_ns() + ns;
+	if (latest_ns < l->earliest_ns || begun_ns + ns > l->latest_ns)
+		l->length_ms = ns / NS_PER_MS;
+	l->earliest_ns = begun_ns + ns;
+	l->latest_ns = latest_ns;
+	if (l->earliest_ns > l->until_ns)
+		l->until_ns = l->earliest_ns;
 }
 
 static void *
