@@ -160,6 +160,13 @@ waits_for_level(struct engine *engine)
 }
 
 bool
+importer_is_pending(const char *state_dir)
+{
+	return importer.begun ? !importer.over || !is_outcome_recorded() :
+	    importer_is_due(state_dir);
+}
+
+bool
 importer_busy(uv_loop_t *loop, struct engine *engine, const char *state_dir,
     const char *mountpoint)
 {
@@ -173,7 +180,7 @@ importer_busy(uv_loop_t *loop, struct engine *engine, const char *state_dir,
 	int err;
 
 	if (importer.begun)
-		return !importer.over || !is_outcome_recorded();
+		return importer_is_pending(state_dir);
 	importer.over = !find_backup(state_dir, path);
 	if (!importer.over && waits_for_level(engine))
 		return true;

@@ -19,6 +19,8 @@ int importer_main(const char *state_dir, const char *mountpoint);
  * where it belongs.  Who succeeds another daemon finds it where that had it.
  * Errors are logged. */
 int importer_place(const char *state_dir, bool succeeds, char *ret, size_t len);
+/* Is an import due, running, or its failure not yet recorded? */
+bool importer_is_pending(const char *state_dir);
 /* Once changes are taken: begins, if gov init has left a backup there.  True until
  * that is over; ask again. */
 bool importer_busy(uv_loop_t *, struct engine *, const char *state_dir, const char *mountpoint);
