@@ -88,13 +88,15 @@ final_changes(const struct partition_args *args, const json_t *partition)
 	return changes;
 }
 
-/* A conflict is no failure: the caller reads the table again. */
+/* A conflict is no failure: the caller reads the table again.  A directory is not empty if an
+ * agent has added a file to it just before the commit. */
 static int
-commit_step(const struct partition_args *args, json_t *changes)
+commit_step(const struct partition_args *args, json_t *changes, bool is_late)
 {
 	json_t *reply = gov_call(args->root, table_request(changes));
-	int code = gov_refusal(reply) == REFUSAL_conflict ? EXIT_OK :
-	    gov_fail_reply(args->name, reply);
+	const bool is_conflict = gov_refusal(reply) == REFUSAL_conflict ||
+	    (gov_refusal(reply) == REFUSAL_not_empty && !is_late);
+	int code = is_conflict ? EXIT_OK : gov_fail_reply(args->name, reply);
 
 	json_decref(reply);
 	return code;
@@ -123,12 +125,12 @@ advance_deletion(const struct partition_args *args, const json_t *partition, boo
 	if (!field_is(partition, "state", "deleting"))
 		return commit_step(args, table_add_tombstone(json_pack("[o]",
 		    table_update_record(partition, json_pack("{s:s}", "state", "deleting"))),
-		    gov_str(json_object_get(partition, "record"), "id")));
+		    gov_str(json_object_get(partition, "record"), "id")), is_late);
 	if (name_hosts_with_data(partition, hosts, sizeof(hosts))) {
 		(void)poll(NULL, 0, TABLE_POLL_MS);
 		return is_late ? report_timeout(args, partition, hosts) : EXIT_OK;
 	}
-	return commit_step(args, final_changes(args, partition));
+	return commit_step(args, final_changes(args, partition), is_late);
 }
 
 static void
