@@ -117,6 +117,14 @@ successor 'echo second > new'
 ok 'a holder that deletes its own lock file is not fenced' former 'echo own > new && sync new'
 former 'exec 9>&-'
 
+former 'exec 9> job.lock && flock 9'
+gov lock --break "$NEW/config/app/job.lock"
+successor 'flock job.lock sh -c "echo h2, pid 4242 > job.lock"'
+ok 'a lock file with any text can be reopened, locked and written' \
+    former 'exec 9> job.lock && flock 9 && echo h1 >&9 && sync job.lock'
+is "$(shows job.lock)" h1 'and has only the new text'
+former 'exec 9>&-'
+
 former 'echo first > data && exec 9< data && flock 9 && exec 8> app.lock && flock 8'
 successor 'rm data app.lock; flock data sh -c "echo successor > data"; flock app.lock true'
 nok "L9: the successor's data file stays, although the deleted lock file had its name" \

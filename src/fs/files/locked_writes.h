@@ -19,8 +19,8 @@ bool locked_writes_settle(struct files *, uint64_t lock_node);
 bool locked_writes_are_due(const struct draft *);
 /* The lock passes on without the writes that are due, so they must not overwrite later ones. */
 void locked_writes_abandon(struct files *, struct draft *);
-/* A fence is about to end.  What it would refuse now must not be committed afterwards. */
-void locked_writes_void_fenced(struct files *);
+/* That handle's fence is about to end.  What it would refuse now must not be committed later. */
+void locked_writes_void_fenced(struct files *, const struct handle *lost);
 /* The draft's commit is about to be sent.  A release must not overtake its validation. */
 void locked_writes_sending(struct files *, struct draft *);
 /* True: a validator has rejected a release's commit, and the writer may still complete the file. */
