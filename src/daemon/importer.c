@@ -6,6 +6,7 @@
 #include "importer.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -51,6 +52,17 @@ importer_is_due(const char *state_dir)
 	return find_backup(state_dir, path);
 }
 
+/* During a reload, nobody answers the requests of the mount at that path. */
+static bool
+exists_without_request(const char *path)
+{
+	const int fd = open(path, O_PATH | O_CLOEXEC);
+
+	if (fd >= 0)
+		(void)close(fd);
+	return fd >= 0;
+}
+
 int
 importer_place(const char *state_dir, bool succeeds, char *ret, size_t len)
 {
@@ -59,7 +71,7 @@ importer_place(const char *state_dir, bool succeeds, char *ret, size_t len)
 	int err;
 
 	snprintf(ret, len, "%s/importing", state_dir);
-	there = access(ret, F_OK) == 0;
+	there = exists_without_request(ret);
 	if (there && !succeeds && attach_clear_dead(ret) == 0)
 		(void)rmdir(ret);
 	if (succeeds ? !there : !find_backup(state_dir, path)) {

@@ -24,6 +24,9 @@ start 1 "$tmp/mount"
 wait_for 12 grep -qE 'is mounted|govfsd: mounting' "$tmp/log1"
 nok 'nothing is mounted without a quorum' mountpoint -q "$tmp/mount"
 ok 'the log names the remedy' grep -q 'start the other voters' "$tmp/log1"
+kill -HUP "${daemons[0]}"
+has_warned_twice() { [ "$(grep -c 'start the other voters' "$tmp/log1")" = 2 ]; }
+ok 'a reload works meanwhile' wait_for 6 has_warned_twice
 start 2 --no-mount
 wait_for 12 mountpoint -q "$tmp/mount"
 is "$(cat "$tmp/mount/config/f")" restored 'the mount appears with the imported tree'
