@@ -9,14 +9,17 @@ cluster add observer > /dev/null || bail_out 'no observer joins'
 far=$(host 1)/config/beat here=$(host 2)/config/beat
 mkdir "$far" && gov attr "$far" gov.lifetime ttl=5s && gov sync --all "$far" > /dev/null
 
+writers=()
 while :; do
 	echo up > "$here/next" && mv "$here/next" "$here/renamed"
 	sleep 1
-done &> /dev/null &
+done &> /dev/null {tap_out}>&- {tap_err}>&- &
+writers+=($!)
 while :; do
 	echo up > "$here/in_place"
 	sleep 1
-done &> /dev/null &
+done &> /dev/null {tap_out}>&- {tap_err}>&- &
+writers+=($!)
 wait_for 6 test -s "$far/renamed" -a -s "$far/in_place"
 inode=$(stat -c %i "$far/in_place")
 
@@ -28,4 +31,5 @@ known_fault 23 "$([ -e "$far/renamed" ] && echo alive || echo expired)" expired 
     'the file of a waiting heartbeat stays'
 wait_for 12 test -s "$(host 2)/config/large4"
 is "$(stat -c %i "$far/in_place")" "$inode" 'the workaround: a file that is written in place stays'
+kill "${writers[@]}"
 done_testing
