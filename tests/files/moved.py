@@ -65,10 +65,21 @@ def chmod_by_path_descriptor():
     yield os.readlink(path)
 
 
+def openat2(path, flags):
+    how = struct.pack('QQQ', flags, 0, 0)
+    fd = ctypes.CDLL(None, use_errno=True).syscall(437, -100, path.encode(), how, len(how))
+    if fd < 0:
+        raise OSError(ctypes.get_errno(), path)
+    return fd
+
+
+def append_by_openat2():
+    yield attempt(openat2, NEW, os.O_WRONLY | os.O_APPEND)
+
+
 def append_after_openat2(signal):
     """As a container runtime does.  The next call has a retry of its own."""
-    how = struct.pack('QQQ', os.O_PATH, 0, 0)
-    fd = ctypes.CDLL(None).syscall(437, -100, NEW.encode(), how, len(how))
+    fd = openat2(NEW, os.O_PATH)
     yield os.readlink(f'/proc/self/fd/{fd}') == NEW
     touch(f'{signal}.opened')
     await_file(signal)

@@ -94,6 +94,7 @@ move
 stick
 like "$(call claim_after_opens)" '@(EIO|ENOENT) @(EIO|ENOENT) @(EIO|ENOENT)' \
     'F6: a stuck host cannot claim a claimed job, also after it has opened the new name'
+is "$(call append_by_openat2)" EIO 'F14: openat2(2) for writing gives EIO there, like open(2)'
 is_pending
 
 # ---- Descriptors, watches and mounts get the file itself ----
