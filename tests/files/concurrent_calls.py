@@ -65,9 +65,19 @@ def opened(path, flags, **more):
         os.close(fd)
 
 
+def walk(path, flags):
+    """The kernel reads a link and creates its target in two steps, also on a local disk."""
+    creates_target = flags & (os.O_CREAT | os.O_EXCL) == os.O_CREAT
+    if creates_target and path.startswith(OPTIONS.local) and os.path.islink(path):
+        path = os.path.join(os.path.dirname(path), os.readlink(path))
+        yield
+    return path
+
+
 def write(name, flags):
     def run(root, n):
-        with opened(f'{root}/{name}', flags) as fd:
+        path = yield from walk(f'{root}/{name}', flags)
+        with opened(path, flags) as fd:
             yield
             os.write(fd, content(n))
     return run
@@ -102,7 +112,8 @@ def lock_with_fcntl(fd, is_local):
 
 def record(lock):
     def run(root, n):
-        with opened(f'{root}/a', os.O_RDWR | os.O_CREAT) as fd:
+        path = yield from walk(f'{root}/a', os.O_CREAT)
+        with opened(path, os.O_RDWR | os.O_CREAT) as fd:
             yield
             lock(fd, root.startswith(OPTIONS.local))
             os.lseek(fd, 0, os.SEEK_END)
@@ -110,6 +121,11 @@ def record(lock):
             os.write(fd, content(n))
             os.fsync(fd)
     return run
+
+
+def create(root, n):
+    path = yield from walk(f'{root}/a', os.O_CREAT)
+    os.close(os.open(path, os.O_RDONLY | os.O_CREAT, 0o644))
 
 
 def call(function, *names):
@@ -138,7 +154,7 @@ CHANGES = {
     'copy-into a': copy_into,
     'flock-record a': record(lock_with_flock),
     'fcntl-record a': record(lock_with_fcntl),
-    'create a': call(lambda p, n: os.close(os.open(p, os.O_RDONLY | os.O_CREAT, 0o644)), 'a'),
+    'create a': create,
     'mknod a': call(lambda p, n: os.mknod(p, 0o644), 'a'),
     'mkdir a': call(lambda p, n: os.mkdir(p, 0o755), 'a'),
     'mkdir a/c': call(lambda p, n: os.mkdir(p, 0o755), 'a/c'),
