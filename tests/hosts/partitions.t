@@ -98,6 +98,7 @@ ok 'the alarm clears' wait_for 5 lacks_alarm partition-no-backup
 exits 1 'set asks before it shrinks a partition' partition set team --hosts host=h1 <<< no
 exits 1 'and refuses a selector that matches no host' partition set -y team --hosts nosuch
 exits 1 'delete asks first' partition delete team <<< no
+run_actors hosts/partition_refusals.py "$(state 1)"
 ok 'the partition is deleted' partition delete -y team --timeout 5m
 is "$(find "$DIR"/[12]/{state.d,gov.d} -mindepth 1)" '' 'its hosts keep no data and no mount point'
 nok 'the link is gone' test -L "$(host 1)/team"

@@ -88,16 +88,22 @@ final_changes(const struct partition_args *args, const json_t *partition)
 	return changes;
 }
 
-/* A conflict is no failure: the caller reads the table again.  A directory is not empty if an
- * agent has added a file to it just before the commit. */
+/* A conflict is no failure until the timeout: the caller reads the table again.  A directory is not
+ * empty if an agent has added a file to it just before the commit. */
 static int
 commit_step(const struct partition_args *args, json_t *changes, bool is_late)
 {
 	json_t *reply = gov_call(args->root, table_request(changes));
-	const bool is_conflict = gov_refusal(reply) == REFUSAL_conflict ||
-	    (gov_refusal(reply) == REFUSAL_not_empty && !is_late);
-	int code = is_conflict ? EXIT_OK : gov_fail_reply(args->name, reply);
+	const enum refusal refusal = gov_refusal(reply);
+	int code = EXIT_OK;
 
+	if (refusal != REFUSAL_conflict && refusal != REFUSAL_not_empty)
+		code = gov_fail_reply(args->name, reply);
+	else if (is_late)
+		code = gov_fail("timed out: the records of the partition %s keep changing; run "
+		    "this command again", args->name);
+	else
+		(void)poll(NULL, 0, TABLE_POLL_MS);
 	json_decref(reply);
 	return code;
 }
