@@ -101,6 +101,14 @@ joins_from_archive() {
 }
 ok "a new observer begins with the archive" joins_from_archive 4 observer
 is "$(find "$(state 4)" -path '*/checkpoints/*')" "" "... and gets no tree from another host"
+is_removed() { [ "$(gov status --state "$(state "$1")" --json | jq .removed)" = true ]; }
+rejoins_from_archive() {
+	gov leave --state "$(state 4)" > /dev/null && wait_for 3 is_removed 4 &&
+	    gov join "$(invite 1 --role observer)" --state "$(state 4)" --from "$URL" \
+	    -c "$DIR/4/govfs.conf" > /dev/null && test -s "$(state 4)/store/data.mdb" &&
+	    cluster start 4 && wait_for 3 same 1 4
+}
+ok "so does a removed host that is still running" rejoins_from_archive
 ok "so does one that may vote" joins_from_archive 5 voter
 cluster remove 5
 like "$(gov join "$(invite 9)" --from "$URL" --state "$tmp/j" 2>&1)" \

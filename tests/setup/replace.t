@@ -106,6 +106,11 @@ wait_for 9 sh -c 'gov status --state "$0" --json | jq -e .removed' "$(state 2)" 
 mkdir "$tmp/etc"
 sed '/^\[members\]/,$d' "$DIR/2/govfs.conf" > "$tmp/etc/govfs.conf"
 token=$(wait_for 5 gov invite --state "$state" 2> /dev/null)
+nok 'gov join fails with a wrong token' \
+    gov join -c "$DIR/2/govfs.conf" "${token%/*}/$(tr 0-9a-f 1-9a-f0 <<< "${token##*/}")" \
+    &> "$tmp/out"
+is "$(gov status --state "$(state 2)" --json | jq .removed)" true 'and the old govfsd still runs'
+ok 'with its configuration' grep -qx '\[members\]' "$DIR/2/govfs.conf"
 ok 'gov join needs no change of a read-only govfs.conf, and accepts --state DIR/' \
     bound "$tmp/etc" "$tmp/etc" gov join -c "$tmp/etc/govfs.conf" --state "$(state 2)/" "$token" \
     &> "$tmp/out"

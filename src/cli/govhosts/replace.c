@@ -103,12 +103,26 @@ check_same_host(const struct replacement *r, const json_t *status)
 	return code;
 }
 
+/* In another PID namespace, it has no number. */
+static pid_t
+find_daemon(const struct replacement *r)
+{
+	const pid_t pid = host_pid(r->place->control);
+
+	if (pid <= 0)
+		(void)gov_fail("the govfsd for %s runs outside this container; run the command "
+		    "where govfsd runs", r->setup.state);
+	return pid;
+}
+
 static int
 stage_replacement(struct replacement *r)
 {
 	char name[NAME_MAX + 1];
 	int err;
 
+	if (find_daemon(r) <= 0)
+		return EXIT_FAILED;
 	if (!setup_can_replace(&r->setup, name))
 		return gov_fail("%s/%s cannot be moved, because it is a mount point, immutable or "
 		    "not writable; nothing was changed.  Correct that, then run the command again",
@@ -180,24 +194,18 @@ replace_reserve_key(const struct replacement *r)
 	return err == 0 ? EXIT_OK : fail_unchanged(r, err);
 }
 
-int
-replace_reuse_key(const struct replacement *r)
-{
-	const int err = link_reserved_key(r);
-
-	return err == 0 || err == -ENOENT ? EXIT_OK : fail_unchanged(r, err);
-}
-
 /* The old state has its own list of members, so it also runs with the rewritten configuration. */
 static int
 switch_state(struct replacement *r)
 {
 	const char *state = r->setup.state;
 	int err = setup_prepare(&r->setup);
+	pid_t pid;
 
 	if (err != 0)
 		return fail_unchanged(r, err);
-	if (host_end(state, host_pid(r->place->control)) != EXIT_OK)
+	pid = find_daemon(r);
+	if (pid <= 0 || host_end(state, pid) != EXIT_OK)
 		return EXIT_FAILED;
 	if (r->conf_draft[0] != '\0' && (err = durable_replace(r->conf_draft, r->conf)) != 0)
 		return gov_fail("cannot rewrite %s: %s; correct that, start govfsd, and run the "

@@ -30,8 +30,6 @@ int replace_begin(struct replacement *, const char *state, const json_t *status)
  * host accepts no other key for its name, so every later attempt must have the same one.
  */
 int replace_reserve_key(const struct replacement *);
-/* Gives the stage the key that an earlier attempt has reserved, if there is one. */
-int replace_reuse_key(const struct replacement *);
 /* Stops govfsd and switches to the stage.  Ends the replacement, whatever the result. */
 int replace_commit(struct replacement *);
 /* Harmless after a failed replace_begin(), and after replace_commit(). */

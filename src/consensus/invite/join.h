@@ -14,6 +14,7 @@
 struct join {
 	const char *code;   /* as gov invite has printed it */
 	const char *state;  /* directory; made if absent */
+	const char *stage;  /* write the new state here instead; the caller commits it */
 	const char *conf;   /* a file to write, unless it is there; NULL: none */
 	const char *mount;  /* mount point to write to that file; NULL: the default */
 	const char *name;   /* that of the machine */
