@@ -369,6 +369,28 @@ declare_complete(int fd, const char *path)
 	return is_permanent(path, &lacks_parent) ? -ENOTTY : 0;
 }
 
+/* The open can wait for longer than a TTL, and govfsd keeps the file alive only for a write that
+ * it would accept (T6).  The write itself does not depend on this call. */
+static void
+announce_heartbeat(const struct put *p)
+{
+	struct govfs_intent intent = {.size = p->data.len, .expect = p->only.rev,
+	    .token = p->only.token};
+	char lifetime[64] = "";
+	struct stat st;
+	int dir;
+
+	if (getxattr(p->path, "gov.lifetime", lifetime, sizeof(lifetime) - 1) < 0 ||
+	    !slice_begins(slice_str(lifetime), "ttl") || stat(p->path, &st) != 0)
+		return;
+	intent.ino = st.st_ino;
+	dir = open(p->place.mount, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (dir == -1)
+		return;
+	(void)ioctl(dir, GOVFS_IOC_INTENT, &intent);
+	(void)close(dir);
+}
+
 static int
 put_content(const struct put *p, uint64_t *ret_rev)
 {
@@ -376,6 +398,7 @@ put_content(const struct put *p, uint64_t *ret_rev)
 	uint64_t never = GOVFS_EXPECT_NEVER, shown = 0;
 	int fd, err = 0;
 
+	announce_heartbeat(p);
 	fd = open_target(p->path, only->if_rev, only->rev,
 	    !only->if_rev && only->token == 0 && p->data.len <= GOVFS_HEARTBEAT_BYTES);
 	if (fd < 0)

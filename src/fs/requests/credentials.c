@@ -27,20 +27,24 @@ static struct {
 } users[LIMIT_GROUP_USERS];
 static unsigned next_user;
 
-static void find_groups(fuse_req_t, struct credentials *);
+static void find_groups(struct requests *, pid_t, struct credentials *);
 static void choose_groups(struct engine *, struct command *);
 static void remember_groups(uint32_t uid, const gid_t *all, int n);
 
 void
 credentials_of(fuse_req_t req, struct credentials *ret)
 {
-	const struct fuse_ctx *ctx = fuse_req_ctx(req);
+	credentials_of_thread(requests_of(req), fuse_req_ctx(req), ret);
+}
 
+void
+credentials_of_thread(struct requests *rq, const struct fuse_ctx *ctx, struct credentials *ret)
+{
 	ret->uid = ctx->uid;
 	ret->gid = ctx->gid;
 	ret->n_groups = 0;
 	if (ctx->uid != 0) /* who is asked for nothing that groups would grant */
-		find_groups(req, ret);
+		find_groups(rq, ctx->pid, ret);
 }
 
 struct tree_user
@@ -55,10 +59,10 @@ credentials_user(fuse_req_t req)
 }
 
 static void
-find_groups(fuse_req_t req, struct credentials *ret)
+find_groups(struct requests *rq, pid_t tid, struct credentials *ret)
 {
 	static gid_t groups[NGROUPS_MAX];
-	unsigned n = caller_groups(requests_of(req)->callers, fuse_req_ctx(req)->pid, groups);
+	unsigned n = caller_groups(rq->callers, tid, groups);
 
 	ret->n_groups = n < LIMIT_GROUPS ? n : LIMIT_GROUPS;
 	memcpy(ret->groups, groups, ret->n_groups * sizeof *groups);

@@ -12,6 +12,8 @@
 #include "engine/engine.h"
 #include "tree/permission.h"
 
+struct requests;
+
 struct credentials {
 	uint32_t uid, gid;
 	uint32_t n_groups;
@@ -20,6 +22,7 @@ struct credentials {
 
 /* If there are more groups, all are remembered. */
 void credentials_of(fuse_req_t, struct credentials *ret);
+void credentials_of_thread(struct requests *, const struct fuse_ctx *, struct credentials *ret);
 /* The caller with all groups, for a check on this host.  Valid until the next call. */
 struct tree_user credentials_user(fuse_req_t);
 /* Also one of many groups, while it is remembered. */

@@ -15,6 +15,12 @@
  * token.  So a TTL file can stay alive while the open waits (T6). */
 #define GOVFS_O_HEARTBEAT O_NONBLOCK
 #define GOVFS_HEARTBEAT_BYTES 4096
+/* Of any open directory: the same for any write, which this thread's next such open will make. */
+struct govfs_intent {
+	uint64_t ino, size;
+	uint64_t expect, token; /* as for the ioctls below; 0: none */
+};
+#define GOVFS_IOC_INTENT _IOW('g', 16, struct govfs_intent)
 
 /* Commit this handle's draft only while the file's version is that revision, or,
  * with 0, while there is no such file; else close(2) and fsync(2) say ESTALE. */

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "machine/acl.h"
+#include "machine/file.h"
 #include "machine/keys.h"
 #include "machine/life.h"
 #include "machine/machine.h"
@@ -272,8 +273,8 @@ get_regular(struct machine_step *s, uint64_t ino, struct attr *ret)
 
 /* govfs-consistency(7) S2: the owner passes, and the handle that made the
  * file. */
-static bool
-is_writable(const struct machine_step *s, const struct attr *a)
+bool
+file_is_writable(const struct machine_step *s, const struct attr *a)
 {
 	const struct command *c = s->c;
 	bool commits = c->kind == COMMAND_write ||
@@ -286,7 +287,7 @@ is_writable(const struct machine_step *s, const struct attr *a)
 static int
 refuse_unwritable(struct machine_step *s, const struct attr *a)
 {
-	if (is_writable(s, a))
+	if (file_is_writable(s, a))
 		return 0;
 	return step_refuse(s, -EACCES, "the file's mode does not allow writing");
 }
@@ -306,7 +307,7 @@ commit_data(struct machine_step *s, const struct attr *old, bool append)
 		return too_big(s);
 	same = append ? c->data.len == 0 : slice_eq(content, c->data);
 	/* Of two hosts that make the same file both succeed. */
-	if (same && c->kind == COMMAND_birth && !is_writable(s, old))
+	if (same && c->kind == COMMAND_birth && !file_is_writable(s, old))
 		return step_answer(s, old);
 	err = refuse_unwritable(s, old);
 	if (err != 0)

@@ -17,6 +17,7 @@ libstate_a_SOURCES += \
 	src/state/machine/machine.c src/state/machine/machine.h \
 	src/state/machine/member.c \
 	src/state/machine/precheck.c src/state/machine/precheck.h \
+	src/state/machine/file.h \
 	src/state/machine/proposal.c \
 	src/state/machine/quota.c src/state/machine/quota.h \
 	src/state/machine/reloader.c src/state/machine/reloader.h \

@@ -25,4 +25,13 @@ enum precheck_stage {
 int machine_precheck(struct store_txn *, const struct command *, enum precheck_stage,
     uint64_t time_ns, struct outcome *ret);
 
+/* The existing regular file that the command writes, or replaces by a rename; 0: none.  A change
+ * set counts if it writes one file and does nothing else. */
+uint64_t machine_overwritten_file(struct store_txn *, const struct command *);
+/*
+ * Would that happen in this tree, validators aside?  Unlike machine_precheck(), it also judges the
+ * stamp's permissions and the condition.  A write may give its length in `size' instead of data.
+ */
+bool machine_would_overwrite(struct store_txn *, const struct command *, uint64_t time_ns);
+
 #endif
