@@ -125,6 +125,30 @@ ok 'a lock file with any text can be reopened, locked and written' \
 is "$(shows job.lock)" h1 'and has only the new text'
 former 'exec 9>&-'
 
+# A data file is its own lock file.  Reopening it closes the lost lock, and so ends the fence.
+for way in 'exec 9> self' 'exec 9> self; flock -n 9' 'exec 9> self; echo former >&9' \
+    'exec 7> self; flock -u 9; echo former >&7' 'exec 7> self; exec 9>&-'; do
+	former 'touch self && exec 9< self && flock 9'
+	sync_host "$NEW" && gov lock --break "$NEW/config/app/self"
+	exec 6< "$NEW/config/app/self" && flock 6 && successor "echo successor $((++n)) > self"
+	former "$way; exec 7>&- 9>&-"
+	exec 6<&-
+	is "$(shows self)" "successor $n" "L9: no truncation without a new grant: $way"
+done
+former 'echo first > self && exec 9> self && flock 9'
+sync_host "$NEW" && gov lock --break "$NEW/config/app/self"
+successor 'flock self sh -c "echo successor > self"'
+former 'exec 7> self; exec 9>&-'
+reload
+nok 'L9: nor after a reload' former 'echo former >&7'
+former 'exec 7>&-; exec 9> self && flock 9'
+sync_host "$NEW" && gov lock --break "$NEW/config/app/self"
+successor 'flock self sh -c "echo second successor > self"'
+former 'exec 9> self'
+reload
+ok 'a grant after the reload permits it' former 'flock 9 && echo h1 >&9 && exec 9>&-'
+is "$(shows self)" h1 'and the file has only the new text'
+
 former 'echo first > data && exec 9< data && flock 9 && exec 8> app.lock && flock 8'
 successor 'rm data app.lock; flock data sh -c "echo successor > data"; flock app.lock true'
 nok "L9: the successor's data file stays, although the deleted lock file had its name" \

@@ -10,6 +10,7 @@
 #include "files/handle.h"
 
 struct flusher;
+struct holder;
 
 /* Starts those commits, and delays the flusher as needed.  False: the command releases nothing. */
 bool locked_writes_commit(struct flusher *, const struct command *);
@@ -19,13 +20,23 @@ bool locked_writes_settle(struct files *, uint64_t lock_node);
 bool locked_writes_are_due(const struct draft *);
 /* The lock passes on without the writes that are due, so they must not overwrite later ones. */
 void locked_writes_abandon(struct files *, struct draft *);
-/* That handle's fence is about to end.  What it would refuse now must not be committed later. */
-void locked_writes_void_fenced(struct files *, const struct handle *lost);
 /* The draft's commit is about to be sent.  A release must not overtake its validation. */
 void locked_writes_sending(struct files *, struct draft *);
 /* True: a validator has rejected a release's commit, and the writer may still complete the file. */
 bool locked_writes_keep_rejected(struct files *, struct submission *, const struct outcome *);
 /* The writes up to that generation are committed or discarded. */
 void locked_writes_forget(struct files *, struct draft *, uint64_t generation);
+
+/*
+ * A truncation that the fence refuses (L9) stays in its draft, which can be neither written nor
+ * committed until its process is granted an exclusive lock on that file.
+ */
+void locked_writes_requested(const struct handle *); /* any lock */
+void locked_writes_granted(const struct handle *, const struct holder *); /* an exclusive one */
+int locked_writes_check(struct files *, const struct draft *); /* before a write: 0 or -ESTALE */
+/* True: the draft must not be committed, and its flushes are answered.  It may be freed by then. */
+bool locked_writes_withhold(struct files *, struct draft *);
+/* A fence is about to end.  What it would refuse now must not be committed later. */
+void locked_writes_void_fenced(struct files *);
 
 #endif
