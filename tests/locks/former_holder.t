@@ -75,6 +75,23 @@ successor 'flock job.lock sh -c "echo h2, pid 4242 > job.lock"; touch unused.loc
 ok 'also outside /locks, whatever it holds' former '(exec 7> job.lock && flock 7 && echo h1 >&7)'
 is "$(shows job.lock)" h1 'and the job writes to it'
 ok 'and before its first lock' former '(exec 7> unused.lock && flock 7)'
+successor 'flock count sh -c "echo 42 > count"; cd ../../locks; flock data sh -c "echo 42 > data"'
+cat > "$tmp/job.py" <<'PY'
+import contextlib, fcntl, sys
+with open(sys.argv[1], 'w') as file, contextlib.suppress(BlockingIOError):
+    fcntl.flock(file, getattr(fcntl, sys.argv[2]) | fcntl.LOCK_NB)
+PY
+for file in count ../../locks/data; do
+	former ": > $file; truncate -s 0 $file; gov put $file"
+	nok "L9: emptying $file fails" former "cp /dev/null $file"
+	ok 'a job can take a shared lock on it' \
+	    former "(exec 7> $file && flock -s 7) && python3 \$tmp/job.py $file LOCK_SH"
+	exec 6< "$NEW/config/app/$file" && flock 6
+	ok 'or find it locked' \
+	    former "(exec 7> $file && ! flock -n 7) && python3 \$tmp/job.py $file LOCK_EX"
+	exec 6<&-
+	is "$(shows $file)" 42 'L9: and its content is intact'
+done
 nok "L9: a directory with the successor's files stays" former 'mv dir old'
 nok "L9: so does the successor's link" former 'ln -sfn former link'
 nok 'L9: a file that it has created' former 'rm new'
@@ -117,6 +134,16 @@ successor 'echo second > new'
 ok 'a holder that deletes its own lock file is not fenced' former 'echo own > new && sync new'
 former 'exec 9>&-'
 
+former 'exec 9> $OLD/locks/pid && flock 9'
+successor 'echo 1 > ../../locks/pid'
+former 'exec 9>&-; exec 9> $OLD/locks/pid && flock 9' # the truncation stays uncommitted
+gov lock --break "$NEW/locks/pid"
+successor 'flock ../../locks/pid sh -c "echo 2 > ../../locks/pid"'
+ok 'a lock file that the holder had only truncated can be locked again' \
+    former 'exec 9> $OLD/locks/pid && flock 9 && echo 3 >&9 && sync $OLD/locks/pid'
+is "$(shows ../../locks/pid)" 3 'and written'
+former 'exec 9>&-'
+
 former 'exec 9> job.lock && flock 9'
 gov lock --break "$NEW/config/app/job.lock"
 successor 'flock job.lock sh -c "echo h2, pid 4242 > job.lock"'
@@ -150,7 +177,7 @@ ok 'a grant after the reload permits it' former 'flock 9 && echo h1 >&9 && exec 
 is "$(shows self)" h1 'and the file has only the new text'
 
 former 'echo first > data && exec 9< data && flock 9 && exec 8> app.lock && flock 8'
-successor 'rm data app.lock; flock data sh -c "echo successor > data"; flock app.lock true'
+successor 'rm data app.lock; flock data sh -c "echo 42 > data"; flock app.lock true'
 nok "L9: the successor's data file stays, although the deleted lock file had its name" \
     former 'rm data'
 former 'exec 9<&-'
