@@ -389,9 +389,33 @@ def test_steering():
     check('L7: a break is answered at its commit, with the time that remains',
           (broken['released'], broken['remaining_ms'] > 0,
            root.get('locks/break', **status)['released']), (False, True, False))
+    scoped = Checked(LINK, root.post('tokens', name='one-lock', paths=['locks/job'])['token'])
+
+    def follows(api, path='locks/job'):
+        return api.call('GET', 'locks/break', **{**status, 'path': path}).status
+    check('a break is shown to readers of the file, within their scope',
+          [follows(bob, 'locks/paused'), follows(scoped)], [200, 403])
+    os.fchmod(paused, 0o600)
+    check('and not to other users', [follows(bob), follows(bob, 'locks/paused')], [403, 403])
+    os.link(MOUNT + '/locks/paused', MOUNT + '/locks/paused2')
+    check('a token can follow a break by any link in its scope', follows(
+        Checked(LINK, root.post('tokens', name='link', paths=['locks/paused2'])['token']),
+        'locks/paused2'), 200)
+    os.unlink(MOUNT + '/locks/paused2')
     check('L7: force frees the lock at once',
           (root.post('locks/break', force=True, **which)['released'],
            root.get('locks/break', **status)['released']), (True, True))
+    bobs = Checked(LINK, bob.post('tokens', name='own-lock', paths=['locks/gone'])['token'])
+    for uid, breaker, want in (bob.get('whoami')['uid'], bobs, 200), (0, root, 403):
+        gone = os.open(MOUNT + '/locks/gone', os.O_CREAT | os.O_WRONLY, 0o200)
+        os.fchown(gone, uid, -1)
+        fcntl.flock(gone, fcntl.LOCK_EX)
+        fcntl.ioctl(gone, 2 << 30 | 8 << 16 | ord('g') << 8 | 3, bytes(8))
+        broken = breaker.post('locks/break', path='locks/gone')
+        status = {'node': broken['node'], 'fencing_token': broken['fencing_token']}
+        os.unlink(MOUNT + '/locks/gone')
+        check(f'a user follows the break of a deleted file only as its owner ({uid})',
+              [follows(api, 'locks/gone') for api in (bobs, bob, root)], [want, want, 200])
     for verb, path, word in [('undo', 'config/f', pending), ('freeze', 'config/f', '1h'),
                              ('thaw', 'config/f', ''), ('break', 'locks/job', '')]:
         check(f'the released {verb} route runs with the permissions of the token',
