@@ -130,8 +130,30 @@ former 'sleep 3000 & child=$!; exec 9>&-; exec 9> $OLD/locks/deleted && flock 9'
 successor 'echo third > f'
 ok 'L9: until the holder locks such a file itself' former 'echo again > f && sync f'
 former 'kill $child; rm $OLD/locks/deleted'
-successor 'echo second > new'
+successor 'flock ../../locks/deleted sh -c "echo second > new"'
 ok 'a holder that deletes its own lock file is not fenced' former 'echo own > new && sync new'
+former 'exec 9>&-'
+
+# The holder locks run/a/lock, which the given command deletes.  A successor locks a new file.
+relock_after() {
+	former 'exec 9>&-; mkdir -p run/a && exec 9> run/a/lock && flock 9' && sync_host "$NEW"
+	"$@" > /dev/null && sync_host "$NEW"
+	successor "mkdir -p run/a run/b; flock run/b/lock sh -c 'echo other $((++n)) > f'"
+	former 'echo only > f && sync f' || return 2 # nobody has locked that name yet
+	successor 'flock -n run/a/lock sh -c "echo successor > f"'
+	former 'echo former > f && sync f'
+}
+for way in 'rm $D/run/a/lock' 'rm -r $D/run' 'rm -r $NEW/config/app/run' \
+    'gov apply --delete $tmp/source $D/run'; do
+	relock_after eval "$way"
+	is "$? $(shows f)" '1 successor' "L9: fenced after another program's $way"
+done
+ok 'L9: until the holder locks the new file' \
+    former 'sleep 3000 & child=$!; exec 9> run/a/lock && flock -n 9 && echo again > f && sync f'
+former 'kill $child'
+for way in 'rm -r run' 'gov apply --delete $tmp/source $D/run'; do
+	ok "not fenced after the holder's own $way" relock_after former "$way"
+done
 former 'exec 9>&-'
 
 former 'exec 9> $OLD/locks/pid && flock 9'
