@@ -92,6 +92,12 @@ for file in count ../../locks/data; do
 	exec 6<&-
 	is "$(shows $file)" 42 'L9: and its content is intact'
 done
+former 'exec 7> raced 6> raced.lock'
+successor 'echo successor > raced; flock raced.lock sh -c "echo h2 > raced.lock"'
+former 'exec 7>&-'
+is "$(shows raced)" successor 'L9: a file that the successor has created since the open survives'
+ok 'and can be locked' former 'flock -s 6 && exec 6>&-'
+is "$(shows raced.lock)" h2 'L9: which does not empty it either'
 nok "L9: a directory with the successor's files stays" former 'mv dir old'
 nok "L9: so does the successor's link" former 'ln -sfn former link'
 nok 'L9: a file that it has created' former 'rm new'
