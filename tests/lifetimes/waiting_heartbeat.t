@@ -101,6 +101,28 @@ gov quota "$beats/tight" --bytes 100 > /dev/null
 setfattr -n gov.approve -v 2 "$beats/approval"
 setfattr -n gov.check -v '*: json' "$beats/validator"
 
+# The validator never answers, and the writer gives up and tries again.
+watcher=$leader content=1
+mkdir -p "$DIR/$leader/checks" "$beats/hung"
+printf '#!/bin/sh\nexec sleep 600\n' | install /dev/stdin "$DIR/$leader/checks/hang"
+for name in hung/f ../spool/{first,second}; do echo 0 > "$beats/$name"; done
+setfattr -n gov.check -v '*: hang' "$beats/hung"
+last=$(mtimes hung/f)
+start first mv "$beats/../spool/first" "$beats/hung/f"
+ok 'T6: a rename that waits for its validator restarts the TTL' \
+    wait_for 2 have_changed "$last" hung/f
+{ kill -9 "${writers[first]}" && wait "${writers[first]}"; } 2> /dev/null
+sync_host "$(host "$leader")"
+hold_disks 1 $follower $other
+start plain gov put "$beats/plain"
+are_refreshed plain
+last=$(mtime hung/f)
+start second mv "$beats/../spool/second" "$beats/hung/f"
+start large gov put "$beats/large"
+are_refreshed large
+is "$? $(mtime hung/f)" "0 $last" 'T6: but not after a validation that was abandoned'
+{ kill -9 "${writers[second]}" && hold_disks 0 $follower $other && wait; } 2> /dev/null
+
 test_wait 'for its commit' "$leader" $other $follower $other
 test_wait 'on a lagging host' $follower "$leader" $follower
 done_testing
