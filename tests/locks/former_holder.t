@@ -112,6 +112,12 @@ ok 'the clean-up works' former 'echo x > t && mv t failed && rm own failed'
 ok 'another program on that host can write' gov put "$D/new" <<< bystander
 ok 'so can a job under a new lock' former 'flock $OLD/locks/other gov put dir/f < $tmp/source/f'
 
+former 'exec 5> raced.pid'
+successor 'echo successor > raced.pid'
+former 'flock 5 && echo h1 >&5 && sync raced.pid; exec 5>&-'
+is "$(shows raced.pid)" h1 'F1: under a new lock, a write replaces a file created since the open'
+successor 'echo later | tee f > moved'
+
 ok 'a file is written before a reload' former 'echo 1 > kept && sync kept'
 reload() { cluster restart 1 {to}>&- {from}<&- && cluster ready 60; }
 reload
@@ -130,6 +136,8 @@ former 'kill $child; exec 9>&- 8>&-'
 former 'exec 9> $OLD/locks/deleted && flock 9'
 sync_host "$NEW" && rm "$NEW/locks/deleted" && successor 'echo second > f'
 ok 'a deletion of the lock file alone fences nothing' former 'echo only > f && sync f'
+flock -sn "$OLD/locks/deleted" true && successor 'echo second > f'
+ok 'nor does a probe on this host' former 'echo only > f && sync f'
 successor 'flock ../../locks/deleted sh -c "echo second > f"; rm ../../locks/deleted'
 nok 'L9: a lock on a new file of that name does' former 'rm f'
 former 'sleep 3000 & child=$!; exec 9>&-; exec 9> $OLD/locks/deleted && flock 9'

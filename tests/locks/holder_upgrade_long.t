@@ -24,8 +24,21 @@ for name in early late; do
 done
 for name in job early late; do wait_for 10 grep -q ^held "$NEW/.gov/locks/locks/$name"; done
 
+# This write stays uncommitted through the reloads.
+mkfifo "$tmp/close"
+python3 -c 'import os, sys
+fd = os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT | os.O_TRUNC)
+os.write(fd, b"written")
+open(sys.argv[2] + "/written", "w").close()
+open(sys.argv[2] + "/close").read()
+os.close(fd)' "$OLD/config/pending" "$tmp" &
+writer=$!
+wait_for 10 test -e "$tmp/written"
+
 ok 'a host is upgraded' reload_to "$new" 1
 ok 'and downgraded' reload_to "$release/govfsd" 1
+: > "$tmp/close" && wait $writer
+is "$? $(cat "$OLD/config/pending")" '0 written' 'O9: an uncommitted write survives both'
 sed -i 's/^session_ttl_ms = .*/session_ttl_ms = 600000/' "$(cluster conf 1)"
 ok 'and upgraded with a longer TTL' reload_to "$new" 1
 ok 'another host is upgraded' reload_to "$new" 2
