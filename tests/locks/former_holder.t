@@ -114,14 +114,17 @@ ok 'so can a job under a new lock' former 'flock $OLD/locks/other gov put dir/f 
 
 former 'exec 5> raced.pid'
 successor 'echo successor > raced.pid'
-former 'flock 5 && echo h1 >&5 && sync raced.pid; exec 5>&-'
-is "$(shows raced.pid)" h1 'F1: under a new lock, a write replaces a file created since the open'
+former 'flock 5'
 successor 'echo later | tee f > moved'
 
 ok 'a file is written before a reload' former 'echo 1 > kept && sync kept'
 reload() { cluster restart 1 {to}>&- {from}<&- && cluster ready 60; }
 reload
 nok 'L9: the fence survives a reload' former 'rm f'
+nok 'F1: a descriptor whose truncation was dropped cannot write' former 'echo h1 >&5'
+is "$(shows raced.pid)" successor 'so it mixes no contents'
+former 'python3 -c "import os; os.ftruncate(5, 0); os.write(5, b\"h1\"); os.fsync(5)"; exec 5>&-'
+is "$(shows raced.pid)" h1 'until it truncates the file again'
 ok "and still knows this host's files" former 'rm kept'
 printf '[host]\nfence_lost_locks = off\n' >> "$(cluster conf 1)" && reload
 ok 'fence_lost_locks = off lifts it' former 'rm moved'

@@ -35,8 +35,16 @@ os.close(fd)' "$OLD/config/pending" "$tmp" &
 writer=$!
 wait_for 10 test -e "$tmp/written"
 
+# 0.6.0 ends the state that it hands over with the path of the read-only mount.
+view=$tmp/view/gov
+mkdir -p "$view" && sed -i "/^\[host\]/a readonly_mountpoint = $view" "$(cluster conf 1)"
+reload_to "$release/govfsd" 1
 ok 'a host is upgraded' reload_to "$new" 1
-ok 'and downgraded' reload_to "$release/govfsd" 1
+ok 'its read-only mount answers' test -d "$view/config"
+sed -i /^readonly_mountpoint/d "$(cluster conf 1)"
+ok 'the host is downgraded' reload_to "$release/govfsd" 1
+nok 'and ends the read-only mount that it no longer has' mountpoint -q "$view"
+umount -l "$view" 2> /dev/null
 : > "$tmp/close" && wait $writer
 is "$? $(cat "$OLD/config/pending")" '0 written' 'O9: an uncommitted write survives both'
 sed -i 's/^session_ttl_ms = .*/session_ttl_ms = 600000/' "$(cluster conf 1)"
