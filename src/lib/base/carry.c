@@ -86,6 +86,19 @@ carry_more(struct carry *c, bool more)
 	return more && carry_ok(c);
 }
 
+/* Any list in the rest would end with a zero byte, which no text has. */
+bool
+carry_has_only_text(const struct carry *c)
+{
+	struct reader rest = c->in;
+	struct slice s;
+
+	if (!carry_reads(c))
+		return false;
+	s = reader_slice16(&rest, UINT16_MAX);
+	return reader_done(&rest) && s.len > 0 && memchr(s.ptr, '\0', s.len) == NULL;
+}
+
 void
 carry_text(struct carry *c, char *text, size_t size)
 {
