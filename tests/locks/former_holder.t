@@ -121,9 +121,11 @@ ok 'a file is written before a reload' former 'echo 1 > kept && sync kept'
 reload() { cluster restart 1 {to}>&- {from}<&- && cluster ready 60; }
 reload
 nok 'L9: the fence survives a reload' former 'rm f'
-nok 'F1: a descriptor whose truncation was dropped cannot write' former 'echo h1 >&5'
+nok 'F1: a descriptor whose truncation was dropped cannot resize the file' \
+    former 'python3 -c "import os; os.ftruncate(5, 20)"'
+nok 'F1: or write to it' former 'echo h1 >&5'
 is "$(shows raced.pid)" successor 'so it mixes no contents'
-former 'python3 -c "import os; os.ftruncate(5, 0); os.write(5, b\"h1\"); os.fsync(5)"; exec 5>&-'
+former 'python3 -c "import os; os.ftruncate(5, 0); os.fsync(5)"; echo h1 >&5; exec 5>&-'
 is "$(shows raced.pid)" h1 'until it truncates the file again'
 ok "and still knows this host's files" former 'rm kept'
 printf '[host]\nfence_lost_locks = off\n' >> "$(cluster conf 1)" && reload

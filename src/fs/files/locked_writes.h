@@ -33,7 +33,7 @@ void locked_writes_forget(struct files *, struct draft *, uint64_t generation);
  */
 void locked_writes_requested(const struct handle *); /* any lock */
 void locked_writes_granted(const struct handle *, const struct holder *); /* an exclusive one */
-int locked_writes_check(struct files *, struct handle *); /* before a write: 0 or -ESTALE */
+int locked_writes_check(struct files *, const struct handle *); /* before a write; -ESTALE */
 /* True: the draft must not be committed, and its flushes are answered.  It may be freed by then. */
 bool locked_writes_withhold(struct files *, struct draft *);
 /* A fence is about to end.  What it would refuse now must not be committed later. */
