@@ -112,6 +112,20 @@ wait_for 60 awk -v heard="$heard" 'END { exit NR <= heard }' "$tmp/events"
 ok "and its watcher hears of the outage meanwhile" still_waits
 end_outage
 kill "$watcher"
+
+# The mkdir takes the root's lock between a prune and the helper's next lookup of .gov.
+if ! kernel_lacks fuse-prune; then
+	wait_for 30 raises_no_events
+	fault 2 prune_hold 1
+	cat "$B/.gov/health" > /dev/null
+	wait_for 30 raises_no_events
+	begin_outage
+	fault 2 prune_hold 0
+	cat "$B/.gov/health" > /dev/null
+	ok "also if the mkdir has followed a prune at once" still_waits
+	end_outage
+	is "$(find "$B" -maxdepth 1 -name 'new*' | wc -l)" 3 "each mkdir succeeds after its outage"
+fi
 exec 7<&-
 ok "the link .gov/control still leads to the socket" test -S "$B/.gov/control"
 done_testing
