@@ -32,7 +32,8 @@ void locked_writes_forget(struct files *, struct draft *, uint64_t generation);
  * committed until its process is granted an exclusive lock on that file.
  */
 void locked_writes_requested(const struct handle *); /* any lock */
-void locked_writes_granted(const struct handle *, const struct holder *); /* an exclusive one */
+/* An exclusive one. */
+void locked_writes_granted(struct files *, const struct handle *, const struct holder *);
 int locked_writes_check(struct files *, const struct handle *); /* before a write; -ESTALE */
 /* True: the draft must not be committed, and its flushes are answered.  It may be freed by then. */
 bool locked_writes_withhold(struct files *, struct draft *);
