@@ -2,8 +2,8 @@
  * syscall.c: which system call a thread is in, from /proc/TID/syscall.
  *
  * Reading that file takes the exec_update_lock that caller.c warns of.  It is safe while the thread
- * waits for a LOOKUP or OPEN: execve(2) takes the lock after its own opens, and after all other
- * threads have ended.
+ * waits in a path walk or for an OPEN: execve(2) takes the lock after its own opens, and after all
+ * other threads have ended.
  */
 #include "config.h"
 
@@ -20,7 +20,8 @@
 enum { RUNNING_LIMIT_MS = 100, RUNNING_PAUSE_NS = 20000 };
 enum { N_FIELDS = 8 };
 
-/* A 32-bit program has other numbers, but on x86 and Arm none of these is a rename or link. */
+/* A 32-bit program has other numbers.  On x86 and Arm, none of its renames or links has the number
+ * of a call that gets the real inode (mount/placeholder.c). */
 static const struct {
 	long number;
 	enum caller_syscall kind;
@@ -29,6 +30,10 @@ static const struct {
 #ifdef SYS_open
     {SYS_open, SYSCALL_OPEN, 1}, {SYS_creat, SYSCALL_OPEN},
     {SYS_stat, SYSCALL_STAT}, {SYS_lstat, SYSCALL_STAT}, {SYS_access, SYSCALL_STAT},
+    {SYS_rename, SYSCALL_LOCKS_TARGET},
+#endif
+#ifdef SYS_renameat
+    {SYS_renameat, SYSCALL_LOCKS_TARGET},
 #endif
 #ifdef SYS_newfstatat
     {SYS_newfstatat, SYSCALL_STAT},
@@ -38,6 +43,9 @@ static const struct {
     {SYS_inotify_add_watch, SYSCALL_WATCH}, {SYS_fanotify_mark, SYSCALL_WATCH},
     {SYS_mount, SYSCALL_MOUNT}, {SYS_open_tree, SYSCALL_MOUNT}, {SYS_move_mount, SYSCALL_MOUNT},
     {SYS_statx, SYSCALL_STAT}, {SYS_faccessat, SYSCALL_STAT}, {SYS_faccessat2, SYSCALL_STAT},
+    {SYS_renameat2, SYSCALL_LOCKS_TARGET}, {SYS_utimensat, SYSCALL_LOCKS_TARGET},
+    {SYS_setxattr, SYSCALL_LOCKS_TARGET}, {SYS_lsetxattr, SYSCALL_LOCKS_TARGET},
+    {SYS_removexattr, SYSCALL_LOCKS_TARGET}, {SYS_lremovexattr, SYSCALL_LOCKS_TARGET},
 };
 
 /* The text is the call's number, six arguments, the stack pointer and the program counter. */
@@ -53,6 +61,8 @@ parse_syscall(const char *text)
 	/* An io_uring worker shows the call in which it was created, and no program counter. */
 	if (fields[N_FIELDS - 1] == 0)
 		return SYSCALL_UNKNOWN;
+	if (number == SYS_utimensat && fields[1] == 0)
+		return SYSCALL_OTHER; /* futimens(3) walks no path */
 	for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
 		const int idx = calls[i].flags_idx;
 
