@@ -53,16 +53,6 @@ def look_after_failed_changes(signal):
         yield 'found' if os.path.exists(f'{DIR}/new/{name}') else 'missing'
 
 
-def rename_after_mkdir():
-    yield attempt(os.mkdir, f'{DIR}/old/sub')
-    yield attempt(os.rename, f'{DIR}/old', f'{DIR}/new/old')
-
-
-def setxattr_after_mkdir():
-    yield attempt(os.mkdir, f'{DIR}/old/sub')
-    yield attempt(os.setxattr, f'{DIR}/old', 'user.note', b'1')
-
-
 def claim_after_opens():
     for flags in os.O_PATH, os.O_RDONLY | os.O_CREAT, os.O_WRONLY | os.O_APPEND | os.O_CREAT:
         attempt(touch, NEW, flags)

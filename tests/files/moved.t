@@ -64,19 +64,6 @@ for name in rename unlink; do
 done
 is "$(finish)" 'ENOENT found ENOENT found' 'a thread whose last change has failed finds a moved file'
 
-# After its EEXIST, the thread's next GETATTR of old/ waits.  These calls send one under a lock.
-for change in rename setxattr; do
-	prepare
-	hold_replay
-	mkdir "$far/old/sub" && is_pending
-	start_waiting call ${change}_after_mkdir
-	{ test -e "$d/uncached" -o -e "$d/old/uncached"; touch "$tmp/$change.looked"; } &
-	ok "F14: a $change of the directory after an EEXIST in it waits without a lock" \
-	    wait_for 5 test -e "$tmp/$change.looked"
-	stick
-	is "$(finish)" 'EEXIST ok' 'and succeeds'
-done
-
 # Only the last of several new links is known to be a link.
 prepare
 hold_replay

@@ -30,10 +30,10 @@ static const struct {
 #ifdef SYS_open
     {SYS_open, SYSCALL_OPEN, 1}, {SYS_creat, SYSCALL_OPEN},
     {SYS_stat, SYSCALL_STAT}, {SYS_lstat, SYSCALL_STAT}, {SYS_access, SYSCALL_STAT},
-    {SYS_rename, SYSCALL_LOCKS_TARGET},
+    {SYS_rename, SYSCALL_RENAME},
 #endif
 #ifdef SYS_renameat
-    {SYS_renameat, SYSCALL_LOCKS_TARGET},
+    {SYS_renameat, SYSCALL_RENAME},
 #endif
 #ifdef SYS_newfstatat
     {SYS_newfstatat, SYSCALL_STAT},
@@ -43,9 +43,7 @@ static const struct {
     {SYS_inotify_add_watch, SYSCALL_WATCH}, {SYS_fanotify_mark, SYSCALL_WATCH},
     {SYS_mount, SYSCALL_MOUNT}, {SYS_open_tree, SYSCALL_MOUNT}, {SYS_move_mount, SYSCALL_MOUNT},
     {SYS_statx, SYSCALL_STAT}, {SYS_faccessat, SYSCALL_STAT}, {SYS_faccessat2, SYSCALL_STAT},
-    {SYS_renameat2, SYSCALL_LOCKS_TARGET}, {SYS_utimensat, SYSCALL_LOCKS_TARGET},
-    {SYS_setxattr, SYSCALL_LOCKS_TARGET}, {SYS_lsetxattr, SYSCALL_LOCKS_TARGET},
-    {SYS_removexattr, SYSCALL_LOCKS_TARGET}, {SYS_lremovexattr, SYSCALL_LOCKS_TARGET},
+    {SYS_renameat2, SYSCALL_RENAME},
 };
 
 /* The text is the call's number, six arguments, the stack pointer and the program counter. */
@@ -61,8 +59,6 @@ parse_syscall(const char *text)
 	/* An io_uring worker shows the call in which it was created, and no program counter. */
 	if (fields[N_FIELDS - 1] == 0)
 		return SYSCALL_UNKNOWN;
-	if (number == SYS_utimensat && fields[1] == 0)
-		return SYSCALL_OTHER; /* futimens(3) walks no path */
 	for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
 		const int idx = calls[i].flags_idx;
 
