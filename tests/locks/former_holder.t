@@ -115,12 +115,14 @@ ok 'so can a job under a new lock' former 'flock $OLD/locks/other gov put dir/f 
 former 'exec 5> raced.pid'
 successor 'echo successor > raced.pid'
 ok 'after an exclusive lock, the job can write such a file' \
-    former 'flock 5 && echo h1 >&5 && exec 5>&- && sync raced.pid'
+    former 'flock 5 && flock -u 5 && flock 5 && echo h1 >&5 && exec 5>&- && sync raced.pid'
 is "$(shows raced.pid)" h1 'F1: and replaces its whole content'
 former 'exec 5> raced.unused'
 successor 'echo successor > raced.unused'
+former 'flock -s 5'
+successor 'echo later > raced.unused'
 former 'flock 5 && exec 5>&-'
-is "$(shows raced.unused)" successor 'L9: without a write, the truncation yields to the later content'
+is "$(shows raced.unused)" later 'L9: its truncation yields to a write after the first lock request'
 
 former 'rm raced.pid; exec 5> raced.pid'
 successor 'echo successor > raced.pid'
