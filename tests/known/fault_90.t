@@ -9,6 +9,7 @@ need getfattr inotifywait
 patient_up 3 -o local_paths
 choose_hosts
 far=$there/config d=$here/config
+as_nobody() { setpriv --reuid 65534 --regid 65534 --clear-groups "$@"; }
 
 # append_during_move MODE NEW_MODE: prints the events and the content after nobody's append
 append_during_move() {
@@ -23,7 +24,7 @@ append_during_move() {
 	echo 2 >> "$far/queued" && chmod "$2" "$far/queued" && mv "$far/queued" "$far/claimed"
 	is_pending
 	fault "$me" parking_hold 0
-	echo 3 | setpriv --reuid 65534 --regid 65534 --clear-groups tee -a "$d/claimed" > /dev/null
+	echo 3 | as_nobody tee -a "$d/claimed" > /dev/null
 	is_pending && settle
 	wait_for 5 grep -q MOVED_TO "$tmp/events"
 	kill "$watcher"
@@ -35,4 +36,14 @@ is "$(append_during_move 666 666)" 'MOVED_TO 1 2 3' 'W1: the append raises no IN
 is "$(append_during_move 666 644 2> /dev/null)" 'MOVED_TO 1 2' 'S1: the committed mode can refuse it'
 known_fault 90 "$(append_during_move 644 666)" 'CREATE MOVED_TO 1 2 3' 'MOVED_TO 1 2 3' \
     'W1: nor does it raise IN_CREATE if only the committed mode admits it'
+
+# The old name still shows the overwritten content, which the new name has never had.
+rm -f "$far/claimed" && echo secret > "$far/queued" && chmod 666 "$far/queued"
+settle && cat "$d/queued" > /dev/null
+hold_replay
+echo public > "$far/queued" && mv "$far/queued" "$far/claimed" && is_pending
+fault "$me" parking_hold 0
+is "$(as_nobody sh -c "exec 3<> $d/claimed && cat /dev/fd/3")" public \
+    'S1: a writer of the new name cannot reopen the old content'
+is_pending && settle
 done_testing

@@ -45,7 +45,9 @@ try() {
 	wait
 	umount "$top"
 }
-is_blocked_or_gone() { [ ! -e "/proc/$1/fd/0" ] || grep -qsE 'rwsem|lookup_slow' "/proc/$1/wchan"; }
+is_blocked_or_gone() {
+	[ ! -e "/proc/$1/fd/0" ] || grep -qsE 'rwsem|lookup_slow|walk_component' "/proc/$1/wchan"
+}
 
 is "$(try rename "os.rename(f'{top}/dir', f'{top}/other/dir')" | xargs)" 'unlocked done' \
     'F14: a rename of the directory waits without a lock'

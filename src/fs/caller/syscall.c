@@ -28,7 +28,7 @@ static const struct {
 	int flags_idx; /* the argument that has the open flags; 0: none */
 } calls[] = {
 #ifdef SYS_open
-    {SYS_open, SYSCALL_OPEN, 1}, {SYS_creat, SYSCALL_OPEN},
+    {SYS_open, SYSCALL_OPEN, 1}, {SYS_creat, SYSCALL_CREATE},
     {SYS_stat, SYSCALL_STAT}, {SYS_lstat, SYSCALL_STAT}, {SYS_access, SYSCALL_STAT},
     {SYS_rename, SYSCALL_RENAME},
 #endif
@@ -61,10 +61,13 @@ parse_syscall(const char *text)
 		return SYSCALL_UNKNOWN;
 	for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
 		const int idx = calls[i].flags_idx;
+		const unsigned long long flags = idx != 0 ? fields[idx] : 0;
 
-		if (number == calls[i].number)
-			return idx != 0 && (fields[idx] & O_PATH) != 0 ?
-			    SYSCALL_MOUNT : calls[i].kind;
+		if (number != calls[i].number)
+			continue;
+		if ((flags & O_PATH) != 0)
+			return SYSCALL_MOUNT;
+		return (flags & O_CREAT) != 0 ? SYSCALL_CREATE : calls[i].kind;
 	}
 	return SYSCALL_OTHER;
 }
