@@ -20,7 +20,7 @@ refuse() { site "$1" && wait_for 9 reports 'reload failed'; }
 boots_with() { # ADDRESS
 	put /etc/systemd/system/address.service <<- END
 	[Unit]
-	Before=govfs-render@haproxy.service
+	Before=govfs-render@haproxy.service haproxy.service
 	[Service]
 	Type=oneshot
 	RemainAfterExit=yes
@@ -65,5 +65,30 @@ inside 'systemctl daemon-reload; systemctl stop haproxy; ip address add 10.9.0.3
 wait_for 9 reports 'service is stopped'
 ok 'a stopped service gets the refused version' inside 'grep 10.9.0.3 /etc/haproxy/haproxy.cfg'
 is "$(inside 'systemctl show -P ActiveState haproxy')" failed 'and is not started'
+
+# Without govfs-render@, as in the guide.  The boot cannot end before HAProxy serves.
+put /etc/systemd/system/haproxy.service.d/govfs.conf <<< $'[Unit]\nWants=address.service'
+enable_unit() { # NAME LINE...
+	printf '%s\n' "${@:2}" '[Install]' WantedBy=multi-user.target |
+	    put "/etc/systemd/system/$1.service" && inside "systemctl -q enable $1"
+}
+enable_unit client '[Service]' Type=oneshot \
+    "ExecStart=sh -c 'until curl -s 10.9.0.4:81; do sleep 1; done'"
+inside 'rm /run/systemd/system/haproxy.service.d/stop.conf; systemctl daemon-reload
+    systemctl start haproxy'
+wait_for 9 inside 'gov sync --loaded --timeout 1ms /gov/config/lb'
+refuse 10.9.0.4
+reboot_with 10.9.0.4
+ok 'a service without that dependency comes up too, during the boot' serves 10.9.0.4
+
+# Other dependants: a job that fails, and a service that exits as after SIGTERM.
+wants=('[Unit]' Wants=govfs-render@haproxy.service '[Service]')
+enable_unit job "${wants[@]}" Type=oneshot "ExecStart=sh -c 'echo job >> /run/ran; exit 1'"
+enable_unit side "${wants[@]}" "ExecStart=sh -c 'echo side >> /run/ran; exit 143'"
+inside 'systemctl -q disable client'
+refuse 10.9.0.5
+reboot_with 10.9.0.5
+wait_for 9 serves 10.9.0.5
+is "$(inside 'sort /run/ran | xargs')" 'job side' 'a failed job and a stopped service run only once'
 exec >&"$tap_out"
 done_testing

@@ -11,12 +11,13 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "govservices/reload.h"
 
 #define NOTES_VARIABLE "GOV_RELOAD_NOTES"
-#define STARTING "starting\n"
+#define UNIT_SUFFIX ".service\n"
 
 /* In a PID namespace with another one's /proc, getpid() would name an unrelated process. */
 void
@@ -41,11 +42,26 @@ reload_notes_clear(const struct reloader *r)
 		(void)!ftruncate(r->notes_fd, 0);
 }
 
-bool
-reload_notes_say_starting(const struct reloader *r)
+/* Only the single lines "starting", "starting UNIT" and "stopped UNIT" mean something to us. */
+void
+reload_notes_read(const struct reloader *r, struct reload_notes *ret)
 {
-	char text[sizeof(STARTING) + 1] = "";
+	const size_t suffix_len = strlen(UNIT_SUFFIX);
+	char text[sizeof(ret->unit)] = "", *unit;
+	size_t len;
 
-	return r->notes_fd >= 0 && pread(r->notes_fd, text, sizeof(text) - 1, 0) > 0 &&
-	    strcmp(text, STARTING) == 0;
+	*ret = (struct reload_notes){0};
+	if (r->notes_fd < 0 || pread(r->notes_fd, text, sizeof(text) - 1, 0) <= 0)
+		return;
+	ret->is_starting = strcmp(text, "starting\n") == 0;
+	unit = strchr(text, ' ');
+	if (unit == NULL)
+		return;
+	*unit++ = '\0';
+	len = strcspn(unit, " \t\n") + 1;
+	if (len <= suffix_len || strcmp(unit + len - suffix_len, UNIT_SUFFIX) != 0)
+		return;
+	ret->is_starting = strcmp(text, "starting") == 0;
+	if (ret->is_starting || strcmp(text, "stopped") == 0)
+		memcpy(ret->unit, unit, len - 1);
 }
