@@ -40,10 +40,13 @@ known_fault 90 "$(append_during_move 644 666)" 'CREATE MOVED_TO 1 2 3' 'MOVED_TO
 # The old name still shows the overwritten content, which the new name has never had.
 rm -f "$far/claimed" && echo secret > "$far/queued" && chmod 666 "$far/queued"
 settle && cat "$d/queued" > /dev/null
+exec {log}>> "$d/queued"
 hold_replay
 echo public > "$far/queued" && mv "$far/queued" "$far/claimed" && is_pending
 fault "$me" parking_hold 0
-is "$(as_nobody sh -c "exec 3<> $d/claimed && cat /dev/fd/3")" public \
-    'S1: a writer of the new name cannot reopen the old content'
+like "$(LC_ALL=C as_nobody sh -c "exec 3<> $d/claimed && cat - /dev/fd/3 <&3" 2>&1 | xargs)" \
+    'public *Input/output error' 'S1: a writer of the new name cannot reopen the old content'
+is "$(cat "$d/queued")" secret 'O3: an earlier writer does not change what the old name shows'
+exec {log}>&-
 is_pending && settle
 done_testing
