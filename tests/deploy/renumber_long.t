@@ -66,8 +66,13 @@ wait_for 9 reports 'service is stopped'
 ok 'a stopped service gets the refused version' inside 'grep 10.9.0.3 /etc/haproxy/haproxy.cfg'
 is "$(inside 'systemctl show -P ActiveState haproxy')" failed 'and is not started'
 
-# Without govfs-render@, as in the guide.  The boot cannot end before HAProxy serves.
-put /etc/systemd/system/haproxy.service.d/govfs.conf <<< $'[Unit]\nWants=address.service'
+# Without govfs-render@, as in the guide.  The boot cannot end before HAProxy serves, and systemd
+# never gives up.
+put /etc/systemd/system/haproxy.service.d/govfs.conf << 'END'
+[Unit]
+Wants=address.service
+StartLimitIntervalSec=0
+END
 enable_unit() { # NAME LINE...
 	printf '%s\n' "${@:2}" '[Install]' WantedBy=multi-user.target |
 	    put "/etc/systemd/system/$1.service" && inside "systemctl -q enable $1"
@@ -90,5 +95,14 @@ refuse 10.9.0.5
 reboot_with 10.9.0.5
 wait_for 9 serves 10.9.0.5
 is "$(inside 'sort /run/ran | xargs')" 'job side' 'a failed job and a stopped service run only once'
+
+# The reloader retries during a slow shutdown, while a dependant has failed.
+enable_unit side "${wants[@]}" ExecStart=false
+enable_unit drain '[Unit]' After=govfs-reload@haproxy.service Before=haproxy.service '[Service]' \
+    Type=oneshot RemainAfterExit=yes ExecStart=true 'ExecStop=sleep 5'
+inside 'systemctl daemon-reload; systemctl start drain; systemctl restart side'
+refuse 10.9.0.6
+reboot_with 10.9.0.5
+ok 'a shutdown keeps the accepted version' wait_for 9 serves 10.9.0.5
 exec >&"$tap_out"
 done_testing
