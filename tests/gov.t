@@ -377,10 +377,11 @@ fi
 
 mkdir "$tmp/ends"
 python3 - "$tmp/ends" {tap_out}>&- {tap_err}>&- <<'PY' &
-import socket, sys
+import os, socket, sys
 s = socket.socket(socket.AF_UNIX)
-s.bind(sys.argv[1] + '/control')
+s.bind(sys.argv[1] + '/new')
 s.listen()
+os.rename(sys.argv[1] + '/new', sys.argv[1] + '/control')  # the test waits for this name
 while True:
     c, _ = s.accept()
     with open(sys.argv[1] + '/asked', 'ab') as f:
