@@ -25,6 +25,14 @@ for f in sbin/govfsd sbin/govfs-archive lib/systemd/system/govfs-archive.timer \
     share/man/man7/govfs-consistency.7 share/man/man7/govfs-caveats.7; do
 	ok "it brings $f" test -s "$tmp/root/usr/$f"
 done
+if command -v man > /dev/null; then
+	is "$("$GOV" --help | sed -n 's/^  \([a-z]*\) .*/\1/p' | while read -r name; do
+		page=$(man -M "$tmp/root/usr/share/man" -w "gov-$name")
+		grep -qw "^.Nm gov-$name" "$page" || echo "$name"
+	done)" '' 'man gov-COMMAND finds the page of each command'
+else
+	skip 'there is no man'
+fi
 units=$tmp/root/usr/lib/systemd/system
 if command -v systemd-analyze > /dev/null; then
 	for unit in govfs.service govfs-backup.service govfs-backup.timer govfs-doors.service \

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What gov prints with --json has the keys that gov(1) lists for that command: no
+# What gov prints with --json has the keys that gov-json(7) lists for that command: no
 # others, and all of them but those that are named here as seldom.
 # shellcheck disable=SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
@@ -11,7 +11,7 @@ cd "$(host 1)/config" || exit
 
 # listed COMMAND: the fields in the subsection of JSON whose title names the command
 listed() {
-	sed -n '/^.Sh JSON/,/^.Sh ENVIRONMENT/p' "$GOV_SRC/man/gov.1.in" | awk -v command="$1" '
+	sed -n '/^.Sh DESCRIPTION/,$p' "$GOV_SRC/man/gov-json.7.in" | awk -v command="$1" '
 		/^\.Ss / { mine = substr($0, 5) ~ "(^|, )" command "(,|$)" }
 		mine && substr($0, 17) ~ /^(integer|string|boolean|array|object)  / { print $1 }'
 }

@@ -17,6 +17,8 @@ like "$("$check" "$GOVFSD" 2>&1; echo $?)" '*GLIBC_2.36 for*fsopen*needs libfuse
     'the ordinary govfsd still uses shared libraries, and fails that check'
 omits 'libssh2|mbedtls_|upload-pack' 0 'libgit2 has no transports' strings host/sbin/govfsd
 is "$(find client -type f -executable)" client/bin/gov 'the client archive has only gov'
+is "$(cd client && echo share/man/*/*)" "$(cd host && echo share/man/*/gov[.-]*)" \
+    'it has all manual pages of gov'
 like "$(cat client/licenses/VERSIONS)" '*inotify-tools=3*libgit2=1.5*' 'it lists its libraries'
 like "$(ls host/licenses/)" '*libfuse3*libjs-codemirror*libraft*' 'the licences are included'
 mapfile -t links < <(grep -oP '\]\(\K[^)#:]+(?=[)#])' host/README.md)

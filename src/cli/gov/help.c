@@ -93,4 +93,5 @@ help_print_command(FILE *f, const struct cmd *cmd)
 		print_option(f, &options[i]);
 	if (cmd->example != NULL)
 		fprintf(f, "\nExample:\n  %s\n", cmd->example);
+	fprintf(f, "\nThe reference is gov-%s(1): run 'man gov-%s'.\n", cmd->name, cmd->name);
 }

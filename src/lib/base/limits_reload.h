@@ -1,5 +1,5 @@
 /*
- * limits_reload.h: the limits of `gov reload`.  gov(1) lists them.
+ * limits_reload.h: the limits of `gov reload`.  gov-services(1) lists them.
  */
 #ifndef BASE_LIMITS_RELOAD_H
 #define BASE_LIMITS_RELOAD_H

@@ -2,8 +2,8 @@
  * undo.h: chooses the revision for a restore that names none.
  *
  * Plain file writes do not declare where a change begins, so the answer can be unsure.  It then
- * names two revisions.  The rules are part of the interface: gov(1) lists them, and scripts rely on
- * them.  Nothing here is replicated state.
+ * names two revisions.  The rules are part of the interface: gov-restore(1) lists them, and
+ * scripts rely on them.  Nothing here is replicated state.
  *
  * These functions can read all of a path's history, and call record_release().
  */
