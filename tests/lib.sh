@@ -183,6 +183,8 @@ done_testing() {
 	# Where hosts are killed anyway, nobody would miss one.
 	[ ! -d "$DIR" ] || ! grep -shE "Assertion .* failed|: runtime error: " "$DIR"/*/*log >&2 ||
 	    result 1 "no daemon ends by an assertion"
+	[ ! -d "$DIR" ] || ! grep -sh -m 5 "draft.h lacks a transition" "$DIR"/*/log >&2 ||
+	    result 1 "drafts change only as the table in draft.h says"
 	printf '1..%d\n' "$tap_n" >&"$tap_out"
 	tap_done=1
 	[ "$tap_failed" = 0 ]
