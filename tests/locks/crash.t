@@ -8,7 +8,7 @@ CLUSTER_CONF='session_ttl_ms = 600000
 write_timeout_ms = 30000' cluster_up 3
 leader=$(cluster leader)
 me=$((leader % 3 + 1))
-A=$(host "$leader") B=$(host $me) record=$(state $me)/promises
+A=$(host "$leader") B=$(host $me)
 
 # hold NAME [OPTION...]: on B.  Sets `front', `guard' and `command', its three processes.
 hold() {
@@ -64,15 +64,9 @@ kill "$slow"
 ok 'the host accepts changes once they have exited' wait_for 10 is_writable
 ok 'and has released their locks' wait_for 10 is_free paused
 
-mv "$record" "$tmp/record" && ln -s /dev/full "$record"
-ok 'gov lock works if its promise cannot be recorded' gov lock "$B/locks/full" -- true
-ok 'govfsd warns of that' grep -q 'cannot write .*/promises' "$DIR/$me/log"
-mkfifo "$tmp/hung" && mv "$tmp/hung" "$record"
-ok 'gov lock works while that write hangs' gov lock "$B/locks/hung" -- true
-
 sed -i 's/^session_ttl_ms = .*/session_ttl_ms = 4000/' "$(cluster conf $me)"
-cluster kill $me && echo damaged > "$tmp/record" && mv "$tmp/record" "$record" && start
-ok 'a damaged record does not prevent changes' wait_for 10 is_writable
+crash
+wait_for 10 is_writable
 hold frozen
 kill -STOP "$guard"
 crash

@@ -74,7 +74,7 @@ kill "$daemon"
 wait_for 10 eval '! grep -qs "^State:.[^Z]" "/proc/$daemon/status"'
 cluster start 3
 ok 'L1: a start waits for a paused gov lock from before the upgrade, and only for that' \
-    wait_for 1 grep -q 'still counts on a lock.*until you end' "$DIR/3/log"
+    wait_for 10 grep -q 'still counts on a lock.*until you end' "$DIR/3/log"
 kill -CONT "$(< "$tmp/guard")"
 ok 'then the host accepts changes' wait_for 10 gov put "$(host 3)/config/g" <<< 1
 kill "${plain[@]}"

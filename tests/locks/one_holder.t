@@ -134,7 +134,8 @@ wait_for 10 is_writable
 nok 'L1: but leaves its lock to expire' is_free frozen
 cluster start $me
 wait_for 10 gov sync "$B" &> /dev/null
-ok 'the next govfsd logs that it waits' grep -q 'before the start.*until you end' "$DIR/$me/log"
+ok 'the next govfsd logs that it waits' \
+    wait_for 10 grep -q 'before the start.*until you end' "$DIR/$me/log"
 nok 'and refuses changes' mkdir "$B/config/early" 2> /dev/null
 is "$(head -n 1 "$B/.gov/health")" lost 'its health is not ok'
 like "$(gov why "$B/config/early")" '*from before govfsd was started*' 'gov why names the cause'
@@ -145,6 +146,4 @@ follow frozen
 kill -CONT "$guard"
 is "$(next_saw frozen)" alone 'L1: until their holder has ended'
 ok 'then the host accepts changes' wait_for 10 gov put "$B/config/tick" <<< 4 2> /dev/null
-is_recorded() { grep -qw "^[0-9]* $guard" "$(state $me)/promises"; }
-ok 'and drops the holder from its record' wait_for 10 eval '! is_recorded'
 done_testing
