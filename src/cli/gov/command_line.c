@@ -237,12 +237,22 @@ is_message_as_mount(const struct cmd_option *o, const char *value)
 	    strchr(value, '/') == NULL;
 }
 
-/* The last value of an option wins, which here would revoke the prefixes of the earlier ones. */
-static bool
-is_repeated_keep(const struct cmd *cmd, const struct cmd_option *o, const struct gov_args *args)
+/* The last value of an option wins, which is rarely meant for a list.  Scripts may rely on it,
+ * except for the two options that have always refused it. */
+static int
+check_repeated_list(const struct cmd *cmd, const struct cmd_option *o, const struct gov_args *args)
 {
-	return strcmp(cmd->name, "account") == 0 && strcmp(o->option.name, "keep") == 0 &&
-	    args->value[o->slot] != NULL;
+	const char *name = o->option.name;
+	const bool is_list = o->option.arg != NULL && strstr(o->option.arg, ",...") != NULL;
+
+	if (!is_list || o->slot >= GOV_OPTIONS_MAX || args->value[o->slot] == NULL)
+		return EXIT_OK;
+	if (strcmp(name, "keep") == 0 || strcmp(name, "path") == 0)
+		return gov_usage("%s: give --%s once, with commas between the values", cmd->name,
+		    name);
+	gov_note("warning: only the last --%s counts; give it once, with commas between the values",
+	    name);
+	return EXIT_OK;
 }
 
 int
@@ -262,9 +272,8 @@ cmd_parse(const struct cmd *cmd, int argc, char **argv, struct gov_args *ret,
 			m_flag = o;
 		if (c == 'm' && o != NULL && is_message_as_mount(o, optarg))
 			gov_note("%s: -m means --mount here, not --message", cmd->name);
-		if (code == EXIT_OK && o != NULL && is_repeated_keep(cmd, o, ret))
-			code = gov_usage("account: give --keep once, with commas between the "
-			    "prefixes");
+		if (code == EXIT_OK && o != NULL)
+			code = check_repeated_list(cmd, o, ret);
 		if (c == GETOPT_OPERAND)
 			argv[ret->argc++] = optarg;
 		else if (o != NULL && o->slot >= SLOT_URL)
