@@ -14,6 +14,7 @@
 #include "base/json.h"
 #include "base/when.h"
 #include "command/command.h"
+#include "govcommon/remote.h"
 #include "govhistory/govhistory.h"
 
 /* Splits the reply into the summary, the options and the items. */
@@ -149,7 +150,7 @@ print_changes(const struct proposal *p)
 	json_array_foreach(hidden, i, file)
 		gov_print("# %s gets new content, which you lack permission to read",
 		    gov_str(file, "path"));
-	items_print(buf_slice(&p->items), &origin,
+	items_print(buf_slice(&p->items), &origin, !gov_is_remote(),
 	    &(const struct diff_output){stdout, pager_colours()});
 	return EXIT_OK;
 }

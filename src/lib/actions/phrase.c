@@ -5,7 +5,6 @@
 
 #include <sys/stat.h>
 
-#include <grp.h>
 #include <pwd.h>
 #include <string.h>
 #include <time.h>
@@ -14,8 +13,9 @@
 #include "actions/difference.h"
 #include "base/clock.h"
 #include "base/line.h"
-#include "base/posix_acl.h"
+#include "changes/acl_text.h"
 #include "changes/items.h"
+#include "govcommon/remote.h"
 
 void
 change_user(const json_t *change, char *ret, size_t size)
@@ -99,43 +99,22 @@ print_content(const struct gov_place *place, const struct difference *d, const c
 	fprintf(f, "%lld bytes", gov_int(d->is, "size"));
 }
 
-/* In the short form that setfacl(1) accepts. */
-static void
-print_acl_entry(const struct posix_acl_entry *e, FILE *f)
-{
-	const struct passwd *pw = e->tag == ACL_USER ? getpwuid(e->id) : NULL;
-	const struct group *gr = e->tag == ACL_GROUP ? getgrgid(e->id) : NULL;
-
-	if (e->tag == ACL_USER || e->tag == ACL_USER_OBJ)
-		fputs("user:", f);
-	else if (e->tag == ACL_GROUP || e->tag == ACL_GROUP_OBJ)
-		fputs("group:", f);
-	else
-		fputs(e->tag == ACL_MASK ? "mask:" : "other:", f);
-	if (pw != NULL || gr != NULL)
-		path_print(pw != NULL ? pw->pw_name : gr->gr_name, f);
-	else if (e->tag == ACL_USER || e->tag == ACL_GROUP)
-		fprintf(f, "%u", e->id);
-	fprintf(f, ":%c%c%c", e->bits & ACL_READ ? 'r' : '-', e->bits & ACL_WRITE ? 'w' : '-',
-	    e->bits & ACL_EXECUTE ? 'x' : '-');
-}
-
-/* Scripts get an ACL in hexadecimal, which gov attr accepts. */
+/* A pipe may lead to a person or to a script, so it gets an ACL both as text and in hexadecimal,
+ * which gov attr accepts.  The diffs inside JSON have only the latter. */
 static void
 print_attribute_value(const char *name, const char *value, FILE *f)
 {
 	uint8_t bytes[LIMIT_KEY_NAME];
 	const struct slice acl = items_attribute_bytes(slice_str(value), bytes);
-	const bool is_for_person = f == stdout && pager_is_terminal();
-	struct posix_acl_entry e;
 
-	if (!is_for_person || !posix_acl_is_name(slice_str(name)) || !posix_acl_valid(acl)) {
+	if (f != stdout || !acl_text_applies(slice_str(name), acl)) {
 		path_print(value, f);
-		return;
-	}
-	for (size_t i = 0; posix_acl_entry(acl, i, &e); i++) {
-		fputs(i == 0 ? "" : ",", f);
-		print_acl_entry(&e, f);
+	} else if (pager_is_terminal()) {
+		acl_text_print(acl, !gov_is_remote(), f);
+	} else {
+		fprintf(f, "%s (", value);
+		acl_text_print(acl, !gov_is_remote(), f);
+		putc(')', f);
 	}
 }
 

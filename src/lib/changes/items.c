@@ -14,6 +14,7 @@
 #include "base/hex.h"
 #include "base/json.h"
 #include "base/line.h"
+#include "changes/acl_text.h"
 #include "changes/unified_json.h"
 #include "command/spaces.h"
 
@@ -216,7 +217,7 @@ print_escaped(FILE *f, const char *before, struct slice bytes)
 }
 
 static void
-print_item_comment(const struct item_walk *w, FILE *f)
+print_item_comment(const struct item_walk *w, bool uses_names, FILE *f)
 {
 	const struct apply_item *i = &w->item;
 
@@ -238,8 +239,12 @@ print_item_comment(const struct item_walk *w, FILE *f)
 	else if (i->what != APPLY_ATTR)
 		print_escaped(f, i->what == APPLY_XATTR ? " gets attribute " : " loses attribute ",
 		    i->name);
-	if (i->what == APPLY_XATTR)
+	if (i->what == APPLY_XATTR && acl_text_applies(i->name, i->content)) {
+		putc('=', f);
+		acl_text_print(i->content, uses_names, f);
+	} else if (i->what == APPLY_XATTR) {
 		print_escaped(f, "=", i->content);
+	}
 	if (i->flags & SETATTR_MODE)
 		fprintf(f, " gets mode %04o", i->mode);
 	if (i->flags & SETATTR_UID)
@@ -250,13 +255,14 @@ print_item_comment(const struct item_walk *w, FILE *f)
 }
 
 void
-items_print(struct slice items, const struct items_origin *origin, const struct diff_output *out)
+items_print(struct slice items, const struct items_origin *origin, bool uses_names,
+    const struct diff_output *out)
 {
 	struct item_walk w;
 
 	for (item_walk_begin(&w, items, origin); item_walk_next(&w);) {
 		if (w.item.what != APPLY_FILE || item_creates(&w))
-			print_item_comment(&w, out->f);
+			print_item_comment(&w, uses_names, out->f);
 		if (w.hidden)
 			fputs("# the current content is not retained, too large to show, or you "
 			    "lack permission to read it\n", out->f);

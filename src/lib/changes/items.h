@@ -28,6 +28,7 @@ json_t *items_to_changes(struct slice items);
 /* The "files" of a dry run. */
 json_t *items_describe(struct slice items, const struct items_origin *);
 /* The same as a patch.  Lines that start with # show what a patch cannot express. */
-void items_print(struct slice items, const struct items_origin *, const struct diff_output *);
+void items_print(struct slice items, const struct items_origin *,
+    bool uses_names /* see acl_text.h */, const struct diff_output *);
 
 #endif

@@ -1,4 +1,5 @@
 libcommon_a_SOURCES += \
+	src/lib/changes/acl_text.c src/lib/changes/acl_text.h \
 	src/lib/changes/blame.c src/lib/changes/blame.h \
 	src/lib/changes/items.c src/lib/changes/items.h \
 	src/lib/changes/lines.c src/lib/changes/lines.h \
