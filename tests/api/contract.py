@@ -151,6 +151,22 @@ def shell(script: str) -> str:
     return subprocess.check_output(['sh', '-ec', script], cwd=synced_path(MOUNT, '.'), text=True)
 
 
+def test_access() -> None:
+    shell("""install -d -m 700 shared; mkdir shared/d; touch shared/d/f shared/g
+        install -m 600 -o 5002 /dev/null shared/d/key""")
+    grant = {'path': 'shared', 'uid': 5001, 'level': 'write'}
+    root.post('changes', changes=root.pages('access/plan', 'changes', limit=1, **grant))
+    check('a plan is a change set', [(row['path'], row['may']) for row in ann.pages(
+        'access', 'rows', path='shared', uid=5001)],
+        [('shared', ['read', 'write']), ('shared/d/key', ['replace'])])
+    check('a report does not depend on its paging',
+          root.pages('access', 'rows', path='shared', limit=1),
+          root.pages('access', 'rows', path='shared'))
+    check('bad plans are refused', {root.outcome('GET', 'access/plan', **{**grant, **bad}) for bad
+          in ({'gid': 1}, {'uid': 0}, {'uid': 2 ** 32}, {'level': 'all'}, {'after': 'x'})},
+          {INVALID})
+
+
 def test_grants() -> None:
     def listed(api: Api, **query: int) -> list:
         return sorted((row['uid'], row['prefix'], row['read_only'])
@@ -474,6 +490,6 @@ ann, bob = log_in('ann'), log_in('bob')
 for test in (test_description, test_files, test_search, test_diff, test_blame,
              test_review_and_rollout, test_sudo, test_steering, test_streams,
              test_grants, test_if_access, test_if_access_ignores_content, test_busy_replies,
-             test_stalled_daemon):
+             test_access, test_stalled_daemon):
     test()
 print('done\t')

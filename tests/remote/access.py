@@ -52,6 +52,9 @@ SECRET_READS = [
     ('get', {'path': FILE}),
     ('get', {'path': INSIDE + '/link/file', 'at': NOW}),
     ('list', {'path': 'config', 'recursive': True, 'content': True}),
+    ('access', {'path': OUT + '/many'}),
+    ('access', {'path': INSIDE + '/link/many', 'gid': 78}),
+    ('access-plan', {'path': OUT + '/many', 'gid': 78, 'level': 'read'}),
     ('rules', {'path': FILE}),
     ('log', {'path': '', 'names': 100}),
     ('log', {'path': OUT, 'names': 100, 'all': True, 'skip': 1}),
@@ -74,7 +77,8 @@ SCOPED_READS = [
     ('feed', {'path': OUT}), ('status', {}), ('snapshot', {}), ('health', {}), ('hosts', {}),
     ('alarm-history', {}), ('history', {}), ('compare', {'path': FILE, 'from': NOW, 'to': NOW}),
 ]
-PUBLIC_READS = [('whoami', {}), ('barrier', {}), ('revision', {'rev': OLD})]
+PUBLIC_READS = [('whoami', {}), ('barrier', {}), ('revision', {'rev': OLD}),
+                ('names', {'users': 'root'})]
 # In an order in which each succeeds for root.
 WRITES = [
     ('put', WRITE[0]),

@@ -17,6 +17,8 @@ touch empty/file
 for name in file roll timed SECRETgone; do echo SECRET1 > "$OUT/$name"; done
 for n in {1..300}; do echo "$n" > "copy/SECRET$n"; done
 gov apply copy "$OUT/many" > /dev/null
+chmod 600 "$OUT/many/SECRET1"
+setfacl -m g:78:rx "$OUT"
 OLD=$(rev 1)
 echo SECRET2 | gov put -m SECRETmessage "$OUT/file"
 CHANGE=$(rev 1)
@@ -62,6 +64,8 @@ gov cat $OUT/file
 gov cat $IN/link/file
 gov cat $IN/../../out/file
 gov ls $OUT/many
+gov access show $M/config
+gov access grant -n @77 read $OUT
 gov ls -r $M/config
 gov attr $OUT/file
 gov watch --since $OLD --count 1 $M/config
@@ -86,6 +90,8 @@ echo x | gov put $OUT/gated/new
 VISUAL='sed -i s/2/3/' gov edit $OUT/file
 gov apply copy $OUT/gated
 gov mkdir $OUT/new
+gov access grant @77 read $OUT
+gov access revoke @78 $OUT
 gov rm $OUT/file
 gov attr $OUT/file user.note x
 gov attr --mode 777 $OUT
@@ -154,6 +160,7 @@ done 3<<'END'
 0 gov confirm --rev $(echo 5 | gov put --print-rev --confirm 1h $IN/a/f)
 0 gov watch --since $CHANGE --count 1 $IN
 0 gov sync
+0 gov access grant --public @77 write $IN/a && gov access show $IN | grep @77
 0 echo 6 > new/f && gov rollout --rings all --wait 1s --health-check true $IN/a new
 0 gov services
 END

@@ -8,7 +8,7 @@
 #include "gov/command_line.h"
 
 /*
- * For both shells: takes the words before the cursor, and prints the hosts or services that fit
+ * For both shells: takes the words before the cursor, and prints the hosts or other names that fit
  * there.  Other users choose those names, and compgen expands its words, so only plain names pass.
  */
 static const char names_function[] =
@@ -22,6 +22,7 @@ static const char names_function[] =
     "\t\t--mount:* | --state:*) cluster+=(\"$previous=$word\") word='' ;;\n"
     "\t\t:--mount=* | :--state=*) cluster+=(\"$word\") word='' ;;\n"
     "\t\t-*:* | :-*=* | :--json | :--up) word='' ;;\n"
+    "\t\t:--private | :--public | :--dry-run) word='' ;;\n"
     "\t\t:-*) ;;\n"
     "\t\t*) n=$((n + 1)) word='' ;;\n"
     "\t\tesac\n"
@@ -30,6 +31,14 @@ static const char names_function[] =
     "\tcase $2:$n:$previous:${@: -1} in\n"
     "\tmember:1::* | transfer:0::* | log:*:--host) list=members key=host ;;\n"
     "\tservices:0::*) list=services key=name ;;\n"
+    "\taccess:2::*) [[ \" $* \" != *' grant '* ]] || echo read write; return 0 ;;\n"
+    "\taccess:1::* | access:*:--who)\n"
+    "\t\t[[ $previous != --who && \" $* \" == *' show '* ]] || {\n"
+    "\t\t\ttimeout 5 gov account list \"${cluster[@]}\" | sed '1d; s/ .*//'\n"
+    "\t\t\ttimeout 5 getent passwd\n"
+    "\t\t\ttimeout 5 getent group | sed 's/^/@/'\n"
+    "\t\t} 2>/dev/null | cut -d : -f 1 | grep -xE '[A-Za-z0-9._@+-]+'\n"
+    "\t\treturn 0 ;;\n"
     "\t*) return 0 ;;\n"
     "\tesac\n"
     "\ttimeout 5 gov $list --json \"${cluster[@]}\" 2>/dev/null |\n"

@@ -6,6 +6,8 @@
  */
 #include "config.h"
 
+#include "operations/files/names.h"
+
 #include <sys/stat.h>
 
 #include <errno.h>
@@ -43,29 +45,88 @@ add_if_asked(json_t *list, const char *asked, struct slice name, uint32_t id, bo
 		    "id", (json_int_t)id, "account", is_account));
 }
 
-/* Both files have lines of NAME:PASSWORD:ID.  A symbolic link could lead into our own mount. */
+/* Both files have lines of NAME:PASSWORD:ID:DETAIL. */
+struct id_file {
+	FILE *file; /* NULL: unreadable */
+	char *line;
+	size_t capacity;
+	const char *name; /* this and the rest are of the current line */
+	uint32_t id;
+	char *detail; /* a user's primary group, or a group's members; or NULL */
+};
+
+/* A symbolic link could lead into our own mount. */
+static struct id_file
+id_file_open(const char *path)
+{
+	struct stat st;
+
+	return (struct id_file){
+	    .file = lstat(path, &st) == 0 && S_ISREG(st.st_mode) ? fopen(path, "re") : NULL};
+}
+
+static bool
+id_file_next(struct id_file *f)
+{
+	while (f->file != NULL && getline(&f->line, &f->capacity, f->file) > 0) {
+		char *rest = f->line;
+		const char *id;
+
+		f->name = strsep(&rest, ":");
+		(void)strsep(&rest, ":");
+		id = strsep(&rest, ":");
+		f->detail = strsep(&rest, ":\n");
+		if (id != NULL && *id >= '0' && *id <= '9') {
+			f->id = (uint32_t)strtoul(id, NULL, 10);
+			return true;
+		}
+	}
+	return false;
+}
+
+static void
+id_file_close(struct id_file *f)
+{
+	free(f->line);
+	if (f->file != NULL)
+		(void)fclose(f->file);
+}
+
 static json_t *
 find_in_file(const char *path, const char *asked)
 {
+	struct id_file f = id_file_open(path);
 	json_t *list = json_array();
-	char *line = NULL;
-	size_t capacity = 0;
-	struct stat st;
-	FILE *file = lstat(path, &st) == 0 && S_ISREG(st.st_mode) ? fopen(path, "re") : NULL;
 
-	if (file == NULL)
-		return list;
-	while (getline(&line, &capacity, file) > 0) {
-		size_t name_len = strcspn(line, ":");
-		const char *id = line[name_len] == ':' ? strchr(line + name_len + 1, ':') : NULL;
-
-		if (id != NULL && id[1] >= '0' && id[1] <= '9')
-			add_if_asked(list, asked, slice_of(line, name_len),
-			    (uint32_t)strtoul(id + 1, NULL, 10), false);
-	}
-	free(line);
-	(void)fclose(file);
+	while (id_file_next(&f))
+		add_if_asked(list, asked, slice_str(f.name), f.id, false);
+	id_file_close(&f);
 	return list;
+}
+
+void
+names_each_membership(void (*visit)(void *arg, uint32_t uid, uint32_t gid), void *arg)
+{
+	struct id_file users = id_file_open("/etc/passwd"), groups = id_file_open("/etc/group");
+	json_t *uids = json_object();
+
+	/* Without the second file, a user's groups would seem to be known when they are not. */
+	while (groups.file != NULL && id_file_next(&users)) {
+		json_object_set_new_nocheck(uids, users.name, json_integer(users.id));
+		if (users.detail != NULL)
+			visit(arg, users.id, (uint32_t)strtoul(users.detail, NULL, 10));
+	}
+	while (id_file_next(&groups)) {
+		while (groups.detail != NULL) {
+			const json_t *uid = json_object_get(uids, strsep(&groups.detail, ", "));
+
+			if (uid != NULL)
+				visit(arg, (uint32_t)json_integer_value(uid), groups.id);
+		}
+	}
+	json_decref(uids);
+	id_file_close(&groups);
+	id_file_close(&users);
 }
 
 int
