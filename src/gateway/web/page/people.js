@@ -35,11 +35,17 @@ export async function loadNames(owners) {
   }
 }
 
-/** @param {Kind} kind @param {string} text a name or a number */
-export async function resolveId(kind, text) {
+/**
+ * @param {Kind} kind @param {string} text a name or a number
+ * @param {boolean} mustBeUnique otherwise a local user wins over an account of the same name
+ */
+export async function resolveId(kind, text, mustBeUnique = false) {
   const word = text.trim();
   if (/^\d+$/.test(word)) return Number(word);
-  const found = (await find(kind, word)).find((one) => one.name === word);
+  const [found, ...others] = (await find(kind, word)).filter((one) => one.name === word);
+  if (mustBeUnique && others.some((one) => one.id !== found.id)) {
+    throw new Error(`"${word}" is both a local user and an account with another ID. Enter the ID.`);
+  }
   if (found) return found.id;
   throw new Error(`This host knows no ${kind === 'users' ? 'user' : 'group'} "${word}". ` +
     'For a name from a directory service, enter its number.');

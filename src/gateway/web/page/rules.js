@@ -16,7 +16,7 @@ const EXAMPLES = {'gov.check': '*.json: json, *.yml *.yaml: yaml',
   'gov.approve': '1, or 2 from sre', 'gov.freeze': 'Fri 16:00 - Mon 08:00 Europe/Berlin'};
 
 /** govfsd appends a group's ID or a zone's rule in brackets. @param {string} value */
-const asTyped = (value) => value.replace(/\[[^[]*\]$/, '');
+export const asTyped = (value) => value.replace(/\[[^[]*\]$/, '');
 
 /** @param {Rules} [rules] */
 export const ruleBadges = (rules) => rules && h('span', {class: 'badges'},
