@@ -41,7 +41,7 @@ def set_scene():
     shell(f'''mkdir -p config/shop/slow {DIR}/1/checks
         printf '#!/bin/sh\\nexec sleep 9\\n' > {DIR}/1/checks/slow; chmod 755 {DIR}/1/checks/slow
         setfattr -n gov.check -v slow config/shop/slow''')
-    follow('teams.md', r'^ +(?:gov account add|setfacl) .*')
+    follow('teams.md', r'^ +(?:gov account add|chmod|gov access) .*')
     follow('services.md', r'^install -d -o www-data .*')
     shell('gov ttl status/web 1h; touch status/web/a locks/web/leader')
     threading.Thread(target=keep_validator_busy, args=[developer()], daemon=True).start()
@@ -56,7 +56,7 @@ def guide_tokens():
     check('the token of monitoring.md reads metrics, but no file',
           [scraper.call('GET', route).status for route in ('metrics', 'files/config/private')],
           [200, 403])
-    follow('http-api.md', r'^(?:gov account add|install -d|setfacl) .*')
+    follow('http-api.md', r'^(?:gov account add|mkdir|chmod|gov access) .*')
     ci = Api(URL, follow('http-api.md', r'gov token create ci[^)]*'))
     ci.put('config/app/workers', '8')
     shell('setfattr -n gov.approve -v 1 config/app')
