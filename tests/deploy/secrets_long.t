@@ -56,16 +56,18 @@ run_on a 'git init -q config; echo "anna:$(openssl passwd -6 hunter2)" | tee htp
     > "$tmp/plaintexts"
 issue v1
 step 'Create a key and a recovery key' 1 a
+follow services.md 'Reload nginx' 1 b
 step 'Commit a secret' 1 a
 commit
-# Host c comes from the recipe without secrets.  Its nginx lacks the key that site.conf names.
-follow services.md 'Reload nginx' 1 c
+# Host c comes from the earlier recipe for nginx.  Its nginx lacks the key that site.conf names.
+guide_run c "$(< "$GOV_SRC/tests/operating/nginx_include_recipe.sh")"
 for name in b c; do
 	send_key $name web.key
 	step 'Create a key and a recovery key' 2 $name
 	step 'Serve TLS with nginx' 1 $name
 done
 step 'Serve TLS with nginx' 2 a
+run_on b 'rm -r /var/lib/web'
 ok 'nginx serves TLS, and its worker reads the password file' all_serve v1
 is "$(run_on b 'curl -ks -o /dev/null -w "%{http_code}" -u anna:wrong https://127.0.0.1/')" 401 \
     'which refuses a wrong password'

@@ -32,7 +32,9 @@ start_unit() { # HOST NAME
 	esac
 }
 run_on() {
-	local script=${2//\/gov\//$DIR/$1/gov/} unit
+	local script=${2//\/web\/gov\//\/web\/copy/} unit
+	script=${script//\/gov\//$DIR/$1/gov/}
+	script=${script//\/var\/lib\//$DIR/$1/}
 	script=${script//listen 8000/listen unix:socket}
 	: > "$tmp/units"
 	(in_host "$1" bash -ec "${script//\/etc\//$DIR/$1/etc/}") || return
@@ -59,7 +61,8 @@ for i in 1 2 3; do
 	#!/bin/bash
 	case \$* in
 	'reload dnsmasq') kill -HUP "\$(cat $DIR/$i/dnsmasq.pid)" ;;
-	'start govfs-render@'*) ;; # reload_output.t and deploy/boot_long.t run this unit
+	'enable govfs-reload@'*) ;;
+	*'start govfs-render@'*) ;; # reload_output.t and deploy/boot_long.t run this unit
 	is-system-running) echo running ;;
 	*) echo "\${@: -1}" >> $tmp/units ;;
 	esac
@@ -79,10 +82,13 @@ get() { curl -q --noproxy '*' -sf --max-time 60 "$@"; }
 site() { get --unix-socket "$DIR/$1/socket" http://localhost/; }
 serve() { [ "$(site 1) $(site 2) $(site 3)" = "$1 $1 $1" ]; }
 install -d -o 5002 "$(host 1)/status/web"
-for i in 1 2 3; do
+for i in 1 2; do
 	sync_host "$(host $i)"
-	follow services.md 'Reload nginx' 1 $i
+	ok "host $i follows the earlier recipe" \
+	    guide_run $i "$(< "$GOV_SRC/tests/operating/nginx_include_recipe.sh")"
 done
+sync_host "$(host 3)"
+follow services.md 'Reload nginx' 1 3
 await_states web 'h1:loaded h2:loaded h3:loaded'
 follow services.md 'Reload nginx' 2 1
 ok 'every nginx serves the change' wait_for 5 serve hello

@@ -129,7 +129,8 @@ exits 1 'there is no ordering cycle' inside 'journalctl | grep "ordering cycle"'
 # shellcheck source=tests/guide.sh
 . "$GOV_SRC/tests/guide.sh"
 run_on() { inside "set -e; $2"; }
-follow services.md 'Reload nginx' 1
+ok 'the earlier nginx recipe runs' \
+    guide_run a "$(< "$GOV_SRC/tests/operating/nginx_include_recipe.sh")"
 follow services.md 'Reload nginx' 2
 ok 'the reloader unit reloads nginx' wait_for 5 inside 'curl -s 127.0.0.1:8000 | grep hello'
 

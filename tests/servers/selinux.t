@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# "Reload nginx" of docs/services.md, in a qemu guest that enforces Debian's SELinux policy.
+# nginx reads its files from the mount, in a qemu guest that enforces Debian's SELinux policy.
 # The guest has no network, and reports each result as a line "@NAME VALUE" on its console.
 # shellcheck disable=SC2016,SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
@@ -28,7 +28,7 @@ cached "$guest" "$(cat "$image/complete")" build_guest
 block() { guide_blocks services.md | awk -F '\t' -v n="$1" '$1 == "Reload nginx" && $2 == n' |
     cut -f 4- | sed 's/8000/8080/; s/--timeout 1m/--timeout 10m/'; }
 mkdir -p "$tmp"/upper/{opt,etc/systemd/system}
-block 1 > "$tmp/upper/opt/set-up"
+cp "$GOV_SRC/tests/operating/nginx_include_recipe.sh" "$tmp/upper/opt/set-up"
 block 2 > "$tmp/upper/opt/change"
 cat > "$tmp/upper/opt/test" <<'END'
 report() { echo "@$1 $(eval "$2" 2>&1 | tr '\n' ' ')"; }
