@@ -51,20 +51,31 @@ compare_lost(const void *a, const void *b)
 }
 
 struct registry *
-registry_open(struct monitor *m, struct store_txn *txn, const struct principal *caller)
+registry_open_tree(struct monitor *m, struct store_txn *txn, const struct principal *caller)
 {
-	const struct instance_log *log = &m->instances;
-	size_t n = log->n_lost < LIMIT_LOST_INSTANCES ? log->n_lost : LIMIT_LOST_INSTANCES;
-	struct registry *r = calloc(1, sizeof(*r) + n * sizeof(*r->lost));
-	uint64_t now_ns = engine_tree_time_ns(m->engine);
+	const char *service_paths = m->instances.service_paths; /* constant after the start */
+	struct registry *r = calloc(1, sizeof(*r));
 
 	assert(r != NULL);
 	r->txn = txn;
 	r->user = (struct tree_user){.privileged = caller->privileged, .uid = caller->uid,
 	    .gid = caller->gid, .groups = caller->groups, .n_groups = caller->n_groups};
 	r->scope = &caller->scope;
+	r->service_paths = service_paths != NULL ? service_paths : "";
+	return r;
+}
+
+struct registry *
+registry_open(struct monitor *m, struct store_txn *txn, const struct principal *caller)
+{
+	const struct instance_log *log = &m->instances;
+	size_t n = log->n_lost < LIMIT_LOST_INSTANCES ? log->n_lost : LIMIT_LOST_INSTANCES;
+	struct registry *r = realloc(registry_open_tree(m, txn, caller),
+	    sizeof(*r) + n * sizeof(*r->lost));
+	uint64_t now_ns = engine_tree_time_ns(m->engine);
+
+	assert(r != NULL);
 	r->ranges = log->ranges;
-	r->service_paths = log->service_paths != NULL ? log->service_paths : "";
 	for (size_t i = 0; i < n; i++) {
 		if (log->lost[i].time_ns + LIMIT_LOST_INSTANCE_S * NS_PER_S > now_ns)
 			r->lost[r->n_lost++] = log->lost[i];
@@ -222,6 +233,17 @@ registry_read(struct registry *r, const struct attr *a, struct slice *ret)
 		return false;
 	*ret = tree_content(r->txn, a->ino);
 	return true;
+}
+
+struct slice
+instance_shown_content(struct slice content)
+{
+	if (content.len <= LIMIT_INSTANCE_CONTENT)
+		return content;
+	content.len = LIMIT_INSTANCE_CONTENT;
+	while (content.len > 0 && ((const uint8_t *)content.ptr)[content.len] >> 6 == 2)
+		content.len--; /* back to the start of a UTF-8 character */
+	return content;
 }
 
 static enum instance_state

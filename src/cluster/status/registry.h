@@ -34,6 +34,8 @@ struct instance {
 
 /* Borrows the transaction and the caller. */
 struct registry *registry_open(struct monitor *, struct store_txn *, const struct principal *);
+/* The same without lost instances and registry_host(), so that any thread may open it. */
+struct registry *registry_open_tree(struct monitor *, struct store_txn *, const struct principal *);
 void registry_close(struct registry *);
 
 /* Candidates for registry_service(), sorted by strcmp(3).  Owned by the registry; call it once. */
@@ -46,6 +48,8 @@ bool registry_next(struct registry *, const struct service *, struct instance *)
 bool registry_find(struct registry *, const struct service *, struct slice name, struct instance *);
 /* False: the file is absent, or the caller may not read it. */
 bool registry_read(struct registry *, const struct attr *, struct slice *ret);
+/* The part of a registration that a listing has. */
+struct slice instance_shown_content(struct slice content);
 uint64_t registry_host(struct registry *, const struct instance *); /* 0: unknown */
 
 #endif

@@ -90,13 +90,9 @@ describe_registration(struct service_page *p, const struct attr *file, json_t *r
 	p->ttl_files[at].mtime_ns = file->mtime_ns;
 	if (!registry_read(p->registry, file, &content))
 		return;
-	if (content.len > LIMIT_INSTANCE_CONTENT) {
-		content.len = LIMIT_INSTANCE_CONTENT;
-		while (content.len > 0 && ((const uint8_t *)content.ptr)[content.len] >> 6 == 2)
-			content.len--; /* back to the start of a UTF-8 character */
+	if (content.len > LIMIT_INSTANCE_CONTENT)
 		json_object_set_new(row, "truncated", json_true());
-	}
-	(void)json_set_bytes(row, "content", content);
+	(void)json_set_bytes(row, "content", instance_shown_content(content));
 }
 
 static void
