@@ -10,6 +10,7 @@ ok 'make install' make -s -C "$GOV_BUILD" install DESTDIR="$tmp/root" \
     prefix=/usr > "$tmp/out" 2>&1
 for f in sbin/govfsd sbin/govfs-archive lib/systemd/system/govfs-archive.timer \
     share/govfs/validators/{nginx,haproxy,sshd,sudoers,toml,json-schema,govfs_view.py} \
+    share/govfs/validators/{template,govfs_template/render.py} \
     share/govfs/restart-units \
     sbin/govfs-check lib/systemd/system/govfs-{steps,reload@,render@}.service \
     bin/govfs-{decrypt,reload-service} share/man/man8/govfs-decrypt.8 \

@@ -16,7 +16,15 @@ ok 'the programs need only the listed libraries' "$check" {host,client}/bin/gov 
 like "$("$check" "$GOVFSD" 2>&1; echo $?)" '*GLIBC_2.36 for*fsopen*needs libfuse3.so.3*1' \
     'the ordinary govfsd still uses shared libraries, and fails that check'
 omits 'libssh2|mbedtls_|upload-pack' 0 'libgit2 has no transports' strings host/sbin/govfsd
-is "$(find client -type f -executable)" client/bin/gov 'the client archive has only gov'
+is "$(find client -type f -executable ! -name template)" client/bin/gov \
+    'the client archive has only gov'
+DIR=$tmp/c
+cluster up 1 --no-mount
+wait_for 5 sh -c "echo '{{ 6 * 7 }}' | gov put --state '$(state 1)' config/t.j2"
+for name in host client; do
+	is "$($name/bin/gov render --state "$(state 1)" config/t.j2)" 42 \
+	    "the $name archive renders a template"
+done
 is "$(cd client && echo share/man/*/*)" "$(cd host && echo share/man/*/gov[.-]*)" \
     'it has all manual pages of gov'
 like "$(cat client/licenses/VERSIONS)" '*inotify-tools=3*libgit2=1.5*' 'it lists its libraries'

@@ -7,11 +7,17 @@ client=$(echo "${package%/*}"/govfs-client_*.deb)
 [ -e "$client" ] || [ -z "${GOV_PACKAGE:-}" ] || skip_all 'no client package is beside GOV_PACKAGE'
 files_of() { dpkg-deb -c "$1" | awk '!/^d/ && !/share\/doc\// { print $6 }' | sort; }
 
-is "$(files_of "$client" | grep -v /man/ | xargs -n 1 basename | xargs)" 'gov gov _gov' \
+is "$(files_of "$client" | grep -v -e /man/ -e template | xargs -n 1 basename | xargs)" 'gov gov _gov' \
     'it has gov and its completions'
 is "$(files_of "$client" | grep /man/)" "$(files_of "$package" | grep '/man./gov[.-]')" \
     'it has all manual pages of gov'
 like "$(files_of "$client")" '*/gov-put.1.gz*' 'and their aliases'
+is "$(files_of "$client" | grep template | xargs -n 1 basename)" \
+    "$(basename -a "$GOV_SRC"/src/check/validators/{govfs_template/*.py,template})" \
+    'it has the template engine'
+for deb in "$client" "$package"; do
+	omits python 0 "${deb##*/} installs without Python" dpkg-deb -f "$deb" Depends
+done
 is "$(comm -23 <(files_of "$client") <(files_of "$package"))" '' 'govfs has these files too'
 omits 'fuse|govfs|systemd' 0 'it needs no FUSE and no daemon' dpkg-deb -f "$client" Depends
 like "$(dpkg-deb -f "$client" Depends)" '*libarchive*libcurl*libgit2*' \
