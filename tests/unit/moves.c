@@ -19,12 +19,6 @@ caller_runnable(pid_t tid)
 	return tid == RENAMER && starves;
 }
 
-pid_t
-caller_awaited_by(pid_t tid)
-{
-	return 0;
-}
-
 const struct fuse_ctx *
 fuse_req_ctx(fuse_req_t req)
 {
