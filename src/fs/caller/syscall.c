@@ -3,7 +3,8 @@
  *
  * Reading that file takes the exec_update_lock that caller.c warns of.  It is safe while the thread
  * waits in a path walk or for an OPEN: execve(2) takes the lock after its own opens, and after all
- * other threads have ended.
+ * other threads have ended.  Even a killed thread waits for the answer to a request that we have
+ * read (request_wait_answer() in fs/fuse/dev.c).
  */
 #include "config.h"
 
