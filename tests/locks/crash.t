@@ -12,7 +12,7 @@ A=$(host "$leader") B=$(host $me)
 
 # hold NAME [OPTION...]: on B.  Sets `front', `guard' and `command', its three processes.
 hold() {
-	gov lock "${@:2}" "$B/locks/$1" -- sh -c 'trap "" USR1; echo $PPID $$ > "$0"; exec sleep 3000' \
+	"${program:-gov}" lock "${@:2}" "$B/locks/$1" -- sh -c 'trap "" USR1; echo $PPID $$ > "$0"; exec sleep 3000' \
 	    "$tmp/$1" &> /dev/null &
 	front=$!
 	wait_for 10 test -s "$tmp/$1"
@@ -23,6 +23,7 @@ crash() { cluster kill $me && start; }
 is_free() { flock -n "$A/locks/$1" true; }
 is_writable() { gov put "$B/config/tick" <<< 1 2> /dev/null; }
 is_held() { ! is_writable && ! is_free "$1"; }
+is_running() { grep -qs '^State:.[^Z]' "/proc/$1/status"; }
 n_waits() { grep -c 'still counts on a lock' "$DIR/$me/log"; }
 
 flock -F "$B/locks/plain" sleep 3000 &
@@ -39,12 +40,28 @@ PY
 others+=($!)
 wait_for 10 test -e "$tmp/former"
 wait_for 10 grep -q ^held "$A/.gov/locks/locks/plain"
+python3 -c 'import signal, sqlite3, sys
+db = sqlite3.connect(sys.argv[1])
+db.executescript("create table t(x); begin; select * from t")
+open(sys.argv[2], "w"); signal.pause()' "$B/config/db" "$tmp/reading" &
+dead=($!)
+wait_for 10 test -e "$tmp/reading"
+mkdir "$B/status/run" && gov attr "$B/status/run" gov.lifetime session
+flock -F "$B/status/run/pid" sleep 3000 &
+dead+=($!)
+for file in config/db status/run/pid; do wait_for 10 grep -q ^held "$A/.gov/locks/$file"; done
 hold running
 cluster kill $me
 nok 'a crash ends a running gov lock' wait "$front"
+kill "${dead[@]}"
 start
 ok 'the next start accepts changes' wait_for 10 is_writable
 is "$(n_waits)" 0 'and waits for no process that has exited, has let go or had no promise'
+sync_host "$B"
+ok 'SQLite works at once' python3 -c 'import sqlite3, sys
+sqlite3.connect(sys.argv[1], timeout=0).executescript("insert into t values(1)")' "$B/config/db"
+ok 'so does flock -n' flock -n "$B/locks/plain" flock -n "$B/locks/running" true
+ok 'and a new pid file' sh -Cc 'echo $$ > "$0"' "$B/status/run/pid"
 kill "${others[@]}"
 
 hold slow --kill USR1
@@ -57,12 +74,25 @@ crash
 ok 'L1: a start after a crash keeps the lock of a paused holder' is_held paused
 crash
 ok 'L1: so does a start after another crash' is_held paused
+cluster restart $me
+ok 'L1: and a reload during that wait' is_held paused
 kill -CONT "$guard"
 wait "$front"
 ok 'L1: and that of a command that outlives its signals' is_held slow
 kill "$slow"
 ok 'the host accepts changes once they have exited' wait_for 10 is_writable
 ok 'and has released their locks' wait_for 10 is_free paused
+
+ln -s "$GOV" "$tmp/other-name"
+program=$tmp/other-name hold renamed
+kill -STOP "$guard"
+rm "$A/locks/renamed"
+crash
+nok 'L1: a start also waits for a renamed gov, and for the lock of a deleted file' is_writable
+kill -KILL "$front"
+wait_for 10 is_writable
+nok 'L1: killing that paused gov lock ends its command' is_running "$command"
+kill -CONT "$guard" 2> /dev/null
 
 sed -i 's/^session_ttl_ms = .*/session_ttl_ms = 4000/' "$(cluster conf $me)"
 crash
