@@ -20,6 +20,11 @@
 #define START_NS (1000 * SECOND)
 #define EPOCH_NS (UINT64_C(1700000000) * SECOND)
 
+/* The system call in swapcontext() takes an eighth of a run, but the sanitizers need that function. */
+#if defined(__x86_64__) && !defined(__clang__) && !defined(__SANITIZE_ADDRESS__)
+#define HAS_FAST_SWITCH
+#endif
+
 enum { FIBERS_MAX = 256, STACK_BYTES = 2 << 20, SLOW_CPU_FACTOR = 10 };
 
 struct fiber {
@@ -31,6 +36,8 @@ struct fiber {
 	struct random own_rng; /* used by the simulator's own fibers */
 	struct fiber *next_idle;
 	ucontext_t context;
+	void *resume[5]; /* for __builtin_setjmp() */
+	bool has_waited; /* so `resume' is valid */
 };
 
 struct host hosts[HOSTS_MAX];
@@ -130,6 +137,30 @@ is_paused(const struct fiber *f)
 	return f->process != NULL && f->process->host->fault == HOST_PAUSED;
 }
 
+#ifdef HAS_FAST_SWITCH
+static __attribute__((noinline)) void
+resume_fiber(struct fiber *f)
+{
+	if (f->has_waited)
+		__builtin_longjmp(f->resume, 1);
+	setcontext(&f->context);
+	abort();
+}
+#endif
+
+static __attribute__((noinline)) void
+switch_fibers(struct fiber *from, struct fiber *to)
+{
+#ifdef HAS_FAST_SWITCH
+	from->has_waited = true;
+	if (__builtin_setjmp(from->resume) == 0)
+		resume_fiber(to);
+#else
+	if (swapcontext(&from->context, &to->context) != 0)
+		abort();
+#endif
+}
+
 static void
 run_next(void)
 {
@@ -145,8 +176,8 @@ run_next(void)
 	result->simulated_ns = now_ns - START_NS;
 	result->trace = (result->trace ^ now_ns) * UINT64_C(0x100000001b3);
 	current = next;
-	if (next != previous && swapcontext(&previous->context, &next->context) != 0)
-		abort();
+	if (next != previous)
+		switch_fibers(previous, next);
 }
 
 static void
@@ -200,6 +231,7 @@ fiber_start(struct process *p, void (*function)(void *), void *arg)
 	f->process = p;
 	f->function = function;
 	f->arg = arg;
+	f->has_waited = false;
 	f->wake_ns = now_ns + jitter(10 * US, 200 * US);
 	if (p == NULL)
 		random_init(&f->own_rng, random_u64(&current->own_rng));
