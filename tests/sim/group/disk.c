@@ -2,8 +2,8 @@
  * disk.c: each host's disk and local database.
  *
  * The log and the checkpoints are real files.  Their system calls take simulated time and suffer
- * the host's fault, but never wait for the real disk.  A crash loses the write in progress, and a
- * power failure also those that were not synced (page_cache.c).
+ * the host's fault, but never wait for the real disk.  A crash loses or tears the write in progress,
+ * and a power failure also those that were not synced (page_cache.c).
  *
  * The database is in memory.  It survives a killed process, as the redo file promises, but not a
  * power failure.
@@ -16,6 +16,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
@@ -46,11 +47,12 @@ WRAP(compactor_tick);
 WRAP(scan_tick);
 WRAP(writeback_tick);
 
-enum { FDS_MAX = 1024 };
+enum { FDS_MAX = 1024, SECTOR_BYTES = 512 };
 
 /* The process that opened each descriptor last. */
 static const struct process *fd_owners[FDS_MAX];
 static bool is_synchronous[FDS_MAX];
+static bool tears_writes;
 
 static const struct store_ops *memory_ops;
 static struct store_ops database_ops;
@@ -150,14 +152,38 @@ wrap_fcntl(int fd, int command, ...)
 	return 0;
 }
 
+void
+disk_tear_writes(void)
+{
+	tears_writes = true;
+}
+
+/* Some sectors reach the disk long before the others. */
+static void
+write_part_and_wait(int fd, const uint8_t *buf, size_t len, off_t offset)
+{
+	const size_t first = one_in(2) ? 0 : pick(0, len / SECTOR_BYTES - 1) * SECTOR_BYTES;
+	const size_t n = pick(1, (len - first) / SECTOR_BYTES) * SECTOR_BYTES;
+
+	page_cache_write_through(fd, buf + first, n, offset + (off_t)first);
+	if (real_pwrite(fd, buf + first, n, offset + (off_t)first) != (ssize_t)n)
+		abort();
+	process_self()->n_half_writes++;
+	wait_for_disk();
+	process_self()->n_half_writes--;
+}
+
 /* A crash can come before the data is on the disk, or between that and the return. */
 ssize_t
 wrap_pwrite(int fd, const void *buf, size_t len, off_t offset)
 {
 	const bool waits_first = own_fault() != HOST_HEALTHY || one_in(2);
+	const bool may_tear = tears_writes && is_synchronous[fd] && len > SECTOR_BYTES;
 	ssize_t n;
 
-	if (waits_first)
+	if (waits_first && may_tear && own_fault() != HOST_DISK_FULL)
+		write_part_and_wait(fd, buf, len, offset);
+	else if (waits_first)
 		wait_for_disk();
 	if (is_refused(fd, offset + (off_t)len))
 		return -1;

@@ -98,10 +98,22 @@ often_a_victim(void)
 	return chosen;
 }
 
+struct host *
+other_than(const struct host *h)
+{
+	return &hosts[(h->idx + pick(1, n_hosts - 1)) % n_hosts];
+}
+
+void
+sleep_stretched(uint64_t low_ns, uint64_t high_ns)
+{
+	fiber_sleep(stretched(pick(low_ns, high_ns)));
+}
+
 bool
 faults_pause(uint64_t low_ns, uint64_t high_ns)
 {
-	fiber_sleep(stretched(pick(low_ns, high_ns)));
+	sleep_stretched(low_ns, high_ns);
 	return !has_ended;
 }
 
@@ -125,6 +137,7 @@ set_fault(struct host *h, enum host_fault fault)
 		host_kill(h);
 	if (fault == HOST_POWERED_OFF) {
 		reached(PATH_REPLAY);
+		client_killed(h);
 		h->database = NULL;
 		page_cache_lose(h);
 	}

@@ -10,6 +10,8 @@
 
 #include "check.h"
 #include "client.h"
+#include "net/net.h"
+#include "session/promises.h"
 #include "session/session.h"
 
 #define LONG_TTL_MS (2 * SESSION_TTL_MS)
@@ -56,7 +58,7 @@ stop_cleanly(struct host *h, uint64_t down_ns)
 	h->down_ns = down_ns;
 }
 
-static void
+void
 change_ttl(struct host *h)
 {
 	h->ttl_ms = h->ttl_ms == SESSION_TTL_MS ? LONG_TTL_MS : SESSION_TTL_MS;
@@ -101,12 +103,6 @@ await_holder(void)
 		fiber_sleep(stretched(100 * MS));
 	}
 	return NULL;
-}
-
-static struct host *
-other_than(const struct host *h)
-{
-	return &hosts[(h->idx + pick(1, n_hosts - 1)) % n_hosts];
 }
 
 /* The holder's host keeps renewing, but may not find the break in its log. */
@@ -243,4 +239,74 @@ holders_shorten_ttl(void)
 	fiber_sleep(4 * SECOND);
 	faults_end();
 	(void)client_keep_lock(h, 0);
+}
+
+static bool
+starts_read_only(const struct host *h)
+{
+	return h->process != NULL && h->process->session != NULL &&
+	    session_is_held(h->process->session);
+}
+
+/* Without its database, the next daemon may have to learn of the grant from the other hosts. */
+static void
+crash_daemon(struct host *h, bool kills_holder)
+{
+	set_fault(h, HOST_KILLED);
+	if (kills_holder)
+		client_killed(h);
+	if (!one_in(3))
+		h->database = NULL;
+	set_fault(h, HOST_HEALTHY);
+	host_start(h);
+}
+
+/* The first barrier of the next daemon is slow or fails, or that daemon ends as well. */
+static void
+disturb_start(struct host *h)
+{
+	if (one_in(2)) {
+		h->delay = (struct frame_delay){.ns = stretched(7 * SECOND),
+		    .incoming = NET_TYPE(FRAME_APPEND) | NET_TYPE(FRAME_COMMIT)};
+		sleep_stretched(5 * SECOND, 7 * SECOND);
+		h->delay = (struct frame_delay){0};
+		return;
+	}
+	sleep_stretched(0, SECOND);
+	if (one_in(2))
+		h->process->wants_reload = true;
+	else if (one_in(2))
+		stop_cleanly(h, 0);
+	else
+		crash_daemon(h, false);
+}
+
+void
+holders_crash(void)
+{
+	const bool kills_holder = one_in(5);
+	struct host *h = await_moment(MOMENT_LOCK);
+	struct promised promised;
+	bool has_exited;
+
+	if (h == NULL || !client_keep_lock(h, stretched(30 * SECOND)))
+		return;
+	promised = client_promised(h);
+	client_freeze_holder(h, stretched(30 * SECOND));
+	crash_daemon(h, kills_holder);
+	if (promised.until_ns != 0 && one_in(2))
+		disturb_start(h);
+	sleep_stretched(SECOND, 2 * SECOND);
+	if (starts_read_only(h) && client_holds_lock(h))
+		reached(PATH_LEFT_PROMISE);
+	if (starts_read_only(h) && promised.until_ns == 0)
+		violation("start: %s waits for a lock without a promise", h->name);
+	client_freeze_holder(h, 0);
+	(void)client_keep_lock(h, 0);
+	sleep_stretched(SECOND, SECOND);
+	has_exited = client_promised(h).until_ns == 0;
+	sleep_stretched(200 * MS, 200 * MS); /* the daemon polls */
+	if (starts_read_only(h) && has_exited && !promised.is_invisible)
+		violation("start: %s waits for the lock of a dead process", h->name);
+	faults_end();
 }

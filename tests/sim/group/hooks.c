@@ -17,6 +17,7 @@
 #include "machine/machine.h"
 #include "raft/guard.h"
 #include "replica/coroutine.h"
+#include "services.h"
 #include "session/session.h"
 #include "store/store_internal.h"
 #include "wal/wal.h"
@@ -40,7 +41,7 @@ WRAP(group_begin_at);
 WRAP(engine_renew);
 
 /* The session's own renewals, by their address. */
-enum { N_RENEWALS = 3 };
+enum { N_RENEWALS = 16 };
 static struct own_renewal {
 	const struct process *process;
 	struct engine_renewal *renewal;
@@ -101,6 +102,7 @@ wrap_wal_truncate(struct wal *w, struct wal_req *req, uint64_t from)
 {
 	if (from > 1)
 		reached(PATH_TRUNCATION);
+	check_truncation(process_self()->host, from);
 	real_wal_truncate(w, req, from);
 }
 
@@ -154,8 +156,13 @@ on_renewed(struct engine_renewal *renewal, int err)
 {
 	const struct own_renewal own = *own_renewal_of(renewal);
 	const uint64_t before_ns = lease_start_ns(own.process->host);
+	const bool was_lost = session_lost(own.process->session);
 
+	for (unsigned i = 0; err == 0 && renewal->found_all && i < renewal->n_nodes; i++)
+		services_confirmed(renewal->nodes[i], own.began_ns);
 	own.done(renewal, err);
+	if (was_lost && !session_lost(own.process->session))
+		violation("lease: a late reply revives the session of %s", own.process->host->name);
 	if (err == 0)
 		check_renewed(own.process->host, own.began_ns, before_ns);
 }

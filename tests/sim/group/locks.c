@@ -101,6 +101,16 @@ check_invariant(const struct host *h, const struct command *c)
 	}
 }
 
+bool
+check_session_has_ended(uint64_t session)
+{
+	for (unsigned i = 0; i < n_ended; i++) {
+		if (ended_sessions[i] == session)
+			return true;
+	}
+	return false;
+}
+
 static void
 check_session(const struct command *c)
 {
@@ -109,10 +119,8 @@ check_session(const struct command *c)
 		ended_sessions[n_ended++] =
 		    c->kind == COMMAND_session_close ? c->stamp.session : c->node;
 	}
-	for (unsigned i = 0; c->kind == COMMAND_session_open && i < n_ended; i++) {
-		if (ended_sessions[i] == c->node)
-			violation("lease: session %016" PRIx64 " was opened after its end", c->node);
-	}
+	if (c->kind == COMMAND_session_open && check_session_has_ended(c->node))
+		violation("lease: session %016" PRIx64 " was opened after its end", c->node);
 }
 
 static void

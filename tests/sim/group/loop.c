@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/container.h"
+#include "check.h"
 
 #define ITERATION_NS (20 * US)
 
@@ -166,6 +167,7 @@ loop_run(struct process *p)
 		run_timers(p);
 		run_phase(p, UV_IDLE);
 		run_phase(p, UV_PREPARE);
+		check_turn(p);
 		poll_events(p);
 		run_phase(p, UV_CHECK);
 		close_handles(p);

@@ -318,4 +318,5 @@ void
 progress_end(void)
 {
 	has_ended = true;
+	quorum_ns = 0;
 }
