@@ -91,10 +91,10 @@ def test_private_winner():
     first, second = directories('private')
     loser = program(second, UPDATE, 60002)
     save(f'{first}/f', 'secret', 0o600)
-    eq(loser(LOCK), 'ENOLCK', 'S2: the loser cannot lock a file that it may not read')
+    eq(loser(LOCK), 'ENOLCK', 'F2: the loser cannot lock a file that it may not read')
     why = subprocess.run([GOV, 'why', f'{second}/f'], capture_output=True, text=True).stdout
     ok('created the file first' in why, 'gov why has the reason', why)
-    eq([loser(READ), commit(loser, 'changed')], ['', 'EACCES'], 'S2: nor read or write it')
+    eq([loser(READ), commit(loser, 'changed')], ['', 'EACCES'], 'F2: nor read or write it')
     eq(read(f'{first}/f'), 'secret', "the winner's content stays")
 
 
@@ -103,7 +103,7 @@ def test_empty_winner():
     loser = program(second, OVERWRITE, 60002)
     save(f'{first}/f', '', 0o600)
     loser('os.fsync(fd)')
-    eq(commit(loser, 'changed'), 'EACCES', "S2: a commit without effect gives no creator's access")
+    eq(commit(loser, 'changed'), 'EACCES', "F2: a commit without effect gives no creator's access")
 
 
 def test_write_only_winner():
@@ -113,7 +113,7 @@ def test_write_only_winner():
         save(f'{first}/f', 'winner ', mode)
         eq(commit(loser, 'loser'), None, f'the loser appends to a file of mode {mode:o}')
         synced(2)
-        eq(loser(READ), result, 'S2: it reads only if that mode allows it')
+        eq(loser(READ), result, 'F2: it reads only if that mode allows it')
 
 
 def test_lock_query():

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# L1, S2, F14: the open file of a program that has lost a create race, or whose file has expired.
+# F2, L1, F14: the open file of a program that has lost a create race, or whose file has expired.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need python3
