@@ -88,14 +88,26 @@ def test_deleted():
 
 
 def test_private_winner():
-    first, second = directories('private')
-    loser = program(second, UPDATE, 60002)
-    save(f'{first}/f', 'secret', 0o600)
-    eq(loser(LOCK), 'ENOLCK', 'F2: the loser cannot lock a file that it may not read')
-    why = subprocess.run([GOV, 'why', f'{second}/f'], capture_output=True, text=True).stdout
-    ok('created the file first' in why, 'gov why has the reason', why)
-    eq([loser(READ), commit(loser, 'changed')], ['', 'EACCES'], 'F2: nor read or write it')
-    eq(read(f'{first}/f'), 'secret', "the winner's content stays")
+    for flags, error in (UPDATE, 'EACCES'), (OVERWRITE, 'EBADF'):
+        first, second = directories(f'private.{error}')
+        loser = program(second, flags, 60002)
+        save(f'{first}/f', 'secret', 0o600)
+        eq(loser(LOCK), 'ENOLCK', 'F2: the loser cannot lock a file that it may not open')
+        synced(2)
+        why = subprocess.run([GOV, 'why', f'{second}/f'], capture_output=True, text=True).stdout
+        ok('created the file first' in why, 'gov why has the reason', why)
+        eq([loser(READ), commit(loser, 'changed')], [error, 'EACCES'], 'F2: nor read or write it')
+        eq(read(f'{first}/f'), 'secret', "the winner's content stays")
+
+
+def test_teammate():
+    first, second = directories('team')
+    loser = program(second, 'os.O_WRONLY | os.O_CREAT | os.O_APPEND', 60002)
+    loser("reader = opened('f', os.O_RDONLY)")
+    save(f'{first}/f', 'shared', 0o660)
+    os.chown(f'{first}/f', 0, 60002)
+    eq([loser(LOCK), loser('os.pread(reader, 99, 0).decode()')], [None, 'shared'],
+       "the file's group admits the loser, also through a read-only descriptor")
 
 
 def test_empty_winner():
@@ -134,7 +146,9 @@ def test_guard():
 def test_rejected():
     first, second = directories('rejected', check='json')
     job = program(second, OVERWRITE)
+    job("other = opened('f', os.O_WRONLY)")
     eq([commit(job, '{'), job(LOCK)], ['EINVAL', 'ENOLCK'], 'L1: a rejected save gets no lock')
+    eq(job('flock(other, LOCK_EX)'), 'ENOLCK', 'also through its other descriptor')
     job('os.close(fd)')
     synced(1)
     eq(os.listdir(first), [], 'F11: and leaves no file')
