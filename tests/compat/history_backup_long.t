@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The last release's gov backs up the history of a cluster at a later feature level.  The wrapped
+# An older release's gov backs up the history of a cluster at a later feature level.  The wrapped
 # checkpoint that it gets must restore, but never reach a govfsd that would misread it.
 # shellcheck source=tests/lib.sh
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
@@ -9,7 +9,7 @@
 . "$GOV_SRC/tests/archive.sh"
 need_mounts
 need openssl
-need_release
+need_release cb6f47e2 # the last one with a lower feature level
 STORE='file'
 store_up
 patient_up 1
