@@ -1,0 +1,129 @@
+"""The differences from the last release that are intended, each with its reason.
+
+Only the first row that differs is judged, because all later ones can follow from it.  A rule names
+the steps that must precede that row, and what may differ in it.  Empty CHANGES after a release.
+"""
+import collections
+import re
+
+WRITES = 'write', 'pwrite', 'ftruncate'
+ADDS_READERS = 'chmod', 'chown', 'setfacl', 'cat', 'stat', 'sync'
+REFUSALS = 'EINVAL', 'EDQUOT', 'EACCES', 'EPERM'
+
+Handle = collections.namedtuple('Handle', 'opener opened_at name flags')
+Step = collections.namedtuple('Step', 'at actor call arguments handle old new')
+
+
+def annotate(steps, old, new):
+    """The steps up to the first difference, each with its open file and both rows."""
+    slots = collections.defaultdict(dict)
+    for at, text in enumerate(steps[1:] + ['- end']):
+        actor, call, *arguments = text.split() if text[1] in ' +~' else ['-', *text.split()]
+        own = slots[actor[0]]
+        handle = own.get(arguments[0]) if arguments else None
+        if call == 'open' and new[at].result == 'ok':
+            handle = own[arguments[0]] = Handle(actor, at, *arguments[1:])
+        elif call == 'save':
+            handle = Handle(actor, at, *arguments[:2])
+        elif call == 'dup' and handle:
+            own[arguments[1]] = handle
+        elif call == 'close':
+            own.pop(arguments[0], None)
+        elif call == 'fork':
+            slots['b'] = dict(own)
+        yield Step(at, actor, call, arguments, handle, old[at], new[at])
+        if old[at] != new[at]:
+            return
+
+
+def contents(row):
+    return re.findall(r"'.*?'", row.there)
+
+
+def differs_only_in_content(rule, step):
+    """Names, owners and modes are equal.  Other content can get another verdict from a rule."""
+    def rest(row):
+        verdicts = {'json': '|EINVAL|ok', 'quota': '|EDQUOT|ok'}.get(rule, '')
+        return re.sub(r"'.*?'|\d+B" + verdicts, '', ' '.join(row[step.call == 'end':]))
+
+    return rest(step.old) == rest(step.new)
+
+
+def truncations(steps):
+    return [step for step in steps if step.handle and step.new.result == 'ok' and
+            (step.call == 'ftruncate' or (step.call == 'open' and 't' in step.handle.flags))]
+
+
+def writes_after(steps, at, handle):
+    """Through that handle, or through another one of its process."""
+    return [step for step in steps[at + 1:] if step.call in (*WRITES, 'save') and step.handle and
+            step.handle.opener == handle.opener]
+
+
+def refused_save(rule, steps):
+    """F1: a write continues a refused overwrite, instead of going into the old content"""
+    def may_be_refused(step):
+        # Nobody is told of a commit that a timer, a lock, an exit or another's append has started.
+        is_silent = step.call in ('tick', 'flock', 'lockf', 'exit', 'save', 'close')
+        has_rule = rule in ('json', 'quota')
+        return step.new.result in REFUSALS or (has_rule and (is_silent or '+' in step.actor))
+
+    return differs_only_in_content(rule, steps[-1]) and any(
+        write.call == 'ftruncate' or 'a' not in write.handle.flags
+        for cut in truncations(steps) for refusal in steps[cut.at + 1:] if may_be_refused(refusal)
+        for write in writes_after(steps, refusal.at, cut.handle))
+
+
+def forced_save(rule, steps):
+    """F3: after a forced commit, an append or another handle's write does not replace the file"""
+    def has_forced(step):
+        return step.call in ADDS_READERS and contents(step.new) != contents(steps[step.at - 1].new)
+
+    def last_writer(cut, forcing):
+        return [cut, *writes_after(steps[:forcing.at], cut.at, cut.handle)][-1].handle
+
+    return differs_only_in_content(rule, steps[-1]) and any(
+        'a' in write.handle.flags or write.handle != last_writer(cut, forcing)
+        for cut in truncations(steps) for forcing in steps[cut.at + 1:] if has_forced(forcing)
+        for write in writes_after(steps, forcing.at, cut.handle))
+
+
+def lock_without_file(rule, steps):
+    """L1: a new file that a rule has refused cannot be locked"""
+    step = steps[-1]
+    if step.call not in ('flock', 'lockf') or rule not in ('json', 'quota', 'guard'):
+        return False
+    return step.old.result == 'ok' and step.new == step.old._replace(result='ENOLCK') and \
+        f'{step.handle.name}=' not in step.new.there
+
+
+def new_owner_is_refused(rule, steps):
+    """known fault 110: in both builds, the first use by a file's new owner or group is a race"""
+    step = steps[-1]
+    if not step.actor.endswith('+2') or step.old[1:] != step.new[1:]:
+        return False
+    has_committed = step.new.there != steps[step.at - 1].new.there
+    return has_committed and 'EACCES' in (step.old.result, step.new.result) and \
+        any(earlier.call == 'chown' for earlier in steps)
+
+
+def fenced_open(rule, steps):
+    """L9: an open that waits for a withheld commit fails, where 0.7.0 crashes"""
+    return {'break', 'chmod'} <= {step.call for step in steps} and any(
+        step.call in ('cat', 'sync', 'open') and step.new.result == 'EACCES' for step in steps)
+
+
+CHANGES = [refused_save, forced_save, lock_without_file]
+CRASHES_OF_RELEASE = [fenced_open]
+CHANGED_BY_RELOAD = [refused_save]
+RACES = [new_owner_is_refused]
+
+
+def explain(steps, old, new, is_same_build):
+    """The reason why those rows may differ, or None.  old is None after a crash."""
+    if is_same_build:
+        rules = RACES + CHANGED_BY_RELOAD * ('reload' in steps) if old else []
+    else:
+        rules = RACES + CHANGES if old else CRASHES_OF_RELEASE
+    annotated = list(annotate(steps, old or new, new))
+    return next((rule.__doc__ for rule in rules if rule(steps[0].split()[0], annotated)), None)
