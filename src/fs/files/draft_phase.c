@@ -45,6 +45,6 @@ void
 draft_check(const struct draft *d, enum draft_event event, enum draft_phase from)
 {
 	if (IS_TEST_BUILD && !is_listed(event, from, draft_phase(d)))
-		log_warn("mount: draft.h lacks a transition: event %d, from state %#x to %#x", event,
-		    from, draft_phase(d));
+		log_warn("mount: draft.h lacks a transition: event %d, from state %#x to %#x",
+		    event, from, draft_phase(d));
 }
