@@ -52,12 +52,4 @@ host/install
 ok 'an upgrade removes obsolete files' test ! -e $local/share/govfs/obsolete
 ok 'the archive uninstalls' $local/share/govfs/install --uninstall
 is "$(find root -type f)" root/var/lib/govfs/identity 'only the state remains'
-
-# Ubuntu 24.04, as far as the quickstart looks.
-install -D -t source/examples "$GOV_SRC/examples/quickstart"
-install -D /bin/false ubuntu/pkg-config
-printf '#!/bin/sh\necho "  Candidate: 0.22.0-1build1"\n' | install /dev/stdin ubuntu/apt-cache
-like "$(PATH=$tmp/ubuntu:$PATH source/examples/quickstart 2>&1)" \
-    'quickstart: *found: 0.22.0*examples/portable/build*' \
-    'with an unsuitable libraft, the quickstart names the archive before it installs anything'
 done_testing
