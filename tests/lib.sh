@@ -354,6 +354,22 @@ metric() {
 metrics() { echo $(($(metric 1 "$1") + $(metric 2 "$1") + $(metric 3 "$1"))); }
 metrics_reach() { [ "$(metrics "$1")" -ge "$2" ]; }
 
+# lag I: other hosts' changes do not reach host I's kernel, and calls that wait for them do not
+# time out, until end_lag or racing.
+lag() { fault "$1" parking_hold 1 && fault "$1" replay_hold 1; }
+end_lag() { fault "$1" replay_hold 0 && sync_host "$(host "$1")" && fault "$1" parking_hold 0; }
+is_waiting_on() { [ "$(metric "$1" govfs_parked)" -gt 0 ]; }
+waits_or_has_ended() { is_waiting_on "$1" || ! kill -0 "$2"; } # I PID
+# racing I COMMAND...: runs the command, and ends host I's lag once the command waits there.  A
+# command that does not wait runs entirely during the lag.
+racing() {
+	"${@:2}" <&0 &
+	local racer=$!
+	wait_for 5 waits_or_has_ended "$1" $racer
+	end_lag "$1"
+	wait $racer
+}
+
 # run_actors FILE [TEST...]: a program below tests/ whose lines are results
 run_actors() {
 	local status text over=1 lines

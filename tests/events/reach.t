@@ -27,14 +27,14 @@ is "$(replayed)" "$before" "nothing is enacted where nobody has been"
 ok "it is counted as skipped" test "$(skipped)" -gt "$skipped"
 
 # New contents and attributes there are nothing that waits for the replay.
-fault 2 replay_delay_ms 60000
+fault 2 replay_hold 1
 skipped=$(skipped)
 echo 1 again > "$a/far/f1"
 chmod 600 "$a/far/f2"
 ok "nor does anybody wait for it" caught_up
 is "$(metric 2 govfs_replay_queue)" 0 "it is not queued"
 is "$(($(skipped) - skipped))" 2 "but counted"
-fault 2 replay_delay_ms 0
+fault 2 replay_hold 0
 
 is "$(ls "$b/far")" "$(ls "$a/far")" "who comes later sees the names"
 is "$(cat "$b/far/f1")" "1 again" "and what was written last"
@@ -82,14 +82,14 @@ kill "$watcher"
 # A watch that comes before the replay of a name does is woken of all of it.
 mkdir "$a/late"
 caught_up
-fault 2 replay_delay_ms 60000
+fault 2 replay_hold 1
 (set -C && echo 1 > "$a/late/f") # O_EXCL: made first, then written
 : > "$tmp/late" 2> "$tmp/err"
 inotifywait -q -m -e close_write,create --format '%e %f' "$b/late" \
     > "$tmp/late" 2> "$tmp/err" &
 watcher=$!
 ok "a watch where changes wait" wait_for 5 watches
-fault 2 replay_delay_ms 0
+fault 2 replay_hold 0
 chmod 755 "$a/late" # the queue is looked at again
 ok "W1: wakes of what waited" wait_for 5 grep -q 'CLOSE f' "$tmp/late"
 is "$(tr '\n' , < "$tmp/late")" "CREATE f,CLOSE_WRITE,CLOSE f," "W1: all of it"

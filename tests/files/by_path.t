@@ -14,40 +14,40 @@ there=$(host "$leader") here=$(host $me)
 settle() { # PATH...
 	fault $me replay_delay_ms 0
 	fault $me wal_sync_delay_ms 0
-	sync_host "$here" && sync_host "$there"
+	end_lag $me && sync_host "$there"
 	(cd "$here" && stat -L . "$@" > /dev/null)
 }
 contents() { settle && (cd "$there" && cat "$@" | xargs); }
 switch() { ln -s "$1" "$there/next" && mv -T "$there/next" "$there/current"; }
-is_parked() { [ "$(metric $me govfs_parked)" -gt 0 ] || ! kill -0 "$1"; }
 
 mkdir "$there"/{a,b,ttl}
 gov ttl "$there/ttl" 1h > /dev/null
 switch a
 
-# after_switch DELAY_MS: current/f has become b/f, and this host's kernel still has a/f
+# after_switch: current/f has become b/f, and this host's kernel still has a/f
 after_switch() {
 	switch a
 	echo old | tee "$there/a/f" > "$there/b/f"
 	settle current/f b/f
-	fault $me replay_delay_ms "$1"
+	lag $me
 	switch b
 }
 save() { echo new > "$here/current/f"; }
 
-after_switch 100
-save
+after_switch
+racing $me save
 is "$(contents a/f b/f)" "old new" "F14: a save follows a link in the root directory"
 
 fault $me replay_queue 1
-after_switch 100
-save
+after_switch
+racing $me save
 is "$(contents a/f b/f)" "old new" "F14: also after the replay queue has overflowed"
 fault $me replay_queue 0
 
 mkdir "$there/validated" && gov attr "$there/validated" gov.check '*: json' && settle
 gov put "$here/validated/f" <<< '{' 2> /dev/null
-after_switch 60000
+after_switch
+fault $me parking_hold 0
 like "$(save 2>&1)" "*Input/output error*" "F14: with replay stuck, the save fails"
 like "$(gov why "$here/current/f")" "*Input/output error*was lagging*" "gov why explains that"
 is "$(contents a/f b/f)" "old old" "and changes nothing"
@@ -63,9 +63,9 @@ switch b
 ok "F14: with replay slow but progressing, the save waits" save
 is "$(contents a/f b/f)" "old new" "and follows the link"
 
-after_switch 500
+after_switch
 save &
-wait_for 5 is_parked $!
+wait_for 5 is_waiting_on $me
 cluster restart $me
 ok "O9: a save that waits for replay survives a reload" wait $!
 is "$(contents a/f b/f)" "old new" "and follows the link"
@@ -80,17 +80,17 @@ for change in 'sed -i s/old/other/ f' 'rm f' 'mv f backup'; do
 done
 
 echo new > "$here/ttl/staged"
-after_switch 300
-mv -T "$here/ttl/staged" "$here/current/f"
+after_switch
+racing $me mv -T "$here/ttl/staged" "$here/current/f"
 is "$(contents a/f b/f)" "old new" "F14: a move out of a TTL directory follows the link"
 
 mkdir "$there"/ttl/{a,b}{,/empty}
 for change in 'mkdir new' 'rmdir empty'; do
 	switch ttl/a
 	settle current/empty
-	fault $me replay_delay_ms 300
+	lag $me
 	switch ttl/b
-	${change% *} "$here/current/${change#* }"
+	racing $me "${change% *}" "$here/current/${change#* }"
 done
 settle
 is "$(cd "$there/ttl" && echo ?/*)" "a/empty b/new" "F14: so do mkdir and rmdir in a TTL directory"
@@ -104,10 +104,10 @@ is "$(grep -c '^[1-9]' "$tmp/revisions")" 25 "gov put reports a revision while o
 echo one | tee "$there/a/log" > "$there/a/deleted"
 settle
 exec {log}>> "$here/a/log" {deleted}>> "$here/a/deleted"
-fault $me replay_delay_ms 100
+lag $me
 mv "$there/a/log" "$there/a/log.1"
 rm "$there/a/deleted"
-ok "F14: descriptors still work after a rename or delete" python3 -c "
+ok "F14: descriptors still work after a rename or delete" racing $me python3 -c "
 import os
 for fd in $log, $deleted:
     os.fchmod(fd, 0o640), os.write(fd, b'two\n'), os.fsync(fd)"
@@ -151,7 +151,7 @@ done
 # That wait has used the kernel's only retry, so the create cannot follow a switch meanwhile.
 switch a
 settle current
-fault $me replay_delay_ms 60000
+fault $me replay_hold 1
 create_without_leader current/switched O_WRONLY
 switch b
 fault $me net_drop_in 0

@@ -12,13 +12,13 @@ wait_for 5 setfattr -n gov.check -v '*.json: json' "$A"
 echo '[]' > "$A/f.json"
 exec {reader}< "$A/f.json"
 read -r -u "$reader"
-fault 1 replay_delay_ms 1000
+fault 1 replay_hold 1
 for n in 1 2 3; do
 	mkdir "$B/$n"
 	nok "write $n is rejected" gov put "$B/f.json" <<< '[' 2> /dev/null
 done
 exec {reader}<&-
-fault 1 replay_delay_ms 0
+fault 1 replay_hold 0
 mkdir "$B/last"
 ok "the retained content is freed" wait_for 3 retains_nothing
 is "$(< "$A/f.json")" '[]' "R1: the mount still serves the old content"

@@ -131,16 +131,18 @@ ok "a lock that is free says so" says 'not locked' gov lock --break "$A/locks/jo
 
 # ---- all hosts ----
 
-fault 4 replay_delay_ms 1000
+echo old > "$A/config/free/g"
+sync_host "$D" && cat "$D/config/free/g" > /dev/null
+fault 4 replay_hold 1
 echo new > "$A/config/free/g"
-ok "O11: gov sync --all" gov sync --all --within 60s "$A" > /dev/null
-is "$(cat "$D/config/free/g")" new "O11: a slow observer shows it then"
-fault 4 replay_delay_ms 20000
-echo newer > "$A/config/free/g"
-exits 1 "O11: one that is too slow is a failure" \
+gov sync --all --within 60s "$A" > /dev/null &
+exits 1 "O11: a host that is too slow is a failure" \
     gov sync --all --within 1s "$A" > "$tmp/said" 2>&1
 like "$(cat "$tmp/said")" "*h4 is at revision*" "O11: and is named"
-fault 4 replay_delay_ms 0
+ok "O11: gov sync --all with more time still waits" kill -0 $!
+fault 4 replay_hold 0
+ok "O11: and succeeds" wait $!
+is "$(cat "$D/config/free/g")" new "O11: the slow observer shows the change then"
 kill -TERM "$(cluster pid 4)"
 wait_for 5 grep -q left "$A/nodes/h4/state"
 echo newest > "$A/config/free/g"

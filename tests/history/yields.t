@@ -15,7 +15,7 @@ echo old > "$a/f"
 sync_host "$(host 2)"
 exec 9< "$b" # where nobody is, nothing is replayed
 old=$(host 2)/.gov/rev/$(rev 2)/config/f
-fault 2 replay_delay_ms 600000
+fault 2 replay_hold 1
 mkdir "$a"/{1..1000}
 for _ in {1..4}; do
 	while read -r _ < "$old"; do :; done &
@@ -26,7 +26,7 @@ ok "O7: history is read beside a replay that is stuck" \
     wait_for 5 have_asked $(($(requests) + 5000))
 
 before=$(yields)
-fault 2 replay_delay_ms 0
+fault 2 replay_hold 0
 ok "it catches up" wait $waiter
 ok "and has gone first meanwhile" test "$(yields)" -gt $((before + 4))
 ok "the readers go on" wait_for 5 have_asked $(($(requests) + 5000))

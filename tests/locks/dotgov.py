@@ -387,7 +387,7 @@ def steady_lagging():
     polled, watch = Polled(gov(2, 'health')), Watch(gov(2, 'health'))
     reader = Actor(HOST[2])
     reader('open("config/f").read()')
-    fault(2, 'replay_delay_ms', 4000)
+    fault(2, 'replay_hold', 1)
     commit(1, 'far ahead')
     want = read(gov(1, 'version'))
     until(lambda: read(gov(2, 'version')) == want)
@@ -395,7 +395,7 @@ def steady_lagging():
     ok(polled.until(lambda text: text.startswith('lagging\n')),
         'O3: a host that shows old names says that it is lagging')
     modified(watch, '', 'O3: ... though what it has to replay waits')
-    fault(2, 'replay_delay_ms', 0)
+    fault(2, 'replay_hold', 0)
     reader.wait()
     ok(polled.until(lambda text: text.startswith('ok\n'), 30),
         'O3: ... and when it has not done so for a while')

@@ -53,11 +53,10 @@ ok 'cron-once: in the next period it is done again' test -e "$tmp/again"
 
 # ---- gov elect, the first of its kind ----
 
-fault 2 replay_delay_ms 300
+lag 2
 mkdir "$(host 1)/locks/elect"
 ok 'O3, R17: gov elect where its directory is not shown yet' \
-    gov elect --mount "$(host 2)" first -- true
-fault 2 replay_delay_ms 0
+    racing 2 gov elect --mount "$(host 2)" first -- true
 
 # ---- elect-primary ----
 

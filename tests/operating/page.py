@@ -44,12 +44,12 @@ def logs_in():
 
 @case
 def who_lags():
-    fault(5, 'replay_delay_ms', 200000)
+    fault(5, 'replay_hold', 1)
     shell('touch config/late1 config/late2 config/late3')
     check('who lags and why is the first thing said', says('h5 is', 'to its kernel',
                                                            where='#health'))
     check('and is marked in the picture', until(lambda: cards('.late')), ['h5'])
-    fault(5, 'replay_delay_ms', 0)
+    fault(5, 'replay_hold', 0)
     shell('rm config/late*')
     check('until it is over', says('Healthy', where='#health'))
 

@@ -82,7 +82,7 @@ terminal send-keys 0
 inotifywait -qq -e modify -t 120 "$A/.gov/alarms" &
 watcher=$!
 wait_for 5 grep -q inotify "/proc/$watcher/fdinfo/3"
-fault 4 replay_delay_ms 200000
+fault 4 replay_hold 1
 touch "$A/config/late"
 ok "a host that lags is an alarm on the others" wait_for 10 test -e "$B/.gov/alarms/lagging.h4"
 like "$(cat "$B/.gov/alarms/lagging.h4")" "warning: h4 is * s behind: *its kernel*high load*" \
@@ -93,7 +93,7 @@ like "$(cat "$A/.gov/metrics")" '*govfs_alarm{code="lagging",host="h4",level="wa
     "and so do the metrics"
 ok "the hook is told" wait_for 5 grep -qx 'warning +lagging.h4 -' "$tmp/told"
 ok "with the sentence" grep -q 'h4 is .* behind' "$tmp/told"
-fault 4 replay_delay_ms 0
+fault 4 replay_hold 0
 rm "$A/config/late" # by which it looks again
 ok "and when it is over" wait_for 10 grep -qx 'ok + -lagging.h4' "$tmp/told"
 

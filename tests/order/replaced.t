@@ -8,12 +8,11 @@ a=$(host 1)/config b=$(host 2)/config
 
 # late COMMAND...: on host 1, and host 2 doesn't show it yet
 late() {
-	fault 2 replay_delay_ms 0
 	rm -f "$a/f"
 	echo old > "$a/f"
 	sync_host "$(host 2)"
 	stat "$b/f" > /dev/null
-	fault 2 replay_delay_ms 300
+	lag 2
 	(cd "$a" && "$@") || bail_out "this has failed: $*"
 }
 replace() { echo new > t && mv t f; }
@@ -22,49 +21,42 @@ py() { python3 -c "import os, sys; f = sys.argv[1]; $1" "$b/f"; }
 found() { sync_host "$(host 1)" && "$@" "$a/f"; }
 
 late replace
-ok "F6: chmod of a name that was just replaced succeeds" chmod 600 "$b/f"
+ok "F6: chmod of a name that was just replaced succeeds" racing 2 chmod 600 "$b/f"
 is "$(found stat -c %a)" 600 "and the new file has that mode"
 late replace
-ok "so does truncate(2)" py 'os.truncate(f, 2)'
+ok "so does truncate(2)" racing 2 py 'os.truncate(f, 2)'
 is "$(found cat)" ne "and the new file is cut"
 late replace
-ok "and utimes(2)" py 'os.utime(f, (5, 5))'
+ok "and utimes(2)" racing 2 py 'os.utime(f, (5, 5))'
 is "$(found stat -c %Y)" 5 "and the new file has that time"
 late replace
-ok "and setxattr(2)" setfattr -n user.a -v b "$b/f"
+ok "and setxattr(2)" racing 2 setfattr -n user.a -v b "$b/f"
 is "$(found getfattr --absolute-names --only-values -n user.a)" b "and the new file has that"
 ok "the replay was late enough for the kernel to walk again" \
     test "$(metric 2 govfs_estale)" -gt 0
 late rm f
-like "$(chmod 600 "$b/f" 2>&1)" "*No such file*" "a name that was removed is said to be"
+like "$(racing 2 chmod 600 "$b/f" 2>&1)" "*No such file*" "a name that was removed is said to be"
 
-# again COMMAND...: f is replaced once more while its second walk waits, if in_time says so
+# again COMMAND...: f is replaced once more while its second walk waits
 again() {
 	local pid
 	late replace
-	fault 2 replay_delay_ms 700
 	"$@" "$b/f" 2> /dev/null &
 	pid=$!
-	wait_for 5 waits_or_ended $pid
+	wait_for 5 is_waiting_on 2
 	(cd "$a" && replace)
-	in_time=$(metric 2 govfs_parked)
+	gov sync --state "$(state 2)" > /dev/null
+	end_lag 2
 	wait $pid
 }
-# shellcheck disable=SC2317 # called by wait_for
-waits_or_ended() { [ "$(metric 2 govfs_parked)" -gt 0 ] || ! kill -0 "$1" 2> /dev/null; }
 ok "F6: chmod succeeds where the new file is replaced, too" again chmod 600
-for _ in 1 2 3 4 5; do
-	again setfattr -n gov.lifetime -v ttl=1h
-	status=$?
-	[ "$in_time" = 0 ] || break
-done
-like "$in_time $status $(found getfattr --absolute-names --only-values -n gov.lifetime)" \
-    "1 @(1 forever|0 ttl=*)" "who sets gov.lifetime then is told of no success without effect"
+again setfattr -n gov.lifetime -v ttl=1h
+like "$? $(found getfattr --absolute-names --only-values -n gov.lifetime)" \
+    "@(1 forever|0 ttl=*)" "who sets gov.lifetime then is told of no success without effect"
 
 # twice FIRST: one thread does that to f, which is replaced, and then changes a name that is
 # replaced after that.  Its user is nobody, who owns f and g.
 twice() {
-	fault 2 replay_delay_ms 0
 	rm -rf "$a/d"
 	install -d -m 777 "$a/d"
 	sync_host "$(host 2)"
@@ -74,21 +66,29 @@ twice() {
 	def publish(name, owner):
 	    subprocess.run(['sh', '-ec', 'echo > t; chmod 666 t; chown %d t; mv t %s' %
 	        (owner, name)], cwd=a, check=True)
+	def debug(*args):
+	    subprocess.run([gov, 'debug', '--state', state, *args], check=True)
 	def as_nobody(call, name, *args):
+	    # Like racing in lib.sh, but this thread must make both calls.
+	    release = subprocess.Popen(['bash', '-c', """
+	        until read -t 0 || $0 debug --state $1 metrics | grep -q '^govfs_parked [1-9]'
+	        do sleep 0.02; done; $0 debug --state $1 fault replay_hold 0""", gov, state],
+	        stdin=subprocess.PIPE, cwd='/')
 	    os.seteuid(65534)
 	    try:
 	        call(name, *args)
 	    except PermissionError:
 	        print('refused', end=' ')
 	    os.seteuid(0)
+	    release.communicate()
 	os.chdir(b)
 	if first == 'refresh':
 	    os.setxattr(a, 'gov.lifetime', b'ttl=1h')
 	publish('f', 65534)
 	publish('g', 65534)
 	subprocess.run([gov, 'sync', b], stdout=subprocess.DEVNULL, check=True)
-	subprocess.run([gov, 'debug', 'fault', '--state', state, 'replay_delay_ms', '300'],
-	    stdout=subprocess.DEVNULL, check=True)
+	debug('fault', 'parking_hold', '1')
+	debug('fault', 'replay_hold', '1')
 	if first == 'refresh':
 	    publish('f', 65534)
 	    as_nobody(os.utime, 'f')
@@ -96,6 +96,7 @@ twice() {
 	    publish('f', 0)
 	    as_nobody(os.chmod, 'f', 0o640)
 	name = 'g' if first == 'refused' else 'f'
+	debug('fault', 'replay_hold', '1')
 	publish(name, 65534)
 	as_nobody(*((os.truncate, name, 7) if first == 'cut' else (os.chmod, name, 0o600)))
 	subprocess.run([gov, 'sync', a], stdout=subprocess.DEVNULL, check=True)
@@ -109,13 +110,13 @@ is "$(twice cut)" "refused 7" "so has truncate(2) of that very name"
 
 kind() { getfattr --absolute-names -d "$1" | sed -n 2p; }
 late setfattr -n user.kind -v old f
-sync_host "$(host 2)"
+end_lag 2
 exec {old}< "$b/f"
-fault 2 replay_delay_ms 60000
+fault 2 replay_hold 1
 (cd "$a" && echo new > t && setfattr -n user.kind -v new t && mv t f)
 wait_for 10 same 1 2
 is "$(kind "$b/f")" 'user.kind="old"' "O3: while the old file is shown, so are its attributes"
-fault 2 replay_delay_ms 0
+fault 2 replay_hold 0
 sync_host "$(host 2)"
 is "$(kind "$b/f")" 'user.kind="new"' "then those of the new one"
 is "$(kind "/proc/$$/fd/$old")" 'user.kind="old"' "who has the old one open keeps them"

@@ -52,12 +52,12 @@ ok "and nothing has changed" cp "$tmp/conf" "$(host 1)/config/conf"
 # ---- one that is too far behind ----
 
 fault 1 replay_queue 1
-fault 1 replay_delay_ms 60000
+fault 1 replay_hold 1
 for i in 1 2 3; do echo "$i" > "$(host 2)/config/behind$i"; done
 kill -HUP "$(cluster pid 1)"
 ok "a host that can't show what others change in time is left alone" \
     wait_for 20 logged 1 "cannot reload while the mount is lagging"
-fault 1 replay_delay_ms 0
+fault 1 replay_hold 0
 fault 1 replay_queue 0
 ok "and goes on" wait_for 10 grep -q 3 "$(host 1)/config/behind3"
 ok "until it can" cluster restart 1

@@ -18,9 +18,10 @@ flock "$lock" &
 is "$(cat "$b/register")" "$n" "O4: a strict open waits for it"
 ok "O3: so does a lock" wait $!
 
-fault 2 replay_delay_ms 600000
+fault 2 replay_hold 1
 echo never > "$a/register"
 like "$(cat "$b/register" 2>&1)" '*Input/output error' "O4: but not for one that stands still"
 fault 2 replay_delay_ms 0
+fault 2 replay_hold 0
 exec {lock}<&-
 done_testing
