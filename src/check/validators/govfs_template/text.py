@@ -4,13 +4,14 @@ import base64
 import re
 
 from . import Failure, Json
+from .strict import is_null
 
 WORD = re.compile(r"[\w/][\w.:/@,+-]*|\[[0-9a-fA-F:.]+\][\w:@-]*", re.ASCII)
 
 
 def is_word(value: object) -> bool:
     """Is it free of anything that ends a word, a string or a line of a configuration file?"""
-    return WORD.fullmatch(str(value)) is not None and value is not None
+    return not is_null(value) and WORD.fullmatch(str(value)) is not None
 
 
 def normalize(text: str) -> str:
