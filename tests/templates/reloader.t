@@ -11,7 +11,8 @@ chmod 600 "$top"/config/{public,app}/private
 once() {
 	rm -f local/output
 	${user:+as_user 5001 5000} gov reload --once --name once --render "$*" \
-	    --output "$tmp/local/output" "$app" -- true 2> log && cat local/output && return
+	    --output "$tmp/local/output" "$app" ${also:+"$also"} -- true 2> log &&
+	    cat local/output && return
 	grep -v -m 1 warning: log >&2
 	return 1
 }
@@ -24,18 +25,18 @@ for text in '{{ read("../application/v", 1) }}' '{{ exists("../application/none"
 done
 refuses '{{ service("web", []) }}' '*/gov/status/web: is not watched*' 'and so is a service'
 ln -s ../public ../closed "$app"
-ln -s ../public/v "$top/config/closed/link"
-for path in public/private closed/v closed/none closed/link; do
-	refuses "{{ ls('public') | join }}{{ read('$path', 1) }}" '*private path outside*' \
+ln -s ../app/private "$top/config/closed/back"
+for path in public/{v,private} closed/{v,none,back}; do
+	refuses "{{ read('$path', 1) }}" "*/app/$path: *link leads out of*" \
 	    "S1: a link does not reveal $path"
 done
 echo local > file && ln -s "$tmp/file" "$app/local"
 refuses '{{ read("local", 1) }}' '*/gov/config/app/local: *' 'or a local file'
-mkdir -m 711 "$app/unlisted" && ln -s ../../application/v "$app/unlisted/v"
-user=1 refuses '{{ read("unlisted/v") }}' '*may not list' 'a link that the reloader misses is refused'
 user=1 refuses '{{ read("private", 1) }}' '*Permission denied' "the reloader's permissions apply"
-user=1 renders '{{ read("public/v") }}' 1 'an ordinary user follows other links'
-rm -r "${app:?}"/{public,closed,local,unlisted,private}
+through='' renders '{{ read("public/v") }}' 1 'without a reloader, links are followed'
+rm -r "${app:?}"/{public,closed,local,private}
+mkdir -p "$top/config/releases/1/app" && ln -s releases/1 "$top/config/current"
+also=$top/config/releases app=$top/config/current/app renders x x 'PATHS may pass through a link'
 refuses x '--from: *' 'a checkout is refused' --from "$tmp/local"
 like "$(once gov render "$(on 2 app/t.j2)" 2>&1)" '*not in the tree*' "so is another daemon's tree"
 through='env GOV_CANDIDATE=x' refuses x '*restart it*' 'and a reloader of an older release'
@@ -57,9 +58,9 @@ echo '{{ read("link", "none") }} {{ service("web") | length }}' > "$app/t.j2"
 for i in 1 2; do
 	sync_host "$(host $i)"
 	spawn gov reload --name app --render "gov render $(on $i app/t.j2)" --output "$tmp/out$i" \
-	    "$(on $i app)" "$(host $i)/status/web" -- true
+	    "$(host $i)"/{config/{app,public},status/web} -- true
 done
-ok 'a link may leave PATHS for a public file' wait_for 9 holds out2 '1 0'
+ok 'a link may lead to another of the PATHS' wait_for 9 holds out2 '1 0'
 echo 2 > "$top/config/public/v"
 ok "a change of the link's target is loaded" wait_for 9 holds out2 '2 0'
 ln -sfn new "$top/config/public/next"
