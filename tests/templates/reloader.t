@@ -30,8 +30,10 @@ for path in public/{v,private} closed/{v,none,back}; do
 	refuses "{{ read('$path', 1) }}" "*/app/$path: *link leads out of*" \
 	    "S1: a link does not reveal $path"
 done
+ln -s ../public/../app/private "$app/detour"
+refuses '{{ read("detour") }}' '*after a name*' 'or pass through an unwatched directory'
 echo local > file && ln -s "$tmp/file" "$app/local"
-refuses '{{ read("local", 1) }}' '*/gov/config/app/local: *' 'or a local file'
+refuses '{{ read("local", 1) }}' '*/gov/config/app/local: *' 'or lead to a local file'
 user=1 refuses '{{ read("private", 1) }}' '*Permission denied' "the reloader's permissions apply"
 through='' renders '{{ read("public/v") }}' 1 'without a reloader, links are followed'
 rm -r "${app:?}"/{public,closed,local,private}
