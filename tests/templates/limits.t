@@ -29,7 +29,7 @@ SECRET=1 gov render "$app/t.j2" > output 2>&1 7< /dev/null &
 job=$!
 is_confined() { engine=/proc/$(pgrep -P $job) && grep -q '^Max cpu time  *10 ' "$engine/limits"; }
 wait_for 9 is_confined
-is "$(tr '\0' ' ' < "$engine/environ")" '' 'the engine has no environment'
+is "$(tr '\0' ' ' < "$engine/environ")" 'PYTHONHASHSEED=0 ' 'the engine inherits no environment'
 has_only_channel() { [ "$(readlink "$engine"/fd/* | uniq | cut -d: -f1)" = socket ]; }
 ok 'and no descriptor except its channel' wait_for 1 has_only_channel
 wait $job
