@@ -3,6 +3,7 @@
 # shellcheck disable=SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/wan.sh"
+need jq setfattr
 wan_up a b b
 cluster_up 3
 make_leader 1
@@ -20,4 +21,22 @@ wan 0
 sessions=kept
 ! has_lost_session || sessions=lost
 known_fault 20 $sessions lost kept 'T7: every voter keeps its session'
+
+cluster ready 90
+make_leader 2
+wait_for 9 gov member demote h1 --mount "$(host 2)" > /dev/null
+is_observer() { gov status --json --mount "$(host 1)" | jq -e '.role == "observer"' > /dev/null; }
+wait_for 9 is_observer
+for i in 2 3; do
+	wait_for 9 touch "$(host $i)/config/session.$i"
+	setfattr -n gov.lifetime -v session "$(host $i)/config/session.$i"
+done
+head -c 900000 /dev/urandom > "$tmp/large"
+wan 10 0.128
+gov put "$(host 2)/config/large" < "$tmp/large"
+is_over() { has_arrived 1 || grep -qx lost "$(host 2)/nodes/h1/state"; }
+wait_for 30 is_over
+wan 0
+ok 'the workaround: with an observer on the slow link, the others keep their sessions' \
+    cat "$(host 2)"/config/session.{2,3}
 done_testing

@@ -13,6 +13,8 @@ after_exists() {
 	import os, sys
 	top, call = sys.argv[1:]
 	try:
+	    if os.getenv('IN_CHILD') and os.spawnlp(os.P_WAIT, 'mkdir', 'mkdir', f'{top}/dir/sub'):
+	        raise FileExistsError
 	    os.mkdir(f'{top}/dir/sub')
 	except FileExistsError:
 	    eval(call)
@@ -57,4 +59,6 @@ is "$(try child "os.setxattr(f'{top}/dir/sub', 'user.note', b'1')" | xargs)" 'un
     'setxattr of the new name waits without a lock, and finds it'
 known_fault 91 "$(try itself "os.setxattr(f'{top}/dir', 'user.note', b'1')" | xargs)" \
     'locked done' 'unlocked done' 'F14: so does setxattr of the directory'
+known_fault 91 "$(IN_CHILD=1 try spawned "os.setxattr(f'{top}/dir', 'user.note', b'1')" |
+    grep -v ^mkdir | xargs)" 'locked done' 'unlocked done' "F14: also after a child's EEXIST"
 done_testing

@@ -1,0 +1,46 @@
+# refused.sh: a host with systemd, whose HAProxy can load only a file that names the host's address.
+# Source it after lib.sh.  Version N of the file binds 10.9.0.N; the host starts with version 1.
+# shellcheck shell=bash disable=SC2154
+. "$GOV_SRC/tests/container.sh"
+. "$GOV_SRC/tests/guide.sh"
+need_container
+cached "$image/var/cache/secrets" 1 install_packages "$image" 'age, git, haproxy' \
+    'systemctl disable haproxy'
+
+run_on() { inside "$2"; }
+quietly() { inside "$1" &>> "$tmp/output"; }
+put() { printf '%s\n' "${@:2}" | inside "install -D -m 644 /dev/stdin $1"; } # FILE LINE...
+unit() { put "/etc/systemd/system/$1" "${@:2}"; }
+enable_unit() { unit "$@" '[Install]' WantedBy=multi-user.target && quietly "systemctl enable $1"; }
+commit() {
+	printf '%s\n' 'frontend web' 'mode http' 'timeout client 5s' "bind 10.9.0.$1:81" \
+	    'http-request return status 200' | quietly 'gov put /gov/config/lb/haproxy.cfg'
+}
+serves() { wait_for 9 quietly "curl -sf 10.9.0.$1:81"; }
+loaded() { quietly 'gov sync --loaded --timeout 100s /gov/config/lb'; }
+reports() {
+	wait_for 9 quietly "gov sync --loaded --timeout 1ms /gov/config/lb 2>&1 | grep '$1'"
+}
+refuse() { loaded && commit "$1" && reports 'reload failed'; }
+address() {
+	enable_unit address.service '[Unit]' 'Before=govfs.service haproxy.service' \
+	    '[Service]' Type=oneshot "ExecStart=ip address add 10.9.0.$1/32 dev lo"
+}
+reboot_with() { address "$1" && container_stop RTMIN+4 && container_boot; }
+# outcome [UNIT]: waits until the unit runs, or the reloader has found its service stopped.
+outcome() {
+	wait_for 9 quietly "gov sync --loaded --timeout 1ms /gov/config/lb > /run/report 2>&1 ||
+	    grep 'service is stopped' /run/report"
+	wait_for 9 inside "case \$(systemctl is-active ${1:-haproxy}) in
+	    active) echo up ;; failed | inactive) echo down ;; *) false ;; esac"
+}
+# The workaround of docs/known-faults.md.
+start_with_current() { follow known-faults.md 'Start a service with the current files'; }
+
+container_boot
+# On a busy machine, five starts take longer than the default interval.
+unit haproxy.service.d/limit.conf '[Unit]' StartLimitIntervalSec=120
+address 1
+quietly 'dpkg -i /govfs.deb; gov init --name a; mkdir /gov/config/lb; systemctl start address'
+commit 1
+quietly 'cp /gov/config/lb/haproxy.cfg /etc/haproxy; systemctl enable --now haproxy'
