@@ -112,6 +112,7 @@ new_file modes
 provoke 'the mode' as_user tee "$path" <<< 1
 entry_has '"may not write it"'
 like "$(as_user "$tmp/gov" why "$path" 2>&1)" '*may not write it*' 'gov why blames the mode'
+remedy 'gov access show PATH'
 chown 4701 "$path"
 ok 'its owner can write' as_user tee "$path" <<< 1
 rule gov.approve 1
