@@ -27,7 +27,7 @@ for f in sbin/govfsd sbin/govfs-archive lib/systemd/system/govfs-archive.timer \
 	ok "it brings $f" test -s "$tmp/root/usr/$f"
 done
 if command -v man > /dev/null; then
-	is "$("$GOV" --help | sed -n 's/^  \([a-z]*\) .*/\1/p' | while read -r name; do
+	is "$("$GOV" --help | sed -n 's/^  \([a-z]\+\) .*/\1/p' | while read -r name; do
 		page=$(man -M "$tmp/root/usr/share/man" -w "gov-$name")
 		grep -qw "^.Nm gov-$name" "$page" || echo "$name"
 	done)" '' 'man gov-COMMAND finds the page of each command'
