@@ -15,7 +15,6 @@ echo 'nacos_auth = password' >> "$DIR/1/govfs.conf"
 NACOS=$(cluster nacos) || bail_out "the Nacos gateway does not start"
 echo 'etcd_auth = password' >> "$DIR/1/govfs.conf"
 ETCD=$(cluster etcd) || bail_out "the etcd gateway does not start"
-wait_for 10 test -d "$(host 1)/etcd" # the gateway listens before it has created that
 chmod 755 "$(host 1)/etcd"
 apollo_up
 export NACOS ETCD
