@@ -10,6 +10,8 @@
 #ifndef PAST_UNDO_H
 #define PAST_UNDO_H
 
+#include <stdatomic.h>
+
 #include "base/ancestry.h"
 #include "base/limits.h"
 #include "store/store.h"
@@ -22,6 +24,8 @@ struct undo_request {
 	 * other, so that a script can undo its own last step. */
 	struct ancestors undoer;
 	uint64_t host;
+	/* Another thread sets this to end the search, whose result then means nothing; or NULL. */
+	const atomic_bool *is_abandoned;
 };
 
 enum undo_verdict {
