@@ -128,41 +128,44 @@ snapshot_read(const struct tree_snapshot *s, const char *path, struct buf *ret)
 	return err != 0 ? err : buf_error(ret);
 }
 
+/* Takes the request.  Replaces *cursor, which is NULL at the start, the end and after an error. */
 static int
-list_pages(const struct tree_snapshot *s, const char *path, json_t *options /* takes */,
-    unsigned max_pages, json_t *ret)
+list_next_page(const struct tree_snapshot *s, const char *path, json_t *request, json_t **cursor,
+    json_t *ret)
 {
-	json_t *reply = NULL, *request;
+	json_t *reply = NULL;
 	int err;
 
-	do {
-		request = json_pack("{s:s, s:b, s:O*}", "request", "list", "attributes", true,
-		    "after", json_object_get(reply, "next"));
-		json_object_update(request, options);
-		json_decref(reply);
-		reply = NULL;
-		err = ask_in_revision(s, path, request, &reply);
-		if (err == 0 && json_array_extend(ret, json_object_get(reply, "entries")) != 0)
-			err = -ENOMEM;
-		if (json_object_get(reply, "next") != NULL && --max_pages == 0)
-			err = -E2BIG;
-	} while (err == 0 && json_object_get(reply, "next") != NULL);
+	json_set_text(request, "request", "list");
+	json_object_set_new(request, "attributes", json_true());
+	if (*cursor != NULL)
+		json_object_set_new(request, "after", *cursor);
+	err = ask_in_revision(s, path, request, &reply);
+	if (err == 0 && json_array_extend(ret, json_object_get(reply, "entries")) != 0)
+		err = -ENOMEM;
+	*cursor = err == 0 ? json_incref(json_object_get(reply, "next")) : NULL;
 	json_decref(reply);
-	json_decref(options);
 	return err;
 }
 
 int
 snapshot_list(const struct tree_snapshot *s, const char *path, json_t *ret)
 {
-	return list_pages(s, path, json_object(), UINT_MAX, ret);
+	json_t *cursor = NULL;
+	int err;
+
+	do
+		err = list_next_page(s, path, json_object(), &cursor, ret);
+	while (cursor != NULL);
+	return err;
 }
 
 int
-snapshot_list_tree(const struct tree_snapshot *s, const char *path, unsigned max_pages, json_t *ret)
+snapshot_list_tree(const struct tree_snapshot *s, const char *path, unsigned limit, json_t **cursor,
+    json_t *ret)
 {
-	return list_pages(s, path, json_pack("{s:b, s:b}", "recursive", true, "sha256", true),
-	    max_pages, ret);
+	return list_next_page(s, path, json_pack("{s:b, s:b, s:I}", "recursive", true,
+	    "sha256", true, "limit", (json_int_t)limit), cursor, ret);
 }
 
 static int

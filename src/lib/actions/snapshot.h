@@ -29,10 +29,11 @@ int snapshot_stat(const struct tree_snapshot *, const char *path, struct file_me
 int snapshot_read(const struct tree_snapshot *, const char *path, struct buf *ret);
 /* Appends the facts of each entry of a directory to a JSON array. */
 int snapshot_list(const struct tree_snapshot *, const char *path, json_t *ret);
-/* The same for everything below it, with the "sha256" of each readable file.  -E2BIG: there are
- * more pages.  govfsd before 0.5.0 refuses this. */
-int snapshot_list_tree(const struct tree_snapshot *, const char *path, unsigned max_pages,
-    json_t *ret);
+/* The same for one page of everything below it, with the "sha256" of each readable file.  The
+ * caller owns *cursor, which is NULL before the first page, after the last, and after an error.
+ * govfsd before 0.5.0 refuses this. */
+int snapshot_list_tree(const struct tree_snapshot *, const char *path, unsigned limit,
+    json_t **cursor, json_t *ret);
 /* Has any read got no answer?  That error is printed already. */
 bool snapshot_has_failed(void);
 struct items_origin snapshot_origin(const struct tree_snapshot *); /* borrows the snapshot */
