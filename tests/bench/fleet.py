@@ -17,6 +17,7 @@ round), ROUNDS (3), FLEET_HISTORY_MIB (8; govfs has that much history before it 
 import contextlib
 import glob
 import json
+import math
 import os
 import signal
 import statistics
@@ -119,6 +120,11 @@ def start_load(command: list[str], pass_fds: tuple[int, ...] = ()) -> subprocess
                             env={**os.environ, 'GOVBENCH_UID': '65534'}, pass_fds=pass_fds)
 
 
+def error_of(logs: list[float]) -> float:
+    """Two standard errors of the mean of logarithms, which is a relative error."""
+    return 2 * statistics.stdev(logs) / math.sqrt(len(logs)) if len(logs) > 1 else 0.0
+
+
 def measure(command, find_servers, pass_fds=()):
     rounds = []
     with start_load(command, pass_fds) as load:
@@ -134,6 +140,7 @@ def measure(command, find_servers, pass_fds=()):
             rounds.append({'last_ms': got['p50'] / 1e3, 'rate': got['writes'] / float(SECONDS),
                            **summary('write', meter.per_event(got['writes'], idle))})
         return {**medians(rounds), **summary('idle', idle),
+                'last_error': error_of([math.log(one['last_ms']) for one in rounds]),
                 **summary('disk', all_rounds.disk_kib_per_second()),
                 **summary('mib', [memory_mib(pids) for pids in servers])}
 
@@ -310,6 +317,11 @@ def report(govfs, etcd, agents):
     table({'last_ms': 'Last host has read', 'write_busiest': 'CPU per write: busiest server',
            'write_observer': 'Each observer', 'write_all': 'All servers',
            'rate': 'Writes per second'}, both)
+    if agents and ROUNDS > 1:
+        table({'ratio': 'Last host has read: govfs to etcd with agents', 'error': 'Error, %'},
+              [(n, {'ratio': ours['last_ms'] / agents[n]['last_ms'],
+                    'error': 100 * math.hypot(ours['last_error'], agents[n]['last_error'])})
+               for n, ours in govfs.items()])
     table({'idle_busiest': 'Idle CPU per second: busiest server', 'idle_observer': 'Each observer',
            'idle_all': 'All servers', 'mib_observer': 'MiB: each observer',
            'mib_all': 'All servers'}, both)

@@ -11,6 +11,7 @@ the longest or largest value shows the maximum of the rounds; the others show th
 
 PARTS (default: fresh full latency etcd observer), ROUNDS (8), SECONDS_EACH (2), HISTORY_MIB (32,
 the budget), OBSERVERS (4), PACED_SECONDS (8 for each round of the observers), BENCH_DIR (/var/tmp).
+With MAX_ROUNDS, a comparison continues after ROUNDS until its errors are within 5%.
 The part "etcd" needs etcd's client: run `examples/deps bench`.
 """
 import collections
@@ -33,6 +34,7 @@ from fleet import Fleet, Meter
 SOURCE = os.path.realpath(fleet.HERE + '/../..')
 PARTS = (os.environ.get('PARTS') or 'fresh full latency etcd observer').split()
 ROUNDS = int(os.environ.get('ROUNDS') or 8)
+MAX_ROUNDS = max(ROUNDS, int(os.environ.get('MAX_ROUNDS') or 0))
 SECONDS = os.environ.get('SECONDS_EACH') or '2'
 HISTORY_BYTES = int(os.environ.get('HISTORY_MIB') or 32) << 20
 OBSERVERS = int(os.environ.get('OBSERVERS') or 4)
@@ -126,25 +128,34 @@ def running_cluster(top: str, build: str) -> Iterator[Cluster]:
         shutil.rmtree(cluster.dir)
 
 
+def log_ratios(other: list[float], this: list[float]) -> list[float]:
+    return [math.log(new / old) for old, new in zip(other, this)] if min(other + this) > 0 else []
+
+
 def format_ratio(other: list[float], this: list[float]) -> str:
-    if min(other + this) <= 0:
+    logs = log_ratios(other, this)
+    if not logs:
         return ''
-    logs = [math.log(new / old) for old, new in zip(other, this)]
     ratio = math.exp(statistics.mean(logs))
-    if len(logs) < 2:
-        return f'{ratio:.2f}'
-    return f'{ratio:.2f} ±{2 * ratio * statistics.stdev(logs) / math.sqrt(len(logs)):.2f}'
+    return f'{ratio:.2f}' + (f' ±{ratio * fleet.error_of(logs):.2f}' if len(logs) > 1 else '')
+
+
+def is_extreme(label: str) -> bool:
+    return 'longest' in label or 'largest' in label
 
 
 def compare(measure: Callable[[int], Figures]) -> None:
     """measure(0) runs one round on the other release, and measure(1) on this build."""
     rows: dict[str, tuple[list[float], list[float]]] = collections.defaultdict(lambda: ([], []))
-    for turn in range(ROUNDS):
+    for turn in range(MAX_ROUNDS):
+        if turn >= ROUNDS and all(is_extreme(label) or fleet.error_of(log_ratios(*sides)) <= 0.05
+                                  for label, sides in rows.items()):
+            break
         for side in (turn % 2, 1 - turn % 2):
             for label, value in measure(side).items():
                 rows[label][side].append(value)
     for label, sides in rows.items():
-        summarize = max if 'longest' in label or 'largest' in label else statistics.median
+        summarize = max if is_extreme(label) else statistics.median
         other, this = (fleet.show(summarize(values)) for values in sides)
         print(f'| {label} | {other} | {this} | {format_ratio(*sides)} |', flush=True)
 
@@ -258,7 +269,8 @@ def print_heading(builds: list[str]) -> None:
     other, this = (fleet.output(build + '/govfsd', '--version').split()[1] for build in builds)
     print(f'{os.cpu_count()} cores ({model}), Linux {os.uname().release}, '
           f'load before {os.getloadavg()[0]:.2f}')
-    print(f'Medians of {ROUNDS} rounds of {SECONDS} s; history budget {HISTORY_BYTES >> 20} MiB\n')
+    print(f'Medians of at least {ROUNDS} rounds of {SECONDS} s; '
+          f'history budget {HISTORY_BYTES >> 20} MiB\n')
     print(f'| | {other} | This build ({this}) | Ratio |\n|---|---:|---:|---:|', flush=True)
 
 

@@ -7,11 +7,12 @@ reloader.  Prints the rows of two tables in docs/benchmarks.md.  Exits 1 if a st
 or if a running host loses its session.
 
 STEP_SECONDS limits each step (default: 40).  BENCH_DIR holds the cluster (default: /var/tmp), and
-BENCH_KEEP=1 keeps it.
+BENCH_KEEP=1 keeps it.  IDLE_ONLY=1 ends after the first table.
 """
 import contextlib
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -37,6 +38,13 @@ def cpu_ms(pids):
 def memory_mib(pids):
     lines = [line for pid in pids for line in Path(f'/proc/{pid}/status').read_text().split('\n')]
     return sum(int(line.split()[1]) for line in lines if line.startswith('RssAnon:')) / 1024
+
+
+def received_kib(pid: int) -> float:
+    """Over the process's present TCP connections, without the headers of TCP and IP."""
+    lines = subprocess.check_output(['ss', '-tinpHO'], text=True).splitlines()
+    return sum(int(n) for line in lines if f'pid={pid},' in line
+               for n in re.findall(r'bytes_received:(\d+)', line)) / 1024
 
 
 class Fleet:
@@ -119,10 +127,12 @@ class Fleet:
     def idle_row(self, label, seconds):
         servers = [self.processes(i) for i in (int(self.cluster('leader')), *OBSERVERS)]
         before = [cpu_ms(pids) for pids in servers]
+        kib = received_kib(servers[1][0])
         time.sleep(seconds)
         leader, *observers = [(cpu_ms(pids) - ms) / seconds for pids, ms in zip(servers, before)]
         print(f'| {label} | {leader:.1f} | {max(observers):.1f} |',
-              f'{max(map(memory_mib, servers[1:])):.1f} |', flush=True)
+              f'{max(map(memory_mib, servers[1:])):.1f} |',
+              f'{(received_kib(servers[1][0]) - kib) / seconds:.1f} |', flush=True)
 
     def step(self, action):
         """Returns a cell.  A session that the action has starved can take a TTL to expire."""
@@ -185,13 +195,16 @@ class Fleet:
             self.cluster('add', 'observer')
             self.start_reloader(host)
         time.sleep(3)
-        print('| Hosts | Idle CPU (ms per second): leader | Observer | Observer memory (MiB) |')
+        print('| Hosts | Idle CPU (ms per second): leader | Observer | Observer memory (MiB) |',
+              'Observer receives (KiB per second) |')
         self.idle_row(5, 10)
         for host in EMULATORS:
             self.cluster('add', 'observer', 'no-mount', host=host)
             self.start_reloader(host)
         label, cells = f'{self.size:,} (emulated)', [self.step(self.join)]
         self.idle_row(label, max(20, self.size / 100))  # at least one full survey
+        if os.environ.get('IDLE_ONLY'):
+            return
         cells.append(self.step(self.rollout))
         self.leader = int(self.cluster('leader'))
         cells.append(self.step(self.kill_leader))
