@@ -18,4 +18,6 @@ destination() {
 is "$(destination)" report 'without a private output, messages are reported'
 setpriv --reuid 65534 --regid 65534 --clear-groups ln -s / "$tmp/registry/govfs-private-output.x"
 known_fault 57 "$(destination)" syslog report 'a link that no reloader has made has no effect'
+rm "$tmp"/registry/govfs-private-output.*
+is "$(destination)" report 'the workaround: delete the link'
 done_testing

@@ -17,4 +17,10 @@ ln -s "$tmp/local" "$(host 1)/config/link"
 ok 'the link leads into the partition' test "$(host 1)/config/link" -ef "$(host 1)/team/config"
 is "$(sync_by_url team/config)" fails 'the direct path is refused'
 known_fault 66 "$(sync_by_url config/link)" succeeds fails 'so is the link'
+
+url=http://127.0.0.1:$(free_port)
+gov web --mount "$(mount_of 1 team)" --listen "${url##*/}" &> "$tmp/web" {tap_out}>&- {tap_err}>&- &
+wait_for 5 grep -q "$url" "$tmp/web"
+token=$(gov token create ci --mount "$(mount_of 1 team)")
+is "$(sync_by_url config)" succeeds "the workaround: the partition's own URL"
 done_testing

@@ -36,6 +36,8 @@ is "$(append_during_move 666 666)" 'MOVED_TO 1 2 3' 'W1: the append raises no IN
 is "$(append_during_move 666 644 2> /dev/null)" 'MOVED_TO 1 2' 'S1: the committed mode can refuse it'
 known_fault 90 "$(append_during_move 644 666)" 'CREATE MOVED_TO 1 2 3' 'MOVED_TO 1 2 3' \
     'W1: nor does it raise IN_CREATE if only the committed mode admits it'
+is "$(find "$d" -name claimed -printf %f -o -name queued -printf %f)" claimed \
+    'the workaround: a listing has the file once'
 
 # The old name still shows the overwritten content, which the new name has never had.
 rm -f "$far/claimed" && echo secret > "$far/queued" && chmod 666 "$far/queued"
