@@ -17,7 +17,7 @@ for words in show 'grant @7101 read' 'revoke daemon'; do
 	said=$(no_proxy='*' GOV_URL=$URL GOV_API_TOKEN=$token gov access $words config/shop 2>&1)
 	like "$?: $said" '1: *needs govfs 0.8.0*' 'also by URL'
 done
-cluster stop 2 && cluster start 2 && sync_host "$(host 2)"
+cluster kill 2 && cluster start 2 && cluster ready && sync_host "$(host 2)"
 ok 'one upgraded host suffices' gov access grant @7101 read "$(host 2)/config/shop"
 sync_host "$(host 1)"
 like "$(getfacl -np "$(host 1)/config/shop")" '*group:7101:r-x*' 'the old hosts apply the grant'
