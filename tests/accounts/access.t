@@ -39,14 +39,34 @@ is "$(may 7001 7101 "$S"/{f,*.key})" 'rw r- r- r-' '--private opens them, and re
 like "$(try gov access grant anna read "$S")" '1: *already write*' "read does not hide a group's write"
 like "$(try gov access grant 7009 read "$S/d")" '1: *shop: *closed*' 'a closed directory above'
 
-fresh service && chown 7100:7200 "$S" && chmod 750 "$S" && install -m 640 -g 7200 "$S/f" "$S/g"
+fresh service && chown 7100:7200 "$S" && chmod 750 "$S" && install -m 660 -g 7200 "$S/f" "$S/g"
 gov access grant @7102 read "$S" && gov access grant @7101 write "$S"
 as 7001 7101 "mkdir $S/d; echo a > $S/d/new"
 is "$(for id in 7100 7200 7300; do may $id $id "$S/d/new"; done | xargs)" 'rw r- --' \
     "a closed directory's owner and group read new files"
-is "$(may 7001 7101 "$S/g")" rw "a file of the directory's group is not private"
+is "$(may 7001 7101 "$S/g")" rw "a file that the directory's group writes is not private"
 install -m 444 -o 7100 "$S/f" "$S/own" && gov access grant 7100 write "$S/own"
 is "$(may 7100 7100 "$S/own")" rw 'a grant also reaches the owner'
+
+fresh keys && install -m 640 "$S/f" "$S/key" && mkdir -m 750 "$S/tls" && touch "$S/tls/key"
+gov access grant @7101 write "$S" 2> err
+is "$(may 7001 7101 "$S"/{f,key,tls/key})" 'rw -- --' "root's 0640 and 0750 are private"
+echo a > "$S/missed" && gov access grant 7100 read "$S" 2> err && setfacl -n -x u:7100 "$S/missed"
+gov access grant 7100 read "$S" 2> err
+is "$(may 7100 7100 "$S"/{missed,key})" 'r- --' 'a file that a grant has missed is not'
+setfacl -m u:7100:- "$S/missed" && gov access grant 7100 read "$S" 2> err
+is "$(may 7100 7100 "$S/missed")" -- 'one that excludes the grantee by name is'
+fresh by-hand && setfacl -m u:7100:rx,d:u:7100:rx "$S" && install -m 600 "$S/f" "$S/key"
+echo a > "$S/g" && gov access grant 7100 read "$S/key" && gov access grant @7101 write "$S" 2> err
+is "$(may 7001 7101 "$S"/{g,key})" 'rw --' "a key with the default ACL's only reader is private"
+fresh entries && setfacl -m u:7100:x,u:7001:rwx "$S" && gov access grant @7101 write "$S"
+echo a > "$S/new"
+is "$(may 7100 7100 "$S/new") $(may 7001 7101 "$S/new")" 'r- rw' 'earlier entries reach new files'
+fresh sticky && chgrp 7101 "$S" && chmod 3770 "$S" && gov access grant 7100 read "$S"
+as 7003 7101 "echo a > $S/new"
+is "$(may 7001 7101 "$S/new")" r- 'a sticky directory still protects new files'
+gov account grant lead /app/ && gov access grant --public @7101 read "$M/etcd" 2> err
+is "$(gov account grants --json | jq -r .prefix)" /app/ 'no etcd grant is widened'
 
 mkdir "$M/config/open"
 like "$(try gov access grant anna write "$M/config/open")" '1: *--public*' 'a public directory'
@@ -56,8 +76,10 @@ like "$(try gov access revoke anna "$M/config/open")" '1: *as everyone can*' 'an
 fresh full && setfacl -m "$(seq -s, -f u:%g:r 20001 20507)" "$S/f"
 like "$(try gov access grant anna read "$S")" '1: *full/f: the ACL is full*' 'a full ACL'
 fresh large && mkdir many && (cd many && touch {1..1100}) && gov apply many "$S" > /dev/null
-is "$(gov access grant --json anna write "$S" | jq -c '[.changed, (.revs | length)]')" '[1102,2]' \
-    'a large grant takes several commits'
+is "$(gov access grant --json anna write "$S" 2> err | jq -c '[.changed, (.revs | length)]')" \
+    '[1102,2]' 'a large grant takes several commits'
+gov restore --to "$(grep -oP -e '--to \K\d+' err)" "$S" > out 2>&1
+omits user:7001 0 'and prints the restore that undoes them all' getfacl -Rnp "$S"
 
 fresh copied && before=$(rev 1) && gov access grant @7101 write "$S"
 gov restore --content-only --to "$before" "$S" > /dev/null 2>&1
@@ -138,10 +160,14 @@ as 7005 7102 'gov approve 1' > /dev/null && sync_host "$M"
 is "$(may 7654 7654 "$S/f")" r- 'and applies it'
 like "$(gov log -n1 "$S")" '*user:7654:r--*' 'the log has the ACL as text'
 like "$(gov diff "$before" "$S")" '*user:7654:r--*' 'and so has a diff'
+ok 'the piped value still suits gov attr' gov attr "$M/config/owned/f" system.posix_acl_access \
+    "$(gov log -n1 "$S/f" | sed 's/.*posix_acl_access=//; s/  # .*//')"
 omits user:7654 0 'JSON does not' gov log -pn1 --json "$S"
 ok '--break-glass bypasses approval' gov access grant --break-glass -m incident lead read "$S"
 fresh undone && gov access grant lead read "$S" && gov restore "$S" > out 2>&1
 is "$?: $(may 7002 7002 "$S/f")" '0: --' 'gov restore undoes a grant'
+fresh guarded && touch "$M/locks/g" && gov attr "$S" gov.guard /locks/g
+omits replaced 4 "a guard's refusal is not retried" gov access grant lead read "$S"
 fresh frozen && gov freeze -m release "$S" > /dev/null
 nok 'a freeze refuses a grant' gov access grant lead read "$S" 2> err
 

@@ -78,4 +78,9 @@ ok 'gov log still shows the history of the link' by_root log team > /dev/null
 is "$(visible_to narrow config)" '[["config"],null]' 'a token sees no partition outside its paths'
 is "$(visible_to inner team/config)" '[["team/config"],["team"]]' 'it sees one that they lead into'
 show_agents
+like "$(GOV_URL='' gov access show "$(host 1)" 2>&1)" '*omits the partition team*' \
+    'a report of access names the partitions'
+GOV_URL='' gov account add leaver --uid 7001 --no-password --state "$(state 1)"
+like "$(GOV_URL='' gov account remove leaver --state "$(state 1)" 2>&1)" '*partition team*' \
+    'and so does the removal of an account'
 done_testing

@@ -54,6 +54,19 @@ print_access_table(const json_t *rows)
 		    access_describe(one));
 }
 
+static void
+note_partitions(const struct access_job *j)
+{
+	json_t *reply = gov_try_optional(&j->place, json_pack("{s:s}", "request", "whoami"));
+	const json_t *name;
+	size_t i;
+
+	json_array_foreach(json_object_get(reply, "partitions"), i, name)
+		gov_note("the report omits the partition %s; repeat this command with its path",
+		    json_string_value(name));
+	json_decref(reply);
+}
+
 int
 access_show(const struct access_job *j)
 {
@@ -71,8 +84,11 @@ access_show(const struct access_job *j)
 	if (!j->args->json)
 		print_access_table(rows);
 	(void)fflush(stdout);
+	if (*j->place.rel == '\0')
+		note_partitions(j);
 	if (access_flag(report, "incomplete"))
-		gov_note("warning: the report omits the directories that you may not list");
+		gov_note("warning: the report omits the directories that you may not list, above "
+		    "or below the path");
 	if (access_flag(report, "groups_unknown"))
 		code = gov_fail("%s: the user's groups are unknown, and may give more access; run "
 		    "this as root on a host that has this user", j->who);
