@@ -9,7 +9,7 @@ cluster_up 3
 etcd_up
 gateway_up
 A=$(host 1)
-TTL_S=6
+TTL_S=4 # less than write_timeout_ms, for which a leader with a working disk stays healthy
 
 hold_disks() { for i in "${@:2}"; do fault "$i" wal_sync_hold "$1"; done; } # 0|1 HOST...
 # An idle disk does not stall.
