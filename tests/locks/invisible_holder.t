@@ -11,6 +11,7 @@ leader=$(cluster leader)
 me=$((leader % 3 + 1))
 A=$(host "$leader") B=$(host $me)
 
+# start_container [COMMAND...]: the command runs before govfsd.
 # Host `me' runs in new PID and mount namespaces, whose first process is `init'.
 start_container() {
 	unshare --pid --fork --mount-proc sh -c ': > "$0"; while sleep 1; do :; done' "$tmp/up" \
@@ -18,6 +19,7 @@ start_container() {
 	container=$!
 	wait_for 10 rm "$tmp/up"
 	read -r init < "/proc/$container/task/$container/children"
+	"$@"
 	inside "$GOV_SRC/examples/cluster" "$DIR" start $me
 	wait_for 10 inside gov sync "$B" > /dev/null
 }
@@ -36,12 +38,20 @@ inside gov lock "$B/locks/inner" -- sh -c ': > "$0"; exec sleep 3000' "$tmp/inne
 wait_for 10 test -e "$tmp/inner"
 outside flock -F "$B/locks/plain" sh -c 'echo $$ > "$0"; exec sleep 3000' "$tmp/plain" &> /dev/null &
 wait_for 10 test -s "$tmp/plain" && plain=$(< "$tmp/plain")
+# The next container's gov lock gets the same pid.  It waits through another host's mount, so that
+# it is sure to exist when govfsd looks.
+reuse_pid() {
+	inside sh -c 'echo $(($0 - 1)) > /proc/sys/kernel/ns_last_pid; gov lock "$1" -- true &' \
+	    "$1" "$A/locks/inner" &> /dev/null
+	wait_for 10 grep -q "^waits .* pid=" "$A/.gov/locks/locks/inner"
+	is "$(inside cat "/proc/$1/comm")" gov 'a new gov lock has the pid of the dead one'
+}
 kill_container
 sed -i 's/^write_timeout_ms.*/write_timeout_ms = 5000/' "$(cluster conf $me)"
-start_container
+start_container reuse_pid "$(sed -n 's/^held.* pid=\([0-9]*\).*/\1/p' "$A/.gov/locks/locks/inner")"
 ok 'a start waits neither for a gov lock that died with the container, nor for flock' \
     wait_for 10 is_writable
-ok 'and releases their locks' flock -n "$A/locks/inner" flock -n "$A/locks/plain" true
+ok 'and releases their locks' flock -w 60 "$A/locks/inner" flock -n "$A/locks/plain" true
 
 # A host whose disk hangs withdraws its waiters, and later repeats their requests.
 flock -F "$A/locks/outer" sleep 3000 &
