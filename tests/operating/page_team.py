@@ -269,7 +269,8 @@ def access_and_rules():
     shell('install -d -o 2001 -g 2001 -m 755 config/mine')
     log_in('bert')
     for tab, text in ('access', 'Everyone else'), ('rules', 'No rules'):
-        check('only the owner can change ' + tab, buttons('files/config/mine?' + tab, text), [])
+        check('only the owner can change ' + tab, buttons('files/config/mine?' + tab, text),
+              ['Show access'] if tab == 'access' else [])
     log_in('anna')
     go('files/config/mine?access')
     press('Change access')
