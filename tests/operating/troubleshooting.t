@@ -46,6 +46,16 @@ why "the cluster's size quota"
 remedy 'gov quota /gov --bytes 4G'
 ok 'then the file fits' fill 700K
 
+entry 'Error messages'
+save good && good=$(gov sync)
+head -c 2M /dev/zero > "$tmp/large"
+nok 'install fails for a large file' install "$tmp/large" "$path" 2> /dev/null
+ok 'and has emptied the old one' test ! -s "$path"
+remedy 'gov log -a PATH'
+entry_has '`gov restore --to REV PATH`'
+gov restore --to "$good" "$path" 2> /dev/null
+is "$(gov cat --strict "$path")" good 'a restore brings it back'
+
 entry 'File too large'
 provoke 'a file of 2 MiB' fill 2M
 remedy 'gov quota /gov --max-file 4M'
@@ -57,6 +67,7 @@ rule gov.check json
 provoke 'a validator' save '{'
 why 'rejected by validator'
 saves '{}'
+provoke "an attribute's value" setfattr -n gov.keep -v soon "$dir"
 
 entry 'cannot move to a subdirectory of itself'
 echo '{' > "$here/config/new"
@@ -76,6 +87,11 @@ gov put -m mistake "$path" <<< bad
 remedy 'gov log --since 2h'
 remedy 'gov restore PATH'
 is "$(gov cat --strict "$path")" 0 'the old content is back'
+
+entry 'A file was deleted'
+rm "$path"
+remedy 'gov undelete PATH'
+is "$(gov cat --strict "$path")" 0 'the file is back'
 
 entry 'Another host shows old content'
 fault 2 replay_hold 1
