@@ -33,10 +33,10 @@ part() {
 	(cd all && cp --parents "${@:2}" "c/$1" "../$1")
 	apply "$1"
 }
-part few c/{100..150}
+part few c/{100..340}
 is "$listed" 0 'a few files list nothing'
-part some {a,c}/{200..239}
-ok "more files list only a part ($listed)" test "$listed" -gt 0 -a "$listed" -lt 400
+part some {a,c}/{400..539}
+ok "more files list only a part ($listed)" test "$listed" -gt 0 -a "$listed" -lt 1200
 mkdir release
 cp -r all/a release/new && cp -r all/a all/new
 apply release
