@@ -17,6 +17,8 @@
 #define TICK_NS (100 * MS)
 /* T2 allows 1.5 s.  A last heartbeat may also have been in flight. */
 #define LATE_NS (2 * SECOND)
+/* Until the next heartbeat, half of the write timeout, and a few ticks. */
+#define HOLD_NS (4700 * MS)
 
 static struct {
 	const struct host *host;
@@ -66,25 +68,46 @@ await_expiry(uint64_t ns, uint64_t late_ns)
 	return false;
 }
 
+/* A clock that stops later would deregister only services with a shorter TTL than ours. */
+static void
+check_clock_is_held(void)
+{
+	const struct process *leader = check_newest_leader();
+
+	if (leader == NULL || leader->watch == NULL || leader->poller == NULL)
+		return;
+	if (leader->watch->term != 0 && leader->watch->held_ns == 0)
+		violation("ttl: the clock of %s runs during a stall", leader->host->name);
+}
+
 static void
 stall_for_long(struct host *leader)
 {
 	const enum host_fault fault = one_in(3) ? HOST_DISK_FULL : HOST_DISK_HUNG;
 
 	set_all_disks(fault, one_in(2) ? leader : NULL);
-	fiber_sleep(SERVICE_TTL_NS + pick(2 * SECOND, 6 * SECOND));
+	fiber_sleep(HOLD_NS);
+	if (fault == HOST_DISK_HUNG)
+		check_clock_is_held();
+	fiber_sleep(SERVICE_TTL_NS - HOLD_NS + pick(2 * SECOND, 6 * SECOND));
 	set_all_disks(HOST_HEALTHY, NULL);
 	fiber_sleep(2 * SECOND); /* a full disk is probed only now and then */
 	(void)await_expiry(NEVER, LATE_NS);
 	reached(PATH_STALL);
 }
 
-/* No period between two stalls is as long as a TTL.  The leader may also change at first. */
+/*
+ * No period between two stalls is as long as a TTL.  The leader also changes, but only at first,
+ * because nothing expires while each leader lasts for less than a TTL (T2).
+ */
 static void
 flap(struct host *leader)
 {
-	if (one_in(2))
+	for (uint64_t n = pick(0, 3); n > 0; n--) {
 		client_order(leader, (struct order){ORDER_MEMBER, other_than(leader), MEMBER_LEADS});
+		(void)await_expiry(pick(SECOND, 3 * SECOND), LATE_NS);
+		leader = await_leader();
+	}
 	while (!await_expiry(pick(2 * SECOND, 4 * SECOND), LATE_NS)) {
 		set_all_disks(HOST_DISK_HUNG, NULL);
 		fiber_sleep(pick(3 * SECOND, 6 * SECOND));
