@@ -306,7 +306,7 @@ holders_crash(void)
 	sleep_stretched(SECOND, SECOND);
 	has_exited = client_promised(h).until_ns == 0;
 	sleep_stretched(200 * MS, 200 * MS); /* the daemon polls */
-	if (starts_read_only(h) && has_exited && !promised.is_invisible)
+	if (starts_read_only(h) && has_exited && !client_sees_invisible_holder(h))
 		violation("start: %s waits for the lock of a dead process", h->name);
 	faults_end();
 }
