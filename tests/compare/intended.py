@@ -68,8 +68,14 @@ def refused_save(rule, steps):
         has_rule = rule in ('json', 'quota')
         return step.new.result in REFUSALS or (has_rule and (is_silent or '+' in step.actor))
 
+    def continues(write, refusal):
+        before = [re.findall(write.handle.name + "='.*?'", steps[at].new.there)
+                  for at in (refusal.at, write.at - 1)]
+        appends = write.call != 'ftruncate' and 'a' in write.handle.flags
+        return not appends and before[0] == before[1]
+
     return differs_only_in_content(rule, steps[-1]) and any(
-        write.call == 'ftruncate' or 'a' not in write.handle.flags
+        continues(write, refusal)
         for cut in truncations(steps) for refusal in steps[cut.at + 1:] if may_be_refused(refusal)
         for write in writes_after(steps, refusal.at, cut.handle))
 
