@@ -53,15 +53,18 @@ gov access grant @7101 write "$S" 2> err
 is "$(may 7001 7101 "$S"/{f,key,tls/key})" 'rw -- --' "root's 0640 and 0750 are private"
 echo a > "$S/missed" && gov access grant 7100 read "$S" 2> err && setfacl -n -x u:7100 "$S/missed"
 gov access grant 7100 read "$S" 2> err
-is "$(may 7100 7100 "$S"/{missed,key})" 'r- --' 'a file that a grant has missed is not'
+is "$(may 7100 7100 "$S"/{missed,key})" '-- --' 'so is a file that was revoked from the grantee'
+gov access grant 7100 read "$S/missed"
+is "$(may 7100 7100 "$S/missed")" r- 'until it is granted by name'
 setfacl -m u:7100:- "$S/missed" && gov access grant 7100 read "$S" 2> err
-is "$(may 7100 7100 "$S/missed")" -- 'one that excludes the grantee by name is'
+is "$(may 7100 7100 "$S/missed")" -- 'one that excludes the grantee by name is private'
 fresh by-hand && setfacl -m u:7100:rx,d:u:7100:rx "$S" && install -m 600 "$S/f" "$S/key"
 echo a > "$S/g" && gov access grant 7100 read "$S/key" && gov access grant @7101 write "$S" 2> err
 is "$(may 7001 7101 "$S"/{g,key})" 'rw --' "a key with the default ACL's only reader is private"
 fresh entries && setfacl -m u:7100:x,u:7001:rwx "$S" && gov access grant @7101 write "$S"
 echo a > "$S/new"
-is "$(may 7100 7100 "$S/new") $(may 7001 7101 "$S/new")" 'r- rw' 'earlier entries reach new files'
+is "$(may 7100 7100 "$S/new") $(may 7001 7101 "$S/new")" '-- rw' \
+    'earlier readers reach new files, but not users who may only pass through'
 fresh sticky && chgrp 7101 "$S" && chmod 3770 "$S" && gov access grant 7100 read "$S"
 as 7003 7101 "echo a > $S/new"
 is "$(may 7001 7101 "$S/new")" r- 'a sticky directory still protects new files'

@@ -69,25 +69,25 @@ acl_draft_of_node(struct acl_draft *d, const struct access *a)
 
 /* Until now they have read other users' new files as "everyone else", who will get nothing. */
 static void
-name_readers(struct acl_draft *d, const struct access *dir, bool copies_entries)
+name_readers(struct acl_draft *d, const struct access *dir)
 {
 	struct posix_acl_entry e;
 
 	if (dir->attr.uid != 0)
 		acl_draft_add(d, (struct posix_acl_entry){ACL_USER, LISTS | W_OK, dir->attr.uid});
 	acl_draft_add(d, (struct posix_acl_entry){ACL_GROUP, LISTS, dir->attr.gid});
-	for (size_t i = 0; copies_entries && posix_acl_entry(dir->acls[ACLS_ACCESS], i, &e); i++) {
+	for (size_t i = 0; posix_acl_entry(dir->acls[ACLS_ACCESS], i, &e); i++) {
 		e.bits &= dir->attr.mode >> 3;
-		if (!(e.tag & NAMED_TAGS) || !(e.bits & X_OK))
+		if (!(e.tag & NAMED_TAGS) || (e.bits & LISTS) != LISTS)
 			continue;
 		/* A user's entry would hide the write permission of the user's groups. */
-		e.bits = e.tag == ACL_USER ? e.bits | LISTS : LISTS;
+		e.bits = e.tag == ACL_USER ? e.bits : LISTS;
 		acl_draft_add(d, e);
 	}
 }
 
 void
-acl_draft_of_default(struct acl_draft *d, const struct access *dir, bool copies_entries)
+acl_draft_of_default(struct acl_draft *d, const struct access *dir)
 {
 	const uint32_t mode = dir->attr.mode, others = mode & S_IXOTH ? LISTS : 0;
 	uint32_t group = others; /* the creator's group could be any */
@@ -101,7 +101,7 @@ acl_draft_of_default(struct acl_draft *d, const struct access *dir, bool copies_
 		group &= LISTS;
 	load_draft(d, dir->acls[ACLS_DEFAULT], S_IRWXU | group << 3 | others);
 	if (dir->acls[ACLS_DEFAULT].len == 0 && others == 0)
-		name_readers(d, dir, copies_entries);
+		name_readers(d, dir);
 }
 
 /* The entries lose the bits that the mask gains, so that their effect stays. */

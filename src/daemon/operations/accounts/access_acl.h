@@ -18,9 +18,8 @@ struct acl_draft {
 
 /* The node's access ACL, or that of its mode. */
 void acl_draft_of_node(struct acl_draft *, const struct access *);
-/* The directory's default ACL.  If it has none, one that lets its owner and group read new files,
- * and with `copies_entries' also the others whom its ACL lets enter. */
-void acl_draft_of_default(struct acl_draft *, const struct access *dir, bool copies_entries);
+/* The directory's default ACL.  If it has none, one that lets its readers read new files. */
+void acl_draft_of_default(struct acl_draft *, const struct access *dir);
 /* Adds bits to an entry, which is created if it is a named one.  The mask rises if it must. */
 void acl_draft_add(struct acl_draft *, struct posix_acl_entry);
 /* Leaves an entry, if it exists, at most these bits. */
