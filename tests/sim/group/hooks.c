@@ -17,7 +17,7 @@
 #include "machine/machine.h"
 #include "raft/guard.h"
 #include "replica/coroutine.h"
-#include "services.h"
+#include "ttl_files.h"
 #include "session/session.h"
 #include "store/store_internal.h"
 #include "wal/wal.h"

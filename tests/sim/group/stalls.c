@@ -11,7 +11,7 @@
 #include "client.h"
 #include "lease/watch.h"
 #include "net/net.h"
-#include "services.h"
+#include "ttl_files.h"
 #include "session/session.h"
 
 #define TICK_NS (100 * MS)

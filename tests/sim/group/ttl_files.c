@@ -1,9 +1,9 @@
 /*
- * services.c: see services.h.
+ * ttl_files.c: see ttl_files.h.
  */
 #include "config.h"
 
-#include "services.h"
+#include "ttl_files.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,10 +1,10 @@
 /*
- * services.h: programs that register in TTL files, and keep them with heartbeats.
+ * ttl_files.h: programs that register in TTL files, and keep them with heartbeats.
  *
  * Each host has one service of each kind.  A service whose file has expired registers again.
  */
-#ifndef TESTS_SIM_GROUP_SERVICES_H
-#define TESTS_SIM_GROUP_SERVICES_H
+#ifndef TESTS_SIM_GROUP_TTL_FILES_H
+#define TESTS_SIM_GROUP_TTL_FILES_H
 
 #include "engine/engine.h"
 #include "world.h"
