@@ -126,3 +126,4 @@ include examples/local.mk
 include examples/portable/local.mk
 include examples/systemd/local.mk
 include tests/local.mk
+include examples/fast-build.mk
