@@ -23,6 +23,9 @@
 #if __has_include("tree/access_tag.h") /* from level 14 */
 #define HAS_LOCK_FILE_KEEP
 #endif
+#if __has_include("session/promises.h") /* from level 15 */
+#define HAS_SESSION_TTL
+#endif
 
 enum { HOST = 1, SESSION = 100, CONFIG = TREE_ROOT + 1, BLOCK = 2 * LIMIT_BATCHED };
 enum { LOCKS = TREE_ROOT + 2 };
@@ -231,6 +234,9 @@ main(void)
 	RUN(member, .node = HOST, .name = slice_str("a"),
 	    .data = slice_str("a public key of thirty-two bytes127.0.0.1:7440"));
 	RUN(level, .size = LEVEL_NEWEST);
+#ifdef HAS_SESSION_TTL
+	RUN(session_ttl, .expect = 20000);
+#endif
 	undo_saves();
 	break_lock();
 	control_changes();
