@@ -44,9 +44,10 @@ lease=$(grant 300) unrelated=$(grant 300)
 wait_for 10 same 1 2 3
 hold "$leader"
 via "$other" etcdctl lease revoke "$lease" > /dev/null
-via "$leader" etcdctl lease keep-alive --once "$lease" > "$tmp/keep-alive" 2>&1 &
 ok "E4: a keep-alive of another lease does not wait for the slow leader" \
-    via "$leader" etcdctl lease keep-alive --once "$unrelated" > /dev/null
+    via "$leader" timeout 60 etcdctl lease keep-alive --once "$unrelated" > /dev/null
+# Not at the same time: one renewal would carry both leases, and both would wait for a barrier.
+via "$leader" etcdctl lease keep-alive --once "$lease" > "$tmp/keep-alive" 2>&1 &
 ok "O6: writes continue while only the leader is slow" write "$other"
 ok "O6: because it hands over" follows "$leader"
 release "$leader"
