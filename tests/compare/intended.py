@@ -46,7 +46,9 @@ def differs_only_in_content(rule, step):
         verdicts = {'json': '|EINVAL|ok', 'quota': '|EDQUOT|ok'}.get(rule, '')
         return re.sub(r"'.*?'|\d+B" + verdicts, '', ' '.join(row[step.call == 'end':]))
 
-    return rest(step.old) == rest(step.new)
+    # A call that adds readers fails if the content that it commits is rejected.
+    is_rejected_once = rule == 'json' and {step.old.result, step.new.result} == {'ok', 'EINVAL'}
+    return rest(step.old) == rest(step.new) or (is_rejected_once and step.call in ADDS_READERS)
 
 
 def truncations(steps):
