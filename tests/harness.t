@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The helpers of lib.sh fail when they should.
+# The helpers of lib.sh fail when they should, and tests/one ends a test that hangs.
 # shellcheck source=tests/lib.sh disable=SC2016
 . "${GOV_SRC:-$(dirname "$0")/..}/tests/lib.sh"
 
@@ -21,4 +21,16 @@ exits 1 "an ignored wait_for timeout fails the script" script 'wait_for 0 false'
 exits 1 "... also from a subshell" script '(wait_for 0 false)'
 exits 0 "a poll_for timeout does not" script 'poll_for 0 false'
 exits 1 "an early exit fails the script" script 'exit 0'
+
+make_tmp
+one() { # SECONDS SCRIPT
+	TMPDIR=$tmp GOV_NETWORK=host GOV_TEST_TIMEOUT=$1 timeout 50 "$GOV_SRC/tests/one" \
+	    bash -c ". \"\$GOV_SRC/tests/lib.sh\"; $2" &> "$tmp/out"
+}
+has_ended() { ! ps -o stat= -p "$1" | grep -qv Z; }
+exits 0 "tests/one does not wait for a child that a test leaves behind" \
+    one 900 'set -m; sleep 100 & echo $! > "$TMPDIR/child"; disown; ok x true; done_testing'
+ok "and ends that child" wait_for 1 has_ended "$(< "$tmp/child")"
+exits 124 "tests/one ends a test that hangs in a command" one 2 'sleep 100; done_testing'
+ok "and reports the timeout" grep -q 'failed with status 124' "$tmp/failures"
 done_testing
