@@ -10,17 +10,15 @@ What is not there in time on a machine at rest is waited for ten times as long.
 Upper bounds are judged by a Watch, which doesn't count what the machine lost.
 A host that can't renew its session for as long as that lasts loses it, rightly
 (L4), and without a leader changes are refused (O6).  A test that needs what it
-held is done in `rounds': see there.
+held is decorated with `rounds', which reports such a loss.
 
 ok() and the like print a line that locks.t turns into TAP.
 """
-import ctypes, errno, functools, json, os, random, re, select, signal, subprocess
-import sys, time
+import contextlib, ctypes, errno, functools, json, os, random, re, select, signal
+import subprocess, sys, time
 
 PATIENCE = 10
 DEADLINES = os.environ.get('GOV_DEADLINES') != '0'  # see has_deadlines in lib.sh
-ROUNDS = 10
-STALL_NS = 1e8  # as much is lost by a machine that stands still
 
 # Who runs us in the background ignores it, and so would all that we start.
 signal.signal(signal.SIGINT, signal.SIG_DFL)
@@ -171,9 +169,7 @@ def end_all():
 
 
 def result(good, text, *more):
-    if good:
-        drill.step()
-    else:
+    if not good:
         check()
     print('%d\t%s' % (not good, text), flush=True)
     if not good:
@@ -213,7 +209,7 @@ def run_tests(names, seconds, after=end_all):
 
 
 class Spoiled(Exception):
-    """The round's host lost, rightly, what the round needs."""
+    """A condition of the scenario no longer holds, for example a host's session."""
 
 
 KEPT = {}  # what rounds() is about: host: {file of its words: how many are old}
@@ -222,65 +218,30 @@ GIVES_UP = re.compile('.*(session: .*(was not renewed|has expired|was ended)|'
     'no leader for|the lock is being lost|%s).*' % os.strerror(errno.ETIMEDOUT))
 
 
-class Drill:
-    """With ROUNDS_SEED each first round is spoiled, at one of its results or waits.
-
-    Else only a machine that stalls shows whether a test can be repeated.
-    """
-
-    def __init__(self):
-        self.seed, self.left = os.environ.get('ROUNDS_SEED'), None
-
-    def begin(self, test):
-        if self.seed:
-            self.left = 2 ** random.Random(self.seed + test).uniform(0, 6)
-
-    def step(self, n=1):
-        if self.left is not None and KEPT:
-            self.left -= n
-            if self.left <= 0:
-                raise Spoiled('ROUNDS_SEED=' + self.seed)
-
-    def end(self):
-        """Has it spoiled this round?"""
-        left, self.left = self.left, None
-        return left is not None and left <= 0
-
-
-drill = Drill()
-
-
 def rounds(restore):
-    """A decorator for what hosts do that keep their sessions.
+    """A decorator for a scenario in which the hosts keep their sessions.
 
-    As soon as a host that keep() names says that it lost its session, or had no
-    leader for so long that it refuses changes, the round is over; so it is when
-    something was late.  If the machine did stand still another round begins, when
-    restore() has set things right and ended all actors.
+    The scenario runs once.  It fails as soon as a host that keep() names logs that it
+    lost its session or refuses changes for lack of a leader.  restore() then cleans up
+    for the next scenario.
     """
     def decorate(test):
         @functools.wraps(test)
         def run(*args):
-            drill.begin(test.__name__)
-            for _ in range(ROUNDS):
-                watch = Watch()
-                try:
-                    keep(1, 2, 3)
-                    got = test(*args)
-                    drill.step(float('inf'))
-                    return got
-                except Exception as e:
-                    why, lost_ns = spoiled(e), watch.lost_ns()
-                    if not why:
-                        raise
-                finally:
-                    KEPT.clear()
-                    drilled = drill.end()
-                need(lost_ns > STALL_NS or drilled, 'on a machine at rest: %s' % why)
-                print('#\tonce more, %.1f s were lost: %s' % (lost_ns / 1e9,
-                    why), flush=True)
-                restore()
-            need(False, '%s: spoiled %d times' % (test.__name__, ROUNDS))
+            watch = Watch()
+            try:
+                keep(1, 2, 3)
+                return test(*args)
+            except Exception as e:
+                why, lost_ns = spoiled(e), watch.lost_ns()
+                if not why:
+                    raise
+            finally:
+                for host in list(KEPT):
+                    release(host)
+            restore()
+            need(False, '%s: %s' % (test.__name__, why),
+                'the machine stalled for %.1f s meanwhile' % (lost_ns / 1e9))
         return run
     return decorate
 
@@ -289,12 +250,25 @@ def keep(*hosts):
     """From now on these alone have no reason to lose their session."""
     check(False)
     for host in (1, 2, 3):
-        if host not in hosts:
-            KEPT.pop(host, None)
-        elif host not in KEPT:
+        if host in KEPT and host not in hosts:
+            release(host)
+        elif host in hosts and host not in KEPT:
             path = '%s/c/%d/log' % (TMP, host)
             KEPT[host] = {path: os.path.getsize(path)}
+            hold_parking(host, 1)
             LATE[host] = late(host)
+
+
+def release(host):
+    del KEPT[host]
+    hold_parking(host, 0)
+
+
+def hold_parking(host, value):
+    """Without deadlines, a request waits for a slow replay instead of timing out."""
+    if not DEADLINES:
+        with contextlib.suppress(subprocess.CalledProcessError):  # the host may be down
+            fault(host, 'parking_hold', value)
 
 
 def heed(host, path):
@@ -312,7 +286,7 @@ def late(host):
 
 
 def spoiled(error=None, thorough=True):
-    """Why this round shows nothing; None: it does."""
+    """Why the scenario cannot continue, or None."""
     if isinstance(error, Spoiled):
         return error
     for host, files in KEPT.items():
@@ -365,9 +339,6 @@ class Watch:
         if not DEADLINES:
             return
         took = self.ms()
-        if KEPT and took >= ms and self.lost_ns() > STALL_NS:
-            raise Spoiled('%s: %d ms, of %d' % (text, took,
-                (time.monotonic() - self.real) * 1000))
         ok(took < ms, '%s (%d ms)' % (text, took), '%d ms in all' %
             ((time.monotonic() - self.real) * 1000))
 
@@ -386,7 +357,6 @@ def pace():
 def until(condition, seconds=5):
     end = time.monotonic() + seconds * PATIENCE
     looked = time.monotonic()
-    drill.step()
     while True:
         got = condition()
         if got or time.monotonic() > end:
