@@ -8,6 +8,8 @@ import subprocess
 import sys
 import time
 
+from mounts import lagging
+
 TOO_LARGE = (1 << 20) + 1
 
 
@@ -24,7 +26,7 @@ def killed(flag, name):
     os.kill(os.getpid(), signal.SIGKILL)
 
 
-def overlapping(first_name, second_name, content):
+def overlapping(first_name, second_name, content, lagging_state=None):
     """A second process opens the empty file of a save that is then rejected."""
     first = create(first_name, 'O_EXCL')
     subprocess.run(['gov', 'sync', os.path.dirname(second_name)], check=True,
@@ -32,10 +34,12 @@ def overlapping(first_name, second_name, content):
     with subprocess.Popen([sys.executable, __file__, 'second', second_name, content],
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as second:
         second.stdout.readline()
-        os.write(first, b'{')
-        with contextlib.suppress(OSError):
-            os.close(first)
-        print(second.communicate('\n')[0], end='')
+        with lagging(lagging_state) if lagging_state else contextlib.nullcontext():
+            os.write(first, b'{')
+            with contextlib.suppress(OSError):
+                os.close(first)
+            print('close', file=second.stdin, flush=True)
+            print(second.stdout.read(), end='')
 
 
 def second(name, content):

@@ -30,10 +30,9 @@ for other in "$A" "$B"; do
 	    "F11: a writer whose file is removed by the undo of another save is told so"
 	like "$(gov why "$other/shared.json")" "*failed save*" "and gov why has the cause"
 done
-fault 2 replay_delay_ms 300 # so its kernel still has the file at the close
-is "$(save overlapping "$A/shared.json" "$B/shared.json" '')" "Stale file handle" \
+# Host 2 lags, so its kernel still has the file at the close.
+is "$(save overlapping "$A/shared.json" "$B/shared.json" '' "$(state 2)")" "Stale file handle" \
     "F11: so is a writer that has only truncated it"
-fault 2 replay_delay_ms 0
 
 is "$(save concurrent "${SEED:-1}" 200 2>&1 | head -n 3)" "" \
     "F11, F12: rejected saves disturb neither a valid one nor a reader"

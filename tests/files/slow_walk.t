@@ -10,11 +10,16 @@ leader=$(cluster leader)
 
 read_after_flip() { # DIRECTORY SECONDS-AFTER-THE-REPLAY WAIT-FOR-A-LATER-CHANGE
 	python3 - "$A/$1" "$B/$1" "$C/$1" "$(cluster pid 3)" "$2" "$3" "$(state 1)" <<-'PY'
-	import os, signal, subprocess, sys, threading, time
-	from mounts import sync
+	import multiprocessing, os, signal, subprocess, sys, time
+	from mounts import is_waiting_on, lagging, sync
 	a, b, c, pid, pause, later, state = sys.argv[1:]
-	def delay(ms):
-	    subprocess.run(['gov', 'debug', 'fault', '--state', state, 'replay_delay_ms', ms], check=True)
+	def status(process):
+	    with open(f'/proc/{process.pid}/status') as f:
+	        return [line for line in f if line.startswith(('State', 'voluntary_ctxt'))]
+	def is_held_up(process):
+	    """It has ended, waits for the replay, or sleeps on while host 1 answers a request."""
+	    before = status(process)
+	    return is_waiting_on(state) or ('running' not in before[0] and status(process) == before)
 	for name in 'one', 'two':
 	    os.makedirs(f'{b}/{name}')
 	    with open(f'{b}/{name}/f', 'w') as f:
@@ -23,23 +28,26 @@ read_after_flip() { # DIRECTORY SECONDS-AFTER-THE-REPLAY WAIT-FOR-A-LATER-CHANGE
 	os.symlink(f'{c}/back', f'{b}/link')
 	for host in a, c:
 	    sync(os.path.dirname(host))
+	told = os.open(f'{a}/told', os.O_WRONLY | os.O_CREAT)  # a change by path would wait (F14)
 	os.stat(f'{a}/one/f'), os.readlink(f'{a}/link')
-	delay('1000')
-	os.symlink('two', f'{b}/next')
-	os.rename(f'{b}/next', f'{b}/link')
-	if later == 'yes':
-	    time.sleep(0.4)
-	    os.mkdir(f'{b}/later')
-	os.mkdir(f'{a}/told')
-	os.kill(int(pid), signal.SIGSTOP)
-	def resume():
+	walking = multiprocessing.Event()
+	with lagging(state, until=lambda _: walking.is_set(), paced=True):
+	    os.symlink('two', f'{b}/next')
+	    os.rename(f'{b}/next', f'{b}/link')
+	    if later == 'yes':
+	        time.sleep(0.4)
+	        os.mkdir(f'{b}/later')
+	    os.write(told, b'x'), os.fsync(told)
+	    os.kill(int(pid), signal.SIGSTOP)
+	    reader = subprocess.Popen(['cat', f'{a}/link/f'])
+	    while not is_held_up(reader):
+	        pass
+	    walking.set()
 	    while os.readlink(f'{a}/link') != 'two':
 	        time.sleep(0.001)
 	    time.sleep(float(pause))
 	    os.kill(int(pid), signal.SIGCONT)
-	threading.Thread(target=resume).start()
-	print(open(f'{a}/link/f').read())
-	delay('0')
+	    reader.wait()
 	PY
 }
 is "$(read_after_flip w 0.003 no)" two "O3: the OPEN arrives 3 ms after the replay"
