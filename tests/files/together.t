@@ -1,15 +1,13 @@
 #!/usr/bin/env bash
 # F6, O3: the same script on every host at once, as boot, cron and configuration
 # management run it.  Nobody is told of the others, and nobody may need to be.
-# The hosts show late what the others do: so each loses its races.
+# In the first round of a script, the replay is held, so each host loses its races.  The other
+# rounds draw random races, with a short delay.
 # shellcheck disable=SC2016
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need git rsync tar
 need_mounts
 patient_up 3
-for i in 1 2 3; do
-	fault $i replay_delay_ms 20 > /dev/null
-done
 mkdir -p "$tmp/tree/sub/deep"
 for i in 1 2 3 4 5; do
 	echo "$i" > "$tmp/tree/$i"
@@ -22,7 +20,7 @@ git -C "$tmp/repo" add .
 git -C "$tmp/repo" -c user.name=t -c user.email=t@t commit -qm all
 export tmp
 
-# once SCRIPT: in one new directory, $D of mount $M, by host $I of three, each in
+# once SCRIPT [held]: in one new directory, $D of mount $M, by host $I of three, each in
 # a shell of its own that starts when the others do
 mkfifo "$tmp/gate"
 exec {gate}<> "$tmp/gate"
@@ -32,11 +30,16 @@ once() {
 	n_rounds=$((n_rounds + 1))
 	dir=config/$batch/$((n_rounds % 50))
 	for i in 1 2 3; do
+		[ -z "${2:-}" ] || { sync_host "$(host $i)" && lag $i; } || return 1
 		M=$DIR/$i/gov D=$DIR/$i/gov/$dir I=$i N=$n_rounds \
 		    sh -euc "read -r go; $1" <&"$gate" 2> "$tmp/err.$i" &
 		pids+=($!)
 	done
 	printf '\n\n\n' >&"$gate"
+	for i in ${2:+1 2 3}; do
+		wait_for 5 waits_or_has_ended "$i" "${pids[i - 1]}"
+		end_lag "$i"
+	done
 	for i in 1 2 3; do
 		wait "${pids[i - 1]}" && continue
 		diag "host $i: $(cat "$tmp/err.$i")"
@@ -52,8 +55,12 @@ some_dirs() {
 	mkdir "$(host 1)/config/$batch" "$(host 1)/config/$batch"/{0..49}
 	sync_host "$(host 2)" && sync_host "$(host 3)"
 }
+delay_all() { for i in 1 2 3; do fault $i replay_delay_ms "$1"; done; }
 together() { # SCRIPT
+	ok "held: $1" once "$1" held
+	delay_all 20
 	ok "together: $1" habit once "$1"
+	delay_all 0
 }
 
 together 'mkdir -p "$D/app/up" && echo up > "$D/app/up/$I" && test -s "$D/app/up/$I"'

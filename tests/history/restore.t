@@ -80,10 +80,12 @@ test_behind()
 	echo first > "$file"
 	echo good > "$file"
 	sync_host "$(host "$late")"
-	fault "$late" wal_sync_delay_ms 500
+	fault "$late" wal_sync_hold 1
 	echo bad > "$file"
-	gov restore "$(host "$late")/config/late" > "$tmp/out"
-	fault "$late" wal_sync_delay_ms 0
+	gov restore "$(host "$late")/config/late" > "$tmp/out" &
+	wait_for 5 waits_or_has_ended "$late" $!
+	fault "$late" wal_sync_hold 0
+	wait $!
 	sync_host "$(host "$leader")"
 	is "$(cat "$file")" good "a host that is behind takes back the last change, too"
 }

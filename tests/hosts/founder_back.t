@@ -38,7 +38,7 @@ mv "$tmp/conf" "$conf"
 cat "$conf" >&"$pipe"
 exec {pipe}>&-
 wait_for 10 grep -q 'is mounted' "$DIR/1/log"
-fault 1 wal_sync_delay_ms 600000
+fault 1 wal_sync_hold 1
 others CONT
 wait_for 10 has_written
 others STOP

@@ -31,9 +31,12 @@ while last != 'new1 new2 new3':
 PY
 lister=$!
 wait_for 10 test -s "$tmp/seen"
-fault 1 replay_delay_ms 20
+lag 1
 fault 1 net_drop_out 0
 fault 1 net_drop_in 0
+wait_for 10 same 1 2
+wait_for 5 waits_or_has_ended 1 $lister
+end_lag 1
 ok "it comes to show the others' names" wait $lister
 ok "by a checkpoint" grep -q "fetching a checkpoint" "$DIR/1/log"
 is "$(cat "$tmp/seen")" "old1 old2 old3
