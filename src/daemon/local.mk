@@ -5,6 +5,8 @@ libdaemon_a_SOURCES += \
 	src/daemon/hook.c src/daemon/hook.h \
 	src/daemon/importer.c src/daemon/importer.h \
 	src/daemon/leap.c src/daemon/leap.h \
+	src/daemon/async_file.c src/daemon/async_file.h \
+	src/daemon/left_promises.c src/daemon/left_promises.h \
 	src/daemon/options.c src/daemon/options.h \
 	src/daemon/outlets.c src/daemon/outlets.h \
 	src/daemon/restart_guard.c src/daemon/restart_guard.h \

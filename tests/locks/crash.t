@@ -8,7 +8,7 @@ CLUSTER_CONF='session_ttl_ms = 600000
 write_timeout_ms = 30000' cluster_up 3
 leader=$(cluster leader)
 me=$((leader % 3 + 1))
-A=$(host "$leader") B=$(host $me)
+A=$(host "$leader") B=$(host $me) record=$(state $me)/promises
 
 # hold NAME [OPTION...]: on B.  Sets `front', `guard' and `command', its three processes.
 hold() {
@@ -23,7 +23,6 @@ crash() { cluster kill $me && start; }
 is_free() { flock -n "$A/locks/$1" true; }
 is_writable() { gov put "$B/config/tick" <<< 1 2> /dev/null; }
 is_held() { ! is_writable && ! is_free "$1"; }
-is_running() { grep -qs '^State:.[^Z]' "/proc/$1/status"; }
 n_waits() { grep -c 'still counts on a lock' "$DIR/$me/log"; }
 
 flock -F "$B/locks/plain" sleep 3000 &
@@ -90,13 +89,30 @@ rm "$A/locks/renamed"
 crash
 nok 'L1: a start also waits for a renamed gov, and for the lock of a deleted file' is_writable
 kill -KILL "$front"
-wait_for 10 is_writable
-nok 'L1: killing that paused gov lock ends its command' is_running "$command"
-kill -CONT "$guard" 2> /dev/null
+crash
+nok 'L1: and for a paused guard whose gov lock was killed' is_writable
+kill -CONT "$guard"
+ok 'until that guard has ended the command' wait_for 10 is_writable
+
+hold broken
+kill -STOP "$guard"
+cluster kill $me
+gov lock --break --force "$A/locks/broken"
+before=$(n_waits)
+start
+ok 'a start accepts changes if the lock of a paused holder has passed on' is_writable
+is "$(n_waits)" "$before" 'and does not wait'
+kill -CONT "$guard"
+
+mv "$record" "$tmp/record" && ln -s /dev/full "$record"
+ok 'gov lock works if its promise cannot be recorded' gov lock "$B/locks/full" -- true
+ok 'govfsd warns of that' grep -q 'cannot write .*/promises' "$DIR/$me/log"
+mkfifo "$tmp/hung" && mv "$tmp/hung" "$record"
+ok 'gov lock works while that write hangs' gov lock "$B/locks/hung" -- true
 
 sed -i 's/^session_ttl_ms = .*/session_ttl_ms = 4000/' "$(cluster conf $me)"
-crash
-wait_for 10 is_writable
+cluster kill $me && echo damaged > "$tmp/record" && mv "$tmp/record" "$record" && start
+ok 'a damaged record does not prevent changes' wait_for 10 is_writable
 hold frozen
 kill -STOP "$guard"
 crash

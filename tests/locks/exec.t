@@ -116,7 +116,7 @@ grep -oE '/proc/[0-9]+/[^">]*' "$tmp/trace" | grep -v "^/proc/$daemon/" | sort -
 for file in status comm fd stat syscall; do
 	ok "the trace has reads of $file" grep -q "/$file\$" "$tmp/files"
 done
-allowed='status|comm|loginuid|[ug]id_map|mountinfo|fd|task|pagemap|syscall|stat'
+allowed='status|comm|loginuid|[ug]id_map|mountinfo|fd|task|task/[0-9]+/children|pagemap|syscall|stat'
 is "$(matching -vE "^/proc/[0-9]+/($allowed)( \(deleted\))?\$" "$tmp/files")" '' \
     'the loop uses only the listed files of other processes'
 is "$(grep '/stat$' "$tmp/files" | matching -vwFf "$B/locks/threads.ids")" '' \

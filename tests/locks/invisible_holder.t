@@ -11,7 +11,6 @@ leader=$(cluster leader)
 me=$((leader % 3 + 1))
 A=$(host "$leader") B=$(host $me)
 
-# start_container [COMMAND...]: the command runs before govfsd.
 # Host `me' runs in new PID and mount namespaces, whose first process is `init'.
 start_container() {
 	unshare --pid --fork --mount-proc sh -c ': > "$0"; while sleep 1; do :; done' "$tmp/up" \
@@ -19,7 +18,9 @@ start_container() {
 	container=$!
 	wait_for 10 rm "$tmp/up"
 	read -r init < "/proc/$container/task/$container/children"
-	"$@"
+	start_inside
+}
+start_inside() {
 	inside "$GOV_SRC/examples/cluster" "$DIR" start $me
 	wait_for 10 inside gov sync "$B" > /dev/null
 }
@@ -30,27 +31,37 @@ outside() { nsenter -t "$init" --mount unshare --mount-proc "$@" {tap_out}>&- {t
 is_writable() { inside gov put "$B/config/tick" <<< 1 2> /dev/null; }
 is_listed() { grep -q "^$1 .*host=h$me " "$A/.gov/locks/locks/$2"; }
 
+gov lock "$B/locks/earlier" -- sh -c 'echo $PPID > "$0"; exec sleep 3000' "$tmp/earlier" \
+    &> /dev/null &
+wait_for 10 test -s "$tmp/earlier" && guard=$(< "$tmp/earlier")
+kill -STOP "$guard"
 cluster kill $me && umount -l "$B" 2> /dev/null
 rm -f "$DIR/$me/pid"
 start_container
 trap 'kill_container; kill -KILL $guard $plain 2> /dev/null; tap_cleanup' EXIT
+nok "L1: a start in a new PID namespace waits for the old one's paused gov lock" is_writable
+nok 'L1: and keeps its lock' flock -n "$A/locks/earlier" true
+ok 'the log says why' grep -q 'still counts on a lock.*cannot identify' "$DIR/$me/log"
+kill -CONT "$guard"
+gov lock --break --force "$A/locks/earlier"
+ok 'the wait ends when the old session has no lock' wait_for 10 is_writable
+
 inside gov lock "$B/locks/inner" -- sh -c ': > "$0"; exec sleep 3000' "$tmp/inner" &> /dev/null &
 wait_for 10 test -e "$tmp/inner"
 outside flock -F "$B/locks/plain" sh -c 'echo $$ > "$0"; exec sleep 3000' "$tmp/plain" &> /dev/null &
 wait_for 10 test -s "$tmp/plain" && plain=$(< "$tmp/plain")
-# The next container's gov lock gets the same pid.  It waits through another host's mount, so that
-# it is sure to exist when govfsd looks.
-reuse_pid() {
-	inside sh -c 'echo $(($0 - 1)) > /proc/sys/kernel/ns_last_pid; gov lock "$1" -- true &' \
-	    "$1" "$A/locks/inner" &> /dev/null
-	wait_for 10 grep -q "^waits .* pid=" "$A/.gov/locks/locks/inner"
-	is "$(inside cat "/proc/$1/comm")" gov 'a new gov lock has the pid of the dead one'
-}
-kill_container
+# A new gov lock gets the same pid.  It waits through another host's mount, so that it is sure to
+# exist when govfsd looks.
+pid=$(sed -n 's/^held.* pid=\([0-9]*\).*/\1/p' "$A/.gov/locks/locks/inner")
+inside "$GOV_SRC/examples/cluster" "$DIR" kill $me
+wait_for 10 inside test ! -e "/proc/$pid"
+inside sh -c 'echo $(($0 - 1)) > /proc/sys/kernel/ns_last_pid; gov lock "$1" -- true &' \
+    "$pid" "$A/locks/inner" &> /dev/null
+wait_for 10 grep -q "^waits .* pid=" "$A/.gov/locks/locks/inner"
+is "$(inside cat "/proc/$pid/comm")" gov 'a new gov lock has the pid of the dead one'
 sed -i 's/^write_timeout_ms.*/write_timeout_ms = 5000/' "$(cluster conf $me)"
-start_container reuse_pid "$(sed -n 's/^held.* pid=\([0-9]*\).*/\1/p' "$A/.gov/locks/locks/inner")"
-ok 'a start waits neither for a gov lock that died with the container, nor for flock' \
-    wait_for 10 is_writable
+start_inside
+ok 'a start waits neither for that process, nor for flock' wait_for 10 is_writable
 ok 'and releases their locks' flock -w 60 "$A/locks/inner" flock -n "$A/locks/plain" true
 
 # A host whose disk hangs withdraws its waiters, and later repeats their requests.

@@ -146,4 +146,6 @@ follow frozen
 kill -CONT "$guard"
 is "$(next_saw frozen)" alone 'L1: until their holder has ended'
 ok 'then the host accepts changes' wait_for 10 gov put "$B/config/tick" <<< 4 2> /dev/null
+is_recorded() { grep -qw "^[0-9]* $guard" "$(state $me)/promises"; }
+ok 'and drops the holder from its record' wait_for 10 eval '! is_recorded'
 done_testing

@@ -287,11 +287,12 @@ holders_crash(void)
 	const bool kills_holder = one_in(5);
 	struct host *h = await_moment(MOMENT_LOCK);
 	struct promised promised;
-	bool has_exited;
+	bool has_record, is_over;
 
 	if (h == NULL || !client_keep_lock(h, stretched(30 * SECOND)))
 		return;
 	promised = client_promised(h);
+	has_record = client_left_users(h) != LEFT_USERS_NONE;
 	client_freeze_holder(h, stretched(30 * SECOND));
 	crash_daemon(h, kills_holder);
 	if (promised.until_ns != 0 && one_in(2))
@@ -299,14 +300,15 @@ holders_crash(void)
 	sleep_stretched(SECOND, 2 * SECOND);
 	if (starts_read_only(h) && client_holds_lock(h))
 		reached(PATH_LEFT_PROMISE);
-	if (starts_read_only(h) && promised.until_ns == 0)
+	if (starts_read_only(h) && !has_record)
 		violation("start: %s waits for a lock without a promise", h->name);
 	client_freeze_holder(h, 0);
 	(void)client_keep_lock(h, 0);
 	sleep_stretched(SECOND, SECOND);
-	has_exited = client_promised(h).until_ns == 0;
+	is_over = starts_read_only(h) &&
+	    (client_left_users(h) == LEFT_USERS_NONE || !client_sees_own_lock(h));
 	sleep_stretched(200 * MS, 200 * MS); /* the daemon polls */
-	if (starts_read_only(h) && has_exited && !client_sees_invisible_holder(h))
-		violation("start: %s waits for the lock of a dead process", h->name);
+	if (starts_read_only(h) && is_over)
+		violation("start: %s waits for a dead process, or for a released lock", h->name);
 	faults_end();
 }
