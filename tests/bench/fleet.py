@@ -139,8 +139,9 @@ def measure(command, find_servers, pass_fds=()):
             got = read_figures(load)
             rounds.append({'last_ms': got['p50'] / 1e3, 'rate': got['writes'] / float(SECONDS),
                            **summary('write', meter.per_event(got['writes'], idle))})
+        logs = [math.log(one['last_ms']) for one in rounds]
         return {**medians(rounds), **summary('idle', idle),
-                'last_error': error_of([math.log(one['last_ms']) for one in rounds]),
+                'last_mean': math.exp(statistics.mean(logs)), 'last_error': error_of(logs),
                 **summary('disk', all_rounds.disk_kib_per_second()),
                 **summary('mib', [memory_mib(pids) for pids in servers])}
 
@@ -319,7 +320,7 @@ def report(govfs, etcd, agents):
            'rate': 'Writes per second'}, both)
     if agents and ROUNDS > 1:
         table({'ratio': 'Last host has read: govfs to etcd with agents', 'error': 'Error, %'},
-              [(n, {'ratio': ours['last_ms'] / agents[n]['last_ms'],
+              [(n, {'ratio': ours['last_mean'] / agents[n]['last_mean'],
                     'error': 100 * math.hypot(ours['last_error'], agents[n]['last_error'])})
                for n, ours in govfs.items()])
     table({'idle_busiest': 'Idle CPU per second: busiest server', 'idle_observer': 'Each observer',
