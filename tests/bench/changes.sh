@@ -4,6 +4,7 @@
 # command_cpu COLUMN FIGURE REPETITIONS COMMAND...: in milliseconds for one run
 command_cpu() {
 	local TIMEFORMAT='%U %S' pid ticks i
+	is_needed "$2" "$1" || return 0
 	pid=$(cluster pid 1)
 	ticks=$(cpu_ticks "$pid")
 	{ time for ((i = 0; i < $3; i++)); do "${@:4}" > "$tmp/out" 2>&1 || break; done; } 2> "$tmp/time"

@@ -11,7 +11,8 @@ the longest or largest value shows the maximum of the rounds; the others show th
 
 PARTS (default: fresh full latency etcd observer), ROUNDS (8), SECONDS_EACH (2), HISTORY_MIB (32,
 the budget), OBSERVERS (4), PACED_SECONDS (8 for each round of the observers), BENCH_DIR (/var/tmp).
-With MAX_ROUNDS, a comparison continues after ROUNDS until its errors are within 5%.
+With MAX_ROUNDS, a comparison continues after ROUNDS until its errors are within 5%, but starts no
+extra round after it has run for MAX_SECONDS.
 The part "etcd" needs etcd's client: run `examples/deps bench`.
 """
 import collections
@@ -35,6 +36,7 @@ SOURCE = os.path.realpath(fleet.HERE + '/../..')
 PARTS = (os.environ.get('PARTS') or 'fresh full latency etcd observer').split()
 ROUNDS = int(os.environ.get('ROUNDS') or 8)
 MAX_ROUNDS = max(ROUNDS, int(os.environ.get('MAX_ROUNDS') or 0))
+MAX_SECONDS = float(os.environ.get('MAX_SECONDS') or math.inf)
 SECONDS = os.environ.get('SECONDS_EACH') or '2'
 HISTORY_BYTES = int(os.environ.get('HISTORY_MIB') or 32) << 20
 OBSERVERS = int(os.environ.get('OBSERVERS') or 4)
@@ -147,9 +149,11 @@ def is_extreme(label: str) -> bool:
 def compare(measure: Callable[[int], Figures]) -> None:
     """measure(0) runs one round on the other release, and measure(1) on this build."""
     rows: dict[str, tuple[list[float], list[float]]] = collections.defaultdict(lambda: ([], []))
+    deadline = time.monotonic() + MAX_SECONDS
     for turn in range(MAX_ROUNDS):
-        if turn >= ROUNDS and all(is_extreme(label) or fleet.error_of(log_ratios(*sides)) <= 0.05
-                                  for label, sides in rows.items()):
+        is_precise = all(is_extreme(label) or fleet.error_of(log_ratios(*sides)) <= 0.05
+                         for label, sides in rows.items())
+        if turn >= ROUNDS and (is_precise or time.monotonic() > deadline):
             break
         for side in (turn % 2, 1 - turn % 2):
             for label, value in measure(side).items():

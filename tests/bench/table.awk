@@ -1,7 +1,8 @@
 # table.awk: rows, then figures ("figure column value round"); prints the rows that have any.
 # Medians over the rounds; of the hosts' memory and of *_longest, the largest.
 # A *_count is the number of rounds.
-# With -v check=1, it prints nothing, and fails if a ratio needs more rounds.
+# With -v check=1, it prints "figure column" for both sides of each ratio that needs more rounds,
+# and fails if there is one.
 
 BEGIN { MAX_ERROR = 0.05 }
 
@@ -68,8 +69,11 @@ function show_ratio(x, y,    text) {
 	if (!has_ratio(x, y))
 		return "-"
 	text = sprintf("%.2f", ratio(x, y))
-	if (error > MAX_ERROR && x !~ /_(p99|gap) /)
+	if (error > MAX_ERROR && x !~ /_(p99|gap) /) {
 		n_uncertain++
+		if (check)
+			print x "\n" y
+	}
 	return error < 0 ? text : sprintf("%s +-%.0f%%", text, 100 * error)
 }
 

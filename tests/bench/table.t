@@ -11,14 +11,16 @@ rounds() { # GOVFS,ETCD...
 	done | grep -v failed > "$tmp/figures"
 }
 table() { awk "$@" -f "$GOV_SRC/tests/bench/table.awk" "$tmp/rows" "$tmp/figures"; }
+is_precise() { table -v check=1 > "$tmp/uncertain"; }
 
 rounds 200,100 20,10 failed,1 600,300
 like "$(table)" '* 2.00 +-0% *yes, 2.00' 'only the loads of one round are compared'
-ok 'such a ratio needs no more rounds' table -v check=1
+ok 'such a ratio needs no more rounds' is_precise
 # The logarithms are 0 and ln 4, so the standard error is ln 2.
 rounds 100,100 400,100
 like "$(table)" '* 2.00 +-139% *MAX_ROUNDS*' 'a ratio is the geometric mean, with two standard errors'
-nok 'a large error asks for more rounds' table -v check=1
+nok 'a large error asks for more rounds' is_precise
+like "$(< "$tmp/uncertain")" $'put_rate govfs\nput_rate etcd' 'and names the loads to repeat'
 rounds 300,100
 like "$(table)" '* 3.00  *' 'one round has no error'
 done_testing
