@@ -9,6 +9,7 @@ need setfattr getfattr inotifywait python3
 SESSION_TTL=8000 # half of it outlasts an election on a machine that stalls
 export CLUSTER_CONF="session_ttl_ms = $SESSION_TTL
 write_timeout_ms = 30000"
+has_deadlines || CLUSTER_CONF+=$'\nelection_ms = 1000' # a busy machine must not change the leader
 cluster_up 3
 A=$(host 1) B=$(host 2) C=$(host 3)
 
@@ -28,15 +29,6 @@ unwatch() {
 	# shellcheck disable=SC2086
 	kill $watchers
 	watchers=
-}
-# quietly COMMAND...: succeeds where no other commit comes in between, as of a
-# host that a busy machine holds up, which nodes/ tells
-quietly() {
-	local n
-	for n in 1 2 3; do
-		! "$@" || return 0
-	done
-	return 1
 }
 # leaders: how many there were; each new one may add one ttl to what expires
 leaders() { grep -ho 'is the leader, term [0-9]*' "$DIR"/*/log | sort -u | wc -l; }
@@ -100,8 +92,7 @@ refreshes() { # without a commit
 	mkdir "$(mktemp -u "$A/config/next.XXXXXX")"
 	wait_for 2 at_rest && [ "$(counts 1)" = "$before" ]
 }
-ok "T6: touch, utimens and equal rewrites: no revision, no log entry" \
-    quietly refreshes
+ok "T6: touch, utimens and equal rewrites: no revision, no log entry" refreshes
 echo x > "$A/status/t6/next"
 wait_for 2 told 2 CREATE next
 is "$(matching -vE '^(OPEN|ACCESS|CLOSE_NOWRITE)| next$' "$tmp/events.2")" "" \
@@ -137,22 +128,13 @@ os.open(sys.argv[1], os.O_CREAT | os.O_WRONLY)' \
 	sync_host "$(host $victim)"
 	fault $victim wal_sync_hold 1
 	: > "$tmp/go"
-	poll_for 1 there "$(host "$leader")/status/t4/orphan" && made=0
+	wait_for 5 there "$(host "$leader")/status/t4/orphan" && made=0
 	kill -9 $pid || made=1
 	wait_for 5 ended $pid
 	fault $victim wal_sync_hold 0
 	return $made
 }
-made=0
-for _ in 1 2 3 4 5; do # the leader may change just then
-	if orphan; then
-		made=1
-		break
-	fi
-	diag "once more: the leader was not there"
-	cluster ready
-done
-is "$made" 1 "T4: a file is made by one who is not told any more"
+ok "T4: a file is made by one who is not told any more" orphan
 ok "T4: ... and does not outlive him" \
     soon 1000 gone_everywhere status/t4/orphan
 cluster ready
@@ -284,7 +266,7 @@ unchanged() {
 	sleep 4 # longer than the ttl
 	[ "$(cat "$B/.gov/version")" = "$before" ]
 }
-ok "T6: touches make no revision" quietly unchanged
+ok "T6: touches make no revision" unchanged
 kill $toucher
 wait $toucher 2>/dev/null
 terms=$(leaders) at=$(pace_ms)

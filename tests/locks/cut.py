@@ -5,8 +5,7 @@ govfs-consistency(7) L1, L4, T8, O6.
 On each host a gov lock runs a command that notes, every 10 ms, that it holds
 the lock.  Whatever happens to the network, no two of them hold it at once.
 
-Who waits in the queue keeps its place as long as its host keeps its session,
-which on a machine that stands still may be shorter than an election: rounds.
+Who waits in the queue keeps its place as long as its host keeps its session.
 """
 import os, signal, subprocess, sys, time
 from actors import *

@@ -10,6 +10,7 @@ need bridge ip nsenter python3 setfattr
 has_deadlines || : "${TTL_MS:=8000}" # a busy machine must not end sessions by itself
 export TTL_MS=${TTL_MS:-3000}
 export CLUSTER_CONF="session_ttl_ms = $TTL_MS"
+has_deadlines || CLUSTER_CONF+=$'\nelection_ms = 1000' # nor change the leader
 . "$GOV_SRC/tests/net.sh"
 net_up 3
 

@@ -125,7 +125,6 @@ def test_guard():
     p, q, r = actors(1, 2, 3)
     f, deep = GUARDED + '/below/f', GUARDED + '/below/deep'
     p('flock(fd, LOCK_EX)')
-    p('os.unlink("config/out")')  # the link of a spoiled round
     eq(p('write(%r, b"holder")' % f), None, 'L5: who has the lock may write')
     other = Actor(HOST[1])
     other(WRITE)

@@ -3,7 +3,8 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need python3
-export TTL_MS=3000
+has_deadlines || : "${TTL_MS:=8000}" # a busy machine must not end sessions by itself
+export TTL_MS=${TTL_MS:-3000}
 export CLUSTER_CONF="session_ttl_ms = $TTL_MS"
 cluster_up 3
 run_actors locks/fence.py "$@"

@@ -2,8 +2,7 @@
 
 govfs-consistency(7) L1, L4, L5.
 
-Sessions last TTL seconds there.  Those that should last, and don't on a
-machine that stands still, spoil a round: rounds.
+Sessions last TTL seconds there.
 """
 import os, signal, subprocess, sys, time
 from actors import *

@@ -29,7 +29,7 @@ def together(definitions, expression, hosts=(1, 2, 3, 1)):
 
 
 def own_directory():
-    """Without what a spoiled round has left behind."""
+    """Without an earlier scenario's files."""
     return os.path.relpath(tempfile.mkdtemp(dir=HOST[1] + '/config'), HOST[1])
 
 

@@ -743,7 +743,7 @@ test_group_commit(void)
 	must_open();
 	append(1, 1);
 	writes = metric_get(METRIC_wal_writes);
-	fault_set(FAULT_wal_sync_delay_ms, 20);
+	fault_set(FAULT_wal_sync_hold, 1);
 	for (int i = 0; i < N; i++) {
 		e[i].term = 2;
 		e[i].type = 2;
@@ -751,8 +751,8 @@ test_group_commit(void)
 		wal_append(wal, request(&a[i]), &e[i], 1);
 		model.terms[++model.last] = 2;
 	}
-	ok(until(a[N - 1].done), "200 appends during slow writes are answered");
-	fault_set(FAULT_wal_sync_delay_ms, 0);
+	fault_set(FAULT_wal_sync_hold, 0);
+	ok(until(a[N - 1].done), "200 appends during a held write are answered");
 	writes = metric_get(METRIC_wal_writes) - writes;
 	ok(writes <= 5, "they share few writes (%lld)", (long long)writes);
 	for (int i = 1; i < N; i++)
