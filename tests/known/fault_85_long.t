@@ -17,7 +17,12 @@ repeat() {
 	            os.unlink(path)
 	        continue
 	    try:
-	        os.close(os.open(path, os.O_CREAT | getattr(os, call)))
+	        for _ in range(int(os.getenv('REPEATS', 0))):
+	            with contextlib.suppress(FileNotFoundError):
+	                os.close(os.open(path, os.O_CREAT | getattr(os, call)))
+	                break
+	        else:
+	            os.close(os.open(path, os.O_CREAT | getattr(os, call)))
 	    except OSError as e:
 	        with open(error, 'a') as f:
 	            print(errno.errorcode[e.errno], file=f)
@@ -38,4 +43,5 @@ errors() {
 is "$(errors 30 O_RDWR O_RDWR)" '' 'every open for writing succeeds'
 is "$(matching -h 'replay: .* took' "$DIR"/*/log)" '' 'no open has blocked the replay'
 known_fault 85 "$(errors 120 O_RDWR O_RDONLY)" ENOENT '' 'every open for reading succeeds'
+is "$(REPEATS=10 errors 30 O_RDWR O_RDONLY)" '' 'the workaround: repeat the call'
 done_testing

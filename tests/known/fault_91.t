@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # F14: after an EEXIST in a directory, the thread's next GETATTR of it waits for the replay.
 # A call that waits there under an inode lock blocks the replay.
+# shellcheck disable=SC2016 # another shell expands the quoted command
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/files/held_replay.sh"
 need_mounts
@@ -61,4 +62,7 @@ known_fault 91 "$(try itself "os.setxattr(f'{top}/dir', 'user.note', b'1')" | xa
     'locked done' 'unlocked done' 'F14: so does setxattr of the directory'
 known_fault 91 "$(IN_CHILD=1 try spawned "os.setxattr(f'{top}/dir', 'user.note', b'1')" |
     grep -v ^mkdir | xargs)" 'locked done' 'unlocked done' "F14: also after a child's EEXIST"
+ok 'the workaround: the calls work when they are repeated' sh -c \
+    'setfattr -n user.note -v 2 "$0" && stat "$0/sub" && mkdir "$0/uncached"' \
+    "$here/config/itself/dir" > /dev/null
 done_testing
