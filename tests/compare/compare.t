@@ -7,6 +7,7 @@ need_release
 first=$((GOV_SEED * 10000)) n=${COMPARE_SEQUENCES:-90}
 compare() { "$GOV_SRC/tests/compare/run" "$@" >&2 {tap_out}>&- {tap_err}>&-; }
 
+echo "# seeds $first:$((first + n))"
 ok "$n sequences differ from the last release only as intended.py says" \
     compare --old "$release" --seeds $first:$((first + n))
 ok "O9: a reload changes no result of $((n / 10)) sequences" \
