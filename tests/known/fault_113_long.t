@@ -29,7 +29,7 @@ errors() { # SECONDS ATTEMPTS
 	sort -u "$tmp/error"
 }
 
-for name in shared own{1,2,3}; do echo $name > "$(host 1)/config/$name"; done
+for name in shared own{1,2,3}; do echo "$name" > "$(host 1)/config/$name"; done
 known_fault 113 "$(errors 120 1)" ENOTEMPTY '' 'every exchange of two files succeeds'
 is "$(errors 10 100)" '' 'the workaround: repeat the call'
 sync_host "$(host 1)"
