@@ -31,15 +31,25 @@ etcd_failover() {
 	die "$column: server $leads did not come back"
 }
 
+etcd_start_empty() {
+	cluster down
+	group_stop etcd3
+	at[etcd3]=''
+	rm -rf --one-file-system "$tmp/g" "$tmp/etcd3"
+	cluster up 3 || die 'govfs does not come up'
+}
+
 # The loads of the gateway that have a goal.  Each round adds 20,000 keys, numbered after
-# those of the "etcd" part, and overwrites the first 10,000 keys.
+# those of the "etcd" part, and overwrites the first 10,000 keys.  Both systems start empty after
+# every five rounds: otherwise, more rounds would measure a larger database.
 etcd_write_round() { # ROUND
-	local column leads to server_pids n_keys=20000
-	local first=$((${ETCD_KEYS:-100000} + ($1 - 1) * n_keys))
+	local column leads to server_pids n_keys=20000 age=$((($1 - 1) % 5))
+	local first=$((${ETCD_KEYS:-100000} + age * n_keys))
 	[ -n "$peers" ] || die "this part needs etcd's client; run examples/deps bench"
+	((age > 0 || $1 == 1)) || etcd_start_empty
 	for column in $(shuf -e govfs etcd); do
 		etcd_select
-		[ "$1" != 1 ] || client etcd3 populate 0 10000 "${to[@]}" ||
+		((age > 0)) || client etcd3 populate 0 10000 "${to[@]}" ||
 		    die "$column: cannot create the keys"
 		sync -f "$tmp"
 		cpu_per_item "$column" keys_create $n_keys \
