@@ -36,6 +36,5 @@ for i in 1 2 3; do
 done
 wait
 ok 'the opens succeed' grep -q opened "$tmp/results"
-omits ENFILE 0 'and none reports too many open files' sort -u "$tmp/results"
-diag "$(sort -u "$tmp/results" | xargs)"
+is "$(matching -vxE 'opened|ENOENT' "$tmp/results")" '' 'or fail with the ENOENT of fault 85'
 done_testing

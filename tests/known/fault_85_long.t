@@ -40,7 +40,7 @@ errors() {
 	sort -u "$tmp/error"
 }
 
-is "$(errors 30 O_RDWR O_RDWR)" '' 'every open for writing succeeds'
+is "$(errors 30 O_RDWR O_RDWR)" '' 'every open of the empty file for writing succeeds'
 is "$(matching -h 'replay: .* took' "$DIR"/*/log)" '' 'no open has blocked the replay'
 known_fault 85 "$(errors 120 O_RDWR O_RDONLY)" ENOENT '' 'every open for reading succeeds'
 is "$(REPEATS=10 errors 30 O_RDWR O_RDONLY)" '' 'the workaround: repeat the call'
