@@ -6,7 +6,12 @@ need python3
 patient_up 3
 cluster add observer > /dev/null
 
-has_backlog() { (($(rev 1) > $(rev "$1") + 2)); }
+# falls_behind I FIRST-REVISION: the time of a slice depends on the processor, so commands get
+# more slices with each commit, until that host has a backlog.
+falls_behind() {
+	fault "$1" apply_slices $((8000 + 200 * ($(rev 1) - $2)))
+	(($(rev 1) > $(rev "$1") + 2))
+}
 write_steadily() {
 	exec python3 -c 'import sys, time
 while True:
@@ -16,9 +21,8 @@ while True:
 
 for slow in 3 4; do
 	wait_for 10 gov transfer h1 --state "$(state 1)"
-	fault $slow apply_slices 8000
 	write_steadily &
-	wait_for 10 has_backlog $slow
+	wait_for 10 falls_behind $slow "$(rev 1)"
 	ok "O9: host $slow reloads under a steady stream of slow commands" cluster restart $slow
 	kill $!
 	ok "and catches up" wait_for 10 same 1 $slow
