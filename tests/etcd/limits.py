@@ -19,6 +19,7 @@ class Grpc:
         self.sock.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
         self.frame(SETTINGS, 0, 0, struct.pack(">HI", 4, 0))
         self.stream = -1
+        self.file = self.sock.makefile("rb")
 
     def frame(self, kind, flags, stream, body):
         self.sock.sendall(struct.pack(">IBBI", len(body), kind, flags, stream)[1:] + body)
@@ -31,16 +32,21 @@ class Grpc:
             f"\0{len(name):c}{name}{len(text):c}{text}" for name, text in headers.items()).encode())
         self.frame(DATA, END_STREAM, self.stream, struct.pack(">BI", 0, len(message)) + message)
 
+    def receive(self, wanted):
+        """The body of the first call's next frame of that type."""
+        while True:
+            size, kind, _, stream = struct.unpack(">IBBI", b"\0" + self.file.read(9))
+            body = self.file.read(size)
+            if (kind, stream) == (wanted, 1):
+                return body
+
     def read(self):
         """Yields the messages of the first call."""
         for stream in 0, 1:
             self.frame(WINDOW_UPDATE, 0, stream, struct.pack(">I", 2**30))
-        file, data = self.sock.makefile("rb"), bytearray()
+        data = bytearray()
         while True:
-            size, kind, _, stream = struct.unpack(">IBBI", b"\0" + file.read(9))
-            body = file.read(size)
-            if (kind, stream) == (DATA, 1):
-                data += body
+            data += self.receive(DATA)
             while len(data) >= (end := 5 + int.from_bytes(data[1:5], "big")):
                 yield data[5:end]
                 del data[:end]
@@ -113,8 +119,10 @@ def test_slow_readers():
     for i in range(20):
         c.put(b"/slow/%d" % i, value)
     before, requests = resident_mib(), metric("govfs_etcd_requests_total")
-    for client in [reader] + [flood] * 499:
-        client.call("KV/Range", span)
+    reader.call("KV/Range", span)
+    reader.receive(HEADERS)  # needs no window, and shows that the range precedes the deletion
+    for _ in range(499):
+        flood.call("KV/Range", span)
     # The server stops taking requests from a connection that has too much unsent output.
     wait_until(lambda: metric("govfs_etcd_requests_total") > requests + 50)
     check(c.get(b"/slow/0")["value"], value, "other clients are served beside 500 unread ranges")
