@@ -161,8 +161,11 @@ is "$(may 7654 7654 "$S/f")" -- 'which gives nothing yet'
 like "$(as 7005 7102 'gov proposals 1')" '*=user::rw-,user:7654:r--,*' 'the approver reads the ACL'
 as 7005 7102 'gov approve 1' > /dev/null && sync_host "$M"
 is "$(may 7654 7654 "$S/f")" r- 'and applies it'
-like "$(gov log -n1 "$S")" '*user:7654:r--*' 'the log has the ACL as text'
-like "$(gov diff "$before" "$S")" '*user:7654:r--*' 'and so has a diff'
+on_terminal() { PAGER='cat' script -qec "gov $*" /dev/null < /dev/null; }
+like "$(on_terminal log -n1 "$S")" '*user:7654:r--*' 'on a terminal, the log has the ACL as text'
+like "$(on_terminal diff "$before" "$S")" '*user:7654:r--*' 'and so has a diff'
+ok 'a piped diff has only the path and NAME=HEX' \
+    grep -qxE '# [^ ]+ system.posix_acl_access=0x[0-9a-f]+' <(gov diff "$before" "$S/f")
 ok 'the piped value still suits gov attr' gov attr "$M/config/owned/f" system.posix_acl_access \
     "$(gov log -n1 "$S/f" | sed 's/.*posix_acl_access=//; s/  # .*//')"
 omits user:7654 0 'JSON does not' gov log -pn1 --json "$S"

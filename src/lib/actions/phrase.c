@@ -99,23 +99,15 @@ print_content(const struct gov_place *place, const struct difference *d, const c
 	fprintf(f, "%lld bytes", gov_int(d->is, "size"));
 }
 
-/* A pipe may lead to a person or to a script, so it gets an ACL as text, and then as NAME=HEX,
- * which gov attr accepts.  The diffs inside JSON have only the latter. */
+/* Scripts get an ACL in hexadecimal, which gov attr accepts. */
 static void
-print_attribute(const char *name, const char *value, FILE *f)
+print_attribute_value(const char *name, const char *value, FILE *f)
 {
 	uint8_t bytes[LIMIT_KEY_NAME];
 	const struct slice acl = items_attribute_bytes(slice_str(value), bytes);
-	const bool has_text = f == stdout && acl_text_applies(slice_str(name), acl);
+	const bool is_for_person = f == stdout && pager_is_terminal();
 
-	if (has_text && !pager_is_terminal()) {
-		putc('(', f);
-		acl_text_print(acl, !gov_is_remote(), f);
-		fputs(") ", f);
-	}
-	path_print(name, f);
-	putc('=', f);
-	if (has_text && pager_is_terminal())
+	if (is_for_person && acl_text_applies(slice_str(name), acl))
 		acl_text_print(acl, !gov_is_remote(), f);
 	else
 		path_print(value, f);
@@ -132,7 +124,9 @@ print_attributes(const struct difference *d, const char **comma, FILE *f)
 		if (json_equal(json_object_get(was, name), value))
 			continue;
 		put_comma(comma, f);
-		print_attribute(name, gov_str(is, name), f);
+		path_print(name, f);
+		putc('=', f);
+		print_attribute_value(name, gov_str(is, name), f);
 	}
 	json_object_foreach(was, name, value) {
 		if (json_object_get(is, name) != NULL)
