@@ -247,7 +247,9 @@ check_repeated_list(const struct cmd *cmd, const struct cmd_option *o, const str
 
 	if (!is_list || o->slot >= GOV_OPTIONS_MAX || args->value[o->slot] == NULL)
 		return EXIT_OK;
-	if (strcmp(name, "keep") == 0 || strcmp(name, "path") == 0)
+	if (strcmp(name, "path") == 0) /* access_parse_paths() refuses it */
+		return EXIT_OK;
+	if (strcmp(name, "keep") == 0)
 		return gov_usage("%s: give --%s once, with commas between the values", cmd->name,
 		    name);
 	gov_note("warning: only the last --%s counts; give it once, with commas between the values",

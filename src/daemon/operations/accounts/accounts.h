@@ -19,8 +19,8 @@ void draft_take_flag(struct credential_draft *, const json_t *request, const cha
     uint32_t flag);
 bool draft_take_paths(struct credential_draft *, const json_t *request);
 void draft_set_groups(struct credential_draft *, const uint32_t *groups, unsigned n);
-/* The fields that accounts and tokens share. */
 json_t *account_json(const struct credential *);
+/* The fields that accounts and tokens share. */
 json_t *credential_json(const struct credential *);
 json_t *scope_paths_json(struct slice paths);
 
