@@ -166,7 +166,11 @@ use "$new"
 upgrade 2
 is "$(cluster add observer)" 4 "a new host joins the mixed cluster"
 ok "old and new hosts have one digest" wait_for 5 same 1 2 3 4
-nok "the feature level waits for the old host" level_raised
+if (($(newest_level "$old") < $(newest_level))); then
+	nok "the feature level waits for the old host" level_raised
+else
+	ok "both releases use the same feature level" level_raised
+fi
 
 # ---- upgraded ----
 
