@@ -21,6 +21,26 @@ except OSError as e:
 PY
 ) $(< "$A/f")" 'EACCES old' 'a commit checks the write permission again'
 
+mkdir "$A/d"
+sync_host "$(host 2)"
+is "$(python3 - "$A" "$B" <<'PY'
+import errno, os, sys
+here, there = sys.argv[1:]
+def attempt(call, *arguments):
+    try:
+        call(*arguments)
+    except OSError as e:
+        return errno.errorcode[e.errno]
+new, read = os.open(f'{here}/d/f', os.O_WRONLY | os.O_CREAT), os.open(f'{here}/f', os.O_RDWR)
+os.write(new, os.read(read, 9))
+os.write(read, b'more')
+os.rmdir(f'{there}/d')
+with open(f'{there}/f', 'w') as f:
+    f.write('other')
+print(attempt(os.close, new), attempt(os.rename, f'{here}/f', f'{here}/g'))
+PY
+)" 'ENOENT ESTALE' 'a close reports a removed directory, and a rename a conflict (F4)'
+
 mkdir "$A/own" && gov attr "$A/own" gov.lifetime session > /dev/null
 echo old > "$A/own/f"
 sync_host "$(host 2)"
