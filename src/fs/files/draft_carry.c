@@ -45,7 +45,9 @@ convert_draft(struct files *fs, struct handle *h, struct draft *d, bool dirty)
 void
 draft_carry(struct files *fs, struct carry *c, struct handle *h, struct draft *d)
 {
-	bool dirty = d->dirty, early = false, cuts = d->cutter == h;
+	/* For any handle except its draft's first, `d' is only a placeholder. */
+	struct draft *shared = h->draft != NULL ? h->draft : d;
+	bool dirty = d->dirty, early = false, cuts = shared->cutter == h;
 	bool refused = d->state != DRAFT_OK;
 	uint64_t tail = d->tail;
 
@@ -80,7 +82,7 @@ draft_carry(struct files *fs, struct carry *c, struct handle *h, struct draft *d
 	} else {
 		carry_u64(c, &h->wrote);
 		carry_bool(c, &cuts);
-		d->cutter = cuts ? h : d->cutter;
+		shared->cutter = cuts ? h : shared->cutter;
 		carry_u64(c, &tail);
 		d->tail = tail <= d->bytes.len ? tail : 0;
 		carry_u64(c, &d->lock_session);
