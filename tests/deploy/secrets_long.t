@@ -159,6 +159,7 @@ rm "$site/c/upper/usr/local/sbin/nginx"
 boot c
 ok 'a host that crashes during a bad reload boots with the accepted files' wait_for 9 serves c v3
 job 'rm /gov/config/web/broken.conf'
+wait_for 9 run_on c 'gov sync' # its session may have expired, so that `loaded` would not wait for c
 loaded
 
 run_on a 'systemctl stop govfs'

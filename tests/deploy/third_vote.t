@@ -70,6 +70,7 @@ run_on b 'systemctl stop govfs'
 run_on c "$discard"
 survives a
 for block in 2 3 4 5; do follow recovery.md "$rebuild" $block; done
+wait_for 9 run_on a 'gov sync --all' # a new host's first report can show it as lagging
 ok 'the third vote joins a recovered server' all_vote
 follow recovery.md "$rebuild" 6
 is "$(run_on c 'gov cat --strict config/f')" next 'the data has survived both recoveries'
