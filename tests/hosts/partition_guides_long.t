@@ -13,14 +13,16 @@ gov put "$(host 1)/team/config/data" <<< precious
 
 # ---- an idle agent ----
 
-# Every round reads its partition's mark, record and configuration.
-count_reads() { sed -n 's/^syscr: //p' "/proc/$(cat "$DIR/4/agent.pid")/io"; }
+# Every round reads about 6 KB: the table, and its partition's status, record and configuration.
+# The number of calls is no measure, because one host's agent also reads a reply byte by byte.
+count_bytes() { sed -n 's/^rchar: //p' "/proc/$(cat "$DIR/4/agent.pid")/io"; }
 is_idle() {
-	local before
-	before=$(count_reads)
+	local before bytes
+	before=$(count_bytes)
 	sleep 2 # the period of the measurement; a slow machine only lowers the count
-	echo "# $(($(count_reads) - before)) reads"
-	(($(count_reads) - before < 100))
+	bytes=$(($(count_bytes) - before))
+	echo "# $bytes bytes"
+	((bytes < 40000))
 }
 ok 'the agent slows down when the table does not change' wait_for 3 is_idle
 
