@@ -32,9 +32,12 @@ for i in 2 3; do
 	setfattr -n gov.lifetime -v session "$(host $i)/config/session.$i"
 done
 head -c 900000 /dev/urandom > "$tmp/large"
+received() { ip -n "$NET-1" -s -j link show wan1 | jq '.[0].stats64.rx.bytes'; }
 wan 10 0.128
+before=$(received)
 gov put "$(host 2)/config/large" < "$tmp/large"
-is_over() { has_arrived 1 || grep -qx lost "$(host 2)/nodes/h1/state"; }
+# At this speed, the observer can restart the transfer indefinitely, so the file may never arrive.
+is_over() { (($(received) - before > 900000)) || grep -qx lost "$(host 2)/nodes/h1/state"; }
 wait_for 30 is_over
 wan 0
 ok 'the workaround: with an observer on the slow link, the others keep their sessions' \
