@@ -36,7 +36,7 @@ received() { ip -n "$NET-1" -s -j link show wan1 | jq '.[0].stats64.rx.bytes'; }
 wan 10 0.128
 before=$(received)
 gov put "$(host 2)/config/large" < "$tmp/large"
-# At this speed, the observer can restart the transfer indefinitely, so the file may never arrive.
+# The file may never arrive at this speed (known fault 116).
 is_over() { (($(received) - before > 900000)) || grep -qx lost "$(host 2)/nodes/h1/state"; }
 wait_for 30 is_over
 wan 0
