@@ -84,9 +84,10 @@ def test_terminal():
     t.types('q')
     t.shows('\\$ $')
 
-    t.types('for i in 1 2 3; do gov lock $L -- sh -c "echo run-\\$0; sleep 99" '
+    t.types('for i in 1 2 3; do gov lock $L -- sh -c "echo run-\\$0; sleep 99.5" '
         '$i; done\n')
     t.shows('run-1')
+    until(lambda: processes('99.5')) # dash can lose a SIGINT while it starts a command
     t.types('\x03')
     ok(t.shows('\\$ $') and is_free(), '^C ends it, and the loop that it is in')
     t.types('echo "<$?>"\n')
