@@ -27,10 +27,15 @@ address() {
 	    '[Service]' Type=oneshot "ExecStart=ip address add 10.9.0.$1/32 dev lo"
 }
 reboot_with() { address "$1" && container_stop RTMIN+4 && container_boot; }
+# The report can keep an earlier failure's message (known fault 117), so this reads the log.
+has_found_stopped() {
+	quietly "run=\$(systemctl show --value -p InvocationID govfs-reload@haproxy)
+	    journalctl _SYSTEMD_INVOCATION_ID=\$run | grep 'service is stopped'"
+}
+has_settled() { quietly 'gov sync --loaded --timeout 1ms /gov/config/lb' || has_found_stopped; }
 # outcome [UNIT]: waits until the unit runs, or the reloader has found its service stopped.
 outcome() {
-	wait_for 9 quietly "gov sync --loaded --timeout 1ms /gov/config/lb > /run/report 2>&1 ||
-	    grep 'service is stopped' /run/report"
+	wait_for 9 has_settled
 	wait_for 9 inside "case \$(systemctl is-active ${1:-haproxy}) in
 	    active) echo up ;; failed | inactive) echo down ;; *) false ;; esac"
 }

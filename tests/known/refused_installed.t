@@ -18,7 +18,7 @@ is "$(starts)" starts 'the workaround: stop the reloader first'
 quietly 'systemctl start govfs-reload@haproxy'
 reports 'reload failed'
 quietly 'systemctl stop haproxy'
-wait_for 9 quietly 'journalctl -u govfs-reload@haproxy | grep "service is stopped"'
+wait_for 9 has_found_stopped
 known_fault 99 "$(starts)" fails starts 'a stopped service starts with the accepted file'
 roll_back
 
@@ -33,7 +33,7 @@ roll_back
 
 refuse 2
 reboot_with 9
-reports 'service is stopped'
+wait_for 9 has_found_stopped
 quietly 'ip address add 10.9.0.1/32 dev lo'
 known_fault 101 "$(starts)" fails starts 'the service starts once its late address is there'
 roll_back

@@ -65,7 +65,7 @@ refuse 7
 runs_as '"$@" && exit; until test -e /run/fail; do sleep 0.1; done; exit 1'
 reboot_with 7
 wait_for 9 quietly 'grep 10.9.0.7 /var/lib/lb/gov/haproxy.cfg'
-reports 'service is stopped'
+wait_for 9 has_found_stopped
 quietly 'touch /run/fail'
 wait_for 9 quietly 'test -e /run/failed'
 known_fault 103 "$(outcome)" down up \
