@@ -24,9 +24,9 @@ follow services.md 'Reload nginx' 2
 ok 'the new recipe replaces it' serves hello
 
 inside '(umask 077; echo secret > /gov/config/web/key)'
-wait_for 9 inside 'cat /var/lib/web/gov/key'
+wait_for 9 inside 'cat /var/lib/web/conf/key'
 nok "S1: other users cannot read a key's copy" \
-    inside 'setpriv --reuid www-data --regid www-data --clear-groups cat /var/lib/web/gov/key 2>&1'
+    inside 'setpriv --reuid www-data --regid www-data --clear-groups cat /var/lib/web/conf/key 2>&1'
 
 inside 'gov sync --loaded --timeout 1m /gov/config/web; systemctl stop govfs'
 ok 'nginx reloads while govfs is stopped' inside 'govfs-reload-service nginx'
