@@ -24,7 +24,7 @@ follow services.md 'Reload nginx' 2
 ok 'the new recipe replaces it' serves hello
 
 inside '(umask 077; echo secret > /gov/config/web/key)'
-wait_for 9 inside 'cat /var/lib/web/conf/key'
+ok "root can read a key's copy" wait_for 9 inside 'grep -q secret /var/lib/web/conf/key'
 nok "S1: other users cannot read a key's copy" \
     inside 'setpriv --reuid www-data --regid www-data --clear-groups cat /var/lib/web/conf/key 2>&1'
 
