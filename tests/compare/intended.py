@@ -36,10 +36,6 @@ def annotate(steps, old, new):
             return
 
 
-def contents(row):
-    return re.findall(r"'.*?'", row.there)
-
-
 def differs_only_in_content(rule, step):
     """Names, owners and modes are equal.  Other content can get another verdict from a rule."""
     def rest(row):
@@ -82,29 +78,6 @@ def refused_save(rule, steps):
         for write in writes_after(steps, refusal.at, cut.handle))
 
 
-def forced_save(rule, steps):
-    """F3: after a forced commit, an append or another handle's write does not replace the file"""
-    def has_forced(step):
-        return step.call in ADDS_READERS and contents(step.new) != contents(steps[step.at - 1].new)
-
-    def last_writer(cut, forcing):
-        return [cut, *writes_after(steps[:forcing.at], cut.at, cut.handle)][-1].handle
-
-    return differs_only_in_content(rule, steps[-1]) and any(
-        'a' in write.handle.flags or write.handle != last_writer(cut, forcing)
-        for cut in truncations(steps) for forcing in steps[cut.at + 1:] if has_forced(forcing)
-        for write in writes_after(steps, forcing.at, cut.handle))
-
-
-def lock_without_file(rule, steps):
-    """L1: a new file that a rule has refused cannot be locked"""
-    step = steps[-1]
-    if step.call not in ('flock', 'lockf') or rule not in ('json', 'quota', 'guard'):
-        return False
-    return step.old.result == 'ok' and step.new == step.old._replace(result='ENOLCK') and \
-        f'{step.handle.name}=' not in step.new.there
-
-
 def new_owner_is_refused(rule, steps):
     """known fault 110: in both builds, the first use by a file's new owner or group is a race"""
     step = steps[-1]
@@ -115,14 +88,8 @@ def new_owner_is_refused(rule, steps):
         any(earlier.call == 'chown' for earlier in steps)
 
 
-def fenced_open(rule, steps):
-    """L9: an open that waits for a withheld commit fails, where 0.7.0 crashes"""
-    return {'break', 'chmod'} <= {step.call for step in steps} and any(
-        step.call in ('cat', 'sync', 'open') and step.new.result == 'EACCES' for step in steps)
-
-
-CHANGES = [refused_save, forced_save, lock_without_file]
-CRASHES_OF_RELEASE = [fenced_open]
+CHANGES = []
+CRASHES_OF_RELEASE = []
 CHANGED_BY_RELOAD = [refused_save]
 RACES = [new_owner_is_refused]
 
