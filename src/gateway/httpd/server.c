@@ -91,6 +91,8 @@ on_tick(struct gate_conn *base)
 
 	if (c->deadline_ms != 0 && now > c->deadline_ms)
 		gate_conn_close(base, "the connection was idle for too long");
+	else if (c->framing != NULL && c->framing->tick != NULL)
+		c->framing->tick(c);
 	for (struct httpd_call *call = c->calls;
 	    call != NULL && (now - call->opened_ms) / 1000 >= LIMIT_HTTP_REQUEST_S;
 	    call = call->next) {
