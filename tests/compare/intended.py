@@ -18,7 +18,7 @@ def annotate(steps, old, new):
     """The steps up to the first difference, each with its open file and both rows."""
     slots = collections.defaultdict(dict)
     for at, text in enumerate(steps[1:] + ['- end']):
-        actor, call, *arguments = text.split() if text[1] in ' +~' else ['-', *text.split()]
+        actor, call, *arguments = text.split() if text[1] in ' +~!' else ['-', *text.split()]
         own = slots[actor[0]]
         handle = own.get(arguments[0]) if arguments else None
         if call == 'open' and new[at].result == 'ok':
@@ -88,7 +88,16 @@ def new_owner_is_refused(rule, steps):
         any(earlier.call == 'chown' for earlier in steps)
 
 
-CHANGES = []
+def parent_finds_old_file(rule, steps):
+    """F11: after a child's refused rename or link, its parent finds the file that was put back"""
+    step = steps[-1]
+    found = re.search(r"\bf='.*?' (.*?B)", step.new.there)
+    if not step.actor.endswith('!') or step.old[1:] != step.new[1:] or not found:
+        return False
+    return (step.old.result, step.new.result) == ('EINVAL, then ENOENT', f'EINVAL, then {found[1]}')
+
+
+CHANGES = [parent_finds_old_file]
 CRASHES_OF_RELEASE = []
 CHANGED_BY_RELOAD = [refused_save]
 RACES = [new_owner_is_refused]

@@ -8,7 +8,7 @@ import signal
 import socket
 import struct
 
-PATHS = {'f': 'd/f', 'g': 'd/g', 'p': 'p', 'l': 'l', 'd': 'd'}
+PATHS = {'f': 'd/f', 'g': 'd/g', 'p': 'p', 'o': 'd/f.old', 'l': 'l', 'd': 'd'}
 IDS = {'0': 0, '1': 47001, '2': 47002, '9': 47009, '-': -1}
 FLAGS = {'r': os.O_RDONLY, 'w': os.O_WRONLY, 'u': os.O_RDWR, 'c': os.O_CREAT, 't': os.O_TRUNC,
          'a': os.O_APPEND, 'x': os.O_EXCL, 's': os.O_DSYNC}
@@ -104,6 +104,16 @@ class Calls:
     def unlink(self, name):
         os.unlink(self.at(name))
 
+    def backup(self, name, to, new):
+        """As mv -b: name becomes to, and new becomes name."""
+        self.rename(name, to)
+        self.rename(new, name)
+
+    def relink(self, name, new):
+        """As cp -l --remove-destination."""
+        self.unlink(name)
+        self.link(new, name)
+
     def cat(self, name):
         return self.briefly(name, 'r', self.read)
 
@@ -152,7 +162,7 @@ def serve(calls, channel, childs_channel):
             answer = str(child)
         elif call == 'reap':
             answer = str(os.wait()[0])
-        elif '+' in actor:
+        elif actor[1:2] in ('+', '!'):
             with mmap.mmap(-1, 9999) as shared:
                 child = os.fork()
                 if child == 0:
@@ -161,6 +171,8 @@ def serve(calls, channel, childs_channel):
                     return
                 os.waitpid(child, 0)
                 answer = shared.read().rstrip(b'\0').decode()
+            if '!' in actor:
+                answer += ', then ' + attempt(calls.stat, arguments[0])
         else:
             answer = attempt(getattr(calls, call), *arguments)
         os.write(channel, answer.encode())

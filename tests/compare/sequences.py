@@ -4,7 +4,7 @@ A sequence is 'RULE USERS MODE DIR_MODE WATCH; STEP; STEP...', for example
   'json 001 600 777 watch; a open 0 f wt; a+ chmod f 644; a write 0 11; a close 0'
 
   RULE   plain, json, ttl, quota or guard.  It applies to directory d, which has the file f.
-         The name g in d and the name p outside d are free.  The lock file l is outside d.
+         The names g and o (f.old) in d, and p outside d, are free.  The lock file l is outside d.
   USERS  of the processes a, c and r: 0 is root, and 1 and 2 share group 9.
   WATCH  watch: an unrelated local process reads all files after each step.  blind: only the other
          host does, because a local reader refreshes the kernel's attributes.
@@ -12,6 +12,7 @@ A sequence is 'RULE USERS MODE DIR_MODE WATCH; STEP; STEP...', for example
   ACTOR  a; its child b, after 'a fork'; the unrelated c; or r on the other host.
          a+ is a child that makes one call and exits, as chmod(1) does; a+2 runs as user 2.
          a~ makes its call while the commits of a tick are under way.
+         a! is a+ while the replay is held; a then looks at once at the call's first name.
 """
 import random
 
@@ -156,3 +157,25 @@ def generate_save(seed):
         maybe(.6, f'r save f wt {n}22222 -|r save f wa {n}3 -|c save f wa {n}4 -')
     maybe(.8, 'a write 0 31|a write 1 32|a close 0; a write 1 32')
     return steps
+
+
+def generate_replacement(seed):
+    """A child replaces f in two calls, which a validator may refuse, and its parent looks."""
+    rnd = random.Random(seed)
+
+    def pick(choices):
+        return rnd.choice(choices.split('|'))
+
+    steps = [f"{pick('json|json|json|plain')} {pick('000|111|121')} {pick('600|640|666')} "
+             f"{pick('777|770')} {pick('watch|blind')}"]
+    for n in range(1, rnd.randint(2, 3)):
+        steps += [pick(f'a stat f|a cat f|a open 0 f r|a+ chmod f 644|r save f wt {n}2 -'),
+                  'a unlink p', f"a save p wct {pick(f'x|x|{n}1')} -",
+                  pick('a! backup f o p|a! relink f p')]
+    return steps
+
+
+def of_seed(seed):
+    if seed % 3 == 0:
+        return generate_save(seed)
+    return generate_replacement(seed) if seed % 30 == 1 else generate(seed)

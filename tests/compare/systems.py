@@ -14,6 +14,7 @@ import time
 from clusters import Cluster, bug_reports, read
 from compare.clock import Clock
 from compare.processes import HANG_S, PATHS, Calls, Processes, attempt
+from mounts import lagging
 
 PR_SET_CHILD_SUBREAPER = 36
 VOTER, OBSERVER = HOSTS = 1, 2
@@ -182,6 +183,9 @@ class Build(Disk):
         if step.startswith('break'):
             done = self.cluster.gov('lock', '--break', f'{self.there}/{top}/{PATHS[step[-1]]}')
             return 'ok' if done.returncode == 0 else 'not broken'
+        if step[1] == '!':
+            with lagging(self.cluster.path(OBSERVER, 'state')):
+                return processes.do(step)
         if step[1] != '~':
             return processes.do(step)
         voter = self.cluster.pid(VOTER)
