@@ -11,12 +11,14 @@ ADDS_READERS = 'chmod', 'chown', 'setfacl', 'cat', 'stat', 'sync'
 REFUSALS = 'EINVAL', 'EDQUOT', 'EACCES', 'EPERM'
 
 Handle = collections.namedtuple('Handle', 'opener opened_at name flags')
-Step = collections.namedtuple('Step', 'at actor call arguments handle old new')
+Step = collections.namedtuple('Step', 'at actor user call arguments handle old new')
 
 
 def annotate(steps, old, new):
     """The steps up to the first difference, each with its open file and both rows."""
     slots = collections.defaultdict(dict)
+    a, c, r = steps[0].split()[1]
+    users = {'a': a, 'b': a, 'c': c, 'r': r, '-': None}
     for at, text in enumerate(steps[1:] + ['- end']):
         actor, call, *arguments = text.split() if text[1] in ' +~!' else ['-', *text.split()]
         own = slots[actor[0]]
@@ -31,7 +33,7 @@ def annotate(steps, old, new):
             own.pop(arguments[0], None)
         elif call == 'fork':
             slots['b'] = dict(own)
-        yield Step(at, actor, call, arguments, handle, old[at], new[at])
+        yield Step(at, actor, users[actor[0]], call, arguments, handle, old[at], new[at])
         if old[at] != new[at]:
             return
 
@@ -97,7 +99,23 @@ def parent_finds_old_file(rule, steps):
     return (step.old.result, step.new.result) == ('EINVAL, then ENOENT', f'EINVAL, then {found[1]}')
 
 
-CHANGES = [parent_finds_old_file]
+def chown_commits_new_file(rule, steps):
+    """F2: root's chown commits a user's new file first, if that user could not make the change"""
+    def is_of_users_new_file(chown):
+        name, owner, group = chown.arguments
+        if chown.user != '0' or f'{name}=' in chown.old.there:
+            return False
+        creators = [step.user for step in steps[:chown.at] if step.call == 'open' and
+                    step.new.result == 'ok' and step.handle.name == name]
+        return any(user != '0' and {owner, group} - {'-', '9', user} for user in creators)
+
+    # The rejection of that commit shows only in a later call.
+    candidates = steps if rule == 'json' else steps[-1:]
+    return any(step.call == 'chown' and step.old.result == step.new.result == 'ok' and
+               is_of_users_new_file(step) for step in candidates)
+
+
+CHANGES = [parent_finds_old_file, chown_commits_new_file]
 CRASHES_OF_RELEASE = []
 CHANGED_BY_RELOAD = [refused_save]
 RACES = [new_owner_is_refused]
