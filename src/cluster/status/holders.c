@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "base/clock.h"
+#include "status/lock_json.h"
 #include "status/monitor_internal.h"
 #include "status/rollouts.h"
 #include "status/trial_json.h"
@@ -45,8 +46,12 @@ static void
 set_host(const struct survey *s, json_t *o, uint64_t id)
 {
 	const struct host_row *host = survey_host(s, id);
+	struct tree_member member;
 
-	json_set_text(o, "host", host != NULL ? host->name : "");
+	if (s->hosts == NULL && tree_member_get(s->txn, id, &member))
+		json_set_text(o, "host", member.name);
+	else
+		json_set_text(o, "host", host != NULL ? host->name : "");
 }
 
 /* ---- locks ---- */
@@ -90,6 +95,14 @@ tell_lockers(struct holders *h, uint64_t node, lock_next_fn *next, json_t *o, co
 	json_set_number(o, count, n);
 }
 
+static void
+describe_lock(struct holders *h, uint64_t node, json_t *o)
+{
+	json_set_number(o, "token", tree_lock_token(h->survey->txn, node));
+	tell_lockers(h, node, tree_lock_held_next, o, "holders", "n_holders");
+	tell_lockers(h, node, tree_lock_waiter_next, o, "waiters", "n_waiters");
+}
+
 /* One that has no name any more is root's to know of. */
 static void
 add_locked(struct holders *h, uint64_t node)
@@ -102,10 +115,22 @@ add_locked(struct holders *h, uint64_t node)
 		json_decref(o);
 		return;
 	}
-	json_set_number(o, "token", tree_lock_token(s->txn, node));
-	tell_lockers(h, node, tree_lock_held_next, o, "holders", "n_holders");
-	tell_lockers(h, node, tree_lock_waiter_next, o, "waiters", "n_waiters");
+	describe_lock(h, node, o);
 	json_array_append_new(h->list, o);
+}
+
+json_t *
+monitor_lock_json(struct store_txn *txn, uint64_t node)
+{
+	const struct survey s = {.txn = txn};
+	struct holders h = {.survey = &s, .steps = LOCK_STEPS};
+	json_t *o = json_object();
+
+	describe_lock(&h, node, o);
+	if (h.steps < LOCK_STEPS) /* each holder or waiter takes a step */
+		return o;
+	json_decref(o);
+	return NULL;
 }
 
 static bool
