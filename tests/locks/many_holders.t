@@ -1,0 +1,41 @@
+#!/usr/bin/env bash
+# L3: about as many lock holders as govfsd may have descriptors get their locks, and the host keeps
+# working.
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+need flock perl prlimit
+patient_up 1
+A=$(host 1) n=1000
+prlimit --pid "$(cluster pid 1)" --nofile=1024:1024
+
+# The holders end when their parent does.
+# shellcheck disable=SC2016 # Perl expands these variables
+perl -e 'use Fcntl ":flock";
+	my ($locks, $n, $n_held) = (@ARGV, 0);
+	pipe(RESULTS, RESULT) && pipe(END_OF_PARENT, PARENT) or die;
+	for my $i (1 .. $n) {
+		if (!fork) {
+			close PARENT;
+			syswrite RESULT, open(F, "+>>", "$locks/job$i") && flock(F, LOCK_EX) ? 1 : 0;
+			sysread END_OF_PARENT, my $byte, 1;
+			exit;
+		}
+		next if $i % 20;
+		for (1 .. 20) { sysread RESULTS, my $result, 1; $n_held += $result }
+	}
+	syswrite STDOUT, $n_held;
+	sleep' "$A/locks" $n > "$tmp/held" &
+parent=$!
+wait_for 30 test -s "$tmp/held"
+is "$(< "$tmp/held")" $n "$n processes hold a lock each"
+ok 'the control socket answers' gov status --state "$(state 1)" > /dev/null
+fill_segments() {
+	for _ in $(seq 20); do
+		dd if=/dev/urandom of="$A/config/big" bs=900k count=1 conv=fsync status=none || return
+	done
+}
+ok 'the log opens new segments' fill_segments
+
+kill $parent
+ok 'L3: the lock of a holder without a descriptor ends with it' flock -w 100 "$A/locks/job$n" true
+done_testing
