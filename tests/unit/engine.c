@@ -291,6 +291,7 @@ test_lost_session(void)
 	start(0);
 	run_until_ready();
 	ino = session_new_ino(session);
+	steal.stamp.seen = session_id(session);
 	engine_local_remote(engine, &steal);
 	call.req.command = unlink_of("x");
 	made.req.command = create("y", ino);
@@ -313,6 +314,34 @@ lost(void *arg, uint64_t id)
 }
 
 static void
+test_delayed_open(void)
+{
+	struct command late = {
+		.kind = COMMAND_session_open, .node = 80,
+		.name = slice_str("local"), .stamp = {.host = 1},
+	};
+	struct command next = late;
+	uint64_t id;
+
+	start(0);
+	run_until_ready();
+	late.stamp.seen = id = session_id(session);
+	next.node = 81;
+	next.stamp.seen = late.node;
+	engine_local_remote(engine, &late);
+	while (watch.n_remote == 0)
+		(void)uv_run(&loop, UV_RUN_ONCE);
+	run_until_ready();
+	ok(session_id(session) != id, "a host whose session was replaced opens the next one");
+	id = session_id(session);
+	engine_local_remote(engine, &next);
+	while (watch.n_remote == 1)
+		(void)uv_run(&loop, UV_RUN_ONCE);
+	ok(session_id(session) == id, "L1: a delayed request does not end that session");
+	finish();
+}
+
+static void
 test_replaced(void)
 {
 	struct command steal = {
@@ -323,7 +352,7 @@ test_replaced(void)
 
 	start(0);
 	run_until_ready();
-	id = session_id(session);
+	id = steal.stamp.seen = session_id(session);
 	session_on_lost(session, lost, &lost_id);
 	engine_local_remote(engine, &steal);
 	while (watch.n_remote == 0)
@@ -434,6 +463,7 @@ main(void)
 	test_window();
 	test_lost_session();
 	test_replaced();
+	test_delayed_open();
 	test_stop();
 	test_readonly();
 	test_barrier();

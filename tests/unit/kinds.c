@@ -249,6 +249,8 @@ judge(enum command_kind kind, uint64_t host, const char *place, bool guarded, bo
 		c.name = slice_str("f");
 	if (kind == COMMAND_propose || kind == COMMAND_forget_files)
 		c.node = 0;
+	if (kind == COMMAND_session_open)
+		c.stamp.seen = tree_host_session(txn, host);
 	if (alone)
 		c.stamp.session = 0;
 	ret = apply(&c, &out);

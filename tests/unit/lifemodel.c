@@ -392,7 +392,7 @@ end_session(unsigned host)
 		.kind = COMMAND_session_open, .node = ++next_session,
 		.name = slice_str(names[random_below(&rnd, 2)]),
 		.data = slice_of(facts, sizeof(facts) - 1),
-		.stamp = {.host = host + 1, .privileged = true},
+		.stamp = {.host = host + 1, .seen = sessions[host], .privileged = true},
 	};
 	uint64_t old = sessions[host];
 

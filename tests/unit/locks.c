@@ -77,15 +77,21 @@ make(const char *name)
 }
 
 static int
-session_open(uint64_t id, uint64_t host)
+session_replace(uint64_t id, uint64_t host, uint64_t predecessor)
 {
 	struct command c = {
 		.kind = COMMAND_session_open, .node = id,
-		.name = slice_str("h"), .stamp = {.host = host},
+		.name = slice_str("h"), .stamp = {.host = host, .seen = predecessor},
 		.expect = 7000,
 	};
 
 	return apply(&c);
+}
+
+static int
+session_open(uint64_t id, uint64_t host)
+{
+	return session_replace(id, host, 0);
 }
 
 static int
@@ -629,6 +635,24 @@ test_session_end(void)
 	assert(session_open(A + 1, 1) == 0);
 	assert(session_open(B + 1, 2) == 0);
 	IS_ROWS(f, "", "a host's new session ends its old one");
+	end();
+
+	begin_at(LEVEL_PREDECESSOR);
+	assert(lock(A, f, 1, FLOCK | EX, 0, END) == 0);
+	is_int(session_replace(A + 1, 1, A + 2), -OUTCOME_ESESSION,
+	    "L1: a request that replaces an earlier session is refused");
+	is_int(session_replace(A + 1, 1, 0), -OUTCOME_ESESSION, "L1: and one that replaces none");
+	is_int(session_replace(A + 1, 1, B), -OUTCOME_ESESSION, "L1: or another host's");
+	is_int(lock(B, f, 2, FLOCK | EX, 0, END), -EAGAIN, "L1: the current session keeps its lock");
+	is_int(session_replace(A + 1, 1, A), 0, "a request that names the current session ends it");
+	IS_ROWS(f, "", "with its locks");
+	is_int(session_replace(A + 1, 1, A), 0, "that request can be repeated");
+	assert(session_expire(A + 1) == 0);
+	is_int(session_replace(A + 2, 1, A), 0, "a host without a session gets one");
+	end();
+
+	begin_at(LEVEL_PREDECESSOR - 1);
+	is_int(session_replace(A + 1, 1, A + 2), 0, "earlier levels ignore the predecessor");
 	end();
 
 	begin();
