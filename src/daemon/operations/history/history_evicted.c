@@ -6,6 +6,7 @@
  */
 #include "config.h"
 
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include "base/json.h"
@@ -48,10 +49,38 @@ history_tell_evicted(const struct principal *s, struct store_txn *txn, uint64_t 
 	return o;
 }
 
+/* Could the caller see the changes of that revision: below the followed directory, or else of the
+ * followed name?  Before the retained history, the oldest known permissions count. */
 static bool
-is_record_missing(struct store_txn *txn, uint64_t dir, uint64_t rev)
+saw_revision(const struct principal *s, struct store_txn *txn, const struct follow *f,
+    bool is_below, uint64_t rev)
 {
-	return rev > past_oldest(txn) && past_evicted_below(txn, dir, rev - 1, rev);
+	rev = MAX(rev, past_oldest(txn));
+	return is_below ? sight_reads(s, txn, rev, f->node) :
+	    sight_lists(s, txn, rev, f->dir, slice_of(f->name, f->name_len));
+}
+
+static bool
+is_record_missing(const struct principal *s, struct store_txn *txn, const struct follow *f,
+    uint64_t rev)
+{
+	return rev > past_oldest(txn) && past_evicted_below(txn, f->dir, rev - 1, rev) &&
+	    saw_revision(s, txn, f, false, rev);
+}
+
+static json_t *
+describe_summary(const struct past_summary *summary)
+{
+	json_t *o = json_object(), *authors = json_array();
+
+	json_set_number(o, "first", summary->first);
+	json_set_number(o, "last", summary->last);
+	json_set_number(o, "count", summary->count);
+	for (unsigned i = 0; i < summary->n_uids; i++)
+		json_array_append_new(authors,
+		    json_pack("{s:I}", "uid", (json_int_t)summary->uids[i]));
+	json_object_set_new(o, "authors", authors);
+	return o;
 }
 
 void
@@ -59,27 +88,18 @@ history_set_evicted(const struct principal *s, struct store_txn *txn, const stru
     json_t *reply)
 {
 	struct past_summary summary;
-	json_t *o, *authors;
+	const bool is_below = past_dir_summary(txn, f->node, &summary);
 	struct attr a;
 
-	if (past_dir_summary(txn, f->node, &summary)) {
-		if (!sight_reads(s, txn, 0, f->node))
-			return;
-	} else if (!past_name_summary(txn, f->dir, slice_of(f->name, f->name_len), &summary)) {
+	if (is_below || past_name_summary(txn, f->dir, slice_of(f->name, f->name_len), &summary)) {
+		/* A summary cannot be split at a grant, so its later part has no details. */
+		if (saw_revision(s, txn, f, is_below, summary.last))
+			json_object_set_new(reply, "evicted",
+			    saw_revision(s, txn, f, is_below, summary.first) ?
+			    describe_summary(&summary) : json_object());
+	} else if (is_record_missing(s, txn, f, f->since) ||
+	    (tree_node_get(txn, f->node, &a) && is_record_missing(s, txn, f, a.rev))) {
 		/* The count went with the name's last record. */
-		if (is_record_missing(txn, f->dir, f->since) ||
-		    (tree_node_get(txn, f->node, &a) && is_record_missing(txn, f->dir, a.rev)))
-			json_object_set_new(reply, "evicted", json_object());
-		return;
+		json_object_set_new(reply, "evicted", json_object());
 	}
-	o = json_object();
-	authors = json_array();
-	json_set_number(o, "first", summary.first);
-	json_set_number(o, "last", summary.last);
-	json_set_number(o, "count", summary.count);
-	for (unsigned i = 0; i < summary.n_uids; i++)
-		json_array_append_new(authors,
-		    json_pack("{s:I}", "uid", (json_int_t)summary.uids[i]));
-	json_object_set_new(o, "authors", authors);
-	json_object_set_new(reply, "evicted", o);
 }
