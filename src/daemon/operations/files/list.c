@@ -14,6 +14,7 @@
 #include "base/hex.h"
 #include "base/json.h"
 #include "base/sha256.h"
+#include "operations/history/history.h"
 #include "past/evicted.h"
 #include "past/past.h"
 
@@ -63,6 +64,19 @@ add_checksum(struct read_cursor *c, json_t *entry)
 	c->reply_bytes += content.len / HASHED_PER_REPLY_BYTE;
 }
 
+static void
+add_last_change(struct listing *l, json_t *entry)
+{
+	struct read_cursor *c = &l->cursor;
+	json_t *change = history_last_change(&c->query->caller, c->query->txn, l->dir, l->name,
+	    l->changes);
+
+	if (change == NULL)
+		return;
+	json_object_set(entry, "last_change", change);
+	c->reply_bytes += request_string(change, "message").len;
+}
+
 static int
 add_entry(struct listing *l, bool has_node, int err)
 {
@@ -78,6 +92,8 @@ add_entry(struct listing *l, bool has_node, int err)
 		err = missing != 0 ? missing : err;
 		if (get_flag(c->query->request, "sha256", false))
 			add_checksum(c, entry);
+		if (l->changes != NULL)
+			add_last_change(l, entry);
 	} else {
 		json_set_path(entry, "path", read_path(c));
 		if (has_node)
@@ -97,6 +113,7 @@ static int
 visit(struct listing *l, struct slice name, const struct slice *resume)
 {
 	struct read_cursor *c = &l->cursor;
+	const uint64_t dir = c->node.ino;
 	int err = read_enter(c, name), status = 0;
 	bool has_node = err == 0, descends = has_node && l->recursive && S_ISDIR(c->node.mode);
 
@@ -106,6 +123,8 @@ visit(struct listing *l, struct slice name, const struct slice *resume)
 		return 0;
 	if (descends)
 		err = list_check(c);
+	l->dir = dir;
+	l->name = name;
 	if (resume == NULL)
 		status = l->visit(l, has_node, err);
 	if (status != 0 || !descends || err != 0)
@@ -186,5 +205,15 @@ list_page(struct listing *l, struct query *q)
 int
 query_list(struct query *q, struct slice *ret_bytes)
 {
-	return list_page(&(struct listing){.visit = add_entry}, q);
+	struct listing l = {.visit = add_entry};
+	int err;
+
+	if (get_flag(q->request, "last_change", false)) {
+		if (json_object_get(q->request, "at") != NULL)
+			return ctl_refuse(q->reply, -EINVAL, "last_change cannot be used with at");
+		l.changes = json_object();
+	}
+	err = list_page(&l, q);
+	json_decref(l.changes);
+	return err;
 }

@@ -14,6 +14,9 @@ struct listing {
 	 * 0, -errno, or PAGE_FULL to continue after the last list_mark() on the next page. */
 	int (*visit)(struct listing *, bool has_node, int err);
 	json_t *entries;
+	json_t *changes; /* for history_last_change(); NULL: they are not wanted */
+	uint64_t dir;	 /* of the current entry */
+	struct slice name;
 	size_t limit;
 	bool recursive;
 	size_t top_len;		       /* of the listed directory's path */

@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "operations/history/history.h"
 #include "operations/files/read.h"
+#include "status/lock_json.h"
 #include "status/trial_json.h"
 #include "tree/freezes.h"
 #include "tree/rules.h"
@@ -183,6 +184,18 @@ add_trials(const struct read_cursor *c)
 	}
 }
 
+/* The status report omits the locks of private paths too. */
+static void
+add_lock(struct read_cursor *c)
+{
+	json_t *lock = read_allowed(c) ? monitor_lock_json(c->query->txn, c->node.ino) : NULL;
+
+	if (lock == NULL)
+		return;
+	json_set_path(lock, "path", read_path(c));
+	json_object_set_new(c->query->reply, "lock", lock);
+}
+
 /* For a path that does not exist, the cursor stays on the nearest directory that does. */
 int
 query_rules(struct query *q, struct slice *ret_bytes)
@@ -203,9 +216,11 @@ query_rules(struct query *q, struct slice *ret_bytes)
 	while ((err != 0 || !S_ISDIR(c.node.mode)) && (name = path_next(&rest)).len != 0)
 		file = name;
 	describe_rules(&c, file);
-	if (err == 0)
-		add_trials(&c);
-	if (err == 0 && read_in_scope(&c))
+	if (err != 0)
+		return 0;
+	add_trials(&c);
+	if (read_in_scope(&c))
 		add_allowed(&c);
+	add_lock(&c);
 	return 0;
 }

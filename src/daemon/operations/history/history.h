@@ -18,6 +18,8 @@
 /* Adds "approved_by", "kind" and "restored_rev", where they apply. */
 struct record;
 void history_describe_origin(const struct record *, json_t *);
+/* A change of the log without its names: the revision, time, author and reason. */
+json_t *history_describe_record(const struct record *);
 
 /* What has, or had, a name after a revision; 0: that isn't asked. */
 struct history_name {
@@ -59,6 +61,12 @@ json_t *history_tell_evicted(const struct principal *, struct store_txn *, uint6
 /* Adds "evicted" to the reply if records of that path are missing. */
 void history_set_evicted(const struct principal *, struct store_txn *, const struct follow *,
     json_t *reply);
+
+/* history_last.c.  The last change of a file's content or name, or NULL if the caller may not know
+ * it.  The object `described' owns the result, and saves work for the next file.  This leaves the
+ * transaction at the present, and ends its loans of records and old values. */
+json_t *history_last_change(const struct principal *, struct store_txn *, uint64_t dir,
+    struct slice name, json_t *described);
 
 /* history_displaced.c.  Answers {"path":...} with "displaced", an object whose keys are the files
  * that have or had that path or one below it.  "no_log": the log does not know the path. */
