@@ -69,10 +69,13 @@ export function askDelete(key) {
     body: {changes: [{...pathField(key), delete: true, recursive: true}]}}));
 }
 
-/** @param {string[]} keys @param {number} [to] default: before the last change */
-export function askRestore(keys, to) {
+/**
+ * @param {string[]} keys @param {number} [to] default: before the last change
+ * @param {unknown} [summary] goes above the diff
+ */
+export function askRestore(keys, to, summary) {
   const title = `Roll back ${keys.length > 1 ? some(keys.length, 'file') : shownKey(keys[0])}`;
-  return attempt(title, () => reviewAndCommit({title, verb: 'Roll back', route: 'restore',
+  return attempt(title, () => reviewAndCommit({title, verb: 'Roll back', route: 'restore', summary,
     body: {paths: keys.map((key) => ({...pathField(key), to})), content_only: true}}));
 }
 
