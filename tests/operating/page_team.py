@@ -57,10 +57,13 @@ def names():
         touch of-anna of-nobody; chown 2001 of-anna; chown 7777:7778 of-nobody
         setfacl -m u:2002:rx,d:g:staff:rwx .''')
     go('files/config/named')
-    check('owners and groups have the names of local users and accounts',
-          says('owner www-data', 'group staff', 'anna\tstaff\trw-r--r--'))
-    check('an ID without a name stays a number', says('7777\t7778'))
+    check('owners and groups have the names of local users', says('owner www-data', 'group staff'))
     inspect('names')
+    go('files/config/named/of-anna?access')
+    check('and of accounts', says('owner anna · group staff', 'Mode 0644'))
+    go('files/config/named/of-nobody')
+    check('an ID without a name stays a number', says('owner 7777 · group 7778'))
+    go('files/config/named')
     press('Access')
     check('the ACL is shown by name', says('User bert\tlist, enter', 'Everyone else\tnothing',
                                            'For a new entry', 'Group staff\tread, write, enter'))

@@ -12,20 +12,19 @@ import {download} from './diff.js';
 import {button, Chooser, h, note, redraw, table} from './dom.js';
 import {hasDraft} from './editor.js';
 import {bytesOf, decode, describeFormat} from './encoding.js';
+import {entryTable, wantEntries} from './entries.js';
 import {askExport} from './export.js';
 import {keptEditNotices} from './kept_edits.js';
-import {decodedUrl, isInGateway, shownName, storedAs} from './keys.js';
+import {storedAs} from './keys.js';
 import {askFreeze, frozenList, lockList, trialList} from './locks.js';
 import {groupName, userName} from './people.js';
 import {reloadersTab, reloadNotice} from './reloaders.js';
 import {openRollouts} from './rollouts.js';
 import {ruleBadges, rulesTab} from './rules.js';
 import {searchResults} from './search.js';
-import {breadcrumbs, callout, Cursor, empty, fileLink, heading, icon, loaded, tabs}
-  from './widgets.js';
-import {byName, bytes, clock, content, keyOf, name, pathOf, symbolicMode} from './words.js';
+import {breadcrumbs, callout, Cursor, empty, fileLink, heading, loaded, tabs} from './widgets.js';
+import {byName, bytes, content, keyOf, name, pathOf} from './words.js';
 
-const PAGE = 200;
 const TYPING_MS = 250;
 
 const cursor = new Cursor();
@@ -33,31 +32,15 @@ let place = {}; // the state of the path that is shown
 
 const baseName = (entry) => entry.path.split('/').at(-1);
 
-function entryTable(entries) {
-  const label = (one) => [icon(one.type), shownName(one), one.type === 'directory' && '/'];
-  return table('Entries', [
-    ['Name', (one) => [fileLink(one, '', label(one)),
-      one.symlink && h('span', {class: 'note'}, ` → ${name(one.symlink)}`),
-      isInGateway(one.path) && decodedUrl(shownName(one)) && note(decodedUrl(shownName(one)))]],
-    ['Owner', (one) => one.mode && userName(one.uid), 'minor'],
-    ['Group', (one) => one.mode && groupName(one.gid), 'minor'],
-    ['Mode', (one) => one.mode && h('code', null, symbolicMode(one.mode)), 'number minor'],
-    ['Size', (one) => (one.type === 'file' ? bytes(one.size) : '–'), 'number minor'],
-    ['Revision', (one) => one.rev, 'number minor'],
-    ['Modified', (one) => (one.mtime_ns ? clock(one.mtime_ns / 1e6) : '–'), 'number'],
-  ], entries, keyOf);
-}
-
 function directory(key) {
   if (place.filter) return searchResults({q: place.filter, path: key, in: 'path'});
   const after = cursor.position(key);
   const order = (a, b) =>
     (b.type === 'directory') - (a.type === 'directory') || byName(a.path, b.path);
   // Several pages keep the server's order, so that each continues the one before.
-  const page = {path: key, limit: PAGE, after, attributes: isInGateway(key)};
-  return loaded(want('list', page), ({entries, next}) => [
-    entries.length === 0 ? empty(after ? 'No more entries' : 'This directory is empty')
-      : entryTable(after || next ? entries : entries.sort(order)),
+  return loaded(wantEntries(key, after), ({entries, next, ...page}) => [
+    entryTable(page, after || next ? entries : entries.sort(order)),
+    entries.length === 0 && empty(after ? 'No more entries' : 'This directory is empty'),
     cursor.pager(next),
     entries.length > 0 && h('div', {class: 'buttons footer'},
       key && mayWrite() && button('Copy to…', () => askCopy(key)),
@@ -104,7 +87,7 @@ function present(key, node, query) {
 function blame({lines}) {
   const author = (line, rows) => (line === rows[0] || lines[line.line - 2].rev !== line.rev) &&
     (line.rev ? button(`${name(line.user)} · ${line.rev}`, () => showChange(line.rev),
-      {class: 'plain'}) : 'before retained history');
+      {class: 'plain'}) : 'before visible history');
   return place.lines.list(lines, (line) => line.text, (rows) => table('Blame', [
     ['Author and revision', (line) => author(line, rows), 'author'],
     ['Line', (line) => line.line, 'number minor'],
@@ -133,8 +116,9 @@ function actions(key, node, rules, query) {
 
 function notices(snapshot, key, node, rules) {
   const here = (one) => one.path !== undefined && pathOf(keyOf(one)) === pathOf(key);
-  const locks = snapshot.locks.filter(here);
-  const own = rules?.trials ?? []; // the status report omits private paths
+  // The status report omits private paths.
+  const locks = rules?.lock ? [rules.lock] : snapshot.locks.filter(here);
+  const own = rules?.trials ?? [];
   const trials = [...own, ...snapshot.trials.filter((one) => one.path !== undefined &&
     !own.some(({rev}) => rev === one.rev) &&
     `${pathOf(key)}/`.startsWith(`${pathOf(keyOf(one))}/`))];

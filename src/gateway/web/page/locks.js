@@ -144,7 +144,8 @@ export function locksView(snapshot) {
       locks.length === 0 ? empty('No locks are held')
         : chooser.list(locks, textOf, (rows) => lockList(snapshot, rows)),
       unlisted > 0 && note(`${count(unlisted)} more holders and waiters are not listed, ` +
-        'because there are too many or their paths are not world-readable. See .gov/locks.')),
+        'because there are too many or their paths are not world-readable. ' +
+        "A file's page shows its lock to everyone who may read the file.")),
     section('Frozen', null, frozen.length > 0 ? frozenList(frozen)
       : empty('Nothing is frozen', 'To freeze a file or directory, open it under Files.')),
   ];
