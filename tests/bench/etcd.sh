@@ -39,21 +39,32 @@ etcd_start_empty() {
 	cluster up 3 || die 'govfs does not come up'
 }
 
-# The loads of the gateway that have a goal.  Each round adds 20,000 keys, numbered after
-# those of the "etcd" part, and overwrites the first 10,000 keys.  Both systems start empty after
-# every five rounds: otherwise, more rounds would measure a larger database.
+etcd_create() { # FIGURE FIRST KEYS KEYS_PER_TRANSACTION
+	sync -f "$tmp"
+	cpu_per_item "$column" "$1" "$3" client etcd3 create "${@:2}" "${to[@]}"
+}
+
+# The loads of the gateway that have a goal.  Each round adds 20,000 keys in transactions of 100 and
+# 3,000 singly, numbered after those of the "etcd" part, and overwrites the first 10,000 keys.
+# govfs also gets 3,000 files through its mounts.  Both systems start empty after every five
+# rounds: otherwise, more rounds would measure a larger database.
 etcd_write_round() { # ROUND
-	local column leads to server_pids n_keys=20000 age=$((($1 - 1) % 5))
-	local first=$((${ETCD_KEYS:-100000} + age * n_keys))
+	local column leads to server_pids n_keys=20000 n_single=3000 age=$((($1 - 1) % 5))
+	local first=$((${ETCD_KEYS:-100000} + age * (n_keys + n_single)))
 	[ -n "$peers" ] || die "this part needs etcd's client; run examples/deps bench"
 	((age > 0 || $1 == 1)) || etcd_start_empty
 	for column in $(shuf -e govfs etcd); do
 		etcd_select
 		((age > 0)) || client etcd3 populate 0 10000 "${to[@]}" ||
 		    die "$column: cannot create the keys"
-		sync -f "$tmp"
-		cpu_per_item "$column" keys_create $n_keys \
-		    client etcd3 populate $first $n_keys "${to[@]}"
+		etcd_create keys_create $first $n_keys 100
+		etcd_create keys_single $((first + n_keys)) $n_single 1
+		if [ "$column" = govfs ]; then
+			shared "config/new$1"
+			sync -f "$tmp"
+			cpu_per_item govfs keys_files $n_single \
+			    "${user_bench[@]}" fill $n_single "$tmp"/g/{1,2,3}/gov/config/"new$1"
+		fi
 		load "$column" keys_put64 client etcd3 overwrite "$each" 64 64 "${to[@]}"
 		load "$column" keys_put client etcd3 overwrite "$each" 64 3 "${to[@]}"
 	done
@@ -75,7 +86,8 @@ steady_gateway_up() {
 }
 
 steady_gateway() { # FIGURE LOAD CONNECTIONS
-	load govfs "gateway_$1" client etcd3 "$2" "$each" 64 "$3" "${gateways[@]}"
+	server_pids=$(cat "$tmp"/gateway/?/{pid,etcd.pid}) \
+	    load govfs "gateway_$1" client etcd3 "$2" "$each" 64 "$3" "${gateways[@]}"
 }
 
 etcd_round() { # ROUND

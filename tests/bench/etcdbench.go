@@ -4,7 +4,7 @@
 //	etcdbench put SECONDS CLIENTS CONNS      ENDPOINT...
 //	etcdbench shared|watched ...             the same, at random on 1,000 keys
 //	etcdbench get SECONDS linear|serial      ENDPOINT
-//	etcdbench wake SECONDS                   FROM TO
+//	etcdbench wake SAMPLES                   FROM TO
 //	etcdbench fleet SECONDS RATE WATCHERS    ENDPOINT...
 //	etcdbench agent FILE                     ENDPOINT
 //	etcdbench feed SECONDS RATE FD           ENDPOINT
@@ -55,7 +55,7 @@ func main() {
 	case "get":
 		get(seconds(args[0]), args[1] == "serial", args[2])
 	case "wake":
-		wake(seconds(args[0]), args[1], args[2])
+		wake(number(args[0]), args[1], args[2])
 	case "fleet":
 		fleet(seconds(args[0]), number(args[1]), number(args[2]), args[3:])
 	case "agent":
@@ -69,7 +69,10 @@ func main() {
 	case "keep":
 		keep(seconds(args[0]), number(args[1]), args[2:])
 	case "populate":
-		populate(atLeast(0, args[0]), number(args[1]), args[2:])
+		populate(atLeast(0, args[0]), number(args[1]), 100, args[2:])
+	case "create":
+		took := populate(atLeast(0, args[0]), number(args[1]), number(args[2]), args[3:])
+		fmt.Printf("created %.0f\n", float64(number(args[1]))/took.Seconds())
 	case "overwrite", "swap", "read", "list", "fanout":
 		storedLoad(os.Args[1], args)
 	default:
@@ -246,14 +249,13 @@ func get(d time.Duration, serial bool, endpoint string) {
 }
 
 // wake: from the begin of a put to its event at a watcher on another node.
-func wake(d time.Duration, from, to string) {
+func wake(samples int, from, to string) {
 	writer, reader := connect(from), connect(to)
 	events := reader.Watch(context.Background(), "bench/wake",
 		clientv3.WithCreatedNotify())
 	<-events
 	var took []time.Duration
-	end := time.Now().Add(d)
-	for n := 1; time.Now().Before(end); n++ {
+	for n := 1; n <= samples; n++ {
 		woken := make(chan time.Time, 1)
 		go func() {
 			<-events

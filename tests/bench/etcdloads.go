@@ -1,6 +1,7 @@
 // The loads of etcd.sh, which are part of etcdbench:
 //
 //	etcdbench populate FIRST KEYS ENDPOINT...
+//	etcdbench create FIRST KEYS KEYS_PER_TXN ENDPOINT...     also prints the keys per second
 //	etcdbench overwrite|swap|read|list|fanout SECONDS CLIENTS CONNS ENDPOINT...
 //
 // The keys are in groups of 10,000, and the loads use the first group.
@@ -13,12 +14,12 @@ import (
 	"math/rand"
 	"strconv"
 	"sync"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 const groupSize = 10000
-const txnSize = 100
 const nWatchers = 1000
 
 type request func(c *clientv3.Client, client, n int) error
@@ -35,10 +36,11 @@ func connectAll(n int, endpoints []string) (conns []*clientv3.Client) {
 }
 
 // populate creates the keys from number first on, txnSize of them in each transaction.
-func populate(first, n int, endpoints []string) {
+func populate(first, n, txnSize int, endpoints []string) time.Duration {
 	const nWorkers = 16
 	var done sync.WaitGroup
 	conns := connectAll(len(endpoints), endpoints)
+	began := time.Now()
 	for w := 0; w < nWorkers; w++ {
 		done.Add(1)
 		go func(w int) {
@@ -56,12 +58,14 @@ func populate(first, n int, endpoints []string) {
 		}(w)
 	}
 	done.Wait()
+	took := time.Since(began)
 	// A linearizable read waits until its server has applied all of them.
 	for _, c := range conns {
 		if _, err := c.Get(background, storedKey(first)); err != nil {
 			die(err)
 		}
 	}
+	return took
 }
 
 func overwrite(c *clientv3.Client, client, n int) error {

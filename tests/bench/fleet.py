@@ -13,6 +13,7 @@ that of the servers and their helpers, not of the clients.  Per write, it exclud
 
 FLEET_HOSTS (default: 3 30 100), FLEET_RATE (10 writes per second), FLEET_SECONDS (3 for each
 round), ROUNDS (3), FLEET_HISTORY_MIB (8; govfs has that much history before it is measured).
+SKIP=reloaders omits the cost of `gov reload`.
 """
 import contextlib
 import glob
@@ -34,6 +35,7 @@ RATE = os.environ.get('FLEET_RATE', '10')
 SECONDS = os.environ.get('FLEET_SECONDS', '3')
 ROUNDS = int(os.environ.get('ROUNDS') or 3)
 HISTORY_MIB = int(os.environ.get('FLEET_HISTORY_MIB', '8'))
+SKIP = os.environ.get('SKIP', '').split()
 VOTERS = 3
 PAUSE_SECONDS = 0.25
 AGENT_START_SECONDS = 120
@@ -125,25 +127,35 @@ def error_of(logs: list[float]) -> float:
     return 2 * statistics.stdev(logs) / math.sqrt(len(logs)) if len(logs) > 1 else 0.0
 
 
-def measure(command, find_servers, pass_fds=()):
+def record(prefix: str, column: str, number: int, figures: dict[str, float]) -> None:
+    """Appends one round's figures to the file FIGURES, as tests/bench/run does."""
+    with open(os.environ.get('FIGURES') or os.devnull, 'a') as file:
+        for name, value in figures.items():
+            print(f'{prefix}_{name}', column, value, number, file=file)
+
+
+def measure(column, size, command, find_servers, pass_fds=()):
     rounds = []
     with start_load(command, pass_fds) as load:
         read_figures(load)
         servers = find_servers()
         os.sync()  # or writes to pages that the set-up has left dirty would not count
-        idle = idle_use(servers)
+        idle_rounds = [idle_use(servers) for _ in range(ROUNDS)]
+        idle = [statistics.mean(server) for server in zip(*idle_rounds)]
         all_rounds = Meter(servers)
-        for _ in range(ROUNDS):
+        for number, idle_round in enumerate(idle_rounds, 1):
             meter = Meter(servers)
             print(file=load.stdin, flush=True)
             got = read_figures(load)
             rounds.append({'last_ms': got['p50'] / 1e3, 'rate': got['writes'] / float(SECONDS),
-                           **summary('write', meter.per_event(got['writes'], idle))})
+                           **summary('write', meter.per_event(got['writes'], idle)),
+                           **summary('idle', idle_round),
+                           **summary('mib', [memory_mib(pids) for pids in servers])})
+            record(f'fleet{size}', column, number, rounds[-1])
         logs = [math.log(one['last_ms']) for one in rounds]
-        return {**medians(rounds), **summary('idle', idle),
+        return {**medians(rounds),
                 'last_mean': math.exp(statistics.mean(logs)), 'last_error': error_of(logs),
-                **summary('disk', all_rounds.disk_kib_per_second()),
-                **summary('mib', [memory_mib(pids) for pids in servers])}
+                **summary('disk', all_rounds.disk_kib_per_second())}
 
 
 class Fleet:
@@ -252,13 +264,15 @@ class Fleet:
     def measure(self, size):
         self.grow(size)
         self.sync()
-        return {**measure([GOVBENCH, 'fleet', SECONDS, RATE, *self.directories()], self.servers),
-                **self.measure_reloaders()}
+        figures = measure('govfs', size, [GOVBENCH, 'fleet', SECONDS, RATE, *self.directories()],
+                          self.servers)
+        return figures if 'reloaders' in SKIP else {**figures, **self.measure_reloaders()}
 
 
 def measure_etcd(directory, servers, size):
     pids, endpoints = zip(*(server.split('=') for server in servers))
-    return measure([HERE + '/peers', directory, 'etcdbench', 'fleet', SECONDS, RATE, str(size),
+    return measure('etcd', size,
+                   [HERE + '/peers', directory, 'etcdbench', 'fleet', SECONDS, RATE, str(size),
                     *endpoints], lambda: [[int(pid)] for pid in pids])
 
 
@@ -284,7 +298,7 @@ def measure_etcd_agents(directory: str, servers: tuple[str, ...], size: int) -> 
         agents = [start_agent(stack, directory, host, endpoints[i % len(endpoints)])
                   for i, host in enumerate(hosts)]
         # If an agent dies, the readers' time limit ends the load.
-        limit = str(int((ROUNDS + 1) * float(SECONDS)) + AGENT_START_SECONDS)
+        limit = str(int(2 * ROUNDS * float(SECONDS)) + AGENT_START_SECONDS)
         readers = stack.enter_context(subprocess.Popen(
             [GOVBENCH, 'follow', limit, *(f'{directory}/{host}' for host in hosts)],
             stdout=subprocess.PIPE))
@@ -292,7 +306,8 @@ def measure_etcd_agents(directory: str, servers: tuple[str, ...], size: int) -> 
         all_have_read = readers.stdout.fileno()
         if not os.read(all_have_read, 1):
             sys.exit("fleet: the readers of the agents' files did not start")
-        return measure([HERE + '/peers', directory, 'etcdbench', 'feed', SECONDS, RATE,
+        return measure('agents', size,
+                       [HERE + '/peers', directory, 'etcdbench', 'feed', SECONDS, RATE,
                         str(all_have_read), endpoints[0]],
                        lambda: [[int(pid)] for pid in (*pids, *agents)], (all_have_read,))
 

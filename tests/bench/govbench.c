@@ -9,13 +9,15 @@
  *   govbench disk-beside PAUSE_MS DIR     the same, of raw writes like those of `disk`
  *   govbench read SECONDS DIR             open+read+close, then stat
  *   govbench sync-read SECONDS DIR        a barrier before each reading
- *   govbench wake SECONDS FROM TO         a put in FROM wakes inotify on TO
+ *   govbench wake SAMPLES FROM TO         a put in FROM wakes inotify on TO
  *   govbench fleet SECONDS RATE DIR...    paced puts in the first DIR, until a watcher on each
  *                                         has read them; a round for each line of input
  *   govbench follow SECONDS DIR...        only those watchers, on files that others replace by
  *                                         rename; prints a byte whenever all have read a change
+ *   govbench flock|fcntl SECONDS DIR      lock and unlock an open file that nobody else wants
+ *   govbench open-flock SECONDS DIR       open, lock, unlock and close that file
  *   govbench gap SECONDS DIR              the longest time without a put
- *   govbench fill FILES DIR...            make files of 256 B
+ *   govbench fill FILES DIR...            make files of 256 B; "created" is their number per second
  *   govbench keep SECONDS FILES DIR...    files that are refreshed in time
  *   govbench keep-spread ...              the same; no two clients wake together
  *   govbench disk SECONDS WRITERS DIR     4 KiB overwritten durably, raw
@@ -40,6 +42,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -423,6 +426,46 @@ fill_call(unsigned client, uint64_t n)
 	return 0;
 }
 
+/* ---- locks ---- */
+
+static int
+lock_prepare(unsigned client, const char *dir)
+{
+	int err = put_prepare(client, dir);
+
+	if (err != 0)
+		return err;
+	file = open(path, O_RDWR | O_CLOEXEC);
+	return file < 0 ? -errno : 0;
+}
+
+static int
+flock_call(unsigned client, uint64_t n)
+{
+	return flock(file, LOCK_EX) < 0 || flock(file, LOCK_UN) < 0 ? -errno : 0;
+}
+
+static int
+fcntl_call(unsigned client, uint64_t n)
+{
+	struct flock lock = { .l_type = F_WRLCK }, unlock = { .l_type = F_UNLCK };
+
+	return fcntl(file, F_SETLKW, &lock) < 0 || fcntl(file, F_SETLK, &unlock) < 0 ? -errno : 0;
+}
+
+static int
+open_flock_call(unsigned client, uint64_t n)
+{
+	int err;
+
+	file = open(path, O_RDWR | O_CLOEXEC);
+	if (file < 0)
+		return -errno;
+	err = flock_call(client, n);
+	close(file);
+	return err;
+}
+
 /* ---- keep ---- */
 
 static char ready_line[32];
@@ -614,10 +657,9 @@ wake_wait(int in)
 
 /* From the begin of a change on FROM to its event, read on TO. */
 static void
-bench_wake(double seconds, const char *from, const char *to)
+bench_wake(uint64_t samples, const char *from, const char *to)
 {
 	struct client *c = share(sizeof(*c));
-	uint64_t start, end;
 	int pipes[2], err;
 	pid_t pid;
 
@@ -633,8 +675,9 @@ bench_wake(double seconds, const char *from, const char *to)
 		wake_watcher(to, pipes[1]);
 	close(pipes[1]);
 	wake_wait(pipes[0]);
-	end = now_ns() + (uint64_t)(seconds * 1e9);
-	for (uint64_t n = 1; (start = now_ns()) < end; n++) {
+	for (uint64_t n = 1; n <= samples; n++) {
+		const uint64_t start = now_ns();
+
 		err = put(0, 0, n);
 		if (err != 0)
 			die("%s: %s", path, strerror(-err));
@@ -902,12 +945,23 @@ main(int argc, char **argv)
 	} else if (strcmp(what, "disk-append") == 0) {
 		load.prepare = append_prepare;
 		load.call = append_call;
+	} else if (strcmp(what, "flock") == 0 || strcmp(what, "fcntl") == 0) {
+		load.prepare = lock_prepare;
+		load.call = strcmp(what, "flock") == 0 ? flock_call : fcntl_call;
+	} else if (strcmp(what, "open-flock") == 0) {
+		load.prepare = put_prepare;
+		load.call = open_flock_call;
 	} else if (strcmp(what, "fill") == 0) {
+		const uint64_t began_ns = now_ns();
+
 		n_fill = (unsigned)load.seconds;
 		n_fillers = load.n_clients = 16;
 		load.seconds = 0.01;
 		load.prepare = fill_prepare;
 		load.call = fill_call;
+		load_run(&load);
+		printf("created %.0f\n", n_fill * 1e9 / (double)(shared->begin_ns - began_ns));
+		return 0;
 	} else if (strcmp(what, "read") == 0) {
 		bench_read(load.seconds, load.dirs[0]);
 		return 0;
@@ -923,7 +977,7 @@ main(int argc, char **argv)
 		bench_gap(load.seconds, load.dirs[0]);
 		return 0;
 	} else if (strcmp(what, "wake") == 0 && load.n_dirs == 2) {
-		bench_wake(load.seconds, load.dirs[0], load.dirs[1]);
+		bench_wake((uint64_t)load.seconds, load.dirs[0], load.dirs[1]);
 		return 0;
 	} else {
 		die("%s: not like this", what);

@@ -9,8 +9,9 @@ The two builds take turns, and the one that goes first alternates.  A ratio is t
 of the rounds' ratios, this build to the other, with two standard errors.  A row about
 the longest or largest value shows the maximum of the rounds; the others show the median.
 
-PARTS (default: fresh full latency etcd observer), ROUNDS (8), SECONDS_EACH (2), HISTORY_MIB (32,
-the budget), OBSERVERS (4), PACED_SECONDS (8 for each round of the observers), BENCH_DIR (/var/tmp).
+PARTS (default: fresh full latency locks etcd observer), ROUNDS (8), SECONDS_EACH (2), HISTORY_MIB
+(32, the budget), OBSERVERS (4), PACED_SECONDS (8 for each round of the observers), BENCH_DIR
+(/var/tmp).
 With MAX_ROUNDS, a comparison continues after ROUNDS until its errors are within 5%, but starts no
 extra round after it has run for MAX_SECONDS.
 The part "etcd" needs etcd's client: run `examples/deps bench`.
@@ -18,6 +19,7 @@ The part "etcd" needs etcd's client: run `examples/deps bench`.
 import collections
 import concurrent.futures
 import contextlib
+import itertools
 import math
 import os
 import shutil
@@ -33,7 +35,7 @@ import fleet
 from fleet import Fleet, Meter
 
 SOURCE = os.path.realpath(fleet.HERE + '/../..')
-PARTS = (os.environ.get('PARTS') or 'fresh full latency etcd observer').split()
+PARTS = (os.environ.get('PARTS') or 'fresh full latency locks etcd observer').split()
 ROUNDS = int(os.environ.get('ROUNDS') or 8)
 MAX_ROUNDS = max(ROUNDS, int(os.environ.get('MAX_ROUNDS') or 0))
 MAX_SECONDS = float(os.environ.get('MAX_SECONDS') or math.inf)
@@ -188,6 +190,20 @@ def compare_latency(top: str, builds: list[str], stack: contextlib.ExitStack) ->
     compare(one_client)
 
 
+def compare_locks(top: str, builds: list[str], stack: contextlib.ExitStack) -> None:
+    def lock_and_unlock(side: int) -> Figures:
+        follower = clusters[side].directories()[0]
+        got = {load: run_load(fleet.GOVBENCH, load, SECONDS, follower)['p50']
+               for load in ('flock', 'fcntl', 'open-flock')}
+        fleet.record('locks', ('previous', 'govfs')[side], next(numbers[side]), got)
+        return {f'Lock and unlock at a follower, {load}: median latency (µs)': latency
+                for load, latency in got.items()}
+
+    numbers = [itertools.count(1) for _ in builds]
+    clusters = [stack.enter_context(running_cluster(top, build)) for build in builds]
+    compare(lock_and_unlock)
+
+
 def compare_etcd(top: str, builds: list[str], stack: contextlib.ExitStack) -> None:
     def puts(side: int, connections: str) -> Figures:
         return clusters[side].throughput(
@@ -280,7 +296,7 @@ def print_heading(builds: list[str]) -> None:
 
 def main(args: list[str]) -> None:
     parts = {'fresh': compare_fresh, 'full': compare_full, 'latency': compare_latency,
-             'etcd': compare_etcd, 'observer': compare_observers}
+             'locks': compare_locks, 'etcd': compare_etcd, 'observer': compare_observers}
     if len(args) > 1 or any(arg.startswith('-') for arg in args) or not set(PARTS) <= set(parts):
         sys.exit(__doc__)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit('releases: terminated'))

@@ -2,8 +2,8 @@
 # servers.sh: groups of etcd and ZooKeeper on this machine, for run and growth.
 #
 # A group is named by its program and its size: etcd3, zk1.  Its servers are numbered
-# from 1, write below $tmp, and have their programs from tests/bench/peers.  As
-# packaged, and with default durability: each write is on a majority's disks.
+# from 1, write below $tmp, and have their programs from tests/bench/peers.  They
+# use the default durability: each write is on a majority's disks.
 
 : "${src:?}" "${tmp=}"
 declare -A at server # endpoints of a group; a server's process: server[etcd3.1]
@@ -28,7 +28,7 @@ etcd_conf() { # GROUP CLIENT-PORTS
 	i=0
 	for port; do
 		i=$((i + 1))
-		printf '%s\n' etcd --name "e$i" --data-dir "$group/$i/data" \
+		printf '%s\n' bench-etcd --name "e$i" --data-dir "$group/$i/data" \
 		    --listen-client-urls "http://127.0.0.1:$port" \
 		    --advertise-client-urls "http://127.0.0.1:$port" \
 		    --listen-peer-urls "${peer[i]}" \
@@ -86,6 +86,15 @@ group_pids() { # GROUP
 
 # The loads of etcdbench.go and zkbench.c: client GROUP LOAD...
 client() { timeout 60 "$src/tests/bench/peers" "$tmp" "${1%[0-9]}bench" "${@:2}"; }
+
+peer_version() { # etcd | zk
+	# shellcheck disable=SC2016
+	case $1 in
+	etcd) "$src/tests/bench/peers" "$tmp" bench-etcd --version | sed -n 's/^etcd Version:/etcd/p' ;;
+	zk) "$src/tests/bench/peers" "$tmp" dpkg-query -W -f 'ZooKeeper ${source:Upstream-Version}' \
+	    libzookeeper-java ;;
+	esac
+}
 
 leader() { # GROUP: the number of who leads, once somebody does
 	local i

@@ -10,17 +10,41 @@ rounds() { # GOVFS,ETCD...
 		printf 'put_rate %s %s %s\n' govfs "${pair%,*}" $((++round)) etcd "${pair#*,}" $round
 	done | grep -v failed > "$tmp/figures"
 }
-table() { awk "$@" -f "$GOV_SRC/tests/bench/table.awk" "$tmp/rows" "$tmp/figures"; }
+table() { awk "$@" -f "$GOV_SRC/tests/bench/figures.awk" -f "$GOV_SRC/tests/bench/table.awk" \
+    "$tmp/rows" "$tmp/figures"; }
 is_precise() { table -v check=1 > "$tmp/uncertain"; }
 
 rounds 200,100 20,10 failed,1 600,300
 like "$(table)" '* 2.00 +-0% *yes, 2.00' 'only the loads of one round are compared'
 ok 'such a ratio needs no more rounds' is_precise
-# The logarithms are 0 and ln 4, so the standard error is ln 2.
+# The logarithms are 0 and ln 4, so the standard error is ln 2.  Student's t is 12.71.
 rounds 100,100 400,100
-like "$(table)" '* 2.00 +-139% *MAX_ROUNDS*' 'a ratio is the geometric mean, with two standard errors'
+like "$(table)" '* equal 2.00 +-881% *MAX_ROUNDS*' 'a ratio is the geometric mean, with a 95% error'
 nok 'a large error asks for more rounds' is_precise
 like "$(< "$tmp/uncertain")" $'put_rate govfs\nput_rate etcd' 'and names the loads to repeat'
 rounds 300,100
 like "$(table)" '* 3.00  *' 'one round has no error'
+
+markdown() { # TEMPLATE_LINE
+	awk -f "$GOV_SRC/tests/bench/figures.awk" -f "$GOV_SRC/tests/bench/markdown.awk" \
+	    <(echo "$1") "$tmp/figures"
+}
+# govfs's logarithms have the standard deviation ln 1.1, and 4.30 * ln 1.1 / sqrt 3 is 0.24.
+rounds 10000,5000 11000,5000 12100,5000
+is "$(markdown '| {govfs put_rate} | {etcd put_rate} |')" '| 11,000 ±24% | 5,000 ±0% |' \
+    'each published figure has its error'
+is "$(markdown '{govfs put_rate > etcd put_rate}')" 'better (2.20 ±24%)' 'a higher rate is better'
+is "$(markdown '{govfs put_rate < etcd put_rate}')" 'worse (2.20 ±24%)' 'a higher cost is worse'
+rounds 1000,1000 1100,1000 1210,1000
+is "$(markdown '{govfs put_rate > etcd put_rate}')" 'equal (1.10 ±24%)' \
+    'a difference within the error is equal'
+is "$(markdown '{zk put_rate}, {govfs put_rate > zk put_rate}')" 'not measured, not measured' \
+    'a missing figure is named'
+printf 'other_rate etcd %s\n' '3000 1' '3000 2' >> "$tmp/figures"
+is "$(markdown '{etcd put_rate,other_rate >}')" '3,000 ±0%' 'a peer gets the best of its settings'
+rounds 300,100
+is "$(markdown '{govfs put_rate > etcd put_rate}')" 'unknown (3.00, one round)' \
+    'one round decides nothing'
+echo 'put_errors govfs 7 1' >> "$tmp/figures"
+like "$(markdown '{govfs put_rate}')" '*WARNING: put_errors govfs*' 'failed calls are reported'
 done_testing

@@ -6,7 +6,7 @@
  *   zkbench create|read ...                the same: new nodes, or their own one
  *   zkbench shared ...                     the same: puts, at random on 1,000 nodes
  *   zkbench get SECONDS linear|serial      ENDPOINT
- *   zkbench wake SECONDS                   FROM TO
+ *   zkbench wake SAMPLES                   FROM TO
  *   zkbench gap SECONDS                    ENDPOINT
  *   zkbench fill KEYS                      ENDPOINT...
  *   zkbench keep SECONDS KEYS              ENDPOINT...
@@ -285,14 +285,14 @@ woken(zhandle_t *zh, int type, int state, const char *path, void *arg)
 }
 
 static void
-wake(double seconds, const char *from, const char *to)
+wake(uint64_t samples, const char *from, const char *to)
 {
 	zhandle_t *reader = connected(to);
 	struct client *c = load.clients;
-	uint64_t start, end = now_ns() + (uint64_t)(seconds * 1e9);
+	uint64_t start, began = now_ns();
 
 	client_add(connected(from));
-	for (uint64_t n = 1; (start = now_ns()) < end; n++) {
+	for (uint64_t n = 1; n <= samples; n++) {
 		char value[VALUE_LEN];
 		int len = sizeof(value);
 
@@ -302,7 +302,7 @@ wake(double seconds, const char *from, const char *to)
 		sem_wait(&told);
 		sample(c, told_ns - start);
 	}
-	report(seconds);
+	report((double)(now_ns() - began) / 1e9);
 }
 
 /* The longest time without a successful put. */
@@ -436,7 +436,7 @@ main(int argc, char **argv)
 		client_add(connected(argv[4]));
 		run(number, strcmp(argv[3], "linear") == 0 ? get_linear : get);
 	} else if (strcmp(what, "wake") == 0 && argc == 5) {
-		wake(number, argv[3], argv[4]);
+		wake((uint64_t)number, argv[3], argv[4]);
 	} else if (strcmp(what, "gap") == 0 && argc == 4) {
 		gap(number, argv[3]);
 	} else if (strcmp(what, "fill") == 0 && argc > 3) {
