@@ -39,8 +39,7 @@ outcome() {
 	wait_for 9 inside "case \$(systemctl is-active ${1:-haproxy}) in
 	    active) echo up ;; failed | inactive) echo down ;; *) false ;; esac"
 }
-# The workaround of docs/known-faults.md.
-start_with_current() { follow known-faults.md 'Start a service with the current files'; }
+start_with_current() { follow services.md 'Start a service with the current files'; }
 
 container_boot
 # On a busy machine, five starts take longer than the default interval.

@@ -28,13 +28,13 @@ loaded
 quietly 'systemctl stop govfs-reload@haproxy'
 commit 2
 reboot_with 1
-known_fault 100 "$(outcome)" down up 'a bad commit during the downtime leaves the accepted files'
+known_fault 99 "$(outcome)" down up 'a bad commit during the downtime leaves the accepted files'
 roll_back
 
 refuse 2
 reboot_with 9
 wait_for 9 has_found_stopped
 quietly 'ip address add 10.9.0.1/32 dev lo'
-known_fault 101 "$(starts)" fails starts 'the service starts once its late address is there'
+known_fault 99 "$(starts)" fails starts 'the service starts once its late address is there'
 roll_back
 done_testing

@@ -21,7 +21,7 @@ quietly 'systemctl disable govfs-reload@haproxy'
 reboot_with 2
 wait_for 9 quietly 'systemctl is-failed haproxy'
 quietly 'systemctl start govfs-reload@haproxy'
-known_fault 104 "$(outcome)" down up \
+known_fault 99 "$(outcome)" down up \
     "the service comes up if the boot ends before the reloader's first attempt"
 recovers 2
 
@@ -30,7 +30,7 @@ enable_unit vip.service '[Unit]' {Requires,After}=haproxy.service '[Service]' 'E
 refuse 3
 reboot_with 3
 serves 3
-known_fault 105 "$(outcome vip)" down up 'a unit that requires the service comes up too'
+known_fault 99 "$(outcome vip)" down up 'a unit that requires the service comes up too'
 ok 'the workaround: start that unit' quietly 'systemctl start vip'
 
 # stop_after_failed_boot VERSION COMMAND
@@ -43,7 +43,7 @@ stop_after_failed_boot() {
 quietly 'systemctl disable vip govfs-reload@haproxy'
 stop_after_failed_boot 4 'systemctl stop haproxy'
 poll_for 6 quietly 'systemctl is-active haproxy'
-known_fault 106 "$(outcome)" up down 'a unit that the operator has stopped stays stopped'
+known_fault 99 "$(outcome)" up down 'a unit that the operator has stopped stays stopped'
 stop_after_failed_boot 5 'systemctl stop haproxy; systemctl reset-failed haproxy'
 is "$(outcome)" down 'the workaround: also reset the failure'
 quietly 'systemctl enable govfs-reload@haproxy'
@@ -56,7 +56,7 @@ unit govfs-reload@.service.d/late.conf '[Service]' \
     "ExecStartPre=sh -c 'until test -e /run/failed; do sleep 0.1; done'"
 unit haproxy.service.d/mark.conf '[Service]' 'ExecStopPost=touch /run/failed'
 reboot_with 6
-known_fault 102 "$(outcome)" down up \
+known_fault 99 "$(outcome)" down up \
     'a service that fails with status 255 comes up'
 recovers 6
 quietly 'rm -r /etc/systemd/system/govfs-reload@.service.d'
@@ -68,7 +68,7 @@ wait_for 9 quietly 'grep 10.9.0.7 /var/lib/lb/gov/haproxy.cfg'
 wait_for 9 has_found_stopped
 quietly 'touch /run/fail'
 wait_for 9 quietly 'test -e /run/failed'
-known_fault 103 "$(outcome)" down up \
+known_fault 99 "$(outcome)" down up \
     'a service that fails after the boot has ended comes up'
 recovers 7
 done_testing

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# T7: a large file leaves the leader through an uplink that has just slowed to 128 kbit/s.
+# T7, docs/limits.md: a large file leaves the leader just after its uplink has slowed to
+# 128 kbit/s.
 # shellcheck disable=SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/wan.sh"
@@ -20,7 +21,7 @@ wait_for 30 is_decided
 wan 0
 sessions=kept
 ! has_lost_session || sessions=lost
-known_fault 20 $sessions lost kept 'T7: every voter keeps its session'
+is $sessions lost 'the limit: a healthy voter loses its session'
 
 cluster ready 90
 make_leader 2
@@ -36,7 +37,7 @@ received() { ip -n "$NET-1" -s -j link show wan1 | jq '.[0].stats64.rx.bytes'; }
 wan 10 0.128
 before=$(received)
 gov put "$(host 2)/config/large" < "$tmp/large"
-# The file may never arrive at this speed (known fault 116).
+# The file may never arrive at this speed (limit_slow_observer_long.t).
 is_over() { (($(received) - before > 900000)) || grep -qx lost "$(host 2)/nodes/h1/state"; }
 wait_for 30 is_over
 wan 0

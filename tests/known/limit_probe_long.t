@@ -25,7 +25,7 @@ cluster ready 90
 cat "$there/.gov/locks/config/lock" &> /dev/null
 is "$(take_job)" removed 'the workaround: a monitor that reads .gov/locks fences nobody'
 flock -sn "$there/config/lock" true
-known_fault 95 "$(take_job)" 'Stale file handle' removed 'a probe does not fence the worker'
+is "$(take_job)" 'Stale file handle' 'CAVEATS in gov-lock(1): a probe fences the worker'
 { exec 9<&-; } 2> /dev/null
 exec 9< "$here/config/lock" && flock 9
 is "$(take_job)" removed 'the workaround: reopen and lock again'

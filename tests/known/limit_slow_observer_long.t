@@ -29,7 +29,7 @@ for _ in 1 2 3 4 5 6; do
 done
 file=missing
 ! has_arrived || file=complete
-known_fault 116 $file missing complete 'a transfer continues after a gap'
+is $file missing 'the limit (docs/limits.md): each gap restarts the transfer'
 
 wan 10 0.128 # so that the file does not arrive during these checks
 has_alarm() { grep -q '^lagging: h1 ' <<< "$(gov health --mount "$(host "$1")")"; }

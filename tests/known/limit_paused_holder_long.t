@@ -27,7 +27,7 @@ cluster start $me
 is_writable() { gov status --json --state "$(state "$me")" | grep -q '"writable": *true'; }
 is_decided() { [ "$(registration 10s)" = expired ] || is_writable; }
 wait_for 9 is_decided
-known_fault 98 "$(registration 10s)" expired listed 'the other service stays registered'
+is "$(registration 10s)" expired "CAVEATS in gov-lock(1): the other service's file expires"
 wait_for 9 is_writable
 is "$(stat -c %i "$there/status/60s/a")" "$inode" 'the workaround: a TTL of twice session_ttl_ms'
 done_testing

@@ -17,7 +17,7 @@ repeat() {
 	"${join[@]}" &> "$tmp/out" && echo joined && return
 	grep -o 'gov invite' "$tmp/out" || cat "$tmp/out"
 }
-known_fault 78 "$(repeat)" 'gov invite' joined 'the same command completes the join'
+is "$(repeat)" 'gov invite' 'CAVEATS in gov-cluster(1): the same command needs a new token'
 join[2]=$(gov invite --role observer --state "$(state 1)" 2> /dev/null)
 is "$(repeat)" joined 'the workaround: a new token completes it'
 done_testing
