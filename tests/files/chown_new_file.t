@@ -25,6 +25,7 @@ save() {
 	    except OSError as e:
 	        print(errno.errorcode[e.errno], end=' ')
 	    os.getxattr(there, 'gov.sync')
+	    os.seteuid(0)
 	    try:
 	        with open(f'{there}/{name}') as f:
 	            print(f'{f.read()}/{os.stat(f.name).st_uid}:{os.stat(f.name).st_gid}')
@@ -40,7 +41,7 @@ save() {
 	f.write(first.encode())
 	os.seteuid(0); os.seteuid(int(changer))
 	report(os.chown, f.name, int(owner), int(group))
-	os.seteuid(0); os.seteuid(int(writer))
+	os.seteuid(int(writer))
 	report(finish, f)
 	PY
 }
@@ -52,6 +53,8 @@ gives 'ok /4702:4709 ok 2/4702:4709' 'also before the first write' c 4701 0 4702
 gives 'ok 1/4702:4701 ok 12/4702:4701' 'and below a validator' a.json 4701 0 4702 -1
 gives 'ok missing EINVAL missing' 'a writer whose part is rejected is told' \
     b.json 4701 0 4702 -1 '[' '2]'
+is "$(umask 077 && save c.json 4701 0 4702 -1 | xargs)" 'ok 1/4702:4701 EACCES 1/4702:4701' \
+    'so is one that may no longer read the validated file'
 
 text='is still part of the first commit'
 gives 'ok missing ok 12/4701:4701' "a chown that changes nothing $text" d 4701 0 4701 4701
