@@ -27,7 +27,7 @@ address() {
 	    '[Service]' Type=oneshot "ExecStart=ip address add 10.9.0.$1/32 dev lo"
 }
 reboot_with() { address "$1" && container_stop RTMIN+4 && container_boot; }
-# The report can keep an earlier failure's message (known fault 117), so this reads the log.
+# The log shows the current run only; the report can be that of an earlier one.
 has_found_stopped() {
 	quietly "run=\$(systemctl show --value -p InvocationID govfs-reload@haproxy)
 	    journalctl _SYSTEMD_INVOCATION_ID=\$run | grep 'service is stopped'"
