@@ -88,6 +88,6 @@ export function entryTable(page, entries) {
     ['Last change', (one) => lastChange(one, page.users), 'reason'],
     ['Size', (one) => (one.type === 'file' ? bytes(one.size) : '–'), 'number minor'],
     ['Revision', (one) => one.rev, 'number minor'],
-    ['Modified', (one) => (one.mtime_ns ? clock(one.mtime_ns / 1e6) : '–'), 'number'],
+    ['Modified', (one) => (one.mtime_ns ? clock(one.mtime_ns / 1e6) : '–'), 'number minor'],
   ], entries, keyOf)];
 }
