@@ -63,6 +63,17 @@ def test_other_names():
           {'moved': 'publish', 'linked': None, 'ttl': None, 'instance': None})
 
 
+def test_rollouts():
+    root.put('config/rolled/f', '1', message='first')
+    for route, options, want in ('abort', {}, 'first'), ('promote', {'full': True}, 'second'):
+        rollout = root.post('changes', message='second', rollout={'rings': 'all', 'manual': True},
+                            changes=[{'path': 'config/rolled/f', 'content': '2'}])['rollout']
+        check('an open rollout is no change yet', reasons(reader, 'config/rolled'), {'f': 'first'})
+        root.post(f'rollouts/{rollout}/{route}', **options)
+        check(f"the reason after a rollout's {route}", reasons(reader, 'config/rolled'),
+              {'f': want})
+
+
 def test_proposals():
     def found(api, path):
         return [sorted(entry['name'] for entry in one['entries']) if 'entries' in one else '?'
@@ -114,6 +125,7 @@ root = follow_link(LINK)
 member, reader = (with_token(name, account=name) for name in ('member', 'reader'))
 test_last_change()
 test_other_names()
+test_rollouts()
 test_proposals()
 test_locks()
 print('done')
