@@ -32,6 +32,8 @@ function flush(	text, head, f, name, item, key, n)
 	else {
 		key = "CONF " f[1]
 		gsub(/"/, "", f[5])
+		if (f[4] == "COMMAND" && f[2] !~ /command$/) # lists are parsed like commands
+			f[4] = "LIST"
 		item = ".It Ic " f[2] " No = Ar " (f[4] in syntax ? syntax[f[4]] : tolower(f[4]))
 		if (f[5] != "")
 			text = text ". Default: " f[5]

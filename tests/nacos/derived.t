@@ -18,7 +18,8 @@ for acl in u::rw,u:4003:r,g::-,o::- u::rw,g::r,o::-; do
 	is "$(beta secret)" true 'a beta release is published'
 	is "$(access "${file%db}%beta/127.0.0.1/db")" "$(access "$file")" "with the owner and $acl"
 done
-quiet gov freeze -m incident "$file" 2> /dev/null
+like "$(gov freeze -m incident "$file" 2>&1)" '*warning*Dubbo providers*' \
+    'a freeze of configurations warns about their writers, not about instances'
 like "$(beta changed)" '*frozen*' "the configuration's freeze refuses a beta release"
 like "$(v1 1 "$config&beta=true" -X DELETE)" '*frozen*' 'and its withdrawal'
 is "$(v1 1 "$config")" secret 'so the client sees no change'
