@@ -77,9 +77,12 @@ static void
 vote_work(struct worker *writer)
 {
 	struct wal *w = container_of(writer, struct wal, vote_writer);
+	const int64_t delay_ms = fault_get(FAULT_wal_sync_delay_ms);
 
 	w->vote_req->status = full_pwrite(w->vote_fd, w->vote_blocks, WAL_SLOT_WRITE_BYTES,
 	    w->vote_offset);
+	if (delay_ms > 0)
+		uv_sleep((unsigned)delay_ms);
 	while (!w->stopping && fault_get(FAULT_wal_vote_hold) != 0)
 		uv_sleep(10);
 	atomic_store(&w->in_vote_write, false);
