@@ -3,6 +3,7 @@
  */
 #include "config.h"
 
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include <assert.h>
@@ -96,6 +97,38 @@ raise_progress(struct host_row *h, uint64_t applied, uint64_t rev, uint64_t repl
 	h->replayed = replayed > h->replayed ? replayed : h->replayed;
 }
 
+/*
+ * When this process began to observe the silence of a host that is not up; 0: it has not begun.
+ * A new process has heard nobody, and an observer has only the opinion of its upstream host, which
+ * may be new too.  Neither proves a silence, so it is timed here, from a moment with a leader.
+ */
+static uint64_t
+silent_since_ns(struct survey *s, const struct host_row *h)
+{
+	struct silence *silence;
+
+	if (h->member == NULL)
+		return s->monitor->in_contact_ns;
+	if (h->member->heard_ns != 0)
+		return h->member->heard_ns;
+	silence = &s->monitor->silences[h->member - s->st.members];
+	if (silence->id != h->id && s->st.engine.leader != 0)
+		*silence = (struct silence){.id = h->id, .since_ns = s->now_ns};
+	return silence->id == h->id ? silence->since_ns : 0;
+}
+
+/* A report also ends a silence.  reported_ns is when the last one came, or 0. */
+static void
+track_silence(struct survey *s, struct host_row *h, uint64_t reported_ns)
+{
+	uint64_t since_ns;
+
+	if (h->up && h->member != NULL)
+		s->monitor->silences[h->member - s->st.members].id = 0;
+	if (!h->up && (since_ns = silent_since_ns(s, h)) != 0)
+		h->silent_ns = s->now_ns - MIN(MAX(since_ns, reported_ns), s->now_ns);
+}
+
 /* Of the group this host hears more often than reports come; an older release has none. */
 static void
 fill_host(struct survey *s, struct host_row *h)
@@ -119,6 +152,7 @@ fill_host(struct survey *s, struct host_row *h)
 	}
 	h->up = h->id == s->st.id || (h->member != NULL ? h->member->alive :
 	    strcmp(h->state, "online") == 0 || (r != NULL && strcmp(h->state, "left") != 0));
+	track_silence(s, h, r != NULL ? at_ns : 0);
 	if (h->known)
 		pace_behind(&s->monitor->pace, h->replayed, h->up ? at_ns : s->now_ns, &h->lag,
 		    &h->behind_ns);
@@ -161,6 +195,8 @@ take_survey(struct survey *s, struct monitor *m, bool is_partial)
 	*s = (struct survey){.monitor = m, .now_ns = clock_now_ns(), .is_partial = is_partial,
 	    .time_ns = engine_tree_time_ns(m->engine), .worked_ns = busy_worked_ns()};
 	status_take(&m->source, &s->st);
+	if (m->in_contact_ns == 0 && s->st.engine.leader != 0)
+		m->in_contact_ns = s->now_ns;
 	s->txn = store_begin(engine_store(m->engine), STORE_READ);
 	list_hosts(s);
 	for (unsigned i = 0; i < s->n_hosts; i++)
