@@ -25,6 +25,13 @@ known_fault 99 "$(outcome)" down up \
     "the service comes up if the boot ends before the reloader's first attempt"
 recovers 2
 
+# No reloader has replaced the accepted file, which govfs-render@ would keep.
+refuse 8
+reboot_with 8
+wait_for 9 quietly 'systemctl is-failed haproxy'
+ok 'the accepted file is still installed' quietly 'grep 10.9.0.2 /etc/haproxy/haproxy.cfg'
+recovers 8
+
 follow services.md 'Change several files together'
 enable_unit vip.service '[Unit]' {Requires,After}=haproxy.service '[Service]' 'ExecStart=sleep 999'
 refuse 3
@@ -47,7 +54,7 @@ known_fault 99 "$(outcome)" up down 'a unit that the operator has stopped stays 
 stop_after_failed_boot 5 'systemctl stop haproxy; systemctl reset-failed haproxy'
 is "$(outcome)" down 'the workaround: also reset the failure'
 quietly 'systemctl enable govfs-reload@haproxy'
-start_with_current
+recovers 5
 
 # The reloader starts after the failure, so that only the exit status decides.
 refuse 6
