@@ -62,6 +62,12 @@ disk_text(struct group *g)
 	struct statvfs fs = {0};
 	bool known = statvfs(g->conf.dir, &fs) == 0;
 
+	if (known && fs.f_files != 0 && fs.f_favail == 0) {
+		(void)snprintf(g->full, sizeof(g->full), "the disk is full, no inodes are free; "
+		    "this host resumes when files are deleted on the file system of %s",
+		    g->conf.dir);
+		return g->full;
+	}
 	if (g->disk.error == 0 || (known && fs.f_bavail * fs.f_frsize < FULL_BYTES)) {
 		(void)snprintf(g->full, sizeof(g->full), "the disk is full, %llu bytes are free; "
 		    "this host resumes when space is freed in %s",
