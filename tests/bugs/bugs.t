@@ -8,17 +8,21 @@
 # if the seed no longer finds it, the first BUG_SEEDS seeds are tried (0: none).  The seed must pass
 # without the patch, so an unrelated failure does not count.  "Options:" are for the simulator.
 # A patch may have several "Seed:" lines, each with more options, such as the number of voters.
-# A patch named upstream-* is for tests/sim/upstream.c; the others are for tests/sim/group.
+# A patch named upstream-* is for tests/sim/upstream.c, and one named locks-* for tests/sim/locks.
+# The others are for tests/sim/group.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need make patch
 make_tmp
 cd "$GOV_BUILD" || exit
-{ read -r compile && read -r link && read -r libraries; } < \
-    <(MAKEFLAGS='' make -s --no-print-directory print-sim-commands) ||
-    bail_out "make does not print the simulator's build commands"
+declare -A commands
+commands[group]=$(MAKEFLAGS='' make -s --no-print-directory print-sim-commands) &&
+    commands[locks]=$(MAKEFLAGS='' make -s --no-print-directory print-lock-sim-commands) ||
+    bail_out "make does not print the simulators' build commands"
+commands[upstream]=${commands[group]}
 
 build_with() { # PATCH
-	local file objects=''
+	local file compile link libraries objects=''
+	{ read -r compile && read -r link && read -r libraries; } <<< "${commands[$simulator]}"
 	rm -rf "$tmp/src"
 	while read -r file; do
 		[[ $file == src/*.c ]] && install -D -m 644 "$GOV_SRC/$file" "$tmp/$file" || return
@@ -61,6 +65,7 @@ find_bug() { # NAME SEED [OPTION...]
 test_bug() { # NAME
 	local patch=$GOV_SRC/tests/bugs/$1.patch seed more options simulator=group
 	[[ $1 != upstream-* ]] || simulator=upstream
+	[[ $1 != locks-* ]] || simulator=locks
 	read -ra options < <(sed -n 's/^Options: //p' "$patch")
 	if ! build_with "$patch" > "$tmp/output" 2>&1; then
 		result 1 "$1: the patch applies and builds"
