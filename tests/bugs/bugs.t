@@ -15,9 +15,9 @@ need make patch
 make_tmp
 cd "$GOV_BUILD" || exit
 declare -A commands
-commands[group]=$(MAKEFLAGS='' make -s --no-print-directory print-sim-commands) &&
-    commands[locks]=$(MAKEFLAGS='' make -s --no-print-directory print-lock-sim-commands) ||
-    bail_out "make does not print the simulators' build commands"
+print_commands() { MAKEFLAGS='' make -s --no-print-directory "$1"; }
+commands[group]=$(print_commands print-sim-commands) || bail_out 'make has failed'
+commands[locks]=$(print_commands print-lock-sim-commands) || bail_out 'make has failed'
 commands[upstream]=${commands[group]}
 
 build_with() { # PATCH
