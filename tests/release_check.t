@@ -1,0 +1,50 @@
+#!/usr/bin/env bash
+# tests/run release resumes, remembers a failure, and repeats only what a change can affect.  Its
+# stage `downgrade` gets four small tests here.
+. "${GOV_SRC:-$(dirname "$0")/..}/tests/lib.sh"
+need git prove python3
+[ "$(id -u)" = 0 ] || skip_all 'the release check needs root'
+make_tmp
+mkdir -p "$tmp"/{src/{tests/small,examples/portable,docs},tmp}
+cd "$tmp/src" || exit
+cp "$GOV_SRC"/tests/{run,one,inputs} tests
+for program in deps build portable/builder; do
+	install /dev/stdin examples/$program <<< '#!/bin/sh'
+done
+touch docs/{guide,other}.md source.c
+git init -q && git add tests/run
+
+add() { # NAME COMMAND
+	printf '#!/bin/sh\necho %s >> %s/ran\necho 1..1\n%s\n' "$1" "$tmp" "$2" > "tests/small/$1.t"
+	chmod +x "tests/small/$1.t"
+	echo "downgrade small/$1.t" >> tests/tiers
+}
+add passes 'echo ok 1 # see docs/'
+add fails "test -e $tmp/second && echo ok 1 || echo not ok 1"
+add reads '. tests/small/helper.sh'
+add waits "test -e $tmp/second || sleep 3000; echo ok 1"
+echo 'cat docs/guide.md && echo ok 1' > tests/small/helper.sh
+
+release() {
+	exec env -u GOV_RESULTS GOV_DEBIANS="$tmp/cache" TMPDIR="$tmp/tmp" GOV_JOBS=1 \
+	    tests/run release downgrade &> "$tmp/log" {tap_out}>&- {tap_err}>&-
+}
+outcome() {
+	: > "$tmp/ran"
+	(release)
+	echo "status $?, ran: $(xargs < "$tmp/ran")"
+}
+
+release &
+wait_for 10 grep -q waits "$tmp/ran"
+kill $! && wait $!
+touch "$tmp/second"
+is "$(outcome)" 'status 1, ran: waits' 'the next run resumes, and keeps the failure'
+is "$(tail -n 1 "$tmp/log")" '3 passed, 1 failed, 0 skipped' 'and counts the stored results'
+echo changed > docs/other.md
+is "$(outcome)" 'status 1, ran: ' 'a document that no test reads repeats nothing'
+echo changed > docs/guide.md
+is "$(outcome)" 'status 1, ran: reads' 'a changed document repeats the test that reads it'
+echo changed > source.c
+is "$(outcome)" 'status 0, ran: passes fails reads waits' 'a changed source repeats all tests'
+done_testing
