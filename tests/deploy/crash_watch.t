@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # After a crash of govfsd, an inotify watcher is silent, unless it has services.md's PartOf=.
-# shellcheck disable=SC2317
+# shellcheck disable=SC2016,SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/container.sh"
 need inotifywait

@@ -34,7 +34,7 @@ wait "$reader"
 dd if=/dev/zero of="$tmp/pipe" bs=1 oflag=nonblock 2> /dev/null
 ok 'writes work while the pipe is full' disable lost{1..20}.disabled
 ok 'so do reads' timeout -s KILL 20 cat "$web/.lost20.disabled"
-has_counted() { [ "$(metric 1 govfs_log_lines_dropped)" -ge $N ]; }
+has_counted() { [ "$(metric 1 govfs_log_lines_dropped)" -ge "$N" ]; }
 ok 'the metric counts the dropped lines' wait_for 1 has_counted
 
 start_reader
