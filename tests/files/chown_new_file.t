@@ -11,7 +11,8 @@ sync_host "$(host 2)"
 
 # save NAME WRITER CHANGER OWNER GROUP [FIRST SECOND]: the user WRITER writes FIRST, CHANGER calls
 # chown, and WRITER writes SECOND.  Prints the results of the chown and of the rest, each with what
-# another host then has.  User 4701 is also in group 4708.
+# another host then has.  User 4701 is also in group 4708.  If TOP is set, the chown first applies
+# to the directory.
 save() {
 	python3 - "$(host 1)/config/d" "$(host 2)/config/d" "$@" <<-'PY'
 	import errno, os, sys
@@ -40,6 +41,8 @@ save() {
 	f = open(f'{here}/{name}', 'wb', 0)
 	f.write(first.encode())
 	os.seteuid(0); os.seteuid(int(changer))
+	if os.getenv('TOP'):
+	    os.chown(here, int(owner), int(group))
 	report(os.chown, f.name, int(owner), int(group))
 	os.seteuid(int(writer))
 	report(finish, f)
@@ -61,4 +64,8 @@ gives 'ok missing ok 12/4701:4701' "a chown that changes nothing $text" d 4701 0
 gives 'ok missing ok 12/4701:4708' "root's change to a group of the writer $text" e 4701 0 -1 4708
 gives 'ok missing ok 12/4701:4708' "the writer's own change of group $text" f 4701 4701 -1 4708
 gives 'ok missing ok 12/4702:4709' "a chown of root's own new file $text" g 0 0 4702 4709
+chmod g+s "$(host 1)/config/d"
+TOP=1 gives 'ok missing ok [2]/4701:4709' "the new group of a setgid directory $text" \
+    h.json 4701 0 -1 4709 '[' '2]'
+gives 'ok 1/4701:4710 ok 12/4701:4710' 'but no other group' i 4701 0 -1 4710
 done_testing
