@@ -24,4 +24,6 @@ mv -b new f
 cp -l --remove-destination new f
 python3 -c 'import os; os.rename("f", "f~"); os.rename("new", "f")'
 END
+is "$(run_script '{ timeout 999 mv -b new f || { gov sync . > /dev/null; false; }; }' '[')" \
+    'refused [1]' 'a shell that is not the parent finds the old file after gov sync'
 done_testing
