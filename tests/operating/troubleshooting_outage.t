@@ -4,7 +4,7 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/operating/troubleshooting.sh"
 need_mounts
-need getfattr python3
+need getfattr inotifywait python3
 cluster_up 3
 exec > "$tmp/output"
 export GOV_STATE=$DIR/1/state
@@ -62,6 +62,20 @@ provoke 'a working directory in the old mount' touch new
 cd "$(host 1)/config" || exit
 ok 'it works after entering it again' touch new
 cd "$tmp" || exit
+
+entry 'A watcher gets no more events'
+watch() { # OUTPUT
+	inotifywait -m -e create "$(host 1)/config" &> "$1" {tap_out}>&- {tap_err}>&- &
+	wait_for 5 grep -qs established "$1"
+}
+watch "$tmp/old" && old=$!
+cluster kill 1 && cluster start 1 && cluster ready
+watch "$tmp/new" && new=$!
+wait_for 5 touch "$(host 1)/config/watched"
+ok 'a restarted watcher gets events' wait_for 5 grep -q 'CREATE watched' "$tmp/new"
+is "$(matching -v '[Ww]atches' < "$tmp/old")" '' 'one from before the crash gets nothing'
+ok 'but keeps running' kill "$old"
+kill "$new" && wait "$old" "$new"
 
 entry 'Software caused connection abort'
 exec 9> "$(host 2)/locks/job" && flock 9
