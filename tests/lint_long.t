@@ -18,6 +18,10 @@ finds unset.t "#!/bin/bash\n. tests/lib.sh\necho \"\$tmp \$tpm\"" 'SC2154*tpm'
 finds format.go 'package main\n\nimport "fmt"\n\nfunc main() { fmt.Printf("%d", "") }' 'wrong type'
 finds spacing.go 'package main\nfunc main( ) {}' '+func main() {}'
 finds Raw.java 'class Raw { java.util.List list; }' rawtypes
+finds spacing.rs 'fn main( ) {}' '+fn main() {}'
+
+echo '<project/>' > "$tmp/pom.xml"
+finds Typed.java 'import absent.Name;\nclass Typed { Name name; int n = ""; }' prob.found.req
 
 echo '#define DIVISOR 1' > "$tmp/divisor.h"
 printf '#include "divisor.h"\nint f(int n) { return n / DIVISOR; }\n' > "$tmp/divide.c"
