@@ -126,4 +126,5 @@ include examples/local.mk
 include examples/portable/local.mk
 include examples/systemd/local.mk
 include tests/local.mk
+include tests/frameworks/local.mk
 include examples/fast-build.mk

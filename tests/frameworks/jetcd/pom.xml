@@ -1,0 +1,26 @@
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>govfs</groupId><artifactId>jetcd</artifactId><version>1</version>
+  <profiles>
+    <profile>
+      <id>0.7.6</id>
+      <dependencies>
+        <dependency>
+          <groupId>io.etcd</groupId>
+          <artifactId>jetcd-core</artifactId>
+          <version>0.7.6</version>
+        </dependency>
+      </dependencies>
+    </profile>
+    <profile>
+      <id>0.8.6</id>
+      <dependencies>
+        <dependency>
+          <groupId>io.etcd</groupId>
+          <artifactId>jetcd-core</artifactId>
+          <version>0.8.6</version>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
+</project>

@@ -1,0 +1,2 @@
+EXTRA_DIST += tests/frameworks/run tests/frameworks/Steps.java \
+	$(patsubst $(top_srcdir)/%,%,$(wildcard $(top_srcdir)/tests/frameworks/*/*))
