@@ -7,6 +7,10 @@ need_container
 container_boot
 exec > "$tmp/output"
 
+# The maintainer's address is a placeholder in a reserved domain.
+ok 'lintian has no warning' lintian --fail-on error,warning \
+    --suppress-tags bogus-mail-host,bogus-mail-host-in-debian-changelog "$package" >&2
+like "$(dpkg-deb -f "$package" Built-Using)" 'raft (= *)' 'the package declares its static libraft'
 ok 'the package installs' inside 'dpkg -i /govfs.deb'
 ok 'its programs run' inside 'gov --version; govfsd --version; govfsd --help'
 for file in "$GOV_SRC"/README.md "$GOV_SRC"/docs/*.md; do
