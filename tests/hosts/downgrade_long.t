@@ -1,23 +1,63 @@
 #!/usr/bin/env bash
-# O9, O1, L1: an upgrade from 0.7.0 by reloads, gov access, gov render, and a downgrade, while all
-# hosts write and compete for one lock.  No lock is broken here, because a holder that runs through
-# a downgrade is no longer fenced (known fault 96).
+# O9, O1, L1: an upgrade from the last release by reloads, a downgrade while one voter is still old,
+# and a refused one after the feature level has risen.  Meanwhile all hosts write and compete for
+# one lock, and each gateway has a client.
 # shellcheck disable=SC2016 # other shells expand the quoted commands
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/acked.sh"
+. "$GOV_SRC/tests/upgrades.sh"
 need_mounts
-need flock setpriv
+need curl etcdctl flock python3 setpriv
 /usr/bin/python3 -c 'import jinja2, yaml' || skip_all 'needs python3-jinja2 and python3-yaml'
-need_release fecb7618
+need_release
 make_tmp
 umask 022
 
 # A reload starts the program that has the daemon's path by then.
 install_daemon() { cp "$1/govfsd" "$tmp/govfsd.new" && mv "$tmp/govfsd.new" "$tmp/govfsd"; }
 install_gov() { ln -s "$1/gov" "$tmp/bin$2/new" && mv "$tmp/bin$2"/{new,gov}; } # PROGRAMS HOST
+runs() { cmp "$1/govfsd" "/proc/$(cluster pid "$2")/exe"; } # PROGRAMS HOST
 reload_to() { # PROGRAMS HOST
-	install_daemon "$1" && cluster restart "$2" && install_gov "$1" "$2" &&
-	    cmp "$1/govfsd" "/proc/$(cluster pid "$2")/exe"
+	install_daemon "$1" && cluster restart "$2" && install_gov "$1" "$2" && runs "$@"
+}
+
+# The clients use the gateways of host 2.
+declare -A gateway
+start_gateways() { # PROGRAMS
+	for protocol in zookeeper etcd nacos apollo; do
+		gateway[$protocol]=$(GOVFS_DOORS=$1/govfs-doors cluster $protocol | sed -n 2p)
+	done
+}
+stop_gateways() {
+	for file in "$DIR"/2/{doors,etcd,nacos,apollo}.pid; do
+		kill "$(< "$file")" && wait_for 10 has_ended "$(< "$file")"
+	done
+}
+has_ended() { ! grep -qs '^State:.[^Z]' "/proc/$1/status"; }
+zookeeper() { python3 -c "import zk; c = zk.Client('${gateway[zookeeper]}'); $1; c.close()"; }
+etcd() { ETCDCTL_API=3 etcdctl --endpoints "${gateway[etcd]}" "$@"; }
+nacos() { curl -qfs -m 30 "http://${gateway[nacos]}/nacos/v1/cs/configs$1" "${@:2}"; }
+put_zookeeper() { zookeeper "c.create('/key$1', b'$1')"; }
+get_zookeeper() { zookeeper "print(c.get('/key$1')[0].decode())"; }
+put_etcd() { etcd put "/key$1" "$1"; }
+get_etcd() { etcd get --print-value-only "/key$1"; }
+put_nacos() { nacos '' -d "dataId=key$1&group=G&content=$1"; }
+get_nacos() { nacos "?dataId=key$1&group=G" && echo; }
+# Apollo's clients can only read, so the value goes through another host's mount.
+put_apollo() {
+	gov put -p "$(host 3)/apollo/app$1/default/application.properties" <<< "n=$1" &&
+	    sync_host "$(host 2)" && [ "$(get_apollo "$1")" = "$1" ]
+}
+get_apollo() {
+	curl -qfs -m 30 "http://${gateway[apollo]}/configfiles/app$1/default/application" | cut -d= -f2
+}
+# A client tries its next key if its gateway restarts.  It notes each acknowledged one.
+run_client() { # PROTOCOL
+	for ((n = 1; ; n++)); do
+		[ ! -e "$tmp/stop" ] || return 0
+		! "put_$1" $n &> /dev/null || echo $n >> "$tmp/client.$1"
+		sleep 0.5
+	done
 }
 shop() { echo "$(host "$1")/config/shop"; }
 
@@ -37,15 +77,18 @@ count() {
 has_lines() { [ "$(wc -l < "$1")" -ge "$2" ]; }
 all_advance() {
 	local file
-	for file in "$tmp"/{acked,counted}.*; do
+	for file in "$tmp"/{acked,counted,client}.*; do
 		wait_for 10 has_lines "$file" $(($(wc -l < "$file") + 2)) || return
 	done
 }
-reload_all() { # PROGRAMS DESCRIPTION
+reload_hosts() { # PROGRAMS DESCRIPTION HOST...
 	local i
-	for i in 1 2 3; do
-		ok "host $i is $2" reload_to "$1" $i
-		ok 'O9: all writers and lock holders continue' all_advance
+	for i in "${@:3}"; do
+		ok "host $i is $2" reload_to "$1" "$i"
+		ok 'O9: all writers, lock holders and clients continue' all_advance
+		[ "$i" = 2 ] || continue
+		stop_gateways && start_gateways "$1"
+		ok "and again after its gateways are $2" all_advance
 	done
 }
 
@@ -77,7 +120,7 @@ GOV=$release/gov patient_up 3
 install -d -m 700 "$(shop 1)"
 echo 0 > "$(shop 1)/counter"
 echo 'count={{ read("counter") | trim }}' > "$(shop 1)/counter.j2"
-check_access '-- -- --' 'the directory is private on 0.7.0'
+check_access '-- -- --' 'the directory is private on the last release'
 
 # acked.sh's writers reuse their files, so write_on adds files that are written only once.
 touch "$tmp"/{write,overlaps} "$tmp"/{acked.,counted.gov,counted.flock}{1,2,3}
@@ -92,9 +135,16 @@ for i in 1 2 3; do
 	count $i flock$i flock "$(host $i)/locks/counter" &
 	others+=($!)
 done
-ok 'all hosts write and get the lock on 0.7.0' all_advance
+start_gateways "$release"
+for protocol in "${!gateway[@]}"; do
+	touch "$tmp/client.$protocol"
+	run_client "$protocol" &
+	others+=($!)
+done
+ok 'all hosts write and get the lock on the last release' all_advance
 
-reload_all "$GOV_BUILD" upgraded
+reload_hosts "$GOV_BUILD" upgraded 1 2
+nok 'the old voter keeps the feature level' uses_newest_level 1
 ok 'gov access grants write access' gov access grant 7001 write "$(shop 1)" > /dev/null
 ok 'and read access' gov access grant 7002 read "$(shop 2)" > /dev/null
 ok 'also to a group' gov access grant @7003 read "$(shop 3)" > /dev/null
@@ -107,11 +157,20 @@ for i in 1 2 3; do
 	ok "host $i: gov render prints a current value of the counter" renders_counter $i
 done
 
-reload_all "$release" downgraded
-check_access 'rw r- --' 'the grants and the revocation still work on 0.7.0'
+reload_hosts "$release" downgraded 1 2
+check_access 'rw r- --' 'the grants and the revocation still work on the last release'
 (umask 077 && echo later > "$(shop 1)/later")
 is "$(setpriv --reuid 7002 --regid 7002 --clear-groups cat "$(shop 1)/later")" later \
-    'a file that 0.7.0 creates inherits the grant'
+    'a file that the last release creates inherits the grant'
+
+reload_hosts "$GOV_BUILD" upgraded 1 2 3
+ok 'the feature level rises with the last voter' wait_for 10 uses_newest_level 1
+install_daemon "$release"
+kill -HUP "$(cluster pid 1)"
+ok 'a downgrade is then refused, with the level and the remedy' wait_for 10 \
+    grep -q "too old for cluster feature level $(newest_level); install .* again" "$DIR/1/log"
+ok 'the host keeps running this release' runs "$GOV_BUILD" 1
+ok 'O9: and all programs continue' all_advance
 
 rm "$tmp/write"
 writers_end
@@ -131,6 +190,10 @@ for i in 1 2 3; do
 	done
 	ok "O1: host $i has each file that was written once" \
 	    cmp <(seq "$written") <(seq -f "$(host $i)/config/w.%.0f" "$written" | xargs cat)
+done
+for protocol in "${!gateway[@]}"; do
+	is "$(while read -r n; do "get_$protocol" "$n"; done < "$tmp/client.$protocol")" \
+	    "$(< "$tmp/client.$protocol")" "the $protocol gateway has each acknowledged value"
 done
 ok 'O2: all hosts have the same tree' wait_for 5 same 1 2 3
 done_testing
