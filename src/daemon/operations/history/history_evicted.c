@@ -92,11 +92,13 @@ history_set_evicted(const struct principal *s, struct store_txn *txn, const stru
 	struct attr a;
 
 	if (is_below || past_name_summary(txn, f->dir, slice_of(f->name, f->name_len), &summary)) {
-		/* A summary cannot be split at a grant, so its later part has no details. */
-		if (saw_revision(s, txn, f, is_below, summary.last))
+		const bool saw_first = saw_revision(s, txn, f, is_below, summary.first);
+		const bool saw_last = saw_revision(s, txn, f, is_below, summary.last);
+
+		/* A summary cannot be split at a change of access, so a part has no details. */
+		if (saw_first || saw_last)
 			json_object_set_new(reply, "evicted",
-			    saw_revision(s, txn, f, is_below, summary.first) ?
-			    describe_summary(&summary) : json_object());
+			    saw_first && saw_last ? describe_summary(&summary) : json_object());
 	} else if (is_record_missing(s, txn, f, f->since) ||
 	    (tree_node_get(txn, f->node, &a) && is_record_missing(s, txn, f, a.rev))) {
 		/* The count went with the name's last record. */
