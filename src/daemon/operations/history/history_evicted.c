@@ -50,11 +50,14 @@ history_tell_evicted(const struct principal *s, struct store_txn *txn, uint64_t 
 }
 
 /* Could the caller see the changes of that revision: below the followed directory, or else of the
- * followed name?  Before the retained history, the oldest known permissions count. */
+ * followed name?  The permissions before the retained history are unknown, and may predate a
+ * grant. */
 static bool
 saw_revision(const struct principal *s, struct store_txn *txn, const struct follow *f,
     bool is_below, uint64_t rev)
 {
+	if (rev < past_oldest(txn) && !s->privileged)
+		return false;
 	rev = MAX(rev, past_oldest(txn));
 	return is_below ? sight_reads(s, txn, rev, f->node) :
 	    sight_lists(s, txn, rev, f->dir, slice_of(f->name, f->name_len));
