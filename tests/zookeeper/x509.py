@@ -4,6 +4,7 @@ A subject is a list of RDNs, an RDN a list of attributes, and an attribute (OID,
 """
 import collections
 import random
+import re
 import ssl
 import subprocess
 import sys
@@ -122,9 +123,10 @@ def similar_subjects():
     kafka, org = attribute(CN, 'kafka'), attribute(ORG, 'a')
     texts = ['kafka', 'kafka\0', 'kafka\0x', 'kafka\\00', 'kafka ', ' kafka', 'kafka\\ ', '  ', '',
              'kafka,O=a', 'kafka+O=a', 'kafka\\', 'kafka\n', '#0c056b61666b61', '#0c066b61666b6100',
-             'é', 'Ã©', 'a=b', 'a\\=b']
+             'é', 'Ã©', 'a=b', 'a\\=b', '#e9', '#000000e9', '\0\0\0é', '#12', '\x12']
     subjects = [[[attribute(oid, text, tag)]] for text in texts for oid in (CN, EMAIL)
                 for tag in (UTF8, TELETEX, BMP)]
+    subjects += [[[attribute(CN, 'é', UNIVERSAL)]]]
     subjects += [[[org], [kafka]], [[kafka], [org]], [[org, kafka]], [[kafka], []], [[], [kafka]],
                  [[kafka], [], [org]], [[org], [attribute(CN, 'kafka\\')]]]
     subjects += [[[(POSTAL_ADDRESS, 48, der(UTF8, b'a') * n_lines)]] for n_lines in (1, 2)]
@@ -139,7 +141,9 @@ def is_supported(subject):
             return False  # GnuTLS may refuse the certificate
         if oid not in KEYWORDS or tag in (NUMERIC, UNIVERSAL):
             return True
-        return b'\n' not in value and tag != BMP and (tag == UTF8 or value.isascii())
+        if re.search(rb'[\1-\37]', value) or value in (b'#e9', b'#000000e9'):
+            return False
+        return tag != BMP and (tag == UTF8 or value.isascii())
     return all(rdn and all(is_plain(*a) for a in rdn) for rdn in subject)
 
 
@@ -162,6 +166,15 @@ def test_spellings():
           {name: group for name, group in owners.items() if len(group) > 1}, {})
 
 
+def test_old_identities():
+    values = [(TELETEX, 'Müller', r'\#4dfc6c6c6572'), (UNIVERSAL, 'é', r'\#000000e9'),
+              (UTF8, '#12', r'\#12'), (BMP, '#1234', r'\#1234'), (UTF8, '#e9x', r'\#e9x'),
+              (BMP, '配置', '配置')]
+    check('unusual values keep the identity that govfs 0.8.0 gave them',
+          [identities([[attribute(CN, text, tag)]])[:1] for tag, text, _ in values],
+          [[f'CN={spelling}'] for _, _, spelling in values])
+
+
 def test_acls():
     def can_read(client, path):
         try:
@@ -182,5 +195,6 @@ def test_acls():
 PUBLIC_KEY = subprocess.check_output(
     ['openssl', 'pkey', '-in', TMP / 'server.key', '-pubout', '-outform', 'DER'])
 test_spellings()
+test_old_identities()
 test_acls()
 print('done')

@@ -19,6 +19,7 @@ enum der_tag {
 	DER_TELETEX = 20,
 	DER_IA5 = 22,
 	DER_GENERAL = 27,
+	DER_UNIVERSAL = 28,
 	DER_BMP = 30,
 	DER_SEQUENCE = 48,
 	DER_SET = 49,
@@ -131,6 +132,66 @@ is_text(uint8_t tag)
 	return memchr(tags, tag, sizeof(tags)) != NULL;
 }
 
+/*
+ * GnuTLS spells the bytes of a UniversalString, or of a TeletexString that is not printable ASCII,
+ * in hex.  The result looks like the text "#e9", and omits the type.  Stored ACLs have these
+ * spellings, so each one stays with the type whose ordinary values give it; 0 stands for text.
+ */
+static uint8_t
+type_of_hex(struct slice value)
+{
+	const uint8_t *bytes = value.ptr;
+
+	if (value.len > 0 && value.len % 4 == 0 && bytes[0] == 0)
+		return DER_UNIVERSAL;
+	for (size_t i = 0; i < value.len; i++)
+		if (bytes[i] >= 0xa0)
+			return DER_TELETEX;
+	return 0;
+}
+
+static unsigned
+read_char(struct reader *text, uint8_t tag)
+{
+	const unsigned high = tag == DER_BMP ? reader_u8(text) : 0;
+
+	return high << 8 | reader_u8(text);
+}
+
+static unsigned
+read_hex_digit(struct reader *text, uint8_t tag)
+{
+	const unsigned c = read_char(text, tag);
+
+	if (c >= 'a' && c <= 'f')
+		return c - 'a' + 10;
+	if (c < '0' || c > '9')
+		reader_fail(text);
+	return c - '0';
+}
+
+/* Whether this text is the spelling of a value of another type. */
+static bool
+imitates_hex(const struct der *value)
+{
+	struct reader text;
+	struct buf bytes;
+	bool found;
+
+	reader_init(&text, value->content);
+	if (read_char(&text, value->tag) != '#')
+		return false;
+	buf_init(&bytes, value->content.len);
+	while (has_more(&text)) {
+		const unsigned high = read_hex_digit(&text, value->tag);
+
+		buf_u8(&bytes, (uint8_t)(high << 4 | read_hex_digit(&text, value->tag)));
+	}
+	found = reader_ok(&text) && (buf_error(&bytes) != 0 || type_of_hex(buf_slice(&bytes)) != 0);
+	buf_fini(&bytes);
+	return found;
+}
+
 /* Java 17 reads every text as UTF-8, and Java 25 by its type.  They agree on ASCII. */
 static bool
 put_text(struct buf *out, const struct der *value)
@@ -138,7 +199,7 @@ put_text(struct buf *out, const struct der *value)
 	const uint8_t *text = value->content.ptr;
 	size_t start = 0, end = value->content.len; /* without the spaces around the text */
 
-	if (value->tag == DER_BMP)
+	if (value->tag == DER_BMP || imitates_hex(value))
 		return false;
 	while (start < end && text[start] == ' ')
 		start++;
@@ -191,13 +252,43 @@ put_rdn(struct buf *out, struct reader *rdn)
 	return false;
 }
 
+/* GnuTLS omits a final NUL or odd byte, and spells invalid UTF-16 in hex. */
 static bool
-ends_in_bmp_nul(const struct der *value)
+is_plain_bmp(struct slice value)
 {
-	const uint8_t *text = value->content.ptr;
-	const size_t len = value->content.len;
+	struct reader text;
+	unsigned c = ' ';
 
-	return value->tag == DER_BMP && len >= 2 && memcmp(text + len - 2, "\0\0", 2) == 0;
+	for (reader_init(&text, value); has_more(&text);) {
+		c = read_char(&text, DER_BMP);
+		if ((c & 0xfc00) == 0xdc00)
+			return false;
+		if ((c & 0xfc00) == 0xd800 && (read_char(&text, DER_BMP) & 0xfc00) != 0xdc00)
+			return false;
+	}
+	return reader_ok(&text) && c != 0;
+}
+
+static bool
+is_printable_ascii(struct slice value)
+{
+	const uint8_t *bytes = value.ptr;
+
+	for (size_t i = 0; i < value.len; i++)
+		if (bytes[i] < ' ' || bytes[i] > '~')
+			return false;
+	return true;
+}
+
+static bool
+has_own_spelling(const struct der *value)
+{
+	if (value->tag == DER_UNIVERSAL ||
+	    (value->tag == DER_TELETEX && !is_printable_ascii(value->content)))
+		return type_of_hex(value->content) == value->tag;
+	if (value->tag == DER_BMP && !is_plain_bmp(value->content))
+		return false;
+	return !imitates_hex(value);
 }
 
 bool
@@ -215,7 +306,7 @@ x500_is_spelled_in_full(struct slice subject)
 
 			(void)enter(&attribute, DER_OID);
 			value = read_der(&attribute);
-			if (!reader_done(&attribute) || ends_in_bmp_nul(&value))
+			if (!reader_done(&attribute) || !has_own_spelling(&value))
 				return false;
 		} while (has_more(&rdn));
 	}
