@@ -16,9 +16,10 @@ TMP, GATEWAY, COUNT, SEED = Path(sys.argv[4]), sys.argv[5], int(sys.argv[6]), in
 UTF8, NUMERIC, PRINTABLE, TELETEX, IA5, UNIVERSAL, BMP = 12, 18, 19, 20, 22, 28, 30
 CHARSETS = {TELETEX: 'latin-1', UNIVERSAL: 'utf-32-be', BMP: 'utf-16-be'}
 CN, ORG, POSTAL_ADDRESS, EMAIL = '2.5.4.3', '2.5.4.10', '2.5.4.16', '1.2.840.113549.1.9.1'
+TITLE = '2.5.4.12'
 KEYWORDS = [CN, ORG, '2.5.4.6', '2.5.4.7', '2.5.4.8', '2.5.4.9', '2.5.4.11',
             '0.9.2342.19200300.100.1.1', '0.9.2342.19200300.100.1.25']
-OTHERS = [EMAIL, '2.5.4.4', '2.5.4.5', '2.5.4.12', '2.5.4.17', '2.5.4.42', '2.5.4.97', '2.999.1',
+OTHERS = [EMAIL, '2.5.4.4', '2.5.4.5', TITLE, '2.5.4.17', '2.5.4.42', '2.5.4.97', '2.999.1',
           '1.3.6.1.4.1.311.60.2.1.3', '1.3.6.1.4.1.4294967297.0']
 PIECES = [*'ab  ,=+<>#;"\\\0\n/:@%*', 'kafka', 'é', '配', '𝄞', '\\00', ',CN=a', '#0c0161', 'x' * 130]
 WHO_AM_I = 107
@@ -144,6 +145,8 @@ def is_supported(subject):
         if re.search(rb'[\1-\37]', value) or value in (b'#e9', b'#000000e9'):
             return False
         return tag != BMP and (tag == UTF8 or value.isascii())
+    if len(encode(subject)) > 700:
+        return False  # two spellings in hex can exceed 3 KiB
     return all(rdn and all(is_plain(*a) for a in rdn) for rdn in subject)
 
 
@@ -175,6 +178,14 @@ def test_old_identities():
           [[f'CN={spelling}'] for _, _, spelling in values])
 
 
+def test_long_subject():
+    client = connect([[attribute(TITLE, 't' * 1500)]])
+    client.auth('anna:secret')
+    client.create('/long', acl=[(31, 'auth', '')])
+    check('a long subject leaves room for a login',
+          [scheme for _, scheme, _ in client.acl('/long')], ['x509', 'digest'])
+
+
 def test_acls():
     def can_read(client, path):
         try:
@@ -196,5 +207,6 @@ PUBLIC_KEY = subprocess.check_output(
     ['openssl', 'pkey', '-in', TMP / 'server.key', '-pubout', '-outform', 'DER'])
 test_spellings()
 test_old_identities()
+test_long_subject()
 test_acls()
 print('done')
