@@ -71,12 +71,14 @@ export function askDelete(key) {
 
 /**
  * @param {string[]} keys @param {number} [to] default: before the last change
- * @param {unknown} [summary] goes above the diff
+ * @param {{summary?: unknown, keepsAccess?: boolean, ifRev?: number}} [options] `summary` goes
+ *   above the diff; the rollback is refused if one of the files has changed after `ifRev`
  */
-export function askRestore(keys, to, summary) {
+export function askRestore(keys, to, {ifRev, ...options} = {}) {
   const title = `Roll back ${keys.length > 1 ? some(keys.length, 'file') : shownKey(keys[0])}`;
-  return attempt(title, () => reviewAndCommit({title, verb: 'Roll back', route: 'restore', summary,
-    body: {paths: keys.map((key) => ({...pathField(key), to})), content_only: true}}));
+  return attempt(title, () => reviewAndCommit({title, verb: 'Roll back', route: 'restore',
+    ...options, body: {paths: keys.map((key) => ({...pathField(key), to})), content_only: true,
+      if_rev: ifRev}}));
 }
 
 /** @param {string} key */
