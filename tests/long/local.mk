@@ -13,3 +13,5 @@ tests_long_steps_LDADD = $(TEST_LIBS)
 moments: all tests/pace tests/long/steps
 	$(SOAK) CHANGES=$${CHANGES:-1000000} $(abs_top_srcdir)/tests/long/moments.t
 .PHONY: moments
+
+EXTRA_DIST += tests/long/heap.c

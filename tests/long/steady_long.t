@@ -6,7 +6,7 @@
 # Hosts 1 to 3 are voters, 4 and 5 are observers, and 6 is a mirror.  Host 1 runs the gateways.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
-need etcdctl jq openssl python3
+need cc etcdctl jq openssl python3 zstd
 python3 -c 'import h2' 2> /dev/null || skip_all 'needs python3-h2'
 STORE='file'
 # shellcheck source=tests/archive.sh
@@ -14,6 +14,10 @@ STORE='file'
 spawn() { "${@:2}" &> "$DIR/$1.log" {tap_out}>&- {tap_err}>&- & } # HOST/NAME COMMAND...
 
 store_up
+cc -shared -fPIC -O1 -fno-builtin -D_GNU_SOURCE -o "$tmp/heap.so" "$GOV_SRC/tests/long/heap.c" ||
+    bail_out 'heap.c does not compile'
+mkdir "$tmp/heaps"
+export HEAP_DIR=$tmp/heaps LD_PRELOAD=$tmp/heap.so
 patient_up 1
 ENDPOINTS=$(for protocol in zookeeper etcd nacos apollo; do cluster $protocol; done)
 for role in '' '' observer observer; do cluster add $role > /dev/null; done
@@ -32,6 +36,7 @@ spawn 4/steps gov step --serve --programs "$tmp/steps" --mount "$(host 4)"
 gov quota --history 1M "$(host 1)" > /dev/null
 TOKEN=$(gov token create steady --mount "$(host 1)")
 
+unset LD_PRELOAD
 export DIR ENDPOINTS WEB TOKEN
 for clients in etcd nacos apollo; do PYTHONPATH+=:$GOV_SRC/tests/$clients; done
 run_actors long/steady.py "$@"
