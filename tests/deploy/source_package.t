@@ -5,7 +5,7 @@
 [ "$(id -u)" = 0 ] || skip_all 'a clean root needs root'
 grep -qx ID=debian /etc/os-release || skip_all 'the package is built on Debian'
 [ -e "$GOV_SRC/.git" ] || skip_all 'this is no git checkout'
-"$GOV_SRC/examples/deps" deb && "$GOV_SRC/examples/deps" roots || bail_out 'cannot install the tools'
+for set in deb roots; do "$GOV_SRC/examples/deps" $set || bail_out "cannot install the tools"; done
 make_tmp
 
 pack() ( # CLONE UMASK TARGET
