@@ -12,7 +12,7 @@ sync_host "$(host 2)"
 # save NAME WRITER CHANGER OWNER GROUP [FIRST SECOND]: the user WRITER writes FIRST, CHANGER calls
 # chown, and WRITER writes SECOND.  Prints the results of the chown and of the rest, each with what
 # another host then has.  User 4701 is also in group 4708.  If TOP is set, the chown first applies
-# to the directory.
+# to the directory; if LAST is set, it applies to the directory afterwards, as in chgrp -R.
 save() {
 	python3 - "$(host 1)/config/d" "$(host 2)/config/d" "$@" <<-'PY'
 	import errno, os, sys
@@ -44,6 +44,8 @@ save() {
 	if os.getenv('TOP'):
 	    os.chown(here, int(owner), int(group))
 	report(os.chown, f.name, int(owner), int(group))
+	if os.getenv('LAST'):
+	    os.chown(here, int(owner), int(group))
 	os.seteuid(int(writer))
 	report(finish, f)
 	PY
@@ -68,4 +70,8 @@ chmod g+s "$(host 1)/config/d"
 TOP=1 gives 'ok missing ok [2]/4701:4709' "the new group of a setgid directory $text" \
     h.json 4701 0 -1 4709 '[' '2]'
 gives 'ok 1/4701:4710 ok 12/4701:4710' 'but no other group' i 4701 0 -1 4710
+LAST=1 gives 'ok missing ok [2]/4701:4711' "chgrp -R of a validated setgid directory $text" \
+    j.json 4701 0 -1 4711 '[' '2]'
+gives 'ok missing EPERM missing' 'the writer is told if that directory keeps its group' \
+    k.json 4701 0 -1 4712 '[' '2]'
 done_testing

@@ -30,6 +30,7 @@ struct failed_save {
 bool save_is_out_of_space(int err);
 /* Is this a validator's rejection, or a refusal for size of a name that has a validator? */
 bool save_is_undoable(struct requests *, uint64_t dir, struct slice name, const struct outcome *);
+bool save_has_validator(struct requests *, uint64_t dir, struct slice name);
 
 /*
  * For a refusal that save_is_undoable() accepts.  False: nothing is undone.  Otherwise done() is
