@@ -66,6 +66,7 @@ gives 'ok missing ok 12/4701:4701' "a chown that changes nothing $text" d 4701 0
 gives 'ok missing ok 12/4701:4708' "root's change to a group of the writer $text" e 4701 0 -1 4708
 gives 'ok missing ok 12/4701:4708' "the writer's own change of group $text" f 4701 4701 -1 4708
 gives 'ok missing ok 12/4702:4709' "a chown of root's own new file $text" g 0 0 4702 4709
+gives 'ok missing EPERM missing' 'a new group alone commits no validated file' l.json 4701 0 -1 4709
 chmod g+s "$(host 1)/config/d"
 TOP=1 gives 'ok missing ok [2]/4701:4709' "the new group of a setgid directory $text" \
     h.json 4701 0 -1 4709 '[' '2]'
