@@ -80,6 +80,14 @@ def refused_save(rule, steps):
         for write in writes_after(steps, refusal.at, cut.handle))
 
 
+def close_after_unlock(rule, steps):
+    """F2: the close of a file that is already unlocked does not commit another file's writes"""
+    step = steps[-1]
+    locks = [earlier.arguments[-1] for earlier in steps
+             if earlier.call == 'flock' and earlier.handle == step.handle]
+    return step.call == 'close' and locks[-1:] == ['un'] and step.old.result == step.new.result
+
+
 def new_owner_is_refused(rule, steps):
     """known fault 110: in both builds, the first use by a file's new owner or group is a race"""
     step = steps[-1]
@@ -115,7 +123,7 @@ def chown_commits_new_file(rule, steps):
                is_of_users_new_file(step) for step in candidates)
 
 
-CHANGES = [parent_finds_old_file, chown_commits_new_file]
+CHANGES = [parent_finds_old_file, chown_commits_new_file, close_after_unlock]
 CRASHES_OF_RELEASE = []
 CHANGED_BY_RELOAD = [refused_save]
 RACES = [new_owner_is_refused]
