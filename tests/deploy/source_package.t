@@ -5,6 +5,7 @@
 [ "$(id -u)" = 0 ] || skip_all 'a clean root needs root'
 grep -qx ID=debian /etc/os-release || skip_all 'the package is built on Debian'
 [ -e "$GOV_SRC/.git" ] || skip_all 'this is no git checkout'
+[ -z "$(git -C "$GOV_SRC" status --porcelain)" ] || skip_all 'a clone would lack uncommitted changes'
 for set in deb roots; do "$GOV_SRC/examples/deps" $set || bail_out "cannot install the tools"; done
 make_tmp
 
