@@ -85,7 +85,14 @@ def close_after_unlock(rule, steps):
     step = steps[-1]
     locks = [earlier.arguments[-1] for earlier in steps
              if earlier.call == 'flock' and earlier.handle == step.handle]
-    return step.call == 'close' and locks[-1:] == ['un'] and step.old.result == step.new.result
+    if step.call != 'close' or locks[-1:] != ['un'] or step.old.result != step.new.result:
+        return False
+    others = {earlier.handle.name for earlier in steps if earlier.handle and
+              earlier.handle != step.handle and set(earlier.handle.flags) & set('wu')}
+    old, new, before = (set(row.there.split(', '))
+                        for row in (step.old, step.new, steps[-2].new))
+    committed = {entry.split('=')[0] for entry in old - new}
+    return bool(committed) and committed <= others and new - old <= before | {''}
 
 
 def new_owner_is_refused(rule, steps):
