@@ -221,8 +221,10 @@ test_program(void)
 	ok(asked(c.pid), "until its process runs another, be it of the same name");
 	ok(says(c.pid, "sh", "two"), "and that one's message is known");
 	tell(&c, "echo comm > /proc/$$/comm; echo there");
-	ok(asked(c.pid) && says(c.pid, "comm", "two"),
-	    "or calls itself something else");
+	if (access("/proc/self/comm", W_OK) != 0)
+		skip(1, "/proc is read-only");
+	else
+		ok(asked(c.pid) && says(c.pid, "comm", "two"), "or calls itself something else");
 	fclose(c.to);
 	fclose(c.from);
 	(void)waitpid(c.pid, NULL, 0);
