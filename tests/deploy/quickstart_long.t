@@ -3,7 +3,7 @@
 # shellcheck disable=SC2016,SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
-need curl inotifywait setpriv
+need curl inotifywait python3 setpriv
 make_tmp
 install -D -t "$tmp/bin" "$GOV_BUILD"/{gov,govfsd,govfs-check,govfs-doors,govfs-web}
 install -D -t "$tmp/examples" "$GOV_SRC"/examples/{cluster,deps,quickstart}
@@ -41,14 +41,18 @@ stop env
 try 'no /dev/fuse' '/dev/fuse is missing' with_devices '' "${user[@]}"
 stop "${user[@]}"
 
-if "${user[@]}" unshare -Urm true && printf '6.11\n%s\n' "$(uname -r)" | sort -VC; then
+# Linux permits this since 6.11, but not every build of it does.
+if with_devices fuse "${user[@]}" unshare -Urm /usr/bin/python3 - home \
+    < "$GOV_SRC/tests/deploy/quickstart_long.py"; then
 	try user 'quickstart shell' with_devices fuse "${user[@]}"
 	in_shell() { "${user[@]}" examples/quickstart shell <<< "$1" {tap_out}>&- {tap_err}>&-; }
 	is "$(in_shell "cat $DIR/2/gov/config/limits")" max=10 'the shell sees the mounts'
 	like "$(in_shell "examples/cluster $DIR etcd")" '127.0.0.1:*' 'gateways start there'
 	stop "${user[@]}"
 else
-	skip 'mounts in a user namespace need permission and Linux 6.11'
+	skip 'this kernel does not let govfs mount in a user namespace'
+	try user 'The hosts have no mounts' with_devices fuse "${user[@]}"
+	stop "${user[@]}"
 fi
 
 ln -s /bin/false bin/dpkg-query
