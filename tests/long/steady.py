@@ -252,9 +252,11 @@ def has_flushed(host):
 
 
 def idle_heaps():
-    """The smallest of several readings, because periodic work allocates for a moment."""
+    """The smallest of several readings, because periodic work allocates for a moment.  A voter
+    frees its log in steps of about 2 MiB (window.c), so the writes in between span such a step."""
     heaps, running = {}, processes()
-    for _ in range(20):
+    for _ in range(16):
+        (DIR / '1/gov/config/file0').write_bytes(os.urandom(160 << 10))
         for name, pid in running:
             etcd_client.wait_until(functools.partial(has_flushed, name[1]))
             with contextlib.suppress(OSError):  # a helper that has done its job
