@@ -54,7 +54,12 @@ is "$(outcome)" 'status 1, ran: passes runs' 'and the tests that run it'
 echo '# changed' >> tests/small/passes.py
 is "$(outcome)" 'status 1, ran: passes runs' 'as does the Python program of the same name'
 echo '# changed' >> tests/small/helper.sh
-is "$(outcome)" 'status 0, ran: passes fails reads waits runs' 'any other helper repeats all tests'
+is "$(outcome)" 'status 1, ran: reads' 'a changed helper repeats the test that uses it'
+echo '. tests/small/helper.sh' > tests/small/program
+outcome > /dev/null
+echo '# changed' >> tests/small/helper.sh
+is "$(outcome)" 'status 0, ran: passes fails reads waits runs' \
+    'a helper that another program uses repeats all tests'
 echo changed > source.c
 is "$(outcome)" 'status 0, ran: passes fails reads waits runs' 'and so does a changed source'
 add skips "test -e $tmp/installed && echo ok 1"
