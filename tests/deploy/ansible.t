@@ -5,7 +5,9 @@
 . "$GOV_SRC/tests/container.sh"
 need_container
 need_release_package 3f806d90
-"$GOV_SRC/examples/deps" deploy || bail_out 'cannot install Ansible'
+# With GOV_JOBS, two tests can start this at once, and apt does not wait for its lock.
+flock "$GOV_SRC/examples/deps" "$GOV_SRC/examples/deps" deploy ||
+    bail_out 'cannot install Ansible'
 
 # container.sh describes one container in its variables; on_b substitutes those of the second.
 b_init='' b_job='' b_cgroup=$container_cgroup.b
