@@ -14,6 +14,7 @@ import glob
 import http.client
 import json
 import os
+import shutil
 import struct
 import subprocess
 import sys
@@ -219,6 +220,17 @@ def replicated_state():
     return rows, sizes
 
 
+def fill_archive_buffers():
+    """They keep the size of the largest segment, which depends on timing in the rounds."""
+    large = Path(sys.argv[4]) / 'large'
+    large.mkdir()
+    for name in 'abc':
+        (large / name).write_bytes(os.urandom(1000000))
+    (DIR / '1/gov/config/large').mkdir()
+    gov(1, 'apply', large, DIR / '1/gov/config/large', stderr=subprocess.DEVNULL)
+    shutil.rmtree(DIR / '1/gov/config/large')
+
+
 def fill_tombstones():
     """Only when the table is full does each deleted name push out an older one."""
     archive, names = Path(sys.argv[4]) / 'names.tar', DIR / '1/gov/config/names'
@@ -317,6 +329,7 @@ def run_round(number):
 
 
 def main():
+    fill_archive_buffers()
     fill_tombstones()
     with ThreadPoolExecutor(WORKERS) as pool:
         list(pool.map(greet_mounts, range(WORKERS)))
