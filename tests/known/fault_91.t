@@ -27,23 +27,23 @@ after_exists() {
 top=$tmp/top
 mkdir "$top"
 try() {
-	local pid
+	local pid where=nowhere
 	mkdir -p "$there/config/$1"/{dir,other} && settle
 	mount --bind "$here/config/$1" "$top" && stat "$top"/{dir,other} > /dev/null
 	hold_replay
 	mkdir "$there/config/$1/dir/sub" && is_pending
 	start after_exists "$top" "$2"
 	wait_for 5 is_parked_or_done
-	if ! is_parked; then
-		echo nowhere
-	else
+	if is_parked; then
 		# The lookup of an uncached name needs its directory's lock.
 		stat "$top"/{,dir/}uncached &> /dev/null &
 		pid=$!
 		wait_for 5 is_blocked_or_gone $pid
-		if [ -e /proc/$pid/fd/0 ]; then echo locked; else echo unlocked; fi
+		if [ -e /proc/$pid/fd/0 ]; then where=locked; else where=unlocked; fi
 	fi
-	fault "$me" parking_hold 0
+	echo $where
+	# Only a call that blocks the replay must time out.  On a slow machine, any would do so at once.
+	[ $where != locked ] || fault "$me" parking_hold 0
 	finish
 	wait
 	umount "$top"
