@@ -36,6 +36,9 @@ spawn 4/steps gov step --serve --programs "$tmp/steps" --mount "$(host 4)"
 gov quota --history 1M "$(host 1)" > /dev/null
 TOKEN=$(gov token create steady --mount "$(host 1)")
 
+# Locks wait for the replay without a time limit, however slow the machine is.
+for i in 1 2 3 4 5; do fault $i parking_hold 1; done
+
 unset LD_PRELOAD
 export DIR ENDPOINTS WEB TOKEN
 for clients in etcd nacos apollo; do PYTHONPATH+=:$GOV_SRC/tests/$clients; done
