@@ -1,32 +1,32 @@
 #!/usr/bin/env bash
-# T7: the leader fails, and the entries for the only other voter are lost on the way.  A filter for
-# large packets stands in for the losses of a saturated link; renewals are small, and still pass.
+# T7: the leader fails while entries for a voter wait on a slow link, and that voter then pauses for
+# longer than an election timeout.  The new leader resigns, and its requests for votes wait behind
+# those entries.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/wan.sh"
-need nft
-wan_up a a a
+wan_up a a b
 cluster_up 3
-has_resigned() { grep -q 'no leader for' "$DIR/2/log"; }
-has_lost_lock() { ! locks_are_held 2 2> /dev/null; }
+mkdir "$tmp/files"
+for n in $(seq 8); do head -c 1000000 /dev/urandom > "$tmp/files/$n"; done
+has_files() { diff -r "$tmp/files" "$(host 3)/config/$1" &> /dev/null; }
+has_new_leader() { gov status --state "$(state 2)" | grep -q 'leader h[23],'; }
 
-fail_over() { # FILE
+# fail_over MBIT_S: sets $session
+fail_over() {
 	make_leader 1
-	hold_lock 2
-	head -c 1000000 /dev/urandom > "$(host 1)/config/$1"
+	wan 10 "$1"
+	cp -r "$tmp/files" "$(host 1)/config/rate$1"
 	cluster kill 1
+	wait_for 10 has_new_leader
+	sleep 2 # the new leader fills its connection
+	kill -STOP "$(cluster pid 3)" && sleep 1.5 && kill -CONT "$(cluster pid 3)"
+	wait_for 20 has_files "rate$1"
+	grep -q 'was not renewed' "$DIR"/[23]/log && session=lost || session=kept
 }
 
-fail_over first
-wait_for 10 gov put "$(host 2)/config/after" <<< 1 2> /dev/null
-ok 'the workaround: on good links, the lock outlasts the failover' locks_are_held 2
-kill "${lock_holders[2]}" && wait "${lock_holders[2]}"
+fail_over 0
+is "$session" kept 'the workaround: on a good link, the session outlasts the failover'
 cluster start 1 && cluster ready 60
-
-ip netns exec "$NET-3" nft -f - <<< 'table ip loss {
-	chain in { type filter hook input priority 0; ip length > 1000 drop; }
-}'
-fail_over second
-known_fault 126 "$(poll_for 6 has_resigned && poll_for 6 has_lost_lock && echo lost || echo held)" \
-    lost held 'T7: a failed leader ends no session'
-ip netns exec "$NET-3" nft delete table ip loss
+fail_over 2
+known_fault 126 "$session" lost kept 'T7: a failed leader ends no session'
 done_testing
