@@ -5,7 +5,8 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/wan.sh"
 wan_up a a b
-cluster_up 3
+# The election takes about 7.5 s, so the default TTL would lose a session only in some runs.
+CLUSTER_CONF='session_ttl_ms = 7000' cluster_up 3
 mkdir "$tmp/files"
 for n in $(seq 8); do head -c 1000000 /dev/urandom > "$tmp/files/$n"; done
 has_files() { diff -r "$tmp/files" "$(host 3)/config/$1" &> /dev/null; }
