@@ -28,6 +28,9 @@ perl -e 'use Fcntl ":flock";
 parent=$!
 wait_for 30 test -s "$tmp/held"
 is "$(< "$tmp/held")" $n "$n processes hold a lock each"
+# The caches of files in /proc can grow to 768 descriptors, depending on timing.
+ok 'the holders leave room for those caches and the log' \
+    test "$(find "/proc/$(cluster pid 1)/fd" -lname '*pidfd*' | wc -l)" -le 160
 ok 'the control socket answers' gov status --state "$(state 1)" > /dev/null
 fill_segments() {
 	for _ in $(seq 20); do
