@@ -39,6 +39,22 @@ fill_segments() {
 }
 ok 'the log opens new segments' fill_segments
 
-kill $parent
+# This parent never reaps its child.
+python3 -c 'import os, signal, sys
+if os.fork() == 0:
+    fd = os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT)
+    os.fsync(fd)
+    os.setxattr(fd, "gov.lifetime", b"process")
+    os.close(fd)
+    print(os.getpid(), flush=True)
+signal.pause()' "$A/config/service" > "$tmp/child" &
+idle_parent=$!
+wait_for 3 test -s "$tmp/child"
+ok 'one more process registers an ephemeral file' test -e "$A/config/service"
+kill "$(< "$tmp/child")"
+ok 'T5: the file ends with that process, before its parent reaps it' \
+    wait_for 1 test ! -e "$A/config/service"
+
+kill $parent $idle_parent
 ok 'L3: the lock of a holder without a descriptor ends with it' flock -w 100 "$A/locks/job$n" true
 done_testing
