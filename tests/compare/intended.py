@@ -80,21 +80,6 @@ def refused_save(rule, steps):
         for write in writes_after(steps, refusal.at, cut.handle))
 
 
-def close_after_unlock(rule, steps):
-    """F2: the close of a file that is already unlocked does not commit another file's writes"""
-    step = steps[-1]
-    locks = [earlier.arguments[-1] for earlier in steps
-             if earlier.call == 'flock' and earlier.handle == step.handle]
-    if step.call != 'close' or locks[-1:] != ['un'] or step.old.result != step.new.result:
-        return False
-    others = {earlier.handle.name for earlier in steps if earlier.handle and
-              earlier.handle != step.handle and set(earlier.handle.flags) & set('wu')}
-    old, new, before = (set(row.there.split(', '))
-                        for row in (step.old, step.new, steps[-2].new))
-    committed = {entry.split('=')[0] for entry in old - new}
-    return bool(committed) and committed <= others and new - old <= before | {''}
-
-
 def new_owner_is_refused(rule, steps):
     """known fault 110: in both builds, the first use by a file's new owner or group is a race"""
     step = steps[-1]
@@ -105,32 +90,7 @@ def new_owner_is_refused(rule, steps):
         any(earlier.call == 'chown' for earlier in steps)
 
 
-def parent_finds_old_file(rule, steps):
-    """F11: after a child's refused rename or link, its parent finds the file that was put back"""
-    step = steps[-1]
-    found = re.search(r"\bf='.*?' (.*?B)", step.new.there)
-    if not step.actor.endswith('!') or step.old[1:] != step.new[1:] or not found:
-        return False
-    return (step.old.result, step.new.result) == ('EINVAL, then ENOENT', f'EINVAL, then {found[1]}')
-
-
-def chown_commits_new_file(rule, steps):
-    """F2: root's chown commits a user's new file first, if that user could not make the change"""
-    def is_of_users_new_file(chown):
-        name, owner, group = chown.arguments
-        if chown.user != '0' or f'{name}=' in chown.old.there:
-            return False
-        creators = [step.user for step in steps[:chown.at] if step.call == 'open' and
-                    step.new.result == 'ok' and step.handle.name == name]
-        return any(user != '0' and {owner, group} - {'-', '9', user} for user in creators)
-
-    # The rejection of that commit shows only in a later call.
-    candidates = steps if rule == 'json' else steps[-1:]
-    return any(step.call == 'chown' and step.old.result == step.new.result == 'ok' and
-               is_of_users_new_file(step) for step in candidates)
-
-
-CHANGES = [parent_finds_old_file, chown_commits_new_file, close_after_unlock]
+CHANGES = []
 CRASHES_OF_RELEASE = []
 CHANGED_BY_RELOAD = [refused_save]
 RACES = [new_owner_is_refused]
