@@ -54,6 +54,9 @@ wal_recover(struct wal *w, struct wal_recovery *info)
 	bool had_vote;
 	int err;
 
+	/* The last process may have died between a rename and its sync.  We rely on that name. */
+	if (fsync(w->dir_fd) != 0)
+		return -errno;
 	err = wal_slot_load(w, info, &had_vote);
 	if (err == 0)
 		err = list_files(w, info, had_vote);
