@@ -204,6 +204,10 @@ part_trouble(struct observer *o)
 	if (part_is_none(o))
 		snprintf(o->text, sizeof(o->text), "this host was removed from its cluster; to add "
 		    "it again, run 'gov invite' on a member and 'gov join' here");
+	else if (o->needed_level != 0)
+		snprintf(o->text, sizeof(o->text), "this host's govfs is too old for cluster "
+		    "feature level %u (it supports levels up to %u); upgrade govfs on this host",
+		    o->needed_level, LEVEL_NEWEST);
 	else if (o->refused == NET_REFUSED_KEY)
 		snprintf(o->text, sizeof(o->text), "the cluster rejects this host's key; if its "
 		    "disk was replaced, run 'gov member accept %s KEY' on a member (KEY is the "
