@@ -101,6 +101,7 @@ static const struct {
 	{"forget_files", "..rr."},
 	{"credential_put", "..rr."},
 	{"credential_del", "..rr."},
+	{"invite_revoke", "..rr."},
 };
 
 static struct store_txn *txn;

@@ -1,28 +1,34 @@
 /*
- * cmd_invite.c: a line of text by which other hosts join this cluster.
+ * cmd_invite.c: creates, lists and revokes the tokens with which hosts join this cluster.
  */
 #include "config.h"
 
+#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/hex.h"
 #include "base/when.h"
 #include "govcommon/brief_status.h"
 #include "govhosts/govhosts.h"
 #include "govhosts/health.h"
+#include "invite/invite.h"
+
+#define ROW_FORMAT "%-16s  %-10s  %4s  %12s  %s"
 
 static int	invite_run(const struct gov_args *);
 
 enum { KEYS_MS = 3000, NAP_MS = 50 };
-enum { OPT_USES, OPT_EXPIRES, OPT_ADDRESS, OPT_ROLE, OPT_ALLOW, OPT_DISPOSABLE };
+enum { OPT_USES, OPT_EXPIRES, OPT_ADDRESS, OPT_ROLE, OPT_ALLOW, OPT_DISPOSABLE, OPT_LIST,
+    OPT_REVOKE, N_OPTIONS };
 
 const struct cmd cmd_invite = {
 	.name = "invite",
 	.args = "",
-	.help = "create a join token for adding a host to the cluster",
+	.help = "create, list or revoke join tokens for adding hosts to the cluster",
 	.example = "gov invite --role observer --uses 10 --expires 1d",
 	.max_args = 0,
 	.options = {
@@ -40,6 +46,10 @@ const struct cmd cmd_invite = {
 		[OPT_DISPOSABLE] = { 0, "disposable", NULL,
 		    "the new observer replaces an offline disposable observer with the same name, "
 		    "and is removed after 7 days offline" },
+		[OPT_LIST] = { 0, "list", NULL,
+		    "list the join tokens that still work, without their secrets" },
+		[OPT_REVOKE] = { 0, "revoke", "ID|TOKEN",
+		    "revoke a join token; hosts that have joined with it stay" },
 	},
 	.run = invite_run,
 };
@@ -76,7 +86,7 @@ wait_for_keys(const struct gov_place *place)
 }
 
 static int
-invite_run(const struct gov_args *args)
+create_token(const struct gov_args *args)
 {
 	const char *uses = args->value[OPT_USES], *address = args->value[OPT_ADDRESS];
 	const char *expires = args->value[OPT_EXPIRES];
@@ -130,4 +140,82 @@ invite_run(const struct gov_args *args)
 		json_decref(reply);
 	}
 	return EXIT_OK;
+}
+
+static void
+print_token(const json_t *token)
+{
+	const json_t *allow = json_object_get(token, "allow"), *path;
+	const long long left_s = gov_int(token, "expires_in_s");
+	const bool is_disposable = json_is_true(json_object_get(token, "disposable"));
+	char uses[24], left[48], paths[LIMIT_ALLOWED + 1] = "(all)";
+	size_t i, len = 0;
+
+	snprintf(uses, sizeof(uses), "%lld", gov_int(token, "uses"));
+	snprintf(left, sizeof(left), "%lldh%02lldm%02llds", left_s / 3600, left_s / 60 % 60,
+	    left_s % 60);
+	json_array_foreach(allow, i, path) {
+		if (len < sizeof(paths) && json_is_string(path))
+			len += (size_t)snprintf(paths + len, sizeof(paths) - len, "%s%s",
+			    i > 0 ? "," : "", json_string_value(path));
+	}
+	gov_print(ROW_FORMAT, gov_str(token, "id"),
+	    is_disposable ? "disposable" : gov_str(token, "role"), uses, left, paths);
+}
+
+static int
+list_tokens(const struct gov_args *args)
+{
+	json_t *reply = gov_ask(args, NULL, json_pack("{s:s}", "request", "join-tokens")), *token;
+	size_t i;
+
+	if (reply == NULL)
+		return EXIT_FAILED;
+	if (args->json) {
+		gov_print_json(reply);
+		return EXIT_OK;
+	}
+	gov_print(ROW_FORMAT, "ID", "ROLE", "USES", "EXPIRES-IN", "ALLOW");
+	json_array_foreach(json_object_get(reply, "tokens"), i, token)
+		print_token(token);
+	json_decref(reply);
+	return EXIT_OK;
+}
+
+/* No message repeats the argument, which may be a mistyped secret. */
+static int
+revoke_token(const struct gov_args *args)
+{
+	const char *given = args->value[OPT_REVOKE];
+	uint8_t secret[NOISE_KEY];
+	struct invite invite;
+	json_t *reply;
+	uint64_t id;
+
+	if (invite_parse(given, &invite) == 0)
+		invite_derive(&invite, &id, secret);
+	else if (hex_parse_u64(given, &id) != 0)
+		return gov_usage("--revoke: expected a whole join token, or an ID from "
+		    "'gov invite --list'");
+	reply = gov_ask(args, NULL, json_pack("{s:s, s:o}", "request", "join-token-revoke", "id",
+	    json_sprintf("%016" PRIx64, id)));
+	if (reply == NULL)
+		return EXIT_FAILED;
+	json_decref(reply);
+	return gov_json_done(EXIT_OK);
+}
+
+static int
+invite_run(const struct gov_args *args)
+{
+	const int action = args->value[OPT_LIST] != NULL ? OPT_LIST : OPT_REVOKE;
+
+	if (args->value[action] == NULL)
+		return create_token(args);
+	for (int i = 0; i < N_OPTIONS; i++) {
+		if (i != action && args->value[i] != NULL)
+			return gov_usage("--%s cannot be combined with --%s",
+			    cmd_invite.options[action].name, cmd_invite.options[i].name);
+	}
+	return action == OPT_LIST ? list_tokens(args) : revoke_token(args);
 }

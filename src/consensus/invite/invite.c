@@ -282,7 +282,7 @@ ask_one(const struct invite *i, const char *address, const struct newcomer *who,
 		err = ask_member(fd, &ch, slice_str(ret_address), &answer);
 		snprintf(why, why_len, "%s: %s", address, err == -ECONNRESET ||
 		    err == -EBADMSG ? "the cluster does not accept this join token, which may be "
-		    "used or expired; create a new one with 'gov invite'" :
+		    "used up, expired or revoked; create a new one with 'gov invite'" :
 		    err == -EXDEV ? "the address in the join token now belongs to another cluster; "
 		    "create a new token with 'gov invite'" : strerror(-err));
 	}

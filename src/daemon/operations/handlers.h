@@ -25,6 +25,7 @@ void backup_load(struct ctl *);
 void status_keys(struct ctl *, const struct status *, json_t *reply);
 /* The file of that name in nodes/HOST, as a key; its lines are shown as words. */
 void set_told(json_t *, struct store_txn *, const char *host, const char *file);
+void set_allowed_paths(json_t *, struct slice places); /* as the list "allow" */
 void set_host_state(json_t *, struct store_txn *, const struct status *, uint64_t id,
     const char *host);
 json_t *observers(struct ctl *, const struct status *); /* a list in the format of members */

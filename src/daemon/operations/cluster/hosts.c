@@ -45,16 +45,12 @@ part_of(const struct status *st, uint64_t id, const struct tree_member *m,
 	return in->role;
 }
 
-static void
-add_places(json_t *o, struct store_txn *txn, uint64_t id)
+void
+set_allowed_paths(json_t *o, struct slice places)
 {
-	struct slice places;
-	json_t *list;
+	json_t *list = json_array();
 	size_t at = 0;
 
-	if (!tree_allowed_get(txn, id, &places))
-		return;
-	list = json_array();
 	while (at < places.len) {
 		const char *one = (const char *)places.ptr + at;
 		size_t len = strnlen(one, places.len - at);
@@ -63,6 +59,15 @@ add_places(json_t *o, struct store_txn *txn, uint64_t id)
 		at += len + 1;
 	}
 	json_object_set_new(o, "allow", list);
+}
+
+static void
+add_places(json_t *o, struct store_txn *txn, uint64_t id)
+{
+	struct slice places;
+
+	if (tree_allowed_get(txn, id, &places))
+		set_allowed_paths(o, places);
 }
 
 void
