@@ -35,7 +35,7 @@ def broken_mentions(source):
 
 
 def main():
-    pages = [Path("README.md"), Path("examples/README.md"), *Path("docs").rglob("*.md")]
+    pages = [*Path().glob("*.md"), Path("examples/README.md"), *Path("docs").rglob("*.md")]
     others = [Path("CONTRIBUTING"), Path("NEWS"), Path("src/README"), *Path("man").glob("*.in"),
               *Path("src").rglob("*.[ch]")]
     broken = [f"{page}: {link}" for page in pages for link in broken_links(page)]
