@@ -1,7 +1,8 @@
 # tables.awk: the .def tables of the sources as mdoc lists.
 #
-#   awk -f man/tables.awk src/lib/base/metric.def ... man/govfsd.8.in
+#   awk -f man/tables.awk NEWS src/lib/base/metric.def ... man/govfsd.8.in
 #
+# ".Dd @DATE@" gets the date of the newest release in NEWS, so no page has a date to maintain.
 # A line @METRIC@ or @CONF section@ of the page becomes the list; so what the program has and what the manual says are one text.
 
 # The placeholder for a value, where the name of its type would not explain it.
@@ -66,6 +67,18 @@ function wrap(text,	words, n, i, line, out)
 	}
 	return out line (line ~ /[.:]$/ ? "" : ".") "\n"
 }
+
+FILENAME == "NEWS" {
+	if (date == "" && /^[0-9.]+ \([0-9]+-[0-9]+-[0-9]+\)$/) {
+		split($2, ymd, /[()-]/)
+		split("January February March April May June July August September October " \
+		    "November December", months, " ")
+		date = months[ymd[3] + 0] " " (ymd[4] + 0) ", " ymd[2]
+	}
+	next
+}
+
+$0 == ".Dd @DATE@" { $2 = date }
 
 /^REFUSAL\(/ {
 	split($0, col, /, /)
