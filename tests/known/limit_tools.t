@@ -68,6 +68,22 @@ for rest in '> /dev/null' '| cat'; do
 	is "$(versions 'echo new | tee $0 '"$rest")" '[old] [new]' 'tee does not'
 done
 
+# appends FLAGS: both hosts open a file, append a line with RWF_APPEND, and close it.
+appends() {
+	echo old > "$A/f" && wait_for 5 has f old
+	python3 - "$1" "$A/f" "$B/f" <<-'PY'
+	import os, sys
+	files = [os.open(path, os.O_WRONLY | getattr(os, sys.argv[1])) for path in sys.argv[2:]]
+	for file, line in zip(files, (b'a\n', b'b\n')):
+	    os.pwritev(file, [line], 0, os.RWF_APPEND)
+	for file in files:
+	    os.close(file)
+	PY
+	gov cat --strict "$A/f" | sort | xargs
+}
+is "$(appends O_CLOEXEC)" 'b old' "RWF_APPEND overwrites another host's append"
+is "$(appends O_APPEND)" 'a b old' 'O_APPEND keeps both'
+
 inotifywait -m -e open,modify,close_write --format %e "$B/f" > "$tmp/events" 2> "$tmp/ready" &
 watcher=$!
 wait_for 5 grep -q established "$tmp/ready"
