@@ -1,4 +1,4 @@
-"""round_trips.py DIRECTORY RTT_MS [ROW...]: the measurements of tests/bench/round_trips on one host.
+"""round_trips.py DIRECTORY RTT_MS [ROW...]: what tests/bench/round_trips measures on one host.
 
 A count is the fastest of SAMPLES (default: 3) runs, less the same command's time on a local disk,
 divided by the round-trip time.
