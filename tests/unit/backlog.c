@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "command/command.h"
 #include "relay/backlog.h"
 #include "tests/tap.h"
 
@@ -49,6 +50,36 @@ goes_on(const struct backlog *b, uint64_t has, unsigned next, unsigned end)
 	return place == b->end;
 }
 
+/* What an observer without followers does.  Entry i has the time i. */
+static void
+test_trim_older(void)
+{
+	struct backlog b;
+	struct buf entry;
+	uint64_t entry_bytes;
+
+	backlog_init(&b, 0);
+	for (uint64_t i = 1; i <= 100; i++) {
+		buf_init(&entry, 4096);
+		entry_begin(&entry, &(const struct entry_header){.time_ns = i});
+		entry_add(&entry, slice_str("a command"));
+		entry_end(&entry);
+		if (!backlog_add(&b, i, 1, buf_slice(&entry)))
+			bail_out("out of memory");
+		buf_fini(&entry);
+	}
+	entry_bytes = b.bytes / 100;
+	backlog_trim_older(&b, 10 * entry_bytes, 1);
+	is_int(backlog_before(&b), 0, "recent entries stay, whatever their size");
+	backlog_trim_older(&b, 10 * entry_bytes, 41);
+	is_int(backlog_before(&b), 40, "older entries above the size limit are dropped");
+	backlog_trim_older(&b, 10 * entry_bytes, 1000);
+	is_int(backlog_before(&b), 90, "entries within the size limit stay, whatever their age");
+	backlog_trim_older(&b, 0, 1000);
+	is_int(b.bytes, 0, "without a size allowance, all old entries are dropped");
+	backlog_fini(&b);
+}
+
 int
 main(void)
 {
@@ -75,5 +106,6 @@ main(void)
 	add(&b, 6001, 6010);
 	ok(goes_on(&b, index_of(6000), 6001, 6010), "and it goes on behind that");
 	backlog_fini(&b);
+	test_trim_older();
 	return done_testing();
 }
