@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <signal.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -43,6 +44,21 @@ static struct wal_conf conf;
 static char base_dir[256], dir[300], image[300];
 static uint64_t completions;
 static bool stopped;
+static _Atomic bool fails_directory_sync;
+
+/* Replaces the C library's for the log. */
+int
+fsync(int fd)
+{
+	struct stat st;
+
+	if (fails_directory_sync && fstat(fd, &st) == 0 && S_ISDIR(st.st_mode) &&
+	    faccessat(fd, "wal-00000001", F_OK, 0) == 0) {
+		errno = EIO;
+		return -1;
+	}
+	return (int)syscall(SYS_fsync, fd);
+}
 
 static void
 on_done(struct wal_req *req, int status)
@@ -878,6 +894,26 @@ test_hung_disk(void)
 	stop();
 }
 
+/* A process can die after it has renamed a segment, and before it has synced the directory. */
+static void
+test_directory_sync(void)
+{
+	int err;
+
+	fresh_dir("directory");
+	must_open();
+	append(1, 3);
+	stop();
+	fails_directory_sync = true;
+	err = try_open(dir);
+	fails_directory_sync = false;
+	is_int(err, -EIO, "a log opens only after its directory is synced");
+	if (err != 0)
+		must_open();
+	ok(holds(1, 3), "and is intact after that sync has failed");
+	stop();
+}
+
 /* Each start writes a record, and may need a new segment for that. */
 static void
 test_openings(void)
@@ -1392,6 +1428,7 @@ main(void)
 	test_group_commit();
 	test_flush();
 	test_openings();
+	test_directory_sync();
 	test_busy_pool();
 	test_hung_disk();
 	test_no_space();
