@@ -55,6 +55,39 @@ kill "$(< "$tmp/child")"
 ok 'T5: the file ends with that process, before its parent reaps it' \
     wait_for 1 test ! -e "$A/config/service"
 
+# The new process opens the file before govfsd has polled the old one.
+n_unregistered() {
+	python3 - "$A/config/restarted" <<-'PY'
+	import os, sys, time
+	def start():
+	    registered, tell = os.pipe()
+	    pid = os.fork()
+	    if pid == 0:
+	        fd = os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT | os.O_TRUNC)
+	        os.fsync(fd)
+	        os.setxattr(fd, 'gov.lifetime', b'process')
+	        os.write(fd, b'up')
+	        os.close(fd)
+	        os.write(tell, b'1')
+	        time.sleep(900)
+	    os.close(tell)
+	    assert os.read(registered, 1)
+	    return pid
+	def stop(pid):
+	    os.kill(pid, 9)
+	    os.waitpid(pid, 0)
+	n, service = 0, start()
+	for _ in range(4):
+	    stop(service)
+	    service = start()
+	    time.sleep(0.6)  # two polls
+	    n += not os.path.exists(sys.argv[1])
+	stop(service)
+	print(n)
+	PY
+}
+is "$(n_unregistered)" 0 'T5: a service that restarts at once keeps its registration'
+
 kill $parent $idle_parent
 ok 'L3: the lock of a holder without a descriptor ends with it' flock -w 100 "$A/locks/job$n" true
 done_testing
