@@ -88,7 +88,7 @@ class Fleet:
 
     def sessions_lost(self):
         logs = ''.join((self.dir / f'{i}/log').read_text() for i in REAL if i not in EMULATORS)
-        ends = 'was not renewed for', 'has expired; opening', 'was ended by the cluster'
+        ends = 'was not renewed for', 'has expired', 'was ended by the cluster'
         return (sum(map(logs.count, ends)) + self.lost_before_kills +
                 sum(self.counter(i, 'lost') for i in EMULATORS))
 

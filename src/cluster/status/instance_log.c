@@ -38,9 +38,14 @@ instance_log_load(struct instance_log *log, struct store *store)
 	struct store_txn *txn = store_begin(store, STORE_READ);
 	struct inode_ranges *r = &log->ranges;
 	struct tree_session s = {0};
+	size_t n_old = 0;
 
-	for (r->n = 0; r->n < LIMIT_HOSTS && tree_session_next(txn, s.id, &s); r->n++)
-		r->list[r->n] = (struct inode_range){s.range, s.host};
+	for (r->n = 0; r->n - n_old < LIMIT_HOSTS && tree_session_next(txn, s.id, &s);) {
+		r->list[r->n++] = (struct inode_range){s.range, s.host};
+		/* The rest of the list is left for note_range(). */
+		for (unsigned i = 0; i < s.n_old_ranges && n_old < LIMIT_HOSTS / 2; i++, n_old++)
+			r->list[r->n++] = (struct inode_range){s.old_ranges[i], s.host};
+	}
 	qsort(r->list, r->n, sizeof(*r->list), compare_ranges);
 	store_abort(txn);
 }
