@@ -35,6 +35,7 @@ revert() { # LOST_WRITES NEW_WRITES
 
 revert 40 0
 is "$got" current "O10: a strict read is current on an observer that was ahead of the voters"
+is "$(grep -c 'session: .* is open' "$DIR/$observer/log")" 2 "O10: the observer has a new session"
 ok "its gateway follows" wait_for 10 gateway_has current
 revert 10 40
 is "$got" current "O10: and on one that the voters have overtaken"
