@@ -26,6 +26,9 @@
 #if __has_include("session/promises.h") /* from level 15 */
 #define HAS_SESSION_TTL
 #endif
+#if __has_include("operations/cluster/join_tokens.c") /* from level 17 */
+#define HAS_INVITE_REVOKE
+#endif
 
 enum { HOST = 1, SESSION = 100, CONFIG = TREE_ROOT + 1, BLOCK = 2 * LIMIT_BATCHED };
 enum { LOCKS = TREE_ROOT + 2 };
@@ -169,6 +172,10 @@ administer(void)
 	RUN(member, .node = HOST + 1, .name = slice_str("b"),
 	    .data = slice_str("the public key of a second host.127.0.0.2:7440"));
 	RUN(allow, .node = HOST + 1, .data = slice_of("config", sizeof("config")));
+#ifdef HAS_INVITE_REVOKE
+	RUN(invite, .node = 1, .size = 1, .data = slice_str("the secret, of thirty-two bytes."));
+	RUN(invite_revoke, .node = 1);
+#endif
 	RUN(archive_disable);
 	RUN(archive_declare, .size = 3600, .expect = 1, .data = slice_str("s3://bucket/prefix"));
 	RUN(archive_fence, .size = 1, .data = slice_str("mirror"));
