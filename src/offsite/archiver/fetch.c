@@ -68,6 +68,15 @@ await_head(struct moment *m, uint64_t time_ns)
 	return err != 0 ? err : head_catalog(&m->head, &m->catalog);
 }
 
+/* If the requested time seems to be in the future too, then this machine's clock is slow. */
+static bool
+next_is_misdated(const struct moment *m, uint64_t time_ns)
+{
+	const uint64_t now_ns = clock_wall_ns();
+
+	return time_ns <= now_ns && m->next_ns > now_ns + LIMIT_MISDATED_S * NS_PER_S;
+}
+
 /* The tree at that time, or the newest: after a promotion, that is in the new cluster. */
 static int
 make_at_time(struct moment *m, uint64_t time_ns)
@@ -80,6 +89,10 @@ make_at_time(struct moment *m, uint64_t time_ns)
 		err = moment_make(m, MOMENT_ANY, time_ns);
 	if (err != 0)
 		return err == -EREMCHG ? -ERANGE : err;
+	if (next_is_misdated(m, time_ns))
+		return vault_fail(m->vault, -ERANGE, "the changes after revision %" PRIu64 " are "
+		    "dated in the future, so the cluster's clocks were ahead or this one is slow; "
+		    "--to %" PRIu64 " restores that revision", m->rev, m->rev);
 	err = vault_get_fence(m->vault, &f);
 	if (err != 0 || time_ns / NS_PER_S <= f.time_s)
 		return err == -ENOENT || err == -EUCLEAN ? 0 : err;
