@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# The console's promotion of lines, without a browser: which lines pair, and that no promotion
+# changes a byte that was not selected.  SEED repeats a run.
+# shellcheck source=tests/lib.sh
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need node diff
+make_tmp
+seed=${SEED:-$RANDOM}
+diag "SEED=$seed"
+
+page=$GOV_SRC/src/gateway/web/page
+echo '{"type": "module"}' > "$tmp/package.json"
+cp "$page"/{steps,encoding}.js "$GOV_SRC/tests/operating/promotion.js" "$tmp"
+# Only parse() is needed, and the imports need a browser.
+{ echo 'let symbolicMode, userName, groupName;' && sed '/^import /d' "$page/diff.js"; } \
+    > "$tmp/diff.js"
+
+# promote OLD NEW N: ticks line N of NEW, and prints the result.  A | ends each line.
+promote() { node "$tmp/promotion.js" "$tmp" tick "$@"; }
+
+is "$(promote 'add_header Cache private;|' 'add_header Frame DENY;|add_header Cache none;|' 1)" \
+    'add_header Frame DENY;|add_header Cache private;|' "a new header deletes no other header"
+is "$(promote '<log name="db" level="1"/>|<log name="web" level="1"/>|' \
+    '<log name="web" level="2"/>|' 1)" '<log name="db" level="1"/>|<log name="web" level="2"/>|' \
+    "a logger's level replaces the level of that logger"
+is "$(promote 'enum all users = no|enum all groups = no|' 'enum all groups = yes|' 1)" \
+    'enum all users = no|enum all groups = yes|' "names of three words stay apart"
+is "$(promote 'set a 1|set b 1|set c 1|' 'set b 2|set a 2|' 2)" 'set a 1|set b 1|set a 2|set c 1|' \
+    "a directive that has moved deletes no other directive"
+is "$(promote 'listen 80 ssl;|' 'listen 81 ssl;|' 1)" 'listen 81 ssl;|' \
+    "a single directive gets its new value"
+is "$(node "$tmp/promotion.js" "$tmp" random "$seed" 2>&1)" '1500 promotions' \
+    "random promotions change only the selected lines"
+done_testing
