@@ -1,6 +1,7 @@
 # The real mount, session and state machine on simulated kernels; see main.c.
 check_PROGRAMS += tests/sim/locks.t
-tests_sim_locks_t_SOURCES = tests/sim/locks/cluster.c tests/sim/locks/fence.c \
+tests_sim_locks_t_SOURCES = tests/sim/locks/cancellations.c tests/sim/locks/cluster.c \
+	tests/sim/locks/fence.c \
 	tests/sim/locks/host.c tests/sim/locks/judge.c tests/sim/locks/kernel.c \
 	tests/sim/locks/lives.c tests/sim/locks/loop.c tests/sim/locks/main.c \
 	tests/sim/locks/programs.c tests/sim/locks/system.c tests/sim/locks/world.h
