@@ -30,14 +30,18 @@ echo old > "$M/config/file"
 exec 3< "$M/config/file"
 cd "$M/config" || exit
 wait_for 5 has_run 2
+exec 4> "$M/locks/job" && flock 4
 end_daemon KILL
 runs=$(wc -l < "$tmp/runs")
-start_daemon 3<&-
-like "$(cat 2>&1 <&3)" '*not connected' 'after a crash, an old descriptor fails'
+start_daemon 3<&- 4>&-
+ok 'a reloader runs again after a crash' wait_for 5 has_run $((runs + 1))
+like "$(cat 2>&1 <&3)" '*not connected' 'an old descriptor fails'
 like "$(touch other 2>&1)" '*not connected' 'and so does an old working directory'
-exec 3<&-
+wait_for 5 flock -n "$M/locks/job" true
+save() { echo late > "$M/config/file" && [ "$(< "$M/config/file")" = late ]; }
+ok 'a former flock holder can still write by absolute path, as operate.md warns' wait_for 5 save
+exec 3<&- 4>&-
 cd "$tmp" || exit
-ok 'a reloader runs again' wait_for 5 has_run $((runs + 1))
 ok 'the notice names the watchers, except gov watch and gov reload' \
     wait_for 5 names $proxy $careful $closing $hostile
 ok 'the gauge counts them' wait_for 5 gauge_is 4
@@ -82,6 +86,11 @@ printf '%s\n' "$boot 0 $careful $fd" "another-boot $ticks $careful $fd" "$boot 1
 start_daemon
 ok 'an unmount is recorded; a reused pid, another boot and damage name nobody' \
     wait_for 5 names "$third"
+start_watcher fourth
+end_daemon KILL
+"${daemon_command[0]}" --unmount "${daemon_command[@]:1}"
+start_daemon
+ok 'govfsd --unmount records the watchers too' wait_for 5 names "$third" "$watcher"
 rm "$record"
 ok 'deleting the record dismisses the notice' wait_for 5 names
 done_testing

@@ -71,7 +71,8 @@ sed -n '/# - alert: GovfsLostWatchers/,$s/^ *# //p' "$GOV_SRC/examples/monitorin
 cat > "$tmp/rules_test.yml" <<'END'
 rule_files: [rules.yml]
 tests:
-  - input_series: [{series: 'govfs_lost_watchers{instance="a"}', values: 0 1 0 2 2 2}]
+  - interval: 1m
+    input_series: [{series: 'govfs_lost_watchers{instance="a"}', values: 0 1 0 2 2 2}]
     promql_expr_test:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 3m}
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: [{value: 1}]}

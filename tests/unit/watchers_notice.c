@@ -61,6 +61,8 @@ test_units(void)
 		"a backslash"},
 	    {"2:cpu:/\n1:name=systemd:/system.slice/a.service\n0::/", "systemctl restart a.service",
 		"cgroup v1"},
+	    {"1:name=systemd:/\n0::/system.slice/a.service", "systemctl restart a.service",
+		"cgroup v2 beside an unused v1 hierarchy"},
 	    {USER "app.slice/ssh.service", "systemctl --user -M 1000@ restart ssh.service",
 		"a user unit"},
 	    {USER "init.scope", BY_HAND, "a user's service manager"},

@@ -58,22 +58,23 @@ take_unit(char **path)
 	return is_unit_name(name) ? name : "";
 }
 
-/* The path in systemd's hierarchy, of cgroup v1 or else v2, without its first slash; or NULL. */
+/* The path without its first slash, or NULL.  In a hierarchy that systemd does not use, all
+ * processes are in the root. */
 static char *
 find_systemd_path(char *cgroups)
 {
-	char *line, *unified = NULL;
+	char *line, *legacy = NULL;
 
 	while ((line = strsep(&cgroups, "\n")) != NULL) {
 		int skip = 0;
 
 		(void)sscanf(line, "%*u:name=systemd:/%n", &skip);
 		if (skip > 0)
-			return line + skip;
-		if (strncmp(line, "0::/", 4) == 0)
-			unified = line + 4;
+			legacy = line + skip;
+		if (strncmp(line, "0::/", 4) == 0 && line[4] != '\0')
+			return line + 4;
 	}
-	return unified;
+	return legacy;
 }
 
 /* Groups below a unit belong to that unit, except below a user's service manager. */
