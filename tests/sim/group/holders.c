@@ -148,18 +148,14 @@ break_unreachable_holder(struct host *h)
 	fiber_sleep(stretched(pick(0, 12 * SECOND)));
 }
 
-/* The host installs a checkpoint, and so needs a new session, while its program has a promise. */
+/* The host installs a checkpoint while its program has a promise. */
 static void
 let_holder_lag(struct host *h)
 {
 	set_fault(h, HOST_DISK_FULL);
 	if (one_in(2))
 		break_lock(other_than(h), false);
-	for (unsigned i = 0; i < 3; i++) {
-		fiber_sleep(stretched(2 * SECOND));
-		FOR_EACH_HOST(each)
-			client_order(each, (struct order){.kind = ORDER_CHECKPOINT});
-	}
+	compact_logs(stretched(2 * SECOND));
 	set_fault(h, HOST_HEALTHY);
 	fiber_sleep(stretched(4 * SECOND));
 }
@@ -238,6 +234,51 @@ holders_shorten_ttl(void)
 		reached(PATH_SHORTER_TTL);
 	fiber_sleep(4 * SECOND);
 	faults_end();
+	(void)client_keep_lock(h, 0);
+}
+
+/* An observer needs a checkpoint once the backlogs have dropped its next entry. */
+static void
+overflow_backlogs(const struct host *absent)
+{
+	for (uint64_t bytes = 0; bytes < LIMIT_LOG_MEMORY * 3 / 2; bytes += PADDED_BYTES_MAX) {
+		client_order(other_than(absent),
+		    (struct order){ORDER_PADDED_WRITE, NULL, PADDED_BYTES_MAX});
+		fiber_sleep(4 * BUSY_PACE_NS);
+	}
+}
+
+/* O10: a partition much shorter than the TTL costs no lock, but hides no break either. */
+void
+holders_skip_entries(void)
+{
+	const uint64_t pace_ns = clients_pace();
+	struct host *h;
+	uint64_t token;
+
+	if (!network_is_local() || (h = await_holder()) == NULL)
+		return;
+	token = client_holding(h).token;
+	if (h != progress_leader()) {
+		clients_set_pace(BUSY_PACE_NS);
+		strand(h);
+		if (one_in(4))
+			break_lock(other_than(h), one_in(2));
+		fiber_sleep(pace_ns);
+		if (h->process->is_observer)
+			overflow_backlogs(h);
+		compact_logs(300 * MS);
+		fiber_sleep(300 * MS);
+		clients_set_pace(pace_ns);
+		faults_end();
+		fiber_sleep(SESSION_TTL_MS * MS);
+		const bool keeps_lock = client_holding(h).token == token &&
+		    client_holding(h).descriptor_works;
+
+		if (keeps_lock == (check_break_published_ns(token) != 0))
+			violation("checkpoint: %s has %s", h->name,
+			    keeps_lock ? "kept a broken lock" : "lost its lock");
+	}
 	(void)client_keep_lock(h, 0);
 }
 

@@ -20,6 +20,11 @@
 #define TTL_NS (longest_ttl_ms * MS)
 /* Twice the write timeout.  After that, a program gets an error (O7). */
 #define COMMIT_BOUND_NS stretched(10 * SECOND)
+/*
+ * A leader with a hung disk may use all of that before it hands over (group/stall.c): one write
+ * timeout until its write is late, and another during its back-off.
+ */
+#define HANDOVER_NS stretched(2 * SECOND)
 /* The write timeout, and time for the host to apply a large command itself. */
 #define SURE_READ_BOUND_NS stretched(7 * SECOND)
 /* The session's TTL, and time to notice a fault. */
@@ -43,6 +48,7 @@ static uint64_t disturbed_ns;	/* the last fault, healing or large command on any
 static uint64_t newest_term;
 static unsigned longest_ttl_ms = SESSION_TTL_MS;
 static const struct host *sure_reader; /* see progress_expect_reads() */
+static bool had_hung_leader;	       /* since the waits last started */
 static bool has_ended;
 
 /*
@@ -98,6 +104,7 @@ restart_waits(void)
 {
 	restart_lock_waits();
 	commit_wait_ns = 0;
+	had_hung_leader = false;
 	FOR_EACH_HOST(h)
 		watched[h->idx].commit_wait_ns = 0;
 }
@@ -173,6 +180,16 @@ check_disturbed(const struct host *h)
 	if (h->fault != HOST_CPU_SLOW || h->fault_ns != now_ns)
 		w->entitled_ns = 0;
 	restart_waits();
+}
+
+/* Its writes under way time out, but it keeps its session. */
+void
+check_installed(const struct host *h)
+{
+	const uint64_t entitled_ns = watched[h->idx].entitled_ns;
+
+	check_disturbed(h);
+	watched[h->idx].entitled_ns = entitled_ns;
 }
 
 /* A reload finishes the backlog without serving anything. */
@@ -259,6 +276,12 @@ has_healthy_quorum(void)
 	return n_members > 0;
 }
 
+static uint64_t
+commit_bound_ns(void)
+{
+	return COMMIT_BOUND_NS + (had_hung_leader ? HANDOVER_NS : 0);
+}
+
 static void
 watch_host(const struct host *h, bool is_lock_held)
 {
@@ -267,9 +290,9 @@ watch_host(const struct host *h, bool is_lock_held)
 	if (!progress_has_recovered(h))
 		return;
 	w->commit_wait_ns += TICK_NS;
-	if (w->commit_wait_ns > COMMIT_BOUND_NS)
+	if (w->commit_wait_ns > commit_bound_ns())
 		violation("commit: no write of %s succeeded for %d s; %s", h->name,
-		    (int)(COMMIT_BOUND_NS / SECOND), describe_hosts());
+		    (int)(commit_bound_ns() / SECOND), describe_hosts());
 	w->lock_wait_ns = client_waits_for_lock(h) && !is_lock_held ? w->lock_wait_ns + TICK_NS : 0;
 	if (w->lock_wait_ns > RELEASE_BOUND_NS)
 		violation("release: %s has waited for %d s for a lock that no program holds; %s",
@@ -297,10 +320,11 @@ watch_cluster(void)
 		is_lock_held |= client_holds_lock(h) ||
 		    (h->fault == HOST_CPU_SLOW && h->process != NULL && h->process->is_applying);
 	}
+	had_hung_leader |= progress_leader() != NULL && progress_leader()->fault == HOST_DISK_HUNG;
 	commit_wait_ns += TICK_NS;
-	if (commit_wait_ns > COMMIT_BOUND_NS)
+	if (commit_wait_ns > commit_bound_ns())
 		violation("commit: no write succeeded for %d s; %s",
-		    (int)(COMMIT_BOUND_NS / SECOND), describe_hosts());
+		    (int)(commit_bound_ns() / SECOND), describe_hosts());
 	FOR_EACH_HOST(h)
 		watch_host(h, is_lock_held);
 }
