@@ -7,6 +7,7 @@
 # the libraries.  Its "Seed:" line names a seed that has found the bug.  That is only a shortcut:
 # if the seed no longer finds it, the first BUG_SEEDS seeds are tried (0: none).  The seed must pass
 # without the patch, so an unrelated failure does not count.  "Options:" are for the simulator.
+# With BUG_RENEW=1, a seed that such a search finds replaces the one in the patch.
 # A patch may have several "Seed:" lines, each with more options, such as the number of voters.
 # A patch named upstream-* is for tests/sim/upstream.c, and one named locks-* for tests/sim/locks.
 # The others are for tests/sim/group.
@@ -45,7 +46,7 @@ first_failure() { # FIRST_SEED COUNT [OPTION...]
 	"$tmp/simulator" "$@" 2> /dev/null | sed -n '/^not ok [0-9]* - seed /{s//seed /p;q}'
 }
 
-find_bug() { # NAME SEED [OPTION...]
+find_bug() { # NAME SEED [OPTION...]; $patch and $more are test_bug's
 	local failure seed options=("${@:3}")
 	failure=$(first_failure "$2" 1 "${options[@]}")
 	if [ -z "$failure" ]; then
@@ -59,6 +60,8 @@ find_bug() { # NAME SEED [OPTION...]
 		result 1 "$1: seed ${seed%%:*} also fails without the bug"
 	else
 		result 0 "$1: $failure"
+		[ "${BUG_RENEW:-0}" = 0 ] || [ "${seed%%:*}" = "$2" ] ||
+		    sed -i "s/^Seed: $2${more:+ $more}\$/Seed: ${seed%%:*}${more:+ $more}/" "$patch"
 	fi
 }
 
