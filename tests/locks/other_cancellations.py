@@ -1,60 +1,92 @@
-"""other_cancellations.py FILE blocking|nonblocking: see other_cancellations.t."""
+"""other_cancellations.py FILE blocking|nonblocking STATE: see other_cancellations.t.
+
+Prints the exit statuses of the two requests, or `stalled` if the race was not staged.
+"""
 import contextlib
 import fcntl
+import itertools
 import os
 import signal
 import sys
 import time
 
-N_RIVALS = 10
-path, kind = sys.argv[1:]
+from mounts import debug
+
+N_RIVALS = 20
+COMMIT_S = 0.4
+PAUSE_S = 0.1  # between two cancellations
+path, kind, state = sys.argv[1:]
 
 
 def start(function, *arguments):
+    """Returns when govfsd has the new process's request."""
     pid = os.fork()
     if pid == 0:
-        function(*arguments)
-        os._exit(0)
+        try:
+            function(*arguments)
+        finally:
+            os._exit(sys.exc_info()[0] is not None)
+    while not is_waiting(pid):
+        time.sleep(0.002)
+    os.statvfs(path)
     return pid
+
+
+def is_waiting(pid):
+    with open(f'/proc/{pid}/stack') as f:
+        return 'fuse_setlk' in f.read()
 
 
 def interrupt(*_):
     raise TimeoutError
 
 
-def lock_with_timeout(fd, how, seconds):
-    with contextlib.suppress(TimeoutError):
-        signal.setitimer(signal.ITIMER_REAL, seconds)
+def lock(fd, how):
+    with contextlib.suppress(TimeoutError, BlockingIOError):
         fcntl.flock(fd, how)
-        signal.setitimer(signal.ITIMER_REAL, 0)
 
 
-def keep_timing_out(first_timeout):
-    fd = os.open(path, os.O_RDONLY)
-    lock_with_timeout(fd, fcntl.LOCK_EX, first_timeout)
-    os.write(started, b'.')
+def keep_waiting(fd):
     while True:
-        lock_with_timeout(fd, fcntl.LOCK_EX, 1)
+        with contextlib.suppress(TimeoutError):
+            lock(fd, fcntl.LOCK_EX)
 
 
-def take_shared_lock(fd):
-    time.sleep(0.03)  # so that this request follows the interrupted one, within one commit
-    with contextlib.suppress(BlockingIOError):
-        fcntl.flock(fd, fcntl.LOCK_SH | (fcntl.LOCK_NB if kind == 'nonblocking' else 0))
+def await_during_cancellations(pids):
+    """Each cancellation is pending for a whole commit, so without a stall they overlap."""
+    statuses = {}
+    last = time.monotonic()
+    for rival in itertools.islice(itertools.cycle(rivals[1:] + rivals[:1]), 600):
+        os.kill(rival, signal.SIGALRM)
+        time.sleep(PAUSE_S)
+        for pid in set(pids) - set(statuses):
+            if (ended := os.waitpid(pid, os.WNOHANG))[0]:
+                statuses[pid] = ended[1]
+        if time.monotonic() - last > COMMIT_S:
+            return ['stalled']
+        last = time.monotonic()
+        if len(statuses) == len(pids):
+            break
+    return [statuses.get(pid, 'starved') for pid in pids]
 
 
 signal.signal(signal.SIGALRM, interrupt)
 fcntl.flock(os.open(path, os.O_RDONLY), fcntl.LOCK_SH)
-starts, started = os.pipe()
-rivals = [start(keep_timing_out, 1 + i / N_RIVALS) for i in range(N_RIVALS)]
-for _ in rivals:
-    os.read(starts, 1)
+rivals = [start(keep_waiting, os.open(path, os.O_RDONLY)) for _ in range(N_RIVALS)]
 shared = os.open(path, os.O_RDONLY)
-children = [start(take_shared_lock, shared), start(take_shared_lock, shared),
-            start(lock_with_timeout, shared, fcntl.LOCK_SH, 0.08)]
 try:
-    signal.alarm(60)
-    print(*(os.waitpid(pid, 0)[1] for pid in children))
+    os.chmod(path, 0o644)  # the rivals' requests are committed before this
+    debug(state, 'fault', 'wal_sync_hold', 1)
+    debug(state, 'fault', 'wal_sync_delay_ms', int(1000 * COMMIT_S))
+    interrupted = start(lock, shared, fcntl.LOCK_SH)
+    how = fcntl.LOCK_SH | (fcntl.LOCK_NB if kind == 'nonblocking' else 0)
+    requests = [start(lock, shared, how) for _ in range(2)]
+    os.kill(interrupted, signal.SIGALRM)
+    os.waitpid(interrupted, 0)
+    os.kill(rivals[0], signal.SIGALRM)
+    debug(state, 'fault', 'wal_sync_hold', 0)
+    print(*await_during_cancellations(requests))
 finally:
     for pid in rivals:
         os.kill(pid, signal.SIGKILL)
+    debug(state, 'fault', 'wal_sync_delay_ms', 0)
