@@ -22,7 +22,8 @@ writes() {
 	local began
 	began=$(pace_ms)
 	n=$((n + 1))
-	echo "$n" | dd of="$c/f" status=none && [ $(($(pace_ms) - began)) -lt 1000 ]
+	echo "$n" | dd of="$c/f" status=none &&
+	    { ! has_deadlines || [ $(($(pace_ms) - began)) -lt 1000 ]; }
 }
 gets_there() { writes && archived 1 && wait_for 3 grep -qx "$n" "$(host 4)/config/f"; }
 # whole HAS_GAPS

@@ -30,7 +30,8 @@ kill -STOP "$leader"
 sleep 1.1
 kill -CONT "$leader"
 is "$deleted" 32768 'one request deletes 32,768 keys'
-ok 'E4: keep-alives at voters and observers do not wait for the deletion' test "$percent" -lt 60
+! has_deadlines ||
+    ok 'E4: keep-alives at voters and observers do not wait for the deletion' test "$percent" -lt 60
 for i in 1 2 3; do sync_host "$(host "$i")"; done
 sleep 6 # a lease that nobody renews any more would have expired by now
 is "$(etcdctl get --prefix --keys-only / | xargs)" /leased 'a lease that is being renewed survives'

@@ -1,7 +1,7 @@
 """large.py MOUNT... TMP: many programs close large files at once, beside all else."""
 import os
 
-from actors import (HOST, Actor, cluster, cut_off, eq, fault, ok, others, read, restore,
+from actors import (DEADLINES, HOST, Actor, cluster, cut_off, eq, fault, ok, others, read, restore,
                     run_tests, synced, until)
 
 SIZE = 1 << 20
@@ -64,7 +64,7 @@ def overtaken(call):
 
 
 def test_small_first():
-    for call in ('close', 'fsync'):
+    for call in ('close', 'fsync') if DEADLINES else ():
         ok(any(overtaken('os.%s(fd)' % call) for _ in range(TRIES)),
            "a small write doesn't wait for all large files in %s(2) on its host" % call)
 

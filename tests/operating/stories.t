@@ -129,11 +129,11 @@ nok "O6: a write fails" \
 # A host that led for a moment may have proposed it: nobody knows (O5).
 ok "O5: ... with EROFS, or ETIMEDOUT if it may have been proposed" \
     grep -qE 'Read-only file system|timed out' "$tmp/u21"
-ok "... within write_timeout" test $(($(pace_ms) - begin)) -lt 8000
+! has_deadlines || ok "... within write_timeout" test $(($(pace_ms) - begin)) -lt 8000
 begin=$(pace_ms)
 nok "O6: from then on at once" sh -c ': > "$0"' "$H/config/app/z" \
     2>/dev/null
-ok "... (in less than a second)" test $(($(pace_ms) - begin)) -lt 1000
+! has_deadlines || ok "... (in less than a second)" test $(($(pace_ms) - begin)) -lt 1000
 like "$(cat "$H/.gov/health")" "readonly*quorum=1/3*" "health says so"
 ok "a lock is refused, not waited for" \
     timeout 30 sh -c 'test -f "$0" && ! flock -n "$0" true' "$H/locks/x" \

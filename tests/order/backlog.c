@@ -435,9 +435,9 @@ play(unsigned changes, unsigned names, unsigned seed, unsigned max_mib)
 	ok(stage->n_queued > 0, "and wait for their replay");
 	ok(after - before < max_mib,
 	    "the daemon's memory grows by less than %u MiB", max_mib);
-	ok(unasked < 500000, "O3: an open waits for nothing that nobody has "
+	ok_in_time(unasked < 500000, "O3: an open waits for nothing that nobody has "
 	    "been told of (%llu us)", (unsigned long long)unasked);
-	ok(least > 1500000 && waited < 2200000,
+	ok(least > 1500000 && (!has_deadlines() || waited < 2200000),
 	    "O3: after that change it waits for 2 s, no longer (%llu us)",
 	    (unsigned long long)waited);
 

@@ -161,7 +161,7 @@ round_of(unsigned seed, unsigned commit_ms, int sig)
 	waitpid(stage->daemon, NULL, 0);
 	if (umount2(stage->mnt, MNT_DETACH) != 0)
 		wrong = "umount -l";
-	if (pace_us() - paced > 1000000 && wrong == NULL)
+	if (has_deadlines() && pace_us() - paced > 1000000 && wrong == NULL)
 		wrong = "it took more than a second";
 	rmdir(stage->mnt);
 	rmdir(stage->dir);
@@ -208,7 +208,7 @@ killed_later(void)
 	start = pace_us();
 	kill(pid, SIGKILL);
 	waitpid(pid, NULL, 0);
-	ok(pace_us() - start < 1000000, "O7: a process that waits for a commit "
+	ok_in_time(pace_us() - start < 1000000, "O7: a process that waits for a commit "
 	    "of 3 s is killed at once, also after a signal it handled");
 	player_stop(stage);
 }

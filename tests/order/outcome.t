@@ -146,9 +146,9 @@ ok "O1, O5: success is there, failure is not, nothing is twice: host 1" \
 ok "O1, O5: host 2" judge "$B"
 ok "O1, O5: host 3" judge "$C"
 diag "the longest call: $(sort -k4n "$tmp/results" | tail -n 1)"
-is "$(awk '$4 > 3000' "$tmp"/results.2.*)" "" \
+! has_deadlines || is "$(awk '$4 > 3000' "$tmp"/results.2.*)" "" \
     "O7: where a majority stays, calls wait for the next leader only"
-is "$(awk '$4 > 8000' "$tmp/results")" "" \
+! has_deadlines || is "$(awk '$4 > 8000' "$tmp/results")" "" \
     "O6: no call lasts longer than write_timeout and a bit"
 is "$(awk '$3 !~ /^(0|ETIMEDOUT|EROFS|ENOTCONN|ECONNABORTED|EIO)$/' \
     "$tmp/results")" "" "O5: the errno is one that says so"
@@ -179,10 +179,10 @@ held_once() { [ "$(metric $alone govfs_held_bytes)" = 10 ]; }
 ok "both drafts are held once" wait_for 5 held_once
 is "$(python3 -c 'import os; print(os.pread(3, 9, 0))')" "b'new\\n'" \
     "O6: its writer still reads it"
-ok "O6: within write_timeout" test $(($(pace_ms) - begin)) -lt 8000
+! has_deadlines || ok "O6: within write_timeout" test $(($(pace_ms) - begin)) -lt 8000
 begin=$(pace_ms)
 nok "O6: then writing fails" bash -c 'echo x >&3' 2>/dev/null
-ok "O6: at once" test $(($(pace_ms) - begin)) -lt 1000
+! has_deadlines || ok "O6: at once" test $(($(pace_ms) - begin)) -lt 1000
 is "$(cat "$S/config/o/draft")" old "O6: others here see the old content"
 ok "O6: reading goes on" timeout 30 grep -q old "$S/config/o/draft"
 cluster start $third

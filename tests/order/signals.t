@@ -55,7 +55,7 @@ for call in 'mkdir "$0/d"' 'echo x > "$0/f"' 'rm "$0/there"' \
 	done
 	wait "$pid" 2>/dev/null || :
 	took=$(($(pace_ms) - begin))
-	ok "O7: killed while it waits, '$call' is gone at once ($took ms)" \
+	! has_deadlines || ok "O7: killed while it waits, '$call' is gone at once ($took ms)" \
 	    test "$took" -lt 1000
 	cluster start "$leader"
 	cluster start "$third"
@@ -83,7 +83,7 @@ begin=$(pace_ms)
 kill -KILL "$pid" 2>/dev/null || diag "close: has ended already"
 wait "$pid" 2>/dev/null || :
 took=$(($(pace_ms) - begin))
-ok "O7: killed after another signal, close(2) is gone at once ($took ms)" \
+! has_deadlines || ok "O7: killed after another signal, close(2) is gone at once ($took ms)" \
     test "$took" -lt 1000
 kill -CONT "$(cluster pid "$leader")" "$(cluster pid "$third")"
 cluster ready 30

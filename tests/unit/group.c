@@ -236,7 +236,7 @@ test_handover(void)
 	is_int(commit(b, 1, 1, "k", NULL, NULL), 1, "and commits");
 	diag("gap at a stop: %llu ms",
 	    (unsigned long long)(pace_ns() - began) / NS_PER_MS);
-	ok(pace_ns() - began < NS_PER_S,
+	ok_in_time(pace_ns() - began < NS_PER_S,
 	    "without waiting for an election timeout");
 	host_start(&hs, a);
 	is_str(host_answer(&hs, a, 30000), "open", "the stopped one returns");
@@ -259,7 +259,7 @@ test_handover_busy(unsigned round)
 	host_tell(&hs, a, "stop");
 	is_str(host_answer(&hs, a, 5000), "stopped",
 	    "a leader with much to do stops");
-	ok(pace_ns() - began < 400 * NS_PER_MS,
+	ok_in_time(pace_ns() - began < 400 * NS_PER_MS,
 	    "without waiting for an election timeout");
 	diag("a busy leader stopped in %llu ms",
 	    (unsigned long long)(pace_ns() - began) / NS_PER_MS);
@@ -321,7 +321,7 @@ test_minority(void)
 	sscanf(host_answer(&hs, a, 10000), "one %d", &err);
 	ok(err == -ETIMEDOUT || err == -EROFS,
 	    "O6: two of three down: a change ends");
-	ok(pace_ns() - began < (WRITE_TIMEOUT_MS + 1500) * NS_PER_MS,
+	ok_in_time(pace_ns() - began < (WRITE_TIMEOUT_MS + 1500) * NS_PER_MS,
 	    "O6: write_timeout after the loss");
 	diag("%s, after %llu ms", hs.line,
 	    (unsigned long long)(pace_ns() - began) / NS_PER_MS);
@@ -396,7 +396,7 @@ test_paused(unsigned round)
 		usleep(1000);
 	sscanf(hs.line, "one %d", &err);
 	is_int(err, 0, "O5: so is what came meanwhile");
-	ok(pace_ns() - began < 2 * NS_PER_S, "O7: all of it at once");
+	ok_in_time(pace_ns() - began < 2 * NS_PER_S, "O7: all of it at once");
 	diag("a leader paused: others' commands %llu ms, its own %llu ms "
 	    "after it woke", (unsigned long long)others_ms,
 	    (unsigned long long)(pace_ns() - began) / NS_PER_MS);

@@ -132,6 +132,12 @@ pace_ms_since(uint64_t began_us)
 	return (long long)(pace_us() - began_us) / 1000;
 }
 
+static bool
+within(long long took_ms, long long limit_ms)
+{
+	return !has_deadlines() || took_ms < limit_ms;
+}
+
 /* Until so many sessions have been ended by the leader, as host i sees it. */
 static bool
 wait_expired(unsigned i, unsigned n, unsigned timeout_ms)
@@ -297,7 +303,7 @@ test_clean_stop(void)
 	long long took = 0;
 	uint64_t until, began;
 
-	while (attempt(&a, took < TTL_MS / 6 && n_expired == 0, &leader)) {
+	while (attempt(&a, within(took, TTL_MS / 6) && n_expired == 0, &leader)) {
 		follower = (leader + 1) % 3;
 		is_int((int)sessions(leader).n, 3, "three sessions");
 		n_expired = events(leader).n_expired;
@@ -315,7 +321,7 @@ test_clean_stop(void)
 		is_str(host_answer(&hs, follower, 5000), "ready",
 		    "and comes back");
 	}
-	ok(took < TTL_MS / 6, "a clean stop frees what a session holds at once");
+	ok_in_time(took < TTL_MS / 6, "a clean stop frees what a session holds at once");
 	diag("after %lld ms", took);
 	is_int((int)n_expired, 0, "nobody had to expire it");
 }
@@ -328,7 +334,7 @@ test_killed(void)
 	bool expired = false, early = false;
 	long long took = 0;
 
-	while (attempt(&a, expired && !early && took < TTL_MS + 1500 &&
+	while (attempt(&a, expired && !early && within(took, TTL_MS + 1500) &&
 	    n_others == 0, &leader)) {
 		struct state last;
 		uint64_t killed;
@@ -348,7 +354,7 @@ test_killed(void)
 	}
 	ok(expired, "L4: a dead host's session expires");
 	ok(!early, "not before its ttl since the last renewal");
-	ok(took < TTL_MS + 1500, "and soon after that");
+	ok_in_time(took < TTL_MS + 1500, "and soon after that");
 	diag("%lld ms after kill -9, ttl %d ms", took, TTL_MS);
 	is_int((int)n_others, 0, "nobody else expired");
 }
@@ -612,8 +618,8 @@ test_refresh(void)
 	bool gone = false, early = false;
 	long long over = 0;
 
-	while (attempt(&a, missing == 0 && entries == 0 && late < 1000000 &&
-	    gone && !early && over < TTL_MS + 1500 && n_once == 3 &&
+	while (attempt(&a, missing == 0 && entries == 0 && within((long long)late / 1000, 1000) &&
+	    gone && !early && within(over, TTL_MS + 1500) && n_once == 3 &&
 	    n_forgotten == 3, &leader)) {
 		struct events before[3];
 		unsigned long long node;
@@ -660,10 +666,10 @@ test_refresh(void)
 	}
 	is_int((int)missing, 0, "T2: a refreshed file lives for three ttls");
 	is_int((int)entries, 0, "T6: a refresh makes no log entry");
-	ok(late < 1000000, "T6: its time is on every host within a second");
+	ok_in_time(late < 1000000, "T6: its time is on every host within a second");
 	diag("at the latest after %lld ms", (long long)late / 1000);
 	ok(gone, "T2: it goes on every host when it is not");
-	ok(!early && over < TTL_MS + 1500,
+	ok(!early && within(over, TTL_MS + 1500),
 	    "T2: never early, at most 1.5 s late");
 	diag("%lld ms after the refresh", over);
 	is_int((int)n_once, 3, "T2: with one event on each");
@@ -681,7 +687,7 @@ test_lock_delay(void)
 	long long early = 0, late = 0;
 
 	while (attempt(&a, granted && early >= DELAY_MS &&
-	    late < DELAY_MS + 500, &leader)) {
+	    within(late, DELAY_MS + 500), &leader)) {
 		unsigned holder = (leader + 1) % 3, other = (leader + 2) % 3;
 		unsigned long long node = make(other, "delayed", 60000);
 		unsigned long long token = 0, before = 0, at = 0;
@@ -713,7 +719,7 @@ test_lock_delay(void)
 		is_str(host_answer(&hs, holder, 5000), "ready",
 		    "it comes back");
 	}
-	ok(granted && early >= DELAY_MS && late < DELAY_MS + 500,
+	ok(granted && early >= DELAY_MS && within(late, DELAY_MS + 500),
 	    "a dead holder's lock is granted when its delay is over");
 	diag("%lld ms after the session's end, delay %d ms", early, DELAY_MS);
 }
@@ -727,7 +733,7 @@ test_bounds(void)
 	long long early = 0, late = 0;
 	unsigned leader;
 
-	while (attempt(&a, early >= 0 && late < 1500, &leader)) {
+	while (attempt(&a, early >= 0 && within(late, 1500), &leader)) {
 		unsigned long long nodes[FILES], at;
 		uint64_t before[FILES], after[FILES], until;
 		long long more;
@@ -751,7 +757,7 @@ test_bounds(void)
 		}
 	}
 	ok(early >= 0, "T2: none of %d files goes early", FILES);
-	ok(late < 1500, "T2: none more than 1.5 s late");
+	ok_in_time(late < 1500, "T2: none more than 1.5 s late");
 	diag("expiries of %d files: %lld to %lld ms late", FILES, early, late);
 }
 

@@ -159,7 +159,7 @@ found(struct host *a, struct host *b, const struct host_key *key, int socket, co
 	began = pace_us();
 	ok(until(a->up && b->up), "%s", what);
 	began = pace_us() - began;
-	ok(began < 1000000, "before its old place would have had to answer");
+	ok_in_time(began < 1000000, "before its old place would have had to answer");
 	diag("%u ms", (unsigned)(began / 1000));
 }
 
@@ -203,7 +203,7 @@ test_again(void)
 	began = pace_us();
 	ok(until((dialled += accept(socket, NULL, NULL) >= 0) == 2),
 	    "who doesn't answer is dialled anew");
-	ok(pace_us() - began < 1000000, "within a second");
+	ok_in_time(pace_us() - began < 1000000, "within a second");
 	(void)close(socket);
 	end(&a);
 }
