@@ -8,6 +8,7 @@
  *                                         standard input ends; says "ready" first
  *   govbench disk-beside PAUSE_MS DIR     the same, of raw writes like those of `disk`
  *   govbench read SECONDS DIR             open+read+close, then stat
+ *   govbench paced-read SECONDS DIR       open+read+close, once a millisecond
  *   govbench sync-read SECONDS DIR        a barrier before each reading
  *   govbench wake SAMPLES FROM TO         a put in FROM wakes inotify on TO
  *   govbench fleet SECONDS RATE DIR...    paced puts in the first DIR, until a watcher on each
@@ -602,6 +603,23 @@ bench_read(double seconds, const char *dir)
 	report("stat_", c, 1, N_READ);
 }
 
+static void
+bench_paced_read(double seconds, const char *dir)
+{
+	static char paths[N_READ][256];
+	struct client *c = share(sizeof(*c));
+	uint64_t start, end;
+
+	read_paths(paths, dir);
+	end = now_ns() + (uint64_t)(seconds * 1e9);
+	while ((start = now_ns()) < end) {
+		read_one(paths[c->n % N_READ]);
+		sample(c, start, now_ns());
+		(void)nanosleep(&(const struct timespec){.tv_nsec = 1000000}, NULL);
+	}
+	report("", c, 1, 1);
+}
+
 /* What was committed anywhere before the barrier is read after it. */
 static void
 bench_sync_read(double seconds, const char *dir)
@@ -964,6 +982,9 @@ main(int argc, char **argv)
 		return 0;
 	} else if (strcmp(what, "read") == 0) {
 		bench_read(load.seconds, load.dirs[0]);
+		return 0;
+	} else if (strcmp(what, "paced-read") == 0) {
+		bench_paced_read(load.seconds, load.dirs[0]);
 		return 0;
 	} else if (strcmp(what, "sync-read") == 0) {
 		bench_sync_read(load.seconds, load.dirs[0]);

@@ -9,9 +9,9 @@ The two builds take turns, and the one that goes first alternates.  A ratio is t
 of the rounds' ratios, this build to the other, with two standard errors.  A row about
 the longest or largest value shows the maximum of the rounds; the others show the median.
 
-PARTS (default: fresh full latency locks etcd observer), ROUNDS (8), SECONDS_EACH (2), HISTORY_MIB
-(32, the budget), OBSERVERS (4), PACED_SECONDS (8 for each round of the observers), BENCH_DIR
-(/var/tmp).
+PARTS (default: fresh full latency reads locks etcd observer), ROUNDS (8), SECONDS_EACH (2),
+HISTORY_MIB (32, the budget), OBSERVERS (4), PACED_SECONDS (8 for each round of the observers),
+BENCH_DIR (/var/tmp).
 With MAX_ROUNDS, a comparison continues after ROUNDS until its errors are within 5%, but starts no
 extra round after it has run for MAX_SECONDS.
 The part "etcd" needs etcd's client: run `examples/deps bench`.
@@ -19,6 +19,7 @@ The part "etcd" needs etcd's client: run `examples/deps bench`.
 import collections
 import concurrent.futures
 import contextlib
+import functools
 import itertools
 import math
 import os
@@ -35,7 +36,7 @@ import fleet
 from fleet import Fleet, Meter
 
 SOURCE = os.path.realpath(fleet.HERE + '/../..')
-PARTS = (os.environ.get('PARTS') or 'fresh full latency locks etcd observer').split()
+PARTS = (os.environ.get('PARTS') or 'fresh full latency reads locks etcd observer').split()
 ROUNDS = int(os.environ.get('ROUNDS') or 8)
 MAX_ROUNDS = max(ROUNDS, int(os.environ.get('MAX_ROUNDS') or 0))
 MAX_SECONDS = float(os.environ.get('MAX_SECONDS') or math.inf)
@@ -190,6 +191,30 @@ def compare_latency(top: str, builds: list[str], stack: contextlib.ExitStack) ->
     compare(one_client)
 
 
+def compare_reads(top: str, builds: list[str], stack: contextlib.ExitStack) -> None:
+    """govfsd's loop is pinned to one core, and the reader to the same or to another."""
+    def read(side: int, placement: str, core: int) -> Figures:
+        def load(kind: str) -> Figures:
+            return run_load('taskset', '-c', str(core), fleet.GOVBENCH, kind, SECONDS,
+                            clusters[side].directories()[0])
+
+        latency = load('read')['read_p50']
+        meter = Meter([[pids[side]]])
+        paced = load('paced-read')
+        return {f'Read from {placement}: median latency (µs)': latency,
+                f'One read each ms from {placement}: median latency (µs)': paced['p50'],
+                f'One read each ms from {placement}: CPU of govfsd (ms per second)':
+                    meter.per_second()[0]}
+
+    clusters = [stack.enter_context(running_cluster(top, build)) for build in builds]
+    pids = [int(each.cluster('pid', str(each.leader % fleet.VOTERS + 1))) for each in clusters]
+    cores = sorted(os.sched_getaffinity(0))
+    for pid in pids:
+        os.sched_setaffinity(pid, cores[:1])
+    for placement, core in zip(("govfsd's core", 'another core'), cores):
+        compare(functools.partial(read, placement=placement, core=core))
+
+
 def compare_locks(top: str, builds: list[str], stack: contextlib.ExitStack) -> None:
     def lock_and_unlock(side: int) -> Figures:
         follower = clusters[side].directories()[0]
@@ -296,7 +321,8 @@ def print_heading(builds: list[str]) -> None:
 
 def main(args: list[str]) -> None:
     parts = {'fresh': compare_fresh, 'full': compare_full, 'latency': compare_latency,
-             'locks': compare_locks, 'etcd': compare_etcd, 'observer': compare_observers}
+             'reads': compare_reads, 'locks': compare_locks, 'etcd': compare_etcd,
+             'observer': compare_observers}
     if len(args) > 1 or any(arg.startswith('-') for arg in args) or not set(PARTS) <= set(parts):
         sys.exit(__doc__)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit('releases: terminated'))

@@ -57,7 +57,7 @@ struct conf {
 	char selinux_context[LIMIT_PATH]; /* "": the policy's default */
 	char labels[CONF_LABELS_BYTES]; /* one a line, each with its newline */
 	enum log_level log;
-	enum conf_switch fence_lost_locks;
+	enum conf_switch fence_lost_locks, busy_poll;
 	bool has_cluster; /* the file says which; so of the next two */
 	bool has_listen, has_max_file;
 	uint8_t cluster[16];
