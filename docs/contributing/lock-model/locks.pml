@@ -400,7 +400,7 @@ active proctype govfs() {
 	:: d_step { is_ready && deadline == 0 && BUG != late_reply_revives && IS_LOSSY ->
 		forget_session() } /* keep_run() */
 #ifdef STOPS
-	:: d_step { is_ready && !is_stopping -> forget_session() } /* on_jumped() */
+	:: d_step { is_ready && !is_stopping -> forget_session() } /* checkpoint_end_cause() */
 	:: d_step { is_up && !has_restarted -> daemon_ends(TTL) } /* a crash; parse_promises() */
 	:: d_step { is_up && !has_restarted && !is_stopping -> is_stopping = 1 } /* promises_drain() */
 	:: d_step { /* session_stop(), left_promises_save() */
