@@ -15,3 +15,12 @@ moments: all tests/pace tests/long/steps
 .PHONY: moments
 
 EXTRA_DIST += tests/long/heap.c
+
+# For the tests of an aged cluster.
+EXTRA_DIST += tests/long/shift_clock.c
+check_PROGRAMS += tests/long/age_backup tests/long/govfsd
+tests_long_age_backup_SOURCES = tests/long/age_backup.c
+tests_long_age_backup_LDADD = $(TEST_LIBS)
+tests_long_govfsd_SOURCES = $(govfsd_SOURCES) tests/long/aged_session.c
+tests_long_govfsd_LDADD = $(govfsd_LDADD)
+tests_long_govfsd_LDFLAGS = -Wl,--wrap=order_restart
