@@ -1,14 +1,16 @@
 # `make fuzzers' needs `configure --enable-fuzzing CC=clang'; see stage_fuzzers in tests/run.
 FUZZERS = $(patsubst $(top_srcdir)/%.c,%,$(wildcard $(top_srcdir)/tests/fuzz/*.c))
-EXTRA_DIST += $(FUZZERS:=.c)
+EXTRA_DIST += $(FUZZERS:=.c) tests/fuzz/input.h tests/fuzz/request.h
 CLEANFILES += $(FUZZERS)
 
 .PHONY: fuzzers
 if FUZZING
 fuzzers: $(FUZZERS)
-FUZZ_ARCHIVES = tests/libtest.a $(filter-out libcli.a liboffsite.a libcheck.a,$(noinst_LIBRARIES))
-$(FUZZERS): %: %.c $(FUZZ_ARCHIVES)
+# api.c includes router.c, and web.c has main().
+FUZZ_WEB = $(filter-out %/router.$(OBJEXT) %/web.$(OBJEXT),$(govfs_web_OBJECTS))
+tests/fuzz/api: $(FUZZ_WEB) src/gateway/web/router.c
+$(FUZZERS): %: %.c tests/fuzz/input.h tests/fuzz/request.h tests/libtest.a $(noinst_LIBRARIES)
 	@$(MKDIR_P) $(@D)
-	$(AM_V_CCLD)$(COMPILE) -Isrc/gateway -fsanitize=fuzzer -o $@ $< \
-	    $(filter-out libcli.a liboffsite.a,$(TEST_LIBS)) $(govfs_doors_LDADD)
+	$(AM_V_CCLD)$(COMPILE) -Isrc/gateway -fsanitize=fuzzer -o $@ $< $(filter %.$(OBJEXT),$^) \
+	    libcheck.a $(TEST_LIBS) $(govfs_doors_LDADD) $(YAML_LIBS)
 endif

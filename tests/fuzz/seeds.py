@@ -1,9 +1,11 @@
-"""seeds.py TRAFFIC STATE CORPUS: writes each fuzzer's seeds to CORPUS/NAME.
+"""seeds.py TRAFFIC STATE CORPUS NAME...: writes these fuzzers' seeds to CORPUS/NAME.
 
 They come from the recorded log of the last release, the traffic of the tests' clients (one file in
-TRAFFIC for each test directory), the control requests of compat/steps, and the Raft log in STATE.
+TRAFFIC for each test directory), the control requests of compat/steps, the Raft log in STATE,
+TRAFFIC/backup.tar, and examples.py.
 """
 import ast
+import functools
 import io
 import random
 import re
@@ -13,16 +15,16 @@ import sys
 import urllib.parse
 from pathlib import Path
 
+from fuzz import examples
+from fuzz.examples import sized
+
 TESTS = Path(__file__).parent.parent
-TRAFFIC, STATE, CORPUS = map(Path, sys.argv[1:])
-MAX_SEEDS, MAX_LEN, WAL_BLOCK = 400, 16384, 4096
+TRAFFIC, STATE, CORPUS = map(Path, sys.argv[1:4])
+MAX_SEEDS, MAX_LEN, TAR_BLOCK, WAL_BLOCK = 400, 16384, 512, 4096
 RECORDED_RESET, RECORDED_ROW = 1, 2  # compat/recorded/format.h
 
 
-def sized(data):
-    return struct.pack('<H', len(data)) + data
-
-
+@functools.cache
 def workloads():
     """Lists of commands, each starting from a new tree."""
     release = (TESTS / 'releases').read_text().split()[-1]
@@ -85,25 +87,53 @@ def wal():
             yield from (b'\0' + file.read(WAL_BLOCK) for _ in range(16))
 
 
+def backup():
+    """The whole file, and each entry alone after the two blocks of the head."""
+    tar = (TRAFFIC / 'backup.tar').read_bytes()
+    yield from (tar, b'20 mtime=1.23456789\n')
+    for at in range(2 * TAR_BLOCK, len(tar), TAR_BLOCK):
+        seed = tar[:2 * TAR_BLOCK] + tar[at:at + 4 * TAR_BLOCK]
+        yield from (seed, seed.replace(b'config/', b'c/../g/'))
+
+
+def commands():
+    return [command for run in workloads() for command in run]
+
+
+SEEDS = {
+    'api': examples.api,
+    'backup': backup,
+    'checkpoint': examples.checkpoint,
+    'command': commands,
+    'conf': examples.conf,
+    'control': lambda: sent('requests') + re.findall(
+        rb"control '(\{.*?\})'", (TESTS / 'compat/steps').read_bytes(), re.S),
+    'etcd': etcd,
+    'handshake': lambda: [bytes([bits, n, 40]) + bytes(160)
+                          for bits in range(16) for n in range(3)],
+    'http': lambda: [b'\7\0' + data for data in sent('etcd') + sent('nacos') if b' HTTP/' in data],
+    'import': examples.imports,
+    'machine': lambda: [b'\0' + b''.join(map(sized, run[:n]))
+                        for run in workloads() for n in (20, 200)],
+    'nacos': nacos,
+    'net': lambda: [struct.pack('<BIB', 1, len(command), 1) + command for command in commands()],
+    'patch': examples.patch,
+    'peer': examples.peer,
+    'properties': properties,
+    'replies': examples.replies,
+    'routes': examples.routes,
+    'rules': examples.rules,
+    'validators': examples.validators,
+    'values': examples.values,
+    'wal': wal,
+    'x500': examples.x500,
+    'zookeeper': zookeeper,
+}
+
+
 def main():
-    runs = workloads()
-    commands = [command for run in runs for command in run]
-    seeds = {
-        'command': commands,
-        'control': sent('requests') + re.findall(rb"control '(\{.*?\})'",
-                                                 (TESTS / 'compat/steps').read_bytes(), re.S),
-        'etcd': etcd(),
-        'handshake': [bytes([bits, n, 40]) + bytes(160) for bits in range(16) for n in range(3)],
-        'http': [b'\7\0' + data for data in sent('etcd') + sent('nacos') if b' HTTP/' in data],
-        'machine': [b'\0' + b''.join(map(sized, run[:n])) for run in runs for n in (20, 200)],
-        'nacos': nacos(),
-        'net': [struct.pack('<BIB', 1, len(command), 1) + command for command in commands],
-        'properties': properties(),
-        'wal': wal(),
-        'zookeeper': zookeeper(),
-    }
-    for name, inputs in seeds.items():
-        inputs = sorted(set(inputs))
+    for name in sys.argv[4:]:
+        inputs = sorted(set(SEEDS[name]()))
         assert inputs, f'no seeds for {name}'
         (CORPUS / name).mkdir(parents=True, exist_ok=True)
         for i, seed in enumerate(random.Random(1).sample(inputs, min(len(inputs), MAX_SEEDS))):
