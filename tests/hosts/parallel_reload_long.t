@@ -56,7 +56,8 @@ for i in 1 "${hosts[@]: -2}"; do
 done
 cp --remove-destination "$new" "$GOVFSD"
 for ((round = 0; round < ${RELOAD_ROUNDS:-25}; round++)); do
-	wait_for 6 has_made $(($(n_made) + 30)) && reload_all || break
+	wait_for 6 has_made $(($(n_made) + 30)) || break
+	reload_all || break
 done
 touch "$tmp/stop"
 wait "${writers[@]}"
