@@ -42,6 +42,7 @@ archived 1
 is "$(at "$skewed")" skewed 'after a skew of 8 s, .gov/at finds a time'
 is "$(from_archive "$skewed")" skewed 'so does the archive'
 is "$(restored "$skewed")" skewed 'and so does gov restore'
+ok 'which also accepts a relative time' gov restore --dry-run --to 1s "$file" > /dev/null
 wait_for 10 has_passed $skew_ends
 
 # To this cluster, the machine that reads its archive has a slow clock.
@@ -62,6 +63,8 @@ archived 1
 exits 3 'A8: gov restore refuses a time among misdated changes' restored "$good"
 like "$(< "$tmp/said")" '*dated in the future*name a revision*' 'says why'
 is "$(< "$file")" bad 'and changes nothing'
+exits 3 'A8: it refuses a relative time' restored 2s
+like "$(< "$tmp/said")" '*ambiguous*name a revision*' 'which either clock could mean'
 nok 'so does .gov/at' at "$good" 2> /dev/null
 nok 'A8: so does the archive' from_archive "$good"
 like "$(< "$tmp/fetched.err")" '*dated in the future*--to [0-9]*' 'which names a revision'
