@@ -60,8 +60,9 @@ class Program:
         self.process = Processes(self.here.top, self.there.top, '000')
         self.is_watched = self.rng.random() < 0.5  # a local reader changes what govfsd caches
         self.state, self.flags, self.is_creator = State.CLOSED, '', False
-        self.replaces = False  # the save has created or emptied the file
+        self.replaces = False  # the save has created, emptied or shortened the file
         self.published: bytes | None = None
+        self.deleted: bytes | None = None  # the content at the last unlink
         self.failed = ''  # the call to repeat
         self.refusal = ''  # the error that has led to REFUSED or DISCARDED
         self.close_error = ''  # F13: the next fsync repeats it, unless a commit has followed
@@ -137,16 +138,17 @@ class Program:
             if self.state != State.REFUSED:
                 self.state, self.replaces, self.published = State.CLEAN, False, self.written()
             return
+        if call == 'ftruncate' and int(arguments[1]) < max(len(self.written()), 1):
+            self.replaces = True
         getattr(self.disk, call)(*arguments)
         if call == 'unlink':
-            self.published = None
+            self.deleted, self.published = self.published, None
         elif call == 'open':
             self.flags, self.is_creator = arguments[2], self.published is None
             self.replaces = 't' in self.flags or self.is_creator
             self.state = State.DIRTY if self.replaces else State.CLEAN
         else:
             self.state = State.DIRTY
-            self.replaces |= call == 'ftruncate' and arguments[1] == '0'
 
     def fail(self, call: str, error: str) -> None:
         if self.state == State.INCOMPLETE and call in COMMITS:
@@ -160,7 +162,12 @@ class Program:
         elif call in ('write', 'pwrite') and self.replaces:
             self.state = State.INCOMPLETE
         if error == 'EINVAL' and self.is_creator and not self.published:
-            self.published = None  # F11: below a validator, a refusal removes the empty new file
+            self.undo_create()
+
+    def undo_create(self) -> None:
+        """F11: a rejection removes the empty new file, and can put the deleted one back."""
+        mounts.sync(self.there.top)
+        self.published = self.deleted if os.path.exists(self.there.at('f')) else None
 
     def end_save(self) -> None:
         """The disk forgets what was not published."""
