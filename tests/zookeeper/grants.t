@@ -73,11 +73,21 @@ is "$(access team/closed_parent/child)" 'rw --' "its open child keeps the grant"
 is "$(access {team,public}/{protected,locked})" 'r- -- r- -- r- r- r- r-' \
     "a write-protected znode can only be read"
 is "$(access {team,public}/reopened)" 'r- -- r- r-' "a znode that is opened again can be read"
-is "$(stat -c %a "$zk/team/reopened")" 640 "but not by users whom the default ACL excludes"
+run "c.set_acl('/team/private', PROTECTED); c.set_acl('/team/private', PRIVATE)"
+is "$(access team/private)" '-- --' "a znode that was readable for a while is private again"
 
 is "$(access own/%data)" 'rw --' "a grant on a znode covers its first data"
 run "c.set_acl('/own', PRIVATE)"
 is "$(access own/%data)" '-- --' "until that znode becomes private"
+
+run "c.create('/team/shut')"
+chmod 711 "$zk/team/shut"
+run "c.set('/team/shut', b'password')"
+is "$(access team/shut/%data)" '-- --' "the first data of a znode that chmod has closed is private"
+
+run "c.create('/team/by_root', b'1')"
+chmod g-w "$zk/team/by_root"
+is "$(access team/by_root)" 'r- --' "chmod g-w ends the team's write access"
 
 grant read team/private
 run "c.set_acl('/team/private', PRIVATE)"
