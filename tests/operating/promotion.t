@@ -18,15 +18,27 @@ cp "$page"/{steps,encoding}.js "$GOV_SRC/tests/operating/promotion.js" "$tmp"
 # promote OLD NEW N: ticks line N of NEW, and prints the result.  A | ends each line.
 promote() { node "$tmp/promotion.js" "$tmp" tick "$@"; }
 
-is "$(promote 'add_header Cache private;|' 'add_header Frame DENY;|add_header Cache none;|' 1)" \
-    'add_header Frame DENY;|add_header Cache private;|' "a new header deletes no other header"
-is "$(promote '<log name="db" level="1"/>|<log name="web" level="1"/>|' \
-    '<log name="web" level="2"/>|' 1)" '<log name="db" level="1"/>|<log name="web" level="2"/>|' \
-    "a logger's level replaces the level of that logger"
+# keeps OLD NEW N NAME: ticking line N of NEW adds that line, and deletes none.
+keeps() {
+	is "$(promote "$1" "$2" "$3" | tr '|' '\n' | grep . | sort)" \
+	    "$(tr '|' '\n' <<< "$1$(cut -d '|' -f "$3" <<< "$2")" | sort)" "$4"
+}
+
+keeps 'add_header Cache private;|' 'add_header Frame DENY;|add_header Cache none;|' 1 \
+    "a new header deletes no other header"
+keeps 'add_header Cache private;|' 'add_header Frame DENY;|' 1 \
+    "nor one that only the destination has"
+keeps '<log name="db" level="1"/>|<log name="web" level="1"/>|' '<log name="web" level="2"/>|' 1 \
+    "a logger's level deletes no other logger"
+keeps '<log level="1" name="db"/>|<log level="2" name="web"/>|' \
+    '<log level="2" name="db"/>|<log level="3" name="web"/>|' 1 "nor does it if the level is first"
+keeps 'host all alice md5|host all bob md5|' 'host all bob scram|' 1 "one user keeps the other"
+keeps 'allow a|allow b|' 'allow a|allow c|' 2 "an unchanged line counts as a repetition"
+keeps 'set a 1|set b 1|set c 1|' 'set b 2|set a 2|' 2 "a directive that has moved deletes no other"
 is "$(promote 'enum all users = no|enum all groups = no|' 'enum all groups = yes|' 1)" \
     'enum all users = no|enum all groups = yes|' "names of three words stay apart"
-is "$(promote 'set a 1|set b 1|set c 1|' 'set b 2|set a 2|' 2)" 'set a 1|set b 1|set a 2|set c 1|' \
-    "a directive that has moved deletes no other directive"
+is "$(promote 'motd: good morning|' 'motd: hello|' 1)" 'motd: hello|' \
+    "an assignment gets its new value, however many words change"
 is "$(promote 'listen 80 ssl;|' 'listen 81 ssl;|' 1)" 'listen 81 ssl;|' \
     "a single directive gets its new value"
 is "$(node "$tmp/promotion.js" "$tmp" random "$seed" 2>&1)" '1500 promotions' \
