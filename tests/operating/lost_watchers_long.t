@@ -48,7 +48,7 @@ for _ in 1 2 3 4 5; do
 done
 end_daemon KILL
 start_daemon
-like "$(grep 'search for inotify watchers' "$DIR/1/log" | tail -n 1)" '*ended at pid*timed out*' \
+like "$(grep 'search for inotify watchers' "$DIR/1/log" | tail -n 1)" '*pid*limit of two seconds*' \
     'among many stuck processes, the search gives up and says so'
 for pid in "${many_stuck[@]}"; do umount -l "/proc/$pid"; kill "$pid"; done
 : > "$DIR/1/log"

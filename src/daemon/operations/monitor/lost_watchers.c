@@ -185,24 +185,22 @@ follow_watchers(void *file)
 
 /* The thread must not receive the daemon's signals. */
 static int
-start_thread(FILE *file)
+start_thread(void *(*run)(void *), void *arg, pthread_t *ret)
 {
 	sigset_t all, before;
-	pthread_t thread;
 	int err;
 
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	err = pthread_create(&thread, NULL, follow_watchers, file);
+	err = pthread_create(ret, NULL, run, arg);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	if (err == 0)
-		pthread_detach(thread);
 	return err;
 }
 
 void
 lost_watchers_start(const char *state_dir, dev_t device, bool logs)
 {
+	pthread_t thread;
 	FILE *file;
 	int err;
 
@@ -214,9 +212,11 @@ lost_watchers_start(const char *state_dir, dev_t device, bool logs)
 	lost.device = device;
 	lost.ticks_to_log = logs ? LOG_AFTER_TICKS : 0;
 	lost.list = calloc(MAX_WATCHERS, sizeof(*lost.list));
-	err = lost.list == NULL ? ENOMEM : start_thread(file);
-	if (err == 0)
+	err = lost.list == NULL ? ENOMEM : start_thread(follow_watchers, file, &thread);
+	if (err == 0) {
+		pthread_detach(thread);
 		return;
+	}
 	log_warn("mount: cannot follow the programs in %s: %s", lost.path, strerror(err));
 	fclose(file);
 }
@@ -274,4 +274,54 @@ lost_watchers_tick(void)
 		lost.is_finished = false;
 		lost.n = 0;
 	}
+}
+
+/* ---- the search during a stop ---- */
+
+static struct {
+	const char *state_dir;
+	dev_t device;
+	pthread_t thread; /* not of libuv's pool, which a hung disk or name server can occupy */
+	uv_async_t ended;
+	void (*done)(void *);
+	void *arg;
+} search;
+
+static void *
+run_search(void *unused)
+{
+	watchers_record(search.state_dir, search.device);
+	uv_async_send(&search.ended);
+	return NULL;
+}
+
+static void
+on_search_ended(uv_async_t *ended)
+{
+	pthread_join(search.thread, NULL);
+	uv_close((uv_handle_t *)ended, NULL);
+	search.done(search.arg);
+}
+
+void
+lost_watchers_record(uv_loop_t *loop, const char *state_dir, dev_t device, void (*done)(void *),
+    void *arg)
+{
+	int err;
+
+	assert(search.done == NULL && done != NULL);
+	search.state_dir = state_dir;
+	search.device = device;
+	search.done = done;
+	search.arg = arg;
+	err = -uv_async_init(loop, &search.ended, on_search_ended);
+	if (err == 0) {
+		err = start_thread(run_search, NULL, &search.thread);
+		if (err == 0)
+			return;
+		uv_close((uv_handle_t *)&search.ended, NULL);
+	}
+	log_warn("mount: cannot search for inotify watchers: %s; 'gov health' will not name the "
+	    "programs that lose their watches", strerror(err));
+	done(arg);
 }

@@ -11,6 +11,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 #include <sys/types.h>
+#include <uv.h>
 
 struct principal;
 
@@ -20,5 +21,9 @@ void lost_watchers_start(const char *state_dir, dev_t, bool logs);
 void lost_watchers_tick(void);
 /* For gov health; NULL: there are none. */
 json_t *lost_watchers_notice(const struct principal *);
+/* watchers_record() for a stop, while the loop keeps running.  Call it once; state_dir is borrowed
+ * until done() runs. */
+void lost_watchers_record(uv_loop_t *, const char *state_dir, dev_t, void (*done)(void *),
+    void *arg);
 
 #endif
