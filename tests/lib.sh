@@ -431,4 +431,4 @@ tap_cleanup() {
 	exit "$status"
 }
 trap tap_cleanup EXIT
-trap 'exit 130' INT TERM HUP
+trap 'trap : INT TERM HUP; exit 130' INT TERM HUP # a second one must not end the clean-up

@@ -66,5 +66,6 @@ notice() {
 names() { [ "$(notice '.programs[].pid' | sort)" = "$(printf '%s\n' "$@" | sort)" ]; } # PID...
 gauge_is() { [ "$(metric 1 govfs_lost_watchers)" = "$1" ]; }
 
+# A signal must not end the clean-up before it has stopped the cluster.
 # shellcheck disable=SC2046
-trap 'kill -KILL $(jobs -p) 2> /dev/null; wait 2> /dev/null; tap_cleanup' EXIT
+trap 'trap : INT TERM HUP; kill -KILL $(jobs -p) 2> /dev/null; wait 2> /dev/null; tap_cleanup' EXIT
