@@ -14,4 +14,11 @@ ok 'gov recover replaces the state' \
     gov recover --from-this-host --yes --state "$(state 1)" > /dev/null
 cluster start 1
 ok 'gov health names the watcher afterwards' wait_for 5 names "$watcher"
+
+# A container that moves to another cluster replaces its state directory itself.
+mkdir "$tmp"/state{,.next}
+touch "$tmp"/{state/lost-watchers,state.next/identity}
+GOV_STATE=$tmp/state next_state=$tmp/state.next volume=$tmp bash -euc "log() { :; }
+    $(sed -n '/^switch_state()/,/^}/p' "$GOV_SRC/examples/deploy/govfs-container"); switch_state"
+is "$(ls "$tmp/state")" $'identity\nlost-watchers' 'govfs-container keeps the record too'
 done_testing
