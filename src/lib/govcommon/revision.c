@@ -104,8 +104,8 @@ gov_revision_of(const struct gov_place *place, const char *rel, const char *text
 		*ret = (uint64_t)gov_int(reply, "rev");
 		code = EXIT_OK;
 	} else if (reply != NULL && is_ambiguous) {
-		gov_fail("%s: ambiguous, because cluster time is ahead of the clocks; give a date, or "
-		    "name a revision", text);
+		gov_fail("%s: ambiguous, because cluster time is ahead of the clocks; "
+		    "give a date, or name a revision", text);
 		code = EXIT_TRIMMED;
 	} else if (reply != NULL) {
 		code = refuse_revision(text, request, reply);
