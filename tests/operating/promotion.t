@@ -28,11 +28,17 @@ keeps 'add_header Cache private;|' 'add_header Frame DENY;|add_header Cache none
     "a new header deletes no other header"
 keeps 'add_header Cache private;|' 'add_header Frame DENY;|' 1 \
     "nor one that only the destination has"
-keeps '<log name="db" level="1"/>|<log name="web" level="1"/>|' '<log name="web" level="2"/>|' 1 \
-    "a logger's level deletes no other logger"
+is "$(promote '<log name="db" level="1"/>|<log name="web" level="1"/>|' \
+    '<log name="web" level="2"/>|' 1)" '<log name="db" level="1"/>|<log name="web" level="2"/>|' \
+    "a logger's level replaces its old level, and deletes no other logger"
+is "$(promote '[a]|port=1|[b]|port=2|' '[a]|port=1|[b]|port=3|' 4)" '[a]|port=1|[b]|port=3|' \
+    "a key that another section repeats gets its new value"
 keeps '<log level="1" name="db"/>|<log level="2" name="web"/>|' \
     '<log level="2" name="db"/>|<log level="3" name="web"/>|' 1 "nor does it if the level is first"
-keeps 'host all alice md5|host all bob md5|' 'host all bob scram|' 1 "one user keeps the other"
+is "$(promote 'host all alice md5|host all bob md5|' 'host all bob scram|' 1)" \
+    'host all alice md5|host all bob scram|' "one user keeps the other"
+keeps 'host all alice md5|host all eve md5|' 'host all bob md5|host all eve md5|' 1 \
+    "a new user deletes no other"
 keeps 'allow a|allow b|' 'allow a|allow c|' 2 "an unchanged line counts as a repetition"
 keeps 'set a 1|set b 1|set c 1|' 'set b 2|set a 2|' 2 "a directive that has moved deletes no other"
 is "$(promote 'enum all users = no|enum all groups = no|' 'enum all groups = yes|' 1)" \
