@@ -44,11 +44,23 @@ write_after_unlock() (
 )
 is "$(write_after_unlock)" script 'L9: an unlock ends the fence, also after a flock that timed out'
 
+# The lock file comes back as another inode, and its descriptor follows it.
+write_after_close() (
+	mkdir "$here/open" && setfattr -n gov.lifetime -v open "$here/open" || exit
+	exec 9> "$here/open/lock" && flock 9 || exit
+	fault 2 net_drop_in -1 && fault 2 net_drop_out -1
+	wait_for 10 has_expired && echo another > "$there/data" && reconnect || exit
+	wait_for 10 test -e "$there/open/lock" && exec 9>&- || exit
+	wait_for 10 test ! -e "$there/open/lock"
+	gov put "$here/data" <<< closed > /dev/null && cat "$here/data"
+)
+is "$(write_after_close)" closed 'L9: so does the close of a lock file that was recreated'
+
 # The host learns that the request is queued only after it has given up that session.
 wait_in_lost_session() (
 	exec 8< "$there/queued" 9< "$here/queued" && flock 9 && flock -u 9 && flock 8 || exit
 	fault 2 net_drop_in -1
-	flock -w 100 -E 99 9 8<&- 2> /dev/null & waiter=$!
+	flock -w 60 -E 99 9 8<&- 2> /dev/null & waiter=$!
 	wait_for 10 has_waiter queued
 	fault 2 net_drop_out -1
 	wait_for 10 has_expired && reconnect && flock -u 8 || exit
