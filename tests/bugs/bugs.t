@@ -11,6 +11,7 @@
 # A patch may have several "Seed:" lines, each with more options, such as the number of voters.
 # A patch named upstream-* is for tests/sim/upstream.c, and one named locks-* for tests/sim/locks.
 # The others are for tests/sim/group.
+# If no seed finds a bug, a line "Test: SCRIPT N" names the check that fails with a patched govfsd.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need make patch
 make_tmp
@@ -20,6 +21,7 @@ print_commands() { MAKEFLAGS='' make -s --no-print-directory "$1"; }
 commands[group]=$(print_commands print-sim-commands) || bail_out 'make has failed'
 commands[locks]=$(print_commands print-lock-sim-commands) || bail_out 'make has failed'
 commands[upstream]=${commands[group]}
+commands[govfsd]=$(print_commands print-govfsd-commands) || bail_out 'make has failed'
 
 build_with() { # PATCH
 	local file compile link libraries objects=''
@@ -65,16 +67,30 @@ find_bug() { # NAME SEED [OPTION...]; $patch and $more are test_bug's
 	fi
 }
 
+run_directed() { # NAME SCRIPT NUMBER
+	local failure
+	failure=$(GOVFSD=$tmp/simulator "$GOV_SRC/tests/$2" 2> /dev/null |
+	    grep "^not ok $3 \\|# SKIP")
+	case $failure in
+	'not ok'*) result 0 "$1: $2: ${failure#* - }" ;;
+	'') result 1 "$1: check $3 of $2 does not find the bug" ;;
+	*) skip "$1: ${failure#*SKIP }" ;;
+	esac
+}
+
 test_bug() { # NAME
-	local patch=$GOV_SRC/tests/bugs/$1.patch seed more options simulator=group
+	local patch=$GOV_SRC/tests/bugs/$1.patch seed more options directed simulator=group
 	[[ $1 != upstream-* ]] || simulator=upstream
 	[[ $1 != locks-* ]] || simulator=locks
+	read -ra directed < <(sed -n 's/^Test: //p' "$patch")
+	[ ${#directed[@]} = 0 ] || simulator=govfsd
 	read -ra options < <(sed -n 's/^Options: //p' "$patch")
 	if ! build_with "$patch" > "$tmp/output" 2>&1; then
 		result 1 "$1: the patch applies and builds"
 		diag "$(cat "$tmp/output")"
 		return
 	fi
+	[ "$simulator" != govfsd ] || run_directed "$1" "${directed[@]}"
 	while read -r seed more; do
 		# shellcheck disable=SC2086
 		find_bug "$1${more:+ ($more)}" "$seed" "${options[@]}" $more
