@@ -1,6 +1,7 @@
 /*
- * api.c: fuzzes the routes and arguments of the HTTP API, up to the control request that they
- * become.  request.h describes the input, and control.c fuzzes the next step.
+ * api.c: fuzzes the routes, credentials and arguments of the HTTP API, up to the control request
+ * that they become.  request.h describes the input, and control.c fuzzes the next step.
+ * This file replaces upstream.c, and grants every request.
  */
 #include "config.h"
 
@@ -10,6 +11,32 @@
 #include "tests/fuzz/request.h"
 #include "web/router.c" /* NOLINT(bugprone-suspicious-include) */
 
+/* No request reaches govfsd without credentials, and no write loses its condition. */
+void
+upstream_send(struct exchange *x, json_t *request, reply_fn *on_reply)
+{
+	json_t *reply = json_pack("{s:b, s:i, s:s, s:s, s:s, s:s, s:[]}", "ok", true, "rev", 7,
+	    "node", "0000000000000009", "content", "a", "user", "a", "token", "gov_0", "entries");
+
+	assert(x->route->is_public || json_is_string(json_object_get(x->credentials, "token")));
+	if (x->route->start == start_file_write && request == x->request)
+		assert(http_header(x->call, "if-match").ptr == NULL ||
+		    gov_int(request, "if_rev") > 0);
+	on_reply(x, reply);
+	json_decref(reply);
+}
+
+void
+upstream_cancel(struct exchange *x)
+{
+}
+
+json_t *
+upstream_no_reply(const struct exchange *x)
+{
+	return refusal_reply(REFUSAL_try_again, NULL);
+}
+
 /* A proxy may grant access by URL, so no argument may select another operation. */
 static void
 parse_request(struct http_call *call)
@@ -18,7 +45,10 @@ parse_request(struct http_call *call)
 
 	if (find_route(&x) && arguments_parse(&x)) {
 		assert(strcmp(gov_str(x.request, "request"), x.route->operation) == 0);
-		http_respond(call, 200, NULL, SLICE_EMPTY);
+		if (x.route->slots == SLOTS_NONE)
+			router_handle(call);
+		else /* it would start a worker process or a stream */
+			http_respond(call, 200, NULL, SLICE_EMPTY);
 	}
 	json_decref(x.captures);
 	json_decref(x.request);

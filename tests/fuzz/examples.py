@@ -1,5 +1,6 @@
 """Valid inputs for the fuzzers whose seeds do not come from recorded traffic; see seeds.py."""
 import base64
+import itertools
 import re
 import struct
 from collections.abc import Iterator
@@ -32,7 +33,8 @@ def x500() -> Iterator[bytes]:
 def values() -> list[bytes]:
     entries = (1, 6, -1), (2, 6, 1000), (4, 4, -1), (8, 4, 1000), (16, 6, -1), (32, 0, -1)
     acl = struct.pack('<I', 2) + b''.join(struct.pack('<HHi', *entry) for entry in entries)
-    return [acl, b'n' * 250 + b'0123456789', *lines(f'''
+    masks = [bytes([offset, 1]) for offset in range(0, 256, 4)]
+    return [acl, b'n' * 250 + b'0123456789', *masks, *lines(f'''
         1h30m
         1.5 y
         2026-12-01T10:00:30.5+02:00
@@ -44,6 +46,9 @@ def values() -> list[bytes]:
         0123abcd
         00-{'4b' * 16}-{'0f' * 8}-01
         gov_{'ab' * 32}
+        govs_{'7f' * 80}_a
+        govt_{'ab' * 104}_a
+        govt_ab_a
         10.0.0.1:7440,[::1]:7440/{'ab' * 16}/{'cd' * 16}
         version=5 aversion=0 sequence=12 mark=0 null=0 created=7 modified=9
         a%2Fb~''')]
@@ -61,16 +66,19 @@ def rules() -> list[bytes]:
         canary,10%,host=h2,all''')
 
 
+def roster() -> str:
+    return ('The hosts of this cluster: member id, key, name, address.\n'
+            f'As of {1:016x}\n{1:016x} {"ab" * 32} h1 10.0.0.1:7440 observes\n'
+            f'{1:016x} is at [::1]:7440\n{2:016x} has left\nIn [cluster]: election_ms = 900\n')
+
+
 def conf() -> list[bytes]:
-    members = ('The hosts of this cluster: member id, key, name, address.\n'
-               f'As of {1:016x}\n{1:016x} {"ab" * 32} h1 10.0.0.1:7440 observes\n'
-               f'{1:016x} is at [::1]:7440\n{2:016x} has left\nIn [cluster]: election_ms = 900\n')
     # Each key with its default, and with a number.
     keys = re.findall(r'(?m)^CONF\((\w+), (\w+), [^"]*"([^"]*)"',
                       (SRC / 'lib/base/conf.def').read_text())
     texts = [f'[{section}]\n{key} = {value}\n' for section, key, default in keys
              for value in (default, 2000)]
-    texts += [members, 'session_ttl_ms = 9000\nmax_file = 2M\n', '[::1]:7440']
+    texts += [roster(), 'session_ttl_ms = 9000\nmax_file = 2M\n', '[::1]:7440']
     return [text.encode() for text in texts] + [texts[0].encode('utf-16')]
 
 
@@ -104,11 +112,47 @@ def peer() -> list[bytes]:
             *(b'\1' + bytes(n) for n in range(80))]
 
 
+def frames() -> Iterator[bytes]:
+    """Frames consist mostly of integers, so each type gets the common layouts."""
+    layouts = 'B', 'I', 'Q', 'QQ', 'QQQ', 'QIQ', 'QQIQ', 'IQQ', 'Q32x', 'QQQ8x'
+    types = range(7, 32), range(7, 32), range(32, 48), range(1, 10)
+    for receiver, layout in itertools.product(range(4), layouts):
+        payload = struct.pack('<' + layout, *[1] * len(re.findall('[BIQ]', layout)))
+        yield from (bytes([receiver, kind]) + payload for kind in types[receiver])
+    # A checkpoint's piece (twice), a list of members, the end of a log, and an entry.
+    piece = struct.pack('<QQQ', 2**64 - 1, 64, 0) + bytes(64)
+    yield from (b'\1\x17' + piece, b'\2\x27' + piece, b'\1\x1e' + roster().encode())
+    yield b'\1\x12' + struct.pack('<BBQQQH', 1, 0, 1, 1, 1, 99) + bytes(8 * 99)
+    yield b'\2\x20' + struct.pack('<QIQQI8x', 0, 1, 2**32, 1, 8)
+
+
+def zookeeper_replies() -> bytes:
+    def jute(data: bytes) -> bytes:
+        return struct.pack('>i', len(data)) + data
+
+    def reply(body: bytes, xid: int = 1) -> bytes:
+        return jute(struct.pack('>iqi', xid, 9, 0) + body)
+    acl = struct.pack('>ii', 1, 31) + jute(b'digest') + jute(b'a:x')
+    return b''.join([
+        jute(struct.pack('>ii', 0, 40000)), reply(jute(b'/') + bytes(8)),
+        *(reply(bytes(8) + jute(path), xid=-1) for path in (b'/a/b', b'/')),
+        reply(jute(b'data') + bytes(68)),
+        reply(acl + bytes(68)), reply(struct.pack('>i', 2) + jute(b'b') + jute(b'c/d'))])
+
+
+def url_replies() -> list[bytes]:
+    bodies = ('{"ok": true, "content_base64": "YQ=="}', '{"ok": false, "refusal": "no-quorum"}',
+              '{"ok": false, "code": "try-again", "cause": "a"}',
+              '{"ok": true}\n{"rev": 1, "current": true}\n[]')
+    return [f'{body}\n'.encode() for body in bodies]
+
+
 def replies() -> list[bytes]:
     kv = tagged(10, b'key') + b'\x10\1\x18\2\x20\1' + tagged(42, b'value')
     keys = f'<Key>log/{9:016x}-{4:016x}.gap</Key><Key>tree/{"-".join([f"{9:016x}"] * 4)}</Key>'
     return [f' <?xml version="1.0"?><R>{keys}</R>'.encode(), tagged(18, kv),
-            tagged(90, b'\x08\1' + tagged(18, kv)), tagged(10, b'\x08\2' + tagged(18, b'why'))]
+            tagged(90, b'\x08\1' + tagged(18, kv)), tagged(10, b'\x08\2' + tagged(18, b'why')),
+            zookeeper_replies(), *url_replies()]
 
 
 def validators() -> list[bytes]:
@@ -127,13 +171,24 @@ def imports() -> list[bytes]:
 
 def api() -> Iterator[bytes]:
     definitions = (SRC / 'lib/protocol/operations.def').read_text()
+    token = 'Authorization: Bearer a'
     for method, path in re.findall(r'ROUTE\("[^"]*", (\w+), "([^"]*)"', definitions):
         start = f'{method} /api/v1/' + re.sub(r'{\w+}', 'a%20b', path)
-        yield f'{start}\n\n{{"path": "config"}}'.encode()
-        yield f'{start}?rev=1&sync=true\nIf-Match: "1"\n'.encode()
+        yield f'{start}\n{token}\n{{"path": "config"}}'.encode()
+        yield f'{start}?rev=1&sync=true\n{token}\tIf-Match: "1"\n'.encode()
+    cookie = f'X-Govfs-CSRF: {"0" * 200}\tCookie: govfs_login_{"0" * 8}='
+    for login in (cookie + '0' * 192, cookie + '0' * 200, 'X-Govfs-Token: a',
+                  'X-Govfs-Proxy-Token: a\tX-Govfs-User: b\tX-Govfs-CSRF: 1'):
+        yield f'POST /api/v1/logout\n{login}\n{{}}'.encode()
+    for body in '"account": "a", "password": "b"', '"code": "ABCD-EFGH-JKMN-PQRS"':
+        yield f'POST /api/v1/login\nX-Forwarded-For: a, b\n{{{body}, "cookie": true}}'.encode()
+    yield f'GET /api/v1/search?q=a\n{token}\n'.encode()
+    for header in 'If-Match: W/"7-0000000000000009"', 'If-Match: 0', 'If-None-Match: *':
+        for method in 'GET', 'PUT', 'DELETE':
+            yield f'{method} /api/v1/files/a\n{token}\t{header}\n'.encode()
     yield b'GET /api/v1/files/a?%s=%s\n\n' % (b'n' * 300, b'v' * 300)
     for operation in re.findall(r'REMOTE\("([^"]*)"', definitions):
-        yield f'POST /api/control/{operation}\n\n{{"path": "config"}}'.encode()
+        yield f'POST /api/control/{operation}\n{token}\n{{"path": "config"}}'.encode()
 
 
 def routes() -> Iterator[bytes]:

@@ -11,13 +11,14 @@ export UBSAN_OPTIONS=print_stacktrace=1
 [ -x "$fuzzers/tests/fuzz/wal" ] || skip_all "needs the build of 'tests/run full fuzzers'"
 
 declare -A subjects=(
-	[api]='/web/arguments'
+	[api]='/web/(arguments|auth|file_routes|login)'
 	[backup]='/backup/(load|pax|settings)'
 	[checkpoint]='/archive/(read|segment)|/past/lz'
 	[command]='lib/command/command'
 	[conf]='/base/(conf|text)|/net/roster'
 	[control]='lib/protocol/|/changes/change_(args|compile|review)'
 	[etcd]='/etcd/(proto|validate)|/keypath'
+	[frames]='consensus/group/|cluster/(catchup|engine|lease|observer|relay)/'
 	[handshake]='/net/(channel|noise|secure)'
 	[http]='gateway/httpd/'
 	[import]='/govimport/export_apollo'
@@ -27,24 +28,24 @@ declare -A subjects=(
 	[patch]='/changes/patchfile'
 	[peer]='/raft/message|/relay/wire|cluster/reports/'
 	[properties]='base/properties'
-	[replies]='/bucket/xml|/base/protobuf|/govimport/etcd_source'
+	[replies]='/bucket/xml|/base/protobuf|/govimport/(etcd_source|remote)|/remote_call'
 	[routes]='gateway/(apollo|etcd|nacos)/'
 	[rules]='lib/rules/(labels|pin|rules|times|zone)'
 	[validators]='/checker/(formats|locate)'
-	[values]='/base/(duration|hex|posix_acl|size|traceparent|when)|/keyspace/escape'
+	[values]='/base/(duration|hex|posix_acl|size|traceparent|when)|/keyspace/escape|ticket'
 	[wal]='/wal/wal_format'
 	[x500]='/tls/x500'
 	[zookeeper]='gateway/zk/'
 )
 # These fuzzers reach their subject with any input, but only a valid one reaches this function.
 declare -A required=([api]=set_value [backup]=settings_next [checkpoint]=digest_add
-	[conf]=roster_print [control]=change_compile [import]=properties_print
+	[conf]=roster_print [control]=change_compile [frames]=asking_renew [import]=properties_print
 	[machine]=tree_name_del [patch]=patchfile_apply [peer]=reports_give [replies]=object_name
 	[routes]=nacos_register [rules]=zone_offset [values]=invite_print [x500]=imitates_hex
 	[zookeeper]=parse_operation)
 # These subjects print a message for each invalid input.
-declare -A options=([import]=-close_fd_mask=2 [replies]=-close_fd_mask=2
-	[validators]=-close_fd_mask=1)
+declare -A options=([frames]=-close_fd_mask=2 [import]=-close_fd_mask=2
+	[replies]=-close_fd_mask=2 [validators]=-close_fd_mask=1)
 [ $# != 0 ] || set -- "${!subjects[@]}"
 chosen=" $* "
 
@@ -67,8 +68,9 @@ make_backup() (
 # UBSan does not stop a run, because clang also reports NULL + 0, which any empty slice may compute.
 fuzz() {
 	local status=0
-	GOV_STATE=$(state 1) "$fuzzers/tests/fuzz/$1" -max_total_time="${FUZZ_SECONDS:-60}" \
-	    -seed="$GOV_SEED" -timeout=60 -print_coverage=1 -artifact_prefix="$fuzzers/$1-" \
+	TMPDIR=$tmp GOV_STATE=$(state 1) "$fuzzers/tests/fuzz/$1" \
+	    -max_total_time="${FUZZ_SECONDS:-60}" -seed="$GOV_SEED" -timeout=60 \
+	    -print_coverage=1 -artifact_prefix="$fuzzers/$1-" \
 	    ${options[$1]:+"${options[$1]}"} "$fuzzers/corpus/$1" &> "$fuzzers/$1.log" ||
 	    status=$?
 	grep -av 'applying zero offset to null pointer' "$fuzzers/$1.log" |

@@ -20,7 +20,7 @@ from fuzz.examples import sized
 
 TESTS = Path(__file__).parent.parent
 TRAFFIC, STATE, CORPUS = map(Path, sys.argv[1:4])
-MAX_SEEDS, MAX_LEN, TAR_BLOCK, WAL_BLOCK = 400, 16384, 512, 4096
+MAX_SEEDS, MAX_LEN, TAR_BLOCK, WAL_BLOCK = 800, 16384, 512, 4096
 RECORDED_RESET, RECORDED_ROW = 1, 2  # compat/recorded/format.h
 
 
@@ -100,6 +100,13 @@ def commands():
     return [command for run in workloads() for command in run]
 
 
+def frames():
+    yield from examples.frames()
+    for command in commands()[:20]:
+        one = struct.pack('<II', 1, len(command)) + command
+        yield from (b'\0\7' + one, b'\3\2' + one)  # FRAME_FORWARD and RELAY_SUBMIT
+
+
 SEEDS = {
     'api': examples.api,
     'backup': backup,
@@ -109,6 +116,7 @@ SEEDS = {
     'control': lambda: sent('requests') + re.findall(
         rb"control '(\{.*?\})'", (TESTS / 'compat/steps').read_bytes(), re.S),
     'etcd': etcd,
+    'frames': frames,
     'handshake': lambda: [bytes([bits, n, 40]) + bytes(160)
                           for bits in range(16) for n in range(3)],
     'http': lambda: [b'\7\0' + data for data in sent('etcd') + sent('nacos') if b' HTTP/' in data],

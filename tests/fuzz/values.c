@@ -5,6 +5,10 @@
  */
 #include "config.h"
 
+#include <sodium.h>
+#include <strings.h>
+
+#include "accounts/ticket.h"
 #include "accounts/tokens.h"
 #include "base/clock.h"
 #include "base/duration.h"
@@ -16,7 +20,12 @@
 #include "command/key_counters.h"
 #include "invite/invite.h"
 #include "keyspace/escape.h"
+#include "net/key.h"
+#include "tests/fake/engine_local.h"
+#include "tests/fake/store_mem.h"
 #include "tests/fuzz/input.h"
+#include "tree/credentials.h"
+#include "tree/tree.h"
 
 #define NOW_NS (1800000000 * NS_PER_S)
 
@@ -94,6 +103,72 @@ escape_name(struct slice name)
 	buf_fini(&back);
 }
 
+/* A host that can sign tickets, with the account "a". */
+static struct engine *
+open_issuer(struct host_key *ret_key)
+{
+	struct tree_member self = {.name = "self"};
+	struct tree_meta meta = {0};
+	struct store_txn *txn;
+	struct engine *engine;
+	struct store *store;
+
+	assert(sodium_init() >= 0 && crypto_sign_keypair(ret_key->shown, ret_key->secret) == 0);
+	memcpy(self.key, ret_key->shown, sizeof(self.key));
+	assert(store_open_mem(&store) == 0);
+	assert(engine_local_open(uv_default_loop(), store, 0, &engine) == 0);
+	txn = store_begin(store, STORE_WRITE);
+	(void)tree_meta_get(txn, &meta);
+	meta.level = LEVEL_NEWEST;
+	tree_meta_put(txn, &meta);
+	tree_member_put(txn, engine_self(engine), &self);
+	credential_put(txn, &(struct credential){.kind = CREDENTIAL_ACCOUNT,
+	    .account = slice_str("a"), .password = slice_str("hash")});
+	assert(store_commit(txn) == 0);
+	return engine;
+}
+
+/* Only an issued ticket is valid.  The case of its hexadecimal digits does not matter. */
+static void
+check_ticket(struct engine *engine, struct slice text, const char *issued)
+{
+	const bool is_issued = text.len == strlen(issued) &&
+	    strncasecmp(text.ptr, issued, text.len) == 0;
+	struct password_ticket opened;
+	struct slice account;
+
+	if (ticket_verify(engine, text, &account) || password_ticket_open(engine, text, &opened))
+		assert(is_issued);
+}
+
+/* The fuzzer cannot guess a signature, so the input also serves as a mask for valid tickets. */
+static void
+parse_tickets(struct slice input)
+{
+	static char issued[2][TICKET_TEXT];
+	static struct engine *engine;
+
+	if (engine == NULL) {
+		const struct slice name = slice_str("a"), password = slice_str("password");
+		struct host_key key;
+
+		engine = open_issuer(&key);
+		assert(ticket_issue(engine, &key, name, password, issued[0]));
+		assert(password_ticket_issue(engine, name, password, issued[1]));
+		assert(slice_begins(slice_str(issued[0]), "govs_"));
+	}
+	check_ticket(engine, input, "");
+	for (size_t k = 0; k < 2 && input.len == 2; k++) {
+		const uint8_t *mask = input.ptr; /* an offset, and the bits to flip there */
+		const size_t len = strlen(issued[k]);
+		char *changed = input_text(slice_str(issued[k]));
+
+		changed[mask[0] % len] = (char)(changed[mask[0] % len] ^ mask[1]);
+		check_ticket(engine, slice_of(changed, len), issued[k]);
+		free(changed);
+	}
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -109,6 +184,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	parse_counters(input);
 	parse_acl(input);
 	escape_name(input);
+	parse_tickets(input);
 	free(text);
 	return 0;
 }
