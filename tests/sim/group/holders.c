@@ -282,6 +282,33 @@ holders_skip_entries(void)
 	(void)client_keep_lock(h, 0);
 }
 
+/* L3: a member that refuses all writes because of its disk still releases a lock. */
+void
+holders_release_on_hung_disk(void)
+{
+	struct host *h = await_holder();
+	unsigned n_voters = 0;
+	uint64_t token;
+
+	if (h == NULL)
+		return;
+	FOR_EACH_HOST(each)
+		n_voters += progress_votes(await_leader(), each);
+	token = client_holding(h).token;
+	if (n_voters >= 3 && network_is_local() && !h->process->is_observer) {
+		set_fault(h, HOST_DISK_HUNG);
+		fiber_sleep(20 * SECOND);
+		(void)client_keep_lock(h, 0);
+		while (client_holds_lock(h))
+			fiber_sleep(100 * MS);
+		fiber_sleep(BREAK_BOUND_NS);
+		if (client_sees_token(await_leader(), token))
+			violation("release: %s keeps its lock because its disk hangs", h->name);
+		faults_end();
+	}
+	(void)client_keep_lock(h, 0);
+}
+
 static bool
 starts_read_only(const struct host *h)
 {
