@@ -63,7 +63,8 @@ has_keys health any health .
 has_keys status any status .
 has_keys top any top .
 has_keys members 'allow disposable departed' members "${S[@]}"
-has_keys invite 'disposable' invite "${S[@]}"
+has_keys invite 'disposable tokens role uses expires_in_s allow' invite "${S[@]}"
+has_keys invite 'code allow' invite --list "${S[@]}"
 mkdir ruled && wait_for 5 setfattr -n gov.approve -v 1 ruled
 has_keys rules '' rules ruled
 has_keys proposals any apply --message why "$tmp/new" ruled
