@@ -1,4 +1,4 @@
-// The JavaScript side of promotion.t, which copies it beside the console's modules.
+// The JavaScript side of promotion.sh, which copies it beside the console's modules.
 /* eslint-env node */
 
 import assert from 'node:assert';
@@ -42,12 +42,16 @@ function promote(pair, steps) {
   return Buffer.from(encode(applySteps(old.text, source.text, steps), old.format)).toString();
 }
 
-/** @param {string} oldLines @param {string} newLines @param {string} number */
-function tick(oldLines, newLines, number) {
+/**
+ * @param {string} oldLines @param {string} newLines @param {string} number
+ * @param {string} [how] "alone": without the preselected removal
+ */
+function tick(oldLines, newLines, number, how) {
   const pair = [oldLines, newLines].map((lines) => lines.replaceAll('|', '\n'));
   const [steps] = stepsOfAll([pair]);
   const ticked = steps.find(({now}) => now === Number(number));
-  return promote(pair, [steps[ticked.replaces], ticked].filter(Boolean)).replaceAll('\n', '|');
+  const removal = how === 'alone' ? undefined : steps[ticked.replaces];
+  return promote(pair, [removal, ticked].filter(Boolean)).replaceAll('\n', '|');
 }
 
 let state = 0;

@@ -1,0 +1,15 @@
+# shellcheck shell=bash
+# Runs the console's promotion of lines in Node, without a browser.
+need node diff
+make_tmp
+
+page=$GOV_SRC/src/gateway/web/page
+echo '{"type": "module"}' > "$tmp/package.json"
+cp "$page"/{steps,encoding}.js "$GOV_SRC/tests/operating/promotion.js" "$tmp"
+# Only parse() is needed, and the imports need a browser.
+{ echo 'let symbolicMode, userName, groupName;' && sed '/^import /d' "$page/diff.js"; } \
+    > "$tmp/diff.js"
+
+# promote OLD NEW N [alone]: ticks line N of NEW, and prints the result.  A | ends each line.
+# "alone" clears the box of the preselected removal.
+promote() { node "$tmp/promotion.js" "$tmp" tick "$@"; }
