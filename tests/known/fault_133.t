@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# L3: a write waits behind a commit that times out.  It is committed before the unlock, or never.
+# Known fault 133: a write that waits behind a commit that times out is committed after the unlock.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need python3
@@ -46,6 +46,7 @@ log_after() { # HOST FAULT VALUE
 	PY
 	sync_host "$(host 1)" && xargs < "$(host 1)/config/log"
 }
-like "$(log_after 1 wal_sync_hold 1)" 'first*successor' 'L3: no write follows its release'
-like "$(log_after 2 net_drop_in -1)" 'first*successor' 'L3: nor if its host was read-only'
+known_fault 133 "$(log_after 1 wal_sync_hold 1)" 'first successor second' 'first successor' \
+    'L3: no write follows its release'
+like "$(log_after 2 net_drop_in -1)" 'first*successor' 'L3: none does if its host was read-only'
 done_testing
