@@ -92,6 +92,22 @@ reload_hosts() { # PROGRAMS DESCRIPTION HOST...
 	done
 }
 
+upgrade_at_once() {
+	local i reloads=()
+	install_daemon "$GOV_BUILD"
+	for i in 1 2 3; do
+		cluster restart $i &
+		reloads[i]=$!
+	done
+	for i in 1 2 3; do
+		wait "${reloads[i]}" && install_gov "$GOV_BUILD" $i
+		ok "host $i is upgraded together with the others" runs "$GOV_BUILD" $i
+	done
+	ok 'O9: all writers, lock holders and clients continue' all_advance
+	stop_gateways && start_gateways "$GOV_BUILD"
+	ok 'and again after the gateways are upgraded' all_advance
+}
+
 # may UID HOST: r if the user can read the counter, and w if the user can create a file beside it
 may() {
 	setpriv --reuid "$1" --regid "$1" --clear-groups sh -c '
@@ -163,7 +179,11 @@ check_access 'rw r- --' 'the grants and the revocation still work on the last re
 is "$(setpriv --reuid 7002 --regid 7002 --clear-groups cat "$(shop 1)/later")" later \
     'a file that the last release creates inherits the grant'
 
-reload_hosts "$GOV_BUILD" upgraded 1 2 3
+if [ -n "${UPGRADE_AT_ONCE:-}" ]; then
+	upgrade_at_once
+else
+	reload_hosts "$GOV_BUILD" upgraded 1 2 3
+fi
 ok 'the feature level rises with the last voter' wait_for 10 uses_newest_level 1
 install_daemon "$release"
 kill -HUP "$(cluster pid 1)"
