@@ -12,6 +12,9 @@ for program in deps build portable/builder; do
 	install /dev/stdin examples/$program <<< '#!/bin/sh'
 done
 touch docs/{guide,other}.md source.c
+mkdir "$tmp"/{bin,lib} && echo first | tee "$tmp/kernel" > "$tmp/lib/libraft.a"
+printf '#!/bin/sh\ncat %s/kernel\n' "$tmp" | install /dev/stdin "$tmp/bin/uname"
+printf '#!/bin/sh\necho %s/lib\n' "$tmp" | install /dev/stdin "$tmp/bin/pkg-config"
 git init -q && git add tests/run
 
 add() { # NAME COMMAND
@@ -29,7 +32,7 @@ echo 'cat docs/guide.md && echo ok 1' > tests/small/helper.sh
 
 release() {
 	exec env -u GOV_RESULTS GOV_DEBIANS="$tmp/cache" TMPDIR="$tmp/tmp" GOV_JOBS=1 \
-	    tests/run release downgrade &> "$tmp/log" {tap_out}>&- {tap_err}>&-
+	    PATH="$tmp/bin:$PATH" tests/run release downgrade &> "$tmp/log" {tap_out}>&- {tap_err}>&-
 }
 outcome() {
 	: > "$tmp/ran"
@@ -62,6 +65,10 @@ is "$(outcome)" 'status 0, ran: passes fails reads waits runs' \
     'a helper that another program uses repeats all tests'
 echo changed > source.c
 is "$(outcome)" 'status 0, ran: passes fails reads waits runs' 'and so does a changed source'
+echo second > "$tmp/kernel"
+is "$(outcome)" 'status 0, ran: passes fails reads waits runs' 'a new kernel'
+echo second > "$tmp/lib/libraft.a"
+is "$(outcome)" 'status 0, ran: passes fails reads waits runs' 'and a new libraft'
 add skips "test -e $tmp/installed && echo ok 1"
 sed -i "s|^echo 1..1|test -e $tmp/installed \|\| exec echo '1..0 # SKIP no tool'\n&|" tests/small/skips.t
 like "$(outcome)" 'status 1, ran: * skips' 'a skipped test fails the check'
