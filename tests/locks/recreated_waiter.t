@@ -5,15 +5,15 @@ need_mounts
 need flock
 patient_up 2
 here=$(host 1)/config/beats there=$(host 2)/config/beats
-mkdir "$here" && setfattr -n gov.lifetime -v ttl=1s "$here" || bail_out 'cannot set the lifetime'
+mkdir "$here" && setfattr -n gov.lifetime -v ttl=3s "$here"
 
 count_commands() { metric 1 govfs_commands_proposed; }
 has_proposed() { [ "$(count_commands)" -ge "$1" ]; }
 
-exec 9>> "$here/job" && echo first >&9 && sync "$here/job" && exec 8>> "$here/job" ||
-    bail_out 'cannot create the file'
-sync_host "$there"
-wait_for 5 test ! -e "$there/job" && flock 9 || bail_out 'cannot lock the expired file'
+exec 9>> "$here/job" 8>> "$here/job"
+echo first >&9 && sync "$here/job" && sync_host "$there"
+ok 'the open file expires' wait_for 5 test ! -e "$there/job"
+ok 'its writer locks it' flock 9
 setfattr -n gov.lifetime -v ttl=1h "$here"
 n_commands=$(count_commands)
 { flock 8 && : > "$tmp/granted"; } 9>&- &

@@ -1,4 +1,4 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154
 # Runs the console's promotion of lines in Node, without a browser.
 need node diff
 make_tmp
