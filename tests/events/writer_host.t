@@ -106,6 +106,9 @@ for dir in "$A/d" "$B/d"; do
 		rm "$A/d/link"
 	done
 done
+echo x > "$A/outside"
+like "$(events "$B/d" "run('ln $A/outside $A/d/linked')")" '*CREATE:linked*MOVED_TO:linked' \
+    "W5: on host 2, IN_MOVED_TO follows a hard link from a directory without gov.deliver=rename"
 
 rewrite() { for i in {1..200}; do echo "$i" > "$A/d/f" || return; done; }
 rewrite &
