@@ -308,6 +308,21 @@ echo up > "$A/config/t9.y"
 mv "$A/config/t9.y" "$A/t9/y"
 ok "T9: a file that is moved there expires" wait_for 5 gone_everywhere t9/y
 ok "T9: ... and one that was moved away stays" shows "$B/config/t9.x" keep
+mkdir "$A/t9.hour" "$A/t9.minutes"
+setfattr -n gov.lifetime -v ttl=1h "$A/t9.hour"
+setfattr -n gov.lifetime -v ttl=20m "$A/t9.minutes"
+echo first > "$A/t9.hour/f"
+echo second > "$A/t9.minutes/f"
+python3 - "$A/t9.hour/f" "$A/t9.minutes/f" <<'PY'
+import ctypes, os, sys
+AT_FDCWD, RENAME_EXCHANGE = -100, 2
+a, b = map(os.fsencode, sys.argv[1:])
+assert ctypes.CDLL(None).renameat2(AT_FDCWD, a, AT_FDCWD, b, RENAME_EXCHANGE) == 0
+PY
+sync_host "$B"
+is "$(for f in "$B"/t9.{hour,minutes}/f; do echo "$(< "$f") $(life "$f")"; done)" \
+    $'second ttl=3600s\nfirst ttl=1200s' \
+    "T9: RENAME_EXCHANGE gives both files the lifetime of their new directory"
 touch -d 2020-01-01 "$A/t9"
 is "$(date -r "$A/t9" +%Y)" 2020 "a directory there has the times that it is given"
 
