@@ -3,7 +3,7 @@
 # and whoever uses it is led from the old tree to the new one.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
-need inotifywait jq
+need inotifywait jq python3
 
 over() { ! kill -0 "$1" 2> /dev/null; }
 begins() { grep -q "fetching a checkpoint" "$DIR/$1/log"; }
@@ -25,11 +25,23 @@ mkdir -p "$A/app/old" "$A/gone/deep"
 echo one > "$A/app/limits"
 echo kept > "$A/app/kept"
 echo gone > "$A/gone/deep/file"
+echo deleted > "$A/deleted"
+echo replaced > "$A/replaced"
 ln -s limits "$A/app/link"
 sync_host "$(host 3)"
 
 # ---- what goes on while it is away ----
 exec {held}< "$B/gone/deep/file"
+# An ordinary open pins the content in the daemon.  O_PATH does not, so the host has to save the
+# content of these two files when it installs the checkpoint.
+python3 - "$B/deleted" "$B/replaced" <<'PY' &
+import os, signal, sys
+for fd, path in zip((8, 9), sys.argv[1:]):
+    os.dup2(os.open(path, os.O_PATH), fd)
+signal.pause()
+PY
+opener=$!
+wait_for 10 test "/proc/$opener/fd/9" -ef "$B/replaced"
 (cd "$B/app" && exec inotifywait -m -r --format '%e %w%f' . \
     > "$tmp/events" 2> "$tmp/watching") &
 watch=$!
@@ -37,7 +49,8 @@ wait_for 10 grep -q established "$tmp/watching"
 fault 3 net_drop_in -1
 fault 3 net_drop_out -1
 echo two > "$A/app/limits"
-rm -r "$A/gone"
+rm -r "$A/gone" "$A/deleted"
+echo new > "$A/replacement" && mv "$A/replacement" "$A/replaced"
 mkdir "$A/app/new"
 echo new > "$A/app/new/file"
 mv "$A/app/old" "$A/app/renamed"
@@ -54,6 +67,9 @@ ok "all of it" wait_for 20 same 1 2 3
 wait_for 10 [ "$(tree 3)" = "$(tree 1)" ]
 is "$(tree 3)" "$(tree 1)" "... as its kernel shows it, too"
 is "$(cat <&"$held")" gone "O10: who had a file open reads it"
+is "$(cat "/proc/$opener/fd/8")" deleted "O10: an open, unread file keeps its content if deleted"
+is "$(cat "/proc/$opener/fd/9")" replaced "O10: an open, unread file keeps its content if replaced"
+kill "$opener"
 heard() { grep -q "$1" "$tmp/events"; }
 ok "O10: watchers hear of new content" wait_for 10 heard "CLOSE_WRITE.* ./limits"
 ok "... of new directories" wait_for 10 heard "CREATE,ISDIR ./new"
