@@ -21,6 +21,19 @@ replaces 'location /a {|root /v1;|}|location /b {|root /b;|}|' \
     'location /a {|root /v2;|}|location /b {|root /b;|}|' 2 "so does a repeated directive"
 is "$(promote 'enum all users = no|enum all groups = no|' 'enum all groups = yes|' 1)" \
     'enum all users = no|enum all groups = yes|' "names of three words stay apart"
+is "$(promote 'add_header Cache private;|' 'add_header Frame DENY;|add_header Cache none;|' 1)" \
+    'add_header Frame DENY;|add_header Cache private;|' "a new header deletes no other header"
+is "$(promote 'add_header Cache private;|' 'add_header Frame DENY;|add_header Cache none;|' 2)" \
+    'add_header Cache none;|' "the header after it gets its new value"
+is "$(promote '<log name="db" level="1"/>|<log name="web" level="1"/>|' \
+    '<log name="web" level="2"/>|' 1)" '<log name="db" level="1"/>|<log name="web" level="2"/>|' \
+    "a logger's level replaces the level of that logger"
+is "$(promote '<log level="1" name="db"/>|<log level="2" name="web"/>|' \
+    '<log level="2" name="db"/>|' 1)" '<log level="2" name="db"/>|<log level="2" name="web"/>|' \
+    "an equal level does not count as the name"
+is "$(promote 'host all alice md5|host all bob md5|host all eve md5|' \
+    'host all bob scram|host all eve scram|' 1)" \
+    'host all alice md5|host all bob scram|host all eve md5|' "one user keeps the others"
 is "$(node "$tmp/promotion.js" "$tmp" random "$seed" 2>&1)" '1500 promotions' \
     "random promotions change only the selected lines"
 done_testing
