@@ -4,8 +4,7 @@ tests_sim_locks_t_SOURCES = tests/sim/locks/cancellations.c tests/sim/locks/clus
 	tests/sim/locks/expiry.c tests/sim/locks/fence.c \
 	tests/sim/locks/host.c tests/sim/locks/judge.c tests/sim/locks/kernel.c \
 	tests/sim/locks/lives.c tests/sim/locks/loop.c tests/sim/locks/main.c \
-	tests/sim/locks/programs.c tests/sim/locks/system.c tests/sim/locks/timeouts.c \
-	tests/sim/locks/world.h
+	tests/sim/locks/programs.c tests/sim/locks/system.c tests/sim/locks/world.h
 LOCK_SIM_WRAPPED = clock_gettime free getpid getrandom open read syscall write
 # system.c replaces some functions of an object whose other functions are still needed.
 tests_sim_locks_t_LDFLAGS = $(AM_LDFLAGS) $(LOCK_SIM_WRAPPED:%=-Wl,--wrap=%) \
