@@ -34,6 +34,12 @@ is "$(promote '<log level="1" name="db"/>|<log level="2" name="web"/>|' \
 is "$(promote 'host all alice md5|host all bob md5|host all eve md5|' \
     'host all bob scram|host all eve scram|' 1)" \
     'host all alice md5|host all bob scram|host all eve md5|' "one user keeps the others"
+is "$(promote 'server a;|' 'server a down;|server b;|' 2)" 'server a;|server b;|' \
+    "a line that gains an argument stays paired"
+is "$(promote 'server a backup;|server b;|' 'server a;|' 1)" 'server a;|server b;|' \
+    "so does one that loses an argument"
+is "$(promote '0 2 root backup|' '0 3 root backup --full|0 2 root clean|' 2)" \
+    '0 2 root backup|0 2 root clean|' "a new job deletes no job that has moved to another hour"
 is "$(node "$tmp/promotion.js" "$tmp" random "$seed" 2>&1)" '1500 promotions' \
     "random promotions change only the selected lines"
 done_testing
