@@ -87,6 +87,21 @@ is "$(stat -c %a "$zk"/team/edited)" 600 "a save by rename does not keep the gra
 is "$(access team/{chosen,file})" 'r- -- rw --' \
     "a mode from chmod, and a file from the mount, keep their permissions"
 
+for dir in parent late; do
+	is "$(setpriv --reuid "$member" --regid "$member" --clear-groups \
+	    touch "$zk/team/$dir/x" 2>&1 | grep -o 'Permission denied')" 'Permission denied' \
+	    "the team cannot add or replace files in the directory $dir"
+done
+
+run "c.create('/team/undone', b'1')"
+before=$(rev 1)
+for acl in PROTECTED PRIVATE PROTECTED; do
+	run "c.set_acl('/team/undone', $acl)"
+	seen+="$(access team/undone) "
+	gov restore --to "$before" "$zk/team/undone" > /dev/null
+done
+is "$seen$(access team/undone)" 'r- -- -- -- r- -- rw --' "an ACL takes effect again after a restore"
+
 run "c.create('/team/shut')"
 chmod 711 "$zk/team/shut"
 run "c.set('/team/shut', b'password')"

@@ -32,7 +32,7 @@ znode_grants_of_new(const struct dealing *d, const struct deal_item *i)
 
 	if (!is_open || !find_default_acl(d, d->place.dir, &acl))
 		return (struct key_grants){0};
-	return (struct key_grants){.state = GRANTS_FOLLOWED,
+	return (struct key_grants){.state = GRANTS_WRITABLE,
 	    .mode = posix_acl_mode(acl) & READ_WRITE};
 }
 
@@ -49,71 +49,73 @@ znode_grants_added_to_data(const struct dealing *d)
 	struct slice acl;
 	struct attr dir;
 
-	if (k->grants.state != GRANTS_FOLLOWED || k->facts.label_version != 0)
+	if (k->grants.state != GRANTS_WRITABLE || k->facts.label_version != 0)
 		return 0;
 	if (!find_default_acl(d, k->dir, &acl) || !tree_node_get(d->s->txn, k->dir, &dir))
 		return 0;
-	return dir.mode & k->grants.mode & (S_IRGRP | SHARED_WRITE);
+	return dir.mode & S_IRGRP ? k->grants.mode & (S_IRGRP | SHARED_WRITE) : 0;
 }
 
 uint32_t
-znode_grants_withheld(const struct key_grants *g, uint32_t mode)
+znode_grants_usual_mode(const struct tree_key *k, uint32_t mode)
 {
-	const bool is_still_closed = (mode & (S_IRWXG | S_IRWXO)) == 0;
-
-	return g->state == GRANTS_WITHHELD && is_still_closed ? S_IRGRP : 0;
+	if (k->grants.state == GRANTS_WITHHELD && (mode & (S_IRWXG | S_IRWXO)) == 0)
+		return mode | S_IRGRP;
+	return k->labels[LABEL_ACL].len == 0 ? mode & ~znode_grants_added(&k->grants) : mode;
 }
 
-/* As the node's owner: a grantee's account may set the ZooKeeper ACL, but not the mode. */
+/* As the file's owner: a grantee's account may set the ZooKeeper ACL, but not the mode. */
 static int
-change_mode(struct dealing *d, uint64_t ino, uint32_t clear, uint32_t set)
+set_mode(struct dealing *d, const struct attr *file, uint32_t mode)
 {
-	struct command c = {.kind = COMMAND_setattr, .node = ino, .flags = SETATTR_MODE};
-	struct attr a;
+	struct command c = {.kind = COMMAND_setattr, .node = file->ino, .flags = SETATTR_MODE,
+	    .mode = mode & 07777};
 	int err;
 
-	if (!tree_node_get(d->s->txn, ino, &a))
+	if (mode == file->mode)
 		return 0;
-	c.mode = ((a.mode & ~clear) | set) & 07777;
-	if (c.mode == (a.mode & 07777))
-		return 0;
-	assert(!d->converts);
+	assert(file->ino != 0 && !d->converts);
 	d->converts = true;
-	err = deal_change(d, ino, &c);
+	err = deal_change(d, file->ino, &c);
 	d->converts = false;
 	return err;
 }
 
-/* Only the grants let anybody read the file, and nobody has chosen another mode for it. */
+/*
+ * Only the grants let anybody read the file, and nobody has chosen another mode for it.  A restore
+ * brings back the open ACL and its mode in any state.
+ */
 static bool
-is_shared_by_grants_only(const struct dealing *d)
+is_shared_by_grants_only(const struct tree_key *k, uint32_t mode)
 {
-	const struct tree_key *k = &d->key.is;
-	struct attr file;
+	const struct key_grants *g = &k->grants;
 
-	return (k->grants.mode & (S_IRGRP | S_IROTH)) == S_IRGRP &&
-	    tree_node_get(d->s->txn, k->facts.value, &file) &&
-	    (file.mode & READ_WRITE) == k->grants.mode;
+	if ((g->mode & (S_IRGRP | S_IROTH)) != S_IRGRP)
+		return false;
+	if (g->state == GRANTS_READABLE && (mode & READ_WRITE) == (g->mode & ~SHARED_WRITE))
+		return true;
+	return k->labels[LABEL_ACL].len == 0 && (mode & READ_WRITE) == g->mode;
 }
 
 int
 znode_grants_restrict(struct dealing *d, const struct deal_item *i)
 {
 	struct tree_key *k = &d->key.is;
-	const uint32_t added = znode_grants_added(&k->grants);
-	bool hides;
-	int err;
+	const uint32_t added = k->labels[LABEL_ACL].len == 0 ? znode_grants_added(&k->grants) : 0;
+	struct attr file = {0};
 
-	if (k->grants.state != GRANTS_FOLLOWED || i->labels[LABEL_ACL].len == 0)
+	if (k->grants.state == GRANTS_NONE || i->labels[LABEL_ACL].len == 0)
 		return 0;
-	hides = (i->flags & DEAL_PRIVATE) && is_shared_by_grants_only(d);
-	k->grants.mode &= ~added;
-	if (i->flags & DEAL_PRIVATE) /* a later grant must outlast the same ACL again */
-		k->grants.state = hides ? GRANTS_WITHHELD : GRANTS_NONE;
-	err = change_mode(d, k->dir, added, 0);
-	if (err != 0)
-		return err;
-	return change_mode(d, k->facts.value, hides ? S_IRWXG | S_IRWXO : added, 0);
+	(void)tree_node_get(d->s->txn, k->facts.value, &file);
+	if (!(i->flags & DEAL_PRIVATE)) {
+		k->grants.state = GRANTS_READABLE;
+	} else if (is_shared_by_grants_only(k, file.mode)) {
+		k->grants.state = GRANTS_WITHHELD;
+		return set_mode(d, &file, file.mode & ~(uint32_t)(S_IRWXG | S_IRWXO));
+	} else if (k->grants.state != GRANTS_WITHHELD) {
+		k->grants.state = GRANTS_PRIVATE;
+	}
+	return set_mode(d, &file, file.mode & ~added);
 }
 
 int
@@ -121,12 +123,12 @@ znode_grants_reopen(struct dealing *d, const struct deal_item *i)
 {
 	struct tree_key *k = &d->key.is;
 	struct attr file = {0};
-	uint32_t withheld;
+	int err = 0;
 
-	if (k->grants.state != GRANTS_WITHHELD || (i->flags & DEAL_PRIVATE))
+	if (k->grants.state < GRANTS_PRIVATE || (i->flags & DEAL_PRIVATE))
 		return 0;
-	(void)tree_node_get(d->s->txn, k->facts.value, &file);
-	withheld = znode_grants_withheld(&k->grants, file.mode);
-	k->grants.state = GRANTS_FOLLOWED;
-	return change_mode(d, k->facts.value, 0, withheld);
+	if (tree_node_get(d->s->txn, k->facts.value, &file))
+		err = set_mode(d, &file, znode_grants_usual_mode(k, file.mode));
+	k->grants.state = GRANTS_READABLE;
+	return err;
 }

@@ -12,8 +12,14 @@
 
 /* See machine/znode_grants.h.  The key's row ends with this, unless the state is GRANTS_NONE. */
 struct key_grants {
-	enum { GRANTS_NONE, GRANTS_FOLLOWED, GRANTS_WITHHELD } state;
-	uint16_t mode; /* of a file, by the default ACL; after another ACL, without shared writes */
+	enum {
+		GRANTS_NONE,
+		GRANTS_WRITABLE, /* no client has set another ACL than the open one */
+		GRANTS_READABLE, /* the last ACL that a client has set lets everyone read */
+		GRANTS_PRIVATE,	 /* it does not */
+		GRANTS_WITHHELD, /* and has taken the grantees' read permission */
+	} state;
+	uint16_t mode; /* that the default ACL gave a new file */
 };
 
 /* By its directory and name; a space is one in TREE_ROOT. */
