@@ -98,7 +98,7 @@ before=$(rev 1)
 for acl in PROTECTED PRIVATE PROTECTED; do
 	run "c.set_acl('/team/undone', $acl)"
 	seen+="$(access team/undone) "
-	gov restore --to "$before" "$zk/team/undone" > /dev/null
+	gov restore --to "$before" "$zk/team/undone" &> /dev/null
 done
 is "$seen$(access team/undone)" 'r- -- -- -- r- -- rw --' "an ACL takes effect again after a restore"
 
