@@ -8,7 +8,7 @@ need python3 setfattr
 CLUSTER_CONF='heartbeat_ms = 600
 election_ms = 1800
 write_timeout_ms = 30000
-session_ttl_ms = 600000' cluster_up 1
+session_ttl_ms = 30000' cluster_up 1
 cluster add observer > /dev/null && cluster ready 60
 sed -i 's/^write_timeout_ms.*/write_timeout_ms = 2000/' "$(cluster conf 2)"
 cluster restart 2 && cluster ready 60
