@@ -1,11 +1,9 @@
 #!/usr/bin/env bash
-# Beside a voter of 0.9.0, join tokens and the modes of znodes stay as they were in that release.
+# Beside a voter of 0.9.0, join tokens stay as they were in that release.
 # shellcheck source=tests/lib.sh
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
-# shellcheck source=tests/zookeeper/helpers.sh
-. "$GOV_SRC/tests/zookeeper/helpers.sh"
 need_mounts
-need python3 jq
+need jq
 need_release 01aa0b3b
 new=$GOVFSD
 GOVFSD=$release/govfsd patient_up 3
@@ -14,16 +12,9 @@ invite() { gov invite "$@" --state "$(state 1)" 2>&1; }
 has_level() { [ "$(gov status --json --state "$(state 1)" | jq .feature_level)" -ge "$1" ]; }
 # shellcheck disable=SC2317
 digests_agree() { [ "$(digest 1)" = "$(digest 2)" ] && [ "$(digest 1)" = "$(digest 3)" ]; }
-mode_of() { sync_host "$(host 1)" && stat -c %a "$(host 1)/zk/team/$1"; }
 
 wait_for 30 has_level 16 || bail_out "the level does not rise"
 upgrade 1
-gateway_up
-install -d -m 700 "$(host 1)/zk/team"
-gov access grant 4001 write "$(host 1)/zk/team" > /dev/null
-client "c.create('/team/old', b'1'); c.create('/team/closed', b'1')
-c.set_acl('/team/closed', [(31, 'digest', digest('anna:pw'))])"
-is "$(mode_of old) $(mode_of closed)" '640 640' "at level 16, znodes get the modes of 0.9.0"
 
 for _ in {1..64}; do invite > /dev/null; done
 is "$(invite --list --json | jq '.tokens | length')" 64 "tokens can be listed"
@@ -37,7 +28,5 @@ upgrade 2
 upgrade 3
 ok "the level rises" wait_for 10 has_level 17
 ok "an earlier token can be revoked" invite --revoke "$id"
-client "c.create('/team/new', b'1')"
-is "$(mode_of old) $(mode_of new)" '640 660' "only new znodes follow the existing grant"
 ok "all hosts still have one digest" wait_for 30 digests_agree
 done_testing

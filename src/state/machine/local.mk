@@ -35,7 +35,6 @@ libstate_a_SOURCES += \
 	src/state/machine/withdraw.c
 libstate_a_SOURCES += src/state/machine/key_raise.c src/state/machine/key_tombs.c
 libstate_a_SOURCES += \
-	src/state/machine/znode_grants.c src/state/machine/znode_grants.h \
 	src/state/machine/dealing.h src/state/machine/flat_deal.c src/state/machine/flat_keys.c \
 	src/state/machine/journal.c src/state/machine/journal.h
 libstate_a_SOURCES += src/state/machine/rollout.c src/state/machine/rollout.h \

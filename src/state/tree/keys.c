@@ -27,12 +27,7 @@ parse_key(struct slice value, struct tree_key *ret)
 	ret->dir = reader_u64(&r);
 	for (int i = 0; i < KEY_LABELS; i++)
 		ret->labels[i] = reader_slice16(&r, LIMIT_KEY_NAME);
-	ret->grants = (struct key_grants){0};
-	if (reader_left(&r) > 0) {
-		ret->grants.state = reader_u8(&r);
-		ret->grants.mode = reader_u16(&r);
-	}
-	return reader_done(&r) && ret->grants.state <= GRANTS_WITHHELD;
+	return reader_done(&r);
 }
 
 bool
@@ -56,10 +51,6 @@ tree_key_put(struct store_txn *txn, uint64_t dir, struct slice name, const struc
 	buf_u64(&b, key->dir);
 	for (int i = 0; i < KEY_LABELS; i++)
 		buf_slice16(&b, key->labels[i]);
-	if (key->grants.state != GRANTS_NONE) {
-		buf_u8(&b, key->grants.state);
-		buf_u16(&b, key->grants.mode);
-	}
 	assert(buf_error(&b) == 0);
 	store_put(txn, schema_key(&k, FAMILY_KEY, dir, 0, name), buf_slice(&b));
 }

@@ -10,24 +10,11 @@
 #include "command/deal.h"
 #include "store/store.h"
 
-/* See machine/znode_grants.h.  The key's row ends with this, unless the state is GRANTS_NONE. */
-struct key_grants {
-	enum {
-		GRANTS_NONE,
-		GRANTS_WRITABLE, /* no client has set another ACL than the open one */
-		GRANTS_READABLE, /* the last ACL that a client has set lets everyone read */
-		GRANTS_PRIVATE,	 /* it does not */
-		GRANTS_WITHHELD, /* and has taken the grantees' read permission */
-	} state;
-	uint16_t mode; /* that the default ACL gave a new file */
-};
-
 /* By its directory and name; a space is one in TREE_ROOT. */
 struct tree_key {
 	struct key_facts facts;
 	uint64_t dir; /* what has the name is this directory; 0: a file */
 	struct slice labels[KEY_LABELS]; /* as that has them; kept for what takes its place */
-	struct key_grants grants;
 };
 bool tree_key_get(struct store_txn *, uint64_t dir, struct slice name, struct tree_key *ret);
 void tree_key_put(struct store_txn *, uint64_t dir, struct slice name, const struct tree_key *);
