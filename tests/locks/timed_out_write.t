@@ -3,7 +3,7 @@
 # shellcheck source=tests/lib.sh
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
-need python3 setfattr
+need python3
 # With this heartbeat, a lost command times out before its host would repeat it.
 CLUSTER_CONF='heartbeat_ms = 600
 election_ms = 1800
