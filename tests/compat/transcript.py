@@ -16,7 +16,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 FIRST_REV = 100
 # These values differ between two runs, or are explanations for people.  Only their type counts.
 VOLATILE = re.compile(r'(\w+_)?(ns|us|ms|s|time|pid|text)|node|since|until|expires|created|secret'
-                      r'|token|ticket|cluster|host_id')
+                      r'|token|ticket|cluster|host_id|access_tag')
 ATTRIBUTES = ['gov.check', 'gov.approve', 'gov.freeze', 'gov.keep', 'gov.lifetime', 'gov.guard',
               'system.posix_acl_access']
 
