@@ -52,6 +52,7 @@ is "$(sed -n 's/.*rev=\([0-9]*\) .*/\1/p' "$tmp/log" | uniq)" \
     "$(sed -n 's/.*rev=\([0-9]*\) .*/\1/p' "$tmp/log" | sort -nu)" \
     'audit-syslog: in order'
 kill "$logger"
+wait_for 5 test ! -e "/proc/$logger" # until then, its socket still accepts a line
 rm "$tmp/socket"
 echo 30 > "$W/config/app/later"
 wait_for 5 grep -q 'trying again' "$tmp/audit.err"
