@@ -18,6 +18,7 @@
 #include "machine/machine.h"
 #include "tests/fake/clock.h"
 #include "tests/fake/store_mem.h"
+#include "tests/random.h"
 #include "tests/tap.h"
 #include "tree/tree.h"
 
@@ -129,15 +130,21 @@ free_relayed(struct engine_req *req, const struct outcome *outcome)
 }
 
 static void
-reach_relay(struct slice bytes)
+add_relayed(struct pending_table *t, struct slice bytes)
 {
 	struct copy *copy = calloc(1, sizeof(*copy));
 
 	assert(copy != NULL);
 	copy->req = (struct engine_req){.done = free_relayed, .relayed = true};
 	copy_init(copy, bytes);
-	if (pending_add(&relay, &copy->req) != 0)
+	if (pending_add(t, &copy->req) != 0)
 		free_relayed(&copy->req, NULL);
+}
+
+static void
+reach_relay(struct slice bytes)
+{
+	add_relayed(&relay, bytes);
 }
 
 static void
@@ -344,6 +351,116 @@ test_killed_behind_relay(void)
 	    "arrived too early");
 }
 
+/* The relay hears of the refusal first, and the host sends another command meanwhile. */
+static void
+test_sent_before_resend(void)
+{
+	(void)submit_and_lose();
+	(void)submit();
+	send_all();
+	publish(&relay, &unheard[0]);
+	const struct call *late = submit();
+
+	send_all();
+	is_int(count_round_trips(late), 2, "a repeat replaces a copy that followed the refusal");
+	is_int(late->n_sent, 2, "so that command is sent again once");
+}
+
+/* ---- random delays on each link ---- */
+
+enum { HOPS_MAX = 3, RANDOM_CALLS = 6, COPIES_MAX = 256, RANDOM_RUNS = 3000 };
+
+/* A host or a relay, and its link towards the leader. */
+struct hop {
+	struct pending_table *table;
+	struct buf link[COPIES_MAX];
+	unsigned n_sent, n_arrived;
+	unsigned n_heard; /* of `unheard' */
+};
+
+static struct hop hops[HOPS_MAX], *sender;
+static unsigned n_hops, n_stalled, n_wasteful;
+static struct random choices;
+
+static void
+enter_link(struct slice bytes)
+{
+	assert(sender->n_sent < COPIES_MAX);
+	struct buf *b = &sender->link[sender->n_sent++];
+
+	buf_init(b, LIMIT_COMMAND);
+	buf_raw(b, bytes.ptr, bytes.len);
+}
+
+/* The first copy on the link of `lossy' is lost.  False: that hop has nothing to do. */
+static bool
+step(struct hop *h, const struct hop *lossy, unsigned action)
+{
+	const bool is_last = h == &hops[n_hops - 1];
+
+	if (action == 0 && h->table->n_waiting > 0) {
+		sender = h;
+		transmit(h->table, enter_link);
+	} else if (action == 1 && h->n_arrived < h->n_sent) {
+		struct buf *b = &h->link[h->n_arrived++];
+
+		if (h == lossy && h->n_arrived == 1)
+			lose(buf_slice(b));
+		else if (is_last)
+			commit(buf_slice(b));
+		else
+			add_relayed(h[1].table, buf_slice(b));
+		buf_fini(b);
+	} else if (action == 2 && h->n_heard < (is_last ? n_unheard : h[1].n_heard)) {
+		publish(h->table, &unheard[h->n_heard++]);
+	} else {
+		return false;
+	}
+	return true;
+}
+
+static bool
+take_random_step(const struct hop *lossy)
+{
+	const unsigned n = 3 * n_hops, first = random_below(&choices, n);
+
+	for (unsigned i = first; i < first + n; i++) {
+		if (step(&hops[i % n / 3], lossy, i % 3))
+			return true;
+	}
+	return false;
+}
+
+static void
+run_with_delays(void)
+{
+	struct pending_table second_relay, *tables[] = {&host, &relay, &second_relay};
+	const struct hop *lossy = &hops[random_below(&choices, n_hops)];
+	const unsigned victim = 1 + random_below(&choices, 2 * RANDOM_CALLS); /* or none */
+
+	pending_init(&second_relay);
+	for (unsigned i = 0; i < n_hops; i++)
+		hops[i] = (struct hop){.table = tables[i]};
+	while (last_seq < RANDOM_CALLS) {
+		if (random_below(&choices, 2 * n_hops + 1) == 0 || !take_random_step(lossy))
+			(void)submit();
+		if (last_seq == victim + 1 && calls[victim].err == UNANSWERED)
+			pending_abandon(&host, &calls[victim].req);
+	}
+	while (take_random_step(lossy))
+		;
+	for (unsigned seq = 1; seq <= RANDOM_CALLS; seq++) {
+		n_stalled += calls[seq].err == UNANSWERED;
+		n_wasteful += calls[seq].n_sent > (victim < RANDOM_CALLS ? 3 : 2);
+	}
+	for (; n_unheard > 0; n_unheard--) {
+		outcome_fini(&unheard[n_unheard - 1].outcome);
+		buf_fini(&unheard[n_unheard - 1].bytes);
+	}
+	pending_fail(&second_relay, 0, NULL);
+	pending_fini(&second_relay);
+}
+
 static void
 run(void (*test)(void), bool is_relayed)
 {
@@ -378,5 +495,15 @@ main(void)
 	}
 	run(test_lost_behind_relay, true);
 	run(test_killed_behind_relay, true);
+	run(test_sent_before_resend, true);
+	random_init(&choices, default_seed());
+	for (n_hops = 1; n_hops <= HOPS_MAX; n_hops++) {
+		n_stalled = n_wasteful = 0;
+		for (unsigned i = 0; i < RANDOM_RUNS; i++)
+			run(run_with_delays, true);
+		is_int(n_stalled, 0, "behind %u relays, one lost command leaves no other waiting "
+		    "for a timer", n_hops - 1);
+		is_int(n_wasteful, 0, "and each gap causes at most one resend");
+	}
 	return done_testing();
 }
