@@ -366,6 +366,42 @@ test_sent_before_resend(void)
 	is_int(late->n_sent, 2, "so that command is sent again once");
 }
 
+/* As a freeze or a tag does.  The state machine would apply each copy. */
+static struct call *
+submit_without_session(void)
+{
+	struct call *call = &calls[CALLS_MAX - 1];
+
+	*call = (struct call){.err = UNANSWERED, .req.done = on_answer};
+	call->req.command = (struct command){.kind = COMMAND_noop,
+	    .stamp = {.host = HOST, .seq = CALLS_MAX - 1, .seen = UINT64_MAX, .privileged = true}};
+	if (pending_add(&host, &call->req) != 0)
+		bail_out("the table is full");
+	return call;
+}
+
+static void
+test_sessionless_repeat(void)
+{
+	(void)submit_without_session();
+	send_all();
+	pending_all_again(&host);
+	send_all();
+	is_int(n_unheard, 1, "a relay drops the repeat of a command without a session");
+}
+
+static void
+test_sessionless_in_run(void)
+{
+	(void)submit_and_lose();
+	(void)submit();
+	(void)submit_without_session();
+	const struct call *last = submit();
+
+	(void)count_round_trips(last);
+	is_int(last->n_sent, 2, "the answer to a command without a session causes no other resend");
+}
+
 /* ---- random delays on each link ---- */
 
 enum { HOPS_MAX = 3, RANDOM_CALLS = 6, COPIES_MAX = 256, RANDOM_RUNS = 3000 };
@@ -487,7 +523,7 @@ int
 main(void)
 {
 	static void (*const tests[])(void) = {test_refused, test_withdrawn, test_many_withdrawn,
-	    test_timed_out, test_resent_once, test_killed};
+	    test_timed_out, test_resent_once, test_killed, test_sessionless_in_run};
 
 	for (size_t i = 0; i < sizeof(tests) / sizeof(*tests); i++) {
 		run(tests[i], false);
@@ -496,6 +532,7 @@ main(void)
 	run(test_lost_behind_relay, true);
 	run(test_killed_behind_relay, true);
 	run(test_sent_before_resend, true);
+	run(test_sessionless_repeat, true);
 	random_init(&choices, default_seed());
 	for (n_hops = 1; n_hops <= HOPS_MAX; n_hops++) {
 		n_stalled = n_wasteful = 0;
