@@ -458,6 +458,7 @@ step(struct hop *h, const struct hop *lossy, unsigned action)
 static bool
 take_random_step(const struct hop *lossy)
 {
+	assert(n_hops > 0 && n_hops <= HOPS_MAX);
 	const unsigned n = 3 * n_hops, first = random_below(&choices, n);
 
 	for (unsigned i = first; i < first + n; i++) {
