@@ -22,6 +22,8 @@ wan 10
 cluster restart 1
 cluster restart 3
 cluster kill 2
+# A host says ok until it notices that the leader or its upstream host is gone.
+for i in 1 3 4; do sync_host "$(host $i)"; done
 ok 'and after reloads and a failover' stay_ok 1 3 4
 
 # Both waits outlast the barrier's validity, so the hosts come back without a proof.
