@@ -50,9 +50,11 @@ govfs:
       cluster: {session_ttl_ms: 30000, write_timeout_ms: 30000}
       doors: {etcd: 2379}
 EOF
+# Ansible refuses a non-blocking standard input, which an earlier test can leave behind.
 play() {
 	HOME=$tmp LC_ALL=C.UTF-8 ANSIBLE_GATHERING=explicit ansible-playbook \
-	    -i "$tmp/inventory.yaml" "$GOV_SRC/examples/deploy/ansible/site.yaml" "$@" 2>&1
+	    -i "$tmp/inventory.yaml" "$GOV_SRC/examples/deploy/ansible/site.yaml" "$@" \
+	    < /dev/null 2>&1
 	echo "exit $?"
 }
 
