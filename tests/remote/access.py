@@ -31,6 +31,15 @@ def text_of(who, operation, arguments):
     return text.decode()
 
 
+def text_of_all_pages(who, operation, arguments):
+    """A page of the log ends early on a busy host."""
+    text = page = text_of(who, operation, arguments)
+    while operation == 'log' and (cursor := json.loads(page).get('at')):
+        page = text_of(who, operation, {**arguments, 'at': cursor})
+        text += page
+    return text
+
+
 def call(who, operation, /, **arguments):
     return json.loads(text_of(who, operation, arguments).split('\n')[0])
 
@@ -133,7 +142,7 @@ def test_reads():
         for name, arguments in cases:
             check(f'{name} {list(arguments)}: only root sees the secret',
                   [who for who in ('read_only', 'scoped', 'ci', 'stranger')
-                   if secret in text_of(who, name, arguments)], ['read_only'])
+                   if secret in text_of_all_pages(who, name, arguments)], ['read_only'])
     for name, arguments in SCOPED_READS:
         check(f'{name}: needs a token that covers the path',
               [outcome(who, name, **arguments) for who in ('read_only', 'scoped')],
