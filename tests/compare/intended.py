@@ -4,6 +4,7 @@ Only the first row that differs is judged, because all later ones can follow fro
 the steps that must precede that row, and what may differ in it.  Empty CHANGES after a release.
 """
 import collections
+import itertools
 import re
 
 WRITES = 'write', 'pwrite', 'ftruncate'
@@ -90,10 +91,29 @@ def new_owner_is_refused(rule, steps):
         any(earlier.call == 'chown' for earlier in steps)
 
 
+def validators_race(rule, steps):
+    """in both builds, two files that one tick commits are validated at once, in either order"""
+    def history_of(name, row):
+        states = (re.findall(f'(?:^|, )({name}=[^,]*)', state) for state in row.result.split(' > '))
+        return [state for state, _ in itertools.groupby(states)]
+
+    def changed_files(step):
+        old, new = (set(s.new.there.split(', ')) for s in (steps[step.at - 1], step))
+        return new - old
+
+    end = steps[-1]
+    if rule != 'json' or end.call != 'end' or end.old[1:] != end.new[1:]:
+        return False
+    has_raced = any(step.call == 'tick' or '~' in step.actor
+                    for step in steps[1:] if len(changed_files(step)) > 1)
+    return has_raced and all(history_of(name, end.old) == history_of(name, end.new)
+                             for name in 'fgp')
+
+
 CHANGES = []
 CRASHES_OF_RELEASE = []
 CHANGED_BY_RELOAD = [refused_save]
-RACES = [new_owner_is_refused]
+RACES = [new_owner_is_refused, validators_race]
 
 
 def explain(steps, old, new, is_same_build):
