@@ -4,7 +4,6 @@ Only the first row that differs is judged, because all later ones can follow fro
 the steps that must precede that row, and what may differ in it.  Empty CHANGES after a release.
 """
 import collections
-import itertools
 import re
 
 WRITES = 'write', 'pwrite', 'ftruncate'
@@ -93,21 +92,21 @@ def new_owner_is_refused(rule, steps):
 
 def validators_race(rule, steps):
     """in both builds, two files that one tick commits are validated at once, in either order"""
-    def history_of(name, row):
-        states = (re.findall(f'(?:^|, )({name}=[^,]*)', state) for state in row.result.split(' > '))
-        return [state for state, _ in itertools.groupby(states)]
+    def files(state):
+        return {file.split('=')[0]: file for file in state.split(', ')}
 
-    def changed_files(step):
-        old, new = (set(s.new.there.split(', ')) for s in (steps[step.at - 1], step))
-        return new - old
+    def lies_within(tick, *states):
+        before, after = (files(step.new.there) for step in (steps[tick.at - 1], tick))
+        return all(files(state).get(name) in (before.get(name), after.get(name))
+                   for state in states for name in 'fgp')
 
     end = steps[-1]
     if rule != 'json' or end.call != 'end' or end.old[1:] != end.new[1:]:
         return False
-    has_raced = any(step.call == 'tick' or '~' in step.actor
-                    for step in steps[1:] if len(changed_files(step)) > 1)
-    return has_raced and all(history_of(name, end.old) == history_of(name, end.new)
-                             for name in 'fgp')
+    ticks = [step for step in steps[1:] if step.call == 'tick' or '~' in step.actor]
+    old, new = (row.result.split(' > ') for row in (end.old, end.new))
+    return len(old) == len(new) and all(
+        a == b or any(lies_within(tick, a, b) for tick in ticks) for a, b in zip(old, new))
 
 
 CHANGES = []
