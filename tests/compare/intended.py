@@ -4,6 +4,7 @@ Only the first row that differs is judged, because all later ones can follow fro
 the steps that must precede that row, and what may differ in it.  Empty CHANGES after a release.
 """
 import collections
+import itertools
 import re
 
 WRITES = 'write', 'pwrite', 'ftruncate'
@@ -100,13 +101,17 @@ def validators_race(rule, steps):
         return all(files(state).get(name) in (before.get(name), after.get(name))
                    for state in states for name in 'fgp')
 
+    def versions(name, history):
+        return [file for file, _ in itertools.groupby(files(state).get(name) for state in history)]
+
     end = steps[-1]
     if rule != 'json' or end.call != 'end' or end.old[1:] != end.new[1:]:
         return False
     ticks = [step for step in steps[1:] if step.call == 'tick' or '~' in step.actor]
     old, new = (row.result.split(' > ') for row in (end.old, end.new))
-    return len(old) == len(new) and all(
-        a == b or any(lies_within(tick, a, b) for tick in ticks) for a, b in zip(old, new))
+    if len(old) != len(new) or any(versions(name, old) != versions(name, new) for name in 'fgp'):
+        return False
+    return all(a == b or any(lies_within(tick, a, b) for tick in ticks) for a, b in zip(old, new))
 
 
 CHANGES = []
