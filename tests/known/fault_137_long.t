@@ -5,7 +5,7 @@ need_mounts
 need flock setfattr
 patient_up 2
 A=$(host 1)/config/ttl B=$(host 2)/config/ttl
-mkdir "$A" && setfattr -n gov.lifetime -v ttl=5s "$A"
+mkdir "$A" && setfattr -n gov.lifetime -v ttl=15s "$A"
 lock_state() { if flock -n -s 8; then echo shared; else echo exclusive; fi; }
 
 exec 7> "$A/beat" && echo first >&7 && sync "$A/beat"
