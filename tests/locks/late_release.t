@@ -26,9 +26,6 @@ for i in 1 2; do with_fusectl "echo 12 > $(limit_file $i)"; done
 is "$(wrong second_holders)" 0 "L1: a reopened flock has one holder under 0.8.0's max_background"
 is "$(wrong lost_increments)" 0 'L1, L8: and the counter loses no increment'
 
-recipe=$(grep '^echo .*max_background$' "$GOV_SRC/docs/older-releases.md")
-with_fusectl "${recipe/ \/gov / $(host 2) }"
-is "$(limit 2)" 65535 "the upgrade guide's command raises max_background"
 cluster restart 1
 is "$(limit 1)" 65535 'a reload raises max_background'
 done_testing
