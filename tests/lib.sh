@@ -99,7 +99,7 @@ command_not_found_handle() {
 
 # is GOT WANT DESCRIPTION.  A command that crashes prints nothing either, so
 # `is "$(COMMAND)" ''` also requires that the command succeeds: bash leaves the status of the
-# last substitution in $?.
+# last substitution in $?.  Begin a pipeline there with `set -o pipefail`.
 is() {
 	local substituted=$? status=0
 	[ "$1" = "$2" ] && { [ -n "$1" ] || [ "$substituted" = 0 ]; } || status=1
@@ -110,6 +110,9 @@ want: $2"
 
 # matching GREP-ARGUMENTS...: grep, but finding nothing is a success
 matching() { grep "$@" || [ $? = 1 ]; }
+
+# repeated COMMAND...: the lines that the command prints more than once; fails if the command does
+repeated() (set -o pipefail && "$@" | sort | uniq -d)
 
 # files_with TEXT PATH...: the files that contain the text.  A running daemon can rename a file
 # during the search, so an incomplete search is repeated.
@@ -319,9 +322,13 @@ write_timeout_ms = 30000" cluster_up "$@"
 # impatient I: from its next start on, without a majority it refuses as soon as usual
 impatient() { sed -i '/^write_timeout_ms/d' "$DIR/$1/govfs.conf"; }
 
-# Daemons must not keep prove's pipe open.
+# Daemons must not keep prove's pipe open.  A failed restart fails the script, even if the caller
+# ignores the status: the old daemon still runs, and would pass the checks that follow.
 cluster() {
-	"$GOV_SRC/examples/cluster" "$DIR" "$@" {tap_out}>&- {tap_err}>&-
+	local status=0
+	"$GOV_SRC/examples/cluster" "$DIR" "$@" {tap_out}>&- {tap_err}>&- || status=$?
+	[ "$status" = 0 ] || [ "$1" != restart ] || echo "cluster $* failed" >> "$tap_errors"
+	return "$status"
 }
 host() { printf '%s\n' "$DIR/$1/gov"; }	  # its mountpoint
 state() { printf '%s\n' "$DIR/$1/state"; }

@@ -31,7 +31,7 @@ nok "and gov put" gov put "$A/config/f" <<< x
 
 call "$user" metrics > "$tmp/text"
 ok "promtool accepts /api/v1/metrics" promtool check metrics < "$tmp/text"
-is "$(sort "$tmp/text" | uniq -d)" "" "names that are not UTF-8 stay distinct"
+is "$(repeated cat "$tmp/text")" "" "names that are not UTF-8 stay distinct"
 for want in frozen=2 quota_exceeded=1 read_only_token=1 no_quorum=0; do
 	is "$(value "writes_refused_total{cause=\"${want%=*}\"}")" "${want#*=}" "refused writes: $want"
 done

@@ -33,7 +33,8 @@ like "$(gov freeze -m test "$m" 2>&1)" "*mirror of an archive*" "... and any oth
 like "$(gov status --state "$(state 4)")" "ok: h4 is mirror, revision *archive: *" "gov status"
 ok "gov health finds all well" gov health --state "$(state 4)" > /dev/null
 ok "gov top shows it" gov top --once --state "$(state 4)" > /dev/null
-is "$(ss -Htnp | grep -c "pid=$(cluster pid 4),")" 0 "A5: it has no connection to any host"
+mirror_pid=$(cluster pid 4) || bail_out "the mirror does not run"
+omits "pid=$mirror_pid," 0 "A5: it has no connection to any host" ss -Htnp
 
 exec {open}< "$m/f"
 dd bs=3 count=1 status=none <&$open > /dev/null

@@ -56,7 +56,8 @@ describe() {
 }
 describe "$D" > "$tmp/wanted"
 is_back() {
-	is "$(describe "$2" | diff "$tmp/${3:-wanted}" - | head -n 20)" '' "$1 restores everything"
+	is "$(set -o pipefail; diff "$tmp/${3:-wanted}" <(describe "$2") | head -n 20)" '' \
+	    "$1 restores everything"
 }
 # A directory that is moved to another parent is recreated, and not moved back.
 lose() { GOV_MESSAGE='break-glass: test' mv "$D" "$M/lost.$1"; }

@@ -20,7 +20,7 @@ describe() {
 }
 # is_back ROUTE DIRECTORY
 is_back() {
-	is "$(describe "$2" | diff "$tmp/wanted.${2##*/}" - | head -n 20)" '' \
+	is "$(set -o pipefail; diff "$tmp/wanted.${2##*/}" <(describe "$2") | head -n 20)" '' \
 	    "seed $GOV_SEED: $1 restores ${2##*/}"
 }
 # route NAME DIRECTORY OPTION...

@@ -43,7 +43,7 @@ is "$(pid app)" "$app" 'which does not restart the service'
 inside "kill -KILL $(pid govfs)"
 ok 'after a crash, the service with the recipe gets events again' wait_for 6 notices app crashed
 is "$(pid plain)" "$plain" 'the other watcher keeps running'
-is "$(inside 'cat /plain.log' | matching -Ev 'first|reloaded|[Ww]atches')" '' \
+is "$(set -o pipefail; inside 'cat /plain.log' | matching -Ev 'first|reloaded|[Ww]atches')" '' \
     'without an event or an error'
 
 remedy() { inside 'gov health' | sed -n '/^notice: programs lost/{n; s/^ *//p}'; }

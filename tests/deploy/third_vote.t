@@ -29,7 +29,7 @@ machine c container_stop RTMIN+4
 boot c
 ok 'c starts at boot' run_on c 'systemctl is-active govfs'
 # The options of the container's root contain "govfs", so look only at the types.
-is "$(run_on c 'cat /proc/mounts' | matching ' fuse\.govfs ')" '' 'and mounts nothing'
+omits ' fuse\.govfs ' 0 'and mounts nothing' run_on c 'cat /proc/mounts'
 ok 'nor creates the mount point' run_on c 'test ! -e /gov'
 
 run_on b 'systemctl stop govfs'

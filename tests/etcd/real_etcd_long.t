@@ -20,7 +20,7 @@ transcript() { python3 "$GOV_SRC/tests/etcd/transcript.py" "$GOV_SEED" "${REQUES
 ok "etcd answers the requests of seed $GOV_SEED" transcript "$real" > "$tmp/etcd.txt"
 diag "checksum of etcd's transcript: $(cksum < "$tmp/etcd.txt")"
 ok "the gateways answer them" transcript "${endpoint[@]}" > "$tmp/govfs.txt"
-is "$(diff -U1 "$tmp/etcd.txt" "$tmp/govfs.txt" | head -n 20)" "" \
+is "$(set -o pipefail; diff -U1 "$tmp/etcd.txt" "$tmp/govfs.txt" | head -n 20)" "" \
     "E1: answers, errors and events are the same"
 ok "all hosts have the same tree" wait_for 10 same 1 2 3
 done_testing

@@ -97,6 +97,6 @@ ok "an observer that reconnects during a large command serves reads" \
     grep -q . "$(host 4)/config/f"
 release 4
 ok "all hosts have the same tree" wait_for 10 same 1 2 3 4
-is "$(cat "$DIR"/{"$other","$third",4}/log | matching -c 'locks and ephemeral files are lost')" 0 \
+is "$(matching 'locks and ephemeral files are lost' "$DIR"/{"$other","$third",4}/log)" '' \
     "L4: no running host has lost its session"
 done_testing

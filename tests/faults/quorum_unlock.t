@@ -9,7 +9,7 @@ write_timeout_ms = 2000' cluster_up 3
 leader=$(cluster leader) other=$((leader % 3 + 1))
 healthy=$(host "$leader")/config partitioned=$(host "$other")/config
 is_read_only() { ! (: >> "$partitioned/f") 2> /dev/null; }
-has_no_leader() { ! gov status --state "$(state "$other")" | grep -q "leader h$leader"; }
+has_no_leader() { [[ $(gov status --state "$(state "$other")") == !(|*"leader h$leader"*) ]]; }
 is_writable() { echo 1 | gov put "$partitioned/f"; }
 # next_holder NAME flock|lockf: prints what it finds under the lock, and overwrites that
 next_holder() {

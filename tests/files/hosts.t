@@ -251,7 +251,7 @@ appends() {
 	sync_all
 	is "$(wc -l < "$B/$d/journal")" 180 \
 	    "F3: appends from three hosts lose nothing"
-	is "$(sort "$C/$d/journal" | uniq -d)" "" "F3: nor double a line"
+	is "$(repeated cat "$C/$d/journal")" "" "F3: nor double a line"
 	is "$(grep -vc '^host [123] line [0-9]* of a journal that all write$' \
 	    "$A/$d/journal")" 0 "F3: nor interleave"
 }

@@ -34,7 +34,7 @@ done
 is "$(save overlapping "$A/shared.json" "$B/shared.json" '' "$(state 2)")" "Stale file handle" \
     "F11: so is a writer that has only truncated it"
 
-is "$(save concurrent "${SEED:-1}" 200 2>&1 | head -n 3)" "" \
+is "$(set -o pipefail; save concurrent "${SEED:-1}" 200 2>&1 | head -n 3)" "" \
     "F11, F12: rejected saves disturb neither a valid one nor a reader"
 is "$(save random "${SEED:-1}" 400 2>&1)" "" "F11: random saves leave the last one that succeeded"
 

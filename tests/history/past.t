@@ -115,7 +115,7 @@ is "$(shown of/count | wc -w) $(shown of/count | tr ' ' '\n' | sort -nc 2>&1)" \
     "$(wc -w < <(ls "$A/.gov/of/config/of/count")) " "the newest is the last one in ls"
 version=$(ls "$A/.gov/of/config/of/f" | tail -n 1)
 is "$(cat "$then/$((10#$version))/config/of/f")" 4 "each has the number of its revision"
-is "$(cat "$then/$((10#$version - 1))/config/of/f" 2>&1 | grep -c '^4')" 0 "... the first one"
+like "$(cat "$then/$((10#$version - 1))/config/of/f" 2>&1)" '?(*No such file*)' "... the first one"
 echo 5 > "$f"
 ok "new ones come" wait_for 2 test "$(shown of/f)" = "1 2 3 4 5 "
 mv "$f" "$A/config/of/g"
@@ -136,7 +136,7 @@ is "$(shown of/f 2> "$tmp/out")" "1 2 3 4 5 9 " "what is not kept can't be read"
 ok "which is said" grep -q 'No data available' "$tmp/out"
 like "$(gov why "$A/.gov/of/config/of/f/$(ls "$A/.gov/of/config/of/f" | tail -n 2 | head -n 1)")" \
     "*gov.keep*" "and gov why says why"
-is "$(find "$A/.gov" -path '*/of/*' | wc -l)" 0 "no walk through .gov leads there"
+is "$(find "$A/.gov" -path '*/of/*')" '' "no walk through .gov leads there"
 
 # ---- back ----
 
@@ -158,7 +158,7 @@ is "$(cd "$was/conf.d" && /bin/pwd)" "$was/conf.d" "one can stand there"
 is "$(cd "$was/conf.d" && cd ../.. && ls)" app "and go up"
 ok "stat -f" quiet stat -f -c '' "$was"
 is "$(find "$A" -name '.gov*')" '' "no walk through the tree leads there"
-is "$(find "$A/.gov" -path '*/rev/*/*' | wc -l)" 0 "nor one through .gov"
+is "$(find "$A/.gov" -path '*/rev/*/*')" '' "nor one through .gov"
 for name in 0 999999 "0$good" "+$good" " $good" x "$good.0"; do
 	nok "there is no revision \"$name\"" test -e "$then/$name"
 done

@@ -21,8 +21,7 @@ read -r id token < <(create --role observer --uses 3 --expires 2d --allow /gov/s
     --json | jq -r '.id + " " + .code')
 like "$(invite --list | tail -n +2 | xargs)" "$id observer 3 4[78]h??m??s status,locks" \
     "a token is listed with its role, uses, lifetime and paths"
-is "$({ invite --list && invite --list --json; } | grep -cE '[0-9a-f]{17}')" 0 \
-    "the list has no secret"
+omits '[0-9a-f]{17}' 0 "the list has no secret" eval 'invite --list && invite --list --json'
 ok "a host joins" joins first "$token"
 is "$(invite --list --json | jq -c '.tokens[] | [.uses, .role, .disposable, .allow]')" \
     '[2,"observer",false,["status","locks"]]' "the list counts that use"
@@ -34,7 +33,7 @@ done
 exits 2 "an operand is still a usage error" invite list
 exits 2 "so is --revoke with an option for a new token" invite --revoke "$id" --uses 2
 exits 2 "and an empty ID, which must not create a token" invite --revoke ''
-is "$(invite --revoke "${token}x" 2>&1 | grep -c "${token##*/}")" 0 "no error repeats a secret"
+omits "${token##*/}" 2 "no error repeats a secret" invite --revoke "${token}x"
 is "$(ids)" "$id" "none of these has changed the tokens"
 
 other=$(create --role observer)

@@ -60,7 +60,7 @@ sleep 0.5 # a part of the frame arrives
 wan_link 1 down
 put_on() { gov put "$(host "$1")/config/after" <<< failover > /dev/null; }
 ok 'followers that hold half a frame elect another leader' wait_for 3 put_on 2
-steps_down() { ! gov status --json --state "$(state 1)" | grep -q '"role":"leader"'; }
+steps_down() { [[ $(gov status --json --state "$(state 1)") == !(|*'"role":"leader"'*) ]]; }
 ok 'and the old one steps down' wait_for 3 steps_down
 wan_link 1 up
 done_testing

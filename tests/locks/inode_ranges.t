@@ -33,7 +33,7 @@ sync_host "$A"
 is "$(< "$A/config/unsaved")" saved 'a file that was created in the previous range is saved'
 exits 1 'L4: the lock is still held after four ranges and a reload' flock -n "$A/locks/held" true 7>&-
 ok 'T3: the ephemeral file still exists' test -e "$A/config/members/b"
-is "$(stat -c %i "$A"/config/* | sort | uniq -d)" '' 'no two files have the same number'
+is "$(repeated stat -c %i "$A"/config/*)" '' 'no two files have the same number'
 
 cluster restart 1 7>&-
 is "$(gov services --state "$(state 1)" --json web | jq -r .host | xargs)" "h$observer h$observer" \

@@ -56,8 +56,8 @@ sed -i /^event_command/d "$(cluster conf "$reporter")"
 cluster restart "$reporter"
 cluster start 3
 ok "or by another host" told 'alarm-cleared host-down.h3'
-is "$(grep -E '^proposal|^rollout|backup-failed|host-down.h3' "$tmp/events" | cut -d' ' -f1,2 |
-    sort | uniq -d)" "" "nothing was reported twice"
+is "$(set -o pipefail; grep -E '^proposal|^rollout|backup-failed|host-down.h3' "$tmp/events" |
+    repeated cut -d' ' -f1,2)" "" "nothing was reported twice"
 
 cluster kill 1
 cluster kill 2

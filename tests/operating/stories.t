@@ -109,7 +109,7 @@ race "$C" "$rounds" > "$tmp/won.c" & racers="$racers $!"
 wait $racers
 is "$(cat "$tmp"/won.? | wc -l)" $((rounds * 2)) \
     "F6: every name was won"
-is "$(cat "$tmp"/won.? | sort | uniq -d)" "" "F6: ... by one host alone"
+is "$(repeated cat "$tmp"/won.?)" "" "F6: ... by one host alone"
 
 # ---- quorum lost; changes wait for 5 s, as by default ----
 cluster down

@@ -22,7 +22,8 @@ is "$(comm -23 <(files_of "$client") <(files_of "$package"))" '' 'govfs has thes
 omits 'fuse|govfs|systemd' 0 'it needs no FUSE and no daemon' dpkg-deb -f "$client" Depends
 like "$(dpkg-deb -f "$client" Depends)" '*libarchive*libcurl*libgit2*' \
     'it depends on the libraries that gov loads on first use'
-is "$(dpkg-deb --ctrl-tarfile "$client" | tar -t | matching 'inst\|rm$')" '' 'it runs no scripts'
+is "$(set -o pipefail; dpkg-deb --ctrl-tarfile "$client" | tar -t | matching 'inst\|rm$')" '' \
+    'it runs no scripts'
 
 # dpkg on an empty root, without the scripts of govfs
 root=$tmp/root

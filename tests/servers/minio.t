@@ -99,7 +99,7 @@ wait_for 6 reports 1 .archive.agreed
 follow $page 'Rotate the key' 2 1
 purge=$(guide_blocks $page | grep -o 'govfs-archive purge.*')
 like "$(run_on 1 "$purge" 2>&1)" '*the bucket is versioned*' 'purge names the locked versions'
-is "$(mc ls -r store/backups/prod/ | matching -E ' (log|tree|head)')" '' 'and deletes the rest'
+omits ' (log|tree|head)' 0 'and deletes the rest' mc ls -r store/backups/prod/
 ok 'the mirror follows the new archive' wait_for 6 has 2 rotated
 
 promote() { gov promote --yes --state "$(state 2)" 2>&1; }

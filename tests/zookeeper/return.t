@@ -39,8 +39,7 @@ sync_host "$A"
 is "$(cd "$A/zk/back" && cat users/%data 'users/al ice' é topic)" listsecretkeypublic \
     'and copies their data'
 is "$(client "print(attempt(c.get, '/kafka/users'))")" 'no auth' 'other clients are still refused'
-is "$(getfattr --only-values -n gov.acl "$A/zk/back/topic" 2> /dev/null | grep -c digest)" 0 \
-    'public znodes get no entry'
+omits digest 0 'public znodes get no entry' getfattr --only-values -n gov.acl "$A/zk/back/topic"
 follow migrate.md 'Return with SASL or certificate ACLs' 2
 is "$(acls)" "$before" 'the original ACLs are back'
 
@@ -50,5 +49,5 @@ follow migrate.md 'Operate the ZooKeeper applications' 1
 is "$(client "print(c.exists('/kafka/controller'))")" None "rm deletes the controller's znode"
 follow migrate.md 'Operate the ZooKeeper applications' 2
 client "c.create('/kafka/queue/job', b'x'); c.delete('/kafka/queue/job')"
-is "$(gov log "$A/zk/kafka/queue" 2> /dev/null | grep -c job)" 0 'the queue adds nothing to the history'
+omits job 0 'the queue adds nothing to the history' gov log "$A/zk/kafka/queue"
 done_testing
