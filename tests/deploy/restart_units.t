@@ -29,6 +29,7 @@ FAILING='reload govfs.service' exits 1 'a failed reload is a failure' \
     restart_units deb-systemd-invoke 2> /dev/null
 ok "the other units are restarted all the same, by Debian's wrapper" \
     grep -qx 'deb-systemd-invoke restart govfs-partitions.service' "$CALLS"
+nok 'but not the gateways of that daemon' grep -q 'restart govfs-doors.service' "$CALLS"
 
 # This shell has a child, like a unit whose command is running the upgrade.
 for unit in govfs-steps.service govfs-reload@x.service; do
