@@ -24,8 +24,6 @@ void locked_writes_abandon(struct files *, struct draft *);
 void locked_writes_note_release(struct draft *, uint64_t lock_node);
 /* Do writes that are due for that lock file wait for the result of a timed-out commit? */
 bool locked_writes_have_undecided(struct files *, uint64_t lock_node);
-/* The command with that number has been applied, so no result of an earlier one will come. */
-void locked_writes_abandon_undecided(struct files *, uint64_t lock_node, uint64_t seq);
 /* The draft's commit is about to be sent.  A release must not overtake its validation. */
 void locked_writes_sending(struct files *, struct draft *);
 /* True: a validator has rejected a release's commit, and the writer may still complete the file. */
