@@ -103,11 +103,13 @@ getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
 static void
 open_member(struct receiving_host *h)
 {
+	static struct host_key key;
 	const struct group_conf conf = {.loop = uv_default_loop(), .dir = h->dir, .self = SELF,
-	    .n_members = 2, .segment_bytes = 1 << 20, .guards_off = GUARD_BLANK,
+	    .key = &key, .n_members = 2, .segment_bytes = 1 << 20, .guards_off = GUARD_BLANK,
 	    .known = true, /* or one FRAME_LOG with other members would silence the peer */
 	    .members = {{SELF, "self", "127.0.0.1:1"}, {PEER, "peer", "127.0.0.1:2"}}};
 
+	assert(host_key_make(h->dir, &key) == 0);
 	assert(engine_group_open(&conf, &h->engine) == 0);
 }
 

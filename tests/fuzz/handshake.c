@@ -124,7 +124,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	end_init(&ends[0], 1);
 	end_init(&ends[1], 2);
 	client->invite = options & INVITED ? INVITATION : 0;
-	net_channel_dial(client, true, options & EXPECTS_KEY ? ends[1].keys.pair.shown : NULL);
+	net_channel_dial(client, options & EXPECTS_KEY ? ends[1].keys.pair.shown : NULL);
 	for (unsigned i = 0; i < N_MESSAGES; i++) {
 		struct buf *message = &ends[i % 2].channel.reply;
 
@@ -135,8 +135,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		deliver(message, &ends[1 - i % 2].channel);
 	}
 	if ((options & OWN_HELLO) == 0)
-		assert((server->greeted && server->sealed) == !is_damaged);
-	if (server->greeted && server->sealed)
+		assert(server->greeted == !is_damaged);
+	if (server->greeted)
 		assert(memcmp(server->secure.peer, ends[0].keys.pair.shown, NOISE_KEY) == 0);
 	net_channel_fini(client);
 	net_channel_fini(server);

@@ -15,7 +15,7 @@ static const struct net_hello self = {.id = 1, .name = "self"};
 
 /* The number of frames, or the error; ret_sum depends on all their bytes. */
 static int
-parse(const uint8_t *data, size_t size, size_t step, uint64_t *ret_sum)
+parse(const uint8_t *data, size_t size, size_t step, bool greeted, uint64_t *ret_sum)
 {
 	struct net_channel ch;
 	struct net_frame frame;
@@ -24,6 +24,7 @@ parse(const uint8_t *data, size_t size, size_t step, uint64_t *ret_sum)
 	int frames = 0, err = 0;
 
 	net_channel_init(&ch, &self, NULL);
+	ch.greeted = greeted;
 	*ret_sum = 0;
 	for (size_t at = 0; at < size && err >= 0; at += n) {
 		err = net_channel_space(&ch, &space, &room);
@@ -34,7 +35,7 @@ parse(const uint8_t *data, size_t size, size_t step, uint64_t *ret_sum)
 		net_channel_filled(&ch, n);
 		while ((err = net_channel_next(&ch, &frame)) > 0) {
 			assert(frame.payload.len <= LIMIT_FRAME);
-			assert((frame.type == 0) == (frames == 0));
+			assert(greeted && frame.type != 0); /* no hello is valid without a key */
 			frames++;
 			*ret_sum = *ret_sum * 31 + frame.type;
 			for (size_t i = 0; i < frame.payload.len; i++)
@@ -46,27 +47,17 @@ parse(const uint8_t *data, size_t size, size_t step, uint64_t *ret_sum)
 	return err < 0 ? err : frames;
 }
 
-/* The first byte is the size of the pieces.  Most inputs are given a hello, or
- * the fuzzer would never get past it. */
+/* The first byte is the size of the pieces.  Most inputs skip the hello, as a lane does. */
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct net_channel ch;
 	uint64_t whole, pieces;
-	struct buf b;
 	int n;
 
 	if (size == 0)
 		return 0;
-	buf_init(&b, LIMIT_PEER_QUEUE);
-	net_channel_init(&ch, &self, NULL);
-	if (data[0] % 8 != 0)
-		net_channel_greet(&ch, &b);
-	buf_raw(&b, data + 1, size - 1);
-	n = parse(b.ptr, b.len, b.len, &whole);
-	assert(n == parse(b.ptr, b.len, 1 + data[0], &pieces));
+	n = parse(data + 1, size - 1, size, data[0] % 8 != 0, &whole);
+	assert(n == parse(data + 1, size - 1, 1 + data[0], data[0] % 8 != 0, &pieces));
 	assert(whole == pieces);
-	buf_fini(&b);
-	net_channel_fini(&ch);
 	return 0;
 }

@@ -178,6 +178,7 @@ main(void)
 	    .name = hs.conf.members[0].name,
 	    .addr = hs.conf.members[0].address};
 	conf = (struct net_conf){.self = hs.conf.members[LEADER].id,
+	    .key = hosts_key(hs.conf.members[LEADER].id),
 	    .name = hs.conf.members[LEADER].name,
 	    .listen = hs.conf.members[LEADER].address,
 	    .peers = &peer,

@@ -560,6 +560,7 @@ test_garbage(void)
 	    .peer_down = no_peer_down};
 	struct net_peer peers[2];
 	struct net_conf conf = {.self = hs.conf.members[2].id,
+	    .key = hosts_key(hs.conf.members[2].id),
 	    .name = "garbage",
 	    .listen = hs.conf.members[2].address,
 	    .peers = peers,

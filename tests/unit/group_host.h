@@ -22,6 +22,8 @@ struct hosts {
 	void (*main)(const struct group_conf *, int fd);
 };
 
+/* The key of that member, the same in every process.  Valid until the next call. */
+const struct host_key *hosts_key(uint64_t id);
 void hosts_init(struct hosts *, unsigned n);
 void hosts_fini(struct hosts *);
 void host_start(struct hosts *, unsigned i); /* from 0 */

@@ -15,6 +15,7 @@
 #include "base/fault.h"
 #include "base/metric.h"
 #include "engine/host.h"
+#include "group_host.h"
 #include "tree/schema.h"
 #include "tree/tree.h"
 
@@ -54,6 +55,7 @@ child_open(struct child *c, const struct group_conf *conf, int fd,
 	c->commands = commands;
 	uv_loop_init(&c->loop);
 	mine.loop = &c->loop;
+	mine.key = hosts_key(conf->self);
 	uv_pipe_init(&c->loop, &c->control, 0);
 	uv_pipe_open(&c->control, fd);
 	uv_stream_set_blocking((uv_stream_t *)&c->control, 1);

@@ -216,7 +216,7 @@ meet(size_t step)
 {
 	end_open(&a);
 	end_open(&b);
-	net_channel_dial(&a.ch, true, NULL);
+	net_channel_dial(&a.ch, NULL);
 	take_reply(&a);
 	for (unsigned i = 0; i < 3; i++) {
 		carry(&a, &b, step);
@@ -289,7 +289,7 @@ test_wire(void)
 	buf_init(&kept, 1 << 20);
 	end_open(&a);
 	end_open(&b);
-	net_channel_dial(&a.ch, true, NULL);
+	net_channel_dial(&a.ch, NULL);
 	take_reply(&a);
 	buf_raw(&kept, a.wire.ptr, a.wire.len);
 	carry(&a, &b, 1000);
@@ -309,7 +309,7 @@ test_wire(void)
 	ok(b.err == -EBADMSG && b.frames.len == 4, "nor does a frame come twice");
 
 	end_open(&a);
-	net_channel_dial(&a.ch, true, NULL);
+	net_channel_dial(&a.ch, NULL);
 	take_reply(&a);
 	carry(&a, &a, 1000);
 	ok(a.err == -EBADMSG, "reflection: a host doesn't talk to itself");
@@ -335,7 +335,6 @@ test_wire(void)
 static void
 test_strangers(void)
 {
-	struct buf plain;
 
 	b.keys.cluster[0] ^= 1;
 	meet(1000);
@@ -350,7 +349,7 @@ test_strangers(void)
 
 	end_open(&a);
 	end_open(&b);
-	net_channel_dial(&a.ch, true, a.key.pair.shown);
+	net_channel_dial(&a.ch, a.key.pair.shown);
 	take_reply(&a);
 	carry(&a, &b, 1000);
 	carry(&b, &a, 1000);
@@ -365,23 +364,11 @@ test_strangers(void)
 	/* Downgrade: the first bytes are changed on their way. */
 	end_open(&a);
 	end_open(&b);
-	net_channel_dial(&a.ch, true, NULL);
+	net_channel_dial(&a.ch, NULL);
 	take_reply(&a);
 	a.wire.ptr[4]--;
 	carry(&a, &b, 1000);
 	ok(b.err == -EPROTO, "downgrade: another version is refused");
-
-	/* What a release before this one does with a sealed link. */
-	buf_init(&plain, 1000);
-	end_open(&a);
-	net_channel_dial(&a.ch, true, NULL);
-	take_reply(&a);
-	net_channel_fini(&b.ch);
-	net_channel_init(&b.ch, &b.hello, NULL);
-	b.err = 0;
-	carry(&a, &b, 1000);
-	is_int(b.err, -EBADMSG, "a release that knows plain links alone hangs up");
-	buf_fini(&plain);
 }
 
 static void
@@ -396,7 +383,7 @@ test_mutated(uint64_t seed)
 
 		end_open(&a);
 		end_open(&b);
-		net_channel_dial(&a.ch, true, NULL);
+		net_channel_dial(&a.ch, NULL);
 		take_reply(&a);
 		for (unsigned i = random_u64(&rng) % 4; i > 0; i--) {
 			carry(&a, &b, 1 + random_u64(&rng) % 200);

@@ -39,8 +39,6 @@ members_open(struct members *m)
 
 	m->changed = true;
 	m->own = (struct own){.engine = m->engine, .dir = conf->dir, .again = &m->changed};
-	if (conf->key == NULL)
-		return;
 	err = roster_load(conf->dir, &m->saved);
 	if (err != 0 && err != -ENOENT)
 		log_warn("engine: cannot read %s/members: %s; recreating the file", conf->dir,
@@ -245,8 +243,7 @@ members_tick(struct members *m, uint32_t level)
 		say_moved(m);
 	/* Of what it has read so far, some keys may be long gone: believing them, it would
 	 * refuse those who have the rest.  Where nobody knows it there is no rest to come. */
-	if (conf->key == NULL || level < LEVEL_KEYS ||
-	    (group_is_behind(m->group) && !strange) ||
+	if (level < LEVEL_KEYS || (group_is_behind(m->group) && !strange) ||
 	    (m->all && !m->changed && !seals && !strange))
 		return;
 	take_roster(m, &r);

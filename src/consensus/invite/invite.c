@@ -278,7 +278,7 @@ ask_one(const struct invite *i, const char *address, const struct newcomer *who,
 		    "use --listen ADDRESS:PORT or set listen in govfs.conf",
 		    ret_address);
 	else if (err == 0) {
-		net_channel_dial(&ch, true, NULL);
+		net_channel_dial(&ch, NULL);
 		err = ask_member(fd, &ch, slice_str(ret_address), &answer);
 		snprintf(why, why_len, "%s: %s", address, err == -ECONNRESET ||
 		    err == -EBADMSG ? "the cluster does not accept this join token, which may be "

@@ -26,7 +26,6 @@ enum { KIND_FRAMES, KIND_BULK, KIND_FEED };
 
 static int next_frame(struct net_channel *, struct net_frame *);
 static int unseal_record(struct net_channel *);
-static bool begins_sealed(const struct net_channel *);
 static int parse_hello(struct net_channel *, struct slice);
 
 void
@@ -36,6 +35,8 @@ net_channel_init(struct net_channel *ch, const struct net_hello *self,
 	assert(self->id != 0);
 	*ch = (struct net_channel){.self = self, .keys = keys};
 	buf_init(&ch->reply, 2 * HELLO_MAX + SECURE_OPENING);
+	if (keys != NULL)
+		secure_init(&ch->secure, keys, false);
 }
 
 void
@@ -48,13 +49,8 @@ net_channel_fini(struct net_channel *ch)
 }
 
 void
-net_channel_dial(struct net_channel *ch, bool sealed, const uint8_t *key)
+net_channel_dial(struct net_channel *ch, const uint8_t *key)
 {
-	ch->sealed = sealed;
-	if (!sealed) {
-		net_channel_greet(ch, &ch->reply);
-		return;
-	}
 	secure_init(&ch->secure, ch->keys, true);
 	ch->secure.expect = key;
 	ch->secure.invite = ch->invite;
@@ -127,14 +123,14 @@ frame_space(struct net_channel *ch, size_t want)
 int
 net_channel_space(struct net_channel *ch, uint8_t **ret, size_t *ret_len)
 {
-	struct net_bytes *b = ch->sealed ? &ch->raw : &ch->in;
+	struct net_bytes *b = ch->keys != NULL ? &ch->raw : &ch->in;
 	int err;
 
 	assert(!ch->dead);
-	if (ch->sealed)
+	if (ch->keys != NULL)
 		err = make_room(b, ch->greeted ? RAW_SPACE : HELLO_MAX);
 	else
-		err = frame_space(ch, ch->greeted ? SPACE_MIN : HELLO_MAX);
+		err = frame_space(ch, SPACE_MIN);
 	if (err != 0)
 		return err;
 	*ret = b->ptr + b->end;
@@ -145,7 +141,7 @@ net_channel_space(struct net_channel *ch, uint8_t **ret, size_t *ret_len)
 void
 net_channel_filled(struct net_channel *ch, size_t len)
 {
-	struct net_bytes *b = ch->sealed ? &ch->raw : &ch->in;
+	struct net_bytes *b = ch->keys != NULL ? &ch->raw : &ch->in;
 
 	assert(len <= b->cap - b->end);
 	b->end += len;
@@ -182,7 +178,7 @@ next_frame(struct net_channel *ch, struct net_frame *ret)
 	size_t need;
 	int err = 0;
 
-	if (s.len < NET_FRAME_HEADER || begins_sealed(ch))
+	if (s.len < NET_FRAME_HEADER)
 		return 0;
 	need = frame_need(ch);
 	if (need - NET_FRAME_HEADER > frame_max(ch))
@@ -202,18 +198,6 @@ next_frame(struct net_channel *ch, struct net_frame *ret)
 	return 1;
 }
 
-/* No plain hello does. */
-static bool
-begins_sealed(const struct net_channel *ch)
-{
-	struct reader r;
-
-	if (ch->sealed || ch->greeted || ch->keys == NULL)
-		return false;
-	reader_init(&r, bytes_of(&ch->in));
-	return reader_u32(&r) == SECURE_MAGIC;
-}
-
 /* 1: a message or record was taken; 0: none is all there. */
 static int
 unseal_record(struct net_channel *ch)
@@ -223,13 +207,7 @@ unseal_record(struct net_channel *ch)
 	bool was_open;
 	int err;
 
-	if (begins_sealed(ch)) {
-		secure_init(s, ch->keys, false);
-		ch->sealed = true;
-		ch->raw = ch->in;
-		ch->in = (struct net_bytes){0};
-	}
-	if (!ch->sealed)
+	if (ch->keys == NULL)
 		return 0;
 	was_open = s->open;
 	len = secure_need(s, bytes_of(&ch->raw));
@@ -266,7 +244,7 @@ static int
 parse_hello(struct net_channel *ch, struct slice payload)
 {
 	struct net_hello hello = {0};
-	struct slice cluster, name, key = SLICE_EMPTY;
+	struct slice cluster, name, key;
 	struct reader r;
 	uint16_t version;
 	uint8_t kind;
@@ -279,12 +257,9 @@ parse_hello(struct net_channel *ch, struct slice payload)
 	cluster = reader_raw(&r, sizeof(hello.cluster));
 	hello.id = reader_u64(&r);
 	name = reader_slice16(&r, NET_NAME - 1);
-	if (ch->sealed) {
-		key = reader_raw(&r, sizeof(hello.key));
-		hello.refusal = reader_u8(&r);
-	}
-	if (!reader_done(&r) || version != (ch->sealed ? SECURE_VERSION : NET_VERSION) ||
-	    kind > (ch->sealed ? KIND_FEED : KIND_BULK) || hello.id == 0 ||
+	key = reader_raw(&r, sizeof(hello.key));
+	hello.refusal = reader_u8(&r);
+	if (!reader_done(&r) || version != SECURE_VERSION || kind > KIND_FEED || hello.id == 0 ||
 	    hello.refusal > NET_REFUSED_PART)
 		return -EPROTO;
 	memcpy(hello.cluster, cluster.ptr, sizeof(hello.cluster));
@@ -293,11 +268,9 @@ parse_hello(struct net_channel *ch, struct slice payload)
 		if (!isgraph((unsigned char)hello.name[i]))
 			return -EPROTO;
 	}
-	if (ch->sealed) {
-		memcpy(hello.key, key.ptr, sizeof(hello.key));
-		if (!is_its_key(ch, &hello))
-			return -EPROTO;
-	}
+	memcpy(hello.key, key.ptr, sizeof(hello.key));
+	if (!is_its_key(ch, &hello))
+		return -EPROTO;
 	hello.bulk = kind == KIND_BULK;
 	hello.feed = kind == KIND_FEED;
 	if (hello.refusal == NET_REFUSED_MEMBER && hello.feed && !ch->self->feed)
@@ -321,21 +294,16 @@ net_channel_greet(struct net_channel *ch, struct buf *out)
 	buf_u32(&b, 0);
 	buf_u8(&b, 0);
 	buf_u32(&b, HELLO_MAGIC);
-	buf_u16(&b, ch->sealed ? SECURE_VERSION : NET_VERSION);
+	buf_u16(&b, SECURE_VERSION);
 	buf_u8(&b, self->feed || observes ? KIND_FEED : self->bulk ? KIND_BULK : KIND_FRAMES);
 	buf_raw(&b, self->cluster, sizeof(self->cluster));
 	buf_u64(&b, self->id);
 	buf_slice16(&b, name);
-	if (ch->sealed) {
-		buf_raw(&b, self->key, sizeof(self->key));
-		buf_u8(&b, (uint8_t)(observes ? NET_REFUSED_MEMBER : self->refusal));
-	}
+	buf_raw(&b, self->key, sizeof(self->key));
+	buf_u8(&b, (uint8_t)(observes ? NET_REFUSED_MEMBER : self->refusal));
 	buf_put_u32_at(&b, 0, (uint32_t)(b.len - NET_FRAME_HEADER));
 	hello = buf_slice(&b);
-	if (ch->sealed)
-		secure_seal(&ch->secure, out, &hello, 1);
-	else
-		buf_raw(out, hello.ptr, hello.len);
+	secure_seal(&ch->secure, out, &hello, 1);
 	buf_fini(&b);
 }
 
@@ -359,7 +327,7 @@ net_channel_seal(struct net_channel *ch, struct buf *out, uint8_t type,
 	memcpy(header, &len, sizeof(len));
 	header[sizeof(len)] = type;
 	pieces[0] = slice_of(header, sizeof(header));
-	if (ch->sealed && ch->secure.open) {
+	if (ch->secure.open) {
 		secure_seal(&ch->secure, out, pieces, 1 + n);
 		return;
 	}
@@ -373,8 +341,6 @@ net_channel_seal_again(struct net_channel *ch, struct buf *out)
 	struct buf plain = *out;
 	struct slice all = buf_slice(&plain);
 
-	if (!ch->sealed)
-		return;
 	buf_init(out, plain.max);
 	secure_seal(&ch->secure, out, &all, 1);
 	buf_fini(&plain);

@@ -32,7 +32,7 @@ net_follower_greeted(struct net_conn *c)
 	const struct net_hello *hello = &c->channel.peer;
 	struct net *net = c->net;
 
-	if (!c->channel.sealed || net->followers == NULL)
+	if (net->followers == NULL)
 		return -EAGAIN;
 	c->self.refusal = net->followers->judge(net->followers_ctx, hello->id,
 	    hello->key);
