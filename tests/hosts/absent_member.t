@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# A new cluster from a static member list has all features, although one host has never started.
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+. "$GOV_SRC/tests/upgrades.sh"
+need_mounts
+need jq setfacl
+make_tmp
+DIR=$tmp/c
+
+GOVFSD=/bin/true cluster up 3 2> /dev/null # creates the hosts, and starts none
+cluster start 1 &
+cluster start 2 && wait $! && cluster ready 60 || bail_out 'two of three hosts accept no writes'
+file=$(host 1)/config/app.conf
+
+is "$(gov status --json --state "$(state 1)" | jq .feature_level)" "$(newest_level)" \
+    'its first session is at the newest level'
+echo good > "$file" && echo bad > "$file"
+ok 'an overwrite can be undone' gov restore "$file" >&2
+is "$(cat "$file")" good 'and the content returns'
+ok 'ACLs work' setfacl -m u:4242:r "$file"
+
+cluster start 3
+sync_host "$(host 3)"
+is "$(cat "$(host 3)/config/app.conf")" good 'the late host catches up'
+done_testing
