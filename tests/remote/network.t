@@ -109,7 +109,7 @@ like "$(http_proxy=$P try http://govfs.invalid/ ls --allow-http > /dev/null; cat
 like "$(try "$P/redirect" ls)" '1: *follows no redirect*' 'a redirect is an error'
 is "$(matching followed requests)" '' 'and is not followed'
 like "$(try "$P/portal" ls)" '1: *not from govfs*' 'a web page is no reply'
-like "$(try "$P/old" ls)" '1: *before 0.4.0*' 'an older host is named as a cause'
+like "$(try "$P/old" ls)" '1: *URL is wrong*' 'a wrong URL is named as the cause'
 
 # ---- Failover ----
 for first in "$DEAD" "$P/old" "$P/dropread"; do

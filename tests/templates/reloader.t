@@ -41,7 +41,6 @@ mkdir -p "$top/config/releases/1/app" && ln -s releases/1 "$top/config/current"
 also=$top/config/releases app=$top/config/current/app renders x x 'PATHS may pass through a link'
 refuses x '--from: *' 'a checkout is refused' --from "$tmp/local"
 like "$(once gov render "$(on 2 app/t.j2)" 2>&1)" '*not in the tree*' "so is another daemon's tree"
-through='env GOV_CANDIDATE=x' refuses x '*restart it*' 'and a reloader of an older release'
 
 age-keygen -o key 2> /dev/null
 echo hunter2 | age -r "$(age-keygen -y key)" > "$app/password.age"

@@ -9,7 +9,6 @@
 #include "base/clock.h"
 #include "base/when.h"
 #include "gov/gov.h"
-#include "govcommon/remote.h"
 
 static int	sync_run(const struct gov_args *);
 
@@ -37,7 +36,7 @@ const struct cmd cmd_sync = {
 static int
 sync_run(const struct gov_args *args)
 {
-	const char *within = args->value[OPT_WITHIN], *partition;
+	const char *within = args->value[OPT_WITHIN];
 	bool all = args->value[OPT_ALL] != NULL, loaded = args->value[OPT_LOADED] != NULL;
 	uint64_t within_ns = SYNC_WITHIN_S * NS_PER_S;
 
@@ -48,12 +47,6 @@ sync_run(const struct gov_args *args)
 	if (within != NULL &&
 	    (!when_parse_duration(within, UINT32_MAX, &within_ns) || within_ns == 0))
 		return gov_usage("--within %s: expected a duration, for example 10s or 2m", within);
-	/* govfsd refuses such a path itself, except in release 0.6.0. */
-	if (args->argc > 0 && (partition = gov_url_partition(args->argv[0])) != NULL) {
-		gov_json_note_refusal(refusal_of_errno(-EXDEV));
-		return gov_fail("%s: the path is in the partition %s, which is a separate cluster; "
-		    "use that partition's own URL", args->argv[0], partition);
-	}
 	if (loaded)
 		return action_sync_loaded(args, args->argv[0], within_ns);
 	return action_sync(args, all, within_ns);

@@ -1,7 +1,7 @@
 /*
  * grant_list.c: gov account grants, which finds the grants in the ACLs of /etcd.
  *
- * This does not use the "grants" request, which daemons before 0.6.0 lack.
+ * The "grants" request scans all of /etcd, but gov account revoke needs only one prefix.
  */
 #include "config.h"
 

@@ -192,7 +192,6 @@ set_hosts(const struct partition_args *args, size_t most_copies, json_t *record)
 	if (code == EXIT_OK && json_array_size(hosts) == 0)
 		code = gov_fail("--hosts %s: no host matches; set labels in [host] of govfs.conf "
 		    "and reload govfsd", args->hosts);
-	json_set_number(record, "size", json_array_size(hosts));
 	json_set_number(record, "copies", MIN(json_array_size(hosts), most_copies));
 	if (code == EXIT_OK && args->from != NULL)
 		code = stage_backup(args, hosts, record);

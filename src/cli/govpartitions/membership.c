@@ -214,8 +214,7 @@ may_leave(struct round *r, const json_t *host, long long n_copies)
 	const bool is_removed = field_is(host, "state", "removed");
 	const long long needed = is_removed ? 1 : gov_int(r->partition, "copies");
 
-	/* A govfsd of release 0.2 does not state the copies. */
-	if (needed == 0 || n_copies < needed) {
+	if (n_copies < needed) {
 		snprintf(r->why, WHY_BYTES, "%.64s is no longer selected, but stays until %lld "
 		    "selected hosts are healthy and caught up; correct the labels, or run 'gov "
 		    "partition set %.32s --hosts LABEL'", gov_str(host, "host"), needed,

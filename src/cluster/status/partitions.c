@@ -287,7 +287,7 @@ has_link(const struct partition *p)
 	return ino != 0 && partition_is_link(p->name, tree_content(p->survey->txn, ino));
 }
 
-/* A record of release 0.2 has only the size. */
+/* An old stored record has only the size. */
 static json_int_t
 recorded_copies(const struct partition *p)
 {

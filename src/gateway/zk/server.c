@@ -92,9 +92,8 @@ on_status(void *arg)
 	if (gate_state(zk->gate) == GATE_GONE)
 		return;
 	if (health == DOORWAY_TOO_OLD)
-		log_info("zk: not accepting clients: some hosts run a release without %s; "
-		    "upgrade them", gate_asserts_identity(zk->gate) ?
-		    "this value of zookeeper_auth" : "gateway support");
+		log_info("zk: not accepting clients: the cluster's feature level is too low; run "
+		    "'gov health'");
 	TAILQ_FOREACH(c, &zk->clients, link) {
 		if (c->state == CLIENT_SESSION && health == DOORWAY_READ_ONLY)
 			client_close(c, "this host is read-only");

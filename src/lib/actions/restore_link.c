@@ -2,7 +2,7 @@
  * restore_link.c: finds out whether "gov restore LINK/" means the link or its target.
  *
  * govfsd decides that (past/undo_link.c).  This file repeats its rules for the cases that govfsd
- * cannot judge: the link leaves its tree, or it is release 0.5 or older.
+ * cannot judge: the link is absolute, or leaves its tree.
  */
 #include "config.h"
 
@@ -158,7 +158,7 @@ static uint64_t
 changed_at(const struct link_operand *o, const struct gov_place *place)
 {
 	json_t *reply = restore_ask_previous(place, place->rel, o->how->commit.content_only);
-	uint64_t at = (uint64_t)gov_int(reply, "last"); /* govfsd 0.4 does not say */
+	uint64_t at = (uint64_t)gov_int(reply, "last");
 
 	json_decref(reply);
 	if (at != 0 && o->is_same_tree)

@@ -30,8 +30,7 @@ int snapshot_read(const struct tree_snapshot *, const char *path, struct buf *re
 /* Appends the facts of each entry of a directory to a JSON array. */
 int snapshot_list(const struct tree_snapshot *, const char *path, json_t *ret);
 /* The same for one page of everything below it, with the "sha256" of each readable file.  The
- * caller owns *cursor, which is NULL before the first page, after the last, and after an error.
- * govfsd before 0.5.0 refuses this. */
+ * caller owns *cursor, which is NULL before the first page, after the last, and after an error. */
 int snapshot_list_tree(const struct tree_snapshot *, const char *path, unsigned limit,
     json_t **cursor, json_t *ret);
 /* Has any read got no answer?  That error is printed already. */

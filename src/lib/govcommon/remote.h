@@ -23,13 +23,12 @@ bool gov_remote_begin(const struct gov_remote_options *);
 bool gov_is_remote(void);
 /* Completes gov_delegation() with the token's identity, once.  False: the error is printed. */
 bool gov_remote_identify(void);
-/* After that: the partition that contains a normalized path of the tree.  NULL: there is none, the
- * token may not see it, or govfsd is too old to tell. */
+/* After that: the partition that contains a normalized path of the tree.  NULL: there is none, or
+ * the token may not see it. */
 const char *gov_remote_find_partition(const char *rel);
 
-/* find.c.  The same for an operand; NULL without a URL.  Commands that do not send their path to
- * govfsd must ask, or they would answer for the root cluster.  Exits if the URL does not answer. */
-const char *gov_url_partition(const char *path);
+/* find.c.  For commands that do not send their path to govfsd, and so answer for the root cluster.
+ * Exits if the URL does not answer. */
 void gov_warn_url_partition(const char *path);
 
 /* remote_relay.c.  Returns a socket that behaves like a connected control socket, or -errno.  The

@@ -13,7 +13,7 @@
 #include "govcommon/brief_status.h"
 
 /*
- * An older daemon doesn't say what time it is there, nor does any to a token with allowed paths.
+ * govfsd does not tell its time to a token with allowed paths.
  * If cluster time is far ahead of the clocks, either may be wrong, and so "10m" has two meanings.
  */
 static bool

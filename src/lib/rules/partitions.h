@@ -6,7 +6,7 @@
  *
  *     NAME                          link to PARTITION_LINK_FORMAT
  *     .partitions/NAME/record       JSON: id, version, state, selector, copies, port, founder,
- *                                   restore; size (hosts at the creation) is for release 0.2;
+ *                                   restore; size (hosts at the creation; old records only);
  *                                   set_in (ID of the root cluster at the last gov partition set)
  *     .partitions/NAME/hosts/HOST   JSON: that host's report.  It exists before the host has
  *                                   any of the partition's data
