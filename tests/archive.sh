@@ -1,7 +1,7 @@
 # archive.sh: a store, and hosts that ship to it or come from it; sourced behind lib.sh.
 #
-# STORE says which: tests/s3.py by default; file; or minio or weed (SeaweedFS), which have to be
-# in PATH.  `make stores' tries those.
+# STORE says which: tests/s3.py by default; file; or minio, weed (SeaweedFS) or garage, which have
+# to be in PATH; conda-forge has all three.  `make stores' tries those.
 # shellcheck shell=bash disable=SC2034,SC2154
 
 export AWS_ACCESS_KEY_ID=govfs-test AWS_SECRET_ACCESS_KEY=govfs-test-secret no_proxy=127.0.0.1
@@ -16,6 +16,34 @@ put_empty() {
 takes_objects() { put_empty gov; put_empty gov/first; }
 
 serve() { "$@" > "$tmp/store.log" 2>&1 {tap_out}>&- {tap_err}>&- & }
+
+# garage_up PORT PORT: Garage prescribes the form of its keys
+garage_up() {
+	local node
+	export GARAGE_CONFIG_FILE=$tmp/garage.toml
+	AWS_ACCESS_KEY_ID=GK$(openssl rand -hex 12) AWS_SECRET_ACCESS_KEY=$(openssl rand -hex 32)
+	cat > "$GARAGE_CONFIG_FILE" <<-END
+		metadata_dir = "$tmp/garage/meta"
+		data_dir = "$tmp/garage/data"
+		db_engine = "sqlite"
+		replication_factor = 1
+		rpc_bind_addr = "127.0.0.1:$2"
+		rpc_public_addr = "127.0.0.1:$2"
+		rpc_secret = "$(openssl rand -hex 32)"
+		[s3_api]
+		api_bind_addr = "127.0.0.1:$1"
+		s3_region = "us-east-1"
+	END
+	serve garage server
+	wait_for 10 garage status &> /dev/null
+	node=$(garage node id -q)
+	{
+		garage layout assign -z test -c 1G "${node%@*}" && garage layout apply --version 1 &&
+		    garage key import --yes "$AWS_ACCESS_KEY_ID" "$AWS_SECRET_ACCESS_KEY" &&
+		    garage bucket create gov &&
+		    garage bucket allow --read --write gov --key "$AWS_ACCESS_KEY_ID"
+	} &> "$tmp/garage.out" || bail_out "cannot set up Garage: $(tail -n 3 "$tmp/garage.out")"
+}
 
 store_up() {
 	local p
@@ -47,6 +75,7 @@ store_up() {
 		    -master.port "${p[2]}" -master.port.grpc "${p[3]}" -volume.port "${p[4]}" \
 		    -volume.port.grpc "${p[5]}" -filer.port "${p[6]}" -filer.port.grpc "${p[7]}" \
 		    -volume.preStopSeconds 0 -s3.port.iceberg 0 ;;
+	garage) garage_up "${p[@]}" ;;
 	esac
 	wait_for 10 takes_objects || bail_out "$STORE has no bucket: $(tail -n 3 "$tmp/store.log")"
 }

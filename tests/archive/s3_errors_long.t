@@ -56,6 +56,9 @@ for code in ExpiredToken TokenRefreshRequired $codes; do
 done
 ok 'and throttling with status 403' survives "GET 403 $(error RequestThrottled)"
 ok 'and a truncated listing' survives 'list-type 200 <ListBucketResult><Contents>'
+store_has listing=12
+ok 'and listings that take 12 s' restores "$URL" 1
+store_has
 ok 'and a truncated error' survives 'GET 400 <Error><Code>Expi'
 ok 'also one without any element' survives 'GET 400 <?xml version="1.0"?>'
 for reply in "403 $(error AccessDenied)" "400 $(error InvalidToken)" '403 <html>' '307 '; do

@@ -36,6 +36,8 @@
 #define LIMIT_BUCKET_PAGES 65536
 #define LIMIT_BUCKET_SILENT_S 10
 #define LIMIT_BUCKET_REQUEST_S 600
+/* A store may read a whole folder from cold disks before it sends the first byte of a listing. */
+#define LIMIT_BUCKET_LISTING_SILENT_S 120
 /* credential_process: its timeout, the shortest interval between two runs, and how long before
  * the credentials expire it is run again. */
 #define LIMIT_CREDENTIAL_PROCESS_S 30

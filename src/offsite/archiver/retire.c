@@ -213,6 +213,9 @@ purge_main(const struct call *call)
 		    "provider's tool", bucket_name(old.bucket));
 	if (code == EXIT_OK)
 		gov_print("%s: purged, %zu objects deleted", bucket_name(old.bucket), n);
+	if (code == EXIT_OK && slice_begins(slice_str(bucket_name(old.bucket)), "s3:"))
+		gov_note("purge cannot see copies that the store keeps by soft deletion, as Google "
+		    "Cloud Storage does by default; check with the provider's tool");
 	vault_close(&old);
 	return code;
 }
