@@ -97,7 +97,7 @@ def test_rollout_warning():
         reply = root.post('changes', changes=[{'path': changed, 'content': 'new'}], dry_run=True)
         check('the dry run warns of a rollout of ' + changed,
               'beta release' in reply.get('rollout_warning', ''), warns)
-    check('so does gov rollout', 'beta release' in gov(
+    check('gov rollout refuses it', 'beta release' in gov(
         'rollout', path, 'config/other', '--rings=all', '--manual', '--detach').stderr)
 
 

@@ -21,10 +21,10 @@ ok 'and accepts a valid one' gov put "$file" <<< v=2 > /dev/null
 
 id=$(poll 1 -1 | jq '.[0].notificationId')
 echo v=3 > "$tmp/new"
-ok "a rollout starts" gov rollout -r 50%,all --manual --detach "$file" "$tmp/new" > /dev/null
-is "$(served) $(get 1 configfiles/shop/default/application)" "v=2 v=2" "clients do not see it yet"
-gov rollout --finish "$file" > /dev/null
-is "$(poll 2 "$id" | jq length) $(served)" '1 v=3' 'P2: they are notified when it finishes'
+like "$(gov rollout -r 50%,all --manual --detach "$file" "$tmp/new" 2>&1)" '*gray release*' \
+    "a rollout is refused, because no ring would test it"
+gov put "$file" < "$tmp/new"
+is "$(poll 2 "$id" | jq length) $(served)" '1 v=3' 'P2: clients are notified of a commit'
 
 rm -r "$top/shop"
 id=$(poll 1 1 | jq '.[0].notificationId')

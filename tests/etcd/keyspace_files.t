@@ -90,11 +90,10 @@ quiet gov quota --bytes 4K "$space/app"
 refused "a directory quota applies" 'database space exceeded' put /app/big "$(seq 2000)"
 
 put /limit old
-causes "clients do not see a rollout" '' \
-    gov rollout "$space/limit" - --rings host=h1 --manual --detach <<< new
-nok "and cannot overwrite it" put /limit other 2> /dev/null
-nok "or move its file" put /limit/child x 2> /dev/null
-causes "until it finishes" 'PUT /limit new' gov rollout "$space/limit" --promote
+exits 1 "a rollout of a key is refused" \
+    quiet gov rollout "$space/limit" - --rings host=h1 --manual --detach <<< new
+causes "a timed rollback is the alternative" 'PUT /limit new' gov put --confirm 1h "$space/limit" <<< new
+quiet gov confirm "$space/limit"
 
 before=$(revision)
 ok "rm -r removes the space" rm -r "$space"

@@ -139,15 +139,10 @@ def review():
     press('Roll back…')
     type_in('version', str(rev - 1))
     press('Preview', '//dialog')
-    choose('delivery', 'rollout')
-    check("a rollout of a gateway's file warns first", says('beta release', where='dialog'))
+    check("a gateway's file gets no rollout",
+          says('cannot be a rollout', 'beta release', where='dialog'))
     inspect('rollout-warning')
     press('Cancel', '//dialog')
-    shell('(umask 007; echo 1 > nacos/config/public/G/staged)')
-    rollout = api.post('changes', rollout={'rings': 'all', 'manual': True}, changes=[
-        {'path': 'nacos/config/public/G/staged', 'content': '2'}])['rollout']
-    go(f'rollouts/{rollout}')
-    check('and so does the running rollout', says('beta release'))
 
 
 run(set_scene)

@@ -30,6 +30,18 @@ quiet gov rollout --status "$app"
 said "$warning" 'and for a colleague who promotes it'
 is "$(versions app/f 1 2)" 'new old' 'the rings stay as they are'
 abort
+timed() { quiet gov rollout --delete "$app" work --wait 1h --detach "$@"; }
+exits 1 'a rollout that nobody judges is refused' timed --rings 10%,all
+said '*nothing would test /config/app/f: h2 *--health-check*' 'with the file and the remedy'
+exits 1 'also in a dry run' timed --rings 10%,all --dry-run
+is "$(versions app/f 1 2)" 'old old' 'and changes nothing'
+ok 'it starts with a reloader in the first ring' timed --rings host=h2,all
+abort
+mkdir "$app.2" && echo old > "$app.2/f" && cp "$GOV" gov && chmod 755 .
+spawn setpriv --reuid 3003 --regid 3003 --clear-groups ./gov reload --name reader "$app.2" -- true
+await_states app.2 h1:loaded
+app=$app.2 exits 1 "a reader's reloader tests nothing" timed --rings all
+ok 'and has no veto' quiet gov rollout "$app.2" work --rings all --wait 1s --health-check true
 touch work/added
 quiet roll --rings 10%,all --dry-run
 said "$warning" 'a new file gets the warning too'

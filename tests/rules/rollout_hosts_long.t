@@ -104,17 +104,5 @@ is "$(versions app/f 1) $(wc -l < "$(on 2 app/f)")" "newer 700" "the hosts keep 
 rm "$app/filler"
 ok "it finishes once there is space" steer --promote
 
-# ---- ZooKeeper ----
-
-gateway=$(cluster zookeeper | sed -n 2p)
-zookeeper() { python3 -c "import zk; c = zk.Client('$gateway'); c.sync(); $1; c.close()"; }
-zookeeper "c.create('/limit', b'old')"
-quiet gov rollout "$(host 2)/zk/limit" - --rings canary --manual --detach <<< new
-is "$(cat "$(host 2)/zk/limit") $(zookeeper "print(c.get('/limit')[0])")" "new b'old'" \
-    "R8: a ZooKeeper client on the canary sees the old value"
-nok "R7: and cannot change it" quiet zookeeper "c.set('/limit', b'mine')"
-quiet gov rollout "$(host 2)/zk/limit" --promote
-is "$(zookeeper "print(c.get('/limit')[0].decode())")" new "until the rollout finishes"
-
 ok "all hosts have one digest" wait_for 5 same 1 2 3 4
 done_testing

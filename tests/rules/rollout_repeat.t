@@ -125,9 +125,11 @@ is "$(readlink "$(on 2 shop/current)") $(ls "$(on 2 shop/new)")" "prod $(on 2 sh
     "the guide's copy keeps the link"
 tar -C "$shop" -cf copy.tar .
 quiet gov apply copy.tar "$shop"
-like "$?: $(cat out)" '0: *warning*current*@{env:staging}*' 'gov apply warns'
+like "$?: $(cat out)" "1: *current*ln -sfn '@{env:staging}'*" 'gov apply refuses it too'
+ln -sfn ./staging work/current
+ok 'but accepts another spelling' quiet gov apply work "$shop"
 is "$(getfattr -h --only-values -n gov.target "$shop/current" 2> /dev/null ||
-    readlink "$shop/current")" staging 'and makes the link plain'
+    readlink "$shop/current")" ./staging 'and makes the link plain'
 
 # ---- Large sources ----
 truncate -s 4G large

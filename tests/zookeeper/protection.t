@@ -71,7 +71,6 @@ like "$(gov restore --from "$tmp/backup.tar" "$zk/svc" 2>&1)" '*held*' \
     "a restore from a backup names the ephemeral znode that it would delete"
 ok "and leaves it alone" test -e "$zk/svc/locks/db/held"
 
-ok "gov rollout changes a znode" \
-    gov rollout --rings all --wait 1s "$zk/svc/conf" - <<< new > /dev/null
-is "$(cat "$zk/svc/conf")" new "to the new data"
+like "$(gov rollout --rings all --wait 1s "$zk/svc/conf" - <<< new 2>&1)" \
+    "*/zk/svc/conf*gov apply --confirm*" "gov rollout refuses a znode, which no ring would test"
 done_testing

@@ -6,7 +6,6 @@ libcommon_a_SOURCES += \
 	src/lib/changes/patchfile.c src/lib/changes/patchfile.h \
 	src/lib/changes/patchfile_apply.c \
 	src/lib/changes/rebase.c src/lib/changes/rebase.h \
-	src/lib/changes/rollout_warning.c src/lib/changes/rollout_warning.h \
 	src/lib/changes/unified.c src/lib/changes/unified.h \
 	src/lib/changes/unified_json.c src/lib/changes/unified_json.h \
 	src/lib/changes/xdiff.c src/lib/changes/xdiff.h
