@@ -1,7 +1,5 @@
 #!/usr/bin/env bash
-# govfsd frees a range of a read-only descriptor at the death of the first process that has locked
-# with the same lock owner.  Here two processes have one owner through CLONE_FILES.  In lock seed
-# 4641, a descendant gets a dead process's owner before govfsd hears of that death.
+# Two processes have one lock owner through CLONE_FILES.  The first one's death frees no range.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need python3 cc
@@ -47,6 +45,6 @@ range_state() {
 	    print('held')
 	PY
 }
-known_fault 135 "$(range_state ro)" free held 'L1: a live process keeps its range'
-is "$(range_state rw)" held 'the workaround: open the file for writing too'
+is "$(range_state ro)" held 'L1: a live process keeps its range'
+is "$(range_state rw)" held 'L1: also if the file is open for writing'
 done_testing
