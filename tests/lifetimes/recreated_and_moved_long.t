@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A recreated file gets its own gov.lifetime in a second commit.  If another change comes first,
-# its host finds the file permanent, and no longer follows the holder.
+# A recreated file gets its own gov.lifetime in a second commit.  Its host keeps following the
+# holder if another change comes first.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need setfattr getfattr
@@ -9,7 +9,6 @@ leader=$(cluster leader)
 follower=$((leader % 3 + 1))
 there=$(host "$leader")/config here=$(host $follower)/config
 mkdir "$there/open" && setfattr -n gov.lifetime -v open "$there/open" && sync_host "$here"
-exists() { sync_host "$there" && if [ -e "$there/$1" ]; then echo exists; else echo missing; fi; }
 is_ephemeral() { [ "$(getfattr --absolute-names --only-values -n gov.lifetime "$1")" = open ]; }
 
 exec 7> "$here/own" 8> "$here/open/inherited"
@@ -23,7 +22,7 @@ wait_for 20 test -e "$there/open/inherited" && mv "$there/open/"{inherited,moved
 fault $follower wal_sync_delay_ms 0
 wait_for 10 is_ephemeral "$there/moved" && sync_host "$here"
 exec 7>&- 8>&-
-ok "the workaround: a file with its directory's lifetime ends at the close" \
+ok "T4: a file with its directory's lifetime ends at the close" \
     wait_for 10 test ! -e "$there/open/moved"
-known_fault 136 "$(exists moved)" exists missing 'T4: a recreated file ends at the close'
+ok 'T4: so does a file with its own lifetime' wait_for 10 test ! -e "$there/moved"
 done_testing
