@@ -43,6 +43,8 @@ overwrite(const struct async_file *f)
 
 	if (fd >= 0)
 		(void)close(fd);
+	if (err != 0)
+		(void)unlink(f->path);
 	return err;
 }
 

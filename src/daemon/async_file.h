@@ -2,7 +2,8 @@
  * async_file.h: a file of fixed size that a thread overwrites in place.
  *
  * The content survives a crash of govfsd, but not of the machine: nothing is synced.  A hung disk
- * does not block the loop, and on most file systems only the first write needs free space.
+ * does not block the loop, and on most file systems only the first write needs free space.  A
+ * failed write deletes the file, so that no reader takes the old content for the current one.
  */
 #ifndef DAEMON_ASYNC_FILE_H
 #define DAEMON_ASYNC_FILE_H

@@ -289,17 +289,19 @@ parse_promises(struct left_promises *left, bool is_reload)
 }
 
 struct left_promises *
-left_promises_load(const char *state_dir, bool is_reload)
+left_promises_load(const char *state_dir, uint32_t ttl_ms, bool is_reload)
 {
 	struct left_promises *left = calloc(1, sizeof(*left));
 
-	assert(left != NULL);
+	assert(left != NULL && ttl_ms != 0);
 	snprintf(left->path, sizeof(left->path), "%s/" FILE_NAME, state_dir);
 	read_boot_id(left->boot);
 	left->pid_namespace = pid_namespace();
 	left->record.n_users = 1;
-	if (full_load(AT_FDCWD, left->path, left->text, FILE_BYTES) > 0)
+	if (full_load(AT_FDCWD, left->path, left->text, FILE_BYTES) == FILE_BYTES)
 		parse_promises(left, is_reload);
+	else
+		left->record.users[0].until_ns = clock_now_ns() + ttl_ms * NS_PER_MS;
 	left->file = async_file_open(left->path, sizeof(left->record), format_record, left);
 	return left;
 }

@@ -9,6 +9,9 @@
  * STATE/promises changes when a process gets its first promise or lets go, and not at renewals.
  * So after a crash, each promise is taken to last a whole TTL from the start.  A stop records the
  * exact times.  A crash of the machine ends the holders too.
+ *
+ * A failed write deletes the record.  So a missing or short one stands for unknown processes, with
+ * promises of a whole TTL.
  */
 #ifndef DAEMON_LEFT_PROMISES_H
 #define DAEMON_LEFT_PROMISES_H
@@ -21,7 +24,7 @@ struct left_promises;
 
 /* After a reload, the previous govfsd hands its own promises over, so they are not waited for.
  * The result lasts as long as the process. */
-struct left_promises *left_promises_load(const char *state_dir, bool is_reload);
+struct left_promises *left_promises_load(const char *state_dir, uint32_t ttl_ms, bool is_reload);
 enum left_users left_promises_users(void *left); /* of the loaded promises */
 /* Records the session's promises from now on; until its first one, the loaded ones.  Call it once
  * the session has the promises of a reload. */

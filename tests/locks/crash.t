@@ -104,9 +104,34 @@ ok 'a start accepts changes if the lock of a paused holder has passed on' is_wri
 is "$(n_waits)" "$before" 'and does not wait'
 kill -CONT "$guard"
 
-mv "$record" "$tmp/record" && ln -s /dev/full "$record"
-ok 'gov lock works if its promise cannot be recorded' gov lock "$B/locks/full" -- true
+wait "$front"
+python3 - "$B/locks/full" "$record" "$tmp/promised" <<'PY' &
+import fcntl, os, signal, sys
+fd = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT)
+fcntl.flock(fd, fcntl.LOCK_EX)
+os.symlink('/dev/full', sys.argv[3] + '.link')
+os.rename(sys.argv[3] + '.link', sys.argv[2])
+fcntl.ioctl(fd, 2 << 30 | 8 << 16 | ord('g') << 8 | 3, bytes(8))  # GOVFS_IOC_LEASE
+open(sys.argv[3], 'w').close()
+signal.pause()
+PY
+unrecorded=$!
+ok 'a promise is made although it cannot be recorded' wait_for 10 test -e "$tmp/promised"
 ok 'govfsd warns of that' grep -q 'cannot write .*/promises' "$DIR/$me/log"
+crash
+ok 'L1: the next start keeps that lock' is_held full
+crash
+ok 'L1: so does a start after another crash' is_held full
+kill $unrecorded
+gov lock --break --force "$A/locks/full"
+ok 'until the old session has no lock' wait_for 10 is_writable
+flock -F "$B/locks/plain" sleep 3000 &
+plain=$!
+wait_for 10 grep -q ^held "$A/.gov/locks/locks/plain"
+crash
+ok 'that wait does not return at the next start' wait_for 10 is_writable
+kill $plain
+
 mkfifo "$tmp/hung" && mv "$tmp/hung" "$record"
 ok 'gov lock works while that write hangs' gov lock "$B/locks/hung" -- true
 
