@@ -21,5 +21,5 @@ kill $! && wait $!
 is "$(saved)" first 'the workaround: a service that is stopped before govfsd saves its state'
 start_service second
 kill "$(cluster pid 2)" && wait $!
-known_fault 97 "$(saved)" first second 'so does a service that the stop of govfsd ends'
+is "$(saved)" first 'CAVEATS in gov-lock(1): one that the stop of govfsd ends gets no lock'
 done_testing
