@@ -25,7 +25,7 @@ like "$(inside 'gov invite 2> /dev/null')" '*127.0.0.1:7440/*' 'the host can inv
 like "$(inside 'gov health')" 'OK*' 'the host is healthy'
 
 ok 'the optional units start' inside '
-	printf "[doors]\nzookeeper = 127.0.0.1:2181\n" |
+	printf "[doors]\nzookeeper = 127.0.0.1:2181\nzookeeper_auth = none\n" |
 	    install -D -m 644 /dev/stdin /etc/govfs/govfs.conf
 	systemctl -q enable --now govfs-{doors,steps} govfs-{backup,archive}.timer'
 ok 'the package can be purged' inside 'dpkg -P govfs'

@@ -48,7 +48,7 @@ govfs:
     govfs_config:
       host: {log: "{{ log | default('info') }}"}
       cluster: {session_ttl_ms: 30000, write_timeout_ms: 30000}
-      doors: {etcd: 2379}
+      doors: {etcd: 2379, etcd_auth: none}
 EOF
 # Ansible refuses a non-blocking standard input, which an earlier test can leave behind.
 play() {

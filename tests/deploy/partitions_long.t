@@ -54,7 +54,7 @@ follow $page 'Add or remove hosts'
 follow $page 'Delete a partition'
 nok 'its unit is disabled' run_on b 'systemctl is-enabled govfs@team2'
 
-run_on b 'printf "[doors]\netcd = 2379\n" >> /etc/govfs/clusters/edge.conf
+run_on b 'printf "[doors]\netcd = 2379\netcd_auth = none\n" >> /etc/govfs/clusters/edge.conf
     systemctl reload govfs@edge; systemctl -q enable --now govfs-doors@edge'
 etcd_put() {
 	run_on b 'curl -fs 127.0.0.1:2379/v3/kv/put -d @-' <<< '{"key":"L2s=","value":"dg=="}'

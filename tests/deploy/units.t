@@ -22,7 +22,9 @@ session_ttl_ms = 30000
 write_timeout_ms = 30000
 [doors]
 zookeeper = 181
+zookeeper_auth = none
 etcd = 379
+etcd_auth = none
 [archive]
 url = s3://gov/units?endpoint=http://127.0.0.1:$(inside 'cat /s3/port')
 credentials = /etc/govfs/s3

@@ -44,7 +44,8 @@ open_nacos_with_login() {
 	user=shop password=correct-horse-battery uid=4001
 	mkdir -p "$gov/nacos/naming"
 	gov account add $user --uid $uid <<< $password > /dev/null || give_up 'no account'
-	gov access grant --public $uid write "$gov/nacos/naming" > /dev/null || give_up 'no grant'
+	gov access grant $uid read "$gov/nacos" > /dev/null || give_up 'no grant'
+	gov access grant $uid write "$gov/nacos/naming" > /dev/null || give_up 'no grant'
 }
 
 put() { mkdir -p "$(dirname "$gov/$1")" && printf '%b\n' "$2" > "$gov/$1"; } # PATH TEXT

@@ -40,13 +40,6 @@ fetch() {
 }
 fetch_all() { for each in "${protocols[@]}"; do fetch "$each" "$1"; done | xargs; }
 all() { echo "$1 $1 $1"; }
-health() { gov health --state "$(state 1)" --json; }
-# A rebuild has replaced the programs of the quickstart's cluster, if that is running.
-notices() {
-	health | jq -r '.notices[] | select(.code != "program-replaced").remedy' |
-	    cut -d' ' -f2 | xargs
-}
-has_notices() { [ "$(notices)" = "$1" ]; }
 as_app=(setpriv --reuid 4001 --regid 4001 --clear-groups)
 
 for protocol in "${protocols[@]}"; do
@@ -57,24 +50,15 @@ for protocol in "${protocols[@]}"; do
 	chmod 600 "$top/${directory[$protocol]}/secret.txt"
 done
 scheme=http client=("${as_app[@]}" curl -s)
-restart_with
+restart_with 'PROTOCOL_auth = none'
 gateway_up
-is "$(fetch_all secret)" "$(all secret)" "without an _auth key, any local user reads a private file"
-ok "ZooKeeper's gateway warns of that too" grep -q 'regardless of file modes' "$DIR/1/doors.log"
-client "c.create('/closed', b'x', 0); c.create('/open', b'x', 0)"
+is "$(fetch_all secret)" "$(all secret)" "with none, file modes do not apply"
+client "c.create('/closed', b'x', 0)"
 sync_host "$top"
 setfattr -n gov.acl -v 'ip:10.0.0.1:cdrwa' "$top/zk/closed"
-chmod 600 "$top/zk/closed"
-is "$(notices)" 'etcd_auth nacos_auth apollo_auth' \
-    "gov health has a notice, except where ACLs apply"
-chmod 600 "$top/zk/open"
-like "$(notices)" 'zookeeper_auth *' "a private znode without an ACL counts"
-is "$(health | jq '[.findings[] | select(.code | test("gateway"))] | length')" 0 "it is no alarm"
 client "c.sync(); attempt(c.get, '/closed')"
 ok "ZooKeeper logs a refused read with user and znode" \
     grep -q 'refused: user anna, znode /closed' "$DIR/1/doors.log"
-restart_with 'PROTOCOL_auth = none'
-ok "an explicit none silences the notice" wait_for 5 has_notices zookeeper_auth
 
 restart_with 'PROTOCOL_auth = local'
 is "$(fetch_all shared) $(fetch_all secret)" "$(all shared) $(all refused)" \

@@ -8,6 +8,7 @@ zk=$(free_port) etcd=$(free_port) web=$(free_port)
 doors=("$GOV_BUILD/govfs-doors" -c "$tmp/conf" --state "$(state 1)")
 
 configure() { printf '%s\n' '[doors]' "$@" > "$tmp/conf"; }
+both=("zookeeper = $zk" "etcd = $etcd" {zookeeper,etcd}'_auth = none')
 both_serve() {
 	curl -sf --noproxy '*' "http://127.0.0.1:$etcd/health" > /dev/null &&
 	    python3 -c "import zk; zk.Client('127.0.0.1:$zk').close()" 2> /dev/null
@@ -24,20 +25,25 @@ has_current_certificate() {
 	    "$(fingerprint < "$tmp/current.pem")" ]
 }
 
+new_certificate first
+for protocol in zookeeper etcd nacos apollo; do
+	for tls in '' "tls_ca = $tmp/current.pem"; do
+		configure "$protocol = $etcd" ${tls:+"$tls" "tls_certificate = $tmp/current.pem"}
+		like "$(timeout 60 "${doors[@]}" 2>&1; echo "exit $?")" \
+		    "*needs ${protocol}_auth*local, password, certificate*none*exit 2" \
+		    "$protocol does not start without its _auth key${tls:+, even with tls_ca}"
+	done
+done
 # An empty network namespace keeps the open port unreachable.
-configure "etcd = 0.0.0.0:$etcd"
-like "$(timeout 60 unshare -n "${doors[@]}" 2>&1; echo "exit $?")" '*set etcd_auth*exit 2' \
-    'a public address without authentication is refused'
 configure "etcd = 0.0.0.0:$etcd" 'etcd_auth = none'
 unshare -n "${doors[@]}" 2> "$tmp/log" &
-ok 'unless the configuration allows it' wait_for 60 grep -qs listening "$tmp/log"
+ok 'none also allows a public address' wait_for 60 grep -qs listening "$tmp/log"
 kill $!
 configure "etcd = $etcd" 'etcd_auth = certificate'
 like "$(timeout 60 "${doors[@]}" 2>&1)" '*needs tls_ca*' 'certificates need an authority'
 like "$("${doors[@]}" --only zookeeper 2>&1)" '*no gateway named*' '--only needs its key'
 
-new_certificate first
-configure "zookeeper = $zk" "etcd = $etcd" "tls_certificate = $tmp/current.pem"
+configure "${both[@]}" "tls_certificate = $tmp/current.pem"
 setpriv --pdeathsig KILL "${doors[@]}" 2> "$tmp/log" &
 supervisor=$!
 ok 'one command serves both protocols' wait_for 60 both_serve
@@ -65,7 +71,7 @@ kill -KILL "$supervisor"
 ok 'no process outlives the supervisor' wait_for 60 are_gone "${children[@]}"
 
 chown daemon "$(state 1)/doors"
-configure "zookeeper = $zk" "etcd = $etcd" 'user = no-such-user'
+configure "${both[@]}" 'user = no-such-user'
 setpriv --reuid daemon --regid daemon --clear-groups --pdeathsig KILL "${doors[@]}" 2> "$tmp/log" &
 supervisor=$!
 ok "the owner of the socket's directory can run the gateways" wait_for 60 both_serve

@@ -85,7 +85,8 @@ gov put "$(host 1)/team/config/data" <<< precious
 gov backup --mount "$(host 1)" "$tmp/small.tar.zst" &> /dev/null
 ok 'gov partition set changes the selector' partition set team --hosts db --timeout 3m
 for i in 1 2 3; do
-	printf '[doors]\netcd = %d\n' $((2378 + i)) >> "$DIR/$i/clusters/team.conf"
+	printf '[doors]\netcd = %d\netcd_auth = none\n' $((2378 + i)) \
+	    >> "$DIR/$i/clusters/team.conf"
 done
 old_settings=$(settings) old_identities=$(identities)
 

@@ -9,8 +9,6 @@ need_h2
 export GOV
 patient_up 1
 nacos_up
-has_warned() { grep -q 'regardless of file modes' "$DIR/1/nacos.log"; }
-ok "without nacos_auth, the gateway warns that file modes do not apply" has_warned
 run_actors nacos/api.py "${server[1]}" configs invalid listeners http_instances grpc_instances \
     rules freezes updates shared_address betas newer_apis search
 
@@ -30,6 +28,5 @@ like "$(getfattr -n gov.lifetime "$(host 1)"/nacos/naming/*/*/live/* 2>&1)" '*tt
 nacos_kill 1
 echo 'nacos_auth = password' >> "$DIR/1/govfs.conf"
 nacos_up
-nok "with nacos_auth, there is no warning" has_warned
 run_actors nacos/api.py "${server[1]}" logins
 done_testing

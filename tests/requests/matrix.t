@@ -15,7 +15,7 @@ echo 'nacos_auth = password' >> "$DIR/1/govfs.conf"
 NACOS=$(cluster nacos) || bail_out "the Nacos gateway does not start"
 echo 'etcd_auth = password' >> "$DIR/1/govfs.conf"
 ETCD=$(cluster etcd) || bail_out "the etcd gateway does not start"
-chmod 755 "$(host 1)/etcd"
+chmod 755 "$(host 1)"/{etcd,nacos}
 apollo_up
 export NACOS ETCD
 PYTHONPATH=$PYTHONPATH:$GOV_SRC/tests/etcd run_actors requests/matrix.py "$gateway"

@@ -102,7 +102,8 @@ new_voters() {
 	local name
 	for name in govfs-{0,1,2}; do pod "$name" govfs-container backup > /dev/null; done
 	follow $page 'Restore the cluster' 1
-	kubectl -n govfs set env statefulset/govfs GOVFS_DOORS_ETCD=2379 GOVFS_TRACE_ONE_IN=1 \
+	kubectl -n govfs set env statefulset/govfs GOVFS_DOORS_ETCD=2379 \
+	    GOVFS_DOORS_ETCD_AUTH=none GOVFS_TRACE_ONE_IN=1 \
 	    GOVFS_TRACE_ENDPOINT=http://127.0.0.1:4318 > /dev/null
 	kubectl -n govfs scale statefulset/govfs --replicas=3 > /dev/null
 	for name in govfs-{0,1,2}; do

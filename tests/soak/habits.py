@@ -157,7 +157,7 @@ HABITS: Dict[str, Habit] = {
         ls $mount/.gov/alarms > /dev/null"""),
     # ---- ZooKeeper's clients ----
     'door': Habit("""port=$(python3 -c %s)
-        printf '[doors]\\nzookeeper = %%s\\n' $port > $tmp/conf
+        printf '[doors]\\nzookeeper = %%s\\nzookeeper_auth = none\\n' $port > $tmp/conf
         "$GOV_BUILD/govfs-doors" -c $tmp/conf --state $state 2> $tmp/log &
         trap "kill $!" EXIT
         until grep -q 'come in at' $tmp/log; do kill -0 $!; sleep 0.05; done

@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# The package and the installer refuse an upgrade after which a gateway would not start.
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+make_tmp
+etc=$tmp/etc/govfs
+mkdir -p "$etc/clusters"
+check() {
+	DPKG_ROOT=$tmp GOV_STATE=$tmp/none "$GOV_SRC/examples/check-upgrade" 2>&1
+	echo "exit $?"
+}
+configure() { printf '%s\n' '[doors]' "${@:2}" > "$etc/$1"; } # FILE LINE...
+
+is "$(check)" 'exit 0' 'a host without a configuration is ready'
+for key in zookeeper etcd nacos apollo; do
+	configure govfs.conf "$key = 2379" "# ${key}_auth = none"
+	like "$(check)" "*set ${key}_auth*$etc/govfs.conf*exit 1" "$key needs its key"
+	configure govfs.conf "$key=2379" "${key}_auth: local"
+	is "$(check)" 'exit 0' 'and is ready with it'
+done
+configure govfs.conf '# etcd = 2379' 'nacos =' 'etcd_members = a=http://a:1'
+is "$(check)" 'exit 0' 'a disabled gateway needs no key'
+configure clusters/team.conf 'etcd = 2379' 'etcd_auth ='
+like "$(check)" '*set etcd_auth*team.conf*exit 1' "a partition's gateway needs one"
+done_testing
