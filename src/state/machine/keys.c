@@ -431,7 +431,10 @@ begin_from_file(struct machine_step *s, const struct key_place *p, const struct 
 
 	if (step_level(s, LEVEL_ZNODE) && place_flat_space(p) == NULL) {
 		bool replaces = key_tomb_take_acl(s, p, &unlinked.labels[LABEL_ACL], acl) &&
-		    S_ISREG(node->mode);
+		    (S_ISREG(node->mode) ||
+		    (step_level(s, LEVEL_TOMB_ACL) && unlinked.labels[LABEL_ACL].len > 0));
+		bool restores = s->c->kind == COMMAND_restore ||
+		    (s->restores_node && step_level(s, LEVEL_TOMB_ACL));
 		bool inherits = !replaces && inherits_parent_acl(s, node);
 
 		/* A seed has the exact number, so none needs to be guessed from names. */
@@ -440,7 +443,7 @@ begin_from_file(struct machine_step *s, const struct key_place *p, const struct 
 		if (inherits)
 			unlinked.labels[LABEL_ACL] =
 			    slice_copy(acl, label_of(s, p->dir, LABEL_ACL));
-		if (inherits || (replaces && s->c->kind != COMMAND_restore))
+		if (inherits || (replaces && !restores))
 			key_inherit(s, &unlinked, node, key_label_names);
 	}
 	if (S_ISDIR(node->mode))

@@ -94,7 +94,7 @@ void key_tomb_add(struct machine_step *, const struct key_place *, const struct 
  */
 struct key_counters key_tomb_counters(struct machine_step *, const struct key_place *,
     uint64_t created);
-/* The ACL of a file that was unlinked from this path a moment ago, or an empty slice. */
+/* The ACL of a file that was last removed from this path; it is empty for an open znode. */
 bool key_tomb_take_acl(struct machine_step *, const struct key_place *, struct slice *ret_acl,
     uint8_t ret[LIMIT_XATTR_VALUE]);
 

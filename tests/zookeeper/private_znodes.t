@@ -1,0 +1,72 @@
+#!/usr/bin/env bash
+# A znode with a private ACL stays private: below a grant, and when its file is replaced.
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+. "$GOV_SRC/tests/zookeeper/helpers.sh"
+need_mounts
+need getfattr python3 setpriv
+patient_up 1
+gateway_up
+export GOV_STATE=$DIR/1/state
+zk=$(host 1)/zk team=$(host 1)/zk/team
+private="[(31, 'digest', digest('anna:pw'))]" open="[(31, 'world', 'anyone')]"
+quiet() { "$@" > /dev/null; }
+ask() { client "$1" && sync_host "$zk"; }
+set_acl() { ask "for path in '${*:2}'.split(): c.set_acl(path, $1)"; } # ACL PATH...
+# readable_by UID: those of the team's files that the user reads
+readable_by() {
+	for file in born leaf parent/%data parent/child; do
+		setpriv --reuid "$1" --regid "$1" --clear-groups cat "$team/$file" &> /dev/null &&
+		    echo "$file"
+	done | xargs
+}
+
+install -d -m 700 "$zk" "$team" && chmod 755 "$zk" && quiet gov access grant 4001 read "$team"
+ask "c.create('/team/born', b'1', acl=$private)
+for path in 'leaf', 'parent', 'parent/child': c.create('/team/' + path, b'1')"
+is "$(readable_by 4001)" 'leaf parent/%data parent/child' 'a grantee reads the open znodes'
+set_acl "$private" /team/{leaf,parent}
+is "$(readable_by 4001)" parent/child 'S1: setACL hides a znode from grantees, but not its child'
+quiet gov access grant 4001 read "$team"
+is "$(readable_by 4001)" parent/child 'S1: also after a repeated grant'
+quiet gov access grant 4001 read "$team/leaf"
+set_acl "$private" /team/leaf
+is "$(readable_by 4001)" 'leaf parent/child' 'the same ACL again keeps a grant by name'
+set_acl "$open" /team/{leaf,parent}
+is "$(readable_by 4001)" 'leaf parent/%data parent/child' 'an open ACL admits the grantees again'
+is "$(readable_by 4002)" '' 'S1: but nobody else'
+
+mode_after() { # PATH MODE ACL...
+	local acl
+	chmod "$2" "$zk$1"
+	for acl in "${@:3}"; do set_acl "$acl" "$1"; done
+	stat -c %a "$zk$1"
+}
+ask "c.create('/plain', b'1')"
+also_public="[(1, 'world', 'anyone')] + $private"
+for path in /plain /team/leaf; do
+	is "$(mode_after $path 600 "$also_public" "$open")" 600 \
+	    "S1: a public ACL does not widen the mode that the owner of $path chose"
+done
+is "$(mode_after /plain 644 "$private" "$open")" 644 'an ACL that closed a file opens it again'
+
+# ---- replaced znodes ----
+
+# So many that they would collide in a table of a few thousand slots.
+count=200
+mkdir "$tmp/new" && for ((i = 0; i < count; i++)); do echo new > "$tmp/new/u$i"; done
+protected() { getfattr -R -n gov.acl "$@" 2> /dev/null | grep -c digest:anna; }
+ask "c.create('/users', None)
+for i in range($count): c.create('/users/u%d' % i, b'old', acl=$private)"
+rm "$zk"/users/* && cp "$tmp"/new/* "$zk/users"
+is "$(protected "$zk/users")" $count 'S1: znodes keep their ACLs through rm and cp'
+quiet gov rm -r "$zk/users" && quiet gov apply "$tmp/new" "$zk/users"
+is "$(protected "$zk/users")" $count 'S1: and through gov rm and gov apply'
+ask "c.create('/dir', b'1', acl=$private); c.create('/dir/open', b'1')"
+rm -r "$zk/dir" && mkdir "$zk/dir" && echo new > "$zk/dir/open"
+is "$(protected "$zk/dir")" 1 'S1: so does a directory, and its open child stays open'
+ask "c.set('/users/u0', b'x'); c.delete('/users/u0')
+c.create('/gone', b'1', acl=$private)"
+rm "$zk/gone" && ask "c.create('/gone', b'1'); c.delete('/gone')"
+echo new | tee "$zk/users/u0" > "$zk/gone"
+is "$(protected "$zk/users/u0" "$zk/gone")" 0 "a client's deletion ends the ACL"
+done_testing
