@@ -387,7 +387,8 @@ class Operator:
         require(self.scan() == self.tree, 'S2: a dry run changed files')
         status = self.gov('restore', '--json', *options, target)
         after = self.scan()
-        if status != 0:
+        withheld = 'would regain access' in self.errors + self.output
+        if status != 0 and not withheld:
             require(after == self.tree, 'S2: a refused restore changed files')
             refusal = json.loads(self.output).get('refusal')
             require(predicted or refusal not in ('permission_denied', 'not_permitted'),
@@ -403,17 +404,20 @@ class Operator:
         require(not left, f'S2: the restore exited 0, but left {left}')
         content_only = '--content-only' in options or 'only content' in self.errors
         for path in after.keys() & self.tree.keys():
-            self.require_named(readers(after[path]) - readers(self.tree[path]), f'regains {path}')
+            regaining = readers(after[path]) - readers(self.tree[path])
+            require(not (withheld and regaining), f'S1: {regaining} regain access to {path}')
+            self.require_named(regaining, f'regains {path}')
             require(not content_only or after[path][1:] == self.tree[path][1:],
                     f'S1: a content-only restore changed the access to {path}')
-        for path in changed & after.keys() if content_only else ():
+        for path in changed & after.keys() if content_only or withheld else ():
             self.require_named(readers(after[path]) - readers(then[path]), f'reads the old {path}')
             self.grant(path)
         self.succeeded = bool(changed)
 
     def step_restore(self, *options):
         revision, then = self.random.choice(self.revisions[-8:])
-        self.restore(then, '--to', revision, *options)
+        self.restore(then, '--to', revision,
+                     *(options or self.random.choice([[], ['--with-access']])))
 
     def step_restore_content(self):
         self.step_restore('--content-only')
@@ -431,7 +435,7 @@ class Operator:
         else:
             self.user = ROOT  # a backup has everybody's secrets
             self.restore(self.backup, '--from', f'{self.scratch}/backup.tar',
-                         *self.random.choice([[], ['--content-only']]))
+                         *self.random.choice([[], ['--content-only'], ['--with-access']]))
 
     def step_locked(self):
         path, holder = self.some_path(existing=True), self.other_mount()

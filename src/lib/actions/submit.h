@@ -31,6 +31,7 @@ struct commit_options {
 		DRY_RUN_EXACT,	 /* fails for any refusal, and prints no diff */
 	} dry_run_kind;
 	bool content_only; /* a restore keeps the access of the paths that exist */
+	bool with_access;  /* a restore may return access that was revoked */
 	bool exit_code;	   /* a dry run returns EXIT_DIFFERS if it would change something */
 	bool quiet;	   /* print nothing on success */
 	uint32_t rollback_s; /* 0: no timed rollback */

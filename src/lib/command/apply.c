@@ -143,6 +143,12 @@ apply_keep_content(struct apply_item *i, uint32_t mode)
 }
 
 uint32_t
+apply_closed(uint32_t mode, uint32_t old_mode)
+{
+	return mode & (old_mode | ~(uint32_t)S_IRWXO);
+}
+
+uint32_t
 apply_level(struct slice items)
 {
 	uint32_t level = LEVEL_HISTORY;

@@ -1,0 +1,78 @@
+#!/usr/bin/env bash
+# A restore brings the content back, but returns revoked access only on request.
+# shellcheck source=tests/safety/helpers.sh
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/safety/helpers.sh"
+need curl setfacl
+export GOV_STATE=$DIR/1/state no_proxy='*'
+reads() { as "$1" "$1" cat "$2" &> /dev/null; } # UID FILE
+save() { gov backup -m "$mount" backup.tar > /dev/null && good=$(rev 1); }
+revoke() { setfacl -R -x u:4003,d:u:4003 "$d"; }
+shared() { fresh "$1" 700 && gov access grant 4003 read "$d" > /dev/null && echo good > "$d/f"; }
+
+for route in history backup; do
+	shared "$route"
+	(umask 077 && echo secret > key) && install -m 600 key "$d/key"
+	save
+	if [ $route = history ]; then from=(--to "$good"); else from=(--from backup.tar); fi
+	revoke
+	echo bad > "$d/f" && echo opened > "$d/key" && chmod 644 "$d/key"
+	ok "$route: a dry run succeeds" quiet gov restore -n "${from[@]}" "$d"
+	said '*user 4003 would regain access*' 'and warns'
+	exits 1 'S2: the restore is incomplete' quiet gov restore "${from[@]}" "$d"
+	said '*user 4003 would regain access*--with-access*' 'and names the user and the option'
+	is "$(cat "$d"/{f,key} | xargs)" 'good secret' 'the content is back'
+	nok 'S1: the removed user stays out' reads 4003 "$d/f"
+	is "$(($(stat -c 0%a "$d/key") & 7))" 0 'S1: a key that was opened is closed to others again'
+	exits 1 'S2: a repetition is no success either' quiet gov restore "${from[@]}" "$d"
+	echo bad > "$d/f"
+	quiet gov restore --confirm 1h "${from[@]}" "$d"
+	said '*would regain access*gov confirm --rev*' 'a timed rollback is still announced'
+	quiet gov confirm "$d"
+	ok '--content-only accepts that' quiet gov restore --content-only "${from[@]}" "$d"
+	ok '--with-access restores everything' quiet gov restore --with-access "${from[@]}" "$d"
+	ok 'so the user reads again' reads 4003 "$d/f"
+done
+exits 2 'the two options exclude each other' \
+    quiet gov restore --with-access --content-only --to "$good" "$d"
+
+shared deleted && chmod o+x "$d" && save && rm "$d/f" && revoke
+exits 1 'a deleted file returns' quiet gov restore --to "$good" "$d/f"
+is "$(cat "$d/f") $(reads 4003 "$d/f" || echo closed)" 'good closed' \
+    'S1: without the entry that its directory has lost'
+
+fresh undo && mkdir new && echo good > new/f && quiet gov apply new "$d" && chmod 600 "$d/f"
+ok 'without --to, a chmod is undone' quiet gov restore "$d/f"
+is "$(stat -c %a "$d/f")" 644 'as asked'
+
+link=$(cluster web 1) && token=$(gov token create test 2> /dev/null)
+post() { # JSON fields
+	curl -s -H "Authorization: Bearer $token" -H 'Content-Type: application/json' \
+	    -d "{\"path\": \"config/api\"${1:+, $1}}" "${link%%/\#*}/api/v1/restore"
+}
+shared api && save && revoke && echo bad > "$d/f"
+like "$(post "\"to\": $good")" '*user 4003 would regain access*' 'the HTTP API names the user'
+sync_host "$mount"
+is "$(cat "$d/f") $(reads 4003 "$d/f" || echo closed)" 'good closed' 'S1: and follows the same rule'
+post "\"to\": $good, \"content_only\": false" > /dev/null && sync_host "$mount"
+ok 'unless the request asks for the access' reads 4003 "$d/f"
+
+# Too large for one commit, and no longer in history.
+shared large && chmod o+x "$d"
+for i in 1 2 3 4 5 6; do head -c 900K /dev/urandom > "$d/$i"; done
+save && cp -r "$d" old && revoke
+for i in 1 2 3 4 5 6; do echo bad > "$d/$i"; done
+quiet gov forget -f "$d/1"
+exits 1 'S1: a large restore from a backup is refused' quiet gov restore --from backup.tar "$d"
+said '*user 4003 would regain access*--with-access*' 'with its cause'
+is "$(cat "$d/1") $(find "$config" -maxdepth 1 -name '.gov-restore-*')" 'bad ' 'and leaves nothing'
+ok 'unless the access is wanted' quiet gov restore --with-access --from backup.tar "$d"
+ok 'which restores the content' diff -r old "$d"
+ok 'and the access' reads 4003 "$d/f"
+
+shared parts && chmod o+x "$d"
+for i in $(seq 19); do head -c 900K /dev/zero > "$d/$i"; done
+good=$(rev 1) && rm "$d"/* && revoke
+exits 1 'a restore in parts is incomplete too' quiet gov restore --parts --to "$good" "$d"
+is "$(find "$d" -type f | wc -l) $(getfacl -Rnp "$d" | grep -c 4003)" '20 0' \
+    'S1: every file returns, but no entry of the removed user'
+done_testing
