@@ -58,6 +58,11 @@ def test_nacos():
     check('clients read the files', {name: client.call(
         'GET', 'cs/configs', group=os.path.dirname(name), dataId=os.path.basename(name))[1]
         for name in files}, files)
+    run_import({'G/cipher-aes-db': 'x', 'cipher-group/plain': 'x'}, 'nacos')
+    public = MOUNT / 'nacos/config/public'
+    check('S1: only what Nacos stored encrypted is private',
+          [(public / name).stat().st_mode & 0o044
+           for name in ('G/cipher-aes-db', 'cipher-group/plain')], [0, 0o044])
     os.setxattr(MOUNT / 'nacos', 'gov.check', b'json')
     check('validators apply', run_import({'G/good': '1', 'G/bad': '{'}, 'nacos'), (1, 0))
 

@@ -17,6 +17,7 @@ export_stage(struct export *e, const char *directory, const char *const *names,
 {
 	char path[LIMIT_PATH];
 	size_t at = slice_copy(path, slice_str(directory)).len;
+	struct file_meta meta = {.mode = S_IFREG};
 	const struct staged_file *file;
 
 	for (; *names != NULL; names++) {
@@ -25,6 +26,10 @@ export_stage(struct export *e, const char *directory, const char *const *names,
 
 		if (len == 0 || label.len > 0)
 			return changeset_fail(e->file, "a name is empty or longer than 245 bytes");
+		/* Nacos stores such a configuration encrypted, but decrypts it for an export. */
+		if (names[1] == NULL && slice_begins(slice_str(directory), "nacos/") &&
+		    slice_begins(slice_str(*names), "cipher-"))
+			meta.mode |= 0600;
 		path[at] = '/';
 		at += 1 + len;
 	}
@@ -35,8 +40,7 @@ export_stage(struct export *e, const char *directory, const char *const *names,
 	if (file->wanted)
 		return changeset_fail(path, "the export contains this configuration twice");
 	e->n_files++;
-	return changeset_stage(&e->set, path, &(const struct file_meta){.mode = S_IFREG}, content,
-	    STAGE_CONTENT);
+	return changeset_stage(&e->set, path, &meta, content, STAGE_CONTENT);
 }
 
 static int
