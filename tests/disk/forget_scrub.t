@@ -92,6 +92,18 @@ ok "and can become a voter again" wait_for 60 all_vote
 
 echo again > "$config/db"
 gov forget -f "$config/db" 2> /dev/null
+mkdir "$(state 1)/abandoned-2"
+checkpoint 1
+scrubs() { grep -c 'scrub: erased' "$DIR/1/log"; }
+before=$(scrubs)
+cluster restart 1
+wait_for 30 grep -q 'scrub: forgotten contents may remain in .*/abandoned-2' "$DIR/1/log"
+ok "S4: while an abandoned tree exists, the scrub stays due" test -e "$(state 1)/scrub-due"
+is "$(scrubs)" "$before" "and reports no success"
+rmdir "$(state 1)/abandoned-2"
+cluster restart 1
+ok "it completes once that tree is deleted" wait_for 30 test ! -e "$(state 1)/scrub-due"
+
 checkpoint 2
 cluster kill 2
 rm -r "$(state 2)/store"

@@ -8,6 +8,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -37,6 +38,7 @@ struct scrub {
 	struct wal_entry batch[BATCH_ENTRIES];
 	size_t n_batched;
 	struct buf payloads; /* of the batch, back to back */
+	char abandoned[NAME_MAX + 1]; /* a directory whose checkpoints are not scrubbed; or "" */
 };
 
 static const char *
@@ -238,6 +240,24 @@ rewrite_log(struct scrub *s, int state_fd)
 
 /* ---- all parts ---- */
 
+/* Those checkpoints may be the only copy of lost writes, so the operator has to delete them. */
+static int
+find_abandoned(struct scrub *s)
+{
+	DIR *dir = opendir(s->state_dir);
+	const struct dirent *entry;
+
+	s->step = "list the state directory";
+	if (dir == NULL)
+		return -errno;
+	while ((entry = readdir(dir)) != NULL) {
+		if (slice_begins(slice_str(entry->d_name), ABANDONED_PREFIX))
+			(void)snprintf(s->abandoned, sizeof(s->abandoned), "%s", entry->d_name);
+	}
+	(void)closedir(dir);
+	return 0;
+}
+
 /* The open store holds the lock that keeps another govfsd out. */
 static int
 scrub_parts(struct scrub *s, int state_fd)
@@ -267,7 +287,10 @@ scrub_parts(struct scrub *s, int state_fd)
 		s->step = "rewrite the local database";
 		err = store_rewrite_lmdb(store);
 	}
-	if (err == 0 && renameat(state_fd, MARK_SCRUB_DUE, state_fd, MARK_SCRUB_DONE) != 0)
+	if (err == 0)
+		err = find_abandoned(s);
+	if (err == 0 && s->abandoned[0] == '\0' &&
+	    renameat(state_fd, MARK_SCRUB_DUE, state_fd, MARK_SCRUB_DONE) != 0)
 		err = -errno;
 	store_close(store);
 	return err;
@@ -297,7 +320,10 @@ scrub_if_due(const char *state_dir, const uint8_t cluster[16], uint64_t member, 
 	buf_init(&s.payloads, SIZE_MAX);
 	fd = open(state_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	err = fd < 0 ? -errno : scrub_parts(&s, fd);
-	if (err == 0)
+	if (err == 0 && s.abandoned[0] != '\0')
+		log_error("scrub: forgotten contents may remain in %s/%s; delete every "
+		    ABANDONED_PREFIX "N there, and restart govfsd", state_dir, s.abandoned);
+	else if (err == 0)
 		log_info("scrub: erased forgotten contents from the Raft log, the checkpoints and "
 		    "the local database");
 	else

@@ -48,7 +48,7 @@ diverged_set_aside(const char *dir)
 		return 0;
 	(void)snprintf(path, sizeof(path), "%s/checkpoints", dir);
 	do
-		(void)snprintf(aside, sizeof(aside), "%s/abandoned-%u", dir, ++n);
+		(void)snprintf(aside, sizeof(aside), "%s/" ABANDONED_PREFIX "%u", dir, ++n);
 	while (access(aside, F_OK) == 0);
 	if (rename(path, aside) == 0)
 		log_warn("observer: the checkpoints of the abandoned tree are in %s", aside);

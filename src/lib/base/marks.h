@@ -26,6 +26,8 @@
 #define NEXT_TREE "next.tree"
 /* A store of the archive's tree, for a host that is about to be made. */
 #define SEED_NAME "seed"
+/* With a number, the directory that has the checkpoints of a tree that was set aside. */
+#define ABANDONED_PREFIX "abandoned-"
 
 /* False, and "": there is none. */
 bool mark_get(const char *state_dir, const char *name, char *ret, size_t size);
