@@ -25,4 +25,14 @@ exit_with 113
 ok 'a service that stops after a refusal is reported as stopped' wait_for 6 reports stopped
 exit_with 7
 ok 'and a later refusal replaces that report' wait_for 9 reports 'status 7'
+
+# The output can quote a file outside the tree.
+mkdir -m 755 "$(on 1 site)" && echo one > "$(on 1 site/conf)" && chown 5002 "$(on 1 site/conf)"
+spawn become 5001 5000 gov reload --name site "$(on 1 site)" -- sh -c 'echo password=x; exit 1'
+sees() { { as_user "$1" "$1" gov sync --loaded "$(on 1 site)" --within 1ms || :; } 2>&1; }
+sees_output() { [[ $(sees "$1") == *password=x* ]]; }
+ok "the reloader's user sees its output" wait_for 10 sees_output 5001
+ok 'so does a user who may write its files' sees_output 5002
+like "$(sees 5003)" '*site*failed*' 'a reader sees the failure'
+nok 'S1: but not the output' sees_output 5003
 reloaders_done

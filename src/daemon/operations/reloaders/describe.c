@@ -70,14 +70,20 @@ forget_scans(struct reloader_list *l)
 	}
 }
 
-/* The message can quote any watched file, including a private one that has since been deleted. */
+/*
+ * The message can quote any watched file, including a private one that has since been deleted.  It
+ * can also quote files outside the tree, so it is only for the users who can repair the failure.
+ */
 static bool
 may_see_message(struct reloader_list *l, const struct tree_reloader *r)
 {
+	const struct principal *caller = &l->query->caller;
 	const struct scan_hashes *now = current_hashes(l, r);
 
-	return principal_sees_all(&l->query->caller) ||
-	    (now->is_readable && now->privacy == r->version.privacy_hash);
+	if (principal_sees_all(caller))
+		return true;
+	return now->is_readable && now->privacy == r->version.privacy_hash &&
+	    (now->is_writable || caller->uid == r->by.uid);
 }
 
 static json_t *

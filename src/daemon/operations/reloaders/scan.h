@@ -13,6 +13,7 @@
 struct scan_hashes {
 	uint64_t change, privacy; /* as in struct reload_version */
 	bool is_readable;	  /* the query's caller may read all the files */
+	bool is_writable;	  /* ... and may change or replace one of them */
 };
 
 /* Hashes the files at and below the paths, as that host serves them.  0 or -E2BIG. */
