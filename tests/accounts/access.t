@@ -118,8 +118,8 @@ like "$(gov access revoke --json anna "$S" 2> err)" '{"ok":false*can still write
 like "$(try gov access revoke 7999 "$S")" '1: *groups are unknown*' 'an ID that nothing defines'
 gov access grant "@$(id -gn daemon)" read "$S"
 like "$(try by admin access revoke daemon "$S")" '1: *can still read*' "a local user's group, by URL"
-as "$(id -u bin)" 7101 'gov token create old' > /dev/null
-like "$(try gov access revoke bin "$S")" '1: *can still write*' 'a group that only a token has kept'
+as "$(id -u bin)" 7101 'gov web' > /dev/null
+like "$(try gov access revoke bin "$S")" '1: *can still write*' 'a group that only a login has kept'
 is "$(try gov access revoke @7101 "$S") $(may 7001 7101 "$S/f")" '0:  --' 'a group is revoked'
 
 fresh owned && chown -R 7002 "$S"

@@ -74,10 +74,15 @@ is "$(who 2 "$shared") $(who 2 "$token")" \
     'unauthenticated deploy' 'that ends logins, not API tokens'
 is "$(login 2 deploy 'secret one' shared=true)" login_failed 'a remembered password stops working'
 
-own=$(as_user token create mine "${on[@]}")
-is "$(who 2 "$own" '[.uid, .groups, .privileged]')" \
-    '[3001,[77],false]' "a local user's token acts as that user"
-is "$(as_user token list --json "${on[@]}" | jq -r .name)" mine 'the user sees only that token'
+like "$(as_user token create mine "${on[@]}" 2>&1; echo "exit $?")" \
+    '*gov account add NAME --uid 3001*gov token create mine --account NAME*exit 1' \
+    'a local user gets no token, but is told how to get one'
+local_login=$(PEER_UID=3001 ask 1 .token request=login-local)
+is "$(who 1 "$local_login" '[.uid, .privileged]')" '[3001,false]' 'the user can still log in'
+is "$(ask 1 .ok request=token-create name=x "token=$local_login")" not_permitted \
+    'but that login gets no token either'
+own=$(gov token create mine "${on[@]}")
+is "$(as_user token list --json "${on[@]}")" '' "the user sees nobody else's token"
 nok "and cannot revoke another's" as_user token revoke ci "${on[@]}"
 nok 'or create one for an account' as_user token create x --account deploy "${on[@]}"
 nok 'or for a proxy' as_user token create x --proxy "${on[@]}"
@@ -108,7 +113,7 @@ brief=$(gov token create brief --expires 1s "${on[@]}")
 has_expired() { [ -n "$brief" ] && [ "$(who 1 "$brief")" = unauthenticated ]; }
 ok 'a token expires' wait_for 5 has_expired
 gov freeze "$(host 1)" -m test > /dev/null
-ok 'a freeze does not block a revocation' as_user token revoke mine "${on[@]}"
+ok 'a freeze does not block a revocation' gov token revoke mine "${on[@]}"
 gov thaw "$(host 1)" > /dev/null
 is "$(who 3 "$own")" unauthenticated 'the revoked token is refused'
 nok 'no secret is stored or logged' \
