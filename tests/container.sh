@@ -44,16 +44,21 @@ build_release_package() {
 	    mv "$2"/govfs_*.deb "$2/govfs.deb" && rm -rf "$2/src"
 }
 
-# need_release_package COMMIT: sets release_package, and adds its dependencies to the image.
+# need_release_package: sets release_package to the last release's, and adds its dependencies to
+# the image.
 need_release_package() {
-	local depends
-	release_package=$debians/packages/$suite-$1/govfs.deb
-	[ -e "$release_package" ] || git -C "$GOV_SRC" cat-file -e "$1" 2> /dev/null ||
-	    skip_all "release $1 is not in the git history"
-	cached "${release_package%/*}" "$1" build_release_package "$1" "${release_package%/*}"
+	local commit depends
+	commit=$(last_release)
+	release_package=$debians/packages/$suite-$commit/govfs.deb
+	[ -e "$release_package" ] || git -C "$GOV_SRC" cat-file -e "$commit" 2> /dev/null ||
+	    skip_all "release $commit is not in the git history"
+	cached "${release_package%/*}" "$commit" build_release_package "$commit" \
+	    "${release_package%/*}"
 	depends=$(dpkg-deb -f "$release_package" Depends)
-	cached "$image/var/cache/release-$1" "$depends" build_image "$depends"
+	cached "$image/var/cache/release-$commit" "$depends" build_image "$depends"
 }
+
+last_release() { tail -n 1 "$GOV_SRC/tests/releases" | cut -d' ' -f2; }
 
 # build_image DEPENDENCIES
 build_image() {

@@ -1,4 +1,4 @@
-# upgrades.sh: feature levels, for tests that run earlier releases.  Source it after lib.sh.
+# upgrades.sh: feature levels, for tests that run the last release.  Source it after lib.sh.
 # shellcheck shell=bash
 
 # newest_level [PROGRAM_DIRECTORY]: of this build, or of a release that need_release has built

@@ -1,34 +1,28 @@
 #!/usr/bin/env bash
-# Numbered heads in a bucket that keeps every version: upgrade, takeover, damage and cleanup.
+# Numbered heads in a bucket that keeps every version: takeover, damage and cleanup.
 # shellcheck disable=SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need jq openssl python3
 STORE=s3.py
 . "$GOV_SRC/tests/archive.sh"
-need_release 289e0361
 store_up
 store_has versioned locked
-GOV=$release/gov GOVFSD=$release/govfsd patient_up 3
+patient_up 3
 URL=$(url one) heads=$(objects one)/heads
 KEEP=5s ships one 1 2 3
 write() { echo "$2" | gov put "$(host "$1")/config/f" && archived "$1"; }
 mirrored() { write "$1" "$2" && wait_for 6 grep -qx "$2" "$(host 4)/config/f"; }
-upgrade() { cluster kill "$1" && cluster start "$1"; }
 n_versions() { find "$tmp/s3/versions/one/head" -type f | wc -l; }
 has_one_series() { [ "$(find "$heads" -type f -printf '%.16f\n' | sort -u | wc -l)" = 1 ]; }
 
-write 1 old
-PATH=$release:$PATH GOVFSD=$release/govfsd new_host 4 --follow "$URL"
-upgrade 1 && upgrade 2 && cluster kill 3
+write 1 first
+new_host 4 --follow "$URL"
 for i in 1 2 3 4; do wait_for 6 write 1 $i; done
-ok 'A5: an old mirror follows a new uploader during the upgrade' mirrored 1 mixed
-nok 'heads are not numbered yet' test -e "$heads"
-upgrade 4 && cluster start 3
-ok 'after the upgrade, they are' wait_for 9 has_one_series
+ok 'the heads are numbered' wait_for 9 has_one_series
 before=$(n_versions)
 for i in {1..12}; do write 1 "$i"; done
-ok 'uploads no longer add a version each' test $(($(n_versions) - before)) -lt 6
+ok 'uploads do not add a version each' test $(($(n_versions) - before)) -lt 6
 ok 'A5: the mirror follows' mirrored 1 numbered
 
 store_has versioned locked lists=3600

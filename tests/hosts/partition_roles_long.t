@@ -3,7 +3,6 @@
 # shellcheck disable=SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/hosts/fleet.sh"
-need_release 8f29be52
 fleet_up
 members() { gov members --json --mount "$(mount_of 1 team)" | jq -r "$1"; }
 hosts_where() { members "[.hosts[] | select($1) | .host] | sort | join(\" \")"; }
@@ -16,18 +15,16 @@ has_voters() {
 is_healthy() { ok "$1" wait_for 9 run health; }
 in_root() { gov member "$@" --state "$(state 1)"; }
 
-# ---- a partition of release 0.3.0, in which disposable hosts vote ----
+# ---- permanent hosts are added ----
 
 for i in 4 5; do add_node $i; done
-GOV=$release/gov cluster partitions
-"$release/gov" partition create team --hosts web,host=h1 --mount "$(host 1)" > /dev/null
+cluster partitions
+gov partition create team --hosts web,host=h1 --mount "$(host 1)" > /dev/null
 gov put "$(host 1)/team/config/data" <<< precious
+has_voters 'a4 a5 h1' 'disposable hosts vote beside a single permanent one'
 for i in 2 3; do label $i web; done
 for i in 2 3; do wait_for 12 host_state_is team $i up; done
-has_voters 'a4 a5 h1' 'the old agents let disposable hosts vote'
-for i in 1 2 3 4 5; do crash $i/agent; done
-cluster partitions
-has_voters 'h1 h2 h3' 'the new ones move the votes to the permanent hosts'
+has_voters 'h1 h2 h3' 'the agents move the votes to the permanent hosts'
 ok 'and make the others disposable observers' wait_for 9 observers_are 'a4 a5'
 stop_node 4
 kill_node 5

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# A rolling upgrade from the newest release, or from UPGRADE_FROM, carries over rules, proposals,
-# history, rollouts in progress, accounts, ACLs, quotas, the data of all gateways, backups and the
-# archive.  The mixed cluster keeps one digest, and a host of it can be downgraded.
+# A rolling upgrade from the last release carries over rules, proposals, history, rollouts in
+# progress, accounts, ACLs, quotas, the data of all gateways, backups and the archive.  The mixed
+# cluster keeps one digest, and a host of it can be downgraded.
 # shellcheck source=tests/lib.sh
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 STORE='file'
@@ -11,7 +11,7 @@ STORE='file'
 . "$GOV_SRC/tests/upgrades.sh"
 need_mounts
 need curl etcdctl jq python3 setfacl setfattr setpriv
-need_release ${UPGRADE_FROM:+"$UPGRADE_FROM"}
+need_release
 old=$release new=$GOV_BUILD
 
 use() { export GOV=$1/gov GOVFSD=$1/govfsd GOVFS_DOORS=$1/govfs-doors; }
@@ -34,7 +34,7 @@ history() { # everything that is retained about config/checked, up to the upgrad
 	done
 }
 
-# ---- the data that exists from feature level 9 on ----
+# ---- accounts, ACLs, quotas and the gateways ----
 
 etcd() { ETCDCTL_API=3 etcdctl --endpoints "$etcd" --command-timeout 60s "$@"; }
 nacos() { curl -qfs "http://$nacos/nacos/v1/$1" "${@:2}"; }
@@ -52,7 +52,7 @@ print(s.makefile().readline())' "$(state 3)/control" "$2" | jq -r "$1"
 }
 reads() { setpriv --reuid "$1" --regid "$1" --clear-groups cat "$2" 2> /dev/null; }
 
-store_level_9_data() {
+store_service_data() {
 	local lease
 	gov account --state "$(state 1)" add ann --uid 5001 <<< ann-password > /dev/null
 	token=$(gov token --state "$(state 1)" create ci --account ann)
@@ -83,7 +83,7 @@ read_gateway_data() {
 	    apollo | jq -c '[.releaseKey, .configurations]'
 }
 
-check_level_9_data() {
+check_service_data() {
 	start_gateways
 	wait_for 10 read_gateway_data > /dev/null
 	is "$(read_gateway_data)" "$gateway_data" \
@@ -98,7 +98,6 @@ check_level_9_data() {
 	nok "... to nobody else" reads 5002 "$config/private/f"
 	like "$(gov put "$config/limited/second" <<< 2 2>&1)" '*quota*' "a quota still applies"
 }
-has_level_9() { [ "$(newest_level "$old")" -ge 9 ]; }
 
 # ---- the old release stores the data ----
 
@@ -141,10 +140,8 @@ for name in finished aborted; do
 done
 last_rev=$(rev 1)
 old_history=$(history 1)
-if has_level_9; then
-	store_level_9_data
-	gov backup --history -m "$(host 1)" "$tmp/history.backup" > /dev/null
-fi
+store_service_data
+gov backup --history -m "$(host 1)" "$tmp/history.backup" > /dev/null
 gov backup -m "$(host 1)" "$tmp/backup.tar" > /dev/null
 archived 1
 
@@ -181,7 +178,7 @@ for pid in "${old_gateways[@]}"; do wait_for 5 test ! -e "/proc/$pid/exe"; done
 cluster zookeeper > /dev/null
 ok "the feature level rises after the last upgrade" wait_for 20 level_raised
 is "$(history 3)" "$old_history" "H1: the old revisions and their log are unchanged"
-! has_level_9 || check_level_9_data
+check_service_data
 nok "the validator still rejects" gov put "$config/checked/a.json" <<< '{' 2> /dev/null
 ok "history is intact" gov restore --to "$first_rev" "$config/checked/a.json" > /dev/null
 is "$(cat "$config/checked/a.json")" '"first"' "... with its contents"
@@ -205,9 +202,7 @@ fetched "$(url prod)"
 is "$(cat "$tmp/fetched/config/app/finished")" new "... and the latest"
 ok "a backup of the old release starts a new cluster" new_host 5 --from "$tmp/backup.tar"
 is "$(cat "$(host 5)"/{config/checked/a.json,zk/node})" $'"second"\nb' "... with its data"
-if has_level_9; then
-	ok "so does a backup with history" new_host 6 --from "$tmp/history.backup"
-	is "$(cat "$(host 6)/.gov/rev/$first_rev/config/checked/a.json")" '"first"' \
-	    "... with its old revisions"
-fi
+ok "so does a backup with history" new_host 6 --from "$tmp/history.backup"
+is "$(cat "$(host 6)/.gov/rev/$first_rev/config/checked/a.json")" '"first"' \
+    "... with its old revisions"
 done_testing

@@ -81,9 +81,10 @@ export GOV_CA_FILE=$tmp/server.pem
 is "$(try "$TLS" cat config/f)" '0: 0' 'TLS works with basic authentication and a sub-path'
 
 # OpenSSL's cleanup at exit crashes if one of gov's threads ends at the same time.
-cc -shared -fPIC -o probe.so -x c - -lcrypto <<'END'
-#include <openssl/crypto.h>
+cc -shared -fPIC -o probe.so -x c - -l:libcrypto.so.3 <<'END'
+#include <stdint.h>
 #include <stdio.h>
+int OPENSSL_init_crypto(uint64_t, const void *);
 __attribute__((destructor)) static void probe(void)
 {
 	fputs(OPENSSL_init_crypto(0, NULL) ? "intact" : "freed", stderr);

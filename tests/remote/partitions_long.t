@@ -4,8 +4,7 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/remote/remote.sh"
 . "$GOV_SRC/tests/hosts/partitions.sh"
 need curl jq
-need_release cd94baa1
-GOVFSD=$release/govfsd GOV=$release/gov patient_up 1
+patient_up 1
 root_url=$(cluster web 1 | cut -d/ -f1-3)
 cluster partitions
 partition create team --hosts all --timeout 5m > /dev/null || bail_out 'there is no partition'
@@ -13,7 +12,7 @@ team_url=$(partition_web team | cut -d/ -f1-3)
 A=$(host 1)
 root_token=$(gov token create ci --mount "$A")
 team_token=$(gov token create ci --mount "$A/team")
-by_root() { GOV_URL=$root_url GOV_API_TOKEN=$root_token "${client:-$GOV}" "$@"; }
+by_root() { GOV_URL=$root_url GOV_API_TOKEN=$root_token gov "$@"; }
 by_team() { GOV_URL=$team_url GOV_API_TOKEN=$team_token gov "$@"; }
 visible_to() { # TOKEN-NAME PATH
 	curl -q -s -H "Authorization: Bearer $(gov token create "$1" --path "$2" --mount "$A")" \
@@ -28,13 +27,6 @@ ok 'gov sync takes the link itself' by_team sync --all /gov/team > /dev/null
 for path in /gov/config/x /gov/teams/config/x /gov/team/../config/x; do
 	like "$(by_team cat $path 2>&1)" '*leads out of*' "$path is outside"
 done
-
-ok 'govfsd 0.5.0 names no partitions, so gov sync succeeds' by_root sync team > /dev/null
-cluster kill 1
-cluster start 1
-cluster ready
-cluster web 1 > /dev/null
-client=$release/gov ok 'gov 0.5.0 works with the new govfsd' by_root sync config > /dev/null
 
 for option in '' --all --loaded; do
 	for path in "$A/team/config/x" team config/../team/config; do

@@ -17,8 +17,6 @@ build_images() {
 	install -D "$package" "$tmp/context/build/govfs_0.deb"
 	install -D -t "$tmp/context/examples/deploy" "$deploy/govfs-container"
 	install -s -D -t "$old" "$release"/{gov,govfsd,govfs-{archive,check,doors,web}}
-	# Releases before 0.4.0 need the shared libraft, which the current image lacks.
-	install -D -t "$old/../lib" "$(ldd "$release/govfsd" | awk '$1 ~ /^libraft/ { print $3 }')"
 	git -C "$GOV_SRC" show "$previous:examples/deploy/govfs-container" |
 	    install /dev/stdin "$old/govfs-container"
 	builder from --name base scratch &&
@@ -27,7 +25,7 @@ build_images() {
 	    builder build --isolation chroot --pull-never -t govfs -f "$deploy/Containerfile" \
 	    --ignorefile "$deploy/Containerfile.dockerignore" --build-arg BASE=localhost/base \
 	    --build-arg PACKAGE=prebuilt "$tmp/context" &&
-	    derive_image previous 'COPY old /usr/local' 'ENV LD_LIBRARY_PATH=/usr/local/lib' &&
+	    derive_image previous 'COPY old /usr/local' &&
 	    derive_image pause 'CMD ["sleep", "infinity"]' || return
 	for name in govfs previous pause; do
 		builder push -q "$name" "oci:$tmp/layout:localhost/$name:latest" || return
