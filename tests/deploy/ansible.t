@@ -4,7 +4,7 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/container.sh"
 need_container
-need_release_package 3f806d90
+need_release_package
 # With GOV_JOBS, two tests can start this at once, and apt does not wait for its lock.
 flock "$GOV_SRC/examples/deps" "$GOV_SRC/examples/deps" deploy ||
     bail_out 'cannot install Ansible'
@@ -74,14 +74,14 @@ inside 'gov member remove b' > /dev/null
 like "$(play -l b -e govfs_package=)" '*exit 0' 'a host that has lost its state joins again'
 is "$(on_b inside 'gov cat --strict /gov/config/file')" hello 'it serves the files'
 
-# ---- an upgrade from the last release that called itself 0.1.0 ----
+# ---- an upgrade from the last release ----
 
 inside 'dpkg --purge govfs' > /dev/null
 on_b inside 'dpkg --purge govfs' > /dev/null
 version=$(dpkg-deb -f "$package" Version)
 hosts_run() { [ "$(inside 'cat /gov/nodes/[ab]/version' | xargs)" = "$1 $1" ]; }
 like "$(play -e govfs_package="$release_package")" '*exit 0' 'the role installs that release'
-ok 'both hosts run 0.1.0' wait_for 5 hosts_run 0.1.0
+ok 'both hosts run it' wait_for 5 hosts_run "$(dpkg-deb -f "$release_package" Version)"
 inside 'gov put /gov/config/file <<< before
 	systemd-run -q flock /gov/locks/held sh -c "touch /run/held; sleep infinity"' > /dev/null
 wait_for 5 inside 'test -e /run/held'

@@ -5,7 +5,7 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/container.sh"
 need_container
-need_release_package 4b547d32
+need_release_package
 cp "$release_package" "$tmp/upper/old.deb"
 container_boot
 exec > "$tmp/output"

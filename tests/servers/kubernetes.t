@@ -5,7 +5,7 @@
 . "$GOV_SRC/tests/servers/helpers.sh"
 . "$GOV_SRC/tests/servers/kubernetes.sh"
 exec < /dev/null
-page=containers.md previous=289e0361 tree=/srv/govfs/gov view=/srv/govfs-ro/gov
+page=containers.md previous=$(last_release) tree=/srv/govfs/gov view=/srv/govfs-ro/gov
 
 put() { pod "$1" sh -c "echo $2 | gov put config/file"; }
 app_has() { [ "$(pod app cat "$view/config/file")" = "$1" ]; }
@@ -264,7 +264,7 @@ power_failure() {
 
 need_servers
 [ "${1:-}" = isolated ] || exec unshare --mount "$0" isolated
-need_release $previous
+need_release
 need_node
 node_up
 for scenario in upgrade admission application new_voters image_features signals reimaged_node \
