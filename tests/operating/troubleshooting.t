@@ -28,6 +28,14 @@ why 'a rollout'
 remedy 'gov rollout --abort PATH'
 saves
 
+new_file killed
+chmod 600 "$path"
+{ sh -c 'exec > "$0"; echo part; kill -9 $$' "$path"; } 2> /dev/null
+provoke 'a chmod after a killed save' chmod 644 "$path"
+why 'would get new readers after a failed save'
+remedy 'sync PATH'
+ok 'then the chmod succeeds' chmod 644 "$path"
+
 entry 'Disk quota exceeded'
 new_file quota
 gov quota "$dir" --bytes 4K
@@ -102,13 +110,13 @@ remedy 'gov sync'
 is "$(< "$path.new")" new 'then it has the file'
 
 entry 'Operation canceled'
-new_file killed
-chmod 600 "$path"
-{ sh -c 'exec > "$0"; echo part; kill -9 $$' "$path"; } 2> /dev/null
-provoke 'a chmod after a killed save' chmod 644 "$path"
-why 'was killed while it overwrote the file'
-remedy 'sync PATH'
-ok 'then the chmod succeeds' chmod 644 "$path"
+new_file orphan
+mkfifo "$tmp/go" "$tmp/done"
+{ bash -c 'exec > "$0"; echo part; (read -r < "$1/go"; /bin/echo rest 2> "$1/done") & kill -9 $$' \
+    "$path" "$tmp"; } 2> /dev/null
+echo > "$tmp/go"
+like "$(< "$tmp/done")" "*$heading*" "$heading: a write after the opener was killed"
+saves
 
 entry 'Operation not permitted'
 new_file ephemeral

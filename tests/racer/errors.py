@@ -30,6 +30,8 @@ def local_errors(folder, seconds):
 def is_documented(plan, kind, error):
     commits = ('close', 'write', 'fsync', 'msync', 'ftruncate', 'fallocate', 'lock', 'sendfile',
                'copy_file_range')
+    opens = ('chmod', 'fchmod', 'lchown', 'fchown', 'setxattr', 'removexattr', 'rename', 'claim',
+             'swap', 'link', 'linkat')
     return any((
         plan.disturb in ('restart', 'crash', 'cut'),
         (plan.disturb, error) == ('freeze', 'EROFS'),
@@ -40,7 +42,8 @@ def is_documented(plan, kind, error):
         error == 'EPERM' and plan.place in ('locks', 'session', 'process', 'open'),
         error == 'ESTALE' and kind in commits,  # F4
         (plan.place, error) in (('check', 'EINVAL'), ('quota', 'EDQUOT')),
-        error == 'ECANCELED' and plan.signals,  # S1
+        error == 'ECANCELED' and plan.signals,  # F11: the opener was killed
+        error == 'EBUSY' and kind in opens,  # S1: after a failed save
     ))
 
 

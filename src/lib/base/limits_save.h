@@ -16,7 +16,7 @@
 #define LIMIT_ANNOUNCED_NAMES 16
 /* The last such event comes no sooner than this.  chokidar ignores events for 50 ms. */
 #define LIMIT_ANNOUNCE_REPEAT_MS 100
-/* Failed closes that a host keeps for an fsync(2), by file and user; the oldest go first. */
+/* Failed closes, by file and user, and marks of outdated content; the oldest go first. */
 #define LIMIT_UNSYNCED 65536
 /* A commit keeps the times that its writer saw, unless they are older than this. */
 #define LIMIT_SHOWN_TIMES_MS 1000

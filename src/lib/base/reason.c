@@ -5,6 +5,7 @@
 
 #include "base/reason.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <pthread.h>
 #include <stdarg.h>
@@ -61,9 +62,17 @@ void
 reason_note_rejection(uint64_t dir, struct slice name, uint64_t node, uint32_t writer,
     const char *text)
 {
-	struct reason r = {.dir = dir, .node = node, .err = -EINVAL, .is_private = true,
-	    .writer = writer};
+	reason_note_private(dir, name, node, -EINVAL, writer, text);
+}
 
+void
+reason_note_private(uint64_t dir, struct slice name, uint64_t node, int err, uint32_t reader,
+    const char *text)
+{
+	struct reason r = {.dir = dir, .node = node, .err = err, .is_private = true,
+	    .writer = reader};
+
+	assert(err == -EINVAL || err == -EBUSY);
 	snprintf(r.text, sizeof(r.text), "%s", text);
 	store_reason(&r, name);
 }
@@ -71,7 +80,11 @@ reason_note_rejection(uint64_t dir, struct slice name, uint64_t node, uint32_t w
 void
 reason_redact(struct reason *r)
 {
-	if (r->is_private)
+	if (r->is_private && r->err == -EBUSY)
+		snprintf(r->text, sizeof(r->text), "a file's old content would get new readers "
+		    "after a failed save; govfsd's log has its name, which only uid %u and root "
+		    "can see here, until govfsd restarts", r->writer);
+	else if (r->is_private)
 		snprintf(r->text, sizeof(r->text), "a validator rejected a write by uid %u; only "
 		    "that user and root can see its message, until govfsd restarts", r->writer);
 }

@@ -12,6 +12,7 @@
 #include "base/slice.h"
 
 #define REASON_ANY_DIR UINT64_MAX /* as `dir': only the name is known */
+#define REASON_BELOW "/"	  /* as `name': the failure concerns `dir' or a file below it */
 
 struct reason {
 	uint64_t dir;	   /* parent directory, 0: unknown */
@@ -20,7 +21,7 @@ struct reason {
 	int err;	   /* negative errno that the caller got */
 	uint64_t at_ns;	   /* clock_wall_ns() */
 	char text[512];	   /* what happened and what to do */
-	bool is_private;   /* the text is a validator's output, for `writer' and root only */
+	bool is_private;   /* the text is for `writer' and root only */
 	uint32_t writer;
 	unsigned refusal;  /* the number in command/refusal.def; 0: only the errno is known */
 };
@@ -31,6 +32,9 @@ void reason_note_refusal(uint64_t dir, struct slice name, uint64_t node, int err
     const char *text);
 /* A validator's output can quote any file that the writer may read. */
 void reason_note_rejection(uint64_t dir, struct slice name, uint64_t node, uint32_t writer,
+    const char *text);
+/* EINVAL: the same.  EBUSY: a failed save, whose file may be in a private directory. */
+void reason_note_private(uint64_t dir, struct slice name, uint64_t node, int err, uint32_t reader,
     const char *text);
 /* Replaces such output by a text that anybody may see. */
 void reason_redact(struct reason *);
