@@ -45,9 +45,9 @@ ships one 1
 archived 1
 
 change permanent once
-route 'history, in place,' "$D/permanent" --to "$before"
+route 'history, in place,' "$D/permanent" --to "$before" --with-access
 change permanent twice
-route 'a backup, in place,' "$D/permanent" --from "$tmp/backup.tar"
+route 'a backup, in place,' "$D/permanent" --from "$tmp/backup.tar" --with-access
 for option in '' --content-only; do
 	gov rm -r "$D/permanent" "$D/mixed"
 	route "history $option" "$D/permanent" --to "$before" $option

@@ -59,16 +59,17 @@ loaded app
 is "$(xargs < "$tmp/loads")" 'one two $(exit 1)' 'changes during a reload cause one more reload'
 
 echo good > "$app/f"
+chgrp 5000 "$app/f"
 loaded app
 echo 'bad hunter2' > "$app/f"
 ok 'a failed check is reported' await_states app h1:failed
 ok 'and leaves the output alone' holds "$tmp/rendered" good
-reader() { as_user 5001 5000 gov sync --loaded "$app/f" --within 1ms; }
-exits 1 'R9: a failure is not success' quiet reader
-said '*app*on h1*check failed*bad hunter2*' 'a reader sees the host and the message'
+writer() { as_user 5001 5000 gov sync --loaded "$app/f" --within 1ms; }
+exits 1 'R9: a failure is not success' quiet writer
+said '*app*on h1*check failed*bad hunter2*' 'a writer sees the host and the message'
 install -m 600 /dev/null "$app/key"
 await_states app h1:failed
-omits hunter2 1 'S1: but not if any watched file is private' reader
+omits hunter2 1 'S1: but not if any watched file is private' writer
 kill -STOP $pid
 rm "$app/key"
 omits hunter2 1 'S1: nor after that file was deleted' \

@@ -17,7 +17,7 @@ for part in x y z; do
 	quiet gov apply "$part" "$d"
 done
 first=$(rev 1)
-ok "the restore succeeds" quiet gov restore --parts --to "$good" "$d"
+ok "the restore succeeds" quiet gov restore --parts --with-access --to "$good" "$d"
 said '*by * revisions*' "in several revisions"
 is "$(getfacl -pnR "$d" | sort)" "$before" "and brings the old access back"
 for name in mode owner group acl; do
