@@ -12,6 +12,7 @@ reloaders_up 3
 gov account add anna --uid 2001 --state "$(state 1)" <<< anna-password > /dev/null
 mkdir "$(on 1 web)"
 echo 'listen 80;' > "$(on 1 web/site.conf)"
+chown 2001 "$(on 1 web)" # only writers see a command's output
 for i in 1 2 3; do
 	sync_host "$(host $i)"
 	spawn gov reload --name nginx --check "! grep -Hn lisen $(on $i web/site.conf)" \
