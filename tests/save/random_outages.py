@@ -118,7 +118,8 @@ class Program:
         if self.state == State.DISCARDED:
             return {self.refusal}
         if self.state == State.UNKNOWN:
-            return {'ETIMEDOUT'} if 'outage' in troubles or call == 'close' else {'ETIMEDOUT', 'ok'}
+            return {'ETIMEDOUT'} if 'outage' in troubles else {'EIO'} if call == 'close' else {
+                'EIO', 'ok'}
         if self.state == State.REFUSED and call == 'close':
             return {self.refusal}
         if self.state == State.REFUSED:  # as on a disk, fsync may report a loss only once
@@ -205,13 +206,11 @@ class Program:
         return f'{"repeated " * is_repeated}{call} {result}'
 
     def learn_result(self) -> None:
-        """O5: fsync never tells the result of a lost command, so the program then looks."""
+        """O5: fsync comes to tell the result, and check() then compares it with the content."""
+        assert poll_for(5, lambda: self.process.do('a fsync 1') != 'ETIMEDOUT'), 'no result'
         self.step('fsync 1', set())
-        if self.state != State.UNKNOWN:
-            return
-        if content_of(self.there.at('f')) == self.written():
-            self.published = self.written()
-        self.step('close 1', set())
+        if self.state == State.UNKNOWN:
+            self.step('close 1', set())
 
     def check(self) -> None:
         # F12: the writer's kernel already has the name of a new file.
