@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/disk_trouble.h"
 #include "base/fault.h"
 #include "base/fullio.h"
 #include "base/limits.h"
@@ -90,7 +91,10 @@ open_file(struct catchup *c)
 	incoming_path(c, path);
 	c->fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (c->fd < 0 || fstat(c->fd, &st) != 0) {
-		log_warn("engine: %s: %s", path, strerror(errno));
+		const int err = -errno;
+
+		log_warn("engine: %s: %s", path, strerror(-err));
+		c->lacks_room = disk_trouble_is_full(c->dir, err);
 		if (c->fd >= 0)
 			(void)close(c->fd);
 		return false;
@@ -444,6 +448,7 @@ file_arrived(struct catchup *c)
 	archive_close(c->archive);
 	c->archive = NULL;
 	c->told = 0;
+	c->lacks_room = false;
 	if (lseek(c->fd, 0, SEEK_SET) != 0 ||
 	    archive_open(c->fd, "incoming", &a) != 0) {
 		archive_close(a);
@@ -463,6 +468,7 @@ give_transfer_up(struct catchup *c, const char *what, int err)
 	if (err != c->told)
 		log_warn("engine: %s: %s; trying again", what, strerror(-err));
 	c->told = err;
+	c->lacks_room = err != -EUCLEAN && disk_trouble_is_full(c->dir, err);
 	c->retry_ns = clock_now_ns() + RETRY_MS * NS_PER_MS;
 	archive_close(c->archive);
 	end_transfer(c);

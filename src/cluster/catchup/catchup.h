@@ -47,6 +47,7 @@ struct catchup {
 	char dir[4096]; /* the state directory */
 	const struct catchup_ops *ops;
 	void *ctx;
+	bool lacks_room; /* the last transfer has failed for a full disk; the owner may clear it */
 	/* The rest is catchup.c's. */
 	uint64_t have;	 /* an entry that it must have, too */
 	uint64_t leader; /* who said so; 0: nothing is under way */

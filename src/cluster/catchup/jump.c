@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/disk_trouble.h"
 #include "base/limits.h"
 #include "base/log.h"
 
@@ -26,6 +27,8 @@ jump_begin(struct jump *j, struct archive *a)
 	assert(!jump_running(j));
 	j->archive = a;
 	j->status = replica_next_open(j->replica, a, &j->next);
+	if (j->status != 0)
+		j->lacks_room = disk_trouble_is_full(j->dir, j->status);
 	begin_work(j, j->status == 0 ? fill_next : free_next);
 }
 
@@ -59,10 +62,11 @@ fill_failed(struct jump *j)
 {
 	const char *why = archive_why(j->archive);
 
+	j->lacks_room = disk_trouble_is_full(j->dir, j->status);
 	j->retry_ns = clock_now_ns() + LIMIT_CHECKPOINT_RETRY_S * NS_PER_S;
 	log_error("engine: cannot install the received checkpoint: %s%s; retrying in %u s",
 	    *why != '\0' ? why : strerror(-j->status),
-	    j->status == -ENOSPC ? "; free some disk space" : "", LIMIT_CHECKPOINT_RETRY_S);
+	    j->lacks_room ? "; free some disk space" : "", LIMIT_CHECKPOINT_RETRY_S);
 }
 
 /* Its last user closes the old store, which takes a moment, too. */
@@ -72,6 +76,7 @@ next_filled(uv_work_t *w, int status)
 	struct jump *j = w->data;
 	const struct archive_header *header = archive_header(j->archive);
 
+	j->lacks_room = false;
 	if (j->closed != NULL) {
 		j->status = -ECANCELED;
 	} else if (j->status != 0) {

@@ -16,12 +16,14 @@ struct jump {
 	/* Set by who embeds this. */
 	uv_loop_t *loop;
 	struct replica *replica;
+	const char *dir; /* the state directory */
 	/* Now, or never: nothing has been applied that it lacks. */
 	void (*ready)(void *ctx, const struct archive_header *,
 	    struct replica_next *);
 	/* One way or the other. */
 	void (*ended)(void *ctx);
 	void *ctx;
+	bool lacks_room; /* the last try has failed for a full disk; the owner may clear it */
 	/* The rest is jump.c's. */
 	struct archive *archive; /* NULL: nothing is under way */
 	struct replica_next *next;

@@ -17,6 +17,7 @@
 #include "archive/segment.h"
 #include "base/busy.h"
 #include "base/clock.h"
+#include "base/disk_trouble.h"
 #include "base/log.h"
 #include "base/marks.h"
 #include "engine/backend.h"
@@ -35,6 +36,7 @@ struct mirror {
 	bool has_tried; /* the tree that is there */
 	int disk_error;
 	uint64_t disk_ns; /* when it was tried last */
+	char disk_text[512];
 	bool closing;
 };
 
@@ -315,7 +317,7 @@ mirror_status(struct engine *e, struct engine_status *ret)
 	    .rev = e->rev,
 	    .since_ns = m->since_ns,
 	    .disk = fenced ? m->conf.fenced : m->disk_error != 0 ?
-	    "cannot write the local database; check this host's disk" :
+	    disk_trouble_text(m->conf.dir, m->disk_error, m->disk_text, sizeof(m->disk_text)) :
 		"this host is a read-only mirror of an archive; 'gov promote' fails over to it",
 	    .disk_is_fine = m->disk_error == 0,
 	    .removed = fenced,

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "base/clock.h"
+#include "base/disk_trouble.h"
 #include "base/log.h"
 #include "engine/guests.h"
 #include "net/net.h"
@@ -213,8 +214,7 @@ part_trouble(struct observer *o)
 		    "disk was replaced, run 'gov member accept %s KEY' on a member (KEY is the "
 		    "public key in %s/key)", o->conf.name, o->conf.dir);
 	else if (o->disk_error != 0)
-		snprintf(o->text, sizeof(o->text), "disk failure: %s: %s", o->conf.dir,
-		    strerror(-o->disk_error));
+		(void)disk_trouble_text(o->conf.dir, o->disk_error, o->text, sizeof(o->text));
 	else if (cluster_has_trouble(o))
 		snprintf(o->text, sizeof(o->text), "upstream host %s reports: %s",
 		    o->feeds, o->told.trouble);

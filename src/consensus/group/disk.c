@@ -12,16 +12,12 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/disk_trouble.h"
 #include "base/log.h"
 #include "group/internal.h"
-
-/* A write error with less free space than this means a full disk.  The margin covers the log
- * segments that are deleted around the time of the error, such as one that did not fit. */
-#define FULL_BYTES (32u << 20)
 
 /* Its thread may wait for the disk for long, and outlive the group. */
 struct disk_probe {
@@ -55,29 +51,12 @@ group_disk_failed(struct group *g, int err)
 	group_wake(g);
 }
 
-/* What fills up halfway through a write is an I/O error, too. */
+/* Without an error, the host has refused a write because its space is low. */
 const char *
 disk_text(struct group *g)
 {
-	struct statvfs fs = {0};
-	bool known = statvfs(g->conf.dir, &fs) == 0;
-
-	if (known && fs.f_files != 0 && fs.f_favail == 0) {
-		(void)snprintf(g->full, sizeof(g->full), "the disk is full, no inodes are free; "
-		    "this host resumes when files are deleted on the file system of %s",
-		    g->conf.dir);
-		return g->full;
-	}
-	if (g->disk.error == 0 || (known && fs.f_bavail * fs.f_frsize < FULL_BYTES)) {
-		(void)snprintf(g->full, sizeof(g->full), "the disk is full, %llu bytes are free; "
-		    "this host resumes when space is freed in %s",
-		    (unsigned long long)fs.f_bavail * fs.f_frsize, g->conf.dir);
-		return g->full;
-	}
-	(void)snprintf(g->full, sizeof(g->full),
-	    "disk failure: %s: %s; this host resumes when the disk is writable again", g->conf.dir,
-	    strerror(-g->disk.error));
-	return g->full;
+	return disk_trouble_text(g->conf.dir, g->disk.error != 0 ? g->disk.error : -ENOSPC, g->full,
+	    sizeof(g->full));
 }
 
 void
