@@ -34,16 +34,27 @@ fault 1 wall_jump_s 0
 
 echo skewed > "$file"
 skewed=$(moment)
-fault 1 wall_jump_s 8
-skew_ends=$((EPOCHSECONDS + 9))
+fault 1 wall_jump_s 4
+skew_ends=$((EPOCHSECONDS + 5))
 echo later > "$file"
 fault 1 wall_jump_s 0
 archived 1
-is "$(at "$skewed")" skewed 'after a skew of 8 s, .gov/at finds a time'
+is "$(at "$skewed")" skewed 'after a skew of 4 s, .gov/at finds a time'
 is "$(from_archive "$skewed")" skewed 'so does the archive'
 is "$(restored "$skewed")" skewed 'and so does gov restore'
 ok 'which also accepts a relative time' gov restore --dry-run --to 1s "$file" > /dev/null
 wait_for 10 has_passed $skew_ends
+
+fault 1 wall_jump_s 45
+echo ahead > "$file"
+fault 1 wall_jump_s 0
+wait_for 10 alarmed 1 '^time'
+echo wanted > "$file"
+wanted=$(moment)
+echo unwanted > "$file"
+exits 3 'A8: after the clocks were 45 s ahead, gov restore refuses a relative time' restored 2s
+exits 3 'A8: and an absolute one' restored "$wanted"
+is "$(< "$file")" unwanted 'and changes nothing'
 
 # To this cluster, the machine that reads its archive has a slow clock.
 fault 1 wall_jump_s 300
