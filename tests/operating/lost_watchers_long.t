@@ -28,6 +28,9 @@ for signal in KILL TERM; do
 done
 is "$(grep -c "skips pid $stuck, which is stuck" "$DIR/1/log")" 2 'the log names that process'
 
+like "$(notice .text)" '*"proxy"*and perhaps others; the search for them was incomplete' \
+    'the notice says that it may lack programs'
+
 echo proxy > "$tmp/stuck/comm"
 mkfifo "$tmp/stuck/stat"
 stick $proxy
@@ -52,6 +55,14 @@ like "$(grep 'search for inotify watchers' "$DIR/1/log" | tail -n 1)" '*pid*limi
     'among many stuck processes, the search gives up and says so'
 for pid in "${many_stuck[@]}"; do umount -l "/proc/$pid"; kill "$pid"; done
 : > "$DIR/1/log"
+kill "$proxy"
+wait_for 10 gauge_is 0
+like "$(notice .text)" 'programs may have lost*incomplete' 'the notice stays without any known program'
+like "$(notice .remedy)" 'restart every program*delete the file lost-watchers*' 'and says how to end it'
+rm "$(state 1)/lost-watchers"
+has_no_notice() { [ -z "$(notice .code)" ]; }
+ok 'which works' wait_for 15 has_no_notice
+start_watcher proxy; proxy=$watcher
 
 start_watcher many 4001 2000
 end_daemon KILL

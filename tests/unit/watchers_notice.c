@@ -40,7 +40,7 @@ take_field(const char *key)
 
 	for (size_t i = 0; i < n_programs; i++)
 		list[i] = &programs[i];
-	notice = watchers_notice(list, n_programs, 0);
+	notice = watchers_notice(list, n_programs, 0, false);
 	snprintf(value, sizeof(value), "%s", json_string_value(json_object_get(notice, key)));
 	json_decref(notice);
 	n_programs = 0;

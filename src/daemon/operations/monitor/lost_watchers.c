@@ -49,6 +49,7 @@ static struct {
 	dev_t device;
 	struct watcher *list;
 	_Atomic size_t n;
+	_Atomic bool is_incomplete; /* a search has left out processes; lasts until it is dismissed */
 	_Atomic bool is_finished; /* the thread has ended, and the file is to be deleted */
 	unsigned ticks_to_log;	  /* 0: nothing is to be logged */
 } lost;
@@ -129,25 +130,30 @@ find_slot(pid_t pid, size_t n)
 static size_t
 load_watchers(FILE *f)
 {
-	char boot[WATCHERS_BOOT_ID_LEN + 1] = "-", line[128];
+	char boot[WATCHERS_BOOT_ID_LEN + 1] = "-", line[128], incomplete[128];
 	size_t n = 0;
 
 	(void)full_load(AT_FDCWD, WATCHERS_BOOT_ID, boot, WATCHERS_BOOT_ID_LEN);
+	snprintf(incomplete, sizeof(incomplete), "%s " WATCHERS_INCOMPLETE "\n", boot);
 	while (n < MAX_WATCHERS) {
 		struct watcher *slot, w = {.offset = ftello(f)};
 
 		if (fgets(line, sizeof(line), f) == NULL)
 			break;
+		if (strcmp(line, incomplete) == 0)
+			lost.is_incomplete = true;
 		if (!parse_watcher(line, boot, &w) || !identify_program(&w.program))
 			continue;
 		slot = find_slot(w.program.pid, n);
 		n += slot == &lost.list[n];
 		*slot = w;
 	}
+	if (n == MAX_WATCHERS)
+		lost.is_incomplete = true;
 	return n;
 }
 
-/* Marks ended watchers in the file too, for the next govfsd.  Returns whether any is left. */
+/* Marks ended watchers in the file too, for the next govfsd.  Returns whether any may be left. */
 static bool
 check_watchers(int file)
 {
@@ -165,7 +171,9 @@ check_watchers(int file)
 		(void)full_pwrite(file, "#", 1, (uint64_t)w->offset);
 		w->has_ended = true;
 	}
-	return has_any;
+	if (is_dismissed)
+		lost.is_incomplete = false;
+	return has_any || lost.is_incomplete;
 }
 
 static void *
@@ -226,6 +234,7 @@ json_t *
 lost_watchers_notice(const struct principal *caller)
 {
 	const size_t n = lost.n;
+	const bool is_incomplete = lost.is_incomplete;
 	const struct program **shown = n > 0 ? calloc(n, sizeof(*shown)) : NULL;
 	size_t n_shown = 0, n_hidden = 0;
 	json_t *notice = NULL;
@@ -240,8 +249,8 @@ lost_watchers_notice(const struct principal *caller)
 		else
 			n_hidden++;
 	}
-	if (n_shown + n_hidden > 0)
-		notice = watchers_notice(shown, n_shown, n_hidden);
+	if (n_shown + n_hidden > 0 || is_incomplete)
+		notice = watchers_notice(shown, n_shown, n_hidden, is_incomplete);
 	free(shown);
 	return notice;
 }

@@ -192,7 +192,8 @@ print_restarts(struct buf *remedy, const struct program **list, size_t n)
 
 /* If the remedy has commands, the rest of its line is a shell comment. */
 static void
-print_remedy(struct buf *remedy, const struct program **list, size_t n, size_t n_hidden)
+print_remedy(struct buf *remedy, const struct program **list, size_t n, size_t n_hidden,
+    bool is_incomplete)
 {
 	const size_t n_restarted = print_restarts(remedy, list, n);
 	const char *before = n_restarted > 0 ? "  # " : "";
@@ -202,8 +203,13 @@ print_remedy(struct buf *remedy, const struct program **list, size_t n, size_t n
 		    n_restarted > 0 ? "the other" : "these");
 		before = "; ";
 	}
-	if (n_hidden > 0)
+	if (n_hidden > 0) {
 		buf_printf(remedy, "%srun 'gov health' as root to see all programs", before);
+		before = "; ";
+	}
+	if (is_incomplete)
+		buf_printf(remedy, "%srestart every program that watches the mount and is older "
+		    "than it, then delete the file lost-watchers in the state directory", before);
 }
 
 static json_t *
@@ -215,17 +221,23 @@ describe_program(const struct program *p)
 }
 
 json_t *
-watchers_notice(const struct program **list, size_t n, size_t n_hidden)
+watchers_notice(const struct program **list, size_t n, size_t n_hidden, bool is_incomplete)
 {
 	json_t *programs = json_array(), *notice;
 	struct buf text, remedy;
 
-	assert(n + n_hidden > 0);
-	qsort(list, n, sizeof(*list), compare_programs);
+	assert(n + n_hidden > 0 || is_incomplete);
+	if (n > 0)
+		qsort(list, n, sizeof(*list), compare_programs);
 	buf_init(&text, SIZE_MAX);
 	buf_init(&remedy, SIZE_MAX);
-	print_text(&text, list, n, n_hidden);
-	print_remedy(&remedy, list, n, n_hidden);
+	if (n + n_hidden > 0)
+		print_text(&text, list, n, n_hidden);
+	if (is_incomplete)
+		buf_printf(&text, "%s; the search for them was incomplete", text.len > 0 ?
+		    ", and perhaps others" : "programs may have lost their inotify watches when "
+		    "govfsd stopped or crashed");
+	print_remedy(&remedy, list, n, n_hidden, is_incomplete);
 	for (size_t i = 0; i < n && i < MAX_IN_JSON; i++)
 		json_array_append_new(programs, describe_program(list[i]));
 	notice = json_pack("{s:s, s:o, s:o, s:o}", "code", "watches-lost",

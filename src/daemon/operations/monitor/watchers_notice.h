@@ -22,7 +22,8 @@ struct program {
 
 /* Sets the last three fields from the text of /proc/PID/cgroup, which it modifies. */
 void program_set_unit(struct program *, char *cgroups);
-/* Sorts the programs.  n_hidden more are only counted.  NULL: out of memory. */
-json_t *watchers_notice(const struct program **, size_t n, size_t n_hidden);
+/* Sorts the programs.  n_hidden more are only counted.  After an incomplete search, there may be
+ * none.  NULL: out of memory. */
+json_t *watchers_notice(const struct program **, size_t n, size_t n_hidden, bool is_incomplete);
 
 #endif
