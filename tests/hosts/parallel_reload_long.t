@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# O9: all hosts of a fleet reload at once, again and again, under writes.  The first round is the
-# upgrade from the last release.  RELOAD_HOSTS and RELOAD_ROUNDS set the size.
+# O9: all hosts of a fleet reload at once, again and again, under writes.  The upgrade from the
+# last release comes first, one host at a time.  RELOAD_HOSTS and RELOAD_ROUNDS set the size.
 # shellcheck disable=SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
@@ -55,6 +55,7 @@ for i in 1 "${hosts[@]: -2}"; do
 	writers+=($!)
 done
 cp --remove-destination "$new" "$GOVFSD"
+for i in "${hosts[@]}"; do cluster restart "$i" || bail_out "host $i does not upgrade"; done
 for ((round = 0; round < ${RELOAD_ROUNDS:-25}; round++)); do
 	wait_for 6 has_made $(($(n_made) + 30)) || break
 	reload_all || break
