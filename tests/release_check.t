@@ -1,79 +1,66 @@
 #!/usr/bin/env bash
-# tests/run release resumes, remembers a failure, and repeats only what a change can affect.  Its
-# stage `downgrade` gets a few small tests here.
+# The verdicts of tests/run release, with a few small tests in place of the real ones and builds.
+# shellcheck disable=SC2016 # the small tests expand their commands
 . "${GOV_SRC:-$(dirname "$0")/..}/tests/lib.sh"
 need git prove python3
 [ "$(id -u)" = 0 ] || skip_all 'the release check needs root'
 make_tmp
-mkdir -p "$tmp"/{src/{tests/small,examples/portable,docs},tmp}
+mkdir -p "$tmp"/{src/{tests/small,examples/portable,build/tests/sim},tmp}
 cd "$tmp/src" || exit
-cp "$GOV_SRC"/tests/{run,one,inputs} tests
-for program in deps build portable/builder; do
-	install /dev/stdin examples/$program <<< '#!/bin/sh'
+cp "$GOV_SRC"/tests/{run,one,stalls.py} tests
+script() { printf '#!/bin/sh\n%s\n' "$2" | install /dev/stdin "$1"; } # FILE COMMANDS
+for program in examples/{deps,build,portable/builder} tests/build-release build/tests/pace; do
+	script "$program" ''
 done
-touch docs/{guide,other}.md source.c
-mkdir "$tmp"/{bin,lib} && echo first | tee "$tmp/kernel" > "$tmp/lib/libraft.a"
-printf '#!/bin/sh\ncat %s/kernel\n' "$tmp" | install /dev/stdin "$tmp/bin/uname"
-printf '#!/bin/sh\necho %s/lib\n' "$tmp" | install /dev/stdin "$tmp/bin/pkg-config"
+script tests/debian "echo release >> $tmp/ran"'
+mkdir -p "$GOV_DEBIANS/12/files" && touch "$GOV_DEBIANS/12/files/govfs_1.deb"'
+echo /build > .gitignore
 git init -q && git add tests/run
 
-add() { # NAME COMMAND
-	printf '#!/bin/sh\necho %s >> %s/ran\necho 1..1\n%s\n' "$1" "$tmp" "$2" > "tests/small/$1.t"
-	chmod +x "tests/small/$1.t"
-	echo "downgrade small/$1.t" >> tests/tiers
+add() { # CLASS NAME COMMAND [MARKS]
+	script "tests/small/$2.t" "echo $2 >> $tmp/ran; echo 1..1; $3 && echo ok 1 || echo not ok 1"
+	echo "$1 small/$2.t ${4:-}" >> tests/tiers
 }
-add passes 'echo ok 1 # see docs/'
-add fails "test -e $tmp/second && echo ok 1 || echo not ok 1"
-add reads '. tests/small/helper.sh'
-add waits "test -e $tmp/second || sleep 3000; echo ok 1"
-add runs 'sed -n /^echo.ok/p tests/small/passes.t | sh'
-touch tests/small/passes.py
-echo 'cat docs/guide.md && echo ok 1' > tests/small/helper.sh
-
-release() {
-	exec env -u GOV_RESULTS GOV_DEBIANS="$tmp/cache" TMPDIR="$tmp/tmp" GOV_JOBS=1 \
-	    PATH="$tmp/bin:$PATH" tests/run release downgrade &> "$tmp/log" {tap_out}>&- {tap_err}>&-
-}
-outcome() {
+release() { # STAGE...
 	: > "$tmp/ran"
-	(release)
+	GOV_BUILD=$PWD/build GOV_DEBIANS=$tmp/cache TMPDIR=$tmp/tmp GOV_JOBS=1 \
+	    tests/run release "$@" &> "$tmp/log" {tap_out}>&- {tap_err}>&-
 	echo "status $?, ran: $(xargs < "$tmp/ran")"
 }
 
-release &
-wait_for 10 grep -q waits "$tmp/ran"
-kill $! && wait $!
-touch "$tmp/second"
-is "$(outcome)" 'status 1, ran: waits runs' 'the next run resumes, and keeps the failure'
-is "$(tail -n 1 "$tmp/log")" '4 passed, 1 failed, 0 skipped' 'and counts the stored results'
-echo changed > docs/other.md
-is "$(outcome)" 'status 1, ran: ' 'a document that no test reads repeats nothing'
-echo changed > docs/guide.md
-is "$(outcome)" 'status 1, ran: reads' 'a changed document repeats the test that reads it'
-echo '# changed' >> tests/small/waits.t
-is "$(outcome)" 'status 1, ran: waits' 'a changed test repeats itself'
-echo '# changed' >> tests/small/passes.t
-is "$(outcome)" 'status 1, ran: passes runs' 'and the tests that run it'
-echo '# changed' >> tests/small/passes.py
-is "$(outcome)" 'status 1, ran: passes runs' 'as does the Python program of the same name'
-echo '# changed' >> tests/small/helper.sh
-is "$(outcome)" 'status 1, ran: reads' 'a changed helper repeats the test that uses it'
-echo '. tests/small/helper.sh' > tests/small/program
-outcome > /dev/null
-echo '# changed' >> tests/small/helper.sh
-is "$(outcome)" 'status 0, ran: passes fails reads waits runs' \
-    'a helper that another program uses repeats all tests'
-echo changed > source.c
-is "$(outcome)" 'status 0, ran: passes fails reads waits runs' 'and so does a changed source'
-echo second > "$tmp/kernel"
-is "$(outcome)" 'status 0, ran: passes fails reads waits runs' 'a new kernel'
-echo second > "$tmp/lib/libraft.a"
-is "$(outcome)" 'status 0, ran: passes fails reads waits runs' 'and a new libraft'
-add skips "test -e $tmp/installed && echo ok 1"
-sed -i "s|^echo 1..1|test -e $tmp/installed \|\| exec echo '1..0 # SKIP no tool'\n&|" tests/small/skips.t
-like "$(outcome)" 'status 1, ran: * skips' 'a skipped test fails the check'
-touch "$tmp/installed"
-is "$(outcome)" 'status 0, ran: skips' 'and runs once it can'
-echo 'env | grep -qx GOV_DEADLINES=0' >> tests/small/skips.t
-is "$(GOV_DEADLINES=0 outcome)" 'status 1, ran: skips' "the caller's settings cannot weaken a test"
+add long waits 'test "$GOV_DEADLINES" = 0'
+add long fleet 'test -z "$GOV_DEADLINES"' fleet
+add timed timed 'test -z "$GOV_DEADLINES"' 'release sanitize'
+add timed other false
+is "$(GOV_DEADLINES=0 release long fleets deadlines)" 'status 0, ran: waits fleet timed' \
+    'only the tests that run alone have deadlines, whatever the caller has set'
+is "$(grep -cE '^(long|fleets|deadlines): passed in [0-9]+ s$' "$tmp/log")" 3 'each stage has its time'
+
+add downgrade upgrade "test -e $tmp/repaired"
+is "$(release downgrade long)" 'status 1, ran: upgrade waits' 'a failed stage fails the check'
+touch "$tmp/repaired"
+is "$(release downgrade)" 'status 0, ran: upgrade' 'and runs again by its name'
+script tests/small/skips.t "echo '1..0 # SKIP no tool'"
+echo 'downgrade small/skips.t' >> tests/tiers
+like "$(release downgrade; cat "$tmp/log")" 'status 1*downgrade: INCOMPLETE*' 'so does a skipped test'
+
+add package installs 'test -e "$GOV_PACKAGE"'
+add package compiles 'test -e "$GOV_RELEASE_FILES/govfs_1.deb"' first
+like "$(release long builds package)" 'status 0, ran: @(waits release|release waits) compiles installs' \
+    "the release's files are built once, and each test of installation gets them"
+touch source.c
+is "$(release package)" 'status 0, ran: release compiles installs' 'a change builds them again'
+
+# lock_seeds RESULT: the stage's test, on a simulator that gives this result for seed 2
+lock_seeds() {
+	script build/tests/sim/locks.t 'for seed in $(seq "$1" $(($1 + $2 - 1))); do
+		[ $seed = 2 ] && echo "'"$1"'" || echo "ok 1 - seed $seed"; done'
+	GOV_BUILD=$PWD/build GOV_SEED=1 LOCK_SEEDS=4 "$GOV_SRC/tests/sim/lock_seeds.t" &> "$tmp/log"
+}
+exits 0 'a lesser fault of a lock seed passes' lock_seeds 'not ok 2 - seed 2: f0 expires late'
+ok 'and is printed' grep -q 'seed 2: f0 expires late' "$tmp/log"
+exits 1 'a second holder fails' lock_seeds 'not ok 2 - seed 2: f0 has two holders, on h0 and h1'
+exits 1 'a crash fails' lock_seeds 'not ok 2 - seed 2: Aborted'
+exits 1 'an exit without a message fails' lock_seeds 'not ok 2 - seed 2: '
+exits 1 'a seed without a result fails' lock_seeds ''
 done_testing

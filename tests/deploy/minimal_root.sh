@@ -10,8 +10,11 @@ need_minimal_root() {
 	    skip_all 'Debian 12 cannot be installed on this machine'
 }
 
+# with_minimal_root COMMAND...: while no other test's need_minimal_root changes that system
+with_minimal_root() { { flock 9 && "$@"; } 9> "$minimal/12.lock"; }
+
 # new_root NAME: its files are in $tmp/NAME/12.
-new_root() { mkdir "$tmp/$1" && cp -a "$minimal/12" "$tmp/$1"; }
+new_root() { mkdir "$tmp/$1" && with_minimal_root cp -a "$minimal/12" "$tmp/$1"; }
 
 # in_root NAME SCRIPT: runs in a copy of the checkout.  Its processes and mounts end with it.
 in_root() {

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Runs each fuzzer for FUZZ_SECONDS (default: 60), and reports its coverage of its own subject.
+# With FUZZ_SECONDS=0, each runs only its corpus.
 # `tests/run full fuzzers` builds them.  The corpus and failed inputs stay in their build directory.
 #
 #   fuzz.t [NAME...]
@@ -46,6 +47,9 @@ declare -A required=([api]=set_value [backup]=settings_next [checkpoint]=digest_
 # These subjects print a message for each invalid input.
 declare -A options=([frames]=-close_fd_mask=2 [import]=-close_fd_mask=2
 	[replies]=-close_fd_mask=2 [validators]=-close_fd_mask=1)
+limit=-max_total_time=${FUZZ_SECONDS:-60}
+# Only a search is sure to reach the required functions.
+[ "${FUZZ_SECONDS:-}" != 0 ] || limit=-runs=0 required=()
 [ $# != 0 ] || set -- "${!subjects[@]}"
 chosen=" $* "
 
@@ -69,7 +73,7 @@ make_backup() (
 fuzz() {
 	local status=0
 	TMPDIR=$tmp GOV_STATE=$(state 1) "$fuzzers/tests/fuzz/$1" \
-	    -max_total_time="${FUZZ_SECONDS:-60}" -seed="$GOV_SEED" -timeout=60 \
+	    "$limit" -seed="$GOV_SEED" -timeout=60 \
 	    -print_coverage=1 -artifact_prefix="$fuzzers/$1-" \
 	    ${options[$1]:+"${options[$1]}"} "$fuzzers/corpus/$1" &> "$fuzzers/$1.log" ||
 	    status=$?
