@@ -46,8 +46,8 @@ unpack() {
 	format=${1%%.*} stored=$tmp/stored DIR=$tmp/c
 	rm -rf --one-file-system "$stored" "$DIR"
 	mkdir "$stored"
-	tar -C "$stored" --zstd -xmf "${files[0]}" && mv "$stored/c" "$DIR" ||
-	    bail_out "${files[0]} cannot be unpacked"
+	tar -C "$stored" --zstd -xmf "${files[0]}" || bail_out "${files[0]} cannot be unpacked"
+	mv "$stored/c" "$DIR"
 	export GOV_ARCHIVE_KEY=$stored/archive.key
 }
 

@@ -48,7 +48,8 @@ count_keys() {
 }
 
 unpacked=$(count_keys)
-cluster up 2 && cluster add > /dev/null || bail_out 'the stored cluster does not start'
+cluster up 2 || bail_out 'the stored cluster does not start'
+cluster add > /dev/null || bail_out 'a third host cannot join'
 gov tag --mount "$(host 1)" old "$(awk '$1 == 500 { print $2 }' "$tmp/versions")" > /dev/null
 write_versions 1000 1050
 
