@@ -212,14 +212,13 @@ need_mounts() {
 	[ -x "$GOV" ] || skip_all "there is no $GOV"
 }
 
-# need_release [COMMIT]: sets $release to the directory with an earlier release's programs
-# shellcheck disable=SC2120
+# need_release: sets $release to the directory with the last release's programs
 need_release() {
-	release=$("$GOV_SRC/tests/build-release" "$@")
+	release=$("$GOV_SRC/tests/build-release")
 	case $? in
 	0) ;;
-	77) skip_all "earlier releases are not in this copy's git history" ;;
-	*) bail_out "the earlier release does not build" ;;
+	77) skip_all "the last release is not in this copy's git history" ;;
+	*) bail_out "the last release does not build" ;;
 	esac
 }
 
