@@ -32,6 +32,9 @@ like "$(gov invite --state "$(state 4)" 2>&1)" "*mirror of an archive*" "... and
 like "$(gov freeze -m test "$m" 2>&1)" "*mirror of an archive*" "... and any other request"
 like "$(gov status --state "$(state 4)")" "ok: h4 is mirror, revision *archive: *" "gov status"
 ok "gov health finds all well" gov health --state "$(state 4)" > /dev/null
+mkdir "$tmp/daily"
+ok "its scheduled backups succeed without a barrier" \
+    gov backup --mount "$(host 4)" --keep 1 "$tmp/daily" &> /dev/null
 ok "gov top shows it" gov top --once --state "$(state 4)" > /dev/null
 mirror_pid=$(cluster pid 4) || bail_out "the mirror does not run"
 omits "pid=$mirror_pid," 0 "A5: it has no connection to any host" ss -Htnp

@@ -50,7 +50,7 @@ copy_archive(const char *from, const char *to)
 
 /* The host makes a checkpoint now, and keeps it: that is the file. */
 int
-whole_make(const struct gov_args *args, const char *mount, const char *path)
+whole_make(const struct gov_args *args, const char *mount, const char *path, bool *ret_caught_up)
 {
 	char from[PATH_MAX];
 	struct gov_place place;
@@ -64,7 +64,7 @@ whole_make(const struct gov_args *args, const char *mount, const char *path)
 		return code;
 	gov_job_begin(&place, "backup");
 	gov_job_step("waiting for a checkpoint");
-	(void)whole_catch_up(&place);
+	*ret_caught_up = whole_catch_up(&place);
 	reply = gov_request(&place, gov_checkpoint_request());
 	if (reply != NULL) {
 		snprintf(from, sizeof(from), "%.*s/checkpoints/%016llx",

@@ -18,9 +18,11 @@
 
 #include "backup/format.h"
 #include "backup/pax.h"
+#include "backup/pending.h"
 #include "backup/settings.h"
 #include "base/hex.h"
 #include "base/limits_accounts.h"
+#include "base/posix_acl.h"
 #include "tree/keys.h"
 #include "tree/schema.h"
 #include "tree/life_text.h"
@@ -28,7 +30,8 @@
 
 /* A directory on the way, and the newest name in it that was looked at. */
 struct dump_level {
-	uint64_t ino;
+	uint64_t ino; /* 0: a pending rollback brings it back */
+	const struct pending_path *returning; /* the next entry that such a rollback brings back */
 	struct tree_life life;
 	struct slice name;
 	struct slice mortal; /* the next that ends with a session; empty: none */
@@ -51,7 +54,8 @@ struct dump {
 	struct dump_conf conf;
 	struct sum *sum;
 	struct linked_file *seen;
-	struct buf path, link, records;
+	struct pending *pending;
+	struct buf path, link, records, old;
 	uint64_t n_entries;
 	unsigned depth; /* levels in use; 0: the root has not been entered */
 	bool done;
@@ -66,7 +70,11 @@ static void write_tail(struct dump *, struct buf *, size_t from);
 static void step_on(struct dump *, struct buf *);
 static void visit_name(struct dump *, struct buf *, const struct dump_level *,
     const struct tree_name *);
-static void push_dir(struct dump *, uint64_t ino, const struct tree_life *);
+static void visit_returning(struct dump *, struct buf *, struct dump_level *);
+static void roll_back(struct dump *, const struct pending_path *, struct attr *,
+    struct trial_path *ret);
+static void push_dir(struct dump *, uint64_t ino, const struct pending_path *,
+    const struct tree_life *);
 static void find_mortal(struct dump *, struct dump_level *, struct slice after);
 static bool is_momentary(const struct dump_level *, struct slice name,
     const struct attr *, const struct tree_life *);
@@ -74,8 +82,8 @@ static void find_first(struct dump *, const struct attr *,
     const struct dump_level *);
 static void put_first_path(struct dump *, const struct linked_file *);
 static void put_entry(struct dump *, struct buf *, const struct attr *,
-    const struct tree_life *above, const struct tree_life *);
-static void record_xattrs(struct dump *, uint64_t ino);
+    const struct tree_life *above, const struct tree_life *, const struct trial_path *old);
+static void record_xattrs(struct dump *, const struct attr *, const struct trial_path *old);
 static void record_counters(struct dump *, uint64_t ino);
 static void put_life(struct dump *, const struct tree_life *above,
     const struct tree_life *);
@@ -94,6 +102,7 @@ dump_open(struct store *store, const struct dump_conf *conf, struct dump **ret)
 	d->txn = txn = store_snapshot(store, is_history);
 	store_careful(txn);
 	d->conf = *conf;
+	buf_init(&d->old, SIZE_MAX);
 	buf_init(&d->path, (LIMIT_DEPTH + 2) * (LIMIT_NAME + 1));
 	buf_init(&d->link, (LIMIT_DEPTH + 2) * (LIMIT_NAME + 1));
 	buf_init(&d->records, 2 * LIMIT_XATTRS * (LIMIT_XATTR_NAME +
@@ -104,6 +113,13 @@ dump_open(struct store *store, const struct dump_conf *conf, struct dump **ret)
 		return err != 0 ? err : -ENOENT;
 	}
 	store_release(txn);
+	txn = store_begin(store, STORE_READ); /* the same state, but with history */
+	d->pending = pending_read(txn);
+	store_abort(txn);
+	if (d->pending == NULL) {
+		dump_close(d);
+		return -ENOMEM;
+	}
 	*ret = d;
 	return 0;
 }
@@ -122,6 +138,8 @@ dump_close(struct dump *d)
 	buf_fini(&d->path);
 	buf_fini(&d->link);
 	buf_fini(&d->records);
+	buf_fini(&d->old);
+	pending_free(d->pending);
 	sum_free(d->sum);
 	store_abort(d->txn);
 	free(d);
@@ -210,9 +228,9 @@ write_head(struct dump *d, struct buf *out)
 	}
 	(void)tree_life_get(d->txn, TREE_ROOT, &life);
 	buf_raw(&d->path, ".", 1);
-	put_entry(d, out, &root, &none, &life);
+	put_entry(d, out, &root, &none, &life, NULL);
 	buf_reset(&d->path);
-	push_dir(d, TREE_ROOT, &life);
+	push_dir(d, TREE_ROOT, NULL, &life);
 }
 
 /* The hash is of all that stands before it, in this very header, too. */
@@ -252,13 +270,19 @@ step_on(struct dump *d, struct buf *out)
 {
 	struct dump_level *l = &d->levels[d->depth - 1];
 	struct tree_name n;
+	struct slice name;
+	const bool has_name = l->ino != 0 && tree_name_next(d->txn, l->ino, l->name, &name, &n);
 
 	d->path.len = l->path_len;
-	if (!tree_name_next(d->txn, l->ino, l->name, &l->name, &n)) {
+	if (l->returning != NULL && (!has_name || slice_cmp(l->returning->name, name) <= 0)) {
+		visit_returning(d, out, l);
+		return;
+	}
+	if (!has_name) {
 		d->depth--;
 		return;
 	}
-	l->name = copy_name(d, l->name_copy, l->name);
+	l->name = copy_name(d, l->name_copy, name);
 	if (l->mortal.len != 0 && slice_eq(l->name, l->mortal)) {
 		find_mortal(d, l, l->name);
 		return;
@@ -273,7 +297,9 @@ static void
 visit_name(struct dump *d, struct buf *out, const struct dump_level *l,
     const struct tree_name *n)
 {
+	const struct pending_path *change = pending_change(d->pending, n->ino);
 	struct tree_life life = {0};
+	struct trial_path old = {0};
 	struct attr a;
 
 	if (!tree_node_get(d->txn, n->ino, &a)) {
@@ -281,18 +307,50 @@ visit_name(struct dump *d, struct buf *out, const struct dump_level *l,
 		return;
 	}
 	(void)tree_life_get(d->txn, n->ino, &life);
-	if (is_momentary(l, l->name, &a, &life))
+	if (is_momentary(l, l->name, &a, &life) || pending_removes(d->pending, l->ino, l->name))
 		return;
+	if (change != NULL)
+		roll_back(d, change, &a, &old);
 	buf_reset(&d->link);
 	if (!S_ISDIR(a.mode) && a.nlink > 1)
 		find_first(d, &a, l);
-	put_entry(d, out, &a, &l->life, &life);
+	put_entry(d, out, &a, &l->life, &life, change != NULL ? &old : NULL);
 	if (S_ISDIR(a.mode))
-		push_dir(d, n->ino, &life);
+		push_dir(d, n->ino, NULL, &life);
 }
 
 static void
-push_dir(struct dump *d, uint64_t ino, const struct tree_life *life)
+visit_returning(struct dump *d, struct buf *out, struct dump_level *l)
+{
+	const struct pending_path *p = l->returning;
+	struct attr a = {.atime_ns = d->conf.now_ns};
+	struct trial_path old = {0};
+
+	l->returning = p->next;
+	roll_back(d, p, &a, &old);
+	buf_reset(&d->link);
+	buf_reset(&d->path);
+	buf_raw(&d->path, p->path, strlen(p->path));
+	put_entry(d, out, &a, &l->life, &l->life, &old);
+	if (S_ISDIR(a.mode))
+		push_dir(d, 0, p, &l->life);
+}
+
+/* Gives `a' the attributes that the rollback would, and reads the old content. */
+static void
+roll_back(struct dump *d, const struct pending_path *p, struct attr *a, struct trial_path *ret)
+{
+	if (!tree_trial_path_get(d->txn, p->rev, p->idx, &d->old, ret))
+		d->error = -EUCLEAN;
+	a->mode = p->was.mode;
+	a->uid = p->was.uid;
+	a->gid = p->was.gid;
+	a->mtime_ns = d->conf.now_ns;
+}
+
+static void
+push_dir(struct dump *d, uint64_t ino, const struct pending_path *returning,
+    const struct tree_life *life)
 {
 	struct dump_level *l = &d->levels[d->depth];
 
@@ -301,7 +359,8 @@ push_dir(struct dump *d, uint64_t ino, const struct tree_life *life)
 		return;
 	}
 	d->depth++;
-	*l = (struct dump_level){.ino = ino, .life = *life, .path_len = d->path.len};
+	*l = (struct dump_level){.ino = ino, .life = *life, .path_len = d->path.len,
+	    .returning = pending_returning(d->pending, ino, returning)};
 	find_mortal(d, l, SLICE_EMPTY);
 }
 
@@ -379,10 +438,11 @@ record_link_lifetime(struct dump *d, const struct tree_life *life)
 	pax_record(&d->records, "comment", slice_str(text));
 }
 
-/* An entry for d->path; d->link: where the same file came first. */
+/* An entry for d->path; d->link: where the same file came first.  `old' is what a pending rollback
+ * brings back, or NULL.  If the node is gone until then, a->ino is 0. */
 static void
 put_entry(struct dump *d, struct buf *out, const struct attr *a,
-    const struct tree_life *above, const struct tree_life *life)
+    const struct tree_life *above, const struct tree_life *life, const struct trial_path *old)
 {
 	struct pax p = {.type = S_ISDIR(a->mode) ? PAX_DIR : PAX_FILE,
 	    .path = buf_slice(&d->path), .link = buf_slice(&d->link),
@@ -395,19 +455,19 @@ put_entry(struct dump *d, struct buf *out, const struct attr *a,
 		p.type = PAX_LINK;
 	} else if (S_ISLNK(a->mode)) {
 		p.type = PAX_SYMLINK;
-		p.link = tree_content(d->txn, a->ino);
+		p.link = old != NULL ? old->content : tree_content(d->txn, a->ino);
 		if (above->kind != LIFE_FOREVER || life->kind != LIFE_FOREVER)
 			record_link_lifetime(d, life);
 	} else {
 		put_life(d, above, life);
-		record_xattrs(d, a->ino);
-		if (S_ISDIR(a->mode))
+		record_xattrs(d, a, old);
+		if (a->ino != 0 && S_ISDIR(a->mode))
 			settings_record(d->txn, a->ino, &d->records);
-		if (d->depth > 0 && (S_ISDIR(a->mode) || life->kind == LIFE_FOREVER))
+		if (a->ino > TREE_ROOT && (S_ISDIR(a->mode) || life->kind == LIFE_FOREVER))
 			record_counters(d, a->ino);
 	}
 	if (p.type == PAX_FILE)
-		content = tree_content(d->txn, a->ino);
+		content = old != NULL ? old->content : tree_content(d->txn, a->ino);
 	p.size = content.len;
 	(void)pax_header(out, &p, buf_slice(&d->records));
 	buf_raw(out, content.ptr, content.len);
@@ -444,24 +504,39 @@ record_counters(struct dump *d, uint64_t ino)
 }
 
 static void
-record_xattrs(struct dump *d, uint64_t ino)
+record_xattr(struct dump *d, struct slice name, struct slice value)
+{
+	char key[sizeof(FORMAT_XATTR) + 3 * LIMIT_XATTR_NAME], *to = stpcpy(key, FORMAT_XATTR);
+
+	for (size_t i = 0; i < name.len && i < LIMIT_XATTR_NAME; i++) {
+		char c = ((const char *)name.ptr)[i];
+
+		/* As GNU tar has it: a '=' would end the name. */
+		if (c == '=' || c == '%')
+			to = stpcpy(to, c == '=' ? "%3D" : "%25");
+		else
+			*to++ = c;
+	}
+	*to = '\0';
+	pax_record(&d->records, key, value);
+}
+
+static void
+record_xattrs(struct dump *d, const struct attr *a, const struct trial_path *old)
 {
 	struct slice name = SLICE_EMPTY, value;
-	char key[sizeof(FORMAT_XATTR) + 3 * LIMIT_XATTR_NAME], *to;
+	uint8_t acl[LIMIT_XATTR_VALUE];
+	struct reader r;
 
-	while (tree_xattr_next(d->txn, ino, name, &name, &value)) {
-		to = stpcpy(key, FORMAT_XATTR);
-		for (size_t i = 0; i < name.len && i < LIMIT_XATTR_NAME; i++) {
-			char c = ((const char *)name.ptr)[i];
-
-			/* As GNU tar has it: a '=' would end the name. */
-			if (c == '=' || c == '%')
-				to = stpcpy(to, c == '=' ? "%3D" : "%25");
-			else
-				*to++ = c;
-		}
-		*to = '\0';
-		pax_record(&d->records, key, value);
+	while (a->ino != 0 && tree_xattr_next(d->txn, a->ino, name, &name, &value)) {
+		if (old != NULL && slice_eq(name, slice_str(POSIX_ACL_ACCESS)))
+			value = posix_acl_chmod(value, a->mode, acl);
+		record_xattr(d, name, value);
+	}
+	reader_init(&r, a->ino == 0 ? old->xattrs : SLICE_EMPTY);
+	while (reader_ok(&r) && reader_left(&r) != 0) {
+		name = reader_slice16(&r, LIMIT_XATTR_NAME);
+		record_xattr(d, name, reader_slice16(&r, UINT16_MAX));
 	}
 }
 

@@ -1,7 +1,8 @@
 /*
  * dump.h: the tree at one revision, as a tar file.
  *
- * format.h says what is in it.  A thread may make the next part while the loop goes
+ * format.h says what is in it, and pending.h where it differs from the tree.
+ * A thread may make the next part while the loop goes
  * on; it is one thread at a time.
  */
 #ifndef BACKUP_DUMP_H

@@ -16,4 +16,6 @@ libstate_a_SOURCES += \
 	src/state/backup/load.h \
 	src/state/backup/pax.c \
 	src/state/backup/pax.h \
+	src/state/backup/pending.c \
+	src/state/backup/pending.h \
 	src/state/backup/sum.c

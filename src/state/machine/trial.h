@@ -26,5 +26,10 @@ int trial_end(struct machine_step *);	/* confirm, withdraw */
 /* withdraw.c: its paths are what they were.  Those that somebody has changed since stay as
  * they are: how many, and their names as far as there is room. */
 unsigned withdraw(struct machine_step *, const struct tree_trial *, char *ret_kept, size_t size);
+/* Would that change the n-th path now?  Only reads.  Updates the path's `was' to the access that it
+ * would get.  A path whose directory is missing counts, and so does a directory that is not empty.
+ */
+bool withdraw_would_change(struct store_txn *, const struct tree_trial *, uint32_t n,
+    struct trial_path *, struct trial_spot *ret);
 
 #endif
