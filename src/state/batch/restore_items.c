@@ -111,6 +111,8 @@ export_deed(struct restore_export *x, const struct command *c, struct buf *items
 	if (c->ino != 0 && (tree_default_acl(x->plan.txn, x->existing, &acl) ||
 	    (x->level >= LEVEL_ZNODE_ACL && space_of_path(i.path) == &spaces[SPACE_ZK])))
 		i.flags = CREATE_NO_ACL;
+	if (c->kind == COMMAND_symlink) /* marks it as restored; see machine/unchecked.c */
+		i.flags = CREATE_NO_ACL;
 	if (c->kind == COMMAND_write && slice_eq(c->data, tree_content(x->plan.txn, c->node)))
 		return 0;
 	if (c->kind == COMMAND_setattr && (i.flags = exported_attr_flags(x, c)) == 0)

@@ -32,6 +32,7 @@ struct machine_step {
 	/* rules.h */
 	struct proposing *proposing; /* NULL: it is no proposal that is carried out */
 	uint64_t glass;		/* a directory whose rule it has passed by breaking that; 0 */
+	bool restores_link;	/* it has brought back a symbolic link; see unchecked.c */
 	/* keys.c */
 	unsigned n_followed;	/* of the outcome's changes */
 	unsigned item;		/* of a deal, that is carried out; 0 */
