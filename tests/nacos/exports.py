@@ -63,6 +63,20 @@ def test_nacos():
     check('S1: only what Nacos stored encrypted is private',
           [(public / name).stat().st_mode & 0o044
            for name in ('G/cipher-aes-db', 'cipher-group/plain')], [0, 0o044])
+    typed = {'G/orders': 'a: 1', 'G/plain.json': '1', 'G/other.xml': '<a/>'}
+    entries = 'metadata:\n' + ''.join(
+        f"- appName: ''\n  dataId: {name}\n  group: G\n  type: {kind}\n" for name, kind in
+        (('orders', 'yaml'), ('plain.json', 'text'), ('other.xml', 'null'), ('absent', 'json')))
+    for bad in '', 'metadata: [', 'other: []', 'metadata: [1]', entries + '- type: yaml':
+        check(f'the metadata {bad[-12:]!r} imports nothing',
+              run_import({**typed, '.metadata.yml': bad}, 'nacos'), (1, 0))
+    run_import({'G/orders': 'a: 1'}, 'nacos')
+    for revisions in 1, 0:
+        check('types are part of the one revision',
+              run_import({'.metadata.yml': entries, **typed}, 'nacos'), (0, revisions))
+    paths = [MOUNT / 'nacos/config/public' / name for name in typed]
+    check('each file has its type', [os.getxattr(path, 'user.type') for path in paths
+                                     if 'user.type' in os.listxattr(path)], [b'yaml', b'text'])
     os.setxattr(MOUNT / 'nacos', 'gov.check', b'json')
     check('validators apply', run_import({'G/good': '1', 'G/bad': '{'}, 'nacos'), (1, 0))
 

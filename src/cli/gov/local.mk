@@ -39,7 +39,7 @@ libcli_a_SOURCES += \
 	src/cli/gov/watch_since.c
 gov_SOURCES = src/cli/gov/gov.c
 gov_LDADD = libcli.a $(COMMON_LIBS) \
-	$(SMARTCOLS_LIBS) $(NCURSES_LIBS) $(INOTIFYTOOLS_LIBS)
+	$(SMARTCOLS_LIBS) $(NCURSES_LIBS) $(INOTIFYTOOLS_LIBS) $(YAML_LIBS)
 libcli_a_SOURCES += src/cli/gov/cmd_change.c src/cli/gov/cmd_ls.c src/cli/gov/files.c \
 	src/cli/gov/files.h src/cli/gov/watch_socket.c
 libcli_a_SOURCES += src/cli/gov/replaced.c

@@ -11,51 +11,44 @@
 
 #include "keyspace/escape.h"
 
-int
-export_stage(struct export *e, const char *directory, const char *const *names,
-    struct slice content)
+struct staged_file *
+export_find(struct export *e, const char *directory, const char *const *names)
 {
 	char path[LIMIT_PATH];
 	size_t at = slice_copy(path, slice_str(directory)).len;
-	struct file_meta meta = {.mode = S_IFREG};
-	const struct staged_file *file;
 
 	for (; *names != NULL; names++) {
 		struct slice label;
 		size_t len = gate_escape(slice_str(*names), path + at + 1, &label);
 
-		if (len == 0 || label.len > 0)
-			return changeset_fail(e->file, "a name is empty or longer than 245 bytes");
-		/* Nacos stores such a configuration encrypted, but decrypts it for an export. */
-		if (names[1] == NULL && slice_begins(slice_str(directory), "nacos/") &&
-		    slice_begins(slice_str(*names), "cipher-"))
-			meta.mode |= 0600;
+		if (len == 0 || label.len > 0) {
+			(void)changeset_fail(e->file, "a name is empty or longer than 245 bytes");
+			return NULL;
+		}
 		path[at] = '/';
 		at += 1 + len;
 	}
 	path[at] = '\0';
-	file = changeset_find(&e->set, path);
+	return changeset_find(&e->set, path);
+}
+
+int
+export_stage(struct export *e, const char *directory, const char *const *names,
+    struct slice content)
+{
+	const struct staged_file *file = export_find(e, directory, names);
+	struct file_meta meta = {.mode = S_IFREG};
+
 	if (file == NULL)
 		return EXIT_FAILED;
 	if (file->wanted)
-		return changeset_fail(path, "the export contains this configuration twice");
+		return changeset_fail(file->path, "the export contains this configuration twice");
+	/* Nacos stores such a configuration encrypted, but decrypts it for an export. */
+	if (slice_begins(slice_str(directory), "nacos/") &&
+	    slice_begins(slice_str(strrchr(file->path, '/')), "/cipher-"))
+		meta.mode |= 0600;
 	e->n_files++;
-	return changeset_stage(&e->set, path, &meta, content, STAGE_CONTENT);
-}
-
-static int
-stage_nacos_member(void *arg, char *name, struct slice content)
-{
-	char *slash = strchr(name, '/');
-	struct export *e = arg;
-
-	if (strcmp(name, ".meta.yml") == 0 || strcmp(name, ".metadata.yml") == 0)
-		return EXIT_OK;
-	if (slash == NULL || slash != strrchr(name, '/'))
-		return changeset_fail(name, "a Nacos export contains only GROUP/DATA_ID files");
-	*slash = '\0';
-	return export_stage(e, "nacos/config", (const char *[]){
-	    e->namespace != NULL ? e->namespace : "public", name, slash + 1, NULL}, content);
+	return changeset_stage(&e->set, file->path, &meta, content, STAGE_CONTENT);
 }
 
 static int
@@ -72,7 +65,7 @@ stage_export(struct export *e)
 	if (strcmp(e->set.top->path, "apollo") == 0 && e->namespace == NULL)
 		return export_stage_apollo(e);
 	if (strcmp(e->set.top->path, "nacos") == 0 && e->environment == NULL)
-		return changeset_read_zip(buf_slice(&e->zip), e->file, stage_nacos_member, e);
+		return export_stage_nacos(e);
 	return gov_usage("%s: the destination must be /gov/apollo (optionally with --env) or "
 	    "/gov/nacos (optionally with --namespace)", e->set.target);
 }

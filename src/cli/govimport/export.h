@@ -22,5 +22,8 @@ int export_import(const struct gov_args *, const char *environment, const char *
 int export_stage(struct export *, const char *directory, const char *const *names,
     struct slice content);
 int export_stage_apollo(struct export *);
+int export_stage_nacos(struct export *);
+/* The file at such a path, which need not be staged.  NULL: the error is printed. */
+struct staged_file *export_find(struct export *, const char *directory, const char *const *names);
 
 #endif

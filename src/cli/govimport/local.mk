@@ -4,6 +4,7 @@ libcli_a_SOURCES += \
 	src/cli/govimport/etcd_source.c src/cli/govimport/etcd_source.h \
 	src/cli/govimport/grpc_client.c src/cli/govimport/grpc_client.h \
 	src/cli/govimport/export.c src/cli/govimport/export.h src/cli/govimport/export_apollo.c \
+	src/cli/govimport/export_nacos.c \
 	src/cli/govimport/journal.c src/cli/govimport/journal.h \
 	src/cli/govimport/mirror.c src/cli/govimport/mirror.h \
 	src/cli/govimport/remote.c src/cli/govimport/remote.h
