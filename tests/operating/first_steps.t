@@ -23,7 +23,16 @@ touch /etc/govfs/join
 like "$(try health)" '*not running*not yet joined*exit 3' 'health says that the host is joining'
 rm /etc/govfs/join
 omits 'gov init' 1 'a mistyped --state gets no such advice' gov status --state "$tmp/typo"
-gov init &> /dev/null
+for command in init 'join TOKEN' 'init -c /etc/govfs/govfs.conf'; do
+	read -ra words <<< "$command"
+	like "$(try "${words[@]}" --state "$tmp/other")" "*state = $tmp/data/state*exit 2" \
+	    "$command refuses another state directory"
+	like "$(try "${words[@]}" --mount "$tmp/other")" "*mountpoint = $tmp/gov*exit 2" \
+	    "and another mount point"
+done
+is "$(ls data; ls -d other 2> /dev/null)" '' 'before it creates anything'
+ok 'another file is not checked' gov init -c other.conf --state "$tmp/other" &> /dev/null
+gov init -c /etc/govfs/govfs.conf --state "$tmp/data/state/" --mount "$tmp/gov" &> /dev/null
 omits 'gov init' 1 'nor does a host that is only stopped' gov status
 umount data
 like "$(try status)" "*$tmp/data, which is not mounted*" 'status names a late disk'

@@ -5,6 +5,8 @@
 
 #include "govhosts/existing.h"
 
+#include <sys/stat.h>
+
 #include <string.h>
 
 #include "base/marks.h"
@@ -38,6 +40,53 @@ check_host_settings(const struct wanted_host *w)
 		key = "mountpoint";
 	return key == NULL ? EXIT_OK : gov_fail("%s: this host is already initialized with a "
 	    "different '%s'; correct the file or the command line", w->conf, key);
+}
+
+static struct slice
+without_final_slashes(const char *path)
+{
+	struct slice s = slice_str(path);
+
+	while (s.len > 1 && path[s.len - 1] == '/')
+		s.len--;
+	return s;
+}
+
+static bool
+is_same_path(const char *a, const char *b)
+{
+	struct stat x, y;
+
+	if (slice_eq(without_final_slashes(a), without_final_slashes(b)))
+		return true;
+	return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+}
+
+static int
+check_conf_path(const char *option, const char *wanted, const char *key, const char *configured)
+{
+	if (wanted == NULL || is_same_path(wanted, configured))
+		return EXIT_OK;
+	return gov_usage("%s %s: nothing was changed, because " CONF_DEFAULT_PATH " has '%s = %s'; "
+	    "correct that file, omit the option, or give another file with -c", option, wanted, key,
+	    configured);
+}
+
+int
+existing_conf_check(const char *path, const char *state, const char *mount)
+{
+	static struct conf conf;
+	char why[512];
+	struct stat st;
+	int code;
+
+	if ((path != NULL && !is_same_path(path, CONF_DEFAULT_PATH)) ||
+	    stat(CONF_DEFAULT_PATH, &st) != 0 ||
+	    conf_load(CONF_DEFAULT_PATH, &conf, why, sizeof(why)) != 0)
+		return EXIT_OK;
+	code = check_conf_path("--state", state, "state", conf.state);
+	return code != EXIT_OK ? code :
+	    check_conf_path("--mount", mount, "mountpoint", conf.mountpoint);
 }
 
 int

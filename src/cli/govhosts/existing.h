@@ -1,5 +1,5 @@
 /*
- * existing.h: --if-needed of 'gov init' and 'gov join'.
+ * existing.h: compares the options of 'gov init' and 'gov join' with what the host has already.
  */
 #ifndef GOVHOSTS_EXISTING_H
 #define GOVHOSTS_EXISTING_H
@@ -17,5 +17,8 @@ struct wanted_host {
 
 /* EXIT_OK if the host with that identity is the wanted one; otherwise reports the difference. */
 int existing_host_check(const struct wanted_host *, const struct identity *);
+/* EXIT_USAGE if the system's govfs.conf exists, and names another state directory or mount point.
+ * Nothing is checked if `conf' is another file.  Each argument may be NULL. */
+int existing_conf_check(const char *conf, const char *state, const char *mount);
 
 #endif
