@@ -160,6 +160,8 @@ printf '\xef\xbb\xbf10.0.0.4:80\r\n' > "$A/status/web/c"
 is "$(format addresses | tail -n 1)" 10.0.0.4:80 'a byte order mark and CRLF are ignored'
 printf '\n 10.0.0.5:80 \t\n  \n' > "$A/status/web/c"
 is "$(format addresses | tail -n 1)" 10.0.0.5:80 'white space around the address is ignored'
+echo db.internal.:80 > "$A/status/web/c"
+is "$(format addresses | tail -n 1)" db.internal.:80 'a host name may end with a dot'
 install -D -m 644 /dev/stdin "$A/nacos/naming/public/G/api/10.0.0.3:80@DEFAULT" <<< '{}'
 is "$(gov services nacos:public/G/api --mount "$A" --format hosts)" '10.0.0.3 api' \
     'a Nacos instance has its address in its name'

@@ -65,6 +65,7 @@ test_units(void)
 		"cgroup v2 beside an unused v1 hierarchy"},
 	    {USER "app.slice/ssh.service", "systemctl --user -M 1000@ restart ssh.service",
 		"a user unit"},
+	    {"0::/system.slice/cron.service", BY_HAND, "a job of cron"},
 	    {USER "init.scope", BY_HAND, "a user's service manager"},
 	    {"0::/user.slice/user-0.slice/session-3.scope", BY_HAND, "a login session"},
 	    {"0::/system.slice/docker-1f.scope/system.slice/a.service", BY_HAND, "a container"},

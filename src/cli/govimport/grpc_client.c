@@ -184,6 +184,7 @@ grpc_client_begin(struct grpc_client *c, const char *method, struct slice reques
 static void
 transfer(struct grpc_client *c, int wait_ms)
 {
+	static bool has_answered; /* any call of this import, so its settings are right */
 	const CURLMsg *done;
 	int n = 0;
 
@@ -195,11 +196,13 @@ transfer(struct grpc_client *c, int wait_ms)
 		return;
 	/* A server may reset the stream after it has sent the status. */
 	if (done->data.result != CURLE_OK && c->status == NO_STATUS)
-		exit(gov_fail("cannot read from %s: %s; check the address and the certificates, "
-		    "and use etcds:// for TLS", c->target->base, c->curl_error));
+		exit(gov_fail("cannot read from %s: %s; %s", c->target->base, c->curl_error,
+		    has_answered ? "check that etcd still runs, then repeat the import" :
+		    "check the address and the certificates, and use etcds:// for TLS"));
 	if (c->status == NO_STATUS)
 		exit(gov_fail("%s did not answer with gRPC; give the address of etcd's client "
 		    "port, not that of an HTTP proxy", c->target->base));
+	has_answered = true;
 	lib.curl_multi_remove_handle(c->multi, c->easy);
 	c->is_running = false;
 }

@@ -94,11 +94,19 @@ program_set_unit(struct program *p, char *cgroups)
 	snprintf(p->unit, sizeof(p->unit), "%s", unit);
 }
 
+/* Restarting one of these services leaves its jobs running. */
+static bool
+is_scheduler(const char *unit)
+{
+	return strcmp(unit, "cron.service") == 0 || strcmp(unit, "crond.service") == 0 ||
+	    strcmp(unit, "atd.service") == 0;
+}
+
 /* systemd cannot restart a scope. */
 static enum program_kind
 kind_of(const struct program *p)
 {
-	if (!has_suffix(p->unit, ".service"))
+	if (!has_suffix(p->unit, ".service") || is_scheduler(p->unit))
 		return NO_SERVICE;
 	return p->is_user_unit ? USER_SERVICE : SYSTEM_SERVICE;
 }
