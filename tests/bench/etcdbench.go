@@ -5,6 +5,7 @@
 //	etcdbench shared|watched ...             the same, at random on 1,000 keys
 //	etcdbench get SECONDS linear|serial      ENDPOINT
 //	etcdbench wake SAMPLES                   FROM TO
+//	etcdbench after SAMPLES linear|serial    FROM TO
 //	etcdbench fleet SECONDS RATE WATCHERS    ENDPOINT...
 //	etcdbench agent FILE                     ENDPOINT
 //	etcdbench feed SECONDS RATE FD           ENDPOINT
@@ -56,6 +57,8 @@ func main() {
 		get(seconds(args[0]), args[1] == "serial", args[2])
 	case "wake":
 		wake(number(args[0]), args[1], args[2])
+	case "after":
+		after(number(args[0]), args[1] == "serial", args[2], args[3])
 	case "fleet":
 		fleet(seconds(args[0]), number(args[1]), number(args[2]), args[3:])
 	case "agent":
@@ -271,6 +274,37 @@ func wake(samples int, from, to string) {
 		took = append(took, t1.Sub(t0))
 	}
 	report(took)
+}
+
+// after: a get at another node directly after each put, and the percentage that missed the put.
+func after(samples int, serial bool, from, to string) {
+	var opts []clientv3.OpOption
+	if serial {
+		opts = append(opts, clientv3.WithSerializable())
+	}
+	writer, reader := connect(from), connect(to)
+	if _, err := reader.Get(background, key(0)); err != nil {
+		die(err)
+	}
+	var took []time.Duration
+	stale := 0
+	for n := 1; n <= samples; n++ {
+		want := value(0, n)
+		if _, err := writer.Put(background, key(0), want); err != nil {
+			die(err)
+		}
+		start := time.Now()
+		got, err := reader.Get(background, key(0), opts...)
+		took = append(took, time.Since(start))
+		if err != nil {
+			die(err)
+		}
+		if len(got.Kvs) == 0 || string(got.Kvs[0].Value) != want {
+			stale++
+		}
+	}
+	report(took)
+	fmt.Printf("stale %.3f\n", 100*float64(stale)/float64(samples))
 }
 
 // fleet: paced puts at the first endpoint, until each watcher has the value.

@@ -11,6 +11,8 @@
  *   govbench paced-read SECONDS DIR       open+read+close, once a millisecond
  *   govbench sync-read SECONDS DIR        a barrier before each reading
  *   govbench wake SAMPLES FROM TO         a put in FROM wakes inotify on TO
+ *   govbench after SAMPLES FROM TO        a read on TO directly after each put in FROM;
+ *                                         "stale" is the percentage that missed the put
  *   govbench fleet SECONDS RATE DIR...    paced puts in the first DIR, until a watcher on each
  *                                         has read them; a round for each line of input
  *   govbench follow SECONDS DIR...        only those watchers, on files that others replace by
@@ -708,6 +710,43 @@ bench_wake(uint64_t samples, const char *from, const char *to)
 	report("", c, 1, 1);
 }
 
+static void
+read_put(const char *dir, char ret[FILE_LEN])
+{
+	int fd;
+
+	path_set(dir, "put", 0);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0 || read(fd, ret, FILE_LEN) != FILE_LEN || close(fd) < 0)
+		die("%s: %s", path, strerror(errno));
+}
+
+/* Only the read is timed.  The first put is not counted, because TO may lack the file. */
+static void
+bench_after(uint64_t samples, const char *from, const char *to)
+{
+	struct client *c = share(sizeof(*c));
+	char got[FILE_LEN], want[FILE_LEN], revision[64];
+	uint64_t n_stale = 0;
+
+	if (put_prepare(0, from) != 0 || getxattr(to, "gov.sync", revision, sizeof(revision)) < 0)
+		die("%s: %s", path, strerror(errno));
+	for (uint64_t n = 1; n <= samples; n++) {
+		uint64_t start;
+
+		path_set(from, "put", 0);
+		if (put(0, 0, n) != 0)
+			die("%s: %s", path, strerror(errno));
+		start = now_ns();
+		read_put(to, got);
+		sample(c, start, now_ns());
+		read_put(from, want);
+		n_stale += memcmp(got, want, FILE_LEN) != 0;
+	}
+	report("", c, 1, 1);
+	printf("stale %.3f\n", 100.0 * (double)n_stale / (double)samples);
+}
+
 /* ---- fleet ---- */
 
 /* The last of all watchers to be ready, or to read a change, notes the time and writes a byte. */
@@ -999,6 +1038,9 @@ main(int argc, char **argv)
 		return 0;
 	} else if (strcmp(what, "wake") == 0 && load.n_dirs == 2) {
 		bench_wake((uint64_t)load.seconds, load.dirs[0], load.dirs[1]);
+		return 0;
+	} else if (strcmp(what, "after") == 0 && load.n_dirs == 2) {
+		bench_after((uint64_t)load.seconds, load.dirs[0], load.dirs[1]);
 		return 0;
 	} else {
 		die("%s: not like this", what);

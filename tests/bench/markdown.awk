@@ -23,6 +23,13 @@ function verdict(ratio) {
 	return is_equal(ratio) ? "equal" : (ratio > 1) == larger ? "better" : "worse"
 }
 
+# A percentage can be zero in a round, so it gets the arithmetic mean.
+function share(key,    i, sum) {
+	for (i = 1; i <= count[key]; i++)
+		sum += value[key, i]
+	return sprintf("%.2f%%", sum / count[key])
+}
+
 function expand(text,    word, is_ratio, x, y, result) {
 	is_ratio = split(text, word, " ") == 5
 	larger = word[3] == ">"
@@ -30,6 +37,8 @@ function expand(text,    word, is_ratio, x, y, result) {
 	y = is_ratio ? best(word[5], word[4]) : ""
 	if (x == "" || (is_ratio && !has_ratio(x, y)))
 		return "not measured"
+	if (x ~ /_stale /)
+		return share(x)
 	result = mean(x, y)
 	if (is_ratio)
 		return sprintf("%s (%.2f%s)", verdict(result), result, error_text())

@@ -45,6 +45,8 @@ is "$(markdown '{etcd put_rate,other_rate >}')" '3,000 ±0%' 'a peer gets the be
 rounds 300,100
 is "$(markdown '{govfs put_rate > etcd put_rate}')" 'unknown (3.00, one round)' \
     'one round decides nothing'
+printf 'after_stale govfs %s\n' '0 1' '0 2' '0.6 3' >> "$tmp/figures"
+is "$(markdown '{govfs after_stale}')" 0.20% 'a share counts the rounds in which it is zero'
 echo 'put_errors govfs 7 1' >> "$tmp/figures"
 like "$(markdown '{govfs put_rate}')" '*WARNING: put_errors govfs*' 'failed calls are reported'
 done_testing

@@ -7,6 +7,7 @@
  *   zkbench shared ...                     the same: puts, at random on 1,000 nodes
  *   zkbench get SECONDS linear|serial      ENDPOINT
  *   zkbench wake SAMPLES                   FROM TO
+ *   zkbench after SAMPLES linear|serial    FROM TO
  *   zkbench gap SECONDS                    ENDPOINT
  *   zkbench fill KEYS                      ENDPOINT...
  *   zkbench keep SECONDS KEYS              ENDPOINT...
@@ -305,6 +306,36 @@ wake(uint64_t samples, const char *from, const char *to)
 	report((double)(now_ns() - began) / 1e9);
 }
 
+/* A get at another server directly after each put, and the percentage that missed the put. */
+static void
+after(uint64_t samples, int syncs, const char *from, const char *to)
+{
+	zhandle_t *reader = connected(to);
+	struct client *c = load.clients;
+	uint64_t n_stale = 0, began = now_ns();
+
+	client_add(connected(from));
+	for (uint64_t n = 1; n <= samples; n++) {
+		char want[VALUE_LEN], got[VALUE_LEN] = "";
+		int len = sizeof(got), rc;
+		uint64_t start;
+
+		content_fill(want, sizeof(want), now_ns());
+		must(zoo_set(c->zh, c->path, want, sizeof(want), -1), "put");
+		start = now_ns();
+		if (syncs) {
+			must(zoo_async(reader, c->path, synced, NULL), "sync");
+			sem_wait(&told);
+		}
+		rc = zoo_get(reader, c->path, 0, got, &len, NULL);
+		sample(c, now_ns() - start);
+		must(rc == ZNONODE ? ZOK : rc, "get");
+		n_stale += memcmp(got, want, sizeof(want)) != 0;
+	}
+	report((double)(now_ns() - began) / 1e9);
+	printf("stale %.3f\n", 100.0 * (double)n_stale / (double)samples);
+}
+
 /* The longest time without a successful put. */
 static void
 gap(double seconds, const char *endpoints)
@@ -437,6 +468,8 @@ main(int argc, char **argv)
 		run(number, strcmp(argv[3], "linear") == 0 ? get_linear : get);
 	} else if (strcmp(what, "wake") == 0 && argc == 5) {
 		wake((uint64_t)number, argv[3], argv[4]);
+	} else if (strcmp(what, "after") == 0 && argc == 6) {
+		after((uint64_t)number, strcmp(argv[3], "linear") == 0, argv[4], argv[5]);
 	} else if (strcmp(what, "gap") == 0 && argc == 4) {
 		gap(number, argv[3]);
 	} else if (strcmp(what, "fill") == 0 && argc > 3) {
@@ -444,7 +477,7 @@ main(int argc, char **argv)
 	} else if (strcmp(what, "keep") == 0 && argc > 4) {
 		keep(number, n, argv + 4, (unsigned)argc - 4);
 	} else {
-		die("usage: zkbench leader|put|create|read|get|wake|gap|fill|keep ...");
+		die("usage: zkbench leader|put|create|read|get|wake|after|gap|fill|keep ...");
 	}
 	return 0;
 }
