@@ -44,7 +44,7 @@ static const struct {
     {SYS_inotify_add_watch, SYSCALL_WATCH}, {SYS_fanotify_mark, SYSCALL_WATCH},
     {SYS_mount, SYSCALL_MOUNT}, {SYS_open_tree, SYSCALL_MOUNT}, {SYS_move_mount, SYSCALL_MOUNT},
     {SYS_statx, SYSCALL_STAT}, {SYS_faccessat, SYSCALL_STAT}, {SYS_faccessat2, SYSCALL_STAT},
-    {SYS_renameat2, SYSCALL_RENAME},
+    {SYS_renameat2, SYSCALL_RENAME}, {SYS_read, SYSCALL_READ},
 };
 
 /* The text is the call's number, six arguments, the stack pointer and the program counter. */
