@@ -9,7 +9,9 @@ DIR=$tmp/c
 
 GOVFSD=/bin/true cluster up 3 2> /dev/null # creates the hosts, and starts none
 cluster start 1 &
-cluster start 2 && wait $! && cluster ready 60 || bail_out 'two of three hosts accept no writes'
+cluster start 2
+wait $!
+cluster ready 60 || bail_out 'two of three hosts accept no writes'
 file=$(host 1)/config/app.conf
 
 is "$(gov status --json --state "$(state 1)" | jq .feature_level)" "$(newest_level)" \

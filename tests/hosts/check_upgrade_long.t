@@ -12,7 +12,9 @@ check() { PATH=$release:$PATH GOV_STATE=$(state 1) "$GOV_SRC/examples/check-upgr
 GOVFSD=/bin/true cluster up 3 2> /dev/null
 ok 'a stopped host can be upgraded' check
 cluster start 1 &
-cluster start 2 && wait $! && cluster ready 60 || bail_out 'two of three hosts accept no writes'
+cluster start 2
+wait $!
+cluster ready 60 || bail_out 'two of three hosts accept no writes'
 like "$(check; echo "exit $?")" '*at feature level*stop govfs on all hosts*exit 1' \
     'a host below the floor is refused, with the remedy'
 cluster start 3
