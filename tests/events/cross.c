@@ -416,8 +416,11 @@ watch(void)
 		snprintf(path, sizeof path, "%s/d%d", stage->mnt, i);
 		wd[i] = inotify_add_watch(fd, path, IN_CREATE | IN_DELETE |
 		    IN_MOVED_FROM | IN_MOVED_TO);
-		if (wd[i] < 0)
+		if (wd[i] < 0) {
+			printf("# cannot watch %s: %s\n", path,
+			    strerror(errno));
 			_exit(1);
+		}
 	}
 	stage->user[READY] = 1;
 	for (;;) {
@@ -479,6 +482,21 @@ reap(pid_t pid, unsigned ms)
 	return false;
 }
 
+/* Has the watcher set its watches?  If not, it has ended on return. */
+static bool
+await_watches(pid_t watcher)
+{
+	for (unsigned i = 0; i < PATIENCE * 4000; i++) {
+		if (stage->user[READY] != 0)
+			return true;
+		if (waitpid(watcher, NULL, WNOHANG) == watcher)
+			return false;
+		usleep(1000);
+	}
+	reap(watcher, 0);
+	return false;
+}
+
 static void
 play(unsigned seconds, unsigned per_s, unsigned commit_ms, unsigned seed,
     bool kill_helper)
@@ -502,8 +520,11 @@ play(unsigned seconds, unsigned per_s, unsigned commit_ms, unsigned seed,
 	watcher = fork();
 	if (watcher == 0)
 		watch();
-	while (stage->user[READY] == 0)
-		usleep(1000);
+	if (!await_watches(watcher)) {
+		fail("the watcher sets its watches");
+		player_stop(stage);
+		return;
+	}
 	for (unsigned i = 0; i < N_USERS + N_READERS; i++) {
 		users[i] = fork();
 		if (users[i] == 0) {

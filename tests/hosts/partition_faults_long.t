@@ -72,7 +72,7 @@ ok 'the partition recovers' wait_for 9 runs_on team 1 2 3
 heartbeat() { stat -c %y "$(host 1)/.partitions/team/alive/h1"; }
 has_new_heartbeat() { local now; now=$(heartbeat) && [ "$now" != "$1" ]; }
 gov freeze -m test "$(host 1)" > /dev/null
-sleep 2 # a refresh from before the freeze shows within a second (T6)
+wait_for 4 has_new_heartbeat "$(heartbeat)" # this one may be from before the freeze (T6)
 ok 'heartbeats continue while the root is frozen' wait_for 4 has_new_heartbeat "$(heartbeat)"
 gov thaw "$(host 1)" > /dev/null
 

@@ -158,7 +158,8 @@ export -f fault state && export DIR
 reject_later stale.json 'removed=$EPOCHSECONDS
 for i in 1 2 3; do fault "$i" wall_jump_s 120; done
 until touch clock && [ "$(stat -c %Z clock)" -gt $((removed + 60)) ]; do sleep 0.05; done
-sleep 1 # a follower learns the new cluster time with a later heartbeat' stale.json
+# A follower learns the new cluster time with a later heartbeat.  .gov/at has no future times.
+until readlink "$DIR/1/gov/.gov/at/@$((removed + 90))" > /dev/null; do sleep 0.05; done' stale.json
 ok "a removal that is not recent stands" absent stale.json
 
 cd /
