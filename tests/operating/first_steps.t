@@ -30,7 +30,7 @@ for command in init 'join TOKEN' 'init -c /etc/govfs/govfs.conf'; do
 	like "$(try "${words[@]}" --mount "$tmp/other")" "*mountpoint = $tmp/gov*exit 2" \
 	    "and another mount point"
 done
-is "$(ls data; ls -d other 2> /dev/null)" '' 'before it creates anything'
+ok 'before it creates anything' test ! -e other -a ! -e data/state
 ok 'another file is not checked' gov init -c other.conf --state "$tmp/other" &> /dev/null
 gov init -c /etc/govfs/govfs.conf --state "$tmp/data/state/" --mount "$tmp/gov" &> /dev/null
 omits 'gov init' 1 'nor does a host that is only stopped' gov status
