@@ -25,7 +25,7 @@ deploy() {
 	done
 }
 
-# After saves without an effect, the undo refuses, and offers the revision before the mistake.
+# After plain saves, the undo of a directory refuses, and lists revisions.
 preview_undo() {
 	"$GOV" restore --dry-run "$(host 1)/config/$1" || grep -q 'choose a revision' "$tmp/out"
 }

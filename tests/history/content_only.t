@@ -108,7 +108,7 @@ for target in f .; do
 	gov apply - "$d" <<< $'--- a/f\n+++ b/f\n@@ -1 +1 @@\n-good\n+bad' > /dev/null
 	gov attr --mode 640 "$d/f"
 	gov attr --group 4100 "$d/f"
-	restore "$d/$target"
+	restore "$d/$target" || eval "quiet $(sed -n 's/^gov: to undo[^:]*: //p' "$tmp/said" | head -1)"
 	is "$(cat "$d/f") $(stat -c '%a %g' "$d/f")" 'good 640 4100' \
 	    "the default revision of '$target' is before the last change of content"
 done
@@ -131,20 +131,10 @@ is "$(last .kind)" rollback "undoing a timed change is a rollback"
 echo next | quiet gov rollout --rings all --wait 1s "$d/f" -
 is "$(last .kind)" rollout "a rollout is marked"
 
-# Puts count as one change unless they are half a second apart, which a busy machine can cause.
 for way in both socket_only; do
 	fresh "puts.$way"
-	gov put -m earlier "$d/kept" <<< 1
-	first=$(rev 1)
-	"$way" sh -c 'for f in a b sub/c; do echo 1 | gov put -p "$0/$f"; done' "$d"
-	gaps=$(gov watch --json --since "$first" --count 3 "$d" 2> /dev/null |
-	    jq -s '[.[1].time_ns - .[0].time_ns, .[2].time_ns - .[1].time_ns] | max < 4e8')
-	quiet gov restore "$d"
-	if [ "$gaps" = true ]; then
-		is "$(ls "$d")" kept "S3: $way: a script's puts are one change, unless messages differ"
-	else
-		skip 'the puts were too slow'
-	fi
+	"$way" sh -c 'for f in a b; do echo 1 | gov put "$0/$f"; done' "$d"
+	exits 1 "S3: $way: a put is no change set, so its directory needs --to" quiet gov restore "$d"
 done
 
 gov put "$d/mode" <<< one && gov put "$d/mode" <<< two && chmod 600 "$d/mode"

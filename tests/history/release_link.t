@@ -6,6 +6,7 @@
 . "$GOV_SRC/tests/requests/transports.sh"
 
 undo() { quiet "$way" gov restore "$@" "$d/current/"; }
+deploy() { mkdir -p new && echo "$2" > new/f && quiet gov apply new "$(realpath "$d/$1")"; }
 shows() { sync_host "$mount" && is "$(readlink "$d/current") $(cat "$d"/v[12]/f | xargs)" "$@"; }
 
 for way in both socket_only; do
@@ -31,21 +32,24 @@ for way in both socket_only; do
 	undo --content-only
 	shows 'v1 one two' "--content-only skips it"
 	ln -sfn v2 "$d/current"
-	gov put -m fix "$d/current/f" <<< hotfix
+	gov put "$d/current/f" <<< edited
+	exits 1 "a plain write to the target is not undone by a guess" undo
+	gov put "$d/current/f" <<< two
+	deploy current hotfix
 	undo
 	shows 'v2 one two' "a target that changed last is restored"
-	gov put -m deploy "$d/current/f" <<< bad
+	deploy current bad
 	ln -sfn v2 "$d/current" && ln -sfn v2 "$d/current"
 	undo
 	shows 'v2 one two' "also if the link was created again with the same target"
-	gov put -m deploy "$d/current/f" <<< bad
+	deploy current bad
 	for _ in 1 2 3; do rm "$d/current" && ln -s v2 "$d/current"; done
 	undo
 	shows 'v2 one two' "or removed first each time"
-	rm "$d/current" && gov put -m offline "$d/v2/f" <<< bad && ln -s v2 "$d/current"
+	rm "$d/current" && deploy v2 bad && ln -s v2 "$d/current"
 	undo
 	shows 'v2 one two' "or absent while its target changed"
-	gov put -m completed "$d/v2/f" <<< bad && ln -sfn v2/ "$d/current"
+	deploy v2 bad && ln -sfn v2/ "$d/current"
 	undo
 	shows 'v2/ one two' "or if it only gained a slash"
 	ln -sfn v1 "$d/current" && ln -sfn v2 "$d/current" && ln -sfn v2 "$d/current"

@@ -62,15 +62,15 @@ def rollback_of_access():
 
 @case
 def rollback_alternatives():
-    shell('mkdir config/job; echo good | tee config/job/a > config/job/b')
-    shell("setsid -w sh -c 'echo bad > config/job/a; sleep 4; echo bad > config/job/b'")
+    good = shell('mkdir config/job; echo good | tee config/job/a > config/job/b; gov sync .')
+    shell('echo bad > config/job/a; echo bad > config/job/b')
     go('files/config/job')
     press('Roll back')
     press('Preview')
-    check('a rollback that may be partial says so', says('may be partial', where='dialog'))
-    press('Undo the earlier steps too', '//dialog')
+    check("a directory's rollback does not guess", says('choose a revision', where='dialog'))
+    press(f'Undo the changes after revision {good}', '//dialog')
     assert says('job/a', where='dialog')
-    check('and offers the larger one', (submit('Roll back'), read('job/a'), read('job/b')),
+    check('and offers the last revisions', (submit('Roll back'), read('job/a'), read('job/b')),
           ('', b'good\n', b'good\n'))
     for _ in range(2):
         shell('echo bad > config/new; setsid -w mv config/new config/job/a')

@@ -19,8 +19,8 @@ reject
 gov restore "$d/a.json" > /dev/null
 is "$(cat "$d/a.json")" '[1]' "gov restore undoes the last accepted change"
 sed -i.bak 's/]//' "$d/a.json" 2> /dev/null
-gov restore "$d" > /dev/null
-is "$(cat "$d/a.json")" '[1]' "restoring the directory does not delete the file"
+exits 1 "the directory needs --to after a rejected save" gov restore "$d" &> /dev/null
+is "$(cat "$d/a.json")" '[1]' "so its restore does not delete the file"
 
 change=$(put '[3]' --confirm 1h)
 reject

@@ -28,12 +28,23 @@ restore_ask_change(const struct gov_place *place, uint64_t rev)
 	return change;
 }
 
+void
+restore_note_change(const char *operand, const char *words, const json_t *change)
+{
+	const char *program = gov_str(change, "program"), *message = gov_str(change, "message");
+	char when[40], user[128];
+
+	change_time(change, "%F %T", when, sizeof(when));
+	change_user(change, user, sizeof(user));
+	gov_note("%s%srevision %lld (%s, %s on %s%s%s)%s%s", operand, words, gov_int(change, "rev"),
+	    when, user, gov_str(change, "host"), *program != '\0' ? ", " : "", program,
+	    *message != '\0' ? ": " : "", message);
+}
+
 static void
 report_undone(const struct restored *r, json_t *report)
 {
 	json_t *change = restore_ask_change(r->place, r->undone != 0 ? r->undone : r->first - 1);
-	const char *program = gov_str(change, "program"), *message = gov_str(change, "message");
-	char when[40], user[128];
 	json_t *undone;
 
 	/* The caller may be allowed to restore a file, but not to read its directory's log. */
@@ -44,14 +55,10 @@ report_undone(const struct restored *r, json_t *report)
 		json_decref(change);
 		return;
 	}
-	change_time(change, "%F %T", when, sizeof(when));
-	change_user(change, user, sizeof(user));
-	gov_note("%s: undid the %s revision %lld (%s, %s on %s%s%s)%s%s", r->operand,
-	    r->undone != 0 ? "change in" : "changes up to", gov_int(change, "rev"), when, user,
-	    gov_str(change, "host"), *program != '\0' ? ", " : "", program,
-	    *message != '\0' ? ": " : "", message);
+	restore_note_change(r->operand,
+	    r->undone != 0 ? ": undid the change in " : ": undid the changes up to ", change);
 	undone = changes_head_json(change);
-	json_set_text(undone, "program", program);
+	json_set_text(undone, "program", gov_str(change, "program"));
 	json_object_set_new(report, "undone", undone);
 	json_decref(change);
 }

@@ -3,28 +3,15 @@
  *
  * During a rollout, FILE is a symlink into the work directory .FILE.rollout, which is removed
  * at the end (govrules/rollout.h).  History records each of those steps.  Undoing only the last
- * step would bring back a dangling symlink, or the work directory instead of the old content.
+ * step would bring back a dangling symlink.
  */
 #include "config.h"
 
-#include <inttypes.h>
 #include <limits.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "actions/difference.h"
 #include "actions/restore.h"
 #include "base/rollout_link.h"
-
-#define WORK_SUFFIX ".rollout"
-
-static const char *
-last_component(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-
-	return slash != NULL ? slash + 1 : path;
-}
 
 static bool
 is_rollout_link(const struct gov_place *place, const struct difference *d)
@@ -65,60 +52,4 @@ restore_skip_rollout(const struct gov_place *place, const char *rel, uint64_t *r
 		*rev = created - 1; /* each ring has its own symlink */
 	}
 	return EXIT_OK;
-}
-
-/* If the difference brings back DIR/.NAME.rollout, returns DIR/NAME; the caller frees it. */
-static char *
-rolled_out_file(const struct difference *d)
-{
-	const char *name = last_component(d->path), *suffix = strrchr(name, '.');
-	char *file;
-
-	if (d->was != NULL || !S_ISDIR(gov_int(d->is, "mode")) || *name != '.' ||
-	    suffix <= name + 1 || strcmp(suffix, WORK_SUFFIX) != 0)
-		return NULL;
-	if (asprintf(&file, "%.*s%.*s", (int)(name - d->path), d->path, (int)(suffix - name - 1),
-	    name + 1) == -1)
-		exit(gov_fail("out of memory"));
-	return file;
-}
-
-static bool
-is_within(const char *path, const char *dir)
-{
-	size_t len = strlen(dir);
-
-	return strncmp(path, dir, len) == 0 && (path[len] == '\0' || path[len] == '/');
-}
-
-/* The directories above the file differ too, in their modification times. */
-static bool
-has_other_changes(const struct differences *d, const char *file, const char *work_dir)
-{
-	for (size_t i = 0; i < d->n; i++) {
-		if (!is_within(file, d->at[i].path) && !is_within(d->at[i].path, work_dir))
-			return true;
-	}
-	return false;
-}
-
-int
-restore_find_rollout(const struct differences *d, const char *rel, char **ret_file)
-{
-	char *file = NULL;
-	int code = EXIT_OK;
-
-	*ret_file = NULL;
-	for (size_t i = 0; i < d->n && file == NULL; i++) {
-		file = rolled_out_file(&d->at[i]);
-		if (file != NULL && has_other_changes(d, file, d->at[i].path))
-			code = gov_fail("%s: nothing was changed: the last change overlaps with "
-			    "the rollout of %s; restore that file, or pass --to REVISION",
-			    rel, last_component(file));
-	}
-	if (code == EXIT_OK)
-		*ret_file = file;
-	else
-		free(file);
-	return code;
 }

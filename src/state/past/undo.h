@@ -1,9 +1,10 @@
 /*
  * undo.h: chooses the revision for a restore that names none.
  *
- * Plain file writes do not declare where a change begins, so the answer can be unsure.  It then
- * names two revisions.  The rules are part of the interface: gov-restore(1) lists them, and
- * scripts rely on them.  Nothing here is replicated state.
+ * Plain file writes do not declare where a change begins.  For a file or a deleted path, rules
+ * find it, and an unsure answer names two revisions.  They are part of the interface:
+ * gov-restore(1) lists them, and scripts rely on them.  In a directory, only a declared change is
+ * undone.  Nothing here is replicated state.
  *
  * These functions can read all of a path's history, and call record_release().
  */
@@ -13,7 +14,6 @@
 #include <stdatomic.h>
 
 #include "base/ancestry.h"
-#include "base/limits.h"
 #include "store/store.h"
 
 struct undo_request {
@@ -31,11 +31,12 @@ struct undo_request {
 enum undo_verdict {
 	UNDO_PROCEEDS,
 	/* The others are refusals, and say what a restore of `before' would do. */
-	UNDO_OVERLAPS,		/* include another writer's change */
-	UNDO_CHANGES_NOTHING,	/* except times, and editors' swap and lock files */
+	UNDO_CHANGES_NOTHING,	/* except times */
 	UNDO_CHANGES_ONLY_TAGS, /* with of_content: user.* attributes other than user.type */
-	UNDO_EMPTIES,		/* return to the moment between a removal and the refill */
+	UNDO_GUESSES,		/* undo a directory's last commit, which is no declared change */
 };
+
+enum { UNDO_LISTED_MAX = 5 };
 
 struct undo {
 	enum undo_verdict verdict;
@@ -43,10 +44,8 @@ struct undo {
 	uint64_t before;  /* the newest revision before that change that has the path; 0: none */
 	uint64_t nearer;  /* the newest older revision that the user may mean instead; 0: none */
 	uint64_t wider;	  /* the oldest one, which may be the same */
-	uint64_t overlap; /* with UNDO_OVERLAPS: the other writer's commit */
-	/* Every revision between two saves has the editor's swap file.  If the undo of a directory
-	 * would bring that back, this is the saved file, to restore in its place; otherwise "". */
-	char saved_file[LIMIT_PATH];
+	/* With UNDO_GUESSES: the revisions before the last commits, newest first; 0: no more. */
+	uint64_t listed[UNDO_LISTED_MAX];
 };
 
 void undo_find(struct store_txn *, const struct undo_request *, struct undo *ret);
