@@ -12,7 +12,7 @@ for name in $(stored_names); do
 	top=$(host 1)
 	gov restore "$top/undo/replaced" > "$tmp/output" 2>&1
 	is "$(< "$top/undo/replaced")" good "$name: an unlink and a create are one change"
-	gov restore "$top/undo/job" > "$tmp/output" 2>&1
+	gov restore "$top/undo/job/f" > "$tmp/output" 2>&1
 	is "$(< "$top/undo/job/f")" good "$name: a job is undone"
 
 	rm "$top/expiring/link"
