@@ -94,7 +94,8 @@ certify ca
 certify server -CA "$tmp/ca.crt" -CAkey "$tmp/ca.key" -addext "subjectAltName=IP:${ENDPOINTS%:*}"
 certify client -CA "$tmp/ca.crt" -CAkey "$tmp/ca.key"
 restart_with "tls_certificate = $tmp/server.crt" "tls_key = $tmp/server.key" \
-    "tls_ca = $tmp/ca.crt" 'etcd_members = https://127.0.0.2:1, https://127.0.0.2:2'
+    "tls_ca = $tmp/ca.crt" 'etcd_auth = certificate' \
+    'etcd_members = https://127.0.0.2:1, https://127.0.0.2:2'
 export ETCDCTL_ENDPOINTS=https://$ENDPOINTS ETCDCTL_CACERT=$tmp/ca.crt
 export ETCDCTL_CERT=$tmp/client.crt ETCDCTL_KEY=$tmp/client.key
 ok "a client with a certificate writes" put /certified v
