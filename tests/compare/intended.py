@@ -8,7 +8,9 @@ import itertools
 import re
 
 WRITES = 'write', 'pwrite', 'ftruncate'
-ADDS_READERS = 'chmod', 'chown', 'setfacl', 'cat', 'stat', 'sync'
+CHANGES_ACCESS = 'chmod', 'chown', 'setfacl'
+ADDS_READERS = *CHANGES_ACCESS, 'cat', 'stat', 'sync'
+NAMES = 'link', 'rename', 'relink', 'backup'
 REFUSALS = 'EINVAL', 'EDQUOT', 'EACCES', 'EPERM'
 
 Handle = collections.namedtuple('Handle', 'opener opened_at name flags')
@@ -61,24 +63,120 @@ def writes_after(steps, at, handle):
             step.handle.opener == handle.opener]
 
 
-def refused_save(rule, steps):
-    """F1: a write continues a refused overwrite, instead of going into the old content"""
-    def may_be_refused(step):
-        # Nobody is told of a commit that a timer, a lock, an exit or another's append has started.
-        is_silent = step.call in ('tick', 'flock', 'lockf', 'exit', 'save', 'close')
-        has_rule = rule in ('json', 'quota')
-        return step.new.result in REFUSALS or (has_rule and (is_silent or '+' in step.actor))
+def may_be_refused(rule: str, step: Step) -> bool:
+    """Nobody is told of a commit that a timer, a lock, an exit or another's append has started."""
+    is_silent = step.call in ('tick', 'flock', 'lockf', 'exit', 'save', 'close')
+    has_rule = rule in ('json', 'quota')
+    return step.new.result in REFUSALS or (has_rule and (is_silent or step.actor[1:] in ('+', '~')))
 
-    def continues(write, refusal):
-        before = [re.findall(write.handle.name + "='.*?'", steps[at].new.there)
-                  for at in (refusal.at, write.at - 1)]
-        appends = write.call != 'ftruncate' and 'a' in write.handle.flags
-        return not appends and before[0] == before[1]
+
+def refusals(rule: str, steps: list[Step]) -> list[tuple[Step, Step]]:
+    """Each truncation, with each later step at which its commit may have been refused."""
+    return [(cut, step) for cut in truncations(steps) for step in steps[cut.at + 1:]
+            if may_be_refused(rule, step)]
+
+
+def changes_nothing(steps: list[Step]) -> bool:
+    return len(steps) > 1 and steps[-1].new.there == steps[-2].new.there
+
+
+def appends(step: Step) -> bool:
+    is_write = step.call in ('write', 'pwrite', 'save') and step.new.result == 'ok'
+    return is_write and 'a' in step.handle.flags
+
+
+def waiting_access(steps: list[Step]) -> list[Step]:
+    """The changes of access by a truncating process or its descendants."""
+    return [step for cut in truncations(steps) for step in steps[cut.at + 1:]
+            if step.call in CHANGES_ACCESS and step.new.result == 'ok' and
+            step.actor[0] in cut.actor[0].replace('a', 'ab')]
+
+
+def refused_save_is_continued(rule: str, steps: list[Step]) -> bool:
+    """F1: a write continues a refused overwrite, instead of going into the old content"""
+    last = steps[-1]
+    keeps_access = bool(waiting_access(steps))
+    if not (keeps_access or differs_only_in_content(rule, last)):
+        return False
+    return any(writes_after(steps, refusal.at, cut.handle) for cut, refusal in refusals(rule, steps))
+
+
+def refused_save_stays(rule: str, steps: list[Step]) -> bool:
+    """F11: a refused overwrite stays its writer's content, and its commits fail until a write"""
+    last = steps[-1]
+    closes_twice = last.call == 'open'  # its dup2() and close() of the slot's descriptors
+    pairs = [(cut, step) for cut, step in refusals(rule, steps if closes_twice else steps[:-1])
+             if last.actor[0] in cut.actor[0].replace('a', 'ab')]
+    if not pairs or not changes_nothing(steps):
+        return False
+    if last.call in ('read', 'cat', 'stat'):
+        return last.old[1:] == last.new[1:]
+    if last.call == 'close' and last.new.result == 'ok':  # the last close still fails
+        return any(step.call in ('dup', 'fork') for step in steps) and last.old[1:] == last.new[1:]
+    return last.new.result in REFUSALS or (last.new.result == 'ESTALE' and last.call in WRITES)
+
+
+def old_content_gets_no_readers(rule: str, steps: list[Step]) -> bool:
+    """S1: after a failed save, each call on that host that adds readers fails with EBUSY"""
+    last = steps[-1]
+    if last.call not in CHANGES_ACCESS + NAMES or not last.new.result.startswith('EBUSY'):
+        return False
+    has_failed = any(step.new.result.startswith((*REFUSALS, 'ESTALE')) for step in steps[:-1])
+    was_killed = any(step.call == 'kill' for step in steps)
+    has_yielded = any(appends(step) and step.actor[0] == 'r'
+                      for cut in truncations(steps) for step in steps[cut.at:])
+    return changes_nothing(steps) and \
+        (has_failed or was_killed or has_yielded or bool(refusals(rule, steps[:-1])))
+
+
+def saved_meanwhile(rule: str, steps: list[Step]) -> bool:
+    """S1: a version that another program saved during the failed save can get new readers"""
+    last = steps[-1]
+    if last.call not in CHANGES_ACCESS + NAMES or last.new.result != 'ok':
+        return False
+    return last.old.result in (*REFUSALS, 'ESTALE', 'ECANCELED') and any(
+        step.call == 'save' and step.new.result == 'ok' and 't' in step.handle.flags
+        for cut in truncations(steps) for step in steps[cut.at + 1:])
+
+
+def truncation_does_not_yield(rule: str, steps: list[Step]) -> bool:
+    """S1: a truncation with wider access fails after another host's append"""
+    if not waiting_access(steps):
+        return False
+    last = steps[-1]
+    keeps_content = re.findall("'.*?'", last.new.there) == re.findall("'.*?'", steps[-2].new.there)
+    is_refused = last.new.result in ('ESTALE', 'EACCES') or last.call in ('end', 'exit', 'tick') \
+        or last.old.result == last.new.result
+    return keeps_content and is_refused and any(
+        appends(step) and step.actor[0] == 'r'
+        for cut in truncations(steps) for step in steps[cut.at:])
+
+
+def opener_was_killed(rule: str, steps: list[Step]) -> bool:
+    """F1: the child of a killed opener gets ECANCELED, instead of writing into the old content"""
+    return steps[-1].actor[0] == 'b' and steps[-1].new.result == 'ECANCELED' and \
+        changes_nothing(steps) and any((step.actor, step.call) == ('a', 'kill')
+                                       for cut in truncations(steps) for step in steps[cut.at:])
+
+
+def childs_append(rule: str, steps: list[Step]) -> bool:
+    """F3: a script's writes are committed before its child's append"""
+    def is_by_child(step: Step, cut: Step) -> bool:
+        parent = cut.handle.opener
+        return step.handle.opener in (parent + '+', 'b' * (parent == 'a'), 'b+' * (parent == 'a'))
 
     return differs_only_in_content(rule, steps[-1]) and any(
-        continues(write, refusal)
-        for cut in truncations(steps) for refusal in steps[cut.at + 1:] if may_be_refused(refusal)
-        for write in writes_after(steps, refusal.at, cut.handle))
+        appends(step) and is_by_child(step, cut) and step.handle.name == cut.handle.name
+        for cut in truncations(steps) for step in steps[cut.at + 1:])
+
+
+def descendant_finds_access(rule: str, steps: list[Step]) -> bool:
+    """F2: a descendant sees the writer's waiting owner or ACL, and its use commits the save"""
+    last = steps[-1]
+    is_descendant = '+' in last.actor or last.actor[0] == 'b'
+    return is_descendant and last.call in (*ADDS_READERS, 'open', 'save', 'truncate') and any(
+        step.call != 'chmod' and step.at < last.at and step.actor[0] in last.actor[0] + 'a'
+        for step in waiting_access(steps))
 
 
 def new_owner_is_refused(rule, steps):
@@ -114,9 +212,11 @@ def validators_race(rule, steps):
     return all(a == b or any(lies_within(tick, a, b) for tick in ticks) for a, b in zip(old, new))
 
 
-CHANGES = []
+CHANGES = [old_content_gets_no_readers, saved_meanwhile, opener_was_killed, refused_save_stays,
+           refused_save_is_continued, childs_append, truncation_does_not_yield,
+           descendant_finds_access]
 CRASHES_OF_RELEASE = []
-CHANGED_BY_RELOAD = [refused_save]
+CHANGED_BY_RELOAD = []
 RACES = [new_owner_is_refused, validators_race]
 
 
