@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # F2: root changes the owner or group of a file that a user has created, and is still writing.  The
-# first commit has only the writer's permissions, so it must not carry such a change.
+# change is part of the first commit.  tests/save/continued.py covers feature level 17.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need getfattr python3 setfattr
@@ -52,27 +52,25 @@ save() {
 }
 gives() { is "$(save "${@:3}" | xargs)" "$1" "$2"; } # WANT DESCRIPTION ARGUMENT...
 
-gives 'ok 1/4702:4701 ok 12/4702:4701' "root's new owner commits the part so far" a 4701 0 4702 -1
-gives 'ok 1/4701:4709 ok 12/4701:4709' 'so does a group that the writer lacks' b 4701 0 -1 4709
-gives 'ok /4702:4709 ok 2/4702:4709' 'also before the first write' c 4701 0 4702 4709 '' 2
-gives 'ok 1/4702:4701 ok 12/4702:4701' 'and below a validator' a.json 4701 0 4702 -1
-gives 'ok missing EINVAL missing' 'a writer whose part is rejected is told' \
-    b.json 4701 0 4702 -1 '[' '2]'
-is "$(umask 077 && save c.json 4701 0 4702 -1 | xargs)" 'ok 1/4702:4701 EACCES 1/4702:4701' \
-    'so is one that may no longer read the validated file'
-
-text='is still part of the first commit'
+text='is part of the first commit'
+gives 'ok missing ok 12/4702:4701' "F2: root's new owner $text" a 4701 0 4702 -1
+gives 'ok missing ok 12/4701:4709' 'so is a group that the writer lacks' b 4701 0 -1 4709
+gives 'ok missing ok 2/4702:4709' 'also before the first write' c 4701 0 4702 4709 '' 2
+gives 'ok missing ok [2]/4702:4701' 'and below a validator' b.json 4701 0 4702 -1 '[' '2]'
+gives 'ok missing EINVAL missing' 'which still checks the content' a.json 4701 0 4702 -1 '[' 2
+is "$(umask 077 && save c.json 4701 0 4702 -1 | xargs)" 'ok missing ok 12/4702:4701' \
+    'the writer need not be able to read the validated file'
 gives 'ok missing ok 12/4701:4701' "a chown that changes nothing $text" d 4701 0 4701 4701
 gives 'ok missing ok 12/4701:4708' "root's change to a group of the writer $text" e 4701 0 -1 4708
 gives 'ok missing ok 12/4701:4708' "the writer's own change of group $text" f 4701 4701 -1 4708
 gives 'ok missing ok 12/4702:4709' "a chown of root's own new file $text" g 0 0 4702 4709
-gives 'ok missing EPERM missing' 'a new group alone commits no validated file' l.json 4701 0 -1 4709
+gives 'ok missing ok 12/4701:4709' "a validated file's new group $text" l.json 4701 0 -1 4709
 chmod g+s "$(host 1)/config/d"
 TOP=1 gives 'ok missing ok [2]/4701:4709' "the new group of a setgid directory $text" \
     h.json 4701 0 -1 4709 '[' '2]'
-gives 'ok 1/4701:4710 ok 12/4701:4710' 'but no other group' i 4701 0 -1 4710
+gives 'ok missing ok 12/4701:4710' 'so is another group' i 4701 0 -1 4710
 LAST=1 gives 'ok missing ok [2]/4701:4711' "chgrp -R of a validated setgid directory $text" \
     j.json 4701 0 -1 4711 '[' '2]'
-gives 'ok missing EPERM missing' 'the writer is told if that directory keeps its group' \
+gives 'ok missing ok [2]/4701:4712' 'also if that directory keeps its group' \
     k.json 4701 0 -1 4712 '[' '2]'
 done_testing
