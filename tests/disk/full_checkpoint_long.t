@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # gov health names a full disk, also if a host has no room to receive or to install a checkpoint,
 # and on an observer.
-# shellcheck disable=SC2154,SC2317
+# shellcheck disable=SC2053,SC2154,SC2317
 if [ -z "${HAS_OWN_MOUNTS:-}" ] && unshare --mount true 2> /dev/null; then
 	HAS_OWN_MOUNTS=1 exec unshare --mount "$0"
 fi
