@@ -49,7 +49,7 @@ static struct {
 	dev_t device;
 	struct watcher *list;
 	_Atomic size_t n;
-	_Atomic bool is_incomplete; /* a search has left out processes; lasts until it is dismissed */
+	_Atomic bool is_incomplete; /* a search has left out processes; until it is dismissed */
 	_Atomic bool is_finished; /* the thread has ended, and the file is to be deleted */
 	unsigned ticks_to_log;	  /* 0: nothing is to be logged */
 } lost;
