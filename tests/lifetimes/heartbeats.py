@@ -151,10 +151,6 @@ class Service:
                 last = status
             except OSError as e:
                 self.shared.error = e.errno
-                if e.errno == errno.ETIMEDOUT and fd >= 0:  # O5
-                    with contextlib.suppress(OSError):
-                        os.close(fd)
-                    fd, last = -1, 0
             self.shared.n_beats += 1
 
     def kill(self) -> None:
