@@ -895,6 +895,9 @@ limits() {
 	mkdir limits && cd limits || return
 	nok "F8: a program sees EFBIG" bash -c \
 	    'head -c 1048577 /dev/zero > big' 2>/dev/null
+	like "$(dd of=far bs=1 seek=$((1 << 62)) conv=notrunc 2>&1 <<< x)" '*File too large*' \
+	    "F8: also at an offset beyond the cluster's capacity"
+	rm -f far
 	ok "F8: of two appends that don't fit the second sees EFBIG" \
 	    python3 - <<'PY'
 import errno, os, subprocess
