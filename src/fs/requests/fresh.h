@@ -19,7 +19,7 @@ struct parked;
 struct requests;
 
 /* A wait passes these in order, and can end in FRESH_DONE after any of them. */
-enum fresh_stage { FRESH_DONE, FRESH_INPUT, FRESH_ENTRY, FRESH_REPLAY };
+enum fresh_stage { FRESH_DONE, FRESH_INPUT, FRESH_ENTRY, FRESH_REPLAY, FRESH_SIZE };
 
 /* Of one request; all zeros if it does not wait. */
 struct fresh_wait {
