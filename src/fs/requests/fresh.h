@@ -27,6 +27,7 @@ struct fresh_wait {
 	uint64_t target; /* by stage: a value of n_idles, an entry's index, or a revision */
 	uint64_t end_ns; /* clock_now_ns() at which it gives up */
 	bool is_late;	 /* it goes on without a change that it would have waited for */
+	bool is_inspected; /* its caller's system call has been looked up */
 };
 
 /* Of the mount, which closes both handles. */
