@@ -60,6 +60,7 @@ whole_make(const struct gov_args *args, const char *mount, const char *path, boo
 
 	if (!gov_find(args, mount, &place))
 		return EXIT_FAILED;
+	*ret_caught_up = true; /* the parent has only its child's exit status to go by */
 	if (gov_attend(&place, &code))
 		return code;
 	gov_job_begin(&place, "backup");
