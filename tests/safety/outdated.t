@@ -42,6 +42,8 @@ is "$(after 'a open 0 f wt; a+ chmod f 644; r save f wa 1 -; a close 0')" 'ESTAL
     'S1: a truncation with a wider mode does not yield to an append'
 is "$(after 'a open 0 f wt; r save f wa 1 -; a+ setfacl f 4')" 'EBUSY 640' \
     'S1: nor does one that a setfacl commits'
+is "$(after "a chown f 1 1; $synced; a+ chown f 0 0")" 'ok 640' \
+    "a chown to root:root succeeds while its parent's refused save is open"
 is "$(after "$rejected; r chmod f 644")" 'ok 644' 'the limit: another host does not know the failure'
 
 # Each user gets as much of the cause as that user may see.
