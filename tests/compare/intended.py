@@ -98,7 +98,8 @@ def refused_save_is_continued(rule: str, steps: list[Step]) -> bool:
     keeps_access = bool(waiting_access(steps))
     if not (keeps_access or differs_only_in_content(rule, last)):
         return False
-    return any(writes_after(steps, refusal.at, cut.handle) for cut, refusal in refusals(rule, steps))
+    return any(writes_after(steps, refusal.at, cut.handle)
+               for cut, refusal in refusals(rule, steps))
 
 
 def refused_save_stays(rule: str, steps: list[Step]) -> bool:
@@ -140,16 +141,32 @@ def saved_meanwhile(rule: str, steps: list[Step]) -> bool:
 
 
 def truncation_does_not_yield(rule: str, steps: list[Step]) -> bool:
-    """S1: a truncation with wider access fails after another host's append"""
-    if not waiting_access(steps):
-        return False
+    """S1: a truncation with wider access fails after another program's append"""
     last = steps[-1]
-    keeps_content = re.findall("'.*?'", last.new.there) == re.findall("'.*?'", steps[-2].new.there)
-    is_refused = last.new.result in ('ESTALE', 'EACCES') or last.call in ('end', 'exit', 'tick') \
-        or last.old.result == last.new.result
-    return keeps_content and is_refused and any(
-        appends(step) and step.actor[0] == 'r'
+    keeps_content = re.findall("'.*?'", last.new.there) == re.findall("'.*?'", last.old.there)
+    is_refused = last.call == 'end' or last.new.result in ('ESTALE', 'EACCES', last.old.result)
+    return keeps_content and is_refused and bool(waiting_access(steps)) and any(
+        appends(step) and step.actor[0] != cut.actor[0]
         for cut in truncations(steps) for step in steps[cut.at:])
+
+
+def access_waits_for_refused_save(rule: str, steps: list[Step]) -> bool:
+    """S1: after a refusal, the writer's wider mode still waits for the new content"""
+    last = steps[-1]
+    if last.call != 'chmod' or last not in waiting_access(steps) or not refusals(rule, steps[:-1]):
+        return False
+    before, after = (re.findall(r"' (\d+) ", step.new.there) for step in steps[-2:])
+    return all(int(new, 8) & ~int(old, 8) & 0o444 == 0 for old, new in zip(before, after))
+
+
+def permission_at_open(rule: str, steps: list[Step]) -> bool:
+    """F10: a user's save is committed although another process has since changed the access"""
+    last = steps[-1]
+    is_admitted = last.old.result in ('EACCES', 'EPERM', last.new.result) or last.call == 'end'
+    return is_admitted and last.old.there != last.new.there and any(
+        change.call in CHANGES_ACCESS and change.new.result == 'ok' and change.user == '0'
+        for write in steps if write.user not in ('0', None) and write.call == 'open' and
+        write.new.result == 'ok' and 'r' not in write.handle.flags for change in steps[write.at:])
 
 
 def opener_was_killed(rule: str, steps: list[Step]) -> bool:
@@ -214,7 +231,7 @@ def validators_race(rule, steps):
 
 CHANGES = [old_content_gets_no_readers, saved_meanwhile, opener_was_killed, refused_save_stays,
            refused_save_is_continued, childs_append, truncation_does_not_yield,
-           descendant_finds_access]
+           access_waits_for_refused_save, descendant_finds_access, permission_at_open]
 CRASHES_OF_RELEASE = []
 CHANGED_BY_RELOAD = []
 RACES = [new_owner_is_refused, validators_race]

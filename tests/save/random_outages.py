@@ -82,7 +82,7 @@ class Program:
                 return f'open 1 f {rng.choice(["wct", "wc", "uct"])}'
             flags = rng.choice(['wct', 'wt', 'ut', 'w', 'u', 'wa', ''])
             return f'open 1 f {flags}' if flags else 'unlink f'
-        if self.state == State.REFUSED:  # any other write is known fault 93
+        if self.state == State.REFUSED:  # continued.py covers the other writes
             return rng.choice(['close 1', 'fsync 1'] + ['ftruncate 1 0'] * ('a' not in self.flags))
         if self.failed:
             return rng.choice(['close 1', 'fsync 1', 'kill'])
