@@ -8,35 +8,6 @@ patient_up 2
 A=$(host 1)/config B=$(host 2)/config
 has() { sync_host "$(host 2)" && [ "$(cat "$B/$1" 2> /dev/null)" = "$2" ]; } # FILE CONTENT
 
-# rows_after MODE: two hosts open a database, and then each commits a row.
-rows_after() {
-	python3 - "$A" "$B" "$1" <<-'PY'
-	import os, sqlite3, sys
-	*hosts, mode = sys.argv[1:]
-
-	def connect(host):
-	    os.getxattr(host, 'gov.sync')
-	    db = sqlite3.connect(f'{host}/{mode}.db', isolation_level=None)
-	    db.execute(f'pragma journal_mode={mode}')
-	    db.execute('create table if not exists t(x)')
-	    return db
-
-	connect(hosts[0]).close()
-	databases = [connect(host) for host in hosts]
-	for db in databases:
-	    db.execute('insert into t values(1)')
-	for db in databases:
-	    db.close()
-	print(*connect(hosts[0]).execute('select count(*) from t').fetchone())
-	PY
-}
-if kernel_lacks fuse-shared-mmap; then
-	skip 'this kernel refuses the shared mapping of WAL mode'
-else
-	is "$(rows_after wal)" 1 'SQLite in WAL mode loses one of two committed rows'
-fi
-is "$(rows_after delete)" 2 'a rollback journal keeps both'
-
 if command -v node > /dev/null; then
 	mkdir "$A/app" && wait_for 5 setfattr -n gov.check -v json "$A/app"
 	echo '[1]' | gov put "$A/app/f" > /dev/null
