@@ -30,7 +30,7 @@ first_number(struct store_txn *txn)
 }
 
 /* Under number 0 is the newest one's. */
-/* An operator's command has no session.  Its message follows the event, as in gov log. */
+/* An operator's message follows the event, as in gov log. */
 static struct slice
 with_message(struct store_txn *txn, const struct stamp *stamp, const char *what,
     char text[HISTORY_WHAT])
@@ -39,8 +39,9 @@ with_message(struct store_txn *txn, const struct stamp *stamp, const char *what,
 	size_t len = event.len + mark.len;
 	struct tree_meta meta;
 
-	if (stamp->session != 0 || stamp->author.message.len == 0 || len >= HISTORY_WHAT - 1 ||
-	    !tree_meta_get(txn, &meta) || meta.level < LEVEL_HOST_MESSAGE)
+	if (stamp->author.message.len == 0 || len >= HISTORY_WHAT - 1 || !tree_meta_get(txn, &meta))
+		return event;
+	if (meta.level < (stamp->session != 0 ? LEVEL_SESSION_MESSAGE : LEVEL_HOST_MESSAGE))
 		return event;
 	(void)slice_copy(text, event);
 	(void)slice_copy(text + event.len, mark);

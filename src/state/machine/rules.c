@@ -147,5 +147,6 @@ rules_tell_glass(struct machine_step *s)
 	    now.at_ns < last.at_ns + GLASS_AGAIN_NS)
 		return;
 	tree_glass_put(s->txn, &now);
-	history_add(s->txn, s->now_ns, st, "", now.text);
+	/* The text has the message already. */
+	history_add(s->txn, s->now_ns, &(const struct stamp){.host = st->host}, "", now.text);
 }

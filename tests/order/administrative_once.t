@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Known fault 134: a follower repeats a freeze whose commit is slow, and the repeat undoes a thaw.
+# O5: a follower repeats a freeze whose commit is slow.  The repeat must not undo a later thaw.
 # shellcheck source=tests/lib.sh
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
@@ -25,13 +25,15 @@ before=$(count_proposed)
 thaw &
 thawing=$!
 wait_for 5 has_proposed
-sleep 10 # no metric counts the repeats, which are at most eight seconds apart
+sleep 5 # the fault: no metric counts the repeats, which begin after a second
 fault $follower wal_sync_hold 0
 ok 'the freeze succeeds' wait $freezing
 ok 'so does the thaw after it' wait $thawing
 sync_host "$(host "$leader")"
-known_fault 134 "$(touch "$dir/file" 2> /dev/null && echo thawed || echo frozen)" frozen thawed \
-    'a freeze is applied once'
-thaw
-ok 'the workaround: a second thaw' touch "$dir/file"
+ok 'O5: the directory stays thawed' touch "$dir/file"
+is "$(gov log members --state "$(state "$leader")" | grep -c 'frozen.*nightly-backup')" 1 \
+    'the members log has the freeze once'
+gov member drain "h$follower" --state "$(state $follower)" -m new-kernel > /dev/null
+like "$(gov log members --state "$(state $follower)")" '*is drained # new-kernel*' \
+    'and keeps the message of a command'
 done_testing
