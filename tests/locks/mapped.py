@@ -1,0 +1,213 @@
+"""The directed cases of mapped.t.  Without arguments, lists them; otherwise runs NAME in DIR."""
+import errno
+import fcntl
+import mmap
+import os
+import select
+import signal
+import subprocess
+import sys
+import time
+import traceback
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+
+PAGE = mmap.PAGESIZE
+NAME, TOP = sys.argv[1:] or ('', '')
+A, B, C = PATHS = [f'{TOP}/{host}/gov/config/{NAME}' for host in (1, 2, 3)]
+
+
+def sync() -> None:
+    for path in PATHS:
+        os.getxattr(os.path.dirname(path), 'gov.sync')
+
+
+def save(path: str, content: bytes) -> None:
+    with open(path, 'wb') as f:
+        f.write(content)
+    sync()
+
+
+def load(path: str) -> bytes:
+    sync()
+    with open(path, 'rb') as f:
+        return f.read()
+
+
+def fault(name: str, value: int) -> None:
+    subprocess.run(['gov', 'debug', 'fault', '--state', f'{TOP}/1/state', '--', name, str(value)],
+                   check=True, stdout=subprocess.DEVNULL)
+
+
+def start(work: Callable[[], object]) -> int:
+    pid = os.fork()
+    if pid == 0:
+        try:
+            work()
+        except BaseException:
+            traceback.print_exc()
+            os._exit(1)
+        os._exit(0)
+    return pid
+
+
+def finish(*pids: int) -> None:
+    assert [os.waitpid(pid, 0)[1] for pid in pids] == [0] * len(pids)
+
+
+def map_file(path: str) -> tuple[int, mmap.mmap]:
+    fd = os.open(path, os.O_RDWR)
+    return fd, mmap.mmap(fd, 0)
+
+
+def lock(path: str) -> int:
+    fd = os.open(path, os.O_RDONLY)
+    fcntl.flock(fd, fcntl.LOCK_EX)
+    return fd
+
+
+def count(path: str, memory: mmap.mmap) -> None:
+    for _ in range(10):
+        assert memory[0] < 30  # a look without the lock
+        fd = lock(path + '.lock')
+        memory[0] += 1
+        os.close(fd)
+
+
+def counter() -> None:
+    """L8: a mapped counter on three hosts loses no increment"""
+    save(A, bytes(PAGE))
+    finish(*[start(lambda: count(path, map_file(path)[1])) for path in PATHS])
+    assert load(A)[0] == 30
+
+
+def inherited() -> None:
+    """L8: nor do children that have inherited their mappings"""
+    save(A, bytes(PAGE))
+    maps = [map_file(path)[1] for path in PATHS]
+    finish(*[start(partial(count, path, memory)) for path, memory in zip(PATHS, maps)])
+    lock(B + '.lock')
+    assert load(B)[0] == 30
+
+
+def cached() -> None:
+    """L8: a write to a page that another program has read into the cache is committed too"""
+    save(A, b'old')
+    reader = mmap.mmap(os.open(A, os.O_RDONLY), 0, prot=mmap.PROT_READ)
+
+    def write() -> None:
+        memory, fd = map_file(A)[1], lock(A + '.lock')
+        assert reader[:] == b'old'
+        memory[:] = b'new'
+        fcntl.flock(fd, fcntl.LOCK_UN)
+        assert load(B) == b'new'
+    finish(start(write))
+
+
+def reader() -> None:
+    """a reader does not undo what a mapping has written"""
+    save(A, b'..')
+    memory = map_file(A)[1]
+    memory[0:1] = b'a'
+    finish(start(lambda: mmap.mmap(os.open(A, os.O_RDONLY), 0, access=mmap.ACCESS_COPY)[:]))
+    memory[1:2] = b'b'
+    memory.flush()
+    assert load(B) == b'ab'
+
+
+def grown() -> None:
+    """a stat by another program, or a remote change of the times, cuts no mapping"""
+    save(A, b'old')
+    fd = os.open(A, os.O_RDWR)
+    os.ftruncate(fd, 4 * PAGE)
+    memory = mmap.mmap(fd, 0)
+    memory[:] = b'a' * 4 * PAGE
+    finish(start(lambda: os.stat(A)))
+    os.utime(B)
+    sync()
+    memory.flush()
+    assert load(B) == b'a' * 4 * PAGE
+
+
+def closed() -> None:
+    """F2: a close commits its pages, although the kernel sends them through another's handle"""
+    save(A, b'old')
+    fd, memory = map_file(A)
+    other = subprocess.Popen([sys.executable, '-c', 'import mmap, sys; f = open(sys.argv[1], "r+");'
+                              'm = mmap.mmap(f.fileno(), 0); print(flush=True); input()', A],
+                             stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    assert other.stdout is not None and other.stdout.readline()
+    memory[:] = b'new'
+    memory.close()
+    os.close(fd)
+    other.kill()
+    other.wait()
+    assert load(B) == b'new'
+
+
+def conflict() -> None:
+    """F4: a mapping that has read an old version does not let its descriptor replace a newer one"""
+    save(A, b'a' * 2 * PAGE)
+    fd, memory = map_file(A)
+    assert memory[0:1] == b'a'
+    save(B, b'b' * 2 * PAGE)
+    assert memory[PAGE:PAGE + 1] == b'b'
+    os.pwrite(fd, b'A', 0)
+    try:
+        os.fsync(fd)
+    except OSError as e:
+        assert e.errno == errno.ESTALE
+    assert load(C) == b'b' * 2 * PAGE
+
+
+def rewrite() -> None:
+    """F1: an unlock of another file publishes no half of a mapped rewrite"""
+    save(A, b'old')
+    fd = os.open(A, os.O_RDWR | os.O_TRUNC)
+    os.ftruncate(fd, 8)
+    memory = mmap.mmap(fd, 0)
+    memory[:4] = b'half'
+    fcntl.flock(lock(A + '.lock'), fcntl.LOCK_UN)
+    assert load(B) == b'old'
+
+
+def leased() -> None:
+    """L8: the lock stays while the pages cannot be fetched"""
+    save(A, b'old')
+    fd, memory = map_file(A)
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGIO])
+    held = lock(A + '.lock')
+    memory[:] = b'new'
+    fcntl.fcntl(fd, fcntl.F_SETLEASE, fcntl.F_WRLCK)  # fails govfsd's open
+    os.close(held)
+    signal.sigwait([signal.SIGIO])
+    successor = subprocess.Popen(['flock', B + '.lock', 'cat', B], stdout=subprocess.PIPE)
+    assert not select.select([successor.stdout], [], [], 0.5)[0]
+    fcntl.fcntl(fd, fcntl.F_SETLEASE, fcntl.F_UNLCK)
+    assert successor.communicate()[0] == b'new'
+
+
+def outage() -> None:
+    save(A, b'old')
+    memory, fd = map_file(A)[1], lock(A + '.lock')
+    memory[:] = b'new'
+    for direction in 'in', 'out':
+        fault(f'net_drop_{direction}', -1)
+    while not Path(f'{TOP}/1/gov/.gov/health').read_bytes().startswith(b'readonly'):
+        time.sleep(0.1)
+    with suppress(OSError):
+        fcntl.flock(fd, fcntl.LOCK_UN)
+    for direction in 'in', 'out':
+        fault(f'net_drop_{direction}', 0)
+    assert subprocess.check_output(['flock', B + '.lock', 'cat', B]) == b'new'
+
+
+CASES = [counter, inherited, cached, reader, grown, closed, conflict, rewrite, leased]
+if NAME:
+    save(A + '.lock', b'')
+    globals()[NAME]()
+else:
+    for case in CASES:
+        print(case.__name__, case.__doc__)
