@@ -21,6 +21,12 @@ ok 'an overwrite can be undone' gov restore "$file" >&2
 is "$(cat "$file")" good 'and the content returns'
 ok 'ACLs work' setfacl -m u:4242:r "$file"
 
+for change in 'remove h3' 'drain h2'; do
+	# shellcheck disable=SC2086
+	like "$(gov member $change --state "$(state 1)" 2>&1; echo "exit $?")" \
+	    '*h3 has not registered its key*exit 1' "'gov member $change' would have no effect"
+done
+
 cluster start 3
 sync_host "$(host 3)"
 is "$(cat "$(host 3)/config/app.conf")" good 'the late host catches up'
