@@ -97,27 +97,6 @@ refusal_of_write(const struct gov_place *place, int err)
 	return err == -EBUSY ? REFUSAL_rollout_in_progress : refusal_of_errno(err);
 }
 
-/* REFUSAL_NONE: the reply to "why" names no cause.  govfsd 0.3 gives only the sentence. */
-static enum refusal
-cause_of(const json_t *reply)
-{
-	static const struct {
-		const char *words;
-		enum refusal cause;
-	} of_release_0_3[] = {{" has frozen /", REFUSAL_frozen},
-	    {"is in a freeze window", REFUSAL_freeze_window},
-	    {"does not hold the lock", REFUSAL_lock_required},
-	    {"fencing token is stale", REFUSAL_stale_fencing_token}};
-
-	if (json_object_get(reply, "cause") != NULL)
-		return refusal_parse(gov_str(reply, "cause"));
-	for (size_t i = 0; i < sizeof(of_release_0_3) / sizeof(*of_release_0_3); i++) {
-		if (strstr(gov_str(reply, "text"), of_release_0_3[i].words) != NULL)
-			return of_release_0_3[i].cause;
-	}
-	return REFUSAL_NONE;
-}
-
 int
 gov_fail_write(const struct gov_place *place, const char *path, int err)
 {
@@ -129,8 +108,8 @@ gov_fail_write(const struct gov_place *place, const char *path, int err)
 	const char *text = is_reason ? gov_str(reply, "text") :
 	    err == -EACCES ? gov_str(reply, "modes") : "";
 
-	if (is_reason && cause_of(reply) != REFUSAL_NONE)
-		refusal = cause_of(reply);
+	if (is_reason && json_object_get(reply, "cause") != NULL)
+		refusal = refusal_parse(gov_str(reply, "cause"));
 	if (refusal == REFUSAL_read_only_mount)
 		text = "use a writable mount";
 	gov_json_note_refusal(refusal);
@@ -145,7 +124,7 @@ bool
 gov_lacks_lock(const struct gov_place *place)
 {
 	json_t *reply = ask_why(place);
-	const enum refusal cause = cause_of(reply);
+	const enum refusal cause = refusal_parse(gov_str(reply, "cause"));
 
 	json_decref(reply);
 	return cause == REFUSAL_lock_required || cause == REFUSAL_stale_fencing_token;

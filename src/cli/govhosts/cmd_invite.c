@@ -126,10 +126,6 @@ create_token(const struct gov_args *args)
 	gov_place_fini(&place);
 	if (reply == NULL)
 		return EXIT_FAILED;
-	if (disposable && !json_is_true(json_object_get(reply, "disposable"))) {
-		json_decref(reply);
-		return gov_fail("the running govfsd does not support --disposable; upgrade it");
-	}
 	if (address == NULL && strncmp(gov_str(reply, "code"), "127.", 4) == 0)
 		fprintf(stderr, "gov: this host listens on loopback only, so other machines cannot "
 		    "join; set listen in govfs.conf(5)\n");

@@ -393,9 +393,7 @@ raise_stat(struct mirror *m, const char *path, const struct jute_stat *want)
 	jute_put_long(b, 0); /* data length and number of children */
 	jute_put_long(b, want->pzxid);
 	err = remote_answer(&m->to, &answer);
-	if (err == ZK_UNIMPLEMENTED) /* some host of that cluster runs an older release */
-		m->raises_stat = false;
-	else if (is_lower && err != ZK_NO_AUTH) /* finish_node() needs no admin permission */
+	if (is_lower && err != ZK_NO_AUTH) /* finish_node() needs no admin permission */
 		(void)went_well(m, &m->to, path, err);
 }
 

@@ -396,8 +396,7 @@ one_step(const struct gov_args *args, const struct gov_place *place)
 	print_step(args, &s, true, how);
 	if (code != EXIT_OK && strstr(s.outcome, "in time") != NULL)
 		gov_note("check that the missing hosts are up and have run: systemctl enable --now "
-		    "govfs-steps%s", gov_int(s.what, "batch") == 0 ? "" :
-		    "; after an upgrade, restart that service before you use --batch");
+		    "govfs-steps");
 	step_close(&s);
 	return code;
 }

@@ -41,7 +41,7 @@ print_blame(const struct gov_args *args, const struct lines *lines, const json_t
 		run = json_array_get(runs, next - 1);
 		rev = gov_int(run, "rev");
 		change_user(run, user, sizeof(user));
-		if (gov_int(run, "time_ns") != 0) /* govfsd 0.2 sends no times */
+		if (gov_int(run, "time_ns") != 0)
 			change_time(run, "%F %T", when, sizeof(when));
 		if (args->json) {
 			o = json_pack("{s:I, s:I}", "line", (json_int_t)i + 1, "rev", rev);

@@ -106,9 +106,7 @@ changes_last(const struct gov_place *place, const char *path, uint64_t rev, bool
 		json_t *page = ask_last(place, path, rev, all, json_array_size(names));
 		json_t *more = json_object_get(page, "names");
 
-		/* govfsd 0.2 ignores "skip". */
-		if (gov_int(page, "rev") != (long long)rev ||
-		    json_equal(json_array_get(more, 0), json_array_get(names, 0))) {
+		if (gov_int(page, "rev") != (long long)rev) {
 			gov_fail("govfsd lists only part of revision %llu; compare it with the "
 			    "previous revision by 'gov diff'", (unsigned long long)rev);
 			json_decref(change);

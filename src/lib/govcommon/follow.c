@@ -17,7 +17,6 @@
 #include "base/limits.h"
 #include "base/limits_requests.h"
 #include "govcommon/govcommon.h"
-#include "rules/labels.h"
 #include "rules/partitions.h"
 
 static size_t
@@ -78,27 +77,19 @@ get_entry(const struct gov_place *place, struct slice path, bool follow)
 	return gov_call(place, request);
 }
 
-/* The first `len' bytes of the path name the link that `entry' describes. */
+/* The first `len' bytes of the path name a link. */
 static int
-follow_entry(const struct gov_place *place, char path[PATH_MAX], size_t len, const json_t *entry)
+follow_entry(const struct gov_place *place, char path[PATH_MAX], size_t len)
 {
 	json_t *reply = get_entry(place, slice_of(path, len), true);
 	const enum refusal refusal = gov_refusal(reply);
 	char *found = gov_json_path(reply, refusal == REFUSAL_NONE ? "path" : "target");
-	char *link = gov_json_path(entry, "path"), *text = gov_json_path(entry, "symlink");
 	int err = refusal_info(refusal)->err;
 
-	if (refusal == REFUSAL_outside_tree && *found != '\0') {
+	if (refusal == REFUSAL_outside_tree && *found != '\0')
 		err = -EREMOTE;
-	} else if (refusal == REFUSAL_NONE || *found != '\0') {
+	else if (refusal == REFUSAL_NONE || *found != '\0')
 		err = replace_head(path, len, slice_str(found), "");
-	} else if (err == -ENOENT && *text != '/' && !labels_in_target(slice_str(text))) {
-		/* govfsd 0.3 does not name a missing target. */
-		err = replace_head(path, len, slice_of(link, parent_len(link, strlen(link))), text);
-		err = err != 0 ? err : -EAGAIN;
-	}
-	free(text);
-	free(link);
 	free(found);
 	json_decref(reply);
 	return err;
@@ -124,7 +115,7 @@ step_by_request(const struct gov_place *place, char path[PATH_MAX])
 	else if (gov_refusal(reply) == REFUSAL_outside_tree)
 		err = json_object_get(reply, "target") != NULL ? -EREMOTE : -EXDEV;
 	else if (json_object_get(reply, "symlink") != NULL)
-		err = follow_entry(place, path, len, reply);
+		err = follow_entry(place, path, len);
 	else if (gov_refusal(reply) == REFUSAL_NONE)
 		err = replace_head(path, len, slice_str(found), "");
 	free(found);

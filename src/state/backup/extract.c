@@ -12,7 +12,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -399,21 +398,6 @@ give_owner(int fd, const struct pax *p)
 	return 0;
 }
 
-/* During a rolling upgrade a restore has to work as it did before, but not silently. */
-static bool
-skips_counters(const char *refused)
-{
-	static atomic_flag warned = ATOMIC_FLAG_INIT;
-
-	if (errno != EOPNOTSUPP || strcmp(refused, FORMAT_ZNODE_XATTR) != 0)
-		return false;
-	if (!atomic_flag_test_and_set(&warned))
-		log_warn("restore: znode versions and sequence counters are not restored, because "
-		    "some hosts are down or run an older release; restore zk again when all hosts "
-		    "run this release");
-	return true;
-}
-
 /*
  * A directory gives its ttl, or "forever", to all that is made in it, as it did: that has to come
  * first.  What else it gives stands for who makes a file, and would for us: that goes
@@ -436,8 +420,7 @@ set_xattrs(int fd, const struct load_entry *e, mode_t mode, char *late, size_t l
 			    (const char *)value.ptr);
 		else if (late_guard != NULL && strcmp(name, "gov.guard") == 0)
 			buf_raw(late_guard, value.ptr, value.len);
-		else if (fsetxattr(fd, name, value.ptr, value.len, 0) == -1 &&
-		    !skips_counters(name))
+		else if (fsetxattr(fd, name, value.ptr, value.len, 0) == -1)
 			return -errno;
 	}
 	return 0;
