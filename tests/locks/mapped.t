@@ -16,7 +16,7 @@ if kernel_lacks fuse-shared-mmap; then
 	skip 'this kernel refuses shared mappings, so the seeds had only private ones'
 	done_testing
 fi
-mapfile -t cases < <(directed)
+mapfile -t cases < <(python3 "$GOV_SRC/tests/locks/mapped.py")
 for line in "${cases[@]}"; do
 	ok "${line#* }" directed "${line%% *}" "$DIR"
 done
