@@ -46,7 +46,11 @@ also_public="[(1, 'world', 'anyone')] + $private"
 for path in /plain /team/leaf; do
 	is "$(mode_after $path 600 "$also_public" "$open")" 600 \
 	    "S1: a public ACL does not widen the mode that the owner of $path chose"
+	is "$(mode_after $path 600 "$private" "$open")" 600 'S1: not even after a private ACL'
 done
+ask "c.create('/grows', b'1')" && chmod 600 "$zk/grows" && set_acl "$private" /grows
+ask "c.create('/grows/child')" && set_acl "$open" /grows
+is "$(stat -c %a "$zk/grows/%data")" 600 'S1: or if the znode gets a child in between'
 is "$(mode_after /plain 644 "$private" "$open")" 644 'an ACL that closed a file opens it again'
 
 # ---- replaced znodes ----
