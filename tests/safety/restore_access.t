@@ -11,7 +11,7 @@ shared() { fresh "$1" 700 && gov access grant 4003 read "$d" > /dev/null && echo
 
 for route in history backup; do
 	shared "$route"
-	(umask 077 && echo secret > key) && install -m 600 key "$d/key"
+	(umask 077 && echo secret > key) && install -m 600 -g 4004 key "$d/key"
 	save
 	if [ $route = history ]; then from=(--to "$good"); else from=(--from backup.tar); fi
 	revoke
@@ -22,7 +22,7 @@ for route in history backup; do
 	said '*user 4003 would regain access*--with-access*' 'and names the user and the option'
 	is "$(cat "$d"/{f,key} | xargs)" 'good secret' 'the content is back'
 	nok 'S1: the removed user stays out' reads 4003 "$d/f"
-	is "$(($(stat -c 0%a "$d/key") & 7))" 0 'S1: a key that was opened is closed to others again'
+	is "$(stat -c %a "$d/key")" 600 'S1: a key that was opened is closed again'
 	exits 1 'S2: a repetition is no success either' quiet gov restore "${from[@]}" "$d"
 	echo bad > "$d/f"
 	quiet gov restore --confirm 1h "${from[@]}" "$d"
@@ -39,6 +39,25 @@ shared deleted && chmod o+x "$d" && save && rm "$d/f" && revoke
 exits 1 'a deleted file returns' quiet gov restore --to "$good" "$d/f"
 is "$(cat "$d/f") $(reads 4003 "$d/f" || echo closed)" 'good closed' \
     'S1: without the entry that its directory has lost'
+
+shared rebuilt && save && rm -r "$d" && fresh rebuilt 711
+exits 1 'so does one whose directory was made again' quiet gov restore --to "$good" "$d/f"
+nok 'S1: without the entry that the new directory lacks' reads 4003 "$d/f"
+
+fresh replaced 700 && echo good > "$d/f" && chown 4005 "$d/f" && save
+rm -r "$d" && install -d -m 775 -g 4004 "$d" && echo bad > "$d/f"
+exits 1 'a private directory was replaced by a shared one' quiet gov restore --to "$good" "$d"
+is "$(cat "$d/f") $(stat -c %a "$d")" 'good 700' 'S1: its content returns, and it is private again'
+chown 4006 "$d" && echo bad > "$d/f"
+exits 1 "S1: it does not return into another user's directory" quiet gov restore --to "$good" "$d"
+said '*was private*--with-access*' 'and the refusal names the option'
+
+fresh hardened && install -m 600 -o 4005 -g 4005 key "$d/f" && save
+for source in "--to=$good" --from=backup.tar; do
+	chown root "$d/f" && chmod 640 "$d/f" && echo bad > "$d/f"
+	quiet gov restore "$source" "$d"
+	is "$(as 4005 4005 cat "$d/f")" secret "${source%=*}: a former owner reads by its group"
+done
 
 fresh undo && mkdir new && echo good > new/f && quiet gov apply new "$d" && chmod 600 "$d/f"
 ok 'without --to, a chmod is undone' quiet gov restore "$d/f"
@@ -69,9 +88,9 @@ ok 'unless the access is wanted' quiet gov restore --with-access --from backup.t
 ok 'which restores the content' diff -r old "$d"
 ok 'and the access' reads 4003 "$d/f"
 
-shared parts && chmod o+x "$d"
-for i in $(seq 19); do head -c 900K /dev/zero > "$d/$i"; done
-good=$(rev 1) && rm "$d"/* && revoke
+shared parts && mkdir "$d/sub" && chmod o+x "$d" "$d/sub"
+for i in $(seq 19); do head -c 900K /dev/zero > "$d/sub/$i"; done
+good=$(rev 1) && rm -r "${d:?}"/* && revoke
 exits 1 'a restore in parts is incomplete too' quiet gov restore --parts --to "$good" "$d"
 is "$(find "$d" -type f | wc -l) $(getfacl -Rnp "$d" | grep -c 4003)" '20 0' \
     'S1: every file returns, but no entry of the removed user'

@@ -53,6 +53,22 @@ ask "c.create('/grows/child')" && set_acl "$open" /grows
 is "$(stat -c %a "$zk/grows/%data")" 600 'S1: or if the znode gets a child in between'
 is "$(mode_after /plain 644 "$private" "$open")" 644 'an ACL that closed a file opens it again'
 
+# ---- restores that withhold access ----
+
+ask "c.create('/app'); c.create('/app/conf', b'good')
+c.create('/app/key', b'secret', acl=$private)"
+good=$(gov sync "$zk") && quiet gov backup -m "$(host 1)" "$tmp/backup.tar"
+key() { echo "$(cat "$zk/app/key") $(getfattr -n gov.acl "$zk/app/key" 2>&1 | grep -c anna)"; }
+for source in "--to=$good" "--from=$tmp/backup.tar"; do
+	chmod 640 "$zk/app/conf" && ask "c.delete('/app/key'); c.create('/app/key', b'bad')"
+	gov restore "$source" "$zk/app" &> /dev/null
+	is "$(key)" 'secret 1' "S1: ${source%=*} returns a znode's content with its private ACL"
+	set_acl "[(3, 'world', 'anyone')]" /app/key && echo bad > "$zk/app/key"
+	like "$(gov restore "$source" "$zk/app" 2>&1)" '*was private then*--with-access*' \
+	    'another public ACL causes a refusal'
+	is "$(key)" 'bad 0' 'S1: so the content is not published'
+done
+
 # ---- replaced znodes ----
 
 # So many that they would collide in a table of a few thousand slots.

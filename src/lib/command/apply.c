@@ -143,9 +143,12 @@ apply_keep_content(struct apply_item *i, uint32_t mode)
 }
 
 uint32_t
-apply_closed(uint32_t mode, uint32_t old_mode)
+apply_closed(uint32_t mode, uint32_t old_mode, bool has_same_owner)
 {
-	return mode & (old_mode | ~(uint32_t)S_IRWXO);
+	/* A former owner may depend on the group's bits or on the ACL, whose mask they are. */
+	const uint32_t closing = has_same_owner ? S_IRWXG | S_IRWXO : S_IRWXO;
+
+	return mode & (old_mode | (old_mode & S_IRWXO) << 3 | ~closing);
 }
 
 uint32_t
