@@ -23,15 +23,17 @@ touch /etc/govfs/join
 like "$(try health)" '*not running*not yet joined*exit 3' 'health says that the host is joining'
 rm /etc/govfs/join
 omits 'gov init' 1 'a mistyped --state gets no such advice' gov status --state "$tmp/typo"
-for command in init 'join TOKEN' 'init -c /etc/govfs/govfs.conf'; do
+for command in init 'join TOKEN'; do
 	read -ra words <<< "$command"
-	like "$(try "${words[@]}" --state "$tmp/other")" "*state = $tmp/data/state*exit 2" \
-	    "$command refuses another state directory"
+	like "$(try "${words[@]}" -c /etc/govfs/govfs.conf --state "$tmp/other")" \
+	    "*state = $tmp/data/state*exit 2" "$command refuses another state directory"
 	like "$(try "${words[@]}" --mount "$tmp/other")" "*mountpoint = $tmp/gov*exit 2" \
 	    "and another mount point"
 done
 ok 'before it creates anything' test ! -e other -a ! -e data/state
 ok 'another file is not checked' gov init -c other.conf --state "$tmp/other" &> /dev/null
+ok '--state alone uses no file, as for gov recover and a new partition' \
+    gov init --state "$tmp/bare" &> /dev/null
 gov init -c /etc/govfs/govfs.conf --state "$tmp/data/state/" --mount "$tmp/gov" &> /dev/null
 omits 'gov init' 1 'nor does a host that is only stopped' gov status
 umount data

@@ -80,8 +80,7 @@ existing_conf_check(const char *path, const char *state, const char *mount)
 	struct stat st;
 	int code;
 
-	if ((path != NULL && !is_same_path(path, CONF_DEFAULT_PATH)) ||
-	    stat(CONF_DEFAULT_PATH, &st) != 0 ||
+	if (path == NULL || !is_same_path(path, CONF_DEFAULT_PATH) || stat(path, &st) != 0 ||
 	    conf_load(CONF_DEFAULT_PATH, &conf, why, sizeof(why)) != 0)
 		return EXIT_OK;
 	code = check_conf_path("--state", state, "state", conf.state);

@@ -18,7 +18,8 @@ struct wanted_host {
 /* EXIT_OK if the host with that identity is the wanted one; otherwise reports the difference. */
 int existing_host_check(const struct wanted_host *, const struct identity *);
 /* EXIT_USAGE if the system's govfs.conf exists, and names another state directory or mount point.
- * Nothing is checked if `conf' is another file.  Each argument may be NULL. */
+ * Nothing is checked if `conf' is another file, or NULL as with --state alone: that is how
+ * 'gov recover' and partitions prepare a directory.  The other arguments may be NULL too. */
 int existing_conf_check(const char *conf, const char *state, const char *mount);
 
 #endif
