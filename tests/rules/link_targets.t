@@ -2,6 +2,7 @@
 # A new link gets a validated name only if its target is validated.  Older links keep working.
 # shellcheck source=tests/safety/helpers.sh
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/safety/helpers.sh"
+need python3
 
 fresh shared
 echo '{' > "$d/bad.json"
@@ -24,6 +25,22 @@ refuses 'a link to it' ln -s free "$d/b.json"
 ok 'a link to a valid file is accepted' ln -s good "$d/c.json"
 ok 'and a link to that link' ln -s c.json "$d/d.json"
 refuses 'the replacement of its target by a link' ln -sf ../shared/bad.json "$d/good"
+ln -s ../shared "$d/outside" && ln -s .. "$d/up" && ln -s sub "$d/current"
+refuses 'a target behind a link that leads outside' ln -s outside/bad.json "$d/g.json"
+refuses 'or to the parent' ln -s up/shared/bad.json "$d/h.json"
+refuses 'an unvalidated name behind a link' ln -s current/bad "$d/i.json"
+ok 'a validated name there is accepted' ln -s current/f.json "$d/f.json"
+ok 'and the link to the directory can be switched' ln -sfn v1 "$d/current"
+request() {
+	python3 -B -c 'import json, sys
+sys.path.insert(0, sys.argv[1])
+from control import Control
+print(Control(sys.argv[2]).call("apply", **json.loads(sys.argv[3])))' \
+	    "$GOV_SRC/tests/requests" "$mount/.gov/request" "$1"
+}
+link='"path": "config/app/api.json", "symlink": "../shared/bad.json"'
+like "$(request '{"changes": [{'"$link"', "inherit_acl": false}]}')" '*common parent*' \
+    'R1: refused: a change set with inherit_acl'
 mkdir "$config/incoming" && ln -s ../../shared/bad.json "$config/incoming/b.json"
 refuses 'a directory with such a link' mv "$config/incoming" "$d"
 mkdir "$d/sub/deep" && ln -s ../../good "$d/sub/deep/e.json"

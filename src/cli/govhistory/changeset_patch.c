@@ -133,7 +133,7 @@ copy_access(const struct changeset *set, const struct staged_file *from, struct 
 	if (set->uid != 0 && (meta.mode >> 3 & 07) == (meta.mode & 07) && !group_member(meta.gid))
 		meta.gid = set->gid;
 	to->now = meta;
-	to->restored = !S_ISLNK(meta.mode); /* a renamed link is checked as a new one */
+	to->restored = true;
 	json_object_foreach(attributes, name, value)
 		copy_attribute(to, name, json_string_value(value));
 	/* An earlier commit of the series has renamed it too. */
