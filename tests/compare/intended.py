@@ -11,6 +11,7 @@ WRITES = 'write', 'pwrite', 'ftruncate'
 CHANGES_ACCESS = 'chmod', 'chown', 'setfacl'
 ADDS_READERS = *CHANGES_ACCESS, 'cat', 'stat', 'sync'
 NAMES = 'link', 'rename', 'relink', 'backup'
+COMMITS = *WRITES, 'close', 'fsync', 'flock', 'lockf'
 REFUSALS = 'EINVAL', 'EDQUOT', 'EACCES', 'EPERM'
 
 Handle = collections.namedtuple('Handle', 'opener opened_at name flags')
@@ -57,6 +58,10 @@ def truncations(steps):
             (step.call == 'ftruncate' or (step.call == 'open' and 't' in step.handle.flags))]
 
 
+def writes(steps: list[Step]) -> list[Step]:
+    return [step for step in steps if step.call in WRITES and step.new.result == 'ok']
+
+
 def writes_after(steps, at, handle):
     """Through that handle, or through another one of its process."""
     return [step for step in steps[at + 1:] if step.call in (*WRITES, 'save') and step.handle and
@@ -67,7 +72,9 @@ def may_be_refused(rule: str, step: Step) -> bool:
     """Nobody is told of a commit that a timer, a lock, an exit or another's append has started."""
     is_silent = step.call in ('tick', 'flock', 'lockf', 'exit', 'save', 'close')
     has_rule = rule in ('json', 'quota')
-    return step.new.result in REFUSALS or (has_rule and (is_silent or step.actor[1:] in ('+', '~')))
+    if not has_rule:  # a denied open, chown or rename is no failed save
+        return step.new.result in REFUSALS and step.call in COMMITS
+    return step.new.result in REFUSALS or is_silent or step.actor[1:] in ('+', '~')
 
 
 def refusals(rule: str, steps: list[Step]) -> list[tuple[Step, Step]]:
@@ -122,8 +129,10 @@ def old_content_gets_no_readers(rule: str, steps: list[Step]) -> bool:
     last = steps[-1]
     if last.call not in CHANGES_ACCESS + NAMES or not last.new.result.startswith('EBUSY'):
         return False
-    has_failed = any(step.new.result.startswith((*REFUSALS, 'ESTALE')) for step in steps[:-1])
-    was_killed = any(step.call == 'kill' for step in steps)
+    has_failed = any(step.new.result.startswith(('EINVAL', 'EDQUOT', 'ESTALE')) or
+                     (step.new.result in REFUSALS and step.call in COMMITS) for step in steps[:-1])
+    was_killed = any(step.call == 'kill' for change in truncations(steps) + writes(steps)
+                     for step in steps[change.at:])
     has_yielded = any(appends(step) and step.actor[0] == 'r'
                       for cut in truncations(steps) for step in steps[cut.at:])
     return changes_nothing(steps) and \
@@ -188,12 +197,24 @@ def childs_append(rule: str, steps: list[Step]) -> bool:
 
 
 def descendant_finds_access(rule: str, steps: list[Step]) -> bool:
-    """F2: a descendant sees the writer's waiting owner or ACL, and its use commits the save"""
+    """F2: a descendant sees the writer's waiting owner or ACL, and its open commits the save"""
     last = steps[-1]
     is_descendant = '+' in last.actor or last.actor[0] == 'b'
-    return is_descendant and last.call in (*ADDS_READERS, 'open', 'save', 'truncate') and any(
+    return is_descendant and last.call in ('cat', 'stat', 'sync', 'open', 'save') and any(
         step.call != 'chmod' and step.at < last.at and step.actor[0] in last.actor[0] + 'a'
         for step in waiting_access(steps))
+
+
+def heartbeat_precedes_release(rule: str, steps: list[Step]) -> bool:
+    """L3: a lock's release first commits its holder's writes to files with a lifetime"""
+    last = steps[-1]
+    locks = [step for step in steps[:-1] if step.call in ('flock', 'lockf') and
+             step.new.result == 'ok' and step.arguments[1] != 'un']
+    if rule != 'ttl' or last.call not in ('flock', 'lockf', 'close', 'open', 'exit', 'kill'):
+        return False
+    has_written = any(step.actor[0] in lock.actor[0].replace('a', 'ab') for lock in locks
+                      for step in (writes(steps) + truncations(steps)) if step.at > lock.at)
+    return has_written and last.old.result == last.new.result and not changes_nothing(steps)
 
 
 def new_owner_is_refused(rule, steps):
@@ -231,14 +252,26 @@ def validators_race(rule, steps):
 
 CHANGES = [old_content_gets_no_readers, saved_meanwhile, opener_was_killed, refused_save_stays,
            refused_save_is_continued, childs_append, truncation_does_not_yield,
-           access_waits_for_refused_save, descendant_finds_access, permission_at_open]
+           access_waits_for_refused_save, descendant_finds_access, permission_at_open,
+           heartbeat_precedes_release]
 CRASHES_OF_RELEASE = []
 CHANGED_BY_RELOAD = []
 RACES = [new_owner_is_refused, validators_race]
 
 
+def exposes_old_content(old: list, new: list) -> bool:
+    """In any row, the first content has read permissions that the last release never gave it."""
+    def read_bits(rows: list) -> set[int]:
+        modes = re.findall(r"f='9999999[^']*' (\d+)", ' '.join(row.there for row in rows))
+        return {bit for mode in modes for bit in (0o40, 0o4) if int(mode, 8) & bit}
+
+    return not read_bits(new) <= read_bits(old)
+
+
 def explain(steps, old, new, is_same_build):
     """The reason why those rows may differ, or None.  old is None after a crash."""
+    if old and exposes_old_content(old, new):
+        return None
     if is_same_build:
         rules = RACES + CHANGED_BY_RELOAD * ('reload' in steps) if old else []
     else:
