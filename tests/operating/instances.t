@@ -113,7 +113,23 @@ python3 -m http.server -b 127.0.0.1 -d "$tmp/www" "$port" > /dev/null 2>&1 &
 ok "an open port passes" wait_for 60 gov probe --once --tcp "127.0.0.1:$port" "$db/tcp"
 ok "HTTP 200 passes" gov probe --once --content x --http "http://127.0.0.1:$port/" "$db/http"
 exits 1 "HTTP 404 fails" gov probe --once --http "http://127.0.0.1:$port/no" "$db/down"
+mkdir -p "$tmp/www/moved"
+ok "a redirect to a healthy page passes" \
+    gov probe --once --content x --http "http://127.0.0.1:$port/moved" "$db/http"
 kill $!
+port2=$(free_port)
+python3 -c 'import http.server, sys
+class Redirects(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(302 if self.path == "/" else 500)
+        self.send_header("Location", "/failing"), self.end_headers()
+http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), Redirects).serve_forever()' "$port2" \
+    2> /dev/null &
+wait_for 60 gov probe --once --tcp "127.0.0.1:$port2" "$A/status/other/tcp"
+exits 1 "one to a failing page fails" gov probe --once --http "http://127.0.0.1:$port2/" "$db/down"
+kill $!
+gov probe --once "$A/status/never/a" false
+ok "a service that has never passed is known" gov services never --format addresses
 exits 1 "a hung command fails" gov probe --once --timeout 100ms "$db/down" sleep 600
 is "$(consumer db)" "x 127.0.0.1:$port" "only healthy targets are registered"
 exits 1 "a file that would never expire is refused" gov probe "$A/config/f" true

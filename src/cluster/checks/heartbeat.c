@@ -91,6 +91,24 @@ heartbeat_keep_alive(struct heartbeats *hb, const struct command *c)
 }
 
 void
+heartbeat_refused(struct heartbeats *hb, const struct command *c, const struct outcome *outcome)
+{
+	const enum refusal refusal = outcome_refusal(outcome);
+	struct store_txn *txn;
+	uint64_t node;
+	bool refreshes;
+
+	if (refusal != REFUSAL_frozen && refusal != REFUSAL_freeze_window)
+		return;
+	txn = store_begin(engine_store(hb->engine), STORE_READ);
+	node = machine_overwritten_file(txn, c);
+	refreshes = has_ttl(txn, node) && machine_permits_overwrite(txn, c);
+	store_abort(txn);
+	if (refreshes)
+		(void)session_refresh(hb->session, node);
+}
+
+void
 heartbeat_ended(struct heartbeats *hb, const struct command *c, int err)
 {
 	/* The errors of a validator, and of a change that cannot be validated (unchecked.c). */

@@ -17,6 +17,7 @@
 struct checks;
 struct command;
 struct engine;
+struct outcome;
 struct session;
 
 /* With that many rejected files, no heartbeat below a validator refreshes while it waits. */
@@ -35,6 +36,8 @@ struct heartbeats *checks_heartbeats(struct checks *);
 bool heartbeat_is_late(struct heartbeats *, const struct command *, uint64_t began_ns);
 /* Refreshes that file, unless a refusal is foreseeable.  The stamp must have the credentials. */
 void heartbeat_keep_alive(struct heartbeats *, const struct command *);
+/* If the refusal is that of a freeze, a permitted writer's attempt counts as a touch (F9). */
+void heartbeat_refused(struct heartbeats *, const struct command *, const struct outcome *);
 /* The result of any command that a validator may have judged. */
 void heartbeat_ended(struct heartbeats *, const struct command *, int err);
 

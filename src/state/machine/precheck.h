@@ -33,5 +33,7 @@ uint64_t machine_overwritten_file(struct store_txn *, const struct command *);
  * stamp's permissions and the condition.  A write may give its length in `size' instead of data.
  */
 bool machine_would_overwrite(struct store_txn *, const struct command *, uint64_t time_ns);
+/* May the stamp's user and host write that file, whatever the rules are?  False for a rename. */
+bool machine_permits_overwrite(struct store_txn *, const struct command *);
 
 #endif
