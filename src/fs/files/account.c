@@ -83,6 +83,12 @@ account_drop(struct files *fs, struct account *a)
 	free(a);
 }
 
+uint32_t
+account_uid(const struct account *a)
+{
+	return a->uid;
+}
+
 bool
 account_may_share(const struct account *a, size_t bytes)
 {

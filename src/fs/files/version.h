@@ -56,6 +56,7 @@ struct account *account_take(struct files *, fuse_req_t, uint64_t dir,
 /* For a handle that there was already, in the process before this one. */
 struct account *account_add(struct files *, uint32_t uid);
 void account_drop(struct files *, struct account *); /* NULL is fine */
+uint32_t account_uid(const struct account *);
 bool account_may_hold(const struct files *, const struct account *, size_t);
 /* What others hold already. */
 bool account_may_share(const struct account *, size_t);
