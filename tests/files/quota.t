@@ -4,7 +4,7 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 
 need_mounts
-need setpriv
+need curl setpriv
 patient_up 3
 one=$(host 1) two=$(host 2)
 cd "$one" || exit
@@ -14,7 +14,8 @@ user_writes() { as_user dd if=/dev/zero of="$1" bs="$2" count=1 status=none 2>&1
 has_alarm() { gov health --json "$one" | grep -q "\"code\": *\"$1\", *\"level\": *\"$2\".*${3-}"; }
 field() { gov quota --json "$1" | sed -n "1s/.*\"$2\": *\([0-9]*\).*/\1/p"; }
 mkdir -m 777 app other app/sub other/dir
-chmod 777 locks
+chmod 777 locks status
+nacos=$(cluster nacos | head -n 1)
 
 # ---- the cluster's limits ----
 
@@ -76,6 +77,14 @@ like "$(mkdir other/{1..280} 2>&1)" "*quota exceeded*" "root exhausts the file q
 ok "a user can still create a lock file and lock it" \
     as_user flock locks/job sh -c 'echo 1234 > locks/job'
 is "$(cat locks/job)" 1234 "and write its process ID"
+ok "and register a service" as_user "$tmp/gov" probe --once --content 10.0.0.1:80 status/web/a true
+nok "but not store a large TTL file" user_writes status/web/large 1K > /dev/null
+nacos_register() {
+	curl -s --noproxy '*' -d 'serviceName=shop&ip=10.0.0.1&port=80' -d "ephemeral=$1" \
+	    "http://$nacos/nacos/v1/ns/instance"
+}
+like "$(nacos_register false)" '*uota*' "a persistent Nacos instance is refused"
+is "$(nacos_register true)" ok "an ephemeral one can register"
 gateway_locks() {
 	python3 - "$(cluster zookeeper | tail -n 1)" <<-'END'
 	import sys, zk

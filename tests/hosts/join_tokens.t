@@ -38,6 +38,7 @@ is "$(ids)" "$id" "none of these has changed the tokens"
 
 other=$(create --role observer)
 ok "a token is revoked by its ID" invite --revoke "$id"
+like "$(gov log --state "$(state 1)" members)" "*join token $id was revoked*" "which is recorded"
 like "$(joins second "$token")" '*revoked*' "no host joins with it"
 like "$(gov members --state "$(state 1)")" '*first*' "the host that has joined stays"
 like "$(invite --revoke "$id" 2>&1)" '*no such join token*' "a second revocation fails"
