@@ -5,4 +5,5 @@ libcommon_a_SOURCES += \
 	src/lib/copy/link.c \
 	src/lib/copy/users.c src/lib/copy/users.h \
 	src/lib/copy/versions.c src/lib/copy/versions.h \
+	src/lib/copy/window.c \
 	src/lib/copy/wire.h
