@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# A mistake in an instance's file does not put that instance into service.
+# shellcheck disable=SC2317
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+. "$GOV_SRC/tests/nacos/helpers.sh"
+need_mounts
+need curl jq
+patient_up 1
+nacos_up
+shop=$(host 1)/nacos/naming/public/DEFAULT_GROUP/shop
+lists() {
+	[ "$(v1 1 'ns/instance/list?serviceName=shop' | jq -r '.hosts[].port' | sort | xargs)" = "$1" ]
+}
+mkdir -p "$shop"
+echo '{"enabled": false,}' | gov put "$shop/10.0.0.1:1@DEFAULT"
+touch "$shop/10.0.0.1:2@DEFAULT"
+ok "an empty file is listed, and an invalid one is not" wait_for 5 lists 2
+ok "the gateway logs the mistake" grep -rqs 'is not listed until you correct' "$DIR"/1/*log
+echo '{"weight": 2}' | gov put "$shop/10.0.0.1:1@DEFAULT"
+ok "a corrected instance is listed" wait_for 5 lists '1 2'
+done_testing
