@@ -1,6 +1,6 @@
 units = $(addprefix examples/systemd/,govfs.service govfs-backup.service govfs-doors.service \
 	govfs-archive.service govfs-steps.service govfs-partitions.service \
-	govfs-reload@.service govfs-render@.service)
+	govfs-probe@.service govfs-reload@.service govfs-render@.service)
 timers = examples/systemd/govfs-archive.timer examples/systemd/govfs-backup.timer
 instance_units = $(addprefix examples/systemd/,govfs@.service govfs-backup@.service \
 	govfs-doors@.service govfs-archive@.service govfs-archive@.timer govfs-backup@.timer)

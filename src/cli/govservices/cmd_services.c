@@ -141,6 +141,7 @@ print_service_lines(const struct gov_args *args, const json_t *rows)
 		if (args->value[OPT_UP] != NULL && strcmp(gov_str(row, "state"), "up") != 0)
 			continue;
 		if (args->json) {
+			addresses_add_metadata(row);
 			gov_print_json(json_incref(row));
 			continue;
 		}
