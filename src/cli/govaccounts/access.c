@@ -67,6 +67,8 @@ access_describe(const json_t *row)
 		fputs(", operator", out);
 	if (json_is_true(json_object_get(row, "proxy")))
 		fputs(", proxy", out);
+	if (json_is_true(json_object_get(row, "nss")))
+		fputs(", nss", out);
 	json_array_foreach(json_object_get(row, "paths"), i, path)
 		fprintf(out, " /%s", json_string_value(path));
 	fclose(out);

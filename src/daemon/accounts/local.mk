@@ -1,6 +1,8 @@
 libdaemon_a_SOURCES += \
 	src/daemon/accounts/login.c \
 	src/daemon/accounts/login.h \
+	src/daemon/accounts/nss_user.c \
+	src/daemon/accounts/nss_user.h \
 	src/daemon/accounts/password_ticket.c \
 	src/daemon/accounts/throttle.c \
 	src/daemon/accounts/throttle.h \

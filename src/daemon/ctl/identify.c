@@ -88,8 +88,8 @@ static enum refusal
 authenticate(const struct ctl_call *c, struct principal *ret)
 {
 	if (ctl_has_api_token(c->request))
-		return token_resolve(c->ctl->engine, request_string(c->request, "token"),
-		    request_string(c->request, "as"), ret);
+		return token_resolve_person(c->ctl->engine, request_string(c->request, "token"),
+		    request_string(c->request, "as"), sign_on_user(c), ret);
 	if (json_object_get(c->request, "as") != NULL)
 		return REFUSAL_unauthenticated;
 	if (principal_copy(&c->connection->peer, ret) != 0)

@@ -12,5 +12,6 @@ libdaemon_a_SOURCES += \
 	src/daemon/ctl/scope.c \
 	src/daemon/ctl/sight.c \
 	src/daemon/ctl/sight.h \
+	src/daemon/ctl/sign_on.c \
 	src/daemon/ctl/submit.c \
 	src/daemon/ctl/watches.c

@@ -88,6 +88,7 @@ reauthenticate_watch(struct ctl_call *c)
 
 	if (json_object_get(c->request, "token") == NULL)
 		return;
+	sign_on_tick(c);
 	if (ctl_identify(c, &now) != REFUSAL_NONE || !has_same_permissions(&now, &c->caller))
 		c->stream->stop(c->stream, REFUSAL_unauthenticated);
 	principal_fini(&now);

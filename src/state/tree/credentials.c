@@ -57,6 +57,8 @@ is_well_formed(const struct credential *c)
 		return false;
 	if ((c->flags & CREDENTIAL_VALIDATES) && c->kind != CREDENTIAL_TOKEN)
 		return false;
+	if ((c->flags & CREDENTIAL_NSS) && !(c->flags & CREDENTIAL_PROXY))
+		return false;
 	if ((c->flags & CREDENTIAL_SUSPENDED) && c->kind != CREDENTIAL_ACCOUNT)
 		return false;
 	switch (c->kind) {

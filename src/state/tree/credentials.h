@@ -22,7 +22,8 @@ enum {
 	CREDENTIAL_SUDO = 1 << 4,     /* has sudo_uid; from LEVEL_PERSON */
 	CREDENTIAL_SUSPENDED = 1 << 5, /* an account that nobody may use; from LEVEL_SUSPEND */
 	CREDENTIAL_VALIDATES = 1 << 6, /* see struct scope; from LEVEL_VALIDATE_TOKEN */
-	CREDENTIAL_FLAGS = (1 << 7) - 1,
+	CREDENTIAL_NSS = 1 << 7, /* a proxy token for NSS users too; from LEVEL_NSS */
+	CREDENTIAL_FLAGS = (1 << 8) - 1,
 };
 
 enum { CREDENTIAL_DIGEST = 32, CREDENTIAL_PASSWORD_HASH = 127, CREDENTIAL_ENCODED = 8192 };

@@ -61,6 +61,7 @@ async function request(method, route, body, signal) {
   }
   if (response.ok) return reply;
   if (reply.code === 'unauthenticated' && csrf === localStorage.getItem(CSRF_KEY)) {
+    if (reply.user) session.refusal = reply.cause;
     endLogin(csrf ? 'Your login has ended. Log in again.' : session.refusal);
   }
   throw new ApiError(reply);
