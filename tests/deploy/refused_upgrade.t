@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Under systemd, the package refuses to upgrade a host below the floor, and accepts one at the floor.
-# shellcheck source=tests/lib.sh disable=SC2016
+# shellcheck source=tests/lib.sh disable=SC2016,SC2154
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/container.sh"
 . "$GOV_SRC/tests/upgrades.sh"

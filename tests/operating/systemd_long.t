@@ -37,10 +37,10 @@ ok 'the previous release runs' inside "dpkg -i /old.deb; gov init 2>&1
 	systemd-run -q -u holder flock /gov/locks/held sleep infinity"
 wait_for 5 lock_is_held
 daemon=$(main_pid govfs)
-gateway=$(main_pid govfs-doors)
-like "$(inside 'dpkg -i /govfs.deb 2>&1; echo "exit $?"')" '*set zookeeper_auth*exit 1' \
+like "$(inside 'dpkg -i /govfs.deb' 2>&1; echo "exit $?")" '*set zookeeper_auth*exit 1' \
     'the package refuses an upgrade that would stop a gateway'
-is "$(main_pid govfs-doors)" "$gateway" 'the old gateway keeps running'
+# dpkg runs the old package's postinst, and that of 0.10.0 restarts its own gateway.
+ok 'the old gateway still runs' inside 'systemctl -q is-active govfs-doors'
 ok 'from its installed program' runs_installed govfs-doors /usr/sbin/govfs-doors
 inside 'echo "zookeeper_auth = none" >> /etc/govfs/govfs.conf'
 ok 'the package upgrades' inside 'dpkg -i /govfs.deb'
