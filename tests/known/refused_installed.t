@@ -4,7 +4,7 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/known/refused.sh"
 roll_back() {
-	quietly 'gov restore /gov/config/lb'
+	quietly 'gov restore /gov/config/lb/haproxy.cfg'
 	start_with_current
 	ok 'the workaround: roll back, and start the service' serves 1
 	loaded
