@@ -5,10 +5,13 @@ is a generator: it opens its file, makes the commit that is lost, and then check
 Prints a line for each: its name, and "ok" or what went wrong.
 """
 import fcntl
+import functools
+import multiprocessing
 import os
 import sys
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from typing import Any
 
 import mounts
 from clusters import BUILD, Cluster, poll_for, read
@@ -18,6 +21,8 @@ DIRECTORY, FOLLOWER, LEADER = sys.argv[1:]
 CLUSTER = Cluster(DIRECTORY, BUILD)
 HERE, THERE = (CLUSTER.path(host, 'gov/config') for host in (FOLLOWER, LEADER))
 Steps = Iterator[None]
+Call = Callable[..., Any]
+LATE_IN_OUTAGE: list[Callable[[], object]] = []  # after the session and the quick TTL have ended
 
 
 def open_file(name: str, flags: int, content: bytes | None = b'old old old\n') -> int:
@@ -149,6 +154,84 @@ def lost_lock() -> Steps:
     expect_content('locked', '1\n')
 
 
+@functools.cache
+def service(_name: str) -> Call:
+    """Makes calls in a process of that name, which holds none of the other programs' locks."""
+    pool = ProcessPoolExecutor(1, multiprocessing.get_context('spawn'))
+
+    def call(function: Call, *arguments: object) -> Any:
+        return pool.submit(function, *arguments).result()
+    return call
+
+
+def register(fd: int) -> None:
+    """No call waits for this commit."""
+    os.pwrite(fd, b'here\n', 0)
+    os.utime(fd)
+
+
+def save_there(name: str) -> None:
+    with open(f'{THERE}/{name}', 'wb') as file:
+        file.write(b'there\n')
+    os.setxattr(f'{THERE}/{name}', 'gov.lifetime', b'ttl=1h')
+
+
+def registration() -> Steps:
+    call = service('unlocked')
+    fd = call(open_file, 'slow/once', os.O_TRUNC)
+    yield
+    call(register, fd)
+    yield
+    poll_for(5, lambda: read(f'{THERE}/slow/once') == 'here\n')
+    expect_content('slow/once', 'here\n')
+    expect('ok', call, os.close, fd)
+
+
+def overtaken(name: str) -> Steps:
+    call = service('unlocked')
+    fd = call(open_file, name, os.O_TRUNC)
+    LATE_IN_OUTAGE.append(lambda: save_there(name))
+    yield
+    call(register, fd)
+    yield
+    expect('ok', call, os.fsync, fd)
+    expect_content(name, 'there\n')
+    call(os.ftruncate, fd, 0)
+    call(commit, fd, b'again\n', name, 'again\n')
+
+
+def overtaken_heartbeat() -> Steps:
+    return overtaken('slow/overtaken')
+
+
+def overtaken_after_expiry() -> Steps:
+    return overtaken('quick/overtaken')
+
+
+def under_lock(name: str, unlocks: bool) -> Steps:
+    call = service(name)
+    fd, lock = call(open_file, f'slow/{name}', 0, b'old.\n'), call(open_file, name, 0)
+    call(fcntl.flock, lock, fcntl.LOCK_EX)
+    if unlocks:
+        LATE_IN_OUTAGE.append(lambda: attempt(call, os.close, lock))
+    yield
+    call(register, fd)
+    yield
+    expect('ETIMEDOUT', call, os.fsync, fd)
+    expect_content(f'slow/{name}', 'old.\n')
+    expect('ETIMEDOUT', call, os.pwrite, fd, b'lost\n', 0)
+    assert poll_for(5, lambda: attempt(call, os.pwrite, fd, b'new.\n', 0) == 'ok'), 'no recovery'
+    call(commit, fd, b'new.\n', f'slow/{name}', 'new.\n')
+
+
+def heartbeat_under_lost_lock() -> Steps:
+    return under_lock('held', False)
+
+
+def heartbeat_under_released_lock() -> Steps:
+    return under_lock('released', True)
+
+
 def log_after_reload() -> Steps:
     fd = open_file('reloaded', os.O_APPEND, b'1\n')
     yield
@@ -174,8 +257,9 @@ def main() -> None:
         os.mkdir(f'{HERE}/{name}')
         os.setxattr(f'{HERE}/{name}', 'gov.lifetime', ttl)
     programs = {program.__name__: program() for program in (
-        expired_heartbeat, log, new_log, two_descriptors, rewrite, new_file, rewritten_heartbeat,
-        lost_lock, log_after_reload)}
+        expired_heartbeat, overtaken_after_expiry, log, new_log, two_descriptors, rewrite, new_file,
+        rewritten_heartbeat, lost_lock, registration, overtaken_heartbeat,
+        heartbeat_under_lost_lock, heartbeat_under_released_lock, log_after_reload)}
     failures = {}
 
     def step(name: str) -> None:
@@ -195,7 +279,9 @@ def main() -> None:
     for done in steps:
         done.result()
     assert poll_for(10, lambda: f'h{FOLLOWER}' not in read(f'{THERE}/../.gov/sessions'))
-    assert poll_for(10, lambda: not os.path.exists(f'{THERE}/quick/beat'))
+    assert poll_for(10, lambda: not os.listdir(f'{THERE}/quick'))
+    for action in LATE_IN_OUTAGE:
+        action()
     drop('out', False)
     drop('in', False)
     assert poll_for(10, is_writable)

@@ -19,5 +19,10 @@ passes new_file 'F1: the rest of a new file is not published alone'
 passes rewritten_heartbeat 'O5: a heartbeat that starts again replaces the whole content'
 passes expired_heartbeat 'O5: an expired heartbeat returns'
 passes lost_lock 'L4: a descriptor whose lock is lost keeps failing'
+passes registration 'T6: a registration that is written once survives the outage'
+passes overtaken_heartbeat "O5: a timed-out heartbeat does not replace another host's later save"
+passes overtaken_after_expiry 'O5: nor the file that has taken its name after the expiry'
+passes heartbeat_under_lost_lock 'O5: it does not follow a lost lock, and its descriptor recovers'
+passes heartbeat_under_released_lock 'O5: the same if the lock was released during the outage'
 ok 'all hosts have the same digest' wait_for 10 same 1 2 3
 done_testing

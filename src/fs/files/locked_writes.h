@@ -18,6 +18,8 @@ bool locked_writes_commit(struct flusher *, const struct command *);
 bool locked_writes_settle(struct files *, uint64_t lock_node);
 /* Has a release asked for writes that are not committed yet? */
 bool locked_writes_are_due(const struct draft *);
+/* Was the draft's last write made under a lock that has since been lost or broken? */
+bool locked_writes_have_lost_lock(struct files *, struct draft *);
 /* The lock passes on without the writes that are due, so they must not overwrite later ones. */
 void locked_writes_abandon(struct files *, struct draft *);
 /* A lock on the draft's own file is released.  Writes after a timed-out commit become due. */
