@@ -92,6 +92,38 @@ def inherited() -> None:
     assert load(B)[0] == 30
 
 
+def reloaded() -> None:
+    """L8: a child's write to an inherited mapping is committed if govfsd reloads under its lock"""
+    save(A, b'old')
+    memory = map_file(A)[1]
+
+    def write() -> None:
+        fd = lock(A + '.lock')
+        memory[:] = b'new'
+        subprocess.run([os.environ['GOV_SRC'] + '/examples/cluster', TOP, 'restart', '1'],
+                       check=True, stdout=subprocess.DEVNULL)
+        fcntl.flock(fd, fcntl.LOCK_UN)
+        assert load(B) == b'new'
+    finish(start(write))
+
+
+def daemonized() -> None:
+    """L8: so is the write of a daemon whose parent mapped the file and has exited"""
+    save(A, b'old')
+    (go, going), (result, report) = os.pipe(), os.pipe()
+
+    def write(memory: mmap.mmap) -> None:
+        os.read(go, 1)
+        fd = lock(A + '.lock')
+        memory[:] = b'new'
+        fcntl.flock(fd, fcntl.LOCK_UN)
+        os.write(report, load(B))
+    finish(start(lambda: start(partial(write, map_file(A)[1]))))
+    os.close(report)
+    os.write(going, b'.')
+    assert os.read(result, 3) == b'new'
+
+
 def cached() -> None:
     """L8: a write to a page that another program has read into the cache is committed too"""
     save(A, b'old')
@@ -204,7 +236,8 @@ def outage() -> None:
     assert subprocess.check_output(['flock', B + '.lock', 'cat', B]) == b'new'
 
 
-CASES = [counter, inherited, cached, reader, grown, closed, conflict, rewrite, leased]
+CASES = [counter, inherited, reloaded, daemonized, cached, reader, grown, closed, conflict, rewrite,
+         leased]
 if NAME:
     save(A + '.lock', b'')
     globals()[NAME]()
