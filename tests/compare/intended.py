@@ -115,6 +115,8 @@ def refused_save_stays(rule: str, steps: list[Step]) -> bool:
     closes_twice = last.call == 'open'  # its dup2() and close() of the slot's descriptors
     pairs = [(cut, step) for cut, step in refusals(rule, steps if closes_twice else steps[:-1])
              if last.actor[0] in cut.actor[0].replace('a', 'ab')]
+    if closes_twice and 't' in last.arguments[2] and last.new.result == 'EINVAL':
+        return rule == 'json' and last.handle is not None and changes_nothing(steps)
     if not pairs or not changes_nothing(steps):
         return False
     if last.call in ('read', 'cat', 'stat'):
@@ -131,12 +133,14 @@ def old_content_gets_no_readers(rule: str, steps: list[Step]) -> bool:
         return False
     has_failed = any(step.new.result.startswith(('EINVAL', 'EDQUOT', 'ESTALE')) or
                      (step.new.result in REFUSALS and step.call in COMMITS) for step in steps[:-1])
-    was_killed = any(step.call == 'kill' for change in truncations(steps) + writes(steps)
-                     for step in steps[change.at:])
+    later = {step.call for change in truncations(steps) + writes(steps)
+             for step in steps[change.at:]}
+    was_fenced = any(step.call == 'break' for step in steps) and later & {'flock', 'lockf', 'tick'}
     has_yielded = any(appends(step) and step.actor[0] == 'r'
                       for cut in truncations(steps) for step in steps[cut.at:])
     return changes_nothing(steps) and \
-        (has_failed or was_killed or has_yielded or bool(refusals(rule, steps[:-1])))
+        bool(has_failed or 'kill' in later or was_fenced or has_yielded or
+             refusals(rule, steps[:-1]))
 
 
 def saved_meanwhile(rule: str, steps: list[Step]) -> bool:
@@ -173,7 +177,7 @@ def permission_at_open(rule: str, steps: list[Step]) -> bool:
     last = steps[-1]
     is_admitted = last.old.result in ('EACCES', 'EPERM', last.new.result) or last.call == 'end'
     return is_admitted and last.old.there != last.new.there and any(
-        change.call in CHANGES_ACCESS and change.new.result == 'ok' and change.user == '0'
+        change.call in CHANGES_ACCESS and change.new.result == 'ok' and change.user != write.user
         for write in steps if write.user not in ('0', None) and write.call == 'open' and
         write.new.result == 'ok' and 'r' not in write.handle.flags for change in steps[write.at:])
 
@@ -191,18 +195,18 @@ def childs_append(rule: str, steps: list[Step]) -> bool:
         parent = cut.handle.opener
         return step.handle.opener in (parent + '+', 'b' * (parent == 'a'), 'b+' * (parent == 'a'))
 
-    return differs_only_in_content(rule, steps[-1]) and any(
+    return (differs_only_in_content(rule, steps[-1]) or bool(waiting_access(steps))) and any(
         appends(step) and is_by_child(step, cut) and step.handle.name == cut.handle.name
         for cut in truncations(steps) for step in steps[cut.at + 1:])
 
 
 def descendant_finds_access(rule: str, steps: list[Step]) -> bool:
-    """F2: a descendant sees the writer's waiting owner or ACL, and its open commits the save"""
+    """F2: a descendant sees the writer's waiting access, and its open commits the save"""
     last = steps[-1]
     is_descendant = '+' in last.actor or last.actor[0] == 'b'
     return is_descendant and last.call in ('cat', 'stat', 'sync', 'open', 'save') and any(
-        step.call != 'chmod' and step.at < last.at and step.actor[0] in last.actor[0] + 'a'
-        for step in waiting_access(steps))
+        (step.call != 'chmod' or last.call != 'stat') and step.at < last.at and
+        step.actor[0] in last.actor[0] + 'a' for step in waiting_access(steps))
 
 
 def heartbeat_precedes_release(rule: str, steps: list[Step]) -> bool:
