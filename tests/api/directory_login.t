@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Single sign-on for people without an account, with OpenLDAP behind nslcd.  The test has its own
 # network and mounts, so the machine's NSS configuration stays as it is.
-# shellcheck disable=SC2317
+# shellcheck disable=SC2016,SC2317
 if [ -z "${GOV_OWN_NSS:-}" ] && unshare --mount --net true 2> /dev/null; then
 	GOV_OWN_NSS=1 exec unshare --mount --net sh -c 'ip link set lo up && exec "$0"' "$0"
 fi
