@@ -212,10 +212,11 @@ def under_lock(name: str, unlocks: bool) -> Steps:
     call = service(name)
     fd, lock = call(open_file, f'slow/{name}', 0, b'old.\n'), call(open_file, name, 0)
     call(fcntl.flock, lock, fcntl.LOCK_EX)
-    if unlocks:
-        LATE_IN_OUTAGE.append(lambda: attempt(call, os.close, lock))
     yield
     call(register, fd)
+    if unlocks:  # after the commit's timeout, and before the session's end
+        assert poll_for(5, lambda: 'missed its renewal' in read(CLUSTER.path(LEADER, 'log')))
+        attempt(call, os.close, lock)
     yield
     expect('ETIMEDOUT', call, os.fsync, fd)
     expect_content(f'slow/{name}', 'old.\n')
