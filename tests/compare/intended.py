@@ -79,8 +79,13 @@ def may_be_refused(rule: str, step: Step) -> bool:
 
 def refusals(rule: str, steps: list[Step]) -> list[tuple[Step, Step]]:
     """Each truncation, with each later step at which its commit may have been refused."""
+    def replaces_descriptor(step: Step) -> bool:  # dup2() does not report the close's error
+        return rule in ('json', 'quota') and step.call == 'open' and any(
+            (earlier.actor, earlier.call, earlier.arguments[:1]) ==
+            (step.actor, 'open', step.arguments[:1]) for earlier in steps[:step.at])
+
     return [(cut, step) for cut in truncations(steps) for step in steps[cut.at + 1:]
-            if may_be_refused(rule, step)]
+            if may_be_refused(rule, step) or replaces_descriptor(step)]
 
 
 def changes_nothing(steps: list[Step]) -> bool:
