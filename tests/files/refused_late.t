@@ -19,7 +19,7 @@ try:
 except OSError as e:
     print(errno.errorcode[e.errno])
 PY
-) $(< "$A/f")" 'EACCES old' 'a commit checks the write permission again'
+) $(< "$A/f")" ' new' 'a revoked write permission is none of them: the open has decided'
 
 mkdir "$A/d"
 sync_host "$(host 2)"
