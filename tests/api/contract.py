@@ -289,8 +289,6 @@ def test_diff():
                                   for name in names])
     check('a diff of several pages has each file once',
           [f[0] for f in diff(root, **{'from': later})], ['many'] + names)
-    check('the released look route joins pages too',
-          len(root.get('../look', path='config/d/new/many')['names']), len(names))
 
 
 def test_blame():
@@ -308,7 +306,8 @@ def test_blame():
           [('a', first), ('B', second), ('c', first), ('d', second), ('299', last)])
     check('and agrees with gov blame',
           [{key: value for key, value in line.items() if key != 'uid'} for line in lines],
-          bob.get('../blame', path='config/b/file')['lines'])
+          [json.loads(line) for line in subprocess.check_output(
+              ['gov', 'blame', '--json', synced_path(MOUNT, 'config/b/file')]).splitlines()])
     moved = ann.put('config/b/old', 'x\n')  # one user's write and rename would be a save
     os.rename(synced_path(MOUNT, 'config/b/old'), synced_path(MOUNT, 'config/b/new'))
     check('a rename changes no line', bob.get('blame', path='config/b/new')['lines'][0]['rev'],
@@ -432,12 +431,11 @@ def test_steering():
         os.unlink(MOUNT + '/locks/gone')
         check(f'a user follows the break of a deleted file only as its owner ({uid})',
               [follows(api, 'locks/gone') for api in (bobs, bob, root)], [want, want, 200])
-    for verb, path, word in [('undo', 'config/f', pending), ('freeze', 'config/f', '1h'),
-                             ('thaw', 'config/f', ''), ('break', 'locks/job', '')]:
-        check(f'the released {verb} route runs with the permissions of the token',
-              [api.must('POST', '../' + verb, path=path, word=word, why='test')['code']
-               for api in (bob, root)], [1, 0])
-    check('the released sync route works', bob.must('POST', '../sync')['lines'][0]['behind'], [])
+    for route, body in [('confirm', {'rev': pending, 'undo': True}),
+                        ('freeze', {'path': 'config/f'}), ('thaw', {'path': 'config/f'}),
+                        ('locks/break', {'path': 'locks/job'})]:
+        check(f'the route {route} runs with the permissions of the token',
+              [api.call('POST', route, body).status for api in (bob, root)], [403, 200])
     root.post('changes', changes=[
         {'path': 'config/f', 'attributes': {'gov.freeze': '2020-01-01 - 2090-01-01'}}])
     os.mkdir(synced_path(MOUNT, 'config/guarded'))

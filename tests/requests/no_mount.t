@@ -85,10 +85,11 @@ ok "and can be aborted" on 1 rollout --abort config/app/a.json > /dev/null
 # ---- servers ----
 
 link=$(user_cluster web 1) || bail_out "the web UI does not start"
-api() { curl -qs --noproxy '*' -H "Authorization: Bearer $1" "${@:3}" "${link%%#*}api/$2"; }
-ticket=$(api "${link##*=}" login -X POST | jq -r .ticket)
-is "$(api "$ticket" 'look?path=config/app/a.json' | jq -r .text)" 1 "the web UI shows a file"
-is "$(api "$ticket" 'log?path=config/app' | jq .code)" 0 "and its history"
+api() { curl -qs --noproxy '*' -H "Authorization: Bearer $1" "${@:3}" "${link%%#*}api/v1/$2"; }
+token=$(api '' login -d "{\"code\":\"${link##*=}\"}" -H 'Content-Type: application/json' |
+    jq -r .token)
+is "$(api "$token" files/config/app/a.json)" 1 "the web UI shows a file"
+is "$(api "$token" 'history?path=config/app' | jq '.changes | length > 0')" true "and its history"
 ok "govfsd --reload" "${user[@]}" govfsd --reload "$(cluster pid 1)"
 is "$(grep -c 'session: .* is open' "$DIR/1/log")" 1 "reloads keep the session"
 is "$(client "print(c.create('/n', b'znode')); c.close()")" /n "the ZooKeeper gateway works"
