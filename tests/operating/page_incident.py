@@ -6,7 +6,7 @@ import re
 import threading
 
 from client import Api
-from page_driver import (DIR, URL, browser, case, check, choose, go, inspect, log_in, press, run,
+from page_driver import (DIR, URL, browser, case, check, go, inspect, log_in, press, run,
                          says, shell, submit, type_in)
 
 MOUNT = DIR + '/1/gov'
