@@ -30,6 +30,8 @@ nacos:public/G/shop a:1@DEFAULT lost unhealthy
 nacos:public/G/shop b:1@DEFAULT up
 zk:proxies p1 up" "only leased keys below the configured paths are instances"
 is "$(services --up nacos:public/G/shop)" b:1@DEFAULT "an unhealthy instance is not up"
+echo '{"enabled": false,}' > "$service/c:1@DEFAULT"
+is "$(services --up nacos:public/G/shop)" b:1@DEFAULT "nor is a disabled one with a stray comma"
 refused "other paths are no services" 'no such service' services etcd:other
 refused "such an instance cannot be disabled" 'cannot be disabled' \
     services etcd:apps/web --disable a

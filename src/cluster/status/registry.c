@@ -256,8 +256,9 @@ stated_state(struct registry *r, const struct attr *file)
 	if (file->size == 0 || file->size > PARSED_BYTES_MAX || !registry_read(r, file, &content) ||
 	    memmem(content.ptr, content.len, "false", strlen("false")) == NULL)
 		return INSTANCE_UP;
-	fields = json_loadb(content.ptr, content.len, 0, NULL);
-	if (json_is_false(json_object_get(fields, "enabled")))
+	fields = json_loadb(content.ptr, content.len, JSON_ALLOW_NUL, NULL);
+	/* A syntax error must not put a disabled instance into service. */
+	if (fields == NULL || json_is_false(json_object_get(fields, "enabled")))
 		state = INSTANCE_DISABLED;
 	else if (json_is_false(json_object_get(fields, "healthy")))
 		state = INSTANCE_LOST;
