@@ -85,6 +85,8 @@ nacos_register() {
 }
 like "$(nacos_register false)" '*uota*' "a persistent Nacos instance is refused"
 is "$(nacos_register true)" ok "an ephemeral one can register"
+like "$(as_user touch status/web/{1..40} 2>&1)" "*quota exceeded*" "a runaway registrar is stopped"
+ok "and leaves room for lock files" as_user flock locks/another true
 gateway_locks() {
 	python3 - "$(cluster zookeeper | tail -n 1)" <<-'END'
 	import sys, zk

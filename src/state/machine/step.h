@@ -39,6 +39,7 @@ struct machine_step {
 	struct slice dealt;	/* the path of a key that the deal has told of itself */
 	bool housekeeping;	/* a gateway's own files: no rule or quota applies */
 	bool ephemeral;		/* the deal's item creates a small ephemeral key: a lock */
+	bool has_ttl;		/* or a small key with a TTL: an instance */
 	bool adopts;		/* a directory has come whose names are to be keys */
 	bool restores_node; /* the node just created inherits no gov.acl */
 	unsigned n_adopted;	/* names that were looked at for that */
