@@ -83,6 +83,18 @@ def counter() -> None:
     assert load(A)[0] == 30
 
 
+def sized() -> None:
+    """L8: nor does one whose users each set the file's size before they map it"""
+    save(A, bytes(PAGE))
+    fds = [os.open(path, os.O_RDWR | os.O_CREAT) for path in PATHS]
+    for fd in fds:
+        os.ftruncate(fd, PAGE)
+    for path, fd in zip(PATHS, fds):
+        count(path, mmap.mmap(fd, 0))
+    lock(B + '.lock')
+    assert load(B)[0] == 30
+
+
 def inherited() -> None:
     """L8: nor do children that have inherited their mappings"""
     save(A, bytes(PAGE))
@@ -122,6 +134,16 @@ def daemonized() -> None:
     os.close(report)
     os.write(going, b'.')
     assert os.read(result, 3) == b'new'
+
+
+def created() -> None:
+    """L8: so is a write to a file that the holder has created and mapped before it took the lock"""
+    fd = os.open(A, os.O_RDWR | os.O_CREAT)
+    os.ftruncate(fd, 3)
+    memory, held = mmap.mmap(fd, 0), lock(A + '.lock')
+    memory[:] = b'new'
+    fcntl.flock(held, fcntl.LOCK_UN)
+    assert load(B) == b'new'
 
 
 def cached() -> None:
@@ -236,8 +258,8 @@ def outage() -> None:
     assert subprocess.check_output(['flock', B + '.lock', 'cat', B]) == b'new'
 
 
-CASES = [counter, inherited, reloaded, daemonized, cached, reader, grown, closed, conflict, rewrite,
-         leased]
+CASES = [counter, sized, inherited, reloaded, daemonized, created, cached, reader, grown, closed,
+         conflict, rewrite, leased]
 if NAME:
     save(A + '.lock', b'')
     globals()[NAME]()
