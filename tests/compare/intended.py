@@ -226,6 +226,17 @@ def heartbeat_precedes_release(rule: str, steps: list[Step]) -> bool:
     return has_written and last.old.result == last.new.result and not changes_nothing(steps)
 
 
+def size_is_kept(rule: str, steps: list[Step]) -> bool:
+    """L8: an ftruncate to the committed size, through an unwritten O_RDWR file, is no write"""
+    def keeps_size(step: Step) -> bool:
+        sizes = [len(content) for content in re.findall("'(.*?)'", step.new.there)]
+        is_written = any(write.handle == step.handle for write in writes(steps[:step.at]))
+        return 'u' in step.handle.flags and not is_written and \
+            int(step.arguments[1]) in set(sizes) - {0}
+
+    return any(step.call == 'ftruncate' and keeps_size(step) for step in writes(steps))
+
+
 def new_owner_is_refused(rule, steps):
     """known fault 110: in both builds, the first use by a file's new owner or group is a race"""
     step = steps[-1]
@@ -262,7 +273,7 @@ def validators_race(rule, steps):
 CHANGES = [old_content_gets_no_readers, saved_meanwhile, opener_was_killed, refused_save_stays,
            refused_save_is_continued, childs_append, truncation_does_not_yield,
            access_waits_for_refused_save, descendant_finds_access, permission_at_open,
-           heartbeat_precedes_release]
+           heartbeat_precedes_release, size_is_kept]
 CRASHES_OF_RELEASE = []
 CHANGED_BY_RELOAD = []
 RACES = [new_owner_is_refused, validators_race]
