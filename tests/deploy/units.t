@@ -3,6 +3,7 @@
 # shellcheck disable=SC2016,SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/container.sh"
+. "$GOV_SRC/tests/guide.sh"
 need_container
 cp "$GOV_SRC/tests/s3.py" "$tmp/upper"
 container_boot
@@ -70,5 +71,17 @@ ok 'after the documented step, a service registers and takes a lock' inside '
 ok 'the daemon reloads' inside 'systemctl reload govfs'
 ok 'the gateway still works' wait_for 5 etcd_put
 ok 'the host is healthy' wait_for 10 inside 'gov health'
+
+run_on() { inside "$2"; }
+placeholders=([localhost:8080/health]=127.0.0.1:379/health)
+inside 'gov ttl /gov/status/web 10s'
+follow services.md 'Register with a heartbeat' 2
+is_registered() { inside 'grep -x "10.0.0.1:8080 weight=5" /gov/status/web/a:8080'; }
+ok 'the probe unit registers its service' wait_for 5 is_registered
+inside 'systemctl stop govfs-probe@web; rm /gov/status/web/a:8080
+	systemctl stop govfs; systemctl start govfs-probe@web'
+nok 'its start does not start a stopped govfsd' inside 'systemctl is-active govfs'
+inside 'systemctl start govfs'
+ok 'it registers again once govfsd runs' wait_for 5 is_registered
 exec >&"$tap_out"
 done_testing
