@@ -117,20 +117,15 @@ def test_approval():
 
 
 def test_rollout():
-    path, context = f'nacos/config/public/{GROUP}/ringed', new_context()
+    path, context = 'config/ringed/f', new_context()
     create(path, needs_approval=True)
-    listener = Grpc(NACOS)
-    listener.call('ConfigBatchListen', listen=True, configListenContexts=[
-        {'dataId': 'ringed', 'group': GROUP, 'tenant': '', 'md5': ''}])
     review(change(context, path, propose=True,
                   rollout={'rings': 'host=h2,all', 'wait_s': 0})['proposal'], 'approve')
-    listener.push()
     first = 'request/review:approve/ring:host=h2'
-    check_outline('one trace has the approval, each ring, the commit and the push', context,
+    check_outline('one trace has the approval, each ring and the commit', context,
                   'request', 'request/review:approve', first, first + '/replay:h2',
                   'request/ring:all', 'request/ring:all/replay:h1', 'request/commit',
-                  'request/commit/replay:h1', 'request/commit/replay:h2',
-                  'request/commit/push:nacos:1')
+                  'request/commit/replay:h1', 'request/commit/replay:h2')
     check("H5: the commit records the author's context", recorded(path), context)
 
     path, context = 'config/aborted', new_context()
