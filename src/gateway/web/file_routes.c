@@ -6,8 +6,10 @@
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <uv.h>
 
 #include "base/limits_requests.h"
+#include "base/log.h"
 #include "govcommon/result.h"
 #include "web/exchange.h"
 
@@ -227,15 +229,22 @@ respond_search(struct exchange *x, json_t *reply)
 	exchange_forward(x);
 }
 
-/* Names users as 'gov blame --json' does.  govfsd never looks them up, because that may block. */
-void
-respond_blame(struct exchange *x, json_t *reply)
+struct blame_job {
+	uv_work_t work;
+	struct exchange *x; /* NULL: the request has ended */
+	json_t *reply;
+};
+
+/* Names users as 'gov blame --json' does.  In a thread, because a user directory can hang. */
+static void
+name_authors(uv_work_t *work)
 {
+	const struct blame_job *job = work->data;
 	json_t *names = json_object(), *line;
-	char uid[24];
+	char uid[24], strings[16384];
 	size_t i;
 
-	json_array_foreach(json_object_get(reply, "lines"), i, line) {
+	json_array_foreach(json_object_get(job->reply, "lines"), i, line) {
 		const char *behind = gov_str(line, "user");
 		json_t *name;
 
@@ -243,8 +252,10 @@ respond_blame(struct exchange *x, json_t *reply)
 			continue;
 		snprintf(uid, sizeof(uid), "%lld", gov_int(line, "uid"));
 		if (json_object_get(names, uid) == NULL) {
-			const struct passwd *pw = getpwuid((uid_t)gov_int(line, "uid"));
+			struct passwd entry, *pw = NULL;
 
+			(void)getpwuid_r((uid_t)gov_int(line, "uid"), &entry, strings,
+			    sizeof(strings), &pw);
 			json_set_text(names, uid, pw != NULL ? pw->pw_name : uid);
 		}
 		if (*behind != '\0')
@@ -254,5 +265,39 @@ respond_blame(struct exchange *x, json_t *reply)
 		json_object_set_new(line, "user", name);
 	}
 	json_decref(names);
-	respond_reply(x, reply);
+}
+
+static void
+on_authors_named(uv_work_t *work, int status)
+{
+	struct blame_job *job = work->data;
+
+	if (job->x != NULL) {
+		job->x->blame = NULL;
+		respond_reply(job->x, job->reply);
+	}
+	json_decref(job->reply);
+	free(job);
+}
+
+void
+respond_blame(struct exchange *x, json_t *reply)
+{
+	if (respond_if_refused(x, reply))
+		return;
+	x->blame = malloc(sizeof(*x->blame));
+	if (x->blame == NULL)
+		log_fatal("web: out of memory");
+	*x->blame = (struct blame_job){.work.data = x->blame, .x = x, .reply = json_incref(reply)};
+	(void)uv_queue_work(uv_default_loop(), &x->blame->work, name_authors, on_authors_named);
+}
+
+void
+blame_cancel(struct exchange *x)
+{
+	if (x->blame == NULL)
+		return;
+	(void)uv_cancel((uv_req_t *)&x->blame->work);
+	x->blame->x = NULL;
+	x->blame = NULL;
 }
