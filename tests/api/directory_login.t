@@ -44,6 +44,9 @@ add_person ann@example.com 7001
 add_person $uuid 7002
 add_person bob 7003
 add_person robot 999
+add_person dora 7004
+add_person emil 7005
+ldap 'dn: uid=emil,o=test' changetype:modify add:uid uid:e.smith
 ldap 'dn: cn=web,o=test' objectClass:posixGroup cn:web gidNumber:7100 memberUid:ann@example.com
 nslcd -n &
 nslcd=$!
@@ -90,6 +93,20 @@ for name in bob BOB; do
 	like "$(outcome $name whoami)" 'unauthenticated*' "so does its suspension, for $name"
 done
 
+add_account Dora 5005 --read-only
+like "$(outcome dora whoami)" 'unauthenticated: dora *the account Dora;*' \
+    "another case of an account's name is refused"
+is "$(outcome e.smith whoami)" 7005 "an alias works"
+add_account emil 5006 --read-only
+like "$(outcome e.smith whoami)" 'unauthenticated: e.smith *the account emil;*' \
+    "unless the person has an account"
+add_account short-name 7002
+is "$(outcome $uuid whoami)" 7002 "an account with a person's user ID does not block that person"
+gov account --state "$(state 1)" suspend short-name > /dev/null
+like "$(outcome $uuid whoami)" 'unauthenticated: * has a suspended account*' \
+    "but its suspension does"
+gov account --state "$(state 1)" resume short-name > /dev/null
+
 ldap 'dn: cn=web,o=test' changetype:modify delete:memberUid
 like "$(outcome ann@example.com files/config/web/f)" 'permission_denied*' \
     "leaving a group takes effect at once"
@@ -103,21 +120,31 @@ kill $watch 2> /dev/null
 
 # ---- a directory that hangs ----
 
-add_account carl 5004
+add_account carl 5004 --groups 7100
+like "$(request carl 'blame?path=config/web/f')" '*"ann@example.com (ann@example.com)"*' \
+    "blame names the person"
 kill -STOP $slapd
+request carl 'blame?path=config/web/f' > /dev/null &
+blame=$!
 waiting=()
 for i in {1..20}; do
 	outcome ann@example.com whoami > "$tmp/slow.$i" &
 	waiting+=($!)
 done
-is "$(outcome carl whoami)" 5004 "an account works while the directory hangs"
+is "$(outcome carl whoami --max-time 9)" 5004 "an account works while logins and a blame hang"
 ok "and so does the mount" gov put "$(host 1)/config/other" <<< x
 wait "${waiting[@]}"
 like "$(sort -u "$tmp"/slow.*)" 'try_again: the user directory does not answer*later' \
     "the others are told why they cannot log in"
+kill $blame 2> /dev/null
 ok "a reload does not wait for their lookups" cluster restart 1
 kill -CONT $slapd
 is_back() { [ "$(outcome ann@example.com whoami)" = 7001 ]; }
 ok "they can log in when the directory is back" wait_for 10 is_back
-kill $nslcd $slapd
+kill $slapd
+wait $slapd
+like "$(outcome ann@example.com whoami)" 'try_again:*' "nobody is unknown while the server is down"
+kill $nslcd
+wait $nslcd
+like "$(outcome ann@example.com whoami)" 'try_again:*' "or while nslcd is"
 done_testing

@@ -60,8 +60,9 @@ ask_nss(const char *name, struct nss_user *ret)
 	if (*name == '\0')
 		return NSS_UNKNOWN;
 	err = getpwnam_r(name, &entry, strings, sizeof(strings), &found);
+	/* ENOENT is no answer either: nslcd is stopped, or rejects the name's characters. */
 	if (found == NULL)
-		return err == 0 || err == ENOENT ? NSS_UNKNOWN : NSS_UNAVAILABLE;
+		return err == 0 ? NSS_UNKNOWN : NSS_UNAVAILABLE;
 	if (is_system_uid(entry.pw_uid))
 		return NSS_SYSTEM_USER;
 	if (getgrouplist(entry.pw_name, entry.pw_gid, ret->groups, &n_groups) < 0)
@@ -70,6 +71,10 @@ ask_nss(const char *name, struct nss_user *ret)
 	ret->uid = entry.pw_uid;
 	ret->gid = entry.pw_gid;
 	ret->n_groups = (unsigned)n_groups;
+	if (getpwuid_r(ret->uid, &entry, strings, sizeof(strings), &found) != 0)
+		return NSS_UNAVAILABLE;
+	if (found != NULL)
+		(void)line_clean(slice_str(entry.pw_name), ret->primary_name, NSS_NAME_MAX);
 	return NSS_FOUND;
 }
 

@@ -22,12 +22,16 @@ enum nss_result {
 	NSS_SYSTEM_USER,
 	NSS_TOO_MANY_GROUPS,
 	NSS_FOUND,
+	/* Never from a lookup: the person was found, but seems to have an account. */
+	NSS_SUSPENDED,
+	NSS_OTHER_NAME,
 };
 
 /* Only `result' is valid unless that is NSS_FOUND. */
 struct nss_user {
 	enum nss_result result;
 	char name[NSS_NAME_MAX + 1]; /* as NSS spells it, which may differ from the one looked up */
+	char primary_name[NSS_NAME_MAX + 1]; /* of the user ID; differs if `name' is an alias */
 	uint32_t uid, gid;
 	unsigned n_groups;
 	uint32_t groups[LIMIT_ALL_GROUPS];

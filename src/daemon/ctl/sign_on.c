@@ -9,6 +9,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "accounts/nss_user.h"
 #include "accounts/tokens.h"
@@ -22,6 +23,7 @@ struct sign_on {
 	answer_fn *then;	   /* waits for the first result, or NULL */
 	unsigned age_s;		   /* of `user' */
 	struct nss_user user;
+	char account[LIMIT_USER + 1]; /* with NSS_OTHER_NAME */
 };
 
 static uint32_t
@@ -29,6 +31,34 @@ proxy_flags(const struct ctl_call *c)
 {
 	return token_lacks_account(c->ctl->engine, request_string(c->request, "token"),
 	    request_string(c->request, "as"));
+}
+
+/*
+ * Another case or an alias must not bypass an account's restrictions, or count as a second
+ * approver.  The name could also be somebody else's, so it does not get the account either.
+ */
+static enum nss_result
+compare_with_accounts(const struct ctl_call *c, struct store_txn *txn)
+{
+	const char *given = request_string(c->request, "as").ptr;
+	struct sign_on *s = c->sign_on;
+	struct credential_cursor at = {0};
+	struct credential a;
+
+	if (credential_get_account(txn, slice_str(s->user.name), &a))
+		return NSS_FOUND; /* and that account prevails */
+	while (credential_next(txn, &at, &a)) {
+		if (a.kind != CREDENTIAL_ACCOUNT)
+			continue;
+		if ((a.flags & CREDENTIAL_SUSPENDED) && a.uid == s->user.uid)
+			return NSS_SUSPENDED;
+		s->account[slice_copy(s->account, a.account).len] = '\0';
+		if (strcasecmp(s->account, given) == 0 ||
+		    strcasecmp(s->account, s->user.name) == 0 ||
+		    strcasecmp(s->account, s->user.primary_name) == 0)
+			return NSS_OTHER_NAME;
+	}
+	return NSS_FOUND;
 }
 
 static void
@@ -39,6 +69,12 @@ on_person_found(void *call, const struct nss_user *user)
 
 	assert(c->sign_on->lookup != NULL);
 	*c->sign_on = (struct sign_on){.user = *user};
+	if (user->result == NSS_FOUND) {
+		struct store_txn *txn = store_begin(engine_store(c->ctl->engine), STORE_READ);
+
+		c->sign_on->user.result = compare_with_accounts(c, txn);
+		store_abort(txn);
+	}
 	if (then != NULL)
 		ctl_continue(c, then);
 }
@@ -98,6 +134,7 @@ sign_on_refuse(const struct ctl_call *c, json_t *reply)
 		[NSS_SYSTEM_USER] = "is a system user, and cannot use single sign-on",
 		[NSS_TOO_MANY_GROUPS] = "is a member of more than 1,024 groups",
 		[NSS_FOUND] = "has a suspended account",
+		[NSS_SUSPENDED] = "has a suspended account",
 	};
 	const struct nss_user *user = sign_on_user(c);
 	char name[NAME_SHOWN + 1];
@@ -108,9 +145,13 @@ sign_on_refuse(const struct ctl_call *c, json_t *reply)
 	name[line_clean(request_string(c->request, "as"), name, NAME_SHOWN)] = '\0';
 	if (user != NULL && user->result == NSS_UNAVAILABLE)
 		return ctl_refuse(reply, ctl_refuse_as(reply, REFUSAL_try_again), "the user "
-		    "directory does not answer for %s; try again later", name);
+		    "directory does not answer for %s, or rejects that name; try again later",
+		    name);
 	err = ctl_refuse_as(reply, REFUSAL_unauthenticated);
 	set_text(reply, "user", name, strlen(name)); /* the console then shows the cause */
+	if (user != NULL && user->result == NSS_OTHER_NAME)
+		return ctl_refuse(reply, err, "%s is another name for the account %s; sign in with "
+		    "that name", name, c->sign_on->account);
 	return ctl_refuse(reply, err, "%s %s; ask an administrator for access", name,
 	    user != NULL ? causes[user->result] : "has no govfs account");
 }
