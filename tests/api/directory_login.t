@@ -11,7 +11,7 @@ unpacked=${GOV_DEBIANS:-/var/cache/govfs-debian}/services
 PATH=$PATH:/usr/sbin:$unpacked/usr/sbin:$unpacked/usr/bin
 LD_LIBRARY_PATH=$(printf '%s:' "$unpacked"/{,usr/}lib/*-linux-*)$unpacked/usr/lib
 export LD_LIBRARY_PATH
-need curl jq ldapmodify nslcd slapd
+need curl jq ldapmodify nslcd setpriv slapd
 make_tmp
 
 # ---- the directory ----
@@ -123,9 +123,31 @@ kill $watch 2> /dev/null
 add_account carl 5004 --groups 7100
 like "$(request carl 'blame?path=config/web/f')" '*"ann@example.com (ann@example.com)"*' \
     "blame names the person"
+add_person fay 7006
+install "$GOV" "$GOV_BUILD/govfs-web" "$tmp"
+local_login() { # UID: prints the token of a login through 'gov web'
+	setpriv --reuid "$1" --regid "$1" --clear-groups "$tmp/gov" web --state "$(state 1)" --json |
+	    jq '{code}' | curl -q --noproxy '*' -s --json @- "$api/login" | jq -r .token
+}
+person() { # TOKEN [OPTION...]
+	curl -q --noproxy '*' -s --max-time 120 -H "Authorization: Bearer $1" "${@:2}" \
+	    "$api/whoami" | jq -r .person
+}
+fay=$(local_login 7006) root=$(local_login 0)
+is "$(person "$fay") $(person "$(local_login 7999)")" 'fay 7999' \
+    "a login through 'gov web' has the directory's name, or else the user ID"
+is "$(curl -q --noproxy '*' -s -H "Authorization: Bearer $fay" --json '{}' \
+    "${api%/v1}/control/whoami" | jq -r .person)" fay "also in a POST"
 kill -STOP $slapd
 request carl 'blame?path=config/web/f' > /dev/null &
 blame=$!
+# More than libuv has threads.  These clients give up while their lookups run or are queued.
+for i in {1..6}; do
+	person "$fay" --max-time 2 > /dev/null &
+	impatient[i]=$!
+done
+wait "${impatient[@]}"
+is "$(person "$root" --max-time 5)" root "a local user's login works while directory users wait"
 waiting=()
 for i in {1..20}; do
 	outcome ann@example.com whoami > "$tmp/slow.$i" &

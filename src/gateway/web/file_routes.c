@@ -6,10 +6,8 @@
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <uv.h>
 
 #include "base/limits_requests.h"
-#include "base/log.h"
 #include "govcommon/result.h"
 #include "web/exchange.h"
 
@@ -229,22 +227,15 @@ respond_search(struct exchange *x, json_t *reply)
 	exchange_forward(x);
 }
 
-struct blame_job {
-	uv_work_t work;
-	struct exchange *x; /* NULL: the request has ended */
-	json_t *reply;
-};
-
-/* Names users as 'gov blame --json' does.  In a thread, because a user directory can hang. */
+/* Names users as 'gov blame --json' does. */
 static void
-name_authors(uv_work_t *work)
+name_authors(json_t *reply)
 {
-	const struct blame_job *job = work->data;
 	json_t *names = json_object(), *line;
 	char uid[24], strings[16384];
 	size_t i;
 
-	json_array_foreach(json_object_get(job->reply, "lines"), i, line) {
+	json_array_foreach(json_object_get(reply, "lines"), i, line) {
 		const char *behind = gov_str(line, "user");
 		json_t *name;
 
@@ -267,37 +258,9 @@ name_authors(uv_work_t *work)
 	json_decref(names);
 }
 
-static void
-on_authors_named(uv_work_t *work, int status)
-{
-	struct blame_job *job = work->data;
-
-	if (job->x != NULL) {
-		job->x->blame = NULL;
-		respond_reply(job->x, job->reply);
-	}
-	json_decref(job->reply);
-	free(job);
-}
-
 void
 respond_blame(struct exchange *x, json_t *reply)
 {
-	if (respond_if_refused(x, reply))
-		return;
-	x->blame = malloc(sizeof(*x->blame));
-	if (x->blame == NULL)
-		log_fatal("web: out of memory");
-	*x->blame = (struct blame_job){.work.data = x->blame, .x = x, .reply = json_incref(reply)};
-	(void)uv_queue_work(uv_default_loop(), &x->blame->work, name_authors, on_authors_named);
-}
-
-void
-blame_cancel(struct exchange *x)
-{
-	if (x->blame == NULL)
-		return;
-	(void)uv_cancel((uv_req_t *)&x->blame->work);
-	x->blame->x = NULL;
-	x->blame = NULL;
+	if (!respond_if_refused(x, reply))
+		exchange_look_up(x, reply, name_authors, respond_reply);
 }
