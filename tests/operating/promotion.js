@@ -7,7 +7,7 @@ import fs from 'node:fs';
 
 import {parse} from './diff.js';
 import {decode, encode} from './encoding.js';
-import {applySteps, stepsOf} from './steps.js';
+import {applySteps, placeSteps, stepsOf} from './steps.js';
 
 /** @typedef {import('./steps.js').Step} Step */
 /** @typedef {{bom: boolean, ends: string[], isOpen: boolean}} Style isOpen: no last line end */
@@ -44,14 +44,16 @@ function promote(pair, steps) {
 
 /**
  * @param {string} oldLines @param {string} newLines @param {string} number
- * @param {string} [how] "alone": without the preselected removal
+ * @param {string} [how] "alone": without the removal of the same name
  */
 function tick(oldLines, newLines, number, how) {
   const pair = [oldLines, newLines].map((lines) => lines.replaceAll('|', '\n'));
   const [steps] = stepsOfAll([pair]);
   const ticked = steps.find(({now}) => now === Number(number));
   const removal = how === 'alone' ? undefined : steps[ticked.replaces];
-  return promote(pair, [removal, ticked].filter(Boolean)).replaceAll('\n', '|');
+  let isAsked = false;
+  const placed = placeSteps(...pair, steps, [removal, ticked].filter(Boolean), () => isAsked = true);
+  return isAsked ? '?' : promote(pair, placed).replaceAll('\n', '|');
 }
 
 let state = 0;
@@ -129,4 +131,57 @@ function random(seed) {
   return `${ROUNDS} promotions`;
 }
 
-console.log({tick, random}[mode](...args));
+/**
+ * Each has the lines before all sections, a section's first line, a setting, a section's last
+ * lines, and the lines after all sections.  JSON's last members are fixed, so that commas are too.
+ */
+const FORMATS = {
+  ini: [[], (s) => `[${s}]`, (k, v) => `${k}=${v}`, [''], []],
+  yaml: [[], (s) => `${s}:`, (k, v) => `  ${k}: ${v}`, ['  end: x'], []],
+  json: [['{'], (s) => `"${s}": {`, (k, v) => `  "${k}": "${v}",`, ['  "end": "x"', '},'],
+    ['"end": {}}']],
+  xml: [['<all>'], (s) => `<section name="${s}">`, (k, v) => `  <${k}>${v}</${k}>`,
+    ['</section>'], ['</all>']],
+  nginx: [[], (s) => `upstream ${s} {`, (k, v) => `  ${k} ${v};`, ['}'], []],
+};
+
+/** @param {string} side */
+const randomSections = (side) => ['a', 'b', 'c'].map((name) => [below(2) ? name : `${name}-${side}`,
+  Object.fromEntries(['host', 'port', 'size', 'user'].filter(() => below(3))
+    .map((key) => [key, `${name}${below(2)}`]))]);
+
+/** @param {string} format @param {[string, object][]} sections */
+function formatted(format, sections) {
+  const [first, open, setting, close, last] = FORMATS[format];
+  return [...first, ...sections.flatMap(([name, settings]) => [open(name),
+    ...Object.entries(settings).map((one) => setting(...one)), ...close]), ...last, ''].join('\n');
+}
+
+/**
+ * Promotes one setting of each generated pair.  If asked, it chooses the top of the right section.
+ * Prints the results with the settings that they must have, for promotion.py to parse.
+ * @param {string} seed
+ */
+function settings(seed) {
+  state = Number(seed);
+  const rounds = Object.keys(FORMATS).flatMap((format) => Array.from({length: 200}, () =>
+    ({format, old: randomSections('prod'), source: randomSections('staging')})));
+  const pairs = rounds.map(({format, old, source}) =>
+    [formatted(format, old), formatted(format, source)]);
+  return JSON.stringify(stepsOfAll(pairs).flatMap((all, i) => {
+    const {format, old, source} = rounds[i];
+    const [, open, setting] = FORMATS[format];
+    const [oldLines, newLines] = pairs[i].map((text) => ['', ...text.split('\n')]);
+    const n = below(old.length);
+    const [name, values] = old[n];
+    const [key, value] = pick(Object.entries(source[n][1])) ?? [];
+    if (!key || values[key] === value) return [];
+    const chosen = all.filter((step) => oldLines[step.old] === setting(key, values[key]) ||
+      newLines[step.now] === setting(key, value));
+    const placed = placeSteps(...pairs[i], all, chosen, () => oldLines.indexOf(open(name)));
+    values[key] = value;
+    return {format, text: promote(pairs[i], placed), want: Object.fromEntries(old)};
+  }));
+}
+
+console.log({tick, random, settings}[mode](...args));

@@ -10,6 +10,6 @@ cp "$page"/{steps,encoding}.js "$GOV_SRC/tests/operating/promotion.js" "$tmp"
 { echo 'let symbolicMode, userName, groupName;' && sed '/^import /d' "$page/diff.js"; } \
     > "$tmp/diff.js"
 
-# promote OLD NEW N [alone]: ticks line N of NEW, and prints the result.  A | ends each line.
-# "alone" clears the box of the preselected removal.
+# promote OLD NEW N [alone]: ticks line N of NEW and, unless "alone", the old line of that name.
+# Prints the result, or ? if the user would have to choose the place.  A | ends each line.
 promote() { node "$tmp/promotion.js" "$tmp" tick "$@"; }

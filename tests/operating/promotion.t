@@ -8,7 +8,7 @@
 seed=${SEED:-$RANDOM}
 diag "SEED=$seed"
 
-# replaces OLD NEW N NAME: the files differ in line N, and ticking it replaces the old line.
+# replaces OLD NEW N NAME: the files differ in line N, and ticking both versions replaces the line.
 replaces() { is "$(promote "$1" "$2" "$3")" "$2" "$4"; }
 
 replaces 'motd: good morning|' 'motd: hello|' 1 "an assignment gets its new value"
@@ -24,12 +24,25 @@ is "$(promote 'enum all users = no|enum all groups = no|' 'enum all groups = yes
 is "$(promote '<log level="1" name="db"/>|<log level="2" name="web"/>|' \
     '<log level="2" name="db"/>|' 1)" '<log level="2" name="db"/>|<log level="2" name="web"/>|' \
     "an equal level does not count as the name"
-is "$(promote 'server a;|' 'server a down;|server b;|' 2)" 'server a;|server b;|' \
+is "$(promote 'server a;|' 'server a down;|server b;|' 2)" '?' \
     "a line that gains an argument stays paired"
 is "$(promote 'server a backup;|server b;|' 'server a;|' 1)" 'server a;|server b;|' \
     "so does one that loses an argument"
-is "$(promote '0 2 root backup|' '0 3 root backup2|0 2 root clean|' 2)" \
-    '0 2 root backup|0 2 root clean|' "a new job deletes no job that has moved to another hour"
+is "$(promote '0 2 root backup|' '0 3 root backup2|0 2 root clean|' 2)" '?' \
+    "a new job deletes no job that has moved to another hour"
+is "$(promote 'add_header A 1;|' 'add_header B 2;|' 1 alone)" 'add_header B 2;|add_header A 1;|' \
+    "a new header keeps another header"
+is "$(promote '<host>a</host>|<port>1</port>|' '<host>b</host>|<port>2</port>|' 2)" \
+    '<host>a</host>|<port>2</port>|' "an element is replaced in place"
+is "$(promote '[c]|size=64|[prod]|host=a|' '[c]|size=64|[staging]|timeout=5|host=b|' 4)" '?' \
+    "the user places a line whose predecessor the destination lacks"
+if /usr/bin/python3 -c 'import yaml' 2> /dev/null; then
+	is "$(node "$tmp/promotion.js" "$tmp" settings "$seed" |
+	    /usr/bin/python3 "$GOV_SRC/tests/operating/promotion.py" 2>&1)" 'ini json nginx xml yaml' \
+	    "a promoted setting lands in its section"
+else
+	skip "there is no python3-yaml"
+fi
 is "$(node "$tmp/promotion.js" "$tmp" random "$seed" 2>&1)" '1500 promotions' \
     "random promotions change only the selected lines"
 done_testing

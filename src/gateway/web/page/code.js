@@ -13,6 +13,46 @@ const MODES = [
 const INVISIBLE =
   /[^ -~\u00a0-\ufefe\uff00-\uffff]|[\u061c\u200b\u200e\u200f\u2028-\u202e\u2066-\u2069]/;
 const LIBRARY = './codemirror.js';
+const MAKEFILE = /(^|\/)(GNU)?makefile(\.\w+)?$|\.mk$/i;
+const TAB_COLUMNS = 4;
+
+/** @typedef {{line: number, ch: number}} Position */
+
+/**
+ * With mixed line ends, a line's carriage return is its last character in the editor.
+ * @param {any} editor @param {number} line @returns {Position}
+ */
+const endOfText = (editor, line) => ({line, ch: editor.getLine(line).replace(/\r$/, '').length});
+
+/**
+ * Keeps the cursor before a carriage return, except for a step across it to the next line.
+ * @param {any} editor
+ * @param {{ranges: {anchor: Position, head: Position}[], origin?: string,
+ *   update: (ranges: object[]) => void}} selection
+ */
+function stayBeforeLineEnd(editor, selection) {
+  const from = editor.getCursor();
+  const limit = (/** @type {Position} */ to) => {
+    const end = endOfText(editor, to.line);
+    const isStep = selection.origin === '+move' && from.line === end.line && from.ch === end.ch;
+    return to.ch > end.ch && !isStep ? end : to;
+  };
+  selection.update(selection.ranges.map(({anchor, head}) =>
+    ({anchor: limit(anchor), head: limit(head)})));
+}
+
+/**
+ * CodeMirror's own command also indents the rest of the line anew, which changes YAML's meaning.
+ * @param {any} editor
+ */
+function breakLine(editor) {
+  editor.replaceSelections(editor.listSelections().map((/** @type {any} */ range) => {
+    const [from, to] = [range.from(), range.to()];
+    const [indentation] = editor.getLine(from.line).slice(0, from.ch).match(/^[ \t]*/);
+    return (editor.getLine(to.line).slice(to.ch).endsWith('\r') ? '\r\n' : '\n') + indentation;
+  }), 'end', '+input');
+  editor.scrollIntoView(null);
+}
 
 export class Code {
   /** @type {any} the CodeMirror object, for which Debian has no types */
@@ -56,17 +96,25 @@ export class Code {
 
   #start() {
     const {line, save} = this.options;
+    const usesTabs = /^\t/m.test(this.original) || MAKEFILE.test(this.path);
     this.#editor = Reflect.get(globalThis, 'CodeMirror')(this.#element, {
       value: this.original, mode: MODES.find(([pattern]) => pattern.test(this.path))?.[1] ?? null,
       theme: 'govfs', lineNumbers: true, lineWrapping: true, matchBrackets: true,
       readOnly: !save, autofocus: Boolean(save), cursorBlinkRate: save ? 530 : -1,
-      smartIndent: false, electricChars: false, indentWithTabs: /^\t/m.test(this.original),
+      smartIndent: false, electricChars: false, indentWithTabs: usesTabs,
+      tabSize: TAB_COLUMNS, indentUnit: usesTabs ? TAB_COLUMNS : 2,
       lineSeparator: this.original.includes('\r') ? '\n' : null,
       specialChars: INVISIBLE,
       screenReaderLabel: `Content of ${this.path}`,
       // Tab must move the focus, or a keyboard user could not leave the editor.
-      extraKeys: {'Tab': false, 'Shift-Tab': false, 'Ctrl-S': save, 'Cmd-S': save},
+      extraKeys: {'Tab': false, 'Shift-Tab': false, 'Ctrl-S': save, 'Cmd-S': save,
+        'Ctrl-I': 'insertTab', 'Enter': breakLine, 'Shift-Enter': breakLine},
     });
+    if (this.original.includes('\r')) {
+      this.#editor.on('beforeSelectionChange', stayBeforeLineEnd);
+      this.#editor.addKeyMap({End: () =>
+        this.#editor.extendSelection(endOfText(this.#editor, this.#editor.getCursor().line))});
+    }
     this.#editor.on('changes', redraw);
     if (!line) return;
     this.#editor.addLineClass(line - 1, 'background', 'found-line');

@@ -23,7 +23,7 @@ import {openRollouts} from './rollouts.js';
 import {ruleBadges, rulesTab} from './rules.js';
 import {searchResults} from './search.js';
 import {breadcrumbs, callout, Cursor, empty, fileLink, heading, loaded, tabs} from './widgets.js';
-import {byName, bytes, content, keyOf, name, pathOf} from './words.js';
+import {byName, bytes, content, keyOf, name, pathOf, versionOf} from './words.js';
 
 const TYPING_MS = 250;
 
@@ -61,7 +61,7 @@ function filterInput() {
 }
 
 function file(entry, line) {
-  const version = `${entry.rev} ${line}`;
+  const version = `${versionOf(entry)} ${line}`;
   if (place.version !== version) {
     const decoded = decode(bytesOf(entry));
     Object.assign(place, {version, format: decoded?.format,
@@ -80,7 +80,7 @@ function present(key, node, query) {
       loaded(want('entry', {path: key, content: false}),
         (target) => h('p', null, 'On this host it resolves to ', fileLink(target)))];
   }
-  return loaded(want('entry', {path: key, committed: true}, node.rev),
+  return loaded(want('entry', {path: key, committed: true}, versionOf(node)),
     (entry) => file(entry, Number(query.get('line'))));
 }
 
@@ -155,7 +155,7 @@ export function filesView(snapshot, {rest, tab, query}) {
     ['', node?.type === 'directory' ? 'Entries' : 'Content', overview],
     ['history', 'History', () => changeList({path: key})],
     node?.type === 'file' &&
-      ['blame', 'Blame', () => loaded(want('blame', {path: key}, node.rev), blame)],
+      ['blame', 'Blame', () => loaded(want('blame', {path: key}, versionOf(node)), blame)],
     ['compare', 'Compare', () => compareTab(key, query)],
     ['rules', 'Rules', () => loaded(rules, (value) => rulesTab(key, value))],
     node && node.type !== 'link' &&

@@ -104,3 +104,9 @@ export function parseTime(text, now, direction) {
   date.setHours(hours, minutes, seconds, 0);
   return (date - now) * direction < 0 ? date.setDate(date.getDate() + direction) : date.getTime();
 }
+
+/**
+ * Files of one commit share a revision, and a rename can put one in the place of another.
+ * @param {{node?: string, rev: number}} entry
+ */
+export const versionOf = ({node, rev}) => `${node} ${rev}`;
