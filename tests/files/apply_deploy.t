@@ -30,7 +30,7 @@ is "$(order deploy)" '+v2 -current +current -v1' \
 is "$(order gov restore --to "$first" "$app")" '+v1 -current +current -v2' 'also in a restore'
 chmod 700 "$app/private"
 deploy
-is "$(order gov restore --to "$first" "$app")" '-current +current +v1 -v2' \
+is "$(order gov restore --with-access --to "$first" "$app")" '-current +current +v1 -v2' \
     "a revision that changes a directory's access keeps the commit's order"
 deploy
 mv work/v2 work/ready

@@ -4,6 +4,7 @@
 
 need_mounts
 need python3
-patient_up 1
+# With this option, govfsd checks the permissions again at the commit, with those groups.
+patient_up 1 -o local_paths
 run_actors files/own_groups.py
 done_testing
