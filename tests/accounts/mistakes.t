@@ -5,9 +5,10 @@
 need curl
 identity() { gov account list --json | jq -c "select(.account == \"$1\") | [.uid, .gid, .groups]"; }
 
-like "$(try account ci 7001 --groups 1 --groups 2)" '0: *only the last --groups*' 'a repeated list'
-exits 2 'a repeated --path is still refused' gov account set ci --path /a --path /b 2> err
-ok 'but not its abbreviation, as in 0.7.0' gov account set ci --pat /a --pat /
+like "$(try account ci 7001 --groups 1 --groups 2)" '2: *give --groups once*' 'a repeated list'
+account ci 7001 --groups 2 > /dev/null
+exits 2 'a repeated --path is refused' gov account set ci --path /a --path /b 2> err
+exits 2 'also if abbreviated' gov account set ci --pat /a --pat / 2> err
 exits 2 'remove refuses an option' gov account remove ci --groups 2 2> err
 is "$(identity ci)" '[7001,7001,[2]]' 'and keeps the account'
 like "$(try account twin 7001)" '0: *account ci also has uid 7001*' 'a shared uid gets a warning'

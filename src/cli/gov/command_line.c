@@ -237,8 +237,7 @@ is_message_as_mount(const struct cmd_option *o, const char *value)
 	    strchr(value, '/') == NULL;
 }
 
-/* The last value of an option wins, which is rarely meant for a list.  Scripts may rely on it,
- * except for the two options that have always refused it. */
+/* The last value of an option wins, which would drop a part of a list. */
 static int
 check_repeated_list(const struct cmd *cmd, const struct cmd_option *o, const struct gov_args *args)
 {
@@ -247,14 +246,7 @@ check_repeated_list(const struct cmd *cmd, const struct cmd_option *o, const str
 
 	if (!is_list || o->slot >= GOV_OPTIONS_MAX || args->value[o->slot] == NULL)
 		return EXIT_OK;
-	if (strcmp(name, "path") == 0) /* access_parse_paths() refuses it */
-		return EXIT_OK;
-	if (strcmp(name, "keep") == 0)
-		return gov_usage("%s: give --%s once, with commas between the values", cmd->name,
-		    name);
-	gov_note("warning: only the last --%s counts; give it once, with commas between the values",
-	    name);
-	return EXIT_OK;
+	return gov_usage("%s: give --%s once, with commas between the values", cmd->name, name);
 }
 
 int

@@ -15,16 +15,11 @@ access_parse_paths(const struct gov_args *args, const char *list, json_t *reques
 	char copy[LIMIT_PATH], *rest = copy;
 	bool whole_tree = false;
 	struct gov_place place;
-	unsigned n_given = 0;
 	const char *path;
 	json_t *paths;
 
 	if (list == NULL)
 		return EXIT_OK;
-	for (char **word = args->called; *word != NULL; word++)
-		n_given += slice_begins(slice_str(*word), "--path");
-	if (n_given > 1)
-		return gov_usage("give --path once, with commas between the paths");
 	if (snprintf(copy, sizeof(copy), "%s", list) >= (int)sizeof(copy))
 		return gov_usage("--path: the list is too long");
 	paths = json_array();
