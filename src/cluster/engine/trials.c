@@ -6,7 +6,10 @@
 #include "engine/trials.h"
 
 #include "base/clock.h"
+#include "tree/tree.h"
 #include "tree/trials.h"
+
+enum { TOKEN_PARTS = 100 };
 
 /* The one whose time is over first; false: none is open. */
 static bool
@@ -20,6 +23,20 @@ next_trial(struct store_txn *txn, struct tree_trial *ret)
 			*ret = t;
 	}
 	return ret->rev != 0;
+}
+
+/* Would forgetting this pause prolong a join token by much?  A long-lived one costs few entries. */
+static bool
+prolongs_token(struct store_txn *txn, uint64_t lived_ns, uint64_t pause_ns)
+{
+	struct tree_invite token;
+
+	for (uint64_t id = 0; tree_invite_next(txn, id, &id, &token);) {
+		if (token.n > 0 && token.until_ns >= lived_ns &&
+		    pause_ns >= (token.until_ns - lived_ns) / TOKEN_PARTS)
+			return true;
+	}
+	return false;
 }
 
 void
@@ -42,8 +59,12 @@ trials_tick(struct trials *all)
 	txn = store_begin(all->store, STORE_READ);
 	due = next_trial(txn, &t) && tree_meta_get(txn, &meta) &&
 	    (meta.lived_ns + pause_ns >= t.until_ns || pause_ns >= most_ns);
-	store_abort(txn);
 	c.expect = t.rev;
+	if (!due && pause_ns >= most_ns && tree_meta_get(txn, &meta)) {
+		c = (struct command){.kind = COMMAND_live};
+		due = prolongs_token(txn, meta.lived_ns, pause_ns);
+	}
+	store_abort(txn);
 	if (due)
 		(void)propose_now(all->propose, &c, 1); /* or at the next look */
 }

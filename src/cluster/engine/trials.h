@@ -1,6 +1,7 @@
 /*
  * trials.h: whoever leads has changes withdrawn whose time is over (tree/trials.h).  All that
- * it takes is in the tree, and the machine judges whether it is so.
+ * it takes is in the tree, and the machine judges whether it is so.  The leader also records
+ * idle time while a join token is valid, because its successor would not know of that time.
  */
 #ifndef ENGINE_TRIALS_H
 #define ENGINE_TRIALS_H
