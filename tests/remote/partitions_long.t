@@ -40,31 +40,42 @@ like "$(by_root sync config/link 2>&1; echo "exit $?")" '*in the partition team*
 ln -sr "$A/team/config" "$A/config/relative"
 ln -s "$(mount_of 1 team)/config" "$A/config/absolute"
 ln -s "$(dirname "$(mount_of 1 team)")" "$A/config/mounts"
+ln -s "$(mount_of 1 team)/config" "$tmp/local" && ln -s "$tmp/local" "$A/config/local"
 for option in '' --all --loaded; do
-	for path in config/{relative,absolute,mounts/team/config}/x; do
+	for path in config/{relative,absolute,local,mounts/team/config}/x; do
 		like "$(by_root sync ${option:+"$option"} "$path" 2>&1; echo "exit $?")" \
 		    "gov: $path: *leads out of*exit 1" "sync $option refuses $path, which leaves the tree"
 	done
 done
-ln -s /etc/hostname "$A/config/local"
-ok 'a link that leaves the tree for no partition is synced' by_root sync config/local > /dev/null
+ln -s missing "$A/config/dangling"
+ok 'a link to a missing file of this tree is synced' by_root sync config/dangling > /dev/null
 ln -s "$A/team/config" "$A/team/current"
 ok "the partition's own URL syncs an absolute link" by_team sync current/x > /dev/null
+ln -s "$A/config" "$A/team/root"
+like "$(by_team sync root/x 2>&1)" '*leads out of*' 'but none into the root cluster'
 hidden_token=$(gov token create hidden --path config --mount "$A")
 for option in '' --all --loaded; do
 	like "$(root_token=$hidden_token by_root sync ${option:+"$option"} team/config 2>&1
 	    echo "exit $?")" '*in the partition team*exit 1' \
 	    "sync $option is refused even if the token's paths exclude the partition"
 done
-root_token=$hidden_token ok 'that token may sync other paths' by_root sync status/x > /dev/null
+ln -s ../team/config "$A/status/link"
+for path in status/link status/x; do
+	like "$(root_token=$hidden_token by_root sync $path 2>&1; echo "exit $?")" \
+	    '*cannot tell whether*omit the path*exit 1' "S2: so is $path, which it may not look up"
+done
+narrow_token=$(gov token create app --path config/app --mount "$A")
+for path in "$A" config config/app/new; do
+	root_token=$narrow_token ok "a token may sync on the way to its paths: ${path#"$DIR"}" \
+	    by_root sync "$path" > /dev/null
+done
 for path in "$A" teams config/team; do
 	ok "but not ${path#"$DIR"}" by_root sync --all "$path" > /dev/null
 done
-for command in status health; do
-	ok "$command still succeeds" wait_for 30 by_root $command "$A/team" > /dev/null
-	like "$(by_root $command "$A/team" 2>&1 > /dev/null)" \
-	    '*warning: *partition team*root cluster*' '... with a warning'
-	is "$(by_root $command config 2>&1 > /dev/null)" '' '... only for such a path'
+for command in status:1 health:3; do
+	like "$(by_root "${command%:*}" "$A/team" 2>&1; echo "exit $?")" \
+	    "gov: *partition team*root cluster*exit ${command#*:}" "${command%:*} refuses a partition"
+	ok '... but no other path' wait_for 30 by_root "${command%:*}" config > /dev/null
 done
 ok 'gov log still shows the history of the link' by_root log team > /dev/null
 is "$(visible_to narrow config)" '[["config"],null]' 'a token sees no partition outside its paths'

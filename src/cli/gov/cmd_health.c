@@ -83,7 +83,7 @@ health_run(const struct gov_args *args)
 
 	gov_failed = UNKNOWN;
 	if (args->argc > 0)
-		gov_warn_url_partition(args->argv[0]);
+		gov_refuse_url_partition(args->argv[0]);
 	if (args->value[OPT_HISTORY] != NULL)
 		return print_alarm_history(args);
 	reply = gov_ask(args, args->argc > 0 ? args->argv[0] : NULL, health_request());

@@ -28,8 +28,8 @@ bool gov_remote_identify(void);
 const char *gov_remote_find_partition(const char *rel);
 
 /* find.c.  For commands that do not send their path to govfsd, and so answer for the root cluster.
- * Exits if the URL does not answer. */
-void gov_warn_url_partition(const char *path);
+ * Exits if the path is in a partition, or the URL does not answer. */
+void gov_refuse_url_partition(const char *path);
 
 /* remote_relay.c.  Returns a socket that behaves like a connected control socket, or -errno.  The
  * thread enforces all timeouts, and a child process cannot use it. */

@@ -4,6 +4,7 @@
 #include "config.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "base/container.h"
 #include "base/json.h"
@@ -12,52 +13,40 @@
 #include "operations/handlers.h"
 #include "past/past.h"
 #include "protocol/operations.h"
-#include "tree/partitions.h"
+#include "rules/partitions.h"
 
 struct sync_lookup {
 	struct read_cursor cursor;
-	bool names_partition; /* the path, or the target of a link on it */
+	bool returns; /* the last link has this partition's name, as in /gov/NAME/config */
 };
-
-static bool
-has_partition_name(struct store_txn *txn, struct slice path)
-{
-	struct slice name;
-
-	while ((name = path_next(&path)).len != 0) {
-		if (tree_is_partition_link(txn, name))
-			return true;
-	}
-	return false;
-}
 
 static void
 note_link(struct read_cursor *c)
 {
 	struct sync_lookup *l = container_of(c, struct sync_lookup, cursor);
-	struct slice target;
+	const char *own = partition_of_mount(c->query->ctl->host.root);
+	struct slice target, name;
 
-	if (past_content(c->query->txn, c->node.ino, &target) == 0)
-		l->names_partition |= has_partition_name(c->query->txn, target);
+	l->returns = false;
+	if (own == NULL || past_content(c->query->txn, c->node.ino, &target) != 0)
+		return;
+	while ((name = path_next(&target)).len != 0)
+		l->returns |= slice_eq(name, slice_str(own));
 }
 
 /*
- * This cluster's barrier says nothing about a partition.  Other failures to resolve the path do not
- * matter, so the lookup gets a reply of its own.  It stops at a partition's link, even at one that
- * the caller's allowed paths hide.  A link that leaves the tree and names a partition may lead to
- * its mount, whose path differs between hosts.
+ * This cluster's barrier says nothing about a partition, and any link that cannot be resolved here
+ * may lead into one.  A path that the caller may not look up is refused whether it has a link or
+ * not, so that the reply reveals nothing.  A missing file does not matter, so the lookup gets a
+ * reply of its own.  It stops at a partition's link, even at one that the allowed paths hide.
  */
 static int
 refuse_partition(struct query *q, struct slice *ret_bytes)
 {
-	struct sync_lookup l = {.cursor.on_link = note_link};
+	struct sync_lookup l = {.cursor = {.may_begin_above = true, .on_link = note_link}};
 	struct query lookup = *q;
-	char path[LIMIT_PATH];
-	size_t len;
 	int err;
 
-	if (history_get_path(q->request, "path", path, sizeof(path), &len))
-		l.names_partition = has_partition_name(q->txn, slice_of(path, len));
 	lookup.reply = json_object();
 	if (lookup.reply == NULL)
 		return -ENOMEM;
@@ -65,10 +54,13 @@ refuse_partition(struct query *q, struct slice *ret_bytes)
 	json_decref(lookup.reply);
 	if (explain_partition(q->txn, read_path(&l.cursor), q->reply))
 		return -EXDEV;
-	if (err != -EXDEV || !l.names_partition)
-		return 0;
-	return ctl_refuse(q->reply, -EXDEV, "the path leads out of this cluster's tree; if it "
-	    "leads to a partition, use that partition's own API or mount");
+	if (err == -EXDEV && !l.returns)
+		return ctl_refuse(q->reply, err, "the path leads out of this cluster's tree; if it "
+		    "leads to a partition, use that partition's own API or mount");
+	if (err == -EACCES || err == -ELOOP)
+		return ctl_refuse(q->reply, err, "cannot tell whether the path leads into a "
+		    "partition: %s; to wait only for this cluster, omit the path", strerror(-err));
+	return 0;
 }
 
 static int
