@@ -155,7 +155,8 @@ difference_print(const struct gov_place *place, const struct difference *d, FILE
 		}
 	}
 	if (difference_is_evicted(d)) {
-		fputs(" (details evicted)", f);
+		fputs(json_object_get(d->is, "hidden") == NULL ? " (details evicted)" :
+		    " (cannot be shown: you may not read its old directory; preview as root)", f);
 		return;
 	}
 	if (difference_in_content(d))
@@ -194,6 +195,7 @@ difference_json(const struct gov_place *place, const struct difference *d)
 	}
 	if (difference_is_evicted(d)) {
 		json_object_set_new(o, "evicted", json_true());
+		json_object_set(o, "hidden", json_object_get(d->is, "hidden"));
 		return o;
 	}
 	if (difference_in_content(d) && difference_count(place, d, &added, &removed)) {
