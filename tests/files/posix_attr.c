@@ -408,8 +408,10 @@ test_xattrs(void)
 	    "xattr: trusted.*");
 	fails(setxattr("x", "security.x", "x", 1, 0), EOPNOTSUPP,
 	    "xattr: security.*");
-	fails(getxattr("x", "security.selinux", buf, 9), ENODATA,
-	    "xattr: security.selinux, as ls asks");
+	fails(getxattr("x", "security.selinux", buf, 9), EOPNOTSUPP,
+	    "xattr: security.selinux is unsupported, so ls asks only once");
+	fails(getxattr("x", "security.capability", buf, 9), ENODATA,
+	    "xattr: security.capability is absent");
 }
 
 static void
