@@ -3,7 +3,7 @@
 
 Hosts 1 to 3 are voters, and 4 and 5 are observers with a mount.  Hosts 6 and 7 are observers that
 each relay for half of the remaining hosts, which are emulated (emulator.c).  All observers run a
-reloader.  Prints the rows of two tables in docs/benchmarks.md.  Exits 1 if a step does not finish,
+reloader.  Prints the rows of two tables.  Exits 1 if a step does not finish,
 or if a running host loses its session.
 
 STEP_SECONDS limits each step (default: 40).  BENCH_DIR holds the cluster (default: /var/tmp), and

@@ -85,7 +85,17 @@ group_pids() { # GROUP
 }
 
 # The loads of etcdbench.go and zkbench.c: client GROUP LOAD...
-client() { timeout 60 "$src/tests/bench/peers" "$tmp" "${1%[0-9]}bench" "${@:2}"; }
+client() { timeout 600 "$src/tests/bench/peers" "$tmp" "${1%[0-9]}bench" "${@:2}"; }
+
+hardware() {
+	local cpu
+	cpu=$(sed -n 's/([RT]M\?)//g; s/ Processor//; s/^model name.*: //p' /proc/cpuinfo | head -n 1)
+	echo "$(nproc) ${cpu:-$(uname -m)} cores, Linux $(uname -r | cut -d . -f 1,2)," \
+	    "$(findmnt -n -o FSTYPE -T "${BENCH_DIR:-/var/tmp}" | tail -n 1)"
+}
+
+# Without the commit: a release is measured before it gets its date.
+govfs_version() { "$GOV_BUILD/govfsd" --version | sed -n '1s/^[^ ]* \([0-9.]*\).*/govfs \1/p'; }
 
 peer_version() { # etcd | zk
 	# shellcheck disable=SC2016
@@ -104,6 +114,16 @@ leader() { # GROUP: the number of who leads, once somebody does
 		sleep 0.1
 	done
 	return 1
+}
+
+await_servers() { # GROUP
+	local address end=$((SECONDS + 60))
+	for address in ${at[$1]}; do
+		until client "$1" get 0.1 linear "$address" > /dev/null 2>&1; do
+			((SECONDS < end)) || { echo "$1: $address does not answer" >&2; return 1; }
+			sleep 0.2
+		done
+	done
 }
 
 # A server of Java is itself after some ten thousand requests.

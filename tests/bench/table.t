@@ -49,4 +49,38 @@ printf 'after_stale govfs %s\n' '0 1' '0 2' '0.6 3' >> "$tmp/figures"
 is "$(markdown '{govfs after_stale}')" 0.20% 'a share counts the rounds in which it is zero'
 echo 'put_errors govfs 7 1' >> "$tmp/figures"
 like "$(markdown '{govfs put_rate}')" '*WARNING: put_errors govfs*' 'failed calls are reported'
+
+cat > "$tmp/wide.md" <<'END'
+Measured with new.
+
+## Gateway
+
+| Put of 10 bytes | 3 | 1 | worse (3.00 ±9%) | worse (50.00 ±9%) |
+| Put of 1,000 bytes | 12 | 1 | worse (12.00 ±9%) | equal (1.00 ±9%) |
+| Get | 1 | 2 | better (0.50 ±9%) | worse (60.00 ±9%) |
+| Delete | 2 | 1 | worse (2.00 ±9%) | equal (1.00 ±9%) |
+
+## Without a peer
+
+| Push | 99 ±9% | 99 ±9% |
+END
+awk -f "$GOV_SRC/tests/bench/worst.awk" "$tmp/wide.md" > "$tmp/worst.md"
+is "$(tail -n +5 "$tmp/worst.md")" '| Gateway: put of 1,000 bytes | 12 | 1 | worse (12.00 ±9%) |
+| Gateway: delete | 2 | 1 | worse (2.00 ±9%) |' 'the worst rows are two operations, by CPU time'
+
+# Fills the real templates, to see that the pages still have their tables.
+mkdir -p "$tmp/pages/docs/contributing"
+for page in README.md docs/benchmarks.md docs/contributing/performance.md; do
+	cp "$GOV_SRC/$page" "$tmp/pages/$page"
+done
+sed '/^# /d; s/@HOSTS@/100/; s/{govfs kill_gap}/not measured/; s/{[^}]*}/1234567/g' \
+    "$GOV_SRC/tests/bench/published.in" > "$tmp/tables.md"
+is "$("$GOV_SRC/tests/bench/update_docs.py" "$tmp" "$tmp/pages" | grep -v '\.md$')" \
+    $'Read at a follower: in no page\nPause in writes, ms: incomplete, so not copied' \
+    'every complete table finds its page'
+like "$(< "$tmp/pages/docs/benchmarks.md")" \
+    '*Measured with @GOVFS@*| 1234567 |*Measured with new.*| Gateway: delete |*' \
+    'its figures and its "Measured with" line are replaced'
+prose() { grep -v -e '^|' -e '^Measured with' "$1/docs/benchmarks.md"; }
+is "$(prose "$tmp/pages")" "$(prose "$GOV_SRC")" 'the other text stays'
 done_testing
