@@ -7,8 +7,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
-#include <signal.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +15,7 @@
 
 #include "base/clock.h"
 #include "base/fullio.h"
+#include "base/thread.h"
 
 #define WAIT_MS 100
 
@@ -77,9 +76,6 @@ struct async_file *
 async_file_open(const char *path, size_t size, async_file_format *format, void *arg)
 {
 	struct async_file *f = calloc(1, sizeof(*f) + 2 * size);
-	sigset_t all, before;
-	pthread_t thread;
-	int err;
 
 	if (f == NULL || uv_mutex_init(&f->mutex) != 0 || uv_cond_init(&f->changed) != 0)
 		abort();
@@ -91,13 +87,7 @@ async_file_open(const char *path, size_t size, async_file_format *format, void *
 	f->arg = arg;
 	f->wanted = (char *)(f + 1);
 	f->writing = f->wanted + size;
-	(void)sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
-	err = pthread_create(&thread, NULL, write_forever, f);
-	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-	if (err == 0)
-		(void)pthread_detach(thread);
-	else
+	if (thread_start(write_forever, f, NULL) != 0)
 		f->is_stuck = true;
 	return f;
 }

@@ -268,7 +268,7 @@ parse_change(const struct gov_args *args, json_t *change)
 static int
 print_attributes(const struct gov_args *args, const struct gov_place *place)
 {
-	json_t *facts = file_facts(place, place->rel, true), *value;
+	json_t *facts = file_facts(place, place->rel), *value;
 	json_t *all = json_object_get(facts, "attributes");
 	const char *wanted = args->argc > 1 ? args->argv[1] : NULL, *name;
 	int code = gov_fail_reply(args->argv[0], facts);

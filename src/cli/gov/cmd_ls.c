@@ -75,7 +75,7 @@ print_directory(struct ls *ls, const struct gov_place *place, const json_t *dir,
 static int
 print_path(const struct gov_args *args, const struct gov_place *place, const char *what)
 {
-	json_t *facts = file_facts(place, place->rel, true);
+	json_t *facts = file_facts(place, place->rel);
 	int code = gov_fail_reply(what, facts);
 	struct ls ls = {.args = args};
 

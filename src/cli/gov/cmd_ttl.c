@@ -89,7 +89,7 @@ show_ttl(const struct gov_args *args, const struct gov_place *place, const char 
 
 	if (place->mount != NULL && getxattr(path, "gov.lifetime", value, sizeof(value) - 1) > 0)
 		return print_lifetime(args, path, value);
-	facts = file_facts(place, place->rel, true);
+	facts = file_facts(place, place->rel);
 	code = gov_fail_reply(path, facts);
 	if (code == EXIT_OK)
 		code = print_lifetime(args, path, json_object_get(facts, "lifetime") != NULL ?

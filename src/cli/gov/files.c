@@ -15,12 +15,12 @@ path_request(const char *name, const char *rel)
 }
 
 json_t *
-file_facts(const struct gov_place *place, const char *rel, bool follow)
+file_facts(const struct gov_place *place, const char *rel)
 {
 	json_t *request = path_request("get", rel);
 
 	json_object_update_new(request, json_pack("{s:b, s:b, s:b}", "content", false,
-	    "attributes", true, "follow", follow));
+	    "attributes", true, "follow", true));
 	return gov_call(place, request);
 }
 

@@ -12,7 +12,7 @@ extern const struct cmd cmd_attr, cmd_ls, cmd_mkdir, cmd_rm;
 /* A request of that name for a path from the root. */
 json_t *path_request(const char *name, const char *rel);
 /* The reply to "get", with attributes and without content.  Check it with gov_fail_reply(). */
-json_t *file_facts(const struct gov_place *, const char *rel, bool follow);
+json_t *file_facts(const struct gov_place *, const char *rel);
 /* Calls `each` for every entry on every page of a "list" request.  Returns an error for
  * gov_fail_daemon(), or 0 and the last reply, which may be a refusal. */
 int list_entries(struct gov_connection *, json_t *request /* takes */,

@@ -94,15 +94,10 @@ clocks_own_ahead(const struct clocks *c, uint64_t wall_ns, uint64_t now_ns,
 static int64_t
 own_ahead(const struct clocks *c)
 {
-	struct tree_meta meta = {0};
-	struct store_txn *txn;
+	/* With this host's own clock, the number is then even. */
+	const uint64_t tree_ns = c->n % 2 != 0 ? tree_meta_now(c->store).time_ns : 0;
 
-	if (c->n % 2 != 0) { /* and this host's own */
-		txn = store_begin(c->store, STORE_READ);
-		(void)tree_meta_get(txn, &meta);
-		store_abort(txn);
-	}
-	return clocks_own_ahead(c, clock_wall_ns(), clock_now_ns(), meta.time_ns);
+	return clocks_own_ahead(c, clock_wall_ns(), clock_now_ns(), tree_ns);
 }
 
 uint64_t

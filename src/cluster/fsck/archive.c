@@ -9,19 +9,16 @@
 #include <unistd.h>
 
 #include "archive/archive_format.h"
+#include "base/fullio.h"
 #include "fsck/fsck.h"
 
 bool
 fsck_is_archive(const char *path)
 {
-	char magic[ARCHIVE_MAGIC_LEN] = "";
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	bool is = fd != -1 && read(fd, magic, sizeof(magic)) == (ssize_t)sizeof(magic) &&
-	    memcmp(magic, ARCHIVE_MAGIC, sizeof(magic)) == 0;
+	char magic[ARCHIVE_MAGIC_LEN];
 
-	if (fd != -1)
-		(void)close(fd);
-	return is;
+	return full_load(AT_FDCWD, path, magic, sizeof(magic)) == (ssize_t)sizeof(magic) &&
+	    memcmp(magic, ARCHIVE_MAGIC, sizeof(magic)) == 0;
 }
 
 int

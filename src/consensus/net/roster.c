@@ -17,6 +17,7 @@
 
 #include "base/fullio.h"
 #include "base/hex.h"
+#include "base/text.h"
 
 enum { SUM = 17, TEXT_BYTES = 1024 + LIMIT_MEMBERS * 256 };
 
@@ -61,14 +62,6 @@ roster_print(const struct roster *r, struct buf *out)
 		buf_raw(out, line, (size_t)snprintf(line, sizeof(line),
 		    "%016" PRIx64 "\n", (uint64_t)XXH3_64bits(out->ptr + at,
 		    out->len - at)));
-}
-
-static bool
-ends_with(const char *line, const char *end, const char *word)
-{
-	size_t len = strlen(word);
-
-	return (size_t)(end - line) >= len && memcmp(end - len, word, len) == 0;
 }
 
 /* Behind all hosts.  An older release passes over such lines, and over those below. */
@@ -119,9 +112,10 @@ roster_parse(struct slice bytes, struct roster *ret)
 			add_shared(ret, line + strlen(SHARED), end + 1);
 		(void)sscanf(line, "As of %16" SCNx64, &ret->at_ns);
 		add_met(ret, line);
-		if (ends_with(line, end, LEFT) && ret->n_left < 2 * LIMIT_MEMBERS)
+		if (text_ends(slice_of(line, (size_t)(end - line)), LEFT) &&
+		    ret->n_left < 2 * LIMIT_MEMBERS)
 			ret->left[ret->n_left++] = strtoull(line, NULL, 16);
-		h->observes = ends_with(line, end, OBSERVES);
+		h->observes = text_ends(slice_of(line, (size_t)(end - line)), OBSERVES);
 		ret->n += sscanf(line, "%16" SCNx64 " %64[0-9a-f] %63s %63s", &h->id,
 		    key, h->name, h->address) == 4 && h->id != 0 &&
 		    hex_parse(key, h->key, sizeof(h->key)) == 0;
@@ -134,16 +128,9 @@ roster_load(const char *state_dir, struct roster *ret)
 {
 	char path[LIMIT_PATH], text[TEXT_BYTES];
 	ssize_t n;
-	int fd;
 
 	snprintf(path, sizeof(path), "%s/members", state_dir);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return -errno;
-	n = read(fd, text, sizeof(text));
-	if (n < 0)
-		n = -errno;
-	(void)close(fd);
+	n = full_load(AT_FDCWD, path, text, sizeof(text));
 	return n < 0 ? (int)n : roster_parse(slice_of(text, (size_t)n), ret);
 }
 

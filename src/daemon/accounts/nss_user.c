@@ -11,14 +11,13 @@
 #include <assert.h>
 #include <errno.h>
 #include <grp.h>
-#include <pthread.h>
 #include <pwd.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "base/line.h"
+#include "base/thread.h"
 
 /* The ranges of Debian's policy and of systemd.  The second has dynamic users and nobody. */
 enum { FIRST_PERSON_UID = 1000, FIRST_RESERVED_UID = 61184, LAST_RESERVED_UID = 65535 };
@@ -103,9 +102,7 @@ static int
 start_nss_job(struct slice name)
 {
 	struct nss_job *job = n_nss_threads < NSS_THREADS_MAX ? calloc(1, sizeof(*job)) : NULL;
-	sigset_t all, before;
-	pthread_t thread;
-	int fds[2], err;
+	int fds[2];
 
 	if (job == NULL || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0) {
 		free(job);
@@ -116,14 +113,8 @@ start_nss_job(struct slice name)
 	if (name.len <= NSS_NAME_MAX && line_valid(name))
 		(void)slice_copy(job->name, name);
 	n_nss_threads++;
-	sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
-	err = pthread_create(&thread, NULL, run_nss_job, job);
-	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-	if (err == 0) {
-		(void)pthread_detach(thread);
+	if (thread_start(run_nss_job, job, NULL) == 0)
 		return fds[0];
-	}
 	n_nss_threads--;
 	free_nss_job(job);
 	(void)close(fds[0]);

@@ -11,16 +11,8 @@
 #include "actions/actions.h"
 #include "actions/submit.h"
 #include "base/json.h"
+#include "command/deal.h"
 #include "govcommon/delegate.h"
-
-static bool
-is_at_or_below(const char *path, const char *dir)
-{
-	size_t len = strlen(dir);
-
-	return len == 0 ||
-	    (strncmp(path, dir, len) == 0 && (path[len] == '\0' || path[len] == '/'));
-}
 
 /* Root is several people, where both are known by the names behind sudo(8). */
 static bool
@@ -38,7 +30,8 @@ static bool
 is_meant(const char *rel, bool undo, const json_t *trial)
 {
 	char *path = gov_json_path(trial, "path");
-	bool there = is_at_or_below(path, rel) || is_at_or_below(rel, path);
+	bool there = key_is_within(slice_str(path), slice_str(rel)) ||
+	    key_is_within(slice_str(rel), slice_str(path));
 
 	free(path);
 	return there && is_own(trial) &&

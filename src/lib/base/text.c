@@ -50,6 +50,14 @@ text_decode(struct slice bytes, char *ret, size_t size, size_t *ret_len)
 	return 0;
 }
 
+bool
+text_ends(struct slice text, const char *suffix)
+{
+	const size_t len = strlen(suffix);
+
+	return text.len >= len && memcmp((const char *)text.ptr + text.len - len, suffix, len) == 0;
+}
+
 /* By its mark, which is dropped; or, since a configuration is mostly ASCII, by
  * where the zero bytes are. */
 static enum encoding

@@ -12,5 +12,6 @@
  * a NUL behind.  -EILSEQ: it is no text: *ret_len is where; -EFBIG.
  */
 int text_decode(struct slice bytes, char *ret, size_t size, size_t *ret_len);
+bool text_ends(struct slice, const char *suffix);
 
 #endif

@@ -10,7 +10,6 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +17,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/thread.h"
 #include "govcommon/govcommon.h"
 #include "govcommon/remote.h"
 
@@ -86,8 +86,6 @@ void
 gov_job_begin(const struct gov_place *place, const char *what)
 {
 	const char *term = getenv("TERM");
-	sigset_t all, before;
-	pthread_t thread;
 
 	if (job.what != NULL)
 		return;
@@ -97,11 +95,7 @@ gov_job_begin(const struct gov_place *place, const char *what)
 	job.what = what;
 	job.began_ns = clock_now_ns();
 	json_object_seed(0);
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &before);
-	if (pthread_create(&thread, NULL, tell_job, NULL) == 0)
-		pthread_detach(thread);
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	(void)thread_start(tell_job, NULL, NULL);
 }
 
 void

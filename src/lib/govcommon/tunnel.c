@@ -11,13 +11,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/ioctl.h"
+#include "base/text.h"
+#include "base/thread.h"
 
 /* Each direction reads only after it has written all that it read before. */
 struct tunnel {
@@ -29,9 +29,7 @@ struct tunnel {
 bool
 gov_is_tunnel(const char *control)
 {
-	size_t len = strlen(control), suffix = strlen(GOV_TUNNEL_NAME);
-
-	return len >= suffix && strcmp(control + len - suffix, GOV_TUNNEL_NAME) == 0;
+	return text_ends(slice_str(control), GOV_TUNNEL_NAME);
 }
 
 static void
@@ -128,22 +126,6 @@ run_tunnel(void *arg)
 }
 
 int
-gov_start_thread(void *(*run)(void *), void *arg)
-{
-	sigset_t all, before;
-	pthread_t thread;
-	int err;
-
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &before);
-	err = -pthread_create(&thread, NULL, run, arg);
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	if (err == 0)
-		pthread_detach(thread);
-	return err;
-}
-
-int
 gov_tunnel_open(const char *control)
 {
 	int fds[2], err, file = open(control, O_RDWR | O_CLOEXEC);
@@ -163,7 +145,7 @@ gov_tunnel_open(const char *control)
 	}
 	t->file = file;
 	t->socket = fds[0];
-	err = gov_start_thread(run_tunnel, t);
+	err = thread_start(run_tunnel, t, NULL);
 	if (err == 0)
 		return fds[1];
 	tunnel_free(t);

@@ -12,7 +12,5 @@ bool gov_is_tunnel(const char *control);
 /* Returns a socket that behaves like a connected control socket, or -errno.  A thread serves it
  * until it is closed, so a child process cannot use it.  On a read-only mount it can only read. */
 int gov_tunnel_open(const char *control);
-/* Starts a detached thread that leaves all signals to the program's own threads.  0 or -errno. */
-int gov_start_thread(void *(*run)(void *), void *arg);
 
 #endif

@@ -96,26 +96,6 @@ add_contents(struct store_txn *txn, const struct past_place *p, struct version_l
 	} while (a.rev > p->since && a.rev > l->oldest && l->n < l->max);
 }
 
-/* The path of a node where the transaction looks; false: it has none. */
-static bool
-path_of_node(struct store_txn *txn, uint64_t ino, char path[LIMIT_PATH], struct slice *ret)
-{
-	size_t at = LIMIT_PATH;
-	struct slice name;
-
-	for (unsigned depth = 0; ino != TREE_ROOT; depth++) {
-		if (depth == LIMIT_DEPTH ||
-		    !tree_backlink_next(txn, ino, 0, SLICE_EMPTY, &ino, &name) ||
-		    at < name.len + 1)
-			return false;
-		at -= name.len;
-		memcpy(path + at, name.ptr, name.len);
-		path[--at] = '/';
-	}
-	*ret = slice_of(path + at, LIMIT_PATH - at);
-	return true;
-}
-
 unsigned
 past_versions(struct store_txn *txn, struct slice path, struct past_version *ret,
     unsigned max)
@@ -136,7 +116,8 @@ past_versions(struct store_txn *txn, struct slice path, struct past_version *ret
 		if (there)
 			continue;
 		past_look(txn, at);
-		there = path_of_node(txn, ino, earlier, &path) && place_before(txn, path, at, &p);
+		there = tree_node_path(txn, ino, earlier, sizeof(earlier), &path) &&
+		    place_before(txn, path, at, &p);
 	}
 	past_look(txn, 0);
 	return l.n;

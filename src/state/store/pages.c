@@ -10,12 +10,12 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "base/fullio.h"
+#include "base/thread.h"
 #include "store/pages_internal.h"
 
 struct reader_thread {
@@ -176,7 +176,6 @@ static int
 read_tree(struct pages *p, const struct page_tree *tree, unsigned n_threads)
 {
 	struct reader_thread threads[PAGES_THREADS];
-	sigset_t all, before;
 	unsigned n = 1;
 
 	assert(n_threads >= 1 && n_threads <= PAGES_THREADS);
@@ -185,15 +184,11 @@ read_tree(struct pages *p, const struct page_tree *tree, unsigned n_threads)
 	atomic_store(&p->n_leaves, 0);
 	atomic_store(&p->n_long, 0);
 	atomic_store(&p->n_pairs, 0);
-	/* Signals are the loop's. */
-	(void)sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
 	for (; n < n_threads; n++) {
 		threads[n] = (struct reader_thread){.pages = p, .number = n};
-		if (pthread_create(&threads[n].thread, NULL, read_part, &threads[n]) != 0)
+		if (thread_start(read_part, &threads[n], &threads[n].thread) != 0)
 			break;
 	}
-	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 	(void)pages_walk(p, tree, 0);
 	while (--n > 0)
 		(void)pthread_join(threads[n].thread, NULL);

@@ -45,15 +45,6 @@ tree_freeze_next(struct store_txn *txn, uint64_t node, struct tree_freeze *ret)
 	return schema_next(txn, FAMILY_FREEZE, node, &node, &r) && parse_freeze(&r, node, ret);
 }
 
-static void
-count_freezes(struct store_txn *txn, uint64_t n)
-{
-	if (n == 0)
-		schema_del(txn, FAMILY_FREEZE, 0, 0);
-	else
-		schema_put_number(txn, FAMILY_FREEZE, 0, 0, n);
-}
-
 void
 tree_freeze_put(struct store_txn *txn, const struct tree_freeze *f)
 {
@@ -62,7 +53,7 @@ tree_freeze_put(struct store_txn *txn, const struct tree_freeze *f)
 	struct tree_freeze was;
 
 	if (!tree_freeze_get(txn, f->node, &was))
-		count_freezes(txn, tree_freezes(txn) + 1);
+		schema_put_nonzero(txn, FAMILY_FREEZE, 0, 0, tree_freezes(txn) + 1);
 	buf_u64(&b, f->since_ns);
 	buf_u64(&b, f->until_ns);
 	buf_u32(&b, f->uid);
@@ -79,7 +70,7 @@ tree_freeze_del(struct store_txn *txn, uint64_t node)
 	if (!tree_freeze_get(txn, node, &was))
 		return;
 	schema_del(txn, FAMILY_FREEZE, node, 0);
-	count_freezes(txn, tree_freezes(txn) - 1);
+	schema_put_nonzero(txn, FAMILY_FREEZE, 0, 0, tree_freezes(txn) - 1);
 }
 
 /* What has a lifetime goes all the same. */
@@ -119,25 +110,11 @@ tree_frozen(struct store_txn *txn, uint64_t node, uint64_t now_ns, struct tree_f
 	return false;
 }
 
-static bool
-has_name_below(struct store_txn *txn, uint64_t node, uint64_t dir)
-{
-	uint8_t copy[LIMIT_NAME];
-	struct slice name = SLICE_EMPTY;
-
-	for (uint64_t in = 0; tree_backlink_next(txn, node, in, name, &in, &name);) {
-		name = slice_copy(copy, name);
-		if (tree_is_ancestor(txn, dir, in))
-			return true;
-	}
-	return false;
-}
-
 bool
 tree_frozen_below(struct store_txn *txn, uint64_t dir, uint64_t now_ns, struct tree_freeze *ret)
 {
 	for (uint64_t node = 0; tree_freeze_next(txn, node, ret); node = ret->node) {
-		if (tree_freeze_holds(txn, ret, now_ns) && has_name_below(txn, ret->node, dir))
+		if (tree_freeze_holds(txn, ret, now_ns) && tree_has_name_below(txn, ret->node, dir))
 			return true;
 	}
 	return false;

@@ -14,7 +14,6 @@ enum { BIT_DOOMED = 1, BIT_SET = 2 };
 
 static void count_life(struct store_txn *, uint64_t from, uint64_t to);
 static void count_with(struct store_txn *, uint64_t with, uint64_t ino, bool does);
-static void count_put(struct store_txn *, uint64_t session, uint64_t n);
 static bool parse_life(struct reader *, struct tree_life *ret);
 
 bool
@@ -148,14 +147,8 @@ count_with(struct store_txn *txn, uint64_t with, uint64_t ino, bool does)
 	if (with == 0)
 		return;
 	n = tree_life_with_count(txn, with) + (does ? 1 : UINT64_MAX);
-	if (does)
-		schema_put_number(txn, FAMILY_LIFE_WITH, with, ino, 1);
-	else
-		schema_del(txn, FAMILY_LIFE_WITH, with, ino);
-	if (n > 0)
-		schema_put_number(txn, FAMILY_LIFE_WITH, with, 0, n);
-	else
-		schema_del(txn, FAMILY_LIFE_WITH, with, 0);
+	schema_put_nonzero(txn, FAMILY_LIFE_WITH, with, ino, does);
+	schema_put_nonzero(txn, FAMILY_LIFE_WITH, with, 0, n);
 }
 
 /* One less of a session's, one more of another's; 0 is nobody. */
@@ -165,18 +158,9 @@ count_life(struct store_txn *txn, uint64_t from, uint64_t to)
 	if (from == to)
 		return;
 	if (from != 0)
-		count_put(txn, from, tree_life_count(txn, from) - 1);
+		schema_put_nonzero(txn, FAMILY_LIFE_COUNT, from, 0, tree_life_count(txn, from) - 1);
 	if (to != 0)
-		count_put(txn, to, tree_life_count(txn, to) + 1);
-}
-
-static void
-count_put(struct store_txn *txn, uint64_t session, uint64_t n)
-{
-	if (n == 0)
-		schema_del(txn, FAMILY_LIFE_COUNT, session, 0);
-	else
-		schema_put_number(txn, FAMILY_LIFE_COUNT, session, 0, n);
+		schema_put_nonzero(txn, FAMILY_LIFE_COUNT, to, 0, tree_life_count(txn, to) + 1);
 }
 
 static bool

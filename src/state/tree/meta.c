@@ -44,6 +44,17 @@ tree_meta_get(struct store_txn *txn, struct tree_meta *ret)
 	return true;
 }
 
+struct tree_meta
+tree_meta_now(struct store *s)
+{
+	struct store_txn *txn = store_begin(s, STORE_READ);
+	struct tree_meta meta = {0};
+
+	(void)tree_meta_get(txn, &meta);
+	store_abort(txn);
+	return meta;
+}
+
 void
 tree_meta_put(struct store_txn *txn, const struct tree_meta *m)
 {

@@ -384,3 +384,17 @@ tree_node_path(struct store_txn *txn, uint64_t ino, char *buf, size_t size, stru
 	*ret = SLICE_EMPTY;
 	return true;
 }
+
+bool
+tree_has_name_below(struct store_txn *txn, uint64_t node, uint64_t dir)
+{
+	uint8_t copy[LIMIT_NAME];
+	struct slice name = SLICE_EMPTY;
+
+	for (uint64_t in = 0; tree_backlink_next(txn, node, in, name, &in, &name);) {
+		name = slice_copy(copy, name);
+		if (tree_is_ancestor(txn, dir, in))
+			return true;
+	}
+	return false;
+}

@@ -63,15 +63,6 @@ tree_window_next(struct store_txn *txn, uint64_t dir, int64_t now_s, int64_t *re
 	return 0;
 }
 
-static void
-put_count(struct store_txn *txn, uint64_t a, uint64_t n)
-{
-	if (n == 0)
-		schema_del(txn, FAMILY_RULED, a, 0);
-	else
-		schema_put_number(txn, FAMILY_RULED, a, 0, n);
-}
-
 static bool
 has_rule(struct store_txn *txn, uint64_t dir)
 {
@@ -91,8 +82,9 @@ tree_ruled_note(struct store_txn *txn, uint64_t dir)
 
 	if (has == tree_is_ruled(txn, dir))
 		return;
-	put_count(txn, dir, has);
-	put_count(txn, 0, has ? tree_n_ruled(txn) + 1 : tree_n_ruled(txn) - 1);
+	schema_put_nonzero(txn, FAMILY_RULED, dir, 0, has);
+	schema_put_nonzero(txn, FAMILY_RULED, 0, 0,
+	    has ? tree_n_ruled(txn) + 1 : tree_n_ruled(txn) - 1);
 }
 
 /* ---- those that hold ---- */

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "command/deal.h"
 #include "operations/history/history.h"
 #include "operations/files/read.h"
 #include "status/lock_json.h"
@@ -27,9 +28,7 @@ add_with_path(const struct read_cursor *c, const char *list, uint64_t node, json
 	bool is_above;
 
 	(void)tree_node_path(q->txn, node, bytes, sizeof(bytes), &path);
-	is_above = path.len == 0 || (path.len <= c->path_len &&
-	    memcmp(path.ptr, c->path, path.len) == 0 &&
-	    (path.len == c->path_len || c->path[path.len] == '/'));
+	is_above = key_is_within(slice_of(c->path, c->path_len), path);
 	if (is_above || sight_reads(&q->caller, q->txn, 0, node))
 		json_set_path(o, "path", path);
 	json_array_append_new(json_object_get(q->reply, list), o);

@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "command/deal.h"
 #include "operations/history/history.h"
 #include "past/past.h"
 #include "past/record.h"
@@ -61,21 +62,13 @@ find_path_at(struct store_txn *txn, uint64_t rev, uint64_t dir, struct slice nam
 	return dir != 0 && tree_name_path(txn, dir, name, ret->bytes, PATH_BYTES, &ret->path);
 }
 
-/* Is `path` that place, or below it? */
-static bool
-is_within(struct slice path, struct slice place)
-{
-	return path.len >= place.len && memcmp(path.ptr, place.ptr, place.len) == 0 &&
-	    (path.len == place.len || ((const char *)path.ptr)[place.len] == '/');
-}
-
 static bool
 is_asked_for(const struct tell *t, const struct rev_path *p, bool moves)
 {
 	struct slice path = p->path;
 
-	return t->below.len == 0 || is_within(path, t->below) ||
-	    (moves && path.len > 0 && is_within(t->below, path));
+	return key_is_within(path, t->below) ||
+	    (moves && path.len > 0 && key_is_within(t->below, path));
 }
 
 /* ---- operations ---- */

@@ -13,7 +13,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,6 +24,7 @@
 #include "base/fullio.h"
 #include "base/log.h"
 #include "base/metric.h"
+#include "base/thread.h"
 #include "command/principal.h"
 #include "operations/monitor/watchers_notice.h"
 
@@ -191,24 +191,9 @@ follow_watchers(void *file)
 	return NULL;
 }
 
-/* The thread must not receive the daemon's signals. */
-static int
-start_thread(void *(*run)(void *), void *arg, pthread_t *ret)
-{
-	sigset_t all, before;
-	int err;
-
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &before);
-	err = pthread_create(ret, NULL, run, arg);
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	return err;
-}
-
 void
 lost_watchers_start(const char *state_dir, dev_t device, bool logs)
 {
-	pthread_t thread;
 	FILE *file;
 	int err;
 
@@ -220,12 +205,10 @@ lost_watchers_start(const char *state_dir, dev_t device, bool logs)
 	lost.device = device;
 	lost.ticks_to_log = logs ? LOG_AFTER_TICKS : 0;
 	lost.list = calloc(MAX_WATCHERS, sizeof(*lost.list));
-	err = lost.list == NULL ? ENOMEM : start_thread(follow_watchers, file, &thread);
-	if (err == 0) {
-		pthread_detach(thread);
+	err = lost.list == NULL ? -ENOMEM : thread_start(follow_watchers, file, NULL);
+	if (err == 0)
 		return;
-	}
-	log_warn("mount: cannot follow the programs in %s: %s", lost.path, strerror(err));
+	log_warn("mount: cannot follow the programs in %s: %s", lost.path, strerror(-err));
 	fclose(file);
 }
 
@@ -325,7 +308,7 @@ lost_watchers_record(uv_loop_t *loop, const char *state_dir, dev_t device, void 
 	search.arg = arg;
 	err = -uv_async_init(loop, &search.ended, on_search_ended);
 	if (err == 0) {
-		err = start_thread(run_search, NULL, &search.thread);
+		err = -thread_start(run_search, NULL, &search.thread);
 		if (err == 0)
 			return;
 		uv_close((uv_handle_t *)&search.ended, NULL);
