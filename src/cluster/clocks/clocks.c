@@ -94,7 +94,7 @@ clocks_own_ahead(const struct clocks *c, uint64_t wall_ns, uint64_t now_ns,
 static int64_t
 own_ahead(const struct clocks *c)
 {
-	/* With this host's own clock, the number is then even. */
+	/* Only if the number of clocks is even, with this host's own. */
 	const uint64_t tree_ns = c->n % 2 != 0 ? tree_meta_now(c->store).time_ns : 0;
 
 	return clocks_own_ahead(c, clock_wall_ns(), clock_now_ns(), tree_ns);

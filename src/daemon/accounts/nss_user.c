@@ -93,6 +93,7 @@ run_nss_job(void *arg)
 	user.result = ask_nss(job->name, &user);
 	(void)send(job->fd, &user, sizeof(user), MSG_NOSIGNAL);
 	free_nss_job(job);
+	assert(n_nss_threads > 0);
 	n_nss_threads--;
 	return NULL;
 }
@@ -138,6 +139,7 @@ nss_lookup_cancel(struct nss_lookup *l)
 {
 	if (l == NULL)
 		return;
+	assert(l->n_handles == 2);
 	uv_close((uv_handle_t *)&l->poll, on_nss_handle_closed);
 	uv_close((uv_handle_t *)&l->timeout, on_nss_handle_closed);
 }

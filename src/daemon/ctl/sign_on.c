@@ -45,6 +45,7 @@ compare_with_accounts(const struct ctl_call *c, struct store_txn *txn)
 	struct credential_cursor at = {0};
 	struct credential a;
 
+	assert(s->user.result == NSS_FOUND);
 	if (credential_get_account(txn, slice_str(s->user.name), &a))
 		return NSS_FOUND; /* and that account prevails */
 	while (credential_next(txn, &at, &a)) {
@@ -152,6 +153,7 @@ sign_on_refuse(const struct ctl_call *c, json_t *reply)
 	if (user != NULL && user->result == NSS_OTHER_NAME)
 		return ctl_refuse(reply, err, "%s is another name for the account %s; sign in with "
 		    "that name", name, c->sign_on->account);
+	assert(user == NULL || causes[user->result] != NULL);
 	return ctl_refuse(reply, err, "%s %s; ask an administrator for access", name,
 	    user != NULL ? causes[user->result] : "has no govfs account");
 }

@@ -137,6 +137,7 @@ lock_share_refuses(struct locks *ls, const struct handle *h)
 	tree_locks_get(t, &all);
 	n_free = all.n < LIMIT_LOCKS ? LIMIT_LOCKS - all.n : 0;
 	if (all.n > n_free && !ls->counts_locks) {
+		assert(ls->locked_files == NULL);
 		for (uint64_t node = 0; tree_lock_node_next(t, node, &node);)
 			recount_file(ls, t, node);
 		ls->counts_locks = true;
