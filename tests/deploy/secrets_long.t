@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Follows docs/secrets.md, and "Change several files together" in docs/services.md, under systemd.
+# Follows docs/secrets.md, and "Reload HAProxy" in docs/services.md, under systemd.
 # Host a is the voter and the operator's machine, and has no key.  b (the canary) and c run nginx.
 # shellcheck disable=SC2016,SC2317
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
@@ -224,7 +224,8 @@ followed_all $page
 run_on b 'printf "%s\n" "frontend web" "mode http" "timeout client 5s" "bind 127.0.0.1:81" \
     "http-request return content-type text/plain string zero" > /etc/haproxy/haproxy.cfg
     systemctl -q enable --now haproxy'
-follow services.md 'Reload HAProxy' 1 b
+ok 'the earlier recipe for one file works' \
+    guide_run b "$(< "$GOV_SRC/tests/operating/haproxy_file_recipe.sh")"
 balancer_serves() { [ "$(run_on b 'curl -s 127.0.0.1:81')" = "$1" ]; }
 wait_for 9 loaded /gov/config/lb
 
@@ -249,7 +250,7 @@ job 'mkdir lb; echo one > lb/one.txt; (umask 077; echo key > lb/site.pem)
         "bind 127.0.0.1:81" "http-request return content-type text/plain file one.txt" \
         > lb/haproxy.cfg
     gov apply lb /gov/config/lb; gov sync --all'
-follow services.md 'Change several files together' 1 b
+follow services.md 'Reload HAProxy' 1 b
 ok 'after the move to a directory, HAProxy starts with its page' wait_for 9 balancer_serves one
 ok 'a private file is copied' run_on b 'test -s /var/lib/lb/gov/site.pem'
 nok 'but not published' as_nobody 'cat /var/lib/lb/gov/site.pem'
@@ -261,6 +262,5 @@ job 'mv lb/two.txt lb/three.txt; gov apply --delete lb /gov/config/lb'
 ok "a refused commit is reported with HAProxy's message" wait_for 9 reports two.txt /gov/config/lb
 ok 'and HAProxy can still restart' run_on b 'systemctl restart haproxy'
 ok 'with the old page' wait_for 9 balancer_serves two
-followed_all services.md 'Change several files together'
 exec >&"$tap_out"
 done_testing

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Follows docs/templates.md with the installed package, under systemd.  Host a is the voter and the
-# backend.  b, the canary, has followed the other guides first, and c is clean.
+# backend.  b, the canary, has followed "Reload nginx" first, and c is clean.
 # shellcheck disable=SC2016
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/container.sh"
@@ -20,7 +20,7 @@ serves() { [ "$(run_on "$1" "curl -s 127.0.0.1:$2")" = "$3" ]; } # HOST PORT TEX
 both_serve() { wait_for 18 serves b "$@" && wait_for 18 serves c "$@"; }
 register() { job "echo 10.0.0.1:$1 > /gov/status/web/a"; }
 set_ports() {
-	job "cd /gov/config; echo 'port: $1' > lb/site.yaml; echo $2 > proxy/port; echo $3 > billing/port"
+	job "cd /gov/config; echo 'port: $1' > lb/site.yaml; echo $2 > billing/port"
 }
 
 for name in a b c; do
@@ -47,27 +47,19 @@ job 'mkdir /gov/status/web; gov ttl /gov/status/web 2h; gov sync --all'
 register 8080
 
 follow services.md 'Reload nginx' 1 b
-follow services.md 'Feed nginx, DNS and Prometheus' 1 b
-follow services.md 'Feed nginx, DNS and Prometheus' 2 b
-follow services.md 'Reload HAProxy' 1 b
-follow services.md 'Change several files together' 1 b
 job "echo 'server { listen 8000; return 200 old; }' > /gov/config/web/site.conf"
 
-# ---- HAProxy and nginx ----
+# ---- HAProxy ----
 follow $page HAProxy 1 a
-follow $page nginx 1 a
 for name in b c; do
+	follow services.md 'Reload HAProxy' 1 $name
 	follow $page HAProxy 2 $name
-	follow $page nginx 2 $name
 done
 ok 'HAProxy reaches the instance' both_serve 8001 one
 follow $page HAProxy 3 a
-ok 'so does nginx' both_serve 8002 one
-ok "which keeps the earlier recipe's site" wait_for 9 serves b 8000 old
 job "cd /gov/status/web; echo nowhere.invalid:80 > name; echo '10.0.0.1:80; }' > injection"
 register 8081
 ok 'HAProxy follows a change, despite bad registrations' both_serve 8001 two
-ok 'so does nginx' both_serve 8002 two
 job 'rm /gov/status/web/*'
 ok 'both load an empty service' job 'gov sync --loaded /gov/status/web --timeout 100s'
 register 8080
@@ -92,7 +84,7 @@ stops_at_canary() { # LINE MESSAGE
 stops_at_canary '{{ read("absent") }}' 'absent: No such file'
 stops_at_canary '  misspelled' 'unknown keyword'
 follow $page 'Roll out a template' 1 a
-ok 'a good template reaches the last ring' run_on c 'grep previewed /etc/haproxy/haproxy.cfg'
+ok 'a good template reaches the last ring' run_on c 'grep previewed /var/lib/lb/gov/haproxy.cfg'
 
 # ---- A secret ----
 job 'echo hunter2 > password'
@@ -103,6 +95,7 @@ for name in b c; do
 	follow $page 'A secret' 2 $name
 done
 ok 'nginx sends the password' both_serve 8003 "oneBasic $encoded"
+ok "and keeps the other recipe's site" wait_for 9 serves b 8000 old
 nok 'S1: another user cannot read the output' \
     run_on b 'setpriv --reuid nobody cat /var/lib/billing/gov/site.conf 2>&1'
 job 'cd /gov/config/billing; cp site.conf.j2 ~; echo "{{ fail(secret(\"password.age\")) }}" >> site.conf.j2'
@@ -112,19 +105,17 @@ job 'gov put /gov/config/billing/site.conf.j2 < site.conf.j2'
 followed_all $page
 
 # ---- Refused commits, and a reboot during which an input changes ----
-set_ports 9000 9000 9000
-for directory in lb proxy billing; do
+set_ports 9000 9000
+for directory in lb billing; do
 	ok "$directory: a port in use is reported" wait_for 18 both_report $directory 'command failed'
 done
 for name in b c; do machine $name container_stop RTMIN+4; done
 register 8081
 for name in b c; do boot $name; done
 ok 'HAProxy boots with the accepted output' both_serve 8001 one
-ok 'so does nginx' both_serve 8002 one
-ok 'with its secret' both_serve 8003 "oneBasic $encoded"
-set_ports 8011 8012 8013
+ok 'so does nginx, with its secret' both_serve 8003 "oneBasic $encoded"
+set_ports 8011 8013
 ok 'a correction reaches HAProxy' both_serve 8011 two
-ok 'and nginx' both_serve 8012 two
 ok 'and the site with the secret' both_serve 8013 "oneBasic $encoded"
 exec >&"$tap_out"
 done_testing

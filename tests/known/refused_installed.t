@@ -11,7 +11,8 @@ roll_back() {
 }
 starts() { quietly 'systemctl reset-failed; systemctl start haproxy' && echo starts || echo fails; }
 
-follow services.md 'Reload HAProxy'
+ok 'the earlier recipe for one file works' \
+    guide_run a "$(< "$GOV_SRC/tests/operating/haproxy_file_recipe.sh")"
 refuse 2
 quietly 'systemctl stop govfs-reload@haproxy; systemctl stop haproxy'
 is "$(starts)" starts 'the workaround: stop the reloader first'
@@ -22,7 +23,7 @@ wait_for 9 has_found_stopped
 known_fault 99 "$(starts)" fails starts 'a stopped service starts with the accepted file'
 roll_back
 
-follow services.md 'Change several files together'
+follow services.md 'Reload HAProxy'
 loaded
 # The only host must make the commit, so its reloader is stopped in place of the host.
 quietly 'systemctl stop govfs-reload@haproxy'

@@ -15,7 +15,8 @@ runs_as() {
 	    KillMode=control-group
 }
 
-follow services.md 'Reload HAProxy'
+ok 'the earlier recipe for one file works' \
+    guide_run a "$(< "$GOV_SRC/tests/operating/haproxy_file_recipe.sh")"
 refuse 2
 quietly 'systemctl disable govfs-reload@haproxy'
 reboot_with 2
@@ -32,7 +33,7 @@ wait_for 9 quietly 'systemctl is-failed haproxy'
 ok 'the accepted file is still installed' quietly 'grep 10.9.0.2 /etc/haproxy/haproxy.cfg'
 recovers 8
 
-follow services.md 'Change several files together'
+follow services.md 'Reload HAProxy'
 enable_unit vip.service '[Unit]' {Requires,After}=haproxy.service '[Service]' 'ExecStart=sleep 999'
 refuse 3
 reboot_with 3

@@ -25,6 +25,8 @@ start_unit() { # HOST NAME
 	    --listen-address "127.0.0.$1" --bind-interfaces --no-hosts --log-facility=- \
 	    --pid-file="$DIR/$1/dnsmasq.pid" ;;
 	daemon-reload) ;;
+	haproxy) wait_for 9 test -e "$DIR/$1/lb/copy/haproxy.cfg" && in_host "$1" haproxy -W -db \
+	    -f "$DIR/$1/lb/copy/haproxy.cfg" -p "$DIR/$1/haproxy.pid" -S "$DIR/$1/master" ;;
 	prometheus) in_host "$1" prometheus --config.file "$etc/prometheus/prometheus.yml" \
 	    --storage.tsdb.path "$tmp/series" --web.listen-address "$prometheus" ;;
 	*) in_host "$1" sh -c ". $etc/govfs/reload/${2#*@}.conf; $(sed -n '/^ExecStart/,/[^\\]$/p' \
@@ -32,7 +34,7 @@ start_unit() { # HOST NAME
 	esac
 }
 run_on() {
-	local script=${2//\/web\/gov\//\/web\/copy/} unit
+	local script=${2//\/lb\/gov\//\/lb\/copy/} unit
 	script=${script//\/gov\//$DIR/$1/gov/}
 	script=${script//\/var\/lib\//$DIR/$1/}
 	script=${script//listen 8000/listen unix:socket}
@@ -62,7 +64,7 @@ for i in 1 2 3; do
 	case \$* in
 	'reload dnsmasq') kill -HUP "\$(cat $DIR/$i/dnsmasq.pid)" ;;
 	'enable govfs-reload@'*) ;;
-	*'start govfs-render@'*) ;; # reload_output.t and deploy/boot_long.t run this unit
+	*' govfs-render@'*) ;; # reload_output.t and deploy/boot_long.t run this unit
 	is-system-running) echo running ;;
 	*) echo "\${@: -1}" >> $tmp/units ;;
 	esac
@@ -70,7 +72,7 @@ for i in 1 2 3; do
 	install /dev/stdin "$DIR/$i/bin/govfs-reload-service" <<-END
 	#!/bin/sh
 	[ "\$1" = nginx ] ||
-	    set -- "\$1" --socket $DIR/$i/master -- -f $DIR/$i/etc/haproxy/haproxy.cfg
+	    set -- "\$1" --socket $DIR/$i/master "\$2" "\$3" "\$4"
 	service=\$1; shift
 	exec $(command -v govfs-reload-service) \$service --pid-file $DIR/$i/\$service.pid "\$@"
 	END
@@ -96,9 +98,8 @@ ok 'every nginx serves the change' wait_for 5 serve hello
 printf '%s\n' 'frontend web' 'mode http' 'timeout client 5s' "bind unix@$tmp/lb" \
     'http-request return status 200 content-type text/plain string one' \
     > "$DIR/1/etc/haproxy/haproxy.cfg"
-spawn haproxy -W -db -f "$DIR/1/etc/haproxy/haproxy.cfg" -p "$DIR/1/haproxy.pid" -S "$DIR/1/master"
 follow services.md 'Reload HAProxy' 1 1
-loaded lb
+await_states lb h1:loaded
 sed -i s/one/two/ "$(on 1 lb/haproxy.cfg)"
 loaded lb
 is "$(get --unix-socket "$tmp/lb" http://localhost/)" two 'HAProxy serves a change'
