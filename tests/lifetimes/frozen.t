@@ -17,12 +17,15 @@ gov ttl "$web" 6s > /dev/null
 cat > "$tmp/beat" << 'END'
 cd "$1" || exit
 case $2 in
-appends | rewinds) exec python3 -c 'import os, sys, time
+appends | rewinds | truncates | unsynced) exec python3 -c 'import os, sys, time
 fd = os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT | (sys.argv[1] == "appends") * os.O_APPEND, 0o644)
 while True:
-    try: os.pwrite(fd, b"%d\n" % time.time_ns(), 0), os.fsync(fd)
+    try:
+        if sys.argv[1] == "truncates": os.ftruncate(fd, 0)
+        os.pwrite(fd, b"%d\n" % time.time_ns(), 0)
+        if sys.argv[1] != "unsynced": os.fsync(fd)
     except OSError: pass
-    time.sleep(0.5)' "$2" ;;
+    time.sleep(0.05 if sys.argv[1] == "unsynced" else 0.5)' "$2" ;;
 esac
 while sleep 0.5; do
 	case $2 in
@@ -42,8 +45,8 @@ beat() {
 }
 are_listed() { for name; do [ -s "$web/$name" ] || return; done; }
 has_expired() { [ ! -e "$web/$1" ]; }
-live=(appends changes probe puts redirects requests rewinds)
-for name in appends changes puts redirects rewinds; do beat 4001 $name; done
+live=(appends changes probe puts redirects requests rewinds truncates unsynced)
+for name in appends changes puts redirects rewinds truncates unsynced; do beat 4001 $name; done
 beat 0 requests
 gov probe --content 10.0.0.1:80 "$web/probe" true 2> "$tmp/probe" &
 probe=$!
@@ -71,7 +74,13 @@ are_newer_than() {
 check_freeze 'a freeze' gov freeze -m incident "$M"
 exits 1 "a probe reports that it cannot change its content" \
     gov probe --once --content 10.0.0.1:8 "$web/probe" true 2> /dev/null
+has_changed() { [ "$(< "$web/$1")" != "${frozen[$1]}" ]; }
+declare -A frozen
+for name in rewinds truncates unsynced; do frozen[$name]=$(< "$web/$name"); done
 gov thaw "$M" > /dev/null
+for name in "${!frozen[@]}"; do
+	ok "the open file '$name' is written again after the thaw" wait_for 5 has_changed "$name"
+done
 check_freeze 'a freeze window' gov attr "$M/status" gov.freeze '2020-01-01 00:00 - 2099-01-01 00:00'
 is "$(< "$tmp/probe")" "gov: $web/probe: up" "gov probe has reported no error"
 kill $probe "${writer[@]}" 2> /dev/null
