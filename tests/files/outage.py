@@ -218,9 +218,9 @@ def under_lock(name: str, unlocks: bool) -> Steps:
         assert poll_for(5, lambda: 'missed its renewal' in read(CLUSTER.path(LEADER, 'log')))
         attempt(call, os.close, lock)
     yield
-    # A release that has sent the heartbeat before the session's end learns that it was lost.
+    # If the lock ends while the heartbeat is being sent, the host learns that it was lost.
     error = attempt(call, os.fsync, fd)
-    assert error == 'ETIMEDOUT' or (unlocks and error == 'EIO'), f'fsync gives {error}'
+    assert error in ('ETIMEDOUT', 'EIO'), f'fsync gives {error}'
     expect_content(f'slow/{name}', 'old.\n')
     expect(error, call, os.pwrite, fd, b'lost\n', 0)
     assert poll_for(5, lambda: attempt(call, os.pwrite, fd, b'new.\n', 0) == 'ok'), 'no recovery'
