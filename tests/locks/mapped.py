@@ -95,6 +95,52 @@ def sized() -> None:
     assert load(B)[0] == 30
 
 
+def count_after_growth(paths: list[str], sizes: list[int], has_lock_file: bool,
+                       writes: bool = False) -> None:
+    """All of the processes have grown and mapped the file before the first one counts."""
+    users = []
+    for path, size in zip(paths, sizes):
+        (is_mapped, mapped), (may_count, go) = os.pipe(), os.pipe()
+
+        def use(path: str = path, size: int = size, mapped: int = mapped,
+                may_count: int = may_count) -> None:
+            fd = os.open(path, os.O_RDWR | os.O_CREAT)
+            if writes:
+                os.pwrite(fd, b'\0', size - 1)
+            else:
+                os.ftruncate(fd, size)
+            memory = mmap.mmap(fd, size)
+            held = os.open(path + '.lock', os.O_RDONLY) if has_lock_file else fd
+            assert writes or memory[0] == 0  # after a write, F4 would refuse the commit
+            os.write(mapped, b'.')
+            os.read(may_count, 1)
+            for _ in range(10):
+                fcntl.flock(held, fcntl.LOCK_EX)
+                memory[0] += 1
+                fcntl.flock(held, fcntl.LOCK_UN)
+            memory.close()
+            os.close(fd)
+
+        users.append((start(use), go))
+        os.close(mapped)
+        os.read(is_mapped, 1)
+    for _, go in users:
+        os.write(go, b'.')
+    finish(*[pid for pid, _ in users])
+    assert load(B) == bytes([30]).ljust(max(sizes), b'\0'), (paths, sizes, load(B)[0])
+    os.unlink(A)
+    sync()
+
+
+def first_use() -> None:
+    """L8: nor one whose users all find it empty, and grow it"""
+    for paths in PATHS, [A] * 3:
+        for has_lock_file in True, False:
+            count_after_growth(paths, [PAGE] * 3, has_lock_file)
+            count_after_growth(paths, [PAGE] * 3, has_lock_file, writes=True)
+        count_after_growth(paths, [PAGE, 2 * PAGE, 3 * PAGE], True)
+
+
 def inherited() -> None:
     """L8: nor do children that have inherited their mappings"""
     save(A, bytes(PAGE))
@@ -258,8 +304,8 @@ def outage() -> None:
     assert subprocess.check_output(['flock', B + '.lock', 'cat', B]) == b'new'
 
 
-CASES = [counter, sized, inherited, reloaded, daemonized, created, cached, reader, grown, closed,
-         conflict, rewrite, leased]
+CASES = [counter, sized, first_use, inherited, reloaded, daemonized, created, cached, reader, grown,
+         closed, conflict, rewrite, leased]
 if NAME:
     save(A + '.lock', b'')
     globals()[NAME]()
