@@ -11,6 +11,7 @@ import time
 import traceback
 
 import zk
+from mixed import transcript
 from mounts import sync
 from zk import CONTAINER, EPHEMERAL, OPEN, SEQUENTIAL, TTL, Client, Expired, Long, Refused
 
@@ -360,6 +361,59 @@ def pipelines():
           (c.exists(names[0]).version, n % 300), (n, 0))
     all_at_once(c, [(2, '/p/' + name, -1) for name in c.children('/p')] + [(2, '/p', -1)])
     check('a parent goes behind its children', c.exists('/p'), None)
+    c.close()
+
+
+def raft_entries():
+    metrics = subprocess.check_output([os.environ['GOV'], 'debug', 'metrics', '--state',
+                                       DIR + '/1/state'], text=True)
+    return int(metrics.split('\ngovfs_entries_applied ')[1].split()[0])
+
+
+def send_together(c, requests):
+    c.socket.sendall(b''.join(zk.pack(zk.pack(1, *request)) for request in requests))
+
+
+@case
+def mixed_pipelines():
+    seed = int(os.environ.get('GOV_SEED', 1))
+    check('Z1, Z3: pipelined reads and writes get the replies and events of single requests',
+          transcript(DOORS[0], '/together', seed, 800),
+          transcript(DOORS[0], '/singly', seed, 800, pipelined=False))
+    c, write = Client(DOORS[0]), (5, '/singly', b'', -1)
+    before = raft_entries()
+    send_together(c, [write, (4, '/singly', False), write, (8, '/singly', False),
+                      write, (3, '/singly/missing', False)] * 100)
+    results = [refusal(c.answer) for _ in range(600)]
+    check('writes with reads between them share Raft entries',
+          (results.count('ok'), raft_entries() - before < 150), (500, True))
+    large = b'x' * 1000000
+    send_together(c, [(9, '/'), (5, '/singly', large, -1), *[(4, '/singly', False)] * 150, write])
+    c.answer(), c.answer()
+    check('reads of a znode that has just grown do not overflow the connection',
+          {c.answer().bytes() == large for _ in range(150)}, {True})
+    c.answer()
+    c.close()
+
+
+@case
+def reads_during_adoption():
+    """Files of more than 16 MiB in all become znodes in several revisions."""
+    c, write = Client(DOORS[0]), (5, '/busy', b'', -1)
+    c.create('/busy')
+    shell('mkdir ../config/arriving; cd ../config/arriving; for i in $(seq 20); do '
+          'head -c 1000000 /dev/zero > $i; done')
+    mover = threading.Thread(target=shell, args=('mv ../config/arriving .',))
+    mover.start()
+    sizes = set()
+    while mover.is_alive() or not sizes:
+        send_together(c, [write, (4, '/busy', False)] * 10 + [write, (8, '/arriving', False), write])
+        for _ in range(21):
+            c.answer()
+        refusal(lambda: sizes.add(len(c.answer().texts())))
+        c.answer()
+    check('pipelined reads keep their connection, and list a moved directory whole', sizes, {20})
+    shell('rm -r arriving')
     c.close()
 
 
