@@ -53,7 +53,7 @@ push_list(struct nacos_session *s, const json_t *subject)
 		return;
 	}
 	buf_init(&list, LIMIT_NACOS_MESSAGE);
-	nacos_encode_list(n, subject, s->user, false, &list);
+	(void)nacos_encode_list(n, subject, s->user, false, &list);
 	if (buf_error(&list) != 0 ||
 	    !push_request(s, "NotifySubscriberRequest", subject, buf_slice(&list)))
 		gate_limit(n->gate, "the instance list of %s exceeds 10 MiB, so subscribers are "
