@@ -1,6 +1,8 @@
 """The client side of conditions.t."""
+import base64
 import glob
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 from client import Api, follow_link
 from control import check
@@ -36,6 +38,23 @@ def test_etag_of_put():
     check('a bare revision is a condition too',
           [root.call('PUT', FILE, 'c', headers={'If-Match': rev}).status for _ in range(2)],
           [200, 412])
+
+
+def test_raw_content():
+    contents = [b'', b'\n', b'{"request_id":1,"ok":true}\n' * 3, bytes(range(256)) * 4000,
+                'é"\\\n'.encode() * 200000]
+    for i, content in enumerate(contents):
+        root.put(f'config/raw/{i}', content)
+    with ThreadPoolExecutor(8) as pool:
+        lists = pool.map(lambda _: len(root.get('list', path='config/raw')['entries']), range(20))
+        read = pool.map(lambda i: root.call('GET', f'files/config/raw/{i % 5}').body, range(40))
+        check('files and lists that share a connection to govfsd arrive intact',
+              (list(read) == contents * 8, set(lists)), (True, {5}))
+    check('a route for gov returns JSON, even if it is asked for raw content',
+          root.post('../control/get', path='config/raw/3', raw=True).get('content_base64'),
+          base64.b64encode(contents[3]).decode())
+    check('a list has only its own keys', list(root.get('list', path='config/raw', limit=1)),
+          ['ok', 'at', 'path', 'entries', 'next'])
 
 
 def test_put_to_link():
@@ -112,6 +131,7 @@ def test_rejected_dry_run():
 
 root = follow_link(LINK)
 for test in (test_swapped_directories, test_etag_of_put, test_misplaced_arguments, test_limits,
-             test_scope, test_watch_gap, test_rejected_dry_run, test_put_to_link):
+             test_scope, test_watch_gap, test_rejected_dry_run, test_put_to_link,
+             test_raw_content):
     test()
 print('done\t')

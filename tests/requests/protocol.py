@@ -67,6 +67,26 @@ def test_large():
     check('and loses nothing', all(stalled.receive(i)['content_base64'] == data for i in ids))
 
 
+def test_raw():
+    def send(head, content):
+        c.socket.sendall(json.dumps(head).encode() + b'\0' + content + b'\n')
+
+    request = {'request': 'put', 'path': 'raw', 'request_id': -1}
+    for text in '', '\n', 'a\n\n"é\\n[{', '[{\n' * 200000:
+        send(request, text.encode().replace(b'\n', b'\0'))
+        check(f'{len(text)} characters can follow the JSON of a request',
+              (c.receive(-1)['ok'], c.must('get', path='raw')['content'] == text), (True, True))
+        length = c.must('get', path='raw', raw=True)['raw_bytes']
+        check('and the line of a reply', c.lines.read(length) == text.encode())
+    for why, head, content in [('is not UTF-8', request, b'\xff'), ('follows no object', [], b'x'),
+                               ('is given twice', {**request, 'content': 'x'}, b'y')]:
+        send(head, content)
+        check(f'content that {why} is refused', c.receive(None)['ok'], False)
+    check('nothing follows a refusal, a directory or a list',
+          ['raw_bytes' in c.call(op, path=path, raw=True, content=True)
+           for op, path in (('get', 'missing'), ('get', 'g'), ('list', 'g'))], [False] * 3)
+
+
 def test_list():
     for name in 'b', 'a/y/z', 'a-1', 'a/x':
         rev = put('l/' + name)
@@ -209,7 +229,7 @@ def test_reload():
           set(listed(path='r', sync=True)), answered)
 
 
-for test in (test_get, test_large, test_list, test_scope, test_scope_hides, test_watches,
+for test in (test_get, test_large, test_raw, test_list, test_scope, test_scope_hides, test_watches,
              test_lost_events, test_rollout, test_revocation, test_reload):
     test()
 print('done\t')

@@ -22,12 +22,21 @@ add_etag(struct exchange *x, const json_t *reply, char ret[ETAG_BYTES])
 	http_add_header(x->call, "etag", ret);
 }
 
+/* Of the reply to a "raw" get.  The pointer is NULL if the reply has none. */
+static struct slice
+raw_content(const json_t *reply)
+{
+	const json_t *content = json_object_get(reply, "content");
+
+	return slice_of(json_string_value(content), json_string_length(content));
+}
+
 void
 respond_file(struct exchange *x, json_t *reply)
 {
 	const char *known = request_header(x->call, "if-none-match");
+	const struct slice content = raw_content(reply);
 	char etag[ETAG_BYTES];
-	struct buf content;
 
 	if (respond_if_refused(x, reply))
 		return;
@@ -38,14 +47,12 @@ respond_file(struct exchange *x, json_t *reply)
 	}
 	add_etag(x, reply, etag);
 	http_add_header(x->call, "content-disposition", "attachment");
-	buf_init(&content, LIMIT_CTL_REQUEST);
 	if (strcmp(known, "*") == 0 || strstr(known, etag) != NULL)
 		http_respond(x->call, 304, NULL, SLICE_EMPTY);
-	else if (json_get_bytes(reply, "content", &content) == 0)
-		http_respond(x->call, 200, "application/octet-stream", buf_slice(&content));
+	else if (content.ptr != NULL)
+		http_respond(x->call, 200, "application/octet-stream", content);
 	else
 		http_abort(x->call);
-	buf_fini(&content);
 }
 
 /* Takes an ETag or a bare revision.  Compressing proxies add W/, and shells remove quotes. */
@@ -98,8 +105,8 @@ set_content(struct exchange *x)
 static void
 get_file(struct exchange *x, bool content, reply_fn *then)
 {
-	json_t *get = json_pack("{s:s, s:b, s:O*, s:O*}", "request", "get", "content", content,
-	    "path", json_object_get(x->request, "path"),
+	json_t *get = json_pack("{s:s, s:b, s:b, s:O*, s:O*}", "request", "get", "raw", true,
+	    "content", content, "path", json_object_get(x->request, "path"),
 	    "path_hex", json_object_get(x->request, "path_hex"));
 
 	upstream_send(x, get, then);
@@ -165,10 +172,10 @@ respond_commit(struct exchange *x, json_t *reply)
 static void
 on_read_back(struct exchange *x, json_t *file)
 {
-	const char *key = json_object_get(file, "content") != NULL ? "content" : "content_base64";
+	const struct slice content = raw_content(file);
 	char etag[ETAG_BYTES];
 
-	if (json_equal(json_object_get(file, key), json_object_get(x->request, key)))
+	if (content.ptr != NULL && slice_eq(content, x->call->body))
 		add_etag(x, file, etag);
 	respond_commit(x, x->memory);
 }

@@ -10,8 +10,10 @@
 #include <assert.h>
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "base/container.h"
 #include "base/log.h"
 #include "govcommon/connection.h"
 #include "web/exchange.h"
@@ -35,6 +37,7 @@ struct lane {
 static struct lane lanes[N_LANES];
 
 static void on_ready(uv_poll_t *, int status, int events);
+static bool relay_list(struct gov_connection *, char *line, size_t len);
 
 static bool
 is_operation(const json_t *request, const char *name)
@@ -91,6 +94,7 @@ send_on_lane(struct lane *lane, json_t *request)
 	    is_operation(request, "metrics") || is_operation(request, "cancel"));
 	if (c->control == NULL)
 		gov_connection_init(c, WEB_CONTROL);
+	c->takes_line = relay_list;
 	id = gov_connection_send(c, request);
 	if (c->fd >= 0 && lane->poll == NULL) {
 		lane->poll = malloc(sizeof(*lane->poll));
@@ -187,6 +191,40 @@ upstream_cancel(struct exchange *x)
 }
 
 static void
+count_reply(struct lane *lane)
+{
+	if (lane->n_unanswered > 0)
+		lane->n_unanswered--;
+	lane->progress_ms = uv_now(uv_default_loop());
+}
+
+/* Both routes of "list" return govfsd's reply without its ID, which ctl_send() puts first.
+ * Parsing the rest and printing it again would cost more than the listing itself. */
+static bool
+relay_list(struct gov_connection *c, char *line, size_t len)
+{
+	struct lane *lane = container_of(c, struct lane, connection);
+	char head[48] = "", digits[20];
+	int brace = 0, end = 0;
+	struct exchange *x;
+	json_int_t id;
+
+	memcpy(head, line, len < sizeof(head) ? len : sizeof(head) - 1);
+	if (sscanf(head, "{\"request_id\":%19[0-9]%n,\"ok\":true%n", digits, &brace, &end) != 1)
+		return false;
+	id = strtoll(digits, NULL, 10);
+	HASH_FIND(hh, lane->waiting, &id, sizeof(id), x);
+	if (end == 0 || x == NULL || !is_operation(x->sent, "list"))
+		return false;
+	assert(x->route->respond == NULL);
+	count_reply(lane);
+	stop_waiting(x);
+	line[brace] = '{';
+	http_respond(x->call, 200, "application/json", slice_of(line + brace, len - (size_t)brace));
+	return true;
+}
+
+static void
 dispatch_line(struct lane *lane, json_t *line /* takes */)
 {
 	const json_int_t id = gov_int(line, "request_id");
@@ -194,9 +232,7 @@ dispatch_line(struct lane *lane, json_t *line /* takes */)
 	const bool continues = lane == &lanes[LANE_WATCHES] && !json_is_false(ok);
 	struct exchange *x;
 
-	if (lane->n_unanswered > 0)
-		lane->n_unanswered--;
-	lane->progress_ms = uv_now(uv_default_loop());
+	count_reply(lane);
 	HASH_FIND(hh, lane->waiting, &id, sizeof(id), x);
 	if (x == NULL) {
 		/* The first cancellation may have overtaken a watch that was still starting. */

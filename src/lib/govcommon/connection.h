@@ -20,6 +20,10 @@ struct gov_connection {
 	struct buf in, out;
 	size_t taken, scanned; /* bytes of `in` that were returned, and searched for a newline */
 	size_t sent;	       /* bytes of `out` */
+	json_t *head;	       /* a reply whose "raw_bytes" are still arriving, or NULL */
+	/* NULL, or sees each line with its newline before it is parsed.  True: the line was used
+	 * up, and may have been modified.  Such a line must not announce "raw_bytes". */
+	bool (*takes_line)(struct gov_connection *, char *line, size_t len);
 };
 
 void gov_connection_init(struct gov_connection *, const char *control);
@@ -32,6 +36,7 @@ json_int_t gov_connection_send(struct gov_connection *, json_t *request);
 short gov_connection_events(const struct gov_connection *); /* for poll(2) */
 /*
  * Sends and receives without blocking.  1: the caller owns the line in *ret.  0: no line yet.
+ * The content of a "raw" get becomes the line's "content", a string that need not be UTF-8.
  * After an error, call gov_connection_close().  -ERESTART: no unanswered request had any effect,
  * so all can be sent again.  With any other error, the outcome of unanswered writes is unknown.
  */

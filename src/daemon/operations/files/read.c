@@ -315,9 +315,14 @@ read_describe(struct read_cursor *c, json_t *o)
 	if (err != 0)
 		return err;
 	c->reply_bytes += content.len;
-	if (!is_link)
+	if (is_link) {
+		json_set_path(o, "symlink", content);
+	} else if (c->raw != NULL) {
+		json_set_number(o, "raw_bytes", content.len);
+		*c->raw = content;
+	} else {
 		return json_set_bytes(o, "content", content);
-	json_set_path(o, "symlink", content);
+	}
 	return 0;
 }
 
@@ -329,6 +334,7 @@ query_get(struct query *q, struct slice *ret_bytes)
 
 	if (err != 0)
 		return err;
+	c.raw = get_flag(q->request, "raw", false) ? ret_bytes : NULL;
 	err = read_describe(&c, q->reply);
 	if (err == 0 && c.wants_attributes && c.at == 0)
 		json_set_id(q->reply, "access_tag", access_tag_of(view(&c), &c.node));

@@ -17,6 +17,7 @@ struct read_cursor {
 	bool sees_rollouts; /* a rollout is open, and may have reached this host */
 	bool may_begin_above; /* a walk may start above the caller's allowed paths */
 	bool wants_content, wants_attributes;
+	struct slice *raw; /* receives a file's content instead of the reply; or NULL */
 	void (*on_link)(struct read_cursor *); /* before a link is followed; or NULL */
 	size_t reply_bytes; /* roughly, of everything described so far */
 };
