@@ -54,7 +54,8 @@ finish_query(struct query *q, struct slice bytes)
 {
 	if (q->result < 0)
 		ctl_set_error(q->reply, q->result, NULL);
-	q->text = ctl_text(q->reply, bytes, &q->len);
+	if (q->text == NULL) /* a long reply may have been printed already */
+		q->text = ctl_text(q->reply, bytes, &q->len);
 	if (q->cleanup != NULL && q->then == NULL)
 		q->cleanup(q->state);
 	json_decref(q->reply);

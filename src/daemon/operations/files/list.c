@@ -11,12 +11,22 @@
 
 #include <sys/stat.h>
 
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/container.h"
 #include "base/hex.h"
 #include "base/json.h"
 #include "base/sha256.h"
 #include "operations/history/history.h"
 #include "past/evicted.h"
 #include "past/past.h"
+
+/* Each entry is printed and freed at once, which is much cheaper than a page of live objects. */
+struct printed_listing {
+	struct listing listing; /* its entries stay empty, and its limit counts down */
+	struct buf text;	/* the entries, with commas between them */
+};
 
 static bool
 next_name(const struct read_cursor *c, struct slice after, struct slice *ret)
@@ -78,6 +88,26 @@ add_last_change(struct listing *l, json_t *entry)
 }
 
 static int
+append_text(const char *text, size_t len, void *buf)
+{
+	buf_raw(buf, text, len);
+	return buf_error(buf);
+}
+
+static int
+print_entry(struct printed_listing *p, json_t *entry /* takes */)
+{
+	int err;
+
+	assert(p->listing.limit > 0);
+	p->listing.limit--;
+	buf_raw(&p->text, ",", p->text.len > 0);
+	err = json_dump_callback(entry, append_text, &p->text, JSON_COMPACT);
+	json_decref(entry);
+	return err == 0 ? 0 : -ENOMEM;
+}
+
+static int
 add_entry(struct listing *l, bool has_node, int err)
 {
 	struct read_cursor *c = &l->cursor;
@@ -102,7 +132,7 @@ add_entry(struct listing *l, bool has_node, int err)
 	if (err != 0)
 		json_set_text(entry, "refusal", refusal_info(refusal_of_errno(err))->code);
 	list_mark(l);
-	return json_array_append_new(l->entries, entry) == 0 ? 0 : -ENOMEM;
+	return print_entry(container_of(l, struct printed_listing, listing), entry);
 }
 
 /* NOLINTBEGIN(misc-no-recursion): LIMIT_PATH bounds the depth, and the frames are small. */
@@ -202,18 +232,40 @@ list_page(struct listing *l, struct query *q)
 	return err < 0 ? err : 0;
 }
 
+/* Inserts the entries into the reply's empty array.  No JSON string has that unescaped key. */
+static int
+print_page(struct query *q, struct slice entries)
+{
+	static const char key[] = "\"entries\":[";
+	char *at;
+
+	q->text = ctl_text(q->reply, entries, &q->len);
+	if (q->text == NULL)
+		return -ENOMEM;
+	at = memmem(q->text, q->len, key, strlen(key));
+	assert(at != NULL);
+	at += strlen(key);
+	memmove(at + entries.len, at, (size_t)(q->text + q->len - entries.len - at));
+	(void)slice_copy(at, entries);
+	return 0;
+}
+
 int
 query_list(struct query *q, struct slice *ret_bytes)
 {
-	struct listing l = {.visit = add_entry};
+	struct printed_listing p = {.listing.visit = add_entry};
 	int err;
 
 	if (get_flag(q->request, "last_change", false)) {
 		if (json_object_get(q->request, "at") != NULL)
 			return ctl_refuse(q->reply, -EINVAL, "last_change cannot be used with at");
-		l.changes = json_object();
+		p.listing.changes = json_object();
 	}
-	err = list_page(&l, q);
-	json_decref(l.changes);
+	buf_init(&p.text, SIZE_MAX);
+	err = list_page(&p.listing, q);
+	if (err == 0)
+		err = print_page(q, buf_slice(&p.text));
+	buf_fini(&p.text);
+	json_decref(p.listing.changes);
 	return err;
 }
