@@ -262,6 +262,10 @@ def test_search():
     check('unreadable content never matches', list(search(bob)), ['redis.conf', 'b'])
     check('match_case and in restrict it',
           [search(root, match_case=True), search(root, **{'in': 'path'})], [{}, {'redis.conf': []}])
+    root.put('config/s/latin', 'a\nGRÜSSE\n'.encode('latin1'))
+    root.put('config/s/wide', 'a\ngrüsse\n'.encode('utf-16'))
+    check('it ignores the case of accents, in any encoding', search(root, q='Grüsse'),
+          {'latin': [{'line': 2, 'text': 'GRÜSSE'}], 'wide': [{'line': 2, 'text': 'grüsse'}]})
 
 
 def test_diff():

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "tree/rollouts.h"
 
 static json_t *
 notes_json(const struct tree_proposal *p, unsigned *ret_approvals)
@@ -25,6 +26,15 @@ notes_json(const struct tree_proposal *p, unsigned *ret_approvals)
 	return list;
 }
 
+bool
+proposal_trial(struct store_txn *t, const struct tree_proposal *p, struct tree_trial *ret)
+{
+	struct tree_rollout r;
+
+	return p->state == PROPOSAL_APPLIED &&
+	    tree_trial_get(t, tree_rollout_get(t, p->became, &r) ? r.end_rev : p->became, ret);
+}
+
 json_t *
 proposal_json(struct store_txn *t, const struct tree_proposal *p)
 {
@@ -35,10 +45,13 @@ proposal_json(struct store_txn *t, const struct tree_proposal *p)
 	struct slice path = SLICE_EMPTY;
 	char bytes[LIMIT_PATH];
 	unsigned approvals = 0;
+	struct tree_trial trial;
 
 	json_set_number(o, "id", p->id);
 	json_set_text(o, "state", p->state == PROPOSAL_OPEN && tree_proposal_is_stale(t, p) ?
 	    "stale" : states[p->state]);
+	if (proposal_trial(t, p, &trial) && trial.state == TRIAL_WITHDRAWN)
+		json_set_text(o, "state", states[PROPOSAL_ROLLED_BACK]);
 	(void)tree_node_path(t, p->dir, bytes, sizeof(bytes), &path);
 	json_set_path(o, "path", path);
 	json_object_set_new(o, "by", json_of_text(p->by));

@@ -9,21 +9,14 @@
 
 #include "changes/unified.h"
 
-/* One version of the file. */
-struct side {
-	struct slice text;
-	const char *encoding; /* from which `text' was converted, or NULL */
-	char *converted;      /* owned */
-};
-
 static uint32_t
 utf16_unit(const uint8_t *p, bool is_big_endian)
 {
 	return is_big_endian ? (uint32_t)p[0] << 8 | p[1] : (uint32_t)p[1] << 8 | p[0];
 }
 
-static size_t
-put_utf8(char *out, uint32_t c)
+size_t
+utf8_put(char *out, uint32_t c)
 {
 	static const uint8_t leads[] = {0, 0x00, 0xc0, 0xe0, 0xf0};
 	const size_t len = c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
@@ -34,9 +27,8 @@ put_utf8(char *out, uint32_t c)
 	return len;
 }
 
-/* Converts UTF-16 that has a byte order mark.  An unpaired surrogate becomes invalid UTF-8. */
-static struct side
-decode_side(struct slice content)
+struct decoded_text
+decode_utf16(struct slice content)
 {
 	const bool is_big_endian = slice_begins(content, "\xfe\xff");
 	const uint8_t *p = content.ptr;
@@ -44,10 +36,10 @@ decode_side(struct slice content)
 	char *out;
 
 	if ((!is_big_endian && !slice_begins(content, "\xff\xfe")) || content.len % 2 != 0)
-		return (struct side){.text = content};
+		return (struct decoded_text){.text = content};
 	out = malloc(content.len / 2 * 3);
 	if (out == NULL)
-		return (struct side){.text = content};
+		return (struct decoded_text){.text = content};
 	for (size_t at = 2; at < content.len; at += 2) {
 		uint32_t c = utf16_unit(p + at, is_big_endian);
 		const uint32_t low = at + 2 < content.len ?
@@ -57,12 +49,13 @@ decode_side(struct slice content)
 			c = 0x10000 + ((c & 0x3ff) << 10 | (low & 0x3ff));
 			at += 2;
 		}
-		len += put_utf8(out + len, c);
+		len += utf8_put(out + len, c);
 	}
-	return (struct side){slice_of(out, len), is_big_endian ? "UTF-16BE" : "UTF-16LE", out};
+	return (struct decoded_text){slice_of(out, len),
+	    is_big_endian ? "UTF-16BE" : "UTF-16LE", out};
 }
 
-static bool
+bool
 is_utf8_text(const char *p, size_t len)
 {
 	json_t *text = memchr(p, '\0', len) == NULL ? json_stringn(p, len) : NULL;
@@ -118,13 +111,13 @@ unified_json(const char *old_path, struct slice old, const char *new_path, struc
 	char *text = NULL;
 	size_t len = 0;
 	const struct diff_output out = {.f = open_memstream(&text, &len)};
-	struct side was, is;
+	struct decoded_text was, is;
 	json_t *diff = NULL;
 
 	if (out.f == NULL)
 		return NULL;
-	was = decode_side(old);
-	is = decode_side(now);
+	was = decode_utf16(old);
+	is = decode_utf16(now);
 	unified_print(&out, old_path, was.text, new_path, is.text);
 	if (was.encoding != NULL && !slice_eq(old, now))
 		fprintf(out.f, "\\ The old version is in %s\n", was.encoding);

@@ -366,6 +366,6 @@ trial_end(struct machine_step *s)
 		finish_trial(s, &t, state);
 	return t.state == state ? 0 : step_refuse(s, -ESTALE, t.state == TRIAL_CONFIRMED ?
 	    "the change is already confirmed; use 'gov restore' to roll it back" :
-	    "too late: the change has already been rolled back; apply it again if you still need "
-	    "it");
+	    "too late: the rollback has already run, except on files that had changed again; apply "
+	    "the change again if you still need it");
 }

@@ -6,12 +6,15 @@
 #include <sys/stat.h>
 
 #include <errno.h>
+#include <unistd.h>
 
 #include "base/json.h"
 #include "operations/changes/change.h"
 #include "operations/handlers.h"
 #include "operations/history/history.h"
+#include "tree/freezes.h"
 #include "tree/proposals.h"
+#include "tree/rules.h"
 #include "tree/trials.h"
 
 struct pending_search {
@@ -57,18 +60,58 @@ add_pending(const struct pending_search *s, struct slice path, bool changes)
 	return o;
 }
 
-/* A rollback skips a path that was changed again. */
-static bool
-rollback_changes(struct store_txn *txn, uint64_t rev, uint32_t n, const struct trial_path *p)
+enum rollback_effect { ROLLBACK_KEEPS, ROLLBACK_CHANGES, ROLLBACK_SKIPS };
+
+/* On the content.  A rollback skips a path that was changed again. */
+static enum rollback_effect
+rollback_effect(struct store_txn *txn, uint64_t rev, uint32_t n, const struct trial_path *p)
 {
 	struct attr a;
 
 	if (!tree_node_get(txn, tree_lookup_path(txn, p->path), &a))
-		return p->made.ino == 0 && p->was.ino != 0;
+		return p->was.ino == 0 ? ROLLBACK_KEEPS :
+		    p->made.ino == 0 ? ROLLBACK_CHANGES : ROLLBACK_SKIPS;
 	if (S_ISDIR(a.mode) || (p->was.ino != 0 && slice_eq(tree_content(txn, a.ino), p->content)))
-		return false;
+		return ROLLBACK_KEEPS;
 	return (a.ino == p->made.ino && a.rev <= rev) ||
-	    tree_trial_content_matches(txn, rev, n, &a);
+	    tree_trial_content_matches(txn, rev, n, &a) ? ROLLBACK_CHANGES : ROLLBACK_SKIPS;
+}
+
+/* Only a forecast for user interfaces: the state machine decides when the action is submitted. */
+static bool
+could_change(const struct query *q, const struct trial_path *p)
+{
+	const struct stamp stamp = {.uid = q->caller.uid, .host = q->caller.host};
+	struct tree_freeze freeze;
+	struct ruled ruled = {0};
+	struct ruling ruling;
+	struct attr a;
+
+	if (!tree_node_get(q->txn, p->was.ino == p->made.ino ? p->made.ino : p->dir, &a))
+		return p->dir == 0; /* the change has created that directory, which decides */
+	if (S_ISDIR(a.mode))
+		tree_ruled_in(q->txn, a.ino, &ruled);
+	else
+		tree_ruled_above(q->txn, a.ino, &ruled);
+	tree_ruling(q->txn, &ruled, &stamp, q->now_ns, &ruling);
+	if (ruling.needs > 0 || ruling.frozen || tree_frozen(q->txn, a.ino, q->now_ns, &freeze))
+		return false;
+	if (p->was.ino == p->made.ino && (p->was.mode != p->made.mode || p->was.gid != p->made.gid))
+		return a.uid == q->caller.uid;
+	return sight_may(&q->caller, q->txn, &a, W_OK);
+}
+
+static bool
+may_end_rollback(const struct query *q, const struct tree_trial *t, struct buf *room)
+{
+	struct trial_path p;
+	bool may = !t->temporary;
+
+	if (q->caller.privileged || q->caller.uid == t->uid)
+		return !q->caller.scope.read_only;
+	for (uint32_t n = 0; may && tree_trial_path_get(q->txn, t->rev, n, room, &p); n++)
+		may = scope_covers(&q->caller.scope, p.path) && could_change(q, &p);
+	return may && !q->caller.scope.read_only;
 }
 
 static void
@@ -80,10 +123,17 @@ find_rollbacks(const struct pending_search *s)
 
 	buf_init(&room, SIZE_MAX);
 	for (struct tree_trial t = {0}; tree_trial_next(txn, t.rev, &t);) {
+		const bool may_end = may_end_rollback(s->query, &t, &room);
+
 		for (uint32_t n = 0; tree_trial_path_get(txn, t.rev, n, &room, &p); n++) {
-			if (is_reported(s, p.path))
-				json_set_number(add_pending(s, p.path,
-				    rollback_changes(txn, t.rev, n, &p)), "rev", t.rev);
+			enum rollback_effect effect;
+
+			if (!is_reported(s, p.path))
+				continue;
+			effect = rollback_effect(txn, t.rev, n, &p);
+			json_object_update_new(add_pending(s, p.path, effect == ROLLBACK_CHANGES),
+			    json_pack("{s:I, s:b, s:b}", "rev", (json_int_t)t.rev,
+				"skipped", effect == ROLLBACK_SKIPS, "may_end", may_end));
 		}
 	}
 	buf_fini(&room);

@@ -52,6 +52,7 @@ static int
 finish_undo(struct ctl_call *call, const struct outcome *outcome, json_t *reply)
 {
 	const struct undo *undo = call->state;
+	struct trial_shortfall earlier;
 	struct apply_item old;
 	struct store_txn *txn;
 	struct reader r;
@@ -59,6 +60,14 @@ finish_undo(struct ctl_call *call, const struct outcome *outcome, json_t *reply)
 	if (outcome->err != 0)
 		return 0;
 	txn = store_begin(engine_store(call->ctl->engine), STORE_READ);
+	/* The timer or another request came first, so there are no versions to compare. */
+	if (buf_slice(&undo->versions).len == 0 && tree_trial_shortfall_get(txn, &earlier) &&
+	    earlier.rev == undo->rev) {
+		store_abort(txn);
+		return ctl_refuse(reply, ctl_refuse_as(reply, REFUSAL_incomplete),
+		    "the rollback has already run, and skipped %u changed path%s",
+		    earlier.n_skipped, earlier.n_skipped == 1 ? "" : "s");
+	}
 	for (reader_init(&r, buf_slice(&undo->versions)); apply_next(&r, &old) > 0;) {
 		if (!is_rolled_back(txn, &old))
 			change_skip(reply, old.path, REFUSAL_changed_since);

@@ -8,11 +8,18 @@
 
 #include <sys/stat.h>
 
+#include <assert.h>
+#include <locale.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <wctype.h>
+
 #include "base/clock.h"
 #include "base/container.h"
 #include "base/hex.h"
 #include "base/json.h"
 #include "base/limits_api.h"
+#include "changes/unified_json.h"
 #include "command/deal.h"
 #include "command/spaces.h"
 #include "operations/files/list.h"
@@ -23,11 +30,32 @@ struct search {
 	char text[LIMIT_SEARCH_TEXT];
 	size_t text_len;
 	bool in_path, in_content, match_case;
-	struct buf folded;
+	bool is_ascii;	  /* the text has the same bytes in UTF-8 and ISO-8859-1 */
+	const char *root; /* what precedes a path: "/", or "/gov/" as on the mount */
+	locale_t unicode; /* 0: the system has no C.UTF-8, so only ASCII is folded */
+	struct buf folded, from_latin1;
 	uint64_t deadline_ns, n_scanned;
 };
 
-/* Folds only ASCII, so that offsets stay the same in any encoding.  Valid until the next call. */
+/* Folds a character of two or three bytes in place, if its length stays the same. */
+static void
+fold_character(const struct search *s, uint8_t *p, size_t left)
+{
+	const size_t len = *p < 0xe0 ? 2 : 3;
+	uint32_t c = *p & (len == 2 ? 0x1f : 0x0f);
+	char lower[4];
+
+	assert(*p >= 0xc2 && *p < 0xf0);
+	for (size_t i = 1; i < len; i++) {
+		if (i == left || (p[i] & 0xc0) != 0x80)
+			return;
+		c = c << 6 | (p[i] & 0x3f);
+	}
+	if (utf8_put(lower, towlower_l(c, s->unicode)) == len)
+		memcpy(p, lower, len);
+}
+
+/* Offsets stay the same.  Valid until the next call. */
 static struct slice
 fold_case(struct search *s, struct slice text)
 {
@@ -40,6 +68,10 @@ fold_case(struct search *s, struct slice text)
 	to = buf_grow(&s->folded, text.len);
 	for (size_t i = 0; to != NULL && i < text.len; i++)
 		to[i] = from[i] >= 'A' && from[i] <= 'Z' ? from[i] + ('a' - 'A') : from[i];
+	for (size_t i = 0; to != NULL && s->unicode != (locale_t)0 && i < text.len; i++) {
+		if (to[i] >= 0xc2 && to[i] < 0xf0)
+			fold_character(s, to + i, text.len - i);
+	}
 	return buf_slice(&s->folded);
 }
 
@@ -71,7 +103,7 @@ excerpt(const uint8_t *line, size_t len, size_t at)
 	return slice_of(line + start, end - start - (end > at && line[end - 1] == '\r'));
 }
 
-/* NULL: nothing matches, or the file is binary. */
+/* NULL: nothing matches. */
 static json_t *
 matching_lines(struct search *s, struct slice content)
 {
@@ -80,7 +112,7 @@ matching_lines(struct search *s, struct slice content)
 	size_t at = 0, start = 0;
 	json_t *lines;
 
-	if (!find_text(s, folded, &at) || memchr(bytes, '\0', content.len) != NULL)
+	if (!find_text(s, folded, &at))
 		return NULL;
 	lines = json_array();
 	for (int number = 1; json_array_size(lines) < LIMIT_SEARCH_LINES; number++) {
@@ -108,6 +140,32 @@ contains_text(struct search *s, struct slice text)
 	size_t at = 0;
 
 	return find_text(s, fold_case(s, text), &at);
+}
+
+/* Reads the file as the console's editor does.  NULL: nothing matches, or the file is binary. */
+static json_t *
+search_content(struct search *s, struct slice content)
+{
+	const struct decoded_text decoded = decode_utf16(content);
+	const uint8_t *bytes = decoded.text.ptr;
+	const size_t len = decoded.text.len;
+	json_t *lines;
+
+	if (len == 0 || (s->is_ascii && !contains_text(s, decoded.text)) ||
+	    memchr(bytes, '\0', len) != NULL) {
+		lines = NULL;
+	} else if (is_utf8_text(decoded.text.ptr, len)) {
+		lines = matching_lines(s, decoded.text);
+	} else {
+		char encoded[4];
+
+		s->from_latin1.len = 0;
+		for (size_t i = 0; i < len; i++)
+			buf_raw(&s->from_latin1, encoded, utf8_put(encoded, bytes[i]));
+		lines = matching_lines(s, buf_slice(&s->from_latin1));
+	}
+	free(decoded.converted);
+	return lines;
 }
 
 /* Replaces each %XX by its byte, and returns the new length. */
@@ -141,15 +199,17 @@ path_contains_text(struct search *s)
 {
 	struct read_cursor *c = &s->listing.cursor;
 	const struct slice path = read_path(c);
-	char key[LIMIT_KEY_NAME];
+	char key[sizeof("/gov/") + LIMIT_KEY_NAME];
+	const size_t len = (size_t)snprintf(key, sizeof(key), "%s%.*s", s->root, (int)path.len,
+	    (const char *)path.ptr);
 	struct slice label;
 
 	_Static_assert(LIMIT_PATH <= LIMIT_KEY_NAME, "a path fits into the buffer");
-	if (contains_text(s, path))
+	if (contains_text(s, slice_of(key, len)))
 		return true;
 	if (memchr(path.ptr, '%', path.len) == NULL || space_of_path(path) == NULL)
 		return false;
-	if (key_contains_text(s, key, decode_percent(key, slice_copy(key, path).len)))
+	if (key_contains_text(s, key, decode_percent(key, len)))
 		return true;
 	return read_allowed(c) &&
 	    tree_xattr_get(c->query->txn, c->node.ino, slice_str(key_label_names[LABEL_NAME]),
@@ -167,7 +227,7 @@ search_node(struct search *s)
 
 	s->n_scanned++;
 	if (s->in_content && S_ISREG(c->node.mode) && read_content(c, &content) == 0)
-		lines = matching_lines(s, content);
+		lines = search_content(s, content);
 	if (!path_matches && lines == NULL)
 		return;
 	entry = json_pack("{s:b, s:o}", "path_matches", path_matches, "matches",
@@ -208,12 +268,22 @@ query_search(struct query *q, struct slice *ret_bytes)
 	if (s.text_len == 0 || s.text_len > sizeof(s.text))
 		return ctl_refuse(q->reply, -EINVAL, "\"q\" must have 1 to %d bytes",
 		    LIMIT_SEARCH_TEXT);
-	buf_init(&s.folded, LIMIT_FILE_MAX);
+	s.is_ascii = true;
+	for (size_t i = 0; i < s.text_len; i++)
+		s.is_ascii &= (uint8_t)json_string_value(text)[i] < 0x80;
+	s.root = strncmp(json_string_value(text), "/gov/", 5) == 0 ? "/gov/" : "/";
+	if (!s.is_ascii)
+		s.unicode = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+	buf_init(&s.folded, SIZE_MAX);
+	buf_init(&s.from_latin1, SIZE_MAX);
 	(void)slice_copy(s.text, fold_case(&s, slice_of(json_string_value(text), s.text_len)));
 	err = list_page(&s.listing, q);
 	json_set_number(q->reply, "scanned", s.n_scanned);
 	if (err == 0)
-		err = buf_error(&s.folded);
+		err = buf_error(&s.folded) != 0 ? -ENOMEM : buf_error(&s.from_latin1);
+	if (s.unicode != (locale_t)0)
+		freelocale(s.unicode);
+	buf_fini(&s.from_latin1);
 	buf_fini(&s.folded);
 	return err;
 }
