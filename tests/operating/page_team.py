@@ -10,8 +10,8 @@ import zk
 from selenium.webdriver.common.keys import Keys
 
 from page_driver import (DIR, LINK, TMP, browser, case, check, choose, cluster, find, go, inspect,
-                         log_in, press, replace, run, says, shell, shown, submit, type_in, until,
-                         whoami)
+                         log_in, look, press, replace, run, says, shell, shown, submit, type_in,
+                         until, whoami)
 
 DUBBO = 'dubbo://192.0.2.1:20880/org.shop.Cart?version=1'
 
@@ -334,7 +334,7 @@ def accounts():
     check('and a token for it', (whoami(bearer)['account'], sorted(whoami(bearer)['groups'])),
           ('carla', [50, 77]))
     press('Edit')
-    type_in('paths', '/config/app')
+    type_in('paths', '/gov/config/app')
     check('and edits it', submit('Save') or whoami(bearer)['paths'], ['config/app'])
     press('Suspend')
     check("a suspended account's token is refused", submit('Suspend') or whoami(bearer), 401)
@@ -350,6 +350,99 @@ def accounts():
     press('Remove')
     check('and removes the account',
           submit('Remove') or 'carla' in shell('gov account list'), False)
+
+
+@case
+def changed_role():
+    shell('gov account add dora --uid 2011 --read-only <<< dora-password')
+    press('Log out')
+    type_in('account', 'dora ')
+    type_in('password', 'dora-password' + Keys.ENTER)
+    check('a name may have a trailing space', says('dora', 'read-only', where='header'))
+    go('cluster')
+    check('Backups shows its command', says('gov backup FILE'))
+    shell('gov account set dora --read-write')
+    check('a change of role reaches an open tab', until(lambda: 'read-only' not in shown('header')))
+    shell('mkdir config/role; gov account set dora --operator')
+    go('files/config/role')
+    check('and so do its buttons', says('Freeze'))
+    shell('gov account set dora --read-only')
+    check('which also go again', until(lambda: 'Freeze' not in shown()))
+
+
+@case
+def frozen_services():
+    log_in('oncall')
+    shell('mkdir status/probed; gov ttl status/probed 20s')
+    with subprocess.Popen(['gov', 'probe', '--content', '192.0.2.1:80',
+                           DIR + '/1/gov/status/probed/a', 'true']) as probe:
+        try:
+            assert until(lambda: shell('ls status/probed'))
+            go('files/status/probed')
+            press('Freeze')
+            type_in('why', 'incident')
+            shell('touch status/probed/unrefreshed')
+            assert not submit('Freeze')
+            go('cluster')
+            check('the Overview shows a freeze', says('Frozen', 'incident'))
+            until(lambda: 'unrefreshed' not in shell('ls status/probed'))
+            check('a probed instance outlives its TTL in a freeze', shell('ls status/probed'), 'a')
+        finally:
+            probe.terminate()
+
+
+@case
+def console_advice():
+    log_in_as_root()
+    shell('mkdir -m 755 config/advice; touch config/advice/f')
+    go('accounts')
+    press('New account')
+    type_in('account', 'anna ')
+    type_in('uid', '2099')
+    check('an existing account leads to Edit', 'press Edit' in submit('Create'))
+    press('Cancel', '//dialog')
+    go('accounts/auditor')
+    press('Grant access')
+    check('a grant names its user', says('Grant access for auditor', where='dialog'))
+    type_in('path', '/gov/config/advice')
+    check('a public directory leads to Change access', '"Change access"' in submit('Continue'))
+    press('Cancel', '//dialog')
+    go('files/config/advice')
+    press('Freeze')
+    type_in('why', 'test')
+    type_in('word', '2001-01-01')
+    check('a past time leads to its field', 'enter a later end time' in submit('Freeze'))
+    press('Cancel', '//dialog')
+    go('edit/config/advice/f')
+    replace('', 'a')
+    shell('gov freeze -m test config/advice')
+    press('Review and save')
+    check('a freeze leads to the page of the path', says('open it under Files to see by whom'))
+    shell('''gov thaw config/advice; echo b > ../b
+        gov rollout config/advice/f ../b --rings host=h1,all --manual --detach''')
+    press('Review and save')
+    check('a rollout leads to its page', says('abort the rollout under Rollouts'))
+    shell('gov rollout --abort config/advice/f')
+    press('Cancel')
+    assert not submit('Discard')
+    look(360, 740)
+    check('the account link fits a finger', min(find('header > a')[0].size.values()) >= 40)
+    look(1280, 900)
+
+
+@case
+def revoked_group():
+    log_in_as_root()
+    shell('''mkdir -m 755 config/open; gov access grant --public @staff write config/open
+        touch config/open/mine.conf; chown 2001 config/open/mine.conf''')
+    go('files/config/open?access')
+    press('Revoke access')
+    type_in('who', '@staff' + Keys.ENTER)
+    assert says('@staff loses', where='dialog')
+    press('Revoke', '//dialog')
+    check("revoking a group names its members' files",
+          says('has access (read)', 'can still write', '/config/open/mine.conf', where='dialog'))
+    press('Close')
 
 
 @case

@@ -1,12 +1,13 @@
 // actions.js: creates, uploads, renames, deletes and rolls back files and directories.
 
+import {get} from './api.js';
 import {reviewAndCommit} from './commit.js';
 import {resolveRevision, VERSION_HINT} from './compare.js';
 import {ask, field, note} from './dom.js';
 import {toBase64} from './encoding.js';
 import {shownKey} from './keys.js';
 import {attempt, select} from './widgets.js';
-import {bytes, parentOf, pathField, pathOf, resolve, some} from './words.js';
+import {bytes, parentOf, pathField, pathOf, resolve, some, typedPath} from './words.js';
 
 const CHANGE_SET_BYTES = 4 << 20;
 
@@ -18,7 +19,11 @@ export function askCreate(directory) {
   ask(`New in ${shownKey(directory)}`, [field('Name', 'name', {required: true}),
     select('Type', 'type', [['file', 'File'], ['directory', 'Directory']]),
   ], 'Continue', async ({name, type}) => {
-    const key = resolve(directory, name);
+    const key = resolve(directory, name.trim());
+    const old = await get('entry', {path: key, content: false}).catch(() => null);
+    if (old && (old.type === 'directory' || type === 'directory')) {
+      throw new Error(`${shownKey(key)} already exists, and is a ${old.type}.`);
+    }
     if (type === 'file') {
       location.hash = `#/edit/${key}`;
       return;
@@ -53,8 +58,8 @@ export function askUpload(directory) {
 /** @param {string} key */
 export function askRename(key) {
   const title = `Rename ${shownKey(key)}`;
-  ask(title, field('New path', 'path', {value: `/${pathOf(key)}`, required: true}), 'Continue',
-    ({path}) => {
+  ask(title, field('New path', 'path', {value: typedPath(pathOf(key)), required: true}),
+    'Continue', ({path}) => {
       const target = resolve(parentOf(key), path);
       return reviewAndCommit({title, verb: 'Rename', done: show(target),
         body: {changes: [{...pathField(target), ...pathField(key, 'from'), parents: true}]}});

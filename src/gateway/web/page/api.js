@@ -10,6 +10,7 @@ const HIDDEN_POLL_MS = 10000;
 const SILENT_MS = 4000;
 const READ_TIMEOUT_MS = 30000;
 const SYNC_MS = 3000;
+const ROLE_S = 5; // how soon a change of the account's role shows
 const CACHED_REPLIES = 32;
 
 // fetch() rejects a relative URL if the page's address contains a basic auth password.
@@ -34,9 +35,30 @@ export const mayOperate = () => mayWrite() && (session.user.operator || session.
 export const managesAccounts = () => session.user.privileged && seesCluster();
 export const usesSingleSignOn = () => !localStorage.getItem(CSRF_KEY);
 
+/** @type {[RegExp, string][]} govfsd's advice names commands; other wording is shown as it is */
+const CONTROLS = [
+  [/run 'gov freeze' to see/, 'open it under Files to see'],
+  [/run 'gov freeze' to list the frozen paths/, 'see Locks'],
+  [/run 'gov rules PATH'/, 'open its Rules tab'],
+  [/use --break-glass/, 'tick "Break glass"'],
+  [/give --until a future time/, 'enter a later end time'],
+  [/run 'gov rollout --abort \w+'/, 'abort the rollout under Rollouts'],
+  [/run 'gov rollout( --status( PATH)?)?'/, 'open Rollouts'],
+  [/run 'gov proposals( --all)?'/, 'open Reviews'],
+  [/run 'gov log'/, 'open History'],
+  [/'gov confirm' or .* --undo'/, 'Confirm on its page, or press Roll back there'],
+  [/run 'gov status' to list (?=them|the pending)/, 'open the Overview to list '],
+  [/see 'gov account set'/, 'to change it, open it under Accounts and press Edit'],
+  [/see 'gov (account|token) list'/, 'see Accounts'],
+  [/with 'chmod o=', or accept that with --public/,
+    'with "Change access", or tick "let everyone read new files"'],
+  [/"(confirm|for)_s" must be at most \d+/, '"Roll back after" must be at most 366 days'],
+];
+
 export class ApiError extends Error {
   constructor(reply) {
-    super(reply.cause);
+    super(CONTROLS.reduce((text, [command, control]) => text.replace(command, control),
+      String(reply.cause)));
     this.reply = reply;
     /** @type {string} */
     this.code = reply.code;
@@ -56,8 +78,9 @@ async function request(method, route, body, signal) {
     reply = await response.json();
   } catch {
     const cause = response ? `Unexpected HTTP ${response.status} reply` : 'Cannot reach the server';
+    const isRead = method === 'GET' || body?.dry_run;
     throw new ApiError({code: 'unreachable', cause: `${cause}.` +
-      (method === 'GET' ? '' : ' The request may have been applied; check before retrying.')});
+      (isRead ? '' : ' The request may have been applied; check before retrying.')});
   }
   if (response.ok) return reply;
   if (reply.code === 'unauthenticated' && csrf === localStorage.getItem(CSRF_KEY)) {
@@ -169,6 +192,7 @@ export const every = (seconds) => Math.floor(Date.now() / 1000 / seconds);
 
 let generation = 0; // of the login; replies for an earlier one are dropped
 let wake = () => {};
+let roleVersion = 0;
 
 function resetSession(state, refusal = '') {
   generation += 1;
@@ -209,6 +233,10 @@ async function readStatus(user) {
   return {rev: newest, time_ms: Date.now(), alarms: [], locks: [], frozen: [], trials: []};
 }
 
+/** @param {import('./types.js').User} user */
+const roleOf = ({uid, groups, operator, read_only, paths}) =>
+  JSON.stringify([uid, groups, operator, read_only, paths]);
+
 async function poll() {
   const own = generation;
   const update = (values) => {
@@ -217,8 +245,10 @@ async function poll() {
   };
   const timer = setTimeout(update, SILENT_MS, {trouble: "This host's govfsd is not responding"});
   try {
-    const known = session.state === 'active' && !session.trouble;
-    const user = known ? session.user : await get('whoami');
+    const known = session.state === 'active' && !session.trouble && roleVersion === every(ROLE_S);
+    roleVersion = every(ROLE_S);
+    const user = known ? session.user : await get('whoami', {sync: undefined});
+    if (session.state === 'active' && roleOf(user) !== roleOf(session.user)) expireCache();
     update({state: 'active', user, snapshot: await readStatus(user), trouble: ''});
   } catch (error) {
     update({trouble: error.message.replace(/\.$/, '')});

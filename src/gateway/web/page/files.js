@@ -2,7 +2,7 @@
 
 import {accessTab} from './access.js';
 import {askCreate, askDelete, askRename, askUpload, askVersion} from './actions.js';
-import {every, mayWrite, want} from './api.js';
+import {cached, every, get, mayWrite, want} from './api.js';
 import {changeList, showChange} from './changes.js';
 import {clientsTab} from './clients.js';
 import {Code} from './code.js';
@@ -84,14 +84,22 @@ function present(key, node, query) {
     (entry) => file(entry, Number(query.get('line'))));
 }
 
-function blame({lines}) {
+// The lines are decoded as in the editor.
+async function loadBlame(key) {
+  const entry = await get('entry', {path: key, committed: true});
+  const {lines} = await get('blame', {path: key});
+  const texts = decode(bytesOf(entry))?.text.split(/\r?\n/) ?? [];
+  return lines.map((line, i) => ({...line, text: texts[i] ?? line.text ?? ''}));
+}
+
+function blame(key, lines) {
   const author = (line, rows) => (line === rows[0] || lines[line.line - 2].rev !== line.rev) &&
-    (line.rev ? button(`${name(line.user)} · ${line.rev}`, () => showChange(line.rev),
+    (line.rev ? button(`${name(line.user)} · ${line.rev}`, () => showChange(line.rev, key),
       {class: 'plain'}) : 'before visible history');
   return place.lines.list(lines, (line) => line.text, (rows) => table('Blame', [
     ['Author and revision', (line) => author(line, rows), 'author'],
     ['Line', (line) => line.line, 'number minor'],
-    ['Text', (line) => content(line.text ?? '?'), 'code'],
+    ['Text', (line) => content(line.text), 'code'],
   ], rows));
 }
 
@@ -129,8 +137,7 @@ function notices(snapshot, key, node, rules) {
     keptEditNotices(key),
     node?.type === 'file' && reloadNotice(key),
     rules?.frozen && callout('info', frozenList(rules.freezes)),
-    trials.length > 0 && callout('warning',
-      trialList(trials.map((one) => ({...one, writable: rules?.writable})))),
+    trials.length > 0 && callout('warning', trialList(trials)),
     locks.length > 0 && callout('neutral', lockList(snapshot, locks)));
 }
 
@@ -155,7 +162,8 @@ export function filesView(snapshot, {rest, tab, query}) {
     ['', node?.type === 'directory' ? 'Entries' : 'Content', overview],
     ['history', 'History', () => changeList({path: key})],
     node?.type === 'file' &&
-      ['blame', 'Blame', () => loaded(want('blame', {path: key}, versionOf(node)), blame)],
+      ['blame', 'Blame', () => loaded(cached(['blame', key], () => loadBlame(key), versionOf(node)),
+        (lines) => blame(key, lines))],
     ['compare', 'Compare', () => compareTab(key, query)],
     ['rules', 'Rules', () => loaded(rules, (value) => rulesTab(key, value))],
     node && node.type !== 'link' &&

@@ -1,10 +1,10 @@
 // locks.js: who holds what, what is frozen or is to go back; and doing something about it.
 
-import {change, get, mayWrite, session} from './api.js';
+import {change, get, mayWrite, session, want} from './api.js';
 import {ask, button, cancelSignal, Chooser, field, h, note, say, section} from './dom.js';
 import {shownKey, shownPath} from './keys.js';
 import {may} from './permissions.js';
-import {badge, checkbox, empty, fileLink, heading} from './widgets.js';
+import {badge, checkbox, empty, fileLink, heading, omissions} from './widgets.js';
 import {clock, count, duration, keyOf, name, parseTime, pathField, since} from './words.js';
 
 const WHY = {maxlength: 120};
@@ -109,31 +109,57 @@ export function frozenList(all) {
       button('Thaw…', () => askThaw(frozen)))));
 }
 
+// The pending rollback has ended, so the dialog must not offer it again.
+function showSkipped(rev, {message, reply: {skipped = []}}) {
+  ask(`Revision ${rev} is not completely rolled back`,
+    omissions('These files have changed since, and keep their content:', skipped) ||
+      h('p', {class: 'problem'}, message));
+}
+
 function askTrial(trial, verb, label, outcome) {
   const what = `revision ${trial.rev}`;
-  const allowed = mayEnd(trial) || (mayWrite() && trial.writable && !trial.temporary);
-  return allowed && button(`${label}…`, () => ask(`${label} ${what}`,
+  return button(`${label}…`, () => ask(`${label} ${what}`,
     h('p', null, `${trial.by} made this change. ${outcome}`), label, async () => {
-      const {warning} = await change('confirm', {rev: trial.rev, undo: verb === 'undo'});
-      return `Revision ${trial.rev} is ${verb === 'undo' ? 'rolled back' : 'confirmed'}.` +
-        (warning ? ` Warning: ${warning}.` : '');
+      try {
+        const {warning} = await change('confirm', {rev: trial.rev, undo: verb === 'undo'});
+        return `Revision ${trial.rev} is ${verb === 'undo' ? 'rolled back' : 'confirmed'}.` +
+          (warning ? ` Warning: ${warning}.` : '');
+      } catch (error) {
+        if (error.code !== 'incomplete') throw error;
+        return showSkipped(trial.rev, error);
+      }
     }), {'aria-label': `${label} ${what}`});
 }
 
-export function trialList(all) {
-  return h('ul', {class: 'rows'}, all.map((trial) => h('li', {key: trial.rev},
+// `files` are those that the user may see; the status report names only world-readable paths.
+function trialRow(trial, files) {
+  const place = trial.path === undefined ? files[0] : trial;
+  const skipped = files.filter((file) => file.skipped);
+  const left = h('strong', null, trial.left_s > 0 ? duration(1000 * trial.left_s) : 'a moment');
+  return h('li', {key: trial.rev},
     h('div', {class: 'grow'}, `Revision ${trial.rev} by `, h('strong', null, trial.by),
-      trial.path !== undefined && [', at ', fileLink(trial)], ' will be rolled back in ',
-      h('strong', null, trial.left_s > 0 ? duration(1000 * trial.left_s) : 'a moment'),
-      trial.temporary ? '.' : ', unless it is confirmed.'),
-    askTrial(trial, 'confirm', 'Confirm', 'Confirming cancels the automatic rollback.'),
-    askTrial(trial, 'undo', 'Roll back', 'Files modified since then are left unchanged.'))));
+      place && [', at ', fileLink(place)],
+      place !== trial && files.length > 1 && ` and ${count(files.length - 1)} more`,
+      skipped.length > 0 ? ', is due for rollback in ' : ' will be rolled back in ', left,
+      trial.temporary ? '.' : ', unless it is confirmed.',
+      omissions('The rollback will skip these files, because they have changed again:', skipped)),
+    (files[0]?.may_end ?? mayEnd(trial)) && [
+      askTrial(trial, 'confirm', 'Confirm', 'Confirming cancels the automatic rollback.'),
+      askTrial(trial, 'undo', 'Roll back', 'Files modified since then are left unchanged.')]);
 }
+
+export function trialList(all) {
+  const pending = want('pending', {path: ''}).value?.pending ?? [];
+  return h('ul', {class: 'rows'},
+    all.map((trial) => trialRow(trial, pending.filter(({rev}) => rev === trial.rev))));
+}
+
+export const allFreezes = ({frozen, freeze_windows: windows}) =>
+  [...frozen, ...windows.map((one) => ({...one, window: true}))];
 
 export function locksView(snapshot) {
   const {locks} = snapshot;
-  const frozen = [...snapshot.frozen,
-    ...snapshot.freeze_windows.map((one) => ({...one, window: true}))];
+  const frozen = allFreezes(snapshot);
   const unlisted = locks.reduce((n, lock) => n - lock.n_holders - lock.n_waiters,
     snapshot.n_lockers);
   const textOf = (lock) => `${lock.path && shownPath(lock)} ` +
@@ -141,12 +167,15 @@ export function locksView(snapshot) {
   return [
     heading('Locks and freezes'),
     section('Locks', locks.length > 5 && chooser.input(),
-      locks.length === 0 ? empty('No locks are held')
+      locks.length === 0 ? unlisted === 0 && empty('No locks are held')
         : chooser.list(locks, textOf, (rows) => lockList(snapshot, rows)),
-      unlisted > 0 && note(`${count(unlisted)} more holders and waiters are not listed, ` +
+      unlisted > 0 && note(`Not listed: ${count(unlisted)} of the holders and waiters, ` +
         'because there are too many or their paths are not world-readable. ' +
         "A file's page shows its lock to everyone who may read the file.")),
     section('Frozen', null, frozen.length > 0 ? frozenList(frozen)
-      : empty('Nothing is frozen', 'To freeze a file or directory, open it under Files.')),
+      : empty(session.user.privileged ? 'Nothing is frozen' : 'No world-readable path is frozen',
+        'To freeze a file or directory, open it under Files.'),
+    !session.user.privileged && note('Freezes of paths that are not world-readable are not ' +
+      "listed. A path's page shows its freeze to everyone who may read the path.")),
   ];
 }

@@ -1,7 +1,7 @@
 // rollouts.js: the list of rollouts, and the live view of one with the version on each host.
 
 import {askRestore} from './actions.js';
-import {change, every, mayWrite, want} from './api.js';
+import {change, every, get, mayWrite, scan, want} from './api.js';
 import {revisionDiff} from './changes.js';
 import {diffs} from './diff.js';
 import {ask, button, Chooser, h, note, section, table} from './dom.js';
@@ -9,7 +9,7 @@ import {keptEditSection} from './kept_edits.js';
 import {shownPath} from './keys.js';
 import {may} from './permissions.js';
 import {failureMessage, reloaderTable} from './reloaders.js';
-import {badge, callout, empty, fileLink, heading, hostLink, loaded, reasonField}
+import {attempt, badge, callout, empty, fileLink, heading, hostLink, loaded, omissions, reasonField}
   from './widgets.js';
 import {byName, clock, duration, keyOf, name, parentOf, since, some} from './words.js';
 
@@ -66,10 +66,21 @@ const maySteer = ({files}) => mayWrite() && topFiles(files).slice(0, FILES_ASKED
     (what === 'changed' && file.type !== 'link' ? keyOf(file) : parentOf(keyOf(file))))
   .every((key) => may('write', key) || may('set_mode', key));
 
+/** @param {string[]} keys @param {number} rev at which the rollout was committed */
+const askRollBack = (keys, rev) => attempt('Roll back', async () => {
+  const {newest} = await get('revision');
+  const later = [];
+  for (const path of keys) {
+    later.push(...(await scan('diff', {path, from: rev, to: newest}, 'files', 1)).files);
+  }
+  await askRestore(keys, rev - 1, {ifRev: newest, summary: omissions(
+    'These files have changed since the rollout. The rollback undoes those changes too:', later)});
+});
+
 /** @param {Rollout} rollout */
 function actions({id, open, rev, files, plan, ring_index}) {
   if (!open) {
-    return rev && button('Roll back…', () => askRestore(keysToRestore(files), rev - 1));
+    return rev && button('Roll back…', () => askRollBack(keysToRestore(files), rev));
   }
   /** @param {string} verb @param {string} route @param {object} body @param {string} effect */
   const action = (verb, route, body, effect, kind = '') => button(`${verb}…`, () =>

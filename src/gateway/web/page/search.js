@@ -80,13 +80,14 @@ function hostsAndServices({hosts = []}, q, matchCase) {
 /** @param {import('./types.js').Snapshot} snapshot @param {import('./types.js').Route} route */
 export function searchView(snapshot, {query}) {
   const {q = '', below = '/', where = 'both', exact} = Object.fromEntries(query);
+  const path = resolve('', below.trim());
   return [heading('Search'), h('section', null,
     form({key: String(query), class: 'fields'}, startSearch,
       field('Text', 'q', {value: q, required: true}), field('Below', 'below', {value: below}),
       select('In', 'where', [['both', 'Paths and contents'], ['path', 'Paths'],
         ['content', 'Contents']], where),
       checkbox('Match case', 'exact', Boolean(exact)), h('button', {class: 'primary'}, 'Search')),
-    h('div', null, q && where !== 'content' && !resolve('', below) &&
+    h('div', null, q && where !== 'content' && !path &&
       hostsAndServices(snapshot, q, Boolean(exact))),
-    q && searchResults({q, path: resolve('', below), in: where, match_case: Boolean(exact)}))];
+    q && searchResults({q, path, in: where, match_case: Boolean(exact)}))];
 }

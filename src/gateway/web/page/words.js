@@ -73,10 +73,16 @@ export function pathField(key, field = 'path') {
   }
 }
 
+// People also type a path as it is on the mount.  The tree's own directory "gov" is /gov/gov.
+const MOUNT = /^\/gov(?=\/|$)/;
+
+/** How to type a path of the tree. @param {string} path */
+export const typedPath = (path) => `/${path}`.replace(MOUNT, '/gov/gov');
+
 // The key of a path that is relative to the key `directory`, unless it starts with a slash.
 export function resolve(directory, path) {
   const parts = path.startsWith('/') ? [] : directory.split('/').filter(Boolean);
-  for (const part of path.split('/')) {
+  for (const part of path.replace(MOUNT, '').split('/')) {
     if (part === '..') parts.pop();
     else if (part && part !== '.') parts.push(encodeURIComponent(part));
   }
