@@ -1,5 +1,6 @@
 """Drives Chromium for the page*.py scripts, which run_actors starts with MOUNT... TMP [CASE...].
 
+PAGE_BROWSER=firefox selects Firefox, without the checks that need Chromium's protocol.
 $LINK is a login link.  Elements are found as people find them, by their words and roles.
 """
 import json
@@ -18,12 +19,14 @@ from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
+import page_firefox
 from mounts import sync
 
 TMP = sys.argv[4]
 DIR, LINK = os.environ['DIR'], os.environ['LINK']
 SHOTS = os.environ['GOV_BUILD'] + '/screenshots'
 URL = LINK.split('#')[0]
+IS_FIREFOX = os.environ.get('PAGE_BROWSER') == 'firefox'
 CASES = []
 case = CASES.append
 
@@ -76,6 +79,8 @@ def whoami(headers):
 
 
 def start_browser():
+    if IS_FIREFOX:
+        return page_firefox.start(TMP + '/browser')
     options = webdriver.ChromeOptions()
     for word in ['headless', 'disable-gpu', 'disable-quic', 'no-first-run',
                  'disable-background-networking', 'disable-component-update', 'disable-sync',
@@ -90,6 +95,9 @@ def start_browser():
 
 
 def look(width, height, scheme='light'):
+    if IS_FIREFOX:
+        browser.set_window_size(width, height)
+        return
     browser.execute_cdp_cmd('Emulation.setDeviceMetricsOverride', {
         'width': width, 'height': height, 'deviceScaleFactor': 1, 'mobile': False})
     browser.execute_cdp_cmd('Emulation.setEmulatedMedia', {'features': [
@@ -161,7 +169,8 @@ def replace(old, new):
         editor.focus();
         editor.setSelection(editor.posFromIndex(at), editor.posFromIndex(at + arguments[0].length));
         return at >= 0''', old)), old
-    browser.switch_to.active_element.send_keys(new)
+    for keys in new.split(Keys.NULL):  # Firefox releases Ctrl only at the end of a call
+        browser.switch_to.active_element.send_keys(keys)
 
 
 def broken_words():
@@ -183,6 +192,8 @@ def broken_words():
 
 def inspect(name):
     """Checks the view on a phone and for a screen reader.  SCREENSHOTS=1 saves three pictures."""
+    if IS_FIREFOX:
+        return
     for suffix, *screen in [('', 1280, 800), ('-dark', 1280, 800, 'dark'), ('-phone', 360, 740)]:
         if os.environ.get('SCREENSHOTS'):
             look(*screen)
@@ -199,6 +210,13 @@ def inspect(name):
     look(1280, 900)
 
 
+def check_log():
+    # Chromium also logs each refusal by the API, such as the 401 before a login.
+    check('there was no script error, missing asset or request to another server', [
+        line['message'] for line in browser.get_log('browser') if line['level'] == 'SEVERE' and
+        not (line['source'] == 'network' and '/api/v1/' in line['message'])], [])
+
+
 def run(*setup):
     signal.signal(signal.SIGTERM, lambda *args: sys.exit(1))
     os.makedirs(SHOTS, exist_ok=True)
@@ -211,10 +229,8 @@ def run(*setup):
                 print('\n'.join('#\t' + line for line in traceback.format_exc().splitlines()))
                 check(one.__name__ + ' completes', False)
                 browser.execute_script('document.querySelector("dialog")?.close()')
-        # Chromium also logs each refusal by the API, such as the 401 before a login.
-        check('there was no script error, missing asset or request to another server', [
-            line['message'] for line in browser.get_log('browser') if line['level'] == 'SEVERE' and
-            not (line['source'] == 'network' and '/api/v1/' in line['message'])], [])
+        if not IS_FIREFOX:
+            check_log()
     print('done')
 
 

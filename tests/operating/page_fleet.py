@@ -4,7 +4,7 @@ import os
 import socket
 
 from page_driver import (DIR, LINK, URL, browser, case, check, find, go, inspect, log_in, press,
-                         run, says, shell, until)
+                         replace, run, says, shell, shown, submit, until)
 
 
 def start():
@@ -66,6 +66,16 @@ def proxy():
     check('sub-paths behind basic auth have separate logins', says('anna', 'Overview'))
     browser.get(base + 'sso/')
     check('single sign-on needs no login form', says('anna', 'Overview'))
+    check('and has no logout', 'Log out' in shown('header'), False)
+    shell('echo a=1 > config/sso; chown 2001 config/sso')
+    go('edit/config/sso')
+    replace('1', '2')
+    press('Review and save')
+    check("a save through it is the user's",
+          submit('Save') or 'anna' in shell('gov log -n 1 config/sso'))
+    shell('gov account suspend anna')
+    check('a suspension ends it, with the cause', says('suspended', where='.login'))
+    shell('gov account resume anna')
     browser.get(URL)
 
 
