@@ -59,9 +59,9 @@ append_change(struct change **list, unsigned *n, enum change_kind kind)
 {
 	struct change *c = *list;
 
-	/* The capacity is 1, 3, 7 and so on: one command can make tens of thousands of changes. */
-	if ((*n & (*n + 1)) == 0)
-		c = reallocarray(c, 2 * (size_t)*n + 1, sizeof(*c));
+	/* The capacity is 1, 5, 21 and so on: a large command would copy megabytes at each step. */
+	if ((3 * *n & (3 * *n + 1)) == 0)
+		c = reallocarray(c, 4 * (size_t)*n + 1, sizeof(*c));
 	if (c == NULL)
 		abort();
 	*list = c;

@@ -3,7 +3,7 @@
  *
  * Each write asks for its file's name, and for that of each directory above.  So the writer
  * keeps such answers in its cache, under the prefix behind a zero, which is no key's family.
- * They hold until a key of their family comes or goes.
+ * They hold until a key that may have the prefix comes or goes.
  */
 #include "config.h"
 
@@ -12,7 +12,7 @@
 #include "store/store_internal.h"
 
 struct first {
-	uint64_t n_moves; /* of its family, when that was so */
+	uint64_t n_moves; /* moves_of() the prefix, when that was so */
 	uint8_t key[STORE_KEY_MAX]; /* as long as the rest of the value; empty: none */
 };
 
@@ -39,7 +39,7 @@ store_first(struct store_txn *t, struct slice prefix)
 		return seek_first(t, prefix);
 	bytes[0] = 0;
 	(void)slice_copy(bytes + 1, prefix);
-	first.n_moves = t->store->n_moves[bytes[1]];
+	first.n_moves = *moves_of(t->store, prefix);
 	kept = cache_find(t->cache, name);
 	if (kept != NULL && memcmp(kept->value.ptr, &first, head) == 0)
 		return slice_of((const uint8_t *)kept->value.ptr + head, kept->value.len - head);
