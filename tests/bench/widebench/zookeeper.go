@@ -178,9 +178,13 @@ func zkPipelines() {
 	pipelineRow("`create`", both, func(_, fresh string, i int) zkOp {
 		return create(fmt.Sprint(fresh, i), 256, 0)
 	})
-	pipelineRow("Sequential ephemeral `create`", many, func(p, _ string, _ int) zkOp {
-		return create(p+"/s", 16, zkEphemeral|zkSequential)
-	})
+	// A session has at most 16,384 ephemeral znodes, so each round gets a new one.
+	zkRow("Sequential ephemeral `create`, N at once", []int{1000},
+		func(s *system, _ *zkConn, p string, n int) trial {
+			var c *zkConn
+			ops := each(n, func(int) zkOp { return create(p+"/s", 16, zkEphemeral|zkSequential) })
+			return trial{func() { c = dialZk(s, 0) }, func() int { return c.do(ops...) }}
+		})
 	pipelineRow("`sync`", both, func(p, _ string, _ int) zkOp { return zkOp{zkSync, jute(p)} })
 	pipelineRow("`setData` and `getData` in turn", []int{200}, func(p, _ string, i int) zkOp {
 		return []zkOp{setData(p, 256, -1), getData(p, false)}[i%2]
