@@ -51,36 +51,8 @@ put_apollo() {
 get_apollo() {
 	curl -qfs -m 30 "http://${gateway[apollo]}/configfiles/app$1/default/application" | cut -d= -f2
 }
-# A client tries its next key if its gateway restarts.  It notes each acknowledged one.
-run_client() { # PROTOCOL
-	for ((n = 1; ; n++)); do
-		[ ! -e "$tmp/stop" ] || return 0
-		! "put_$1" $n &> /dev/null || echo $n >> "$tmp/client.$1"
-		sleep 0.5
-	done
-}
 shop() { echo "$(host "$1")/config/shop"; }
 
-# count HOST NAME LOCK-COMMAND...: increments the counter under the lock.  A directory on the local
-# disk detects a second holder.  Each acknowledged value is appended to $tmp/counted.NAME.
-count() {
-	while [ ! -e "$tmp/stop" ]; do
-		"${@:3}" sh -ec 'mkdir "$0/held" || echo "$2" >> "$0/overlaps"
-			trap "rmdir $0/held" EXIT
-			n=$(($(cat "$1/counter") + 1))
-			echo $n | tee "$1/counter" > /dev/null
-			echo $n >> "$0/counted.$2"' "$tmp" "$(shop "$1")" "$2" ||
-		    echo "$2: exit code $?" >&2
-	done 2>> "$tmp/lock_errors"
-}
-
-has_lines() { [ "$(wc -l < "$1")" -ge "$2" ]; }
-all_advance() {
-	local file
-	for file in "$tmp"/{acked,counted,client}.*; do
-		wait_for 10 has_lines "$file" $(($(wc -l < "$file") + 2)) || return
-	done
-}
 reload_hosts() { # PROGRAMS DESCRIPTION HOST...
 	local i
 	for i in "${@:3}"; do
@@ -139,16 +111,16 @@ echo 'count={{ read("counter") | trim }}' > "$(shop 1)/counter.j2"
 check_access '-- -- --' 'the directory is private on the last release'
 
 # acked.sh's writers reuse their files, so write_on adds files that are written only once.
-touch "$tmp"/{write,overlaps} "$tmp"/{acked.,counted.gov,counted.flock}{1,2,3}
+touch "$tmp"/{write,overlaps} "$tmp"/{acked.,counted.shop.{gov,flock}}{1,2,3}
 write_on 2 &
 others=($!)
 for i in 1 2 3; do
 	mkdir "$tmp/bin$i"
 	install_gov "$release" $i
 	GOV=$tmp/bin$i/gov writers_begin $i
-	count $i gov$i "$tmp/bin$i/gov" lock "$(host $i)/locks/counter" -- &
+	count "$(shop $i)" shop.gov$i "$tmp/bin$i/gov" lock "$(host $i)/locks/counter" -- &
 	others+=($!)
-	count $i flock$i flock "$(host $i)/locks/counter" &
+	count "$(shop $i)" shop.flock$i flock "$(host $i)/locks/counter" &
 	others+=($!)
 done
 start_gateways "$release"
@@ -197,23 +169,16 @@ writers_end
 wait "${others[@]}"
 total=$(cat "$tmp"/counted.* | wc -l) written=$(< "$tmp/written")
 diag "$total increments, and $(($(acked) + written)) other writes"
-is "$(cat "$tmp/overlaps")" '' 'L1: the lock never had two holders'
-is "$(cat "$tmp/lock_errors")" '' 'O9: no command under the lock failed'
+check_counter shop "$(shop 1)" "$(shop 2)" "$(shop 3)"
 is "$(cat "$tmp/refused"; matching -F '?' "$tmp"/acked.*)" '' 'O9: no write failed'
-is "$(sort -n "$tmp"/counted.* | diff - <(seq "$total") | head)" '' \
-    'each holder read the value of the previous one'
 for i in 1 2 3; do
 	sync_host "$(host $i)"
-	is "$(< "$(shop $i)/counter")" "$total" "host $i: no increment is lost"
 	for j in 1 2 3; do
 		ok "O1: host $i has the acknowledged writes of host $j" has_acked $j $i
 	done
 	ok "O1: host $i has each file that was written once" \
 	    cmp <(seq "$written") <(seq -f "$(host $i)/config/w.%.0f" "$written" | xargs cat)
 done
-for protocol in "${!gateway[@]}"; do
-	is "$(while read -r n; do "get_$protocol" "$n"; done < "$tmp/client.$protocol")" \
-	    "$(< "$tmp/client.$protocol")" "the $protocol gateway has each acknowledged value"
-done
+check_clients "${!gateway[@]}"
 ok 'O2: all hosts have the same tree' wait_for 5 same 1 2 3
 done_testing
