@@ -45,14 +45,17 @@ respond_file(struct exchange *x, json_t *reply)
 		    "the path is a directory; list it with /api/v1/list?path=PATH");
 		return;
 	}
+	if (content.ptr == NULL) {
+		(void)respond_refusal(x, REFUSAL_try_again, "govfsd on this host is older than "
+		    "govfs-web; use another host, or run 'systemctl reload govfs'");
+		return;
+	}
 	add_etag(x, reply, etag);
 	http_add_header(x->call, "content-disposition", "attachment");
 	if (strcmp(known, "*") == 0 || strstr(known, etag) != NULL)
 		http_respond(x->call, 304, NULL, SLICE_EMPTY);
-	else if (content.ptr != NULL)
-		http_respond(x->call, 200, "application/octet-stream", content);
 	else
-		http_abort(x->call);
+		http_respond(x->call, 200, "application/octet-stream", content);
 }
 
 /* Takes an ETag or a bare revision.  Compressing proxies add W/, and shells remove quotes. */
