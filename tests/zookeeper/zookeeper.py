@@ -1,4 +1,5 @@
 """zookeeper.py MOUNT... TMP [CASE...]: as run_actors starts it, with a door on each host."""
+import ctypes
 import os
 import random
 import socket
@@ -413,8 +414,39 @@ def reads_during_adoption():
         refusal(lambda: sizes.add(len(c.answer().texts())))
         c.answer()
     check('pipelined reads keep their connection, and list a moved directory whole', sizes, {20})
-    shell('rm -r arriving')
     c.close()
+    shell('cp -r arriving ../config/')
+    check('pipelined reads never see part of a directory that has replaced another',
+          {n for _ in range(4) for n in sizes_during_swap(write)}, {20})
+    shell('rm -r arriving ../config/arriving')
+
+
+def sizes_during_swap(write):
+    """The gateway may close the connection instead of answering."""
+    def list_often():
+        send_together(c, [write, (8, '/arriving', False)] * 40 + [write])
+        for _ in range(40):
+            c.answer()
+            sizes.add(len(c.answer().texts()))
+        c.answer()
+
+    at_fdcwd, rename_exchange = -100, 2
+    c, sizes = Client(DOORS[0]), set()
+    swapper = threading.Thread(target=ctypes.CDLL(None).renameat2, args=(
+        at_fdcwd, f'{B}/config/arriving'.encode(), at_fdcwd, f'{B}/zk/arriving'.encode(),
+        rename_exchange))
+    list_often()
+    before = c.exists('/arriving').czxid
+    swapper.start()
+    while refusal(list_often) == 'ok' and swapper.is_alive():
+        pass
+    swapper.join()
+    c.drop()
+    c = Client(DOORS[0])
+    c.sync()
+    assert c.exists('/arriving').czxid > before
+    c.close()
+    return sizes
 
 
 @case

@@ -37,6 +37,10 @@ read_node(struct request *rq)
 	bool watches = rq->op != OP_GET_ACL && reader_u8(rq->r) != 0;
 	const struct copy_key *k = valid ? znode_find(c->zk, znode_file_path(&file)) : NULL;
 
+	if (valid && ahead_read_is_premature(c, &file)) {
+		client_close(c, "a directory was moved while the client's pipelined read waited");
+		return ZK_WAITS;
+	}
 	if (k != NULL && !znode_allows(k, c, ACL_READ | (rq->op == OP_GET_ACL ? ACL_ADMIN : 0)))
 		return ZK_NO_AUTH;
 	if (k == NULL && valid && !znode_may_look_up(c, znode_file_path(&file)))
