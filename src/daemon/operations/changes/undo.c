@@ -10,9 +10,13 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "ctl/ctl_internal.h"
+#include "hosts/history.h"
 #include "operations/changes/change.h"
 #include "operations/changes/rollback_readers.h"
 #include "tree/tree.h"
@@ -48,33 +52,53 @@ is_rolled_back(struct store_txn *txn, const struct apply_item *old)
 	return S_ISDIR(a.mode) || slice_eq(tree_content(txn, a.ino), old->content);
 }
 
+/* Only the cluster's log tells how each rollback ended, in the frozen words of finish_trial(). */
+static int
+check_earlier_rollback(struct store_txn *txn, uint64_t rev, json_t *reply)
+{
+	char timed[64], asked[64];
+
+	snprintf(timed, sizeof(timed), "revision %" PRIu64 " is taken back:", rev);
+	snprintf(asked, sizeof(asked), " has taken back revision %" PRIu64, rev);
+	for (struct history h = {0}; history_next(txn, h.number, &h);) {
+		const char *rest = h.what, *verb = strstr(h.what, " has ");
+
+		if (verb != NULL && slice_begins(slice_str(verb), asked) &&
+		    strchr("; ", verb[strlen(asked)]) != NULL)
+			rest = verb;
+		else if (!slice_begins(slice_str(h.what), timed))
+			continue;
+		if (rest[strcspn(rest, ";#")] != ';') /* an operator's message follows a # */
+			return 0;
+		return ctl_refuse(reply, ctl_refuse_as(reply, REFUSAL_incomplete),
+		    "the rollback has already run, and skipped paths that had changed again");
+	}
+	return ctl_refuse(reply, -ESTALE, "the rollback has already run, too long ago to tell "
+	    "whether it skipped paths; check the files");
+}
+
 static int
 finish_undo(struct ctl_call *call, const struct outcome *outcome, json_t *reply)
 {
 	const struct undo *undo = call->state;
-	struct trial_shortfall earlier;
 	struct apply_item old;
 	struct store_txn *txn;
 	struct reader r;
+	int err = 0;
 
 	if (outcome->err != 0)
 		return 0;
 	txn = store_begin(engine_store(call->ctl->engine), STORE_READ);
 	/* The timer or another request came first, so there are no versions to compare. */
-	if (buf_slice(&undo->versions).len == 0 && tree_trial_shortfall_get(txn, &earlier) &&
-	    earlier.rev == undo->rev) {
-		store_abort(txn);
-		return ctl_refuse(reply, ctl_refuse_as(reply, REFUSAL_incomplete),
-		    "the rollback has already run, and skipped %u changed path%s",
-		    earlier.n_skipped, earlier.n_skipped == 1 ? "" : "s");
-	}
+	if (buf_slice(&undo->versions).len == 0)
+		err = check_earlier_rollback(txn, undo->rev, reply);
 	for (reader_init(&r, buf_slice(&undo->versions)); apply_next(&r, &old) > 0;) {
 		if (!is_rolled_back(txn, &old))
 			change_skip(reply, old.path, REFUSAL_changed_since);
 	}
 	rollback_warn(txn, outcome, undo->rev, reply);
 	store_abort(txn);
-	return 0;
+	return err;
 }
 
 static void
