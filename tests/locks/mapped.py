@@ -141,6 +141,36 @@ def first_use() -> None:
         count_after_growth(paths, [PAGE, 2 * PAGE, 3 * PAGE], True)
 
 
+def grown_after_read() -> None:
+    """F4: a writer that has read and grown the file stays on the version that it has read"""
+    save(A, b'1' + bytes(99))
+    fd = os.open(A, os.O_RDWR)
+    assert os.pread(fd, 1, 0) == b'1'
+    os.ftruncate(fd, 200)
+    save(B, b'5' + bytes(99))
+    os.pread(fd, 1, 50)
+    try:
+        os.pwrite(fd, b'2', 0)
+        os.close(fd)
+    except OSError as e:
+        assert e.errno == errno.ESTALE
+    assert load(B)[:1] == b'5'
+
+
+def grown_under_lock() -> None:
+    """L8: the next holder sees a growth, also if its writer had read an older version"""
+    save(A, b'1')
+    fd = os.open(A, os.O_RDWR)
+    assert os.pread(fd, 1, 0) == b'1'
+    save(B, b'2')
+    held = lock(A + '.lock')
+    os.ftruncate(fd, 200)
+    assert os.pread(fd, 1, 0) == b'2'
+    fcntl.flock(held, fcntl.LOCK_UN)
+    lock(B + '.lock')
+    assert load(B) == b'2' + bytes(199)
+
+
 def inherited() -> None:
     """L8: nor do children that have inherited their mappings"""
     save(A, bytes(PAGE))
@@ -304,8 +334,8 @@ def outage() -> None:
     assert subprocess.check_output(['flock', B + '.lock', 'cat', B]) == b'new'
 
 
-CASES = [counter, sized, first_use, inherited, reloaded, daemonized, created, cached, reader, grown,
-         closed, conflict, rewrite, leased]
+CASES = [counter, sized, first_use, grown_after_read, grown_under_lock, inherited, reloaded,
+         daemonized, created, cached, reader, grown, closed, conflict, rewrite, leased]
 if NAME:
     save(A + '.lock', b'')
     globals()[NAME]()
