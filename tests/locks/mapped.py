@@ -96,7 +96,7 @@ def sized() -> None:
 
 
 def count_after_growth(paths: list[str], sizes: list[int], has_lock_file: bool,
-                       writes: bool = False) -> None:
+                       writes: bool = False, reads: bool = False) -> None:
     """All of the processes have grown and mapped the file before the first one counts."""
     users = []
     for path, size in zip(paths, sizes):
@@ -105,6 +105,8 @@ def count_after_growth(paths: list[str], sizes: list[int], has_lock_file: bool,
         def use(path: str = path, size: int = size, mapped: int = mapped,
                 may_count: int = may_count) -> None:
             fd = os.open(path, os.O_RDWR | os.O_CREAT)
+            if reads:
+                os.pread(fd, 1, 0)
             if writes:
                 os.pwrite(fd, b'\0', size - 1)
             else:
@@ -138,16 +140,19 @@ def first_use() -> None:
         for has_lock_file in True, False:
             count_after_growth(paths, [PAGE] * 3, has_lock_file)
             count_after_growth(paths, [PAGE] * 3, has_lock_file, writes=True)
+            count_after_growth(paths, [PAGE] * 3, has_lock_file, reads=True)
         count_after_growth(paths, [PAGE, 2 * PAGE, 3 * PAGE], True)
 
 
-def grown_after_read() -> None:
+def grown_after_read(is_mapped: bool = False) -> None:
     """F4: a writer that has read and grown the file stays on the version that it has read"""
     save(A, b'1' + bytes(99))
     fd = os.open(A, os.O_RDWR)
     assert os.pread(fd, 1, 0) == b'1'
     os.ftruncate(fd, 200)
     save(B, b'5' + bytes(99))
+    if is_mapped:
+        assert map_file(A)[1][0] == ord('5')
     os.pread(fd, 1, 50)
     try:
         os.pwrite(fd, b'2', 0)
@@ -155,6 +160,11 @@ def grown_after_read() -> None:
     except OSError as e:
         assert e.errno == errno.ESTALE
     assert load(B)[:1] == b'5'
+
+
+def grown_beside_mapping() -> None:
+    """F4: also if the newer version is read through another descriptor's mapping"""
+    grown_after_read(is_mapped=True)
 
 
 def grown_under_lock() -> None:
@@ -334,8 +344,9 @@ def outage() -> None:
     assert subprocess.check_output(['flock', B + '.lock', 'cat', B]) == b'new'
 
 
-CASES = [counter, sized, first_use, grown_after_read, grown_under_lock, inherited, reloaded,
-         daemonized, created, cached, reader, grown, closed, conflict, rewrite, leased]
+CASES = [counter, sized, first_use, grown_after_read, grown_beside_mapping, grown_under_lock,
+         inherited, reloaded, daemonized, created, cached, reader, grown, closed, conflict, rewrite,
+         leased]
 if NAME:
     save(A + '.lock', b'')
     globals()[NAME]()
