@@ -71,7 +71,11 @@ const askRollBack = (keys, rev) => attempt('Roll back', async () => {
   const {newest} = await get('revision');
   const later = [];
   for (const path of keys) {
-    later.push(...(await scan('diff', {path, from: rev, to: newest}, 'files', 1)).files);
+    const {files} = await scan('diff', {path, from: rev, to: newest}, 'files', 1).catch((error) => {
+      if (error.code !== 'not_found') throw error;
+      return {files: []}; // the rollout has deleted it
+    });
+    later.push(...files);
   }
   await askRestore(keys, rev - 1, {ifRev: newest, summary: omissions(
     'These files have changed since the rollout. The rollback undoes those changes too:', later)});
