@@ -63,7 +63,7 @@ static struct shared {
 static const volatile struct {
 	char magic[16];
 	uint64_t words[PROG_WORDS];
-} inside = {.magic = "\1here is inside\2", .words = {1}};
+} inside = {.magic = "\1 the version \2", .words = {1}};
 
 static struct random rng;
 static char *room;   /* ROOM bytes, for what is read */

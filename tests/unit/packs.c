@@ -163,7 +163,7 @@ end(void)
 static struct command
 command_on(enum command_kind kind, uint64_t dir, unsigned file)
 {
-	static const char names[N_NAMES] = "abcdefghijkl";
+	static const char names[N_NAMES + 1] = "abcdefghijkl";
 	struct command c = {.kind = kind, .dir = dir, .name = slice_of(&names[file], 1),
 	    .mode = 0644};
 
