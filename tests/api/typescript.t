@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A client that openapi-typescript generates from the OpenAPI document compiles, and works.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/api/api.sh"
-modules=${GOV_DEBIANS:-/var/cache/govfs-debian}/node/node_modules
+modules=${GOV_DEBIANS:-/var/cache/govfs-debian}/linters/node_modules
 [ -d "$modules/openapi-fetch" ] || skip_all "needs openapi-typescript: run examples/deps others"
 need curl
 patient_up 1
@@ -50,7 +50,7 @@ ok "openapi-typescript accepts the document" \
 is "$(grep -c 'Record<string, never>;' "$client/api.d.ts")" 2 \
     "every object has its keys; only webhooks and \$defs are empty"
 ok "the client compiles, and its mistakes are type errors" \
-    "$modules/.bin/tsc" --strict --target es2022 --module nodenext --skipDefaultLibCheck \
+    "$modules/tsc/bin/tsc" --strict --target es2022 --module nodenext --skipDefaultLibCheck \
     "$client/client.mts"
 is "$(node "$client/client.mjs" "$api" "${link##*=}")" "true 4 not_found leader" "and it runs"
 rm -r "$client"

@@ -1,5 +1,4 @@
 // clients.js LIBRARY HOST:PORT: prints each value of "v" that an Apollo client library receives.
-/* eslint-env node */
 const [library, address] = process.argv.slice(2);
 const url = `http://${address}`;
 

@@ -1,4 +1,3 @@
-/* eslint-env node */
 // An application with an unmodified Nacos library: client.js http|grpc PORT SERVERS [USER PASSWORD]
 // It registers 127.0.0.1:PORT in the service "web", and prints each notification.
 const [library, port, servers, username, password] = process.argv.slice(2);

@@ -1,5 +1,4 @@
 // The JavaScript side of promotion.sh, which copies it beside the console's modules.
-/* eslint-env node */
 
 import assert from 'node:assert';
 import {spawnSync} from 'node:child_process';

@@ -1,5 +1,4 @@
 // A watcher that uses Node's fs.watch, or chokidar.  See watchers.py.
-/* eslint-env node */
 'use strict';
 const crypto = require('crypto');
 const fs = require('fs');
@@ -11,7 +10,7 @@ function reload(file) {
   let content;
   try {
     content = fs.readFileSync(file);
-  } catch (unreadable) {
+  } catch {
     return;
   }
   console.log(crypto.createHash('md5').update(content).digest('hex'), file);

@@ -14,7 +14,7 @@ const TYPE_FLAGS = {file: '0', link: '2', directory: '5'};
 
 const encoder = new TextEncoder();
 
-/** @param {Uint8Array} data */
+/** @param {Uint8Array<ArrayBuffer>} data */
 const padded = (data) => [data, new Uint8Array((BLOCK - data.length % BLOCK) % BLOCK)];
 
 /**
