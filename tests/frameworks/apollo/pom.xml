@@ -1,17 +1,19 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>govfs</groupId><artifactId>apollo</artifactId><version>1</version>
+  <parent><groupId>govfs</groupId><artifactId>frameworks</artifactId><version>1</version></parent>
+  <artifactId>apollo</artifactId>
+  <!-- Spring Boot 4.2 has removed an interface that the client implements. -->
   <dependencyManagement><dependencies>
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-dependencies</artifactId>
-      <version>3.5.16</version><type>pom</type><scope>import</scope>
+      <version>4.1.4</version><type>pom</type><scope>import</scope>
     </dependency>
   </dependencies></dependencyManagement>
   <dependencies>
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-starter-web</artifactId>
+      <artifactId>spring-boot-starter-webmvc</artifactId>
     </dependency>
     <dependency>
       <groupId>com.ctrip.framework.apollo</groupId>

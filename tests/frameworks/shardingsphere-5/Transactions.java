@@ -2,12 +2,12 @@ import java.nio.file.*;
 import java.sql.*;
 import java.util.*;
 import javax.sql.DataSource;
+import org.apache.shardingsphere.database.connector.core.type.DatabaseType;
 import org.apache.shardingsphere.driver.jdbc.core.connection.ShardingSphereConnection;
-import org.apache.shardingsphere.infra.database.core.type.DatabaseType;
 import org.apache.shardingsphere.transaction.api.TransactionType;
 import org.apache.shardingsphere.transaction.config.TransactionRuleConfiguration;
 import org.apache.shardingsphere.transaction.rule.TransactionRule;
-import org.apache.shardingsphere.transaction.spi.ShardingSphereTransactionManager;
+import org.apache.shardingsphere.transaction.spi.ShardingSphereDistributedTransactionManager;
 
 /**
  * Transactions NAME starts from NAME.yaml, and prints its transaction type and status when they
@@ -15,10 +15,11 @@ import org.apache.shardingsphere.transaction.spi.ShardingSphereTransactionManage
  */
 public class Transactions {
     /** The rule "XA" needs a transaction manager to load.  The test runs no transaction. */
-    public static class IdleXa implements ShardingSphereTransactionManager {
+    public static class IdleXa implements ShardingSphereDistributedTransactionManager {
         public void init(Map<String, DatabaseType> types, Map<String, DataSource> all, String p) {}
         public String getType() { return "XA"; }
         public TransactionType getTransactionType() { return TransactionType.XA; }
+        public boolean containsProviderType(String provider) { return true; }
         public boolean isInTransaction() { return false; }
         public Connection getConnection(String database, String source) { return null; }
         public void begin() {}
@@ -32,11 +33,12 @@ public class Transactions {
         Path yaml = Path.of(arguments[0] + ".yaml"), order = Path.of(arguments[0] + ".alter");
         var manager = ((ShardingSphereConnection) DriverManager.getConnection(
             "jdbc:shardingsphere:absolutepath:" + yaml.toAbsolutePath())).getContextManager();
-        var context = manager.getInstanceContext();
+        var context = manager.getComputeNodeInstanceContext();
+        var persist = manager.getPersistServiceFacade().getModeFacade().getMetaDataManagerService();
         System.out.println("id: " + context.getInstance().getMetaData().getId());
         for (String last = ""; ; Thread.sleep(500)) {
             if (Files.exists(order)) {
-                context.getModeContextManager().alterGlobalRuleConfiguration(
+                persist.alterGlobalRuleConfiguration(
                     new TransactionRuleConfiguration(Files.readString(order).trim(), null,
                         new Properties()));
                 Files.delete(order);

@@ -1,21 +1,51 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>govfs</groupId><artifactId>shardingsphere-5</artifactId><version>1</version>
+  <parent><groupId>govfs</groupId><artifactId>frameworks</artifactId><version>1</version></parent>
+  <artifactId>shardingsphere-5</artifactId>
   <dependencies>
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.36</version>
+      <version>2.0.20</version>
     </dependency>
     <dependency>
       <groupId>org.apache.shardingsphere</groupId>
-      <artifactId>shardingsphere-jdbc-core</artifactId>
-      <version>5.4.1</version>
+      <artifactId>shardingsphere-jdbc</artifactId>
+      <version>5.5.3</version>
+      <exclusions><exclusion> <!-- Transactions.IdleXa takes its place. -->
+        <groupId>org.apache.shardingsphere</groupId>
+        <artifactId>shardingsphere-transaction-xa-core</artifactId>
+      </exclusion></exclusions>
     </dependency>
     <dependency>
       <groupId>org.apache.shardingsphere</groupId>
       <artifactId>shardingsphere-cluster-mode-repository-zookeeper</artifactId>
-      <version>5.4.1</version>
+      <version>5.5.3</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.shardingsphere</groupId>
+      <artifactId>shardingsphere-infra-url-absolutepath</artifactId>
+      <version>5.5.3</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.shardingsphere</groupId>
+      <artifactId>shardingsphere-infra-data-source-pool-hikari</artifactId>
+      <version>5.5.3</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.shardingsphere</groupId>
+      <artifactId>shardingsphere-authority-simple</artifactId>
+      <version>5.5.3</version>
+    </dependency>
+    <dependency>
+      <groupId>com.zaxxer</groupId>
+      <artifactId>HikariCP</artifactId>
+      <version>7.1.0</version>
+    </dependency>
+    <dependency>
+      <groupId>com.h2database</groupId>
+      <artifactId>h2</artifactId>
+      <version>2.6.260</version>
     </dependency>
   </dependencies>
 </project>
