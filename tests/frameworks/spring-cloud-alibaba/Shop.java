@@ -9,13 +9,13 @@ import org.springframework.cloud.client.loadbalancer.LoadBalanced;
 import org.springframework.cloud.context.config.annotation.RefreshScope;
 import org.springframework.context.annotation.Bean;
 import org.springframework.web.bind.annotation.*;
-import org.springframework.web.client.RestTemplate;
+import org.springframework.web.client.RestClient;
 
 /** A service that shows its configuration, lists its peers and calls one of them. */
 @SpringBootApplication
 public class Shop {
     @Bean @LoadBalanced
-    RestTemplate rest() { return new RestTemplate(); }
+    RestClient.Builder rest() { return RestClient.builder(); }
 
     @RestController @RefreshScope
     public static class Pages {
@@ -23,7 +23,7 @@ public class Shop {
         @Value("${shared.text:none}") String text;
         @Value("${server.port}") String port;
         @Autowired DiscoveryClient discovery;
-        @Autowired RestTemplate rest;
+        @Autowired RestClient.Builder rest;
 
         @GetMapping("/config")
         public String config() { return pool + " " + text; }
@@ -32,7 +32,9 @@ public class Shop {
         public String port() { return port; }
 
         @GetMapping("/call")
-        public String call() { return rest.getForObject("http://shop/port", String.class); }
+        public String call() {
+            return rest.build().get().uri("http://shop/port").retrieve().body(String.class);
+        }
 
         @GetMapping("/services")
         public String services() { return String.join(" ", discovery.getServices()); }

@@ -1,12 +1,14 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>govfs</groupId><artifactId>spring-cloud-alibaba</artifactId><version>1</version>
-  <!-- From Spring Cloud 2025.1.2, a refresh resets the discovery settings of this release. -->
+  <parent><groupId>govfs</groupId><artifactId>frameworks</artifactId><version>1</version></parent>
+  <artifactId>spring-cloud-alibaba</artifactId>
+  <!-- From Spring Cloud 2025.1.2 to 2026.0.1, a refresh resets the discovery settings of this
+       release, which then registers port -1.  Spring Cloud 2025.1.1 is for Spring Boot 4.0. -->
   <dependencyManagement><dependencies>
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-dependencies</artifactId>
-      <version>4.0.10</version><type>pom</type><scope>import</scope>
+      <version>4.0.11</version><type>pom</type><scope>import</scope>
     </dependency>
     <dependency>
       <groupId>org.springframework.cloud</groupId>
@@ -22,7 +24,7 @@
   <dependencies>
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-starter-web</artifactId>
+      <artifactId>spring-boot-starter-webmvc</artifactId>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
