@@ -154,10 +154,10 @@ def editors():
     first = c.zxid
     c.watch('/app', recursive=True)
     ways = {
-        'echo': 'echo max=$RANDOM > $f',
+        'echo': 'echo max=2 > $f',
         'vim': "vim -es -u NONE -i NONE -c 'set nocp wb bkc=no' -c 's/=/=1/' -c wq ./$f",
-        'as Emacs does': 'mv $f $f~; echo max=$RANDOM > $f; rm $f~',
-        'a new file in its place': 'd=$(dirname $f); echo $RANDOM > $d/.new; mv $d/.new $f',
+        'as Emacs does': 'mv $f $f~; echo max=3 > $f; rm $f~',
+        'a new file in its place': 'd=$(dirname $f); echo 4 > $d/.new; mv $d/.new $f',
     }
     for node, file in ('conf', 'conf'), ('tree', 'tree/%data'), ('lives', 'lives'):
         for way, script in ways.items():
