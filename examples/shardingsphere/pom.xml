@@ -2,6 +2,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>govfs</groupId><artifactId>shardingsphere-example</artifactId><version>1</version>
   <packaging>pom</packaging>
+  <!-- 4.1 on purpose: it follows a plain edit of its rule file.  For 5.5, see docs/migrate.md. -->
   <dependencies>
     <dependency>
       <groupId>org.apache.shardingsphere</groupId>
@@ -16,17 +17,30 @@
     <dependency>
       <groupId>com.h2database</groupId>
       <artifactId>h2</artifactId>
-      <version>1.4.200</version>
+      <version>2.6.260</version>
     </dependency>
     <dependency>
       <groupId>com.zaxxer</groupId>
       <artifactId>HikariCP</artifactId>
-      <version>3.4.2</version>
+      <version>7.1.0</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.30</version>
+      <version>2.0.20</version>
     </dependency>
   </dependencies>
+  <build><plugins>
+    <plugin>
+      <artifactId>maven-enforcer-plugin</artifactId>
+      <version>3.8.0</version>
+      <executions><execution>
+        <goals><goal>enforce</goal></goals>
+        <configuration><rules>
+          <requireJavaVersion><version>25</version></requireJavaVersion>
+          <requireMavenVersion><version>3.10</version></requireMavenVersion>
+        </rules></configuration>
+      </execution></executions>
+    </plugin>
+  </plugins></build>
 </project>

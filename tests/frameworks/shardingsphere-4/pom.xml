@@ -5,6 +5,7 @@
     <groupId>govfs</groupId><artifactId>shardingsphere-example</artifactId><version>1</version>
     <relativePath>../../../examples/shardingsphere</relativePath>
   </parent>
+  <!-- Old on purpose: this tests release 4.1, with its Nacos 1.1 client. -->
   <profiles>
     <profile>
       <id>zookeeper</id>
