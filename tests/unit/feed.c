@@ -324,7 +324,7 @@ test_gap(void)
 
 	memset(big, 'x', sizeof(big) - 1);
 	for (int i = 0; i < 2000; i++) {
-		snprintf(big, 12, "f%010d", i);
+		snprintf(big, 12, "f%010u", (unsigned)i);
 		big[11] = 'x';
 		big[200] = '\0';
 		last = make("a", big, S_IFREG | 0644);
