@@ -1,11 +1,12 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>govfs</groupId><artifactId>dubbo</artifactId><version>1</version>
+  <parent><groupId>govfs</groupId><artifactId>frameworks</artifactId><version>1</version></parent>
+  <artifactId>dubbo</artifactId>
   <dependencyManagement><dependencies>
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-dependencies</artifactId>
-      <version>3.5.16</version><type>pom</type><scope>import</scope>
+      <version>4.2.1</version><type>pom</type><scope>import</scope>
     </dependency>
   </dependencies></dependencyManagement>
   <dependencies>
