@@ -39,6 +39,8 @@ public class Calls extends Steps {
         }, error -> {
             if (error instanceof io.etcd.jetcd.common.exception.CompactedException)
                 events.add("compacted");
+            else if (name.isEmpty()) // not each of the many watches
+                System.err.println("watch of " + prefix + ": " + error + ", " + error.getCause());
         }));
         return events;
     }

@@ -1,6 +1,8 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>govfs</groupId><artifactId>jetcd</artifactId><version>1</version>
+  <parent><groupId>govfs</groupId><artifactId>frameworks</artifactId><version>1</version></parent>
+  <artifactId>jetcd</artifactId>
+  <!-- 0.7.6 stands for the clients that older applications bundle. -->
   <profiles>
     <profile>
       <id>0.7.6</id>
@@ -13,12 +15,12 @@
       </dependencies>
     </profile>
     <profile>
-      <id>0.8.6</id>
+      <id>0.8.7</id>
       <dependencies>
         <dependency>
           <groupId>io.etcd</groupId>
           <artifactId>jetcd-core</artifactId>
-          <version>0.8.6</version>
+          <version>0.8.7</version>
         </dependency>
       </dependencies>
     </profile>
