@@ -8,7 +8,7 @@ import time
 
 from client import Api, follow_link
 from control import check
-from nacos_client import GROUP, Grpc, Http
+from nacos_client import Grpc, Http
 from zk import Client
 
 MOUNT, OTHER, _, TMP, LINK, ETCD, NACOS, APOLLO, ZOOKEEPER = sys.argv[1:]

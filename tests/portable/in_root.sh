@@ -36,7 +36,7 @@ inside() {
 	timeout 300 nsenter -t "$init" -m -p env -i HOME=/root \
 	    PATH=/opt/govfs/bin:/opt/govfs/sbin:/usr/sbin:/usr/bin:/sbin:/bin \
 	    CLUSTER_CONF=$'session_ttl_ms = 30000\nwrite_timeout_ms = 30000' \
-	    AWS_ACCESS_KEY_ID=$AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY=$AWS_SECRET_ACCESS_KEY \
+	    AWS_ACCESS_KEY_ID="$AWS_ACCESS_KEY_ID" AWS_SECRET_ACCESS_KEY="$AWS_SECRET_ACCESS_KEY" \
 	    GOV_ARCHIVE_KEY=/archive.key bash -ec "$1" < /dev/null {tap_out}>&- {tap_err}>&-
 }
 on_host1() { inside "export GOV_STATE=$hosts/1/state; cd $hosts/1/gov; $1"; }
