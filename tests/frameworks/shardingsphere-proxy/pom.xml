@@ -1,6 +1,8 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>govfs</groupId><artifactId>shardingsphere-proxy</artifactId><version>1</version>
+  <parent><groupId>govfs</groupId><artifactId>frameworks</artifactId><version>1</version></parent>
+  <artifactId>shardingsphere-proxy</artifactId>
+  <!-- Old on purpose: 5.1 keeps all rules of a schema in one file, and bundles jetcd 0.5. -->
   <dependencies>
     <dependency>
       <groupId>org.apache.shardingsphere</groupId>
