@@ -21,7 +21,7 @@ record() {
 	link=$(cluster web 1) || bail_out "there is no console"
 	install -d -m 1777 "$tmp/work"
 	install -D -t "$tmp/work/bin" "$GOV" # other users may not be able to reach the build
-	(cd "$tmp/work" && M=$(host 1) S=$(state 1) N=$(state 2) LINK=$link \
+	(cd "$tmp/work" && M=$(host 1) S=$(state 1) N=$(state 2) LINK=$link HOST_GOV=$3/gov \
 	    PATH=$tmp/work/bin:$PATH transcript record > "$tmp/$1.json") || bail_out "the steps did not run"
 	cluster down
 	rm -rf --one-file-system "$DIR" "$tmp/work"
