@@ -22,8 +22,9 @@ move_to_small_disk() {
 	cp -a "$tmp/state$1/." "$(state "$1")"
 	cluster start "$1"
 }
-# leave_free I MIB
-leave_free() {
+# leave_free I MIB: repeated, because the host can take space between df and fallocate
+leave_free() { wait_for 10 fill "$@"; }
+fill() {
 	local free
 	rm -f "$(state "$1")/filler"
 	free=$(df --output=avail -B1 "$(state "$1")" | tail -n 1)
@@ -34,6 +35,11 @@ critical() { # I
 	    jq -r '.findings[] | select(.level == "critical") | "\(.code): \(.text)"'
 }
 has_only() { [[ $(critical "$1") == $2 && $(critical "$1" | wc -l) = 1 ]]; } # I PATTERN
+# The alarm about a missing session starts after 5 s with a leader.
+keeps_only() {
+	local end=$((SECONDS + 7))
+	while [ $SECONDS -lt $end ]; do has_only "$@" && sleep 0.5 || return; done
+}
 is_clear() { [ -z "$(critical "$1")" ]; }
 write_files() { for n in $(seq "$1"); do head -c 1000000 /dev/urandom > "$(host 1)/config/$2$n"; done; }
 
@@ -55,7 +61,7 @@ reconnect 3
 ok 'a voter has no room to receive a checkpoint' wait_for 20 has_only 3 "$no_room"
 leave_free 3 100
 wait_for 20 grep -q 'cannot install the received checkpoint.*free some disk space' "$DIR/3/log"
-ok 'nor to install it' has_only 3 "$no_room"
+ok 'nor to install it, and no alarm blames the leader' keeps_only 3 "$no_room"
 like "$(< "$(host 3)/.gov/health")" '*stale=the disk is full*' '.gov/health says so too'
 rm "$(state 3)/filler"
 ok 'with room, it catches up' wait_for 20 same 1 3
