@@ -1,9 +1,16 @@
 #!/usr/bin/env bash
-# An older gov sets up and recovers a host that runs this govfsd.
+# An older gov recovers a host that runs this govfsd.  It is supported until the feature
+# level rises, so the other host stays on the last release.
 # shellcheck disable=SC2016
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+. "$GOV_SRC/tests/upgrades.sh"
 need_release
-GOV=$release/gov CLUSTER_CONF='write_timeout_ms = 1000' cluster_up 2 --no-mount
+GOV=$release/gov GOVFSD=$release/govfsd CLUSTER_CONF='write_timeout_ms = 1000' \
+    cluster_up 2 --no-mount
+wait_for 30 uses_newest_level 1 "$release"
+cluster kill 1
+cluster start 1
+cluster ready 60
 old() { "$release/gov" "$1" --state "$(state 1)" "${@:2}"; }
 wait_for 5 sh -c 'echo kept | gov put --state "$0" config/file' "$(state 1)" > /dev/null
 cluster kill 2
