@@ -90,7 +90,8 @@ add_account bob 5003
 is "$(outcome bob whoami) $(outcome BOB whoami)" '5003 5003' "an account prevails, in any spelling"
 gov account --state "$(state 1)" suspend bob > /dev/null
 for name in bob BOB; do
-	like "$(outcome $name whoami)" 'unauthenticated*' "so does its suspension, for $name"
+	like "$(outcome $name whoami)" "unauthenticated: $name has a suspended account;*" \
+	    "so does its suspension, for $name"
 done
 
 add_account Dora 5005 --read-only

@@ -96,6 +96,13 @@ is "$(via sso files/config/ann/n -X DELETE | outcome)" not_permitted \
 via sso files/config/ann/n -X DELETE -H 'X-Govfs-CSRF: 1' > /dev/null
 is "$(via sso 'history?path=config/ann&sync=true' | jq -c '.changes[0] | [.user, .names[0].is]')" \
     '["ann",null]' "with the header, history names the user"
+gov account --state "$(state 1)" suspend bob > /dev/null
+sync_host "$(host 2)"
+is "$(via sso whoami -u bob:pw | jq -r .cause)" \
+    "bob has a suspended account; ask an administrator for access" "a suspended user is told why"
+like "$(via a whoami -H 'X-Govfs-User: bob' -H "X-Govfs-Proxy-Token: $token" | jq -r .cause)" \
+    'the token is unknown*' "an ordinary token does not learn of the suspension"
+gov account --state "$(state 1)" resume bob > /dev/null
 
 attempt() {
 	get -o /dev/null -w '%{http_code} ' -H "X-Forwarded-For: $1" "http://$one/api/v1/login" \

@@ -137,11 +137,14 @@ sign_on_refuse(const struct ctl_call *c, json_t *reply)
 		[NSS_FOUND] = "has a suspended account",
 		[NSS_SUSPENDED] = "has a suspended account",
 	};
-	const struct nss_user *user = sign_on_user(c);
+	const bool is_suspended = token_names_suspended(c->ctl->engine,
+	    request_string(c->request, "token"), request_string(c->request, "as"));
+	const struct nss_user *user = is_suspended ? NULL : sign_on_user(c);
+	const char *cause = is_suspended ? causes[NSS_SUSPENDED] : "has no govfs account";
 	char name[NAME_SHOWN + 1];
 	int err;
 
-	if (proxy_flags(c) == 0)
+	if (!is_suspended && proxy_flags(c) == 0)
 		return ctl_refuse_as(reply, REFUSAL_unauthenticated);
 	name[line_clean(request_string(c->request, "as"), name, NAME_SHOWN)] = '\0';
 	if (user != NULL && user->result == NSS_UNAVAILABLE)
@@ -155,5 +158,5 @@ sign_on_refuse(const struct ctl_call *c, json_t *reply)
 		    "that name", name, c->sign_on->account);
 	assert(user == NULL || causes[user->result] != NULL);
 	return ctl_refuse(reply, err, "%s %s; ask an administrator for access", name,
-	    user != NULL ? causes[user->result] : "has no govfs account");
+	    user != NULL ? causes[user->result] : cause);
 }
