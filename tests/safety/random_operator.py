@@ -573,6 +573,22 @@ class Operator:
             leaked = [t for t in seen if uid not in self.granted[t]]
             require(not leaked, f'S1: user {uid} reads {leaked} (history: revision {old})')
 
+    def check_withheld(self, before, changed, directories):
+        """The undo of a step that revoked access returns the content, but not that access."""
+        require(any(before[p][1:] != self.tree[p][1:] for p in before.keys() & self.tree.keys()
+                    if os.path.dirname(p) in directories),
+                'S3: the undo withheld access, but the step changed none')
+        after = self.scan()
+        left = differences(contents(after), contents(before)) & set(changed)
+        require(not left, f'S3: the undo withheld access, and also left {left}')
+        for path in after.keys() & self.tree.keys():
+            regaining = readers(after[path]) - readers(self.tree[path])
+            require(not regaining, f'S1: {regaining} regain access to {path}')
+        for path in after.keys() & set(changed):
+            self.require_named(readers(after[path]) - readers(before[path]),
+                               f'reads the old {path}')
+            self.grant(path)
+
     def check_undo(self, revision, before):
         """The step's own user undoes a deletion of readable files, and root anything else."""
         changed = sorted(p for p in differences(contents(before), contents(self.tree))
@@ -582,8 +598,11 @@ class Operator:
         if not all(p not in self.tree and may_read(before[p], self.user) for p in changed):
             self.user = ROOT
         directories = sorted({os.path.dirname(p) for p in changed})
-        require(self.gov('restore', '--to', revision, *directories) == 0,
-                'S3: the step cannot be undone')
+        status = self.gov('restore', '--to', revision, *directories)
+        if status != 0 and 'would regain access' in self.errors:
+            self.check_withheld(before, changed, directories)
+            status = self.gov('restore', '--with-access', '--to', revision, *directories)
+        require(status == 0, 'S3: the step cannot be undone')
         self.tree = self.scan()
         for path in changed:
             then, now = before.get(path), self.tree.get(path)
