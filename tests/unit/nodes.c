@@ -424,6 +424,25 @@ test_membership(void)
 	end();
 }
 
+static void
+test_late_founder(void)
+{
+	begin();
+	assert(set_level(LEVEL_LATE_FOUNDER - 1) == 0);
+	assert(set_member(1, "a", 0) == 0 && open_as("a", 100) == 0);
+	assert(open_as("b", 200) == 0 && set_member(2, "b", 0) == 0);
+	ok(!exists("nodes/b"), "at level 17, a session before the registration gets no directory");
+
+	assert(set_level(LEVEL_LATE_FOUNDER) == 0);
+	assert(open_as("c", 300) == 0 && set_member(4, "d", 0) == 0 && set_member(3, "c", 0) == 0);
+	ok(strcmp(text("nodes/c/state"), "online\n") == 0, "at level 18, it gets one");
+
+	assert(set_member(3, "c", MEMBER_GONE) == 0 && leader(COMMAND_session_expire, 300) == 0);
+	assert(open_as("c", 301) == 0);
+	ok(!exists("nodes/c"), "a session after the removal still gets none");
+	end();
+}
+
 int
 main(void)
 {
@@ -433,5 +452,6 @@ main(void)
 	test_limits();
 	test_time();
 	test_membership();
+	test_late_founder();
 	return done_testing();
 }

@@ -42,6 +42,7 @@ static const char *no_file(struct machine_step *, uint64_t dir, struct slice nam
 static bool find_host_dir(struct machine_step *, const char *name, struct attr *ret);
 static uint64_t owner_of(struct machine_step *, uint64_t dir);
 static bool is_removed(struct machine_step *, uint64_t host);
+static bool awaits_registration(struct machine_step *, uint64_t host);
 static bool is_stale(struct machine_step *, uint64_t dir, const char *name);
 static void remove_name(struct machine_step *, uint64_t dir, const char *name);
 static void enter_dir(struct host_dir *, struct slice name);
@@ -62,7 +63,7 @@ host_begin(struct machine_step *s, const struct tree_session *session)
 
 	if (s->c->data.len == 0)
 		return; /* of a proposer without a tree to tell it in */
-	if (is_removed(s, session->host))
+	if (is_removed(s, session->host) && !awaits_registration(s, session->host))
 		return; /* the command was delayed until after the removal */
 	s->out->reason = host_obstacle(s, session);
 	if (s->out->reason != NULL) {
@@ -170,6 +171,18 @@ is_removed(struct machine_step *s, uint64_t host)
 
 	return step_level(s, LEVEL_MEMBERSHIP) && !tree_member_get(s->txn, host, &m) &&
 	    tree_member_next(s->txn, 0, &first, &m);
+}
+
+/*
+ * For a host that is no member.  The leader registers the hosts of a static member list one by one,
+ * and a session can begin first.  Only a removal leaves a bar behind; see bar_host() in hosts.c.
+ */
+static bool
+awaits_registration(struct machine_step *s, uint64_t host)
+{
+	struct slice bar;
+
+	return step_level(s, LEVEL_LATE_FOUNDER) && !tree_allowed_get(s->txn, host, &bar);
 }
 
 /* A renamed host publishes its new directory before the membership has the new name. */
