@@ -4,9 +4,9 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/hosts/partitions.sh"
 need_mounts
-need jq
+need jq strace
 cluster_up 4
-for i in 1 2 3 4; do label $i db; done
+for i in 1 2 3 4; do label $i db || bail_out "h$i does not publish its label"; done
 cluster partitions
 partition create team --hosts db --timeout 3m > /dev/null
 gov put "$(host 1)/team/config/data" <<< precious
@@ -14,15 +14,13 @@ gov put "$(host 1)/team/config/data" <<< precious
 # ---- an idle agent ----
 
 # Every round reads about 6 KB: the table, and its partition's status, record and configuration.
-# The number of calls is no measure, because one host's agent also reads a reply byte by byte.
-count_bytes() { sed -n 's/^rchar: //p' "/proc/$(cat "$DIR/4/agent.pid")/io"; }
+# /proc/PID/io does not count recv(2).  A slow machine only lowers the count.
 is_idle() {
-	local before bytes
-	before=$(count_bytes)
-	sleep 2 # the period of the measurement; a slow machine only lowers the count
-	bytes=$(($(count_bytes) - before))
+	local bytes
+	timeout 2 strace -qq -o "$tmp/calls" -e trace=recvfrom -s 0 -p "$(cat "$DIR/4/agent.pid")"
+	bytes=$(awk '!/MSG_PEEK/ && $(NF - 1) == "=" { n += $NF } END { print n + 0 }' "$tmp/calls")
 	echo "# $bytes bytes"
-	((bytes < 40000))
+	((bytes > 0 && bytes < 40000))
 }
 ok 'the agent slows down when the table does not change' wait_for 3 is_idle
 

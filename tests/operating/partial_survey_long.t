@@ -22,9 +22,9 @@ lose_observer() { cluster kill 3 && wait_for 5 grep -qv online "$(host 2)/nodes/
 
 echo text > "$(host 1)/config/f"
 wait_for 5 gov cat --state "$(state 3)" config/f > /dev/null
-ASAN_OPTIONS=detect_leaks=0 strace -o "$tmp/calls" -e trace=read -s 9999 \
+ASAN_OPTIONS=detect_leaks=0 strace -o "$tmp/calls" -e trace=recvfrom -s 9999 \
     gov cat --state "$(state 3)" config/f > /dev/null
-sed -n 's/^read([0-9]*, "\(.*\)", .*/\1/p' "$tmp/calls" | tr -d '\n' > "$tmp/read"
+sed -n 's/^recvfrom([0-9]*, "\(.*\)", .*/\1/p' "$tmp/calls" | tr -d '\n' > "$tmp/read"
 is "$(grep -o 'leader_id\|observers' "$tmp/read" | sort -u)" leader_id \
     "gov cat without a mount fetches the status, but no list of observers"
 
