@@ -72,6 +72,12 @@ def status(host):
     return json.loads(gov(host, 'status', '--json'))
 
 
+def await_replay():
+    rev = status(1)['rev']
+    for host in HOSTS:
+        etcd_client.wait_until(lambda host=host: status(host)['replayed'] >= rev)
+
+
 def visit_mount(n):
     top = DIR / f'{n % 5 + 1}/gov'
     (top / f'config/.new{n}').write_bytes(os.urandom(PADDING_BYTES))
@@ -146,9 +152,8 @@ def end_round(n):
                    env={**os.environ, 'ETCDCTL_API': '3'})
     (DIR / '1/gov/config/app/version').write_text(str(n))
     gov(1, 'step', '--again', '--hosts', 'host=h4', 'round', '--', 'nothing')
-    rev = status(1)['rev']
+    await_replay()
     for host in HOSTS:
-        etcd_client.wait_until(lambda host=host: status(host)['replayed'] >= rev)
         gov(host, 'checkpoint')
         (DIR / f'{host}/gov/.gov/metrics').read_text()
 
@@ -264,16 +269,18 @@ def has_flushed(host):
 
 
 def idle_heaps():
-    """The smallest of several readings, because periodic work allocates for a moment.  A voter
-    frees its log in steps of about 2 MiB (window.c), so the writes in between span such a step."""
+    """The smallest of several readings for each calling address, because other work allocates for
+    a moment.  The smallest sum would depend on which reading is quiet: a voter's log shrinks to
+    the last round with the first write after a checkpoint, and grows with each further one."""
     heaps, running = {}, processes()
     for _ in range(16):
         (DIR / '1/gov/config/file0').write_bytes(os.urandom(160 << 10))
+        await_replay()
         for name, pid in running:
             etcd_client.wait_until(functools.partial(has_flushed, name[1]))
             with contextlib.suppress(OSError):  # a helper that has done its job
                 now = heap_bytes(pid)
-                heaps[name, pid] = min(now, heaps.get((name, pid), now), key=total_kib)
+                heaps[name, pid] = now & heaps.get((name, pid), now)
     return heaps
 
 
