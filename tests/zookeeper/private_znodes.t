@@ -69,6 +69,37 @@ for source in "--to=$good" "--from=$tmp/backup.tar"; do
 	is "$(key)" 'bad 0' 'S1: so the content is not published'
 done
 
+# ---- restores with --content-only ----
+
+# setfattr leaves the mode at 0644, so only gov.acl protects these values.
+ask "for path in 'only', 'only/leaf', 'only/parent', 'only/parent/child', 'only/same':
+    c.create('/' + path, b'secret')
+c.create('/model', b'', acl=$private)"
+acl=$(getfattr --absolute-names -e hex -n gov.acl "$zk/model" | sed -n 's/^gov.acl=//p')
+protect() { setfattr -n gov.acl -v "$acl" "$@"; }
+protect "$zk"/only/{leaf,parent,same}
+good=$(gov sync "$zk") && quiet gov backup -m "$(host 1)" "$tmp/only.tar"
+setfattr -x gov.acl "$zk/only/same"
+restore_content() { gov restore --content-only "$source" "$zk/only" 2>&1; echo "exit $?"; }
+for source in "--to=$good" "--from=$tmp/only.tar"; do
+	for file in leaf parent/%data; do
+		znode=only/${file%/*} file=$zk/only/$file
+		echo bad > "$file" && setfattr -x gov.acl "$zk/$znode"
+		like "$(restore_content)" "*/$znode was private then*gov.acl*exit 1" \
+		    "${source%=*} --content-only is refused if $znode has lost its ACL"
+		set_acl "[(3, 'world', 'anyone')]" "/$znode"
+		like "$(restore_content)" '*was private then*exit 1' 'or has a public one'
+		is "$(cat "$file")" bad 'S1: so the value is not published'
+		if [ -d "$zk/$znode" ]; then
+			rm "$file"
+			like "$(restore_content)" '*was private then*exit 1' 'S1: nor a deleted value'
+		fi
+		protect "$zk/$znode"
+		like "$(restore_content) $(cat "$file")" '*exit 0 secret' \
+		    'a private ACL lets it return, also beside an opened znode that is unchanged'
+	done
+done
+
 # ---- replaced znodes ----
 
 # So many that they would collide in a table of a few thousand slots.
