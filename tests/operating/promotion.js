@@ -41,6 +41,13 @@ function promote(pair, steps) {
   return Buffer.from(encode(applySteps(old.text, source.text, steps), old.format)).toString();
 }
 
+/** @param {string[]} pair @param {Step[]} all @param {Step[]} chosen */
+function promoteOrAsk(pair, all, chosen) {
+  let isAsked = false;
+  const placed = placeSteps(...pair, all, chosen, () => isAsked = true);
+  return isAsked ? '?' : promote(pair, placed).replaceAll('\n', '|');
+}
+
 /**
  * @param {string} oldLines @param {string} newLines @param {string} number
  * @param {string} [how] "alone": without the removal of the same name
@@ -50,9 +57,16 @@ function tick(oldLines, newLines, number, how) {
   const [steps] = stepsOfAll([pair]);
   const ticked = steps.find(({now}) => now === Number(number));
   const removal = how === 'alone' ? undefined : steps[ticked.replaces];
-  let isAsked = false;
-  const placed = placeSteps(...pair, steps, [removal, ticked].filter(Boolean), () => isAsked = true);
-  return isAsked ? '?' : promote(pair, placed).replaceAll('\n', '|');
+  return promoteOrAsk(pair, steps, [removal, ticked].filter(Boolean));
+}
+
+/** @param {string} oldLines @param {string} newLines @param {string[]} labels "-OLD" or "+NEW" */
+function select(oldLines, newLines, ...labels) {
+  const pair = [oldLines, newLines].map((lines) => lines.replaceAll('|', '\n'));
+  const [target, source] = pair.map((text) => text.split('\n'));
+  const [steps] = stepsOfAll([pair]);
+  return promoteOrAsk(pair, steps, steps.filter(({old, now}) =>
+    labels.includes(old ? `-${target[old - 1]}` : `+${source[now - 1]}`)));
 }
 
 let state = 0;
@@ -183,4 +197,4 @@ function settings(seed) {
   }));
 }
 
-console.log({tick, random, settings}[mode](...args));
+console.log({tick, select, random, settings}[mode](...args));

@@ -13,3 +13,6 @@ cp "$page"/{steps,encoding}.js "$GOV_SRC/tests/operating/promotion.js" "$tmp"
 # promote OLD NEW N [alone]: ticks line N of NEW and, unless "alone", the old line of that name.
 # Prints the result, or ? if the user would have to choose the place.  A | ends each line.
 promote() { node "$tmp/promotion.js" "$tmp" tick "$@"; }
+
+# promote_lines OLD NEW LABEL...: the same for the lines "-OLD LINE" and "+NEW LINE".
+promote_lines() { node "$tmp/promotion.js" "$tmp" select "$@"; }

@@ -36,6 +36,14 @@ is "$(promote '<host>a</host>|<port>1</port>|' '<host>b</host>|<port>2</port>|' 
     '<host>a</host>|<port>2</port>|' "an element is replaced in place"
 is "$(promote '[c]|size=64|[prod]|host=a|' '[c]|size=64|[staging]|timeout=5|host=b|' 4)" '?' \
     "the user places a line whose predecessor the destination lacks"
+is "$(promote_lines '[a-prod]|debug=1|[b-prod]|x=1|' '[a-stg]|[b-stg]|timeout=5|x=1|' \
+    -debug=1 +timeout=5)" '?' "a new line does not take the place of an unrelated one"
+is "$(promote_lines '[a-prod]|debug=1|[b-prod]|x=1|' '[a-stg]|[b-stg]|timeout=5|x=1|' \
+    -debug=1 '-[b-prod]' '+[b-stg]' +timeout=5)" '?' "nor do two"
+is "$(promote_lines '}|}|old 1|end|a=1|' '}|}|new 1|end|a=2|' '-old 1' '+new 1')" \
+    '}|}|new 1|end|a=1|' "the only lines between two unchanged ones replace each other"
+is "$(promote_lines 'a=1|b=1|' 'b=2|a=2|' -a=1 +a=2)" 'a=2|b=1|' \
+    "so do two lines of one name whose order has changed"
 if /usr/bin/python3 -c 'import yaml' 2> /dev/null; then
 	is "$(node "$tmp/promotion.js" "$tmp" settings "$seed" |
 	    /usr/bin/python3 "$GOV_SRC/tests/operating/promotion.py" 2>&1)" 'ini json nginx xml yaml' \
