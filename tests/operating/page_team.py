@@ -110,8 +110,10 @@ def keys():
 @case
 def metadata():
     log_in_as_root()
+    line = '192.0.2.4:80 weight=5 note='.ljust(1016, 'n') + ' zone=a'
     shell('''mkdir status/web; gov ttl status/web 1h; cd status/web
-        echo "$JSON" > a; printf 'addr=192.0.2.2:80\\nzone = b\\n' > b; echo '{"cut": ' > c''',
+        echo "$JSON" > a; printf 'addr=192.0.2.2:80\\nzone = b\\n' > b; echo '{"cut": ' > c
+        echo "$LINE" > d''', LINE=line,
           JSON=json.dumps({'weight': 2.5, 'metadata': {'id': 2 ** 63 - 1, 'zone': '<b>a'},
                            'tls': {'on': True}, 'tags': ['x'], 'last': None}))
     go('services/web')
@@ -121,6 +123,7 @@ def metadata():
           ['weight: 2.5', 'id: %d' % (2 ** 63 - 1), 'zone: <b>a', 'tls.on: true', 'tags: ["x"]',
            'last: null', 'addr: 192.0.2.2:80', 'zone: b'])
     check('other content stays text', says('{"cut":'))
+    check('the longest instance line is shown in full', says(line))
     inspect('metadata')
 
 

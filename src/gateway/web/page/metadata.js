@@ -3,7 +3,7 @@
 import {h} from './dom.js';
 import {count, name} from './words.js';
 
-const TEXT_LENGTH = 120;
+const TEXT_LENGTH = 1023; // the longest valid instance line
 const OPEN_ROWS = 5;
 
 /** @param {string} text */
