@@ -86,13 +86,20 @@ def rollback_alternatives():
 def rollback_of_private_directory():
     rev = shell('mkdir -m 700 config/keys; echo key > config/keys/k; gov sync .')
     shell('rm -r config/keys; mkdir config/keys')
-    go('files/config/keys')
-    press('Roll back')
+    go('files/config/keys/k')
+    press('Roll back…')
     type_in('version', rev)
     press('Preview')
     check('a rollback asks before it publishes files', says('was private', where='dialog'))
     press('Review anyway', '//dialog')
     check('and then restores them', (submit('Roll back'), read('keys/k')), ('', b'key\n'))
+    go('files/config/keys')
+    press('Roll back…')
+    type_in('version', rev)
+    press('Preview')
+    assert says('Everyone else loses read', where='dialog')
+    check("the directory's own rollback closes it again",
+          submit('Roll back') or shell('stat -c %a config/keys'), '700')
 
 
 @case

@@ -74,7 +74,6 @@ def names():
     press('Roll back…')
     type_in('version', rev)
     press('Preview', '//dialog')
-    press('Review access rollback', '//dialog')
     check('a diff shows an ACL as getfacl does', says('user::rw-, user:bert:r--', where='dialog'))
     press('Cancel', '//dialog')
 

@@ -60,7 +60,7 @@ export function askRename(key) {
   const title = `Rename ${shownKey(key)}`;
   ask(title, field('New path', 'path', {value: typedPath(pathOf(key)), required: true}),
     'Continue', ({path}) => {
-      const target = resolve(parentOf(key), path);
+      const target = resolve(parentOf(key), path.trim());
       return reviewAndCommit({title, verb: 'Rename', done: show(target),
         body: {changes: [{...pathField(target), ...pathField(key, 'from'), parents: true}]}});
     });
@@ -77,13 +77,14 @@ export function askDelete(key) {
 /**
  * @param {string[]} keys @param {number} [to] default: before the last change
  * @param {{summary?: unknown, keepsAccess?: boolean, ifRev?: number}} [options] `summary` goes
- *   above the diff; the rollback is refused if one of the files has changed after `ifRev`
+ *   above the diff; the rollback is refused if one of the files has changed after `ifRev`;
+ *   unless `keepsAccess` is set, govfsd decides which access returns with the revision `to`
  */
 export function askRestore(keys, to, {ifRev, ...options} = {}) {
   const title = `Roll back ${keys.length > 1 ? some(keys.length, 'file') : shownKey(keys[0])}`;
   return attempt(title, () => reviewAndCommit({title, verb: 'Roll back', route: 'restore',
-    ...options, body: {paths: keys.map((key) => ({...pathField(key), to})), content_only: true,
-      if_rev: ifRev}}));
+    ...options, body: {paths: keys.map((key) => ({...pathField(key), to})), if_rev: ifRev,
+      content_only: !to || options.keepsAccess || undefined}}));
 }
 
 /** @param {string} key */
