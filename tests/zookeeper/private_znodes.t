@@ -100,6 +100,13 @@ for source in "--to=$good" "--from=$tmp/only.tar"; do
 	done
 done
 
+file=$zk/only/parent/%data
+echo bad > "$file" && setfattr -x gov.acl "$zk/only/parent"
+restore_value() { gov restore --to "$good" "$@" "$file" 2>&1; echo "exit $? $(< "$file")"; }
+like "$(restore_value)" '*/only/parent was private then*exit 1 bad' \
+    "S1: a plain restore of only the value also checks its directory's ACL"
+like "$(restore_value --publish)" '*exit 0 secret' 'unless --publish is given'
+
 # ---- replaced znodes ----
 
 # So many that they would collide in a table of a few thousand slots.
