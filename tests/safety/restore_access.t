@@ -75,6 +75,20 @@ is "$(cat "$d/f") $(reads 4003 "$d/f" || echo closed)" 'good closed' 'S1: and fo
 post "\"to\": $good, \"content_only\": false" > /dev/null && sync_host "$mount"
 ok 'unless the request asks for the access' reads 4003 "$d/f"
 
+# A revocation between a proposed restore and its approval.
+fresh proposed 777
+echo good > "$d/f" && chown 4001 "$d/f" && chmod 600 "$d/f" && setfacl -m u:4003:r "$d/f"
+good=$(rev 1)
+echo bad > "$d/f" && setfacl -m u:4002:r "$d/f" && setfattr -n gov.approve -v 1 "$d"
+propose() { exits 9 "$1" quiet as 4001 4001 ./gov restore --with-access --to "$good" "$d/f"; }
+propose 'a restore becomes a proposal'
+setfattr -x gov.approve "$d" && setfacl -x u:4003 "$d/f" && setfattr -n gov.approve -v 1 "$d"
+nok 'which is stale after a revocation' quiet gov approve 1
+nok 'S1: so the revocation lasts' reads 4003 "$d/f"
+propose 'it can be proposed again'
+quiet gov approve 2 && sync_host "$mount"
+is "$(cat "$d/f")" good 'and approved'
+
 # Too large for one commit, and no longer in history.
 shared large && chmod o+x "$d"
 for i in 1 2 3 4 5 6; do head -c 900K /dev/urandom > "$d/$i"; done

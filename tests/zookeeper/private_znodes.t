@@ -103,7 +103,7 @@ done
 file=$zk/only/parent/%data
 echo bad > "$file" && setfattr -x gov.acl "$zk/only/parent"
 restore_value() { gov restore --to "$good" "$@" "$file" 2>&1; echo "exit $? $(< "$file")"; }
-like "$(restore_value)" '*/only/parent was private then*exit 1 bad' \
+like "$(restore_value)" '*/only/parent was private then*--publish*exit 1 bad' \
     "S1: a plain restore of only the value also checks its directory's ACL"
 like "$(restore_value --publish)" '*exit 0 secret' 'unless --publish is given'
 
