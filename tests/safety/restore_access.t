@@ -89,6 +89,27 @@ propose 'it can be proposed again'
 quiet gov approve 2 && sync_host "$mount"
 is "$(cat "$d/f")" good 'and approved'
 
+# The same for a deleted file.
+restore_as_owner() { quiet as 4001 4001 ./gov restore --to "$good" "$@" "$d/f"; }
+fresh proposed-deleted 711 && chown 4001 "$d" && setfacl -m u:4003:rx,d:u:4003:rx "$d"
+as 4001 4001 sh -c "echo good > $d/f" && chmod o= "$d/f" && setfacl -m u:4003:r "$d/f"
+good=$(rev 1)
+rm "$d/f" && setfattr -n gov.approve -v 1 "$d"
+exits 9 "so does a deleted file's" restore_as_owner
+setfattr -x gov.approve "$d" && revoke && setfattr -n gov.approve -v 1 "$d"
+nok "S1: which is stale after a revocation in the file's directory" quiet gov approve 3
+
+fresh proposed-timed && chown 4001 "$d"
+as 4001 4001 sh -c "echo good > $d/f && setfacl -m u:4003:r $d/f"
+good=$(rev 1)
+as 4001 4001 sh -c "rm $d/f && mkdir $d/f && echo new > $d/f/z"
+setfattr -n gov.approve -v 1 "$d"
+exits 9 'a timed restore replaces a directory' restore_as_owner --with-access --confirm 1h
+quiet gov approve 4
+is "$(sync_host "$mount" && cat "$d/f")" good 'after its approval'
+quiet gov confirm --undo --rev "$(rev 1)" "$d"
+is "$(sync_host "$mount" && cat "$d/f/z")" new 'and its rollback returns the whole directory'
+
 # Too large for one commit, and no longer in history.
 shared large && chmod o+x "$d"
 for i in 1 2 3 4 5 6; do head -c 900K /dev/urandom > "$d/$i"; done

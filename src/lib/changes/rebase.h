@@ -6,7 +6,8 @@
 
 #include "changes/items.h"
 
-#define REBASE_PRECONDITION_TEXT "a change with preconditions cannot be merged"
+#define REBASE_PRECONDITION_TEXT \
+	"a change with preconditions cannot be merged; repeat the command that proposed it"
 
 struct rebase {
 	struct items_origin then, now; /* the tree that the change set was made for, and today's */
