@@ -11,6 +11,7 @@ debians=${GOV_DEBIANS:-/var/cache/govfs-debian}
 suite=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
 image=$debians/systemd-$suite
 package=${GOV_PACKAGE:-$GOV_BUILD/package/govfs.deb}
+user_unit_debs=/var/cache/user-units
 container_cgroup='' container_init='' container_job=''
 export DEB_BUILD_OPTIONS='noopt nocheck noautodbgsym' DEB_CFLAGS_APPEND=-g1
 
@@ -102,13 +103,23 @@ need_package() {
 	[ -n "${GOV_PACKAGE:-}" ] || cached "${package%/*}" "$sources" build_package
 }
 
-# need_container: the package, and an image with its dependencies.
+# The packages of user units are only downloaded, because they would change the other tests.
+add_test_packages() {
+	install_packages "$image" 'age, git, haproxy, python3-jinja2, python3-yaml' "
+		systemctl disable haproxy
+		apt-get install -y -qq --download-only --no-install-recommends \
+		    -o Dir::Cache::archives=$user_unit_debs dbus dbus-user-session libpam-systemd"
+}
+
+# need_container: the package, and an image with its dependencies and with what any test needs.
+# The image must not change later, while other tests' containers run on it.
 need_container() {
 	local depends
 	need_package
 	depends="$(dpkg-deb -f "$package" Depends), attr, curl, iproute2, nginx, systemd"
 	depends+=", acl, ca-certificates, python3, python3-apt, tini, tzdata"
 	cached "$image" "$depends" build_image "$depends"
+	cached "$image$user_unit_debs" 2 add_test_packages
 	mkdir "$tmp"/{upper,work,root}
 	cp "$package" "$tmp/upper/govfs.deb"
 	container_cgroup=$cgroups$(sed -n 's/^0:://p' /proc/self/cgroup)/${tmp##*/}

@@ -6,10 +6,6 @@
 . "$GOV_SRC/tests/container.sh"
 need inotifywait
 need_container
-# User units need these packages.  They are only downloaded, because other tests share the image.
-debs=/var/cache/user-units
-cached "$image$debs" 1 install_packages "$image" systemd "apt-get install -y -qq --download-only \
-    --no-install-recommends -o Dir::Cache::archives=$debs dbus dbus-user-session libpam-systemd"
 recipe=$(sed -n '\|^# /etc/systemd/system/app.service.d/govfs.conf$|,/^```/{/^```/!p}' \
     "$GOV_SRC/docs/services.md")
 [ -n "$recipe" ] || bail_out 'services.md lacks the recipe'
@@ -58,7 +54,7 @@ ok 'the service gets events after a restart of govfs' wait_for 6 notices app res
 ok 'a restart keeps the other watch' wait_for 3 notices plain restarted
 is "$(remedy)" '' 'and raises no notice'
 
-inside "dpkg -i $debs/*.deb 2>&1; systemctl start dbus"
+inside "dpkg -i $user_unit_debs/*.deb 2>&1; systemctl start dbus"
 inside 'useradd -m -u 4001 dev; loginctl enable-linger dev; systemctl start user@4001
     watch="inotifywait -m -e create /gov/config"
     systemd-run -q --user -M dev@ --unit "my\\x2dapp" -p StandardOutput=append:/home/dev/log $watch

@@ -5,14 +5,13 @@
 . "$GOV_SRC/tests/container.sh"
 . "$GOV_SRC/tests/upgrades.sh"
 need_container
-need_release_package "$(tail -n 1 "$GOV_SRC/tests/releases" | cut -d' ' -f2)"
+need_release_package
 cp "$release_package" "$tmp/upper/old.deb"
 container_boot
 exec > "$tmp/output"
 
 level() { inside 'gov status --json' | grep -o '"feature_level":[0-9]*' | cut -d: -f2; }
 level_is() { [ "$(level)" = "$1" ]; }
-has_left_level_1() { [ "$(level)" -gt 1 ]; }
 installed() { inside 'dpkg-query -W -f "\${Version}" govfs'; }
 runs_installed() { inside 'cmp -s /proc/$(systemctl show -P MainPID '"$1"')/exe /usr/sbin/govfsd'; }
 # start_other NAME PORT: a voter without a mount, in the same container
@@ -38,7 +37,7 @@ is "$(inside 'dpkg --audit; dpkg --verify govfs')" '' 'and is intact'
 ok 'its daemon still accepts writes' inside 'echo more >> /gov/config/a'
 
 start_other c 7460
-wait_for 10 has_left_level_1
+wait_for 10 level_is $(($(newest_level) - 1))
 inside 'systemd-run -q -u holder flock /gov/locks/job sleep infinity'
 wait_for 5 inside 'grep -q held /gov/.gov/locks/job'
 ok 'at the floor, the upgrade is accepted' inside 'dpkg -i /govfs.deb'

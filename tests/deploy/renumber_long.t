@@ -4,8 +4,6 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/container.sh"
 need_container
-cached "$image/var/cache/secrets" 1 install_packages "$image" 'age, git, haproxy' \
-    'systemctl disable haproxy'
 exec > "$tmp/output"
 
 put() { inside "install -D -m 644 /dev/stdin $1"; }

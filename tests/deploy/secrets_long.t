@@ -7,8 +7,6 @@
 . "$GOV_SRC/tests/guide.sh"
 need jq
 need_container
-cached "$image/var/cache/secrets" 1 install_packages "$image" 'age, git, haproxy' \
-    'systemctl disable haproxy'
 . "$GOV_SRC/tests/deploy/machines.sh"
 exec > "$tmp/output"
 page=secrets.md output=/var/lib/nginx/gov

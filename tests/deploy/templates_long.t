@@ -6,8 +6,6 @@
 . "$GOV_SRC/tests/container.sh"
 . "$GOV_SRC/tests/guide.sh"
 need_container
-cached "$image/var/cache/templates" 1 install_packages "$image" \
-    'age, haproxy, python3-jinja2, python3-yaml' 'systemctl disable haproxy'
 . "$GOV_SRC/tests/deploy/machines.sh"
 exec > "$tmp/output"
 page=templates.md

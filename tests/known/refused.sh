@@ -4,8 +4,6 @@
 . "$GOV_SRC/tests/container.sh"
 . "$GOV_SRC/tests/guide.sh"
 need_container
-cached "$image/var/cache/secrets" 1 install_packages "$image" 'age, git, haproxy' \
-    'systemctl disable haproxy'
 
 run_on() { inside "$2"; }
 quietly() { inside "$1" &>> "$tmp/output"; }

@@ -29,7 +29,7 @@ is "$(set -o pipefail; dpkg-deb --ctrl-tarfile "$client" | tar -t | matching 'in
 root=$tmp/root
 mkdir -p "$root"/var/lib/dpkg
 dpkg-deb -R "$package" "$tmp/host"
-rm "$tmp"/host/DEBIAN/{postinst,prerm,postrm}
+rm "$tmp"/host/DEBIAN/{preinst,postinst,prerm,postrm}
 dpkg-deb -Znone -b "$tmp/host" "$tmp/host.deb" > /dev/null
 run_dpkg() { dpkg --root "$root" --log /dev/null --force-depends "$@" > "$tmp/dpkg" 2>&1; }
 ok 'govfs installs over the client' run_dpkg -i "$client" "$tmp/host.deb"
