@@ -48,17 +48,33 @@ first_failure() { # FIRST_SEED COUNT [OPTION...]
 	"$tmp/simulator" "$@" 2> /dev/null | sed -n '/^not ok [0-9]* - seed /{s//seed /p;q}'
 }
 
+fails_without_bug() { # FAILURE [OPTION...]
+	local seed=${1#seed }
+	! "tests/sim/$simulator.t" "${@:2}" "${seed%%:*}" 1 > /dev/null 2>&1
+}
+
+# Skips the few seeds that meet a lesser, known fault.
+search_seeds() { # [OPTION...]
+	local failure seed=0 last=${BUG_SEEDS:-2000}
+	while ((seed < last)); do
+		failure=$(first_failure $((seed + 1)) $((last - seed)) "$@")
+		[ -n "$failure" ] || return 0
+		fails_without_bug "$failure" "$@" || { echo "$failure"; return; }
+		seed=${failure#seed } seed=${seed%%:*}
+	done
+}
+
 find_bug() { # NAME SEED [OPTION...]; $patch and $more are test_bug's
 	local failure seed options=("${@:3}")
 	failure=$(first_failure "$2" 1 "${options[@]}")
 	if [ -z "$failure" ]; then
 		diag "$1: seed $2 no longer finds the bug; update the patch's Seed: line"
-		failure=$(first_failure 1 "${BUG_SEEDS:-2000}" "${options[@]}")
+		failure=$(search_seeds "${options[@]}")
 	fi
 	seed=${failure#seed }
 	if [ -z "$failure" ]; then
 		result 1 "$1: no seed finds the bug"
-	elif ! "tests/sim/$simulator.t" "${options[@]}" "${seed%%:*}" 1 > /dev/null 2>&1; then
+	elif fails_without_bug "$failure" "${options[@]}"; then
 		result 1 "$1: seed ${seed%%:*} also fails without the bug"
 	else
 		result 0 "$1: $failure"
