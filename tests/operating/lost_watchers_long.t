@@ -56,7 +56,8 @@ like "$(grep 'search for inotify watchers' "$DIR/1/log" | tail -n 1)" '*pid*limi
 for pid in "${many_stuck[@]}"; do umount -l "/proc/$pid"; kill "$pid"; done
 : > "$DIR/1/log"
 kill "$proxy"
-wait_for 10 gauge_is 0
+names_nobody() { [[ $(notice .text) == 'programs may have lost'* ]]; }
+wait_for 15 names_nobody # the gauge is also 0 before the first check after a start
 like "$(notice .text)" 'programs may have lost*incomplete' 'the notice stays without any known program'
 like "$(notice .remedy)" 'restart every program*delete the file lost-watchers*' 'and says how to end it'
 rm "$(state 1)/lost-watchers"
