@@ -121,7 +121,7 @@ int
 main(void)
 {
 	struct replica *full, *empty;
-	struct jump j = {.ready = on_ready, .ended = on_ended};
+	struct jump j = {.dir = top, .ready = on_ready, .ended = on_ended};
 	uv_loop_t loop;
 	char clean[64];
 	uint8_t byte;
