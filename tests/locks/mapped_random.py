@@ -34,7 +34,8 @@ class File:
         self.is_shared = True
 
     def memory(self, end: int) -> mmap.mmap:
-        if not self.maps or len(self.maps[-1]) < end:
+        # Before Linux 6.6, only a new private mapping shows the host's own writes.
+        if not self.maps or len(self.maps[-1]) < end or not self.is_shared:
             try:
                 self.maps.append(mmap.mmap(self.fd, 0))
             except OSError as e:  # before Linux 6.6
