@@ -76,7 +76,7 @@ done
 sed '/^# /d; s/@HOSTS@/100/; s/{govfs kill_gap}/not measured/; s/{[^}]*}/1234567/g' \
     "$GOV_SRC/tests/bench/published.in" > "$tmp/tables.md"
 is "$("$GOV_SRC/tests/bench/update_docs.py" "$tmp" "$tmp/pages" | grep -v '\.md$')" \
-    $'Read at a follower: in no page\nPause in writes, ms: incomplete, so not copied' \
+    'Pause in writes, ms: incomplete, so not copied' \
     'every complete table finds its page'
 like "$(< "$tmp/pages/docs/benchmarks.md")" \
     '*Measured with @GOVFS@*| 1234567 |*Measured with new.*| Gateway: delete |*' \
