@@ -93,7 +93,10 @@ H=$(host 1)
 last=$(tail -n 1 "$tmp/all" | jq .rev)
 exits 3 'what is not kept any more is an error of its own' \
     gov watch --since 1 "$H" 2> "$tmp/err"
-like "$(cat "$tmp/err")" "*no longer retained: the oldest*is $from" 'which says from where it goes on'
+oldest=$(sed -n 's/.*no longer retained: the oldest.*is //p' "$tmp/err")
+is "$(gov watch --since "$oldest" -n 1 "$H" 2> /dev/null | jq ".rev <= $from + 1")" true \
+    'which says from where it goes on'
+exits 3 'and nothing earlier is retained' gov watch --since $((oldest - 1)) "$H" 2> /dev/null
 exits 3 'and so is what has never been' gov watch --since 1000000 "$H" 2> /dev/null
 exits 124 'timeout ends it' timeout 1 gov watch --since now "$H" 2> /dev/null
 is "$(timeout 20 gov watch --since "$from" "$H" 2> /dev/null | head -n 1 | jq -c .rev)" \
