@@ -17,6 +17,7 @@ is_read_only() { grep -qE '^(readonly|lost)' "$(host 1)/.gov/health"; }
 
 entry 'Connection timed out'
 wait_for 5 gov transfer h1
+wait_for 5 save 0 # until a new leader has committed an entry, an open fails with EROFS
 for i in 2 3; do fault $i wal_sync_hold 1; done
 provoke "the other voters' disks hang" save unknown
 why 'may still be committed'

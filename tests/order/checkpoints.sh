@@ -5,7 +5,14 @@
 long_sessions_up() { CLUSTER_CONF=$'session_ttl_ms = 300000\nwrite_timeout_ms = 300000' cluster_up "$@"; }
 
 partition() { local i; for i; do fault "$i" net_drop_in -1 && fault "$i" net_drop_out -1; done; }
-reconnect() { local i; for i; do fault "$i" net_drop_in 0 && fault "$i" net_drop_out 0; done; }
+has_noticed() { gov status --json --state "$(state "$1")" | grep -qE '"health":"(suspended|readonly|lost)"'; }
+# TCP loses frames only with its connection.  An observer that kept its connection would not miss
+# the dropped entries until the next one came.
+reconnect() {
+	local i
+	for i; do wait_for 5 has_noticed "$i"; done
+	for i; do fault "$i" net_drop_in 0 && fault "$i" net_drop_out 0; done
+}
 
 n_checkpoints() { grep -c 'installed a checkpoint' "$DIR/$1/log"; }
 
