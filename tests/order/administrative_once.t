@@ -14,6 +14,7 @@ count_proposed() {
 	gov debug metrics --state "$(state "$leader")" | sed -n 's/^govfs_commands_proposed //p'
 }
 has_proposed() { [ "$(count_proposed)" -gt "$before" ]; }
+is_repeated() { [ "$(metric $follower govfs_commands_resent)" -gt "$before" ]; }
 thaw() { gov thaw --state "$(state "$leader")" "$dir" > /dev/null; }
 
 fault $follower wal_sync_hold 1
@@ -25,7 +26,8 @@ before=$(count_proposed)
 thaw &
 thawing=$!
 wait_for 5 has_proposed
-sleep 5 # the fault: no metric counts the repeats, which begin after a second
+before=$(metric $follower govfs_commands_resent)
+ok 'the follower repeats the freeze after the thaw' wait_for 1 is_repeated
 fault $follower wal_sync_hold 0
 ok 'the freeze succeeds' wait $freezing
 ok 'so does the thaw after it' wait $thawing
