@@ -51,6 +51,13 @@ like "$(release long builds package)" 'status 0, ran: @(waits release|release wa
 touch source.c
 is "$(release package)" 'status 0, ran: release compiles installs' 'a change builds them again'
 
+add fuzzers corpus "test -e $tmp/fixed"
+like "$(release long fuzzers fleets; cat "$tmp/log")" \
+    'status 1, ran: @(waits corpus|corpus waits) fleet*fuzzers: FAILED in * s, in the background*2 passed, 1 failed*' \
+    'a stage in the background ends before a fleet runs, and its failure counts'
+touch "$tmp/fixed"
+like "$(release long fuzzers; cat "$tmp/log")" 'status 0*2 passed, 0 failed*' 'so does its success'
+
 # lock_seeds RESULT: the stage's test, on a simulator that gives this result for seed 2
 lock_seeds() {
 	script build/tests/sim/locks.t 'for seed in $(seq "$1" $(($1 + $2 - 1))); do
