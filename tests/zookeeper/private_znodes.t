@@ -3,7 +3,7 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/zookeeper/helpers.sh"
 need_mounts
-need getfattr python3 setpriv
+need getfattr python3 setfacl setpriv
 patient_up 1
 gateway_up
 export GOV_STATE=$DIR/1/state
@@ -106,6 +106,10 @@ restore_value() { gov restore --to "$good" "$@" "$file" 2>&1; echo "exit $? $(< 
 like "$(restore_value)" '*/only/parent was private then*--publish*exit 1 bad' \
     "S1: a plain restore of only the value also checks its directory's ACL"
 like "$(restore_value --publish)" '*exit 0 secret' 'unless --publish is given'
+protect "$zk/only/parent" && setfacl -m u:4003:r "$file" && good=$(gov sync "$zk")
+echo bad > "$file" && setfacl -x u:4003 "$file" && setfattr -x gov.acl "$zk/only/parent"
+like "$(restore_value)" '*/only/parent was private then*--publish*exit 1 bad' \
+    'S1: so does one that withholds revoked access'
 
 # ---- replaced znodes ----
 
