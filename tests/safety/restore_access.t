@@ -110,6 +110,38 @@ is "$(sync_host "$mount" && cat "$d/f")" good 'after its approval'
 quiet gov confirm --undo --rev "$(rev 1)" "$d"
 is "$(sync_host "$mount" && cat "$d/f/z")" new 'and its rollback returns the whole directory'
 
+last_proposal() { gov proposals --all | awk 'END { print $1 }'; }
+approve() { quiet gov approve "$(last_proposal)"; }
+# unruled DIR COMMAND...
+unruled() { setfattr -x gov.approve "$1" && "${@:2}" && setfattr -n gov.approve -v 1 "$1"; }
+# Also sets the rule.  The file belongs to user 4001, and user 4003 reads it.
+owned() {
+	fresh "$1" && chown 4001 "$d"
+	as 4001 4001 sh -c "umask 077 && echo good > $d/f && setfacl -m u:4003:r $d/f" && save
+	chmod 644 backup.tar && setfattr -n gov.approve -v 1 "$d"
+}
+
+# The root takes no rule, so the second operand makes this restore a proposal.
+top=$mount/top && setfacl -m u:4001:rwx,u:4003:rwx "$mount"
+as 4001 4001 sh -c "mkdir -m 700 $top && echo good > $top/f && setfacl -m u:4003:rwx $top"
+owned proposed-top && rm -r "$top" && unruled "$d" rm "$d/f"
+exits 9 'the restore of a deleted top-level directory is proposed' restore_as_owner "$top"
+setfacl -x u:4003 "$mount"
+like "$(gov proposals | tail -1)" '* stale *' 'a revocation on the root makes it stale'
+nok 'S1: so it cannot be approved' approve
+setfacl -m u:4003:rwx "$mount" && mkdir "$mount/neighbour"
+ok 'a new neighbour is no obstacle' approve
+is "$(sync_host "$mount" && cat "$top/f")" good 'and the directory returns'
+setfacl -b "$mount"
+
+owned proposed-rollback && unruled "$d" sh -c "rm $d/f && setfacl -m u:4002:rx,u:4003:rx $d"
+exits 9 'a timed restore depends on a directory' restore_as_owner --confirm 1h
+approve && sync_host "$mount" && timed=$(rev 1)
+unruled "$d" setfacl -x u:4002 "$d"
+ok 'its rollback succeeds' quiet gov confirm --undo --rev "$timed" "$d"
+is "$(sync_host "$mount" && ls "$d"; getfacl -np "$d" | grep -c 4002)" 0 \
+    "S1: and keeps a revocation in that directory"
+
 # Too large for one commit, and no longer in history.
 shared large && chmod o+x "$d"
 for i in 1 2 3 4 5 6; do head -c 900K /dev/urandom > "$d/$i"; done

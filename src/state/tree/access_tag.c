@@ -65,7 +65,12 @@ bool
 access_tag_differs(struct store_txn *txn, const struct apply_item *item, const struct attr *a)
 {
 	const uint64_t tag = required_tag(txn, item);
+	struct tree_meta meta;
+	struct attr root;
 
+	if (tag != 0 && item->mode == ACCESS_TAG_OF_ROOT && tree_meta_get(txn, &meta) &&
+	    meta.level >= LEVEL_ROOT_TAG && tree_node_get(txn, TREE_ROOT, &root))
+		a = &root;
 	return tag != 0 && (a == NULL || access_tag_of(txn, a) != tag);
 }
 

@@ -11,6 +11,10 @@
 #include "command/command.h"
 #include "tree/tree.h"
 
+/* From LEVEL_ROOT_TAG, an item with this `mode' requires the tag of the root, which has no path. */
+#define ACCESS_TAG_OF_ROOT 1
+#define LEVEL_ROOT_TAG LEVEL_RESTORE_CLOSE
+
 uint64_t access_tag_of(struct store_txn *, const struct attr *); /* never 0 */
 /* An APPLY_UNCHANGED with the tag in `uid' and `gid'.  Only from LEVEL_ACCESS_TAG. */
 struct apply_item access_tag_item(struct slice path, uint64_t tag);
