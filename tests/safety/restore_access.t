@@ -134,6 +134,23 @@ ok 'a new neighbour is no obstacle' approve
 is "$(sync_host "$mount" && cat "$top/f")" good 'and the directory returns'
 setfacl -b "$mount"
 
+owned proposed-linked
+unruled "$d" sh -c "echo bad > $d/f && ln $d/f $d/alias && setfacl -m u:4002:r $d/f"
+exits 9 'a proposed restore removes a hard link' \
+    quiet as 4001 4001 ./gov restore --with-access --to "$good" "$d"
+unruled "$d" setfacl -x u:4003 "$d/f"
+nok "S1: and is stale after a revocation on the file's other name" approve
+unruled "$d" setfacl -m u:4003:r "$d/f" && approve
+is "$(sync_host "$mount" && ls "$d") $(cat "$d/f")" 'f good' 'but applies with the same access'
+
+# The newer link is the file's first name, and is removed before the file is written.
+owned relinked
+unruled "$d" sh -c "cd $d && mkdir a m && mv f m && chown 4001 a m" && good=$(rev 1)
+relink() { echo bad > "$d/m/f" && ln "$d"/{m/f,a/link}; }
+unruled "$d" relink
+unruled "$d" quiet gov restore --confirm 1h --to "$good" "$d"
+is "$(cat "$d/m/f") $(ls "$d/a")" 'good ' 'S2: a timed restore writes the name that stays'
+
 owned proposed-rollback && unruled "$d" sh -c "rm $d/f && setfacl -m u:4002:rx,u:4003:rx $d"
 exits 9 'a timed restore depends on a directory' restore_as_owner --confirm 1h
 approve && sync_host "$mount" && timed=$(rev 1)

@@ -30,6 +30,20 @@ creation_of(const struct restore_export *x, uint64_t ino)
 	return index < LIMIT_BATCHED ? x->born[index] : NULL;
 }
 
+/* By a name that stays, because the restore may remove a hard link before it writes the file. */
+static bool
+lasting_path(struct restore_export *x, uint64_t node, struct slice *ret)
+{
+	struct store_txn *txn = x->plan.txn;
+	struct slice name = SLICE_EMPTY;
+
+	for (uint64_t dir = 0; tree_backlink_next(txn, node, dir, name, &dir, &name);) {
+		if (plan_last_of_name(&x->plan, dir, name) == NULL)
+			return tree_name_path(txn, dir, name, x->path, sizeof(x->path), ret);
+	}
+	return tree_node_path(txn, node, x->path, sizeof(x->path), ret);
+}
+
 /* Builds the path backwards from the end of the buffer. */
 static bool
 exported_path(struct restore_export *x, const struct command *c, struct slice *ret)
@@ -38,7 +52,7 @@ exported_path(struct restore_export *x, const struct command *c, struct slice *r
 
 	x->existing = c->node;
 	if (c->dir == 0 && (c = creation_of(x, c->node)) == NULL)
-		return tree_node_path(x->plan.txn, x->existing, x->path, size, ret);
+		return lasting_path(x, x->existing, ret);
 	for (; creation_of(x, c->dir) != NULL; c = creation_of(x, c->dir)) {
 		if (c->name.len >= size)
 			return false;
