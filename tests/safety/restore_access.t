@@ -151,6 +151,13 @@ unruled "$d" relink
 unruled "$d" quiet gov restore --confirm 1h --to "$good" "$d"
 is "$(cat "$d/m/f") $(ls "$d/a")" 'good ' 'S2: a timed restore writes the name that stays'
 
+quiet gov confirm "$d"
+unruled "$d" relink && unruled "$d" setfacl -m u:4002:r "$d/m/f"
+exits 9 'a proposed restore removes that link too' \
+    quiet as 4001 4001 ./gov restore --with-access --to "$good" "$d"
+unruled "$d" setfacl -x u:4003 "$d/m/f"
+nok 'S1: and is stale after a revocation on the file' approve
+
 owned proposed-rollback && unruled "$d" sh -c "rm $d/f && setfacl -m u:4002:rx,u:4003:rx $d"
 exits 9 'a timed restore depends on a directory' restore_as_owner --confirm 1h
 approve && sync_host "$mount" && timed=$(rev 1)
