@@ -158,6 +158,16 @@ exits 9 'a proposed restore removes that link too' \
 unruled "$d" setfacl -x u:4003 "$d/m/f"
 nok 'S1: and is stale after a revocation on the file' approve
 
+owned proposed-backup
+unruled "$d" sh -c "echo bad > $d/f && setfacl -m u:4002:r $d/f"
+restore_backup() { exits 9 "$1" quiet as 4001 4001 ./gov restore --from backup.tar "$d"; }
+restore_backup 'a restore from a backup is proposed'
+unruled "$d" setfacl -x u:4003 "$d/f"
+nok 'S1: and is stale after a revocation' approve
+unruled "$d" setfacl -m u:4003:r "$d/f"
+restore_backup 'it can be proposed again'
+ok 'and approved' approve
+
 owned proposed-rollback && unruled "$d" sh -c "rm $d/f && setfacl -m u:4002:rx,u:4003:rx $d"
 exits 9 'a timed restore depends on a directory' restore_as_owner --confirm 1h
 approve && sync_host "$mount" && timed=$(rev 1)
