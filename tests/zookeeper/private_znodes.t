@@ -111,6 +111,16 @@ echo bad > "$file" && setfacl -x u:4003 "$file" && setfattr -x gov.acl "$zk/only
 like "$(restore_value)" '*/only/parent was private then*--publish*exit 1 bad' \
     'S1: so does one that withholds revoked access'
 
+# One private ACL after another leaves the mode as it is.
+admit() { set_acl "[(16, 'world', 'anyone'), (3, 'digest', digest('$1:pw'))]" /ruled/key; }
+ask "c.create('/ruled'); c.create('/ruled/key', b'good')" && admit bob
+chown -R 4001 "$zk/ruled" && install -m 755 "$GOV" "$tmp/gov" && good=$(gov sync "$zk")
+admit carl && setfattr -n gov.approve -v 1 "$zk/ruled"
+exits 9 "the restore of a znode's ACL is proposed" quiet setpriv --reuid 4001 --regid 4001 \
+    --clear-groups "$tmp/gov" restore --with-access --to "$good" "$zk/ruled/key"
+setfattr -x gov.approve "$zk/ruled" && admit dora && setfattr -n gov.approve -v 1 "$zk/ruled"
+nok 'S1: and is stale after a later setACL' quiet gov approve 1
+
 # ---- replaced znodes ----
 
 # So many that they would collide in a table of a few thousand slots.

@@ -61,17 +61,43 @@ required_tag(struct store_txn *txn, const struct apply_item *item)
 	return (uint64_t)item->uid << 32 | item->gid;
 }
 
+static uint32_t
+allowed_flags(struct store_txn *txn, uint32_t flags)
+{
+	struct tree_meta meta;
+
+	return tree_meta_get(txn, &meta) && meta.level >= LEVEL_TAG_MODE ? flags : 0;
+}
+
+static uint64_t
+tag_with_flags(struct store_txn *txn, const struct attr *a, uint32_t flags)
+{
+	const uint64_t tag = access_tag_of(txn, a);
+
+	return flags & ACCESS_TAG_WITH_ZNODE ? hash_with_acl(tag, txn, a, "gov.acl") | 1 : tag;
+}
+
+struct apply_item
+access_tag_condition(struct store_txn *txn, struct slice path, const struct attr *a)
+{
+	const uint32_t flags = allowed_flags(txn,
+	    a->ino == TREE_ROOT ? ACCESS_TAG_OF_ROOT : ACCESS_TAG_WITH_ZNODE);
+	struct apply_item item = access_tag_item(path, tag_with_flags(txn, a, flags));
+
+	item.mode = flags;
+	return item;
+}
+
 bool
 access_tag_differs(struct store_txn *txn, const struct apply_item *item, const struct attr *a)
 {
 	const uint64_t tag = required_tag(txn, item);
-	struct tree_meta meta;
+	const uint32_t flags = tag != 0 ? allowed_flags(txn, item->mode) : 0;
 	struct attr root;
 
-	if (tag != 0 && item->mode == ACCESS_TAG_OF_ROOT && tree_meta_get(txn, &meta) &&
-	    meta.level >= LEVEL_ROOT_TAG && tree_node_get(txn, TREE_ROOT, &root))
+	if ((flags & ACCESS_TAG_OF_ROOT) && tree_node_get(txn, TREE_ROOT, &root))
 		a = &root;
-	return tag != 0 && (a == NULL || access_tag_of(txn, a) != tag);
+	return tag != 0 && (a == NULL || tag_with_flags(txn, a, flags) != tag);
 }
 
 bool
