@@ -84,6 +84,9 @@ propose() { exits 9 "$1" quiet as 4001 4001 ./gov restore --with-access --to "$g
 propose 'a restore becomes a proposal'
 setfattr -x gov.approve "$d" && setfacl -x u:4003 "$d/f" && setfattr -n gov.approve -v 1 "$d"
 nok 'which is stale after a revocation' quiet gov approve 1
+said "*repeat the command*'gov reject -m stale 1'" 'the refusal recommends no merge'
+like "$(gov proposals 1)" "*repeat the command*'gov reject -m stale 1'*" 'nor does the proposal'
+ok 'its author withdraws it' quiet as 4001 4001 ./gov reject -m stale 1
 nok 'S1: so the revocation lasts' reads 4003 "$d/f"
 propose 'it can be proposed again'
 quiet gov approve 2 && sync_host "$mount"

@@ -72,7 +72,7 @@ print_reviewed(const struct gov_args *args, const json_t *facts, uint64_t id)
 static int
 say_verdict(const struct gov_args *args, struct proposal *p, uint32_t verdict, const char *text)
 {
-	char line[LIMIT_MESSAGE + 1], name[32];
+	char line[LIMIT_MESSAGE + 1], name[32], remedy[128];
 	json_t *reply;
 	int code;
 
@@ -86,10 +86,10 @@ say_verdict(const struct gov_args *args, struct proposal *p, uint32_t verdict, c
 	    "id", (json_int_t)p->id, "message", line, "verdict", verdict == REVIEW_APPROVE ?
 	    "approve" : verdict == REVIEW_REJECT ? "reject" : "comment"));
 	snprintf(name, sizeof(name), "proposal %" PRIu64, p->id);
+	proposal_remedy(p, remedy, sizeof(remedy));
 	if (gov_refusal(reply) == REFUSAL_conflict)
-		code = gov_complain(EXIT_CONFLICT, "%s no longer applies: %s; its author can "
-		    "update it with 'gov proposals --merge %" PRIu64 "'", name,
-		    gov_str(reply, "text"), p->id);
+		code = gov_complain(EXIT_CONFLICT, "%s no longer applies: %s; its author can %s",
+		    name, gov_str(reply, "text"), remedy);
 	else
 		code = gov_fail_reply(name, reply);
 	json_object_del(reply, "ok");

@@ -78,6 +78,21 @@ proposal_who(const json_t *o, char *ret, size_t size)
 		snprintf(ret, size, "%s (%lld)", gov_str(o, "by"), gov_int(o, "uid"));
 }
 
+/* As in rebase_items(), a precondition prevents a merge. */
+void
+proposal_remedy(const struct proposal *p, char *ret, size_t size)
+{
+	struct apply_item item;
+	struct reader r;
+	bool merges = true;
+
+	for (reader_init(&r, buf_slice(&p->items)); merges && apply_next(&r, &item) > 0;)
+		merges = item.what != APPLY_UNCHANGED;
+	snprintf(ret, size, "%s %" PRIu64 "'", merges ? "update it with 'gov proposals --merge" :
+	    "repeat the command that proposed it, and withdraw it with 'gov reject -m stale",
+	    p->id);
+}
+
 static void
 print_said(const json_t *o, const char *when_key, const char *what, const char *text)
 {
@@ -89,10 +104,11 @@ print_said(const json_t *o, const char *when_key, const char *what, const char *
 }
 
 static void
-print_facts(const json_t *facts)
+print_facts(const struct proposal *p)
 {
+	const json_t *facts = p->facts, *note;
 	const char *state = gov_str(facts, "state");
-	const json_t *note;
+	char remedy[128];
 	size_t i;
 
 	gov_print("proposal %lld, at /%s: %s, with %lld of %lld approvals", gov_int(facts, "id"),
@@ -104,9 +120,9 @@ print_facts(const json_t *facts)
 		print_said(note, "at_s", strcmp(says, "yes") == 0 ? "approves" :
 		    strcmp(says, "no") == 0 ? "rejects" : "comments", gov_str(note, "text"));
 	}
+	proposal_remedy(p, remedy, sizeof(remedy));
 	if (strcmp(state, "stale") == 0)
-		gov_print("A file has changed since this was proposed; the author can run: gov "
-		    "proposals --merge %lld", gov_int(facts, "id"));
+		gov_print("A file has changed since this was proposed; its author can %s", remedy);
 	if (gov_int(facts, "rev") != 0)
 		gov_print("Run 'gov show %lld' to see the applied change", gov_int(facts, "rev"));
 	if (gov_int(facts, "replaced_by") != 0)
@@ -209,7 +225,7 @@ proposal_show(const struct gov_args *args, const char *id)
 		gov_print_json(json_incref(p.facts));
 	} else {
 		pager_begin();
-		print_facts(p.facts);
+		print_facts(&p);
 		if (strcmp(state, "open") == 0 || strcmp(state, "stale") == 0)
 			code = print_changes(&p);
 	}

@@ -16,6 +16,8 @@ struct proposal {
 };
 /* The tree, as it is by now on any host; and the one of that id, unless that is NULL. */
 int proposal_open(const struct gov_args *, const char *id, struct proposal *ret);
+/* Completes "its author can" for a stale proposal. */
+void proposal_remedy(const struct proposal *, char *ret, size_t size);
 void proposal_close(struct proposal *);
 /* Who has said it: a name is its user's own word, unless that is root. */
 void proposal_who(const json_t *, char *ret, size_t size);
