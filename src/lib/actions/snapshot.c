@@ -5,6 +5,8 @@
 
 #include "actions/snapshot.h"
 
+#include <sys/param.h>
+
 #include <assert.h>
 #include <errno.h>
 #include <limits.h>
@@ -48,21 +50,26 @@ call_daemon(const char *control, json_t *request)
 	return reply;
 }
 
-/* Takes the request.  Sets *ret only on success. */
-static int
-ask_in_revision(const struct tree_snapshot *s, const char *path, json_t *request, json_t **ret)
+/* Takes the request. */
+static json_t *
+call_in_revision(const struct tree_snapshot *s, const char *path, json_t *request)
 {
-	json_t *reply;
-	char *resolved;
-	int err;
-
 	gov_json_set_path(request, path);
 	if (s->is_live)
 		json_object_set_new(request, "committed", json_true());
 	else
 		json_set_number(request, "at", s->rev);
 	json_object_set_new(request, "follow", json_false());
-	reply = call_daemon(s->place->control, request);
+	return call_daemon(s->place->control, request);
+}
+
+/* Takes the reply.  Sets *ret only on success. */
+static int
+accept_reply(const char *path, json_t *reply, json_t **ret)
+{
+	char *resolved;
+	int err;
+
 	if (reply == NULL)
 		return -ENOTCONN;
 	err = refusal_info(gov_refusal(reply))->err;
@@ -77,11 +84,32 @@ ask_in_revision(const struct tree_snapshot *s, const char *path, json_t *request
 	return err;
 }
 
+static int
+ask_in_revision(const struct tree_snapshot *s, const char *path, json_t *request, json_t **ret)
+{
+	return accept_reply(path, call_in_revision(s, path, request), ret);
+}
+
+static json_t *
+facts_request(void)
+{
+	return json_pack("{s:s, s:b, s:b}", "request", "get", "content", false, "attributes", true);
+}
+
 int
 snapshot_facts(const struct tree_snapshot *s, const char *path, json_t **ret)
 {
-	return ask_in_revision(s, path, json_pack("{s:s, s:b, s:b}", "request", "get",
-	    "content", false, "attributes", true), ret);
+	return ask_in_revision(s, path, facts_request(), ret);
+}
+
+json_t *
+snapshot_version(const struct tree_snapshot *s, const char *path, uint64_t *ret_since)
+{
+	json_t *reply = call_in_revision(s, path, facts_request()), *facts = NULL;
+
+	*ret_since = (uint64_t)MAX(gov_int(reply, "path_rev"), gov_int(reply, "attr_rev"));
+	(void)accept_reply(path, reply, &facts);
+	return facts;
 }
 
 struct file_meta

@@ -23,6 +23,9 @@ struct file_meta {
 
 /* The caller frees *ret: the reply to "get", with attributes but without content. */
 int snapshot_facts(const struct tree_snapshot *, const char *path, json_t **ret);
+/* The same, or NULL.  *ret_since is the revision since which the path had been like that, or
+ * absent; 0: always, or unknown. */
+json_t *snapshot_version(const struct tree_snapshot *, const char *path, uint64_t *ret_since);
 struct file_meta snapshot_meta(const json_t *facts); /* NULL: zeros */
 int snapshot_stat(const struct tree_snapshot *, const char *path, struct file_meta *ret);
 /* Appends a file's content or a link's target. */

@@ -5,12 +5,14 @@
 
 #include "operations/files/read.h"
 
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include "base/json.h"
 #include "operations/history/history.h"
 #include "past/access.h"
 #include "past/evicted.h"
+#include "past/follow.h"
 #include "past/past.h"
 #include "rules/labels.h"
 #include "tree/access_tag.h"
@@ -172,6 +174,22 @@ may_know(struct read_cursor *c, uint64_t dir, bool exists)
 	    (exists && read_allowed(c));
 }
 
+/* A refusal has "path_rev" too, so that a client can step back over a deletion. */
+static void
+note_path_rev(const struct read_cursor *c, uint64_t dir, struct slice name)
+{
+	json_t *reply = c->query->reply;
+	uint64_t rev = (uint64_t)json_integer_value(json_object_get(reply, "path_rev"));
+	struct tree_name entry;
+	struct past_name last;
+
+	if (past_name_get(c->query->txn, c->at, dir, name, &entry))
+		rev = MAX(rev, entry.rev);
+	else if (past_name_before(c->query->txn, dir, name, c->at, &last))
+		rev = MAX(rev, last.until);
+	json_set_number(reply, "path_rev", rev);
+}
+
 static int
 resolve_name(struct read_cursor *c, struct slice name)
 {
@@ -190,7 +208,12 @@ resolve_name(struct read_cursor *c, struct slice name)
 	err = read_enter(c, name);
 	if (err == -EACCES)
 		return ctl_refuse_as(c->query->reply, REFUSAL_out_of_scope);
-	return may_know(c, dir, err == 0) ? err : -EACCES;
+	if (!may_know(c, dir, err == 0))
+		return -EACCES;
+	if (c->at != 0 && c->wants_attributes && err != -ENAMETOOLONG &&
+	    slice_eq(request_string(c->query->request, "request"), slice_str("get")))
+		note_path_rev(c, dir, name);
+	return err;
 }
 
 /* A client that creates or restores a link's target needs the path that is missing. */
