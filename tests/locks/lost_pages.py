@@ -24,10 +24,14 @@ def open_sqlite(path: str) -> Steps:
         db.execute('begin immediate')
         db.execute('insert into t values (0)')
 
+    def relax() -> None:
+        db.execute('pragma synchronous=normal')
+
     db = sqlite3.connect(path, isolation_level=None)
     db.execute('pragma journal_mode=wal')
     db.execute('create table if not exists t(x)')
-    return {'put': put, 'begin': begin, 'rollback': db.rollback, 'exit': db.close}
+    return {'put': put, 'begin': begin, 'commit': db.commit, 'rollback': db.rollback,
+            'relax': relax, 'exit': db.close}
 
 
 def open_lmdb(path: str) -> Steps:

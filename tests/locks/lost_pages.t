@@ -34,6 +34,7 @@ drop() { fault $victim net_drop_in "$1"; fault $victim net_drop_out "$1"; }
 stored() { sync_host "$B"; od -An -tu1 -N1 "$B/$1" | tr -d ' '; }
 
 start sqlite sqlite
+start relaxed sqlite
 start lmdb lmdb
 start counter counter
 start unlocked counter
@@ -64,13 +65,15 @@ done
 is "$(ask counter lock add sync unlock), $(stored counter)" 'ok 2 ok ok, 2' \
     'the counter works after the thaw'
 
+is "$(ask relaxed relax put begin)" 'ok 1 ok' 'a transaction begins with synchronous=NORMAL'
 is "$(ask counter lock add), $(ask sqlite begin)" 'ok 3, ok' 'an outage begins under their locks'
 drop -1
 send counter unlock
 send unlocked add sync
 send sqlite rollback
+send relaxed commit
 like "$(answer unlocked)" '1 E*' 'msync fails in the outage'
-diag "in the outage: unlock $(answer counter), rollback $(answer sqlite)"
+diag "in the outage: $(answer counter), $(answer sqlite), $(answer relaxed)"
 drop 0
 cluster ready 60
 wait_for 5 flock -n "$B/counter.lock" true
@@ -85,14 +88,18 @@ wait_for 5 works unlocked add sync
 is "$(ask unlocked add sync)" "$(stored unlocked) ok" 'so does one that only calls msync'
 wait_for 5 works sqlite put
 is "$(ask sqlite put), $(ask sqlite put)" '6, 7' 'so does SQLite'
+wait_for 5 works relaxed put
+n=$(ask relaxed put)
+like "$n" '[34]' 'also if no fsync has reported that frames of its WAL are lost'
 
 for name in "${!to[@]}"; do
 	send "$name" exit
 done
 wait "${pids[@]}"
 sync_host "$B"
-for kind in sqlite:8 lmdb:5; do
-	is "$(echo put | /usr/bin/python3 "$GOV_SRC/tests/locks/lost_pages.py" "${kind%:*}" \
-	    "$B/${kind%:*}" | tail -n 1)" "${kind#*:}" "another host finds every commit of ${kind%:*}"
+for row in sqlite:sqlite:8 sqlite:relaxed:$((n + 1)) lmdb:lmdb:5; do
+	IFS=: read -r kind name n <<< "$row"
+	is "$(echo put | /usr/bin/python3 "$GOV_SRC/tests/locks/lost_pages.py" "$kind" \
+	    "$B/$name" | tail -n 1)" "$n" "another host finds every commit of $name"
 done
 done_testing
