@@ -43,6 +43,16 @@ print(line, end="")
 sys.exit("\"ok\":true" not in line)' "$S/control" "$1"
 }
 
+# control_log JSON: the changes of all pages, because a busy daemon ends a page early
+control_log() {
+	local request=$1 reply
+	while reply=$(control "$request") || return; do
+		jq -c '.changes[]' <<< "$reply"
+		request=$(jq -c --argjson first "$1" '$first + {at: (.at // empty)}' <<< "$reply")
+		[ -n "$request" ] || return 0
+	done
+}
+
 # guide PAGE NUMBER...: runs these "sh" blocks of a guide of release 0.2.0, in $C/guide
 guide() {
 	local number script rev

@@ -14,7 +14,7 @@ TTL_S=4 # less than write_timeout_ms, for which a leader with a working disk sta
 hold_disks() { for i in "${@:2}"; do fault "$i" wal_sync_hold "$1"; done; } # 0|1 HOST...
 # An idle disk does not stall.
 start_write() { gov put "$(host "$leader")/config/tick" <<< "$EPOCHREALTIME" &> /dev/null & }
-has_health() { [ "$(head -n 1 "$(host "$leader")/.gov/health")" = "$1" ]; }
+has_health() { [[ $(head -n 1 "$(host "$leader")/.gov/health") =~ ^($1)$ ]]; } # REGEX
 has_reached() { [ $SECONDS -ge "$1" ]; }
 
 mkdir "$A/status/web" && gov ttl "$A/status/web" ${TTL_S}s > /dev/null
@@ -36,7 +36,7 @@ wait_for 10 grep -q established "$tmp/watch"
 stall() {
 	: > "$tmp/expired"
 	hold_disks 1 "${@:2}"
-	wait_for 10 has_health readonly
+	wait_for 10 has_health "readonly|lost" # its session can end first
 	wait_for 10 has_reached $((SECONDS + TTL_S + 2))
 	hold_disks 0 "${@:2}"
 	cluster ready 60

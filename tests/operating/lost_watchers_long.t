@@ -74,9 +74,9 @@ else
 	ok 'the gauge counts thousands of watchers' wait_for 10 gauge_is 2001
 	like "$(notice .text)" "*changes: \"proxy\" (pid $proxy*" "they do not hide root's program"
 	is "$(notice '.programs | length')" 1000 'the list in JSON is limited'
+	kill $watcher
+	ok 'and they leave the notice when they end' wait_for 10 names $proxy
 fi
-kill $watcher
-ok 'and they leave the notice when they end' wait_for 10 names $proxy
 
 sed -n '/# - alert: GovfsLostWatchers/,$s/^ *# //p' "$GOV_SRC/examples/monitoring/rules.yml" |
     sed 's/^/    /; 1i groups:\n  - name: govfs\n    rules:' > "$tmp/rules.yml"
