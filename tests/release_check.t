@@ -29,6 +29,7 @@ release() { # STAGE...
 }
 
 add long waits 'test "$GOV_DEADLINES" = 0'
+add long computes false full
 add long fleet 'test -z "$GOV_DEADLINES"' fleet
 add timed timed 'test -z "$GOV_DEADLINES"' 'release sanitize'
 add timed other false
