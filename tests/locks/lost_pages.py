@@ -27,11 +27,24 @@ def open_sqlite(path: str) -> Steps:
     def relax() -> None:
         db.execute('pragma synchronous=normal')
 
+    def begin_other() -> None:
+        other.executescript('''pragma journal_mode=wal; pragma cache_size=5;
+            create table t as with recursive s(i) as (select 1 union select i + 1 from s limit 40)
+                select 0 as n, zeroblob(3000) from s;
+            pragma wal_checkpoint(truncate); update t set n = 1; begin immediate''')
+
+    def undo_other() -> object:
+        other.execute('update t set n = 2')  # exceeds the cache, so it writes frames
+        other.rollback()
+        return str(other.execute('select sum(n) from t').fetchone()[0])
+
+    other = sqlite3.connect(path + '2', isolation_level=None)
     db = sqlite3.connect(path, isolation_level=None)
     db.execute('pragma journal_mode=wal')
     db.execute('create table if not exists t(x)')
     return {'put': put, 'begin': begin, 'commit': db.commit, 'rollback': db.rollback,
-            'relax': relax, 'exit': db.close}
+            'relax': relax, 'begin_other': begin_other, 'undo_other': undo_other,
+            'exit': db.close}
 
 
 def open_lmdb(path: str) -> Steps:
