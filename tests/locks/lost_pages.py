@@ -33,18 +33,23 @@ def open_sqlite(path: str) -> Steps:
                 select 0 as n, zeroblob(3000) from s;
             pragma wal_checkpoint(truncate); update t set n = 1; begin immediate''')
 
+    def spill_other() -> None:
+        other.execute('update t set n = n + 1')  # exceeds the cache, so it writes frames
+
     def undo_other() -> object:
-        other.execute('update t set n = 2')  # exceeds the cache, so it writes frames
         other.rollback()
         return str(other.execute('select sum(n) from t').fetchone()[0])
 
+    lock = os.open(path + '.lock', os.O_RDWR | os.O_CREAT)
     other = sqlite3.connect(path + '2', isolation_level=None)
     db = sqlite3.connect(path, isolation_level=None)
     db.execute('pragma journal_mode=wal')
     db.execute('create table if not exists t(x)')
     return {'put': put, 'begin': begin, 'commit': db.commit, 'rollback': db.rollback,
-            'relax': relax, 'begin_other': begin_other, 'undo_other': undo_other,
-            'exit': db.close}
+            'relax': relax, 'begin_other': begin_other, 'spill_other': spill_other,
+            'undo_other': undo_other, 'exit': db.close,
+            'lock': lambda: fcntl.flock(lock, fcntl.LOCK_EX),
+            'unlock': lambda: fcntl.flock(lock, fcntl.LOCK_UN)}
 
 
 def open_lmdb(path: str) -> Steps:

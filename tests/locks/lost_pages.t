@@ -65,6 +65,13 @@ done
 is "$(ask counter lock add sync unlock), $(stored counter)" 'ok 2 ok ok, 2' \
     'the counter works after the thaw'
 
+ask sqlite lock begin_other spill_other > /dev/null
+rules freeze -m test "$A/sqlite2-wal"
+ask sqlite unlock > /dev/null
+rules thaw "$A/sqlite2-wal"
+like "$(ask sqlite lock unlock spill_other undo_other)" 'ok ok * 40' \
+    'a transaction that has lost frames overwrites no committed ones'
+
 is "$(ask relaxed begin_other)" ok 'a program begins a transaction in its second database'
 is "$(ask relaxed relax put begin)" 'ok 1 ok' 'a transaction begins with synchronous=NORMAL'
 is "$(ask counter lock add), $(ask sqlite begin)" 'ok 3, ok' 'an outage begins under their locks'
@@ -92,7 +99,7 @@ is "$(ask sqlite put), $(ask sqlite put)" '6, 7' 'so does SQLite'
 wait_for 5 works relaxed put
 n=$(ask relaxed put)
 like "$n" '[34]' 'also if no fsync has reported that frames of its WAL are lost'
-is "$(ask relaxed undo_other)" 40 'that loss leaves the index of its other database alone'
+is "$(ask relaxed spill_other undo_other)" 'ok 40' "its other database keeps its index"
 
 for name in "${!to[@]}"; do
 	send "$name" exit
