@@ -35,4 +35,18 @@ sync_after_refusal() {
 }
 is "$(sync_after_refusal)" 'EROFS ok' 'the writer gets the error once'
 is "$(< "$(host 1)/config/data")" GIrst 'and its next write is committed'
+
+log=$(host 1)/config/log
+echo old > "$log"
+is "$(
+	exec 3>> "$log" 4> "$log.lock"
+	flock 4 && echo refused >&3 && gov freeze -m test "$log" > /dev/null
+	exec 4>&-
+	wait_for 5 flock -n "$log.lock" true
+	gov thaw "$log" > /dev/null
+	for line in 1 2 3; do
+		env echo $line >&3
+		printf %s $?
+	done
+)" 000 "a script's later commands succeed"
 done_testing
