@@ -189,6 +189,7 @@ done
 port[team]=$(free_port)
 printf '[doors]\netcd = %s\n' "${port[team]}" >> "$DIR/1/clusters/team.conf"
 link=$(cluster web 1) || bail_out 'there is no web UI'
+cluster ready 60 # a login without a quorum lasts only until the daemon is replaced
 port[web]=$(sed -n 's/^web = //p' "$DIR/1/govfs.conf")
 login=$(fetch web api/v1/login -d "{\"code\":\"${link##*=}\"}" | jq -r .token)
 
