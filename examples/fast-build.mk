@@ -5,7 +5,7 @@ fast_cflags = $(patsubst -g,-g1,@CFLAGS@)
 fast_objects = $(call if_fast,$(foreach name,$(noinst_LIBRARIES),$($(subst .,_,$(name))_OBJECTS)))
 
 # Most sources need these headers.  Including them everywhere hides a missing #include, so CI
-# builds both ways.
+# builds without them.
 precompiled_headers = sys/stat assert errno fcntl inttypes jansson limits signal stdarg stdbool \
 	stdio stdlib string unistd uv
 precompiled.h.gch: config.h
