@@ -138,12 +138,14 @@ def old_content_gets_no_readers(rule: str, steps: list[Step]) -> bool:
         return False
     has_failed = any(step.new.result.startswith(('EINVAL', 'EDQUOT', 'ESTALE')) or
                      (step.new.result in REFUSALS and step.call in COMMITS) for step in steps[:-1])
+    has_failed |= last.old.result == 'ESTALE'  # the call itself commits a save that is fenced
     later = {step.call for change in truncations(steps) + writes(steps)
              for step in steps[change.at:]}
     was_fenced = any(step.call == 'break' for step in steps) and later & {'flock', 'lockf', 'tick'}
     has_yielded = any(appends(step) and step.actor[0] == 'r'
                       for cut in truncations(steps) for step in steps[cut.at:])
-    return changes_nothing(steps) and \
+    # A child's exit can commit another file, in both builds.
+    return (changes_nothing(steps) or last.old.there == last.new.there) and \
         bool(has_failed or 'kill' in later or was_fenced or has_yielded or
              refusals(rule, steps[:-1]))
 
@@ -169,9 +171,9 @@ def truncation_does_not_yield(rule: str, steps: list[Step]) -> bool:
 
 
 def access_waits_for_refused_save(rule: str, steps: list[Step]) -> bool:
-    """S1: after a refusal, the writer's wider mode still waits for the new content"""
+    """S1: after a refusal, the writer's wider mode or ACL still waits for the new content"""
     last = steps[-1]
-    if last.call != 'chmod' or last not in waiting_access(steps) or not refusals(rule, steps[:-1]):
+    if last.call == 'chown' or last not in waiting_access(steps) or not refusals(rule, steps[:-1]):
         return False
     before, after = (re.findall(r"' (\d+) ", step.new.there) for step in steps[-2:])
     return all(int(new, 8) & ~int(old, 8) & 0o444 == 0 for old, new in zip(before, after))
