@@ -54,32 +54,42 @@ is "$(
 	done
 )" 000 "a script's later commands succeed, also after a reload"
 
-# close_inherited NAME COMMAND...: prints the result of a close by a writer that did not open the
-# file.  It runs the command after the refusal.
-close_inherited() (
-	exec 3>> "$(host 1)/config/$1"
-	python3 - "$(host 1)/config/$1" "${@:2}" <<-'PY' || exit
-	import errno, fcntl, os, subprocess, sys
-	path = sys.argv[1]
-	def run(*args):
-	    subprocess.run(args, check=True, stdout=subprocess.DEVNULL)
-	lock = os.open(path + '.lock', os.O_RDWR | os.O_CREAT)
-	fcntl.flock(lock, fcntl.LOCK_EX)
-	os.write(3, b'refused')
-	run('gov', 'freeze', '-m', 'test', path)
-	os.close(lock)
-	run('flock', path + '.lock', 'true')
-	run('gov', 'thaw', path)
-	run(*sys.argv[2:])
-	try:
-	    print(os.close(3) or 'ok')
-	except OSError as e:
-	    print(errno.errorcode[e.errno])
-	PY
-	exec 3>&- # so bash does not replace itself with python3
+# inherited NAME COMMAND...: a writer that did not open the file runs the command after the
+# refusal, and prints the result of its own close.  The thread that wrote has exited by then.
+# With OPENER=closes, the opener keeps no copy of the descriptor.
+cat > "$tmp/writer.py" <<'PY'
+import errno, fcntl, os, subprocess, sys, threading
+path = sys.argv[1]
+def run(*args):
+    subprocess.run(args, check=True, pass_fds=[3])
+sys.stdin.read()
+lock = os.open(path + '.lock', os.O_RDWR | os.O_CREAT)
+fcntl.flock(lock, fcntl.LOCK_EX)
+thread = threading.Thread(target=os.write, args=(3, b'refused\n'))
+thread.start()
+thread.join()
+run('sh', '-c', 'gov freeze -m test "$0" > /dev/null', path)
+os.close(lock)
+run('flock', path + '.lock', 'true')
+run('sh', '-c', 'gov thaw "$0" > /dev/null', path)
+run(*sys.argv[2:])
+try:
+    print(os.close(3) or 'ok')
+except OSError as e:
+    print(errno.errorcode[e.errno])
+PY
+inherited() (
+	file=$(host 1)/config/$1
+	echo old > "$file"
+	exec 3>> "$file"
+	exec 4> >(exec python3 "$tmp/writer.py" "$file" "${@:2}")
+	[ "${OPENER:-}" != closes ] || exec 3>&-
+	exec 4>&-
+	wait $!
 )
-for name in child reload; do echo old > "$(host 1)/config/$name"; done
-is "$(close_inherited child true)" EROFS 'a writer that inherited the descriptor gets the error'
-is "$(close_inherited reload "$GOV_SRC/examples/cluster" "$DIR" restart 1)" EROFS \
+is "$(inherited child true)" EROFS 'a writer that inherited the descriptor gets the error'
+is "$(inherited reload "$GOV_SRC/examples/cluster" "$DIR" restart 1 | tail -n 1)" EROFS \
     'also after a reload'
+is "$(OPENER=closes inherited closed sh -c 'env echo later >&3')" EROFS \
+    "a child's last close succeeds, and leaves the error to the writer"
 done_testing
