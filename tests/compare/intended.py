@@ -77,12 +77,16 @@ def may_be_refused(rule: str, step: Step) -> bool:
     return step.new.result in REFUSALS or is_silent or step.actor[1:] in ('+', '~')
 
 
+def new_slot(step: Step) -> str | None:
+    return step.arguments[step.call == 'dup'] if step.call in ('open', 'dup') else None
+
+
 def refusals(rule: str, steps: list[Step]) -> list[tuple[Step, Step]]:
     """Each truncation, with each later step at which its commit may have been refused."""
     def replaces_descriptor(step: Step) -> bool:  # dup2() does not report the close's error
-        return rule in ('json', 'quota') and step.call == 'open' and any(
-            (earlier.actor, earlier.call, earlier.arguments[:1]) ==
-            (step.actor, 'open', step.arguments[:1]) for earlier in steps[:step.at])
+        return rule in ('json', 'quota') and new_slot(step) is not None and any(
+            (earlier.actor, new_slot(earlier)) == (step.actor, new_slot(step))
+            for earlier in steps[:step.at])
 
     return [(cut, step) for cut in truncations(steps) for step in steps[cut.at + 1:]
             if may_be_refused(rule, step) or replaces_descriptor(step)]
@@ -127,8 +131,20 @@ def refused_save_stays(rule: str, steps: list[Step]) -> bool:
     if last.call in ('read', 'cat', 'stat'):
         return last.old[1:] == last.new[1:]
     if last.call == 'close' and last.new.result == 'ok':  # the last close still fails
-        return any(step.call in ('dup', 'fork') for step in steps) and last.old[1:] == last.new[1:]
+        slots = {new_slot(step) for step in steps if step.actor == last.actor and step.handle and
+                 step.handle.name == last.handle.name} - {None}
+        has_copy = len(slots) > 1 or any(step.call in ('dup', 'fork') for step in steps)
+        return has_copy and last.old[1:] == last.new[1:]
     return last.new.result in REFUSALS or (last.new.result == 'ESTALE' and last.call in WRITES)
+
+
+def refused_truncate_stays(rule: str, steps: list[Step]) -> bool:
+    """F11: the same holds if the writer has truncated its open file by name"""
+    last = steps[-1]
+    later = itertools.dropwhile(lambda step: step.call != 'truncate',
+                                (step for step in steps[:-1] if step.actor == last.actor))
+    return last.call in COMMITS and last.new.result in REFUSALS and changes_nothing(steps) and any(
+        step.call in COMMITS and step.new.result == last.new.result for step in later)
 
 
 def old_content_gets_no_readers(rule: str, steps: list[Step]) -> bool:
@@ -249,6 +265,13 @@ def new_owner_is_refused(rule, steps):
         any(earlier.call == 'chown' for earlier in steps)
 
 
+def lock_owner_is_reused(rule: str, steps: list[Step]) -> bool:
+    """in both builds, a child that locks the file may get an exited writer's lock owner"""
+    last = steps[-1]
+    return last.call in ('flock', 'lockf') and differs_only_in_content(rule, last) and any(
+        '+' in step.actor and step.actor == last.actor for step in writes(steps))
+
+
 def validators_race(rule, steps):
     """in both builds, two files that one tick commits are validated at once, in either order"""
     def files(state):
@@ -273,12 +296,12 @@ def validators_race(rule, steps):
 
 
 CHANGES = [old_content_gets_no_readers, saved_meanwhile, opener_was_killed, refused_save_stays,
-           refused_save_is_continued, childs_append, truncation_does_not_yield,
-           access_waits_for_refused_save, descendant_finds_access, permission_at_open,
-           heartbeat_precedes_release, size_is_kept]
+           refused_truncate_stays, refused_save_is_continued, childs_append,
+           truncation_does_not_yield, access_waits_for_refused_save, descendant_finds_access,
+           permission_at_open, heartbeat_precedes_release, size_is_kept]
 CRASHES_OF_RELEASE = []
 CHANGED_BY_RELOAD = []
-RACES = [new_owner_is_refused, validators_race]
+RACES = [new_owner_is_refused, lock_owner_is_reused, validators_race]
 
 
 def exposes_old_content(old: list, new: list) -> bool:
