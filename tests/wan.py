@@ -7,9 +7,11 @@ Creates the devices wan1 to wanN, and forwards each IPv4 packet to the device th
 of its destination names.  The file SETTINGS is read again whenever it is replaced:
 
     RTT_MS MBIT_S REGION...
+    [HOST BYTES]
 
 Host I is in the I-th region.  Within a region there is no delay.  Each direction between two
 regions is one link of MBIT_S (0: unlimited), which drops what would queue for over QUEUE_S.
+HOST receives nothing more once it has received BYTES in all.
 """
 from __future__ import annotations
 
@@ -44,13 +46,17 @@ class Network:
         self.free_at: dict[tuple[str, str], float] = {}
         self.in_flight: list[tuple[float, int, int, bytes]] = []
         self.order = itertools.count()
+        self.received = dict.fromkeys(self.tuns.values(), 0)
+        self.limits: dict[int, int] = {}
 
     def load_settings(self) -> None:
         text = self.settings.read_text()
         if text == self.loaded:
             return
         self.loaded = text
-        rtt_ms, mbit_s, *regions = text.split()
+        links, *limits = text.splitlines()
+        self.limits = {self.tuns[int(host)]: int(n) for host, n in map(str.split, limits)}
+        rtt_ms, mbit_s, *regions = links.split()
         self.delay_s, self.bytes_per_s = float(rtt_ms) / 2000, float(mbit_s) * 1e6 / 8
         self.regions = dict(enumerate(regions, 1))
 
@@ -77,8 +83,10 @@ class Network:
     def deliver(self) -> None:
         while self.in_flight and self.in_flight[0][0] <= time.monotonic():
             _, _, fd, packet = heapq.heappop(self.in_flight)
+            if fd in self.limits and self.received[fd] >= self.limits[fd]:
+                continue
             try:
-                os.write(fd, packet)
+                self.received[fd] += os.write(fd, packet)
             except OSError:  # the test has taken the device down
                 pass
 

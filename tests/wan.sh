@@ -9,7 +9,10 @@
 # shellcheck source=tests/net.sh
 . "$GOV_SRC/tests/net.sh"
 
-wan() { echo "$1 ${2:-0} $wan_regions" > "$tmp/wan.new" && mv "$tmp/wan.new" "$tmp/wan"; }
+wan() { # RTT_MS [MBIT_S ['HOST BYTES']]: see wan.py
+	printf '%s\n' "$1 ${2:-0} $wan_regions" "${@:3}" > "$tmp/wan.new" &&
+	    mv "$tmp/wan.new" "$tmp/wan"
+}
 wan_link() { ip -n "$NET-$1" link set "wan$1" "$2"; } # I up|down
 
 # shellcheck disable=SC2317 # by net_up
