@@ -17,6 +17,8 @@ FIRST_REV = 100
 # These values differ between two runs, or are explanations for people.  Only their type counts.
 VOLATILE = re.compile(r'(\w+_)?(ns|us|ms|s|time|pid|text)|node|since|until|expires|created|secret'
                       r'|token|ticket|cluster|host_id|access_tag')
+# Which calls were slow depends on the machine's load, and only some calls have a path.
+OPTIONAL = re.compile(r'.*\.slow\[\d+\]\.path')
 ATTRIBUTES = ['gov.check', 'gov.approve', 'gov.freeze', 'gov.keep', 'gov.lifetime', 'gov.guard',
               'system.posix_acl_access']
 
@@ -102,11 +104,11 @@ def losses(old, new, where, shape_only):
         yield f'{where}: was {old!r:.200}, is {new!r:.200}'
     elif isinstance(old, dict):
         for key, value in old.items():
-            if key not in new:
-                yield f'{where}.{key} is missing'
-            else:
+            if key in new:
                 yield from losses(value, new[key], f'{where}.{key}',
                                   shape_only or bool(VOLATILE.fullmatch(key)))
+            elif not OPTIONAL.fullmatch(f'{where}.{key}'):
+                yield f'{where}.{key} is missing'
     elif isinstance(old, list) and shape_only:
         for i, value in enumerate(old if new else []):
             yield from min((list(losses(value, other, f'{where}[{i}]', True)) for other in new),
