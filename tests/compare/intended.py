@@ -255,6 +255,14 @@ def size_is_kept(rule: str, steps: list[Step]) -> bool:
     return any(step.call == 'ftruncate' and keeps_size(step) for step in writes(steps))
 
 
+def removed_file_is_forgotten(rule: str, steps: list[Step]) -> bool:
+    """govfs-rules(7): after a reload, a file that replaces a removed one counts as new"""
+    calls = [step.call for step in steps if step.new.result == 'ok']
+    if rule != 'json' or 'reload' not in calls or steps[-1].call not in (*COMMITS, 'exit', 'end'):
+        return False
+    return not {'unlink', 'backup'}.isdisjoint(calls[:calls.index('reload')])
+
+
 def new_owner_is_refused(rule, steps):
     """known fault 110: in both builds, the first use by a file's new owner or group is a race"""
     step = steps[-1]
@@ -300,7 +308,7 @@ CHANGES = [old_content_gets_no_readers, saved_meanwhile, opener_was_killed, refu
            truncation_does_not_yield, access_waits_for_refused_save, descendant_finds_access,
            permission_at_open, heartbeat_precedes_release, size_is_kept]
 CRASHES_OF_RELEASE = []
-CHANGED_BY_RELOAD = []
+CHANGED_BY_RELOAD = [removed_file_is_forgotten]
 RACES = [new_owner_is_refused, lock_owner_is_reused, validators_race]
 
 
