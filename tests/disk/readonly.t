@@ -31,15 +31,15 @@ turn_read_only "$victim" || { writers_end; skip_all "this kernel can't do that";
 ok "the leader's disk turns read-only: another one leads" wait_for 5 another_leads
 ok "the others take writes" acked_grow 30
 ok "the host says what is wrong" wait_for 10 fails "$victim"
-like "$(cat "$M/.gov/health")" "*$S: Read-only file system*" "... and where"
-like "$(gov status "$M" 2>&1)" "*$S: Read-only file system*" \
-    "... in gov status, too"
+# The host reports its first error, and ext4 gives EIO to a write that is already under way.
+cause="*$S: @(Read-only file system|Input/output error)*"
+like "$(cat "$M/.gov/health")" "$cause" "... and where"
+like "$(gov status "$M" 2>&1)" "$cause" "... in gov status, too"
 like "$(gov status "$M" 2>&1 > /dev/null)" "*TROUBLESHOOTING*" \
     "... which names the page for that"
 refused() { echo x | gov put "$M/config/no"; }
 nok "... takes no writes" refused 2> /dev/null
-like "$(gov why "$M/config/no" 2>&1)" "*$S: Read-only file system*" \
-    "... and gov why says why"
+like "$(gov why "$M/config/no" 2>&1)" "$cause" "... and gov why says why"
 is "$(cat "$M/config/f")" before "... and reads go on"
 cluster restart "$victim" 2> /dev/null &
 ok "a restart is refused, since the next one could not begin" \
