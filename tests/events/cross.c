@@ -502,7 +502,7 @@ play(unsigned seconds, unsigned per_s, unsigned commit_ms, unsigned seed,
     bool kill_helper)
 {
 	pid_t users[N_USERS + N_READERS], watcher;
-	uint64_t until;
+	uint64_t until, replayed_at_kill = 0;
 	bool hang = false, calm;
 	char path[128];
 	unsigned killed = 0;
@@ -536,8 +536,10 @@ play(unsigned seconds, unsigned per_s, unsigned commit_ms, unsigned seed,
 	until = now_us() + seconds * 1000000ULL;
 	while (now_us() < until) {
 		usleep(100000);
-		if (kill_helper && stage->helper > 0) {
+		/* If no helper got to work, calls would rightly fail after 2 s (F14). */
+		if (kill_helper && stage->helper > 0 && stage->n_replayed != replayed_at_kill) {
 			kill(stage->helper, SIGKILL);
+			replayed_at_kill = stage->n_replayed;
 			killed++;
 		}
 	}
