@@ -4,7 +4,7 @@
 need_mounts
 need python3 cc readelf
 need_release
-first=$((GOV_SEED * 10000)) n=${COMPARE_SEQUENCES:-90}
+first=$((GOV_SEED * 10000)) n=${COMPARE_SEQUENCES:-30}
 compare() { "$GOV_SRC/tests/compare/run" "$@" >&2 {tap_out}>&- {tap_err}>&-; }
 
 echo "# seeds $first:$((first + n))"

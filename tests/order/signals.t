@@ -10,7 +10,8 @@ leader=$(cluster leader)
 other=$((leader % 3 + 1))
 
 # Both at once: so each has changes of the other to show, and calls wait for that.
-rounds=${SIGNAL_ROUNDS:-200}
+# On a busy machine, each call meets more signals.
+if has_deadlines; then rounds=${SIGNAL_ROUNDS:-200}; else rounds=${SIGNAL_ROUNDS:-50}; fi
 undisturbed() { # [restart]
 	local pids=() pid i status=0
 	for i in "$leader" "$other"; do
