@@ -7,7 +7,7 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need python3 setfattr zstd
-fuzzers=$GOV_BUILD/fuzzers
+fuzzers=${FUZZ_BUILD:-$GOV_BUILD/fuzzers}
 export UBSAN_OPTIONS=print_stacktrace=1
 [ -x "$fuzzers/tests/fuzz/wal" ] || skip_all "needs the build of 'tests/run full fuzzers'"
 
