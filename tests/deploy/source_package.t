@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Two clones give the same archive.  The source package builds in a clean root, as an ordinary user
 # and without a network, and runs the unit tests.  The release check, which sets GOV_RELEASE_FILES,
-# leaves those to .ci/run.
+# omits them.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 [ "$(id -u)" = 0 ] || skip_all 'a clean root needs root'
 grep -qx ID=debian /etc/os-release || skip_all 'the package is built on Debian'

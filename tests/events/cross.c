@@ -502,7 +502,7 @@ play(unsigned seconds, unsigned per_s, unsigned commit_ms, unsigned seed,
     bool kill_helper)
 {
 	pid_t users[N_USERS + N_READERS], watcher;
-	uint64_t until, replayed_at_kill = 0;
+	uint64_t until, replayed_at_kill = UINT64_MAX;
 	bool hang = false, calm;
 	char path[128];
 	unsigned killed = 0;
