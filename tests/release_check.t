@@ -46,6 +46,7 @@ echo 'downgrade small/skips.t' >> tests/tiers
 like "$(release downgrade; cat "$tmp/log")" 'status 1*downgrade: INCOMPLETE*' 'so does a skipped test'
 
 add package installs 'test -e "$GOV_PACKAGE"'
+add package recipe false full
 add package compiles 'test -e "$GOV_RELEASE_FILES/govfs_1.deb"' first
 like "$(release long builds package)" 'status 0, ran: @(waits release|release waits) compiles installs' \
     "the release's files are built once, and each test of installation gets them"
