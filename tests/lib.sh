@@ -241,7 +241,13 @@ poll_for() {
 	shift
 	until "$@" 2>/dev/null; do
 		[ "$SECONDS" -lt "$end" ] || return 1
-		if ((++tap_tries > 15 && !${tap_eager:-0})); then sleep 0.1; else sleep 0.02; fi
+		if ((${tap_eager:-0})); then
+			sleep 0.02
+		elif has_deadlines; then
+			if ((++tap_tries > 15)); then sleep 0.1; else sleep 0.02; fi
+		else # other tests need the processors
+			sleep "$((++tap_tries < 12 ? 20 * tap_tries : 250))e-3"
+		fi
 	done
 }
 
@@ -261,7 +267,7 @@ has_deadlines() { [ "${GOV_DEADLINES:-1}" = 1 ]; }
 
 # soon MS COMMAND...: it is true within that time, as pace_ms has it
 soon() {
-	local ms=$1 began took tap_eager=1
+	local ms=$1 began took tap_eager=${GOV_DEADLINES:-1}
 	shift
 	began=$(pace_ms)
 	wait_for 5 "$@" || return 1
