@@ -227,6 +227,7 @@ need_release() {
 # wait_for SECONDS COMMAND...: true as soon as the command is.  SECONDS are enough
 # on a machine at rest; only after ten times that it is false.  What takes long is
 # asked less often: asking takes the processors from those who are waited for.
+# To catch a short-lived state, set tap_eager=1.
 # A timeout fails the script, even if the caller ignores the status.
 wait_for() {
 	poll_for "$@" && return
@@ -267,7 +268,7 @@ has_deadlines() { [ "${GOV_DEADLINES:-1}" = 1 ]; }
 
 # soon MS COMMAND...: it is true within that time, as pace_ms has it
 soon() {
-	local ms=$1 began took tap_eager=${GOV_DEADLINES:-1}
+	local ms=$1 began took tap_eager=${tap_eager:-${GOV_DEADLINES:-1}}
 	shift
 	began=$(pace_ms)
 	wait_for 5 "$@" || return 1

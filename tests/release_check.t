@@ -21,12 +21,13 @@ add() { # CLASS NAME COMMAND [MARKS]
 	script "tests/small/$2.t" "echo $2 >> $tmp/ran; echo 1..1; $3 && echo ok 1 || echo not ok 1"
 	echo "$1 small/$2.t ${4:-}" >> tests/tiers
 }
-release() { # STAGE...
+tier() { # TIER STAGE...
 	: > "$tmp/ran"
 	GOV_BUILD=$PWD/build GOV_DEBIANS=$tmp/cache TMPDIR=$tmp/tmp GOV_JOBS=1 \
-	    tests/run release "$@" &> "$tmp/log" {tap_out}>&- {tap_err}>&-
+	    tests/run "$@" &> "$tmp/log" {tap_out}>&- {tap_err}>&-
 	echo "status $?, ran: $(xargs < "$tmp/ran")"
 }
+release() { tier release "$@"; }
 
 add long waits 'test "$GOV_DEADLINES" = 0'
 add long computes false full
@@ -36,6 +37,7 @@ add timed other false
 is "$(GOV_DEADLINES=0 release long fleets deadlines)" 'status 0, ran: waits fleet timed' \
     'only the tests that run alone have deadlines, whatever the caller has set'
 is "$(grep -cE '^(long|fleets|deadlines): passed in [0-9]+ s$' "$tmp/log")" 3 'each stage has its time'
+is "$(tier full long)" 'status 1, ran: waits computes' 'the full tier has the tests marked full'
 
 add downgrade upgrade "test -e $tmp/repaired"
 is "$(release downgrade long)" 'status 1, ran: upgrade waits' 'a failed stage fails the check'

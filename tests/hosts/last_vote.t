@@ -24,7 +24,7 @@ two_standbys() {
 }
 # For what a leader does without a word.  Where it is later, the test shows nothing.
 is_past() { [ "$(now_ms)" -gt "$1" ]; }
-three_ticks() { wait_for 1 is_past $(($(now_ms) + 150)); }
+three_ticks() { tap_eager=1 wait_for 1 is_past $(($(now_ms) + 150)); }
 patient_up 3
 
 # ---- the leader dies before its disk has that it is the only voter ----
@@ -51,7 +51,7 @@ on 1 members --voters 3
 three_ticks # the leader begins with its next one
 for n in 2 3; do on 1 member demote h$n; done
 kill -STOP "$(cat "$DIR/1/pid")" # their answers, that they have caught up, wait for it
-for n in 2 3; do wait_for 1 turned $n 2; done
+for n in 2 3; do tap_eager=1 wait_for 1 turned $n 2; done
 kill -CONT "$(cat "$DIR/1/pid")"
 for n in 2 3; do
 	ok "h$n, which was about to vote, observes" wait_for 3 part $n observer

@@ -17,8 +17,8 @@ fault $follower net_drop_out -1
 wait_for 20 test ! -e "$there/own"
 fault $follower wal_sync_delay_ms 800
 fault $follower net_drop_out 0
-wait_for 20 test -e "$there/own" && mv "$there/own" "$there/moved"
-wait_for 20 test -e "$there/open/inherited" && mv "$there/open/"{inherited,moved}
+tap_eager=1 wait_for 20 test -e "$there/own" && mv "$there/own" "$there/moved"
+tap_eager=1 wait_for 20 test -e "$there/open/inherited" && mv "$there/open/"{inherited,moved}
 fault $follower wal_sync_delay_ms 0
 wait_for 10 is_ephemeral "$there/moved" && sync_host "$here"
 exec 7>&- 8>&-

@@ -20,6 +20,7 @@ ok 'the command runs to its end' wait $holder
 cluster down && rm -rf "$DIR" "$tmp/end"
 CLUSTER_CONF='session_ttl_ms = 24000' cluster_up 3
 me=$(($(cluster leader) % 3 + 1))
+tap_eager=1 # each phase of the cycle lasts about a second
 has_lease() { test "$(lease_ms $me)" "$@"; }
 wait_for 3 has_lease -lt 19000 && wait_for 3 has_lease -gt 20000
 gov lock --kill TERM,30s,KILL "$(host $me)/locks/job" -- \
