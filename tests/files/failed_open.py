@@ -50,8 +50,9 @@ def direct_descriptor(path: str, data: bytes = b'') -> int:
         struct.pack_into('BBxxi8xQII12xI', entries, 64 * i, *call)
         struct.pack_into('I', queues, array + 4 * i, i)
         struct.pack_into('I', queues, tail, i + 1)
-        assert libc.syscall(enter, ring, 1, 1, 1, None, ctypes.c_size_t(0)) == 1
-        assert struct.unpack_from('i', queues, cqes + 16 * i + 8)[0] >= 0
+        # Earlier completions stay in the queue, and count towards the number to wait for.
+        assert libc.syscall(enter, ring, 1, i + 1, 1, None, ctypes.c_size_t(0)) == 1
+        assert struct.unpack_from('i', queues, cqes + 16 * i + 8)[0] == call[4]
     return 0
 
 
