@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Two clones give the same archive.  The source package builds in a clean root, as an ordinary user
-# and without a network, and runs the unit tests.  The release check, which sets GOV_RELEASE_FILES,
-# omits them.
+# and without a network, and runs the unit tests.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 [ "$(id -u)" = 0 ] || skip_all 'a clean root needs root'
 grep -qx ID=debian /etc/os-release || skip_all 'the package is built on Debian'
@@ -34,12 +33,11 @@ build_in_clean_root() {
 	# shellcheck disable=SC2016
 	mmdebstrap --variant=buildd --format=null --include=iproute2 --dpkgopt=force-unsafe-io \
 	    --customize-hook="copy-in $tmp/package /" \
-	    --customize-hook='chroot "$1" env -i PATH=/usr/sbin:/usr/bin \
-	        DEB_BUILD_OPTIONS=${GOV_RELEASE_FILES:+nocheck} sh /package/build' \
+	    --customize-hook='chroot "$1" env -i PATH=/usr/sbin:/usr/bin sh /package/build' \
 	    "$(. /etc/os-release && echo "$VERSION_CODENAME")" - "$("$GOV_SRC/tests/debian-mirror")" \
 	    > "$tmp/log" 2>&1 || { diag "$(tail -n 40 "$tmp/log")"; return 1; }
 }
 ok 'the source package builds in a clean root' build_in_clean_root
-[ -n "${GOV_RELEASE_FILES:-}" ] || ok 'its unit tests pass' grep -q '^Result: PASS' "$tmp/log"
+ok 'its unit tests pass' grep -q '^Result: PASS' "$tmp/log"
 ok 'it declares the static libraft' grep -q '^raft (= ' "$tmp/log"
 done_testing
