@@ -201,7 +201,7 @@ zstd -qd "$tmp/b.tar.zst" -o "$tmp/b.tar"
 head -c 900000 "$tmp/b.tar" > "$tmp/cut.tar"
 head -c 900000 "$tmp/b.tar.zst" > "$tmp/cut.tar.zst"
 cp "$tmp/b.tar" "$tmp/flipped.tar"
-printf x | dd of="$tmp/flipped.tar" bs=1 seek=700000 conv=notrunc status=none
+printf 'not random' | dd of="$tmp/flipped.tar" bs=1 seek=700000 conv=notrunc status=none
 echo hello > "$tmp/text"
 : > "$tmp/nothing"
 now=$(rev 1)
