@@ -85,12 +85,12 @@ write_on() {
 	done
 }
 write_on 2> /dev/null & writer=$!
-wait_for 5 test -s "$a/config/second"
+wait_for 5 test -s "$a/config/second" && sync_host "$b"
 one_revision() {
 	gov backup -m "$b" "$tmp/moving.tar" > /dev/null || return 1
 	local first second
-	first=$(tar -xOf "$tmp/moving.tar" config/first)
-	second=$(tar -xOf "$tmp/moving.tar" config/second)
+	first=$(tar -xOf "$tmp/moving.tar" config/first) || return 1
+	second=$(tar -xOf "$tmp/moving.tar" config/second) || return 1
 	[ $((first - second)) = 0 ] || [ $((first - second)) = 1 ]
 }
 ok 'a backup shows one revision, whoever writes' habit one_revision
