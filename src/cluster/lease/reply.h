@@ -11,8 +11,8 @@
 #define RENEWED_ALL 1
 
 /*
- * A flag in a request's ID: the sender understands RENEWED_ALL.  Releases before 0.3.0 never set
- * it, and they answer such a request with the same ID and the result 0.
+ * A flag in a request's ID, without which 0.11.0 never answers RENEWED_ALL.  This release sets it,
+ * but does not test it, so the next release can remove it.
  */
 #define RENEW_ID_REPORT_ALL (UINT64_C(1) << 62)
 
