@@ -35,26 +35,12 @@ build_package() {
 	"$GOV_SRC/examples/deb" "${package%/*}" && mv "${package%/*}"/govfs_*.deb "$package"
 }
 
-# build_release_package COMMIT DIR
-build_release_package() {
-	rm -rf "${2:?}"/* && mkdir "$2/src" &&
-	    "$GOV_SRC/examples/deps" deb &&
-	    git -C "$GOV_SRC" archive "$1" | tar -x -C "$2/src" &&
-	    "$2/src/examples/debian/build" "$2/src" \
-	        "$(sed -n 's/^AC_INIT(.govfs., .\([0-9.]*\).*/\1/p' "$2/src/configure.ac")" &&
-	    mv "$2"/govfs_*.deb "$2/govfs.deb" && rm -rf "$2/src"
-}
-
 # need_release_package: sets release_package to the last release's, and adds its dependencies to
 # the image.
 need_release_package() {
-	local commit depends
-	commit=$(last_release)
-	release_package=$debians/packages/$suite-$commit/govfs.deb
-	[ -e "$release_package" ] || git -C "$GOV_SRC" cat-file -e "$commit" 2> /dev/null ||
-	    skip_all "release $commit is not in the git history"
-	cached "${release_package%/*}" "$commit" build_release_package "$commit" \
-	    "${release_package%/*}"
+	local commit depends release
+	find_release --package || skip_all "$no_release"
+	commit=$(last_release) release_package=$release
 	depends=$(dpkg-deb -f "$release_package" Depends)
 	cached "$image/var/cache/release-$commit" "$depends" build_image "$depends"
 }

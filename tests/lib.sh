@@ -41,6 +41,8 @@ DIR="" tmp="" pace="" actors=""
 # in a file, because subshells report them too.
 tap_errors=${TMPDIR:-/tmp}/govtest.errors.$$.$EPOCHREALTIME
 
+crash_report='Assertion .* failed|: runtime error: '
+
 # The seed of randomized tests.  `make soak-all` draws a fresh one.
 export GOV_SEED=${GOV_SEED:-1}
 RANDOM=$GOV_SEED
@@ -184,7 +186,7 @@ done_testing() {
 	[ ! -d "$DIR" ] || [ "${GOV_LOOP_LIMIT:-${GOV_DEADLINES:-1}}" = 0 ] || loops_free >&2 ||
 	    result 1 "nobody's request holds up all others"
 	# Where hosts are killed anyway, nobody would miss one.
-	[ ! -d "$DIR" ] || ! grep -shE "Assertion .* failed|: runtime error: " "$DIR"/*/*log >&2 ||
+	[ ! -d "$DIR" ] || ! grep -shE "$crash_report" "$DIR"/*/*log >&2 ||
 	    result 1 "no daemon ends by an assertion"
 	[ ! -d "$DIR" ] || ! grep -sh -m 5 "draft.h lacks a transition" "$DIR"/*/log >&2 ||
 	    result 1 "drafts change only as the table in draft.h says"
@@ -212,15 +214,18 @@ need_mounts() {
 	[ -x "$GOV" ] || skip_all "there is no $GOV"
 }
 
-# need_release: sets $release to the directory with the last release's programs
-need_release() {
-	release=$("$GOV_SRC/tests/build-release")
+# find_release [--package]: sets $release to the last release's programs or package, which
+# tests/run has built.  Otherwise it fails, and sets $no_release to the reason.
+# shellcheck disable=SC2120
+find_release() {
+	release=$("$GOV_SRC/tests/build-release" --cached "$@") && return
 	case $? in
-	0) ;;
-	77) skip_all "the last release is not in this copy's git history" ;;
-	*) bail_out "the last release does not build" ;;
+	77) no_release="the last release is not in this copy's git history" ;;
+	*) no_release="the last release is not built; run tests/build-release${1:+ $1}" ;;
 	esac
+	return 1
 }
+need_release() { find_release || skip_all "$no_release"; }
 
 # ---- waiting ----
 
@@ -428,6 +433,8 @@ tap_cleanup() {
 				[ -f "$job" ] && diag "--- $job" &&
 				    diag "$(tail -n "${LOG_LINES:-15}" "$job")"
 			done
+			# The tail can lack it, and tests/run must not repeat such a test.
+			grep -shE -m 1 "$crash_report" "$DIR"/*/*log >&"$tap_err" || :
 		fi
 		cluster down
 	fi

@@ -148,7 +148,7 @@ has_deadlines(void)
 	return value == NULL || *value != '0';
 }
 
-/* An ok() of tap.h that asserts an upper bound on time.  The default tier leaves it out. */
+/* An ok() of tap.h that asserts an upper bound on time.  CI leaves it out. */
 #define ok_in_time(...) (void)(has_deadlines() && ok(__VA_ARGS__))
 
 #endif

@@ -1,66 +1,109 @@
 #!/usr/bin/env bash
-# The verdicts of tests/run release, with a few small tests in place of the real ones and builds.
+# The levels, stages and verdicts of tests/run, with a few small tests in place of the real ones.
 # shellcheck disable=SC2016 # the small tests expand their commands
 . "${GOV_SRC:-$(dirname "$0")/..}/tests/lib.sh"
 need git prove python3
 [ "$(id -u)" = 0 ] || skip_all 'the release check needs root'
 make_tmp
-mkdir -p "$tmp"/{src/{tests/small,examples/portable,build/tests/sim},tmp}
+mkdir -p "$tmp"/{src/{tests/{small,soak},examples/portable,build/tests/{sim,unit}},tmp}
 cd "$tmp/src" || exit
 cp "$GOV_SRC"/tests/{run,one,stalls.py} tests
-script() { printf '#!/bin/sh\n%s\n' "$2" | install /dev/stdin "$1"; } # FILE COMMANDS
-for program in examples/{deps,build,portable/builder} tests/build-release build/tests/pace; do
+script() { printf '#!/bin/sh\n%s\n' "$2" | install -D /dev/stdin "$1"; } # FILE COMMANDS
+for program in examples/{deps,build,portable/builder} build/tests/pace; do
 	script "$program" ''
 done
-script tests/debian "echo release >> $tmp/ran"'
-mkdir -p "$GOV_DEBIANS/12/files" && touch "$GOV_DEBIANS/12/files/govfs_1.deb"'
+script tests/build-release "echo release \$* >> $tmp/built"
 echo /build > .gitignore
-git init -q && git add tests/run
+git init -q && git add tests/run && git -c user.name=test -c user.email=test@localhost commit -qm test
 
-add() { # CLASS NAME COMMAND [MARKS]
-	script "tests/small/$2.t" "echo $2 >> $tmp/ran; echo 1..1; $3 && echo ok 1 || echo not ok 1"
-	echo "$1 small/$2.t ${4:-}" >> tests/tiers
+add() { # CLASS NAME COMMAND [MARK]
+	local test=$2.t
+	[[ $test == */* ]] || test=small/$test
+	script "tests/$test" "echo $2 >> $tmp/ran; echo 1..1; $3 && echo ok 1 || echo not ok 1"
+	echo "$1 $test ${4:-}" >> tests/tiers
 }
-tier() { # TIER STAGE...
+run() {
 	: > "$tmp/ran"
-	GOV_BUILD=$PWD/build GOV_DEBIANS=$tmp/cache TMPDIR=$tmp/tmp GOV_JOBS=1 \
+	GOV_BUILD=$PWD/build TMPDIR=$tmp/tmp GOV_JOBS=1 \
 	    tests/run "$@" &> "$tmp/log" {tap_out}>&- {tap_err}>&-
 	echo "status $?, ran: $(xargs < "$tmp/ran")"
 }
-release() { tier release "$@"; }
+logged() { run "$@" && cat "$tmp/log"; }
 
-add long waits 'test "$GOV_DEADLINES" = 0'
-add long computes false full
-add long fleet 'test -z "$GOV_DEADLINES"' fleet
-add timed timed 'test -z "$GOV_DEADLINES"' 'release sanitize'
-add timed other false
-is "$(GOV_DEADLINES=0 release long fleets deadlines)" 'status 0, ran: waits fleet timed' \
-    'only the tests that run alone have deadlines, whatever the caller has set'
-is "$(grep -cE '^(long|fleets|deadlines): passed in [0-9]+ s$' "$tmp/log")" 3 'each stage has its time'
-is "$(tier full long)" 'status 1, ran: waits computes' 'the full tier has the tests marked full'
+# ---- levels and stages ----
+
+add default quick true
+echo small/quick.t > tests/quick
+add timed timed 'test "${GOV_DEADLINES:-1}" = "$WANTED"' sanitize
+for i in 1 2 3 4 5; do add long long$i 'test "$GOV_DEADLINES" = 0'; done
+add fleets fleet 'test -z "$GOV_DEADLINES"'
+script tests/small/unlisted.t "echo unlisted >> $tmp/ran; echo 1..1; echo ok 1"
+script tests/small/unlisted_long.t "echo unlisted_long >> $tmp/ran; echo 1..1; echo ok 1"
+is "$(run)" 'status 0, ran: quick' 'the quick level has the tests of tests/quick'
+nok 'it builds no other release' test -e "$tmp/built"
+is "$(WANTED=0 run ci rest)" 'status 0, ran: timed unlisted' 'CI has the others, without deadlines'
+ok 'and builds the last release for them' test -e "$tmp/built"
+is "$(GOV_DEADLINES=0 WANTED=1 run release long fleets deadlines-1)" \
+    'status 0, ran: long1 long5 long2 unlisted_long long3 long4 fleet timed' \
+    "a stage's parts run each test once; deadlines hold, whatever the caller has set"
+is "$(grep -cE "^[-a-z0-9]+: passed in [0-9]+ s at $(git rev-parse --short HEAD)$" "$tmp/log")" 6 \
+    'each part has its result, time and commit'
+is "$(run release long-3)" 'status 0, ran: long3' 'a part runs by its name'
+is "$(run release long-9)" 'status 2, ran: ' 'an unknown stage is refused'
+like "$(logged release --list)" 'status 0, ran: ?long-1 *long-4 *downgrade *' '--list names the stages'
+is "$(cut -d' ' -f1 "$tmp/log" | sed 's/-.*//; s/\./_/; s/.*/stage_&()/' |
+    matching -vxFf <(cut -d' ' -f1 tests/run))" '' 'each of them exists'
 
 add downgrade upgrade "test -e $tmp/repaired"
-is "$(release downgrade long)" 'status 1, ran: upgrade waits' 'a failed stage fails the check'
+is "$(GOV_REPEAT=1 run release downgrade fleets)" 'status 1, ran: upgrade fleet' \
+    'a failed stage fails the release check, which repeats nothing'
 touch "$tmp/repaired"
-is "$(release downgrade)" 'status 0, ran: upgrade' 'and runs again by its name'
 script tests/small/skips.t "echo '1..0 # SKIP no tool'"
 echo 'downgrade small/skips.t' >> tests/tiers
-like "$(release downgrade; cat "$tmp/log")" 'status 1*downgrade: INCOMPLETE*' 'so does a skipped test'
+like "$(logged release downgrade)" 'status 1*downgrade: INCOMPLETE*' 'so does a skipped test'
 
-add package installs 'test -e "$GOV_PACKAGE"'
-add package recipe false full
-add package compiles 'test -e "$GOV_RELEASE_FILES/govfs_1.deb"' first
-like "$(release long builds package)" 'status 0, ran: @(waits release|release waits) compiles installs' \
-    "the release's files are built once, and each test of installation gets them"
-touch source.c
-is "$(release package)" 'status 0, ran: release compiles installs' 'a change builds them again'
+add lnog misspelled true
+add default unexecutable true
+chmod -x tests/small/unexecutable.t
+is "$(logged --unassigned)" $'status 0, ran: \nsmall/misspelled.t\nsmall/unexecutable.t' \
+    'tests that no level runs are found'
 
-add fuzzers corpus "test -e $tmp/fixed"
-like "$(release long fuzzers fleets; cat "$tmp/log")" \
-    'status 1, ran: @(waits corpus|corpus waits) fleet*fuzzers: FAILED in * s, in the background*2 passed, 1 failed*' \
-    'a stage in the background ends before a fleet runs, and its failure counts'
-touch "$tmp/fixed"
-like "$(release long fuzzers; cat "$tmp/log")" 'status 0*2 passed, 0 failed*' 'so does its success'
+script build/tests/unit/a.t 'exit 1'
+script build/leaks/tests/unit/a.t 'echo 1..1; case $ASAN_OPTIONS in *detect_leaks=1) echo ok; esac'
+like "$(logged ci leaks)" 'status 0*1 passed, 0 failed*' 'CI checks the sanitized unit tests for leaks'
+
+rm "$tmp/built"
+add default old ': need_release_package'
+is "$(run quick.t old.t; cat "$tmp/built")" $'status 0, ran: quick old\nrelease --package' \
+    'the last release is built for a named test that needs it'
+
+# ---- repeats ----
+
+# fails_once NAME COMMAND: runs a quick test, which runs the command and fails only the first time
+fails_once() {
+	rm -f "$tmp/failed"
+	add default "$1" "{ test -e $tmp/failed || { touch $tmp/failed; $2; false; }; }"
+	printf '%s\n' small/quick.t "$(tail -n 1 tests/tiers | cut -d' ' -f2)" > tests/quick
+	run
+}
+is "$(fails_once flaky true)" 'status 1, ran: quick flaky' 'by default, nothing is repeated'
+export GOV_REPEAT=1
+is "$(fails_once flaky 'echo too slow >&2')" 'status 0, ran: quick flaky flaky' 'CI repeats a failure'
+like "$(< "$tmp/log")" \
+    '*first log:*not ok 1*too slow*second log:*ok 1*unstable: small/flaky.t*2 passed, 0 failed, 0 skipped' \
+    'it prints both logs, and counts the second run'
+for report in "x.c:1: f: Assertion 'y' failed." 'ERROR: LeakSanitizer: detected memory leaks' \
+    'x.c:1: runtime error: overflow' 'Segmentation fault'; do
+	is "$(fails_once crash "echo \"$report\" >&2")" 'status 1, ran: quick crash' "but not: $report"
+done
+is "$(fails_once crash 'kill -KILL $$')" 'status 1, ran: quick crash' 'nor a death by a signal'
+is "$(fails_once soak/rare true)" 'status 1, ran: quick soak/rare' 'nor a search for rare faults'
+add default broken false
+like "$(logged broken.t)" 'status 1, ran: broken broken*0 passed, 1 failed, 0 skipped' \
+    'a second failure counts'
+unset GOV_REPEAT
+
+# ---- the stage locks ----
 
 # lock_seeds RESULT: the stage's test, on a simulator that gives this result for seed 2
 lock_seeds() {

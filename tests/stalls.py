@@ -5,7 +5,7 @@
 FILE gets lines of three words: the second (since the epoch) in which the machine
 got on again, how long it had not, and why.  DIR is on the disk to be watched.
 What a test asserts about hosts that are alive means nothing for machines that
-stood still: the full tier names the tests with deadlines that failed then.
+stood still: the release check names the tests with deadlines that failed then.
 """
 import os, sys, threading, time
 

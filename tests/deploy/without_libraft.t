@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # The README's two commands on a bare Debian 13 whose apt offers no libraft-dev.  The quickstart is
 # interrupted in each of its long steps.  The system is kept until the next run.
-# The release check, which sets GOV_RELEASE_FILES, omits the second command: it compiles all tests.
 # shellcheck disable=SC2016
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 
@@ -11,8 +10,7 @@ if [ "${1:-}" != inside ]; then
 	export GOV_DEBIANS=${GOV_DEBIANS:-/var/cache/govfs-debian}/without-libraft CFLAGS=-O0
 	rm -rf --one-file-system "$GOV_DEBIANS/13"
 	"$GOV_SRC/tests/debian" 13 -c true || skip_all 'Debian 13 cannot be set up on this machine'
-	exec "$GOV_SRC/tests/debian" 13 -c tests/deploy/without_libraft.t inside \
-	    ${GOV_RELEASE_FILES:+quickstart}
+	exec "$GOV_SRC/tests/debian" 13 -c tests/deploy/without_libraft.t inside
 fi
 
 unset GOV GOVFSD GOV_BUILD
@@ -49,10 +47,8 @@ is "$(PATH=$PWD/build:$PATH gov cat --strict $hosts/3/gov/config/limits)" max=10
 ok 'examples/cluster finds the programs' \
     sh -c 'examples/cluster $0 kill 2 && examples/cluster $0 start 2' $hosts
 
-if [ "${2:-}" != quickstart ]; then
-	tests/run "$PWD/tests/files/new_file.t" unit/base.t > /tests.log 2>&1
-	like "$?$(tail /tests.log)" '0* passed, 0 failed, 0 skipped' 'tests/run mounts in the root'
-fi
+tests/run "$PWD/tests/files/new_file.t" unit/base.t > /tests.log 2>&1
+like "$?$(tail /tests.log)" '0* passed, 0 failed, 0 skipped' 'tests/run mounts in the root'
 
 rm -rf $root
 ok 'the hosts do not need the root' examples/cluster $hosts restart 1

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs each fuzzer for FUZZ_SECONDS (default: 60), and reports its coverage of its own subject.
 # With FUZZ_SECONDS=0, each runs only its corpus.
-# `tests/run full fuzzers` builds them.  The corpus and failed inputs stay in their build directory.
+# `tests/run release fuzzers` builds them.  The corpus and failed inputs stay in that directory.
 #
 #   fuzz.t [NAME...]
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
@@ -9,7 +9,7 @@ need_mounts
 need python3 setfattr zstd
 fuzzers=${FUZZ_BUILD:-$GOV_BUILD/fuzzers}
 export UBSAN_OPTIONS=print_stacktrace=1
-[ -x "$fuzzers/tests/fuzz/wal" ] || skip_all "needs the build of 'tests/run full fuzzers'"
+[ -x "$fuzzers/tests/fuzz/wal" ] || skip_all "needs the build of 'tests/run release fuzzers'"
 
 declare -A subjects=(
 	[api]='/web/(arguments|auth|file_routes|login)'

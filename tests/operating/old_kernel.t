@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# govfsd's fallbacks for kernels that lack optional features.  `tests/run full linux5.14` runs the
-# whole default tier in this way.
+# govfsd's fallbacks for kernels that lack optional features.  `tests/run release linux5.14` runs
+# all tests of CI in this way.
 # shellcheck source=tests/lib.sh
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts

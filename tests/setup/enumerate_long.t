@@ -8,11 +8,11 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need python3 cc mkfs.ext4
-old=$("$GOV_SRC/tests/build-release") || old=''
+need_release
 trap - EXIT
 rm -f "$tap_errors"
 read -ra scenarios <<< "${SETUP_SCENARIOS:-}"
-exec python3 "$GOV_SRC/tests/setup/enumerate.py" ${old:+--old "$old"} \
+exec python3 "$GOV_SRC/tests/setup/enumerate.py" --old "$release" \
     --jobs "${SETUP_JOBS:-$((12 * $(nproc)))}" \
     ${SETUP_MODES:+--modes "$SETUP_MODES"} ${SETUP_SAMPLE:+--sample "$SETUP_SAMPLE"} \
     "$GOV_BUILD" "${scenarios[@]}"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # L1, L3: no seed of the lock simulator has a second holder, a lost write or a crash.  Other faults
 # are only printed, because about one seed in a thousand meets a row of docs/known-faults.md.
-# It runs LOCK_SEEDS seeds from GOV_SEED on; `tests/run full locks` draws 1,000 fresh ones.
+# It runs LOCK_SEEDS seeds from GOV_SEED on; `tests/run release locks` draws 1,000 fresh ones.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 make_tmp
 n=${LOCK_SEEDS:-4} jobs=$(nproc)
