@@ -10,10 +10,12 @@ d=$M/config/app
 install -d -m 2775 -g 5000 "$d"
 wait_for 5 setfattr -n gov.check -v '*.json: json, nonempty' "$d"
 
+# govfsd hangs up on a silent client, so the request is read first.
 client='import _socket, sys
+request = sys.stdin.buffer.read()
 s = _socket.socket(_socket.AF_UNIX)
 s.connect(sys.argv[1])
-s.sendall(sys.stdin.buffer.read())
+s.sendall(request)
 sys.stdout.buffer.write(open(s.detach(), "rb").readline())'
 
 # ask REQUEST FILTER: both are jq expressions

@@ -181,14 +181,18 @@ stays "a log that stays open" '
 f = open(path, "a"); f.write("kept\n"); f.flush()'
 
 ok "F2: a temporary file is given to others while it is open" python3 -c '
-import os, subprocess, sys, tempfile
+import os, subprocess, sys, tempfile, time
+began = time.monotonic()
 with tempfile.NamedTemporaryFile(dir=os.environ["A"]) as f:
     f.write(b"some text\n"); f.flush()
     for program in "cat $0", "cp $0 $0.2; cat $0.2", "grep text $0", \
             "head -c $(stat -c %s $0) $0":
         got = subprocess.check_output(["sh", "-c", program, f.name])
         assert got == b"some text\n", (program, got)
-    assert os.path.getsize(os.environ["B"] + f.name[len(os.environ["A"]):]) == 0'
+        # Only the timer may commit it, after half a second.
+        there = os.environ["B"] + f.name[len(os.environ["A"]):]
+        size = os.path.getsize(there) if os.path.exists(there) else 0
+        assert size == 0 or time.monotonic() - began >= 0.5, program'
 ok "F2: a process reads all that it has written, by any descriptor" python3 -c '
 import os, time
 path = os.environ["A"] + "/own"

@@ -46,9 +46,10 @@ like "$(field 1 app .text)" 'waiting for reloader app on h3*' 'R10: a ring waits
 # gov rollout --promote would first wait a minute for the ring.
 promote() {
 	field 1 app '{request: "rollout-promote", id} | tojson' | python3 -c 'import socket, sys
+request = sys.stdin.buffer.read()
 s = socket.socket(socket.AF_UNIX)
 s.connect(sys.argv[1])
-s.sendall(sys.stdin.buffer.read())
+s.sendall(request)
 print(s.makefile().readline())' "$(state 1)/control"
 }
 like "$(promote)" '*reloader has not loaded*' 'R10: and cannot be promoted'
