@@ -10,6 +10,7 @@
 # With BUG_RENEW=1, a seed that such a search finds replaces the one in the patch.
 # A patch may have several "Seed:" lines, each with more options, such as the number of voters.
 # A patch named upstream-* is for tests/sim/upstream.c, and one named locks-* for tests/sim/locks.
+# One named saves-* is for tests/sim/saves, and has "Script:" lines instead of seeds.
 # The others are for tests/sim/group.
 # If no seed finds a bug, a line "Test: SCRIPT N" names the check that fails with a patched govfsd.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
@@ -20,6 +21,7 @@ declare -A commands
 print_commands() { MAKEFLAGS='' make -s --no-print-directory "$1"; }
 commands[group]=$(print_commands print-sim-commands) || bail_out 'make has failed'
 commands[locks]=$(print_commands print-lock-sim-commands) || bail_out 'make has failed'
+commands[saves]=$(print_commands print-save-sim-commands) || bail_out 'make has failed'
 commands[upstream]=${commands[group]}
 commands[govfsd]=$(print_commands print-govfsd-commands) || bail_out 'make has failed'
 
@@ -94,10 +96,24 @@ run_directed() { # NAME SCRIPT NUMBER
 	esac
 }
 
+run_script() { # NAME SCRIPT
+	local failure
+	failure=$("$tmp/simulator" -r "$2" 2> /dev/null | sed -n 's/^not ok [0-9]* - //p')
+	if [ -z "$failure" ]; then
+		result 1 "$1: the script does not find the bug: $2"
+	elif ! tests/sim/saves.t -r "$2" > /dev/null 2>&1; then
+		result 1 "$1: the script also fails without the bug: $2"
+	else
+		result 0 "$1: $failure"
+	fi
+}
+
 test_bug() { # NAME
-	local patch=$GOV_SRC/tests/bugs/$1.patch seed more options directed simulator=group
+	local patch=$GOV_SRC/tests/bugs/$1.patch seed more options directed script
+	local simulator=group
 	[[ $1 != upstream-* ]] || simulator=upstream
 	[[ $1 != locks-* ]] || simulator=locks
+	[[ $1 != saves-* ]] || simulator=saves
 	read -ra directed < <(sed -n 's/^Test: //p' "$patch")
 	[ ${#directed[@]} = 0 ] || simulator=govfsd
 	read -ra options < <(sed -n 's/^Options: //p' "$patch")
@@ -107,6 +123,9 @@ test_bug() { # NAME
 		return
 	fi
 	[ "$simulator" != govfsd ] || run_directed "$1" "${directed[@]}"
+	while read -r script; do
+		run_script "$1" "$script"
+	done < <(sed -n 's/^Script: //p' "$patch")
 	while read -r seed more; do
 		# shellcheck disable=SC2086
 		find_bug "$1${more:+ ($more)}" "$seed" "${options[@]}" $more
