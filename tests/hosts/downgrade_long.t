@@ -159,8 +159,9 @@ fi
 ok 'the feature level rises with the last voter' wait_for 10 uses_newest_level 1
 install_daemon "$release"
 kill -HUP "$(cluster pid 1)"
-ok 'a downgrade is then refused, with the level and the remedy' wait_for 10 \
-    grep -q "too old for cluster feature level $(newest_level); install .* again" "$DIR/1/log"
+ok 'a downgrade is then refused, with the level' wait_for 10 \
+    grep -q "too old for cluster feature level $(newest_level)" "$DIR/1/log"
+ok 'and the remedy' wait_for 10 grep -q 'install .* again before this host restarts' "$DIR/1/log"
 ok 'the host keeps running this release' runs "$GOV_BUILD" 1
 ok 'O9: and all programs continue' all_advance
 
