@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # F2: root changes the owner or group of a file that a user has created, and is still writing.  The
-# change is part of the first commit.  tests/save/continued.py covers feature level 17.
+# change is part of the first commit.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need getfattr python3 setfattr

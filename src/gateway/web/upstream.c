@@ -254,17 +254,6 @@ free_handle(uv_handle_t *handle)
 	free(handle);
 }
 
-/* -EPROTO: govfsd 0.10.0 rejects the line of a long text, without saying which request it was. */
-static json_t *
-explain_reset(const struct exchange *x, int err)
-{
-	if (err == -EPROTO && !exchange_only_reads(x))
-		return refusal_reply(REFUSAL_outcome_unknown, "govfsd on this host did not "
-		    "understand a request, and may be older than govfs-web; run 'systemctl reload "
-		    "govfs', and check whether the change was made before retrying");
-	return err == -ERESTART ? unavailable() : upstream_no_reply(x);
-}
-
 /* -ERESTART promises that no unanswered request had any effect. */
 static void
 reset_lane(struct lane *lane, int err)
@@ -282,7 +271,7 @@ reset_lane(struct lane *lane, int err)
 		if (x->n_tries < MAX_TRIES && (err == -ERESTART || exchange_only_reads(x)))
 			transmit(x);
 		else
-			deliver(x, explain_reset(x, err));
+			deliver(x, err == -ERESTART ? unavailable() : upstream_no_reply(x));
 	}
 }
 
