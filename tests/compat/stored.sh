@@ -51,5 +51,8 @@ unpack() {
 	export GOV_ARCHIVE_KEY=$stored/archive.key
 }
 
+# unpack_below_floor: two voters of 0.10.0.  While only one runs, no release can raise their level.
+unpack_below_floor() { unpack 10.f4b426ec; }
+
 has_tree() { diff "$stored/tree" <(describe_tree "$1") >&2; }
 has_old_history() { ! has_history || diff "$stored/history" <(describe_history "$1") >&2; }

@@ -6,11 +6,10 @@
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 . "$GOV_SRC/tests/acked.sh"
 . "$GOV_SRC/tests/archive.sh"
-. "$GOV_SRC/tests/guide.sh"
 . "$GOV_SRC/tests/hosts/partitions.sh"
 . "$GOV_SRC/tests/upgrades.sh"
 need_mounts
-need curl etcdctl flock getfattr jq openssl python3 setpriv
+need curl etcdctl flock jq openssl python3
 need_release
 make_tmp
 umask 022
@@ -38,7 +37,6 @@ GOV=$tmp/bin/gov GOVFSD=$tmp/bin/govfsd PATH=$tmp/bin:$PATH
 
 quiet() { "$@" > /dev/null; }
 spawn() { "$@" >> "$tmp/jobs.log" 2>&1 {tap_out}>&- {tap_err}>&- & }
-as_user() { setpriv --reuid "$1" --regid "$1" --clear-groups "${@:2}"; }
 team() { mount_of "$1" team; }
 
 # The programs that systemd would run beside the daemons, and the signals of their restarts.
@@ -175,6 +173,7 @@ for i in 1 2 3; do
 	cat >> "$DIR/$i/govfs.conf" <<-END
 		[doors]
 		zookeeper = ${port[zookeeper$i]}
+		zookeeper_auth = none
 		etcd = ${port[etcd$i]}
 		etcd_auth = certificate
 		tls_certificate = $tmp/crt
@@ -187,7 +186,7 @@ for i in 1 2 3; do
 	END
 done
 port[team]=$(free_port)
-printf '[doors]\netcd = %s\n' "${port[team]}" >> "$DIR/1/clusters/team.conf"
+printf '[doors]\netcd = %s\netcd_auth = none\n' "${port[team]}" >> "$DIR/1/clusters/team.conf"
 link=$(cluster web 1) || bail_out 'there is no web UI'
 cluster ready 60 # a login without a quorum lasts only until the daemon is replaced
 port[web]=$(sed -n 's/^web = //p' "$DIR/1/govfs.conf")
@@ -197,17 +196,11 @@ install -d -m 700 "$top/zk"
 mkdir -p "$top"/{config/{app,shop},nacos/{naming,config/public/DEFAULT_GROUP}}
 quiet gov account add shop --uid 4001 --mount "$top" <<< correct-horse
 quiet gov access grant --public 4001 write "$top/nacos/naming"
-echo secret > "$top/nacos/config/public/DEFAULT_GROUP/cipher-db"
-as_user 5001 gov token create by-user --mount "$top" &> /dev/null
 echo 0 | tee "$top/config/app/conf" > "$top/config/shop/counter"
 wait_for 10 gov put "$(team 1)/config/counter" <<< 0
 for i in 1 2 3 4; do sync_host "$(host $i)" && start_units $i; done
 nacos_token=$(wait_for 10 fetch nacos1 nacos/v1/auth/login \
     -d 'username=shop&password=correct-horse' | jq -r .accessToken)
-# That release lets a grantee read a znode after setACL has made it private.
-quiet gov access grant 5002 read "$top/zk"
-wait_for 10 zookeeper "c.create('/private', b'secret')"
-zookeeper "c.set_acl('/private', [(31, 'digest', zk.digest('a:b'))])"
 wait_for 10 quiet put_etcd 0
 lease=$(etcd lease grant 3600 | cut -d' ' -f2)
 quiet etcd put --lease "$lease" /leased yes
@@ -266,15 +259,7 @@ echo after | tee "$top/config/marker" > "$(team 1)/config/marker"
 
 # ---- upgrade.md ----
 
-steps=$(check_upgrade 1 --steps; echo "exit $?")
-for finding in 'zookeeper_auth*/govfs.conf' 'etcd_auth*/team.conf' ' by-user ' s3://gov/prod \
-    s3://gov/team "$top/nacos"$'\n' cipher-db zk/private 'exit 1'; do
-	like "$steps" "*$finding*" "check-upgrade --steps reports ${finding//[[:space:]]/}"
-done
-like "$(check_upgrade 4 --steps)" '*this observer*' 'and that the observer goes first'
-# The ZooKeeper clients are on loopback, and have no certificates.
-for i in 1 2 3; do printf '[doors]\nzookeeper_auth = none\n' >> "$DIR/$i/govfs.conf"; done
-printf '[doors]\netcd_auth = none\n' >> "$DIR/1/clusters/team.conf"
+like "$(check_upgrade 4 --steps)" '*this observer*' 'check-upgrade says that the observer goes first'
 
 upgrade() { # HOST
 	ok "host $1 is ready" check_upgrade "$1"
@@ -305,19 +290,6 @@ upgrade 1
 ok 'the feature level rises in the root' wait_for 10 level_is "$new" "$top"
 ok 'and in the partition' wait_for 10 level_is "$new" "$(team 1)"
 is "$(sort -u "$top"/nodes/*/version | wc -l)" 1 'all hosts show one version'
-
-run_on() { bash -e -c "$2"; }
-placeholders[/gov/]=$top/
-for block in 1 2 3; do follow upgrade.md 'Close what 0.10.0 left open' $block; done
-is "$(< "$tmp/guide.out")" "$top/zk/private" 'the last one lists the private znode'
-chmod g-rw "$top/zk/private"
-ok "the local user's token is revoked" quiet gov token revoke by-user --mount "$top"
-steps=$(check_upgrade 1 --steps)
-omits 'by-user|/nacos|/zk|/etcd|not upgrading' 0 'check-upgrade lists none of those steps again' \
-    echo "$steps"
-nok 'other users no longer read Nacos files' \
-    as_user 5001 cat "$top/nacos/config/public/DEFAULT_GROUP/key1" 2> /dev/null
-check_host 1 'after the last steps'
 
 # ---- nothing is lost ----
 

@@ -31,15 +31,16 @@ session_ttl_ms = 30000
 write_timeout_ms = 30000
 [doors]
 zookeeper = 127.0.0.1:2181
+zookeeper_auth = none
 EOF
 ok 'the previous release runs' inside "dpkg -i /old.deb; gov init 2>&1
 	systemctl -q enable --now $optional
 	systemd-run -q -u holder flock /gov/locks/held sleep infinity"
 wait_for 5 lock_is_held
 daemon=$(main_pid govfs)
+inside 'sed -i /^zookeeper_auth/d /etc/govfs/govfs.conf'
 like "$(inside 'dpkg -i /govfs.deb' 2>&1; echo "exit $?")" '*set zookeeper_auth*exit 1' \
     'the package refuses an upgrade that would stop a gateway'
-# dpkg runs the old package's postinst, and that of 0.10.0 restarts its own gateway.
 ok 'the old gateway still runs' inside 'systemctl -q is-active govfs-doors'
 ok 'from its installed program' runs_installed govfs-doors /usr/sbin/govfs-doors
 inside 'echo "zookeeper_auth = none" >> /etc/govfs/govfs.conf'
