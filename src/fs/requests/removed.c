@@ -12,6 +12,7 @@
 #include <string.h>
 #include <xxhash.h>
 
+#include "base/carry.h"
 #include "base/clock.h"
 #include "base/limits_save.h"
 #include "caller/caller.h"
@@ -142,14 +143,14 @@ hash_path(struct store_txn *t, uint64_t dir)
 }
 
 static struct removed *
-removed_new(const struct submission *p, const struct attr *a)
+removed_new(const struct attr *a, uint64_t n_forgets)
 {
 	struct removed *r = calloc(1, sizeof(*r));
 
 	assert(r != NULL);
 	r->n_refs = 1;
 	r->attr = *a;
-	r->n_forgets = p->rq->removed.n_forgets;
+	r->n_forgets = n_forgets;
 	buf_init(&r->data, SAVED_FILE_MAX);
 	return r;
 }
@@ -164,7 +165,7 @@ removed_copy(struct submission *unlink)
 	assert(c->kind == COMMAND_unlink && unlink->removed == NULL);
 	t = requests_view(unlink->rq);
 	if (tree_lookup(t, c->dir, c->name, &a) && may_come_back(t, c, &a)) {
-		unlink->removed = removed_new(unlink, &a);
+		unlink->removed = removed_new(&a, unlink->rq->removed.n_forgets);
 		encode_file(t, a.ino, &unlink->removed->data);
 	}
 	store_abort(t);
@@ -199,7 +200,7 @@ removed_note(struct submission *p, const struct outcome *outcome)
 		return;
 	t = requests_view(p->rq);
 	if (c->kind == COMMAND_rename && may_come_back(t, c, &outcome->attr))
-		r = removed_new(p, &outcome->attr);
+		r = removed_new(&outcome->attr, p->rq->removed.n_forgets);
 	else if (p->removed != NULL && is_true_copy(p->removed, &outcome->attr))
 		r = removed_ref(p->removed);
 	if (r != NULL) {
@@ -250,4 +251,44 @@ removed_encode(struct requests *rq, const struct removed *r, struct buf *b)
 	}
 	store_abort(t);
 	return b->len != 0 && b->len <= SAVED_FILE_MAX && buf_error(b) == 0;
+}
+
+/* ---- for the next process ---- */
+
+void
+removed_carry(struct carry *c, struct removed **ref)
+{
+	struct removed *r = carry_reads(c) ? removed_new(&(const struct attr){0}, 0) : *ref;
+
+	carry_u64(c, &r->at.dir);
+	carry_text(c, r->at.name, sizeof(r->at.name));
+	attr_carry(c, &r->attr);
+	carry_buf(c, &r->data);
+	carry_u64(c, &r->rev);
+	carry_u64(c, &r->at_ns);
+	carry_u64(c, &r->path_hash);
+	carry_u64(c, &r->n_forgets);
+	carry_u32(c, &r->uid);
+	carry_int(c, &r->process);
+	*ref = r;
+}
+
+void
+removed_carry_table(void *arg, struct carry *c)
+{
+	struct removed_files *table = arg;
+	struct removed *r;
+
+	carry_u64(c, &table->n_forgets);
+	for (r = carry_reads(c) ? NULL : table->by_name; r != NULL; r = r->hh.next) {
+		if (carry_more(c, true))
+			removed_carry(c, &r);
+	}
+	while (carry_more(c, false)) {
+		struct removed_name at;
+
+		removed_carry(c, &r);
+		at = r->at; /* table_add() clears the key before it fills it */
+		table_add(table, at.dir, slice_str(at.name), r);
+	}
 }

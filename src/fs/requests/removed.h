@@ -13,6 +13,7 @@
 #include "base/buf.h"
 #include "command/outcome.h"
 
+struct carry;
 struct requests;
 struct submission;
 
@@ -54,5 +55,9 @@ void removed_unref(struct removed *);
 
 void removed_expire(struct removed_files *, uint64_t cluster_time_ns);
 void removed_forget_all(struct removed_files *);
+
+/* For the next process.  When reading, *r becomes a new reference. */
+void removed_carry(struct carry *, struct removed **r);
+void removed_carry_table(void *table, struct carry *); /* for carry_section() */
 
 #endif
