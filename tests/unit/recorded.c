@@ -25,7 +25,7 @@ static const struct {
 	unsigned n_kinds; /* in that release's command.def */
 } releases[] = {{"3f806d90", 65}, {"289e0361", 67}, {"8f29be52", 70}, {"80862e6f", 70},
     {"cd94baa1", 70}, {"cb6f47e2", 71}, {"fecb7618", 73}, {"c07dab46", 73},
-    {"01aa0b3b", 73}, {"f4b426ec", 74}};
+    {"01aa0b3b", 73}, {"f4b426ec", 74}, {"2b2e5dfd", 74}};
 
 enum { MAX_KINDS = 256 };
 
