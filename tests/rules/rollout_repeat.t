@@ -131,6 +131,22 @@ ok 'but accepts another spelling' quiet gov apply work "$shop"
 is "$(getfattr -h --only-values -n gov.target "$shop/current" 2> /dev/null ||
     readlink "$shop/current")" ./staging 'and makes the link plain'
 
+# ---- Old revisions ----
+old=$(on 1 old) && mkdir "$old" && echo good > "$old/f" && cp -rp "$old" stale
+good=$(gov sync "$old") && moment=$(date +%FT%T -d '+1 second')
+has_passed() { [[ $(date +%FT%T) > $moment ]]; }
+wait_for 10 has_passed
+at_once=(--rings all --wait 1s --health-check true)
+echo bad > "$old/f"
+exits 4 'a stale copy does not revert a later change' quiet gov rollout "$old" stale "${at_once[@]}"
+said '*changed since you copied it*--delete*' 'and the refusal names --delete'
+ln -s "$(host 1)/.gov/rev/$good/config/old" linked
+for source in "$(host 1)/.gov/"{"rev/$good","at/$moment"}/config/old linked/; do
+	echo bad > "$old/f"
+	quiet gov rollout "$old" "$source" "${at_once[@]}"
+	is "$? $(< "$old/f")" '0 good' "an old revision is rolled out: ${source#"$(host 1)"/}"
+done
+
 # ---- Large sources ----
 truncate -s 4G large
 # ASan cannot run in a limited address space, so it enforces the limit itself.
