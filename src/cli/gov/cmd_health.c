@@ -74,6 +74,22 @@ print_notices(const json_t *notices)
 		printf("notice: %s\n    %s\n", gov_str(notice, "text"), gov_str(notice, "remedy"));
 }
 
+/* These take a search of the tree, so they have a request of their own.  Only root gets them. */
+static void
+add_account_notices(const struct gov_args *args, json_t *health)
+{
+	struct gov_place place;
+	json_t *reply;
+
+	if (!gov_find(args, args->argc > 0 ? args->argv[0] : NULL, &place))
+		return;
+	reply = gov_try_optional(&place, json_pack("{s:s}", "request", "account-notices"));
+	(void)json_array_extend(json_object_get(health, "notices"),
+	    json_object_get(reply, "notices"));
+	json_decref(reply);
+	gov_place_fini(&place);
+}
+
 static int
 health_run(const struct gov_args *args)
 {
@@ -89,9 +105,11 @@ health_run(const struct gov_args *args)
 	reply = gov_ask(args, args->argc > 0 ? args->argv[0] : NULL, health_request());
 	if (reply == NULL)
 		return UNKNOWN;
-	if (!gov_is_remote())
+	if (!gov_is_remote()) {
 		(void)json_array_append_new(json_object_get(reply, "notices"),
 		    replaced_programs_notice());
+		add_account_notices(args, reply);
+	}
 	level = gov_str(reply, "level");
 	code = strcmp(level, "ok") == 0 ? EXIT_OK : strcmp(level, "warning") == 0 ? WARNING :
 	    CRITICAL;

@@ -105,6 +105,16 @@ find_in_file(const char *path, const char *asked)
 }
 
 void
+names_each_group(void (*visit)(void *arg, const char *name, uint32_t gid), void *arg)
+{
+	struct id_file groups = id_file_open("/etc/group");
+
+	while (id_file_next(&groups))
+		visit(arg, groups.name, groups.id);
+	id_file_close(&groups);
+}
+
+void
 names_each_membership(void (*visit)(void *arg, uint32_t uid, uint32_t gid), void *arg)
 {
 	struct id_file users = id_file_open("/etc/passwd"), groups = id_file_open("/etc/group");
