@@ -81,7 +81,7 @@ like "$(try gov access grant anna read "$S")" '1: *full/f: the ACL is full*' 'a 
 fresh large && mkdir many && (cd many && touch {1..1100}) && gov apply many "$S" > /dev/null
 is "$(gov access grant --json anna write "$S" 2> err | jq -c '[.changed, (.revs | length)]')" \
     '[1102,2]' 'a large grant takes several commits'
-gov restore --to "$(grep -oP -e '--to \K\d+' err)" "$S" > out 2>&1
+gov restore --with-access --to "$(grep -oP -e '--with-access --to \K\d+' err)" "$S" > out 2>&1
 omits user:7001 0 'and prints the restore that undoes them all' getfacl -Rnp "$S"
 
 fresh copied && before=$(rev 1) && gov access grant @7101 write "$S"
@@ -91,8 +91,8 @@ mkdir local && touch local/f && cp -r local "$S/cp" && tar c local | tar x -C "$
 is "$(may 7001 7101 "$S"/{cp,local}/f)" 'r- r-' 'cp -r and tar keep their modes'
 gov access grant @7101 write "$S"
 is "$(may 7001 7101 "$S"/{cp,local}/f)" 'rw rw' 'until the grant is repeated'
-gov restore --to "$before" "$S" > /dev/null 2>&1
-is "$(may 7001 7101 "$S/f")" -- 'a plain restore undoes it'
+gov restore --with-access --to "$before" "$S" > /dev/null 2>&1
+is "$(may 7001 7101 "$S/f")" -- 'restore --with-access undoes it'
 
 fresh live && setfacl -m u:7100:x "$S" && install -d -o 7100 "$S"/{beats,locks}
 gov ttl "$S/beats" 1h > out && as 7100 7100 "echo up > $S/beats/a; touch $S/locks/l"

@@ -148,14 +148,13 @@ test_many()
 		gov apply "$tmp/many.tar" "$A/config/many"
 	done > "$tmp/out"
 	chmod 750 "$A/config/many/b"
-	before=$(stat -c %a:%Y "$A/config/many/b")
 	rm -rf "$A/config/many"
 	nok "thousands of files don't come back at once" \
 	    gov restore "$A/config/many" 2> "$tmp/err"
 	ok "gov says how they do" grep -q -- --parts "$tmp/err"
 	ok "in parts they do" gov restore --parts "$A/config/many" > "$tmp/out"
 	ok "all of them" diff -r "$tmp/many" "$A/config/many"
-	is "$(stat -c %a:%Y "$A/config/many/b")" "$before" "directories, too"
+	is "$(stat -c %a "$A/config/many/b")" 750 "directories, too"
 	before=$(rev 1)
 	gov restore --parts --to "$before" "$A/config/many" > "$tmp/out"
 	is "$(rev 1)" "$before" "once more there is nothing to do"

@@ -387,7 +387,7 @@ class Operator:
         require(self.scan() == self.tree, 'S2: a dry run changed files')
         status = self.gov('restore', '--json', *options, target)
         after = self.scan()
-        withheld = 'would regain access' in self.errors + self.output
+        withheld = 'the content is back' in self.errors + self.output
         if status != 0 and not withheld:
             require(after == self.tree, 'S2: a refused restore changed files')
             refusal = json.loads(self.output).get('refusal')

@@ -163,7 +163,9 @@ nok 'S1: and is stale after a revocation on the file' approve
 
 owned proposed-backup
 unruled "$d" sh -c "echo bad > $d/f && setfacl -m u:4002:r $d/f"
-restore_backup() { exits 9 "$1" quiet as 4001 4001 ./gov restore --from backup.tar "$d"; }
+restore_backup() {
+	exits 9 "$1" quiet as 4001 4001 ./gov restore --with-access --from backup.tar "$d"
+}
 restore_backup 'a restore from a backup is proposed'
 unruled "$d" setfacl -x u:4003 "$d/f"
 nok 'S1: and is stale after a revocation' approve

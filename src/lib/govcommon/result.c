@@ -47,7 +47,7 @@ gov_fail_reply(const char *what, const json_t *reply)
 {
 	const struct gov_result result = gov_result_of(reply);
 	const json_t *skip;
-	size_t i;
+	size_t i, n_restored = 0;
 
 	if (result.refusal == REFUSAL_NONE)
 		return EXIT_OK;
@@ -56,8 +56,16 @@ gov_fail_reply(const char *what, const json_t *reply)
 	gov_json_note_refusal(result.refusal);
 	if (result.refusal == REFUSAL_incomplete)
 		gov_json_note_details(reply);
-	json_array_foreach(result.skipped, i, skip)
-		gov_fail("/%s: skipped: %s", gov_str(skip, "path"), gov_str(skip, "text"));
-	gov_fail("%s%s%s", what, *what != '\0' ? ": " : "", result.text);
+	json_array_foreach(result.skipped, i, skip) {
+		const bool has_content = json_is_true(json_object_get(skip, "only_access"));
+
+		n_restored += has_content;
+		gov_fail("/%s: %s%s", gov_str(skip, "path"), has_content ? "" : "skipped: ",
+		    gov_str(skip, "text"));
+	}
+	/* In an incident, "made only in part" would suggest that content is missing. */
+	if (result.refusal != REFUSAL_incomplete || n_restored == 0 ||
+	    n_restored < json_array_size(result.skipped))
+		gov_fail("%s%s%s", what, *what != '\0' ? ": " : "", result.text);
 	return result.exit_status;
 }
