@@ -25,8 +25,8 @@ enum { MAX_SLOTS = 12, SCRIPT_BYTES = 512 };
 #define MAIN_FAULTS (ALL_FAULTS & ~(BIT(WRITE_PART) | BIT(QUOTA)))
 
 #define PAIR_CALL "write|cut|sync|close|write1|sync1|close1|wait"
-#define PAIRS "open open1|open-append open-append1|open open-append1|open dup|open fork|" \
-	"open-append fork"
+#define PAIRS ("open open1|open-append open-append1|open open-append1|open dup|open fork|" \
+	"open-append fork")
 #define PAUSES "|remote.update|neighbor.update neighbor.check|reload remote.update|wait"
 
 struct definition {
@@ -102,8 +102,8 @@ static const struct definition families[] = {
 	/* A transaction meets a fault, something happens, and a second transaction follows. */
 	{"rounds", ALL_FAULTS, 5, vary_rounds, 2 * N_OF(routes), .slots = {
 	    "nolock|flock|lockf|flock-apart",
-	    "open lock ?read ( ?cut ?write ?write|open lock ?read ( ?write ?write|"
-	    "open lock ?read ( ?write ?trim|open-append lock ( ?write ?write",
+	    ("open lock ?read ( ?cut ?write ?write|open lock ?read ( ?write ?write|"
+	    "open lock ?read ( ?write ?trim|open-append lock ( ?write ?write"),
 	    "?sync|", "unlock )", PAUSES, "lock",
 	    "?read ?cut ?write ?sync|?read ?write ?sync|?cut ?write ?sync|?write ?sync|?sync|?read",
 	    "exit unlock"}},
@@ -112,12 +112,33 @@ static const struct definition families[] = {
 	    "nolock", PAIRS, "( write|( cut|( write1", PAIR_CALL, PAIR_CALL, ")"}},
 	{"four", REFUSALS | BIT(OUTAGE) | BIT(DROP_COMMITS), 4, vary_pair, 1, true, {
 	    "nolock", PAIRS, "( write|( cut|( write1", PAIR_CALL, PAIR_CALL, PAIR_CALL, ")"}},
-	/* Another program replaces the file while it is open. */
+	/* The file does not exist yet, and others may create it first. */
+	{"new", MAIN_FAULTS | BIT(QUOTA), 6, .slots = {
+	    "nolock new|flock new|flock-apart new|flock-apart new validate",
+	    "( open|( open-trunc|( open-append|( open-excl", "|remote.update", "lock ?write",
+	    "?write|?sync|?close", "unlock )", "|remote.update|reload",
+	    "lock ?read ?cut ?write ?sync|lock ?write ?sync|sync|open1 lock1 ?read1 ?write1 ?sync1"
+	}},
+	/* A save by a temporary file, which may be tried again, */
+	{"renames", ALL_FAULTS, 6, .slots = {
+	    "nolock|flock-apart|nolock new", "|open1 read1", "lock",
+	    "( open-temp|( open-temp-excl", "?write ?write",
+	    "?sync ?close ?rename|?close ?rename|?rename ?close|?rename ?write ?sync|?rename", ")",
+	    "|remote.update|remote.replace|reload", "|rename|open-temp ?write ?close ?rename",
+	    "unlock"}},
+	/* and another program's, while the file is open. */
 	{"replaced", MAIN_FAULTS, 5, .slots = {
 	    "nolock|flock-apart", "open|open-append", "lock",
 	    "( ?read ?write|( ?read ?cut ?write|( ?write", "?sync|", "unlock )",
 	    "remote.replace|neighbor.replace|reload remote.replace",
 	    "lock ?read ?write ?sync|lock ?write ?sync|sync|open1 lock1 ?read1 ?write1 ?sync1"}},
+	{"kills", MAIN_FAULTS, 6, .slots = {
+	    "nolock|flock|lockf|flock-apart|nolock new", "open lock|open-append lock",
+	    "( ?cut ?write|( ?write",
+	    ("kill|sync& kill|sync write kill|fork child.write kill|fork child.write child.kill|"
+	    "open1 write1 close kill"), ")", "|remote.update",
+	    ("child.sync sync|child.write child.sync|neighbor.check|"
+	    "exit open lock ?read ?write ?sync")}},
 	{"osync", ALL_FAULTS, 4, .slots = {
 	    "nolock|flock|flock-apart|nolock new", "open-sync|open-sync-append", "lock",
 	    "( cut write write|( ?cut ?write ?write|?read ( write write|( open1 write1 write",
@@ -146,8 +167,9 @@ static const struct definition families[] = {
 	/* A second call begins while the first waits. */
 	{"overlaps", MAIN_FAULTS | BIT(RELOAD_HOST), 6, .slots = {
 	    "nolock|flock|flock-apart", "open open1|open dup|open-append open-append1", "lock",
-	    "( write|( cut write", "sync&|close&|sync1&|unlock&",
-	    "write|write1|cut|read|sync1|close1|unlock|unlock lock|remote.update|neighbor.check",
+	    "( write|( cut write|( write write1", "sync&|close&|close1&|unlock&",
+	    ("write|write1 sync1|cut|read|sync1|close1|unlock|unlock lock|remote.update|"
+	    "neighbor.check"),
 	    "join )", "sync sync1|unlock remote.update lock ?read ?write ?sync"}},
 };
 
