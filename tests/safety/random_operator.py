@@ -599,8 +599,11 @@ class Operator:
             self.user = ROOT
         directories = sorted({os.path.dirname(p) for p in changed})
         status = self.gov('restore', '--to', revision, *directories)
-        if status != 0 and 'would regain access' in self.errors:
-            self.check_withheld(before, changed, directories)
+        if status != 0 and '--with-access' in self.errors:
+            if 'the content is back' in self.errors:
+                self.check_withheld(before, changed, directories)
+            else:
+                require(self.scan() == self.tree, 'S2: a refused restore changed files')
             status = self.gov('restore', '--with-access', '--to', revision, *directories)
         require(status == 0, 'S3: the step cannot be undone')
         self.tree = self.scan()
