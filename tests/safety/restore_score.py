@@ -233,6 +233,8 @@ def main():
     parser.add_argument('--list', action='store_true', help='print only the expected readers')
     options = parser.parse_args()
     options.rule = options.rule or ['default']
+    if options.route == 'timed':  # gov confirm finds the change only if no other is pending
+        options.jobs = 1
     totals = collections.defaultdict(collections.Counter)
     with tempfile.TemporaryDirectory() as os.environ['T']:
         must(os.environ['T'], 'chmod 755 . && mkdir app && echo bad | tee app/f > built && '

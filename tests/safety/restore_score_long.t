@@ -15,7 +15,7 @@ while read -r route every silent right; do
 	ok "at most $silent results are wrong with exit status 0" test "$(count silent)" -le "$silent"
 	ok "at least $right are right" test "$(count ok)" -ge "$right"
 done << 'LIST'
-to 3 99 0
-timed 1 0 0
+to 3 5 20
+timed 1 0 12
 LIST
 done_testing
