@@ -41,6 +41,17 @@ rollout_ring_percent(struct slice ring)
 	return percent <= 100 ? percent : 0;
 }
 
+unsigned
+rollout_ring_share(struct slice ring, struct slice *ret_label)
+{
+	const char *colon = ring.len != 0 ? memrchr(ring.ptr, ':', ring.len) : NULL;
+
+	if (colon == NULL || colon == ring.ptr)
+		return 0;
+	*ret_label = slice_of(ring.ptr, (size_t)(colon - (const char *)ring.ptr));
+	return rollout_ring_percent(slice_of(colon + 1, ring.len - ret_label->len - 1));
+}
+
 bool
 rollout_rings_valid(struct slice rings)
 {

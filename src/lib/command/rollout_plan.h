@@ -33,5 +33,7 @@ bool rollout_rings_valid(struct slice rings);
 struct slice rollout_ring(const struct rollout_plan *, unsigned idx);
 /* 1 to 100 for a ring such as "10%", else 0. */
 unsigned rollout_ring_percent(struct slice ring);
+/* The same for a share of one label, such as "web:10%".  From LEVEL_LABEL_SHARE on. */
+unsigned rollout_ring_share(struct slice ring, struct slice *ret_label);
 
 #endif
