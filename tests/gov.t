@@ -271,7 +271,7 @@ for command in "lock $tmp/x -- touch $tmp/ran" "ttl $tmp" "sync $tmp" \
 	like "$(cat "$tmp/err")" '*: not inside a govfs mount' \
 	    'and says so'
 done
-for name in '' a/b; do
+for name in '' a/b/c ../a a/ /a; do
 	exits 2 "elect '$name': is no name" \
 	    gov elect -m "$a" "$name" -- touch "$tmp/ran" 2> "$tmp/err"
 done
