@@ -52,6 +52,7 @@ include src/lib/govcommon/local.mk
 include src/lib/actions/local.mk
 include src/lib/copy/local.mk
 include src/lib/keyspace/local.mk
+include src/lib/registration/local.mk
 include src/state/store/local.mk
 include src/state/tree/local.mk
 include src/state/machine/local.mk

@@ -18,4 +18,20 @@ ok "an empty file is listed, and an invalid one is not" wait_for 5 lists 2
 ok "the gateway logs the mistake" grep -rqs 'is not listed until you correct' "$DIR"/1/*log
 echo '{"weight": 2}' | gov put "$shop/10.0.0.1:1@DEFAULT"
 ok "a corrected instance is listed" wait_for 5 lists '1 2'
+
+n=10
+for content in '{"enabled": "false"}' '{"enable": false}' '{"healthy": "false"}' '{"weight": -1}' \
+    '{"weight": 1,}' '[]' '{"metadata": 1}' '{"weight": "2.5", "metadata": {"zone": "a"}}'; do
+	echo "$content" | gov put "$shop/10.0.0.1:$n@DEFAULT"
+	n=$((n + 1))
+done
+touch "$shop/no-port"
+services() { gov services --mount "$(host 1)" nacos:public/DEFAULT_GROUP/shop "$@"; }
+ok "the gateway skips invalid and disabled instances" wait_for 5 lists '1 12 17 2'
+is "$(services --format addresses | cut -d : -f 2 | sort | xargs)" '1 17 2' \
+    "the formats skip the same, and the unhealthy one"
+is "$(services --json | jq -r 'select(.state != "up") | .cause // .state' | uniq | xargs)" \
+    'disabled unhealthy invalid-content invalid-name' "and the listing says why"
+is "$(services --format nginx --label zone=a)" 'server 10.0.0.1:17 weight=3;' \
+    "metadata are labels"
 done_testing

@@ -57,14 +57,14 @@ ok "except with --force" gov services web --disable c --force
 
 nacos=nacos/naming/public/G/shop
 mkdir -p "$A/$nacos"
-echo '{"enabled":false}' > "$A/$nacos/off"
-touch "$A/$nacos/on"
+echo '{"enabled":false}' > "$A/$nacos/off:1@C"
+touch "$A/$nacos/on:1@C"
 is "$(show nacos:public/G/shop .state)" "disabled up" "Nacos instances are listed"
-gov services nacos:public/G/shop --disable on
-wait_for 60 test -e "$A/$nacos/on%disabled"
+gov services nacos:public/G/shop --disable on:1@C
+wait_for 60 test -e "$A/$nacos/on:1@C%disabled"
 is "$(show nacos:public/G/shop .state)" "disabled disabled" "and their flags are not"
 exits 1 "an instance that disabled itself cannot be enabled" \
-    gov services nacos:public/G/shop --enable off
+    gov services nacos:public/G/shop --enable off:1@C
 
 # ---- lost instances ----
 
@@ -126,7 +126,10 @@ class Redirects(http.server.BaseHTTPRequestHandler):
 http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), Redirects).serve_forever()' "$port2" \
     2> /dev/null &
 wait_for 60 gov probe --once --tcp "127.0.0.1:$port2" "$A/status/other/tcp"
-exits 1 "one to a failing page fails" gov probe --once --http "http://127.0.0.1:$port2/" "$db/down"
+ok "a redirect is not followed" \
+    gov probe --once --http "http://127.0.0.1:$port2/" "$A/status/other/a"
+exits 1 "except by a command" \
+    gov probe --once "$db/down" curl -fsL --noproxy '*' "http://127.0.0.1:$port2/"
 kill $!
 gov probe --once "$A/status/never/a" false
 ok "a service that has never passed is known" gov services never --format addresses

@@ -11,7 +11,7 @@ python3 - "$(state 1)/control" << 'EOF' || bail_out "cannot register the instanc
 import json, socket, sys
 for batch in range(10):
     changes = [{'path': f'status/s{i % 100 if batch % 2 else 0}/{batch}-{i}', 'parents': True,
-                'content': '{"port":8080}'} for i in range(1000)]
+                'content': '10.0.0.1:8080 zone=a'} for i in range(1000)]
     with socket.socket(socket.AF_UNIX) as s:
         s.connect(sys.argv[1])
         s.sendall(json.dumps({'request': 'apply', 'changes': changes}).encode() + b'\n')

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Disabling an instance in the console during a freeze window.
+# The console's Services view, and disabling instances during a freeze window and by host.
 # shellcheck source=tests/lib.sh
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts

@@ -111,7 +111,8 @@ WRITES = [
     ('instance', {'path': 'status/hidden/one', 'disabled': True}),
     ('quota', {'path': OUT, 'files': 1000}),
 ]
-ALL = SECRET_READS + LISTINGS + SCOPED_READS + PUBLIC_READS + WRITES
+WHOLE_HOST = 'host-instances', {'host': 'h1', 'disabled': True}
+ALL = SECRET_READS + LISTINGS + SCOPED_READS + PUBLIC_READS + WRITES + [WHOLE_HOST]
 
 
 def test_routes():
@@ -180,6 +181,11 @@ def test_checkers():
 
 
 def test_writes():
+    name, arguments = WHOLE_HOST
+    check(f'{name}: needs an unrestricted token, and skips a private service',
+          [outcome(who, name, **arguments) for who in ('read_only', 'scoped')] +
+          [call('stranger', name, **arguments)['n_instances']],
+          ['read_only_token', 'out_of_scope', 0])
     for name, arguments in WRITES:
         if name == 'rollout-abort':  # the promotion has ended the first rollout
             arguments['id'] = call('root', 'apply', changes=WRITE,

@@ -26,9 +26,9 @@ def register(directory, name, content, flag):
 
 def nacos_content():
     fields = {'enabled': pick([True] * 6 + [False, 0]), 'healthy': pick([True] * 6 + [False]),
-              'weight': pick([1, 0.5, -1, '1; }', None, [], 1e300]),
-              'metadata': pick([{f'k{pick(ODD)}': f'v{pick(ODD)}', 'n': {}}] * 4 + [None, 'x'])}
-    return pick([json.dumps(fields)] * 9 + ['', '[]', '{', '[' * 5000, '\udcff', ' ' * 70000])
+              'weight': pick([1, 0.5] * 16 + [-1, '1; }', None, [], 1e300]),
+              'metadata': pick([{f'k{pick(ODD)}': f'v{pick(ODD)}', 'n': {}}] * 12 + [None, 'x'])}
+    return pick([json.dumps(fields)] * 40 + ['', '[]', '{', '[' * 5000, '\udcff', ' ' * 70000])
 
 
 for port in range(1, 201):

@@ -49,6 +49,7 @@ static const struct {
     {"rollout", "d", "detach"},
     {"rollout", "de", "detach"},
     {"rollout", "r", "rings"},
+    {"services", "h", "help"},
 };
 
 static bool
@@ -108,6 +109,12 @@ accepts_capital_r(const struct gov_option *o)
 	return strcmp(o->name, "recursive") == 0;
 }
 
+static bool
+has_optional_value(const struct gov_option *o)
+{
+	return o->arg != NULL && *o->arg == '[';
+}
+
 static void
 parser_init(struct parser *p, const struct cmd *cmd)
 {
@@ -121,6 +128,7 @@ parser_init(struct parser *p, const struct cmd *cmd)
 		const struct gov_option *o = &p->options[i].option;
 
 		p->longs[i] = (struct option){o->name,
+		    has_optional_value(o) ? optional_argument :
 		    o->arg != NULL ? required_argument : no_argument, NULL,
 		    GETOPT_SLOT + p->options[i].slot};
 		if (o->letter != 0)
@@ -262,6 +270,10 @@ cmd_parse(const struct cmd *cmd, int argc, char **argv, struct gov_args *ret,
 	while (!ret->help && (c = next_option(&p, argc, argv)) != -1) {
 		const struct cmd_option *o = find_option(&p, c);
 
+		/* getopt_long() takes an optional value only after "=". */
+		if (o != NULL && has_optional_value(&o->option) && optarg == NULL &&
+		    optind < argc && *argv[optind] != '-')
+			optarg = argv[optind++];
 		if (c == 'm' && o != NULL && o->option.arg == NULL)
 			m_flag = o;
 		if (c == 'm' && o != NULL && is_message_as_mount(o, optarg))

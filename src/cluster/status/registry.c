@@ -17,10 +17,9 @@
 #include "status/monitor_internal.h"
 #include "tree/permission.h"
 
-/* Larger content is not searched for "enabled" and "healthy". */
-enum { PARSED_BYTES_MAX = 65536 };
-
 const char *const instance_state_names[N_INSTANCE_STATES] = {"up", "disabled", "lost"};
+
+enum { FLAG_BYTES_MAX = 8192 };
 
 struct registry {
 	struct store_txn *txn;
@@ -235,6 +234,25 @@ registry_read(struct registry *r, const struct attr *a, struct slice *ret)
 	return true;
 }
 
+json_t *
+registry_flag_fields(struct registry *r, const struct instance *i)
+{
+	struct slice content;
+
+	if (i->flag.size > FLAG_BYTES_MAX || !registry_read(r, &i->flag, &content))
+		return NULL;
+	return json_loadb(content.ptr, content.len, 0, NULL);
+}
+
+bool
+registry_may_write(struct registry *r, const struct service *s)
+{
+	struct attr dir;
+
+	return r->user.privileged ||
+	    (tree_node_get(r->txn, s->ino, &dir) && tree_permits(r->txn, &dir, &r->user, W_OK));
+}
+
 struct slice
 instance_shown_content(struct slice content)
 {
@@ -246,24 +264,28 @@ instance_shown_content(struct slice content)
 	return content;
 }
 
-static enum instance_state
-stated_state(struct registry *r, const struct attr *file)
+bool
+registry_registration(struct registry *r, const struct service *s, const struct instance *i,
+    struct registration *ret)
 {
-	enum instance_state state = INSTANCE_UP;
-	struct slice content;
-	json_t *fields;
+	*ret = (struct registration){.root = s->root, .name = slice_str(i->name)};
+	return registry_read(r, &i->file, &ret->content);
+}
 
-	if (file->size == 0 || file->size > PARSED_BYTES_MAX || !registry_read(r, file, &content) ||
-	    memmem(content.ptr, content.len, "false", strlen("false")) == NULL)
-		return INSTANCE_UP;
-	fields = json_loadb(content.ptr, content.len, JSON_ALLOW_NUL, NULL);
-	/* A syntax error must not put a disabled instance into service. */
-	if (fields == NULL || json_is_false(json_object_get(fields, "enabled")))
-		state = INSTANCE_DISABLED;
-	else if (json_is_false(json_object_get(fields, "healthy")))
-		state = INSTANCE_LOST;
-	json_decref(fields);
-	return state;
+static void
+set_instance_state(struct registry *r, const struct service *s, struct instance *i)
+{
+	struct registration file;
+
+	i->cause = i->lost != NULL ? i->lost->cause : NULL;
+	if (i->flag.ino != 0)
+		i->state = INSTANCE_DISABLED;
+	else if (i->file.ino == 0)
+		i->state = INSTANCE_LOST;
+	else if (s->root->has_nacos_settings && registry_registration(r, s, i, &file))
+		i->state = registration_state(&file, &i->cause);
+	else
+		i->state = INSTANCE_UP;
 }
 
 static bool
@@ -294,12 +316,7 @@ registry_find(struct registry *r, const struct service *s, struct slice name, st
 	i->lost = i->file.ino == 0 ? seek_lost(r, s, i->name, false) : NULL;
 	if (i->lost != NULL && strcmp(i->lost->name, i->name) != 0)
 		i->lost = NULL;
-	if (i->flag.ino != 0)
-		i->state = INSTANCE_DISABLED;
-	else if (i->file.ino == 0)
-		i->state = INSTANCE_LOST;
-	else
-		i->state = s->root->has_nacos_settings ? stated_state(r, &i->file) : INSTANCE_UP;
+	set_instance_state(r, s, i);
 	return i->flag.ino != 0 || i->file.ino != 0 || i->lost != NULL;
 }
 

@@ -8,12 +8,12 @@
 #define STATUS_REGISTRY_H
 
 #include "command/principal.h"
+#include "registration/registration.h"
 #include "status/instance_log.h"
 
 struct monitor;
 struct registry;
 
-enum instance_state { INSTANCE_UP, INSTANCE_DISABLED, INSTANCE_LOST, N_INSTANCE_STATES };
 extern const char *const instance_state_names[N_INSTANCE_STATES];
 
 struct service {
@@ -28,6 +28,7 @@ struct instance {
 	char name[LIMIT_NAME + 1];
 	char path[LIMIT_SERVICE_PATH + LIMIT_NAME + 1];
 	enum instance_state state;
+	const char *cause;		  /* of a loss; static, or NULL */
 	struct attr file, flag;		  /* ino 0: absent */
 	const struct lost_instance *lost; /* or NULL */
 };
@@ -48,6 +49,12 @@ bool registry_next(struct registry *, const struct service *, struct instance *)
 bool registry_find(struct registry *, const struct service *, struct slice name, struct instance *);
 /* False: the file is absent, or the caller may not read it. */
 bool registry_read(struct registry *, const struct attr *, struct slice *ret);
+bool registry_registration(struct registry *, const struct service *, const struct instance *,
+    struct registration *ret);
+/* The JSON in the instance's flag, or NULL.  Its directory's writers can put anything there. */
+json_t *registry_flag_fields(struct registry *, const struct instance *);
+/* May the caller create and delete files in the service's directory? */
+bool registry_may_write(struct registry *, const struct service *);
 /* The part of a registration that a listing has. */
 struct slice instance_shown_content(struct slice content);
 uint64_t registry_host(struct registry *, const struct instance *); /* 0: unknown */

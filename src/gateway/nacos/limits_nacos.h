@@ -6,12 +6,9 @@
 
 /* An encoded request or response.  The Java client accepts no larger gRPC message. */
 #define LIMIT_NACOS_MESSAGE (10u << 20)
-/* JSON values in one request or instance file.  Each takes far more memory than its text. */
-#define LIMIT_NACOS_VALUES 200000
 /* Configurations and services that one connection or long poll listens to. */
 #define LIMIT_NACOS_WATCHES 10000
-/* The file of one instance, with its metadata; and the instances in one batch. */
-#define LIMIT_NACOS_INSTANCE (32u << 10)
+/* The instances in one batch.  registration/nacos_file.h has the limits of one instance. */
 #define LIMIT_NACOS_BATCH 4096
 /* Any text in a request except content, metadata and the list of a long poll. */
 #define LIMIT_NACOS_TEXT 1024

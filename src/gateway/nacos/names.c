@@ -8,6 +8,8 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "registration/nacos_file.h"
+
 bool
 nacos_group_path(const char *top, struct slice namespace, struct slice group,
     struct nacos_path *ret)
@@ -28,18 +30,6 @@ nacos_path_add(struct nacos_path *path, struct slice name)
 	len = gate_escape(name, path->text + at, &label);
 	path->text[at + len] = '\0';
 	return len > 0 && label.len == 0;
-}
-
-bool
-nacos_split_last(struct slice text, char separator, struct slice *ret_head, struct slice *ret_tail)
-{
-	const char *found = text.len > 0 ? memrchr(text.ptr, separator, text.len) : NULL;
-
-	if (found == NULL)
-		return false;
-	*ret_head = slice_of(text.ptr, (size_t)(found - (const char *)text.ptr));
-	*ret_tail = slice_of(found + 1, text.len - ret_head->len - 1);
-	return true;
 }
 
 const char *

@@ -20,8 +20,6 @@ bool nacos_group_path(const char *top, struct slice namespace, struct slice grou
     struct nacos_path *ret);
 /* Appends one escaped name.  False if the name is empty or too long. */
 bool nacos_path_add(struct nacos_path *, struct slice name);
-/* Splits at the last separator.  False if there is none. */
-bool nacos_split_last(struct slice, char separator, struct slice *ret_head, struct slice *ret_tail);
 
 /* The content type with that name or file suffix, or NULL. */
 const char *nacos_type_named(struct slice);

@@ -6,13 +6,12 @@
  */
 #include "config.h"
 
+#include "operations/changes/instance.h"
+
 #include <stdlib.h>
 
 #include "base/json.h"
-#include "operations/changes/change.h"
 #include "operations/history/history.h"
-#include "status/registry.h"
-
 
 struct flag_request {
 	char dir[LIMIT_PATH + 1];
@@ -22,10 +21,34 @@ struct flag_request {
 	bool has_flag;
 };
 
+const char *
+flag_name_of(const struct service_root *root, const char *instance, char ret[LIMIT_NAME + 1])
+{
+	if (root->flag_suffix == NULL)
+		return "ZooKeeper and etcd instances cannot be disabled, because their consumers "
+		    "would not notice; stop the instance";
+	if (!instance_flag_name(root, instance, ret))
+		return "the instance's name is too long for a disabled flag; register it under a "
+		    "shorter name";
+	return NULL;
+}
+
+bool
+flag_is_of_host(struct registry *r, const struct instance *i, const char *host)
+{
+	json_t *fields = registry_flag_fields(r, i);
+	const char *named = json_string_value(json_object_get(fields, "host"));
+	const bool matches = named != NULL && (host == NULL || strcmp(named, host) == 0);
+
+	json_decref(fields);
+	return matches;
+}
+
 static int
 parse_flag_request(json_t *request, json_t *reply, struct flag_request *f)
 {
 	const struct service_root *root;
+	const char *obstacle;
 	char *slash;
 	size_t len;
 
@@ -40,16 +63,17 @@ parse_flag_request(json_t *request, json_t *reply, struct flag_request *f)
 	if (root == NULL || !instance_name_valid(root, f->name))
 		return ctl_refuse(reply, -EINVAL, "not an instance; instances are the files below "
 		    "status and nacos/naming, except hidden files");
-	if (root->flag_suffix == NULL)
-		return ctl_refuse(reply, -EINVAL, "ZooKeeper and etcd instances cannot be "
-		    "disabled, because their consumers would not notice; stop the instance");
-	if (!instance_flag_name(root, f->name, f->flag))
-		return ctl_refuse(reply, -ENAMETOOLONG, "the instance's name is too long for a "
-		    "disabled flag; register it under a shorter name");
+	obstacle = flag_name_of(root, f->name, f->flag);
+	if (obstacle != NULL)
+		return ctl_refuse(reply, root->flag_suffix == NULL ? -EINVAL : -ENAMETOOLONG, "%s",
+		    obstacle);
 	return 0;
 }
 
-/* 1: the flag has to change; 0: it is already as requested; or -errno. */
+/*
+ * 1: the flag has to change; 0: it is already as requested; or -errno.  A flag that was made by
+ * hand may have a TTL, and that of a whole host ends when the host is enabled.
+ */
 static int
 flag_must_change(struct ctl_call *call, struct flag_request *f)
 {
@@ -64,8 +88,9 @@ flag_must_change(struct ctl_call *call, struct flag_request *f)
 		result = -ENOENT;
 	if (result == -ENOENT && f->forces)
 		result = f->disables;
-	else if (result == 0 && f->disables) /* a flag that was made by hand may have a TTL */
-		result = i.flag.ino == 0 || tree_life_get(txn, i.flag.ino, &life);
+	else if (result == 0 && f->disables)
+		result = i.flag.ino == 0 || tree_life_get(txn, i.flag.ino, &life) ||
+		    flag_is_of_host(r, &i, NULL);
 	else if (result == 0)
 		result = i.flag.ino != 0 ? 1 : i.state == INSTANCE_DISABLED ? -EBUSY : 0;
 	f->has_flag = i.flag.ino != 0;
@@ -74,18 +99,18 @@ flag_must_change(struct ctl_call *call, struct flag_request *f)
 	return result;
 }
 
-static json_t *
-make_flag_put(const struct ctl_call *call)
+json_t *
+flag_make_change(const struct principal *caller, const char *host)
 {
 	char name[LIMIT_USER + 1], *content;
 	struct command person = {0};
 	json_t *fields, *put;
 
-	principal_set_person(&call->caller, &person, name);
-	fields = json_pack("{s:o, s:o}", "by", json_of_text(person.name),
-	    "why", json_of_text(slice_str(call->caller.message)));
+	principal_set_person(caller, &person, name);
+	fields = json_pack("{s:o, s:o, s:s*}", "by", json_of_text(person.name),
+	    "why", json_of_text(slice_str(caller->message)), "host", host);
 	content = json_dumps(fields, JSON_COMPACT);
-	put = json_pack("{s:s, s:s+, s:b, s:{s:s}}", "request", "put", "content", content, "\n",
+	put = json_pack("{s:s+, s:b, s:{s:s}}", "content", content, "\n",
 	    "parents", true, "attributes", "gov.lifetime", "forever");
 	free(content);
 	json_decref(fields);
@@ -123,9 +148,10 @@ change_instance_flag(struct ctl_call *call, json_t *request, json_t *reply)
 		json_set_number(reply, "rev", 0);
 	if (result <= 0)
 		return result;
-	change = f.disables ? make_flag_put(call) : json_pack("{s:s}", "request", "delete");
+	change = f.disables ? flag_make_change(&call->caller, NULL) : json_object();
 	if (change == NULL)
 		return -ENOMEM;
+	json_set_text(change, "request", f.disables ? "put" : "delete");
 	(void)stpcpy(stpcpy(stpcpy(path, f.dir), "/"), f.flag);
 	json_set_path(change, "path", slice_str(path));
 	json_object_set_new(change, "propose", json_true());

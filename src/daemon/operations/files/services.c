@@ -17,7 +17,7 @@
 #include "tree/life_text.h"
 
 
-enum { CURSOR_BYTES = LIMIT_SERVICE_PATH + LIMIT_NAME + 1, FLAG_BYTES_MAX = 8192 };
+enum { CURSOR_BYTES = LIMIT_SERVICE_PATH + LIMIT_NAME + 1 };
 
 struct service_page {
 	struct chore chore;
@@ -26,6 +26,7 @@ struct service_page {
 	struct principal caller;
 	char only[LIMIT_SERVICE_PATH]; /* a directory; "": all services */
 	char after_dir[CURSOR_BYTES], after_name[LIMIT_NAME + 1];
+	char selector[LIMIT_INSTANCE_CONTENT + 1]; /* of labels; "": all instances */
 	bool lists_instances;
 	size_t limit;
 	/* The thread's. */
@@ -57,30 +58,26 @@ add_service_row(struct service_page *p, const struct service *s, const char *pos
 	return json_array_append_new(p->rows, row) == 0 ? row : NULL;
 }
 
-/* Anybody who may write to the directory can put anything in a flag. */
 static json_t *
-describe_flag(struct service_page *p, const struct attr *flag)
+describe_flag(struct service_page *p, const struct instance *i)
 {
-	const char *by = "", *why = "";
-	json_t *fields = NULL, *o;
-	struct slice content;
+	const char *by = "", *why = "", *host = NULL;
+	json_t *fields = registry_flag_fields(p->registry, i), *o;
 
-	if (flag->size <= FLAG_BYTES_MAX && registry_read(p->registry, flag, &content))
-		fields = json_loadb(content.ptr, content.len, 0, NULL);
-	(void)json_unpack(fields, "{s?s, s?s}", "by", &by, "why", &why);
-	o = json_pack("{s:s, s:s, s:I, s:I}", "by", by, "why", why, "uid", (json_int_t)flag->uid,
-	    "since_s", (json_int_t)(flag->mtime_ns / NS_PER_S));
+	(void)json_unpack(fields, "{s?s, s?s, s?s}", "by", &by, "why", &why, "host", &host);
+	o = json_pack("{s:s, s:s, s:I, s:I, s:s*}", "by", by, "why", why,
+	    "uid", (json_int_t)i->flag.uid, "since_s", (json_int_t)(i->flag.mtime_ns / NS_PER_S),
+	    "host", host);
 	json_decref(fields);
 	return o;
 }
 
 static void
-describe_registration(struct service_page *p, const struct attr *file, json_t *row)
+describe_lifetime(struct service_page *p, const struct attr *file, json_t *row)
 {
 	size_t at = json_array_size(p->rows) - 1;
 	char lifetime[TREE_LIFE_TEXT];
 	struct tree_life life = {0};
-	struct slice content;
 
 	(void)tree_life_get(p->txn, file->ino, &life);
 	tree_life_print(&life, lifetime);
@@ -88,24 +85,61 @@ describe_registration(struct service_page *p, const struct attr *file, json_t *r
 	p->ttl_files[at].ino = life.kind == LIFE_TTL ? file->ino :
 	    life.kind == LIFE_WITH ? life.with : 0;
 	p->ttl_files[at].mtime_ns = file->mtime_ns;
-	if (!registry_read(p->registry, file, &content))
-		return;
-	if (content.len > LIMIT_INSTANCE_CONTENT)
+}
+
+static void
+describe_content(const struct registration *file, bool is_up, json_t *row)
+{
+	json_t *ignored = json_array(), *labels = registration_labels(file, ignored);
+	struct address address;
+
+	if (file->content.len > LIMIT_INSTANCE_CONTENT)
 		json_object_set_new(row, "truncated", json_true());
-	(void)json_set_bytes(row, "content", instance_shown_content(content));
+	(void)json_set_bytes(row, "content", instance_shown_content(file->content));
+	if (json_object_size(labels) != 0)
+		json_object_set(row, "meta", labels);
+	if (json_array_size(ignored) != 0)
+		json_object_set(row, "ignored", ignored);
+	/* ZooKeeper and etcd clients have formats of their own. */
+	if (is_up && !file->root->needs_lease && !registration_address(file, &address))
+		json_set_text(row, "cause", "no-address");
+	json_decref(ignored);
+	json_decref(labels);
+}
+
+static bool
+is_selected_instance(struct service_page *p, const struct service *s, const struct instance *i)
+{
+	struct registration file;
+	json_t *labels;
+	bool matches;
+
+	if (*p->selector == '\0')
+		return true;
+	if (!registry_registration(p->registry, s, i, &file))
+		return false;
+	labels = registration_labels(&file, NULL);
+	matches = label_selector_matches(p->selector, labels);
+	json_decref(labels);
+	return matches;
 }
 
 static void
 list_instances(struct service_page *p, const struct service *s)
 {
 	struct instance i = {0};
+	struct registration file;
 	struct tree_member host;
 	json_t *row;
 
 	if (strcmp(s->dir, p->after_dir) == 0)
 		memcpy(i.position, p->after_name, sizeof(i.position));
-	while (registry_next(p->registry, s, &i) &&
-	    (row = add_service_row(p, s, i.position)) != NULL) {
+	while (registry_next(p->registry, s, &i)) {
+		if (!is_selected_instance(p, s, &i))
+			continue;
+		row = add_service_row(p, s, i.position);
+		if (row == NULL)
+			return;
 		json_set_path(row, "name", slice_str(i.name));
 		json_set_path(row, "path", slice_str(i.path));
 		json_set_text(row, "state", instance_state_names[i.state]);
@@ -113,15 +147,15 @@ list_instances(struct service_page *p, const struct service *s)
 		if (tree_member_get(p->txn, registry_host(p->registry, &i), &host))
 			json_set_text(row, "host", host.name);
 		if (i.file.ino != 0)
-			describe_registration(p, &i.file, row);
+			describe_lifetime(p, &i.file, row);
+		if (registry_registration(p->registry, s, &i, &file))
+			describe_content(&file, i.state == INSTANCE_UP, row);
 		if (i.flag.ino != 0)
-			json_object_set_new(row, "disabled", describe_flag(p, &i.flag));
-		if (i.lost != NULL) {
+			json_object_set_new(row, "disabled", describe_flag(p, &i));
+		if (i.lost != NULL)
 			json_set_number(row, "lost_s", i.lost->time_ns / NS_PER_S);
-			json_set_text(row, "cause", i.lost->cause);
-		} else if (i.state == INSTANCE_LOST) {
-			json_set_text(row, "cause", "unhealthy");
-		}
+		if (i.cause != NULL)
+			json_set_text(row, "cause", i.cause);
 	}
 }
 
@@ -266,6 +300,7 @@ static int
 parse_services_request(struct service_page *p, json_t *request, json_t *reply)
 {
 	const char *name = NULL, *after = NULL;
+	const char *label = json_string_value(json_object_get(request, "label"));
 	json_int_t limit = LIMIT_SERVICES_PAGE;
 	int instances = 0;
 
@@ -276,7 +311,12 @@ parse_services_request(struct service_page *p, json_t *request, json_t *reply)
 		    "limit a positive integer, and after the value of next in the previous reply");
 	if (name != NULL && !service_dir(name, p->only))
 		return ctl_refuse(reply, -EINVAL, "not a service name; 'gov services' lists them");
-	p->lists_instances = instances || name != NULL;
+	if (label != NULL && (!label_selector_valid(label) || strlen(label) >= sizeof(p->selector)))
+		return ctl_refuse(reply, -EINVAL, "a label must be KEY=VALUE, without blanks; "
+		    "separate several with commas, in at most %d bytes", LIMIT_INSTANCE_CONTENT);
+	if (label != NULL)
+		(void)stpcpy(p->selector, label);
+	p->lists_instances = instances || name != NULL || label != NULL;
 	p->limit = limit < LIMIT_SERVICES_PAGE ? (size_t)limit : LIMIT_SERVICES_PAGE;
 	return 0;
 }

@@ -17,7 +17,8 @@ import {count, duration, keyOf, name, parentOf, pathField, pathOf, since} from '
  *   hosts: Record<string, number>}} Service
  * @typedef {{name: string, path: string, host?: string, state: 'up' | 'disabled' | 'lost',
  *   registered: boolean, heartbeat_age_s?: number, lost_s?: number, cause?: string,
- *   content?: string, disabled?: {by: string, why: string, since_s: number}}} Instance
+ *   content?: string, meta?: Record<string, string>, ignored?: string[],
+ *   disabled?: {by: string, why: string, since_s: number}}} Instance
  */
 
 const TONES = {up: 'ok', disabled: 'warning', lost: 'critical'};
@@ -90,11 +91,21 @@ function toggle(instance, up) {
 }
 
 /** @param {Snapshot} snapshot @param {Instance} instance */
-function status(snapshot, {state, disabled, registered, lost_s: lost, cause}) {
-  return [badge(TONES[state], state),
+function status(snapshot, {state, disabled, registered, lost_s: lost, cause, ignored}) {
+  const why = cause?.replace('-', ' ');
+  return [cause === 'no-address' ? badge('warning', 'no address') : badge(TONES[state], state),
     disabled && note(name([disabled.by, disabled.why].filter(Boolean).join(': '))),
-    lost ? note(`${cause?.replace('-', ' ') ?? 'lost'} ${since(snapshot, lost)} ago`)
-      : (!registered || cause) && note(cause ?? 'not registered')];
+    lost ? note(`${why} ${since(snapshot, lost)} ago`)
+      : (!registered || (why && state === 'lost')) && note(why ?? 'not registered'),
+    ignored && note(name(`ignored: ${ignored.join(' ')}`))];
+}
+
+/** KEY=VALUE selects by whole labels. @param {Instance} one */
+function searchText(one) {
+  const text = String(shown.chooser.text);
+  if (!text.includes('=')) return [instanceName(one), one.host, one.content].join(' ');
+  const labels = Object.entries(one.meta ?? {}).map((pair) => pair.join('=').toLowerCase());
+  return text.trim().split(/[ ,]+(?=[^ ,]+=)/).every((label) => labels.includes(label)) ? text : '';
 }
 
 /** @param {Snapshot} snapshot @param {Instance[]} all @param {import('./types.js').Route} route */
@@ -107,7 +118,7 @@ function instanceList(snapshot, all, {rest, tab}) {
   return [
     h('div', {class: 'bar tabbed'}, tabs(`#/services/${rest}`, tab, choices),
       shown.chooser.input()),
-    shown.chooser.list(having(tab), (one) => [instanceName(one), one.host, one.content].join(' '),
+    shown.chooser.list(having(tab), searchText,
       (rows) => table('Instances', [
         ['Instance', (one) => (one.registered ? fileLink(one, '', instanceName(one))
           : h('code', null, instanceName(one)))],
