@@ -64,6 +64,12 @@ for route in history backup; do
 	is "$(< "$d/key") $(stat -c %a "$d/key") $(seen_by 4004 "$d/f")" 'key 600 good' \
 	    'S1: it is closed again, and the grant stays'
 
+	fresh "t$((n += 1))" 2775 && chgrp 4100 "$d"
+	install -m 640 -g 4003 <(echo key) "$d/key" && save
+	rm "$d/key" && echo bad > "$d/key" && setfacl -m u:4004:r "$d/key"
+	exits 1 "a service's key was replaced by a file of the team" restore
+	is "$(< "$d/key")" bad 'S1: and does not return into that file'
+
 	fresh "t$((n += 1))" && install -m 600 <(echo key) "$d/key" && save
 	echo bad > "$d/key" && setfacl -m u:4004:r "$d/key"
 	exits 1 'a private file was granted by name' restore
