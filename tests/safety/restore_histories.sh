@@ -6,7 +6,7 @@
 # that exit status (a pattern) and every listed outcome.  `may_fail' demands its first outcome
 # always, and the others after exit status 0.  ONLY=REGEX selects histories, and VERBOSE=1 shows
 # their output.  Those that need vim, rsync, Ansible or kazoo are skipped without them.
-# shellcheck disable=SC2015,SC2016,SC2053,SC2164,SC2317
+# shellcheck disable=SC2013,SC2015,SC2016,SC2053,SC2119,SC2120,SC2164,SC2317
 top=$1 other=$2 cluster=${1%/1/gov} t=$(mktemp -d)
 trap 'rm -rf "$t"' EXIT
 chmod 755 "$t"; umask 022
