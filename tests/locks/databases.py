@@ -1,6 +1,8 @@
 """The programs of databases.t.
 
   hold KIND PATH PID_FILE         commits the key "held", and keeps the database open
+  watch lmdb PATH PID_FILE        keeps the database open for reading
+  thaw sqlite DIR NAME...         prints the databases that it can write only after it thaws DIR
   keys KIND PATH                  prints the keys
   write KIND PATH NAME            commits keys for ever, and prints each after its commit
   stress KIND DIR SEED ROUNDS     runs a writer on each host, kills writers and reloads hosts
@@ -133,20 +135,43 @@ def stress(kind: str, top: str, seed: int, n_rounds: int) -> None:
         assert not lost, f'seed {seed}: {len(lost)} of {len(committed)} commits are lost'
 
 
+def thaw(top: str, names: tuple[str, ...]) -> None:
+    def commits(name: str) -> bool:
+        try:
+            connections[name].execute("insert into t values('thawed')")
+        except sqlite3.OperationalError:
+            return False
+        return True
+
+    connections = {name: sqlite3.connect(f'{top}/{name}', isolation_level=None) for name in names}
+    refused = [name for name in names if not commits(name)]
+    subprocess.run(['gov', 'thaw', top], check=True, stdout=subprocess.DEVNULL)
+    print(*filter(commits, refused))
+
+
+def stay(pid_file: str) -> None:
+    with open(pid_file, 'w', encoding='ascii') as f:
+        print(os.getpid(), file=f)
+    signal.pause()
+
+
 def main(action: str, kind: str, path: str, *args: str) -> None:
     if action == 'stress':
         stress(kind, path, int(args[0]), int(args[1]))
     elif action == 'write':
         write(kind, path, args[0])
+    elif action == 'thaw':
+        thaw(path, args)
+    elif action == 'watch':
+        with lmdb.open(path, readonly=True):
+            stay(args[0])
     else:
         with OPENERS[kind](path) as (put, keys):
             if action == 'keys':
                 print(*keys())
                 return
             put('held')
-            with open(args[0], 'w', encoding='ascii') as f:
-                print(os.getpid(), file=f)
-            signal.pause()
+            stay(args[0])
 
 
 main(*sys.argv[1:])

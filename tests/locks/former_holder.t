@@ -103,14 +103,25 @@ nok "L9: so does the successor's link" former 'ln -sfn former link'
 nok 'L9: a file that it has created' former 'rm new'
 nok 'L9: and one that it has only renamed' former 'rm moved'
 ok 'a log can be appended to' former 'echo former | dd of=appended oflag=append conv=notrunc,fsync'
-nok "L9: which does not make it this host's file" former 'echo former > appended'
+nok "L9: which does not make it the former holder's file" former 'echo former > appended'
 
 ok 'heartbeats go on' former 'echo 2 > ../live/beat && sync ../live/beat'
 ok 'own files can be rewritten' former 'echo 2 > own && sync own && echo 3 > own && sync own'
 ok 'so can a file that was changed before the loss' former 'echo former > before && sync before'
 ok 'the clean-up works' former 'echo x > t && mv t failed && rm own failed'
 ok 'another program on that host can write' gov put "$D/new" <<< bystander
-ok 'so can a job under a new lock' former 'flock $OLD/locks/other gov put dir/f < $tmp/source/f'
+flock "$OLD/locks/job" sh -c "echo neighbor > $D/local; echo neighbor >> $D/local.log"
+nok 'L9: a successor on the same host is protected too' former 'echo former > local'
+nok 'L9: also if it only appends' former 'rm local.log'
+former 'exec 7> gone; echo 1 >&7; sync gone'
+rm "$D/gone"
+nok 'L9: a write to a deleted file fails' \
+    former 'python3 -c "import os; os.write(7, bytes(1)); os.fsync(7)"'
+former 'exec 7>&-'
+ok 'but not for a program that has lost no lock' \
+    python3 -c 'import os, sys, tempfile
+with tempfile.TemporaryFile(dir=sys.argv[1]) as f: os.write(f.fileno(), b"x"); os.fsync(f)' "$D"
+ok 'a job under a new lock can write' former 'flock $OLD/locks/other gov put dir/f < $tmp/source/f'
 
 former 'exec 5> raced.pid'
 successor 'echo successor > raced.pid'

@@ -1,8 +1,8 @@
 /*
- * own_changes.c: the files that this host has changed since a lock was lost.
+ * own_changes.c: the files that this host's former holders have changed since a lock was lost.
  *
- * The tree does not say which host changed a file.  This host knows its own commands, so every
- * other change counts as another host's, including those that arrive inside a checkpoint.
+ * The tree does not say which process changed a file.  This host knows its own commands, so every
+ * other change counts as a successor's, including those that arrive inside a checkpoint.
  */
 #include "config.h"
 
