@@ -200,6 +200,27 @@ tell_freeze_windows(const struct survey *s)
 	return list;
 }
 
+static void
+add_lock_lists(const struct survey *s, json_t *o)
+{
+	struct holders h = {.survey = s};
+	struct tree_locks all;
+
+	tree_locks_get(s->txn, &all);
+	json_object_set_new(o, "locks", tell_locks(&h));
+	json_set_number(o, "n_lockers", all.n);
+	json_object_set_new(o, "frozen", tell_frozen(s));
+	json_object_set_new(o, "freeze_windows", tell_freeze_windows(s));
+}
+
+void
+monitor_add_locks(struct store_txn *txn, uint64_t now_ns, path_filter *filter, const void *viewer,
+    json_t *o)
+{
+	add_lock_lists(&(const struct survey){.txn = txn, .time_ns = now_ns, .all = filter == NULL,
+	    .filter = filter, .viewer = viewer}, o);
+}
+
 /* ---- changes that are to go back ---- */
 
 static json_t *
@@ -286,14 +307,9 @@ holders_tell(const struct survey *s, json_t *snapshot)
 {
 	uint64_t status = tree_lookup_path(s->txn, slice_str("status"));
 	struct holders h = {.survey = s};
-	struct tree_locks all;
 
-	tree_locks_get(s->txn, &all);
 	json_object_set_new(snapshot, "sessions", tell_sessions(&h));
-	json_object_set_new(snapshot, "locks", tell_locks(&h));
-	json_set_number(snapshot, "n_lockers", all.n);
-	json_object_set_new(snapshot, "frozen", tell_frozen(s));
-	json_object_set_new(snapshot, "freeze_windows", tell_freeze_windows(s));
+	add_lock_lists(s, snapshot);
 	json_object_set_new(snapshot, "trials", tell_trials(s));
 	json_object_set_new(snapshot, "rollouts", survey_rollouts(s));
 	h.list = json_array();

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "tree/credentials.h"
 #include "tree/rollouts.h"
 
 static json_t *
@@ -46,6 +47,7 @@ proposal_json(struct store_txn *t, const struct tree_proposal *p)
 	char bytes[LIMIT_PATH];
 	unsigned approvals = 0;
 	struct tree_trial trial;
+	struct credential author;
 
 	json_set_number(o, "id", p->id);
 	json_set_text(o, "state", p->state == PROPOSAL_OPEN && tree_proposal_is_stale(t, p) ?
@@ -56,6 +58,8 @@ proposal_json(struct store_txn *t, const struct tree_proposal *p)
 	json_set_path(o, "path", path);
 	json_object_set_new(o, "by", json_of_text(p->by));
 	json_set_number(o, "uid", p->person);
+	if (p->is_account && !credential_get_account(t, p->by, &author))
+		json_object_set_new(o, "author_removed", json_true());
 	json_object_set_new(o, "message", json_of_text(p->message));
 	json_set_number(o, "since_s", p->since_ns / NS_PER_S);
 	json_set_number(o, "base", p->base);

@@ -323,9 +323,10 @@ survey_path(const struct survey *s, uint64_t dir, const char *name, uint64_t nod
 		return false;
 	if (dir != 0 && !tree_name_path(s->txn, dir, last, bytes, sizeof(bytes), &path))
 		return false;
-	if (!s->all && !is_for_everybody(s->txn, node))
+	if (s->filter != NULL ? !s->filter(s->viewer, s->txn, node, dir, last) :
+	    !s->all && !is_for_everybody(s->txn, node))
 		return false;
-	for (; !s->all && dir != 0; dir = tree_parent(s->txn, dir)) {
+	for (; !s->all && s->filter == NULL && dir != 0; dir = tree_parent(s->txn, dir)) {
 		if (!is_for_everybody(s->txn, dir))
 			return false;
 	}

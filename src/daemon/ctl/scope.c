@@ -55,6 +55,10 @@ covers_request(const struct ctl_call *c, json_t *reply)
 	json_t *list = NULL, *element;
 	size_t i;
 
+	/* Its handler finds the paths, and sight.h hides those outside the scope. */
+	if (operation_argument(c->operation, "revert") != NULL &&
+	    json_object_get(c->request, "revert") != NULL)
+		return true;
 	if (operation_argument(c->operation, key) != NULL)
 		list = json_object_get(c->request, key);
 	if (list == NULL && !covers_argument(scope, c->request, "path", reply))

@@ -23,7 +23,11 @@
 #include "command/deal.h"
 #include "command/spaces.h"
 #include "operations/files/list.h"
+#include "operations/history/history.h"
+#include "past/follow.h"
+#include "past/past.h"
 
+enum { DELETED_MAX = 20 }; /* paths in a reply */
 
 struct search {
 	struct listing listing;
@@ -249,6 +253,76 @@ visit_for_search(struct listing *l, bool has_node, int err)
 	return PAGE_FULL;
 }
 
+/* The node that last had a name which is gone, if the caller could see that name; or else 0. */
+static uint64_t
+former_node(const struct query *q, uint64_t newest, uint64_t dir, struct slice name)
+{
+	struct past_name last;
+
+	if (!past_name_before(q->txn, dir, name, newest, &last) ||
+	    !past_has(q->txn, last.until - 1) ||
+	    !sight_lists(&q->caller, q->txn, last.until - 1, dir, name))
+		return 0;
+	return history_is_passing(q->txn, &(const struct history_name){last.until, dir, name},
+	    false) ? 0 : last.ino;
+}
+
+/* Walks all names that the directory at the cursor's path has or had. */
+static void /* NOLINTNEXTLINE(misc-no-recursion): LIMIT_PATH bounds the depth */
+find_deleted(struct search *s, uint64_t newest, uint64_t dir, json_t *found)
+{
+	struct read_cursor *c = &s->listing.cursor;
+	const struct query *q = c->query;
+	const size_t len = c->path_len, start = len + (len != 0);
+	struct slice name = SLICE_EMPTY;
+	uint64_t now;
+
+	while (json_array_size(found) < DELETED_MAX && clock_now_ns() < s->deadline_ns &&
+	    past_name_step(q->txn, newest, dir, name, &name, &now)) {
+		uint64_t node;
+
+		if (start + name.len >= sizeof(c->path))
+			continue;
+		c->path[len] = '/';
+		c->path_len = start + slice_copy(c->path + start, name).len;
+		if (!read_in_scope(c) && !scope_leads_to(&q->caller.scope, read_path(c)))
+			continue;
+		node = now != 0 ? now : former_node(q, newest, dir, name);
+		if (node == 0 || (now != 0 && read_in_scope(c) &&
+		    !sight_lists(&q->caller, q->txn, 0, dir, name)))
+			continue;
+		if (now == 0 && contains_text(s, read_path(c))) {
+			json_t *one = json_object();
+
+			json_set_path(one, "path", read_path(c));
+			json_array_append_new(found, one);
+		} else if (now != 0 || !tree_node_get(q->txn, node, &c->node)) { /* not renamed */
+			find_deleted(s, newest, node, found);
+		}
+	}
+}
+
+static int
+search_deleted(struct search *s, struct query *q)
+{
+	struct read_cursor *c = &s->listing.cursor;
+	struct tree_meta meta = {0};
+	int err;
+
+	if (json_object_get(q->request, "at") != NULL)
+		return ctl_refuse(q->reply, -EINVAL, "\"deleted\" cannot be used with \"at\"");
+	c->may_begin_above = true;
+	err = read_begin(c, q);
+	if (err != 0)
+		return err;
+	past_look(q->txn, 0);
+	(void)tree_meta_get(q->txn, &meta);
+	json_set_path(q->reply, "path", read_path(c));
+	json_object_update_new(q->reply, json_pack("{s:[], s:[]}", "entries", "deleted"));
+	find_deleted(s, meta.rev, c->node.ino, json_object_get(q->reply, "deleted"));
+	return 0;
+}
+
 int
 query_search(struct query *q, struct slice *ret_bytes)
 {
@@ -277,7 +351,8 @@ query_search(struct query *q, struct slice *ret_bytes)
 	buf_init(&s.folded, SIZE_MAX);
 	buf_init(&s.from_latin1, SIZE_MAX);
 	(void)slice_copy(s.text, fold_case(&s, slice_of(json_string_value(text), s.text_len)));
-	err = list_page(&s.listing, q);
+	err = get_flag(q->request, "deleted", false) ? search_deleted(&s, q) :
+	    list_page(&s.listing, q);
 	json_set_number(q->reply, "scanned", s.n_scanned);
 	if (err == 0)
 		err = buf_error(&s.folded) != 0 ? -ENOMEM : buf_error(&s.from_latin1);
