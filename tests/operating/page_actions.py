@@ -42,8 +42,15 @@ def rollback():
     check('a previewed rollback is applied', (submit('Roll back'), read('f')), ('', b'good\n'))
     preview()
     shell('gov restore config/f')
-    check('a second rollback is refused', 'has changed' in submit('Roll back'))
+    type_in('message', 'my reason')
+    press('Roll back', '//dialog')
+    check('a second rollback is refused, and shows the first',
+          says('has changed since the preview', '-bad', '+good', where='dialog'))
     check('and does not bring the bad version back', read('f'), b'good\n')
+    FILE.write_text('worse\n')
+    press('Review again')
+    check('a new review has the same revision and reason', says('-worse', '+good', where='dialog')
+          and find('[name=message]')[0].get_attribute('value'), 'my reason')
     press('Cancel')
 
 
@@ -148,8 +155,14 @@ def conflict():
     press('Review and save')
     check('the diff then shows what is overwritten', says('-theirs', '+mine', where='dialog'))
     FILE.write_text('later\n')
-    check('a write after the preview is not lost', (bool(submit('Save')), read('f')),
-          (True, b'later\n'))
+    type_in('message', 'my reason')
+    press('Save', '//dialog')
+    check('a write after the preview is shown, and not lost',
+          says('changed while', '+later', where='dialog') and read('f'), b'later\n')
+    submit('Continue')
+    press('Review and save')
+    check('the next review keeps the reason', says('-later', where='dialog') and
+          find('[name=message]')[0].get_attribute('value'), 'my reason')
     press('Cancel', '//dialog')
     press('Cancel')
     submit('Discard')
@@ -189,8 +202,19 @@ def file_actions():
     check('a binary file is uploaded', submit('Upload') or read('new/blob'), bytes(range(256)))
     blob.unlink()
     press('blob')
+    check('and offers neither Edit nor Blame', says('Binary file') and
+          [word for word in ('Edit', 'Blame') if word in shown('main')], [])
     press('Download')
     check('and downloaded', until(lambda: blob.exists() and blob.read_bytes()), bytes(range(256)))
+    large = Path(TMP, 'large')
+    large.write_bytes(b'x' * 1500000)
+    go('files/config/new')
+    press('Upload')
+    until(lambda: find('[type=file]'))[0].send_keys(str(large))
+    check('an upload that is too large names the file and the limit', submit('Continue'),
+          '/config/new/large would exceed the size limit (max_file) of 1024 KiB; '
+          "an administrator can raise this cluster's limit")
+    press('Cancel', '//dialog')
     shell('gov tag before; cp -r config/new config/copy; echo other > config/new/b.txt')
     for field, value in ('from', 'before'), ('other', '/config/copy'):
         go('files/config/new?compare')

@@ -153,6 +153,15 @@ def submit(verb):
     return shown('dialog [role=alert]') if find('dialog[open]') else ''
 
 
+def says_acl(text, where='body'):
+    """Opens each "ACL as text", which must have been closed."""
+    summaries = until(lambda: find(where + ' details:not([open]) summary'))
+    was_shown = text in shown(where)
+    for summary in summaries:
+        summary.click()
+    return not was_shown and says(text, where=where)
+
+
 def log_in(account, password=None):
     if find('header button'):
         press('Log out')

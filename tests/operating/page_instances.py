@@ -1,6 +1,12 @@
 """The browser side of page_instances_long.t."""
+import os
+import subprocess
+
+import etcd_client
+import zk
+
 from page_driver import (URL, browser, case, check, find, go, log_in, press, run, says, shell,
-                         submit, type_in)
+                         shown, submit, type_in)
 
 
 def set_scene():
@@ -44,6 +50,29 @@ def whole_host():
     press('Cancel', '//dialog')
     press('Enable instances')
     check('and enabled', submit('Enable instances') or shell('find status/api -name ".*"'), '')
+
+
+@case
+def gateways():
+    shell('gov account add admin --uid 0 <<< admin-password')
+    log_in('admin')
+    znodes = zk.Client(os.environ['ZOOKEEPER'])
+    for path in '/services', '/services/cart':
+        znodes.create(path)
+    znodes.create('/services/cart/z1', b'zone=zk', mode=zk.EPHEMERAL)
+    etcd = etcd_client.Client(os.environ['ETCD'])
+    etcd.put(b'/services/pay/e1', b'zone=etcd', lease=etcd.call('lease/grant', TTL=3600)['ID'])
+    subprocess.run(['curl', '-fsS', '--noproxy', '*', '-o', os.devnull, '-d',
+                    'serviceName=mail&ip=192.0.2.1&port=25&ephemeral=false&metadata=zone%3Dnacos',
+                    f'http://{os.environ["NACOS"]}/nacos/v1/ns/instance'], check=True)
+    for service, instance, may_disable in [('zk:services/cart', 'z1', False),
+                                           ('etcd:services/pay', 'e1', False),
+                                           ('nacos:public/DEFAULT_GROUP/mail', '192.0.2.1', True)]:
+        go('services')
+        press(service)
+        check(f'{service} shows its instance, and Disable only if its consumers know that flag',
+              (says('Up (1)', instance, 'zone') and service.split(':')[0] in shown('table'),
+               bool(find('td button'))), (True, may_disable))
 
 
 run(set_scene)

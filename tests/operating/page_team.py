@@ -1,4 +1,6 @@
 """The browser side of page_team_long.t."""
+import contextlib
+import fcntl
 import json
 import os
 import subprocess
@@ -10,8 +12,8 @@ import zk
 from selenium.webdriver.common.keys import Keys
 
 from page_driver import (DIR, LINK, TMP, browser, case, check, choose, cluster, find, go, inspect,
-                         log_in, look, press, replace, run, says, shell, shown, submit, type_in,
-                         until, whoami)
+                         log_in, look, press, replace, run, says, says_acl, shell, shoot, shown,
+                         submit, type_in, until, whoami)
 
 DUBBO = 'dubbo://192.0.2.1:20880/org.shop.Cart?version=1'
 
@@ -67,6 +69,7 @@ def names():
     press('Access')
     check('the ACL is shown by name', says('User bert\tlist, enter', 'Everyone else\tnothing',
                                            'For a new entry', 'Group staff\tread, write, enter'))
+    check('and as text on request', says_acl('default ACL user::rwx'))
     inspect('access')
     rev = shell('''cd config/named; setfacl -m u:2002:r of-anna; echo 1 > of-anna
         getfattr --only-values -n gov.rev of-anna; setfacl -b of-anna''')
@@ -74,7 +77,7 @@ def names():
     press('Roll back…')
     type_in('version', rev)
     press('Preview', '//dialog')
-    check('a diff shows an ACL as getfacl does', says('user::rw-, user:bert:r--', where='dialog'))
+    check('a diff shows an ACL as getfacl does', says_acl('user::rw-, user:bert:r--', 'dialog'))
     press('Cancel', '//dialog')
 
 
@@ -124,6 +127,11 @@ def metadata():
     check('other content stays text', says('{"cut":'))
     check('the longest instance line is shown in full', says(line))
     inspect('metadata')
+    look(360, 740)
+    check('a phone shows hosts and metadata, and buttons for a finger',
+          says('h1', 'zone', where='table') and find('td button')[0].size['height'] >= 44)
+    shoot('instances-phone')
+    look(1280, 900)
 
 
 def start_copy(source, destination):
@@ -441,10 +449,103 @@ def revoked_group():
     press('Revoke access')
     type_in('who', '@staff' + Keys.ENTER)
     assert says('@staff loses', where='dialog')
-    press('Revoke', '//dialog')
     check("revoking a group names its members' files",
-          says('has access (read)', 'can still write', '/config/open/mine.conf', where='dialog'))
-    press('Close')
+          says('keeps access (read)', 'can still write', '/config/open/mine.conf', where='dialog'))
+    assert not submit('Revoke')
+
+
+@case
+def private_locks():
+    shell('''gov account add lead --uid 2010 --operator --groups staff <<< lead-password
+        install -d -g staff -m 770 config/shop; mkdir -m 700 config/vault
+        touch config/shop/job{1..6} config/vault/job; gov freeze -m theirs config/vault''')
+    with contextlib.ExitStack() as files:
+        for path in 'vault/job', *(f'shop/job{n}' for n in range(1, 7)):
+            file = files.enter_context(open(f'{DIR}/1/gov/config/{path}', 'rb'))
+            fcntl.flock(file, fcntl.LOCK_EX)
+        log_in('lead')
+        go('files/config/shop')
+        press('Freeze')
+        check('Freeze mentions pending rollbacks', says('timed rollback', where='dialog'))
+        type_in('why', 'sale' + Keys.ENTER)
+        go('cluster')
+        check('the Overview has a private freeze', says('Frozen', '/config/shop by lead'))
+        go('locks')
+        check('Locks lists what the operator may read, and nothing else',
+              says('/config/shop/job6', 'Not listed: 1') and 'vault' not in shown('main'))
+        find('main [type=search]')[0].send_keys('job3')
+        assert until(lambda: 'job6' not in shown('main'))
+        look(360, 740)
+        check('on a phone, Break is below its lock', find('main li button')[0].location['y'] >
+              find('main li .path')[0].location['y'])
+        look(1280, 900)
+        press('Break')
+        assert not submit('Break the lock') and says('No locks match')
+        find('main [type=search]')[0].send_keys(Keys.BACKSPACE * 4)
+        check('a filter stays visible while it applies', says('job1', 'job6'))
+    shell('gov thaw config/vault')
+    press('Thaw', '//li[contains(., "/config/shop by lead")]')
+    check("the operator thaws their private freeze",
+          submit('Thaw') or shell('touch config/shop/x'), '')
+
+
+@case
+def removed_author():
+    shell('''gov account add dev --uid 2011 --groups staff <<< dev-password
+        install -d -g staff -m 775 config/work config/work/ruled; cd config/work
+        echo old | tee f > ruled/f; chgrp staff f ruled/f; chmod 664 f ruled/f''')
+    log_in_as_root()
+    go('files/config/work/ruled?rules')
+    press('Set rules')
+    type_in('gov.approve', '1 from @staff' + Keys.ENTER)
+    check('a rule accepts @ before a group', submit('Set rules') or says('1 from staff'))
+    log_in('dev')
+    proposal = propose('config/work/ruled/f', 'old', 'proposed')
+    go('edit/config/work/f')
+    replace('old', 'new')
+    press('Review and save')
+    type_in('message', 'canary')
+    choose('delivery', 'rollout')
+    check('the hint for rings has host=NAME', says('host=NAME', where='dialog'))
+    type_in('rings', 'host=h1,all')
+    if submit('Start rollout'):  # the warning that no host is left for the second ring
+        assert not submit('Start rollout')
+    log_in_as_root()
+    go('accounts/dev')
+    press('Remove')
+    check('a removal names the open rollouts and proposals',
+          says('rolled back at once', 'canary', 'stay open', 'tune', where='dialog'))
+    assert not submit('Remove')
+    log_in('auditor')
+    go(proposal)
+    check('a proposal shows that its author is gone', says('dev, has been removed'))
+    check('and its diff to a reader of the file', says('+proposed'))
+
+
+@case
+def restricted_accounts():
+    shell('''gov token create report --account auditor; gov account suspend bert
+        mkdir -p status/api; gov ttl status/api 1h; touch status/api/a''')
+    log_in_as_root()
+    go('accounts/auditor')
+    check("a token shows its account's restriction", says('Read-only', where='[aria-label=tokens]'))
+    go('accounts')
+    press('New account')
+    type_in('uid', '2098')
+    for name in '.', '..':
+        type_in('account', name)
+        check(f'an account cannot be named {name}', 'cannot be named' in submit('Create'))
+    press('Cancel', '//dialog')
+    press('Log out')
+    type_in('account', 'bert')
+    type_in('password', 'bert-password' + Keys.ENTER)
+    check('a refused login names suspension', says('or the account is suspended'))
+    shell('gov account resume bert')
+    log_in('scoped')
+    go('services')
+    check('allowed paths do not deny the services', says("No services in your account's allowed"))
+    go('files/locks')
+    check('and an error names them, not a token', says("outside your account's allowed paths"))
 
 
 @case

@@ -45,7 +45,8 @@ export function askUpload(directory) {
   ], 'Continue', async () => {
     const size = files.reduce((sum, file) => sum + file.size, 0);
     if (size > CHANGE_SET_BYTES) {
-      throw new Error(`The files have ${bytes(size)}; the limit is ${bytes(CHANGE_SET_BYTES)}.`);
+      throw new Error(`${files.length > 1 ? 'The files have' : `${files[0].name} has`} ` +
+        `${bytes(size)}; the limit of one upload is ${bytes(CHANGE_SET_BYTES)}.`);
     }
     const changes = await Promise.all(files.map(async (file) => ({
       ...pathField(resolve(directory, file.name)),
@@ -74,24 +75,22 @@ export function askDelete(key) {
     body: {changes: [{...pathField(key), delete: true, recursive: true}]}}));
 }
 
-/**
- * @param {string[]} keys @param {number} [to] default: before the last change
- * @param {{summary?: unknown, keepsAccess?: boolean, ifRev?: number}} [options] `summary` goes
- *   above the diff; the rollback is refused if one of the files has changed after `ifRev`;
- *   unless `keepsAccess` is set, govfsd decides which access returns with the revision `to`
- */
-export function askRestore(keys, to, {ifRev, ...options} = {}) {
-  const title = `Roll back ${keys.length > 1 ? some(keys.length, 'file') : shownKey(keys[0])}`;
+/** @param {string} key @param {number} [to] default: before the last change */
+export function askRestore(key, to) {
+  const title = `Roll back ${shownKey(key)}`;
   return attempt(title, () => reviewAndCommit({title, verb: 'Roll back', route: 'restore',
-    ...options, body: {paths: keys.map((key) => ({...pathField(key), to})), if_rev: ifRev,
-      content_only: !to || options.keepsAccess || undefined}}));
+    body: {paths: [{...pathField(key), to}], content_only: !to || undefined}}));
 }
+
+/** govfsd finds the paths that the revision changed. @param {number} rev */
+export const askUndo = (rev) => reviewAndCommit({title: `Undo revision ${rev}`, verb: 'Undo',
+  route: 'restore', body: {revert: rev}});
 
 /** @param {string} key */
 export function askVersion(key) {
   ask(`Roll back ${shownKey(key)}`, [field('Version', 'version', {maxlength: 60}),
     note(`${VERSION_HINT} Leave it empty to undo the last change.`),
   ], 'Preview changes', async ({version}) => {
-    await askRestore([key], await resolveRevision(version, key));
+    await askRestore(key, await resolveRevision(version, key));
   });
 }

@@ -11,7 +11,7 @@ const SILENT_MS = 4000;
 const READ_TIMEOUT_MS = 30000;
 const SYNC_MS = 3000;
 const ROLE_S = 5; // how soon a change of the account's role shows
-const CACHED_REPLIES = 32;
+const OVERDUE_MS = 2000; // from then on, a view says that it is being refreshed
 
 // fetch() rejects a relative URL if the page's address contains a basic auth password.
 export const API = new URL('api/v1/', location.origin + location.pathname).href;
@@ -52,6 +52,13 @@ const CONTROLS = [
   [/see 'gov (account|token) list'/, 'see Accounts'],
   [/with 'chmod o=', or accept that with --public/,
     'with "Change access", or tick "let everyone read new files"'],
+  [/run 'gov status' for details/, 'see the Overview'],
+  [/'gov status' shows the labels/, 'Hosts shows the labels'],
+  [/raise it with 'gov quota --max-file SIZE'/, "an administrator can raise this cluster's limit"],
+  [/the request reaches beyond the token's.*/, "this is outside your account's allowed paths"],
+  [/the token is read-only.*/, 'your account is read-only'],
+  [/^the account name or password is wrong$/, '$&, or the account is suspended'],
+  [/set the rule again instead/, 'set the rule again on its Rules tab'],
   [/"(confirm|for)_s" must be at most \d+/, '"Roll back after" must be at most 366 days'],
 ];
 
@@ -108,7 +115,8 @@ export async function scan(route, parameters, list, wanted) {
   const reply = await get(route, parameters);
   while (reply.next && reply[list].length < wanted) {
     const page = await get(route, {...parameters, after: reply.next});
-    Object.assign(reply, {next: page.next, [list]: reply[list].concat(page[list])});
+    for (const key in page) if (Array.isArray(page[key])) reply[key] = reply[key].concat(page[key]);
+    Object.assign(reply, {next: page.next, incomplete: reply.incomplete || page.incomplete});
   }
   return reply;
 }
@@ -153,6 +161,14 @@ export function expireCache() {
   redraw();
 }
 
+// Call after each draw.  A view that is opened again must not show its old data, so the replies
+// that were not drawn are dropped.  Returns whether the refresh of a drawn one is overdue.
+export function sweepCache() {
+  cache.forEach((entry, id) => (entry.isDrawn ? entry.isDrawn = false : cache.delete(id)));
+  return [...cache.values()].some(({value, loading}) =>
+    value && loading && Date.now() - loading > OVERDUE_MS);
+}
+
 /**
  * Returns the last result of load(), and starts it again if `version` has changed: at most once
  * a second, and for at most a tenth of the time.
@@ -165,13 +181,11 @@ export function expireCache() {
 export function cached(identity, load, version = session.snapshot.rev) {
   const id = JSON.stringify(identity);
   const entry = cache.get(id) ?? {expired: true};
-  cache.delete(id);
-  cache.set(id, entry);
-  if (cache.size > CACHED_REPLIES) cache.delete(cache.keys().next().value);
+  cache.set(id, Object.assign(entry, {isDrawn: true}));
   const start = Date.now();
   const outdated = (entry.version !== version || entry.error) && start >= entry.notBefore;
   if (!entry.loading && (entry.expired || outdated)) {
-    Object.assign(entry, {loading: true, expired: false, version});
+    Object.assign(entry, {loading: start, expired: false, version});
     load().then((value) => ({value, error: undefined}), (error) => ({value: undefined, error}))
       .then((result) => {
         const pause = Math.min(Math.max(POLL_MS, 10 * (Date.now() - start)), HIDDEN_POLL_MS);

@@ -56,15 +56,18 @@ function breakLine(editor) {
 
 export class Code {
   /** @type {any} the CodeMirror object, for which Debian has no types */
-  #editor;
+  editor;
   #element = document.createElement('div');
   /** @type {(() => void)[]} */
   #unmark = [];
+  /** @type {[unknown, string][]} */
+  #highlighted = [];
   #started = false;
 
   /**
    * @param {string} path @param {string} text
-   * @param {{line?: number, save?: () => void}} options without `save`, the text is read-only
+   * @param {{line?: number, save?: () => void, started?: () => void}} options without `save`, the
+   *   text is read-only
    */
   constructor(path, text, options) {
     this.path = path;
@@ -74,7 +77,7 @@ export class Code {
 
   /** @returns {string} */
   get text() {
-    return this.#editor?.getValue() ?? this.original;
+    return this.editor?.getValue() ?? this.original;
   }
 
   get modified() {
@@ -86,7 +89,7 @@ export class Code {
       mount: (/** @type {HTMLElement} */ parent) => {
         if (this.#element.parentNode === parent) return;
         parent.replaceChildren(this.#element);
-        this.#editor?.refresh();
+        this.editor?.refresh();
         if (this.#started) return;
         this.#started = true;
         import(LIBRARY).then(() => this.#start(),
@@ -97,7 +100,7 @@ export class Code {
   #start() {
     const {line, save} = this.options;
     const usesTabs = /^\t/m.test(this.original) || MAKEFILE.test(this.path);
-    this.#editor = Reflect.get(globalThis, 'CodeMirror')(this.#element, {
+    this.editor = Reflect.get(globalThis, 'CodeMirror')(this.#element, {
       value: this.original, mode: MODES.find(([pattern]) => pattern.test(this.path))?.[1] ?? null,
       theme: 'govfs', lineNumbers: true, lineWrapping: true, matchBrackets: true,
       readOnly: !save, autofocus: Boolean(save), cursorBlinkRate: save ? 530 : -1,
@@ -111,20 +114,34 @@ export class Code {
         'Ctrl-I': 'insertTab', 'Enter': breakLine, 'Shift-Enter': breakLine},
     });
     if (this.original.includes('\r')) {
-      this.#editor.on('beforeSelectionChange', stayBeforeLineEnd);
-      this.#editor.addKeyMap({End: () =>
-        this.#editor.extendSelection(endOfText(this.#editor, this.#editor.getCursor().line))});
+      this.editor.on('beforeSelectionChange', stayBeforeLineEnd);
+      this.editor.addKeyMap({End: () =>
+        this.editor.extendSelection(endOfText(this.editor, this.editor.getCursor().line))});
     }
-    this.#editor.on('changes', redraw);
+    this.editor.on('changes', redraw);
+    this.options.started?.();
     if (!line) return;
-    this.#editor.addLineClass(line - 1, 'background', 'found-line');
+    this.editor.addLineClass(line - 1, 'background', 'found-line');
     this.#goTo(line);
   }
 
   /** @param {number} line */
   #goTo(line, column = 1) {
-    this.#editor.setCursor(line - 1, Math.max(0, column - 1));
-    this.#editor.scrollIntoView(null, 100);
+    this.editor.setCursor(line - 1, Math.max(0, column - 1));
+    this.editor.scrollIntoView(null, 100);
+  }
+
+  /** @param {{from: number, to: number, name: string}[]} ranges replace the earlier ones */
+  highlight(ranges) {
+    this.editor.operation(() => {
+      for (const [line, name] of this.#highlighted.splice(0)) {
+        this.editor.removeLineClass(line, 'wrap', name);
+      }
+      for (const {from, to, name} of ranges) {
+        this.editor.eachLine(from, to, (/** @type {unknown} */ line) => name.split(' ').forEach(
+          (one) => this.#highlighted.push([this.editor.addLineClass(line, 'wrap', one), one])));
+      }
+    });
   }
 
   /** @param {import('./types.js').ValidatorError[]} errors replace the ones shown */
@@ -132,17 +149,17 @@ export class Code {
     this.#unmark.forEach((unmark) => unmark());
     const located = errors.filter((error) => error.line);
     this.#unmark = located.map(({line = 1, text}) => {
-      const handle = this.#editor.addLineClass(Math.min(line, this.#editor.lineCount()) - 1,
+      const handle = this.editor.addLineClass(Math.min(line, this.editor.lineCount()) - 1,
         'background', 'error-line');
-      const widget = this.#editor.addLineWidget(handle, Object.assign(document.createElement('div'),
+      const widget = this.editor.addLineWidget(handle, Object.assign(document.createElement('div'),
         {className: 'line-error', textContent: name(text)}));
       return () => {
         widget.clear();
-        this.#editor.removeLineClass(handle, 'background', 'error-line');
+        this.editor.removeLineClass(handle, 'background', 'error-line');
       };
     });
     if (located.length === 0) return;
     this.#goTo(located[0].line ?? 1, located[0].column);
-    this.#editor.focus();
+    this.editor.focus();
   }
 }

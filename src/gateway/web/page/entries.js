@@ -1,33 +1,21 @@
 // entries.js: a directory's entries with their last changes, and the proposals and rollouts that
 // are open for them.  The number of requests does not depend on the number of entries.
 
-import {cached, every, get, want} from './api.js';
+import {every, want} from './api.js';
 import {h, note, table} from './dom.js';
 import {decodedUrl, isInGateway, shownName} from './keys.js';
-import {userNames} from './people.js';
+import {userName} from './people.js';
 import {openRollouts} from './rollouts.js';
 import {callout, fileLink, icon} from './widgets.js';
 import {bytes, clock, count, keyOf, name, octetsOf} from './words.js';
 
 /** @typedef {import('./types.js').Entry} Entry */
-/** @typedef {{path: string, users: Map<number, string>}} Directory */
-/** @typedef {Directory & {entries: Entry[], next?: string}} Page */
 /**
  * @typedef {{list: string, title: string, id: number, message: string, text: string,
  *   entries: Set<string>}} Work a proposal or rollout, and the entries that it changes
  */
 
-const PAGE = 200;
 const MOST_NOTICES = 5;
-
-/** @param {string} key @param {string} [after] @returns {{value?: Page, error?: Error}} */
-export const wantEntries = (key, after) => cached(['entries', key, after], async () => {
-  /** @type {Page} */
-  const page = await get('list',
-    {path: key, limit: PAGE, after, attributes: isInGateway(key), last_change: true});
-  const uids = page.entries.flatMap(({last_change: last}) => (last && !last.user ? last.uid : []));
-  return {...page, users: await userNames(uids)};
-});
 
 /** A key is spelled differently if any of its names is not UTF-8. @param {string} key */
 const namesOf = (key) => key.split('/').filter(Boolean).map((part) => octetsOf(part).join());
@@ -70,12 +58,16 @@ function workLinks(entry, works) {
     [' ', h('a', {class: 'badge info', href: `#/${list}/${id}`}, `${title} ${id}`)]);
 }
 
-/** @param {Entry} entry @param {Page['users']} users */
-const lastChange = ({last_change: last}, users) => (!last ? '–' : [
-  h('strong', null, name(last.user) || (users.get(last.uid) ?? String(last.uid))),
+/** @param {Entry} entry */
+const lastChange = ({last_change: last}) => (!last ? '–' : [
+  h('strong', null, name(last.user) || userName(last.uid)),
   last.kind && ` (${last.kind})`, last.message && [' ', h('q', null, name(last.message))]]);
 
-/** @param {Directory} page @param {Entry[]} entries in the order to show */
+/** A rollback restores the old mtime. @param {Entry} entry */
+const modified = ({last_change: last, mtime_ns: time}) =>
+  (time ? clock((last?.time_ns ?? time) / 1e6) : '–');
+
+/** @param {import('./types.js').Named} page @param {Entry[]} entries in the order to show */
 export function entryTable(page, entries) {
   const works = [...proposalsBelow(keyOf(page)), ...rolloutsBelow(keyOf(page))];
   const label = (/** @type {Entry} */ one) =>
@@ -85,9 +77,9 @@ export function entryTable(page, entries) {
       one.symlink && h('span', {class: 'note'}, ` → ${name(one.symlink)}`), workLinks(one, works),
       isInGateway(one.path) && decodedUrl(shownName(one)) &&
         note(decodedUrl(shownName(one)) || '')]],
-    ['Last change', (one) => lastChange(one, page.users), 'reason'],
+    ['Last change', lastChange, 'reason'],
     ['Size', (one) => (one.type === 'file' ? bytes(one.size) : '–'), 'number minor'],
     ['Revision', (one) => one.rev, 'number minor'],
-    ['Modified', (one) => (one.mtime_ns ? clock(one.mtime_ns / 1e6) : '–'), 'number minor'],
+    ['Modified', modified, 'number minor'],
   ], entries, keyOf)];
 }

@@ -2,7 +2,7 @@
 
 import {accessTab} from './access.js';
 import {askCreate, askDelete, askRename, askUpload, askVersion} from './actions.js';
-import {cached, every, get, mayWrite, want} from './api.js';
+import {every, mayWrite, want} from './api.js';
 import {changeList, showChange} from './changes.js';
 import {clientsTab} from './clients.js';
 import {Code} from './code.js';
@@ -12,10 +12,10 @@ import {download} from './diff.js';
 import {button, Chooser, h, note, redraw, table} from './dom.js';
 import {hasDraft} from './editor.js';
 import {bytesOf, decode, describeFormat} from './encoding.js';
-import {entryTable, wantEntries} from './entries.js';
+import {entryTable} from './entries.js';
 import {askExport} from './export.js';
 import {keptEditNotices} from './kept_edits.js';
-import {storedAs} from './keys.js';
+import {isInGateway, storedAs} from './keys.js';
 import {askFreeze, frozenList, lockList, trialList} from './locks.js';
 import {groupName, userName} from './people.js';
 import {reloadersTab, reloadNotice} from './reloaders.js';
@@ -23,8 +23,9 @@ import {openRollouts} from './rollouts.js';
 import {ruleBadges, rulesTab} from './rules.js';
 import {searchResults} from './search.js';
 import {breadcrumbs, callout, Cursor, empty, fileLink, heading, loaded, tabs} from './widgets.js';
-import {byName, bytes, content, keyOf, name, pathOf, versionOf} from './words.js';
+import {byName, bytes, clock, content, keyOf, name, pathOf, versionOf} from './words.js';
 
+const PAGE = 200;
 const TYPING_MS = 250;
 
 const cursor = new Cursor();
@@ -37,8 +38,9 @@ function directory(key) {
   const after = cursor.position(key);
   const order = (a, b) =>
     (b.type === 'directory') - (a.type === 'directory') || byName(a.path, b.path);
+  const query = {path: key, limit: PAGE, after, attributes: isInGateway(key), last_change: true};
   // Several pages keep the server's order, so that each continues the one before.
-  return loaded(wantEntries(key, after), ({entries, next, ...page}) => [
+  return loaded(want('list', query), ({entries, next, ...page}) => [
     entryTable(page, after || next ? entries : entries.sort(order)),
     entries.length === 0 && empty(after ? 'No more entries' : 'This directory is empty'),
     cursor.pager(next),
@@ -60,42 +62,42 @@ function filterInput() {
     'aria-label': 'Find a path below', value: own.filter, oninput});
 }
 
-function file(entry, line) {
+// Decodes each version once.
+function showVersion(entry, line) {
   const version = `${versionOf(entry)} ${line}`;
-  if (place.version !== version) {
-    const decoded = decode(bytesOf(entry));
-    Object.assign(place, {version, format: decoded?.format,
-      code: decoded && new Code(name(entry.path), decoded.text, {line})});
-  }
+  if (place.version === version) return;
+  const decoded = decode(bytesOf(entry));
+  Object.assign(place, {version, format: decoded?.format,
+    code: decoded && new Code(name(entry.path), decoded.text, {line})});
+}
+
+function file(entry) {
   return [
     entry.size === 0 ? empty('This file is empty') : place.code?.view() ?? empty('Binary file'),
     h('div', {class: 'bar footer'}, note(place.format && describeFormat(place.format)),
       button('Download', () => download(baseName(entry), bytesOf(entry))))];
 }
 
-function present(key, node, query) {
+function present(key, node, text) {
   if (node.type === 'directory') return directory(key);
   if (node.type === 'link') {
     return [h('p', null, 'Symbolic link to ', h('code', null, name(node.symlink))),
       loaded(want('entry', {path: key, content: false}),
         (target) => h('p', null, 'On this host it resolves to ', fileLink(target)))];
   }
-  return loaded(want('entry', {path: key, committed: true}, versionOf(node)),
-    (entry) => file(entry, Number(query.get('line'))));
+  return loaded(text, file);
 }
 
 // The lines are decoded as in the editor.
-async function loadBlame(key) {
-  const entry = await get('entry', {path: key, committed: true});
-  const {lines} = await get('blame', {path: key});
-  const texts = decode(bytesOf(entry))?.text.split(/\r?\n/) ?? [];
-  return lines.map((line, i) => ({...line, text: texts[i] ?? line.text ?? ''}));
-}
-
-function blame(key, lines) {
+function blame(key, {lines: runs}) {
+  const texts = place.code.original.replace(/\r?\n$/, '').split(/\r?\n/);
+  const lines = runs.flatMap((run, i) =>
+    texts.slice(run.line - 1, (runs[i + 1]?.line ?? Infinity) - 1)
+      .map((text, k) => ({...run, line: run.line + k, text})));
   const author = (line, rows) => (line === rows[0] || lines[line.line - 2].rev !== line.rev) &&
-    (line.rev ? button(`${name(line.user)} · ${line.rev}`, () => showChange(line.rev, key),
-      {class: 'plain'}) : 'before visible history');
+    (line.rev ? [button(`${name(line.user)} · ${line.rev}`, () => showChange(line.rev, key),
+      {class: 'plain'}), note([clock(line.time_ns / 1e6), ' ', name(line.message ?? '')])]
+      : 'before visible history');
   return place.lines.list(lines, (line) => line.text, (rows) => table('Blame', [
     ['Author and revision', (line) => author(line, rows), 'author'],
     ['Line', (line) => line.line, 'number minor'],
@@ -117,7 +119,7 @@ function actions(key, node, rules, query) {
     rules.writable && [rollBack,
       node.type === 'directory' && [button('Upload…', () => askUpload(key)),
         button('New…', () => askCreate(key), {class: 'primary'})],
-      node.type === 'file' &&
+      node.type === 'file' && place.code !== null &&
         h('a', {class: 'button primary', href: `#/edit/${key}${line ? `?&line=${line}` : ''}`},
           hasDraft(key) ? 'Edit (unsaved changes)' : 'Edit')]];
 }
@@ -151,30 +153,33 @@ export function filesView(snapshot, {rest, tab, query}) {
   const found = want('entry',
     {path: key, follow: false, content: false, committed: true, attributes: true});
   const node = found.value;
+  const isFile = node?.type === 'file';
+  const text = isFile && want('entry', {path: key, committed: true}, versionOf(node));
+  if (text.value) showVersion(text.value, Number(query.get('line')));
   const rules = want('rules', {path: key, follow: false}, `${snapshot.rev} ${every(3)}`);
   const overview = () => {
     if (found.error?.code === 'out_of_scope') return directory(key); // may lead to allowed paths
     return found.error?.code === 'not_found'
       ? empty('This path does not exist', 'See History for earlier versions.')
-      : loaded(found, () => present(key, node, query));
+      : loaded(found, () => present(key, node, text));
   };
   const choices = [
     ['', node?.type === 'directory' ? 'Entries' : 'Content', overview],
     ['history', 'History', () => changeList({path: key})],
-    node?.type === 'file' &&
-      ['blame', 'Blame', () => loaded(cached(['blame', key], () => loadBlame(key), versionOf(node)),
-        (lines) => blame(key, lines))],
-    ['compare', 'Compare', () => compareTab(key, query)],
+    isFile && place.code !== null && ['blame', 'Blame', () => loaded(text, (entry) =>
+      loaded(want('blame', {path: key, runs: true}, versionOf(entry)), (all) => blame(key, all)))],
+    ['compare', 'Compare', () => compareTab(key, query, node?.type !== 'directory')],
     ['rules', 'Rules', () => loaded(rules, (value) => rulesTab(key, value))],
     node && node.type !== 'link' &&
       ['access', 'Access', () => accessTab(key, node, rules.value?.allowed ?? [])],
-    node?.type === 'file' && ['clients', 'Clients', () => clientsTab(snapshot, node)],
+    isFile && ['clients', 'Clients', () => clientsTab(snapshot, node)],
     node && ['reloaders', 'Reloaders', () => reloadersTab(snapshot, key)],
   ].filter(Boolean);
   const [current, , body] = choices.find(([id]) => id === tab) ?? choices[0];
   return [
     heading(breadcrumbs(key, node?.attributes),
-      [node && summary(node), ' ', ruleBadges(rules.value)],
+      [node && summary({...node, ...!current && text.value && {rev: text.value.rev}}),
+        ' ', ruleBadges(rules.value)],
       mayWrite() && (node || found.error) && (rules.value || rules.error) &&
         actions(key, node, rules.value ?? {}, query)),
     notices(snapshot, key, node, rules.value),

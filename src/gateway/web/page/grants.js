@@ -1,6 +1,6 @@
 // grants.js: the etcd grants and other ACL entries of a user ID, which outlive an account.
 
-import {cached, get} from './api.js';
+import {cached, scan} from './api.js';
 import {Chooser, h, note, section, table} from './dom.js';
 import {shownPath} from './keys.js';
 import {callout, empty, fileLink, loaded} from './widgets.js';
@@ -17,55 +17,31 @@ const chooser = new Chooser('grants', 25);
 /** @param {EtcdGrant} grant */
 const accessOf = ({read_only}) => (read_only ? 'read-only' : 'read-write');
 
-/** @param {{uid: number, sync?: boolean, acls?: boolean}} query @returns {Promise<Listing>} */
-async function loadGrants(query, most = MOST_GRANTS) {
-  /** @type {Listing} */
-  const all = await get('grants', query);
-  while (all.next && all.grants.length < most) {
-    const page = await get('grants', {...query, after: all.next});
-    Object.assign(all, {grants: all.grants.concat(page.grants), next: page.next,
-      incomplete: all.incomplete || page.incomplete});
-  }
-  return all;
-}
-
-/** Null if the ID has no grants. @param {number} uid @param {string} consequence */
-async function grantWarning(uid, consequence) {
-  const listing = await loadGrants({uid, sync: true}).catch((error) => String(error.message));
+/** @param {number} uid @param {string} consequence @param {boolean} acls those outside /etcd */
+async function listingWarning(uid, consequence, acls) {
+  const what = acls ? 'ACL entries' : 'etcd grants';
+  /** @type {Listing | string} */
+  const listing = await scan('grants', {uid, sync: true, acls}, 'grants',
+    acls ? MOST_IN_WARNING + 1 : MOST_GRANTS).catch((error) => String(error.message));
   // A failed listing must not keep an administrator from removing an account.
   if (typeof listing === 'string') {
-    return callout('warning', `The etcd grants of user ID ${uid} could not be listed: ${listing}`);
+    return callout('warning', `The ${what} of user ID ${uid} could not be listed: ${listing}`);
   }
-  const {grants} = listing;
-  return grants.length === 0 ? null : [
-    callout('warning', `User ID ${uid} has etcd grants. ${consequence}`,
-      grants.slice(0, MOST_IN_WARNING).map((grant) =>
-        h('div', null, h('code', null, name(grant.prefix)), ` (${accessOf(grant)})`)),
-      grants.length > MOST_IN_WARNING && `And ${count(grants.length - MOST_IN_WARNING)} more.`),
-    note(['To withdraw one, run ', h('code', null, `gov account revoke ${uid} PREFIX`),
-      ' as root on a host.'])];
-}
-
-/** Null if no ACL outside /etcd names the ID. @param {number} uid @param {string} consequence */
-async function aclWarning(uid, consequence) {
-  const listing = await loadGrants({uid, sync: true, acls: true}, MOST_IN_WARNING + 1)
-    .catch((error) => String(error.message));
-  if (typeof listing === 'string') {
-    return callout('warning', `The ACL entries of user ID ${uid} could not be listed: ${listing}`);
-  }
-  const {grants} = listing;
-  return grants.length === 0 ? null : [
-    callout('warning', `User ID ${uid} has ACL entries. ${consequence}`,
-      grants.slice(0, MOST_IN_WARNING).map((grant) =>
-        h('div', null, h('code', null, shownPath(grant)), ` (${accessOf(grant)})`)),
-      grants.length > MOST_IN_WARNING && 'And more.'),
-    note(['To remove them, run ', h('code', null, `setfacl -R -n -x u:${uid},d:u:${uid} PATH`),
-      ' as root on a host.'])];
+  const more = listing.grants.length - MOST_IN_WARNING;
+  return listing.grants.length > 0 && [
+    callout('warning', `User ID ${uid} has ${what}. ${consequence}`,
+      listing.grants.slice(0, MOST_IN_WARNING).map((grant) => h('div', null,
+        h('code', null, acls ? shownPath(grant) : name(grant.prefix)), ` (${accessOf(grant)})`)),
+      more > 0 && (acls ? 'And more.' : `And ${count(more)} more.`)),
+    note([acls ? 'To remove them, run ' : 'To withdraw one, run ', h('code', null,
+      acls ? `setfacl -R -n -x u:${uid},d:u:${uid} PATH` : `gov account revoke ${uid} PREFIX`),
+    ' as root on a host.'])];
 }
 
 /** Null if the ID has neither. @param {number} uid @param {string} consequence */
 export async function accessWarning(uid, consequence) {
-  const found = await Promise.all([grantWarning(uid, consequence), aclWarning(uid, consequence)]);
+  const found = await Promise.all([false, true].map((acls) =>
+    listingWarning(uid, consequence, acls)));
   return found.some(Boolean) ? found : null;
 }
 
@@ -92,5 +68,5 @@ export function grantSection({account, uid, read_only, paths}) {
       h('code', null, `gov account grant ${name(account)} PREFIX`), ' as root on a host. ',
       "Owners, groups and other ACL entries also give access; see a path's Access tab."]))];
   return section('etcd grants', null,
-    loaded(cached(['grants', uid], () => loadGrants({uid}), 0), show));
+    loaded(cached(['grants', uid], () => scan('grants', {uid}, 'grants', MOST_GRANTS), 0), show));
 }

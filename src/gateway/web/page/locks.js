@@ -1,10 +1,10 @@
 // locks.js: who holds what, what is frozen or is to go back; and doing something about it.
 
-import {change, get, mayWrite, session, want} from './api.js';
+import {change, every, get, mayWrite, session, want} from './api.js';
 import {ask, button, cancelSignal, Chooser, field, h, note, say, section} from './dom.js';
 import {shownKey, shownPath} from './keys.js';
 import {may} from './permissions.js';
-import {badge, checkbox, empty, fileLink, heading, omissions} from './widgets.js';
+import {badge, checkbox, empty, fileLink, heading, loaded, omissions} from './widgets.js';
 import {clock, count, duration, keyOf, name, parseTime, pathField, since} from './words.js';
 
 const WHY = {maxlength: 120};
@@ -77,7 +77,7 @@ export function lockList(snapshot, locks) {
 export function askFreeze(key) {
   ask(`Freeze ${shownKey(key)}`, [
     h('p', null, 'Blocks writes to this path and everything below it, on all hosts, even by root. ',
-      'Reads and locks keep working.'),
+      'Reads and locks keep working, and a timed rollback that is pending still runs.'),
     field('Reason (shown to refused writers)', 'why', {...WHY, required: true}),
     field('End time, for example 2h or 06:00 (default: until thawed)', 'word', {maxlength: 60}),
   ], 'Freeze', async ({why, word}) => {
@@ -154,28 +154,30 @@ export function trialList(all) {
     all.map((trial) => trialRow(trial, pending.filter(({rev}) => rev === trial.rev))));
 }
 
+// The status report has only the world-readable paths, except for root.
+export const wantLocks = (snapshot) =>
+  (session.user.privileged ? {value: snapshot} : want('locks', {}, every(1)));
+
 export const allFreezes = ({frozen, freeze_windows: windows}) =>
   [...frozen, ...windows.map((one) => ({...one, window: true}))];
 
-export function locksView(snapshot) {
-  const {locks} = snapshot;
-  const frozen = allFreezes(snapshot);
-  const unlisted = locks.reduce((n, lock) => n - lock.n_holders - lock.n_waiters,
-    snapshot.n_lockers);
+function lockSections(snapshot, lists) {
+  const {locks} = lists;
+  const frozen = allFreezes(lists);
+  const unlisted = locks.reduce((n, lock) => n - lock.n_holders - lock.n_waiters, lists.n_lockers);
   const textOf = (lock) => `${lock.path && shownPath(lock)} ` +
     [...lock.holders, ...lock.waiters].map(who);
   return [
-    heading('Locks and freezes'),
-    section('Locks', locks.length > 5 && chooser.input(),
+    section('Locks', (locks.length > 5 || chooser.text) && chooser.input(),
       locks.length === 0 ? unlisted === 0 && empty('No locks are held')
         : chooser.list(locks, textOf, (rows) => lockList(snapshot, rows)),
       unlisted > 0 && note(`Not listed: ${count(unlisted)} of the holders and waiters, ` +
-        'because there are too many or their paths are not world-readable. ' +
-        "A file's page shows its lock to everyone who may read the file.")),
+        'because there are too many, or you may not read their paths.')),
     section('Frozen', null, frozen.length > 0 ? frozenList(frozen)
-      : empty(session.user.privileged ? 'Nothing is frozen' : 'No world-readable path is frozen',
-        'To freeze a file or directory, open it under Files.'),
-    !session.user.privileged && note('Freezes of paths that are not world-readable are not ' +
-      "listed. A path's page shows its freeze to everyone who may read the path.")),
+      : empty(session.user.privileged ? 'Nothing is frozen' : 'No path that you may read is frozen',
+        'To freeze a file or directory, open it under Files.')),
   ];
 }
+
+export const locksView = (snapshot) => [heading('Locks and freezes'),
+  loaded(wantLocks(snapshot), (lists) => lockSections(snapshot, lists))];

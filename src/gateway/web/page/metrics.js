@@ -4,7 +4,7 @@ import {every, want} from './api.js';
 import {chart} from './chart.js';
 import {h, note, section, table} from './dom.js';
 import {fileLink, heading, hostLink, loaded} from './widgets.js';
-import {clock, count, duration, name, rate} from './words.js';
+import {clock, count, duration, micro, name, rate} from './words.js';
 
 // govfsd reports a latency of 0 for an interval without writes.
 const LATENCY = {print: duration, least: 1, zeroIsGap: true};
@@ -42,7 +42,6 @@ function busiest(title, rows, cell) {
 
 export function metricsView(snapshot) {
   const {paths, programs, hosts} = snapshot.busiest;
-  const micro = (us) => (us ? duration(us / 1000) : '–');
   return [
     heading('Metrics', null, h('a', {href: 'metrics'}, 'Prometheus metrics')),
     section('The last hour', null, loaded(want('hour', {}, every(5)), hour)),

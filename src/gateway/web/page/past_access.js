@@ -2,6 +2,7 @@
 
 import {describeAttribute} from './diff.js';
 import {accessEffects, accessPhrases} from './effects.js';
+import {remainingAccess} from './sharing.js';
 import {keyOf, name, revealed} from './words.js';
 
 /** @typedef {import('./types.js').Entry} Entry */
@@ -47,7 +48,8 @@ export async function metadataPhrases(file) {
 }
 
 /** For the diff of a revision. @param {HistoryName[]} names */
-export function revisionEffects(names) {
+export async function revisionEffects(names) {
   const changes = names.flatMap((file) => metadataChange(file) ?? []);
-  return accessEffects(changes, new Map(changes.map((one) => [keyOf(one), one.was])));
+  return [await accessEffects(changes, new Map(changes.map((one) => [keyOf(one), one.was]))),
+    await remainingAccess(changes)];
 }

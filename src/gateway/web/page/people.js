@@ -7,8 +7,6 @@ import {name} from './words.js';
 /** @typedef {'users' | 'groups'} Kind */
 /** @typedef {{name: string, id: number, account: boolean}} NamedId */
 
-const IDS_PER_REQUEST = 180; // of ten digits, in the 2,048 bytes that govfsd accepts
-
 /** @param {Kind} kind @param {string} word @returns {Promise<NamedId[]>} */
 const find = async (kind, word) => (await get('names', {[kind]: word}))[kind];
 
@@ -31,13 +29,6 @@ const groups = namesOf('groups');
 export const userName = (uid) => name(users.get(String(uid)) ?? String(uid));
 /** @param {number} gid */
 export const groupName = (gid) => name(groups.get(String(gid)) ?? String(gid));
-
-/** Looks up many users in one request. @param {number[]} uids */
-export async function userNames(uids) {
-  const asked = [...new Set(uids)].slice(0, IDS_PER_REQUEST);
-  const all = asked.length === 0 ? [] : await find('users', asked.join()).catch(() => []);
-  return new Map(asked.map((uid) => [uid, name(nameAmong(all, String(uid)) ?? String(uid))]));
-}
 
 /**
  * A dialog is not redrawn when a name arrives, so it loads its names first.

@@ -6,7 +6,8 @@
 
 import {h} from './dom.js';
 import {serviceName} from './services.js';
-import {duration, rate, some} from './words.js';
+import {linkTo} from './widgets.js';
+import {duration, group, rate, some} from './words.js';
 
 const CARD = {width: 156, height: 62};
 const LINE = 17;
@@ -26,8 +27,6 @@ export const stateOf = (host) => {
   return host.state === 'left' ? 'stopped' : 'down';
 };
 
-export const linkTo = (host) => `#/host/${encodeURIComponent(host)}`;
-
 export function describe(host) {
   const state = stateOf(host);
   if (state === 'late') return `lagging by ${duration(host.behind_ms)}`;
@@ -38,15 +37,6 @@ export function describe(host) {
 
 const observes = (host) => host.role === 'observer';
 const cut = (text) => (text.length > LETTERS ? `${text.slice(0, LETTERS - 1)}…` : text);
-
-function group(items, keyOf) {
-  const groups = new Map();
-  for (const item of items) {
-    if (!groups.has(keyOf(item))) groups.set(keyOf(item), []);
-    groups.get(keyOf(item)).push(item);
-  }
-  return groups;
-}
 
 // Cards and boxes, each with the key of its upstream in `from`.
 function itemsOf(snapshot, hosts, services) {

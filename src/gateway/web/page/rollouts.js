@@ -1,7 +1,7 @@
 // rollouts.js: the list of rollouts, and the live view of one with the version on each host.
 
-import {askRestore} from './actions.js';
-import {change, every, get, mayWrite, scan, want} from './api.js';
+import {askUndo} from './actions.js';
+import {change, every, mayWrite, want} from './api.js';
 import {revisionDiff} from './changes.js';
 import {diffs} from './diff.js';
 import {ask, button, Chooser, h, note, section, table} from './dom.js';
@@ -9,7 +9,7 @@ import {keptEditSection} from './kept_edits.js';
 import {shownPath} from './keys.js';
 import {may} from './permissions.js';
 import {failureMessage, reloaderTable} from './reloaders.js';
-import {attempt, badge, callout, empty, fileLink, heading, hostLink, loaded, omissions, reasonField}
+import {attempt, badge, callout, empty, fileLink, heading, hostLink, loaded, reasonField}
   from './widgets.js';
 import {byName, clock, duration, keyOf, name, parentOf, since, some} from './words.js';
 
@@ -52,40 +52,15 @@ function topFiles(files) {
   return files.filter((file) => !keys.has(parentOf(keyOf(file))));
 }
 
-/** A new path is removed by restoring its directory. @param {Rollout['files']} files */
-function keysToRestore(files) {
-  const keys = [...new Set(files.map((file) =>
-    (file.what === 'created' ? parentOf(keyOf(file)) : keyOf(file))))];
-  return keys.includes('') ? ['']
-    : keys.filter((key) => !keys.some((dir) => key.startsWith(`${dir}/`)));
-}
-
 /** @param {Rollout} rollout */
 const maySteer = ({files}) => mayWrite() && topFiles(files).slice(0, FILES_ASKED_FOR_PERMISSION)
   .map(({what = 'changed', ...file}) =>
     (what === 'changed' && file.type !== 'link' ? keyOf(file) : parentOf(keyOf(file))))
   .every((key) => may('write', key) || may('set_mode', key));
 
-/** @param {string[]} keys @param {number} rev at which the rollout was committed */
-const askRollBack = (keys, rev) => attempt('Roll back', async () => {
-  const {newest} = await get('revision');
-  const later = [];
-  for (const path of keys) {
-    const {files} = await scan('diff', {path, from: rev, to: newest}, 'files', 1).catch((error) => {
-      if (error.code !== 'not_found') throw error;
-      return {files: []}; // the rollout has deleted it
-    });
-    later.push(...files);
-  }
-  await askRestore(keys, rev - 1, {ifRev: newest, summary: omissions(
-    'These files have changed since the rollout. The rollback undoes those changes too:', later)});
-});
-
 /** @param {Rollout} rollout */
-function actions({id, open, rev, files, plan, ring_index}) {
-  if (!open) {
-    return rev && button('Roll back…', () => askRollBack(keysToRestore(files), rev));
-  }
+function actions({id, open, rev, plan, ring_index}) {
+  if (!open) return rev && button('Roll back…', () => attempt('Roll back', () => askUndo(rev)));
   /** @param {string} verb @param {string} route @param {object} body @param {string} effect */
   const action = (verb, route, body, effect, kind = '') => button(`${verb}…`, () =>
     ask(`${verb} rollout ${id}`, [h('p', null, effect), reasonField()], verb, async ({message}) => {

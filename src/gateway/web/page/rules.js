@@ -38,7 +38,8 @@ function askRules(key, {rules}) {
     const changed = Object.keys(EXAMPLES).filter((rule) => fields[rule] !== (own.get(rule) ?? ''));
     if (changed.length === 0) return 'Nothing changed.';
     const attributes =
-      Object.fromEntries(changed.map((rule) => [rule, fields[rule].trim() || null]));
+      Object.fromEntries(changed.map((rule) =>
+        [rule, fields[rule].replace(/^(\s*\d+\s+from\s+)@/, '$1').trim() || null]));
     return reviewAndCommit({title, verb: 'Set rules',
       body: {changes: [{...pathField(key), attributes}]}});
   });

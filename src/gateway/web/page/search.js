@@ -1,6 +1,6 @@
 // search.js: finds text in the paths and contents of files, and among hosts and services.
 
-import {cached, expireCache, scan} from './api.js';
+import {cached, expireCache, scan, want} from './api.js';
 import {field, h, note} from './dom.js';
 import {decodedUrl, isInGateway, shownName, shownPath} from './keys.js';
 import {allServices, serviceLink, serviceName} from './services.js';
@@ -31,6 +31,14 @@ function result(entry, pattern) {
       `?&line=${line}`, [h('span', null, line), marked(content(text.trimEnd()))])))));
 }
 
+/** @param {{q: string, path: string, match_case?: boolean}} search */
+function deletedResults({q, path, match_case}) {
+  /** @type {Entry[]} */
+  const deleted = want('search', {q, path, match_case, deleted: true}, 0).value?.deleted ?? [];
+  return deleted.length > 0 && [h('h2', null, 'Deleted or renamed'),
+    h('ul', {class: 'rows'}, deleted.map((one) => h('li', null, fileLink(one, '?history'))))];
+}
+
 /**
  * A search reads the whole subtree, so it is not repeated when the tree changes.
  * @param {{q: string, path: string, in: string, match_case?: boolean}} search
@@ -42,7 +50,8 @@ export function searchResults(search) {
   /** @type {() => Promise<{entries: Entry[], next?: string}>} */
   const load = () => scan('search', parameters, 'entries', PAGE);
   return loaded(cached(['search', parameters], load, 0), ({entries, next}) => [
-    entries.length === 0 ? empty('No matches', 'Only files that you may read are searched.')
+    entries.length === 0 ? [empty('No matches', 'Only files that you may read are searched.'),
+      search.in !== 'content' && deletedResults(search)]
       : [note(some(entries.length, 'result') + (next || parameters.after ? ' on this page' : '')),
         h('ul', {class: 'rows results'}, entries.map((entry) => result(entry, pattern)))],
     cursor.pager(next)]);

@@ -1,6 +1,6 @@
 // services.js: services with their instances, which can be disabled and enabled.
 
-import {cached, change, every, mayOperate, scan} from './api.js';
+import {cached, change, every, mayOperate, scan, seesCluster} from './api.js';
 import {ask, button, Chooser, h, note, table} from './dom.js';
 import {decodedUrl, shownName, shownNames} from './keys.js';
 import {metadata} from './metadata.js';
@@ -137,7 +137,8 @@ export function servicesView(snapshot, route) {
     return [heading('Services', null, serviceChooser.input()), h('section', null,
       loaded(allServices(), (all) => (all.length > 0
         ? serviceChooser.list(all, (one) => serviceName(one.name), serviceTable)
-        : empty('No services', 'An instance registers by creating status/SERVICE/NAME.'))))];
+        : empty(seesCluster() ? 'No services' : "No services in your account's allowed paths",
+          'An instance registers by creating status/SERVICE/NAME.'))))];
   }
   const service = pathField(route.rest).path ?? pathOf(route.rest);
   if (shown.service !== service) shown = {service, chooser: new Chooser('instances', 50)};

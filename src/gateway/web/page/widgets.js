@@ -6,29 +6,9 @@ import {count, keyOf, pathOf} from './words.js';
 
 const MOST_OMISSIONS = 10;
 
-/** @type {Record<string, string>} outlines on a 24 by 24 grid */
-const ICONS = {
-  cluster: 'M9 3h6v6H9zM3 16h6v5H3zM15 16h6v5h-6zM12 9v3M6 16v-4h12v4',
-  services: 'M12 3l8 4.5v9L12 21l-8-4.5v-9zM4 7.5l8 4.5 8-4.5M12 12v9',
-  directory: 'M3 5h6l2 3h10v11H3z',
-  file: 'M6 3h8l4 4v14H6zM14 3v4h4',
-  link: 'M5 19v-8h14M14 6l5 5-5 5',
-  reviews: 'M4 4h16v13H9l-5 4zM8 10l3 3 5-5',
-  rollouts: 'M4 20v-5h4v5zM10 20V10h4v10zM16 20V4h4v16z',
-  changes: 'M3 12a9 9 0 1 0 18 0 9 9 0 1 0-18 0M12 7v5l3 3',
-  hosts: 'M3 4h18v7H3zM3 14h18v7H3zM7 7.5h1M7 17.5h1',
-  alarms: 'M4 17h16l-2-3V9A6 6 0 0 0 6 9v5zM10 21h4',
-  locks: 'M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4',
-  metrics: 'M3 13h4l3-8 4 14 3-6h4',
-  accounts: 'M5 8a3 3 0 1 0 6 0 3 3 0 1 0-6 0M2 19a6 5 0 0 1 12 0' +
-    'M15 5a3 3 0 0 1 0 6M17 14a5 5 0 0 1 5 5',
-  menu: 'M4 6h16M4 12h16M4 18h16',
-  account: 'M8 8a4 4 0 1 0 8 0 4 4 0 1 0-8 0M4 21a8 6 0 0 1 16 0',
-};
-
 /** @param {string} kind */
 export const icon = (kind) => h('svg', {class: 'icon', viewBox: '0 0 24 24', 'aria-hidden': 'true'},
-  h('path', {d: ICONS[kind]}));
+  h('use', {href: `#icon-${kind}`}));
 
 /** @param {string} tone @param {string} text */
 export const badge = (tone, text) => h('span', {class: `badge ${tone}`}, text);
@@ -55,9 +35,8 @@ export const omissions = (why, entries) => entries.length > 0 && callout('warnin
   entries.slice(0, MOST_OMISSIONS).map((entry) => h('div', {class: 'path'}, shownPath(entry))),
   entries.length > MOST_OMISSIONS && `And ${count(entries.length - MOST_OMISSIONS)} more.`);
 
-/** @param {string} [host] */
-export const hostLink = (host) =>
-  (host ? h('a', {href: `#/host/${encodeURIComponent(host)}`}, host) : '–');
+export const linkTo = (/** @type {string} */ host) => `#/host/${encodeURIComponent(host)}`;
+export const hostLink = (host = '') => (host ? h('a', {href: linkTo(host)}, host) : '–');
 
 /** @param {string} key @param {Record<string, string>} [attributes] of the last component */
 export function breadcrumbs(key, attributes) {

@@ -12,6 +12,8 @@ export function duration(ms) {
   return `${n < 10 ? Number(n.toPrecision(2)) : Math.round(n)} ${unit}`;
 }
 
+export const micro = (us) => (us ? duration(us / 1000) : '–');
+
 // By the cluster's clock: the browser's may be wrong.
 export function since(snapshot, seconds) {
   return duration(1000 * Math.max(1, Math.floor(snapshot.time_ms / 1000) - seconds));
@@ -47,6 +49,13 @@ export const symbolicMode = (mode) => [...'rwxrwxrwx'].map((letter, i) => {
   if (letter === 'x' && bits & (0o4000 >> Math.floor(i / 3))) return special[isSet ? 0 : 1];
   return isSet ? letter : '-';
 }).join('');
+
+/** @template T, K @param {T[]} items @param {(item: T) => K} keyOf @returns {Map<K, T[]>} */
+export function group(items, keyOf) {
+  const groups = new Map(items.map((item) => [keyOf(item), []]));
+  for (const item of items) groups.get(keyOf(item)).push(item);
+  return groups;
+}
 
 export const byName = new Intl.Collator('en', {numeric: true}).compare;
 
