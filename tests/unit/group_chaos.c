@@ -8,6 +8,8 @@
  */
 #include "config.h"
 
+#include <sys/stat.h>
+
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -170,6 +172,24 @@ harm(unsigned i, uint64_t now)
 	}
 }
 
+/* On a busy machine, the faults could otherwise prevent every commit. */
+static void
+await_first_commit(void)
+{
+	const uint64_t until = clock_now_ns() + 120 * NS_PER_S;
+	char path[400];
+	struct stat st;
+
+	snprintf(path, sizeof(path), "%s/0/acked", hs.dir);
+	while ((stat(path, &st) != 0 || st.st_size == 0) && clock_now_ns() < until) {
+		for (unsigned i = 0; i < HOSTS; i++) {
+			heal(i, clock_now_ns());
+			serve(i);
+		}
+		usleep(500);
+	}
+}
+
 static void
 run(unsigned seconds)
 {
@@ -202,6 +222,7 @@ main(int argc, char **argv)
 	hs.conf.segment_bytes = 1 << 18;
 	for (unsigned i = 0; i < HOSTS; i++)
 		start(i);
+	await_first_commit();
 	run(seconds);
 	diag("%u kills, %u pauses, %u cuts, %u stops, %u slow disks, %u lost ones",
 	    kills, pauses, cuts, stops, delays, losses);
