@@ -100,6 +100,13 @@ def test_private_winner():
         eq(read(f'{first}/f'), 'secret', "the winner's content stays")
 
 
+def test_private_winner_without_lock():
+    first, second = directories('unlocked', check='json')
+    loser = program(second, 'os.O_RDWR | os.O_CREAT', 60002)
+    save(f'{first}/f', '"secret"', 0o600)
+    eq([loser(READ), loser(READ)], ['EACCES'] * 2, 'F2: not even the first read shows the file')
+
+
 def test_teammate():
     first, second = directories('team')
     loser = program(second, 'os.O_WRONLY | os.O_CREAT | os.O_APPEND', 60002)
