@@ -107,6 +107,13 @@ def test_private_winner_without_lock():
     eq([loser(READ), loser(READ)], ['EACCES'] * 2, 'F2: not even the first read shows the file')
 
 
+def test_winners_size():
+    first, second = directories('size', check='json')
+    loser = program(second, 'os.O_RDWR | os.O_CREAT')
+    save(f'{first}/f', '12345')
+    eq(loser('os.fstat(fd).st_size'), 5, "L8: the loser finds the winner's size before it reads")
+
+
 def test_teammate():
     first, second = directories('team')
     loser = program(second, 'os.O_WRONLY | os.O_CREAT | os.O_APPEND', 60002)
