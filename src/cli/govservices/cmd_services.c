@@ -154,7 +154,7 @@ static const struct service_table {
 } service_tables[] = {
 	{"services", fill_service_line, {"SERVICE", "UP", "DISABLED", "LOST", "HOSTS"}},
 	{"instances", fill_instance_line,
-	    {"SERVICE", "[INSTANCE]", "STATE", "HOST", "HEARTBEAT", "METADATA", "NOTE"}},
+	    {"SERVICE", "INSTANCE", "STATE", "HOST", "HEARTBEAT", "METADATA", "NOTE"}},
 };
 
 static void
