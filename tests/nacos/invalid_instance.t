@@ -34,4 +34,6 @@ is "$(services --json | jq -r 'select(.state != "up") | .cause // .state' | uniq
     'disabled unhealthy invalid-content invalid-name' "and the listing says why"
 is "$(services --format nginx --label zone=a)" 'server 10.0.0.1:17 weight=3;' \
     "metadata are labels"
+echo '{"metadata": {"zone": "b", "key": "a\u0000b"}}' | gov put "$shop/10.0.0.1:18@DEFAULT"
+is "$(services --format addresses --label zone=b)" 10.0.0.1:18 "a NUL in them fails no listing"
 done_testing

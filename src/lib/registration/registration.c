@@ -207,10 +207,17 @@ add_label(json_t *labels, struct slice word)
 static json_t *
 nacos_labels(struct slice content)
 {
-	json_t *settings, *labels;
+	json_t *settings, *labels, *value;
+	const char *key;
+	void *next;
 
 	(void)nacos_instance_read(content, &settings);
 	labels = json_incref(json_object_get(settings, "metadata"));
+	/* Clients refuse a whole reply that has a NUL character. */
+	json_object_foreach_safe(labels, next, key, value) {
+		if (memchr(json_string_value(value), '\0', json_string_length(value)) != NULL)
+			(void)json_object_del(labels, key);
+	}
 	json_object_set_new(labels, "weight",
 	    json_sprintf("%.15g", nacos_number(settings, "weight", 1)));
 	json_decref(settings);
