@@ -197,6 +197,16 @@ print_service_lines(const struct gov_args *args, const json_t *rows)
 	}
 }
 
+/* A govfsd from before 0.12.0 ignores the selector, and lists all instances without labels. */
+static int
+check_label_support(const json_t *rows)
+{
+	if (json_array_size(rows) == 0 || json_object_get(json_array_get(rows, 0), "meta") != NULL)
+		return EXIT_OK;
+	return gov_fail("--label: this govfsd cannot select by labels; upgrade it, and run "
+	    "'systemctl reload govfs'");
+}
+
 static int
 list_services(const struct gov_args *args, const struct gov_place *place)
 {
@@ -219,6 +229,8 @@ list_services(const struct gov_args *args, const struct gov_place *place)
 		code = gov_fail_reply(args->argc > 0 ? args->argv[0] : "services", reply);
 		json_array_extend(rows, json_object_get(reply, format->key));
 	} while (json_object_get(reply, "next") != NULL);
+	if (code == EXIT_OK && args->value[OPT_LABEL] != NULL)
+		code = check_label_support(rows);
 	if (json_is_false(json_object_get(reply, "current")))
 		gov_note("this host has no leader, so the list may be stale; run 'gov status'");
 	if (code == EXIT_OK && args->value[OPT_FORMAT] != NULL)
