@@ -35,6 +35,8 @@ def labels():
     check('so is an instance without an address', says('no address'))
     find('[aria-label="Filter instances"]')[0].send_keys('zone=a')
     check('the filter selects by whole labels', says('10.0.0.1:80') and len(find('tbody tr')) == 1)
+    go('services')
+    check('the list of services counts those without an address', says('1 without an address'))
 
 
 @case

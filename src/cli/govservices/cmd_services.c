@@ -73,6 +73,9 @@ fill_service_line(struct libscols_line *line, const json_t *row)
 	format_cell(line, 2, "%lld", gov_int(row, "disabled"));
 	format_cell(line, 3, "%lld", gov_int(row, "lost"));
 	format_cell(line, 4, "%zu", json_object_size(json_object_get(row, "hosts")));
+	if (gov_int(row, "no_address") != 0)
+		format_cell(line, 5, "%lld without an address, which formats and templates skip",
+		    gov_int(row, "no_address"));
 }
 
 static const char *
@@ -157,6 +160,16 @@ static const struct service_table {
 	    {"SERVICE", "INSTANCE", "STATE", "HOST", "HEARTBEAT", "METADATA", "NOTE"}},
 };
 
+static bool
+counts_missing_addresses(const json_t *rows)
+{
+	for (size_t i = 0; i < json_array_size(rows); i++) {
+		if (gov_int(json_array_get(rows, i), "no_address") != 0)
+			return true;
+	}
+	return false;
+}
+
 static void
 print_service_table(const struct service_table *format, const json_t *rows)
 {
@@ -166,6 +179,8 @@ print_service_table(const struct service_table *format, const json_t *rows)
 	scols_table_set_termforce(table, SCOLS_TERMFORCE_NEVER);
 	for (const char *const *column = format->columns; *column != NULL; column++)
 		scols_table_new_column(table, *column, 0, 0);
+	if (counts_missing_addresses(rows))
+		scols_table_new_column(table, "NOTE", 0, 0);
 	for (size_t i = 0; i < json_array_size(rows); i++) {
 		struct libscols_line *line = scols_table_new_line(table, NULL);
 

@@ -87,11 +87,22 @@ describe_lifetime(struct service_page *p, const struct attr *file, json_t *row)
 	p->ttl_files[at].mtime_ns = file->mtime_ns;
 }
 
+/* ZooKeeper and etcd clients have formats of their own. */
+static bool
+is_up_without_address(struct service_page *p, const struct service *s, const struct instance *i)
+{
+	struct registration file;
+	struct address address;
+
+	return i->state == INSTANCE_UP && !s->root->needs_lease &&
+	    registry_registration(p->registry, s, i, &file) &&
+	    !registration_address(&file, &address);
+}
+
 static void
-describe_content(const struct registration *file, bool is_up, json_t *row)
+describe_content(const struct registration *file, json_t *row)
 {
 	json_t *ignored = json_array(), *labels = registration_labels(file, ignored);
-	struct address address;
 
 	if (file->content.len > LIMIT_INSTANCE_CONTENT)
 		json_object_set_new(row, "truncated", json_true());
@@ -100,9 +111,6 @@ describe_content(const struct registration *file, bool is_up, json_t *row)
 		json_object_set(row, "meta", labels);
 	if (json_array_size(ignored) != 0)
 		json_object_set(row, "ignored", ignored);
-	/* ZooKeeper and etcd clients have formats of their own. */
-	if (is_up && !file->root->needs_lease && !registration_address(file, &address))
-		json_set_text(row, "cause", "no-address");
 	json_decref(ignored);
 	json_decref(labels);
 }
@@ -149,7 +157,9 @@ list_instances(struct service_page *p, const struct service *s)
 		if (i.file.ino != 0)
 			describe_lifetime(p, &i.file, row);
 		if (registry_registration(p->registry, s, &i, &file))
-			describe_content(&file, i.state == INSTANCE_UP, row);
+			describe_content(&file, row);
+		if (is_up_without_address(p, s, &i))
+			json_set_text(row, "cause", "no-address");
 		if (i.flag.ino != 0)
 			json_object_set_new(row, "disabled", describe_flag(p, &i));
 		if (i.lost != NULL)
@@ -162,7 +172,7 @@ list_instances(struct service_page *p, const struct service *s)
 static void
 summarize_service(struct service_page *p, const struct service *s)
 {
-	uint64_t counts[N_INSTANCE_STATES] = {0};
+	uint64_t counts[N_INSTANCE_STATES] = {0}, n_without_address = 0;
 	json_t *hosts = json_object(), *row = NULL;
 	struct instance i = {0};
 	struct tree_member host;
@@ -170,6 +180,7 @@ summarize_service(struct service_page *p, const struct service *s)
 
 	for (; registry_next(p->registry, s, &i); shown = true) {
 		counts[i.state]++;
+		n_without_address += is_up_without_address(p, s, &i);
 		if (i.file.ino != 0 &&
 		    tree_member_get(p->txn, registry_host(p->registry, &i), &host))
 			set_int(hosts, host.name,
@@ -181,6 +192,7 @@ summarize_service(struct service_page *p, const struct service *s)
 		json_set_path(row, "path", slice_str(s->dir));
 		for (int state = 0; state < N_INSTANCE_STATES; state++)
 			json_set_number(row, instance_state_names[state], counts[state]);
+		json_set_number(row, "no_address", n_without_address);
 		json_object_set(row, "hosts", hosts);
 	}
 	json_decref(hosts);

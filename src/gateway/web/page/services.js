@@ -13,7 +13,7 @@ import {count, duration, keyOf, name, parentOf, pathField, pathOf, since} from '
 /**
  * @typedef {import('./types.js').Fields} Fields
  * @typedef {import('./types.js').Snapshot} Snapshot
- * @typedef {{name: string, up: number, disabled: number, lost: number,
+ * @typedef {{name: string, up: number, disabled: number, lost: number, no_address?: number,
  *   hosts: Record<string, number>}} Service
  * @typedef {{name: string, path: string, host?: string, state: 'up' | 'disabled' | 'lost',
  *   registered: boolean, heartbeat_age_s?: number, lost_s?: number, cause?: string,
@@ -48,8 +48,10 @@ export const serviceLink = (service, label = serviceName(service.name)) =>
 /** @param {Service[]} services */
 const serviceTable = (services) => table('Services', [
   ['Service', (one) => serviceLink(one)],
-  ['Health', (one) => badge(serviceTone(one),
-    {ok: 'healthy', warning: 'degraded', critical: 'down'}[serviceTone(one)])],
+  ['Health', (one) => (one.no_address
+    ? badge('warning', `${count(one.no_address)} without an address`)
+    : badge(serviceTone(one),
+      {ok: 'healthy', warning: 'degraded', critical: 'down'}[serviceTone(one)]))],
   ['Instances', (one) => h('div', {class: 'meter'}, STATES.map((state) => one[state] > 0 &&
     h('span', {class: TONES[state], style: `flex: ${one[state]}`}))), 'minor'],
   ['Up', (one) => count(one.up), 'number'],
