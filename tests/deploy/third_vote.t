@@ -43,6 +43,7 @@ followed_all install.md "$section"
 all_vote() { wait_for 9 run_on a 'gov health | grep "OK: 3 of 3"'; }
 run_on a 'systemctl start govfs'
 all_vote
+placeholders['gov sync --loaded /gov/status --timeout 1m']=true # this cluster has no reloader
 follow operate.md 'Reboot each host safely' 1
 machine b container_stop RTMIN+4
 ok 'writes continue while b reboots' wait_for 9 run_on a 'echo 1 | gov put /gov/config/g'
