@@ -71,12 +71,23 @@ gov freeze -m incident "$A/status/api" > /dev/null
 exits 1 'a frozen service refuses the commit' quiet gov services --disable --host h2
 is "$(disabled)" '' 'as a whole'
 gov thaw "$A/status/api" > /dev/null
+setfattr -n gov.approve -v 1 "$A/status/api"
+exits 9 'an approval rule makes it a proposal' quiet gov services --disable --host h2
+is "$(disabled)" '' 'which disables nothing yet'
+quiet gov services --disable --host h2 --break-glass -m incident
+is "$(disabled)" "$all" '--break-glass skips the review'
+quiet gov services --enable --host h2 --break-glass -m incident
+GOV_MESSAGE='break-glass: test' setfattr -x gov.approve "$A/status/api"
 
 # ---- by URL, while the host is down ----
 add_account olga 5002 --operator
 gov token create olga --account olga > olga.token
 remote() { GOV_URL=$url GOV_API_TOKEN_FILE=olga.token gov "$@"; }
 is "$(remote services web --format addresses --label zone=a)" 10.0.0.1:80 '--label works by URL'
+add_account sam 5003
+gov token create sam --account sam > sam.token
+GOV_URL=$url GOV_API_TOKEN_FILE=sam.token quiet gov services --disable --host h2
+is "$?: $(disabled)" '1: ' 'an account that is no operator needs write permission'
 cluster kill 2
 cluster ready
 gov ttl "$A/status/web/b2" 100ms
