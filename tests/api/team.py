@@ -200,7 +200,7 @@ def test_accounts():
     root.post('accounts', account='cleo', uid=5004, password='first password')
     root.post('accounts/cleo', operator=True, groups=[50])
     check('root creates and changes an account', listed('gid', 'groups', 'operator', 'suspended'),
-          [[5004, [50], True, False]])
+          [[2100005004, [50], True, False]])
     session, job = Api(LINK, login('first password').json['token']), with_token('j', account='cleo')
     script = with_token('script')
     check('mistakes are refused', [root.outcome('POST', *one)[0] for one in (
