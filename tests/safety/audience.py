@@ -43,7 +43,8 @@ PINNED = [('dir', ('open: truncate', 'chmod 755 dir')),
           ('dir', ('timed', 'chmod 755 dir', 'timed rollback')),
           ('TTL dir', ('overwrite', 'chmod 755 dir', 'restore --to f'))]
 # A restore may fail for these reasons.
-RESTORE_REFUSALS = '--publish|was private then|skipped: the file is ephemeral or has a TTL'
+RESTORE_REFUSALS = ('--publish|was private then|restricted before its deletion|'
+                    'skipped: the file is ephemeral or has a TTL')
 
 parser = argparse.ArgumentParser(usage=__doc__)
 parser.add_argument('cluster')

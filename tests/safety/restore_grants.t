@@ -53,10 +53,18 @@ for route in history backup; do
 	echo bad > "$d/new" && mv "$d/new" "$d/key"
 	exits 1 'S1: a key does not return into a shared file' restore
 	said '*/key was private then*--with-access*' 'the refusal names the way out'
+	exits 1 'S1: nor with --content-only' restore --content-only
 	is "$(< "$d/key")" bad 'and changes nothing'
 	restore --with-access
 	is "$(seen_by 4003 "$d/key") $(member 4002 cat "$d/key" 2> /dev/null)" 'key ' \
 	    'which brings the key back, as a private one'
+
+	fresh "t$((n += 1))" && chgrp 4100 "$d" && chmod 2775 "$d"
+	member 4001 sh -c "umask 027 && echo good > $d/f" && save
+	member 4002 sed -i s/good/bad/ "$d/f"
+	ok "a teammate who has saved a group's file is no stranger" restore --content-only
+	echo bad > "$d/f" && chown 4005 "$d/f" && chgrp 4005 "$d/f"
+	exits 1 'S1: but a user who was given the file is' restore --content-only
 
 	team && install -m 600 <(echo key) "$d/key" && save && quiet gov access grant 4004 read "$d"
 	echo bad > "$d/key" && chmod 644 "$d/key"
@@ -76,12 +84,22 @@ for route in history backup; do
 	is "$(seen_by 4004 "$d/key")" key 'and that grant stays in effect'
 done
 
+# The key's owner may not undo the grant on the directory, so only content could return.
+team && member 4001 sh -c "echo key > $d/key && chmod 600 $d/key" && save
+member 4002 sh -c "echo bad > $d/new && mv -f $d/new $d/key"
+quiet gov access grant 4004 read "$d"
+by_owner() { quiet member 4001 ./gov restore --to "$good" "$@" "$d"; }
+exits 1 "S1: a user's key does not return into a teammate's file" by_owner
+said '*/key was private then*--with-access*--publish*' 'the refusal names both options'
+exits 1 'S1: nor if the old access is wanted, but cannot return' by_owner --with-access
+by_owner --publish
+is "$(< "$d/key")" key '--publish accepts the new readers'
+
 team && save && revoke "$d" && rm -r "$d"
 exits 1 'S1: a path that was restricted and then deleted is not reopened' \
     quiet gov restore --to "$good" "$d"
 said "*user 4003 would regain access to /config/t$n*--with-access*" 'the refusal names the user'
-quiet gov restore -n --content-only --to "$good" "$d"
-said '*regain access:*user 4003*' 'and so does --content-only'
+exits 1 'S1: nor with --content-only' quiet gov restore --content-only --to "$good" "$d"
 ok '--with-access brings it back' quiet gov restore --with-access --to "$good" "$d"
 
 team && mkdir "$d/sub" release && echo good > "$d/sub/f" && echo bad > release/f

@@ -88,15 +88,21 @@ has_its_first_owner(struct store_txn *txn, const struct attr *now)
 }
 
 bool
+access_is_replacement(struct store_txn *txn, const struct access *old, const struct access *now)
+{
+	if (old->rev == 0)
+		return has_its_first_owner(txn, &now->attr);
+	return old->attr.ino != now->attr.ino;
+}
+
+bool
 access_is_teammates_save(struct store_txn *txn, const struct access *dir, const struct access *old,
     const struct access *now)
 {
 	/* gov access revoke gives the user's files to root. */
 	if (now->attr.uid == 0 || (dir->attr.mode & S_IXOTH) || access_is_private(dir, now))
 		return false;
-	if (old->rev == 0)
-		return has_its_first_owner(txn, &now->attr);
-	return old->attr.ino != now->attr.ino;
+	return access_is_replacement(txn, old, now);
 }
 
 /* ---- a path that was restricted, and then deleted ---- */
@@ -166,7 +172,7 @@ refuse_readmission(struct compilation *c, const struct access *old, json_t *name
 	const struct slice path = access_visible_path(c, old->rev, old->attr.ino, bytes);
 
 	return ctl_refuse(c->reply, -EPERM, "%s would regain access to %s%.*s, which was "
-	    "restricted before its deletion; add --with-access to restore it anyway, or bring it "
+	    "restricted before its deletion; use --with-access to restore it anyway, or bring it "
 	    "back with 'gov undelete' first", json_object_iter_key(json_object_iter(names)),
 	    path.len != 0 ? "/" : "a path", (int)path.len, (const char *)path.ptr);
 }
@@ -187,7 +193,7 @@ access_compare_with_last(struct compilation *c, const struct access *wanted)
 	names = json_object();
 	name_readmitted(&old, &last, wanted, names);
 	json_object_update(c->content_only ? c->regaining : c->reopening, names);
-	if (c->is_withheld && json_object_size(names) != 0)
+	if (c->content_only && !c->wants_access && json_object_size(names) != 0)
 		err = refuse_readmission(c, &old, names);
 	json_decref(names);
 	return err;
