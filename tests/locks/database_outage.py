@@ -2,6 +2,7 @@
 
 All three lose their sessions in one outage.  Host 2 only reconnects, host 3 is reloaded before and
 during the outage, and host 4 installs a checkpoint.  Host 1 has the quorum.
+The last arguments are the kinds that this kernel supports.
 """
 import fcntl
 import itertools
@@ -30,7 +31,7 @@ class Database:
 
     def __init__(self, kind, path):
         self.kind, self.path, self.db = kind, path, None
-        self.writer, self.is_stopped = None, False
+        self.second, self.writer, self.is_stopped = None, None, False
 
     def open(self):
         if self.kind == 'lmdb':
@@ -64,6 +65,29 @@ class Database:
                 return [key.decode() for key, _ in txn.cursor()]
         assert self.db.execute('pragma integrity_check').fetchall() == [('ok',)]
         return [key for key, in self.db.execute('select k from t')]
+
+    def read_beside_second_connection(self):
+        """The first connection locks the file, and the second one unlocks it."""
+        self.second = sqlite3.connect(self.path, isolation_level=None)
+        for db in self.db, self.second:
+            db.execute('begin')
+            db.execute('select k from t').fetchall()
+        for db in self.db, self.second:
+            db.execute('commit')
+
+    def begin_large_transaction(self):
+        """Its pages leave SQLite's cache before the commit."""
+        self.db.execute('pragma cache_size=2')
+        self.db.execute('begin')
+        for _ in range(40):
+            self.db.execute('insert into t values(?)', ('x' * 400,))
+
+    def end_transaction(self, key):
+        try:
+            self.put(key)
+            self.db.execute('commit')
+        finally:
+            self.db.rollback()
 
     def empty_wal(self):
         self.db.execute('pragma wal_checkpoint')
@@ -235,6 +259,24 @@ class Delayed(Idle):
         os.setxattr(self.lock_file(), 'gov.lock_delay', b'5s')
 
 
+class Pooled(Idle):
+    """L4: so does a connection whose lock another one of its process has unlocked"""
+
+    kinds, hosts = ('journal', 'wal'), (PLAIN, RELOADED)
+
+    def just_before(self):
+        self.former.insist('read_beside_second_connection')
+
+
+class Refused(Idle):
+    """L4: so does one whose commits were refused during the outage"""
+
+    kinds, hosts = ('journal', 'exclusive', 'lmdb'), (RELOADED, CHECKPOINT)
+
+    def during(self):
+        assert self.is_refused(self.former) and self.is_refused(self.former)
+
+
 class FormerLeader(Idle):
     """L9: and one that has lost another lock, whose fence stays"""
 
@@ -254,6 +296,21 @@ class FormerLeader(Idle):
     def after(self):
         super().after()
         assert 'Stale' in str(self.former.attempt('remove', self.path(self.host, '.data')))
+
+
+class Spanning(Idle):
+    """O5: a transaction that stays open through the outage damages nothing"""
+
+    kinds, hosts = ('wal', 'exclusive'), (PLAIN, RELOADED)
+
+    def just_before(self):
+        self.former.insist('begin_large_transaction')
+
+    def after(self):
+        if self.former.attempt('end_transaction', 'spanning') is None:
+            self.acknowledged.append('spanning')
+        self.former.insist('close')  # docs/limits.md: its WAL had uncommitted writes
+        super().after()
 
 
 class Late(Scenario):
@@ -399,8 +456,10 @@ def discard_entries():
 
 
 def main():
-    classes = Idle, Delayed, FormerLeader, Late, Standby, Closer, Visitor, Broken, Busy, Overtaken
-    scenarios = [cls(kind, host) for cls in classes for kind in cls.kinds for host in cls.hosts]
+    classes = (Idle, Delayed, Pooled, Refused, FormerLeader, Spanning, Late, Standby, Closer,
+               Visitor, Broken, Busy, Overtaken)
+    scenarios = [cls(kind, host) for cls in classes for kind in cls.kinds for host in cls.hosts
+                 if kind in sys.argv[5:]]
 
     def play(step, n_threads=len(scenarios)):
         with ThreadPoolExecutor(n_threads) as pool:
