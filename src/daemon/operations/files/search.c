@@ -278,7 +278,7 @@ find_deleted(struct search *s, uint64_t newest, uint64_t dir, json_t *found)
 	uint64_t now;
 
 	while (json_array_size(found) < DELETED_MAX && clock_now_ns() < s->deadline_ns &&
-	    past_name_step(q->txn, newest, dir, name, &name, &now)) {
+	    !q->is_abandoned && past_name_step(q->txn, newest, dir, name, &name, &now)) {
 		uint64_t node;
 
 		if (start + name.len >= sizeof(c->path))
@@ -311,6 +311,8 @@ search_deleted(struct search *s, struct query *q)
 
 	if (json_object_get(q->request, "at") != NULL)
 		return ctl_refuse(q->reply, -EINVAL, "\"deleted\" cannot be used with \"at\"");
+	/* It has no pages, so it gets the time of all that the web server joins. */
+	s->deadline_ns = clock_now_ns() + LIMIT_API_SEARCH_MS * NS_PER_MS;
 	c->may_begin_above = true;
 	err = read_begin(c, q);
 	if (err != 0)
