@@ -125,6 +125,54 @@ def test_later_changes():
         [400, 404, 404])
 
 
+def test_attributes():
+    def refusal(top, setup, *changes):
+        shell(top, setup)
+        rev, changed = change(top, *changes), tree(top)
+        reply = undo(rev)
+        return tree(top) == changed and reply.get('cause', '')
+
+    check('a moved directory with a TTL keeps its files', 'has a lifetime' in refusal(
+        'ttl', 'mkdir d o; echo 1 > d/f; gov ttl d 1h', {'path': 'o/d', 'from': 'd'}))
+    check('an exchange is not undone without its rules', 'changed a rule' in refusal(
+        'exchange', 'mkdir d o; gov attr d gov.check json',
+        {'path': 'd', 'from': 'o', 'exchange': True}))
+    top = 'strict'
+    shell(top, """mkdir -p d/sub; echo 1 > d/sub/f; gov attr d gov.check json
+        chmod 555 d/sub; chown -R 5001:6000 .""")
+    before = tree(top)
+    check('a deleted directory gets its mode and rules after its files',
+          (undo(change(top, remove('d')), anna).get('cause'), tree(top)), (None, before))
+    top = 'modes'
+    change(top, put('f'))
+    first, second = (change(top, {'path': 'f', 'mode': mode}) for mode in (0o664, 0o666))
+    check('a chmod is undone only after a later one',
+          ([undo(rev).get('code') for rev in (first, second, first)], shell(top, 'stat -c %a f')),
+          (['changed_since', None, None], '644'))
+
+
+def test_formerly_private():
+    top = 'guess'
+    shell(top, 'install -m 600 /dev/null pin')
+    rev = change(top, put('pin', '1234'))
+    change(top, put('pin', 'wiped'))
+    shell(top, 'chown 5001 pin')
+    codes = []
+    for guess in '0000', '1234':
+        change(top, put('pin', guess), api=anna)
+        codes.append(undo(rev, anna)['code'])
+    check('a refusal does not confirm a guess at old content', codes, ['changed_since'] * 2)
+    top = 'proposed'
+    shell(top, 'echo old | tee open > key; chmod 600 key; gov attr . gov.approve 1')
+    ids = [root.post('changes', propose=True, message='rotate',
+                     changes=[put(f'config/{top}/{name}', 'secret')])['proposal']
+           for name in ('open', 'key')]
+    root.post('changes', break_glass=True, message='publish',
+              changes=[{'path': f'config/{top}/key', 'mode': 0o644}])
+    check('a reader sees a proposal, except for a file that was private when it was made',
+          ['secret' in str(anna.get(f'proposals/{n}')) for n in ids], [True, False])
+
+
 def test_access():
     top = 'access'
     change(top, put('key', 'old'), put('other', 'old'))
@@ -160,11 +208,14 @@ def test_deleted_names():
     check('a search finds deleted names, also in a deleted directory',
           found(root, 'LOST', path='config/gone'),
           ['config/gone/dir/lost.conf', 'config/gone/private/lost.key'])
+    check('and after hundreds of other names', found(root, 'out/lost'), ['config/scope/out/lost'])
     check('but only those that the user could list',
           [found(anna, 'lost', path='config/gone'), found(scoped, 'lost')],
           [['config/gone/dir/lost.conf'], ['config/scope/in/lost']])
 
 
+test_attributes()
+test_formerly_private()
 test_kinds_of_change()
 test_later_changes()
 test_access()

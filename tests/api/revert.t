@@ -5,7 +5,7 @@
 need setfacl
 patient_up 1
 link=$(cluster web 1) || bail_out "the web server does not start"
-add_account anna 5001
+add_account anna 5001 --groups 6000
 add_account scoped 5001 --path "$(host 1)/config/scope/in"
 run_actors api/revert.py "$link"
 done_testing

@@ -1,9 +1,9 @@
 /*
  * restore_revert.c: expands the "revert" of a restore into the request that undoes that revision.
  *
- * The result is an ordinary shallow restore of each path that the revision changed, so the rules
- * for restores apply to it unchanged.  Only a rename within one directory becomes a rename instead:
- * it exposes nothing, and the file keeps its identity, its locks and its later changes.
+ * The result is an ordinary restore of each path that the revision changed, so the rules for
+ * restores apply to it unchanged.  Only a rename within one directory becomes a rename instead: it
+ * exposes nothing, and the file keeps its identity, its locks and its later changes.
  */
 #include "config.h"
 
@@ -32,6 +32,7 @@ struct revert {
 	bool is_step;
 	bool has_hidden_path;
 	bool moves; /* undoing only one end of a move would duplicate or delete the file */
+	bool is_shallow; /* an operand is removed, or is a directory whose other entries stay */
 	json_t *paths; /* the revision to restore, by path */
 	int err;
 };
@@ -191,18 +192,22 @@ has_same_content(const struct revert *r, const struct attr *left, const struct a
 	past_look(r->c->txn, 0);
 	/* The answer must not confirm a guess at unreadable content. */
 	return err == 0 && slice_eq(contents[0], contents[1]) &&
+	    sight_reads(r->c->who, r->c->txn, r->rev, left->ino) &&
 	    sight_reads(r->c->who, r->c->txn, r->base, now->ino);
 }
 
-static uint64_t
-access_tag_at(struct store_txn *txn, uint64_t rev, const struct attr *a)
+static bool
+has_same_access(const struct revert *r, const struct attr *left, const struct attr *now)
 {
-	uint64_t tag;
+	struct store_txn *txn = r->c->txn;
+	uint64_t tags[2];
 
-	past_look(txn, rev);
-	tag = access_tag_of(txn, a);
+	past_look(txn, r->rev);
+	tags[0] = access_tag_of(txn, left);
+	past_look(txn, r->base);
+	tags[1] = access_tag_of(txn, now);
 	past_look(txn, 0);
-	return tag;
+	return tags[0] == tags[1];
 }
 
 /*
@@ -223,7 +228,7 @@ is_as_left(const struct revert *r, uint64_t left_ino, uint64_t now_ino, bool is_
 	if (left_ino == 0 || now_ino == 0 || ((left.mode ^ now.mode) & S_IFMT) != 0)
 		return left_ino == now_ino;
 	/* A moved file returns with its old access, which must not lift a later restriction. */
-	if (r->moves && access_tag_at(txn, r->rev, &left) != access_tag_at(txn, r->base, &now))
+	if (r->moves && !has_same_access(r, &left, &now))
 		return false;
 	if (!S_ISDIR(now.mode))
 		return has_same_content(r, &left, &now);
@@ -237,7 +242,7 @@ is_as_left(const struct revert *r, uint64_t left_ino, uint64_t now_ino, bool is_
 
 /* A restore never changes the rules of a directory that stays. */
 static bool
-changes_rule(const struct revert *r, uint64_t to, uint64_t dir)
+changes_rule(const struct revert *r, uint64_t to, uint64_t old_dir, uint64_t new_dir)
 {
 	bool differs = false;
 
@@ -245,9 +250,9 @@ changes_rule(const struct revert *r, uint64_t to, uint64_t dir)
 		struct slice old = SLICE_EMPTY, new = SLICE_EMPTY;
 
 		past_look(r->c->txn, to);
-		(void)tree_rule(r->c->txn, dir, kind, &old);
+		(void)tree_rule(r->c->txn, old_dir, kind, &old);
 		past_look(r->c->txn, r->rev);
-		(void)tree_rule(r->c->txn, dir, kind, &new);
+		(void)tree_rule(r->c->txn, new_dir, kind, &new);
 		differs = !slice_eq(old, new);
 	}
 	past_look(r->c->txn, 0);
@@ -280,26 +285,35 @@ refuse_changed(const struct revert *r, const char *path, const char *consequence
 
 /* Appends a path that returns, and prepends one that is removed, so that its directory follows. */
 static int
-add_operand(const struct revert *r, const char *path, json_t *returning, json_t *removed)
+add_operand(struct revert *r, const char *path, json_t *returning, json_t *removed)
 {
 	struct store_txn *txn = r->c->txn;
 	const uint64_t to = change_number(r->paths, path, 0);
 	const struct attr was = attr_at(txn, to, slice_str(path));
 	const struct attr left = attr_at(txn, r->rev, slice_str(path));
+	const struct attr now = attr_at(txn, r->base, slice_str(path));
+	const bool changed_only_attributes = was.ino != 0 && was.ino == left.ino &&
+	    (S_ISDIR(was.mode) || was.rev == left.rev);
+	struct tree_life life;
 	json_t *operand;
 
 	if (explain_partition(txn, slice_str(path), r->c->reply))
 		return -EXDEV;
-	if (S_ISDIR(was.mode) && was.ino == left.ino && changes_rule(r, to, was.ino))
+	if (S_ISDIR(was.mode) && S_ISDIR(left.mode) && changes_rule(r, to, was.ino, left.ino))
 		return ctl_refuse(r->c->reply, -EOPNOTSUPP, "the revision changed a rule of /%s, "
 		    "and a rollback keeps the present rules; set the rule again instead", path);
 	if (is_below_old_file(txn, to, path))
 		return 0;
-	if (!is_as_left(r, left.ino, attr_at(txn, r->base, slice_str(path)).ino,
-	    !S_ISDIR(was.mode))) {
+	if (!is_as_left(r, left.ino, now.ino, !S_ISDIR(was.mode)) ||
+	    (changed_only_attributes && !has_same_access(r, &left, &now))) {
 		change_skip(r->c->reply, slice_str(path), REFUSAL_changed_since);
 		return r->moves ? refuse_changed(r, path, ", which moved files") : 0;
 	}
+	/* History lacks its old path, so its files would be removed and not return there. */
+	if (tree_life_get(txn, now.ino, &life))
+		return ctl_refuse(r->c->reply, -EOPNOTSUPP, "/%s has a lifetime, so it has no "
+		    "history; roll back the other files one by one", path);
+	r->is_shallow |= was.ino == 0 || S_ISDIR(now.mode);
 	operand = json_pack("{s:I}", "to", (json_int_t)to);
 	json_set_path(operand, "path", slice_str(path));
 	return json_array_insert_new(was.ino != 0 ? returning : removed,
@@ -312,8 +326,32 @@ compare_path_names(const void *a, const void *b)
 	return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
+/*
+ * Leaves only the top of each directory that returns whole.  A restore sets such a directory's
+ * mode and rules after its entries, which they might refuse; a shallow one sets them first.
+ */
+static json_t *
+top_operands(json_t *operands)
+{
+	json_t *tops = json_array(), *seen = json_object(), *operand;
+	char path[LIMIT_PATH];
+	size_t i, len;
+
+	json_array_foreach(operands, i, operand) {
+		const char *slash;
+
+		(void)history_get_path(operand, "path", path, sizeof(path), &len);
+		slash = memrchr(path, '/', len);
+		if (slash == NULL || json_object_getn(seen, path, (size_t)(slash - path)) == NULL)
+			json_array_append(tops, operand);
+		json_object_setn_new_nocheck(seen, path, len, json_true());
+	}
+	json_decref(seen);
+	return tops;
+}
+
 static int
-set_restored_paths(const struct revert *r, json_t *request)
+set_restored_paths(struct revert *r, json_t *request)
 {
 	const char **sorted = calloc(json_object_size(r->paths), sizeof(*sorted)), *path;
 	json_t *operands = json_array(), *removed = json_array(), *unused;
@@ -330,8 +368,10 @@ set_restored_paths(const struct revert *r, json_t *request)
 	json_array_extend(operands, removed);
 	if (err == 0 && json_array_size(operands) == 0)
 		err = refuse_changed(r, sorted[0], n > 1 ? ", as have its other paths" : "");
-	json_object_update_new(request, json_pack("{s:o, s:b, s:I}", "paths", operands,
-	    "shallow", true, "if_rev", (json_int_t)r->base));
+	json_object_update_new(request, json_pack("{s:o, s:b, s:I}", "paths",
+	    r->is_shallow ? json_incref(operands) : top_operands(operands),
+	    "shallow", r->is_shallow, "if_rev", (json_int_t)r->base));
+	json_decref(operands);
 	json_decref(removed);
 	free((void *)sorted);
 	return err;
