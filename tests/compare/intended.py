@@ -10,7 +10,8 @@ import re
 WRITES = 'write', 'pwrite', 'ftruncate'
 CHANGES_ACCESS = 'chmod', 'chown', 'setfacl'
 ADDS_READERS = *CHANGES_ACCESS, 'cat', 'stat', 'sync'
-COMMITS = *WRITES, 'close', 'fsync', 'flock', 'lockf'
+LOCKS = 'flock', 'lockf'
+REFUSALS = 'EINVAL', 'EDQUOT', 'ESTALE', 'EIO'
 
 Handle = collections.namedtuple('Handle', 'opener opened_at name flags')
 Step = collections.namedtuple('Step', 'at actor user call arguments handle old new')
@@ -55,12 +56,92 @@ def writes(steps: list[Step]) -> list[Step]:
     return [step for step in steps if step.call in WRITES and step.new.result == 'ok']
 
 
-def removed_file_is_forgotten(rule: str, steps: list[Step]) -> bool:
-    """govfs-rules(7): after a reload, a file that replaces a removed one counts as new"""
-    calls = [step.call for step in steps if step.new.result == 'ok']
-    if rule != 'json' or 'reload' not in calls or steps[-1].call not in (*COMMITS, 'exit', 'end'):
+def process_of(step):
+    """A child writes into its parent's uncommitted content."""
+    return step.actor[0].replace('b', 'a')
+
+
+def is_unlock(step):
+    return step.call in LOCKS and step.arguments[1] == 'un'
+
+
+def commits_nothing(steps):
+    """In both builds, the files are as before the last step."""
+    last = steps[-1]
+    return last.old.there == last.new.there == steps[-2].new.there
+
+
+def first_change(steps, belongs):
+    """The first truncating open or write through a chosen open file, or None."""
+    return next((step for step in steps[:-1] if step.handle and belongs(step.handle) and (
+        step.call in WRITES or step.call == 'open' and 't' in step.handle.flags)), None)
+
+
+def may_be_discarded(rule, steps, change):
+    """A rule or a lost lock can refuse that change, and one of F11's events has followed it."""
+    def ends_refusal(step):
+        before = steps[step.at - 1]
+        if step.new.there != before.new.there:
+            return True
+        reopens = step.call in ('open', 'save') and step.handle and step.handle.flags != 'r'
+        locks = step.call in LOCKS and not is_unlock(step)
+        return process_of(step) == process_of(change) and (reopens or locks)
+
+    can_refuse = rule in ('json', 'quota', 'guard') or any(step.call == 'break' for step in steps)
+    return can_refuse and change and any(map(ends_refusal, steps[change.at + 1:]))
+
+
+def discarded_writes_fail(rule, steps):
+    """F11: a descriptor fails once its refused writes are discarded"""
+    last = steps[-1]
+    if last.call not in (*WRITES, 'fsync', 'close') or last.new.result not in REFUSALS:
         return False
-    return not {'unlink', 'backup'}.isdisjoint(calls[:calls.index('reload')])
+    change = first_change(steps, lambda handle: handle == last.handle)
+    return last.new.there == steps[-2].new.there and may_be_discarded(rule, steps, change)
+
+
+def other_descriptor_continues(rule, steps):
+    """F11: a process's other descriptors go on from the committed content after a discard"""
+    last = steps[-1]
+    if last.call not in (*WRITES, 'save', 'read', 'stat') or last.new.result[0] == 'E':
+        return False
+    if last.handle and first_change(steps, lambda handle: handle == last.handle):
+        return False
+    change = first_change(steps, lambda handle: handle.opener[0] == process_of(last))
+    return rule == 'json' and may_be_discarded(rule, steps, change)
+
+
+def unlock_repeats_no_error(rule, steps):
+    """F15: an unlock does not repeat an error that its process has got"""
+    last = steps[-1]
+    if not is_unlock(last) or last.new.result != 'ok' or not commits_nothing(steps):
+        return False
+    return any(step.new.result == last.old.result and process_of(step) == process_of(last)
+               for step in steps[:-1])
+
+
+def unlock_leaves_error(rule, steps):
+    """F15: an unlock does not take a loss's error from fsync or close"""
+    last = steps[-1]
+    if last.call not in ('fsync', 'close') or last.old.result != 'ok':
+        return False
+    return last.old.there == last.new.there and any(
+        is_unlock(step) and step.handle == last.handle and step.new.result == last.new.result
+        for step in steps[:-1])
+
+
+def creator_reports_refusal(rule, steps):
+    """F15: a descriptor reports that its file's creation was refused, even without a write"""
+    last = steps[-1]
+    if not last.handle or 'c' not in last.handle.flags or not commits_nothing(steps):
+        return False
+    if f'{last.handle.name}=' in last.new.there + last.new.here:
+        return False
+    # A child's exit gets the error, and that report removes the name from the writer's host.
+    if '+' in last.actor and last.old.result == last.new.result == 'ENOLCK':
+        return True
+    return (is_unlock(last) or last.call in ('fsync', 'close')) and \
+        last.old.result == 'ok' and last.new.result in REFUSALS
 
 
 def new_owner_is_refused(rule, steps):
@@ -103,9 +184,9 @@ def validators_race(rule, steps):
     return all(a == b or any(lies_within(tick, a, b) for tick in ticks) for a, b in zip(old, new))
 
 
-CHANGES = []
+CHANGES = [unlock_repeats_no_error, unlock_leaves_error, creator_reports_refusal,
+           discarded_writes_fail, other_descriptor_continues]
 CRASHES_OF_RELEASE = []
-CHANGED_BY_RELOAD = [removed_file_is_forgotten]
 RACES = [new_owner_is_refused, lock_owner_is_reused, validators_race]
 
 
@@ -123,8 +204,8 @@ def explain(steps, old, new, is_same_build):
     if old and exposes_old_content(old, new):
         return None
     if is_same_build:
-        rules = RACES + CHANGED_BY_RELOAD * ('reload' in steps) if old else []
+        rules = RACES if old else []
     else:
-        rules = RACES + CHANGES if old else CRASHES_OF_RELEASE
+        rules = CHANGES + RACES if old else CRASHES_OF_RELEASE
     annotated = list(annotate(steps, old or new, new))
     return next((rule.__doc__ for rule in rules if rule(steps[0].split()[0], annotated)), None)
