@@ -42,6 +42,9 @@ DIR="" tmp="" pace="" actors=""
 tap_errors=${TMPDIR:-/tmp}/govtest.errors.$$.$EPOCHREALTIME
 
 crash_report='Assertion .* failed|: runtime error: '
+# glibc's last words after memory was corrupted.  The kernel does not log the abort that follows.
+libc_report='\*\*\*: terminated$|^(double free|corrupted (size|double)|Fatal glibc error)'
+libc_report+='|^(free|[a-z]*alloc[a-z_]*|munmap_chunk)\(\): '
 
 # The seed of randomized tests.  `make soak-all` draws a fresh one.
 export GOV_SEED=${GOV_SEED:-1}
@@ -434,7 +437,10 @@ tap_cleanup() {
 				    diag "$(tail -n "${LOG_LINES:-15}" "$job")"
 			done
 			# The tail can lack it, and tests/run must not repeat such a test.
-			grep -shE -m 1 "$crash_report" "$DIR"/*/*log >&"$tap_err" || :
+			grep -shE -m 1 "$crash_report|lacks a transition" "$DIR"/*/*log \
+			    >&"$tap_err" || :
+			! grep -shE -m 1 "$libc_report" "$DIR"/*/*log >&"$tap_err" ||
+			    diag 'The C library has aborted a daemon'
 		fi
 		cluster down
 	fi

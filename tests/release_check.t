@@ -96,6 +96,18 @@ for report in "x.c:1: f: Assertion 'y' failed." 'ERROR: LeakSanitizer: detected 
     'x.c:1: runtime error: overflow' 'Segmentation fault'; do
 	is "$(fails_once crash "echo \"$report\" >&2")" 'status 1, ran: quick crash' "but not: $report"
 done
+# daemon_logged LINE: the same for a test of lib.sh, with that line early in a daemon's log
+daemon_logged() {
+	mkdir -p "$tmp/hosts/1"
+	{ echo "$1" && seq 50; } > "$tmp/hosts/1/log"
+	fails_once crash "GOV_SRC='$GOV_SRC' bash -c '. \$GOV_SRC/tests/lib.sh
+	    cluster() { :; }; DIR=$tmp/hosts' >&2"
+}
+is "$(daemon_logged 'is leader')" 'status 0, ran: quick crash crash' 'an ordinary log is no crash'
+for report in "x.c:1: f: Assertion 'y' failed." 'free(): invalid pointer' \
+    'double free or corruption (out)' '*** stack smashing detected ***: terminated'; do
+	is "$(daemon_logged "$report")" 'status 1, ran: quick crash' "but this line is: $report"
+done
 is "$(fails_once crash 'kill -KILL $$')" 'status 1, ran: quick crash' 'nor a death by a signal'
 is "$(fails_once soak/rare true)" 'status 1, ran: quick soak/rare' 'nor a search for rare faults'
 add default broken false
