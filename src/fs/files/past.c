@@ -116,7 +116,7 @@ past_written(struct files *fs, struct draft *d)
 	    .version = version_keep(fs, &attr, buf_slice(&d->bytes))});
 	draft_drop(fs, d);
 	d->file->rewritten_ns = clock_now_ns();
-	file_written(d->file, d->process, attr.rev - 1, attr.rev);
+	file_written(d->file, d->process, attr.rev - 1, attr.rev, true);
 }
 
 static void
