@@ -103,7 +103,7 @@ def discarded_writes_fail(rule, steps):
 def other_descriptor_continues(rule, steps):
     """F11: a process's other descriptors go on from the committed content after a discard"""
     last = steps[-1]
-    if last.call not in (*WRITES, 'save', 'read', 'stat') or last.new.result[0] == 'E':
+    if last.call not in (*WRITES, 'save', 'close') or last.new.result != 'ok':
         return False
     if last.handle and first_change(steps, lambda handle: handle == last.handle):
         return False
@@ -155,9 +155,9 @@ def new_owner_is_refused(rule, steps):
 
 
 def lock_owner_is_reused(rule: str, steps: list[Step]) -> bool:
-    """in both builds, a child that locks the file may get an exited writer's lock owner"""
+    """in both builds, a child that locks or truncates may get an exited writer's lock owner"""
     last = steps[-1]
-    return last.call in ('flock', 'lockf') and differs_only_in_content(rule, last) and any(
+    return last.call in (*LOCKS, 'truncate') and differs_only_in_content(rule, last) and any(
         '+' in step.actor and step.actor == last.actor for step in writes(steps))
 
 
