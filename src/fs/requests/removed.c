@@ -288,6 +288,7 @@ removed_carry_table(void *arg, struct carry *c)
 		struct removed_name at;
 
 		removed_carry(c, &r);
+		assert(r != NULL);
 		at = r->at; /* table_add() clears the key before it fills it */
 		table_add(table, at.dir, slice_str(at.name), r);
 	}
