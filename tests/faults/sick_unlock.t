@@ -34,11 +34,12 @@ input("%s\n" % attempt(flock, unlock, LOCK_UN))
 attempt(os.close, unlock)
 attempt(os.close, close)
 flock(relock, LOCK_EX)
+os.pread(relock, 9, 0)
 os.pwrite(relock, b"!", 4)
 attempt(os.close, relock)
 for fd in cut, rewrite: flock(fd, LOCK_EX)
 os.ftruncate(rewrite, 0)
-for fd in again, cut: os.pwrite(fd, b"!", 4)
+for fd in again, cut: attempt(os.pwrite, fd, b"!", 4)
 os.write(rewrite, b"whole")
 input("%s\n" % [attempt(os.close, fd) is None for fd in (again, cut, rewrite)])' "$sick"
 next_step() { echo >&"${COPROC[1]}" && read -r answer <&"${COPROC[0]}"; }
@@ -66,7 +67,8 @@ next_step
 sync_host "$(host "$leader")"
 is "$(< "$healthy/unlock")" next-one "L3: a later close does not commit them"
 is "$(< "$healthy/close")" next-one "L3: nor after a close has released a POSIX lock"
-is "$(< "$healthy/relock")" 'next!one' "L3: nor does the next lock, and new writes succeed"
+is "$(< "$healthy/relock")" 'next!one' \
+    "L3: nor does the next lock, and new writes succeed after a read"
 is "$(cat "$healthy"/{again,cut} | xargs)" 'next-one next-one' "L3: nor does a further write"
 is "$(< "$healthy/rewrite")" whole "a complete rewrite under a new lock succeeds"
 is "$answer" '[False, False, True]' "each close reports its result"

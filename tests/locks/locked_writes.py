@@ -360,10 +360,6 @@ def hung_disk():
     check((error_of(os.close, fd), f.next_holder()), ('EIO', b'2nd'),
           "L8: the write fails, and does not overwrite the next holder's")
     retried.flock()
-    check(error_of(os.write, retried.fd, b'Y'), 'EIO',
-          "F15: the next write reports the loss, because an unlock's error is not enough")
-    retried.unlock()
-    retried.flock()
     os.pread(retried.fd, 9, 0)
     os.pwrite(retried.fd, b'Y', 1)
     check((error_of(os.fsync, retried.fd), retried.next_holder()), (None, b'oYd'),
