@@ -69,9 +69,11 @@ gov account grant app /undo/ && as app put /undo/gone x && as app put /undo/valu
 before=$(rev 1)
 as app etcdctl del /undo/gone > /dev/null && as app put /undo/value bad
 gov account grant --read-only app /undo/ && gov account grant team /undo/
-gov restore --content-only "$space/undo/value" &> /dev/null
+like "$(gov restore --content-only "$space/undo/value" 2>&1)" '*was private then*--publish*' \
+    "a restore asks before it gives a private value to the key's new owner"
+gov restore --content-only --publish "$space/undo/value" &> /dev/null
 is "$(as team value /undo/value)" good "the guide's rollback undoes the value, and not a grant"
-gov restore --content-only --to "$before" "$space/undo" &> /dev/null
+gov restore --content-only --publish --to "$before" "$space/undo" &> /dev/null
 is "$(as team value /undo/gone)" x 'a grant covers a key that was deleted before, and is restored'
 is "$(as app value /undo/gone)" x 'its former owner, now read-only, reads that key'
 denied 'and cannot write it' app put /undo/gone y

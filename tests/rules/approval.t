@@ -60,7 +60,7 @@ nok "R2: nobody approves his own" anna gov approve 1
 nok "R2: nor by sudo" env SUDO_USER=nobody-5001 SUDO_UID=5001 gov approve --state "$(state 1)" 1 \
     2> /dev/null
 nok "R2: nor who may not write there" as 5004 2 gov approve 1
-nok "who doesn't see what it has either" as 5004 2 gov show -p 1 > /dev/null
+like "$(as 5004 2 gov show -p 1)" "*-1*+one*" "a reader of the file sees the proposed content"
 bob gov proposals 1 --comment 'why?' > /dev/null
 bob gov approve 1 > /dev/null
 like "$(bob gov approve 1)" "*needs 1 more" "R2: one yes twice is one"
