@@ -1,21 +1,22 @@
 #!/usr/bin/env bash
-# A commit that an unlock has started is refused.  The writer's next fsync or close reports that,
-# even if a child has closed its copy of the descriptor meanwhile.
+# A commit that an unlock has started is refused.  The writer's next write in place, fsync or close
+# reports that, even if a child has closed its copy of the descriptor meanwhile.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
 need python3
 patient_up 1
 
-# Prints the results of two fsync calls.  The child is `gov thaw`.
+# Prints the results of a write and of a later fsync.  The child is `gov thaw`.
 sync_after_refusal() {
 	python3 - "$(host 1)/config/data" <<-'PY'
 	import contextlib, errno, fcntl, os, subprocess, sys
 	path = sys.argv[1]
 	def gov(*args):
 	    subprocess.run(['gov', *args, path], check=True, stdout=subprocess.DEVNULL)
-	def sync():
+	def result(call, *args):
 	    try:
-	        return os.fsync(fd) or 'ok'
+	        call(fd, *args)
+	        return 'ok'
 	    except OSError as e:
 	        return errno.errorcode[e.errno]
 	fd, lock = (os.open(name, os.O_RDWR | os.O_CREAT) for name in (path, path + '.lock'))
@@ -27,14 +28,13 @@ sync_after_refusal() {
 	with contextlib.suppress(OSError):
 	    fcntl.flock(lock, fcntl.LOCK_UN)
 	gov('thaw')
-	os.pwrite(fd, b'I', 1)
-	print(sync(), end=' ')
+	print(result(os.pwrite, b'I', 1), end=' ')
 	os.pwrite(fd, b'G', 0)
-	print(sync())
+	print(result(os.fsync))
 	PY
 }
 is "$(sync_after_refusal)" 'EROFS ok' 'the writer gets the error once'
-is "$(< "$(host 1)/config/data")" GIrst 'and its next write is committed'
+is "$(< "$(host 1)/config/data")" Girst 'and its next write is committed'
 
 log=$(host 1)/config/log
 echo old > "$log"
