@@ -23,7 +23,7 @@ hide() {
 }
 is_parked() { [ "$(metric $me govfs_parked)" -gt 0 ]; }
 
-mkdir "$B"/config/{app,race,queue} && gov attr "$B/config/app" gov.check json
+mkdir "$B"/config/{app,race,queue}
 echo old > "$B/config/log"
 # Without -f, only the loop's thread is traced.  -y names the files that were opened earlier.
 strace -y -s 0 -o "$tmp/trace" -p "$daemon" \
@@ -33,10 +33,6 @@ wait_for 10 grep -q attached "$tmp/strace"
 
 flock -F "$B/locks/unrelated" sleep 3000 &
 wait_for 10 grep -q ^held "$B/.gov/locks/locks/unrelated"
-perl -e 'open(F, ">", $ARGV[0]) or die; print F "{}\n"; exec "touch", $ARGV[1]' \
-    "$B/config/app/a.json" "$tmp/validated" &
-must_start validated 'an exec closes a validated file while another program holds a lock'
-ok 'and the file is saved' wait_for 10 grep -q '{}' "$A/config/app/a.json"
 
 # The held disk makes the child's error arrive while the parent's exec waits for its commit.
 mkfifo "$tmp/mkdir" "$tmp/exec"
@@ -68,6 +64,14 @@ perl -e 'pipe(R, W); my $parent = $$;
 ok 'a parent that was in another call does not wait for the replay' wait_for 5 test -e "$tmp/busy"
 fault $me replay_hold 0
 fault $me parking_hold 0
+
+# For a second after a directory's attributes change, a change by path waits for the replay.  So
+# the validator is set after the races above.
+gov attr "$B/config/app" gov.check json
+perl -e 'open(F, ">", $ARGV[0]) or die; print F "{}\n"; exec "touch", $ARGV[1]' \
+    "$B/config/app/a.json" "$tmp/validated" &
+must_start validated 'an exec closes a validated file while another program holds a lock'
+ok 'and the file is saved' wait_for 10 grep -q '{}' "$A/config/app/a.json"
 
 # After its main thread has exited, a process can still call exec.
 python3 - "$B/locks/threads" "$B/config/log" <<'PY'
