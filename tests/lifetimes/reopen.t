@@ -36,21 +36,25 @@ hold() {
 	sh -c 'exec 3> "$0" && : > "$1" && exec sleep 3000' "$1" "$tmp/open" &
 	holder=$!
 }
-for lifetime in open process; do
-	file=$A/$lifetime/service
+# After any directory has changed its attributes, the open also has to walk its path again, which
+# the kernel does only once.
+for round in open process open+attr process+attr; do
+	file=$A/${round%+*}/service
 	hold "$file" && wait_for 10 test -e "$tmp/open"
 	inode=$(stat -c %i "$file")
-	fault 1 parking_hold 1 && fault 1 wal_sync_hold 1
+	fault 1 parking_hold 1
+	[ "$round" = "${round%+*}" ] || gov attr "$A" user.round $round
+	fault 1 wal_sync_hold 1
 	kill $holder && wait $holder
-	ok "$lifetime: a reader does not wait for the removal" cat "$file"
+	ok "$round: a reader does not wait for the removal" cat "$file"
 	hold "$file"
-	ok "$lifetime: a writer does" wait_for 5 is_waiting_on 1
+	ok "$round: a writer does" wait_for 5 is_waiting_on 1
 	fault 1 wal_sync_hold 0
 	wait_for 10 test -e "$tmp/open"
 	fault 1 parking_hold 0 && sync_host "$A"
-	ok "$lifetime: and gets a new file" test "$(stat -c %i "$file")" -ne "$inode"
+	ok "$round: and gets a new file" test "$(stat -c %i "$file")" -ne "$inode"
 	kill $holder
-	ok "$lifetime: which ends with its holder" wait_for 5 test ! -e "$file"
+	ok "$round: which ends with its holder" wait_for 5 test ! -e "$file"
 done
 
 exec 7> "$A/open/stalled"
