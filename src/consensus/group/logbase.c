@@ -234,15 +234,26 @@ logbase_tick(struct group *g)
 	}
 }
 
+/*
+ * The leader says FRAME_BEHIND until it hears where this log ends, which a slow disk or a busy host
+ * delays.  A log that is committed up to the leader's first entry can be continued.
+ */
+static bool
+needs_checkpoint(struct group *g, uint64_t leader_term, uint64_t first)
+{
+	if (leader_term == 0 || g->begins)
+		return false;
+	if (!g->started)
+		return true;
+	return leader_term >= step_term(&g->step) && step_commit_index(&g->step) < first;
+}
+
 void
 logbase_frame(struct group *g, struct member *m, struct reader *r)
 {
 	uint64_t first = reader_u64(r);
 
-	/* That may have been on its way when our log was begun. */
-	if (reader_done(r) && m->leads != 0 && !g->begins &&
-	    clock_now_ns() - g->begun_ns > TELL_MS * NS_PER_MS &&
-	    (!g->started || m->leads >= step_term(&g->step)))
+	if (reader_done(r) && needs_checkpoint(g, m->leads, first))
 		g->ops->behind(g->ops_ctx, m->conf.id, first);
 }
 
