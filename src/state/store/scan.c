@@ -31,6 +31,8 @@ scan_done(uv_work_t *work, int status)
 		s->closed(s->closed_arg);
 	else if (s->stale)
 		s->next_ns = 0;
+	else if (s->err == 0)
+		s->has_passed = true;
 	else if (s->err == -EUCLEAN)
 		s->damaged(s->ctx);
 	s->stale = false;
@@ -47,8 +49,10 @@ scan_again(struct scan *s)
 void
 scan_tick(struct scan *s)
 {
-	if (!s->begun && audit_was_done(s->store))
+	if (!s->begun && audit_was_done(s->store)) {
+		s->has_passed = true;
 		s->next_ns = clock_now_ns() + LIMIT_SCAN_S * NS_PER_S;
+	}
 	s->begun = true;
 	if (s->running || s->closed != NULL || clock_now_ns() < s->next_ns)
 		return;

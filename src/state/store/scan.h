@@ -17,6 +17,7 @@ struct scan {
 	struct store *store;
 	void (*damaged)(void *ctx);
 	void *ctx;
+	bool has_passed; /* read only: an audit in this process has found the store intact */
 	/* The rest is scan.c's. */
 	uint64_t next_ns;
 	uv_work_t work;

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <lmdb.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -21,9 +22,14 @@
 /* superblock_id() follows the text's NUL, where older releases write zeros and read nothing. */
 enum { TEXT_BYTES = 128, SUPERBLOCK_AT = 112 };
 
-/* A store of another layout is built anew. */
+/* A store of another layout is built anew.  LMDB 0.9 and 1.0 cannot read each other's files. */
+#if MDB_VERSION_MAJOR == 0
+#define LMDB_FORMAT ""
+#else
+#define LMDB_FORMAT "+lmdb1"
+#endif
 #define TEXT_OF(number) #number
-#define FORMAT_OF(number) "format " TEXT_OF(number) " "
+#define FORMAT_OF(number) "format " TEXT_OF(number) LMDB_FORMAT " "
 #define FORMAT FORMAT_OF(STORE_LAYOUT)
 
 static const char clean_text[] = FORMAT "clean\n";
@@ -55,6 +61,15 @@ trust_is_clean(int dir_fd)
 	char text[TEXT_BYTES];
 
 	return read_text(dir_fd, "stamp", text) == 0 && strcmp(text, clean_text) == 0;
+}
+
+bool
+trust_has_other_format(int dir_fd)
+{
+	char text[TEXT_BYTES];
+
+	return read_text(dir_fd, "stamp", text) == 0 && slice_begins(slice_str(text), "format ") &&
+	    !slice_begins(slice_str(text), FORMAT);
 }
 
 int

@@ -16,6 +16,8 @@
 bool trust_is_whole(int dir_fd);
 /* Did its last user close it?  Else he may have died of what is there. */
 bool trust_is_clean(int dir_fd);
+/* Was it written with another STORE_LAYOUT or LMDB?  Then it is unusable, but not damaged. */
+bool trust_has_other_format(int dir_fd);
 /* "While this boot and mount last", on stable storage when it returns. */
 int trust_running(int dir_fd);
 /* "Whole on the disk": what it speaks of must be there before. */
