@@ -5,7 +5,7 @@ tests_sim_locks_t_SOURCES = tests/sim/locks/cancellations.c tests/sim/locks/clus
 	tests/sim/locks/host.c tests/sim/locks/judge.c tests/sim/locks/kernel.c \
 	tests/sim/locks/lives.c tests/sim/locks/loop.c tests/sim/locks/main.c \
 	tests/sim/locks/programs.c tests/sim/locks/system.c tests/sim/locks/world.h
-LOCK_SIM_WRAPPED = clock_gettime free getpid getrandom open read syscall write
+LOCK_SIM_WRAPPED = clock_gettime free fuse_session_receive_buf getpid getrandom open syscall write
 # system.c replaces some functions of an object whose other functions are still needed.
 tests_sim_locks_t_LDFLAGS = $(AM_LDFLAGS) $(LOCK_SIM_WRAPPED:%=-Wl,--wrap=%) \
 	-Wl,--allow-multiple-definition
