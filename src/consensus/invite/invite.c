@@ -193,9 +193,37 @@ send_reply(int fd, struct buf *reply)
 	return err;
 }
 
+static void
+print_request(const char *address, uint32_t level, struct buf *ret)
+{
+	buf_raw(ret, address, strlen(address));
+	if (level == 0)
+		return;
+	for (size_t i = strlen(address); i < REQUEST_ADDRESS_BYTES; i++)
+		buf_u8(ret, 0);
+	buf_u32(ret, level);
+}
+
+/* Bytes after the level are left to later releases. */
+void
+invite_parse_request(struct slice request, struct slice *ret_address, uint32_t *ret_level)
+{
+	struct slice padded;
+	struct reader r;
+
+	*ret_address = request;
+	*ret_level = REQUEST_DEFAULT_LEVEL;
+	if (request.len < REQUEST_ADDRESS_BYTES)
+		return;
+	reader_init(&r, request);
+	padded = reader_raw(&r, REQUEST_ADDRESS_BYTES);
+	*ret_level = reader_u32(&r);
+	*ret_address = slice_of(request.ptr, reader_ok(&r) ? strnlen(padded.ptr, padded.len) : 0);
+}
+
 /* The payload of the frame that answers, into *ret. */
 static int
-ask_member(int fd, struct net_channel *ch, struct slice address, struct buf *ret)
+ask_member(int fd, struct net_channel *ch, struct slice request, struct buf *ret)
 {
 	uint64_t end = clock_now_ns() + ANSWER_MS * NS_PER_MS;
 	struct pollfd p = {.fd = fd, .events = POLLIN};
@@ -212,7 +240,7 @@ ask_member(int fd, struct net_channel *ch, struct slice address, struct buf *ret
 				buf_raw(ret, frame.payload.ptr, frame.payload.len);
 				return buf_error(ret);
 			}
-			net_channel_seal(ch, &ch->reply, NET_GUEST, &address, 1);
+			net_channel_seal(ch, &ch->reply, NET_GUEST, &request, 1);
 		}
 		if (got < 0)
 			return got;
@@ -260,7 +288,7 @@ ask_one(const struct invite *i, const char *address, const struct newcomer *who,
 	struct secure_self keys = {.pair = who->key->pair};
 	struct net_hello hello = {.id = who->id};
 	struct net_channel ch;
-	struct buf answer;
+	struct buf request, answer;
 	int fd = open_link(address, why, why_len), err;
 
 	if (fd < 0)
@@ -271,6 +299,7 @@ ask_one(const struct invite *i, const char *address, const struct newcomer *who,
 	snprintf(hello.name, sizeof(hello.name), "%s", who->name);
 	net_channel_init(&ch, &hello, &keys);
 	invite_derive(i, &ch.invite, keys.psk);
+	buf_init(&request, LIMIT_FRAME);
 	buf_init(&answer, LIMIT_FRAME);
 	err = own_address(fd, who->listen, ret_address);
 	if (err == -EADDRNOTAVAIL)
@@ -279,7 +308,8 @@ ask_one(const struct invite *i, const char *address, const struct newcomer *who,
 		    ret_address);
 	else if (err == 0) {
 		net_channel_dial(&ch, NULL);
-		err = ask_member(fd, &ch, slice_str(ret_address), &answer);
+		print_request(ret_address, who->level, &request);
+		err = ask_member(fd, &ch, buf_slice(&request), &answer);
 		snprintf(why, why_len, "%s: %s", address, err == -ECONNRESET ||
 		    err == -EBADMSG ? "the cluster does not accept this join token, which may be "
 		    "used up, expired or revoked; create a new one with 'gov invite'" :
@@ -288,9 +318,30 @@ ask_one(const struct invite *i, const char *address, const struct newcomer *who,
 	}
 	if (err == 0)
 		err = read_answer(buf_slice(&answer), ret, why, why_len);
+	buf_fini(&request);
 	buf_fini(&answer);
 	net_channel_fini(&ch);
 	(void)close(fd);
+	return err;
+}
+
+/* A member of 0.11.0 refuses a request with a level.  Its cluster is not too new for anybody. */
+static int
+ask_any_release(const struct invite *i, const char *address, const struct newcomer *who,
+    struct roster *ret, char ret_address[64], char *why, size_t why_len)
+{
+	struct newcomer plain = *who;
+	char text[512] = "";
+	int err = ask_one(i, address, who, ret, ret_address, why, why_len);
+
+	if (err != -EINVAL)
+		return err;
+	plain.level = 0;
+	err = ask_one(i, address, &plain, ret, ret_address, text, sizeof(text));
+	if (err == -INVITE_ETOOOLD) /* so the first request was understood, and was invalid */
+		return -EINVAL;
+	if (err != 0)
+		snprintf(why, why_len, "%s", text);
 	return err;
 }
 
@@ -326,7 +377,7 @@ ask_each(const struct invite *i, const struct newcomer *who, struct roster *ret,
 	int worst = 0;
 
 	for (const char *at = i->address; at != NULL && next_address(&at, one);) {
-		int err = ask_one(i, one, who, ret, ret_address, text, sizeof(text));
+		int err = ask_any_release(i, one, who, ret, ret_address, text, sizeof(text));
 
 		if (worst != 0 && patience_ms(err) != 0 && err != -ECONNRESET &&
 		    err != -EBADMSG)

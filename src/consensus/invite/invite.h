@@ -31,9 +31,22 @@ int invite_parse(const char *text, struct invite *ret); /* -EINVAL */
 /* How it is known, and what is proven. */
 void invite_derive(const struct invite *, uint64_t *ret_id, uint8_t ret_psk[NOISE_KEY]);
 
+/*
+ * A join request is the newcomer's address, padded with zeros to REQUEST_ADDRESS_BYTES, and a u32:
+ * the highest feature level that it supports.  Releases up to 0.11.0, at level 18, send the address
+ * alone, and answer a longer request with EINVAL.
+ */
+enum { REQUEST_ADDRESS_BYTES = 64, REQUEST_DEFAULT_LEVEL = 18 };
+/* The answer to a newcomer that does not support the cluster's feature level. */
+#define INVITE_ETOOOLD EPROTONOSUPPORT
+
+/* *ret_address is empty if the request is malformed. */
+void invite_parse_request(struct slice request, struct slice *ret_address, uint32_t *ret_level);
+
 /* Who asks. */
 struct newcomer {
 	uint64_t id;
+	uint32_t level; /* the highest that it supports; 0: send the address alone */
 	const char *name;
 	const struct host_key *key;
 	/* host:port; a port alone: as that host sees us. */
