@@ -19,6 +19,20 @@ for key in zookeeper etcd nacos apollo; do
 done
 configure govfs.conf '# etcd = 2379' 'nacos =' 'etcd_members = a=http://a:1'
 is "$(check)" 'exit 0' 'a disabled gateway needs no key'
+configure govfs.conf 'etcd = ""' 'nacos = # off' '[members]' 'apollo = 10.0.0.1:7440'
+is "$(check)" 'exit 0' 'nor does an empty value in quotes, a comment, or a host of that name'
+configure govfs.conf 'etcd = 2379' 'Etcd_Auth = "local" # or none'
+is "$(check)" 'exit 0' 'the key may be in capitals'
+for lines in 'ETCD = 2379' $'etcd = 2379\netcd_auth = # none' $'etcd = 2379\netcd_auth = \'\''; do
+	configure govfs.conf "$lines"
+	like "$(check)" '*set etcd_auth*exit 1' "the key is missing in ${lines@Q}"
+done
+for encoding in UTF-8 UTF-16LE UTF-16BE; do
+	printf '\357\273\277[Doors]\r\n\tetcd = 2379\r\netcd_auth =\r\n' |
+	    iconv -f UTF-8 -t $encoding > "$etc/govfs.conf"
+	like "$(check)" '*set etcd_auth*exit 1' "a Windows file in $encoding is read"
+done
+rm "$etc/govfs.conf"
 configure clusters/team.conf 'etcd = 2379' 'etcd_auth ='
 like "$(check)" '*set etcd_auth*team.conf*exit 1' "a partition's gateway needs one"
 done_testing
