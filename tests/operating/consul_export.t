@@ -17,9 +17,11 @@ export_keys() { # KEY BASE64...
 recipe=$(guide_blocks migrate.md | grep "^Load Consul's keys" | cut -f 4-)
 
 before=$(rev 1)
-for key in ../escape /absolute a//b app/ app/port/below; do
+for key in ../escape /absolute a//b app/ app/port/below app app/.git/config .git \
+    "$(printf %0256d 0)"; do
 	export_keys app/port ODA= "$key" eA==
-	nok "the key $key is refused" run_on a "${recipe//\/gov\//$(host 1)/}" 2> /dev/null
+	like "$(run_on a "${recipe//\/gov\//$(host 1)/}" 2>&1; echo "exit $?")" \
+	    $'*: this key cannot be a path; rename it\nexit 1' "the key ${key:0:20} is refused"
 done
 is "$(rev 1)" "$before" "without a change"
 
