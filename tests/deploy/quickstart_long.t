@@ -6,7 +6,7 @@ need_mounts
 need curl inotifywait python3 setpriv
 make_tmp
 install -D -t "$tmp/bin" "$GOV_BUILD"/{gov,govfsd,govfs-check,govfs-doors,govfs-web}
-install -D -t "$tmp/examples" "$GOV_SRC"/examples/{cluster,deps,quickstart}
+install -D -t "$tmp/examples" "$GOV_SRC"/examples/{cluster,deps,quickstart,static-libs}
 install -D -t "$tmp/examples/portable" "$GOV_SRC/examples/portable/builder"
 install -d -o 4321 "$tmp/home"
 mkdir "$tmp/dev"
