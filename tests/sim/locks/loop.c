@@ -276,3 +276,15 @@ uv_now(const uv_loop_t *loop)
 {
 	return now_ns / MS;
 }
+
+uint64_t run_digest;
+
+void
+run_digest_add(const void *bytes, size_t len)
+{
+	const uint64_t fnv_prime = UINT64_C(0x100000001b3);
+
+	run_digest = (run_digest ^ now_ns) * fnv_prime;
+	for (size_t i = 0; i < len; i++)
+		run_digest = (run_digest ^ ((const uint8_t *)bytes)[i]) * fnv_prime;
+}
