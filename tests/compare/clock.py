@@ -1,7 +1,7 @@
 """Makes the saves of an unmodified govfsd independent of the machine's load.
 
-A preloaded library stops the clock of files/kept.c except at a tick, and ends the waits of
-files/pending.c and files/reading.c at once.  It recognizes their functions by the symbol table, so
+A preloaded library stops the clock of kept.c in src/fs/files except at a tick, and ends the waits
+of pending.c and reading.c at once.  It recognizes their functions by the symbol table, so
 the build must have its object files, and must not be stripped or use link-time optimization.
 """
 import mmap
@@ -13,8 +13,14 @@ import time
 
 CLOCK, STOPPED, FAST = 1, 2, 3  # as in clock.c
 TICK_S = 0.004
-KINDS = {'lib/base/clock': CLOCK, 'fs/files/kept': STOPPED, 'fs/files/pending': FAST,
-         'fs/files/reading': FAST}
+KINDS = {'lib/base/clock': CLOCK, 'fs/files/commit/kept': STOPPED,
+         'fs/files/notices/pending': FAST, 'fs/files/calls/reading': FAST}
+
+
+def object_of(build, source):
+    """In 0.11.0, src/fs/files has no folders."""
+    path = f'{build}/src/{source}.o'
+    return path if os.path.exists(path) else f'{build}/src/fs/files/{os.path.basename(source)}.o'
 
 
 def functions_in(binary):
@@ -38,7 +44,7 @@ class Clock:
         linked = functions_in(f'{build}/govfsd')
         table = [struct.pack('QQQ', linked[function], function[1], kind)
                  for source, kind in KINDS.items()
-                 for function in functions_in(f'{build}/src/{source}.o') if function in linked]
+                 for function in functions_in(object_of(build, source)) if function in linked]
         assert table, f'{build}/govfsd has no symbols'
         with open(f'{directory}/clock', 'w+b', 0) as file:
             file.write(struct.pack('qqq', 1000, 10**9, len(table)) + b''.join(table))
@@ -54,6 +60,6 @@ class Clock:
                 f'ASAN_OPTIONS={sanitizer}', f'{build}/govfsd']), '"$@"', file=file)
 
     def tick(self):
-        """Afterwards, the timer of files/kept.c is due, and finds that a second has passed."""
+        """Afterwards, the timer of kept.c is due, and finds that a second has passed."""
         self.seconds[0] += 1
         time.sleep(1.5 * TICK_S)

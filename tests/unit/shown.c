@@ -6,8 +6,8 @@
 #include <sys/stat.h>
 #include <utlist.h>
 
-#include "files/shown.h"
-#include "files/version.h"
+#include "files/content/shown.h"
+#include "files/content/version.h"
 #include "tests/tap.h"
 
 enum { MAX = 4 };
@@ -64,9 +64,9 @@ drafts_of(const char *text, const struct draft **through)
 			if (*text == '[') {
 				d->base = v++;
 			} else {
-				d->commit = &commits[d - all];
-				d->commit->version = v++;
-				d->sent.adds = true;
+				d->commit = (struct draft_commit){.state = COMMIT_SENT,
+				    .submission = &commits[d - all], .adds = true};
+				d->commit.submission->version = v++;
 			}
 			len++;
 		}

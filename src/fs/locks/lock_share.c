@@ -16,7 +16,6 @@
 #include <stdlib.h>
 
 #include "base/reason.h"
-#include "files/version.h"
 #include "locks/locks_internal.h"
 #include "tree/tree.h"
 

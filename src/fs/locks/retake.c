@@ -14,7 +14,6 @@
 
 #include "fence/databases.h"
 #include "fence/fence.h"
-#include "files/holders.h"
 #include "locks/locks_internal.h"
 #include "tree/tree.h"
 

@@ -1,0 +1,64 @@
+/*
+ * file_carry.c: the files that the kernel knows, from one process to the next.
+ */
+#include "config.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/carry.h"
+#include "files/files.h"
+#include "files/open/table.h"
+
+static void
+nodes_carry(struct files *fs, struct carry *c)
+{
+	struct file *f = carry_reads(c) ? NULL : fs->known;
+	const struct knode *node;
+	uint64_t ino;
+	int writer;
+
+	while (carry_more(c, f != NULL)) {
+		ino = f != NULL ? f->node->ino : 0;
+		carry_u64(c, &ino);
+		if (carry_reads(c)) {
+			node = kview_find(fs->kview, ino);
+			if (node == NULL)
+				break; /* damaged */
+			f = file_get(fs, node);
+		}
+		carry_bool(c, &f->has_ranges);
+		carry_u64(c, &f->rewritten_ns);
+		writer = f->writer;
+		carry_int(c, &writer);
+		f->writer = writer;
+		carry_u64(c, &f->written_rev);
+		f = carry_reads(c) ? NULL : f->next;
+	}
+}
+
+void
+files_carried(struct files *fs)
+{
+	const struct file *f;
+	struct draft *d;
+
+	DL_FOREACH (fs->known, f)
+		DL_FOREACH (f->drafts, d) {
+			expired_watch(fs, d->file);
+			if (d->dirty) {
+				d->file->looked_at = true; /* the last process does not say */
+				kept_schedule(fs, d);
+			}
+		}
+	free(fs->versions.at);
+	memset(&fs->versions, 0, sizeof fs->versions); /* the next process counts anew */
+}
+
+void
+files_carry(struct files *fs, struct carry *c)
+{
+	nodes_carry(fs, c);
+	handles_carry(fs, c);
+	past_carry(fs, c);
+}
