@@ -242,7 +242,7 @@ on_looked(struct look *look, bool open)
 	else
 		commit_last_close(d->flusher);
 	flusher_end(d->flusher, 0);
-	h->n_locking--;
+	h->n_uses--;
 	handle_idle(fs, h);
 }
 
@@ -271,7 +271,7 @@ commit_if_last(struct flusher *f, struct handle *h, pid_t process)
 		add_suspect(&d->look, 1, h, h->guest);
 	find_relatives(&d->look, h, process);
 	flusher_hold(f);
-	h->n_locking++;
+	h->n_uses++;
 	look_begin(f->files->conf.callers, &d->look);
 }
 

@@ -48,8 +48,9 @@ void
 handle_idle(struct files *fs, struct handle *h)
 {
 	const bool is_committing = h->draft != NULL && draft_is_committing(h->draft);
+	const bool is_used = h->n_locking > 0 || h->n_uses > 0;
 
-	if (h->released && !is_committing && h->n_locking == 0)
+	if (h->released && !is_committing && !is_used)
 		end_handle(fs, h);
 }
 

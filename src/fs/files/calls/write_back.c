@@ -24,7 +24,7 @@
 struct write_back {
 	struct notification open;
 	struct flusher *flusher;
-	struct handle *lock; /* counted in n_locking, so that its holders stay known; or NULL */
+	struct handle *lock; /* whose release this delays, counted in n_locking; or NULL */
 	enum { WRITE_BACK_FIRST, WRITE_BACK_FAILED, WRITE_BACK_REPEATED } state;
 	bool was_void; /* shm_is_void(), before the kernel was asked */
 	struct write_back *prev, *next;

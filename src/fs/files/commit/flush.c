@@ -125,7 +125,7 @@ answer_flushes(struct files *fs, struct draft *d, int err, bool is_loss)
 	/* The end of a flusher can free a released handle, and the draft goes with the last one. */
 	DL_SEARCH_SCALAR(d->file->handles, keeper, draft, d);
 	assert(keeper != NULL);
-	keeper->n_locking++;
+	keeper->n_uses++;
 	d->appends_follow = false;
 	d->flushes = NULL;
 	LL_FOREACH_SAFE (all, w, next) {
@@ -148,7 +148,7 @@ answer_flushes(struct files *fs, struct draft *d, int err, bool is_loss)
 		flusher_end(w->flusher, w->only_waits ? 0 : err);
 		free(w);
 	}
-	keeper->n_locking--;
+	keeper->n_uses--;
 	/* A repeated release may have started the next commit, or even ended it. */
 	if (again && !draft_is_committing(d) && commit_needed(d))
 		commit_start(fs, d);

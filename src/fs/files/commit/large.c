@@ -40,7 +40,7 @@ large_wait(struct flusher *f)
 	f->queued_ns = clock_now_ns();
 	DL_APPEND2(l->queue, f, prev_large, next_large);
 	flusher_hold(f);
-	f->handle->n_locking++;
+	f->handle->n_uses++;
 	metric_add(METRIC_large_commits, 1);
 	large_turn(f->files);
 }
@@ -149,6 +149,6 @@ commit_queued(struct flusher *f)
 	if (draft_is_committing(h->draft)) /* govfs-consistency(7) O6 */
 		h->draft->commit.submission->ereq.waited_ns = still_ns(f);
 	flusher_end(f, lost ? -EIO : 0);
-	h->n_locking--;
+	h->n_uses--;
 	handle_idle(fs, h);
 }

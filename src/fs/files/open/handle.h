@@ -72,8 +72,11 @@ struct handle {
 		bool done; /* it has read on to the end, and not by the page cache */
 	} reading;
 
-	/* Owner: ../locks/ calls/ commit/ */
-	unsigned n_locking; /* lock requests under way, and others that need it */
+	/* Owner: ../locks/ calls/release.c calls/write_back.c */
+	unsigned n_locking; /* lock requests and releases under way */
+
+	/* Owner: calls/close.c commit/ */
+	unsigned n_uses; /* other work that still needs it after its RELEASE */
 
 	/* Owner: ../locks/ */
 	bool has_flock, has_ranges; /* may have: until RELEASE */
