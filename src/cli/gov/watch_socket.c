@@ -4,6 +4,7 @@
  * The "events" request takes the place of inotify.  The revision of every watched path is
  * remembered.  After a restart of govfsd or lost events, the paths are listed again and the
  * differences are reported.  Events are requested before each listing, so nothing falls between.
+ * tests/events/watch_sources.t has the events that this and inotify must both print.
  */
 #include "config.h"
 
@@ -27,6 +28,9 @@ struct socket_operand {
 	json_int_t id;	 /* of its "events" request */
 	json_t *known;	 /* by path: the revision of its content, or IS_DIRECTORY */
 	json_t *missing; /* during a scan: the known paths not seen yet */
+	json_t *moving;	 /* as `known', by the path below a directory that has just left; or NULL */
+	json_int_t moving_rev; /* of that rename */
+	bool has_arrival;      /* the scan is for a directory that was moved here */
 };
 
 struct socket_watcher {
@@ -74,7 +78,7 @@ on_listed(void *arg, json_t *entry)
 
 	if (old == 0 || (old == IS_DIRECTORY) != (version == IS_DIRECTORY))
 		emit(op, IN_CREATE, rel, version);
-	if (old != version && version != IS_DIRECTORY)
+	if (old != version && version != IS_DIRECTORY && (old != 0 || !op->has_arrival))
 		emit(op, IN_CLOSE_WRITE, rel, version);
 	json_object_set_new_nocheck(op->known, rel, json_integer(version));
 	json_object_del(op->missing, rel);
@@ -142,19 +146,31 @@ scan(struct socket_operand *op)
 	return err;
 }
 
+/* With inotify, a directory below the operand also reports on itself, with a final slash. */
+static void
+emit_self(struct socket_operand *op, uint32_t mask, const char *rel)
+{
+	char path[LIMIT_PATH + 2];
+
+	snprintf(path, sizeof(path), "%s/", rel);
+	emit(op, mask, path, 0);
+}
+
 static void
 emit_event(struct socket_operand *op, const json_t *event, const char *rel)
 {
 	static const struct {
 		const char *op;
 		uint32_t mask;
-	} masks[] = {{"create", IN_CREATE}, {"create", IN_CLOSE_WRITE}, {"mkdir", IN_CREATE},
-	    {"symlink", IN_CREATE}, {"link", IN_CREATE}, {"write", IN_MODIFY},
+	} masks[] = {{"create", IN_CREATE}, {"create", IN_MODIFY}, {"create", IN_CLOSE_WRITE},
+	    {"mkdir", IN_CREATE}, {"symlink", IN_CREATE}, {"link", IN_CREATE}, {"write", IN_MODIFY},
 	    {"write", IN_CLOSE_WRITE}, {"attr", IN_ATTRIB}, {"unlink", IN_DELETE},
 	    {"rmdir", IN_DELETE}, {"moved_from", IN_MOVED_FROM}, {"moved_to", IN_MOVED_TO}};
 	json_int_t version = version_of(event, "content_rev");
 	const bool has_content = strcmp(gov_str(event, "op"), "create") == 0 ||
 	    strcmp(gov_str(event, "op"), "write") == 0;
+	const bool is_empty_create = strcmp(gov_str(event, "op"), "create") == 0 &&
+	    gov_int(event, "size") == 0;
 
 	/* A listing that overtook this event has reported it already. */
 	if (has_content && version > 0 &&
@@ -162,6 +178,8 @@ emit_event(struct socket_operand *op, const json_t *event, const char *rel)
 		return;
 	for (size_t i = 0; i < sizeof(masks) / sizeof(*masks); i++) {
 		if (strcmp(masks[i].op, gov_str(event, "op")) != 0)
+			continue;
+		if (masks[i].mask == IN_MODIFY && is_empty_create)
 			continue;
 		emit(op, masks[i].mask, rel, version);
 		if (masks[i].mask & (IN_DELETE | IN_MOVED_FROM))
@@ -171,20 +189,89 @@ emit_event(struct socket_operand *op, const json_t *event, const char *rel)
 	}
 }
 
+/* Takes the paths below that directory out of `known', and returns them. */
+static json_t *
+detach_below(struct socket_operand *op, const char *dir)
+{
+	const size_t len = strlen(dir);
+	json_t *below = json_object(), *version;
+	const char *rel;
+	void *next;
+
+	json_object_foreach_safe(op->known, next, rel, version) {
+		if (strncmp(rel, dir, len) != 0 || rel[len] != '/')
+			continue;
+		json_object_set_nocheck(below, rel + len, version);
+		json_object_del(op->known, rel);
+	}
+	return below;
+}
+
+static void
+attach_below(struct socket_operand *op, const char *dir, json_t *below)
+{
+	char rel[2 * LIMIT_PATH + 2];
+	const char *rest;
+	json_t *version;
+
+	json_object_foreach(below, rest, version) {
+		snprintf(rel, sizeof(rel), "%s%s", dir, rest);
+		json_object_set_nocheck(op->known, rel, version);
+	}
+}
+
+/* For a directory below the operand.  `left' has the content of one that this revision moves. */
+static int
+take_directory_event(struct socket_operand *op, const json_t *event, const char *rel, json_t *left)
+{
+	const char *what = gov_str(event, "op");
+	int err = 0;
+
+	if (strcmp(what, "rmdir") == 0)
+		emit_self(op, IN_DELETE_SELF, rel);
+	emit_event(op, event, rel);
+	if (strcmp(what, "attr") == 0) {
+		emit_self(op, IN_ATTRIB | IN_ISDIR, rel);
+	} else if (strcmp(what, "moved_from") == 0) {
+		op->moving = detach_below(op, rel);
+		op->moving_rev = gov_int(event, "rev");
+	} else if (strcmp(what, "moved_to") == 0 && left != NULL) {
+		attach_below(op, rel, left);
+		emit_self(op, IN_MOVE_SELF, rel);
+	} else if (strcmp(what, "moved_to") == 0) {
+		op->has_arrival = true;
+		err = scan(op);
+		op->has_arrival = false;
+	}
+	return err;
+}
+
 static int
 take_event(struct socket_operand *op, const json_t *event)
 {
 	char *rel = gov_json_path(event, "path");
-	bool is_above = strlen(rel) < strlen(op->place.rel);
-	bool is_link = strcmp(rel, op->place.rel) == 0 &&
-	    strcmp(gov_str(event, "type"), "link") == 0;
-	bool moves_subtree = version_of(event, "content_rev") == IS_DIRECTORY &&
-	    slice_begins(slice_str(gov_str(event, "op")), "moved_");
+	const bool is_above = strlen(rel) < strlen(op->place.rel);
+	const bool is_operand = strcmp(rel, op->place.rel) == 0;
+	const bool is_dir = version_of(event, "content_rev") == IS_DIRECTORY;
+	const bool is_link = strcmp(gov_str(event, "type"), "link") == 0;
+	const bool moves = slice_begins(slice_str(gov_str(event, "op")), "moved_");
+	json_t *left = op->moving;
+	int err = 0;
 
-	if (!is_above)
+	op->moving = NULL;
+	if (is_above) {
+		err = scan(op);
+	} else if (is_dir && !is_operand) {
+		err = take_directory_event(op, event, rel,
+		    op->moving_rev == gov_int(event, "rev") ? left : NULL);
+	} else {
 		emit_event(op, event, rel);
+		if (is_operand && (is_link || (is_dir && moves)))
+			err = scan(op);
+	}
+	json_decref(left);
 	free(rel);
-	return is_above || is_link || moves_subtree ? scan(op) : 0;
+	return err;
 }
 
 static int
@@ -285,6 +372,7 @@ watch_socket(const struct gov_args *args, watch_print_fn *print)
 	for (int i = 0; i < w.n_operands; i++) {
 		gov_place_fini(&w.operands[i].place);
 		json_decref(w.operands[i].known);
+		json_decref(w.operands[i].moving);
 	}
 	free(w.operands);
 	return w.code;

@@ -132,8 +132,9 @@ queue_event(struct event_stream *s, const struct event *e, struct slice path)
 		end_with(&s->stream, REFUSAL_events_lost);
 		return;
 	}
-	line = json_pack("{s:s, s:s, s:I, s:I}", "op", e->op, "type", node_type_name(e->node->mode),
-	    "rev", (json_int_t)e->rev, "content_rev", (json_int_t)e->node->rev);
+	line = json_pack("{s:s, s:s, s:I, s:I, s:I}", "op", e->op,
+	    "type", node_type_name(e->node->mode), "rev", (json_int_t)e->rev,
+	    "content_rev", (json_int_t)e->node->rev, "size", (json_int_t)e->node->size);
 	json_set_path(line, "path", path);
 	queue_line(s, line);
 }

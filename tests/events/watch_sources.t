@@ -1,0 +1,61 @@
+#!/usr/bin/env bash
+# gov watch prints the same events from inotify on a mount, and from the socket without one.
+. "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
+need_mounts
+patient_up 1 --no-mount
+for _ in 2 3; do
+	cluster add observer mount > /dev/null || bail_out "a mounting host does not join"
+done
+writer=$(host 2)
+mkdir -p "$writer"/{w,outside/in/sub} && echo 1 > "$writer/outside/in/sub/f"
+sync_host "$(host 3)"
+gov sync --state "$(state 1)" > /dev/null
+(cd "$(host 3)" && exec gov watch w) &> "$tmp/mount" &
+watchers=($!)
+(cd "$tmp" && GOV_STATE=$(state 1) exec gov watch w) &> "$tmp/socket" &
+watchers+=($!)
+for source in mount socket; do
+	wait_for 5 grep -q watching "$tmp/$source" || bail_out "gov watch does not start: $source"
+done
+
+# Each step ends with a new link, whose event follows all of the step's.
+has_mark() { [ "$(cat "$tmp"/{mount,socket} | grep -c "^CREATE w/mark$1 ")" = 2 ]; }
+events_of() {
+	sed -n "/^CREATE w\/mark$(($2 - 1)) /,/^CREATE w\/mark$2 /p" "$tmp/$1" | grep -v ' w/mark' |
+	    cut -d' ' -f1,2 | paste -sd';' | sed 's/;/; /g'
+}
+n=0
+ln -s x "$writer/w/mark0"
+while IFS='|' read -r step expected; do
+	(cd "$writer" && eval "$step")
+	sync_host "$(host 3)"
+	ln -s x "$writer/w/mark$((++n))"
+	wait_for 5 has_mark "$n"
+	for source in mount socket; do
+		is "$(events_of "$source" "$n")" "${expected# }" "$source: ${step%%  *}"
+	done
+done <<'EOF'
+: > w/empty        | CREATE w/empty; CLOSE_WRITE w/empty
+echo 1 > w/f       | CREATE w/f; MODIFY w/f; CLOSE_WRITE w/f
+echo 2 > w/f       | MODIFY w/f; CLOSE_WRITE w/f
+echo 3 >> w/f      | MODIFY w/f; CLOSE_WRITE w/f
+chmod 600 w/f      | ATTRIB w/f
+ln w/f w/hard      | CREATE w/hard
+rm w/hard          | DELETE w/hard
+ln -s f w/link     | CREATE w/link
+mv w/f w/g         | MOVED_FROM w/f; MOVED_TO w/g
+mv w/g outside/g   | MOVED_FROM w/g
+mv outside/g w/g   | MOVED_TO w/g
+rm w/g             | DELETE w/g
+mkdir w/d          | CREATE,ISDIR w/d
+echo 1 > w/d/f     | CREATE w/d/f; MODIFY w/d/f; CLOSE_WRITE w/d/f
+chmod 700 w/d      | ATTRIB,ISDIR w/d; ATTRIB,ISDIR w/d/
+mv w/d w/e         | MOVED_FROM,ISDIR w/d; MOVED_TO,ISDIR w/e; MOVE_SELF w/e/
+echo 2 > w/e/f     | MODIFY w/e/f; CLOSE_WRITE w/e/f
+mv outside/in w/in | MOVED_TO,ISDIR w/in; CREATE,ISDIR w/in/sub; CREATE w/in/sub/f
+mv w/e outside/e   | MOVED_FROM,ISDIR w/e
+rm w/in/sub/f      | DELETE w/in/sub/f
+rmdir w/in/sub     | DELETE_SELF w/in/sub/; DELETE,ISDIR w/in/sub
+EOF
+kill "${watchers[@]}"
+done_testing
