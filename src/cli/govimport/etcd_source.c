@@ -62,7 +62,7 @@ fail_refused(const struct etcd_source *s, const struct grpc_client *client)
 }
 
 static int
-call_once(struct grpc_client *client, const char *method, const struct buf *request,
+call_server(struct grpc_client *client, const char *method, const struct buf *request,
     struct slice *ret)
 {
 	if (buf_error(request) != 0)
@@ -80,7 +80,7 @@ log_in_to_source(struct etcd_source *s)
 	s->target.token[0] = '\0';
 	proto_bytes(&request, LOGIN_NAME, slice_str(s->user));
 	proto_bytes(&request, LOGIN_PASSWORD, slice_str(s->password));
-	if (call_once(s->queries, "/etcdserverpb.Auth/Authenticate", &request, &response) != 0)
+	if (call_server(s->queries, "/etcdserverpb.Auth/Authenticate", &request, &response) != 0)
 		fail_refused(s, s->queries);
 	token = find_field(response, LOGIN_TOKEN).bytes;
 	if (token.len >= sizeof(s->target.token) || !line_valid(token))
@@ -94,11 +94,11 @@ static bool
 call_source(struct etcd_source *s, struct grpc_client *client, const char *method,
     struct buf *request, struct slice *ret)
 {
-	int status = call_once(client, method, request, ret);
+	int status = call_server(client, method, request, ret);
 
 	if (status == GRPC_CLIENT_UNAUTHENTICATED && s->user != NULL) { /* the token has expired */
 		log_in_to_source(s);
-		status = call_once(client, method, request, ret);
+		status = call_server(client, method, request, ret);
 	}
 	buf_fini(request);
 	return status == GRPC_CLIENT_OK;
