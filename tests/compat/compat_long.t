@@ -16,7 +16,7 @@ record() {
 	local GOV=$2/gov GOVFSD=$3/govfsd link
 	patient_up 1
 	wait_for 10 uses_newest_level 1 "$3" || bail_out "the feature level is not raised"
-	cluster add observer no-mount > /dev/null
+	GOV=$3/gov cluster add observer no-mount > /dev/null # an older gov could not join
 	wait_for 10 grep -qx online "$(host 1)/nodes/h2/state"
 	link=$(cluster web 1) || bail_out "there is no console"
 	install -d -m 1777 "$tmp/work"
