@@ -180,6 +180,8 @@ func govHistory() {
 		scripts{setup: change, run: `gov diff ${D##*/} "$D" || [ $? = 1 ]`})
 	govRow("`gov restore` of N files, per file", []int{200, 2000}, scripts{setup: change,
 		before: `gov apply changed "$D"`, run: `gov restore --to ${D##*/} "$D"`})
+	govRow("`gov restore` of N operands, per file", []int{200, 2000}, scripts{setup: change,
+		before: `gov apply changed "$D"`, run: `gov restore --to ${D##*/} "$D"/*/*`})
 }
 
 func govTrees() {
