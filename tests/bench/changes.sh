@@ -1,5 +1,6 @@
-# shellcheck shell=bash disable=SC2154
-# The "undo" and "reapply" parts of tests/bench/run.  Both note the CPU time of gov and its govfsd.
+# shellcheck shell=bash disable=SC2154,SC2034
+# The "copy", "undo" and "reapply" parts of tests/bench/run.  The last two note the CPU time of gov
+# and its govfsd.
 
 # command_cpu COLUMN FIGURE REPETITIONS COMMAND...: in milliseconds for one run
 command_cpu() {
@@ -65,4 +66,49 @@ reapply_round() { # ROUND
 	    'command_cpu raw reapply_large 1 apply_one_change large large --delete' \
 	    'command_cpu govfs reapply_few 30 apply_one_change few large' \
 	    'command_cpu raw reapply_few 30 apply_one_change few few'
+}
+
+as_user() {
+	setpriv --reuid=65534 --regid=65534 --clear-groups env -C "$tmp/copy" HOME="$tmp/copy" "$@"
+}
+
+# Files of 256 bytes in 20 directories, and a repository of them.  The user gets a copy of gov,
+# because the build directory may be private.
+create_copy_source() {
+	local git=(as_user git --git-dir="$tmp/copy/git" --work-tree="$tmp/copy/tree") i
+	mkdir -p "$tmp"/copy/tree/{0..19}
+	for ((i = 0; i < n_copied; i++)); do
+		printf '%255d\n' "$i" > "$tmp/copy/tree/$((i % 20))/$i" || return
+	done
+	cp "$GOV" "$tmp/copy/gov" && chown -R 65534:65534 "$tmp/copy" &&
+	    as_user git init -q --bare git && "${git[@]}" add "$tmp/copy/tree" &&
+	    "${git[@]}" -c user.name=bench -c user.email=bench@invalid commit -qm files
+}
+
+copy_with() { # TOOL TARGET
+	local began=${EPOCHREALTIME/./} i
+	case $1 in
+	cp) as_user cp -r "$tmp/copy/tree/." "$2" ;;
+	git) as_user git clone -q --no-local "$tmp/copy/git" "$2" ;;
+	rsync) as_user rsync -a "$tmp/copy/tree/" "$2" ;;
+	apply) as_user "$tmp/copy/gov" apply "$tmp/copy/tree" "$2" > /dev/null ;;
+	esac || return
+	echo "created $((n_copied * 1000000 / (${EPOCHREALTIME/./} - began)))"
+	for i in 1 2 3; do "$GOV" sync "$(host "$i")" > /dev/null || return; done
+}
+
+copy_load() { # TOOL ROUND
+	local server_pids leads target
+	leads=$(cluster leader) || die 'govfs has no leader'
+	target=$(host $((leads % 3 + 1)))/config/copy-$1.$2
+	install -d -o 65534 -g 65534 "$target" || die "cannot create $target"
+	server_pids=$(govfs_pids)
+	cpu_per_item govfs "copy_$1" "$n_copied" copy_with "$1" "$target"
+}
+
+copy_round() { # ROUND
+	local n_copied=1000
+	[ -z "${QUICK:-}" ] || n_copied=40
+	[ "$1" != 1 ] || create_copy_source || die 'cannot create the files to copy'
+	in_any_order "copy_load "{cp,git,rsync,apply}" $1"
 }

@@ -50,6 +50,14 @@ is "$(markdown '{govfs after_stale}')" 0.20% 'a share counts the rounds in which
 echo 'put_errors govfs 7 1' >> "$tmp/figures"
 like "$(markdown '{govfs put_rate}')" '*WARNING: put_errors govfs*' 'failed calls are reported'
 
+# Host b has the busiest thread.  Host a has more work in all, with a thread that is new.
+printf '%s\n' '1 9000000 /a' '2 0 /b' '3 5000000 /b' > "$tmp/before"
+printf '%s\n' '1 12000000 /a' '4 3000000 /a' '2 4000000 /b' '3 6000000 /b' > "$tmp/after"
+busiest() { echo 'rate 10' | awk -v seconds=2 -f "$GOV_SRC/tests/bench/busiest.awk" "$@" -; }
+is "$(busiest "$tmp/before" "$tmp/after")" $'host 300\nthread 200' \
+    'the busiest host and the busiest thread are found separately'
+is "$(busiest /dev/null /dev/null)" '' 'a load without servers has neither'
+
 cat > "$tmp/wide.md" <<'END'
 Measured with new.
 
