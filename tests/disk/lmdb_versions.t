@@ -44,10 +44,13 @@ for how in restart stop kill; do
 	for program in "$other/govfsd" "$this"; do
 		write_files "$((++n))-"
 		use "$program"
-		[ $how != stop ] || { cluster down && cluster up 1; } > /dev/null
+		[ $how != stop ] || cluster down
 		for i in 1 2; do
-			[ $how != kill ] || { cluster kill $i && cluster start $i; }
-			[ $how != restart ] || cluster restart $i
+			case $how in
+			restart) cluster restart $i ;;
+			stop) cluster start $i ;;
+			kill) cluster kill $i && cluster start $i ;;
+			esac
 			ok "$how $n: host $i has all files" wait_for 20 has_files $i
 			is "$(n_rebuilds $i)" $n '... after one rebuild'
 		done
