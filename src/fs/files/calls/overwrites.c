@@ -258,7 +258,8 @@ wait_for_node(struct flusher *f, uint64_t node, uint64_t new_dir)
 		return true;
 	call.opening.is_dir = S_ISDIR(a.mode);
 	f->in_any_case = gives_to_root(call.opening.command, &a);
-	err = f->in_any_case ? 0 : unsynced_refuse(f->files, f->command, opens_failed_save, &call);
+	err = f->in_any_case ? 0 :
+	    unsynced_refuse(f->files, f->command, &a, opens_failed_save, &call);
 	if (err != 0) {
 		f->err = err;
 		return false;

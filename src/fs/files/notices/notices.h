@@ -45,9 +45,10 @@ bool unsynced_mark(struct files *, const struct draft *, uint64_t rev, const cha
 /* At the end of an fsync.  Returns that user's failure since the file's last commit, once; or 0. */
 int unsynced_take(struct files *, const struct handle *, uint32_t uid, int err);
 void unsynced_supersede(struct files *, const struct draft *, bool replaces); /* it is committed */
-/* Returns -EBUSY, and explains that, if opens() is true for a file with outdated content; or 0. */
-int unsynced_refuse(struct files *, const struct submission *, bool (*opens)(void *, uint64_t ino),
-    void *arg);
+/* The command changes `node'.  Returns -EBUSY, and explains that, if opens() is true for a file
+ * with outdated content: that node, or any file if the node is a directory.  Otherwise 0. */
+int unsynced_refuse(struct files *, const struct submission *, const struct attr *node,
+    bool (*opens)(void *, uint64_t ino), void *arg);
 void unsynced_free(struct files *);
 void unsynced_carry(struct files *, struct carry *);
 

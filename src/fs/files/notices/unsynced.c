@@ -11,6 +11,8 @@
  */
 #include "config.h"
 
+#include <sys/stat.h>
+
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
@@ -236,23 +238,38 @@ explain_refusal(struct files *fs, const struct submission *p, const struct unsyn
 	store_abort(t);
 }
 
-int
-unsynced_refuse(struct files *fs, const struct submission *p, bool (*opens)(void *, uint64_t ino),
-    void *arg)
+static int
+refuse_if_opened(struct files *fs, const struct submission *p, struct unsynced *u,
+    bool (*opens)(void *, uint64_t ino), void *arg)
 {
-	struct unsynced *u, *next;
 	struct attr a;
 
+	if (u == NULL || u->key.uid != OUTDATED)
+		return 0;
+	if (!requests_node(fs->rq, u->key.ino, &a)) {
+		drop_record(fs, u); /* a checkpoint has skipped the deletion */
+		return 0;
+	}
+	if (a.rev != u->rev || !opens(arg, a.ino))
+		return 0;
+	explain_refusal(fs, p, u);
+	return -EBUSY;
+}
+
+int
+unsynced_refuse(struct files *fs, const struct submission *p, const struct attr *node,
+    bool (*opens)(void *, uint64_t ino), void *arg)
+{
+	struct unsynced *u, *next;
+
 	assert(p->req != NULL);
+	if (!S_ISDIR(node->mode))
+		return refuse_if_opened(fs, p, find_record(fs, node->ino, OUTDATED), opens, arg);
 	HASH_ITER (hh, fs->unsynced, u, next) {
-		if (u->key.uid != OUTDATED)
-			continue;
-		if (!requests_node(fs->rq, u->key.ino, &a)) {
-			drop_record(fs, u); /* a checkpoint has skipped the deletion */
-		} else if (a.rev == u->rev && opens(arg, a.ino)) {
-			explain_refusal(fs, p, u);
-			return -EBUSY;
-		}
+		const int err = refuse_if_opened(fs, p, u, opens, arg);
+
+		if (err != 0)
+			return err;
 	}
 	return 0;
 }

@@ -48,7 +48,7 @@ expired_watch(struct files *fs, struct file *f)
 		f->has_ttl = life.kind == LIFE_TTL;
 		f->can_recreate = !life.set &&
 		    !tree_xattr_get(t, ino, slice_str(POSIX_ACL_ACCESS), &acl);
-	} else if (tree_node_get(t, ino, &(struct attr){0})) {
+	} else if (f->has_ttl && tree_node_get(t, ino, &(struct attr){0})) {
 		f->has_ttl = false;
 	}
 	store_abort(t);
