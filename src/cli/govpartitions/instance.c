@@ -7,6 +7,7 @@
 
 #include <sys/ioctl.h>
 #include <sys/mount.h>
+#include <sys/random.h>
 #include <sys/socket.h>
 
 #include <errno.h>
@@ -222,8 +223,13 @@ choose_address(const struct instance_settings *s, char ret[CONF_ADDRESS_BYTES],
 		return explain(ret_why, s->root_address, -EINVAL);
 	is_shared = strcmp(host, "127.0.0.1") == 0 || strcmp(host, "::1") == 0;
 	for (int i = 0; i < (is_shared ? LOOPBACK_TRIES : 1); i++) {
-		if (is_shared)
-			port = LOOPBACK_FIRST_PORT + arc4random_uniform(LOOPBACK_PORTS);
+		if (is_shared) {
+			uint32_t number;
+
+			if (getrandom(&number, sizeof(number), 0) < 0)
+				return explain(ret_why, "getrandom", -errno);
+			port = LOOPBACK_FIRST_PORT + number % LOOPBACK_PORTS;
+		}
 		err = try_port(host, port);
 		if (err == 0)
 			break;
