@@ -37,14 +37,14 @@ prints "$demo" 'the quickstart builds govfs and starts three hosts' examples/qui
 ok 'configure names the libraft' \
     grep -q 'using libraft 0.15.0 from /var/cache/govfs-debian/static-libs' build/config.log
 is "$(dpkg-query -l | grep libraft; find /usr -name 'libraft*')" '' 'no libraft is installed'
-is "$(apt_sources | grep -v -F "$sources")" '' "apt's sources and keys are unchanged"
+is "$(apt_sources)" "$sources" "apt's sources and keys are unchanged"
 nok 'no Debian root is made' test -e /var/cache/govfs-debian/12
 is "$(timeout 300 bash -ec "$(first_session sh)" 2> /errors)" "$(first_session text)" \
     "the README's first session prints what it shows"
 ok 'the quickstart stops' examples/quickstart stop
 
 prints '' 'an ordinary user has nothing to install' \
-    setpriv --reuid nobody --regid nogroup --clear-groups examples/deps
+    env HOME=/nonexistent setpriv --reuid nobody --regid nogroup --clear-groups examples/deps
 prints '*' 'make install succeeds' make -C build install
 prints "$demo" 'the installed programs run' env GOVFS_PROGRAMS=/installed sh -ec '
 	mkdir -p /installed; ln -sf /usr/local/bin/gov* /usr/local/sbin/gov* /installed
