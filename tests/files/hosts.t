@@ -333,6 +333,8 @@ EOP
 
 python "F4: a counter kept by read-modify-write on three hosts counts" <<'EOP'
 import errno, multiprocessing as mp, os
+
+mp.set_start_method('fork')  # not the default since Python 3.14
 A, B, C, d = (os.environ[x] for x in "ABCd")
 path = f"{d}/counter"
 open(f"{A}/{path}", "w").write("0\n")

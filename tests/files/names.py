@@ -5,6 +5,8 @@ take one name and give it back, and say who was inside when.
 """
 import ctypes, multiprocessing, os, random, sys, time, traceback
 
+multiprocessing.set_start_method('fork')  # not the default since Python 3.14
+
 HOST = sys.argv[1:4]
 TMP = sys.argv[4]
 RACES = int(os.environ['NAME_RACES'])

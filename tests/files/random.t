@@ -246,7 +246,7 @@ def process(calls_of_it):
 
 def start():
     here, there = multiprocessing.Pipe()
-    multiprocessing.Process(target=process, args=(there,), daemon=True).start()
+    multiprocessing.get_context('fork').Process(target=process, args=(there,), daemon=True).start()
     return here
 
 log, processes, turn = [], [start(), start()], 0

@@ -10,6 +10,8 @@ import time
 
 from mounts import lagging
 
+multiprocessing.set_start_method('fork')  # not the default since Python 3.14
+
 TOO_LARGE = (1 << 20) + 1
 
 

@@ -12,6 +12,8 @@ read_after_flip() { # DIRECTORY SECONDS-AFTER-THE-REPLAY WAIT-FOR-A-LATER-CHANGE
 	python3 - "$A/$1" "$B/$1" "$C/$1" "$(cluster pid 3)" "$2" "$3" "$(state 1)" <<-'PY'
 	import multiprocessing, os, signal, subprocess, sys, time
 	from mounts import is_waiting_on, lagging, sync
+
+	multiprocessing.set_start_method('fork')  # not the default since Python 3.14
 	a, b, c, pid, pause, later, state = sys.argv[1:]
 	def status(process):
 	    with open(f'/proc/{process.pid}/status') as f:

@@ -9,6 +9,8 @@ import os
 import struct
 import sys
 
+multiprocessing.set_start_method('fork')  # not the default since Python 3.14
+
 ROUNDS = int(os.environ.get('ROUNDS', '40'))
 
 
