@@ -57,5 +57,16 @@ mv w/e outside/e   | MOVED_FROM,ISDIR w/e
 rm w/in/sub/f      | DELETE w/in/sub/f
 rmdir w/in/sub     | DELETE_SELF w/in/sub/; DELETE,ISDIR w/in/sub
 EOF
+
+# A slow watcher lists the directory that has arrived, and finds a later file before its event.
+kill -STOP "${watchers[1]}"
+(cd "$writer" && mv outside/e w/back && echo 1 > w/later && echo 1 > w/back/later)
+gov sync --state "$(state 1)" > /dev/null
+kill -CONT "${watchers[1]}"
+ln -s x "$writer/w/mark$((++n))"
+wait_for 5 has_mark "$n"
+is "$(events_of socket "$n" | grep -o 'CLOSE_WRITE [^;]*' | sort | paste -sd' ')" \
+    'CLOSE_WRITE w/back/later CLOSE_WRITE w/later' \
+    'socket: files that are written after a directory has arrived get CLOSE_WRITE'
 kill "${watchers[@]}"
 done_testing

@@ -29,8 +29,8 @@ struct socket_operand {
 	json_t *known;	 /* by path: the revision of its content, or IS_DIRECTORY */
 	json_t *missing; /* during a scan: the known paths not seen yet */
 	json_t *moving;	 /* as `known', by the path below a directory that has just left; or NULL */
-	json_int_t moving_rev; /* of that rename */
-	bool has_arrival;      /* the scan is for a directory that was moved here */
+	json_int_t moving_rev;	/* of that rename */
+	json_int_t arrival_rev; /* of the rename into the operand that this scan is for; or 0 */
 };
 
 struct socket_watcher {
@@ -75,10 +75,12 @@ on_listed(void *arg, json_t *entry)
 	char *rel = gov_json_path(entry, "path");
 	json_int_t version = version_of(entry, "rev");
 	json_int_t old = json_integer_value(json_object_get(op->known, rel));
+	/* A file that was written since then needs CLOSE_WRITE, because its event is skipped. */
+	const bool was_only_moved = old == 0 && version < op->arrival_rev;
 
 	if (old == 0 || (old == IS_DIRECTORY) != (version == IS_DIRECTORY))
 		emit(op, IN_CREATE, rel, version);
-	if (old != version && version != IS_DIRECTORY && (old != 0 || !op->has_arrival))
+	if (old != version && version != IS_DIRECTORY && !was_only_moved)
 		emit(op, IN_CLOSE_WRITE, rel, version);
 	json_object_set_new_nocheck(op->known, rel, json_integer(version));
 	json_object_del(op->missing, rel);
@@ -239,9 +241,9 @@ take_directory_event(struct socket_operand *op, const json_t *event, const char 
 		attach_below(op, rel, left);
 		emit_self(op, IN_MOVE_SELF, rel);
 	} else if (strcmp(what, "moved_to") == 0) {
-		op->has_arrival = true;
+		op->arrival_rev = gov_int(event, "rev");
 		err = scan(op);
-		op->has_arrival = false;
+		op->arrival_rev = 0;
 	}
 	return err;
 }
