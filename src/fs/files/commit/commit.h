@@ -11,7 +11,7 @@
 #include "files/mapping/mapping.h"
 #include "files/upcalls.h"
 
-/* commit.c */
+/* commit.c.  Unchanged content of a TTL file only refreshes the TTL: may_refresh(). */
 bool commit_needed(const struct draft *);
 void commit_start(struct files *, struct draft *); /* it may end at once, and free the draft */
 /* The truncation goes ahead, and its writer still replaces the whole content afterwards. */
@@ -29,7 +29,7 @@ void commit_tick(struct files *);
 void commit_finish(struct submission *, const struct outcome *); /* committed.c */
 void commit_interrupts(struct files *); /* flush.c: killed callers stop waiting */
 
-/* kept.c: heartbeats, logs and pid files are committed while they are open; see also upcalls.h */
+/* kept.c: when to commit a heartbeat, log or pid file that stays open; see also upcalls.h */
 void kept_rewind(struct files *, struct draft *); /* before a truncation to nothing */
 /* Before a write.  -EINVAL: it is to report that earlier heartbeats were rejected. */
 int kept_write(struct files *, struct handle *, uint64_t off, bool appends);
