@@ -32,6 +32,12 @@ for encoding in UTF-8 UTF-16LE UTF-16BE; do
 	    iconv -f UTF-8 -t $encoding > "$etc/govfs.conf"
 	like "$(check)" '*set etcd_auth*exit 1' "a Windows file in $encoding is read"
 done
+printf '[doors]\retcd = 2379\r' > "$etc/govfs.conf"
+like "$(check)" '*set etcd_auth*exit 1' 'a carriage return alone ends a line'
+configure govfs.conf $'\302\240etcd\302\240= 2379'
+like "$(check)" '*set etcd_auth*exit 1' 'a no-break space, as pasted from a web page, is a space'
+configure govfs.conf 'etcd = 2379' $'etcd_auth\302\240= local'
+is "$(check)" 'exit 0' 'and hides no key that is set'
 rm "$etc/govfs.conf"
 configure clusters/team.conf 'etcd = 2379' 'etcd_auth ='
 like "$(check)" '*set etcd_auth*team.conf*exit 1' "a partition's gateway needs one"
