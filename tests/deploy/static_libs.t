@@ -70,9 +70,14 @@ is "$(describe --modversion)" 0.22.1 'but not a supported one'
 rm -r system/raft.pc cache
 
 install -d -o 4321 home
-like "$(fetch setpriv --reuid 4321 --regid 4321 --clear-groups)" "*in $HOME/.cache/govfs/*/libraft" \
-    'an ordinary user has a cache'
-is "$(describe --modversion)" 0.15.0 'which is searched too'
+user=(setpriv --reuid 4321 --regid 4321 --clear-groups)
+like "$(fetch "${user[@]}")" "*in $HOME/.cache/govfs/*/libraft" 'an ordinary user has a cache'
+is "$("${user[@]}" examples/static-libs path)" "$HOME/.cache/govfs/static-libs/libraft" \
+    'which is searched too'
+like "$(examples/static-libs path 2>&1)" '*ignoring */libraft, which belongs to another user' \
+    'but not by another user with the same HOME, for example /tmp'
+like "$(fetch env GOV_DEBIANS="$HOME/.cache/govfs")" '*belongs to another user*failed' \
+    "nothing is unpacked in another user's cache"
 rm -r home
 
 offline=(env GOV_DEBIAN_MIRROR="copy:$tmp/none" GOV_DEBIAN_FILES=supplied)
