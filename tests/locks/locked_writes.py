@@ -342,8 +342,8 @@ def disk_stall():
 
 def hung_disk():
     host = follower()
-    f, retried, synced = (Files(host=host) for _ in range(3))
-    for own in retried, synced:
+    f, retried, synced, unread = (Files(host=host) for _ in range(4))
+    for own in retried, synced, unread:
         own.fd = os.open(own.path, os.O_RDWR)
         own.flock()
         os.write(own.fd, b'X')
@@ -352,8 +352,8 @@ def hung_disk():
     fault(host, 'wal_sync_hold', 1)
     Path(f.other, 'config/tick').write_text('hang')
     wait_for(lambda: not is_writable(f))
-    check([error_of(each.unlock) for each in (f, retried, synced)], [None, 'EROFS', 'EROFS'],
-          'L3: an unlock reports the writes to the locked file')
+    check([error_of(each.unlock) for each in (f, retried, synced, unread)],
+          [None, 'EROFS', 'EROFS', 'EROFS'], 'L3: an unlock reports the writes to the locked file')
     check(f.next_holder(b'2nd'), b'old', 'L3: a host with a hung disk releases its lock')
     fault(host, 'wal_sync_hold', 0)
     wait_for(lambda: is_writable(f))
@@ -366,6 +366,9 @@ def hung_disk():
           'O5, F11: fsync succeeds for a write after a read under the next lock')
     synced.flock()
     check(error_of(os.fsync, synced.fd), 'EIO', 'O5: but not for the lost write')
+    unread.flock()
+    check(error_of(os.write, unread.fd, b'Y'), 'EIO',
+          "F15: without a read, the next write reports the loss")
 
 
 def unlock_while_partitioned(host):

@@ -221,11 +221,17 @@ owed_at_unlock(struct handle *h)
 	return err;
 }
 
-/* After an unlock's error, the write may be the program's second try. */
+/*
+ * After an unlock's error, the write may be the program's second try.  If that unlock has ended the
+ * draft, the program must read first (F11), because another holder may have written since.
+ */
 int
 owed_at_write(struct handle *h)
 {
-	return has_loss(&h->owed) && (h->owed.parties & OWED_UNLOCK) != 0 ? owed_take(h) : 0;
+	const struct owed *o = &h->owed;
+	const bool may_retry = (o->parties & OWED_UNLOCK) == 0 && !o->is_reported;
+
+	return has_loss(o) && !may_retry ? owed_take(h) : 0;
 }
 
 void
