@@ -78,6 +78,9 @@ like "$(examples/static-libs path 2>&1)" '*ignoring */libraft, which belongs to 
     'but not by another user with the same HOME, for example /tmp'
 like "$(fetch env GOV_DEBIANS="$HOME/.cache/govfs")" '*belongs to another user*failed' \
     "nothing is unpacked in another user's cache"
+chown -R 0 "$HOME/.cache/govfs"
+like "$(examples/static-libs path 2>&1)" '*belongs to another user' \
+    "nor is a cache used below another user's ~/.cache"
 rm -r home
 
 offline=(env GOV_DEBIAN_MIRROR="copy:$tmp/none" GOV_DEBIAN_FILES=supplied)
