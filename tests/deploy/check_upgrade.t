@@ -36,6 +36,9 @@ printf '[doors]\retcd = 2379\r' > "$etc/govfs.conf"
 like "$(check)" '*set etcd_auth*exit 1' 'a carriage return alone ends a line'
 configure govfs.conf $'\302\240etcd\302\240= 2379'
 like "$(check)" '*set etcd_auth*exit 1' 'a no-break space, as pasted from a web page, is a space'
+printf '\357\273\277[doors]\n\302\240etcd\302\240= 2379\n' | iconv -f UTF-8 -t UTF-16LE \
+    > "$etc/govfs.conf"
+like "$(check)" '*set etcd_auth*exit 1' 'also in UTF-16'
 configure govfs.conf 'etcd = 2379' $'etcd_auth\302\240= local'
 is "$(check)" 'exit 0' 'and hides no key that is set'
 rm "$etc/govfs.conf"
