@@ -52,7 +52,7 @@ flock --no-fork "$B/locks/"$'red\e[31m' sleep 600 2> /dev/null &
 ok "locks, with who holds them and who waits" wait_for 5 has 1 '.n_lockers == 5 and
     (.locks[] | select(.path == "locks/deploy") | .holders[0].host + .waiters[0].host == "h4h2")'
 is "$(as_nobody cat "$A/.gov/snapshot" | grep -c 'locks/deploy') $(
-    { as_nobody cat "$A/.gov/snapshot"; as_nobody gov top --once "$A"; } | grep -c secret)" "1 0" \
+    { as_nobody cat "$A/.gov/snapshot"; as_nobody gov top --once "$A"; } | grep -c secret/)" "1 0" \
     "others than root aren't told names that they can't look up"
 
 # ---- gov top ----

@@ -3,6 +3,7 @@
  */
 #include "config.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,6 +28,7 @@ nodes_carry(struct files *fs, struct carry *c)
 				break; /* damaged */
 			f = file_get(fs, node);
 		}
+		assert(f != NULL);
 		carry_bool(c, &f->has_ranges);
 		carry_u64(c, &f->rewritten_ns);
 		writer = f->writer;

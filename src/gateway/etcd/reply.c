@@ -89,7 +89,7 @@ copy_part(struct slice from, size_t *offset, struct buf *out, size_t max)
 {
 	size_t len = MIN(from.len - *offset, max - out->len);
 
-	if (len > 0)
+	if (from.len > 0)
 		buf_raw(out, (const uint8_t *)from.ptr + *offset, len);
 	*offset += len;
 	return *offset == from.len;
