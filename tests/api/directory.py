@@ -121,10 +121,19 @@ def test_locks():
         check("a member's status report still omits it", member.get('snapshot')['locks'], [])
 
 
+def test_frozen_services():
+    shell('''cd ../status; mkdir shown; mkdir -m 700 hidden
+        for service in shown hidden; do gov freeze -m incident $service; done''')
+    check('a user sees the freeze of a TTL directory, if it is readable',
+          [one['path'] for one in reader.get('locks')['frozen']], ['status/shown'])
+    shell('gov thaw ../status/shown; gov thaw ../status/hidden')
+
+
 root = follow_link(LINK)
 member, reader = (with_token(name, account=name) for name in ('member', 'reader'))
 test_last_change()
 test_other_names()
+test_frozen_services()
 test_rollouts()
 test_proposals()
 test_locks()
