@@ -124,16 +124,29 @@ class Place:
         self.fences = f'{root}/config/save/fences'
         self.watchers = []
 
-    def fence(self, *places):
-        """Waits until the watchers in these places have handled all earlier events.  A fence is
-        a file that is written here, and raises each of the events that watchers subscribe to."""
+    def write_fence(self):
+        """A fence is a file that raises each of the events that watchers subscribe to."""
         name = f'{next(self.fence_numbers)}.json'
         write_file(f'{self.fences}/{name}', b'1')
         write_file(f'{self.fences}/{name}.new', b'2')
         os.rename(f'{self.fences}/{name}.new', f'{self.fences}/{name}')
+        return name
+
+    def has_reported(self, watcher, fences, seconds):
+        return wait_until(lambda: any(watcher.loaded[f'{self.fences}/{name}'] for name in fences),
+                          seconds)
+
+    def fence(self, *places):
+        """Waits until the watchers in these places have handled all earlier events from here."""
+        first = self.write_fence()
         for place in places:
             for watcher in place.watchers:
-                if not wait_until(lambda: watcher.loaded[f'{place.fences}/{name}']):
+                fences = [first]
+                # Also on a disk, chokidar forgets a new file if an earlier listing of its
+                # directory takes longer than a second.
+                if 'chokidar' in watcher.name and not place.has_reported(watcher, fences, 20):
+                    fences.append(self.write_fence())
+                if not place.has_reported(watcher, fences, 120):
                     raise TimeoutError(f'{watcher.name} reports no events in {place.root}')
 
 
