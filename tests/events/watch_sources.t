@@ -2,6 +2,7 @@
 # gov watch prints the same events from inotify on a mount, and from the socket without one.
 . "${GOV_SRC:-$(dirname "$0")/../..}/tests/lib.sh"
 need_mounts
+need python3
 patient_up 1 --no-mount
 for _ in 2 3; do
 	cluster add observer mount > /dev/null || bail_out "a mounting host does not join"
@@ -68,5 +69,44 @@ wait_for 5 has_mark "$n"
 is "$(events_of socket "$n" | grep -o 'CLOSE_WRITE [^;]*' | sort | paste -sd' ')" \
     'CLOSE_WRITE w/back/later CLOSE_WRITE w/later' \
     'socket: files that are written after a directory has arrived get CLOSE_WRITE'
+
+# Sets `events' to what the socket's watcher has printed since the last step.
+end_step() {
+	sync_host "$writer"
+	ln -s x "$writer/w/mark$((++n))"
+	wait_for 5 grep -q "^CREATE w/mark$n " "$tmp/socket"
+	events=$(events_of socket "$n")
+}
+# apply JSON: commits these changes as one revision.
+apply() {
+	python3 - "$(state 1)/control" "$1" <<-'PY'
+	import json, socket, sys
+	request = {'request': 'apply', 'changes': json.loads(f'[{sys.argv[2]}]')}
+	s = socket.socket(socket.AF_UNIX)
+	s.connect(sys.argv[1])
+	s.sendall(json.dumps(request).encode() + b'\n')
+	sys.exit(not json.loads(s.makefile().readline())['ok'])
+	PY
+}
+
+apply '{"path": "outside/v1/f", "content": "1", "parents": true},
+    {"path": "outside/v2/f", "content": "2", "parents": true}'
+apply '{"from": "w/back", "path": "outside/back"}, {"from": "outside/v1", "path": "w/app"}'
+end_step
+is "$events" 'MOVED_FROM,ISDIR w/back; MOVED_TO,ISDIR w/app; CREATE w/app/f' \
+    'socket: a directory that arrives as another one leaves is listed'
+apply '{"from": "w/app", "path": "outside/was"}, {"from": "outside/v2", "path": "w/app"}'
+end_step
+is "$events" 'MOVED_FROM,ISDIR w/app; MOVED_TO,ISDIR w/app; CREATE w/app/f' \
+    'socket: also under the same name, if both were created together'
+
+conf=$writer/w/conf
+mkdir -p "$conf/d" "$tmp/new" && echo 1 | tee "$conf"/{d/f,f,kept} > "$tmp/new/kept"
+gov rollout --delete --rings 99%,all --manual --detach "$conf" "$tmp/new" > /dev/null
+end_step
+like "$events" '*DELETE w/conf/f*' 'socket: a rollout deletes a directory and a file'
+gov rollout --abort "$conf" > /dev/null
+end_step
+like "$events" '*CLOSE_WRITE w/conf/f*' 'socket: its rollback gives that file a CLOSE_WRITE'
 kill "${watchers[@]}"
 done_testing

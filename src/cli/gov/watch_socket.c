@@ -29,8 +29,9 @@ struct socket_operand {
 	json_t *known;	 /* by path: the revision of its content, or IS_DIRECTORY */
 	json_t *missing; /* during a scan: the known paths not seen yet */
 	json_t *moving;	 /* as `known', by the path below a directory that has just left; or NULL */
-	json_int_t moving_rev;	/* of that rename */
-	json_int_t arrival_rev; /* of the rename into the operand that this scan is for; or 0 */
+	json_t *departure;	/* the last "moved_from" event of a directory */
+	const char *arrival;	/* the directory that was moved in and caused this scan; or NULL */
+	json_int_t arrival_rev; /* of that rename */
 };
 
 struct socket_watcher {
@@ -68,6 +69,21 @@ version_of(const json_t *entry, const char *key)
 	    gov_int(entry, key);
 }
 
+static bool
+is_below(const char *rel, const char *dir)
+{
+	const size_t len = strlen(dir);
+
+	return strncmp(rel, dir, len) == 0 && rel[len] == '/';
+}
+
+/* Any other file that the scan finds needs CLOSE_WRITE, because its own event is skipped. */
+static bool
+came_with_arrival(const struct socket_operand *op, const char *rel, json_int_t version)
+{
+	return op->arrival != NULL && is_below(rel, op->arrival) && version < op->arrival_rev;
+}
+
 static void
 on_listed(void *arg, json_t *entry)
 {
@@ -75,8 +91,7 @@ on_listed(void *arg, json_t *entry)
 	char *rel = gov_json_path(entry, "path");
 	json_int_t version = version_of(entry, "rev");
 	json_int_t old = json_integer_value(json_object_get(op->known, rel));
-	/* A file that was written since then needs CLOSE_WRITE, because its event is skipped. */
-	const bool was_only_moved = old == 0 && version < op->arrival_rev;
+	const bool was_only_moved = old == 0 && came_with_arrival(op, rel, version);
 
 	if (old == 0 || (old == IS_DIRECTORY) != (version == IS_DIRECTORY))
 		emit(op, IN_CREATE, rel, version);
@@ -201,7 +216,7 @@ detach_below(struct socket_operand *op, const char *dir)
 	void *next;
 
 	json_object_foreach_safe(op->known, next, rel, version) {
-		if (strncmp(rel, dir, len) != 0 || rel[len] != '/')
+		if (!is_below(rel, dir))
 			continue;
 		json_object_set_nocheck(below, rel + len, version);
 		json_object_del(op->known, rel);
@@ -222,7 +237,16 @@ attach_below(struct socket_operand *op, const char *dir, json_t *below)
 	}
 }
 
-/* For a directory below the operand.  `left' has the content of one that this revision moves. */
+/* One revision can also move a directory out and another one in, even under the same name. */
+static bool
+is_same_rename(const json_t *from, const json_t *to)
+{
+	return gov_int(from, "rev") == gov_int(to, "rev") &&
+	    gov_int(from, "content_rev") == gov_int(to, "content_rev") &&
+	    strcmp(gov_str(from, "path"), gov_str(to, "path")) != 0;
+}
+
+/* For a directory below the operand.  `left' has the content of one that the last event moved. */
 static int
 take_directory_event(struct socket_operand *op, const json_t *event, const char *rel, json_t *left)
 {
@@ -236,14 +260,17 @@ take_directory_event(struct socket_operand *op, const json_t *event, const char 
 		emit_self(op, IN_ATTRIB | IN_ISDIR, rel);
 	} else if (strcmp(what, "moved_from") == 0) {
 		op->moving = detach_below(op, rel);
-		op->moving_rev = gov_int(event, "rev");
-	} else if (strcmp(what, "moved_to") == 0 && left != NULL) {
+		json_decref(op->departure);
+		op->departure = json_deep_copy(event);
+	} else if (strcmp(what, "moved_to") == 0 && left != NULL &&
+	    is_same_rename(op->departure, event)) {
 		attach_below(op, rel, left);
 		emit_self(op, IN_MOVE_SELF, rel);
 	} else if (strcmp(what, "moved_to") == 0) {
+		op->arrival = rel;
 		op->arrival_rev = gov_int(event, "rev");
 		err = scan(op);
-		op->arrival_rev = 0;
+		op->arrival = NULL;
 	}
 	return err;
 }
@@ -264,8 +291,7 @@ take_event(struct socket_operand *op, const json_t *event)
 	if (is_above) {
 		err = scan(op);
 	} else if (is_dir && !is_operand) {
-		err = take_directory_event(op, event, rel,
-		    op->moving_rev == gov_int(event, "rev") ? left : NULL);
+		err = take_directory_event(op, event, rel, left);
 	} else {
 		emit_event(op, event, rel);
 		if (is_operand && (is_link || (is_dir && moves)))
@@ -375,6 +401,7 @@ watch_socket(const struct gov_args *args, watch_print_fn *print)
 		gov_place_fini(&w.operands[i].place);
 		json_decref(w.operands[i].known);
 		json_decref(w.operands[i].moving);
+		json_decref(w.operands[i].departure);
 	}
 	free(w.operands);
 	return w.code;
