@@ -409,22 +409,17 @@ cut_before(struct files *fs, const struct draft *d)
 	}
 }
 
-/* F4: a writer that has read its new file as empty must not replace another program's content. */
+/*
+ * F4: a writer that has read its new file as empty must not replace another program's content.  A
+ * file that looks empty is no exception, because this host may be lagging.
+ */
 static bool
 needs_free_name(struct files *fs, const struct draft *draft)
 {
 	const struct deferred *d = draft->file->node->deferred;
-	struct store_txn *t;
-	struct attr other;
-	bool is_empty;
 
 	/* In a session's directory, WRITE_EXPECT would also claim the file: see life_inherit(). */
-	if (!draft_is_guarded(draft) || requests_life(fs->rq, d->dir) == LIFE_SESSION)
-		return false;
-	t = requests_view(fs->rq);
-	is_empty = tree_lookup(t, d->dir, slice_str(d->name), &other) && other.size == 0;
-	store_abort(t);
-	return !is_empty;
+	return draft_is_guarded(draft) && requests_life(fs->rq, d->dir) != LIFE_SESSION;
 }
 
 static void
