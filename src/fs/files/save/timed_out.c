@@ -255,9 +255,12 @@ timed_out_truncate(struct files *fs, struct handle *h, uint64_t size)
 static bool
 may_lack_file(struct files *fs, const struct draft *d)
 {
-	const bool is_gone = d->file->expired == NULL && file_attr(fs, d->file).nlink == 0;
+	const struct attr now = file_attr(fs, d->file);
+	const bool is_gone = d->file->expired == NULL && now.nlink == 0;
+	/* A draft that resume() has begun has no commit yet, although its file has content. */
+	const bool is_unfilled = d->n_committed == 0 && now.size == 0;
 
-	return d->made && (d->n_committed == 0 || d->save == SAVE_REFUSED || is_gone);
+	return d->made && (is_unfilled || d->save == SAVE_REFUSED || is_gone);
 }
 
 /* A conflict lasts until the file is reopened (F4). */
