@@ -10,7 +10,7 @@ units=(tests/unit/{rot,store,full,snapshot,commit_buffer}.t)
 
 ldd "$GOVFSD" | grep -q 'liblmdb\.so\.1' && lmdb=$tmp/$binding/lib || lmdb=$tmp/$binding/lib1
 echo "${binding/-/==} --hash=sha256:$sha256" > "$tmp/requirements"
-python3 -m venv "$tmp/venv" >&2 || skip_all 'python3-venv is not installed'
+python3 -m venv "$tmp/venv" >&2 || skip_all 'python3-venv is missing; run examples/deps venv'
 "$tmp/venv/bin/pip" download --quiet --no-deps --no-binary lmdb --dest "$tmp" \
     -r "$tmp/requirements" >&2 || skip_all "cannot download $binding"
 tar -C "$tmp" -xf "$tmp/$binding.tar.gz"
