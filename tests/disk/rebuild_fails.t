@@ -53,8 +53,16 @@ like "$(tail -n 1 "$tmp/log")" '*corrupt right after its rebuild; check*' '... a
 nok '... and leaves no dead mount' grep -q " $(host 1) " /proc/mounts
 ok '... and systemd does not start it again' \
     grep -qx RestartPreventExitStatus=4 "$GOV_SRC/examples/systemd/govfs.service.in"
-cluster start 1
+cc -shared -o "$tmp/installed.so" -x c /dev/null || bail_out 'cc failed'
+LD_PRELOAD=$tmp/installed.so cluster start 1
 ok 'with a working disk, the data is back' wait_for 20 grep -qsx kept "$file"
+
+cp --remove-destination "$tmp/lmdb7.so" "$tmp/installed.so"
+kill -HUP "$(cluster pid 1)"
+ok 'a reload is refused after the installation of another LMDB' \
+    wait_for 20 grep -q 'keeps running unchanged' "$DIR/1/log"
+ok '... with the cause' grep -q 'LMDB 7.0.0 is installed' "$DIR/1/log"
+ok '... and the running govfsd keeps the mount' cp "$file" "$file.copy"
 cluster down
 
 run_govfsd lmdb7

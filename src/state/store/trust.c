@@ -17,6 +17,7 @@
 
 #include "base/fullio.h"
 #include "base/kernel.h"
+#include "base/log.h"
 #include "store/store.h"
 
 /* superblock_id() follows the text's NUL, where older releases write zeros and read nothing. */
@@ -38,6 +39,20 @@ static int describe_boot(int dir_fd, char ret[TEXT_BYTES]);
 static uint64_t superblock_id(int dir_fd);
 static int write_text(int dir_fd, const char *text);
 static int read_text(int dir_fd, const char *path, char ret[TEXT_BYTES]);
+
+/* pages_internal.h takes the layout from lmdb.h, and no soname promises to keep that. */
+bool
+trust_library(void)
+{
+	int major, minor, patch;
+
+	(void)mdb_version(&major, &minor, &patch);
+	if (major == MDB_VERSION_MAJOR && minor == MDB_VERSION_MINOR)
+		return true;
+	log_error("store: LMDB %d.%d.%d is installed, but govfs was built for %d.%d; rebuild govfs "
+	    "or install that version", major, minor, patch, MDB_VERSION_MAJOR, MDB_VERSION_MINOR);
+	return false;
+}
 
 bool
 trust_is_whole(int dir_fd)

@@ -12,6 +12,8 @@
 
 #include <stdbool.h>
 
+/* Is the loaded LMDB the release that govfs was built for?  If not, logs both versions. */
+bool trust_library(void);
 /* dir_fd: the store's directory.  No such file is no error: false. */
 bool trust_is_whole(int dir_fd);
 /* Did its last user close it?  Else he may have died of what is there. */
