@@ -147,6 +147,28 @@ for source in "$(host 1)/.gov/"{"rev/$good","at/$moment"}/config/old linked/; do
 	is "$? $(< "$old/f")" '0 good' "an old revision is rolled out: ${source#"$(host 1)"/}"
 done
 
+mkdir "$old/open" && mkdir -m 700 "$old/closed"
+for f in open/opened open/deleted closed/f; do echo secret > "$old/$f"; done
+chmod 600 "$old/open/opened"
+private=$(host 1)/.gov/rev/$(gov sync "$old")/config/old
+echo clean > "$old/open/opened" && chmod 644 "$old/open/opened"
+rm -r "$old/closed" && mkdir "$old/closed" && echo clean > "$old/closed/f"
+for operands in open/opened open 'open --delete' closed; do
+	read -r path option <<< "$operands"
+	quiet gov rollout "$old/$path" "$private/$path" "${at_once[@]}" ${option:+"$option"}
+	is "$? $(cat "$old"/{open/opened,closed/f} | xargs)" '1 clean clean' \
+	    "a rollout publishes no old private content: $operands"
+done
+said "*gov restore --to*was private*cp -r*" 'and the refusal names the ways to go on'
+chmod 600 "$old"/open/{opened,deleted} && rm "$old/open/deleted"
+exits 1 'nor reopens a file that was restricted before its deletion' \
+    quiet gov rollout "$old/open" "$private/open" --delete "${at_once[@]}"
+quiet gov rollout "$old/open/opened" "$private/open/opened" "${at_once[@]}"
+is "$? $(< "$old/open/opened")" '0 secret' 'a file that is private again gets its old content'
+cp -r "$private/closed" accepted
+quiet gov rollout "$old/closed" accepted "${at_once[@]}"
+is "$? $(< "$old/closed/f")" '0 secret' 'and a copy is rolled out as it is'
+
 # ---- Large sources ----
 truncate -s 4G large
 # ASan cannot run in a limited address space, so it enforces the limit itself.
