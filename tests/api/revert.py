@@ -134,6 +134,8 @@ def test_attributes():
 
     check('a moved directory with a TTL keeps its files', 'has a lifetime' in refusal(
         'ttl', 'mkdir d o; echo 1 > d/f; gov ttl d 1h', {'path': 'o/d', 'from': 'd'}))
+    check('a moved directory keeps its quota', 'has a quota' in refusal(
+        'quota', 'mkdir d o; gov quota d --bytes 1M', {'path': 'o/d', 'from': 'd'}))
     check('an exchange is not undone without its rules', 'changed a rule' in refusal(
         'exchange', 'mkdir d o; gov attr d gov.check json',
         {'path': 'd', 'from': 'o', 'exchange': True}))

@@ -22,6 +22,7 @@
 #include "past/record.h"
 #include "past/undo.h"
 #include "tree/access_tag.h"
+#include "tree/quotas.h"
 #include "tree/rules.h"
 
 struct revert {
@@ -294,6 +295,7 @@ add_operand(struct revert *r, const char *path, json_t *returning, json_t *remov
 	const struct attr now = attr_at(txn, r->base, slice_str(path));
 	const bool changed_only_attributes = was.ino != 0 && was.ino == left.ino &&
 	    (S_ISDIR(was.mode) || was.rev == left.rev);
+	struct tree_quota quota;
 	struct tree_life life;
 	json_t *operand;
 
@@ -313,6 +315,9 @@ add_operand(struct revert *r, const char *path, json_t *returning, json_t *remov
 	if (tree_life_get(txn, now.ino, &life))
 		return ctl_refuse(r->c->reply, -EOPNOTSUPP, "/%s has a lifetime, so it has no "
 		    "history; roll back the other files one by one", path);
+	if (r->moves && was.ino == 0 && tree_quota_get(txn, now.ino, &quota))
+		return ctl_refuse(r->c->reply, -EOPNOTSUPP, "/%s has a quota, which its restored "
+		    "copy would lack; move the directory back instead", path);
 	r->is_shallow |= was.ino == 0 || S_ISDIR(now.mode);
 	operand = json_pack("{s:I}", "to", (json_int_t)to);
 	json_set_path(operand, "path", slice_str(path));
