@@ -20,14 +20,14 @@ chown 5001 "$A/status/web"
 echo 10.0.0.1:80 zone=a > "$A/status/web/a"
 sync_host "$B"
 for file in api/b1 web/b2 web/b3; do echo 10.0.0.2:80 > "$B/status/$file"; done
-touch "$B/$shop/10.0.0.2:80@C"
-all='10.0.0.2:80@C b1 b2 b3'
+touch "$B/$shop/127.0.0.1:80@C"
+all='127.0.0.1:80@C b1 b2 b3'
 
 gov services web --disable b3 -m broken
 quiet gov services --disable --host h2 -m reboot
 said 'h2: disabled 3 instances' 'a host is disabled'
 is "$(disabled)" "$all" 'with all of its instances, and no other'
-is "$(for flag in status/api/.b1. status/web/.b2. "$shop/10.0.0.2:80@C%"; do
+is "$(for flag in status/api/.b1. status/web/.b2. "$shop/127.0.0.1:80@C%"; do
 	getfattr --only-values -n gov.rev "$A/${flag}disabled" 2> /dev/null && echo
 done | uniq | wc -l)" 1 'in one commit'
 is "$(getfattr --only-values -n gov.lifetime "$A/status/web/.b2.disabled" 2> /dev/null)" forever \

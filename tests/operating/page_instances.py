@@ -52,6 +52,15 @@ def whole_host():
     press('Cancel', '//dialog')
     press('Enable instances')
     check('and enabled', submit('Enable instances') or shell('find status/api -name ".*"'), '')
+    shell('''rm status/api/000*; mkdir -p nacos/naming/public/G/far
+        touch nacos/naming/public/G/far/192.0.2.9:80@C''')
+    press('Disable instances')
+    press('Disable instances', '//dialog')
+    check('a Nacos client that runs elsewhere is named',
+          says('did not disable 1 Nacos instance', '192.0.2.9:80@C'))
+    press('Close', '//dialog')
+    press('Enable instances')
+    submit('Enable instances')
 
 
 @case

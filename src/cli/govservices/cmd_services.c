@@ -281,6 +281,8 @@ change_flags(const struct gov_args *args, const struct gov_place *place, const c
 	if (is_done && args->value[OPT_HOST] != NULL && !args->json)
 		gov_print("%s: %s %lld instance%s", what, disables ? "disabled" : "enabled",
 		    gov_int(reply, "n_instances"), gov_int(reply, "n_instances") == 1 ? "" : "s");
+	if (json_is_true(json_object_get(reply, "ok")) && *gov_str(reply, "warning") != '\0')
+		gov_note("warning: %s: %s", what, gov_str(reply, "warning"));
 	code = gov_fail_reply(what, reply);
 	if (gov_refusal(reply) == REFUSAL_frozen)
 		gov_note("--break-glass does not bypass 'gov freeze'; run 'gov thaw' on the frozen "

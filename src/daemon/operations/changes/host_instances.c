@@ -6,12 +6,16 @@
  */
 #include "config.h"
 
+#include <arpa/inet.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "base/container.h"
 #include "base/json.h"
 #include "operations/changes/instance.h"
 #include "operations/handlers.h"
+
+enum { FOREIGN_NAMES_MAX = 10 }; /* in the warning */
 
 struct host_job {
 	struct chore chore;
@@ -26,6 +30,10 @@ struct host_job {
 	struct registry *registry;
 	json_t *changes, *notes; /* the latter are added to the reply */
 	bool is_known_host;
+	struct address address; /* the host's in the cluster; empty: it has none */
+	/* Nacos instances that the host has registered, but that are not known to run there. */
+	size_t n_foreign;
+	struct buf foreign_names;
 };
 
 static void
@@ -64,15 +72,100 @@ add_flag_change(struct host_job *job, const struct service *s, const struct inst
 	json_array_append_new(job->changes, change);
 }
 
+/* An IPv4 address is mapped into IPv6.  False: a host name, which is never looked up. */
+static bool
+address_ip(const struct address *a, struct in6_addr *ret)
+{
+	*ret = (struct in6_addr){.s6_addr = {[10] = 0xff, 0xff}};
+	return inet_pton(AF_INET, a->host, &ret->s6_addr[12]) == 1 ||
+	    inet_pton(AF_INET6, a->host, ret) == 1;
+}
+
+static bool
+is_loopback_address(const struct address *a)
+{
+	struct in6_addr ip;
+
+	if (!address_ip(a, &ip))
+		return strcasecmp(a->host, "localhost") == 0;
+	return IN6_IS_ADDR_LOOPBACK(&ip) ||
+	    (IN6_IS_ADDR_V4MAPPED(&ip) && ip.s6_addr[12] == IN_LOOPBACKNET);
+}
+
+static bool
+is_same_machine(const struct address *a, const struct address *b)
+{
+	struct in6_addr x, y;
+
+	return address_ip(a, &x) && address_ip(b, &y) ? IN6_ARE_ADDR_EQUAL(&x, &y) :
+	    strcasecmp(a->host, b->host) == 0;
+}
+
+/*
+ * A Nacos client may use any host's gateway, so its own address decides.  The host that has created
+ * its file counts only if that address is its own too, because several hosts can share one.
+ */
+static bool
+is_nacos_instance_on_host(const struct host_job *job, const struct service *s,
+    const struct instance *i, const struct tree_member *creator)
+{
+	const struct registration file = {.root = s->root, .name = slice_str(i->name)};
+	struct address instance, gateway;
+
+	if (!registration_address(&file, &instance))
+		return false;
+	(void)address_parse(slice_str(creator->address), &gateway);
+	if (is_loopback_address(&instance) || is_same_machine(&instance, &gateway))
+		return strcmp(creator->name, job->host) == 0;
+	return is_same_machine(&instance, &job->address);
+}
+
+static void
+note_foreign_instance(struct host_job *job, const struct service *s, const struct instance *i)
+{
+	char service[LIMIT_SERVICE_PATH], name[sizeof(service) + sizeof(i->name) + sizeof(",  ")];
+
+	if (i->state == INSTANCE_DISABLED || job->n_foreign++ >= FOREIGN_NAMES_MAX)
+		return;
+	service_name(s->dir, service);
+	(void)snprintf(name, sizeof(name), "%s%s %s", job->n_foreign > 1 ? ", " : "", service,
+	    i->name);
+	buf_raw(&job->foreign_names, name, strlen(name));
+}
+
+/* They are not listed as skipped, because that would fail each reboot of a gateway's host. */
+static void
+warn_of_foreign_instances(struct host_job *job)
+{
+	json_t *names = json_of_text(buf_slice(&job->foreign_names));
+
+	json_object_set_new(job->notes, "warning", json_sprintf("did not disable %zu Nacos "
+	    "instance%s that the host has registered for an address other than its own; if one "
+	    "runs on the host, run 'gov services SERVICE --disable INSTANCE': %s%s",
+	    job->n_foreign, job->n_foreign == 1 ? "" : "s", json_string_value(names),
+	    job->n_foreign > FOREIGN_NAMES_MAX ? ", and more; see 'gov services --all'" : ""));
+	json_decref(names);
+}
+
 /* A lost instance is disabled too, because it returns with its host. */
 static void
 disable_if_on_host(struct host_job *job, const struct service *s, const struct instance *i)
 {
-	struct tree_member host;
+	struct tree_member creator;
 	struct tree_life life;
+	bool is_on_host;
 
-	if (!tree_member_get(job->txn, registry_host(job->registry, i), &host) ||
-	    strcmp(host.name, job->host) != 0 || (s->root->needs_lease && i->file.ino == 0))
+	if (!tree_member_get(job->txn, registry_host(job->registry, i), &creator))
+		creator = (struct tree_member){0};
+	is_on_host = strcmp(creator.name, job->host) == 0;
+	if (s->root->has_nacos_settings) {
+		const bool is_creator = is_on_host;
+
+		is_on_host = is_nacos_instance_on_host(job, s, i, &creator);
+		if (is_creator && !is_on_host)
+			note_foreign_instance(job, s, i);
+	}
+	if (!is_on_host || (s->root->needs_lease && i->file.ino == 0))
 		return;
 	if (i->flag.ino == 0)
 		add_flag_change(job, s, i);
@@ -112,6 +205,17 @@ open_host_scan(struct chore *chore)
 }
 
 static void
+find_host_address(struct host_job *job)
+{
+	struct tree_member m;
+
+	for (uint64_t id = 0; tree_member_next(job->txn, id, &id, &m);) {
+		if (!m.leaves && strcmp(m.name, job->host) == 0)
+			(void)address_parse(slice_str(m.address), &job->address);
+	}
+}
+
+static void
 scan_services(struct chore *chore)
 {
 	struct host_job *job = container_of(chore, struct host_job, chore);
@@ -122,9 +226,14 @@ scan_services(struct chore *chore)
 		return;
 	job->is_known_host = tree_name_ino(job->txn, tree_lookup_path(job->txn, slice_str("nodes")),
 	    slice_str(job->host)) != 0;
+	find_host_address(job);
+	buf_init(&job->foreign_names, SIZE_MAX);
 	dirs = registry_dirs(job->registry, &n);
 	for (size_t i = 0; i < n; i++)
 		scan_service(job, dirs[i]);
+	if (job->n_foreign != 0)
+		warn_of_foreign_instances(job);
+	buf_fini(&job->foreign_names);
 	registry_close(job->registry);
 	store_abort(job->txn);
 }
