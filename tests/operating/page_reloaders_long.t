@@ -9,7 +9,7 @@ need chromedriver chromium jq setpriv
 PATH=/usr/bin:$PATH # Debian's python3, which has selenium
 python3 -c 'import selenium' 2> /dev/null || skip_all "there is no python3-selenium"
 reloaders_up 3
-gov account add anna --uid 2001 --state "$(state 1)" <<< anna-password > /dev/null
+gov account add anna --uid 2001 --gid 2001 --state "$(state 1)" <<< anna-password > /dev/null
 mkdir "$(on 1 web)"
 echo 'listen 80;' > "$(on 1 web/site.conf)"
 chown 2001 "$(on 1 web)" # only writers see a command's output
