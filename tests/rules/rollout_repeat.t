@@ -169,6 +169,18 @@ cp -r "$private/closed" accepted
 quiet gov rollout "$old/closed" accepted "${at_once[@]}"
 is "$? $(< "$old/closed/f")" '0 secret' 'and a copy is rolled out as it is'
 
+# A restore of only the files in a would stop at the link, before it compared the readers of key.
+linked=$old/linked
+mkdir -p "$linked/a/b" && echo 1 > "$linked/a/b/f" && (umask 077 && echo secret > "$linked/key")
+private=$(host 1)/.gov/rev/$(gov sync "$old")/config/old/linked
+rm -r "$linked/a" && ln -s elsewhere "$linked/a"
+echo clean > "$linked/key" && chmod 644 "$linked/key"
+quiet gov rollout "$linked" "$private" --delete "${at_once[@]}"
+is "$? $(< "$linked/key")" '1 clean' 'a directory that became a link hides no private content'
+chmod 600 "$linked/key"
+quiet gov rollout "$linked" "$private" --delete "${at_once[@]}"
+is "$? $(cat "$linked"/{key,a/b/f} | xargs)" '0 secret 1' 'and returns if no content is published'
+
 # ---- Large sources ----
 truncate -s 4G large
 # ASan cannot run in a limited address space, so it enforces the limit itself.
