@@ -130,7 +130,7 @@ def review():
     go('changes')
     press('Diff', '//main')
     check('a diff shows legacy bytes and invisible characters',
-          says(r'\xc0\xee', 'b‹200b›', where='dialog'))
+          says('aÕÅ', 'aÀî', 'b‹200b›', where='dialog'))
     inspect('diff-bytes')
     press('Close', '//dialog')
     go('files/' + path)
