@@ -586,9 +586,9 @@ def report(r):
     name = f'private {r.fixture}; {"; ".join(r.steps)}'
     if r.verdict() == 'SHOWN':
         ways = sorted({way for user, way in r.found if user in r.unannounced()})
-        print(f'# shown: {name}: to {r.unannounced()} by {ways}', flush=True)
+        print(f'# shown: {name}: to {r.unannounced()} by {ways}', file=sys.stderr)
     elif r.verdict() == 'FAILED':
-        print(f'# failed: {name}: step {r.failed[1] + 1}: {r.error!r}', flush=True)
+        print(f'# failed: {name}: step {r.failed[1] + 1}: {r.error!r}', file=sys.stderr)
 
 
 def main():
@@ -605,7 +605,7 @@ def main():
              'etcd, revision'} - set(ways)
     print(f'# finds: {dict(ways)}')
     if blind:
-        print(f'# these never found a marker: {sorted(blind)}')
+        print(f'# these never found a marker: {sorted(blind)}', file=sys.stderr)
     return bool(verdicts['SHOWN'] or verdicts['FAILED'] or blind)
 
 
