@@ -485,13 +485,23 @@ def make_fixture(result, top):
     World(f'{top}/{result.name}', True).make(result.fixture, text + '\n')
 
 
+def restore(*argv):
+    """Exit status 1 can mean that today's access was kept.  That message is no warning of new
+    readers, although it names users."""
+    result = run(GOV, *argv)
+    said, n_kept = re.subn(".*the content is back, but today's owners.*", '', result.stdout)
+    if result.returncode not in (0, min(n_kept, 1)):
+        raise OSError(result.stdout.strip())
+    return said
+
+
 def take_step(at, result, tree, disk, batch):
     step = result.steps[at]
     if step in LAST_STEPS:
         command = LAST_STEPS[step].format(f=tree.first, dir=tree.dir, rev=batch.first,
                                           backup=batch.backup, timed=tree.timed)
         result.failed = 'refused restore', at
-        result.said = must(GOV, *command.split())
+        result.said = restore(*command.split())
         result.failed = None
         return
     result.failed = 'impossible', at
