@@ -37,7 +37,7 @@ struct commit_options {
 	uint32_t rollback_s; /* 0: no timed rollback */
 	bool temporary;	     /* --for rather than --confirm */
 	json_t *extra;	     /* more keys for the request; borrowed, or NULL */
-	json_t **ret_reply;  /* gets the reply of a successful commit; or NULL */
+	json_t **ret_reply;  /* gets the reply unless it is a refusal; or NULL */
 	void (*before_send)(void); /* called when the change is about to be sent; or NULL */
 };
 /* A request with these options, which proposes the change if it needs approval. */
