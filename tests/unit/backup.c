@@ -492,6 +492,23 @@ test_hostile(void)
 	close(fd);
 }
 
+/* Two runs of gov backup --keep 1 have both written their files before either deletes any. */
+static void
+test_simultaneous_rotations(void)
+{
+	char first[sizeof(dir) + FILE_NAME_BYTES], second[sizeof(first)];
+
+	(void)snprintf(first, sizeof(first), "%s/govfs-20270101-000001.tar", dir);
+	(void)snprintf(second, sizeof(second), "%s/govfs-20270101-000002.tar", dir);
+	ok(runs("touch %s && touch %s", first, second), "there are two new backups");
+	is_int(file_rotate(first, 1), 0, "the first run rotates");
+	is_int(access(second, F_OK), 0, "and leaves the later backup");
+	is_int(file_rotate(second, 1), 0, "the second run rotates");
+	is_int(access(first, F_OK), -1, "and deletes the earlier backup");
+	is_int(file_rotate(first, 1), 0, "a run whose backup is already replaced does not fail");
+	is_int(access(second, F_OK), 0, "and deletes nothing");
+}
+
 int
 main(void)
 {
@@ -500,6 +517,7 @@ main(void)
 	test_format();
 	test_damage();
 	test_files();
+	test_simultaneous_rotations();
 	if (geteuid() == 0)
 		test_extract();
 	test_mutants();

@@ -482,15 +482,28 @@ is_backup_name(const struct dirent *d)
 	return fnmatch(name_pattern, d->d_name, 0) == 0;
 }
 
+/* A simultaneous run may have finished later, and the two must not delete each other's files. */
+static bool
+was_written_later(const struct stat *a, const char *a_name, const struct stat *b,
+    const char *b_name)
+{
+	if (a->st_ctim.tv_sec != b->st_ctim.tv_sec)
+		return a->st_ctim.tv_sec > b->st_ctim.tv_sec;
+	if (a->st_ctim.tv_nsec != b->st_ctim.tv_nsec)
+		return a->st_ctim.tv_nsec > b->st_ctim.tv_nsec;
+	return strcmp(a_name, b_name) > 0;
+}
+
 /* Where others may write, too, they can make files with names of the future: those neither
  * count nor go. */
 static bool
-is_our_backup(int dir, const char *name, const struct stat *newest)
+is_our_backup(int dir, const char *name, const struct stat *newest, const char *newest_name)
 {
 	struct stat st;
 
 	return fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode) &&
-	    st.st_uid == newest->st_uid && st.st_ino != newest->st_ino;
+	    st.st_uid == newest->st_uid && st.st_ino != newest->st_ino &&
+	    !was_written_later(&st, name, newest, newest_name);
 }
 
 int
@@ -507,10 +520,10 @@ file_rotate(const char *newest, unsigned long keep)
 	free(path);
 	if (dir == -1 || fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == -1 ||
 	    (n = scandirat(dir, ".", &list, is_backup_name, alphasort)) == -1)
-		err = -errno;
+		err = dir != -1 && errno == ENOENT ? 0 : -errno; /* a later run has replaced it */
 	for (int i = n - 1; i >= 0; i--) {
 		if (err == 0 && strcmp(strchr(list[i]->d_name, '.'), strchr(name, '.')) == 0 &&
-		    is_our_backup(dir, list[i]->d_name, &st) && ++n_kept > keep &&
+		    is_our_backup(dir, list[i]->d_name, &st, name) && ++n_kept > keep &&
 		    unlinkat(dir, list[i]->d_name, 0) == -1 && errno != ENOENT)
 			err = -errno;
 		free(list[i]);
