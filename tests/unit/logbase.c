@@ -82,11 +82,14 @@ heals(unsigned i)
 	is_str(host_ask(&hs, i, "spoil"), "spoil 0", "a file changes on host %u", i);
 	if (hosts_equal(&hs, 10))
 		return false;
-	while (pace_ns() < until) {
+	for (unsigned round = 0; pace_ns() < until; round++) {
 		host_ask(&hs, other, "one spoilt%llu",
 		    (unsigned long long)pace_ns());
-		host_ask(&hs, other, "release");
-		host_ask(&hs, (other + 1) % 3, "release");
+		/* A cut in every round would outdate each checkpoint before it has arrived. */
+		if (round == 0) {
+			host_ask(&hs, other, "release");
+			host_ask(&hs, (other + 1) % 3, "release");
+		}
 		if (hosts_equal(&hs, 100))
 			return true;
 	}
