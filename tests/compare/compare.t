@@ -12,4 +12,7 @@ ok "$n sequences differ from the last release only as intended.py says" \
     compare --old "$release" --seeds $first:$((first + n))
 ok "O9: a reload changes no result of $((n / 10)) sequences" \
     compare --old "$GOV_BUILD" --reload --seeds $first:$((first + n / 10))
+ok "O9: after a reload, a truncation still yields to another host's earlier save" \
+    compare --old "$GOV_BUILD" --reload --run 'plain 111 600 770 blind; a open 0 f wcta;
+	a+ chmod f 666; r save f wt 122222 -; reload; a close 0'
 done_testing

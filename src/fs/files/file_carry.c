@@ -39,6 +39,30 @@ nodes_carry(struct files *fs, struct carry *c)
 	}
 }
 
+static void
+saved_rev_carry(struct files *fs, struct carry *c, uint64_t ino, uint64_t rev)
+{
+	struct file *f;
+
+	carry_u64(c, &ino);
+	carry_u64(c, &rev);
+	if ((f = file_find(fs, ino)) != NULL)
+		f->saved_rev = rev;
+}
+
+void
+files_carry_saved_revs(void *files, struct carry *c)
+{
+	struct files *fs = files;
+
+	for (const struct file *f = fs->known; !carry_reads(c) && f != NULL; f = f->next) {
+		if (f->saved_rev != 0 && carry_more(c, true))
+			saved_rev_carry(fs, c, f->node->ino, f->saved_rev);
+	}
+	while (carry_more(c, false))
+		saved_rev_carry(fs, c, 0, 0);
+}
+
 void
 files_carried(struct files *fs)
 {
