@@ -15,4 +15,8 @@ ok "O9: a reload changes no result of $((n / 10)) sequences" \
 ok "O9: after a reload, a truncation still yields to another host's earlier save" \
     compare --old "$GOV_BUILD" --reload --run 'plain 111 600 770 blind; a open 0 f wcta;
 	a+ chmod f 666; r save f wt 122222 -; reload; a close 0'
+ok "O9: flock(1) locks for the shell that opened the file read-only before a reload" \
+    compare --old "$GOV_BUILD" --reload --run 'plain 000 600 777 blind; a open 3 l r; reload;
+	a+ flock 3 ex; a open 0 f wt; a write 0 11; a+ flock 3 un; r cat f; a close 0;
+	a+ flock 3 ex; break l; r save f wt 77 ex; a save f wt 12 -'
 done_testing
