@@ -19,4 +19,7 @@ ok "O9: flock(1) locks for the shell that opened the file read-only before a rel
     compare --old "$GOV_BUILD" --reload --run 'plain 000 600 777 blind; a open 3 l r; reload;
 	a+ flock 3 ex; a open 0 f wt; a write 0 11; a+ flock 3 un; r cat f; a close 0;
 	a+ flock 3 ex; break l; r save f wt 77 ex; a save f wt 12 -'
+ok "O9: a rejected save under a lock continues after a reload and a stat" \
+    compare --old "$GOV_BUILD" --reload --run 'json 000 600 777 blind; a open 3 l r; a flock 3 ex;
+	a open 0 f wt; a write 0 -; a fsync 0; reload; a stat f; a write 0 12; a close 0'
 done_testing

@@ -79,7 +79,7 @@ struct draft {
 	uint64_t rev;	      /* of a copy: the version that was copied; 0: that under way */
 	uint64_t generation;  /* counts writes, from 1 on */
 	uint64_t n_committed; /* generation that was committed */
-	uint64_t wrote_at;    /* files->n_grants at the last write; 0 after a reload */
+	uint64_t wrote_at;    /* files->n_grants at the last write */
 	uint64_t writers[WRITERS]; /* lock owners; 0: unused */
 	bool many_writers;	   /* more than that */
 	struct {
