@@ -57,6 +57,21 @@ test_same(void)
 }
 
 static void
+test_long_setting(void)
+{
+	struct roster r = {0}, again;
+	struct buf b;
+
+	memset(r.shared, 'x', sizeof(r.shared) - 2);
+	r.shared[sizeof(r.shared) - 2] = '\n';
+	buf_init(&b, 1 << 16);
+	roster_print(&r, &b);
+	is_int(roster_parse(buf_slice(&b), &again), 0, "a list with the longest setting is valid");
+	is_str(again.shared, r.shared, "and has the whole setting");
+	buf_fini(&b);
+}
+
+static void
 test_hostile(void)
 {
 	static const char *const words[] = {"\n", " observes", " has left", " is at ", "As of ", "1",
@@ -85,6 +100,7 @@ int
 main(void)
 {
 	test_same();
+	test_long_setting();
 	test_hostile();
 	return done_testing();
 }

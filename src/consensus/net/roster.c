@@ -32,36 +32,32 @@ static const char sealed_text[] = "Who has none of these keys is no host of it.\
 void
 roster_print(const struct roster *r, struct buf *out)
 {
-	char line[256], key[2 * sizeof(r->hosts[0].key) + 1];
+	char key[2 * sizeof(r->hosts[0].key) + 1];
 	size_t at = out->len;
 
 	buf_raw(out, title, sizeof(title) - 1);
 	if (r->sealed)
 		buf_raw(out, sealed_text, sizeof(sealed_text) - 1);
-	buf_raw(out, line, (size_t)snprintf(line, sizeof(line), "As of %016" PRIx64 "\n",
-	    r->at_ns));
+	buf_printf(out, "As of %016" PRIx64 "\n", r->at_ns);
 	for (unsigned i = 0; i < r->n; i++) {
 		const struct roster_host *h = &r->hosts[i];
 
 		hex_print(h->key, sizeof(h->key), key);
-		buf_raw(out, line, (size_t)snprintf(line, sizeof(line),
-		    "%016" PRIx64 " %s %s %s%s\n", h->id, key, h->name, h->address,
-		    h->observes ? OBSERVES : ""));
+		buf_printf(out, "%016" PRIx64 " %s %s %s%s\n", h->id, key, h->name, h->address,
+		    h->observes ? OBSERVES : "");
 	}
 	for (unsigned i = 0; i < r->n; i++)
 		if (r->hosts[i].met[0] != '\0')
-			buf_raw(out, line, (size_t)snprintf(line, sizeof(line),
-			    "%016" PRIx64 MET "%s\n", r->hosts[i].id, r->hosts[i].met));
+			buf_printf(out, "%016" PRIx64 MET "%s\n", r->hosts[i].id, r->hosts[i].met);
 	for (unsigned i = 0; i < r->n_left; i++)
-		buf_raw(out, line, (size_t)snprintf(line, sizeof(line),
-		    "%016" PRIx64 LEFT "\n", r->left[i]));
-	for (const char *s = r->shared; *s != '\0'; s += strcspn(s, "\n") + 1)
-		buf_raw(out, line, (size_t)snprintf(line, sizeof(line),
-		    SHARED "%.*s\n", (int)strcspn(s, "\n"), s));
+		buf_printf(out, "%016" PRIx64 LEFT "\n", r->left[i]);
+	for (const char *s = r->shared; *s != '\0'; s += strcspn(s, "\n") + 1) {
+		buf_raw(out, SHARED, strlen(SHARED));
+		buf_raw(out, s, strcspn(s, "\n") + 1);
+	}
 	if (buf_error(out) == 0)
-		buf_raw(out, line, (size_t)snprintf(line, sizeof(line),
-		    "%016" PRIx64 "\n", (uint64_t)XXH3_64bits(out->ptr + at,
-		    out->len - at)));
+		buf_printf(out, "%016" PRIx64 "\n",
+		    (uint64_t)XXH3_64bits(out->ptr + at, out->len - at));
 }
 
 /* Behind all hosts.  An older release passes over such lines, and over those below. */
