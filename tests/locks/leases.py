@@ -178,15 +178,19 @@ def test_stopped_leader():
     stopped('leader')
 
 
+# The loop starts no process.  A child would inherit the lock's descriptor, and before Linux 5.16
+# its exit would wait for a stopped daemon.
 STAMPS = '''
-trap 'echo TERM $(cut -d" " -f1 /proc/uptime) >> %s' TERM
-while :; do echo $(cut -d" " -f1 /proc/uptime) >> %s; sleep 0.02; done
+exec {idle}<> <(:)
+stamp() { read -r now _ < /proc/uptime; echo "$@" "$now" >> "$0"; }
+trap 'stamp TERM' TERM
+while :; do stamp; read -r -t 0.02 -u $idle; done
 '''
 
 
 def gov_lock(host, name, log, *more):
     return background(host, list(more) + [HOST[host] + '/' + name,
-        '--', 'sh', '-c', STAMPS % (log, log)])
+        '--', 'bash', '-c', STAMPS, log])
 
 
 def last_stamp(log):
