@@ -27,21 +27,28 @@ choice = random.Random(SEED)
 history: list[object] = []
 
 
+def can_map_shared(path: str) -> bool:
+    """A failed mmap closes its copy of the descriptor, which would release a POSIX lock."""
+    with open(path, 'rb') as f:
+        try:
+            mmap.mmap(f.fileno(), 0, mmap.MAP_SHARED, mmap.PROT_READ).close()
+        except OSError as e:  # before Linux 6.6
+            assert e.errno == errno.ENODEV
+            return False
+    return True
+
+
 class File:
     def __init__(self, path: str) -> None:
         self.fd = os.open(path, os.O_RDWR)
         self.maps: list[mmap.mmap] = []  # closing one would close a descriptor, and unlock
-        self.is_shared = True
+        self.is_shared = can_map_shared(path + '.probe')
 
     def memory(self, end: int) -> mmap.mmap:
-        # Before Linux 6.6, only a new private mapping shows the host's own writes.
-        if not self.maps or len(self.maps[-1]) < end or not self.is_shared:
-            try:
-                self.maps.append(mmap.mmap(self.fd, 0))
-            except OSError as e:  # before Linux 6.6
-                assert e.errno == errno.ENODEV
-                self.is_shared = False
-                self.maps.append(mmap.mmap(self.fd, 0, mmap.MAP_PRIVATE, mmap.PROT_READ))
+        if not self.is_shared:  # only a new private mapping shows the host's own writes
+            self.maps.append(mmap.mmap(self.fd, 0, mmap.MAP_PRIVATE, mmap.PROT_READ))
+        elif not self.maps or len(self.maps[-1]) < end:
+            self.maps.append(mmap.mmap(self.fd, 0))
         return self.maps[-1]
 
     def call(self, name: str, at: int, data: bytes) -> object:
@@ -188,7 +195,8 @@ def take_turn(programs: list[Program]) -> None:
 
 def main() -> None:
     content = choice.randbytes(2 * PAGE)
-    for path, data in (PATHS[0], content), (TWIN, content), (PATHS[0] + '.lock', b''):
+    for path, data in ((PATHS[0], content), (TWIN, content), (PATHS[0] + '.lock', b''),
+                       (PATHS[0] + '.probe', b'.'), (TWIN + '.probe', b'.')):
         with open(path, 'wb') as f:
             f.write(data)
     sync()
