@@ -10,7 +10,7 @@ CLUSTER_CONF='session_ttl_ms = 5000' cluster_up 3
 leader=$(cluster leader)
 victim=$((leader % 3 + 1))
 there=$(host "$leader")/config here=$(host $victim)/config
-has_session() { grep -qw h$victim "$there/../.gov/sessions"; }
+has_session() { grep -qw "h$victim" "$there/../.gov/sessions"; }
 has_no_session() { ! has_session; }
 has_files() { [ "$(find "$there/many" -type f | wc -l)" = "$1" ]; }
 
@@ -45,6 +45,6 @@ wait_for 15 has_no_session
 wait_for 15 has_files 0
 fault $victim net_drop_out 0
 ok "T8: $n files return" wait_for 2 has_files $n
-kill $maker
+kill "$maker"
 ok 'T5: and end with their process' wait_for 30 has_files 0
 done_testing
