@@ -18,7 +18,7 @@ const clients = {
 
   '@lvgithub/ctrip-apollo-client'({CtripApolloClient}) {
     return new CtripApolloClient({metaServerUrl: url, appId: 'bank', accessKey: 'secret',
-      configPath: './cache.json', initTimeoutMs: 100000,
+      configPath: './cache.json', initTimeoutMs: 100000, logger: {error: console.error},
       onChange: all => console.log(all.application.configurations.v)});
   },
 };

@@ -119,17 +119,18 @@ launch() { # NAME COMMAND...
 ttl_file() { touch "$1" && quiet gov ttl "$1" "${TTL}s"; }
 has_lines() { (($(wc -l < "$1") >= $2)); }
 continues() { wait_for 6 has_lines "$1" $(($(wc -l < "$1") + 2)) || ! diag "$(tail "$1.err")"; }
-publish() {
-	echo "$1" > "$top/nacos/config/public/DEFAULT_GROUP/app.yaml"
-	echo "v=$1" > "$top/apollo/bank/default/application.properties"
-}
+publish_nacos() { echo "$1" > "$top/nacos/config/public/DEFAULT_GROUP/app.yaml"; }
+publish_apollo() { echo "v=$1" > "$top/apollo/bank/default/application.properties"; }
+apollo_has() { wait_for 10 grep -qx "$1" apollo || ! diag "$(tail apollo.err)"; }
+has_stopped() { ! quiet cluster pid "$victim"; }
 instance() { stat -c %i "$top/nacos/naming/public/DEFAULT_GROUP/web/127.0.0.1:$row@DEFAULT"; }
 etcd_puts() { for _ in $(seq "$1"); do ETCDCTL_COMMAND_TIMEOUT=5s put /key v || return; done; }
 
 # Each client gets the victim's address first.
 start_users() {
 	local i order=("$victim" "${healthy[@]}")
-	publish "before$row"
+	publish_nacos "before$row"
+	publish_apollo "before$row"
 	for i in "${healthy[0]}" "${healthy[-1]}"; do
 		ttl_file "$(host "$i")/status/$row.$i"
 		launch "mount$i" python3 "$GOV_SRC/tests/faults/mount_user.py" \
@@ -159,7 +160,7 @@ check_users() { # LABEL FAULT
 		    continues "mount$i"
 	done
 	ok "$1: the ZooKeeper client writes in the same session" continues zookeeper
-	ok "$1: the Apollo client gets a change" wait_for 10 grep -qx "during$row" apollo
+	ok "$1: the Apollo client gets a change" apollo_has "during$row"
 	ok "$1: the Nacos client gets a change" wait_for 10 has_latest nacos config "during$row"
 	is "$(instance)" "$registration" "$1: and has kept its registration"
 	# etcd's client keeps using a member that accepts connections but cannot commit.
@@ -182,7 +183,11 @@ run_row() { # VICTIM:FAULT
 	kill_victim_programs
 	# Whatever has not been renewed during the fault expires before this file.
 	ttl_file "$top/status/timer"
-	publish "during$row"
+	publish_nacos "during$row"
+	# This client does not repeat a failed fetch, so it loses a change whose server stops between
+	# the notification and the fetch.
+	[ "$fault" != stopped ] || wait_for 10 has_stopped
+	publish_apollo "during$row"
 	wait_for 10 test ! -e "$top/status/timer"
 	if [[ $1 = relay:disk_@(hung|slow) ]]; then
 		ok "$1: host $victim stays current, or health names it" wait_for 5 current_or_named
